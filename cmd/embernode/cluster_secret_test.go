@@ -44,8 +44,8 @@ func busCount(t *testing.T, c *client, name string) int {
 	return count
 }
 
-// TestSecretIsRotated changes the secret of a cluster node by node, in the three rounds of package seal. Nobody is suspected
-// meanwhile, and those who know only the old one are strangers in the end.
+// TestSecretIsRotated changes the secret of a cluster node by node, in the three rounds of package seal. All hear each other
+// behind each change, no message is refused, and those who know only the old one are strangers in the end.
 func TestSecretIsRotated(t *testing.T) {
 	file := secretFile(t, filepath.Join(t.TempDir(), "secret"), oldSecret+"\n")
 	nodes := startCluster(t, 3, "--cluster-secret-file", file)
@@ -55,13 +55,9 @@ func TestSecretIsRotated(t *testing.T) {
 	}
 	for _, secrets := range []string{oldSecret + "\n" + newSecret + "\n", newSecret + "\n" + oldSecret + "\n", newSecret + "\n"} {
 		secretFile(t, file, secrets)
-		for i, c := range clients {
+		for _, c := range clients {
 			c.expect("OK", "CONFIG", "SET", "cluster-secret-file", file)
-			for node := range nodes {
-				if got := flags(c, node); strings.Contains(got, "fail") {
-					t.Errorf("node %d holds node %d for %s", i, node, got)
-				}
-			}
+			awaitHeardAnew(clients)
 		}
 	}
 	for i, c := range clients {
@@ -98,11 +94,7 @@ func TestSecretIsBroughtIn(t *testing.T) {
 	for _, mode := range []string{"prefer", "require"} {
 		for _, c := range clients {
 			c.expect("OK", "CONFIG", "SET", "cluster-secret-mode", mode)
-			for node := range nodes {
-				if got := flags(clients[0], node); strings.Contains(got, "fail") {
-					t.Errorf("while they are to %s the secret node %d is %s", mode, node, got)
-				}
-			}
+			awaitHeardAnew(clients)
 		}
 		for _, c := range clients {
 			awaitTheLastUnsealed(t, c)
@@ -116,6 +108,14 @@ func TestSecretIsBroughtIn(t *testing.T) {
 	nodes[2].stop(syscall.SIGTERM)
 	start(t, nodes[2].dir, "--port", fmt.Sprint(nodes[2].port), "--cluster-node-timeout", "600") // it has no secret
 	await(t, "who has no secret is a stranger now", func() bool { return busCount(t, clients[0], "refused_not_sealed") > 0 })
+}
+
+// awaitHeardAnew waits until the node of each client has heard all others once more.
+func awaitHeardAnew(clients []*client) {
+	now := time.Now().UnixMilli()
+	for _, c := range clients {
+		c.awaitEveryoneSince(now)
+	}
 }
 
 // awaitTheLastUnsealed waits until what was sent without a seal before the last change has arrived.

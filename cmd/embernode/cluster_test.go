@@ -2,6 +2,7 @@ package main
 
 import (
 	"fmt"
+	"strconv"
 	"strings"
 	"syscall"
 	"testing"
@@ -58,11 +59,18 @@ func startCluster(t *testing.T, n int, args ...string) []*process {
 // awaitEveryone waits until the node has heard of every other.
 func (c *client) awaitEveryone() {
 	c.t.Helper()
+	c.awaitEveryoneSince(0)
+}
+
+// awaitEveryoneSince waits until the node has heard every other one behind a time, in Unix milliseconds, and suspects none.
+func (c *client) awaitEveryoneSince(since int64) {
+	c.t.Helper()
 	await(c.t, "every node has heard of every other", func() bool {
 		heard := true
 		for _, line := range strings.Split(strings.TrimSpace(c.call("CLUSTER", "NODES")), "\n") {
 			fields := strings.Fields(line)
-			heard = heard && (strings.Contains(fields[2], "myself") || fields[5] != "0" && fields[7] == "connected")
+			pong, _ := strconv.ParseInt(fields[5], 10, 64)
+			heard = heard && (strings.Contains(fields[2], "myself") || pong > since && fields[7] == "connected" && !strings.Contains(fields[2], "fail"))
 		}
 		return heard
 	})

@@ -1,6 +1,8 @@
 package main
 
 import (
+	"bytes"
+	"os"
 	"strconv"
 	"testing"
 )
@@ -9,9 +11,16 @@ import (
 func TestDevLeavesNobodyBehind(t *testing.T) {
 	port := neighbours(t, 2)
 	d := startDev(t, "--nodes", "2", "--port", strconv.Itoa(port), "--dir", t.TempDir())
+	first, second := d.read(`process (\d+)`)[1], d.read(`process (\d+)`)[1]
 	d.read("^Stop everything")
 	if err := d.command.Process.Kill(); err != nil {
 		t.Fatal(err)
 	}
-	await(t, "the nodes end too", func() bool { return closedPort(port) && closedPort(port+1) })
+	await(t, "the nodes end too", func() bool { return processIsGone(first) && processIsGone(second) })
+}
+
+// processIsGone reports whether a process is gone, or only waits for somebody to take note of that.
+func processIsGone(id string) bool {
+	status, err := os.ReadFile("/proc/" + id + "/status")
+	return err != nil || bytes.Contains(status, []byte("(zombie)"))
 }

@@ -70,7 +70,7 @@ func closedPort(port int) bool {
 // neighbours returns the first of so many free ports in a row.
 func neighbours(t *testing.T, n int) int {
 	t.Helper()
-	for port := 25000 + os.Getpid()%5000; port < 50000; port += n {
+	for port := 18000 + os.Getpid()%3000; port <= lastTestPort; port += n {
 		all := true
 		for i := range n {
 			all = all && free(port+i) && free(port+i+busPortDistance)

@@ -193,8 +193,8 @@ func freePorts(t *testing.T, n int) []int {
 	given.Lock()
 	defer given.Unlock()
 	var ports []int
-	for port := max(given.last+1, 20000+os.Getpid()%5000); len(ports) < n; port++ {
-		if port > 50000 {
+	for port := max(given.last+1, 12000+os.Getpid()%5000); len(ports) < n; port++ {
+		if port > lastTestPort {
 			t.Fatal("no free ports")
 		}
 		if free(port) && free(port+busPortDistance) {
@@ -203,6 +203,9 @@ func freePorts(t *testing.T, n int) []int {
 	}
 	return ports
 }
+
+// lastTestPort keeps the port of the bus below those that Linux gives to whoever connects: any client could take one of these while its node is down.
+const lastTestPort = 32767 - busPortDistance
 
 // given are the ports that freePorts has returned: each once, since a node that a test has ended may come back to its own.
 var given struct {
