@@ -184,6 +184,10 @@ func (n *Node) parseAlike(index, most int) bool {
 		}
 		return true
 	}
+	if element := k.row.ElementAmong(len(window[0].args)); element > 0 && n.space.ExpectsElements() {
+		n.prepareElements(window, element)
+		return true
+	}
 	for i := range window {
 		p := &window[i]
 		p.slot = n.slotFinder.Of(p.args[1]) // the only key
@@ -323,6 +327,16 @@ func (n *Node) prepareKeys(p *parsed, keys command.KeyRange) {
 		n.space.Expect(p.slot, p.args[keys.First])
 		for i := 1; i < keys.Count; i++ {
 			n.space.Expect(p.slot, p.args[keys.At(i)])
+		}
+	}
+}
+
+// prepareElements is prepareKeys for commands on one key, of which an argument is a field or member.
+func (n *Node) prepareElements(window []parsed, element int) {
+	for i := range window {
+		p := &window[i]
+		if p.slot = n.slotFinder.Of(p.args[1]); n.owned.Contains(p.slot) {
+			n.space.ExpectElement(p.slot, p.args[1], p.args[element])
 		}
 	}
 }

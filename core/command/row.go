@@ -67,6 +67,8 @@ type Row struct {
 	constant bool
 	// plain is what Plain reports.
 	plain bool
+	// element is for ElementAmong: the place of a field or member, -1 for the last argument, 0 for none.
+	element int
 	// briefArguments is for Brief: with more arguments the command may take its time.
 	briefArguments int
 }
@@ -87,6 +89,35 @@ func (r *Row) mostBriefly() int {
 		return 2 // the key alone
 	}
 	return few
+}
+
+// ElementAmong returns which of so many arguments is a field or member that the command looks for in its only key, or 0. It is for fetching that ahead of time.
+func (r *Row) ElementAmong(arguments int) int {
+	if r.element < 0 {
+		return arguments - 1
+	}
+	return r.element
+}
+
+// elementPlace finds that out from the description of the arguments: the element follows the key, or comes last.
+func (r *Row) elementPlace() int {
+	if len(r.Arguments) < 2 || r.Keys.First != 1 || r.Keys.Last != 1 || r.ArityFits(2) {
+		return 0
+	}
+	second, last := r.Arguments[1], r.Arguments[len(r.Arguments)-1]
+	if second.Type == Block {
+		second = second.Arguments[0]
+	}
+	if last.Type == Block {
+		last = last.Arguments[len(last.Arguments)-1]
+	}
+	switch {
+	case second.Name == "field" || second.Name == "member":
+		return 2
+	case last.Name == "field" || last.Name == "member":
+		return -1
+	}
+	return 0
 }
 
 // OnlyKeys reports whether the command touches nothing but keys and the client that sends it. What a script runs is asked for itself.

@@ -48,7 +48,7 @@ func newTable(groups ...[]*Row) table {
 
 func (t *table) number(row *Row) {
 	row.number, row.constant = len(t.numbered), strings.HasPrefix(row.Complexity, "O(1)")
-	row.plain, row.briefArguments = row.isPlain(), row.mostBriefly()
+	row.plain, row.briefArguments, row.element = row.isPlain(), row.mostBriefly(), row.elementPlace()
 	if row.Event == "" {
 		row.Event = Event(strings.ReplaceAll(row.Name, "|", "-"))
 	}

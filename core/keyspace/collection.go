@@ -45,6 +45,8 @@ type collections struct {
 
 	// runScratch, leafScratch, nodeScratch and rowScratch take copies of what is changed.
 	runScratch, leafScratch, nodeScratch, rowScratch []byte
+	// halvesScratch takes the halves of a leaf that is divided, and behind them theirs.
+	halvesScratch []byte
 	// fieldScratch and nameScratch take the fields of a stream's entry.
 	fieldScratch, nameScratch []byte
 	// children are the leaves that a leaf was divided into, groupNumbers and hashes what is known of the rows of a run.
@@ -54,6 +56,7 @@ type collections struct {
 	// leafPath leads to the leaf that an editor has open.
 	leafPath path
 	located  located
+	descents descents
 }
 
 // collectionSizes bound the runs in entries and in leaves, in bytes, and the inner nodes.

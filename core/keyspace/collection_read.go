@@ -60,6 +60,17 @@ func (v Value) run() run { return v.store.runIn(v.store.arena.at(v.ref), v.heade
 // tree returns the tree of a large collection.
 func (v Value) tree() tree { return tree{store: v.store, kind: v.Type(), top: v.root().top} }
 
+// hashedTop returns the top of the tree that finds the fields or members of a large collection by their hashes, 0 if the value has none.
+func (v Value) hashedTop() uint32 {
+	switch kind := v.Type(); {
+	case v.isLarge() && kind.isHashed():
+		return v.root().top
+	case v.isLarge() && kind == SortedSet:
+		return v.root().members
+	}
+	return 0
+}
+
 // Count returns the number of elements of a collection: of a hash, its fields.
 func (v Value) Count() int {
 	if v.store == nil {

@@ -212,3 +212,26 @@ func TestBoundsAmongScores(t *testing.T) {
 		}
 	}
 }
+
+// What a growing collection leaves behind is resident until it is collected, and counts as its memory for whoever looks from outside.
+func TestDividedLeavesLeaveNoGarbage(t *testing.T) {
+	for _, kind := range []Type{Hash, PlainSet, SortedSet, List} {
+		s := New(1)
+		effects := make([]Effect, 20_000)
+		for i := range effects {
+			effects[i] = Effect{Kind: Add, Key: benchmarkKey, Value: appendBenchmarkRow(BeginAdd(nil, kind), kind, i)}
+			if kind == List {
+				effects[i].Kind, effects[i].Value = Insert, effects[i].Value[1:]
+			}
+		}
+		allocations := testing.AllocsPerRun(1, func() {
+			for _, e := range effects[:10_000] {
+				s.Apply(e)
+			}
+			effects = effects[10_000:]
+		})
+		if allocations > 20 {
+			t.Errorf("%v: 10,000 more elements take %v allocations", kind, allocations)
+		}
+	}
+}

@@ -60,6 +60,7 @@ func (s *store) makePart(place encoding, content []byte) uint32 {
 
 // newPartNumber returns a number for a part that is about to be made.
 func (s *store) newPartNumber() uint32 {
+	s.descents.forget()
 	t := &s.parts
 	part := t.free
 	if part != 0 {
@@ -176,6 +177,7 @@ func (s *store) sharePart(part uint32) uint32 {
 
 // freePart frees a part alone.
 func (s *store) freePart(part uint32) {
+	s.descents.forget()
 	s.leaveBlock(part)
 	*s.parts.references.at(int(part)) = reference(s.parts.free)
 	s.parts.free = part

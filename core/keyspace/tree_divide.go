@@ -10,9 +10,12 @@ import (
 func (t *tree) divide(children []child, c child, r *run, added edge) []child {
 	s := t.store
 	if len(r.data) > s.leafBytes {
+		taken := len(s.halvesScratch)
 		if left, right, key, ok := t.halves(r, added); ok {
 			children = t.divide(children, c, &left, added)
-			return t.divide(children, child{key: key}, &right, added)
+			children = t.divide(children, child{key: key}, &right, added)
+			s.halvesScratch = s.halvesScratch[:taken]
+			return children
 		}
 	}
 	c.count = uint32(r.count())
@@ -22,6 +25,19 @@ func (t *tree) divide(children []child, c child, r *run, added edge) []child {
 		s.writePart(c.part, r.data)
 	}
 	return append(children, c)
+}
+
+// maxHalvesBytes bounds the memory that is kept for halves. It is enough for a leaf that one row has made too long.
+const maxHalvesBytes = 2 * maxPartBytes
+
+// roomForHalf returns an empty slice with room for so many bytes, until divide has written them: a collection that grows would leave as much garbage as it has data.
+func (s *store) roomForHalf(size int) []byte {
+	from := len(s.halvesScratch)
+	if from+size > maxHalvesBytes {
+		return make([]byte, 0, size)
+	}
+	s.halvesScratch = slices.Grow(s.halvesScratch, size)[:from+size]
+	return s.halvesScratch[from : from : from+size]
 }
 
 // halves divides the rows of a run, and returns the key of the second half. It reports false if that cannot be.
@@ -34,7 +50,7 @@ func (t *tree) halves(r *run, added edge) (left, right run, key uint64, ok bool)
 	}
 	at, number := r.middle(t.store.leafBytes, added)
 	right = run{store: r.store, kind: r.kind}
-	right.data = make([]byte, 0, headBytes+len(r.data)-at)
+	right.data = r.store.roomForHalf(headBytes + len(r.data) - at)
 	right.clear()
 	right.data = append(right.data, r.data[at:]...)
 	right.setHead(r.head() - uint16(number))
@@ -92,8 +108,8 @@ func (r *run) halvesByHash() (left, right run, key uint64, ok bool) {
 		hashes = append(hashes, r.store.hashCell(&element)>>cursorShift<<cursorShift)
 		at = w.next
 	}
-	sorted := append(hashes, hashes...)[len(hashes):]
-	r.store.hashes = hashes
+	r.store.hashes = append(hashes, hashes...)
+	sorted := r.store.hashes[len(hashes):]
 	slices.Sort(sorted)
 	median := len(sorted) / 2
 	for median < len(sorted) && sorted[median] == sorted[0] {
@@ -109,7 +125,7 @@ func (r *run) halvesByHash() (left, right run, key uint64, ok bool) {
 
 // part returns the rows of a grouped run whose hashes are taken.
 func (r *run) part(hashes []uint64, take func(hash uint64) bool) run {
-	taken := run{store: r.store, kind: r.kind, data: make([]byte, groupedBytes, len(r.data))}
+	taken := run{store: r.store, kind: r.kind, data: r.store.roomForHalf(len(r.data))[:groupedBytes]}
 	at, number, count := r.start(), 0, 0
 	for group := range groups {
 		for at < r.end(group) {

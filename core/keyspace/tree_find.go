@@ -15,6 +15,9 @@ func (p *path) take(part uint32, node []byte, index int) uint32 {
 
 // toHash returns the path to the leaf where a hash belongs.
 func (t *tree) toHash(hash uint64) (p path) {
+	if known := t.store.descents.known(t.top, hash); known != nil {
+		return *known
+	}
 	part := t.top
 	for {
 		node, inner := t.store.part(part)
@@ -22,16 +25,19 @@ func (t *tree) toHash(hash uint64) (p path) {
 			p.leaf = part
 			return p
 		}
-		// Hashes leave nothing to predict, so there is no branch but for the end.
-		low := 0
-		for left := len(node) / childBytes; left > 1; {
-			half := left / 2
-			_, before := bits.Sub64(hash, keyAt(node, low+half), 0)
-			low += half & (int(before) - 1) // all of it, or nothing if the hash comes before that child
-			left -= half
-		}
-		part = p.take(part, node, low)
+		part = p.take(part, node, childOfHash(node, hash))
 	}
+}
+
+// childOfHash returns the index of the child of an inner node below which a hash belongs. Hashes leave nothing to predict, so there is no branch but for the end.
+func childOfHash(node []byte, hash uint64) (low int) {
+	for left := len(node) / childBytes; left > 1; {
+		half := left / 2
+		_, before := bits.Sub64(hash, keyAt(node, low+half), 0)
+		low += half & (int(before) - 1) // all of it, or nothing if the hash comes before that child
+		left -= half
+	}
+	return low
 }
 
 // toRow returns the path to the leaf that has the row with a number, and the number of the row there. If there are only so many rows, it is

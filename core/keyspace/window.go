@@ -13,6 +13,7 @@ const windowKeys = 64
 //	Prefetch    its bucket is on its way: the directory tells where it is, or, as long as keys are few, its table, which is near then
 //	            the bucket is near; its entry is on its way, by its tag
 //	            the same with the next bucket, for those that are not in their homes
+//	            down the trees of large collections (descents)
 //	commands    in order; all is near
 //	EndWindow
 //
@@ -24,6 +25,8 @@ const windowKeys = 64
 type window struct {
 	keys  [windowKeys]expectedKey
 	count int
+	// elements are the fields and members that will be looked for in some of the keys.
+	elements []expectedElement
 	// displaced are the numbers of the keys that are not in their homes, as it seems.
 	displaced      [windowKeys]uint8
 	displacedCount int
@@ -83,6 +86,9 @@ func (s *Space) Prefetch() {
 		k := &keys[i]
 		k.candidates = k.home.match(tagOf(k.hash))
 		s.fetchEntries(keys[i : i+1])
+	}
+	if len(w.elements) > 0 {
+		s.fetchElements()
 	}
 }
 
@@ -163,6 +169,8 @@ func (w *window) tablesChange() { w.moved, w.foundKey = true, 0 }
 func (s *Space) EndWindow() {
 	w := &s.window
 	clear(w.keys[:w.count])
+	clear(w.elements)
+	w.elements = w.elements[:0]
 	w.count, w.displacedCount, w.next, w.moved, w.foundKey = 0, 0, 0, false, 0
 }
 
