@@ -173,6 +173,26 @@ func TestHotCommandsAllocateNothing(t *testing.T) {
 	}
 }
 
+// A node that is filled with small collections has no garbage beside them.
+func TestSmallCollectionsAreMadeWithoutGarbage(t *testing.T) {
+	n := newTestNode()
+	n.run("SET {k}other v") // so that the slot keeps its table
+	deletion := [][]byte{[]byte("DEL"), []byte("k")}
+	for _, name := range []string{"HSET", "SADD", "ZADD", "RPUSH"} {
+		args := [][]byte{[]byte(name), []byte("k")}
+		for word := range strings.FieldsSeq("1.5 a 2 b 3 c 4 d 5 e 6 f 7 g 8 h") {
+			args = append(args, []byte(word))
+		}
+		if allocations := testing.AllocsPerRun(50, func() {
+			n.log = n.log[:0]
+			n.do(args...)
+			n.do(deletion...)
+		}); allocations != 0 {
+			t.Errorf("%s: %v allocations", name, allocations)
+		}
+	}
+}
+
 func TestAppendHasALimit(t *testing.T) {
 	n := newTestNode()
 	n.context.MaxStringLength = 10

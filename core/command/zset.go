@@ -193,13 +193,14 @@ func (c *Context) addScored(o scoreOptions) {
 		c.fail(err)
 		return
 	}
-	scores := make([]keyspace.Score, len(pairs)/2)
-	for i := range scores {
-		var ok bool
-		if scores[i], ok = parseScore(pairs[2*i]); !ok {
+	scores := make([]keyspace.Score, 0, fewMembers) // on the stack, unless there are more
+	for i := 0; i < len(pairs); i += 2 {
+		score, ok := parseScore(pairs[i])
+		if !ok {
 			c.fail(errNotFloat)
 			return
 		}
+		scores = append(scores, score)
 	}
 	set, _, ok := c.findCollection(c.Args[1], keyspace.SortedSet)
 	if !ok {
@@ -222,7 +223,7 @@ const fewMembers = 16
 // setScores gives members scores as far as the options let it, and returns how many are new, and how many had other scores.
 func (c *Context) setScores(set keyspace.Value, o scoreOptions, pairs [][]byte, scores []keyspace.Score) (added, changed int) {
 	key := c.Args[1]
-	members, taken := make([][]byte, 0, len(scores)), scores[:0]
+	members, taken := make([][]byte, 0, fewMembers), scores[:0]
 	// What is yet to be applied counts for a member that comes again. A few are looked through.
 	var pending map[string]keyspace.Score
 	if len(scores) > fewMembers {

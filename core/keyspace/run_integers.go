@@ -58,6 +58,9 @@ func (r *run) insertInteger(at int, c *cell, code uint8) {
 
 // recode writes all integers with a code, or each with its own if that is 0.
 func (r *run) recode(code uint8) {
+	if r.count() == 0 { // as in each new set of texts, which keeps its memory so
+		return
+	}
 	recoded := make([]byte, headBytes, 2*len(r.data))
 	copy(recoded, r.data)
 	for at := headBytes; at < len(r.data); {
