@@ -10,6 +10,7 @@
 //	         ▼                    ▼                    └────▲─────┘  └────▲─────┘
 //	       UDP socket           TCP connection              │             │
 //
+// The caller writes to a stream itself while nothing is queued there.
 // No call of the bus waits for the network: what cannot be sent at once is queued, and what the queue has no room for is
 // dropped (a datagram) or ends its stream, so that a slow peer costs a bounded amount of memory. A stream's
 // reader also dials, decides how the stream ended, and makes the last call of its Receiver.

@@ -35,6 +35,8 @@ type stream struct {
 	// Invariant: len(queue) + sending <= Options.SendQueue.
 	queue   []byte
 	sending int
+	// idle is the connection while the writer waits for bytes, so that others may write to it, else nil.
+	idle syscall.RawConn
 	// closing is set by CloseStream: what is queued is still sent, what arrives is dropped.
 	closing bool
 	// aborted is set when the stream is to end at once, for the given reason.
@@ -127,7 +129,7 @@ func (b *Bus) SendStream(id transport.StreamID, data []byte) {
 	s.abort(transport.ErrTooSlow)
 }
 
-// enqueue queues bytes to be sent. It reports true if there is no room for them.
+// enqueue sends bytes, or queues what the connection does not take at once. It reports true if there is no room for them.
 func (s *stream) enqueue(data []byte) (full bool) {
 	s.mutex.Lock()
 	defer s.mutex.Unlock()
@@ -136,6 +138,11 @@ func (s *stream) enqueue(data []byte) (full bool) {
 	}
 	if len(data) > s.bus.options.SendQueue-len(s.queue)-s.sending {
 		return true
+	}
+	if s.idle != nil && len(s.queue) == 0 { // to wake the writer takes longer than to write
+		if data = data[writeAtOnce(s.idle, data):]; len(data) == 0 {
+			return false
+		}
 	}
 	if s.queue == nil {
 		s.queue = s.bus.queues.get()
@@ -325,9 +332,10 @@ func (s *stream) next() (data []byte, ok bool) {
 	defer s.mutex.Unlock()
 	s.sending = 0
 	for len(s.queue) == 0 && !s.closing && !s.aborted {
+		s.idle, _ = s.connection.SyscallConn() // without it all goes by the queue
 		s.changed.Wait()
 	}
-	data, s.queue = s.queue, nil
+	data, s.queue, s.idle = s.queue, nil, nil
 	s.sending = len(data)
 	return data, !s.aborted
 }

@@ -1,10 +1,15 @@
 package udp
 
 import (
+	"bytes"
+	"io"
+	"math/rand/v2"
+	"net"
 	"net/netip"
 	"runtime"
 	"sync"
 	"testing"
+	"time"
 
 	"github.com/ember-cluster/ember/transport"
 )
@@ -44,6 +49,38 @@ func TestQueueIsBoundedWhileItIsSent(t *testing.T) {
 	}
 	if data, _ := s.next(); len(data) != 4 || s.enqueue(make([]byte, 6)) {
 		t.Error("bytes that were sent count")
+	}
+}
+
+// The caller writes what an idle connection takes, and the stream's writer the rest, and what comes meanwhile.
+func TestBytesKeepTheirOrderWhoeverWritesThem(t *testing.T) {
+	peer, err := net.ListenTCP("tcp", &net.TCPAddr{IP: net.IPv4(127, 0, 0, 1)})
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer peer.Close()
+	sent := make([]byte, 16<<20) // more than a socket takes
+	bus, err := Listen(netip.MustParseAddrPort("127.0.0.1:0"), deaf{}, Options{SendQueue: 2 * len(sent)})
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer bus.Close()
+	id := bus.OpenStream(unmap(peer.Addr().(*net.TCPAddr).AddrPort()))
+	connection, err := peer.Accept()
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer connection.Close()
+	_ = connection.SetDeadline(time.Now().Add(time.Minute))
+	source, got := rand.NewChaCha8([32]byte{}), make([]byte, len(sent))
+	for round := range 4 {
+		_, _ = source.Read(sent)
+		for _, piece := range [][]byte{sent[:10], sent[10 : len(sent)-10], sent[len(sent)-10:]} {
+			bus.SendStream(id, piece)
+		}
+		if _, err := io.ReadFull(connection, got); err != nil || !bytes.Equal(got, sent) {
+			t.Fatalf("round %d: other bytes have arrived, or %v", round, err)
+		}
 	}
 }
 
