@@ -60,8 +60,9 @@ type replicating struct {
 	// parted counts the messages that went in parts, and letter is memory for one that goes in a frame.
 	parted uint64
 	letter []byte
-	// pageEffects is memory for those of a page of a copy.
+	// pageEffects is memory for those of a page of a copy, entryWindow for those of an entry.
 	pageEffects []keyspace.Effect
+	entryWindow shard.Window
 }
 
 // copiesHost is the node as package replication sees it.

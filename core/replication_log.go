@@ -105,7 +105,7 @@ func (n *Node) applyPage(page []byte) {
 }
 
 func (n *Node) applyEntry(effects []byte) {
-	if _, err := shard.EachEffect(effects, n.follow); err != nil {
+	if _, err := n.entryWindow.Apply(n.space, effects, n.follow); err != nil {
 		panic("core: another member of the shard has sent effects that are none: " + err.Error())
 	}
 }

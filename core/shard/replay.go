@@ -40,8 +40,7 @@ type Replay struct {
 	begun, ended uint64
 	// size is how many bytes of records have been read since ended, start how many that were when begun was read, and base when that round had ended.
 	size, start, base int64
-	// effects are those that are applied together.
-	effects [effectsAtOnce]keyspace.Effect
+	window            Window
 }
 
 // replayState says what the data are at some place of the log.
@@ -55,9 +54,6 @@ const (
 	// copying data are those of the keys that the round has come to, and of others perhaps a part.
 	copying
 )
-
-// effectsAtOnce is how many effects are decoded before they are applied, so that what they lead to is brought near together.
-const effectsAtOnce = 32
 
 // NewReplay returns a replay into an empty space.
 func NewReplay(space *keyspace.Space) *Replay {
@@ -168,25 +164,7 @@ func (r *Replay) takeEffects(record *Record) error {
 
 // apply applies the effects of a body, and returns how many there are.
 func (r *Replay) apply(body []byte) (count uint64, err error) {
-	for len(body) > 0 {
-		together := r.effects[:0]
-		for len(body) > 0 && len(together) < effectsAtOnce {
-			e, size, err := keyspace.DecodeEffect(body)
-			if err != nil {
-				return count, err
-			}
-			r.space.Expect(e.Slot, e.Key)
-			together = append(together, e)
-			body = body[size:]
-		}
-		r.space.Prefetch()
-		for i := range together {
-			r.space.ApplyLent(&together[i])
-		}
-		r.space.EndWindow()
-		count += uint64(len(together))
-	}
-	return count, nil
+	return r.window.Apply(r.space, body, r.space.ApplyLent)
 }
 
 func (r *Replay) beginRound(record *Record) error {
