@@ -166,10 +166,9 @@ func (m *Machine) decodeEffects(body []byte, expected func(*keyspace.Effect) boo
 		if err != nil {
 			return effects, err
 		}
-		if !expected(&effect) {
+		if effects = append(effects, effect); !expected(&effects[len(effects)-1]) { // asked where it lies, or each would be allocated
 			return effects, &wire.Error{Kind: wire.Malformed}
 		}
-		effects = append(effects, effect)
 		body = body[size:]
 	}
 	m.decoded = effects
