@@ -21,6 +21,8 @@ const (
 	moveRate        figure = "keys/s"
 	longestWait     figure = "longest wait ms"
 	longestElse     figure = "longest wait ms, nothing moves"
+	longestTrip     figure = "longest round trip ms"
+	freezeTime      figure = "freeze of a move ms"
 	copyRate        figure = "MB/s"
 	errorReplies    figure = "error replies"
 )

@@ -108,7 +108,7 @@ func inTurns[T any](pairs []*server.Pair, repeats int, take func(p *server.Pair)
 
 // disturbance is what clients see while something happens, beside what they see while nothing does.
 type disturbance struct {
-	rate, p99, longest, longestElse, errors float64
+	rate, p99, longest, longestElse, longestTrip, errors float64
 }
 
 // disturb runs a load on a server's cluster while nothing else happens, and one while something does.
@@ -120,7 +120,7 @@ func (b *bench) disturb(ctx context.Context, s *server.Server, clients load.Clus
 	busy, err := clients.Run(ctx, s.Port, event)
 	return disturbance{
 		rate: ratio(busy.Rate, quiet.Rate), p99: ratio(float64(busy.P99), float64(quiet.P99)), longest: milliseconds(busy.Longest),
-		longestElse: milliseconds(quiet.Longest), errors: float64(busy.Errors),
+		longestElse: milliseconds(quiet.Longest), longestTrip: milliseconds(busy.LongestTrip), errors: float64(busy.Errors),
 	}, err
 }
 
@@ -160,6 +160,7 @@ func disturbanceRows(test string, samples [][]disturbance) []row {
 		newRow(test, p99Share, pick(samples, func(d disturbance) float64 { return d.p99 })),
 		newRow(test, longestWait, pick(samples, func(d disturbance) float64 { return d.longest })),
 		newRow(test, longestElse, pick(samples, func(d disturbance) float64 { return d.longestElse })),
+		newRow(test, longestTrip, pick(samples, func(d disturbance) float64 { return d.longestTrip })),
 		newRow(test, errorReplies, pick(samples, func(d disturbance) float64 { return d.errors })),
 	}
 }
@@ -167,6 +168,7 @@ func disturbanceRows(test string, samples [][]disturbance) []row {
 // movingUnderLoad moves slots while clients use all keys.
 func (b *bench) movingUnderLoad(ctx context.Context, pairs []*server.Pair) ([]row, error) {
 	fmt.Fprintln(b.log, testMoveLoaded)
+	began := time.Now()
 	samples, err := inTurns(pairs, b.repeats, func(p *server.Pair) ([]disturbance, error) {
 		clients, err := b.halfLoad(ctx, p.Nodes[0])
 		if err != nil {
@@ -174,7 +176,24 @@ func (b *bench) movingUnderLoad(ctx context.Context, pairs []*server.Pair) ([]ro
 		}
 		return b.disturbByMoves(ctx, p, clients, movedSlots)
 	})
-	return disturbanceRows(testMoveLoaded, samples), err
+	if err != nil {
+		return nil, err
+	}
+	freezes, err := inTurns(pairs, 1, func(p *server.Pair) ([]float64, error) { return freezesOf(ctx, p, began) })
+	return append(disturbanceRows(testMoveLoaded, samples), newRow(testMoveLoaded, freezeTime, freezes)), err
+}
+
+// freezesOf returns for how long the slots of each move since some time were frozen. Only embers move slots so.
+func freezesOf(ctx context.Context, p *server.Pair, since time.Time) ([]float64, error) {
+	if p.Nodes[0].Kind != server.Ember {
+		return nil, nil
+	}
+	forth, err := p.Nodes[0].Freezes(ctx, since)
+	if err != nil {
+		return nil, err
+	}
+	back, err := p.Nodes[1].Freezes(ctx, since)
+	return append(forth, back...), err
 }
 
 // movingLargeValue moves the slot of a large value while clients use other keys.

@@ -15,6 +15,7 @@ const (
 	testCopy        = "copy for a new replica"
 	testCopyLoaded  = "SET and GET while a replica copies"
 	testReplacement = "kill -9 of a primary until writes"
+	testHasty       = "the same, cluster-node-timeout 1000"
 )
 
 // replication measures what a replica costs, and what it is good for.
@@ -54,11 +55,18 @@ func (b *bench) replication(ctx context.Context) ([]row, error) {
 	}
 	rows = append(append(rows, newRow(testCopy, copyRate, speeds)), disturbanceRows(testCopyLoaded, disturbances)...)
 	server.StopAll(primaries)
-	replacements, err := b.replacements(ctx)
-	if err != nil {
-		return nil, err
+	for _, t := range []struct {
+		test    string
+		timeout time.Duration
+	}{{testReplacement, 0}, {testHasty, time.Second}} { // as long as an ember's lease: both bear the same silence then
+		fmt.Fprintln(b.log, t.test)
+		replacements, err := b.replacements(ctx, t.timeout)
+		if err != nil {
+			return nil, err
+		}
+		rows = append(rows, newRow(t.test, startTime, replacements))
 	}
-	return append(rows, newRow(testReplacement, startTime, replacements)), nil
+	return rows, nil
 }
 
 // keySize is how many bytes a key of server.Strings has.
@@ -88,13 +96,16 @@ func (b *bench) copyLoaded(ctx context.Context, shard *server.Shard) (disturbanc
 	})
 }
 
-// replacements kills primaries, each of a new cluster. It returns the seconds until writes were answered again, by kind of server.
-func (b *bench) replacements(ctx context.Context) ([][]float64, error) {
-	fmt.Fprintln(b.log, testReplacement)
+// replacements kills primaries, each of a new cluster with a node timeout, or its default for 0. It returns the seconds until writes were answered again, by kind
+// of server.
+func (b *bench) replacements(ctx context.Context, timeout time.Duration) ([][]float64, error) {
 	samples := make([][]float64, len(b.servers))
 	for range b.repeats {
 		for i, kind := range b.servers {
 			shard, err := b.fleet.StartElectorate(ctx, kind)
+			if err == nil && timeout > 0 {
+				err = shard.SetNodeTimeout(ctx, timeout)
+			}
 			if err != nil {
 				return nil, err
 			}

@@ -31,6 +31,8 @@ type ClusterSample struct {
 	Rate float64
 	// P99 and Longest are of the time from when a request was due to its last reply, redirects included.
 	P99, Longest time.Duration
+	// LongestTrip counts from when a request was sent instead. A server that stands still shows in both, clients that fall behind their rate in Longest alone.
+	LongestTrip time.Duration
 	// Errors counts the replies that are errors other than redirects.
 	Errors int
 }
@@ -70,6 +72,7 @@ func (l Cluster) Run(ctx context.Context, port int, during func(context.Context)
 	var latencies []time.Duration
 	for _, c := range clients {
 		latencies, sample.Errors = append(latencies, c.latencies...), sample.Errors+c.errors
+		sample.LongestTrip = max(sample.LongestTrip, c.longestTrip)
 	}
 	slices.Sort(latencies)
 	sample.Rate, sample.P99, sample.Longest = float64(len(latencies))/took.Seconds(), percentile(latencies, 99), percentile(latencies, 100)
@@ -79,12 +82,13 @@ func (l Cluster) Run(ctx context.Context, port int, during func(context.Context)
 // clusterClient is one of the clients.
 type clusterClient struct {
 	Cluster
-	first     string
-	owners    *[slots.Count]atomic.Pointer[string]
-	links     map[string]*link
-	source    *rand.Rand
-	latencies []time.Duration
-	errors    int
+	first       string
+	owners      *[slots.Count]atomic.Pointer[string]
+	links       map[string]*link
+	source      *rand.Rand
+	latencies   []time.Duration
+	longestTrip time.Duration
+	errors      int
 }
 
 func (c *clusterClient) close() {
@@ -115,11 +119,12 @@ func (c *clusterClient) run(ctx context.Context, began time.Time, ending chan st
 		if number%2 == 0 {
 			command = [][]byte{[]byte("SET"), key, value}
 		}
+		sent := time.Now()
 		if err := c.do(slots.Of(key), resp.AppendCommand(nil, command...)); err != nil {
 			return err
 		}
 		if due.After(began) {
-			c.latencies = append(c.latencies, time.Since(due))
+			c.latencies, c.longestTrip = append(c.latencies, time.Since(due)), max(c.longestTrip, time.Since(sent))
 		}
 	}
 }

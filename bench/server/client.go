@@ -59,25 +59,31 @@ func (c *client) flush() error {
 
 // receive returns the next reply as text; a reply that is an error is one.
 func (c *client) receive() (string, error) {
+	value, err := c.receiveValue()
+	if value.Kind == resp.KindInteger {
+		return strconv.FormatInt(value.Int, 10), nil
+	}
+	return string(value.Str), err
+}
+
+// receiveValue lends the next reply.
+func (c *client) receiveValue() (resp.Value, error) {
 	for {
 		value, size, err := resp.ReadValue(c.received[c.taken:], resp.ReplyLimits{})
 		switch {
 		case err != nil:
-			return "", err
+			return resp.Value{}, err
 		case size == 0:
 			if err := c.read(); err != nil {
-				return "", err
+				return resp.Value{}, err
 			}
 			continue
 		}
 		c.taken += size
 		if value.IsError() {
-			return "", fmt.Errorf("the server says: %s", value.Str)
+			return resp.Value{}, fmt.Errorf("the server says: %s", value.Str)
 		}
-		if value.Kind == resp.KindInteger {
-			return strconv.FormatInt(value.Int, 10), nil
-		}
-		return string(value.Str), nil
+		return value, nil
 	}
 }
 

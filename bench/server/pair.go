@@ -5,9 +5,12 @@ import (
 	"errors"
 	"fmt"
 	"os/exec"
+	"slices"
 	"strconv"
 	"strings"
 	"time"
+
+	"github.com/ember-cluster/ember/core/resp"
 )
 
 // Pair is a cluster of two nodes, between which slots move. Its first node begins with all of them.
@@ -121,6 +124,30 @@ func (p *Pair) MoveAtOnce(ctx context.Context, from, first, last int) (time.Dura
 		return failure != nil || covers(slotsOf(nodes, p.ids[1-from]), first, last) && p.agree(ctx)
 	})
 	return time.Since(began), errors.Join(failure, err)
+}
+
+// Freezes returns for how many whole milliseconds commands on the slots had to wait, of each move from an ember that has begun since some time.
+func (s *Server) Freezes(ctx context.Context, since time.Time) (freezes []float64, err error) {
+	c, err := dial(ctx, s.Port)
+	if err != nil {
+		return nil, err
+	}
+	defer c.close()
+	c.add("CLUSTER", "MIGRATION", "STATUS", "ALL")
+	if err := c.flush(); err != nil {
+		return nil, err
+	}
+	moves, err := c.receiveValue()
+	for _, move := range moves.Array {
+		fields := map[string]resp.Value{}
+		for pair := range slices.Chunk(move.Array, 2) {
+			fields[string(pair[0].Str)] = pair[1]
+		}
+		if string(fields["operation"].Str) == "migrate" && fields["create_time"].Int >= since.UnixMilli() {
+			freezes = append(freezes, float64(fields["write_pause_ms"].Int))
+		}
+	}
+	return freezes, err
 }
 
 // covers reports whether one of some ranges has all slots of another one.

@@ -150,6 +150,16 @@ func (s *Shard) Copy(ctx context.Context) (time.Duration, error) {
 	return time.Since(began), err
 }
 
+// SetNodeTimeout gives all nodes another cluster-node-timeout.
+func (s *Shard) SetNodeTimeout(ctx context.Context, timeout time.Duration) error {
+	for _, node := range append(s.voters, s.Primary, s.Replica) {
+		if _, err := node.Call(ctx, "CONFIG", "SET", "cluster-node-timeout", strconv.FormatInt(timeout.Milliseconds(), 10)); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
 // Replace kills the primary, and returns how long it took until its replica took a write.
 func (s *Shard) Replace(ctx context.Context) (time.Duration, error) {
 	began := time.Now()
