@@ -5,6 +5,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/ember-cluster/ember/core/command"
 	"github.com/ember-cluster/ember/core/membership"
 	"github.com/ember-cluster/ember/core/slots"
 	"github.com/ember-cluster/ember/core/topology"
@@ -58,18 +59,27 @@ func (n *Node) endLater(mark topology.Mark) {
 	}
 }
 
-// refreshEnding follows a change of the configuration: a mark that has gone needs no end.
+// errDeposed is the answer to who waits for the end of a slot's way at a node that has lost its shard's lead. It may have proposed that end before.
+const errDeposed command.Error = "ERR Another node has taken over the shard that imports the slot: the outcome is unknown"
+
+// refreshEnding follows a change of the configuration: a mark that has gone needs no end, and a node that is no primary any more makes none.
 func (n *Node) refreshEnding() {
-	var told []membership.Outcome
+	var over []markEnd
 	n.ends = slices.DeleteFunc(n.ends, func(end markEnd) bool {
-		over := !n.hasMark(end.Mark)
-		if over {
-			told = append(told, end.waiting...)
+		has := n.hasMark(end.Mark)
+		if !has {
+			over = append(over, end)
 		}
-		return over
+		return !has
 	})
-	for _, done := range told { // it has come about in another way
-		done(n.State().Version, nil)
+	for _, end := range over {
+		var err error // without one it has come about in another way
+		if mark, _ := n.State().MarkOf(end.Slot); mark == end.Mark {
+			err = errDeposed
+		}
+		for _, done := range end.waiting {
+			done(n.State().Version, err)
+		}
 	}
 }
 
