@@ -314,3 +314,29 @@ func TestSlotsMoveBetweenReplicatedShards(t *testing.T) {
 		g.awaitReply(1, "INCR a", ":4")
 	})
 }
+
+// An attempt to move slots cannot be committed behind a failover of either side. The next one does not wait until the other side has been silent for long enough.
+func TestAMoveBeginsAnewBehindAFailover(t *testing.T) {
+	for name, ends := range map[string]struct{ from, to, driver int }{"source": {0, 2, 1}, "target": {2, 0, 2}} {
+		t.Run(name, func(t *testing.T) {
+			g := newReplicatedGroup(t, testOptions)
+			const move = "CLUSTER MIGRATESLOTS SLOTSRANGE 15000 16383 NODE "
+			g.expect(0, "SETRANGE a 999999 x", ":1000000\r\n")
+			if ends.from == 2 {
+				g.expect(0, move+nodeName(2), replyOK)
+				g.awaitReply(2, "STRLEN a", ":1000000")
+			}
+			g.expect(ends.from, "CONFIG SET cluster-slot-migration-max-bandwidth 100kb", replyOK)
+			g.awaitReply(ends.from, move+nodeName(ends.to), "OK")
+			g.expect(1, "CLUSTER FAILOVER", replyOK)
+			g.awaitReply(1, "ROLE", "master")
+			g.expect(ends.from, "CONFIG SET cluster-slot-migration-max-bandwidth 0", replyOK)
+			for range 100 {
+				g.advance(20 * time.Millisecond)
+			}
+			if state := g.stateOf(ends.driver); state != "success" {
+				t.Errorf("two seconds behind the failover the move is %s", state)
+			}
+		})
+	}
+}

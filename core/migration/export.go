@@ -94,6 +94,9 @@ func (m *Machine) followExports(records []topology.Migration) {
 		if e.record.Attempt != record.Attempt {
 			m.beginAttempt(e, record)
 		}
+		if e.phase != waiting && m.leaderOf(record.Target).ID != e.target {
+			m.restart(e, "Another node has taken over at the target")
+		}
 	}
 }
 
@@ -103,7 +106,7 @@ func (m *Machine) beginAttempt(e *export, record topology.Migration) {
 	target, _ := m.state.Shard(record.Target)
 	*e = export{job: e.job, record: record, target: target.Primary, ending: e.ending, proposing: e.proposing, flow: flow{heard: m.at.Now}, pace: step.Pace{Pause: pagePause}}
 	e.job.Retries = int64(record.Attempt - 1)
-	if record.SourceBoot != m.boot {
+	if source, _ := m.state.Shard(record.Source); record.SourceBoot != m.boot || record.SourceEpoch != source.Epoch { // an earlier start began it, or an earlier primary
 		e.again = true
 		return
 	}
