@@ -59,7 +59,10 @@ type Cluster struct {
 	losses
 	dataLosses
 	forfeits
+	// syncsEnd is when all syncs are over that have begun: one on a slow disk outlasts the fault.
+	syncsEnd     time.Duration
 	reigns       reigns
+	departures   []departure
 	acknowledged map[topology.ShardID]replication.Position // see checkCopies
 	eavesdropper eavesdropper
 	decisions    map[groupName]*decisions

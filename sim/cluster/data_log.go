@@ -267,7 +267,7 @@ func (d *driver) beginDataSync() {
 	}
 	d.data.syncing, d.data.wanted = true, false
 	d.host.After(0, tokenDataSyncBegins)
-	d.host.After(d.host.DiskLatency(), tokenDataSync)
+	d.host.After(d.syncTime(), tokenDataSync)
 }
 
 func (d *driver) dataSyncBegins() {

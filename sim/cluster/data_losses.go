@@ -8,7 +8,6 @@ import (
 
 	"github.com/ember-cluster/ember/core/keyspace"
 	"github.com/ember-cluster/ember/core/slots"
-	"github.com/ember-cluster/ember/core/topology"
 	"github.com/ember-cluster/ember/linearizability"
 	"github.com/ember-cluster/ember/sim"
 )
@@ -24,10 +23,14 @@ type dataLosses struct {
 	unseen [][]unseenLoss
 	// doubtful are commands that a crash has undone, if the slot stays: it is going to another node, with all that was there, written down or not.
 	doubtful []doubtfulDeed
+	// unasked are the slots without an owner that somebody was told to assign while it took the node for dead.
+	unasked []slots.Set
+	// voided are the keys that nodes had of such slots when they were assigned, until the new owner hears of that.
+	voided []string
 }
 
 func newDataLosses(nodes int) dataLosses {
-	return dataLosses{ledgers: make([]*ledger, nodes), secured: make([]uint64, nodes), unseen: make([][]unseenLoss, nodes)}
+	return dataLosses{ledgers: make([]*ledger, nodes), secured: make([]uint64, nodes), unseen: make([][]unseenLoss, nodes), unasked: make([]slots.Set, nodes)}
 }
 
 // promised notes that a sync has ended, with all up to a record. The word of a disk that may lie by then counts for nothing.
@@ -298,33 +301,6 @@ func (d *driver) mayServe(slot slots.Slot) bool {
 	owner, assigned := state.Owner(slot)
 	mark, marked := state.MarkOf(slot)
 	return !assigned || owner.ID == own.ID || marked && mark.Target == own.ID
-}
-
-// voidOthers tells the checker which keys go as the node gets slots that had no owner: those of members that have failed, which nobody could ask
-// whether they hold some. Any other member that holds keys has to object, so those that are missing then are missed.
-func (d *driver) voidOthers(before, state *topology.State) {
-	if before.AssignedSlots() == slots.Count {
-		return
-	}
-	own, _ := state.ShardOf(d.node.ID())
-	gained := state.SlotsOf(own.ID)
-	for _, shard := range before.Shards() {
-		gained = gained.Subtract(before.SlotsOf(shard.ID))
-	}
-	if gained.Empty() {
-		return
-	}
-	for i, other := range d.cluster.nodes {
-		if other == nil || other == d || d.node.Health(d.cluster.ids[i]) != topology.Failed {
-			continue
-		}
-		for _, key := range slices.Sorted(maps.Keys(other.holds())) {
-			slot := slots.Of([]byte(key))
-			if _, here := d.node.Space().Peek(slot, []byte(key)); !here && gained.Contains(slot) { // else that was a copy, as of a slot on its way
-				d.cluster.history.own(d.cluster.World.Now(), []string{"DEL", key})
-			}
-		}
-	}
 }
 
 // sinceEpoch returns when a wall clock that is right shows so many Unix milliseconds, in virtual time; 0 for 0.

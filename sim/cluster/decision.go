@@ -24,6 +24,8 @@ func (d *driver) Decided(change topology.Command, before, after *topology.State)
 		latest.state = after
 		d.cluster.followOwners(before, after)
 		d.cluster.decidedCopies(change, before)
+		d.cluster.decidedMove(change, before)
+		d.cluster.decidedWithout(before, after)
 		if added, ok := change.(topology.AddSlots); ok {
 			if err := d.cluster.checkAdded(added, after, d.host.Name()); err != nil {
 				d.cluster.World.Fail(sim.Violation, "added keys", err.Error())

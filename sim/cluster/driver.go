@@ -327,6 +327,9 @@ func (d *driver) step(event core.Event) {
 	}
 	d.noteStop()
 	d.dueKnown = false
+	if !d.cluster.Config.Unchecked && d.cluster.reconfigures() {
+		d.receive(event) // before it is executed
+	}
 	effects := d.node.Step(core.Clock{Now: d.host.Now(), Wall: d.host.Wall()}, event)
 	if !d.cluster.Config.Unchecked && carriesGossip(event) && d.heardMore() {
 		if err := d.cluster.checkIncarnations(d); err != nil {
@@ -497,7 +500,9 @@ func (d *driver) Executed(client core.ClientID, ordinal uint64) {
 		}
 	}
 	if o := d.received[client]; o != nil {
-		o.executes(d.node.State())
+		if o.executes(d.node.State()); o.executed == 1 {
+			d.noteUnasked(o.words)
+		}
 	}
 	if log := d.logOf(client); log != nil {
 		log.command(ordinal).executed = d.cluster.history.instant(d.cluster.World.Now())

@@ -30,7 +30,6 @@ func (d *driver) inspect(event core.Event, effects []core.Effect) {
 	if !c.reconfigures() {
 		return
 	}
-	d.receive(event)
 	for i := range effects {
 		if err := d.checkInForceByNow(&effects[i]); err != nil {
 			c.World.Fail(sim.Violation, "acknowledged change", err.Error())

@@ -36,8 +36,15 @@ func (d *driver) append(effect *core.Effect) {
 // beginSync begins a sync, of all that the present step appends too.
 func (d *driver) beginSync() {
 	d.syncing = true
-	d.host.After(d.host.DiskLatency(), tokenSync)
+	d.host.After(d.syncTime(), tokenSync)
 	d.host.After(0, tokenSyncBegins)
+}
+
+// syncTime draws how long a sync takes that begins now.
+func (d *driver) syncTime() time.Duration {
+	took := d.host.DiskLatency()
+	d.cluster.syncsEnd = max(d.cluster.syncsEnd, d.cluster.World.Now()+took)
+	return took
 }
 
 func (d *driver) syncBegins() {

@@ -316,7 +316,7 @@ func meets(args []string) bool {
 
 // refused reports whether an error is the last word about an order.
 func (c *Cluster) refused(_ *order, text string) bool {
-	for _, passing := range []string{"outcome is unknown", "about to join", "too many", "is at epoch", "Unknown node", "Unknown shard", "not every node has said"} {
+	for _, passing := range []string{"outcome is unknown", "about to join", "too many", "is at epoch", "Unknown node", "Unknown shard", "not every node has said", "LOADING Redis"} {
 		if strings.Contains(strings.ToLower(text), strings.ToLower(passing)) {
 			return false
 		}

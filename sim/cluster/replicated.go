@@ -65,7 +65,7 @@ func (c *Cluster) revocableModel() []linearizability.Operation {
 			continue
 		}
 		switch attempt := op.applied(); {
-		case attempt == nil || c.fate(attempt) == forgotten:
+		case attempt == nil || c.fate(attempt) == forgotten && !c.mayHaveLeft(attempt, op.slot):
 			o.Outcome, o.Return = linearizability.Failed, op.Call
 		case c.fate(attempt) == survived:
 			o.Outcome, o.Return = linearizability.Applied, attempt.command().executed

@@ -24,7 +24,7 @@ const silenceCounts = 21
 func (c *Cluster) rest() {
 	at := 0 // the index of the node that is asked: one that is restless is asked first the next time, since it most likely still is
 	var why unrest
-	from := c.World.Now()
+	from, synced := c.World.Now(), c.syncsEnd
 	limit := from + restTime
 	atRest := func() bool {
 		e := c.expect()
@@ -39,6 +39,10 @@ func (c *Cluster) rest() {
 		return true
 	}
 	calm := c.World.RunUntil(limit, atRest)
+	if !calm && synced > from {
+		limit = synced + restTime
+		calm = c.World.RunUntil(limit, atRest)
+	}
 	if !calm && c.crowded(c.expect()) != "" {
 		limit += silenceCounts * cmp.Or(c.Config.VoterReplacement, core.DefaultOptions().VoterReplacement)
 		calm = c.World.RunUntil(limit, atRest)

@@ -7,6 +7,7 @@ import (
 	"slices"
 
 	"github.com/ember-cluster/ember/core/replication"
+	"github.com/ember-cluster/ember/core/slots"
 	"github.com/ember-cluster/ember/core/topology"
 )
 
@@ -102,17 +103,55 @@ const (
 	forgotten
 )
 
-// fate returns what has become of an attempt's effect.
-func (c *Cluster) fate(a *Attempt) fate {
+// entry returns the one that has an attempt's effect. Its epoch is 0 if that is not known.
+func (a *Attempt) entry() loggedEntry {
 	if a.log.by == nil {
-		return 0
+		return loggedEntry{}
 	}
 	entries, effect := a.log.by.logged.entries, int(a.command().effect)
 	i, _ := slices.BinarySearchFunc(entries, effect+1, func(e loggedEntry, until int) int { return cmp.Compare(e.until, until) })
-	if i == len(entries) || entries[i].at.Epoch == 0 {
+	if i == len(entries) {
+		return loggedEntry{}
+	}
+	return entries[i]
+}
+
+// fate returns what has become of an attempt's effect in its shard.
+func (c *Cluster) fate(a *Attempt) fate {
+	entry := a.entry()
+	if entry.at.Epoch == 0 {
 		return 0
 	}
-	return c.reigns.fate(entries[i].shard, entries[i].at)
+	return c.reigns.fate(entry.shard, entry.at)
+}
+
+// departure is a move of slots from a shard during a reign. They go with all that the primary has executed, also with what its replicas never get.
+type departure struct {
+	reign
+	slots slots.Set
+}
+
+// decidedMove notes the slots that a decision has moved with their keys.
+func (c *Cluster) decidedMove(change topology.Command, before *topology.State) {
+	commit, ok := change.(topology.CommitMigration)
+	if !ok {
+		return
+	}
+	move, _ := before.MigrationNamed(commit.Name)
+	for _, r := range slices.Backward(c.reigns) {
+		if r.shard == move.Source {
+			c.departures = append(c.departures, departure{r, move.Slots})
+			return
+		}
+	}
+}
+
+// mayHaveLeft reports whether an attempt's effect on a slot may have gone to another shard, whatever its own has kept.
+func (c *Cluster) mayHaveLeft(a *Attempt, slot slots.Slot) bool {
+	entry := a.entry()
+	return slices.ContainsFunc(c.departures, func(d departure) bool {
+		return d.shard == entry.shard && d.epoch == entry.at.Epoch && d.slots.Contains(slot)
+	})
 }
 
 // checkAcknowledged checks that every write has survived that a client was told of.
