@@ -76,6 +76,9 @@ func (d *driver) copies(slot slots.Slot, key string) bool {
 
 // lostOnItsWay notes a key that goes from the source of its slot, since the target has taken it, if the target's keys were deleted meanwhile.
 func (d *driver) lostOnItsWay(slot slots.Slot, key string) {
+	if !d.has(slot, key) {
+		return // the copy of a collection that comes back begins with a deletion
+	}
 	if target, isSource := d.partner(slot); target != nil && !isSource && !target.has(slot, key) {
 		d.did(d.cluster.history.own(d.cluster.World.Now(), []string{"DEL", key}))
 	}

@@ -25,6 +25,8 @@ type handover struct {
 	by   *driver
 	at   time.Duration
 	keys map[string]keptKey
+	// wall is the time of day that the node went by.
+	wall int64
 }
 
 // keptKey is what must stay the same of a key: a hash of its value, and when it ends, in Unix milliseconds.
@@ -45,7 +47,7 @@ func (h *handovers) leave(d *driver, set slots.Set) {
 	}
 	h.vacated = h.vacated.Union(set)
 	for slot, ok := set.Next(0); ok; slot, ok = set.Next(slot + 1) {
-		h.left[slot] = handover{by: d, at: d.cluster.World.Now(), keys: keptKeys(d.node.Space(), slot)}
+		h.left[slot] = handover{by: d, at: d.cluster.World.Now(), keys: keptKeys(d.node.Space(), slot), wall: d.node.Wall()}
 	}
 }
 
@@ -73,7 +75,12 @@ func (h *handovers) arrive(d *driver, set slots.Set) error {
 		if was.by.index == d.index || d.began > was.at {
 			continue
 		}
-		if err := d.compareKeys(was.keys, keptKeys(d.node.Space(), slot)); err != nil {
+		are := keptKeys(d.node.Space(), slot)
+		maps.DeleteFunc(are, func(key string, is keptKey) bool { // it has expired in the Step that froze the slot, behind what was sent last
+			_, known := was.keys[key]
+			return !known && ended(is.end, was.wall+1)
+		})
+		if err := d.compareKeys(was.keys, are); err != nil {
 			return fmt.Errorf("slot %d comes from %s to %s, and %w", slot, was.by.host.Name(), d.host.Name(), err)
 		}
 	}

@@ -25,6 +25,8 @@ func TestKeysArriveAsTheyHaveLeft(t *testing.T) {
 		{"lost", `"{x}b" is lost`, []keyspace.Effect{set("{x}a", "1", 0)}},
 		{"another value", `"{x}a" has another value`, []keyspace.Effect{set("{x}a", "2", 0), set("{x}b", "2", later)}},
 		{"another end", `"{x}b", which was to end at 1125899906842624, ends at 1125899906842625`, []keyspace.Effect{set("{x}a", "1", 0), set("{x}b", "2", later+1)}},
+		{"expired at the source alone", "", []keyspace.Effect{set("{x}a", "1", 0), set("{x}b", "2", later), set("{x}c", "3", 1)}},
+		{"back, and yet to end", `"{x}c" was not there`, []keyspace.Effect{set("{x}a", "1", 0), set("{x}b", "2", later), set("{x}c", "3", later)}},
 		{"back again", `"{x}c" was not there`, []keyspace.Effect{set("{x}a", "1", 0), set("{x}b", "2", later), set("{x}c", "3", 0)}},
 	} {
 		config, plan := small(3)
