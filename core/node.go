@@ -341,6 +341,9 @@ func (n *Node) Serving() bool { return n.serving }
 
 // beginStep begins a step, and takes back what the last one has lent.
 func (n *Node) beginStep(at Clock) {
+	if n.cluster.Suspects() {
+		n.cluster.Woken(at.Now, max(n.NextDeadline(), n.at.Now))
+	}
 	n.at.Begin(at)
 	n.fanOut, n.cause = 0, 0
 	n.out.Begin()

@@ -313,6 +313,24 @@ func TestPausesInARowAreForgiven(t *testing.T) {
 	}
 }
 
+// A pause that ends when a suspicion does makes the machine miss no deadline of its own.
+func TestPausesOfTheNodeAreForgiven(t *testing.T) {
+	for late, want := range map[time.Duration]Health{0: Dead, 4 * time.Second: Suspect} {
+		d := drive(t, 3, DefaultConfig())
+		d.hear(1, "gossip incarnation=0 suspect(c,0,by b)")
+		for d.NextDeadline() < d.suspicions.next() {
+			d.Advance(d.NextDeadline())
+			d.Take()
+		}
+		end := d.suspicions.next()
+		d.Woken(end, end-late)
+		d.Advance(end)
+		if got := d.Health(nodeID(2)); got != want {
+			t.Errorf("%v late: c is %v, want %v", late, got, want)
+		}
+	}
+}
+
 // A node that is always late still declares the dead dead.
 func TestForgivenessEnds(t *testing.T) {
 	d := drive(t, 3, DefaultConfig())

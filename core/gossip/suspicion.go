@@ -134,9 +134,7 @@ func (m *Machine) expireSuspicions(deadline time.Duration) {
 	}
 	switch late := m.config.ForgivePauses && m.now-deadline > m.config.ProbeTimeout; {
 	case late && p.pardons < maxPardons:
-		m.marks.Hit(marks.PauseForgiven)
-		p.pardons++
-		p.forgiven = m.now + m.config.ProbeTimeout
+		m.forgive()
 		return
 	default:
 		p.pardons = 0
@@ -145,6 +143,26 @@ func (m *Machine) expireSuspicions(deadline time.Duration) {
 		m.marks.Hit(marks.SuspicionExpired)
 		s := m.suspicions.all[m.suspicions.heap[0]].slot
 		m.adopt(claim{slot: s, health: Dead, incarnation: m.members.slots[s].incarnation, by: self}, false)
+	}
+}
+
+// forgive lets no suspicion end for a short while.
+func (m *Machine) forgive() {
+	m.marks.Hit(marks.PauseForgiven)
+	m.suspicions.pardons++
+	m.suspicions.forgiven = m.now + m.config.ProbeTimeout
+}
+
+// Suspects reports whether anybody is suspected.
+func (m *Machine) Suspects() bool { return len(m.suspicions.heap) > 0 }
+
+// Woken tells when the node around the machine wanted to go on. The machine's own deadlines may be seconds apart, so that it would not notice a pause
+// between two of them.
+func (m *Machine) Woken(now, wanted time.Duration) {
+	timeout := m.config.ProbeTimeout
+	if m.config.ForgivePauses && now-wanted > timeout && now-m.NextDeadline() <= timeout && m.suspicions.pardons < maxPardons {
+		m.enter(now)
+		m.forgive()
 	}
 }
 

@@ -118,6 +118,12 @@ func (n *Node) Leave() {
 	}
 }
 
+// Suspects reports whether failure detection suspects anybody.
+func (n *Node) Suspects() bool { return n.gossip != nil && n.gossip.Suspects() }
+
+// Woken tells it, while it does, when the node wanted the Step that is about to begin: see gossip.Machine.Woken.
+func (n *Node) Woken(now, wanted time.Duration) { n.gossip.Woken(now, wanted) }
+
 // gossipConfig is how failure detection is to go on.
 func (n *Node) gossipConfig() gossip.Config {
 	config := n.options.Gossip.Scaled(n.settings.NodeTimeout, settings.DefaultNodeTimeout)
