@@ -125,22 +125,34 @@ func (c *Cluster) fate(a *Attempt) fate {
 	return c.reigns.fate(entry.shard, entry.at)
 }
 
-// departure is a move of slots from a shard during a reign. They go with all that the primary has executed, also with what its replicas never get.
-type departure struct {
-	reign
-	slots slots.Set
+// departures are the slots whose keys may have gone from a shard to another one, by the reign in which they did. They go as the primary has them, also with writes
+// that its replicas never get.
+type departures map[reignName]slots.Set
+
+type reignName struct {
+	shard topology.ShardID
+	epoch uint64
 }
 
-// decidedMove notes the slots that a decision has moved with their keys.
+// decidedMove notes the slots that a decision has moved with their keys, and those whose keys could go either way until then.
 func (c *Cluster) decidedMove(change topology.Command, before *topology.State) {
-	commit, ok := change.(topology.CommitMigration)
-	if !ok {
-		return
+	if commit, ok := change.(topology.CommitMigration); ok {
+		move, _ := before.MigrationNamed(commit.Name)
+		c.depart(move.Source, move.Slots)
 	}
-	move, _ := before.MigrationNamed(commit.Name)
+	for _, mark := range before.Marks() {
+		var slot slots.Set
+		slot.Add(mark.Slot)
+		c.depart(mark.Source, slot)
+		c.depart(mark.Target, slot)
+	}
+}
+
+// depart notes slots for the newest reign of a shard.
+func (c *Cluster) depart(shard topology.ShardID, gone slots.Set) {
 	for _, r := range slices.Backward(c.reigns) {
-		if r.shard == move.Source {
-			c.departures = append(c.departures, departure{r, move.Slots})
+		if name := (reignName{shard, r.epoch}); r.shard == shard {
+			c.departures[name] = gone.Union(c.departures[name])
 			return
 		}
 	}
@@ -149,9 +161,8 @@ func (c *Cluster) decidedMove(change topology.Command, before *topology.State) {
 // mayHaveLeft reports whether an attempt's effect on a slot may have gone to another shard, whatever its own has kept.
 func (c *Cluster) mayHaveLeft(a *Attempt, slot slots.Slot) bool {
 	entry := a.entry()
-	return slices.ContainsFunc(c.departures, func(d departure) bool {
-		return d.shard == entry.shard && d.epoch == entry.at.Epoch && d.slots.Contains(slot)
-	})
+	gone := c.departures[reignName{entry.shard, entry.at.Epoch}]
+	return gone.Contains(slot)
 }
 
 // checkAcknowledged checks that every write has survived that a client was told of.
