@@ -76,6 +76,7 @@ func (h *handovers) arrive(d *driver, set slots.Set) error {
 			continue
 		}
 		are := keptKeys(d.node.Space(), slot)
+		//unordered: each key is judged by itself
 		maps.DeleteFunc(are, func(key string, is keptKey) bool { // it has expired in the Step that froze the slot, behind what was sent last
 			_, known := was.keys[key]
 			return !known && ended(is.end, was.wall+1)
