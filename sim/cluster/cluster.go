@@ -62,7 +62,7 @@ type Cluster struct {
 	// syncsEnd is when all syncs are over that have begun: one on a slow disk outlasts the fault.
 	syncsEnd     time.Duration
 	reigns       reigns
-	departures   departures
+	departures   []departure
 	acknowledged map[topology.ShardID]replication.Position // see checkCopies
 	eavesdropper eavesdropper
 	decisions    map[groupName]*decisions
@@ -131,8 +131,8 @@ func New(config Config, plan sim.Plan) (*Cluster, error) {
 		return nil, err
 	}
 	c := &Cluster{Config: config, plan: plan, history: newHistory(len(plan.Inputs)), agreements: newAgreements(), decisions: map[groupName]*decisions{},
-		acknowledged: map[topology.ShardID]replication.Position{}, departures: departures{},
-		losses: newLosses(len(config.Nodes)), dataLosses: newDataLosses(len(config.Nodes)), forfeits: newForfeits(len(config.Nodes))}
+		acknowledged: map[topology.ShardID]replication.Position{},
+		losses:       newLosses(len(config.Nodes)), dataLosses: newDataLosses(len(config.Nodes)), forfeits: newForfeits(len(config.Nodes))}
 	c.World = sim.New(sim.Config{
 		Seed: config.Seed, Network: config.Network, Window: -1,
 		Trace: config.Trace, Observe: config.Observe, Journal: config.Journal, Until: config.Until,

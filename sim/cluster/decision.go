@@ -24,7 +24,7 @@ func (d *driver) Decided(change topology.Command, before, after *topology.State)
 		latest.state = after
 		d.cluster.followOwners(before, after)
 		d.cluster.decidedCopies(change, before)
-		d.cluster.decidedMove(change, before)
+		d.cluster.decidedMove(change, before, after)
 		d.cluster.decidedWithout(before, after)
 		if added, ok := change.(topology.AddSlots); ok {
 			if err := d.cluster.checkAdded(added, after, d.host.Name()); err != nil {

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"math"
 	"slices"
+	"time"
 
 	"github.com/ember-cluster/ember/core/replication"
 	"github.com/ember-cluster/ember/core/slots"
@@ -125,34 +126,34 @@ func (c *Cluster) fate(a *Attempt) fate {
 	return c.reigns.fate(entry.shard, entry.at)
 }
 
-// departures are the slots whose keys may have gone from a shard to another one, by the reign in which they did. They go as the primary has them, also with writes
-// that its replicas never get.
-type departures map[reignName]slots.Set
-
-type reignName struct {
-	shard topology.ShardID
-	epoch uint64
+// departure says that the keys of some slots have gone to another shard during a reign. They go as the primary has them, also with writes that its replicas never get.
+type departure struct {
+	reign
+	slots slots.Set
+	at    time.Duration
 }
 
-// decidedMove notes the slots that a decision has moved with their keys, and those whose keys could go either way until then.
-func (c *Cluster) decidedMove(change topology.Command, before *topology.State) {
+// decidedMove notes the slots whose keys a decision has taken from a shard: by a move, or by the end of a mark, for which they have gone on or back.
+func (c *Cluster) decidedMove(change topology.Command, before, after *topology.State) {
 	if commit, ok := change.(topology.CommitMigration); ok {
 		move, _ := before.MigrationNamed(commit.Name)
 		c.depart(move.Source, move.Slots)
 	}
 	for _, mark := range before.Marks() {
-		var slot slots.Set
-		slot.Add(mark.Slot)
-		c.depart(mark.Source, slot)
-		c.depart(mark.Target, slot)
+		if still, _ := after.MarkOf(mark.Slot); still != mark {
+			var slot slots.Set
+			slot.Add(mark.Slot)
+			c.depart(mark.Source, slot.Subtract(after.SlotsOf(mark.Source)))
+			c.depart(mark.Target, slot.Subtract(after.SlotsOf(mark.Target)))
+		}
 	}
 }
 
 // depart notes slots for the newest reign of a shard.
 func (c *Cluster) depart(shard topology.ShardID, gone slots.Set) {
 	for _, r := range slices.Backward(c.reigns) {
-		if name := (reignName{shard, r.epoch}); r.shard == shard {
-			c.departures[name] = gone.Union(c.departures[name])
+		if r.shard == shard {
+			c.departures = append(c.departures, departure{r, gone, c.World.Now()})
 			return
 		}
 	}
@@ -161,8 +162,13 @@ func (c *Cluster) depart(shard topology.ShardID, gone slots.Set) {
 // mayHaveLeft reports whether an attempt's effect on a slot may have gone to another shard, whatever its own has kept.
 func (c *Cluster) mayHaveLeft(a *Attempt, slot slots.Slot) bool {
 	entry := a.entry()
-	gone := c.departures[reignName{entry.shard, entry.at.Epoch}]
-	return gone.Contains(slot)
+	return slices.ContainsFunc(c.departures, func(d departure) bool {
+		if d.shard != entry.shard || d.at < a.command().executed || !d.slots.Contains(slot) {
+			return false
+		}
+		then := c.reigns[:slices.Index(c.reigns, d.reign)+1] // a primary keeps its entries from one epoch to the next
+		return then.fate(entry.shard, entry.at) != forgotten
+	})
 }
 
 // checkAcknowledged checks that every write has survived that a client was told of.
