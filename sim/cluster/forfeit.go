@@ -63,6 +63,9 @@ func (c *Cluster) survived(before, d *driver) {
 	}
 	c.whole[d.index] = d.node.Boot()
 	state := c.reference()
+	if decided := c.decisionsOf(state).state; decided != nil && decided.Version > state.Version { // all who know of that may be down
+		state = decided
+	}
 	if own, _ := state.ShardOf(d.node.ID()); own.Revision == 0 && own.Primary == d.node.ID() {
 		c.forfeit(state, own.ID)
 	}
