@@ -18,6 +18,9 @@ func (c *Cluster) checkView(cache *slotCache, source transport.Address, kind res
 	if kind == resp.KindError || index < 0 || index >= len(c.nodes) || c.nodes[index] == nil || c.nodes[index].configurations != 1 {
 		return
 	}
+	if c.hosts[index].Address() != source.Addr() {
+		return // it has moved and is yet to start: another node may have answered there
+	}
 	node := c.nodes[index]
 	if slot, differ := cache.difference(node.slots); differ {
 		believed, _ := cache.owner(slot)
