@@ -525,7 +525,7 @@ func (d *driver) Applied(client core.ClientID, ordinal uint64, effect *keyspace.
 	d.noteRecord()
 	d.noteShared()
 	d.ledger.add(effect)
-	if ordinal == 0 && effect.Kind == keyspace.Delete {
+	if effect.Kind == keyspace.Delete { // a command may have keys expire that it does not name
 		d.cluster.handovers.deletes(d, effect.Slot, effect.Key)
 	}
 	if d.cluster.history.revocable {

@@ -51,7 +51,7 @@ func (h *handovers) leave(d *driver, set slots.Set) {
 	}
 }
 
-// deletes notes that a node has deleted a key by itself of a slot that is still on its way from it.
+// deletes notes that a node has deleted a key of a slot that is still on its way from it.
 func (h *handovers) deletes(d *driver, slot slots.Slot, key []byte) {
 	if was := h.left[slot]; was.by == d {
 		if kept, there := was.keys[string(key)]; there && ended(kept.end, d.node.Wall()+1) {

@@ -70,7 +70,9 @@ func TestTheFormerOwnerEndsKeysByItsClock(t *testing.T) {
 		if kept["{x}a"].over {
 			t.Error("a key has ended since another node says so")
 		}
-		if c.handovers.deletes(source, slot, []byte("{x}a")); kept["{x}a"].over != (ahead > 0) {
+		source.conns.logs = append(source.conns.logs, c.history.log("client"))
+		source.Applied(0, 1, &keyspace.Effect{Kind: keyspace.Delete, Slot: slot, Key: []byte("{x}a")}) // within a command
+		if kept["{x}a"].over != (ahead > 0) {
 			t.Errorf("%s: the key is over: %t", name, kept["{x}a"].over)
 		}
 	}
