@@ -97,7 +97,7 @@ func (o *operator) Handle(e sim.Event) {
 	case sim.EventInput:
 		o.queue = append(o.queue, &order{host: e.Args[0], args: e.Args[1:]})
 	case sim.EventStreamOpened:
-		if e.Stream == o.stream && o.reaching {
+		if e.Stream == o.stream {
 			o.reached(e.From.Addr())
 		}
 	case sim.EventStreamData:
@@ -196,11 +196,14 @@ func (o *order) isPersonal() bool {
 	return len(o.args) > 1 && strings.EqualFold(o.args[0], "CLUSTER") && (strings.EqualFold(o.args[1], "RESET") || strings.EqualFold(o.args[1], "FAILOVER"))
 }
 
-// reached goes on when somebody has accepted the stream: another node may have come to the address since it was opened.
+// reached goes on when somebody has accepted the stream. Another node may have come to the address since it was opened: it may have got the command, but
+// what it answers does not carry the order through.
 func (o *operator) reached(at netip.Addr) {
-	o.reaching, o.deadline = false, sim.Never
-	if o.cluster.hosts[o.queue[0].node].Address() != at {
+	switch {
+	case o.cluster.hosts[o.queue[0].node].Address() != at:
 		o.again()
+	case o.reaching:
+		o.reaching, o.deadline = false, sim.Never
 	}
 }
 
