@@ -5,6 +5,7 @@ import (
 	"strings"
 
 	"github.com/ember-cluster/ember/core/command"
+	"github.com/ember-cluster/ember/core/redirect"
 	"github.com/ember-cluster/ember/core/session"
 )
 
@@ -59,9 +60,12 @@ func (n *Node) admitUser(s *session.Session, p *parsed) error {
 	return n.context.Permit(p.row, p.args)
 }
 
-// admitChoosy refuses a command for which there is no memory, which the log cannot take, or whose data are not there yet. Of the others it
+// admitChoosy refuses a command for which there is no lease or no memory, which the log cannot take, or whose data are not there yet. Of the others it
 // notes what their replies will wait for.
 func (n *Node) admitChoosy(c *client, p *parsed) error {
+	if n.lapsed && n.usesData(c, p) {
+		return redirect.ClusterDown
+	}
 	if n.memoryBound > 0 {
 		if err := n.admitMemory(c, p.row); err != nil {
 			return err
@@ -112,16 +116,17 @@ func (n *Node) changesData(c *client, row *command.Row) bool {
 	return row.Flags.Has(command.Write)
 }
 
-// servedLoading reports whether a command is served while the data are loaded: what Redis serves then, and what is about the cluster.
+// servedLoading reports whether a command is served while the data are loaded: what Redis serves then, and what is about the cluster. A node that is
+// to meet another one may have to bring its keys along.
 func servedLoading(row *command.Row) bool {
-	return row.Flags.Has(command.Loading) || strings.HasPrefix(row.Name, "cluster|") && !asksForKeys(row)
+	return row.Flags.Has(command.Loading) || strings.HasPrefix(row.Name, "cluster|") && !asksForKeys(row) && row.Name != "cluster|meet"
 }
 
 // asksForKeys reports whether a command of the cluster looks at which keys there are.
 func asksForKeys(row *command.Row) bool {
 	switch row.Name {
 	case "cluster|countkeysinslot", "cluster|getkeysinslot", "cluster|flushslot", "cluster|flushslots", "cluster|addslots", "cluster|addslotsrange",
-		"cluster|setslot", "cluster|meet", "cluster|reset":
+		"cluster|setslot", "cluster|reset":
 		return true
 	}
 	return false

@@ -51,7 +51,7 @@ type persisting struct {
 // refreshDuties follows a change of what choosy, still and halting depend on.
 func (n *Node) refreshDuties() {
 	failed := n.journal.Failure() != ""
-	n.choosy = n.memoryBound > 0 || n.replay != nil || failed || n.scarce || n.follows() || n.confirming || n.journal.Waits() || n.savesInVain()
+	n.choosy = n.memoryBound > 0 || n.replay != nil || failed || n.lapsed || n.scarce || n.follows() || n.confirming || n.journal.Waits() || n.savesInVain()
 	n.still = n.paused != notPaused || n.replay != nil || failed || n.standsStill() || n.suspended || n.follows()
 	n.halting = n.paused != notPaused || n.backlog == fullBacklog || n.suspended || n.crowded || n.gated() || len(n.exports) > 0 || n.standsStill() || !n.cluster.Recalled() || n.assumes
 }

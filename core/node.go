@@ -284,7 +284,7 @@ func (n *Node) advanceCluster() {
 	n.advanceEnding()
 	n.cluster.Advance()
 	n.advanceMigrations()
-	n.cluster.Watch(n.serving)
+	n.cluster.Watch(n.serving, n.whyDown())
 	n.endLateWaits()
 	if n.relaxed {
 		n.relaxed = false
@@ -305,7 +305,7 @@ func (n *Node) NextDeadline() time.Duration {
 	if n.restless || n.untidy() || len(n.exports) > 0 && n.exportsUrgent() {
 		return n.at.Now
 	}
-	deadline := min(n.dueAt, n.pauseEnd, n.nextTimeout, n.waitDeadline(), n.scriptDeadline())
+	deadline := min(n.dueAt, n.pauseEnd, n.nextTimeout, n.waitDeadline(), n.scriptDeadline(), n.lapseDeadline())
 	if n.nextLook != Never {
 		deadline = min(deadline, n.savePointsDeadline())
 	}

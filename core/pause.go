@@ -86,9 +86,11 @@ func (n *Node) postpone(c *client, p *parsed) bool {
 	if mode == writesPaused && !n.mayWrite(c, p.row) {
 		return false
 	}
+	until, read := c.out.Until, c.out.Read
 	if p.refusal = n.admit(c, p); p.refusal != nil {
 		return false
 	}
+	c.out.Until, c.out.Read = until, read // nothing is shown yet, and it may be refused in the end
 	n.holdFor(heldByPause, c, Never)
 	return true
 }

@@ -47,6 +47,7 @@ type replicating struct {
 	// regranted says that one of these has changed since those who wait were looked at last.
 	regranted bool
 	placing
+	lapse
 	// life is what the log of the data says last of their worth, found what it said at the start.
 	life, found shard.Life
 	// wallAhead is by how much the wall clock was ahead of the node's own at the last Step.
@@ -251,6 +252,9 @@ func (n *Node) followOffice() {
 	case suspended:
 		suspended, crowded, scarce = !n.copies.Leased(n.at.Now), n.copies.Held(), !n.copies.Enough(int(n.settings.MinReplicas)+1)
 	}
+	if suspended != n.suspended {
+		n.followSuspension()
+	}
 	if suspended != n.suspended || crowded != n.crowded || scarce != n.scarce || assumes != n.assumes {
 		n.suspended, n.crowded, n.scarce, n.assumes = suspended, crowded, scarce, assumes
 		n.regranted = true
@@ -277,6 +281,7 @@ func (n *Node) lookAtCopies() {
 	n.followCount()
 	n.followCommit()
 	n.followOffice()
+	n.lookAtLapse()
 }
 
 // followCount lets those go on who have waited for other members, once none counts any more.
@@ -300,16 +305,21 @@ func (n *Node) watchClock() {
 // suspicion is by how much the wall clock may go ahead at once: a small part of a grace that is longer than its lease by the drift of clocks alone.
 const suspicion = 100 * time.Millisecond
 
-// endTenure gives up what waits for other members: this node is the primary no longer, or anew, and nobody will know what has become of it. Clients repeat
-// by themselves what is answered by an error that asks for it, so their connections are closed instead.
+// endTenure gives up what waits for other members: this node is the primary no longer, or anew, and nobody will know what has become of it.
 func (n *Node) endTenure() {
+	n.closeUndecided()
+	n.heldMessages, n.heldBytes = nil, 0
+}
+
+// closeUndecided closes the connections whose replies wait for other members. Their commands were executed, and clients repeat by themselves what is answered by
+// an error that asks for it.
+func (n *Node) closeUndecided() {
 	n.out.Flush()
 	for _, q := range n.out.Waiting() {
 		if c := n.clientOf(q); c != nil && (q.AwaitsAny(n.journal.Awaits) || q.Shows()) {
 			n.doom(c)
 		}
 	}
-	n.heldMessages, n.heldBytes = nil, 0
 }
 
 // advanceCopies does what is due, and sends the other members what they lack, behind all else that the Step has done.

@@ -25,7 +25,7 @@ func (n *Node) redirect(c *client, p *parsed) error {
 	if !n.serving {
 		switch {
 		case shardChannel && n.settings.ShardChannelsWhenDown:
-		case shardChannel || !n.settings.ReadsWhenDown || !n.cluster.Recalled(): // the slot may be another's by now, as this node has known before
+		case shardChannel || !n.settings.ReadsWhenDown || n.view.Outdated: // the slot may be another's by now
 			n.counters.Unserved++
 			return redirect.ClusterDown
 		case p.row.Flags.Has(command.Write):

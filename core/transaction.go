@@ -117,7 +117,7 @@ func (n *Node) dropQueue(c *client) {
 // is refused at once.
 func (n *Node) refuse(c *client, p *parsed, err error) {
 	n.options.Marks.Hit(marks.CommandRefused)
-	if n.journal.Written() > 0 {
+	if n.journal.Written() > 0 && !n.lapsed { // or the refusal would wait for what is not committed
 		n.show(c, p) // also a refusal tells something of the keys
 	}
 	n.context.Statistics.Rejected(p.row)

@@ -105,6 +105,7 @@ const (
 	OfficeAwaited
 	StartAwaited
 	OrphanRelieved
+	LeaseLapsed
 
 	// Count is the number of marks.
 	Count
@@ -208,6 +209,7 @@ var rows = [Count]struct{ name, meaning string }{
 	OfficeAwaited:         {"office-awaited", "a client waits while its node is about to become the primary"},
 	StartAwaited:          {"start-awaited", "a client waits behind a start until the configuration knows of that"},
 	OrphanRelieved:        {"orphan-relieved", "a replica wants to go to a primary that has lost all its own"},
+	LeaseLapsed:           {"lease-lapsed", "a primary has had no lease for the node timeout, and refuses its clients"},
 }
 
 // TableResizesInSteps has the name that TableDivides had when a large table was not divided yet.

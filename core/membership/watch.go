@@ -51,15 +51,15 @@ const (
 	leaderlessTime = 10 * time.Second
 )
 
-// Watch makes news of what has changed since the last look.
-func (n *Node) Watch(serving bool) {
+// Watch makes news of what has changed since the last look. A node that does not serve may have a reason of its own for that.
+func (n *Node) Watch(serving bool, reason string) {
 	n.watchMembers()
 	if !n.options.News {
 		return
 	}
 	n.watchDisk()
 	n.watchLeader()
-	n.watchServing(serving)
+	n.watchServing(serving, reason)
 	n.at.TellHeld()
 }
 
@@ -264,7 +264,7 @@ func (n *Node) votersHeard() string {
 }
 
 // watchServing tells that the cluster is down, and why, and that it is up.
-func (n *Node) watchServing(serving bool) {
+func (n *Node) watchServing(serving bool, reason string) {
 	w := &n.watch
 	if serving == w.served {
 		return
@@ -272,7 +272,7 @@ func (n *Node) watchServing(serving bool) {
 	w.served = serving
 	if !serving {
 		w.downSince = n.at.Now
-		n.at.Tell(step.News{Event: step.ClusterDown, Details: n.whyDown()})
+		n.at.Tell(step.News{Event: step.ClusterDown, Details: n.whyDown(reason)})
 		return
 	}
 	news := step.News{Event: step.ClusterUp}
@@ -284,9 +284,12 @@ func (n *Node) watchServing(serving bool) {
 }
 
 // whyDown names what keeps the cluster from being up: slots that nobody owns, and those of members that have failed.
-func (n *Node) whyDown() []step.NewsDetail {
+func (n *Node) whyDown(reason string) []step.NewsDetail {
 	if n.attempt != nil {
-		return []step.NewsDetail{{Name: "reason", Value: "this node is joining another cluster"}}
+		reason = "this node is joining another cluster"
+	}
+	if reason != "" {
+		return []step.NewsDetail{{Name: "reason", Value: reason}}
 	}
 	var unowned, lost slots.Set
 	unowned.AddRange(slots.Range{First: 0, Last: slots.Count - 1})

@@ -79,7 +79,7 @@ type View struct {
 	Wall int64
 	// FullCoverage makes the cluster fail as a whole while one slot is not served (cluster-require-full-coverage).
 	FullCoverage bool
-	// Outdated says that the node has just started, and does not know what was decided while it was down. So it serves nothing yet.
+	// Outdated says that the node does not know what others have decided: it has just started, or is a primary that has had no lease for long. So it serves nothing.
 	Outdated bool
 	// Endpoint is the kind of address that clients are given.
 	Endpoint EndpointType
@@ -94,7 +94,7 @@ type View struct {
 // Serving reports whether cluster_state is ok, by Redis's rule with one exception. With full coverage every slot needs an
 // owner whose primary has not failed; without, one such slot is enough. Redis also calls the cluster down on the smaller
 // side of a partition, since there a primary may have been replaced without its knowledge. Here the primary's lease ends
-// before that can happen, so a node that cannot see a majority still serves what it may.
+// before that can happen, so a node that cannot see a majority still serves what it may, unless it is Outdated.
 func (v *View) Serving() bool {
 	if v.Outdated {
 		return false

@@ -1,0 +1,62 @@
+package core
+
+import (
+	"time"
+
+	"github.com/ember-cluster/ember/core/marks"
+)
+
+// lapse bounds how long clients wait for a primary without a lease. As a rule it has one again within a second or two, or knows who has taken its place. One that is
+// cut off, or finds no majority of the voters, learns neither:
+//
+//	serves ──lease ends──► suspended: commands wait ──node timeout──► lapsed: CLUSTERDOWN, as on the smaller side of a Redis Cluster
+//	   ▲                       │                                         │
+//	   └───────────────────────┴──── it has a lease, or is a replica ────┘
+type lapse struct {
+	// suspendedAt is since when commands wait. Loading the data does not count.
+	suspendedAt time.Duration
+	// lapsed says that they are refused instead. Invariant: only while the node is suspended.
+	lapsed bool
+}
+
+// followSuspension notes that commands begin to wait for a lease, or need not any more.
+func (n *Node) followSuspension() {
+	n.suspendedAt = n.at.Now
+	if n.lapsed {
+		n.setLapsed(false)
+	}
+}
+
+// lapseDeadline returns when clients have waited long enough. A node timeout that is shorter than a failover does not make them fail by one.
+func (n *Node) lapseDeadline() time.Duration {
+	if !n.suspended || n.lapsed || n.Loading() || n.standsStill() {
+		return Never
+	}
+	return n.suspendedAt + max(time.Duration(n.settings.NodeTimeout)*time.Millisecond, 2*n.options.Replication.Grace)
+}
+
+// lookAtLapse lets the clients go when that time has come. It is called between commands.
+func (n *Node) lookAtLapse() {
+	if n.Loading() {
+		n.suspendedAt = n.at.Now
+	}
+	if n.lapseDeadline() <= n.at.Now {
+		n.options.Marks.Hit(marks.LeaseLapsed)
+		n.closeUndecided()
+		n.setLapsed(true)
+	}
+}
+
+func (n *Node) setLapsed(lapsed bool) {
+	n.lapsed, n.regranted, n.stirred = lapsed, true, true
+	n.refreshDuties()
+	n.refreshServing()
+}
+
+// whyDown returns what keeps this node from serving though the cluster may be well, or nothing.
+func (n *Node) whyDown() string {
+	if n.lapsed {
+		return "this primary has no lease: it hears neither all replicas that are in sync nor a decision to go on without them"
+	}
+	return ""
+}
