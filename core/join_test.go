@@ -413,3 +413,16 @@ func TestAnUnknownAddressIsLearnt(t *testing.T) {
 		}
 	}
 }
+
+// A node that was forgotten and does not know it yet meets a member: that ends when it has joined anew.
+func TestAForgottenNodeMeetsBeforeItKnows(t *testing.T) {
+	n := newNetwork(t, 2)
+	n.expect(0, "CLUSTER ADDSLOTS 5", "+OK\r\n")
+	n.expect(1, meetWords(0), "+OK\r\n")
+	n.run(5 * time.Second)
+	n.cut[1] = true
+	n.expect(0, "CLUSTER FORGET "+n.nodes[1].node.ID().String(), "+OK\r\n")
+	n.cut[1] = false
+	n.expect(1, meetWords(0), "+OK\r\n")
+	n.mustAgree(0, 1)
+}

@@ -44,6 +44,7 @@ func (n *Node) install(state *topology.State) {
 	n.followMoves(before)
 	n.noteState()
 	n.forgetStandings()
+	n.forgetAwaited()
 	n.lookAt = n.at.Now
 	n.host.Installed(before)
 	if n.gossip != nil {

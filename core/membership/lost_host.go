@@ -11,7 +11,8 @@ import (
 )
 
 // A host may move to another address while a node joins by it. The node never gives its attempt up by itself, so it looks for the host, or
-// for another member of the host's cluster, who can have it decided as well: at its seed peers, and where the host has said that others are.
+// for another member of the host's cluster, who can have it decided as well: at its seed peers, where the host has said that others are, and among the members of which
+// any of these tells, since the host may be in their cluster by now.
 //
 //	node                              host, until it moved      another member
 //	  ├─── hello ─────────────────────►│
@@ -75,7 +76,7 @@ func (n *Node) seekHost() {
 	if a.search.number == 0 {
 		a.search.number = n.options.Random.Uint64() | 1
 	}
-	for _, at := range slices.Concat(n.seedPeers(), a.others) {
+	for _, at := range slices.Concat(n.seedPeers(), a.others, n.informed) {
 		n.sendMeet(at, &meetMessage{kind: meetHello, number: a.search.number, party: n.party()})
 	}
 }

@@ -210,15 +210,16 @@ func (n *Node) party() party {
 	return p
 }
 
-// met goes on with a meeting whose target has answered, in the start that boot counts.
-func (n *Node) met(m *meeting, target party, boot uint64, from netip.AddrPort) {
+// met goes on with a meeting whose target has answered.
+func (n *Node) met(m *meeting, target party, answer *wire.Envelope, from netip.AddrPort) {
 	m.peer = target.Node
 	switch meeting := topology.Meet(n.party().Party, target.Party); meeting {
 	case topology.Together:
 		if m.seeded && target.Node == n.self && len(n.state.Nodes()) == 1 && len(n.options.SeedPeers) > 0 && n.seed%len(n.options.SeedPeers) != 0 {
 			n.seedAt = n.at.Now // it is on the list itself: on to the next
 		}
-		if member, _ := n.state.Node(target.Node); member.Boot >= boot { // else its address is not decided yet
+		// Else the target's address is not decided yet, or this node may have been forgotten without knowing it.
+		if member, _ := n.state.Node(target.Node); member.Boot >= answer.Boot && !answer.Stamp.Newer(n.stamp) {
 			n.endMeeting(m, nil)
 		}
 	case topology.Refused:

@@ -216,7 +216,7 @@ func (n *Node) receiveMeet(envelope *wire.Envelope, from netip.AddrPort, reliabl
 		n.tellOthers(from, &m.party)
 		n.sendMeet(from, &meetMessage{kind: meetParty, number: m.number, party: n.party()})
 	case meetParty:
-		n.meetAnswered(m, envelope.Boot, from)
+		n.meetAnswered(m, envelope, from)
 	case meetInvite:
 		n.invited(&m.party, from)
 	case meetOthers:
@@ -232,7 +232,7 @@ func (n *Node) receiveMeet(envelope *wire.Envelope, from netip.AddrPort, reliabl
 }
 
 // meetAnswered finds what an answer to a hello is about.
-func (n *Node) meetAnswered(m *meetMessage, boot uint64, from netip.AddrPort) {
+func (n *Node) meetAnswered(m *meetMessage, envelope *wire.Envelope, from netip.AddrPort) {
 	if n.attempt != nil && m.number == n.attempt.ring.number {
 		n.ringAnswered(m.party)
 		return
@@ -243,7 +243,7 @@ func (n *Node) meetAnswered(m *meetMessage, boot uint64, from netip.AddrPort) {
 	}
 	for _, meeting := range n.meetings.meetings {
 		if meeting.number == m.number {
-			n.met(meeting, m.party, boot, from)
+			n.met(meeting, m.party, envelope, from)
 			return
 		}
 	}

@@ -152,6 +152,18 @@ func (n *Node) hasVersion(node wire.NodeID, stamp topology.Stamp) {
 	}
 }
 
+// forgetAwaited forgets those who are no members any more: nobody waits for them, and if they come back they are not late.
+func (n *Node) forgetAwaited() {
+	gone := func(id wire.NodeID) bool {
+		_, member := n.state.Node(id)
+		return !member
+	}
+	for _, s := range n.spreads {
+		s.missing = slices.DeleteFunc(s.missing, gone)
+	}
+	n.late = slices.DeleteFunc(n.late, func(l lateMember) bool { return gone(l.node) })
+}
+
 // spreadDeadline returns when the first answer has been kept long enough.
 func (n *Node) spreadDeadline() time.Duration {
 	deadline := step.Never
