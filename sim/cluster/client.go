@@ -353,6 +353,9 @@ func (c *client) follow(conn *connection, t *task, to redirect.Redirect) {
 		c.cluster.World.Fail(sim.Violation, "redirect", fmt.Sprintf("%v redirects %q to itself", address, t.op.Args))
 		return
 	}
+	if t.waits && t.lastAttempt().command().executed > 0 {
+		t.redirects = 0 // it has come to the slot's owner and waited there, until the slot moved on
+	}
 	t.redirects++
 	t.asked = t.asked || to.Kind == redirect.KindAsk
 	if most := c.cluster.mostRedirects(); t.redirects > most && (most == 1 || !t.asked) {

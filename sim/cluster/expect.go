@@ -27,6 +27,8 @@ type expectation struct {
 	serving bool
 	// served are the slots whose owners must come to rest. Operations on others may fail.
 	served slots.Set
+	// stuck says by index which nodes cannot serve though they are well: they need a node that is not healed, or a decision that nobody can make.
+	stuck []bool
 }
 
 // expect returns what must come about now. It is asked often, and changes only when a node is found to be lost.
@@ -50,17 +52,27 @@ func (e *expectation) holds(c *Cluster) bool {
 		if expected != (c.healed(i) && !c.lost(i)) {
 			return false
 		}
+		if c.partial && e.together[i] && e.state != nil {
+			if shard, _ := e.state.ShardOf(c.ids[i]); e.stuck[i] == c.canServe(e, shard) {
+				return false
+			}
+		}
 	}
 	return true
 }
 
 func (c *Cluster) newExpectation() *expectation {
-	e := &expectation{nodes: make([]bool, len(c.nodes)), together: make([]bool, len(c.nodes)), state: c.reference()}
+	e := &expectation{nodes: make([]bool, len(c.nodes)), together: make([]bool, len(c.nodes)), stuck: make([]bool, len(c.nodes)), state: c.reference()}
 	for i := range c.nodes {
 		e.nodes[i] = c.healed(i) && !c.lost(i)
 		e.together[i] = e.nodes[i] && !c.apart[i] && !c.leftOut(i, e.state)
-		if e.together[i] && e.state != nil {
-			shard, _ := e.state.ShardOf(c.ids[i])
+	}
+	for i := range c.nodes {
+		if !e.together[i] || e.state == nil {
+			continue
+		}
+		shard, _ := e.state.ShardOf(c.ids[i])
+		if e.stuck[i] = !c.canServe(e, shard); !e.stuck[i] {
 			e.served = e.served.Union(e.state.SlotsOf(shard.ID))
 		}
 	}
@@ -69,6 +81,30 @@ func (c *Cluster) newExpectation() *expectation {
 		e.serving = e.served.Len() == slots.Count
 	}
 	return e
+}
+
+// canServe reports whether the healed part can serve a shard, of which it has a member. With a majority of the voters one that is in sync will do. Without one the
+// shard must be able to go on as the configuration has it: no member is missing, and none has started anew.
+func (c *Cluster) canServe(e *expectation, shard topology.Shard) bool {
+	if !slices.ContainsFunc(c.Config.Nodes, func(n NodeConfig) bool { return n.Unhealed }) {
+		return true
+	}
+	well := func(id topology.NodeID) bool {
+		i := slices.Index(c.ids, id)
+		return i >= 0 && e.together[i]
+	}
+	if c.decisive(e) {
+		return slices.ContainsFunc(shard.InSync, well)
+	}
+	return !slices.ContainsFunc(shard.Members, func(id topology.NodeID) bool {
+		d := c.driverOf(id)
+		if d == nil || !well(id) {
+			return true
+		}
+		known, _ := e.state.Node(id)
+		copied, inSync := shard.CopyOf(id)
+		return known.Boot < d.node.Boot() || inSync && shard.Revision > 0 && copied.Boot < d.node.Boot()
+	})
 }
 
 // leftOut reports whether a new node could not become a member, since its log has failed, or was never told to.
@@ -236,7 +272,7 @@ func (c *Cluster) complaint(e *expectation, index int) string {
 		return "was forgotten and does not know it"
 	case !e.together[index]:
 		return ""
-	case e.serving && !d.node.Serving():
+	case e.serving && !e.stuck[index] && !d.node.Serving():
 		return "does not serve"
 	}
 	for i, id := range c.ids {

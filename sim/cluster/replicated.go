@@ -79,13 +79,13 @@ func (c *Cluster) unlike() string {
 	if !c.replicated() {
 		return ""
 	}
-	together := c.expect().together
+	e := c.expect()
 	for i, d := range c.nodes {
-		if !together[i] {
+		if !e.together[i] || e.stuck[i] {
 			continue
 		}
 		own, _ := d.node.State().ShardOf(d.node.ID())
-		if at := slices.Index(c.ids, own.Primary); at >= 0 && together[at] && c.nodes[at].node.Space().Digest() != d.node.Space().Digest() {
+		if at := slices.Index(c.ids, own.Primary); at >= 0 && e.together[at] && c.nodes[at].node.Space().Digest() != d.node.Space().Digest() {
 			return d.host.Name() + " has other data than the primary of its shard"
 		}
 	}
