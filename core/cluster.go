@@ -136,7 +136,7 @@ func (n *Node) HeardAt(id wire.NodeID) (at netip.AddrPort, boot uint64, elsewher
 	return n.cluster.HeardAt(id)
 }
 
-// Seeking reports whether the node would use a Seeds event: it looks for nodes to be one cluster with, or for its own cluster.
+// Seeking reports whether the node would use a Seeds event: it looks for nodes to be one cluster with, for its own cluster, or for a member.
 func (n *Node) Seeking() bool { return n.cluster.Seeking() }
 
 // Incarnation returns the highest incarnation that this node has heard of a member, 0 if none; of itself it is its own.

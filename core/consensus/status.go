@@ -133,13 +133,17 @@ func (m *Machine) Applied() uint64 { return m.applied }
 // TermAt returns the term of an entry; false if the log does not keep it.
 func (m *Machine) TermAt(index uint64) (uint64, bool) { return m.durable.log.term(index) }
 
-// Unapplied returns the proposals in this node's log that the state machine does not reflect, oldest first: those that may still be decided.
+// Restoring reports whether the log has a snapshot that the state machine does not reflect yet, since it is not durable. Anything may have been decided in it.
+func (m *Machine) Restoring() bool { return m.raft != nil && m.applied < m.durable.log.snapshotIndex() }
+
+// Unapplied returns the proposals in this node's log that the state machine does not reflect, oldest first: those that may still be decided. Those
+// in a snapshot are not among them: see Restoring.
 func (m *Machine) Unapplied() iter.Seq[[]byte] {
 	return func(yield func([]byte) bool) {
 		if m.raft == nil {
 			return
 		}
-		for _, e := range m.durable.log.from(m.applied + 1) {
+		for _, e := range m.durable.log.from(max(m.applied, m.durable.log.snapshotIndex()) + 1) {
 			if e.GetType() != pb.EntryNormal || len(e.GetData()) == 0 {
 				continue
 			}

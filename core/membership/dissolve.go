@@ -2,6 +2,7 @@ package membership
 
 import (
 	"net/netip"
+	"slices"
 
 	"github.com/ember-cluster/ember/core/marks"
 	"github.com/ember-cluster/ember/core/topology"
@@ -27,7 +28,7 @@ func (n *Node) abandon() {
 
 // mayLeave reports whether the node can leave its cluster for another one: nothing is lost by that.
 func (n *Node) mayLeave() bool {
-	if n.state.AssignedSlots() > 0 || n.resetting != nil {
+	if n.state.AssignedSlots() > 0 || n.resetting != nil || n.machine.Restoring() {
 		return false
 	}
 	if held, _ := n.host.Held(); !held.Empty() {
@@ -79,6 +80,29 @@ func (n *Node) comesBack(from wire.NodeID) bool {
 	}
 	n.ForgetNode(from, func(topology.Result, error) {})
 	return true
+}
+
+// patientAsks is how often a node asks to join before it takes the host's cluster for one that cannot decide.
+const patientAsks = 3
+
+// tellSeeds tells the host of this node's seed peers. Its majority may have moved, or have left for a cluster with slots, and only they may lead there. This
+// node cannot go there by itself while the attempt is open.
+func (n *Node) tellSeeds() {
+	if seeds := n.seedPeers(); len(seeds) > 0 {
+		first := n.attempt.asked % len(seeds) // in turns, if they are too many
+		seeds = slices.Concat(seeds[first:], seeds[:first])
+		n.sendMeet(n.attempt.at, &meetMessage{kind: meetOthers, others: seeds[:min(len(seeds), maxOthers)]})
+	}
+}
+
+// trySeedsOf tries the seed peers of a node whose join is undecided. A node that is alone needs nobody for the decision.
+func (n *Node) trySeedsOf(joiner wire.NodeID, seeds []netip.AddrPort) {
+	for _, p := range n.undecided {
+		if join, ok := p.change.(topology.Join); ok && join.Node.ID == joiner && len(n.state.Nodes()) > 1 {
+			n.trySeeds(seeds)
+			return
+		}
+	}
 }
 
 // companions returns where those may be found with whom the node is in a cluster that has no slots, beside its seed peers: who has left

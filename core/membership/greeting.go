@@ -235,5 +235,10 @@ func (n *Node) settledIn() bool {
 	return n.accompanied
 }
 
-// Seeking reports whether the node would use a Seeds event: it looks for nodes to be one cluster with, or for its own cluster.
-func (n *Node) Seeking() bool { return !n.settledIn() || n.astray() }
+// Seeking reports whether the node would use a Seeds event: it looks for nodes to be one cluster with, for its own cluster, or for a member.
+func (n *Node) Seeking() bool { return !n.settledIn() || n.astray() || n.missesMember() }
+
+// missesMember reports whether a member has failed. It may only have moved, and know of no address that is still right: a seed peer's name may lead to it.
+func (n *Node) missesMember() bool {
+	return n.maySpeak && slices.ContainsFunc(n.state.Nodes(), func(member topology.Node) bool { return n.Health(member.ID) == topology.Failed })
+}

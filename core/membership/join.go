@@ -46,6 +46,8 @@ type attempt struct {
 	// recordAt is the position of the record of the attempt, before which nobody is asked. AskAt is when the host is asked next.
 	recordAt uint64
 	askAt    time.Duration
+	// asked counts how often the join was asked for.
+	asked int
 	// aborting says that the abort is asked for, since refusal is why it cannot be otherwise; nil if it is a ring that is broken.
 	aborting bool
 	refusal  error
@@ -167,6 +169,9 @@ func (n *Node) advanceJoin() {
 		n.sendMeet(a.at, &meetMessage{kind: meetAbort, token: a.token})
 	default:
 		n.sendMeet(a.at, &meetMessage{kind: meetJoin, join: topology.AppendCommand(nil, n.joinCommand())})
+		if a.asked++; a.asked > patientAsks {
+			n.tellSeeds()
+		}
 	}
 }
 

@@ -131,9 +131,20 @@ func (n *Node) TakeSeeds(at []netip.AddrPort) {
 	if n.astray() {
 		n.greetAt = n.at.Now
 	}
+	n.trySeeds(at)
+}
+
+// trySeeds meets whoever is at these addresses if the node looks for a cluster with slots, or greets them if its own lacks somebody.
+func (n *Node) trySeeds(at []netip.AddrPort) {
+	if n.attempt != nil {
+		return
+	}
+	meets, greets := !n.settledIn(), n.missesMember()
 	for _, peer := range at {
-		if n.attempt == nil && !n.settledIn() {
+		if meets {
 			n.meetSeed(peer)
+		} else if greets {
+			n.greet(peer)
 		}
 	}
 }

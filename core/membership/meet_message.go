@@ -221,6 +221,7 @@ func (n *Node) receiveMeet(envelope *wire.Envelope, from netip.AddrPort, reliabl
 		n.invited(&m.party, from)
 	case meetOthers:
 		n.informer, n.informed = envelope.Sender, m.others
+		n.trySeedsOf(envelope.Sender, m.others)
 	case meetJoin:
 		return n.joinAsked(envelope.Sender, m.join, from)
 	case meetAbort:
