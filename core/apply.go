@@ -33,6 +33,24 @@ func (n *Node) Apply(effect *keyspace.Effect) {
 	}
 }
 
+// interruptCommand has the changes from now on be the node's own, also to those who track keys. It returns the client whose command is under way, or nil.
+func (n *Node) interruptCommand() *client {
+	c := n.current
+	if c != nil {
+		n.current = nil
+		n.sessions.Begin(nil)
+	}
+	return c
+}
+
+// resumeCommand ends that.
+func (n *Node) resumeCommand(c *client) {
+	if c != nil {
+		n.current = c
+		n.sessions.Begin(&c.session)
+	}
+}
+
 // applyAs applies a change that is no command's, and tells those who listen to keyspace events what it is called.
 func (n *Node) applyAs(event command.Event, effect *keyspace.Effect) {
 	events := n.context.Events

@@ -68,15 +68,7 @@ func (n *Node) makeRoom() bool {
 	if !n.overMemory() || n.still {
 		return true
 	}
-	if c := n.current; c != nil {
-		// The deletions are the node's own, also to those who track keys.
-		n.current = nil
-		n.sessions.Begin(nil)
-		defer func() {
-			n.current = c
-			n.sessions.Begin(&c.session)
-		}()
-	}
+	defer n.resumeCommand(n.interruptCommand())
 	return n.evictDown()
 }
 

@@ -243,12 +243,10 @@ func (n *Node) holds(slot slots.Slot, key []byte) bool {
 	if !value.Expired(n.at.Wall) {
 		return found
 	}
-	current := n.current
-	n.current = nil // it is not the command that deletes it
+	defer n.resumeCommand(n.interruptCommand())
 	effect := keyspace.Effect{Kind: keyspace.Delete, Slot: slot, Key: key}
 	n.applyAs(command.EventExpired, &effect)
 	n.counters.ExpiredKeys++
-	n.current = current
 	return false
 }
 
