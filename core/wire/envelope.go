@@ -4,6 +4,7 @@ import (
 	"encoding/binary"
 	"fmt"
 	"hash/crc32"
+	"strconv"
 )
 
 // Kind says what the payload of an envelope is.
@@ -33,6 +34,19 @@ const (
 	// KindLibrary is a library of functions for the node that gets slots.
 	KindLibrary Kind = 11
 )
+
+var kindNames = [...]string{
+	KindGossip: "gossip", KindPublish: "publish", KindConsensus: "consensus", KindConfiguration: "configuration", KindMeet: "meet", KindSlot: "slot",
+	KindWhereabouts: "whereabouts", KindAddressed: "consensus", KindMigration: "migration", KindReplication: "replication", KindLibrary: "library",
+}
+
+// String returns what messages of the kind are about.
+func (k Kind) String() string {
+	if k > 0 && int(k) < len(kindNames) {
+		return kindNames[k]
+	}
+	return "kind " + strconv.Itoa(int(k))
+}
 
 // Sizes in bytes, header included.
 const (

@@ -19,9 +19,9 @@ type program struct {
 func (p program) Boot(h *sim.Host) sim.Process { return p.boot(h) }
 
 // Describe implements sim.Describer. It returns nothing for bytes that it cannot read, such as half a command.
-func (p program) Describe(_ sim.EventKind, port uint16, data []byte) string {
+func (p program) Describe(kind sim.EventKind, port uint16, data []byte) string {
 	if port == BusPort {
-		return describeBus(data)
+		return describeBus(data, kind == sim.EventStreamData)
 	}
 	if text := describeCommands(data); text != "" {
 		return text
@@ -29,21 +29,21 @@ func (p program) Describe(_ sim.EventKind, port uint16, data []byte) string {
 	return describeReplies(data)
 }
 
-// describeBus puts messages between nodes into words.
-func describeBus(data []byte) string {
+// describeBus puts messages between nodes into words. The bytes of a stream may begin in the middle of one.
+func describeBus(data []byte, stream bool) string {
 	var words []string
 	for len(data) > 0 {
 		envelope, size, err := wire.Open(data, wire.MaxFrame-wire.Overhead)
-		if err != nil {
+		switch {
+		case err != nil && !stream:
 			return "damaged: " + err.Error()
-		}
-		if size == 0 {
-			return ""
+		case err != nil || size == 0:
+			return strings.Join(append(words, "part of a message"), "; ")
 		}
 		if envelope.Kind == wire.KindGossip {
 			words = append(words, gossip.Describe(envelope.Payload))
 		} else {
-			words = append(words, fmt.Sprintf("message of kind %d", envelope.Kind))
+			words = append(words, envelope.Kind.String())
 		}
 		data = data[size:]
 	}

@@ -22,12 +22,15 @@ func TestDescribe(t *testing.T) {
 		{ClientPort, "+OK\r\n:7\r\n", "→ OK; 7"},
 		{ClientPort, "*1\r\n$1\r\nx\r\n", `"x"`},
 		{ClientPort, "\x00\x01", ""},
-		{BusPort, "GET / HTTP/1.1", "damaged: wire: bad magic at byte 0"},
-		{BusPort, "EM", ""},
+		{BusPort, "GET / HTTP/1.1", "part of a message"},
+		{BusPort, "EM", "part of a message"},
 	} {
 		if got := (program{}).Describe(sim.EventStreamData, c.port, []byte(c.data)); got != c.want {
 			t.Errorf("%q on port %d: got %q, want %q", c.data, c.port, got, c.want)
 		}
+	}
+	if got := (program{}).Describe(sim.EventDatagram, BusPort, []byte("GET / HTTP/1.1")); got != "damaged: wire: bad magic at byte 0" {
+		t.Errorf("a datagram that is no message: %q", got)
 	}
 }
 
@@ -36,7 +39,7 @@ func TestTheTraceTellsTheStory(t *testing.T) {
 	var trace bytes.Buffer
 	config.Trace = &trace
 	mustRun(t, config, plan)
-	for _, words := range []string{`"SET s`, "→ OK", "ping", "ack", "HELLO 3 SETNAME client-1/1"} {
+	for _, words := range []string{`"SET s`, "→ OK", "ping", "ack", "consensus", "HELLO 3 SETNAME client-1/1"} {
 		if !strings.Contains(trace.String(), words) {
 			t.Errorf("the trace never says %q", words)
 		}
