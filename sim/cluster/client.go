@@ -206,15 +206,22 @@ func (c *client) target(t *task) transport.Address {
 		if heir, early := c.heir(t.slot); early {
 			return heir
 		}
-		if owner, ok := c.cache.owner(t.slot); ok {
+		if owner, ok := c.cache.owner(t.slot); ok && !c.cluster.givenUp(owner) {
 			return owner
 		}
 	}
 	return c.anyone()
 }
 
+// anyone draws a member.
 func (c *client) anyone() transport.Address {
-	return c.cluster.members[c.random.At(c.cluster.World.Now()).IntN(len(c.cluster.members))]
+	members := c.cluster.members
+	if c.cluster.partial {
+		if healed := slices.DeleteFunc(slices.Clone(members), c.cluster.givenUp); len(healed) > 0 {
+			members = healed
+		}
+	}
+	return members[c.random.At(c.cluster.World.Now()).IntN(len(members))]
 }
 
 // heir reports whether a client goes to the node that a whole slot is on its way to, before that has it, as somebody does who was told of the move

@@ -12,6 +12,7 @@ import (
 	"github.com/ember-cluster/ember/core/topology"
 	"github.com/ember-cluster/ember/sim"
 	"github.com/ember-cluster/ember/storage"
+	"github.com/ember-cluster/ember/transport"
 )
 
 // expectation is what must come about once the world, or a core of it, is healed. Whatever a run lacks is a stall, unless
@@ -83,28 +84,30 @@ func (c *Cluster) newExpectation() *expectation {
 	return e
 }
 
-// canServe reports whether the healed part can serve a shard, of which it has a member. With a majority of the voters one that is in sync will do. Without one the
-// shard must be able to go on as the configuration has it: no member is missing, and none has started anew.
+// canServe reports whether the healed part can serve a shard, of which it has a member. With a majority of the voters one that is in sync will do, unless
+// it has started anew and another one may have more. Without one the shard must be able to go on as the configuration has it: no member is missing, and none has
+// started anew.
 func (c *Cluster) canServe(e *expectation, shard topology.Shard) bool {
 	if !slices.ContainsFunc(c.Config.Nodes, func(n NodeConfig) bool { return n.Unhealed }) {
 		return true
 	}
-	well := func(id topology.NodeID) bool {
+	missing := func(id topology.NodeID) bool {
 		i := slices.Index(c.ids, id)
-		return i >= 0 && e.together[i]
+		return i < 0 || !e.together[i]
 	}
-	if c.decisive(e) {
-		return slices.ContainsFunc(shard.InSync, well)
-	}
-	return !slices.ContainsFunc(shard.Members, func(id topology.NodeID) bool {
+	unchanged := func(id topology.NodeID) bool {
 		d := c.driverOf(id)
-		if d == nil || !well(id) {
-			return true
+		if d == nil || missing(id) {
+			return false
 		}
 		known, _ := e.state.Node(id)
 		copied, inSync := shard.CopyOf(id)
-		return known.Boot < d.node.Boot() || inSync && shard.Revision > 0 && copied.Boot < d.node.Boot()
-	})
+		return known.Boot == d.node.Boot() && (!inSync || shard.Revision == 0 || copied.Boot == known.Boot)
+	}
+	if c.decisive(e) {
+		return !slices.ContainsFunc(shard.InSync, missing) || slices.ContainsFunc(shard.InSync, unchanged)
+	}
+	return !slices.ContainsFunc(shard.Members, func(id topology.NodeID) bool { return !unchanged(id) })
 }
 
 // leftOut reports whether a new node could not become a member, since its log has failed, or was never told to.
@@ -117,7 +120,7 @@ func (c *Cluster) leftOut(index int, state *topology.State) bool {
 }
 
 // reference returns the configuration by which it is judged what the nodes should come to: that of the start, where nobody changes it,
-// else the newest of the largest cluster that there is.
+// else the newest of the cluster that outweighs the others.
 func (c *Cluster) reference() *topology.State {
 	if !c.reconfigures() {
 		return c.state
@@ -133,11 +136,19 @@ func (c *Cluster) reference() *topology.State {
 			best = state
 		case state.Cluster == best.Cluster && state.Stamp().Newer(best.Stamp()):
 			best = state
-		case state.Cluster != best.Cluster && len(state.Nodes()) > len(best.Nodes()):
+		case state.Cluster != best.Cluster && outweighs(state, best):
 			best = state
 		}
 	}
 	return best
+}
+
+// outweighs reports whether a cluster has slots while another one has none, or else is larger.
+func outweighs(a, b *topology.State) bool {
+	if has := a.AssignedSlots() > 0; has != (b.AssignedSlots() > 0) {
+		return has
+	}
+	return len(a.Nodes()) > len(b.Nodes())
 }
 
 // healed reports whether the end of the chaos heals a node.
@@ -212,6 +223,15 @@ func (c *Cluster) answerable(t *task) bool {
 	}
 	e := c.expect()
 	return e.serving && (!t.keyed || e.served.Contains(t.slot))
+}
+
+// givenUp reports whether clients have ceased to go to an address by themselves, as its node was not healed with the others.
+func (c *Cluster) givenUp(address transport.Address) bool {
+	if !c.partial {
+		return false
+	}
+	i := c.nodeAt(address)
+	return i >= 0 && !c.healed(i)
 }
 
 // bereft reports whether slots are not served for good, in a world that is healed: a node is gone with its own, or operators have taken some

@@ -68,7 +68,7 @@ func (c *Cluster) chaos() {
 // settle demands that everything comes to rest in the healed world: first every operation and every node, then a read
 // of every key, so that what the clients saw last is confronted with what is there.
 func (c *Cluster) settle() {
-	limit := c.World.Now() + c.Config.Settle
+	limit := max(c.World.Now(), c.syncsEnd) + c.Config.Settle
 	// Clients that were paused hear now what they were asked meanwhile. Until then they seem to be idle.
 	c.World.Run(c.World.Now())
 	if !c.await(limit, c.converged) {

@@ -18,6 +18,9 @@ var core = clusterScenario("core", "a swarm run at whose end only a random part 
 		if s.random.Chance(500_000) {
 			healed = s.quorum()
 		}
+		if !slices.Contains(healed, s.config.NodeNames()[0]) { // by whom those who have moved would find each other
+			s.plan.Faults = slices.DeleteFunc(s.plan.Faults, func(f sim.Fault) bool { return f.Kind == sim.FaultMove })
+		}
 		last := s.options.Duration - time.Millisecond
 		for i, node := range s.config.NodeNames() {
 			if slices.Contains(healed, node) {
