@@ -75,9 +75,21 @@ func (n *Node) infoCluster() []command.Field {
 		{Name: "cluster_enabled", Value: "1"},
 		number("cluster_config_generation", n.State().Generation),
 		number("cluster_config_version", n.State().Version),
-		number("cluster_voters", uint64(len(n.State().Voters()))),
+		number("cluster_voters", uint64(n.countVoters())),
 		number("cluster_voter", votes),
 	}
+}
+
+// countVoters returns how many decide on the configuration. Those who are chosen do so only when the group has taken them in, which its members know: until
+// then the cluster does not outlive the voters that it had.
+func (n *Node) countVoters() int {
+	count, group := len(n.State().Voters()), n.Consensus().Status()
+	for _, voters := range [...]int{len(group.Voters), len(group.Outgoing)} {
+		if voters > 0 {
+			count = min(count, voters)
+		}
+	}
+	return count
 }
 
 func (n *Node) infoClients() []command.Field {

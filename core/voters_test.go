@@ -2,6 +2,7 @@ package core
 
 import (
 	"slices"
+	"strings"
 	"testing"
 	"time"
 )
@@ -48,5 +49,22 @@ func TestAYoungClusterOutlivesItsFirstNode(t *testing.T) {
 	n.run(3 * time.Second)
 	if n.nodes[1].node.Consensus().Leader() != n.nodes[2].node.Consensus().Leader() || n.nodes[1].node.Consensus().Leader() == n.nodes[0].node.ID() {
 		t.Error("nobody leads without the first node")
+	}
+}
+
+// Whoever waits for a new cluster to outlive its first node asks INFO.
+func TestVotersCountWhenTheyVote(t *testing.T) {
+	n := newNetwork(t, 3)
+	n.expect(1, meetWords(0), "+OK\r\n")
+	n.expect(2, meetWords(0), "+OK\r\n")
+	n.slow = map[int]bool{1: true, 2: true}
+	n.run(time.Second)
+	if chosen, info := len(n.nodes[0].node.State().Voters()), n.do(0, "INFO cluster"); chosen != 3 || !strings.Contains(info, "cluster_voters:1\r\n") {
+		t.Errorf("%d are chosen, whose disks have nothing of it: %q", chosen, info)
+	}
+	n.slow = nil
+	n.run(2 * time.Second)
+	if info := n.do(0, "INFO cluster"); !strings.Contains(info, "cluster_voters:3\r\n") {
+		t.Errorf("in the end: %q", info)
 	}
 }
