@@ -136,6 +136,9 @@ func (n *Node) busAddress(id wire.NodeID) (netip.AddrPort, bool) {
 
 // taken reports whether an address is that of another member than the one that is to be found there.
 func (n *Node) taken(at netip.AddrPort, by wire.NodeID) bool {
+	if n.attempt != nil { // it speaks to its host alone, which may be where this node was
+		return false
+	}
 	if i, seen := n.whereabouts.find(by); seen && n.sightings[i].at == at {
 		return false
 	}
