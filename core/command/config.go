@@ -179,7 +179,7 @@ func (c *Context) change(changed *settings.Settings, name []byte, value string) 
 				return nil
 			}
 		}
-		return settings.ErrImmutable
+		return settings.WhyFixed(canonical)
 	}
 	foreign, _ := settings.FindForeign(canonical) // it was found before
 	return changed.SetForeign(&foreign, value)

@@ -2,6 +2,7 @@ package settings
 
 import (
 	"errors"
+	"fmt"
 	"slices"
 	"strings"
 )
@@ -148,6 +149,15 @@ func (s *Settings) ForeignParameters() []Parameter {
 
 // ErrImmutable refuses to change what is fixed at the start.
 var ErrImmutable = errors.New("can't set immutable config")
+
+// WhyFixed returns the refusal for a parameter that is fixed at the start, with the reason if it would not be safe to change.
+func WhyFixed(name string) error {
+	switch name {
+	case "lease", "grace", "clock-drift-bound":
+		return fmt.Errorf("%w: while the members of a shard differ in it, a replaced primary could show old values. Start them all anew with the new value", ErrImmutable)
+	}
+	return ErrImmutable
+}
 
 // SetForeign takes a value for a foreign parameter as CONFIG SET does.
 func (s *Settings) SetForeign(f *Foreign, value string) error {
