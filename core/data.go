@@ -231,6 +231,9 @@ func (n *Node) waitAnew() {
 	for i := range n.diskWaits {
 		n.diskWaits[i].position = min(n.diskWaits[i].position, last)
 	}
+	for i := range n.receiptWaits {
+		n.receiptWaits[i].position = min(n.receiptWaits[i].position, last)
+	}
 	n.saveUntil, n.nextSave = min(n.saveUntil, last), n.savePoint()
 	n.migration.LogEndsAt(last)
 }

@@ -48,7 +48,8 @@
 //   - membership: the configuration, and the node's place in it (cluster.go; view.go is how commands see it).
 //   - migration: slots and keys that move (migration.go, migrate.go, migrate_abroad.go). open_slots.go, reshard.go, closing.go, handover.go, holders.go and
 //     take_slots.go are about slots whose way an operator leads.
-//   - replication: the copies of the shard's data on its other members (replication.go, replication_message.go); lapse.go is about a primary that hears none of them.
+//   - replication: the copies of the shard's data on its other members (replication.go, replication_message.go); lapse.go is about a primary that hears none of them,
+//     receipts.go about clients that ask how far their writes have come.
 //   - shard: the log of the data. data.go (loading, writing, what waits for the disk), data_slots.go (for which slots the keys are the truth),
 //     data_identity.go (that a log is the node's own), data_disk.go (slow disks), data_round.go (writing the log anew).
 //

@@ -45,6 +45,7 @@ type Node struct {
 	replicating
 	rewriting
 	saving
+	receipts
 	exporting
 	dumping
 	pointSaving
@@ -285,7 +286,7 @@ func (n *Node) advanceCluster() {
 	n.cluster.Advance()
 	n.advanceMigrations()
 	n.cluster.Watch(n.serving, n.whyDown())
-	n.endLateWaits()
+	n.answerReceipts()
 	if n.relaxed {
 		n.relaxed = false
 		n.releaseReplies()
@@ -297,7 +298,7 @@ func (n *Node) advanceCluster() {
 
 // clusterDeadline returns when advanceCluster has something to do next.
 func (n *Node) clusterDeadline() time.Duration {
-	return min(n.cluster.NextDeadline(), n.migrationDeadline(), n.endingDeadline(), n.savingDeadline())
+	return min(n.cluster.NextDeadline(), n.migrationDeadline(), n.endingDeadline(), n.receiptsDeadline())
 }
 
 // NextDeadline returns when the node wants a DeadlineReached, or Never. It may be in the past.

@@ -308,6 +308,7 @@ const suspicion = 100 * time.Millisecond
 // endTenure gives up what waits for other members: this node is the primary no longer, or anew, and nobody will know what has become of it.
 func (n *Node) endTenure() {
 	n.closeUndecided()
+	n.abandonReceipts()
 	n.heldMessages, n.heldBytes = nil, 0
 }
 
@@ -331,6 +332,7 @@ func (n *Node) advanceCopies() {
 	n.copies.Vouch(n.vouches())
 	n.copies.Executed(n.counters.Commands)
 	n.copies.Congest(n.congested())
+	n.askForReceipts()
 	n.copies.Advance(n.at.Now)
 	n.relieve()
 	if n.journal.IsOpen() && n.copies.Void() != n.life.Void {
@@ -338,6 +340,7 @@ func (n *Node) advanceCopies() {
 		n.noteLife()                                              // a copy is complete
 		n.restless = n.restless || n.copies.Void() == n.life.Void // else a script is suspended, and it is noted behind that
 	}
+	n.giveReceipt()
 	switch {
 	case n.counts():
 		if n.journal.Count(true) {

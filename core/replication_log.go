@@ -235,7 +235,7 @@ func (n *Node) noteWritten() {
 
 // markAnew follows a log that goes on in another way.
 func (n *Node) markAnew() {
-	n.marked, n.mark = nil, replication.Position{}
+	n.marked, n.mark, n.syncing = nil, replication.Position{}, markedPosition{}
 	n.setCopies()
 	n.followOffice()
 }

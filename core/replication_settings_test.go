@@ -15,7 +15,6 @@ func TestAsyncWritesDoNotWait(t *testing.T) {
 	}
 	g.mute[1] = true
 	g.expect(0, "SET a lost", "+OK\r\n")
-	g.expect(0, "WAIT 1 100", ":0\r\n")
 	g.mute[0] = true
 	g.unmute(1)
 	g.awaitReply(1, "GET a", "$-1")

@@ -1,6 +1,10 @@
 package core
 
-import "github.com/ember-cluster/ember/core/command"
+import (
+	"math"
+
+	"github.com/ember-cluster/ember/core/command"
+)
 
 // dumping is the writing of a dump.rdb by the driver (SAVE, BGSAVE), which takes the keys as any client does: see exporting.
 //
@@ -63,16 +67,15 @@ func (n *Node) dumpSaved(e *DumpSaved) {
 			n.context.LastSave, n.savedChanges = n.dumpPoint.wall, n.dumpPoint.changes
 		}
 		n.endSave(false)
-		n.answerWaits(func(w *diskWait) []byte {
-			if !w.saves || n.journal.IsOpen() && w.position > n.synced {
-				return nil
-			}
-			return command.OutcomeReply(nil)
-		})
+		if n.journal.IsOpen() {
+			n.answerWaits(n.synced, nil)
+		} else {
+			n.answerWaits(math.MaxUint64, nil)
+		}
 	}
 }
 
 // awaitDump has the current client wait for the file.
 func (n *Node) awaitDump() {
-	n.dumpWaits = append(n.dumpWaits, diskWait{reply: n.answerLater(), position: n.journal.Last(), deadline: Never, saves: true})
+	n.dumpWaits = append(n.dumpWaits, diskWait{n.answerLater(), n.journal.Last()})
 }

@@ -2,11 +2,9 @@ package core
 
 import (
 	"fmt"
-	"slices"
 	"strconv"
 
 	"github.com/ember-cluster/ember/core/command"
-	"github.com/ember-cluster/ember/core/settings"
 )
 
 // Copies implements command.Replicator.
@@ -20,10 +18,6 @@ func (n *Node) Copies() command.Copies {
 		if node, ok := n.State().Node(follower.Node); ok {
 			copies.Replicas = append(copies.Replicas, command.Replica{Node: node, Offset: follower.Has, Online: follower.Follows})
 		}
-	}
-	if n.settings.ReplicationAck == settings.AckAsync { // then being in sync says nothing of the last writes
-		has := func(r command.Replica) bool { return r.Offset < copies.Offset }
-		copies.InSync = len(slices.DeleteFunc(slices.Clone(copies.Replicas), has))
 	}
 	return copies
 }

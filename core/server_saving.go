@@ -1,6 +1,7 @@
 package core
 
 import (
+	"math"
 	"slices"
 	"time"
 
@@ -14,7 +15,7 @@ import (
 type saving struct {
 	// synced is up to where the log is durable, whatever appendfsync says. It has no gap once that is gapEnd or more.
 	synced, gapEnd uint64
-	// diskWaits are clients that want to know when something is on the disk.
+	// diskWaits are clients that have sent SAVE.
 	diskWaits []diskWait
 	// saveUntil is the position of the record for which a BGSAVE waits, 0 if there is none. saveBegun is when that began, saveTook how long the
 	// last one took, saveFailed that it was in vain.
@@ -39,9 +40,6 @@ type savePoint struct {
 type diskWait struct {
 	reply    *replies.Reply
 	position uint64
-	deadline time.Duration
-	// saves says that it has sent SAVE, and not WAITAOF.
-	saves bool
 }
 
 // noteSaved follows the disk, which has more of the log.
@@ -58,15 +56,7 @@ func (n *Node) noteSaved() {
 	if n.saveUntil > 0 && n.saveUntil <= n.synced {
 		n.endSave(false)
 	}
-	n.answerWaits(func(w *diskWait) []byte {
-		switch {
-		case w.position > n.synced:
-			return nil
-		case w.saves:
-			return command.OutcomeReply(nil)
-		}
-		return command.DisksReply(true)
-	})
+	n.answerWaits(n.synced, nil)
 }
 
 // lacksData reports whether the log on the disk lacks what was done before it began: a start would bring back older data.
@@ -101,36 +91,16 @@ func (n *Node) endSave(failed bool) {
 	n.refreshDuties()
 }
 
-// answerWaits answers those who wait for the disk and for whom there is an answer.
-func (n *Node) answerWaits(answer func(*diskWait) []byte) {
+// answerWaits answers those who wait for the disk to have the log up to a position, or less.
+func (n *Node) answerWaits(position uint64, outcome error) {
 	n.diskWaits = slices.DeleteFunc(n.diskWaits, func(w diskWait) bool {
-		bytes := answer(&w)
-		if bytes == nil {
+		if w.position > position {
 			return false
 		}
-		w.reply.Answer(bytes, 0)
+		w.reply.Answer(command.OutcomeReply(outcome), 0)
 		n.relaxed, n.stirred = true, true
 		return true
 	})
-}
-
-// endLateWaits answers those who do not want to wait for the disk any longer.
-func (n *Node) endLateWaits() {
-	n.answerWaits(func(w *diskWait) []byte {
-		if w.deadline > n.at.Now {
-			return nil
-		}
-		return command.DisksReply(false)
-	})
-}
-
-// savingDeadline returns when somebody does not want to wait for the disk any longer.
-func (n *Node) savingDeadline() time.Duration {
-	deadline := Never
-	for i := range n.diskWaits {
-		deadline = min(deadline, n.diskWaits[i].deadline)
-	}
-	return deadline
 }
 
 // failSaves tells those who wait for the disk that it will not have what they wait for, or not soon.
@@ -138,15 +108,8 @@ func (n *Node) failSaves(reason error) {
 	if n.saveUntil > 0 {
 		n.endSave(true)
 	}
-	n.answerWaits(func(w *diskWait) []byte {
-		switch {
-		case w.saves:
-			return command.OutcomeReply(reason)
-		case !n.settings.AppendOnly:
-			return command.OutcomeReply(command.ErrWaitNoLog)
-		}
-		return nil
-	})
+	n.answerWaits(math.MaxUint64, reason)
+	n.stirred = true // see answerReceipts
 }
 
 // canSave returns why nothing can be saved now, if that is so.
@@ -199,29 +162,9 @@ func (n *Node) Saved(ctx *command.Context) {
 		n.saveAll()
 		ctx.Reply.Simple("OK")
 	default:
-		n.awaitDisk(diskWait{deadline: Never, saves: true})
+		n.diskWaits = append(n.diskWaits, diskWait{n.answerLater(), n.journal.Last()})
+		n.sync()
 	}
-}
-
-// Synced implements command.Server.
-func (n *Node) Synced(ctx *command.Context, wait bool, timeout int64) {
-	if synced := n.isSaved(); synced || !wait || ctx.InTransaction {
-		ctx.Reply.Raw(command.DisksReply(synced))
-		return
-	}
-	deadline := Never
-	if timeout > 0 && timeout < int64((Never-n.at.Now)/time.Millisecond) {
-		deadline = n.at.Now + time.Duration(timeout)*time.Millisecond
-	}
-	n.awaitDisk(diskWait{deadline: deadline})
-}
-
-// awaitDisk has the current client wait until all that has been written so far is on the disk.
-func (n *Node) awaitDisk(w diskWait) {
-	w.reply, w.position = n.answerLater(), n.journal.Last()
-	n.diskWaits = append(n.diskWaits, w)
-	n.stirred = true
-	n.sync()
 }
 
 // sync has the log synced for somebody who waits for that, if it is not done anyway.

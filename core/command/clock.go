@@ -41,16 +41,17 @@ func wallTime(c *Context) {
 	c.Reply.Bulk(strconv.AppendInt(c.scratch[:0], c.Wall%1000*1000, 10))
 }
 
-// waitForReplicas never waits: a client is answered only when every replica that is in sync has what it has written.
+// waitForReplicas has nothing to wait for as a rule: a client is answered only when every replica that is in sync has what it has written.
 func waitForReplicas(c *Context) {
 	if !c.isPrimary() {
 		c.fail(errWaitReplica)
 		return
 	}
-	if _, ok := c.integer(c.Args[1]); !ok {
+	replicas, ok := c.integer(c.Args[1])
+	if !ok {
 		return
 	}
-	if _, ok := c.timeout(c.Args[2]); ok {
-		c.Reply.Int(int64(c.Server.Copies().InSync))
+	if timeout, ok := c.timeout(c.Args[2]); ok {
+		c.Server.AwaitReceipts(c, Receipts{Replicas: replicas, Timeout: timeout})
 	}
 }

@@ -111,8 +111,12 @@ func (n *testNode) FailOver(Failover) error { return nil }
 
 func (n *testNode) Copies() Copies { return Copies{Whole: true} }
 
-func (n *testNode) Synced(ctx *Context, wait bool, timeout int64) {
-	ctx.Reply.Simple(fmt.Sprintf("synced wait=%t timeout=%d", wait, timeout))
+func (n *testNode) AwaitReceipts(ctx *Context, wanted Receipts) {
+	if !wanted.Disks {
+		ctx.Reply.Raw(wanted.Reply(false, 0))
+		return
+	}
+	ctx.Reply.Simple(fmt.Sprintf("synced wait=%t timeout=%d", wanted.Local, wanted.Timeout))
 }
 
 func (n *testNode) ResetCluster(ctx *Context, hard bool) {

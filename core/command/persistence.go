@@ -11,9 +11,8 @@ type Persistence interface {
 	Save() error
 	// Saved answers the client once all that has been written so far is on the disk, or with an error.
 	Saved(ctx *Context)
-	// Synced answers the client whether all that has been written so far is on the disk (see DisksReply). If it wants to wait for that, it is
-	// answered when it is so or, if that is not 0, behind a timeout in milliseconds.
-	Synced(ctx *Context, wait bool, timeout int64)
+	// AwaitReceipts answers the client where all that has been written so far has arrived, once that is where it wants it.
+	AwaitReceipts(ctx *Context, wanted Receipts)
 	// Export sends the client all keys as an RDB file, as its session asks for.
 	Export(ctx *Context)
 	// Reload brings all keys back from what the disk would have of them.
@@ -117,19 +116,29 @@ func waitForDisks(c *Context) {
 	case local > 0 && !c.Settings.AppendOnly:
 		c.fail(ErrWaitNoLog)
 	default:
-		c.Server.Synced(c, local > 0, timeout)
+		c.Server.AwaitReceipts(c, Receipts{Disks: true, Local: local > 0, Replicas: replicas, Timeout: timeout})
 	}
 }
 
-// DisksReply returns the reply to WAITAOF: on how many disks the writes are, that of this node and those of replicas.
-func DisksReply(synced bool) []byte {
+// Receipts is what WAIT or WAITAOF waits for.
+type Receipts struct {
+	// Disks says that writes count when they are on a disk, and Local that they are wanted on that of this node.
+	Disks, Local bool
+	// Replicas is how many of these are to have them, Timeout for how many milliseconds the client waits: 0 is for ever.
+	Replicas, Timeout int64
+}
+
+// Reply returns what the client is told if the disk of this node has the writes, or not, and so many replicas have them.
+func (r Receipts) Reply(local bool, replicas int) []byte {
 	var w resp.Writer
-	w.Array(2)
-	if synced {
-		w.Int(1)
-	} else {
-		w.Int(0)
+	if r.Disks {
+		w.Array(2)
+		if local {
+			w.Int(1)
+		} else {
+			w.Int(0)
+		}
 	}
-	w.Int(0)
+	w.Int(int64(replicas))
 	return w.Buf
 }

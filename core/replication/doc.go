@@ -57,7 +57,7 @@
 // # Reading order
 //
 // testdata/failover.txt, machine.go (the interface to the node, what is common), replica.go, office.go (the primary: commit point, lease), follower.go (what it sends
-// to one member), copying.go, reform.go (who is in sync, coordinated failover), history.go (the log). simulation_test.go puts it all to the test.
+// to one member), copying.go, reform.go (who is in sync, coordinated failover), history.go (the log), receipts.go (WAIT, WAITAOF). simulation_test.go puts it all to the test.
 //
 // # What a node has to do
 //
@@ -80,5 +80,5 @@
 //   - Only the primary expires and evicts keys. A replica whose data are ahead of Committed has been a primary, and must not show them before it has caught up.
 //   - CLUSTER REPLICATE is topology.AddMember, for a node without slots and keys, and answers when that is in force. It is refused as long as not every node has said that
 //     it knows topology.Reconfigure, as moves of slots are: a voter that cannot read a decision would miss it. CLUSTER FAILOVER asks the primary to HandOver; FORCE
-//     waits for the grace by itself; TAKEOVER is TakeOver. WAIT counts the in-sync members. A move of slots (package migration) ends with the epoch of either side.
+//     waits for the grace by itself; TAKEOVER is TakeOver. WAIT goes by Receipts. A move of slots (package migration) ends with the epoch of either side.
 package replication

@@ -21,6 +21,8 @@ type follower struct {
 	// entries up to has, and will keep those up to kept.
 	located, agrees bool
 	has, kept       uint64
+	// synced is up to where its disk has them, as far as it was asked.
+	synced uint64
 	// sent is up to where entries are under way. If it does not answer, they are sent again at resendAt.
 	sent     uint64
 	resendAt time.Duration

@@ -229,6 +229,10 @@ func (m *Machine) Receive(now time.Duration, from wire.NodeID, boot uint64, payl
 		if m.office != nil {
 			m.answered(from, boot, &message)
 		}
+	case message.kind == messageSynced:
+		if m.office != nil {
+			m.office.heardSynced(from, boot, &message)
+		}
 	case m.office == nil && from == m.shard.Primary:
 		m.heed(boot, &message)
 	}

@@ -13,15 +13,19 @@ import (
 //	page     3, epoch, stamp, committed, copy, pages, after, last (1), data
 //	yield    4, epoch, stamp, since
 //	state    5, epoch, stamp, since, moves, aligned (1), copy, pages, agreed, kept, applied, last
+//	sync     6, epoch, stamp, copy, synced
+//	synced   7, epoch, stamp, copy, synced
 //
 // Numbers are uvarints unless a width is given, a position is its epoch and its number, data are their length and bytes. The primary sends the first four, and
-// a replica answers with its state. A stamp is the time by the primary's clock at which it sent something; the answer gives it back.
+// a replica answers with its state; receipts.go has the last two. A stamp is the time by the primary's clock at which it sent something; the answer gives it back.
 const (
 	messageBeacon byte = iota + 1
 	messageEntries
 	messagePage
 	messageYield
 	messageState
+	messageSync
+	messageSynced
 )
 
 type message struct {
@@ -44,6 +48,8 @@ type message struct {
 	// the replica's policy says.
 	aligned      bool
 	agreed, kept uint64
+	// synced is the number up to which the replica's disk is to have the log, or has it.
+	synced uint64
 	// applied and end are where the replica's data and its log are.
 	applied, end Position
 	// data are entries in their binary form, or a page.
@@ -61,6 +67,8 @@ func (m *message) append(dst []byte) []byte {
 		return wire.AppendUvarint(dst, m.committed)
 	case messageYield:
 		return wire.AppendUvarint(dst, m.since)
+	case messageSync, messageSynced:
+		return wire.AppendUvarint(wire.AppendUvarint(dst, m.copy), m.synced)
 	case messageState:
 		dst = wire.AppendBool(wire.AppendUvarint(wire.AppendUvarint(dst, m.since), m.moves), m.aligned)
 		dst = wire.AppendUvarint(wire.AppendUvarint(dst, m.copy), m.pages)
@@ -90,6 +98,8 @@ func decodeMessage(payload []byte) (message, error) {
 		m.committed = r.Uvarint()
 	case messageYield:
 		m.since = r.Uvarint()
+	case messageSync, messageSynced:
+		m.copy, m.synced = r.Uvarint(), r.Uvarint()
 	case messageState:
 		m.since, m.moves, m.aligned = r.Uvarint(), r.Uvarint(), r.Bool()
 		m.copy, m.pages = r.Uvarint(), r.Uvarint()

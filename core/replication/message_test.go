@@ -21,6 +21,8 @@ func FuzzMessages(f *testing.F) {
 		{kind: messageEntries, epoch: 4, stamp: -1, committed: 7, copy: 1, pages: 2, after: after, data: entries},
 		{kind: messagePage, epoch: 4, stamp: 1, copy: 1, pages: 2, after: after, last: true, data: []byte("page")},
 		{kind: messageYield, epoch: 4, stamp: 1, since: 3},
+		{kind: messageSync, epoch: 4, stamp: 1, synced: 7},
+		{kind: messageSynced, epoch: 4, stamp: 1, copy: 5, synced: 7},
 		{kind: messageState, epoch: 4, stamp: 1, since: 3, moves: 1, aligned: true, copy: 5, pages: 6, agreed: 7, kept: 8, applied: after, end: Position{9, 10}},
 	} {
 		encoded := m.append(nil)

@@ -33,6 +33,8 @@ type office struct {
 	assured bool
 	// stamp is the latest that a message had. Whoever asks for an answer gets one to a later stamp, whatever the clock does meanwhile.
 	stamp time.Duration
+	// syncWanted is up to where somebody wants to know that the replicas' disks have the log, 0 if nobody does.
+	syncWanted uint64
 	// copies counts the copies that were begun.
 	copies uint64
 	// held says that so much is not committed that writes must wait.
@@ -376,6 +378,7 @@ func (m *Machine) sendBeacons() {
 		case o.yielded, o.hushed():
 		case o.owned:
 			m.send(f.id, &message{kind: messageBeacon, stamp: m.office.stamp, committed: m.committed})
+			m.askForSync(f)
 		case counts && copied.Node != m.start.Self && !m.complete():
 			// R8: this node was the primary and has lost the end of its log. Somebody who has it shall take over.
 			m.send(f.id, &message{kind: messageYield, stamp: m.office.stamp, since: m.start.Since})

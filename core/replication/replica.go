@@ -18,6 +18,8 @@ type replica struct {
 	agreed  uint64
 	// copy names the copy of all data that it has got or is getting in this epoch, 0 for none, pages counts its pages so far. The primary knows of those up to told.
 	copy, pages, told uint64
+	// syncWanted is up to where the primary wants to know that the disk has the log, 0 if it was told.
+	syncWanted uint64
 	// quiet counts the beats since the last beacon. The next beat is at beatAt.
 	quiet  int
 	beatAt time.Duration
@@ -38,6 +40,10 @@ func (m *Machine) heed(boot uint64, message *message) {
 		return
 	}
 	if serving, _ := m.shard.CopyOf(m.shard.Primary); serving.Boot != boot {
+		return
+	}
+	if message.kind == messageSync {
+		r.syncWanted = message.synced
 		return
 	}
 	r.stamp, r.owes, r.quiet, r.yielded = max(r.stamp, message.stamp), true, 0, false

@@ -1,0 +1,139 @@
+package core
+
+import (
+	"slices"
+	"time"
+
+	"github.com/ember-cluster/ember/core/command"
+	"github.com/ember-cluster/ember/core/replies"
+)
+
+// receipts is about clients that want to know where all that was written so far has arrived: at replicas (WAIT), or on disks (WAITAOF).
+type receipts struct {
+	receiptWaits []receiptWait
+	// syncing is, on a replica, what its primary is told once the disk has a record. Its record is 0 if there is nothing.
+	syncing markedPosition
+}
+
+// receiptWait is one of these clients.
+type receiptWait struct {
+	command.Receipts
+	client *client
+	reply  *replies.Reply
+	// position is where the log of the data had come to, number the same in the history of the shard. That is known if numbered is set, at the end of the Step
+	// at the latest.
+	position, number uint64
+	numbered         bool
+	deadline         time.Duration
+}
+
+// AwaitReceipts implements command.Server.
+func (n *Node) AwaitReceipts(ctx *command.Context, wanted command.Receipts) {
+	w := receiptWait{Receipts: wanted, client: n.current, position: n.journal.Last(), deadline: Never}
+	n.number(&w)
+	if reply, complete := n.receiptsOf(&w); complete || ctx.InTransaction {
+		ctx.Reply.Raw(reply)
+		return
+	}
+	if wanted.Timeout > 0 && wanted.Timeout < int64((Never-n.at.Now)/time.Millisecond) {
+		w.deadline = n.at.Now + time.Duration(wanted.Timeout)*time.Millisecond
+	}
+	w.reply = n.answerLater()
+	n.receiptWaits, n.stirred = append(n.receiptWaits, w), true
+	if wanted.Local {
+		n.sync()
+	}
+}
+
+// number finds out what a client waits for in the history of the shard, as soon as that has all that was written.
+func (n *Node) number(w *receiptWait) {
+	if !w.numbered && n.copies != nil && !n.journal.Withholds() {
+		w.number, w.numbered = n.copies.End().Number, true
+	}
+}
+
+// receiptsOf returns what a client would be told now, and whether it has nothing to wait for. Nobody waits for replicas that are not in sync.
+func (n *Node) receiptsOf(w *receiptWait) (reply []byte, complete bool) {
+	local := n.journal.IsOpen() && !n.lacksData() && w.position <= n.synced
+	replicas, coming := 0, n.copies != nil && n.office && !n.lapsed
+	if w.numbered && n.office {
+		have, synced := n.copies.Receipts(w.number)
+		if replicas = have; w.Disks {
+			replicas = synced
+		}
+		coming = coming && n.copies.Lags(w.number, w.Disks)
+	}
+	return w.Reply(local, replicas), (local || !w.Local) && (int64(replicas) >= w.Replicas || !coming)
+}
+
+// answerReceipts answers those who have what they want, or have waited for long enough.
+func (n *Node) answerReceipts() {
+	n.receiptWaits = slices.DeleteFunc(n.receiptWaits, func(w receiptWait) bool {
+		reply, complete := n.receiptsOf(&w)
+		switch {
+		case w.client.closed:
+			return true
+		case w.Local && !n.settings.AppendOnly:
+			reply = command.OutcomeReply(command.ErrWaitNoLog)
+		case !complete && w.deadline > n.at.Now:
+			return false
+		}
+		w.reply.Answer(reply, 0)
+		n.relaxed = true
+		return true
+	})
+}
+
+// abandonReceipts ends the waiting for replicas: another primary may give the same numbers to other effects.
+func (n *Node) abandonReceipts() {
+	for i := range n.receiptWaits {
+		w := &n.receiptWaits[i]
+		w.Replicas, w.number, w.numbered = 0, ^uint64(0), true
+	}
+}
+
+// receiptsDeadline returns when somebody does not want to wait any longer.
+func (n *Node) receiptsDeadline() time.Duration {
+	deadline := Never
+	for i := range n.receiptWaits {
+		deadline = min(deadline, n.receiptWaits[i].deadline)
+	}
+	return deadline
+}
+
+// askForReceipts tells the replicas what clients wait for, when they have been given what the Step has written.
+func (n *Node) askForReceipts() {
+	wanted := uint64(0)
+	for i := range n.receiptWaits {
+		w := &n.receiptWaits[i]
+		if !w.numbered {
+			n.number(w)
+			n.restless = n.restless || w.numbered // it may have nobody to wait for
+		}
+		if w.numbered && w.Disks && w.Replicas > 0 {
+			wanted = max(wanted, w.number)
+		}
+	}
+	n.copies.WantSynced(wanted)
+}
+
+// giveReceipt has a replica tell its primary when the disk has what that asks for.
+func (n *Node) giveReceipt() {
+	if !n.journal.IsOpen() || n.lacksData() {
+		return
+	}
+	if n.syncing.record > 0 && n.syncing.record <= n.synced {
+		n.copies.Synced(n.syncing.at)
+		n.syncing = markedPosition{}
+	}
+	at, wanted := n.copies.SyncWanted()
+	if !wanted || n.syncing.record > 0 {
+		return
+	}
+	if n.isSaved() {
+		n.copies.Synced(at)
+		return
+	}
+	n.syncing = markedPosition{n.journal.Last(), at}
+	n.sync()
+}
