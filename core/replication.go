@@ -126,7 +126,9 @@ func (n *Node) followCopies() {
 	}
 	n.share()
 	n.setCopies()
+	takeovers, _ := n.copies.Takeovers()
 	n.copies.Follow(n.at.Now, n.State())
+	n.tellLoss(takeovers)
 	if begins && n.journal.IsOpen() {
 		n.writePlace() // with the entries that only the log's beginning has, which may go
 	} else {

@@ -181,6 +181,21 @@ func deposedPrimaryClosesConnections(t *testing.T, g *testGroup) {
 	}
 }
 
+// TestTakeoverTellsWhatItMayHaveLost has a replica take over that its primary has gone on without.
+func TestTakeoverTellsWhatItMayHaveLost(t *testing.T) {
+	g := newReplicatedGroup(t, testOptions)
+	g.mute[1] = true
+	g.awaitInSync(1)
+	g.expect(0, "SET a lost", "+OK\r\n")
+	g.mute[0] = true
+	g.unmute(1)
+	g.pass(4)
+	g.awaitReply(1, "INFO replication", "ember_unclean_takeovers:0\r\n")
+	g.expect(1, "CLUSTER FAILOVER TAKEOVER", "+OK\r\n")
+	g.awaitReply(1, "GET a", "$-1")
+	g.awaitReply(1, "INFO replication", "ember_unclean_takeovers:1\r\nember_takeover_lost_changes:0\r\nember_takeover_unheard_ms:5")
+}
+
 func TestCoordinatedFailover(t *testing.T) {
 	eachLog(t, func(t *testing.T, options func() Options) { coordinatedFailover(t, newReplicatedGroup(t, options)) })
 }

@@ -3,6 +3,7 @@ package core
 import (
 	"fmt"
 	"strconv"
+	"time"
 
 	"github.com/ember-cluster/ember/core/command"
 )
@@ -22,6 +23,16 @@ func (n *Node) Copies() command.Copies {
 	return copies
 }
 
+// tellLoss tells what may be lost if the node has taken over without being in sync, which it had done so often before.
+func (n *Node) tellLoss(before uint64) {
+	if takeovers, loss := n.copies.Takeovers(); takeovers > before {
+		n.at.Tell(News{Event: TakenOver, Details: []NewsDetail{
+			{Name: "changes_lost_at_least", Value: strconv.FormatUint(loss.Effects, 10)},
+			{Name: "primary_unheard_for", Value: loss.Unheard.Round(time.Millisecond).String()},
+		}})
+	}
+}
+
 // infoReplication shows what the node knows of the other members of its shard.
 func (n *Node) infoReplication() []command.Field {
 	if !n.replicated {
@@ -31,6 +42,11 @@ func (n *Node) infoReplication() []command.Field {
 	own, _ := n.State().ShardOf(n.ID())
 	fields := []command.Field{number("master_repl_offset", copies.Offset), number("ember_in_sync_replicas", uint64(copies.InSync)), number("ember_shard_epoch", own.Epoch),
 		{Name: "ember_replication_ack", Value: n.settings.ReplicationAck}}
+	if n.copies != nil {
+		takeovers, loss := n.copies.Takeovers()
+		fields = append(fields, number("ember_unclean_takeovers", takeovers), number("ember_takeover_lost_changes", loss.Effects),
+			number("ember_takeover_unheard_ms", uint64(loss.Unheard.Milliseconds())))
+	}
 	if n.office {
 		fields = append(fields, number("connected_slaves", uint64(len(copies.Replicas))))
 		for i, replica := range copies.Replicas {

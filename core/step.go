@@ -88,6 +88,7 @@ const (
 	DataBack        = step.DataBack
 	DataOutdated    = step.DataOutdated
 	HTTPRefused     = step.HTTPRefused
+	TakenOver       = step.TakenOver
 )
 
 // AppendQuoted appends a text so that it is one word of a line, whoever has written it; see step.AppendQuoted.

@@ -100,6 +100,7 @@ type Machine struct {
 	office  *office
 	replica replica
 	relief  relief
+	losses
 	// patience is for how many more beats than others the node waits before it takes over. A passive one never does by itself.
 	patience int
 	passive  bool
@@ -151,6 +152,7 @@ func (m *Machine) Follow(now time.Duration, state *topology.State) {
 		return
 	}
 	m.proposal++
+	m.settleRisk()
 	if shard.Primary == m.start.Self {
 		m.takeOffice(&before)
 		return

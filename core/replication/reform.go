@@ -175,6 +175,7 @@ func (m *Machine) TakeOver() error {
 		return ErrIncomplete
 	}
 	m.replica.proposing = true
+	m.risk()
 	if !m.propose(m.self(), []topology.Copy{m.self()}, true, func(bool) { m.replica.proposing = false }) {
 		m.replica.proposing = false
 		return ErrNotDecidable

@@ -47,7 +47,7 @@ func (m *Machine) heed(boot uint64, message *message) {
 		return
 	}
 	r.stamp, r.owes, r.quiet, r.yielded = max(r.stamp, message.stamp), true, 0, false
-	m.promised = m.now
+	m.promised, m.announced, m.announcedAt = m.now, message.committed, m.now
 	switch message.kind {
 	case messageEntries:
 		m.take(message)
@@ -217,6 +217,7 @@ func (m *Machine) takeOver() {
 		all = rest
 	}
 	r.quiet, r.proposing = 0, true
+	m.risk()
 	asked := m.propose(m.self(), all, false, func(decided bool) {
 		r.proposing = false
 		if !decided {

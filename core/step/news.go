@@ -80,6 +80,8 @@ const (
 	ScriptVerbose
 	ScriptNotice
 	ScriptWarning
+	// What operators do.
+	TakenOver
 
 	newsEvents
 )
@@ -117,6 +119,7 @@ var newsTexts = [newsEvents]struct {
 	DataOutdated:    {WarningNews, "SHUTDOWN is refused: appendonly has been turned on, and not all keys are written yet"},
 	HTTPRefused: {WarningNews, "Possible SECURITY ATTACK detected: a client speaks HTTP, as a browser does when a page on the web makes it send " +
 		"commands. Its connection is closed, and none of them was executed"},
+	TakenOver:     {WarningNews, "this node has taken over without being in sync: acknowledged writes may be lost"},
 	ScriptDebug:   {DebugNews, scriptSays},
 	ScriptVerbose: {VerboseNews, scriptSays},
 	ScriptNotice:  {NoticeNews, scriptSays},
