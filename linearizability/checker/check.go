@@ -80,17 +80,24 @@ func (c *check[V]) pay(steps int) *search[V] {
 	return &search[V]{object: c.object, maxClockError: c.options.MaxClockError, budget: &budget{left: steps}}
 }
 
-// doubtful returns the partitions that a witness cannot explain.
+// doubtful returns the partitions that a witness cannot explain. What it says of an operation whose outcome is unknown is doubted first: that may have been
+// executed, and undone.
 func (c *check[V]) doubtful(partitions []*partition) []*partition {
 	return slices.DeleteFunc(partitions, func(p *partition) bool {
-		x := c.pay(c.options.StepBudget)
-		verdict := c.order(p, x)
-		c.report.Steps += c.options.StepBudget - x.budget.left
-		if verdict != Legal {
-			p.widen()
+		if c.explains(p, c.options.StepBudget) || p.widenUnknown() && c.explains(p, c.options.StepBudget/16) {
+			return true
 		}
-		return verdict == Legal
+		p.widen()
+		return false
 	})
+}
+
+// explains reports whether an order that explains a partition is found in so many steps.
+func (c *check[V]) explains(p *partition, steps int) bool {
+	x := c.pay(steps)
+	verdict := c.order(p, x)
+	c.report.Steps += steps - x.budget.left
+	return verdict == Legal
 }
 
 // leastBudget is how many steps are worth trying.

@@ -163,6 +163,18 @@ func (p *partition) widen() {
 	p.sort()
 }
 
+// widenUnknown does so for the calls that may never have taken effect, and reports whether the witness had said anything of one.
+func (p *partition) widenUnknown() (widened bool) {
+	for _, c := range p.calls {
+		if c.operation.Outcome == Unknown && c.returns != Never {
+			c.widen()
+			widened = true
+		}
+	}
+	p.sort()
+	return widened
+}
+
 // distinct returns places in order, without repetitions.
 func distinct(places []int) []int {
 	if ascending(places) {

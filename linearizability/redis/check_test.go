@@ -331,6 +331,22 @@ func TestAWitnessSparesTheSearch(t *testing.T) {
 	}
 }
 
+// An operation that was executed and undone does not cost the witness all its credit.
+func TestAWitnessIsDoubtedAboutUnknownOutcomesFirst(t *testing.T) {
+	var lines []string
+	said := map[uint64]time.Duration{}
+	for client := range 7 {
+		lines = append(lines, fmt.Sprintf("%d 0-90 APPEND a %d → applied", client, client))
+		said[uint64(client+1)] = time.Duration(90-client) * time.Second
+	}
+	lines = append(lines, `7 91- DEL a → unknown`, `0 93-95 GET a → "6543210"`)
+	said[8], said[9] = 92*time.Second, 94*time.Second
+	report := Check(parseHistory(t, strings.Join(lines, "\n")), checker.Options{Witness: logged(said)})
+	if report.Verdict != checker.Legal || report.Steps > 40 {
+		t.Errorf("%v after %d steps", &report, report.Steps)
+	}
+}
+
 // A witness that names an instant at which an operation cannot have taken effect is not believed.
 func TestAWitnessOfTheImpossibleIsNotBelieved(t *testing.T) {
 	history := parseHistory(t, `
