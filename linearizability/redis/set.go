@@ -11,6 +11,13 @@ var setDefinitions = map[string]definition{
 	"SMEMBERS":  {2, setKind.unordered(1, func(elements, _ []string) Reply { return arrayReply(elements) })},
 	"SPOP":      {2, parseSetPop},
 	"SMOVE":     {4, parseSetMove},
+
+	"SUNION":      {-2, joining(unite)},
+	"SINTER":      {-2, joining(common)},
+	"SDIFF":       {-2, joining(subtract)},
+	"SUNIONSTORE": {-3, storing(unite)},
+	"SINTERSTORE": {-3, storing(common)},
+	"SDIFFSTORE":  {-3, storing(subtract)},
 }
 
 func setAdd(elements, args []string) (Reply, []string) {
@@ -81,4 +88,61 @@ func parseSetMove(args []string) command {
 			x.emit(integerReply(1), x.memory.with(next, to, setKind.changed(x.memory, w[to], target)))
 		}
 	}}
+}
+
+// A join makes one set of two. It may change the first.
+type join func(a, b []string) []string
+
+func unite(a, b []string) []string {
+	_, all := setAdd(a, b)
+	return all
+}
+
+func subtract(a, b []string) []string {
+	_, rest := setRemove(a, b)
+	return rest
+}
+
+func common(a, b []string) []string { return subtract(a, subtract(slices.Clone(a), b)) }
+
+// of joins the sets at some places, from the left. It reports false if one is of another type.
+func (j join) of(w world, places []int) (joined []string, ok bool) {
+	for i, place := range places {
+		elements, ok := setKind.elements(w[place])
+		switch {
+		case !ok:
+			return nil, false
+		case i == 0:
+			joined = elements
+		default:
+			joined = j(joined, elements)
+		}
+	}
+	return joined, true
+}
+
+// joining returns the parser of a command that answers with a join of sets.
+func joining(j join) func([]string) command {
+	return func(args []string) command {
+		return command{keys: args, reads: true, run: anyOrder(func(x *step, w world) {
+			if joined, ok := j.of(w, x.places); ok {
+				x.emit(arrayReply(joined), w)
+			} else {
+				x.emit(errorReply(errWrongType), w)
+			}
+		}, 1)}
+	}
+}
+
+// storing returns the parser of one that puts it in the place of its first key, whatever that was, and without its deadline.
+func storing(j join) func([]string) command {
+	return func(args []string) command {
+		return command{keys: args, changed: positiveReply, run: func(x *step, w world) {
+			if joined, ok := j.of(w, x.places[1:]); ok {
+				x.emit(integerReply(int64(len(joined))), x.memory.with(w, x.places[0], setKind.changed(x.memory, nil, joined)))
+			} else {
+				x.emit(errorReply(errWrongType), w)
+			}
+		}}
+	}
 }

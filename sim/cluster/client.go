@@ -27,15 +27,18 @@ const (
 	retryBackoff = 50 * time.Millisecond
 )
 
-// client is a cluster-aware client on a host of its own. It speaks RESP bytes on simulated streams, keeps a slot cache,
-// follows MOVED and ASK, and repeats what surely had no effect. It never repeats a write whose outcome it does not know.
+// client is a cluster-aware client on a host of its own. It speaks RESP bytes on simulated streams,
+// follows MOVED and ASK in its Style, and repeats what surely had no effect. It never repeats a write whose outcome it does not know.
 type client struct {
 	cluster *Cluster
 	number  int
 	host    *sim.Host
 	random  *random.Moments
 	bus     transport.Bus
+	style   Style
 	cache   slotCache
+	// home is where a client without a map sends its commands, not valid if that is yet to be chosen.
+	home transport.Address
 	// depth is how many operations it has under way at once; those on one connection are pipelined.
 	depth       int
 	underWay    int
@@ -69,7 +72,7 @@ func (c *Cluster) bootClient(index int) sim.Program {
 	return program{func(h *sim.Host) sim.Process {
 		settings := c.Config.Clients[index]
 		p := &client{
-			cluster: c, number: settings.Number, host: h, random: h.Moments("client"), bus: h.Listen(1), depth: settings.Depth,
+			cluster: c, number: settings.Number, host: h, random: h.Moments("client"), bus: h.Listen(1), depth: settings.Depth, style: settings.Style,
 		}
 		if c.slots == nil && c.state != nil {
 			c.slots = slotsOf(c.state)
@@ -202,6 +205,9 @@ func (c *client) target(t *task) transport.Address {
 	if t.target.IsValid() {
 		return t.target
 	}
+	if !c.keepsMap() {
+		return c.homeNode()
+	}
 	if t.keyed {
 		if heir, early := c.heir(t.slot); early {
 			return heir
@@ -322,6 +328,7 @@ func (c *client) again(conn *connection, t *task, refusal []byte) {
 	case bytes.HasPrefix(refusal, []byte("CLUSTERDOWN Hash slot not served")):
 		// The node may have left the cluster, or have the address of one that did: others know more. An owner whose cluster is down is the owner still.
 		c.cache.owners[t.slot] = 0
+		c.leaveHome(conn.address)
 		c.later(t)
 	default:
 		c.later(t)
@@ -374,6 +381,7 @@ func (c *client) follow(conn *connection, t *task, to redirect.Redirect) {
 		c.later(t)
 		return
 	}
+	c.learn(to, address)
 	if to.Kind == redirect.KindAsk {
 		c.cluster.history.asked++
 		t.target, t.asking = address, true
@@ -383,8 +391,6 @@ func (c *client) follow(conn *connection, t *task, to redirect.Redirect) {
 	} else {
 		c.cluster.history.moved++
 		t.target = address
-		c.cache.set(slots.Slot(to.Slot), address)
-		c.refresh(address)
 	}
 	c.send(t)
 }

@@ -58,9 +58,15 @@ func (s *scripted) Handle(e sim.Event) {
 // clientWorld is one client among scripted nodes. The log has what the nodes were asked, but for HELLO.
 func clientWorld(t *testing.T, inputs [][]string, answers ...func(args []string) (string, bool)) (c *Cluster, log *[]string) {
 	t.Helper()
+	return styledWorld(t, StyleGoRedis, inputs, answers...)
+}
+
+// styledWorld is clientWorld for a client of some style.
+func styledWorld(t *testing.T, style Style, inputs [][]string, answers ...func(args []string) (string, bool)) (c *Cluster, log *[]string) {
+	t.Helper()
 	log = new([]string)
 	c = &Cluster{history: newHistory(0), clients: make([]*client, 1), operators: make([]*operator, 1)} // somebody may move slots
-	c.Config.Clients = []ClientConfig{{Depth: 1, Cache: CacheRight}}
+	c.Config.Clients = []ClientConfig{{Depth: 1, Cache: CacheRight, Style: style}}
 	c.plan.Faults = []sim.Fault{{Kind: sim.FaultLoss, Hosts: []string{nodeName(1)}}} // and the nodes may not hear of it at once
 	c.World = sim.New(sim.Config{Seed: 1, Network: netsim.DefaultProfile()})
 	for i, answer := range answers {
@@ -140,6 +146,26 @@ func TestClientFollowsMovedAndRemembers(t *testing.T) {
 	expectLog(t, log, "1: GET foo", "2: CLUSTER SLOTS", "2: GET foo", "2: GET foo")
 	if c.history.moved != 1 || !c.history.Operations[0].Attempts[0].Harmless || c.history.Operations[0].Attempts[1].Harmless {
 		t.Errorf("%d times moved, attempts %+v", c.history.moved, c.history.Operations[0].Attempts)
+	}
+}
+
+// The first GET is answered by ASK, wherever it comes to. Where the next one goes is up to the client.
+func TestClientsWithoutAMap(t *testing.T) {
+	for style, stays := range map[Style]bool{StyleRedisCLI: true, StyleNaive: false} {
+		asked := false
+		node := func(other int) func([]string) (string, bool) {
+			return func(args []string) (string, bool) {
+				if args[0] == "GET" && !asked {
+					asked = true
+					return fmt.Sprintf("-ASK %d 10.0.0.%d:7000\r\n", slotOfFoo, other), false
+				}
+				return "+OK\r\n", false
+			}
+		}
+		_, log := styledWorld(t, style, [][]string{{"GET", "foo"}, {"GET", "foo"}}, node(2), node(1))
+		if got := *log; len(got) != 4 || got[0] == got[2] || (got[3] == got[2]) != stays {
+			t.Errorf("%s: nodes were asked %q", styleNames[style], got)
+		}
 	}
 }
 

@@ -148,6 +148,8 @@ type ClientConfig struct {
 	Depth int
 	// Cache is what the client believes of the slots at its start.
 	Cache CacheStart
+	// Style is what it learns from redirects.
+	Style Style
 }
 
 // Names of the hosts, by number.

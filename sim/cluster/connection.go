@@ -188,6 +188,7 @@ func (c *client) drop(conn *connection) {
 	if !slices.Contains(c.cluster.addresses, conn.address) { // the node has moved: others know where to
 		c.cache.forget(conn.address)
 	}
+	c.leaveHome(conn.address)
 	var last *task // the commands of a transaction wait one behind the other
 	for _, w := range conn.waiting {
 		if w.task != nil && w.task != last {
@@ -195,7 +196,7 @@ func (c *client) drop(conn *connection) {
 			c.lost(w.task)
 		}
 	}
-	if last != nil && last.op != nil && c.cluster.replicated() { // somebody may have taken the node's place
+	if last != nil && last.op != nil && c.keepsMap() && c.cluster.replicated() { // somebody may have taken the node's place
 		c.refresh(c.anyone())
 	}
 }

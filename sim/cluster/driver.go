@@ -56,6 +56,9 @@ type driver struct {
 	sealed  *sealedPort   // what is sealed there; nil without a secret
 	streams streamNames
 	conns   connectionNames
+	// latestLog is that of the client whose command has begun last. While a script is suspended it stays that of its client, who may leave, and whose number another one
+	// may get.
+	latestLog *connectionLog
 
 	// batch is what clients have sent since the node last looked. Its bytes are copies, in arena.
 	batch  core.ClientBatch
@@ -493,6 +496,9 @@ func (d *driver) Executed(client core.ClientID, ordinal uint64) {
 	if log := d.logOf(client); slices.Contains(d.drained, client) && (log == nil || log.command(ordinal).executed == 0) { // else it has waited meanwhile
 		d.cluster.World.Fail(sim.Violation, "held client", fmt.Sprintf("%s executes commands of a client that has not been rid of its replies", d.host.Name()))
 	}
+	if !d.node.FinishesScript() {
+		d.latestLog = d.logOf(client)
+	}
 	d.showLosses()
 	if d.node.State() != d.cluster.claims[d.index].state && !d.cluster.Config.Unchecked { // before anybody changes what has come
 		if check, err := d.cluster.checkClaims(d); err != nil {
@@ -530,7 +536,7 @@ func (d *driver) Applied(client core.ClientID, ordinal uint64, effect *keyspace.
 	}
 	if d.cluster.history.revocable {
 		if ordinal > 0 && !onlySees(effect) {
-			if log := d.logOf(client); log != nil {
+			if log := d.logOfEffect(client); log != nil {
 				did := log.command(ordinal)
 				did.effective, did.effect = true, uint32(d.ledger.latest)
 				if d.node.Replication() == nil { // else the other copies decide what becomes of it
@@ -552,7 +558,7 @@ func (d *driver) Applied(client core.ClientID, ordinal uint64, effect *keyspace.
 	} else if err := d.checkWritten(effect); err != nil {
 		d.cluster.World.Fail(sim.Violation, "slot written", err.Error())
 	}
-	if log := d.logOf(client); log != nil && !onlySees(effect) {
+	if log := d.logOfEffect(client); log != nil && !onlySees(effect) {
 		did := log.command(ordinal)
 		did.effective, did.effect = true, uint32(d.ledger.latest)
 		d.deed(deed{len(d.ledger.bytes), log, ordinal, effect.Slot})
@@ -574,6 +580,14 @@ func (d *driver) replaces(effect *keyspace.Effect, ordinal uint64, loss *unseenL
 		return string(effect.Key) == loss.key
 	}
 	return d.isUndecided(effect.Slot)
+}
+
+// logOfEffect returns the log of the connection whose command has an effect.
+func (d *driver) logOfEffect(client core.ClientID) *connectionLog {
+	if d.node.FinishesScript() {
+		return d.latestLog
+	}
+	return d.logOf(client)
 }
 
 // logOf returns the log of a client's connection, or nil while the client has not named it.

@@ -81,6 +81,18 @@ func choice[T ~string](key string, value *T, all []T) field {
 	}}
 }
 
+// enumerated is a number that is written as its name.
+func enumerated[T ~uint8](key string, value *T, names []string) field {
+	return field{key, func() string { return names[*value] }, func(text string) error {
+		at := slices.Index(names, text)
+		if at < 0 {
+			return fmt.Errorf("%q is none of %q", text, names)
+		}
+		*value = T(at)
+		return nil
+	}}
+}
+
 // numbers is a list, with commas.
 func numbers(key string, value *[]int) field {
 	return field{key, func() string {

@@ -39,8 +39,8 @@ type tag struct {
 	lock string
 	// collections are keys of the types of collections, in the order of collectionSuffixes.
 	collections [4]string
-	// queue is another list, stream and log are streams.
-	queue, stream, log string
+	// queue is another list and pool another set, stream and log are streams.
+	queue, pool, stream, log string
 }
 
 // collectionSuffixes are how the names of collections end, in which nothing else is kept.
@@ -55,7 +55,7 @@ func readOf(key string) []string {
 	switch suffix {
 	case "hash":
 		return []string{"HGETALL", key}
-	case "set":
+	case "set", "pool":
 		return []string{"SMEMBERS", key}
 	case "stream", "log":
 		return []string{"XRANGE", key, "-", "+"}
@@ -72,7 +72,7 @@ var tagSuffixes = []string{"a", "b", "c"}
 func (k *keyNames) tag(number int) *tag {
 	for len(k.tags) <= number {
 		prefix := "{t" + strconv.Itoa(len(k.tags)) + "}"
-		t := &tag{lock: prefix + "lock", queue: prefix + ":queue", stream: prefix + ":stream", log: prefix + ":log"}
+		t := &tag{lock: prefix + "lock", queue: prefix + ":queue", pool: prefix + ":pool", stream: prefix + ":stream", log: prefix + ":log"}
 		for i, suffix := range tagSuffixes {
 			t.keys[i] = prefix + suffix
 		}

@@ -117,7 +117,7 @@ func (n *NodeConfig) group() group {
 }
 
 func (c *ClientConfig) group() group {
-	return group{clientName(c.Number), []field{integer("depth", &c.Depth), choice("cache", &c.Cache, cacheStarts)}}
+	return group{clientName(c.Number), []field{integer("depth", &c.Depth), choice("cache", &c.Cache, cacheStarts), enumerated("style", &c.Style, styleNames)}}
 }
 
 func gossipGroup(g *gossip.Config) group {

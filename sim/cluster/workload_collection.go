@@ -16,6 +16,9 @@ func (d *drawer) collectionOperation(t *tag) []string {
 	case 0:
 		return d.hashOperation(t.collections[kind])
 	case 1:
+		if d.source.Chance(random.Million / 5) {
+			return d.joinSets(t)
+		}
 		return d.setOperation(t.collections[kind])
 	case 2:
 		return d.listOperation(t.collections[kind])
@@ -89,6 +92,22 @@ func (d *drawer) setOperation(key string) []string {
 		return d.args(name, key, d.element())
 	default:
 		return d.args(name, key)
+	}
+}
+
+// joinSets draws a command on both sets of a tag.
+func (d *drawer) joinSets(t *tag) []string {
+	a, b := t.collections[1], t.pool
+	if d.source.Chance(random.Million / 2) {
+		a, b = b, a
+	}
+	switch name := choose(d.source, []string{"SMOVE", "SMOVE", "SUNION", "SINTER", "SDIFF", "SUNIONSTORE", "SINTERSTORE", "SDIFFSTORE"}); name {
+	case "SMOVE":
+		return d.args(name, a, b, d.element())
+	case "SUNION", "SINTER", "SDIFF":
+		return d.args(name, a, b)
+	default:
+		return d.args(name, t.pool, a, b)
 	}
 }
 

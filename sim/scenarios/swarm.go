@@ -219,16 +219,20 @@ func (s *story) boundDisks(replicated bool) {
 	}
 }
 
-// drawClients draws the clients: what they believe of the slots, and whether they pipeline.
+// drawClients draws the clients: what they believe of the slots, what they learn from redirects, and whether they pipeline.
 func (s *story) drawClients(count int) {
 	source := random.Derive(s.options.Seed, "clients")
 	if count == 0 {
 		count = 2 + source.IntN(9)
 	}
 	starts := []cluster.CacheStart{cluster.CacheEmpty, cluster.CacheRight, cluster.CacheWrong}
+	styles, styling := []cluster.Style{cluster.StyleRedisCLI, cluster.StyleNaive}, random.Derive(s.options.Seed, "styles")
 	s.config.Clients = nil
 	for range count {
 		client := cluster.ClientConfig{Depth: 1, Cache: starts[source.IntN(len(starts))]}
+		if styling.Chance(250_000) {
+			client.Style = styles[styling.IntN(len(styles))]
+		}
 		if source.Chance(300_000) {
 			client.Depth = 2 + source.IntN(15)
 		}
