@@ -100,6 +100,7 @@ func (m *Machine) advanceElection() {
 		m.yieldIfStuck()
 	}
 	if m.now >= m.election.forgetAt {
+		m.election.forgetAt = never
 		m.must(m.raft.ForgetLeader())
 		m.observe()
 	}

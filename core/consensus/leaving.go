@@ -4,6 +4,7 @@ import (
 	"slices"
 	"time"
 
+	"go.etcd.io/raft/v3"
 	pb "go.etcd.io/raft/v3/raftpb"
 
 	"github.com/ember-cluster/ember/core/wire"
@@ -125,9 +126,20 @@ func (m *Machine) tellGone(to wire.NodeID, id uint64) {
 	m.post(to, packet{kind: packetGone, to: id, index: m.applied, nodes: voters[:min(len(voters), maxVotersToAsk)]}, false)
 }
 
+// stepDown ends the lead of a node that has heard of its removal before it has heard of its successor: raft neither forgets a leader nor votes while it is one. It
+// has no call for that, but gives up by itself after an election timeout in which nobody has answered. The first one may have had answers.
+func (m *Machine) stepDown() {
+	for range 2 * m.config.ElectionTimeout / m.config.HeartbeatInterval {
+		if m.raft.BasicStatus().RaftState == raft.StateLeader {
+			m.raft.Tick()
+		}
+	}
+}
+
 // toldGone takes a voter's word that this node is no member any more.
 func (m *Machine) toldGone(from wire.NodeID, p *packet) {
 	m.horizon = max(m.horizon, p.index)
+	m.stepDown()
 	m.beginLeave(p.nodes, p.index)
 	if !slices.Contains(m.leave.confirmed, from) && len(m.leave.confirmed) < MaxMembers {
 		m.leave.confirmed = append(m.leave.confirmed, from)

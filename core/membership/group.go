@@ -194,9 +194,15 @@ func (n *Node) consultGroup() {
 	n.touched = true
 }
 
+// maxGroupRounds is far more than what is due at one time can lead to.
+const maxGroupRounds = 10_000
+
 // advanceGroup does what is due in the group, and whatever that leads to.
 func (n *Node) advanceGroup() {
-	for n.touched || n.machine.NextDeadline() <= n.at.Now {
+	for rounds := 0; n.touched || n.machine.NextDeadline() <= n.at.Now; rounds++ {
+		if rounds == maxGroupRounds {
+			panic(fmt.Sprintf("membership: the group has something to do for ever, at %v: %v", n.at.Now, n.machine))
+		}
 		n.machine.Advance(n.at.Now)
 		n.takeGroup()
 	}
