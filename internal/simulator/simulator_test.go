@@ -1,9 +1,11 @@
 package simulator
 
 import (
+	"bufio"
 	"bytes"
 	"errors"
 	"fmt"
+	"io"
 	"os"
 	"path/filepath"
 	"runtime"
@@ -85,6 +87,22 @@ func execute(protocol Protocol, args ...string) (code int, out, errors string) {
 	s := &Simulator{Name: "fake", Subject: "fake", Version: "1", Package: "example.com/fake/cmd/fake", Marked: "core", Host: "node", Protocol: protocol}
 	code = s.Execute(args, &stdout, &stderr, false)
 	return code, stdout.String(), stderr.String()
+}
+
+func TestASweepNamesARunThatDoesNotEnd(t *testing.T) {
+	defer func(was time.Duration) { longRun = was }(longRun)
+	longRun = time.Millisecond
+	told, stderr := io.Pipe()
+	var line string
+	endless := fake{func(seed uint64) sim.Report {
+		line, _ = bufio.NewReader(told).ReadString('\n')
+		return sim.Report{Seed: seed, Verdict: sim.OK}
+	}}
+	s := &Simulator{Name: "fake", Protocol: endless}
+	s.Execute([]string{"sweep", "--seeds", "7..7"}, io.Discard, stderr, false)
+	if !strings.HasPrefix(line, "fake: seed 7 has been running for 1ms") {
+		t.Errorf("the user is told %q", line)
+	}
 }
 
 // One task of an array looks like an array of one.

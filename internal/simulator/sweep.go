@@ -152,6 +152,7 @@ func (w *sweeper) run() {
 	go func() {
 		select {
 		case <-interrupts:
+			signal.Stop(interrupts) // another one ends the program, also if a run never ends
 			w.stop()
 		case <-done:
 		}
@@ -183,9 +184,21 @@ func (w *sweeper) work() {
 		if !ok {
 			return
 		}
+		watchdog := time.AfterFunc(longRun, func() { w.tellLong(seed) })
 		outcome, err := w.explore.story(w.story, mix).Run(seed, Watch{})
+		watchdog.Stop()
 		w.record(number, outcome, mix, err)
 	}
+}
+
+// longRun is how long a run takes before the user is told of it. A test shortens it.
+var longRun = 2 * time.Minute
+
+// tellLong names a seed whose run does not end. Nothing else would: the simulation has no say while a process handles an event.
+func (w *sweeper) tellLong(seed uint64) {
+	w.mutex.Lock()
+	defer w.mutex.Unlock()
+	fmt.Fprintf(w.session.Err, "%s: seed %d has been running for %v: a process may be in an endless loop. SIGQUIT (Ctrl-\\) shows where\n", w.session.simulator.Name, seed, longRun)
 }
 
 // take gives out the next seed with its number in the sweep, and what is decided about its faults.
