@@ -81,6 +81,9 @@ func New(options Options, log Recovered) (*Node, error) {
 	if options.ChunkUnits > 0 {
 		n.space.SetChunkUnits(options.ChunkUnits)
 	}
+	if options.SmallCollections {
+		n.space.SetSmallCollections()
+	}
 	n.settings = options.settings()
 	n.access = newAccess(&options, &n.settings)
 	n.round = shard.NewRound(&n.journal, n.space)

@@ -108,6 +108,8 @@ type Options struct {
 	// ChunkUnits makes the pieces of memory in which keys lie smaller than usual, so that a simulation meets the closing of gaps between
 	// keys: from 256 to 65536 units of 16 bytes. 0: the usual.
 	ChunkUnits int
+	// SmallCollections makes collections trees with a few elements, so that a simulation meets what those with many do.
+	SmallCollections bool
 	// Allocated is told of each large piece of memory that data will lie in, before it is used: a driver may advise the
 	// operating system about it. It must not look into it. Optional.
 	Allocated func(chunk []byte)

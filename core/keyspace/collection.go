@@ -62,7 +62,10 @@ type collections struct {
 // collectionSizes bound the runs in entries and in leaves, in bytes, and the inner nodes.
 type collectionSizes struct{ maxRun, leafBytes, maxChildren int }
 
-var usualSizes = collectionSizes{maxRun: maxInlineValue, leafBytes: leafBytes, maxChildren: maxChildren}
+var (
+	usualSizes = collectionSizes{maxRun: maxInlineValue, leafBytes: leafBytes, maxChildren: maxChildren}
+	smallSizes = collectionSizes{maxRun: 100, leafBytes: 120, maxChildren: 4}
+)
 
 func readRoot(value []byte) root {
 	return root{

@@ -66,6 +66,10 @@ func (s *Space) SetTableHomes(homes int) { s.store.maxHomes = homes }
 // ones gaps are closed though there are not many keys. It is for an empty Space, and changes no result.
 func (s *Space) SetChunkUnits(units int) { s.store.arena.limit = uint32(units) }
 
+// SetSmallCollections has collections become trees at some ten elements, with leaves of as many and inner nodes of four children. It is for an empty Space, and changes
+// no result but the order of those that have none.
+func (s *Space) SetSmallCollections() { s.store.collectionSizes = smallSizes }
+
 // The bounds of SetChunkUnits.
 const (
 	MinChunkUnits = firstChunkUnits

@@ -37,7 +37,7 @@ func TestExpectedElementsDoNotChangeResults(t *testing.T) {
 	const elements = 200
 	rapid.Check(t, func(t *rapid.T) {
 		plain, windowed := New(1), New(1)
-		windowed.store.collectionSizes = collectionSizes{maxRun: 100, leafBytes: 120, maxChildren: 4}
+		windowed.SetSmallCollections()
 		keys := [][]byte{[]byte("{k}a"), []byte("{k}b")}
 		slot := slots.Of(keys[0])
 		kinds := rapid.SampledFrom([]Type{Hash, PlainSet, SortedSet})

@@ -70,6 +70,8 @@ type Config struct {
 	// ChunkUnits is core.Options.ChunkUnits: with small pieces of memory the gaps between keys are closed though there are not many. 0: the
 	// default.
 	ChunkUnits int
+	// SmallCollections is core.Options.SmallCollections: they are trees though they have few elements.
+	SmallCollections bool
 	// MaxMemory is maxmemory of all nodes, in bytes, and Eviction the word of maxmemory-policy. 0 and empty: no bound, and noeviction.
 	MaxMemory int64
 	Eviction  string
@@ -366,7 +368,7 @@ func (c *Cluster) nodeOptions(index int) core.Options {
 		options.Replication.Lease, options.Replication.Grace = c.Config.Lease, c.Config.Lease*3/2
 	}
 	options.SeedPeers = c.seedAddresses(index)
-	options.TableHomes, options.ChunkUnits = c.Config.TableHomes, c.Config.ChunkUnits
+	options.TableHomes, options.ChunkUnits, options.SmallCollections = c.Config.TableHomes, c.Config.ChunkUnits, c.Config.SmallCollections
 	if c.Config.Zones > 0 {
 		options.Announce.Zone = "zone-" + strconv.Itoa(1+index%c.Config.Zones)
 	}

@@ -153,6 +153,7 @@ func (s *story) drawBounds(source *random.Stream) {
 	if source.Chance(250_000) { // what one client reads pushes out what others have read
 		config.TrackedKeys = source.Between(1, 6)
 	}
+	config.SmallCollections = random.Derive(s.options.Seed, "collections").Chance(500_000)
 }
 
 // drawUpgrade draws what upgrades of nodes change.
