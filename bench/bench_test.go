@@ -17,7 +17,7 @@ import (
 // TestEmbernode runs the suites that need no redis-benchmark on two real nodes, and reads the result as JSON.
 func TestEmbernode(t *testing.T) {
 	binary := filepath.Join(t.TempDir(), "embernode")
-	if output, err := exec.CommandContext(t.Context(), "go", "build", "-o", binary, "../cmd/embernode").CombinedOutput(); err != nil {
+	if output, err := exec.CommandContext(t.Context(), "go", "build", "-pgo=off", "-o", binary, "../cmd/embernode").CombinedOutput(); err != nil {
 		t.Fatalf("%v\n%s", err, output)
 	}
 	var out, log bytes.Buffer

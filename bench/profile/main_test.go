@@ -11,7 +11,7 @@ import (
 // TestProfile writes both profiles of a real node.
 func TestProfile(t *testing.T) {
 	binary, out := filepath.Join(t.TempDir(), "embernode"), t.TempDir()
-	if output, err := exec.CommandContext(t.Context(), "go", "build", "-o", binary, "../../cmd/embernode").CombinedOutput(); err != nil {
+	if output, err := exec.CommandContext(t.Context(), "go", "build", "-pgo=off", "-o", binary, "../../cmd/embernode").CombinedOutput(); err != nil {
 		t.Fatalf("%v\n%s", err, output)
 	}
 	var stdout, stderr bytes.Buffer

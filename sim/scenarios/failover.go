@@ -3,6 +3,7 @@ package scenarios
 import (
 	"time"
 
+	"github.com/ember-cluster/ember/core/marks"
 	"github.com/ember-cluster/ember/sim"
 )
 
@@ -40,7 +41,7 @@ var partitionPrimary = clusterScenario("partition-primary", "a primary, its repl
 			if s.random.Chance(500_000) { // who is the primary by now is not known
 				one, other = other, one
 			}
-			f := sim.Fault{At: at, Kind: sim.FaultPartition, Hosts: []string{one}, For: s.random.Duration(100*time.Millisecond, 8*time.Second)}
+			f := sim.Fault{At: at, Kind: sim.FaultPartition, Hosts: []string{one}, For: s.random.Duration(100*time.Millisecond, 12*time.Second)}
 			if s.random.Chance(300_000) {
 				f.Kind = sim.FaultPartitionOneWay
 			}
@@ -52,4 +53,4 @@ var partitionPrimary = clusterScenario("partition-primary", "a primary, its repl
 			s.fault(f)
 			at += f.For + s.random.Duration(5*time.Second, 9*time.Second)
 		}
-	})
+	}).demanding(marks.LeaseLapsed)

@@ -13,7 +13,7 @@ import (
 	"github.com/ember-cluster/ember/sim/sweep"
 )
 
-// Every scenario is clean on its pinned seeds, and in them happens what it is about.
+// Every scenario is clean on its pinned seeds, and in them happens what it is about. Seed 1 is left to .ci/run, which runs it twice.
 func TestPinnedSeeds(t *testing.T) {
 	for _, scenario := range All() {
 		t.Run(scenario.Name, func(t *testing.T) {
@@ -22,7 +22,7 @@ func TestPinnedSeeds(t *testing.T) {
 			lacks := func() bool {
 				return slices.ContainsFunc(scenario.Demands, func(m marks.Mark) bool { return hit[m.String()] == 0 })
 			}
-			for seed := uint64(1); seed <= 2 || seed <= 16 && lacks(); seed++ {
+			for seed := uint64(2); seed == 2 || seed <= 17 && lacks(); seed++ {
 				options := Options{Seed: seed}
 				if scenario.Name == detection.Name {
 					options = smallSample(seed) // the whole takes a minute
