@@ -99,7 +99,8 @@ func (v *storedValue) compareElements(value keyspace.Value) error {
 	}
 	var first, second [keyspace.MaxIntegerLength]byte
 	for number, want := range v.elements {
-		row, found := keyspace.Row{}, true
+		var row keyspace.Row
+		found := true
 		if v.kind == keyspace.List {
 			row = value.Row(number)
 		} else {
