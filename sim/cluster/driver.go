@@ -121,6 +121,7 @@ func (c *Cluster) bootNode(index int) sim.Program {
 			return d
 		}
 		c.survived(c.nodes[index], d)
+		c.handovers.restart(d)
 		c.nodes[index] = d
 		c.relocate(index)
 		d.step(&core.Start{})

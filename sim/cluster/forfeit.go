@@ -62,13 +62,19 @@ func (c *Cluster) survived(before, d *driver) {
 		return
 	}
 	c.whole[d.index] = d.node.Boot()
-	state := c.reference()
-	if decided := c.decisionsOf(state).state; decided != nil && decided.Version > state.Version { // all who know of that may be down
-		state = decided
-	}
+	state := c.newest()
 	if own, _ := state.ShardOf(d.node.ID()); own.Revision == 0 && own.Primary == d.node.ID() {
 		c.forfeit(state, own.ID)
 	}
+}
+
+// newest returns the latest configuration that has been decided, also if all who know of it are down.
+func (c *Cluster) newest() *topology.State {
+	state := c.reference()
+	if decided := c.decisionsOf(state).state; decided != nil && decided.Version > state.Version {
+		return decided
+	}
+	return state
 }
 
 // decidedCopies notes that a shard goes on without any of the copies that had everything.

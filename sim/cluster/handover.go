@@ -61,6 +61,22 @@ func (h *handovers) deletes(d *driver, slot slots.Slot, key []byte) {
 	}
 }
 
+// restart forgets what the slots held that have become a node's before it started again. It may have lost keys of them, and may hand them on without having
+// served them.
+func (h *handovers) restart(d *driver) {
+	if h.vacated.Empty() || d.cluster.reference() == nil {
+		return
+	}
+	state := d.cluster.newest()
+	if own, _ := state.ShardOf(d.node.ID()); own.Primary == d.node.ID() {
+		set := h.vacated.Intersect(state.SlotsOf(own.ID))
+		h.vacated = h.vacated.Subtract(set)
+		for slot, ok := set.Next(0); ok; slot, ok = set.Next(slot + 1) {
+			delete(h.left, slot)
+		}
+	}
+}
+
 // arrive checks what a node has of slots that it serves from now on. Nothing is known of one that has started since: it may have lost what its disk had
 // not promised to keep.
 func (h *handovers) arrive(d *driver, set slots.Set) error {

@@ -145,7 +145,7 @@ func (o *operator) work() {
 	}
 	if o.stream == 0 {
 		o.stream, o.due, o.buffer, o.parser = o.bus.OpenStream(o.cluster.addresses[next.node]), nil, nil, resp.ValueParser{}
-		if next.isPersonal() {
+		if o.isPersonal(next) {
 			o.reaching, o.deadline = true, o.host.Now()+operatorTimeout
 			return
 		}
@@ -192,8 +192,17 @@ func (g *givenOrder) describe() string {
 }
 
 // isPersonal reports whether a command is about the node that it is told. Whoever gives it by hand looks first whom he has reached.
-func (o *order) isPersonal() bool {
-	return len(o.args) > 1 && strings.EqualFold(o.args[0], "CLUSTER") && (strings.EqualFold(o.args[1], "RESET") || strings.EqualFold(o.args[1], "FAILOVER"))
+func (o *operator) isPersonal(given *order) bool {
+	if len(given.args) < 2 || !strings.EqualFold(given.args[0], "CLUSTER") {
+		return false
+	}
+	switch strings.ToUpper(given.args[1]) {
+	case "RESET", "FAILOVER":
+		return true
+	case "ADDSLOTS", "ADDSLOTSRANGE": // a node that has met nobody would serve the slots in a cluster of its own
+		return o.cluster.plans(sim.FaultMove)
+	}
+	return false
 }
 
 // reached goes on when somebody has accepted the stream. Another node may have come to the address since it was opened: it may have got the command, but
