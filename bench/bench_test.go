@@ -97,6 +97,14 @@ func TestBars(t *testing.T) {
 	if got := r.judge(servers); got != nil {
 		t.Errorf("without a bar, judged %v", got)
 	}
+	r = newRow("GET P=16", rate, [][]float64{{2}})
+	if got := r.judge(servers[2:]); got != nil {
+		t.Errorf("beside itself, judged %v", got)
+	}
+	r = newRow("GET P=16", processor, [][]float64{nil, {9}, {2}})
+	if got := r.judge(servers); got != nil {
+		t.Errorf("beside nothing, judged %v", got)
+	}
 }
 
 // TestReport pins the form of the table, which the documentation quotes.

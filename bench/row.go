@@ -99,10 +99,14 @@ func ratio(value, baseline float64) float64 {
 	return value / baseline
 }
 
-// judge returns the verdict on each server that is held to the bar and has a value, in the order of the servers.
+// judge returns the verdict on each server that is held to the bar and has a value, in the order of the servers. A bar on a ratio
+// says nothing of the first server, to which the ratios are, nor where that one has no value.
 func (r *row) judge(servers []serverResult) (met []bool) {
 	for i, v := range r.Values {
-		if r.Bar != nil && v != nil && servers[i].Kind == server.Ember {
+		if r.Bar == nil || v == nil || servers[i].Kind != server.Ember {
+			continue
+		}
+		if r.Bar.Absolute || i > 0 && r.Values[0] != nil {
 			met = append(met, r.Bar.isMetBy(*v))
 		}
 	}
