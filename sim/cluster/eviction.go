@@ -51,6 +51,10 @@ func (d *driver) ownEffect(effect *keyspace.Effect) {
 	}
 	loss := unseenLoss{slot: effect.Slot, key: string(effect.Key), by: d, effects: len(d.ledger.bytes)}
 	bounded, undecided := d.cluster.Config.MaxMemory > 0, d.isUndecided(effect.Slot) || d.isInDoubt(&loss)
+	if bounded && !undecided && !d.node.Recalled() { // the node may have forgotten that the slot has left
+		given := d.mayHaveGiven()
+		undecided = given.Contains(effect.Slot)
+	}
 	if bounded && undecided { // if the slot or the key goes to another node, that has the key
 		d.cluster.lose(d.index, loss)
 		if mark, marked := d.node.State().MarkOf(effect.Slot); marked { // either may come to serve the slot
