@@ -239,7 +239,7 @@ func (d *driver) gives() (given slots.Set) {
 // mayHaveGiven returns the slots that an earlier start of the node may have given to others with their keys, for all that the newest configuration says. What the node has
 // lost of all others is lost for whoever gets them, even before the node serves anything.
 func (d *driver) mayHaveGiven() (given slots.Set) {
-	state := d.cluster.reference()
+	state := d.cluster.newest()
 	own, _ := state.ShardOf(d.node.ID())
 	for _, shard := range state.Shards() {
 		if shard.ID != own.ID {
