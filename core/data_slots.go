@@ -99,8 +99,8 @@ func (n *Node) givenBack(state *topology.State) (slots slots.Set) {
 // configuration changes nothing.
 //
 // Keys that a slot's earlier way to this shard has brought are void once it is on its way again. Whether it is follows from the tie, which the log has with the
-// keys: a node that has crashed may begin with a configuration from before either way. Staged keys may stay: each attempt of a migration begins by deleting what
-// there is.
+// keys: a node that has crashed may begin with a configuration from before either way. Staged keys may stay: each attempt of a migration deletes what it does
+// not find the same at its source.
 func followTie(t *shard.Tie, state *topology.State, self wire.NodeID) (truth slots.Set, changed bool) {
 	all := t.Owned.Union(t.Imported).Union(t.Staged)
 	known := wire.Stamp{Generation: t.Generation, Version: t.Version}

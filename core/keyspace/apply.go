@@ -40,8 +40,10 @@ func (s *Space) ApplyLent(e *Effect) {
 	case Copy:
 		s.copy(e)
 	case FlushSlot:
+		s.tellFlush(e)
 		s.flushSlot(e.Slot)
 	case FlushAll:
+		s.tellFlush(e)
 		s.reset()
 	case SetLibraries:
 		s.libraries = bytes.Clone(e.Value)

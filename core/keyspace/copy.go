@@ -41,6 +41,8 @@ type CopyCursor struct {
 	// cursor, for that is where keys ahead and keys behind can meet. noted has the same names.
 	again []string
 	noted map[string]bool
+	// The reader of a cursor that resumes a copy has some keys already.
+	comparison
 	// copied counts the keys that are behind the cursor.
 	copied int
 	// maxWhole is the constant, but in tests.
@@ -65,7 +67,7 @@ const (
 
 // Copy returns a cursor before all keys of some slots. Close it when it isn't needed any more.
 func (s *Space) Copy(set slots.Set) *CopyCursor {
-	c := &CopyCursor{keyWalk: s.walk(set), noted: map[string]bool{}, maxWhole: maxWhole}
+	c := &CopyCursor{keyWalk: s.walk(set), noted: map[string]bool{}, comparison: comparison{compared: true}, maxWhole: maxWhole}
 	s.cursors = append(s.cursors, c)
 	return c
 }
@@ -73,7 +75,7 @@ func (s *Space) Copy(set slots.Set) *CopyCursor {
 // CopyKeys returns a cursor that copies some keys of a slot and no others, in their order. While it is used nobody may do anything to them but delete
 // them. It need not be closed.
 func (s *Space) CopyKeys(slot slots.Slot, keys []string) *CopyCursor {
-	return &CopyCursor{keyWalk: keyWalk{space: s, slot: slot, walked: true}, again: slices.Clone(keys), maxWhole: maxWhole}
+	return &CopyCursor{keyWalk: keyWalk{space: s, slot: slot, walked: true}, again: slices.Clone(keys), comparison: comparison{compared: true}, maxWhole: maxWhole}
 }
 
 // Close ends the copy.
@@ -87,6 +89,11 @@ func (c *CopyCursor) Copied() int { return c.copied }
 
 // Whole reports whether the last page has ended behind a whole key: the next one does not go on with a value.
 func (c *CopyCursor) Whole() bool { return !c.parts.active }
+
+// Behind reports whether the reader has what there is of a key: the cursor has passed it, or has found it kept.
+func (c *CopyCursor) Behind(slot slots.Slot, key []byte) bool {
+	return c.keyWalk.Behind(slot, key) || slot == c.slot && c.kept[string(key)]
+}
 
 // Needed returns what a reader that is given no more than it needs has to apply for an effect on the data, if anything: nothing for a key that is
 // ahead. A FlushAll means the slots of the cursor only.
@@ -116,8 +123,10 @@ func (c *CopyCursor) Needed(e *Effect) (_ Effect, needed bool) {
 // Some pages are empty though the cursor isn't done.
 func (c *CopyCursor) Page(dst []byte, limit int) []byte {
 	p := page{data: dst, left: limit}
-	for p.left > 0 && !c.Done() {
+	for p.left > 0 && !c.Done() && !c.Starved() {
 		switch {
+		case !c.compared:
+			c.compareNext(&p)
 		case c.parts.active:
 			c.nextPart(&p)
 		case !c.walked:
@@ -128,7 +137,7 @@ func (c *CopyCursor) Page(dst []byte, limit int) []byte {
 			delete(c.noted, key)
 			c.copyAgain(&p, []byte(key))
 		default:
-			c.nextSlot(c.slot + 1)
+			c.enter(c.slot + 1)
 			p.left -= slotCost
 		}
 	}
@@ -152,6 +161,10 @@ func (p *page) add(e *Effect) {
 func (c *CopyCursor) copyKeys(p *page) {
 	c.visit(func() bool { return p.left > 0 }, func(key []byte, value Value) bool {
 		c.copied++
+		if c.kept[string(key)] {
+			p.left -= keyCost
+			return true
+		}
 		c.copyValue(p, key, value)
 		return !c.parts.active
 	})

@@ -10,7 +10,7 @@ import (
 	"pgregory.net/rapid"
 )
 
-// copyMachine changes a Space while a cursor copies it to two readers: one is given all effects since the copy began, the other what it needs.
+// copyMachine changes a Space while a cursor copies it to two readers: one, if it is there, is given all effects since the copy began, the other what it needs.
 type copyMachine struct {
 	source, all, needed *Space
 	slots               slots.Set
@@ -39,7 +39,9 @@ func (m *copyMachine) apply(e Effect) {
 	}
 	m.largest = max(m.largest, len(e.Value))
 	if m.cursor != nil {
-		m.all.Apply(e)
+		if m.all != nil {
+			m.all.Apply(e)
+		}
 		if needed, ok := m.cursor.Needed(&e); ok {
 			m.needed.Apply(needed)
 		}
@@ -80,7 +82,9 @@ func (m *copyMachine) copy(t rapid.TB, limit int) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		m.all.Apply(e)
+		if m.all != nil {
+			m.all.Apply(e)
+		}
 		m.needed.Apply(e)
 		page = page[size:]
 	}

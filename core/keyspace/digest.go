@@ -24,15 +24,14 @@ func (s *Space) DigestSlot(slot slots.Slot) uint64 {
 	}
 	// A sum does not depend on the order of its terms.
 	var sum uint64
-	t.references(func(ref reference) { sum += s.store.digest(ref) })
+	t.references(func(ref reference) { sum += digestOf(s.store.key(ref), s.store.value(ref)) })
 	return sum
 }
 
-// digest chains the hash of the key into that of the value, so that swapped values do not cancel out.
-func (s *store) digest(ref reference) uint64 {
+// digestOf chains the hash of a key into that of its value, so that swapped values do not cancel out.
+func digestOf(name []byte, value Value) uint64 {
 	var scratch [MaxIntegerLength]byte
-	value := s.value(ref)
-	key := hashKey{first: digestKey.sum(s.key(ref)), second: digestKey.second ^ uint64(value.ExpireAt())}
+	key := hashKey{first: digestKey.sum(name), second: digestKey.second ^ uint64(value.ExpireAt())}
 	if value.Type() != String {
 		return value.digest(key)
 	}

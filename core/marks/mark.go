@@ -106,6 +106,8 @@ const (
 	StartAwaited
 	OrphanRelieved
 	LeaseLapsed
+	MigrationResumed
+	MigrationDiffers
 
 	// Count is the number of marks.
 	Count
@@ -197,6 +199,8 @@ var rows = [Count]struct{ name, meaning string }{
 	MigrationFrozen:       {"migration-frozen", "commands on the slots begin to wait"},
 	MigrationCommitted:    {"migration-committed", "the slots have another owner"},
 	MigrationRestarted:    {"migration-restarted", "an attempt is given up"},
+	MigrationResumed:      {"migration-resumed", "the next one does not copy keys again that the target still has"},
+	MigrationDiffers:      {"migration-differs", "its target has other keys than its source at the end"},
 	MigrationResent:       {"migration-resent", "its target is silent, and is sent the same again"},
 	MigrationOverrun:      {"migration-overrun", "its target takes less than is written"},
 	CommandStalled:        {"command-stalled", "a command waits for the owner of its slot"},

@@ -16,7 +16,8 @@
 //     goes on with the slots once the configuration knows of that start: from then on nothing old can be committed.
 //   - The target serves the slots only by the configuration, which gives them to it only when it has said that it has all of them.
 //
-// Before the commit anything may fail. The next attempt begins from the start then, up to maxAttempts; what there is of the last one goes.
+// Before the commit anything may fail. Another attempt begins then, up to maxAttempts, which keeps the staged keys that are still right and copies
+// the others: see resume.go.
 //
 // Slots that move key by key (CLUSTER SETSLOT, MIGRATE) are described at keyed.
 //

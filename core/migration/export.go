@@ -26,6 +26,9 @@ type export struct {
 	// cursor copies the keys, and knows which effects the target needs. It is nil while there is nothing to copy.
 	cursor *keyspace.CopyCursor
 	flow
+	// manifest is how far the target has told what it has, while an attempt that resumes is copying. afresh says that the next attempt is not to resume.
+	manifest *hearing
+	afresh   bool
 	// flags are what the target has said last.
 	flags byte
 	// pace says when the next page leaves the commands enough, payable when the bandwidth allows it.
@@ -104,6 +107,7 @@ func (m *Machine) followExports(records []topology.Migration) {
 func (m *Machine) beginAttempt(e *export, record topology.Migration) {
 	m.stop(e)
 	target, _ := m.state.Shard(record.Target)
+	resumes := record.Attempt > 1 && !e.afresh
 	*e = export{job: e.job, record: record, target: target.Primary, ending: e.ending, proposing: e.proposing, flow: flow{heard: m.at.Now}, pace: step.Pace{Pause: pagePause}}
 	e.job.Retries = int64(record.Attempt - 1)
 	if source, _ := m.state.Shard(record.Source); record.SourceBoot != m.boot || record.SourceEpoch != source.Epoch { // an earlier start began it, or an earlier primary
@@ -115,7 +119,11 @@ func (m *Machine) beginAttempt(e *export, record topology.Migration) {
 	}
 	m.marks.Hit(marks.MigrationBegun)
 	e.phase, e.wait, e.began = copying, firstWait, m.at.Now
-	e.cursor = m.space.Copy(record.Slots)
+	if resumes {
+		m.resume(e)
+	} else {
+		e.cursor = m.space.Copy(record.Slots)
+	}
 	m.update(e.job, "snapshotting", e.job.Message)
 }
 
@@ -124,7 +132,7 @@ func (m *Machine) stop(e *export) {
 	if e.cursor != nil {
 		e.cursor.Close()
 	}
-	e.cursor, e.out, e.phase = nil, outbound{}, waiting
+	e.cursor, e.manifest, e.out, e.phase = nil, nil, outbound{}, waiting
 }
 
 // exportEnded follows the end of a move in the configuration.
@@ -160,6 +168,9 @@ func (m *Machine) advanceExport(e *export) {
 		return
 	}
 	m.copy(e)
+	if e.manifest != nil {
+		m.acknowledgeManifest(e)
+	}
 	if e.phase == following && e.flags&flagDurable != 0 && len(e.out.bytes) <= shortTail {
 		m.seal(e)
 	}
@@ -210,14 +221,15 @@ func (m *Machine) copy(e *export) {
 	}
 	if e.cursor.Done() {
 		e.out.begin(itemPagesEnd)
-		e.phase = following
+		e.phase, e.manifest = following, nil
+		m.marks.HitIf(e.cursor.Kept() > 0, marks.MigrationResumed)
 		m.update(e.job, "replicating", "")
 	}
 }
 
 // pageDeadline returns when the next page may be copied.
 func (m *Machine) pageDeadline(e *export) time.Duration {
-	if e.phase != copying || len(e.out.bytes) >= window {
+	if e.phase != copying || len(e.out.bytes) >= window || e.cursor.Starved() {
 		return Never
 	}
 	return max(e.pace.Due(m.at.Commands), e.payable)
@@ -260,21 +272,27 @@ func (m *Machine) sendFrame(e *export, offset uint64, bytes []byte) {
 
 // answered takes what the target says of the stream.
 func (m *Machine) answered(e *export, boot uint64, answer *message) {
-	if e.phase == waiting {
-		return
-	}
 	switch {
-	case e.targetBoot != 0 && e.targetBoot != boot:
-		m.restart(e, "The target has started again")
+	case !m.isOfAttempt(e, boot):
 		return
 	case answer.flags&flagFailed != 0:
-		m.restart(e, "The target could not take the keys over")
+		m.restartAfresh(e, "The target could not take the keys over")
 		return
 	case !e.answered(m.at.Now, answer.offset):
 		return // an answer that is late
 	}
-	e.targetBoot, e.flags = boot, answer.flags
+	e.flags = answer.flags
 	e.job.Acknowledged = m.at.Wall
+}
+
+// isOfAttempt reports whether a start of the target is the first one that was heard in the attempt. If not, the attempt is given up.
+func (m *Machine) isOfAttempt(e *export, boot uint64) bool {
+	if e.targetBoot != 0 && e.targetBoot != boot {
+		m.restart(e, "The target has started again")
+		return false
+	}
+	e.targetBoot = boot
+	return true
 }
 
 // exportDeadline returns when a move has something to do.
@@ -288,6 +306,9 @@ func (m *Machine) exportDeadline(e *export) time.Duration {
 	deadline := m.pageDeadline(e)
 	if e.resendAt > 0 {
 		deadline = min(deadline, e.resendAt)
+	}
+	if e.manifest != nil && e.cursor.Starved() {
+		deadline = min(deadline, e.manifest.askAt)
 	}
 	return deadline
 }

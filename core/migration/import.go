@@ -6,7 +6,9 @@ import (
 	"time"
 
 	"github.com/ember-cluster/ember/core/keyspace"
+	"github.com/ember-cluster/ember/core/marks"
 	"github.com/ember-cluster/ember/core/slots"
+	"github.com/ember-cluster/ember/core/step"
 	"github.com/ember-cluster/ember/core/topology"
 	"github.com/ember-cluster/ember/core/wire"
 )
@@ -20,6 +22,9 @@ type incoming struct {
 	// received is how much of the stream has come, told how much of that the source knows of, partial the item of which the end is missing.
 	received, told uint64
 	partial        []byte
+	// begun says that the first item has come. manifest lists what was staged before, if that one has asked for it, until all pages have come.
+	begun    bool
+	manifest *listing
 	// flags are what the source was told last. failed says that the attempt cannot go on here.
 	flags  byte
 	failed bool
@@ -78,9 +83,6 @@ func (m *Machine) take(i *incoming, data *message) error {
 		return nil
 	}
 	if data.offset <= i.received && i.received-data.offset < uint64(len(data.data)) && !i.failed {
-		if i.received == 0 {
-			m.clear(i)
-		}
 		fresh := data.data[i.received-data.offset:]
 		i.received += uint64(len(fresh))
 		i.partial = append(i.partial, fresh...)
@@ -95,7 +97,7 @@ func (m *Machine) take(i *incoming, data *message) error {
 	return nil
 }
 
-// clear deletes what an earlier start of this node has left of the attempt.
+// clear deletes what is staged.
 func (m *Machine) clear(i *incoming) {
 	left := i.record.Slots.Intersect(m.space.Occupied())
 	for slot, ok := left.Next(0); ok; slot, ok = left.Next(slot + 1) {
@@ -120,10 +122,18 @@ func eachItem(stream []byte, take func(kind byte, body []byte) error) ([]byte, e
 }
 
 func (m *Machine) takeItem(i *incoming, kind byte, body []byte) error {
+	if !i.begun {
+		if i.begun = true; kind == itemResume {
+			i.manifest = &listing{cursor: m.space.Manifest(i.record.Slots), pace: step.Pace{Pause: pagePause}}
+			return nil
+		}
+		m.clear(i)
+	}
 	switch kind {
 	case itemEffects:
 		return m.takeEffects(i, body)
 	case itemPagesEnd:
+		i.manifest = nil
 		i.pages, i.hasPages = m.node.Secure(), true
 		m.update(i.job, "waiting-for-paused", "")
 		return nil
@@ -134,6 +144,7 @@ func (m *Machine) takeItem(i *incoming, kind byte, body []byte) error {
 		}
 		i.seal, i.hasSeal = m.node.Logged().Newest, true
 		i.failed = said != m.censusBefore(i.record.Slots, said.past)
+		m.marks.HitIf(i.failed, marks.MigrationDiffers)
 		m.update(i.job, "failover-requested", "")
 		return nil
 	}
@@ -203,6 +214,9 @@ func (m *Machine) flagsOf(i *incoming) (flags byte) {
 // advanceImport tells the source what the disk has done meanwhile. Once the log says that the slots are this node's, the configuration need not
 // say how they have come to it.
 func (m *Machine) advanceImport(i *incoming) {
+	if i.manifest != nil {
+		m.list(i)
+	}
 	if !i.record.Committed {
 		if m.flagsOf(i) != i.flags || !m.Congested && i.told < i.received {
 			m.tell(i)

@@ -93,6 +93,9 @@ func (m *Machine) Describe(job *Job) string {
 		left := (m.at.Now - e.began) / time.Duration(copied) * time.Duration(all-copied)
 		text += fmt.Sprintf(", about %d s left", (left+time.Second-1)/time.Second)
 	}
+	if kept := e.cursor.Kept(); kept > 0 {
+		text += fmt.Sprintf("; the target has kept %d from before", kept)
+	}
 	return text
 }
 

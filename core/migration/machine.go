@@ -193,6 +193,7 @@ func (m *Machine) NextDeadline() time.Duration {
 		if m.hasArrived(i) {
 			deadline = min(deadline, i.proposeAt)
 		}
+		deadline = min(deadline, m.listDeadline(i))
 	}
 	for _, t := range m.transfers {
 		deadline = min(deadline, m.transferDeadline(t))
@@ -221,21 +222,29 @@ func (m *Machine) Wrote(effect *keyspace.Effect) (forwarded bool) {
 // Receive takes a message of another node, which is at some start. The error is a *wire.Error.
 func (m *Machine) Receive(at Clock, from wire.NodeID, boot uint64, payload []byte) error {
 	m.at = at
-	if len(payload) > 0 && payload[0] >= messageKeys {
+	if len(payload) > 0 && payload[0] >= messageKeys && payload[0] <= messageFinding {
 		return m.receiveKeyed(from, boot, payload)
 	}
 	message, err := decodeMessage(payload)
 	if err != nil {
 		return err
 	}
-	if message.kind == messageData {
-		if i := m.importNamed(message.name); i != nil && i.record.Attempt == message.attempt && i.source == from {
+	// Of any other attempt the configuration does not know yet, or any more.
+	if i := m.importNamed(message.name); i != nil && i.record.Attempt == message.attempt && i.source == from {
+		switch {
+		case message.kind == messageData:
 			return m.take(i, &message)
+		case message.kind == messageReceipt && i.manifest != nil:
+			i.manifest.arrived(&message)
 		}
-		return nil // the configuration does not know of the attempt yet, or any more
 	}
-	if e := m.exportNamed(message.name); e != nil && e.record.Attempt == message.attempt && e.target == from {
-		m.answered(e, boot, &message)
+	if e := m.exportNamed(message.name); e != nil && e.record.Attempt == message.attempt && e.target == from && e.phase != waiting {
+		switch message.kind {
+		case messageState:
+			m.answered(e, boot, &message)
+		case messageManifest:
+			return m.takeManifest(e, boot, &message)
+		}
 	}
 	return nil
 }

@@ -10,12 +10,19 @@ import (
 //	data   1, name (20), attempt, offset in the stream, some of its bytes (the rest)
 //	state  2, name (20), attempt, how many bytes have been received, flags (1)
 //
-// The stream is cut into items. Those with effects are applied as a whole, as the source has done it.
+// The manifest of an attempt that resumes comes in a stream the other way:
+//
+//	manifest  7, as data
+//	receipt   8, as state
+//
+// A stream is cut into items. Those with effects are applied as a whole, as the source has done it.
 //
 //	item   kind (1), length (4), that many bytes
 const (
 	messageData byte = iota + 1
 	messageState
+	messageManifest = messageFinding + 1
+	messageReceipt  = messageFinding + 2
 )
 
 const (
@@ -25,6 +32,10 @@ const (
 	itemPagesEnd
 	// itemSeal ends the stream with the digest of all keys.
 	itemSeal
+	// itemResume, as the first one, has the target keep what it has staged and list it.
+	itemResume
+	// itemManifest holds entries of a manifest, which itemPagesEnd ends.
+	itemManifest
 )
 
 const itemHeader = 1 + 4
@@ -36,6 +47,9 @@ const (
 	flagReady
 	flagFailed
 )
+
+// flagAgain, in a receipt, asks for all that is not known to have arrived.
+const flagAgain = 1
 
 type message struct {
 	kind    byte
@@ -50,7 +64,7 @@ type message struct {
 func (m *message) append(dst []byte) []byte {
 	dst = append(append(dst, m.kind), m.name[:]...)
 	dst = wire.AppendUvarint(wire.AppendUvarint(dst, m.attempt), m.offset)
-	if m.kind == messageState {
+	if m.kind == messageState || m.kind == messageReceipt {
 		return append(dst, m.flags)
 	}
 	return append(dst, m.data...)
@@ -65,10 +79,14 @@ func decodeMessage(payload []byte) (message, error) {
 	copy(m.name[:], reader.Bytes(len(m.name)))
 	m.attempt, m.offset = reader.Uvarint(), reader.Uvarint()
 	switch m.kind {
-	case messageData:
+	case messageData, messageManifest:
 		m.data = reader.Bytes(reader.Len())
 	case messageState:
 		if m.flags = reader.Uint8(); m.flags >= flagFailed<<1 {
+			reader.Fail(wire.Malformed)
+		}
+	case messageReceipt:
+		if m.flags = reader.Uint8(); m.flags > flagAgain {
 			reader.Fail(wire.Malformed)
 		}
 	default:

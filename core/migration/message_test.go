@@ -13,6 +13,8 @@ func FuzzMessages(f *testing.F) {
 	for _, m := range []message{
 		{kind: messageData, name: topology.MigrationName{1}, attempt: 2, offset: 300, data: []byte("abc")},
 		{kind: messageState, name: topology.MigrationName{1}, attempt: 2, offset: 300, flags: flagReady},
+		{kind: messageManifest, name: topology.MigrationName{1}, attempt: 2, offset: 300, data: []byte("abc")},
+		{kind: messageReceipt, name: topology.MigrationName{1}, attempt: 2, offset: 300, flags: flagAgain},
 	} {
 		f.Add(m.append(nil))
 	}

@@ -45,6 +45,10 @@ func (c *Cluster) stepped(d *driver) {
 		c.World.Fail(sim.Violation, "import", err.Error())
 		return
 	}
+	if err := c.checkStaging(d); err != nil {
+		c.World.Fail(sim.Violation, "staging", err.Error())
+		return
+	}
 	if c.replicated() {
 		if !d.node.Withholds() { // what a suspended script has done has no position before the script ends
 			d.noteEntry()
@@ -160,6 +164,16 @@ func (d *driver) checkImports() error {
 		if mark.Target == self.Shard && d.node.Imports(mark.Slot) {
 			return fmt.Errorf("%s takes keys of slot %d in its start %d, and the configuration knows of start %d", d.host.Name(), mark.Slot, d.node.Boot(), self.Boot)
 		}
+	}
+	return nil
+}
+
+// checkStaging checks that the target of a move has had what its source has, if it has just compared that. The node would begin anew by itself, and no client would
+// notice; but it looks at the values of only so many keys as the simulator's slots have.
+func (c *Cluster) checkStaging(d *driver) error {
+	before := c.differences
+	if c.differences = c.marks.Hits(marks.MigrationDiffers); c.differences > before && !d.flushing.happened {
+		return fmt.Errorf("%s has staged other keys than the source of their slots has, though no client has flushed it", d.host.Name())
 	}
 	return nil
 }

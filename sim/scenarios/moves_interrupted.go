@@ -44,6 +44,29 @@ var reshardCrash = clusterScenario("reshard-crash", "slots move in both ways, an
 // movePace is the time between two moves of reshard-crash: enough for an operator to try again what a crash has cut short.
 const movePace = 1200 * time.Millisecond
 
+// reshardResume has slots move so slowly that most attempts are cut short, with some keys staged and others not. Clients change both kinds before the next attempt,
+// and while it compares them.
+var reshardResume = clusterScenario("reshard-resume", "slow moves of slots are cut short on either side, and go on with what the target has kept",
+	defaults{nodes: 5, clients: 4, duration: 40 * time.Second},
+	func(s *story) {
+		s.moveSteadily()
+		s.workload.Pause = s.random.Duration(10*time.Millisecond, 200*time.Millisecond)
+		_, used := s.workload.Slots()
+		sides := s.config.NodeNames()[:2]
+		const pace = 4 * time.Second
+		for move := range int(s.options.Duration/pace) - 1 {
+			at, slot := time.Duration(move+1)*pace, used[move%len(used)]
+			to := (move/len(used) + 1 + int(slot)*2/slots.Count) % 2
+			s.orderTo(at, 1, ownerName(slot), "CONFIG", "SET", "cluster-slot-migration-max-bandwidth", fmt.Sprint(200+s.random.IntN(800)))
+			s.migrate(at, 1, slot, slot, slot, to+1)
+			kind := []sim.FaultKind{sim.FaultKill, sim.FaultCrash}[s.random.IntN(2)]
+			s.fault(sim.Fault{
+				At: at + s.random.Duration(100*time.Millisecond, 600*time.Millisecond), Kind: kind, Hosts: s.some(sides, 1, 1),
+				For: s.random.Duration(time.Millisecond, time.Second),
+			})
+		}
+	}).demanding(marks.MigrationResumed, marks.MigrationCommitted)
+
 // reshardPartition cuts off a node that slots leave or come to: from the other one, from those who decide whose the slots are, or from everybody. Now nothing passes, now
 // it is heard and hears nothing, now the reverse.
 var reshardPartition = clusterScenario("reshard-partition", "slots move in both ways between nodes that are cut off from each other, from the voters or from clients",

@@ -71,7 +71,7 @@ func All() []Scenario {
 		crashEverywhere, powerLoss, restartStorm, rewriteCrash, longScripts,
 		bootstrap, formation, meetings, joinStorm, configRace, returns,
 		failover, partitionPrimary, doubleFailure, lastReplica, orphan, failoverRace, reshardFailover, rejoinDiverged, slowReplica, clockDrift, pauseBetween, quorumReads,
-		reshard, reshardCrash, reshardPartition, migrateUnknown, atomic, atomicCrash, backAndForth, reshardCancel, ttlInFlight, bigValue, drainNode, takenOver, leaderCrash, quorumLoss, voterReplace, scale, detection,
+		reshard, reshardCrash, reshardResume, reshardPartition, migrateUnknown, atomic, atomicCrash, backAndForth, reshardCancel, ttlInFlight, bigValue, drainNode, takenOver, leaderCrash, quorumLoss, voterReplace, scale, detection,
 	}
 }
 
@@ -92,6 +92,7 @@ var beyondSwarm = map[marks.Mark]string{
 
 	marks.OrphanRelieved:   "nobody is away for so long while others have replicas to spare",
 	marks.MigrationOverrun: "no client writes tens of megabytes while a slot moves",
+	marks.MigrationDiffers: "it takes a bug, or a FLUSHALL at the target while keys are staged",
 }
 
 const noRings = "new nodes are led to members only"
