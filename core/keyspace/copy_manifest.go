@@ -22,6 +22,8 @@ const (
 	// values have noDigest, and are copied again.
 	maxListed = 256 << 10
 	noDigest  = 0
+	// fewKept bounds the keys whose map serves the next slot too: to clear one takes as long as it has ever been large.
+	fewKept = 1024
 )
 
 // ManifestCursor writes the manifest of some slots, a page at a time.
@@ -125,7 +127,10 @@ func (c *CopyCursor) Kept() int { return c.keptCount }
 
 // enter goes to the first slot from one on in which there may be something to do. The reader may have keys in a slot that is empty here.
 func (c *CopyCursor) enter(from slots.Slot) {
-	c.kept = nil
+	if len(c.kept) > fewKept {
+		c.kept = nil
+	}
+	clear(c.kept)
 	if c.compared = !c.open && len(c.entries) == 0; c.compared {
 		c.nextSlot(from)
 		return

@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"testing"
+	"time"
 
 	"github.com/ember-cluster/ember/core/slots"
 	"github.com/ember-cluster/ember/core/wire"
@@ -165,4 +166,43 @@ func TestAManifestThatCannotBeIsRefused(t *testing.T) {
 			t.Errorf("%s: it is taken", name)
 		}
 	}
+}
+
+// BenchmarkResume resumes a copy of a million keys, all of which the reader has. Its pages should take about as long as those of BenchmarkCopy.
+func BenchmarkResume(b *testing.B) {
+	source, reader := New(1), New(2)
+	for i := range 1_000_000 {
+		key := fmt.Appendf(nil, "key:%d", i)
+		set := Effect{Kind: Set, Slot: slots.Of(key), Key: key, Value: make([]byte, 64)}
+		source.Apply(set)
+		reader.Apply(set)
+	}
+	var all slots.Set
+	all.AddRange(slots.Range{First: 0, Last: slots.Count - 1})
+	var listing, comparing time.Duration
+	var page []byte
+	listed, compared := 0, 0
+	for b.Loop() {
+		manifest, c := reader.Manifest(all), source.Resume(all)
+		for !c.Done() {
+			start := time.Now()
+			if !c.Starved() && (c.Uncompared() > 64<<10 || manifest.Done()) {
+				page = c.Page(page[:0], 64<<10)
+				comparing, compared = comparing+time.Since(start), compared+1
+				continue
+			}
+			page = manifest.Page(page[:0], 64<<10)
+			listing, listed = listing+time.Since(start), listed+1
+			if err := c.Compare(page); err != nil {
+				b.Fatal(err)
+			}
+			if manifest.Done() {
+				c.EndManifest()
+			}
+		}
+		c.Close()
+	}
+	b.ReportMetric(float64(listing.Microseconds())/float64(listed), "us/listed-page")
+	b.ReportMetric(float64(comparing.Microseconds())/float64(compared), "us/page")
+	b.ReportMetric(float64(compared)/float64(b.N), "pages")
 }
