@@ -178,7 +178,8 @@ func (c *Cluster) checkAcknowledged() error {
 		if op.Outcome != Answered || op.readOnly || attempt == nil || c.forfeited.Contains(op.slot) {
 			continue
 		}
-		if c.fate(attempt) == forgotten {
+		// The slot may have left its shard before that lost all its copies.
+		if entry := attempt.entry(); c.fate(attempt) == forgotten && entry.at.Epoch > c.worthless[entry.shard] {
 			return fmt.Errorf("operation %d %q was answered %v, and a failover has forgotten it", op.ID, op.Args, op.Reply)
 		}
 	}
