@@ -342,7 +342,7 @@ func (n *Node) answerWaiter(w *waiter, write func()) {
 	n.current = c
 	n.sessions.Begin(&c.session)
 	ctx := &n.context
-	ctx.Session, ctx.Wall, ctx.Reply, ctx.Replica = &c.session, n.at.Wall, &n.out.Writer, n.still
+	ctx.Session, ctx.Wall, ctx.Reply, ctx.Replica = &c.session, n.at.Wall, &n.out.Writer, n.hides()
 	if w.muted {
 		n.muted.Buf, n.muted.Protocol = n.muted.Buf[:0], c.session.Protocol
 		ctx.Reply = &n.muted

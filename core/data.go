@@ -31,6 +31,9 @@ type persisting struct {
 	// still says that the node changes no data by itself: no key expires or is evicted, in a pause, while loading, and while the log has
 	// failed.
 	still bool
+	// hiding says that a command which finds a key past its time does not remove it either. In a pause it does if the shard has replicas: one whose
+	// wall clock is behind would show the key again when it takes over.
+	hiding bool
 	// halting says that clients' commands may have to wait: in a pause, for the disk, for the configuration.
 	halting bool
 	// backlog says how much waits for the disk, backlogEnd with how many bytes it is another one.
@@ -48,11 +51,12 @@ type persisting struct {
 	tying
 }
 
-// refreshDuties follows a change of what choosy, still and halting depend on.
+// refreshDuties follows a change of what choosy, still, hiding and halting depend on.
 func (n *Node) refreshDuties() {
 	failed := n.journal.Failure() != ""
 	n.choosy = n.memoryBound > 0 || n.replay != nil || failed || n.lapsed || n.scarce || n.follows() || n.confirming || n.journal.Waits() || n.savesInVain()
-	n.still = n.paused != notPaused || n.replay != nil || failed || n.standsStill() || n.suspended || n.follows()
+	unable := n.replay != nil || failed || n.standsStill() || n.suspended || n.follows()
+	n.still, n.hiding = unable || n.paused != notPaused, unable || n.paused != notPaused && !n.replicated
 	n.halting = n.paused != notPaused || n.backlog == fullBacklog || n.suspended || n.crowded || n.gated() || len(n.exports) > 0 || n.standsStill() || !n.cluster.Recalled() || n.assumes
 }
 

@@ -38,6 +38,8 @@ type expiring struct {
 	expiryBehind int
 	// mortals is how many keys have been given an expiry time since the last round, if that left something over.
 	mortals int
+	// hiddenUntil is the latest wall time at which a command may have found keys past their time and left them, 0 once they are removed.
+	hiddenUntil int64
 }
 
 // expireDue is a round.
@@ -82,9 +84,30 @@ func (n *Node) hidesDead() bool {
 	return any && wall <= n.at.Wall && !n.expiryOff
 }
 
+// hides reports whether the command that begins leaves keys that are past their time, and notes that.
+func (n *Node) hides() bool {
+	if n.hiding {
+		n.hiddenUntil = n.at.Wall
+	}
+	return n.hiding
+}
+
+// expireHidden makes a round if there are keys that commands have left, even in a pause or without a log, and reports whether all of them are gone.
+func (n *Node) expireHidden() (done bool) {
+	if wall, any := n.space.NextExpiry(); any && wall <= min(n.hiddenUntil, n.at.Wall) {
+		n.expire(maxExpiryBatch)
+		n.scheduleExpiry()
+		return n.hiddenUntil == 0
+	}
+	return true
+}
+
 // scheduleExpiry sets the next round.
 func (n *Node) scheduleExpiry() {
 	wall, any := n.space.NextExpiry()
+	if !any || wall > n.hiddenUntil {
+		n.hiddenUntil = 0
+	}
 	if any && wall <= n.at.Wall && !n.space.Working() {
 		n.options.Marks.Hit(marks.ExpiryBatchFull)
 		n.expiryBehind = min(2*max(n.expiryBehind, expiryBatch), maxExpiryBatch)

@@ -88,6 +88,9 @@ func (h migrationHost) Room() error {
 	return nil
 }
 
+// ExpireHidden implements migration.Node.
+func (h migrationHost) ExpireHidden() bool { return h.node.expireHidden() }
+
 // errMoversSilent is what becomes of a move in a cluster in which not all members are of a release that knows of moves: such a member takes no notice of the
 // question, and would of the decision.
 const errMoversSilent command.Error = "ERR Not every node has said that it knows how slots move with their keys: nothing was changed. Are all of this release?"

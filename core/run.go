@@ -53,7 +53,7 @@ func (n *Node) beginCommand(c *client, p *parsed) {
 	}
 	ctx := &n.context
 	ctx.Session, ctx.Wall, ctx.Reply = s, n.at.Wall, &n.out.Writer
-	ctx.Replica = n.still // nothing expires then
+	ctx.Replica = n.hides()
 	if s.Replies != session.ReplyOn && s.Muted() && !(p.row != nil && p.row.PushReply) {
 		n.muted.Buf, n.muted.Protocol = n.muted.Buf[:0], s.Protocol
 		ctx.Reply = &n.muted

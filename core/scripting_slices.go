@@ -114,6 +114,7 @@ func (n *Node) continueScript(int64) (parts [][]byte, done bool) {
 	n.current = c
 	n.sessions.Begin(&c.session)
 	ctx.Session, ctx.Wall, ctx.Reply, ctx.Replica = &c.session, run.wall, &reply, true
+	n.hiddenUntil = max(n.hiddenUntil, run.wall)
 	c.session.Asking = run.asking
 	done = run.engine.Run(n.scriptWork())
 	c.session.Asking = false

@@ -34,6 +34,8 @@ type export struct {
 	// pace says when the next page leaves the commands enough, payable when the bandwidth allows it.
 	pace    step.Pace
 	payable time.Duration
+	// sealAt is when to see again whether ended keys are gone.
+	sealAt time.Duration
 	// began is when the attempt has, frozenAt when the slots were frozen.
 	began, frozenAt time.Duration
 	// overrun says that so much is to be sent that commands wait until the target has caught up.
@@ -171,8 +173,12 @@ func (m *Machine) advanceExport(e *export) {
 	if e.manifest != nil {
 		m.acknowledgeManifest(e)
 	}
-	if e.phase == following && e.flags&flagDurable != 0 && len(e.out.bytes) <= shortTail {
-		m.seal(e)
+	if e.maySeal() && m.at.Now >= e.sealAt {
+		if m.node.ExpireHidden() { // a target whose wall clock is behind would show them again
+			m.seal(e)
+		} else {
+			e.sealAt = m.at.Now + pagePause
+		}
 	}
 	if e.phase == sealed && e.flags&flagReady != 0 {
 		e.phase = committing
@@ -233,6 +239,11 @@ func (m *Machine) pageDeadline(e *export) time.Duration {
 		return Never
 	}
 	return max(e.pace.Due(m.at.Commands), e.payable)
+}
+
+// maySeal reports whether the target lacks so little that the slots can be frozen.
+func (e *export) maySeal() bool {
+	return e.phase == following && e.flags&flagDurable != 0 && len(e.out.bytes) <= shortTail
 }
 
 // seal freezes the slots, and sends what the target needs to know that it has all of them. From then on the attempt may be committed whatever becomes of this
@@ -306,6 +317,9 @@ func (m *Machine) exportDeadline(e *export) time.Duration {
 	deadline := m.pageDeadline(e)
 	if e.resendAt > 0 {
 		deadline = min(deadline, e.resendAt)
+	}
+	if e.maySeal() {
+		deadline = min(deadline, e.sealAt)
 	}
 	if e.manifest != nil && e.cursor.Starved() {
 		deadline = min(deadline, e.manifest.askAt)

@@ -34,6 +34,9 @@ type Node interface {
 	Assigns(slot slotset.Slot) bool
 	// Room returns why the node cannot take more keys at present, or nil.
 	Room() error
+	// ExpireHidden removes some of the keys that clients may have been told have ended while the node could not remove them, and reports whether none
+	// is left.
+	ExpireHidden() (done bool)
 }
 
 // Positions are how far a log of data has come: the newest record, the last one that neither a crash nor a failover takes back, since the disk and all members in sync

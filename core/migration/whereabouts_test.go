@@ -60,6 +60,7 @@ func (e *end) Loading() bool             { return false }
 func (e *end) Imports(s slots.Slot) bool { return true }
 func (e *end) Assigns(s slots.Slot) bool { return false }
 func (e *end) Room() error               { return nil }
+func (e *end) ExpireHidden() bool        { return true }
 func (e *end) Apply(effect *keyspace.Effect) {
 	e.logged.Newest++
 	e.Wrote(effect)

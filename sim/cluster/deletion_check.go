@@ -15,14 +15,14 @@ type deletion struct {
 	// effect is where it stands in the node's ledger, wall what the node's wall clock showed.
 	effect int
 	wall   int64
-	// onItsWay says that the key's slot was on its way to another node, key by key.
-	onItsWay bool
+	// shared says that another node may come to serve the node's keys, by a wall clock of its own: slots were on their way, or the shard has replicas.
+	shared bool
 	// paused is the pause in which it was, if any.
 	paused *aside
 }
 
 // checkDeletions checks that nodes delete by themselves only what they may: keys whose time has passed and, for want of memory, those that
-// maxmemory-policy names. In a pause the data stays as it is, but for what has ended in a slot on its way.
+// maxmemory-policy names. In a pause the data stays as it is, but for what has ended where keys are shared.
 func (c *Cluster) checkDeletions() error {
 	pauses := c.history.pauses()
 	byNode := map[*driver][]deletion{}
@@ -61,7 +61,7 @@ func (l *ledger) checkDeletions(policy string, deletions []deletion) error {
 			end := keys[string(effect.Key)]
 			evictable := strings.HasPrefix(policy, "allkeys-") || strings.HasPrefix(policy, "volatile-") && end != 0
 			switch over := ended(end, gone.wall); {
-			case gone.paused != nil && !(over && gone.onItsWay):
+			case gone.paused != nil && !(over && gone.shared):
 				return fmt.Errorf("%q was deleted at %v, in spite of %q", effect.Key, gone.at, gone.paused.args)
 			case !over && !evictable:
 				return fmt.Errorf("%q with the end %d was deleted at %v, when the clock showed %d and maxmemory-policy was %q", effect.Key, end, gone.at, gone.wall, policy)

@@ -23,8 +23,8 @@ func TestDeletionsThatNobodyAskedForAreFound(t *testing.T) {
 		"evicted though it has no end":        {"volatile-lru", 0, deletion{wall: 11}, false},
 		"evicted in a pause":                  {"allkeys-lru", 0, deletion{wall: 11, paused: pause}, false},
 		"ended in a pause":                    {"noeviction", 10, deletion{wall: 11, paused: pause}, false},
-		"ended in a pause on its way":         {"noeviction", 10, deletion{wall: 11, paused: pause, onItsWay: true}, true},
-		"evicted in a pause while on its way": {"allkeys-lru", 0, deletion{wall: 11, paused: pause, onItsWay: true}, false},
+		"ended in a pause on its way":         {"noeviction", 10, deletion{wall: 11, paused: pause, shared: true}, true},
+		"evicted in a pause while on its way": {"allkeys-lru", 0, deletion{wall: 11, paused: pause, shared: true}, false},
 	} {
 		l := &ledger{}
 		set := setting("k", "v")

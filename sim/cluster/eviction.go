@@ -68,8 +68,9 @@ func (d *driver) ownEffect(effect *keyspace.Effect) {
 	}
 	h := d.cluster.history
 	_, onItsWay := d.node.State().MarkOf(effect.Slot)
+	given := d.gives()
 	h.deletions = append(h.deletions, deletion{
-		by: d, at: h.instant(d.cluster.World.Now()), effect: d.ledger.latest, wall: d.node.Wall(), onItsWay: onItsWay,
+		by: d, at: h.instant(d.cluster.World.Now()), effect: d.ledger.latest, wall: d.node.Wall(), shared: onItsWay || !given.Empty() || d.node.Replication() != nil,
 	})
 	if bounded && !undecided {
 		d.did(d.cluster.history.own(d.cluster.World.Now(), []string{"DEL", string(effect.Key)}))
