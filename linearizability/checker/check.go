@@ -62,8 +62,25 @@ func Check[V any](object Object[V], history []Operation, options Options) Report
 	}
 	if len(partitions) > 0 && c.report.Verdict == Legal {
 		c.blame(partitions[0], Undecided, nil)
+		c.suspect(partitions[0])
 	}
 	return c.report
+}
+
+// suspect adds to the report of an undecided partition where the witness's order fails, if it does. A violation that is too hard to prove is often there.
+func (c *check[V]) suspect(p *partition) {
+	if c.options.Witness == nil {
+		return
+	}
+	for _, call := range p.calls {
+		call.narrow(c.options.Witness)
+	}
+	p.sort()
+	x := c.pay(c.options.StepBudget)
+	if _, found := x.explain(p); found != nil {
+		c.report.suspicion = found
+	}
+	c.report.Steps += c.options.StepBudget - x.budget.left
 }
 
 // check is one that is under way.

@@ -19,6 +19,8 @@ type Report struct {
 	Operations []Operation
 	// window is where an illegal partition goes wrong, nil if that took too many steps to find.
 	window finding
+	// suspicion is where an undecided one would, if its operations had taken effect when the witness says.
+	suspicion finding
 }
 
 // finding is a window, whatever the keys hold.
@@ -47,15 +49,23 @@ func (r *Report) String() string {
 	case r.Verdict == Legal:
 		return fmt.Sprintf("legal: %d partitions, %d steps\n", r.Partitions, r.Steps)
 	case r.Verdict == Undecided:
-		return fmt.Sprintf("undecided: the step budget was spent on the %d operations%s\n", len(r.Operations), r.ofKeys())
+		text := fmt.Sprintf("undecided: the step budget was spent on the %d operations%s\n", len(r.Operations), r.ofKeys())
+		if r.suspicion == nil {
+			return text
+		}
+		return text + "if they took effect when the witness says, which proves nothing:\n" + r.tell(r.suspicion)
 	}
 	text := fmt.Sprintf("illegal: no order of the operations explains the replies%s\n", r.ofKeys())
 	if r.window == nil {
 		return text + List(r.Operations)
 	}
-	before, earlier, smallest := r.window.describe()
-	return text + List(earlier) +
-		fmt.Sprintf("then %s, and of %d operations these have no explanation:\n", before, len(r.Operations)) + List(smallest)
+	return text + r.tell(r.window)
+}
+
+// tell writes a window for a reader.
+func (r *Report) tell(window finding) string {
+	before, earlier, smallest := window.describe()
+	return List(earlier) + fmt.Sprintf("then %s, and of %d operations these have no explanation:\n", before, len(r.Operations)) + List(smallest)
 }
 
 // ofKeys names the keys, unless there is but one that has no name.

@@ -331,6 +331,22 @@ func TestAWitnessSparesTheSearch(t *testing.T) {
 	}
 }
 
+// What is too hard to decide is still told where to look.
+func TestAnUndecidedReportTellsWhereTheWitnessFails(t *testing.T) {
+	var lines []string
+	said := map[uint64]time.Duration{}
+	for client := range 7 {
+		lines = append(lines, fmt.Sprintf("%d 0-90 APPEND a %d → applied", client, client))
+		said[uint64(client+1)] = time.Duration(90-client) * time.Second
+	}
+	history := parseHistory(t, strings.Join(append(lines, `0 91-92 GET a → "never"`), "\n"))
+	report := Check(history, checker.Options{StepBudget: 200, Witness: logged(said)})
+	_, _, proved := report.Window()
+	if text := report.String(); report.Verdict != checker.Undecided || proved || !strings.Contains(text, `then a="6543210"`) || !strings.Contains(text, `GET a → "never"`) {
+		t.Error(text)
+	}
+}
+
 // An operation that was executed and undone does not cost the witness all its credit.
 func TestAWitnessIsDoubtedAboutUnknownOutcomesFirst(t *testing.T) {
 	var lines []string
