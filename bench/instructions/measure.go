@@ -44,7 +44,7 @@ func measure(ctx context.Context, out string, misses bool) (figures, error) {
 	}
 	program, profile := filepath.Join(scratch, "execute"), filepath.Join(out, "callgrind.out")
 	// go run leaves out the names of functions, and what the flags of the moment are must not matter.
-	build := exec.CommandContext(ctx, "go", "build", "-trimpath", "-pgo=off", "-ldflags=-w", "-o", program, packagePath)
+	build := exec.CommandContext(ctx, "go", "build", "-trimpath", "-pgo=off", "-gcflags=all=-dwarf=false", "-ldflags=-w", "-o", program, packagePath)
 	build.Env = append(os.Environ(), "GOAMD64=v1", "GOFLAGS=", "CGO_ENABLED=0")
 	if output, err := build.CombinedOutput(); err != nil {
 		return figures{}, fmt.Errorf("go build: %w\n%s", err, output)
