@@ -78,8 +78,6 @@ type Cluster struct {
 	unhurried bool
 	// declared is how often nodes have declared somebody dead, suspicions how often they have suspected somebody, or confirmed that.
 	declared, suspicions uint64
-	// differences is how often the target of a move has had other keys than its source.
-	differences uint64
 }
 
 // nodeAddress returns the address of a node's host.

@@ -8,6 +8,7 @@ import (
 
 	"github.com/ember-cluster/ember/core/keyspace"
 	"github.com/ember-cluster/ember/core/slots"
+	"github.com/ember-cluster/ember/core/topology"
 	"github.com/ember-cluster/ember/linearizability"
 	"github.com/ember-cluster/ember/sim"
 )
@@ -27,10 +28,13 @@ type dataLosses struct {
 	unasked []slots.Set
 	// voided are the keys that nodes had of such slots when they were assigned, until the new owner hears of that.
 	voided []string
+	// unstaged are, by shard, the slots whose move to it has been given up, and that it has not got since: whatever its nodes have or had of them is void.
+	unstaged map[topology.ShardID]slots.Set
 }
 
 func newDataLosses(nodes int) dataLosses {
-	return dataLosses{ledgers: make([]*ledger, nodes), secured: make([]uint64, nodes), unseen: make([][]unseenLoss, nodes), unasked: make([]slots.Set, nodes)}
+	return dataLosses{ledgers: make([]*ledger, nodes), secured: make([]uint64, nodes), unseen: make([][]unseenLoss, nodes), unasked: make([]slots.Set, nodes),
+		unstaged: map[topology.ShardID]slots.Set{}}
 }
 
 // promised notes that a sync has ended, with all up to a record. The word of a disk that may lie by then counts for nothing.
@@ -300,7 +304,27 @@ func (d *driver) mayServe(slot slots.Slot) bool {
 	own, _ := state.ShardOf(d.node.ID())
 	owner, assigned := state.Owner(slot)
 	mark, marked := state.MarkOf(slot)
-	return !assigned || owner.ID == own.ID || marked && mark.Target == own.ID
+	void := d.cluster.unstaged[own.ID]
+	return !assigned && !void.Contains(slot) || assigned && owner.ID == own.ID || marked && mark.Target == own.ID
+}
+
+// followStaging notes the moves that a decision has given up, and the slots that their targets have got all the same.
+func (c *Cluster) followStaging(before, after *topology.State) {
+	for _, move := range before.Migrations() {
+		if still, _ := after.MigrationNamed(move.Name); !move.Committed {
+			c.unstaged[move.Target] = c.unstaged[move.Target].Union(move.Slots.Subtract(still.Slots))
+		}
+	}
+	for _, shard := range after.Shards() {
+		if void := c.unstaged[shard.ID]; !void.Empty() {
+			for _, mark := range after.Marks() {
+				if mark.Target == shard.ID {
+					void.Remove(mark.Slot)
+				}
+			}
+			c.unstaged[shard.ID] = void.Subtract(after.SlotsOf(shard.ID))
+		}
+	}
 }
 
 // sinceEpoch returns when a wall clock that is right shows so many Unix milliseconds, in virtual time; 0 for 0.

@@ -23,6 +23,7 @@ func (d *driver) Decided(change topology.Command, before, after *topology.State)
 		}
 		latest.state = after
 		d.cluster.followOwners(before, after)
+		d.cluster.followStaging(before, after)
 		d.cluster.decidedCopies(change, before)
 		d.cluster.decidedMove(change, before, after)
 		d.cluster.decidedWithout(before, after)

@@ -28,8 +28,6 @@ func parseFlushing(args []string) (errand, error) {
 type flushing struct {
 	before contents
 	at     int // of the ledger
-	// happened says that a client has had them deleted in this life of the node.
-	happened bool
 }
 
 // flushed notes the keys that a client has deleted by no name, of which the effect is the latest in the ledger.

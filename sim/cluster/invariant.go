@@ -171,9 +171,8 @@ func (d *driver) checkImports() error {
 // checkStaging checks that the target of a move has had what its source has, if it has just compared that. The node would begin anew by itself, and no client would
 // notice; but it looks at the values of only so many keys as the simulator's slots have.
 func (c *Cluster) checkStaging(d *driver) error {
-	before := c.differences
-	if c.differences = c.marks.Hits(marks.MigrationDiffers); c.differences > before && !d.flushing.happened {
-		return fmt.Errorf("%s has staged other keys than the source of their slots has, though no client has flushed it", d.host.Name())
+	if c.marks.Hits(marks.MigrationDiffers) > 0 {
+		return fmt.Errorf("%s has staged other keys than the source of their slots has", d.host.Name())
 	}
 	return nil
 }

@@ -54,9 +54,6 @@ func (d *driver) Applied(client core.ClientID, ordinal uint64, effect *keyspace.
 	if effect.Kind == keyspace.Delete { // a command may have keys expire that it does not name
 		d.cluster.handovers.deletes(d, effect.Slot, effect.Key)
 	}
-	if ordinal > 0 && (effect.Kind == keyspace.FlushAll || effect.Kind == keyspace.FlushSlot) {
-		d.flushing.happened = true
-	}
 	if d.cluster.history.revocable {
 		if ordinal > 0 && !onlySees(effect) {
 			if log := d.logOfEffect(client); log != nil {

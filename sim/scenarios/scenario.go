@@ -92,7 +92,7 @@ var beyondSwarm = map[marks.Mark]string{
 
 	marks.OrphanRelieved:   "nobody is away for so long while others have replicas to spare",
 	marks.MigrationOverrun: "no client writes tens of megabytes while a slot moves",
-	marks.MigrationDiffers: "it takes a bug, or a FLUSHALL at the target while keys are staged",
+	marks.MigrationDiffers: "it takes a bug",
 }
 
 const noRings = "new nodes are led to members only"
