@@ -54,12 +54,20 @@ func (g *testGroup) awaitInSync(members int) {
 	g.t.Fatalf("not in sync: %v\n%v", g.nodes[0].node.copies, g.nodes[1].node.copies)
 }
 
-// awaitReply lets time pass until a command has a reply with some text.
+// awaitReply lets time pass until a command has a reply with some text. An INCR that is executed must have it: repeated, it would count up to any number.
 func (g *testGroup) awaitReply(node int, words, part string) {
 	g.t.Helper()
 	var got string
-	for range 200 {
-		if got = g.do(node, words); strings.Contains(got, part) {
+	for try := range 200 {
+		if try > 0 && got == "" { // the command waits
+			got = g.nodes[node].take(0)
+		} else {
+			got = g.do(node, words)
+		}
+		if strings.HasPrefix(words, "INCR ") && strings.HasPrefix(got, ":") && strings.TrimSpace(got) != strings.TrimSpace(part) {
+			break
+		}
+		if strings.Contains(got, part) {
 			return
 		}
 		g.advance(50 * time.Millisecond)
