@@ -35,6 +35,9 @@ type tying struct {
 	// unfollowed are the configurations that the data are yet to follow, in order: those that have come into force while they were loaded, or the node was a primary
 	// without an epoch of its own.
 	unfollowed []*topology.State
+	// inherited says that the keys are as another primary has left them. It has deleted what was void, by configurations of which this node may have missed some:
+	// so those of all slots that the shard has are the truth, however these have come to it.
+	inherited bool
 	// tieAt is the position of the last record that has it.
 	tieAt uint64
 	// placed says that the position there is of this life, and behind the last round.
@@ -73,6 +76,12 @@ func (n *Node) followUnfollowed() (changed bool) {
 	}
 	for _, state := range n.unfollowed {
 		truth, follows := followTie(&n.tie, state, n.ID())
+		if n.inherited {
+			truth = n.tie.Owned.Union(n.tie.Imported).Union(n.tie.Staged)
+		}
+		if then, _ := state.ShardOf(n.ID()); state.Version == n.tie.Version {
+			n.inherited = then.Primary != n.ID()
+		}
 		n.flushOthers(truth.Subtract(n.givenBack(state)))
 		changed = changed || follows
 	}
@@ -164,7 +173,8 @@ func (n *Node) settleSlots(tie shard.Tie) {
 		tie.Cluster = n.unfollowed[0].Cluster
 		tie.Owned = n.space.Occupied()
 	}
-	n.tie = tie
+	place := n.past.Place
+	n.tie, n.inherited = tie, place.Epoch != 0 && place.Epoch != place.Next // the log ends with nothing that the node has done as a primary
 	n.followUnfollowed()
 	n.writeTie()
 }

@@ -77,7 +77,8 @@
 //     are the tail in Start.Log (shard.Place).
 //   - Start. Boot is what the configuration calls the node's boot. Since is Boot, unless nothing was lost: the node syncs always, or was shut down in order, or the
 //     operating system has not started since (Linux: /proc/sys/kernel/random/boot_id). It is kept beside the boot number.
-//   - Only the primary expires and evicts keys. A replica whose data are ahead of Committed has been a primary, and must not show them before it has caught up.
+//   - Only the primary expires and evicts keys, and deletes those of slots that have left: its successor takes what it finds in the shard's slots for the truth.
+//     A replica whose data are ahead of Committed has been a primary, and must not show them before it has caught up.
 //   - CLUSTER REPLICATE is topology.AddMember, for a node without slots and keys, and answers when that is in force. It is refused as long as not every node has said that
 //     it knows topology.Reconfigure, as moves of slots are: a voter that cannot read a decision would miss it. CLUSTER FAILOVER asks the primary to HandOver; FORCE
 //     waits for the grace by itself; TAKEOVER is TakeOver. WAIT goes by Receipts. A move of slots (package migration) ends with the epoch of either side.
