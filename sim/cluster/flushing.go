@@ -45,6 +45,7 @@ func (d *driver) flushed(effect *keyspace.Effect) {
 		mine := effect.Kind == keyspace.FlushAll || effect.Slot == slot
 		if mine && d.mayServe(slot) && !d.node.Sends(slot, []byte(key)) && !d.copies(slot, key) { // else another node serves it
 			d.did(d.cluster.history.own(d.cluster.World.Now(), []string{"DEL", key}))
+			d.cluster.handovers.flushes(d, slot, key)
 		}
 	}
 }

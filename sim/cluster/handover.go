@@ -61,6 +61,13 @@ func (h *handovers) deletes(d *driver, slot slots.Slot, key []byte) {
 	}
 }
 
+// flushes notes that a client has deleted a key which was waiting at a node for an owner of its slot.
+func (h *handovers) flushes(d *driver, slot slots.Slot, key string) {
+	if was := h.left[slot]; was.by == d {
+		delete(was.keys, key)
+	}
+}
+
 // restart forgets what the slots held that have become a node's before it started again. It may have lost keys of them, and may hand them on without having
 // served them.
 func (h *handovers) restart(d *driver) {
