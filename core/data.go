@@ -28,7 +28,7 @@ type persisting struct {
 	// choosy says that a command may have to be refused or to wait for what the node's memory or its log are like, so that admit asks. It
 	// follows from other fields: see refreshDuties.
 	choosy bool
-	// still says that the node changes no data by itself: no key expires or is evicted, in a pause, while loading, and while the log has
+	// still says that the node changes no data by itself, but for expireHidden: no key expires or is evicted, in a pause, while loading, and while the log has
 	// failed.
 	still bool
 	// hiding says that a command which finds a key past its time does not remove it either. In a pause it does if the shard has replicas: one whose

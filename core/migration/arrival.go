@@ -15,9 +15,7 @@ type arrival struct {
 	// from, boot and number name the transfer.
 	from         wire.NodeID
 	boot, number uint64
-	// received and partial are those of an incoming.
-	received uint64
-	partial  []byte
+	inbound
 	// keys are those that it has brought so far. holding says that commands on them wait: until all are here, or if they are on their way back, until the mark is
 	// closed.
 	keys    []string
@@ -88,11 +86,8 @@ func (m *Machine) receiveKeys(from wire.NodeID, boot uint64, keys *keysMessage) 
 	}
 	a := m.arrivals[i]
 	var err error
-	if keys.offset <= a.received && a.received-keys.offset < uint64(len(keys.data)) && !a.ended && !a.broken {
-		fresh := keys.data[a.received-keys.offset:]
-		a.received += uint64(len(fresh))
-		a.partial = append(a.partial, fresh...)
-		a.partial, err = eachItem(a.partial, func(kind byte, body []byte) error { return m.takeKeys(a, kind, body) })
+	if !a.ended && !a.broken {
+		err = a.take(keys.offset, keys.data, func(kind byte, body []byte) error { return m.takeKeys(a, kind, body) })
 	}
 	if err != nil || a.broken {
 		m.drop(a)

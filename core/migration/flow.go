@@ -129,3 +129,41 @@ func (o *outbound) reuse() {
 
 // maxKept bounds the memory that an empty stream keeps for what comes next.
 const maxKept = 4 * window
+
+// inbound is the receiver's end of a stream.
+type inbound struct {
+	// received is how much of it has come, partial the item of which the end is missing.
+	received uint64
+	partial  []byte
+}
+
+// isNew reports whether a message has the next bytes of the stream.
+func (in *inbound) isNew(offset uint64, data []byte) bool {
+	return offset <= in.received && in.received-offset < uint64(len(data))
+}
+
+// take takes what is new in a message, and gives the items that are whole by that to a function.
+func (in *inbound) take(offset uint64, data []byte, item func(kind byte, body []byte) error) (err error) {
+	if in.isNew(offset, data) {
+		fresh := data[in.received-offset:]
+		in.received += uint64(len(fresh))
+		in.partial, err = eachItem(append(in.partial, fresh...), item)
+	}
+	return err
+}
+
+// eachItem gives the items that are whole to a function, and returns the rest.
+func eachItem(stream []byte, take func(kind byte, body []byte) error) ([]byte, error) {
+	rest := stream
+	for len(rest) >= itemHeader {
+		size := uint64(binary.BigEndian.Uint32(rest[1:]))
+		if uint64(len(rest)-itemHeader) < size {
+			break
+		}
+		if err := take(rest[0], rest[itemHeader:itemHeader+size]); err != nil {
+			return nil, err
+		}
+		rest = rest[itemHeader+size:]
+	}
+	return append(stream[:0], rest...), nil
+}

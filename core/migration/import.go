@@ -1,7 +1,6 @@
 package migration
 
 import (
-	"encoding/binary"
 	"slices"
 	"time"
 
@@ -19,9 +18,9 @@ type incoming struct {
 	job    *Job
 	record topology.Migration
 	source wire.NodeID
-	// received is how much of the stream has come, told how much of that the source knows of, partial the item of which the end is missing.
-	received, told uint64
-	partial        []byte
+	inbound
+	// told is how much of the stream the source knows to have come.
+	told uint64
 	// begun says that the first item has come. manifest lists what was staged before, if that one has asked for it, until all pages have come.
 	begun    bool
 	manifest *listing
@@ -82,12 +81,8 @@ func (m *Machine) take(i *incoming, data *message) error {
 	if i.record.Committed {
 		return nil
 	}
-	if data.offset <= i.received && i.received-data.offset < uint64(len(data.data)) && !i.failed {
-		fresh := data.data[i.received-data.offset:]
-		i.received += uint64(len(fresh))
-		i.partial = append(i.partial, fresh...)
-		var err error
-		if i.partial, err = eachItem(i.partial, func(kind byte, body []byte) error { return m.takeItem(i, kind, body) }); err != nil {
+	if !i.failed {
+		if err := i.take(data.offset, data.data, func(kind byte, body []byte) error { return m.takeItem(i, kind, body) }); err != nil {
 			i.failed = true
 			m.tell(i)
 			return err
@@ -103,22 +98,6 @@ func (m *Machine) clear(i *incoming) {
 	for slot, ok := left.Next(0); ok; slot, ok = left.Next(slot + 1) {
 		m.node.Apply(&keyspace.Effect{Kind: keyspace.FlushSlot, Slot: slot})
 	}
-}
-
-// eachItem gives the items that are whole to a function, and returns the rest.
-func eachItem(stream []byte, take func(kind byte, body []byte) error) ([]byte, error) {
-	rest := stream
-	for len(rest) >= itemHeader {
-		size := uint64(binary.BigEndian.Uint32(rest[1:]))
-		if uint64(len(rest)-itemHeader) < size {
-			break
-		}
-		if err := take(rest[0], rest[itemHeader:itemHeader+size]); err != nil {
-			return nil, err
-		}
-		rest = rest[itemHeader+size:]
-	}
-	return append(stream[:0], rest...), nil
 }
 
 func (m *Machine) takeItem(i *incoming, kind byte, body []byte) error {

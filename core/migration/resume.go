@@ -29,9 +29,9 @@ type listing struct {
 
 // hearing is the source's end.
 type hearing struct {
-	// received is how much of the stream has come, told how much of that the target knows of, partial the item of which the end is missing.
-	received, told uint64
-	partial        []byte
+	inbound
+	// told is how much of the stream the target knows to have come.
+	told uint64
 	// askAt is when to ask for the rest again if the cursor is starved until then, wait for how long the target is given.
 	askAt, wait time.Duration
 }
@@ -85,14 +85,11 @@ func (l *listing) arrived(receipt *message) {
 // takeManifest takes some of the manifest, from some start of the target.
 func (m *Machine) takeManifest(e *export, boot uint64, frame *message) error {
 	h := e.manifest
-	if h == nil || !m.isOfAttempt(e, boot) || frame.offset > h.received || h.received-frame.offset >= uint64(len(frame.data)) {
+	if h == nil || !m.isOfAttempt(e, boot) || !h.isNew(frame.offset, frame.data) {
 		return nil
 	}
-	fresh := frame.data[h.received-frame.offset:]
-	h.received += uint64(len(fresh))
 	h.askAt, h.wait = m.at.Now+firstWait, firstWait
-	var err error
-	h.partial, err = eachItem(append(h.partial, fresh...), func(kind byte, body []byte) error {
+	err := h.take(frame.offset, frame.data, func(kind byte, body []byte) error {
 		switch kind {
 		case itemManifest:
 			return e.cursor.Compare(body)
