@@ -307,15 +307,20 @@ func TestBudgetBoundsTheSearch(t *testing.T) {
 	}
 }
 
-// A partition that a witness can explain needs no search, even if another one is illegal: of that one, the report tells what
-// the history says and not what the witness does.
-func TestAWitnessSparesTheSearch(t *testing.T) {
-	var lines []string
-	said := map[uint64]time.Duration{}
+// appendsInReverse returns seven APPENDs that overlap, and a witness by which the last one took effect first.
+func appendsInReverse() (lines []string, said map[uint64]time.Duration) {
+	said = map[uint64]time.Duration{}
 	for client := range 7 {
 		lines = append(lines, fmt.Sprintf("%d 0-90 APPEND a %d → applied", client, client))
 		said[uint64(client+1)] = time.Duration(90-client) * time.Second
 	}
+	return lines, said
+}
+
+// A partition that a witness can explain needs no search, even if another one is illegal: of that one, the report tells what
+// the history says and not what the witness does.
+func TestAWitnessSparesTheSearch(t *testing.T) {
+	lines, said := appendsInReverse()
 	lines = append(lines, `0 91-92 GET a → "6543210"`, `0 93-95 GET b → "x"`)
 	said[9] = 94 * time.Second
 	history := parseHistory(t, strings.Join(lines, "\n"))
@@ -333,12 +338,7 @@ func TestAWitnessSparesTheSearch(t *testing.T) {
 
 // What is too hard to decide is still told where to look.
 func TestAnUndecidedReportTellsWhereTheWitnessFails(t *testing.T) {
-	var lines []string
-	said := map[uint64]time.Duration{}
-	for client := range 7 {
-		lines = append(lines, fmt.Sprintf("%d 0-90 APPEND a %d → applied", client, client))
-		said[uint64(client+1)] = time.Duration(90-client) * time.Second
-	}
+	lines, said := appendsInReverse()
 	history := parseHistory(t, strings.Join(append(lines, `0 91-92 GET a → "never"`), "\n"))
 	report := Check(history, checker.Options{StepBudget: 200, Witness: logged(said)})
 	_, _, proved := report.Window()
@@ -349,12 +349,7 @@ func TestAnUndecidedReportTellsWhereTheWitnessFails(t *testing.T) {
 
 // An operation that was executed and undone does not cost the witness all its credit.
 func TestAWitnessIsDoubtedAboutUnknownOutcomesFirst(t *testing.T) {
-	var lines []string
-	said := map[uint64]time.Duration{}
-	for client := range 7 {
-		lines = append(lines, fmt.Sprintf("%d 0-90 APPEND a %d → applied", client, client))
-		said[uint64(client+1)] = time.Duration(90-client) * time.Second
-	}
+	lines, said := appendsInReverse()
 	lines = append(lines, `7 91- DEL a → unknown`, `0 93-95 GET a → "6543210"`)
 	said[8], said[9] = 92*time.Second, 94*time.Second
 	report := Check(parseHistory(t, strings.Join(lines, "\n")), checker.Options{Witness: logged(said)})
