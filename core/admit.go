@@ -7,6 +7,7 @@ import (
 	"github.com/ember-cluster/ember/core/command"
 	"github.com/ember-cluster/ember/core/redirect"
 	"github.com/ember-cluster/ember/core/session"
+	"github.com/ember-cluster/ember/core/slots"
 )
 
 // admit checks what Redis checks before it runs a command, in the same order: the command itself, then that its keys
@@ -74,6 +75,9 @@ func (n *Node) admitChoosy(c *client, p *parsed) error {
 	if err := n.keepsNoWrites(); err != nil && n.changesData(c, p.row) {
 		return err
 	}
+	if n.commitsNothing() && !n.hiding && n.usesData(c, p) && n.findsEnded(c, p.row, p.args) {
+		return command.LogFailed(n.journal.Failure()) // else the reply, and all behind it, would wait for the disk to come back
+	}
 	if (n.scarce || n.follows()) && n.changesData(c, p.row) {
 		if n.scarce {
 			return command.TooFewReplicas()
@@ -106,6 +110,26 @@ func (n *Node) keepsNoWrites() error {
 		return command.SaveFailed()
 	}
 	return nil
+}
+
+// commitsNothing reports whether the log has failed, and no change is committed until it is back: not even by the other members of the shard.
+func (n *Node) commitsNothing() bool {
+	return n.journal.Failure() != "" && (n.syncsAlways() || n.journal.Counts() && !n.vouches())
+}
+
+// findsEnded reports whether a command, or one of those that EXEC would run, names a key that is past its time, or has such a field.
+func (n *Node) findsEnded(c *client, row *command.Row, args [][]byte) bool {
+	if row == execRow {
+		return slices.ContainsFunc(c.queue, func(q queuedCommand) bool { return n.findsEnded(c, q.row, q.args) })
+	}
+	keys, _ := row.KeyPositions(args)
+	for i := range keys.Count {
+		key := args[keys.At(i)]
+		if value, _ := n.space.Peek(slots.Of(key), key); value.Due(n.at.Wall) {
+			return true
+		}
+	}
+	return false
 }
 
 // changesData reports whether a command, or one of those that EXEC would run, writes.

@@ -31,8 +31,8 @@ type persisting struct {
 	// still says that the node changes no data by itself, but for expireHidden: no key expires or is evicted, in a pause, while loading, and while the log has
 	// failed.
 	still bool
-	// hiding says that a command which finds a key past its time does not remove it either. In a pause it does if the shard has replicas: one whose
-	// wall clock is behind would show the key again when it takes over.
+	// hiding says that a command which finds a key past its time does not remove it either. In a pause and while the log has failed it does if the shard has
+	// replicas: one whose wall clock is behind would show the key again when it takes over.
 	hiding bool
 	// halting says that clients' commands may have to wait: in a pause, for the disk, for the configuration.
 	halting bool
@@ -55,8 +55,8 @@ type persisting struct {
 func (n *Node) refreshDuties() {
 	failed := n.journal.Failure() != ""
 	n.choosy = n.memoryBound > 0 || n.replay != nil || failed || n.lapsed || n.scarce || n.follows() || n.confirming || n.journal.Waits() || n.savesInVain()
-	unable := n.replay != nil || failed || n.standsStill() || n.suspended || n.follows()
-	n.still, n.hiding = unable || n.paused != notPaused, unable || n.paused != notPaused && !n.replicated
+	unable, unwilling := n.replay != nil || n.standsStill() || n.suspended || n.follows(), failed || n.paused != notPaused
+	n.still, n.hiding = unable || unwilling, unable || unwilling && !n.replicated
 	n.halting = n.paused != notPaused || n.backlog == fullBacklog || n.suspended || n.crowded || n.gated() || len(n.exports) > 0 || n.standsStill() || !n.cluster.Recalled() || n.assumes
 }
 

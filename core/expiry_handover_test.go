@@ -14,7 +14,7 @@ func TestEndedKeysStayAwayFromTheNextOwner(t *testing.T) {
 	for name, hide := range map[string]func(*testGroup){
 		"in a pause": func(g *testGroup) { g.expect(0, "CLIENT PAUSE 60000 WRITE", replyOK) },
 		"without a log": func(g *testGroup) {
-			g.nodes[0].step(&LogFailed{Log: DataLog, Reason: "No space left on device"})
+			g.nodes[0].step(&LogFailed{Log: DataLog, Reason: diskFull})
 		},
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -41,14 +41,65 @@ func TestEndedKeysStayAwayFromTheNextOwner(t *testing.T) {
 	}
 }
 
+const diskFull = "No space left on device"
+
 func TestEndedKeysStayAwayFromTheNextPrimary(t *testing.T) {
-	g := newReplicatedGroup(t, testOptions)
-	g.nodes[1].clock.Wall -= time.Minute.Milliseconds()
-	g.expect(0, "SET b v PX 100", replyOK)
-	g.expect(0, "CLIENT PAUSE 60000 WRITE", replyOK)
-	g.advance(200 * time.Millisecond)
-	g.expect(0, "GET b", "$-1\r\n")
-	g.mute[0] = true
-	g.awaitReply(1, "INCR {b}n", ":1")
-	g.expect(1, "GET b", "$-1\r\n")
+	for name, test := range map[string]struct {
+		hide func(*testGroup)
+		read string
+	}{
+		"in a pause":    {func(g *testGroup) { g.expect(0, "CLIENT PAUSE 60000 WRITE", replyOK) }, "GET b\r\n"},
+		"without a log": {func(g *testGroup) { g.nodes[0].step(&LogFailed{Log: DataLog, Reason: diskFull}) }, "GET b\r\n"},
+		"late in a script": {
+			func(g *testGroup) { g.expect(0, "DEBUG SET-ACTIVE-EXPIRE 0", replyOK) }, eval(counting+"return redis.call('get', KEYS[1])", "1", "b"),
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			g := newReplicatedGroup(t, func() Options { return dataOptions(settings.FsyncEverySecond) })
+			g.nodes[1].clock.Wall -= time.Minute.Milliseconds()
+			g.expect(0, "SET b v PX 100", replyOK)
+			test.hide(g)
+			g.advance(200 * time.Millisecond)
+			g.nodes[0].send(0, test.read)
+			for range 500 {
+				g.advance(time.Millisecond)
+			}
+			if got := g.nodes[0].take(0); got != "$-1\r\n" {
+				t.Fatalf("the primary shows %q", got)
+			}
+			g.mute[0] = true
+			g.awaitReply(1, "INCR {b}n", ":1")
+			g.expect(1, "GET b", "$-1\r\n")
+		})
+	}
+}
+
+// A primary that cannot tell its replicas of the end of a key tells no client either, and lets none wait for the disk.
+func TestEndedKeysAreRefusedWhileNothingIsCommitted(t *testing.T) {
+	for name, test := range map[string]struct {
+		fsync  string
+		failed []LogID
+	}{
+		"always":    {settings.FsyncAlways, []LogID{DataLog}},
+		"both logs": {settings.FsyncEverySecond, []LogID{NodeLog, DataLog}},
+	} {
+		t.Run(name, func(t *testing.T) {
+			g := newReplicatedGroup(t, func() Options { return dataOptions(test.fsync) })
+			g.expect(0, "SET b v PX 100", replyOK)
+			g.expect(0, "HSET {b}h stays 1 ends 2", ":2\r\n")
+			g.expect(0, "HPEXPIRE {b}h 100 FIELDS 1 ends", "*1\r\n:1\r\n")
+			for _, log := range test.failed {
+				g.nodes[0].step(&LogFailed{Log: log, Reason: diskFull})
+			}
+			g.expect(0, "MULTI", replyOK)
+			g.expect(0, "GET b", "+QUEUED\r\n")
+			g.advance(200 * time.Millisecond)
+			const refusal = "MISCONF Errors writing to the AOF file: " + diskFull + "\r\n"
+			g.expect(0, "EXEC", "-EXECABORT Transaction discarded because of: "+refusal)
+			for _, read := range []string{"GET b", "EXISTS {b}none b", "HLEN {b}h"} {
+				g.expect(0, read, "-"+refusal)
+			}
+			g.expect(0, "MGET before {before}none", "*2\r\n$1\r\n1\r\n$-1\r\n")
+		})
+	}
 }

@@ -35,6 +35,8 @@ type suspendedScript struct {
 	rest []queuedCommand
 	// asking says that the client has sent ASKING ahead of it, which counts to its end.
 	asking bool
+	// hides says that it leaves keys that are past their time.
+	hides bool
 	// muted says that nobody wants their replies.
 	muted bool
 	// killed says that a client has ended it.
@@ -80,7 +82,7 @@ func (n *Node) beginScript(ctx *command.Context, run *scriptRun) {
 	}
 	n.Continue(n.continueScript)
 	settled := n.settled
-	run.asking, run.settled = ctx.Session.Asking, &settled
+	run.asking, run.hides, run.settled = ctx.Session.Asking, ctx.Replica, &settled
 	run.suspended, run.next, run.command = true, n.at.Now+n.options.ScriptPause, cloneArguments(ctx.Args)
 	n.journal.Hold(true)
 	n.refreshDuties()
@@ -113,8 +115,7 @@ func (n *Node) continueScript(int64) (parts [][]byte, done bool) {
 	}
 	n.current = c
 	n.sessions.Begin(&c.session)
-	ctx.Session, ctx.Wall, ctx.Reply, ctx.Replica = &c.session, run.wall, &reply, true
-	n.hiddenUntil = max(n.hiddenUntil, run.wall)
+	ctx.Session, ctx.Wall, ctx.Reply, ctx.Replica = &c.session, run.wall, &reply, run.hides
 	c.session.Asking = run.asking
 	done = run.engine.Run(n.scriptWork())
 	c.session.Asking = false
