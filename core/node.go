@@ -278,6 +278,7 @@ func (n *Node) advance() {
 		n.continueExports()
 	}
 	n.giveTurns()
+	n.relax() // clients that have gone on meanwhile may have changed what others wait for
 	if look || n.stirred {
 		n.dueAt = n.clusterDeadline()
 	}
@@ -290,7 +291,12 @@ func (n *Node) advanceCluster() {
 	n.advanceMigrations()
 	n.cluster.Watch(n.serving, n.whyDown())
 	n.answerReceipts()
-	if n.relaxed {
+	n.relax()
+}
+
+// relax lets go what needs to wait for the log no longer.
+func (n *Node) relax() {
+	for n.relaxed {
 		n.relaxed = false
 		n.releaseReplies()
 		n.releaseMessages()

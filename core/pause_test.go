@@ -105,3 +105,19 @@ func TestHTTPIsNotTakenForCommands(t *testing.T) {
 		t.Errorf("a word that only begins like a header: %q", got)
 	}
 }
+
+// A client that a pause has held ends the wait for the disk. Who has gone on just before is answered then, and not at whatever happens next.
+func TestRepliesLeaveWhenASettingChangesBehindAPause(t *testing.T) {
+	g := newTestGroupOf(t, 1, func() Options { return dataOptions(settings.FsyncAlways) })
+	h := g.nodes[0]
+	g.expect(0, "CLIENT PAUSE 100 WRITE", replyOK)
+	h.open(1)
+	h.open(2)
+	h.send(1, "SET a 1\r\n")
+	h.send(2, "SET b 1\r\nCONFIG SET appendfsync everysec\r\n")
+	h.clock.Now += 100 * time.Millisecond
+	h.step(&DeadlineReached{})
+	if got := h.take(1); got != replyOK {
+		t.Errorf("got %q", got)
+	}
+}
