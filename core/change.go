@@ -108,22 +108,30 @@ func (n *Node) proposeParts(parts []part) {
 		settle(topology.Result{}, err)
 	} else if forget, ok := change.(topology.Forget); ok {
 		n.cluster.ForgetNode(forget.Node, settle)
-	} else if !wantedSlots(change, topology.ShardID{}).Empty() {
-		c.asking++
-		n.askHolders(change, func(err error) {
-			c.asking--
-			n.proposeUnless(err, change, settle)
-		})
-	} else if novel, silent := firstNovel(change); novel != nil {
-		c.asking++
-		n.askMembers(novel, silent, func(err error) {
-			c.asking--
-			n.proposeUnless(err, change, settle)
-		})
 	} else {
-		n.proposeUnless(nil, change, settle)
+		c.asking++
+		n.consult(change, func(err error) {
+			c.asking--
+			n.proposeUnless(err, change, settle)
+		})
 	}
 	n.releaseTo(c) // it may be settled
+}
+
+// consult asks those who have to agree to a change before it is proposed. If there are none, done is called at once.
+func (n *Node) consult(change topology.Command, done func(error)) {
+	n.askTargets(change, func(err error) {
+		switch novel, silent := firstNovel(change); {
+		case err != nil:
+			done(err)
+		case !wantedSlots(change, topology.ShardID{}).Empty():
+			n.askHolders(change, done)
+		case novel != nil:
+			n.askMembers(novel, silent, done)
+		default:
+			done(nil)
+		}
+	})
 }
 
 // proposeUnless proposes a change, unless there is a reason not to.

@@ -75,14 +75,19 @@ func (n *Node) followUnfollowed() (changed bool) {
 		logged = &was
 	}
 	for _, state := range n.unfollowed {
+		had := n.tie.Slots().Union(n.space.Occupied())
 		truth, follows := followTie(&n.tie, state, n.ID())
 		if n.inherited {
-			truth = n.tie.Owned.Union(n.tie.Imported).Union(n.tie.Staged)
+			truth = n.tie.Slots()
 		}
 		if then, _ := state.ShardOf(n.ID()); state.Version == n.tie.Version {
 			n.inherited = then.Primary != n.ID()
 		}
-		n.flushOthers(truth.Subtract(n.givenBack(state)))
+		truth = truth.Subtract(n.givenBack(state))
+		n.flushOthers(truth)
+		if !had.Subtract(truth).Empty() {
+			n.noteVacated()
+		}
 		changed = changed || follows
 	}
 	n.unfollowed = nil
@@ -111,10 +116,9 @@ func (n *Node) givenBack(state *topology.State) (slots slots.Set) {
 // keys: a node that has crashed may begin with a configuration from before either way. Staged keys may stay: each attempt of a migration deletes what it does
 // not find the same at its source.
 func followTie(t *shard.Tie, state *topology.State, self wire.NodeID) (truth slots.Set, changed bool) {
-	all := t.Owned.Union(t.Imported).Union(t.Staged)
 	known := wire.Stamp{Generation: t.Generation, Version: t.Version}
 	if t.Cluster == state.Cluster && !(wire.Stamp{Generation: state.Generation, Version: state.Version}).Newer(known) {
-		return all, false
+		return t.Slots(), false
 	}
 	own, _ := state.ShardOf(self)
 	next := *t
@@ -213,7 +217,7 @@ func (n *Node) checkTie() error {
 	if len(n.unfollowed) > 0 || n.follows() { // a replica has what its primary has
 		return nil
 	}
-	if strange := n.space.Occupied().Subtract(n.tie.Owned.Union(n.tie.Imported).Union(n.tie.Staged)); !strange.Empty() {
+	if strange := n.space.Occupied().Subtract(n.tie.Slots()); !strange.Empty() {
 		return fmt.Errorf("core: there are keys of slots %v, which others have", strange)
 	}
 	return nil

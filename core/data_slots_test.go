@@ -122,8 +122,11 @@ func TestALostTailBringsNoSlotBack(t *testing.T) {
 	}
 	again.expect(0, "CLUSTER COUNTKEYSINSLOT 5", "-"+command.ErrLoading.Error()+"\r\n")
 	g.slow = false
-	g.expect(2, "CLUSTER SETSLOT 5 NODE "+nodeName(0), replyOK)
+	g.expect(2, "CLUSTER SETSLOT 5 NODE "+nodeName(0), "") // it waits for its target
 	again.load(data)
+	if g.settle(); g.nodes[2].take(0) != replyOK {
+		t.Error("the slot is not given back")
+	}
 	again.expect(0, "GET "+key, "$-1\r\n")
 }
 

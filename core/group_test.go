@@ -27,6 +27,8 @@ type testGroup struct {
 	slow bool
 	// prompt says that data become durable at once.
 	prompt bool
+	// heard is told what arrives on streams, if it is not nil.
+	heard func(from, to int, bytes []byte)
 }
 
 // streamEnd is a stream as one of its two nodes knows it.
@@ -153,6 +155,9 @@ func (g *testGroup) stream(from int, effect *Effect) {
 		g.nodes[to].step(&StreamOpened{Stream: other.stream, Peer: effect.To})
 	case SendStream:
 		if other, open := g.links[end]; open && !g.mute[from] && !g.mute[other.node] && !(g.uninformed && wire.KindOf(effect.Bytes) == wire.KindConfiguration) {
+			if g.heard != nil {
+				g.heard(from, other.node, effect.Bytes)
+			}
 			g.nodes[other.node].step(&StreamData{Stream: other.stream, Bytes: effect.Bytes})
 		}
 	case CloseStream:

@@ -94,6 +94,9 @@ func (n *Node) advanceEnding() {
 	if len(n.departures) > 0 {
 		n.assignDeparted()
 	}
+	if len(n.inquiries) > 0 {
+		n.answerInquiries()
+	}
 	if n.endingDeadline() > n.at.Now {
 		return
 	}

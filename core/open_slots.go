@@ -38,6 +38,7 @@ type openSlots struct {
 	handover
 	calling
 	taking
+	vacating
 }
 
 // refreshOpenSlots follows a change of the configuration.

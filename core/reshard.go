@@ -31,6 +31,10 @@ func errDeadTarget(node wire.NodeID, slot slots.Slot) error {
 	return command.Error(fmt.Sprintf("ERR Node %v has failed and cannot take slot %d", node, slot))
 }
 
+func errSilentTarget(node wire.NodeID, slot slots.Slot) error {
+	return command.Error(fmt.Sprintf("ERR Node %v has not said in time that it can take slot %d: nothing was changed", node, slot))
+}
+
 func errDeadOwner(node wire.NodeID, slot slots.Slot) error {
 	return command.Error(fmt.Sprintf("ERR Node %v, which owns slot %d, has failed: take the slot from it first with CLUSTER DELSLOTS %d", node, slot, slot))
 }
@@ -164,13 +168,20 @@ func (n *Node) assign(slot slots.Slot, target topology.ShardID, marked bool, don
 		return
 	}
 	change := topology.MarkMigrating{Source: own.ID, Epoch: own.Epoch, Target: target, Slots: onlySlot(slot)}
-	n.cluster.ProposeEnd(change, func(_ uint64, err error) {
+	decided := func(_ uint64, err error) {
 		if err != nil {
 			done(0, err)
 			return
 		}
 		// The target has to know who owns the slot now. It could take an earlier owner for that, which takes the target for the owner as soon as it is.
 		n.cluster.OnceSpread(func() { n.assign(slot, target, true, done) })
+	}
+	n.askTargets(change, func(err error) {
+		if err != nil {
+			done(0, err)
+			return
+		}
+		n.cluster.ProposeEnd(change, decided)
 	})
 }
 
@@ -206,6 +217,8 @@ func (n *Node) endWay(r membership.SlotRequest, done membership.Outcome) {
 	switch {
 	case r.Action == membership.Assignment:
 		n.assign(r.Slot, r.Target, false, done)
+	case r.Target.IsZero():
+		n.inquire(done)
 	case n.standsStill(): // the script may have come behind ASKING
 		n.script.calledOff = append(n.script.calledOff, func() { n.stabilize(r.Slot, done) })
 	default:

@@ -108,6 +108,7 @@ const (
 	LeaseLapsed
 	MigrationResumed
 	MigrationDiffers
+	VacancyAwaited
 
 	// Count is the number of marks.
 	Count
@@ -201,6 +202,7 @@ var rows = [Count]struct{ name, meaning string }{
 	MigrationRestarted:    {"migration-restarted", "an attempt is given up"},
 	MigrationResumed:      {"migration-resumed", "the next one does not copy keys again that the target still has"},
 	MigrationDiffers:      {"migration-differs", "its target has other keys than its source at the end"},
+	VacancyAwaited:        {"vacancy-awaited", "a slot is not marked before its target has lost its void keys for good"},
 	MigrationResent:       {"migration-resent", "its target is silent, and is sent the same again"},
 	MigrationOverrun:      {"migration-overrun", "its target takes less than is written"},
 	CommandStalled:        {"command-stalled", "a command waits for the owner of its slot"},

@@ -35,7 +35,7 @@ type Action uint8
 
 const (
 	answering Action = iota
-	// Assignment gives a slot to a shard, and Stabilization leaves it with its owner.
+	// Assignment gives a slot to a shard, and Stabilization leaves it with its owner. Without a target it is a question: see Inquire.
 	Assignment
 	Stabilization
 	noticing
@@ -85,7 +85,13 @@ type askedRequest struct {
 	// version is what the answer waits for; 0 if there is no answer.
 	version uint64
 	done    Outcome
+	// message is sent again at againAt, as long as there is no answer. It is nil for what must not be done twice.
+	message []byte
+	againAt time.Duration
 }
+
+// askAgain is how long a question is without an answer before it is repeated.
+const askAgain = 250 * time.Millisecond
 
 const (
 	maxNumberBytes  = 10
@@ -104,6 +110,14 @@ func (n *Node) Request(of wire.NodeID, r SlotRequest, done Outcome) {
 	n.requests[len(n.requests)-1].SlotRequest = r
 }
 
+// Inquire asks a node whether a slot may come to it. That changes nothing, so it is repeated in case that it was lost.
+func (n *Node) Inquire(of wire.NodeID, slot slots.Slot, done Outcome) {
+	body := n.appendRequest(SlotRequest{Slot: slot})
+	n.SendRequest(of, Stabilization, body, done)
+	r := &n.requests[len(n.requests)-1]
+	r.message, r.againAt = requestMessage(r.number, Stabilization, body), n.at.Now+askAgain
+}
+
 // appendRequest returns the binary form of a request that is made under the configuration in force.
 func (n *Node) appendRequest(r SlotRequest) []byte {
 	body := append(wire.AppendUint16(make([]byte, 0, maxRequestBytes), uint16(r.Slot)), r.Target[:]...)
@@ -116,8 +130,12 @@ func (n *Node) SendRequest(of wire.NodeID, what Action, body []byte, done Outcom
 	n.requests = append(n.requests, askedRequest{
 		number: n.lastRequest, of: of, end: n.at.Now + n.options.Consensus.ProposalTimeout, done: done,
 	})
-	payload := append(wire.AppendUvarint(make([]byte, 0, maxNumberBytes+1+len(body)), n.lastRequest), byte(what))
-	n.Send(of, wire.KindSlot, append(payload, body...))
+	n.Send(of, wire.KindSlot, requestMessage(n.lastRequest, what, body))
+}
+
+func requestMessage(number uint64, what Action, body []byte) []byte {
+	header := append(wire.AppendUvarint(make([]byte, 0, maxNumberBytes+1+len(body)), number), byte(what))
+	return append(header, body...)
 }
 
 // Notice makes a node aware that there is a newer configuration than it may have.
@@ -212,7 +230,7 @@ func (n *Node) requestAnswered(from wire.NodeID, number, version uint64, text st
 	case text != "":
 		n.endRequest(i, command.Error(text))
 	default:
-		n.requests[i].version = max(version, 1)
+		n.requests[i].version, n.requests[i].message = max(version, 1), nil
 	}
 }
 
@@ -235,6 +253,9 @@ func (n *Node) advanceRequests() {
 			n.endRequest(i, nil)
 		case r.end <= n.at.Now:
 			n.endRequest(i, ErrUnanswered)
+		case r.message != nil && r.againAt <= n.at.Now:
+			r.againAt = n.at.Now + askAgain
+			n.Send(r.of, wire.KindSlot, r.message)
 		default:
 			i++
 		}
@@ -256,8 +277,11 @@ func (n *Node) endRequest(i int, err error) {
 // requestDeadline returns when a request has waited long enough.
 func (n *Node) requestDeadline() time.Duration {
 	deadline := step.Never
-	if len(n.requests) > 0 {
-		deadline = n.requests[0].end
+	for i := range n.requests {
+		r := &n.requests[i]
+		if deadline = min(deadline, r.end); r.message != nil {
+			deadline = min(deadline, r.againAt)
+		}
 	}
 	if len(n.early) > 0 {
 		deadline = min(deadline, n.early[0].end)

@@ -25,6 +25,9 @@ type Tie struct {
 	Owned, Imported, Staged slots.Set
 }
 
+// Slots returns all slots of which the node may have keys.
+func (t *Tie) Slots() slots.Set { return t.Owned.Union(t.Imported).Union(t.Staged) }
+
 // Untied returns a record that ends a log which was put together on purpose, as from what is left of a damaged one: the node whose directory it
 // is in takes it for its own, though it is not the log that it has written.
 func Untied() []byte {

@@ -9,6 +9,7 @@ import (
 	"github.com/ember-cluster/ember/core/random"
 	"github.com/ember-cluster/ember/core/slots"
 	"github.com/ember-cluster/ember/sim"
+	"github.com/ember-cluster/ember/sim/cluster"
 )
 
 // Slots move between two nodes, and something comes in between that has to do with these two.
@@ -66,6 +67,42 @@ var reshardResume = clusterScenario("reshard-resume", "slow moves of slots are c
 			})
 		}
 	}).demanding(marks.MigrationResumed, marks.MigrationCommitted)
+
+// reshardReturn moves a slot away from a primary whose replica hears nothing of it for the moment. A client deletes the slot's only key, the slot is given back, and the primary
+// fails. The replica still has the key then.
+var reshardReturn = clusterScenario("reshard-return", "a slot moves away and comes back empty, and a replica takes over that has missed its departure",
+	defaults{nodes: 6, clients: 2, duration: 40 * time.Second},
+	func(s *story) {
+		s.replicate(2)
+		s.config.Operators, s.config.Settle = 2, 5*time.Minute
+		s.workload.Pause = 2 * time.Second // whoever writes meanwhile waits for the replica, and the move with them
+		s.config.Clients[0].Style = cluster.StyleRedisCLI
+		latency := s.config.Network.Latency
+		ask := func(at time.Duration, words ...string) {
+			s.plan.Inputs = append(s.plan.Inputs, sim.Input{At: at, Host: "client-1", Args: words})
+		}
+		shards := max(len(s.config.Nodes)/2, 1)
+		home, away := "#"+ownerName(0), "#"+ownerName(slots.Count-1) // these slots stay
+		members := s.members(0, 2)
+		const pace = 8 * time.Second
+		for round, number := 0, 0; time.Duration(round+2)*pace <= s.options.Duration; round++ {
+			key, slot := "", slots.Slot(0)
+			for ; slot == 0 || int(slot) >= slots.Count/shards-1; number++ {
+				key = fmt.Sprint("returned-", number)
+				slot = slots.Of([]byte(key))
+			}
+			at, name := time.Duration(round+1)*pace, fmt.Sprint(slot)
+			ask(at-time.Second, "SET", key, "1")
+			s.orderTo(at, 1, ownerName(slot), "CLUSTER", "MIGRATESLOTS", "SLOTSRANGE", name, name, "NODE", away)
+			begun := at + s.random.Duration(6*latency, 12*latency) // the replica has agreed to the move
+			s.fault(sim.Fault{At: begun, Kind: sim.FaultPartition, Hosts: members[:1], Peers: members[1:], For: 800 * time.Millisecond})
+			ask(at-100*time.Millisecond, "GET", "returned{a}") // which leads to the other shard: the primary would not redirect without its replica
+			ask(at+300*time.Millisecond, "DEL", key)
+			s.orderTo(at+450*time.Millisecond, 2, ownerName(slot), "CLUSTER", "SETSLOT", name, "NODE", home)
+			s.fault(sim.Fault{At: at + 750*time.Millisecond, Kind: sim.FaultKill, Hosts: []string{members[round%len(members)]}, For: 3 * time.Second})
+			ask(at+5*time.Second, "GET", key)
+		}
+	}).demanding(marks.MigrationCommitted, marks.VacancyAwaited)
 
 // reshardPartition cuts off a node that slots leave or come to: from the other one, from those who decide whose the slots are, or from everybody. Now nothing passes, now
 // it is heard and hears nothing, now the reverse.
