@@ -27,12 +27,17 @@ func (n *Node) followSuspension() {
 	}
 }
 
-// lapseDeadline returns when clients have waited long enough. A node timeout that is shorter than a failover does not make them fail by one.
+// patience returns how long clients wait for a decision of the cluster. A node timeout that is shorter than a failover does not make them fail by one.
+func (n *Node) patience() time.Duration {
+	return max(time.Duration(n.settings.NodeTimeout)*time.Millisecond, 2*n.options.Replication.Grace)
+}
+
+// lapseDeadline returns when clients have waited long enough.
 func (n *Node) lapseDeadline() time.Duration {
 	if !n.suspended || n.lapsed || n.Loading() || n.standsStill() {
 		return Never
 	}
-	return n.suspendedAt + max(time.Duration(n.settings.NodeTimeout)*time.Millisecond, 2*n.options.Replication.Grace)
+	return n.suspendedAt + n.patience()
 }
 
 // lookAtLapse lets the clients go when that time has come. It is called between commands.

@@ -10,6 +10,7 @@ import (
 	"github.com/ember-cluster/ember/core/keyspace"
 	"github.com/ember-cluster/ember/core/marks"
 	"github.com/ember-cluster/ember/core/migration"
+	"github.com/ember-cluster/ember/core/redirect"
 	"github.com/ember-cluster/ember/core/settings"
 	"github.com/ember-cluster/ember/core/slots"
 	"github.com/ember-cluster/ember/core/topology"
@@ -18,11 +19,14 @@ import (
 
 // stalling is what clients notice of moves of slots: for a few milliseconds the next command on a slot that changes hands waits.
 //
-//	at the source    until the configuration says whose the slot is: then it is executed, or redirected
+//	at the source    until the configuration says whose the slot is: then it is executed, or redirected. If nothing is decided it is refused, after the node timeout
 //	at the target    too, but for no longer than newsPatience: the source may keep the slot
 type stalling struct {
 	// regated says that the slots on which commands wait have changed since the clients were looked at last.
 	regated bool
+	// frozen are the slots that were frozen at the last look, and frozenAt is since when it has been just these.
+	frozen   slots.Set
+	frozenAt time.Duration
 }
 
 // migrationHost is the node as package migration sees it.
@@ -146,7 +150,16 @@ func (n *Node) MovesKeys() bool { return n.migration.Applying }
 func (n *Node) regate() {
 	n.space.Hide(n.migration.Staged())
 	n.refreshObserved()
+	n.noteFreeze()
 	n.regated = true
+}
+
+// noteFreeze returns until when commands wait for the slots that are frozen.
+func (n *Node) noteFreeze() (end time.Duration) {
+	if n.frozen != n.migration.Frozen {
+		n.frozen, n.frozenAt = n.migration.Frozen, n.at.Now
+	}
+	return n.frozenAt + n.patience()
 }
 
 // refreshObserved follows a change of who is told of effects.
@@ -200,19 +213,21 @@ func (n *Node) stalls(c *client, p *parsed) bool {
 	if p.row == execRow {
 		slot, keys = c.queueSlot, c.queueKeys
 	}
-	frozen, end := &n.migration.Frozen, Never
+	end := Never
 	until, seeks := time.Duration(0), false
 	if keys == oneSlot && n.migration.Unsure.Contains(slot) {
 		until, seeks = n.seeksKeys(c, p, slot)
 	}
 	switch {
-	case keys == oneSlot && frozen.Contains(slot) && !queued:
-	case p.row == execRow && !frozen.Empty() && c.session.Watches(func(key string, _ bool) bool { return frozen.Contains(slots.Of([]byte(key))) }):
-		// The target may have the slot already, and change what this client watches.
+	case !queued && n.meetsFreeze(c, p.row, keys, slot):
+		if end = n.noteFreeze(); end <= n.at.Now {
+			p.refusal, c.hasWaited = redirect.ClusterDown, false // the slots stay frozen
+			return false
+		}
 	case keys == oneSlot && n.gatesKeys() && n.awaitsKeys(c, p, slot, queued):
 	case seeks:
 		end = until
-	case keys == keyless && !queued && (!frozen.Empty() || n.gatesKeys()) && n.mayWrite(c, p.row): // it may be on any slot
+	case keys == keyless && !queued && n.gatesKeys() && n.mayWrite(c, p.row): // it may be on any slot
 	case keys == oneSlot && n.migration.Awaited.Contains(slot) && !c.hasWaited:
 		end = n.at.Now + newsPatience
 	default:
@@ -222,6 +237,19 @@ func (n *Node) stalls(c *client, p *parsed) bool {
 	n.options.Marks.Hit(marks.CommandStalled)
 	n.holdFor(heldByMove, c, end)
 	return true
+}
+
+// meetsFreeze reports whether a command may be on a slot that is frozen.
+func (n *Node) meetsFreeze(c *client, row *command.Row, keys keyState, slot slots.Slot) bool {
+	frozen := &n.migration.Frozen
+	switch {
+	case frozen.Empty():
+		return false
+	case keys == oneSlot && frozen.Contains(slot), keys == keyless && n.mayWrite(c, row):
+		return true
+	}
+	// The target may have the slot already, and change what this client watches.
+	return row == execRow && c.session.Watches(func(key string, _ bool) bool { return frozen.Contains(slots.Of([]byte(key))) })
 }
 
 // endStalls lets clients go on: all of them if the slots on which commands wait have changed, else those that have waited long enough. Those that have
