@@ -30,7 +30,7 @@ type tying struct {
 	// tie says for which slots the keys are the truth. Invariant: once all are loaded there are no others, unless the configuration in force is an
 	// older one, as it may be at the start.
 	tie shard.Tie
-	// loggedTie is the one in the log if that lacks the latest, since a script was suspended: its effects must stay in one record. Else it is nil.
+	// loggedTie is the one in the log if that is to be given the latest, and a script is suspended: its effects must stay in one record. Else it is nil.
 	loggedTie *shard.Tie
 	// unfollowed are the configurations that the data are yet to follow, in order: those that have come into force while they were loaded, or the node was a primary
 	// without an epoch of its own.
@@ -186,6 +186,10 @@ func (n *Node) settleSlots(tie shard.Tie) {
 // writeTie notes in the journal for which slots its keys are the truth from here on. While a script is suspended, that waits for its end.
 func (n *Node) writeTie() {
 	if n.standsStill() {
+		if n.loggedTie == nil {
+			logged := n.tie
+			n.loggedTie = &logged
+		}
 		return
 	}
 	n.loggedTie = nil

@@ -216,3 +216,20 @@ func TestReplicasDeleteWhatARestartHearsOf(t *testing.T) {
 		t.Errorf("the replica has got a copy of all data:\n%s", got)
 	}
 }
+
+// The log begins anew while a script is suspended. It says whose the slots are behind the script, or one that has come since the old log would lose its keys at the next start.
+func TestALogThatIsTakenUpUnderAScriptKnowsItsSlots(t *testing.T) {
+	g := newTestGroupOf(t, 3, func() Options { return dataOptions(settings.FsyncEverySecond) })
+	h, key := g.nodes[1], slotKey(t, 5)
+	g.expect(1, "CONFIG SET appendonly no", replyOK)
+	g.expect(0, "CLUSTER SETSLOT 5 NODE "+nodeName(1), replyOK)
+	g.expect(1, "SET "+key+" 1", replyOK)
+	g.expect(1, "CONFIG SET appendonly yes", replyOK)
+	if h.send(0, eval(counting, "0")); !h.node.standsStill() {
+		t.Fatal("the script is not suspended")
+	}
+	h.step(&LogReopened{Log: DataLog, Position: uint64(len(h.data))})
+	h.endRound()
+	g.crash(1, 0)
+	g.awaitReply(1, "INCR "+key, ":2")
+}
