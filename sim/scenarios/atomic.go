@@ -2,6 +2,7 @@ package scenarios
 
 import (
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/ember-cluster/ember/core/marks"
@@ -32,6 +33,11 @@ var atomicCrash = clusterScenario("atomic-crash", "the same while nodes crash, a
 			Hosts: s.config.NodeNames(), From: time.Second, Until: s.options.Duration,
 			Allow: func(f sim.Fault, _ []sim.Fault) bool { return s.config.Bears(f) },
 		})
+		for _, order := range s.plan.Inputs { // a move takes milliseconds, which faults seldom meet by chance
+			if target, moves := strings.CutPrefix(order.Args[len(order.Args)-1], "#"); moves && s.random.Chance(100_000) {
+				s.fault(sim.Fault{At: order.At + s.random.Duration(time.Millisecond, 8*time.Millisecond), Kind: sim.FaultKill, Hosts: []string{target}, For: 100 * time.Millisecond})
+			}
+		}
 	}).demanding(marks.MigrationCommitted, marks.MigrationRestarted, marks.DataLoaded)
 
 // drawMigrations has all operators move slots all the time, with a mean pause between two moves. The workload must be drawn.
