@@ -54,6 +54,12 @@ func TestReplayIsBitForBit(t *testing.T) {
 			continue
 		}
 		options := Options{Seed: 5, Duration: 5 * time.Second}
+		switch scenario.Name { // these take seconds by their size
+		case "scale":
+			options.Nodes = 20
+		case "crash-everywhere":
+			options.Duration = time.Second
+		}
 		drawn, err := scenario.Draw(options)
 		if err != nil {
 			t.Fatal(err)
