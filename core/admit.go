@@ -7,7 +7,6 @@ import (
 	"github.com/ember-cluster/ember/core/command"
 	"github.com/ember-cluster/ember/core/redirect"
 	"github.com/ember-cluster/ember/core/session"
-	"github.com/ember-cluster/ember/core/slots"
 )
 
 // admit checks what Redis checks before it runs a command, in the same order: the command itself, then that its keys
@@ -75,7 +74,7 @@ func (n *Node) admitChoosy(c *client, p *parsed) error {
 	if err := n.keepsNoWrites(); err != nil && n.changesData(c, p.row) {
 		return err
 	}
-	if n.commitsNothing() && !n.hiding && n.usesData(c, p) && n.findsEnded(c, p.row, p.args) {
+	if n.commitsNothing() && !n.hiding && n.usesData(c, p) && n.findsEnded(c, p) {
 		return command.LogFailed(n.journal.Failure()) // else the reply, and all behind it, would wait for the disk to come back
 	}
 	if (n.scarce || n.follows()) && n.changesData(c, p.row) {
@@ -118,14 +117,9 @@ func (n *Node) commitsNothing() bool {
 }
 
 // findsEnded reports whether a command, or one of those that EXEC would run, names a key that is past its time, or has such a field.
-func (n *Node) findsEnded(c *client, row *command.Row, args [][]byte) bool {
-	if row == execRow {
-		return slices.ContainsFunc(c.queue, func(q queuedCommand) bool { return n.findsEnded(c, q.row, q.args) })
-	}
-	keys, _ := row.KeyPositions(args)
-	for i := range keys.Count {
-		key := args[keys.At(i)]
-		if value, _ := n.space.Peek(slots.Of(key), key); value.Due(n.at.Wall) {
+func (n *Node) findsEnded(c *client, p *parsed) bool {
+	for key := range c.keysOf(p) {
+		if value, _ := n.space.Peek(p.slot, key); value.Due(n.at.Wall) {
 			return true
 		}
 	}
