@@ -124,10 +124,6 @@ linters:
       # A test asserts what it is about; a result that it drops on purpose is of no interest to it.
       - path: _test\.go
         linters: [errcheck]
-      # That old names still compile is what this test is about.
-      - path: ^internal/border/
-        linters: [staticcheck]
-        text: SA1019
       # What was only read or is thrown away has nothing to lose. What storage wrote has.
       - path-except: ^storage/
         linters: [errcheck]

@@ -103,7 +103,7 @@ var dependencies = []row{
 	{packages: "bench/instructions", ours: []string{"core", "core/random", "core/settings"}},
 	{packages: "bench", ours: []string{"bench/load", "bench/server"}},
 	{packages: "internal/tidy"},
-	{packages: "internal/border", ours: []string{"core/**", "sim", "linearizability", "storage", "storage/disksim", "transport", "transport/netsim"}}, // a test
+	{packages: "internal/api"},
 	{packages: "internal/browsertest", others: []string{"github.com/chromedp/chromedp"}},
 	{packages: "internal/determinism", others: []string{"github.com/tetratelabs/wazero"}},
 }

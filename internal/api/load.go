@@ -1,0 +1,114 @@
+package main
+
+import (
+	"bytes"
+	"encoding/json"
+	"fmt"
+	"go/importer"
+	"go/token"
+	"go/types"
+	"io"
+	"os"
+	"os/exec"
+	"slices"
+	"strings"
+)
+
+// module holds the packages of a module that other modules can import.
+type module struct {
+	path     string
+	packages []*types.Package // sorted by import path
+}
+
+// load compiles the module in dir and reads the compiler's export data. It always compiles for
+// linux/amd64, so that the result does not depend on the host.
+func load(dir string) (*module, error) {
+	all, err := list(dir, "./...")
+	if err != nil {
+		return nil, err
+	}
+	m := &module{}
+	var paths []string
+	for _, p := range all {
+		m.path = p.Module.Path
+		internal := slices.Contains(strings.Split(p.ImportPath, "/"), "internal")
+		if p.Name != "main" && !internal && len(p.GoFiles) > 0 {
+			paths = append(paths, p.ImportPath)
+		}
+	}
+	if len(paths) == 0 {
+		return nil, fmt.Errorf("%s has no importable package", dir)
+	}
+	slices.Sort(paths)
+
+	compiled, err := list(dir, append([]string{"-export", "-deps"}, paths...)...)
+	if err != nil {
+		return nil, err
+	}
+	exports := map[string]string{}
+	for _, p := range compiled {
+		exports[p.ImportPath] = p.Export
+	}
+	imp := importer.ForCompiler(token.NewFileSet(), "gc", func(path string) (io.ReadCloser, error) {
+		return os.Open(exports[path])
+	})
+	for _, path := range paths {
+		pkg, err := imp.Import(path)
+		if err != nil {
+			return nil, err
+		}
+		m.packages = append(m.packages, pkg)
+	}
+	return m, nil
+}
+
+// listed is the part of the output of go list that load needs.
+type listed struct {
+	ImportPath, Name, Export string
+	GoFiles                  []string
+	Module                   struct{ Path string }
+}
+
+func list(dir string, args ...string) ([]listed, error) {
+	args = append([]string{"list", "-json=ImportPath,Name,Export,GoFiles,Module"}, args...)
+	cmd := exec.Command("go", args...)
+	cmd.Dir = dir
+	cmd.Env = append(os.Environ(), "GOOS=linux", "GOARCH=amd64", "GOWORK=off")
+	var stderr bytes.Buffer
+	cmd.Stderr = &stderr
+	out, err := cmd.Output()
+	if err != nil {
+		return nil, fmt.Errorf("go list in %s: %w\n%s", dir, err, &stderr)
+	}
+	var packages []listed
+	for decoder := json.NewDecoder(bytes.NewReader(out)); decoder.More(); {
+		var p listed
+		if err := decoder.Decode(&p); err != nil {
+			return nil, err
+		}
+		packages = append(packages, p)
+	}
+	return packages, nil
+}
+
+// name returns the name of a package-level object as the records spell it: the package's directory
+// for this module, and its import path for the module's root and for other modules.
+func (m *module) name(obj types.Object) string {
+	if obj.Pkg() == nil {
+		return obj.Name() // predeclared
+	}
+	return strings.TrimPrefix(obj.Pkg().Path(), m.path+"/") + "." + obj.Name()
+}
+
+// exported returns the exported package-level objects, sorted by package and name.
+func (m *module) exported() []types.Object {
+	var objects []types.Object
+	for _, pkg := range m.packages {
+		for _, name := range pkg.Scope().Names() {
+			if token.IsExported(name) {
+				objects = append(objects, pkg.Scope().Lookup(name))
+			}
+		}
+	}
+	return objects
+}
