@@ -6,55 +6,67 @@ import (
 	"github.com/ember-cluster/ember/linearizability/checker"
 )
 
-// Options bound a check.
+// Options configures a check.
 type Options = checker.Options
 
-// DefaultStepBudget is about two seconds of a processor.
+// DefaultStepBudget is the default for Options.StepBudget, about two seconds of CPU time.
 const DefaultStepBudget = checker.DefaultStepBudget
 
-// Verdict is what a check found.
+// Verdict is the result of a check.
 type Verdict = checker.Verdict
 
-// The verdicts: some order explains every reply, none does, or the budget was spent before either was shown.
+// The possible verdicts.
 const (
-	Legal     = checker.Legal
-	Illegal   = checker.Illegal
+	// Legal means that the history is linearizable.
+	Legal = checker.Legal
+	// Illegal means that the history is not linearizable.
+	Illegal = checker.Illegal
+	// Undecided means that the step budget ran out or that the history is invalid.
 	Undecided = checker.Undecided
 )
 
-// Outcome is what a client knows of its operation.
+// Outcome is what a client knows about the fate of its operation.
 type Outcome = checker.Outcome
 
-// The outcomes: there is a reply; the operation surely had no effect; nobody knows; it took effect, and there is no reply.
+// The possible outcomes.
 const (
-	OK      = checker.OK
-	Failed  = checker.Failed
+	// OK means that the client received a reply.
+	OK = checker.OK
+	// Failed means that the operation definitely had no effect.
+	Failed = checker.Failed
+	// Unknown means that there was no reply, and the operation may or may not take effect.
 	Unknown = checker.Unknown
+	// Applied means that there was no reply, but the operation is known to have taken effect.
 	Applied = checker.Applied
 )
 
-// Never is an instant after all others: the return of an operation that may still take effect.
+// Never is later than every other instant. It is the return time of an operation that may still
+// take effect.
 const Never = checker.Never
 
-// Log says of an operation, by its ID, when it took effect first on the way that led to the present data; false if it did not.
+// Log reports when an operation first took effect. See [checker.Log].
 type Log = checker.Log
 
-// Note is a remark at an instant or over a span of the history, to be shown beside the operations.
+// Note annotates an instant or a span of the history in the page that [Report.WriteHTML] writes.
 type Note = checker.Note
 
-// Keyword is a name as EDN has them, and Named what Jepsen calls an operation: Model.WriteEDN writes them.
 type (
+	// Keyword is an EDN keyword, for use with [Model.WriteEDN].
 	Keyword = checker.Keyword
-	Named   = checker.Named
+	// Named is an operation's function and value in Jepsen's terms.
+	Named = checker.Named
 )
 
-// Invocation is an operation on an object of yours.
+// Invocation is an operation on an object that a [Model] describes.
 type Invocation[I, O any] = checker.Invocation[I, O]
 
-// Model says how an object of yours behaves, as a checker.Model does. Its reports are those of this package.
+// Model is the sequential specification of an object. It differs from [checker.Model] only in
+// returning this package's [Report].
 type Model[S, I, O any] checker.Model[S, I, O]
 
-// Check judges a history. An operation has its place in it for an ID, what was asked for as its only argument, and a status for a reply.
+// Check checks whether history is linearizable. In the report, an operation's ID is its index in
+// history, its only argument is the formatted input, and its reply is a Status that holds the
+// formatted output.
 func (m Model[S, I, O]) Check(history []Invocation[I, O], options Options) Report {
 	return reportOf(checker.Model[S, I, O](m).Check(history, options), func(o checker.Operation) Operation {
 		own := Operation{ID: o.ID, Client: o.Client, Args: []string{o.Input}, Call: o.Call, Return: o.Return, Outcome: o.Outcome}
@@ -65,7 +77,7 @@ func (m Model[S, I, O]) Check(history []Invocation[I, O], options Options) Repor
 	})
 }
 
-// WriteEDN writes a history as Jepsen's tools read it.
+// WriteEDN writes history in the format that Jepsen's tools read. See [checker.Model.WriteEDN].
 func (m Model[S, I, O]) WriteEDN(out io.Writer, history []Invocation[I, O], name func(input I, output *O) Named) error {
 	return checker.Model[S, I, O](m).WriteEDN(out, history, name)
 }

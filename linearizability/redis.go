@@ -8,7 +8,8 @@ import (
 	"github.com/ember-cluster/ember/linearizability/redis"
 )
 
-// Check judges a history of Redis's commands. The operations may be in any order.
+// Check checks whether a history of Redis commands is linearizable. The operations may be in any
+// order.
 func Check(history []Operation, options Options) Report {
 	report := redis.Check(history, options)
 	byID := map[uint64]*Operation{}
@@ -20,14 +21,16 @@ func Check(history []Operation, options Options) Report {
 	return reportOf(report, func(o checker.Operation) Operation { return *byID[o.ID] })
 }
 
-// Operation is one command of one client, and Reply what it answers.
 type (
+	// Operation is one command sent by one client.
 	Operation = redis.Operation
-	Reply     = redis.Reply
+	// Reply is the reply to a command.
+	Reply = redis.Reply
+	// ReplyKind is the type of a reply.
 	ReplyKind = redis.ReplyKind
 )
 
-// The kinds of a reply.
+// The kinds of reply.
 const (
 	Nil     = redis.Nil
 	Status  = redis.Status
@@ -37,52 +40,59 @@ const (
 	Error   = redis.Error
 )
 
-// Read finds out what the operations mean, for all judgements of them and of copies of them that follow.
+// Read parses the operations and caches the results in them. See [redis.Read].
 func Read(history []Operation) { redis.Read(history) }
 
-// Resolve replaces ignorance by what the servers know: operations that never took effect are left out, the others become Applied. The result takes the place of
-// the history.
+// Resolve uses the servers' log to resolve unknown outcomes: it removes the operations that never
+// took effect and marks the others Applied. It modifies history in place. See [redis.Resolve].
 func Resolve(history []Operation, applied Log) []Operation { return redis.Resolve(history, applied) }
 
-// Unlogged returns the operations whose replies say that they changed something, and which applied does not know.
+// Unlogged returns the operations that are missing from applied although their replies prove that
+// they changed data.
 func Unlogged(history []Operation, applied Log) []Operation { return redis.Unlogged(history, applied) }
 
-// List writes operations for a reader, a line for each.
+// List formats operations, one per line.
 func List(operations []Operation) string { return redis.List(operations) }
 
-// WriteEDN writes a history as Jepsen's tools read it, with transactions as Elle takes them.
+// WriteEDN writes history in the format that Jepsen's tools read, with transactions in Elle's form.
 func WriteEDN(out io.Writer, history []Operation) error { return redis.WriteEDN(out, history) }
 
-// Separator stands between the commands of a transaction, in the arguments of the operation that is the transaction.
+// Separator separates the commands of a transaction within Operation.Args. See [redis.Separator].
 const Separator = redis.Separator
 
-// Transaction is what such arguments say.
+// Transaction is a transaction split into its commands.
 type Transaction = redis.Transaction
 
-// IsTransaction reports whether an operation is a transaction.
+// IsTransaction reports whether args describe a transaction.
 func IsTransaction(args []string) bool { return redis.IsTransaction(args) }
 
-// SplitTransaction returns the commands of a transaction. What it returns shares args.
+// SplitTransaction splits a transaction into its commands. The result aliases args.
 func SplitTransaction(args []string) (Transaction, error) { return redis.SplitTransaction(args) }
 
-// Revert returns the arguments of the operation by which a server gives a key the string back that it had at an earlier time. The key ends when a server's clock
-// shows so much since the history's origin, if that is not 0.
+// Revert returns the arguments of a pseudo-operation that rolls key back to an earlier value. If
+// end is not 0, the key expires when the server's clock reaches end, measured from the start of the
+// history. See [redis.Revert].
 func Revert(key, value string, end time.Duration) []string { return redis.Revert(key, value, end) }
 
-// RevertToNothing returns those of one by which the key is gone, as it was at an earlier time.
+// RevertToNothing is like [Revert] for a key that did not exist at the earlier time.
 func RevertToNothing(key string) []string { return redis.RevertToNothing(key) }
 
-// Collection returns the text that stands for a collection in Revert: a list, set, hash or zset.
+// Collection encodes a collection as a value for [Revert]. The kind is "list", "set", "hash" or
+// "zset".
 func Collection(kind string, elements []string) string { return redis.Collection(kind, elements) }
 
-// EndingField returns the value of a hash's field that ends, for Collection.
+// EndingField marks value as belonging to a hash field that has a TTL, for use with [Collection].
 func EndingField(value string) string { return redis.EndingField(value) }
 
-// Stream is what a stream holds. Its method Text returns the text that stands for it in Revert.
 type (
-	Stream         = redis.Stream
-	StreamID       = redis.StreamID
-	StreamEntry    = redis.StreamEntry
-	StreamGroup    = redis.StreamGroup
+	// Stream is the contents of a stream. Its Text method encodes it as a value for [Revert].
+	Stream = redis.Stream
+	// StreamID is the ID of a stream entry.
+	StreamID = redis.StreamID
+	// StreamEntry is an entry of a stream.
+	StreamEntry = redis.StreamEntry
+	// StreamGroup is a consumer group.
+	StreamGroup = redis.StreamGroup
+	// StreamDelivery is an element of a group's pending entries list.
 	StreamDelivery = redis.StreamDelivery
 )

@@ -8,23 +8,25 @@ import (
 	"github.com/ember-cluster/ember/linearizability/redis"
 )
 
-// Report is the outcome of a check.
+// Report is the result of a check.
 type Report struct {
 	Verdict Verdict
-	// Err says why a history could not be judged: it breaks a rule of Operation or has a command that is not modelled.
+	// Err is set if the history could not be checked, because it violates an invariant of Operation
+	// or contains a command that is not modelled.
 	Err error
-	// Partitions is how many there are, Steps how many steps they took.
+	// Partitions is the number of partitions, and Steps the number of search steps spent on them.
 	Partitions, Steps int
-	// Keys and Operations are of a partition that is illegal, or else of the first that is undecided, in the order of the
-	// calls.
-	Keys       []string
+	// Keys are the keys of the illegal partition or, if there is none, of the first undecided one.
+	Keys []string
+	// Operations are the operations of that partition, ordered by call time.
 	Operations []Operation
-	// found is what the checker has reported, and window the operations of its window.
-	found  checker.Report
+	// found is the checker's own report.
+	found checker.Report
+	// window holds the operations of found's window.
 	window []Operation
 }
 
-// reportOf returns a report of the checker's as one with operations of this package.
+// reportOf converts a checker.Report, using operation to convert each of its operations.
 func reportOf(found checker.Report, operation func(checker.Operation) Operation) Report {
 	r := Report{
 		Verdict: found.Verdict, Err: found.Err, Partitions: found.Partitions, Steps: found.Steps, Keys: found.Keys, found: found,
@@ -39,16 +41,17 @@ func reportOf(found checker.Report, operation func(checker.Operation) Operation)
 	return r
 }
 
-// Window returns the smallest part of an illegal partition that was found to have no explanation, and how things could stand before it, as that of a
-// checker.Report does.
+// Window returns the smallest part of an illegal partition that was found to be illegal by itself,
+// and the possible states before it. See [checker.Report.Window].
 func (r *Report) Window() (before string, smallest []Operation, ok bool) {
 	before, _, ok = r.found.Window()
 	return before, slices.Clone(r.window), ok
 }
 
-// String returns the verdict and, if it is not that the history is legal, the operations that it is about.
+// String returns the verdict and, unless the history is legal, the operations involved.
 func (r *Report) String() string {
-	found := r.found // has the window; the rest is as it is now
+	// Only the window comes from r.found, because the caller may have changed the other fields.
+	found := r.found
 	found.Verdict, found.Err, found.Partitions, found.Steps = r.Verdict, r.Err, r.Partitions, r.Steps
 	found.Keys, found.Operations = r.Keys, redis.Describe(r.Operations)
 	return found.String()

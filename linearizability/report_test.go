@@ -13,7 +13,7 @@ type request struct{ key, value string }
 
 func (r request) String() string { return strings.TrimSpace("at " + r.key + " " + r.value) }
 
-// registers are read, or written if there is a value.
+// registers is a set of registers. A request with a value writes, and one without reads.
 var registers = Model[string, request, string]{
 	Step: func(value string, r request) (string, string) {
 		if r.value != "" {
@@ -25,8 +25,8 @@ var registers = Model[string, request, string]{
 	Reads: func(r request) bool { return r.value == "" },
 }
 
-// A report has the operations as its caller knows them, and its text follows what the caller makes of it.
-func TestReportsHaveTheOperationsOfTheirCallers(t *testing.T) {
+// A report contains the caller's own operations, and its text reflects changes to its fields.
+func TestReportContainsCallersOperations(t *testing.T) {
 	history := []Operation{
 		{ID: 7, Args: []string{"SET", "k", "v"}, Return: 1, Reply: Reply{Kind: Status, Text: "OK"}},
 		{ID: 5, Args: []string{"GET", "k"}, Call: 2, Return: 3, Reply: Reply{Kind: Bulk, Text: "w"}},
@@ -49,8 +49,8 @@ func TestReportsHaveTheOperationsOfTheirCallers(t *testing.T) {
 	}
 }
 
-// Redis's strings and a register of one's own are the same object, so whoever judges them comes to the same.
-func TestOwnModelsAndRedisAgree(t *testing.T) {
+// Redis strings and a register Model describe the same object, so their verdicts must agree.
+func TestRegisterModelAgreesWithRedisModel(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		var own []Invocation[request, string]
 		var redis []Operation

@@ -1,16 +1,16 @@
 package checker
 
-// budget counts down the steps of a search: one for each world that an operation is tried out in, and one for so many comparisons of two worlds
-// as take about as long.
+// budget counts down the steps of a search. Applying an operation to one world costs a step, and so
+// do comparisonsPerStep comparisons of two worlds, which take about as long.
 type budget struct {
 	left int
-	// spent says that steps were asked for when there were too few left: whatever was found then is not a proof.
+	// spent is set once a request for steps has been denied. The search result is then no proof.
 	spent bool
-	// confused counts comparisons that were in vain, as two states that differ had the same hash.
-	confused int
+	// collisions counts comparisons of states that had the same hash but differed.
+	collisions int
 }
 
-// take reports whether there are n steps left, and takes them.
+// take deducts n steps and reports whether that many were left.
 func (b *budget) take(n int) bool {
 	if b.spent || b.left < n {
 		b.left, b.spent = 0, true
@@ -20,20 +20,21 @@ func (b *budget) take(n int) bool {
 	return true
 }
 
-// comparisonsAStep is how many worlds are compared at the price of a step. Fewer cost nothing.
-const comparisonsAStep = 64
+// comparisonsPerStep is the number of world comparisons that cost one step. Fewer are free.
+const comparisonsPerStep = 64
 
-// compare reports whether there are steps left for so many comparisons, and takes them. No budget, nil, has no end.
+// compare deducts the cost of comparing that many worlds and reports whether the budget covered it.
+// A nil budget is unlimited.
 func (b *budget) compare(worlds int) bool {
-	return worlds < comparisonsAStep || b == nil || b.take(worlds/comparisonsAStep)
+	return worlds < comparisonsPerStep || b == nil || b.take(worlds/comparisonsPerStep)
 }
 
-// confuse takes a step for each so many comparisons that a hash should have spared.
-func (b *budget) confuse() {
+// collide records a hash collision, and deducts a step for every comparisonsPerStep of them.
+func (b *budget) collide() {
 	if b == nil {
 		return
 	}
-	if b.confused++; b.confused%comparisonsAStep == 0 {
+	if b.collisions++; b.collisions%comparisonsPerStep == 0 {
 		b.take(1)
 	}
 }

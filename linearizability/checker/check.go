@@ -8,43 +8,49 @@ import (
 	"github.com/anishathalye/porcupine"
 )
 
-// Verdict is what a check found.
+// Verdict is the result of a check.
 type Verdict uint8
 
 const (
-	// Legal: some order explains every answer.
+	// Legal means that the history is linearizable: some order explains every reply.
 	Legal Verdict = iota
-	// Illegal: no order does.
+	// Illegal means that no order explains every reply.
 	Illegal
-	// Undecided: the step budget was spent before either was shown, or the history could not be judged.
+	// Undecided means that the step budget ran out first, or that the history is invalid.
 	Undecided
 )
 
 var verdictNames = [...]string{Legal: "legal", Illegal: "illegal", Undecided: "undecided"}
 
-// String returns the verdict in one word.
+// String returns the verdict as one word.
 func (v Verdict) String() string { return verdictNames[v] }
 
-// Options bound a check.
+// Options configures a check.
 type Options struct {
-	// StepBudget is how many steps each of the two searches may take on a partition; 0 stands for DefaultStepBudget.
+	// StepBudget is the number of steps that each of the two searches may spend on one partition.
+	// Zero means DefaultStepBudget.
 	StepBudget int
-	// MaxClockError is how far a server's wall clock may be from the clock that timed the history, counted from the same
-	// origin. Answers that depend on the time, such as of keys that expire, are judged within it.
+	// MaxClockError bounds the difference between a server's wall clock and the clock that timed
+	// the history, measured from the same origin. Replies that depend on time, such as those about
+	// expiring keys, are checked with this tolerance.
 	MaxClockError time.Duration
-	// Witness says when each operation took effect, and may be wrong or know nothing. The search is exponential at worst,
-	// so each partition is tried first as if its operations had taken effect at those instants that are between their call and
-	// their return: an order that explains this explains the history. Only if there is none, all times count. Nil: nobody
-	// says anything.
+	// Witness, if not nil, is a hint about when each operation took effect. It may be wrong or
+	// incomplete. Because the search is exponential in the worst case, each partition is first
+	// tried with its operations pinned to the hinted instants, ignoring those outside an
+	// operation's call and return. If that order explains the replies, the partition is legal.
+	// Otherwise it is searched in full.
 	Witness Log
 }
 
-// DefaultStepBudget is about two seconds of a processor.
+// DefaultStepBudget is the default for Options.StepBudget, about two seconds of CPU time.
 const DefaultStepBudget = 1_000_000
 
-// Check judges a history of operations on an object: for each partition of its keys, in the order of the keys, whether an order of the operations
-// explains the answers. It ends at the first partition for which none does. All are tried with few steps before any is with
-// many: one partition that is found wrong is enough. The operations may be in any order.
+// Check checks whether a history of operations on object is linearizable. The operations may be in
+// any order.
+//
+// It splits the history into partitions that share no keys, checks them in key order, and stops at
+// the first illegal one. Because one illegal partition decides the verdict, it tries every
+// partition with a small budget before it tries any with a large one.
 func Check[V any](object Object[V], history []Operation, options Options) Report {
 	if options.StepBudget == 0 {
 		options.StepBudget = DefaultStepBudget
@@ -55,20 +61,21 @@ func Check[V any](object Object[V], history []Operation, options Options) Report
 	partitions := split(history, options.Witness)
 	c := check[V]{object: object, options: options, report: Report{Partitions: len(partitions)}}
 	if options.Witness != nil {
-		partitions = c.doubtful(partitions)
+		partitions = c.unexplained(partitions)
 	}
 	for _, steps := range budgets(options.StepBudget) {
-		partitions = c.judge(partitions, steps)
+		partitions = c.pass(partitions, steps)
 	}
 	if len(partitions) > 0 && c.report.Verdict == Legal {
-		c.blame(partitions[0], Undecided, nil)
-		c.suspect(partitions[0])
+		c.setVerdict(partitions[0], Undecided, nil)
+		c.addHint(partitions[0])
 	}
 	return c.report
 }
 
-// suspect adds to the report of an undecided partition where the witness's order fails, if it does. A violation that is too hard to prove is often there.
-func (c *check[V]) suspect(p *partition) {
+// addHint records where the witness's order fails in an undecided partition, if it does. A
+// violation that is too hard to prove is often there.
+func (c *check[V]) addHint(p *partition) {
 	if c.options.Witness == nil {
 		return
 	}
@@ -76,30 +83,31 @@ func (c *check[V]) suspect(p *partition) {
 		call.narrow(c.options.Witness)
 	}
 	p.sort()
-	x := c.pay(c.options.StepBudget)
+	x := c.newSearch(c.options.StepBudget)
 	if _, found := x.explain(p); found != nil {
-		c.report.suspicion = found
+		c.report.hint = found
 	}
 	c.report.Steps += c.options.StepBudget - x.budget.left
 }
 
-// check is one that is under way.
+// check is the state of one call of Check.
 type check[V any] struct {
 	object  Object[V]
 	options Options
 	report  Report
-	// before and after are memory for the states before and after a call.
+	// before and after are scratch states for replay.
 	before, after state[V]
 }
 
-// pay returns a search that may take so many steps.
-func (c *check[V]) pay(steps int) *search[V] {
+// newSearch returns a search with a budget of the given number of steps.
+func (c *check[V]) newSearch(steps int) *search[V] {
 	return &search[V]{object: c.object, maxClockError: c.options.MaxClockError, budget: &budget{left: steps}}
 }
 
-// doubtful returns the partitions that a witness cannot explain. What it says of an operation whose outcome is unknown is doubted first: that may have been
-// executed, and undone.
-func (c *check[V]) doubtful(partitions []*partition) []*partition {
+// unexplained returns the partitions that the witness does not explain. Before it gives up on one,
+// it retries without the hints about operations with unknown outcomes, because those may have been
+// executed and then rolled back.
+func (c *check[V]) unexplained(partitions []*partition) []*partition {
 	return slices.DeleteFunc(partitions, func(p *partition) bool {
 		if c.explains(p, c.options.StepBudget) || p.widenUnknown() && c.explains(p, c.options.StepBudget/16) {
 			return true
@@ -109,25 +117,26 @@ func (c *check[V]) doubtful(partitions []*partition) []*partition {
 	})
 }
 
-// explains reports whether an order that explains a partition is found in so many steps.
+// explains reports whether a linearization of p is found within the given number of steps.
 func (c *check[V]) explains(p *partition, steps int) bool {
-	x := c.pay(steps)
+	x := c.newSearch(steps)
 	verdict := c.order(p, x)
 	c.report.Steps += steps - x.budget.left
 	return verdict == Legal
 }
 
-// leastBudget is how many steps are worth trying.
-const leastBudget = 1000
+// minBudget is the smallest budget worth a pass.
+const minBudget = 1000
 
-// budgets returns the steps that partitions are tried with, one after another, if so many are allowed.
+// budgets returns the increasing budgets of the passes over the partitions, ending with most.
 func budgets(most int) []int {
-	return slices.DeleteFunc([]int{most / 64, most / 8, most}, func(steps int) bool { return steps < min(leastBudget, most) })
+	return slices.DeleteFunc([]int{most / 64, most / 8, most}, func(steps int) bool { return steps < min(minBudget, most) })
 }
 
-// judge judges partitions, with so many steps for each search, until it finds one that is illegal, and returns those that it has
-// not decided. Those whose fault is not seen are looked at again with more steps, if there are.
-func (c *check[V]) judge(partitions []*partition, steps int) []*partition {
+// pass checks partitions with the given budget for each search and returns the undecided ones. It
+// stops at the first illegal partition. If it cannot find that partition's window and a larger
+// budget follows, it treats the partition as undecided so that the next pass can find it.
+func (c *check[V]) pass(partitions []*partition, steps int) []*partition {
 	if c.report.Verdict == Illegal {
 		return nil
 	}
@@ -138,7 +147,7 @@ func (c *check[V]) judge(partitions []*partition, steps int) []*partition {
 		c.report.Steps += taken
 		switch {
 		case verdict == Illegal && (found != nil || last):
-			c.blame(p, Illegal, found)
+			c.setVerdict(p, Illegal, found)
 			return nil
 		case verdict != Legal:
 			undecided = append(undecided, p)
@@ -147,39 +156,43 @@ func (c *check[V]) judge(partitions []*partition, steps int) []*partition {
 	return undecided
 }
 
-// blame makes the report one about a partition, and about a window of it if there is one.
-func (c *check[V]) blame(p *partition, verdict Verdict, found *window[V]) {
+// setVerdict records the verdict, the partition that caused it, and the window if one was found.
+func (c *check[V]) setVerdict(p *partition, verdict Verdict, found *window[V]) {
 	c.report.Verdict, c.report.Keys, c.report.Operations = verdict, p.keys, describe(c.object, p.calls)
 	if found != nil {
 		c.report.window = found
 	}
 }
 
-// decide judges one partition, and cuts an illegal one down to a window, if so many steps for each of the two searches allow it.
-// Porcupine follows one order at a time, which is the quickest if there is one. The sweep follows all at once, which ends
-// sooner if there is none and many keys have been joined; so it may decide what porcupine could not.
+// decide checks one partition and reduces an illegal one to a window, with the given budget for
+// each of the two searches. It also returns the steps used.
+//
+// Porcupine tries one order at a time, which is fastest if a linearization exists. The sweep tracks
+// all orders at once, which finishes sooner if none exists and the partition has many keys, so it
+// can decide what porcupine could not.
 func (c *check[V]) decide(p *partition, steps int) (Verdict, *window[V], int) {
-	first, second := c.pay(steps), c.pay(steps)
+	first, second := c.newSearch(steps), c.newSearch(steps)
 	verdict := c.order(p, first)
 	if verdict == Legal {
 		return Legal, nil, steps - first.budget.left
 	}
-	opinion, found := second.explain(p)
-	if verdict == Illegal && opinion == Legal {
-		panic(fmt.Sprintf("linearizability: porcupine finds keys %q illegal, and yet all %d answers have an explanation", p.keys, len(p.calls)))
+	sweepVerdict, found := second.explain(p)
+	if verdict == Illegal && sweepVerdict == Legal {
+		panic(fmt.Sprintf("linearizability: porcupine finds keys %q illegal, but the sweep explains all %d replies", p.keys, len(p.calls)))
 	}
 	if verdict == Undecided {
-		verdict = opinion
+		verdict = sweepVerdict
 	}
 	return verdict, found, 2*steps - first.budget.left - second.budget.left
 }
 
-// order looks for an order that explains a partition: by porcupine, unless there is only one to try. Each call of CheckOperations runs one
-// goroutine, so partitions are judged one at a time and the steps are the same each time.
+// order searches for a linearization of p, using porcupine unless only one order is possible. Each
+// call of CheckOperations gets a single partition and so runs one goroutine, which keeps the step
+// count deterministic.
 func (c *check[V]) order(p *partition, x *search[V]) Verdict {
 	var legal bool
-	if p.forced() {
-		legal = c.follow(p, x)
+	if p.sequential() {
+		legal = c.replay(p, x)
 	} else {
 		legal = porcupine.CheckOperations(x.model(len(p.keys)), porcupineHistory(p.calls))
 	}
@@ -192,11 +205,11 @@ func (c *check[V]) order(p *partition, x *search[V]) Verdict {
 	return Illegal
 }
 
-// follow reports whether the calls of a partition, one after the other, explain their answers.
-func (c *check[V]) follow(p *partition, x *search[V]) bool {
+// replay reports whether applying p's calls in sequence explains their replies.
+func (c *check[V]) replay(p *partition, x *search[V]) bool {
 	before, after := x.start(&c.before, len(p.keys)), &c.after
 	for _, call := range p.calls {
-		if !x.follow(before, call, after) {
+		if !x.apply(before, call, after) {
 			return false
 		}
 		before, after = after, before
@@ -204,8 +217,8 @@ func (c *check[V]) follow(p *partition, x *search[V]) bool {
 	return true
 }
 
-// model returns what porcupine has to know of a partition with so many keys. Once the budget is spent no step is possible, so it backs out
-// of where it is without looking further.
+// model returns the porcupine model for a partition with the given number of keys. Once the budget
+// is spent every step fails, so porcupine backtracks to the root without searching further.
 func (x *search[V]) model(keys int) porcupine.Model {
 	return porcupine.Model{
 		Init: func() any { return x.start(&state[V]{}, keys) },
@@ -218,7 +231,7 @@ func (x *search[V]) model(keys int) porcupine.Model {
 	}
 }
 
-// porcupineHistory returns calls as porcupine takes them. The answer is part of the call.
+// porcupineHistory converts calls for porcupine. The reply is part of the input.
 func porcupineHistory(calls []*call) []porcupine.Operation {
 	all := make([]porcupine.Operation, len(calls))
 	for i, c := range calls {

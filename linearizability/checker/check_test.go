@@ -11,15 +11,15 @@ import (
 	"pgregory.net/rapid"
 )
 
-// move writes a text to all of its keys, or reads them if it has none.
-type move struct{ writes, reads string }
+// access writes a value to all keys of its operation. If writes is empty, it reads them.
+type access struct{ writes, reads string }
 
-// shelf is an object of which an operation has several keys: a key holds a text.
-type shelf []move
+// multiKey is an object with string values whose operations can have several keys.
+type multiKey []access
 
-func (shelf) Start() string { return "" }
+func (multiKey) Start() string { return "" }
 
-func (s shelf) Do(a *Attempt, world []string, after *Worlds[string]) {
+func (s multiKey) Do(a *Attempt, world []string, after *Worlds[string]) {
 	m := s[a.Number]
 	if m.writes == "" {
 		if found := read(world, a.Places); !a.Answered || found == m.reads {
@@ -28,39 +28,39 @@ func (s shelf) Do(a *Attempt, world []string, after *Worlds[string]) {
 		return
 	}
 	next := slices.Clone(world)
-	for _, place := range a.Places {
-		next[place] = m.writes
+	for _, pos := range a.Places {
+		next[pos] = m.writes
 	}
 	after.Add(next)
 }
 
-func read(world []string, places []int) string {
+func read(world []string, positions []int) string {
 	var all []string
-	for _, place := range places {
-		all = append(all, world[place])
+	for _, pos := range positions {
+		all = append(all, world[pos])
 	}
 	return strings.Join(all, ",")
 }
 
-func (shelf) Equal(a, b string) bool { return a == b }
+func (multiKey) Equal(a, b string) bool { return a == b }
 
-func (shelf) Hash(text string) uint64 { return uint64(len(text)) } // of which many are the same
+func (multiKey) Hash(text string) uint64 { return uint64(len(text)) } // collides often, on purpose
 
-func (shelf) DescribeValue(key, text string) string { return key + "=" + text }
+func (multiKey) DescribeValue(key, text string) string { return key + "=" + text }
 
-func (s shelf) DescribeOperation(number int) (input, output string) {
+func (s multiKey) DescribeOperation(number int) (input, output string) {
 	return "write " + s[number].writes, s[number].reads
 }
 
-// add appends an operation to a history, and what it does to the shelf.
-func (s *shelf) add(history []Operation, o Operation, m move) []Operation {
+// add records a in s and appends its operation to history.
+func (s *multiKey) add(history []Operation, o Operation, m access) []Operation {
 	o.ID, o.Reads = uint64(len(history)), m.writes == ""
 	*s = append(*s, m)
 	return append(history, o)
 }
 
-// bruteForce tries every order of the rest of a history.
-func (s shelf) bruteForce(rest []Operation, held map[string]string) bool {
+// bruteForce tries every order of the remaining operations.
+func (s multiKey) bruteForce(rest []Operation, held map[string]string) bool {
 	if !slices.ContainsFunc(rest, func(o Operation) bool { return o.Outcome == OK || o.Outcome == Applied }) {
 		return true
 	}
@@ -88,29 +88,29 @@ func (s shelf) bruteForce(rest []Operation, held map[string]string) bool {
 	return false
 }
 
-// decide returns what each of the two searches says by itself.
-func decide(s shelf, history []Operation, steps int) (porcupine, sweep Verdict) {
+// decide returns the verdict of each search on its own.
+func decide(s multiKey, history []Operation, steps int) (porcupine, sweep Verdict) {
 	c := check[string]{object: s}
 	for _, p := range split(history, nil) {
-		porcupine = max(porcupine, c.order(p, c.pay(steps)))
-		verdict, _ := c.pay(steps).explain(p)
+		porcupine = max(porcupine, c.order(p, c.newSearch(steps)))
+		verdict, _ := c.newSearch(steps).explain(p)
 		sweep = max(sweep, verdict)
 	}
 	return porcupine, sweep
 }
 
-// On small histories with any answers, either search comes to what trying all orders does.
+// On small histories with arbitrary replies, both searches agree with trying every order.
 func TestBothSearchesAgreeWithBruteForce(t *testing.T) {
 	verdicts := map[Verdict]int{}
 	rapid.Check(t, func(t *rapid.T) {
-		var s shelf
+		var s multiKey
 		var history []Operation
 		for i := range rapid.IntRange(1, 6).Draw(t, "operations") {
 			o := Operation{Client: i, Call: time.Duration(rapid.IntRange(0, 9).Draw(t, "call"))}
 			o.Return = o.Call + time.Duration(rapid.IntRange(0, 5).Draw(t, "takes"))
 			o.Outcome = rapid.SampledFrom([]Outcome{OK, OK, OK, Unknown, Applied, Failed}).Draw(t, "outcome")
 			o.Keys = rapid.SampledFrom([][]string{{"a"}, {"b"}, {"a", "b"}, {"b", "c"}}).Draw(t, "keys")
-			m := move{writes: rapid.SampledFrom([]string{"", "", "x", "y", "z"}).Draw(t, "writes")}
+			m := access{writes: rapid.SampledFrom([]string{"", "", "x", "y", "z"}).Draw(t, "writes")}
 			if m.writes == "" {
 				m.reads = strings.Join(rapid.SliceOfN(rapid.SampledFrom([]string{"", "x", "y"}), len(o.Keys), len(o.Keys)).Draw(t, "reads"), ",")
 			}
@@ -134,19 +134,19 @@ func TestBothSearchesAgreeWithBruteForce(t *testing.T) {
 	}
 }
 
-// Many keys that one operation has joined multiply what porcupine has to try before it gives up. The sweep leaves calls alone
-// that have no key in common, and its window is about the one key that is wrong.
+// When one operation joins many keys, the orders that porcupine must try multiply. The sweep does
+// not interleave calls that share no key, and its window contains only the key with the violation.
 func TestSweepDecidesWhatPorcupineCannot(t *testing.T) {
-	var s shelf
+	var s multiKey
 	var history []Operation
 	all := []string{"0", "1", "2", "3", "4"}
 	for _, key := range all {
 		for client := range 3 {
-			history = s.add(history, Operation{Client: client, Return: 9, Keys: []string{key}}, move{writes: fmt.Sprint("by", client)})
+			history = s.add(history, Operation{Client: client, Return: 9, Keys: []string{key}}, access{writes: fmt.Sprint("by", client)})
 		}
 	}
-	history = s.add(history, Operation{Call: 10, Return: 11, Keys: []string{"4"}}, move{reads: "by3"})
-	history = s.add(history, Operation{Call: 12, Return: 13, Keys: all}, move{writes: "-"})
+	history = s.add(history, Operation{Call: 10, Return: 11, Keys: []string{"4"}}, access{reads: "by3"})
+	history = s.add(history, Operation{Call: 12, Return: 13, Keys: all}, access{writes: "-"})
 	const steps = 20_000
 	if porcupine, sweep := decide(s, history, steps); porcupine != Undecided || sweep != Illegal {
 		t.Errorf("porcupine says %v, the sweep %v", porcupine, sweep)
@@ -158,25 +158,25 @@ func TestSweepDecidesWhatPorcupineCannot(t *testing.T) {
 	}
 	for _, want := range []string{"4=by0", "4=by1", "4=by2"} {
 		if !strings.Contains(before, want) {
-			t.Errorf("before the window there was %s, want %s among it", before, want)
+			t.Errorf("the state before the window is %s, want it to include %s", before, want)
 		}
 	}
 }
 
-// A picture costs no more steps than it may.
-func TestAStepThatNobodyHasPaidForIsNotMade(t *testing.T) {
-	var s shelf
-	history := s.add(nil, Operation{Return: 1, Keys: []string{"a"}}, move{reads: "x"})
+// Drawing a picture stays within its budget.
+func TestPictureStopsWhenBudgetIsSpent(t *testing.T) {
+	var s multiKey
+	history := s.add(nil, Operation{Return: 1, Keys: []string{"a"}}, access{reads: "x"})
 	c := check[string]{object: s}
-	_, w := c.pay(DefaultStepBudget).explain(split(history, nil)[0])
-	if next := w.after(w.before, w.calls[0], c.pay(0)); next != nil {
-		t.Error("it is made")
+	_, w := c.newSearch(DefaultStepBudget).explain(split(history, nil)[0])
+	if next := w.after(w.before, w.calls[0], c.newSearch(0)); next != nil {
+		t.Error("after made a step with an empty budget")
 	}
 }
 
-func TestAnOperationNeedsAKey(t *testing.T) {
-	var s shelf
-	if report := Check(s, s.add(nil, Operation{}, move{}), Options{}); report.Err == nil || report.Verdict != Undecided {
+func TestOperationWithoutKeyIsInvalid(t *testing.T) {
+	var s multiKey
+	if report := Check(s, s.add(nil, Operation{}, access{}), Options{}); report.Err == nil || report.Verdict != Undecided {
 		t.Error(report.String())
 	}
 }

@@ -1,29 +1,46 @@
-// Package checker decides whether what clients saw of an object can be explained by some order in which
-// their operations happened one at a time, each between its call and its return (Herlihy and Wing, "Linearizability: a
-// correctness condition for concurrent objects", 1990).
+// Package checker checks whether a history of operations on an object is linearizable: whether the
+// replies can be explained by executing the operations one at a time, each at some instant between
+// its call and its return (Herlihy and Wing, "Linearizability: a correctness condition for
+// concurrent objects", 1990). It is part of Ember's supported API.
 //
 //	history ───► partitions ───► porcupine ───► Legal
-//	 operations   keys that       one order     Illegal, Undecided ───► sweep ───►  Legal, Undecided
-//	 and answers  an operation    at a time                              all orders Illegal, and the window
-//	              has joined                                             at once    that has no explanation
+//	operations   independent     one order      Illegal, Undecided
+//	and replies  sets of keys    at a time         │
+//	                                               ▼
+//	                                             sweep ───► Legal, Undecided
+//	                                           all orders   Illegal, with the window
+//	                                           at once      that shows the violation
 //
-// What the object is, a Model says in a few functions: a register, a queue, a lock. It is all that most need. An Object is the same for more: operations on several keys at
-// once, and on clocks. The checker knows nothing else of what it judges.
+// # Describing an object
 //
-// An operation has one of four outcomes. An answered one (OK) must be explained with its answer. A failed one surely had
-// no effect and is left out: if it had one after all, later answers have no explanation. An unknown one may take effect at
-// any time after its call, or never. An applied one is an unknown one of which somebody knows that it took effect,
-// and by when.
+// A [Model] specifies an object, such as a register, a queue or a lock, in a few functions. Most
+// programs need nothing else. Implement [Object] instead if an operation can involve several keys
+// or depends on a clock.
 //
-// What is known after some operations is a set of worlds: all that are possible. An answer that was lost leaves several, and so does a clock that is only
-// known within bounds.
+// # Outcomes
 //
-// The search is exponential at worst. Unknown outcomes make it explode on those histories that are wrong, so whoever can find out what became of an operation
-// should say so. Whoever knows when operations are said to have taken effect can name a witness: a partition that it explains needs no search.
+// Each operation has one of four outcomes:
+//   - [OK]: the client received a reply, which the order must explain.
+//   - [Failed]: the operation had no effect and is ignored. If it did have one, later replies
+//     reveal that.
+//   - [Unknown]: the operation may take effect at any time after its call, or never.
+//   - [Applied]: there was no reply, but the operation is known to have taken effect by a given
+//     time.
 //
-// The search is porcupine's (github.com/anishathalye/porcupine), after Lowe, "Testing for linearizability", 2017. Where it
-// finds no order, a second one follows all orders at once through time, to the first answer that has no explanation ("just
-// in time linearization", section 4 there). It shows where things went wrong, and it decides some histories that are too
-// much for the first. Both are bounded by a number of steps, not by time, so a verdict is a function of the
-// history and the options.
+// A world is one assignment of values to the keys of a partition. The checker tracks the set of
+// worlds that are possible after a sequence of operations. There can be several, because of a lost
+// reply or because clocks are known only within bounds.
+//
+// # Cost
+//
+// The search is exponential in the worst case, and unknown outcomes make it explode on illegal
+// histories, so resolve them first if you can. If you know when the operations probably took
+// effect, set Options.Witness: a partition that the witness explains needs no search.
+//
+// The first search is porcupine's (github.com/anishathalye/porcupine), which follows Lowe, "Testing
+// for linearizability", 2017. If it finds no order, a second search, the sweep, tracks all orders
+// through time up to the first reply that none of them explains ("just-in-time linearization",
+// section 4 of that paper). The sweep locates the violation, and it decides some histories that are
+// too hard for porcupine. Both searches are bounded by steps rather than time, so the verdict
+// depends only on the history and the options.
 package checker

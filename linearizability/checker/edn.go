@@ -11,22 +11,27 @@ import (
 	"unicode/utf8"
 )
 
-// A Keyword is a name as EDN has them: :txn. It is for the values that WriteEDN writes.
+// A Keyword is an EDN keyword, without the colon: [WriteEDN] writes Keyword("txn") as :txn.
 type Keyword string
 
-// Named is what Jepsen calls an operation, and its value: nil, a Keyword, a string, an int, an int64, a bool, or a []any of these.
+// Named is an operation in Jepsen's terms.
 type Named struct {
-	F     Keyword
+	// F is the function, written as :f.
+	F Keyword
+	// Value is written as :value. It must be nil, a Keyword, a string, an int, an int64, a bool, or
+	// a []any of these.
 	Value any
 }
 
-// WriteEDN writes a history as Jepsen's tools read it, a map for each call and each return:
+// WriteEDN writes history in the format that Jepsen's tools read, with one map for each call and
+// each return:
 //
 //	{:index 0, :time 1000, :process 0, :type :invoke, :f :write, :value "a"}
 //	{:index 1, :time 5000, :process 0, :type :ok, :f :write, :value "a"}
 //
-// Name says what the operation at a place in the history is called there, when it is called and when it returns, and how it ends. A process of Jepsen's does
-// one thing at a time, so a client that does several has several processes.
+// The name function receives an operation's index in history and returns what to write for its
+// call, what to write for its return, and its outcome. A Jepsen process performs one operation at a
+// time, so a client with concurrent operations becomes several processes.
 func WriteEDN(out io.Writer, history []Operation, name func(number int) (called, returned Named, end Outcome)) error {
 	lines := ednLines{processes: map[int][]int{}}
 	for i := range history {
@@ -36,8 +41,8 @@ func WriteEDN(out io.Writer, history []Operation, name func(number int) (called,
 	return lines.write(out)
 }
 
-// WriteEDN writes a history as the function WriteEDN does. Name says what an operation is called there: when it is called and
-// when nobody knows its outcome with a nil output.
+// WriteEDN is like the function [WriteEDN]. The name function converts an operation. Its output
+// argument is nil for the call, and also for the return unless the outcome is OK.
 func (m Model[S, I, O]) WriteEDN(out io.Writer, history []Invocation[I, O], name func(input I, output *O) Named) error {
 	return WriteEDN(out, m.operations(history), func(number int) (called, returned Named, end Outcome) {
 		o := &history[number]
@@ -54,24 +59,25 @@ func (m Model[S, I, O]) WriteEDN(out io.Writer, history []Invocation[I, O], name
 type ednLine struct {
 	at        time.Duration
 	returns   bool
-	operation int // its place in the history
+	operation int // index in the history
 	client    int
 	kind      Keyword
 	Named
 }
 
-// ednLines are those of a history.
+// ednLines collects the lines of a history.
 type ednLines struct {
 	lines     []ednLine
-	count     int           // of the operations
-	processes map[int][]int // that are free, by client
-	next      int           // process
+	count     int           // number of operations
+	processes map[int][]int // idle processes, by client
+	next      int           // next unused process number
 }
 
-// ednOutcomes are Jepsen's names of outcomes.
+// ednOutcomes maps outcomes to Jepsen's :type values.
 var ednOutcomes = [...]Keyword{OK: "ok", Failed: "fail", Unknown: "info", Applied: "info"}
 
-// add adds an operation. An outcome that is unknown stays so to the end.
+// add adds an operation's two lines. An operation without a reply returns at the end of the
+// history.
 func (l *ednLines) add(o *Operation, called, returned Named, end Keyword) {
 	at := o.Return
 	if end == "info" {
@@ -81,7 +87,8 @@ func (l *ednLines) add(o *Operation, called, returned Named, end Keyword) {
 	l.count++
 }
 
-// write writes the lines in the order of their times. Of two at an instant the call comes first: the operations overlap.
+// write writes the lines in time order. At the same instant calls precede returns, because such
+// operations overlap.
 func (l *ednLines) write(out io.Writer) error {
 	slices.SortStableFunc(l.lines, func(a, b ednLine) int { return cmp.Or(cmp.Compare(a.at, b.at), compareBool(a.returns, b.returns)) })
 	buffered := bufio.NewWriter(out)
@@ -97,7 +104,7 @@ func (l *ednLines) write(out io.Writer) error {
 		} else if !line.returns {
 			*process = l.next
 			l.next++
-		} else if line.kind != "info" { // a process that does not know what it has done does nothing more
+		} else if line.kind != "info" { // Jepsen never reuses a process after :info.
 			l.processes[line.client] = append(free, *process)
 		}
 		text := fmt.Appendf(nil, "{:index %d, :time %d, :process %d, :type :%s, :f :%s, :value ", index, int64(last), *process, line.kind, line.F)
@@ -112,7 +119,7 @@ func (l *ednLines) write(out io.Writer) error {
 	return buffered.Flush()
 }
 
-// appendEDN appends a value.
+// appendEDN appends the EDN form of value.
 func appendEDN(text []byte, value any) ([]byte, error) {
 	switch v := value.(type) {
 	case nil:
@@ -140,10 +147,11 @@ func appendEDN(text []byte, value any) ([]byte, error) {
 		}
 		return append(text, ']'), nil
 	}
-	return nil, fmt.Errorf("linearizability: a value of type %T has no form in EDN", value)
+	return nil, fmt.Errorf("linearizability: cannot write a value of type %T as EDN", value)
 }
 
-// appendEDNString appends a string with the escapes that EDN knows. A byte that is no UTF-8 becomes the character of its number.
+// appendEDNString appends s as an EDN string. A byte that is not valid UTF-8 becomes the code point
+// with the same number.
 func appendEDNString(text []byte, s string) []byte {
 	text = append(text, '"')
 	for len(s) > 0 {

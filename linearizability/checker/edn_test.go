@@ -5,7 +5,7 @@ import (
 	"testing"
 )
 
-func TestAModelNamesItsOperationsInEDN(t *testing.T) {
+func TestModelWriteEDN(t *testing.T) {
 	name := func(r request, output *string) Named {
 		switch {
 		case r.value != "":
@@ -26,6 +26,6 @@ func TestAModelNamesItsOperationsInEDN(t *testing.T) {
 		t.Errorf("%v\n%s", err, &got)
 	}
 	if err := registers.WriteEDN(&got, history, func(request, *string) Named { return Named{"read", 1.5} }); err == nil {
-		t.Error("a value without a form is written")
+		t.Error("WriteEDN accepted a float")
 	}
 }

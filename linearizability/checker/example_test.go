@@ -7,9 +7,10 @@ import (
 	"github.com/ember-cluster/ember/linearizability/checker"
 )
 
-// A lock that two clients hold at once: the first was granted it, and has not given it back.
+// Two clients hold a lock at once: the second acquires it although the first has not released it.
 func Example() {
-	lock := checker.Model[string, string, bool]{ // the holder, who asks for it, whether it was granted
+	// The state is the holder, the input is the client, and the output is whether it got the lock.
+	lock := checker.Model[string, string, bool]{
 		Step: func(holder, client string) (string, bool) {
 			if holder == "" {
 				return client, true
@@ -25,6 +26,6 @@ func Example() {
 	// Output:
 	// illegal: no order of the operations explains the replies
 	//   client 0   #0               0s – 1s           ann → true
-	// then ann, and of 2 operations these have no explanation:
+	// then the state is ann, and these of the 2 operations cannot be linearized:
 	//   client 1   #1               2s – 3s           bob → true
 }

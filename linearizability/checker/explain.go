@@ -5,32 +5,35 @@ import (
 	"time"
 )
 
-// window is a part of an illegal history that is illegal by itself: however things stood before it, no order of its calls
-// explains their answers.
+// window is a part of an illegal history that is illegal by itself: no order of its calls explains
+// their replies, starting from any of the states that were possible before it.
 type window[V any] struct {
 	keys []string
-	// free is a search without a budget.
+	// free is a search with no budget, for comparing states.
 	free *search[V]
-	// earlier are the last calls that had returned before, for a reader.
+	// earlier holds the last calls that returned before the window, as context for the report.
 	earlier []*call
-	// before is how things could stand at the beginning, when the first underWay of the calls were under way.
-	before   *frontier[V]
-	underWay int
+	// before holds the configurations possible at the start of the window.
+	before *frontier[V]
+	// inFlight is the number of leading calls that were in flight at the start.
+	inFlight int
 	calls    []*call
-	// places are those of the keys that the calls have.
-	places []int
+	// positions are the positions of the keys that the calls use.
+	positions []int
 }
 
-// contextOperations is how many operations before a window are shown.
+// contextOperations is the number of operations shown before a window.
 const contextOperations = 4
 
-// explain looks for the first answer that has no explanation, and cuts an illegal partition down to a window.
+// explain finds the first reply that no order explains, and reduces an illegal partition to a
+// window.
 //
-// Every cut is sound: the window is illegal because the partition is. It ends with the return of the offender, whose answer
-// has no explanation; answers that came later are taken as unknown. It begins when the offender did, and how things could
-// stand then takes the place of what was before. Then go the calls that have no key in common with the offender, not even
-// by way of others, and the reads without which there is no explanation either. Other writes stay: without one of them a
-// right answer can look wrong.
+// Each reduction keeps the window illegal for the same reason as the partition. The window ends
+// when the offending call returns, and later replies are treated as unknown. It starts when the
+// offending call began, and the frontier at that instant replaces the earlier history. explain then
+// drops the calls that share no key with the offender, directly or transitively, and the reads that
+// the violation does not need. Other writes stay, because without them a correct reply could look
+// wrong.
 func (x *search[V]) explain(p *partition) (Verdict, *window[V]) {
 	front := newFrontier(x)
 	front.add(nil, x.start(&state[V]{}, len(p.keys)))
@@ -49,7 +52,7 @@ func (x *search[V]) explain(p *partition) (Verdict, *window[V]) {
 			numbers = append(numbers, i)
 		}
 	}
-	underWay := len(numbers)
+	inFlight := len(numbers)
 	for i := offender; i < len(p.calls) && p.calls[i].begins <= end; i++ {
 		numbers = append(numbers, i)
 	}
@@ -57,27 +60,27 @@ func (x *search[V]) explain(p *partition) (Verdict, *window[V]) {
 	for _, i := range began.returned[max(0, len(began.returned)-contextOperations):] {
 		whole.earlier = append(whole.earlier, p.calls[i])
 	}
-	whole.take(p.calls, numbers, underWay, began.front, end)
+	whole.fill(p.calls, numbers, inFlight, began.front, end)
 	w := whole.around(slices.Index(numbers, offender), end)
-	if !w.illegal(w.calls, x) { // what is known of other keys is needed to rule an explanation out
+	if !w.illegal(w.calls, x) { // The violation depends on other keys.
 		w = whole
 	}
 	w.dropReads(x)
 	return Illegal, w
 }
 
-// take fills the window with some of the calls, the first of them under way at its beginning. Of what the frontier tells,
-// it keeps what is about these calls and their keys.
-func (w *window[V]) take(calls []*call, numbers []int, underWay int, front *frontier[V], end time.Duration) {
-	w.underWay, w.before = underWay, newFrontier(w.free)
+// fill adds the calls with the given indexes to the window. The first inFlight of them are in
+// flight at its start. It keeps the part of front that concerns those calls and their keys.
+func (w *window[V]) fill(calls []*call, numbers []int, inFlight int, front *frontier[V], end time.Duration) {
+	w.inFlight, w.before = inFlight, newFrontier(w.free)
 	renumbered := map[int]int{}
 	for i, number := range numbers {
 		renumbered[number] = i
 		w.calls = append(w.calls, until(calls[number], end))
-		w.places = append(w.places, calls[number].Places...)
+		w.positions = append(w.positions, calls[number].Places...)
 	}
-	slices.Sort(w.places)
-	w.places = slices.Compact(w.places)
+	slices.Sort(w.positions)
+	w.positions = slices.Compact(w.positions)
 	for _, c := range front.configs {
 		var done []int
 		for _, number := range c.done {
@@ -86,35 +89,36 @@ func (w *window[V]) take(calls []*call, numbers []int, underWay int, front *fron
 			}
 		}
 		slices.Sort(done)
-		w.before.add(done, w.free.project(c.state, w.places))
+		w.before.add(done, w.free.project(c.state, w.positions))
 	}
 }
 
-// around returns the part of the window that has keys in common with one of its calls, directly or by way of others.
+// around returns the part of the window that shares keys with the offending call, directly or
+// transitively.
 func (w *window[V]) around(offender int, end time.Duration) *window[V] {
 	related := newGroups(len(w.keys))
 	for _, c := range w.calls {
-		for _, place := range c.Places {
-			related.join(c.Places[0], place)
+		for _, pos := range c.Places {
+			related.join(c.Places[0], pos)
 		}
 	}
 	root := related.find(w.calls[offender].Places[0])
 	var numbers []int
-	underWay := 0
+	inFlight := 0
 	for i, c := range w.calls {
 		if related.find(c.Places[0]) == root {
 			numbers = append(numbers, i)
-			if i < w.underWay {
-				underWay++
+			if i < w.inFlight {
+				inFlight++
 			}
 		}
 	}
 	part := &window[V]{keys: w.keys, free: w.free, earlier: w.earlier}
-	part.take(w.calls, numbers, underWay, w.before, end)
+	part.fill(w.calls, numbers, inFlight, w.before, end)
 	return part
 }
 
-// until returns what was known of a call at an instant: without its answer, if that was still to come.
+// until returns c as it was known at end: without its reply if that came later.
 func until(c *call, end time.Duration) *call {
 	if c.returns <= end {
 		return c
@@ -124,16 +128,17 @@ func until(c *call, end time.Duration) *call {
 	return &early
 }
 
-// illegal reports whether some calls, the first of them under way, have no explanation.
+// illegal reports whether no order explains calls, the first w.inFlight of which are in flight at
+// the start.
 func (w *window[V]) illegal(calls []*call, x *search[V]) bool {
-	_, found := x.sweep(calls, w.before).run(w.underWay)
+	_, found := x.sweep(calls, w.before).run(w.inFlight)
 	return found
 }
 
-// dropReads leaves out reads without which the window is illegal all the same. What was under way at its beginning stays,
-// since how things stood then tells of it.
+// dropReads removes the reads without which the window is still illegal. Calls in flight at the
+// start stay, because w.before refers to them.
 func (w *window[V]) dropReads(x *search[V]) {
-	for i := w.underWay; i < len(w.calls); {
+	for i := w.inFlight; i < len(w.calls); {
 		without := slices.Delete(slices.Clone(w.calls), i, i+1)
 		if w.calls[i].operation.Reads && w.illegal(without, x) {
 			w.calls = without

@@ -7,19 +7,20 @@ import (
 	"strings"
 )
 
-// config is one way in which things can stand at an instant: what the keys hold, and which of the calls that are under way
-// have taken effect already.
+// config is one possible configuration at an instant: the state of the keys, and which of the calls
+// in flight have already taken effect.
 type config[V any] struct {
-	// done are indices of calls, sorted.
+	// done holds the sorted indexes of those calls.
 	done  []int
 	state *state[V]
 }
 
-// frontier is all ways in which things can stand at an instant, at most one for each set of calls that are done.
+// frontier is the set of configurations possible at an instant. It has at most one for each set of
+// done calls.
 type frontier[V any] struct {
 	configs []config[V]
-	index   map[string]int // by configKey
-	key     []byte         // memory of the last one
+	index   map[string]int // index into configs, by configKey
+	key     []byte         // scratch buffer for configKey
 	search  *search[V]     // compares states
 }
 
@@ -27,15 +28,15 @@ func newFrontier[V any](x *search[V]) *frontier[V] {
 	return &frontier[V]{index: map[string]int{}, search: x}
 }
 
-// configKey returns memory with the key of a set of calls at its end.
-func configKey(memory []byte, done []int) []byte {
+// configKey appends the map key for a set of calls to buf.
+func configKey(buf []byte, done []int) []byte {
 	for _, i := range done {
-		memory = binary.AppendUvarint(memory, uint64(i))
+		buf = binary.AppendUvarint(buf, uint64(i))
 	}
-	return memory
+	return buf
 }
 
-// add joins a way to the frontier.
+// add adds a configuration, merging it with any that has the same done calls.
 func (f *frontier[V]) add(done []int, s *state[V]) {
 	f.key = configKey(f.key[:0], done)
 	i, ok := f.index[string(f.key)]
@@ -47,7 +48,7 @@ func (f *frontier[V]) add(done []int, s *state[V]) {
 	f.configs[i].state = f.search.join(f.configs[i].state, s)
 }
 
-// equal compares frontiers whatever the order of their configs.
+// equal reports whether two frontiers have the same configurations, in any order.
 func (f *frontier[V]) equal(other *frontier[V]) bool {
 	if len(f.configs) != len(other.configs) {
 		return false
@@ -61,29 +62,30 @@ func (f *frontier[V]) equal(other *frontier[V]) bool {
 	return true
 }
 
-// hash returns a number that equal frontiers have in common.
+// hash returns a hash that is the same for equal frontiers.
 func (f *frontier[V]) hash() uint64 {
 	hash := uint64(0)
 	for _, c := range f.configs {
-		way := f.search.hash(c.state)
+		configHash := f.search.hash(c.state)
 		for _, i := range c.done {
-			way = mix(way + uint64(i))
+			configHash = mix(configHash + uint64(i))
 		}
-		hash ^= mix(way)
+		hash ^= mix(configHash)
 	}
 	return hash
 }
 
-// mentions reports whether a call is done in one of the configs.
+// mentions reports whether call is done in any configuration.
 func (f *frontier[V]) mentions(call int) bool {
 	return slices.ContainsFunc(f.configs, func(c config[V]) bool { return slices.Contains(c.done, call) })
 }
 
-// shownConfigs is how many ways are shown.
+// shownConfigs is the number of alternatives that describe prints.
 const shownConfigs = 6
 
-// describe writes what the keys at some places can hold, and which calls are done in each case.
-func (f *frontier[V]) describe(keys []string, places []int, calls []*call) string {
+// describe formats the possible values of the keys at the given positions, each with the calls that
+// are done in that case.
+func (f *frontier[V]) describe(keys []string, positions []int, calls []*call) string {
 	var texts []string
 	count := 0
 	for _, c := range f.configs {
@@ -92,8 +94,8 @@ func (f *frontier[V]) describe(keys []string, places []int, calls []*call) strin
 				continue
 			}
 			var words []string
-			for _, place := range places {
-				words = append(words, f.search.object.DescribeValue(keys[place], world[place]))
+			for _, pos := range positions {
+				words = append(words, f.search.object.DescribeValue(keys[pos], world[pos]))
 			}
 			for _, i := range c.done {
 				words = append(words, fmt.Sprintf("after #%d", calls[i].operation.ID))
@@ -107,12 +109,13 @@ func (f *frontier[V]) describe(keys []string, places []int, calls []*call) strin
 	return strings.Join(texts, ", or ")
 }
 
-// withIndex and withoutIndex return another sorted list.
+// withIndex returns a copy of the sorted list done with i inserted.
 func withIndex(done []int, i int) []int {
 	at, _ := slices.BinarySearch(done, i)
 	return slices.Insert(slices.Clone(done), at, i)
 }
 
+// withoutIndex returns a copy of done with i removed.
 func withoutIndex(done []int, i int) []int {
 	return slices.DeleteFunc(slices.Clone(done), func(j int) bool { return i == j })
 }

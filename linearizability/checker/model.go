@@ -6,8 +6,8 @@ import (
 	"time"
 )
 
-// A Model says how an object of yours behaves if one operation happens at a time: S is its state, I what is asked of it, and O what it answers. A
-// register:
+// A Model is the sequential specification of an object with states S, inputs I and outputs O. For
+// example, a register:
 //
 //	register := checker.Model[string, request, string]{
 //		Step: func(value string, r request) (string, string) {
@@ -18,45 +18,51 @@ import (
 //		},
 //	}
 //
-// Reports name states, inputs and outputs as fmt.Sprint does: a type with a method String has words of its own.
+// Either Step or Branch is required, and the other fields are optional. Reports format states,
+// inputs and outputs with [fmt.Sprint], so a String method controls how they appear.
 type Model[S, I, O any] struct {
 	// Start is the state before the first operation.
 	Start S
-	// Step returns what an operation makes of a state, and what it answers. It must not change the state that it is given, and has to return the
-	// same each time.
+	// Step returns the state after an operation and the operation's output. It must be
+	// deterministic and must not modify state.
 	Step func(state S, input I) (next S, output O)
-	// Branch takes the place of Step for an object that may do one thing or another: it calls can for each.
+	// Branch replaces Step for a nondeterministic object. It calls can once for each possible
+	// result.
 	Branch func(state S, input I, can func(next S, output O))
-	// Key returns what an input is about, if there are many objects that have nothing to do with each other, such as the keys of a store: each has a
-	// state of its own and is judged by itself. Nil: there is one.
+	// Key returns the key that an input addresses, if the object consists of independent parts, as
+	// a key-value store does. Each key has its own state and is checked separately. If Key is nil,
+	// there is a single state.
 	Key func(input I) string
-	// Reads reports whether an input changes no state, whatever that is. It makes reports shorter. Nil: nobody knows.
+	// Reads reports whether an input leaves every state unchanged. It makes reports shorter. If
+	// Reads is nil, every input may write.
 	Reads func(input I) bool
-	// Equal and EqualOutput compare. Nil: as == does, which the type has to allow.
-	Equal       func(a, b S) bool
+	// Equal compares states. If it is nil, == is used and S must be comparable.
+	Equal func(a, b S) bool
+	// EqualOutput compares outputs. If it is nil, == is used and O must be comparable.
 	EqualOutput func(a, b O) bool
-	// Hash returns a number that equal states have in common. Without it, an Equal has to look through all states that the same operations have led to.
+	// Hash returns a hash that is the same for equal states. Set it together with Equal, because
+	// otherwise a state is compared with every other state that the same operations have led to.
 	Hash func(state S) uint64
 }
 
-// An Invocation is an operation on an object of yours.
+// An Invocation is an operation on an object that a [Model] describes.
 type Invocation[I, O any] struct {
-	Client int // who asked for it, from 0
+	Client int // the caller, numbered from 0
 	Input  I
-	Output O // counts if the outcome is OK
-	// Outcome, Call and Return are as those of an Operation.
+	Output O // ignored unless Outcome is OK
+	// Outcome, Call and Return have the same meaning as in [Operation].
 	Outcome      Outcome
 	Call, Return time.Duration
 }
 
-// Check judges a history as the function Check does: with unknown outcomes, a witness and a budget of steps. In the report and
-// for the witness, an operation has its place in the history for an ID.
+// Check checks whether history is linearizable, like the function [Check]. In the report and for
+// Options.Witness, an operation's ID is its index in history.
 func (m Model[S, I, O]) Check(history []Invocation[I, O], options Options) Report {
 	object := &modelled[S, I, O]{Model: m, history: history, numbers: map[any]uint64{}}
 	return Check(object, m.operations(history), options)
 }
 
-// operations returns what the checker has to know of a history.
+// operations converts history to the form that Check takes.
 func (m *Model[S, I, O]) operations(history []Invocation[I, O]) []Operation {
 	all := make([]Operation, len(history))
 	unnamed := []string{""}
@@ -72,11 +78,12 @@ func (m *Model[S, I, O]) operations(history []Invocation[I, O]) []Operation {
 	return all
 }
 
-// modelled is the object that a model describes.
+// modelled adapts a Model to the Object interface.
 type modelled[S, I, O any] struct {
 	Model[S, I, O]
 	history []Invocation[I, O]
-	// numbers stand for the states that were asked for their hash and are compared by ==.
+	// numbers gives each distinct state a number to use as its hash, if states are compared with
+	// ==.
 	numbers map[any]uint64
 }
 
@@ -126,19 +133,19 @@ func (m *modelled[S, I, O]) Hash(state S) uint64 {
 }
 
 func (m *modelled[S, I, O]) DescribeValue(key string, state S) string {
-	return strings.TrimPrefix(key+"="+inWords(state), "=")
+	return strings.TrimPrefix(key+"="+format(state), "=")
 }
 
 func (m *modelled[S, I, O]) DescribeOperation(number int) (input, output string) {
 	o := &m.history[number]
 	if o.Outcome == OK {
-		output = inWords(o.Output)
+		output = format(o.Output)
 	}
 	return fmt.Sprint(o.Input), output
 }
 
-// inWords names a state or an output.
-func inWords(value any) string {
+// format formats a state or an output for a report.
+func format(value any) string {
 	if text, ok := value.(string); ok {
 		return Word(text)
 	}

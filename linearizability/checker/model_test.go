@@ -7,7 +7,7 @@ import (
 	"time"
 )
 
-// request is one to a register: to read it, or to write a value.
+// request writes value to a register, or reads the register if value is empty.
 type request struct{ key, value string }
 
 func (r request) String() string {
@@ -32,12 +32,12 @@ func (m Model[S, I, O]) withKeys(key func(I) string) Model[S, I, O] {
 	return m
 }
 
-// invocation returns one that takes a second from its call on.
+// invocation returns an operation that starts at call seconds and takes one second.
 func invocation[I, O any](client, call int, input I, output O) Invocation[I, O] {
 	return Invocation[I, O]{Client: client, Call: time.Duration(call) * time.Second, Return: time.Duration(call+1) * time.Second, Input: input, Output: output}
 }
 
-func TestAModelOfOnesOwnIsJudged(t *testing.T) {
+func TestModelCheck(t *testing.T) {
 	lost := invocation(1, 1, request{value: "b"}, "")
 	lost.Outcome = Unknown
 	history := []Invocation[request, string]{
@@ -51,7 +51,7 @@ func TestAModelOfOnesOwnIsJudged(t *testing.T) {
   client 0   #0               0s – 1s           write a → done
   client 0   #2               3s – 4s           read → a
   client 0   #3               5s – 6s           read → b
-then b after #1, and of 5 operations these have no explanation:
+then the state is b after #1, and these of the 5 operations cannot be linearized:
   client 1   #1               1s – …            write b → unknown
   client 2   #4               7s – 8s           read → a
 `
@@ -69,8 +69,8 @@ then b after #1, and of 5 operations these have no explanation:
 	}
 }
 
-// A queue gives out what came first; its state is a slice, and a worker may be refused whenever it likes.
-func TestAModelMayBranchAndCompareByItself(t *testing.T) {
+// The model is a FIFO queue whose state is a slice and whose dequeue may fail at any time.
+func TestModelWithBranchAndEqual(t *testing.T) {
 	queue := Model[[]int, int, int]{
 		Start: []int{},
 		Branch: func(waiting []int, add int, can func([]int, int)) {
@@ -94,14 +94,14 @@ func TestAModelMayBranchAndCompareByItself(t *testing.T) {
 			t.Error(r.String())
 		}
 		history[4].Output = 8
-		if r := queue.Check(history, Options{}); r.Verdict != Illegal || !strings.Contains(r.String(), "then [7], and of 6 operations") {
+		if r := queue.Check(history, Options{}); r.Verdict != Illegal || !strings.Contains(r.String(), "the state is [7], and these of the 6 operations") {
 			t.Error(r.String())
 		}
 	}
 }
 
-// States that only Equal can tell apart are compared with one another, and that takes steps too.
-func TestComparingStatesWithoutAHashHasItsPrice(t *testing.T) {
+// Without Hash, states are compared pairwise with Equal, and that is charged to the budget.
+func TestComparisonsWithoutHashUseBudget(t *testing.T) {
 	compared := 0
 	list := Model[[]int, int, int]{
 		Step:  func(list []int, add int) ([]int, int) { return append(slices.Clone(list), add), 0 },
@@ -113,7 +113,7 @@ func TestComparingStatesWithoutAHashHasItsPrice(t *testing.T) {
 	}
 	history = append(history, invocation(0, 2, 9, 1))
 	const steps = 10_000
-	if r := list.Check(history, Options{StepBudget: steps}); r.Verdict != Undecided || compared > 4*comparisonsAStep*steps {
+	if r := list.Check(history, Options{StepBudget: steps}); r.Verdict != Undecided || compared > 4*comparisonsPerStep*steps {
 		t.Errorf("%v after %d comparisons", r.String(), compared)
 	}
 }

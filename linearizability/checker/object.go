@@ -6,65 +6,73 @@ import (
 	"time"
 )
 
-// An Object is what the operations of a history were done to. It says what each of them can do, and Check finds out whether they can all have done it, one
-// after another, with the answers that they had. Most objects are a Model and need none of this. It is for those of which an operation has several keys at
-// once, or depends on the time.
+// An Object is the specification against which [Check] checks a history. It defines the possible
+// results of each operation. Most objects are easier to describe with a [Model]. Implement Object
+// if an operation can involve several keys or depends on time.
 //
-// An object knows the operations by their place in the history. V is what a key holds; nobody changes such a value once it is made. A world is what all
-// keys of a partition hold, by their place in it. Check asks one thing at a time.
+// An Object identifies operations by their index in the history. V is the value of one key, and
+// values must be immutable. A world is a slice that holds the value of each key in a partition.
+// Check never calls the methods concurrently.
 type Object[V any] interface {
-	// Start returns what a key holds before the first operation.
+	// Start returns the value of a key before the first operation.
 	Start() V
-	// Do adds to after every world that an attempt can leave behind if it begins in this one, which stays as it is. If the operation was answered, they are those
-	// in which it is answered so; if there is none, it did not happen here.
+	// Do adds to after every world that can result from applying the attempt to world, which it
+	// must not modify. If a.Answered is set, it adds only the worlds in which the operation gives
+	// its recorded reply. Adding none means that the operation cannot have happened here.
 	Do(a *Attempt, world []V, after *Worlds[V])
-	// Equal reports whether two values are the same, and Hash returns a number that those have in common. The search is slow if others have it too.
+	// Equal reports whether two values are equal.
 	Equal(a, b V) bool
+	// Hash returns a hash that is the same for equal values. Collisions slow the search down.
 	Hash(value V) uint64
-	// DescribeValue says what a key holds, and DescribeOperation what an operation asked for and what the answer was, to readers of a report.
+	// DescribeValue formats a key and its value for a report.
 	DescribeValue(key string, value V) string
+	// DescribeOperation formats an operation's request and reply for a report.
 	DescribeOperation(number int) (input, output string)
 }
 
-// An Attempt is an operation that is tried out in a world.
+// An Attempt is an operation that the search is trying to apply to a world.
 type Attempt struct {
-	// Number is the operation's place in the history.
+	// Number is the operation's index in the history.
 	Number int
-	// Places are where its keys are in the world, in the order of Operation.Keys. Distinct are the same in ascending order, each once.
+	// Places holds the positions of the operation's keys in the world, in the order of
+	// Operation.Keys. Distinct holds the same positions, sorted and without duplicates.
 	Places, Distinct []int
-	// Answered says that the operation's answer counts. Else any is possible.
+	// Answered is set if the operation's reply must match. Otherwise any reply is acceptable.
 	Answered bool
-	// Clock is what clocks can show at that moment, if they err by no more than Options.MaxClockError.
+	// Clock is the range of times that a server's clock can show when the operation takes effect,
+	// given Options.MaxClockError.
 	Clock Interval
 }
 
-// Worlds is a set of them.
+// Worlds is a set of worlds, in which [Object.Do] collects its results.
 type Worlds[V any] struct {
-	search *search[V] // pays for comparisons
+	search *search[V] // its budget is charged for comparisons
 	all    [][]V
 }
 
-// Add adds a world, which nobody changes from then on; it may be the one before. Once the budget of steps is spent it may be left out.
+// Add adds world to the set. The caller must not modify world afterwards, and may pass the world
+// that it received in Do. Once the step budget is spent, Add may drop the world.
 func (s *Worlds[V]) Add(world []V) {
 	if len(s.all) == 0 || s.search.budget.compare(len(s.all)) && !s.contains(world) {
 		s.all = append(s.all, world)
 	}
 }
 
-// All returns the worlds in the order in which they came.
+// All returns the worlds in the order in which they were added.
 func (s *Worlds[V]) All() [][]V { return s.all }
 
-// Empty returns another set, without worlds: for what is between the steps of an operation that has several.
+// Empty returns a new, empty set, for the intermediate results of an operation with several steps.
 func (s *Worlds[V]) Empty() *Worlds[V] { return &Worlds[V]{search: s.search} }
 
 func (s *Worlds[V]) contains(world []V) bool {
 	return slices.ContainsFunc(s.all, func(other []V) bool { return slices.EqualFunc(world, other, s.search.object.Equal) })
 }
 
-// Interval is the instants from Low to High, both included.
+// Interval is the closed time interval from Low to High.
 type Interval struct{ Low, High time.Duration }
 
-// Plus returns when something is that comes so much after an instant of the interval. Both ends stay within what a duration can hold.
+// Plus returns the interval of all sums of a time in i and a time in later. The bounds saturate
+// instead of overflowing.
 func (i Interval) Plus(later Interval) Interval {
 	return Interval{saturatingAdd(i.Low, later.Low), saturatingAdd(i.High, later.High)}
 }
@@ -76,7 +84,7 @@ func saturatingAdd(a, b time.Duration) time.Duration {
 		return Never
 	case b < 0 && sum > a:
 		return math.MinInt64
-	case a == Never: // what never happens does not happen a little earlier
+	case a == Never: // Never minus any duration is still Never.
 		return Never
 	}
 	return sum

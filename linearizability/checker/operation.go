@@ -7,52 +7,58 @@ import (
 	"time"
 )
 
-// Never is an instant after all others: the return of an operation that may still take effect.
+// Never is later than every other instant. It is the return time of an operation that may still
+// take effect.
 const Never = time.Duration(math.MaxInt64)
 
-// Outcome is what a client knows of its operation.
+// Outcome is what a client knows about the fate of its operation.
 type Outcome uint8
 
 const (
-	// OK: the client has an answer.
+	// OK means that the client received a reply.
 	OK Outcome = iota
-	// Failed: the operation surely had no effect, for it was refused before it was executed.
+	// Failed means that the operation was rejected before execution and had no effect.
 	Failed
-	// Unknown: there is no answer, and the operation may have taken effect, or may do so later.
+	// Unknown means that there was no reply. The operation may have taken effect, may do so later,
+	// or may never do so.
 	Unknown
-	// Applied: there is no answer, and yet the operation took effect, not after Return.
+	// Applied means that there was no reply, but the operation took effect no later than Return.
 	Applied
 )
 
 var outcomeNames = [...]string{OK: "ok", Failed: "failed", Unknown: "unknown", Applied: "applied"}
 
-// String returns the outcome in one word.
+// String returns the outcome as one word.
 func (o Outcome) String() string { return outcomeNames[o] }
 
-// Log says of an operation, by its ID, when it took effect first on the way that led to the present data; false if it did
-// not: a write that a failover took back never did.
+// Log reports when the operation with the given ID first took effect, in the lineage of the current
+// data. It returns false if the operation never did, which includes a write that a failover rolled
+// back.
 type Log func(id uint64) (at time.Duration, ok bool)
 
-// Operation is what Check has to know of an operation, whatever it does.
+// Operation describes an operation to [Check], independently of what the operation does.
 type Operation struct {
-	// ID tells operations apart. Invariant: unique in a history.
+	// ID identifies the operation. It must be unique within a history.
 	ID uint64
-	// Client is the connection or process that asked for it, from 0.
+	// Client is the connection or process that issued the operation, numbered from 0.
 	Client int
-	// Call and Return are the instants between which it took effect, if it did, on the clock of the whole history.
-	// The Return of an Unknown operation does not count.
-	// Invariant: Call <= Return.
+	// Call and Return bound the instant at which the operation took effect, if it did. All
+	// operations of a history use the same clock. Call must not be negative or later than Return.
+	// Return is ignored if the outcome is Unknown.
 	Call, Return time.Duration
 	Outcome      Outcome
-	// Reads says that the operation leaves its keys as they are, whatever they hold. So one without an answer tells nothing.
+	// Reads is set if the operation never modifies its keys. Check ignores such an operation if it
+	// has no reply.
 	Reads bool
-	// Keys are what it reads and writes, at least one. Operations that have none in common, not even by way of others, are judged apart.
+	// Keys are the keys that the operation reads or writes. There must be at least one. Operations
+	// that share no key, directly or through other operations, are checked separately.
 	Keys []string
-	// Input and Output say what was asked for and what the answer was. They are there in reports, and Check reads neither.
+	// Input and Output are the formatted request and reply. Check ignores them in the history and
+	// fills them in in reports.
 	Input, Output string
 }
 
-// validate finds a caller's mistake.
+// validate checks the invariants of Operation.
 func validate(history []Operation) error {
 	ascending := true
 	for i := range history {
@@ -60,9 +66,9 @@ func validate(history []Operation) error {
 		ascending = ascending && (i == 0 || history[i-1].ID < o.ID)
 		switch {
 		case o.Call < 0 || o.Outcome != Unknown && o.Return < o.Call:
-			return fmt.Errorf("linearizability: operation %d has the call %v and the return %v", o.ID, o.Call, o.Return)
+			return fmt.Errorf("linearizability: operation %d has invalid times: call %v, return %v", o.ID, o.Call, o.Return)
 		case o.Client < 0 || int(o.Outcome) >= len(outcomeNames):
-			return fmt.Errorf("linearizability: operation %d has the client %d and the outcome %d", o.ID, o.Client, o.Outcome)
+			return fmt.Errorf("linearizability: operation %d has an invalid client or outcome: client %d, outcome %d", o.ID, o.Client, o.Outcome)
 		case len(o.Keys) == 0:
 			return fmt.Errorf("linearizability: operation %d has no key", o.ID)
 		}
@@ -81,7 +87,7 @@ func validateIDs(history []Operation) error {
 	slices.Sort(ids)
 	for i := 1; i < len(ids); i++ {
 		if ids[i-1] == ids[i] {
-			return fmt.Errorf("linearizability: two operations have the id %d", ids[i])
+			return fmt.Errorf("linearizability: duplicate operation ID %d", ids[i])
 		}
 	}
 	return nil

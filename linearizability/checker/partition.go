@@ -6,25 +6,26 @@ import (
 	"time"
 )
 
-// call is an operation that is ready to be tried out.
+// call is an operation prepared for the search.
 type call struct {
 	Attempt
 	operation *Operation
-	// begins and returns are the instants between which it took effect: the operation's Call, and its Return or Never, or
-	// twice the instant that a witness names.
+	// begins and returns bound the instant at which the call takes effect. They are the operation's
+	// Call and its Return (or Never), unless narrow has set both to the witness's instant.
 	begins, returns time.Duration
 }
 
-// partition is a part of a history that can be judged by itself, since no operation has keys both in it and outside.
+// partition is a part of a history that can be checked by itself, because no operation uses keys
+// both inside and outside it.
 type partition struct {
 	// keys are sorted. A world holds their values in this order.
 	keys []string
-	// calls are in the order of their beginning, then of their operations' ID.
+	// calls are sorted by begins, then by operation ID.
 	calls []*call
 }
 
-// split returns the partitions of a history, ordered by their first key. Operations that failed are left out, and those
-// that changed nothing and of which nobody has the answer. Calls take effect when the witness says, if there is one.
+// split returns the partitions of a history, ordered by their first key. It omits failed operations
+// and reads without a reply. If witness is not nil, it pins the calls to the witness's instants.
 func split(history []Operation, witness Log) []*partition {
 	calls := make([]*call, 0, len(history))
 	memory := make([]call, len(history))
@@ -44,7 +45,7 @@ func split(history []Operation, witness Log) []*partition {
 	return keys.assemble(calls)
 }
 
-// widen lets a call take effect at any time at which it can have.
+// widen restores the call's full interval.
 func (c *call) widen() {
 	c.begins, c.returns = c.operation.Call, c.operation.Return
 	if c.operation.Outcome == Unknown {
@@ -52,24 +53,25 @@ func (c *call) widen() {
 	}
 }
 
-// narrow lets a call take effect when a witness says that it did, if it can have.
+// narrow pins the call to the witness's instant, if that lies within its interval.
 func (c *call) narrow(witness Log) {
 	if at, ok := witness(c.operation.ID); ok && c.begins <= at && at <= c.returns {
 		c.begins, c.returns = at, at
 	}
 }
 
-// keyNumbers are the keys of a history, numbered in the order in which they appear, and which of them operations have joined.
+// keyNumbers numbers the keys of a history in order of appearance, and groups those that occur in
+// the same operation.
 type keyNumbers struct {
 	names   []string
 	numbers map[string]int
 	groups  groups
-	memory  []int // of the lists that join returns
+	memory  []int // backing array of the slices that join returns
 }
 
 func newKeyNumbers() *keyNumbers { return &keyNumbers{numbers: map[string]int{}} }
 
-// join notes that the keys of an operation belong together, and returns their numbers.
+// join puts the keys of one operation in the same group and returns their numbers.
 func (k *keyNumbers) join(names []string) []int {
 	from := len(k.memory)
 	for _, name := range names {
@@ -80,7 +82,7 @@ func (k *keyNumbers) join(names []string) []int {
 	return k.memory[from:len(k.memory):len(k.memory)]
 }
 
-// number returns the number of a key, which may be new.
+// number returns the number of a key, assigning one if necessary.
 func (k *keyNumbers) number(name string) int {
 	number, ok := k.numbers[name]
 	if !ok {
@@ -92,14 +94,15 @@ func (k *keyNumbers) number(name string) int {
 	return number
 }
 
-// assemble puts calls, whose places are still the numbers of their keys, into the partition of these keys.
+// assemble distributes calls over partitions. It replaces the key numbers in each call's Places
+// with positions in the partition.
 func (k *keyNumbers) assemble(calls []*call) []*partition {
 	sorted := make([]int, len(k.names))
 	for number := range sorted {
 		sorted[number] = number
 	}
 	slices.SortFunc(sorted, func(a, b int) int { return cmp.Compare(k.names[a], k.names[b]) })
-	places := make([]int, len(k.names))
+	positions := make([]int, len(k.names))
 	byRoot := make([]*partition, len(k.names))
 	var all []*partition
 	for _, number := range sorted {
@@ -110,10 +113,10 @@ func (k *keyNumbers) assemble(calls []*call) []*partition {
 			byRoot[root] = p
 			all = append(all, p)
 		}
-		places[number] = len(p.keys)
+		positions[number] = len(p.keys)
 		p.keys = append(p.keys, k.names[number])
 	}
-	counts := make([]int, len(k.names)) // of the calls, by root
+	counts := make([]int, len(k.names)) // calls per group, by root
 	for _, c := range calls {
 		counts[k.groups.find(c.Places[0])]++
 	}
@@ -125,7 +128,7 @@ func (k *keyNumbers) assemble(calls []*call) []*partition {
 	for _, c := range calls {
 		p := byRoot[k.groups.find(c.Places[0])]
 		for i, number := range c.Places {
-			c.Places[i] = places[number]
+			c.Places[i] = positions[number]
 		}
 		c.Distinct = distinct(c.Places)
 		p.calls = append(p.calls, c)
@@ -136,8 +139,8 @@ func (k *keyNumbers) assemble(calls []*call) []*partition {
 	return all
 }
 
-// forced reports whether the times allow only one order of the calls: no two of them overlap.
-func (p *partition) forced() bool {
+// sequential reports whether no two calls overlap, so that only one order is possible.
+func (p *partition) sequential() bool {
 	for i := 1; i < len(p.calls); i++ {
 		if p.calls[i-1].returns >= p.calls[i].begins {
 			return false
@@ -155,7 +158,7 @@ func (p *partition) sort() {
 	})
 }
 
-// widen lets the calls take effect at any time at which they can have.
+// widen restores the full interval of every call.
 func (p *partition) widen() {
 	for _, c := range p.calls {
 		c.widen()
@@ -163,7 +166,8 @@ func (p *partition) widen() {
 	p.sort()
 }
 
-// widenUnknown does so for the calls that may never have taken effect, and reports whether the witness had said anything of one.
+// widenUnknown restores the full interval of the calls with unknown outcomes, and reports whether
+// the witness had pinned any of them.
 func (p *partition) widenUnknown() (widened bool) {
 	for _, c := range p.calls {
 		if c.operation.Outcome == Unknown && c.returns != Never {
@@ -175,30 +179,31 @@ func (p *partition) widenUnknown() (widened bool) {
 	return widened
 }
 
-// distinct returns places in order, without repetitions.
-func distinct(places []int) []int {
-	if ascending(places) {
-		return places
+// distinct returns positions sorted and without duplicates.
+func distinct(positions []int) []int {
+	if ascending(positions) {
+		return positions
 	}
-	sorted := slices.Clone(places)
+	sorted := slices.Clone(positions)
 	slices.Sort(sorted)
 	return slices.Compact(sorted)
 }
 
-// ascending reports whether each place comes after the one before it.
-func ascending(places []int) bool {
-	for i := 1; i < len(places); i++ {
-		if places[i-1] >= places[i] {
+// ascending reports whether positions is strictly increasing.
+func ascending(positions []int) bool {
+	for i := 1; i < len(positions); i++ {
+		if positions[i-1] >= positions[i] {
 			return false
 		}
 	}
 	return true
 }
 
-// groups are disjoint sets of numbers (union-find with path halving). It holds for each number another one of its set, or itself.
+// groups is a union-find structure with path halving. Each element holds its parent, and a root is
+// its own parent.
 type groups []int
 
-// newGroups returns the sets in which each of so many numbers is alone.
+// newGroups returns count sets of one element each.
 func newGroups(count int) groups {
 	g := make(groups, count)
 	for number := range g {
@@ -207,7 +212,7 @@ func newGroups(count int) groups {
 	return g
 }
 
-// find returns the number that stands for a number's set.
+// find returns the root of the set that contains number.
 func (g groups) find(number int) int {
 	for g[number] != number {
 		g[number] = g[g[number]]

@@ -9,27 +9,29 @@ import (
 	"github.com/anishathalye/porcupine"
 )
 
-// Note is a remark at an instant or over a span of the history, such as a fault, to be shown beside the operations.
+// Note annotates an instant or a span of the history, such as a fault, in the page that
+// [Report.WriteHTML] writes.
 type Note struct {
-	Tag       string // notes of one tag share a line
+	Tag       string // notes with the same tag share a row
 	At, Until time.Duration
 	Text      string
 }
 
-// picturedSteps is how many steps the search for a picture may take.
-const picturedSteps = 100_000
+// pictureBudget is the step budget for drawing a picture.
+const pictureBudget = 100_000
 
-// errNoWindow is what WriteHTML returns if there is nothing to show.
+// errNoWindow is returned by WriteHTML if there is nothing to show.
 var errNoWindow = errors.New("linearizability: there is no illegal window to show")
 
-// picture is what porcupine draws.
+// picture is the input to porcupine's visualizer.
 type picture struct {
 	model   porcupine.Model
 	history []porcupine.Operation
 }
 
-// WriteHTML writes porcupine's interactive view of the illegal window as one self-contained page. The order in which it
-// lists partial explanations is not the same each time.
+// WriteHTML writes porcupine's interactive view of the illegal window as one self-contained page.
+// It returns an error if the report has no window. The order of the partial linearizations on the
+// page is not deterministic.
 func (r *Report) WriteHTML(out io.Writer, notes ...Note) error {
 	if r.window == nil {
 		return errNoWindow
@@ -44,21 +46,22 @@ func (r *Report) WriteHTML(out io.Writer, notes ...Note) error {
 	return porcupine.Visualize(p.model, info, out)
 }
 
-// picture returns the window in porcupine's terms. A state is a frontier; a call that is done in one of its configs from the
-// start has no further effect there. Once the budget is spent no new step is possible: the orders found so far are worth seeing. Steps that were made
-// are remembered, since the picture makes them again.
+// picture returns the window in porcupine's terms. A porcupine state is a frontier, and a call has
+// no further effect in a configuration in which it is already done. Once the budget is spent, new
+// steps fail and the page shows the orders found so far. Steps are cached because the visualizer
+// repeats them.
 func (w *window[V]) picture() picture {
-	type made struct {
+	type transition struct {
 		before *frontier[V]
 		call   *call
 	}
-	steps := map[made]*frontier[V]{}
+	steps := map[transition]*frontier[V]{}
 	x := *w.free
-	x.budget = &budget{left: picturedSteps}
+	x.budget = &budget{left: pictureBudget}
 	return picture{history: porcupineHistory(w.calls), model: porcupine.Model{
 		Init: func() any { return w.before },
 		Step: func(s, input, _ any) (bool, any) {
-			m := made{s.(*frontier[V]), input.(*call)}
+			m := transition{s.(*frontier[V]), input.(*call)}
 			next, ok := steps[m]
 			if !ok {
 				next = w.after(m.before, m.call, &x)
@@ -69,20 +72,21 @@ func (w *window[V]) picture() picture {
 		Equal: func(a, b any) bool { return a.(*frontier[V]).equal(b.(*frontier[V])) },
 		Hash:  func(s any) uint64 { return s.(*frontier[V]).hash() },
 		DescribeOperation: func(input, _ any) string {
-			return describe(x.object, []*call{input.(*call)})[0].inWords()
+			return describe(x.object, []*call{input.(*call)})[0].format()
 		},
-		DescribeState: func(s any) string { return s.(*frontier[V]).describe(w.keys, w.places, w.calls) },
+		DescribeState: func(s any) string { return s.(*frontier[V]).describe(w.keys, w.positions, w.calls) },
 	}}
 }
 
-// after returns how things can stand after one of the window's calls; nil if its answer has no explanation, or the budget is spent.
+// after returns the frontier after one of the window's calls. It returns nil if the reply is
+// impossible or the budget is spent.
 func (w *window[V]) after(before *frontier[V], c *call, x *search[V]) *frontier[V] {
 	next, number := newFrontier(x), slices.Index(w.calls, c)
-	for _, way := range before.configs {
-		if slices.Contains(way.done, number) {
-			next.add(way.done, way.state)
-		} else if after := x.after(way.state, c); after != nil {
-			next.add(way.done, after)
+	for _, cfg := range before.configs {
+		if slices.Contains(cfg.done, number) {
+			next.add(cfg.done, cfg.state)
+		} else if after := x.after(cfg.state, c); after != nil {
+			next.add(cfg.done, after)
 		}
 	}
 	if x.budget.spent || len(next.configs) == 0 {

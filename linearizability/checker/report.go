@@ -6,33 +6,38 @@ import (
 	"strings"
 )
 
-// Report is the outcome of a check.
+// Report is the result of a check.
 type Report struct {
 	Verdict Verdict
-	// Err says why a history could not be judged: it breaks a rule of Operation.
+	// Err is set if the history could not be checked, because it violates an invariant of
+	// Operation.
 	Err error
-	// Partitions is how many there are, Steps how many steps they took.
+	// Partitions is the number of partitions, and Steps the number of search steps spent on them.
 	Partitions, Steps int
-	// Keys and Operations are of a partition that is illegal, or else of the first that is undecided, in the order of the
-	// calls.
-	Keys       []string
+	// Keys are the keys of the illegal partition or, if there is none, of the first undecided one.
+	Keys []string
+	// Operations are the operations of that partition, ordered by call time.
 	Operations []Operation
-	// window is where an illegal partition goes wrong, nil if that took too many steps to find.
-	window finding
-	// suspicion is where an undecided one would, if its operations had taken effect when the witness says.
-	suspicion finding
+	// window locates the violation in an illegal partition. It is nil if finding it exceeded the
+	// budget.
+	window anyWindow
+	// hint locates where the witness's order fails in an undecided partition.
+	hint anyWindow
 }
 
-// finding is a window, whatever the keys hold.
-type finding interface {
+// anyWindow is a window without its type parameter.
+type anyWindow interface {
 	describe() (before string, earlier, smallest []Operation)
 	picture() picture
 }
 
-// Window returns the smallest part of an illegal partition that was found to have no explanation, in the order of the
-// calls, and how things could stand before it: what the keys held, and which of the operations that were under way had taken
-// effect. Without one, ok is false. The window ends with the first answer that has no explanation; of operations that were
-// still under way then, the answers do not count.
+// Window returns the smallest part of an illegal partition that was found to be illegal by itself,
+// ordered by call time. The window ends with the first reply that no order explains. Replies to
+// operations that were still in flight at that point are ignored.
+//
+// The result before describes the states possible at the start of the window: the values of the
+// keys, and which operations in flight had already taken effect. If the report has no window, ok is
+// false.
 func (r *Report) Window() (before string, smallest []Operation, ok bool) {
 	if r.window == nil {
 		return "", nil, false
@@ -41,7 +46,7 @@ func (r *Report) Window() (before string, smallest []Operation, ok bool) {
 	return before, smallest, true
 }
 
-// String returns the verdict and, if it is not that the history is legal, the operations that it is about.
+// String returns the verdict and, unless the history is legal, the operations involved.
 func (r *Report) String() string {
 	switch {
 	case r.Err != nil:
@@ -50,25 +55,25 @@ func (r *Report) String() string {
 		return fmt.Sprintf("legal: %d partitions, %d steps\n", r.Partitions, r.Steps)
 	case r.Verdict == Undecided:
 		text := fmt.Sprintf("undecided: the step budget was spent on the %d operations%s\n", len(r.Operations), r.ofKeys())
-		if r.suspicion == nil {
+		if r.hint == nil {
 			return text
 		}
-		return text + "if they took effect when the witness says, which proves nothing:\n" + r.tell(r.suspicion)
+		return text + "hint, not proof: the order that the witness suggests fails here:\n" + r.formatWindow(r.hint)
 	}
 	text := fmt.Sprintf("illegal: no order of the operations explains the replies%s\n", r.ofKeys())
 	if r.window == nil {
 		return text + List(r.Operations)
 	}
-	return text + r.tell(r.window)
+	return text + r.formatWindow(r.window)
 }
 
-// tell writes a window for a reader.
-func (r *Report) tell(window finding) string {
+// formatWindow formats a window with the operations that precede it.
+func (r *Report) formatWindow(window anyWindow) string {
 	before, earlier, smallest := window.describe()
-	return List(earlier) + fmt.Sprintf("then %s, and of %d operations these have no explanation:\n", before, len(r.Operations)) + List(smallest)
+	return List(earlier) + fmt.Sprintf("then the state is %s, and these of the %d operations cannot be linearized:\n", before, len(r.Operations)) + List(smallest)
 }
 
-// ofKeys names the keys, unless there is but one that has no name.
+// ofKeys formats the report's keys, unless there is only the unnamed key.
 func (r *Report) ofKeys() string {
 	if len(r.Keys) == 1 && r.Keys[0] == "" {
 		return ""
@@ -76,7 +81,7 @@ func (r *Report) ofKeys() string {
 	return fmt.Sprintf(" of keys %q", r.Keys)
 }
 
-// List writes operations for a reader, a line for each.
+// List formats operations, one per line.
 func List(operations []Operation) string {
 	var b strings.Builder
 	for i := range operations {
@@ -85,20 +90,20 @@ func List(operations []Operation) string {
 		if o.Outcome != Unknown {
 			end = o.Return.String()
 		}
-		fmt.Fprintf(&b, "  client %-3d #%-5d %12v – %-12s %s\n", o.Client, o.ID, o.Call, end, o.inWords())
+		fmt.Fprintf(&b, "  client %-3d #%-5d %12v – %-12s %s\n", o.Client, o.ID, o.Call, end, o.format())
 	}
 	return b.String()
 }
 
-// inWords writes "SET k v → OK".
-func (o *Operation) inWords() string {
+// format returns text such as "SET k v → OK".
+func (o *Operation) format() string {
 	if o.Outcome == OK {
 		return o.Input + " → " + o.Output
 	}
 	return o.Input + " → " + o.Outcome.String()
 }
 
-// describe returns the operations of calls, in the same order, with what they are in words.
+// describe returns the operations of calls, in the same order, with Input and Output filled in.
 func describe[V any](object Object[V], calls []*call) []Operation {
 	all := make([]Operation, len(calls))
 	for i, c := range calls {
@@ -110,10 +115,11 @@ func describe[V any](object Object[V], calls []*call) []Operation {
 
 func (w *window[V]) describe() (before string, earlier, smallest []Operation) {
 	object := w.free.object
-	return w.before.describe(w.keys, w.places, w.calls), describe(object, w.earlier), describe(object, w.calls)
+	return w.before.describe(w.keys, w.positions, w.calls), describe(object, w.earlier), describe(object, w.calls)
 }
 
-// Word writes a text as reports do: in quotes if it could be misread, and only the ends of a long one.
+// Word formats text for a report. It quotes text that is empty or contains a space, a quote or
+// anything but printable ASCII, and it abbreviates long text with [Shorten].
 func Word(text string) string {
 	for i := 0; i < len(text); i++ {
 		if c := text[i]; c <= ' ' || c > '~' || c == '"' {
@@ -126,7 +132,7 @@ func Word(text string) string {
 	return Shorten(text)
 }
 
-// Shorten returns a text, or the ends of a long one and how much is between them.
+// Shorten replaces the middle of a long text with the number of bytes omitted.
 func Shorten(text string) string {
 	const shown = 24
 	if len(text) <= 2*shown {

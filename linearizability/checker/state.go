@@ -5,54 +5,57 @@ import (
 	"time"
 )
 
-// search is what tries operations out: the object, and who pays.
+// search applies operations to states and charges the work to a budget.
 type search[V any] struct {
 	object        Object[V]
 	maxClockError time.Duration
-	// budget pays for all that is tried and compared. Nil: states may be compared for nothing, and no operation is tried.
+	// budget is charged for attempts and comparisons. If it is nil, comparisons are free and no
+	// operation may be attempted.
 	budget *budget
-	// found is memory for the worlds after the present attempt.
+	// found is scratch space for the results of the current attempt.
 	found Worlds[V]
 }
 
-// state is what is known after some operations. It is immutable once it is known to more than who makes it.
+// state is what is known after a sequence of operations. It is immutable once shared.
 type state[V any] struct {
-	// worlds are all that are possible, none twice. Invariant: at least one.
+	// worlds are the possible worlds, without duplicates. There is at least one.
 	worlds [][]V
-	// now holds for each key the latest call of the operations on it so far: what follows on that key in the order happens
-	// no earlier. It depends on which operations there were, not on their order.
+	// now holds, for each key, the latest call time of the operations applied to it. The next
+	// operation on that key cannot take effect earlier. It depends on the set of operations, not on
+	// their order.
 	now []time.Duration
-	// sum is the hash of the worlds, in any order, once somebody has asked for it: where there is only one order of the
-	// operations, nobody does.
+	// sum is an order-independent hash of worlds, valid if hashed is set. It is computed lazily,
+	// because a sequential partition never needs it.
 	sum    uint64
 	hashed bool
 }
 
-// start makes a state, whose memory may be used again, that of a partition of so many keys before the first operation.
+// start resets s to the initial state of a partition with the given number of keys, and returns s.
 func (x *search[V]) start(s *state[V], keys int) *state[V] {
 	s.worlds, s.hashed = append(s.worlds[:0], slices.Repeat([]V{x.object.Start()}, keys)), false
 	s.now = append(s.now[:0], make([]time.Duration, keys)...)
 	return s
 }
 
-// after returns the state after a call; nil if its answer has no explanation, or none was found before the budget was spent.
+// after returns the state after a call. It returns nil if the reply is impossible or the budget ran
+// out before a matching world was found.
 func (x *search[V]) after(before *state[V], c *call) *state[V] {
 	next := &state[V]{}
-	if !x.follow(before, c, next) {
+	if !x.apply(before, c, next) {
 		return nil
 	}
 	return next
 }
 
-// follow makes a state, whose memory may be used again, the one after another and a call, and reports whether the call's answer has an explanation and
-// the budget sufficed for finding it.
-func (x *search[V]) follow(before *state[V], c *call, next *state[V]) bool {
+// apply overwrites next with the state that results from applying c to before. It reports whether
+// it found, within the budget, a world that explains c's reply.
+func (x *search[V]) apply(before *state[V], c *call, next *state[V]) bool {
 	if !x.budget.take(len(before.worlds)) {
 		return false
 	}
 	earliest := c.begins
-	for _, place := range c.Distinct {
-		earliest = max(earliest, before.now[place])
+	for _, pos := range c.Distinct {
+		earliest = max(earliest, before.now[pos])
 	}
 	c.Clock = Interval{earliest, c.returns}.Plus(Interval{-x.maxClockError, x.maxClockError})
 	x.found.search, x.found.all = x, next.worlds[:0]
@@ -61,8 +64,8 @@ func (x *search[V]) follow(before *state[V], c *call, next *state[V]) bool {
 	}
 	next.worlds, next.hashed = x.found.all, false
 	next.now = append(next.now[:0], before.now...)
-	for _, place := range c.Distinct {
-		next.now[place] = max(next.now[place], c.begins)
+	for _, pos := range c.Distinct {
+		next.now[pos] = max(next.now[pos], c.begins)
 	}
 	return len(next.worlds) > 0
 }
@@ -74,14 +77,14 @@ func mix(z uint64) uint64 {
 	return z ^ (z >> 31)
 }
 
-// hash returns a number that equal states have in common.
+// hash returns a hash that is the same for equal states.
 func (x *search[V]) hash(s *state[V]) uint64 {
 	if !s.hashed {
 		s.sum = 0
 		for _, world := range s.worlds {
 			hash := uint64(0)
-			for place, value := range world {
-				hash ^= mix(x.object.Hash(value) + uint64(place+1)*0x9e3779b97f4a7c15)
+			for pos, value := range world {
+				hash ^= mix(x.object.Hash(value) + uint64(pos+1)*0x9e3779b97f4a7c15)
 			}
 			s.sum ^= mix(hash)
 		}
@@ -90,7 +93,8 @@ func (x *search[V]) hash(s *state[V]) uint64 {
 	return s.sum
 }
 
-// equal reports whether two states are the same; false too if the budget does not last for finding out.
+// equal reports whether two states are equal. It returns false if the budget does not cover the
+// comparison.
 func (x *search[V]) equal(s, other *state[V]) bool {
 	if s == other {
 		return true
@@ -102,14 +106,14 @@ func (x *search[V]) equal(s, other *state[V]) bool {
 	set := Worlds[V]{search: x, all: other.worlds}
 	for _, world := range s.worlds {
 		if !set.contains(world) {
-			x.budget.confuse()
+			x.budget.collide()
 			return false
 		}
 	}
 	return true
 }
 
-// join returns what is known if one of two states is the case, after the same operations.
+// join returns the union of two states that result from the same set of operations.
 func (x *search[V]) join(s, other *state[V]) *state[V] {
 	worlds := Worlds[V]{search: x, all: slices.Clone(s.worlds)}
 	for _, world := range other.worlds {
@@ -118,19 +122,20 @@ func (x *search[V]) join(s, other *state[V]) *state[V] {
 	return &state[V]{worlds: worlds.all, now: other.now}
 }
 
-// project returns what is known of the keys at some places; the other keys are forgotten.
-func (x *search[V]) project(s *state[V], places []int) *state[V] {
+// project returns s restricted to the keys at the given positions. Other keys get their initial
+// values.
+func (x *search[V]) project(s *state[V], positions []int) *state[V] {
 	none := x.start(&state[V]{}, len(s.now))
 	worlds := Worlds[V]{search: x}
 	for _, world := range s.worlds {
 		kept := slices.Clone(none.worlds[0])
-		for _, place := range places {
-			kept[place] = world[place]
+		for _, pos := range positions {
+			kept[pos] = world[pos]
 		}
 		worlds.Add(kept)
 	}
-	for _, place := range places {
-		none.now[place] = s.now[place]
+	for _, pos := range positions {
+		none.now[pos] = s.now[pos]
 	}
 	return &state[V]{worlds: worlds.all, now: none.now}
 }

@@ -6,22 +6,23 @@ import (
 	"time"
 )
 
-// sweep follows a history through time and keeps all ways in which things can stand ("just-in-time linearization": Lowe,
-// "Testing for linearizability", 2017, section 4). Porcupine needs one order; this finds out where there is none any more.
+// sweep walks through a history in time order and tracks every possible configuration
+// ("just-in-time linearization": Lowe, "Testing for linearizability", 2017, section 4). Porcupine
+// looks for one valid order, whereas the sweep finds the point at which none is left.
 type sweep[V any] struct {
 	calls  []*call
 	search *search[V]
 
 	front *frontier[V]
-	// open are the indices of the calls that are under way, in the order of their start.
+	// open holds the indexes of the calls in flight, in order of their start.
 	open []int
-	// returned are the indices of those that have returned, in order.
+	// returned holds the indexes of the calls that have returned, in order.
 	returned []int
-	// starts holds how things stood when each open call began.
+	// starts holds a snapshot for each open call.
 	starts map[int]start[V]
 }
 
-// start is the situation at the beginning of a call. Its slices are not changed later on.
+// start is a snapshot of the sweep at the start of a call. Its slices are immutable.
 type start[V any] struct {
 	front    *frontier[V]
 	open     []int
@@ -32,14 +33,15 @@ func (x *search[V]) sweep(calls []*call, front *frontier[V]) *sweep[V] {
 	return &sweep[V]{calls: calls, search: x, front: front, starts: map[int]start[V]{}}
 }
 
-// event is a call's beginning or its return.
+// event is the start or the return of a call.
 type event struct {
 	at     time.Duration
-	isEnd  bool // of two events at an instant, the beginning comes first: intervals are closed
-	number int  // of the call
+	isEnd  bool // at the same instant starts come first, because intervals are closed
+	number int  // index of the call
 }
 
-// events returns what happens to the calls from a number on, in order. Calls that never return have no end.
+// events returns the starts of calls[from:] and the returns of all calls, in time order. A call
+// that never returns has no return event.
 func events(calls []*call, from int) []event {
 	var all []event
 	for i, c := range calls {
@@ -66,13 +68,13 @@ func compareBool(a, b bool) int {
 	return 1
 }
 
-// run follows the calls until one returns with an answer that has no explanation, and returns its number; false if there is
-// none, or if the budget is spent. The first so many calls are under way when it begins.
-func (s *sweep[V]) run(underWay int) (int, bool) {
-	for i := range underWay {
+// run returns the index of the first call whose reply no configuration explains. It returns false
+// if there is none or the budget is spent. The first inFlight calls have already started.
+func (s *sweep[V]) run(inFlight int) (int, bool) {
+	for i := range inFlight {
 		s.open = append(s.open, i)
 	}
-	for _, e := range events(s.calls, underWay) {
+	for _, e := range events(s.calls, inFlight) {
 		if !e.isEnd {
 			s.starts[e.number] = start[V]{s.front, slices.Clone(s.open), s.returned}
 			s.open = append(s.open, e.number)
@@ -93,8 +95,9 @@ func (s *sweep[V]) run(underWay int) (int, bool) {
 	return 0, false
 }
 
-// finish returns the ways in which a call can have taken effect, and any others before it. It goes through the sets of
-// calls that are done by their size, so that all ways to a set are there before it is taken further.
+// finish returns the configurations in which the given call has taken effect, possibly after other
+// open calls. It visits sets of done calls in order of size, so that every path to a set has been
+// merged before the set is extended.
 func (s *sweep[V]) finish(number int) *frontier[V] {
 	finished := newFrontier(s.search)
 	reached := newFrontier(s.search)
@@ -118,8 +121,8 @@ func (s *sweep[V]) finish(number int) *frontier[V] {
 	return finished
 }
 
-// related returns the open calls that have keys in common with one of them, directly or by way of others. The rest cannot
-// change its answer, nor it theirs, so they may as well take effect later.
+// related returns the open calls that share keys with the given one, directly or transitively. The
+// remaining calls commute with it, so they can take effect later.
 func (s *sweep[V]) related(number int) []int {
 	related := []int{number}
 	for i := 0; i < len(related); i++ {
@@ -133,10 +136,10 @@ func (s *sweep[V]) related(number int) []int {
 }
 
 func shareKey(a, b *call) bool {
-	return slices.ContainsFunc(a.Distinct, func(place int) bool { return slices.Contains(b.Distinct, place) })
+	return slices.ContainsFunc(a.Distinct, func(pos int) bool { return slices.Contains(b.Distinct, pos) })
 }
 
-// extend adds what can follow a config: one more of some calls is done.
+// extend adds to reached each configuration that follows from c by applying one more of calls.
 func (s *sweep[V]) extend(reached *frontier[V], c config[V], calls []int) {
 	for _, next := range calls {
 		if slices.Contains(c.done, next) {

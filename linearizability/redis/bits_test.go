@@ -8,8 +8,9 @@ import (
 	"github.com/ember-cluster/ember/linearizability/checker"
 )
 
-// What Redis 7.0 answers to commands on bits, one after the other, is legal, and anything else is not.
-func TestBitsAsRedisHasThem(t *testing.T) {
+// The replies that Redis 7.0 gives to a sequence of bit commands are legal, and other replies are
+// not.
+func TestBitCommandsMatchRedis(t *testing.T) {
 	steps := []struct {
 		words string
 		reply Reply

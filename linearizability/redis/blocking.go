@@ -5,15 +5,16 @@ import (
 	"strings"
 )
 
-// blockingDefinitions are the commands that wait until one of their keys has something. The store did at one instant what they answer: it had
-// something for them then or, if they have waited in vain, nothing. Who of those who wait is served first is no matter of the data.
-var blockingDefinitions = map[string]definition{
-	"BLPOP": {-3, parseWaitingPop(listKind, func(elements []string) (Reply, []string) { return pop(elements, true) })},
-	"BRPOP": {-3, parseWaitingPop(listKind, func(elements []string) (Reply, []string) { return pop(elements, false) })},
-	"BZPOPMIN": {-3, parseWaitingPop(sortedSetKind, func(elements []string) (Reply, []string) {
+// blockingSpecs holds the commands that block until one of their keys has an element. Each takes
+// effect at one instant, at which there was an element or, if it timed out, there was none. The
+// order in which blocked clients are served is not modelled.
+var blockingSpecs = map[string]spec{
+	"BLPOP": {-3, parseBlockingPop(listKind, func(elements []string) (Reply, []string) { return pop(elements, true) })},
+	"BRPOP": {-3, parseBlockingPop(listKind, func(elements []string) (Reply, []string) { return pop(elements, false) })},
+	"BZPOPMIN": {-3, parseBlockingPop(sortedSetKind, func(elements []string) (Reply, []string) {
 		return arrayReply(elements[:2]), elements[2:]
 	})},
-	"BZPOPMAX": {-3, parseWaitingPop(sortedSetKind, func(elements []string) (Reply, []string) {
+	"BZPOPMAX": {-3, parseBlockingPop(sortedSetKind, func(elements []string) (Reply, []string) {
 		last := len(elements) - 2
 		return arrayReply(elements[last:]), elements[:last]
 	})},
@@ -26,15 +27,15 @@ var blockingDefinitions = map[string]definition{
 	"BZMPOP": {-5, func(args []string) command { return parseMultiPop(sortedSetKind, "MIN", 2)(args[1:]) }},
 }
 
-// parseWaitingPop returns the parser of a command that takes something from the first of its keys that has any, and answers with the key and
-// with that. The last argument is a timeout.
-func parseWaitingPop(kind collectionKind, take func(elements []string) (Reply, []string)) func([]string) command {
+// parseBlockingPop returns the parser of a command that pops from the first non-empty key and
+// replies with that key and the element. The last argument is the timeout.
+func parseBlockingPop(kind collectionKind, take func(elements []string) (Reply, []string)) func([]string) command {
 	return func(args []string) command {
 		keys := args[:len(args)-1]
 		return command{keys: keys, changed: someReply, run: func(x *step, w world) {
 			for i, key := range keys {
-				place := x.places[i]
-				elements, ok := kind.elements(w[place])
+				pos := x.positions[i]
+				elements, ok := kind.elements(w[pos])
 				if !ok {
 					x.emit(errorReply(errWrongType), w)
 					return
@@ -47,7 +48,7 @@ func parseWaitingPop(kind collectionKind, take func(elements []string) (Reply, [
 					taken = Reply{Kind: Array, Items: []Reply{taken}}
 				}
 				taken.Items = append([]Reply{bulkReply(key)}, taken.Items...)
-				x.emit(taken, x.memory.with(w, place, kind.changed(x.memory, w[place], rest)))
+				x.emit(taken, x.arena.with(w, pos, kind.withElements(x.arena, w[pos], rest)))
 				return
 			}
 			x.emit(Reply{Kind: Nil}, w)
@@ -55,13 +56,14 @@ func parseWaitingPop(kind collectionKind, take func(elements []string) (Reply, [
 	}
 }
 
-// parseMultiPop returns the parser of a command that takes some elements from the first of its keys that has any: the number of keys, these, from which
-// end, and perhaps COUNT and how many. An element is so many words wide.
+// parseMultiPop returns the parser of a command that pops several elements from the first non-empty
+// key. Its arguments are numkeys, the keys, the end to pop from, and optionally COUNT n. An element
+// occupies width strings.
 func parseMultiPop(kind collectionKind, front string, width int) func([]string) command {
 	return func(args []string) command {
 		count, ok := parseInteger(args[0])
 		if !ok || count < 1 || count+1 >= int64(len(args)) {
-			return refused(args[1:2], errSyntax)
+			return rejected(args[1:2], errSyntax)
 		}
 		keys, options, most := args[1:count+1], args[count+1:], int64(1)
 		if len(options) == 3 {
@@ -69,8 +71,8 @@ func parseMultiPop(kind collectionKind, front string, width int) func([]string) 
 		}
 		return command{keys: keys, changed: someReply, run: func(x *step, w world) {
 			for i, key := range keys {
-				place := x.places[i]
-				elements, ok := kind.elements(w[place])
+				pos := x.positions[i]
+				elements, ok := kind.elements(w[pos])
 				if !ok {
 					x.emit(errorReply(errWrongType), w)
 					return
@@ -91,7 +93,7 @@ func parseMultiPop(kind collectionKind, front string, width int) func([]string) 
 					taken.Items = append(taken.Items, item)
 					elements = slices.Delete(elements, at, at+width)
 				}
-				x.emit(Reply{Kind: Array, Items: []Reply{bulkReply(key), taken}}, x.memory.with(w, place, kind.changed(x.memory, w[place], elements)))
+				x.emit(Reply{Kind: Array, Items: []Reply{bulkReply(key), taken}}, x.arena.with(w, pos, kind.withElements(x.arena, w[pos], elements)))
 				return
 			}
 			x.emit(Reply{Kind: Nil}, w)

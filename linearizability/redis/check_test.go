@@ -13,7 +13,7 @@ import (
 	"pgregory.net/rapid"
 )
 
-// drawSimulation draws the mix of a history.
+// drawSimulation draws the parameters of a history.
 func drawSimulation(t *rapid.T, operations int) *simulation {
 	return &simulation{
 		clients:    rapid.IntRange(1, 6).Draw(t, "clients"),
@@ -29,7 +29,7 @@ func drawSimulation(t *rapid.T, operations int) *simulation {
 	}
 }
 
-// logged is a log of when operations took effect.
+// logged returns a checker.Log backed by times.
 func logged(times map[uint64]time.Duration) checker.Log {
 	return func(id uint64) (time.Duration, bool) {
 		at, ok := times[id]
@@ -37,13 +37,13 @@ func logged(times map[uint64]time.Duration) checker.Log {
 	}
 }
 
-// resolve is Resolve, but for that the history stays.
+// resolve is like Resolve but does not modify history.
 func resolve(history []Operation, applied map[uint64]time.Duration) []Operation {
 	return Resolve(slices.Clone(history), logged(applied))
 }
 
-// What really happened is never called illegal, and once the unknown outcomes are resolved it is always found legal.
-func TestRightHistoriesAreLegal(t *testing.T) {
+// A correct history is never illegal, and it is always legal once unknown outcomes are resolved.
+func TestCorrectHistoriesAreLegal(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		s := drawSimulation(t, 40)
 		history, applied := s.run()
@@ -52,7 +52,7 @@ func TestRightHistoriesAreLegal(t *testing.T) {
 			t.Fatalf("resolved: %v", &report)
 		}
 		if report := Check(history, options); report.Verdict == checker.Illegal || report.Err != nil {
-			t.Fatalf("as it was: %v", &report)
+			t.Fatalf("unresolved: %v", &report)
 		}
 		if missing := Unlogged(history, logged(applied)); len(missing) > 0 {
 			t.Fatalf("unlogged: %v", List(missing))
@@ -60,7 +60,7 @@ func TestRightHistoriesAreLegal(t *testing.T) {
 	})
 }
 
-// A reply that cannot be right makes a right history illegal, and the window shows it.
+// An impossible reply makes a correct history illegal, and the window contains it.
 func TestWrongReplyIsFound(t *testing.T) {
 	found := 0
 	rapid.Check(t, func(t *rapid.T) {
@@ -75,25 +75,25 @@ func TestWrongReplyIsFound(t *testing.T) {
 		if len(answered) == 0 {
 			return
 		}
-		spoilt := rapid.SampledFrom(answered).Draw(t, "spoilt")
-		history[spoilt].Reply = bulkReply("never written")
+		corrupted := rapid.SampledFrom(answered).Draw(t, "spoilt")
+		history[corrupted].Reply = bulkReply("never written")
 		report := Check(resolve(history, applied), checker.Options{MaxClockError: s.clockError})
 		if report.Verdict != checker.Illegal {
-			t.Fatalf("%v\nwith the reply of #%d spoilt", &report, history[spoilt].ID)
+			t.Fatalf("%v\nwith the reply of #%d corrupted", &report, history[corrupted].ID)
 		}
 		_, window, ok := report.Window()
-		if !ok || !slices.ContainsFunc(window, func(o checker.Operation) bool { return o.ID == history[spoilt].ID }) {
-			t.Fatalf("%v\nlacks the spoilt #%d", &report, history[spoilt].ID)
+		if !ok || !slices.ContainsFunc(window, func(o checker.Operation) bool { return o.ID == history[corrupted].ID }) {
+			t.Fatalf("%v\nlacks the corrupted #%d", &report, history[corrupted].ID)
 		}
 		found++
 	})
 	if found == 0 {
-		t.Error("no history was spoilt")
+		t.Error("no history was corrupted")
 	}
 }
 
-// An acknowledged write that the data lose is found if it is read before it is overwritten, unless another write was under
-// way with it, which may as well have been the later one.
+// A lost acknowledged write is detected if the key is read before it is overwritten, unless a
+// concurrent write could have come later.
 func TestLostWritesAreMostlyFound(t *testing.T) {
 	found, lost := 0, 0
 	for seed := range uint64(200) {
@@ -133,7 +133,7 @@ func bruteForce(rest []Operation, done []Operation) bool {
 	return false
 }
 
-// attempt executes an operation, and lets a transaction of which it is known do nothing.
+// attempt executes an operation. A transaction that is known to have aborted has no effect.
 func (s naiveStore) attempt(o Operation) (Reply, bool) {
 	if o.Args[0] == "WATCH" && o.Outcome == checker.OK && o.Reply.Items[1].Kind == Nil {
 		return s.transaction(o.Args, 0, true)
@@ -153,7 +153,7 @@ func replay(order []Operation) bool {
 	return true
 }
 
-// On small histories with any replies, the verdict is that of trying all orders.
+// On small histories with arbitrary replies, the verdict agrees with trying every order.
 func TestAgreesWithBruteForce(t *testing.T) {
 	verdicts := map[checker.Verdict]int{}
 	rapid.Check(t, func(t *rapid.T) {
@@ -180,7 +180,7 @@ func TestAgreesWithBruteForce(t *testing.T) {
 		}
 		witness := drawWitness(t, history)
 		if report := Check(history, checker.Options{Witness: logged(witness)}); report.Verdict != want {
-			t.Fatalf("%v\nwant %v, whatever a witness says: %v, for\n%s", &report, want, witness, List(history))
+			t.Fatalf("%v\nwant %v, with witness %v for\n%s", &report, want, witness, List(history))
 		}
 		if _, _, ok := report.Window(); ok != (want == checker.Illegal) {
 			t.Fatalf("%v\nhas a window: %t", &report, ok)
@@ -192,15 +192,15 @@ func TestAgreesWithBruteForce(t *testing.T) {
 	}
 }
 
-// drawWitness draws instants at which operations are said to have taken effect, which need not be possible.
+// drawWitness draws witness instants, which may be impossible.
 func drawWitness(t *rapid.T, history []Operation) map[uint64]time.Duration {
-	said := map[uint64]time.Duration{}
+	hints := map[uint64]time.Duration{}
 	for _, o := range history {
 		if rapid.Bool().Draw(t, "said") {
-			said[o.ID] = o.Call + time.Duration(rapid.IntRange(-1, 6).Draw(t, "after"))
+			hints[o.ID] = o.Call + time.Duration(rapid.IntRange(-1, 6).Draw(t, "after"))
 		}
 	}
-	return said
+	return hints
 }
 
 // drawReply draws a reply that the command could have.
@@ -235,7 +235,7 @@ func drawReply(t *rapid.T, args []string) Reply {
 	return integerReply(int64(rapid.IntRange(0, 2).Draw(t, "number")))
 }
 
-// The report does not depend on the order in which the operations are given, nor on the run.
+// The report is the same on every run and for any order of the operations.
 func TestReportIsDeterministic(t *testing.T) {
 	for seed := range uint64(20) {
 		s := &simulation{clients: 5, operations: 120, keys: 3, lost: 20, multi: seed%2 == 0, choose: chooseBySeed(seed)}
@@ -243,8 +243,8 @@ func TestReportIsDeterministic(t *testing.T) {
 		history, applied := s.run()
 		history = resolve(history, applied)
 		if seed%3 > 0 {
-			spoilt := len(history) / 2
-			history[spoilt].Outcome, history[spoilt].Reply = checker.OK, bulkReply("never written")
+			corrupted := len(history) / 2
+			history[corrupted].Outcome, history[corrupted].Reply = checker.OK, bulkReply("never written")
 		}
 		first := Check(history, checker.Options{})
 		shuffled := slices.Clone(history)
@@ -256,8 +256,8 @@ func TestReportIsDeterministic(t *testing.T) {
 	}
 }
 
-// With three replies in ten lost, what the log tells keeps the search near one step for each operation, on right histories
-// and on wrong ones.
+// With 30% of the replies lost, resolving keeps the search near one step per operation, on both
+// legal and illegal histories.
 func TestResolvedHistoriesAreCheap(t *testing.T) {
 	for seed := range uint64(5) {
 		s := &simulation{clients: 8, operations: 1500, keys: 6, lost: 30, choose: chooseBySeed(seed)}
@@ -267,17 +267,17 @@ func TestResolvedHistoriesAreCheap(t *testing.T) {
 		if report.Verdict != checker.Legal || report.Steps > 5*len(resolved) {
 			t.Errorf("seed %d: %d operations, %v", seed, len(resolved), &report)
 		}
-		spoilt := slices.IndexFunc(resolved, func(o Operation) bool {
+		corrupted := slices.IndexFunc(resolved, func(o Operation) bool {
 			return o.Outcome == checker.OK && o.Args[0] == "GET" && o.Reply.Kind == Bulk && o.Call > time.Second
 		})
-		resolved[spoilt].Reply = bulkReply("never written")
+		resolved[corrupted].Reply = bulkReply("never written")
 		if report := Check(resolved, checker.Options{}); report.Verdict != checker.Illegal || report.Steps > 10*len(resolved) {
 			t.Errorf("seed %d, with a wrong read: %v in %d steps", seed, report.Verdict, report.Steps)
 		}
 	}
 }
 
-// Comparing the states that are possible takes steps too: where nobody knows what was popped they are many, though few operations made them.
+// Comparing worlds is charged to the budget: a few SPOPs without replies create very many of them.
 func TestBudgetBoundsTheStates(t *testing.T) {
 	history := []Operation{{ID: 0, Args: strings.Fields("SADD s a b c d e f g h i j k l m n"), Reply: integerReply(14)}}
 	for id := range 4 {
@@ -293,7 +293,7 @@ func TestBudgetBoundsTheStates(t *testing.T) {
 	}
 }
 
-// A search that has no end in sight ends with its budget, and is no proof of anything.
+// An intractable search stops when its budget is spent, with the verdict Undecided.
 func TestBudgetBoundsTheSearch(t *testing.T) {
 	s := &simulation{clients: 8, operations: 400, keys: 1, lost: 60, choose: chooseBySeed(1)}
 	history, _ := s.run()
@@ -307,27 +307,27 @@ func TestBudgetBoundsTheSearch(t *testing.T) {
 	}
 }
 
-// appendsInReverse returns seven APPENDs that overlap, and a witness by which the last one took effect first.
-func appendsInReverse() (lines []string, said map[uint64]time.Duration) {
-	said = map[uint64]time.Duration{}
+// appendsInReverse returns seven overlapping APPENDs, and a witness that orders them in reverse.
+func appendsInReverse() (lines []string, hints map[uint64]time.Duration) {
+	hints = map[uint64]time.Duration{}
 	for client := range 7 {
 		lines = append(lines, fmt.Sprintf("%d 0-90 APPEND a %d → applied", client, client))
-		said[uint64(client+1)] = time.Duration(90-client) * time.Second
+		hints[uint64(client+1)] = time.Duration(90-client) * time.Second
 	}
-	return lines, said
+	return lines, hints
 }
 
-// A partition that a witness can explain needs no search, even if another one is illegal: of that one, the report tells what
-// the history says and not what the witness does.
-func TestAWitnessSparesTheSearch(t *testing.T) {
-	lines, said := appendsInReverse()
+// A partition that the witness explains needs no search, even if another one is illegal. The report
+// on the illegal one shows the history's times, not the witness's.
+func TestWitnessAvoidsSearch(t *testing.T) {
+	lines, hints := appendsInReverse()
 	lines = append(lines, `0 91-92 GET a → "6543210"`, `0 93-95 GET b → "x"`)
-	said[9] = 94 * time.Second
+	hints[9] = 94 * time.Second
 	history := parseHistory(t, strings.Join(lines, "\n"))
 	if report := Check(history, checker.Options{}); report.Verdict != checker.Illegal || report.Steps < 1000 {
 		t.Fatalf("without a witness: %v after %d steps", &report, report.Steps)
 	}
-	report := Check(history, checker.Options{Witness: logged(said)})
+	report := Check(history, checker.Options{Witness: logged(hints)})
 	if report.Verdict != checker.Illegal || !slices.Equal(report.Keys, []string{"b"}) || report.Steps > 20 {
 		t.Errorf("%v after %d steps", &report, report.Steps)
 	}
@@ -336,45 +336,45 @@ func TestAWitnessSparesTheSearch(t *testing.T) {
 	}
 }
 
-// What is too hard to decide is still told where to look.
-func TestAnUndecidedReportTellsWhereTheWitnessFails(t *testing.T) {
-	lines, said := appendsInReverse()
+// An undecided report still shows where the witness's order fails.
+func TestUndecidedReportShowsWhereWitnessFails(t *testing.T) {
+	lines, hints := appendsInReverse()
 	history := parseHistory(t, strings.Join(append(lines, `0 91-92 GET a → "never"`), "\n"))
-	report := Check(history, checker.Options{StepBudget: 200, Witness: logged(said)})
+	report := Check(history, checker.Options{StepBudget: 200, Witness: logged(hints)})
 	_, _, proved := report.Window()
-	if text := report.String(); report.Verdict != checker.Undecided || proved || !strings.Contains(text, `then a="6543210"`) || !strings.Contains(text, `GET a → "never"`) {
+	if text := report.String(); report.Verdict != checker.Undecided || proved || !strings.Contains(text, `the state is a="6543210"`) || !strings.Contains(text, `GET a → "never"`) {
 		t.Error(text)
 	}
 }
 
-// An operation that was executed and undone does not cost the witness all its credit.
-func TestAWitnessIsDoubtedAboutUnknownOutcomesFirst(t *testing.T) {
-	lines, said := appendsInReverse()
+// An operation that was executed and rolled back does not invalidate the witness's other hints.
+func TestHintsForUnknownOutcomesAreDroppedFirst(t *testing.T) {
+	lines, hints := appendsInReverse()
 	lines = append(lines, `7 91- DEL a → unknown`, `0 93-95 GET a → "6543210"`)
-	said[8], said[9] = 92*time.Second, 94*time.Second
-	report := Check(parseHistory(t, strings.Join(lines, "\n")), checker.Options{Witness: logged(said)})
+	hints[8], hints[9] = 92*time.Second, 94*time.Second
+	report := Check(parseHistory(t, strings.Join(lines, "\n")), checker.Options{Witness: logged(hints)})
 	if report.Verdict != checker.Legal || report.Steps > 40 {
 		t.Errorf("%v after %d steps", &report, report.Steps)
 	}
 }
 
-// A witness that names an instant at which an operation cannot have taken effect is not believed.
-func TestAWitnessOfTheImpossibleIsNotBelieved(t *testing.T) {
+// A hint outside an operation's call and return is ignored.
+func TestImpossibleHintsAreIgnored(t *testing.T) {
 	history := parseHistory(t, `
 		0 0-1 SET a 1 → OK
 		1 2-3 GET a → "2"
 		0 4-5 SET a 2 → OK
 		1 6-7 GET a → "1"`)
 	early, late := map[uint64]time.Duration{4: 2 * time.Second}, map[uint64]time.Duration{2: 6 * time.Second, 4: 2 * time.Second}
-	for _, said := range []map[uint64]time.Duration{nil, early, late} {
-		if report := Check(history, checker.Options{Witness: logged(said)}); report.Verdict != checker.Illegal {
-			t.Errorf("with the witness %v: %v", said, &report)
+	for _, hints := range []map[uint64]time.Duration{nil, early, late} {
+		if report := Check(history, checker.Options{Witness: logged(hints)}); report.Verdict != checker.Illegal {
+			t.Errorf("with the witness %v: %v", hints, &report)
 		}
 	}
 }
 
-// One partition that is wrong is enough: it is found before much is spent on another one, which comes first and is hard.
-func TestWhatIsEasilySeenIsSeenFirst(t *testing.T) {
+// An easy illegal partition is found before many steps are spent on a hard one that precedes it.
+func TestEasyViolationIsFoundFirst(t *testing.T) {
 	s := &simulation{clients: 8, operations: 400, keys: 1, lost: 60, choose: chooseBySeed(1)}
 	history, _ := s.run()
 	never := Operation{Args: []string{"GET", "{t}0"}, Call: time.Hour, Return: time.Hour, Reply: bulkReply("never written")}
@@ -388,7 +388,7 @@ func TestWhatIsEasilySeenIsSeenFirst(t *testing.T) {
 	}
 }
 
-// An illegal partition tells more than one that was not decided before it.
+// An illegal partition takes precedence over an earlier undecided one.
 func TestIllegalOutweighsUndecided(t *testing.T) {
 	history := parseHistory(t, `
 0 0-9 INCR a → 1
@@ -400,8 +400,8 @@ func TestIllegalOutweighsUndecided(t *testing.T) {
 	}
 }
 
-// A picture is drawn in good time, however many ways there are in which things can stand after operations that nobody has the outcome of.
-func TestAPictureOfManyUnknownOutcomesIsDrawn(t *testing.T) {
+// A picture is drawn quickly even if unknown outcomes allow very many configurations.
+func TestPictureWithManyUnknownOutcomes(t *testing.T) {
 	var history []Operation
 	for i := range 7 {
 		history = append(history, Operation{ID: uint64(i), Client: i, Args: []string{"APPEND", "k", fmt.Sprint(i)}, Outcome: checker.Unknown})
@@ -432,12 +432,12 @@ func TestHTML(t *testing.T) {
 	}
 }
 
-func TestValidateRefuses(t *testing.T) {
+func TestInvalidHistoriesAreRejected(t *testing.T) {
 	good := Operation{ID: 1, Args: []string{"GET", "k"}, Call: 1, Return: 2}
-	for name, spoil := range map[string]func(*Operation){
-		"id 1":        func(o *Operation) { o.ID = 1 },
-		"the return":  func(o *Operation) { o.Return = 0 },
-		"the call":    func(o *Operation) { o.Call = -1 },
+	for name, corrupt := range map[string]func(*Operation){
+		"ID 1":        func(o *Operation) { o.ID = 1 },
+		"return 0s":   func(o *Operation) { o.Return = 0 },
+		"call -1ns":   func(o *Operation) { o.Call = -1 },
 		"client -1":   func(o *Operation) { o.Client = -1 },
 		"outcome 4":   func(o *Operation) { o.Outcome = checker.Applied + 1 },
 		"no model":    func(o *Operation) { o.Args = []string{"PFADD", "k", "v"} },
@@ -446,7 +446,7 @@ func TestValidateRefuses(t *testing.T) {
 	} {
 		bad := good
 		bad.ID = 2
-		spoil(&bad)
+		corrupt(&bad)
 		report := Check([]Operation{good, bad}, checker.Options{})
 		if report.Err == nil || report.Verdict != checker.Undecided || !strings.Contains(report.String(), name) {
 			t.Errorf("%s: %v", name, &report)
@@ -454,7 +454,7 @@ func TestValidateRefuses(t *testing.T) {
 	}
 }
 
-// An effect before its cause means that the log and the history do not belong together.
+// An effect before its call means that the log belongs to another history.
 func TestResolvePanicsOnEffectBeforeCall(t *testing.T) {
 	defer func() {
 		if recover() == nil {

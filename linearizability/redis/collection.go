@@ -7,10 +7,13 @@ import (
 	"strings"
 )
 
-// The models of hashes, sets, lists, sorted sets and streams keep a collection as an entry's value: a letter for the type behind a zero byte, and the
-// elements, each behind its length. Elements that have no order are sorted, so equal collections are equal values.
+// collectionKind is the type prefix of an encoded collection. The model stores a hash, set, list,
+// sorted set or stream in entry.value as a zero byte, a letter for the type, and the
+// length-prefixed elements. Unordered elements are sorted, so equal collections have equal
+// encodings.
 //
-// A key is expected to have one type as long as it is there: commands on strings take a collection for a text.
+// A key is expected to keep its type while it exists: string commands treat a collection as a
+// string.
 type collectionKind string
 
 const (
@@ -23,14 +26,14 @@ const (
 const errWrongType = "WRONGTYPE Operation against a key holding the wrong kind of value"
 
 func init() {
-	for _, more := range []map[string]definition{
-		hashDefinitions, setDefinitions, listDefinitions, sortedSetDefinitions, blockingDefinitions, streamDefinitions, streamGroupDefinitions,
+	for _, more := range []map[string]spec{
+		hashSpecs, setSpecs, listSpecs, sortedSetSpecs, blockingSpecs, streamSpecs, streamGroupSpecs,
 	} {
-		maps.Copy(definitions, more)
+		maps.Copy(specs, more)
 	}
 }
 
-// elements returns those of an entry, which has none if it is nil. It reports false for an entry of another type.
+// elements decodes e. A nil entry has no elements. It returns false if e has another type.
 func (k collectionKind) elements(e *entry) (elements []string, ok bool) {
 	if e == nil {
 		return nil, true
@@ -40,18 +43,19 @@ func (k collectionKind) elements(e *entry) (elements []string, ok bool) {
 		return nil, false
 	}
 	for rest != "" {
-		digits, behind, _ := strings.Cut(rest, ":")
+		digits, after, _ := strings.Cut(rest, ":")
 		length, err := strconv.Atoi(digits)
 		if err != nil {
-			panic("linearizability: a collection with the length " + digits)
+			panic("linearizability: invalid element length in an encoded collection: " + digits)
 		}
-		elements, rest = append(elements, behind[:length]), behind[length:]
+		elements, rest = append(elements, after[:length]), after[length:]
 	}
 	return elements, true
 }
 
-// changed returns an entry with other elements, which is nil if there are none. The deadline stays.
-func (k collectionKind) changed(m *memory, e *entry, elements []string) *entry {
+// withElements returns an entry with the given elements and e's deadline, or nil if there are no
+// elements.
+func (k collectionKind) withElements(m *arena, e *entry, elements []string) *entry {
 	if len(elements) == 0 {
 		return nil
 	}
@@ -63,22 +67,23 @@ func (k collectionKind) changed(m *memory, e *entry, elements []string) *entry {
 	return m.withValue(e, value.String())
 }
 
-// on returns the run function of a command on one collection: do gets the elements, which are its own, and returns the reply and what becomes
-// of them.
+// on returns the run function of a command on one collection. The function do may modify the
+// elements that it receives, and returns the reply and the new elements.
 func (k collectionKind) on(do func(elements []string) (Reply, []string)) func(*step, world) {
 	return func(x *step, w world) {
-		place := x.places[0]
-		elements, ok := k.elements(w[place])
+		pos := x.positions[0]
+		elements, ok := k.elements(w[pos])
 		if !ok {
 			x.emit(errorReply(errWrongType), w)
 			return
 		}
 		reply, after := do(elements)
-		x.emit(reply, x.memory.with(w, place, k.changed(x.memory, w[place], after)))
+		x.emit(reply, x.arena.with(w, pos, k.withElements(x.arena, w[pos], after)))
 	}
 }
 
-// reading returns the parser of a command that looks at one collection. It gets the arguments behind the key.
+// reading returns the parser of a command that reads one collection. The function look receives the
+// arguments after the key.
 func (k collectionKind) reading(look func(elements, args []string) Reply) func([]string) command {
 	return func(args []string) command {
 		run := k.on(func(elements []string) (Reply, []string) { return look(elements, args[1:]), elements })
@@ -94,7 +99,7 @@ func (k collectionKind) writing(changed func(Reply) bool, change func(elements, 
 	}
 }
 
-// arrayReply is an array of texts.
+// arrayReply returns an array of bulk strings.
 func arrayReply(texts []string) Reply {
 	reply := Reply{Kind: Array}
 	for _, text := range texts {
@@ -103,7 +108,8 @@ func arrayReply(texts []string) Reply {
 	return reply
 }
 
-// anyOrder returns the reply that was seen with its items sorted, as many at a time as belong together, if it has any: so it equals one that is.
+// anyOrder wraps run so that the order of an array reply is ignored. It sorts the recorded reply in
+// groups of width items, to match the sorted reply of the model.
 func anyOrder(run func(*step, world), width int) func(*step, world) {
 	return func(x *step, w world) {
 		if x.seen != nil && x.seen.Kind == Array && len(x.seen.Items)%width == 0 {
@@ -119,7 +125,7 @@ func anyOrder(run func(*step, world), width int) func(*step, world) {
 	}
 }
 
-// unordered is reading for a command whose reply has no order.
+// unordered is like reading, for a command whose reply has no defined order.
 func (k collectionKind) unordered(width int, look func(elements, args []string) Reply) func([]string) command {
 	parse := k.reading(look)
 	return func(args []string) command {
@@ -129,7 +135,7 @@ func (k collectionKind) unordered(width int, look func(elements, args []string) 
 	}
 }
 
-// count answers HLEN and its kin for rows of so many elements.
+// count implements HLEN and similar commands, for collections whose items occupy width strings.
 func count(width int) func(elements, args []string) Reply {
 	return func(elements, _ []string) Reply { return integerReply(int64(len(elements) / width)) }
 }

@@ -5,37 +5,37 @@ import (
 	"strings"
 )
 
-// command is the meaning of an operation's arguments.
+// command is a parsed operation.
 type command struct {
 	keys []string
-	// reads says that the command changes nothing.
+	// reads is set if the command changes nothing.
 	reads bool
-	// run emits what the command makes of a world in which it is settled which of its keys exist. The keys are at
-	// step.places, in the order of keys.
+	// run emits the command's results for a world in which expiry has already been decided. The
+	// keys are at step.positions, in the order of keys.
 	run func(x *step, w world)
-	// changed reports whether a reply that is no error proves that the command changed something. Commands that read
-	// need none.
+	// changed reports whether a non-error reply proves that the command changed data. It may be nil
+	// if reads is set.
 	changed func(Reply) bool
-	// chosen says that the server has chosen something that only the reply tells.
-	chosen bool
+	// serverChosenID is set if the server generates an ID that only the reply reveals.
+	serverChosenID bool
 }
 
-// Proofs of a change, by the kind of reply.
+// These functions are values for command.changed.
 func anyReply(Reply) bool        { return true }
 func noReply(Reply) bool         { return false }
 func positiveReply(r Reply) bool { return r.Int > 0 }
 func someReply(r Reply) bool     { return r.Kind != Nil }
 
-// definition is the row of a command.
-type definition struct {
-	// arity is the number of arguments with the name; negative: at least that many.
+// spec is an entry of the command table.
+type spec struct {
+	// arity is the number of arguments, including the name. A negative value is a minimum.
 	arity int
-	// parse gets the arguments without the name.
+	// parse receives the arguments after the name.
 	parse func(args []string) command
 }
 
-// definitions is a map from upper-case names.
-var definitions = map[string]definition{
+// specs is the command table, keyed by upper-case name.
+var specs = map[string]spec{
 	"GET":     {2, reading(get)},
 	"STRLEN":  {2, reading(strlen)},
 	"TYPE":    {2, reading(typeOf)},
@@ -72,31 +72,31 @@ var definitions = map[string]definition{
 	"OBJECT":   {-2, parseObject},
 }
 
-// arityError is that of a command that Redis refuses for its number of arguments.
+// arityError reports a command that Redis rejects for its number of arguments.
 type arityError struct{ args []string }
 
 func (e arityError) Error() string {
 	return fmt.Sprintf("linearizability: wrong number of arguments for %q", e.args)
 }
 
-// meaning returns what an operation's arguments mean: those of a command or of a transaction.
-func meaning(args []string) (command, error) {
+// parseArgs parses the arguments of an operation, which is a single command or a transaction.
+func parseArgs(args []string) (command, error) {
 	if IsTransaction(args) {
 		return parseTransaction(args)
 	}
 	return parse(args)
 }
 
-// parse returns the meaning of a command. The error is for commands that the model does not have.
+// parse parses a single command. It returns an error if the command is not modelled.
 func parse(args []string) (command, error) {
 	if len(args) == 0 {
-		return command{}, fmt.Errorf("linearizability: an operation without arguments")
+		return command{}, fmt.Errorf("linearizability: operation has no arguments")
 	}
 	name := args[0]
-	d, ok := definitions[name]
+	d, ok := specs[name]
 	if !ok {
 		name = strings.ToUpper(name)
-		d, ok = definitions[name]
+		d, ok = specs[name]
 	}
 	if !ok {
 		return command{}, fmt.Errorf("linearizability: no model of %q", args[0])
@@ -113,23 +113,23 @@ func parse(args []string) (command, error) {
 	return d.parse(args[1:]), nil
 }
 
-// reading returns the parser of a command that looks at one key.
-func reading(run func(x *step, w world, place int)) func([]string) command {
+// reading returns the parser of a command that reads one key.
+func reading(run func(x *step, w world, pos int)) func([]string) command {
 	onFirst := onFirstKey(run)
 	return func(args []string) command { return command{keys: args[:1], reads: true, run: onFirst} }
 }
 
 // writing returns the parser of a command that changes one key and takes no further arguments.
-func writing(run func(x *step, w world, place int), changed func(Reply) bool) func([]string) command {
+func writing(run func(x *step, w world, pos int), changed func(Reply) bool) func([]string) command {
 	onFirst := onFirstKey(run)
 	return func(args []string) command { return command{keys: args[:1], changed: changed, run: onFirst} }
 }
 
-func onFirstKey(run func(x *step, w world, place int)) func(x *step, w world) {
-	return func(x *step, w world) { run(x, w, x.places[0]) }
+func onFirstKey(run func(x *step, w world, pos int)) func(x *step, w world) {
+	return func(x *step, w world) { run(x, w, x.positions[0]) }
 }
 
-// refused returns a command that gives an error whatever its keys hold.
-func refused(keys []string, text string) command {
+// rejected returns a command that replies with an error regardless of its keys' values.
+func rejected(keys []string, text string) command {
 	return command{keys: keys, reads: true, run: func(x *step, w world) { x.emit(errorReply(text), w) }}
 }

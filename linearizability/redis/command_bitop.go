@@ -2,8 +2,8 @@ package redis
 
 import "strings"
 
-// parseBitOp joins strings bit by bit into one more key. Shorter ones count as if they ended in zeros; the other key is deleted if there
-// is nothing to join.
+// parseBitOp parses BITOP. Shorter operands are padded with zeros, and an empty result deletes the
+// destination.
 func parseBitOp(args []string) command {
 	operator := strings.ToLower(args[0])
 	keys := args[1:]
@@ -11,37 +11,37 @@ func parseBitOp(args []string) command {
 	case "and", "or", "xor":
 	case "not":
 		if len(keys) != 2 {
-			return refused(keys, errBitOpNot)
+			return rejected(keys, errBitOpNot)
 		}
 	default:
-		return refused(keys, errSyntax)
+		return rejected(keys, errSyntax)
 	}
 	return command{keys: keys, changed: positiveReply, run: func(x *step, w world) {
-		to, from := x.places[0], x.places[1:]
-		result := joinBits(operator, w, from)
+		to, from := x.positions[0], x.positions[1:]
+		result := combineBits(operator, w, from)
 		if len(result) == 0 {
-			x.emit(integerReply(0), x.memory.with(w, to, nil))
+			x.emit(integerReply(0), x.arena.with(w, to, nil))
 		} else {
-			x.emit(integerReply(int64(len(result))), x.memory.with(w, to, x.memory.entry(string(result))))
+			x.emit(integerReply(int64(len(result))), x.arena.with(w, to, x.arena.entry(string(result))))
 		}
 	}}
 }
 
 const errBitOpNot = "ERR BITOP NOT must be called with a single source key."
 
-func joinBits(operator string, w world, from []int) []byte {
+func combineBits(operator string, w world, from []int) []byte {
 	length := 0
-	for _, place := range from {
-		length = max(length, len(w.text(place)))
+	for _, pos := range from {
+		length = max(length, len(w.text(pos)))
 	}
 	result := padded(w.text(from[0]), length)
 	for i := range result {
 		if operator == "not" {
 			result[i] = ^result[i]
 		}
-		for _, place := range from[1:] {
+		for _, pos := range from[1:] {
 			other := byte(0)
-			if text := w.text(place); i < len(text) {
+			if text := w.text(pos); i < len(text) {
 				other = text[i]
 			}
 			switch operator {

@@ -2,8 +2,8 @@ package redis
 
 import "math/bits"
 
-// byteRange reads the range of bytes that BITCOUNT and BITPOS take: offsets that are negative count from the end. It returns the first and
-// the last byte, of which the last comes before the first if there is none.
+// byteRange resolves the byte range of BITCOUNT and BITPOS, in which negative offsets count from
+// the end. The range is empty if last < first.
 func byteRange(start, end int64, length int) (first, last int64) {
 	size := int64(length)
 	if start < 0 {
@@ -15,21 +15,21 @@ func byteRange(start, end int64, length int) (first, last int64) {
 	return start, min(end, size-1)
 }
 
-// parseBitCount counts the bits that are set, of all bytes or of some.
+// parseBitCount parses BITCOUNT, with or without a byte range.
 func parseBitCount(args []string) command {
 	if len(args) == 1 {
 		return reading(bitCount)(args)
 	}
 	if len(args) != 3 {
-		return refused(args[:1], errSyntax)
+		return rejected(args[:1], errSyntax)
 	}
 	start, ok := parseInteger(args[1])
 	end, alsoOK := parseInteger(args[2])
 	if !ok || !alsoOK {
-		return refused(args[:1], errNotInteger)
+		return rejected(args[:1], errNotInteger)
 	}
-	return reading(func(x *step, w world, place int) {
-		text, count := w.text(place), 0
+	return reading(func(x *step, w world, pos int) {
+		text, count := w.text(pos), 0
 		if start >= 0 || end >= 0 || start <= end {
 			first, last := byteRange(start, end, len(text))
 			for i := first; i <= last; i++ {
@@ -40,32 +40,31 @@ func parseBitCount(args []string) command {
 	})(args)
 }
 
-// parseBitPos looks for the first bit of a kind, in a whole string or in some of its bytes. Behind a string whose end is not named are zeros, as
-// many as one likes.
+// parseBitPos parses BITPOS. Without an explicit end, the string counts as padded with zeros.
 func parseBitPos(args []string) command {
 	if len(args) < 2 || len(args) > 4 {
-		return refused(args[:1], errSyntax) // ranges of bits are not modelled
+		return rejected(args[:1], errSyntax) // BIT ranges are not modelled
 	}
 	start, end := int64(0), int64(-1)
 	for i, bound := range []*int64{&start, &end}[:len(args)-2] {
 		var ok bool
 		if *bound, ok = parseInteger(args[2+i]); !ok {
-			return refused(args[:1], errNotInteger)
+			return rejected(args[:1], errNotInteger)
 		}
 	}
 	if args[1] != "0" && args[1] != "1" {
-		return refused(args[:1], errBitPos)
+		return rejected(args[:1], errBitPos)
 	}
-	wanted, endless := int64(args[1][0]-'0'), len(args) < 4
-	return reading(func(x *step, w world, place int) {
-		if w[place] == nil {
+	wanted, padWithZeros := int64(args[1][0]-'0'), len(args) < 4
+	return reading(func(x *step, w world, pos int) {
+		if w[pos] == nil {
 			x.emit(integerReply(-wanted), w)
 			return
 		}
-		text := w.text(place)
+		text := w.text(pos)
 		first, last := byteRange(start, end, len(text))
 		position := int64(-1)
-		if wanted == 0 && endless && first <= last {
+		if wanted == 0 && padWithZeros && first <= last {
 			position = 8 * int64(len(text))
 		}
 		for i := 8 * first; i < 8*(last+1); i++ {

@@ -7,18 +7,18 @@ const (
 	errSameObject = "ERR source and destination objects are the same"
 )
 
-// parseMSetNX sets all of the keys or none.
+// parseMSetNX parses MSETNX, which sets all keys or none.
 func parseMSetNX(args []string) command {
 	keys, values := pairs(args)
 	return command{keys: keys, changed: positiveReply, run: func(x *step, w world) {
-		for _, place := range x.places {
-			if w[place] != nil {
+		for _, pos := range x.positions {
+			if w[pos] != nil {
 				x.emit(integerReply(0), w)
 				return
 			}
 		}
-		for i, place := range x.places {
-			w = x.memory.with(w, place, x.memory.entry(values[i]))
+		for i, pos := range x.positions {
+			w = x.arena.with(w, pos, x.arena.entry(values[i]))
 		}
 		x.emit(integerReply(1), w)
 	}}
@@ -26,23 +26,23 @@ func parseMSetNX(args []string) command {
 
 func parseSetNX(args []string) command {
 	return command{keys: args[:1], changed: positiveReply, run: func(x *step, w world) {
-		if place := x.places[0]; w[place] != nil {
+		if pos := x.positions[0]; w[pos] != nil {
 			x.emit(integerReply(0), w)
 		} else {
-			x.emit(integerReply(1), x.memory.with(w, place, x.memory.entry(args[1])))
+			x.emit(integerReply(1), x.arena.with(w, pos, x.arena.entry(args[1])))
 		}
 	}}
 }
 
 func parseGetSet(args []string) command {
 	return command{keys: args[:1], changed: anyReply, run: func(x *step, w world) {
-		place := x.places[0]
-		x.emit(valueReply(w[place]), x.memory.with(w, place, x.memory.entry(args[1])))
+		pos := x.positions[0]
+		x.emit(valueReply(w[pos]), x.arena.with(w, pos, x.arena.entry(args[1])))
 	}}
 }
 
-// parseRename returns the parser of RENAME, which replaces what has the new name, and of RENAMENX, which does not. The time at
-// which the key ends goes with it.
+// parseRename returns the parser of RENAME if replace is set, and of RENAMENX otherwise. The key
+// keeps its TTL.
 func parseRename(replace bool) func([]string) command {
 	return func(args []string) command {
 		c := command{keys: args, changed: anyReply}
@@ -58,7 +58,7 @@ func parseRename(replace bool) func([]string) command {
 }
 
 func (x *step) rename(w world, replace bool) {
-	from, to := x.places[0], x.places[1]
+	from, to := x.positions[0], x.positions[1]
 	done := integerReply(1)
 	if replace {
 		done = okReply
@@ -71,28 +71,28 @@ func (x *step) rename(w world, replace bool) {
 	case w[to] != nil && !replace:
 		x.emit(integerReply(0), w)
 	default:
-		x.emit(done, x.memory.with(x.memory.with(w, to, w[from]), from, nil))
+		x.emit(done, x.arena.with(x.arena.with(w, to, w[from]), from, nil))
 	}
 }
 
-// parseCopy takes REPLACE and no other option: there is only one database.
+// parseCopy parses COPY. It accepts only REPLACE, because there is only one database.
 func parseCopy(args []string) command {
 	keys, replace := args[:2], false
 	for _, option := range args[2:] {
 		if !strings.EqualFold(option, "replace") {
-			return refused(keys, errSyntax)
+			return rejected(keys, errSyntax)
 		}
 		replace = true
 	}
 	if keys[0] == keys[1] {
-		return refused(keys, errSameObject)
+		return rejected(keys, errSameObject)
 	}
 	return command{keys: keys, changed: positiveReply, run: func(x *step, w world) {
-		from, to := x.places[0], x.places[1]
+		from, to := x.positions[0], x.positions[1]
 		if w[from] == nil || w[to] != nil && !replace {
 			x.emit(integerReply(0), w)
 		} else {
-			x.emit(integerReply(1), x.memory.with(w, to, w[from]))
+			x.emit(integerReply(1), x.arena.with(w, to, w[from]))
 		}
 	}}
 }

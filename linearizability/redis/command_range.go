@@ -11,33 +11,34 @@ const (
 	errTooLong   = "ERR string exceeds maximum allowed size (proto-max-bulk-len)"
 )
 
-// maxString is how long a string can be, in bytes: proto-max-bulk-len.
+// maxString is the maximum length of a string in bytes (proto-max-bulk-len).
 const maxString = 512 << 20
 
-// text returns the value of a key; that of a key that does not exist is empty.
-func (w world) text(place int) string {
-	if e := w[place]; e != nil {
+// text returns the value of a key, or "" if the key does not exist.
+func (w world) text(pos int) string {
+	if e := w[pos]; e != nil {
 		return e.value
 	}
 	return ""
 }
 
-// padded returns a text, with zero bytes behind it so that it has at least a length.
+// padded returns text extended with zero bytes to at least length.
 func padded(text string, length int) []byte {
 	bytes := make([]byte, max(length, len(text)))
 	copy(bytes, text)
 	return bytes
 }
 
-// parseGetRange counts negative offsets from the end, and takes what there is of the range.
+// parseGetRange parses GETRANGE. Negative offsets count from the end, and the range is clamped to
+// the string.
 func parseGetRange(args []string) command {
 	start, ok := parseInteger(args[1])
 	end, alsoOK := parseInteger(args[2])
 	if !ok || !alsoOK {
-		return refused(args[:1], errNotInteger)
+		return rejected(args[:1], errNotInteger)
 	}
-	return reading(func(x *step, w world, place int) {
-		text := w.text(place)
+	return reading(func(x *step, w world, pos int) {
+		text := w.text(pos)
 		length := int64(len(text))
 		from, to := start, end
 		if from < 0 {
@@ -56,35 +57,35 @@ func parseGetRange(args []string) command {
 	})(args)
 }
 
-// parseSetRange writes over a part of a string, which grows as it must.
+// parseSetRange parses SETRANGE, which extends the string as needed.
 func parseSetRange(args []string) command {
 	offset, ok := parseInteger(args[1])
 	value := args[2]
 	switch {
 	case !ok:
-		return refused(args[:1], errNotInteger)
+		return rejected(args[:1], errNotInteger)
 	case offset < 0:
-		return refused(args[:1], errOffset)
+		return rejected(args[:1], errOffset)
 	case value == "":
 		return reading(strlen)(args)
 	case offset > maxString-int64(len(value)):
-		return refused(args[:1], errTooLong)
+		return rejected(args[:1], errTooLong)
 	}
 	return command{keys: args[:1], changed: anyReply, run: func(x *step, w world) {
-		place := x.places[0]
-		bytes := padded(w.text(place), int(offset)+len(value))
+		pos := x.positions[0]
+		bytes := padded(w.text(pos), int(offset)+len(value))
 		copy(bytes[offset:], value)
-		x.emit(integerReply(int64(len(bytes))), x.memory.with(w, place, x.memory.withValue(w[place], string(bytes))))
+		x.emit(integerReply(int64(len(bytes))), x.arena.with(w, pos, x.arena.withValue(w[pos], string(bytes))))
 	}}
 }
 
-// parseBitOffset reads the number of a bit, counted from the highest of the first byte.
+// parseBitOffset parses a bit offset, counted from the most significant bit of the first byte.
 func parseBitOffset(text string) (offset int64, ok bool) {
 	offset, ok = parseInteger(text)
 	return offset, ok && offset >= 0 && offset < 8*maxString
 }
 
-// bit returns one bit of a text; those behind its end are 0.
+// bit returns one bit of text. Bits past the end are 0.
 func bit(text string, offset int64) int64 {
 	if offset/8 >= int64(len(text)) {
 		return 0
@@ -95,33 +96,33 @@ func bit(text string, offset int64) int64 {
 func parseGetBit(args []string) command {
 	offset, ok := parseBitOffset(args[1])
 	if !ok {
-		return refused(args[:1], errBitOffset)
+		return rejected(args[:1], errBitOffset)
 	}
-	return reading(func(x *step, w world, place int) { x.emit(integerReply(bit(w.text(place), offset)), w) })(args)
+	return reading(func(x *step, w world, pos int) { x.emit(integerReply(bit(w.text(pos), offset)), w) })(args)
 }
 
 func parseSetBit(args []string) command {
 	offset, ok := parseBitOffset(args[1])
 	if !ok {
-		return refused(args[:1], errBitOffset)
+		return rejected(args[:1], errBitOffset)
 	}
 	if args[2] != "0" && args[2] != "1" {
-		return refused(args[:1], errBit)
+		return rejected(args[:1], errBit)
 	}
 	set := int64(args[2][0] - '0')
 	flipped := func(r Reply) bool { return r.Int != set }
 	return command{keys: args[:1], changed: flipped, run: func(x *step, w world) {
-		place := x.places[0]
-		old := bit(w.text(place), offset)
-		bytes := padded(w.text(place), int(offset/8)+1)
+		pos := x.positions[0]
+		old := bit(w.text(pos), offset)
+		bytes := padded(w.text(pos), int(offset/8)+1)
 		bytes[offset/8] = bytes[offset/8]&^(1<<(7-offset%8)) | byte(set<<(7-offset%8))
-		x.emit(integerReply(old), x.memory.with(w, place, x.memory.withValue(w[place], string(bytes))))
+		x.emit(integerReply(old), x.arena.with(w, pos, x.arena.withValue(w[pos], string(bytes))))
 	}}
 }
 
-func bitCount(x *step, w world, place int) {
+func bitCount(x *step, w world, pos int) {
 	count := 0
-	for _, b := range []byte(w.text(place)) {
+	for _, b := range []byte(w.text(pos)) {
 		count += bits.OnesCount8(b)
 	}
 	x.emit(integerReply(int64(count)), w)

@@ -14,9 +14,9 @@ const (
 	errSyntax           = "ERR syntax error"
 )
 
-func get(x *step, w world, place int) { x.emit(valueReply(w[place]), w) }
+func get(x *step, w world, pos int) { x.emit(valueReply(w[pos]), w) }
 
-// valueReply is what GET answers.
+// valueReply returns the reply of GET for e.
 func valueReply(e *entry) Reply {
 	if e == nil {
 		return Reply{Kind: Nil}
@@ -24,51 +24,51 @@ func valueReply(e *entry) Reply {
 	return bulkReply(e.value)
 }
 
-func strlen(x *step, w world, place int) {
+func strlen(x *step, w world, pos int) {
 	length := 0
-	if e := w[place]; e != nil {
+	if e := w[pos]; e != nil {
 		length = len(e.value)
 	}
 	x.emit(integerReply(int64(length)), w)
 }
 
-func typeOf(x *step, w world, place int) {
-	if w[place] == nil {
+func typeOf(x *step, w world, pos int) {
+	if w[pos] == nil {
 		x.emit(statusReply("none"), w)
 	} else {
 		x.emit(statusReply("string"), w)
 	}
 }
 
-func getDel(x *step, w world, place int) { x.emit(valueReply(w[place]), x.memory.with(w, place, nil)) }
+func getDel(x *step, w world, pos int) { x.emit(valueReply(w[pos]), x.arena.with(w, pos, nil)) }
 
 func parseMGet(args []string) command {
 	return command{keys: args, reads: true, run: func(x *step, w world) {
-		if x.seen == nil || x.seen.lists(w, x.places) {
+		if x.seen == nil || x.seen.matchesValues(w, x.positions) {
 			x.after.Add(w)
 		}
 	}}
 }
 
-// lists reports whether a reply is the array of what is at some places of a world.
-func (r *Reply) lists(w world, places []int) bool {
-	if r.Kind != Array || r.Text != "" || r.Int != 0 || len(r.Items) != len(places) {
+// matchesValues reports whether r is the array of the values at the given positions of w.
+func (r *Reply) matchesValues(w world, positions []int) bool {
+	if r.Kind != Array || r.Text != "" || r.Int != 0 || len(r.Items) != len(positions) {
 		return false
 	}
-	for i, place := range places {
-		if !r.Items[i].Equal(valueReply(w[place])) {
+	for i, pos := range positions {
+		if !r.Items[i].Equal(valueReply(w[pos])) {
 			return false
 		}
 	}
 	return true
 }
 
-// parseExists counts a key as often as it is named.
+// parseExists parses EXISTS, which counts a repeated key each time.
 func parseExists(args []string) command {
 	return command{keys: args, reads: true, run: func(x *step, w world) {
 		count := int64(0)
-		for _, place := range x.places {
-			if w[place] != nil {
+		for _, pos := range x.positions {
+			if w[pos] != nil {
 				count++
 			}
 		}
@@ -76,7 +76,7 @@ func parseExists(args []string) command {
 	}}
 }
 
-// pairs returns the arguments at even and at odd places.
+// pairs splits alternating keys and values.
 func pairs(args []string) (keys, values []string) {
 	both := make([]string, len(args))
 	keys, values = both[:0:len(args)/2], both[len(args)/2:][:0]
@@ -90,8 +90,8 @@ func pairs(args []string) (keys, values []string) {
 func parseMSet(args []string) command {
 	keys, values := pairs(args)
 	return command{keys: keys, changed: anyReply, run: func(x *step, w world) {
-		for i, place := range x.places {
-			w = x.memory.with(w, place, x.memory.entry(values[i]))
+		for i, pos := range x.positions {
+			w = x.arena.with(w, pos, x.arena.entry(values[i]))
 		}
 		x.emit(okReply, w)
 	}}
@@ -100,9 +100,9 @@ func parseMSet(args []string) command {
 func parseDel(args []string) command {
 	return command{keys: args, changed: positiveReply, run: func(x *step, w world) {
 		count := int64(0)
-		for _, place := range x.places {
-			if w[place] != nil {
-				w = x.memory.with(w, place, nil)
+		for _, pos := range x.positions {
+			if w[pos] != nil {
+				w = x.arena.with(w, pos, nil)
 				count++
 			}
 		}
@@ -116,9 +116,9 @@ func parseAppend(args []string) command {
 		changed = noReply
 	}
 	return command{keys: args[:1], changed: changed, run: func(x *step, w world) {
-		place := x.places[0]
-		next := x.memory.longer(w[place], args[1])
-		x.emit(integerReply(int64(len(next.value))), x.memory.with(w, place, next))
+		pos := x.positions[0]
+		next := x.arena.appended(w[pos], args[1])
+		x.emit(integerReply(int64(len(next.value))), x.arena.with(w, pos, next))
 	}}
 }
 
@@ -131,24 +131,24 @@ func parseIncrementBy(sign int64) func([]string) command {
 		by, ok := parseInteger(args[1])
 		switch {
 		case !ok:
-			return refused(args[:1], errNotInteger)
+			return rejected(args[:1], errNotInteger)
 		case sign < 0 && by == math.MinInt64:
-			return refused(args[:1], errDecrementMinimum)
+			return rejected(args[:1], errDecrementMinimum)
 		}
 		return increment(args[:1], sign*by)
 	}
 }
 
-// increment adds to a number; a key that does not exist counts as 0.
+// increment returns a command that adds by to a key. A missing key counts as 0.
 func increment(keys []string, by int64) command {
 	changed := anyReply
 	if by == 0 {
 		changed = noReply
 	}
 	return command{keys: keys, changed: changed, run: func(x *step, w world) {
-		place := x.places[0]
+		pos := x.positions[0]
 		number, ok := int64(0), true
-		if e := w[place]; e != nil {
+		if e := w[pos]; e != nil {
 			number, ok = parseInteger(e.value)
 		}
 		sum := number + by
@@ -158,51 +158,51 @@ func increment(keys []string, by int64) command {
 		case by > 0 && sum < number || by < 0 && sum > number:
 			x.emit(errorReply(errOverflow), w)
 		default:
-			x.emit(integerReply(sum), x.memory.with(w, place, x.memory.withValue(w[place], strconv.FormatInt(sum, 10))))
+			x.emit(integerReply(sum), x.arena.with(w, pos, x.arena.withValue(w[pos], strconv.FormatInt(sum, 10))))
 		}
 	}}
 }
 
-// parseInteger reads what Redis takes for a number: the one spelling that it writes itself.
+// parseInteger parses an integer as Redis does: only the canonical form is valid.
 func parseInteger(text string) (int64, bool) {
 	n, err := strconv.ParseInt(text, 10, 64)
 	digits := strings.TrimPrefix(text, "-")
 	return n, err == nil && (text == "0" || '1' <= digits[0] && digits[0] <= '9')
 }
 
-// setOptions are those of SET.
+// setOptions holds the options of SET.
 type setOptions struct {
-	onlyNew, onlyOld, get, keepTTL bool
-	// expiry is the time to live, 0 if there is none.
+	nx, xx, get, keepTTL bool
+	// expiry is the TTL, or 0 for none.
 	expiry time.Duration
 }
 
-// changed returns the proof that SET has set.
+// changed returns a function that reports whether a reply proves that SET wrote the key.
 func (o setOptions) changed() func(Reply) bool {
 	switch {
-	case !o.onlyNew && !o.onlyOld:
+	case !o.nx && !o.xx:
 		return anyReply
-	case o.onlyNew && o.get: // nil is the proof: there was no old value
+	case o.nx && o.get: // nil means that there was no old value
 		return func(r Reply) bool { return r.Kind == Nil }
 	}
-	return someReply // OK, or the old value that XX asks for
+	return someReply // OK, or with XX GET the old value
 }
 
 func parseSet(args []string) command {
 	keys, value := args[:1], args[1]
 	if len(args) == 2 {
 		return command{keys: keys, changed: anyReply, run: func(x *step, w world) {
-			x.emit(okReply, x.memory.with(w, x.places[0], x.memory.entry(value)))
+			x.emit(okReply, x.arena.with(w, x.positions[0], x.arena.entry(value)))
 		}}
 	}
 	options, text := parseSetOptions(args[2:])
 	if text != "" {
-		return refused(keys, text)
+		return rejected(keys, text)
 	}
 	return command{keys: keys, changed: options.changed(), run: func(x *step, w world) {
-		place := x.places[0]
-		old := w[place]
-		if options.onlyNew && old != nil || options.onlyOld && old == nil {
+		pos := x.positions[0]
+		old := w[pos]
+		if options.nx && old != nil || options.xx && old == nil {
 			reply := Reply{Kind: Nil}
 			if options.get {
 				reply = valueReply(old)
@@ -210,30 +210,30 @@ func parseSet(args []string) command {
 			x.emit(reply, w)
 			return
 		}
-		next := x.memory.entry(value)
+		next := x.arena.entry(value)
 		if options.keepTTL {
-			next = x.memory.withValue(old, value)
+			next = x.arena.withValue(old, value)
 		}
 		if options.expiry != 0 {
-			next = x.memory.until(next, x.clock.Plus(exactly(options.expiry)))
+			next = x.arena.until(next, x.clock.Plus(exactly(options.expiry)))
 		}
 		reply := okReply
 		if options.get {
 			reply = valueReply(old)
 		}
-		x.emit(reply, x.memory.with(w, place, next))
+		x.emit(reply, x.arena.with(w, pos, next))
 	}}
 }
 
-// parseSetOptions returns the options, or the error that Redis gives for them.
+// parseSetOptions returns the options, or the text of Redis's error reply.
 func parseSetOptions(args []string) (o setOptions, text string) {
 	for i := 0; i < len(args); i++ {
-		unit := int64(0) // of an expiry option, in milliseconds
+		unit := int64(0) // milliseconds per unit of EX or PX
 		switch option := args[i]; {
-		case strings.EqualFold(option, "nx") && !o.onlyOld:
-			o.onlyNew = true
-		case strings.EqualFold(option, "xx") && !o.onlyNew:
-			o.onlyOld = true
+		case strings.EqualFold(option, "nx") && !o.xx:
+			o.nx = true
+		case strings.EqualFold(option, "xx") && !o.nx:
+			o.xx = true
 		case strings.EqualFold(option, "get"):
 			o.get = true
 		case strings.EqualFold(option, "keepttl") && o.expiry == 0:
@@ -262,7 +262,8 @@ func parseSetOptions(args []string) (o setOptions, text string) {
 	return o, ""
 }
 
-// parseTimeToLive reads a number of units of so many milliseconds.
+// parseTimeToLive parses a TTL in units of unit milliseconds. The second result is the text of an
+// error reply.
 func parseTimeToLive(text string, unit int64) (time.Duration, string) {
 	n, ok := parseInteger(text)
 	if !ok {

@@ -1,14 +1,20 @@
-// Package redis says how Redis's commands behave, so that package checker can judge histories of them: commands on strings, with expiry, on hashes, lists, sets,
-// sorted sets and streams with their groups, also those that wait, and transactions, which happen at one instant. One that
-// has watched keys and ran its commands did so while what it had read of them was still true.
+// Package redis models Redis commands so that package [checker] can check histories of them. It
+// covers strings with expiry, hashes, lists, sets, sorted sets, streams with consumer groups,
+// blocking commands and transactions. It is part of Ember's supported API.
 //
-//	report := redis.Check(redis.Resolve(history, applied), checker.Options{MaxClockError: time.Millisecond})
+//	options := checker.Options{MaxClockError: time.Millisecond}
+//	report := redis.Check(redis.Resolve(history, applied), options)
 //
-// Unknown outcomes make the search explode on those histories that are wrong, so they should be resolved first by what the
-// servers' logs tell. That only removes orders in which an operation took effect that did not, or took effect later than
-// it did: it cannot hide a violation if the log is complete, which Unlogged checks.
+// A transaction takes effect at one instant. If it watched keys and EXEC ran it, the values that it
+// read must still have been current at that instant.
 //
-// Expiry depends on the servers' clocks, of which is known that they are within Options.MaxClockError of the clock that
-// timed the history. A deadline is an interval, which every reply that depends on it narrows. So no history is refused that
-// such clocks allow, and what is accepted wrongly is wrong by no more than twice that error.
+// Unknown outcomes make the search explode on illegal histories, so first resolve them from the
+// servers' logs with [Resolve]. Resolving only rules out orders in which an operation takes effect
+// although it never did, or later than it did. It cannot hide a violation if the log is complete,
+// which [Unlogged] checks.
+//
+// Expiry depends on the servers' clocks, which are assumed to be within Options.MaxClockError of
+// the clock that timed the history. The model keeps each deadline as an interval and narrows it
+// with every reply that depends on it. It therefore accepts every history that such clocks allow,
+// and any history that it accepts wrongly is off by at most twice that error.
 package redis

@@ -8,24 +8,26 @@ import (
 	"github.com/ember-cluster/ember/linearizability/checker"
 )
 
-// WriteEDN writes a history as checker.WriteEDN does. Commands that read and write whole values, those that
-// append to lists and read them, and transactions of these become transactions as Elle (github.com/jepsen-io/elle) takes them:
+// WriteEDN writes history in the format of [checker.WriteEDN]. GET, plain SET, RPUSH, LRANGE of a
+// whole list, and transactions of these commands become transactions in the form that Elle
+// (github.com/jepsen-io/elle) reads:
 //
 //	{:index 0, :time 1000, :process 0, :type :invoke, :f :txn, :value [[:append "x" 1] [:r "y" nil]]}
 //	{:index 1, :time 5000, :process 0, :type :ok, :f :txn, :value [[:append "x" 1] [:r "y" [3 4]]]}
 //
-// Any other command stands under its own name, with its arguments and then its reply; Elle does not know them.
+// Any other command is written under its own name, with its arguments followed by its reply. Elle
+// does not understand those.
 func WriteEDN(out io.Writer, history []Operation) error {
 	operations := make([]checker.Operation, len(history))
 	for i := range history {
-		operations[i] = history[i].general()
+		operations[i] = history[i].checkerOperation()
 	}
 	return checker.WriteEDN(out, operations, func(number int) (called, returned checker.Named, end checker.Outcome) {
 		return nameOperation(&history[number])
 	})
 }
 
-// nameOperation returns what an operation is called in EDN at its call, at its return, and how it ends there.
+// nameOperation returns the EDN form of an operation's call and return, and its outcome.
 func nameOperation(o *Operation) (called, returned checker.Named, end checker.Outcome) {
 	commands, replies := [][]string{o.Args}, []Reply{o.Reply}
 	end = o.Outcome
@@ -43,42 +45,42 @@ func nameOperation(o *Operation) (called, returned checker.Named, end checker.Ou
 		}
 	}
 	if o.Outcome == checker.OK && (len(replies) != len(commands) || len(commands) == 1 && replies[0].Kind == Error) {
-		end = checker.Failed // it was refused, discarded, or somebody else had changed what it watched
+		end = checker.Failed // It was rejected or discarded, or a watched key had changed.
 	}
 	calls, returns := []any{}, []any{}
 	for i, args := range commands {
-		moves, ok := elleMoves(args, nil)
+		ops, ok := elleOps(args, nil)
 		if !ok {
 			return otherName(o, nil), otherName(o, &o.Reply), end
 		}
-		calls = append(calls, moves...)
+		calls = append(calls, ops...)
 		if end == checker.OK {
-			moves, _ = elleMoves(args, &replies[i])
+			ops, _ = elleOps(args, &replies[i])
 		}
-		returns = append(returns, moves...)
+		returns = append(returns, ops...)
 	}
 	return checker.Named{F: "txn", Value: calls}, checker.Named{F: "txn", Value: returns}, end
 }
 
-// elleMoves returns what a command does as Elle has it: reading a value or a list, writing a value, or appending to a list. The reply is nil if it
-// is not known.
-func elleMoves(args []string, reply *Reply) ([]any, bool) {
+// elleOps converts a command to Elle's micro-operations: read, write or append. It returns false if
+// Elle has no equivalent. The reply is nil if it is unknown.
+func elleOps(args []string, reply *Reply) ([]any, bool) {
 	switch name := strings.ToUpper(args[0]); {
 	case name == "GET" && len(args) == 2, name == "LRANGE" && len(args) == 4 && args[2] == "0" && args[3] == "-1":
 		return []any{[]any{checker.Keyword("r"), args[1], ednReply(reply)}}, true
 	case name == "SET" && len(args) == 3:
 		return []any{[]any{checker.Keyword("w"), args[1], ednText(args[2])}}, true
 	case name == "RPUSH" && len(args) > 2:
-		var moves []any
+		var ops []any
 		for _, element := range args[2:] {
-			moves = append(moves, []any{checker.Keyword("append"), args[1], ednText(element)})
+			ops = append(ops, []any{checker.Keyword("append"), args[1], ednText(element)})
 		}
-		return moves, true
+		return ops, true
 	}
 	return nil, false
 }
 
-// otherName returns what a command is called that Elle does not know.
+// otherName returns the EDN form of a command that Elle does not understand.
 func otherName(o *Operation, reply *Reply) checker.Named {
 	var value []any
 	for _, arg := range o.Args[1:] {
@@ -106,7 +108,7 @@ func ednReply(r *Reply) any {
 	return ednText(r.Text)
 }
 
-// ednText returns a text, or the number that it writes down.
+// ednText returns text as a number if it is a canonical integer, and as a string otherwise.
 func ednText(text string) any {
 	if n, err := strconv.ParseInt(text, 10, 64); err == nil && strconv.FormatInt(n, 10) == text {
 		return n

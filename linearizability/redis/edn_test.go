@@ -7,7 +7,7 @@ import (
 	"github.com/ember-cluster/ember/linearizability/checker"
 )
 
-func TestAHistoryIsWrittenAsJepsenDoes(t *testing.T) {
+func TestWriteEDN(t *testing.T) {
 	history := []Operation{
 		{Client: 0, Args: []string{"RPUSH", "x", "1", "2"}, Call: 1, Return: 5, Reply: integerReply(2)},
 		{Client: 0, Args: []string{"SET", "y", "two \"words\"\n"}, Call: 2, Return: 9, Outcome: checker.Unknown},

@@ -11,12 +11,13 @@ import (
 	"github.com/ember-cluster/ember/linearizability/checker"
 )
 
-// TestGolden runs the scripts in testdata. A line of a history is
+// TestGolden runs the scripts in testdata. Each line of a history has the form
 //
 //	client call-return command → reply
 //
-// with times in seconds, and as reply a status, a number, "a value", nil, [a list], (an error), or the outcome failed,
-// unknown or applied. The arguments of check are clock-error=1s and budget=100.
+// Times are in seconds. The reply is a status, a number, "a value", nil, [a list], (an error), or
+// one of the outcomes failed, unknown and applied. The check directive accepts options such as
+// clock-error=1s and budget=100.
 func TestGolden(t *testing.T) {
 	datadriven.Walk(t, "testdata", func(t *testing.T, path string) {
 		datadriven.RunTest(t, path, func(t *testing.T, d *datadriven.TestData) string {
@@ -27,7 +28,7 @@ func TestGolden(t *testing.T) {
 				return report.String()
 			case "resolve":
 				applied := map[uint64]time.Duration{}
-				for _, arg := range d.CmdArgs { // 3=1.5 says that the third operation was applied at 1.5 s
+				for _, arg := range d.CmdArgs { // 3=1.5 means that operation 3 was applied at 1.5 s
 					id, err := strconv.ParseUint(arg.Key, 10, 64)
 					if err != nil {
 						t.Fatal(err)
@@ -63,7 +64,7 @@ func goldenOptions(t *testing.T, d *datadriven.TestData) checker.Options {
 	return options
 }
 
-// parseHistory reads a history. IDs count from 1.
+// parseHistory parses a history. IDs start at 1.
 func parseHistory(t testing.TB, text string) []Operation {
 	t.Helper()
 	var history []Operation
@@ -111,17 +112,17 @@ func parseSeconds(t testing.TB, text string) time.Duration {
 	return d
 }
 
-// parseReply reads what Reply.String writes.
+// parseReply parses the output of Reply.String.
 func parseReply(t testing.TB, text string) Reply {
 	t.Helper()
 	reply, rest := cutReply(t, text)
 	if strings.TrimSpace(rest) != "" {
-		t.Fatalf("reply %q: what is %q?", text, rest)
+		t.Fatalf("reply %q: unexpected %q", text, rest)
 	}
 	return reply
 }
 
-// cutReply reads the reply at the start of a text and returns the rest.
+// cutReply parses the reply at the start of text and returns the rest.
 func cutReply(t testing.TB, text string) (reply Reply, rest string) {
 	t.Helper()
 	text = strings.TrimLeft(text, " ")

@@ -8,8 +8,9 @@ import (
 
 const errHashNotInteger = "ERR hash value is not an integer"
 
-// hashDefinitions are the commands on hashes. The elements are fields and values in turn, sorted by the fields.
-var hashDefinitions = map[string]definition{
+// hashSpecs holds the hash commands. The elements are alternating fields and values, sorted by
+// field.
+var hashSpecs = map[string]spec{
 	"HSET":    {-4, hashKind.writing(positiveReply, hashSet)},
 	"HSETNX":  {4, hashKind.writing(positiveReply, hashSetNew)},
 	"HGET":    {3, hashKind.reading(hashGet)},
@@ -23,42 +24,42 @@ var hashDefinitions = map[string]definition{
 	"HPERSIST": {-5, hashKind.writing(changedFields, persistFields)},
 }
 
-// endingMark stands before the value of a field that ends. When it does is not in the model: only fields that end at once, or not before the
-// history has, have one.
-const endingMark = "\x00e"
+// ttlMark prefixes the value of a field that has a TTL. The deadline is not modelled, so a TTL must
+// either be 0 or outlast the history.
+const ttlMark = "\x00e"
 
-// EndingField returns the value of a field that ends, for Collection.
-func EndingField(value string) string { return endingMark + value }
+// EndingField marks value as belonging to a hash field that has a TTL, for use with [Collection].
+func EndingField(value string) string { return ttlMark + value }
 
-func plainValue(value string) string { return strings.TrimPrefix(value, endingMark) }
+func plainValue(value string) string { return strings.TrimPrefix(value, ttlMark) }
 
-// farSeconds is how far ahead a time is that no history reaches: some thirty years.
+// farSeconds is a TTL that outlasts any history, about thirty years.
 const farSeconds = 1_000_000_000
 
-// isModelled reports whether the model knows what a command does with its options.
+// isModelled reports whether the model supports a command's options.
 func isModelled(name string, args []string) bool {
 	switch name {
 	case "HEXPIRE":
-		return endsPlainly(args)
+		return isModelledHExpire(args)
 	case "XADD", "XTRIM":
 		return !isApproximate(args)
 	}
-	return isUntimed(name, args)
+	return isModelledGroupCommand(name, args)
 }
 
-// endsPlainly reports whether a command has fields end at a time that the model can do without.
-func endsPlainly(args []string) bool {
+// isModelledHExpire reports whether the result of an HEXPIRE is independent of exact deadlines.
+func isModelledHExpire(args []string) bool {
 	seconds, ok := parseInteger(args[2])
 	condition := strings.ToUpper(args[3])
 	return ok && (seconds == 0 || seconds >= farSeconds) && condition != "GT" && condition != "LT"
 }
 
-// changedFields reports whether the reply of HEXPIRE or HPERSIST tells of a change.
+// changedFields reports whether a reply of HEXPIRE or HPERSIST shows a change.
 func changedFields(reply Reply) bool {
 	return slices.ContainsFunc(reply.Items, func(item Reply) bool { return item.Int > 0 })
 }
 
-// expireFields is HEXPIRE: seconds, perhaps NX or XX, FIELDS, their number, fields.
+// expireFields implements HEXPIRE key seconds [NX|XX] FIELDS numfields field....
 func expireFields(elements, args []string) (Reply, []string) {
 	reply, atOnce, condition, fields := Reply{Kind: Array}, args[0] == "0", strings.ToUpper(args[1]), args[3:]
 	if condition != "FIELDS" {
@@ -66,7 +67,7 @@ func expireFields(elements, args []string) (Reply, []string) {
 	}
 	for _, field := range fields {
 		at, found := findField(elements, field)
-		before := found && strings.HasPrefix(elements[at+1], endingMark)
+		before := found && strings.HasPrefix(elements[at+1], ttlMark)
 		switch {
 		case !found:
 			reply.Items = append(reply.Items, integerReply(-2))
@@ -83,7 +84,7 @@ func expireFields(elements, args []string) (Reply, []string) {
 	return reply, elements
 }
 
-// persistFields is HPERSIST: FIELDS, their number, fields.
+// persistFields implements HPERSIST key FIELDS numfields field....
 func persistFields(elements, args []string) (Reply, []string) {
 	reply := Reply{Kind: Array}
 	for _, field := range args[2:] {
@@ -92,7 +93,7 @@ func persistFields(elements, args []string) (Reply, []string) {
 		if found {
 			result = -1
 		}
-		if found && strings.HasPrefix(elements[at+1], endingMark) {
+		if found && strings.HasPrefix(elements[at+1], ttlMark) {
 			result, elements[at+1] = 1, plainValue(elements[at+1])
 		}
 		reply.Items = append(reply.Items, integerReply(result))
@@ -108,7 +109,7 @@ func hashGetAll(elements, _ []string) Reply {
 	return reply
 }
 
-// findField returns where a field is among the elements, or belongs.
+// findField returns the index of field in elements, or the index at which to insert it.
 func findField(elements []string, field string) (at int, found bool) {
 	for at < len(elements) && elements[at] < field {
 		at += 2
@@ -116,7 +117,7 @@ func findField(elements []string, field string) (at int, found bool) {
 	return at, at < len(elements) && elements[at] == field
 }
 
-// putField gives a field a value, and reports whether it is new.
+// putField sets a field and reports whether it is new.
 func putField(elements []string, field, value string) ([]string, bool) {
 	at, found := findField(elements, field)
 	if found {
@@ -174,7 +175,7 @@ func hashDelete(elements, args []string) (Reply, []string) {
 func parseHashIncrement(args []string) command {
 	by, ok := parseInteger(args[2])
 	if !ok {
-		return refused(args[:1], errNotInteger)
+		return rejected(args[:1], errNotInteger)
 	}
 	changed := anyReply
 	if by == 0 {
@@ -184,7 +185,7 @@ func parseHashIncrement(args []string) command {
 		number, mark := int64(0), ""
 		if at, found := findField(elements, args[0]); found {
 			if plain := plainValue(elements[at+1]); plain != elements[at+1] {
-				mark = endingMark
+				mark = ttlMark
 			}
 			if number, ok = parseInteger(plainValue(elements[at+1])); !ok {
 				return errorReply(errHashNotInteger), elements

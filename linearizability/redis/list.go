@@ -5,8 +5,8 @@ import (
 	"strings"
 )
 
-// listDefinitions are the commands on lists.
-var listDefinitions = map[string]definition{
+// listSpecs holds the list commands.
+var listSpecs = map[string]spec{
 	"LPUSH":     {-3, listKind.writing(anyReply, listPushLeft)},
 	"RPUSH":     {-3, listKind.writing(anyReply, listPushRight)},
 	"LPOP":      {2, listKind.writing(someReply, func(elements, _ []string) (Reply, []string) { return pop(elements, true) })},
@@ -29,7 +29,7 @@ func listPushRight(elements, args []string) (Reply, []string) {
 	return integerReply(int64(len(elements))), elements
 }
 
-// pop takes an element from an end of a list.
+// pop removes an element from one end of a list.
 func pop(elements []string, left bool) (Reply, []string) {
 	last := len(elements) - 1
 	switch {
@@ -45,12 +45,13 @@ func parseListRange(args []string) command {
 	start, ok := parseInteger(args[1])
 	end, alsoOK := parseInteger(args[2])
 	if !ok || !alsoOK {
-		return refused(args[:1], errNotInteger)
+		return rejected(args[:1], errNotInteger)
 	}
 	return listKind.reading(func(elements, _ []string) Reply { return arrayReply(between(elements, start, end, 1)) })(args)
 }
 
-// between returns the rows from one index to another, of which negative ones count from the end.
+// between returns the items from start to end inclusive, each of which occupies width strings.
+// Negative indexes count from the end.
 func between(elements []string, start, end int64, width int) []string {
 	length := int64(len(elements) / width)
 	if start < 0 {
@@ -69,16 +70,16 @@ func between(elements []string, start, end int64, width int) []string {
 func parseListMove(args []string) command {
 	for _, end := range args[2:] {
 		if !strings.EqualFold(end, "left") && !strings.EqualFold(end, "right") {
-			return refused(args[:2], errSyntax)
+			return rejected(args[:2], errSyntax)
 		}
 	}
 	return moveElement(args[:2], strings.EqualFold(args[2], "left"), strings.EqualFold(args[3], "left"))
 }
 
-// moveElement takes an element from an end of the first list to one of the second.
+// moveElement returns a command that moves an element from the first list to the second.
 func moveElement(keys []string, fromLeft, toLeft bool) command {
 	return command{keys: keys, changed: someReply, run: func(x *step, w world) {
-		from, to := x.places[0], x.places[1]
+		from, to := x.positions[0], x.positions[1]
 		source, ok := listKind.elements(w[from])
 		if _, alsoOK := listKind.elements(w[to]); !ok || w[from] != nil && !alsoOK {
 			x.emit(errorReply(errWrongType), w)
@@ -89,7 +90,7 @@ func moveElement(keys []string, fromLeft, toLeft bool) command {
 			x.emit(moved, w)
 			return
 		}
-		next := x.memory.with(w, from, listKind.changed(x.memory, w[from], rest))
+		next := x.arena.with(w, from, listKind.withElements(x.arena, w[from], rest))
 		target, _ := listKind.elements(next[to])
 		if toLeft {
 			_, target = listPushLeft(target, []string{moved.Text})
@@ -98,8 +99,8 @@ func moveElement(keys []string, fromLeft, toLeft bool) command {
 		}
 		deadline := next[to]
 		if from == to {
-			deadline = w[from] // the list was never away
+			deadline = w[from] // a rotated list keeps its TTL
 		}
-		x.emit(moved, x.memory.with(next, to, listKind.changed(x.memory, deadline, target)))
+		x.emit(moved, x.arena.with(next, to, listKind.withElements(x.arena, deadline, target)))
 	}}
 }

@@ -7,43 +7,45 @@ import (
 	"github.com/ember-cluster/ember/linearizability/checker"
 )
 
-// Operation is one command of one client.
+// Operation is one command or transaction sent by one client.
 type Operation struct {
-	// ID tells operations apart. Invariant: unique in a history.
+	// ID identifies the operation. It must be unique within a history.
 	ID uint64
-	// Client is the connection or process that sent the command, from 0.
+	// Client is the connection or process that sent the command, numbered from 0.
 	Client int
-	// Args are the command's name and its arguments.
+	// Args are the command's name and arguments. For a transaction, see [Separator].
 	Args []string
-	// Call and Return are the instants between which it took effect, if it did, on the clock of the whole history.
-	// The Return of an Unknown operation does not count.
-	// Invariant: Call <= Return.
+	// Call and Return bound the instant at which the operation took effect, if it did. All
+	// operations of a history use the same clock. Call must not be negative or later than Return.
+	// Return is ignored if the outcome is Unknown.
 	Call, Return time.Duration
 	Outcome      checker.Outcome
-	// Reply counts if the outcome is OK. Errors that a command itself gives, such as for a value that is no number, are replies.
+	// Reply is ignored unless the outcome is OK. An error that the command itself produces, such as
+	// for a value that is not an integer, is a reply.
 	Reply Reply
-	// read is what Args mean, if Read has found out.
-	read *command
+	// parsed is the parsed form of Args, if Read has cached it.
+	parsed *command
 }
 
-// Read finds out what the operations mean, for all judgements of them and of copies of them that follow: without it, each
-// has to find out for itself. Those that the model does not know are left out.
+// Read parses the operations and caches the results in them, so that later calls of [Check] and
+// [Unlogged] on them or on copies need not parse them again. It is optional. It skips operations
+// that are not modelled.
 func Read(history []Operation) {
-	memory := make([]command, len(history))
+	arena := make([]command, len(history))
 	for i := range history {
-		if c, err := meaning(history[i].Args); err == nil {
-			memory[i] = c
-			history[i].read = &memory[i]
+		if c, err := parseArgs(history[i].Args); err == nil {
+			arena[i] = c
+			history[i].parsed = &arena[i]
 		}
 	}
 }
 
-// meaning returns what the arguments mean. The error is for commands that the model does not have.
-func (o *Operation) meaning() (*command, error) {
-	if o.read != nil {
-		return o.read, nil
+// command returns the parsed form of o.Args. It returns an error if the command is not modelled.
+func (o *Operation) command() (*command, error) {
+	if o.parsed != nil {
+		return o.parsed, nil
 	}
-	c, err := meaning(o.Args)
+	c, err := parseArgs(o.Args)
 	return &c, err
 }
 
@@ -51,21 +53,21 @@ func (o *Operation) meaning() (*command, error) {
 type ReplyKind uint8
 
 const (
-	// Nil: there is no such value.
+	// Nil is the null reply.
 	Nil ReplyKind = iota
-	// Status: a short text such as "OK".
+	// Status is a simple string such as "OK", in Text.
 	Status
-	// Bulk: a value.
+	// Bulk is a bulk string, in Text.
 	Bulk
-	// Integer: a number.
+	// Integer is a number, in Int.
 	Integer
-	// Array: Items.
+	// Array is a list of replies, in Items.
 	Array
-	// Error: the error line, without the leading '-'.
+	// Error is an error line without the leading '-', in Text.
 	Error
 )
 
-// Reply is what a command answers. Only the fields of its kind are set.
+// Reply is the reply to a command. Only the field that Kind selects is set.
 type Reply struct {
 	Kind  ReplyKind
 	Text  string // Status, Bulk, Error
@@ -73,7 +75,7 @@ type Reply struct {
 	Items []Reply
 }
 
-// Equal reports whether two replies are the same.
+// Equal reports whether two replies are equal.
 func (r Reply) Equal(other Reply) bool { return r.same(&other) }
 
 func (r *Reply) same(other *Reply) bool {

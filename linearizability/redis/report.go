@@ -7,27 +7,28 @@ import (
 	"github.com/ember-cluster/ember/linearizability/checker"
 )
 
-// List writes operations for a reader, a line for each.
+// List formats operations, one per line.
 func List(operations []Operation) string { return checker.List(Describe(operations)) }
 
-// Describe returns operations as reports have them.
+// Describe converts operations to the form that reports use, with Input and Output filled in.
 func Describe(operations []Operation) []checker.Operation {
 	described := make([]checker.Operation, len(operations))
 	for i := range operations {
-		described[i] = operations[i].general()
-		described[i].Input, described[i].Output = operations[i].words()
+		described[i] = operations[i].checkerOperation()
+		described[i].Input, described[i].Output = operations[i].format()
 	}
 	return described
 }
 
-// general returns what an operation has in common with those on other objects.
-func (o *Operation) general() checker.Operation {
+// checkerOperation returns the fields of o that do not depend on the command.
+func (o *Operation) checkerOperation() checker.Operation {
 	return checker.Operation{ID: o.ID, Client: o.Client, Call: o.Call, Return: o.Return, Outcome: o.Outcome}
 }
 
-// words returns the command, "SET k v", and the reply if there is one. Arguments that could be misread are in quotes, unless there is only one word: that is no command on
-// a key, and describes itself.
-func (o *Operation) words() (input, output string) {
+// format returns the command, such as "SET k v", and the reply if there is one. It quotes ambiguous
+// arguments. A single argument is returned as is, because it is a description rather than a command
+// on a key.
+func (o *Operation) format() (input, output string) {
 	if o.Outcome == checker.OK {
 		output = o.Reply.String()
 	}

@@ -6,11 +6,13 @@ import (
 	"github.com/ember-cluster/ember/linearizability/checker"
 )
 
-// Resolve replaces ignorance by what the servers know. Of the operations with an unknown outcome those which never took effect
-// are left out, and the others become Applied, with that time as their Return. The result takes the place of the history.
+// Resolve uses the servers' log to resolve unknown outcomes. It removes the Unknown operations that
+// never took effect, and marks the others Applied with the logged time as their Return. It modifies
+// history in place and returns the shortened slice.
 //
-// That is sound if applied is complete, which Unlogged checks. It panics if an operation took effect before its call: then
-// the times are of different clocks, or the IDs of different histories.
+// This is sound if applied is complete, which [Unlogged] checks. Resolve panics if an operation
+// took effect before its call, because then the times come from different clocks or the IDs from
+// different histories.
 func Resolve(history []Operation, applied checker.Log) []Operation {
 	kept := 0
 	for i := range history {
@@ -34,9 +36,9 @@ func Resolve(history []Operation, applied checker.Log) []Operation {
 	return history[:kept]
 }
 
-// Unlogged returns the operations whose replies say that they changed something, and which applied does not know: if there
-// is one, applied is not complete, and what Resolve made of it proves nothing. Operations that the model does not know are
-// left out; Check reports them.
+// Unlogged returns the operations that are missing from applied although their replies prove that
+// they changed data. If there are any, applied is incomplete and a check of the resolved history
+// proves nothing. Unlogged skips operations that are not modelled, which [Check] reports.
 func Unlogged(history []Operation, applied checker.Log) []Operation {
 	var missing []Operation
 	for i := range history {
@@ -44,15 +46,15 @@ func Unlogged(history []Operation, applied checker.Log) []Operation {
 		if o.Outcome != checker.OK {
 			continue
 		}
-		if _, ok := applied(o.ID); !ok && saysChanged(o) {
+		if _, ok := applied(o.ID); !ok && provesChange(o) {
 			missing = append(missing, *o)
 		}
 	}
 	return missing
 }
 
-// saysChanged reports whether an operation's reply proves that it changed what a key holds.
-func saysChanged(o *Operation) bool {
-	c, err := o.meaning()
+// provesChange reports whether an operation's reply proves that it changed a key.
+func provesChange(o *Operation) bool {
+	c, err := o.command()
 	return err == nil && !c.reads && o.Reply.Kind != Error && c.changed(o.Reply)
 }

@@ -5,14 +5,15 @@ import (
 	"time"
 )
 
-// revertName begins the operation of a server that has come back with an older state of a key: REVERT key [value [deadline]]. It is no command
-// of Redis. Without a value the key is gone.
+// revertName is the name of the pseudo-command REVERT key [value [deadline]], which records that a
+// server restarted with an older state of a key. Without a value, the key is deleted.
 const revertName = "REVERT"
 
-func init() { definitions[revertName] = definition{-2, parseRevert} }
+func init() { specs[revertName] = spec{-2, parseRevert} }
 
-// Revert returns the arguments of the operation by which a server gives a key the string back that it had at an earlier time: what a crash has
-// made of acknowledged writes where that may be. The key ends when a server's clock shows so much since the history's origin, if that is not 0.
+// Revert returns the arguments of a pseudo-operation that rolls key back to an earlier value. Add
+// one to a history where a crash is allowed to lose acknowledged writes. If end is not 0, the key
+// expires when the server's clock reaches end, measured from the start of the history.
 func Revert(key, value string, end time.Duration) []string {
 	if end == 0 {
 		return []string{revertName, key, value}
@@ -20,29 +21,33 @@ func Revert(key, value string, end time.Duration) []string {
 	return []string{revertName, key, value, end.String()}
 }
 
-// RevertToNothing returns those of one by which the key is gone, as it was at an earlier time.
+// RevertToNothing is like [Revert] for a key that did not exist at the earlier time.
 func RevertToNothing(key string) []string { return []string{revertName, key} }
 
 func parseRevert(args []string) command {
 	var value *entry
 	if len(args) > 1 {
-		value = (*memory)(nil).entry(args[1])
+		value = (*arena)(nil).entry(args[1])
 	}
 	if len(args) > 2 {
 		end, err := time.ParseDuration(args[2])
 		if err != nil {
-			return refused(args[:1], "ERR no deadline: "+strconv.Quote(args[2]))
+			return rejected(args[:1], "ERR no deadline: "+strconv.Quote(args[2]))
 		}
 		value.expires, value.low, value.high = true, end, end
 	}
 	return command{keys: args[:1], changed: anyReply, run: func(x *step, w world) {
-		x.emit(okReply, x.memory.with(w, x.places[0], value))
+		x.emit(okReply, x.arena.with(w, x.positions[0], value))
 	}}
 }
 
-// Collection returns the text that stands for a collection in Revert: a list, set, hash or zset. The elements are in the order that the model
-// has: fields with their values by field, members by themselves, or with their scores by score and member.
+// Collection encodes a non-empty collection as a value for [Revert]. The kind determines the
+// required order of elements:
+//   - "list": in list order
+//   - "set": sorted
+//   - "hash": alternating fields and values, sorted by field
+//   - "zset": alternating members and scores, sorted by score and then by member
 func Collection(kind string, elements []string) string {
 	prefixes := map[string]collectionKind{"list": listKind, "set": setKind, "hash": hashKind, "zset": sortedSetKind}
-	return prefixes[kind].changed(nil, nil, elements).value
+	return prefixes[kind].withElements(nil, nil, elements).value
 }

@@ -2,8 +2,8 @@ package redis
 
 import "slices"
 
-// setDefinitions are the commands on sets. The elements are sorted.
-var setDefinitions = map[string]definition{
+// setSpecs holds the set commands. The elements are sorted.
+var setSpecs = map[string]spec{
 	"SADD":      {-3, setKind.writing(positiveReply, setAdd)},
 	"SREM":      {-3, setKind.writing(positiveReply, setRemove)},
 	"SISMEMBER": {3, setKind.reading(setHas)},
@@ -12,12 +12,12 @@ var setDefinitions = map[string]definition{
 	"SPOP":      {2, parseSetPop},
 	"SMOVE":     {4, parseSetMove},
 
-	"SUNION":      {-2, joining(unite)},
-	"SINTER":      {-2, joining(common)},
-	"SDIFF":       {-2, joining(subtract)},
-	"SUNIONSTORE": {-3, storing(unite)},
-	"SINTERSTORE": {-3, storing(common)},
-	"SDIFFSTORE":  {-3, storing(subtract)},
+	"SUNION":      {-2, replying(union)},
+	"SINTER":      {-2, replying(intersection)},
+	"SDIFF":       {-2, replying(difference)},
+	"SUNIONSTORE": {-3, storing(union)},
+	"SINTERSTORE": {-3, storing(intersection)},
+	"SDIFFSTORE":  {-3, storing(difference)},
 }
 
 func setAdd(elements, args []string) (Reply, []string) {
@@ -49,11 +49,11 @@ func setHas(elements, args []string) Reply {
 	return integerReply(0)
 }
 
-// parseSetPop takes any member: there is a world for each.
+// parseSetPop parses SPOP. It may pop any member, so it emits one world for each.
 func parseSetPop(args []string) command {
 	return command{keys: args, changed: someReply, run: func(x *step, w world) {
-		place := x.places[0]
-		elements, ok := setKind.elements(w[place])
+		pos := x.positions[0]
+		elements, ok := setKind.elements(w[pos])
 		switch {
 		case !ok:
 			x.emit(errorReply(errWrongType), w)
@@ -64,14 +64,14 @@ func parseSetPop(args []string) command {
 		}
 		for i, member := range elements {
 			rest := slices.Delete(slices.Clone(elements), i, i+1)
-			x.emit(bulkReply(member), x.memory.with(w, place, setKind.changed(x.memory, w[place], rest)))
+			x.emit(bulkReply(member), x.arena.with(w, pos, setKind.withElements(x.arena, w[pos], rest)))
 		}
 	}}
 }
 
 func parseSetMove(args []string) command {
 	return command{keys: args[:2], changed: positiveReply, run: func(x *step, w world) {
-		from, to := x.places[0], x.places[1]
+		from, to := x.positions[0], x.positions[1]
 		source, ok := setKind.elements(w[from])
 		target, alsoOK := setKind.elements(w[to])
 		at, found := slices.BinarySearch(source, args[2])
@@ -84,49 +84,50 @@ func parseSetMove(args []string) command {
 			x.emit(integerReply(1), w)
 		default:
 			_, target = setAdd(target, args[2:])
-			next := x.memory.with(w, from, setKind.changed(x.memory, w[from], slices.Delete(source, at, at+1)))
-			x.emit(integerReply(1), x.memory.with(next, to, setKind.changed(x.memory, w[to], target)))
+			next := x.arena.with(w, from, setKind.withElements(x.arena, w[from], slices.Delete(source, at, at+1)))
+			x.emit(integerReply(1), x.arena.with(next, to, setKind.withElements(x.arena, w[to], target)))
 		}
 	}}
 }
 
-// A join makes one set of two. It may change the first.
-type join func(a, b []string) []string
+// A setOp combines two sets. It may modify the first.
+type setOp func(a, b []string) []string
 
-func unite(a, b []string) []string {
+func union(a, b []string) []string {
 	_, all := setAdd(a, b)
 	return all
 }
 
-func subtract(a, b []string) []string {
+func difference(a, b []string) []string {
 	_, rest := setRemove(a, b)
 	return rest
 }
 
-func common(a, b []string) []string { return subtract(a, subtract(slices.Clone(a), b)) }
+func intersection(a, b []string) []string { return difference(a, difference(slices.Clone(a), b)) }
 
-// of joins the sets at some places, from the left. It reports false if one is of another type.
-func (j join) of(w world, places []int) (joined []string, ok bool) {
-	for i, place := range places {
-		elements, ok := setKind.elements(w[place])
+// of combines the sets at the given positions from left to right. It returns false if a key has
+// another type.
+func (j setOp) of(w world, positions []int) (result []string, ok bool) {
+	for i, pos := range positions {
+		elements, ok := setKind.elements(w[pos])
 		switch {
 		case !ok:
 			return nil, false
 		case i == 0:
-			joined = elements
+			result = elements
 		default:
-			joined = j(joined, elements)
+			result = j(result, elements)
 		}
 	}
-	return joined, true
+	return result, true
 }
 
-// joining returns the parser of a command that answers with a join of sets.
-func joining(j join) func([]string) command {
+// replying returns the parser of a command that replies with the result of a set operation.
+func replying(j setOp) func([]string) command {
 	return func(args []string) command {
 		return command{keys: args, reads: true, run: anyOrder(func(x *step, w world) {
-			if joined, ok := j.of(w, x.places); ok {
-				x.emit(arrayReply(joined), w)
+			if result, ok := j.of(w, x.positions); ok {
+				x.emit(arrayReply(result), w)
 			} else {
 				x.emit(errorReply(errWrongType), w)
 			}
@@ -134,12 +135,13 @@ func joining(j join) func([]string) command {
 	}
 }
 
-// storing returns the parser of one that puts it in the place of its first key, whatever that was, and without its deadline.
-func storing(j join) func([]string) command {
+// storing returns the parser of a command that stores the result of a set operation in its first
+// key, replacing any value and TTL.
+func storing(j setOp) func([]string) command {
 	return func(args []string) command {
 		return command{keys: args, changed: positiveReply, run: func(x *step, w world) {
-			if joined, ok := j.of(w, x.places[1:]); ok {
-				x.emit(integerReply(int64(len(joined))), x.memory.with(w, x.places[0], setKind.changed(x.memory, nil, joined)))
+			if result, ok := j.of(w, x.positions[1:]); ok {
+				x.emit(integerReply(int64(len(result))), x.arena.with(w, x.positions[0], setKind.withElements(x.arena, nil, result)))
 			} else {
 				x.emit(errorReply(errWrongType), w)
 			}

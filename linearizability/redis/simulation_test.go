@@ -12,7 +12,8 @@ import (
 	"pgregory.net/rapid"
 )
 
-// naiveStore is a key-value server as simple as can be, to make histories that are right by construction.
+// naiveStore is a minimal key-value server that produces histories that are correct by
+// construction.
 type naiveStore map[string]naiveValue
 
 type naiveValue struct {
@@ -20,7 +21,7 @@ type naiveValue struct {
 	deadline int64 // on the server's clock, in milliseconds; 0 if there is none
 }
 
-// execute runs a command at a time of the server's clock, and reports whether it changed anything.
+// execute runs a command at the given server time, and reports whether it changed anything.
 func (s naiveStore) execute(args []string, clock int64) (reply Reply, changed bool) {
 	if slices.Contains(args, Separator) {
 		return s.transaction(args, clock, false)
@@ -72,7 +73,7 @@ func (s naiveStore) execute(args []string, clock int64) (reply Reply, changed bo
 		delete(s, key)
 		s[args[2]] = v
 		return okReply, key != args[2]
-	case "SETBIT": // of the first seven bits
+	case "SETBIT": // only the first seven bits
 		bits := []byte(v.text + "\x00")
 		at := naiveNumber(args[2])
 		old := bits[0] >> (7 - at) & 1
@@ -101,7 +102,7 @@ func (s naiveStore) execute(args []string, clock int64) (reply Reply, changed bo
 	panic("naive store: no command " + args[0])
 }
 
-// transaction runs a transaction. One that watches keys can be told to refuse to run the commands.
+// transaction runs a transaction. If refuse is set, one that watches keys aborts.
 func (s naiveStore) transaction(args []string, clock int64, refuse bool) (reply Reply, changed bool) {
 	commands := [][]string{nil}
 	for _, arg := range args {
@@ -156,7 +157,8 @@ func naiveNumber(text string) int64 {
 	return n
 }
 
-// chooser draws numbers from 0 to n-1: rapid's, so that it can shrink a failing history, or a generator's.
+// chooser draws a number in [0, n), either from rapid, which can then shrink a failing history, or
+// from a seeded generator.
 type chooser func(n int) int
 
 func chooseByRapid(t *rapid.T) chooser {
@@ -165,32 +167,34 @@ func chooseByRapid(t *rapid.T) chooser {
 
 func chooseBySeed(seed uint64) chooser { return rand.New(rand.NewPCG(seed, 0)).IntN }
 
-// simulation makes a history: clients send commands one after the other to one naive store, whose clock is wrong by up to
-// clockError either way at any moment.
+// simulation generates a history. Each client sends commands in sequence to one naive store, whose
+// clock is off by up to clockError in either direction at any moment.
 type simulation struct {
 	clients, operations, keys int
-	// lost is the percentage of replies that do not come; half of those commands are never executed, and some are
-	// executed long after the client has gone on.
+	// lost is the percentage of commands without a reply. Half of them are never executed, and some
+	// are executed long after the client has moved on.
 	lost int
-	// expiry and multi let commands with deadlines and with several keys take part.
+	// expiry enables commands with TTLs, and multi enables commands with several keys.
 	expiry, multi bool
-	// transactions lets transactions take part.
+	// transactions enables transactions.
 	transactions bool
 	clockError   time.Duration
 	choose       chooser
-	// forget makes the store lose the first acknowledged write whose key is next read, by a client that called after the
-	// acknowledgement: as a failover does to a replica that lacked the write.
+	// forget makes the store lose a write, as a failover to a stale replica would. It picks the
+	// first acknowledged write whose key is next accessed by a read that starts after the
+	// acknowledgement.
 	forget bool
 	forgot bool // such a write was lost
 }
 
-// simulated is an operation with the instant of its execution; negative if there is none.
+// simulated is an operation and its execution time, which is negative if it is never executed.
 type simulated struct {
 	Operation
 	executed time.Duration
 }
 
-// run returns the history in the order of execution, and when each operation that changed something was executed.
+// run returns the history in execution order, and the execution time of each operation that changed
+// data.
 func (s *simulation) run() ([]Operation, map[uint64]time.Duration) {
 	var all []simulated
 	clocks := make([]time.Duration, s.clients)
@@ -240,7 +244,7 @@ func (s *simulation) execute(all []simulated) ([]Operation, map[uint64]time.Dura
 	return history, applied
 }
 
-// perform lets the store refuse some transactions that watch keys.
+// perform executes an operation, and aborts some of the transactions that watch keys.
 func (s *simulation) perform(store naiveStore, args []string, clock int64) (Reply, bool) {
 	if args[0] == "WATCH" && s.choose(3) == 0 {
 		return store.transaction(args, clock, true)
@@ -248,7 +252,8 @@ func (s *simulation) perform(store naiveStore, args []string, clock int64) (Repl
 	return store.execute(args, clock)
 }
 
-// readNext reports whether the next execution on a write's key is a read that was called after the write's return.
+// readNext reports whether the next operation executed on write's key is a read that was called
+// after write returned.
 func readNext(later []simulated, write simulated) bool {
 	for _, o := range later {
 		if o.executed >= 0 && slices.Contains(o.Args, write.Args[1]) {
@@ -260,12 +265,13 @@ func readNext(later []simulated, write simulated) bool {
 
 func (s *simulation) delay() time.Duration { return time.Duration(1+s.choose(20)) * time.Millisecond }
 
-// command draws a command. The number of the operation makes values unique, so that a wrong read is told from a right one.
+// command draws a command. Values contain the operation's number, so that a wrong read is
+// recognizable.
 func (s *simulation) command(number int) []string {
 	key := "{t}" + strconv.Itoa(s.choose(s.keys))
 	other := "{t}" + strconv.Itoa(s.choose(s.keys))
 	value := "v" + strconv.Itoa(number) + ";"
-	life := strconv.Itoa(5 + 5*s.choose(20))
+	ttl := strconv.Itoa(5 + 5*s.choose(20))
 	if s.transactions && s.choose(3) == 0 {
 		return s.transaction(key, other, value)
 	}
@@ -294,9 +300,9 @@ func (s *simulation) command(number int) []string {
 			return []string{"MGET", key, other}
 		}
 	case 8:
-		return []string{"SET", key, value, "PX", life}
+		return []string{"SET", key, value, "PX", ttl}
 	case 9:
-		return []string{"PEXPIRE", key, life}
+		return []string{"PEXPIRE", key, ttl}
 	case 10:
 		return []string{"PTTL", key}
 	}

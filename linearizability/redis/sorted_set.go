@@ -6,9 +6,9 @@ import (
 	"strings"
 )
 
-// sortedSetDefinitions are the commands on sorted sets. The elements are members and scores in turn, in the order of the set. Scores are
-// integers here.
-var sortedSetDefinitions = map[string]definition{
+// sortedSetSpecs holds the sorted set commands. The elements are alternating members and scores, in
+// rank order. Only integer scores are modelled.
+var sortedSetSpecs = map[string]spec{
 	"ZADD":    {-4, parseSortedAdd},
 	"ZREM":    {-3, sortedSetKind.writing(positiveReply, sortedRemove)},
 	"ZSCORE":  {3, sortedSetKind.reading(sortedScore)},
@@ -28,30 +28,30 @@ func findMember(elements []string, member string) int {
 	return -1
 }
 
-// putMember gives a member a score, and reports whether it is new.
+// putMember sets a member's score and reports whether the member is new.
 func putMember(elements []string, member string, score int64) ([]string, bool) {
 	at := findMember(elements, member)
 	if at >= 0 {
 		elements = slices.Delete(elements, at, at+2)
 	}
-	place := 0
-	for place < len(elements) {
-		other, _ := parseInteger(elements[place+1])
-		if other > score || other == score && elements[place] > member {
+	pos := 0
+	for pos < len(elements) {
+		other, _ := parseInteger(elements[pos+1])
+		if other > score || other == score && elements[pos] > member {
 			break
 		}
-		place += 2
+		pos += 2
 	}
-	return slices.Insert(elements, place, member, strconv.FormatInt(score, 10)), at < 0
+	return slices.Insert(elements, pos, member, strconv.FormatInt(score, 10)), at < 0
 }
 
-// parseSortedAdd takes no options.
+// parseSortedAdd parses ZADD without options.
 func parseSortedAdd(args []string) command {
 	scores := make([]int64, 0, len(args)/2)
 	for i := 1; i < len(args); i += 2 {
 		score, ok := parseInteger(args[i])
 		if !ok || i+1 == len(args) {
-			return refused(args[:1], errSyntax)
+			return rejected(args[:1], errSyntax)
 		}
 		scores = append(scores, score)
 	}
@@ -95,7 +95,7 @@ func sortedRank(elements, args []string) Reply {
 func parseSortedIncrement(args []string) command {
 	by, ok := parseInteger(args[1])
 	if !ok {
-		return refused(args[:1], errSyntax)
+		return rejected(args[:1], errSyntax)
 	}
 	changed := anyReply
 	if by == 0 {
@@ -112,16 +112,16 @@ func parseSortedIncrement(args []string) command {
 	})(args)
 }
 
-// parseSortedRange takes indexes, and WITHSCORES or nothing.
+// parseSortedRange parses ZRANGE by rank, with optional WITHSCORES.
 func parseSortedRange(args []string) command {
 	start, ok := parseInteger(args[1])
 	end, alsoOK := parseInteger(args[2])
 	withScores := len(args) == 4 && strings.EqualFold(args[3], "withscores")
 	switch {
 	case len(args) > 3 && !withScores:
-		return refused(args[:1], errSyntax)
+		return rejected(args[:1], errSyntax)
 	case !ok || !alsoOK:
-		return refused(args[:1], errNotInteger)
+		return rejected(args[:1], errNotInteger)
 	}
 	return sortedSetKind.reading(func(elements, _ []string) Reply {
 		part := between(elements, start, end, 2)

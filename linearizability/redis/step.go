@@ -2,43 +2,44 @@ package redis
 
 import "github.com/ember-cluster/ember/linearizability/checker"
 
-// step carries one operation from a world before it to the worlds after it.
+// step is the context in which one operation is applied to one world.
 type step struct {
 	operation *Operation
 	command   *command
-	// places are where the command's keys are in a world.
-	places []int
-	// clock is what the servers' clocks can show at that moment.
+	// positions holds the positions of the command's keys in the world.
+	positions []int
+	// clock is the range of times that a server's clock can show at this point.
 	clock interval
-	// seen is the reply that needs to be explained, nil if it is not known.
+	// seen is the recorded reply, or nil if there is none.
 	seen  *Reply
 	after *checker.Worlds[*entry]
-	// memory is that of the worlds and entries that the operation makes.
-	memory *memory
+	// arena allocates the worlds and entries that the operation creates.
+	arena *arena
 }
 
-// settle decides for each of the keys whether it has expired, both ways where the clock leaves it open, and runs the
-// command. A key that is found to have expired is gone for good: its owner has deleted it, and said so in its log.
-func (x *step) settle(w world, places []int) {
-	for i, place := range places {
-		e := w[place]
+// expireAndRun decides for each key whether it has expired, branching where the clock allows both,
+// and then runs the command. Expiry is permanent, because the key's primary deletes the key and
+// logs the deletion.
+func (x *step) expireAndRun(w world, positions []int) {
+	for i, pos := range positions {
+		e := w[pos]
 		if e == nil || !e.expires {
 			continue
 		}
 		mayLive, mayExpire := x.clock.Low < e.high, x.clock.High >= e.low
 		if mayLive && mayExpire {
-			x.settle(x.memory.with(w, place, nil), places[i+1:])
+			x.expireAndRun(x.arena.with(w, pos, nil), positions[i+1:])
 		}
 		if mayLive {
-			w = x.memory.with(w, place, x.memory.until(e, interval{Low: max(e.low, x.clock.Low), High: e.high}))
+			w = x.arena.with(w, pos, x.arena.until(e, interval{Low: max(e.low, x.clock.Low), High: e.high}))
 		} else {
-			w = x.memory.with(w, place, nil)
+			w = x.arena.with(w, pos, nil)
 		}
 	}
 	x.command.run(x, w)
 }
 
-// emit adds the world w if the operation's reply could be this one.
+// emit adds w to the results if reply matches the recorded reply or there is none.
 func (x *step) emit(reply Reply, w world) {
 	if x.seen == nil || x.seen.same(&reply) {
 		x.after.Add(w)

@@ -8,35 +8,39 @@ import (
 	"strings"
 )
 
-// Stream is what a stream holds, as far as clients can see it without a clock: a group's consumers are known by what is pending for them.
+// Stream is the part of a stream's state that does not depend on time. A consumer exists only
+// through its pending entries.
 type Stream struct {
-	// LastID is the greatest ID that there has been.
+	// LastID is the greatest ID ever added.
 	LastID  StreamID
-	Entries []StreamEntry // by ID
-	Groups  []StreamGroup // by name
+	Entries []StreamEntry // sorted by ID
+	Groups  []StreamGroup // sorted by name
 }
 
-// StreamID is the name of an entry: a time in milliseconds and a number within it.
+// StreamID is the ID of a stream entry: a time in milliseconds and a sequence number.
 type StreamID struct{ Milliseconds, Sequence uint64 }
 
-// StreamEntry is an entry, with its fields and values in turn.
+// StreamEntry is an entry of a stream.
 type StreamEntry struct {
-	ID       StreamID
+	ID StreamID
+	// Elements holds alternating fields and values.
 	Elements []string
 }
 
-// StreamGroup is a group of consumers, and the greatest ID that was delivered to it.
+// StreamGroup is a consumer group.
 type StreamGroup struct {
-	Name    string
+	Name string
+	// LastID is the last ID delivered to the group.
 	LastID  StreamID
-	Pending []StreamDelivery // by ID
+	Pending []StreamDelivery // sorted by ID
 }
 
-// StreamDelivery is an entry that a consumer has got, so many times, and not acknowledged.
+// StreamDelivery is a pending entry: one that a consumer has received but not acknowledged.
 type StreamDelivery struct {
 	ID       StreamID
 	Consumer string
-	Times    int64
+	// Times is the delivery count.
+	Times int64
 }
 
 const streamKind collectionKind = "\x00x"
@@ -47,7 +51,7 @@ func (id StreamID) compare(other StreamID) int {
 	return cmp.Or(cmp.Compare(id.Milliseconds, other.Milliseconds), cmp.Compare(id.Sequence, other.Sequence))
 }
 
-// String returns the ID as clients see it.
+// String returns the ID in Redis's format.
 func (id StreamID) String() string {
 	return strconv.FormatUint(id.Milliseconds, 10) + "-" + strconv.FormatUint(id.Sequence, 10)
 }
@@ -59,7 +63,7 @@ func (id StreamID) next() StreamID {
 	return StreamID{id.Milliseconds, id.Sequence + 1}
 }
 
-// parseStreamID reads an ID, of which the part behind the hyphen may be missing.
+// parseStreamID parses an ID. If the text has no sequence number, it uses sequence.
 func parseStreamID(text string, sequence uint64) (id StreamID, ok bool) {
 	first, second, whole := strings.Cut(text, "-")
 	milliseconds, err := strconv.ParseUint(first, 10, 64)
@@ -69,12 +73,13 @@ func parseStreamID(text string, sequence uint64) (id StreamID, ok bool) {
 	return StreamID{milliseconds, sequence}, err == nil
 }
 
-// A stream is kept as the elements of a collection. Each thing that it holds begins with a letter:
+// A stream is encoded as the elements of a collection. A letter introduces each entry, group and
+// pending entry:
 //
 //	last ID │ e ID count element … │ g name last ID │ p ID consumer times │ …
 
-// Text returns the text that stands for the stream in Revert.
-func (s *Stream) Text() string { return streamKind.changed(nil, nil, s.elements()).value }
+// Text encodes the stream as a value for [Revert].
+func (s *Stream) Text() string { return streamKind.withElements(nil, nil, s.elements()).value }
 
 func (s *Stream) elements() []string {
 	all := []string{s.LastID.String()}
@@ -90,53 +95,53 @@ func (s *Stream) elements() []string {
 	return all
 }
 
-// streamOf returns the stream of which these are the elements, nil for none.
+// streamOf decodes a stream. It returns nil if there are no elements.
 func streamOf(elements []string) *Stream {
 	if len(elements) == 0 {
 		return nil
 	}
-	s := &Stream{LastID: keptID(elements[0])}
+	s := &Stream{LastID: mustParseID(elements[0])}
 	for rest := elements[1:]; len(rest) > 0; {
 		switch rest[0] {
 		case "e":
-			end := 3 + int(keptNumber(rest[2]))
-			s.Entries = append(s.Entries, StreamEntry{keptID(rest[1]), rest[3:end:end]})
+			end := 3 + int(mustParseInt(rest[2]))
+			s.Entries = append(s.Entries, StreamEntry{mustParseID(rest[1]), rest[3:end:end]})
 			rest = rest[end:]
 		case "g":
-			s.Groups = append(s.Groups, StreamGroup{Name: rest[1], LastID: keptID(rest[2])})
+			s.Groups = append(s.Groups, StreamGroup{Name: rest[1], LastID: mustParseID(rest[2])})
 			rest = rest[3:]
 		default:
 			g := &s.Groups[len(s.Groups)-1]
-			g.Pending = append(g.Pending, StreamDelivery{keptID(rest[1]), rest[2], keptNumber(rest[3])})
+			g.Pending = append(g.Pending, StreamDelivery{mustParseID(rest[1]), rest[2], mustParseInt(rest[3])})
 			rest = rest[4:]
 		}
 	}
 	return s
 }
 
-func keptID(text string) StreamID {
+func mustParseID(text string) StreamID {
 	id, ok := parseStreamID(text, 0)
 	if !ok {
-		panic("linearizability: a stream with the ID " + text)
+		panic("linearizability: invalid ID in an encoded stream: " + text)
 	}
 	return id
 }
 
-func keptNumber(text string) int64 {
+func mustParseInt(text string) int64 {
 	number, ok := parseInteger(text)
 	if !ok {
-		panic("linearizability: a stream with the number " + text)
+		panic("linearizability: invalid number in an encoded stream: " + text)
 	}
 	return number
 }
 
-// from returns the place of the first entry that does not come before an ID.
+// from returns the index of the first entry whose ID is at least id.
 func (s *Stream) from(id StreamID) int {
 	at, _ := slices.BinarySearchFunc(s.Entries, id, func(e StreamEntry, id StreamID) int { return e.ID.compare(id) })
 	return at
 }
 
-// entry returns the entry with an ID, nil if there is none.
+// entry returns the entry with the given ID, or nil.
 func (s *Stream) entry(id StreamID) *StreamEntry {
 	if at := s.from(id); at < len(s.Entries) && s.Entries[at].ID == id {
 		return &s.Entries[at]
@@ -144,8 +149,9 @@ func (s *Stream) entry(id StreamID) *StreamEntry {
 	return nil
 }
 
-// behind returns up to so many entries that come behind an ID, or all if there is no limit.
-func (s *Stream) behind(id StreamID, limit int64) []StreamEntry {
+// after returns up to limit entries with IDs greater than id, or all of them if limit is not
+// positive.
+func (s *Stream) after(id StreamID, limit int64) []StreamEntry {
 	if id == lastStreamID {
 		return nil
 	}
@@ -171,30 +177,32 @@ func entriesReply(entries []StreamEntry) Reply {
 	return reply
 }
 
-// onStream returns the run function of a command on one stream. do gets it, nil if there is none, and the reply that is to be explained, nil if
-// nobody knows it. It returns the reply, and what becomes of the stream, which is its own.
+// onStream returns the run function of a command on one stream. The function do receives the
+// stream, which it may modify, and the recorded reply. Either may be nil. It returns the reply and
+// the new stream.
 func onStream(do func(s *Stream, seen *Reply) (Reply, *Stream)) func(*step, world) {
 	return func(x *step, w world) {
-		place := x.places[0]
-		elements, ok := streamKind.elements(w[place])
+		pos := x.positions[0]
+		elements, ok := streamKind.elements(w[pos])
 		if !ok {
 			x.emit(errorReply(errWrongType), w)
 			return
 		}
 		reply, after := do(streamOf(elements), x.seen)
-		x.emit(reply, x.withStream(w, place, after))
+		x.emit(reply, x.withStream(w, pos, after))
 	}
 }
 
-// withStream returns the world in which a key has this stream, or nothing.
-func (x *step) withStream(w world, place int, s *Stream) world {
+// withStream returns w with the key at pos set to s, or deleted if s is nil.
+func (x *step) withStream(w world, pos int, s *Stream) world {
 	if s == nil {
-		return x.memory.with(w, place, nil)
+		return x.arena.with(w, pos, nil)
 	}
-	return x.memory.with(w, place, streamKind.changed(x.memory, w[place], s.elements()))
+	return x.arena.with(w, pos, streamKind.withElements(x.arena, w[pos], s.elements()))
 }
 
-// readingStream returns the parser of a command that looks at one stream. It gets the arguments behind the key.
+// readingStream returns the parser of a command that reads one stream. The function look receives
+// the arguments after the key.
 func readingStream(look func(s *Stream, args []string) Reply) func([]string) command {
 	return func(args []string) command {
 		run := onStream(func(s *Stream, _ *Reply) (Reply, *Stream) { return look(s, args[1:]), s })

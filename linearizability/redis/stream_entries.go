@@ -5,8 +5,8 @@ import (
 	"strings"
 )
 
-// streamDefinitions are the commands on the entries of streams, without the options by which a server may remove some more or less of them.
-var streamDefinitions = map[string]definition{
+// streamSpecs holds the commands on stream entries. Approximate trimming is not modelled.
+var streamSpecs = map[string]spec{
 	"XADD":      {-5, parseStreamAdd},
 	"XLEN":      {2, readingStream(func(s *Stream, _ []string) Reply { return integerReply(int64(len(s.all()))) })},
 	"XRANGE":    {-4, readingStream(func(s *Stream, args []string) Reply { return s.between(args[0], args[1], args[2:], false) })},
@@ -22,7 +22,7 @@ const (
 	errSmallID  = "ERR The ID specified in XADD is equal or smaller than the target stream top item"
 )
 
-// all returns the entries, of which nothing, nil, has none.
+// all returns the entries. A nil stream has none.
 func (s *Stream) all() []StreamEntry {
 	if s == nil {
 		return nil
@@ -30,20 +30,21 @@ func (s *Stream) all() []StreamEntry {
 	return s.Entries
 }
 
-// addition is an XADD.
-type addition struct {
+// addArgs holds the arguments of XADD.
+type addArgs struct {
 	noCreate bool
-	trim     trimming
-	// id is "*", or an ID whose second part may be "*".
+	trim     trimArgs
+	// id is "*" or an ID, whose sequence number may be "*".
 	id       string
 	elements []string
 }
 
-// trimming says which of the oldest entries go: MAXLEN or MINID, and the bound.
-type trimming struct{ by, bound string }
+// trimArgs holds a trimming strategy, MAXLEN or MINID, and its threshold.
+type trimArgs struct{ by, bound string }
 
-// parse reads the option at the start of args, if it is one, and returns how many words it has.
-func (t *trimming) parse(args []string) int {
+// parse parses a trimming option at the start of args and returns the number of arguments consumed,
+// or 0 if there is no such option.
+func (t *trimArgs) parse(args []string) int {
 	by := strings.ToUpper(args[0])
 	if by != "MAXLEN" && by != "MINID" || len(args) < 2 {
 		return 0
@@ -56,11 +57,11 @@ func (t *trimming) parse(args []string) int {
 	return words
 }
 
-// isApproximate reports whether a command leaves it to the server how many entries it removes.
+// isApproximate reports whether a command uses approximate trimming.
 func isApproximate(args []string) bool { return slices.Contains(args[2:], "~") }
 
-// of returns how many of the oldest entries of a stream go; false if the bound is none.
-func (t *trimming) of(s *Stream) (int, bool) {
+// of returns the number of entries to trim from s. It returns false if the threshold is invalid.
+func (t *trimArgs) of(s *Stream) (int, bool) {
 	switch t.by {
 	case "MAXLEN":
 		most, ok := parseInteger(t.bound)
@@ -73,7 +74,7 @@ func (t *trimming) of(s *Stream) (int, bool) {
 }
 
 func parseStreamAdd(args []string) command {
-	var a addition
+	var a addArgs
 	rest := args[1:]
 	for len(rest) > 0 {
 		if strings.EqualFold(rest[0], "nomkstream") {
@@ -85,13 +86,13 @@ func parseStreamAdd(args []string) command {
 		}
 	}
 	if len(rest) < 3 || len(rest)%2 == 0 {
-		return refused(args[:1], "ERR wrong number of arguments for 'xadd' command")
+		return rejected(args[:1], "ERR wrong number of arguments for 'xadd' command")
 	}
 	a.id, a.elements = rest[0], rest[1:]
-	return command{keys: args[:1], changed: someReply, chosen: a.id == "*", run: onStream(a.add)}
+	return command{keys: args[:1], changed: someReply, serverChosenID: a.id == "*", run: onStream(a.add)}
 }
 
-func (a *addition) add(s *Stream, seen *Reply) (Reply, *Stream) {
+func (a *addArgs) add(s *Stream, seen *Reply) (Reply, *Stream) {
 	if a.id == "0-0" || a.id == "0" {
 		return errorReply(errZeroID), s
 	}
@@ -118,8 +119,9 @@ func (a *addition) add(s *Stream, seen *Reply) (Reply, *Stream) {
 	return bulkReply(id.String()), s
 }
 
-// newID returns the ID of the new entry. One that the server has chosen is known by the reply: it is the time, if that is a new one.
-func (a *addition) newID(last StreamID, seen *Reply) (StreamID, bool) {
+// newID returns the ID of the new entry. A generated ID is taken from the reply if it starts a new
+// millisecond, and is otherwise the successor of last.
+func (a *addArgs) newID(last StreamID, seen *Reply) (StreamID, bool) {
 	if a.id == "*" {
 		next := last.next()
 		if seen != nil {
@@ -139,10 +141,10 @@ func (a *addition) newID(last StreamID, seen *Reply) (StreamID, bool) {
 	return parseStreamID(a.id, 0)
 }
 
-// between is XRANGE, or XREVRANGE, whose options are the same.
+// between implements XRANGE and XREVRANGE.
 func (s *Stream) between(first, last string, options []string, backward bool) Reply {
-	from, ok := edgeOf(first, 0)
-	to, alsoOK := edgeOf(last, lastStreamID.Sequence)
+	from, ok := parseRangeBound(first, 0)
+	to, alsoOK := parseRangeBound(last, lastStreamID.Sequence)
 	limit := int64(-1)
 	if len(options) == 2 && strings.EqualFold(options[0], "count") {
 		limit, _ = parseInteger(options[1])
@@ -163,8 +165,9 @@ func (s *Stream) between(first, last string, options []string, backward bool) Re
 	return entriesReply(limited(entries, limit))
 }
 
-// edgeOf reads an end of a range, of which the sequence may be missing. Ends that do not belong to it, "(", are not modelled.
-func edgeOf(text string, sequence uint64) (StreamID, bool) {
+// parseRangeBound parses one end of an ID range, using sequence if the text has no sequence number.
+// Exclusive bounds, with "(", are not modelled.
+func parseRangeBound(text string, sequence uint64) (StreamID, bool) {
 	switch text {
 	case "-":
 		return StreamID{}, true
@@ -177,7 +180,7 @@ func edgeOf(text string, sequence uint64) (StreamID, bool) {
 func parseStreamDelete(args []string) command {
 	ids, ok := streamIDs(args[1:])
 	if !ok {
-		return refused(args[:1], errStreamID)
+		return rejected(args[:1], errStreamID)
 	}
 	return command{keys: args[:1], changed: positiveReply, run: onStream(func(s *Stream, _ *Reply) (Reply, *Stream) {
 		before := len(s.all())
@@ -200,9 +203,9 @@ func streamIDs(args []string) ([]StreamID, bool) {
 }
 
 func parseStreamTrim(args []string) command {
-	var t trimming
+	var t trimArgs
 	if t.parse(args[1:]) != len(args)-1 {
-		return refused(args[:1], errSyntax)
+		return rejected(args[:1], errSyntax)
 	}
 	return command{keys: args[:1], changed: positiveReply, run: onStream(func(s *Stream, _ *Reply) (Reply, *Stream) {
 		if s == nil {
@@ -217,15 +220,15 @@ func parseStreamTrim(args []string) command {
 	})}
 }
 
-// streamReading is what XREAD and XREADGROUP ask for.
-type streamReading struct {
+// readArgs holds the arguments of XREAD and XREADGROUP.
+type readArgs struct {
 	group, consumer string
 	noAck           bool
 	limit           int64
 	keys, ids       []string
 }
 
-func (r *streamReading) parse(args []string) bool {
+func (r *readArgs) parse(args []string) bool {
 	for i := 0; i < len(args); i++ {
 		switch strings.ToUpper(args[i]) {
 		case "NOACK":
@@ -253,27 +256,28 @@ func (r *streamReading) parse(args []string) bool {
 	return false
 }
 
-// parseStreamRead is XREAD. Who waits from "$" on gets what has come since some instant that nobody else knows.
+// parseStreamRead parses XREAD. The model cannot know at which instant the server resolved "$", so
+// it starts from the first entry in the reply.
 func parseStreamRead(args []string) command {
-	var r streamReading
+	var r readArgs
 	if !r.parse(args) {
-		return refused(args[:1], errSyntax)
+		return rejected(args[:1], errSyntax)
 	}
 	return command{keys: r.keys, reads: true, run: func(x *step, w world) {
 		reply, found := Reply{Kind: Array}, readByKey(x.seen)
 		for i, key := range r.keys {
-			elements, ok := streamKind.elements(w[x.places[i]])
+			elements, ok := streamKind.elements(w[x.positions[i]])
 			s := streamOf(elements)
-			behind, idOK := parseStreamID(r.ids[i], 0)
+			after, idOK := parseStreamID(r.ids[i], 0)
 			switch {
 			case !ok:
 				x.emit(errorReply(errWrongType), w)
 				return
 			case r.ids[i] == "$" && s != nil:
-				behind = s.LastID
+				after = s.LastID
 				if entries := found[key]; len(entries) > 0 && len(entries[0].Items) > 0 {
 					if first, ok := parseStreamID(entries[0].Items[0].Text, 0); ok && first != (StreamID{}) {
-						behind = first.previous()
+						after = first.previous()
 					}
 				}
 			case r.ids[i] != "$" && !idOK:
@@ -283,7 +287,7 @@ func parseStreamRead(args []string) command {
 			if s == nil {
 				continue
 			}
-			if entries := s.behind(behind, r.limit); len(entries) > 0 {
+			if entries := s.after(after, r.limit); len(entries) > 0 {
 				reply.Items = append(reply.Items, Reply{Kind: Array, Items: []Reply{bulkReply(key), entriesReply(entries)}})
 			}
 		}
@@ -291,7 +295,7 @@ func parseStreamRead(args []string) command {
 	}}
 }
 
-// previous returns the ID before one that is not 0-0.
+// previous returns the preceding ID. The ID must not be 0-0.
 func (id StreamID) previous() StreamID {
 	if id.Sequence == 0 {
 		return StreamID{id.Milliseconds - 1, lastStreamID.Sequence}
@@ -299,8 +303,8 @@ func (id StreamID) previous() StreamID {
 	return StreamID{id.Milliseconds, id.Sequence - 1}
 }
 
-// emitRead emits what was read of some streams, each a key with its entries: nothing at all is nil. The third version of the protocol has keys and
-// entries in turn.
+// emitRead emits the reply of XREAD or XREADGROUP, given as pairs of key and entries. An empty
+// reply is nil. In RESP3 the reply is a map, which is recorded as alternating keys and entries.
 func (x *step) emitRead(reply Reply, w world) {
 	if len(reply.Items) == 0 {
 		x.emit(Reply{Kind: Nil}, w)

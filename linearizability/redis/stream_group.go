@@ -6,9 +6,9 @@ import (
 	"strings"
 )
 
-// streamGroupDefinitions are the commands on the groups that read streams. How long an entry has been pending is not modelled, so no command may
-// depend on it.
-var streamGroupDefinitions = map[string]definition{
+// streamGroupSpecs holds the consumer group commands. Idle time is not modelled, so options that
+// depend on it are not supported.
+var streamGroupSpecs = map[string]spec{
 	"XGROUP":     {-4, parseStreamGroup},
 	"XREADGROUP": {-7, parseGroupRead},
 	"XACK":       {-4, parseAcknowledge},
@@ -27,7 +27,7 @@ func errNoGroup(key, group string) Reply {
 	return errorReply("NOGROUP No such key '" + key + "' or consumer group '" + group + "'")
 }
 
-// group returns the group of a name, nil if there is none.
+// group returns the group with the given name, or nil.
 func (s *Stream) group(name string) *StreamGroup {
 	if s == nil {
 		return nil
@@ -42,7 +42,7 @@ func compareGroup(g StreamGroup, name string) int { return strings.Compare(g.Nam
 
 func compareDelivery(d StreamDelivery, id StreamID) int { return d.ID.compare(id) }
 
-// pending returns where an entry is among those that are pending, or belongs.
+// pending returns the index of id in g.Pending, or the index at which to insert it.
 func (g *StreamGroup) pending(id StreamID) (at int, found bool) {
 	return slices.BinarySearchFunc(g.Pending, id, compareDelivery)
 }
@@ -56,8 +56,9 @@ func (g *StreamGroup) deliver(d StreamDelivery) {
 	g.Pending[at] = d
 }
 
-// isUntimed reports whether a command on a group does the same at any time.
-func isUntimed(name string, args []string) bool {
+// isModelledGroupCommand reports whether the model supports the options of a consumer group
+// command. It returns true for all other commands.
+func isModelledGroupCommand(name string, args []string) bool {
 	switch name {
 	case "XCLAIM":
 		return args[4] == "0" && !slices.ContainsFunc(args[5:], func(arg string) bool { return strings.EqualFold(arg, "lastid") })
@@ -65,13 +66,13 @@ func isUntimed(name string, args []string) bool {
 		return args[4] == "0"
 	case "XPENDING":
 		return len(args) == 3 || !strings.EqualFold(args[3], "idle")
-	case "XGROUP": // whether a consumer is known that has nothing pending
+	case "XGROUP": // consumers without pending entries are not modelled
 		return !strings.EqualFold(args[1], "createconsumer")
 	}
 	return true
 }
 
-// parseStreamGroup is XGROUP CREATE, SETID, DESTROY and DELCONSUMER.
+// parseStreamGroup parses XGROUP CREATE, SETID, DESTROY and DELCONSUMER.
 func parseStreamGroup(args []string) command {
 	keys, name := args[1:2], args[2]
 	change := func(*Stream, *StreamGroup) Reply { return errorReply(errSyntax) }
@@ -116,12 +117,12 @@ func parseStreamGroup(args []string) command {
 	})}
 }
 
-// position reads from behind which ID a group is to read.
+// position parses the ID after which a group starts reading.
 func (s *Stream) position(text string) (StreamID, bool) {
 	if text == "$" {
 		return s.LastID, true
 	}
-	return edgeOf(text, 0)
+	return parseRangeBound(text, 0)
 }
 
 func parseGroupCreate(args []string) command {
@@ -147,16 +148,16 @@ func parseGroupCreate(args []string) command {
 	})}
 }
 
-// parseGroupRead is XREADGROUP.
+// parseGroupRead parses XREADGROUP.
 func parseGroupRead(args []string) command {
-	var r streamReading
+	var r readArgs
 	if !r.parse(args) || r.group == "" {
-		return refused(args[:1], errSyntax)
+		return rejected(args[:1], errSyntax)
 	}
 	return command{keys: r.keys, changed: someEntries, run: func(x *step, w world) {
 		streams := make([]*Stream, len(r.keys))
 		for i, key := range r.keys {
-			elements, ok := streamKind.elements(w[x.places[i]])
+			elements, ok := streamKind.elements(w[x.positions[i]])
 			if !ok {
 				x.emit(errorReply(errWrongType), w)
 				return
@@ -170,14 +171,15 @@ func parseGroupRead(args []string) command {
 		for i, key := range r.keys {
 			if entries, any := r.take(streams[i], r.ids[i]); any {
 				reply.Items = append(reply.Items, Reply{Kind: Array, Items: []Reply{bulkReply(key), entries}})
-				w = x.withStream(w, x.places[i], streams[i])
+				w = x.withStream(w, x.positions[i], streams[i])
 			}
 		}
 		x.emitRead(reply, w)
 	}}
 }
 
-// someEntries reports whether a reply of XREADGROUP has an entry, and not only the name of one that is gone.
+// someEntries reports whether a reply of XREADGROUP contains an entry other than the ID of a
+// deleted one.
 func someEntries(r Reply) bool {
 	//unordered: any will do
 	for _, entries := range readByKey(&r) {
@@ -188,11 +190,12 @@ func someEntries(r Reply) bool {
 	return false
 }
 
-// take delivers entries of a stream to the consumer: new ones, or those that it has already. It reports false if there is nothing new.
-func (r *streamReading) take(s *Stream, from string) (Reply, bool) {
+// take delivers new entries to the consumer if from is ">", and its pending entries otherwise. It
+// returns false if there are no new entries.
+func (r *readArgs) take(s *Stream, from string) (Reply, bool) {
 	g := s.group(r.group)
 	if from == ">" {
-		entries := s.behind(g.LastID, r.limit)
+		entries := s.after(g.LastID, r.limit)
 		for _, e := range entries {
 			if g.LastID = e.ID; !r.noAck {
 				g.deliver(StreamDelivery{e.ID, r.consumer, 1})
@@ -200,14 +203,14 @@ func (r *streamReading) take(s *Stream, from string) (Reply, bool) {
 		}
 		return entriesReply(entries), len(entries) > 0
 	}
-	behind, ok := parseStreamID(from, 0)
+	after, ok := parseStreamID(from, 0)
 	if !ok {
 		return errorReply(errStreamID), true
 	}
 	reply := Reply{Kind: Array}
 	for i := range g.Pending {
 		d := &g.Pending[i]
-		if d.Consumer != r.consumer || d.ID.compare(behind) <= 0 {
+		if d.Consumer != r.consumer || d.ID.compare(after) <= 0 {
 			continue
 		}
 		if e := s.entry(d.ID); e != nil {
@@ -239,7 +242,7 @@ func parseAcknowledge(args []string) command {
 	})}
 }
 
-// parsePending is XPENDING: a summary, or the entries of a range, of which the time that each has been pending does not count.
+// parsePending parses both forms of XPENDING. Idle times in the reply are ignored.
 func parsePending(args []string) command {
 	run := onStream(func(s *Stream, _ *Reply) (Reply, *Stream) {
 		g := s.group(args[1])
@@ -264,7 +267,7 @@ func parsePending(args []string) command {
 	}}
 }
 
-// withoutTimes returns the reply of XPENDING as if everything had just been delivered.
+// withoutTimes returns a reply of XPENDING with all idle times set to 0.
 func withoutTimes(seen *Reply) Reply {
 	reply := *seen
 	reply.Items = slices.Clone(seen.Items)
@@ -293,8 +296,8 @@ func (g *StreamGroup) summary() Reply {
 }
 
 func (g *StreamGroup) deliveries(first, last, count string, consumer []string) Reply {
-	from, ok := edgeOf(first, 0)
-	to, alsoOK := edgeOf(last, lastStreamID.Sequence)
+	from, ok := parseRangeBound(first, 0)
+	to, alsoOK := parseRangeBound(last, lastStreamID.Sequence)
 	limit, isNumber := parseInteger(count)
 	switch {
 	case !isNumber:
@@ -314,15 +317,15 @@ func (g *StreamGroup) deliveries(first, last, count string, consumer []string) R
 	return reply
 }
 
-// claiming is what XCLAIM and XAUTOCLAIM do: they give pending entries to a consumer, whoever has had them.
-type claiming struct {
+// claim is the state of an XCLAIM or XAUTOCLAIM, which transfers pending entries to a consumer.
+type claim struct {
 	consumer       string
 	force, onlyIDs bool
 	claimed        Reply
-	deleted        []string // what is pending, and not there any more
+	deleted        []string // pending IDs whose entries no longer exist
 }
 
-func (c *claiming) take(s *Stream, g *StreamGroup, id StreamID) {
+func (c *claim) take(s *Stream, g *StreamGroup, id StreamID) {
 	at, pending := g.pending(id)
 	e := s.entry(id)
 	switch {
@@ -346,9 +349,9 @@ func (c *claiming) take(s *Stream, g *StreamGroup, id StreamID) {
 	g.deliver(d)
 }
 
-// parseClaim is XCLAIM with the options FORCE and JUSTID.
+// parseClaim parses XCLAIM with the options FORCE and JUSTID.
 func parseClaim(args []string) command {
-	c := claiming{consumer: args[2], claimed: Reply{Kind: Array}}
+	c := claim{consumer: args[2], claimed: Reply{Kind: Array}}
 	var ids []StreamID
 	for _, arg := range args[4:] {
 		id, ok := parseStreamID(arg, 0)
@@ -358,7 +361,7 @@ func parseClaim(args []string) command {
 		case strings.EqualFold(arg, "justid"):
 			c.onlyIDs = true
 		case !ok:
-			return refused(args[:1], "ERR Unrecognized XCLAIM option '"+arg+"'")
+			return rejected(args[:1], "ERR Unrecognized XCLAIM option '"+arg+"'")
 		default:
 			ids = append(ids, id)
 		}
@@ -377,9 +380,9 @@ func parseClaim(args []string) command {
 	})}
 }
 
-// parseAutoClaim is XAUTOCLAIM, which looks at ten times as many entries as it may return.
+// parseAutoClaim parses XAUTOCLAIM, which scans at most ten times COUNT entries.
 func parseAutoClaim(args []string) command {
-	c, count := claiming{consumer: args[2], claimed: Reply{Kind: Array}}, int64(100)
+	c, count := claim{consumer: args[2], claimed: Reply{Kind: Array}}, int64(100)
 	for i := 5; i < len(args); i++ {
 		if strings.EqualFold(args[i], "justid") {
 			c.onlyIDs = true
@@ -389,7 +392,7 @@ func parseAutoClaim(args []string) command {
 	}
 	changed := func(r Reply) bool { return len(r.Items) == 3 && len(r.Items[1].Items)+len(r.Items[2].Items) > 0 }
 	return command{keys: args[:1], changed: changed, run: onStream(func(s *Stream, _ *Reply) (Reply, *Stream) {
-		from, ok := edgeOf(args[4], 0)
+		from, ok := parseRangeBound(args[4], 0)
 		g := s.group(args[1])
 		switch {
 		case !ok:

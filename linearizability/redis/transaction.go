@@ -9,32 +9,32 @@ import (
 	"github.com/ember-cluster/ember/linearizability/checker"
 )
 
-// Separator stands between the commands of a transaction, in the arguments of the operation that is the transaction:
+// Separator separates the commands of a transaction, which is recorded as a single Operation:
 //
 //	MULTI ; SET k 1 ; INCR n ; EXEC             the reply is that of EXEC
 //	MULTI ; SET k 1 ; DISCARD                   the reply is that of DISCARD
-//	WATCH k ; GET k ; MULTI ; SET k 2 ; EXEC    the reply is an array of two: that of GET, and that of EXEC
+//	WATCH k ; GET k ; MULTI ; SET k 2 ; EXEC    the reply is an array of GET's and EXEC's
 //
-// So none of their arguments can be a separator.
+// No argument of a command in a transaction may equal Separator.
 const Separator = ";"
 
-// Transaction is what such arguments say.
+// Transaction is a transaction split into its commands.
 type Transaction struct {
-	// Watch is the WATCH command, and Read the command that follows it: it reads watched keys and nothing else. Both are nil
-	// for a transaction that watches nothing.
+	// Watch is the WATCH command, and Read is the command after it, which must only read watched
+	// keys. Both are nil if the transaction watches nothing.
 	Watch, Read []string
-	// Commands are those between MULTI and its end.
+	// Commands are the commands between MULTI and EXEC or DISCARD.
 	Commands [][]string
-	// Discarded says that the end is DISCARD, not EXEC.
+	// Discarded is set if the transaction ends with DISCARD.
 	Discarded bool
 }
 
-// IsTransaction reports whether an operation is a transaction.
+// IsTransaction reports whether args describe a transaction.
 func IsTransaction(args []string) bool {
 	return len(args) > 1 && len(args[0]) == len("multi") && (is(args[:1], "multi") || is(args[:1], "watch"))
 }
 
-// is reports whether a command has this name and no arguments.
+// is reports whether args is the named command without arguments.
 func is(args []string, name string) bool {
 	return len(args) == 1 && len(args[0]) == len(name) && strings.EqualFold(args[0], name)
 }
@@ -42,7 +42,7 @@ func is(args []string, name string) bool {
 var errTransaction = errors.New(
 	"linearizability: a transaction is [WATCH key ... ; command ;] MULTI ; command ; ... EXEC or DISCARD")
 
-// SplitTransaction returns the commands of a transaction. What it returns shares args.
+// SplitTransaction splits a transaction into its commands. The result aliases args.
 func SplitTransaction(args []string) (Transaction, error) {
 	var t Transaction
 	parts := splitCommands(args)
@@ -82,26 +82,27 @@ func splitCommands(args []string) [][]string {
 	}
 }
 
-// errExecAbort is what EXEC answers if a command was refused when it was to be queued.
+// errExecAbort is the reply of EXEC after a command was rejected while being queued.
 const errExecAbort = "EXECABORT Transaction discarded because of previous errors."
 
-// transaction is the meaning of a transaction.
+// transaction is a parsed transaction.
 type transaction struct {
-	// read is the command behind WATCH, nil if nothing is watched.
+	// read is the command after WATCH, or nil if nothing is watched.
 	read *part
-	// queue are the commands that EXEC runs.
+	// queue holds the commands that EXEC runs.
 	queue []part
-	// refused says that a command had the wrong number of arguments: EXEC does nothing.
-	refused, discarded bool
+	// rejected is set if a command had the wrong number of arguments, which aborts EXEC.
+	rejected, discarded bool
 }
 
-// part is one command of a transaction, whose keys are at places[from:to] of the whole.
+// part is one command of a transaction. Its keys are at positions[from:to] of the transaction's
+// step.
 type part struct {
 	command  command
 	from, to int
 }
 
-// parseTransaction returns the meaning of a transaction as one command on all its keys.
+// parseTransaction parses a transaction as a single command on all of its keys.
 func parseTransaction(args []string) (command, error) {
 	split, err := SplitTransaction(args)
 	if err != nil {
@@ -122,15 +123,15 @@ func parseTransaction(args []string) (command, error) {
 		}
 		unwatched := func(key string) bool { return !slices.Contains(split.Watch[1:], key) }
 		if !p.command.reads || slices.ContainsFunc(p.command.keys, unwatched) {
-			return command{}, fmt.Errorf("linearizability: %q is no read of keys that are watched by %q", split.Read, split.Watch)
+			return command{}, fmt.Errorf("linearizability: %q must be a read of keys that %q watches", split.Read, split.Watch)
 		}
 		t.read = &p
 	}
 	whole.reads = true
 	for _, args := range split.Commands {
 		p, err := add(args)
-		if _, refused := err.(arityError); refused {
-			t.refused = true
+		if _, rejected := err.(arityError); rejected {
+			t.rejected = true
 			continue
 		}
 		if err != nil {
@@ -138,16 +139,16 @@ func parseTransaction(args []string) (command, error) {
 		}
 		t.queue = append(t.queue, p)
 		whole.reads = whole.reads && p.command.reads
-		whole.chosen = whole.chosen || p.command.chosen
+		whole.serverChosenID = whole.serverChosenID || p.command.serverChosenID
 	}
-	whole.reads = whole.reads || t.refused || t.discarded
+	whole.reads = whole.reads || t.rejected || t.discarded
 	if len(whole.keys) == 0 {
-		return command{}, fmt.Errorf("linearizability: no command of %q has keys", args)
+		return command{}, fmt.Errorf("linearizability: transaction %q has no keys", args)
 	}
 	return whole, nil
 }
 
-// run emits what a transaction makes of a world: time stands still in it.
+// run emits the results of the transaction. The clock does not advance within it.
 func (t *transaction) run(x *step, w world) {
 	if t.read == nil {
 		t.end(x, w, x.seen, false)
@@ -160,13 +161,14 @@ func (t *transaction) run(x *step, w world) {
 		}
 		seen, end = &x.seen.Items[0], &x.seen.Items[1]
 	}
-	for _, w := range x.through([][]*entry{w}, t.read, seen) {
+	for _, w := range x.runPart([][]*entry{w}, t.read, seen) {
 		t.end(x, w, end, true)
 	}
 }
 
-// end emits what EXEC or DISCARD makes of a world, in which what the client has read is true. If EXEC has run the commands,
-// that was still so: no watched key had changed. If it has not, it was so at some time before.
+// end emits the results of EXEC or DISCARD for a world that matches the client's read. If EXEC ran
+// the commands, the watched keys were unchanged, so the read was still current. Otherwise the
+// operation takes effect at the time of the read.
 func (t *transaction) end(x *step, w world, seen *Reply, watching bool) {
 	idle := func(reply Reply) {
 		if seen == nil || seen.same(&reply) {
@@ -177,10 +179,10 @@ func (t *transaction) end(x *step, w world, seen *Reply, watching bool) {
 	case t.discarded:
 		idle(okReply)
 		return
-	case t.refused:
+	case t.rejected:
 		idle(errorReply(errExecAbort))
 		return
-	case watching && x.operation.Outcome != checker.Applied: // of what took effect it is known that EXEC ran it
+	case watching && x.operation.Outcome != checker.Applied: // Applied means that EXEC ran.
 		idle(Reply{Kind: Nil})
 	}
 	if seen == nil || seen.Kind == Array && len(seen.Items) == len(t.queue) {
@@ -188,7 +190,7 @@ func (t *transaction) end(x *step, w world, seen *Reply, watching bool) {
 	}
 }
 
-// exec emits what the commands, one after the other, make of a world.
+// exec runs the queued commands in order and emits the resulting worlds.
 func (t *transaction) exec(x *step, w world, seen *Reply) {
 	worlds := [][]*entry{w}
 	for i := range t.queue {
@@ -196,17 +198,17 @@ func (t *transaction) exec(x *step, w world, seen *Reply) {
 		if seen != nil {
 			item = &seen.Items[i]
 		}
-		worlds = x.through(worlds, &t.queue[i], item)
+		worlds = x.runPart(worlds, &t.queue[i], item)
 	}
 	for _, w := range worlds {
 		x.after.Add(w)
 	}
 }
 
-// through returns the worlds after one command of a transaction; none if its reply has no explanation in the worlds before it.
-func (x *step) through(worlds [][]*entry, p *part, seen *Reply) [][]*entry {
+// runPart applies one command of a transaction to worlds and returns the results that match seen.
+func (x *step) runPart(worlds [][]*entry, p *part, seen *Reply) [][]*entry {
 	inner := *x
-	inner.command, inner.places, inner.seen, inner.after = &p.command, x.places[p.from:p.to], seen, x.after.Empty()
+	inner.command, inner.positions, inner.seen, inner.after = &p.command, x.positions[p.from:p.to], seen, x.after.Empty()
 	for _, w := range worlds {
 		p.command.run(&inner, w)
 	}
