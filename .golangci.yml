@@ -5,6 +5,7 @@ version: "2"
 run:
   timeout: 5m
   tests: true
+  build-tags: [long]
 
 linters:
   default: none

@@ -104,6 +104,7 @@ var dependencies = []row{
 	{packages: "bench", ours: []string{"bench/load", "bench/server"}},
 	{packages: "internal/tidy"},
 	{packages: "internal/api"},
+	{packages: "internal/longtest"},
 	{packages: "internal/browsertest", others: []string{"github.com/chromedp/chromedp"}},
 	{packages: "internal/determinism", others: []string{"github.com/tetratelabs/wazero"}},
 }

@@ -1,0 +1,25 @@
+// Package longtest selects between the quick test suite and the full one.
+//
+//	go test ./...                                  the quick suite: a few minutes, needs only Go
+//	EMBER_LONG_TESTS=1 go test -tags long ./...    the full suite, which .ci/run runs
+//
+// A test that takes long because of its size runs in both suites and chooses the size with [Pick].
+// A test that cross-compiles, runs WebAssembly, or needs a browser, network namespaces or another
+// program belongs in a file that starts with "//go:build long". The quick suite does not compile
+// such a file, so no test passes without having run.
+package longtest
+
+import "os"
+
+// Enabled reports whether the full suite is running.
+func Enabled() bool {
+	return os.Getenv("EMBER_LONG_TESTS") == "1"
+}
+
+// Pick returns full if the full suite is running, and quick otherwise.
+func Pick[T any](quick, full T) T {
+	if Enabled() {
+		return full
+	}
+	return quick
+}

@@ -1,0 +1,5 @@
+//go:build long
+
+package longtest
+
+func init() { tagged = true }
