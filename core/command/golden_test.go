@@ -36,7 +36,7 @@ func (n *testNode) wait(d time.Duration) { n.context.Wall += d.Milliseconds() }
 func TestRepliesAreThoseOfRedis(t *testing.T) {
 	datadriven.Walk(t, "testdata/redis", func(t *testing.T, path string) {
 		if *redisAddress != "" {
-			server := &redisServer{t: t}
+			server := &redisServer{t: t, network: "tcp", address: *redisAddress}
 			server.clear()
 			runScript(t, path, server)
 			return
@@ -101,10 +101,11 @@ func parseLine(t *testing.T, line string) (args [][]byte) {
 	return args
 }
 
-// redisServer is the server at redisAddress.
+// redisServer is a client of a real Redis server.
 type redisServer struct {
-	t          *testing.T
-	connection net.Conn
+	t                *testing.T
+	network, address string
+	connection       net.Conn
 }
 
 func (r *redisServer) connect(protocol int) {
@@ -112,7 +113,7 @@ func (r *redisServer) connect(protocol int) {
 		r.connection.Close()
 	}
 	var err error
-	if r.connection, err = net.Dial("tcp", *redisAddress); err != nil {
+	if r.connection, err = net.Dial(r.network, r.address); err != nil {
 		r.t.Fatal(err)
 	}
 	if protocol != 2 {
@@ -145,7 +146,7 @@ func (r *redisServer) do(args ...[]byte) []byte {
 		if n > 0 {
 			return reply[:n]
 		}
-		chunk := make([]byte, 64<<10)
+		chunk := make([]byte, 4<<10)
 		n, err = r.connection.Read(chunk)
 		if err != nil {
 			r.t.Fatal(err)

@@ -123,7 +123,7 @@ func sortElements(c *Context) {
 		return
 	}
 	value, found := c.read(c.Args[1])
-	if found && (value.Type() == keyspace.String || value.Type() == keyspace.Hash) {
+	if found && value.Type() != keyspace.List && value.Type() != keyspace.PlainSet && value.Type() != keyspace.SortedSet {
 		c.fail(errWrongType)
 		return
 	}

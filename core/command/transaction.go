@@ -19,7 +19,7 @@ var transactionRows = []*Row{
 		Group: "transactions", Since: "1.2.0", Summary: "Executes the queued commands, with nothing in between.",
 		Complexity: "Depends on the commands in the transaction",
 		Immediate:  true,
-		Run:        exec,
+		Run:        execTransaction,
 	},
 	{
 		Name: "discard", Arity: 1, Flags: NoScript | Loading | Stale | Fast | AllowBusy, Categories: TransactionCategory,
@@ -81,8 +81,8 @@ func multi(c *Context) {
 	c.ok()
 }
 
-// exec lets the node run the queue, unless something speaks against it. What was watched is forgotten in any case.
-func exec(c *Context) {
+// execTransaction lets the node run the queue, unless something speaks against it. What was watched is forgotten in any case.
+func execTransaction(c *Context) {
 	t := &c.Session.Transaction
 	if !t.Open {
 		c.fail(errExecAlone)

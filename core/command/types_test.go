@@ -1,0 +1,184 @@
+package command
+
+import (
+	"bufio"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/ember-cluster/ember/core/keyspace"
+)
+
+// fixture creates a key of one type. Each collection has a single element, so that replies depend
+// on neither iteration order nor chance.
+type fixture struct {
+	kind     string
+	commands []string
+}
+
+var fixtures = []fixture{
+	{"none", nil},
+	{"string", []string{"SET KEY 1"}},
+	{"hll", []string{"PFADD KEY 1"}},
+	{"list", []string{"RPUSH KEY 1"}},
+	{"set", []string{"SADD KEY 1"}},
+	{"hash", []string{"HSET KEY 1 1"}},
+	{"zset", []string{"ZADD KEY 1 1"}},
+	{"stream", []string{"XADD KEY 1-1 f v", "XGROUP CREATE KEY g 0"}},
+}
+
+func TestEveryTypeHasAFixture(t *testing.T) {
+	for kind := keyspace.String; int(kind) < len(redisTypeNumbers); kind++ {
+		if !slices.ContainsFunc(fixtures, func(f fixture) bool { return f.kind == kind.String() }) {
+			t.Errorf("there is no fixture of type %v", kind)
+		}
+	}
+}
+
+// combinations returns every way to assign a fixture to each of count keys.
+func combinations(count int) (all [][]fixture) {
+	if count == 0 {
+		return [][]fixture{nil}
+	}
+	for _, rest := range combinations(count - 1) {
+		for _, f := range fixtures {
+			all = append(all, append(slices.Clone(rest), f))
+		}
+	}
+	return all
+}
+
+// prepare replaces the data of a server with the keys of an example, and describes them.
+func (e *example) prepare(t *testing.T, server target, values []fixture) (description string) {
+	server.do([]byte("FLUSHALL"))
+	description = e.text + " on"
+	for i, f := range values {
+		description += " " + f.kind
+		for _, line := range f.commands {
+			server.do(parseLine(t, strings.Replace(line, "KEY", e.keys[i].name, 1))...)
+		}
+	}
+	return description
+}
+
+// wantsTypeError reports whether the command reaches a key of a type that it does not accept.
+func (e *example) wantsTypeError(values []fixture) bool {
+	for i, f := range values {
+		if !e.keys[i].accepts(f.kind) {
+			return true
+		}
+		switch e.row.Name {
+		case "lmove", "blmove", "rpoplpush", "brpoplpush", "smove":
+			if f.kind == "none" {
+				return false // without a source, the destination is not checked
+			}
+		case "blpop", "brpop", "lmpop", "blmpop", "bzpopmin", "bzpopmax", "zmpop", "bzmpop":
+			if f.kind != "none" {
+				return false // the first existing key is popped
+			}
+		}
+	}
+	return false
+}
+
+// TestEveryCommandChecksTypes runs every command on every combination of types. A wrong type must
+// produce WRONGTYPE, and no error may change the data.
+func TestEveryCommandChecksTypes(t *testing.T) {
+	n := newTestNode()
+	for _, e := range parseExamples() {
+		for _, values := range combinations(len(e.keys)) {
+			description := e.prepare(t, n, values)
+			logged := len(n.log)
+			reply := string(n.do(e.args...))
+			typeError := strings.HasPrefix(reply, "-WRONGTYPE ") || strings.HasPrefix(reply, "-"+string(errLCSType))
+			if want := e.wantsTypeError(values); typeError != want {
+				t.Errorf("%s: got %q, want a type error: %t", description, reply, want)
+			}
+			if reply[0] == '-' && len(n.log) != logged {
+				t.Errorf("%s: got %q, but the data changed", description, reply)
+			}
+		}
+	}
+	n.check(t)
+}
+
+// TestEveryTypeBehavesAsInRedis runs the same combinations on a Redis server, and compares the
+// replies and the resulting data.
+func TestEveryTypeBehavesAsInRedis(t *testing.T) {
+	redis := startRedis(t)
+	if redis == nil {
+		return
+	}
+	n, digest := newTestNode(), parseLine(t, "DEBUG DIGEST")
+	for _, e := range parseExamples() {
+		// The server is not in cluster mode, so it allows MOVE. MIGRATE needs a second server.
+		if e.row.Name == "move" || e.row.Name == "migrate" {
+			continue
+		}
+		for _, values := range combinations(len(e.keys)) {
+			description := e.prepare(t, n, values)
+			e.prepare(t, redis, values)
+			got, want := string(n.do(e.args...)), string(redis.do(e.args...))
+			if strings.HasPrefix(want, "-ERR unknown command") {
+				break // the command is newer than the server
+			}
+			switch e.row.Name {
+			case "dump", "memory|usage", "object|encoding", "object|idletime":
+				got, want = got[:1], want[:1] // the rest depends on the version or on the clock
+			}
+			if got != want {
+				t.Errorf("%s: got %q, Redis returns %q", description, got, want)
+			}
+			if string(n.do(digest...)) != string(redis.do(digest...)) {
+				t.Errorf("%s: the data differs from Redis's", description)
+			}
+		}
+	}
+}
+
+// requireRedis names the environment variable that makes a missing redis-server a failure. The
+// value "no" runs the tests without one.
+const requireRedis = "EMBER_REQUIRE_REDIS"
+
+// startRedis starts a standalone redis-server on a Unix socket. It returns nil if none is installed.
+func startRedis(t *testing.T) *redisServer {
+	path, err := exec.LookPath("redis-server")
+	switch required := os.Getenv(requireRedis); {
+	case required == "no", required == "" && err != nil:
+		t.Log("not run: there is no redis-server to compare with")
+		return nil
+	case err != nil:
+		t.Fatalf("%s is set, but: %v", requireRedis, err)
+	}
+	dir, err := os.MkdirTemp("", "redis") // the path of t.TempDir can be too long for a socket
+	if err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(func() { os.RemoveAll(dir) })
+	server := &redisServer{t: t, network: "unix", address: filepath.Join(dir, "socket")}
+	// A high hz makes the blocking commands time out promptly.
+	process := exec.Command(path, "--port", "0", "--unixsocket", server.address, "--dir", dir, "--save", "",
+		"--hz", "500", "--enable-debug-command", "yes")
+	output, err := process.StdoutPipe()
+	if err == nil {
+		err = process.Start()
+	}
+	if err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(func() {
+		process.Process.Kill()
+		process.Wait()
+	})
+	for lines := bufio.NewScanner(output); lines.Scan(); {
+		if strings.Contains(strings.ToLower(lines.Text()), "ready to accept connections") {
+			server.connect(2)
+			return server
+		}
+	}
+	t.Fatal("redis-server exited before it was ready")
+	return nil
+}
