@@ -173,7 +173,9 @@ func (h scriptHost) Call(args [][]byte, reply *resp.Writer) {
 	row, own, slot, to, inTransaction := ctx.Row, ctx.Args, ctx.Slot, ctx.Reply, ctx.InTransaction
 	ctx.Reply, ctx.InTransaction, ctx.InScript = reply, true, true
 	n.script.wrote = n.script.wrote || p.row.Flags.Has(command.Write)
+	work := ctx.Work
 	n.run(p.row, args, p.slot)
+	n.script.engine.Charge(ctx.Work - work)
 	ctx.Row, ctx.Args, ctx.Slot, ctx.Reply, ctx.InTransaction, ctx.InScript = row, own, slot, to, inTransaction, false
 	if len(n.stretch) >= windowSize {
 		n.endStretch()

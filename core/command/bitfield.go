@@ -157,6 +157,7 @@ func (c *Context) bitfield(readOnly bool) {
 	fields := fieldBytes{text: value.Bytes(&c.scratch)}
 	if writes {
 		fields.open(written)
+		c.chargeBytes(len(fields.window) + max(0, int(fields.windowAt)-len(fields.text)))
 	}
 	c.Reply.Array(len(operations))
 	for i := range operations {

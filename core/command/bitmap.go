@@ -69,6 +69,7 @@ func setBit(c *Context) {
 	}
 	// A string that is too short becomes longer even if the bit stays 0.
 	if after != before || index >= int64(len(text)) {
+		c.chargeBytes(max(0, int(index)-len(text)))
 		c.scratch[0] = after
 		c.overwrite(key, uint32(index), c.scratch[:1])
 	}

@@ -89,6 +89,7 @@ func bitOperation(c *Context) {
 		c.Reply.Int(0)
 		return
 	}
+	c.chargeBytes(longest * (len(sources) + 1))
 	result := c.combine(operator, sources, longest)
 	c.replace(destination, nil, 0)
 	c.extend(destination, result) // Redis, too, keeps the result as a string that is written into

@@ -109,6 +109,7 @@ func bitCount(c *Context) {
 		c.Reply.Int(0)
 		return
 	}
+	c.chargeBytes(int((part.last - part.first) / 8))
 	c.Reply.Int(part.count(text))
 }
 
@@ -160,6 +161,10 @@ func bitPosition(c *Context) {
 		return
 	}
 	position, found := part.find(text, bit == 1)
+	if found {
+		part.last = position
+	}
+	c.chargeBytes(int((part.last - part.first) / 8))
 	switch {
 	case found:
 		c.Reply.Int(position)

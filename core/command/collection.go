@@ -203,6 +203,7 @@ func scanElements(c *Context) {
 	var rows []keyspace.Row
 	ended := value.EndedFields(c.Wall)
 	next := value.ScanElements(cursor, options.count, func(row keyspace.Row) {
+		c.Work += scanWork
 		if ended.Has(row) {
 			return
 		}

@@ -24,6 +24,7 @@ type drawable struct {
 func (c *Context) drawable(collection keyspace.Value) drawable {
 	d := drawable{collection: collection}
 	if ended := collection.EndedFields(c.Wall); ended != nil {
+		c.Work += collection.Count() * scanWork
 		for row := range collection.Rows(0) {
 			if !ended.Has(row) {
 				d.left = append(d.left, row)

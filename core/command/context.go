@@ -69,6 +69,10 @@ type Context struct {
 	elements []byte
 	// encoder writes payloads, for DUMP.
 	encoder rdb.Encoder
+
+	// Work accumulates the work that commands do beyond reading arguments and writing replies, in
+	// units of one Lua instruction. Only differences are meaningful, because it may wrap around.
+	Work int
 }
 
 // Counts count what commands did, over the life of the Context.

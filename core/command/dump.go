@@ -59,6 +59,7 @@ func dump(c *Context) {
 		c.Reply.Null()
 		return
 	}
+	c.chargeValue(value) // compression can make the reply much shorter
 	c.encoder.Wall = c.Wall
 	c.Reply.Bulk(c.encoder.AppendPayload(nil, value))
 }
@@ -172,6 +173,13 @@ func (c *Context) restoreExpiry(absolute bool) (expireAt int64, ok bool) {
 
 // restoreValue makes a key of a value, in the place of what was there.
 func (c *Context) restoreValue(key []byte, value *rdb.Value, expireAt int64, found bool) {
+	c.chargeBytes(len(value.Text))
+	for _, element := range value.Elements {
+		c.chargeLookups(element, 1)
+	}
+	for _, change := range value.Changes {
+		c.chargeBytes(len(change))
+	}
 	if value.Kind == keyspace.String {
 		c.set(key, value.Text, expireAt)
 		return

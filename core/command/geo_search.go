@@ -84,7 +84,7 @@ func (c *Context) searchPlaces(key, options int) {
 	}
 	var places []foundPlace
 	if found {
-		places = s.find(set)
+		places = s.find(c, set)
 	}
 	if s.store {
 		c.storePlaces(&s, places)
@@ -230,7 +230,7 @@ func (s *placeSearch) flag(word []byte) bool {
 // find returns the members that are wanted, in order.
 //
 // float: distances are defined on floating-point numbers
-func (s *placeSearch) find(set keyspace.Value) (places []foundPlace) {
+func (s *placeSearch) find(c *Context, set keyspace.Value) (places []foundPlace) {
 	enough := func() bool { return s.any && int64(len(places)) >= s.count }
 	for _, cell := range s.area.cells() {
 		from, to := cell.scores()
@@ -238,6 +238,7 @@ func (s *placeSearch) find(set keyspace.Value) (places []foundPlace) {
 			if row.Score() >= to || enough() {
 				break
 			}
+			c.Work += distanceWork
 			place := placeOf(row)
 			if distance, inside := s.area.distance(place); inside {
 				member := row.Element().Bytes(new([keyspace.MaxIntegerLength]byte))

@@ -96,6 +96,9 @@ func hyperLogLogAdd(c *Context) {
 	}
 	for _, element := range c.Args[2:] {
 		index, rank := registerOf(element)
+		if found && !lent.isDense() {
+			c.Work += len(lent) / 4 // sparse registers are searched from the start
+		}
 		if h == nil { // most elements change nothing, and then the value is not copied
 			before, ok := lent.rank(index)
 			if ok && before >= rank {
@@ -161,6 +164,7 @@ func hyperLogLogCount(c *Context) {
 	}
 	count, known := h.cached()
 	if !known {
+		c.Work += registerWork
 		counted, ok := h.count()
 		if !ok {
 			c.fail(errSpoiltRegisters)
@@ -178,6 +182,7 @@ func hyperLogLogCount(c *Context) {
 func (c *Context) countUnion() {
 	var registers [registerCount]uint8
 	for _, key := range c.Args[1:] {
+		c.Work += registerWork
 		value, found := c.read(key)
 		h, ok := c.hyperLogLogIn(value, found)
 		switch {
@@ -200,6 +205,7 @@ func hyperLogLogMerge(c *Context) {
 	var registers [registerCount]uint8
 	dense := false
 	for _, key := range c.Args[1:] {
+		c.Work += registerWork
 		value, found := c.read(key)
 		h, ok := c.hyperLogLogIn(value, found)
 		switch {

@@ -116,6 +116,7 @@ func flushAll(c *Context) {
 		c.fail(errSyntax)
 		return
 	}
+	c.Work += c.Space.Len() * scanWork
 	if hidden := c.Space.Hidden(); !hidden.Empty() {
 		flushed := c.Space.Occupied().Subtract(hidden)
 		for slot, ok := flushed.Next(0); ok; slot, ok = flushed.Next(slot + 1) {

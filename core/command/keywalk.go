@@ -29,6 +29,7 @@ func matchingKeys(c *Context) {
 		c.Server.Continue(w.next)
 		return
 	}
+	c.Work += c.Space.Len() * scanWork
 	for !w.step(c.Wall, math.MaxInt32) {
 	}
 	for _, part := range w.reply() {

@@ -72,6 +72,7 @@ func longestCommonSubsequence(c *Context) {
 		return
 	}
 	b := second.Append(nil)
+	c.chargeBytes(len(a) + len(b))
 	options, ok := c.lcsOptions(c.Args[3:])
 	if !ok {
 		return
@@ -86,6 +87,7 @@ func longestCommonSubsequence(c *Context) {
 		return
 	}
 	table := newLCSTable(a, b)
+	c.Work += len(table.lengths) / 4
 	switch {
 	case options.indexes:
 		c.writeMatches(table, &options)

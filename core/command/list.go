@@ -354,6 +354,7 @@ func listTrim(c *Context) {
 	if found {
 		length := list.Count()
 		first, count := clampElements(start, end, length)
+		c.Work += (length - count) * scanWork
 		switch count {
 		case length:
 			c.tells("ltrim", c.Args[1])

@@ -17,7 +17,9 @@ const (
 
 // isElement reports whether a row has a given element.
 func (c *Context) isElement(row keyspace.Row, element []byte) bool {
-	return bytes.Equal(row.Text(&c.scratch), element)
+	text := row.Text(&c.scratch)
+	c.chargeScan(min(len(text), len(element)))
+	return bytes.Equal(text, element)
 }
 
 func listRemove(c *Context) {
@@ -40,6 +42,7 @@ func listRemove(c *Context) {
 		most = int(min(max(count, -count), int64(length)))
 	}
 	numbers := c.matches(list, c.Args[3], count < 0, most, length)
+	c.chargeElements(len(numbers))
 	if count >= 0 {
 		slices.Reverse(numbers)
 	}

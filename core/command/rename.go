@@ -86,6 +86,7 @@ func (c *Context) rename(replace bool) (renamed, ok bool) {
 		return c.renameCollection(key, name, replace), true
 	}
 	c.Calls(eventUnnamed)
+	c.chargeValue(value) // a string is copied
 	expireAt := value.ExpireAt()
 	text := value.Append(nil) // the look-up of the name may change the Space
 	if _, taken := c.find(name); taken && !replace {
@@ -165,7 +166,9 @@ func copyKey(c *Context) {
 		c.Reply.Int(0)
 		return
 	}
-	if value, _ := c.find(key); value.Type() == keyspace.String { // looked up last, since that of the name may change the Space
+	value, _ := c.find(key) // looked up last, because looking up the destination may change the Space
+	c.chargeValue(value)
+	if value.Type() == keyspace.String {
 		c.set(name, value.Append(nil), value.ExpireAt())
 	} else {
 		c.Apply(keyspace.Effect{Kind: keyspace.Copy, Slot: c.Slot, Key: key, Value: name})

@@ -33,6 +33,7 @@ func scan(c *Context) {
 	}
 	var expired [][]byte
 	next := c.Space.Scan(cursor, options.count, func(key []byte, value keyspace.Value) {
+		c.chargeScan(len(key))
 		switch {
 		case options.pattern != nil && !globMatch(options.pattern, key, false):
 		case value.Expired(c.Wall):

@@ -319,11 +319,12 @@ func (c *Context) readSets(keys [][]byte) (sets []keyspace.Value, ok bool) {
 }
 
 // intersect visits the members that are in all sets, until visit returns false.
-func intersect(sets []keyspace.Value, visit func(keyspace.Element) bool) {
+func (c *Context) intersect(sets []keyspace.Value, visit func(keyspace.Element) bool) {
 	slices.SortStableFunc(sets, func(a, b keyspace.Value) int { return cmp.Compare(a.Count(), b.Count()) })
 	var scratch [keyspace.MaxIntegerLength]byte
 	for row := range sets[0].Rows(0) {
 		member := row.Text(&scratch)
+		c.chargeLookups(member, len(sets))
 		if !slices.ContainsFunc(sets[1:], func(set keyspace.Value) bool { _, there := set.Find(member); return !there }) {
 			if !visit(row.Element()) {
 				return
@@ -333,10 +334,11 @@ func intersect(sets []keyspace.Value, visit func(keyspace.Element) bool) {
 }
 
 // subtract visits the members that are in the first set only.
-func subtract(sets []keyspace.Value, visit func(keyspace.Element) bool) {
+func (c *Context) subtract(sets []keyspace.Value, visit func(keyspace.Element) bool) {
 	var scratch [keyspace.MaxIntegerLength]byte
 	for row := range sets[0].Rows(0) {
 		member := row.Text(&scratch)
+		c.chargeLookups(member, len(sets))
 		if !slices.ContainsFunc(sets[1:], func(set keyspace.Value) bool { _, there := set.Find(member); return there }) {
 			visit(row.Element())
 		}
@@ -347,12 +349,13 @@ func subtract(sets []keyspace.Value, visit func(keyspace.Element) bool) {
 const fewSets = 6
 
 // unite visits the members that are in any set, each once.
-func unite(sets []keyspace.Value, visit func(keyspace.Element) bool) {
+func (c *Context) unite(sets []keyspace.Value, visit func(keyspace.Element) bool) {
 	var scratch [keyspace.MaxIntegerLength]byte
 	seen := map[string]struct{}{}
 	for i, set := range sets {
 		for row := range set.Rows(0) {
 			member := row.Text(&scratch)
+			c.chargeLookups(member, min(i+1, fewSets))
 			there := false
 			if len(sets) <= fewSets {
 				there = slices.ContainsFunc(sets[:i], func(set keyspace.Value) bool { _, there := set.Find(member); return there })
@@ -366,9 +369,9 @@ func unite(sets []keyspace.Value, visit func(keyspace.Element) bool) {
 	}
 }
 
-func setIntersect(c *Context) { c.combineSets(intersect) }
-func setUnite(c *Context)     { c.combineSets(unite) }
-func setSubtract(c *Context)  { c.combineSets(subtract) }
+func setIntersect(c *Context) { c.combineSets(c.intersect) }
+func setUnite(c *Context)     { c.combineSets(c.unite) }
+func setSubtract(c *Context)  { c.combineSets(c.subtract) }
 
 // combineSets returns what comes of some sets, or makes it the value of a key.
 func (c *Context) combineSets(combine func([]keyspace.Value, func(keyspace.Element) bool)) {
@@ -436,7 +439,7 @@ func setCountIntersection(c *Context) {
 		return
 	}
 	count := int64(0)
-	intersect(sets, func(keyspace.Element) bool {
+	c.intersect(sets, func(keyspace.Element) bool {
 		count++
 		return count < limit
 	})

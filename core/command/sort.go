@@ -127,6 +127,7 @@ func sortElements(c *Context) {
 		c.fail(errWrongType)
 		return
 	}
+	c.chargeValue(value)
 	elements := newTexts(value.Count())
 	for row := range value.Rows(0) {
 		elements.add(row.Element())

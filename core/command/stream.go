@@ -252,6 +252,7 @@ func streamAdd(c *Context) {
 		}
 		trimmed = o.count(length, before, state.Added, c.Settings.StreamNodeEntries)
 		trimTo(&change, stream, trimmed, id)
+		c.chargeElements(trimmed)
 	}
 	c.applyStream(key, change)
 	if trimmed > 0 {
@@ -332,6 +333,7 @@ func streamTrim(c *Context) {
 	if stream.Len() > 0 {
 		remove = t.count(stream.Len(), stream.CountBefore(t.minID), stream.Added, nodeEntries)
 	}
+	c.chargeElements(remove)
 	if remove > 0 {
 		change := c.beginStream()
 		trimTo(&change, stream, remove, keyspace.StreamID{})

@@ -221,6 +221,7 @@ func streamAutoClaim(c *Context) {
 			break
 		}
 		left--
+		c.chargeElements(1)
 		m.take(c, stream, e, true)
 	}
 	c.Reply.Array(3)

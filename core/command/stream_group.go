@@ -181,6 +181,7 @@ func groupDeleteConsumer(c *Context) {
 		ids = append(ids, e.ID)
 	}
 	pending := len(ids)
+	c.chargeElements(pending)
 	c.acknowledge(key, name, ids)
 	change := c.beginStream()
 	change.RemoveConsumer(name, c.Args[4])
@@ -316,6 +317,7 @@ func (c *Context) summarizePending(group keyspace.StreamGroup) {
 	c.writeID(group.LastPending())
 	var busy []keyspace.StreamConsumer
 	for consumer := range group.Consumers(nil) {
+		c.Work += scanWork
 		if consumer.PendingCount() > 0 {
 			busy = append(busy, consumer)
 		}
@@ -341,6 +343,7 @@ func (c *Context) writePending(group keyspace.StreamGroup, r *pendingRange) {
 	var entries []keyspace.PendingEntry
 	if r.count > 0 {
 		for e := range pending {
+			c.Work += scanWork
 			if e.ID.Compare(r.to) > 0 {
 				break
 			}

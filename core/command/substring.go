@@ -94,6 +94,7 @@ func setRange(c *Context) {
 		c.fail(errStringTooLong)
 		return
 	default:
+		c.chargeBytes(int(max(0, offset-size)))
 		c.overwrite(key, uint32(offset), part)
 		size = max(size, offset+int64(len(part)))
 	}

@@ -22,7 +22,7 @@ var sortedCombinationRows = []*Row{
 			{Name: "aggregate", Type: OneOf, Token: "AGGREGATE", Optional: true, Arguments: []Argument{token("SUM", ""), token("MIN", ""), token("MAX", "")}},
 			{Name: "withscores", Type: TokenArgument, Token: "WITHSCORES", Optional: true},
 		},
-		Run: func(c *Context) { c.combineSorted(uniteSorted, 1) },
+		Run: func(c *Context) { c.combineSorted(c.uniteSorted, 1) },
 	},
 	{
 		Name: "zunionstore", Arity: -4, Flags: Write | DenyOOM, Categories: SortedSetCategory,
@@ -37,7 +37,7 @@ var sortedCombinationRows = []*Row{
 			{Name: "weight", Type: IntegerArgument, Token: "WEIGHTS", Optional: true, Multiple: true},
 			{Name: "aggregate", Type: OneOf, Token: "AGGREGATE", Optional: true, Arguments: []Argument{token("SUM", ""), token("MIN", ""), token("MAX", "")}},
 		},
-		Run: func(c *Context) { c.combineSorted(uniteSorted, 2) },
+		Run: func(c *Context) { c.combineSorted(c.uniteSorted, 2) },
 	},
 	{
 		Name: "zinter", Arity: -3, Flags: ReadOnly, Categories: SortedSetCategory, Keys: countedKeys(1, "RO access"),
@@ -50,7 +50,7 @@ var sortedCombinationRows = []*Row{
 			{Name: "aggregate", Type: OneOf, Token: "AGGREGATE", Optional: true, Arguments: []Argument{token("SUM", ""), token("MIN", ""), token("MAX", "")}},
 			{Name: "withscores", Type: TokenArgument, Token: "WITHSCORES", Optional: true},
 		},
-		Run: func(c *Context) { c.combineSorted(intersectSorted, 1) },
+		Run: func(c *Context) { c.combineSorted(c.intersectSorted, 1) },
 	},
 	{
 		Name: "zinterstore", Arity: -4, Flags: Write | DenyOOM, Categories: SortedSetCategory,
@@ -65,7 +65,7 @@ var sortedCombinationRows = []*Row{
 			{Name: "weight", Type: IntegerArgument, Token: "WEIGHTS", Optional: true, Multiple: true},
 			{Name: "aggregate", Type: OneOf, Token: "AGGREGATE", Optional: true, Arguments: []Argument{token("SUM", ""), token("MIN", ""), token("MAX", "")}},
 		},
-		Run: func(c *Context) { c.combineSorted(intersectSorted, 2) },
+		Run: func(c *Context) { c.combineSorted(c.intersectSorted, 2) },
 	},
 	{
 		Name: "zintercard", Arity: -3, Flags: ReadOnly, Categories: SortedSetCategory, Keys: countedKeys(1, "RO access"),
@@ -76,7 +76,7 @@ var sortedCombinationRows = []*Row{
 			{Name: "key", Type: KeyArgument, Multiple: true},
 			{Name: "limit", Type: IntegerArgument, Token: "LIMIT", Optional: true},
 		},
-		Run: func(c *Context) { c.combineSorted(intersectSorted, 1) },
+		Run: func(c *Context) { c.combineSorted(c.intersectSorted, 1) },
 	},
 	{
 		Name: "zdiff", Arity: -3, Flags: ReadOnly, Categories: SortedSetCategory, Keys: countedKeys(1, "RO access"),
@@ -87,7 +87,7 @@ var sortedCombinationRows = []*Row{
 			{Name: "key", Type: KeyArgument, Multiple: true},
 			{Name: "withscores", Type: TokenArgument, Token: "WITHSCORES", Optional: true},
 		},
-		Run: func(c *Context) { c.combineSorted(subtractSorted, 1) },
+		Run: func(c *Context) { c.combineSorted(c.subtractSorted, 1) },
 	},
 	{
 		Name: "zdiffstore", Arity: -4, Flags: Write | DenyOOM, Categories: SortedSetCategory,
@@ -100,7 +100,7 @@ var sortedCombinationRows = []*Row{
 			{Name: "numkeys", Type: IntegerArgument},
 			{Name: "key", Type: KeyArgument, KeySpec: 1, Multiple: true},
 		},
-		Run: func(c *Context) { c.combineSorted(subtractSorted, 2) },
+		Run: func(c *Context) { c.combineSorted(c.subtractSorted, 2) },
 	},
 }
 
@@ -162,12 +162,13 @@ func (r *combination) sortBySize() {
 	slices.SortStableFunc(r.sources, func(a, b source) int { return cmp.Compare(a.Count(), b.Count()) })
 }
 
-func intersectSorted(r *combination) {
+func (c *Context) intersectSorted(r *combination) {
 	r.sortBySize()
 	var scratch [keyspace.MaxIntegerLength]byte
 	for row := range r.sources[0].Rows(0) {
 		score, everywhere := r.sources[0].score(row), true
 		member := row.Text(&scratch)
+		c.chargeLookups(member, len(r.sources))
 		for i := range r.sources[1:] {
 			other := &r.sources[i+1]
 			found, ok := other.Find(member)
@@ -185,7 +186,7 @@ func intersectSorted(r *combination) {
 	}
 }
 
-func uniteSorted(r *combination) {
+func (c *Context) uniteSorted(r *combination) {
 	r.sortBySize()
 	var scratch [keyspace.MaxIntegerLength]byte
 	numbers := map[string]int{}
@@ -193,6 +194,7 @@ func uniteSorted(r *combination) {
 		for row := range r.sources[i].Rows(0) {
 			score := r.sources[i].score(row)
 			member := row.Text(&scratch)
+			c.chargeLookups(member, 1)
 			if number, there := numbers[string(member)]; there {
 				r.scores[number] = r.aggregate(r.scores[number], score)
 				continue
@@ -203,10 +205,11 @@ func uniteSorted(r *combination) {
 	}
 }
 
-func subtractSorted(r *combination) {
+func (c *Context) subtractSorted(r *combination) {
 	var scratch [keyspace.MaxIntegerLength]byte
 	for row := range r.sources[0].Rows(0) {
 		member := row.Text(&scratch)
+		c.chargeLookups(member, len(r.sources))
 		if !slices.ContainsFunc(r.sources[1:], func(s source) bool { _, there := s.Find(member); return there }) {
 			r.add(row, r.sources[0].score(row))
 		}

@@ -457,6 +457,7 @@ func (c *Context) removeRange(by rangeKind) {
 		return
 	}
 	first, count := span.in(set, false)
+	c.chargeElements(count)
 	switch {
 	case count == 0:
 	case count == set.Count():

@@ -56,7 +56,7 @@ func (c *Call) Text(number int) string {
 // float: numbers of Lua are doubles
 func (c *Call) Number(number int) float64 {
 	v := c.Arg(number)
-	n, ok := toNumber(&v)
+	n, ok := c.Machine.toNumber(&v)
 	if !ok {
 		c.refuseType(number, "number")
 	}

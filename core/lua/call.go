@@ -70,7 +70,9 @@ func (c *Call) Pause(then Builtin) error {
 func (m *Machine) run(c *Coroutine, function *Function, builtin Builtin, args []Value, f frame) error {
 	call := &m.call
 	call.Args, call.results, call.spare, call.next, call.err = args, call.spare[:0], call.results, next{}, nil
-	if err := builtin(call); err != nil {
+	err := builtin(call)
+	m.work -= (len(args) + len(call.results)) / 2
+	if err != nil {
 		return err
 	} else if call.err != nil {
 		return call.err

@@ -25,6 +25,7 @@ func (m *Machine) perform(c *Coroutine, f *frame, i *instruction, registers, con
 		return false, m.length(f, i, registers, at(i.b))
 	case opEqual:
 		x, y := at(i.b), at(i.c)
+		m.work -= comparisonWork(x, y)
 		if same := equal(x, y); same || x.AsTable() == nil || y.AsTable() == nil {
 			f.branch(i, same)
 			return false, nil
@@ -190,6 +191,7 @@ func (m *Machine) varargs(c *Coroutine, f *frame, i *instruction) {
 		wanted = f.extra
 		c.top = first + wanted
 	}
+	m.work -= wanted / 4
 	given := copy(c.stack[first:first+wanted], c.stack[f.base-f.extra:f.base])
 	clear(c.stack[first+given : first+wanted])
 }
@@ -200,7 +202,7 @@ func (m *Machine) varargs(c *Coroutine, f *frame, i *instruction) {
 func (m *Machine) prepareLoop(f *frame, i *instruction, registers []Value) error {
 	for at, name := range [...]string{"initial value", "limit", "step"} {
 		v := &registers[int(i.a)+at]
-		number, ok := toNumber(v)
+		number, ok := m.toNumber(v)
 		if !ok {
 			return m.failed("'for' " + name + " must be a number")
 		}

@@ -126,6 +126,7 @@ func protectedCallWith(c *Call) error {
 
 func rawEqual(c *Call) error {
 	a, b := c.Any(1), c.Any(2)
+	c.Machine.work -= comparisonWork(&a, &b)
 	return c.Return(Boolean(equal(&a, &b)))
 }
 
@@ -169,12 +170,14 @@ func baseToNumber(c *Call) error {
 	base := c.IntOr(2, 10)
 	if base == 10 {
 		v := c.Any(1)
-		if n, ok := toNumber(&v); ok {
+		if n, ok := c.Machine.toNumber(&v); ok {
 			return c.Return(Number(n))
 		}
 		return c.Return(Nil)
 	}
-	text := strings.Trim(c.Text(1), blanks)
+	text := c.Text(1)
+	c.Machine.work -= len(text) / 4
+	text = strings.Trim(text, blanks)
 	if base < 2 || base > 36 {
 		c.refuse(2, "base out of range")
 		return nil

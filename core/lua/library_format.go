@@ -17,6 +17,7 @@ const formatFlags = "-+ #0"
 func stringFormat(c *Call) error {
 	format := c.Text(1)
 	var out []byte
+	c.Machine.work -= len(format) / 16
 	for argument := 2; ; argument++ {
 		// What stands before the next argument is taken as it is; "%%" is a percent sign.
 		for {
@@ -82,6 +83,8 @@ func twoDigits(text string) (number int, rest string) {
 //
 // float: formatted for those who read it
 func (c *Call) format(out []byte, d *directive, letter byte, argument int) ([]byte, bool) {
+	text, _ := c.Arg(argument).AsText()
+	c.Machine.work -= numberWork + len(text)/16
 	switch letter {
 	case 'c':
 		return d.pad(out, "", string([]byte{byte(c.Int(argument))})), true

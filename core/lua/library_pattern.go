@@ -14,15 +14,17 @@ func search(c *Call, find bool) error {
 	if c.Bad() {
 		return nil
 	}
+	c.Machine.work -= len(pattern) / 16
 	if start = fromEnd(start, len(source)); start > 0 {
 		start--
 	}
 	start = min(max(start, 0), len(source))
 	if plain := c.Arg(4); find && (plain.Truth() || plainly(pattern)) {
-		c.Machine.work -= (len(source) - start) / 16
 		if at := strings.Index(source[start:], pattern); at >= 0 {
+			c.Machine.work -= at / 16
 			return c.Return(Int(start+at+1), Int(start+at+len(pattern)))
 		}
+		c.Machine.work -= (len(source) - start) / 16
 		return c.Return(Nil)
 	}
 	x := newMatcher(source, pattern, start)
@@ -93,6 +95,7 @@ func stringGmatch(c *Call) error {
 	if c.Bad() {
 		return nil
 	}
+	c.Machine.work -= len(pattern) / 16
 	x := newMatcher(source, pattern, 0)
 	if x.anchored { // here '^' is a character like any other
 		x.anchored, x.pattern = false, "^"+x.pattern
@@ -139,6 +142,7 @@ func stringGsub(c *Call) error {
 	if c.Bad() {
 		return nil
 	}
+	c.Machine.work -= len(pattern) / 16
 	s := &substitution{matcher: newMatcher(source, pattern, 0), replacement: replacement, most: most}
 	return s.goOn(c)
 }
@@ -238,12 +242,14 @@ func (s *substitution) append(c *Call, text string) error {
 			return err
 		}
 	}
+	c.Machine.work -= len(text) / bytesPerWork
 	s.result = append(s.result, text...)
 	return nil
 }
 
 // expand adds a text in which %0 stands for the match, and %1 to %9 for its captures.
 func (s *substitution) expand(c *Call, text string) error {
+	c.Machine.work -= len(text) / 16
 	for {
 		at := strings.IndexByte(text, '%')
 		if at < 0 {

@@ -83,12 +83,12 @@ func stringRep(c *Call) error {
 	if err := c.Machine.Reserve(len(text) * count); err != nil {
 		return err
 	}
-	c.Machine.work -= len(text) * count / 64
 	return c.ReturnText(strings.Repeat(text, count))
 }
 
 func stringReverse(c *Call) error {
 	text := c.Text(1)
+	c.Machine.work -= len(text) / 16
 	reversed := make([]byte, len(text))
 	for i := range len(text) {
 		reversed[len(text)-1-i] = text[i]

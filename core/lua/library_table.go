@@ -56,12 +56,12 @@ func tableConcat(c *Call) error {
 				return err
 			}
 		}
+		c.Machine.work -= 1 + (length+len(separator))/bytesPerWork
 		text = appendText(text, &v)
 		if i < last {
 			text = append(text, separator...)
 		}
 	}
-	c.Machine.work -= max(0, last-first) + len(text)/64
 	return c.ReturnText(string(text))
 }
 
@@ -174,7 +174,6 @@ func tableMaxn(c *Call) error {
 		return nil
 	}
 	for key, _, _ := t.Next(Nil); key.ref != nil; key, _, _ = t.Next(key) {
-		c.Machine.work--
 		if key.IsNumber() {
 			most = math.Max(most, key.num)
 		}
@@ -195,9 +194,10 @@ func tableSort(c *Call, quicksort, invalid Value) error {
 		return nil
 	}
 	length := t.Len()
+	c.Machine.work -= length
 	if order.ref == nil && !t.readOnly && length <= len(t.list) && uniform(t.list[:length]) {
-		c.Machine.work -= 4 * length
 		slices.SortFunc(t.list[:length], func(a, b Value) int {
+			c.Machine.work -= 2 + comparisonWork(&a, &b)
 			if less, _ := before(&a, &b, false); less {
 				return -1
 			} else if less, _ = before(&b, &a, false); less {

@@ -23,8 +23,13 @@ func (m *Machine) Memory() int {
 	return m.allocated
 }
 
-// charge counts memory that has been taken.
+// bytesPerWork is the number of bytes that can be allocated, copied or compared for one unit of work.
+const bytesPerWork = 32
+
+// charge accounts for an allocation: against the memory limit, and as work, because every byte
+// that is allocated is also written.
 func (m *Machine) charge(bytes int) {
+	m.work -= bytes / bytesPerWork
 	m.allocated += bytes
 	if m.allocated > m.limit && !m.spent {
 		m.spent, m.workLeft, m.work = true, m.work, 0
@@ -33,7 +38,7 @@ func (m *Machine) charge(bytes int) {
 
 // refill gives the slice its work back that was taken when the limit was reached. If all that can be reached is too much, the run fails.
 func (m *Machine) refill() {
-	m.spent, m.work = false, m.workLeft
+	m.spent, m.work = false, m.work+m.workLeft
 	m.count()
 	if m.allocated > m.limit {
 		m.raise(Plain(notEnoughMemory))

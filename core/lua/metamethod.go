@@ -134,8 +134,8 @@ var arithmeticEvents = map[opcode]string{
 //
 // float: numbers of Lua are doubles
 func (m *Machine) operateSlowly(c *Coroutine, f *frame, i *instruction, x, y *Value) error {
-	a, isNumber := toNumber(x)
-	b, areNumbers := toNumber(y)
+	a, isNumber := m.toNumber(x)
+	b, areNumbers := m.toNumber(y)
 	if isNumber && areNumbers {
 		c.stack[f.base+int(i.a)] = Number(calculate(i.op, a, b))
 		return nil
@@ -223,6 +223,7 @@ func appendText(dst []byte, v *Value) []byte {
 func (m *Machine) compare(c *Coroutine, f *frame, i *instruction, x, y *Value) error {
 	event, wanted := "__eq", forTest
 	if i.op != opEqual {
+		m.work -= comparisonWork(x, y)
 		less, ok := before(x, y, i.op == opLessEqual)
 		if ok {
 			f.branch(i, less)
@@ -279,6 +280,13 @@ func before(x, y *Value, orEqual bool) (result, ok bool) {
 		return false, false
 	}
 	return a.text < b.text || orEqual && a.text == b.text, true
+}
+
+// comparisonWork returns the cost of comparing two values, beyond that of the instruction.
+func comparisonWork(x, y *Value) int {
+	a, _ := x.AsText()
+	b, _ := y.AsText()
+	return min(len(a), len(b)) / bytesPerWork
 }
 
 func incomparable(x, y *Value) string {

@@ -9,6 +9,9 @@ import (
 // shownDigits is how many digits of a number its text has.
 const shownDigits = 14
 
+// numberWork is the cost of formatting one value.
+const numberWork = 8
+
 // AppendNumber appends the text of a number with so many significant digits at most, as C's printf does for %g.
 //
 // float: formatted for those who read it
@@ -99,11 +102,12 @@ func parseDigits(text string) (float64, bool) {
 // toNumber returns a number, or that which a string spells.
 //
 // float: numbers of Lua are doubles
-func toNumber(v *Value) (float64, bool) {
+func (m *Machine) toNumber(v *Value) (float64, bool) {
 	switch x := v.ref.(type) {
 	case numeric:
 		return v.num, true
 	case *String:
+		m.work -= len(x.text) / 4
 		return parseNumber(x.text)
 	}
 	return 0, false

@@ -115,9 +115,9 @@ func (x *matcher) step(work *int) (goesOn bool, err error) {
 		case next == 'b':
 			return x.balanced(work)
 		case next == 'f':
-			return x.frontier()
+			return x.frontier(work)
 		case isDigit(next):
-			return x.again(int(next - '1'))
+			return x.again(int(next-'1'), work)
 		}
 	}
 	return x.repeated(work)
@@ -192,7 +192,7 @@ func (x *matcher) balanced(work *int) (bool, error) {
 }
 
 // frontier matches %f[set]: between a character that is not of the set and one that is.
-func (x *matcher) frontier() (bool, error) {
+func (x *matcher) frontier(work *int) (bool, error) {
 	item := x.item + 2
 	if item >= len(x.pattern) || x.pattern[item] != '[' {
 		return false, errFrontier
@@ -201,6 +201,7 @@ func (x *matcher) frontier() (bool, error) {
 	if err != nil {
 		return false, err
 	}
+	*work -= (end - item) / 4
 	before, after := byte(0), byte(0)
 	if x.at > 0 {
 		before = x.source[x.at-1]
@@ -213,12 +214,13 @@ func (x *matcher) frontier() (bool, error) {
 }
 
 // again matches %1 and so on: what a capture has.
-func (x *matcher) again(number int) (bool, error) {
+func (x *matcher) again(number int, work *int) (bool, error) {
 	if number < 0 || number >= len(x.captures) || x.captures[number].length == unfinishedCapture {
 		return false, errCaptureIndex
 	}
 	c := x.captures[number]
 	text := x.source[c.start : c.start+max(0, c.length)]
+	*work -= len(text) / bytesPerWork
 	x.item += 2
 	if c.length < 0 || !strings.HasPrefix(x.source[x.at:], text) {
 		return false, nil
@@ -238,6 +240,8 @@ func (x *matcher) repeated(work *int) (bool, error) {
 	if end < len(x.pattern) {
 		suffix = x.pattern[end]
 	}
+	setWork := (end - item) / 8 // a set is searched for each character
+	*work -= setWork
 	fits := x.fits(x.at, item, end)
 	switch suffix {
 	case '?':
@@ -260,7 +264,7 @@ func (x *matcher) repeated(work *int) (bool, error) {
 			least++
 		}
 		for ; x.fits(x.at, item, end); x.at++ {
-			*work--
+			*work -= 1 + setWork
 		}
 		x.item = end + 1
 		x.choices = append(x.choices, choice{kind: giveBack, at: x.at, least: least, item: end + 1})

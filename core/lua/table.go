@@ -92,6 +92,7 @@ func (t *Table) find(key *Value) *Value {
 	case nil:
 		return nil
 	case *String:
+		t.owner.work -= len(k.text) / bytesPerWork
 		return t.field(k)
 	case numeric:
 		if index := int(key.num); float64(index) == key.num {
@@ -363,17 +364,25 @@ func (t *Table) Next(key Value) (next, value Value, ok bool) {
 			at = len(t.list) + found + 1
 		}
 	}
+	next, value, end := t.entryFrom(at)
+	t.owner.work -= 1 + (end-at)/8 // a table that was emptied has many unused slots to skip
+	return next, value, true
+}
+
+// entryFrom returns the first entry at or after a position, and the position where the search
+// stopped. Positions count the list first, then the nodes.
+func (t *Table) entryFrom(at int) (key, value Value, end int) {
 	for ; at < len(t.list); at++ {
 		if t.list[at].ref != nil {
-			return Int(at + 1), t.list[at], true
+			return Int(at + 1), t.list[at], at
 		}
 	}
-	for at -= len(t.list); at < len(t.nodes); at++ {
-		if n := &t.nodes[at]; n.value.ref != nil {
-			return n.key, n.value, true
+	for ; at-len(t.list) < len(t.nodes); at++ {
+		if n := &t.nodes[at-len(t.list)]; n.value.ref != nil {
+			return n.key, n.value, at
 		}
 	}
-	return Nil, Nil, true
+	return Nil, Nil, at
 }
 
 // Metatable returns the table's metatable, or nil.

@@ -104,10 +104,10 @@ func (j *json) encode(c *lua.Call) error {
 		return c.ArgumentError(1, "expected 1 argument")
 	}
 	text, err := j.append(nil, c.Args[0], 0)
+	c.Machine.Charge(len(text) / 2)
 	if err != nil {
 		return c.Fail(err.Error())
 	}
-	c.Machine.Charge(len(text) / 8)
 	return c.ReturnText(string(text))
 }
 

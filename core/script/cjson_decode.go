@@ -34,7 +34,7 @@ func (j *json) decode(c *lua.Call) error {
 	if len(text) >= 2 && (text[0] == 0 || text[1] == 0) {
 		return c.Fail("JSON parser does not support UTF-16 or UTF-32")
 	}
-	c.Machine.Charge(len(text) / 4)
+	c.Machine.Charge(len(text) / 2)
 	r := &jsonReader{json: j, text: text}
 	token := r.next()
 	value, err := r.value(&token)

@@ -99,6 +99,10 @@ func (e *Engine) list(texts [][]byte) lua.Value {
 // Run goes on with the script for so many units of work, and reports whether it has come to its end.
 func (e *Engine) Run(work int) (done bool) { return e.machine.Run(work) }
 
+// Charge deducts work from the current slice. Host.Call uses it for what a command does beyond
+// reading its arguments and writing its reply, which the engine charges for itself.
+func (e *Engine) Charge(work int) { e.machine.Charge(work) }
+
 // Stop gives up the script. It cannot hold that up.
 func (e *Engine) Stop() { e.machine.Stop() }
 

@@ -159,7 +159,7 @@ func unpackMessages(c *lua.Call, limit, offset int) error {
 		return c.Fail("Start offset " + strconv.Itoa(offset) + " greater than input length " + strconv.Itoa(len(data)) + ".")
 	}
 	r := &messageReader{machine: c.Machine, data: []byte(data[offset:])}
-	c.Machine.Charge(len(data) / 8)
+	c.Machine.Charge(len(r.data) / bytesPerWork)
 	var values []lua.Value
 	for len(r.data) > 0 && (all || len(values) < limit) {
 		if values = append(values, r.value(0)); r.err != "" {
@@ -209,6 +209,7 @@ func (r *messageReader) text(size int) lua.Value { return r.machine.NewString(st
 //
 // float: numbers of Lua are doubles
 func (r *messageReader) value(depth int) lua.Value {
+	r.machine.Charge(2)
 	code := r.take(1)[0]
 	switch {
 	case r.err != "":

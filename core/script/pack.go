@@ -37,6 +37,7 @@ func (l *layout) next(c *lua.Call) (ok bool, err error) {
 		return false, nil
 	}
 	l.option, l.format = l.format[0], l.format[1:]
+	c.Machine.Charge(2)
 	l.size = 0
 	switch l.option {
 	case 'b', 'B', 'x':
@@ -114,6 +115,7 @@ func packStruct(c *lua.Call) error {
 			if len(text) < l.size {
 				return c.ArgumentError(argument, "string too short")
 			}
+			c.Machine.Charge(l.size / bytesPerWork)
 			out = append(out, text[:l.size]...)
 			if l.option == 's' {
 				out = append(out, 0)
@@ -183,6 +185,7 @@ func unpackStruct(c *lua.Call) error {
 		}
 		if l.option == 's' {
 			if l.size = strings.IndexByte(data[at:], 0) + 1; l.size == 0 {
+				c.Machine.Charge((len(data) - at) / bytesPerWork)
 				return c.Fail("unfinished string in data")
 			}
 		}

@@ -62,6 +62,7 @@ func (e *Engine) call(c *lua.Call, raise bool) error {
 	if len(c.Args) == 0 {
 		return refuse("ERR Please specify at least one argument for this redis lib call")
 	}
+	e.machine.Charge(callWork + argumentsWork(c))
 	args := make([][]byte, len(c.Args))
 	for i, arg := range c.Args {
 		if text, ok := arg.AsText(); ok {
@@ -77,7 +78,7 @@ func (e *Engine) call(c *lua.Call, raise bool) error {
 	if cap(e.reply.Buf) > maxKeptReply {
 		defer func() { e.reply.Buf = nil }()
 	}
-	e.machine.Charge(callWork + len(e.reply.Buf)/replyBytesPerWork)
+	e.machine.Charge(len(e.reply.Buf) / bytesPerWork)
 	if raise && e.reply.Buf[0] == '-' {
 		return e.raised(strings.TrimSuffix(string(e.reply.Buf[1:]), "\r\n"))
 	}
@@ -88,11 +89,30 @@ func (e *Engine) call(c *lua.Call, raise bool) error {
 const (
 	// exactDigits tell every number apart.
 	exactDigits = 17
-	// callWork is what a command counts, in instructions; a reply counts one more for so many bytes.
-	callWork          = 50
-	replyBytesPerWork = 16
-	maxKeptReply      = 64 << 10
+	// maxKeptReply is the largest reply buffer that is kept for the next call.
+	maxKeptReply = 64 << 10
 )
+
+// The costs of library functions, in units of one instruction.
+const (
+	// callWork is the fixed cost of a call into the host.
+	callWork = 50
+	// argumentWork is the cost of each argument: a command typically looks up or stores each one.
+	argumentWork = 16
+	// bytesPerWork is the number of argument or reply bytes that cost one unit.
+	bytesPerWork = 16
+	// hashedBytesPerWork is the number of bytes that SHA-1 processes for one unit.
+	hashedBytesPerWork = 8
+)
+
+// argumentsWork returns the cost of passing a call's arguments to the host.
+func argumentsWork(c *lua.Call) (work int) {
+	for _, arg := range c.Args {
+		text, _ := arg.AsText()
+		work += argumentWork + len(text)/bytesPerWork
+	}
+	return work
+}
 
 func (e *Engine) errorReply(c *lua.Call) error {
 	text, ok := c.Arg(1).AsText()
@@ -121,6 +141,7 @@ func (e *Engine) sha1Hex(c *lua.Call) error {
 	if v := c.Args[0]; v.IsText() || v.Type() == "number" {
 		text = shown(v)
 	}
+	e.machine.Charge(argumentWork + len(text)/hashedBytesPerWork)
 	return c.ReturnText(Digest(text))
 }
 
@@ -141,6 +162,7 @@ func (e *Engine) log(c *lua.Call) error {
 			words = append(words, shown(arg))
 		}
 	}
+	e.machine.Charge(callWork + argumentsWork(c))
 	e.host.Log(level, strings.Join(words, " "))
 	return nil
 }
@@ -172,6 +194,7 @@ func (e *Engine) checkCommand(c *lua.Call) error {
 	if len(c.Args) == 0 {
 		return e.raised("ERR Please specify at least one argument for this redis.acl_check_cmd() call")
 	}
+	e.machine.Charge(callWork + argumentsWork(c))
 	args := make([][]byte, len(c.Args))
 	for i := range args {
 		args[i] = []byte(c.Text(i + 1))
