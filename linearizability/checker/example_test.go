@@ -26,6 +26,6 @@ func Example() {
 	// Output:
 	// illegal: no order of the operations explains the replies
 	//   client 0   #0               0s – 1s           ann → true
-	// then the state is ann, and these of the 2 operations cannot be linearized:
+	// then ann, and of 2 operations these have no explanation:
 	//   client 1   #1               2s – 3s           bob → true
 }

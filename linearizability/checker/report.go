@@ -48,6 +48,7 @@ func (r *Report) Window() (before string, smallest []Operation, ok bool) {
 
 // String returns the verdict and, unless the history is legal, the operations involved.
 func (r *Report) String() string {
+	// Simulations pass this text to World.Fail, so rewording it changes the hash of failing runs.
 	switch {
 	case r.Err != nil:
 		return fmt.Sprintf("%v: %v\n", r.Verdict, r.Err)
@@ -58,7 +59,7 @@ func (r *Report) String() string {
 		if r.hint == nil {
 			return text
 		}
-		return text + "hint, not proof: the order that the witness suggests fails here:\n" + r.formatWindow(r.hint)
+		return text + "if they took effect when the witness says, which proves nothing:\n" + r.formatWindow(r.hint)
 	}
 	text := fmt.Sprintf("illegal: no order of the operations explains the replies%s\n", r.ofKeys())
 	if r.window == nil {
@@ -70,7 +71,7 @@ func (r *Report) String() string {
 // formatWindow formats a window with the operations that precede it.
 func (r *Report) formatWindow(window anyWindow) string {
 	before, earlier, smallest := window.describe()
-	return List(earlier) + fmt.Sprintf("then the state is %s, and these of the %d operations cannot be linearized:\n", before, len(r.Operations)) + List(smallest)
+	return List(earlier) + fmt.Sprintf("then %s, and of %d operations these have no explanation:\n", before, len(r.Operations)) + List(smallest)
 }
 
 // ofKeys formats the report's keys, unless there is only the unnamed key.
