@@ -73,6 +73,7 @@ func (n *Node) clientOpened(e *ClientOpened) {
 	}
 	if e.Trusted {
 		c.session.LogIn(nil)
+		c.session.NoEvict = true
 	} else {
 		c.session.LogOut(n.users)
 	}

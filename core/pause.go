@@ -74,6 +74,9 @@ func (n *Node) postpone(c *client, p *parsed) bool {
 	if n.pauseEnd <= n.at.Now {
 		mode = notPaused
 	}
+	if c.session.Internal() { // a save must not wait for the end of CLIENT PAUSE
+		mode = min(mode, writesPaused)
+	}
 	if n.suspended && n.usesData(c, p) {
 		mode = allPaused
 	}

@@ -57,13 +57,22 @@ type origin struct {
 	remote, local netip.AddrPort
 	path          string
 	tls           bool
-	// trusted says that it is this process.
+	// trusted is set for this process's own connections, such as the one that writes the dump. The
+	// limits on clients (maxclients, timeout, client-output-buffer-limit) do not apply to them.
 	trusted bool
 }
 
 // opened is what the node is told of a client.
 func (o *origin) opened(client core.ClientID) core.ClientOpened {
 	return core.ClientOpened{Client: client, Remote: o.remote, Local: o.local, Path: o.path, TLS: o.tls, Trusted: o.trusted}
+}
+
+// weight returns what the connection counts toward maxclients.
+func (o *origin) weight() int {
+	if o.trusted {
+		return 0
+	}
+	return 1
 }
 
 // String names the client in the log.
@@ -127,8 +136,9 @@ const (
 
 // refusal returns what a client that connects is told instead of being served, or nothing. One that comes by a Unix socket has
 // no address.
-func (o *driverOptions) refusal(remote netip.Addr, connected int) string {
-	switch {
+func (o *driverOptions) refusal(from *origin, connected int) string {
+	switch remote := from.remote.Addr(); {
+	case from.trusted:
 	case o.localOnly && remote.IsValid() && !remote.Unmap().IsLoopback():
 		return protectedMode
 	case connected >= o.maxClients:

@@ -83,11 +83,11 @@ func TestProtectedMode(t *testing.T) {
 		dial(t, address).expect("PONG", "PING")
 		o := driverOptions{localOnly: true, maxClients: 1}
 		for remote, want := range map[string]string{"10.0.0.1": protectedMode, "::ffff:127.0.0.1": "", "::1": "", "fe80::1": protectedMode} {
-			if got := o.refusal(netip.MustParseAddr(remote), 0); got != want {
+			if got := o.refusal(&origin{remote: netip.AddrPortFrom(netip.MustParseAddr(remote), 1)}, 0); got != want {
 				t.Errorf("%s is told %q", remote, got)
 			}
 		}
-		if got := o.refusal(netip.MustParseAddr("::1"), 1); got != tooManyClients {
+		if got := o.refusal(&origin{remote: netip.AddrPortFrom(netip.MustParseAddr("::1"), 1)}, 1); got != tooManyClients {
 			t.Errorf("one too many is told %q", got)
 		}
 	})

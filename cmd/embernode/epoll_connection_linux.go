@@ -56,7 +56,7 @@ func (d *epollDriver) open(socket int, from origin) error {
 		d.connections = append(d.connections, nil)
 	}
 	d.connections[id] = &epollConnection{socket: socket, id: id, from: from, active: d.now}
-	d.connected++
+	d.connected += from.weight()
 	d.round.opened = append(d.round.opened, from.opened(id))
 	return nil
 }
@@ -157,5 +157,5 @@ func (d *epollDriver) close(c *epollConnection) {
 	c.count(&d.unreadBytes, 0)
 	d.connections[c.id] = nil
 	d.free = append(d.free, c.id)
-	d.connected--
+	d.connected -= c.from.weight()
 }

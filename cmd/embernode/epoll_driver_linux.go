@@ -306,7 +306,7 @@ func (d *epollDriver) checkClient(c *epollConnection) {
 		c.relent(d.now, func() bool { return hasInput(uintptr(c.socket)) })
 		d.settle(c)
 	}
-	if idle := d.options.idle; idle > 0 && c.active+idle <= d.now && !d.options.mayIdle(c.id) {
+	if idle := d.options.idle; idle > 0 && c.active+idle <= d.now && !c.from.trusted && !d.options.mayIdle(c.id) {
 		d.log.Debug("client ended: idle", "remote", c.from.String())
 		d.leave(c)
 	}

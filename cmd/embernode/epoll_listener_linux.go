@@ -107,7 +107,7 @@ func (d *epollDriver) accept(l *epollListener) {
 
 // welcome opens a new connection, or tells it why it may not stay.
 func (d *epollDriver) welcome(socket int, from origin) {
-	refusal := d.options.refusal(from.remote.Addr(), d.connected)
+	refusal := d.options.refusal(&from, d.connected)
 	switch refusal {
 	case tooManyClients:
 		d.turnedAway++

@@ -190,7 +190,7 @@ func (d *epollDriver) settle(c *epollConnection) {
 	}
 	queued := c.queued()
 	c.count(&d.unreadBytes, queued)
-	if (queued > 0 || c.beyondSoft) && !c.broken {
+	if (queued > 0 || c.beyondSoft) && !c.from.trusted && !c.broken {
 		overrun, again := c.judge(&d.options, c.id, queued)
 		d.checkAt(again)
 		if overrun {

@@ -112,7 +112,7 @@ func (c *netConnection) serve() {
 		_, _ = io.Copy(io.Discard, c.socket) // until the client closes too, or the deadline
 	}
 	c.socket.Close()
-	c.driver.socketClosed()
+	c.driver.socketClosed(c)
 }
 
 // readReady reads until nothing is left to read, and reports whether that is so for ever. If it is not, it is called again when
@@ -213,8 +213,8 @@ func (d *netDriver) readerEnded(c *netConnection, err error) {
 }
 
 // socketClosed makes room for another client.
-func (d *netDriver) socketClosed() {
+func (d *netDriver) socketClosed(c *netConnection) {
 	d.mutex.Lock()
 	defer d.mutex.Unlock()
-	d.connected--
+	d.connected -= c.from.weight()
 }

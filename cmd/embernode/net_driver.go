@@ -152,7 +152,7 @@ func (d *netDriver) checkClient(c *netConnection) {
 		c.relent(d.now, c.hasInput)
 		d.settle(c)
 	}
-	if idle := d.options.idle; idle > 0 && c.active+idle <= d.now && !d.options.mayIdle(c.id) {
+	if idle := d.options.idle; idle > 0 && c.active+idle <= d.now && !c.from.trusted && !d.options.mayIdle(c.id) {
 		d.log.Debug("client ended: idle", "remote", c.from.String())
 		d.leave(c)
 	}
@@ -244,7 +244,7 @@ func (d *netDriver) knows(c *netConnection) bool {
 func (d *netDriver) open(c *netConnection) {
 	if d.stopping {
 		c.socket.Close()
-		d.socketClosed()
+		d.socketClosed(c)
 		return
 	}
 	if len(d.free) == 0 {

@@ -169,7 +169,7 @@ func (d *netDriver) welcome(socket streamSocket, from origin) {
 	}
 	d.mutex.Lock()
 	defer d.mutex.Unlock()
-	refusal := d.options.refusal(from.remote.Addr(), d.connected)
+	refusal := d.options.refusal(&from, d.connected)
 	if refusal != "" {
 		if refusal == tooManyClients {
 			d.turnedAway++
@@ -182,7 +182,7 @@ func (d *netDriver) welcome(socket streamSocket, from origin) {
 	if stream, ok := socket.(*net.TCPConn); ok {
 		_ = stream.SetKeepAliveConfig(keepAlive(d.options.keepAlive)) // serving goes on without it if need be
 	}
-	d.connected++
+	d.connected += from.weight()
 	d.arrived.opened = append(d.arrived.opened, c)
 	d.rouse()
 }

@@ -225,7 +225,7 @@ func (d *netDriver) settle(c *netConnection) {
 	} else {
 		c.count(&d.unreadBytes, queued)
 	}
-	if (queued > 0 || c.beyondSoft) && !c.broken && !c.released {
+	if (queued > 0 || c.beyondSoft) && !c.from.trusted && !c.broken && !c.released {
 		overrun, again := c.judge(&d.options, c.id, queued)
 		d.checkAt(again)
 		if overrun {

@@ -206,7 +206,7 @@ type killFilter struct {
 }
 
 func (f *killFilter) fits(s, self *session.Session) bool {
-	return (f.id == 0 || f.id == s.ID) &&
+	return !s.Internal() && (f.id == 0 || f.id == s.ID) &&
 		(f.address == "" || f.address == s.Address) &&
 		(f.local == "" || f.local == s.LocalAddress) &&
 		(f.kind == anyClient || f.kind == typeOfSession(s)) &&

@@ -17,6 +17,9 @@ func (l *Login) LogIn(user *acl.User) {
 	*l = Login{User: user, Authenticated: true, Unrestricted: user == nil || user.Unrestricted()}
 }
 
+// Internal reports whether the client is the node's own process, which has no user.
+func (l *Login) Internal() bool { return l.Authenticated && l.User == nil }
+
 // LogOut makes the client the default user again, as every connection begins. That user may have to show a password first.
 func (l *Login) LogOut(users *acl.List) {
 	l.LogIn(users.Default())

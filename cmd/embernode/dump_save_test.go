@@ -1,0 +1,45 @@
+package main
+
+import (
+	"fmt"
+	"strings"
+	"syscall"
+	"testing"
+)
+
+// The dump is written through a connection inside the process. No limit on clients may apply to it.
+func TestSaveIgnoresClientLimits(t *testing.T) {
+	limits := map[string][]string{
+		"maxclients":        {"CONFIG", "SET", "maxclients", "1"},
+		"output limit":      {"CONFIG", "SET", "client-output-buffer-limit", "normal 1kb 0 0"},
+		"maxmemory-clients": {"CONFIG", "SET", "maxmemory-clients", "1kb"},
+		"pause":             {"CLIENT", "PAUSE", "3600000", "ALL"},
+	}
+	onEveryLoop(t, func(t *testing.T, loop string) {
+		for name, limit := range limits {
+			t.Run(name, func(t *testing.T) {
+				t.Parallel()
+				dir := t.TempDir()
+				args := []string{"--cluster-init", "--loop", loop, "--appendonly", "no", "--save", "3600", "1"}
+				p, c := loaded(t, dir, args...)
+				for i := range 8 {
+					c.expect("OK", "SET", fmt.Sprint(i), strings.Repeat("x", 1<<20))
+				}
+				c.expect("OK", "CLIENT", "NO-EVICT", "on")
+				c.expect("OK", limit...)
+				if name != "pause" {
+					c.expect("OK", "SAVE")
+					c.expect("OK", "SET", "0", "changed after SAVE")
+				}
+				if code := p.stop(syscall.SIGTERM); code != 0 {
+					t.Fatalf("exit status %d:\n%s", code, p.log)
+				}
+				_, c = loaded(t, dir, args...)
+				c.expect("8", "DBSIZE")
+				if name != "pause" {
+					c.expect("changed after SAVE", "GET", "0")
+				}
+			})
+		}
+	})
+}
