@@ -7,7 +7,7 @@ import (
 	"strings"
 )
 
-// checkDependencies holds every import against the table.
+// checkDependencies checks every import against the dependency table.
 func (c *checker) checkDependencies() {
 	for _, p := range c.module.packages {
 		allowed, ok := find(p.dir)
@@ -36,7 +36,7 @@ func (c *checker) checkImport(p *goPackage, allowed row, spec *ast.ImportSpec) {
 		if !matchesAny(allowed.ours, local) {
 			c.reportAt(spec.Pos(), RuleDependency,
 				"%s may not import %s: it may import %s (internal/tidy/table.go); "+
-					"move what both need down, or let the package that composes them pass it in",
+					"move the shared code to a lower package, or let a higher package pass it in",
 				p.dir, local, list(allowed.ours))
 		}
 		return
@@ -45,7 +45,7 @@ func (c *checker) checkImport(p *goPackage, allowed row, spec *ast.ImportSpec) {
 		return
 	}
 	c.reportAt(spec.Pos(), RuleDependency,
-		"%s may not import %s: of other modules it may import %s (internal/tidy/table.go)", p.dir, name, list(allowed.others))
+		"%s may not import %s: from other modules it may import only %s (internal/tidy/table.go)", p.dir, name, list(allowed.others))
 }
 
 func (c *checker) checkTestImport(p *goPackage, allowed row, spec *ast.ImportSpec) {
@@ -57,11 +57,11 @@ func (c *checker) checkTestImport(p *goPackage, allowed row, spec *ast.ImportSpe
 		return
 	}
 	c.reportAt(spec.Pos(), RuleDependency,
-		"the tests of %s may not import %s: of other modules they may import %s (internal/tidy/table.go)",
+		"the tests of %s may not import %s: from other modules they may import only %s (internal/tidy/table.go)",
 		p.dir, name, list(slices.Concat(allowed.others, testLibraries)))
 }
 
-// checkHarmless holds the standard imports of a deterministic package against the list of harmless ones.
+// checkHarmless checks the standard library imports of a deterministic package.
 func (c *checker) checkHarmless(file *goFile, s scope) {
 	for _, spec := range file.syntax.Imports {
 		name := importPath(spec)
@@ -85,7 +85,8 @@ func importPath(spec *ast.ImportSpec) string {
 	return name
 }
 
-// isStandard follows the go command: only other modules have a dot in the first element of their path.
+// isStandard follows the go command: only other modules have a dot in the first element of their
+// path.
 func isStandard(importPath string) bool {
 	first, _, _ := strings.Cut(importPath, "/")
 	return !strings.Contains(first, ".")

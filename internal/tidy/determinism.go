@@ -8,8 +8,9 @@ import (
 	"strings"
 )
 
-// checkDeterminism holds the deterministic packages to their rules, and the others to having no marks.
-func (c *checker) checkDeterminism() error {
+// checkDeterminism applies the determinism rules to the deterministic packages. In other packages
+// it reports every mark, because there is nothing to excuse.
+func (c *checker) checkDeterminism(crossCompile bool) error {
 	var packages []*goPackage
 	for _, p := range c.module.packages {
 		if len(p.source) == 0 {
@@ -27,10 +28,13 @@ func (c *checker) checkDeterminism() error {
 	if err != nil {
 		return err
 	}
-	narrowImports, err := c.module.exportData(packages,
-		"GOOS="+narrow.system, "GOARCH="+narrow.architecture, "CGO_ENABLED=0")
-	if err != nil {
-		return err
+	var narrowImports *imports
+	if crossCompile {
+		narrowImports, err = c.module.exportData(packages,
+			"GOOS="+narrow.system, "GOARCH="+narrow.architecture, "CGO_ENABLED=0")
+		if err != nil {
+			return err
+		}
 	}
 	for _, p := range packages {
 		c.checkDeterministicPackage(p, wideImports, narrowImports)
@@ -52,12 +56,14 @@ func (c *checker) checkDeterministicPackage(p *goPackage, wideImports, narrowImp
 		if variant.platform == narrow {
 			imports = narrowImports
 		}
-		c.checkTyped(c.typeCheck(p, variant, imports), marks)
+		if imports != nil {
+			c.checkTyped(c.typeCheck(p, variant, imports), marks)
+		}
 	}
 	c.checkMarks(marks)
 }
 
-// checkConcurrency reports what starts, feeds or awaits another goroutine.
+// checkConcurrency reports goroutines and channel operations.
 func (c *checker) checkConcurrency(file *goFile) {
 	ast.Inspect(file.syntax, func(node ast.Node) bool {
 		var what string
@@ -77,8 +83,8 @@ func (c *checker) checkConcurrency(file *goFile) {
 		}
 		if what != "" {
 			c.reportAt(node.Pos(), RuleConcurrency,
-				"%s in a deterministic package: return an effect and let the driver wait; what must wait is parked in "+
-					"the state and answered by a later step", what)
+				"%s in a deterministic package: return an effect and let the driver wait; keep the pending "+
+					"request in the state and answer it in a later step", what)
 		}
 		return true
 	})
@@ -86,7 +92,8 @@ func (c *checker) checkConcurrency(file *goFile) {
 
 var pointerVerb = regexp.MustCompile(`%[-+#0-9.*\[\]]*p`)
 
-// checkPointerFormat reports %p in any string: few are not formats, and an address differs in every process.
+// checkPointerFormat reports the verb that prints an address. It checks every string, because a
+// string that contains the verb is nearly always a format.
 func (c *checker) checkPointerFormat(file *goFile) {
 	ast.Inspect(file.syntax, func(node ast.Node) bool {
 		literal, ok := node.(*ast.BasicLit)

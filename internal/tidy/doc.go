@@ -1,39 +1,55 @@
-// Package tidy holds the house rules of this repository as a test: `go test ./internal/tidy`.
+// Package tidy checks the repository's coding rules. Run it with "go test ./internal/tidy".
 //
-// A promise that every run is a function of its seed is kept or broken far from the place where it is made: one range
-// over a map, one clock read, one goroutine in the core, and two runs of a seed part ways. Review does not see such a
-// line every time; this package does. It parses every Go file of the module and type-checks the packages that must be
-// deterministic, for each of the platforms that the promise covers, and reports every breach as
+// Most rules protect determinism. A single range over a map, clock read or goroutine in the core
+// makes two runs of one seed diverge, and such a line is easy to miss in review. The package parses
+// every Go file of the module, type-checks the deterministic packages for each supported platform
+// (for 32 bits only in the full suite, see package longtest), and reports each violation as
 //
 //	core/gossip/probe.go:71: [map-order] a range over a map visits its keys in a new order each time: …
 //
-// # The rules
+// # Rules
 //
-//   - dependency: a package imports only what the table in table.go lets it import, of ours and of others. A package that
-//     the table does not name is a breach too, so that whoever adds one decides where it belongs. Test files may import
-//     every library package of ours, the test libraries, and what their package may import.
-//   - import, concurrency, clock, map-order, float, pointer-format: the deterministic packages (see deterministic in
-//     table.go) have no goroutine, channel, lock, clock, entropy, socket, file, map order, rounding or address in
-//     what they do. Their test files are free.
-//   - platform: the deterministic packages compile for each platform, 32-bit ones among them.
-//   - package-doc, exported-doc, file-length, function-length, name: what a reader is owed.
-//   - unfinished, machine-path: no note of work left undone and no path of a developer's machine, in any text file.
+//   - dependency: a package imports only what its row in table.go allows. Every package needs a
+//     row, so that its author decides where it belongs. Test files may also import any package of
+//     this module and the test libraries.
+//   - import, concurrency, clock, map-order, float, pointer-format: the deterministic packages,
+//     listed in table.go, use no goroutine, channel, lock, clock, entropy, socket, file, map order,
+//     floating point or address. Their test files are exempt.
+//   - platform: the deterministic packages compile for every platform, including a 32-bit one.
+//   - package-doc, exported-doc: packages and exported names have doc comments.
+//   - file-length, function-length, name: files and functions are short, and no file or package has
+//     a vague name such as "util".
+//   - unfinished, machine-path: no text file has a to-do note or a path on a developer's machine.
+//
+// # Readability rules
+//
+// These need no compilation: "go test ./internal/tidy -run TestReadability". They do not apply to
+// the directories and documents in pending.go.
+//
+//   - retired-word: identifiers, comments, strings and Markdown use none of the words in
+//     vocabulary.go. Exempt are files named deprecated.go or deprecated_test.go, exported names of
+//     earlier releases, and strings without a space, which are names in formats or saved plans.
+//   - comment-width: a comment ends by column 100, counting a tab as 4. Exempt are indented blocks
+//     such as diagrams, lines with a URL, directives, and the output of examples.
+//   - tier: the first paragraph of an importable package's documentation says whether the package
+//     is part of the supported API.
+//   - embedding, method-count: the structs in structure.go embed nothing and gain no methods.
 //
 // # Marks
 //
-// Two rules can be excused, by a comment at the end of the line or just above it that gives the reason:
+// A comment at the end of a line or just above it can exempt the line from one of two rules:
 //
 //	//unordered: the sum does not depend on the order
 //	for _, size := range sizes {
 //
 //	//float: formatted for the client only, INCRBYFLOAT is defined on floating point
 //
-// A mark for float may also stand in the doc comment of a declaration, and then excuses all of it. A mark without a
-// reason is a breach, and so is one that excuses nothing: the reason for it may be gone, the mark would hide the next.
+// A float mark in a doc comment exempts the whole declaration. A mark must give a reason. A mark
+// that is not needed is reported too, because it would hide the next violation on its line.
 //
 // # Limits
 //
-// The rules see what a package does itself, not what a function of the standard library does for it. For that the
-// imports of the deterministic packages are a list of what is known to be harmless, not a list of what is known to
-// harm. Whether all this suffices is what package determinism measures, on real runs.
+// The rules see only a package's own code, not what the standard library does on its behalf. That
+// is why deterministic packages have a list of allowed imports instead of a list of forbidden ones.
+// The command internal/determinism tests the result by comparing actual runs.
 package tidy

@@ -7,7 +7,7 @@ import (
 	"slices"
 )
 
-// Finding is one breach of a house rule.
+// Finding is one violation of a rule.
 type Finding struct {
 	File    string // slash-separated, relative to the root of the module
 	Line    int    // from 1
@@ -15,10 +15,10 @@ type Finding struct {
 	Message string // what is wrong, and what to do instead
 }
 
-// Rule names a house rule, as it appears in a finding.
+// Rule is the name of a rule, as it appears in a finding.
 type Rule string
 
-// The rules; doc.go says what each one asks for.
+// The package documentation describes the rules.
 const (
 	RuleDependency     Rule = "dependency"
 	RuleImport         Rule = "import"
@@ -36,9 +36,15 @@ const (
 	RuleName           Rule = "name"
 	RuleUnfinished     Rule = "unfinished"
 	RuleMachinePath    Rule = "machine-path"
+
+	RuleRetiredWord  Rule = "retired-word"
+	RuleCommentWidth Rule = "comment-width"
+	RuleTier         Rule = "tier"
+	RuleEmbedding    Rule = "embedding"
+	RuleMethodCount  Rule = "method-count"
 )
 
-// Rules lists every rule.
+// Rules lists the rules that [Check] applies.
 func Rules() []Rule {
 	return []Rule{
 		RuleDependency, RuleImport, RuleConcurrency, RuleClock, RuleMapOrder, RuleFloat, RulePointerFormat, RuleMark,
@@ -47,14 +53,15 @@ func Rules() []Rule {
 	}
 }
 
-// String is the form that editors and CI systems turn into a link.
+// String formats the finding so that editors and CI systems link to its line.
 func (f Finding) String() string {
 	return fmt.Sprintf("%s:%d: [%s] %s", f.File, f.Line, f.Rule, f.Message)
 }
 
-// Check holds the module at root against all the rules and returns what breaks them, ordered by place. The error is for
-// what stops the check itself: a file that does not parse, or a go command that fails.
-func Check(root string) ([]Finding, error) {
+// Check applies all rules except the readability rules to the module at root, and returns the
+// findings sorted by position. It type-checks for 32 bits only if crossCompile is set. It returns
+// an error if a file does not parse or the go command fails.
+func Check(root string, crossCompile bool) ([]Finding, error) {
 	m, err := load(root)
 	if err != nil {
 		return nil, err
@@ -62,27 +69,31 @@ func Check(root string) ([]Finding, error) {
 	c := &checker{module: m, seen: map[finding]bool{}}
 	c.checkDependencies()
 	c.checkStyle()
-	if err := c.checkDeterminism(); err != nil {
+	if err := c.checkDeterminism(crossCompile); err != nil {
 		return nil, err
 	}
-	if err := c.checkTexts(); err != nil {
+	if err := m.walkTexts(c.checkText); err != nil {
 		return nil, err
 	}
+	return c.sorted(), nil
+}
+
+func (c *checker) sorted() []Finding {
 	slices.SortFunc(c.findings, func(a, b Finding) int {
 		return cmp.Or(cmp.Compare(a.File, b.File), cmp.Compare(a.Line, b.Line), cmp.Compare(a.Rule, b.Rule))
 	})
-	return c.findings, nil
+	return c.findings
 }
 
-// checker gathers the findings of one module.
+// checker collects the findings of one module.
 type checker struct {
 	module   *module
 	findings []Finding
 	seen     map[finding]bool
 }
 
-// finding is a place and a rule: a line is reported once per rule, however many of its expressions break it and for
-// however many platforms it is looked at.
+// finding identifies a line and a rule. Each line is reported once per rule, even if it breaks the
+// rule in several expressions or on several platforms.
 type finding struct {
 	file string
 	line int

@@ -12,10 +12,12 @@ import (
 	"strconv"
 	"strings"
 	"testing"
+
+	"github.com/ember-cluster/ember/internal/longtest"
 )
 
-// TestFixture checks the rules against testdata/module, a module full of breaches: each line that says so must be
-// reported, and no other line may be. Each rule must be broken there at least once.
+// TestFixture runs the rules on testdata/module. Exactly the lines with a "want" comment must be
+// reported, and each rule must be broken at least once.
 func TestFixture(t *testing.T) {
 	root := t.TempDir()
 	if err := os.CopyFS(root, os.DirFS("testdata/module")); err != nil {
@@ -24,7 +26,12 @@ func TestFixture(t *testing.T) {
 	wanted := readWanted(t, root)
 	addGenerated(t, root, wanted)
 
-	findings, err := Check(root)
+	if !longtest.Enabled() {
+		// This line fails to compile only for 32 bits, which the quick suite does not check.
+		delete(wanted, expectation("core/slots/narrow.go", 6, RulePlatform))
+	}
+
+	findings, err := Check(root, longtest.Enabled())
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -33,7 +40,7 @@ func TestFixture(t *testing.T) {
 		broken[f.Rule] = true
 		key := expectation(f.File, f.Line, f.Rule)
 		if !wanted[key] {
-			t.Errorf("reported what is right: %s", f)
+			t.Errorf("false alarm: %s", f)
 		}
 		delete(wanted, key)
 	}
@@ -42,7 +49,7 @@ func TestFixture(t *testing.T) {
 	}
 	for _, rule := range Rules() {
 		if !broken[rule] {
-			t.Errorf("no example of a breach of %s", rule)
+			t.Errorf("the fixture never breaks the rule %s", rule)
 		}
 	}
 }
@@ -51,7 +58,8 @@ func expectation(file string, line int, rule Rule) string {
 	return fmt.Sprintf("%s:%d %s", file, line, rule)
 }
 
-// wantPattern matches "// want rule rule" and, for the line that is n below or above, "// want+n rule".
+// wantPattern matches "// want rule rule" and, for the line that is n below or above, "// want+n
+// rule".
 var wantPattern = regexp.MustCompile(`// want([+-]\d+)?((?: [a-z-]+)+)$`)
 
 func readWanted(t *testing.T, root string) map[string]bool {
@@ -84,7 +92,8 @@ func readWanted(t *testing.T, root string) map[string]bool {
 	return wanted
 }
 
-// addGenerated adds what is better made than kept: long files, and words that no file of this repository may have.
+// addGenerated adds the files that cannot be committed: very long ones, and ones with words that
+// the rules forbid.
 func addGenerated(t *testing.T, root string, wanted map[string]bool) {
 	const comment = "// Package sim is long.\n"
 	function := func(lines int) string { return "\nfunc long() {\n" + strings.Repeat("\t_ = 1\n", lines-2) + "}\n" }
@@ -114,8 +123,7 @@ func addGenerated(t *testing.T, root string, wanted map[string]bool) {
 	wanted[expectation("core/wire/testdata/a.txt", 1, RuleMachinePath)] = true
 }
 
-// TestTableIsOrdered shows that the table itself lets arrows go down only: a package that others may import comes
-// before them, so it cannot have been allowed to import them.
+// TestTableIsOrdered checks that the table has no cycle: a package may import only earlier rows.
 func TestTableIsOrdered(t *testing.T) {
 	place := map[string]int{}
 	for i, r := range dependencies {
@@ -135,7 +143,6 @@ func TestTableIsOrdered(t *testing.T) {
 	}
 }
 
-// TestPatterns pins the notation of the table.
 func TestPatterns(t *testing.T) {
 	for _, test := range []struct {
 		pattern, name string

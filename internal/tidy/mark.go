@@ -6,8 +6,8 @@ import (
 	"strings"
 )
 
-// mark is a comment that excuses a rule: "//unordered: reason" or "//float: reason". gofmt puts a space after the
-// slashes where the mark stands in a doc comment, so a space is accepted.
+// mark is a comment that exempts code from a rule: "//unordered: reason" or "//float: reason". A
+// space after the slashes is accepted, because gofmt inserts one in doc comments.
 type mark struct {
 	file   string
 	line   int
@@ -18,15 +18,15 @@ type mark struct {
 	used   bool
 }
 
-// span is a range of lines, both included.
+// span is an inclusive range of lines.
 type span struct{ first, last int }
 
 var markPattern = regexp.MustCompile(`^// ?(unordered|float):(.*)$`)
 
 var markRules = map[string]Rule{"unordered": RuleMapOrder, "float": RuleFloat}
 
-// findMarks returns the marks of a file with the lines that they cover: their own, the one after their comment, and
-// for a float mark in a doc comment the whole declaration.
+// findMarks returns the marks of a file. A mark covers its own line and the line after its comment.
+// A float mark in a doc comment also covers the whole declaration.
 func (m *module) findMarks(file *goFile) []*mark {
 	declarations := m.documentedDeclarations(file)
 	var marks []*mark
@@ -50,8 +50,7 @@ func (m *module) findMarks(file *goFile) []*mark {
 	return marks
 }
 
-// documentedDeclarations returns the lines of each declaration that has a doc comment: functions, groups and single
-// lines of const, var and type, and fields.
+// documentedDeclarations maps each doc comment to the lines of its declaration.
 func (m *module) documentedDeclarations(file *goFile) map[*ast.CommentGroup]span {
 	declarations := map[*ast.CommentGroup]span{}
 	ast.Inspect(file.syntax, func(node ast.Node) bool {
@@ -91,8 +90,8 @@ func (k *mark) covers(file string, line int, rule Rule) bool {
 	return false
 }
 
-// checkMarks reports the marks that give no reason and those that excuse nothing. It comes last, when the marks that
-// were needed are known.
+// checkMarks reports marks that give no reason or are not needed. It must run after the rules that
+// set mark.used.
 func (c *checker) checkMarks(marks []*mark) {
 	for _, k := range marks {
 		switch {

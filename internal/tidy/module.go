@@ -15,7 +15,7 @@ import (
 	"strings"
 )
 
-// module is every Go file of one module, parsed. Files are named by their path below root in all positions.
+// module holds the parsed Go files of one module. Positions name files relative to root.
 type module struct {
 	root     string
 	path     string // the module's import path
@@ -23,7 +23,7 @@ type module struct {
 	packages []*goPackage // ordered by directory
 }
 
-// goPackage is the Go files of one directory, of all platforms and of its external test package too.
+// goPackage holds the Go files of one directory, for all platforms and including external tests.
 type goPackage struct {
 	dir    string // slash-separated, relative to root; "." is the root itself
 	source []*goFile
@@ -33,6 +33,7 @@ type goPackage struct {
 // goFile is one parsed file.
 type goFile struct {
 	name   string // path below root
+	text   string
 	lines  int
 	syntax *ast.File
 }
@@ -82,8 +83,8 @@ func readModulePath(root string) (string, error) {
 	return "", errors.New("go.mod names no module")
 }
 
-// loadPackage parses the files of one directory. It reads the directory and the files through package os, so that the
-// go command, which watches what a test opens, runs this test again when any of them changes.
+// loadPackage parses the files of one directory. It reads them through package os, so that the go
+// command sees the dependency and does not reuse a cached test result after a change.
 func (m *module) loadPackage(dir string) error {
 	relative, err := filepath.Rel(m.root, dir)
 	if err != nil {
@@ -128,20 +129,20 @@ func (m *module) parse(name string) (*goFile, error) {
 	if !strings.HasSuffix(string(text), "\n") {
 		lines++
 	}
-	return &goFile{name: name, lines: lines, syntax: syntax}, nil
+	return &goFile{name: name, text: string(text), lines: lines, syntax: syntax}, nil
 }
 
-// absolute is the place of a file on disk.
+// absolute returns the path of a file on disk.
 func (m *module) absolute(name string) string {
 	return filepath.Join(m.root, filepath.FromSlash(name))
 }
 
-// line is the line of a position in its file.
+// line returns the line number of a position.
 func (m *module) line(pos token.Pos) int {
 	return m.files.Position(pos).Line
 }
 
-// local returns the part of an import path below this module, if it is one of ours.
+// local returns an import path relative to the module, or false if it is in another module.
 func (m *module) local(importPath string) (string, bool) {
 	if importPath == m.path {
 		return ".", true

@@ -17,7 +17,7 @@ import (
 	"strings"
 )
 
-// platform is one that a deterministic package must compile and behave alike on.
+// platform is a GOOS and GOARCH on which deterministic packages must compile and behave the same.
 type platform struct{ system, architecture string }
 
 func (p platform) String() string { return p.system + "/" + p.architecture }
@@ -36,8 +36,9 @@ type variant struct {
 	files    []*goFile
 }
 
-// variants returns the different sets of files of a package, each once for 32 and once for 64 bits. A file that no
-// platform builds is reported: it would escape the typed rules.
+// variants returns the distinct file sets of a package, each at most once for 32 bits and once for
+// 64 bits. It reports files that no platform builds, because they would escape the rules that need
+// types.
 func (c *checker) variants(p *goPackage) []variant {
 	var variants []variant
 	seen, built := map[string]bool{}, map[string]bool{}
@@ -59,7 +60,7 @@ func (c *checker) variants(p *goPackage) []variant {
 	for _, file := range p.source {
 		if !built[file.name] {
 			c.report(file.name, 1, RulePlatform,
-				"no platform of internal/tidy/platform.go builds this file, so nobody checks it: mend its build constraint")
+				"no platform of internal/tidy/platform.go builds this file, so it is never checked: fix its build constraint")
 		}
 	}
 	return variants
@@ -73,17 +74,17 @@ func (c *checker) isBuilt(file *goFile, p platform) bool {
 	return err == nil && match
 }
 
-// imports gives the types of imported packages, from what the compiler exported for them on one platform.
+// imports loads imported packages from the compiler's export data for one platform.
 type imports struct {
 	files    map[string]string // import path → export data
 	importer types.Importer
 }
 
-// narrow is the platform of 32 bits. Its imports differ in constants such as math.MaxInt; those of all others agree in
-// what a deterministic package may import.
+// narrow is the 32-bit platform. It needs its own export data, because constants such as
+// math.MaxInt differ. The 64-bit platforms share the host's.
 var narrow = platform{"linux", "386"}
 
-// exportData compiles what the packages import, by the go command and from its cache where it can.
+// exportData runs the go command to compile the packages and their dependencies.
 func (m *module) exportData(packages []*goPackage, environment ...string) (*imports, error) {
 	result := &imports{files: map[string]string{}}
 	result.importer = importer.ForCompiler(m.files, "gc", result.open)
@@ -122,7 +123,7 @@ func (i *imports) open(importPath string) (io.ReadCloser, error) {
 	return os.Open(name)
 }
 
-// typed is the syntax of a package with what the type checker found out about it.
+// typed is the syntax of a package together with its type information.
 type typed struct {
 	files []*goFile
 	info  types.Info
@@ -148,7 +149,7 @@ func (c *checker) typeCheck(p *goPackage, v variant, imports *imports) *typed {
 	for _, file := range v.files {
 		syntax = append(syntax, file.syntax)
 	}
-	// Errors went to config.Error; what could be typed is in info all the same.
+	// config.Error has reported the errors. info still holds everything that could be typed.
 	_, _ = config.Check(path.Join(c.module.path, p.dir), c.module.files, syntax, &result.info)
 	return result
 }

@@ -8,19 +8,19 @@ import (
 	"strings"
 )
 
-// The limits of the style ratchet. They bind source, not tests: a test may be long, logic may not.
+// The length limits do not apply to test files.
 const (
 	maxFileLines     = 600
 	maxFunctionLines = 80
 )
 
-// vagueNames say nothing of what a package or a file is for.
+// vagueNames do not say what a package or a file is for.
 var vagueNames = []string{"common", "helper", "helpers", "misc", "util", "utils"}
 
-// obviousMethods need no comment: their names and signatures are the standard library's, and so are their meanings.
+// obviousMethods need no comment, because the standard library defines their meaning.
 var obviousMethods = []string{"Error", "Format", "GoString", "Is", "Len", "Less", "String", "Swap", "Unwrap"}
 
-// checkStyle reports what makes code hard to read or to find.
+// checkStyle applies the rules for names, lengths and doc comments.
 func (c *checker) checkStyle() {
 	for _, p := range c.module.packages {
 		c.checkNames(p)
@@ -30,7 +30,7 @@ func (c *checker) checkStyle() {
 		contracts := interfaceMethods(p)
 		for _, file := range p.source {
 			c.checkLengths(file)
-			if file.syntax.Name.Name != "main" { // nobody can import what a command exports
+			if file.syntax.Name.Name != "main" { // a command cannot be imported
 				c.checkExported(file, contracts)
 			}
 		}
@@ -59,7 +59,7 @@ func (c *checker) checkPackageDoc(p *goPackage) {
 		}
 	}
 	c.reportAt(p.source[0].syntax.Package, RulePackageDoc,
-		"package %s has no package comment: add a doc.go that tells what it is for and which source it follows", p.dir)
+		"package %s has no package comment: add a doc.go that says what it is for and cites its sources", p.dir)
 }
 
 func (c *checker) checkLengths(file *goFile) {
@@ -74,13 +74,13 @@ func (c *checker) checkLengths(file *goFile) {
 		}
 		if lines := c.module.line(function.End()) - c.module.line(function.Pos()) + 1; lines > maxFunctionLines {
 			c.reportAt(function.Pos(), RuleFunctionLength,
-				"%s has %d lines, the limit is %d: give its steps names", function.Name.Name, lines, maxFunctionLines)
+				"%s has %d lines, the limit is %d: split it into named steps", function.Name.Name, lines, maxFunctionLines)
 		}
 	}
 }
 
-// interfaceMethods returns the names of the methods of a package's own interfaces: what they mean is told there, and need
-// not be told again by each type that has them.
+// interfaceMethods returns the method names of a package's interfaces. The interface documents such
+// a method, so its implementations need no comment.
 func interfaceMethods(p *goPackage) map[string]bool {
 	names := map[string]bool{}
 	for _, file := range p.source {
@@ -98,7 +98,8 @@ func interfaceMethods(p *goPackage) map[string]bool {
 	return names
 }
 
-// checkExported reports exported functions, methods, types, constants and variables without a comment.
+// checkExported reports exported functions, methods, types, constants and variables without a
+// comment.
 func (c *checker) checkExported(file *goFile, contracts map[string]bool) {
 	for _, declaration := range file.syntax.Decls {
 		switch declaration := declaration.(type) {
@@ -112,7 +113,7 @@ func (c *checker) checkExported(file *goFile, contracts map[string]bool) {
 	}
 }
 
-// isPublic reports whether users of a package see a function, and need to be told what it does.
+// isPublic reports whether a function or method needs a doc comment.
 func isPublic(function *ast.FuncDecl, contracts map[string]bool) bool {
 	if !function.Name.IsExported() {
 		return false
@@ -121,27 +122,21 @@ func isPublic(function *ast.FuncDecl, contracts map[string]bool) bool {
 		return true
 	}
 	name := function.Name.Name
-	return isExportedReceiver(function.Recv.List[0].Type) && !contracts[name] && !slices.Contains(obviousMethods, name)
+	return token.IsExported(receiverName(function.Recv.List[0].Type)) && !contracts[name] && !slices.Contains(obviousMethods, name)
 }
 
-func isExportedReceiver(receiver ast.Expr) bool {
-	switch receiver := receiver.(type) {
-	case *ast.Ident:
-		return receiver.IsExported()
-	case *ast.StarExpr:
-		return isExportedReceiver(receiver.X)
-	case *ast.ParenExpr:
-		return isExportedReceiver(receiver.X)
-	case *ast.IndexExpr:
-		return isExportedReceiver(receiver.X)
-	case *ast.IndexListExpr:
-		return isExportedReceiver(receiver.X)
+// receiverName returns the name of a receiver's type, without a star or type parameters.
+func receiverName(receiver ast.Expr) string {
+	for node := range ast.Preorder(receiver) {
+		if name, ok := node.(*ast.Ident); ok {
+			return name.Name
+		}
 	}
-	return false
+	return ""
 }
 
-// checkExportedGroup accepts the comment of a group, of one of its lines, or at the end of that line. The values of an
-// enumeration need none beside that of their type.
+// checkExportedGroup accepts a comment on the group, above a line or at the end of a line. The
+// values of an enumeration need no comments.
 func (c *checker) checkExportedGroup(group *ast.GenDecl) {
 	if group.Tok == token.IMPORT || group.Doc != nil || isEnumeration(group) {
 		return
@@ -181,5 +176,5 @@ func isEnumeration(group *ast.GenDecl) bool {
 
 func (c *checker) reportUndocumented(name *ast.Ident) {
 	c.reportAt(name.Pos(), RuleExportedDoc,
-		"%s is exported without a comment: tell its meaning, units, errors and source, or make it private", name.Name)
+		"%s is exported without a comment: document its meaning, units and errors, or unexport it", name.Name)
 }

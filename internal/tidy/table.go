@@ -5,16 +5,17 @@ import (
 	"strings"
 )
 
-// row is what one package, or a family of them, may import beside the standard library.
+// row lists what a package, or a tree of packages, may import besides the standard library.
 type row struct {
-	packages string   // a path below the module's root, or "path/**": that path and all below it
+	packages string   // a directory, or "dir/**" for it and all directories below it
 	ours     []string // packages of this module, in the same notation
-	others   []string // import paths of other modules, each with all below it
+	others   []string // import paths in other modules, including their subpackages
 }
 
-// dependencies is the dependency table of the design: arrows go down only. The first row that matches a package counts.
+// dependencies is the import graph that the design allows. A package may import only packages that
+// are listed before it. The first row that matches a package applies.
 var dependencies = []row{
-	// Vocabulary: these know nothing of ours, or one another.
+	// Basic types.
 	{packages: "core/slots", others: []string{"github.com/sigurn/crc16"}},
 	{packages: "core/wire"},
 	{packages: "core/resp"},
@@ -36,7 +37,8 @@ var dependencies = []row{
 		"core/acl", "core/keyspace", "core/rdb", "core/topology", "core/session", "core/settings", "core/slots", "core/resp", "core/redirect", "core/step",
 		"core/wire", "core/random", "core/marks"}},
 
-	// Protocols: never one another, but for membership, which composes two. core composes all.
+	// Protocols. They do not import each other, except that membership combines consensus and
+	// gossip. core combines all of them.
 	{packages: "core/gossip", ours: []string{"core/wire", "core/random", "core/marks"}},
 	{packages: "core/consensus", ours: []string{"core/wire", "core/random"}, others: []string{raft, "google.golang.org/protobuf"}},
 	{packages: "core/membership", ours: []string{"core/consensus", "core/gossip", "core/command", "core/settings", "core/topology", "core/step", "core/slots", "core/wire", "core/random", "core/marks", "core/points"}},
@@ -47,18 +49,19 @@ var dependencies = []row{
 	{packages: "core/replies", ours: []string{"core/resp", "core/session", "core/step", "core/marks"}},
 	{packages: "core", ours: []string{"core/**"}},
 
-	// Ports, and what is behind them.
+	// Storage and transport interfaces, and their implementations.
 	{packages: "storage"},
 	{packages: "storage/disk", ours: []string{"storage"}, others: []string{"golang.org/x/sys"}},
 	{packages: "storage/disksim", ours: []string{"storage", "core/random"}},
-	{packages: "storage/storagetest", ours: []string{"storage"}}, // the contract as a test
+	{packages: "storage/storagetest", ours: []string{"storage"}}, // conformance tests
 	{packages: "transport"},
 	{packages: "transport/netsim", ours: []string{"transport", "core/random"}},
 	{packages: "transport/udp", ours: []string{"transport"}, others: []string{"golang.org/x/sys"}},
 	{packages: "transport/seal", ours: []string{"transport"}},
-	{packages: "transport/transporttest", ours: []string{"transport"}}, // the contract as a test
+	{packages: "transport/transporttest", ours: []string{"transport"}}, // conformance tests
 
-	// The simulator: sim simulates any protocol, so it knows none. sim/cluster joins it to core.
+	// The simulator. sim works with any protocol, so it imports none; sim/cluster connects it to
+	// core.
 	{packages: "linearizability/checker", others: []string{"github.com/anishathalye/porcupine"}},
 	{packages: "linearizability/redis", ours: []string{"linearizability/checker"}},
 	{packages: "linearizability", ours: []string{"linearizability/checker", "linearizability/redis"}},
@@ -75,20 +78,20 @@ var dependencies = []row{
 		"linearizability"}},
 	{packages: "sim/scenarios", ours: []string{"sim", "sim/cluster", "core/gossip", "core/marks", "core/points", "core/random", "core/slots", "core/wire", "transport"}},
 
-	// What all programs have.
+	// Shared by all programs.
 	{packages: "internal/version"},
 	{packages: "internal/textfile"},
 
-	// A simulator's commands touch no real disk, and no socket but that of a page's server.
+	// The simulator's command line. It uses neither the real storage nor the real transport.
 	{packages: "internal/simulator", ours: []string{
 		"sim", "sim/live", "sim/parallel", "sim/shrink", "sim/sweep", "sim/view", "internal/textfile", "internal/version"},
 		others: []string{"github.com/alecthomas/kong", "github.com/schollz/progressbar", "golang.org/x/term"}},
 	{packages: "sim/program", ours: []string{"sim", "sim/shrink", "sim/view", "internal/simulator"}},
 
-	// What is simulated, for real.
+	// Runs a simulated protocol on real sockets and disks.
 	{packages: "process", ours: []string{"core/random", "sim", "storage", "storage/disk", "transport", "transport/udp"}},
 
-	// It builds the simulator with bugs and runs it: a tool beside it, not a part.
+	// Builds and runs the simulator with planted bugs, so it does not import it.
 	{packages: "sim/mutants", ours: []string{"sim/sweep"}, others: []string{"github.com/alecthomas/kong"}},
 
 	// Commands and tools.
@@ -120,33 +123,36 @@ var testLibraries = []string{
 	"pgregory.net/rapid",
 }
 
-// raft is kept behind core/consensus in test files too: the rest of the project depends on what consensus promises.
+// raft may be imported only by core/consensus, even in tests, so that the other packages depend
+// only on the guarantees of consensus.
 const raft = "go.etcd.io/raft"
 
-// scope is a package, or a family of them, that must behave as a function of its input alone.
+// scope is a package, or a tree of packages, whose behaviour may depend only on its input.
 type scope struct {
 	packages string
-	also     []string // imports that it may have beside the harmless ones
+	also     []string // standard packages that it may import besides the harmless ones
 }
 
-// deterministic lists what a simulated run consists of.
+// deterministic lists the packages that take part in a simulated run.
 var deterministic = []scope{
 	{packages: "core/**"},
 	{packages: "sim/**"},
-	{packages: "storage", also: []string{"sync"}}, // in production its log is synced in another goroutine
+	{packages: "storage", also: []string{"sync"}}, // a real node syncs the log in another goroutine
 	{packages: "storage/disksim"},
 	{packages: "transport"},
 	{packages: "transport/netsim"},
-	// Its machines are, so that they can be simulated; the bus around them is used by several goroutines in production.
+	// The state machines of seal are simulated, but a real node calls its bus from several
+	// goroutines.
 	{packages: "transport/seal", also: []string{"crypto/aes", "crypto/cipher", "crypto/hkdf", "sync"}},
 	{packages: "linearizability/**"},
 }
 
-// tools stand among the deterministic packages and are none: they work on them from outside.
+// tools are inside a deterministic tree but exempt, because they drive runs from outside.
 var tools = []string{"sim/mutants", "sim/parallel", "sim/simtest"}
 
-// harmless lists what the deterministic packages may import of the standard library: no clock (but for time, whose
-// clock is watched by name), entropy, goroutine, socket or file, and no result that depends on addresses or map order.
+// harmless lists the standard packages that deterministic packages may import. They use no entropy,
+// goroutine, socket or file, and their results depend on neither addresses nor map order. The clock
+// rule covers the functions of time that read the clock.
 var harmless = []string{
 	"bufio", "bytes", "cmp", "compress/gzip", "container/**", "crypto/md5", "crypto/sha1", "crypto/sha256", "crypto/subtle", "embed", "encoding/**", "errors",
 	"fmt", "hash", "hash/adler32", "hash/crc32", "hash/crc64", "hash/fnv", "html/**", "io", "io/fs", "iter", "maps", "math",
@@ -154,9 +160,9 @@ var harmless = []string{
 	"text/**", "time", "unicode/**",
 }
 
-// instead tells what to use in place of the packages that are missed most.
+// instead gives advice for the forbidden packages that are imported most often.
 var instead = map[string]string{
-	"C":            "cgo leaves the deterministic world; write it in Go",
+	"C":            "cgo code cannot be checked for determinism; write it in Go",
 	"context":      "there is nothing to cancel in a step function; use NextDeadline",
 	"crypto/rand":  "draw from a stream of core/random, derived from the seed",
 	"hash/maphash": "its seed differs in every process; use a hash keyed by the node's seed",
@@ -166,13 +172,13 @@ var instead = map[string]string{
 	"math/rand/v2": "draw from a stream of core/random, derived from the seed",
 	"net":          "use net/netip for addresses; the driver owns the sockets, behind transport.Bus",
 	"os":           "the driver owns the files, behind storage.Directory",
-	"reflect":      "it shows map order and addresses; use types",
-	"runtime":      "it shows the scheduler, the collector and the machine; the core must not see them",
+	"reflect":      "it exposes map order and addresses; use types",
+	"runtime":      "it exposes the scheduler, the garbage collector and the machine",
 	"sync":         "a step function has one caller at a time and needs no lock, once or pool",
 	"sync/atomic":  "a step function has one caller at a time and needs no atomic",
 	"syscall":      "the driver talks to the operating system, behind storage.Directory and transport.Bus",
-	"testing":      "helpers for tests belong into test files",
-	"unsafe":       "it shows addresses and the machine's word; use encoding/binary",
+	"testing":      "helpers for tests belong in test files",
+	"unsafe":       "it exposes addresses and the word size; use encoding/binary",
 }
 
 // find returns the row of a package.
@@ -185,7 +191,7 @@ func find(pkg string) (row, bool) {
 	return row{}, false
 }
 
-// matches reports whether a pattern, "path" or "path/**", stands for a path.
+// matches reports whether a path matches a pattern of the form "path" or "path/**".
 func matches(pattern, name string) bool {
 	base, family := strings.CutSuffix(pattern, "/**")
 	return name == base || family && strings.HasPrefix(name, base+"/")
@@ -200,7 +206,7 @@ func matchesAny(patterns []string, name string) bool {
 	return false
 }
 
-// findScope returns the scope that a package is in, if it must be deterministic.
+// findScope returns the scope of a package, or false if it need not be deterministic.
 func findScope(pkg string) (scope, bool) {
 	if matchesAny(tools, pkg) {
 		return scope{}, false
@@ -213,7 +219,7 @@ func findScope(pkg string) (scope, bool) {
 	return scope{}, false
 }
 
-// within reports whether an import path is one of the given modules or inside one of them, any major version of it.
+// within reports whether an import path is in one of the modules, in any major version.
 func within(modules []string, importPath string) bool {
 	for _, m := range modules {
 		if matches(path.Join(m, "**"), importPath) {

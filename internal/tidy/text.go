@@ -10,23 +10,24 @@ import (
 	"strings"
 )
 
-// textFiles are the endings of the files that people write. Files of .ci have none.
+// textFiles lists the extensions of the files that are checked. All files in .ci are checked too.
 var textFiles = []string{
 	".conf", ".css", ".csv", ".go", ".html", ".js", ".json", ".md", ".mod", ".s", ".sh", ".txt", ".yaml", ".yml",
 }
 
-// unwatched directories are not written by people, or break the rules on purpose.
+// unwatched directories hold generated files, or break the rules on purpose.
 var unwatched = []string{".git", "node_modules", "bench/out", "internal/tidy/testdata"}
 
-// The words are put together here so that this file does not break its own rule.
+// The words are split so that this file does not break its own rule.
 var (
 	unfinished  = regexp.MustCompile(`\b(TO` + `DO|FIX` + `ME)\b`)
 	machinePath = regexp.MustCompile(`(^|[^\w.}*~-])(/(home|Users|root|tmp|work)/\w|[A-Z]:\\Users\\)`)
 )
 
-// checkTexts reads every text file, source or not, hidden directories included.
-func (c *checker) checkTexts() error {
-	root := c.module.root
+// walkTexts calls visit with the relative path of every text file, also in hidden directories and
+// in nested modules.
+func (m *module) walkTexts(visit func(name string) error) error {
+	root := m.root
 	return filepath.WalkDir(root, func(name string, entry fs.DirEntry, err error) error {
 		if err != nil {
 			return err
@@ -43,7 +44,7 @@ func (c *checker) checkTexts() error {
 			return nil
 		}
 		if slices.Contains(textFiles, path.Ext(relative)) || strings.HasPrefix(relative, ".ci/") {
-			return c.checkText(relative)
+			return visit(relative)
 		}
 		return nil
 	})
@@ -62,7 +63,7 @@ func (c *checker) checkText(name string) error {
 		}
 		if machinePath.MatchString(line) {
 			c.report(name, number, RuleMachinePath,
-				"a path of a developer's machine: use a path relative to the repository, or a temporary directory that is asked for")
+				"a path of a developer's machine: use a path relative to the repository, or create a temporary directory")
 		}
 	}
 	return nil

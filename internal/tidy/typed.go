@@ -51,15 +51,15 @@ func (c *checker) reportUnlessMarked(node ast.Node, marks []*mark, rule Rule, me
 	}
 }
 
-// clock names what reads the clock, waits for it or depends on the machine's time zone.
+// clock lists the names in package time that use the clock or the machine's time zone.
 var clock = []string{
 	"After", "AfterFunc", "LoadLocation", "Local", "NewTicker", "NewTimer", "Now", "Since", "Sleep", "Tick", "Until",
 }
 
-// visiting names the functions of package maps that visit a map in its own order.
+// visiting lists the functions of package maps that iterate in map order.
 var visiting = []string{"All", "DeleteFunc", "EqualFunc", "Keys", "Values"}
 
-// checkUse looks at the name of something imported, called or taken as a value.
+// checkUse checks an identifier that refers to another package.
 func (c *checker) checkUse(t *typed, name *ast.Ident, marks []*mark) {
 	object := t.info.Uses[name]
 	if object == nil || object.Pkg() == nil {
@@ -80,20 +80,20 @@ func (c *checker) checkUse(t *typed, name *ast.Ident, marks []*mark) {
 		}
 	case "runtime/debug":
 		if object.Name() != "Stack" {
-			c.reportAt(name.Pos(), RuleImport, "debug.%s shows the machine: only debug.Stack, for a report, is allowed",
+			c.reportAt(name.Pos(), RuleImport, "debug.%s depends on the machine: only debug.Stack is allowed, for reports",
 				object.Name())
 		}
 	}
 }
 
-// isTimeMethod tells time.Time.After, which compares two instants, from time.After, which waits. Time.Local, which
-// asks for the machine's zone, stays forbidden.
+// isTimeMethod distinguishes time.Time.After, which compares, from time.After, which waits. It
+// excludes Time.Local, which depends on the machine's time zone.
 func isTimeMethod(object types.Object) bool {
 	function, ok := object.(*types.Func)
 	return ok && function.Signature().Recv() != nil && object.Name() != "Local"
 }
 
-// sortedCalls finds maps.Keys and maps.Values as the argument of slices.Sorted: their order is gone at once.
+// sortedCalls finds calls of maps.Keys and maps.Values that are passed straight to slices.Sorted.
 func (t *typed) sortedCalls(file *ast.File) map[ast.Expr]bool {
 	sorted := map[ast.Expr]bool{}
 	ast.Inspect(file, func(node ast.Node) bool {
@@ -119,7 +119,7 @@ func (t *typed) isCallOf(call *ast.CallExpr, pkg, name string) bool {
 	return object != nil && object.Pkg() != nil && object.Pkg().Path() == pkg && object.Name() == name
 }
 
-// isMap looks through names and type parameters.
+// isMap reports whether t is a map type, or a type parameter that can be one.
 func isMap(t types.Type) bool {
 	if parameter, ok := types.Unalias(t).(*types.TypeParam); ok {
 		return constraintHas(parameter.Constraint().Underlying(), isMap)
@@ -150,8 +150,9 @@ func constraintHas(constraint types.Type, is func(types.Type) bool) bool {
 	return false
 }
 
-// isFloat reports whether an expression computes a floating-point value or a name defines something that holds one.
-// Constant arithmetic is exact, so an untyped constant such as 0.5 in 0.5*1000 is none.
+// isFloat reports whether an expression has a floating-point value, or names something that holds
+// one. Untyped constants such as 0.5 in 0.5*1000 do not count, because constant arithmetic is
+// exact.
 func (t *typed) isFloat(expression ast.Expr) bool {
 	if name, ok := expression.(*ast.Ident); ok {
 		object := t.info.Defs[name]
@@ -169,7 +170,8 @@ func (t *typed) isFloat(expression ast.Expr) bool {
 	return ok && value.IsValue() && holdsFloat(value.Type)
 }
 
-// holdsFloat looks into unnamed composite types; a named type has its own definition, which is looked at there.
+// holdsFloat reports whether t is or contains a floating-point type. It does not look into named
+// composite types, because they are checked where they are defined.
 func holdsFloat(t types.Type) bool {
 	switch t := types.Unalias(t).(type) {
 	case *types.Basic:

@@ -1,0 +1,11 @@
+// Package membership. It is an implementation package: its exported names keep working, but new
+// programs should not use them.
+package membership
+
+type Node struct { // want method-count
+	part  // want embedding
+	*more // want embedding
+	named part
+}
+
+type other struct{ part }

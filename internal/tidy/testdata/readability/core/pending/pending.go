@@ -1,0 +1,3 @@
+package pending
+
+var stirred bool

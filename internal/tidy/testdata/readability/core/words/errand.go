@@ -1,0 +1,1 @@
+package words // want retired-word

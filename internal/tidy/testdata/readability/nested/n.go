@@ -1,0 +1,3 @@
+package n
+
+var stirred bool // want retired-word

@@ -1,0 +1,3 @@
+// Package storage stores. It is part of Ember's
+// supported API.
+package storage
