@@ -48,18 +48,22 @@ func (h migrationHost) Send(to wire.NodeID, payload []byte) {
 // Apply implements migration.Node.
 func (h migrationHost) Apply(effect *keyspace.Effect) { h.node.Apply(effect) }
 
-// Logged implements migration.Node.
+// Logged implements migration.Node. Durable ignores appendfsync and replication-ack, because those
+// may cost recent writes, but the keys of a migration can be old.
 func (h migrationHost) Logged() migration.Positions {
-	log := &h.node.journal
-	switch {
-	case !log.Takes():
+	n, log := h.node, &h.node.journal
+	if !log.Takes() {
 		return migration.Positions{}
-	case !log.IsOpen(): // only other members of the shard have it
-		return migration.Positions{Newest: log.Last(), Durable: log.Committed(), Committed: log.Committed()}
 	}
-	positions := migration.Positions{Newest: log.Last(), Durable: min(h.node.synced, log.Committed()), Committed: log.Committed()}
-	if h.node.lacksData() {
-		positions.Durable = 0
+	positions := migration.Positions{Newest: log.Last(), Durable: log.Committed(), Committed: log.Committed()}
+	if n.copies != nil && n.copies.Counts() {
+		positions.Durable = log.Replicated()
+	}
+	if log.IsOpen() {
+		positions.Durable = min(positions.Durable, n.synced)
+		if n.lacksData() {
+			positions.Durable = 0
+		}
 	}
 	return positions
 }

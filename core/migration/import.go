@@ -30,7 +30,7 @@ type incoming struct {
 	// pages and seal are where in the log all pages were written, and everything, if hasPages and hasSeal are set.
 	pages, seal       uint64
 	hasPages, hasSeal bool
-	// ready says that this node has everything, and that it is committed in its log. It stays so.
+	// ready is set once everything up to the seal is on disk and with every in-sync replica.
 	ready bool
 	// arrived is where in the log it says that the slots are this node's, if hasArrived is set.
 	arrived    uint64
@@ -121,7 +121,7 @@ func (m *Machine) takeItem(i *incoming, kind byte, body []byte) error {
 		if err != nil {
 			return err
 		}
-		i.seal, i.hasSeal = m.node.Logged().Newest, true
+		i.seal, i.hasSeal = m.node.Secure(), true
 		i.failed = said != m.censusBefore(i.record.Slots, said.past)
 		m.marks.HitIf(i.failed, marks.MigrationDiffers)
 		m.update(i.job, "failover-requested", "")
@@ -183,7 +183,7 @@ func (m *Machine) flagsOf(i *incoming) (flags byte) {
 	if i.hasPages && logged.Durable >= i.pages {
 		flags |= flagDurable
 	}
-	if flags != 0 && i.hasSeal && logged.Committed >= i.seal {
+	if flags != 0 && i.hasSeal && logged.Durable >= i.seal {
 		flags |= flagReady
 		i.ready = true
 	}

@@ -140,6 +140,18 @@ func (l *Log) firstLacking() uint64 {
 	return 0
 }
 
+// Replicated returns the position up to which the log is committed and every in-sync replica has
+// it, even if clients do not wait for replicas.
+func (l *Log) Replicated() uint64 {
+	switch {
+	case len(l.lacking) > 0:
+		return min(l.Committed(), l.lacking[0].first-1)
+	case l.Withholds():
+		return min(l.Committed(), l.sharedUntil)
+	}
+	return l.Committed()
+}
+
 // lackedBy reports whether members may lack what the log has up to a position.
 func (l *Log) lackedBy(position uint64) bool {
 	first := l.firstLacking()
