@@ -103,7 +103,7 @@ func (n *Node) receiptsDeadline() time.Duration {
 
 // askForReceipts tells the replicas what clients wait for, when they have been given what the Step has written.
 func (n *Node) askForReceipts() {
-	wanted := uint64(0)
+	wanted, applied := uint64(0), false
 	for i := range n.receiptWaits {
 		w := &n.receiptWaits[i]
 		if !w.numbered {
@@ -113,8 +113,10 @@ func (n *Node) askForReceipts() {
 		if w.numbered && w.Disks && w.Replicas > 0 {
 			wanted = max(wanted, w.number)
 		}
+		applied = applied || !w.Disks
 	}
 	n.copies.WantSynced(wanted)
+	n.copies.WantApplied(applied)
 }
 
 // giveReceipt has a replica tell its primary when the disk has what that asks for.

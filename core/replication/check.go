@@ -26,7 +26,7 @@ func (m *Machine) Check() error {
 	switch {
 	case m.shard.Primary != m.start.Self:
 		return fmt.Errorf("replication: %v serves, the primary is %v", m.start.Self, m.shard.Primary)
-	case m.applied != last || m.void:
+	case m.applied != last || m.void && m.entitled():
 		return fmt.Errorf("replication: the primary has applied %v of %v, void %t", m.applied, last, m.void)
 	}
 	for _, f := range o.others {

@@ -21,7 +21,7 @@ func TestEachRuleIsNeeded(t *testing.T) {
 		{"no grace", bugs{grace: time.Nanosecond, way: cutFromAll}, 100},
 		{"a read shows what is not committed", bugs{dirty: true, way: cutFromAll}, 100},
 		{"acknowledged by one less", bugs{oneShort: true}, 100},
-		{"a pending removal does not count", bugs{removesEarly: true, way: cutFromAll}, 100},
+		{"a pending removal does not count", bugs{removesEarly: true, way: cutFromAll}, 400},
 		{"kept in sync over a restart", bugs{keepsInSync: true}, 100},
 		{"an old epoch is accepted", bugs{staleEpoch: true}, 100},
 	} {

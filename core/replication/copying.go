@@ -44,7 +44,7 @@ func (m *Machine) beginCopy(f *follower) {
 	m.office.copies++
 	last := m.log.last().Number
 	*f = follower{
-		id: f.id, boot: f.boot, since: f.since, moves: f.moves, confirmed: f.confirmed, missed: f.missed, located: true, has: last, sent: last, resendAt: m.now + m.options.beat(),
+		id: f.id, boot: f.boot, since: f.since, moves: f.moves, confirmed: f.confirmed, missed: f.missed, reported: f.reported, located: true, has: last, sent: last, resendAt: m.now + m.options.beat(),
 		copy: m.office.copies, out: &outgoing{cursor: m.node.Copy(), pace: step.Pace{Pause: pagePause}},
 	}
 }
@@ -89,6 +89,7 @@ func (m *Machine) sendPage(f *follower) bool {
 	if page.after.Number != f.sent {
 		return false
 	}
+	m.sendCovered(f)
 	last := c.done && f.pages == c.first+uint64(len(c.pages))-1
 	m.send(f.id, &message{
 		kind: messagePage, stamp: m.office.stamp, committed: m.committed, copy: f.copy, pages: f.pages, after: page.after, last: last, data: page.data,

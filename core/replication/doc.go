@@ -29,11 +29,13 @@
 //   - R6. Who proposes itself answers the old primary no more while the outcome is open. It serves when all in sync have its tail and nothing
 //     else, which an entry of its own epoch behind that makes sure of, and a whole grace has passed since it last answered a beacon: no other primary has a lease then.
 //   - R7. A member is taken into the set by the primary alone, once it has all that is committed, found to be the same in this epoch. So that it gets there while
-//     clients write without a pause, nothing is committed without it from when it has kept up for a while. What it said in an earlier start or epoch does not count. Before it gets a copy of all data it leaves the set, for what it had is void.
+//     clients write without a pause, nothing is committed without it from when it has kept up for a while. What it said in an earlier start or epoch does not count. Before it gets a copy of all data it leaves the set, for what it had is void,
+//     and it joins only when that copy is on its disk.
 //   - R8. A copy belongs to a start of its node. If a later start has lost the end of the log, the node is not in sync, whatever the configuration says: a primary
 //     says so at once, and another takes over. A node that has started waits a whole grace.
 //   - R9. If all who have everything are gone, nobody serves. Only an operator can decide to go on with less (TakeOver). If they are all back, and each may have lost the
 //     end of its log, the one whose log goes on for the longest becomes the primary: if any of them has lost nothing after all, nothing is lost.
+//     Members that are not in sync compete too, and a restarted primary always asks first (restart.go).
 //
 // # Time
 //

@@ -21,6 +21,14 @@ type follower struct {
 	// entries up to has, and will keep those up to kept.
 	located, agrees bool
 	has, kept       uint64
+	// applied is the number up to which its data show the entries.
+	applied uint64
+	// reported is the position of its data by its latest answer, which may be in another history.
+	reported Position
+	// announced is the last commit point sent to it.
+	announced uint64
+	// prompted is the last commit point sent to it for WAIT, which it must answer.
+	prompted uint64
 	// synced is up to where its disk has them, as far as it was asked.
 	synced uint64
 	// sent is up to where entries are under way. If it does not answer, they are sent again at resendAt.
@@ -63,10 +71,12 @@ func (m *Machine) answered(from wire.NodeID, boot uint64, answer *message) {
 		return
 	}
 	if !m.office.owned {
-		f.boot, f.since, f.moves, f.end = boot, answer.since, answer.moves, answer.end
+		m.recordMemberLog(f, boot, answer)
 		return
 	}
-	if boot > f.boot || answer.moves > f.moves { // R7: whatever it had before is to be found out anew
+	// R7: what it had before no longer counts. A member that forgets having matched has restarted
+	// under the same boot number, from an older copy of its directory.
+	if boot > f.boot || answer.moves > f.moves || f.agrees && !answer.aligned && answer.stamp > f.confirmed {
 		f.stopCopy()
 		*f = follower{id: f.id, boot: boot, since: answer.since, moves: answer.moves, confirmed: f.confirmed}
 	}
@@ -77,6 +87,7 @@ func (m *Machine) answered(from wire.NodeID, boot uint64, answer *message) {
 		f.lost = f.lost || f.copy == 0
 		return
 	}
+	f.reported = answer.applied
 	if !f.located && f.out == nil {
 		m.locate(f, answer)
 		return
@@ -89,7 +100,7 @@ func (m *Machine) answered(from wire.NodeID, boot uint64, answer *message) {
 	}
 	f.agrees = true
 	f.has, f.kept = max(f.has, answer.agreed), max(f.kept, answer.kept)
-	f.sent = max(f.sent, f.has)
+	f.sent, f.applied = max(f.sent, f.has), max(f.applied, answer.applied.Number)
 	f.received(answer.pages)
 	m.commit()
 }
@@ -97,6 +108,9 @@ func (m *Machine) answered(from wire.NodeID, boot uint64, answer *message) {
 // locate finds out from where on a replica needs entries: from the end of its log, if that is a part of this one, or else from its data, which never have
 // what this node lacks unless it was a primary. (R4, R7)
 func (m *Machine) locate(f *follower, answer *message) {
+	if _, inSync := m.shard.CopyOf(f.id); inSync && answer.end.Number < m.committed {
+		f.since = f.boot // R8: it has lost committed entries, whatever it claims
+	}
 	switch {
 	case m.log.has(answer.end):
 		f.located, f.sent = true, answer.end.Number
@@ -163,7 +177,7 @@ func (m *Machine) sendEntries(f *follower, end uint64) {
 		frame.data = appendEntry(frame.data, after, e)
 		after, f.sent = e.Position, e.Number
 	}
-	m.entries = frame.data
+	m.entries, f.announced = frame.data, m.committed
 	m.send(f.id, &frame)
 }
 

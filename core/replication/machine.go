@@ -66,6 +66,11 @@ type Start struct {
 	// Base does not count.
 	Base Position
 	Log  []Entry
+	// Healths reports which members have failed. If it is nil, none has.
+	Healths Healths
+	// MayDiscard is called before a full sync erases committed data that the primary may lack. The
+	// full sync waits, and calls it again, until it returns true. If it is nil, the data are erased.
+	MayDiscard func() bool
 }
 
 // Machine has a node's part in the replication of its shard. See the package's documentation.
@@ -100,6 +105,12 @@ type Machine struct {
 	office  *office
 	replica replica
 	relief  relief
+	// coverage says which committed entries the history is known to have.
+	coverage coverage
+	// spoke is set once this boot has proposed a change or answered a primary.
+	spoke bool
+	// bootReused is set once the configuration has shown an earlier run with this boot number.
+	bootReused bool
 	losses
 	// patience is for how many more beats than others the node waits before it takes over. A passive one never does by itself.
 	patience int
@@ -138,6 +149,12 @@ func New(node Node, options Options, start Start) (*Machine, error) {
 // in which it was alone.
 func (m *Machine) Follow(now time.Duration, state *topology.State) {
 	m.now = now
+	if m.checkBoot(state); m.bootReused {
+		m.leaveOffice()
+		m.shard = topology.Shard{}
+		return
+	}
+	defer m.updateCoverage()
 	shard, _ := state.ShardOf(m.start.Self)
 	before := m.shard
 	m.shard = shard
@@ -165,6 +182,7 @@ func (m *Machine) Follow(now time.Duration, state *topology.State) {
 func (m *Machine) moved() {
 	m.leaveOffice()
 	m.moves++
+	m.coverage = coverage{}
 	if m.shard.Primary != m.start.Self {
 		m.forget()
 	}
@@ -342,6 +360,14 @@ func (m *Machine) Hears() bool {
 	return m.office == nil && !m.shard.ID.IsZero() && m.replica.quiet <= beats && m.replica.stamp > 0
 }
 
+// Redundant reports whether the node is a replica whose primary has all its data, or whose data are
+// incomplete anyway.
+func (m *Machine) Redundant() bool { return m.office == nil && (m.void || m.replica.aligned) }
+
+// KnownEnd returns how far the shard's log is known to reach, by a replica's own log and by the
+// commit point that its primary last announced.
+func (m *Machine) KnownEnd() uint64 { return max(m.announced, m.log.last().Number) }
+
 // TakesOver reports whether the node has been told to be the primary, or has proposed itself, and the outcome is open.
 func (m *Machine) TakesOver() bool {
 	return m.office == nil && (m.replica.yielded || m.replica.proposing)
@@ -399,6 +425,7 @@ const maxKept = 1 << 20
 // propose has a change of the in-sync set decided. Settled is called if nothing else has made the outcome void.
 func (m *Machine) propose(primary topology.Copy, inSync []topology.Copy, unclean bool, settled func(decided bool)) bool {
 	m.proposal++
+	m.spoke = true
 	number := m.proposal
 	change := topology.Reconfigure{
 		Shard: m.shard.ID, Epoch: m.shard.Epoch, Revision: m.shard.Revision, Primary: primary.Node, Since: m.start.Since, InSync: inSync, Unclean: unclean,
@@ -422,9 +449,9 @@ func (m *Machine) copies() []topology.Copy {
 // self returns this node's copy, as of this start.
 func (m *Machine) self() topology.Copy { return topology.Copy{Node: m.start.Self, Boot: m.start.Boot} }
 
-// complete reports whether the data have all acknowledged writes: the node is in sync, and has lost nothing since it got that. Whoever is the only one
-// to be in sync has what is left. (R8)
+// complete reports whether the data have all acknowledged writes: the node is in sync and has lost
+// nothing since it joined the set, or no other member has ever had any data. (R8)
 func (m *Machine) complete() bool {
 	own, ok := m.shard.CopyOf(m.start.Self)
-	return ok && !m.void && (own.Boot >= m.start.Since || len(m.shard.InSync) == 1)
+	return ok && !m.void && (own.Boot >= m.start.Since || len(m.shard.InSync) == 1 && m.shard.Revision == 0)
 }

@@ -18,6 +18,10 @@ import (
 //
 // Numbers are uvarints unless a width is given, a position is its epoch and its number, data are their length and bytes. The primary sends the first four, and
 // a replica answers with its state; receipts.go has the last two. A stamp is the time by the primary's clock at which it sent something; the answer gives it back.
+//
+// A beacon with stamp 0 only announces the commit point and needs no answer. A sync that names a
+// full sync says that the primary has the data which that full sync erases (see discard.go). Both
+// reuse existing kinds, because a node closes the stream on a message that it cannot decode.
 const (
 	messageBeacon byte = iota + 1
 	messageEntries
@@ -27,6 +31,9 @@ const (
 	messageSync
 	messageSynced
 )
+
+// noAnswer is the stamp of a beacon that needs no answer.
+const noAnswer time.Duration = 0
 
 type message struct {
 	kind  byte

@@ -22,6 +22,10 @@ type office struct {
 	others []*follower
 	// adding are the copies whose addition was proposed under the present revision: they count until another one is in force. (R2)
 	adding []topology.Copy
+	// forced is set when an operator has told a restarted primary not to wait for other members.
+	forced bool
+	// applyWanted is set while a client waits for replicas to apply entries.
+	applyWanted bool
 	// proposing says that a change is under way.
 	proposing bool
 	// beatAt is when the next beacon is due. Asked says that somebody waits for an answer to one sooner.
@@ -60,7 +64,8 @@ const (
 // takeOffice makes this node the primary of a new epoch. Before is its shard in the configuration that it knew last.
 func (m *Machine) takeOffice(before *topology.Shard) {
 	own, _ := m.shard.CopyOf(m.start.Self)
-	o := &office{owned: m.shard.Revision > 0 && own.Boot == m.start.Boot, from: m.promised + m.options.Grace, beatAt: m.now, returned: longAgo}
+	m.void = m.void && m.shard.Revision > 0 // a node that is on its own starts afresh
+	o := &office{owned: m.shard.Revision > 0 && own.Boot == m.start.Boot && !m.void, from: m.promised + m.options.Grace, beatAt: m.now, returned: longAgo}
 	m.apply(m.log.last().Number) // commands need the whole
 	first := m.shard.Revision == 0 || before.Revision == 0 && before.Primary == m.start.Self
 	if first {
@@ -91,7 +96,6 @@ func (m *Machine) takeOffice(before *topology.Shard) {
 		o.tail = m.log.last().Number
 		m.tenure++
 	}
-	m.void = false
 	m.meet()
 	m.commit()
 }
@@ -108,6 +112,7 @@ func (m *Machine) beginEpoch() {
 // beginHistory does so too, and forgets what was before. Others may have been at positions with the same numbers, and with other data, so nothing of that can be sent
 // to anybody.
 func (m *Machine) beginHistory() {
+	m.coverage = coverage{sinceEpoch: m.shard.Epoch, fork: m.log.last()}
 	m.beginEpoch()
 	m.log.reset(m.applied)
 }
@@ -309,7 +314,7 @@ func (m *Machine) serve() {
 	if o.asked {
 		o.stamp++
 	}
-	o.stamp = max(o.stamp, m.now)
+	o.stamp = max(o.stamp, m.now, noAnswer+1)
 	if m.now >= o.beatAt {
 		o.beatAt = m.now + m.options.beat()
 		m.beat()
@@ -329,6 +334,7 @@ func (m *Machine) serve() {
 		}
 	}
 	m.commit()
+	m.announceCommit()
 	m.handOver()
 }
 
@@ -374,14 +380,14 @@ func (m *Machine) sendBeacons() {
 	o := m.office
 	o.asked = false
 	for _, f := range o.others {
-		switch copied, counts := m.shard.CopyOf(f.id); {
+		switch {
 		case o.yielded, o.hushed():
 		case o.owned:
+			f.announced = m.committed
 			m.send(f.id, &message{kind: messageBeacon, stamp: m.office.stamp, committed: m.committed})
 			m.askForSync(f)
-		case counts && copied.Node != m.start.Self && !m.complete():
-			// R8: this node was the primary and has lost the end of its log. Somebody who has it shall take over.
-			m.send(f.id, &message{kind: messageYield, stamp: m.office.stamp, since: m.start.Since})
+		default:
+			m.queryMember(f)
 		}
 	}
 }

@@ -12,14 +12,17 @@ import (
 //	primary ── sync: up to a number ──► replica ── SyncWanted ──► its node, which syncs
 //	        ◄─ synced: up to a number ─         ◄─ Synced ───────
 
-// Receipts counts the replicas that have the effects up to a number, and those of them that are known to have them on their disks.
+// Receipts counts the replicas that have applied the effects up to a number, so that reads there
+// see them, and the replicas that are known to have them on disk.
 func (m *Machine) Receipts(number uint64) (have, synced int) {
 	if m.office == nil {
 		return 0, 0
 	}
 	for _, f := range m.office.others {
 		if f.agrees && f.out == nil && !f.lost && f.has >= number {
-			have++
+			if f.applied >= number {
+				have++
+			}
 			if f.synced >= number {
 				synced++
 			}
@@ -28,11 +31,12 @@ func (m *Machine) Receipts(number uint64) (have, synced int) {
 	return have, synced
 }
 
-// Lags reports whether a replica that is in sync lacks effects up to a number or, with disk, is not known to have synced them.
+// Lags reports whether an in-sync replica has yet to apply the effects up to a number or, with
+// disk, to sync them.
 func (m *Machine) Lags(number uint64, disk bool) bool {
 	return m.office != nil && slices.ContainsFunc(m.office.others, func(f *follower) bool {
 		_, inSync := m.shard.CopyOf(f.id)
-		return inSync && (!f.agrees || f.has < number || disk && f.synced < number)
+		return inSync && (!f.agrees || f.has < number || disk && f.synced < number || !disk && f.applied < number)
 	})
 }
 
@@ -41,6 +45,32 @@ func (m *Machine) WantSynced(number uint64) {
 	if o := m.office; o != nil {
 		o.asked = o.asked || number > o.syncWanted
 		o.syncWanted = number
+	}
+}
+
+// WantApplied says whether a client waits for replicas to apply entries.
+func (m *Machine) WantApplied(wanted bool) {
+	if m.office != nil {
+		m.office.applyWanted = wanted
+	}
+}
+
+// announceCommit sends the commit point to the replicas that have entries to apply, so that reads
+// there do not lag until the next beacon. It waits while entries are in flight, because their
+// acknowledgement moves the commit point again within a round trip.
+func (m *Machine) announceCommit() {
+	o := m.office
+	for _, f := range o.others {
+		applicable := min(m.committed, f.has)
+		switch {
+		case !f.agrees || f.out != nil || f.silent() || o.yielded || applicable <= f.applied:
+		case o.applyWanted && f.prompted < applicable:
+			f.announced, f.prompted = m.committed, applicable
+			m.send(f.id, &message{kind: messageBeacon, stamp: o.stamp, committed: m.committed})
+		case f.announced < applicable && f.sent == f.has:
+			f.announced = m.committed
+			m.send(f.id, &message{kind: messageBeacon, stamp: noAnswer, committed: m.committed})
+		}
 	}
 }
 

@@ -15,13 +15,7 @@ func (m *Machine) reform() {
 		return
 	}
 	if !o.owned {
-		switch {
-		case m.complete():
-			m.ask(m.renewed(), nil) // a new epoch, of this start
-		case m.allLost():
-			fullest := m.fullest()
-			o.proposing = m.propose(fullest, []topology.Copy{fullest}, true, func(bool) { o.proposing = false })
-		}
+		m.choosePrimary()
 		return
 	}
 	next, joining := m.wanted()
@@ -39,29 +33,6 @@ func (m *Machine) reform() {
 func (m *Machine) assure() {
 	o := m.office
 	o.proposing = m.propose(m.self(), m.copies(), false, func(bool) { o.proposing = false })
-}
-
-// allLost reports whether no member is sure to have all acknowledged writes any more: each that was in sync has started anew and may lack the end of its log, as after a
-// loss of power of all of them unless they sync always. Then the shard goes on with what is left, as a server without replicas does. (R9)
-func (m *Machine) allLost() bool {
-	for _, f := range m.office.others {
-		if copied, ok := m.shard.CopyOf(f.id); ok && (f.boot == 0 || copied.Boot >= f.since) {
-			return false
-		}
-	}
-	return !m.void
-}
-
-// fullest returns the copy whose log goes on for the longest, of those that were in sync. Each lacks nothing but an end, which may be none at all: so if anybody still has
-// all acknowledged writes, this one does.
-func (m *Machine) fullest() topology.Copy {
-	fullest, end := m.self(), m.log.last()
-	for _, f := range m.office.others {
-		if _, ok := m.shard.CopyOf(f.id); ok && end.before(f.end) {
-			fullest, end = topology.Copy{Node: f.id, Boot: f.boot}, f.end
-		}
-	}
-	return fullest
 }
 
 // renewed returns the set as it is, with this start of the node.
@@ -166,11 +137,11 @@ func (m *Machine) handOver() {
 }
 
 // TakeOver makes this node the primary whatever it lacks. Acknowledged writes may be lost by it: only an operator can want that, when everybody who has them
-// is gone for good. (R9)
+// is gone for good. A restarted primary stops waiting for the members that it has not heard. (R9)
 func (m *Machine) TakeOver() error {
 	switch {
 	case m.office != nil:
-		return ErrIsPrimary
+		return m.stopWaiting()
 	case m.void:
 		return ErrIncomplete
 	}

@@ -20,6 +20,8 @@ type replica struct {
 	copy, pages, told uint64
 	// syncWanted is up to where the primary wants to know that the disk has the log, 0 if it was told.
 	syncWanted uint64
+	// covered names the full sync for which the primary has said that it has the replica's data.
+	covered uint64
 	// quiet counts the beats since the last beacon. The next beat is at beatAt.
 	quiet  int
 	beatAt time.Duration
@@ -40,10 +42,15 @@ func (m *Machine) heed(boot uint64, message *message) {
 		return
 	}
 	if serving, _ := m.shard.CopyOf(m.shard.Primary); serving.Boot != boot {
+		r.owes = r.owes || boot > serving.Boot // a restarted primary asks where the log ends
 		return
 	}
 	if message.kind == messageSync {
-		r.syncWanted = message.synced
+		r.syncWanted, r.covered = message.synced, max(r.covered, message.copy)
+		return
+	}
+	if message.kind == messageBeacon && message.stamp == noAnswer {
+		m.learn(min(message.committed, r.agreed))
 		return
 	}
 	r.stamp, r.owes, r.quiet, r.yielded = max(r.stamp, message.stamp), true, 0, false
@@ -111,6 +118,9 @@ func (m *Machine) load(message *message) {
 	first := message.pages == 0
 	switch {
 	case first && r.copy < message.copy && !m.inSync():
+		if !m.mayDiscard(message.copy) {
+			return // the primary resends the page
+		}
 		m.forget()
 		m.applied = message.after
 		m.log.reset(message.after)
@@ -173,6 +183,7 @@ func (m *Machine) watch() {
 
 func (m *Machine) answer() {
 	r := &m.replica
+	m.spoke = true
 	if !m.congested {
 		r.told = r.pages
 	}
@@ -193,7 +204,10 @@ func (m *Machine) yielded(boot uint64, message *message) {
 		return // it has promised something since
 	}
 	if !m.complete() {
-		r.owes = true // the primary is to know that this copy is no better than its own
+		r.owes = true // the primary compares the logs of all members
+		if !m.inSync() {
+			m.risk() // this one may be the longest
+		}
 		return
 	}
 	m.promised, r.yielded, r.lost, r.beatAt = longAgo, true, message.since > serving.Boot, m.now

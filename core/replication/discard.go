@@ -1,0 +1,42 @@
+package replication
+
+// A full sync erases the replica's data. That is harmless if the primary has every committed entry
+// that the replica has. It may not after an unclean takeover or the loss of a log, so the replica
+// first lets its node save the data (Start.MayDiscard), unless the primary says that it has them.
+
+// coverage is what a member knows about the committed entries in its own history.
+type coverage struct {
+	// sinceEpoch is the earliest epoch from which it has them all, or 0 while it is not in sync.
+	sinceEpoch uint64
+	// fork is the position at which it last began a new history. It has everything up to there.
+	fork Position
+}
+
+// covers reports whether the history has every committed entry of a log that ends at p.
+func (c coverage) covers(p Position) bool {
+	return p.Epoch > 0 && (c.sinceEpoch > 0 && p.Epoch >= c.sinceEpoch ||
+		p.Epoch == c.fork.Epoch && p.Number <= c.fork.Number)
+}
+
+// updateCoverage is called after each new configuration.
+func (m *Machine) updateCoverage() {
+	switch {
+	case !m.complete():
+		m.coverage = coverage{}
+	case m.coverage.sinceEpoch == 0:
+		m.coverage.sinceEpoch = m.log.last().Epoch
+	}
+}
+
+// sendCovered precedes the first page of a full sync if the primary covers the replica's data.
+func (m *Machine) sendCovered(f *follower) {
+	if f.pages == 0 && m.coverage.covers(f.reported) {
+		m.send(f.id, &message{kind: messageSync, stamp: m.office.stamp, copy: f.copy, synced: m.office.syncWanted})
+	}
+}
+
+// mayDiscard reports whether the replica may erase its data for the full sync with this number.
+func (m *Machine) mayDiscard(fullSync uint64) bool {
+	return m.void || m.applied.Epoch == m.shard.Epoch || m.replica.covered == fullSync ||
+		m.start.MayDiscard == nil || m.start.MayDiscard()
+}

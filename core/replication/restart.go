@@ -1,0 +1,138 @@
+package replication
+
+import (
+	"github.com/ember-cluster/ember/core/topology"
+	"github.com/ember-cluster/ember/core/wire"
+)
+
+// A restarted primary needs a new epoch before it serves. It first asks every other member where
+// its log ends, because a new epoch on a shorter log would overwrite the longer ones by full sync:
+//
+//	the primary's log is     it waits for                            the next primary is
+//	intact                   each live member, up to intactWait      itself
+//	possibly short           in-sync members, and each live member   an intact in-sync replica, else
+//	                                                                 the member with the longest log
+//	empty, as are all heard  every member, or TakeOver               the same
+//
+// A log that claims to be intact counts as short once a member reports committed entries that it
+// lacks. That happens when an older copy of the directory is put back. (R8, R9)
+
+// intactWait bounds, in leases, how long a primary with an intact log waits for a live member.
+const intactWait = 10
+
+// queryMember asks a member for its state on behalf of a primary that does not own its epoch.
+func (m *Machine) queryMember(f *follower) {
+	switch {
+	case !m.complete():
+		m.send(f.id, &message{kind: messageYield, stamp: m.office.stamp, since: m.start.Since})
+	case m.shard.Revision > 0:
+		m.send(f.id, &message{kind: messageBeacon, stamp: m.office.stamp})
+	}
+}
+
+// recordMemberLog records a member's answer to queryMember.
+func (m *Machine) recordMemberLog(f *follower, boot uint64, answer *message) {
+	f.boot, f.since, f.moves, f.end = boot, answer.since, answer.moves, answer.end
+	if last := m.log.last(); last.Epoch > 0 && last.before(answer.applied) {
+		m.start.Since = m.start.Boot
+	}
+	if _, waiting := m.AwaitedMember(); !waiting {
+		m.office.assured = true // reform now, not at the next beat
+	}
+}
+
+// choosePrimary proposes the next epoch once enough members have answered.
+func (m *Machine) choosePrimary() {
+	o := m.office
+	o.assured = false
+	if _, waiting := m.AwaitedMember(); waiting {
+		return
+	}
+	if m.complete() {
+		m.ask(m.renewed(), nil)
+		return
+	}
+	if longest, _ := m.longestLog(); !m.hasIntactReplica() && !(m.void && longest.Node == m.start.Self) {
+		o.proposing = m.propose(longest, []topology.Copy{longest}, true, func(bool) { o.proposing = false })
+	}
+}
+
+// AwaitedMember returns a member that a restarted primary must hear before the shard can serve.
+func (m *Machine) AwaitedMember() (id wire.NodeID, ok bool) {
+	o := m.office
+	if o == nil || m.entitled() || o.forced {
+		return id, false
+	}
+	_, end := m.longestLog()
+	for _, f := range o.others {
+		_, inSync := m.shard.CopyOf(f.id)
+		live := m.start.Healths == nil || m.start.Healths.Health(f.id) != topology.Failed
+		switch {
+		case f.boot > 0:
+		case m.complete():
+			if live && m.now < m.start.Now+intactWait*m.options.Lease {
+				return f.id, true
+			}
+		case inSync || live || end.Epoch == 0:
+			return f.id, true
+		}
+	}
+	return id, false
+}
+
+// hasIntactReplica reports whether an in-sync replica has answered that it lost nothing. That
+// replica takes over by itself.
+func (m *Machine) hasIntactReplica() bool {
+	for _, f := range m.office.others {
+		if copied, ok := m.shard.CopyOf(f.id); ok && f.boot > 0 && copied.Boot >= f.since {
+			return true
+		}
+	}
+	return false
+}
+
+// longestLog returns the member with the longest log among those heard, and where that log ends. A
+// log loses only a suffix, so if any member still has every acknowledged write, this one does.
+func (m *Machine) longestLog() (longest topology.Copy, end Position) {
+	if longest = m.self(); !m.void {
+		end = m.log.last()
+	}
+	for _, f := range m.office.others {
+		if f.end.Epoch > 0 && end.before(f.end) {
+			longest, end = topology.Copy{Node: f.id, Boot: f.boot}, f.end
+		}
+	}
+	return longest, end
+}
+
+// stopWaiting makes a restarted primary go on without the members that it has not heard.
+func (m *Machine) stopWaiting() error {
+	if m.entitled() {
+		return ErrIsPrimary
+	}
+	m.office.forced, m.office.beatAt = true, m.now
+	m.risk()
+	if m.void { // the operator accepts an incomplete dataset, which has no position
+		m.forget()
+		m.void, m.start.Since = false, m.start.Boot
+		if own, _ := m.shard.CopyOf(m.start.Self); own.Boot == m.start.Boot {
+			m.takeOffice(&topology.Shard{})
+		}
+	}
+	return nil
+}
+
+// checkBoot detects that an earlier run of the node had this boot number, or a higher one. The
+// configuration names a boot as in sync only after that boot has spoken.
+func (m *Machine) checkBoot(state *topology.State) {
+	node, _ := state.Node(m.start.Self)
+	shard, _ := state.ShardOf(m.start.Self)
+	own, _ := shard.CopyOf(m.start.Self)
+	m.bootReused = m.bootReused || node.Boot > m.start.Boot ||
+		!m.spoke && m.start.Boot > 1 && own.Boot >= m.start.Boot
+}
+
+// BootReused reports whether the node runs on an older copy of its directory. The machine then
+// follows no configuration, because it could write different entries at positions that other
+// members already hold. The node must restart with a boot number that it has never used.
+func (m *Machine) BootReused() bool { return m.bootReused }
