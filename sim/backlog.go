@@ -1,6 +1,6 @@
 package sim
 
-// backlog is a first-in first-out queue of items: a ring whose size is a power of two.
+// backlog is a FIFO queue of items, stored in a ring whose size is a power of two.
 type backlog struct {
 	ring  []item
 	first int
@@ -20,7 +20,7 @@ func (b *backlog) push(it item) {
 	b.count++
 }
 
-// pop removes and returns the item that was pushed first. The backlog must not be empty.
+// pop removes and returns the oldest item. The backlog must not be empty.
 func (b *backlog) pop() item {
 	it := b.ring[b.first]
 	b.first = (b.first + 1) & (len(b.ring) - 1)

@@ -9,7 +9,7 @@ import (
 	"github.com/ember-cluster/ember/transport"
 )
 
-// echo sends back every datagram that it gets.
+// echo sends every datagram back to its sender.
 type echo struct{ bus transport.Bus }
 
 func (e *echo) Handle(event Event) {
@@ -20,7 +20,8 @@ func (e *echo) Handle(event Event) {
 
 func (e *echo) NextDeadline() time.Duration { return Never }
 
-// echoWorld is pairs of hosts that send a small datagram back and forth, each pair several at once.
+// echoWorld returns pairs of hosts that bounce small datagrams, with outstanding of them in flight
+// per pair.
 func echoWorld(seed uint64, pairs, outstanding int, config Config) *World {
 	config.Seed = seed
 	w := New(config)

@@ -7,28 +7,30 @@ import (
 	"time"
 )
 
-// Never is the deadline of a process that waits for nothing.
+// Never is the deadline of a process that has no timeout pending.
 const Never = time.Duration(math.MaxInt64)
 
-// million is the whole in parts per million.
+// million is the denominator of rates in parts per million.
 const million = 1_000_000
 
-// driftLimit bounds a clock's drift, in parts per million: a clock never stands still nor runs backwards.
+// driftLimit bounds a clock's drift, in parts per million, so that it never stops or runs
+// backwards.
 const driftLimit = million / 2
 
-// monotonicClock is the clock that one host measures durations with: it runs at a rate of its own and never jumps.
+// monotonicClock is a host's monotonic clock. It runs at its own rate and never jumps.
 //
-// It is piecewise linear. Within the current piece, with w the world's time,
+// It is piecewise linear. Within the current piece, at world time w,
 //
 //	read(w) = start + floor((w - origin) · rate / 10⁶)
 //
-// A change of rate begins a new piece at the same reading, so readings never decrease. All arithmetic is on
-// integers and exact, so that the same seed gives the same readings on every architecture.
+// A change of rate starts a new piece at the same reading, so readings never decrease. All
+// arithmetic is exact and uses integers, so a seed gives the same readings on every architecture.
 type monotonicClock struct {
 	origin int64 // world time at which the current piece began
 	start  int64 // reading at that time
-	// Invariant: million-driftLimit <= rate <= million+driftLimit.
-	rate int64 // nanoseconds of this clock in a millisecond of the world: 10⁶ + drift
+	// rate is 10⁶ + drift: the nanoseconds that this clock advances in a millisecond of world time.
+	// It is within driftLimit of million.
+	rate int64
 }
 
 func newMonotonicClock(world int64, reading time.Duration, drift int64) monotonicClock {
@@ -37,20 +39,20 @@ func newMonotonicClock(world int64, reading time.Duration, drift int64) monotoni
 	return c
 }
 
-// read returns the clock's reading at a world time at or after the origin of the current piece.
+// read returns the clock's reading at a world time, which must not precede c.origin.
 func (c *monotonicClock) read(world int64) time.Duration {
 	elapsed := world - c.origin
 	if c.rate == million {
 		return time.Duration(c.start + elapsed)
 	}
-	// floor(elapsed·rate/10⁶) in two parts, each of which fits in 64 bits.
+	// Compute floor(elapsed·rate/10⁶) in two parts, each of which fits in 64 bits.
 	whole, rest := elapsed/million, elapsed%million
 	return time.Duration(c.start + whole*c.rate + rest*c.rate/million)
 }
 
-// worldTime returns the earliest world time, not before the origin of the current piece, at which the clock
-// reads at least the given instant. It is the exact inverse of read: one nanosecond earlier the clock reads less.
-// Instants too far away to be represented are never.
+// worldTime returns the earliest world time, not before c.origin, at which the clock shows at least
+// reading. It is the exact inverse of read: one nanosecond earlier the clock shows less. It returns
+// math.MaxInt64 if the result would overflow.
 func (c *monotonicClock) worldTime(reading time.Duration) int64 {
 	if reading == Never {
 		return math.MaxInt64
@@ -64,7 +66,7 @@ func (c *monotonicClock) worldTime(reading time.Duration) int64 {
 		}
 		return math.MaxInt64
 	}
-	// floor(e·rate/10⁶) >= d  ⇔  e >= ceil(d·10⁶/rate), for whole numbers.
+	// For integers, floor(e·rate/10⁶) >= d if and only if e >= ceil(d·10⁶/rate).
 	high, low := bits.Mul64(uint64(reading)-uint64(c.start), million)
 	rate := uint64(c.rate)
 	low, carry := bits.Add64(low, rate-1, 0)
@@ -79,7 +81,7 @@ func (c *monotonicClock) worldTime(reading time.Duration) int64 {
 	return c.origin + int64(elapsed)
 }
 
-// setDrift begins a new piece at the given world time, in which the clock gains drift parts per million.
+// setDrift starts a new piece at the given world time, with a drift in parts per million.
 func (c *monotonicClock) setDrift(world, drift int64) {
 	if drift < -driftLimit || drift > driftLimit {
 		panic(fmt.Sprintf("sim: a drift of %d parts per million is beyond ±%d", drift, driftLimit))

@@ -9,7 +9,7 @@ import (
 	"pgregory.net/rapid"
 )
 
-// naiveReading is the definition, in numbers of any size.
+// naiveReading computes a reading with arbitrary precision.
 func naiveReading(c monotonicClock, world int64) *big.Int {
 	reading := new(big.Int).Mul(big.NewInt(world-c.origin), big.NewInt(c.rate))
 	reading.Div(reading, big.NewInt(million)) // rounds down
@@ -45,7 +45,7 @@ func TestClockReadsAsDefined(t *testing.T) {
 	})
 }
 
-// worldTime is the earliest time at which the clock has got there.
+// worldTime returns the earliest time at which the clock reaches a reading.
 func TestClockInverseIsExact(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		c, _ := drawClock(t)
@@ -80,7 +80,7 @@ func TestClockFarAway(t *testing.T) {
 	}
 	defer func() {
 		if recover() == nil {
-			t.Error("a clock that stands still is possible")
+			t.Error("setDrift accepted a stopped clock")
 		}
 	}()
 	c.setDrift(10, -million)

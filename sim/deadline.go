@@ -6,32 +6,33 @@ import (
 	"time"
 )
 
-// never is a world time that does not come.
+// never is a world time that is never reached.
 const never = math.MaxInt64
 
-// deadline is what a host's process waits for, and how that is kept in the queue.
+// deadline tracks the deadline of a host's process and its entries in the queue.
 //
-// An entry of the queue does not say that the deadline is reached, but only that it is time to look. So an entry
-// never has to be taken out: if the process has put its deadline off, or is gone, or its clock runs slower now, then
-// a look finds nothing, and at most one new entry is made. A deadline that is put off with every event, as that of a
-// retransmission timer, costs one entry per period and not one per event.
+// A queue entry only means that the deadline should be checked, so entries never have to be
+// removed. If the process has postponed its deadline or died, or its clock has slowed down, the
+// check finds nothing due and adds at most one new entry. A deadline that is postponed on every
+// event, such as a retransmission timeout, therefore costs one entry per period rather than one per
+// event.
 type deadline struct {
-	at time.Duration // as the process said, by the host's clock; Never if there is none
-	// looks are the world times of the entries in the queue. Invariant: they are strictly descending, so the last one is
-	// the next; and unless the deadline waits, that one is no later than the deadline.
-	looks []int64
-	// covered is set while covers is a deadline for which the next entry of the queue is early enough, as it is for every later one
-	// too: then there is nothing to work out.
+	at time.Duration // result of NextDeadline, on the host's clock
+	// entries holds the world times of the queue entries, in strictly descending order. Unless
+	// waiting is set, the last one is no later than the deadline.
+	entries []int64
+	// If covered is set, the next queue entry is early enough for any deadline at or after covers.
+	// This lets arm return without converting to world time.
 	covered bool
 	covers  time.Duration
-	// waiting is set while the deadline, reached, is in the backlog.
+	// waiting is set while the deadline has expired and is in the backlog.
 	waiting bool
-	// spins counts the deadlines at the instant spinning.
-	spins    int
-	spinning int64
+	// spins counts the deadlines delivered at the world time spinAt.
+	spins  int
+	spinAt int64
 }
 
-// arm sees to it that somebody looks in time.
+// arm ensures that the queue has an entry no later than the deadline.
 func (h *Host) arm() {
 	d := &h.deadline
 	if d.at == Never || d.waiting || d.covered && d.at >= d.covers {
@@ -41,22 +42,22 @@ func (h *Host) arm() {
 	if at == never {
 		return
 	}
-	if n := len(d.looks); n == 0 || d.looks[n-1] > at {
-		d.looks = append(d.looks, at)
+	if n := len(d.entries); n == 0 || d.entries[n-1] > at {
+		d.entries = append(d.entries, at)
 		h.world.queue.push(itemDeadline, item{at: at, host: h.index})
 	}
 	d.covered, d.covers = true, d.at
 }
 
-// look takes an entry from the queue.
-func (h *Host) look(it item) {
+// checkDeadline handles a deadline entry from the queue.
+func (h *Host) checkDeadline(it item) {
 	d := &h.deadline
-	d.looks, d.covered = d.looks[:len(d.looks)-1], false
+	d.entries, d.covered = d.entries[:len(d.entries)-1], false
 	switch {
 	case d.waiting:
 	case h.due():
 		d.waiting = true
-		h.take(it)
+		h.accept(it)
 	default:
 		h.arm()
 	}
@@ -65,8 +66,9 @@ func (h *Host) look(it item) {
 // due reports whether the process's deadline has passed.
 func (h *Host) due() bool { return h.deadline.at <= h.Now() }
 
-// performDeadline gives the process its deadline, unless it was put off while it waited in the backlog.
-func (h *Host) performDeadline() {
+// deliverDeadline delivers EventDeadline, unless the deadline was postponed while it waited in the
+// backlog.
+func (h *Host) deliverDeadline() {
 	d := &h.deadline
 	d.waiting = false
 	if !h.due() {
@@ -74,10 +76,11 @@ func (h *Host) performDeadline() {
 		return
 	}
 	w := h.world
-	if d.spinning != w.now {
-		d.spinning, d.spins = w.now, 0
+	if d.spinAt != w.now {
+		d.spinAt, d.spins = w.now, 0
 	}
 	if d.spins++; d.spins > maxSpins {
+		// The detail is part of the run's hash, so its wording must not change.
 		detail := fmt.Sprintf("after %d deadlines at one instant the next is %v, and it is %v already", maxSpins, d.at, h.Now())
 		w.fail(h, Stalled, "spin", detail, "")
 		return

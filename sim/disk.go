@@ -2,7 +2,8 @@ package sim
 
 import "github.com/ember-cluster/ember/storage"
 
-// directory is a host's disk as its process sees it: every change is recorded.
+// directory is a host's disk as its process sees it. It adds every change to the hash and the
+// trace.
 type directory struct{ host *Host }
 
 var _ storage.Directory = directory{}
@@ -49,15 +50,15 @@ func (d directory) List() ([]string, error) { return d.host.disk.List() }
 // Sync implements storage.Directory.
 func (d directory) Sync() error {
 	d.record("sync directory", 0, nil)
-	d.host.synced()
+	d.host.chargeSync()
 	return d.host.disk.Sync()
 }
 
-// file is an open file; reading it and closing it leave no trace.
+// file is an open file. Reads and Close are not recorded.
 type file struct {
 	storage.File
 	disk directory
-	// What the trace says of it, put together once.
+	// appended, truncated and synced are the file's trace texts, built once.
 	appended, truncated, synced string
 }
 
@@ -76,6 +77,6 @@ func (f *file) Truncate(size int64) error {
 // Sync implements storage.File.
 func (f *file) Sync() error {
 	f.disk.record(f.synced, 0, nil)
-	f.disk.host.synced()
+	f.disk.host.chargeSync()
 	return f.File.Sync()
 }

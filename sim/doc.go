@@ -1,60 +1,69 @@
-// Package sim simulates distributed protocols: any number of hosts with their network, disks and clocks run in
-// one goroutine, in virtual time, and everything that happens follows from one seed.
+// Package sim is a deterministic simulator for distributed protocols. It runs any number of hosts,
+// with their network, disks and clocks, in one goroutine and in virtual time, and one seed
+// determines everything that happens. It is part of Ember's supported API.
 //
 // # What is simulated
 //
-// A protocol is written as a Process: a step function that takes events (a datagram, bytes of a stream, its deadline, a
-// timer, an input from outside) and acts through its Host, which has a network address, a disk, a monotonic and a wall
-// clock, and random streams of its own. A Program makes a process at every start of its host. A World owns the
-// hosts and the one queue of what comes next:
+// A protocol is written as a [Process]: a step function that receives events (datagrams, stream
+// data, its deadline, timers and external inputs) and acts through its [Host]. The host provides a
+// network address, a disk, a monotonic clock, a wall clock and random streams. A [Program] creates
+// a new process each time its host boots. A [World] owns the hosts and a single event queue:
 //
 //	           ┌──────────────── World: queue of (time, sequence) ◄───────────────┐
 //	           │                                                                  │
-//	faults     │ arrivals, deadlines, timers, inputs                              │ packets, timers,
-//	of a Plan ─┤                                                                  │ deadlines
-//	           ▼                                                                  │
+//	faults     │ arrivals, deadlines, timers, inputs                     packets, │
+//	of a Plan ─┤                                                         timers,  │
+//	           ▼                                                        deadlines │
 //	Host: paused? slow? ──► Process.Handle(Event) ──► transport.Bus, Disk, After ─┘
 //	                                │
 //	               hash, trace, invariants, journal
 //
-// Time leaps from one event to the next; nothing ticks. A minute of an idle cluster costs as little as a second of it.
+// Virtual time jumps from one event to the next, so time in which nothing happens costs nothing.
 //
 // # Determinism
 //
-// A run is a function of its Config and its Plan, bit for bit, on every architecture. World.Hash folds every event and
-// every effect; Twice runs a configuration twice and names the first event at which the runs differ,
-// which is where a process has looked at something beyond its host: the order of a map, a clock, a pointer. Random numbers
-// come from streams that are named by their use, so that one part's draws do not move another's; what the network draws
-// follows from the instant too, so that a packet less leaves later ones their fate.
+// A run is a function of its [Config] and its [Plan], bit for bit, on every architecture.
+// [World.Hash] covers every event and effect. [Twice] runs a configuration twice and reports the
+// first event that differs, which is where a process depended on something outside its host, such
+// as map order, the real clock or a pointer value.
 //
-// # Histories are data
+// Random numbers come from streams that are named after their purpose, so draws in one component do
+// not shift those in another. The network's draws also depend on the virtual time, so removing one
+// packet does not change the fate of later ones.
 //
-// Faults and inputs are drawn before the run, by hand or from a FaultMix, into a Plan: a list that can be printed,
-// saved, edited, parsed, shrunk and run again. Applying a plan draws nothing that another part draws from. A Script is
-// a plan with all else that decides a run, as one file.
+// # Plans and scripts
 //
-// A protocol can have rare paths of its own: at a Point of its code a fault may have it take an unlikely turn, and a Mark counts how often runs
-// come to a place.
+// Faults and inputs are chosen before the run, by hand or from a [FaultMix], and collected in a
+// [Plan], which can be printed, saved, edited, parsed, shrunk and replayed. Applying a plan does
+// not draw from any other component's random stream. A [Script] is a plan together with everything
+// else that determines a run, in one file.
+//
+// Two hooks help with rare code paths. [Host.Point] is a buggify point, at which a fault can force
+// a rare but legal branch. [Host.Mark] is a coverage counter that shows whether runs reach a place
+// in the code.
 //
 // # Failures
 //
-// A run ends early with a Failure when an invariant (OnEvent) returns an error, when a process panics, when a deadline
-// spins at one instant, or when the caller says so (Fail). The latest events before it are in the window (WriteWindow); a
-// second run with Config.Trace gives all of them. Package view records a world, by Config.Observe, and writes it as a
-// page to look at and to step through.
+// A run ends early with a [Failure] when an invariant ([World.OnEvent]) returns an error, a process
+// panics, a process keeps requesting deadlines at one instant, or the caller calls [World.Fail].
+// [World.WriteWindow] prints the last events before the failure, and a second run with Config.Trace
+// prints all of them. Package view records a run through Config.Observe and writes an interactive
+// HTML page.
 //
-// # Why not ordinary Go
+// # Why processes are step functions
 //
-// A process is a step function, and not a program of goroutines, net.Conn and time in a bubble of testing/synctest. That was tried (Go 1.26). A small
-// service of goroutines, tickers and pipes had 26 to 45 different histories in 200 runs; with its messages delivered one at a time, each once all
-// goroutines were blocked, it still had 24 to 33. A select that finds several cases ready, and timers of one instant, follow the runtime's own
-// randomness, for which there is no seed. Only where no two things are ever ready at once did all runs agree, and nothing can tell beforehand that a
-// program is of that kind. Besides, a bubble has one clock for all hosts, and cannot end the goroutines of a host that crashes: what is left is a
-// simulation without the faults that find most.
+// Ordinary Go code with goroutines, net.Conn and package time is not deterministic, even in a
+// testing/synctest bubble. With Go 1.26, a small service made of goroutines, tickers and pipes
+// produced 26 to 45 different histories in 200 runs. It still produced 24 to 33 when each message
+// was delivered only after all goroutines had blocked. The runtime breaks ties between ready select
+// cases and between simultaneous timers with randomness that cannot be seeded. Runs agreed only if
+// no two things were ever ready at once, which cannot be verified in advance. A bubble also has one
+// clock for all hosts and cannot stop the goroutines of a crashed host, which rules out the most
+// productive faults.
 //
-// # Use
+// # Usage
 //
-// A world with two hosts, of which one is paused for a while:
+// This world has two hosts, one of which is paused for a while:
 //
 //	world := sim.New(sim.Config{Seed: 1})
 //	world.AddHost("server", sim.ProgramFunc(bootServer), sim.HostOptions{})
@@ -68,6 +77,7 @@
 //	world.Run(10 * time.Second)
 //	if failure := world.Failure(); failure != nil { ... }
 //
-// The example of this package is complete: a replicated value, its plan and its check. The directory examples of the repository has whole programs,
-// whose failing runs are swept for, shrunk, shown and kept, and which run for real.
+// The package example is complete: a replicated value, a plan and an invariant. The repository's
+// examples directory has whole programs that sweep seeds, shrink and view failures, keep them as
+// regression tests, and run the same code on real sockets.
 package sim

@@ -8,7 +8,8 @@ import (
 	"github.com/ember-cluster/ember/sim"
 )
 
-// A mix says which faults may come. Each seed draws its own from it: some kinds never come, and the others more or less often.
+// A mix lists the faults that may occur. Each seed disables some kinds and varies the frequency of
+// the others.
 func ExampleFaultMix() {
 	mix := sim.FaultMix{
 		{Kind: sim.FaultLoss, On: 500_000, Every: 10 * time.Second, Shortest: time.Second, Longest: 5 * time.Second, Least: 10_000, Most: 300_000},
@@ -26,7 +27,7 @@ func ExampleFaultMix() {
 		fmt.Fprintln(os.Stdout, "seed", seed, kinds)
 	}
 	always, err := mix.Switched(sim.FaultSwitch{Kind: sim.FaultLoss}, sim.FaultSwitch{Kind: sim.FaultCrash, Off: true})
-	fmt.Fprintln(os.Stdout, len(always), "kind is left, and comes for every seed:", always[0].Kind, err)
+	fmt.Fprintln(os.Stdout, len(always), "kind is left, enabled for every seed:", always[0].Kind, err)
 	// Output:
 	// seed 0 map[crash:5]
 	// seed 1 map[loss:6]
@@ -34,10 +35,10 @@ func ExampleFaultMix() {
 	// seed 3 map[crash:1 loss:7]
 	// seed 4 map[crash:3]
 	// seed 5 map[loss:5]
-	// 1 kind is left, and comes for every seed: loss <nil>
+	// 1 kind is left, enabled for every seed: loss <nil>
 }
 
-// Faults are lines of text, with their times in virtual time.
+// A fault can be written as a line of text. Times are virtual.
 func ExampleParseFault() {
 	f, err := sim.ParseFault("2s partition hosts=n1,n2 peers=n3 for=1500ms")
 	if err != nil {
@@ -53,7 +54,7 @@ func ExampleParseFault() {
 	// sim: fault "2s loss hosts=n1 amount=30%": amount: the unit must be ppm
 }
 
-// A script is a whole run as a file: it can be edited by hand and made smaller by package shrink.
+// A script is a whole run as a file. It can be edited by hand and minimized with package shrink.
 func ExampleScript() {
 	script := sim.Script{
 		Program: "echo", Version: "1.0", Scenario: "by-hand", Seed: 7,

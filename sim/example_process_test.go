@@ -10,7 +10,7 @@ import (
 	"github.com/ember-cluster/ember/transport"
 )
 
-// An echo answers every datagram with the same bytes. It keeps nothing on its disk and waits for nothing.
+// An echo replies to every datagram with the same bytes. It uses no disk and no deadline.
 type echo struct{ bus transport.Bus }
 
 func (e *echo) NextDeadline() time.Duration { return sim.Never }
@@ -21,12 +21,12 @@ func (e *echo) Handle(event sim.Event) {
 	}
 }
 
-// A pinger sends a datagram each second and counts the answers.
+// A pinger sends a datagram each second and counts the replies.
 type pinger struct {
 	host    *sim.Host
 	bus     transport.Bus
 	to      transport.Address
-	next    time.Duration // by the host's clock, which may be fast or slow
+	next    time.Duration // on the host's clock, which may drift
 	answers int
 }
 
@@ -35,14 +35,14 @@ func (p *pinger) NextDeadline() time.Duration { return p.next }
 func (p *pinger) Handle(event sim.Event) {
 	switch event.Kind {
 	case sim.EventDeadline:
-		p.bus.SendDatagram(p.to, []byte("are you there?"))
+		p.bus.SendDatagram(p.to, []byte("ping"))
 		p.next += time.Second
 	case sim.EventDatagram:
 		p.answers++
 	}
 }
 
-// pair is a world with an echo and somebody who asks it.
+// pair returns a world with an echo server and a pinger.
 func pair(config sim.Config) (*sim.World, *pinger) {
 	world := sim.New(config)
 	server := world.AddHost("server", sim.ProgramFunc(func(h *sim.Host) sim.Process {
@@ -56,7 +56,7 @@ func pair(config sim.Config) (*sim.World, *pinger) {
 	return world, p
 }
 
-// A Process is handed one event at a time, says when it wants to be woken next, and acts through its host.
+// A Process receives one event at a time, reports its next deadline, and acts through its host.
 func ExampleProcess() {
 	world, p := pair(sim.Config{Seed: 1})
 	world.Run(10*time.Second + time.Second/2)
@@ -64,7 +64,7 @@ func ExampleProcess() {
 	// Output: 10 answers after 10.5s
 }
 
-// Faults can begin and end at any time, by hand, beside those of a plan.
+// Faults can be started and ended at any time, in addition to those in a plan.
 func ExampleWorld_Apply() {
 	world, p := pair(sim.Config{Seed: 1})
 	world.Run(3500 * time.Millisecond)
@@ -84,10 +84,10 @@ func ExampleWorld_Apply() {
 	// healed: 6 answers
 }
 
-// An invariant is asked after every event, and the first error ends the run, with what led to it.
+// An invariant is checked after every event, and the first error ends the run.
 func ExampleWorld_OnEvent() {
 	world, p := pair(sim.Config{Seed: 1})
-	world.OnEvent("the server is patient", func() error {
+	world.OnEvent("at most three replies", func() error {
 		if p.answers > 3 {
 			return fmt.Errorf("%d answers", p.answers)
 		}
@@ -98,17 +98,17 @@ func ExampleWorld_OnEvent() {
 	fmt.Fprintln(os.Stdout, failure.Verdict, "of", failure.Check, "at", failure.Host)
 	fmt.Fprintln(os.Stdout, "virtual time", world.Now().Truncate(time.Second))
 	// Output:
-	// violation of the server is patient at client
+	// violation of at most three replies at client
 	// virtual time 4s
 }
 
-// One seed gives one history. Twice finds what looks beyond its host, such as at the order of a map.
+// Twice detects a process that depends on something outside its host, such as map order.
 func ExampleTwice() {
 	runs := 0
 	divergence := sim.Twice(func(j *sim.Journal) {
 		world, p := pair(sim.Config{Seed: 1, Journal: j})
 		if runs++; runs > 1 {
-			p.next += time.Millisecond // as if it had read a clock of the real world
+			p.next += time.Millisecond // as if it had read the real clock
 		}
 		world.Run(5 * time.Second)
 	})

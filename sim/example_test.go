@@ -14,7 +14,7 @@ import (
 
 const port = 7000
 
-// A replica keeps one value, on its disk, and confirms it once it is durable.
+// A replica stores one value on its disk and acknowledges it once it is durable.
 type replica struct {
 	host  *sim.Host
 	bus   transport.Bus
@@ -33,7 +33,7 @@ func bootReplica(h *sim.Host) sim.Process {
 
 func (r *replica) Handle(e sim.Event) {
 	if e.Kind != sim.EventDatagram || r.value != "" {
-		return // the first value stays
+		return // only the first value is stored
 	}
 	file, err := r.host.Disk().Create("value")
 	if err == nil {
@@ -49,14 +49,14 @@ func (r *replica) Handle(e sim.Event) {
 
 func (r *replica) NextDeadline() time.Duration { return sim.Never }
 
-// A writer sends a value to all replicas, again and again until most have confirmed it.
+// A writer sends a value to all replicas and retries until a majority has acknowledged it.
 type writer struct {
 	host     *sim.Host
 	bus      transport.Bus
 	replicas []transport.Address
 	value    string
-	durable  int                // replicas that have confirmed
-	safe     func(value string) // told once two have
+	durable  int                // number of acknowledgements
+	safe     func(value string) // called on the second acknowledgement
 	next     time.Duration
 }
 
@@ -84,8 +84,9 @@ func (w *writer) send() {
 
 func (w *writer) NextDeadline() time.Duration { return w.next }
 
-// Three replicas and a writer, two of whose replicas cannot be reached at first and one of which crashes. The invariant
-// is what the protocol promises: once two replicas have confirmed a value, two will always have it.
+// A writer stores a value on three replicas. Two of them are unreachable at first, and one crashes
+// later. The invariant is the protocol's guarantee: once two replicas have acknowledged a value,
+// two replicas always have it.
 func Example() {
 	world := sim.New(sim.Config{Seed: 1})
 	w := &writer{next: sim.Never, safe: func(value string) {
@@ -100,7 +101,7 @@ func Example() {
 		return w
 	}), sim.HostOptions{})
 
-	world.OnEvent("what is safe is on two replicas", func() error {
+	world.OnEvent("a safe value is on two replicas", func() error {
 		holders := 0
 		for _, h := range world.Hosts()[:3] {
 			if r, up := h.Process().(*replica); !up || r.value == "hello world" {

@@ -5,79 +5,83 @@ import (
 	"time"
 )
 
-// FaultKind names a way in which the world goes wrong.
+// FaultKind is the type of a [Fault].
 type FaultKind uint8
 
+// The kinds of fault. Rates are in parts per million (ppm).
 const (
-	// Faults of the network act on the links between Hosts and Peers, both ways unless said otherwise. No Peers
-	// stands for all hosts that are not among Hosts.
+	// Network faults affect the links between Hosts and Peers, in both directions unless noted. If
+	// Peers is empty, it means all hosts that are not in Hosts.
 
-	FaultPartition       FaultKind = iota + 1 // nothing passes
-	FaultPartitionOneWay                      // nothing passes from Hosts to Peers
-	FaultClog                                 // what arrives is held until the end of the fault
-	FaultLoss                                 // Amount parts per million of packets are lost
-	FaultDelay                                // packets take Amount nanoseconds more
-	FaultDuplicate                            // Amount parts per million of datagrams arrive twice
-	FaultReorder                              // Amount parts per million of datagrams are overtaken by later ones
-	FaultCorrupt                              // Amount parts per million of datagrams have some bits flipped
+	FaultPartition       FaultKind = iota + 1 // all packets are dropped
+	FaultPartitionOneWay                      // packets from Hosts to Peers are dropped
+	FaultClog                                 // packets are held until the fault ends
+	FaultLoss                                 // Amount ppm of packets are lost
+	FaultDelay                                // packets take Amount nanoseconds longer
+	FaultDuplicate                            // Amount ppm of datagrams arrive twice
+	FaultReorder                              // Amount ppm of datagrams are overtaken by later ones
+	FaultCorrupt                              // Amount ppm of datagrams have bits flipped
 	FaultThrottle                             // links carry at most Amount bytes per second
-	FaultReset                                // streams break, at once
+	FaultReset                                // open streams are reset, instantly
 
-	// Faults of machines act on each of Hosts.
+	// Machine faults affect each of Hosts. After a crash, kill, wipe or upgrade, the host boots
+	// again when the fault ends.
 
-	FaultPause    // the host stops, and goes on at the end as if nothing had been; what arrives waits
-	FaultCrash    // it loses power: process, unsynced bytes, streams and timers are gone; it starts at the end
-	FaultKill     // its process dies, and the disk loses nothing; it starts at the end
-	FaultWipe     // it crashes, and finds an empty disk when it starts at the end
-	FaultUpgrade  // its process dies, and it starts at the end as release Amount of its program; see Host.Release
-	FaultRestart  // it starts, at once, if it is down for whatever reason
-	FaultSlow     // handling an event takes Amount nanoseconds more
-	FaultDrift    // its monotonic clock gains Amount parts per million
-	FaultWallJump // its wall clock jumps by Amount nanoseconds, and back at the end
+	FaultPause    // the host freezes, and handles what has arrived when the fault ends
+	FaultCrash    // power loss: the process, unsynced data, streams and timers are lost
+	FaultKill     // the process dies, but the disk loses nothing
+	FaultWipe     // a crash that also erases the disk
+	FaultUpgrade  // a kill, after which Host.Release returns Amount
+	FaultRestart  // the host boots instantly if it is down for any reason
+	FaultSlow     // each event takes Amount nanoseconds longer to handle
+	FaultDrift    // the monotonic clock runs fast by Amount ppm
+	FaultWallJump // the wall clock jumps by Amount nanoseconds, and back when the fault ends
 
-	// Faults of disks act on each of Hosts.
+	// Disk faults affect each of Hosts.
 
-	FaultDiskFull       // nothing more can be written
+	FaultDiskFull       // the disk has no free space
 	FaultDiskSlow       // syncs take Amount times as long; see Host.DiskLatency
-	FaultDiskReadError  // Amount parts per million of reads fail
-	FaultDiskWriteError // Amount parts per million of writes fail
-	FaultDiskSyncError  // Amount parts per million of syncs fail
-	FaultDiskLyingSync  // Amount parts per million of syncs of files succeed and make nothing durable
-	FaultDiskBitRot     // Amount bits of what is durable flip, at once
+	FaultDiskReadError  // Amount ppm of reads fail
+	FaultDiskWriteError // Amount ppm of writes fail
+	FaultDiskSyncError  // Amount ppm of syncs fail
+	FaultDiskLyingSync  // Amount ppm of file syncs succeed but make nothing durable
+	FaultDiskBitRot     // Amount bits of durable data flip, instantly
 
-	// FaultMove acts on each of Hosts: its process dies, and it starts at the end at another address, as containers do. Amount 0 stands for
-	// addresses that no host had before; of another Amount the first host gets the address of that number, see MovedAddress, and each further
-	// one the next that is free: so a host may come to be where another one was.
+	// FaultMove kills the process on each of Hosts and boots it at another IP address when the
+	// fault ends, as happens to containers. If Amount is 0, each host gets an address that was
+	// never used. Otherwise the first host gets MovedAddress(Amount) and each further host the next
+	// free one, so a host can inherit another's old address.
 	FaultMove
 
-	// FaultPoint has the processes of Hosts take the unlikely turn at a point in their code, Amount parts per million of the times; see Host.Point.
+	// FaultPoint makes [Host.Point] return true on Hosts for the point named by Point, in Amount
+	// ppm of the calls.
 	FaultPoint
 
 	faultKinds = iota + 1
 )
 
-// amountUnit is what the Amount of a kind is measured in.
+// amountUnit is the unit of Fault.Amount.
 type amountUnit uint8
 
 const (
 	unitNone     amountUnit = iota // Amount is 0
 	unitRate                       // parts per million, "50000ppm"
-	unitDrift                      // the same, and may be negative
+	unitDrift                      // like unitRate, but may be negative
 	unitDuration                   // nanoseconds, "20ms"
-	unitJump                       // the same, and may be negative
+	unitJump                       // like unitDuration, but may be negative
 	unitSpeed                      // bytes per second, "1000B/s"
-	unitTimes                      // a number, "3x"
-	unitRelease                    // the number of a release, "3"
-	unitPlace                      // the number of an address, "3"
+	unitTimes                      // a count or a factor, "3x"
+	unitRelease                    // a release number, "3"
+	unitAddress                    // an address number, "3"
 )
 
-// faultTraits is what the kinds have in common or not. Everything else about a kind is in World.beginFault.
+// faultTraits holds the properties of each kind. Its behaviour is in World.beginFault.
 var faultTraits = [faultKinds]struct {
 	name    string
 	unit    amountUnit
-	network bool // acts on links
-	instant bool // happens at once, and For has no meaning
-	down    bool // the host is down until the end
+	network bool // affects links
+	instant bool // has no duration, so For is ignored
+	down    bool // keeps the host down until it ends
 }{
 	FaultPartition:       {name: "partition", network: true},
 	FaultPartitionOneWay: {name: "partition-one-way", network: true},
@@ -105,11 +109,11 @@ var faultTraits = [faultKinds]struct {
 	FaultDiskSyncError:   {name: "disk-sync-error", unit: unitRate},
 	FaultDiskLyingSync:   {name: "disk-lying-sync", unit: unitRate},
 	FaultDiskBitRot:      {name: "disk-bit-rot", unit: unitTimes, instant: true},
-	FaultMove:            {name: "move", unit: unitPlace, down: true},
+	FaultMove:            {name: "move", unit: unitAddress, down: true},
 	FaultPoint:           {name: "point", unit: unitRate},
 }
 
-// String returns the name that plans use.
+// String returns the name of the kind, as used in plans.
 func (k FaultKind) String() string {
 	if k == 0 || int(k) >= faultKinds {
 		return fmt.Sprintf("fault-%d", uint8(k))
@@ -117,17 +121,17 @@ func (k FaultKind) String() string {
 	return faultTraits[k].name
 }
 
-// ParseFaultKind returns the kind of that name.
+// ParseFaultKind returns the kind with the given name.
 func ParseFaultKind(name string) (FaultKind, error) {
 	for kind := FaultKind(1); kind < faultKinds; kind++ {
 		if faultTraits[kind].name == name {
 			return kind, nil
 		}
 	}
-	return 0, fmt.Errorf("sim: there is no kind of fault %q", name)
+	return 0, fmt.Errorf("sim: unknown fault kind %q", name)
 }
 
-// FaultKinds returns all kinds that the world brings about by itself. FaultPoint needs the protocol's code.
+// FaultKinds returns all kinds except FaultPoint, which needs support in the protocol's code.
 func FaultKinds() []FaultKind {
 	kinds := make([]FaultKind, 0, faultKinds-1)
 	for kind := FaultKind(1); kind < faultKinds; kind++ {
@@ -138,65 +142,67 @@ func FaultKinds() []FaultKind {
 	return kinds
 }
 
-// Network reports whether faults of this kind act on links between hosts.
+// Network reports whether faults of this kind affect links between hosts.
 func (k FaultKind) Network() bool { return k < faultKinds && faultTraits[k].network }
 
-// Instant reports whether faults of this kind happen at once, so that For has no meaning.
+// Instant reports whether faults of this kind have no duration, so that For is ignored.
 func (k FaultKind) Instant() bool { return k < faultKinds && faultTraits[k].instant }
 
 // Down reports whether faults of this kind keep hosts down until they end.
 func (k FaultKind) Down() bool { return k < faultKinds && faultTraits[k].down }
 
-// Chance reports whether the amount of faults of this kind is a chance, in parts per million.
+// Chance reports whether Amount is a probability, in parts per million, for this kind.
 func (k FaultKind) Chance() bool { return k < faultKinds && faultTraits[k].unit == unitRate }
 
-// A Fault is one thing that goes wrong for a while. It is data: drawn before the run, printed, saved, edited, shrunk.
+// A Fault is a failure that is injected into a run. It is plain data, so it can be drawn in
+// advance, printed, saved, edited and shrunk.
 //
-// Faults that overlap add up: a host is paused while any fault pauses it, rates, delays and factors are summed.
+// Overlapping faults combine: a host is paused while any fault pauses it, and rates, delays and
+// factors are summed.
 type Fault struct {
-	At     time.Duration // when it begins, in virtual time
-	For    time.Duration // how long it lasts. 0: until the world is healed
+	At     time.Duration // start, in virtual time
+	For    time.Duration // duration; 0 means until the world is healed
 	Kind   FaultKind
-	Hosts  []string // at least one name
-	Peers  []string // faults of the network: the other side. None: every host that is not among Hosts
-	Amount int64    // how much, as the kind says
-	Point  string   // FaultPoint: its name
+	Hosts  []string // the affected hosts; at least one
+	Peers  []string // other side of a network fault; empty means all hosts not in Hosts
+	Amount int64    // severity, in a unit that depends on Kind
+	Point  string   // name of the point, for FaultPoint
 }
 
-// Check returns what is wrong with the fault, nil if it can be applied, provided that the hosts exist.
+// Check returns an error if the fault is invalid. It does not check that the hosts exist.
 func (f Fault) Check() error {
 	if f.Kind == 0 || int(f.Kind) >= faultKinds {
-		return fmt.Errorf("sim: there is no kind of fault %d", f.Kind)
+		return fmt.Errorf("sim: unknown fault kind %d", f.Kind)
 	}
 	if f.At < 0 || f.For < 0 {
-		return fmt.Errorf("sim: fault %v begins or ends before time", f.Kind)
+		return fmt.Errorf("sim: fault %v has a negative start time or duration", f.Kind)
 	}
 	if len(f.Hosts) == 0 {
 		return fmt.Errorf("sim: fault %v names no host", f.Kind)
 	}
 	if len(f.Peers) > 0 && !f.Kind.Network() {
-		return fmt.Errorf("sim: fault %v has no peers", f.Kind)
+		return fmt.Errorf("sim: fault %v does not take peers", f.Kind)
 	}
 	if f.Kind == FaultPoint && !validName(f.Point) || f.Kind != FaultPoint && f.Point != "" {
-		return fmt.Errorf("sim: fault %v cannot have %q for a point", f.Kind, f.Point)
+		return fmt.Errorf("sim: fault %v has the invalid point name %q", f.Kind, f.Point)
 	}
 	for _, names := range [][]string{f.Hosts, f.Peers} {
 		for _, name := range names {
 			if !validName(name) {
-				return fmt.Errorf("sim: %q cannot be the name of a host", name)
+				return fmt.Errorf("sim: invalid host name %q", name)
 			}
 		}
 	}
 	return f.checkAmount()
 }
 
-// Bounds of amounts. They keep sums of many faults within 64 bits.
+// Upper bounds of Amount. They keep the sum of many faults within 64 bits.
 const (
-	maxDelay = int64(24 * time.Hour)
-	maxJump  = int64(1) << 58 // nanoseconds by which a wall clock jumps: nine years
-	maxSpeed = int64(1) << 40 // bytes per second
-	maxTimes = 1000
-	maxPlace = 1 << 15 // number of an address to move to
+	maxDelay   = int64(24 * time.Hour)
+	maxJump    = int64(1) << 58 // nanoseconds of a wall clock jump, about nine years
+	maxSpeed   = int64(1) << 40 // bytes per second
+	maxTimes   = 1000
+	maxAddress = 1 << 15 // address number for FaultMove
 )
 
 func (f Fault) checkAmount() error {
@@ -216,11 +222,11 @@ func (f Fault) checkAmount() error {
 		high = maxTimes
 	case unitRelease:
 		low = 0
-	case unitPlace:
-		low, high = 0, maxPlace
+	case unitAddress:
+		low, high = 0, maxAddress
 	}
 	if f.Amount < low || f.Amount > high {
-		return fmt.Errorf("sim: the amount of fault %v is %d, it must be from %d to %d", f.Kind, f.Amount, low, high)
+		return fmt.Errorf("sim: fault %v has amount %d, which must be from %d to %d", f.Kind, f.Amount, low, high)
 	}
 	return nil
 }

@@ -10,18 +10,18 @@ import (
 	"github.com/ember-cluster/ember/transport/netsim"
 )
 
-// A fault is a Fault in a world.
+// A fault is a Fault that has been loaded into a world.
 type fault struct {
 	Fault
-	hosts     []*Host // those that it acts on; healing some of them takes them away
+	hosts     []*Host // the affected hosts; HealAmong and FaultRestart remove some
 	peers     []*Host
 	active    bool
 	cancelled bool
-	condition netsim.ConditionID // network faults: what is imposed, 0 if nothing
+	condition netsim.ConditionID // what a network fault has imposed, or 0
 }
 
-// Load schedules the faults and inputs of a plan; what lies in the past comes at once. Nothing is scheduled if there
-// is an error.
+// Load schedules the faults and inputs of a plan. Those whose time has passed are due immediately.
+// If Load returns an error, it has scheduled nothing.
 func (w *World) Load(plan Plan) error {
 	faults := make([]fault, len(plan.Faults))
 	for i, f := range plan.Faults {
@@ -39,12 +39,12 @@ func (w *World) Load(plan Plan) error {
 		w.schedule(itemFaultBegin, faults[i].At, len(w.faults))
 		w.faults = append(w.faults, faults[i])
 	}
-	w.plan(inputs)
+	w.addInputs(inputs)
 	return nil
 }
 
-// Apply begins a fault now, whatever its At is: at once, or if a process is being called, when that has returned and all that is due at
-// this instant has happened.
+// Apply starts a fault now, ignoring f.At. If it is called from within a process, the fault starts
+// after the process has returned and everything already due at this instant has happened.
 func (w *World) Apply(f Fault) error {
 	resolved, err := w.resolve(f)
 	if err != nil {
@@ -60,8 +60,9 @@ func (w *World) Apply(f Fault) error {
 	return nil
 }
 
-// Lift ends the active faults that have the kind, the hosts and the peers of the given one, at this instant,
-// behind what is due already. The error says why there can be no such fault.
+// Lift ends the active faults that have the same Kind, Hosts and Peers as f. They end at the
+// current instant, after everything that is already due. Lift returns an error if f is invalid or
+// names an unknown host.
 func (w *World) Lift(f Fault) error {
 	if _, err := w.resolve(f); err != nil {
 		return err
@@ -79,7 +80,7 @@ func (w *World) schedule(kind itemKind, at time.Duration, number int) {
 	w.queue.push(kind, item{at: max(int64(at), w.now), token: uint64(number)})
 }
 
-// resolve finds the hosts of a fault.
+// resolve validates a fault and looks up its hosts.
 func (w *World) resolve(f Fault) (fault, error) {
 	if err := f.Check(); err != nil {
 		return fault{}, err
@@ -100,7 +101,7 @@ func (w *World) resolve(f Fault) (fault, error) {
 	return resolved, nil
 }
 
-// beginFault lets a fault begin.
+// beginFault starts the fault with the given index.
 func (w *World) beginFault(number int) {
 	f := &w.faults[number]
 	if f.cancelled {
@@ -113,20 +114,21 @@ func (w *World) beginFault(number int) {
 	w.begun[f.Kind]++
 	w.note(nil, ActionFault, f.String())
 	if f.Kind.Instant() {
-		w.strike(f)
+		w.applyInstant(f)
 	} else {
 		f.active = true
 		w.active = append(w.active, number)
-		w.hold(f)
-		if end := w.Now() + f.For; f.For > 0 && end > w.Now() { // else it lasts for longer than time
+		w.applyLasting(f)
+		// On overflow, the fault never ends.
+		if end := w.Now() + f.For; f.For > 0 && end > w.Now() {
 			w.schedule(itemFaultEnd, end, number)
 		}
 	}
 	w.eventDone(nil)
 }
 
-// strike does what happens at once.
-func (w *World) strike(f *fault) {
+// applyInstant applies a fault that has no duration.
+func (w *World) applyInstant(f *fault) {
 	switch f.Kind {
 	case FaultReset:
 		w.resetStreams(f)
@@ -147,17 +149,17 @@ func (w *World) strike(f *fault) {
 func (w *World) resetStreams(f *fault) {
 	for _, h := range f.hosts {
 		for _, peer := range w.hosts {
-			concerned := slices.Contains(f.peers, peer) || len(f.peers) == 0 && !slices.Contains(f.hosts, peer)
+			affected := slices.Contains(f.peers, peer) || len(f.peers) == 0 && !slices.Contains(f.hosts, peer)
 			healed := slices.Contains(w.protected, h) && slices.Contains(w.protected, peer)
-			if concerned && !healed {
+			if affected && !healed {
 				w.network.ResetStreams(h.options.Address, peer.options.Address)
 			}
 		}
 	}
 }
 
-// hold lets what lasts begin.
-func (w *World) hold(f *fault) {
+// applyLasting starts the effects of a fault that has a duration.
+func (w *World) applyLasting(f *fault) {
 	if f.Kind.Network() {
 		f.condition = w.network.Impose(f.asCondition())
 		return
@@ -187,7 +189,7 @@ func (w *World) hold(f *fault) {
 	}
 }
 
-// asCondition is what a fault of the network does to links.
+// asCondition converts a network fault to a condition on links.
 func (f *fault) asCondition() netsim.Condition {
 	c := netsim.Condition{From: addresses(f.hosts), To: addresses(f.peers)}
 	switch f.Kind {
@@ -221,7 +223,7 @@ func addresses(hosts []*Host) []netip.Addr {
 	return list
 }
 
-// endFault ends a fault that is still active.
+// endFault ends the fault with the given index, if it is still active.
 func (w *World) endFault(number int) {
 	f := &w.faults[number]
 	if !f.active {
@@ -235,13 +237,13 @@ func (w *World) endFault(number int) {
 		w.network.Lift(f.condition)
 	}
 	for _, h := range f.hosts {
-		h.relieve(f.Kind)
+		h.faultEnded(f.Kind)
 	}
 	w.eventDone(nil)
 }
 
-// relieve takes one fault away from a host.
-func (h *Host) relieve(kind FaultKind) {
+// faultEnded updates the host after a fault of the given kind has ended.
+func (h *Host) faultEnded(kind FaultKind) {
 	switch {
 	case kind.Network():
 	case kind.Down():
@@ -253,7 +255,7 @@ func (h *Host) relieve(kind FaultKind) {
 	}
 }
 
-// liftDowns takes all faults away that keep a host down.
+// liftDowns removes h from all faults that keep it down.
 func (w *World) liftDowns(h *Host) {
 	h.downs = 0
 	for _, number := range w.active {
@@ -267,7 +269,7 @@ func without(hosts []*Host, h *Host) []*Host {
 	return slices.DeleteFunc(hosts, func(other *Host) bool { return other == h })
 }
 
-// applyFaults brings a host up to date with the faults that are active.
+// applyFaults recomputes the host's state from the active faults.
 func (h *Host) applyFaults() {
 	w := h.world
 	paused, slow := 0, time.Duration(0)
@@ -300,7 +302,7 @@ func (h *Host) applyFaults() {
 func (h *Host) setDrift(drift int64) {
 	if h.clock.rate != million+drift {
 		h.clock.setDrift(h.world.now, drift)
-		h.reclock()
+		h.reschedule()
 	}
 }
 
@@ -315,14 +317,15 @@ func (h *Host) setPaused(paused int) {
 	}
 }
 
-// addDiskFault adds what a fault of a disk does to what others do.
+// addDiskFault adds the effect of f to disk.
 func addDiskFault(disk *disksim.Faults, f *fault) {
 	rate := func(sum *int) { *sum = min(*sum+int(f.Amount), million) }
 	switch f.Kind {
 	case FaultDiskFull:
 		disk.Capacity = 1
 	case FaultDiskSlow:
-		// Not the product: three faults of some hundred times each would let one sync outlast the run.
+		// Add rather than multiply, because three factors of a few hundred would make one sync
+		// outlast the run.
 		disk.Slow += int(f.Amount)
 	case FaultDiskReadError:
 		rate(&disk.ReadErrors)

@@ -13,10 +13,10 @@ import (
 	"github.com/ember-cluster/ember/storage/disksim"
 )
 
-// A measurement says in words how the world looks at the moment.
+// A measurement describes the current behaviour of the world.
 type measurement func(w *World, p []*probe) string
 
-// reach says who gets datagrams from whom.
+// reach lists the pairs of hosts between which datagrams arrive.
 func reach(w *World, p []*probe) string {
 	var pairs []string
 	for _, from := range p {
@@ -35,9 +35,9 @@ func reach(w *World, p []*probe) string {
 	return strings.Join(pairs, " ")
 }
 
-// carried says how 100 datagrams from a to b fare: how many arrive, how many of those changed, how late the first is
-// and whether they are in order.
-func carried(w *World, p []*probe) string {
+// delivery sends 100 datagrams from a to b and describes how many arrive, how many are intact, the
+// latency of the first, and whether they are in order.
+func delivery(w *World, p []*probe) string {
 	a, b := p[0], p[1]
 	a.log, b.log = nil, nil
 	begin := w.Now()
@@ -71,7 +71,7 @@ func carried(w *World, p []*probe) string {
 	return fmt.Sprintf("%s arrive, %s intact, after %v, ordered %v", word(len(b.log)), word(intact), late.Round(time.Millisecond), ordered)
 }
 
-// diskWork says what comes of some work on the disk of a.
+// diskWork runs some disk operations on a and lists the problems.
 func diskWork(w *World, p []*probe) string {
 	pass(w, time.Millisecond)
 	disk := p[0].host.Disk()
@@ -110,7 +110,7 @@ func diskWork(w *World, p []*probe) string {
 	return fmt.Sprint(outcome)
 }
 
-// clocks says what the clocks of a do in ten seconds.
+// clocks describes how a's clocks behave over ten seconds.
 func clocks(w *World, p []*probe) string {
 	h := p[0].host
 	now, wall := h.Now(), h.Wall()-w.Now().Milliseconds()-defaultEpoch
@@ -118,32 +118,32 @@ func clocks(w *World, p []*probe) string {
 	return fmt.Sprintf("%v in 10s, %d ms off", h.Now()-now, wall)
 }
 
-// Every kind of fault has its effect while it lasts, and none of it is left when it ends, by itself or by healing.
-func TestFaultsAndTheirHealing(t *testing.T) {
+// Each kind of fault has its effect while it lasts and none after it expires or is healed.
+func TestFaultsTakeEffectAndHeal(t *testing.T) {
 	const all = "all arrive, all intact, after 1ms, ordered true"
-	const everybody = "ab ac ba bc ca cb"
+	const allPairs = "ab ac ba bc ca cb"
 	for _, test := range []struct {
 		fault   string
 		measure measurement
 		during  string
 		healthy string
 	}{
-		{"partition hosts=a", reach, "bc cb", everybody},
-		{"partition hosts=a peers=b", reach, "ac bc ca cb", everybody},
-		{"partition-one-way hosts=a", reach, "ba bc ca cb", everybody},
-		{"partition-one-way hosts=b,c peers=a", reach, "ab ac bc cb", everybody},
-		{"clog hosts=b", reach, "ac ca", everybody},
-		{"loss hosts=a amount=500000ppm", carried, "few arrive, few intact, after 1ms, ordered true", all},
-		{"delay hosts=b amount=20ms", carried, "all arrive, all intact, after 21ms, ordered true", all},
-		{"duplicate hosts=a peers=b amount=500000ppm", carried, "many arrive, many intact, after 1ms, ordered false", all},
-		{"reorder hosts=a amount=500000ppm", carried, "all arrive, all intact, after 1ms, ordered false", all},
-		{"corrupt hosts=a amount=500000ppm", carried, "all arrive, few intact, after 1ms, ordered false", all},
-		{"throttle hosts=a amount=10000B/s", carried, "few arrive, few intact, after 7ms, ordered true", all},
-		{"pause hosts=a", reach, "bc cb", everybody},
-		{"crash hosts=b", reach, "ac ca", everybody},
-		{"kill hosts=b,c", reach, "", everybody},
-		{"wipe hosts=a", reach, "bc cb", everybody},
-		{"slow hosts=b amount=8ms", carried, "all arrive, all intact, after 1ms, ordered true", all},
+		{"partition hosts=a", reach, "bc cb", allPairs},
+		{"partition hosts=a peers=b", reach, "ac bc ca cb", allPairs},
+		{"partition-one-way hosts=a", reach, "ba bc ca cb", allPairs},
+		{"partition-one-way hosts=b,c peers=a", reach, "ab ac bc cb", allPairs},
+		{"clog hosts=b", reach, "ac ca", allPairs},
+		{"loss hosts=a amount=500000ppm", delivery, "few arrive, few intact, after 1ms, ordered true", all},
+		{"delay hosts=b amount=20ms", delivery, "all arrive, all intact, after 21ms, ordered true", all},
+		{"duplicate hosts=a peers=b amount=500000ppm", delivery, "many arrive, many intact, after 1ms, ordered false", all},
+		{"reorder hosts=a amount=500000ppm", delivery, "all arrive, all intact, after 1ms, ordered false", all},
+		{"corrupt hosts=a amount=500000ppm", delivery, "all arrive, few intact, after 1ms, ordered false", all},
+		{"throttle hosts=a amount=10000B/s", delivery, "few arrive, few intact, after 7ms, ordered true", all},
+		{"pause hosts=a", reach, "bc cb", allPairs},
+		{"crash hosts=b", reach, "ac ca", allPairs},
+		{"kill hosts=b,c", reach, "", allPairs},
+		{"wipe hosts=a", reach, "bc cb", allPairs},
+		{"slow hosts=b amount=8ms", delivery, "all arrive, all intact, after 1ms, ordered true", all},
 		{"clock-drift hosts=a amount=100000ppm", clocks, "11s in 10s, 0 ms off", "10s in 10s, 0 ms off"},
 		{"wall-jump hosts=a amount=1h", clocks, "10s in 10s, 3600000 ms off", "10s in 10s, 0 ms off"},
 		{"disk-full hosts=a", diskWork, "[append full]", "[]"},
@@ -193,14 +193,14 @@ func threeProbes(t *testing.T) (*World, []*probe) {
 	return w, p
 }
 
-// A disk that fails to read says so, and one that lies about syncs loses what it has promised to keep.
-func TestDiskFaultsThatShowLater(t *testing.T) {
+// Read errors are reported, a lying sync loses data in a crash, and bit rot changes a file.
+func TestLatentDiskFaults(t *testing.T) {
 	w, p := probes(t, 1, HostOptions{})
 	h := p[0].host
 	write := func(name string) {
 		file, err := h.Disk().Create(name)
 		if err != nil || file.Append([]byte("x")) != nil || file.Sync() != nil || h.Disk().Sync() != nil {
-			t.Fatal("the disk fails")
+			t.Fatal("unexpected disk error")
 		}
 	}
 	read := func(name string) error {
@@ -233,7 +233,7 @@ func TestDiskFaultsThatShowLater(t *testing.T) {
 		}
 	}
 	if lost == 0 || read("honest") != nil {
-		t.Errorf("%d of 20 lies showed, and the honest file gives %v", lost, read("honest"))
+		t.Errorf("%d of 20 files were lost, and reading the honestly synced file gives %v", lost, read("honest"))
 	}
 	before := h.SimulatedDisk().Clone()
 	apply(t, w, "disk-bit-rot hosts=a amount=1x")
@@ -281,7 +281,7 @@ func TestResetBreaksStreams(t *testing.T) {
 	}
 }
 
-// Faults of one kind that overlap add up, and each takes away what it brought.
+// Overlapping faults of one kind add up, and ending one removes only its own share.
 func TestFaultsAddUp(t *testing.T) {
 	w, p := probes(t, 1, HostOptions{WallOffset: time.Second, ClockDrift: 50_000})
 	h := p[0].host
@@ -308,7 +308,7 @@ func TestFaultsAddUp(t *testing.T) {
 	}
 }
 
-// HealAmong heals a part of the world for good and leaves the rest as it is.
+// HealAmong heals some hosts, protects them from later faults, and leaves the others alone.
 func TestHealAmong(t *testing.T) {
 	w, p := probes(t, 5, HostOptions{})
 	plan, err := ParsePlan(`
@@ -351,18 +351,18 @@ func TestHealAmong(t *testing.T) {
 	apply(t, w, "crash hosts=a for=1s")
 	apply(t, w, "partition hosts=b peers=c for=1s")
 	if got := reach(w, p); p[0].host.Up() || strings.Contains(got, "bc") {
-		t.Errorf("who was healed among others is spared for ever: %s", got)
+		t.Errorf("HealAmong still protects hosts after Heal: %s", got)
 	}
 	defer func() {
 		if recover() == nil {
-			t.Error("to heal nobody is possible")
+			t.Error("HealAmong accepted an unknown host")
 		}
 	}()
 	w.HealAmong("nobody")
 }
 
-// After Heal no fault of the plan comes any more.
-func TestHealCancelsWhatIsToCome(t *testing.T) {
+// Heal cancels the faults that have not started.
+func TestHealCancelsScheduledFaults(t *testing.T) {
 	w, p := probes(t, 2, HostOptions{})
 	plan, _ := ParsePlan("1s crash hosts=a for=100s\n5s crash hosts=b\n5s loss hosts=a amount=1000000ppm")
 	if err := w.Load(plan); err != nil {
@@ -376,7 +376,7 @@ func TestHealCancelsWhatIsToCome(t *testing.T) {
 	}
 }
 
-func TestInputsWaitForThePausedAndMissTheDown(t *testing.T) {
+func TestInputsToPausedAndDownHosts(t *testing.T) {
 	w, p := probes(t, 2, HostOptions{})
 	plan, _ := ParsePlan(`0s pause hosts=a for=2s
 		0s crash hosts=b for=2s

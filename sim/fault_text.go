@@ -8,7 +8,7 @@ import (
 	"time"
 )
 
-// String returns the fault as one line, which ParseFault takes back:
+// String returns the fault as one line, in the format that [ParseFault] reads:
 //
 //	1.5s partition hosts=n1,n2 peers=n3 for=10s
 //	2s loss hosts=n1 amount=50000ppm for=3s
@@ -39,8 +39,8 @@ func (f Fault) unit() amountUnit {
 	return faultTraits[f.Kind].unit
 }
 
-// unitSuffixes are the units that are written behind a number. Durations are written as Go does.
-var unitSuffixes = [...]string{unitNone: "", unitRate: "ppm", unitDrift: "ppm", unitSpeed: "B/s", unitTimes: "x", unitRelease: "", unitPlace: ""}
+// unitSuffixes holds the suffix of each unit. Durations use the format of time.Duration instead.
+var unitSuffixes = [...]string{unitNone: "", unitRate: "ppm", unitDrift: "ppm", unitSpeed: "B/s", unitTimes: "x", unitRelease: "", unitAddress: ""}
 
 func (f Fault) amount() string {
 	switch unit := f.unit(); unit {
@@ -68,7 +68,8 @@ func (f *Fault) parseAmount(text string) error {
 	}
 }
 
-// ParseFault takes a line that String has written, or one like it with its parts after the kind in another order.
+// ParseFault parses and validates a line in the format of [Fault.String]. The fields after the kind
+// may be in any order.
 func ParseFault(line string) (Fault, error) {
 	f, err := parseFault(strings.Fields(line))
 	if err == nil {
@@ -97,7 +98,7 @@ func parseFault(words []string) (Fault, error) {
 	for _, word := range words[2:] {
 		key, value, ok := strings.Cut(word, "=")
 		if !ok || strings.Contains(seen, "|"+key+"|") {
-			return Fault{}, fmt.Errorf("%q is not expected", word)
+			return Fault{}, fmt.Errorf("unexpected field %q", word)
 		}
 		seen += "|" + key + "|"
 		if err := f.set(key, value); err != nil {
@@ -120,12 +121,12 @@ func (f *Fault) set(key, value string) (err error) {
 	case "for":
 		f.For, err = time.ParseDuration(value)
 	default:
-		err = fmt.Errorf("no such part")
+		err = fmt.Errorf("unknown field")
 	}
 	return err
 }
 
-// faultJSON is the JSON form of a fault; times and amounts are written as in the line.
+// faultJSON is the JSON form of a fault. Times and amounts are formatted as in the text form.
 type faultJSON struct {
 	At     string   `json:"at"`
 	Kind   string   `json:"kind"`
@@ -148,7 +149,7 @@ func (f Fault) MarshalJSON() ([]byte, error) {
 	return json.Marshal(form)
 }
 
-// UnmarshalJSON implements json.Unmarshaler. It refuses what Check refuses.
+// UnmarshalJSON implements json.Unmarshaler. It validates the fault with [Fault.Check].
 func (f *Fault) UnmarshalJSON(data []byte) error {
 	var form faultJSON
 	if err := json.Unmarshal(data, &form); err != nil {

@@ -6,9 +6,9 @@ import (
 	"net/netip"
 )
 
-// rollingHash folds every event and every effect of a run into 64 bits, eight bytes at a time, by the folded
-// 64×64→128-bit product that the wyhash and rapidhash families use. It tells runs apart; it does not resist an
-// adversary.
+// rollingHash hashes every event and effect of a run, eight bytes at a time, with the folded
+// 64×64→128-bit product that wyhash and rapidhash use. It distinguishes runs but is not
+// cryptographic.
 type rollingHash uint64
 
 const (
@@ -18,14 +18,15 @@ const (
 
 func (h *rollingHash) word(w uint64) { *h = h.with(w) }
 
-// with returns the hash with a word more. Who folds many words keeps it in a register meanwhile.
+// with returns the hash extended by one word. Unlike word, it lets a loop keep the hash in a
+// register.
 func (h rollingHash) with(w uint64) rollingHash {
 	high, low := bits.Mul64(uint64(h)^w, hashOdd)
 	return rollingHash(high ^ low)
 }
 
-// bytes folds the length and the bytes of p, so that neighbouring fields cannot run into each other. The last word is what
-// is left, as a little-endian number.
+// bytes adds the length of p, which delimits adjacent fields, and then its contents. A partial last
+// word is added as a little-endian number.
 func (h *rollingHash) bytes(p []byte) {
 	hash := h.with(uint64(len(p)) ^ hashSeed)
 	rest := p
@@ -41,7 +42,7 @@ func (h *rollingHash) bytes(p []byte) {
 	}
 	switch {
 	case len(rest) == 0:
-	case len(p) >= 8: // the last eight bytes without those that were folded already
+	case len(p) >= 8: // Load the last eight bytes and shift out those already hashed.
 		hash = hash.with(binary.LittleEndian.Uint64(p[len(p)-8:]) >> (64 - 8*len(rest)))
 	default:
 		var tail uint64
@@ -53,7 +54,7 @@ func (h *rollingHash) bytes(p []byte) {
 	*h = hash
 }
 
-// address folds an IP address and a port.
+// address adds an IP address and a port.
 func (h *rollingHash) address(a netip.AddrPort) {
 	ip := a.Addr().As16()
 	if !a.Addr().Is4() {
@@ -62,7 +63,7 @@ func (h *rollingHash) address(a netip.AddrPort) {
 	h.word(binary.LittleEndian.Uint64(ip[8:]) ^ uint64(a.Port()))
 }
 
-// text folds a string as bytes would.
+// text is like bytes, for a string.
 func (h *rollingHash) text(s string) {
 	hash := h.with(uint64(len(s)) ^ hashSeed)
 	rest := s

@@ -5,7 +5,8 @@ import (
 	"testing"
 )
 
-// A change of this number changes the hash of every recorded run. It must be the same on every architecture.
+// The hash must be the same on every architecture. Changing it changes the hash of every recorded
+// run.
 func TestHashIsPinned(t *testing.T) {
 	h := rollingHash(hashSeed)
 	h.word(42)

@@ -5,8 +5,8 @@ import (
 	"strings"
 )
 
-// Heal ends every fault that is active, and cancels all that are still to come. Hosts that are down start.
-// A process's own Crash is healed too.
+// Heal ends all active faults, cancels all scheduled ones, and boots every host that is down,
+// including those whose process called [Host.Crash].
 func (w *World) Heal() {
 	w.note(nil, ActionHeal, "")
 	for i := range w.faults {
@@ -22,8 +22,9 @@ func (w *World) Heal() {
 	}
 }
 
-// HealAmong heals the named hosts and the links among them, from all faults present and to come, and nothing else: the
-// rest of the world stays as it is. A cluster whose quorum is healed must make progress without the others.
+// HealAmong heals the named hosts and the links among them, and exempts them from later faults
+// until [World.Heal] is called. The rest of the world is unchanged. Use it to check that a quorum
+// makes progress without the other hosts. HealAmong panics if a name is unknown.
 func (w *World) HealAmong(names ...string) {
 	w.note(nil, ActionHeal, strings.Join(names, ","))
 	for _, name := range names {

@@ -11,7 +11,7 @@ import (
 	"github.com/ember-cluster/ember/transport"
 )
 
-// A Host is one machine: an address, clocks, a disk, and a process while it is up.
+// A Host is one machine. It has an address, clocks, a disk and, while it is up, a process.
 //
 //	         boot                    FaultPause
 //	down ──────────────► up ─────────────────────────► paused
@@ -19,7 +19,7 @@ import (
 //	 │  crash, kill,     │       end of the fault       │
 //	 └─ wipe, Crash ─────┴──────────────────────────────┘
 type Host struct {
-	// machine is what the host stands on outside any World. Invariant: either it or world is nil.
+	// machine backs a host that is not in a World. Exactly one of machine and world is set.
 	machine Machine
 	world   *World
 	name    string
@@ -30,20 +30,21 @@ type Host struct {
 	disk    *disksim.Disk
 	checks  []check
 
-	// process is what runs, nil while the host is down.
+	// process is nil while the host is down.
 	process Process
 	boots   int
-	// release is what the latest upgrade has put in place.
+	// release is the Amount of the latest FaultUpgrade.
 	release int
-	// starting is set while a start is scheduled.
+	// starting is set while a boot is scheduled.
 	starting bool
-	// starts counts what makes a scheduled start obsolete. Invariant: an itemBoot with another number does nothing.
+	// starts is incremented to cancel a scheduled boot. An itemBoot with another token is ignored.
 	starts uint64
-	// downs counts the active faults that keep the host down. Invariant: a host does not start while it is positive.
+	// downs counts the active faults that keep the host down. The host cannot boot while it is
+	// positive.
 	downs int
-	// powerless is set when the host went down by losing power, so that its clock starts anew.
-	powerless bool
-	// powerLosses counts how often it has.
+	// lostPower is set from a power loss until the next boot, which resets the monotonic clock.
+	lostPower bool
+	// powerLosses counts the power losses.
 	powerLosses int
 	// exiting is set by Crash until the process's Handle returns.
 	exiting bool
@@ -51,17 +52,18 @@ type Host struct {
 	clock     monotonicClock
 	wallAhead int64 // nanoseconds by which the wall clock is ahead
 
-	paused int           // active faults that pause the host
-	slow   time.Duration // what handling an event takes
-	// slowDisk says that a fault makes syncs slow, timesSyncs that the process lets their time pass by itself (DiskLatency). For one that does not, syncing is
-	// how long those of the present event take.
+	paused int           // number of active faults that pause the host
+	slow   time.Duration // time that handling an event takes
+	// slowDisk is set while a fault slows syncs down. timesSyncs is set once the process has called
+	// DiskLatency, which means that it waits for its syncs by itself.
 	slowDisk, timesSyncs bool
-	syncing              time.Duration
-	busy                 int64 // world time until which the host handles its latest event
+	// syncing is the time that the current event has spent in slow syncs, unless timesSyncs is set.
+	syncing time.Duration
+	busy    int64 // world time at which the host finishes its current event
 
-	// backlog is what arrived while the host was paused or busy, in order of arrival.
+	// backlog holds what arrived while the host was paused or busy, in order of arrival.
 	backlog backlog
-	// wakes numbers itemWakes. waking is set while one is scheduled, and its number is wakes.
+	// wakes is the token of the latest itemWake, and waking is set while that item is scheduled.
 	wakes  uint64
 	waking bool
 
@@ -87,7 +89,7 @@ func newHost(w *World, name string, program Program, options HostOptions) *Host 
 	}
 }
 
-// validName reports whether a host may have that name, which appears in plans and traces.
+// validName reports whether name can appear in plans and traces.
 func validName(name string) bool {
 	for i := 0; i < len(name); i++ {
 		c := name[i]
@@ -104,7 +106,8 @@ func (h *Host) Name() string { return h.name }
 // Address returns the host's IP address.
 func (h *Host) Address() netip.Addr { return h.options.Address }
 
-// Now reads the host's monotonic clock. It starts anew, near 0, when the host starts after having lost power.
+// Now reads the host's monotonic clock. After a power loss, the clock restarts from
+// HostOptions.ClockOffset.
 func (h *Host) Now() time.Duration {
 	if h.machine != nil {
 		return h.machine.Now()
@@ -120,7 +123,7 @@ func (h *Host) Wall() int64 {
 	return h.world.config.Epoch + floorDivide(h.world.now+h.wallAhead, int64(time.Millisecond))
 }
 
-// floorDivide rounds down, also below zero.
+// floorDivide returns a/b rounded toward negative infinity.
 func floorDivide(a, b int64) int64 {
 	quotient := a / b
 	if a%b < 0 {
@@ -129,8 +132,8 @@ func floorDivide(a, b int64) int64 {
 	return quotient
 }
 
-// Random returns the random stream of that use on this host, "use/name". Calls with the same use return the same stream,
-// which goes on over restarts.
+// Random returns this host's random stream for the given purpose, named "use/host". Calls with the
+// same use return the same stream, which continues across restarts.
 func (h *Host) Random(use string) *random.Stream {
 	if h.machine != nil {
 		return h.machine.Random(use)
@@ -138,7 +141,8 @@ func (h *Host) Random(use string) *random.Stream {
 	return h.world.Random(use + "/" + h.name)
 }
 
-// Moments returns the random streams of that use on this host, "use/name", one for each instant of virtual time.
+// Moments is like [Host.Random] but provides a separate stream for each instant of virtual time, so
+// earlier draws do not affect later ones.
 func (h *Host) Moments(use string) *random.Moments {
 	if h.machine != nil {
 		return h.machine.Moments(use)
@@ -146,7 +150,8 @@ func (h *Host) Moments(use string) *random.Moments {
 	return random.DeriveMoments(h.world.config.Seed, use+"/"+h.name)
 }
 
-// Listen returns a bus at a port of this host. What arrives there comes as events with that port.
+// Listen returns a bus bound to a port of this host. Traffic that arrives there is delivered as
+// events with that Port.
 func (h *Host) Listen(port uint16) transport.Bus {
 	if h.machine != nil {
 		return h.machine.Listen(port)
@@ -156,7 +161,7 @@ func (h *Host) Listen(port uint16) transport.Bus {
 	return s
 }
 
-// Disk returns the host's disk. In a crash it loses a part of what was not synced, and what is open is closed.
+// Disk returns the host's disk. A crash closes its open files and loses some of the unsynced data.
 func (h *Host) Disk() storage.Directory {
 	if h.machine != nil {
 		return h.machine.Disk()
@@ -164,12 +169,16 @@ func (h *Host) Disk() storage.Directory {
 	return directory{h}
 }
 
-// SimulatedDisk returns the disk itself, for checkers and tests, which may look at it without leaving a trace.
+// SimulatedDisk returns the underlying disk, so that checks and tests can inspect it without
+// affecting the hash or the trace.
 func (h *Host) SimulatedDisk() *disksim.Disk { return h.disk }
 
-// DiskLatency draws how long a sync takes that begins now. Syncs of the simulated disk return at once: a process that
-// wants them to take time lets this much pass (After) before it calls Sync. One that never asks is held up by its syncs while a fault makes them slow
-// (FaultDiskSlow): it handles no further event for as long as they take.
+// DiskLatency draws the duration of a sync that starts now. Simulated syncs return immediately, so
+// a process that wants to model their latency waits this long with [Host.After] before it calls
+// Sync.
+//
+// A process that never calls DiskLatency is instead blocked by its syncs while a FaultDiskSlow is
+// active: it handles no further event until their time has passed.
 func (h *Host) DiskLatency() time.Duration {
 	if h.machine != nil {
 		return 0
@@ -178,15 +187,15 @@ func (h *Host) DiskLatency() time.Duration {
 	return h.disk.Latency()
 }
 
-// synced has the process wait for a sync, unless it sees to that itself.
-func (h *Host) synced() {
+// chargeSync charges the process for a slow sync, unless it waits for syncs by itself.
+func (h *Host) chargeSync() {
 	if h.slowDisk && !h.timesSyncs {
 		h.syncing += h.disk.Latency()
 	}
 }
 
-// After sets a timer: an EventTimer with this token comes when d has passed by the host's monotonic clock,
-// unless the host goes down before. Any number of timers can be set.
+// After sets a timer. The process receives an EventTimer with the given token once d has elapsed on
+// the host's monotonic clock, unless the host goes down first. Any number of timers may be pending.
 func (h *Host) After(d time.Duration, token uint64) {
 	if h.machine != nil {
 		h.machine.After(d, token)
@@ -197,8 +206,9 @@ func (h *Host) After(d time.Duration, token uint64) {
 	h.setTimer(due, token)
 }
 
-// Crash ends the process when its Handle or Boot returns, as if it had exited by itself. The disk keeps what was
-// written. See HostOptions.RestartDelay.
+// Crash makes the process exit when its Handle or Boot returns. The disk keeps everything that was
+// written. HostOptions.RestartDelay determines whether the host boots again. The reason is part of
+// the run's hash.
 func (h *Host) Crash(reason string) {
 	if h.machine != nil {
 		h.machine.Crash(reason)
@@ -212,13 +222,13 @@ func (h *Host) Crash(reason string) {
 	}
 }
 
-// Up reports whether a process runs on the host, paused or not.
+// Up reports whether the host has a process, even a paused one.
 func (h *Host) Up() bool { return h.process != nil || h.machine != nil }
 
 // Paused reports whether the host is paused.
 func (h *Host) Paused() bool { return h.paused > 0 }
 
-// Boots returns how often the host has started.
+// Boots returns the number of times the host has booted.
 func (h *Host) Boots() int {
 	if h.machine != nil {
 		return h.machine.Boots()
@@ -226,24 +236,30 @@ func (h *Host) Boots() int {
 	return h.boots
 }
 
-// PowerLosses returns how often the host has lost power, and with it what was not synced.
+// PowerLosses returns the number of times the host has lost power, and with it unsynced data.
 func (h *Host) PowerLosses() int { return h.powerLosses }
 
-// Release returns which release of its program the host runs, 0 before the first FaultUpgrade. What differs from one to another,
-// such as settings or a format, is the program's own affair.
+// Release returns the Amount of the host's latest FaultUpgrade, or 0 if there was none. The program
+// decides how releases differ, for example in settings or file formats.
 func (h *Host) Release() int { return h.release }
 
-// Process returns the process that runs, nil while the host is down. It is for invariants and tests.
+// Process returns the running process, or nil while the host is down. It is for invariants and
+// tests.
 func (h *Host) Process() Process { return h.process }
 
-// World returns the world that the host is in, nil outside a simulation. It is for invariants and tests: a process must not look beyond its host.
+// World returns the host's world, or nil outside a simulation. It is for invariants and tests: a
+// process must use only its own host.
 func (h *Host) World() *World { return h.world }
 
-// OnEvent adds an invariant, asked after every event of this host. An error is a violation, and ends the run.
-func (h *Host) OnEvent(name string, ask func() error) { h.checks = append(h.checks, check{name, ask}) }
+// OnEvent adds an invariant that is checked after every event of this host. An error ends the run
+// with the verdict Violation.
+func (h *Host) OnEvent(name string, invariant func() error) {
+	h.checks = append(h.checks, check{name, invariant})
+}
 
-// Tracing reports whether somebody reads the trace as it is written. Tracef formats only then, but its arguments are
-// made in any case: ask first where that costs.
+// Tracing reports whether Config.Trace or Config.Observe is set. [Host.Tracef] formats its
+// arguments only then, but the caller still evaluates them, so check Tracing first if that is
+// expensive.
 func (h *Host) Tracing() bool {
 	if h.machine != nil {
 		return h.machine.Tracing()
@@ -251,7 +267,7 @@ func (h *Host) Tracing() bool {
 	return h.world.trace.watched()
 }
 
-// Tracef adds a line to the trace, if somebody reads it. It has no influence on the hash.
+// Tracef adds a line to the trace if tracing is on. It does not affect the hash.
 func (h *Host) Tracef(format string, args ...any) {
 	if h.machine != nil {
 		h.machine.Tracef(format, args...)

@@ -2,8 +2,8 @@ package sim
 
 import "strings"
 
-// take has the host handle an item now, or when it can.
-func (h *Host) take(it item) {
+// accept delivers an item to the process, or adds it to the backlog if the host is paused or busy.
+func (h *Host) accept(it item) {
 	switch {
 	case h.process == nil:
 		h.discard(it)
@@ -11,11 +11,11 @@ func (h *Host) take(it item) {
 		h.backlog.push(it)
 		h.wake()
 	default:
-		h.perform(it)
+		h.deliver(it)
 	}
 }
 
-// discard drops an item that comes to a host that is down.
+// discard drops an item for a host that is down.
 func (h *Host) discard(it item) {
 	switch it.kind() {
 	case itemDelivery:
@@ -25,7 +25,7 @@ func (h *Host) discard(it item) {
 	}
 }
 
-// wake schedules the handling of the backlog.
+// wake schedules the delivery of the next item in the backlog.
 func (h *Host) wake() {
 	if h.waking || h.paused > 0 || h.backlog.len() == 0 {
 		return
@@ -35,8 +35,8 @@ func (h *Host) wake() {
 	h.world.queue.push(itemWake, item{at: max(h.world.now, h.busy), host: h.index, token: h.wakes})
 }
 
-// woken handles the first item of the backlog, and has the rest wait for its turn, behind whatever else happens at
-// this instant.
+// woken delivers the first item in the backlog and schedules the next one after everything else
+// that is due at this instant.
 func (h *Host) woken(number uint64) {
 	if number != h.wakes || !h.waking {
 		return
@@ -45,17 +45,17 @@ func (h *Host) woken(number uint64) {
 	if h.paused > 0 || h.process == nil || h.backlog.len() == 0 {
 		return
 	}
-	h.perform(h.backlog.pop())
+	h.deliver(h.backlog.pop())
 	h.wake()
 }
 
-// perform has the process handle an item.
-func (h *Host) perform(it item) {
+// deliver converts an item to an event for the process.
+func (h *Host) deliver(it item) {
 	switch it.kind() {
 	case itemDelivery:
 		h.world.network.Receive(it.delivery)
 	case itemDeadline:
-		h.performDeadline()
+		h.deliverDeadline()
 	case itemTimer:
 		h.handle(&Event{Kind: EventTimer, Token: h.timers.release(int32(it.token))})
 	case itemInput:
@@ -63,18 +63,19 @@ func (h *Host) perform(it item) {
 	}
 }
 
-// handle gives an event to the process, and looks after what follows from it.
+// handle records an event and passes it to the process.
 func (h *Host) handle(e *Event) {
 	w := h.world
 	w.events++
 	w.received(h, e)
 	w.running = h
 	h.process.Handle(*e)
-	h.afterwards()
+	h.finishEvent()
 }
 
-// afterwards ends an event, or a start, of the process.
-func (h *Host) afterwards() {
+// finishEvent runs after Handle or Boot. It updates the deadline, carries out a requested exit, and
+// checks the invariants.
+func (h *Host) finishEvent() {
 	w := h.world
 	h.deadline.at = h.process.NextDeadline()
 	w.running = nil

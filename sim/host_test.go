@@ -11,13 +11,14 @@ import (
 	"pgregory.net/rapid"
 )
 
-// What arrives for a paused host waits and is handled in order; its clock runs on, and its timers come late.
+// A paused host handles its backlog in order when it resumes. Its clock keeps running, so its
+// timers fire late.
 func TestPause(t *testing.T) {
 	w, p := probes(t, 2, HostOptions{})
 	a, b := p[0], p[1]
 	b.deadline = 3500 * time.Millisecond
 	b.onEvent = func(e Event) {
-		if string(e.Data) == "3" { // by then the deadline is put off
+		if string(e.Data) == "3" { // postpone the deadline while it waits in the backlog
 			b.deadline = 10 * time.Second
 		}
 	}
@@ -40,13 +41,13 @@ func TestPause(t *testing.T) {
 			t.Errorf("%q came at %v, its clock at %v", e.what, e.at, e.now)
 		}
 	}
-	// The deadline was armed before it was put off, and had waited.
+	// The deadline was in the backlog, but was postponed before its turn.
 	b.expect(t, "datagram 1", "timer 7", "datagram 2", "datagram 3", "datagram 4")
 	pass(w, 10*time.Second)
 	b.expect(t, "deadline")
 }
 
-// A reached deadline that waits keeps its place between what arrived before and after it.
+// An expired deadline keeps its position in the backlog.
 func TestPausedDeadlineKeepsItsPlace(t *testing.T) {
 	w, p := probes(t, 2, HostOptions{})
 	a, b := p[0], p[1]
@@ -132,7 +133,7 @@ func TestCrashLosesEverythingButTheDisk(t *testing.T) {
 	}
 	b.expect(t, "boot")
 	if n := len(a.log); n != 1 || !strings.HasPrefix(a.log[0].what, "closed stream") {
-		t.Errorf("its peer was told %v", a.log)
+		t.Errorf("its peer saw %v", a.log)
 	}
 	a.bus.SendStream(id, []byte("gone"))
 	content := make([]byte, 100)
@@ -145,11 +146,12 @@ func TestCrashLosesEverythingButTheDisk(t *testing.T) {
 		t.Errorf("the disk has %q", content[:n])
 	}
 	if _, err := file.Size(); err == nil && file.Append(nil) == nil {
-		t.Error("a file of the time before the crash is still open")
+		t.Error("a file opened before the crash is still open")
 	}
 }
 
-// Over many crashes what was not synced is sometimes lost, and peers sometimes get a reset and sometimes nothing.
+// Across seeds, a crash sometimes loses unsynced data and sometimes does not, and peers see either
+// a reset or a timeout.
 func TestCrashesDiffer(t *testing.T) {
 	outcomes := map[string]bool{}
 	for seed := range uint64(40) {
@@ -162,7 +164,7 @@ func TestCrashesDiffer(t *testing.T) {
 		w.Run(time.Second)
 		file, err := b.host.Disk().Create("f")
 		if err != nil || b.host.Disk().Sync() != nil || file.Append([]byte("not synced")) != nil {
-			t.Fatal("the disk fails")
+			t.Fatal("unexpected disk error")
 		}
 		a.log = nil
 		apply(t, w, "crash hosts=b for=1s")
@@ -185,7 +187,7 @@ func TestCrashesDiffer(t *testing.T) {
 	}
 	for _, outcome := range want {
 		if !outcomes[outcome] {
-			t.Errorf("%q never came about: %v", outcome, outcomes)
+			t.Errorf("%q never happened: %v", outcome, outcomes)
 		}
 	}
 }
@@ -219,7 +221,7 @@ func TestWipe(t *testing.T) {
 	disk := p[0].host.Disk()
 	file, _ := disk.Create("f")
 	if file.Append([]byte("x")) != nil || file.Sync() != nil || disk.Sync() != nil {
-		t.Fatal("the disk fails")
+		t.Fatal("unexpected disk error")
 	}
 	apply(t, w, "wipe hosts=a for=1s")
 	pass(w, 2*time.Second)
@@ -258,7 +260,7 @@ func TestExitAndRestart(t *testing.T) {
 	}
 }
 
-// A process may exit in the middle of a stream, and be made to from outside.
+// A process can exit while it reads a stream, and Crash can be called from outside it.
 func TestExitWhileReading(t *testing.T) {
 	w, p := probes(t, 2, HostOptions{RestartDelay: time.Second})
 	a, b := p[0], p[1]
@@ -281,7 +283,7 @@ func TestExitWhileReading(t *testing.T) {
 		}
 		pass(w, 20*time.Second)
 		if len(a.log) != 2 || !strings.HasPrefix(a.log[1].what, "closed") {
-			t.Errorf("exit %d: the peer was told %v", i, a.log)
+			t.Errorf("exit %d: the peer saw %v", i, a.log)
 		}
 		b.expect(t, "opened", "data x", "boot")
 		a.log, b.onEvent = nil, nil
@@ -295,7 +297,7 @@ func TestExitWhileReading(t *testing.T) {
 	b.expect(t, "boot")
 }
 
-// A fault may last for as long as a number can say.
+// A fault may have the maximum duration.
 func TestEndlessFaults(t *testing.T) {
 	w, p := probes(t, 1, HostOptions{})
 	pass(w, time.Second)
@@ -314,7 +316,7 @@ func TestEndlessFaults(t *testing.T) {
 	}
 }
 
-// Faults that keep a host down add up: it starts when the last one ends, and not while it is paused.
+// A host boots only when the last fault that keeps it down has ended and it is not paused.
 func TestDownFaultsAddUp(t *testing.T) {
 	w, p := probes(t, 1, HostOptions{})
 	apply(t, w, "crash hosts=a for=2s")
@@ -339,7 +341,7 @@ func TestDownFaultsAddUp(t *testing.T) {
 	}
 	pass(w, time.Second)
 	if !p[0].host.Up() {
-		t.Error("it is still down: faults that a restart has ended have ended once more")
+		t.Error("it is still down: faults that the restart ended were ended twice")
 	}
 }
 
@@ -355,7 +357,7 @@ func TestTimersAndDeadlines(t *testing.T) {
 			a.deadline = a.host.Now() + time.Second
 		}
 	}
-	apply(t, w, "slow hosts=a amount=1ns") // any event makes the world ask for the deadline
+	apply(t, w, "slow hosts=a amount=1ns") // any event makes the world call NextDeadline
 	pass(w, 3*time.Second)
 	var now []time.Duration
 	for _, e := range a.log {
@@ -371,7 +373,7 @@ func TestTimersAndDeadlines(t *testing.T) {
 	a.expect(t, "timer 4", "timer 5", "timer 1", "timer 3", "deadline", "timer 2", "deadline", "timer 0")
 }
 
-// A deadline that is always put off costs about one entry of the queue per period, not one per event.
+// A deadline that is always postponed costs about one queue entry per period, not one per event.
 func TestDeadlinesAreLazy(t *testing.T) {
 	w, p := probes(t, 2, HostOptions{})
 	a, b := p[0], p[1]
@@ -386,7 +388,7 @@ func TestDeadlinesAreLazy(t *testing.T) {
 		t.Errorf("up to %d items were in the queue", most)
 	}
 	if slices.ContainsFunc(b.log, func(e entry) bool { return e.what == "deadline" }) {
-		t.Error("the deadline came although it was always put off")
+		t.Error("the deadline came although it was always postponed")
 	}
 	pass(w, 1500*time.Millisecond)
 	if last := b.log[len(b.log)-1]; last.what != "deadline" || last.at != 9991*time.Millisecond+time.Second {
@@ -394,8 +396,8 @@ func TestDeadlinesAreLazy(t *testing.T) {
 	}
 }
 
-// Near and far deadlines in turn leave nothing behind in the queue.
-func TestDeadlinesLeaveNothingBehind(t *testing.T) {
+// Alternating near and far deadlines do not accumulate in the queue.
+func TestDeadlinesDoNotAccumulate(t *testing.T) {
 	w, p := probes(t, 1, HostOptions{})
 	a := p[0]
 	near := false
@@ -415,13 +417,13 @@ func TestDeadlinesLeaveNothingBehind(t *testing.T) {
 	}
 }
 
-// Nothing of the process before a crash reaches the one after it, however soon that starts.
+// No event for the process before a crash reaches the process after it, however quick the restart.
 func TestNothingSurvivesAQuickRestart(t *testing.T) {
 	for _, kind := range []string{"crash", "kill", "wipe", "upgrade amount=1"} {
 		for _, before := range []string{"paused", "slow", "paused with a deadline", "neither"} {
 			down := "1ms"
 			if before == "neither" {
-				down = "10s" // what was set is due while it is down
+				down = "10s" // the timers become due while the host is down
 			}
 			w, p := probes(t, 2, HostOptions{})
 			a, b := p[0], p[1]
@@ -468,7 +470,7 @@ func TestNothingSurvivesAQuickRestart(t *testing.T) {
 	}
 }
 
-// A slow host that restarts is slow from its first event on, and not held up by what it did before.
+// A restarted host is not delayed by the event that it was handling before.
 func TestHostNoLongerSlowRestarts(t *testing.T) {
 	w, p := probes(t, 2, HostOptions{})
 	a, b := p[0], p[1]
@@ -494,7 +496,7 @@ func TestSlowHostRestarts(t *testing.T) {
 	send()
 	pass(w, 10*time.Millisecond)
 	apply(t, w, "kill hosts=b for=1ms")
-	pass(w, 10*time.Millisecond) // it is up since 11 ms, and busy with its start until 51 ms
+	pass(w, 10*time.Millisecond) // it boots at 11 ms, and booting keeps it busy until 51 ms
 	b.log = nil
 	send()
 	pass(w, time.Minute)
@@ -507,8 +509,8 @@ func TestSlowHostRestarts(t *testing.T) {
 	}
 }
 
-// A deadline that was put off while it waited is not forgotten, and costs the backlog one place.
-func TestWaitingDeadlineIsPutOff(t *testing.T) {
+// A deadline that is postponed while in the backlog still fires, and occupies one backlog slot.
+func TestDeadlinePostponedInBacklog(t *testing.T) {
 	w, p := probes(t, 2, HostOptions{})
 	a, b := p[0], p[1]
 	b.onEvent = func(Event) { b.deadline = 100 * time.Millisecond }
@@ -526,7 +528,8 @@ func TestWaitingDeadlineIsPutOff(t *testing.T) {
 	}
 	pushes := w.queue.next
 	w.RunUntil(time.Minute, func() bool { most = max(most, b.host.backlog.len()); return false })
-	if pushes = w.queue.next - pushes; pushes > 110 { // one to wake it for each event, and a look or two
+	// one wake per event, and a deadline entry or two
+	if pushes = w.queue.next - pushes; pushes > 110 {
 		t.Errorf("%d items were put into the queue", pushes)
 	}
 	if last := b.log[len(b.log)-1]; most != 101 || len(b.log) != 102 || last.what != "deadline" || last.at != 10*time.Second {
@@ -534,7 +537,7 @@ func TestWaitingDeadlineIsPutOff(t *testing.T) {
 	}
 }
 
-// A timer that waits for a paused host comes once, also when the clock changes its rate meanwhile.
+// A timer in a paused host's backlog fires once, even if the clock's rate changes meanwhile.
 func TestDriftWhilePaused(t *testing.T) {
 	w, p := probes(t, 1, HostOptions{})
 	a := p[0]
@@ -550,8 +553,8 @@ func TestDriftWhilePaused(t *testing.T) {
 	a.expect(t, "timer 0", "timer 1", "deadline")
 }
 
-// Whatever holds a host up, it handles what arrives in the order of arrival, never while it is paused, and
-// with the time between two events that its slowness asks for.
+// Under any pauses and slowdowns, a host handles events in order of arrival, never while paused,
+// and no faster than its slowdown allows.
 func TestOrderOfArrivalIsKept(t *testing.T) {
 	rapid.Check(t, func(rt *rapid.T) {
 		w := New(Config{Network: quiet})
@@ -602,7 +605,7 @@ func TestOrderOfArrivalIsKept(t *testing.T) {
 	})
 }
 
-// When the clock changes its rate, what waits for it is moved.
+// A change of the clock's rate reschedules timers and the deadline.
 func TestDriftMovesTimers(t *testing.T) {
 	for _, test := range []struct {
 		drift string
@@ -655,7 +658,7 @@ func TestBootDelayAndHosts(t *testing.T) {
 	late, soon := &probe{}, &probe{}
 	w.AddHost("late", late, HostOptions{BootDelay: time.Second})
 	w.AddHost("soon", soon, HostOptions{})
-	w.Heal() // starts nobody early
+	w.Heal() // must not boot a host early
 	w.Run(time.Minute)
 	if late.log[0].at != time.Second || soon.log[0].at != 0 {
 		t.Errorf("started at %v and %v", late.log[0].at, soon.log[0].at)
@@ -681,8 +684,9 @@ func TestBootDelayAndHosts(t *testing.T) {
 	}
 }
 
-// A process that simply calls Sync is held up by a slow disk. One that lets the time of its syncs pass by itself is not held up twice.
-func TestSlowDisksHoldUpWhoCallsSync(t *testing.T) {
+// A slow disk blocks a process that just calls Sync, but not one that waits for DiskLatency by
+// itself.
+func TestSlowDiskBlocksSync(t *testing.T) {
 	for _, times := range []bool{false, true} {
 		w := New(Config{Seed: 1})
 		p := &probe{}

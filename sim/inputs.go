@@ -6,19 +6,20 @@ import (
 	"slices"
 )
 
-// planned is an input of the plan. There are many, and long before their time: so of those of one host that were loaded
-// together only the next is in the queue, which stays as small as what is under way.
-type planned struct {
+// plannedInput is an input that has been loaded into a world. A plan can have many inputs, so only
+// the next one per host and Load call is in the queue, which keeps the queue small.
+type plannedInput struct {
 	at      int64
-	order   uint64 // as if all had been pushed when they were loaded
+	order   uint64 // assigned at load time, as if the input had been pushed then
 	host    int32
-	follows bool // it comes after the one before it, and is not in the queue until that one is taken from it
+	follows bool // it is queued only when the previous input leaves the queue
 	args    []string
 }
 
-// resolveInputs finds the hosts of inputs.
-func (w *World) resolveInputs(inputs []Input) ([]planned, error) {
-	loaded := make([]planned, len(inputs), len(inputs)+len(inputs)/8) // a few more may be loaded later
+// resolveInputs looks up the hosts of inputs.
+func (w *World) resolveInputs(inputs []Input) ([]plannedInput, error) {
+	// leave room for later loads
+	loaded := make([]plannedInput, len(inputs), len(inputs)+len(inputs)/8)
 	var h *Host
 	for i, in := range inputs {
 		if h == nil || h.name != in.Host {
@@ -26,13 +27,13 @@ func (w *World) resolveInputs(inputs []Input) ([]planned, error) {
 				return nil, fmt.Errorf("sim: there is no host %q", in.Host)
 			}
 		}
-		loaded[i] = planned{at: max(int64(in.At), w.now), host: h.index, args: in.Args}
+		loaded[i] = plannedInput{at: max(int64(in.At), w.now), host: h.index, args: in.Args}
 	}
 	return loaded, nil
 }
 
-// plan adds inputs to the world's, whose memory they may become.
-func (w *World) plan(loaded []planned) {
+// addInputs schedules inputs. It takes ownership of the slice.
+func (w *World) addInputs(loaded []plannedInput) {
 	for i := range loaded {
 		loaded[i].order = w.queue.number(itemInput)
 	}
@@ -51,8 +52,9 @@ func (w *World) plan(loaded []planned) {
 	}
 }
 
-// byHost returns inputs by their hosts, those of each in the order in which they are due. Most plans have them in that order already.
-func (w *World) byHost(loaded []planned) []planned {
+// byHost returns inputs sorted by host and then by time. In most plans, each host's inputs are
+// already in time order.
+func (w *World) byHost(loaded []plannedInput) []plannedInput {
 	ends := make([]int, len(w.hosts)+1)
 	for i := range loaded {
 		ends[loaded[i].host+1]++
@@ -60,13 +62,13 @@ func (w *World) byHost(loaded []planned) []planned {
 	for host := range w.hosts {
 		ends[host+1] += ends[host]
 	}
-	sorted := make([]planned, len(loaded), cap(loaded))
+	sorted := make([]plannedInput, len(loaded), cap(loaded))
 	for i := range loaded {
-		place := &ends[loaded[i].host]
-		sorted[*place] = loaded[i]
-		*place++
+		pos := &ends[loaded[i].host]
+		sorted[*pos] = loaded[i]
+		*pos++
 	}
-	earlier := func(a, b planned) int { return cmp.Compare(a.at, b.at) }
+	earlier := func(a, b plannedInput) int { return cmp.Compare(a.at, b.at) }
 	begin := 0
 	for _, end := range ends[:len(w.hosts)] {
 		if own := sorted[begin:end]; !slices.IsSortedFunc(own, earlier) {
@@ -82,10 +84,10 @@ func (w *World) queueInput(number int) {
 	w.queue.insert(item{at: in.at, order: in.order, host: in.host, token: uint64(number)})
 }
 
-// inputReached takes an input from the queue.
+// inputReached handles an input from the queue and queues its successor.
 func (w *World) inputReached(it item) {
 	if next := int(it.token) + 1; next < len(w.inputs) && w.inputs[next].follows {
 		w.queueInput(next)
 	}
-	w.hosts[it.host].take(it)
+	w.hosts[it.host].accept(it)
 }

@@ -6,56 +6,57 @@ import (
 	"strings"
 )
 
-// A Journal watches the runs of one configuration for the first event at which they differ. It keeps the hash after
-// each event of the first run, eight bytes an event. Twice makes it.
+// A Journal finds the first event at which runs of one configuration differ. It stores the hash
+// after each event of the first run, eight bytes per event. [Twice] creates it.
 type Journal struct {
 	mode   journalMode
-	hashes []uint64 // of the first run, by event
-	next   int      // events of this run so far
-	mark   uint64   // number of the first record of the event that comes next
+	hashes []uint64 // hash after each event of the first run
+	next   int      // number of events so far in this run
+	mark   uint64   // number of the next event's first record
 
-	// What is known of the event at which the runs differ.
+	// The remaining fields describe the first event that differs.
 	found bool
 	at    int      // index of the event
-	hash  uint64   // after it, in this run
+	hash  uint64   // hash after the event, in this run
 	lines []string // the event and its effects, in this run
-	event uint64   // its number in its world
+	event uint64   // the event's number in its world
 }
 
 type journalMode uint8
 
 const (
-	journalKeeps    journalMode = iota // the first run: keep the hashes
-	journalCompares                    // the second run: stop at the first difference
-	journalShows                       // another run: note how event number at reads
+	journalRecord  journalMode = iota // first run: store the hashes
+	journalCompare                    // second run: stop at the first difference
+	journalCapture                    // later runs: capture the event with index at
 )
 
-// eventDone takes the hash after an event.
+// eventDone stores or compares the hash after an event.
 func (j *Journal) eventDone(w *World) {
 	hash := w.Hash()
 	switch j.mode {
-	case journalKeeps:
+	case journalRecord:
 		j.hashes = append(j.hashes, hash)
-	case journalCompares:
+	case journalCompare:
 		if !j.found && (j.next >= len(j.hashes) || j.hashes[j.next] != hash) {
-			j.note(w, hash)
+			j.capture(w, hash)
 		}
-	case journalShows:
+	case journalCapture:
 		if j.next == j.at {
-			j.note(w, hash)
+			j.capture(w, hash)
 		}
 	}
 	j.next++
 	j.mark = w.trace.count
 }
 
-func (j *Journal) note(w *World, hash uint64) {
+func (j *Journal) capture(w *World, hash uint64) {
 	j.found, j.at, j.hash, j.event = true, j.next, hash, w.events
 	j.lines = w.trace.since(j.mark)
-	w.fail(nil, Nondeterministic, "determinism", "this is where two runs differ", "") // what comes after is of no interest
+	// the rest is irrelevant
+	w.fail(nil, Nondeterministic, "determinism", "this is where two runs differ", "")
 }
 
-// rerun runs the configuration in another mode.
+// rerun runs the configuration again in the given mode.
 func (j *Journal) rerun(mode journalMode, run func(j *Journal)) {
 	j.mode, j.found, j.next, j.mark, j.lines = mode, false, 0, 0, nil
 	run(j)
@@ -63,12 +64,13 @@ func (j *Journal) rerun(mode journalMode, run func(j *Journal)) {
 
 // A Divergence is the first event at which two runs of one configuration differ.
 type Divergence struct {
-	Event uint64 // its number, from 1
-	// First and Second are the event and its effects in either run, as lines of the trace: where the first lines are
-	// equal, the same event had different effects. None: the run had ended before.
+	Event uint64 // number of the event, from 1
+	// First and Second are the trace lines of the event and its effects in each run. If their first
+	// lines are equal, the same event had different effects. An empty slice means that the run had
+	// already ended.
 	//
-	// Of the first run only hashes are kept. It is run again until it does the same at that event; if it never
-	// does, First is what it did instead.
+	// Only the hashes of the first run are stored, so Twice reruns the configuration until it
+	// reproduces that event. If it never does, First comes from one of the reruns.
 	First, Second []string
 }
 
@@ -84,28 +86,29 @@ func (d *Divergence) String() string {
 	return text.String()
 }
 
-// showings is how many further runs are tried to see again what the first one did.
-const showings = 32
+// maxReruns is the number of attempts to reproduce the first run.
+const maxReruns = 32
 
-// Twice runs a configuration twice and returns the first event that differs, nil if none does. Run must build its
-// world with Config.Journal set to the journal that it is given, and nothing else may depend on that.
+// Twice runs a configuration twice and returns the first event that differs, or nil if the runs are
+// identical. The function run must create its world with Config.Journal set to j and must not
+// otherwise depend on j. If the runs differ, Twice calls run again to obtain the trace lines.
 func Twice(run func(j *Journal)) *Divergence {
 	j := &Journal{}
 	run(j)
-	j.rerun(journalCompares, run)
+	j.rerun(journalCompare, run)
 	if !j.found && j.next == len(j.hashes) {
 		return nil
 	}
 	d := &Divergence{Event: j.event, Second: j.lines}
-	if !j.found { // the second run ended sooner
+	if !j.found { // the second run ended early
 		j.at = j.next
 	}
-	if j.at == len(j.hashes) { // the first run did
+	if j.at == len(j.hashes) { // the first run ended early
 		return d
 	}
 	first := j.hashes[j.at]
-	for range showings {
-		j.rerun(journalShows, run)
+	for range maxReruns {
+		j.rerun(journalCapture, run)
 		if !j.found {
 			continue
 		}

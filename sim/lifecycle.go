@@ -2,27 +2,27 @@ package sim
 
 import "fmt"
 
-// startAt schedules a start of a host, unless something else starts it or keeps it down before.
+// startAt schedules a boot of h, replacing any that is already scheduled.
 func (w *World) startAt(h *Host, at int64) {
 	h.starts++
 	h.starting = true
 	w.queue.push(itemBoot, item{at: max(at, w.now), host: h.index, token: h.starts})
 }
 
-// boot starts the host's program, if the start that was scheduled with this number still counts.
+// boot starts the host's program, unless the boot with this token was cancelled.
 func (h *Host) boot(number uint64) {
 	if number != h.starts {
 		return
 	}
 	h.starting = false
 	if h.process != nil || h.downs > 0 || h.paused > 0 {
-		return // a paused host starts when it goes on
+		return // a paused host boots when it resumes
 	}
 	w := h.world
 	w.events++
 	h.boots++
-	if h.powerless {
-		h.powerless = false
+	if h.lostPower {
+		h.lostPower = false
 		h.clock = newMonotonicClock(w.now, h.options.ClockOffset, h.clock.rate-million)
 	}
 	w.network.PowerOn(h.options.Address)
@@ -32,11 +32,11 @@ func (h *Host) boot(number uint64) {
 	if h.process == nil {
 		panic("sim: Boot returned no process")
 	}
-	h.afterwards()
+	h.finishEvent()
 }
 
-// goDown ends the process and all that the operating system did for it. If the host is silent,
-// its peers are not told.
+// goDown discards the process and its timers, backlog and sockets. If silent is set, its peers
+// receive no reset.
 func (h *Host) goDown(silent bool) {
 	w := h.world
 	h.process = nil
@@ -51,12 +51,12 @@ func (h *Host) goDown(silent bool) {
 	w.network.Crash(h.options.Address, silent)
 }
 
-// losePower crashes the host: what is not synced may be gone, and so is the clock's reading.
-// Whether its peers get a reset, as from a machine that shuts down, or nothing at all is left to chance.
+// losePower crashes the host. Unsynced data may be lost and the monotonic clock restarts. A random
+// draw decides whether peers receive a reset, as after a shutdown, or nothing.
 func (h *Host) losePower() {
 	h.starts++
 	h.starting = false
-	h.powerless = true
+	h.lostPower = true
 	h.powerLosses++
 	silent := h.Moments("crash").At(h.world.Now()).Chance(million / 2)
 	h.goDown(silent)
@@ -64,7 +64,8 @@ func (h *Host) losePower() {
 	h.world.note(h, ActionDown, "crash")
 }
 
-// kill ends the process alone: the operating system keeps everything that was written, and what is not synced still is not.
+// kill ends only the process. The operating system keeps everything that was written, and unsynced
+// data stays unsynced.
 func (h *Host) kill(how string) {
 	h.starts++
 	h.starting = false
@@ -76,7 +77,7 @@ func (h *Host) kill(how string) {
 	h.world.note(h, ActionDown, how)
 }
 
-// exit ends a process that has asked for it.
+// exit ends a process that has called Crash.
 func (h *Host) exit() {
 	h.kill("exit")
 	if h.options.RestartDelay > 0 {
@@ -84,14 +85,15 @@ func (h *Host) exit() {
 	}
 }
 
-// start starts a host that is down, as soon as it is not held down or paused.
+// start schedules a boot if the host is down. The boot has no effect while a fault keeps the host
+// down or paused.
 func (h *Host) start() {
 	if h.process == nil && !h.starting {
 		h.world.startAt(h, h.world.now)
 	}
 }
 
-// resume lets a host that was paused handle what has gathered.
+// resume lets a host that was paused work through its backlog.
 func (h *Host) resume() {
 	h.world.note(h, ActionResume, "")
 	h.start()

@@ -1,7 +1,8 @@
 package sim
 
-// Mark notes that the process has come to a rare place in its code, under a name of the protocol's own. A sweep tells how many runs have come there: one
-// that passes says nothing of places that it never reached. Outside a simulation it does nothing.
+// Mark increments the coverage counter with the given name. Call it where the protocol handles a
+// rare case. A sweep reports how many runs hit each mark, which matters because a passing sweep
+// says nothing about code that it never reached. Outside a simulation, Mark does nothing.
 func (h *Host) Mark(name string) {
 	if h.world == nil {
 		return

@@ -9,21 +9,21 @@ import (
 	"unicode/utf8"
 )
 
-// An Input is something that the outside world asks of a host, such as an operation of a client: an EventInput with
-// these arguments. A host that is down never gets it.
+// An Input is an external request to a host, such as a client operation. It is delivered as an
+// EventInput, or dropped if the host is down.
 type Input struct {
 	At   time.Duration // virtual time
 	Host string
-	Args []string // any bytes
+	Args []string // arbitrary bytes
 }
 
-// A Plan is what comes to a run from outside: what goes wrong, and what is asked of it.
+// A Plan lists the faults and inputs of a run.
 type Plan struct {
 	Faults []Fault `json:"faults"`
 	Inputs []Input `json:"inputs"`
 }
 
-// String returns the plan as text, a line for each fault and each input, which ParsePlan takes back.
+// String returns the plan in the format that [ParsePlan] reads, with one line per fault or input.
 func (p Plan) String() string {
 	var text strings.Builder
 	for _, f := range p.Faults {
@@ -37,7 +37,7 @@ func (p Plan) String() string {
 	return text.String()
 }
 
-// ParsePlan takes what String has written. Empty lines and lines that begin with # are skipped.
+// ParsePlan parses the format of [Plan.String]. It skips empty lines and lines that start with #.
 func ParsePlan(text string) (Plan, error) {
 	var p Plan
 	for number, line := range strings.Split(text, "\n") {
@@ -63,7 +63,7 @@ func (p *Plan) add(line string) error {
 	return err
 }
 
-// String returns the input as one line, which ParseInput takes back:
+// String returns the input as one line, in the format that [ParseInput] reads:
 //
 //	1.5s input client-1 SET key "two words"
 func (in Input) String() string {
@@ -79,7 +79,7 @@ func (in Input) String() string {
 	return string(line)
 }
 
-// plainArg reports whether an argument stands for itself in a line.
+// plainArg reports whether arg can be written without quotes.
 func plainArg(arg string) bool {
 	for i := 0; i < len(arg); i++ {
 		if arg[i] <= ' ' || arg[i] >= 0x7f {
@@ -89,7 +89,7 @@ func plainArg(arg string) bool {
 	return arg != "" && arg[0] != '"'
 }
 
-// ParseInput takes a line that String has written.
+// ParseInput parses a line in the format of [Input.String].
 func ParseInput(line string) (Input, error) {
 	in, err := parseInput(line)
 	if err != nil {
@@ -106,7 +106,7 @@ func parseInput(line string) (in Input, err error) {
 	kind, rest := cutWord(rest)
 	in.Host, rest = cutWord(rest)
 	if kind != "input" || !validName(in.Host) || in.At < 0 {
-		return in, fmt.Errorf("a time, the word input and the name of a host must come first")
+		return in, fmt.Errorf("a time, the word \"input\" and a host name must come first")
 	}
 	for {
 		rest = strings.TrimLeft(rest, " \t")
@@ -130,7 +130,7 @@ func parseInput(line string) (in Input, err error) {
 	}
 }
 
-// cutWord returns the first word of a line and what follows it.
+// cutWord returns the first word of line and the rest.
 func cutWord(line string) (word, rest string) {
 	line = strings.TrimLeft(line, " \t")
 	if end := strings.IndexAny(line, " \t"); end >= 0 {
@@ -139,8 +139,8 @@ func cutWord(line string) (word, rest string) {
 	return line, ""
 }
 
-// inputJSON is the JSON form of an input. An argument that is not valid UTF-8, or begins with a quotation mark, is
-// written as a Go string literal.
+// inputJSON is the JSON form of an input. An argument that is not valid UTF-8, or begins with a
+// quotation mark, is written as a Go string literal.
 type inputJSON struct {
 	At   string   `json:"at"`
 	Host string   `json:"host"`
@@ -171,7 +171,7 @@ func (in *Input) UnmarshalJSON(data []byte) error {
 		return err
 	}
 	if !validName(form.Host) || parsed.At < 0 {
-		return fmt.Errorf("sim: input %s: the host's name or the time is wrong", data)
+		return fmt.Errorf("sim: input %s: invalid host name or time", data)
 	}
 	for _, arg := range form.Args {
 		if strings.HasPrefix(arg, `"`) {

@@ -35,8 +35,8 @@ func drawFault(t *rapid.T) Fault {
 		f.Amount = rapid.Int64Range(-maxJump, maxJump).Draw(t, "amount")
 	case unitTimes:
 		f.Amount = rapid.Int64Range(1, maxTimes).Draw(t, "amount")
-	case unitPlace:
-		f.Amount = rapid.Int64Range(0, maxPlace).Draw(t, "amount")
+	case unitAddress:
+		f.Amount = rapid.Int64Range(0, maxAddress).Draw(t, "amount")
 	case unitDuration:
 		f.Amount = rapid.Int64Range(1, maxDelay).Draw(t, "amount")
 	default:
@@ -45,7 +45,7 @@ func drawFault(t *rapid.T) Fault {
 	return f
 }
 
-func TestFaultsKeepTheirTextAndJSON(t *testing.T) {
+func TestFaultRoundTrip(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		f := drawFault(t)
 		parsed, err := ParseFault(f.String())
@@ -63,7 +63,7 @@ func TestFaultsKeepTheirTextAndJSON(t *testing.T) {
 	})
 }
 
-func TestPlansKeepTheirTextAndJSON(t *testing.T) {
+func TestPlanRoundTrip(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		var p Plan
 		for range rapid.IntRange(0, 4).Draw(t, "faults") {
@@ -119,26 +119,26 @@ func TestPlanText(t *testing.T) {
 	}
 }
 
-func TestMistakesInPlansAreNamed(t *testing.T) {
+func TestParsePlanErrors(t *testing.T) {
 	for line, want := range map[string]string{
 		"1s":                                   "a time and a kind must come first",
 		"soon crash hosts=a":                   "invalid duration",
-		"1s earthquake hosts=a":                `no kind of fault "earthquake"`,
+		"1s earthquake hosts=a":                `unknown fault kind "earthquake"`,
 		"1s crash":                             "names no host",
-		"1s crash hosts=":                      "cannot be the name",
-		"1s crash hosts=a,b!":                  "cannot be the name",
-		"1s crash hosts=a peers=b":             "has no peers",
-		"1s crash hosts=a hosts=b":             "not expected",
-		"1s crash hosts=a now":                 "not expected",
-		"1s crash hosts=a why=not":             "no such part",
+		"1s crash hosts=":                      "invalid host name",
+		"1s crash hosts=a,b!":                  "invalid host name",
+		"1s crash hosts=a peers=b":             "does not take peers",
+		"1s crash hosts=a hosts=b":             "unexpected field",
+		"1s crash hosts=a now":                 "unexpected field",
+		"1s crash hosts=a why=not":             "unknown field",
 		"1s crash hosts=a amount=1":            "must be from 0 to 0",
 		"1s loss hosts=a":                      "must be from 1 to 1000000",
 		"1s loss hosts=a amount=5":             "unit must be ppm",
 		"1s loss hosts=a amount=1000001ppm":    "must be from 1 to 1000000",
 		"1s clock-drift hosts=a amount=1e3ppm": "invalid syntax",
 		"1s delay hosts=a amount=5":            "missing unit",
-		"-1s crash hosts=a":                    "before time",
-		"1s crash hosts=a for=-1s":             "before time",
+		"-1s crash hosts=a":                    "negative start time or duration",
+		"1s crash hosts=a for=-1s":             "negative start time or duration",
 		"1s input":                             "must come first",
 		"1s input c1 \"open":                   "invalid syntax",
 		"x input c1":                           "invalid duration",
@@ -162,7 +162,7 @@ func TestMistakesInPlansAreNamed(t *testing.T) {
 	}
 }
 
-func TestPlansForOthersAreRefused(t *testing.T) {
+func TestLoadRejectsInvalidPlans(t *testing.T) {
 	w, p := probes(t, 1, HostOptions{})
 	for _, plan := range []Plan{
 		{Faults: []Fault{{Kind: FaultCrash, Hosts: []string{"a"}}, {Kind: FaultCrash, Hosts: []string{"b"}}}},
@@ -175,7 +175,7 @@ func TestPlansForOthersAreRefused(t *testing.T) {
 		}
 	}
 	if err := w.Apply(Fault{Kind: FaultCrash, Hosts: []string{"b"}}); err == nil {
-		t.Error("a fault of nobody was applied")
+		t.Error("Apply accepted an unknown host")
 	}
 	pass(w, time.Second)
 	p[0].expect(t)

@@ -2,14 +2,17 @@ package sim
 
 import "slices"
 
-// Point reports whether the process is to take an unlikely turn at this point of its code: to give up early, to wait, to have a small buffer.
+// Point is a buggify point, as in FoundationDB's simulator. It reports whether the process should
+// take a rare branch here, such as giving up early, waiting, or using a small buffer:
 //
-//	if size := 64 << 10; h.Point("small-buffer") {
+//	size := 64 << 10
+//	if h.Point("small-buffer") {
 //		size = 16
 //	}
 //
-// The turn must be one that the protocol allows. It is taken while a FaultPoint of that name says so, which is drawn (PointClass), printed, saved and
-// shrunk like any fault. Outside a simulation it never is.
+// The branch must be legal behaviour for the protocol. Point can return true only while a
+// FaultPoint with that name is active. Such faults are drawn (see [PointClass]), printed, saved and
+// shrunk like any other. Outside a simulation, Point returns false.
 func (h *Host) Point(name string) bool {
 	if h.world == nil {
 		return false

@@ -9,7 +9,7 @@ import (
 	"github.com/ember-cluster/ember/sim"
 )
 
-// hasty notes at each input whether it is to hurry.
+// hasty records the result of its buggify point on each input.
 type hasty struct {
 	host    *sim.Host
 	hurried []bool
@@ -20,11 +20,11 @@ func (p *hasty) NextDeadline() time.Duration { return sim.Never }
 func (p *hasty) Handle(sim.Event) {
 	p.hurried = append(p.hurried, p.host.Point("hurry"))
 	if p.host.Point("other") {
-		panic("a point is hit that no fault names")
+		panic("a point fired that no fault names")
 	}
 }
 
-func TestAPointIsHitWhileAFaultSaysSo(t *testing.T) {
+func TestPointFiresOnlyDuringItsFault(t *testing.T) {
 	plan, err := sim.ParsePlan(`2s point hosts=a name=hurry amount=1000000ppm for=2s
 		1s input a x
 		1s input b x
@@ -54,7 +54,7 @@ func TestAPointIsHitWhileAFaultSaysSo(t *testing.T) {
 	}
 }
 
-func TestPointsAreDrawnAndWrittenDown(t *testing.T) {
+func TestPointFaultsRoundTrip(t *testing.T) {
 	names := map[string]int{}
 	for seed := range uint64(20) {
 		for _, f := range (sim.FaultMix{sim.PointClass("one", "two")}).Draw(seed, sim.FaultTargets{Hosts: []string{"a"}, Until: time.Minute}) {
@@ -73,11 +73,11 @@ func TestPointsAreDrawnAndWrittenDown(t *testing.T) {
 		}
 	}
 	if names["one"] == 0 || names["two"] == 0 || len(names) != 2 {
-		t.Errorf("drawn are %v", names)
+		t.Errorf("drew %v", names)
 	}
 	for _, line := range []string{"1s point hosts=a amount=5ppm", "1s pause hosts=a name=x"} {
 		if _, err := sim.ParseFault(line); err == nil {
-			t.Errorf("%q is taken", line)
+			t.Errorf("%q was accepted", line)
 		}
 	}
 }

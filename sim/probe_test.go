@@ -11,12 +11,13 @@ import (
 	"github.com/ember-cluster/ember/transport/netsim"
 )
 
-// A probe is a process that keeps what happens to it, for all starts of its host, and does what a test tells it to.
+// A probe is a process that logs its events across all boots of its host and runs callbacks set by
+// a test.
 type probe struct {
 	host     *Host
 	bus      transport.Bus
 	deadline time.Duration
-	log      []entry        // shared by all starts
+	log      []entry        // shared by all boots
 	onEvent  func(Event)    // may be nil
 	onBoot   func(p *probe) // may be nil
 }
@@ -27,7 +28,7 @@ type entry struct {
 	what string
 }
 
-// Boot implements Program: a probe is its own process, so that tests see all of it.
+// Boot implements Program. A probe is its own process, so tests can inspect it across boots.
 func (p *probe) Boot(h *Host) Process {
 	p.host, p.deadline = h, Never
 	p.bus = h.Listen(1)
@@ -65,7 +66,7 @@ func (p *probe) note(what string) {
 	p.log = append(p.log, entry{p.host.world.Now(), p.host.Now(), what})
 }
 
-// expect checks what has happened since the last call.
+// expect checks the events since the last call.
 func (p *probe) expect(t *testing.T, want ...string) {
 	t.Helper()
 	var got []string
@@ -78,7 +79,7 @@ func (p *probe) expect(t *testing.T, want ...string) {
 	p.log = nil
 }
 
-// address returns where a probe listens.
+// address returns the probe's listening address.
 func (p *probe) address() transport.Address { return netip.AddrPortFrom(p.host.Address(), 1) }
 
 // quiet is a network without any randomness.
@@ -104,7 +105,7 @@ func probes(t *testing.T, n int, options HostOptions) (*World, []*probe) {
 	return w, all
 }
 
-// apply begins a fault now.
+// apply starts a fault now.
 func apply(t *testing.T, w *World, line string) {
 	t.Helper()
 	f, err := ParseFault("0s " + line)
@@ -116,5 +117,5 @@ func apply(t *testing.T, w *World, line string) {
 	}
 }
 
-// pass lets time pass.
+// pass advances virtual time by d.
 func pass(w *World, d time.Duration) { w.Run(w.Now() + d) }

@@ -6,47 +6,50 @@ import (
 	"github.com/ember-cluster/ember/transport"
 )
 
-// A Program is what a host runs. Boot is called at every start of the host: the first one, and those after a crash.
-// All that the new process may know of the past is what it finds on h.Disk(); keeping it in the Program
-// instead would be cheating.
+// A Program is the software on a host. Boot is called each time the host starts, including after a
+// crash, and returns a new process. The process must learn about earlier boots only from h.Disk():
+// state kept in the Program would survive a crash that should have destroyed it.
 type Program interface {
 	Boot(h *Host) Process
 }
 
-// ProgramFunc is a function as a Program.
+// ProgramFunc adapts a function to the [Program] interface.
 type ProgramFunc func(h *Host) Process
 
 // Boot calls f.
 func (f ProgramFunc) Boot(h *Host) Process { return f(h) }
 
-// A Describer is a Program that can put the bytes of its datagrams and stream data into words, for traces. It is asked
-// only when somebody reads them, possibly long after, possibly for bytes that were corrupted on their way.
+// A Describer is a [Program] that can format its datagrams and stream data for traces. Describe is
+// called only when a trace line is printed, possibly long after the event and possibly with
+// corrupted bytes. If it returns "", the trace shows the start of the payload.
 type Describer interface {
 	Describe(kind EventKind, port uint16, data []byte) string
 }
 
-// A Process is one run of a program, from a start of its host to the next crash. It is a step function: it does
-// something only inside Handle, it reads no clock but its host's, and it draws no random number but its
-// host's. It never blocks and starts no goroutine.
+// A Process is one run of a program, from a boot of its host until it goes down. It is a step
+// function: it acts only inside Handle, and it takes time and randomness only from its host. It
+// must not block or start goroutines.
 type Process interface {
-	// Handle takes one event. Whatever the process sends meanwhile is sent in that order.
+	// Handle processes one event. Messages are sent in the order of the calls that send them.
 	Handle(e Event)
-	// NextDeadline is when, by the host's own monotonic clock, the process wants a Deadline event; Never if it
-	// waits for nothing. It is asked after Boot and after each Handle. A deadline that has passed is due at once.
+	// NextDeadline returns the time on the host's monotonic clock at which the process wants an
+	// EventDeadline, or Never. It is called after Boot and after each Handle. A deadline in the
+	// past is due immediately.
 	NextDeadline() time.Duration
 }
 
-// EventKind says what an Event tells.
+// EventKind is the type of an [Event].
 type EventKind uint8
 
+// The kinds of event, with the fields of Event that each one sets.
 const (
-	EventDatagram     EventKind = iota + 1 // Data from From
-	EventStreamOpened                      // Stream to or from the peer From; see Inbound
-	EventStreamData                        // Data of Stream
-	EventStreamClosed                      // Stream, for Reason
-	EventDeadline                          // the process's deadline is reached
-	EventTimer                             // the timer that was set with Token is due
-	EventInput                             // an Input of the plan: Args
+	EventDatagram     EventKind = iota + 1 // Data arrived from From
+	EventStreamOpened                      // Stream is open, to or from From; see Inbound
+	EventStreamData                        // Data arrived on Stream
+	EventStreamClosed                      // Stream was closed, for Reason
+	EventDeadline                          // the process's deadline has been reached
+	EventTimer                             // the timer with Token has fired
+	EventInput                             // an Input of the plan, with Args
 )
 
 var eventNames = [...]string{"none", "datagram", "opened", "data", "closed", "deadline", "timer", "input"}
@@ -58,15 +61,15 @@ func (k EventKind) String() string {
 	return "unknown"
 }
 
-// An Event is one thing that happens to a process. Fields that its kind does not mention are zero.
+// An Event is one input to a process. Fields that do not apply to its Kind are zero.
 type Event struct {
 	Kind    EventKind
 	Inbound bool               // StreamOpened: the peer opened it
-	Port    uint16             // which of the host's listening ports it came to
+	Port    uint16             // the local listening port
 	From    transport.Address  // Datagram: the sender; StreamOpened: the peer
-	Stream  transport.StreamID // of the streams of that port
-	Data    []byte             // valid during Handle only
-	Token   uint64             // Timer: as given to Host.After
-	Reason  error              // StreamClosed: why, nil if closed in order
-	Args    []string           // Input: as the plan has them; not to be changed
+	Stream  transport.StreamID // unique among the streams of Port
+	Data    []byte             // valid only until Handle returns
+	Token   uint64             // Timer: the token passed to Host.After
+	Reason  error              // StreamClosed: the cause, or nil for an orderly close
+	Args    []string           // Input: the arguments, which must not be modified
 }

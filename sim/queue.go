@@ -6,89 +6,95 @@ import (
 	"github.com/ember-cluster/ember/transport/netsim"
 )
 
-// itemKind says what an item of the queue does when it is due.
+// itemKind is the type of a queue item.
 type itemKind uint8
 
 const (
-	itemDelivery   itemKind = iota // the network hands over delivery
-	itemBoot                       // host starts, if token is still its boot number
-	itemDeadline                   // the host's deadline, if token is still the one armed
-	itemTimer                      // timer number token of the host
-	itemInput                      // input number token of the plan
-	itemFaultBegin                 // fault number token of the plan begins
-	itemFaultEnd                   // fault number token of the plan ends
-	itemWake                       // the host takes the next item of its backlog
+	itemDelivery   itemKind = iota // the network delivers delivery
+	itemBoot                       // host boots, if token still equals Host.starts
+	itemDeadline                   // host checks its deadline
+	itemTimer                      // the host's timer identified by token fires
+	itemInput                      // the input with index token is due
+	itemFaultBegin                 // the fault with index token begins
+	itemFaultEnd                   // the fault with index token ends
+	itemWake                       // host handles the next item in its backlog
 )
 
-// item is one entry of the queue: a value of half a cache line, so that pushing one allocates nothing once the queue
-// has grown, and sifting moves little.
+// item is one entry of the queue. It is a value the size of half a cache line, so pushing allocates
+// nothing once the queue has grown, and sifting copies little.
 type item struct {
-	// Invariant: at is not negative, so that it may be compared without its sign.
-	at int64 // virtual time in nanoseconds
-	// order is the number of the push, which decides among items of one instant, and in its low bits the kind.
+	// at is the virtual time in nanoseconds. It is never negative, so it can be compared as
+	// unsigned.
+	at int64
+	// order holds a sequence number, which orders the items of one instant, and the kind in its low
+	// bits.
 	order    uint64
 	token    uint64
-	host     int32 // index of the host concerned
+	host     int32 // index of the host
 	delivery netsim.Delivery
 }
 
-// kindBits is how many bits of an item's order say what it is.
+// kindBits is the number of bits of item.order that hold the kind.
 const kindBits = 4
 
 func (it *item) kind() itemKind { return itemKind(it.order & (1<<kindBits - 1)) }
 
-// before returns 1 if the item comes before the other, else 0: the total order of the queue, by time, then by number. No
-// two items have the same number, so the order in which they leave does not depend on the shape of the heap.
+// before returns 1 if it precedes other and 0 otherwise. Items are ordered by time and then by
+// sequence number. Sequence numbers are unique, so the order of pops does not depend on the shape
+// of the heap.
 //
-// It is the borrow of a 128-bit subtraction. The times of a heap are as good as random, and a branch on them would be
-// mispredicted half of the time.
+// The result is the borrow of a 128-bit subtraction. This avoids a branch, which would be
+// mispredicted half of the time because the times in a heap are effectively random.
 func (it *item) before(other *item) uint64 {
 	_, borrow := bits.Sub64(it.order, other.order, 0)
 	_, borrow = bits.Sub64(uint64(it.at), uint64(other.at), borrow)
 	return borrow
 }
 
-// queue is a 4-ary min-heap of values ordered by time and number of the push. Four children share two cache lines and
-// halve the depth of a binary heap (LaMarca and Ladner, "The influence of caches on the performance of heaps", 1996).
+// queue is a 4-ary min-heap of items. Four children share two cache lines, and the heap is half as
+// deep as a binary one (LaMarca and Ladner, "The influence of caches on the performance of heaps",
+// 1996).
 //
-// Invariant: items[i] is before items[4i+1] … items[4i+4], except for a root that is hollow.
+// Invariant: items[i] precedes items[4i+1] … items[4i+4], except for the root while rootPopped is
+// set.
 type queue struct {
 	items []item
-	next  uint64 // number of the next push
-	// hollow says that the root has been popped. What happens then mostly pushes something, which takes the place at once.
-	hollow bool
+	next  uint64 // next sequence number
+	// rootPopped is set while the root's slot is vacant. Handling an item usually pushes another,
+	// which can then take the slot directly.
+	rootPopped bool
 }
 
 func (q *queue) len() int {
-	if q.hollow {
+	if q.rootPopped {
 		return len(q.items) - 1
 	}
 	return len(q.items)
 }
 
-// due reports whether there is an item at or before a time.
+// due reports whether there is an item at or before limit.
 func (q *queue) due(limit int64) bool {
 	q.fill()
 	return len(q.items) > 0 && q.items[0].at <= limit
 }
 
-// push adds an item, and gives it the next number.
+// push adds an item with the next sequence number.
 func (q *queue) push(kind itemKind, it item) {
 	it.order = q.number(kind)
 	q.insert(it)
 }
 
-// number returns the order of an item that is pushed now, or is to come where it would come if it were.
+// number allocates a sequence number and returns the value for item.order.
 func (q *queue) number(kind itemKind) uint64 {
 	order := q.next<<kindBits | uint64(kind)
 	q.next++
 	return order
 }
 
-// insert adds an item that has its number.
+// insert adds an item whose order is already set.
 func (q *queue) insert(it item) {
-	if q.hollow {
-		q.hollow = false
+	if q.rootPopped {
+		q.rootPopped = false
 		q.sink(it)
 		return
 	}
@@ -108,16 +114,16 @@ func (q *queue) insert(it item) {
 // pop removes and returns the first item. The queue must not be empty.
 func (q *queue) pop() item {
 	q.fill()
-	q.hollow = true
+	q.rootPopped = true
 	return q.items[0]
 }
 
-// fill puts the last item into the place of one that has been popped.
+// fill moves the last item into the slot of a popped root.
 func (q *queue) fill() {
-	if !q.hollow {
+	if !q.rootPopped {
 		return
 	}
-	q.hollow = false
+	q.rootPopped = false
 	last := len(q.items) - 1
 	moved := q.items[last]
 	q.items = q.items[:last]
@@ -126,7 +132,7 @@ func (q *queue) fill() {
 	}
 }
 
-// sink puts the item into the hole at the root and moves it down to where it belongs.
+// sink puts the item at the root and sifts it down.
 func (q *queue) sink(it item) {
 	items, hole := q.items, 0
 	for {
@@ -144,7 +150,7 @@ func (q *queue) sink(it item) {
 	items[hole] = it
 }
 
-// leastChild returns which one of up to four siblings comes first.
+// leastChild returns the index of the earliest of up to four siblings, starting at child.
 func leastChild(items []item, child int) int {
 	if child+4 <= len(items) {
 		four := items[child : child+4 : child+4]

@@ -9,10 +9,11 @@ import (
 	"github.com/ember-cluster/ember/transport"
 )
 
-// An Action is what a Record tells. Those up to Input are the kinds of events; then come what processes do, and what
-// the world does.
+// An Action is the type of a [Record]. Values up to Action(EventInput) correspond to the kinds of
+// event. The others are effects of processes and changes in the world.
 type Action uint8
 
+// The actions other than events.
 const (
 	ActionSend      Action = iota + Action(EventInput) + 1 // the process sends a datagram
 	ActionOpen                                             // it opens a stream
@@ -20,17 +21,17 @@ const (
 	ActionClose                                            // it closes a stream
 	ActionUnlisten                                         // it closes a bus
 	ActionSetTimer                                         // it sets a timer
-	ActionDisk                                             // it changes its disk
+	ActionDisk                                             // it modifies its disk
 	ActionExit                                             // it exits
-	ActionBoot                                             // a host starts
+	ActionBoot                                             // a host boots
 	ActionDown                                             // a host goes down
-	ActionPause                                            // a host stops
-	ActionResume                                           // a host goes on
+	ActionPause                                            // a host is paused
+	ActionResume                                           // a host resumes
 	ActionFault                                            // a fault begins
 	ActionFaultEnd                                         // a fault ends
 	ActionHeal                                             // the world is healed
-	ActionLostInput                                        // an input comes to a host that is down
-	ActionNote                                             // Tracef
+	ActionLostInput                                        // an input is dropped because its host is down
+	ActionNote                                             // a line from Tracef
 	ActionFail                                             // the run fails
 	actions
 )
@@ -48,28 +49,29 @@ func (a Action) String() string {
 	return "unknown"
 }
 
-// IsEvent reports whether the record is an event of a process.
+// IsEvent reports whether the action is an event that a process receives.
 func (a Action) IsEvent() bool { return a > 0 && a <= Action(EventInput) }
 
-// A Record is one event or effect, for traces. Fields that do not belong to its action are zero.
+// A Record describes one event or effect in a trace. Fields that do not apply to its Action are
+// zero.
 type Record struct {
-	Time   time.Duration // virtual
-	Event  uint64        // number of the event that it is, or during which it came about; 0 before the first
-	Host   *Host         // nil: the world
+	Time   time.Duration // virtual time
+	Event  uint64        // number of the current event; 0 before the first
+	Host   *Host         // nil for a record about the whole world
 	Action Action
 	Port   uint16
 	Peer   transport.Address
 	Stream transport.StreamID
 	Token  uint64
-	Due    time.Duration // set timer: by the host's clock
-	Length int           // bytes of the payload
-	Data   []byte        // payload, or the beginning of it
-	Args   []string      // input
-	Text   string        // what there is to say in words
-	Reason error         // closed
+	Due    time.Duration // ActionSetTimer: the due time on the host's clock
+	Length int           // length of the whole payload
+	Data   []byte        // the payload, possibly truncated
+	Args   []string      // arguments of an input
+	Text   string        // description
+	Reason error         // why a stream was closed
 }
 
-// append appends the record as a line: virtual time, host, what, who, short description.
+// append appends the record's trace line: virtual time, host, action, peer and details.
 func (r *Record) append(line []byte) []byte {
 	seconds, rest := r.Time/time.Second, r.Time%time.Second
 	line = fmt.Appendf(line, "%5d.%09d ", seconds, rest)
@@ -90,7 +92,7 @@ func (r *Record) append(line []byte) []byte {
 	return append(line, '\n')
 }
 
-// appendPeer names the peer by its host, if it is one.
+// appendPeer appends the peer's address, using its host name if it has one.
 func (r *Record) appendPeer(line []byte) []byte {
 	if r.Host != nil {
 		if h := r.Host.world.hostAt(r.Peer.Addr()); h != nil {
@@ -100,7 +102,7 @@ func (r *Record) appendPeer(line []byte) []byte {
 	return r.Peer.AppendTo(line)
 }
 
-// Detail returns what the record's line says after who and what.
+// Detail returns the part of the record's trace line after the action, peer and stream.
 func (r *Record) Detail() string { return strings.TrimPrefix(string(r.appendDetail(nil)), " ") }
 
 func (r *Record) appendDetail(line []byte) []byte {
@@ -126,10 +128,10 @@ func (r *Record) appendDetail(line []byte) []byte {
 	return line
 }
 
-// shownPayload is how many bytes of a payload are shown that nobody can describe.
+// shownPayload is the number of bytes shown of a payload that has no description.
 const shownPayload = 32
 
-// describe puts the payload into words: the program's own, if it has some.
+// describe formats the payload, using the program's Describer if it has one.
 func (r *Record) describe() string {
 	if d, ok := r.Host.program.(Describer); ok && r.Action != ActionDisk && len(r.Data) == r.Length {
 		kind := EventDatagram
@@ -143,5 +145,5 @@ func (r *Record) describe() string {
 	return fmt.Sprintf("%.*q", shownPayload, r.Data)
 }
 
-// String returns the line.
+// String returns the record's trace line, without a newline.
 func (r *Record) String() string { return strings.TrimSuffix(string(r.append(nil)), "\n") }

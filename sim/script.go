@@ -7,12 +7,12 @@ import (
 	"strings"
 )
 
-// ScriptFormat is the version of the text form of scripts. A script of another format is refused.
+// ScriptFormat is the version of the text format of scripts. [ParseScript] rejects other versions.
 const ScriptFormat = 1
 
-// A Script is all that is decided about a run before it begins: what is simulated, how it is set up, what goes wrong
-// and what is asked of it. What is left to chance follows from the seed, so a script gives the same run, bit for bit,
-// wherever it is run. It is text that people can read and edit:
+// A Script is everything that determines a run: the program, its configuration, the faults and the
+// inputs. All remaining randomness derives from the seed, so a script produces the same run, bit
+// for bit, on any machine. Its text form is meant to be read and edited:
 //
 //	# Notes, if any.
 //	format 1
@@ -28,30 +28,31 @@ const ScriptFormat = 1
 //	1.5s partition hosts=node-1 for=2s
 //	2s input client-1 SET key value
 //
-// The names of the settings, and of the hosts and what is set of them, are the program's.
+// The program defines the meaning of the set and host lines.
 type Script struct {
-	Note     string // lines for people, written first
-	Program  string // what is simulated
-	Version  string // of the program that the script was written with
-	Scenario string // where it came from
+	Note     string // comment at the top of the file
+	Program  string // name of the simulated program
+	Version  string // version of the program that wrote the script
+	Scenario string // name of the scenario that produced the script
 	Seed     uint64
-	Settings []Setting // of the world as a whole
-	Hosts    []Setting // by name of the host
+	Settings []Setting // global settings, the "set" lines
+	Hosts    []Setting // per-host settings, the "host" lines
 	Plan     Plan
 }
 
-// A Setting is a named group of values: a line of a script.
+// A Setting is a named group of values, written as one line of a script.
 type Setting struct {
 	Name   string
 	Values []Value
 }
 
-// A Value is one parameter of a setting. The text has no white space.
+// A Value is one key=text pair of a [Setting]. Text must not contain white space.
 type Value struct {
 	Key, Text string
 }
 
-// Clone returns a script that shares no slice with this one that an edit of settings or of the plan's lists would touch.
+// Clone returns a copy of the script whose settings, faults and inputs can be changed
+// independently. The slices inside each Fault and Input are still shared.
 func (s *Script) Clone() Script {
 	c := *s
 	c.Settings, c.Hosts = cloneSettings(s.Settings), cloneSettings(s.Hosts)
@@ -67,7 +68,7 @@ func cloneSettings(settings []Setting) []Setting {
 	return clone
 }
 
-// String returns the script as text, which ParseScript takes back.
+// String returns the script in the format that [ParseScript] reads.
 func (s *Script) String() string {
 	var text strings.Builder
 	for line := range strings.Lines(s.Note) {
@@ -94,14 +95,15 @@ func (s *Setting) String() string {
 	return line
 }
 
-// ParseScript takes what String has written. Lines may be empty or begin with #; those at the top are the note.
+// ParseScript parses the format of [Script.String]. It skips empty lines and lines that start with
+// #. The comment at the top becomes the Note.
 func ParseScript(text string) (Script, error) {
 	p := scriptParser{missing: []string{"format", "program", "version", "scenario", "seed"}}
-	heading := true
+	header := true
 	for number, line := range strings.Split(text, "\n") {
 		line = strings.TrimSpace(line)
 		if comment, ok := strings.CutPrefix(line, "#"); ok {
-			if heading {
+			if header {
 				p.script.Note += strings.TrimPrefix(comment, " ") + "\n"
 			}
 			continue
@@ -109,21 +111,21 @@ func ParseScript(text string) (Script, error) {
 		if line == "" {
 			continue
 		}
-		heading = false
+		header = false
 		if err := p.line(line); err != nil {
 			return Script{}, fmt.Errorf("sim: script, line %d: %w", number+1, err)
 		}
 	}
 	if len(p.missing) > 0 {
-		return Script{}, fmt.Errorf("sim: script: there is no line %q", p.missing[0])
+		return Script{}, fmt.Errorf("sim: script: missing line %q", p.missing[0])
 	}
 	return p.script, nil
 }
 
-// scriptParser is a script of which some lines are read.
+// scriptParser holds a partly parsed script.
 type scriptParser struct {
 	script  Script
-	missing []string // what the heading lacks, in order
+	missing []string // header lines still expected, in order
 }
 
 func (p *scriptParser) line(line string) error {
@@ -131,10 +133,10 @@ func (p *scriptParser) line(line string) error {
 	switch {
 	case len(p.missing) > 0:
 		if word != p.missing[0] {
-			return fmt.Errorf("%q comes where the line %q must be", line, p.missing[0])
+			return fmt.Errorf("expected the line %q, found %q", p.missing[0], line)
 		}
 		p.missing = p.missing[1:]
-		return p.heading(word, strings.TrimSpace(rest))
+		return p.header(word, strings.TrimSpace(rest))
 	case word == "set":
 		return addSetting(&p.script.Settings, rest)
 	case word == "host":
@@ -143,12 +145,12 @@ func (p *scriptParser) line(line string) error {
 	return p.script.Plan.add(line)
 }
 
-// heading takes one of the first lines.
-func (p *scriptParser) heading(word, text string) (err error) {
+// header parses one of the header lines.
+func (p *scriptParser) header(word, text string) (err error) {
 	switch word {
 	case "format":
 		if text != strconv.Itoa(ScriptFormat) {
-			err = fmt.Errorf("the format is %s, and only %d is understood", text, ScriptFormat)
+			err = fmt.Errorf("unsupported format %s, want %d", text, ScriptFormat)
 		}
 	case "program":
 		p.script.Program = text
@@ -162,7 +164,7 @@ func (p *scriptParser) heading(word, text string) (err error) {
 	return err
 }
 
-// addSetting takes "name key=text key=text".
+// addSetting parses "name key=text key=text" and appends it to settings.
 func addSetting(settings *[]Setting, text string) error {
 	words := strings.Fields(text)
 	if len(words) == 0 || !validName(words[0]) {
@@ -170,7 +172,7 @@ func addSetting(settings *[]Setting, text string) error {
 	}
 	setting := Setting{Name: words[0]}
 	if slices.ContainsFunc(*settings, func(other Setting) bool { return other.Name == setting.Name }) {
-		return fmt.Errorf("there are two of %s", setting.Name)
+		return fmt.Errorf("duplicate %s", setting.Name)
 	}
 	for _, word := range words[1:] {
 		key, value, ok := strings.Cut(word, "=")
@@ -178,7 +180,7 @@ func addSetting(settings *[]Setting, text string) error {
 			return fmt.Errorf("%q is not key=value", word)
 		}
 		if slices.ContainsFunc(setting.Values, func(other Value) bool { return other.Key == key }) {
-			return fmt.Errorf("there are two of %s", key)
+			return fmt.Errorf("duplicate %s", key)
 		}
 		setting.Values = append(setting.Values, Value{Key: key, Text: value})
 	}

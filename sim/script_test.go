@@ -21,7 +21,7 @@ func drawSettings(t *rapid.T) []Setting {
 	return settings
 }
 
-func TestScriptsKeepTheirText(t *testing.T) {
+func TestScriptRoundTrip(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		script := Script{
 			Program: "p", Version: "1.2", Scenario: "swarm", Seed: rapid.Uint64().Draw(t, "seed"),
@@ -49,22 +49,22 @@ func TestScriptsKeepTheirText(t *testing.T) {
 	})
 }
 
-const heading = "format 1\nprogram p\nversion v\nscenario s\nseed 1\n"
+const header = "format 1\nprogram p\nversion v\nscenario s\nseed 1\n"
 
-func TestScriptsThatDoNotFitSayWhy(t *testing.T) {
+func TestParseScriptErrors(t *testing.T) {
 	for text, words := range map[string]string{
-		"":                               `no line "format"`,
-		"format 1\nprogram p\nversion v": `no line "scenario"`,
-		"program p\n":                    `where the line "format" must be`,
-		"# note\n\nformat 2\n":           "line 3: the format is 2, and only 1 is understood",
-		strings.Replace(heading, "1\n", "x\n", 1):        "the format is x",
-		strings.Replace(heading, "seed 1", "seed -1", 1): "line 5",
-		heading + "set":                 "a name must come first",
-		heading + "set a b":             `"b" is not key=value`,
-		heading + "set a b=1 b=2":       "two of b",
-		heading + "host a\nhost a":      "two of a",
-		heading + "1s nonsense hosts=a": "line 6",
-		heading + "seed 2":              "line 6",
+		"":                                       `missing line "format"`,
+		"format 1\nprogram p\nversion v":         `missing line "scenario"`,
+		"program p\n":                            `expected the line "format"`,
+		"# note\n\nformat 2\n":                   "line 3: unsupported format 2, want 1",
+		strings.Replace(header, "1\n", "x\n", 1): "unsupported format x",
+		strings.Replace(header, "seed 1", "seed -1", 1): "line 5",
+		header + "set":                 "a name must come first",
+		header + "set a b":             `"b" is not key=value`,
+		header + "set a b=1 b=2":       "duplicate b",
+		header + "host a\nhost a":      "duplicate a",
+		header + "1s nonsense hosts=a": "line 6",
+		header + "seed 2":              "line 6",
 	} {
 		if _, err := ParseScript(text); err == nil || !strings.Contains(err.Error(), words) {
 			t.Errorf("%q: %v, want ...%s...", text, err, words)

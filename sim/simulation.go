@@ -2,17 +2,18 @@ package sim
 
 import "fmt"
 
-// A Simulation is a protocol with its story, so that others can run it with many seeds: package simtest does in a Go test, package program on the
-// command line.
+// A Simulation packages a protocol with its workload and checks so that it can be run with many
+// seeds. Package simtest runs one in a Go test, and package program runs one from the command line.
 type Simulation struct {
-	// Draw decides by the seed what happens in a run.
+	// Draw generates the script for a seed.
 	Draw func(seed uint64) Script
-	// Run makes a world by the configuration, lets happen in it what the script says, judges what came of it, by World.Fail if that is wrong, and
-	// returns the world. The script's seed is in the configuration. The error says that the script cannot be run. Runs take place at the same time.
+	// Run creates a world from config, which contains the script's seed, executes the script in it,
+	// and returns the world. It reports a wrong outcome with [World.Fail], and returns an error
+	// only if the script cannot be run. Run is called concurrently.
 	Run func(config Config, script Script) (*World, error)
 }
 
-// Perform runs a script with its seed.
+// Perform calls s.Run with config.Seed set to the script's seed.
 func (s Simulation) Perform(config Config, script Script) (*World, error) {
 	config.Seed = script.Seed
 	world, err := s.Run(config, script)
@@ -22,7 +23,8 @@ func (s Simulation) Perform(config Config, script Script) (*World, error) {
 	return world, nil
 }
 
-// Attempt runs a script up to a number of events, unless that is 0, and reports: what package shrink does again and again.
+// Attempt runs a script for at most the given number of events, or to the end if that is 0, and
+// returns the report. Its signature matches the Run option of package shrink.
 func (s Simulation) Attempt(script Script, most uint64) (Report, error) {
 	world, err := s.Perform(Config{Until: most}, script)
 	if err != nil {

@@ -2,7 +2,8 @@ package sim
 
 import "github.com/ember-cluster/ember/transport"
 
-// A socket is a transport.Bus of a host. It records what the process sends, and turns what arrives into events.
+// A socket is a host's transport.Bus. It records what the process sends and converts arrivals to
+// events.
 type socket struct {
 	host     *Host
 	port     uint16

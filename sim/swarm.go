@@ -8,40 +8,42 @@ import (
 	"github.com/ember-cluster/ember/core/random"
 )
 
-// A FaultMix says which faults may come, and how often. Each seed draws its own mix from it: some classes never come, and
-// the others come more or less often. Rare paths get their chance because many seeds switch the common faults
-// off (Groce et al., "Swarm testing", ISSTA 2012).
+// A FaultMix describes which faults may occur and how often. Each seed draws its own variant: some
+// classes are disabled, and the others become more or less frequent. Because many seeds disable the
+// common faults, runs also reach the code paths that those faults would mask (Groce et al., "Swarm
+// testing", ISSTA 2012).
 type FaultMix []FaultClass
 
-// A FaultClass is one kind of fault in a mix.
+// A FaultClass describes one kind of fault in a [FaultMix].
 type FaultClass struct {
 	Kind     FaultKind
-	On       int           // parts per million of the seeds in which the class comes at all
-	Every    time.Duration // mean time between two of its faults; a seed makes it up to four times shorter or longer
-	Shortest time.Duration // a fault lasts at least this long
-	Longest  time.Duration // and at most this long
-	Least    int64         // its amount is at least this
-	Most     int64         // and at most this
-	Points   []string      // FaultPoint: the names of all points that may be hit
-	account  *FaultAccount // told what becomes of it; nil: nobody asks
+	On       int           // share of seeds that enable the class, in parts per million
+	Every    time.Duration // mean time between faults; each seed scales it by 1/4 to 4
+	Shortest time.Duration // minimum duration of a fault
+	Longest  time.Duration // maximum duration
+	Least    int64         // minimum Amount
+	Most     int64         // maximum Amount
+	Points   []string      // for FaultPoint, the names to choose from
+	account  *FaultAccount // filled in by Draw, if not nil
 }
 
-// FaultTargets says what the faults of a mix may concern.
+// FaultTargets limits where and when the faults of a mix occur.
 type FaultTargets struct {
-	Hosts []string      // whose links, clocks, disks and processes may be hit
-	From  time.Duration // no fault begins before
-	Until time.Duration // or after
-	// Allow decides whether a fault may come, given the faults that are active at some time while it is; it may say
-	// which hosts may be down together. It is asked in the order in which faults begin. Nil allows all.
-	Allow func(f Fault, meanwhile []Fault) bool
-	// Recovery is how long after its end a fault still counts as active for Allow, as a host that has started
-	// needs time to catch up.
+	Hosts []string      // hosts whose links, clocks, disks and processes may fail
+	From  time.Duration // earliest start of a fault
+	Until time.Duration // every fault starts before this time
+	// Allow reports whether f may occur, given the earlier faults that overlap it. It can limit,
+	// for example, which hosts are down together. It is called in order of start time. If Allow is
+	// nil, all faults are allowed.
+	Allow func(f Fault, overlapping []Fault) bool
+	// Recovery is how long after its end a fault still counts as overlapping for Allow, because a
+	// restarted host needs time to catch up.
 	Recovery time.Duration
 }
 
-// DefaultFaultMix is a mix of everything that a protocol for a partially synchronous network with crashes and
-// recoveries should bear. Faults that destroy what was durable (wipe, bit rot, lying syncs) and clocks beyond
-// common bounds are left to the caller, who knows what is promised then.
+// DefaultFaultMix returns the faults that a crash-recovery protocol for a partially synchronous
+// network should tolerate. It omits faults that destroy durable data (wipe, bit rot, lying syncs)
+// and unusually bad clocks, because the guarantees under those depend on the protocol.
 func DefaultFaultMix() FaultMix {
 	const half, some = million / 2, million / 4
 	ms, s := time.Millisecond, time.Second
@@ -72,7 +74,7 @@ func DefaultFaultMix() FaultMix {
 	}
 }
 
-// PointClass returns a class for the points of a protocol, by their names; see Host.Point.
+// PointClass returns a class that activates the named buggify points. See [Host.Point].
 func PointClass(names ...string) FaultClass {
 	return FaultClass{
 		Kind: FaultPoint, Points: names, On: million / 2, Every: 5 * time.Second, Shortest: time.Second, Longest: 20 * time.Second,
@@ -80,13 +82,13 @@ func PointClass(names ...string) FaultClass {
 	}
 }
 
-// Without returns the mix without some kinds.
+// Without returns a copy of the mix without the given kinds.
 func (m FaultMix) Without(kinds ...FaultKind) FaultMix {
 	return slices.DeleteFunc(slices.Clone(m), func(c FaultClass) bool { return slices.Contains(kinds, c.Kind) })
 }
 
-// Draw returns the faults that the seed gives, ordered by time. Every class draws from a random stream of its own: to
-// take one out of a mix changes nothing about the others, but for what Allow makes of them.
+// Draw returns the faults for a seed, ordered by time. Each class draws from its own random stream,
+// so removing a class affects the others only through targets.Allow.
 func (m FaultMix) Draw(seed uint64, targets FaultTargets) []Fault {
 	var candidates []Fault
 	if len(targets.Hosts) == 0 {
@@ -101,23 +103,23 @@ func (m FaultMix) Draw(seed uint64, targets FaultTargets) []Fault {
 	}
 	var kept []Fault
 	for _, f := range candidates {
-		var meanwhile []Fault
+		var overlapping []Fault
 		for _, other := range kept {
 			if other.For == 0 || other.At+other.For+targets.Recovery > f.At {
-				meanwhile = append(meanwhile, other)
+				overlapping = append(overlapping, other)
 			}
 		}
-		if targets.Allow(f, meanwhile) {
+		if targets.Allow(f, overlapping) {
 			kept = append(kept, f)
 		} else {
-			m.refused(f.Kind)
+			m.countRejected(f.Kind)
 		}
 	}
 	return kept
 }
 
-// refused tells who asks that a fault was not allowed.
-func (m FaultMix) refused(kind FaultKind) {
+// countRejected records in the kind's account that Allow rejected a fault.
+func (m FaultMix) countRejected(kind FaultKind) {
 	for _, class := range m {
 		if class.Kind == kind && class.account != nil {
 			class.account.Refused++
@@ -142,7 +144,7 @@ func (c FaultClass) draw(seed uint64, targets FaultTargets) []Fault {
 		if len(c.Points) > 0 {
 			f.Point = c.Points[source.IntN(len(c.Points))]
 		}
-		f.Hosts, f.Peers = c.aim(source, targets.Hosts)
+		f.Hosts, f.Peers = c.drawHosts(source, targets.Hosts)
 		faults = append(faults, f)
 	}
 	if c.account != nil {
@@ -151,9 +153,10 @@ func (c FaultClass) draw(seed uint64, targets FaultTargets) []Fault {
 	return faults
 }
 
-// aim draws whom a fault hits: one host, or for faults of the network one host, one side of a division of all hosts,
-// the links between two disjoint groups, or all links.
-func (c FaultClass) aim(source *random.Stream, names []string) (hosts, peers []string) {
+// drawHosts draws the targets of a fault. A machine or disk fault gets one host. A network fault
+// gets one host, one side of a split of all hosts, the links between two disjoint groups, or all
+// links.
+func (c FaultClass) drawHosts(source *random.Stream, names []string) (hosts, peers []string) {
 	order := slices.Clone(names)
 	source.Shuffle(len(order), func(i, j int) { order[i], order[j] = order[j], order[i] })
 	if !c.Kind.Network() || len(order) == 1 {
@@ -170,24 +173,25 @@ func (c FaultClass) aim(source *random.Stream, names []string) (hosts, peers []s
 		return sorted(order[:first]), sorted(order[first : first+second])
 	}
 	if c.Kind == FaultPartition || c.Kind == FaultPartitionOneWay || c.Kind == FaultClog {
-		return sorted(order[:first]), nil // to divide everybody from everybody is seldom of interest
+		return sorted(order[:first]), nil // isolating every host is rarely interesting
 	}
 	return slices.Clone(names), slices.Clone(names)
 }
 
 func sorted(names []string) []string { return slices.Sorted(slices.Values(names)) }
 
-// AtMostStopped returns a rule for FaultTargets.Allow: of the named hosts no more than limit are down or paused at a time,
-// and of the others any number. No names stands for all hosts.
-func AtMostStopped(limit int, names ...string) func(f Fault, meanwhile []Fault) bool {
+// AtMostStopped returns a rule for FaultTargets.Allow under which at most limit of the named hosts
+// are down or paused at a time. Other hosts are not limited. With no names, the rule applies to all
+// hosts.
+func AtMostStopped(limit int, names ...string) func(f Fault, overlapping []Fault) bool {
 	counts := func(name string) bool { return len(names) == 0 || slices.Contains(names, name) }
 	stops := func(f Fault) bool { return f.Kind.Down() || f.Kind == FaultPause }
-	return func(f Fault, meanwhile []Fault) bool {
+	return func(f Fault, overlapping []Fault) bool {
 		if !stops(f) {
 			return true
 		}
 		var stopped []string
-		for _, other := range append(slices.Clone(meanwhile), f) {
+		for _, other := range append(slices.Clone(overlapping), f) {
 			if !stops(other) {
 				continue
 			}

@@ -42,7 +42,7 @@ func TestDrawnFaultsAreValidAndInTime(t *testing.T) {
 	}
 }
 
-func TestOneClassDoesNotMoveTheOthers(t *testing.T) {
+func TestClassesDrawIndependently(t *testing.T) {
 	for seed := range uint64(20) {
 		all := DefaultFaultMix().Draw(seed, swarmTargets)
 		some := DefaultFaultMix().Without(FaultCrash, FaultLoss).Draw(seed, swarmTargets)
@@ -85,13 +85,13 @@ func TestAllowIsObeyed(t *testing.T) {
 	}
 	other := AtMostStopped(0)
 	if !other(Fault{Kind: FaultLoss, Hosts: []string{"a"}}, nil) {
-		t.Error("a fault that stops nobody is not allowed")
+		t.Error("a fault that stops no host was rejected")
 	}
 }
 
 func TestDegenerateMixes(t *testing.T) {
 	if got := DefaultFaultMix().Draw(1, FaultTargets{Until: time.Minute}); got != nil {
-		t.Errorf("nobody was hit by %v", got)
+		t.Errorf("drew %v without hosts", got)
 	}
 	lonely := DefaultFaultMix().Draw(2, FaultTargets{Hosts: []string{"a"}, Until: time.Minute})
 	for _, f := range lonely {

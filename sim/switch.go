@@ -7,36 +7,39 @@ import (
 	"time"
 )
 
-// A FaultSwitch takes the decision on one kind of fault from the seed: whether it comes at all, and how often.
+// A FaultSwitch overrides the seed's choice for one kind of fault: whether it occurs, and how
+// often.
 type FaultSwitch struct {
 	Kind FaultKind
-	Off  bool
-	// Every is the mean time between two of its faults, of which a seed makes up to four times more or less. 0: the mix's own.
+	// Off disables the kind. Otherwise the kind is enabled for every seed.
+	Off bool
+	// Every overrides FaultClass.Every, the mean time between faults, unless it is 0. The seed
+	// still scales it by a factor between 1/4 and 4.
 	Every time.Duration
-	// Account is told by FaultMix.Draw what becomes of the kind, if there is one.
+	// Account, if not nil, is filled in by [FaultMix.Draw].
 	Account *FaultAccount
 }
 
-// A FaultAccount says what became of a kind of fault when a run was drawn: why it never comes, if it does not.
+// A FaultAccount records how the faults of one kind were drawn, to explain why a run has none.
 type FaultAccount struct {
-	First   time.Duration // when the seed has the first one
-	Until   time.Duration // no fault begins later
-	Drawn   int           // faults up to then
-	Refused int           // those of them that FaultTargets.Allow did not allow
+	First   time.Duration // time of the first fault, even if it is past Until
+	Until   time.Duration // FaultTargets.Until
+	Drawn   int           // number of faults drawn before Until
+	Refused int           // number of those that FaultTargets.Allow rejected
 }
 
-// Reason says why a run has no fault of the kind.
+// Reason explains why a run has no fault of this kind.
 func (a *FaultAccount) Reason() string {
 	switch {
 	case a.Drawn == 0:
-		return fmt.Sprintf("the seed has the first one at %v, and faults begin until %v: let them come more often, or for longer", a.First.Round(time.Millisecond), a.Until)
+		return fmt.Sprintf("the first one would start at %v, but faults start only until %v: make them more frequent or the run longer", a.First.Round(time.Millisecond), a.Until)
 	case a.Refused == a.Drawn:
-		return fmt.Sprintf("the scenario allows none of the %d that the seed has drawn", a.Drawn)
+		return fmt.Sprintf("the scenario allows none of the %d that were drawn", a.Drawn)
 	}
-	return fmt.Sprintf("the scenario leaves out the %d that the seed has drawn", a.Drawn-a.Refused)
+	return fmt.Sprintf("the scenario dropped the %d that were drawn", a.Drawn-a.Refused)
 }
 
-// String returns the switch as text: "loss=off", "loss=on", "loss=2s".
+// String returns the switch in a form such as "loss=off", "loss=on" or "loss=2s".
 func (s FaultSwitch) String() string {
 	switch {
 	case s.Off:
@@ -47,7 +50,7 @@ func (s FaultSwitch) String() string {
 	return s.Kind.String() + "=" + s.Every.String()
 }
 
-// UnmarshalText takes what String has written.
+// UnmarshalText parses the format of [FaultSwitch.String].
 func (s *FaultSwitch) UnmarshalText(text []byte) error {
 	name, setting, _ := strings.Cut(string(text), "=")
 	kind, err := ParseFaultKind(name)
@@ -68,7 +71,8 @@ func (s *FaultSwitch) UnmarshalText(text []byte) error {
 	return nil
 }
 
-// Switched returns the mix with some decisions taken. The error names a kind that the mix does not have.
+// Switched returns a copy of the mix with the switches applied. It returns an error if a switch
+// enables a kind that is not in the mix.
 func (m FaultMix) Switched(switches ...FaultSwitch) (FaultMix, error) {
 	mix := slices.Clone(m)
 	for _, s := range switches {
@@ -77,7 +81,7 @@ func (m FaultMix) Switched(switches ...FaultSwitch) (FaultMix, error) {
 		case s.Off:
 			mix = mix.Without(s.Kind)
 		case at < 0:
-			return nil, fmt.Errorf("sim: there is no %v among the faults that come here", s.Kind)
+			return nil, fmt.Errorf("sim: the fault mix does not include %v", s.Kind)
 		default:
 			mix[at].On = million
 			if s.Every > 0 {

@@ -6,7 +6,7 @@ import (
 	"time"
 )
 
-func TestSwitchesKeepTheirText(t *testing.T) {
+func TestSwitchRoundTrip(t *testing.T) {
 	for _, text := range []string{"loss=off", "crash=on", "disk-full=2.5s"} {
 		var s FaultSwitch
 		if err := s.UnmarshalText([]byte(text)); err != nil || s.String() != text {
@@ -21,11 +21,11 @@ func TestSwitchesKeepTheirText(t *testing.T) {
 	}
 }
 
-// A kind of fault that never comes says why, whether it is rare, not allowed or there.
-func TestAnAccountSaysWhyAFaultDoesNotCome(t *testing.T) {
+// A FaultAccount explains whether a kind is absent because it is too rare or was rejected.
+func TestFaultAccountReason(t *testing.T) {
 	targets := FaultTargets{Hosts: []string{"a", "b"}, Until: time.Minute, Allow: func(f Fault, _ []Fault) bool { return f.Kind != FaultCrash }}
 	for text, want := range map[string]string{
-		"loss=1000h": "faults begin until 1m0s: let them come more often",
+		"loss=1000h": "faults start only until 1m0s: make them more frequent",
 		"crash=1s":   "the scenario allows none of the ",
 		"pause=1s":   "",
 	} {
@@ -50,7 +50,7 @@ func TestAnAccountSaysWhyAFaultDoesNotCome(t *testing.T) {
 	}
 }
 
-func TestSwitchesTakeTheDecisionFromTheSeed(t *testing.T) {
+func TestSwitchesOverrideTheSeed(t *testing.T) {
 	mix, err := DefaultFaultMix().Switched(
 		FaultSwitch{Kind: FaultLoss, Off: true}, FaultSwitch{Kind: FaultClog}, FaultSwitch{Kind: FaultReset, Every: 100 * time.Millisecond})
 	if err != nil {
@@ -69,13 +69,13 @@ func TestSwitchesTakeTheDecisionFromTheSeed(t *testing.T) {
 			t.Errorf("seed %d: %v, without switches %v", seed, counts, before)
 		}
 		if before[FaultClog] > 0 && counts[FaultClog] != before[FaultClog] {
-			t.Errorf("seed %d: what the seed has switched on came %d times, and %d times when it had to", seed, before[FaultClog], counts[FaultClog])
+			t.Errorf("seed %d: a kind that the seed enables occurred %d times, but %d times when switched on", seed, before[FaultClog], counts[FaultClog])
 		}
 	}
 	if len(DefaultFaultMix()) != len(mix)+1 {
 		t.Error("more was switched than asked for")
 	}
 	if _, err := mix.Switched(FaultSwitch{Kind: FaultWipe}); err == nil || !strings.Contains(err.Error(), "wipe") {
-		t.Errorf("a kind that does not come: %v", err)
+		t.Errorf("switching on a kind that is not in the mix: %v", err)
 	}
 }

@@ -2,25 +2,25 @@ package sim
 
 import "time"
 
-// timers are the timers of a host that are set and have not come.
+// timers holds a host's pending timers.
 type timers struct {
 	slots []timer
-	free  int32 // first of the list of free ones, -1 if none
+	free  int32 // head of the free list, or -1
 }
 
 type timer struct {
-	due   time.Duration // by the host's clock
+	due   time.Duration // on the host's clock
 	token uint64
-	// generation numbers the entries of this slot in the queue. Invariant: only the latest one is valid.
+	// generation identifies the slot's latest queue entry. Older entries are ignored.
 	generation uint32
-	scheduled  bool  // it is in the queue, not free and not in the host's backlog
-	next       int32 // in the list of free ones
+	scheduled  bool  // in the queue, rather than free or in the backlog
+	next       int32 // next slot in the free list
 }
 
-// entry is what the queue keeps of a timer: its slot and the slot's generation.
+// entry returns the token of the timer's queue entry: its generation and slot.
 func (t *timer) entry(slot int32) uint64 { return uint64(t.generation)<<32 | uint64(slot) }
 
-// setTimer sets a timer that is due by the host's clock.
+// setTimer sets a timer for the time due on the host's clock.
 func (h *Host) setTimer(due time.Duration, token uint64) {
 	slot := h.timers.free
 	if slot < 0 {
@@ -34,7 +34,7 @@ func (h *Host) setTimer(due time.Duration, token uint64) {
 	h.scheduleTimer(slot)
 }
 
-// scheduleTimer puts a timer into the queue, and makes any earlier entry of it invalid.
+// scheduleTimer adds a queue entry for a timer and invalidates any earlier one.
 func (h *Host) scheduleTimer(slot int32) {
 	t := &h.timers.slots[slot]
 	t.generation++
@@ -43,25 +43,26 @@ func (h *Host) scheduleTimer(slot int32) {
 	h.world.queue.push(itemTimer, item{at: at, host: h.index, token: t.entry(slot)})
 }
 
-// timerReached takes an entry of a timer from the queue.
+// timerReached handles a timer entry from the queue.
 func (h *Host) timerReached(it item) {
 	slot := int32(uint32(it.token))
 	t := &h.timers.slots[slot]
 	if t.entry(slot) == it.token {
 		t.scheduled = false
-		h.take(it)
+		h.accept(it)
 	}
 }
 
-// release frees a timer that has come, and returns its token.
+// release frees the slot of a timer that has fired and returns its token.
 func (t *timers) release(slot int32) uint64 {
 	s := &t.slots[slot]
 	s.next, t.free = t.free, slot
 	return s.token
 }
 
-// reclock puts all timers and the deadline to the times that they have now that the clock runs at another rate.
-func (h *Host) reclock() {
+// reschedule recomputes the world times of all timers and the deadline after the clock's rate has
+// changed.
+func (h *Host) reschedule() {
 	for slot := range h.timers.slots {
 		if h.timers.slots[slot].scheduled {
 			h.scheduleTimer(int32(slot))
@@ -71,7 +72,7 @@ func (h *Host) reclock() {
 	h.arm()
 }
 
-// clear forgets all timers.
+// clear cancels all timers.
 func (t *timers) clear() {
 	t.free = -1
 	for slot := range t.slots {

@@ -9,28 +9,30 @@ import (
 	"github.com/ember-cluster/ember/transport"
 )
 
-// windowPayload is how many bytes of a payload the window keeps: any datagram, and the beginning of stream data.
+// windowPayload is the number of payload bytes that the window keeps: a whole datagram, or the
+// start of stream data.
 const windowPayload = transport.MaxDatagram
 
-// trace shows the history to those who look: each record at once to the writer and the observer, and the latest ones
-// in a window, a ring whose records are overwritten in place and put into words only when they are asked for.
+// trace passes each record to the writer and the observer, and keeps the latest records in the
+// window. The window is a ring that is overwritten in place and formatted only on demand.
 type trace struct {
 	writer  io.Writer
 	observe func(r *Record)
-	line    []byte // the writer's, reused
+	line    []byte // reused buffer for writer
 
-	// window has at least one place, so that there is always one to put a record together in.
+	// window has at least one slot, because every record is built in place.
 	window []Record
-	place  int    // index of the next record
-	idle   bool   // nobody looks, and the window was not asked for
-	count  uint64 // records so far. Invariant: record n is at window[n % len(window)] until len(window) later ones came
+	pos    int    // index of the next record
+	idle   bool   // there is no writer, observer or window
+	count  uint64 // records so far; record n is at window[n % len(window)] until overwritten
 	latest latestEvent
 }
 
-// latestEvent is the event of a process that came last, which is known without a window. Its payload is there until the event ends.
+// latestEvent is the last event delivered to a process. It is kept even without a window, but its
+// payload only until the event ends.
 type latestEvent struct {
 	event  Event
-	host   *Host // nil: there was none
+	host   *Host // nil before the first event
 	at     time.Duration
 	number uint64
 }
@@ -41,22 +43,22 @@ func newTrace(config Config) trace {
 	return t
 }
 
-// watched reports whether somebody reads the trace as it is written.
+// watched reports whether there is a writer or an observer.
 func (t *trace) watched() bool { return t.writer != nil || t.observe != nil }
 
-// next returns the place of the next record, which is put together there. It holds an earlier one still: the caller sets everything
-// but the payload, and then calls finish.
+// next returns the slot for the next record. The slot still holds an old record, so the caller must
+// set every field but the payload and then call finish.
 func (t *trace) next(action Action) *Record {
-	r := &t.window[t.place]
-	if t.place++; t.place == len(t.window) {
-		t.place = 0
+	r := &t.window[t.pos]
+	if t.pos++; t.pos == len(t.window) {
+		t.pos = 0
 	}
 	t.count++
 	r.Action = action
 	return r
 }
 
-// finish gives a record its payload, and shows it.
+// finish sets a record's payload and passes the record to the writer and the observer.
 func (t *trace) finish(r *Record, data []byte) {
 	r.Length, r.Data = len(data), r.Data[:0]
 	if t.watched() {
@@ -73,12 +75,12 @@ func (t *trace) show(r *Record) {
 	}
 	if t.writer != nil {
 		t.line = r.append(t.line[:0])
-		// A trace that cannot be written must not change the run.
+		// A write error must not change the run.
 		_, _ = t.writer.Write(t.line)
 	}
 }
 
-// since returns the records of the window from a number on, as lines.
+// since formats the records in the window, starting with the given number.
 func (t *trace) since(number uint64) []string {
 	if n := uint64(len(t.window)); t.count > n {
 		number = max(number, t.count-n)
@@ -90,7 +92,7 @@ func (t *trace) since(number uint64) []string {
 	return lines
 }
 
-// lastEvent returns the line of the latest event, empty if there was none.
+// lastEvent returns the trace line of the latest event, or "" if there is none.
 func (t *trace) lastEvent() string {
 	l := &t.latest
 	if l.host == nil {
@@ -101,7 +103,7 @@ func (t *trace) lastEvent() string {
 	return r.String()
 }
 
-// fill writes all that a record says of the event but its action and its payload.
+// fill sets all fields of r except the action and the payload.
 func (l *latestEvent) fill(r *Record) {
 	e := &l.event
 	r.Time, r.Event, r.Host = l.at, l.number, l.host
@@ -110,7 +112,7 @@ func (l *latestEvent) fill(r *Record) {
 	r.Due, r.Text = 0, ""
 }
 
-// WriteWindow writes the latest events and effects, a line each.
+// WriteWindow writes the most recent events and effects, one per line. Config.Window sets how many.
 func (w *World) WriteWindow(to io.Writer) error {
 	for _, line := range w.trace.since(0) {
 		if _, err := fmt.Fprintln(to, line); err != nil {
@@ -120,7 +122,8 @@ func (w *World) WriteWindow(to io.Writer) error {
 	return nil
 }
 
-// Tracef adds a line of the world's own to the trace, if somebody reads it. It has no influence on the hash.
+// Tracef adds a line that belongs to no host to the trace, if tracing is on. It does not affect the
+// hash.
 func (w *World) Tracef(format string, args ...any) { w.tracef(nil, format, args...) }
 
 func (w *World) tracef(h *Host, format string, args ...any) {
@@ -131,14 +134,14 @@ func (w *World) tracef(h *Host, format string, args ...any) {
 	}
 }
 
-// record begins a record of now, of which the rest is zero.
+// record starts a record at the current time, with its other fields zero.
 func (w *World) record(h *Host, action Action) *Record {
 	r := w.trace.next(action)
 	*r = Record{Time: w.Now(), Event: w.events, Host: h, Action: action, Data: r.Data}
 	return r
 }
 
-// received folds an event into the hash, and shows it.
+// received adds an event to the hash and the trace.
 func (w *World) received(h *Host, e *Event) {
 	w.hash.word(uint64(w.now))
 	w.hash.word(uint64(h.index)<<32 | uint64(e.Port)<<8 | uint64(e.Kind))
@@ -173,7 +176,7 @@ func (w *World) received(h *Host, e *Event) {
 	w.trace.finish(r, e.Data)
 }
 
-// effect is something that a process does. Fields that do not belong to its action are zero.
+// effect is an action of a process. Fields that do not apply to the action are zero.
 type effect struct {
 	action Action
 	port   uint16
@@ -185,7 +188,7 @@ type effect struct {
 	data   []byte
 }
 
-// effect folds something that a process does into the hash, and shows it.
+// effect adds an action of the process to the hash and the trace.
 func (h *Host) effect(e *effect) {
 	w := h.world
 	w.hash.word(uint64(e.port)<<8 | uint64(e.action))
@@ -213,7 +216,8 @@ func (h *Host) effect(e *effect) {
 	w.trace.finish(r, e.data)
 }
 
-// note folds something that happens to a host, or to the world, into the hash, and shows it.
+// note adds a change in a host, or in the world if h is nil, to the hash and the trace. The text is
+// hashed, so rewording it changes the hash of existing runs.
 func (w *World) note(h *Host, action Action, text string) {
 	index := uint64(0)
 	if h != nil {
@@ -229,7 +233,7 @@ func (w *World) note(h *Host, action Action, text string) {
 	}
 }
 
-// hostAt returns the host of an address, nil if there is none.
+// hostAt returns the host with the given address, or nil.
 func (w *World) hostAt(address netip.Addr) *Host {
 	for _, h := range w.hosts {
 		if h.options.Address == address {

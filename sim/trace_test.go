@@ -9,7 +9,7 @@ import (
 	"github.com/ember-cluster/ember/transport"
 )
 
-// A describer is a probe that can read its datagrams.
+// A describer is a probe that implements Describer.
 type describer struct{ *probe }
 
 func (describer) Describe(kind EventKind, port uint16, data []byte) string {
@@ -19,8 +19,8 @@ func (describer) Describe(kind EventKind, port uint16, data []byte) string {
 	return ""
 }
 
-// story lets one of everything happen.
-func story(t *testing.T, config Config) *World {
+// runAllActions runs a world that produces every kind of record.
+func runAllActions(t *testing.T, config Config) *World {
 	config.Network = quiet
 	w := New(config)
 	a, b := &probe{}, &probe{}
@@ -51,11 +51,11 @@ func story(t *testing.T, config Config) *World {
 	a.deadline = 1500 * time.Millisecond
 	file, err := a.host.Disk().Create("log")
 	if err != nil || file.Append([]byte("record")) != nil || file.Sync() != nil || file.Truncate(3) != nil {
-		t.Fatal("the disk fails")
+		t.Fatal("unexpected disk error")
 	}
 	disk := a.host.Disk()
 	if disk.Rename("log", "log2") != nil || disk.Sync() != nil || disk.Remove("log2") != nil {
-		t.Fatal("the disk fails")
+		t.Fatal("unexpected disk error")
 	}
 	w.Run(5500 * time.Millisecond)
 	b.host.Tracef("the answer is %d", 42)
@@ -67,7 +67,7 @@ func story(t *testing.T, config Config) *World {
 	return w
 }
 
-const storyTrace = `    0.000000000 a        boot number 1
+const allActionsTrace = `    0.000000000 a        boot number 1
     0.000000000 b        boot number 1
     0.000000000 a        send to b:1 1 bytes (number 7 to port 1)
     0.000000000 a        send to b:1 48 bytes "something\nlonger than what is sh"
@@ -112,14 +112,14 @@ const storyTrace = `    0.000000000 a        boot number 1
     7.000000000 -        FAIL stalled: nothing happens any more
 `
 
-func TestTraceReadsWell(t *testing.T) {
+func TestTraceFormat(t *testing.T) {
 	var trace strings.Builder
 	observed := 0
-	story(t, Config{Trace: &trace, Observe: func(r *Record) { observed++ }})
-	if got := trace.String(); got != storyTrace {
-		t.Errorf("got\n%s", firstDifference(got, storyTrace))
+	runAllActions(t, Config{Trace: &trace, Observe: func(r *Record) { observed++ }})
+	if got := trace.String(); got != allActionsTrace {
+		t.Errorf("got\n%s", firstDifference(got, allActionsTrace))
 	}
-	if want := strings.Count(storyTrace, "\n"); observed != want {
+	if want := strings.Count(allActionsTrace, "\n"); observed != want {
 		t.Errorf("%d records were observed, want %d", observed, want)
 	}
 }
@@ -134,16 +134,17 @@ func firstDifference(got, want string) string {
 	return "the end is missing"
 }
 
-// The window has the latest records, whether or not anybody has looked, but for notes, which cost something.
+// The window holds the latest records even without tracing, except for Tracef lines, which are
+// costly to format.
 func TestWindow(t *testing.T) {
 	for _, test := range []struct{ window, lines int }{{0, 41}, {5, 5}, {-1, 0}} {
-		w := story(t, Config{Window: test.window})
+		w := runAllActions(t, Config{Window: test.window})
 		var window strings.Builder
 		if err := w.WriteWindow(&window); err != nil {
 			t.Fatal(err)
 		}
 		var want []string
-		for _, line := range strings.SplitAfter(storyTrace, "\n") {
+		for _, line := range strings.SplitAfter(allActionsTrace, "\n") {
 			if line != "" && !strings.Contains(line, " note ") {
 				want = append(want, line)
 			}
@@ -153,12 +154,12 @@ func TestWindow(t *testing.T) {
 		}
 	}
 	for _, window := range []int{-1, 0, 2} {
-		if last := story(t, Config{Window: window}).Failure().Last; !strings.Contains(last, `input ["exit"]`) {
+		if last := runAllActions(t, Config{Window: window}).Failure().Last; !strings.Contains(last, `input ["exit"]`) {
 			t.Errorf("with a window of %d the last event reads %q", window, last)
 		}
 	}
-	if w := story(t, Config{Trace: failing{}}); w.WriteWindow(failing{}) == nil {
-		t.Error("a failure to write the window is not told")
+	if w := runAllActions(t, Config{Trace: failing{}}); w.WriteWindow(failing{}) == nil {
+		t.Error("WriteWindow did not return the write error")
 	}
 }
 
@@ -166,18 +167,18 @@ type failing struct{}
 
 func (failing) Write([]byte) (int, error) { return 0, fmt.Errorf("no") }
 
-func TestNotesAreMadeOnlyForReaders(t *testing.T) {
+func TestTracefFormatsOnlyWhenTracing(t *testing.T) {
 	w, p := probes(t, 1, HostOptions{})
 	h := p[0].host
 	if h.Tracing() {
-		t.Error("somebody reads")
+		t.Error("Tracing is true without a reader")
 	}
 	expensive := formatted{t}
 	h.Tracef("%v", expensive)
 	w.Tracef("%v", expensive)
 	watched := New(Config{Observe: func(*Record) {}})
 	if h := watched.AddHost("a", p[0], HostOptions{}); !h.Tracing() {
-		t.Error("nobody reads")
+		t.Error("Tracing is false with an observer")
 	}
 }
 
@@ -198,6 +199,6 @@ func TestNamesOfRecords(t *testing.T) {
 		}
 	}
 	if actions.String() != "unknown" || EventKind(200).String() != "unknown" {
-		t.Error("what is unknown has a name")
+		t.Error("an invalid value has a name")
 	}
 }

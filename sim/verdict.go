@@ -7,28 +7,29 @@ import (
 	"time"
 )
 
-// A Verdict is what a run comes to.
+// A Verdict is the result of a run.
 type Verdict string
 
+// The possible verdicts.
 const (
 	OK               Verdict = "ok"
-	Violation        Verdict = "violation"        // an invariant or a checker found a wrong state or answer
-	Stalled          Verdict = "stalled"          // nothing wrong, but no progress in the stated virtual time
-	Unknown          Verdict = "unknown"          // a checker's budget was spent
+	Violation        Verdict = "violation"        // an invariant or a checker found a wrong state or reply
+	Stalled          Verdict = "stalled"          // no progress within the allowed virtual time
+	Unknown          Verdict = "unknown"          // a checker ran out of budget
 	Crashed          Verdict = "crashed"          // a process panicked
-	Nondeterministic Verdict = "nondeterministic" // the same configuration gave two histories
+	Nondeterministic Verdict = "nondeterministic" // the same configuration produced two histories
 )
 
-// A Failure is why a run ended early: the first violation, panic or livelock.
+// A Failure describes why a run ended early: the first violation, panic or livelock.
 type Failure struct {
 	Verdict Verdict       `json:"verdict"`
 	Time    time.Duration `json:"virtual_ns"`      // virtual time
-	Event   uint64        `json:"event"`           // number of the event during or after which it came about, from 1
+	Event   uint64        `json:"event"`           // number of the latest event, from 1
 	Host    string        `json:"host,omitempty"`  // host that handled that event, if any
-	Last    string        `json:"last,omitempty"`  // that event, as a line of the trace
-	Check   string        `json:"check"`           // name of what found it; of a panic the function that panicked
-	Detail  string        `json:"detail"`          // what was found
-	Stack   string        `json:"stack,omitempty"` // of a panic
+	Last    string        `json:"last,omitempty"`  // trace line of the last event that a process got
+	Check   string        `json:"check"`           // name of the check, or of the function that panicked
+	Detail  string        `json:"detail"`          // what the check found
+	Stack   string        `json:"stack,omitempty"` // stack trace of a panic
 }
 
 func (f *Failure) Error() string {
@@ -39,15 +40,16 @@ func (f *Failure) Error() string {
 	return fmt.Sprintf("%s at %v, event %d%s: %s", f.Verdict, f.Time, f.Event, where, f.Detail)
 }
 
-// Evidence is what the check that has failed a run can show beside its text.
+// Evidence is additional material about a failure, for the page that package view writes.
 type Evidence struct {
-	// Operations are those in which it has found what is wrong, by their ID in package view, whose page opens there.
+	// Operations are the view.Operation IDs of the operations that show the violation. The page
+	// opens at them.
 	Operations []int
-	// Page writes a picture as a page, complete HTML. Nil: there is none.
+	// Page, if not nil, writes a complete HTML page that illustrates the failure.
 	Page func(out io.Writer) error
 }
 
-// A Report is the outcome of one run, for people and for programs (JSON).
+// A Report summarizes one run. It can be encoded as JSON.
 type Report struct {
 	Seed        uint64           `json:"seed"`
 	Scenario    string           `json:"scenario"`
@@ -56,15 +58,15 @@ type Report struct {
 	Check       string           `json:"check,omitempty"` // see Failure
 	Detail      string           `json:"detail,omitempty"`
 	VirtualTime time.Duration    `json:"virtual_ns"`
-	WallTime    time.Duration    `json:"wall_ns"` // filled by the caller, who may read a clock
+	WallTime    time.Duration    `json:"wall_ns"` // set by the caller
 	Events      uint64           `json:"events"`
-	Faults      map[string]int64 `json:"faults"` // faults that began, by kind
-	// Marks is how often processes have come to each mark of theirs, if they have any; see Host.Mark.
+	Faults      map[string]int64 `json:"faults"` // number of faults that began, by kind
+	// Marks holds the number of hits of each mark. See [Host.Mark].
 	Marks map[string]uint64 `json:"marks,omitempty"`
 }
 
-// Signature says in what way a run failed, so that runs that fail in the same way have the same one: the verdict and the
-// check that led to it. It is empty if the run did not fail.
+// Signature identifies the kind of failure by its verdict and check, so runs that fail in the same
+// way have the same signature. It is empty if the run did not fail.
 func (r *Report) Signature() string {
 	if r.Verdict == OK {
 		return ""
@@ -72,10 +74,10 @@ func (r *Report) Signature() string {
 	return string(r.Verdict) + ": " + r.Check
 }
 
-// Ending tells how the run ended, as the last lines of its story.
+// Ending formats the result of the run as the last lines of a timeline.
 func (r *Report) Ending() string {
 	if r.Verdict == OK {
-		return fmt.Sprintf("%12v  ends well\n", r.VirtualTime)
+		return fmt.Sprintf("%12v  passed\n", r.VirtualTime)
 	}
 	return fmt.Sprintf("%12v  %s\n  %s\n", r.VirtualTime, r.Signature(), strings.ReplaceAll(strings.TrimSpace(r.Detail), "\n", "\n  "))
 }

@@ -12,68 +12,72 @@ import (
 	"github.com/ember-cluster/ember/transport/netsim"
 )
 
-// Config says what a world is made of. The zero value is usable.
+// Config configures a [World]. The zero value is valid.
 type Config struct {
-	// Seed decides everything that is left to chance.
+	// Seed determines all randomness in the run.
 	Seed uint64
-	// Network is how the links between hosts behave. The zero value stands for netsim.DefaultProfile.
+	// Network is the behaviour of the links between hosts. The zero value means
+	// netsim.DefaultProfile.
 	Network netsim.Profile
-	// Streams is how streams behave. The zero value stands for netsim.DefaultStreamProfile.
+	// Streams is the behaviour of streams. The zero value means netsim.DefaultStreamProfile.
 	Streams netsim.StreamProfile
-	// Epoch is the wall time at virtual time 0, in Unix milliseconds. Default 2026-01-01.
+	// Epoch is the wall time at virtual time 0, in Unix milliseconds. The default is 2026-01-01.
 	Epoch int64
-	// Trace is where a line for every event and effect is written as it happens. Nil: nowhere.
+	// Trace, if not nil, receives a line for each event and effect as it happens.
 	Trace io.Writer
-	// Observe is called with every event and effect as it happens. The record is valid during the call only.
+	// Observe, if not nil, is called for each event and effect as it happens. The record is valid
+	// only during the call.
 	Observe func(r *Record)
-	// Window is how many of the latest events and effects WriteWindow can write. Default 256; negative: none.
+	// Window is the number of recent events and effects kept for [World.WriteWindow]. The default
+	// is 256, and a negative value keeps none.
 	Window int
-	// Journal, if not nil, takes the hash after each event; see Twice.
+	// Journal, if not nil, receives the hash after each event. See [Twice].
 	Journal *Journal
-	// Until is the number of the event after which the world stops, so that one can look at it. 0: it does not.
+	// Until, if not 0, stops the world after that many events so that it can be inspected.
 	Until uint64
 }
 
 const (
 	defaultEpoch  = 1_767_225_600_000 // 2026-01-01T00:00:00Z
 	defaultWindow = 256
-	// maxSpins is how many deadlines in a row may be due to one host at one instant.
+	// maxSpins is the number of deadlines that one host may receive at one instant.
 	maxSpins = 100_000
 )
 
-// A World holds all hosts, their network and their disks, and makes their time pass. Worlds share nothing: any number
-// of them can run side by side, each in one goroutine at a time.
+// A World holds the hosts, their network and their disks, and advances virtual time. A World is not
+// safe for concurrent use, but worlds share no state, so any number can run in parallel.
 type World struct {
 	config  Config
 	queue   queue
-	now     int64 // virtual time in nanoseconds; every item of the queue is due now or later
+	now     int64 // virtual time in nanoseconds; no queue item is earlier
 	network *netsim.Network
 	hosts   []*Host
-	// byNetwork are the hosts by their index in the network.
+	// byNetwork maps an index in the network to its host.
 	byNetwork []*Host
 	streams   map[string]*random.Stream
 
-	inputs    []planned
-	faults    []fault
-	active    []int // numbers of the faults that are active, in the order in which they began
+	inputs []plannedInput
+	faults []fault
+	active []int // indexes of the active faults, in the order in which they began
+	// protected holds the hosts that HealAmong has exempted from faults.
 	protected []*Host
-	begun     [faultKinds]int64 // faults that began, by kind
-	moves     int64             // addresses that were given out to hosts that moved to one of their own
+	begun     [faultKinds]int64 // number of faults that began, by kind
+	moves     int64             // number of fresh addresses that FaultMove has allocated
 
 	hash    rollingHash
 	events  uint64
 	trace   trace
 	checks  []check
 	failure *Failure
-	// marks is how often processes have come to each of their marks.
+	// marks holds the number of hits of each mark.
 	marks map[string]uint64
-	// evidence is for whoever shows the failure.
+	// evidence is the argument of Show.
 	evidence Evidence
-	// running is the host whose process is being called, nil between calls: a panic meanwhile is that process's.
+	// running is the host whose process is executing, or nil. A panic is attributed to it.
 	running *Host
 }
 
-// New returns a world without hosts, at virtual time 0.
+// New returns a world with no hosts, at virtual time 0.
 func New(config Config) *World {
 	if config.Epoch == 0 {
 		config.Epoch = defaultEpoch
@@ -93,7 +97,7 @@ func New(config Config) *World {
 	return w
 }
 
-// scheduler is the world as its network sees it.
+// scheduler gives the network access to the world's clock and queue.
 type scheduler struct{ world *World }
 
 func (s scheduler) Now() time.Duration { return time.Duration(s.world.now) }
@@ -102,28 +106,40 @@ func (s scheduler) Schedule(at time.Duration, d netsim.Delivery) {
 	s.world.queue.push(itemDelivery, item{at: int64(at), delivery: d})
 }
 
-// HostOptions says what is particular about one host. The zero value is usable.
+// HostOptions configures one host. The zero value is valid.
 type HostOptions struct {
-	Address     netip.Addr    // default 10.0.0.1 and on, by order of AddHost
-	ClockOffset time.Duration // what the monotonic clock reads at each start after a loss of power
-	ClockDrift  int64         // parts per million by which the monotonic clock is fast, at most half a million either way
-	WallOffset  time.Duration // how far the wall clock is ahead
-	DiskLatency time.Duration // least time that a sync takes. Default disksim.DefaultTiming's
-	DiskJitter  time.Duration // mean of what comes on top of it, exponentially distributed. Default likewise
-	BootDelay   time.Duration // virtual time from AddHost to the first start
-	// RestartDelay is the virtual time after which a host that called Host.Crash starts again.
-	// 0: it stays down until a FaultRestart or until the world is healed.
+	// Address is the host's IP address. By default, hosts get 10.0.0.1, 10.0.0.2 and so on in the
+	// order in which they are added.
+	Address netip.Addr
+	// ClockOffset is the initial reading of the monotonic clock, and its reading after each power
+	// loss.
+	ClockOffset time.Duration
+	// ClockDrift is how fast the monotonic clock runs, in parts per million, between -500,000 and
+	// 500,000.
+	ClockDrift int64
+	// WallOffset is how far the wall clock is ahead.
+	WallOffset time.Duration
+	// DiskLatency is the minimum duration of a sync. The default comes from disksim.DefaultTiming.
+	DiskLatency time.Duration
+	// DiskJitter is the mean of an exponentially distributed time that is added to DiskLatency. The
+	// default comes from disksim.DefaultTiming.
+	DiskJitter time.Duration
+	// BootDelay is the virtual time from AddHost to the first boot.
+	BootDelay time.Duration
+	// RestartDelay is the virtual time from [Host.Crash] to the next boot. If it is 0, the host
+	// stays down until a FaultRestart or until the world is healed.
 	RestartDelay time.Duration
 }
 
-// AddHost adds a host. Its program starts when the world runs. Names consist of letters, digits, '.', '-' and '_',
-// and are unique.
+// AddHost adds a host, whose program boots once the world runs. The name must be unique and consist
+// of letters, digits, '.', '-' and '_'. AddHost panics if the name is invalid, the address is in
+// use, or program is nil.
 func (w *World) AddHost(name string, program Program, options HostOptions) *Host {
 	switch {
 	case !validName(name):
-		panic(fmt.Sprintf("sim: %q cannot be the name of a host", name))
+		panic(fmt.Sprintf("sim: invalid host name %q", name))
 	case w.Host(name) != nil:
-		panic(fmt.Sprintf("sim: there are two hosts %q", name))
+		panic(fmt.Sprintf("sim: duplicate host name %q", name))
 	case program == nil:
 		panic(fmt.Sprintf("sim: host %q has no program", name))
 	}
@@ -133,14 +149,14 @@ func (w *World) AddHost(name string, program Program, options HostOptions) *Host
 	}
 	h := newHost(w, name, program, options)
 	w.hosts = append(w.hosts, h)
-	if other := w.settle(h); other != nil {
+	if other := w.claimAddress(h); other != nil {
 		panic(fmt.Sprintf("sim: hosts %q and %q have the same address", other.name, name))
 	}
 	w.startAt(h, w.now+int64(options.BootDelay))
 	return h
 }
 
-// Host returns the host of that name, nil if there is none.
+// Host returns the host with the given name, or nil.
 func (w *World) Host(name string) *Host {
 	for _, h := range w.hosts {
 		if h.name == name {
@@ -150,10 +166,11 @@ func (w *World) Host(name string) *Host {
 	return nil
 }
 
-// Hosts returns all hosts in the order of AddHost. The slice must not be changed.
+// Hosts returns all hosts in the order in which they were added. The caller must not modify the
+// slice.
 func (w *World) Hosts() []*Host { return w.hosts }
 
-// Network returns the network of the hosts, to give links profiles of their own and to read its counters.
+// Network returns the simulated network, for setting link profiles and reading counters.
 func (w *World) Network() *netsim.Network { return w.network }
 
 // Now returns the virtual time.
@@ -162,13 +179,16 @@ func (w *World) Now() time.Duration { return time.Duration(w.now) }
 // Epoch returns the wall time at virtual time 0, in Unix milliseconds.
 func (w *World) Epoch() int64 { return w.config.Epoch }
 
-// Hash returns the rolling hash over every event and every effect so far: the same seed and configuration give the same.
+// Hash returns a hash of all events and effects so far. The same configuration and plan always
+// produce the same hash.
 func (w *World) Hash() uint64 { return uint64(w.hash) }
 
-// Events returns how many events were handled so far: those of processes, starts of hosts, and faults.
+// Events returns the number of events so far. It counts events delivered to processes, boots, and
+// the start and end of faults.
 func (w *World) Events() uint64 { return w.events }
 
-// Random returns the random stream of that use. Calls with the same name return the same stream.
+// Random returns the random stream for the given purpose. Calls with the same use return the same
+// stream.
 func (w *World) Random(use string) *random.Stream {
 	stream := w.streams[use]
 	if stream == nil {
@@ -178,26 +198,30 @@ func (w *World) Random(use string) *random.Stream {
 	return stream
 }
 
-// A check is an invariant with its name.
+// A check is a named invariant.
 type check struct {
 	name string
-	ask  func() error
+	fn   func() error
 }
 
-// OnEvent adds an invariant, asked after every event in the order in which they were added. The first error is a
-// violation, and ends the run. Host.OnEvent asks after the events of one host.
-func (w *World) OnEvent(name string, ask func() error) { w.checks = append(w.checks, check{name, ask}) }
+// OnEvent adds an invariant that is checked after every event. Invariants are checked in the order
+// in which they were added, and the first error ends the run with the verdict Violation. To check
+// only the events of one host, use [Host.OnEvent].
+func (w *World) OnEvent(name string, invariant func() error) {
+	w.checks = append(w.checks, check{name, invariant})
+}
 
-// Fail ends the run with a verdict that the caller has come to by a check of that name: what is wrong in the same way has
-// the same name, whatever the detail. Only the first failure of a run counts.
+// Fail ends the run with the given verdict. Use the same check name for all failures of one kind,
+// because it is part of [Report.Signature]. The verdict and the detail are part of the run's hash.
+// Only the first failure of a run is recorded.
 func (w *World) Fail(verdict Verdict, check, detail string) {
 	w.fail(w.running, verdict, check, detail, "")
 }
 
-// Show adds evidence to the failure that the caller has just told of.
+// Show attaches evidence to the failure that was just reported with [World.Fail].
 func (w *World) Show(e Evidence) { w.evidence = e }
 
-// Evidence returns what Show was given.
+// Evidence returns the argument of the last call to [World.Show].
 func (w *World) Evidence() Evidence { return w.evidence }
 
 func (w *World) fail(h *Host, verdict Verdict, check, detail, stack string) {
@@ -213,16 +237,16 @@ func (w *World) fail(h *Host, verdict Verdict, check, detail, stack string) {
 	w.note(h, ActionFail, string(verdict)+": "+detail)
 }
 
-// Failure returns why the run ended early, nil if it has not.
+// Failure returns the reason why the run ended early, or nil.
 func (w *World) Failure() *Failure { return w.failure }
 
-// Ended reports whether nothing more will happen: the world has failed, or come to the event Config.Until.
+// Ended reports whether the world has stopped, because it failed or reached Config.Until.
 func (w *World) Ended() bool {
 	return w.failure != nil || w.config.Until > 0 && w.events >= w.config.Until
 }
 
-// Report returns what the world knows about the run. The caller adds the wall time, and a verdict if a checker of its
-// own finds one.
+// Report summarizes the run so far. The caller sets WallTime, and may replace the verdict with that
+// of its own checker.
 func (w *World) Report(scenario string) Report {
 	r := Report{
 		Seed: w.config.Seed, Scenario: scenario, Hash: fmt.Sprintf("%016x", w.Hash()), Verdict: OK,
@@ -239,11 +263,12 @@ func (w *World) Report(scenario string) Report {
 	return r
 }
 
-// Run lets the world run until the given virtual time, or until it fails.
+// Run runs the world until the given virtual time or until it ends.
 func (w *World) Run(until time.Duration) { w.RunUntil(until, nil) }
 
-// RunUntil lets the world run until the condition holds, and reports whether that came about within the limit of
-// virtual time and before a failure. The condition is asked at once and after every step; nil never holds.
+// RunUntil runs the world until condition returns true, and reports whether that happened by the
+// virtual time limit and before the world ended. It calls condition before the first step and after
+// every step. A nil condition is never true.
 func (w *World) RunUntil(limit time.Duration, condition func() bool) bool {
 	for !w.Ended() {
 		if condition != nil && condition() {
@@ -258,8 +283,8 @@ func (w *World) RunUntil(limit time.Duration, condition func() bool) bool {
 	return false
 }
 
-// Step lets the next thing happen, which may be something that no process sees. It reports false if the world has failed
-// or has nothing left to do.
+// Step processes the next item in the queue, which need not be an event for any process. It returns
+// false if the world has ended or the queue was empty.
 func (w *World) Step() bool {
 	if w.Ended() || w.queue.len() == 0 {
 		return false
@@ -268,8 +293,8 @@ func (w *World) Step() bool {
 	return !w.Ended()
 }
 
-// steps lets things happen up to the limit, until the condition may hold or the world fails. One call of it catches
-// one panic, so that the single steps need not.
+// steps processes items until it reaches limit, condition is true or the world ends. It recovers
+// from panics once per call, which is cheaper than once per step.
 func (w *World) steps(limit int64, condition func() bool) {
 	defer w.catch()
 	for !w.Ended() && w.queue.due(limit) {
@@ -280,7 +305,7 @@ func (w *World) steps(limit int64, condition func() bool) {
 	}
 }
 
-// catch turns the panic of a process into the failure of the run. Panics of others pass.
+// catch converts a panic in a process to a failure of the run. Other panics propagate.
 func (w *World) catch() {
 	h := w.running
 	if h == nil {
@@ -293,7 +318,7 @@ func (w *World) catch() {
 	}
 }
 
-// panicSite returns the function in which a panic came about, from the stack that the deferred function sees.
+// panicSite returns the name of the function that panicked, given the stack of the deferred call.
 func panicSite(stack string) string {
 	_, frames, _ := strings.Cut(stack, "\npanic(")
 	for line := range strings.Lines(frames) {
@@ -306,18 +331,18 @@ func panicSite(stack string) string {
 	return "panic"
 }
 
-// step lets one item of the queue happen.
+// step processes one item from the queue.
 func (w *World) step(it item) {
 	w.now = it.at
 	switch it.kind() {
 	case itemDelivery:
 		if host, ok := w.network.Arrive(it.delivery); ok {
-			w.byNetwork[host].take(it)
+			w.byNetwork[host].accept(it)
 		}
 	case itemBoot:
 		w.hosts[it.host].boot(it.token)
 	case itemDeadline:
-		w.hosts[it.host].look(it)
+		w.hosts[it.host].checkDeadline(it)
 	case itemTimer:
 		w.hosts[it.host].timerReached(it)
 	case itemInput:
@@ -331,23 +356,23 @@ func (w *World) step(it item) {
 	}
 }
 
-// ask asks the invariants until one does not hold.
-func (w *World) ask(h *Host, checks []check) {
+// runChecks checks invariants until one fails.
+func (w *World) runChecks(h *Host, checks []check) {
 	for i := range checks {
-		if err := checks[i].ask(); err != nil {
+		if err := checks[i].fn(); err != nil {
 			w.fail(h, Violation, checks[i].name, err.Error(), "")
 			break
 		}
 	}
 }
 
-// eventDone ends an event: it asks the invariants and keeps the hash.
+// eventDone checks the invariants and updates the journal after an event.
 func (w *World) eventDone(h *Host) {
 	if len(w.checks) > 0 {
-		w.ask(h, w.checks)
+		w.runChecks(h, w.checks)
 	}
 	if h != nil && len(h.checks) > 0 {
-		w.ask(h, h.checks)
+		w.runChecks(h, h.checks)
 	}
 	if w.config.Journal != nil {
 		w.config.Journal.eventDone(w)

@@ -12,7 +12,7 @@ import (
 	"github.com/ember-cluster/ember/transport"
 )
 
-// A gossiper sends a datagram to somebody now and then, keeps some of what it gets on its disk, and talks over streams.
+// A gossiper sends datagrams and stream data to random peers and saves some of what it receives.
 type gossiper struct {
 	host   *Host
 	bus    transport.Bus
@@ -20,7 +20,7 @@ type gossiper struct {
 	next   time.Duration
 	seen   map[string]int
 	stream transport.StreamID
-	// careless makes it range over a map into what it sends.
+	// careless makes its messages depend on map order.
 	careless bool
 }
 
@@ -55,7 +55,7 @@ func (g *gossiper) gossip() {
 	to := addressOf(hosts[g.source.IntN(len(hosts))])
 	message := fmt.Sprintf("%s %d", g.host.Name(), g.source.IntN(5))
 	if g.careless && g.host.Name() == "n3" && len(g.seen) > 1 {
-		for message = range g.seen { // the first that the map happens to give
+		for message = range g.seen { // whichever key comes first
 			break
 		}
 	}
@@ -82,7 +82,7 @@ func addressOf(h *Host) transport.Address {
 	return netip.AddrPortFrom(h.Address(), 1)
 }
 
-// gossipWorld is five gossipers under a drawn plan.
+// gossipWorld returns five gossipers with randomly drawn faults.
 func gossipWorld(seed uint64, careless bool, config Config) *World {
 	config.Seed = seed
 	w := New(config)
@@ -116,7 +116,7 @@ func TestOneSeedOneHistory(t *testing.T) {
 		unwatched := gossipWorld(seed, false, Config{Window: -1})
 		unwatched.Run(10 * time.Second)
 		if unwatched.Hash() != worlds[0].Hash() {
-			t.Errorf("seed %d: to look at the run changes its hash", seed)
+			t.Errorf("seed %d: tracing changes the hash", seed)
 		}
 		if other, ok := hashes[worlds[0].Hash()]; ok {
 			t.Errorf("seeds %d and %d have one hash", seed, other)
@@ -125,7 +125,7 @@ func TestOneSeedOneHistory(t *testing.T) {
 	}
 }
 
-// A change of this number changes every recorded history. It is the same on every architecture.
+// The hash is the same on every architecture. Changing it changes every recorded history.
 func TestHistoryIsPinned(t *testing.T) {
 	w := gossipWorld(1, false, Config{})
 	w.Run(30 * time.Second)
@@ -159,8 +159,8 @@ func TestTwiceFindsNothingInADeterministicRun(t *testing.T) {
 	}
 }
 
-// The planted mistake: a host ranges over a map into what it sends. The check names it, at the first event at which it shows.
-func TestTwiceNamesTheMistake(t *testing.T) {
+// Twice reports the first event at which a host's messages depend on map order.
+func TestTwiceFindsMapOrderDependence(t *testing.T) {
 	d := Twice(func(j *Journal) { gossipWorld(3, true, Config{Journal: j}).Run(5 * time.Second) })
 	if d == nil {
 		t.Fatal("the mistake was not found")
@@ -175,8 +175,8 @@ func TestTwiceNamesTheMistake(t *testing.T) {
 	}
 }
 
-// Runs of different length are told apart as well, whichever is longer.
-func TestTwiceFindsTheEnd(t *testing.T) {
+// Twice detects runs of different length, whichever is longer.
+func TestTwiceFindsDifferentLengths(t *testing.T) {
 	for _, lengths := range [][2]time.Duration{{2, 1}, {1, 2}} {
 		run := 0
 		d := Twice(func(j *Journal) {
@@ -213,7 +213,7 @@ func TestPanicIsCaught(t *testing.T) {
 			t.Errorf("%+v at %v", f, w.Now())
 		}
 		if w.Step() || w.RunUntil(time.Hour, func() bool { return true }) {
-			t.Error("a failed world goes on")
+			t.Error("a failed world keeps running")
 		}
 		if r := w.Report("mad"); r.Verdict != Crashed || r.Scenario != "mad" || !strings.Contains(r.Detail, "lost my mind") {
 			t.Errorf("report %+v", r)
@@ -241,8 +241,8 @@ func (f *faulty) NextDeadline() time.Duration {
 	return f.probe.NextDeadline()
 }
 
-// A panic that is not a process's is the caller's own.
-func TestOtherPanicsPass(t *testing.T) {
+// A panic outside a process propagates to the caller.
+func TestOtherPanicsPropagate(t *testing.T) {
 	w, _ := probes(t, 1, HostOptions{})
 	w.OnEvent("test", func() error { panic("the checker's") })
 	defer func() {
@@ -289,7 +289,7 @@ func TestInvariants(t *testing.T) {
 	}
 }
 
-func TestFailIsTheFirst(t *testing.T) {
+func TestFirstFailureWins(t *testing.T) {
 	w, p := probes(t, 1, HostOptions{})
 	p[0].onEvent = func(Event) { w.Fail(Unknown, "budget", "budget spent"); w.Fail(Violation, "test", "later") }
 	p[0].host.After(time.Second, 1)
@@ -297,7 +297,7 @@ func TestFailIsTheFirst(t *testing.T) {
 	if f := w.Failure(); f == nil || f.Verdict != Unknown || f.Detail != "budget spent" || f.Host != "a" {
 		t.Errorf("%+v", f)
 	}
-	w.failure = nil // it was meant
+	w.failure = nil // the failure was expected
 }
 
 func TestSpinningDeadlineIsAStall(t *testing.T) {
@@ -308,7 +308,7 @@ func TestSpinningDeadlineIsAStall(t *testing.T) {
 	if f := w.Failure(); f == nil || f.Verdict != Stalled || f.Time != time.Second || f.Host != "a" {
 		t.Errorf("%+v", f)
 	}
-	w.failure = nil // it was meant
+	w.failure = nil // the failure was expected
 }
 
 func TestRunUntil(t *testing.T) {

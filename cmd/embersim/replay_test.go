@@ -43,7 +43,7 @@ func TestFilesThatDoNotFitAreRefused(t *testing.T) {
 		t.Fatal(err)
 	}
 	for edit, words := range map[string]string{
-		"format 1→format 9":                  "only 1 is understood",
+		"format 1→format 9":                  "unsupported format 9",
 		"program ember→program x":            `the script is of "x"`,
 		"set gossip →set gossip colour=red ": `gossip has no value "colour"`,
 	} {

@@ -5,16 +5,18 @@ import (
 	"slices"
 )
 
-// MovedAddress returns the address of a number to which hosts move (FaultMove): 10.200.0.1 and on.
+// MovedAddress returns the address that FaultMove uses for an address number, starting with
+// 10.200.0.1 for 1.
 func MovedAddress(number int64) netip.Addr {
 	return netip.AddrFrom4([4]byte{10, 200, byte(number >> 8), byte(number)})
 }
 
-// firstFresh is the number before those of addresses that are given out once: beyond all that a fault can name.
-const firstFresh = maxPlace
+// firstFresh precedes the address numbers that are used only once. They lie above all numbers that
+// a fault can specify.
+const firstFresh = maxAddress
 
-// settle makes a host the one at its address. If another one is there it returns that.
-func (w *World) settle(h *Host) *Host {
+// claimAddress registers h at its address. If another host is there, it returns that host instead.
+func (w *World) claimAddress(h *Host) *Host {
 	for len(w.byNetwork) <= h.network {
 		w.byNetwork = append(w.byNetwork, nil)
 	}
@@ -25,8 +27,9 @@ func (w *World) settle(h *Host) *Host {
 	return nil
 }
 
-// move takes a host down and away. Of a fault of several hosts it is the one with this index. Whether its peers get a reset, as from a
-// container that is stopped, or its old address falls silent is left to chance.
+// move stops h and gives it a new address. The index is h's position in the fault's hosts. A random
+// draw decides whether peers receive a reset, as from a stopped container, or the old address goes
+// silent.
 func (w *World) move(h *Host, number int64, index int) {
 	h.starts++
 	h.starting = false
@@ -35,12 +38,12 @@ func (w *World) move(h *Host, number int64, index int) {
 	w.byNetwork[h.network] = nil
 	h.options.Address = w.freeAddress(number, index)
 	h.network = w.network.Host(h.options.Address)
-	w.settle(h)
-	w.imposeAnew(h)
+	w.claimAddress(h)
+	w.reimpose(h)
 	w.note(h, ActionDown, "move to "+h.options.Address.String())
 }
 
-// freeAddress returns where the host of an index goes by a fault of some Amount.
+// freeAddress returns the new address for the host at index in a FaultMove whose Amount is number.
 func (w *World) freeAddress(number int64, index int) netip.Addr {
 	if number == 0 {
 		w.moves++
@@ -51,8 +54,8 @@ func (w *World) freeAddress(number int64, index int) netip.Addr {
 	return MovedAddress(number)
 }
 
-// imposeAnew has the faults of the network that concern a host concern it at its new address.
-func (w *World) imposeAnew(h *Host) {
+// reimpose applies the active network faults that involve h to its new address.
+func (w *World) reimpose(h *Host) {
 	for _, active := range w.active {
 		f := &w.faults[active]
 		if f.Kind.Network() && (slices.Contains(f.hosts, h) || slices.Contains(f.peers, h)) {
