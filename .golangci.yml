@@ -1,5 +1,5 @@
-# Linters, go vet among them, beside internal/tidy: what they find is likely a mistake, not a matter of taste.
-# The version is pinned in .ci/run. Determinism and the dependency table belong to internal/tidy.
+# These linters, which include go vet, report likely mistakes and not matters of taste. .ci/run pins
+# the version. internal/tidy checks determinism, dependencies and wording.
 version: "2"
 
 run:
@@ -28,7 +28,8 @@ linters:
         - fmt.Fprint
         - fmt.Fprintf
         - fmt.Fprintln
-        # A socket that fails here fails again where it is read or written, or is gone, which is what closing is for.
+        # If setting a deadline fails, the next read or write fails too. If closing a socket fails,
+        # the connection is already gone.
         - (net.Conn).Close
         - (net.Conn).SetDeadline
         - (net.Conn).SetReadDeadline
@@ -49,14 +50,14 @@ linters:
       require-specific: true
       allow-unused: false
     staticcheck:
-      # Without SIP, which would rename SipHash.
+      # SIP is left out, because it would rename SipHash.
       initialisms: [ACL, API, ASCII, CPU, DNS, EOF, HTML, HTTP, HTTPS, ID, IP, JSON, RAM, RPC, TCP, TLS, TTL, UDP, URL, UTF8, UUID]
       checks:
         - all
         - -QF1001 # De Morgan's laws are a matter of taste
         - -QF1008 # naming the embedded field can make code clearer
-        - -ST1000 # package comments: internal/tidy
-        - -ST1005 # error texts that clients see are Redis's own, and begin with a capital
+        - -ST1000 # internal/tidy checks package comments
+        - -ST1005 # clients see Redis's error texts, which start with a capital
         - -ST1020 # form of comments
         - -ST1021
         - -ST1022
@@ -89,12 +90,12 @@ linters:
             - pkg: io/ioutil
               desc: use io and os
             - pkg: math/rand$
-              desc: use core/random, or math/rand/v2 where nothing has to be repeated
+              desc: use core/random, or math/rand/v2 where results need not be reproducible
             - pkg: log$
               desc: use log/slog in commands, an effect or a trace elsewhere
             - pkg: golang.org/x/exp
               desc: use slices, maps and cmp of the standard library
-        libraries-do-not-own-the-process:
+        no-process-state-in-libraries:
           files:
             - "!**/cmd/**"
             - "!**/bench/**"
@@ -116,16 +117,17 @@ linters:
         - pattern: ^testing\.(T|B|F|TB|common)\.(Skip|Skipf|SkipNow)$
           msg: a test that does not run proves nothing
         - pattern: ^time\.Sleep$
-          msg: await the condition itself; a sleep is too long or too short
+          msg: wait for the condition; a sleep is either too long or too short
         - pattern: ^runtime\.(SetFinalizer|AddCleanup)$
-          msg: close what was opened; a finalizer runs when it likes
+          msg: close resources explicitly; a finalizer may run late or never
   exclusions:
     generated: strict
     rules:
-      # A test asserts what it is about; a result that it drops on purpose is of no interest to it.
+      # A test checks the results that it is about and may ignore the others.
       - path: _test\.go
         linters: [errcheck]
-      # What was only read or is thrown away has nothing to lose. What storage wrote has.
+      # A deferred close of a file that was only read, or removal of a temporary directory, cannot
+      # lose data. In storage it can.
       - path-except: ^storage/
         linters: [errcheck]
         source: defer (.*\.Close|os\.RemoveAll)\(

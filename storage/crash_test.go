@@ -9,6 +9,7 @@ import (
 	"testing"
 
 	"github.com/ember-cluster/ember/core/random"
+	"github.com/ember-cluster/ember/internal/longtest"
 	"github.com/ember-cluster/ember/storage"
 	"github.com/ember-cluster/ember/storage/disksim"
 )
@@ -232,7 +233,7 @@ func TestEveryCrashOfARecoveryRecovers(t *testing.T) {
 		d, left := newDisk(1), steps
 		var s story
 		died := s.tell(dying{d, &left})
-		for seed := range 3 {
+		for seed := range longtest.Pick(1, 3) {
 			crashed := d.Clone()
 			crashed.Reseed(random.New(uint64(seed)))
 			crashed.Crash()

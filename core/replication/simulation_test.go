@@ -12,6 +12,7 @@ import (
 	"github.com/ember-cluster/ember/core/random"
 	"github.com/ember-cluster/ember/core/topology"
 	"github.com/ember-cluster/ember/core/wire"
+	"github.com/ember-cluster/ember/internal/longtest"
 	"github.com/ember-cluster/ember/linearizability"
 	"github.com/ember-cluster/ember/sim"
 	"github.com/ember-cluster/ember/transport"
@@ -45,7 +46,7 @@ func (t *tally) add(other *tally) {
 
 var (
 	firstSeed = flag.Uint64("seed", 1, "the first seed")
-	seeds     = flag.Uint64("seeds", 100, "how many seeds are run")
+	seeds     = flag.Uint64("seeds", longtest.Pick[uint64](20, 100), "how many seeds are run")
 	trace     = flag.String("trace", "", "a file to write all events to")
 )
 

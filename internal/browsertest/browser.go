@@ -1,8 +1,5 @@
-// Package browsertest opens pages in a headless Chromium, for tests that want to see what a user sees: drawn canvases, keys that
-// work, an empty console.
-//
-// A machine without a browser cannot run such tests: Start says so in the test's log and reports false. With EMBER_REQUIRE_CHROMIUM
-// set, as in CI, the lack of one is a failure.
+//go:build long
+
 package browsertest
 
 import (

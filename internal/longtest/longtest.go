@@ -9,7 +9,11 @@
 // such a file, so no test passes without having run.
 package longtest
 
-import "os"
+import (
+	"flag"
+	"os"
+	"strconv"
+)
 
 // Enabled reports whether the full suite is running.
 func Enabled() bool {
@@ -22,4 +26,16 @@ func Pick[T any](quick, full T) T {
 		return full
 	}
 	return quick
+}
+
+// QuickRapidChecks sets how many cases each rapid property test of the package tries in the quick
+// suite, instead of rapid's default of 100. Call it from an init function in a test file.
+// RAPID_CHECKS and -rapid.checks take precedence.
+func QuickRapidChecks(n int) {
+	if Enabled() || os.Getenv("RAPID_CHECKS") != "" {
+		return
+	}
+	if err := flag.Set("rapid.checks", strconv.Itoa(n)); err != nil {
+		panic("longtest: the package's tests do not import rapid: " + err.Error())
+	}
 }

@@ -5,8 +5,6 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
-
-	"github.com/ember-cluster/ember/sim/sweep"
 )
 
 // Every replacement still fits the source, once. A change of the product that breaks this must adapt the bug.
@@ -36,15 +34,6 @@ func TestEveryBugApplies(t *testing.T) {
 			t.Errorf("%s and %s tell the same story", b.name, other)
 		}
 		stories[b.story] = b.name
-	}
-}
-
-// The bugs of somebody else's protocol are caught by its own simulator.
-func TestBugsOfAnotherProtocol(t *testing.T) {
-	t.Chdir("../../examples/lease")
-	c, out := cli{Program: ".", Bugs: "bugs", Seeds: sweep.Range{First: 1, Last: 100}, JSON: true}, new(strings.Builder)
-	if survivors, err := c.run(out); err != nil || survivors > 0 || strings.Count(out.String(), `"check":"one at a time"`) != 2 {
-		t.Errorf("%d bugs survive, %v\n%s", survivors, err, out)
 	}
 }
 

@@ -1,3 +1,5 @@
+//go:build long
+
 package program_test
 
 import (
@@ -18,7 +20,7 @@ import (
 
 // With -rewrite the guide shows what its commands print now, and the example has the files that it ends with:
 //
-//	go test ./sim/program -run TestTheGuideWorks -rewrite
+//	go test -tags long ./sim/program -run TestTheGuideWorks -rewrite
 var rewrite = flag.Bool("rewrite", false, "write what commands print into the guide")
 
 // blocks of the guide: a file ("go protocol.go"), a change of one ("diff protocol.go"), or commands with what they print ("console").

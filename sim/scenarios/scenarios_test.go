@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/ember-cluster/ember/core/marks"
+	"github.com/ember-cluster/ember/internal/longtest"
 	"github.com/ember-cluster/ember/sim"
 	"github.com/ember-cluster/ember/sim/cluster"
 	"github.com/ember-cluster/ember/sim/shrink"
@@ -13,9 +14,20 @@ import (
 	"github.com/ember-cluster/ember/sim/sweep"
 )
 
+// tested returns every scenario in the full test suite, and one of each family in the quick suite.
+func tested() []Scenario {
+	quick := []string{
+		"steady", "partition", "upgrade", "disks", "power-loss", "long-scripts", "formation", "failover",
+		"quorum-reads", "reshard", "atomic", "leader-crash",
+	}
+	return slices.DeleteFunc(All(), func(s Scenario) bool {
+		return !longtest.Enabled() && !slices.Contains(quick, s.Name)
+	})
+}
+
 // Every scenario is clean on its pinned seeds, and in them happens what it is about. Seed 1 is left to .ci/run, which runs it twice.
 func TestPinnedSeeds(t *testing.T) {
-	for _, scenario := range All() {
+	for _, scenario := range tested() {
 		t.Run(scenario.Name, func(t *testing.T) {
 			t.Parallel()
 			hit := map[string]uint64{}
@@ -49,7 +61,7 @@ func TestPinnedSeeds(t *testing.T) {
 
 // A run that was written down is the same run.
 func TestReplayIsBitForBit(t *testing.T) {
-	for _, scenario := range All() {
+	for _, scenario := range tested() {
 		if scenario.Draw == nil {
 			continue
 		}
@@ -97,6 +109,6 @@ func TestSavedRuns(t *testing.T) {
 			return outcome.Result.Cluster.World, nil
 		},
 	}, simtest.Options{
-		Directory: "testdata", Seeds: sweep.Range{First: 101, Last: 104}, Shrink: shrink.Options{Reductions: cluster.Reductions(), Defaults: cluster.Defaults},
+		Directory: "testdata", Seeds: sweep.Range{First: 101, Last: longtest.Pick[uint64](101, 104)}, Shrink: shrink.Options{Reductions: cluster.Reductions(), Defaults: cluster.Defaults},
 	})
 }

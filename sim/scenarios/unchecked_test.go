@@ -1,10 +1,14 @@
 package scenarios
 
-import "testing"
+import (
+	"testing"
+
+	"github.com/ember-cluster/ember/internal/longtest"
+)
 
 // What is left out of a run without checks is the checks alone: its history is the same, bit for bit.
 func TestChecksChangeNothing(t *testing.T) {
-	for seed := uint64(1); seed <= 3; seed++ {
+	for seed := uint64(1); seed <= longtest.Pick[uint64](1, 3); seed++ {
 		options := Options{Seed: seed}
 		checked, err := swarm.Run(options)
 		if err != nil {

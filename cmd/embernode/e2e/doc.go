@@ -1,7 +1,7 @@
 // Package e2e holds real clusters to what Ember promises, while their nodes are killed and stopped, their network is cut, and their slots move:
 //
-//	go test ./cmd/embernode/e2e                        each story once, in less than a minute
-//	go test ./cmd/embernode/e2e -run Faults -rounds 20 the faults again and again
+//	go test -tags long ./cmd/embernode/e2e                          each test once, in under a minute
+//	go test -tags long ./cmd/embernode/e2e -run Faults -rounds 20   each fault 20 times
 //
 // Each embernode is a process on a host of its own, which is a network namespace, and all hosts are at one switch. The clients are go-redis's; what they
 // were answered, and when, is judged by package linearizability.

@@ -1,0 +1,5 @@
+package keyspace
+
+import "github.com/ember-cluster/ember/internal/longtest"
+
+func init() { longtest.QuickRapidChecks(20) }

@@ -1,0 +1,19 @@
+//go:build long
+
+package main
+
+import (
+	"strings"
+	"testing"
+
+	"github.com/ember-cluster/ember/sim/sweep"
+)
+
+// The bugs of somebody else's protocol are caught by its own simulator.
+func TestBugsOfAnotherProtocol(t *testing.T) {
+	t.Chdir("../../examples/lease")
+	c, out := cli{Program: ".", Bugs: "bugs", Seeds: sweep.Range{First: 1, Last: 100}, JSON: true}, new(strings.Builder)
+	if survivors, err := c.run(out); err != nil || survivors > 0 || strings.Count(out.String(), `"check":"one at a time"`) != 2 {
+		t.Errorf("%d bugs survive, %v\n%s", survivors, err, out)
+	}
+}
