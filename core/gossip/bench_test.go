@@ -7,7 +7,7 @@ import (
 	"github.com/ember-cluster/ember/core/random"
 )
 
-// benchmarkMachine returns a machine of a group of n in which all have heard of each other.
+// benchmarkMachine returns a machine in a group of n whose incarnations are all known.
 func benchmarkMachine(n int) *Machine {
 	m := New(DefaultConfig(), nodeID(0), 1<<32, random.New(1))
 	m.SetMembers(0, nodeIDs(n))
@@ -44,7 +44,7 @@ func BenchmarkReceivePingFullOfRumours(b *testing.B) {
 	benchmarkReceive(b, message{kind: ping, sequence: 2}, 48)
 }
 
-// BenchmarkReceiveNews is a message whose six rumours are all news, so that they are queued and sent on.
+// BenchmarkReceiveNews measures a message with six new rumours, which are queued and gossiped.
 func BenchmarkReceiveNews(b *testing.B) {
 	m := benchmarkMachine(1000)
 	from := nodeID(7)
@@ -64,7 +64,7 @@ func BenchmarkReceiveNews(b *testing.B) {
 	}
 }
 
-// BenchmarkAdvance is a whole period of a member whose probe is answered.
+// BenchmarkAdvance measures a whole protocol period in which the probe succeeds.
 func BenchmarkAdvance(b *testing.B) {
 	m := benchmarkMachine(1000)
 	var payload []byte
@@ -84,7 +84,7 @@ func BenchmarkAdvance(b *testing.B) {
 	}
 }
 
-// BenchmarkGroup128 is ten seconds of a quiet group, with the event loop of the tests around it.
+// BenchmarkGroup128 measures ten seconds of a quiet group, including the test's event loop.
 func BenchmarkGroup128(b *testing.B) { benchmarkGroup(b, 128) }
 
 func BenchmarkGroup1000(b *testing.B) { benchmarkGroup(b, 1000) }

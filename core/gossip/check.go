@@ -6,11 +6,11 @@ import (
 	"slices"
 )
 
-// Check returns an error that describes the first broken invariant, or nil. It takes time in proportion to the group
-// and is for tests and the simulator.
+// Check returns an error describing the first broken invariant, or nil. It takes time proportional
+// to the group size and is meant for tests and the simulator.
 func (m *Machine) Check() error {
 	for _, check := range []func() error{
-		m.checkMembers, m.checkOrder, m.checkRumours, m.checkSuspicions, m.checkContested, m.checkProbe, m.checkRelays, m.checkDeadlines,
+		m.checkMembers, m.checkOrder, m.checkRumours, m.checkSuspicions, m.checkDeathNotices, m.checkProbe, m.checkRelays, m.checkDeadlines,
 	} {
 		if err := check(); err != nil {
 			return fmt.Errorf("gossip: %w", err)
@@ -31,7 +31,7 @@ func (m *Machine) checkMembers() error {
 		return fmt.Errorf("%d of %d members are indexed in a table of %d", indexed, t.count(), len(t.index.table))
 	}
 	if own := t.slots[self].health; own != Alive && !(own == Left && m.left) {
-		return fmt.Errorf("this node takes itself for %v", own)
+		return fmt.Errorf("this node's own health is %v", own)
 	}
 	sizes := [Left + 1]int{}
 	for s := range t.slots {
@@ -49,12 +49,12 @@ func (m *Machine) checkMembers() error {
 			continue
 		}
 		sizes[member.health]++
-		if set := t.set(member.health); int(member.place) >= len(*set) || (*set)[member.place] != slot(s) {
-			return fmt.Errorf("%v is %v but not in its place in that set", member.id, member.health)
+		if set := t.set(member.health); int(member.position) >= len(*set) || (*set)[member.position] != slot(s) {
+			return fmt.Errorf("%v is %v but is not at its recorded index in that set", member.id, member.health)
 		}
 	}
 	if len(t.living) != sizes[Alive]+sizes[Suspect] || len(t.absent) != sizes[Dead]+sizes[Left] {
-		return fmt.Errorf("%d living and %d absent are listed of %v", len(t.living), len(t.absent), sizes)
+		return fmt.Errorf("%d living and %d absent members are listed, but the counts by health are %v", len(t.living), len(t.absent), sizes)
 	}
 	return nil
 }
@@ -67,7 +67,7 @@ func (m *Machine) checkOrder() error {
 	seen := make([]bool, len(m.members.slots))
 	for _, s := range o.list {
 		if s == self || seen[s] || m.members.slots[s].health == Unknown {
-			return fmt.Errorf("slot %d has no place, or a second one, in the probe order", s)
+			return fmt.Errorf("slot %d is invalid or duplicated in the probe order", s)
 		}
 		seen[s] = true
 	}
@@ -84,7 +84,7 @@ func (m *Machine) checkRumours() error {
 				return fmt.Errorf("the rumour about slot %d, sent %d times, is among those sent %d times", s, r.sends, sends)
 			}
 			if listed++; listed > len(m.members.slots) {
-				return errors.New("the queue of rumours has a cycle")
+				return errors.New("the rumour queue has a cycle")
 			}
 			before = s
 		}
@@ -107,12 +107,12 @@ func (m *Machine) checkRumours() error {
 func (m *Machine) checkSuspicions() error {
 	p := &m.suspicions
 	if len(p.heap)+len(p.free) != len(p.all) {
-		return fmt.Errorf("%d suspicions run and %d are free of %d", len(p.heap), len(p.free), len(p.all))
+		return fmt.Errorf("%d running and %d free suspicions do not add up to %d", len(p.heap), len(p.free), len(p.all))
 	}
 	for i, index := range p.heap {
 		running := &p.all[index]
-		if int(running.place) != i || m.members.slots[running.slot].suspicion != index {
-			return fmt.Errorf("suspicion %d is not in its place", index)
+		if int(running.position) != i || m.members.slots[running.slot].suspicion != index {
+			return fmt.Errorf("suspicion %d is not at its recorded index", index)
 		}
 		if i > 0 && p.less(i, (i-1)/2) {
 			return fmt.Errorf("suspicion %d is due before its parent in the heap", index)
@@ -142,27 +142,27 @@ func (m *Machine) checkSuspicions() error {
 	return nil
 }
 
-func (m *Machine) checkContested() error {
+func (m *Machine) checkDeathNotices() error {
 	marked := 0
 	for s := range m.members.slots {
-		if m.members.slots[s].contested {
+		if m.members.slots[s].noticeQueued {
 			marked++
 		}
 	}
-	for i, c := range m.contested {
-		if !m.members.slots[c.slot].contested || slices.ContainsFunc(m.contested[:i], func(o contest) bool { return o.slot == c.slot }) {
-			return fmt.Errorf("slot %d is contested unmarked or twice", c.slot)
+	for i, c := range m.deathNotices {
+		if !m.members.slots[c.slot].noticeQueued || slices.ContainsFunc(m.deathNotices[:i], func(o deathNotice) bool { return o.slot == c.slot }) {
+			return fmt.Errorf("the death notice for slot %d is unmarked or duplicated", c.slot)
 		}
 	}
-	if marked != len(m.contested) {
-		return fmt.Errorf("%d contested, %d marked", len(m.contested), marked)
+	if marked != len(m.deathNotices) {
+		return fmt.Errorf("%d death notices are queued, %d marked", len(m.deathNotices), marked)
 	}
 	return nil
 }
 
 func (m *Machine) checkProbe() error {
 	p := &m.probe
-	if (p.stage == resting) != (p.target == none) {
+	if (p.stage == idle) != (p.target == none) {
 		return fmt.Errorf("probe of slot %d in stage %d", p.target, p.stage)
 	}
 	if p.sequence%2 != 0 || m.relays.first%2 != 1 {
@@ -176,13 +176,13 @@ func (m *Machine) checkProbe() error {
 
 func (m *Machine) checkRelays() error {
 	q := &m.relays
-	if len(q.queue) > m.config.MaxRelays || q.quiet < 0 || q.quiet > len(q.queue) {
-		return fmt.Errorf("%d relays, %d of them quiet, at most %d allowed", len(q.queue), q.quiet, m.config.MaxRelays)
+	if len(q.queue) > m.config.MaxRelays || q.noNack < 0 || q.noNack > len(q.queue) {
+		return fmt.Errorf("%d relays, %d of them without a pending nack, at most %d allowed", len(q.queue), q.noNack, m.config.MaxRelays)
 	}
 	perMember := make([]int, len(m.members.slots))
 	for i := range q.queue {
 		r := &q.queue[i]
-		if i > 0 && r.expiry < q.queue[i-1].expiry || i < q.quiet && r.nack != never {
+		if i > 0 && r.expiry < q.queue[i-1].expiry || i < q.noNack && r.nack != never {
 			return fmt.Errorf("relay %d is out of order", i)
 		}
 		if r.requester != none {
@@ -201,15 +201,15 @@ func (m *Machine) checkDeadlines() error {
 	if m.left || m.alone() {
 		return nil
 	}
-	someoneListens := len(m.members.living) > 0
-	if m.gossipAt == never && (m.hasNews() && someoneListens || len(m.contested) > 0) {
-		return fmt.Errorf("%d rumours and %d contests, but no round of gossip is due", m.rumours.count, len(m.contested))
+	hasRecipient := len(m.members.living) > 0
+	if m.gossipAt == never && (m.hasNews() && hasRecipient || len(m.deathNotices) > 0) {
+		return fmt.Errorf("%d rumours and %d death notices, but no gossip round is scheduled", m.rumours.count, len(m.deathNotices))
 	}
 	if m.reconnectAt == never && len(m.members.absent) > 0 {
-		return fmt.Errorf("%d absent, but no attempt to reach them is due", len(m.members.absent))
+		return fmt.Errorf("%d absent members, but no reconnect is scheduled", len(m.members.absent))
 	}
 	if m.probe.end == never || m.exchangeAt == never {
-		return errors.New("no probe or no exchange is due")
+		return errors.New("the probe or the exchange is not scheduled")
 	}
 	return nil
 }

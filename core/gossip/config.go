@@ -7,80 +7,89 @@ import (
 	"github.com/ember-cluster/ember/core/wire"
 )
 
-// Bounds of what a configuration may ask for. They size arrays and keep the arithmetic of timeouts far from overflow.
+// Limits on a Config. They size arrays and keep timeout arithmetic far from overflow.
 const (
 	maxIndirectProbes = 16
 	maxConfirmations  = 7
-	maxSends          = 250 // of one rumour
+	maxSends          = 250 // transmissions of one rumour
 	maxGossipNodes    = 64
 	maxMultiplier     = 100
 	maxRelays         = 4096
 	maxInterval       = time.Hour
 
-	// minPayload leaves room for the largest header, an accusation and a rumour, so that a message always makes
+	// minPayload fits the largest header, an accusation and one rumour, so that every message makes
 	// progress.
 	minPayload = maxHeaderSize + 2*maxClaimSize
 	_          = uint(256 - minPayload)
 )
 
-// Config holds the parameters of the two papers under their names there, and those of memberlist, the implementation
-// that the Lifeguard paper measures, for what the papers leave open. All members of a group should use the same.
+// Config holds the parameters of the SWIM and Lifeguard papers, under the papers' names. Parameters
+// that the papers leave open follow memberlist, the implementation that the Lifeguard paper
+// measures. All members of a group should use the same Config.
 type Config struct {
-	// ProbeInterval is SWIM's protocol period T', Lifeguard's BaseProbeInterval: one member is probed in each.
+	// ProbeInterval is SWIM's protocol period T' and Lifeguard's BaseProbeInterval. One member is
+	// probed per period.
 	ProbeInterval time.Duration
-	// ProbeTimeout is how long a direct ping may go unanswered, Lifeguard's BaseProbeTimeout. The rest of the
-	// interval is left to the indirect probes.
+	// ProbeTimeout is the timeout of a direct ping, Lifeguard's BaseProbeTimeout. Indirect probes
+	// get the rest of the period.
 	ProbeTimeout time.Duration
-	// IndirectProbes is SWIM's k: how many members are asked to ping one that did not answer.
+	// IndirectProbes is SWIM's k: the number of helpers asked to ping a member that did not answer.
 	IndirectProbes int
-	// ReliableFallback adds a ping over a stream to the indirect probes, for networks that drop datagrams only.
+	// ReliableFallback adds a ping over a stream to the indirect probes, for networks that drop
+	// only datagrams.
 	ReliableFallback bool
 
 	// Lambda is SWIM's λ: a rumour is sent λ·⌈log10(n+1)⌉ times by each member that learns it.
 	Lambda int
 
-	// Alpha scales the least suspicion timeout: Min = α·log10(n)·ProbeInterval.
+	// Alpha scales the minimum suspicion timeout: Min = α·log10(n)·ProbeInterval.
 	Alpha int
-	// Beta scales the largest: Max = β·Min. It is what a suspicion gets that nobody else confirms. Used with
-	// LHASuspicion.
+	// Beta scales the maximum suspicion timeout, Max = β·Min, which applies while no other member
+	// confirms the suspicion. It is used only with LHASuspicion.
 	Beta int
-	// SuspicionConfirmations is Lifeguard's K: so many independent confirmations bring the timeout down to Min.
+	// SuspicionConfirmations is Lifeguard's K: the number of independent confirmations that reduce
+	// the timeout to Min.
 	SuspicionConfirmations int
-	// LocalHealthMax is Lifeguard's S: the local health multiplier counts from 0 to it. Used with LHAProbe.
+	// LocalHealthMax is Lifeguard's S, the upper limit of the local health multiplier. It is used
+	// only with LHAProbe.
 	LocalHealthMax int
 
-	// LHAProbe, LHASuspicion and Buddy are the three parts of Lifeguard. Without any this is SWIM.
+	// LHAProbe, LHASuspicion and Buddy enable the three parts of Lifeguard. With all three off, the
+	// machine runs plain SWIM.
 	LHAProbe, LHASuspicion, Buddy bool
 
-	// ForgivePauses goes beyond the papers: a node that notices that it was itself held up (by the scheduler, a
-	// snapshot, a debugger) gives those it was about to accuse or to declare dead one more ProbeTimeout, in which
-	// what waits in its sockets can be read.
+	// ForgivePauses is an addition to the papers. A node that detects that it was paused (by the
+	// scheduler, a snapshot or a debugger) waits one more ProbeTimeout before it suspects a member
+	// or declares one dead, so that it can first read the messages queued in its sockets.
 	ForgivePauses bool
 
-	// GossipInterval is the time between two rounds of gossip, which take place only while there is something to
-	// tell.
+	// GossipInterval is the time between gossip rounds. Rounds run only while there is something to
+	// send.
 	GossipInterval time.Duration
-	// GossipNodes is how many members a round tells.
+	// GossipNodes is the number of members that each round sends to.
 	GossipNodes int
-	// GossipToTheDead is how long a member that was declared dead is still among those told, so that it can refute.
+	// GossipToTheDead is how long a member still receives gossip after it was declared dead, so
+	// that it can refute.
 	GossipToTheDead time.Duration
-	// PushPullInterval is the time between two exchanges of state with some member in a group of up to 32. It
-	// grows with the logarithm of larger ones.
+	// PushPullInterval is the time between state exchanges in a group of up to 32 members. In
+	// larger groups the interval grows with the logarithm of the size.
 	PushPullInterval time.Duration
-	// ReconnectInterval is the time between two attempts to reach some member believed dead.
+	// ReconnectInterval is the time between attempts to reach a dead member.
 	ReconnectInterval time.Duration
 
-	// MaxPayload is the largest payload in bytes of a datagram, and of all that is not an exchange of state.
+	// MaxPayload is the size limit in bytes of every message except a state exchange, and so of
+	// every datagram.
 	MaxPayload int
-	// MaxStatePayload is the largest payload in bytes of an exchange of state; what does not fit has its turn in the
-	// next exchange.
+	// MaxStatePayload is the size limit in bytes of a state exchange. Members that do not fit are
+	// sent in the next exchange.
 	MaxStatePayload int
-	// MaxRelays bounds the indirect probes of others that are under way through this member. A request beyond
-	// it is not served, which the requester takes for a lost message.
+	// MaxRelays limits the indirect probes that this member runs for others at one time. Further
+	// requests are dropped, which looks like message loss to the requester.
 	MaxRelays int
 }
 
-// DefaultConfig is Lifeguard with the parameters of its paper's evaluation, and with ForgivePauses.
+// DefaultConfig returns Lifeguard with the parameters of the paper's evaluation, plus
+// ForgivePauses.
 func DefaultConfig() Config {
 	return Config{
 		ProbeInterval:          time.Second,
@@ -107,8 +116,8 @@ func DefaultConfig() Config {
 	}
 }
 
-// Scaled returns the configuration with all its times multiplied by a fraction, so that their proportions, which the papers are
-// about, stay as they are. What scales with the size of the group goes on doing so. No time becomes longer than an hour.
+// Scaled returns c with every duration multiplied by numerator/denominator and capped at one hour.
+// This keeps the ratios that the papers rely on, and the scaling with group size.
 func (c Config) Scaled(numerator, denominator int64) Config {
 	for _, interval := range []*time.Duration{
 		&c.ProbeInterval, &c.ProbeTimeout, &c.GossipInterval, &c.GossipToTheDead, &c.PushPullInterval, &c.ReconnectInterval,
@@ -149,8 +158,8 @@ func (v Variant) String() string {
 	return fmt.Sprintf("Variant(%d)", uint8(v))
 }
 
-// With returns the configuration with just those parts of Lifeguard switched on that the variant has, and without
-// what neither paper has.
+// With returns c with exactly the parts of Lifeguard that v includes. It turns off ForgivePauses,
+// which is in neither paper.
 func (c Config) With(v Variant) Config {
 	c.LHAProbe = v == LHAProbe || v == Lifeguard
 	c.LHASuspicion = v == LHASuspicion || v == Lifeguard
@@ -159,7 +168,7 @@ func (c Config) With(v Variant) Config {
 	return c
 }
 
-// Validate returns an error that names the first parameter out of its bounds.
+// Validate returns an error naming the first parameter that is out of range.
 func (c Config) Validate() error {
 	for _, p := range []struct {
 		name            string

@@ -1,27 +1,32 @@
-// Package gossip finds out which members of a group live: SWIM with all of Lifeguard, as a pure machine. Calls bring
-// messages and the time in; messages to send and news come out. It knows nodes by id only and leaves addresses,
-// envelopes and sockets to its caller. Who is a member is told to it (SetMembers); it decides about health alone.
+// Package gossip detects failed members of a group. It implements SWIM with all of Lifeguard as a
+// pure state machine: the caller passes in messages and the time, and takes out messages to send
+// and health changes. The caller also sets the member list (SetMembers) and handles addresses,
+// envelopes and sockets; the machine knows nodes only by ID and decides only their health. It is an
+// implementation package: its exported names keep working, but new programs should not use them.
 //
-// # The intuition
+// # Overview
 //
-// Each member pings one other member a period, in an order that gets round to everyone. If there is no answer, some
-// helpers ping too, since the fault may lie in between. If there is still none the member is suspected, and the
-// suspicion travels as a rumour on the pings and acks that flow anyway. A suspect that hears of it refutes: only it
-// may raise its incarnation, and the higher one wins. One that does not is declared dead after a while.
+// In each protocol period a member pings one other member, in round-robin order. If no ack arrives,
+// it asks a few helpers to ping the target, because the fault may be in the path between the two.
+// If there is still no ack, it suspects the target. The suspicion spreads as a rumour, piggybacked
+// on pings and acks. A suspect that learns of the suspicion refutes it by raising its incarnation
+// number, which no other member may do. A suspect that does not refute before a timeout is declared
+// dead.
 //
-// SWIM takes the accuser for healthy, but it is often the slow one: it misses the acks and then the refutations.
-// Lifeguard makes a member doubt itself. It counts signs of its own slowness and stretches its timeouts by them
-// (LHA-Probe); it gives a suspect much time unless others confirm the suspicion independently (LHA-Suspicion); and it
-// tells a suspect first (Buddy).
+// SWIM assumes that the accuser is healthy, but often the accuser is the slow member: it misses the
+// acks and then the refutations. Lifeguard adds three remedies. A member counts signs of its own
+// slowness and lengthens its timeouts accordingly (LHA-Probe). A suspicion starts with a long
+// timeout, which shrinks as other members confirm it independently (LHA-Suspicion). Every ping to a
+// suspect starts with the suspicion (Buddy).
 //
-// # What a machine believes of a member
+// # Member states
 //
-//	                     probe failed, or Suspect(i) heard
+//	                     probe failed, or Suspect(i) received
 //	        ┌─────────┐ ─────────────────────────────────► ┌─────────┐ ─┐ confirmed by another:
-//	        │  Alive  │                                    │ Suspect │  │ time left shrinks
+//	        │  Alive  │                                    │ Suspect │  │ timeout shrinks
 //	        └─────────┘ ◄───────────────────────────────── └─────────┘ ◄┘
 //	         ▲  ▲    │       Alive(j), j > i: refuted       │     │
-//	         │  │    │                                      │     │ time is over, or Dead(i) heard
+//	         │  │    │                                      │     │ timeout, or Dead(i) received
 //	Alive(j) │  │    │ Left(i)                      Left(i) │     ▼
 //	  j > i  │  │    │                                      │   ┌────────┐
 //	         │  │    └──────────────┐   ┌───────────────────┘   │  Dead  │
@@ -31,40 +36,46 @@
 //	         │                    └────────┘                           │
 //	         └─────────────────────────────────────────────────────────┘
 //
-// Claims are totally ordered, by incarnation and then by health (see supersedes), and a member believes the greatest
-// it has heard. So members that have heard the same believe the same, whatever was lost, doubled or reordered on the
-// way.
+// A claim is a statement that a member has some health at some incarnation. Claims are totally
+// ordered, by incarnation and then by health (see supersedes), and the machine keeps the greatest
+// claim it has received about each member. Members that have received the same claims therefore
+// agree, regardless of loss, duplication and reordering.
 //
 // # One period of the failure detector
 //
 //	         ProbeInterval × (local health + 1)
 //	├──────────────────────────────┬──────────────────────────────────┤
 //	│ direct                       │ indirect                         │
-//	│ ping ──► target              │ pingReq ──► k helpers ──► target │ silence: suspect the target
+//	│ ping ──► target              │ pingReq ──► k helpers ──► target │ no ack: suspect the target
 //	│      ◄── ack: success        │         ◄── ack: success         │
 //	│                              │         ◄── nack at 80 %         │
 //	│                              │ ping over a stream               │
 //	└──────────────────────────────┴──────────────────────────────────┘
 //	  ProbeTimeout × (local health + 1)
 //
-// # What is bounded
+// # Limits
 //
-// Peers can make a machine hold at most one rumour, one suspicion with K+1 accusers and one contest per member, and
-// MaxRelays relayed probes. A rumour is sent at most λ·⌈log10(n+1)⌉ times unless something newer is learnt, and a
-// datagram is at most MaxPayload bytes long. Handling a message takes time in proportion to its length, never to the
-// size of the group.
+// Whatever peers send, a machine holds at most MaxRelays relayed probes and, per member, one
+// rumour, one suspicion with K+1 accusers and one pending death notice. A rumour is sent at most
+// λ·⌈log10(n+1)⌉ times unless a newer claim replaces it. A datagram has at most MaxPayload bytes.
+// The time to handle a message is proportional to its length and independent of the group size.
 //
-// # Healing
+// # Healing partitions
 //
-// Who is dead is still a member. It is pinged now and then, and whatever is sent to it opens with the accusation, so
-// a member that was only cut off refutes, after a partition of any length. It also compares its view of everyone with
-// that of the member it has the news from; those about whom the two disagree are told, at the pace of gossip, and
-// refute for themselves. Nobody is accused anew on the word of a member that may itself have been the one cut off.
+// A dead member stays in the group. It is pinged periodically, and every message to it starts with
+// the claim that it is dead, so a member that was only partitioned refutes the claim however long
+// the partition lasted. It then exchanges state with the member that sent the claim. Where the two
+// disagree on whether a third member is dead, that member is sent a death notice, at the gossip
+// rate, and refutes for itself. A healthy member is never marked down merely on the word of a peer
+// that may itself have been partitioned.
 //
 // # Sources
 //
-//   - Das, Gupta, Motivala: SWIM: Scalable Weakly-consistent Infection-style Process Group Membership Protocol, DSN 2002.
-//   - Dadgar, Phillips, Currey: Lifeguard: Local Health Awareness for More Accurate Failure Detection, arXiv 1707.00788v2.
-//   - What both leave open follows HashiCorp's memberlist, which the second paper measured: dedicated rounds of gossip,
-//     exchanges of state and the ping over a stream. Where memberlist departs from the paper, the paper is followed.
+//   - Das, Gupta, Motivala: SWIM: Scalable Weakly-consistent Infection-style Process Group
+//     Membership Protocol, DSN 2002.
+//   - Dadgar, Phillips, Currey: Lifeguard: Local Health Awareness for More Accurate Failure
+//     Detection, arXiv 1707.00788v2.
+//   - Details that both papers leave open follow HashiCorp's memberlist, which the second paper
+//     measured: dedicated gossip rounds, state exchanges and the fallback ping over a stream. Where
+//     memberlist departs from the paper, this package follows the paper.
 package gossip

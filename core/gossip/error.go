@@ -2,19 +2,20 @@ package gossip
 
 import "strconv"
 
-// ErrorKind says why a message was refused whose bytes could be read.
+// ErrorKind says why a well-formed message was rejected.
 type ErrorKind uint8
 
 const (
-	NotMember      ErrorKind = iota // the sender is not a member of the group
-	FromSelf                        // the sender bears this node's own id
-	UnknownKind                     // a message of a kind that this version does not know
-	NeedsStream                     // an exchange of state in a datagram, whose sender may be forged and whose answer is large
-	BadHealth                       // a claim with a health that there is not
-	BadIncarnation                  // an incarnation beyond MaxIncarnation, or one that could not be refuted
-	BadTarget                       // an indirect probe of its requester or of its helper
+	NotMember   ErrorKind = iota // the sender is not a member of the group
+	FromSelf                     // the sender has this node's ID
+	UnknownKind                  // this version does not know the message kind
+	// a state exchange arrived in a datagram, where a forged sender could trigger a large reply
+	NeedsStream
+	BadHealth      // a claim has an invalid health value
+	BadIncarnation // an incarnation is above MaxIncarnation or too high to refute
+	BadTarget      // an indirect probe targets its requester or its helper
 
-	// ErrorKinds is the number of kinds: counters are an array of that length, indexed by kind.
+	// ErrorKinds is the number of kinds, for sizing an array of counters.
 	ErrorKinds = int(BadTarget) + 1
 )
 
@@ -30,8 +31,8 @@ func (k ErrorKind) String() string {
 	return "unknown gossip error " + strconv.Itoa(int(k))
 }
 
-// Error is the refusal of a message. Nothing but a counter may change because of it. Bytes that
-// cannot be read at all are refused with a *wire.Error instead.
+// Error reports a rejected message. A rejected message must change nothing except a counter. Bytes
+// that cannot be decoded are rejected with a *wire.Error instead.
 type Error struct{ Kind ErrorKind }
 
 func (e *Error) Error() string { return "gossip: " + e.Kind.String() }

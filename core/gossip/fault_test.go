@@ -9,8 +9,8 @@ import (
 	"pgregory.net/rapid"
 )
 
-// A group under loss, duplication, reordering, partitions, crashes, restarts, pauses and departures, with Check after
-// every event. Once everything is healed, all must see what is true.
+// A group runs under loss, duplication, reordering, partitions, crashes, restarts, pauses and
+// departures, with Check after every event. Once the faults end, every view must become correct.
 func TestGroupConvergesAfterFaults(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		n := rapid.IntRange(2, 7).Draw(t, "n")
@@ -28,7 +28,7 @@ func TestGroupConvergesAfterFaults(t *testing.T) {
 			"run": func(t *rapid.T) {
 				g.run(time.Duration(rapid.SampledFrom([]int{1, 100, 3_000, 20_000, 60_000}).Draw(t, "ms")) * time.Millisecond)
 			},
-			"weather": func(t *rapid.T) {
+			"network": func(t *rapid.T) {
 				g.loss = rapid.SampledFrom([]int{0, 50_000, 400_000}).Draw(t, "loss")
 				g.double = rapid.SampledFrom([]int{0, 200_000}).Draw(t, "double")
 				g.latency = time.Duration(rapid.SampledFrom([]int{1, 50, 700}).Draw(t, "latency")) * time.Millisecond
@@ -54,7 +54,7 @@ func TestGroupConvergesAfterFaults(t *testing.T) {
 			"leave": func(t *rapid.T) {
 				if i := node.Draw(t, "node"); g.machines[i] != nil {
 					g.machines[i].Leave(g.now)
-					g.settle(i)
+					g.flush(i)
 				}
 			},
 			"": func(t *rapid.T) {
@@ -67,7 +67,7 @@ func TestGroupConvergesAfterFaults(t *testing.T) {
 		})
 		g.loss, g.double, g.latency, g.cut = 0, 0, time.Millisecond, nil
 		clear(g.blocked)
-		// A crashed member that nobody noticed has to be found out: by n probes stretched by local health, and Max.
+		// Detecting an unnoticed crash can take n probes, scaled by local health, plus Max.
 		if took := 5 * time.Minute; !g.runUntil(took, g.agrees) {
 			for _, m := range g.machines {
 				if m != nil {
@@ -79,7 +79,7 @@ func TestGroupConvergesAfterFaults(t *testing.T) {
 	})
 }
 
-// Partitions of any length and shape heal within seconds, for the isolated single node as well as for halves.
+// Partitions of any length heal within seconds, whether they isolate one node or half the group.
 func TestPartitionsHeal(t *testing.T) {
 	for _, n := range []int{2, 5, 32, 100} {
 		for _, minority := range []int{1, n / 2} {
@@ -97,26 +97,26 @@ func TestPartitionsHeal(t *testing.T) {
 	}
 }
 
-// Two nodes leave and come back at once, so that the goodbye of each reaches the other's next life. Each holds the
-// other as gone, and there is nobody else to tell them better.
+// Two nodes leave and restart immediately, so that each one's announcement reaches the other's next
+// boot. Each sees the other as Left, and no third member can correct them.
 func TestNodesThatLeftTogetherFindEachOther(t *testing.T) {
 	g := newGroup(t, 3, DefaultConfig(), 3)
 	g.run(5 * time.Second)
 	g.crash(2)
 	for i := range 2 {
 		g.machines[i].Leave(g.now)
-		g.settle(i)
+		g.flush(i)
 	}
 	g.start(0, 1<<32)
 	g.start(1, 1<<32)
 	g.run(50 * time.Millisecond)
 	if a, b := g.machines[0].Health(nodeID(1)), g.machines[1].Health(nodeID(0)); a != Left || b != Left {
-		t.Fatalf("they hold each other %v and %v: the test shows nothing", a, b)
+		t.Fatalf("they see each other as %v and %v: the test is vacuous", a, b)
 	}
 	g.mustAgree(time.Minute)
 }
 
-// A node that returns is not met by a storm: the messages it takes to heal stay in proportion to the group.
+// When a node returns, the number of messages needed to heal stays proportional to the group size.
 func TestReturnCausesNoStorm(t *testing.T) {
 	const n = 100
 	g := newGroup(t, n, DefaultConfig(), 5)
@@ -143,15 +143,15 @@ func mustFail(t *testing.T, name string, m *Machine) {
 	}
 }
 
-// Check finds each kind of planted damage.
+// Check detects each kind of corruption.
 func TestCheckFindsPlantedBugs(t *testing.T) {
 	busy := func() *Machine {
 		d := drive(t, 8, DefaultConfig())
-		d.hear(1, "gossip incarnation=0 suspect(c,0,by b) suspect(d,0,by b) dead(e,0) left(f,0)")
-		d.hear(4, "ping-req #70 target=b incarnation=0")
-		d.hear(4, "ack incarnation=0")
+		d.deliver(1, "gossip incarnation=0 suspect(c,0,by b) suspect(d,0,by b) dead(e,0) left(f,0)")
+		d.deliver(4, "ping-req #70 target=b incarnation=0")
+		d.deliver(4, "ack incarnation=0")
 		d.toProbe()
-		d.contest(6, 0)
+		d.queueDeathNotice(6, 0)
 		d.spread(2)
 		d.spread(3)
 		mustCheck(t, d.Machine)
@@ -179,13 +179,13 @@ func TestCheckFindsPlantedBugs(t *testing.T) {
 		func(m *Machine) { m.suspicions.heap = m.suspicions.heap[:1] },
 		func(m *Machine) { m.members.slots[2].suspicion = none },
 		func(m *Machine) { m.members.slots[2].accuser = none },
-		func(m *Machine) { m.contested = nil },
-		func(m *Machine) { m.contested = append(m.contested, m.contested[0]) },
+		func(m *Machine) { m.deathNotices = nil },
+		func(m *Machine) { m.deathNotices = append(m.deathNotices, m.deathNotices[0]) },
 		func(m *Machine) { m.probe.target = none },
 		func(m *Machine) { m.probe.sequence++ },
 		func(m *Machine) { m.localHealth = 9 },
 		func(m *Machine) { m.relays.first++ },
-		func(m *Machine) { m.relays.quiet = 2 },
+		func(m *Machine) { m.relays.noNack = 2 },
 		func(m *Machine) { m.members.slots[4].relays++ },
 		func(m *Machine) { m.gossipAt = never },
 		func(m *Machine) { m.reconnectAt = never },

@@ -21,7 +21,8 @@ var seedMessages = []string{
 	"state-reply incarnation=0 dead(a,0) alive(c,5)",
 }
 
-// FuzzReceive hands hostile bytes to a busy machine, time passing in between, and checks it after each.
+// FuzzReceive feeds arbitrary bytes to a busy machine, advances time, and runs Check after each
+// step.
 func FuzzReceive(f *testing.F) {
 	for i, text := range seedMessages {
 		f.Add(byte(i), uint16(i*300), parseMessage(f, text), parseMessage(f, seedMessages[(i+3)%len(seedMessages)]))
@@ -75,7 +76,7 @@ func checkOutcome(t *testing.T, m *Machine, err error, before string) {
 	}
 }
 
-// FuzzDecode shows that a message has one encoding only: what can be read is what would be written.
+// FuzzDecode checks that the encoding is canonical: a decoded message encodes to the same bytes.
 func FuzzDecode(f *testing.F) {
 	for _, text := range seedMessages {
 		f.Add(parseMessage(f, text))

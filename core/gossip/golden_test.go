@@ -15,20 +15,23 @@ import (
 	"github.com/ember-cluster/ember/core/wire"
 )
 
-// The golden scripts drive one machine whose peers are scripted, or a whole group. Nodes are a, b, c, …
+// The golden scripts drive either one machine with scripted peers or a whole group. Nodes are named
+// a, b, c, …
 //
-//	machine members=(b,c) [variant=SWIM] [incarnation=1] [k=3] [lambda=4] [max-payload=n] [stream=off]
-//	                  makes the machine of node a
-//	advance to=2s     reaches all deadlines up to an instant, and shows what is sent and found out
+//	machine members=(b,c) [variant=SWIM] [incarnation=1] [k=3] [lambda=4]
+//	        [max-payload=n] [stream=off]
+//	                  creates the machine of node a
+//	advance to=2s     runs all timers up to that time and prints the output
 //	receive from=b [stream] [at=…]
-//	<message>         hands in a message, written as Describe shows it
-//	state             shows the machine
+//	<message>         delivers a message, written in the format of Describe
+//	state             prints the machine
 //	leave | set-members members=(…) | set-version 7
 //
 //	group n=5 [variant=…] [seed=1]
-//	run for=10s [until-agreed]   shows which member believed what of which when
-//	cut groups=(ab,cde) | heal | crash node=c | restart node=c | block node=c for=5s | leave-group node=c
-//	health            what each member believes of each
+//	run for=10s [until-agreed]   prints every health change on every member
+//	cut groups=(ab,cde) | heal | crash node=c | restart node=c
+//	block node=c for=5s | leave-group node=c
+//	health            prints every member's view
 func TestGolden(t *testing.T) {
 	paths, err := filepath.Glob("testdata/*.txt")
 	if err != nil || len(paths) == 0 {
@@ -73,7 +76,7 @@ func (s *script) run(d *datadriven.TestData) string {
 
 var shortIDs = regexp.MustCompile(`\b(6[1-9a-f]|7[0-9a])000000\b`)
 
-// named replaces the short forms of ids by letters.
+// named replaces abbreviated IDs with letters.
 func named(text string) string {
 	return shortIDs.ReplaceAllStringFunc(text, func(hex string) string {
 		letter, _ := strconv.ParseUint(hex[:2], 16, 8)
@@ -118,8 +121,8 @@ func (s *script) newMachine(d *datadriven.TestData) {
 	s.machine.sequence, s.machine.relays.first = 0, 1
 	s.machine.SetMembers(0, s.members(d))
 	if !s.machine.alone() {
-		// Scripts read better without random phases: the members are probed in their order from 1 s on, and
-		// gossip is due at multiples of 200 ms.
+		// Remove the random phases to keep scripts readable: members are probed in order starting
+		// at 1s, and gossip rounds fall on multiples of 200ms.
 		s.machine.order.list = s.machine.members.sorted()[1:]
 		s.machine.probe.end, s.machine.exchangeAt = time.Second, 30*time.Second
 		s.machine.phase, s.machine.gossipAt = 0, 200*time.Millisecond
@@ -127,7 +130,7 @@ func (s *script) newMachine(d *datadriven.TestData) {
 	s.show(0)
 }
 
-// show prints what the machine wants and found out.
+// show prints the machine's sends and changes.
 func (s *script) show(now time.Duration) {
 	sends, changes := s.machine.Take()
 	for _, c := range changes {
@@ -252,10 +255,10 @@ func (s *script) restart(d *datadriven.TestData) { s.group.start(s.node(d), 1<<3
 func (s *script) leaveGroup(d *datadriven.TestData) {
 	i := s.node(d)
 	s.group.machines[i].Leave(s.group.now)
-	s.group.settle(i)
+	s.group.flush(i)
 }
 
-// table shows what each member, a line each, believes of each, a column each.
+// table prints each member's view as a row, with one column per member.
 func (g *group) table() string {
 	var b strings.Builder
 	b.WriteString("  ")
@@ -277,7 +280,7 @@ func (g *group) table() string {
 
 var claimPattern = regexp.MustCompile(`^(alive|suspect|dead|left)\(([a-z]),(\d+)(?:,by ([a-z]))?\)`)
 
-// parseMessage reads what Describe writes, with letters for ids.
+// parseMessage parses the format of Describe, with letters for IDs.
 func parseMessage(t testing.TB, text string) []byte {
 	t.Helper()
 	var msg message

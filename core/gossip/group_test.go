@@ -10,7 +10,8 @@ import (
 	"github.com/ember-cluster/ember/core/wire"
 )
 
-// nodeID returns the id of the i-th node of a test. Its first byte is a letter, so that goldens can name it.
+// nodeID returns the ID of the i-th test node. Its first byte is a letter, so that golden scripts
+// can name it.
 func nodeID(i int) wire.NodeID {
 	if i < 26 {
 		return wire.NodeID{byte('a' + i)}
@@ -26,8 +27,8 @@ func nodeIDs(n int) []wire.NodeID {
 	return ids
 }
 
-// group is a group of machines in virtual time: a small event loop with a network that tests can bend. It is
-// a function of its seed.
+// group runs machines in virtual time on a small event loop with a faulty network. Its behaviour
+// depends only on its seed.
 type group struct {
 	t        failer
 	config   Config
@@ -39,15 +40,15 @@ type group struct {
 	boots    []uint64
 	wakes    []time.Duration // the earliest wake-up scheduled for each machine
 	blocked  []time.Duration // until when a machine neither sends nor receives
-	stuck    []bool          // it has tried to send while it was blocked, and so does nothing else
+	stuck    []bool          // the machine tried to send while blocked, so its timers wait too
 	events   eventHeap
 	counter  uint64
 
 	latency time.Duration
-	loss    int                             // parts in a million of the datagrams
-	double  int                             // parts in a million delivered twice, out of order
-	cut     func(from, to int) bool         // what is cut loses datagrams and streams
-	drop    func(from, to int, s Send) bool // what a test loses on purpose
+	loss    int                             // datagrams lost, in parts per million
+	double  int                             // datagrams duplicated and reordered, in parts per million
+	cut     func(from, to int) bool         // a cut link loses both datagrams and streams
+	drop    func(from, to int, s Send) bool // selects messages to drop
 
 	onChange func(at int, c Change)
 	onSend   func(from, to int, s Send)
@@ -55,7 +56,7 @@ type group struct {
 	check    bool // Check() after every event
 }
 
-// failer is what a group needs of a test, or of a rapid check.
+// failer is the part of testing.T and rapid.T that a group uses.
 type failer interface {
 	Helper()
 	Fatalf(format string, args ...any)
@@ -104,13 +105,13 @@ func (g *group) start(i int, incarnation uint64) {
 	g.machines[i] = New(g.config, g.ids[i], incarnation, random.Derive(g.boots[i], "gossip"))
 	g.machines[i].SetMembers(g.now, g.ids)
 	g.wakes[i] = never
-	g.settle(i)
+	g.flush(i)
 }
 
 func (g *group) crash(i int) { g.machines[i] = nil }
 
-// settle carries out what a machine wants and schedules its wake-up.
-func (g *group) settle(i int) {
+// flush delivers a machine's output and schedules its next wake-up.
+func (g *group) flush(i int) {
 	m := g.machines[i]
 	if g.check {
 		if err := m.Check(); err != nil {
@@ -167,11 +168,11 @@ func (g *group) send(from, to int, s Send) {
 	}
 }
 
-// run handles all events of the next span.
+// run handles all events in the next span of time.
 func (g *group) run(span time.Duration) { g.runUntil(span, nil) }
 
-// runUntil runs until a condition holds, which it looks at every 10 ms, and reports whether it came to hold within
-// the limit.
+// runUntil runs until condition holds, checking it every 10ms, and reports whether it held within
+// limit.
 func (g *group) runUntil(limit time.Duration, condition func() bool) bool {
 	end, look := g.now+limit, g.now
 	for len(g.events) > 0 && g.events[0].at <= end {
@@ -199,7 +200,7 @@ func (g *group) step() {
 	}
 	if e.from < 0 {
 		if e.at != g.wakes[e.to] {
-			return // an earlier one was scheduled meanwhile
+			return // superseded by an earlier wake-up
 		}
 		if blocked := g.blocked[e.to]; blocked > g.now && g.stuck[e.to] {
 			g.wakes[e.to] = blocked
@@ -221,11 +222,11 @@ func (g *group) step() {
 			g.t.Fatalf("%v to %v: %v: %s", short(g.ids[e.from]), short(g.ids[e.to]), err, Describe(e.payload))
 		}
 	}
-	g.settle(e.to)
+	g.flush(e.to)
 }
 
-// disagreement returns where some running machine does not see what is true: the running members alive, the others
-// dead or gone. It returns "" if all is well.
+// disagreement describes the first wrong view, or returns "" if every running machine sees the
+// running members as Alive and the others as Dead or Left.
 func (g *group) disagreement() string {
 	for i, m := range g.machines {
 		if m == nil || m.left {
@@ -244,7 +245,7 @@ func (g *group) disagreement() string {
 
 func (g *group) agrees() bool { return g.disagreement() == "" }
 
-// mustAgree runs until all machines see what is true.
+// mustAgree runs until every view is correct.
 func (g *group) mustAgree(limit time.Duration) time.Duration {
 	g.t.Helper()
 	start := g.now

@@ -2,16 +2,16 @@ package gossip
 
 import "strconv"
 
-// Health is what a member is believed to be. The order matters: of two claims about the same incarnation the greater
-// one is believed.
+// Health is the state of a member as one machine sees it. The order matters: of two claims with the
+// same incarnation, the greater Health wins.
 type Health uint8
 
 const (
 	Unknown Health = iota // not a member
-	Alive                 // answers, or has not been found silent
-	Suspect               // was silent, and has not refuted so far
-	Dead                  // was silent, and did not refute in time: SWIM's Confirm
-	Left                  // said goodbye
+	Alive                 // has not failed a probe, or has refuted the suspicion
+	Suspect               // failed a probe and has not refuted yet
+	Dead                  // failed a probe and did not refute in time (SWIM's Confirm)
+	Left                  // announced that it is leaving
 )
 
 func (h Health) String() string {
@@ -30,18 +30,18 @@ func (h Health) String() string {
 	return "health " + strconv.Itoa(int(h))
 }
 
-// supersedes reports whether a claim of some health and incarnation is believed over what is held. It is a total
-// order, so members that have heard the same claims believe the same, in whichever order they heard them. For claims
-// about the living it is exactly SWIM's (section 4.2):
+// supersedes reports whether the claim claimed(i) overrides the state held(j). The order is total,
+// so members that have received the same claims agree regardless of arrival order. For live members
+// it is exactly SWIM's order (section 4.2):
 //
 //	Alive(i)   over Alive(j), Suspect(j)   if i > j
 //	Suspect(i) over Suspect(j)             if i > j
 //	Suspect(i) over Alive(j)               if i >= j
 //
-// SWIM's Confirm is final, since there the dead are forgotten and come back under another name. Here they stay
-// members, so Dead(i) is over Alive(j) and Suspect(j) if i >= j, and only a higher incarnation is over it, which the
-// subject alone can reach: by refuting, as after a partition, or by its restart. Left(i) is over Dead(i), for the
-// word of the subject itself explains its silence.
+// SWIM's Confirm is final, because SWIM forgets dead members and they rejoin under a new name. Here
+// they remain members: Dead(i) overrides Alive(j) and Suspect(j) if i >= j, and a higher
+// incarnation overrides it. Only the subject can raise its incarnation, by refuting or restarting.
+// Left(i) overrides Dead(i), because the subject's own announcement explains its silence.
 func supersedes(claimed Health, i uint64, held Health, j uint64) bool {
 	return i > j || i == j && claimed > held
 }

@@ -10,16 +10,16 @@ import (
 	"github.com/ember-cluster/ember/core/random"
 )
 
-// The rules of SWIM, section 4.2, written out, and what is added to them for members that come back.
+// The precedence rules of SWIM, section 4.2, plus the additions for members that return.
 func TestSWIM_4_2_Precedence(t *testing.T) {
 	const higher, notLower = "i > j", "i >= j"
 	for _, row := range []struct {
 		claimed, held Health
 		rule          string
 	}{
-		{Alive, Alive, higher}, // the paper leaves it open: it changes nothing but the incarnation
+		{Alive, Alive, higher}, // unspecified in the paper: only the incarnation changes
 		{Alive, Suspect, higher},
-		{Alive, Dead, higher}, // the paper: never; here the dead are still members
+		{Alive, Dead, higher}, // never in the paper, but here dead members can return
 		{Alive, Left, higher},
 		{Suspect, Alive, notLower},
 		{Suspect, Suspect, higher},
@@ -45,9 +45,9 @@ func TestSWIM_4_2_Precedence(t *testing.T) {
 	}
 }
 
-// Of any claims, in any order and number, the greatest is believed in the end. So members converge that have heard
-// the same.
-func TestBeliefDoesNotDependOnOrder(t *testing.T) {
+// The greatest claim wins regardless of order and repetition, so members that have received the
+// same claims converge.
+func TestHealthDoesNotDependOnClaimOrder(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		type said struct {
 			health      Health

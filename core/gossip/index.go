@@ -7,19 +7,20 @@ import (
 	"github.com/ember-cluster/ember/core/wire"
 )
 
-// index finds the slot of an id: a hash table with linear probing that holds slots only, since the ids are in the
-// members themselves. Each machine of a simulated group has one, and each claim of each message is looked up in it,
-// so it is kept small enough to stay in a cache where a map with its own copy of the ids would not.
+// index maps node IDs to slots. It is a hash table with linear probing that stores only slots,
+// because the members already hold the IDs. Every machine in a simulation has an index and looks up
+// every claim in it, so it must fit in the CPU cache; a map with its own copy of the IDs would not.
 type index struct {
-	// table holds at each place 0, or slot+1 in as many low bits as its length has, and in the high bits those of the
-	// id's hash: so a place that another id has is passed without a look at that member, which would most likely have
-	// to come from memory.
-	// Invariant: its length is a power of two, at least twice the number of slots.
+	// table holds 0 for an empty bucket. Otherwise the low log2(len(table)) bits are slot+1 and the
+	// high bits come from the ID's hash, so that a lookup can skip other IDs without loading their
+	// members, which would probably miss the cache.
+	//
+	// Invariant: the length is a power of two and at least twice the number of slots.
 	table []uint32
-	seed  uint64 // so that ids can't be chosen to collide
+	seed  uint64 // prevents an attacker from choosing IDs that collide
 }
 
-// words returns an id as numbers.
+// words splits an ID into integers.
 func words(id *wire.NodeID) (first, second uint64, third uint32) {
 	return binary.LittleEndian.Uint64(id[:]), binary.LittleEndian.Uint64(id[8:]), binary.LittleEndian.Uint32(id[16:])
 }
@@ -30,7 +31,7 @@ func sameID(a, b *wire.NodeID) bool {
 	return a1^b1|a2^b2|uint64(a3^b3) == 0
 }
 
-// hash folds the id into 32 bits by two multiplications, each of which mixes 128.
+// hash folds an ID into 32 bits with two 128-bit multiplications.
 func (x *index) hash(id *wire.NodeID) uint32 {
 	first, second, third := words(id)
 	high, low := bits.Mul64(first^x.seed, second^0x9e3779b97f4a7c15)
@@ -38,18 +39,19 @@ func (x *index) hash(id *wire.NodeID) uint32 {
 	return uint32(high ^ low)
 }
 
-// glance is the first half of a lookup: what stands at the place where the id is sought first.
-type glance struct{ hash, entry uint32 }
+// prefetch is the first half of a lookup: an ID's hash and the content of its first bucket.
+type prefetch struct{ hash, entry uint32 }
 
-// glance begins a lookup. Who looks for many ids begins with all of them: in a large group each is in another place of
-// memory, and a processor waits for many of these at once as long as no decision hangs on them.
-func (x *index) glance(id *wire.NodeID) glance {
+// prefetch starts a lookup. To look up many IDs, call prefetch for all of them before find. In a
+// large group each bucket is a separate cache miss, and the CPU overlaps the misses as long as no
+// branch depends on them.
+func (x *index) prefetch(id *wire.NodeID) prefetch {
 	hash := x.hash(id)
-	return glance{hash, x.table[hash&uint32(len(x.table)-1)]}
+	return prefetch{hash, x.table[hash&uint32(len(x.table)-1)]}
 }
 
-// find ends a lookup, and returns none if no member has the id.
-func (x *index) find(id *wire.NodeID, g glance, members []member) slot {
+// find completes a lookup. It returns none if no member has the ID.
+func (x *index) find(id *wire.NodeID, g prefetch, members []member) slot {
 	mask := uint32(len(x.table) - 1)
 	at := g.hash & mask
 	for entry := g.entry; entry != 0; entry = x.table[at] {
@@ -61,7 +63,7 @@ func (x *index) find(id *wire.NodeID, g glance, members []member) slot {
 	return none
 }
 
-// insert adds a member that is not in the table, which grows first if that would fill more than half.
+// insert adds a new member, growing the table if it would become more than half full.
 func (x *index) insert(s slot, members []member) {
 	if 2*len(members) > len(x.table) {
 		x.rebuild(members)

@@ -1,10 +1,10 @@
 package gossip
 
-// IsPing reports whether a payload asks for an answer, as a probe does, and IsPong whether it answers one: what statistics of messages
-// tell apart. All else is gossip.
+// IsPing reports whether a payload is a ping or a ping-req. Message statistics count pings, pongs
+// and gossip separately; gossip is everything else.
 func IsPing(payload []byte) bool { return isOneOf(payload, ping, pingReq) }
 
-// IsPong is described at IsPing.
+// IsPong reports whether a payload is an ack or a nack.
 func IsPong(payload []byte) bool { return isOneOf(payload, ack, nack) }
 
 func isOneOf(payload []byte, a, b messageKind) bool {

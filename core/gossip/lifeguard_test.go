@@ -10,10 +10,10 @@ import (
 	"github.com/ember-cluster/ember/core/random"
 )
 
-// One test per claim of: Dadgar, Phillips, Currey, "Lifeguard: Local Health Awareness for More Accurate Failure
-// Detection", arXiv 1707.00788v2. The names give the section.
+// One test per claim of: Dadgar, Phillips, Currey, "Lifeguard: Local Health Awareness for More
+// Accurate Failure Detection", arXiv 1707.00788v2. The names give the section.
 
-// driven is a machine of n members whose peers the test plays.
+// driven is a machine in a group of n whose peers are played by the test.
 type driven struct {
 	*Machine
 	t *testing.T
@@ -25,8 +25,8 @@ func drive(t *testing.T, n int, config Config) driven {
 	return driven{m, t}
 }
 
-// hear hands in a message, written as Describe writes it, and returns what the machine sends.
-func (d driven) hear(from int, text string) []Send {
+// deliver delivers a message, written in the format of Describe, and returns the machine's sends.
+func (d driven) deliver(from int, text string) []Send {
 	d.t.Helper()
 	if err := d.Receive(d.now, nodeID(from), parseMessage(d.t, text), false); err != nil {
 		d.t.Fatal(err)
@@ -36,7 +36,7 @@ func (d driven) hear(from int, text string) []Send {
 	return sends
 }
 
-// advanceTo reaches all deadlines up to an instant and returns what the machine sends.
+// advanceTo runs all timers up to the given time and returns the machine's sends.
 func (d driven) advanceTo(to time.Duration) []Send {
 	d.t.Helper()
 	var all []Send
@@ -53,7 +53,7 @@ func (d driven) advanceTo(to time.Duration) []Send {
 	return all
 }
 
-// toProbe advances until a new probe is under way.
+// toProbe advances until a new probe has started.
 func (d driven) toProbe() {
 	d.t.Helper()
 	sequence := d.probe.sequence
@@ -67,25 +67,25 @@ func (d driven) toProbe() {
 
 func (d driven) answer() {
 	d.t.Helper()
-	d.hear(d.peer(d.probe.target), fmt.Sprintf("ack #%d incarnation=0", d.probe.sequence))
+	d.deliver(d.peer(d.probe.target), fmt.Sprintf("ack #%d incarnation=0", d.probe.sequence))
 }
 
 func (d driven) peer(s slot) int { return int(d.members.slots[s].id[0] - 'a') }
 
-// Table I: what moves the local health multiplier.
+// Table I: the events that change the local health multiplier.
 func TestLifeguard_IV_A_LocalHealthEvents(t *testing.T) {
 	failed := func(nacks int) func(driven) {
 		return func(d driven) {
 			d.toProbe()
 			d.advanceTo(d.probe.timeout)
 			for _, helper := range d.probe.helpers[:min(nacks, d.probe.asked)] {
-				d.hear(d.peer(helper), fmt.Sprintf("nack #%d incarnation=0", d.probe.sequence))
+				d.deliver(d.peer(helper), fmt.Sprintf("nack #%d incarnation=0", d.probe.sequence))
 			}
 			d.advanceTo(d.probe.end)
 		}
 	}
 	refute := func(d driven) {
-		d.hear(1, fmt.Sprintf("gossip incarnation=0 suspect(a,%d,by b)", d.Incarnation(nodeID(0))))
+		d.deliver(1, fmt.Sprintf("gossip incarnation=0 suspect(a,%d,by b)", d.Incarnation(nodeID(0))))
 	}
 	succeed := func(d driven) { d.toProbe(); d.answer() }
 	for _, c := range []struct {
@@ -137,7 +137,7 @@ func TestLifeguard_IV_A_IntervalAndTimeoutScale(t *testing.T) {
 func TestLifeguard_IV_A_NackAfter80Percent(t *testing.T) {
 	d := drive(t, 10, DefaultConfig().With(Lifeguard))
 	d.advanceTo(300 * time.Millisecond)
-	d.hear(1, "ping-req #70 target=c incarnation=0")
+	d.deliver(1, "ping-req #70 target=c incarnation=0")
 	nackAt := time.Duration(0)
 	for nackAt == 0 && d.now < 2*time.Second {
 		for _, s := range d.advanceTo(d.NextDeadline()) {
@@ -184,7 +184,7 @@ func TestLifeguard_IV_B_SuspicionTimeout(t *testing.T) {
 	}
 }
 
-// In groups too small for K confirmations K is what is possible, and log10(n) counts as at least 1.
+// In small groups K is capped at n-2, and log10(n) counts as at least 1.
 func TestLifeguard_IV_B_SmallGroups(t *testing.T) {
 	config := DefaultConfig().With(Lifeguard)
 	for n, want := range map[int]string{1: "[5s]", 2: "[5s]", 3: "[30s 5s]", 4: "[30s 14.226756159s 5s]"} {
@@ -205,11 +205,11 @@ func TestLifeguard_IV_B_FirstKConfirmationsAreRegossiped(t *testing.T) {
 		accuser   int
 		regossips bool
 	}{{2, true}, {2, false}, {3, true}, {2, false}, {4, true}, {5, true}, {6, false}, {3, false}, {7, false}} {
-		d.hear(9, fmt.Sprintf("gossip incarnation=0 suspect(b,0,by %c)", 'a'+c.accuser))
+		d.deliver(9, fmt.Sprintf("gossip incarnation=0 suspect(b,0,by %c)", 'a'+c.accuser))
 		if got := d.rumours.all[1].sends == 0; got != c.regossips {
 			t.Errorf("suspicion %d, by %c: re-gossiped %v, want %v", i, 'a'+c.accuser, got, c.regossips)
 		}
-		// As if the rumour had been sent as often as it may.
+		// Pretend that the rumour has reached its retransmission limit.
 		d.dropRumour(1)
 	}
 	if c := d.suspicions.all[d.members.slots[1].suspicion]; c.count != 4 {
@@ -217,8 +217,8 @@ func TestLifeguard_IV_B_FirstKConfirmationsAreRegossiped(t *testing.T) {
 	}
 }
 
-// "… every ping to a suspected member, also the one on behalf of another, includes the suspicion", and it comes
-// first, also when there is more to tell than fits.
+// "… every ping to a suspected member, also the one on behalf of another, includes the suspicion".
+// It comes first, even when the rumours do not all fit.
 func TestLifeguard_IV_C_BuddySystem(t *testing.T) {
 	for _, v := range Variants {
 		d := drive(t, 26, DefaultConfig().With(v))
@@ -226,17 +226,18 @@ func TestLifeguard_IV_C_BuddySystem(t *testing.T) {
 		for i := 2; i < 26; i++ {
 			crowd += fmt.Sprintf(" suspect(%c,0,by b) ", 'a'+i)
 		}
-		d.hear(3, crowd)
+		d.deliver(3, crowd)
 		for i := 2; i < 26; i++ {
-			d.hear(3, fmt.Sprintf("gossip incarnation=0 suspect(%c,0,by d)", 'a'+i)) // fresher rumours than that about b
+			// newer rumours than the one about b
+			d.deliver(3, fmt.Sprintf("gossip incarnation=0 suspect(%c,0,by d)", 'a'+i))
 		}
 		for range 20 {
-			d.hear(4, "ping #4 incarnation=0")
+			d.deliver(4, "ping #4 incarnation=0")
 		}
 		d.probe.end = d.now
 		d.order.list[0], d.order.list[slices.Index(d.order.list, 1)], d.order.at = 1, d.order.list[0], 0
 		own := d.advanceTo(d.now)
-		behalf := d.hear(5, "ping-req #8 target=b incarnation=0")
+		behalf := d.deliver(5, "ping-req #8 target=b incarnation=0")
 		for _, s := range []Send{own[0], behalf[0]} {
 			msg, err := decode(s.Payload)
 			if err != nil || msg.kind != ping || s.To != nodeID(1) {
@@ -249,15 +250,16 @@ func TestLifeguard_IV_C_BuddySystem(t *testing.T) {
 			}
 			for _, c := range claims[min(1, len(claims)):] {
 				if first && c.node == nodeID(1) {
-					t.Errorf("%v: the suspicion stands in the ping twice", v)
+					t.Errorf("%v: the ping has the suspicion twice", v)
 				}
 			}
 		}
 	}
 }
 
-// blockedRun is an experiment of section V in small: some members block in lock-step, again and again, before they
-// send and after they receive. It returns the verdicts on members that never blocked.
+// blockedRun is a small version of an experiment in section V: some members repeatedly block in
+// lockstep, before sending and after receiving. It returns how often a member that never blocked
+// was declared dead.
 func blockedRun(t *testing.T, v Variant, seed uint64, blocked int, length, gap time.Duration) (falsePositives int) {
 	const n = 32
 	g := newGroup(t, n, DefaultConfig().With(v), seed)
@@ -284,9 +286,9 @@ func blockedRun(t *testing.T, v Variant, seed uint64, blocked int, length, gap t
 	return falsePositives
 }
 
-// "Lifeguard reduces false positives by more than 50×", most of it by LHA-Suspicion, while a SWIM group with slow
-// members has many. The published sums for α=5, β=6 are 339002 for SWIM, 10174 for LHA-Suspicion and 5193 for
-// Lifeguard.
+// "Lifeguard reduces false positives by more than 50×", most of it by LHA-Suspicion, while a SWIM
+// group with slow members has many. The published sums for α=5, β=6 are 339002 for SWIM, 10174 for
+// LHA-Suspicion and 5193 for Lifeguard.
 func TestLifeguard_V_FalsePositives(t *testing.T) {
 	falsePositives := map[Variant]int{}
 	for _, v := range Variants {
@@ -296,7 +298,7 @@ func TestLifeguard_V_FalsePositives(t *testing.T) {
 	}
 	t.Log(falsePositives)
 	if falsePositives[SWIM] < 50 {
-		t.Errorf("SWIM had %d false positives: the experiment shows nothing", falsePositives[SWIM])
+		t.Errorf("SWIM had %d false positives: the experiment is vacuous", falsePositives[SWIM])
 	}
 	for v, percent := range map[Variant]int{LHAProbe: 110, LHASuspicion: 10, Buddy: 115, Lifeguard: 5} {
 		if falsePositives[v]*100 > falsePositives[SWIM]*percent {
@@ -305,8 +307,9 @@ func TestLifeguard_V_FalsePositives(t *testing.T) {
 	}
 }
 
-// "… without an increase of the median detection time": published medians at n=128 are 12.44 s for SWIM and 12.45 s
-// for Lifeguard until the first verdict, and 12.90 s and 12.91 s until everyone knows.
+// "… without an increase of the median detection time". The published medians at n=128 are 12.44 s
+// for SWIM and 12.45 s for Lifeguard until the first detection, and 12.90 s and 12.91 s until full
+// dissemination.
 func TestLifeguard_V_DetectionLatency(t *testing.T) {
 	for _, v := range []Variant{SWIM, Lifeguard} {
 		var first, all []time.Duration
@@ -325,12 +328,12 @@ func TestLifeguard_V_DetectionLatency(t *testing.T) {
 		}
 		slices.Sort(first)
 		slices.Sort(all)
-		t.Logf("%v: first verdict after %v, all know after %v (medians)", v, first[5], all[5])
+		t.Logf("%v: first detection after %v, all know after %v (medians)", v, first[5], all[5])
 		if first[5] < 11*time.Second || first[5] > 13500*time.Millisecond {
-			t.Errorf("%v: median time to the first verdict is %v, published are 12.4 s", v, first[5])
+			t.Errorf("%v: median time to the first detection is %v, published are 12.4 s", v, first[5])
 		}
 		if all[5]-first[5] > time.Second {
-			t.Errorf("%v: from the first verdict to the last takes %v, published are 0.5 s", v, all[5]-first[5])
+			t.Errorf("%v: from the first detection to the last takes %v, published are 0.5 s", v, all[5]-first[5])
 		}
 	}
 }

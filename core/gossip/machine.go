@@ -10,55 +10,59 @@ import (
 	"github.com/ember-cluster/ember/core/wire"
 )
 
-// Machine is the failure detector of one node: events in, messages and news out. It is not safe for concurrent use.
+// Machine is one node's failure detector. It is not safe for concurrent use.
 //
-// Every instant is of the node's monotonic clock. An instant before one given earlier counts as that one.
+// All times are readings of the node's monotonic clock. A time earlier than a previous one is
+// treated as equal to it.
 type Machine struct {
 	config Config
 	source *random.Stream
 	now    time.Duration
 
-	members     memberTable
-	order       probeOrder
-	probe       probe
-	sequence    uint32 // of the latest probe
-	localHealth int    // Invariant: 0 <= localHealth <= LocalHealthMax, and 0 without LHAProbe.
-	relays      relays
-	suspicions  suspicions
-	rumours     rumourQueue
-	contested   []contest // Invariant: just those members once whose field contested is set.
-	picked      []slot    // scratch of appendRumours
+	members      memberTable
+	order        probeOrder
+	probe        probe
+	sequence     uint32 // of the latest probe
+	localHealth  int    // Invariant: 0 <= localHealth <= LocalHealthMax, and 0 without LHAProbe.
+	relays       relays
+	suspicions   suspicions
+	rumours      rumourQueue
+	deathNotices []deathNotice // Invariant: has one entry for each member with noticeQueued set.
+	picked       []slot        // scratch space for appendRumours
 
-	version uint64 // of this node's configuration
-	// versionSends is how many more messages of gossip tell of the version though there may be no rumour.
+	version uint64 // this node's configuration version
+	// versionSends is the number of gossip messages still to be sent to announce a new version,
+	// even if there are no rumours.
 	versionSends int
 	left         bool // Leave was called
 
-	phase        time.Duration // of the grid of gossip rounds
-	gossipAt     time.Duration // Invariant: not never while there is something to tell and someone to tell it to.
-	exchangeAt   time.Duration
-	exchangeWait time.Duration
+	phase time.Duration // offset of the gossip rounds from the clock
+	// Invariant: not never while there is news and a live member to send it to.
+	gossipAt     time.Duration
+	exchangeAt   time.Duration // next state exchange
+	exchangeWait time.Duration // current delay between exchanges
 	reconnectAt  time.Duration // Invariant: not never while a member is absent.
-	returnAt     time.Duration // until then a return is not followed up by an exchange
-	page         slot          // last slot that an exchange of state has sent
+	returnAt     time.Duration // earliest time of the next exchangeAfterReturn
+	page         slot          // last slot sent in a state exchange
 
 	marks *marks.Set // may be nil
 
-	// What the caller has not taken yet, and the bytes of the payloads.
+	// Output for the next Take.
 	sends   []Send
 	changes []Change
-	buffer  []byte
-	taken   bool // all of it was taken: the next call may use the memory again
+	// buffer holds the payloads of sends.
+	buffer []byte
+	taken  bool // Take was called, so the next call may reuse the output's memory
 }
 
-// retainedBuffer is how much memory for payloads is kept from one call to the next: enough for a round of gossip.
+// retainedBuffer is the most payload memory kept between calls: enough for one gossip round.
 const retainedBuffer = 8 << 10
 
-// New returns the machine of a node that is alone so far. A node that restarts must give an incarnation above any
-// that it had before, by which it beats what was said of its past. Two machines of the same configuration and source
-// that get the same calls act the same.
+// New returns a machine whose only member is the node itself. After a restart, incarnation must be
+// higher than any the node had before, so that it overrides old claims about the node. Two machines
+// with the same configuration, random source and calls behave identically.
 //
-// It panics if the configuration is not valid, see Config.Validate, or if the incarnation is beyond MaxIncarnation.
+// New panics if config is invalid (see Config.Validate) or incarnation exceeds MaxIncarnation.
 func New(config Config, id wire.NodeID, incarnation uint64, source *random.Stream) *Machine {
 	if err := config.Validate(); err != nil {
 		panic(err.Error())
@@ -69,7 +73,7 @@ func New(config Config, id wire.NodeID, incarnation uint64, source *random.Strea
 	m := &Machine{
 		config: config, source: source, members: newMemberTable(id, source.Uint64()), probe: probe{target: none, end: never},
 		gossipAt: never, exchangeAt: never, reconnectAt: never,
-		// Numbers of an earlier life of this node should not meet those of this one.
+		// Start at random, so that sequence numbers are unlikely to match those of an earlier boot.
 		sequence: uint32(source.Uint64()) &^ 1, relays: relays{first: uint32(source.Uint64()) | 1},
 	}
 	m.members.slots[self].incarnation = incarnation
@@ -77,11 +81,11 @@ func New(config Config, id wire.NodeID, incarnation uint64, source *random.Strea
 	return m
 }
 
-// SetMarks says where rare paths are counted; nil: nowhere.
+// SetMarks sets where the machine counts rare paths. A nil set disables counting.
 func (m *Machine) SetMarks(set *marks.Set) { m.marks = set }
 
-// enter starts a call: the outputs of earlier ones are dropped if they were taken.
-func (m *Machine) enter(now time.Duration) {
+// beginCall advances the clock and discards any output that Take has already returned.
+func (m *Machine) beginCall(now time.Duration) {
 	m.now = max(m.now, now)
 	if !m.taken {
 		return
@@ -93,8 +97,8 @@ func (m *Machine) enter(now time.Duration) {
 	}
 }
 
-// Take returns what the calls since the last Take want sent, in order, and what they found out. The
-// slices and payloads are valid until the next call of any other method that changes the machine.
+// Take returns the messages to send, in order, and the changes since the last Take. The slices and
+// payloads are valid until the next call to another method that modifies the machine.
 func (m *Machine) Take() (sends []Send, changes []Change) {
 	if m.taken {
 		return nil, nil
@@ -103,17 +107,19 @@ func (m *Machine) Take() (sends []Send, changes []Change) {
 	return m.sends, m.changes
 }
 
-// SetVersion says which version of the configuration this node has. A newer one is told to others.
+// SetVersion sets this node's configuration version. A higher version is gossiped to the other
+// members.
 func (m *Machine) SetVersion(version uint64) {
 	if version > m.version {
 		m.versionSends = len(m.rumours.lists)
-		m.armGossip()
+		m.scheduleGossip()
 	}
 	m.version = version
 }
 
-// Receive handles a message from a member. reliable says that it came over a stream. A message that can't be read is
-// refused with a *wire.Error, one that can't be meant with an *Error; neither changes anything.
+// Receive handles a message from a member. reliable is set if it arrived over a stream. Receive
+// returns a *wire.Error for a malformed message and an *Error for an invalid one; in both cases the
+// machine is unchanged.
 func (m *Machine) Receive(now time.Duration, from wire.NodeID, payload []byte, reliable bool) error {
 	sender, known := m.members.lookup(from)
 	if !known {
@@ -132,19 +138,20 @@ func (m *Machine) Receive(now time.Duration, from wire.NodeID, payload []byte, r
 	if msg.kind == pingReq && (msg.target == from || msg.target == m.members.slots[self].id) {
 		return &Error{Kind: BadTarget}
 	}
-	m.enter(now)
-	m.hear(sender, &msg)
+	m.beginCall(now)
+	m.handleHeader(sender, &msg)
 	m.dispatch(sender, &msg, reliable)
 	return nil
 }
 
-// dispatch considers the claims of a message before it answers it, so that the answer has a refutation in it already.
+// dispatch applies a message's claims before replying, so that the reply already carries any
+// refutation.
 func (m *Machine) dispatch(sender slot, msg *message, reliable bool) {
 	if msg.kind == state || msg.kind == stateReply {
 		m.handleState(sender, msg)
 		return
 	}
-	m.hearClaims(sender, msg, (*Machine).consider)
+	m.handleClaims(sender, msg, (*Machine).applyClaim)
 	switch msg.kind {
 	case ping:
 		answer := message{kind: ack, sequence: msg.sequence}
@@ -162,10 +169,10 @@ func (m *Machine) dispatch(sender slot, msg *message, reliable bool) {
 	}
 }
 
-// Advance does what is due. It is to be called when NextDeadline is reached; called earlier it does nothing, later it
-// does each due thing once.
+// Advance runs the timers that are due. Call it when NextDeadline is reached. An early call does
+// nothing, and a late call runs each due timer once.
 func (m *Machine) Advance(now time.Duration) {
-	m.enter(now)
+	m.beginCall(now)
 	if m.left || m.alone() {
 		return
 	}
@@ -177,7 +184,7 @@ func (m *Machine) Advance(now time.Duration) {
 	m.reconnect()
 }
 
-// NextDeadline returns when Advance has something to do next; the largest Duration is never.
+// NextDeadline returns when Advance should next be called. The largest Duration means never.
 func (m *Machine) NextDeadline() time.Duration {
 	if m.left || m.alone() {
 		return never
@@ -185,20 +192,21 @@ func (m *Machine) NextDeadline() time.Duration {
 	return min(m.suspicions.next(), m.probeDeadline(), m.nackDeadline(), m.gossipAt, m.exchangeAt, m.reconnectAt)
 }
 
-// Leave announces that this node goes, so that the others know at once without suspecting it. As the node may be gone
-// right after, all the sends that its rumour is entitled to take place now, to as many members as there are. From
-// then on the machine answers but starts nothing; to come back, a node makes a new machine with a higher incarnation.
+// Leave announces that this node is leaving, so that the others learn it without a suspicion. The
+// node may exit right afterwards, so all retransmissions of the announcement are sent immediately,
+// to as many different members as possible. From then on the machine replies to messages but
+// initiates none. To rejoin, create a new machine with a higher incarnation.
 func (m *Machine) Leave(now time.Duration) {
-	m.enter(now)
+	m.beginCall(now)
 	if m.left {
 		return
 	}
 	m.members.setHealth(self, Left)
 	m.left = true
 	m.gossipAt = never
-	m.dropRumour(self) // each message says it from now on
+	m.dropRumour(self) // every message carries this claim from now on
 	limit := len(m.rumours.lists)
-	living := m.members.drawLiving(limit, m.source)
+	living := m.members.sampleLiving(limit, m.source)
 	for i := 0; i < limit && len(living) > 0; i++ {
 		m.send(living[i%len(living)], message{kind: gossip})
 	}
@@ -206,7 +214,7 @@ func (m *Machine) Leave(now time.Duration) {
 
 func (m *Machine) alone() bool { return m.members.count() == 1 }
 
-// Health returns what a node is believed to be, Unknown if it is no member.
+// Health returns a node's health, or Unknown if it is not a member.
 func (m *Machine) Health(id wire.NodeID) Health {
 	if s, known := m.members.lookup(id); known {
 		return m.members.slots[s].health
@@ -214,7 +222,7 @@ func (m *Machine) Health(id wire.NodeID) Health {
 	return Unknown
 }
 
-// HealthSince returns when a member's health last changed, as this machine sees it; 0 if it is none.
+// HealthSince returns when this machine last changed a member's health, or 0 if id is not a member.
 func (m *Machine) HealthSince(id wire.NodeID) time.Duration {
 	if s, known := m.members.lookup(id); known {
 		return m.members.times[s].changed
@@ -222,7 +230,8 @@ func (m *Machine) HealthSince(id wire.NodeID) time.Duration {
 	return 0
 }
 
-// Incarnation returns the highest incarnation heard of a member, 0 if it is none. Of this node itself it is its own.
+// Incarnation returns the highest known incarnation of a member, which may be this node, or 0 if id
+// is not a member.
 func (m *Machine) Incarnation(id wire.NodeID) uint64 {
 	if s, known := m.members.lookup(id); known {
 		return m.members.slots[s].incarnation
@@ -230,8 +239,8 @@ func (m *Machine) Incarnation(id wire.NodeID) uint64 {
 	return 0
 }
 
-// AppendIncarnations appends the highest incarnations that this machine has heard of its members, in an order that stays the same
-// as long as the members do.
+// AppendIncarnations appends the highest known incarnation of each member to dst. The order is
+// stable as long as the members do not change.
 func (m *Machine) AppendIncarnations(dst []uint64) []uint64 {
 	for s := range m.members.slots {
 		dst = append(dst, m.members.slots[s].incarnation)
@@ -239,7 +248,8 @@ func (m *Machine) AppendIncarnations(dst []uint64) []uint64 {
 	return dst
 }
 
-// Reconfigure goes on with another configuration. What waits for a time waits for that. It panics if the configuration is not valid.
+// Reconfigure replaces the configuration. Running timers keep their deadlines. It panics if config
+// is invalid.
 func (m *Machine) Reconfigure(config Config) {
 	if err := config.Validate(); err != nil {
 		panic(err.Error())
@@ -248,8 +258,8 @@ func (m *Machine) Reconfigure(config Config) {
 	m.resize()
 }
 
-// Accusers returns how many other members are known to suspect one that is Suspect, up to Lifeguard's K + 1. For any other
-// it is 0.
+// Accusers returns the number of other members known to suspect a member, up to Lifeguard's K+1. It
+// returns 0 unless the member is Suspect.
 func (m *Machine) Accusers(id wire.NodeID) int {
 	s, known := m.members.lookup(id)
 	if !known || m.members.slots[s].health != Suspect {
@@ -265,7 +275,7 @@ func (m *Machine) Accusers(id wire.NodeID) int {
 	return others
 }
 
-// Accuses reports whether this node suspects a member itself, since a probe of its own has failed.
+// Accuses reports whether this node suspects a member because its own probe failed.
 func (m *Machine) Accuses(id wire.NodeID) bool {
 	s, known := m.members.lookup(id)
 	if !known || m.members.slots[s].health != Suspect {
@@ -275,8 +285,8 @@ func (m *Machine) Accuses(id wire.NodeID) bool {
 	return slices.Contains(running.accusers[:running.count], self)
 }
 
-// PeerVersion returns the highest configuration version that a member was heard to have, 0 if it is none or was never
-// heard.
+// PeerVersion returns the highest configuration version received from a member, or 0 if there is
+// none or id is not a member.
 func (m *Machine) PeerVersion(id wire.NodeID) uint64 {
 	s, known := m.members.lookup(id)
 	switch {
@@ -288,10 +298,11 @@ func (m *Machine) PeerVersion(id wire.NodeID) uint64 {
 	return m.members.slots[s].version
 }
 
-// LocalHealth returns the local health multiplier: 0 is well, LocalHealthMax is worst.
+// LocalHealth returns the local health multiplier, from 0 (healthy) to LocalHealthMax.
 func (m *Machine) LocalHealth() int { return m.localHealth }
 
-// PingSent returns when the member was pinged by a probe that is still under way, and whether there is one.
+// PingSent returns when the current probe pinged the member, or false if the member is not being
+// probed.
 func (m *Machine) PingSent(id wire.NodeID) (time.Duration, bool) {
 	if s, known := m.members.lookup(id); known && s == m.probe.target {
 		return m.probe.sent, true
@@ -299,10 +310,10 @@ func (m *Machine) PingSent(id wire.NodeID) (time.Duration, bool) {
 	return 0, false
 }
 
-// PongReceived returns when the member last answered a ping, and whether it ever has.
+// PongReceived returns when the member last answered a ping, or false if it never has.
 func (m *Machine) PongReceived(id wire.NodeID) (time.Duration, bool) {
-	if s, known := m.members.lookup(id); known && m.members.times[s].ponged >= 0 {
-		return m.members.times[s].ponged, true
+	if s, known := m.members.lookup(id); known && m.members.times[s].lastAck >= 0 {
+		return m.members.times[s].lastAck, true
 	}
 	return 0, false
 }

@@ -13,7 +13,7 @@ import (
 	"github.com/ember-cluster/ember/core/wire"
 )
 
-func TestNewRefusesMistakes(t *testing.T) {
+func TestNewPanicsOnInvalidArguments(t *testing.T) {
 	mustPanic := func(name, want string, f func()) {
 		t.Helper()
 		defer func() {
@@ -36,8 +36,8 @@ func TestNewRefusesMistakes(t *testing.T) {
 	mustPanic("payload", "MaxPayload", start(config, 0))
 }
 
-// Each refusal is typed and leaves the machine as it was, to the last byte.
-func TestReceiveRefusals(t *testing.T) {
+// Every rejection returns a typed error and leaves the machine unchanged.
+func TestReceiveRejectsInvalidMessages(t *testing.T) {
 	good := func(text string) []byte { return parseMessage(t, text) }
 	header := good("gossip incarnation=5")
 	damaged := func(kind wire.ErrorKind) error { return &wire.Error{Kind: kind} }
@@ -58,15 +58,15 @@ func TestReceiveRefusals(t *testing.T) {
 		{"kind 0", 1, append([]byte{0}, header[1:]...), refused(UnknownKind)},
 		{"a claim cut short", 1, append(slices.Clone(header), byte(Dead), 7, 7), damaged(wire.Truncated)},
 		{"a suspicion without accuser", 1, huge(Suspect, 1)[:len(huge(Suspect, 1))-1], damaged(wire.Truncated)},
-		{"a number longer than it need be", 1, append(slices.Clone(header[:5]), 0x80, 0x00, 0x00), damaged(wire.Malformed)},
+		{"an overlong varint", 1, append(slices.Clone(header[:5]), 0x80, 0x00, 0x00), damaged(wire.Malformed)},
 		{"a target missing", 1, (&message{kind: pingReq}).append(nil)[:20], damaged(wire.Truncated)},
 		{"a good claim before a bad one", 1, append(good("gossip incarnation=5 dead(c,0)"), 0xff), damaged(wire.Truncated)},
 		{"no such health", 1, huge(Left+1, 1), refused(BadHealth)},
 		{"health 0", 1, huge(Unknown, 1), refused(BadHealth)},
 		{"the sender's incarnation", 1, (&message{kind: gossip, incarnation: MaxIncarnation + 1}).append(nil), refused(BadIncarnation)},
-		{"alive beyond the highest", 1, huge(Alive, MaxIncarnation+1), refused(BadIncarnation)},
-		{"dead, and no way to refute it", 1, huge(Dead, MaxIncarnation), refused(BadIncarnation)},
-		{"a stranger", 20, header, refused(NotMember)},
+		{"alive above MaxIncarnation", 1, huge(Alive, MaxIncarnation+1), refused(BadIncarnation)},
+		{"dead at an irrefutable incarnation", 1, huge(Dead, MaxIncarnation), refused(BadIncarnation)},
+		{"a non-member", 20, header, refused(NotMember)},
 		{"itself", 0, header, refused(FromSelf)},
 		{"state in a datagram", 1, good("state incarnation=5 dead(c,0)"), refused(NeedsStream)},
 		{"a reply in a datagram", 1, good("state-reply incarnation=5"), refused(NeedsStream)},
@@ -75,7 +75,7 @@ func TestReceiveRefusals(t *testing.T) {
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			d := drive(t, 5, DefaultConfig())
-			d.hear(2, "gossip incarnation=1 suspect(d,0,by c) version=4")
+			d.deliver(2, "gossip incarnation=1 suspect(d,0,by c) version=4")
 			before := d.dump()
 			err := d.Receive(time.Hour, nodeID(c.from), c.payload, false)
 			if !sameError(err, c.want) {
@@ -97,7 +97,7 @@ func sameError(got, want error) bool {
 	return errors.As(got, &refusal) && errors.As(want, &wantRefusal) && refusal.Kind == wantRefusal.Kind && got.Error() != ""
 }
 
-// dump shows all state of a machine except for memory that is only lent.
+// dump formats all of a machine's state except its reusable buffers.
 func (m *Machine) dump() string {
 	shallow := *m
 	shallow.source, shallow.sends, shallow.changes, shallow.buffer, shallow.picked = nil, nil, nil, nil, nil
@@ -105,36 +105,36 @@ func (m *Machine) dump() string {
 	return fmt.Sprintf("%+v %d %d %d %v", shallow, len(m.sends), len(m.changes), len(m.buffer), source.Uint64())
 }
 
-// An accusation at the highest incarnations is refuted without overflow, and then nothing can be said against the
-// node any more.
+// An accusation at the highest refutable incarnation is refuted without overflow. After that, the
+// node can no longer be accused.
 func TestIncarnationsSaturate(t *testing.T) {
 	d := drive(t, 3, DefaultConfig())
-	d.hear(1, fmt.Sprintf("gossip incarnation=0 dead(a,%d)", uint64(MaxIncarnation-1)))
+	d.deliver(1, fmt.Sprintf("gossip incarnation=0 dead(a,%d)", uint64(MaxIncarnation-1)))
 	if got := d.Incarnation(nodeID(0)); got != MaxIncarnation {
 		t.Fatalf("incarnation %d", got)
 	}
-	sends := d.hear(1, "ping #2 incarnation=0")
+	sends := d.deliver(1, "ping #2 incarnation=0")
 	if _, err := decode(sends[0].Payload); err != nil {
-		t.Errorf("its own word is refused: %v", err)
+		t.Errorf("its own ack is rejected: %v", err)
 	}
 	d.Leave(d.now)
 	sends, _ = d.Take()
 	for _, s := range sends {
 		if _, err := decode(s.Payload); err != nil {
-			t.Errorf("its goodbye is refused: %v", err)
+			t.Errorf("its leave announcement is rejected: %v", err)
 		}
 	}
 	mustCheck(t, d.Machine)
 }
 
-// What one member asks for does not take the room of the others, and all together can't take more than there is.
+// One member cannot fill the relay queue, and all members together cannot exceed MaxRelays.
 func TestRelaysAreBounded(t *testing.T) {
 	config := DefaultConfig()
 	config.MaxRelays = 10
 	d := drive(t, 20, config)
 	served := func(from int) (count int) {
 		for i := range 8 {
-			for _, s := range d.hear(from, fmt.Sprintf("ping-req #%d target=b incarnation=0", 2*i+2)) {
+			for _, s := range d.deliver(from, fmt.Sprintf("ping-req #%d target=b incarnation=0", 2*i+2)) {
 				if msg, _ := decode(s.Payload); msg.kind == ping {
 					count++
 				}
@@ -151,8 +151,8 @@ func TestRelaysAreBounded(t *testing.T) {
 	}
 }
 
-// What Take returned stays as it is until the next call, and calls without a Take in between add up.
-func TestTakeAddsUpAndLends(t *testing.T) {
+// Output accumulates across calls until Take, and stays valid until the next call.
+func TestOutputAccumulatesUntilTake(t *testing.T) {
 	m := New(DefaultConfig(), nodeID(0), 0, random.New(1))
 	m.SetMembers(0, nodeIDs(4))
 	for i := range 3 {
@@ -174,7 +174,8 @@ func TestTakeAddsUpAndLends(t *testing.T) {
 	}
 }
 
-// A page of state takes no more than its limit, pages go on where the last one ended, and its memory is not kept.
+// A page of state respects its size limit and resumes where the last page ended. Its buffer is not
+// retained.
 func TestExchangePages(t *testing.T) {
 	config := DefaultConfig()
 	config.MaxStatePayload = 500
@@ -196,8 +197,8 @@ func TestExchangePages(t *testing.T) {
 			seen[c.node]++
 		}
 	}
-	if pages != 5 { // 22 bytes a claim
-		t.Errorf("%d pages told of %d members", pages, len(seen))
+	if pages != 5 { // 22 bytes per claim
+		t.Errorf("%d pages covered %d members", pages, len(seen))
 	}
 	big := New(DefaultConfig(), nodeID(0), 0, random.New(1))
 	big.SetMembers(0, nodeIDs(1000))
@@ -213,7 +214,7 @@ func TestExchangePages(t *testing.T) {
 	}
 }
 
-// Messages exactly fill the limit if there is enough to tell.
+// Messages are filled up to the payload limit if there are enough rumours.
 func TestPayloadsFillTheirLimit(t *testing.T) {
 	for limit := minPayload; limit < minPayload+60; limit++ {
 		config := DefaultConfig()
@@ -258,18 +259,18 @@ func TestPingSentAndPongReceived(t *testing.T) {
 		t.Errorf("answered at %v (%v)", received, ever)
 	}
 	if _, sent := d.PingSent(nodeID(9)); sent || d.Health(nodeID(9)) != Unknown || d.PeerVersion(nodeID(9)) != 0 {
-		t.Error("a stranger is known")
+		t.Error("a non-member has state")
 	}
 }
 
-// A node that was held up itself does not take its own silence for that of others. Without the switch it does, as in
-// the papers.
+// With ForgivePauses, a paused node does not blame others for its own pause. Without it, it does,
+// as in the papers.
 func TestPausesAreForgiven(t *testing.T) {
 	for _, forgive := range []bool{true, false} {
 		config := DefaultConfig()
 		config.ForgivePauses = forgive
 		d := drive(t, 3, config)
-		d.hear(1, "gossip incarnation=0 suspect(c,0,by b)")
+		d.deliver(1, "gossip incarnation=0 suspect(c,0,by b)")
 		d.toProbe()
 		d.answer()
 		d.toProbe()
@@ -296,10 +297,10 @@ func TestPausesAreForgiven(t *testing.T) {
 	}
 }
 
-// A node that is held up again before it has read what waits for it forgives that too.
+// A node that is paused again before it has read its messages grants another grace period.
 func TestPausesInARowAreForgiven(t *testing.T) {
 	d := drive(t, 3, DefaultConfig())
-	d.hear(1, "gossip incarnation=0 suspect(c,0,by b)")
+	d.deliver(1, "gossip incarnation=0 suspect(c,0,by b)")
 	for range 2 {
 		d.Advance(d.now + time.Hour)
 		_, changes := d.Take()
@@ -307,17 +308,18 @@ func TestPausesInARowAreForgiven(t *testing.T) {
 			t.Fatal("c is declared dead before anything could be read")
 		}
 	}
-	d.hear(1, "gossip incarnation=0 alive(c,1)")
+	d.deliver(1, "gossip incarnation=0 alive(c,1)")
 	if got := d.Health(nodeID(2)); got != Alive {
 		t.Errorf("c is %v", got)
 	}
 }
 
-// A pause that ends when a suspicion does makes the machine miss no deadline of its own.
+// A pause that ends just as a suspicion expires misses none of the machine's own deadlines, so only
+// Woken reveals it.
 func TestPausesOfTheNodeAreForgiven(t *testing.T) {
 	for late, want := range map[time.Duration]Health{0: Dead, 4 * time.Second: Suspect} {
 		d := drive(t, 3, DefaultConfig())
-		d.hear(1, "gossip incarnation=0 suspect(c,0,by b)")
+		d.deliver(1, "gossip incarnation=0 suspect(c,0,by b)")
 		for d.NextDeadline() < d.suspicions.next() {
 			d.Advance(d.NextDeadline())
 			d.Take()
@@ -331,10 +333,10 @@ func TestPausesOfTheNodeAreForgiven(t *testing.T) {
 	}
 }
 
-// A node that is always late still declares the dead dead.
-func TestForgivenessEnds(t *testing.T) {
+// A node that is always late still declares dead members dead.
+func TestGracePeriodsAreLimited(t *testing.T) {
 	d := drive(t, 3, DefaultConfig())
-	d.hear(1, "gossip incarnation=0 suspect(c,0,by b)")
+	d.deliver(1, "gossip incarnation=0 suspect(c,0,by b)")
 	for range 200 {
 		d.Advance(d.NextDeadline() + 3*time.Second)
 		mustCheck(t, d.Machine)
@@ -345,7 +347,8 @@ func TestForgivenessEnds(t *testing.T) {
 	}
 }
 
-// What the target refutes while it is probed is newer than its silence, so the silence is no evidence against it.
+// A refutation received during a probe is newer than the probe, so the failed probe does not
+// override it.
 func TestRefutationDuringProbe(t *testing.T) {
 	d := drive(t, 4, DefaultConfig())
 	d.toProbe()
@@ -354,48 +357,48 @@ func TestRefutationDuringProbe(t *testing.T) {
 	if d.peer(target) == helper {
 		helper = 2
 	}
-	d.hear(helper, fmt.Sprintf("gossip incarnation=0 alive(%c,1)", 'a'+d.peer(target)))
+	d.deliver(helper, fmt.Sprintf("gossip incarnation=0 alive(%c,1)", 'a'+d.peer(target)))
 	d.advanceTo(end)
 	if got := d.Health(nodeID(d.peer(target))); got != Alive || d.LocalHealth() == 0 {
 		t.Errorf("the target is %v, local health is %d", got, d.LocalHealth())
 	}
 }
 
-// News waits while there is nobody to hear it, and goes to the first who joins.
-func TestNewsWaitsForSomeoneToHearIt(t *testing.T) {
+// Rumours wait while there is no live member and go to the first one that joins.
+func TestRumoursWaitForARecipient(t *testing.T) {
 	d := drive(t, 2, DefaultConfig())
-	d.hear(1, "gossip incarnation=0 dead(b,0)")
-	d.advanceTo(3 * time.Minute) // beyond GossipToTheDead
+	d.deliver(1, "gossip incarnation=0 dead(b,0)")
+	d.advanceTo(3 * time.Minute) // past GossipToTheDead
 	for d.rumours.count == 0 {
 		d.spread(1)
 		d.gossipAt = never
 	}
 	d.SetMembers(d.now, nodeIDs(3))
 	mustCheck(t, d.Machine)
-	told := slices.ContainsFunc(d.advanceTo(d.now+d.config.GossipInterval), func(s Send) bool {
+	sent := slices.ContainsFunc(d.advanceTo(d.now+d.config.GossipInterval), func(s Send) bool {
 		return s.To == nodeID(2) && strings.Contains(Describe(s.Payload), "dead(62000000,0)")
 	})
-	if !told {
-		t.Error("the joiner was not told")
+	if !sent {
+		t.Error("the new member did not get the rumour")
 	}
 }
 
-// A member may get the slot of one that was taken out, but not the credit for its accusations.
-func TestReusedSlotsAreOtherMembers(t *testing.T) {
+// A new member that reuses a removed member's slot counts as a different accuser.
+func TestReusedSlotIsANewAccuser(t *testing.T) {
 	d := drive(t, 5, DefaultConfig())
-	d.hear(2, "gossip incarnation=0 suspect(b,0,by c)")
+	d.deliver(2, "gossip incarnation=0 suspect(b,0,by c)")
 	freed, _ := d.members.lookup(nodeID(2))
 	d.SetMembers(0, []wire.NodeID{nodeID(0), nodeID(1), nodeID(3), nodeID(4), nodeID(9)})
 	if taken, _ := d.members.lookup(nodeID(9)); taken != freed {
 		t.Fatalf("slot %d was freed and slot %d taken", freed, taken)
 	}
-	d.hear(9, "gossip incarnation=0 suspect(b,0,by j)")
+	d.deliver(9, "gossip incarnation=0 suspect(b,0,by j)")
 	if got := d.suspicions.all[d.members.slots[1].suspicion].count; got != 2 {
 		t.Errorf("%d accusers, want 2", got)
 	}
 }
 
-// The same calls give the same bytes.
+// The same calls produce the same bytes.
 func TestMachineIsDeterministic(t *testing.T) {
 	history := func() []byte {
 		var all bytes.Buffer
@@ -416,7 +419,8 @@ func TestMachineIsDeterministic(t *testing.T) {
 	}
 }
 
-// A quiet machine wakes up for its probes and exchanges only: when one starts, and when it would have timed out.
+// A quiet machine wakes only for exchanges and probes: when one starts and when it would have timed
+// out.
 func TestQuietMachinesSleep(t *testing.T) {
 	g := newGroup(t, 10, DefaultConfig(), 1)
 	g.run(20 * time.Second)

@@ -8,53 +8,54 @@ import (
 	"github.com/ember-cluster/ember/core/wire"
 )
 
-// A member is known inside of the machine by its slot, a small integer that stays the same for as long as it is a
-// member. Slots of members that went are used again.
+// slot is a member's index in the member table; it has nothing to do with hash slots. It is stable
+// while the node is a member and is reused after the member is removed.
 type slot = int32
 
 const (
-	// self is the slot of this node: it is in the table like all others, and never goes.
+	// self is this node's slot. It is never removed.
 	self slot = 0
 	none slot = -1
 )
 
-// never is the deadline of what is not to happen.
+// never is the deadline of a timer that is not running.
 const never = time.Duration(1<<63 - 1)
 
-// member is what a machine holds about one node, but for the times. There is one for each pair of nodes of a simulated
-// group, far more than a cache holds, so it is no larger than a cache line.
+// member is the state kept for one node, except for its timestamps. A simulation has one for every
+// pair of nodes, far more than the CPU cache holds, so it must fit in one cache line.
 type member struct {
 	id     wire.NodeID
 	health Health // Invariant: never Unknown for a slot in use.
-	// relays counts the indirect probes that are under way for this member.
+	// relays is the number of indirect probes running on behalf of this member.
 	relays uint8
-	// contested says that the member waits in the queue of those to be told that they are held dead.
-	contested bool
-	heard     bool  // somebody has said something about it since it became a member
-	gone      bool  // was a member, and this call is taking it out
-	place     int32 // index in the set of the living or of the absent, whichever health says
+	// noticeQueued is set while the member is in Machine.deathNotices.
+	noticeQueued bool
+	heard        bool  // a claim about the member has arrived since it was added
+	removing     bool  // the current SetMembers call is removing the member
+	position     int32 // index in living or absent, depending on health
 
-	incarnation uint64 // the highest heard of; only the member itself raises it
-	version     uint64 // of its configuration, the highest heard from it
-	// accuser is who spoke the latest suspicion that this machine believed and passes on. Meaningful while suspected.
+	incarnation uint64 // highest seen; only the member itself raises it
+	version     uint64 // highest configuration version received from the member
+	// accuser is the source of the latest suspicion that this machine adopted and gossips. It is
+	// valid while health is Suspect.
 	accuser   slot
-	suspicion int32 // index of the running suspicion, or none. Invariant: none unless health is Suspect.
+	suspicion int32 // index into suspicions.all. Invariant: none unless health is Suspect.
 }
 
-// times is what is seldom asked about a member.
+// times holds a member's rarely read timestamps.
 type times struct {
 	changed time.Duration // when health last changed
-	ponged  time.Duration // when it last answered a ping, or -1
+	lastAck time.Duration // when it last answered a ping, or -1
 }
 
-// memberTable finds members by id and draws random ones by health, each in constant time.
+// memberTable looks up members by ID and picks random members by health, both in constant time.
 type memberTable struct {
 	slots []member
 	times []times // by slot
 	index index
 	free  []slot
-	// living holds the members that are Alive or Suspect, absent those that are Dead or Left, in no order that means
-	// anything. Neither holds self.
+	// living holds the Alive and Suspect members and absent the Dead and Left ones, in arbitrary
+	// order. Neither contains self.
 	living, absent []slot
 }
 
@@ -69,18 +70,19 @@ func newMemberTable(id wire.NodeID, seed uint64) memberTable {
 func (t *memberTable) count() int { return len(t.slots) - len(t.free) }
 
 func (t *memberTable) lookup(id wire.NodeID) (slot, bool) {
-	s := t.index.find(&id, t.index.glance(&id), t.slots)
+	s := t.index.find(&id, t.index.prefetch(&id), t.slots)
 	return s, s != none
 }
 
-// reserve makes room for n members, since to grow by doubling would waste much of a large simulated group's memory.
+// reserve allocates room for n members, because growing by doubling would waste a lot of memory in
+// a large simulation.
 func (t *memberTable) reserve(n int) {
 	t.slots = slices.Grow(t.slots, max(n+1-len(t.slots), 0))
 	t.times = slices.Grow(t.times, max(n+1-len(t.times), 0))
 	t.living = slices.Grow(t.living, max(n-len(t.living), 0))
 }
 
-// add takes a member in, believed alive.
+// add adds a member as Alive.
 func (t *memberTable) add(id wire.NodeID, now time.Duration) slot {
 	var s slot
 	if last := len(t.free) - 1; last >= 0 {
@@ -92,16 +94,16 @@ func (t *memberTable) add(id wire.NodeID, now time.Duration) slot {
 		t.times = append(t.times, times{})
 	}
 	t.slots[s] = member{id: id, health: Alive, accuser: none, suspicion: none}
-	t.times[s] = times{changed: now, ponged: -1}
+	t.times[s] = times{changed: now, lastAck: -1}
 	t.index.insert(s, t.slots)
 	t.insert(s, &t.living)
 	return s
 }
 
-// release gives back the slots of the members marked as gone, to whom nothing refers any more.
+// release frees the slots of the members marked removing. Nothing may refer to them any more.
 func (t *memberTable) release() {
 	for s := range t.slots {
-		if t.slots[s].gone {
+		if t.slots[s].removing {
 			t.remove(slot(s), t.set(t.slots[s].health))
 			t.slots[s] = member{}
 			t.free = append(t.free, slot(s))
@@ -110,7 +112,7 @@ func (t *memberTable) release() {
 	t.index.rebuild(t.slots)
 }
 
-// setHealth moves a member between the sets of the living and the absent.
+// setHealth sets a member's health and moves it between living and absent if necessary.
 func (t *memberTable) setHealth(s slot, health Health) {
 	before, after := t.set(t.slots[s].health), t.set(health)
 	t.slots[s].health = health
@@ -128,23 +130,24 @@ func (t *memberTable) set(health Health) *[]slot {
 }
 
 func (t *memberTable) insert(s slot, set *[]slot) {
-	t.slots[s].place = int32(len(*set))
+	t.slots[s].position = int32(len(*set))
 	*set = append(*set, s)
 }
 
 func (t *memberTable) remove(s slot, set *[]slot) {
 	last := len(*set) - 1
-	t.swap(*set, int(t.slots[s].place), last)
+	t.swap(*set, int(t.slots[s].position), last)
 	*set = (*set)[:last]
 }
 
 func (t *memberTable) swap(set []slot, i, j int) {
 	set[i], set[j] = set[j], set[i]
-	t.slots[set[i]].place, t.slots[set[j]].place = int32(i), int32(j)
+	t.slots[set[i]].position, t.slots[set[j]].position = int32(i), int32(j)
 }
 
-// drawLiving returns up to k distinct living members, uniformly at random. The result is valid until the sets change.
-func (t *memberTable) drawLiving(k int, source *random.Stream) []slot {
+// sampleLiving returns up to k distinct live members, chosen uniformly at random. The result is
+// valid until the sets change.
+func (t *memberTable) sampleLiving(k int, source *random.Stream) []slot {
 	k = min(k, len(t.living))
 	for i := range k { // the first k steps of a Fisher–Yates shuffle
 		t.swap(t.living, i, i+source.IntN(len(t.living)-i))
@@ -152,7 +155,7 @@ func (t *memberTable) drawLiving(k int, source *random.Stream) []slot {
 	return t.living[:k]
 }
 
-// sorted returns the slots in use in the order of their ids.
+// sorted returns the slots in use, sorted by node ID.
 func (t *memberTable) sorted() []slot {
 	var all []slot
 	for s := range t.slots {

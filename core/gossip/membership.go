@@ -7,10 +7,11 @@ import (
 	"github.com/ember-cluster/ember/core/wire"
 )
 
-// SetMembers makes ids the members of the group. This node is one whether it is among them or not. Who stays keeps
-// its state, who comes is believed alive, and nothing is left of who goes. It takes time in proportion to the group.
+// SetMembers sets the members of the group. This node is always a member, whether or not ids lists
+// it. Existing members keep their state, new members start as Alive, and removed members are
+// forgotten completely. It takes time proportional to the group size.
 func (m *Machine) SetMembers(now time.Duration, ids []wire.NodeID) {
-	m.enter(now)
+	m.beginCall(now)
 	wasAlone := m.alone()
 	m.removeAllBut(ids)
 	m.members.reserve(len(ids))
@@ -23,54 +24,55 @@ func (m *Machine) SetMembers(now time.Duration, ids []wire.NodeID) {
 	m.resize()
 	switch {
 	case m.alone():
-		m.rest()
+		m.stopTimers()
 	case wasAlone:
-		m.join()
+		m.startTimers()
 	case m.hasNews():
-		m.armGossip() // there may have been nobody to hear it
+		m.scheduleGossip() // there may have been no live member to send to
 	}
 }
 
-// removeAllBut forgets the members that are not in ids, in one pass over all that refers to them.
+// removeAllBut removes the members that are not in ids, in one pass over each structure that refers
+// to them.
 func (m *Machine) removeAllBut(ids []wire.NodeID) {
 	slots := m.members.slots
 	for s := range slots {
-		slots[s].gone = slots[s].health != Unknown && slot(s) != self
+		slots[s].removing = slots[s].health != Unknown && slot(s) != self
 	}
 	for _, id := range ids {
 		if s, known := m.members.lookup(id); known {
-			slots[s].gone = false
+			slots[s].removing = false
 		}
 	}
-	gone := func(s slot) bool { return slots[s].gone }
+	gone := func(s slot) bool { return slots[s].removing }
 	if !slices.ContainsFunc(m.order.list, gone) {
 		return
 	}
 	m.order.filter(func(s slot) bool { return !gone(s) })
-	m.contested = slices.DeleteFunc(m.contested, func(c contest) bool { return gone(c.slot) })
+	m.deathNotices = slices.DeleteFunc(m.deathNotices, func(c deathNotice) bool { return gone(c.slot) })
 	m.forgetProbes(gone)
 	for s := range slots {
-		if slots[s].gone {
+		if slots[s].removing {
 			m.dropRumour(slot(s))
 			m.endSuspicion(slot(s))
 		} else if accuser := slots[s].accuser; accuser != none && gone(accuser) {
-			slots[s].accuser = self // this machine has believed it, and passes it on in its own name
+			slots[s].accuser = self // keep gossiping the suspicion, in this node's name
 		}
 	}
 	m.forgetAccusers(gone)
 	m.members.release()
 }
 
-// forgetProbes ends the probes, own and relayed, that a member who goes has part in.
+// forgetProbes ends the probes, own and relayed, that involve a removed member.
 func (m *Machine) forgetProbes(gone func(slot) bool) {
 	p := &m.probe
-	if p.stage != resting && gone(p.target) {
-		p.stage, p.target = resting, none
+	if p.stage != idle && gone(p.target) {
+		p.stage, p.target = idle, none
 	}
 	for i := range p.asked {
 		if p.helpers[i] != none && gone(p.helpers[i]) {
 			p.helpers[i] = none
-			p.nacked |= 1 << i // it is not to blame, nor is this node
+			p.nacked |= 1 << i // its missing nack must not count against local health
 		}
 	}
 	for i := range m.relays.queue {
@@ -81,7 +83,8 @@ func (m *Machine) forgetProbes(gone func(slot) bool) {
 	}
 }
 
-// forgetAccusers keeps the confirmations of members who go, but not their slots, which others may get.
+// forgetAccusers clears the slots of removed accusers, because the slots may be reused. Their
+// confirmations still count.
 func (m *Machine) forgetAccusers(gone func(slot) bool) {
 	for _, i := range m.suspicions.heap {
 		suspected := &m.suspicions.all[i]
@@ -93,7 +96,7 @@ func (m *Machine) forgetAccusers(gone func(slot) bool) {
 	}
 }
 
-// resize adapts what depends on the size of the group.
+// resize updates everything that depends on the group size.
 func (m *Machine) resize() {
 	n := m.members.count()
 	m.rumours.reserve(len(m.members.slots))
@@ -101,20 +104,20 @@ func (m *Machine) resize() {
 	m.suspicions.timeouts = suspicionTimeouts(m.suspicions.timeouts, &m.config, n)
 }
 
-// join starts all that a machine does among others. Phases are random, so that nodes started together don't act in
-// chorus.
-func (m *Machine) join() {
+// startTimers starts the protocol when the first other member is added. The timers get random
+// phases, so that nodes started together do not act in lockstep.
+func (m *Machine) startTimers() {
 	m.probe.end = m.now + m.source.Duration(0, m.config.ProbeInterval)
 	m.phase = m.now - m.source.Duration(0, m.config.GossipInterval-1)
 	m.exchangeAt = m.now + m.source.Duration(0, m.config.GossipInterval)
 	m.exchangeWait = m.config.ProbeInterval
 	if !m.left {
-		m.spread(self) // whatever is believed of an earlier life of this node
+		m.spread(self) // overrides any claims about an earlier boot of this node
 	}
 }
 
-// rest stops everything: there is nobody else.
-func (m *Machine) rest() {
+// stopTimers stops the protocol when no other member is left.
+func (m *Machine) stopTimers() {
 	m.probe = probe{target: none, end: never}
 	m.gossipAt, m.exchangeAt, m.reconnectAt = never, never, never
 	m.dropRumour(self)

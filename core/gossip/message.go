@@ -6,7 +6,8 @@ import (
 	"github.com/ember-cluster/ember/core/wire"
 )
 
-// A message is a header and a list of claims that ends with the payload. Integers are big-endian or unsigned LEB128.
+// A message is a header and a list of claims that runs to the end of the payload. Integers are
+// big-endian or unsigned LEB128.
 //
 //	┌──────┬──────────┬─────────────┬─────────┬────────┬────────┬────────┬───
 //	│ kind │ sequence │ incarnation │ version │ target │ claim  │ claim  │ …
@@ -18,25 +19,26 @@ import (
 //	│ 1      │ 20   │ LEB128      │ 0 / 20  │   has an accuser
 //	└────────┴──────┴─────────────┴─────────┘
 //
-// Incarnation and version of the header are the sender's own: each message says that its sender lives, and which
-// configuration it has. Only a pingReq has a target. The sequence ties an ack or nack to the ping or pingReq that it
-// answers and is 0 where no answer is awaited.
+// The header carries the sender's incarnation and configuration version, so every message proves
+// that its sender is alive. Only a pingReq has a target. The sequence number matches an ack or nack
+// to its ping or pingReq, and is 0 if no reply is expected.
 
 type messageKind uint8
 
 const (
-	ping       messageKind = iota + 1 // answer with an ack
-	ack                               // the ping, own or through a helper, was answered
-	nack                              // the helper lives, but the target has not answered it so far
-	pingReq                           // ping the target for me
-	gossip                            // claims only
-	state                             // a page of all that the sender believes; answer with a stateReply
-	stateReply                        // a page of all that the sender believes
+	ping       messageKind = iota + 1 // requests an ack
+	ack                               // the target answered a direct or relayed ping
+	nack                              // the helper is alive, but the target has not answered it yet
+	pingReq                           // asks a helper to ping the target
+	gossip                            // carries only claims
+	state                             // a page of the sender's view; requests a stateReply
+	stateReply                        // a page of the sender's view
 
 	lastKind = stateReply
 )
 
-// MaxIncarnation is the highest incarnation. A claim other than Alive must stay below it, so that it can be refuted.
+// MaxIncarnation is the highest incarnation. A claim other than Alive must stay below it, so that
+// it can be refuted.
 const MaxIncarnation = 1<<63 - 1
 
 const (
@@ -46,25 +48,25 @@ const (
 	maxClaimSize  = 1 + nodeIDSize + binary.MaxVarintLen64 + nodeIDSize
 )
 
-// message is a decoded header. It is passed by value: it owns nothing.
+// message is a decoded message. It owns no memory and can be copied.
 type message struct {
 	kind        messageKind
 	sequence    uint32
 	incarnation uint64
 	version     uint64
-	target      wire.NodeID // of a pingReq, else zero
-	claims      []byte      // Invariant: a sequence of whole and possible claims.
+	target      wire.NodeID // set only in a pingReq
+	claims      []byte      // Invariant: a sequence of complete, valid claims.
 }
 
-// wireClaim is a claim as it stands in a message, its nodes not yet looked up.
+// wireClaim is a claim as encoded in a message, with node IDs instead of slots.
 type wireClaim struct {
 	health      Health
 	node        wire.NodeID
 	incarnation uint64
-	accuser     wire.NodeID // of a suspicion, else zero
+	accuser     wire.NodeID // set only if health is Suspect
 }
 
-// decode reads and judges a whole message without keeping or changing anything. The claims alias the payload.
+// decode parses and validates a whole message. The claims of the result alias payload.
 func decode(payload []byte) (message, error) {
 	r := wire.NewReader(payload)
 	m := message{kind: messageKind(r.Uint8()), sequence: r.Uint32(), incarnation: r.Uvarint(), version: r.Uvarint()}
@@ -89,7 +91,7 @@ func decode(payload []byte) (message, error) {
 	return m, nil
 }
 
-// checkClaim reads one claim and judges it.
+// checkClaim reads and validates one claim.
 func checkClaim(r *wire.Reader) error {
 	c := readClaim(r)
 	if err := r.Err(); err != nil {

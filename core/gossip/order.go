@@ -2,29 +2,30 @@ package gossip
 
 import "github.com/ember-cluster/ember/core/random"
 
-// probeOrder is SWIM's round-robin (section 4.3): a shuffled list that is walked from end to end and shuffled again
-// after each pass. Two probes of the same member are at most 2n-1 periods apart, the first at the start of one pass
-// and the second at the end of the next, which turns SWIM's expected time of detection into a bounded one.
+// probeOrder is SWIM's round-robin target selection (section 4.3): a list that is walked to the end
+// and then reshuffled. Two probes of one member are at most 2n-1 periods apart (first in one pass,
+// last in the next), so the detection time has a worst-case bound, not just an expected value.
 type probeOrder struct {
-	// Invariant: each member but self once, whatever its health: one who comes back to life keeps its place.
+	// Invariant: list has each member except self once, whatever its health, so a member that
+	// recovers keeps its position.
 	list []slot
-	// at is where the walk goes on. Invariant: 0 <= at <= len(list).
+	// at is the index of the next member to probe. Invariant: 0 <= at <= len(list).
 	at int
 }
 
-// insert puts a joiner at a random place. If that lies in the part already walked it waits for the next pass, like
-// its neighbours there; the cursor moves with them, so nobody is skipped or probed twice because of it.
+// insert adds a new member at a random position. If that is before the cursor, the member waits for
+// the next pass and the cursor moves up, so that no member is skipped or probed twice.
 func (o *probeOrder) insert(s slot, source *random.Stream) {
-	place := source.IntN(len(o.list) + 1)
+	position := source.IntN(len(o.list) + 1)
 	o.list = append(o.list, 0)
-	copy(o.list[place+1:], o.list[place:])
-	o.list[place] = s
-	if place < o.at {
+	copy(o.list[position+1:], o.list[position:])
+	o.list[position] = s
+	if position < o.at {
 		o.at++
 	}
 }
 
-// filter keeps the members that keep says.
+// filter removes the members for which keep returns false.
 func (o *probeOrder) filter(keep func(slot) bool) {
 	kept, at := o.list[:0], o.at
 	for i, s := range o.list {
@@ -37,8 +38,8 @@ func (o *probeOrder) filter(keep func(slot) bool) {
 	o.list, o.at = kept, at
 }
 
-// next returns the next member in order that is wanted, or none if there is none. It looks at each member at most
-// twice, and so at n members in a period only where nearly all are dead.
+// next returns the next member for which wanted returns true, or none. It visits each member at
+// most twice, and visits n members in one period only if nearly all are dead.
 func (o *probeOrder) next(wanted func(slot) bool, source *random.Stream) slot {
 	for looked := 0; looked < 2*len(o.list); looked++ {
 		if o.at == len(o.list) {

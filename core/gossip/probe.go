@@ -7,30 +7,31 @@ import (
 	"github.com/ember-cluster/ember/core/wire"
 )
 
-// stage is how far the probe of this period is.
+// stage is the progress of the current period's probe.
 type stage uint8
 
 const (
-	resting  stage = iota // answered or given up, or nobody there to probe: wait for the next period
+	idle     stage = iota // the probe has ended or had no target; waiting for the next period
 	direct                // pinged, waiting for the ack
 	indirect              // the ping timed out, helpers are pinging
 )
 
-// probe is the one member that is probed in this protocol period (SWIM, section 3.1).
+// probe is the state of the current protocol period's probe (SWIM, section 3.1).
 type probe struct {
 	stage    stage
-	target   slot   // Invariant: none exactly if resting.
-	sequence uint32 // of the ping and of the requests to helpers. Invariant: even.
-	// incarnation that the target was believed to have when it was pinged. What it refutes while the probe runs is
-	// newer than the probe's silence, so an accusation is about this one.
+	target   slot   // Invariant: none if and only if stage is idle.
+	sequence uint32 // used in the ping and the ping-reqs. Invariant: even.
+	// incarnation is the target's incarnation when it was pinged. A failed probe accuses this
+	// incarnation, because a refutation received during the probe is newer evidence.
 	incarnation uint64
 	sent        time.Duration
-	timeout     time.Duration // when the helpers are asked
-	end         time.Duration // of the period, when the next probe starts
+	timeout     time.Duration // when to ask the helpers
+	end         time.Duration // when the period ends and the next probe starts
 
 	helpers [maxIndirectProbes]slot
-	asked   int
-	nacked  uint32 // bit i: helpers[i] has sent its nack
+	// asked is the number of helpers in use.
+	asked  int
+	nacked uint32 // bit i: helpers[i] has sent its nack
 }
 
 // probeDeadline returns when advanceProbe has something to do.
@@ -57,7 +58,7 @@ func (m *Machine) advanceProbe() {
 // startProbe begins a protocol period by pinging the next member in order.
 func (m *Machine) startProbe() {
 	p := &m.probe
-	*p = probe{target: none, end: m.now + m.stretch(m.config.ProbeInterval)}
+	*p = probe{target: none, end: m.now + m.scaleByLocalHealth(m.config.ProbeInterval)}
 	target := m.order.next(func(s slot) bool {
 		health := m.members.slots[s].health
 		return health == Alive || health == Suspect
@@ -66,13 +67,14 @@ func (m *Machine) startProbe() {
 		return
 	}
 	p.stage, p.target, p.sent = direct, target, m.now
-	p.timeout = m.now + m.stretch(m.config.ProbeTimeout)
+	p.timeout = m.now + m.scaleByLocalHealth(m.config.ProbeTimeout)
 	p.incarnation = m.members.slots[target].incarnation
 	p.sequence = m.nextSequence()
 	m.send(target, message{kind: ping, sequence: p.sequence})
 }
 
-// nextSequence numbers the pings of this machine's own probes: even, and never 0, which awaits no answer.
+// nextSequence returns the sequence number for this machine's next probe. It is even and never 0,
+// which means that no reply is expected.
 func (m *Machine) nextSequence() uint32 {
 	m.sequence += 2
 	if m.sequence == 0 {
@@ -81,24 +83,27 @@ func (m *Machine) nextSequence() uint32 {
 	return m.sequence
 }
 
-// ProbeOf returns the sequence number of the probe that a message begins, for those who watch what a machine sends; false if it begins none: a
-// ping for another member, or one that awaits no answer.
+// ProbeOf returns the sequence number of the probe that a payload starts, for observers of a
+// machine's output. It returns false for any other message, including a relayed ping and a ping
+// that expects no reply.
 func ProbeOf(payload []byte) (sequence uint32, probes bool) {
 	r := wire.NewReader(payload)
 	kind, sequence := messageKind(r.Uint8()), r.Uint32()
 	return sequence, r.Err() == nil && kind == ping && sequence != 0 && sequence%2 == 0
 }
 
-// probeIndirectly asks k helpers to ping the target, and pings it over a stream itself.
+// probeIndirectly asks k helpers to ping the target and, with ReliableFallback, pings it over a
+// stream.
 func (m *Machine) probeIndirectly() {
 	p := &m.probe
 	p.stage = indirect
 	m.marks.Hit(marks.IndirectProbe)
 	if m.config.ForgivePauses {
-		p.end = max(p.end, m.now+(p.end-p.timeout)) // the helpers get their time also if this node was held up
+		// give the helpers their full time even if this node was paused
+		p.end = max(p.end, m.now+(p.end-p.timeout))
 	}
 	request := message{kind: pingReq, sequence: p.sequence, target: m.members.slots[p.target].id}
-	for _, helper := range m.members.drawLiving(m.config.IndirectProbes+1, m.source) {
+	for _, helper := range m.members.sampleLiving(m.config.IndirectProbes+1, m.source) {
 		if helper == p.target || p.asked == m.config.IndirectProbes {
 			continue
 		}
@@ -111,15 +116,15 @@ func (m *Machine) probeIndirectly() {
 	}
 }
 
-// probeFailed ends a period of silence: the target is suspected. The silence also counts against this node itself,
-// and so does each helper that did not even send a nack, which a live one does: if they are all silent, it is this
-// node that hears nothing. (The paper's "probe with missed nack" leaves open whether several count; memberlist counts
-// each.)
+// probeFailed suspects the target of a probe that got no ack. The failure also counts against local
+// health, and so does each missing nack: a live helper always sends one, so if all are silent, this
+// node is probably the one that receives nothing. (The paper's "probe with missed nack" does not
+// say whether several count; memberlist counts each.)
 func (m *Machine) probeFailed() {
 	p := &m.probe
 	target := &m.members.slots[p.target]
 	if target.health == Dead || target.health == Left {
-		return // explained by what was heard meanwhile
+		return // a claim received during the probe explains the silence
 	}
 	missed := 0
 	for i := range p.asked {
@@ -129,36 +134,36 @@ func (m *Machine) probeFailed() {
 	}
 	m.marks.HitIf(missed > 0, marks.NackMissed)
 	m.adjustLocalHealth(1 + missed)
-	m.consider(claim{slot: p.target, health: Suspect, incarnation: p.incarnation, by: self})
+	m.applyClaim(claim{slot: p.target, health: Suspect, incarnation: p.incarnation, by: self})
 }
 
-// handleAck ends the probe that it answers with success, wherever the ack came through. A late one, or one that was
-// not asked for, says no more than its header did.
+// handleAck completes the probe that the ack answers, whether the ack is direct or relayed. A late
+// or unsolicited ack has no effect on the probe.
 func (m *Machine) handleAck(sender slot, sequence uint32) {
-	m.members.times[sender].ponged = m.now
+	m.members.times[sender].lastAck = m.now
 	if sequence%2 == 1 {
 		m.relayAck(sender, sequence)
 		return
 	}
 	p := &m.probe
-	if p.stage == resting || sequence != p.sequence || sender != p.target && m.helper(sender) < 0 {
+	if p.stage == idle || sequence != p.sequence || sender != p.target && m.helper(sender) < 0 {
 		m.marks.Hit(marks.AckUnexpected)
 		return
 	}
 	m.marks.HitIf(sender != p.target, marks.IndirectAck)
-	m.members.times[p.target].ponged = m.now
-	p.stage, p.target = resting, none
+	m.members.times[p.target].lastAck = m.now
+	p.stage, p.target = idle, none
 	m.adjustLocalHealth(-1)
 }
 
-// handleNack notes that a helper lives though the target has not answered it.
+// handleNack records that a helper is alive although the target has not answered it.
 func (m *Machine) handleNack(sender slot, sequence uint32) {
 	if i := m.helper(sender); i >= 0 && m.probe.stage == indirect && sequence == m.probe.sequence {
 		m.probe.nacked |= 1 << i
 	}
 }
 
-// helper returns the index of a member among the helpers of the running probe, or -1.
+// helper returns the index of s among the current probe's helpers, or -1.
 func (m *Machine) helper(s slot) int {
 	for i, helper := range m.probe.helpers[:m.probe.asked] {
 		if helper == s {

@@ -7,35 +7,36 @@ import (
 	"github.com/ember-cluster/ember/core/marks"
 )
 
-// relay is a ping on behalf of another member (SWIM's ping-req). Its ack is passed on to the requester whenever it
-// comes; if it has not come after 80 % of the probe timeout the requester gets a nack (Lifeguard, section IV.A),
-// early enough to reach it before its own time is over.
+// relay is a ping sent on behalf of another member (SWIM's ping-req). The helper forwards the ack
+// to the requester whenever it arrives. If none has arrived after 80% of the probe timeout, it
+// sends a nack (Lifeguard, section IV.A), early enough to beat the requester's own timeout.
 type relay struct {
-	requester slot // Invariant: none exactly if the relay is done.
+	requester slot // Invariant: none if and only if the relay has ended.
 	target    slot
-	sequence  uint32        // under which the requester awaits the answer
-	nack      time.Duration // when the nack is due, never once it was sent
+	sequence  uint32        // the requester's sequence number
+	nack      time.Duration // when the nack is due; never once it has been sent
 	expiry    time.Duration
 }
 
-// relays is the queue of running relays, oldest first. The ping of the relay at index i bears the sequence first+2i,
-// which is odd: so an ack finds its relay, and is never taken for one of this machine's own probe.
+// relays is the queue of running relays, oldest first. The relay at index i pings with sequence
+// number first+2i. The number locates the relay when the ack arrives, and it is odd, so it never
+// matches one of this machine's own probes.
 type relays struct {
-	queue []relay // Invariant: at most MaxRelays, with expiry in order.
+	queue []relay // Invariant: at most MaxRelays entries, sorted by expiry.
 	first uint32  // Invariant: odd.
-	// quiet is how many relays at the start of the queue need no nack any more.
-	quiet int
+	// noNack is the number of relays at the front of the queue that no longer need a nack.
+	noNack int
 }
 
-// maxRelaysPerMember keeps one requester from taking all room. An honest one has one probe at a time, so it has more
-// than one relay only while an older one still runs.
+// maxRelaysPerMember keeps one requester from filling the queue. A correct member runs one probe at
+// a time, so it has several relays only until the older ones expire.
 const maxRelaysPerMember = 4
 
 // handlePingReq pings the target for the sender, if there is room.
 func (m *Machine) handlePingReq(sender slot, msg *message) {
 	target, known := m.members.lookup(msg.target)
 	if !known {
-		return // a member of a configuration that this node has not seen yet, or has left behind
+		return // the sender's configuration is newer or older than this node's
 	}
 	m.expireRelays()
 	requester := &m.members.slots[sender]
@@ -52,9 +53,9 @@ func (m *Machine) handlePingReq(sender slot, msg *message) {
 	m.send(target, message{kind: ping, sequence: m.relays.first + 2*uint32(len(m.relays.queue)-1)})
 }
 
-// relayAck passes the answer to a ping on to the member that it was sent for.
+// relayAck forwards an ack to the member that requested the ping.
 func (m *Machine) relayAck(sender slot, sequence uint32) {
-	i := uint64((sequence - m.relays.first) / 2) // wraps around to a large number if it is older than the queue
+	i := uint64((sequence - m.relays.first) / 2) // wraps to a large number if the relay has expired
 	if i >= uint64(len(m.relays.queue)) {
 		return
 	}
@@ -71,30 +72,31 @@ func (m *Machine) endRelay(r *relay) {
 	r.requester, r.nack = none, never
 }
 
-// nackDeadline returns when the next nack is due. Relays end in any order, so those that need none are skipped first;
-// each is skipped once.
+// nackDeadline returns when the next nack is due. Relays end in any order, so it first skips those
+// that need no nack, each only once.
 func (m *Machine) nackDeadline() time.Duration {
 	q := &m.relays
-	for q.quiet < len(q.queue) && q.queue[q.quiet].nack == never {
-		q.quiet++
+	for q.noNack < len(q.queue) && q.queue[q.noNack].nack == never {
+		q.noNack++
 	}
-	if q.quiet == len(q.queue) {
+	if q.noNack == len(q.queue) {
 		return never
 	}
-	return q.queue[q.quiet].nack
+	return q.queue[q.noNack].nack
 }
 
-// sendNacks sends the nacks that are due. Relays start with the same timeout, so the oldest is due first.
+// sendNacks sends the nacks that are due. All relays have the same timeout, so the oldest is due
+// first.
 func (m *Machine) sendNacks() {
 	for m.nackDeadline() <= m.now {
-		r := &m.relays.queue[m.relays.quiet]
+		r := &m.relays.queue[m.relays.noNack]
 		r.nack = never
 		m.marks.Hit(marks.NackSent)
 		m.send(r.requester, message{kind: nack, sequence: r.sequence})
 	}
 }
 
-// expireRelays makes room by forgetting relays whose answer nobody waits for any more.
+// expireRelays drops ended and expired relays from the front of the queue.
 func (m *Machine) expireRelays() {
 	q := &m.relays
 	expired := 0
@@ -107,5 +109,5 @@ func (m *Machine) expireRelays() {
 	}
 	q.queue = slices.Delete(q.queue, 0, expired)
 	q.first += 2 * uint32(expired)
-	q.quiet = max(q.quiet-expired, 0)
+	q.noNack = max(q.noNack-expired, 0)
 }

@@ -6,35 +6,36 @@ import (
 	"github.com/ember-cluster/ember/core/marks"
 )
 
-// The queue of rumours is SWIM's dissemination buffer (section 4.1). There is at most one rumour about a member: the
-// latest that this machine believes of it, so the queue is bounded by the group whatever peers send, and a rumour
-// that something newer has overtaken is never sent. Each is sent a bounded number of times, those sent least first,
-// so that a burst of news can't hold back what is fresh.
+// The rumour queue is SWIM's dissemination buffer (section 4.1). It holds at most one rumour per
+// member, which always carries the member's current state. The group size therefore bounds the
+// queue whatever peers send, and an outdated claim is never sent. Each rumour is sent a limited
+// number of times, least-sent first, so that a burst of rumours cannot delay a new one.
 //
-// Rumours sent equally often form a list, oldest first. All operations take constant time.
+// Rumours with the same send count form a list, oldest first. All operations take constant time.
 
-// notQueued is the number of sends of a rumour that there is not.
+// notQueued is the send count of a member that has no rumour.
 const notQueued = 255
 
 const _ = uint(notQueued - 1 - maxSends)
 
 type rumourQueue struct {
-	// all holds by slot the rumour about each member.
+	// all holds each member's rumour, indexed by slot.
 	all []rumour
-	// lists[i] holds the rumours that were sent i times. Its length is the limit: λ·⌈log10(n+1)⌉.
+	// lists[i] holds the rumours that have been sent i times. The length of lists is the
+	// retransmission limit, λ·⌈log10(n+1)⌉.
 	lists []rumourList
 	count int
 }
 
 type rumourList struct{ first, last slot }
 
-// rumour is the place of a member in the queue.
+// rumour is a member's entry in the queue.
 type rumour struct {
 	previous, next slot  // neighbours in the list
 	sends          uint8 // how often the rumour has been sent, or notQueued
 }
 
-// reserve makes room for the rumours about so many slots.
+// reserve grows the queue to cover the given number of slots.
 func (q *rumourQueue) reserve(slots int) {
 	q.all = slices.Grow(q.all, max(slots-len(q.all), 0))
 	for len(q.all) < slots {
@@ -42,8 +43,7 @@ func (q *rumourQueue) reserve(slots int) {
 	}
 }
 
-// setRumourLimit adapts the queue to the size of the group. Rumours that have been sent often enough for the
-// new limit are dropped.
+// setRumourLimit sets the retransmission limit and drops the rumours that have reached it.
 func (m *Machine) setRumourLimit(limit int) {
 	q := &m.rumours
 	for sends := limit; sends < len(q.lists); sends++ {
@@ -57,11 +57,11 @@ func (m *Machine) setRumourLimit(limit int) {
 	q.lists = q.lists[:limit]
 }
 
-// spread starts, or starts anew, the dissemination of what this machine believes of a member.
+// spread starts or restarts gossiping a member's current state.
 func (m *Machine) spread(s slot) {
 	m.dropRumour(s)
 	m.linkRumour(s, 0)
-	m.armGossip()
+	m.scheduleGossip()
 }
 
 func (m *Machine) linkRumour(s slot, sends int) {
@@ -77,7 +77,7 @@ func (m *Machine) linkRumour(s slot, sends int) {
 	q.count++
 }
 
-// dropRumour ends the dissemination of the rumour about a member, if there is one.
+// dropRumour removes a member's rumour from the queue, if it has one.
 func (m *Machine) dropRumour(s slot) {
 	q := &m.rumours
 	dropped := q.all[s]
@@ -99,9 +99,10 @@ func (m *Machine) dropRumour(s slot) {
 	q.count--
 }
 
-// appendRumours piggybacks rumours, least sent first, on the message that starts at start, up to the payload limit.
-// The one about skip is left out: the message has it already. It stops at the first that does not fit; to search for
-// a smaller one would let long rumours starve.
+// appendRumours piggybacks rumours, least-sent first, on the message that begins at offset start of
+// the buffer. It omits the rumour about skip, which the message already has. It stops at the first
+// rumour that exceeds the payload limit, because searching for a smaller one would starve long
+// rumours.
 func (m *Machine) appendRumours(start int, skip slot) {
 	if m.rumours.count == 0 {
 		return
@@ -113,7 +114,7 @@ func (m *Machine) appendRumours(start int, skip slot) {
 			if s == skip {
 				continue
 			}
-			c := m.belief(s)
+			c := m.currentClaim(s)
 			before := len(m.buffer)
 			m.buffer = c.append(m.buffer)
 			if len(m.buffer)-start > m.config.MaxPayload {
@@ -124,7 +125,8 @@ func (m *Machine) appendRumours(start int, skip slot) {
 			m.picked = append(m.picked, s)
 		}
 	}
-	// Counted only now: a rumour that moved to a later list above would have been met again.
+	// Count the sends only now, because the loop above would meet a rumour again after it had moved
+	// to a later list.
 	for _, s := range m.picked {
 		sends := int(m.rumours.all[s].sends) + 1
 		m.dropRumour(s)
@@ -134,8 +136,8 @@ func (m *Machine) appendRumours(start int, skip slot) {
 	}
 }
 
-// belief is what this machine holds of a member, as a claim to tell others.
-func (m *Machine) belief(s slot) wireClaim {
+// currentClaim returns this machine's view of a member as a claim.
+func (m *Machine) currentClaim(s slot) wireClaim {
 	member := &m.members.slots[s]
 	c := wireClaim{health: member.health, node: member.id, incarnation: member.incarnation}
 	if c.health == Suspect {
@@ -144,40 +146,41 @@ func (m *Machine) belief(s slot) wireClaim {
 	return c
 }
 
-// contest is the queue of members that are held dead somewhere although somebody hears from them. Each
-// is told so, in order that it refutes.
-type contest struct {
+// deathNotice is a pending message to a member that is dead in some view although there is evidence
+// that it is alive. The notice lets the member refute.
+type deathNotice struct {
 	slot        slot
-	incarnation uint64 // that it is dead in
+	incarnation uint64 // the incarnation that was declared dead
 }
 
-// contest notes that a member should be told that it is held dead, in a round of gossip soon. A flood of such
-// conflicts, as when a long partition heals, is told at the pace of gossip.
-func (m *Machine) contest(s slot, incarnation uint64) {
+// queueDeathNotice queues a death notice for a member. Gossip rounds send the notices, which limits
+// their rate when a long partition heals and produces many.
+func (m *Machine) queueDeathNotice(s slot, incarnation uint64) {
 	member := &m.members.slots[s]
-	if member.contested || m.left {
+	if member.noticeQueued || m.left {
 		return
 	}
-	member.contested = true
+	member.noticeQueued = true
 	m.marks.Hit(marks.Contested)
-	m.contested = append(m.contested, contest{s, incarnation})
-	m.armGossip()
+	m.deathNotices = append(m.deathNotices, deathNotice{s, incarnation})
+	m.scheduleGossip()
 }
 
-// tellContested tells up to limit members what is held against them. One who has refuted meanwhile is passed over.
-func (m *Machine) tellContested(limit int) {
-	told, done := 0, 0
-	for ; done < len(m.contested) && told < limit; done++ {
-		c := m.contested[done]
+// sendDeathNotices sends up to limit queued notices. It skips members that have refuted in the
+// meantime.
+func (m *Machine) sendDeathNotices(limit int) {
+	sent, done := 0, 0
+	for ; done < len(m.deathNotices) && sent < limit; done++ {
+		c := m.deathNotices[done]
 		member := &m.members.slots[c.slot]
-		member.contested = false
+		member.noticeQueued = false
 		if supersedes(member.health, member.incarnation, Dead, c.incarnation) {
 			m.marks.Hit(marks.ContestOvertaken)
 			continue
 		}
 		accusation := wireClaim{health: Dead, node: member.id, incarnation: c.incarnation}
 		m.sendAccused(c.slot, message{kind: ping}, &accusation)
-		told++
+		sent++
 	}
-	m.contested = slices.Delete(m.contested, 0, done)
+	m.deathNotices = slices.Delete(m.deathNotices, 0, done)
 }

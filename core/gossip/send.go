@@ -2,12 +2,12 @@ package gossip
 
 import "github.com/ember-cluster/ember/core/wire"
 
-// Send is a message to carry to a member.
+// Send is a message for the caller to deliver to a member.
 type Send struct {
 	To      wire.NodeID
 	Payload []byte // at most Config.MaxPayload bytes, or MaxStatePayload if Reliable
-	// Reliable asks for a stream instead of a datagram: for the fallback ping and its ack, and for exchanges of
-	// state.
+	// Reliable requests a stream instead of a datagram. It is set for the fallback ping, its ack,
+	// and state exchanges.
 	Reliable bool
 }
 
@@ -15,25 +15,25 @@ type Send struct {
 type ChangeKind uint8
 
 const (
-	HealthChanged ChangeKind = iota + 1 // a member is believed to be something else than before
+	HealthChanged ChangeKind = iota + 1 // a member's health has changed
 	VersionSeen                         // a member has a newer configuration than this node
 )
 
-// Change is news for the node.
+// Change is an event that the machine reports to its caller.
 type Change struct {
 	Kind ChangeKind
-	Node wire.NodeID // whom it is about
+	Node wire.NodeID // the member that the change is about
 
-	Health      Health // of HealthChanged
-	Incarnation uint64 // of HealthChanged
-	// By is, for HealthChanged, whom this machine has it from: the accuser of a suspicion, else the messenger. It is
-	// the node's own id if the machine found out by itself: its own probe failed, or a suspicion ran out here.
+	Health      Health // set for HealthChanged
+	Incarnation uint64 // set for HealthChanged
+	// By is the source of a HealthChanged: the accuser of a suspicion, otherwise the sender of the
+	// message. It is this node's ID if its own probe failed or a suspicion timed out here.
 	By wire.NodeID
 
-	Version uint64 // of VersionSeen
+	Version uint64 // set for VersionSeen
 }
 
-// send sends a message in a datagram, with rumours in the room that it leaves.
+// send sends a message in a datagram and fills the remaining space with rumours.
 func (m *Machine) send(to slot, msg message) { m.compose(to, msg, m.accusation(to, msg.kind), false) }
 
 // sendReliably sends a message over a stream.
@@ -41,19 +41,19 @@ func (m *Machine) sendReliably(to slot, msg message) {
 	m.compose(to, msg, m.accusation(to, msg.kind), true)
 }
 
-// sendAccused sends a message that opens with an accusation of its receiver.
+// sendAccused sends a message whose first claim is an accusation against its receiver.
 func (m *Machine) sendAccused(to slot, msg message, accusation *wireClaim) {
 	m.compose(to, msg, accusation, false)
 }
 
-// accusation returns what this machine holds against the receiver of a message and must tell it first, or nil. Who is
-// suspected learns it from each ping, own or on behalf of another (Lifeguard's Buddy System, section IV.C): it is the
-// one that can do something about it. Who is held dead or gone learns it from everything, whatever the variant: that
-// is how partitions heal.
+// accusation returns the claim about the receiver that a message must start with, or nil. Every
+// ping to a suspect, direct or relayed, carries the suspicion (Lifeguard's Buddy System, section
+// IV.C), because only the suspect can refute it. In every variant, every message to a Dead or Left
+// member carries that claim; this is how partitions heal.
 func (m *Machine) accusation(to slot, kind messageKind) *wireClaim {
 	health := m.members.slots[to].health
 	if health > Suspect || health == Suspect && kind == ping && m.config.Buddy {
-		c := m.belief(to)
+		c := m.currentClaim(to)
 		return &c
 	}
 	return nil
@@ -66,14 +66,15 @@ func (m *Machine) compose(to slot, msg message, accusation *wireClaim, reliable 
 		m.buffer = accusation.append(m.buffer)
 		skip = to
 	}
-	if own := m.belief(self); m.left && own.incarnation < MaxIncarnation {
-		m.buffer = own.append(m.buffer) // who still takes this node for alive has missed its goodbye
+	if own := m.currentClaim(self); m.left && own.incarnation < MaxIncarnation {
+		m.buffer = own.append(m.buffer) // the receiver may have missed the announcement
 	}
 	m.appendRumours(start, skip)
 	m.finish(to, start, reliable)
 }
 
-// begin writes the header of a message, with this node's own word in it, and returns where in the buffer it starts.
+// begin appends a message header with this node's incarnation and version to the buffer, and
+// returns its offset.
 func (m *Machine) begin(msg *message) (start int) {
 	start = len(m.buffer)
 	msg.incarnation, msg.version = m.members.slots[self].incarnation, m.version

@@ -7,12 +7,12 @@ import (
 	"github.com/ember-cluster/ember/core/wire"
 )
 
-// String shows the machine on one page: a line about itself, then a line per member in the order of ids.
+// String returns one line about this node, followed by one line per member in ID order.
 func (m *Machine) String() string {
 	var b strings.Builder
 	own := &m.members.slots[self]
 	fmt.Fprintf(&b, "%s %v incarnation=%d version=%d local-health=%d", short(own.id), own.health, own.incarnation, m.version, m.localHealth)
-	if m.probe.stage != resting {
+	if m.probe.stage != idle {
 		fmt.Fprintf(&b, " probing=%s", short(m.members.slots[m.probe.target].id))
 	}
 	if sends := m.rumours.all[self].sends; sends != notQueued {
@@ -40,20 +40,20 @@ func (m *Machine) writeMember(b *strings.Builder, s slot) {
 	if sends := m.rumours.all[s].sends; sends != notQueued {
 		fmt.Fprintf(b, " sends=%d", sends)
 	}
-	if member.contested {
+	if member.noticeQueued {
 		b.WriteString(" contested")
 	}
 	b.WriteByte('\n')
 }
 
-// short is enough of an id to tell members apart in a trace.
+// short abbreviates an ID for traces.
 func short(id wire.NodeID) string { return id.String()[:8] }
 
 var kindNames = [...]string{
 	ping: "ping", ack: "ack", nack: "nack", pingReq: "ping-req", gossip: "gossip", state: "state", stateReply: "state-reply",
 }
 
-// Describe shows a message as text, for traces. Of bytes that are no message it shows the error.
+// Describe formats a message for traces. If the payload is invalid, it returns the error text.
 func Describe(payload []byte) string {
 	msg, err := decode(payload)
 	if err != nil {

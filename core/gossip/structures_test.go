@@ -13,12 +13,12 @@ import (
 	"github.com/ember-cluster/ember/core/wire"
 )
 
-// The table of members and the order of probes against a naive list.
-func TestMembershipAgainstTwin(t *testing.T) {
+// Compares the member table and the probe order with a simple model.
+func TestMembershipAgainstModel(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		m := New(DefaultConfig(), nodeID(0), 0, random.New(rapid.Uint64().Draw(t, "seed")))
 		var now time.Duration
-		health := map[wire.NodeID]Health{} // the twin
+		health := map[wire.NodeID]Health{} // the model
 		t.Repeat(map[string]func(*rapid.T){
 			"set members": func(t *rapid.T) {
 				present := rapid.SliceOfDistinct(rapid.IntRange(0, 40), rapid.ID[int]).Draw(t, "members")
@@ -53,9 +53,9 @@ func TestMembershipAgainstTwin(t *testing.T) {
 				if p := m.probe; p.target != none && m.members.slots[p.target].health > Suspect {
 					t.Fatalf("probing slot %d", p.target)
 				}
-				m.probe.stage, m.probe.target = resting, none
+				m.probe.stage, m.probe.target = idle, none
 				if m.alone() {
-					m.rest()
+					m.stopTimers()
 				}
 			},
 			"": func(t *rapid.T) {
@@ -75,8 +75,8 @@ func TestMembershipAgainstTwin(t *testing.T) {
 	})
 }
 
-// The queue of rumours against a list that is sorted for each message.
-func TestRumourQueueAgainstTwin(t *testing.T) {
+// Compares the rumour queue with a list that is sorted for each message.
+func TestRumourQueueAgainstModel(t *testing.T) {
 	type rumour struct{ slot, sends, age int }
 	rapid.Check(t, func(t *rapid.T) {
 		const n = 30
@@ -85,10 +85,10 @@ func TestRumourQueueAgainstTwin(t *testing.T) {
 		m := New(config, nodeID(0), 0, random.New(1))
 		m.SetMembers(0, nodeIDs(n))
 		m.dropRumour(self)
-		var twin []rumour
+		var model []rumour
 		age, limit := 0, len(m.rumours.lists)
 		forget := func(s int) {
-			twin = slices.DeleteFunc(twin, func(r rumour) bool { return r.slot == s })
+			model = slices.DeleteFunc(model, func(r rumour) bool { return r.slot == s })
 		}
 		t.Repeat(map[string]func(*rapid.T){
 			"spread": func(t *rapid.T) {
@@ -96,7 +96,7 @@ func TestRumourQueueAgainstTwin(t *testing.T) {
 				m.spread(slot(s))
 				forget(s)
 				age++
-				twin = append(twin, rumour{s, 0, age})
+				model = append(model, rumour{s, 0, age})
 			},
 			"drop": func(t *rapid.T) {
 				s := rapid.IntRange(1, n-1).Draw(t, "slot")
@@ -106,24 +106,24 @@ func TestRumourQueueAgainstTwin(t *testing.T) {
 			"resize": func(t *rapid.T) {
 				limit = rapid.IntRange(1, 12).Draw(t, "limit")
 				m.setRumourLimit(limit)
-				twin = slices.DeleteFunc(twin, func(r rumour) bool { return r.sends >= limit })
+				model = slices.DeleteFunc(model, func(r rumour) bool { return r.sends >= limit })
 			},
 			"send": func(t *rapid.T) {
 				skip := rapid.IntRange(0, n-1).Draw(t, "skip")
 				m.buffer = m.buffer[:0]
 				m.appendRumours(0, slot(skip))
-				slices.SortFunc(twin, func(a, b rumour) int { return cmp.Or(cmp.Compare(a.sends, b.sends), cmp.Compare(a.age, b.age)) })
+				slices.SortFunc(model, func(a, b rumour) int { return cmp.Or(cmp.Compare(a.sends, b.sends), cmp.Compare(a.age, b.age)) })
 				var want []wire.NodeID
 				fits := config.MaxPayload / minClaimSize
-				for i := range twin {
-					if r := &twin[i]; r.slot != skip && len(want) < fits {
+				for i := range model {
+					if r := &model[i]; r.slot != skip && len(want) < fits {
 						want = append(want, m.members.slots[r.slot].id)
 						r.sends++
 						age++
 						r.age = age
 					}
 				}
-				twin = slices.DeleteFunc(twin, func(r rumour) bool { return r.sends >= limit })
+				model = slices.DeleteFunc(model, func(r rumour) bool { return r.sends >= limit })
 				var got []wire.NodeID
 				for _, c := range claimsOf(message{claims: m.buffer}) {
 					got = append(got, c.node)
@@ -133,16 +133,16 @@ func TestRumourQueueAgainstTwin(t *testing.T) {
 				}
 			},
 			"": func(t *rapid.T) {
-				if err := m.checkRumours(); err != nil || m.rumours.count != len(twin) {
-					t.Fatalf("%d rumours, want %d: %v", m.rumours.count, len(twin), err)
+				if err := m.checkRumours(); err != nil || m.rumours.count != len(model) {
+					t.Fatalf("%d rumours, want %d: %v", m.rumours.count, len(model), err)
 				}
 			},
 		})
 	})
 }
 
-// The heap of suspicions against the least of all.
-func TestSuspicionsAgainstTwin(t *testing.T) {
+// Compares the suspicion heap with a linear search for the minimum.
+func TestSuspicionsAgainstModel(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		const n = 30
 		m := New(DefaultConfig(), nodeID(0), 0, random.New(1))
@@ -150,11 +150,11 @@ func TestSuspicionsAgainstTwin(t *testing.T) {
 		t.Repeat(map[string]func(*rapid.T){
 			"accuse": func(t *rapid.T) {
 				subject, accuser := rapid.IntRange(1, n-1).Draw(t, "subject"), rapid.IntRange(1, n-1).Draw(t, "accuser")
-				m.consider(claim{slot: slot(subject), health: Suspect, incarnation: m.members.slots[subject].incarnation, by: slot(accuser)})
+				m.applyClaim(claim{slot: slot(subject), health: Suspect, incarnation: m.members.slots[subject].incarnation, by: slot(accuser)})
 			},
 			"refute": func(t *rapid.T) {
 				subject := rapid.IntRange(1, n-1).Draw(t, "subject")
-				m.consider(claim{slot: slot(subject), health: Alive, incarnation: m.members.slots[subject].incarnation + 1, by: slot(subject)})
+				m.applyClaim(claim{slot: slot(subject), health: Alive, incarnation: m.members.slots[subject].incarnation + 1, by: slot(subject)})
 			},
 			"wait": func(t *rapid.T) { m.now += time.Duration(rapid.IntRange(1, 2000).Draw(t, "ms")) * time.Millisecond },
 			"expire": func(t *rapid.T) {
@@ -192,7 +192,7 @@ func TestMemberIsACacheLine(t *testing.T) {
 	}
 }
 
-// The index against a map, with ids that differ in one bit only.
+// Compares the index with a map, using IDs that differ in a single bit.
 func TestIndexAgainstMap(t *testing.T) {
 	members := []member{}
 	x := index{seed: 12345}
@@ -209,7 +209,7 @@ func TestIndexAgainstMap(t *testing.T) {
 			var id wire.NodeID
 			id[bit/8] ^= 1 << (bit % 8)
 			id[other/8] ^= 1 << (other % 8)
-			s := x.find(&id, x.glance(&id), members)
+			s := x.find(&id, x.prefetch(&id), members)
 			found := s != none
 			if wanted, there := want[id]; found != there || found && s != wanted {
 				t.Fatalf("%v: slot %d (%v), want %d (%v)", id, s, found, wanted, there)

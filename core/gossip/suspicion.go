@@ -6,40 +6,44 @@ import (
 	"github.com/ember-cluster/ember/core/marks"
 )
 
-// suspicion is the time that a suspect has left to refute. It shrinks with each independent confirmation
-// (Lifeguard, section IV.B): a member that is itself slow suspects many and is confirmed by nobody, so its suspects
-// get the largest timeout, in which the refutations reach even it; who is really dead is suspected by many.
+// suspicion is the timer that gives a suspect time to refute. The timeout shrinks with each
+// independent confirmation (Lifeguard, section IV.B). A slow member suspects many others and gets
+// no confirmations, so its suspects get the maximum timeout, long enough for their refutations to
+// reach it. A member that is really dead is soon suspected by many.
 type suspicion struct {
-	slot    slot
-	started time.Duration
-	due     time.Duration
-	place   int32 // index in the heap
-	// accusers are those who spoke this suspicion, the first included.
-	// Invariant: 1 <= count <= K+1, and the first count entries differ unless one of them is no member any more.
+	slot     slot
+	started  time.Duration
+	due      time.Duration
+	position int32 // index in the heap
+	// accusers lists the members that raised or confirmed the suspicion. The first count entries
+	// are distinct, except that removed members become none.
 	accusers [maxConfirmations + 1]slot
-	count    int32
+	// count is the number of accusers. Invariant: 1 <= count <= K+1.
+	count int32
 }
 
-// suspicions holds the running suspicions, at most one per member, and a heap of them by due time.
+// suspicions holds the running suspicions, at most one per member, in a heap ordered by due time.
 type suspicions struct {
 	all  []suspicion
 	free []int32
-	// heap holds indices of all. Invariant: no entry comes before its parent in the order of less.
+	// heap holds indices into all. Invariant: it is a min-heap under less.
 	heap []int32
-	// timeouts[c] is how long a suspicion lasts that c others have confirmed. Its length is K+1.
+	// timeouts[c] is the timeout of a suspicion with c confirmations. Its length is K+1.
 	timeouts []time.Duration
-	// forgiven is until when none is due because this node was held up, or 0.
-	forgiven time.Duration
-	pardons  int // pauses in a row that were forgiven. Invariant: at most maxPardons
+	// graceUntil is the end of the grace period after a pause of this node, or 0. No suspicion
+	// expires before it.
+	graceUntil time.Duration
+	graces     int // consecutive grace periods. Invariant: at most maxGraces.
 }
 
 // suspicionTimeouts computes the timeout for each number of confirmations C in a group of n:
 //
-//	max(Min, Max - (Max-Min)·log(C+1)/log(K+1))   with   Min = α·log10(n)·ProbeInterval,   Max = β·Min
+//	max(Min, Max - (Max-Min)·log(C+1)/log(K+1))
+//	Min = α·log10(n)·ProbeInterval,  Max = β·Min
 //
-// In a group too small for K confirmations, K is what is possible: all but the suspect and the first accuser. With K
-// = 0 there is nothing to wait for and Max is Min. log10(n) counts as at least 1, as in memberlist: the papers'
-// groups are large, and a group of three would condemn within 2.4 periods.
+// K is capped at n-2, because neither the suspect nor the first accuser can confirm. With K = 0 the
+// timeout is Min. As in memberlist, log10(n) counts as at least 1: the papers assume large groups,
+// and a group of three would otherwise declare a member dead after 2.4 periods.
 func suspicionTimeouts(dst []time.Duration, c *Config, n int) []time.Duration {
 	logarithm := max(scale(log2Fixed(uint64(max(n, 1))), 1<<fractionBits, log2Ten), 1<<fractionBits)
 	least := scale(uint64(c.Alpha)*uint64(c.ProbeInterval), logarithm, 1<<fractionBits)
@@ -60,7 +64,7 @@ func suspicionTimeouts(dst []time.Duration, c *Config, n int) []time.Duration {
 	return dst
 }
 
-// startSuspicion gives a member that has just become Suspect its time to refute.
+// startSuspicion starts the timer for a member that has just become Suspect.
 func (m *Machine) startSuspicion(s, accuser slot) {
 	m.marks.Hit(marks.SuspicionStarted)
 	p := &m.suspicions
@@ -72,15 +76,15 @@ func (m *Machine) startSuspicion(s, accuser slot) {
 		i = int32(len(p.all))
 		p.all = append(p.all, suspicion{})
 	}
-	p.all[i] = suspicion{slot: s, started: m.now, due: m.now + p.timeouts[0], place: int32(len(p.heap)), count: 1}
+	p.all[i] = suspicion{slot: s, started: m.now, due: m.now + p.timeouts[0], position: int32(len(p.heap)), count: 1}
 	p.all[i].accusers[0] = accuser
 	p.heap = append(p.heap, i)
 	p.up(len(p.heap) - 1)
 	m.members.slots[s].suspicion = i
 }
 
-// confirm counts an independent confirmation of a running suspicion. The first K are passed on, so that all members
-// see the timeout shrink alike; later ones and repetitions change nothing.
+// confirm counts an independent confirmation of a running suspicion. The first K are gossiped, so
+// that the timeout shrinks on all members. Later and repeated ones are ignored.
 func (m *Machine) confirm(s, accuser slot) {
 	member := &m.members.slots[s]
 	suspected := &m.suspicions.all[member.suspicion]
@@ -96,12 +100,12 @@ func (m *Machine) confirm(s, accuser slot) {
 	suspected.accusers[suspected.count] = accuser
 	suspected.due = suspected.started + m.suspicions.timeouts[suspected.count]
 	suspected.count++
-	m.suspicions.fix(int(suspected.place))
+	m.suspicions.fix(int(suspected.position))
 	member.accuser = accuser
 	m.spread(s)
 }
 
-// endSuspicion forgets the suspicion of a member, if there is one.
+// endSuspicion cancels a member's suspicion, if it has one.
 func (m *Machine) endSuspicion(s slot) {
 	i := m.members.slots[s].suspicion
 	if i == none {
@@ -109,35 +113,37 @@ func (m *Machine) endSuspicion(s slot) {
 	}
 	m.members.slots[s].suspicion = none
 	p := &m.suspicions
-	place, last := int(p.all[i].place), len(p.heap)-1
-	p.swap(place, last)
+	position, last := int(p.all[i].position), len(p.heap)-1
+	p.swap(position, last)
 	p.heap = p.heap[:last]
-	if place < last {
-		p.fix(place)
+	if position < last {
+		p.fix(position)
 	}
 	p.free = append(p.free, i)
 }
 
-// maxPardons is how many pauses in a row are forgiven.
-const maxPardons = 3
+// maxGraces is the number of consecutive pauses that get a grace period.
+const maxGraces = 3
 
-// expireSuspicions declares those dead whose time to refute is over. After a pause of this node, the refutations may
-// wait to be read: they get a short while, and another one if the node is held up again meanwhile, but not more than
-// maxPardons, since a node that is always late must still get to its verdicts.
+// expireSuspicions declares dead the suspects whose timeout has passed. If this node was paused,
+// refutations may be waiting unread, so it first grants a short grace period, and another if it is
+// paused again. It grants at most maxGraces in a row, because a node that is always late must still
+// detect failures.
 func (m *Machine) expireSuspicions(deadline time.Duration) {
 	p := &m.suspicions
-	if p.forgiven > 0 {
-		if m.now < p.forgiven {
+	if p.graceUntil > 0 {
+		if m.now < p.graceUntil {
 			return
 		}
-		deadline, p.forgiven = max(deadline, p.forgiven), 0 // it may be long ago
+		// the machine's deadline may be far in the past
+		deadline, p.graceUntil = max(deadline, p.graceUntil), 0
 	}
 	switch late := m.config.ForgivePauses && m.now-deadline > m.config.ProbeTimeout; {
-	case late && p.pardons < maxPardons:
-		m.forgive()
+	case late && p.graces < maxGraces:
+		m.startGrace()
 		return
 	default:
-		p.pardons = 0
+		p.graces = 0
 	}
 	for p.next() <= m.now {
 		m.marks.Hit(marks.SuspicionExpired)
@@ -146,23 +152,24 @@ func (m *Machine) expireSuspicions(deadline time.Duration) {
 	}
 }
 
-// forgive lets no suspicion end for a short while.
-func (m *Machine) forgive() {
+// startGrace keeps all suspicions from expiring for one ProbeTimeout.
+func (m *Machine) startGrace() {
 	m.marks.Hit(marks.PauseForgiven)
-	m.suspicions.pardons++
-	m.suspicions.forgiven = m.now + m.config.ProbeTimeout
+	m.suspicions.graces++
+	m.suspicions.graceUntil = m.now + m.config.ProbeTimeout
 }
 
-// Suspects reports whether anybody is suspected.
+// Suspects reports whether any member is suspected.
 func (m *Machine) Suspects() bool { return len(m.suspicions.heap) > 0 }
 
-// Woken tells when the node around the machine wanted to go on. The machine's own deadlines may be seconds apart, so that it would not notice a pause
+// Woken reports to the machine that the node woke at now when it had asked to wake at wanted. The
+// machine's own deadlines can be seconds apart, so without Woken it would miss a pause that falls
 // between two of them.
 func (m *Machine) Woken(now, wanted time.Duration) {
 	timeout := m.config.ProbeTimeout
-	if m.config.ForgivePauses && now-wanted > timeout && now-m.NextDeadline() <= timeout && m.suspicions.pardons < maxPardons {
-		m.enter(now)
-		m.forgive()
+	if m.config.ForgivePauses && now-wanted > timeout && now-m.NextDeadline() <= timeout && m.suspicions.graces < maxGraces {
+		m.beginCall(now)
+		m.startGrace()
 	}
 }
 
@@ -171,11 +178,11 @@ func (p *suspicions) next() time.Duration {
 	if len(p.heap) == 0 {
 		return never
 	}
-	return max(p.all[p.heap[0]].due, p.forgiven)
+	return max(p.all[p.heap[0]].due, p.graceUntil)
 }
 
-// less orders by due time; ties are broken by who is suspected, so that the order is a function of what is in the
-// heap.
+// less orders suspicions by due time and then by slot, so that the order depends only on the heap's
+// contents.
 func (p *suspicions) less(i, j int) bool {
 	a, b := &p.all[p.heap[i]], &p.all[p.heap[j]]
 	return a.due < b.due || a.due == b.due && a.slot < b.slot
@@ -183,10 +190,10 @@ func (p *suspicions) less(i, j int) bool {
 
 func (p *suspicions) swap(i, j int) {
 	p.heap[i], p.heap[j] = p.heap[j], p.heap[i]
-	p.all[p.heap[i]].place, p.all[p.heap[j]].place = int32(i), int32(j)
+	p.all[p.heap[i]].position, p.all[p.heap[j]].position = int32(i), int32(j)
 }
 
-// fix restores the order around an entry whose due time changed.
+// fix restores the heap order after the due time of entry i has changed.
 func (p *suspicions) fix(i int) {
 	p.down(i)
 	p.up(i)

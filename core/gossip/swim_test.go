@@ -9,14 +9,14 @@ import (
 	"github.com/ember-cluster/ember/core/wire"
 )
 
-// One test per claim of: Das, Gupta, Motivala, "SWIM: Scalable Weakly-consistent Infection-style Process Group
-// Membership Protocol", DSN 2002. The names give the section.
+// One test per claim of: Das, Gupta, Motivala, "SWIM: Scalable Weakly-consistent Infection-style
+// Process Group Membership Protocol", DSN 2002. The names give the section.
 
 func swimConfig() Config { return DefaultConfig().With(SWIM) }
 
-// "… the expected time to first detection is T'·1/(1-e^-qf)": with all but the crashed member up, q_f is 1 and this
-// is 1.58 periods. The time counts to the start of the first period whose probe fails; its end is when the member is
-// suspected.
+// "… the expected time to first detection is T'·1/(1-e^-qf)": with all but the crashed member up,
+// q_f is 1 and this is 1.58 periods. The time counts to the start of the first period whose probe
+// fails; its end is when the member is suspected.
 func TestSWIM_3_1_ExpectedTimeToFirstDetection(t *testing.T) {
 	const groups, n = 200, 20
 	var sum time.Duration
@@ -36,13 +36,15 @@ func TestSWIM_3_1_ExpectedTimeToFirstDetection(t *testing.T) {
 		sum += detected - crashed - g.config.ProbeInterval
 	}
 	mean := float64(sum/groups) / float64(swimConfig().ProbeInterval)
-	// The probes of the members are spread over the period, so the mean lies below the bound of members in step.
+	// The members' probes are spread over the period, so the mean is below the bound for members in
+	// lockstep.
 	if limit := 1 / (1 - math.Exp(-1)); mean < 0.3 || mean > limit {
 		t.Errorf("first detection after %.2f periods on average, want at most %.2f", mean, limit)
 	}
 }
 
-// "Strong completeness": each crash is detected by all members that are up, however many crash at once.
+// "Strong completeness": each crash is detected by all members that are up, however many crash at
+// once.
 func TestSWIM_3_1_StrongCompleteness(t *testing.T) {
 	for _, v := range Variants {
 		g := newGroup(t, 20, DefaultConfig().With(v), 7)
@@ -56,8 +58,9 @@ func TestSWIM_3_1_StrongCompleteness(t *testing.T) {
 	}
 }
 
-// "The message load per member does not vary with the group size": in a quiet group each member sends and receives
-// one ping and one ack a period. Exchanges of state, which the paper does not have, are put off.
+// "The message load per member does not vary with the group size": in a quiet group each member
+// sends and receives one ping and one ack per period. State exchanges, which the paper does not
+// have, are postponed.
 func TestSWIM_3_1_ConstantMessageLoad(t *testing.T) {
 	for _, n := range []int{2, 10, 60} {
 		config := swimConfig()
@@ -73,7 +76,8 @@ func TestSWIM_3_1_ConstantMessageLoad(t *testing.T) {
 	}
 }
 
-// "… picks k members at random and sends each a ping-req": all are reached alike, and the target and this node never.
+// "… picks k members at random and sends each a ping-req": helpers are chosen uniformly, and never
+// include the target or this node.
 func TestSWIM_3_1_HelpersAreUniform(t *testing.T) {
 	const n, rounds = 12, 6000
 	m := New(swimConfig(), nodeID(0), 0, random.New(5))
@@ -93,7 +97,7 @@ func TestSWIM_3_1_HelpersAreUniform(t *testing.T) {
 			asked[helper]++
 		}
 		m.Take()
-		m.enter(m.now)
+		m.beginCall(m.now)
 	}
 	want := rounds * 3 / (n - 1)
 	for s, times := range asked[1:] {
@@ -119,14 +123,14 @@ func TestSWIM_4_1_DisseminationBound(t *testing.T) {
 			t.Fatal(err)
 		}
 		if msg.kind == state || msg.kind == stateReply || to == 3 {
-			return // no rumour, but a view or an accusation
+			return // a state exchange or an accusation, not a rumour
 		}
 		for _, c := range claimsOf(msg) {
 			sent[from][c]++
 		}
 	}
 	g.machines[3].Leave(g.now)
-	g.settle(3)
+	g.flush(3)
 	g.crash(3)
 	g.run(20 * time.Second)
 	limit := config.Lambda * 2 // ⌈log10(41)⌉ = 2
@@ -138,14 +142,14 @@ func TestSWIM_4_1_DisseminationBound(t *testing.T) {
 	}
 }
 
-// "… reaches all members within O(log n) periods": the number of periods until all know grows by no more than a few
-// while the group grows thirtyfold.
+// "… reaches all members within O(log n) periods": the number of periods until all know grows by no
+// more than a few while the group grows thirtyfold.
 func TestSWIM_4_1_InfectionIsLogarithmic(t *testing.T) {
 	for _, n := range []int{8, 64, 256} {
 		g := newGroup(t, n, swimConfig(), 13)
 		g.run(5 * time.Second)
 		g.machines[1].Leave(g.now)
-		g.settle(1)
+		g.flush(1)
 		took := g.mustAgree(time.Minute)
 		if took > 2*time.Second {
 			t.Errorf("n=%d: all know after %v", n, took)
@@ -153,8 +157,8 @@ func TestSWIM_4_1_InfectionIsLogarithmic(t *testing.T) {
 	}
 }
 
-// Rumours survive the loss of any one message, and of many: with a fifth of all datagrams lost, nearly all still
-// learn by rumour alone, and the rest in time by probing.
+// Rumours survive message loss: with 20% of datagrams lost, nearly all members still learn from
+// rumours alone, and the rest eventually by probing.
 func TestSWIM_4_1_InfectionSurvivesLoss(t *testing.T) {
 	const n, groups = 30, 10
 	know := 0
@@ -163,7 +167,7 @@ func TestSWIM_4_1_InfectionSurvivesLoss(t *testing.T) {
 		g.run(5 * time.Second)
 		g.loss = 200_000
 		g.machines[1].Leave(g.now)
-		g.settle(1)
+		g.flush(1)
 		g.crash(1)
 		g.run(3 * time.Second)
 		for i, m := range g.machines {
@@ -179,7 +183,8 @@ func TestSWIM_4_1_InfectionSurvivesLoss(t *testing.T) {
 	}
 }
 
-// "… if there are more than fit, those gossiped fewer times are preferred": an old rumour does not delay a new one.
+// "… if there are more than fit, those gossiped fewer times are preferred": an old rumour does not
+// delay a new one.
 func TestSWIM_4_1_LeastSentFirst(t *testing.T) {
 	m := New(swimConfig(), nodeID(0), 0, random.New(1))
 	m.SetMembers(0, nodeIDs(200))
@@ -217,8 +222,8 @@ func TestSWIM_4_1_LeastSentFirst(t *testing.T) {
 	mustCheck(t, m)
 }
 
-// "… an incorrectly suspected member refutes and stays": a member whose acks are lost for a while is suspected by
-// all, again and again, and declared dead by none.
+// "… an incorrectly suspected member refutes and stays": a member whose acks are lost for a while
+// is suspected repeatedly but never declared dead.
 func TestSWIM_4_2_SuspicionGivesTimeToRefute(t *testing.T) {
 	g := newGroup(t, 16, swimConfig(), 17)
 	g.run(5 * time.Second)
@@ -239,12 +244,12 @@ func TestSWIM_4_2_SuspicionGivesTimeToRefute(t *testing.T) {
 	g.drop = nil
 	g.mustAgree(20 * time.Second)
 	if suspected < 15 || dead != 0 {
-		t.Errorf("%d suspicions, %d verdicts", suspected, dead)
+		t.Errorf("%d suspicions, %d members declared dead", suspected, dead)
 	}
 }
 
-// "Round-robin probe target selection … successive selections of the same target are at most 2n-1 periods apart",
-// so detection is bounded: also while others join and leave, and for the joiners themselves.
+// "Round-robin probe target selection … successive selections of the same target are at most 2n-1
+// periods apart". The bound also holds while the membership changes, and for new members.
 func TestSWIM_4_3_RoundRobinProbeBoundsDetection(t *testing.T) {
 	for seed := uint64(0); seed < 20; seed++ {
 		m := New(swimConfig(), nodeID(0), 0, random.New(seed))
@@ -304,15 +309,15 @@ func TestSWIM_4_3_JoinersAreInsertedAtRandom(t *testing.T) {
 		if next := o.list[o.at]; next != 3 && next != 6 {
 			t.Fatalf("3 was next, and now it is %d", next)
 		}
-		for place, s := range o.list {
+		for position, s := range o.list {
 			if s == 6 {
-				places[place]++
+				places[position]++
 			}
 		}
 	}
-	for place, times := range places {
+	for position, times := range places {
 		if times < 850 || times > 1150 {
-			t.Errorf("place %d was drawn %d times of 6000", place, times)
+			t.Errorf("place %d was drawn %d times of 6000", position, times)
 		}
 	}
 }
