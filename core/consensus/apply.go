@@ -27,7 +27,7 @@ func (m *Machine) apply(message *pb.Message) {
 
 func (m *Machine) applyEntry(e *pb.Entry) {
 	if e.GetIndex() != m.applied+1 {
-		panic(fmt.Sprintf("consensus: entry %d to apply behind %d", e.GetIndex(), m.applied))
+		panic(fmt.Sprintf("consensus: cannot apply entry %d after entry %d", e.GetIndex(), m.applied))
 	}
 	m.applied = e.GetIndex()
 	switch {
@@ -38,9 +38,9 @@ func (m *Machine) applyEntry(e *pb.Entry) {
 	}
 }
 
-// The data of an entry: the proposal's id (16), base, and data (the rest).
+// A proposal's entry holds the ID (16 bytes), the base (uvarint) and the data (the rest).
 
-// appendProposal appends what an entry of the log holds.
+// appendProposal appends the log entry encoding of a proposal.
 func appendProposal(dst []byte, id ProposalID, base uint64, data []byte) []byte {
 	dst = append(dst, id[:]...)
 	dst = wire.AppendUvarint(dst, base)
@@ -55,41 +55,41 @@ func readProposal(entry []byte) (id ProposalID, base uint64, data []byte, err er
 	return id, base, data, r.Err()
 }
 
-// applyProposal applies a proposal unless it was applied before, or comes so late that nobody would remember. A proposal
-// is applied within Window indexes behind its base, and remembered for Window indexes: so whatever was applied is either
-// remembered when a copy of it comes, or the copy is too late.
+// applyProposal applies a proposal unless it is a duplicate or too late. A proposal is applied only
+// within Window indexes after its base and is then remembered for Window indexes. A duplicate is
+// therefore either recognized or too late.
 func (m *Machine) applyProposal(e *pb.Entry) {
 	id, base, data, err := readProposal(e.GetData())
 	if err != nil {
 		return
 	}
-	if _, decided := m.group.find(id); !decided && base < m.applied && m.applied-base <= Window {
+	if _, applied := m.group.find(id); !applied && base < m.applied && m.applied-base <= Window {
 		result := m.state.Apply(m.applied, data)
 		if len(result) > MaxResult {
-			panic(fmt.Sprintf("consensus: a result of %d bytes, at most %d are remembered", len(result), MaxResult))
+			panic(fmt.Sprintf("consensus: result of %d bytes exceeds the limit of %d", len(result), MaxResult))
 		}
-		m.group.remember(decision{id: id, index: m.applied, result: append([]byte(nil), result...)})
+		m.group.remember(appliedProposal{id: id, index: m.applied, result: append([]byte(nil), result...)})
 	}
-	m.settle(id)
+	m.complete(id)
 }
 
-// applyChange puts a change of the members into force, or ignores one that contradicts the members it is made to: all
-// nodes come to the same verdict.
+// applyChange applies a configuration change, or ignores it if it is inconsistent with the current
+// members. All nodes reach the same result.
 func (m *Machine) applyChange(e *pb.Entry) {
 	change, added, err := decodeChange(e.GetData())
 	if err != nil || !m.group.accepts(change, added) {
 		return
 	}
-	m.confPosition = m.appended + 1 // the checkpoint that follows
+	m.confPosition = m.appended + 1 // the checkpoint that apply writes next
 	m.confCommit = m.raft.BasicStatus().GetCommit()
 	m.durable.log.stale = true
 	m.group.change(m.raft.ApplyConfChange(change), added)
 	for _, member := range added {
-		m.answered(member.ID)
+		m.markActive(member.ID)
 	}
 }
 
-// decodeChange reads a change of the members: raft's, whose context lists the members that it adds.
+// decodeChange decodes a raft configuration change and the added members, which its context lists.
 func decodeChange(data []byte) (*pb.ConfChangeV2, []Member, error) {
 	change := &pb.ConfChangeV2{}
 	if err := proto.Unmarshal(data, change); err != nil {
@@ -115,7 +115,7 @@ func decodeChange(data []byte) (*pb.ConfChangeV2, []Member, error) {
 	return change, added, nil
 }
 
-// accepts reports whether a change leads from these members to others that are consistent. Raft would panic on one that
+// accepts reports whether a change yields a consistent configuration. Raft would panic on one that
 // does not.
 func (g *group) accepts(change *pb.ConfChangeV2, added []Member) bool {
 	next := *g
@@ -154,16 +154,16 @@ func changedConf(conf *pb.ConfState, change *pb.ConfChangeV2) (*pb.ConfState, er
 	return changer.Tracker.ConfState(), nil
 }
 
-// checkpoint writes the whole state, so that the log behind it can go.
+// checkpoint writes the whole state, so that the log up to it can be released.
 func (m *Machine) checkpoint() {
 	term, ok := m.durable.log.term(m.applied)
 	if !ok {
-		panic(fmt.Sprintf("consensus: no entry %d to make a checkpoint of", m.applied))
+		panic(fmt.Sprintf("consensus: cannot checkpoint at missing entry %d", m.applied))
 	}
 	m.durable.log.checkpoint(&pb.Snapshot{
 		Metadata: &pb.SnapshotMetadata{Index: new(m.applied), Term: new(term), ConfState: m.group.conf},
 		Data:     appendBody(nil, m.group, m.state),
 	}, m.config.KeepEntries)
-	m.restart(m.durable.checkpointRecord())
+	m.writeBase(m.durable.checkpointRecord())
 	m.confPosition = m.appended
 }

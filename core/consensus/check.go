@@ -9,7 +9,7 @@ import (
 	"go.etcd.io/raft/v3/tracker"
 )
 
-// Check verifies the invariants that one machine can see for itself. Those that concern several are Safety's.
+// Check verifies the invariants of a single machine. Safety verifies those that span machines.
 func (m *Machine) Check() error {
 	return errors.Join(m.group.check(), m.durable.log.check(), m.checkPositions(), m.checkRaft(), m.checkBounds())
 }
@@ -19,7 +19,7 @@ func (m *Machine) checkPositions() error {
 	for i := range m.parked {
 		p := &m.parked[i]
 		if p.position < position || p.position > m.appended {
-			return fmt.Errorf("consensus: parked at position %d between %d and %d", p.position, position, m.appended)
+			return fmt.Errorf("consensus: parked position %d is not between %d and %d", p.position, position, m.appended)
 		}
 		position = p.position
 	}
@@ -30,26 +30,26 @@ func (m *Machine) checkRaft() error {
 	status := m.Status()
 	switch {
 	case (m.raft == nil) != (m.durable.id == 0):
-		return fmt.Errorf("consensus: raft id %d with raft running %t", m.durable.id, m.raft != nil)
-	case m.durable.spent < m.durable.id:
-		return fmt.Errorf("consensus: raft id %d above the highest, %d", m.durable.id, m.durable.spent)
+		return fmt.Errorf("consensus: raft ID %d with raft running %t", m.durable.id, m.raft != nil)
+	case m.durable.highestID < m.durable.id:
+		return fmt.Errorf("consensus: raft ID %d is above the highest ID, %d", m.durable.id, m.durable.highestID)
 	case m.raft == nil:
 		return nil
 	case status.Applied > status.Commit:
 		return fmt.Errorf("consensus: applied %d, committed %d", status.Applied, status.Commit)
 	case status.Term < m.highestTerm || status.Commit < m.highestCommit:
-		return fmt.Errorf("consensus: term %d and commit %d fell, from %d and %d", status.Term, status.Commit, m.highestTerm, m.highestCommit)
+		return fmt.Errorf("consensus: term %d and commit %d regressed from %d and %d", status.Term, status.Commit, m.highestTerm, m.highestCommit)
 	case status.Role == Leader && status.Leader != m.self:
-		return fmt.Errorf("consensus: leads, and takes %v for the leader", status.Leader)
+		return fmt.Errorf("consensus: this node is the leader but reports %v as the leader", status.Leader)
 	}
 	m.highestTerm, m.highestCommit = status.Term, status.Commit
 	return m.checkQuorum(status)
 }
 
-// checkQuorum verifies that what a leader has committed in its term is known to be on a quorum of each configuration.
+// checkQuorum verifies that a leader's commit index is replicated on a quorum of each voter set.
 //
-// A change of the configuration takes effect when it is applied, so a quorum counted just now may be one of a configuration
-// that was not in force when the entry was committed. Only entries behind those are judged.
+// A configuration change takes effect when it is applied, so older entries may have been committed
+// by a different configuration. Only entries after the last change are checked.
 func (m *Machine) checkQuorum(status Status) error {
 	if status.Role != Leader || status.Commit < m.leaderFrom || status.Commit <= m.confCommit {
 		return nil
@@ -57,18 +57,18 @@ func (m *Machine) checkQuorum(status Status) error {
 	matched := map[uint64]uint64{}
 	m.raft.WithProgress(func(id uint64, _ raftProgressType, pr tracker.Progress) { matched[id] = pr.Match })
 	if have, of, ok := m.group.quorum(func(id uint64) bool { return matched[id] >= status.Commit }); !ok {
-		return fmt.Errorf("consensus: index %d is committed and on %d of %d voters", status.Commit, have, of)
+		return fmt.Errorf("consensus: index %d is committed but on only %d of %d voters", status.Commit, have, of)
 	}
 	return nil
 }
 
 func (m *Machine) checkBounds() error {
 	if len(m.proposals) > m.config.MaxPending || len(m.reads) > m.config.MaxPending {
-		return fmt.Errorf("consensus: %d proposals and %d reads wait, at most %d may", len(m.proposals), len(m.reads), m.config.MaxPending)
+		return fmt.Errorf("consensus: %d proposals and %d reads are pending; the limit is %d", len(m.proposals), len(m.reads), m.config.MaxPending)
 	}
-	if len(m.asked.order) > m.config.MaxPending || len(m.asked.order) != len(m.asked.byID) || len(m.confirmations) > m.config.MaxPending {
-		return fmt.Errorf("consensus: %d proposals and %d reads of others wait, at most %d may",
-			len(m.asked.order), len(m.confirmations), m.config.MaxPending)
+	if len(m.inflight.order) > m.config.MaxPending || len(m.inflight.order) != len(m.inflight.byID) || len(m.confirmations) > m.config.MaxPending {
+		return fmt.Errorf("consensus: %d proposals and %d reads are in flight; the limit is %d",
+			len(m.inflight.order), len(m.confirmations), m.config.MaxPending)
 	}
 	if len(m.contacts) > MaxMembers || len(m.transfers) > MaxMembers {
 		return fmt.Errorf("consensus: %d contacts, %d transfers", len(m.contacts), len(m.transfers))
@@ -80,7 +80,7 @@ func (l *entryLog) check() error {
 	index, term := l.before, l.beforeTerm
 	for _, e := range l.entries {
 		if e.GetIndex() != index+1 || e.GetTerm() < term {
-			return fmt.Errorf("consensus: entry %d of term %d behind entry %d of term %d", e.GetIndex(), e.GetTerm(), index, term)
+			return fmt.Errorf("consensus: entry %d of term %d follows entry %d of term %d", e.GetIndex(), e.GetTerm(), index, term)
 		}
 		index, term = e.GetIndex(), e.GetTerm()
 	}
@@ -112,7 +112,7 @@ func (g *group) check() error {
 	for _, ids := range confLists(g.conf) {
 		for _, id := range ids {
 			if !g.isMember(id) {
-				return fmt.Errorf("consensus: raft id %d has no node", id)
+				return fmt.Errorf("consensus: raft ID %d has no node", id)
 			}
 			mentioned++
 		}
@@ -120,8 +120,8 @@ func (g *group) check() error {
 	if len(g.members) > MaxMembers || mentioned < len(g.members) {
 		return fmt.Errorf("consensus: %d members, %d mentioned", len(g.members), mentioned)
 	}
-	if len(g.places) != len(g.decided) || len(g.decided) > Window+1 {
-		return fmt.Errorf("consensus: %d decisions under %d ids", len(g.decided), len(g.places))
+	if len(g.positions) != len(g.recent) || len(g.recent) > Window+1 {
+		return fmt.Errorf("consensus: %d recent proposals but %d IDs", len(g.recent), len(g.positions))
 	}
 	return nil
 }
@@ -133,7 +133,7 @@ func checkConf(conf *pb.ConfState) error {
 	for _, ids := range lists {
 		for i, id := range ids {
 			if id == 0 || id > MaxIndex || i > 0 && id <= ids[i-1] {
-				return fmt.Errorf("consensus: raft ids are not sorted: %v", ids)
+				return fmt.Errorf("consensus: raft IDs are not sorted: %v", ids)
 			}
 		}
 	}
@@ -142,7 +142,7 @@ func checkConf(conf *pb.ConfState) error {
 	case len(voters) == 0 && (joint || len(learners) > 0):
 		return errors.New("consensus: members without a voter")
 	case conf.GetAutoLeave() != joint:
-		return errors.New("consensus: a joint configuration and auto-leave go together")
+		return errors.New("consensus: auto-leave must be set exactly in a joint configuration")
 	case len(next) > 0 && !joint:
 		return errors.New("consensus: voters that become learners without a joint configuration")
 	}

@@ -7,7 +7,7 @@ import (
 	"time"
 )
 
-// steadyGroup returns a group of five voters whose leader has nothing under way.
+// steadyGroup returns a group of five voters with an idle leader.
 func steadyGroup(t *testing.T, flight, disk time.Duration) (*testGroup, *host) {
 	t.Helper()
 	g := newTestGroup(5, 1, DefaultConfig(), nil)
@@ -20,7 +20,7 @@ func steadyGroup(t *testing.T, flight, disk time.Duration) (*testGroup, *host) {
 	return g, leader
 }
 
-// proposeAtLeader has proposals made at once, and returns how long they take.
+// proposeAtLeader submits count proposals at once and returns how long they take.
 func proposeAtLeader(t *testing.T, g *testGroup, leader *host, first, count int) time.Duration {
 	t.Helper()
 	start := g.now
@@ -29,7 +29,7 @@ func proposeAtLeader(t *testing.T, g *testGroup, leader *host, first, count int)
 			t.Fatal(err)
 		}
 	}
-	g.settle(leader)
+	g.flush(leader)
 	g.run(start+time.Minute, func() bool { return len(g.answers[proposalID(first+count-1)]) > 0 })
 	if g.failure != nil || g.leader() != leader {
 		t.Fatal(g.failure)
@@ -42,21 +42,24 @@ func proposeAtLeader(t *testing.T, g *testGroup, leader *host, first, count int)
 	return g.now - start
 }
 
-// At the leader a proposal takes one way to the followers and back and one sync, or its own sync beside if that takes longer, and not a
-// tick more. Of the followers a majority counts, so slow disks of the others are not waited for.
+// On the leader, a proposal takes exactly one round trip plus one follower sync, or the leader's
+// own parallel sync if that is slower. Only a majority is needed, so a minority of slow disks adds
+// nothing.
 func TestCommitTakesOneRoundTripAndOneSync(t *testing.T) {
 	const ms = time.Millisecond
 	for _, test := range []struct {
 		flight, disk time.Duration
-		leader       time.Duration // of the leader's disk
-		slow         int           // followers with a disk of a second
+		leader       time.Duration // sync time of the leader's disk
+		slow         int           // followers whose sync takes a second
 		want         time.Duration
 	}{
 		{flight: 5 * ms, disk: 2 * ms, want: 2*5*ms + 2*ms},
 		{flight: 1 * ms, disk: 30 * ms, want: 2*1*ms + 30*ms},
-		{flight: 20 * ms, disk: 1 * ms, leader: 41 * ms, want: 2*20*ms + 1*ms}, // the leader's own sync runs beside
+		// the leader syncs in parallel
+		{flight: 20 * ms, disk: 1 * ms, leader: 41 * ms, want: 2*20*ms + 1*ms},
 		{flight: 5 * ms, disk: 2 * ms, slow: 2, want: 2*5*ms + 2*ms},
-		{flight: 5 * ms, disk: 2 * ms, leader: 50 * ms, want: 50 * ms}, // what is not on the leader's own disk is not applied there
+		// the leader applies only what is on its own disk
+		{flight: 5 * ms, disk: 2 * ms, leader: 50 * ms, want: 50 * ms},
 		{flight: 5 * ms, disk: 2 * ms, slow: 3, want: 2*5*ms + time.Second},
 	} {
 		g, leader := steadyGroup(t, test.flight, test.disk)
@@ -77,7 +80,7 @@ func TestCommitTakesOneRoundTripAndOneSync(t *testing.T) {
 	}
 }
 
-// Proposals that come at once share a sync at every voter, and take as long as one.
+// Concurrent proposals share one sync on every voter and take as long as a single proposal.
 func TestConcurrentProposalsShareASync(t *testing.T) {
 	const count = 50
 	g, leader := steadyGroup(t, 5*time.Millisecond, 2*time.Millisecond)
@@ -105,8 +108,8 @@ func TestConcurrentProposalsShareASync(t *testing.T) {
 	}
 }
 
-// Of proposals that come at once, and are together more than a log may have uncommitted, those are put into it that there is room for.
-// The others are decided once there is.
+// If concurrent proposals together exceed MaxUncommitted, those that fit are appended. The rest are
+// committed once there is room.
 func TestConcurrentProposalsThatDoNotFitWait(t *testing.T) {
 	config := DefaultConfig()
 	config.MaxProposal, config.MaxUncommitted = 1000, 1000
@@ -122,10 +125,10 @@ func TestConcurrentProposalsThatDoNotFitWait(t *testing.T) {
 	}
 	start := g.now
 	propose(0, 400)
-	g.settle(leader)
+	g.flush(leader)
 	propose(1, 300)
-	propose(2, 290) // with what an entry has beside it, more than is left
-	g.settle(leader)
+	propose(2, 290) // does not fit once the entry overhead is added
+	g.flush(leader)
 	decidedAt := map[int]time.Duration{}
 	g.run(start+time.Minute, func() bool {
 		for number := range 3 {

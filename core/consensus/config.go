@@ -7,71 +7,81 @@ import (
 	"github.com/ember-cluster/ember/core/wire"
 )
 
-// Bounds that hold whatever a configuration says.
+// Limits that are independent of the Config.
 const (
-	// MaxMembers bounds the members of a group, learners included.
+	// MaxMembers is the maximum number of members, including learners.
 	MaxMembers = 64
-	// MaxResult bounds the bytes that a StateMachine returns for a proposal.
+	// MaxResult is the maximum size in bytes of a StateMachine's result.
 	MaxResult = 4 << 10
-	// Window is for how many log indexes a decided proposal is remembered, and for how many behind its base a proposal can
-	// be applied. So nothing is applied twice however late a retry comes.
+	// Window is the deduplication window, in log indexes. A proposal can be applied only this far
+	// after its base and is remembered for as long afterwards, so no retry is applied twice,
+	// however late it arrives.
 	Window = 4096
-	// MaxIndex bounds indexes, terms and raft ids: far beyond what a group can reach, far from overflow.
+	// MaxIndex is the limit on indexes, terms and raft IDs. It is far above what a group can reach
+	// and far below overflow.
 	MaxIndex = 1 << 62
 
-	// maxPayload is the most bytes of one message.
+	// maxPayload is the maximum size of a message.
 	maxPayload = wire.MaxFrame - wire.Overhead
-	// messageSlack is room for all of a message but its entries or its part of a snapshot.
-	messageSlack = 16 << 10
-	// maxEntriesInRecord bounds what a log record can ask a reader to allocate; a record's size bounds it further.
+	// messageOverhead is the room reserved for everything in a message except entries or snapshot
+	// data.
+	messageOverhead = 16 << 10
+	// maxEntriesInRecord limits what a log record can make its reader allocate. The record's size
+	// limits it further.
 	maxEntriesInRecord = 1 << 24
-	// maxRaftGroupBytes bounds the binary form of what a group keeps beside the state of its state machine.
+	// maxRaftGroupBytes is the maximum encoded size of a group, without the state machine's state.
 	maxRaftGroupBytes = 1<<10 + MaxMembers*64 + Window*(16+10+2+MaxResult)
-	// snapshotTries is how often a part of a snapshot is sent before the transfer is given up, to begin anew.
+	// snapshotTries is how often a snapshot chunk is sent before the transfer is aborted and starts
+	// over.
 	snapshotTries = 8
 )
 
-// Config says how a machine behaves. All nodes of a group should use the same.
+// Config configures a Machine. All nodes of a group should use the same Config.
 type Config struct {
-	// Generation is that of the group: it rises when an operator rebuilds a group whose quorum was lost for good. Messages of
-	// another generation are refused.
+	// Generation increases when an operator rebuilds a group that has permanently lost its quorum.
+	// Messages from another generation are rejected.
 	Generation uint64
 
-	// HeartbeatInterval is the time between two heartbeats of a leader.
+	// HeartbeatInterval is the time between a leader's heartbeats.
 	HeartbeatInterval time.Duration
-	// ElectionTimeout is the base timeout: a follower that hears nothing from a leader for so long forgets it, and campaigns
-	// after as much again at most, drawn from the node's random stream. A leader that hears nothing from a quorum for so long
-	// steps down. Invariant: a multiple of HeartbeatInterval, at least twice it.
+	// ElectionTimeout is the base election timeout. A follower that hears nothing from the leader
+	// for this long forgets it, and campaigns after a random delay of up to the same length. A
+	// leader that hears from no quorum for this long steps down. It must be a multiple of
+	// HeartbeatInterval, and at least twice as long.
 	ElectionTimeout time.Duration
-	// ProposalTimeout is how long a proposal or read is tried before its outcome is called unknown.
+	// ProposalTimeout is how long a proposal or read is retried before its outcome is reported as
+	// unknown.
 	ProposalTimeout time.Duration
 
-	// MaxProposal bounds the bytes of a proposal, MaxState those of the state machine's state.
+	// MaxProposal and MaxState are the maximum sizes in bytes of a proposal and of the state
+	// machine's state.
 	MaxProposal, MaxState int
-	// MaxPending bounds the proposals, and the reads, that wait at a node: its own, and at a leader those of others.
+	// MaxPending limits a node's pending proposals and, separately, its pending reads. On a leader
+	// it also limits those of other nodes.
 	MaxPending int
-	// MaxUncommitted bounds the bytes of a node's own proposals that wait, and those of all in a leader's log that are not
-	// committed yet.
+	// MaxUncommitted limits the total bytes of a node's own pending proposals, and of the
+	// uncommitted entries in a leader's log.
 	MaxUncommitted int
-	// MaxAppend bounds the bytes of entries in one message, unless a single entry is larger.
+	// MaxAppend limits the bytes of entries in one message, unless a single entry is larger.
 	MaxAppend int
-	// MaxInFlight bounds the appends to one member that are not acknowledged yet.
+	// MaxInFlight limits the unacknowledged append messages to one member.
 	MaxInFlight int
-	// ChunkBytes is the size of the parts in which a snapshot is sent.
+	// ChunkBytes is the size of the chunks in which a snapshot is sent.
 	ChunkBytes int
 
-	// CheckpointEntries is how many entries are applied before the state is written whole and the log behind it dropped.
+	// CheckpointEntries is the number of entries applied between checkpoints. A checkpoint writes
+	// the whole state and drops the log before it.
 	CheckpointEntries int
-	// KeepEntries is how many applied entries are kept in memory for members that are a little behind.
+	// KeepEntries is the number of applied entries kept in memory for members that lag slightly.
 	KeepEntries int
-	// CatchUpEntries is how many entries a learner may lack when it is made a voter.
+	// CatchUpEntries is the most entries that a learner may lag by when it is promoted to voter.
 	CatchUpEntries int
 
-	// Trace is called with lines about elections and the like, for people. Nil: nobody reads them.
+	// Trace, if not nil, receives raft's log lines about elections and similar events.
 	Trace func(line string)
 }
 
-// DefaultConfig suits a group whose members are a few milliseconds apart.
+// DefaultConfig returns a Config for members that are a few milliseconds apart.
 func DefaultConfig() Config {
 	return Config{
 		HeartbeatInterval: 100 * time.Millisecond,
@@ -90,7 +100,7 @@ func DefaultConfig() Config {
 	}
 }
 
-// Validate returns an error that names the first parameter out of its bounds.
+// Validate returns an error naming the first parameter that is out of range.
 func (c Config) Validate() error {
 	for _, p := range []struct {
 		name            string
@@ -99,13 +109,13 @@ func (c Config) Validate() error {
 		{"HeartbeatInterval", int64(c.HeartbeatInterval), int64(time.Millisecond), int64(time.Hour)},
 		{"ElectionTimeout", int64(c.ElectionTimeout), 2 * int64(c.HeartbeatInterval), int64(time.Hour)},
 		{"ProposalTimeout", int64(c.ProposalTimeout), int64(c.ElectionTimeout), int64(time.Hour)},
-		{"MaxProposal", int64(c.MaxProposal), 1, maxPayload - messageSlack},
+		{"MaxProposal", int64(c.MaxProposal), 1, maxPayload - messageOverhead},
 		{"MaxState", int64(c.MaxState), 1, 1 << 29},
 		{"MaxPending", int64(c.MaxPending), 1, 1 << 20},
 		{"MaxUncommitted", int64(c.MaxUncommitted), int64(c.MaxProposal), 1 << 30},
-		{"MaxAppend", int64(c.MaxAppend), 1, maxPayload - messageSlack},
+		{"MaxAppend", int64(c.MaxAppend), 1, maxPayload - messageOverhead},
 		{"MaxInFlight", int64(c.MaxInFlight), 1, 1 << 16},
-		{"ChunkBytes", int64(c.ChunkBytes), 1, maxPayload - messageSlack},
+		{"ChunkBytes", int64(c.ChunkBytes), 1, maxPayload - messageOverhead},
 		{"CheckpointEntries", int64(c.CheckpointEntries), 1, 1 << 20},
 		{"KeepEntries", int64(c.KeepEntries), 0, 1 << 20},
 		{"CatchUpEntries", int64(c.CatchUpEntries), 0, 1 << 20},
@@ -115,10 +125,10 @@ func (c Config) Validate() error {
 		}
 	}
 	if c.ElectionTimeout%c.HeartbeatInterval != 0 {
-		return fmt.Errorf("consensus: ElectionTimeout %v is no multiple of HeartbeatInterval %v", c.ElectionTimeout, c.HeartbeatInterval)
+		return fmt.Errorf("consensus: ElectionTimeout %v is not a multiple of HeartbeatInterval %v", c.ElectionTimeout, c.HeartbeatInterval)
 	}
 	return nil
 }
 
-// maxSnapshot returns the most bytes that a snapshot of a group of this configuration has.
-func (c Config) maxSnapshot() int { return messageSlack + maxRaftGroupBytes + c.MaxState }
+// maxSnapshot returns the maximum size of a snapshot under this configuration.
+func (c Config) maxSnapshot() int { return messageOverhead + maxRaftGroupBytes + c.MaxState }

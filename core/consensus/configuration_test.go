@@ -12,13 +12,13 @@ import (
 	"github.com/ember-cluster/ember/core/wire"
 )
 
-// configuration is a cluster's configuration as the state machine that it is to the consensus group.
+// configuration adapts a cluster configuration to the StateMachine interface.
 type configuration struct{ state *topology.State }
 
 func (c *configuration) Apply(_ uint64, data []byte) []byte {
 	command, err := topology.DecodeCommand(data)
 	if err != nil {
-		return nil // nobody proposes that; all nodes pass over it alike
+		return nil // never proposed; all nodes would skip it alike
 	}
 	next, result := c.state.Apply(command)
 	c.state = next
@@ -35,18 +35,18 @@ func (c *configuration) CheckState(data []byte) error {
 func (c *configuration) Restore(data []byte) {
 	state, err := topology.Decode(data)
 	if err != nil {
-		panic(err) // it was checked
+		panic(err) // CheckState has accepted it
 	}
 	c.state = state
 }
 
-// The bounds of the two packages fit each other.
+// The limits of the two packages must be compatible.
 const (
 	_ = uint(consensus.MaxResult - topology.MaxResultBytes)
 	_ = uint(consensus.MaxVoters - topology.MaxVoters)
 )
 
-// cluster is a few machines whose messages arrive and whose records are durable at once.
+// cluster is a few machines with instant message delivery and instant syncs.
 type cluster struct {
 	now      time.Duration
 	machines []*consensus.Machine
@@ -60,7 +60,7 @@ func (c *cluster) add(build func(*configuration) *consensus.Machine, state *topo
 	c.machines = append(c.machines, build(configuration))
 }
 
-// run makes time pass, and everything happen that is to.
+// run advances time by d and processes all output.
 func (c *cluster) run(t *testing.T, d time.Duration) {
 	t.Helper()
 	for end := c.now + d; c.now < end; c.now += 10 * time.Millisecond {
@@ -92,9 +92,9 @@ func (c *cluster) run(t *testing.T, d time.Duration) {
 	}
 }
 
-// Four nodes, three of which vote, agree on who owns which slots. Of two rival claims one wins and the other is told why,
-// wherever it was made.
-func TestConfigurationIsDecided(t *testing.T) {
+// Four nodes, three of them voters, agree on slot ownership. Of two conflicting claims one wins,
+// and the other's proposer gets the reason, whichever node it is.
+func TestConfigurationIsReplicated(t *testing.T) {
 	config := consensus.DefaultConfig()
 	config.MaxState = topology.MaxStateBytes
 	var specs []topology.ShardSpec
@@ -126,7 +126,7 @@ func TestConfigurationIsDecided(t *testing.T) {
 		m.SetPeers(topology.ChooseVoters(state, fit))
 	}
 	c.run(t, 3*time.Second)
-	for i, first := range []slots.Slot{0, 200, 150, 400} { // the third is in the second's way, or the other way round
+	for i, first := range []slots.Slot{0, 200, 150, 400} { // the second and third ranges overlap
 		shard := state.Shards()[i]
 		command := topology.AddSlots{Shard: shard.ID, Epoch: shard.Epoch}
 		command.Slots.AddRange(slots.Range{First: first, Last: first + 99})

@@ -1,13 +1,16 @@
-// Package consensus is how the nodes of a cluster agree on its configuration: one raft group, as a pure machine around
-// etcd's raft. Messages, time and news of the disk come in; messages, log records and answers come out. It knows nodes by id
-// and leaves addresses, envelopes, sockets and files to its caller. What is agreed on is the caller's StateMachine.
+// Package consensus replicates the cluster's configuration in one raft group. It wraps etcd's raft
+// in a pure state machine: the caller passes in messages, the time and completed syncs, and takes
+// out messages, log records and answers. The caller supplies the replicated StateMachine and
+// handles addresses, envelopes, sockets and files; the machine knows nodes only by ID. It is an
+// implementation package: its exported names keep working, but new programs should not use them.
 //
-// # The intuition
+// # Overview
 //
-// The configuration is the outcome of a list of commands, and the voters agree on that list. One of them leads: it appends
-// commands to its log and sends them to the others, and what is on the disks of a majority is committed and never lost. Who
-// hears nothing from a leader for a while stands for election in a new term; a voter votes once a term, and only for one
-// whose log is not behind its own. So a leader always has all that is committed.
+// The configuration is the result of applying a log of commands, and the voters agree on that log.
+// The leader appends commands and replicates them. An entry that is on the disks of a majority is
+// committed and is never lost. A voter that hears nothing from the leader campaigns in a new term.
+// Each voter votes once per term, and only for a candidate whose log is at least as recent as its
+// own, so a leader always has every committed entry.
 //
 //	proposal                      leader                                 voters
 //	   │       ┌──────────────────────────────────────────────┐
@@ -17,13 +20,13 @@
 //	   │       │          ▼                                    │            └──────────────┘
 //	   │       │ StateMachine.Apply ──► result                 │
 //	   │◄──────┤ Answer       │                                │
-//	           │              └─ now and then: checkpoint, and the log up to it is dropped
+//	           │              └─ periodic checkpoint; the log before it is dropped
 //	           └──────────────────────────────────────────────┘
 //
-// # What a node is
+// # Roles
 //
-//	                the leader writes to it
-//	                under a new raft id         caught up: joint change
+//	                the leader contacts it
+//	                under a new raft ID         caught up: joint change
 //	┌──────────┐ ─────────────────────► ┌─────────┐ ─────────────► ┌──────────┐  silence  ┌──────────────┐
 //	│ Observer │                        │ Learner │                │ Follower │ ────────► │ PreCandidate │
 //	└──────────┘                        └─────────┘                └──────────┘ ◄──────── └──────────────┘
@@ -36,55 +39,62 @@
 //	                                                                   │ Leader │ ◄─────────────┘
 //	                                                                   └────────┘    a majority voted
 //
-// Most nodes are observers: they propose and read through the leader, which any voter names to them, and learn the
-// configuration from their peers. A raft id stands for one log on one disk. A node that joins again gets a new id, higher
-// than all before, and begins with an empty log; under an id that it had it never speaks again.
+// Most nodes are observers. They forward proposals to the leader, which any voter names on request,
+// and they learn the configuration from their peers. A raft ID stands for one log on one disk. A
+// node that rejoins gets a new, higher ID and starts with an empty log; it never uses a former ID
+// again.
 //
 // # Persist before send
 //
-// Raft runs with asynchronous storage: it hands out what to write together with the messages that must wait until it is
-// durable (votes, acknowledgements). Each write becomes a Record with a position; what waits is parked until Persisted
-// names that position. A leader sends entries to others while its own disk still writes them. A node whose disk does not come back
-// for two election timeouts has another one lead, stands for no election, and counts as silent among the voters.
+// Raft runs with asynchronous storage writes: it hands out each write together with the messages
+// that depend on it, such as votes and acknowledgements. The write becomes a Record with a
+// position, and the messages are parked until the caller passes that position to Persisted. A
+// leader replicates entries while its own disk is still writing them. A node whose disk has stalled
+// for two election timeouts transfers its leadership, does not campaign, and counts as a silent
+// voter.
 //
-// Messages are marshalled when they are made, since they refer to the log. Records are written so that every prefix of them
-// is a state the machine was in (see the drawing in record.go).
+// Messages are encoded as soon as raft produces them, because they point into the log. Every prefix
+// of the records describes a state that the machine has been in (see record.go).
 //
-// # Time and chance
+// # Determinism
 //
-// Raft draws its election jitter from the operating system's entropy. So it is not told of time, but for the ticks of a
-// leader's heartbeat: this package counts the silence itself, has raft forget the leader after the base timeout
-// (ForgetLeader), and campaign after a jitter from the node's own stream (Campaign). The same calls give the same
-// outputs, bit for bit.
+// Raft draws its election jitter from the operating system's entropy, so this package ticks raft
+// only on a leader, for heartbeats, and runs the election timer itself. It calls ForgetLeader after
+// the base timeout and Campaign after a jitter drawn from the node's random stream. The same calls
+// therefore produce identical output.
 //
 // # Proposals
 //
-// A proposal has an id and a base, an index that was committed when it was first made. It is applied only within Window
-// indexes behind its base, and its id and result are part of the replicated state for Window indexes behind where it was
-// applied. So a retry after any delay, through any leader, is applied once at most; one that comes in time gets the result
-// again. Whoever gets no answer in Config.ProposalTimeout learns that the outcome is unknown.
+// A proposal has an ID and a base: an index that was committed before its first attempt. It is
+// applied only within Window indexes after its base, and its ID and result stay in the replicated
+// state for Window indexes after it is applied. A proposal is therefore applied at most once,
+// however late it is retried and through whichever leader, and a timely retry gets the original
+// result. If no result arrives within Config.ProposalTimeout, the outcome is reported as unknown.
 //
-// # The members
+// # Membership changes
 //
-// SetVoters says who should vote. The leader makes learners of those that are new, and when these have the log it exchanges
-// voters in one joint change (the Raft paper, section 6), one at a time. A snapshot that a learner needs is taken after
-// the change that brought it in, and goes in parts that fit into messages. A leader that is not to vote any more brings the
-// change about and steps down when it is applied, unless there is a voter that it can have lead in its place first. A member
-// that was removed goes on voting until the voters know it (see leaving.go).
+// SetVoters sets the desired voters. The leader adds new ones as learners and, once they have
+// caught up, replaces the voters in one joint configuration change (the Raft paper, section 6).
+// Only one change runs at a time. A learner's snapshot is taken after the change that added it and
+// is sent in chunks. A leader that is to be removed first transfers its leadership to a remaining
+// voter; if there is none, it makes the change itself and steps down when the change is applied. A
+// removed member keeps voting until all voters know of its removal (see leaving.go).
 //
-// When a quorum is lost for good, an operator has one node found the group anew (Bootstrap) under a higher
-// Config.Generation. Messages and log records of another generation count for nothing.
+// If a quorum is lost permanently, an operator rebuilds the group from one node (Bootstrap) with a
+// higher Config.Generation. Messages and log records of other generations are ignored.
 //
-// # What is not believed
+// # Validation
 //
-// Raft trusts its peers, and panics on what cannot be. Here a message is judged first (see admit): whether its sender is
-// who that raft id belongs to, its fields are those of its type, its terms and indexes fit, its members are consistent. What
-// fails is counted and changes nothing.
+// Raft trusts its peers and panics on impossible input, so every message is validated first (see
+// validate.go). The sender must own its raft ID, the fields must match the message type, the terms
+// and indexes must be possible, and any configuration must be consistent. A rejected message is
+// counted and changes nothing.
 //
 // # Sources
 //
-//   - Ongaro, Ousterhout: In Search of an Understandable Consensus Algorithm (Extended Version), 2014: "the Raft paper".
-//   - Ongaro: Consensus: Bridging Theory and Practice, 2014: PreVote (section 9.6), reads (section 6.4), sessions
-//     (section 6.3), changes of the members (chapter 4).
+//   - Ongaro, Ousterhout: In Search of an Understandable Consensus Algorithm (Extended Version),
+//     2014: "the Raft paper".
+//   - Ongaro: Consensus: Bridging Theory and Practice, 2014: PreVote (section 9.6), reads (section
+//     6.4), sessions (section 6.3), membership changes (chapter 4).
 //   - go.etcd.io/raft/v3, its doc.go: asynchronous storage writes, joint configurations, learners.
 package consensus

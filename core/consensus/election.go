@@ -6,62 +6,67 @@ import (
 	"github.com/ember-cluster/ember/core/wire"
 )
 
-// election is this node's own timer. Raft's would draw its jitter from the operating system's entropy; here it comes from
-// the node's random stream, and raft is told of time only as far as a leader needs it.
+// election is the node's election timer. It replaces raft's, which draws its jitter from the
+// operating system's entropy; this one uses the node's random stream. Raft is ticked only on a
+// leader.
 //
-//	the leader's last message       forgetAt: it may be dead;          campaignAt: nobody else has
-//	or this node's vote             others' candidates are heard       become the leader, so try
-//	├───────── ElectionTimeout ─────┼────────── jitter < ElectionTimeout ─────┤
+//	last message from the leader,   forgetAt: forget the leader    campaignAt: no leader
+//	or this node's vote             and accept vote requests       yet, so campaign
+//	├──────── ElectionTimeout ──────┼─── jitter < ElectionTimeout ──┤
 type election struct {
-	forgetAt   time.Duration // never unless a leader is known and it is another node
+	forgetAt   time.Duration // never unless another node is known to be the leader
 	campaignAt time.Duration // never unless this node may become the leader
-	tickAt     time.Duration // next heartbeat of a leader, else never
+	tickAt     time.Duration // a leader's next heartbeat; never on other nodes
 }
 
-// Appear tells that others hear this node from now on, which has just started. A voter then asks the others who leads:
+// DiscoverLeader is called once a restarted node can send messages. A voter then asks the other
+// voters for the leader:
 //
-//	somebody does            they name the leader, who gets at once what the node proposes
-//	this node did before     they take it for the leader no more, and know of none
-//	nobody does              whoever hears that stands for election soon: else nobody would for long, where all have started anew
-func (m *Machine) Appear(now time.Duration) {
-	m.enter(now)
+//   - If there is one, they name it, and the node forwards its proposals immediately.
+//   - If this node was the leader, they forget it and reply that they know none.
+//   - If there is none, the nodes that learn this campaign soon. Otherwise a group in which every
+//     node has restarted would wait for a whole election timeout.
+func (m *Machine) DiscoverLeader(now time.Duration) {
+	m.beginCall(now)
 	if m.role != Follower || m.leader != 0 {
 		return
 	}
 	for _, voter := range m.otherVoters() {
-		m.post(voter, packet{kind: packetAsk}, true)
+		m.send(voter, packet{kind: packetAsk}, true)
 	}
 }
 
-// standSoon has a voter stand for election if it knows of no leader: it has heard from another one that does not either.
-func (m *Machine) standSoon() {
+// campaignSoon shortens the election timer of a voter without a leader, after it has learned that
+// another voter has none either.
+func (m *Machine) campaignSoon() {
 	if m.role == Follower && m.leader == 0 {
 		m.election.campaignAt = min(m.election.campaignAt, m.now+m.source.Duration(0, m.config.HeartbeatInterval/2))
 	}
 }
 
-// asksForLeader answers a node that asks who leads. One that was taken for the leader is none: it has started anew.
-func (m *Machine) asksForLeader(from wire.NodeID) {
+// handleAsk replies to a node that asks for the leader. If the sender was thought to be the leader,
+// it has restarted and no longer is.
+func (m *Machine) handleAsk(from wire.NodeID) {
 	if m.raft != nil && m.leader != 0 && m.role != Leader && m.Leader() == from {
 		m.must(m.raft.ForgetLeader())
-		m.observe()
+		m.syncRaftState()
 	}
-	m.standSoon() // the other one's log may be too short to win
+	m.campaignSoon() // the sender's log may be too short to win
 	m.sendHint(from)
 }
 
-// hear starts the timer anew: there is a leader, or there is to be one soon.
-func (m *Machine) hear() {
+// resetElectionTimer restarts the timer, because there is a leader or one is being elected.
+func (m *Machine) resetElectionTimer() {
 	if m.raft == nil {
 		return
 	}
 	m.election.forgetAt = m.now + m.config.ElectionTimeout
 	m.election.campaignAt = m.election.forgetAt + m.source.Duration(0, m.config.ElectionTimeout-1)
-	m.rearm()
+	m.adjustTimers()
 }
 
-// rearm keeps of the timer's deadlines those that mean something in the present role.
-func (m *Machine) rearm() {
+// adjustTimers starts and stops the timers to match the current role.
+func (m *Machine) adjustTimers() {
 	switch m.role {
 	case Leader:
 		m.election.forgetAt, m.election.campaignAt = never, never
@@ -69,7 +74,7 @@ func (m *Machine) rearm() {
 	case Observer, Learner, Leaving:
 		m.election.campaignAt = never
 	default:
-		if m.election.campaignAt == never { // it was a learner until now
+		if m.election.campaignAt == never { // just promoted from learner
 			m.election.campaignAt = m.now + m.config.ElectionTimeout + m.source.Duration(0, m.config.ElectionTimeout-1)
 		}
 	}
@@ -85,7 +90,8 @@ func (m *Machine) rearm() {
 	}
 }
 
-// advanceElection does what is due of elections and heartbeats. A deadline that was missed by far is made up for once.
+// advanceElection runs the election and heartbeat timers. A timer that is overdue by several
+// intervals fires only once.
 func (m *Machine) advanceElection() {
 	if m.raft == nil {
 		return
@@ -96,39 +102,41 @@ func (m *Machine) advanceElection() {
 			m.election.tickAt = m.now + m.config.HeartbeatInterval
 		}
 		m.raft.Tick()
-		m.observe()
-		m.yieldIfStuck()
+		m.syncRaftState()
+		m.transferIfStalled()
 	}
 	if m.now >= m.election.forgetAt {
 		m.election.forgetAt = never
 		m.must(m.raft.ForgetLeader())
-		m.observe()
+		m.syncRaftState()
 	}
 	if m.now >= m.election.campaignAt {
 		m.election.campaignAt = m.now + m.config.ElectionTimeout + m.source.Duration(0, m.config.ElectionTimeout-1)
-		if m.term < MaxIndex-1 && (!m.stuck() || m.soleVoter()) { // others could vote for it, and would wait for its disk then
+		// With a stalled disk this node could win and then keep the others waiting.
+		if m.term < MaxIndex-1 && (!m.diskStalled() || m.soleVoter()) {
 			m.must(m.raft.Campaign())
-			m.askWhetherGone() // those who vote now may be others than this node knows
+			m.sendLeaving() // the voters may have changed without this node's knowledge
 		}
-		m.observe()
+		m.syncRaftState()
 	}
 }
 
-// stuck reports whether this node's disk has not come back to it for long. It can promise nothing in that state: neither its vote nor
-// that it has an entry.
-func (m *Machine) stuck() bool {
+// diskStalled reports whether a write has been waiting for the disk for two election timeouts. Such
+// a node can neither vote nor acknowledge entries.
+func (m *Machine) diskStalled() bool {
 	return len(m.parked) > 0 && m.now-m.parked[0].since >= 2*m.config.ElectionTimeout
 }
 
-// yieldIfStuck has another voter lead if this leader's disk is stuck. The group would go on without that disk, but nothing would be
-// applied here, and this node's memory would fill with what it cannot write.
-func (m *Machine) yieldIfStuck() {
-	if m.role == Leader && m.stuck() {
-		m.yield(m.otherVoters())
+// transferIfStalled transfers leadership if this leader's disk has stalled. The group could commit
+// without that disk, but this node would apply nothing and its memory would fill with unwritten
+// entries.
+func (m *Machine) transferIfStalled() {
+	if m.role == Leader && m.diskStalled() {
+		m.transferLeadership(m.otherVoters())
 	}
 }
 
-// must panics on an error of raft that its contract excludes.
+// must panics on an error that raft's contract rules out.
 func (m *Machine) must(err error) {
 	if err != nil {
 		panic("consensus: raft: " + err.Error())

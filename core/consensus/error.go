@@ -5,55 +5,55 @@ import (
 	"strconv"
 )
 
-// What a caller is told that asks for too much.
+// Errors returned by Propose and ReadIndex.
 var (
-	// ErrBusy: as many proposals or reads are under way as Config.MaxPending allows.
-	ErrBusy = errors.New("consensus: too many proposals or reads are under way")
-	// ErrTooLarge: a proposal has more bytes than Config.MaxProposal allows.
+	// ErrBusy means that Config.MaxPending or Config.MaxUncommitted has been reached.
+	ErrBusy = errors.New("consensus: too many pending proposals or reads")
+	// ErrTooLarge means that a proposal is larger than Config.MaxProposal.
 	ErrTooLarge = errors.New("consensus: the proposal is too large")
-	// ErrUnderWay: a proposal or read with this id is under way already.
-	ErrUnderWay = errors.New("consensus: this id is under way already")
+	// ErrUnderWay means that a proposal or read with the same ID is already pending.
+	ErrUnderWay = errors.New("consensus: a proposal or read with this ID is already pending")
 )
 
-// ErrorKind says why a message was refused whose bytes could be read.
+// ErrorKind says why a well-formed message was rejected.
 type ErrorKind uint8
 
 const (
-	// WrongGeneration: the sender's group was rebuilt after the loss of its quorum, or this node's was.
+	// WrongGeneration: the sender's group or this node's was rebuilt after losing its quorum.
 	WrongGeneration ErrorKind = iota
-	// FromSelf: the sender bears this node's own id.
+	// FromSelf: the sender has this node's ID.
 	FromSelf
-	// Impostor: the raft id in the message belongs to another node than the sender.
+	// Impostor: the raft ID in the message does not belong to the sender.
 	Impostor
-	// NotForUs: the message is for a raft id that this node does not have, or not any more.
+	// NotForUs: the message is for a raft ID that this node does not have, or no longer has.
 	NotForUs
-	// UnknownSender: an answer from a raft id that is no member.
+	// UnknownSender: a response came from a raft ID that is not a member.
 	UnknownSender
-	// UnexpectedType: a type of raft message that nodes do not send to one another.
+	// UnexpectedType: nodes do not exchange this type of raft message.
 	UnexpectedType
-	// BadTerm: a term that no honest node can be in.
+	// BadTerm: no correct node can be in this term.
 	BadTerm
-	// BadIndex: an index, or entries, that do not fit the log.
+	// BadIndex: an index or the entries do not fit the log.
 	BadIndex
-	// BadContext: a read confirmation that was never asked for.
+	// BadContext: a read confirmation was never requested.
 	BadContext
-	// BadConfiguration: members of the group that contradict each other.
+	// BadConfiguration: the raft configuration is inconsistent.
 	BadConfiguration
-	// BadState: a snapshot that the state machine does not take.
+	// BadState: a snapshot is malformed or the state machine rejects it.
 	BadState
-	// BadChunk: a part of a snapshot that does not fit those before it.
+	// BadChunk: a snapshot chunk has an impossible size or offset.
 	BadChunk
-	// BadProposal: a proposal beyond its bounds.
+	// BadProposal: a proposal is too large.
 	BadProposal
 
-	// ErrorKinds is the number of kinds: counters are an array of that length, indexed by kind.
+	// ErrorKinds is the number of kinds, for sizing an array of counters.
 	ErrorKinds = int(BadProposal) + 1
 )
 
 var errorKindNames = [ErrorKinds]string{
-	"another generation of the group", "the sender has this node's own id", "the raft id belongs to another node",
-	"not for this raft id", "an answer from no member", "unexpected type of message", "impossible term", "impossible index",
-	"impossible read confirmation", "impossible members", "unusable state", "impossible part of a snapshot", "impossible proposal",
+	"the sender is in another generation of the group", "the sender has this node's ID", "the raft ID belongs to another node",
+	"addressed to another raft ID", "response from a non-member", "unexpected message type", "impossible term", "impossible index",
+	"impossible read confirmation", "inconsistent configuration", "invalid snapshot", "invalid snapshot chunk", "proposal too large",
 }
 
 func (k ErrorKind) String() string {
@@ -63,8 +63,8 @@ func (k ErrorKind) String() string {
 	return "unknown consensus error " + strconv.Itoa(int(k))
 }
 
-// Error is the refusal of a message. Nothing but a counter may change because of it. Bytes that cannot be read at all
-// are refused with a *wire.Error instead.
+// Error reports a rejected message. A rejected message must change nothing except a counter. Bytes
+// that cannot be decoded are rejected with a *wire.Error instead.
 type Error struct{ Kind ErrorKind }
 
 func (e *Error) Error() string { return "consensus: " + e.Kind.String() }

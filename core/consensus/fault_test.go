@@ -12,13 +12,13 @@ import (
 	"github.com/ember-cluster/ember/core/wire"
 )
 
-// faulty drives a group with whatever rapid draws, and knows what it was promised.
+// faulty drives a group with random actions and records what the group has promised.
 type faulty struct {
 	g         *testGroup
 	t         *rapid.T
 	proposals int
 	reads     int
-	floor     map[uint64]uint64 // the highest index that was answered when a read was asked for
+	floor     map[uint64]uint64 // per read, the highest index answered before it started
 }
 
 func (f *faulty) host(label string, up bool) *host {
@@ -61,7 +61,7 @@ func (f *faulty) actions() map[string]func(*rapid.T) {
 			if err := h.machine.ReadIndex(f.g.now, uint64(f.reads)); err != nil {
 				t.Fatal(err)
 			}
-			f.g.settle(h)
+			f.g.flush(h)
 		},
 		"run": func(t *rapid.T) {
 			f.g.run(f.g.now+time.Duration(rapid.IntRange(1, 3000).Draw(t, "ms"))*time.Millisecond, nil)
@@ -104,7 +104,7 @@ func (f *faulty) actions() map[string]func(*rapid.T) {
 	}
 }
 
-// converge ends all faults, and demands that everything under way comes to an end.
+// converge ends all faults and requires every pending request to finish.
 func (f *faulty) converge() {
 	g := f.g
 	g.cut = func(int, int) bool { return false }
@@ -133,7 +133,7 @@ func (f *faulty) converge() {
 		for _, h := range g.hosts {
 			f.t.Log(h.machine)
 		}
-		f.t.Fatalf("no rest at %v: voters %d, agreed %t, last answered %v", g.now, g.voters(), g.agreed(), g.answers[last])
+		f.t.Fatalf("not converged at %v: voters %d, agreed %t, last answered %v", g.now, g.voters(), g.agreed(), g.answers[last])
 	}
 	g.run(g.now+time.Second, nil)
 }
@@ -142,7 +142,7 @@ func (f *faulty) idle() bool {
 	return !slices.ContainsFunc(f.g.hosts, func(h *host) bool { return len(h.machine.proposals)+len(h.machine.reads) > 0 })
 }
 
-// verify compares what the nodes hold with what was answered.
+// verify compares the nodes' state with the answers they gave.
 func (f *faulty) verify() {
 	g := f.g
 	items := g.hosts[0].state.items
@@ -158,7 +158,7 @@ func (f *faulty) verify() {
 			f.t.Fatalf("%s has %q, %s has %q", short(h.id), h.state.items, short(g.hosts[0].id), items)
 		}
 		if !strings.HasPrefix(string(h.machine.group.append(nil)), string(g.hosts[0].machine.group.append(nil))) {
-			f.t.Fatalf("%s remembers other decisions than %s", short(h.id), short(g.hosts[0].id))
+			f.t.Fatalf("%s remembers other results than %s", short(h.id), short(g.hosts[0].id))
 		}
 	}
 	for i := range f.proposals {
@@ -172,7 +172,7 @@ func (f *faulty) verify() {
 			}
 		}
 	}
-	for number, floor := range f.floor { //unordered: each is judged alone
+	for number, floor := range f.floor { //unordered: each is checked independently
 		if r := g.reads[number]; r.Known && r.Index < floor {
 			f.t.Fatalf("read %d gave index %d, though %d had been answered", number, r.Index, floor)
 		}
@@ -186,8 +186,9 @@ func smallConfig() Config {
 	return c
 }
 
-// Whatever crashes, is lost, cut off or slow, and whoever is to vote: raft's promises hold at every step, each proposal is
-// applied once at most, reads are never stale, and once the faults end everything comes to rest.
+// Under crashes, loss, partitions, slow disks and voter changes, raft's guarantees hold at every
+// step, each proposal is applied at most once, and reads are never stale. Once the faults end, the
+// group converges.
 func TestPromisesUnderFaults(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		f := &faulty{t: t, floor: map[uint64]uint64{}}

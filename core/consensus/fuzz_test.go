@@ -11,10 +11,10 @@ import (
 	"github.com/ember-cluster/ember/core/wire"
 )
 
-// samples runs a group through all that it can do, and returns what was sent and written.
+// samples exercises every feature of a group and returns its messages and records.
 func samples(tb testing.TB) (messages, records [][]byte, hosts []*host) {
 	g := newTestGroup(4, 3, smallConfig(), nil)
-	g.spoil = func(_, _ int, payload []byte) []byte {
+	g.intercept = func(_, _ int, payload []byte) []byte {
 		messages = append(messages, payload)
 		return payload
 	}
@@ -42,7 +42,7 @@ func samples(tb testing.TB) (messages, records [][]byte, hosts []*host) {
 	return messages, records, g.hosts
 }
 
-// seeds adds one sample of each length that occurs: enough to have every kind.
+// seeds adds one sample of each length, which covers every kind.
 func seeds(f *testing.F, all [][]byte) {
 	seen := map[int]bool{}
 	for _, sample := range all {
@@ -53,7 +53,8 @@ func seeds(f *testing.F, all [][]byte) {
 	}
 }
 
-// Whatever decodePacket accepts, append writes again in the same bytes; the rest is refused with a *wire.Error.
+// Whatever decodePacket accepts encodes to the same bytes. Everything else is rejected with a
+// *wire.Error.
 func FuzzPacket(f *testing.F) {
 	messages, _, _ := samples(f)
 	seeds(f, messages)
@@ -63,7 +64,7 @@ func FuzzPacket(f *testing.F) {
 		if err != nil {
 			var refusal *wire.Error
 			if !errors.As(err, &refusal) {
-				t.Fatalf("%v is no wire error", err)
+				t.Fatalf("%v is not a wire error", err)
 			}
 			return
 		}
@@ -76,13 +77,13 @@ func FuzzPacket(f *testing.F) {
 	})
 }
 
-// Records that no machine writes are refused with an error. Those that are accepted make a machine that is in order.
+// Invalid records return an error. Accepted records yield a machine that passes Check.
 func FuzzRecords(f *testing.F) {
 	_, records, _ := samples(f)
 	seeds(f, records)
 	f.Fuzz(func(t *testing.T, data []byte) {
 		first := newDurable(0)
-		first.id, first.spent, first.log.hard = 1, 1, &pb.HardState{Term: new(uint64(0)), Vote: new(uint64(0)), Commit: new(uint64(0))}
+		first.id, first.highestID, first.log.hard = 1, 1, &pb.HardState{Term: new(uint64(0)), Vote: new(uint64(0)), Commit: new(uint64(0))}
 		for _, log := range [][][]byte{{data}, {first.checkpointRecord(), data}} {
 			m, err := New(smallConfig(), 0, nodeID(0), &list{}, newTestGroup(1, 1, smallConfig(), nil).source, log)
 			if err != nil {
@@ -96,8 +97,8 @@ func FuzzRecords(f *testing.F) {
 	})
 }
 
-// A message from anywhere, also one that was made by somebody who knows the format, is refused with a typed error or taken;
-// a machine never panics of it and is in order afterwards.
+// Any message, including a crafted one, is either accepted or rejected with a typed error. The
+// machine never panics and passes Check afterwards.
 func FuzzReceive(f *testing.F) {
 	messages, _, _ := samples(f)
 	seeds(f, messages)

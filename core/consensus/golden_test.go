@@ -15,17 +15,19 @@ import (
 	"github.com/ember-cluster/ember/core/wire"
 )
 
-// The golden scripts drive a group of nodes a, b, c, … on virtual time. Raft ids are given in the order in which nodes join.
+// The golden scripts drive a group of nodes a, b, c, … in virtual time. Raft IDs are assigned in
+// join order.
 //
-//	group n=3 [voters=(a,b,c)] [seed=1] [checkpoint=8] [chunk=64]   makes a group that a founds, and shows nothing
-//	run for=2s [until=settled]      shows elections and answers; with "trace on" also messages and records
-//	trace on|off
-//	propose node=a [id=7] [items…]  a proposal for each item
+//	group n=3 [voters=(a,b,c)] [seed=1] [checkpoint=8] [chunk=64]
+//	                                creates a group that node a bootstraps
+//	run for=2s [until=settled]      prints elections and answers
+//	trace on|off                    also prints messages and records
+//	propose node=a [id=7] [items…]  makes one proposal per item
 //	read node=a number=1
 //	crash node=a | restart node=a | hold-disk node=a | release-disk node=a | wipe node=a as=f
-//	cut groups=(ab,c) | heal | network [loss=30] [duplicate=20] [reorder=20]   (per cent)
+//	cut groups=(ab,c) | heal | network [loss=30] [duplicate=20] [reorder=20]   (percent)
 //	voters (a,b,c)
-//	state [node=a] | items | terms
+//	state [node=a] | items
 func TestGolden(t *testing.T) {
 	paths, err := filepath.Glob("testdata/*.txt")
 	if err != nil || len(paths) == 0 {
@@ -74,7 +76,7 @@ func (s *script) run(d *datadriven.TestData) string {
 
 var shortIDs = regexp.MustCompile(`\b(6[1-9a-f]|7[0-9a])000000\b`)
 
-// named replaces the short forms of ids by letters.
+// named replaces abbreviated IDs with letters.
 func named(text string) string {
 	return shortIDs.ReplaceAllStringFunc(text, func(hex string) string {
 		letter, _ := strconv.ParseUint(hex[:2], 16, 8)
@@ -156,7 +158,7 @@ func (s *script) read(d *datadriven.TestData) {
 	if err := h.machine.ReadIndex(s.g.now, uint64(number)); err != nil {
 		fmt.Fprintln(&s.out, err)
 	}
-	s.g.settle(h)
+	s.g.flush(h)
 }
 
 func (s *script) release(d *datadriven.TestData) {
@@ -167,7 +169,7 @@ func (s *script) release(d *datadriven.TestData) {
 	}
 }
 
-// wipe empties the disk of a node, which comes back under another name.
+// wipe erases a node's disk and restarts it under another name.
 func (s *script) wipe(d *datadriven.TestData) {
 	var name string
 	d.ScanArgs(s.t, "as", &name)

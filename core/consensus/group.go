@@ -8,74 +8,79 @@ import (
 	"github.com/ember-cluster/ember/core/wire"
 )
 
-// ProposalID names a proposal. Whoever proposes draws it at random; a retry bears the same.
+// ProposalID identifies a proposal. The proposer draws it at random and reuses it for retries.
 type ProposalID [16]byte
 
-// Member is a node under its raft id. A node that leaves the group and comes back gets a new id, so an id stands for one
-// log on one disk, and what was promised under it is never forgotten.
+// Member is a node and its raft ID. A node that leaves the group and rejoins gets a new ID. An ID
+// thus stands for one log on one disk, and the votes and acknowledgements made under it are never
+// forgotten.
 type Member struct {
 	ID   uint64 // Invariant: 0 < ID < MaxIndex
 	Node wire.NodeID
 }
 
-// group is the part of the replicated state that the protocol keeps for itself, beside that of the state machine. It is a
-// function of the log's applied entries, so that it is the same on all members that have applied as many.
+// group is the part of the replicated state that belongs to this package rather than to the state
+// machine. It depends only on the applied entries, so it is equal on all members with the same
+// applied index.
 type group struct {
 	// members are the voters and learners of conf.
-	// Invariant: sorted by ID, unique; so are their nodes; exactly the ids of conf; at most MaxMembers.
+	//
+	// Invariant: sorted by ID, with unique IDs and nodes; exactly the IDs of conf; at most
+	// MaxMembers.
 	members []Member
-	// nextID is the raft id that the next member gets. Invariant: above every id that was ever a member's.
+	// nextID is the next member's raft ID. Invariant: above every ID ever used.
 	nextID uint64
 	// conf is the raft configuration, never nil.
 	conf *pb.ConfState
-	// decided are the proposals that were applied within the last Window indexes, by index.
-	// Invariant: indexes rise; places maps each one's id to decidedBefore plus its position.
-	decided       []decision
-	places        map[ProposalID]uint64
-	decidedBefore uint64 // how many were dropped from the front
+	// recent holds the proposals applied within the last Window indexes, in index order.
+	recent []appliedProposal
+	// positions maps the ID of each proposal in recent to its offset plus dropped.
+	positions map[ProposalID]uint64
+	dropped   uint64 // number of proposals dropped from the front of recent
 }
 
-// decision is a proposal that was applied.
-type decision struct {
+// appliedProposal is the outcome of a proposal, kept to deduplicate retries.
+type appliedProposal struct {
 	id     ProposalID
 	index  uint64
 	result []byte // Invariant: at most MaxResult bytes
 }
 
 func newGroup() *group {
-	return &group{conf: &pb.ConfState{AutoLeave: new(false)}, places: map[ProposalID]uint64{}}
+	return &group{conf: &pb.ConfState{AutoLeave: new(false)}, positions: map[ProposalID]uint64{}}
 }
 
-// find returns how a proposal was decided.
-func (g *group) find(id ProposalID) (decision, bool) {
-	place, ok := g.places[id]
+// find returns the outcome of a recently applied proposal.
+func (g *group) find(id ProposalID) (appliedProposal, bool) {
+	position, ok := g.positions[id]
 	if !ok {
-		return decision{}, false
+		return appliedProposal{}, false
 	}
-	return g.decided[place-g.decidedBefore], true
+	return g.recent[position-g.dropped], true
 }
 
-// remember records a decision and drops those that no retry can ask for any more.
-func (g *group) remember(d decision) {
-	g.places[d.id] = g.decidedBefore + uint64(len(g.decided))
-	g.decided = append(g.decided, d)
+// remember records an applied proposal and drops those that have left the window.
+func (g *group) remember(d appliedProposal) {
+	g.positions[d.id] = g.dropped + uint64(len(g.recent))
+	g.recent = append(g.recent, d)
 	g.forget(d.index)
 }
 
 func (g *group) forget(index uint64) {
 	stale := 0
-	for stale < len(g.decided) && g.decided[stale].index+Window < index {
-		delete(g.places, g.decided[stale].id)
+	for stale < len(g.recent) && g.recent[stale].index+Window < index {
+		delete(g.positions, g.recent[stale].id)
 		stale++
 	}
 	if stale > 0 {
-		clear(g.decided[:stale])
-		g.decided = g.decided[stale:]
-		g.decidedBefore += uint64(stale)
+		clear(g.recent[:stale])
+		g.recent = g.recent[stale:]
+		g.dropped += uint64(stale)
 	}
 }
 
-// node returns the node of a member. Each message of the group asks for some, so the members are looked at where they are.
+// node returns the node of a member. It runs for every message, so it searches in place without
+// copying members.
 func (g *group) node(id uint64) (wire.NodeID, bool) {
 	low, high := 0, len(g.members)
 	for low < high {
@@ -92,7 +97,7 @@ func (g *group) node(id uint64) (wire.NodeID, bool) {
 	return wire.NodeID{}, false
 }
 
-// memberOf returns the raft id of a node, 0 if it is no member.
+// memberOf returns a node's raft ID, or 0 if it is not a member.
 func (g *group) memberOf(node wire.NodeID) uint64 {
 	for _, m := range g.members {
 		if m.Node == node {
@@ -112,8 +117,8 @@ func compareIDs(a, b uint64) int {
 	return 0
 }
 
-// quorum reports whether those of which that holds are a majority of each set of voters. If not, it returns how many they are in
-// the first set of which they are no majority, and how many that has.
+// quorum reports whether holds is true for a majority of each voter set. If not, it returns the
+// count and the size of the first set without a majority.
 func (g *group) quorum(holds func(id uint64) bool) (count, of int, ok bool) {
 	for _, voters := range [][]uint64{g.conf.GetVoters(), g.conf.GetVotersOutgoing()} {
 		count = 0
@@ -129,10 +134,10 @@ func (g *group) quorum(holds func(id uint64) bool) (count, of int, ok bool) {
 	return 0, 0, true
 }
 
-// joint reports whether two configurations are in force together.
+// joint reports whether the configuration is a joint one.
 func (g *group) joint() bool { return len(g.conf.GetVotersOutgoing()) > 0 }
 
-// votes reports whether a raft id is a voter, of either configuration while there are two.
+// votes reports whether a raft ID is a voter in either voter set.
 func (g *group) votes(id uint64) bool {
 	return slices.Contains(g.conf.GetVoters(), id) || slices.Contains(g.conf.GetVotersOutgoing(), id)
 }
@@ -143,7 +148,7 @@ func (g *group) isMember(id uint64) bool {
 	return ok
 }
 
-// change puts a new raft configuration into force; added are the members that come with it.
+// change installs a new raft configuration and the members that it adds.
 func (g *group) change(conf *pb.ConfState, added []Member) {
 	g.conf = conf
 	for _, m := range added {
@@ -154,7 +159,7 @@ func (g *group) change(conf *pb.ConfState, added []Member) {
 	g.members = slices.DeleteFunc(slices.Clone(g.members), func(m Member) bool { return !inConf(conf, m.ID) })
 }
 
-// inConf reports whether a raft id is mentioned by a raft configuration.
+// inConf reports whether a raft configuration contains id.
 func inConf(conf *pb.ConfState, id uint64) bool {
 	for _, ids := range confLists(conf) {
 		if slices.Contains(ids, id) {
@@ -164,22 +169,22 @@ func inConf(conf *pb.ConfState, id uint64) bool {
 	return false
 }
 
-// confLists returns the four lists of a raft configuration in the order of their binary form.
+// confLists returns the four ID lists of a raft configuration in their encoding order.
 func confLists(conf *pb.ConfState) [4][]uint64 {
 	return [4][]uint64{conf.GetVoters(), conf.GetLearners(), conf.GetVotersOutgoing(), conf.GetLearnersNext()}
 }
 
-// append appends the binary form:
+// append appends the group's encoding:
 //
-//	next id, members (count; id, node (20)), decisions (count; id (16), index, result)
+//	next ID, members (count; ID, node (20)), recent proposals (count; ID (16), index, result)
 //
-// Numbers are uvarints. The raft configuration is written beside it, where raft keeps it.
+// Numbers are uvarints. The raft configuration is stored separately, in the snapshot's metadata.
 func (g *group) append(dst []byte) []byte {
 	dst = wire.AppendUvarint(dst, g.nextID)
 	dst = appendMembers(dst, g.members)
-	dst = wire.AppendUvarint(dst, uint64(len(g.decided)))
-	for i := range g.decided {
-		d := &g.decided[i]
+	dst = wire.AppendUvarint(dst, uint64(len(g.recent)))
+	for i := range g.recent {
+		d := &g.recent[i]
 		dst = append(dst, d.id[:]...)
 		dst = wire.AppendUvarint(dst, d.index)
 		dst = wire.AppendPrefixed(dst, d.result)
@@ -206,7 +211,7 @@ func appendConf(dst []byte, conf *pb.ConfState) []byte {
 	return wire.AppendBool(dst, conf.GetAutoLeave())
 }
 
-// readGroup reads what append wrote, for a raft configuration. Members that contradict each other or it are malformed.
+// readGroup decodes what append wrote. Members that contradict each other or conf are malformed.
 func readGroup(r *wire.Reader, conf *pb.ConfState) *group {
 	g := newGroup()
 	g.conf = conf
@@ -214,19 +219,19 @@ func readGroup(r *wire.Reader, conf *pb.ConfState) *group {
 	g.members = readMembers(r)
 	before := uint64(0)
 	for range r.Count(Window+1, 18) {
-		var d decision
+		var d appliedProposal
 		copy(d.id[:], r.Bytes(len(d.id)))
 		d.index = readBounded(r)
 		d.result = slices.Clone(r.Prefixed(MaxResult))
-		if _, twice := g.places[d.id]; twice || d.index <= before {
+		if _, twice := g.positions[d.id]; twice || d.index <= before {
 			r.Fail(wire.Malformed)
 		}
 		if r.Err() != nil {
 			return g
 		}
 		before = d.index
-		g.places[d.id] = uint64(len(g.decided))
-		g.decided = append(g.decided, d)
+		g.positions[d.id] = uint64(len(g.recent))
+		g.recent = append(g.recent, d)
 	}
 	if r.Err() == nil && g.check() != nil {
 		r.Fail(wire.Malformed)

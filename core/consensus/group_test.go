@@ -18,7 +18,7 @@ func nodeID(i int) (id wire.NodeID) {
 	return id
 }
 
-// list is a state machine: the proposals, in order.
+// list is a state machine that records the proposals in order.
 type list struct {
 	items   []string
 	applied func(index uint64, data []byte)
@@ -56,29 +56,29 @@ type host struct {
 	id       wire.NodeID
 	machine  *Machine // nil while it is down
 	state    *list
-	lives    int
+	boots    int
 	synced   [][]byte
 	unsynced []Record
-	held     bool          // nothing becomes durable
-	diskTime time.Duration // of a sync, if it is not that of the group
-	syncs    int           // begun so far
+	held     bool          // the disk is stalled
+	diskTime time.Duration // overrides the group's sync time
+	syncs    int           // syncs started
 	role     Role          // as last logged
 	term     uint64
 }
 
-// happening is what comes at an instant.
-type happening struct {
+// event is a scheduled action.
+type event struct {
 	at     time.Duration
 	number int
 	do     func()
 }
 
-// testGroup is a group of machines with their network and disks, on virtual time.
+// testGroup is a group of machines with a network and disks, in virtual time.
 type testGroup struct {
 	config  Config
 	now     time.Duration
 	hosts   []*host
-	queue   []happening
+	queue   []event
 	number  int
 	source  *random.Stream
 	safety  Safety
@@ -88,13 +88,13 @@ type testGroup struct {
 	diskTime, flightTime     time.Duration
 	loss, duplicate, reorder int // parts per million
 	messages                 bool
-	lying                    bool // disks say that they have what a crash will lose
+	lying                    bool // disks acknowledge writes that a crash will lose
 	cut                      func(from, to int) bool
-	// spoil may change or drop a message; nil keeps it.
-	spoil   func(from, to int, payload []byte) []byte
-	answers map[ProposalID][]Answer
-	reads   map[uint64]Read
-	refused int
+	// intercept, if set, may change a message or drop it by returning nil.
+	intercept func(from, to int, payload []byte) []byte
+	answers   map[ProposalID][]Answer
+	reads     map[uint64]Read
+	refused   int
 }
 
 func newTestGroup(n int, seed uint64, config Config, log func(string, ...any)) *testGroup {
@@ -131,20 +131,20 @@ func (g *testGroup) setVoters(nodes []wire.NodeID) {
 }
 
 func (g *testGroup) boot(h *host, build func(*list) *Machine) {
-	h.lives++
+	h.boots++
 	h.state = &list{applied: func(index uint64, data []byte) {
 		if err := g.safety.Applied(index, data); err != nil {
 			g.fail(err)
 		}
 	}}
 	h.machine = build(h.state)
-	for _, other := range g.hosts { // what a node learns elsewhere in real life
+	for _, other := range g.hosts { // a real node gets these from the cluster configuration
 		if other.machine != nil && other != h {
 			h.machine.SetVoters(other.machine.wanted)
 			h.machine.SetPeers(other.machine.wanted)
 		}
 	}
-	g.settle(h)
+	g.flush(h)
 }
 
 func (g *testGroup) restart(h *host) {
@@ -157,7 +157,7 @@ func (g *testGroup) restart(h *host) {
 	})
 }
 
-// crash loses what was not synced, but for a few records that happen to be on the disk.
+// crash stops a host and loses all but a random prefix of its unsynced records.
 func (g *testGroup) crash(h *host) {
 	h.machine = nil
 	for _, r := range h.unsynced[:g.source.IntN(len(h.unsynced)+1)] {
@@ -174,15 +174,15 @@ func (g *testGroup) fail(err error) {
 
 func (g *testGroup) after(d time.Duration, do func()) {
 	g.number++
-	h := happening{at: g.now + d, number: g.number, do: do}
-	i, _ := slices.BinarySearchFunc(g.queue, h, func(a, b happening) int {
+	h := event{at: g.now + d, number: g.number, do: do}
+	i, _ := slices.BinarySearchFunc(g.queue, h, func(a, b event) int {
 		return cmp.Or(cmp.Compare(a.at, b.at), cmp.Compare(a.number, b.number))
 	})
 	g.queue = slices.Insert(g.queue, i, h)
 }
 
-// settle takes what a machine wants and sees to it.
-func (g *testGroup) settle(h *host) {
+// flush checks a machine and carries out its output.
+func (g *testGroup) flush(h *host) {
 	m := h.machine
 	out := m.Take()
 	g.fail(m.Check())
@@ -224,21 +224,21 @@ func (g *testGroup) settle(h *host) {
 	}
 }
 
-// sync makes durable, a little later, what is written now.
+// sync makes the records written so far durable after a delay.
 func (g *testGroup) sync(h *host) {
 	if h.held {
 		return
 	}
 	h.syncs++
-	life := h.lives
+	boot := h.boots
 	upTo := h.unsynced[len(h.unsynced)-1].Position
 	g.after(cmp.Or(h.diskTime, g.diskTime), func() {
-		if h.machine == nil || h.lives != life || h.held || len(h.unsynced) == 0 || h.unsynced[0].Position > upTo {
+		if h.machine == nil || h.boots != boot || h.held || len(h.unsynced) == 0 || h.unsynced[0].Position > upTo {
 			return
 		}
 		for !g.lying && len(h.unsynced) > 0 && h.unsynced[0].Position <= upTo {
 			if h.unsynced[0].Restart && g.source.IntN(2) == 0 {
-				h.synced = h.synced[:0:0] // released; sometimes the records stay for a while
+				h.synced = h.synced[:0:0] // release the old records, but only sometimes
 			}
 			h.synced = append(h.synced, h.unsynced[0].Bytes)
 			h.unsynced = h.unsynced[1:]
@@ -247,7 +247,7 @@ func (g *testGroup) sync(h *host) {
 			g.log("%v %s has %d on disk\n", g.now, short(h.id), upTo)
 		}
 		h.machine.Persisted(g.now, upTo)
-		g.settle(h)
+		g.flush(h)
 	})
 }
 
@@ -258,7 +258,7 @@ func (g *testGroup) carry(from *host, send Send) {
 		g.fail(fmt.Errorf("a message of %d bytes to %v", len(payload), send.To))
 	}
 	if to < 0 {
-		return // that node has lost its disk, and is another one now
+		return // that node was wiped and has another ID now
 	}
 	lost := g.source.Chance(g.loss) || g.cut(from.index, to)
 	if g.messages {
@@ -268,8 +268,8 @@ func (g *testGroup) carry(from *host, send Send) {
 		}
 		g.log("%v %s %s %s: %s\n", g.now, short(from.id), mark, short(send.To), Describe(payload))
 	}
-	if g.spoil != nil {
-		payload = g.spoil(from.index, to, payload)
+	if g.intercept != nil {
+		payload = g.intercept(from.index, to, payload)
 	}
 	if lost || payload == nil {
 		return
@@ -297,10 +297,10 @@ func (g *testGroup) deliver(from wire.NodeID, to *host, payload []byte) {
 			g.log("%v %s refuses: %v\n", g.now, short(to.id), err)
 		}
 	}
-	g.settle(to)
+	g.flush(to)
 }
 
-// run makes time pass until an instant, or until something went wrong or stop says so.
+// run advances time to until, stopping early on a failure or when stop returns true.
 func (g *testGroup) run(until time.Duration, stop func() bool) {
 	for steps := 0; g.failure == nil && (stop == nil || !stop()); steps++ {
 		if steps > 2_000_000 {
@@ -327,13 +327,13 @@ func (g *testGroup) run(until time.Duration, stop func() bool) {
 			return
 		}
 		due.machine.Advance(g.now)
-		g.settle(due)
+		g.flush(due)
 	}
 }
 
 func (g *testGroup) propose(h *host, id ProposalID, data string) error {
 	err := h.machine.Propose(g.now, id, []byte(data))
-	g.settle(h)
+	g.flush(h)
 	return err
 }
 
@@ -347,7 +347,8 @@ func (g *testGroup) leader() *host {
 	return leader
 }
 
-// voters counts the voters of the leader's configuration, 0 while there are two configurations or no leader.
+// voters returns the number of voters in the leader's configuration, or 0 if it is joint or there
+// is no leader.
 func (g *testGroup) voters() int {
 	leader := g.leader()
 	if leader == nil || leader.machine.group.joint() {
@@ -356,7 +357,7 @@ func (g *testGroup) voters() int {
 	return len(leader.machine.group.conf.GetVoters())
 }
 
-// agreed reports whether all members that run have applied as much as the leader has committed.
+// agreed reports whether all running members have applied the leader's commit index.
 func (g *testGroup) agreed() bool {
 	leader := g.leader()
 	if leader == nil {

@@ -12,7 +12,7 @@ import (
 	"github.com/ember-cluster/ember/core/wire"
 )
 
-// drawMessage draws a raft message that is well formed and, more often than not, nonsense.
+// drawMessage draws a raft message that is well formed but usually nonsense.
 func drawMessage(t *rapid.T, from, to uint64) *pb.Message {
 	number := func(label string) *uint64 {
 		return new(rapid.OneOf(rapid.Uint64Range(0, 20), rapid.Uint64Range(0, MaxIndex)).Draw(t, label))
@@ -26,7 +26,7 @@ func drawMessage(t *rapid.T, from, to uint64) *pb.Message {
 	case 0:
 		m.Context = rapid.SliceOfN(rapid.Byte(), 8, 8).Draw(t, "read")
 	case 1:
-		m.Context = []byte(handOverContext)
+		m.Context = []byte(transferContext)
 	}
 	for i := range rapid.IntRange(0, 3).Draw(t, "entries") {
 		e := &pb.Entry{
@@ -57,8 +57,9 @@ func drawChange(t *rapid.T) []byte {
 	return data
 }
 
-// Messages whose fields are anything: each is refused with a typed error, or taken; raft never panics, and the machine is in
-// order afterwards. Terms are kept plausible half of the time, since all else is refused early.
+// A message with arbitrary fields is either accepted or rejected with a typed error. Raft never
+// panics, and the machine passes Check afterwards. Half of the messages get plausible terms,
+// because the rest are rejected early.
 func TestNoMessageMakesRaftPanic(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		g := newTestGroup(3, 1, smallConfig(), nil)
@@ -94,7 +95,7 @@ func TestNoMessageMakesRaftPanic(t *testing.T) {
 	})
 }
 
-// Configurations that checkConf accepts are those that raft can restore.
+// Raft can restore every configuration that checkConf accepts.
 func TestConfigurationsThatRaftRestores(t *testing.T) {
 	accepted := 0
 	rapid.Check(t, func(t *rapid.T) {
@@ -138,7 +139,7 @@ func TestConfigurationsThatRaftRestores(t *testing.T) {
 	}
 }
 
-func TestRefusals(t *testing.T) {
+func TestInvalidRequestsAreRejected(t *testing.T) {
 	g := newTestGroup(3, 1, DefaultConfig(), nil)
 	g.run(time.Second, nil)
 	leader, follower := g.hosts[0].machine, g.hosts[1].machine
@@ -159,7 +160,7 @@ func TestRefusals(t *testing.T) {
 		"generation":       {&packet{kind: packetAsk, generation: 7}, 1, WrongGeneration},
 		"own id":           {&packet{kind: packetAsk}, 0, FromSelf},
 		"raft id":          {raftPacket(message(pb.MsgHeartbeatResp, nil)), 2, Impostor},
-		"another life":     {&packet{kind: packetRaft, from: 2, to: 9, raft: message(pb.MsgVote, nil)}, 1, NotForUs},
+		"another raft ID":  {&packet{kind: packetRaft, from: 2, to: 9, raft: message(pb.MsgVote, nil)}, 1, NotForUs},
 		"unknown":          {&packet{kind: packetRaft, from: 8, to: 1, raft: message(pb.MsgAppResp, nil)}, 5, UnknownSender},
 		"local message":    {raftPacket(message(pb.MsgHup, nil)), 1, UnexpectedType},
 		"term 0":           {raftPacket(message(pb.MsgVote, func(m *pb.Message) { m.Term = new(uint64(0)) })), 1, BadTerm},
@@ -171,14 +172,14 @@ func TestRefusals(t *testing.T) {
 			m.Index, m.LogTerm = new(uint64(6)), new(uint64(2))
 			m.Entries = []*pb.Entry{{Term: new(uint64(1)), Index: new(uint64(7)), Type: pb.EntryNormal.Enum()}}
 		})), 1, BadTerm},
-		"members that are none": {raftPacket(message(pb.MsgApp, func(m *pb.Message) {
+		"malformed change": {raftPacket(message(pb.MsgApp, func(m *pb.Message) {
 			m.Entries = []*pb.Entry{{Term: new(term), Index: new(uint64(1)), Type: pb.EntryConfChangeV2.Enum(), Data: []byte{255}}}
 		})), 1, BadConfiguration},
-		"empty part":     {&packet{kind: packetChunk, from: 2, to: 1, term: term, index: 9, total: 10}, 1, BadChunk},
-		"unreadable":     {&packet{kind: packetChunk, from: 2, to: 1, term: term, index: 9, total: 1, data: []byte{1}}, 1, BadState},
-		"another's word": {&packet{kind: packetCommitted, from: 2, term: term, index: 9}, 2, Impostor},
-		"gone who":       {&packet{kind: packetGone, to: 7}, 1, NotForUs},
-		"long proposal":  {&packet{kind: packetPropose, base: 3, data: make([]byte, DefaultConfig().MaxProposal+1)}, 1, BadProposal},
+		"empty chunk":       {&packet{kind: packetChunk, from: 2, to: 1, term: term, index: 9, total: 10}, 1, BadChunk},
+		"unreadable":        {&packet{kind: packetChunk, from: 2, to: 1, term: term, index: 9, total: 1, data: []byte{1}}, 1, BadState},
+		"forged commit":     {&packet{kind: packetCommitted, from: 2, term: term, index: 9}, 2, Impostor},
+		"gone for other ID": {&packet{kind: packetGone, to: 7}, 1, NotForUs},
+		"long proposal":     {&packet{kind: packetPropose, base: 3, data: make([]byte, DefaultConfig().MaxProposal+1)}, 1, BadProposal},
 	} {
 		before, refused := leader.String(), leader.Refused()
 		err := leader.Receive(g.now, nodeID(c.from), c.p.append(nil))

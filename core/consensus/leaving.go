@@ -10,48 +10,54 @@ import (
 	"github.com/ember-cluster/ember/core/wire"
 )
 
-// A member that is removed must not go at once. The others have the entry that removes it, but may not know yet that it is
-// committed; until they do, the old members count, and an election needs a majority of them. So a removed member goes on
-// answering, and asks those that vote now whether they know. When all of them have it on their disks it goes:
+// A removed member must not leave immediately. The others have the entry that removes it but may
+// not know yet that the entry is committed. Until they do, they use the old configuration, and an
+// election may need the removed member's vote. So it keeps responding and asks the current voters
+// whether they know of the removal. It leaves once all of them have the removal on disk:
 //
-//	removed ──► am I gone? ───────► voter: knows, durably
-//	            gone, and so says one voter  ◄──────┘
-//	            … all voters say so: Observer
+//	removed member ─── packetLeaving ──► voter
+//	removed member ◄──── packetGone ──── voter, once the removal is durable there
+//	after packetGone from every voter: Observer
 //
-// A member that was not there when it was removed learns it the same way, since it asks others for votes.
+// A member that was down when it was removed finds out the same way when it asks for votes.
 //
-// A removed member may have entries behind that one which the voters lack: so it cannot vote for them, and nobody else can be elected. If a
-// voter does not say that it knows, it is told up to where the log is committed:
+// A removed member may have entries after its removal that the voters lack. It then cannot vote for
+// them, and no leader can be elected. So it sends its commit index to each voter that has not
+// confirmed:
 //
-//	the voter has the same entry there     it applies all up to there, and knows
-//	it does not                            it votes for one that has it; so it must not take the removed member for a leader
+//   - If the voter has the same entry at that index, it applies everything up to it and learns of
+//     the removal.
+//   - Otherwise it must vote for a node that has the entry, so it must not regard the removed
+//     member as the leader.
 
-// leave is the way out of the group.
+// leave is the state of a member that is leaving the group.
 type leave struct {
-	// leaving is set once this node knows that it is no member any more.
+	// leaving is set once this node knows that it has been removed.
 	leaving bool
-	// voters are those to be asked, as of the highest index that one of them has applied.
+	// voters are the nodes that must confirm the removal.
 	voters []wire.NodeID
-	index  uint64
-	// confirmed are those that have answered.
+	// index is the applied index at which voters was current: the highest reported so far.
+	index uint64
+	// confirmed are the nodes that have confirmed.
 	confirmed []wire.NodeID
-	askAt     time.Duration // never unless leaving
-	// asked says that this node has asked before.
+	askAt     time.Duration // when to ask next; never unless leaving or a learner without a leader
+	// asked is set after the first round of requests.
 	asked bool
 }
 
-// maxVotersToAsk bounds what an answer names: the voters of two configurations.
+// maxVotersToAsk is the most voters in a packetGone: both sets of a joint configuration.
 const maxVotersToAsk = 2 * MaxVoters
 
-// observing reports whether this node is no member, so that it has to hear from others what the group decides.
+// observing reports whether this node is not a member, and so learns results only from other nodes.
 func (m *Machine) observing() bool { return m.raft == nil || m.leave.leaving }
 
-// knowsGone reports whether a raft id was a member's and is none any more, and this node will not forget that.
-func (m *Machine) knowsGone(id uint64) bool {
+// durablyRemoved reports whether this node has durably recorded that id was a member and no longer
+// is.
+func (m *Machine) durablyRemoved(id uint64) bool {
 	return m.raft != nil && id > 0 && id < m.group.nextID && !m.group.isMember(id) && m.persisted >= m.confPosition && !m.observing()
 }
 
-// beginLeave is called when this node has applied its own removal, or was told of it.
+// beginLeave is called when this node applies its own removal or learns of it from a voter.
 func (m *Machine) beginLeave(voters []wire.NodeID, index uint64) {
 	if !m.leave.leaving {
 		m.leave = leave{leaving: true, askAt: m.now}
@@ -64,8 +70,8 @@ func (m *Machine) beginLeave(voters []wire.NodeID, index uint64) {
 	}
 }
 
-// advanceLeave asks those that have not answered. A learner that hears of no leader asks too: it stands for no election, by which it
-// would learn that it was removed meanwhile.
+// advanceLeave repeats the request to the voters that have not confirmed. A learner without a
+// leader asks too, because it never campaigns and so would not otherwise learn that it was removed.
 func (m *Machine) advanceLeave() {
 	if !m.leave.leaving && (m.role != Learner || m.leader != 0) {
 		m.leave.askAt = never
@@ -73,40 +79,42 @@ func (m *Machine) advanceLeave() {
 	}
 	if m.now >= m.leave.askAt {
 		m.leave.askAt = m.now + m.config.ElectionTimeout
-		m.askWhetherGone()
+		m.sendLeaving()
 		if m.leave.leaving && m.leave.asked {
-			m.tellCommitted()
+			m.sendCommitted()
 		}
 		m.leave.asked = true
 	}
 }
 
-func (m *Machine) askWhetherGone() {
+func (m *Machine) sendLeaving() {
 	asked := slices.Clone(m.leave.confirmed)
 	for _, node := range slices.Concat(m.leave.voters, m.peers) {
 		if node != m.self && !slices.Contains(asked, node) {
 			asked = append(asked, node)
-			m.post(node, packet{kind: packetLeaving, from: m.durable.id}, false)
+			m.send(node, packet{kind: packetLeaving, from: m.durable.id}, false)
 		}
 	}
 }
 
-// tellCommitted tells the voters that have not answered up to where the log is committed.
-func (m *Machine) tellCommitted() {
+// sendCommitted sends the commit index to the voters that have not confirmed.
+func (m *Machine) sendCommitted() {
 	term, ok := m.durable.log.term(m.applied)
 	if m.applied == 0 || !ok {
 		return
 	}
 	for _, node := range m.nodesOf(m.group.conf.GetVoters()) {
 		if !slices.Contains(m.leave.confirmed, node) {
-			m.post(node, packet{kind: packetCommitted, from: m.durable.id, term: term, index: m.applied}, false)
+			m.send(node, packet{kind: packetCommitted, from: m.durable.id, term: term, index: m.applied}, false)
 		}
 	}
 }
 
-// toldCommitted takes a removed member's word for what is committed. Who has the same entry there has all of them. A leader tells it better,
-// if there is one. Raft hears of it from leaders only: so it is told that there is one, and that there is none.
-func (m *Machine) toldCommitted(p *packet) {
+// handleCommitted accepts a commit index from a removed member, unless there is a leader to provide
+// it. By the Log Matching property, a node that has the same entry at that index has all earlier
+// ones. Raft accepts a commit index only from a leader, so it is given an empty MsgApp and then
+// made to forget the sender.
+func (m *Machine) handleCommitted(p *packet) {
 	if m.raft == nil || m.leader != 0 || !m.group.isMember(p.from) || p.index <= m.durable.log.hard.GetCommit() {
 		return
 	}
@@ -117,17 +125,19 @@ func (m *Machine) toldCommitted(p *packet) {
 		Type: pb.MsgApp.Enum(), From: &p.from, To: &m.durable.id, Term: &m.term, Index: &p.index, LogTerm: &p.term, Commit: &p.index,
 	}))
 	m.must(m.raft.ForgetLeader())
-	m.observe()
+	m.syncRaftState()
 }
 
-// tellGone tells a node that the raft id under which it writes is not a member any more.
-func (m *Machine) tellGone(to wire.NodeID, id uint64) {
+// sendGone notifies a node that its raft ID has been removed.
+func (m *Machine) sendGone(to wire.NodeID, id uint64) {
 	voters := slices.Concat(m.nodesOf(m.group.conf.GetVoters()), m.nodesOf(m.group.conf.GetVotersOutgoing()))
-	m.post(to, packet{kind: packetGone, to: id, index: m.applied, nodes: voters[:min(len(voters), maxVotersToAsk)]}, false)
+	m.send(to, packet{kind: packetGone, to: id, index: m.applied, nodes: voters[:min(len(voters), maxVotersToAsk)]}, false)
 }
 
-// stepDown ends the lead of a node that has heard of its removal before it has heard of its successor: raft neither forgets a leader nor votes while it is one. It
-// has no call for that, but gives up by itself after an election timeout in which nobody has answered. The first one may have had answers.
+// stepDown deposes a leader that learns of its removal before it learns of its successor, because a
+// raft leader neither votes nor forgets itself. Raft has no call for this, but a leader steps down
+// after an election timeout without responses. stepDown ticks through two timeouts, because the
+// first may have had responses.
 func (m *Machine) stepDown() {
 	for range 2 * m.config.ElectionTimeout / m.config.HeartbeatInterval {
 		if m.raft.BasicStatus().RaftState == raft.StateLeader {
@@ -136,15 +146,15 @@ func (m *Machine) stepDown() {
 	}
 }
 
-// toldGone takes a voter's word that this node is no member any more.
-func (m *Machine) toldGone(from wire.NodeID, p *packet) {
-	m.horizon = max(m.horizon, p.index)
+// handleGone handles a voter's confirmation that this node has been removed.
+func (m *Machine) handleGone(from wire.NodeID, p *packet) {
+	m.knownCommit = max(m.knownCommit, p.index)
 	m.stepDown()
 	m.beginLeave(p.nodes, p.index)
 	if !slices.Contains(m.leave.confirmed, from) && len(m.leave.confirmed) < MaxMembers {
 		m.leave.confirmed = append(m.leave.confirmed, from)
 	}
-	m.observe()
+	m.syncRaftState()
 	for _, node := range m.leave.voters {
 		if !slices.Contains(m.leave.confirmed, node) {
 			return

@@ -8,8 +8,8 @@ import (
 	"github.com/ember-cluster/ember/core/wire"
 )
 
-// What was on its way to a member when it left the group changes nothing, whenever and in whatever order it arrives: the node is an observer
-// with no log, writes nothing and votes for nobody.
+// Messages that were in flight to a member when it left change nothing, in whatever order they
+// arrive. The node remains an observer without a log, writes nothing and does not vote.
 func TestMessagesForAMemberThatHasLeft(t *testing.T) {
 	g := newTestGroup(5, 1, smallConfig(), nil)
 	type message struct {
@@ -17,7 +17,7 @@ func TestMessagesForAMemberThatHasLeft(t *testing.T) {
 		payload []byte
 	}
 	var late []message
-	g.spoil = func(from, to int, payload []byte) []byte {
+	g.intercept = func(from, to int, payload []byte) []byte {
 		if to == 2 {
 			late = append(late, message{from, bytes.Clone(payload)})
 		}
@@ -30,7 +30,7 @@ func TestMessagesForAMemberThatHasLeft(t *testing.T) {
 		}
 		g.run(g.now+10*time.Millisecond, nil)
 	}
-	g.crash(g.leader()) // so that votes are asked for
+	g.crash(g.leader()) // to generate vote requests
 	g.run(g.now+5*time.Second, nil)
 	for _, h := range g.hosts {
 		if h.machine == nil {
@@ -59,7 +59,7 @@ func TestMessagesForAMemberThatHasLeft(t *testing.T) {
 		}
 	}
 	if len(late) < 100 || !kinds[packetRaft] {
-		t.Errorf("%d messages of kinds %v show little", len(late), kinds)
+		t.Errorf("%d messages of kinds %v are too few for this test", len(late), kinds)
 	}
 	if err := gone.Check(); err != nil {
 		t.Error(err)

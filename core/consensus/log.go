@@ -8,28 +8,30 @@ import (
 	"google.golang.org/protobuf/proto"
 )
 
-// entryLog is the raft log as the records that were given to the driver describe it, durable or not. What is not durable yet
-// raft still holds by itself and does not ask for. It implements raft.Storage.
+// entryLog is the raft log as described by the records handed to the caller, whether or not they
+// are durable yet. Raft keeps its own copy of entries that are not durable and does not ask for
+// them. entryLog implements raft.Storage.
 //
 //	 snapshot                    entries
 //	┌─────────┬────────────────┬───────────────────────┐
-//	│ 1 … s   │ kept for those │ s+1            … last │
-//	│         │ a bit behind   │                       │
+//	│ 1 … s   │ kept for       │ s+1            … last │
+//	│         │ lagging members│                       │
 //	└─────────┴────────────────┴───────────────────────┘
 //	          first            s+1
 type entryLog struct {
-	// hard is the term, vote and commit index that were last written; nil before there were any.
+	// hard is the last written term, vote and commit index, or nil if there is none.
 	hard *pb.HardState
-	// snapshot is the last checkpoint. Its data is the group and the state machine's state, see appendBody.
-	// Invariant: never nil, with metadata.
+	// snapshot is the last checkpoint. Its data is the group and the state machine's state (see
+	// appendBody). Invariant: never nil, and has metadata.
 	snapshot *pb.Snapshot
-	// stale is set while the members have changed since the snapshot: a new one could not live with it.
+	// stale is set if the members have changed since the snapshot, which a new member therefore
+	// could not use.
 	stale bool
-	// before is the index of the entry before the first one, and beforeTerm is its term.
-	// Invariant: before <= the snapshot's index <= last().
+	// before is the index that precedes the first entry, and beforeTerm is its term. Invariant:
+	// before <= the snapshot's index <= last().
 	before, beforeTerm uint64
-	// entries begin at before+1. They are never changed: raft has references to them.
-	// Invariant: indexes rise by one, terms never fall.
+	// entries start at index before+1. They are never modified, because raft holds references to
+	// them. Invariant: indexes are consecutive and terms never decrease.
 	entries []*pb.Entry
 }
 
@@ -43,7 +45,7 @@ func (l *entryLog) last() uint64 { return l.before + uint64(len(l.entries)) }
 
 func (l *entryLog) snapshotIndex() uint64 { return l.snapshot.GetMetadata().GetIndex() }
 
-// term returns the term of an entry; false if the log does not have it.
+// term returns the term of an entry, or false if the log does not have it.
 func (l *entryLog) term(index uint64) (uint64, bool) {
 	switch {
 	case index == l.before:
@@ -56,15 +58,15 @@ func (l *entryLog) term(index uint64) (uint64, bool) {
 	return l.entries[index-l.before-1].GetTerm(), true
 }
 
-// add appends entries, in place of those that have their indexes and of all behind. Those that the snapshot covers are
-// passed over.
+// add appends entries, first truncating the log at their first index. It skips entries that have
+// been compacted.
 func (l *entryLog) add(entries []*pb.Entry) {
 	if len(entries) == 0 {
 		return
 	}
 	first := entries[0].GetIndex()
 	if first > l.last()+1 {
-		panic(fmt.Sprintf("consensus: entry %d behind a log that ends at %d", first, l.last()))
+		panic(fmt.Sprintf("consensus: entry %d leaves a gap after last index %d", first, l.last()))
 	}
 	if first <= l.before {
 		if entries[len(entries)-1].GetIndex() <= l.before {
@@ -77,14 +79,14 @@ func (l *entryLog) add(entries []*pb.Entry) {
 	l.entries = append(l.entries[:keep:keep], entries...)
 }
 
-// install puts a snapshot in place of all entries.
+// install replaces the whole log with a snapshot.
 func (l *entryLog) install(snapshot *pb.Snapshot) {
 	l.snapshot, l.stale = snapshot, false
 	l.before, l.beforeTerm = snapshot.GetMetadata().GetIndex(), snapshot.GetMetadata().GetTerm()
 	l.entries = nil
 }
 
-// checkpoint puts a snapshot in place of the entries up to its index, of which the last few are kept.
+// checkpoint compacts the log up to the snapshot's index, except for the last keep entries.
 func (l *entryLog) checkpoint(snapshot *pb.Snapshot, keep int) {
 	l.snapshot, l.stale = snapshot, false
 	index := snapshot.GetMetadata().GetIndex()
@@ -96,7 +98,7 @@ func (l *entryLog) checkpoint(snapshot *pb.Snapshot, keep int) {
 	}
 }
 
-// from returns the entries from an index on.
+// from returns the entries starting at index.
 func (l *entryLog) from(index uint64) []*pb.Entry {
 	if index > l.last() {
 		return nil

@@ -2,7 +2,7 @@ package consensus
 
 import "fmt"
 
-// tracer is raft's logger. What raft tells of elections goes to Config.Trace; what it calls a panic is one.
+// tracer is raft's logger. It sends log lines to Config.Trace and panics on Fatal and Panic.
 type tracer struct{ machine *Machine }
 
 func (t tracer) trace(args ...any) {
@@ -17,10 +17,10 @@ func (t tracer) tracef(format string, args ...any) {
 	}
 }
 
-// Debug is not traced: it is about single messages.
+// Debug discards its line, because raft's debug output is about individual messages.
 func (t tracer) Debug(...any) {}
 
-// Debugf is not traced either.
+// Debugf discards its line too.
 func (t tracer) Debugf(string, ...any) {}
 
 func (t tracer) Info(args ...any)                    { t.trace(args...) }

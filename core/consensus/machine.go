@@ -12,28 +12,29 @@ import (
 	"github.com/ember-cluster/ember/core/wire"
 )
 
-// never is the instant of a deadline that is not set.
+// never is the deadline of a timer that is not running.
 const never = time.Duration(math.MaxInt64)
 
-// StateMachine is what the group agrees on. Its methods are called while Take runs, and must not call the machine.
-// All members must make the same of the same calls.
+// StateMachine is the replicated state. Its methods run inside the Machine's, usually Take, and
+// must not call the Machine. They must be deterministic.
 type StateMachine interface {
-	// Apply applies a committed proposal, each once. The result, at most MaxResult bytes, goes to whoever proposed it. Data
-	// is not to be changed or kept.
+	// Apply applies a committed proposal, exactly once. The result, at most MaxResult bytes, is
+	// returned to the proposer. Apply must not modify or retain data.
 	Apply(index uint64, data []byte) (result []byte)
-	// AppendState appends the binary form of the state, at most Config.MaxState bytes.
+	// AppendState appends the encoded state, at most Config.MaxState bytes.
 	AppendState(dst []byte) []byte
-	// CheckState returns an error if Restore cannot take these bytes. They may come from anywhere.
+	// CheckState returns an error if Restore cannot accept data, which is untrusted.
 	CheckState(data []byte) error
-	// Restore takes a state that AppendState has written and CheckState accepted, in place of the present one.
+	// Restore replaces the state with one that AppendState wrote and CheckState accepted.
 	Restore(data []byte)
 }
 
-// Machine is a node's part in the consensus group: as a voter, as a learner, or as an observer, who is not in the group and
-// can propose and read all the same. Events in, messages and log records out. It is not safe for concurrent use.
+// Machine is one node's part in the raft group: a voter, a learner, or an observer, which is
+// outside the group but can still propose and read. It is not safe for concurrent use.
 //
-// Every instant is of the node's monotonic clock. An instant before one given earlier counts as that one. What the calls
-// amount to is done in Take, so that proposals which come together share a log record and its sync.
+// All times are readings of the node's monotonic clock. A time earlier than a previous one is
+// treated as equal to it. Most work is deferred to Take, so that concurrent proposals share one log
+// record and one sync.
 type Machine struct {
 	config  Config
 	self    wire.NodeID
@@ -45,49 +46,57 @@ type Machine struct {
 	// raft is nil for an observer.
 	raft *raft.RawNode
 
-	appended, persisted uint64 // Invariant: persisted <= appended
-	// parked are what raft wants done when records are durable, oldest first.
+	// appended and persisted are the positions of the last record written and the last one synced.
+	// Invariant: persisted <= appended.
+	appended, persisted uint64
+	// parked holds the work that waits for records to become durable, oldest first.
 	parked []parkedStep
-	// durableTo is the index up to which the log is known to be on this node's disk.
+	// durableTo is the last log index known to be on this node's disk.
 	durableTo uint64
 	applied   uint64
-	// confCommit is the commit index up to which the members before the present ones may have counted.
+	// confCommit is the last index that an earlier configuration may have committed.
 	confCommit uint64
-	// confPosition is the position of the record that makes the present members durable.
+	// confPosition is the position of the record that makes the current members durable.
 	confPosition uint64
 
 	role   Role
 	term   uint64
-	leader uint64 // raft id, 0 if unknown
-	// leaderFrom is the first index of this leader's own term: once it is applied, reads and changes of the members may begin.
-	leaderFrom uint64
-	election   election
-	wanted     []wire.NodeID // the voters that there should be
-	yielded    uint64        // raft id that this leader has tried last to have lead in its place
-	// answeredAt is when members have answered this leader last, by raft id, or joined it. Who is not in it has not answered since leadsFrom.
-	answeredAt map[uint64]time.Duration
-	leadsFrom  time.Duration
-	// changing is the index of the change of the members that this leader has proposed last, changeProposed until that is known.
+	leader uint64 // raft ID; 0 if unknown
+	// leaderFrom is the first index of this leader's term. Reads and configuration changes wait
+	// until it is applied.
+	leaderFrom     uint64
+	election       election
+	wanted         []wire.NodeID // the voters requested by SetVoters
+	transferTarget uint64        // raft ID of the last leadership transfer's target
+	// answeredAt holds, by raft ID, when each member last responded to this leader or was added. A
+	// member without an entry has not responded since leaderSince.
+	answeredAt  map[uint64]time.Duration
+	leaderSince time.Duration
+	// changing is the index of this leader's last configuration change, or changeProposed until the
+	// index is known.
 	changing uint64
 
-	// peers are who an observer asks; hint is the leader as far as a voter has told, horizon an index known to be committed.
-	peers   []wire.NodeID
-	hint    wire.NodeID
-	horizon uint64
-	asking  int // position among peers of who is asked next
+	// peers are the nodes that an observer asks for the leader.
+	peers []wire.NodeID
+	// hint is the leader as last reported by a voter.
+	hint wire.NodeID
+	// knownCommit is an index known to be committed.
+	knownCommit uint64
+	peerCursor  int // index in peers of the node asked last
 
-	proposals     []proposal // of this node
-	reads         []read     // of this node
-	asked         askedProposals
+	proposals     []proposal // this node's pending proposals
+	reads         []read     // this node's pending reads
+	inflight      inflightProposals
 	confirmations []confirmation
-	lastRead      uint64 // number of the last read given to raft
-	readContext   uint64 // highest read confirmation that this leader has asked its members for
+	lastRead      uint64 // number of the last read passed to raft
+	readContext   uint64 // highest read context that this leader has sent in a heartbeat
 
 	leave     leave
-	contacts  []Member // senders that are no members as far as this node knows
+	contacts  []Member // senders that are not members as far as this node knows
 	transfers []transfer
-	incoming  *assembly
+	incoming  *incomingSnapshot
 
+	// Output for the next Take.
 	sends   []Send
 	records []Record
 	answers []Answer
@@ -95,42 +104,45 @@ type Machine struct {
 	taken   bool
 
 	refused                    [ErrorKinds]uint64
-	highestTerm, highestCommit uint64 // as Check last saw them
+	highestTerm, highestCommit uint64 // as of the last Check
 }
 
-// raftProgressType keeps the name of raft's type in one place.
+// raftProgressType saves other files from importing raft for this type alone.
 type raftProgressType = raft.ProgressType
 
-// parkedStep is what waits for a log record to be durable.
+// parkedStep is work that waits for a log record to become durable.
 type parkedStep struct {
 	position uint64
 	since    time.Duration
-	// responses are raft's: those to this node are handed back to it, the others were made messages and are in sends.
+	// responses are raft's. Those addressed to this node are stepped into raft; the others have
+	// been encoded into sends.
 	responses []*pb.Message
-	sends     [][]Send // Invariant: as long as responses; empty where the response is this node's own
-	// first and last are the log's first index written and its last index then; first is 0 if no entry was written.
+	sends     [][]Send // Invariant: parallel to responses; empty for a response to this node.
+	// first is the first index written, or 0 if no entry was. last is the log's last index after
+	// the write.
 	first, last uint64
 	snapshot    *pb.Snapshot
 }
 
-// Bootstrap returns the machine of a new group with this node as its only voter. Its first record is to be durable before
-// anybody is told of the group.
+// Bootstrap returns the machine of a new group whose only voter is this node. The caller must make
+// the first record durable before any other node learns of the group.
 func Bootstrap(config Config, now time.Duration, self wire.NodeID, state StateMachine, source *random.Stream) *Machine {
-	d, g := found(config, []wire.NodeID{self}, self, state)
+	d, g := initialState(config, []wire.NodeID{self}, self, state)
 	m := newMachine(config, now, self, state, source, d)
 	m.group = g
-	m.restart(m.durable.checkpointRecord())
+	m.writeBase(m.durable.checkpointRecord())
 	m.applied = 1
 	m.startRaft()
 	m.leadIfAlone()
 	return m
 }
 
-// New returns the machine of a node whose log holds these records, in order: none if it was never in a group. The state
-// machine is brought to the newest state that is known to be committed. Records of an earlier generation than the
-// configuration's are passed over. The error names a record that no machine writes, or one of a later generation.
+// New returns the machine of a node whose log holds the given records, which are empty if it was
+// never in a group. It brings the state machine to the latest state known to be committed. Records
+// of a generation before config's are ignored. New returns an error for an invalid record or a
+// later generation.
 //
-// It panics if the configuration is not valid.
+// It panics if config is invalid.
 func New(config Config, now time.Duration, self wire.NodeID, state StateMachine, source *random.Stream, records [][]byte) (*Machine, error) {
 	d, err := replay(config, records)
 	if err != nil {
@@ -154,14 +166,14 @@ func New(config Config, now time.Duration, self wire.NodeID, state StateMachine,
 	return m, nil
 }
 
-// Resume tells the time at which a machine that was just made begins to run: its timers start then.
+// Resume starts the timers of a newly created machine at now.
 func (m *Machine) Resume(now time.Duration) {
-	m.enter(now)
-	m.hear()
+	m.beginCall(now)
+	m.resetElectionTimer()
 	m.leadIfAlone()
 }
 
-// leadIfAlone has the only voter of its group stand for election at once: nobody else could be the leader.
+// leadIfAlone makes a sole voter campaign immediately, because no other node can be the leader.
 func (m *Machine) leadIfAlone() {
 	if m.soleVoter() {
 		m.election.campaignAt = m.now
@@ -174,12 +186,12 @@ func newMachine(config Config, now time.Duration, self wire.NodeID, state StateM
 	}
 	return &Machine{
 		config: config, self: self, source: source, state: state, now: now, durable: d, group: newGroup(),
-		asked: askedProposals{byID: map[ProposalID]*askedProposal{}}, election: election{campaignAt: never, forgetAt: never, tickAt: never},
+		inflight: inflightProposals{byID: map[ProposalID]*inflightProposal{}}, election: election{campaignAt: never, forgetAt: never, tickAt: never},
 		leave: leave{askAt: never},
 	}
 }
 
-// startRaft makes raft out of what is durable.
+// startRaft creates the raft node from the durable state.
 func (m *Machine) startRaft() {
 	node, err := raft.NewRawNode(&raft.Config{
 		ID:                        m.durable.id,
@@ -202,11 +214,11 @@ func (m *Machine) startRaft() {
 		panic("consensus: raft: " + err.Error())
 	}
 	m.raft = node
-	m.observe()
-	m.hear()
+	m.syncRaftState()
+	m.resetElectionTimer()
 }
 
-// restore puts the group and the state machine to a snapshot.
+// restore resets the group and the state machine to a snapshot.
 func (m *Machine) restore(snapshot *pb.Snapshot) error {
 	g, state, err := readBody(snapshot, m.config.MaxState)
 	if err != nil {
@@ -222,37 +234,40 @@ func (m *Machine) restore(snapshot *pb.Snapshot) error {
 	return nil
 }
 
-// Take does what the calls since the last Take amount to, and returns what they want sent, made durable and told. The
-// slices and their bytes are the caller's.
+// Take processes the calls made since the last Take and returns their output. The caller owns the
+// returned slices and their bytes.
 func (m *Machine) Take() Output {
-	m.enter(m.now)
-	m.pump()
+	m.beginCall(m.now)
+	m.processReady()
 	m.taken = true
 	return Output{Records: m.records, Sends: m.sends, Answers: m.answers, Reads: m.done}
 }
 
-// Output is what a machine wants done.
+// Output is the work that a machine hands to its caller.
 type Output struct {
-	// Records are to be appended to the node's log, in order, and synced. Persisted tells that it is done.
+	// Records must be appended to the node's log in order and synced. The caller then calls
+	// Persisted.
 	Records []Record
-	// Sends may go out at once: what must wait for a sync comes after Persisted.
+	// Sends may be sent immediately. Messages that depend on a sync are returned only after
+	// Persisted.
 	Sends   []Send
 	Answers []Answer
 	Reads   []Read
 }
 
-// Send is a message to carry to a node.
+// Send is a message for the caller to deliver to a node.
 type Send struct {
 	To      wire.NodeID
 	Payload []byte // at most wire.MaxFrame-wire.Overhead bytes
-	// Reliable asks for a stream. What can be lost without harm, and is small, goes as a datagram.
+	// Reliable requests a stream. Small messages whose loss is harmless use datagrams.
 	Reliable bool
-	// Outcome says that the message tells a node how its proposal was decided. The caller may put what is decided into force before it sends that.
+	// Outcome is set if the message reports the result of the receiver's proposal. The caller may
+	// want to apply the new state before sending it.
 	Outcome bool
 }
 
-// enter starts a call: outputs of earlier ones are dropped if they were taken.
-func (m *Machine) enter(now time.Duration) {
+// beginCall advances the clock and discards any output that Take has already returned.
+func (m *Machine) beginCall(now time.Duration) {
 	m.now = max(m.now, now)
 	if m.taken {
 		m.taken = false
@@ -260,18 +275,20 @@ func (m *Machine) enter(now time.Duration) {
 	}
 }
 
-// Persisted tells that all records up to a position are on the disk. It panics if there is no such record.
+// Persisted reports that all records up to position are durable. It panics if there is no such
+// record.
 func (m *Machine) Persisted(now time.Duration, position uint64) {
-	m.enter(now)
+	m.beginCall(now)
 	if position > m.appended {
-		panic(fmt.Sprintf("consensus: record %d is durable, of %d", position, m.appended))
+		panic(fmt.Sprintf("consensus: Persisted(%d), but only %d records were written", position, m.appended))
 	}
 	m.persisted = max(m.persisted, position)
 }
 
-// Advance does what is due. It is to be called when NextDeadline is reached; called earlier it does nothing.
+// Advance runs the timers that are due. Call it when NextDeadline is reached; an early call does
+// nothing.
 func (m *Machine) Advance(now time.Duration) {
-	m.enter(now)
+	m.beginCall(now)
 	m.advanceElection()
 	m.advanceLeave()
 	m.advanceTransfers()
@@ -279,7 +296,7 @@ func (m *Machine) Advance(now time.Duration) {
 	m.advanceReads()
 }
 
-// NextDeadline returns when Advance has something to do next; the largest Duration is never.
+// NextDeadline returns when Advance should next be called. The largest Duration means never.
 func (m *Machine) NextDeadline() time.Duration {
 	next := min(m.election.tickAt, m.election.forgetAt, m.election.campaignAt, m.leave.askAt)
 	for i := range m.transfers {
@@ -294,38 +311,38 @@ func (m *Machine) NextDeadline() time.Duration {
 	return next
 }
 
-// write gives a record to the driver.
+// write adds a record to the output.
 func (m *Machine) write(record []byte, restart bool) {
 	m.appended++
 	m.records = append(m.records, Record{Position: m.appended, Bytes: record, Restart: restart})
 }
 
-// restart writes a record that makes all earlier ones void.
-func (m *Machine) restart(record []byte) { m.write(record, true) }
+// writeBase writes a record that supersedes all earlier ones.
+func (m *Machine) writeBase(record []byte) { m.write(record, true) }
 
-// retire leaves raft: this node is no member any more. Its raft id is never used again.
+// retire turns a removed member into an observer. Its raft ID is never used again.
 func (m *Machine) retire() {
-	spent := m.durable.spent
+	highestID := m.durable.highestID
 	m.durable = newDurable(m.config.Generation)
-	m.durable.spent = spent
+	m.durable.highestID = highestID
 	m.leaveRaft()
-	m.restart(m.durable.observerRecord())
+	m.writeBase(m.durable.observerRecord())
 }
 
-// adopt begins a new life under a raft id that the group's leader has given to this node, with an empty log.
+// adopt starts over with an empty log under a new raft ID that the leader has assigned.
 func (m *Machine) adopt(id uint64) {
 	m.leaveRaft()
 	m.durable = newDurable(m.config.Generation)
-	m.durable.id, m.durable.spent = id, id
+	m.durable.id, m.durable.highestID = id, id
 	m.durable.log.hard = &pb.HardState{Term: new(uint64(0)), Vote: new(uint64(0)), Commit: new(uint64(0))}
-	m.restart(m.durable.checkpointRecord())
+	m.writeBase(m.durable.checkpointRecord())
 	m.startRaft()
 }
 
-// leaveRaft forgets all of a life in the group but what is durable.
+// leaveRaft discards all volatile state of the current membership.
 func (m *Machine) leaveRaft() {
 	m.raft, m.parked, m.incoming, m.transfers = nil, nil, nil, nil
-	m.horizon = max(m.horizon, m.applied)
+	m.knownCommit = max(m.knownCommit, m.applied)
 	if hint, ok := m.group.node(m.leader); ok && hint != m.self {
 		m.hint = hint
 	}
@@ -338,5 +355,5 @@ func (m *Machine) leaveRaft() {
 	m.role, m.term, m.leader, m.leaderFrom, m.changing = Observer, 0, 0, 0, 0
 	m.highestTerm, m.highestCommit = 0, 0
 	m.election = election{campaignAt: never, forgetAt: never, tickAt: never}
-	m.dropAsked()
+	m.dropInflight()
 }

@@ -35,7 +35,8 @@ func TestGroupForms(t *testing.T) {
 	}
 }
 
-// With some loss on the network, every crash of the leader is followed by an election within two base timeouts, as of ten.
+// On a lossy network, each of ten leader crashes is followed by an election within two election
+// timeouts.
 func TestElectionsAreQuick(t *testing.T) {
 	for seed := range uint64(5) {
 		g := newTestGroup(5, seed, DefaultConfig(), nil)
@@ -50,7 +51,8 @@ func TestElectionsAreQuick(t *testing.T) {
 			crashed := g.now
 			g.crash(leader)
 			g.run(g.now+10*time.Second, func() bool { return g.leader() != nil })
-			// The timeout counts from the last heartbeat, which may have been lost, and an election takes some round trips.
+			// The timeout runs from the last heartbeat, which may have been lost, and an election
+			// takes a few round trips.
 			bound := 2*g.config.ElectionTimeout + 2*g.config.HeartbeatInterval
 			if g.failure != nil || g.now-crashed > bound {
 				t.Errorf("seed %d, crash %d: %v without a leader, %v", seed, crash, g.now-crashed, g.failure)
@@ -60,7 +62,7 @@ func TestElectionsAreQuick(t *testing.T) {
 	}
 }
 
-// Raft draws from the operating system's entropy inside; nothing of it shows.
+// Raft uses the operating system's entropy internally, but the output does not depend on it.
 func TestTracesRepeat(t *testing.T) {
 	trace := func() string {
 		var b strings.Builder
@@ -98,8 +100,8 @@ func TestTracesRepeat(t *testing.T) {
 	}
 }
 
-// A copy of a proposal that comes when nobody remembers it any more is not applied.
-func TestLateCopyIsNotApplied(t *testing.T) {
+// A duplicate that arrives after its proposal has left the window is not applied.
+func TestLateDuplicateIsNotApplied(t *testing.T) {
 	config := DefaultConfig()
 	config.CheckpointEntries = 500
 	g := newTestGroup(1, 1, config, nil)
@@ -117,19 +119,19 @@ func TestLateCopyIsNotApplied(t *testing.T) {
 		}
 		g.run(g.now+time.Millisecond, nil)
 	}
-	if _, remembered := leader.group.find(proposalID(0)); remembered || len(leader.group.decided) > Window+1 {
-		t.Errorf("%d decisions are remembered, the first among them: %t", len(leader.group.decided), remembered)
+	if _, remembered := leader.group.find(proposalID(0)); remembered || len(leader.group.recent) > Window+1 {
+		t.Errorf("%d decisions are remembered, the first among them: %t", len(leader.group.recent), remembered)
 	}
 	items := len(g.hosts[0].state.items)
 	leader.submit(nodeID(1), proposalID(0), base, []byte("once"))
-	g.settle(g.hosts[0])
+	g.flush(g.hosts[0])
 	g.run(g.now+time.Second, nil)
 	if got := len(g.hosts[0].state.items); got != items || g.failure != nil {
 		t.Errorf("%d items became %d: %v", items, got, g.failure)
 	}
 }
 
-// A group that was rebuilt does not listen to what is left of the one before, nor does a node take its old log for one of it.
+// A rebuilt group rejects messages from the previous generation, and a node ignores its old log.
 func TestGenerations(t *testing.T) {
 	g := newTestGroup(3, 1, DefaultConfig(), nil)
 	g.run(time.Second, nil)
@@ -138,11 +140,11 @@ func TestGenerations(t *testing.T) {
 	config := DefaultConfig()
 	config.Generation = 1
 	m, err := New(config, 0, nodeID(1), &list{}, random.New(1), records)
-	if err != nil || m.Role() != Observer || m.durable.spent != 0 {
+	if err != nil || m.Role() != Observer || m.durable.highestID != 0 {
 		t.Fatalf("%v: %v", m, err)
 	}
 	heartbeat := &packet{kind: packetRaft, from: 1, to: 2, raft: &pb.Message{Type: pb.MsgHeartbeat.Enum(), Term: new(uint64(2))}}
-	if err := m.Receive(0, nodeID(0), heartbeat.append(nil)); err == nil || err.Error() != "consensus: another generation of the group" {
+	if err := m.Receive(0, nodeID(0), heartbeat.append(nil)); err == nil || err.Error() != "consensus: the sender is in another generation of the group" {
 		t.Errorf("a message of the old generation: %v", err)
 	}
 	heartbeat.generation = 1
@@ -161,13 +163,13 @@ func TestGenerations(t *testing.T) {
 	}
 }
 
-// A state of several times the largest message reaches a new voter, in parts that fit.
+// A state several times the maximum message size reaches a new voter in chunks.
 func TestLargeSnapshot(t *testing.T) {
 	g := newTestGroup(3, 1, DefaultConfig(), nil)
 	voters := g.hosts[0].machine.wanted
 	g.setVoters(voters[:2])
 	largest := 0
-	g.spoil = func(_, _ int, payload []byte) []byte {
+	g.intercept = func(_, _ int, payload []byte) []byte {
 		largest = max(largest, len(payload))
 		return payload
 	}
@@ -188,8 +190,8 @@ func TestLargeSnapshot(t *testing.T) {
 	}
 }
 
-// A leader whose disk does not come back has another node lead.
-func TestStuckLeaderYields(t *testing.T) {
+// A leader whose disk stalls transfers its leadership.
+func TestStalledLeaderTransfersLeadership(t *testing.T) {
 	g := newTestGroup(3, 1, DefaultConfig(), nil)
 	g.run(time.Second, nil)
 	stuck := g.leader()
@@ -212,7 +214,7 @@ func TestStuckLeaderYields(t *testing.T) {
 	}
 }
 
-// Only so much waits at a node.
+// A node limits its pending proposals.
 func TestProposalsAreBounded(t *testing.T) {
 	config := DefaultConfig()
 	config.MaxProposal, config.MaxUncommitted = 100, 250

@@ -8,34 +8,36 @@ import (
 	"github.com/ember-cluster/ember/core/wire"
 )
 
-// packetKind says what a message is.
+// packetKind is the type of a message.
 type packetKind uint8
 
 const (
-	packetRaft       packetKind = iota + 1 // one of raft's messages
-	packetChunk                            // a part of a snapshot
-	packetChunkAck                         // which part of a snapshot is wanted next
-	packetLeaving                          // does the receiver know that the sender is not a member any more?
-	packetGone                             // the receiver's raft id is not a member any more
-	packetPropose                          // a proposal, to the leader
-	packetDecided                          // how a proposal was decided; of index 0: it cannot be any more
-	packetAsk                              // who leads?
-	packetHint                             // who leads
-	packetRead                             // which index must be applied to know all that is committed now?
-	packetReadAnswer                       // that index
-	packetCommitted                        // up to where the log is committed, from one who is to be no member any more
+	packetRaft       packetKind = iota + 1 // a raft message
+	packetChunk                            // a chunk of a snapshot
+	packetChunkAck                         // requests the next chunk
+	packetLeaving                          // asks whether the receiver knows that the sender was removed
+	packetGone                             // the receiver's raft ID has been removed
+	packetPropose                          // forwards a proposal to the leader
+	packetResult                           // the result of a proposal
+	packetAsk                              // asks for the leader
+	packetHint                             // names the leader
+	packetRead                             // asks the leader for a read index
+	packetReadAnswer                       // the read index
+	packetCommitted                        // the commit index, from a removed member
 )
 
-// packet is a message between two nodes. Each begins with its kind (1) and the generation; numbers are uvarints.
+// packet is a message between two nodes. It starts with its kind (1 byte) and the generation.
+// Numbers are uvarints, and sizes in bytes are in parentheses.
 //
-//	raft        from, to (raft ids), type (1), term, log term, index, commit, reject (1), reject hint,
-//	            context (length and bytes), entries (see appendEntries; they follow on index)
+//	raft        from, to (raft IDs), type (1), term, log term, index, commit, reject (1),
+//	            reject hint, context (length and bytes), entries (see appendEntries; the
+//	            first is at index+1)
 //	chunk       from, to, term, index of the snapshot, total bytes, offset, data (the rest)
 //	chunk ack   from, to, index of the snapshot, offset
 //	leaving     from
-//	gone        to, index applied, voters (count; 20 each)
-//	propose     id (16), base, data (the rest)
-//	decided     id (16), index, result (length and bytes)
+//	gone        to, applied index, voters (count; 20 each)
+//	propose     ID (16), base, data (the rest)
+//	result      ID (16), index, result (length and bytes)
 //	ask
 //	hint        leader (20, zero if unknown), commit
 //	read        number
@@ -55,7 +57,7 @@ type packet struct {
 	data                       []byte
 }
 
-const maxContext = len(handOverContext)
+const maxContext = len(transferContext)
 
 func (p *packet) append(dst []byte) []byte {
 	dst = append(dst, byte(p.kind))
@@ -85,7 +87,7 @@ func (p *packet) append(dst []byte) []byte {
 		dst = append(dst, p.id[:]...)
 		numbers(p.base)
 		dst = append(dst, p.data...)
-	case packetDecided:
+	case packetResult:
 		dst = append(dst, p.id[:]...)
 		numbers(p.index)
 		dst = wire.AppendPrefixed(dst, p.data)
@@ -102,7 +104,7 @@ func (p *packet) append(dst []byte) []byte {
 	return dst
 }
 
-// decodePacket reads what append wrote, and nothing else. The result does not alias data.
+// decodePacket accepts exactly what append writes. The result does not alias data.
 func decodePacket(data []byte) (*packet, error) {
 	r := wire.NewReader(data)
 	p := &packet{kind: packetKind(r.Uint8()), generation: r.Uvarint()}
@@ -127,7 +129,7 @@ func decodePacket(data []byte) (*packet, error) {
 		copy(p.id[:], r.Bytes(len(p.id)))
 		p.base = readBounded(&r)
 		p.data = slices.Clone(r.Bytes(r.Len()))
-	case packetDecided:
+	case packetResult:
 		copy(p.id[:], r.Bytes(len(p.id)))
 		p.index = readBounded(&r)
 		p.data = slices.Clone(r.Prefixed(MaxResult))
@@ -161,7 +163,8 @@ func appendRaftMessage(dst []byte, message *pb.Message) []byte {
 	return appendEntries(dst, message.GetEntries())
 }
 
-// decodedMessage is one of raft's messages with the memory of its fields, all of which are pointers.
+// decodedMessage holds a raft message and the values that its pointer fields refer to, in one
+// allocation.
 type decodedMessage struct {
 	message                                            pb.Message
 	kind                                               pb.MessageType

@@ -6,20 +6,23 @@ import (
 	pb "go.etcd.io/raft/v3/raftpb"
 )
 
-// Promise is what a message of a member promises that its disk holds (the Raft paper, figure 2: "updated on stable storage before
-// responding"). The group counts on it through every crash of the member.
+// Promise is what a vote or an acknowledgement claims about its sender's disk (the Raft paper,
+// figure 2: "updated on stable storage before responding"). It must hold across every crash of the
+// sender.
 type Promise struct {
-	// Member is the raft id of the one who promises.
+	// Member is the sender's raft ID.
 	Member uint64
-	// Term is one that it has seen. It takes part in no earlier one any more.
+	// Term is the sender's term. It never takes part in an earlier one again.
 	Term uint64
-	// Vote is the raft id that it has voted for in Term, 0 if the message is not a vote.
+	// Vote is the raft ID that the sender voted for in Term, or 0 if the message is not a vote.
 	Vote uint64
-	// Index is that of the last entry that it has of Term's leader, 0 if the message says nothing of that.
+	// Index is the last entry that the sender has from Term's leader, or 0 if the message
+	// acknowledges none.
 	Index uint64
 }
 
-// PromiseOf reads what a message of the group promises; false if it is nothing, or no message.
+// PromiseOf returns the promise in a message. It returns false if the message makes none or is
+// malformed.
 func PromiseOf(payload []byte) (Promise, bool) {
 	if len(payload) == 0 || packetKind(payload[0]) != packetRaft {
 		return Promise{}, false
@@ -40,22 +43,22 @@ func PromiseOf(payload []byte) (Promise, bool) {
 	return promise, true
 }
 
-// Memory is what the records of a machine say, as they become durable: what a machine that starts on them would know. It is for
-// checkers, who hold a node to what its disk has and not to what it says of that.
+// Memory replays a machine's records as they become durable, to track what the machine would
+// recover after a crash. Checkers use it to compare a node's messages with its disk.
 type Memory struct {
 	config  Config
 	durable *durable
-	// begun says that a record has come which makes those before it void.
+	// begun is set after the first checkpoint or observer record.
 	begun bool
 }
 
-// NewMemory returns the memory of a log without records.
+// NewMemory returns the Memory of an empty log.
 func NewMemory(config Config) *Memory { return &Memory{config: config, durable: newDurable(0)} }
 
-// Add adds the next record. The error names one that no machine writes.
+// Add replays the next record. It returns an error if the record is invalid.
 func (m *Memory) Add(record []byte) error {
 	if len(record) > 0 && record[0] == recordAppend && !m.begun {
-		return nil // of a log that was released up to here
+		return nil // left over from the released part of the log
 	}
 	m.begun = true
 	return m.durable.replayRecord(m.config, record)
@@ -64,11 +67,11 @@ func (m *Memory) Add(record []byte) error {
 // Last returns the index of the last entry of the log.
 func (m *Memory) Last() uint64 { return m.durable.log.last() }
 
-// Keeps reports whether the records hold a promise that their machine has made. One that is a member no more, or under another raft
-// id, is bound by none that it made before; and an entry may have been replaced at the word of a later leader.
+// Keeps reports whether the records honour a promise that their machine made. Promises made under a
+// former raft ID no longer bind it, and a later leader may have replaced an entry.
 func (m *Memory) Keeps(p Promise) bool {
 	if m.durable.id != p.Member {
-		return m.durable.spent >= p.Member
+		return m.durable.highestID >= p.Member
 	}
 	hard := m.durable.log.hard
 	if hard.GetTerm() != p.Term {
@@ -77,8 +80,8 @@ func (m *Memory) Keeps(p Promise) bool {
 	return (p.Vote == 0 || hard.GetVote() == p.Vote) && m.Last() >= p.Index
 }
 
-// String describes what there is, in a line.
+// String returns a one-line summary.
 func (m *Memory) String() string {
 	hard := m.durable.log.hard
-	return fmt.Sprintf("id=%d spent=%d term=%d vote=%d last=%d", m.durable.id, m.durable.spent, hard.GetTerm(), hard.GetVote(), m.Last())
+	return fmt.Sprintf("id=%d highest-id=%d term=%d vote=%d last=%d", m.durable.id, m.durable.highestID, hard.GetTerm(), hard.GetVote(), m.Last())
 }

@@ -6,7 +6,7 @@ import (
 	pb "go.etcd.io/raft/v3/raftpb"
 )
 
-// promiseOf returns what a message of raft promises that member 2 sends to member 3.
+// promiseOf returns the promise in a raft message from member 2 to member 3.
 func promiseOf(message *pb.Message) (Promise, bool) {
 	p := &packet{kind: packetRaft, generation: 1, from: 2, to: 3, raft: message}
 	return PromiseOf(p.append(nil))
@@ -38,13 +38,14 @@ func TestVotesAndAcknowledgementsArePromises(t *testing.T) {
 }
 
 func TestRecordsKeepPromises(t *testing.T) {
-	// Member 2 has voted for 3 in term 7, and has an entry of it.
+	// Member 2 has voted for 3 in term 7 and has one entry of that term.
 	written := newDurable(1)
-	written.id, written.spent = 2, 2
+	written.id, written.highestID = 2, 2
 	written.log.hard = &pb.HardState{Term: new(uint64(7)), Vote: new(uint64(3)), Commit: new(uint64(0))}
 	written.log.add([]*pb.Entry{{Index: new(uint64(1)), Term: new(uint64(7)), Type: pb.EntryNormal.Enum()}})
 	m := NewMemory(DefaultConfig())
-	for _, record := range [][]byte{written.appendRecord(5, nil), written.checkpointRecord()} { // the first is of a log that was released
+	// The first record is left over from a released log.
+	for _, record := range [][]byte{written.appendRecord(5, nil), written.checkpointRecord()} {
 		if err := m.Add(record); err != nil {
 			t.Fatal(err)
 		}
@@ -58,8 +59,8 @@ func TestRecordsKeepPromises(t *testing.T) {
 		{Promise{Member: 2, Term: 7, Index: 1}, true},
 		{Promise{Member: 2, Term: 7, Index: 2}, false},
 		{Promise{Member: 2, Term: 8, Vote: 3}, false},
-		{Promise{Member: 2, Term: 6, Index: 9}, true}, // a later leader may have cut the log
-		{Promise{Member: 1, Term: 9, Index: 9}, true}, // an earlier membership, which has ended
+		{Promise{Member: 2, Term: 6, Index: 9}, true}, // a later leader may have truncated the log
+		{Promise{Member: 1, Term: 9, Index: 9}, true}, // a former raft ID
 		{Promise{Member: 3, Term: 7}, false},
 	} {
 		if kept := m.Keeps(c.promise); kept != c.kept {
@@ -68,9 +69,9 @@ func TestRecordsKeepPromises(t *testing.T) {
 	}
 	written.id = 0
 	if err := m.Add(written.observerRecord()); err != nil || !m.Keeps(Promise{Member: 2, Term: 9}) || m.Last() != 0 {
-		t.Errorf("one who has left is bound: %v, %v", m, err)
+		t.Errorf("a former member is still bound: %v, %v", m, err)
 	}
 	if err := m.Add([]byte{99}); err == nil {
-		t.Error("a record of no kind is taken")
+		t.Error("a record of unknown kind was accepted")
 	}
 }

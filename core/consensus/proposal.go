@@ -9,36 +9,38 @@ import (
 	"github.com/ember-cluster/ember/core/wire"
 )
 
-// proposal is one of this node's own that is not decided yet.
+// proposal is a pending proposal of this node.
 type proposal struct {
 	id   ProposalID
 	data []byte
-	// base is an index that was committed when the first attempt was made, and hasBase whether there was one. It never
-	// changes, so that all attempts end with the same window.
+	// base is an index that was committed before the first attempt; it is valid if hasBase is set.
+	// It never changes, so all attempts share one deduplication window.
 	base    uint64
 	hasBase bool
 	retryAt time.Duration
-	// patience is how long an observer has waited for an answer to its latest attempt.
-	patience time.Duration
+	// backoff is how long an observer waits for a reply to its latest attempt.
+	backoff  time.Duration
 	deadline time.Duration
-	// redirected is set once a hint has had this attempt sent again, so that two hints cannot play it back and forth.
+	// redirected is set once a hint has caused this attempt to be resent, so that two nodes cannot
+	// bounce it between them.
 	redirected bool
 }
 
-// Answer tells how a proposal of this node ended.
+// Answer is the outcome of one of this node's proposals.
 type Answer struct {
 	ID ProposalID
-	// Applied tells that the proposal was applied, once, and this node's state machine has it if the node is a member. If it
-	// is false the outcome is unknown: it may have been applied, or may still be.
+	// Applied is set if the proposal was applied, exactly once. On a member, the local state
+	// machine already reflects it. If Applied is false the outcome is unknown: the proposal may
+	// have been applied or may be applied later.
 	Applied bool
-	Index   uint64 // at which it was applied
-	Result  []byte // of StateMachine.Apply
+	Index   uint64 // log index at which it was applied
+	Result  []byte // returned by StateMachine.Apply
 }
 
-// Propose has the group decide on a proposal. The answer comes with Take, sooner or later. Whoever asks for more than
-// its share gets ErrTooLarge, ErrBusy or ErrUnderWay; then nothing was proposed.
+// Propose submits a proposal. A later Take returns its Answer. If Propose returns ErrTooLarge,
+// ErrBusy or ErrUnderWay, nothing was proposed.
 func (m *Machine) Propose(now time.Duration, id ProposalID, data []byte) error {
-	m.enter(now)
+	m.beginCall(now)
 	switch {
 	case len(data) > m.config.MaxProposal:
 		return ErrTooLarge
@@ -52,7 +54,7 @@ func (m *Machine) Propose(now time.Duration, id ProposalID, data []byte) error {
 	return nil
 }
 
-// proposalBytes counts the bytes of this node's own proposals.
+// proposalBytes returns the total size of this node's pending proposals.
 func (m *Machine) proposalBytes() int {
 	total := 0
 	for i := range m.proposals {
@@ -67,53 +69,55 @@ func (m *Machine) findProposal(id ProposalID) int {
 
 func (m *Machine) retryInterval() time.Duration { return m.config.ElectionTimeout / 2 }
 
-// askInterval is how long a node waits for one that may not be there before it asks the next.
+// askInterval is how long a node waits for a peer that may be down before it asks the next one.
 func (m *Machine) askInterval() time.Duration { return m.config.HeartbeatInterval / 4 }
 
-// attempt brings a proposal to the leader, as far as one is known.
+// attempt sends a proposal towards the leader and schedules its retry.
 func (m *Machine) attempt(p *proposal) {
 	switch {
-	case m.Leader().IsZero(): // where all start at once, whoever is asked may not be there yet
+	case m.Leader().IsZero(): // when all nodes start at once, the peer may not be up yet
 		p.retryAt = m.now + m.askInterval()
-	case m.observing(): // nobody tells it when there is another leader
-		p.patience = min(max(2*p.patience, m.askInterval()), m.retryInterval())
-		p.retryAt = m.now + p.patience
+	case m.observing(): // an observer is not notified of leader changes
+		p.backoff = min(max(2*p.backoff, m.askInterval()), m.retryInterval())
+		p.retryAt = m.now + p.backoff
 	default:
 		p.retryAt = m.now + m.retryInterval()
 	}
 	if !p.hasBase {
-		p.base, p.hasBase = max(m.horizon, m.applied), max(m.horizon, m.applied) > 0
+		p.base, p.hasBase = max(m.knownCommit, m.applied), max(m.knownCommit, m.applied) > 0
 	}
 	if m.role == Leader {
 		m.submit(m.self, p.id, p.base, p.data)
 		return
 	}
-	to, ok := m.guide()
+	to, ok := m.forwardTarget()
 	switch {
 	case !ok:
 	case !p.hasBase:
-		m.post(to, packet{kind: packetAsk}, false)
+		m.send(to, packet{kind: packetAsk}, false)
 	default:
-		m.post(to, packet{kind: packetPropose, id: p.id, base: p.base, data: p.data}, true)
+		m.send(to, packet{kind: packetPropose, id: p.id, base: p.base, data: p.data}, true)
 	}
 }
 
-// guide returns who can bring a proposal or a read on: the leader, or for an observer who may know it.
-func (m *Machine) guide() (wire.NodeID, bool) {
+// forwardTarget returns where to send a proposal or read: the leader or, on an observer that knows
+// none, the next peer.
+func (m *Machine) forwardTarget() (wire.NodeID, bool) {
 	if leader := m.Leader(); !leader.IsZero() && leader != m.self {
 		return leader, true
 	}
-	if !m.observing() && !m.hint.IsZero() { // it has just started, and was told before the leader has written
+	// Just restarted: a hint has arrived, but no message from the leader yet.
+	if !m.observing() && !m.hint.IsZero() {
 		return m.hint, true
 	}
 	if !m.observing() || len(m.peers) == 0 {
 		return wire.NodeID{}, false
 	}
-	m.asking = (m.asking + 1) % len(m.peers)
-	return m.peers[m.asking], true
+	m.peerCursor = (m.peerCursor + 1) % len(m.peers)
+	return m.peers[m.peerCursor], true
 }
 
-// retryNow has everything under way tried again: there is a new leader to try it with.
+// retryNow makes all pending proposals and reads retry immediately, after a leader change.
 func (m *Machine) retryNow() {
 	for i := range m.proposals {
 		m.proposals[i].retryAt = min(m.proposals[i].retryAt, m.now)
@@ -123,7 +127,7 @@ func (m *Machine) retryNow() {
 	}
 }
 
-// advanceProposals tries proposals again that were not answered, and gives up those whose time is over.
+// advanceProposals retries unanswered proposals and fails those that have timed out.
 func (m *Machine) advanceProposals() {
 	for i := 0; i < len(m.proposals); {
 		p := &m.proposals[i]
@@ -141,83 +145,86 @@ func (m *Machine) advanceProposals() {
 	}
 }
 
-// forgetHint makes an observer ask around: who was said to lead does not answer, and is asked last.
+// forgetHint drops a leader hint that got no reply. An observer then asks its peers in turn, that
+// node last.
 func (m *Machine) forgetHint() {
 	if i := slices.Index(m.peers, m.hint); i >= 0 {
-		m.asking = i
+		m.peerCursor = i
 	}
 	m.hint = wire.NodeID{}
 }
 
-// askedProposals are the proposals that a leader has put into its log, or is about to, and has not applied yet.
-type askedProposals struct {
-	byID  map[ProposalID]*askedProposal
+// inflightProposals are the proposals that a leader has accepted and not yet applied.
+type inflightProposals struct {
+	byID  map[ProposalID]*inflightProposal
 	order []ProposalID // the keys of byID, oldest first
-	// drafts are those that raft has not seen yet: the last ones of order. Empty after Take.
+	// drafts are the last proposals of order, which raft has not seen yet. It is empty after Take.
 	drafts []draft
 }
 
-// draft is a proposal as an entry of the log.
+// draft is a proposal encoded as a log entry.
 type draft struct {
 	id   ProposalID
 	data []byte
 }
 
-type askedProposal struct{ nodes []wire.NodeID } // who waits for the outcome
+type inflightProposal struct{ nodes []wire.NodeID } // the nodes waiting for the result
 
-func (a *askedProposals) take(id ProposalID) []wire.NodeID {
-	asked, ok := a.byID[id]
+func (a *inflightProposals) take(id ProposalID) []wire.NodeID {
+	waiting, ok := a.byID[id]
 	if !ok {
 		return nil
 	}
 	delete(a.byID, id)
 	a.order = slices.Delete(a.order, slices.Index(a.order, id), slices.Index(a.order, id)+1)
-	return asked.nodes
+	return waiting.nodes
 }
 
-// dropAsked forgets what others wait for: this node cannot answer them any more, and they will try elsewhere.
-func (m *Machine) dropAsked() {
-	m.asked = askedProposals{byID: map[ProposalID]*askedProposal{}}
+// dropInflight forgets the proposals and reads accepted as leader. This node can no longer answer
+// them, and their senders will retry elsewhere.
+func (m *Machine) dropInflight() {
+	m.inflight = inflightProposals{byID: map[ProposalID]*inflightProposal{}}
 	m.confirmations = nil
 }
 
-// submit has a proposal put into the leader's log, unless it is there already. Where it cannot, nothing happens: it will be
-// tried again.
-func (m *Machine) submit(asker wire.NodeID, id ProposalID, base uint64, data []byte) {
-	if _, decided := m.group.find(id); decided {
-		m.tell(asker, id)
+// submit queues a proposal for the leader's log unless it is already there. If too many are in
+// flight it does nothing, and the proposer retries.
+func (m *Machine) submit(proposer wire.NodeID, id ProposalID, base uint64, data []byte) {
+	if _, applied := m.group.find(id); applied {
+		m.sendResult(proposer, id)
 		return
 	}
-	if asked, ok := m.asked.byID[id]; ok {
-		if !slices.Contains(asked.nodes, asker) && len(asked.nodes) < MaxMembers {
-			asked.nodes = append(asked.nodes, asker)
+	if waiting, ok := m.inflight.byID[id]; ok {
+		if !slices.Contains(waiting.nodes, proposer) && len(waiting.nodes) < MaxMembers {
+			waiting.nodes = append(waiting.nodes, proposer)
 		}
 		return
 	}
-	if len(m.asked.order) >= m.config.MaxPending {
+	if len(m.inflight.order) >= m.config.MaxPending {
 		return
 	}
-	m.asked.byID[id] = &askedProposal{nodes: []wire.NodeID{asker}}
-	m.asked.order = append(m.asked.order, id)
-	m.asked.drafts = append(m.asked.drafts, draft{id, appendProposal(nil, id, base, data)})
+	m.inflight.byID[id] = &inflightProposal{nodes: []wire.NodeID{proposer}}
+	m.inflight.order = append(m.inflight.order, id)
+	m.inflight.drafts = append(m.inflight.drafts, draft{id, appendProposal(nil, id, base, data)})
 }
 
-// proposeDrafts puts what was asked since into the log, all by one message to each follower and so by one record and one sync of it.
-// If there is not room for all there may be for some.
+// proposeDrafts appends the queued proposals as one batch, so that each follower gets one message
+// and does one sync. If the batch does not fit, it tries them one at a time.
 func (m *Machine) proposeDrafts() {
-	drafts := m.asked.drafts
-	m.asked.drafts = nil
+	drafts := m.inflight.drafts
+	m.inflight.drafts = nil
 	if len(drafts) == 0 || m.proposeEntries(drafts) {
 		return
 	}
 	for i := range drafts {
 		if !m.proposeEntries(drafts[i : i+1]) {
-			m.asked.take(drafts[i].id) // it will be tried again
+			m.inflight.take(drafts[i].id) // the proposer will retry
 		}
 	}
 }
 
-// proposeEntries reports whether raft takes proposals: all of them or none.
+// proposeEntries passes proposals to raft and reports whether it accepted them. Raft accepts all or
+// none.
 func (m *Machine) proposeEntries(drafts []draft) bool {
 	entries := make([]*pb.Entry, len(drafts))
 	for i := range drafts {
@@ -226,8 +233,8 @@ func (m *Machine) proposeEntries(drafts []draft) bool {
 	return m.raft.Step(&pb.Message{Type: pb.MsgProp.Enum(), From: new(m.durable.id), Entries: entries}) == nil
 }
 
-// proposed handles a proposal of another node.
-func (m *Machine) proposed(from wire.NodeID, p *packet) {
+// handlePropose handles a proposal forwarded by another node.
+func (m *Machine) handlePropose(from wire.NodeID, p *packet) {
 	if m.role != Leader {
 		m.sendHint(from)
 		return
@@ -235,20 +242,20 @@ func (m *Machine) proposed(from wire.NodeID, p *packet) {
 	m.submit(from, p.id, p.base, p.data)
 }
 
-// sendHint tells a node who leads.
+// sendHint sends a node the current leader.
 func (m *Machine) sendHint(to wire.NodeID) {
 	if !m.observing() && m.applied > 0 {
-		m.post(to, packet{kind: packetHint, node: m.Leader(), index: m.applied}, false)
+		m.send(to, packet{kind: packetHint, node: m.Leader(), index: m.applied}, false)
 	}
 }
 
-func (m *Machine) hinted(p *packet) {
-	m.horizon = max(m.horizon, p.index)
+func (m *Machine) handleHint(p *packet) {
+	m.knownCommit = max(m.knownCommit, p.index)
 	if (m.observing() || m.leader == 0) && p.node != m.self && !p.node.IsZero() {
 		m.hint = p.node
 	}
 	if p.node.IsZero() {
-		m.standSoon()
+		m.campaignSoon()
 	}
 	for i := range m.proposals {
 		if waiting := &m.proposals[i]; !waiting.redirected {
@@ -264,50 +271,52 @@ func (m *Machine) hinted(p *packet) {
 	}
 }
 
-// settle answers whoever waits for a proposal that was just applied, or was refused for coming too late.
-func (m *Machine) settle(id ProposalID) {
-	for _, node := range m.asked.take(id) {
+// complete answers the nodes waiting for a proposal that was just applied. For one that was skipped
+// as too late, it only forgets them.
+func (m *Machine) complete(id ProposalID) {
+	for _, node := range m.inflight.take(id) {
 		if node != m.self {
-			m.tell(node, id)
+			m.sendResult(node, id)
 		}
 	}
-	m.settleOwn(id)
+	m.completeOwn(id)
 }
 
-// settleOwn answers a proposal of this node that is known to be applied.
-func (m *Machine) settleOwn(id ProposalID) {
+// completeOwn answers this node's own proposal if it is known to be applied.
+func (m *Machine) completeOwn(id ProposalID) {
 	i := m.findProposal(id)
-	d, decided := m.group.find(id)
-	if i < 0 || !decided {
+	d, applied := m.group.find(id)
+	if i < 0 || !applied {
 		return
 	}
 	m.answers = append(m.answers, Answer{ID: id, Applied: true, Index: d.index, Result: d.result})
 	m.proposals = slices.Delete(m.proposals, i, i+1)
 }
 
-// settleAll answers the proposals of this node that a snapshot knows to be applied.
-func (m *Machine) settleAll() {
+// completeAll answers this node's proposals that a restored snapshot shows as applied.
+func (m *Machine) completeAll() {
 	for _, p := range slices.Clone(m.proposals) {
-		m.settleOwn(p.id)
+		m.completeOwn(p.id)
 	}
 	m.finishReads()
 }
 
-// tell answers a node's proposal. Of one that is not known as applied there is nothing to tell.
-func (m *Machine) tell(node wire.NodeID, id ProposalID) {
-	d, decided := m.group.find(id)
+// sendResult sends a node the result of its proposal, if that is known to be applied.
+func (m *Machine) sendResult(node wire.NodeID, id ProposalID) {
+	d, applied := m.group.find(id)
 	switch {
-	case !decided:
+	case !applied:
 	case node == m.self:
-		m.settleOwn(id)
+		m.completeOwn(id)
 	default:
-		m.post(node, packet{kind: packetDecided, id: id, index: d.index, data: d.result}, true)
+		m.send(node, packet{kind: packetResult, id: id, index: d.index, data: d.result}, true)
 	}
 }
 
-// decidedElsewhere takes the leader's word for a proposal. A member waits until it has applied it itself.
-func (m *Machine) decidedElsewhere(p *packet) {
-	m.horizon = max(m.horizon, p.index)
+// handleResult handles a proposal's result from the leader. A member ignores it until it has
+// applied the entry itself.
+func (m *Machine) handleResult(p *packet) {
+	m.knownCommit = max(m.knownCommit, p.index)
 	i := m.findProposal(p.id)
 	if i < 0 || !m.observing() && m.applied < p.index {
 		return

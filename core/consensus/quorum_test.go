@@ -7,8 +7,8 @@ import (
 	pb "go.etcd.io/raft/v3/raftpb"
 )
 
-// While the voters change, a quorum is a majority of those before and of those to come.
-func TestAQuorumIsOneOfBothSetsOfVoters(t *testing.T) {
+// In a joint configuration, a quorum is a majority of both the old and the new voters.
+func TestJointQuorumNeedsBothMajorities(t *testing.T) {
 	one, two := []uint64{1, 2, 3}, []uint64{3, 4, 5, 6}
 	for _, test := range []struct {
 		voters, outgoing, have []uint64

@@ -10,36 +10,40 @@ import (
 	"github.com/ember-cluster/ember/core/wire"
 )
 
-// read is one of this node's own that is not answered yet.
+// read is a pending ReadIndex request of this node.
 type read struct {
 	number     uint64
 	retryAt    time.Duration
 	deadline   time.Duration
 	redirected bool
-	answered   bool   // and waits until index is applied
-	index      uint64 // of answered
+	answered   bool   // the leader has sent index; waiting for it to be applied
+	index      uint64 // valid if answered is set
 }
 
-// Read is an answer to ReadIndex.
+// Read is the result of a ReadIndex request.
 type Read struct {
 	Number uint64
-	// Known tells that whatever was committed before the call of ReadIndex has at most this index. A member's state machine
-	// has it applied; an observer has to see for itself that what it knows is as new. False: there was no leader in time.
+	// Known is set if everything committed before the ReadIndex call is at or below Index. A member
+	// has applied Index; an observer must check for itself that its state is that recent. Known is
+	// false if no leader replied in time.
 	Known bool
 	Index uint64
 }
 
-// confirmation is a read that a leader has its quorum confirm that it still leads.
+// confirmation is a read for which a leader is confirming its leadership with a quorum.
 type confirmation struct {
-	number uint64 // raft's, 0 while it is not given to raft
+	number uint64 // the number passed to raft; 0 until then
 	node   wire.NodeID
-	read   uint64 // the node's number
+	read   uint64 // the requesting node's number
 }
 
-// ReadIndex asks for an index that makes what this node knows as new as anything that was committed before this call (the
-// Raft dissertation, section 6.4). The answer comes with Take, under the caller's number.
+// ReadIndex requests an index that covers everything committed before the call (the Raft
+// dissertation, section 6.4). A later Take returns a Read with the same number.
+//
+// Deprecated: Ember does not use linearizable reads of the configuration. To order a read after all
+// committed entries, propose a command that changes nothing.
 func (m *Machine) ReadIndex(now time.Duration, number uint64) error {
-	m.enter(now)
+	m.beginCall(now)
 	switch {
 	case len(m.reads) >= m.config.MaxPending:
 		return ErrBusy
@@ -58,11 +62,11 @@ func (m *Machine) findRead(number uint64) int {
 func (m *Machine) attemptRead(r *read) {
 	r.retryAt = m.now + m.retryInterval()
 	if m.role == Leader {
-		m.readAsked(m.self, r.number)
+		m.handleRead(m.self, r.number)
 		return
 	}
-	if to, ok := m.guide(); ok {
-		m.post(to, packet{kind: packetRead, number: r.number}, false)
+	if to, ok := m.forwardTarget(); ok {
+		m.send(to, packet{kind: packetRead, number: r.number}, false)
 	}
 }
 
@@ -86,8 +90,8 @@ func (m *Machine) advanceReads() {
 	}
 }
 
-// readAsked has a leader confirm a read; others tell who leads.
-func (m *Machine) readAsked(from wire.NodeID, number uint64) {
+// handleRead queues a read for confirmation on a leader. Other nodes reply with a hint.
+func (m *Machine) handleRead(from wire.NodeID, number uint64) {
 	if m.role != Leader {
 		m.sendHint(from)
 		return
@@ -98,8 +102,8 @@ func (m *Machine) readAsked(from wire.NodeID, number uint64) {
 	}
 }
 
-// confirmReads gives raft the reads that it does not have, once this leader has committed something in its own term, and
-// reports whether there were any.
+// confirmReads passes the queued reads to raft, once this leader has applied an entry of its own
+// term. It reports whether there were any.
 func (m *Machine) confirmReads() bool {
 	if m.role != Leader || m.leaderFrom == 0 || m.applied < m.leaderFrom {
 		return false
@@ -120,26 +124,27 @@ func (m *Machine) readConfirmed(state raft.ReadState) {
 	number := binary.LittleEndian.Uint64(state.RequestCtx)
 	i := slices.IndexFunc(m.confirmations, func(c confirmation) bool { return c.number == number })
 	if i < 0 {
-		return // of an earlier term
+		return // from an earlier term
 	}
 	c := m.confirmations[i]
 	m.confirmations = slices.Delete(m.confirmations, i, i+1)
 	if c.node != m.self {
-		m.post(c.node, packet{kind: packetReadAnswer, number: c.read, index: state.Index}, false)
+		m.send(c.node, packet{kind: packetReadAnswer, number: c.read, index: state.Index}, false)
 		return
 	}
-	m.readAnswered(&packet{number: c.read, index: state.Index})
+	m.handleReadAnswer(&packet{number: c.read, index: state.Index})
 }
 
-func (m *Machine) readAnswered(p *packet) {
-	m.horizon = max(m.horizon, p.index)
+func (m *Machine) handleReadAnswer(p *packet) {
+	m.knownCommit = max(m.knownCommit, p.index)
 	if i := m.findRead(p.number); i >= 0 && !m.reads[i].answered {
 		m.reads[i].answered, m.reads[i].index = true, p.index
 		m.finishReads()
 	}
 }
 
-// finishReads answers the reads whose index is applied; an observer applies nothing.
+// finishReads returns the reads whose index has been applied. An observer applies nothing, so it
+// does not wait.
 func (m *Machine) finishReads() {
 	m.reads = slices.DeleteFunc(m.reads, func(r read) bool {
 		finished := r.answered && (m.observing() || m.applied >= r.index)

@@ -9,9 +9,10 @@ import (
 	"github.com/ember-cluster/ember/core/wire"
 )
 
-// pump works until raft wants nothing more without further events. Raft's storage messages become records and parked
-// steps, its messages to others are marshalled at once, since they refer to the log, and what is committed is applied.
-func (m *Machine) pump() {
+// processReady runs raft until it has nothing more to do. Storage messages become records and
+// parked steps, and committed entries are applied. Messages to other nodes are encoded immediately,
+// because they point into the log.
+func (m *Machine) processReady() {
 	for {
 		m.releaseParked()
 		if m.raft == nil {
@@ -22,10 +23,10 @@ func (m *Machine) pump() {
 			m.handleReady(m.raft.Ready())
 			continue
 		}
-		m.observe()
+		m.syncRaftState()
 		if m.applied > 0 && !m.leave.leaving && !m.group.isMember(m.durable.id) {
 			m.beginLeave(m.otherVoters(), m.applied)
-			m.observe()
+			m.syncRaftState()
 		}
 		if !m.confirmReads() && !m.changeMembers() {
 			return
@@ -34,7 +35,7 @@ func (m *Machine) pump() {
 }
 
 func (m *Machine) handleReady(ready raft.Ready) {
-	m.observe()
+	m.syncRaftState()
 	for _, message := range ready.Messages {
 		if message.GetTo() == raft.LocalAppendThread {
 			m.store(message)
@@ -54,7 +55,7 @@ func (m *Machine) handleReady(ready raft.Ready) {
 	}
 }
 
-// store makes a record of what raft wants durable, and parks what depends on it.
+// store turns a raft storage message into a record and parks the responses that depend on it.
 func (m *Machine) store(message *pb.Message) {
 	log := m.durable.log
 	step := parkedStep{since: m.now, responses: message.GetResponses()}
@@ -62,10 +63,10 @@ func (m *Machine) store(message *pb.Message) {
 	if len(entries) > 0 {
 		step.first = entries[0].GetIndex()
 		m.durableTo = min(m.durableTo, step.first-1)
-		m.noteEntries(entries)
+		m.trackLeaderEntries(entries)
 	}
-	// That alone the commit index has risen need not be written: whatever is written next tells it too, and a node that
-	// forgets it hears it again.
+	// A change of only the commit index needs no record. The next record includes it, and a node
+	// that loses it learns it again.
 	voted := m.takeHardState(message)
 	switch snapshot := message.GetSnapshot(); {
 	case !raft.IsEmptySnap(snapshot):
@@ -73,7 +74,7 @@ func (m *Machine) store(message *pb.Message) {
 		log.install(snapshot)
 		log.add(entries)
 		step.snapshot = snapshot
-		m.restart(m.durable.checkpointRecord())
+		m.writeBase(m.durable.checkpointRecord())
 		m.confPosition = m.appended
 	case len(entries) > 0:
 		log.add(entries)
@@ -91,8 +92,8 @@ func (m *Machine) store(message *pb.Message) {
 	m.parked = append(m.parked, step)
 }
 
-// takeHardState takes over the term, vote and commit index of a storage message, and reports whether one of the former two
-// has changed.
+// takeHardState copies the term, vote and commit index from a storage message. It reports whether
+// the term or the vote changed.
 func (m *Machine) takeHardState(message *pb.Message) bool {
 	if message.Term == nil && message.Vote == nil && message.Commit == nil {
 		return false
@@ -104,8 +105,8 @@ func (m *Machine) takeHardState(message *pb.Message) bool {
 	return before.GetTerm() != message.GetTerm() || before.GetVote() != message.GetVote()
 }
 
-// noteEntries finds in what is appended where a leader's own term begins, and where its change of the members is.
-func (m *Machine) noteEntries(entries []*pb.Entry) {
+// trackLeaderEntries records the indexes of a leader's first entry and of its configuration change.
+func (m *Machine) trackLeaderEntries(entries []*pb.Entry) {
 	if m.role != Leader {
 		return
 	}
@@ -119,7 +120,7 @@ func (m *Machine) noteEntries(entries []*pb.Entry) {
 	}
 }
 
-// releaseParked does what waited for records that are durable now.
+// releaseParked runs the parked steps whose records are now durable.
 func (m *Machine) releaseParked() {
 	for len(m.parked) > 0 && m.parked[0].position <= m.persisted {
 		step := m.parked[0]
@@ -131,31 +132,31 @@ func (m *Machine) releaseParked() {
 			}
 		}
 		if step.snapshot != nil {
-			m.must(m.restore(step.snapshot)) // it was judged when it came
-			m.settleAll()
+			m.must(m.restore(step.snapshot)) // validated on arrival
+			m.completeAll()
 		}
 		for i, response := range step.responses {
 			if response.GetTo() != m.durable.id {
 				m.sends = append(m.sends, step.sends[i]...)
 				continue
 			}
-			// Raft refuses answers of a node that is no member any more, of this one too.
+			// Raft rejects responses from a removed member, including this node.
 			if err := m.raft.Step(response); err != nil && !errors.Is(err, raft.ErrStepPeerNotFound) {
 				m.must(err)
 			}
 		}
-		m.observe()
+		m.syncRaftState()
 	}
 }
 
-// sendRaft sends one of raft's messages, unless it is a snapshot: that goes in parts.
+// sendRaft sends a raft message. A snapshot is sent in chunks instead.
 func (m *Machine) sendRaft(message *pb.Message) {
 	switch message.GetType() {
 	case pb.MsgSnap:
 		m.startTransfer(message)
 		return
 	case pb.MsgApp:
-		if len(message.GetEntries()) > 0 && m.persisted < m.appended && m.decidesAlone() {
+		if len(message.GetEntries()) > 0 && m.persisted < m.appended && m.isOwnQuorum() {
 			m.parked = append(m.parked, parkedStep{
 				position: m.appended, since: m.now, responses: []*pb.Message{message}, sends: [][]Send{m.appendRaftSend(nil, message)},
 				last: m.durable.log.last(),
@@ -170,15 +171,17 @@ func (m *Machine) sendRaft(message *pb.Message) {
 	m.sends = m.appendRaftSend(m.sends, message)
 }
 
-// decidesAlone reports whether nothing can be decided without this node, as at the beginning of a group. Its entries go to others when they
-// are on its own disk: after a crash it could not win an election against a longer log, and those who have that do not know yet that they
-// may vote.
-func (m *Machine) decidesAlone() bool {
+// isOwnQuorum reports whether this node is the only voter of the current or the outgoing voter set,
+// as in a new group. Such a node sends entries only after they are on its own disk. Otherwise,
+// after a crash, it could not win an election against the longer logs, and the nodes with those
+// logs would not know yet that they are voters.
+func (m *Machine) isOwnQuorum() bool {
 	outgoing := m.group.conf.GetVotersOutgoing()
 	return m.soleVoter() || len(outgoing) == 1 && outgoing[0] == m.durable.id
 }
 
-// appendRaftSend marshals one of raft's messages, unless nobody knows where its receiver is.
+// appendRaftSend encodes a raft message and appends it to sends. It drops the message if the
+// receiver's node is unknown.
 func (m *Machine) appendRaftSend(sends []Send, message *pb.Message) []Send {
 	to, ok := m.addressOf(message.GetTo())
 	if !ok {
@@ -189,20 +192,20 @@ func (m *Machine) appendRaftSend(sends []Send, message *pb.Message) []Send {
 	return append(sends, Send{To: to, Payload: payload, Reliable: kind == pb.MsgApp || kind == pb.MsgAppResp})
 }
 
-// post sends one of the protocol's own messages.
-func (m *Machine) post(to wire.NodeID, p packet, reliable bool) {
-	m.sends = append(m.sends, Send{To: to, Payload: m.marshal(&p), Reliable: reliable, Outcome: p.kind == packetDecided})
+// send sends a message that is not raft's.
+func (m *Machine) send(to wire.NodeID, p packet, reliable bool) {
+	m.sends = append(m.sends, Send{To: to, Payload: m.marshal(&p), Reliable: reliable, Outcome: p.kind == packetResult})
 }
 
-// usualPacket is a size in bytes within which a packet stays most often, besides its data.
-const usualPacket = 48
+// typicalPacketSize is the initial buffer size for a packet, excluding its data.
+const typicalPacketSize = 48
 
 func (m *Machine) marshal(p *packet) []byte {
 	p.generation = m.config.Generation
-	return p.append(make([]byte, 0, usualPacket+len(p.data)))
+	return p.append(make([]byte, 0, typicalPacketSize+len(p.data)))
 }
 
-// addressOf returns the node behind a raft id: a member, or who has written under that id.
+// addressOf returns the node that has a raft ID: a member, or a contact that has used the ID.
 func (m *Machine) addressOf(id uint64) (wire.NodeID, bool) {
 	if node, ok := m.group.node(id); ok {
 		return node, true

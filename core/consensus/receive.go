@@ -11,21 +11,21 @@ import (
 	"github.com/ember-cluster/ember/core/wire"
 )
 
-// Receive handles a message from a node, which the caller knows to be of the cluster. A message that can't be read is
-// refused with a *wire.Error, one that can't be meant with an *Error; neither changes anything but a counter. What the
-// message leads to comes with Take.
+// Receive handles a message from a node that the caller knows to belong to the cluster. It returns
+// a *wire.Error for a malformed message and an *Error for an invalid one; neither changes anything
+// except a counter. The next Take returns the resulting output.
 func (m *Machine) Receive(now time.Duration, from wire.NodeID, payload []byte) error {
 	p, err := decodePacket(payload)
 	if err != nil {
 		return err
 	}
-	m.enter(now)
-	if kind, ok := m.admit(from, p); !ok {
+	m.beginCall(now)
+	if kind, ok := m.validate(from, p); !ok {
 		m.refused[kind]++
 		return &Error{Kind: kind}
 	}
-	if (p.kind == packetRaft || p.kind == packetLeaving) && m.knowsGone(p.from) {
-		m.tellGone(from, p.from)
+	if (p.kind == packetRaft || p.kind == packetLeaving) && m.durablyRemoved(p.from) {
+		m.sendGone(from, p.from)
 		return nil
 	}
 	m.dispatch(from, p)
@@ -35,36 +35,36 @@ func (m *Machine) Receive(now time.Duration, from wire.NodeID, payload []byte) e
 func (m *Machine) dispatch(from wire.NodeID, p *packet) {
 	switch p.kind {
 	case packetRaft:
-		m.meet(from, p)
+		m.recordSender(from, p)
 		m.stepRaft(from, p.raft)
 	case packetChunk:
-		m.meet(from, p)
-		m.takeChunk(from, p)
+		m.recordSender(from, p)
+		m.handleChunk(from, p)
 	case packetChunkAck:
-		m.answered(p.from)
-		m.chunkAcknowledged(p)
+		m.markActive(p.from)
+		m.handleChunkAck(p)
 	case packetLeaving:
 	case packetGone:
-		m.toldGone(from, p)
+		m.handleGone(from, p)
 	case packetPropose:
-		m.proposed(from, p)
-	case packetDecided:
-		m.decidedElsewhere(p)
+		m.handlePropose(from, p)
+	case packetResult:
+		m.handleResult(p)
 	case packetAsk:
-		m.asksForLeader(from)
+		m.handleAsk(from)
 	case packetHint:
-		m.hinted(p)
+		m.handleHint(p)
 	case packetRead:
-		m.readAsked(from, p.number)
+		m.handleRead(from, p.number)
 	case packetReadAnswer:
-		m.readAnswered(p)
+		m.handleReadAnswer(p)
 	case packetCommitted:
-		m.toldCommitted(p)
+		m.handleCommitted(p)
 	}
 }
 
-// admit judges a message before it can change anything.
-func (m *Machine) admit(from wire.NodeID, p *packet) (ErrorKind, bool) {
+// validate checks a message before it can change anything.
+func (m *Machine) validate(from wire.NodeID, p *packet) (ErrorKind, bool) {
 	switch {
 	case p.generation != m.config.Generation:
 		return WrongGeneration, false
@@ -73,17 +73,17 @@ func (m *Machine) admit(from wire.NodeID, p *packet) (ErrorKind, bool) {
 	}
 	switch p.kind {
 	case packetRaft:
-		if kind, ok := m.admitPeer(from, p, isAnswer(p.raft.GetType()), isLeaders(p.raft.GetType())); !ok {
+		if kind, ok := m.validatePeer(from, p, isResponse(p.raft.GetType()), isLeaderMessage(p.raft.GetType())); !ok {
 			return kind, false
 		}
-		return m.admitRaft(p)
+		return m.validateRaft(p)
 	case packetChunk:
-		if kind, ok := m.admitPeer(from, p, false, true); !ok {
+		if kind, ok := m.validatePeer(from, p, false, true); !ok {
 			return kind, false
 		}
-		return m.admitChunk(p)
+		return m.validateChunk(p)
 	case packetChunkAck:
-		return m.admitPeer(from, p, true, false)
+		return m.validatePeer(from, p, true, false)
 	case packetGone:
 		if m.raft == nil || p.to != m.durable.id || len(p.nodes) == 0 {
 			return NotForUs, false
@@ -100,10 +100,10 @@ func (m *Machine) admit(from wire.NodeID, p *packet) (ErrorKind, bool) {
 	return 0, true
 }
 
-// admitPeer judges the raft ids of a message. Answers come from members only. Requests may come from a raft id that this
-// node has not heard of yet: its knowledge of the members may be old. A leader may also know this node under a newer id than
-// the node itself does.
-func (m *Machine) admitPeer(from wire.NodeID, p *packet, answer, leaders bool) (ErrorKind, bool) {
+// validatePeer checks the raft IDs of a message. Responses must come from members. Requests may
+// come from an unknown ID, because this node's configuration may be out of date. A leader may also
+// address this node by a newer ID than it has.
+func (m *Machine) validatePeer(from wire.NodeID, p *packet, answer, fromLeader bool) (ErrorKind, bool) {
 	if p.from == 0 || p.to == 0 || p.from >= MaxIndex || p.to >= MaxIndex || p.from == p.to {
 		return Impostor, false
 	}
@@ -111,10 +111,10 @@ func (m *Machine) admitPeer(from wire.NodeID, p *packet, answer, leaders bool) (
 		return Impostor, false
 	}
 	if id := m.group.memberOf(from); id > p.from {
-		return Impostor, false // a message of that node's earlier life
+		return Impostor, false // sent under that node's former raft ID
 	}
 	if p.to != m.durable.id {
-		if !leaders || p.to <= m.durable.spent {
+		if !fromLeader || p.to <= m.durable.highestID {
 			return NotForUs, false
 		}
 		return 0, true
@@ -125,8 +125,9 @@ func (m *Machine) admitPeer(from wire.NodeID, p *packet, answer, leaders bool) (
 	return 0, true
 }
 
-// meet notes who is behind a raft id, and begins a new life if this node is addressed by an id that it does not have.
-func (m *Machine) meet(from wire.NodeID, p *packet) {
+// recordSender remembers which node has the sender's raft ID. If the message addresses this node by
+// a new ID, it adopts that ID.
+func (m *Machine) recordSender(from wire.NodeID, p *packet) {
 	if p.to != m.durable.id {
 		m.adopt(p.to)
 	}
@@ -140,13 +141,13 @@ func (m *Machine) meet(from wire.NodeID, p *packet) {
 	m.contacts = append(m.contacts, Member{ID: p.from, Node: from})
 }
 
-// isLeaders reports whether only a leader sends messages of a type.
-func isLeaders(kind pb.MessageType) bool {
+// isLeaderMessage reports whether only a leader sends messages of this type.
+func isLeaderMessage(kind pb.MessageType) bool {
 	return kind == pb.MsgApp || kind == pb.MsgHeartbeat || kind == pb.MsgSnap
 }
 
-// isAnswer reports whether a type of message answers another.
-func isAnswer(kind pb.MessageType) bool {
+// isResponse reports whether messages of this type respond to another message.
+func isResponse(kind pb.MessageType) bool {
 	switch kind {
 	case pb.MsgAppResp, pb.MsgHeartbeatResp, pb.MsgVoteResp, pb.MsgPreVoteResp:
 		return true
@@ -154,24 +155,25 @@ func isAnswer(kind pb.MessageType) bool {
 	return false
 }
 
-// stepRaft hands a message to raft and sees whether it is a sign of life of the leader, or made this node vote.
+// stepRaft passes a message to raft. It resets the election timer if the message came from the
+// leader or won this node's vote.
 func (m *Machine) stepRaft(from wire.NodeID, message *pb.Message) {
-	if message.GetType() == pb.MsgTimeoutNow && m.stuck() {
-		return // it is asked to lead, and cannot
+	if message.GetType() == pb.MsgTimeoutNow && m.diskStalled() {
+		return // a node with a stalled disk must not take over
 	}
 	vote := m.raft.BasicStatus().GetVote()
 	if err := m.raft.Step(message); err != nil && !errors.Is(err, raft.ErrStepPeerNotFound) {
 		m.must(err)
 	}
-	m.observe()
-	if isAnswer(message.GetType()) && (message.GetType() != pb.MsgHeartbeatResp || m.hasAll(message.GetFrom())) {
-		m.answered(message.GetFrom())
+	m.syncRaftState()
+	if isResponse(message.GetType()) && (message.GetType() != pb.MsgHeartbeatResp || m.matchesLog(message.GetFrom())) {
+		m.markActive(message.GetFrom())
 	}
 	after := m.raft.BasicStatus()
 	granted := after.GetVote() != vote && after.GetVote() == message.GetFrom()
-	heard := isLeaders(message.GetType()) && after.Lead == message.GetFrom() && after.GetTerm() == message.GetTerm()
+	heard := isLeaderMessage(message.GetType()) && after.Lead == message.GetFrom() && after.GetTerm() == message.GetTerm()
 	if granted || heard {
-		m.hear()
+		m.resetElectionTimer()
 	}
 	if message.GetType() == pb.MsgAppResp {
 		m.endStaleTransfer(message)

@@ -9,50 +9,52 @@ import (
 	"github.com/ember-cluster/ember/core/wire"
 )
 
-// The records that a machine has its driver append to the node's log, in the order in which they were given. Numbers are
-// uvarints.
+// The records that a machine hands to its caller for the node's log. Numbers are uvarints.
 //
 //	append      1, term, vote, commit, first index, entries
-//	            entries are a count and for each: term, kind (1), data (length and bytes). They take the place of all entries
-//	            from the first index on. Term, vote and commit are always those in force.
-//	checkpoint  2, generation, raft id, term, vote, commit, snapshot, entries behind the snapshot
-//	            snapshot: index, term, four lists of the configuration and auto-leave, body (length and bytes)
+//	            entries: a count, then for each its term, kind (1) and data (length and bytes).
+//	            They replace all entries from the first index on. Term, vote and commit are
+//	            always the current ones.
+//	checkpoint  2, generation, raft ID, term, vote, commit, snapshot, entries after the snapshot
+//	            snapshot: index, term, the four ID lists, auto-leave, body (length and bytes)
 //	            body: the group, then the state machine's state (length and bytes)
-//	observer    3, generation, the highest raft id that this node ever had in it
+//	observer    3, generation, the node's highest raft ID in that generation
 //
-// A checkpoint or an observer record makes all earlier records void, so a log may be released up to it once it is durable,
-// and the first records that are left of a released log are passed over until one of those comes. As a log is cut behind the
-// last record that can be trusted, every prefix of it is a state that the machine has been in.
+// A checkpoint or observer record supersedes all earlier records, so the log can be released up to
+// it once it is durable. Replay skips append records until it meets the first such record. Recovery
+// truncates a log after its last intact record, so every prefix of the log must be a state that the
+// machine has been in.
 const (
 	recordAppend byte = iota + 1
 	recordCheckpoint
 	recordObserver
 )
 
-// Record is something to append to the node's log.
+// Record is a record to append to the node's log.
 type Record struct {
-	// Position numbers the records of this machine from 1 on; Persisted names it.
+	// Position numbers this machine's records, starting at 1. Pass it to Persisted.
 	Position uint64
 	Bytes    []byte
-	// Restart says that all earlier records are void when this one is durable, so that they may be released.
+	// Restart is set if this record supersedes all earlier ones, which may be released once it is
+	// durable.
 	Restart bool
 }
 
-// durable is what a machine's records say.
+// durable is the state described by a machine's records.
 type durable struct {
-	// generation is that of the group that the rest is about.
+	// generation is the group generation that the other fields belong to.
 	generation uint64
-	// id is the machine's raft id, 0 of an observer; spent is the highest it ever had.
-	id, spent uint64
-	log       *entryLog
+	// id is the machine's raft ID, or 0 for an observer. highestID is the highest it has ever had.
+	id, highestID uint64
+	log           *entryLog
 }
 
 func newDurable(generation uint64) *durable {
 	return &durable{generation: generation, log: newEntryLog()}
 }
 
-// commitAll takes what is on the disk of a group's only voter for committed, as it is: up to a change of the members, behind which
-// others may have to agree.
+// commitAll marks the entries on a sole voter's disk as committed, since that disk is a quorum. It
+// stops at a configuration change, because later entries may need other voters.
 func (d *durable) commitAll() {
 	commit := d.log.snapshotIndex()
 	for _, e := range d.log.from(commit + 1) {
@@ -74,7 +76,7 @@ func readHard(r *wire.Reader) *pb.HardState {
 	return &pb.HardState{Term: new(readBounded(r)), Vote: new(readBounded(r)), Commit: new(readBounded(r))}
 }
 
-// appendEntries appends entries whose indexes follow one another, without the indexes.
+// appendEntries encodes consecutive entries without their indexes.
 func appendEntries(dst []byte, entries []*pb.Entry) []byte {
 	dst = wire.AppendUvarint(dst, uint64(len(entries)))
 	for _, e := range entries {
@@ -85,10 +87,10 @@ func appendEntries(dst []byte, entries []*pb.Entry) []byte {
 	return dst
 }
 
-// minEntryBytes is the size of an entry without data.
+// minEntryBytes is the encoded size of an entry without data.
 const minEntryBytes = 3
 
-// readEntries reads entries, at most maxCount, of which the first has the given index. Their data is copied.
+// readEntries decodes up to maxCount entries that start at index first. It copies their data.
 func readEntries(r *wire.Reader, first uint64, maxCount int) []*pb.Entry {
 	count := r.Count(maxCount, minEntryBytes)
 	if count == 0 {
@@ -122,13 +124,14 @@ func readSnapshot(r *wire.Reader, maxBytes int) *pb.Snapshot {
 	return &pb.Snapshot{Metadata: meta, Data: slices.Clone(r.Prefixed(maxBytes))}
 }
 
-// appendBody appends what a snapshot's data consists of.
+// appendBody appends the data of a snapshot.
 func appendBody(dst []byte, g *group, machine StateMachine) []byte {
 	dst = g.append(dst)
 	return wire.AppendPrefixed(dst, machine.AppendState(nil))
 }
 
-// readBody reads a snapshot's data: the group, and the state machine's state, which aliases it.
+// readBody decodes a snapshot's data into the group and the state machine's state, which aliases
+// the data.
 func readBody(snapshot *pb.Snapshot, maxState int) (*group, []byte, error) {
 	r := wire.NewReader(snapshot.GetData())
 	g := readGroup(&r, snapshot.GetMetadata().GetConfState())
@@ -154,11 +157,12 @@ func (d *durable) checkpointRecord() []byte {
 }
 
 func (d *durable) observerRecord() []byte {
-	return wire.AppendUvarint(wire.AppendUvarint([]byte{recordObserver}, d.generation), d.spent)
+	return wire.AppendUvarint(wire.AppendUvarint([]byte{recordObserver}, d.generation), d.highestID)
 }
 
-// replay takes the records that a log still holds, in order. What they say of an earlier generation than the configuration's
-// is void: raft ids begin anew in each. Its error names the record that no machine writes.
+// replay recovers the durable state from a log's records. State from a generation before config's
+// is discarded, because raft IDs start over in each generation. The error identifies an invalid
+// record.
 func replay(config Config, records [][]byte) (*durable, error) {
 	d := newDurable(0)
 	started := false
@@ -173,7 +177,7 @@ func replay(config Config, records [][]byte) (*durable, error) {
 	}
 	switch {
 	case d.generation > config.Generation:
-		return nil, fmt.Errorf("consensus: the log is of generation %d, the configuration of %d", d.generation, config.Generation)
+		return nil, fmt.Errorf("consensus: the log has generation %d, newer than the configured %d", d.generation, config.Generation)
 	case d.generation < config.Generation:
 		return newDurable(config.Generation), nil
 	}
@@ -189,7 +193,7 @@ func (d *durable) replayRecord(config Config, record []byte) error {
 		d.replayCheckpoint(&r, config)
 	case recordObserver:
 		*d = *newDurable(r.Uvarint())
-		d.spent = readBounded(&r)
+		d.highestID = readBounded(&r)
 	default:
 		r.Fail(wire.BadVersion)
 	}
@@ -223,7 +227,7 @@ func (d *durable) replayCheckpoint(r *wire.Reader, config Config) {
 	if r.Err() != nil {
 		return
 	}
-	*d = durable{generation: generation, id: id, spent: id, log: newEntryLog()}
+	*d = durable{generation: generation, id: id, highestID: id, log: newEntryLog()}
 	d.log.hard = hard
 	d.log.install(snapshot)
 	d.log.add(entries)

@@ -10,8 +10,8 @@ import (
 	"github.com/ember-cluster/ember/core/wire"
 )
 
-// answersTo hands a message to a machine and returns the raft messages that leave before and after the disk has what was
-// written.
+// answersTo delivers a message and returns the raft messages sent before and after the resulting
+// records become durable.
 func answersTo(t *testing.T, m *Machine, from int, message *pb.Message) (before, after []*pb.Message, records [][]byte) {
 	t.Helper()
 	p := packet{kind: packetRaft, from: message.GetFrom(), to: message.GetTo(), raft: message}
@@ -39,7 +39,8 @@ func answersTo(t *testing.T, m *Machine, from int, message *pb.Message) (before,
 	return before, raftOf(m.Take().Sends), records
 }
 
-// A vote leaves when it is on the disk, and not before; and a voter that restarts does not vote for another in that term.
+// A vote is sent only once it is durable, and a restarted voter does not vote for another node in
+// the same term.
 func TestVoteSurvivesARestart(t *testing.T) {
 	g := newTestGroup(3, 1, DefaultConfig(), nil)
 	g.run(time.Second, nil)
@@ -69,16 +70,17 @@ func TestVoteSurvivesARestart(t *testing.T) {
 	}
 }
 
-// The only voter hands its place to another. It knows first that this is committed; before the other hears of it, all that it
-// says is lost. The other needs its vote once more, so it must not have gone.
-func TestRemovedVoterStaysUntilItIsKnown(t *testing.T) {
+// The sole voter is replaced by another node. It learns first that the change is committed, and its
+// messages are lost before the new voter does. The new voter needs its vote once more, so it must
+// not have left.
+func TestRemovedVoterStaysUntilRemovalIsKnown(t *testing.T) {
 	g := newTestGroup(2, 1, DefaultConfig(), nil)
 	g.setVoters([]wire.NodeID{nodeID(0)})
 	g.run(time.Second, nil)
 	g.setVoters([]wire.NodeID{nodeID(1)})
 	old, successor := g.hosts[0], g.hosts[1]
 	var deafUntil time.Duration
-	g.spoil = func(from, _ int, payload []byte) []byte {
+	g.intercept = func(from, _ int, payload []byte) []byte {
 		removed := from == 0 && !old.machine.group.isMember(1)
 		if removed && deafUntil == 0 {
 			deafUntil = g.now + 100*time.Millisecond
@@ -101,14 +103,14 @@ func TestRemovedVoterStaysUntilItIsKnown(t *testing.T) {
 	}
 }
 
-// A snapshot arrives when the leader has already dropped the log behind it, and what says that all of it has arrived is lost.
-// The leader must look again where its receiver stands, and send a newer one.
+// A snapshot arrives after the leader has compacted the entries that follow it, and the final ack
+// is lost. The leader must probe the receiver again and send a newer snapshot.
 func TestSnapshotThatIsTooOldOnArrival(t *testing.T) {
 	g := newTestGroup(3, 1, smallConfig(), nil)
 	g.run(time.Second, nil)
 	late := g.hosts[2]
 	totals, lost := map[uint64]uint64{}, 0
-	g.spoil = func(_, _ int, payload []byte) []byte {
+	g.intercept = func(_, _ int, payload []byte) []byte {
 		p, err := decodePacket(payload)
 		if err != nil {
 			t.Fatal(err)
@@ -135,7 +137,7 @@ func TestSnapshotThatIsTooOldOnArrival(t *testing.T) {
 	}
 	propose(30)
 	g.restart(late)
-	propose(60) // while the snapshot goes in small parts
+	propose(60) // while the snapshot is sent in small chunks
 	g.run(g.now+5*time.Second, nil)
 	if got := len(late.state.items); got != 90 || g.failure != nil || lost == 0 {
 		t.Errorf("%d items, %v, %v", got, g.failure, g.leader().machine)

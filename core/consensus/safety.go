@@ -7,26 +7,28 @@ import (
 	"github.com/ember-cluster/ember/core/wire"
 )
 
-// Safety watches the machines of one group from outside, and tells when they break one of raft's promises (the Raft paper,
-// figure 3). It is for tests and simulations: it sees all machines at once.
+// Safety observes all machines of a group and reports violations of raft's guarantees (the Raft
+// paper, figure 3). It is meant for tests and simulations.
 //
-//   - Election Safety: at most one leader a term.
-//   - Leader Append-Only and Log Matching: an index and a term stand for one entry, whoever has it.
-//   - Leader Completeness: a leader has every entry that was committed before.
-//   - State Machine Safety: no two nodes apply different entries at one index.
-//   - Durability: what is committed is on the disks of a majority of the voters.
+//   - Election Safety: a term has at most one leader.
+//   - Leader Append-Only and Log Matching: an index and a term identify the same entry on every
+//     node.
+//   - Leader Completeness: a leader has every entry committed in earlier terms.
+//   - State Machine Safety: no two nodes apply different entries at the same index.
+//   - Durability: a committed entry is on the disks of a majority of the voters.
 //
 // The zero value is ready to use.
 type Safety struct {
 	leaders   map[uint64]wire.NodeID // by term
-	committed map[uint64]uint64      // term of each entry that some node took for committed, by index
-	highest   uint64                 // index among committed
-	results   map[uint64]string      // what was applied at an index
-	// committedIn holds the term in which an entry was first seen to be committed: it was by then. By index.
+	committed map[uint64]uint64      // by index, the term of each entry seen as committed
+	highest   uint64                 // highest index in committed
+	results   map[uint64]string      // by index, the data that was applied
+	// committedIn holds, by index, the term in which the entry was first seen as committed. It was
+	// committed in that term or earlier.
 	committedIn map[uint64]uint64
 }
 
-// Observe looks at a machine after one of its steps, that is after Take. Up are the machines of all nodes that run.
+// Observe checks a machine after a Take. up holds the machines of all running nodes.
 func (s *Safety) Observe(m *Machine, up []*Machine) error {
 	if s.leaders == nil {
 		s.leaders, s.committed, s.results = map[uint64]wire.NodeID{}, map[uint64]uint64{}, map[uint64]string{}
@@ -55,7 +57,7 @@ func (s *Safety) observeCompleteness(m *Machine, status Status) error {
 	for index := status.First; index <= s.highest; index++ {
 		term, have := m.TermAt(index)
 		if _, seen := s.committed[index]; !seen {
-			continue // everybody who knew it as committed had it in a snapshot already
+			continue // compacted before any node was seen to commit it
 		}
 		if s.committedIn[index] < status.Term && (!have || term != s.committed[index]) {
 			return fmt.Errorf("consensus: %v leads in term %d with a log to %d and lacks entry %d, committed by term %d",
@@ -65,8 +67,9 @@ func (s *Safety) observeCompleteness(m *Machine, status Status) error {
 	return nil
 }
 
-// observeDurability counts the disks that have what a leader has committed. A node that is down is given the benefit of the
-// doubt. A change of the voters takes effect when it is applied, so entries up to the last change are not judged by it.
+// observeDurability checks that a quorum of disks has the leader's commit index. A node that is
+// down counts as having it. A configuration change takes effect when it is applied, so entries up
+// to the last change are not checked.
 func observeDurability(m *Machine, status Status, up []*Machine) error {
 	if status.Commit < m.leaderFrom || m.leaderFrom == 0 || status.Commit <= m.confCommit {
 		return nil
@@ -80,12 +83,12 @@ func observeDurability(m *Machine, status Status, up []*Machine) error {
 	return nil
 }
 
-// observeCommitted compares what the machine holds for committed with what all others do.
+// observeCommitted compares the machine's committed entries with those of all other machines.
 func (s *Safety) observeCommitted(m *Machine, status Status) error {
 	for index := max(status.First, 1); index <= status.Commit; index++ {
 		term, ok := m.TermAt(index)
 		if !ok {
-			continue // raft has it, and the records do not yet
+			continue // raft has the entry, but the records do not yet
 		}
 		before, known := s.committed[index]
 		switch {
@@ -99,7 +102,8 @@ func (s *Safety) observeCommitted(m *Machine, status Status) error {
 	return nil
 }
 
-// Applied looks at an entry that some node's state machine applies. All nodes must apply the same.
+// Applied checks an entry that a state machine is applying against what other nodes applied at that
+// index.
 func (s *Safety) Applied(index uint64, data []byte) error {
 	if s.results == nil {
 		s.results = map[uint64]string{}

@@ -9,7 +9,8 @@ import (
 	"github.com/ember-cluster/ember/core/random"
 )
 
-// Disks that lie break what raft rests on: votes and entries are forgotten. Safety has to notice, on some seed.
+// Disks that lose synced writes make nodes forget votes and entries. Safety must detect that on
+// some seed.
 func TestSafetyCatchesForgottenVotes(t *testing.T) {
 	for seed := range uint64(200) {
 		g := newTestGroup(3, seed, DefaultConfig(), nil)
@@ -36,7 +37,7 @@ func TestSafetyCatchesForgottenVotes(t *testing.T) {
 	t.Error("no seed showed it")
 }
 
-// Two groups that take themselves for one have two leaders in a term, and different entries at an index.
+// Two separate groups observed as one have two leaders in a term and different entries at an index.
 func TestSafetyCatchesTwoLeaders(t *testing.T) {
 	var safety Safety
 	var messages []string
@@ -70,7 +71,7 @@ func TestSafetyCatchesTwoLeaders(t *testing.T) {
 	}
 }
 
-// A leader that counts an entry as committed which nobody else has on disk is noticed.
+// Safety detects a committed entry that only the leader has on disk.
 func TestSafetyCatchesCommitsThatAreNotDurable(t *testing.T) {
 	g := newTestGroup(3, 1, DefaultConfig(), nil)
 	g.run(time.Second, nil)

@@ -23,7 +23,7 @@ const (
 	hostCount = 5
 )
 
-// journal is a state machine: the proposals, in order, and who is told of each.
+// journal is a state machine that records the proposals in order and reports each one.
 type journal struct {
 	items   []string
 	applied func(index uint64, data []byte)
@@ -44,12 +44,12 @@ func (j *journal) Restore(data []byte) {
 	}
 }
 
-// world is one simulated group and what is known about it from outside.
+// world is one simulated group and the checkers' view of it.
 type world struct {
 	sim    *sim.World
 	safety consensus.Safety
 	broken error
-	// asked are the proposals that were made, answered those that were said to be applied.
+	// asked counts the proposals made, and answered holds those reported as applied.
 	asked    int
 	answered map[string]uint64
 }
@@ -70,7 +70,8 @@ func (w *world) machines() []*consensus.Machine {
 	return up
 }
 
-// process is a node: the machine, a log on the simulated disk, and datagrams and streams to the others.
+// process is a node: the machine, a log on the simulated disk, and datagrams and streams to the
+// others.
 type process struct {
 	world   *world
 	host    *sim.Host
@@ -115,7 +116,7 @@ func (w *world) program(index int) sim.ProgramFunc {
 		}
 		p.machine.SetVoters(voters)
 		p.machine.SetPeers(voters)
-		p.settle()
+		p.flush()
 		return p
 	}
 }
@@ -178,7 +179,7 @@ func (p *process) Handle(e sim.Event) {
 			p.world.fail(err)
 		}
 	}
-	p.settle()
+	p.flush()
 }
 
 func (p *process) receive(data []byte) {
@@ -192,7 +193,7 @@ func (p *process) take(envelope wire.Envelope) {
 	err := p.machine.Receive(p.host.Now(), envelope.Sender, envelope.Payload)
 	var refusal *consensus.Error
 	if err != nil && !errors.As(err, &refusal) {
-		p.world.fail(err) // the envelope's checksum has let it pass, so an honest machine wrote it
+		p.world.fail(err) // the checksum was valid, so a correct machine sent it
 	}
 }
 
@@ -222,8 +223,8 @@ func (p *process) streamClosed(id transport.StreamID) {
 	}
 }
 
-// settle carries out what the machine wants.
-func (p *process) settle() {
+// flush checks the machine and carries out its output.
+func (p *process) flush() {
 	out := p.machine.Take()
 	if err := p.machine.Check(); err != nil {
 		p.world.fail(err)
@@ -318,7 +319,7 @@ func newWorld(seed uint64, journal *sim.Journal) *world {
 	return w
 }
 
-// faults are those of the framework, and a disk that fails to write and to sync now and then, or is full.
+// faults returns the framework's default faults plus write errors, sync errors and full disks.
 func faults() sim.FaultMix {
 	return append(sim.DefaultFaultMix(),
 		sim.FaultClass{Kind: sim.FaultDiskSyncError, On: 300_000, Every: 10 * time.Second, Shortest: time.Second, Longest: 3 * time.Second, Least: 100_000, Most: 500_000},
@@ -326,8 +327,8 @@ func faults() sim.FaultMix {
 		sim.FaultClass{Kind: sim.FaultDiskFull, On: 200_000, Every: 15 * time.Second, Shortest: time.Second, Longest: 3 * time.Second})
 }
 
-// settled reports whether all nodes are voters and have the same.
-func (w *world) settled() bool {
+// converged reports whether all nodes are voters with the same applied index.
+func (w *world) converged() bool {
 	up := w.machines()
 	for _, m := range up {
 		s := m.Status()
@@ -345,11 +346,11 @@ func (w *world) verify(t *testing.T) {
 		_ = w.sim.WriteWindow(&window)
 		t.Fatalf("%v\n%s", failure, lastLines(window.String(), 30))
 	}
-	if !w.settled() {
+	if !w.converged() {
 		for _, m := range w.machines() {
 			t.Log(m)
 		}
-		t.Fatal("the group does not come to rest")
+		t.Fatal("the group did not converge")
 	}
 	var first []string
 	for _, h := range w.sim.Hosts() {
@@ -365,7 +366,7 @@ func (w *world) verify(t *testing.T) {
 	if len(slices.Compact(sorted)) != len(first) {
 		t.Fatalf("applied twice: %q", first)
 	}
-	for item := range w.answered { //unordered: each is judged alone
+	for item := range w.answered { //unordered: each is checked independently
 		if !slices.Contains(first, item) {
 			t.Fatalf("%s was answered and is lost", item)
 		}
@@ -380,11 +381,12 @@ func lastLines(text string, n int) string {
 func (w *world) run() {
 	w.sim.Run(30 * time.Second)
 	w.sim.Heal()
-	w.sim.RunUntil(60*time.Second, w.settled)
+	w.sim.RunUntil(60*time.Second, w.converged)
 }
 
-// Five nodes in the simulator, with crashes, loss, partitions, pauses and failing disks: raft's promises hold at every
-// step, what was answered is there, and once the world is healed the group comes to rest.
+// Five simulated nodes run under crashes, loss, partitions, pauses and disk faults. Raft's
+// guarantees hold at every step, no answered proposal is lost, and the group converges once the
+// faults end.
 func TestSimulatedGroup(t *testing.T) {
 	answered, asked := 0, 0
 	for seed := range uint64(12) {
@@ -400,7 +402,7 @@ func TestSimulatedGroup(t *testing.T) {
 	t.Logf("%d of %d proposals were answered", answered, asked)
 }
 
-// One seed, one history, though raft draws from the operating system's entropy inside.
+// A seed determines the history, although raft uses the operating system's entropy internally.
 func TestSimulationRepeats(t *testing.T) {
 	for seed := range uint64(3) {
 		divergence := sim.Twice(func(j *sim.Journal) {

@@ -12,17 +12,17 @@ import (
 	"github.com/ember-cluster/ember/core/wire"
 )
 
-// Role is what a node is in the group.
+// Role is a node's role in the group.
 type Role uint8
 
 const (
-	Observer     Role = iota // no member
-	Learner                  // gets the log and has no vote
-	Leaving                  // no member any more, and stays until those that are know it
+	Observer     Role = iota // not a member
+	Learner                  // receives the log but does not vote
+	Leaving                  // removed; stays until the voters know of the removal
 	Follower                 // a voter that follows a leader or waits for one
-	PreCandidate             // a voter that asks whether it could win an election
-	Candidate                // a voter in an election
-	Leader                   // decides
+	PreCandidate             // a voter in the PreVote phase
+	Candidate                // a voter that is campaigning
+	Leader
 )
 
 var roleNames = [...]string{"observer", "learner", "leaving", "follower", "pre-candidate", "candidate", "leader"}
@@ -34,23 +34,23 @@ func (r Role) String() string {
 	return fmt.Sprintf("Role(%d)", uint8(r))
 }
 
-// Status is where a machine stands, for views and checkers.
+// Status is a snapshot of a machine's state, for display and for checkers.
 type Status struct {
-	ID     uint64 // raft id, 0 of an observer
+	ID     uint64 // raft ID; 0 for an observer
 	Role   Role
 	Term   uint64
-	Vote   uint64      // raft id that got this node's vote in this term, 0 if none did
+	Vote   uint64      // raft ID voted for in this term; 0 if none
 	Leader wire.NodeID // zero if unknown
-	// First and Last are the indexes of the first and the last entry of the log that is kept, Durable is the last
-	// one known to be on this node's disk.
+	// First and Last are the first and last indexes in the log. Durable is the last index known to
+	// be on this node's disk.
 	First, Last, Durable uint64
 	Commit, Applied      uint64
-	// Voters, Outgoing and Learners are nodes in the order of their raft ids. While the voters change there are two
-	// sets of them, and an entry is committed when a majority of each has it.
+	// Voters, Outgoing and Learners are sorted by raft ID. In a joint configuration Outgoing holds
+	// the old voters, and committing needs a majority of both sets.
 	Voters, Outgoing, Learners []wire.NodeID
 }
 
-// Status returns where the machine stands.
+// Status returns the machine's current Status.
 func (m *Machine) Status() Status {
 	s := Status{ID: m.durable.id, Role: m.role, Leader: m.Leader()}
 	if m.raft == nil {
@@ -75,7 +75,7 @@ func (m *Machine) nodesOf(ids []uint64) []wire.NodeID {
 	return nodes
 }
 
-// Quorum reports whether those of which that holds could decide: whether they are a majority of each set of voters.
+// Quorum reports whether holds is true for a majority of each voter set.
 func (m *Machine) Quorum(holds func(wire.NodeID) bool) bool {
 	_, _, ok := m.group.quorum(func(id uint64) bool {
 		node, known := m.group.node(id)
@@ -84,7 +84,7 @@ func (m *Machine) Quorum(holds func(wire.NodeID) bool) bool {
 	return ok
 }
 
-// Leader returns the leader as far as this node knows, the zero id if it knows none.
+// Leader returns the leader known to this node, or the zero ID.
 func (m *Machine) Leader() wire.NodeID {
 	if m.observing() {
 		return m.hint
@@ -93,19 +93,21 @@ func (m *Machine) Leader() wire.NodeID {
 	return node
 }
 
-// AnsweredAt returns when a member has last answered this leader, or has become a member since; false if this node does not lead, or of
-// who is no other member. A voter that is silent for long is of no use as one, however well it is otherwise.
+// AnsweredAt returns when a member last responded to this leader, or when it was added if that is
+// later. It returns false if this node is not the leader or node is not another member. A voter
+// that stays silent is useless as a voter, however healthy it is otherwise.
 func (m *Machine) AnsweredAt(node wire.NodeID) (time.Duration, bool) {
 	id := m.group.memberOf(node)
 	if m.role != Leader || id == 0 || id == m.durable.id {
 		return 0, false
 	}
-	return max(m.answeredAt[id], m.leadsFrom), true
+	return max(m.answeredAt[id], m.leaderSince), true
 }
 
-// hasAll reports whether a member has said that its disk has all of this leader's log. One that hears and does not write is no use as a
-// voter, so that it hears is no sign of life while there is something to write.
-func (m *Machine) hasAll(id uint64) bool {
+// matchesLog reports whether a member has acknowledged this leader's whole log. A member that
+// cannot write is useless as a voter, so its heartbeat responses do not count as activity while it
+// has entries to write.
+func (m *Machine) matchesLog(id uint64) bool {
 	all := false
 	m.raft.WithProgress(func(of uint64, _ raftProgressType, progress tracker.Progress) {
 		all = all || of == id && progress.Match >= m.durable.log.last()
@@ -113,8 +115,8 @@ func (m *Machine) hasAll(id uint64) bool {
 	return all
 }
 
-// answered notes a sign of life of a member.
-func (m *Machine) answered(id uint64) {
+// markActive records a response from a member.
+func (m *Machine) markActive(id uint64) {
 	if m.role != Leader {
 		return
 	}
@@ -124,20 +126,21 @@ func (m *Machine) answered(id uint64) {
 	m.answeredAt[id] = m.now
 }
 
-// Role returns what this node is in the group.
+// Role returns this node's role.
 func (m *Machine) Role() Role { return m.role }
 
-// Applied returns the index of the last entry that the state machine reflects, 0 of an observer.
+// Applied returns the index of the last applied entry, or 0 on an observer.
 func (m *Machine) Applied() uint64 { return m.applied }
 
-// TermAt returns the term of an entry; false if the log does not keep it.
+// TermAt returns the term of an entry, or false if the log does not have it.
 func (m *Machine) TermAt(index uint64) (uint64, bool) { return m.durable.log.term(index) }
 
-// Restoring reports whether the log has a snapshot that the state machine does not reflect yet, since it is not durable. Anything may have been decided in it.
+// Restoring reports whether the log has a snapshot that is not yet durable and therefore not yet
+// applied. Such a snapshot may contain any proposal.
 func (m *Machine) Restoring() bool { return m.raft != nil && m.applied < m.durable.log.snapshotIndex() }
 
-// Unapplied returns the proposals in this node's log that the state machine does not reflect, oldest first: those that may still be decided. Those
-// in a snapshot are not among them: see Restoring.
+// Unapplied returns the proposals that are in this node's log but not yet applied, oldest first.
+// They may still be committed. It omits proposals inside a snapshot; see Restoring.
 func (m *Machine) Unapplied() iter.Seq[[]byte] {
 	return func(yield func([]byte) bool) {
 		if m.raft == nil {
@@ -154,14 +157,14 @@ func (m *Machine) Unapplied() iter.Seq[[]byte] {
 	}
 }
 
-// Members returns the voters and learners, sorted by raft id. The slice must not be changed.
+// Members returns the voters and learners, sorted by raft ID. The caller must not modify the slice.
 func (m *Machine) Members() []Member { return m.group.members }
 
-// Refused counts the messages that were refused, by kind.
+// Refused returns the number of rejected messages of each kind.
 func (m *Machine) Refused() [ErrorKinds]uint64 { return m.refused }
 
-// observe takes over raft's role, term and leader, and looks after what a change of them means.
-func (m *Machine) observe() {
+// syncRaftState copies raft's role, term and leader and handles any change in them.
+func (m *Machine) syncRaftState() {
 	if m.raft == nil {
 		return
 	}
@@ -185,7 +188,7 @@ func (m *Machine) observe() {
 		m.role = Leaving
 	}
 	if (m.role == Leader) == (before == Leader) && (m.role != Leader || m.term == beforeTerm) {
-		m.rearm()
+		m.adjustTimers()
 		if m.leader != beforeLeader && m.leader != 0 {
 			m.retryNow()
 		}
@@ -193,9 +196,9 @@ func (m *Machine) observe() {
 	}
 	m.leaderFrom, m.changing, m.readContext = 0, 0, 0
 	m.transfers = nil
-	m.dropAsked()
-	m.answeredAt, m.leadsFrom = nil, m.now
-	m.hear()
+	m.dropInflight()
+	m.answeredAt, m.leaderSince = nil, m.now
+	m.resetElectionTimer()
 	if m.role == Leader {
 		m.election.tickAt = m.now + m.config.HeartbeatInterval
 	}

@@ -10,13 +10,14 @@ import (
 	"github.com/ember-cluster/ember/core/wire"
 )
 
-// String shows the machine on one page: a line about itself, a line per member with what a leader knows of it, and what waits.
+// String returns a line about the machine, a line per member (with its progress, on a leader), and
+// the pending work.
 func (m *Machine) String() string {
 	var b strings.Builder
 	s := m.Status()
 	fmt.Fprintf(&b, "%s %v", short(m.self), s.Role)
 	if s.Role == Observer {
-		fmt.Fprintf(&b, " leader=%s horizon=%d\n", shortOrNone(s.Leader), m.horizon)
+		fmt.Fprintf(&b, " leader=%s known-commit=%d\n", shortOrNone(s.Leader), m.knownCommit)
 		m.writeWaiting(&b)
 		return b.String()
 	}
@@ -29,14 +30,14 @@ func (m *Machine) String() string {
 		})
 	}
 	for _, member := range m.group.members {
-		fmt.Fprintf(&b, "  %d %s %s%s\n", member.ID, short(member.Node), m.group.part(member.ID), progress[member.ID])
+		fmt.Fprintf(&b, "  %d %s %s%s\n", member.ID, short(member.Node), m.group.describeMember(member.ID), progress[member.ID])
 	}
 	m.writeWaiting(&b)
 	return b.String()
 }
 
-// part says in words what a member is.
-func (g *group) part(id uint64) string {
+// describeMember returns a member's role in the configuration.
+func (g *group) describeMember(id uint64) string {
 	is := func(ids []uint64) bool {
 		for _, other := range ids {
 			if other == id {
@@ -60,9 +61,9 @@ func (m *Machine) writeWaiting(b *strings.Builder) {
 	if len(m.parked) > 0 {
 		fmt.Fprintf(b, "  parked=%d persisted=%d/%d\n", len(m.parked), m.persisted, m.appended)
 	}
-	if len(m.proposals)+len(m.reads)+len(m.asked.order)+len(m.confirmations) > 0 {
-		fmt.Fprintf(b, "  proposals=%d reads=%d asked=%d confirmations=%d\n",
-			len(m.proposals), len(m.reads), len(m.asked.order), len(m.confirmations))
+	if len(m.proposals)+len(m.reads)+len(m.inflight.order)+len(m.confirmations) > 0 {
+		fmt.Fprintf(b, "  proposals=%d reads=%d inflight=%d confirmations=%d\n",
+			len(m.proposals), len(m.reads), len(m.inflight.order), len(m.confirmations))
 	}
 	for i := range m.transfers {
 		t := &m.transfers[i]
@@ -70,7 +71,7 @@ func (m *Machine) writeWaiting(b *strings.Builder) {
 	}
 }
 
-// short is enough of an id to tell nodes apart in a trace.
+// short abbreviates an ID for traces.
 func short(id wire.NodeID) string { return id.String()[:8] }
 
 func shortOrNone(id wire.NodeID) string {
@@ -80,7 +81,7 @@ func shortOrNone(id wire.NodeID) string {
 	return short(id)
 }
 
-// Describe shows a message as text, for traces. Of bytes that are no message it shows the error.
+// Describe formats a message for traces. If the payload is malformed, it returns the error text.
 func Describe(payload []byte) string {
 	p, err := decodePacket(payload)
 	if err != nil {
@@ -99,7 +100,7 @@ func Describe(payload []byte) string {
 		return fmt.Sprintf("gone %d index=%d voters=%d", p.to, p.index, len(p.nodes))
 	case packetPropose:
 		return fmt.Sprintf("propose %x base=%d bytes=%d", p.id[:4], p.base, len(p.data))
-	case packetDecided:
+	case packetResult:
 		return fmt.Sprintf("decided %x index=%d", p.id[:4], p.index)
 	case packetAsk:
 		return "ask"
@@ -118,7 +119,7 @@ func describeRaft(m *pb.Message) string {
 	fmt.Fprintf(&b, "%s %d→%d term=%d", strings.TrimPrefix(m.GetType().String(), "Msg"), m.GetFrom(), m.GetTo(), m.GetTerm())
 	switch m.GetType() {
 	case pb.MsgApp, pb.MsgVote, pb.MsgPreVote:
-		fmt.Fprintf(&b, " behind=%d/%d", m.GetIndex(), m.GetLogTerm())
+		fmt.Fprintf(&b, " prev=%d/%d", m.GetIndex(), m.GetLogTerm())
 	case pb.MsgAppResp:
 		fmt.Fprintf(&b, " index=%d", m.GetIndex())
 	}
@@ -143,7 +144,8 @@ func describeRaft(m *pb.Message) string {
 	return b.String()
 }
 
-// DescribeRecord shows a log record as text, for traces. Of bytes that are no record it shows the error.
+// DescribeRecord formats a log record for traces. If the record is invalid, it returns the error
+// text.
 func DescribeRecord(record []byte) string {
 	d := newDurable(0)
 	d.id = 1
@@ -165,7 +167,7 @@ func DescribeRecord(record []byte) string {
 		return err.Error()
 	}
 	if d.id == 0 {
-		return fmt.Sprintf("observer, was %d", d.spent)
+		return fmt.Sprintf("observer, was %d", d.highestID)
 	}
 	return fmt.Sprintf("checkpoint id=%d term=%d vote=%d commit=%d snapshot=%d last=%d",
 		d.id, d.log.hard.GetTerm(), d.log.hard.GetVote(), d.log.hard.GetCommit(), d.log.snapshotIndex(), d.log.last())

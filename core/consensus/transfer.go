@@ -11,28 +11,29 @@ import (
 	"github.com/ember-cluster/ember/core/wire"
 )
 
-// A snapshot is larger than a message may be, so a leader sends it in parts, one at a time, and the receiver asks for each
-// by its offset:
+// A snapshot can exceed the message size limit, so the leader sends it in chunks, one at a time.
+// Each ack requests the next offset:
 //
 //	leader   chunk 0 ───►       chunk 1 ───►   (lost)   chunk 1 ───►      ReportSnapshot
 //	receiver        ◄─── ack c1        ×                       ◄─── ack total
 //
-// So either side may forget: a receiver that starts again asks for offset 0, a leader whose part was lost sends it again
-// after a while, and gives up after some times, whereupon raft begins anew with a newer snapshot.
+// Either side may lose its state. A restarted receiver requests offset 0. The leader resends a
+// chunk after a timeout and gives up after snapshotTries, and raft then starts over with a newer
+// snapshot.
 
-// transfer is a snapshot on its way to a member.
+// transfer is a snapshot being sent to a member.
 type transfer struct {
 	to       uint64
 	term     uint64
 	index    uint64
 	body     []byte // see appendSnapshot
-	offset   uint64 // of the part under way
+	offset   uint64 // of the chunk in flight
 	resendAt time.Duration
-	tries    int // how often the part was sent
+	tries    int // how often that chunk has been sent
 }
 
-// assembly is a snapshot on its way to this node.
-type assembly struct {
+// incomingSnapshot is a snapshot being received.
+type incomingSnapshot struct {
 	from, term, index, total uint64
 	body                     []byte
 }
@@ -50,8 +51,8 @@ func (m *Machine) endTransfer(to uint64) {
 	m.transfers = slices.DeleteFunc(m.transfers, func(t transfer) bool { return t.to == to })
 }
 
-// endStaleTransfer ends a transfer whose receiver has what it would bring. The log may begin behind that by now, so raft is
-// told to look where the receiver stands.
+// endStaleTransfer ends a transfer whose receiver has already reached the snapshot's index. The log
+// may have been compacted further by now, so it makes raft probe the receiver again.
 func (m *Machine) endStaleTransfer(answer *pb.Message) {
 	arrived := func(t transfer) bool {
 		return t.to == answer.GetFrom() && !answer.GetReject() && answer.GetTerm() == t.term && answer.GetIndex() >= t.index
@@ -66,15 +67,15 @@ func (m *Machine) sendChunk(t *transfer) {
 	t.tries++
 	t.resendAt = m.now + m.config.ElectionTimeout
 	if to, ok := m.addressOf(t.to); ok {
-		part := t.body[t.offset:min(uint64(len(t.body)), t.offset+uint64(m.config.ChunkBytes))]
-		m.post(to, packet{
+		chunk := t.body[t.offset:min(uint64(len(t.body)), t.offset+uint64(m.config.ChunkBytes))]
+		m.send(to, packet{
 			kind: packetChunk, from: m.durable.id, to: t.to, term: t.term, index: t.index,
-			total: uint64(len(t.body)), offset: t.offset, data: part,
+			total: uint64(len(t.body)), offset: t.offset, data: chunk,
 		}, true)
 	}
 }
 
-// advanceTransfers sends parts again that were not asked beyond, and gives transfers up.
+// advanceTransfers resends unacknowledged chunks and aborts transfers that have run out of tries.
 func (m *Machine) advanceTransfers() {
 	for i := 0; i < len(m.transfers); {
 		t := &m.transfers[i]
@@ -91,10 +92,10 @@ func (m *Machine) advanceTransfers() {
 	}
 }
 
-func (m *Machine) chunkAcknowledged(p *packet) {
+func (m *Machine) handleChunkAck(p *packet) {
 	i := slices.IndexFunc(m.transfers, func(t transfer) bool { return t.to == p.from && t.index == p.index })
 	if i < 0 || p.offset > uint64(len(m.transfers[i].body)) || p.offset == m.transfers[i].offset {
-		return // it is about another transfer, or asks again for what is on its way
+		return // for another transfer, or a duplicate request for the chunk in flight
 	}
 	t := &m.transfers[i]
 	if p.offset == uint64(len(t.body)) {
@@ -106,15 +107,15 @@ func (m *Machine) chunkAcknowledged(p *packet) {
 	m.sendChunk(t)
 }
 
-// admitChunk judges a part of a snapshot, and with the last one the whole.
-func (m *Machine) admitChunk(p *packet) (ErrorKind, bool) {
+// validateChunk validates a chunk and, if it is the last one, the whole snapshot.
+func (m *Machine) validateChunk(p *packet) (ErrorKind, bool) {
 	end := p.offset + uint64(len(p.data))
 	switch {
 	case p.term == 0 || p.index == 0:
 		return BadTerm, false
 	case p.total > uint64(m.config.maxSnapshot()) || len(p.data) == 0 || end > p.total:
 		return BadChunk, false
-	case end < p.total || !m.fits(p):
+	case end < p.total || !m.isNextChunk(p):
 		return 0, true
 	}
 	var before []byte
@@ -131,8 +132,8 @@ func (m *Machine) admitChunk(p *packet) (ErrorKind, bool) {
 	return 0, true
 }
 
-// fits reports whether a part is the next one of what has come so far.
-func (m *Machine) fits(p *packet) bool {
+// isNextChunk reports whether a chunk starts a snapshot or continues the incoming one.
+func (m *Machine) isNextChunk(p *packet) bool {
 	if p.offset == 0 {
 		return true
 	}
@@ -141,7 +142,8 @@ func (m *Machine) fits(p *packet) bool {
 		uint64(len(a.body)) == p.offset
 }
 
-// openSnapshot reads a whole snapshot and has it judged by those who would have to live with it.
+// openSnapshot decodes a complete snapshot and validates both the group and the state machine's
+// state.
 func (m *Machine) openSnapshot(body []byte, p *packet) (*pb.Snapshot, error) {
 	r := wire.NewReader(body)
 	snapshot := readSnapshot(&r, m.config.maxSnapshot())
@@ -159,34 +161,35 @@ func (m *Machine) openSnapshot(body []byte, p *packet) (*pb.Snapshot, error) {
 	return snapshot, m.state.CheckState(state)
 }
 
-// takeChunk adds a part of a snapshot to those before it, asks for the next one, and gives raft the whole.
-func (m *Machine) takeChunk(from wire.NodeID, p *packet) {
-	if !m.fits(p) {
-		m.askChunk(from, p)
+// handleChunk appends a chunk to the incoming snapshot and requests the next one. It passes a
+// complete snapshot to raft.
+func (m *Machine) handleChunk(from wire.NodeID, p *packet) {
+	if !m.isNextChunk(p) {
+		m.sendChunkAck(from, p)
 		return
 	}
 	if p.offset == 0 {
-		m.incoming = &assembly{from: p.from, term: p.term, index: p.index, total: p.total}
+		m.incoming = &incomingSnapshot{from: p.from, term: p.term, index: p.index, total: p.total}
 	}
 	a := m.incoming
 	a.body = append(a.body, p.data...)
-	m.askChunk(from, p)
+	m.sendChunkAck(from, p)
 	if uint64(len(a.body)) < a.total {
 		return
 	}
 	m.incoming = nil
 	snapshot, err := m.openSnapshot(bytes.Clone(a.body), p)
-	m.must(err) // it was judged before
+	m.must(err) // validateChunk has accepted it
 	m.stepRaft(from, &pb.Message{
 		Type: pb.MsgSnap.Enum(), From: new(p.from), To: new(p.to), Term: new(p.term), Snapshot: snapshot,
 	})
 }
 
-// askChunk tells the leader which offset of a snapshot is wanted next.
-func (m *Machine) askChunk(from wire.NodeID, p *packet) {
+// sendChunkAck requests the next offset of a snapshot from the leader.
+func (m *Machine) sendChunkAck(from wire.NodeID, p *packet) {
 	next := uint64(0)
 	if a := m.incoming; a != nil && a.from == p.from && a.term == p.term && a.index == p.index && a.total == p.total {
 		next = uint64(len(a.body))
 	}
-	m.post(from, packet{kind: packetChunkAck, from: p.to, to: p.from, index: p.index, offset: next}, true)
+	m.send(from, packet{kind: packetChunkAck, from: p.to, to: p.from, index: p.index, offset: next}, true)
 }

@@ -10,28 +10,29 @@ import (
 	"github.com/ember-cluster/ember/core/wire"
 )
 
-// MaxVoters bounds the voters that a group can be asked to have.
+// MaxVoters is the most voters that SetVoters accepts.
 const MaxVoters = 7
 
-// changeProposed stands in Machine.changing for a change of the members whose index is not known yet.
+// changeProposed is the value of Machine.changing until the change's index is known.
 const changeProposed = ^uint64(0)
 
-// SetVoters says who should vote, at most MaxVoters nodes, each once. A leader brings that about, one change of the members
-// after the other: a new voter is a learner until it has the log, then voters come and go together, in a joint
-// configuration. On other nodes it is kept in case they come to lead. No nodes: the voters are right as they are.
+// SetVoters sets the desired voters: at most MaxVoters distinct nodes. A leader works towards them
+// one configuration change at a time. New voters are learners until they have caught up; then
+// voters are added and removed together in a joint configuration. Other nodes keep the list in case
+// they become the leader. An empty list leaves the voters as they are.
 func (m *Machine) SetVoters(nodes []wire.NodeID) {
 	if len(nodes) > MaxVoters {
-		panic(fmt.Sprintf("consensus: %d voters, at most %d may be", len(nodes), MaxVoters))
+		panic(fmt.Sprintf("consensus: %d voters exceed the limit of %d", len(nodes), MaxVoters))
 	}
 	for i, node := range nodes {
 		if node.IsZero() || slices.Contains(nodes[:i], node) {
-			panic(fmt.Sprintf("consensus: %v cannot be a voter, or is one twice", node))
+			panic(fmt.Sprintf("consensus: %v is a zero or duplicate voter", node))
 		}
 	}
 	m.wanted = slices.Clone(nodes)
 }
 
-// changeMembers proposes the next change of the members, if one is due, and reports whether it did.
+// changeMembers proposes the next configuration change, if one is due, and reports whether it did.
 func (m *Machine) changeMembers() bool {
 	if m.role != Leader || m.leaderFrom == 0 || m.applied < m.leaderFrom || m.group.joint() || len(m.wanted) == 0 {
 		return false
@@ -43,7 +44,7 @@ func (m *Machine) changeMembers() bool {
 	if len(changes) == 0 {
 		changes = m.voterChanges()
 	}
-	if len(changes) == 0 || m.handOver() {
+	if len(changes) == 0 || m.transferIfUnwanted() {
 		return false
 	}
 	change := &pb.ConfChangeV2{Changes: changes}
@@ -51,30 +52,31 @@ func (m *Machine) changeMembers() bool {
 		change.Context = appendMembers(nil, added)
 	}
 	if err := m.raft.ProposeConfChange(change); err != nil {
-		return false // too much is uncommitted; once that is less, it is tried again
+		return false // too much is uncommitted; a later Take tries again
 	}
 	m.changing = changeProposed
 	return true
 }
 
-// handOver has a voter that stays lead in place of this node, if this node is to go and there is such a voter, and reports
-// whether it tries. So a change of the voters does not leave the group without a leader for an election timeout.
-func (m *Machine) handOver() bool {
+// transferIfUnwanted starts a leadership transfer to a remaining voter if this node is about to be
+// removed, and reports whether it did. This keeps a change of voters from leaving the group without
+// a leader for an election timeout.
+func (m *Machine) transferIfUnwanted() bool {
 	if slices.Contains(m.wanted, m.self) {
 		return false
 	}
-	return m.yield(m.wanted)
+	return m.transferLeadership(m.wanted)
 }
 
-// yield has one of some nodes that votes and is caught up lead in place of this node, and reports whether there is one. If that comes
-// to nothing, since the node does not answer any more, the next one has its turn after an election timeout. Not before that: raft counts
-// the time in which a leader must hear a quorum anew from each attempt on.
-func (m *Machine) yield(to []wire.NodeID) bool {
+// transferLeadership starts a transfer to one of the given nodes that is a caught-up voter, and
+// reports whether it did. If the target does not respond, the next node is tried after an election
+// timeout. It must not be sooner, because each attempt restarts raft's CheckQuorum timer.
+func (m *Machine) transferLeadership(to []wire.NodeID) bool {
 	if m.raft.BasicStatus().LeadTransferee != 0 {
 		return false
 	}
 	first, next := uint64(0), uint64(0)
-	passed := false // the one that was tried last
+	passed := false // past the previous target
 	for _, node := range to {
 		id := m.group.memberOf(node)
 		if id != m.durable.id && m.group.votes(id) && m.caughtUp(id) {
@@ -85,7 +87,7 @@ func (m *Machine) yield(to []wire.NodeID) bool {
 				next = id
 			}
 		}
-		passed = passed || id == m.yielded && id != 0
+		passed = passed || id == m.transferTarget && id != 0
 	}
 	if next == 0 {
 		next = first
@@ -93,12 +95,12 @@ func (m *Machine) yield(to []wire.NodeID) bool {
 	if next == 0 {
 		return false
 	}
-	m.yielded = next
+	m.transferTarget = next
 	m.raft.TransferLeader(next)
 	return true
 }
 
-// learnerChanges makes learners of the wanted nodes that are no members, and sends away those learners that are not wanted.
+// learnerChanges adds the wanted non-members as learners and removes unwanted learners.
 func (m *Machine) learnerChanges() (changes []*pb.ConfChangeSingle, added []Member) {
 	for _, member := range m.group.members {
 		if !m.group.votes(member.ID) && !slices.Contains(m.wanted, member.Node) {
@@ -116,7 +118,8 @@ func (m *Machine) learnerChanges() (changes []*pb.ConfChangeSingle, added []Memb
 	return changes, added
 }
 
-// voterChanges makes voters of the wanted learners and removes those that are not wanted, once all learners have caught up.
+// voterChanges promotes the wanted learners and removes the unwanted voters, once all learners have
+// caught up.
 func (m *Machine) voterChanges() (changes []*pb.ConfChangeSingle) {
 	for _, node := range m.wanted {
 		id := m.group.memberOf(node)
@@ -140,7 +143,7 @@ func singleChange(kind pb.ConfChangeType, id uint64) *pb.ConfChangeSingle {
 	return &pb.ConfChangeSingle{Type: kind.Enum(), NodeId: new(id)}
 }
 
-// caughtUp reports whether a member has nearly all of this leader's log.
+// caughtUp reports whether a member is within CatchUpEntries of this leader's log.
 func (m *Machine) caughtUp(id uint64) bool {
 	ready := false
 	m.raft.WithProgress(func(of uint64, _ raftProgressType, progress tracker.Progress) {
@@ -151,12 +154,13 @@ func (m *Machine) caughtUp(id uint64) bool {
 	return ready
 }
 
-// SetPeers says whom an observer asks for the leader: the voters, as far as it knows them.
+// SetPeers sets the nodes that an observer asks for the leader: the voters, as far as the caller
+// knows them.
 func (m *Machine) SetPeers(nodes []wire.NodeID) {
 	m.peers = slices.DeleteFunc(slices.Clone(nodes), func(node wire.NodeID) bool { return node == m.self })
 }
 
-// otherVoters lists the voters but this node, by raft id.
+// otherVoters returns the voters other than this node, sorted by raft ID.
 func (m *Machine) otherVoters() []wire.NodeID {
 	var nodes []wire.NodeID
 	for _, member := range m.group.members {

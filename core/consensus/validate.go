@@ -6,11 +6,11 @@ import (
 	pb "go.etcd.io/raft/v3/raftpb"
 )
 
-// fields are those of a raft message that its type gives a meaning.
+// fields says which fields of a raft message its type uses.
 type fields struct{ logTerm, index, commit, reject, context, entries bool }
 
-// messageFields lists the types that nodes send to one another. Raft's other types are between a node and itself, or for
-// functions that are not used.
+// messageFields lists the message types that nodes exchange. Raft's other types are local or belong
+// to features that this package does not use.
 var messageFields = map[pb.MessageType]fields{
 	pb.MsgApp:           {logTerm: true, index: true, commit: true, entries: true},
 	pb.MsgAppResp:       {logTerm: true, index: true, reject: true},
@@ -23,11 +23,12 @@ var messageFields = map[pb.MessageType]fields{
 	pb.MsgTimeoutNow:    {},
 }
 
-// handOverContext marks a vote that the leader itself has asked for, by MsgTimeoutNow.
-const handOverContext = "CampaignTransfer"
+// transferContext marks a vote request that the leader triggered with MsgTimeoutNow.
+const transferContext = "CampaignTransfer"
 
-// admitRaft judges one of raft's messages. Raft trusts its peers and panics on what cannot be; so that does not reach it.
-func (m *Machine) admitRaft(p *packet) (ErrorKind, bool) {
+// validateRaft validates a raft message. Raft trusts its peers and panics on impossible input, so
+// such input must not reach it.
+func (m *Machine) validateRaft(p *packet) (ErrorKind, bool) {
 	message := p.raft
 	used, known := messageFields[message.GetType()]
 	switch {
@@ -43,25 +44,27 @@ func (m *Machine) admitRaft(p *packet) (ErrorKind, bool) {
 	case message.GetTerm() == 0 || message.GetTerm() >= MaxIndex:
 		return BadTerm, false
 	}
-	own := p.to == m.durable.id && m.raft != nil // else the message begins a life with an empty log
+	// otherwise the node adopts a new raft ID with an empty log
+	own := p.to == m.durable.id && m.raft != nil
 	switch message.GetType() {
 	case pb.MsgApp:
-		return admitAppend(message)
+		return validateAppend(message)
 	case pb.MsgHeartbeat:
 		last := uint64(0)
 		if own {
 			last = m.durable.log.last()
 		}
 		if message.GetCommit() > last && message.GetTerm() >= m.term {
-			return BadIndex, false // a leader says that only of what this node has acknowledged
+			// a leader sends no commit index beyond what this node has acknowledged
+			return BadIndex, false
 		}
 		return BadContext, len(message.GetContext()) == 0 || len(message.GetContext()) == readContextSize
 	case pb.MsgVote:
-		return BadContext, len(message.GetContext()) == 0 || string(message.GetContext()) == handOverContext
+		return BadContext, len(message.GetContext()) == 0 || string(message.GetContext()) == transferContext
 	case pb.MsgTimeoutNow:
 		return UnexpectedType, message.GetTerm() != m.term || message.GetFrom() == m.leader
 	case pb.MsgAppResp:
-		return m.admitAppendAnswer(message)
+		return m.validateAppendResponse(message)
 	case pb.MsgHeartbeatResp:
 		if context := message.GetContext(); len(context) > 0 && (len(context) != readContextSize ||
 			message.GetTerm() >= m.term && readContextNumber(context) > m.readContext) {
@@ -71,9 +74,9 @@ func (m *Machine) admitRaft(p *packet) (ErrorKind, bool) {
 	return 0, true
 }
 
-// admitAppend judges the entries that a leader wants appended: behind the entry that it names, with terms that do not fall
-// and are not above its own.
-func admitAppend(message *pb.Message) (ErrorKind, bool) {
+// validateAppend validates a MsgApp. Starting from the term of the preceding entry, the terms must
+// not decrease or exceed the leader's term.
+func validateAppend(message *pb.Message) (ErrorKind, bool) {
 	term := message.GetLogTerm()
 	if (term == 0) != (message.GetIndex() == 0) {
 		return BadIndex, false
@@ -95,10 +98,10 @@ func admitAppend(message *pb.Message) (ErrorKind, bool) {
 	return 0, true
 }
 
-// admitAppendAnswer judges an answer to entries of this leader: it is about indexes that the leader has.
-func (m *Machine) admitAppendAnswer(message *pb.Message) (ErrorKind, bool) {
+// validateAppendResponse checks that a MsgAppResp refers only to indexes that this leader has.
+func (m *Machine) validateAppendResponse(message *pb.Message) (ErrorKind, bool) {
 	if m.role != Leader || message.GetTerm() != m.term {
-		return 0, true // raft looks at the term only
+		return 0, true // raft looks only at the term
 	}
 	if message.GetIndex() > m.durable.log.last() || message.GetRejectHint() > message.GetIndex() {
 		return BadIndex, false
@@ -106,8 +109,8 @@ func (m *Machine) admitAppendAnswer(message *pb.Message) (ErrorKind, bool) {
 	return 0, true
 }
 
-// readContextSize is the size of a read's confirmation.
+// readContextSize is the size of the context of a heartbeat that confirms reads.
 const readContextSize = 8
 
-// readContextNumber reads how raft numbers the confirmations of reads.
+// readContextNumber decodes the sequence number that raft puts into that context.
 func readContextNumber(context []byte) uint64 { return binary.LittleEndian.Uint64(context) }

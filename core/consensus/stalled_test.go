@@ -6,7 +6,7 @@ import (
 	"time"
 )
 
-// hang has a host's disk take everything and give nothing back, from the next record on.
+// hang stalls a host's disk, starting with the next record.
 func (g *testGroup) hang(t *testing.T, h *host) {
 	t.Helper()
 	h.held = true
@@ -15,8 +15,8 @@ func (g *testGroup) hang(t *testing.T, h *host) {
 	}
 }
 
-// A leader whose disk hangs asks others to lead in its place. If nobody hears it, it steps down all the same, as any leader that is cut
-// off, at whatever moment that happens.
+// A leader whose disk hangs tries to transfer its leadership. If it is partitioned at any point
+// during that, it still steps down.
 func TestALeaderWhoseDiskHangsStepsDownWhenCutOff(t *testing.T) {
 	for _, size := range []int{3, 5} {
 		for after := time.Duration(0); after < 2500*time.Millisecond; after += 100 * time.Millisecond {
@@ -28,7 +28,7 @@ func TestALeaderWhoseDiskHangsStepsDownWhenCutOff(t *testing.T) {
 			g.cut = func(from, to int) bool { return from == leader.index || to == leader.index }
 			g.run(g.now+3*g.config.ElectionTimeout, nil)
 			if leader.machine.role == Leader || g.failure != nil {
-				t.Errorf("of %d, cut off after %v: it leads still: %v %v", size, after, leader.machine, g.failure)
+				t.Errorf("of %d, cut off after %v: it is still the leader: %v %v", size, after, leader.machine, g.failure)
 			}
 			if next := g.leader(); next == nil || next == leader {
 				t.Errorf("of %d, cut off after %v: nobody else leads", size, after)
@@ -37,7 +37,7 @@ func TestALeaderWhoseDiskHangsStepsDownWhenCutOff(t *testing.T) {
 	}
 }
 
-// A node whose disk hangs does not come to lead: it would keep all waiting who want something decided.
+// A node whose disk hangs never becomes the leader, because it would block every proposal.
 func TestANodeWhoseDiskHangsDoesNotLead(t *testing.T) {
 	for seed := range uint64(20) {
 		g := newTestGroup(5, seed, DefaultConfig(), nil)
@@ -67,7 +67,7 @@ func TestANodeWhoseDiskHangsDoesNotLead(t *testing.T) {
 			}
 			g.run(g.now+time.Second, func() bool { return len(g.answers[id]) > 0 })
 			if len(g.answers[id]) == 0 || g.failure != nil {
-				t.Fatalf("seed %d: %d is not decided, %v", seed, i, g.failure)
+				t.Fatalf("seed %d: proposal %d was not committed, %v", seed, i, g.failure)
 			}
 			g.restart(gone)
 			g.run(g.now+time.Second, nil)
@@ -75,7 +75,7 @@ func TestANodeWhoseDiskHangsDoesNotLead(t *testing.T) {
 	}
 }
 
-// A voter that says it is there and writes nothing is of no use as one: the leader does not take its heartbeats for a sign of life.
+// A voter that answers heartbeats but writes nothing is useless, so the leader counts it as silent.
 func TestAVoterWhoseDiskHangsCountsAsSilent(t *testing.T) {
 	g := newTestGroup(3, 1, DefaultConfig(), nil)
 	g.run(3*time.Second, nil)
