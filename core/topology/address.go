@@ -5,9 +5,10 @@ import (
 	"strings"
 )
 
-// invalidAddress returns why the announced address of a node cannot be shown to clients, or "". CLUSTER NODES separates
-// with blanks, commas, '@' and line ends, so names that contain them would forge fields. Only a node that is alone in its
-// cluster may lack a host: clients would take the lack of another node's for the host that they have asked.
+// invalidAddress returns why a node's announced address cannot be shown to clients, or "" if it
+// can. CLUSTER NODES uses spaces, commas, '@' and newlines as separators, so a name containing them
+// could forge fields. Only a single-node cluster may have an empty host, because clients take an
+// empty host to mean the one they are connected to.
 func invalidAddress(n *Node, alone bool) string {
 	switch {
 	case n.Host == "" && !alone:
@@ -24,7 +25,7 @@ func invalidAddress(n *Node, alone bool) string {
 	return ""
 }
 
-// onlyNameBytes reports whether name consists of letters, digits and the extra bytes.
+// onlyNameBytes reports whether name contains only letters, digits and bytes from extra.
 func onlyNameBytes(name, extra string) bool {
 	for i := 0; i < len(name); i++ {
 		c := name[i]

@@ -6,8 +6,9 @@ import (
 	"github.com/ember-cluster/ember/core/slots"
 )
 
-// Apply returns the configuration after a command. It is pure: the same state and command give the same result on every
-// node. If the command is refused or changes nothing, the state that is returned is s itself.
+// Apply returns the configuration that results from a command. It is pure: the same state and
+// command give the same result on every node. If the command is refused or changes nothing, Apply
+// returns s itself.
 func (s *State) Apply(c Command) (*State, Result) {
 	if batch, ok := c.(Batch); ok {
 		return s.applyBatch(batch)
@@ -28,8 +29,8 @@ func (s *State) applyOne(c Command) (*State, Result) {
 	return next, Result{Changed: true}
 }
 
-// applyBatch applies commands one after the other. Its own result is that of no command, but tells whether any changed
-// something.
+// applyBatch applies the commands in order. The batch's own result has no error and reports whether
+// any command changed the state.
 func (s *State) applyBatch(batch Batch) (*State, Result) {
 	result := Result{Each: make([]Result, len(batch.Commands))}
 	for i, c := range batch.Commands {
@@ -39,17 +40,17 @@ func (s *State) applyBatch(batch Batch) (*State, Result) {
 	return s, result
 }
 
-// apply refuses a batch inside of a batch; Apply itself knows what to do with one.
+// apply refuses a nested batch. State.Apply handles a top-level one.
 func (Batch) apply(*State) (*State, *Refusal) { return nil, &Refusal{Reason: NestedBatch} }
 
-// copy returns a state that shares everything with s. Who changes a part of it replaces that part.
+// copy returns a shallow copy of s. To change a slice or table in it, replace it with a new one.
 func (s *State) copy() *State {
 	next := *s
 	next.hashed = false
 	return &next
 }
 
-// expectShard returns the index of a shard that is at the epoch that a command names.
+// expectShard returns the index of a shard, or a refusal unless it exists and has the given epoch.
 func (s *State) expectShard(id ShardID, epoch uint64) (int, *Refusal) {
 	i, ok := s.shardIndex(id)
 	if !ok {
@@ -61,7 +62,8 @@ func (s *State) expectShard(id ShardID, epoch uint64) (int, *Refusal) {
 	return i, nil
 }
 
-// expectNode returns the index of a node whose shard is at the epoch that a command names.
+// expectNode returns the index of a node, or a refusal unless it exists and its shard has the given
+// epoch.
 func (s *State) expectNode(id NodeID, epoch uint64) (int, *Refusal) {
 	i, ok := s.nodeIndex(id)
 	if !ok {
@@ -94,7 +96,7 @@ func (c DeleteSlots) apply(s *State) (*State, *Refusal) {
 	for slot, ok := c.Slots.Next(0); ok; slot, ok = c.Slots.Next(slot + 1) {
 		switch int(s.owners[slot]) {
 		case shard + 1:
-			if _, marked := s.MarkOf(slot); marked { // its target may hold keys
+			if _, isOpen := s.OpenSlotOf(slot); isOpen { // the target may already hold keys
 				return nil, &Refusal{Reason: SlotMigrating, Slot: slot}
 			}
 		case 0:
@@ -106,7 +108,7 @@ func (c DeleteSlots) apply(s *State) (*State, *Refusal) {
 	return s.withOwner(c.Slots, 0), nil
 }
 
-// withOwner returns a state in which the slots have a new owner, in the encoding of State.owners.
+// withOwner returns a state in which the slots have a new owner, encoded as in State.owners.
 func (s *State) withOwner(set slots.Set, owner uint16) *State {
 	if set.Empty() {
 		return s
@@ -117,7 +119,7 @@ func (s *State) withOwner(set slots.Set, owner uint16) *State {
 		table[slot] = owner
 	}
 	next.owners = &table
-	next.marks, next.migrations = s.marksWithout(set), s.migrationsAfter(set, owner)
+	next.openSlots, next.migrations = s.openSlotsWithout(set), s.migrationsAfter(set, owner)
 	return next
 }
 
@@ -133,7 +135,7 @@ func (c SetAddress) apply(s *State) (*State, *Refusal) {
 	return s.withNode(i, node), nil
 }
 
-// Describe returns a node with the addresses of the command.
+// Describe returns node with its addresses replaced by the command's.
 func (c SetAddress) Describe(node Node) Node {
 	node.Host, node.Hostname, node.Zone = c.Host, c.Hostname, c.Zone
 	node.ClientPort, node.BusPort, node.TLSPort = c.ClientPort, c.BusPort, c.TLSPort
@@ -153,7 +155,7 @@ func (c SetBoot) apply(s *State) (*State, *Refusal) {
 	return s.withNode(i, node), nil
 }
 
-// withNode returns a state in which the i-th node has a new record under the same ID.
+// withNode returns a state with the i-th node replaced by one with the same ID.
 func (s *State) withNode(i int, node Node) *State {
 	if s.nodes[i] == node {
 		return s

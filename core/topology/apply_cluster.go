@@ -31,7 +31,7 @@ func (c SetSetting) apply(s *State) (*State, *Refusal) {
 	return next, nil
 }
 
-// invalidSetting returns why a setting cannot be kept, or "".
+// invalidSetting returns why a setting is invalid, or "" if it is valid.
 func invalidSetting(set Setting) string {
 	switch {
 	case set.Name == "" || len(set.Name) > MaxSettingName || !onlyNameBytes(set.Name, "-_."):
@@ -99,9 +99,10 @@ func (c SetEpoch) apply(s *State) (*State, *Refusal) {
 	return next, nil
 }
 
-// NextGeneration returns the configuration with which an operator begins anew when the quorum is lost for good: one voter, a
-// new generation, and for every shard an epoch above all that there were, so that nothing said before counts. It panics if the
-// voter is no node.
+// NextGeneration returns the configuration from which an operator rebuilds a cluster that has
+// permanently lost its quorum. It has a new generation and a single voter, and every shard gets a
+// new, highest epoch, which fences all earlier commands and messages. It panics if voter is not a
+// node.
 func (s *State) NextGeneration(voter NodeID) *State {
 	s.nodePosition(voter)
 	next := s.copy()

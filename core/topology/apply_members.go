@@ -40,7 +40,7 @@ func (c Join) apply(s *State) (*State, *Refusal) {
 	return next, nil
 }
 
-// refuseNewcomer returns why a node cannot join, whatever it claims.
+// refuseNewcomer returns why a node cannot join regardless of its slots, or nil.
 func (s *State) refuseNewcomer(c Join) *Refusal {
 	_, isNode := s.nodeIndex(c.Node.ID)
 	_, isShard := s.shardIndex(c.Shard)
@@ -55,7 +55,7 @@ func (s *State) refuseNewcomer(c Join) *Refusal {
 	if detail := invalidAddress(&c.Node, false); detail != "" {
 		return &Refusal{Reason: InvalidAddress, Node: c.Node.ID, Detail: detail}
 	}
-	if len(s.nodes) == 1 { // the host of a cluster that was alone may not have known its own address
+	if len(s.nodes) == 1 { // a single node may not know its own address yet
 		if detail := invalidAddress(&s.nodes[0], false); detail != "" {
 			return &Refusal{Reason: InvalidAddress, Node: s.nodes[0].ID, Detail: detail}
 		}
@@ -75,7 +75,7 @@ func (c AbortJoin) apply(s *State) (*State, *Refusal) {
 	return next, nil
 }
 
-// rememberJoin returns the decided joins and one more. The oldest goes if there are too many.
+// rememberJoin returns the join records with one added, evicting the oldest if there are too many.
 func (s *State) rememberJoin(record JoinRecord) []JoinRecord {
 	joins := slices.Clone(s.joins)
 	if len(joins) == MaxJoins {
@@ -109,7 +109,7 @@ func (c Forget) apply(s *State) (*State, *Refusal) {
 	next, refusal := s.withoutMember(c.Node)
 	if refusal != nil {
 		if refusal.Reason == NodeOwnsSlots {
-			refusal.Reason = NodeServes // the other's text is about REPLICATE
+			refusal.Reason = NodeServes // NodeOwnsSlots has the error text of CLUSTER REPLICATE
 		}
 		return nil, refusal
 	}
@@ -126,8 +126,9 @@ func (c Forget) apply(s *State) (*State, *Refusal) {
 	return next, nil
 }
 
-// withoutMember returns a state in which a node is in no shard: a step of a command, and no valid state by itself. The node
-// must not be what its shard cannot do without.
+// withoutMember returns a state in which a node belongs to no shard, which is valid only as an
+// intermediate step of a command. It refuses to remove a primary that has slots, replicas or open
+// imports.
 func (s *State) withoutMember(id NodeID) (*State, *Refusal) {
 	node, _ := s.Node(id)
 	i, _ := s.shardIndex(node.Shard)
@@ -137,13 +138,13 @@ func (s *State) withoutMember(id NodeID) (*State, *Refusal) {
 		return nil, &Refusal{Reason: NodeOwnsSlots, Node: id}
 	case shard.Primary == id && len(shard.Members) > 1:
 		return nil, &Refusal{Reason: NodeHasReplicas, Node: id}
-	case shard.Primary == id && slices.ContainsFunc(s.marks, func(m Mark) bool { return m.Target == shard.ID }):
-		return nil, &Refusal{Reason: NodeImports, Node: id} // it may hold keys of them
+	case shard.Primary == id && slices.ContainsFunc(s.openSlots, func(m OpenSlot) bool { return m.Target == shard.ID }):
+		return nil, &Refusal{Reason: NodeImports, Node: id} // it may hold keys of those slots
 	}
 	if len(shard.Members) == 1 {
 		return s.withShards(slices.Delete(slices.Clone(s.shards), i, i+1)), nil
 	}
-	shard = shard.withoutCopy(id)
+	shard = shard.withoutInSync(id)
 	shard.Members = without(shard.Members, id)
 	return s.withShard(i, shard), nil
 }
@@ -264,7 +265,7 @@ func (c Detach) apply(s *State) (*State, *Refusal) {
 	}, compareShards)), nil
 }
 
-// expectMember returns the index of a shard at an epoch that has a node among its members.
+// expectMember is like expectShard but also requires node to be a member of the shard.
 func (s *State) expectMember(id ShardID, epoch uint64, node NodeID) (int, *Refusal) {
 	i, refusal := s.expectShard(id, epoch)
 	if refusal != nil {
@@ -276,7 +277,7 @@ func (s *State) expectMember(id ShardID, epoch uint64, node NodeID) (int, *Refus
 	return i, nil
 }
 
-// expectBoot refuses what was said in another life of a node than the one that is recorded.
+// expectBoot refuses a command that was made in a boot other than the node's registered one.
 func (s *State) expectBoot(id NodeID, boot uint64) *Refusal {
 	if node, _ := s.Node(id); node.Boot != boot {
 		return &Refusal{Reason: StaleBoot, Node: id, Expected: boot, Actual: node.Boot}
@@ -284,7 +285,7 @@ func (s *State) expectBoot(id NodeID, boot uint64) *Refusal {
 	return nil
 }
 
-// withShard returns a state in which the i-th shard has a new record under the same ID.
+// withShard returns a state with the i-th shard replaced by one with the same ID.
 func (s *State) withShard(i int, shard Shard) *State {
 	next := s.copy()
 	next.shards = slices.Clone(s.shards)
@@ -292,7 +293,7 @@ func (s *State) withShard(i int, shard Shard) *State {
 	return next
 }
 
-// withNewEpoch is withShard with an epoch above all others.
+// withNewEpoch is like withShard but also gives the shard a new, highest epoch.
 func (s *State) withNewEpoch(i int, shard Shard) (*State, *Refusal) {
 	if s.epoch == 1<<64-1 {
 		return nil, &Refusal{Reason: ClusterFull, Detail: "epochs"}
@@ -303,8 +304,8 @@ func (s *State) withNewEpoch(i int, shard Shard) (*State, *Refusal) {
 	return next, nil
 }
 
-// withShards returns a state with other shards. Slots stay with their owners, by ID; those of a shard that is gone are
-// unassigned, and its marks are gone.
+// withShards returns a state with a new shard list. Slots keep their owners, by ID. The slots of a
+// removed shard become unassigned, and the open slots that involve it are dropped.
 func (s *State) withShards(shards []Shard) *State {
 	next := s.copy()
 	next.shards = shards
@@ -319,30 +320,31 @@ func (s *State) withShards(shards []Shard) *State {
 		table[slot] = moved[owner]
 	}
 	next.owners = &table
-	next.marks = slices.DeleteFunc(slices.Clone(s.marks), func(m Mark) bool {
+	next.openSlots = slices.DeleteFunc(slices.Clone(s.openSlots), func(m OpenSlot) bool {
 		_, source := next.shardIndex(m.Source)
 		_, target := next.shardIndex(m.Target)
 		return !source || !target
 	})
-	next.keepMigrations()
+	next.pruneMigrations()
 	return next
 }
 
 func compareShards(a, b Shard) int { return a.ID.Compare(b.ID) }
 
-// insertSorted returns a copy of a sorted list with one more element.
+// insertSorted returns a copy of a sorted list with element inserted.
 func insertSorted[T any](list []T, element T, compare func(a, b T) int) []T {
 	i, _ := slices.BinarySearchFunc(list, element, compare)
 	return slices.Insert(slices.Clone(list), i, element)
 }
 
-// without returns a copy of a list without an id.
+// without returns a copy of ids without id.
 func without(ids []NodeID, id NodeID) []NodeID {
 	return slices.DeleteFunc(slices.Clone(ids), func(other NodeID) bool { return other == id })
 }
 
-// Grant returns which of the slots that a joining node claims it gets: those that nobody owns. A slot that is owned is
-// dropped, unless the node holds keys there: then it is a Refusal that names the first such slot.
+// Grant returns the slots that a joining node gets: those among claims that are unassigned. A claim
+// to an owned slot is dropped, unless the slot is in withKeys; then Grant returns a Refusal that
+// names the first such slot.
 func (s *State) Grant(claims, withKeys slots.Set) (slots.Set, *Refusal) {
 	granted := claims
 	for slot, ok := claims.Next(0); ok; slot, ok = claims.Next(slot + 1) {

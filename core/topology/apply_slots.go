@@ -13,20 +13,20 @@ func (c TransferSlots) apply(s *State) (*State, *Refusal) {
 	}
 	moving := c.Slots
 	for slot, ok := c.Slots.Next(0); ok; slot, ok = c.Slots.Next(slot + 1) {
-		mark, marked := s.MarkOf(slot)
+		open, isOpen := s.OpenSlotOf(slot)
 		switch owner := int(s.owners[slot]); {
 		case owner == target+1:
 			moving.Remove(slot)
 		case owner != source+1:
 			return nil, &Refusal{Reason: SlotNotOwned, Slot: slot}
-		case !marked || mark.Target != c.Target || mark.Version > c.Version:
+		case !isOpen || open.Target != c.Target || open.Version > c.Version:
 			return nil, &Refusal{Reason: SlotNotMigrating, Slot: slot}
 		}
 	}
 	return s.withOwner(moving, uint16(target+1)), nil
 }
 
-// expectPair returns the indexes of two shards that are at the epochs which a command names.
+// expectPair is expectShard for a source and a target.
 func (s *State) expectPair(source ShardID, sourceEpoch uint64, target ShardID, targetEpoch uint64) (int, int, *Refusal) {
 	from, refusal := s.expectShard(source, sourceEpoch)
 	if refusal != nil {
@@ -48,27 +48,27 @@ func (c MarkMigrating) apply(s *State) (*State, *Refusal) {
 	if !ok {
 		return nil, &Refusal{Reason: UnknownShard, Shard: c.Target}
 	}
-	marks, changed := slices.Clone(s.marks), false
+	openSlots, changed := slices.Clone(s.openSlots), false
 	for slot, ok := c.Slots.Next(0); ok; slot, ok = c.Slots.Next(slot + 1) {
-		mark, marked := s.MarkOf(slot)
+		open, isOpen := s.OpenSlotOf(slot)
 		switch {
 		case int(s.owners[slot]) != source+1:
 			return nil, &Refusal{Reason: SlotNotOwned, Slot: slot}
 		case source == target:
 			return nil, &Refusal{Reason: SlotOwned, Slot: slot}
-		case marked && mark.Target != c.Target, s.MigrationOf(slot) != nil:
+		case isOpen && open.Target != c.Target, s.MigrationOf(slot) != nil:
 			return nil, &Refusal{Reason: SlotMigrating, Slot: slot}
-		case !marked:
-			marks = append(marks, Mark{Slot: slot, Source: c.Source, Target: c.Target, Version: s.Version + 1})
+		case !isOpen:
+			openSlots = append(openSlots, OpenSlot{Slot: slot, Source: c.Source, Target: c.Target, Version: s.Version + 1})
 			changed = true
 		}
 	}
 	if !changed {
 		return s, nil
 	}
-	slices.SortFunc(marks, func(a, b Mark) int { return int(a.Slot) - int(b.Slot) })
+	slices.SortFunc(openSlots, func(a, b OpenSlot) int { return int(a.Slot) - int(b.Slot) })
 	next := s.copy()
-	next.marks = marks
+	next.openSlots = openSlots
 	return next, nil
 }
 
@@ -80,21 +80,21 @@ func (c CloseImports) apply(s *State) (*State, *Refusal) {
 	if refusal := s.expectBoot(s.shards[i].Primary, c.Boot); refusal != nil {
 		return nil, refusal
 	}
-	marks := slices.DeleteFunc(slices.Clone(s.marks), func(m Mark) bool {
+	openSlots := slices.DeleteFunc(slices.Clone(s.openSlots), func(m OpenSlot) bool {
 		return c.Slots.Contains(m.Slot) && m.Target == c.Target && m.Version <= c.Version
 	})
-	if len(marks) == len(s.marks) {
+	if len(openSlots) == len(s.openSlots) {
 		return s, nil
 	}
 	next := s.copy()
-	next.marks = marks
+	next.openSlots = openSlots
 	return next, nil
 }
 
-// marksWithout returns the marks of all slots but those that change hands.
-func (s *State) marksWithout(set slots.Set) []Mark {
-	if !slices.ContainsFunc(s.marks, func(m Mark) bool { return set.Contains(m.Slot) }) {
-		return s.marks
+// openSlotsWithout returns the open slots that are not in set.
+func (s *State) openSlotsWithout(set slots.Set) []OpenSlot {
+	if !slices.ContainsFunc(s.openSlots, func(m OpenSlot) bool { return set.Contains(m.Slot) }) {
+		return s.openSlots
 	}
-	return slices.DeleteFunc(slices.Clone(s.marks), func(m Mark) bool { return set.Contains(m.Slot) })
+	return slices.DeleteFunc(slices.Clone(s.openSlots), func(m OpenSlot) bool { return set.Contains(m.Slot) })
 }

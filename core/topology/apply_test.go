@@ -11,16 +11,16 @@ import (
 	"github.com/ember-cluster/ember/core/slots"
 )
 
-// twin is the configuration as a naive program would keep it.
-type twin struct {
+// slotModel is a naive model of slot ownership, epochs and node records.
+type slotModel struct {
 	owner   map[slots.Slot]ShardID
 	epoch   map[ShardID]uint64
 	nodes   map[NodeID]Node
 	version uint64
 }
 
-func newTwin(s *State) *twin {
-	w := &twin{owner: map[slots.Slot]ShardID{}, epoch: map[ShardID]uint64{}, nodes: map[NodeID]Node{}, version: s.Version}
+func newSlotModel(s *State) *slotModel {
+	w := &slotModel{owner: map[slots.Slot]ShardID{}, epoch: map[ShardID]uint64{}, nodes: map[NodeID]Node{}, version: s.Version}
 	for _, shard := range s.Shards() {
 		w.epoch[shard.ID] = shard.Epoch
 		set := s.SlotsOf(shard.ID)
@@ -34,8 +34,9 @@ func newTwin(s *State) *twin {
 	return w
 }
 
-// apply changes the twin and returns the refusal's reason, if any, and whether anything changed.
-func (w *twin) apply(c Command) (reason Reason, refused, changed bool) {
+// apply applies a command to the model. It returns the refusal's reason, if any, and whether
+// anything changed.
+func (w *slotModel) apply(c Command) (reason Reason, refused, changed bool) {
 	before := w.version
 	switch c := c.(type) {
 	case AddSlots:
@@ -70,15 +71,15 @@ func (w *twin) apply(c Command) (reason Reason, refused, changed bool) {
 	return reason, refused, w.version != before
 }
 
-func (w *twin) set(node Node) {
+func (w *slotModel) set(node Node) {
 	if w.nodes[node.ID] != node {
 		w.nodes[node.ID] = node
 		w.version++
 	}
 }
 
-// move gives every slot of a set a new owner, if each has the old one now.
-func (w *twin) move(shard ShardID, epoch uint64, set slots.Set, wrong Reason, from, to ShardID) (Reason, bool) {
+// move gives every slot in set a new owner, provided that all have the old one.
+func (w *slotModel) move(shard ShardID, epoch uint64, set slots.Set, wrong Reason, from, to ShardID) (Reason, bool) {
 	actual, ok := w.epoch[shard]
 	if !ok {
 		return UnknownShard, true
@@ -105,7 +106,7 @@ func (w *twin) move(shard ShardID, epoch uint64, set slots.Set, wrong Reason, fr
 	return 0, false
 }
 
-// drawState draws a valid configuration of few nodes, so that commands meet.
+// drawState draws a valid configuration that is small enough for commands to conflict.
 func drawState(t *rapid.T) *State {
 	digits := []string{"1", "2", "3", "4", "5", "6", "7"}
 	var specs []ShardSpec
@@ -168,11 +169,11 @@ func drawCommand(t *rapid.T, s *State) Command {
 		ClientPort: rapid.Uint16Range(0, 2).Draw(t, "port"), BusPort: 1}
 }
 
-func TestApplyAgreesWithTwin(t *testing.T) {
+func TestApplyAgreesWithSlotModel(t *testing.T) {
 	refusals := map[Reason]int{}
 	rapid.Check(t, func(t *rapid.T) {
 		state := drawState(t)
-		w := newTwin(state)
+		w := newSlotModel(state)
 		type past struct {
 			state *State
 			bytes []byte
@@ -194,7 +195,7 @@ func TestApplyAgreesWithTwin(t *testing.T) {
 			if result.Changed != changed || !changed && next != state {
 				t.Fatalf("%v: changed %t, want %t", c, result.Changed, changed)
 			}
-			compareWithTwin(t, next, w)
+			compareWithSlotModel(t, next, w)
 			if next.Epoch() < state.Epoch() || next.Version < state.Version {
 				t.Fatalf("%v: epoch or version fell from %d, %d to %d, %d", c, state.Epoch(), state.Version, next.Epoch(), next.Version)
 			}
@@ -213,11 +214,11 @@ func TestApplyAgreesWithTwin(t *testing.T) {
 	}
 }
 
-func compareWithTwin(t *rapid.T, s *State, w *twin) {
+func compareWithSlotModel(t *rapid.T, s *State, w *slotModel) {
 	if err := s.Check(); err != nil {
 		t.Fatal(err)
 	}
-	if got := newTwin(s); s.Version != w.version || !maps.Equal(got.nodes, w.nodes) || !maps.Equal(got.epoch, w.epoch) {
+	if got := newSlotModel(s); s.Version != w.version || !maps.Equal(got.nodes, w.nodes) || !maps.Equal(got.epoch, w.epoch) {
 		t.Fatalf("state %v is not %+v", s, w)
 	}
 	assigned := 0
@@ -237,7 +238,7 @@ func compareWithTwin(t *rapid.T, s *State, w *twin) {
 	}
 }
 
-// Of two commands that were made for the same state and exclude each other, the second is refused and told why.
+// Of two conflicting commands made for the same state, the second is refused with a reason.
 func TestRacingClaims(t *testing.T) {
 	s := testState(t)
 	first := AddSlots{Shard: shardNamed("1"), Epoch: 3, Slots: slotSet(t, "200-300")}

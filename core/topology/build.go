@@ -8,8 +8,8 @@ import (
 	"github.com/ember-cluster/ember/core/wire"
 )
 
-// Solo returns the configuration of a node that has met no other: its own cluster, with one shard of epoch 0 that owns no
-// slot. It panics if the node breaks an invariant of Node.
+// Solo returns the configuration of a node that has met no other: a cluster with one shard, at
+// epoch 0 and without slots. It panics if node is invalid.
 func Solo(cluster wire.ClusterID, node Node, shard ShardID) *State {
 	s, err := Build(cluster, ShardSpec{ID: shard, Nodes: []Node{node}})
 	if err != nil {
@@ -18,8 +18,8 @@ func Solo(cluster wire.ClusterID, node Node, shard ShardID) *State {
 	return s
 }
 
-// Build returns a configuration of the given shards, at version 1 of generation 1. The error is the first invariant that
-// they break (a *CheckError).
+// Build returns a configuration with the given shards, at version 1 of generation 1. If they break
+// an invariant, it returns a *CheckError.
 func Build(cluster wire.ClusterID, specs ...ShardSpec) (*State, error) {
 	s := &State{Cluster: cluster, Generation: 1, Version: 1, owners: new([slots.Count]uint16)}
 	specs = slices.SortedFunc(slices.Values(specs), func(a, b ShardSpec) int { return a.ID.Compare(b.ID) })
@@ -36,7 +36,7 @@ func Build(cluster wire.ClusterID, specs ...ShardSpec) (*State, error) {
 	return s, nil
 }
 
-// addShard appends the i-th shard and its nodes, which the caller sorts.
+// addShard appends the i-th shard and its nodes. The caller sorts the nodes.
 func (s *State) addShard(i int, spec ShardSpec) error {
 	if len(spec.Nodes) == 0 {
 		return broken("shard %v has no member", spec.ID)
@@ -60,7 +60,7 @@ func (s *State) addShard(i int, spec ShardSpec) error {
 	return nil
 }
 
-// positionAmong returns where an id is in a sorted list that contains it.
+// positionAmong returns the index of id in a sorted list, which must contain it.
 func positionAmong(ids []NodeID, id NodeID) int {
 	i, ok := slices.BinarySearchFunc(ids, id, NodeID.Compare)
 	if !ok {
@@ -69,13 +69,13 @@ func positionAmong(ids []NodeID, id NodeID) int {
 	return i
 }
 
-// contains reports whether an id is in a sorted list.
+// contains reports whether id is in a sorted list.
 func contains(ids []NodeID, id NodeID) bool {
 	_, ok := slices.BinarySearchFunc(ids, id, NodeID.Compare)
 	return ok
 }
 
-// sortedUnique reports whether each element is above the one before it.
+// sortedUnique reports whether the elements are strictly increasing.
 func sortedUnique[T any](all []T, compare func(a, b T) int) bool {
 	for i := 1; i < len(all); i++ {
 		if compare(all[i-1], all[i]) >= 0 {

@@ -27,7 +27,7 @@ func (s *State) Check() error {
 	return s.checkIndex()
 }
 
-// checkRecords verifies what is replicated, without the help of what is computed from it.
+// checkRecords verifies the replicated fields without using the derived ones.
 func (s *State) checkRecords() error {
 	if len(s.nodes) == 0 || len(s.nodes) > MaxNodes {
 		return broken("%d nodes, want 1 to %d", len(s.nodes), MaxNodes)
@@ -53,7 +53,7 @@ func (s *State) checkRecords() error {
 		}
 		members += len(s.shards[i].Members)
 	}
-	// Each member of a shard names that shard, so equal numbers mean that every node is some shard's member.
+	// Every member refers back to its shard, so equal counts mean that every node is in a shard.
 	if members != len(s.nodes) {
 		return broken("%d nodes, but %d members of shards", len(s.nodes), members)
 	}
@@ -63,20 +63,20 @@ func (s *State) checkRecords() error {
 	return s.checkCluster()
 }
 
-// checkCluster verifies the parts of a state that are about the cluster as a whole.
+// checkCluster verifies the cluster-wide parts of a state.
 func (s *State) checkCluster() error {
-	for i, m := range s.marks {
+	for i, m := range s.openSlots {
 		source, isShard := s.shardIndex(m.Source)
 		_, isTarget := s.shardIndex(m.Target)
 		switch {
-		case i > 0 && m.Slot <= s.marks[i-1].Slot:
-			return broken("marks are not sorted or not unique")
+		case i > 0 && m.Slot <= s.openSlots[i-1].Slot:
+			return broken("open slots are not sorted or not unique")
 		case !isShard || !isTarget || m.Source == m.Target:
-			return broken("slot %d is marked to go from %v to %v", m.Slot, m.Source, m.Target)
+			return broken("slot %d is open with invalid source %v or target %v", m.Slot, m.Source, m.Target)
 		case m.Version > s.Version:
-			return broken("slot %d is marked in version %d of %d", m.Slot, m.Version, s.Version)
+			return broken("slot %d was opened in version %d, after version %d", m.Slot, m.Version, s.Version)
 		case int(s.owners[m.Slot]) != source+1:
-			return broken("slot %d is marked to go from %v, which does not own it", m.Slot, m.Source)
+			return broken("slot %d is migrating from %v, which does not own it", m.Slot, m.Source)
 		}
 	}
 	if len(s.voters) > MaxVoters || !sortedUnique(s.voters, NodeID.Compare) {
@@ -101,7 +101,7 @@ func (s *State) checkCluster() error {
 	return s.checkHistory()
 }
 
-// checkHistory verifies what is remembered of joins and of nodes that were forgotten.
+// checkHistory verifies the join records and tombstones.
 func (s *State) checkHistory() error {
 	if len(s.joins) > MaxJoins || !sortedUnique(s.joins, func(a, b JoinRecord) int { return bytes.Compare(a.Token[:], b.Token[:]) }) {
 		return broken("joins are not sorted, not unique or too many")
@@ -111,19 +111,20 @@ func (s *State) checkHistory() error {
 	}
 	for i := range s.joins {
 		if s.joins[i].Version > s.Version {
-			return broken("a join of version %d in version %d", s.joins[i].Version, s.Version)
+			return broken("a join record has version %d, after version %d", s.joins[i].Version, s.Version)
 		}
 	}
 	for _, t := range s.tombstones {
 		if _, ok := s.nodeIndex(t.Node); ok || t.Version > s.Version {
-			return broken("node %v was forgotten in version %d of %d, and is there: %t", t.Node, t.Version, s.Version, ok)
+			return broken("invalid tombstone for node %v: version %d of %d, still a member: %t", t.Node, t.Version, s.Version, ok)
 		}
 	}
 	return nil
 }
 
-// CheckSuccessor verifies that s can come after an earlier configuration of the same cluster: what may only rise has not
-// fallen, and one version has one content. It returns a *CheckError.
+// CheckSuccessor verifies that s can follow an earlier configuration of the same cluster: no
+// version, epoch, revision or boot number has decreased, and equal versions have equal contents. It
+// returns a *CheckError.
 func (s *State) CheckSuccessor(before *State) error {
 	switch {
 	case s.Cluster != before.Cluster:
@@ -199,7 +200,7 @@ func (s *State) checkOwners() error {
 	return nil
 }
 
-// checkIndex verifies what is computed against a second computation.
+// checkIndex recomputes the derived fields and compares them.
 func (s *State) checkIndex() error {
 	fresh := &State{nodes: s.nodes, shards: s.shards, owners: s.owners}
 	fresh.index()

@@ -6,14 +6,14 @@ import (
 	"testing"
 )
 
-// Each invariant, broken on purpose, is found and named.
-func TestCheckFinds(t *testing.T) {
+// Check detects and names each broken invariant.
+func TestCheckFindsBrokenInvariants(t *testing.T) {
 	if err := testState(t).Check(); err != nil {
 		t.Fatal(err)
 	}
 	for _, c := range []struct {
 		reason string
-		spoil  func(*State)
+		damage func(*State)
 	}{
 		{"0 nodes", func(s *State) { s.nodes = nil }},
 		{"nodes are not sorted", func(s *State) { s.nodes[0], s.nodes[1] = s.nodes[1], s.nodes[0] }},
@@ -36,24 +36,24 @@ func TestCheckFinds(t *testing.T) {
 		{"is in shard", func(s *State) { s.nodes[0].Shard = shardNamed("2") }},
 		{"4 nodes, but 3 members", func(s *State) { sh := &s.shards[0]; sh.InSync = sh.InSync[2:]; sh.Members = sh.Members[1:] }},
 		{"slot 7 belongs to shard number 3 of 2", func(s *State) { s.owners[7] = 3 }},
-		{"marks are not sorted", func(s *State) {
-			s.marks = []Mark{{3, shardNamed("1"), shardNamed("2"), 0}, {3, shardNamed("1"), shardNamed("2"), 0}}
+		{"open slots are not sorted", func(s *State) {
+			s.openSlots = []OpenSlot{{3, shardNamed("1"), shardNamed("2"), 0}, {3, shardNamed("1"), shardNamed("2"), 0}}
 		}},
-		{"slot 3 is marked to go from", func(s *State) { s.marks = []Mark{{3, shardNamed("1"), shardNamed("1"), 0}} }},
-		{"which does not own it", func(s *State) { s.marks = []Mark{{3, shardNamed("2"), shardNamed("1"), 0}} }},
+		{"slot 3 is open with invalid source", func(s *State) { s.openSlots = []OpenSlot{{3, shardNamed("1"), shardNamed("1"), 0}} }},
+		{"which does not own it", func(s *State) { s.openSlots = []OpenSlot{{3, shardNamed("2"), shardNamed("1"), 0}} }},
 		{"voters are not sorted", func(s *State) { s.voters = []NodeID{nodeNamed("b"), nodeNamed("a")} }},
 		{"is not a node", func(s *State) { s.voters = []NodeID{nodeNamed("f")} }},
 		{"settings are not sorted", func(s *State) { s.settings = []Setting{{"b", "1"}, {"a", "1"}} }},
 		{"setting \"a\" is invalid", func(s *State) { s.settings = []Setting{{"a", ""}} }},
 		{"joins are not sorted", func(s *State) { s.joins = make([]JoinRecord, 2) }},
-		{"a join of version 9", func(s *State) { s.joins = []JoinRecord{{Version: 9}} }},
+		{"a join record has version 9", func(s *State) { s.joins = []JoinRecord{{Version: 9}} }},
 		{"tombstones are not sorted", func(s *State) { s.tombstones = make([]Tombstone, 2) }},
-		{"and is there: true", func(s *State) { s.tombstones = []Tombstone{{Node: nodeNamed("a")}} }},
+		{"still a member: true", func(s *State) { s.tombstones = []Tombstone{{Node: nodeNamed("a")}} }},
 		{"index is stale", func(s *State) { s.owners[7] = 2 }},
 		{"index is stale", func(s *State) { s.primaries[1] = 0 }},
 	} {
 		s := deepCopy(testState(t))
-		c.spoil(s)
+		c.damage(s)
 		var check *CheckError
 		if err := s.Check(); !errors.As(err, &check) || !strings.Contains(err.Error(), c.reason) {
 			t.Errorf("want %q, got %v", c.reason, err)
@@ -61,15 +61,15 @@ func TestCheckFinds(t *testing.T) {
 	}
 }
 
-// What may not follow an earlier configuration, is found and named.
-func TestCheckSuccessorFinds(t *testing.T) {
+// CheckSuccessor detects and names each invalid successor.
+func TestCheckSuccessorFindsRegressions(t *testing.T) {
 	before := testState(t)
 	if err := before.CheckSuccessor(before); err != nil {
 		t.Fatal(err)
 	}
 	for _, c := range []struct {
 		reason string
-		spoil  func(*State)
+		damage func(*State)
 	}{
 		{"comes after cluster", func(s *State) { s.Cluster[0]++ }},
 		{"version 1.0 comes after 1.1", func(s *State) { s.Version = 0 }},
@@ -81,7 +81,7 @@ func TestCheckSuccessorFinds(t *testing.T) {
 		{"fell from 1 to 0", func(s *State) { s.Version, s.nodes[0].Boot = 2, 0 }},
 	} {
 		s := deepCopy(before)
-		c.spoil(s)
+		c.damage(s)
 		var check *CheckError
 		if err := s.CheckSuccessor(before); !errors.As(err, &check) || !strings.Contains(err.Error(), c.reason) {
 			t.Errorf("want %q, got %v", c.reason, err)

@@ -6,14 +6,15 @@ import (
 	"github.com/ember-cluster/ember/core/wire"
 )
 
-// An update can be larger than a message, so it goes in chunks, each with the stamp of what the update leads to:
+// An update can exceed the message size limit, so it is sent in chunks. Each carries the stamp of
+// the resulting configuration:
 //
 //	generation, version, hash (8 each), total, offset (uvarints), bytes (the rest)
 //
-// The receiver asks for each by its offset. Whoever answers may be another node every time: equal stamps and bases give
-// equal updates.
+// The receiver requests each chunk by offset. A different node may serve each request, because
+// equal stamps and bases give equal updates.
 
-// MaxChunkOverhead is the most bytes of a chunk that are not the update's.
+// MaxChunkOverhead is the maximum size of a chunk's header.
 const MaxChunkOverhead = 3*8 + 5 + 5
 
 // Chunk is a part of an update.
@@ -23,12 +24,12 @@ type Chunk struct {
 	Data          []byte
 }
 
-// CutChunk returns the part of an update that begins at an offset and has at most size bytes of it.
+// CutChunk returns the chunk of up to size bytes at an offset of an update.
 func CutChunk(stamp Stamp, update []byte, offset, size int) Chunk {
 	return Chunk{Stamp: stamp, Total: len(update), Offset: offset, Data: update[offset:min(len(update), offset+size)]}
 }
 
-// Append appends the chunk's binary form.
+// Append appends the chunk's encoding.
 func (c Chunk) Append(dst []byte) []byte {
 	dst = c.Stamp.Append(dst)
 	dst = wire.AppendUvarint(dst, uint64(c.Total))
@@ -36,7 +37,8 @@ func (c Chunk) Append(dst []byte) []byte {
 	return append(dst, c.Data...)
 }
 
-// DecodeChunk reads what Append wrote. Its data aliases the argument. The error is a *wire.Error.
+// DecodeChunk decodes what Append wrote. The chunk's Data aliases data. Errors are of type
+// *wire.Error.
 func DecodeChunk(data []byte) (Chunk, error) {
 	r := wire.NewReader(data)
 	c := Chunk{Stamp: r.Stamp()}
@@ -52,15 +54,16 @@ func DecodeChunk(data []byte) (Chunk, error) {
 	return c, nil
 }
 
-// Assembly puts an update together out of its chunks. The zero value has none.
+// Assembly reassembles an update from its chunks. The zero value is empty.
 type Assembly struct {
 	stamp Stamp
 	total int
 	data  []byte
 }
 
-// Add takes a chunk. One that does not come next is passed over: of another update, unless it is that one's first, or with
-// another offset than Want. It returns the update once it is whole, and forgets it.
+// Add adds a chunk. The first chunk of a different update restarts the assembly; any other chunk
+// that is not the next one (see Want) is ignored. When the update is complete, Add returns it and
+// resets the assembly.
 func (a *Assembly) Add(c Chunk) (update []byte, whole bool) {
 	if c.Offset == 0 && (c.Stamp != a.stamp || c.Total != a.total) {
 		*a = Assembly{stamp: c.Stamp, total: c.Total}
@@ -77,5 +80,6 @@ func (a *Assembly) Add(c Chunk) (update []byte, whole bool) {
 	return update, true
 }
 
-// Want returns which update is on its way, and the offset to ask for next; false if none is.
+// Want returns the stamp of the incomplete update and the next offset to request, or false if there
+// is none.
 func (a *Assembly) Want() (Stamp, int, bool) { return a.stamp, len(a.data), a.total > 0 }

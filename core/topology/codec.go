@@ -8,28 +8,29 @@ import (
 	"github.com/ember-cluster/ember/core/wire"
 )
 
-// The binary form of a state:
+// The encoding of a state:
 //
-//	┌────────┬─────────┬────────────┬─────────┬───────┬─────────┬─────────┬─────┬──────────┐
-//	│ format │ cluster │ generation │ version │ epoch │ section │ section │  …  │ section  │
-//	│ 1 byte │ 16      │ 8          │ 8       │ 8     │ nodes   │ shards  │     │ settings │
-//	└────────┴─────────┴────────────┴─────────┴───────┴─────────┴─────────┴─────┴──────────┘
+//	┌────────┬─────────┬────────────┬─────────┬───────┬─────────┬─────────┬─────┐
+//	│ format │ cluster │ generation │ version │ epoch │ section │ section │  …  │
+//	│ 1 byte │ 16      │ 8          │ 8       │ 8     │ nodes   │ shards  │     │
+//	└────────┴─────────┴────────────┴─────────┴───────┴─────────┴─────────┴─────┘
 //
 //	section: number (1 byte), format (1 byte), length (uvarint), that many bytes
 //
-// All sections are there, in the order of their numbers, but for those of migrations and of revisions, which are left out if there are none. A reader that does not know a section or its format refuses the
-// state: half a configuration is worse than an old one. Numbers are uvarints unless a width is given.
+// Sections appear in numerical order. All are required except migrations and revisions, which are
+// omitted when empty. A reader rejects a state with an unknown section or format, because a partial
+// configuration is worse than an old one. Numbers are uvarints unless a width is given. In an
+// ascending list, a "gap" is a value minus the lowest value it could have: 0 for the first,
+// otherwise the previous value plus one.
 //
-//	nodes       count, then for each: id (20), host, hostname, zone (length and bytes each),
+//	nodes       count, then for each: ID (20), host, hostname, zone (length and bytes each),
 //	            client port (2), bus port (2), TLS port (2), boot
-//	shards      count, then for each: id (20), epoch, members, in-sync members, primary.
-//	            Members are positions in the nodes section, in-sync members and the primary are positions among the
-//	            members. A list of positions is its length and, for each, the distance from the first position that
-//	            it could have: behind the one before it.
-//	slots       runs that together cover all slots: length, owner (0 unassigned, else one more than the position of
-//	            the shard). Neighbours have different owners.
-//	marks       count, then for each: slot (the distance from the first that it could be), source and target (positions
-//	            of shards), version
+//	shards      count, then for each: ID (20), epoch, members, in-sync members, primary.
+//	            Members are positions in the nodes section; in-sync members and the primary are
+//	            positions among the members. A list of positions is a count and their gaps.
+//	slots       runs that cover all slots: length, owner (0 if unassigned, else the shard's
+//	            position plus one). Adjacent runs have different owners.
+//	open slots  count, then for each: slot (gap), source and target (shard positions), version
 //	voters      epoch, positions in the nodes section
 //	settings    count, then for each: name, value (length and bytes each)
 //	joins       count, then for each: token (16), node (20), aborted (1), version
@@ -38,30 +39,31 @@ import (
 //	revisions   see appendRevisions
 const stateFormat = 3
 
-// section numbers the sections of a state's binary form.
+// section is the number of a section in a state's encoding.
 type section uint8
 
 const (
 	sectionNodes section = iota + 1
 	sectionShards
 	sectionSlots
-	sectionMarks
+	sectionOpenSlots
 	sectionVoters
 	sectionSettings
 	sectionJoins
 	sectionTombstones
 	sectionEnd
-	// sectionMigrations is there only if there are migrations, so that a release that does not know of them reads all other states.
+	// sectionMigrations is present only if there are migrations, so that releases without
+	// migrations can read every other state.
 	sectionMigrations = sectionEnd
-	// sectionRevisions likewise is there only if a shard has replicas, or had.
+	// sectionRevisions is likewise present only if some shard has or had replicas.
 	sectionRevisions = sectionEnd + 1
 )
 
 // sectionFormat is the format of every section so far.
 const sectionFormat = 1
 
-// Largest sizes of the binary form. A position or a count below 2^14 takes at most two bytes as a uvarint, a length below
-// 2^14 too, an epoch ten.
+// Limits on encoded sizes. As a uvarint, a position, count or length below 2^14 takes at most two
+// bytes, and an epoch at most ten.
 const (
 	maxNodeBytes   = 20 + (2 + MaxHost) + (2 + MaxHost) + (2 + MaxZone) + 2 + 2 + 2 + 10
 	maxShardBytes  = 20 + 10 + 2 + 2 + 2
@@ -69,19 +71,19 @@ const (
 	minNodeBytes   = 20 + 3 + 2 + 2 + 2 + 1
 	minShardBytes  = 20 + 1 + 2 + 2 + 1
 
-	minMarkBytes, maxMarkBytes           = 1 + 1 + 1 + 1, 3 + 2 + 2 + 10
+	minOpenSlotBytes, maxOpenSlotBytes   = 1 + 1 + 1 + 1, 3 + 2 + 2 + 10
 	minSettingBytes                      = 3
 	minJoinBytes, maxJoinBytes           = 16 + 20 + 1 + 1, 16 + 20 + 1 + 10
 	minTombstoneBytes, maxTombstoneBytes = 20 + 1, 20 + 10
 
-	// MaxStateBytes bounds the binary form of a state.
+	// MaxStateBytes is the maximum size of an encoded state.
 	MaxStateBytes = 1 + 16 + 8 + 8 + 8 + (int(sectionEnd)+2)*(2+5) + 2*3 +
 		MaxNodes*(maxNodeBytes+maxMemberBytes) + MaxShards*maxShardBytes + slots.Count*(2+2) +
-		slots.Count*maxMarkBytes + 10 + MaxVoters*2 + MaxSettings*(1+MaxSettingName+2+MaxSettingValue) +
+		slots.Count*maxOpenSlotBytes + 10 + MaxVoters*2 + MaxSettings*(1+MaxSettingName+2+MaxSettingValue) +
 		MaxJoins*maxJoinBytes + MaxTombstones*maxTombstoneBytes + 4*3 + maxMigrationsBytes + maxRevisionsBytes
 )
 
-// Append appends the binary form of the state: the same state always gives the same bytes.
+// Append appends the state's encoding, which is canonical.
 func (s *State) Append(dst []byte) []byte {
 	dst = append(dst, stateFormat)
 	dst = append(dst, s.Cluster[:]...)
@@ -111,8 +113,8 @@ func (s *State) appendSection(dst []byte, number section) []byte {
 			dst = wire.AppendUvarint(dst, uint64(run.Len()))
 			dst = wire.AppendUvarint(dst, uint64(run.shard+1))
 		}
-	case sectionMarks:
-		return s.appendMarks(dst)
+	case sectionOpenSlots:
+		return s.appendOpenSlots(dst)
 	case sectionVoters:
 		return appendPositions(wire.AppendUvarint(dst, s.votersEpoch), s.voters, s.nodePosition)
 	case sectionSettings:
@@ -163,10 +165,10 @@ func (s *State) appendShards(dst []byte) []byte {
 	return dst
 }
 
-// appendPositions appends the positions of sorted ids.
+// appendPositions appends the positions of sorted IDs as gaps.
 func appendPositions(dst []byte, ids []NodeID, position func(NodeID) int) []byte {
 	dst = wire.AppendUvarint(dst, uint64(len(ids)))
-	next := 0 // the first position that the next id could have
+	next := 0 // the lowest position that the next ID can have
 	for _, id := range ids {
 		at := position(id)
 		dst = wire.AppendUvarint(dst, uint64(at-next))
@@ -178,13 +180,13 @@ func appendPositions(dst []byte, ids []NodeID, position func(NodeID) int) []byte
 func (s *State) nodePosition(id NodeID) int {
 	i, ok := s.nodeIndex(id)
 	if !ok {
-		panic(fmt.Sprintf("topology: %v is no node of the state", id))
+		panic(fmt.Sprintf("topology: %v is not a node of the state", id))
 	}
 	return i
 }
 
-// Decode reads what Append wrote, and nothing else: the result passes Check, and appending it gives data again. The error
-// wraps a *wire.Error; where well-formed bytes break an invariant it wraps a *CheckError too.
+// Decode accepts exactly what Append writes: the result passes Check and encodes to data again.
+// Errors wrap a *wire.Error and, if well-formed data breaks an invariant, also a *CheckError.
 func Decode(data []byte) (*State, error) {
 	d := decoder{wire.NewReader(data)}
 	s := &State{owners: new([slots.Count]uint16)}
@@ -218,11 +220,11 @@ func Decode(data []byte) (*State, error) {
 	return s, nil
 }
 
-// decoder is a wire.Reader that knows the parts of states and commands. After a failure its methods return zero values,
-// as the reader's do, so their loops end.
+// decoder extends wire.Reader with the parts of states and commands. Like the reader's, its methods
+// return zero values after a failure, so loops terminate.
 type decoder struct{ wire.Reader }
 
-// follows reports whether a section is the next one of the data that the decoder reads.
+// follows reports whether the given section comes next in data, the decoder's input.
 func (d *decoder) follows(data []byte, number section) bool {
 	rest := data[len(data)-d.Len():]
 	return len(rest) > 0 && section(rest[0]) == number
@@ -251,7 +253,7 @@ func (d *decoder) section(s *State, number section) {
 	}
 }
 
-// body reads what is in a section.
+// body reads the contents of a section.
 func (d *decoder) body(s *State, number section) {
 	switch number {
 	case sectionNodes:
@@ -260,8 +262,8 @@ func (d *decoder) body(s *State, number section) {
 		d.shards(s)
 	case sectionSlots:
 		d.slots(s)
-	case sectionMarks:
-		d.marks(s)
+	case sectionOpenSlots:
+		d.openSlots(s)
 	case sectionVoters:
 		s.votersEpoch = d.Uvarint()
 		for _, at := range d.positions(len(s.nodes)) {
@@ -308,7 +310,7 @@ func (d *decoder) shards(s *State) {
 	}
 }
 
-// positions reads ascending positions in a list of a given length; nil after a failure.
+// positions reads ascending positions in a list of the given length. It returns nil on failure.
 func (d *decoder) positions(length int) []int {
 	all := make([]int, d.Count(length, 1))
 	next := 0
@@ -357,5 +359,5 @@ func (d *decoder) address(n *Node) {
 	n.ClientPort, n.BusPort, n.TLSPort = d.Uint16(), d.Uint16(), d.Uint16()
 }
 
-// The bounds fit an int on every architecture.
+// The limits fit in an int on every architecture.
 const _ = uint(math.MaxInt32 - MaxStateBytes)

@@ -7,10 +7,10 @@ import (
 	"github.com/ember-cluster/ember/core/wire"
 )
 
-func (s *State) appendMarks(dst []byte) []byte {
-	dst = wire.AppendUvarint(dst, uint64(len(s.marks)))
+func (s *State) appendOpenSlots(dst []byte) []byte {
+	dst = wire.AppendUvarint(dst, uint64(len(s.openSlots)))
 	next := 0
-	for _, m := range s.marks {
+	for _, m := range s.openSlots {
 		dst = wire.AppendUvarint(dst, uint64(int(m.Slot)-next))
 		dst = wire.AppendUvarint(dst, uint64(s.shardPosition(m.Source)))
 		dst = wire.AppendUvarint(dst, uint64(s.shardPosition(m.Target)))
@@ -23,21 +23,21 @@ func (s *State) appendMarks(dst []byte) []byte {
 func (s *State) shardPosition(id ShardID) int {
 	i, ok := s.shardIndex(id)
 	if !ok {
-		panic(fmt.Sprintf("topology: %v is no shard of the state", id))
+		panic(fmt.Sprintf("topology: %v is not a shard of the state", id))
 	}
 	return i
 }
 
-func (d *decoder) marks(s *State) {
+func (d *decoder) openSlots(s *State) {
 	next := 0
-	for range d.Count(slots.Count, minMarkBytes) {
+	for range d.Count(slots.Count, minOpenSlotBytes) {
 		slot := next + d.below(slots.Count-next)
 		source, target := d.below(len(s.shards)), d.below(len(s.shards))
 		version := d.Uvarint()
 		if d.Err() != nil {
 			return
 		}
-		s.marks = append(s.marks, Mark{
+		s.openSlots = append(s.openSlots, OpenSlot{
 			Slot: slots.Slot(slot), Source: s.shards[source].ID, Target: s.shards[target].ID, Version: version,
 		})
 		next = slot + 1

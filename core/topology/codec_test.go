@@ -65,8 +65,8 @@ func isWireError(err error, kind wire.ErrorKind) bool {
 	return errors.As(err, &e) && e.Kind == kind
 }
 
-// The largest of each is within its bound, and can be read.
-func TestLargest(t *testing.T) {
+// The largest state and the largest command are within their limits and can be decoded.
+func TestLargestStateAndCommand(t *testing.T) {
 	long := strings.Repeat("h", MaxHost)
 	zone := strings.Repeat("z", MaxZone)
 	var specs []ShardSpec
@@ -117,8 +117,8 @@ func TestLargest(t *testing.T) {
 	}
 }
 
-// Every way to damage a state's bytes gives a typed error.
-func TestDecodeRefuses(t *testing.T) {
+// Every corruption of an encoded state gives a typed error.
+func TestDecodeRejectsCorruption(t *testing.T) {
 	s := testState(t)
 	good := s.Append(nil)
 	for n := range good {
@@ -126,10 +126,10 @@ func TestDecodeRefuses(t *testing.T) {
 			t.Errorf("%d of %d bytes: %v", n, len(good), err)
 		}
 	}
-	// spoiled returns the bytes of a state that breaks an invariant which the format can express.
-	spoiled := func(spoil func(*State)) []byte {
+	// corrupt returns the encoding of a state that breaks an invariant.
+	corrupt := func(damage func(*State)) []byte {
 		bad := deepCopy(s)
-		spoil(bad)
+		damage(bad)
 		return bad.Append(nil)
 	}
 	with := func(at int, value byte) []byte {
@@ -149,16 +149,16 @@ func TestDecodeRefuses(t *testing.T) {
 		{"section format", with(sections+1, sectionFormat+1), wire.BadVersion},
 		{"settings of a later format", with(len(good)-11, sectionFormat+1), wire.BadVersion},
 		{"settings that are not there", with(len(good)-9, 1), wire.Truncated},
-		{"no node", spoiled(func(s *State) { s.nodes, s.shards, *s.owners = nil, nil, [slots.Count]uint16{} }), wire.Malformed},
-		{"unsorted nodes", spoiled(func(s *State) { s.nodes[0].ID, s.nodes[1].ID = NodeID{9}, NodeID{8}; s.shards = nil }), wire.Malformed},
-		{"a node in no shard", spoiled(func(s *State) {
+		{"no node", corrupt(func(s *State) { s.nodes, s.shards, *s.owners = nil, nil, [slots.Count]uint16{} }), wire.Malformed},
+		{"unsorted nodes", corrupt(func(s *State) { s.nodes[0].ID, s.nodes[1].ID = NodeID{9}, NodeID{8}; s.shards = nil }), wire.Malformed},
+		{"a node in no shard", corrupt(func(s *State) {
 			s.shards[0].Members = s.shards[0].Members[1:]
 			s.shards[0].InSync = s.shards[0].Members
 		}), wire.Malformed},
-		{"an epoch above the highest", spoiled(func(s *State) { s.epoch = 2 }), wire.Malformed},
-		{"a host with a blank", spoiled(func(s *State) { s.nodes[0].Host = "a b" }), wire.Malformed},
-		{"a long host", spoiled(func(s *State) { s.nodes[0].Host = strings.Repeat("h", MaxHost+1) }), wire.TooLarge},
-		{"a port of 0", spoiled(func(s *State) { s.nodes[0].BusPort = 0 }), wire.Malformed},
+		{"an epoch above the highest", corrupt(func(s *State) { s.epoch = 2 }), wire.Malformed},
+		{"a host with a blank", corrupt(func(s *State) { s.nodes[0].Host = "a b" }), wire.Malformed},
+		{"a long host", corrupt(func(s *State) { s.nodes[0].Host = strings.Repeat("h", MaxHost+1) }), wire.TooLarge},
+		{"a port of 0", corrupt(func(s *State) { s.nodes[0].BusPort = 0 }), wire.Malformed},
 	} {
 		if _, err := Decode(c.data); !isWireError(err, c.kind) {
 			t.Errorf("%s: got %v, want kind %v", c.name, err, c.kind)
@@ -166,7 +166,7 @@ func TestDecodeRefuses(t *testing.T) {
 	}
 }
 
-// A broken invariant is named beside the wire error.
+// The error names the broken invariant as well as the wire error.
 func TestDecodeNamesInvariant(t *testing.T) {
 	bad := deepCopy(testState(t))
 	bad.epoch = 0
@@ -177,7 +177,7 @@ func TestDecodeNamesInvariant(t *testing.T) {
 	}
 }
 
-// Redundant spellings of the slot table are refused, so that a state has one encoding.
+// Non-canonical encodings of the slot table are rejected.
 func TestSlotRunsAreCanonical(t *testing.T) {
 	solo := Solo(testCluster, testNode("a"), shardNamed("1"))
 	whole := func(runs ...uint64) []byte {

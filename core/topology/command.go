@@ -4,13 +4,13 @@ import (
 	"github.com/ember-cluster/ember/core/slots"
 )
 
-// CommandKind names a command in its binary form. Numbers are never reused.
+// CommandKind identifies a command's type in its encoding. Numbers are never reused.
 type CommandKind uint8
 
 const (
 	KindAddSlots CommandKind = iota + 1
 	KindDeleteSlots
-	_ // numbers of commands that there are no more
+	_ // blanks are the numbers of removed commands
 	KindSetBoot
 	KindBatch
 	_
@@ -40,48 +40,48 @@ const (
 	KindReconfigure
 )
 
-// Command is one change of the configuration. The set of commands is closed: each is a type of this package, and a value,
-// so that one which was read from a log cannot be changed behind the reader's back.
+// Command is one change to the configuration. Only this package implements it. Commands are values,
+// so one that was read from a log cannot be changed through an alias.
 type Command interface {
-	// Kind names the command's type.
+	// Kind returns the command's type.
 	Kind() CommandKind
 	// String returns the command on one line, for traces.
 	String() string
-	// apply returns the next state, or the same one if the command changes nothing, or a refusal. It must not change s;
-	// the version and the index of the next state are the caller's.
+	// apply returns the next state, s itself if the command changes nothing, or a refusal. It must
+	// not modify s. The caller sets the next state's version and derived fields.
 	apply(s *State) (*State, *Refusal)
-	// appendBody appends the binary form of the fields.
+	// appendBody appends the encoded fields.
 	appendBody(dst []byte) []byte
 }
 
-// AddSlots gives unassigned slots to a shard: all of them or none.
+// AddSlots assigns unassigned slots to a shard, either all or none.
 type AddSlots struct {
 	Shard ShardID
 	Epoch uint64
 	Slots slots.Set
 }
 
-// DeleteSlots takes slots from the shard that owns them, so that they are unassigned: all of them or none.
+// DeleteSlots unassigns slots that a shard owns, either all or none.
 type DeleteSlots struct {
 	Shard ShardID
 	Epoch uint64
 	Slots slots.Set
 }
 
-// SetAddress replaces what a node announces about itself.
+// SetAddress replaces the addresses that a node announces.
 type SetAddress struct {
 	Node NodeID
-	// Epoch is that of the node's shard.
+	// Epoch is the epoch of the node's shard.
 	Epoch                uint64
 	Host, Hostname, Zone string
 	ClientPort, BusPort  uint16
 	TLSPort              uint16
 }
 
-// SetBoot records that a node has started again.
+// SetBoot registers a node's boot number after a restart.
 type SetBoot struct {
 	Node NodeID
-	// Epoch is that of the node's shard.
+	// Epoch is the epoch of the node's shard.
 	Epoch uint64
 	Boot  uint64
 }
@@ -96,8 +96,9 @@ func (SetBoot) Kind() CommandKind     { return KindSetBoot }
 type Result struct {
 	// Err is nil or a *Refusal, whose text is the error line for the client.
 	Err error
-	// Changed reports whether there is a new version. A command that asks for what is so already changes nothing.
+	// Changed reports whether there is a new version. It is false if the state already was as
+	// requested.
 	Changed bool
-	// Each holds the results of a Batch's commands, in order; nil for any other command.
+	// Each holds the results of a Batch's commands, in order. It is nil for other commands.
 	Each []Result
 }

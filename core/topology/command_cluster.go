@@ -2,55 +2,65 @@ package topology
 
 import "github.com/ember-cluster/ember/core/slots"
 
-// TransferSlots gives slots from one shard to another, and takes their marks away (CLUSTER SETSLOT NODE). It names the epochs of
-// both. Each slot is migrating from the former to the latter, or belongs to the latter already. The source proposes it once
-// it holds no key of them. While a slot migrates it stays so.
+// TransferSlots completes a key-by-key migration (CLUSTER SETSLOT NODE): it gives the slots to the
+// target and closes them. Each slot must be migrating from the source to the target, or already
+// belong to the target. The source proposes it once it has no keys in the slots, which stays true
+// for as long as they are migrating.
 type TransferSlots struct {
 	Source      ShardID
 	SourceEpoch uint64
 	Target      ShardID
 	TargetEpoch uint64
-	// Version is that of the configuration under which the source looked: a mark that is younger is another migration's.
+	// Version is the configuration version at which the source checked for keys. A slot opened
+	// later belongs to another migration.
 	Version uint64
 	Slots   slots.Set
 }
 
-// MarkMigrating records that a shard gives its slots to another, key by key, from now on (CLUSTER SETSLOT MIGRATING). The target
-// imports them from then on; what it wanted before (SETSLOT IMPORTING) is nobody else's concern. Epoch is the source's.
+// MarkMigrating opens slots for key-by-key migration from Source to Target (CLUSTER SETSLOT
+// MIGRATING). The target imports them from then on; an earlier SETSLOT IMPORTING is only local
+// state. Epoch is the source's epoch.
 type MarkMigrating struct {
 	Source, Target ShardID
 	Epoch          uint64
 	Slots          slots.Set
 }
 
-// CloseImports ends migrations without a change of owner (CLUSTER SETSLOT STABLE), at the word of the target's primary, which
-// holds no key of the slots and takes none any more. Slots that are not migrating to it are passed over. Boot is the start in
-// which it said so: in a later one it may take keys again.
+// CloseImports ends key-by-key migrations without changing the owner (CLUSTER SETSLOT STABLE). The
+// target's primary proposes it once it has no keys in the slots and accepts no more. Slots that are
+// not migrating to Target are ignored. Boot is that primary's boot number, because after a restart
+// it may accept keys again.
 type CloseImports struct {
 	Target ShardID
 	Epoch  uint64
 	Boot   uint64
-	// Version is that of the configuration under which the target looked: a mark that is younger is another migration's.
+	// Version is the configuration version at which the target checked for keys. A slot opened
+	// later belongs to another migration.
 	Version uint64
 	Slots   slots.Set
 }
 
-// SetSetting sets a cluster-wide setting. An empty value gives it its default again.
+// SetSetting sets a cluster-wide setting. An empty value restores the default.
+//
+// Deprecated: Ember has no cluster-wide settings and never proposes this command. It is still
+// decoded and applied.
 type SetSetting struct{ Name, Value string }
 
-// SetVoters says who decides on changes of the configuration. Epoch is the VotersEpoch that the choice was made for.
+// SetVoters sets the nodes that should be raft voters. Epoch is the VotersEpoch that the choice was
+// based on.
 type SetVoters struct {
 	Epoch  uint64
 	Voters []NodeID // sorted, unique, 1 to MaxVoters
 }
 
-// BumpEpoch gives a shard an epoch above all others, unless it has that already (CLUSTER BUMPEPOCH).
+// BumpEpoch gives a shard a new, highest epoch unless its epoch already is the single highest
+// (CLUSTER BUMPEPOCH).
 type BumpEpoch struct {
 	Shard ShardID
 	Epoch uint64
 }
 
-// SetEpoch gives the shard of a lone node its first epoch (CLUSTER SET-CONFIG-EPOCH).
+// SetEpoch sets the first epoch of a single-node cluster's shard (CLUSTER SET-CONFIG-EPOCH).
 type SetEpoch struct {
 	Shard    ShardID
 	Epoch    uint64

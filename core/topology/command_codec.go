@@ -5,28 +5,29 @@ import (
 	"github.com/ember-cluster/ember/core/wire"
 )
 
-// The binary form of a command is its kind (1 byte) and its fields: ids as 20 bytes, ports as 2, other numbers as
-// uvarints, texts as their length and bytes. A set of slots is the number of its ranges and, for each range, the distance
-// of its first slot from the lowest that it could be (a gap behind the range before it), and of its last from its first.
-// A command whose fields change gets a new kind.
+// A command is encoded as its kind (1 byte) followed by its fields: IDs take 20 bytes and ports 2,
+// other numbers are uvarints, and strings are a length and bytes. A slot set is the number of
+// ranges and, for each range, the distance of its first slot from the lowest possible one (two
+// after the previous range) and of its last slot from its first. A command whose fields change gets
+// a new kind.
 
-// maxRanges is the most ranges that a set of slots can have: every other slot.
+// maxRanges is the most ranges that a slot set can have, when it holds every other slot.
 const maxRanges = slots.Count / 2
 
-// maxSlotSetBytes bounds the binary form of a set of slots.
+// maxSlotSetBytes is the maximum size of an encoded slot set.
 const maxSlotSetBytes = 2 + maxRanges*(2+2)
 
-// MaxCommandBytes bounds the binary form of a command. A Batch is bounded by the same number, so it can hold one command of
-// any size, or many small ones.
+// MaxCommandBytes is the maximum size of an encoded command. It also applies to a Batch, which can
+// hold one command of any size or many small ones.
 const MaxCommandBytes = 1 + 1 + 3 + 1 + 2*(20+10) + 16 + maxNodeBytes + 2*maxSlotSetBytes
 
-// AppendCommand appends the binary form of a command: the same command always gives the same bytes.
+// AppendCommand appends a command's encoding, which is canonical.
 func AppendCommand(dst []byte, c Command) []byte {
 	return c.appendBody(append(dst, byte(c.Kind())))
 }
 
-// DecodeCommand reads what AppendCommand wrote, and nothing else. Whether the command makes sense is for Apply to say. The
-// error is a *wire.Error; an unknown kind is a BadVersion.
+// DecodeCommand accepts exactly what AppendCommand writes; Apply decides whether the command is
+// valid. Errors are of type *wire.Error, with kind BadVersion for an unknown command.
 func DecodeCommand(data []byte) (Command, error) {
 	d := decoder{wire.NewReader(data)}
 	if len(data) > MaxCommandBytes {
@@ -101,7 +102,7 @@ func appendSlotSet(dst []byte, set slots.Set) []byte {
 	for _, r := range ranges {
 		dst = wire.AppendUvarint(dst, uint64(int(r.First)-lowest))
 		dst = wire.AppendUvarint(dst, uint64(r.Last-r.First))
-		lowest = int(r.Last) + 2 // a slot nearer than that would be in r
+		lowest = int(r.Last) + 2 // a lower slot would have been part of r
 	}
 	return dst
 }

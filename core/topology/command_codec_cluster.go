@@ -2,7 +2,8 @@ package topology
 
 import "github.com/ember-cluster/ember/core/wire"
 
-// clusterCommand reads the commands about slots on their way, epochs, settings and voters; nil if it is none of them.
+// clusterCommand decodes the commands for open slots, epochs, settings and voters. It returns nil
+// for other kinds.
 func (d *decoder) clusterCommand(kind CommandKind) Command {
 	switch kind {
 	case KindTransferSlots:

@@ -2,7 +2,8 @@ package topology
 
 import "github.com/ember-cluster/ember/core/wire"
 
-// memberCommand reads the commands about batches, nodes and the members of shards; nil if it is none of them.
+// memberCommand decodes batches and the commands for nodes and shard members. It returns nil for
+// other kinds.
 func (d *decoder) memberCommand(kind CommandKind) Command {
 	switch kind {
 	case KindBatch:
@@ -36,7 +37,7 @@ func (d *decoder) memberCommand(kind CommandKind) Command {
 	return nil
 }
 
-// batch reads the commands of a batch, each with its length before it. A batch inside of it is malformed.
+// batch decodes the length-prefixed commands of a batch. A nested batch is malformed.
 func (d *decoder) batch() Command {
 	var b Batch
 	for range d.Count(MaxBatch, 2) {

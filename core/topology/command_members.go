@@ -2,44 +2,46 @@ package topology
 
 import "github.com/ember-cluster/ember/core/slots"
 
-// MaxBatch is the most commands of a Batch.
+// MaxBatch is the maximum number of commands in a Batch.
 const MaxBatch = 32
 
-// Batch applies commands one after the other, as one entry of the log, so that nothing comes between them. Each has its own
-// result, and one that is refused does not stop the others. A Batch in a Batch is refused.
+// Batch applies commands in order as one log entry, so that no other command comes between them.
+// Each has its own result, and a refusal does not stop the rest. A nested Batch is refused.
 type Batch struct{ Commands []Command }
 
-// Join takes a node in that was a cluster of its own, as the only member of a shard of its own. The shard keeps its id and
-// gets a new epoch. Of the slots that the node claims it gets those that nobody owns; one that has an owner is dropped from
-// the claim if the node holds no key there, else the join is refused. A second Join with the same token changes nothing.
+// Join adds a node that was a single-node cluster, as the only member of its shard. The shard keeps
+// its ID and gets a new epoch. The node gets the claimed slots that are unassigned. A claim to an
+// owned slot is dropped if the node has no keys there; otherwise the join is refused. Repeating a
+// Join with the same token changes nothing.
 type Join struct {
 	Token JoinToken
-	// Node is the record of the node; its field Shard is not used.
+	// Node is the joining node. Its Shard field is ignored.
 	Node  Node
 	Shard ShardID
-	// Epoch is that of the node's shard so far.
+	// Epoch is the shard's epoch before the join.
 	Epoch uint64
-	// Claims are the slots that the node owned, WithKeys those among them in which it holds keys.
+	// Claims are the slots that the node owned. WithKeys are those in which it has keys.
 	Claims, WithKeys slots.Set
 }
 
-// AbortJoin decides that an attempt to join comes to nothing, unless it is decided already.
+// AbortJoin aborts a join attempt, unless the Join has already been applied.
 type AbortJoin struct {
 	Token JoinToken
 	Node  NodeID
 }
 
-// Forget removes a node that owns no slots, has no replicas and does not vote (CLUSTER FORGET). To forget a node again
-// changes nothing. Shard is that of the node, and Epoch its epoch: one that has come back since has others. A zero Shard, as in what
-// earlier versions wrote, is whichever the node is in.
+// Forget removes a node that has no slots, no replicas and no vote (CLUSTER FORGET). Forgetting it
+// again changes nothing. Shard and Epoch are the node's shard and its epoch, so a late Forget does
+// not remove a node that has since rejoined. A zero Shard, which earlier versions wrote, matches
+// any shard.
 type Forget struct {
 	Node  NodeID
 	Shard ShardID
 	Epoch uint64
 }
 
-// Promote makes an in-sync member the primary of its shard, under a new epoch. Boot is the start of the member that asks:
-// a later one may have lost what made it in sync.
+// Promote makes an in-sync member the primary of its shard, with a new epoch. Boot is the member's
+// boot number, because a restart may have lost the writes that made it in sync.
 type Promote struct {
 	Shard ShardID
 	Epoch uint64
@@ -47,7 +49,7 @@ type Promote struct {
 	Boot  uint64
 }
 
-// AddInSync records that a member of a shard has every acknowledged write. Boot is the start in which it has.
+// AddInSync records that a member had every acknowledged write of its shard during the given boot.
 type AddInSync struct {
 	Shard ShardID
 	Epoch uint64
@@ -55,15 +57,17 @@ type AddInSync struct {
 	Boot  uint64
 }
 
-// RemoveInSync records that a member of a shard, not its primary, need not acknowledge writes any more.
+// RemoveInSync removes a replica from its shard's in-sync set, so that writes no longer wait for
+// it.
 type RemoveInSync struct {
 	Shard ShardID
 	Epoch uint64
 	Node  NodeID
 }
 
-// AddMember makes a node a replica of a shard, not in sync yet (CLUSTER REPLICATE). The node must not own slots or have
-// replicas; the shard that it leaves goes if nobody is left in it. NodeEpoch is the epoch of that shard.
+// AddMember makes a node a replica of a shard, initially not in sync (CLUSTER REPLICATE). The node
+// must have no slots and no replicas. Its old shard, whose epoch is NodeEpoch, is removed if it
+// becomes empty.
 type AddMember struct {
 	Shard     ShardID
 	Epoch     uint64
@@ -71,7 +75,7 @@ type AddMember struct {
 	NodeEpoch uint64
 }
 
-// Detach makes a replica the primary of a new shard of its own, without slots. Epoch is that of the shard that it leaves.
+// Detach makes a replica the primary of a new shard without slots. Epoch is the old shard's epoch.
 type Detach struct {
 	Node     NodeID
 	Epoch    uint64

@@ -7,8 +7,9 @@ import (
 	"github.com/ember-cluster/ember/core/wire"
 )
 
-// BeginMigration begins an attempt to move slots from their shard to another one, with all their keys at once. It takes the place of an earlier
-// attempt, which cannot be committed any more then. SourceBoot is the start of the source's primary that will drive it.
+// BeginMigration starts an attempt at an atomic migration of slots. It replaces any earlier
+// attempt, which then can no longer be committed. SourceBoot is the boot number of the source's
+// primary, which drives the attempt.
 type BeginMigration struct {
 	Name        MigrationName
 	Attempt     uint64
@@ -20,17 +21,19 @@ type BeginMigration struct {
 	Slots       slots.Set
 }
 
-// CommitMigration makes the target the owner of the slots, of which it has all keys, if both shards are at the epochs at which the attempt
-// began, and neither primary has started again since. The source proposes it, which executes no command on them any more. TargetBoot is the start in
-// which the target said that it has them.
+// CommitMigration makes the target the owner of the slots. The source proposes it once the target
+// has all keys and the source has stopped serving them. It is refused if either shard's epoch has
+// changed since the attempt began or either primary has restarted. TargetBoot is the boot in which
+// the target confirmed that it has the keys.
 type CommitMigration struct {
 	Name       MigrationName
 	Attempt    uint64
 	TargetBoot uint64
 }
 
-// EndMigration forgets a migration. One that is running has come to nothing by that: the source keeps the slots. With Committed it is the word
-// of the target, which needs the record no longer.
+// EndMigration removes a migration's record. For a running migration this is an abort, and the
+// source keeps the slots. With Committed set, the target proposes it once it no longer needs the
+// record.
 type EndMigration struct {
 	Name      MigrationName
 	Attempt   uint64
@@ -64,14 +67,14 @@ func (c BeginMigration) apply(s *State) (*State, *Refusal) {
 		return nil, &Refusal{Reason: ClusterFull, Detail: "migrations"}
 	}
 	for slot, ok := c.Slots.Next(0); ok; slot, ok = c.Slots.Next(slot + 1) {
-		_, marked := s.MarkOf(slot)
+		_, isOpen := s.OpenSlotOf(slot)
 		other := s.MigrationOf(slot)
 		switch {
 		case int(s.owners[slot]) != source+1:
 			return nil, &Refusal{Reason: SlotNotOwned, Slot: slot}
 		case source == target:
 			return nil, &Refusal{Reason: SlotOwned, Slot: slot}
-		case marked || other != nil && other.Name != c.Name:
+		case isOpen || other != nil && other.Name != c.Name:
 			return nil, &Refusal{Reason: SlotMigrating, Slot: slot}
 		}
 	}
@@ -113,7 +116,7 @@ func (c EndMigration) apply(s *State) (*State, *Refusal) {
 	return next, nil
 }
 
-// migrationCommand reads the commands about migrations; nil if it is none of them.
+// migrationCommand decodes the commands for atomic migrations. It returns nil for other kinds.
 func (d *decoder) migrationCommand(kind CommandKind) Command {
 	switch kind {
 	case KindBeginMigration:

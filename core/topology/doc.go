@@ -1,8 +1,9 @@
-// Package topology is the configuration of a cluster: its nodes, its shards and which shard owns which slot; and the
-// views of it that Redis Cluster's clients read.
+// Package topology holds a cluster's configuration (its nodes, its shards and the owner of each
+// slot) and renders it as the CLUSTER replies that Redis Cluster clients read. It is an
+// implementation package: its exported names keep working, but new programs should not use them.
 //
-// A State never changes. A command makes the next State out of it, by a pure function, so that every node that applies
-// the same commands in the same order holds the same State, byte for byte:
+// A State is immutable. Apply is a pure function from a State and a command to the next State, so
+// nodes that apply the same commands in the same order have identical States:
 //
 //	          ┌───────────────────────────── State, version v ─────────────────────────────┐
 //	          │ slots                     shards (sorted)               nodes (sorted)     │
@@ -15,24 +16,29 @@
 //	                 ▼                                        ▼
 //	State, version v+1, or v and a Refusal             what a client of Redis Cluster expects
 //
-// Beside these a State holds which slots are on their way between two shards, who votes on changes, the cluster-wide
-// settings, what became of attempts to join, and which nodes were forgotten.
+// A State also holds the slot migrations, the raft voters, cluster-wide settings, the outcomes of
+// join attempts and the forgotten nodes.
 //
-// Slots belong to shards, not to nodes, so a failover changes one field and no slot. Every command names the epoch of the
-// shard that it was made for and is refused under another (compare-and-set): of two proposals that race, one wins and the
-// other is told why.
+// Slots belong to shards rather than nodes, so a failover changes one field and no slots. A command
+// carries the shard epoch that it was made for and is refused under any other (compare-and-set). Of
+// two racing proposals one wins, and the other gets a Refusal with the reason.
 //
-// # How a node learns of a State
+// # Distribution
 //
-// A version has one content, so a Stamp (generation, version, hash) names it. A node that sees a newer one asks whoever has it
-// for an update: a delta, if the other still has what the node has (Archive), else the whole; in chunks. What comes out must
-// have the hash that was promised. Authority comes from a shard's epoch and its lease. That a node holds an old State costs its clients a redirect, never
-// an answer that is wrong.
+// A Stamp (generation, version, hash) identifies a State. A node that sees a newer stamp asks its
+// sender for an update, which arrives in chunks. The update is a delta if the sender's Archive
+// still has the node's State, and otherwise the full State. The result must match the announced
+// hash.
 //
-// # Joining, and voting
+// The right to serve a slot comes from the shard's epoch and lease. An outdated State therefore
+// costs clients a redirect, never a wrong answer.
 //
-// Meet says who joins whom; Join and AbortJoin decide it, whichever is applied first, under the token of the attempt; Grant
-// says which of the claimed slots the newcomer gets. ChooseVoters says who should vote. All of these are pure functions.
+// # Joining and voting
 //
-// The formats follow the command pages CLUSTER NODES, CLUSTER SLOTS, CLUSTER SHARDS and CLUSTER INFO of Redis 7.2.
+// Meet decides which node joins which cluster. Whichever of Join and AbortJoin is applied first
+// under the attempt's token decides the outcome, and Grant decides which of its claimed slots the
+// new node gets. ChooseVoters selects the raft voters. All of these are pure functions.
+//
+// The formats follow the command pages CLUSTER NODES, CLUSTER SLOTS, CLUSTER SHARDS and CLUSTER
+// INFO of Redis 7.2.
 package topology

@@ -8,8 +8,8 @@ import (
 	"github.com/ember-cluster/ember/core/wire"
 )
 
-// Every command that changes something names the epoch that it was made for, so that of two that race only one comes true, and one that comes
-// late changes nothing.
+// Every command that changes something carries the epoch that it was made for, so only one of two
+// racing commands succeeds and a late one changes nothing.
 func TestACommandForAnotherEpochIsRefused(t *testing.T) {
 	node := func(id byte) Node {
 		return Node{ID: NodeID{id}, Host: "10.0.0.1", ClientPort: 7000 + uint16(id), BusPort: 17000 + uint16(id), Boot: 1}
@@ -33,7 +33,8 @@ func TestACommandForAnotherEpochIsRefused(t *testing.T) {
 		KindSetEpoch: Solo(wire.ClusterID{2}, node(4), ShardID{4}), KindAddInSync: behind, KindAddMember: unmarked, KindForgetMember: unmarked,
 	}
 	const mine, other = 5, 7
-	// Each command is made with some wrongs added to its epochs: the first to one, the second to the other, if there are two.
+	// Each function builds a command with its arguments added to the first and, if it has one, the
+	// second epoch.
 	commands := map[CommandKind]func(first, second uint64) Command{
 		KindAddSlots:    func(a, _ uint64) Command { return AddSlots{Shard: ShardID{1}, Epoch: mine + a, Slots: one(200)} },
 		KindDeleteSlots: func(a, _ uint64) Command { return DeleteSlots{Shard: ShardID{1}, Epoch: mine + a, Slots: one(1)} },
@@ -65,8 +66,8 @@ func TestACommandForAnotherEpochIsRefused(t *testing.T) {
 		KindSetEpoch:     func(a, _ uint64) Command { return SetEpoch{Shard: ShardID{4}, Epoch: a, NewEpoch: 3} },
 	}
 	without := map[CommandKind]bool{
-		KindBatch: true,                      // its commands name theirs
-		KindJoin:  true, KindAbortJoin: true, // a token tells them from others
+		KindBatch: true,                      // its commands carry their own epochs
+		KindJoin:  true, KindAbortJoin: true, // identified by a token
 		KindForget:     true, // as earlier versions wrote it
 		KindSetSetting: true, // the last one wins
 	}

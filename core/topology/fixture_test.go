@@ -11,7 +11,7 @@ import (
 
 var testCluster = wire.ClusterID{0: 0xc1, 15: 0x1d}
 
-// nodeNamed returns the node id that repeats one hex digit 40 times.
+// nodeNamed returns the node ID that repeats one hex digit 40 times.
 func nodeNamed(digit string) NodeID {
 	id, err := wire.ParseNodeID(strings.Repeat(digit, 40))
 	if err != nil {
@@ -20,7 +20,7 @@ func nodeNamed(digit string) NodeID {
 	return id
 }
 
-// shardNamed returns the shard id that repeats one hex digit 40 times.
+// shardNamed returns the shard ID that repeats one hex digit 40 times.
 func shardNamed(digit string) ShardID { return ShardID(nodeNamed(digit)) }
 
 func slotSet(t testing.TB, text string) slots.Set {
@@ -32,13 +32,14 @@ func slotSet(t testing.TB, text string) slots.Set {
 	return set
 }
 
-// testNode returns a node whose ports are told from the others' by the digit of its name.
+// testNode returns a node whose ports are derived from the digit of its name.
 func testNode(digit string) Node {
 	port := uint16(7000) + uint16(nodeNamed(digit)[0]&15)
 	return Node{ID: nodeNamed(digit), Host: "127.0.0.1", ClientPort: port, BusPort: port + 10000, Boot: 1}
 }
 
-// testState returns a cluster of two shards, of three nodes and of one, with slots 100 and up not assigned.
+// testState returns a cluster of two shards, of three nodes and of one, with slots 100 and up not
+// assigned.
 func testState(t testing.TB) *State {
 	t.Helper()
 	s, err := Build(testCluster,
@@ -50,7 +51,7 @@ func testState(t testing.TB) *State {
 	return s
 }
 
-// deepCopy returns a state that shares nothing with s, so that a test can spoil it.
+// deepCopy returns a state that shares nothing with s, so that a test can corrupt it.
 func deepCopy(s *State) *State {
 	next := s.copy()
 	next.nodes = slices.Clone(s.nodes)

@@ -13,17 +13,18 @@ import (
 	"github.com/ember-cluster/ember/core/slots"
 )
 
-// TestGolden runs the scripts in testdata/golden. Nodes and shards are named by the hex digit that their ids repeat.
+// TestGolden runs the scripts in testdata/golden. Nodes and shards are named by the hex digit that
+// their IDs repeat.
 //
-//	build     a line per shard: shard=1 epoch=3 nodes=d,a slots=0-9,20-49 (the primary first)   → the state
-//	solo      a lone node without a host: node=a shard=1                                        → the state
-//	apply     a line per command: add-slots shard=1 epoch=3 slots=5                             → the result of each
-//	in-sync   shard=1 nodes=a,d: at once, without a command
+//	build     one line per shard: shard=1 epoch=3 nodes=d,a slots=0-9,20-49 (primary first)
+//	solo      a single node without a host: node=a shard=1
+//	apply     one line per command: add-slots shard=1 epoch=3 slots=5; prints each result
+//	in-sync   shard=1 nodes=a,d: sets the in-sync set directly, without a command
 //	choose-voters [doubtful=(a,b)] [unfit=(c)], next-generation voter=a
-//	health    a line per node: b failed
-//	offset    a line per node: b 120
-//	state, nodes, slots, shards, info, serving: what they are called; arguments self=a, endpoint=hostname|unknown,
-//	          full-coverage=no
+//	health    one line per node: b failed
+//	offset    one line per node: b 120
+//	state, nodes, slots, shards, info, serving
+//	          print that view; arguments: self=a, endpoint=hostname|unknown, full-coverage=no
 func TestGolden(t *testing.T) {
 	datadriven.Walk(t, "testdata/golden", func(t *testing.T, path string) {
 		g := &golden{t: t, health: map[NodeID]Health{}, offsets: map[NodeID]int64{}}
@@ -201,7 +202,7 @@ func (g *golden) memberCommand(word string, f map[string]string) Command {
 	return nil
 }
 
-// voters shows who would vote if those nodes were doubtful and these unfit.
+// voters prints the chosen voters, given the doubtful and unfit nodes.
 func (g *golden) voters(d *datadriven.TestData) string {
 	fitness := map[NodeID]Fitness{}
 	for _, arg := range d.CmdArgs {
@@ -248,7 +249,8 @@ func (g *golden) view(d *datadriven.TestData) string {
 	return foldReply(string(w.Buf))
 }
 
-// foldReply writes a reply on few lines: a new one for each array of several elements, lengths of texts left out.
+// foldReply prints a reply compactly: a new line for each multi-element array, and no string
+// lengths.
 func foldReply(reply string) string {
 	var b strings.Builder
 	for _, line := range strings.Split(strings.TrimSuffix(reply, "\r\n"), "\r\n") {

@@ -2,13 +2,13 @@ package topology
 
 import "hash/fnv"
 
-// Hash returns a hash of the state's binary form: two configurations of one cluster, generation and version that differ in
-// it have broken the promise that a version has one content. The first call costs time in proportion to the state, and the state
-// remembers the answer.
+// Hash returns a hash of the state's encoding. Two configurations with the same cluster, generation
+// and version must have the same hash. The first call takes time proportional to the state's size;
+// the result is cached.
 func (s *State) Hash() uint64 {
 	if !s.hashed {
 		h := fnv.New64a()
-		_, _ = h.Write(s.Append(nil)) // a hash takes all bytes
+		_, _ = h.Write(s.Append(nil)) // writing to a hash never fails
 		s.hash, s.hashed = h.Sum64(), true
 	}
 	return s.hash

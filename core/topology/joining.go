@@ -2,41 +2,44 @@ package topology
 
 import "bytes"
 
-// Party is what one side of a meeting (CLUSTER MEET) tells of itself.
+// Party is what one side of a CLUSTER MEET reports about itself.
 type Party struct {
 	Node    NodeID
 	Cluster ClusterID
-	// Nodes is how many nodes its cluster has, and Slots says whether any of them has a slot.
+	// Nodes is the number of nodes in its cluster.
 	Nodes int
+	// Slots is set if that cluster has assigned slots.
 	Slots bool
-	// Joining is set while the node has an attempt to join under way; Host is with whom.
+	// Joining is set while the node is trying to join another cluster.
 	Joining bool
-	Host    NodeID
+	// Host is the node through which it is joining.
+	Host NodeID
 }
 
-// Solo reports whether the node is a cluster of its own.
+// Solo reports whether the node is a single-node cluster.
 func (p Party) Solo() bool { return p.Nodes == 1 }
 
-// PartyOf returns what a node that is in no attempt to join tells of itself.
+// PartyOf returns the Party of a node that is not joining another cluster.
 func PartyOf(s *State, self NodeID) Party {
 	return Party{Node: self, Cluster: s.Cluster, Nodes: len(s.nodes), Slots: s.AssignedSlots() > 0}
 }
 
-// Meeting is what follows from a meeting of two nodes.
+// Meeting is the outcome of a CLUSTER MEET. The receiver is the node that got the command, and the
+// target is the node that the command names.
 type Meeting uint8
 
 const (
-	// Together: both are of one cluster already.
+	// Together: both are already in the same cluster.
 	Together Meeting = iota + 1
-	// ReceiverJoins: the node that received CLUSTER MEET joins the cluster of the one that it was told to meet.
+	// ReceiverJoins: the receiver joins the target's cluster.
 	ReceiverJoins
-	// TargetJoins: the node that is met joins the cluster of the one that received CLUSTER MEET.
+	// TargetJoins: the target joins the receiver's cluster.
 	TargetJoins
-	// ReceiverWaits: the receiver is joining somebody already. Its attempt is decided first.
+	// ReceiverWaits: the receiver is already joining another node and must finish that first.
 	ReceiverWaits
-	// TargetRedirects: the target is joining somebody, whom the receiver is to meet instead.
+	// TargetRedirects: the target is joining another node, which the receiver should meet instead.
 	TargetRedirects
-	// Refused: two clusters of several nodes cannot be made one if both have slots.
+	// Refused: two clusters that both have several nodes and slots cannot merge.
 	Refused
 )
 
@@ -49,12 +52,13 @@ func (m Meeting) String() string {
 	return "unknown meeting"
 }
 
-// Meet decides who joins whom. Of two nodes that are alone the one that received CLUSTER MEET joins the other, unless the other is joining it
-// already, as happens when each is told to meet the other at once: then the one with the lower id stays.
+// Meet decides which side joins the other. If both are single nodes, the receiver joins the target.
+// If the target is already joining the receiver, as when both are sent CLUSTER MEET at once, the
+// node with the lower ID stays.
 //
-// Otherwise a cluster that has slots stays, and one that has none dissolves into it. Where that does not decide, a cluster of one node
-// dissolves into the other one; and of two clusters of several nodes without slots the one with the lower id stays, so that of many one is
-// left, whoever meets whom.
+// Otherwise a cluster without slots joins one with slots. If that does not decide it, a single node
+// joins the larger cluster. Of two multi-node clusters without slots, the one with the lower ID
+// stays, so that many such clusters merge into one whatever the order of the meetings.
 func Meet(receiver, target Party) Meeting {
 	if receiver.Cluster == target.Cluster {
 		return Together
@@ -88,8 +92,9 @@ func Meet(receiver, target Party) Meeting {
 	return ReceiverJoins
 }
 
-// StaysHost decides a ring of attempts to join, in which each node waits for the next: the node with the lowest id gives its
-// own attempt up and stays, so that the others can join it one after the other. The ring names every node once.
+// StaysHost breaks a cycle of join attempts in which each node waits for the next. It returns the
+// node with the lowest ID, which abandons its own attempt so that the others can join it in turn.
+// ring must list each node once.
 func StaysHost(ring []NodeID) NodeID {
 	lowest := ring[0]
 	for _, id := range ring[1:] {

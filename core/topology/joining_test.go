@@ -35,16 +35,16 @@ func TestMeet(t *testing.T) {
 		{withSlots(party("a", 2)), withSlots(party("b", 2)), Refused},
 		{withSlots(party("a", 1)), withSlots(party("b", 2)), ReceiverJoins},
 		{withSlots(party("a", 2)), withSlots(party("b", 1)), TargetJoins},
-		// Who has slots stays, whoever is asked and however many there are.
+		// The side with slots stays, whichever gets the command and whatever the sizes.
 		{withSlots(party("a", 1)), party("b", 2), TargetJoins},
 		{withSlots(party("a", 2)), party("b", 5), TargetJoins},
 		{party("a", 5), withSlots(party("b", 2)), ReceiverJoins},
 		{party("a", 5), withSlots(party("b", 1)), ReceiverJoins},
-		// Of those without slots the lower id stays.
+		// Without slots, the lower ID stays.
 		{party("a", 2), party("b", 5), TargetJoins},
 		{party("b", 5), party("a", 2), ReceiverJoins},
 		{party("a", 2), party("a", 2), Together},
-		// Each is told to meet the other: from either side the lower id stays.
+		// Each is sent CLUSTER MEET for the other: both conclude that the lower ID stays.
 		{joining("a", "b"), joining("b", "a"), TargetJoins},
 		{joining("b", "a"), joining("a", "b"), ReceiverJoins},
 		{joining("a", "c"), party("b", 1), ReceiverWaits},
@@ -60,7 +60,8 @@ func TestMeet(t *testing.T) {
 	}
 }
 
-// Two lone nodes that are told to meet each other at once agree on who stays, and a ring does too, wherever one begins.
+// Two single nodes that meet each other simultaneously agree on which one stays. So does a cycle,
+// from any starting point.
 func TestCrossingMeetings(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		digits := rapid.Permutation([]string{"1", "2", "3", "4", "5"}).Draw(t, "ids")[:rapid.IntRange(2, 5).Draw(t, "nodes")]
@@ -85,7 +86,8 @@ func TestCrossingMeetings(t *testing.T) {
 	})
 }
 
-// The chosen voters are nodes, as many as they should be; no unfit one votes while a fit one does not; once chosen they stay.
+// ChooseVoters returns the right number of nodes, never prefers an unfit node to a fit one, and is
+// stable.
 func TestChosenVoters(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		s := drawState(t)

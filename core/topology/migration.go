@@ -9,50 +9,61 @@ import (
 	"github.com/ember-cluster/ember/core/wire"
 )
 
-// MigrationName names a move of slots for good, however many attempts it takes: 160 bits, shown as 40 hex digits.
+// MigrationName identifies a migration across all its attempts. It has 160 bits and is shown as 40
+// hex digits.
 type MigrationName [20]byte
 
 // String returns the 40 hex digits.
 func (n MigrationName) String() string { return hex.EncodeToString(n[:]) }
 
-// Migration is a move of slots with all their keys at once (CLUSTER MIGRATESLOTS):
+// Migration is an atomic migration, which moves slots with all their keys at once (CLUSTER
+// MIGRATESLOTS):
 //
-//	BeginMigration ─► running ── CommitMigration ─► committed: the target owns the slots ── EndMigration ─► forgotten
-//	                   │  ▲                                                              once it has their keys in its log
-//	                   │  └─ BeginMigration of the next attempt
-//	                   └─ EndMigration ─► forgotten: the source keeps the slots
+//	BeginMigration ─► running ── CommitMigration ─► committed ── EndMigration ─► removed
+//	                   │  ▲                         the target   once the keys are
+//	                   │  └─ BeginMigration of      owns the     in the target's log
+//	                   │     the next attempt       slots
+//	                   └─ EndMigration ─► removed: the source keeps the slots
 //
-// A slot that changes hands in another way ends a running migration too. A committed one outlives that: the target may have yet to hear that the slots are its own,
-// or start again without its latest records, and knows by the migration alone that the keys which it has of them are the truth. A slot leaves it for another owner.
+// A running migration also ends if one of its slots changes owner in another way. A committed one
+// survives that, and loses a slot only when another shard gets it. The target may not know yet that
+// it owns the slots, or may restart without its latest records, and then only this record shows
+// that its keys in those slots are authoritative.
 type Migration struct {
 	Name MigrationName
-	// Attempt counts the attempts, from 1. Nothing that was said in an earlier one counts.
+	// Attempt numbers the attempts, starting at 1. Messages and commands of an earlier attempt are
+	// ignored.
 	Attempt uint64
-	// Source owned the slots when the attempt began, and Target is to own them. Invariant: they differ, but where the source has left the cluster
-	// since the migration was committed. Then Source is Target.
+	// Source owned the slots when the attempt began, and Target is their new owner. Invariant: they
+	// differ, except that Source is set to Target if the source leaves the cluster after the
+	// commit.
 	Source, Target ShardID
-	// SourceEpoch and TargetEpoch are those of the shards when the attempt began. Under others it cannot be committed.
+	// SourceEpoch and TargetEpoch are the shards' epochs when the attempt began. The attempt can be
+	// committed only under these.
 	SourceEpoch, TargetEpoch uint64
-	// SourceBoot is the start of the source's primary that drives the attempt. In a later one it has forgotten what the target has.
+	// SourceBoot is the boot number of the source's primary, which drives the attempt. After a
+	// restart it no longer knows what the target has.
 	SourceBoot uint64
-	// Slots are in no other migration. Invariant: not empty; Source owns all of them. Once Committed is set, Target owns them or nobody does.
+	// Slots are in no other migration. Invariant: not empty; Source owns them until Committed is
+	// set, and afterwards Target or no shard does.
 	Slots     slots.Set
 	Committed bool
 }
 
-// MaxMigrations bounds the moves that are under way at once.
+// MaxMigrations is the maximum number of concurrent atomic migrations.
 const MaxMigrations = 256
 
 const (
 	minMigrationBytes = 20 + 1 + 1 + 1 + 1 + 1 + 1 + 1 + 3
-	// maxMigrationsBytes bounds all of them: their slots differ, so they have no more ranges together than there are slots.
+	// maxMigrationsBytes is the maximum size of the section. Migrations have disjoint slots, so
+	// together they have at most one range per slot.
 	maxMigrationsBytes = 3 + MaxMigrations*(20+10+2+2+10+10+10+1+3) + slots.Count*(2+2)
 )
 
-// Migrations returns the moves of slots that are under way, sorted by name.
+// Migrations returns the current atomic migrations, sorted by name.
 func (s *State) Migrations() []Migration { return s.migrations }
 
-// MigrationNamed returns a move by its name; false if it is not under way.
+// MigrationNamed returns the migration with the given name, or false if there is none.
 func (s *State) MigrationNamed(name MigrationName) (Migration, bool) {
 	i, ok := s.migrationIndex(name)
 	if !ok {
@@ -61,7 +72,7 @@ func (s *State) MigrationNamed(name MigrationName) (Migration, bool) {
 	return s.migrations[i], true
 }
 
-// MigrationOf returns the move that a slot is part of, or nil.
+// MigrationOf returns the migration that contains a slot, or nil.
 func (s *State) MigrationOf(slot slots.Slot) *Migration {
 	for i := range s.migrations {
 		if s.migrations[i].Slots.Contains(slot) {
@@ -75,8 +86,10 @@ func (s *State) migrationIndex(name MigrationName) (int, bool) {
 	return slices.BinarySearchFunc(s.migrations, name, func(m Migration, name MigrationName) int { return bytes.Compare(m.Name[:], name[:]) })
 }
 
-// migrationsAfter returns the migrations as they are once some slots have a new owner, in the encoding of State.owners. All nodes agree on what becomes of a
-// committed one, also while a cluster is upgraded: none begins before every member has said that it knows of migrations, and no release knows of them without this rule.
+// migrationsAfter returns the migrations that remain once the slots in set have a new owner,
+// encoded as in State.owners. All nodes treat a committed migration alike even during a rolling
+// upgrade: no migration starts until every member has announced support for migrations, and every
+// release that supports them has this rule.
 func (s *State) migrationsAfter(set slots.Set, owner uint16) []Migration {
 	touched := func(m Migration) bool { return !m.Slots.Intersect(set).Empty() }
 	if !slices.ContainsFunc(s.migrations, touched) {
@@ -98,7 +111,7 @@ func (s *State) migrationsAfter(set slots.Set, owner uint16) []Migration {
 	return kept
 }
 
-// withMigration returns a state that has one migration in the place of that with the same name, if there is one.
+// withMigration returns a state with m added, replacing any migration of the same name.
 func (s *State) withMigration(m Migration) *State {
 	next := s.copy()
 	next.migrations = slices.Clone(s.migrations)
@@ -110,8 +123,9 @@ func (s *State) withMigration(m Migration) *State {
 	return next
 }
 
-// keepMigrations drops the migrations that have lost their shards. One that is committed needs its target only.
-func (s *State) keepMigrations() {
+// pruneMigrations drops the migrations whose shards no longer exist. A committed one needs only its
+// target.
+func (s *State) pruneMigrations() {
 	kept := make([]Migration, 0, len(s.migrations))
 	for _, m := range s.migrations {
 		_, source := s.shardIndex(m.Source)
@@ -140,23 +154,24 @@ func (s *State) checkMigrations() error {
 			owner = target
 		}
 		if !isSource || !isTarget || source == target && !m.Committed || m.Attempt == 0 || m.Slots.Empty() || !m.Slots.Intersect(moving).Empty() {
-			return broken("migration %v has impossible parts", m.Name)
+			return broken("migration %v has invalid fields", m.Name)
 		}
 		moving = moving.Union(m.Slots)
 		for slot, ok := m.Slots.Next(0); ok; slot, ok = m.Slots.Next(slot + 1) {
 			if at := int(s.owners[slot]); at != owner+1 && !(m.Committed && at == 0) {
 				return broken("migration %v moves slot %d, which another shard owns", m.Name, slot)
 			}
-			if _, marked := s.MarkOf(slot); marked {
-				return broken("slot %d moves key by key and in migration %v", slot, m.Name)
+			if _, isOpen := s.OpenSlotOf(slot); isOpen {
+				return broken("slot %d is both open and in migration %v", slot, m.Name)
 			}
 		}
 	}
 	return nil
 }
 
-// appendMigrations appends the section of migrations: their count, then for each: name (20), attempt, source and target (positions of shards),
-// their epochs, boot of the source, committed (1), slots (as in a command).
+// appendMigrations appends the migrations section: a count, then for each its name (20), attempt,
+// source and target (shard positions), their epochs, the source's boot, committed (1) and slots (as
+// in a command).
 func (s *State) appendMigrations(dst []byte) []byte {
 	dst = wire.AppendUvarint(dst, uint64(len(s.migrations)))
 	for i := range s.migrations {

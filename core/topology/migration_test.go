@@ -9,8 +9,8 @@ import (
 	"github.com/ember-cluster/ember/core/slots"
 )
 
-// Whatever is decided in whatever order: a migration gives slots away only as a whole and under the epochs and boots at which it began, and each version
-// can be written down, and told as a change, and read again.
+// Under any sequence of commands, a migration moves its slots all at once, and only under the
+// epochs and boots at which it began. Every version survives a round trip in full and as a delta.
 func TestMigrationsMoveAllOrNothing(t *testing.T) {
 	committed := 0
 	rapid.Check(t, func(t *rapid.T) {
@@ -31,7 +31,7 @@ func TestMigrationsMoveAllOrNothing(t *testing.T) {
 				giver, _ := state.Node(source.Primary)
 				taker, _ := state.Node(target.Primary)
 				if m.Attempt != commit.Attempt || source.Epoch != m.SourceEpoch || target.Epoch != m.TargetEpoch || giver.Boot != m.SourceBoot || taker.Boot != commit.TargetBoot {
-					t.Fatalf("%v is taken in\n%v", c, state)
+					t.Fatalf("%v is accepted in\n%v", c, state)
 				}
 				if left := m.Slots.Subtract(next.SlotsOf(m.Target)); !left.Empty() {
 					t.Fatalf("%v leaves slots %v", c, left)
@@ -44,11 +44,11 @@ func TestMigrationsMoveAllOrNothing(t *testing.T) {
 			}
 			whole, err := Decode(next.Append(nil))
 			if err != nil || !bytes.Equal(whole.Append(nil), next.Append(nil)) {
-				t.Fatalf("it is read otherwise: %v", err)
+				t.Fatalf("the decoded state differs: %v", err)
 			}
 			told, err := ReadUpdate(state, archive.AppendUpdate(nil, state.Stamp(), next))
 			if err != nil || told.Hash() != next.Hash() {
-				t.Fatalf("the change is read otherwise: %v", err)
+				t.Fatalf("the state decoded from the delta differs: %v", err)
 			}
 			state = next
 		}
@@ -58,7 +58,7 @@ func TestMigrationsMoveAllOrNothing(t *testing.T) {
 	}
 }
 
-// drawMigration draws a command about a migration, or one that gets into its way.
+// drawMigration draws a migration command or one that interferes with a migration.
 func drawMigration(t *rapid.T, s *State) Command {
 	name := MigrationName{rapid.Byte().Draw(t, "name") % 3}
 	known, _ := s.MigrationNamed(name)
@@ -106,8 +106,8 @@ func drawMigration(t *rapid.T, s *State) Command {
 	return DeleteSlots{Shard: source.ID, Epoch: source.Epoch, Slots: set}
 }
 
-// A committed migration is there until its target has ended it, whatever becomes of its slots: each leaves it only for another owner. So the target always learns
-// that the keys which it has of the others are the truth.
+// A committed migration stays until its target ends it, and loses a slot only to another owner. The
+// target therefore always learns that its keys in the remaining slots are authoritative.
 func TestACommittedMigrationOutlivesItsSlots(t *testing.T) {
 	begun, _ := testState(t).Apply(Batch{Commands: []Command{
 		BeginMigration{Attempt: 1, Source: shardNamed("1"), SourceEpoch: 3, SourceBoot: 1, Target: shardNamed("2"), TargetEpoch: 4, Slots: slotSet(t, "0-9")},

@@ -13,7 +13,7 @@ import (
 	"github.com/ember-cluster/ember/core/slots"
 )
 
-// modelShard and model are a cluster as a naive program would keep it: maps all over, judged by plain rules.
+// modelShard and model are a naive model of a cluster, built from maps and simple rules.
 type modelShard struct {
 	epoch   uint64
 	primary NodeID
@@ -21,25 +21,25 @@ type modelShard struct {
 }
 
 type model struct {
-	shard   map[NodeID]ShardID // of each node
-	boot    map[NodeID]uint64
-	shards  map[ShardID]*modelShard
-	owner   map[slots.Slot]ShardID
-	marks   map[slots.Slot]Mark
-	version uint64
-	highest uint64
-	voters  []NodeID
-	changes uint64 // of the voters
-	values  map[string]string
-	joins   map[JoinToken]bool // true: aborted
-	joiner  map[JoinToken]NodeID
-	gone    map[NodeID]bool
+	shard     map[NodeID]ShardID // of each node
+	boot      map[NodeID]uint64
+	shards    map[ShardID]*modelShard
+	owner     map[slots.Slot]ShardID
+	openSlots map[slots.Slot]OpenSlot
+	version   uint64
+	highest   uint64
+	voters    []NodeID
+	changes   uint64 // of the voters
+	values    map[string]string
+	joins     map[JoinToken]bool // true: aborted
+	joiner    map[JoinToken]NodeID
+	gone      map[NodeID]bool
 }
 
 func newModel(s *State) *model {
 	m := &model{
 		shard: map[NodeID]ShardID{}, boot: map[NodeID]uint64{}, shards: map[ShardID]*modelShard{}, owner: map[slots.Slot]ShardID{},
-		marks: map[slots.Slot]Mark{}, version: s.Version, highest: s.Epoch(), voters: s.Voters(), changes: s.VotersEpoch(), values: map[string]string{},
+		openSlots: map[slots.Slot]OpenSlot{}, version: s.Version, highest: s.Epoch(), voters: s.Voters(), changes: s.VotersEpoch(), values: map[string]string{},
 		joins: map[JoinToken]bool{}, joiner: map[JoinToken]NodeID{}, gone: map[NodeID]bool{},
 	}
 	for _, n := range s.Nodes() {
@@ -57,8 +57,8 @@ func newModel(s *State) *model {
 			m.owner[slot] = shard.ID
 		}
 	}
-	for _, mark := range s.Marks() {
-		m.marks[mark.Slot] = mark
+	for _, mark := range s.OpenSlots() {
+		m.openSlots[mark.Slot] = mark
 	}
 	for _, set := range s.Settings() {
 		m.values[set.Name] = set.Value
@@ -90,19 +90,19 @@ func (m *model) owns(id ShardID) bool {
 	return false
 }
 
-// at reports whether a shard is there under an epoch.
+// at reports whether a shard exists and has the given epoch.
 func (m *model) at(id ShardID, epoch uint64) bool {
 	return m.shards[id] != nil && m.shards[id].epoch == epoch
 }
 
-// leave takes a node out of its shard, if the shard can do without it.
+// leave removes a node from its shard, if that is allowed.
 func (m *model) leave(id NodeID) bool {
 	shard := m.shard[id]
 	record := m.shards[shard]
 	if record.primary == id && (m.owns(shard) || len(m.members(shard)) > 1) {
 		return false
 	}
-	for _, mark := range m.marks {
+	for _, mark := range m.openSlots {
 		if record.primary == id && mark.Target == shard {
 			return false
 		}
@@ -111,9 +111,9 @@ func (m *model) leave(id NodeID) bool {
 	delete(record.inSync, id)
 	if len(m.members(shard)) == 0 {
 		delete(m.shards, shard)
-		for slot, mark := range m.marks {
+		for slot, mark := range m.openSlots {
 			if mark.Source == shard || mark.Target == shard {
-				delete(m.marks, slot)
+				delete(m.openSlots, slot)
 			}
 		}
 	}
@@ -125,7 +125,7 @@ func (m *model) give(slot slots.Slot, to ShardID) {
 	if to.IsZero() {
 		delete(m.owner, slot)
 	}
-	delete(m.marks, slot)
+	delete(m.openSlots, slot)
 }
 
 func all(set slots.Set, ok func(slots.Slot) bool) bool {
@@ -141,7 +141,7 @@ func each(set slots.Set, do func(slots.Slot)) {
 	all(set, func(slot slots.Slot) bool { do(slot); return true })
 }
 
-// apply changes the model as a command wants, and reports whether the command is accepted.
+// apply applies a command to the model and reports whether it is accepted.
 func (m *model) apply(c Command) bool {
 	switch c := c.(type) {
 	case Join:
@@ -243,13 +243,13 @@ func (m *model) applyCluster(c Command) bool {
 		}
 		each(c.Slots, func(slot slots.Slot) { m.give(slot, c.Shard) })
 	case DeleteSlots:
-		if !m.at(c.Shard, c.Epoch) || !all(c.Slots, func(slot slots.Slot) bool { return m.owner[slot] == c.Shard && m.marks[slot] == Mark{} }) {
+		if !m.at(c.Shard, c.Epoch) || !all(c.Slots, func(slot slots.Slot) bool { return m.owner[slot] == c.Shard && m.openSlots[slot] == OpenSlot{} }) {
 			return false
 		}
 		each(c.Slots, func(slot slots.Slot) { m.give(slot, ShardID{}) })
 	case TransferSlots:
 		ours := func(slot slots.Slot) bool {
-			mark := m.marks[slot]
+			mark := m.openSlots[slot]
 			moves := m.owner[slot] == c.Source && mark.Target == c.Target && mark.Version <= c.Version
 			return moves || m.owner[slot] == c.Target
 		}
@@ -268,8 +268,8 @@ func (m *model) applyCluster(c Command) bool {
 			return false
 		}
 		each(c.Slots, func(slot slots.Slot) {
-			if mark := m.marks[slot]; mark.Target == c.Target && mark.Version <= c.Version {
-				delete(m.marks, slot)
+			if mark := m.openSlots[slot]; mark.Target == c.Target && mark.Version <= c.Version {
+				delete(m.openSlots, slot)
 			}
 		})
 	case SetSetting:
@@ -321,21 +321,21 @@ func (m *model) applyCluster(c Command) bool {
 
 func (m *model) mark(set slots.Set, source, target ShardID, known bool) bool {
 	free := func(slot slots.Slot) bool {
-		mark := m.marks[slot]
-		return m.owner[slot] == source && source != target && (mark == Mark{} || mark.Target == target)
+		mark := m.openSlots[slot]
+		return m.owner[slot] == source && source != target && (mark == OpenSlot{} || mark.Target == target)
 	}
 	if !known || !all(set, free) {
 		return false
 	}
 	each(set, func(slot slots.Slot) {
-		if (m.marks[slot] == Mark{}) {
-			m.marks[slot] = Mark{Slot: slot, Source: source, Target: target, Version: m.version + 1}
+		if (m.openSlots[slot] == OpenSlot{}) {
+			m.openSlots[slot] = OpenSlot{Slot: slot, Source: source, Target: target, Version: m.version + 1}
 		}
 	})
 	return true
 }
 
-// drawChange draws a command of those that the twin does not know.
+// drawChange draws one of the commands that slotModel does not cover.
 func drawChange(t *rapid.T, s *State) Command {
 	node := rapid.SampledFrom(append([]Node{testNode("e"), testNode("f")}, s.Nodes()...)).Draw(t, "node")
 	shards := append([]Shard{{ID: shardNamed("e")}}, s.Shards()...)
@@ -410,8 +410,8 @@ func drawChange(t *rapid.T, s *State) Command {
 	return BumpEpoch{Shard: shard.ID, Epoch: stale(shard.Epoch)}
 }
 
-// Every command does to a configuration what it does to the model, and nothing else; the bytes, the deltas and the checks
-// agree with it at every version.
+// Every command has exactly the same effect on a configuration as on the model. Encodings, deltas
+// and checks agree at every version.
 func TestEveryCommandAgreesWithModel(t *testing.T) {
 	accepted, refused := map[string]int{}, map[string]int{}
 	rapid.Check(t, func(t *rapid.T) {
@@ -446,7 +446,7 @@ func TestEveryCommandAgreesWithModel(t *testing.T) {
 				t.Fatalf("%v changed the state that it was applied to", c)
 			}
 			if result.Changed != !bytes.Equal(next.Append(nil), before) {
-				t.Fatalf("%v: changed %t, and the bytes say otherwise", c, result.Changed)
+				t.Fatalf("%v: changed %t, but the encoding disagrees", c, result.Changed)
 			}
 			m.version = next.Version
 			if got, want := newModel(next), m; !reflect.DeepEqual(got, want) {
@@ -459,12 +459,12 @@ func TestEveryCommandAgreesWithModel(t *testing.T) {
 			state = next
 		}
 	})
-	if len(accepted) < 14 || len(refused) < 14 { // the golden scripts have each of them for certain
+	if len(accepted) < 14 || len(refused) < 14 { // the golden scripts cover every case
 		t.Errorf("accepted %v\nrefused %v", accepted, refused)
 	}
 }
 
-// checkEncodings takes a command and the states around it through their binary forms.
+// checkEncodings round-trips a command and the states before and after it.
 func checkEncodings(t *rapid.T, c Command, state, next *State, archive *Archive) {
 	if decoded, err := DecodeCommand(AppendCommand(nil, c)); err != nil || !reflect.DeepEqual(decoded, c) {
 		t.Fatalf("%v was read as %v: %v", c, decoded, err)
@@ -488,14 +488,14 @@ func checkEncodings(t *rapid.T, c Command, state, next *State, archive *Archive)
 	}
 }
 
-// same reports whether two states are in order and have the same bytes.
+// same reports whether two states are valid and have the same encoding.
 func same(a, b *State) bool {
 	return a.Check() == nil && b.Check() == nil && bytes.Equal(a.Append(nil), b.Append(nil))
 }
 
 func testSolo() *State { return Solo(testCluster, testNode("a"), shardNamed("1")) }
 
-// A batch does what its commands do, each with its own result, and is one entry.
+// A batch applies its commands as one entry, each with its own result.
 func TestBatch(t *testing.T) {
 	s := testState(t)
 	batch := Batch{Commands: []Command{

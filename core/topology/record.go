@@ -9,25 +9,27 @@ import (
 	"github.com/ember-cluster/ember/core/wire"
 )
 
-// Bounds of a configuration, so that whoever decodes one knows what it can cost.
+// Limits on a configuration, which bound the cost of decoding one.
 const (
-	// MaxNodes bounds the nodes of a cluster.
+	// MaxNodes is the maximum number of nodes in a cluster.
 	MaxNodes = 10000
-	// MaxShards bounds the shards: a shard has a member of its own, but it need not own a slot.
+	// MaxShards is the maximum number of shards. Each needs a member, but not a slot.
 	MaxShards = MaxNodes
-	// MaxHost bounds the bytes of a host name or an address (RFC 1035 section 2.3.4).
+	// MaxHost is the maximum length of a host name or address (RFC 1035, section 2.3.4).
 	MaxHost = 255
-	// MaxZone bounds the bytes of a zone label.
+	// MaxZone is the maximum length of a zone label.
 	MaxZone = 64
-	// MaxVoters bounds the nodes that vote on changes of the configuration.
+	// MaxVoters is the maximum number of raft voters.
 	MaxVoters = 7
-	// MaxSettings bounds the cluster-wide settings, MaxSettingName and MaxSettingValue the bytes of one.
+	// MaxSettings is the maximum number of cluster-wide settings. MaxSettingName and
+	// MaxSettingValue are the maximum lengths of a name and a value.
 	MaxSettings, MaxSettingName, MaxSettingValue = 64, 64, 256
-	// MaxJoins bounds the joins that are remembered, MaxTombstones the nodes that were forgotten. The oldest go first.
+	// MaxJoins and MaxTombstones are the numbers of join records and tombstones that are kept. The
+	// oldest are evicted first.
 	MaxJoins, MaxTombstones = 1024, 1024
 )
 
-// The slot table holds one more than a shard's index in 16 bits.
+// The slot table stores a shard's index plus one in 16 bits.
 const _ = uint16(MaxShards)
 
 // NodeID is the identity of a node: 160 bits, shown as 40 hex digits.
@@ -63,84 +65,87 @@ func (id ShardID) Compare(other ShardID) int { return bytes.Compare(id[:], other
 // IsZero reports whether the ID names no shard.
 func (id ShardID) IsZero() bool { return id == ShardID{} }
 
-// Node is one member of the cluster, as all the others know it.
+// Node is a member of the cluster.
 type Node struct {
 	// Invariant: not zero.
 	ID NodeID
-	// Host is the address that redirects and views name.
-	// Invariant: not empty, unless the node is the only one of its cluster and does not know its own address.
+	// Host is the address used in redirects and CLUSTER replies. Invariant: not empty, except in a
+	// single-node cluster that does not know its own address.
 	Host string
 	// Hostname is an optional DNS name (cluster-announce-hostname).
 	Hostname string
 	// Zone is an optional failure domain.
 	Zone string
-	// ClientPort and BusPort are TCP ports. The bus uses UDP on the same number too.
+	// ClientPort and BusPort are TCP ports. The bus also uses the UDP port with the same number.
 	ClientPort, BusPort uint16
-	// TLSPort is the TCP port for clients that use TLS, 0 if there is none.
+	// TLSPort is the TCP port for TLS clients, or 0 if there is none.
 	TLSPort uint16
-	// Boot is the number of the node's last start. It never falls.
+	// Boot is the node's latest registered boot number. It never decreases.
 	Boot uint64
-	// Shard is the one that the node is a member of.
+	// Shard is the shard that the node belongs to.
 	Shard ShardID
 }
 
-// Shard is a group of nodes that hold the same data, and one of them that serves it.
+// Shard is a primary and its replicas.
 type Shard struct {
 	// Invariant: not zero.
 	ID ShardID
-	// Epoch grows with every change of the primary. It never falls.
+	// Epoch increases with every change of primary and never decreases.
 	Epoch uint64
 	// Primary is the member that serves the shard's slots.
 	// Invariant: in InSync.
 	Primary NodeID
-	// Members are the nodes that hold a copy, complete or not.
-	// Invariant: sorted, unique; exactly the nodes whose Shard is this one.
+	// Members are the primary and all replicas, in sync or not. Invariant: sorted and unique;
+	// exactly the nodes whose Shard is this one.
 	Members []NodeID
 	// InSync are the members that have every acknowledged write.
 	// Invariant: sorted, unique, a subset of Members.
 	InSync []NodeID
-	// Revision counts the changes of InSync by Reconfigure. It is 0 as long as the shard has not been replicated, and never falls.
+	// Revision counts the changes to InSync since the first Reconfigure. It is 0 until the shard
+	// has been replicated and never decreases.
 	Revision uint64
-	// Starts are those of the in-sync members in which they had every acknowledged write: Starts[i] is that of InSync[i].
-	// Invariant: as many as InSync, but none without a Revision.
+	// Starts[i] is the boot number in which InSync[i] had every acknowledged write. Invariant:
+	// parallel to InSync, but empty while Revision is 0.
 	Starts []uint64
 }
 
-// Mark says that a slot is on its way from one shard to another, key by key (CLUSTER SETSLOT): the source's absent keys are the
-// target's.
-type Mark struct {
+// OpenSlot is a slot that is being migrated key by key (CLUSTER SETSLOT): MIGRATING on the source
+// and IMPORTING on the target. The target serves the keys that the source does not have.
+type OpenSlot struct {
 	Slot slots.Slot
-	// Source owns the slot; Target is to own it. Invariant: they differ.
+	// Source owns the slot, and Target will own it. Invariant: they differ.
 	Source, Target ShardID
-	// Version is that of the configuration in which the mark was made.
+	// Version is the configuration version in which the slot was opened.
 	Version uint64
 }
 
-// Setting is a setting of the whole cluster.
+// Setting is a cluster-wide setting.
 type Setting struct{ Name, Value string }
 
-// JoinToken names one attempt of a node to join. The node draws it at random and keeps it until the outcome is known.
+// JoinToken identifies one join attempt. The joining node draws it at random and keeps it until it
+// knows the outcome.
 type JoinToken [16]byte
 
-// JoinRecord is what became of an attempt to join: whichever was decided first stays.
+// JoinRecord is the outcome of a join attempt. Whichever of Join and AbortJoin is applied first
+// wins.
 type JoinRecord struct {
 	Token   JoinToken
 	Node    NodeID
 	Aborted bool
-	Version uint64 // of the configuration that decided it
+	Version uint64 // configuration version that recorded the outcome
 }
 
-// Tombstone stands for a node that was forgotten, so that to forget it again is no mistake.
+// Tombstone records a forgotten node, so that forgetting it again is not an error.
 type Tombstone struct {
 	Node    NodeID
-	Version uint64 // of the configuration that decided it
+	Version uint64 // configuration version that removed the node
 }
 
 // ShardSpec describes a shard to Build.
 type ShardSpec struct {
 	ID    ShardID
 	Epoch uint64
-	// Nodes are the members, the primary first. All are in sync. Their field Shard is filled in.
+	// Nodes are the members, primary first. All are in sync. Build sets their Shard field.
 	Nodes []Node
 	Slots slots.Set
 }

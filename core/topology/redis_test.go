@@ -20,17 +20,19 @@ const (
 	recordedThird     = "389b729cdd2ab9c102a77eb9b897532afba1ae62"
 )
 
-// TestRecordedRedis compares every view, byte for byte, with what redis-server 7.0.15 answered in the same situation. What
-// only the recorded server could know (times, offsets, message counts) is taken from the recording.
+// TestRecordedRedis compares every view, byte for byte, with the reply of redis-server 7.0.15 in
+// the same situation. Values that only the recorded server could know (times, offsets, message
+// counts) are taken from the recording.
 func TestRecordedRedis(t *testing.T) {
 	recording := readRecording(t)
 	compared := 0
 	for _, r := range recording {
 		t.Run(strings.ReplaceAll(r.title, " ", "-"), func(t *testing.T) {
-			// Offsets moved on between two replies of a scene, so those of the reply itself come last.
+			// Offsets advanced between the replies of a scene, so this reply's own take precedence.
 			view := recordedView(t, append(slices.Clone(recording), r), r.scene)
 			got, want := answer(view, r.command), r.reply
-			if strings.HasPrefix(r.command, "cluster nodes") { // Redis shows nodes in the order of a hash table
+			// Redis shows nodes in the order of a hash table
+			if strings.HasPrefix(r.command, "cluster nodes") {
 				got, want = sortLines(got), sortLines(want)
 			}
 			if got != want {
@@ -89,15 +91,16 @@ func answer(v *View, command string) string {
 	return string(w.Buf)
 }
 
-// recordedView rebuilds the situation of a scene. Shards have no identity in Redis 7.0, so they get ids in the order in
-// which it listed them.
+// recordedView rebuilds the situation of a scene. Shards have no IDs in Redis 7.0, so they are
+// numbered in the order in which it listed them.
 func recordedView(t *testing.T, recording []recordedReply, scene string) *View {
 	t.Helper()
 	node := func(id, host, hostname string, port uint16) Node {
 		return Node{ID: mustParse(t, id), Host: host, Hostname: hostname, ClientPort: port, BusPort: port + 10000}
 	}
 	v := &View{Self: mustParse(t, recordedSelf), FullCoverage: scene != "failed-partial-coverage"}
-	v.Messages = []MessageCount{{Type: "ping"}, {Type: "pong"}, {Type: "meet"}, {Type: "fail"}} // in Redis's order
+	// in Redis's order
+	v.Messages = []MessageCount{{Type: "ping"}, {Type: "pong"}, {Type: "meet"}, {Type: "fail"}}
 	specs := []ShardSpec{
 		{ID: shardNamed("1"), Epoch: 2, Slots: slotSet(t, "101-199 5001-10000"),
 			Nodes: []Node{node(recordedHostnamed, "127.0.0.1", "b.example.org", 38422)}},
@@ -149,7 +152,7 @@ func mustParse(t *testing.T, text string) NodeID {
 	return id
 }
 
-// takeOpaque takes from a scene's replies the numbers that only the recorded server could know.
+// takeOpaque copies the numbers that only the recorded server could know from a scene's replies.
 func takeOpaque(t *testing.T, v *View, recording []recordedReply, scene string) {
 	t.Helper()
 	pings, pongs, offsets := map[NodeID]int64{}, map[NodeID]int64{}, map[NodeID]int64{}

@@ -14,83 +14,84 @@ const (
 	SlotBusy Reason = iota
 	// SlotUnassigned: a slot to delete has no owner.
 	SlotUnassigned
-	// SlotNotOwned: a slot belongs to another shard than the one that the command names.
+	// SlotNotOwned: a slot does not belong to the shard that the command names.
 	SlotNotOwned
-	// StaleEpoch: the shard has another epoch than the one that the command was made for.
+	// StaleEpoch: the shard's epoch is not the one that the command expects.
 	StaleEpoch
-	// StaleBoot: the node has started again since the boot number was sent.
+	// StaleBoot: the node's boot number is not the one that the command expects.
 	StaleBoot
-	// UnknownShard: there is no shard with that id.
+	// UnknownShard: there is no shard with that ID.
 	UnknownShard
-	// UnknownNode: there is no node with that id.
+	// UnknownNode: there is no node with that ID.
 	UnknownNode
 	// InvalidAddress: the address cannot be announced.
 	InvalidAddress
-	// SlotOwned: a slot to import is the importer's already.
+	// SlotOwned: the target of a migration already owns the slot.
 	SlotOwned
-	// SlotMigrating: a slot is on its way to another shard already.
+	// SlotMigrating: a slot is already being migrated.
 	SlotMigrating
-	// SlotClaimed: a slot that a joining node has keys in belongs to another node.
+	// SlotClaimed: a joining node has keys in a slot that another node owns.
 	SlotClaimed
-	// JoinDecided: the attempt to join was decided otherwise before.
+	// JoinDecided: the join attempt already has the opposite outcome.
 	JoinDecided
-	// AlreadyMember: the node or the shard is in the cluster already.
+	// AlreadyMember: the node or the shard is already in the cluster.
 	AlreadyMember
-	// ClusterFull: there are as many nodes, settings or the like as there can be.
+	// ClusterFull: the limit on nodes, settings, migrations or epochs has been reached.
 	ClusterFull
-	// NodeOwnsSlots: the node must not own slots for this.
+	// NodeOwnsSlots: the node cannot leave its shard because it owns slots.
 	NodeOwnsSlots
-	// NodeServes: the node owns slots, so it cannot be forgotten.
+	// NodeServes: the node cannot be forgotten because it owns slots.
 	NodeServes
-	// NodeHasReplicas: the node must not have replicas for this.
+	// NodeHasReplicas: the node cannot leave its shard because it has replicas.
 	NodeHasReplicas
-	// NodeVotes: the node votes on changes of the configuration.
+	// NodeVotes: the node is a raft voter.
 	NodeVotes
-	// LastNode: a cluster has at least one node.
+	// LastNode: the cluster's last node cannot be forgotten.
 	LastNode
 	// NotMember: the node is not a member of the shard.
 	NotMember
-	// NotInSync: the node lacks acknowledged writes, or may.
+	// NotInSync: the node may lack acknowledged writes.
 	NotInSync
-	// IsPrimary: the primary of a shard cannot be what the command asks for.
+	// IsPrimary: the command does not apply to a primary.
 	IsPrimary
-	// StaleVoters: the voters have changed since the choice was made.
+	// StaleVoters: the voters have changed since the command was made.
 	StaleVoters
 	// InvalidVoters: these nodes cannot be the voters.
 	InvalidVoters
-	// InvalidSetting: the name or the value of a setting is too long, or has bytes that it may not have.
+	// InvalidSetting: a setting's name or value is too long or has invalid bytes.
 	InvalidSetting
-	// NotAlone: an epoch can be set while the node knows no other.
+	// NotAlone: an epoch can be set only in a single-node cluster.
 	NotAlone
-	// EpochSet: an epoch can be set once.
+	// EpochSet: an epoch can be set only once.
 	EpochSet
-	// NestedBatch: a batch cannot be part of a batch.
+	// NestedBatch: a batch contains a batch.
 	NestedBatch
-	// SlotNotMigrating: a slot to hand over is not migrating to its new owner, or not yet when its source looked.
+	// SlotNotMigrating: a slot to transfer is not migrating to the target, or was opened after the
+	// source checked for keys.
 	SlotNotMigrating
 	// NodeImports: slots are migrating to the node's shard.
 	NodeImports
-	// MigrationOver: the attempt to move slots has ended, or another one has begun.
+	// MigrationOver: the migration attempt has ended or was replaced by a later one.
 	MigrationOver
-	// StaleRevision: who is in sync has changed since the command was made.
+	// StaleRevision: the in-sync set has changed since the command was made.
 	StaleRevision
-	// Reasons is their number.
+	// Reasons is the number of reasons.
 	Reasons
 )
 
-// Refusal is the error of a command that was not applied. The configuration is what it was.
+// Refusal is the error of a command that was not applied. The configuration is unchanged.
 type Refusal struct {
 	Reason Reason
-	Slot   slots.Slot // of the reasons that begin with Slot
+	Slot   slots.Slot // for the reasons whose names begin with Slot
 	Shard  ShardID    // StaleEpoch, UnknownShard, AlreadyMember, NotMember
-	Node   NodeID     // of the reasons about a node; SlotClaimed: the slot's owner
-	// Expected and Actual are epochs (StaleEpoch, StaleVoters), revisions (StaleRevision) or boot numbers (StaleBoot): what the command named, what
-	// there is.
+	Node   NodeID     // for the reasons about a node; for SlotClaimed, the slot's owner
+	// Expected is the command's value and Actual the configuration's. They are epochs (StaleEpoch,
+	// StaleVoters), revisions (StaleRevision) or boot numbers (StaleBoot).
 	Expected, Actual uint64
 	Detail           string // InvalidAddress, InvalidVoters, InvalidSetting, ClusterFull
 }
 
-// Error returns the error line for the client: Redis's own where it has one.
+// Error returns the error line for the client, in Redis's wording where Redis has the error.
 func (r *Refusal) Error() string {
 	if text, ok := r.slotText(); ok {
 		return text

@@ -6,48 +6,52 @@ import (
 	"github.com/ember-cluster/ember/core/wire"
 )
 
-// Copy is a complete copy of a shard's data: that of a member, in one of its starts. A later start may have lost the end of its log.
-type Copy struct {
+// InSyncReplica is a shard member, possibly the primary, that had every acknowledged write during
+// the given boot. After a restart it may have lost the tail of its log.
+type InSyncReplica struct {
 	Node NodeID
 	Boot uint64
 }
 
-// MaxInSync bounds the in-sync members that Reconfigure can name.
+// MaxInSync is the maximum size of the in-sync set in a Reconfigure.
 const MaxInSync = 64
 
 const (
 	minRevisionBytes = 1 + 1 + 1
-	// maxRevisionsBytes bounds the section of revisions: a start for each node, and what there is for each shard.
+	// maxRevisionsBytes is the maximum size of the revisions section: a header per shard and a boot
+	// number per node.
 	maxRevisionsBytes = 3 + MaxShards*(2+10+2) + MaxNodes*10
 )
 
-// CopyOf returns the copy that a member of the shard has; false if it is not in sync. The copy of a shard without a revision has no start.
-func (shard *Shard) CopyOf(id NodeID) (Copy, bool) {
-	i := slices.Index(shard.InSync, id) // there are few, and each message between them asks for one
+// InSyncReplica returns a member's entry in the in-sync set, or false if it has none. Boot is 0 in
+// a shard without a revision.
+func (shard *Shard) InSyncReplica(id NodeID) (InSyncReplica, bool) {
+	// the set is small, and this runs for every replication message
+	i := slices.Index(shard.InSync, id)
 	switch {
 	case i < 0:
-		return Copy{}, false
+		return InSyncReplica{}, false
 	case shard.Revision == 0:
-		return Copy{Node: id}, true
+		return InSyncReplica{Node: id}, true
 	}
-	return Copy{Node: id, Boot: shard.Starts[i]}, true
+	return InSyncReplica{Node: id, Boot: shard.Starts[i]}, true
 }
 
-// withoutCopy returns the shard without one of its in-sync members, if it is one.
-func (shard Shard) withoutCopy(id NodeID) Shard {
+// withoutInSync returns the shard with id removed from the in-sync set.
+func (shard Shard) withoutInSync(id NodeID) Shard {
 	i, ok := slices.BinarySearchFunc(shard.InSync, id, NodeID.Compare)
 	if !ok {
 		return shard
 	}
 	shard.InSync = slices.Delete(slices.Clone(shard.InSync), i, i+1)
-	if shard.Revision > 0 { // what was proposed for the old set is void
+	if shard.Revision > 0 { // fence the commands proposed for the old set
 		shard.Starts = slices.Delete(slices.Clone(shard.Starts), i, i+1)
 		shard.Revision++
 	}
 	return shard
 }
 
-// refuseRevised refuses the commands that name no revision once a shard has one.
+// refuseRevised refuses a command without a revision once the shard has one.
 func (shard *Shard) refuseRevised() *Refusal {
 	if shard.Revision > 0 {
 		return &Refusal{Reason: StaleRevision, Shard: shard.ID, Actual: shard.Revision}
@@ -58,9 +62,9 @@ func (shard *Shard) refuseRevised() *Refusal {
 func (shard *Shard) checkRevision() error {
 	switch {
 	case shard.Revision == 0 && len(shard.Starts) > 0:
-		return broken("shard %v knows starts and has no revision", shard.ID)
+		return broken("shard %v has boot numbers but no revision", shard.ID)
 	case shard.Revision > 0 && len(shard.Starts) != len(shard.InSync):
-		return broken("shard %v has %d in-sync members and knows %d starts", shard.ID, len(shard.InSync), len(shard.Starts))
+		return broken("shard %v has %d in-sync members but %d boot numbers", shard.ID, len(shard.InSync), len(shard.Starts))
 	}
 	return nil
 }
@@ -69,13 +73,14 @@ func (s *State) hasRevisions() bool {
 	return slices.ContainsFunc(s.shards, func(shard Shard) bool { return shard.Revision > 0 })
 }
 
-// appendRevisions appends the section of revisions: the count of the shards that have one, then for each: its position (the distance from the first
-// that it could be), its revision, and the start of each in-sync member.
+// appendRevisions appends the revisions section: the number of shards that have a revision, then
+// for each its position (as a gap), its revision and the boot number of each in-sync member.
 func (s *State) appendRevisions(dst []byte) []byte {
 	return s.appendRevisionsOf(dst, func(shard *Shard) bool { return shard.Revision > 0 })
 }
 
-// appendRevisionDelta appends the same of the shards whose revision differs from that in base, or whose record is sent anew.
+// appendRevisionDelta is like appendRevisions but covers only the shards that have a new revision
+// or that the delta resends.
 func (s *State) appendRevisionDelta(dst []byte, base *State) []byte {
 	return s.appendRevisionsOf(dst, func(shard *Shard) bool {
 		before, ok := base.Shard(shard.ID)
@@ -106,7 +111,7 @@ func (s *State) appendRevisionsOf(dst []byte, wanted func(*Shard) bool) []byte {
 	return dst
 }
 
-// revisions reads what appendRevisionsOf wrote, into shards of which all else is known.
+// revisions reads what appendRevisionsOf wrote into shards that are otherwise complete.
 func (d *decoder) revisions(s *State) {
 	next := 0
 	for range d.Count(MaxShards, minRevisionBytes) {

@@ -13,7 +13,8 @@ import (
 	"pgregory.net/rapid"
 )
 
-// replicated returns a cluster in which b, in its third start, is the primary of shard 1, and c is a member that is not in sync.
+// replicated returns a cluster in which b, in boot 3, is the primary of shard 1 and c is a replica
+// that is not in sync.
 func replicated(t testing.TB) *State {
 	t.Helper()
 	s, err := Build(testCluster,
@@ -26,13 +27,13 @@ func replicated(t testing.TB) *State {
 	return applyAll(t, s,
 		AddMember{Shard: shardNamed("1"), Epoch: 4, Node: nodeNamed("c"), NodeEpoch: 3},
 		AddMember{Shard: shardNamed("1"), Epoch: 4, Node: nodeNamed("d"), NodeEpoch: 2},
-		Reconfigure{Shard: shardNamed("1"), Epoch: 4, Primary: nodeNamed("b"), Since: 3, InSync: copies("b3")})
+		Reconfigure{Shard: shardNamed("1"), Epoch: 4, Primary: nodeNamed("b"), Since: 3, InSync: inSyncSet("b3")})
 }
 
-// copies reads "b3 c1": node b in its third start, node c in its first.
-func copies(text string) (all []Copy) {
+// inSyncSet parses "b3 c1" as node b in boot 3 and node c in boot 1.
+func inSyncSet(text string) (all []InSyncReplica) {
 	for _, word := range strings.Fields(text) {
-		all = append(all, Copy{Node: nodeNamed(word[:1]), Boot: uint64(word[1] - '0')})
+		all = append(all, InSyncReplica{Node: nodeNamed(word[:1]), Boot: uint64(word[1] - '0')})
 	}
 	return all
 }
@@ -52,10 +53,10 @@ func applyAll(t testing.TB, s *State, commands ...Command) *State {
 	return s
 }
 
-// Who may say what of the copies, and what comes of it.
+// Which node may change the in-sync set, and with what result.
 func TestReconfigure(t *testing.T) {
 	s := replicated(t) // epoch 5, revision 1
-	both := applyAll(t, s, Reconfigure{Shard: shardNamed("1"), Epoch: 5, Revision: 1, Primary: nodeNamed("b"), Since: 3, InSync: copies("b3 c1")})
+	both := applyAll(t, s, Reconfigure{Shard: shardNamed("1"), Epoch: 5, Revision: 1, Primary: nodeNamed("b"), Since: 3, InSync: inSyncSet("b3 c1")})
 	const none = Reason(255)
 	for _, c := range []struct {
 		name                   string
@@ -87,7 +88,7 @@ func TestReconfigure(t *testing.T) {
 		{"a node of another shard", both, 5, 2, 3, "b", "b3 e1", false, NotMember, 0},
 		{"unsorted copies", both, 5, 2, 3, "b", "c1 b3", false, NotInSync, 0},
 	} {
-		command := Reconfigure{Shard: shardNamed("1"), Epoch: c.epoch, Revision: c.revision, Primary: nodeNamed(c.primary), Since: c.since, InSync: copies(c.inSync), Unclean: c.unclean}
+		command := Reconfigure{Shard: shardNamed("1"), Epoch: c.epoch, Revision: c.revision, Primary: nodeNamed(c.primary), Since: c.since, InSync: inSyncSet(c.inSync), Unclean: c.unclean}
 		next, result := c.on.Apply(command)
 		var refusal *Refusal
 		if errors.As(result.Err, &refusal) != (c.want != none) || refusal != nil && refusal.Reason != c.want {
@@ -103,10 +104,11 @@ func TestReconfigure(t *testing.T) {
 	}
 }
 
-// A member that leaves takes its copy with it, and voids what was proposed for the old set. Commands that name no revision have no say any more.
+// A member that leaves is removed from the in-sync set, which fences commands proposed for the old
+// set. Commands without a revision are refused.
 func TestOtherCommandsKeepRevisions(t *testing.T) {
 	s := replicated(t)
-	s = applyAll(t, s, Reconfigure{Shard: shardNamed("1"), Epoch: 5, Revision: 1, Primary: nodeNamed("b"), Since: 3, InSync: copies("b3 c1")})
+	s = applyAll(t, s, Reconfigure{Shard: shardNamed("1"), Epoch: 5, Revision: 1, Primary: nodeNamed("b"), Since: 3, InSync: inSyncSet("b3 c1")})
 	for _, c := range []Command{
 		Promote{Shard: shardNamed("1"), Epoch: 5, Node: nodeNamed("c"), Boot: 1},
 		AddInSync{Shard: shardNamed("1"), Epoch: 5, Node: nodeNamed("d"), Boot: 1},
@@ -123,8 +125,9 @@ func TestOtherCommandsKeepRevisions(t *testing.T) {
 	}
 }
 
-// Whatever is decided, each version can be stored, sent whole and sent as what has changed. Nobody serves who has no copy.
-func TestRevisionsTravel(t *testing.T) {
+// Under any sequence of commands, every version survives a round trip in full and as a delta, and
+// the primary is always in sync.
+func TestRevisionsRoundTrip(t *testing.T) {
 	epochs := 0
 	rapid.Check(t, func(t *rapid.T) {
 		s := replicated(&testing.T{})
@@ -142,7 +145,7 @@ func TestRevisionsTravel(t *testing.T) {
 			}
 			if r, ok := c.(Reconfigure); ok && result.Err == nil && next.Epoch() > s.Epoch() {
 				epochs++
-				if own, ok := before.CopyOf(r.Primary); !r.Unclean && (!ok || own.Boot < r.Since && len(before.InSync) > 1) {
+				if own, ok := before.InSyncReplica(r.Primary); !r.Unclean && (!ok || own.Boot < r.Since && len(before.InSync) > 1) {
 					t.Fatalf("%v on\n%v", c, s)
 				}
 			}
@@ -156,7 +159,7 @@ func TestRevisionsTravel(t *testing.T) {
 		}
 	})
 	if epochs == 0 {
-		t.Error("nobody has become a primary")
+		t.Error("no promotion was accepted")
 	}
 }
 
@@ -179,16 +182,17 @@ func drawReconfigure(t *rapid.T, s *State) Command {
 	c.Since = rapid.Uint64Range(1, 4).Draw(t, "since")
 	for _, id := range shard.Members {
 		record, _ := s.Node(id)
-		if known, ok := shard.CopyOf(id); ok && rapid.IntRange(0, 3).Draw(t, "as known") > 0 {
+		if known, ok := shard.InSyncReplica(id); ok && rapid.IntRange(0, 3).Draw(t, "as known") > 0 {
 			c.InSync = append(c.InSync, known)
 		} else if rapid.Bool().Draw(t, "in sync") {
-			c.InSync = append(c.InSync, Copy{Node: id, Boot: record.Boot})
+			c.InSync = append(c.InSync, InSyncReplica{Node: id, Boot: record.Boot})
 		}
 	}
 	return c
 }
 
-// What was stored before shards had revisions is stored in the same bytes, and what has them can be read for good.
+// A configuration without revisions is encoded as it was before they existed, and one with
+// revisions stays readable.
 func TestStoredConfigurationsStayReadable(t *testing.T) {
 	for name, s := range map[string]*State{"plain.hex": testState(t), "replicated.hex": replicated(t)} {
 		text, err := os.ReadFile("testdata/stored/" + name)

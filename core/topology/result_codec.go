@@ -5,13 +5,13 @@ import (
 	"github.com/ember-cluster/ember/core/wire"
 )
 
-// The binary form of a result, which travels from the node that applied a command to the one that proposed it:
+// The encoding of a result, which the leader sends to the node that proposed the command:
 //
-//	changed (1), results of a batch's commands (count; each as a result), refusals (0 or 1; then one)
-//	refusal: reason (1), which fields follow (1, a bit each), slot, shard (20), node (20), expected and actual, detail
-//	         (length and bytes)
+//	result   changed (1), batch results (count; each a result), refused (1), refusal if so
+//	refusal  reason (1), bit set of the fields present (1), slot, shard (20), node (20),
+//	         expected and actual, detail (length and bytes)
 //
-// Numbers are uvarints. A detail is cut at maxDetail bytes.
+// Numbers are uvarints. The detail is truncated to maxDetail bytes.
 
 const (
 	refusalSlot = 1 << iota
@@ -24,11 +24,11 @@ const (
 const (
 	maxDetail       = 48
 	maxRefusalBytes = 1 + 1 + 3 + 20 + 20 + 2*10 + 1 + maxDetail
-	// MaxResultBytes bounds the binary form of a result.
+	// MaxResultBytes is the maximum size of an encoded result.
 	MaxResultBytes = (1 + MaxBatch) * (1 + 1 + 1 + maxRefusalBytes)
 )
 
-// AppendResult appends the binary form of a result.
+// AppendResult appends a result's encoding.
 func AppendResult(dst []byte, result Result) []byte {
 	dst = wire.AppendBool(dst, result.Changed)
 	dst = wire.AppendUvarint(dst, uint64(len(result.Each)))
@@ -66,7 +66,7 @@ func (r *Refusal) append(dst []byte) []byte {
 	return dst
 }
 
-// fields returns the bits of the fields that are not zero.
+// fields returns the bit set of the non-zero fields.
 func (r *Refusal) fields() (fields byte) {
 	if r.Slot != 0 {
 		fields |= refusalSlot
@@ -86,7 +86,7 @@ func (r *Refusal) fields() (fields byte) {
 	return fields
 }
 
-// DecodeResult reads what AppendResult wrote. The error is a *wire.Error.
+// DecodeResult decodes what AppendResult wrote. Errors are of type *wire.Error.
 func DecodeResult(data []byte) (Result, error) {
 	d := decoder{wire.NewReader(data)}
 	if len(data) > MaxResultBytes {
@@ -99,7 +99,7 @@ func DecodeResult(data []byte) (Result, error) {
 	return result, nil
 }
 
-// result reads a result with at most so many parts.
+// result reads a result that has up to most batch results.
 func (d *decoder) result(most int) Result {
 	result := Result{Changed: d.Bool()}
 	for range d.Count(most, 3) {
@@ -132,7 +132,7 @@ func (d *decoder) refusal() *Refusal {
 	if fields&refusalDetail != 0 {
 		r.Detail = string(d.Prefixed(maxDetail))
 	}
-	if r.fields() != fields { // a field that is zero is not written
+	if r.fields() != fields { // a zero field is never encoded
 		d.Fail(wire.Malformed)
 	}
 	return r

@@ -10,56 +10,62 @@ import (
 	"github.com/ember-cluster/ember/core/wire"
 )
 
-// State is one version of a cluster's configuration. It is immutable: what its methods return must not be changed.
+// State is one version of a cluster's configuration. It is immutable, so callers must not modify
+// what its methods return.
 type State struct {
-	// Cluster is the identity of the cluster. Nodes of different clusters do not listen to each other.
+	// Cluster identifies the cluster. Nodes ignore messages from other clusters.
 	Cluster wire.ClusterID
-	// Generation grows when an operator rebuilds the configuration after its quorum was lost for good. Messages of an
-	// older generation are refused.
+	// Generation increases when an operator rebuilds the configuration after a permanent loss of
+	// quorum. Messages from an older generation are rejected.
 	Generation uint64
 	// Version counts the commands that have changed the configuration of this generation.
 	Version uint64
 
-	// epoch is the highest epoch that a shard has ever had, so that it outlives the shard.
-	// Invariant: never falls; no shard's epoch is above it.
+	// epoch is the highest epoch that any shard has had, including removed shards. Invariant: never
+	// decreases; no shard's epoch is higher.
 	epoch uint64
 	// nodes are the members of the cluster.
 	// Invariant: sorted by ID, unique, at most MaxNodes, each in exactly one shard.
 	nodes []Node
-	// shards are the groups of nodes that hold the same data.
-	// Invariant: sorted by ID, unique, at most MaxShards, none without a member.
+	// shards are the cluster's shards. Invariant: sorted by ID, unique, at most MaxShards, each
+	// with at least one member.
 	shards []Shard
-	// owners holds for each slot one more than the index of its shard, or 0 if the slot is unassigned. Versions that
-	// agree on it share it.
+	// owners holds each slot's shard index plus one, or 0 if the slot is unassigned. Versions with
+	// the same table share it.
 	owners *[slots.Count]uint16
 
-	// marks are the slots on their way between shards. Invariant: sorted by slot, unique; the source owns the slot.
-	marks []Mark
-	// migrations are the moves of slots with their keys that are under way. Invariant: sorted by name, unique, at most MaxMigrations; a slot is in
-	// one of them, or marked, or neither.
+	// openSlots are the slots in key-by-key migration. Invariant: sorted by slot, unique; the
+	// source owns the slot.
+	openSlots []OpenSlot
+	// migrations are the atomic migrations. Invariant: sorted by name, unique, at most
+	// MaxMigrations; a slot is in at most one, and then is not open.
 	migrations []Migration
-	// voters decide on changes of the configuration. None: the cluster's founder has not said so yet.
-	// Invariant: sorted, unique, nodes of the cluster, at most MaxVoters.
+	// voters are the nodes that should be raft voters. It is empty until the first SetVoters.
+	// Invariant: sorted, unique, all in nodes, at most MaxVoters.
 	voters []NodeID
-	// votersEpoch counts the changes of voters. It never falls.
+	// votersEpoch counts the changes to voters. It never decreases.
 	votersEpoch uint64
-	// settings are the cluster-wide ones. Invariant: sorted by name, unique, at most MaxSettings, no value empty.
+	// settings are the cluster-wide settings. Invariant: sorted by name, unique, at most
+	// MaxSettings, no empty value.
 	settings []Setting
-	// joins are the attempts to join that were decided. Invariant: sorted by token, unique, at most MaxJoins.
+	// joins are the outcomes of join attempts. Invariant: sorted by token, unique, at most
+	// MaxJoins.
 	joins []JoinRecord
-	// tombstones are the nodes that were forgotten. Invariant: sorted by node, unique, at most MaxTombstones, no members.
+	// tombstones are the forgotten nodes. Invariant: sorted by node, unique, at most MaxTombstones,
+	// none in nodes.
 	tombstones []Tombstone
 
-	// What follows is computed from the above (index) to make the hot path an array access.
+	// The remaining fields are derived (see index), so that the hot path is an array access.
 
-	// primaries holds the index of each shard's primary among the nodes.
+	// primaries holds the index in nodes of each shard's primary.
 	primaries []uint16
-	// runs are those of the slot table runsOf, which owners is. Versions that agree on it share them.
+	// runs is the run-length form of the table runsOf, which equals owners. Versions with the same
+	// table share it.
 	runs   []run
 	runsOf *[slots.Count]uint16
-	// owned holds how many slots each shard has.
+	// owned holds the number of slots of each shard.
 	owned []uint16
-	// hash is what Hash has returned, if hashed is set.
+	// hash caches the result of Hash if hashed is set.
 	hash   uint64
 	hashed bool
 }
@@ -70,31 +76,31 @@ func (s *State) Nodes() []Node { return s.nodes }
 // Shards returns the shards, sorted by ID.
 func (s *State) Shards() []Shard { return s.shards }
 
-// Epoch returns the highest epoch that a shard has ever had. It never falls.
+// Epoch returns the highest epoch that any shard has had. It never decreases.
 func (s *State) Epoch() uint64 { return s.epoch }
 
-// Marks returns the slots on their way between shards, sorted by slot.
-func (s *State) Marks() []Mark { return s.marks }
+// OpenSlots returns the slots in key-by-key migration, sorted by slot.
+func (s *State) OpenSlots() []OpenSlot { return s.openSlots }
 
-// MarkOf returns the mark of a slot; false if the slot is stable.
-func (s *State) MarkOf(slot slots.Slot) (Mark, bool) {
-	i, ok := slices.BinarySearchFunc(s.marks, slot, func(m Mark, slot slots.Slot) int { return int(m.Slot) - int(slot) })
+// OpenSlotOf returns a slot's key-by-key migration, or false if it has none.
+func (s *State) OpenSlotOf(slot slots.Slot) (OpenSlot, bool) {
+	i, ok := slices.BinarySearchFunc(s.openSlots, slot, func(m OpenSlot, slot slots.Slot) int { return int(m.Slot) - int(slot) })
 	if !ok {
-		return Mark{}, false
+		return OpenSlot{}, false
 	}
-	return s.marks[i], true
+	return s.openSlots[i], true
 }
 
-// Voters returns the nodes that decide on changes of the configuration, sorted.
+// Voters returns the nodes that should be raft voters, sorted by ID.
 func (s *State) Voters() []NodeID { return s.voters }
 
-// VotersEpoch counts the changes of the voters.
+// VotersEpoch returns the number of changes to the voters.
 func (s *State) VotersEpoch() uint64 { return s.votersEpoch }
 
 // Settings returns the cluster-wide settings, sorted by name.
 func (s *State) Settings() []Setting { return s.settings }
 
-// Setting returns a cluster-wide setting; false if it has its default.
+// Setting returns a cluster-wide setting, or false if it is not set.
 func (s *State) Setting(name string) (string, bool) {
 	i, ok := slices.BinarySearchFunc(s.settings, name, func(set Setting, name string) int { return strings.Compare(set.Name, name) })
 	if !ok {
@@ -103,7 +109,8 @@ func (s *State) Setting(name string) (string, bool) {
 	return s.settings[i].Value, true
 }
 
-// JoinOf returns what became of an attempt to join; false if it is not decided, or too long ago.
+// JoinOf returns the outcome of a join attempt, or false if it has none yet or its record was
+// evicted.
 func (s *State) JoinOf(token JoinToken) (JoinRecord, bool) {
 	i, ok := s.joinIndex(token)
 	if !ok {
@@ -112,7 +119,7 @@ func (s *State) JoinOf(token JoinToken) (JoinRecord, bool) {
 	return s.joins[i], true
 }
 
-// JoinedSince reports whether a node has joined behind a version, as far as is remembered.
+// JoinedSince reports whether a retained join record shows that a node joined after version.
 func (s *State) JoinedSince(id NodeID, version uint64) bool {
 	return slices.ContainsFunc(s.joins, func(j JoinRecord) bool { return j.Node == id && !j.Aborted && j.Version > version })
 }
@@ -121,7 +128,7 @@ func (s *State) joinIndex(token JoinToken) (int, bool) {
 	return slices.BinarySearchFunc(s.joins, token, func(j JoinRecord, token JoinToken) int { return bytes.Compare(j.Token[:], token[:]) })
 }
 
-// Forgotten reports whether a node was a member and is none any more, as far as is remembered.
+// Forgotten reports whether a node has a tombstone.
 func (s *State) Forgotten(id NodeID) bool {
 	_, ok := s.tombstoneIndex(id)
 	return ok
@@ -158,7 +165,8 @@ func (s *State) ShardOf(id NodeID) (Shard, bool) {
 	return s.Shard(node.Shard)
 }
 
-// Owner returns the shard that owns a slot; false if the slot is unassigned. It panics if there is no such slot.
+// Owner returns the shard that owns a slot, or false if the slot is unassigned. It panics if the
+// slot is out of range.
 func (s *State) Owner(slot slots.Slot) (Shard, bool) {
 	owner := s.owners[slot]
 	if owner == 0 {
@@ -167,8 +175,9 @@ func (s *State) Owner(slot slots.Slot) (Shard, bool) {
 	return s.shards[owner-1], true
 }
 
-// PrimaryOf returns the primary of the shard that owns a slot; false if the slot is unassigned. Every keyed command asks
-// for it, so it neither searches nor allocates. It panics if there is no such slot.
+// PrimaryOf returns the primary of the shard that owns a slot, or false if the slot is unassigned.
+// It is on the path of every command with a key, so it neither searches nor allocates. It panics if
+// the slot is out of range.
 func (s *State) PrimaryOf(slot slots.Slot) (Node, bool) {
 	owner := s.owners[slot]
 	if owner == 0 {
@@ -177,13 +186,13 @@ func (s *State) PrimaryOf(slot slots.Slot) (Node, bool) {
 	return s.nodes[s.primaries[owner-1]], true
 }
 
-// IsPrimaryOf reports whether the node id is what PrimaryOf returns, without the copy.
+// IsPrimaryOf reports whether id is the node that PrimaryOf returns, without copying the Node.
 func (s *State) IsPrimaryOf(slot slots.Slot, id NodeID) bool {
 	owner := s.owners[slot]
 	return owner != 0 && s.shards[owner-1].Primary == id
 }
 
-// SlotsOf returns the slots that a shard owns: none if there is no such shard.
+// SlotsOf returns the slots that a shard owns. The set is empty if there is no such shard.
 func (s *State) SlotsOf(id ShardID) slots.Set {
 	var set slots.Set
 	i, ok := s.shardIndex(id)
@@ -207,8 +216,9 @@ func (s *State) AssignedSlots() int {
 	return total
 }
 
-// nodeIndex returns the position of a node, or where it would be inserted. Every message between nodes asks for one, and each member of
-// each shard when a configuration is read, so it looks at the ids where they are: nodes are large.
+// nodeIndex returns the position of a node, or where it would be inserted. It runs for every bus
+// message and for every shard member during decoding, so it compares IDs in place instead of
+// copying the large Node values.
 func (s *State) nodeIndex(id NodeID) (int, bool) {
 	return find(s.nodes, (*[20]byte)(&id), func(n *Node) *[20]byte { return (*[20]byte)(&n.ID) })
 }
@@ -217,7 +227,7 @@ func (s *State) shardIndex(id ShardID) (int, bool) {
 	return find(s.shards, (*[20]byte)(&id), func(s *Shard) *[20]byte { return (*[20]byte)(&s.ID) })
 }
 
-// find returns the position of an id among those of a sorted list, or where it would be inserted.
+// find returns the position of id in a sorted list, or where it would be inserted.
 func find[T any](all []T, id *[20]byte, idOf func(*T) *[20]byte) (int, bool) {
 	low, high := 0, len(all)
 	for low < high {
@@ -234,7 +244,7 @@ func find[T any](all []T, id *[20]byte, idOf func(*T) *[20]byte) (int, bool) {
 	return low, false
 }
 
-// compareIDs orders ids as their bytes. Ids are random, so the first of them decide.
+// compareIDs compares IDs bytewise. IDs are random, so the first eight bytes nearly always decide.
 func compareIDs(a, b *[20]byte) int {
 	x, y := binary.BigEndian.Uint64(a[:]), binary.BigEndian.Uint64(b[:])
 	switch {
@@ -246,20 +256,20 @@ func compareIDs(a, b *[20]byte) int {
 	return bytes.Compare(a[8:], b[8:])
 }
 
-// SameOwners reports whether each slot belongs to the same shard in another configuration.
+// SameOwners reports whether every slot has the same owner in other.
 func (s *State) SameOwners(other *State) bool {
 	return (s.owners == other.owners || *s.owners == *other.owners) &&
 		slices.EqualFunc(s.shards, other.shards, func(a, b Shard) bool { return a.ID == b.ID })
 }
 
-// run is a longest row of slots with the same owner.
+// run is a maximal range of slots with the same owner.
 type run struct {
 	slots.Range
 	// shard is the index of the owner, or -1 if the slots are unassigned.
 	shard int
 }
 
-// findRuns returns the whole of a slot table as runs, in ascending order.
+// findRuns splits a slot table into runs, in ascending order.
 func findRuns(owners *[slots.Count]uint16) []run {
 	var all []run
 	for first := 0; first < slots.Count; {
@@ -273,8 +283,8 @@ func findRuns(owners *[slots.Count]uint16) []run {
 	return all
 }
 
-// runLength returns how many slots from the first one on have the same owner. Runs are long, as a rule, so it looks at many slots
-// at once: if they are the same as those one place further on, then all of them are the same.
+// runLength returns the length of the run at the start of owners. Runs are usually long, so it
+// compares blocks: a block that equals itself shifted by one slot is uniform.
 func runLength(owners []uint16) int {
 	const many = 64
 	length := 1
@@ -287,7 +297,7 @@ func runLength(owners []uint16) int {
 	return length
 }
 
-// rangesByShard returns the ranges of each shard, in ascending order, by the index of the shard.
+// rangesByShard returns each shard's ranges in ascending order, indexed like s.shards.
 func (s *State) rangesByShard() [][]slots.Range {
 	ranges := make([][]slots.Range, len(s.shards))
 	for _, run := range s.runs {

@@ -7,13 +7,13 @@ import (
 	"github.com/ember-cluster/ember/core/slots"
 )
 
-// shortDigits is how much of an id traces show.
+// shortDigits is the number of hex digits of an ID that traces show.
 const shortDigits = 8
 
 func shortNode(id NodeID) string   { return id.String()[:shortDigits] }
 func shortShard(id ShardID) string { return id.String()[:shortDigits] }
 
-// String returns the state on one page, for traces. Ids are cut short.
+// String formats the state for traces, with abbreviated IDs.
 func (s *State) String() string {
 	var b strings.Builder
 	fmt.Fprintf(&b, "cluster %s generation %d version %d epoch %d\n", s.Cluster.String()[:shortDigits], s.Generation, s.Version, s.epoch)
@@ -35,9 +35,9 @@ func (s *State) String() string {
 	return b.String()
 }
 
-// writeCluster writes what there is beside nodes and shards, if there is any.
+// writeCluster writes everything except nodes and shards.
 func (s *State) writeCluster(b *strings.Builder) {
-	for _, m := range s.marks {
+	for _, m := range s.openSlots {
 		fmt.Fprintf(b, "slot %d migrating from %s to %s\n", m.Slot, shortShard(m.Source), shortShard(m.Target))
 	}
 	for i := range s.migrations {
@@ -78,7 +78,7 @@ func joinRanges(ranges []slots.Range) string {
 	return strings.Join(words, ",")
 }
 
-// addressString writes an address as CLUSTER NODES does, and the zone behind it.
+// addressString formats an address as CLUSTER NODES does, followed by the TLS port and the zone.
 func addressString(n *Node) string {
 	text := fmt.Sprintf("%s:%d@%d", n.Host, n.ClientPort, n.BusPort)
 	if n.Hostname != "" {

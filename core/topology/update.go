@@ -7,30 +7,32 @@ import (
 	"github.com/ember-cluster/ember/core/wire"
 )
 
-// An update brings the configuration of one node to another. It is the whole state, or a delta from a state that the
-// receiver has:
+// An update carries a configuration from one node to another, either in full or as a delta from a
+// state that the receiver has:
 //
-//	whole  1, the state's binary form (the rest)
-//	delta  2, version and hash of the base (8 each), hash of the result (8), generation, version, epoch (8 each),
-//	       nodes that go (count; 20 each), nodes that come or change (as in the nodes section, and the shard of each (20)),
-//	       shards that go (count; 20 each), shards that come or change (count; id (20), epoch, primary (20), in-sync (count; 20 each)),
-//	       slots whose owner differs, as runs that together cover all slots: length, owner
-//	       (0 as before, 1 unassigned, else two more than the position of the shard in the result),
-//	       marks, voters, settings, joins, tombstones: 0 if they are as before, else 1 and the section,
-//	       migrations: the section, if there are any or were in the base, or if revisions follow,
-//	       revisions, if any shard has one: the section, of those shards that have changed
+//	full   1, the encoded state (the rest)
+//	delta  2, the base's version and hash, the result's hash, generation, version, epoch (8 each)
+//	       removed nodes (count; 20 each)
+//	       new or changed nodes (as in the nodes section, each followed by its shard (20))
+//	       removed shards (count; 20 each)
+//	       new or changed shards (count; ID (20), epoch, primary (20), in-sync (count; 20 each))
+//	       slot owners, as runs that cover all slots: length, owner (0 unchanged, 1 unassigned,
+//	       else the shard's position in the result plus two)
+//	       open slots, voters, settings, joins, tombstones: 0 if unchanged, else 1 and the section
+//	       the migrations section, if either state has migrations or revisions follow
+//	       the revisions section for the changed shards, if any shard has a revision
 //
-// Numbers are uvarints unless a width is given. Members of shards follow from the shards of the nodes.
+// Numbers are uvarints unless a width is given. Shard members are derived from the nodes.
 const (
-	updateWhole byte = iota + 1
+	updateFull byte = iota + 1
 	updateDelta
 )
 
-// MaxUpdateBytes bounds an update. A delta names a shard for each node and ids in full, so it can be larger than the state
-// that it leads to; then the state is sent whole.
+// MaxUpdateBytes is the maximum size of an update. A delta spells out IDs, so it can be larger than
+// the resulting state; the full state is then sent instead.
 const MaxUpdateBytes = 1 + MaxStateBytes
 
-// Stamp names one configuration: what every message between nodes carries of it.
+// Stamp identifies one configuration. Every message between nodes carries the sender's.
 type Stamp = wire.Stamp
 
 // Stamp returns the state's stamp. It costs as much as Hash.
@@ -38,10 +40,10 @@ func (s *State) Stamp() Stamp {
 	return Stamp{Generation: s.Generation, Version: s.Version, Hash: s.Hash()}
 }
 
-// Archive keeps the latest configurations, so that who lacks a few versions gets only what has changed. It is not part of the
-// replicated state. The zero value keeps nothing.
+// Archive keeps recent configurations, so that a node that is a few versions behind can be sent a
+// delta. It is not replicated. The zero value keeps nothing.
 type Archive struct {
-	// kept are in the order in which they came. Invariant: at most limit.
+	// kept is in insertion order. Invariant: at most limit entries.
 	kept  []archived
 	limit int
 }
@@ -54,7 +56,7 @@ type archived struct {
 // NewArchive returns an archive of at most limit configurations.
 func NewArchive(limit int) *Archive { return &Archive{limit: limit} }
 
-// Add keeps a configuration, and drops the oldest one if there are too many.
+// Add adds a configuration, evicting the oldest if the archive is full.
 func (a *Archive) Add(s *State) {
 	a.kept = append(a.kept, archived{s.Stamp(), s})
 	if len(a.kept) > a.limit {
@@ -67,15 +69,16 @@ func (a *Archive) Has(stamp Stamp) bool {
 	return slices.ContainsFunc(a.kept, func(k archived) bool { return k.stamp == stamp })
 }
 
-// AppendUpdate appends what brings a node that has one configuration to another: a delta if the archive has what the node
-// has and the delta is smaller, else the whole. The zero Stamp stands for a node that has none.
+// AppendUpdate appends an update that brings a node from the configuration has to s. It is a delta
+// if the archive contains has and the delta is smaller than the full state. Pass the zero Stamp for
+// a node without a configuration.
 func (a *Archive) AppendUpdate(dst []byte, has Stamp, s *State) []byte {
 	start := len(dst)
 	i := slices.IndexFunc(a.kept, func(k archived) bool { return k.stamp == has })
 	if i >= 0 && a.kept[i].state.Cluster == s.Cluster {
 		dst = s.appendDelta(dst, a.kept[i].state)
 	}
-	whole := s.Append([]byte{updateWhole})
+	whole := s.Append([]byte{updateFull})
 	if length := len(dst) - start; length > 0 && length < len(whole) {
 		return dst
 	}
@@ -90,9 +93,9 @@ func (s *State) appendDelta(dst []byte, base *State) []byte {
 	dst = s.appendNodeDelta(dst, base)
 	dst = s.appendShardDelta(dst, base)
 	dst = s.appendOwnerDelta(dst, base)
-	for number := sectionMarks; number < sectionEnd; number++ {
+	for number := sectionOpenSlots; number < sectionEnd; number++ {
 		section := s.appendSection(nil, number)
-		same := slices.Equal(section, base.appendSection(nil, number)) && number != sectionMarks && number != sectionVoters
+		same := slices.Equal(section, base.appendSection(nil, number)) && number != sectionOpenSlots && number != sectionVoters
 		dst = wire.AppendBool(dst, !same)
 		if !same {
 			dst = append(dst, section...)
@@ -109,14 +112,14 @@ func (s *State) appendDelta(dst []byte, base *State) []byte {
 }
 
 func (s *State) appendNodeDelta(dst []byte, base *State) []byte {
-	var gone []NodeID
+	var removed []NodeID
 	for i := range base.nodes {
 		if _, ok := s.nodeIndex(base.nodes[i].ID); !ok {
-			gone = append(gone, base.nodes[i].ID)
+			removed = append(removed, base.nodes[i].ID)
 		}
 	}
-	dst = wire.AppendUvarint(dst, uint64(len(gone)))
-	for _, id := range gone {
+	dst = wire.AppendUvarint(dst, uint64(len(removed)))
+	for _, id := range removed {
 		dst = append(dst, id[:]...)
 	}
 	var changed []Node
@@ -134,14 +137,14 @@ func (s *State) appendNodeDelta(dst []byte, base *State) []byte {
 }
 
 func (s *State) appendShardDelta(dst []byte, base *State) []byte {
-	var gone []ShardID
+	var removed []ShardID
 	for i := range base.shards {
 		if _, ok := s.shardIndex(base.shards[i].ID); !ok {
-			gone = append(gone, base.shards[i].ID)
+			removed = append(removed, base.shards[i].ID)
 		}
 	}
-	dst = wire.AppendUvarint(dst, uint64(len(gone)))
-	for _, id := range gone {
+	dst = wire.AppendUvarint(dst, uint64(len(removed)))
+	for _, id := range removed {
 		dst = append(dst, id[:]...)
 	}
 	var changed []Shard
@@ -165,13 +168,13 @@ func (s *State) appendShardDelta(dst []byte, base *State) []byte {
 	return dst
 }
 
-// differs reports whether a delta has to name the shard.
+// differs reports whether a delta must include the shard.
 func (shard *Shard) differs(before *Shard) bool {
 	return before.Epoch != shard.Epoch || before.Primary != shard.Primary || !slices.Equal(before.InSync, shard.InSync)
 }
 
-// appendOwnerDelta appends what has become of the slots, as runs of a code: 0 for those that have the same owner as before, 1 for
-// those that have none any more, else two more than the index of the new owner.
+// appendOwnerDelta appends the slot owners as runs of a code: 0 if unchanged, 1 if now unassigned,
+// otherwise the new owner's index plus two.
 func (s *State) appendOwnerDelta(dst []byte, base *State) []byte {
 	length, code := 0, uint64(0)
 	next, before := s.runs, base.runs
@@ -194,7 +197,7 @@ func (s *State) appendOwnerDelta(dst []byte, base *State) []byte {
 	return appendOwnerRun(dst, length, code)
 }
 
-// ownerCode returns what a delta says of slots.
+// ownerCode returns the delta code for slots that were in run before and are in run now.
 func ownerCode(s *State, now run, base *State, before run) uint64 {
 	switch {
 	case now.shard < 0 && before.shard < 0, now.shard >= 0 && before.shard >= 0 && s.shards[now.shard].ID == base.shards[before.shard].ID:

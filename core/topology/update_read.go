@@ -8,15 +8,17 @@ import (
 	"github.com/ember-cluster/ember/core/wire"
 )
 
-// ErrWrongBase tells that a delta is from another configuration than the one that it was applied to: the whole is needed.
+// ErrWrongBase means that a delta was made for a different base configuration. The receiver needs
+// the full state.
 var ErrWrongBase = fmt.Errorf("topology: the delta is for another configuration: %w", &wire.Error{Kind: wire.Malformed})
 
-// ReadUpdate returns the configuration that an update leads to. The base is what the receiver has, nil if nothing. The error is
-// ErrWrongBase or that of Decode; what comes out has the hash that the sender promised.
+// ReadUpdate returns the configuration that results from an update. base is the receiver's
+// configuration, or nil. Errors are ErrWrongBase or like those of Decode. The result of a delta is
+// verified against the sender's hash.
 func ReadUpdate(base *State, data []byte) (*State, error) {
 	d := decoder{wire.NewReader(data)}
 	switch d.Uint8() {
-	case updateWhole:
+	case updateFull:
 		return Decode(data[1:])
 	case updateDelta:
 		return d.delta(base)
@@ -39,11 +41,11 @@ func (d *decoder) delta(base *State) (*State, error) {
 	d.nodeDelta(s, base)
 	d.shardDelta(s, base)
 	d.ownerDelta(s, base)
-	for number := sectionMarks; number < sectionEnd && d.Err() == nil; number++ {
+	for number := sectionOpenSlots; number < sectionEnd && d.Err() == nil; number++ {
 		if d.Bool() {
 			d.body(s, number)
 		} else {
-			s.keep(base, number)
+			s.inherit(base, number)
 		}
 	}
 	if d.Len() > 0 {
@@ -60,16 +62,16 @@ func (d *decoder) delta(base *State) (*State, error) {
 	}
 	s.index()
 	if s.Hash() != hash {
-		return nil, fmt.Errorf("topology: the delta leads to another configuration than it should: %w", &wire.Error{Kind: wire.Malformed})
+		return nil, fmt.Errorf("topology: the result of the delta has the wrong hash: %w", &wire.Error{Kind: wire.Malformed})
 	}
 	return s, nil
 }
 
-// keep takes over a part that is as it was.
-func (s *State) keep(base *State, number section) {
+// inherit copies an unchanged section from base.
+func (s *State) inherit(base *State, number section) {
 	switch number {
-	case sectionMarks:
-		s.marks = base.marks
+	case sectionOpenSlots:
+		s.openSlots = base.openSlots
 	case sectionVoters:
 		s.voters, s.votersEpoch = base.voters, base.votersEpoch
 	case sectionSettings:
@@ -83,17 +85,17 @@ func (s *State) keep(base *State, number section) {
 
 func (d *decoder) nodeDelta(s, base *State) {
 	s.nodes = base.nodes
-	gone := d.Count(MaxNodes, len(NodeID{}))
-	if gone > 0 {
+	removed := d.Count(MaxNodes, len(NodeID{}))
+	if removed > 0 {
 		s.nodes = slices.Clone(s.nodes)
 	}
-	for range gone {
+	for range removed {
 		if i, ok := s.nodeIndex(d.NodeID()); ok && d.Err() == nil {
 			s.nodes = slices.Delete(s.nodes, i, i+1)
 		}
 	}
 	changed := d.Count(MaxNodes, minNodeBytes)
-	if changed > 0 && gone == 0 {
+	if changed > 0 && removed == 0 {
 		s.nodes = slices.Clone(s.nodes)
 	}
 	for range changed {
@@ -110,7 +112,7 @@ func (d *decoder) nodeDelta(s, base *State) {
 	}
 }
 
-// shardDelta reads the shards, whose members follow from the nodes.
+// shardDelta reads the shards and derives their members from the nodes.
 func (d *decoder) shardDelta(s, base *State) {
 	s.shards = slices.Clone(base.shards)
 	for range d.Count(MaxShards, len(ShardID{})) {
@@ -145,7 +147,8 @@ func (d *decoder) shardDelta(s, base *State) {
 	}
 }
 
-// ownerDelta reads who owns the slots. It must come behind the shards. Where nothing has changed the result shares the base's table.
+// ownerDelta reads the slot owners. It must run after shardDelta. If nothing has changed, s shares
+// the table of base.
 func (d *decoder) ownerDelta(s, base *State) {
 	moved := make([]uint16, len(base.shards)+1)
 	same := true

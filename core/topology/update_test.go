@@ -31,7 +31,8 @@ func manyNodes(t testing.TB, n int) *State {
 	return s
 }
 
-// Of a large cluster, who lacks one change gets little more than the change; who lacks more than is kept gets the whole.
+// In a large cluster, the delta for one change is little more than the change. A node further
+// behind than the archive gets the full state.
 func TestDeltaIsSmall(t *testing.T) {
 	s := manyNodes(t, 1000)
 	archive := NewArchive(3)
@@ -60,7 +61,7 @@ func TestDeltaIsSmall(t *testing.T) {
 	}
 }
 
-func TestDeltaForAnother(t *testing.T) {
+func TestDeltaForAnotherBase(t *testing.T) {
 	base := testState(t)
 	archive := NewArchive(1)
 	archive.Add(base)
@@ -71,9 +72,9 @@ func TestDeltaForAnother(t *testing.T) {
 			t.Errorf("%s: %v, %v", name, got, err)
 		}
 	}
-	spoiled := bytes.Clone(delta)
-	spoiled[17]++ // in the hash of the result
-	if _, err := ReadUpdate(base, spoiled); !isWireError(err, wire.Malformed) {
+	corrupt := bytes.Clone(delta)
+	corrupt[17]++ // in the hash of the result
+	if _, err := ReadUpdate(base, corrupt); !isWireError(err, wire.Malformed) {
 		t.Errorf("with another hash: %v", err)
 	}
 	for n := range delta {
@@ -83,7 +84,7 @@ func TestDeltaForAnother(t *testing.T) {
 	}
 }
 
-// Chunks that come late, twice, out of order or of other updates do not harm: what comes out whole is what went in.
+// Late, duplicate, reordered and foreign chunks do no harm: a completed update equals the original.
 func TestChunks(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		updates := [][]byte{bytes.Repeat([]byte("first"), 20), bytes.Repeat([]byte("second"), 30)}
@@ -114,7 +115,7 @@ func TestChunks(t *testing.T) {
 				return
 			}
 			if steps > len(updates[1]) {
-				t.Fatal("it does not come to an end")
+				t.Fatal("the assembly never completes")
 			}
 		}
 	})

@@ -1,18 +1,18 @@
 package topology
 
-// Health is what a node believes of another.
+// Health is one node's view of another's health.
 type Health uint8
 
 const (
-	// Alive: answers, or has not been asked yet.
+	// Alive: the node responds or has not been probed yet.
 	Alive Health = iota
-	// Suspected: does not answer, as far as this node knows ("fail?").
+	// Suspected: the node seems not to respond ("fail?").
 	Suspected
-	// Failed: declared dead ("fail").
+	// Failed: the node has been declared dead ("fail").
 	Failed
 )
 
-// String returns the word for it.
+// String returns the health in lower case.
 func (h Health) String() string {
 	if int(h) < len(healthWords) {
 		return healthWords[h]
@@ -22,7 +22,8 @@ func (h Health) String() string {
 
 var healthWords = [...]string{"alive", "suspected", "failed"}
 
-// EndpointType is what redirects and views give to clients as a node's address (cluster-preferred-endpoint-type).
+// EndpointType selects the address that redirects and CLUSTER replies give to clients
+// (cluster-preferred-endpoint-type).
 type EndpointType uint8
 
 const (
@@ -30,71 +31,81 @@ const (
 	EndpointIP EndpointType = iota
 	// EndpointHostname: the hostname, or "?" if the node announces none.
 	EndpointHostname
-	// EndpointUnknown: nothing; a client goes to the host that it has asked.
+	// EndpointUnknown: no address; the client keeps using the host that it is connected to.
 	EndpointUnknown
 )
 
-// MessageCount counts the messages of the bus of one type.
+// MessageCount counts the bus messages of one type.
 type MessageCount struct {
-	// Type is the word that CLUSTER INFO shows, such as "ping".
+	// Type is the name that CLUSTER INFO shows, such as "ping".
 	Type string
-	// Sent and Received are numbers of messages since the start.
+	// Sent and Received count the messages since the node started.
 	Sent, Received uint64
-	// Again says that other types count the same messages, so that these are not in the sum.
+	// Again is set if other types count the same messages, so that the totals must exclude these.
 	Again bool
 }
 
 // Link is a stream between this node and another.
 type Link struct {
 	Node NodeID
-	// Inbound: the other node has opened it.
+	// Inbound is set if the other node opened the stream.
 	Inbound bool
 	// CreatedWall is when it was opened, in Unix milliseconds.
 	CreatedWall int64
 }
 
-// View is the configuration as one node shows it to its clients: the replicated state, and what only this node knows.
-// A function that is nil says the same of every node: alive, connected, no ping on its way, never heard of, offset 0.
+// View is the configuration as one node shows it to clients: the replicated state plus local
+// knowledge. A nil function gives the same default for every node: alive, connected, no pending
+// ping, never heard from, offset 0.
 type View struct {
 	State *State
 	// Self is the node that shows the view. Invariant: a node of State.
 	Self NodeID
-	// Health returns what this node believes of a node.
+	// Health returns this node's view of a node's health.
 	Health func(NodeID) Health
-	// Connected reports whether this node has a working link to a node. It is not asked about Self.
+	// Connected reports whether this node has a working link to a node. It is never called for
+	// Self.
 	Connected func(NodeID) bool
-	// PingSent returns when the ping that is on its way to a node was sent, in Unix milliseconds; 0 if none is.
+	// PingSent returns when the pending ping to a node was sent, in Unix milliseconds, or 0 if
+	// there is none.
 	PingSent func(NodeID) int64
-	// PongReceived returns when a node was last heard of, in Unix milliseconds; 0 if never.
+	// PongReceived returns when a node was last heard from, in Unix milliseconds, or 0 if never.
 	PongReceived func(NodeID) int64
-	// Offset returns how far a node's copy of its shard's data reaches, as far as this node knows.
+	// Offset returns a node's replication offset as far as this node knows it.
 	Offset func(NodeID) int64
 	// FailureReports returns how many other nodes are known to suspect a node.
 	FailureReports func(NodeID) int
-	// Links are the streams between this node and others, shown by CLUSTER LINKS in this order. Optional.
+	// Links returns the streams to and from other nodes, in the order that CLUSTER LINKS shows
+	// them.
 	Links func() []Link
-	// Intents are the slots that the node's shard means to take, sorted by slot: marks that are in no State, since nobody has agreed.
-	Intents []Mark
+	// Intents are the slots that this node's shard has set to IMPORTING but that the source has not
+	// opened, sorted by slot. They are local and appear in no State.
+	Intents []OpenSlot
 	// Wall is the time of the view, in Unix milliseconds.
 	Wall int64
-	// FullCoverage makes the cluster fail as a whole while one slot is not served (cluster-require-full-coverage).
+	// FullCoverage makes the whole cluster fail while any slot is not served
+	// (cluster-require-full-coverage).
 	FullCoverage bool
-	// Outdated says that the node does not know what others have decided: it has just started, or is a primary that has had no lease for long. So it serves nothing.
+	// Outdated is set if the node may have missed configuration changes and so serves nothing: it
+	// has just started, or it is a primary that has long been without a lease.
 	Outdated bool
 	// Endpoint is the kind of address that clients are given.
 	Endpoint EndpointType
-	// TLS says that the client uses TLS, so that it is given the ports for that.
+	// TLS is set if the client uses TLS and should be given TLS ports.
 	TLS bool
-	// Messages are shown by CLUSTER INFO in this order, those that are 0 left out.
+	// Messages are shown by CLUSTER INFO in this order. Zero counts are omitted.
 	Messages []MessageCount
-	// LinksOverLimit counts the links that were dropped for what waited on them (cluster-link-sendbuf-limit).
+	// LinksOverLimit counts the links dropped for exceeding cluster-link-sendbuf-limit.
 	LinksOverLimit uint64
 }
 
-// Serving reports whether cluster_state is ok, by Redis's rule with one exception. With full coverage every slot needs an
-// owner whose primary has not failed; without, one such slot is enough. Redis also calls the cluster down on the smaller
-// side of a partition, since there a primary may have been replaced without its knowledge. Here the primary's lease ends
-// before that can happen, so a node that cannot see a majority still serves what it may, unless it is Outdated.
+// Serving reports whether cluster_state is ok. With FullCoverage every slot needs an owner whose
+// primary has not failed; without it, one such slot is enough.
+//
+// This is Redis's rule with one exception. Redis also reports the cluster as down on the minority
+// side of a partition, because a primary there may have been replaced without knowing it. In Ember
+// the primary's lease expires before that can happen, so a node that cannot reach a majority keeps
+// serving what it may, unless it is Outdated.
 func (v *View) Serving() bool {
 	if v.Outdated {
 		return false
@@ -118,13 +129,14 @@ func (v *View) health(id NodeID) Health {
 	return v.Health(id)
 }
 
-// HasFailed reports whether a node is taken for dead, as far as this node knows.
+// HasFailed reports whether this node considers a node dead.
 func (v *View) HasFailed(id NodeID) bool { return v.health(id) == Failed }
 
-// Reaches reports whether a node is alive and has a link with this one, as far as this node knows.
+// Reaches reports whether this node has a link to a node and does not consider it dead.
 func (v *View) Reaches(id NodeID) bool { return v.health(id) != Failed && v.connected(id) }
 
-// FailureReportsOf returns how many other nodes are known to suspect a node (CLUSTER COUNT-FAILURE-REPORTS).
+// FailureReportsOf returns how many other nodes are known to suspect a node (CLUSTER
+// COUNT-FAILURE-REPORTS).
 func (v *View) FailureReportsOf(id NodeID) int {
 	if v.FailureReports == nil {
 		return 0
@@ -146,13 +158,13 @@ func valueOf(f func(NodeID) int64, id NodeID) int64 {
 	return f(id)
 }
 
-// loading reports whether a replica has no usable copy yet. Redis takes offset 0 as the sign of it; here a replica of a
-// shard that was never written to has offset 0 and is in sync all the same.
+// loading reports whether a replica has no usable data yet. Redis infers that from offset 0, but
+// here a replica of a shard that was never written to has offset 0 and is in sync.
 func (v *View) loading(shard *Shard, id NodeID) bool {
 	return id != shard.Primary && v.offset(id) == 0 && !contains(shard.InSync, id)
 }
 
-// primaryFirst returns the members of a shard: the primary, then the others in the order of their ids.
+// primaryFirst returns a shard's primary followed by its replicas in ID order.
 func primaryFirst(shard *Shard) []NodeID {
 	all := append(make([]NodeID, 0, len(shard.Members)), shard.Primary)
 	for _, id := range shard.Members {

@@ -7,7 +7,7 @@ import (
 	"github.com/ember-cluster/ember/core/resp"
 )
 
-// A client that uses TLS is given the ports for that, and an IPv6 address stands bare, as Redis has it.
+// A TLS client is given TLS ports, and an IPv6 address has no brackets, as in Redis.
 func TestViewsOfTLSAndIPv6(t *testing.T) {
 	a, b := testNode("a"), testNode("b")
 	a.Host, a.TLSPort, a.Hostname = "::1", 6390, "a.example"
@@ -56,14 +56,14 @@ func TestLinks(t *testing.T) {
 	}
 }
 
-// What a node's shard means to take stands among the slots that are on their way, on its own line only.
+// Intents appear among the open slots, but only on the node's own line.
 func TestIntents(t *testing.T) {
 	state := testState(t)
 	state, result := state.Apply(MarkMigrating{Source: shardNamed("1"), Target: shardNamed("2"), Epoch: 3, Slots: slotSet(t, "5")})
 	if result.Err != nil {
 		t.Fatal(result.Err)
 	}
-	v := View{State: state, Self: nodeNamed("b"), Intents: []Mark{
+	v := View{State: state, Self: nodeNamed("b"), Intents: []OpenSlot{
 		{Slot: 4, Source: shardNamed("1"), Target: shardNamed("2")}, {Slot: 6, Source: shardNamed("9"), Target: shardNamed("2")},
 		{Slot: 7, Source: shardNamed("1"), Target: shardNamed("2")},
 	}}

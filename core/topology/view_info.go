@@ -2,7 +2,8 @@ package topology
 
 import "fmt"
 
-// AppendInfo appends the reply of CLUSTER INFO. The epochs are those of shards: the highest, and that of the node's own.
+// AppendInfo appends the reply to CLUSTER INFO. The epochs it shows are the highest shard epoch and
+// that of the node's own shard.
 func (v *View) AppendInfo(dst []byte) []byte {
 	s := v.State
 	state := "fail"
@@ -36,7 +37,8 @@ func (v *View) AppendInfo(dst []byte) []byte {
 	return dst
 }
 
-// appendMessages appends a line for each type of message of which there was one in that direction, and their sum.
+// appendMessages appends a line for each message type with a non-zero count in one direction, then
+// the total.
 func (v *View) appendMessages(dst []byte, direction string, count func(*MessageCount) uint64) []byte {
 	total := uint64(0)
 	for i := range v.Messages {

@@ -2,8 +2,8 @@ package topology
 
 import "github.com/ember-cluster/ember/core/resp"
 
-// WriteLinks writes the reply of CLUSTER LINKS: the streams of the bus, with the fields of Redis 7.2 in its order. What waits to
-// be sent is the driver's, so the buffers are 0 here.
+// WriteLinks writes the reply to CLUSTER LINKS, with the fields of Redis 7.2 in its order. The
+// buffer sizes are always 0, because the send buffers belong to the driver.
 func (v *View) WriteLinks(w *resp.Writer) {
 	var links []Link
 	if v.Links != nil {

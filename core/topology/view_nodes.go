@@ -8,7 +8,7 @@ import (
 	"github.com/ember-cluster/ember/core/slots"
 )
 
-// AppendNodes appends the reply of CLUSTER NODES: a line for each node, in the order of their ids.
+// AppendNodes appends the reply to CLUSTER NODES: one line per node, in ID order.
 func (v *View) AppendNodes(dst []byte) []byte {
 	ranges := v.State.rangesByShard()
 	for i := range v.State.nodes {
@@ -19,7 +19,8 @@ func (v *View) AppendNodes(dst []byte) []byte {
 	return dst
 }
 
-// AppendNodeLine appends the line of one node, as CLUSTER REPLICAS shows it too. It panics if there is no such node.
+// AppendNodeLine appends one node's line, as used by CLUSTER NODES and CLUSTER REPLICAS. It panics
+// if there is no such node.
 func (v *View) AppendNodeLine(dst []byte, id NodeID) []byte {
 	i := v.State.nodePosition(id)
 	node := &v.State.nodes[i]
@@ -33,9 +34,11 @@ func (v *View) AppendNodeLine(dst []byte, id NodeID) []byte {
 
 // appendNodeLine appends
 //
-//	id host:port@busport[,hostname] flags primary|- ping-sent pong-received epoch link-state[ slots...][ marks...]\n
+//	id host:port@busport[,hostname] flags primary|- ping-sent pong-received epoch link-state
+//	[ slots...][ open slots...]\n
 //
-// where only a primary shows the slots of its shard, and only this node those that are on their way. There is no blank before the line end.
+// on one line, without a trailing space. Only primaries show slots, and only this node shows open
+// slots.
 func (v *View) appendNodeLine(dst []byte, node *Node, shard *Shard, ranges []slots.Range) []byte {
 	dst = node.ID.AppendHex(dst)
 	dst = append(dst, ' ')
@@ -67,18 +70,18 @@ func (v *View) appendNodeLine(dst []byte, node *Node, shard *Shard, ranges []slo
 			dst = r.Append(append(dst, ' '))
 		}
 		if node.ID == v.Self {
-			dst = v.appendMarks(dst, shard.ID)
+			dst = v.appendOpenSlots(dst, shard.ID)
 		}
 	}
 	return append(dst, '\n')
 }
 
-// appendMarks appends the slots that a shard gives away, as [slot->-node], and that it takes or means to take, as [slot-<-node],
-// in the order of the slots. The node is the primary of the other shard.
-func (v *View) appendMarks(dst []byte, id ShardID) []byte {
-	marks := slices.Concat(v.State.marks, v.Intents)
-	slices.SortStableFunc(marks, func(a, b Mark) int { return int(a.Slot) - int(b.Slot) })
-	for _, m := range marks {
+// appendOpenSlots appends a shard's migrating slots as [slot->-node] and its importing slots as
+// [slot-<-node], in slot order. The node is the other shard's primary.
+func (v *View) appendOpenSlots(dst []byte, id ShardID) []byte {
+	openSlots := slices.Concat(v.State.openSlots, v.Intents)
+	slices.SortStableFunc(openSlots, func(a, b OpenSlot) int { return int(a.Slot) - int(b.Slot) })
+	for _, m := range openSlots {
 		other, arrow := m.Target, "->-"
 		if m.Target == id {
 			other, arrow = m.Source, "-<-"
@@ -93,8 +96,8 @@ func (v *View) appendMarks(dst []byte, id ShardID) []byte {
 	return dst
 }
 
-// appendFlags appends the flags in Redis's order. Its "handshake", "noaddr" and "noflags" cannot occur: a node joins with
-// a role and with an address.
+// appendFlags appends the flags in Redis's order. "handshake", "noaddr" and "noflags" never occur,
+// because a node joins with a role and an address.
 func (v *View) appendFlags(dst []byte, id NodeID, shard *Shard) []byte {
 	if id == v.Self {
 		dst = append(dst, "myself,"...)

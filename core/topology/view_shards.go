@@ -5,8 +5,8 @@ import (
 	"github.com/ember-cluster/ember/core/slots"
 )
 
-// WriteShards writes the reply of CLUSTER SHARDS: for each shard, in the order of their ids, its slots as a flat list of
-// first and last slots, and its nodes, the primary first.
+// WriteShards writes the reply to CLUSTER SHARDS. For each shard, in ID order, it lists the slots
+// as pairs of first and last slot, and the nodes, primary first.
 func (v *View) WriteShards(w *resp.Writer) {
 	ranges := v.State.rangesByShard()
 	w.Array(len(v.State.shards))

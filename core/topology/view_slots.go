@@ -6,11 +6,12 @@ import (
 	"github.com/ember-cluster/ember/core/resp"
 )
 
-// WriteSlots writes the reply of CLUSTER SLOTS: for each run of slots with the same owner, in ascending order,
+// WriteSlots writes the reply to CLUSTER SLOTS. For each run of slots with the same owner, in
+// ascending order, it writes
 //
-//	[first, last, primary, replica...]    where each node is [endpoint, port, id, {further names}]
+//	[first, last, primary, replica...]    where each node is [endpoint, port, id, {metadata}]
 //
-// Replicas that have failed or have no copy yet are left out, so that no client reads from them.
+// Failed and loading replicas are omitted, so that clients do not read from them.
 func (v *View) WriteSlots(w *resp.Writer) {
 	s := v.State
 	assigned := slices.DeleteFunc(slices.Clone(s.runs), func(r run) bool { return r.shard < 0 })
@@ -26,7 +27,8 @@ func (v *View) WriteSlots(w *resp.Writer) {
 	}
 }
 
-// availableNodes returns the primary of a shard, in whatever health, and the replicas that a client can read from.
+// availableNodes returns a shard's primary, whatever its health, and the replicas that clients can
+// read from.
 func (v *View) availableNodes(shard *Shard) []*Node {
 	var nodes []*Node
 	for _, id := range primaryFirst(shard) {
@@ -37,8 +39,8 @@ func (v *View) availableNodes(shard *Shard) []*Node {
 	return nodes
 }
 
-// writeEndpoint writes a node as CLUSTER SLOTS shows it. The map of further names holds those which the preferred endpoint
-// is not, and it is there even if it is empty.
+// writeEndpoint writes a node as CLUSTER SLOTS shows it. The metadata map holds the addresses other
+// than the preferred endpoint, and is written even if empty.
 func (v *View) writeEndpoint(w *resp.Writer, node *Node) {
 	w.Array(4)
 	if v.Endpoint == EndpointUnknown {
@@ -77,8 +79,8 @@ func (v *View) PortOf(node *Node) uint16 {
 	return node.ClientPort
 }
 
-// EndpointOf returns the address that clients are given for a node; "" if they are to stay on the host that they
-// have asked.
+// EndpointOf returns the address that clients are given for a node, or "" if they should keep using
+// the host that they are connected to.
 func (v *View) EndpointOf(node *Node) string {
 	switch v.Endpoint {
 	case EndpointHostname:

@@ -5,23 +5,23 @@ import (
 	"slices"
 )
 
-// ManyVoters is the number of voters of a cluster that has as many nodes.
+// ManyVoters is the number of voters in a cluster with at least that many nodes.
 const ManyVoters = 5
 
-// Fitness is how well a node can vote.
+// Fitness is how suitable a node is as a voter.
 type Fitness uint8
 
 const (
-	// Fit: answers.
+	// Fit: the node responds.
 	Fit Fitness = iota
-	// Doubtful: does not answer, but not for long. A voter stays, another does not become one.
+	// Doubtful: the node stopped responding recently. It keeps its vote but is not given one.
 	Doubtful
-	// Unfit: has not answered for so long that it is to be replaced.
+	// Unfit: the node has not responded for so long that it should be replaced.
 	Unfit
 )
 
-// VoterCount returns how many voters a cluster of so many nodes has: the largest odd number that is there, up to ManyVoters.
-// An even number would need one more of them to agree, and survive no more failures.
+// VoterCount returns the number of voters for a cluster size: the largest odd number that fits, up
+// to ManyVoters. An even number would need a larger quorum without tolerating more failures.
 func VoterCount(nodes int) int {
 	if nodes >= ManyVoters {
 		return ManyVoters
@@ -29,9 +29,8 @@ func VoterCount(nodes int) int {
 	return max(1, nodes-(nodes+1)%2)
 }
 
-// ChooseVoters returns who should vote, sorted: as many as VoterCount says; those that are fit before those that are not;
-// spread over zones as far as there are zones; and the present voters before others. It is a function of the configuration
-// and of what fitness says.
+// ChooseVoters returns the VoterCount nodes that should vote, sorted by ID. It prefers fit nodes,
+// then an even spread over zones, then current voters. The result depends only on s and fitness.
 func ChooseVoters(s *State, fitness func(NodeID) Fitness) []NodeID {
 	candidates := make([]candidate, len(s.nodes))
 	for i := range s.nodes {
@@ -67,7 +66,7 @@ type candidate struct {
 	votes bool
 }
 
-// compareVotes puts voters first.
+// compareVotes sorts voters first.
 func compareVotes(a, b bool) int {
 	switch {
 	case a == b:
