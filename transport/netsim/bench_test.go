@@ -7,7 +7,7 @@ import (
 	"github.com/ember-cluster/ember/transport"
 )
 
-// A line is a scheduler for one thing at a time, so that only the network's own work is measured.
+// A line is a minimal FIFO scheduler, so that benchmarks measure only the network.
 type line struct {
 	time    time.Duration
 	waiting []Delivery
@@ -20,7 +20,7 @@ func (l *line) Schedule(at time.Duration, d Delivery) {
 	l.waiting = append(l.waiting, d)
 }
 
-// discard is a receiver that wants nothing.
+// discard is a receiver that ignores everything.
 type discard struct{}
 
 func (discard) Datagram(transport.Address, []byte)                       {}

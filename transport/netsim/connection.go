@@ -15,14 +15,14 @@ const (
 )
 
 const (
-	// firstEphemeral is the first port that a host opens streams from, as on Linux.
+	// firstEphemeral and lastEphemeral bound the source ports of streams, as on Linux.
 	firstEphemeral = 32768
 	lastEphemeral  = 60999
-	// closedStream is what opening a stream on a closed endpoint returns: an id that no stream ever has.
+	// closedStream is the ID that OpenStream returns on a closed endpoint. No stream ever has it.
 	closedStream transport.StreamID = math.MaxUint64
 )
 
-// An endState is what the operating system of one side knows of a connection.
+// An endState is the state of a connection in one side's operating system.
 //
 //	idle ──onConnect──► open (acceptor)
 //	opening ──onAccept──► open (opener)
@@ -31,11 +31,11 @@ const (
 type endState uint8
 
 const (
-	endIdle    endState = iota // the acceptor's, before the opening arrives
-	endOpening                 // the opener's, before the answer arrives
+	endIdle    endState = iota // acceptor, before the SYN arrives
+	endOpening                 // opener, before the reply arrives
 	endOpen
-	endClosing // its process has closed it, and is told nothing more than that it is closed
-	endBroken  // its process is still to be told
+	endClosing // closed by its process, which gets only StreamClosed from now on
+	endBroken  // failed; its process has not been notified yet
 	endClosed
 )
 
@@ -43,40 +43,42 @@ const (
 type end struct {
 	state    endState
 	host     int32
-	endpoint *Endpoint         // nil while idle, and once closed
-	peer     transport.Address // as this side knows it
-	// announced is set once the process was told that the stream is open.
+	endpoint *Endpoint         // nil while idle or closed
+	peer     transport.Address // the peer's address as this side sees it
+	// announced is set once the process has received StreamOpened.
 	announced bool
 }
 
-// gone reports whether nothing will be reported to this side any more.
+// gone reports whether this side has no process to report to.
 func (e *end) gone() bool { return e.state == endClosed || e.state == endIdle }
 
-// takes reports whether the process wants to hear of data.
-func (e *end) takes() bool { return e.state == endOpen || e.state == endOpening }
+// active reports whether the process can still send and receive data.
+func (e *end) active() bool { return e.state == endOpen || e.state == endOpening }
 
-// A connection is a stream: both ends of it, and the bytes under way.
+// A connection is both ends of a stream and the bytes in flight.
 type connection struct {
-	// generation counts the connections that had this number. A stream's id contains it, so that ids are never used twice.
+	// generation counts the connections that have used this index. Stream IDs include it, so they
+	// are never reused.
 	generation uint32
 	ends       [2]end
 	flows      [2]flow // flows[side] carries what ends[side] sends
-	// vanished is set when one side has gone without a word, or its word was lost, so that the other may have to find out.
+	// vanished is set if one side has gone without a reset or its reset was lost, so that the other
+	// side may have to discover it.
 	vanished bool
-	next     int32 // in the list of free ones
+	next     int32 // next in the free list
 }
 
-// used reports whether the number stands for a connection at all.
+// used reports whether the entry holds a connection.
 func (c *connection) used() bool { return c.ends[opener].state != endIdle }
 
 func streamID(number int32, generation uint32, side int) transport.StreamID {
 	return transport.StreamID(uint64(generation)<<32 | uint64(number)<<1 | uint64(side))
 }
 
-// PeerStream returns the id by which the other end of a stream knows it.
+// PeerStream returns the ID that a stream has at its other end.
 func PeerStream(id transport.StreamID) transport.StreamID { return id ^ 1 }
 
-// find returns the connection and the side that a stream id of this endpoint means.
+// find returns the connection and side for one of an endpoint's stream IDs.
 func (n *Network) find(e *Endpoint, id transport.StreamID) (number int32, side int, ok bool) {
 	index := uint64(id) & math.MaxUint32 >> 1
 	if index >= uint64(len(n.connections)) {
@@ -87,7 +89,7 @@ func (n *Network) find(e *Endpoint, id transport.StreamID) (number int32, side i
 	return int32(index), side, ok
 }
 
-// openStream begins a connection.
+// openStream starts a connection.
 func (n *Network) openStream(e *Endpoint, to transport.Address) transport.StreamID {
 	n.counters.Streams++
 	number := n.newConnection()
@@ -102,10 +104,10 @@ func (n *Network) openStream(e *Endpoint, to transport.Address) transport.Stream
 	c.ends[acceptor] = end{state: endIdle, host: target, peer: from}
 	now := n.scheduler.Now()
 	if target < 0 {
-		// No such machine: nothing comes back.
-		n.scheduleEnd(now+n.streams.ConnectTimeout, onTimeout, number, opener, transport.ErrTimeout)
+		// There is no such host, so the open times out.
+		n.scheduleLocal(now+n.streams.ConnectTimeout, onTimeout, number, opener, transport.ErrTimeout)
 	} else {
-		n.scheduleCrossing(now, onConnect, number, acceptor)
+		n.scheduleControl(now, onConnect, number, acceptor)
 	}
 	return streamID(number, c.generation, opener)
 }
@@ -120,13 +122,13 @@ func (n *Network) newConnection() int32 {
 	return number
 }
 
-// free gives a connection's number back once nobody can be told anything about it.
+// free releases a connection's entry once neither side has a process to report to.
 func (n *Network) free(number int32) {
 	c := &n.connections[number]
 	if !c.used() || !c.ends[opener].gone() || !c.ends[acceptor].gone() {
 		return
 	}
-	c.generation++ // whatever is still under way for it means nothing now
+	c.generation++ // invalidates the connection's pending events
 	c.ends = [2]end{}
 	c.flows[opener].reset()
 	c.flows[acceptor].reset()
@@ -135,21 +137,21 @@ func (n *Network) free(number int32) {
 	n.freeConnection = number
 }
 
-// scheduleCrossing sends a packet of the connection itself to a side.
-func (n *Network) scheduleCrossing(now time.Duration, kind occurrenceKind, number int32, side int) {
+// scheduleControl sends a TCP control packet to a side.
+func (n *Network) scheduleControl(now time.Duration, kind eventKind, number int32, side int) {
 	c := &n.connections[number]
 	l := n.link(c.ends[1-side].host, c.ends[side].host)
 	at := l.segment(now, 0)
-	n.schedule(at, occurrence{
+	n.schedule(at, event{
 		kind: kind, side: uint8(side), host: c.ends[side].host, connection: number,
 		generation: c.generation, since: now, link: l,
 	})
 }
 
-// scheduleEnd schedules something that happens at one side without having crossed a link.
-func (n *Network) scheduleEnd(at time.Duration, kind occurrenceKind, number int32, side int, reason error) {
+// scheduleLocal schedules an event at one side that does not cross a link.
+func (n *Network) scheduleLocal(at time.Duration, kind eventKind, number int32, side int, reason error) {
 	c := &n.connections[number]
-	n.schedule(at, occurrence{
+	n.schedule(at, event{
 		kind: kind, side: uint8(side), host: c.ends[side].host, connection: number,
 		generation: c.generation, reason: reason,
 	})

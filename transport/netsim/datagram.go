@@ -7,7 +7,7 @@ import (
 	"github.com/ember-cluster/ember/transport"
 )
 
-// sendDatagram draws the fate of a datagram.
+// sendDatagram decides what happens to a datagram and schedules its arrival.
 func (n *Network) sendDatagram(from *Endpoint, to transport.Address, data []byte) {
 	n.counters.Datagrams++
 	number := n.directory.find(to)
@@ -22,15 +22,15 @@ func (n *Network) sendDatagram(from *Endpoint, to transport.Address, data []byte
 		n.scheduleDatagram(now+loopbackLatency, from, number, l, data)
 		return
 	}
-	// The same number of draws, whatever the rates are and whether the link is cut: so a fault can be left
-	// out of a plan, and the packets that it did not concern keep their fate.
+	// Always make the same draws, whatever the rates and whether or not the link is cut. Removing a
+	// fault from a plan then does not change the packets that it did not affect.
 	draws := l.datagrams.At(now)
 	lost := draws.Chance(l.now.Loss)
 	twice := draws.Chance(l.now.Duplicate)
 	overtaken := draws.Chance(l.now.Reorder)
 	corrupted := draws.Chance(l.now.Corrupt)
 	latency := l.latency(draws)
-	details := draws.Uint64() // the seed of what only some datagrams draw
+	details := draws.Uint64() // seeds the draws that only some datagrams need
 	sent, waited := l.transmit(now, len(data))
 	if lost || l.cut || waited > l.now.QueueDelay {
 		n.counters.Lost++
@@ -46,11 +46,11 @@ func (n *Network) sendDatagram(from *Endpoint, to transport.Address, data []byte
 		n.scheduleDatagram(arrival, from, number, l, data)
 		return
 	}
-	o := occurrence{kind: onDatagram, host: target, socket: number, from: from.address, link: l, data: data}
-	n.mistreat(arrival, o, random.New(details), overtaken, corrupted, twice)
+	o := event{kind: onDatagram, host: target, socket: number, from: from.address, link: l, data: data}
+	n.scheduleFaulty(arrival, o, random.New(details), overtaken, corrupted, twice)
 }
 
-// scheduleDatagram schedules that a datagram arrives at a socket as it was sent.
+// scheduleDatagram schedules the arrival of an unmodified datagram.
 func (n *Network) scheduleDatagram(at time.Duration, from *Endpoint, to int32, l *link, data []byte) {
 	d, o := n.prepare(onDatagram)
 	o.host, o.socket = l.to, to
@@ -60,8 +60,8 @@ func (n *Network) scheduleDatagram(at time.Duration, from *Endpoint, to int32, l
 	n.scheduler.Schedule(at, d)
 }
 
-// mistreat schedules a datagram to which something out of the ordinary happens.
-func (n *Network) mistreat(arrival time.Duration, o occurrence, source *random.Stream, overtaken, corrupted, twice bool) {
+// scheduleFaulty schedules a datagram that is reordered, corrupted or duplicated.
+func (n *Network) scheduleFaulty(arrival time.Duration, o event, source *random.Stream, overtaken, corrupted, twice bool) {
 	delay := o.link.now.ReorderDelay
 	if overtaken {
 		n.counters.Reordered++
@@ -70,7 +70,7 @@ func (n *Network) mistreat(arrival time.Duration, o occurrence, source *random.S
 	d := n.schedule(arrival, o)
 	if corrupted {
 		n.counters.Corrupted++
-		corrupt(n.occurrences[d.number].data, source)
+		corrupt(n.events[d.number].data, source)
 	}
 	if twice {
 		n.counters.Duplicated++
@@ -78,7 +78,7 @@ func (n *Network) mistreat(arrival time.Duration, o occurrence, source *random.S
 	}
 }
 
-// corrupt flips one to eight bits, each one once.
+// corrupt flips one to eight distinct bits.
 func corrupt(data []byte, source *random.Stream) {
 	if len(data) == 0 {
 		return
@@ -87,12 +87,12 @@ func corrupt(data []byte, source *random.Stream) {
 	bit := source.IntN(size)
 	for range source.Between(1, 8) {
 		data[bit/8] ^= 1 << (bit % 8)
-		bit = (bit + 1 + source.IntN(size/8)) % size // never once around in seven steps
+		bit = (bit + 1 + source.IntN(size/8)) % size // seven steps never wrap around fully
 	}
 }
 
-// datagramArrives reports whether a datagram has arrived at an address where somebody listens.
-func (n *Network) datagramArrives(d Delivery, o *occurrence) bool {
+// datagramArrives reports whether a datagram has reached a listening endpoint.
+func (n *Network) datagramArrives(d Delivery, o *event) bool {
 	switch {
 	case o.link.clogged:
 		o.link.held = append(o.link.held, d)
@@ -109,9 +109,10 @@ func (n *Network) datagramArrives(d Delivery, o *occurrence) bool {
 	return true
 }
 
-func (n *Network) receiveDatagram(d Delivery, o *occurrence) {
+func (n *Network) receiveDatagram(d Delivery, o *event) {
 	if endpoint := n.sockets[o.socket].endpoint; endpoint != nil {
-		// The receiver may send, which moves the occurrences but leaves this one's buffer alone until Discard.
+		// The receiver may send, which can move the events, but this buffer stays valid until
+		// Discard.
 		endpoint.receiver.Datagram(o.from, o.data)
 	} else {
 		n.counters.Undelivered++

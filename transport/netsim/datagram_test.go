@@ -19,7 +19,7 @@ func two(t testing.TB, seed uint64, p Profile) (*world, *peer, *peer) {
 	return w, w.attach(1), w.attach(2)
 }
 
-func TestLatencyIsTheLeastAndATail(t *testing.T) {
+func TestLatencyIsMinimumPlusJitter(t *testing.T) {
 	w, a, b := two(t, 1, Profile{Latency: time.Millisecond, Jitter: 100 * time.Microsecond})
 	var sum time.Duration
 	const n = 2000
@@ -50,7 +50,7 @@ func TestDatagramsStayInOrder(t *testing.T) {
 	expect(t, b, want...)
 }
 
-// Each rate has its effect on about as many datagrams as it says, and on nothing else.
+// Each rate affects about the stated share of datagrams and has no other effect.
 func TestRates(t *testing.T) {
 	const n, rate = 10_000, 200_000
 	for _, test := range []struct {
@@ -172,8 +172,8 @@ func TestCutOneWay(t *testing.T) {
 	expect(t, a, "back")
 }
 
-// What is on its way when a link is cut is lost, and what is sent while it is cut stays lost.
-func TestCutLosesWhatIsUnderWay(t *testing.T) {
+// A cut loses both the datagrams in flight and those sent while it lasts.
+func TestCutLosesDatagramsInFlight(t *testing.T) {
 	w, a, b := two(t, 9, quiet)
 	a.SendDatagram(at(2), []byte("under way"))
 	cut := w.network.Cut(ip(1), ip(2))
@@ -289,7 +289,7 @@ func TestConditionsAddUp(t *testing.T) {
 	}
 }
 
-func TestLinksOfTheirOwn(t *testing.T) {
+func TestPerLinkProfiles(t *testing.T) {
 	w, a, b := two(t, 13, quiet)
 	w.network.SetLink(ip(1), ip(2), Profile{Latency: time.Minute})
 	w.network.SetProfile(Profile{Latency: time.Second})
@@ -301,7 +301,7 @@ func TestLinksOfTheirOwn(t *testing.T) {
 	}
 }
 
-// The fate of datagrams on one link depends on the seed and on what is sent on that link, on nothing else.
+// What happens to datagrams on a link depends only on the seed and on that link's traffic.
 func TestLinksAreIndependent(t *testing.T) {
 	poor := Profile{
 		Latency: time.Millisecond, Jitter: time.Millisecond, Loss: 200_000, Duplicate: 200_000, Reorder: 200_000,
@@ -336,7 +336,7 @@ func TestLinksAreIndependent(t *testing.T) {
 	if plain == fate(2, nothing) {
 		t.Error("two seeds gave the same fate")
 	}
-	// What is sent after a cut has the same fate as without it.
+	// A cut does not change what happens to later datagrams.
 	cut := ConditionID(0)
 	withCut := fate(1, func(w *world, i int) {
 		switch i {
@@ -363,7 +363,7 @@ func TestDatagramsToNobodyAreDropped(t *testing.T) {
 	if got := w.network.Counters(); got.Undelivered != 4 || len(b.datagrams) != 0 {
 		t.Errorf("counters %+v, arrived %q", got, b.datagrams)
 	}
-	// Whoever listens there next gets what is under way.
+	// The next listener at the address gets the datagrams in flight.
 	a.SendDatagram(at(2), []byte("for the next"))
 	expect(t, func() *peer { next := w.attach(2); w.run(time.Second); return next }(), "for the next")
 }
@@ -379,7 +379,7 @@ func TestPacketsCostNoAllocation(t *testing.T) {
 	for range 10 {
 		send()
 	}
-	// One is the receiver's own: the string that it keeps.
+	// The test's receiver makes one allocation, for the string that it keeps.
 	if got := testing.AllocsPerRun(100, send); got > 1 {
 		t.Errorf("%v allocations for a datagram", got)
 	}

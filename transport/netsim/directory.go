@@ -6,21 +6,21 @@ import (
 	"github.com/ember-cluster/ember/transport"
 )
 
-// directory finds the socket of an address: a hash table with linear probing, which never forgets an address.
-// A Go map would do, but costs three times as much, on every packet.
+// directory maps addresses to indexes. It is an insert-only hash table with linear probing, because
+// a Go map costs three times as much and there is a lookup for every packet.
 //
 // Invariant: at least half of the entries are free.
 type directory struct {
-	entries []directoryEntry // a power of two of them
+	entries []directoryEntry // the length is a power of two
 	used    int
 }
 
 type directoryEntry struct {
 	address transport.Address
-	number  int32 // one more than the value; 0: the entry is free
+	number  int32 // the value plus one; 0 if the entry is free
 }
 
-// find returns the value of an address, -1 if there is none.
+// find returns the value for an address, or -1.
 func (d *directory) find(address transport.Address) int32 {
 	if len(d.entries) == 0 {
 		return -1
@@ -37,7 +37,7 @@ func (d *directory) find(address transport.Address) int32 {
 	}
 }
 
-// add gives an address, which must not be there yet, its value.
+// add inserts an address that is not in the directory yet.
 func (d *directory) add(address transport.Address, value int32) {
 	if 2*(d.used+1) > len(d.entries) {
 		old := d.entries

@@ -1,35 +1,40 @@
-// Package netsim is a simulated network: transport.Bus for hosts that live in virtual time.
+// Package netsim is a simulated network that implements transport.Bus in virtual time. It is part
+// of Ember's supported API.
 //
-// Hosts are told apart by IP address. Every ordered pair of hosts is a link with a latency, a bandwidth and rates
-// of loss, duplication, reordering and corruption (Profile), and whatever goes wrong with it for the moment
-// (Condition). A link draws from a random stream of its own, "net/10.0.0.1→10.0.0.2", made when it is first
-// used, so that traffic on one link never moves the fate of packets on another. From a host to itself
-// everything arrives, quickly.
+// A host is identified by its IP address. Each ordered pair of hosts has a link with a latency, a
+// bandwidth, and rates of loss, duplication, reordering and corruption (Profile), plus any
+// temporary faults (Condition). Each link has its own random stream, such as
+// "net/10.0.0.1→10.0.0.2", created on first use, so traffic on one link never affects packets on
+// another. Loopback traffic is fast and never lost.
 //
-// The network has no clock and no queue. It lives in the event queue of a Scheduler, which gives back each
-// Delivery when it is due:
+// The network has no clock or queue of its own. It uses the event queue of a Scheduler, which hands
+// back each Delivery when it is due:
 //
 //	SendDatagram ──► link: lost? twice? how long? ──► Schedule(at, delivery)
 //	                                                        │  virtual time passes
 //	Receiver.Datagram ◄── Receive ◄── Arrive: cut? clogged? ◄┘
 //
-// Arrive is what happens on the wire and in the operating system of the receiving host, Receive is what its process
-// sees. Deliver does both. A simulator that pauses a process keeps what has arrived and lets it be received later.
+// Arrive models the wire and the receiving host's operating system, and Receive models its process.
+// Deliver does both. To pause a process, a simulator holds its arrived deliveries and calls Receive
+// later.
 //
 // # Streams
 //
-// A stream is modelled as its users see TCP, not packet by packet:
+// Streams model TCP as applications see it, not packet by packet:
 //
-//   - Bytes arrive in order. The reader gets them split and joined at random.
-//   - A segment that is lost, to a rate of loss or to a cut, is sent again after RetransmitAfter, then twice that,
-//     and so on, or soon if others have followed it; what was sent behind it waits. When that has lasted for
-//     ResetAfter, the sender gives up. So it does when its bytes arrive and no acknowledgement comes back.
-//   - The opening of a stream is sent again until an answer comes back, be it a refusal.
-//   - A clogged link delays and breaks nothing, however long it is clogged.
-//   - What waits for a slow link goes at the link's new speed as soon as that changes.
-//   - A side whose peer has silently gone, or has given up while the network was cut, finds out when it sends, or sends
-//     again (the peer's operating system resets the stream), or after ResetAfter, as with keep-alive probes.
-//   - A reset loses what was in flight in both directions. Each side that is alive is told exactly once.
-//   - There is no flow control: a sender is never blocked. When StreamBuffer bytes wait, the stream is closed.
-//   - Bits flipped on the way are found by TCP's checksum and count as loss.
+//   - Bytes arrive in order, split and joined into reads at random.
+//   - A segment lost to random loss or a cut is retransmitted after RetransmitAfter, with
+//     exponential backoff, or sooner if enough segments follow it. Later segments wait for it. The
+//     sender gives up after ResetAfter, also if its bytes arrive but no acknowledgement returns.
+//   - The SYN is retransmitted until it is accepted or refused, for up to ConnectTimeout.
+//   - A clogged link only delays a stream, however long it stays clogged.
+//   - When a slow link speeds up, the queued bytes use the new bandwidth immediately.
+//   - If a peer has crashed silently or given up during a cut, the other side finds out when it
+//     next sends or retransmits (the peer's operating system resets the stream), or after
+//     ResetAfter, as with keep-alive probes.
+//   - A reset loses the bytes in flight in both directions. Each live side is notified exactly
+//     once.
+//   - There is no flow control, so a sender never blocks. A stream with more than
+//     StreamProfile.Buffer unread bytes is closed.
+//   - TCP's checksum detects corruption, which therefore counts as loss.
 package netsim

@@ -50,13 +50,13 @@ func (e *Endpoint) CloseStream(id transport.StreamID) {
 	}
 }
 
-// Close implements transport.Bus. Peers see the streams closed in order.
+// Close implements transport.Bus. Peers see an orderly close of the streams.
 func (e *Endpoint) Close() error {
 	if e.closed {
 		return nil
 	}
 	e.closed = true
 	e.network.sockets[e.socket].endpoint = nil
-	e.network.leaveStreams(e)
+	e.network.closeStreams(e)
 	return nil
 }

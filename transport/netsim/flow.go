@@ -2,58 +2,64 @@ package netsim
 
 import "time"
 
-// A flow is the bytes of a stream in one direction: those that were sent and not yet read.
+// A flow is one direction of a stream: the bytes that were sent and not yet read.
 //
-//	buffer:  │ read │ admitted: the reader's   │ under way: arrives │ waits for the   │
-//	         │      │ operating system has it  │ with its segment   │ stream to open  │
-//	         0     head                                           segments' end      len
+//	buffer:  │ read │ admitted: in the        │ in flight: arrives │ queued until the │
+//	         │      │ reader's socket buffer  │ with its segment   │ stream opens     │
+//	         0     head                                         end of segments      len
 type flow struct {
 	buffer   []byte
-	head     int // bytes of the buffer that were read
-	admitted int // bytes behind them that have arrived
+	head     int // bytes of buffer that have been read
+	admitted int // bytes after head that have arrived
 
-	segments []segment     // under way, in order
+	segments []segment     // in flight, in order
 	first    int           // segments before this one have arrived
-	arrival  time.Duration // of the latest segment
-	ended    bool          // the end has arrived: the sender has closed, and admitted are its last bytes
+	arrival  time.Duration // arrival time of the last segment
+	ended    bool          // the sender's FIN has arrived, so admitted are its last bytes
 
-	// Invariant: at most one onRead with the flow's ticket is scheduled, or held by a clogged link, and then armed is set.
-	armed  bool
+	// armed is set while an onRead with the current ticket is scheduled or held by a clogged link.
+	// Invariant: there is at most one.
+	armed bool
+	// ticket is incremented to cancel the scheduled onRead.
 	ticket uint32
-	// stalled is since when the segment at the head is lost again and again, attempts how often; 0 if it is not.
-	stalled  time.Duration
+	// stalled is when the first segment was first lost. It is valid if attempts > 0.
+	stalled time.Duration
+	// attempts counts the retransmissions of the first segment.
 	attempts uint8
-	// orphaned is set once the machine that sends is gone: what is lost now is not sent again.
+	// orphaned is set once the sending host has crashed, so that lost segments are not
+	// retransmitted.
 	orphaned bool
-	// unacknowledged is set while an onAcknowledge is scheduled: bytes have arrived that the sender does not know of.
+	// unacknowledged is set while an onAcknowledge is scheduled, for bytes that arrived without the
+	// sender knowing.
 	unacknowledged bool
 }
 
-// A segment is some bytes that are lost or arrive together.
+// A segment is a run of bytes that arrive or are lost together.
 type segment struct {
 	arrives time.Duration
-	length  int  // bytes; 0 for the end
+	length  int  // 0 for the FIN
 	end     bool // the sender has closed
 }
 
-// unread returns how many bytes were sent and not read.
+// unread returns the number of bytes sent and not yet read.
 func (f *flow) unread() int { return len(f.buffer) - f.head }
 
 // readable reports whether a read would return something.
 func (f *flow) readable() bool { return f.admitted > 0 || f.ended }
 
-// underWay reports whether anything was sent that has not arrived.
-func (f *flow) underWay() bool { return f.first < len(f.segments) }
+// inFlight reports whether any segment has yet to arrive.
+func (f *flow) inFlight() bool { return f.first < len(f.segments) }
 
-// send puts a segment under way.
+// send adds a segment in flight.
 func (f *flow) send(arrives time.Duration, length int, end bool) {
 	f.arrival = max(f.arrival, arrives)
 	f.segments = append(f.segments, segment{f.arrival, length, end})
 }
 
-// admit lets arrive what is due, up to the first segment that is lost, and reports whether there was one.
+// admit accepts the segments that are due, up to the first lost one, and reports whether one was
+// lost.
 func (f *flow) admit(now time.Duration, l *link) (lost bool) {
-	for f.underWay() && f.segments[f.first].arrives <= now {
+	for f.inFlight() && f.segments[f.first].arrives <= now {
 		if l.loses(now) {
 			lost = true
 			break
@@ -64,7 +70,7 @@ func (f *flow) admit(now time.Duration, l *link) (lost bool) {
 		f.ended = f.ended || s.end
 		f.first++
 	}
-	if !f.underWay() {
+	if !f.inFlight() {
 		f.segments, f.first = f.segments[:0], 0
 	} else if f.first > 64 && f.first > len(f.segments)/2 {
 		f.segments = f.segments[:copy(f.segments, f.segments[f.first:])]
@@ -73,7 +79,7 @@ func (f *flow) admit(now time.Duration, l *link) (lost bool) {
 	return lost
 }
 
-// consume forgets bytes that were read. It may move the rest of the buffer.
+// consume discards bytes that were read. It may move the rest of the buffer.
 func (f *flow) consume(length int) {
 	f.head += length
 	f.admitted -= length
@@ -86,15 +92,15 @@ func (f *flow) consume(length int) {
 	}
 }
 
-// orphan loses what the sender would have to send again, or has not sent yet.
+// orphan drops the segments that a crashed sender would have to retransmit or has not sent yet.
 func (f *flow) orphan(after time.Duration) {
 	f.orphaned = true
-	for f.underWay() && (f.attempts > 0 || f.segments[len(f.segments)-1].arrives > after) {
+	for f.inFlight() && (f.attempts > 0 || f.segments[len(f.segments)-1].arrives > after) {
 		f.segments = f.segments[:len(f.segments)-1]
 	}
 }
 
-// next returns when there is something to read next: a moment after now, if there is something now. The flow must not
+// next returns the time of the next read, which is now if the flow is readable. The flow must not
 // be empty.
 func (f *flow) next(now time.Duration) time.Duration {
 	if f.readable() {
@@ -103,7 +109,7 @@ func (f *flow) next(now time.Duration) time.Duration {
 	return max(now, f.segments[f.first].arrives)
 }
 
-// reset makes the flow empty, and keeps its memory unless that is much.
+// reset empties the flow. It keeps the buffer unless that is large.
 func (f *flow) reset() {
 	*f = flow{buffer: f.buffer[:0], segments: f.segments[:0], ticket: f.ticket + 1}
 	if cap(f.buffer) > maxRead {

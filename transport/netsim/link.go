@@ -6,25 +6,25 @@ import (
 	"github.com/ember-cluster/ember/core/random"
 )
 
-// A link is the way from one host to another.
+// A link is the one-way path from one host to another.
 type link struct {
 	from, to  int32
 	loopback  bool
-	datagrams *random.Moments // "net/from→to": what datagrams draw
-	streams   *random.Moments // "net/from→to/streams": what streams draw
+	datagrams *random.Moments // random stream "net/from→to"
+	streams   *random.Moments // random stream "net/from→to/streams"
 
-	profile Profile // while nothing is wrong
-	own     bool    // the profile is this link's own (SetLink)
-	now     Profile // with all conditions
+	profile Profile // without conditions
+	own     bool    // the profile was set by SetLink
+	now     Profile // with all conditions applied
 	cut     bool
 	clogged bool
-	held    []Delivery // what arrived while it was clogged, in order
+	held    []Delivery // arrivals while clogged, in order
 
-	free    time.Duration // when the link has sent all that it was given; matters if it has a bandwidth
-	arrival time.Duration // of the latest datagram that was sent in order
+	free    time.Duration // when the send queue will be empty; matters only with limited bandwidth
+	arrival time.Duration // arrival time of the last in-order datagram
 }
 
-// link returns the link between two hosts, a new one if it was never used.
+// link returns the link from one host to another, creating it on first use.
 func (n *Network) link(from, to int32) *link {
 	h := n.hosts[from]
 	if int(to) < len(h.links) && h.links[to] != nil {
@@ -37,11 +37,11 @@ func (n *Network) link(from, to int32) *link {
 	name := "net/" + h.address.String() + "→" + n.hosts[to].address.String()
 	l.datagrams, l.streams = random.DeriveMoments(n.seed, name), random.DeriveMoments(n.seed, name+"/streams")
 	h.links[to] = l
-	n.settle(l, n.profile)
+	n.updateLink(l, n.profile)
 	return l
 }
 
-// transmit returns when a packet has left the link's sender, and how long it waited to.
+// transmit returns when a packet will have left the sender and how long it is queued.
 func (l *link) transmit(now time.Duration, size int) (sent, waited time.Duration) {
 	if l.now.Bandwidth <= 0 {
 		return now, 0
@@ -51,7 +51,7 @@ func (l *link) transmit(now time.Duration, size int) (sent, waited time.Duration
 	return begin + time.Duration(took), begin - now
 }
 
-// latency draws how long a packet travels.
+// latency draws a packet's travel time.
 func (l *link) latency(source *random.Stream) time.Duration {
 	if l.loopback {
 		return loopbackLatency
@@ -59,7 +59,8 @@ func (l *link) latency(source *random.Stream) time.Duration {
 	return l.now.Latency + source.Exponential(l.now.Jitter)
 }
 
-// segment draws when a segment of a stream arrives that is sent now, if it is not lost.
+// segment draws the arrival time of a stream segment that is sent now, assuming that it is not
+// lost.
 func (l *link) segment(now time.Duration, size int) time.Duration {
 	if l.loopback {
 		return now + l.latency(l.streams.At(now))
@@ -68,8 +69,8 @@ func (l *link) segment(now time.Duration, size int) time.Duration {
 	return l.free + l.latency(l.streams.At(now))
 }
 
-// loses draws whether a segment of a stream that should arrive now is lost instead.
+// loses draws whether a stream segment that is due now is lost.
 func (l *link) loses(now time.Duration) bool {
-	// A segment with flipped bits fails TCP's checksum: it is lost too.
+	// A corrupted segment fails TCP's checksum, so it counts as lost.
 	return l.cut || !l.loopback && l.streams.At(now).Chance(l.now.Loss+l.now.Corrupt)
 }

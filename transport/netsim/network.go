@@ -8,109 +8,112 @@ import (
 	"github.com/ember-cluster/ember/transport"
 )
 
-// A Scheduler is the event queue that a network lives in.
+// A Scheduler is the event queue that drives a network.
 type Scheduler interface {
 	// Now returns the virtual time.
 	Now() time.Duration
-	// Schedule keeps d and gives it to Deliver at the given time, which is not before Now. Of deliveries for the
-	// same time, the one that was scheduled first comes first.
+	// Schedule queues d and passes it to Deliver at the given time, which is not before Now.
+	// Deliveries with equal times run in the order in which they were scheduled.
 	Schedule(at time.Duration, d Delivery)
 }
 
-// A Network is a set of hosts, the links between them and their streams. It is not safe for concurrent use.
+// A Network is a set of hosts, the links between them and their streams. It is not safe for
+// concurrent use.
 type Network struct {
 	scheduler Scheduler
 	seed      uint64
-	profile   Profile       // of every link that has none of its own
-	streams   StreamProfile // of every stream
+	profile   Profile       // for links without their own profile
+	streams   StreamProfile // for all streams
 
 	sockets   []socket  // every address that was ever attached
 	hosts     []*host   // every IP address that was ever seen, by index
-	directory directory // index of the socket of an address, or of the host of an IP address with port 0
+	directory directory // maps an address to its socket, and an IP address with port 0 to its host
 
-	occurrences    []occurrence // what is under way; a Delivery is an index
-	pending        int          // of those: in use
-	freeOccurrence uint32       // first of the list of free ones, 0 if none
+	events         []event // indexed by Delivery
+	pending        int     // events in use
+	freeEvent      uint32  // head of the free list; 0 if empty
 	connections    []connection
-	freeConnection int32 // first of the list of free ones, -1 if none
+	freeConnection int32 // head of the free list; -1 if empty
 
 	conditions    []imposed // in the order in which they were imposed
 	nextCondition ConditionID
-	exempt        hostSet // links among these are free of conditions
+	exempt        hostSet // links among these hosts ignore conditions
 
 	counters Counters
 }
 
-// Counters says what has happened on a network so far.
+// Counters holds a network's statistics. Lost, Duplicated, Reordered, Corrupted and Undelivered
+// count datagrams.
 type Counters struct {
-	Datagrams   uint64 // sent
-	Lost        uint64 // of those: lost to a rate of loss, a full queue or a cut
-	Duplicated  uint64 // of those: arrived twice
-	Reordered   uint64 // of those: allowed to be overtaken
-	Corrupted   uint64 // of those: arrived with flipped bits
-	Undelivered uint64 // of those: nobody listened where they arrived
-	Streams     uint64 // opens begun
-	Resets      uint64 // streams that ended otherwise than by a close in order or a refusal
+	Datagrams   uint64 // datagrams sent
+	Lost        uint64 // dropped by random loss, a full queue or a cut
+	Duplicated  uint64 // delivered twice
+	Reordered   uint64 // delayed so that later ones can overtake them
+	Corrupted   uint64 // delivered with flipped bits
+	Undelivered uint64 // sent to an address without a listener
+	Streams     uint64 // calls to OpenStream
+	Resets      uint64 // streams that ended other than by an orderly close or a refusal
 }
 
 // A host is one IP address.
 type host struct {
 	address   netip.Addr
 	index     int32
-	links     []*link // to the host of each index, nil if not used yet
-	silent    bool    // it is without power: it does not even refuse
-	ephemeral uint16  // port of the latest stream that it opened
+	links     []*link // by destination index; nil until first used
+	silent    bool    // powered off, so it does not even refuse connections
+	ephemeral uint16  // source port of the last stream that it opened
 }
 
-// A socket is one address. It outlives the endpoints that are attached to it one after another.
+// A socket is one address. It outlives the endpoints that are attached to it in turn.
 type socket struct {
 	address  transport.Address
 	host     int32
-	endpoint *Endpoint // nil: nobody listens
+	endpoint *Endpoint // nil if nothing is listening
 }
 
-// New returns a network without hosts. All its randomness comes from the seed.
+// New returns a network without hosts. All of its randomness comes from seed.
 func New(s Scheduler, seed uint64) *Network {
 	return &Network{
 		scheduler: s, seed: seed, profile: DefaultProfile(), streams: DefaultStreamProfile(),
-		occurrences:    make([]occurrence, 1), // number 0 means none
+		events:         make([]event, 1), // index 0 means none
 		freeConnection: -1,
 	}
 }
 
-// SetProfile changes how every link behaves that has no profile of its own.
+// SetProfile sets the profile of every link that has none of its own.
 func (n *Network) SetProfile(p Profile) {
 	n.profile = p
 	for _, h := range n.hosts {
 		for _, l := range h.links {
 			if l != nil && !l.own {
-				n.settle(l, p)
+				n.updateLink(l, p)
 			}
 		}
 	}
 }
 
-// SetLink changes how the link from one host to another behaves, in that direction.
+// SetLink sets the profile of the link from one host to another, in that direction only.
 func (n *Network) SetLink(from, to netip.Addr, p Profile) {
 	l := n.link(n.host(from).index, n.host(to).index)
 	l.own = true
-	n.settle(l, p)
+	n.updateLink(l, p)
 }
 
-// SetStreams changes how streams behave from now on.
+// SetStreams sets how streams behave from now on.
 func (n *Network) SetStreams(p StreamProfile) { n.streams = p }
 
-// Pending returns how many deliveries were scheduled and not given back yet. Those that a clogged link holds count.
+// Pending returns the number of outstanding deliveries, including those that clogged links hold.
 func (n *Network) Pending() int { return n.pending }
 
-// Counters returns what has happened so far.
+// Counters returns the statistics so far.
 func (n *Network) Counters() Counters { return n.counters }
 
-// Host returns the index of the host of an IP address, as Arrive returns it. Indexes are given from 0 in the order
-// in which addresses are first seen, here or by Attach.
+// Host returns the index of the host with an IP address, as used by Arrive. Indexes start at 0 and
+// follow the order in which addresses are first seen, here or by Attach.
 func (n *Network) Host(address netip.Addr) int { return int(n.host(address).index) }
 
-// Attach makes a receiver listen at an address, which must be free, until the endpoint is closed.
+// Attach makes a receiver listen at an address until the returned endpoint is closed. It panics if
+// the address is invalid or in use.
 func (n *Network) Attach(address transport.Address, r transport.Receiver) *Endpoint {
 	if !address.IsValid() || address.Port() == 0 || r == nil {
 		panic(fmt.Sprintf("netsim: cannot attach %v", address))
@@ -129,7 +132,7 @@ func (n *Network) Attach(address transport.Address, r transport.Receiver) *Endpo
 	return s.endpoint
 }
 
-// host returns the host of an IP address, a new one if it was never seen.
+// host returns the host with an IP address, creating it on first use.
 func (n *Network) host(address netip.Addr) *host {
 	key := netip.AddrPortFrom(address, 0)
 	if number := n.directory.find(key); number >= 0 {
@@ -141,9 +144,10 @@ func (n *Network) host(address netip.Addr) *host {
 	return h
 }
 
-// Crash takes all endpoints of a host away, without a word to their receivers. If the host is silent from now on, as
-// without power, peers find out only by themselves; otherwise its operating system resets its streams.
-// Deliveries for this host that have arrived and were not received yet must be discarded.
+// Crash removes all endpoints of a host without notifying their receivers. If silent is set, the
+// host behaves as if powered off, and peers find out only by timeout. Otherwise its operating
+// system resets its streams. The caller must Discard the host's deliveries that have arrived but
+// not been received.
 func (n *Network) Crash(address netip.Addr, silent bool) {
 	h := n.host(address)
 	h.silent = silent
@@ -156,5 +160,5 @@ func (n *Network) Crash(address netip.Addr, silent bool) {
 	n.abandonStreams(h.index, silent)
 }
 
-// PowerOn ends the silence of a host.
+// PowerOn makes a host respond again after a silent Crash.
 func (n *Network) PowerOn(address netip.Addr) { n.host(address).silent = false }

@@ -11,16 +11,16 @@ import (
 	"pgregory.net/rapid"
 )
 
-// A chaos is three hosts that open, use and close streams over links to which anything may happen, and what
-// must be true of the streams all the same.
+// A chaos is three hosts that open, use and close streams over links with arbitrary faults, and the
+// state needed to check the stream guarantees.
 type chaos struct {
 	*world
 	peers   [4]*peer // by number, from 1
 	opens   []transport.StreamID
-	owner   map[transport.StreamID]int    // by whom an id is held, both sides
-	sent    map[transport.StreamID][]byte // by the side that sends
+	owner   map[transport.StreamID]int    // the host that owns each stream end
+	sent    map[transport.StreamID][]byte // by sending end
 	closing map[transport.StreamID]bool   // CloseStream was called
-	crashed map[transport.StreamID]bool   // the side is gone, and is told nothing
+	crashed map[transport.StreamID]bool   // the end has crashed and gets no more calls
 }
 
 func (c *chaos) attach(i int) {
@@ -33,7 +33,7 @@ func (c *chaos) attach(i int) {
 	}
 }
 
-// other returns the id of the same stream on the other side.
+// other returns a stream's ID at its other end.
 func other(id transport.StreamID) transport.StreamID { return id ^ 1 }
 
 func (c *chaos) open(t *rapid.T) {
@@ -43,7 +43,7 @@ func (c *chaos) open(t *rapid.T) {
 	c.owner[id], c.owner[other(id)] = from, to
 }
 
-// one draws a side of a stream.
+// one draws a stream end.
 func (c *chaos) one(t *rapid.T) (transport.StreamID, *peer) {
 	if len(c.opens) == 0 {
 		t.SkipNow()
@@ -67,7 +67,7 @@ func (c *chaos) send(t *rapid.T) {
 	p.SendStream(id, data)
 }
 
-// knows reports whether the side's process has opened the stream or was told that it is open.
+// knows reports whether the process has opened the stream or received StreamOpened for it.
 func (p *peer) knows(id transport.StreamID) bool {
 	return id&1 == opener || slices.Contains(p.opened, id)
 }
@@ -100,7 +100,7 @@ func (c *chaos) crash(t *rapid.T) {
 	c.attach(i)
 }
 
-// check holds what has arrived so far against what was sent, and the reads that are scheduled against their invariant.
+// check compares the received bytes with the sent ones and verifies the scheduled reads.
 func (c *chaos) check(t *rapid.T) {
 	c.checkReads(t)
 	for id, owner := range c.owner { //unordered: every stream is checked by itself
@@ -112,12 +112,12 @@ func (c *chaos) check(t *rapid.T) {
 			t.Fatalf("stream %x was closed %d times", id, len(p.closed[id]))
 		}
 		if got, sent := p.data[id], c.sent[other(id)]; !bytes.HasPrefix(sent, got) {
-			t.Fatalf("stream %x got %q, which is no beginning of %q", id, got, sent)
+			t.Fatalf("stream %x got %q, which is not a prefix of %q", id, got, sent)
 		}
 	}
 }
 
-// checkReads: at most one read of a flow counts.
+// checkReads verifies that each flow has at most one valid scheduled read.
 func (c *chaos) checkReads(t *rapid.T) {
 	reads := map[string]bool{}
 	waiting := c.queue
@@ -131,7 +131,7 @@ func (c *chaos) checkReads(t *rapid.T) {
 		}
 	}
 	for _, s := range waiting {
-		o := c.network.occurrences[s.delivery.number]
+		o := c.network.events[s.delivery.number]
 		if o.kind != onRead || c.network.connections[o.connection].generation != o.generation {
 			continue
 		}
@@ -147,20 +147,21 @@ func (c *chaos) checkReads(t *rapid.T) {
 	}
 }
 
-// settled checks that every stream has either brought all bytes or ended on both sides.
-func (c *chaos) settled(t *rapid.T) {
+// checkConverged verifies that every stream has either delivered all bytes or ended on both sides.
+func (c *chaos) checkConverged(t *rapid.T) {
 	for _, id := range c.opens {
 		for _, side := range []transport.StreamID{id, other(id)} {
 			p := c.peers[c.owner[side]]
 			if c.crashed[side] || side&1 == acceptor && !p.alive(side) {
-				continue // told nothing, or closed, or never opened
+				continue // crashed, closed or never opened
 			}
 			if len(p.closed[side]) > 0 {
 				continue
 			}
-			// This side believes that the stream is open: then so does the other, and all bytes are here.
+			// This side sees the stream as open, so the other must too, and all bytes must have
+			// arrived.
 			if side&1 == opener && !p.alive(side) {
-				t.Fatalf("stream %x never came to anything", side)
+				t.Fatalf("stream %x neither opened nor closed", side)
 			}
 			if c.crashed[other(side)] || len(c.peers[c.owner[other(side)]].closed[other(side)]) > 0 {
 				t.Fatalf("stream %x is open, and its peer is gone", side)
@@ -179,7 +180,8 @@ func (c *chaos) settled(t *rapid.T) {
 	}
 }
 
-// checkOrderly: what one side sent before it closed has arrived, if the other side had not closed before.
+// checkOrderly verifies that everything sent before a close has arrived, unless the reader closed
+// first.
 func (c *chaos) checkOrderly(t *rapid.T, id transport.StreamID) {
 	for _, side := range []transport.StreamID{id, other(id)} {
 		if c.closing[side] || !c.closing[other(side)] {
@@ -191,7 +193,7 @@ func (c *chaos) checkOrderly(t *rapid.T, id transport.StreamID) {
 	}
 }
 
-// A stream brings its bytes in order, or ends, exactly once, on every side that is alive.
+// A stream either delivers its bytes in order or ends exactly once on each live side.
 func TestStreamsAreReliableOrClosed(t *testing.T) {
 	rapid.Check(t, func(rt *rapid.T) {
 		w := newWorld(t, rapid.Uint64().Draw(rt, "seed"))
@@ -217,6 +219,6 @@ func TestStreamsAreReliableOrClosed(t *testing.T) {
 		c.network.Heal()
 		c.run(10 * time.Minute)
 		c.check(rt)
-		c.settled(rt)
+		c.checkConverged(rt)
 	})
 }

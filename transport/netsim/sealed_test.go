@@ -9,11 +9,11 @@ import (
 	"github.com/ember-cluster/ember/transport/transporttest"
 )
 
-// sealedHarness seals what the network carries.
+// sealedHarness wraps each bus in a sealed one.
 type sealedHarness struct {
 	*harness
 	ring *seal.Ring
-	// modes are those of the buses, in turns.
+	// modes are assigned to the buses in rotation.
 	modes []seal.Mode
 }
 
@@ -33,7 +33,7 @@ func (h sealedHarness) NewBus(r transport.Receiver) transport.Bus {
 	return bus
 }
 
-// The contract holds on a sealed bus too, over links good and poor.
+// The contract also holds for a sealed bus, on good and poor links.
 func TestSealedContract(t *testing.T) {
 	ring, err := seal.ParseRing("0123456789abcdef")
 	if err != nil {

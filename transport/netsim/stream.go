@@ -7,11 +7,11 @@ import (
 	"github.com/ember-cluster/ember/transport"
 )
 
-// sendStream takes bytes that one side sends.
+// sendStream queues bytes from one side.
 func (n *Network) sendStream(number int32, side int, data []byte) {
 	c := &n.connections[number]
 	me := &c.ends[side]
-	if !me.takes() || len(data) == 0 {
+	if !me.active() || len(data) == 0 {
 		return
 	}
 	f := &c.flows[side]
@@ -20,9 +20,10 @@ func (n *Network) sendStream(number int32, side int, data []byte) {
 		return
 	}
 	if other := c.ends[1-side].state; other == endBroken || other == endClosed {
-		// Nobody reads it. If the other side closed in order, or has reset the stream, the news of that is on its way here.
+		// There is no reader. If the other side closed or reset the stream, its FIN or reset is
+		// already in flight.
 		if c.vanished {
-			n.scheduleCrossing(n.scheduler.Now(), onUnknown, number, 1-side)
+			n.scheduleControl(n.scheduler.Now(), onUnknown, number, 1-side)
 		}
 		return
 	}
@@ -32,7 +33,7 @@ func (n *Network) sendStream(number int32, side int, data []byte) {
 	}
 }
 
-// transmit puts the last bytes of a flow's buffer under way.
+// transmit sends the last length bytes of a flow's buffer.
 func (n *Network) transmit(number int32, side int, length int) {
 	c := &n.connections[number]
 	l := n.link(c.ends[side].host, c.ends[1-side].host)
@@ -46,20 +47,20 @@ func (n *Network) transmit(number int32, side int, length int) {
 	n.arm(number, side)
 }
 
-// closeStream closes one side in order.
+// closeStream starts an orderly close of one side.
 func (n *Network) closeStream(number int32, side int) {
 	me := &n.connections[number].ends[side]
 	switch me.state {
-	case endOpening: // the bytes still go out, if the stream opens; then it ends
+	case endOpening: // if the open succeeds, the queued bytes and then the FIN are sent
 		me.state = endClosing
 	case endOpen:
 		me.state = endClosing
 		n.finish(number, side)
-		n.scheduleEnd(n.scheduler.Now(), onClosed, number, side, nil)
+		n.scheduleLocal(n.scheduler.Now(), onClosed, number, side, nil)
 	}
 }
 
-// finish lets the end follow a flow's last byte.
+// finish sends the FIN after a flow's last byte.
 func (n *Network) finish(number int32, side int) {
 	c := &n.connections[number]
 	f := &c.flows[side]
@@ -71,7 +72,7 @@ func (n *Network) finish(number int32, side int) {
 	n.arm(number, side)
 }
 
-// established begins an opener's flow, with what its process has sent meanwhile.
+// established starts the opener's flow with the bytes queued during the handshake.
 func (n *Network) established(number int32) {
 	c := &n.connections[number]
 	if length := c.flows[opener].unread(); length > 0 {
@@ -85,27 +86,27 @@ func (n *Network) established(number int32) {
 	n.arm(number, acceptor)
 }
 
-// breakStream ends a stream from one side: that side is told at once, and the other when the reset arrives.
-// What is under way is lost.
+// breakStream resets a stream from one side. That side is notified immediately and the other when
+// the reset arrives. Bytes in flight are lost.
 func (n *Network) breakStream(number int32, side int, reason error) {
-	n.tellBroken(number, side, reason)
+	n.notifyBroken(number, side, reason)
 	c := &n.connections[number]
 	if c.ends[1-side].state != endIdle && c.ends[1-side].state != endClosed {
-		n.scheduleCrossing(n.scheduler.Now(), onReset, number, 1-side)
+		n.scheduleControl(n.scheduler.Now(), onReset, number, 1-side)
 	}
 }
 
-// tellBroken marks one side as broken and schedules that its process hears of it.
-func (n *Network) tellBroken(number int32, side int, reason error) {
+// notifyBroken marks one side as broken and schedules the notification of its process.
+func (n *Network) notifyBroken(number int32, side int, reason error) {
 	if n.markBroken(number, side) {
-		n.scheduleEnd(n.scheduler.Now(), onClosed, number, side, reason)
+		n.scheduleLocal(n.scheduler.Now(), onClosed, number, side, reason)
 	}
 }
 
-// markBroken reports whether a side was alive and its process must now be told.
+// markBroken marks an active side as broken and reports whether it was active.
 func (n *Network) markBroken(number int32, side int) bool {
 	me := &n.connections[number].ends[side]
-	if !me.takes() {
+	if !me.active() {
 		return false
 	}
 	n.counters.Resets++
@@ -113,7 +114,8 @@ func (n *Network) markBroken(number int32, side int) bool {
 	return true
 }
 
-// ResetStreams breaks every stream between two hosts at once, as a middlebox would. Both sides are told.
+// ResetStreams immediately breaks every stream between two hosts, as a middlebox might. Both sides
+// are notified.
 func (n *Network) ResetStreams(a, b netip.Addr) {
 	first, second := n.host(a).index, n.host(b).index
 	for number := range n.connections {
@@ -122,13 +124,14 @@ func (n *Network) ResetStreams(a, b netip.Addr) {
 			continue
 		}
 		if x, y := ends[opener].host, ends[acceptor].host; x == first && y == second || x == second && y == first {
-			n.tellBroken(int32(number), opener, transport.ErrReset)
-			n.tellBroken(int32(number), acceptor, transport.ErrReset)
+			n.notifyBroken(int32(number), opener, transport.ErrReset)
+			n.notifyBroken(int32(number), acceptor, transport.ErrReset)
 		}
 	}
 }
 
-// abandonStreams takes a crashed host's sides away. Peers get a reset, or nothing if the crash was silent.
+// abandonStreams closes the stream ends of a crashed host. Peers get a reset unless the crash is
+// silent.
 func (n *Network) abandonStreams(host int32, silent bool) {
 	for i := range n.connections {
 		for side := range 2 {
@@ -136,7 +139,7 @@ func (n *Network) abandonStreams(host int32, silent bool) {
 			if c.ends[side].state == endIdle || c.ends[side].host != host {
 				continue
 			}
-			// An operating system without power does not even send what was closed in order.
+			// A host without power also stops sending for streams that were already closed.
 			if alive := !c.ends[side].gone(); alive || silent {
 				n.abandon(int32(i), side, silent)
 			}
@@ -151,32 +154,32 @@ func (n *Network) abandon(number int32, side int, silent bool) {
 	c.flows[side].orphan(n.scheduler.Now() + n.streams.RetransmitAfter)
 	if other := &c.ends[1-side]; !other.gone() {
 		if silent {
-			n.scheduleEnd(n.scheduler.Now()+n.streams.ResetAfter, onTimeout, number, 1-side, transport.ErrTimeout)
+			n.scheduleLocal(n.scheduler.Now()+n.streams.ResetAfter, onTimeout, number, 1-side, transport.ErrTimeout)
 		} else {
-			n.scheduleCrossing(n.scheduler.Now(), onReset, number, 1-side)
+			n.scheduleControl(n.scheduler.Now(), onReset, number, 1-side)
 		}
 	}
 	n.free(number)
 }
 
-// leaveStreams closes all streams of an endpoint that is being closed; it is told nothing.
-func (n *Network) leaveStreams(e *Endpoint) {
+// closeStreams closes all streams of a closing endpoint without notifying it.
+func (n *Network) closeStreams(e *Endpoint) {
 	for i := range n.connections {
 		for side := range 2 {
 			if me := &n.connections[i].ends[side]; me.endpoint == e {
-				n.leave(int32(i), side)
+				n.closeSilently(int32(i), side)
 			}
 		}
 	}
 }
 
-func (n *Network) leave(number int32, side int) {
+func (n *Network) closeSilently(number int32, side int) {
 	c := &n.connections[number]
 	switch c.ends[side].state {
 	case endOpening:
-		// If the other side was opened already, it must hear of the end.
-		if c.ends[1-side].takes() {
-			n.scheduleCrossing(n.scheduler.Now(), onReset, number, 1-side)
+		// If the other side has already accepted the stream, it must be reset.
+		if c.ends[1-side].active() {
+			n.scheduleControl(n.scheduler.Now(), onReset, number, 1-side)
 		}
 	case endOpen:
 		n.finish(number, side)
@@ -185,7 +188,7 @@ func (n *Network) leave(number int32, side int) {
 	n.free(number)
 }
 
-// backoff returns how long to wait before a packet is sent again.
+// backoff returns the retransmission timeout after the given number of attempts.
 func (n *Network) backoff(attempts uint8) time.Duration {
 	return n.streams.RetransmitAfter << min(attempts, maxBackoff)
 }

@@ -2,9 +2,9 @@ package netsim
 
 import "github.com/ember-cluster/ember/transport"
 
-// streamArrives carries out an occurrence of a connection as far as the operating system goes. It reports whether
-// the process of the side has something to receive.
-func (n *Network) streamArrives(d Delivery, o *occurrence) bool {
+// streamArrives runs the operating system's part of a stream event. It reports whether the side's
+// process has something to receive.
+func (n *Network) streamArrives(d Delivery, o *event) bool {
 	if o.link != nil && o.link.clogged && o.kind != onRead {
 		o.link.held = append(o.link.held, d)
 		return false
@@ -32,8 +32,8 @@ func (n *Network) streamArrives(d Delivery, o *occurrence) bool {
 	return true // onClosed
 }
 
-// connectArrives brings an opening to the address that it is for.
-func (n *Network) connectArrives(d Delivery, o *occurrence, lost bool) bool {
+// connectArrives handles a SYN at its destination.
+func (n *Network) connectArrives(d Delivery, o *event, lost bool) bool {
 	number := o.connection
 	c := &n.connections[number]
 	if c.ends[opener].state == endBroken {
@@ -41,7 +41,7 @@ func (n *Network) connectArrives(d Delivery, o *occurrence, lost bool) bool {
 		return false
 	}
 	if lost || n.hosts[o.host].silent {
-		return n.tryAgain(d, o)
+		return n.retryHandshake(d, o)
 	}
 	var endpoint *Endpoint
 	if socket := n.directory.find(c.ends[opener].peer); socket >= 0 {
@@ -52,65 +52,65 @@ func (n *Network) connectArrives(d Delivery, o *occurrence, lost bool) bool {
 		return false
 	}
 	c.ends[acceptor].state, c.ends[acceptor].endpoint = endOpen, endpoint
-	n.scheduleCrossing(n.scheduler.Now(), onAccept, number, opener)
+	n.scheduleControl(n.scheduler.Now(), onAccept, number, opener)
 	return true
 }
 
-// refuse sends the news that nobody listens back to the opener.
-func (n *Network) refuse(d Delivery, o *occurrence) {
+// refuse answers a SYN with a reset, because nothing is listening.
+func (n *Network) refuse(d Delivery, o *event) {
 	c := &n.connections[o.connection]
 	o.kind, o.side, o.reason = onReset, opener, transport.ErrRefused
 	o.link, o.host = n.link(o.host, c.ends[opener].host), c.ends[opener].host
-	n.again(o.link.segment(n.scheduler.Now(), 0), d)
+	n.retry(o.link.segment(n.scheduler.Now(), 0), d)
 }
 
-// refusalLost has the opening sent again, to which nothing has come back. Somebody may listen by then.
-func (n *Network) refusalLost(d Delivery, o *occurrence) bool {
+// refusalLost retransmits a SYN whose refusal was lost. There may be a listener by then.
+func (n *Network) refusalLost(d Delivery, o *event) bool {
 	c := &n.connections[o.connection]
 	o.kind, o.side, o.reason = onConnect, acceptor, nil
 	o.link, o.host = n.link(o.host, c.ends[acceptor].host), c.ends[acceptor].host
-	return n.tryAgain(d, o)
+	return n.retryHandshake(d, o)
 }
 
-// acceptArrives brings the answer back to the opener.
-func (n *Network) acceptArrives(d Delivery, o *occurrence, lost bool) bool {
+// acceptArrives handles the reply to a SYN at the opener.
+func (n *Network) acceptArrives(d Delivery, o *event, lost bool) bool {
 	number := o.connection
 	me := &n.connections[number].ends[opener]
 	if lost && !me.gone() && me.state != endBroken {
-		return n.tryAgain(d, o)
+		return n.retryHandshake(d, o)
 	}
 	switch me.state {
 	case endOpening:
 		n.established(number)
 		return true
-	case endClosing: // its process has closed it meanwhile: what it has sent goes out, and it is told
+	case endClosing: // closed during the handshake: send the queued bytes, then report the close
 		n.established(number)
-		n.scheduleEnd(n.scheduler.Now(), onClosed, number, opener, nil)
+		n.scheduleLocal(n.scheduler.Now(), onClosed, number, opener, nil)
 	}
 	n.Discard(d)
 	return false
 }
 
-// tryAgain sends a lost packet of the handshake once more, or gives the opening up.
-func (n *Network) tryAgain(d Delivery, o *occurrence) bool {
+// retryHandshake retransmits a lost handshake packet, or fails the open after ConnectTimeout.
+func (n *Network) retryHandshake(d Delivery, o *event) bool {
 	now := n.scheduler.Now()
 	if now-o.since < n.streams.ConnectTimeout {
 		wait := n.backoff(o.attempt)
 		o.attempt++
-		n.again(now+wait, d)
+		n.retry(now+wait, d)
 		return false
 	}
 	number := o.connection
 	n.Discard(d)
 	if n.connections[number].ends[opener].state == endClosing {
-		n.scheduleEnd(now, onClosed, number, opener, transport.ErrTimeout)
+		n.scheduleLocal(now, onClosed, number, opener, transport.ErrTimeout)
 	}
 	n.breakStream(number, opener, transport.ErrTimeout)
 	return false
 }
 
-// bytesArrive admits what is due on a flow, and reports whether there is something to read.
-func (n *Network) bytesArrive(d Delivery, o *occurrence) bool {
+// bytesArrive admits a flow's due segments and reports whether there is something to read.
+func (n *Network) bytesArrive(d Delivery, o *event) bool {
 	number, side, l := o.connection, int(o.side), o.link
 	c := &n.connections[number]
 	f := &c.flows[1-side]
@@ -118,15 +118,16 @@ func (n *Network) bytesArrive(d Delivery, o *occurrence) bool {
 	case o.ticket != f.ticket:
 		n.Discard(d)
 		return false
-	case c.ends[side].state == endOpening: // the answer to the opening is late; established arms the flow again
+	// the reply to the SYN is late; established rearms the flow
+	case c.ends[side].state == endOpening:
 		f.armed = false
 		n.Discard(d)
 		return false
-	case !c.ends[side].takes(): // nobody reads any more
+	case !c.ends[side].active(): // there is no reader any more
 		f.reset()
 		n.Discard(d)
 		if c.vanished {
-			n.scheduleCrossing(n.scheduler.Now(), onUnknown, number, side)
+			n.scheduleControl(n.scheduler.Now(), onUnknown, number, side)
 		}
 		return false
 	}
@@ -147,8 +148,8 @@ func (n *Network) bytesArrive(d Delivery, o *occurrence) bool {
 	case l.clogged:
 		l.held = append(l.held, d)
 	case lost:
-		n.again(f.segments[f.first].arrives, d)
-	default: // what was on its way is not coming any more
+		n.retry(f.segments[f.first].arrives, d)
+	default: // the expected segment was dropped or rescheduled
 		f.armed = false
 		n.Discard(d)
 		n.arm(number, 1-side)
@@ -156,7 +157,7 @@ func (n *Network) bytesArrive(d Delivery, o *occurrence) bool {
 	return false
 }
 
-// retransmit puts the lost segment at the head of a flow under way again. It reports false if its sender gives up.
+// retransmit resends the lost first segment of a flow. It returns false if the sender gives up.
 func (n *Network) retransmit(f *flow, l *link) bool {
 	now := n.scheduler.Now()
 	if f.attempts == 0 {
@@ -174,7 +175,8 @@ func (n *Network) retransmit(f *flow, l *link) bool {
 	return true
 }
 
-// acknowledge looks after the case that bytes arrive, but acknowledgements do not come back: then their sender gives up.
+// acknowledge handles data that arrives while the reverse link is cut. The sender gets no
+// acknowledgement and gives up if the cut lasts.
 func (n *Network) acknowledge(number int32, side int) {
 	c := &n.connections[number]
 	f := &c.flows[1-side]
@@ -184,18 +186,18 @@ func (n *Network) acknowledge(number int32, side int) {
 	}
 	f.unacknowledged = true
 	now := n.scheduler.Now()
-	n.schedule(now+n.backoff(0), occurrence{
+	n.schedule(now+n.backoff(0), event{
 		kind: onAcknowledge, side: uint8(1 - side), host: c.ends[1-side].host, connection: number,
 		generation: c.generation, link: back, since: now,
 	})
 }
 
-func (n *Network) acknowledgeArrives(d Delivery, o *occurrence, lost bool) {
+func (n *Network) acknowledgeArrives(d Delivery, o *event, lost bool) {
 	number, side := o.connection, int(o.side)
 	now := n.scheduler.Now()
 	if lost && now-o.since < n.streams.ResetAfter {
 		o.attempt++
-		n.again(now+n.backoff(o.attempt), d)
+		n.retry(now+n.backoff(o.attempt), d)
 		return
 	}
 	n.connections[number].flows[side].unacknowledged = false
@@ -205,12 +207,13 @@ func (n *Network) acknowledgeArrives(d Delivery, o *occurrence, lost bool) {
 	}
 }
 
-// unknownArrives has a machine answer bytes of a stream that it does not know with a reset. Until that comes through, they are sent again.
-func (n *Network) unknownArrives(d Delivery, o *occurrence, lost bool) {
+// unknownArrives makes a host answer data for an unknown stream with a reset. The sender
+// retransmits until the reset gets through.
+func (n *Network) unknownArrives(d Delivery, o *event, lost bool) {
 	number, sender := o.connection, 1-int(o.side)
 	now := n.scheduler.Now()
 	c := &n.connections[number]
-	if !c.ends[sender].takes() {
+	if !c.ends[sender].active() {
 		n.Discard(d)
 		return
 	}
@@ -218,7 +221,7 @@ func (n *Network) unknownArrives(d Delivery, o *occurrence, lost bool) {
 		if now-o.since < n.streams.ResetAfter {
 			wait := n.backoff(o.attempt)
 			o.attempt++
-			n.again(now+wait, d)
+			n.retry(now+wait, d)
 			return
 		}
 		n.Discard(d)
@@ -226,20 +229,20 @@ func (n *Network) unknownArrives(d Delivery, o *occurrence, lost bool) {
 		return
 	}
 	n.Discard(d)
-	n.scheduleCrossing(now, onReset, number, sender)
+	n.scheduleControl(now, onReset, number, sender)
 }
 
-// resetArrives brings the news that the other side has broken the stream.
-func (n *Network) resetArrives(d Delivery, o *occurrence, lost bool) bool {
+// resetArrives handles a reset from the other side.
+func (n *Network) resetArrives(d Delivery, o *event, lost bool) bool {
 	number, side := o.connection, int(o.side)
 	if lost && o.reason == transport.ErrRefused {
 		return n.refusalLost(d, o)
 	}
 	if lost {
-		// A reset is not repeated, but whatever this side sends, or has to send again, is answered with another one. If that is nothing, it
-		// finds out by itself, at last.
+		// A reset is not retransmitted, but anything that this side sends triggers another one. If
+		// it sends nothing, it eventually times out.
 		n.connections[number].vanished = true
-		n.scheduleEnd(n.scheduler.Now()+n.streams.ResetAfter, onTimeout, number, side, transport.ErrTimeout)
+		n.scheduleLocal(n.scheduler.Now()+n.streams.ResetAfter, onTimeout, number, side, transport.ErrTimeout)
 		n.Discard(d)
 		return false
 	}
@@ -249,11 +252,12 @@ func (n *Network) resetArrives(d Delivery, o *occurrence, lost bool) bool {
 	return n.timeoutArrives(d, o)
 }
 
-// timeoutArrives ends the stream for a side.
-func (n *Network) timeoutArrives(d Delivery, o *occurrence) bool {
+// timeoutArrives ends the stream for one side.
+func (n *Network) timeoutArrives(d Delivery, o *event) bool {
 	me := &n.connections[o.connection].ends[o.side]
 	if me.state == endClosing && !me.announced {
-		return true // closed while it was opening, which has failed: the process is still to be told
+		// closed during a handshake that then failed; the process still needs StreamClosed
+		return true
 	}
 	if n.markBroken(o.connection, int(o.side)) {
 		return true

@@ -1,7 +1,7 @@
 package netsim
 
-// receiveStream tells the process at one side of a connection what has arrived for it.
-func (n *Network) receiveStream(d Delivery, o *occurrence) {
+// receiveStream passes a stream event to the process at its side.
+func (n *Network) receiveStream(d Delivery, o *event) {
 	switch o.kind {
 	case onConnect, onAccept:
 		n.receiveOpened(d, o)
@@ -12,20 +12,20 @@ func (n *Network) receiveStream(d Delivery, o *occurrence) {
 	}
 }
 
-func (n *Network) receiveOpened(d Delivery, o *occurrence) {
+func (n *Network) receiveOpened(d Delivery, o *event) {
 	number, side := o.connection, int(o.side)
 	n.Discard(d)
 	c := &n.connections[number]
 	me := &c.ends[side]
-	if me.endpoint == nil { // closed since
+	if me.endpoint == nil { // closed since the arrival
 		return
 	}
 	me.announced = true
 	me.endpoint.receiver.StreamOpened(streamID(number, c.generation, side), me.peer, side == acceptor)
 }
 
-// receiveBytes reads from a flow: some bytes, or its end.
-func (n *Network) receiveBytes(d Delivery, o *occurrence) {
+// receiveBytes reads some bytes or the FIN from a flow.
+func (n *Network) receiveBytes(d Delivery, o *event) {
 	number, side := o.connection, int(o.side)
 	c := &n.connections[number]
 	f := &c.flows[1-side]
@@ -35,8 +35,8 @@ func (n *Network) receiveBytes(d Delivery, o *occurrence) {
 		return
 	}
 	f.armed = false
-	if !c.ends[side].takes() {
-		return // closed or broken since: what has not been read is lost
+	if !c.ends[side].active() {
+		return // closed or broken since the arrival; unread bytes are lost
 	}
 	length := min(f.admitted, maxRead)
 	if length == 0 && f.ended {
@@ -49,21 +49,21 @@ func (n *Network) receiveBytes(d Delivery, o *occurrence) {
 	endpoint, id := c.ends[side].endpoint, streamID(number, c.generation, side)
 	data := f.buffer[f.head : f.head+length : f.head+length]
 	endpoint.receiver.StreamData(id, data)
-	// The receiver may have opened streams, which moves the connections, or closed this one.
+	// The receiver may have closed this stream or opened others, which can move the connections.
 	c = &n.connections[number]
-	if c.ends[side].takes() { // else nobody wants the rest
+	if c.ends[side].active() {
 		c.flows[1-side].consume(length)
 		n.arm(number, 1-side)
 	}
 	n.free(number)
 }
 
-// arm schedules the next read of a flow, if there is anything to read or under way.
+// arm schedules the next read of a flow that has readable or in-flight data.
 func (n *Network) arm(number int32, sender int) {
 	c := &n.connections[number]
 	f := &c.flows[sender]
 	side := 1 - sender
-	if f.armed || !f.readable() && !f.underWay() || c.ends[side].state == endIdle || c.ends[side].gone() {
+	if f.armed || !f.readable() && !f.inFlight() || c.ends[side].state == endIdle || c.ends[side].gone() {
 		return
 	}
 	f.armed = true
@@ -80,7 +80,7 @@ func (n *Network) arm(number int32, sender int) {
 	n.scheduler.Schedule(at, d)
 }
 
-// receiveClosed tells a side that its stream is closed, unless it was told already.
+// receiveClosed reports a close to a side, unless it has already been reported.
 func (n *Network) receiveClosed(d Delivery, number int32, side int, reason error) {
 	n.Discard(d)
 	n.closed(number, side, reason)

@@ -10,7 +10,7 @@ import (
 	"github.com/ember-cluster/ember/transport"
 )
 
-// reasons returns why the streams of a peer were closed, in words.
+// reason describes why a peer's stream was closed.
 func (p *peer) reason(id transport.StreamID) string {
 	switch reasons := p.closed[id]; len(reasons) {
 	case 0:
@@ -101,8 +101,8 @@ func TestTotalLossBreaksStreams(t *testing.T) {
 	w.expectReasons(a, id, timedOut, b, there, timedOut)
 }
 
-// What was to be sent slowly is sent at once when the link is no longer slow.
-func TestThrottledStreamsHurryOnceHealed(t *testing.T) {
+// Data queued on a slow link is sent immediately once the link is fast again.
+func TestThrottledStreamsSpeedUpOnceHealed(t *testing.T) {
 	w, a, b := two(t, 2, quiet)
 	id, there := a.open(b)
 	slow := w.network.Impose(Condition{From: ips(1), Bandwidth: 16_444}) // a segment a second
@@ -146,18 +146,18 @@ func TestLongCutBreaksStreams(t *testing.T) {
 	w.network.Impose(Condition{From: ips(1), Cut: true})
 	a.SendStream(id, []byte("into the void"))
 	w.run(time.Minute)
-	// The sender gives up; the reset does not reach the other side, which finds out by itself.
+	// The sender gives up. Its reset is lost, so the other side times out.
 	w.expectReasons(a, id, timedOut, b, there, timedOut)
-	// A stream on which nothing is sent outlives any cut.
+	// An idle stream survives any cut.
 	w.expectReasons(a, idle, "open", b, idleThere, "open")
 }
 
-// A side that did not hear of the other's giving up hears of it when it sends, or sends again what was lost.
-func TestALostResetIsRepeatedToWhoSends(t *testing.T) {
+// A side that missed a reset gets another one when it sends or retransmits.
+func TestLostResetIsRepeatedOnSend(t *testing.T) {
 	for _, test := range []struct {
 		name  string
-		early time.Duration // how long before the other side gives up it sends, if it does
-		after time.Duration // how long after the cut it knows
+		early time.Duration // if not 0, it sends this long before the other side gives up
+		after time.Duration // time from the end of the cut until it knows
 	}{{"after the cut", 0, 2 * time.Millisecond}, {"during the cut", time.Second, 2 * time.Second}} {
 		t.Run(test.name, func(t *testing.T) {
 			w, a, b := two(t, 4, quiet)
@@ -181,8 +181,8 @@ func TestALostResetIsRepeatedToWhoSends(t *testing.T) {
 	}
 }
 
-// Bytes that arrive are worth nothing to a sender that never hears so.
-func TestCutOfTheWayBackBreaksStreams(t *testing.T) {
+// A sender that gets no acknowledgements gives up even though its bytes arrive.
+func TestCutOfReverseLinkBreaksStreams(t *testing.T) {
 	for _, test := range []struct {
 		cut  time.Duration
 		want string
@@ -206,7 +206,7 @@ func TestCutOfTheWayBackBreaksStreams(t *testing.T) {
 	}
 }
 
-func TestResetLosesWhatIsUnderWay(t *testing.T) {
+func TestResetLosesBytesInFlight(t *testing.T) {
 	w, a, b := two(t, 6, quiet)
 	id, there := a.open(b)
 	a.SendStream(id, []byte("arrives"))
@@ -266,7 +266,7 @@ func TestCrashOfAPeer(t *testing.T) {
 			w.network.Crash(ip(2), test.silent)
 			test.then(w, a, id)
 			w.run(time.Minute)
-			w.expectReasons(a, id, test.want, b, there, "open") // the crashed side is told nothing
+			w.expectReasons(a, id, test.want, b, there, "open") // the crashed side is not notified
 			if got := a.closedAt - begin; got != test.after {
 				t.Errorf("told after %v, want %v", got, test.after)
 			}
@@ -274,8 +274,8 @@ func TestCrashOfAPeer(t *testing.T) {
 	}
 }
 
-// A machine without power retransmits nothing, not even what a process had sent and closed before.
-func TestTheDeadSendNothing(t *testing.T) {
+// A host without power retransmits nothing, not even on streams that were already closed.
+func TestCrashedHostSendsNothing(t *testing.T) {
 	for _, closed := range []bool{false, true} {
 		w, a, b := two(t, 9, quiet)
 		id, there := a.open(b)
@@ -294,8 +294,8 @@ func TestTheDeadSendNothing(t *testing.T) {
 	}
 }
 
-// A segment that is lost just after its sender's machine has died is not sent again.
-func TestTheDeadRetransmitNothing(t *testing.T) {
+// A segment that is lost just after its sender has crashed is not retransmitted.
+func TestCrashedHostRetransmitsNothing(t *testing.T) {
 	w, a, b := two(t, 9, quiet)
 	id, there := a.open(b)
 	a.SendStream(id, []byte("under way"))
@@ -308,11 +308,11 @@ func TestTheDeadRetransmitNothing(t *testing.T) {
 		t.Errorf("got %q, %s", got, b.reason(there))
 	}
 	if a.reason(id) != "open" {
-		t.Error("the dead was told")
+		t.Error("the crashed side was notified")
 	}
 }
 
-// Of many segments under way a lost one is known to be lost from those that follow it.
+// A lost segment is retransmitted early if enough others follow it.
 func TestFastRetransmission(t *testing.T) {
 	w, a, b := two(t, 10, quiet)
 	id, there := a.open(b)
@@ -326,7 +326,7 @@ func TestFastRetransmission(t *testing.T) {
 	}
 }
 
-// What has arrived at a host can wait there for its process, and meanwhile lose its meaning.
+// An arrival can wait for its process and become obsolete in the meantime.
 func TestReceivedLate(t *testing.T) {
 	for _, test := range []struct {
 		name      string
@@ -367,7 +367,7 @@ func TestReceivedLate(t *testing.T) {
 	}
 }
 
-// The bus may be closed after an opening has arrived and before its process hears of it.
+// The bus may be closed between the arrival of a SYN and its process's StreamOpened.
 func TestOpenedLate(t *testing.T) {
 	w, a, b := two(t, 12, quiet)
 	id := a.OpenStream(at(2))
@@ -384,12 +384,12 @@ func TestOpenedLate(t *testing.T) {
 	}
 }
 
-// Bytes that overtake the answer to the opening wait for it.
+// Bytes that overtake the reply to the SYN wait for it.
 func TestBytesBeforeTheAnswer(t *testing.T) {
 	w, a, b := two(t, 13, quiet)
 	cut := w.network.Cut(ip(2), ip(1))
 	id := a.OpenStream(at(2))
-	w.run(10 * time.Millisecond) // by then the answer is lost, and will be sent again 200 ms later
+	w.run(10 * time.Millisecond) // the reply is lost by now and will be retransmitted after 200 ms
 	w.network.Lift(cut)
 	b.SendStream(b.opened[0], []byte("early"))
 	w.run(100 * time.Millisecond)
@@ -482,7 +482,7 @@ func TestStreamsComeFromEphemeralPorts(t *testing.T) {
 	}
 }
 
-// A receiver that closes, opens and sends from within its call finds the bytes that it was given unchanged.
+// A receiver can close, open and send during a call without corrupting the data passed to it.
 func TestReceiverMayUseTheBus(t *testing.T) {
 	w, a, b := two(t, 13, quiet)
 	id, there := a.open(b)
@@ -505,7 +505,7 @@ func TestReceiverMayUseTheBus(t *testing.T) {
 	}
 }
 
-func TestConnectionsAreUsedAgain(t *testing.T) {
+func TestConnectionsAreReused(t *testing.T) {
 	w, a, b := two(t, 14, quiet)
 	seen := map[transport.StreamID]bool{}
 	for range 100 {
@@ -522,12 +522,12 @@ func TestConnectionsAreUsedAgain(t *testing.T) {
 	if n := len(w.network.connections); n != 1 {
 		t.Errorf("%d connections were made for 100 streams one after another", n)
 	}
-	if n := len(w.network.occurrences); n > 10 {
-		t.Errorf("%d occurrences are kept", n)
+	if n := len(w.network.events); n > 10 {
+		t.Errorf("%d events are kept", n)
 	}
 }
 
-func TestGivingADeliveryBackTwicePanics(t *testing.T) {
+func TestReturningADeliveryTwicePanics(t *testing.T) {
 	w, a, _ := two(t, 15, quiet)
 	a.SendDatagram(at(2), []byte("x"))
 	d := w.queue[0].delivery

@@ -11,7 +11,8 @@ import (
 	"github.com/ember-cluster/ember/transport/transporttest"
 )
 
-// A world is a Scheduler and the hosts of one test. Its queue is a plain list, searched for the earliest.
+// A world is the Scheduler and the hosts of one test. Its queue is a list that is searched
+// linearly.
 type world struct {
 	t       testing.TB
 	time    time.Duration
@@ -39,7 +40,8 @@ func (w *world) Schedule(at time.Duration, d Delivery) {
 	w.queue = append(w.queue, scheduled{at, d})
 }
 
-// step delivers the earliest delivery, of equally early ones the first scheduled, and reports whether there was one.
+// step runs the earliest delivery, in FIFO order among equal times, and reports whether there was
+// one.
 func (w *world) step(limit time.Duration) bool {
 	first := -1
 	for i, s := range w.queue {
@@ -58,13 +60,13 @@ func (w *world) step(limit time.Duration) bool {
 	return true
 }
 
-// run lets everything happen that is due within the given time.
+// run runs every delivery that is due within d.
 func (w *world) run(d time.Duration) {
 	for limit := w.time + d; w.step(limit); {
 	}
 }
 
-// ip returns the address of host number i, and at its one port.
+// ip returns the IP address of host i, and at returns its bus address.
 func ip(i int) netip.Addr        { return netip.AddrFrom4([4]byte{10, 0, 0, byte(i)}) }
 func at(i int) transport.Address { return netip.AddrPortFrom(ip(i), 7000) }
 func ips(numbers ...int) []netip.Addr {
@@ -75,7 +77,7 @@ func ips(numbers ...int) []netip.Addr {
 	return addresses
 }
 
-// A peer is a receiver that keeps what it gets.
+// A peer is a receiver that records what it gets.
 type peer struct {
 	*Endpoint
 	world     *world
@@ -89,7 +91,7 @@ type peer struct {
 	onData    func(id transport.StreamID, data []byte)
 }
 
-// attach makes host number i listen at its one port.
+// attach makes host i listen at its bus address.
 func (w *world) attach(i int) *peer {
 	p := &peer{world: w, data: map[transport.StreamID][]byte{}, closed: map[transport.StreamID][]error{}}
 	p.Endpoint = w.network.Attach(at(i), p)
@@ -136,7 +138,7 @@ func (p *peer) open(other *peer) (here, there transport.StreamID) {
 // quiet is a link without any randomness.
 var quiet = Profile{Latency: time.Millisecond}
 
-// plain reads everything that is there.
+// plain returns a stream profile that neither splits nor joins reads.
 func plain() StreamProfile {
 	p := DefaultStreamProfile()
 	p.Split, p.Join = 0, 0
@@ -171,7 +173,7 @@ func TestContract(t *testing.T) {
 	})
 }
 
-// poorLinks are slow, thin and jittery, and their reads are split and joined all the time.
+// poorLinks makes the links slow, narrow and jittery, and splits and joins reads often.
 func poorLinks(w *world) {
 	w.network.SetProfile(Profile{
 		Latency: time.Millisecond, Jitter: 20 * time.Millisecond, Bandwidth: 10 << 20, QueueDelay: time.Minute,
