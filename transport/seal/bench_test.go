@@ -30,8 +30,8 @@ func BenchmarkDatagram(b *testing.B) {
 	})
 }
 
-// BenchmarkStranger refuses one datagram of somebody who knows all but the secret.
-func BenchmarkStranger(b *testing.B) {
+// BenchmarkRejectForgery rejects a datagram from a sender that knows everything except the secret.
+func BenchmarkRejectForgery(b *testing.B) {
 	n := newNetwork(b, oldWord, oldWord)
 	n.send(0, 1, "x")
 	packet := bytes.Clone(n.machines[0].Seal(address(1), make([]byte, 100)))
@@ -39,12 +39,12 @@ func BenchmarkStranger(b *testing.B) {
 	b.ReportAllocs()
 	for b.Loop() {
 		if _, err := n.machines[1].Open(address(0), packet); err == nil {
-			b.Fatal("taken")
+			b.Fatal("accepted")
 		}
 	}
 }
 
-// BenchmarkStream seals bytes of one call and opens them in the pieces in which a socket is read.
+// BenchmarkStream seals one write and opens it in socket-sized reads.
 func BenchmarkStream(b *testing.B) {
 	benchmarkSizes(b, []int{100, 1 << 20}, func(b *testing.B, data []byte) {
 		p := openPair(b)

@@ -7,35 +7,37 @@ import (
 	"github.com/ember-cluster/ember/transport"
 )
 
-// Mode says what a bus seals, and whom it takes for a peer. The secret of a cluster that had none is brought in by way of all three:
-// while every bus accepts, then while every bus prefers, nothing is lost. A peer's stream that is not sealed is reported only with its
-// first bytes, which tell that it is not.
+// Mode controls whether a bus seals what it sends and whether it accepts plaintext. To introduce a
+// secret into a running cluster without losing messages, set every bus to Accept, then to Prefer,
+// then to Require. An inbound plaintext stream is reported only when its first bytes arrive,
+// because they show that it is not sealed.
 type Mode uint8
 
 const (
-	// Require: all is sealed, and nothing else is taken.
+	// Require seals everything and rejects plaintext.
 	Require Mode = iota
-	// Prefer: all that is sent is sealed; what is not sealed is taken as well.
+	// Prefer seals everything and also accepts plaintext.
 	Prefer
-	// Accept: nothing that is sent is sealed; what is sealed is taken as well.
+	// Accept sends plaintext and also accepts sealed traffic.
 	Accept
 )
 
-// Options are what a sealed bus needs.
+// Options configures a Bus.
 type Options struct {
-	// Mode says what is sealed.
+	// Mode is the initial mode.
 	Mode Mode
-	// Ring has the secrets.
+	// Ring holds the secrets.
 	Ring *Ring
-	// Random fills a slice with bytes that nobody can guess.
+	// Random fills a slice with cryptographically secure random bytes.
 	Random func([]byte)
-	// After calls a function once, in another goroutine, when a duration has passed, unless it is cancelled before.
-	// Optional: without it no stream's opening ends by time.
+	// After calls a function once, in another goroutine, after a duration, unless it is cancelled
+	// first. If After is nil, handshakes never time out.
 	After func(d time.Duration, call func()) (cancel func())
-	// HandshakeTimeout is how long a stream's opening may take, from the call of OpenStream on. Default 5 s. Used with After.
+	// HandshakeTimeout limits a stream's handshake, measured from OpenStream. It requires After.
+	// The default is 5s.
 	HandshakeTimeout time.Duration
-	// MaxHandshakes is how many streams of peers may be in their opening at a time. The oldest one makes room for a newer
-	// one. Default 256.
+	// MaxHandshakes limits the concurrent inbound handshakes. A new one evicts the oldest. The
+	// default is 256.
 	MaxHandshakes int
 }
 
@@ -52,13 +54,13 @@ func (o Options) withDefaults() Options {
 	return o
 }
 
-// maxUnsealed is how many bytes may wait on a stream for its opening.
+// maxUnsealed is the most bytes that may be queued on a stream during its handshake.
 const maxUnsealed = 2 * transport.MinSendQueue
 
-// Counters count what was refused since the bus was opened, by Kind.
+// Counters counts the rejections since the bus was opened, indexed by Kind.
 type Counters [Kinds]uint64
 
-// Refused returns the sum.
+// Refused returns the total number of rejections.
 func (c *Counters) Refused() uint64 {
 	sum := uint64(0)
 	for _, count := range c {
@@ -67,37 +69,39 @@ func (c *Counters) Refused() uint64 {
 	return sum
 }
 
-// A Bus is a transport.Bus that seals what it sends by another one, and opens what that receives. Its methods may be called
-// from several goroutines if those of the other one may.
+// A Bus is a transport.Bus that encrypts and authenticates the traffic of an inner bus. It is safe
+// for concurrent use if the inner bus is.
 type Bus struct {
 	options  Options
 	inner    transport.Bus
 	receiver transport.Receiver
 
-	// mutex is never held during a call of the receiver.
+	// mutex is never held during a call to the receiver.
 	mutex     sync.Mutex
 	ring      *Ring
 	datagrams *Datagrams
-	// name tells this bus's own streams from those of others.
+	// name identifies this bus in handshakes, to detect reflected streams.
 	name    Session
-	streams map[transport.StreamID]*link
-	// order has the keys of streams, sorted; opening those of inbound ones that are not confirmed, the oldest first.
-	order, opening []transport.StreamID
-	counters       Counters
-	mode           Mode
-	// plain counts the datagrams and streams that were taken though they were not sealed.
+	streams map[transport.StreamID]*busStream
+	// order holds the keys of streams, sorted. handshaking holds the unconfirmed inbound streams,
+	// oldest first.
+	order, handshaking []transport.StreamID
+	counters           Counters
+	mode               Mode
+	// plain counts the accepted plaintext datagrams and streams.
 	plain  uint64
 	sealed []byte
 }
 
-// Listen puts a sealed bus around the one that open returns. The receiver is called for what was opened only.
+// Listen returns a sealed bus that wraps the bus returned by open. The receiver gets only traffic
+// that was accepted.
 func Listen(receiver transport.Receiver, options Options, open func(transport.Receiver) (transport.Bus, error)) (*Bus, error) {
 	b := &Bus{
 		options: options.withDefaults(), receiver: receiver, ring: options.Ring, mode: options.Mode,
-		datagrams: NewDatagrams(options.Ring, options.Random), streams: map[transport.StreamID]*link{},
+		datagrams: NewDatagrams(options.Ring, options.Random), streams: map[transport.StreamID]*busStream{},
 	}
 	options.Random(b.name[:])
-	b.mutex.Lock() // what arrives before all is set waits
+	b.mutex.Lock() // makes early arrivals wait until b.inner is set
 	defer b.mutex.Unlock()
 	inner, err := open(innerReceiver{b})
 	if err != nil {
@@ -113,21 +117,21 @@ func (b *Bus) LocalAddress() transport.Address { return b.inner.LocalAddress() }
 // MaxDatagram implements transport.Bus.
 func (b *Bus) MaxDatagram() int { return b.inner.MaxDatagram() - Overhead }
 
-// Counters returns what was refused so far.
+// Counters returns the rejections so far.
 func (b *Bus) Counters() Counters {
 	b.mutex.Lock()
 	defer b.mutex.Unlock()
 	return b.counters
 }
 
-// Plain returns how many datagrams and streams were taken that were not sealed.
+// Plain returns the number of plaintext datagrams and streams that were accepted.
 func (b *Bus) Plain() uint64 {
 	b.mutex.Lock()
 	defer b.mutex.Unlock()
 	return b.plain
 }
 
-// SetMode changes what is sealed. Streams that are not are closed when all have to be.
+// SetMode changes the mode. Changing to Require closes all plaintext streams.
 func (b *Bus) SetMode(mode Mode) {
 	b.mutex.Lock()
 	defer b.mutex.Unlock()
@@ -137,12 +141,12 @@ func (b *Bus) SetMode(mode Mode) {
 	}
 	for _, id := range b.order {
 		if l := b.streams[id]; l.plain {
-			b.close(id, l, refuse(NotSealed)) // it was as it should be until now, so nothing is counted
+			b.close(id, l, refuse(NotSealed)) // not counted: the stream was allowed until now
 		}
 	}
 }
 
-// SetRing changes the secrets that are accepted. Streams under one that is not any more are closed.
+// SetRing replaces the secrets. It closes the streams whose secret is no longer in the ring.
 func (b *Bus) SetRing(ring *Ring) {
 	b.mutex.Lock()
 	defer b.mutex.Unlock()
@@ -151,7 +155,7 @@ func (b *Bus) SetRing(ring *Ring) {
 	for _, id := range b.order {
 		l := b.streams[id]
 		if l.stream != nil && !l.stream.SetRing(ring) {
-			b.close(id, l, refuse(UnknownSecret)) // nothing wrong has arrived, so nothing is counted
+			b.close(id, l, refuse(UnknownSecret)) // not counted: nothing invalid has arrived
 		}
 	}
 }
@@ -177,7 +181,7 @@ func (b *Bus) SendDatagram(to transport.Address, data []byte) {
 	b.inner.SendDatagram(to, data)
 }
 
-// innerReceiver takes what arrives at the bus below. Its calls come one at a time.
+// innerReceiver is the inner bus's Receiver, so its calls come one at a time.
 type innerReceiver struct{ *Bus }
 
 // Datagram implements transport.Receiver.
@@ -187,14 +191,14 @@ func (r innerReceiver) Datagram(from transport.Address, data []byte) {
 	}
 }
 
-// openDatagram opens a datagram and sends the answers to it. What it returns stays valid during this call of the inner
-// receiver, since nothing else opens datagrams.
+// openDatagram opens a datagram and sends any replies. The result stays valid during the current
+// innerReceiver call, because nothing else opens datagrams.
 func (b *Bus) openDatagram(from transport.Address, data []byte) Opened {
 	b.mutex.Lock()
 	defer b.mutex.Unlock()
 	opened, err := b.datagrams.Open(from, data)
 	switch {
-	case b.takesPlain(err):
+	case b.acceptPlain(err):
 		return Opened{Data: data, HasData: true}
 	case err != nil:
 		b.count(err)
@@ -205,8 +209,8 @@ func (b *Bus) openDatagram(from transport.Address, data []byte) Opened {
 	return opened
 }
 
-// takesPlain reports whether something is taken that is refused for not being sealed, and counts it then.
-func (b *Bus) takesPlain(err error) bool {
+// acceptPlain reports whether err only rejects plaintext that the mode allows, and counts it if so.
+func (b *Bus) acceptPlain(err error) bool {
 	refusal, ok := err.(*Error)
 	if !ok || refusal.Kind != NotSealed || b.mode == Require {
 		return false
@@ -215,11 +219,11 @@ func (b *Bus) takesPlain(err error) bool {
 	return true
 }
 
-// count counts a refusal. Called with the mutex held.
+// count counts a rejection. The caller must hold the mutex.
 func (b *Bus) count(err error) {
 	refusal, ok := err.(*Error)
 	if !ok {
-		panic("seal: an error that is not its own: " + err.Error())
+		panic("seal: unexpected error type: " + err.Error())
 	}
 	b.counters[refusal.Kind]++
 }

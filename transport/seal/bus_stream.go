@@ -7,22 +7,24 @@ import (
 	"github.com/ember-cluster/ember/transport"
 )
 
-// A link is a stream of the bus below, from the first moment on.
-type link struct {
+// A busStream is the state of one stream of the inner bus.
+type busStream struct {
 	stream  *Stream
 	inbound bool
-	// plain is set for a stream that is not sealed.
+	// plain is set for a plaintext stream.
 	plain bool
 	peer  transport.Address
-	// opening is set until the other side is confirmed; opened, what the receiver knows of, comes later.
-	opening, opened bool
-	// waiting are bytes to be sealed once the stream is confirmed.
+	// handshaking is set until the peer has confirmed. opened is set once the stream has been
+	// reported to the receiver, which happens later.
+	handshaking, opened bool
+	// waiting holds the bytes to send once the stream is confirmed.
 	waiting []byte
-	// closing is set when this side has closed the stream, closed when the bus below knows it.
+	// closing is set once this side has closed the stream, and closed once the inner bus has been
+	// told to close it.
 	closing, closed bool
-	// reason is why the stream was abandoned, nil if it was not.
+	// reason is why the stream was aborted, or nil.
 	reason error
-	// cancel ends the watch on the opening.
+	// cancel stops the handshake timer.
 	cancel func()
 }
 
@@ -32,60 +34,61 @@ func (b *Bus) OpenStream(to transport.Address) transport.StreamID {
 	defer b.mutex.Unlock()
 	id := b.inner.OpenStream(to)
 	if id != 0 {
-		b.add(id, &link{peer: to, plain: b.mode == Accept})
+		b.add(id, &busStream{peer: to, plain: b.mode == Accept})
 	}
 	return id
 }
 
-// add begins to keep a link. Called with the mutex held, as all that follows unless it says otherwise.
-func (b *Bus) add(id transport.StreamID, l *link) {
-	l.opening = true
+// add starts tracking a stream. The caller must hold the mutex, as for all the helpers below that
+// do not lock it themselves.
+func (b *Bus) add(id transport.StreamID, l *busStream) {
+	l.handshaking = true
 	l.cancel = b.options.After(b.options.HandshakeTimeout, func() { b.expire(id) })
 	b.streams[id] = l
-	place, _ := slices.BinarySearch(b.order, id)
-	b.order = slices.Insert(b.order, place, id)
+	index, _ := slices.BinarySearch(b.order, id)
+	b.order = slices.Insert(b.order, index, id)
 	if l.inbound {
 		l.stream = AcceptStream(b.ring, b.name, b.options.Random)
-		b.opening = append(b.opening, id)
+		b.handshaking = append(b.handshaking, id)
 	}
 }
 
-// remove forgets a link.
-func (b *Bus) remove(id transport.StreamID, l *link) {
+// remove stops tracking a stream.
+func (b *Bus) remove(id transport.StreamID, l *busStream) {
 	l.cancel()
 	delete(b.streams, id)
-	place, _ := slices.BinarySearch(b.order, id)
-	b.order = slices.Delete(b.order, place, place+1)
-	b.endOpening(id)
+	index, _ := slices.BinarySearch(b.order, id)
+	b.order = slices.Delete(b.order, index, index+1)
+	b.endHandshake(id)
 }
 
-func (b *Bus) endOpening(id transport.StreamID) {
-	if place := slices.Index(b.opening, id); place >= 0 {
-		b.opening = slices.Delete(b.opening, place, place+1)
+func (b *Bus) endHandshake(id transport.StreamID) {
+	if index := slices.Index(b.handshaking, id); index >= 0 {
+		b.handshaking = slices.Delete(b.handshaking, index, index+1)
 	}
 }
 
-// expire ends the opening of a stream that has taken too long. Called without the mutex.
+// expire aborts a handshake that has timed out. It locks the mutex.
 func (b *Bus) expire(id transport.StreamID) {
 	b.mutex.Lock()
 	defer b.mutex.Unlock()
-	if l := b.streams[id]; l != nil && l.opening {
-		b.abandon(id, l, refuse(HandshakeTimeout))
+	if l := b.streams[id]; l != nil && l.handshaking {
+		b.abort(id, l, refuse(HandshakeTimeout))
 	}
 }
 
-// abandon closes a stream for a reason of ours.
-func (b *Bus) abandon(id transport.StreamID, l *link, refusal error) {
+// abort counts a rejection and closes the stream.
+func (b *Bus) abort(id transport.StreamID, l *busStream, refusal error) {
 	b.count(refusal)
 	b.close(id, l, refusal)
 }
 
-func (b *Bus) close(id transport.StreamID, l *link, reason error) {
+func (b *Bus) close(id transport.StreamID, l *busStream, reason error) {
 	if l.closed {
 		return
 	}
-	l.closing, l.closed, l.opening, l.reason, l.waiting = true, true, false, reason, nil
-	b.endOpening(id)
+	l.closing, l.closed, l.handshaking, l.reason, l.waiting = true, true, false, reason, nil
+	b.endHandshake(id)
 	b.inner.CloseStream(id)
 }
 
@@ -96,7 +99,7 @@ func (b *Bus) SendStream(id transport.StreamID, data []byte) {
 	l := b.streams[id]
 	switch {
 	case l == nil || l.closing:
-	case !l.opening:
+	case !l.handshaking:
 		b.send(id, l, data)
 	case len(l.waiting)+len(data) > maxUnsealed:
 		b.close(id, l, transport.ErrTooSlow)
@@ -105,20 +108,20 @@ func (b *Bus) SendStream(id transport.StreamID, data []byte) {
 	}
 }
 
-// send sends bytes of a stream that is open: it is confirmed, or plain.
-func (b *Bus) send(id transport.StreamID, l *link, data []byte) {
+// send sends bytes on a confirmed or plaintext stream.
+func (b *Bus) send(id transport.StreamID, l *busStream, data []byte) {
 	if l.plain {
 		b.inner.SendStream(id, data)
 		return
 	}
 	b.sealed = l.stream.Seal(b.sealed[:0], data)
 	b.inner.SendStream(id, b.sealed)
-	if cap(b.sealed) > maxKeptRoom {
+	if cap(b.sealed) > maxRetainedBuffer {
 		b.sealed = nil
 	}
 }
 
-// CloseStream implements transport.Bus. What waits for the opening of the stream is sent first.
+// CloseStream implements transport.Bus. Bytes queued during the handshake are sent first.
 func (b *Bus) CloseStream(id transport.StreamID) {
 	b.mutex.Lock()
 	defer b.mutex.Unlock()
@@ -127,36 +130,37 @@ func (b *Bus) CloseStream(id transport.StreamID) {
 		return
 	}
 	l.closing = true
-	if !l.opening || len(l.waiting) == 0 {
+	if !l.handshaking || len(l.waiting) == 0 {
 		b.finish(id, l)
 	}
 }
 
-// finish closes a stream in order.
-func (b *Bus) finish(id transport.StreamID, l *link) {
-	if !l.opening && !l.plain {
+// finish sends the end record and closes the stream.
+func (b *Bus) finish(id transport.StreamID, l *busStream) {
+	if !l.handshaking && !l.plain {
 		b.inner.SendStream(id, l.stream.End(nil))
 	}
 	b.close(id, l, nil)
 }
 
-// StreamOpened implements transport.Receiver: now the two sides can begin to open it.
+// StreamOpened implements transport.Receiver. It starts the handshake.
 func (r innerReceiver) StreamOpened(id transport.StreamID, peer transport.Address, inbound bool) {
-	if r.beginOpening(id, peer, inbound) {
+	if r.beginHandshake(id, peer, inbound) {
 		r.receiver.StreamOpened(id, peer, inbound)
 	}
 }
 
-// beginOpening begins to open a stream, and reports whether it is open with that.
-func (b *Bus) beginOpening(id transport.StreamID, peer transport.Address, inbound bool) (isOpen bool) {
+// beginHandshake starts a stream's handshake. It reports whether the stream is already open, as an
+// outbound plaintext stream is.
+func (b *Bus) beginHandshake(id transport.StreamID, peer transport.Address, inbound bool) (isOpen bool) {
 	b.mutex.Lock()
 	defer b.mutex.Unlock()
 	if inbound {
-		if len(b.opening) == b.options.MaxHandshakes {
-			oldest := b.opening[0]
-			b.abandon(oldest, b.streams[oldest], refuse(HandshakesTooMany))
+		if len(b.handshaking) == b.options.MaxHandshakes {
+			oldest := b.handshaking[0]
+			b.abort(oldest, b.streams[oldest], refuse(HandshakesTooMany))
 		}
-		b.add(id, &link{peer: peer, inbound: true})
+		b.add(id, &busStream{peer: peer, inbound: true})
 		return false
 	}
 	l := b.streams[id]
@@ -188,16 +192,18 @@ func (r innerReceiver) StreamData(id transport.StreamID, data []byte) {
 	}
 }
 
-// isOpen reports whether this side has not closed a stream, as the receiver may do when it is told of it.
-func (b *Bus) isOpen(l *link) bool {
+// isOpen reports whether the receiver still wants a stream's data. It may have closed the stream in
+// StreamOpened.
+func (b *Bus) isOpen(l *busStream) bool {
 	b.mutex.Lock()
 	defer b.mutex.Unlock()
 	return !l.closing || l.reason != nil
 }
 
-// openData opens what has arrived on a stream, and returns it with whether the receiver has still to be told of the stream. It
-// returns no link if there is nothing to tell. What it returns stays valid during this call of the inner receiver.
-func (b *Bus) openData(id transport.StreamID, data []byte) (l *link, received []byte, isNew bool) {
+// openData decrypts bytes received on a stream. isNew is set if the stream has yet to be reported
+// to the receiver, and l is nil if there is nothing to report. received stays valid during the
+// current innerReceiver call.
+func (b *Bus) openData(id transport.StreamID, data []byte) (l *busStream, received []byte, isNew bool) {
 	b.mutex.Lock()
 	defer b.mutex.Unlock()
 	l = b.streams[id]
@@ -208,7 +214,7 @@ func (b *Bus) openData(id transport.StreamID, data []byte) (l *link, received []
 		return l, data, false
 	}
 	r, err := l.stream.Receive(data)
-	if l.inbound && b.takesPlain(err) {
+	if l.inbound && b.acceptPlain(err) {
 		l.plain, l.opened = true, true
 		b.confirm(id, l)
 		return l, l.stream.Unread(), true
@@ -221,7 +227,7 @@ func (b *Bus) openData(id transport.StreamID, data []byte) (l *link, received []
 		b.confirm(id, l)
 	}
 	if err != nil {
-		b.abandon(id, l, err)
+		b.abort(id, l, err)
 	}
 	if wasClosing || !l.opened && !r.Confirmed {
 		return nil, nil, false
@@ -230,11 +236,11 @@ func (b *Bus) openData(id transport.StreamID, data []byte) (l *link, received []
 	return l, r.Data, isNew
 }
 
-// confirm sends what has waited for this.
-func (b *Bus) confirm(id transport.StreamID, l *link) {
-	l.opening = false
+// confirm ends the handshake and sends the queued bytes.
+func (b *Bus) confirm(id transport.StreamID, l *busStream) {
+	l.handshaking = false
 	l.cancel()
-	b.endOpening(id)
+	b.endHandshake(id)
 	if len(l.waiting) > 0 {
 		b.send(id, l, l.waiting)
 		l.waiting = nil
@@ -246,13 +252,14 @@ func (b *Bus) confirm(id transport.StreamID, l *link) {
 
 // StreamClosed implements transport.Receiver.
 func (r innerReceiver) StreamClosed(id transport.StreamID, reason error) {
-	if tell, reason := r.endLink(id, reason); tell {
+	if notify, reason := r.endStream(id, reason); notify {
 		r.receiver.StreamClosed(id, reason)
 	}
 }
 
-// endLink forgets a stream, and returns whether the receiver knows of it and why it was closed.
-func (b *Bus) endLink(id transport.StreamID, reason error) (tell bool, why error) {
+// endStream removes a stream. It returns whether the receiver must be notified, and with which
+// reason.
+func (b *Bus) endStream(id transport.StreamID, reason error) (notify bool, why error) {
 	b.mutex.Lock()
 	defer b.mutex.Unlock()
 	l := b.streams[id]
@@ -264,21 +271,21 @@ func (b *Bus) endLink(id transport.StreamID, reason error) (tell bool, why error
 	case l.reason != nil:
 		reason = closeReason(l.reason)
 	case reason == nil && !l.plain && !l.closed && (l.stream == nil || !l.stream.Ended()):
-		reason = fmt.Errorf("%w: %w", cutReason(l), refuse(Truncated))
+		reason = fmt.Errorf("%w: %w", truncationReason(l), refuse(Truncated))
 		b.counters[Truncated]++
 	}
 	return l.opened || !l.inbound, reason
 }
 
-// cutReason is what a stream's end amounts to that the other side has not announced.
-func cutReason(l *link) error {
-	if l.opening {
+// truncationReason returns the transport error for a stream that closed without an end record.
+func truncationReason(l *busStream) error {
+	if l.handshaking {
 		return transport.ErrRefused
 	}
 	return transport.ErrReset
 }
 
-// closeReason puts a refusal of ours among the reasons of package transport.
+// closeReason wraps a rejection in the matching error of package transport.
 func closeReason(reason error) error {
 	refusal, ok := reason.(*Error)
 	switch {

@@ -8,78 +8,82 @@ import (
 	"github.com/ember-cluster/ember/transport"
 )
 
-// Bounds of what a bus remembers for its datagrams.
+// Limits on the datagram state of a bus.
 const (
-	// maxPeers is how many addresses datagrams go to. Beyond it all are forgotten, and asked again.
+	// maxPeers is the most destination addresses that are tracked. Beyond it, all are forgotten and
+	// their sessions are requested again.
 	maxPeers = 1 << 14
-	// maxSenders is how many sessions of others datagrams come from. Only holders of the secret can make one known. None can be
-	// forgotten, or its datagrams could be repeated: so beyond it the bus begins a new session.
+	// maxSenders is the most sender sessions that are tracked. Only a holder of the secret can add
+	// one. Evicting one would allow replays of its datagrams, so beyond the limit the bus starts a
+	// new session instead.
 	maxSenders = 1 << 14
-	// maxKept is how many datagrams are kept for an address while its session is asked for.
-	maxKept = 8
+	// maxQueued is the most datagrams queued for an address whose session is not known yet.
+	maxQueued = 8
 )
 
-// Datagrams seals and opens the datagrams of one bus. It is a machine without input or output of its own: what is to be sent
-// is returned. Slices that it returns are valid until its next call.
+// Datagrams seals and opens the datagrams of one bus. It does no I/O and returns the packets to
+// send. The slices that it returns are valid until the next call.
 type Datagrams struct {
 	ring   *Ring
 	random func([]byte)
 
-	// session is this life of the bus, number that of its next datagram.
+	// session is the current session.
 	session Session
-	number  uint64
+	// number is the sequence number of the next datagram.
+	number uint64
 
 	peers map[transport.Address]*peer
-	// asked are the peers that are asked for their session, by the open challenge.
-	asked map[challenge]*peer
-	// bySession are the peers by the session that they were last known by: several addresses may lead to one.
+	// byChallenge holds the peers with an unanswered hello.
+	byChallenge map[challenge]*peer
+	// bySession holds the peers by their last known session. Several addresses may share one.
 	bySession map[Session][]*peer
 	senders   map[Session]*sender
 
-	// Room for what is returned.
+	// Buffers for the returned slices.
 	sealed, opened []byte
 	nonce          nonce
 }
 
-// A challenge is what a hello contains, and the welcome that answers it.
+// A challenge is the random content of a hello, which the welcome echoes.
 type challenge [16]byte
 
-// A peer is an address that datagrams go to.
+// A peer is a destination address.
 type peer struct {
 	address transport.Address
-	// session is where datagrams for it are sealed to, valid if known is set.
+	// session is the peer's session, if known is set.
 	session Session
 	known   bool
 	key     cachedKey
-	// challenge is open if asking is set.
+	// challenge is unanswered if asking is set.
 	challenge challenge
 	asking    bool
-	kept      [][]byte
+	queued    [][]byte
 }
 
-// A sender is a session that datagrams have come from.
+// A sender is a session from which datagrams have arrived.
 type sender struct {
 	window window
-	// keys has one for each secret, at its place in the ring.
+	// keys holds one key per secret, in ring order.
 	keys [2]cachedKey
 }
 
-// A cachedKey spares the derivation of the key that was used last.
+// A cachedKey is the last key used, kept to avoid deriving it again.
 type cachedKey struct {
 	aead       cipher.AEAD
 	secret     KeyID
 	generation uint64
 }
 
-// NewDatagrams begins a session. Random fills a slice with bytes that nobody can guess.
+// NewDatagrams starts a session. random must fill a slice with cryptographically secure random
+// bytes.
 func NewDatagrams(ring *Ring, random func([]byte)) *Datagrams {
 	d := &Datagrams{ring: ring, random: random}
-	d.begin()
+	d.newSession()
 	return d
 }
 
-// begin begins a session: nothing that was known before it has any meaning in it.
-func (d *Datagrams) begin() {
+// newSession starts a session and discards all state of the previous one.
+func (d *Datagrams) newSession() {
 	d.random(d.session[:])
 	d.number = 0
 	d.senders = map[Session]*sender{}
@@ -88,28 +92,29 @@ func (d *Datagrams) begin() {
 
 func (d *Datagrams) forgetPeers() {
 	d.peers = map[transport.Address]*peer{}
-	d.asked = map[challenge]*peer{}
+	d.byChallenge = map[challenge]*peer{}
 	d.bySession = map[Session][]*peer{}
 }
 
-// SetRing changes the secrets that are accepted.
+// SetRing replaces the secrets.
 func (d *Datagrams) SetRing(ring *Ring) { d.ring = ring }
 
-// Seal returns the datagram to be sent to an address in order to bring it these bytes. While the session there is not known,
-// that is a question for it, and the bytes are kept until it is answered, the newest ones if they are many.
+// Seal returns the packet to send to an address in order to deliver data. If the peer's session is
+// not known yet, the packet is a hello, and data is queued until the welcome arrives. A full queue
+// drops its oldest datagram.
 func (d *Datagrams) Seal(to transport.Address, data []byte) []byte {
 	p := d.peer(to)
 	if p.known {
 		return d.sealTo(p, data)
 	}
-	if len(p.kept) == maxKept {
-		p.kept = slices.Delete(p.kept, 0, 1)
+	if len(p.queued) == maxQueued {
+		p.queued = slices.Delete(p.queued, 0, 1)
 	}
-	p.kept = append(p.kept, bytes.Clone(data))
-	return d.ask(p)
+	p.queued = append(p.queued, bytes.Clone(data))
+	return d.hello(p)
 }
 
-// peer returns what is known of an address.
+// peer returns the state for an address, creating it if necessary.
 func (d *Datagrams) peer(address transport.Address) *peer {
 	p := d.peers[address]
 	if p != nil {
@@ -123,12 +128,12 @@ func (d *Datagrams) peer(address transport.Address) *peer {
 	return p
 }
 
-// ask returns a question for a peer's session.
-func (d *Datagrams) ask(p *peer) []byte {
+// hello returns a hello that requests a peer's session.
+func (d *Datagrams) hello(p *peer) []byte {
 	if !p.asking {
 		p.asking = true
 		d.random(p.challenge[:])
-		d.asked[p.challenge] = p
+		d.byChallenge[p.challenge] = p
 	}
 	return d.control(kindHello, Session{}, p.challenge[:])
 }
@@ -138,13 +143,13 @@ func (d *Datagrams) sealTo(p *peer, data []byte) []byte {
 	return d.seal(&h, p.key.get(d.ring.first(), &h), data)
 }
 
-// control seals a message of which so few are sent that its key is not kept.
+// control seals a handshake message. These are rare, so the key is not cached.
 func (d *Datagrams) control(kind packetKind, to Session, content []byte) []byte {
 	h := d.header(kind, to)
 	return d.seal(&h, h.key(d.ring.first()), content)
 }
 
-// header begins the next datagram of this session.
+// header returns the header of the session's next datagram.
 func (d *Datagrams) header(kind packetKind, to Session) header {
 	h := header{kind: kind, secret: d.ring.first().id, sender: d.session, receiver: to, number: d.number}
 	d.number++
@@ -162,7 +167,7 @@ func (h *header) key(s *secret) cipher.AEAD {
 	return s.key(keyUses[h.kind], h.parties(), h.generation())
 }
 
-// get returns the key of a datagram, of the same kind and between the same sessions each time.
+// get returns the key for a datagram. All calls must be for the same kind and pair of sessions.
 func (c *cachedKey) get(s *secret, h *header) cipher.AEAD {
 	if !c.fits(s, h) {
 		*c = cachedKey{h.key(s), s.id, h.generation()}

@@ -8,12 +8,12 @@ import (
 	"github.com/ember-cluster/ember/transport"
 )
 
-// Opened is what has come of a datagram that was not refused.
+// Opened is the result of opening a datagram.
 type Opened struct {
-	// Data is for the receiver if HasData is set.
+	// Data is the payload for the receiver, if HasData is set.
 	Data    []byte
 	HasData bool
-	// Answers are to be sent.
+	// Answers are packets that the caller must send.
 	Answers []Packet
 }
 
@@ -27,8 +27,8 @@ func answer(to transport.Address, packet []byte) Opened {
 	return Opened{Answers: []Packet{{to, packet}}}
 }
 
-// Open judges a datagram that has arrived from an address. The error is an *Error; with a stale session it may come
-// with an answer all the same.
+// Open verifies and decrypts a datagram from an address. Errors are of type *Error. A StaleSession
+// error may come with an answer to send.
 func (d *Datagrams) Open(from transport.Address, packet []byte) (Opened, error) {
 	h, err := parseHeader(packet)
 	if err != nil {
@@ -62,7 +62,7 @@ func (d *Datagrams) openContent(h *header, key cipher.AEAD, packet []byte) ([]by
 	return content, nil
 }
 
-// openControl opens a message whose content has the size of a session.
+// openControl opens a handshake message, whose content is a session or a challenge.
 func (d *Datagrams) openControl(h *header, s *secret, packet []byte) (content [16]byte, err error) {
 	plain, err := d.openContent(h, h.key(s), packet)
 	if err != nil {
@@ -74,7 +74,7 @@ func (d *Datagrams) openControl(h *header, s *secret, packet []byte) (content [1
 	return [16]byte(plain), nil
 }
 
-// openHello answers a question for this session. The question may be an old one: nothing is learnt from it.
+// openHello answers a hello with a welcome. The hello may be a replay, so it changes no peer state.
 func (d *Datagrams) openHello(from transport.Address, h *header, s *secret, packet []byte) (Opened, error) {
 	if h.receiver != (Session{}) {
 		return Opened{}, refuse(Malformed)
@@ -86,8 +86,8 @@ func (d *Datagrams) openHello(from transport.Address, h *header, s *secret, pack
 	return answer(from, d.control(kindWelcome, h.sender, content[:])), nil
 }
 
-// openWelcome learns a peer's session, and sends what was kept for it. Where the welcome comes from says nothing: the peer
-// may be known under another address than it sends from.
+// openWelcome records a peer's session and returns the queued datagrams. It ignores the source
+// address, because a peer may send from an address other than the one it is known by.
 func (d *Datagrams) openWelcome(h *header, s *secret, packet []byte) (Opened, error) {
 	if h.receiver != d.session {
 		return Opened{}, refuse(StaleSession)
@@ -96,23 +96,23 @@ func (d *Datagrams) openWelcome(h *header, s *secret, packet []byte) (Opened, er
 	if err != nil {
 		return Opened{}, err
 	}
-	p := d.asked[content]
+	p := d.byChallenge[content]
 	if p == nil {
 		return Opened{}, refuse(Unsolicited)
 	}
-	delete(d.asked, content)
+	delete(d.byChallenge, content)
 	p.asking = false
-	d.meet(p, h.sender)
+	d.setSession(p, h.sender)
 	var opened Opened
-	for _, data := range p.kept {
+	for _, data := range p.queued {
 		opened.Answers = append(opened.Answers, Packet{p.address, bytes.Clone(d.sealTo(p, data))})
 	}
-	p.kept = nil
+	p.queued = nil
 	return opened, nil
 }
 
-// meet notes that a peer has a session.
-func (d *Datagrams) meet(p *peer, session Session) {
+// setSession records a peer's session.
+func (d *Datagrams) setSession(p *peer, session Session) {
 	if p.known && p.session == session {
 		return
 	}
@@ -126,8 +126,9 @@ func (d *Datagrams) meet(p *peer, session Session) {
 	d.bySession[session] = append(d.bySession[session], p)
 }
 
-// openStale asks a peer that does not have the session any more under which it was known. Until it answers that one stays:
-// what tells us so is authentic, yet it may have been made out of a datagram that went astray.
+// openStale sends a new hello to the peers whose session is reported as stale. The old session
+// stays in use until the welcome arrives, because the report is authentic but may have been
+// triggered by a misrouted datagram.
 func (d *Datagrams) openStale(h *header, s *secret, packet []byte) (Opened, error) {
 	if h.receiver != d.session {
 		return Opened{}, refuse(StaleSession)
@@ -142,51 +143,52 @@ func (d *Datagrams) openStale(h *header, s *secret, packet []byte) (Opened, erro
 	}
 	var opened Opened
 	for _, p := range peers {
-		opened.Answers = append(opened.Answers, Packet{p.address, bytes.Clone(d.ask(p))})
+		opened.Answers = append(opened.Answers, Packet{p.address, bytes.Clone(d.hello(p))})
 	}
 	return opened, nil
 }
 
-// openData takes what a peer has to say, once. Data for another session is answered, if it is authentic.
+// openData accepts each data packet at most once. Authentic data for another session gets a stale
+// reply.
 func (d *Datagrams) openData(from transport.Address, h *header, s *secret, packet []byte) (Opened, error) {
 	if h.receiver != d.session {
 		if _, err := d.openContent(h, h.key(s), packet); err != nil {
 			return Opened{}, err
 		}
-		return d.tellStale(from, h)
+		return d.replyStale(from, h)
 	}
-	known, place := d.senders[h.sender], d.ring.place(s)
+	known, index := d.senders[h.sender], d.ring.index(s)
 	if known != nil && !known.window.isFresh(h.number) {
 		return Opened{}, refuse(Replayed)
 	}
-	key := d.keyOf(known, place, h, s)
+	key := d.keyOf(known, index, h, s)
 	data, err := d.openContent(h, key, packet)
 	if err != nil {
 		return Opened{}, err
 	}
 	if known == nil {
 		if len(d.senders) == maxSenders {
-			d.begin()
-			return d.tellStale(from, h)
+			d.newSession()
+			return d.replyStale(from, h)
 		}
 		known = &sender{}
 		d.senders[h.sender] = known
 	}
-	known.window.take(h.number)
-	known.keys[place] = cachedKey{key, s.id, h.generation()}
+	known.window.accept(h.number)
+	known.keys[index] = cachedKey{key, s.id, h.generation()}
 	return Opened{Data: data, HasData: true}, nil
 }
 
-// tellStale answers authentic data for a session that is not this one.
-func (d *Datagrams) tellStale(from transport.Address, h *header) (Opened, error) {
+// replyStale answers authentic data that was sealed for another session.
+func (d *Datagrams) replyStale(from transport.Address, h *header) (Opened, error) {
 	meant := h.receiver
 	return answer(from, d.control(kindStale, h.sender, meant[:])), refuse(StaleSession)
 }
 
-// keyOf returns the key of data. It is kept once it has opened some.
-func (d *Datagrams) keyOf(known *sender, place int, h *header, s *secret) cipher.AEAD {
-	if known != nil && known.keys[place].fits(s, h) {
-		return known.keys[place].aead
+// keyOf returns the key for a data packet. The caller caches it once it has opened one.
+func (d *Datagrams) keyOf(known *sender, index int, h *header, s *secret) cipher.AEAD {
+	if known != nil && known.keys[index].fits(s, h) {
+		return known.keys[index].aead
 	}
 	return h.key(s)
 }

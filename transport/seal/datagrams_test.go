@@ -9,12 +9,12 @@ import (
 	"pgregory.net/rapid"
 )
 
-// A network of machines, each at the address of its place. Packets go where they are sent, at once.
+// A network is a set of Datagrams, addressed by index, with instant delivery.
 type network struct {
 	t        testing.TB
 	machines []*Datagrams
 	lives    int
-	// got are the contents that arrived, sent all packets with the machine that sent them.
+	// got holds the delivered payloads, and sent every packet with its sender.
 	got  []string
 	sent []sentPacket
 }
@@ -32,13 +32,13 @@ func newNetwork(t testing.TB, secrets ...string) *network {
 	return n
 }
 
-// restart gives a machine a new life.
+// restart gives a machine a new session.
 func (n *network) restart(i int) {
 	n.lives++
 	n.machines[i] = NewDatagrams(n.machines[i].ring, counting(uint64(1000+n.lives)))
 }
 
-// send lets a machine send, and everything arrive that comes of it. The errors are those of all that arrived.
+// send sends text and delivers all resulting packets. It returns the errors of all deliveries.
 func (n *network) send(from, to int, text string) (errs []error) {
 	packet := n.machines[from].Seal(address(to), []byte(text))
 	return n.deliver(sentPacket{from, Packet{address(to), bytes.Clone(packet)}})
@@ -76,7 +76,7 @@ func (n *network) placeOf(p Packet) int {
 	return 0
 }
 
-// expect fails the test unless just these contents have arrived since it was asked last.
+// expect fails the test unless exactly these payloads have arrived since its last call.
 func (n *network) expect(want ...string) {
 	n.t.Helper()
 	if !slices.Equal(n.got, want) {
@@ -88,7 +88,7 @@ func (n *network) expect(want ...string) {
 // last returns the newest packet.
 func (n *network) last() sentPacket { return n.sent[len(n.sent)-1] }
 
-// replay delivers a packet once more, and returns the one refusal that this must give.
+// replay delivers a packet again and returns the single rejection that this must cause.
 func (n *network) replay(p sentPacket) error {
 	n.t.Helper()
 	errs := n.deliver(p)
@@ -110,18 +110,20 @@ func TestDatagramsArrive(t *testing.T) {
 	}
 }
 
-// Whatever waits for a session arrives with it, the newest ones.
+// The newest queued datagrams are delivered once the session is known.
 func TestDatagramsWaitForTheSession(t *testing.T) {
 	n := newNetwork(t, oldWord, oldWord)
 	var hello []byte
-	for i := range maxKept + 2 {
-		hello = bytes.Clone(n.machines[0].Seal(address(1), fmt.Append(nil, i))) // the questions before it are lost
+	for i := range maxQueued + 2 {
+		// the earlier hellos are lost
+		hello = bytes.Clone(n.machines[0].Seal(address(1), fmt.Append(nil, i)))
 	}
 	n.deliver(sentPacket{0, Packet{address(1), hello}})
 	n.expect("0>1 2", "0>1 3", "0>1 4", "0>1 5", "0>1 6", "0>1 7", "0>1 8", "0>1 9")
 }
 
-// TestForgery changes each byte of each kind of packet: none is taken, none changes anything, and the true one is.
+// TestForgery changes each byte of each kind of packet. No changed packet is accepted or has any
+// effect, and the original is still accepted.
 func TestForgery(t *testing.T) {
 	n := newNetwork(t, oldWord, oldWord)
 	n.send(0, 1, "kinds: hello, welcome, data")
@@ -156,7 +158,7 @@ func TestForgery(t *testing.T) {
 	n.expect("0>1 true")
 }
 
-func TestForgeryIsRefusedAsWhatItIs(t *testing.T) {
+func TestForgeryErrorKinds(t *testing.T) {
 	n := newNetwork(t, oldWord, oldWord)
 	n.send(0, 1, "x")
 	data := sentPacket{0, Packet{address(1), bytes.Clone(n.machines[0].Seal(address(1), []byte("data")))}}
@@ -211,13 +213,14 @@ func TestReplay(t *testing.T) {
 	n.expect()
 }
 
-// A recorded question is answered, an answer is a question's once, and neither changes where anything is sent.
+// A replayed hello is answered and a replayed welcome is rejected. Neither changes where packets
+// are sent.
 func TestReplayOfTheHandshake(t *testing.T) {
 	n := newNetwork(t, oldWord, oldWord, oldWord)
 	n.send(0, 1, "x")
 	hello, welcome := n.sent[0], n.sent[1]
 	n.got = nil
-	hello.from = 2 // from wherever
+	hello.from = 2 // from another address
 	errs := n.deliver(hello)
 	refused(t, "the answer to a recorded question", errs[0], StaleSession)
 	refused(t, "a recorded answer", n.replay(welcome), Unsolicited)
@@ -252,7 +255,7 @@ func TestReflection(t *testing.T) {
 	kinds := map[packetKind]bool{}
 	for _, p := range slices.Clone(n.sent) {
 		if h, _ := parseHeader(p.Bytes); h.sender != n.machines[p.from].session {
-			continue // of an earlier life: see TestReplay
+			continue // from an earlier session; see TestReplay
 		}
 		kinds[packetKind(p.Bytes[atVersionAndKind]&15)] = true
 		p.To = address(p.from)
@@ -267,13 +270,14 @@ func TestWrongSecret(t *testing.T) {
 	n := newNetwork(t, oldWord, newWord)
 	refused(t, "another cluster's", n.send(0, 1, "x")[0], UnknownSecret)
 	n.expect()
-	// One who knows the id of the secret, which is no secret, still needs the secret.
+	// The secret's ID is public and does not replace the secret.
 	hello := n.last()
 	copy(hello.Bytes[atKeyID:], n.machines[1].ring.first().id[:])
 	refused(t, "under a false id", n.replay(hello), Forged)
 }
 
-// TestRotation changes the secret node by node, in the three rounds that doc.go names: nothing is lost at any time.
+// TestRotation changes the secret node by node, in the three rounds described in doc.go, without
+// losing a datagram.
 func TestRotation(t *testing.T) {
 	n := newNetwork(t, oldWord, oldWord, oldWord)
 	all := func(when string) {
@@ -305,7 +309,8 @@ func TestRotation(t *testing.T) {
 	refused(t, "the old secret", n.replay(recorded), UnknownSecret)
 }
 
-// TestRestart restarts either side: the first datagrams to the new life are lost, as datagrams may be, the next ones arrive.
+// TestRestart restarts either side. The first datagrams to the new session are lost, and later ones
+// arrive.
 func TestRestart(t *testing.T) {
 	n := newNetwork(t, oldWord, oldWord)
 	n.send(0, 1, "x")
@@ -320,7 +325,7 @@ func TestRestart(t *testing.T) {
 	n.expect("0>1 at once", "1>0 at once")
 }
 
-// Two addresses of one node: both recover from its restart, and no key meets a number twice.
+// With two addresses for one node, both recover from its restart and no nonce is reused with a key.
 func TestTwoAddressesOfOneNode(t *testing.T) {
 	a, b := NewDatagrams(ring(t, oldWord), counting(1)), NewDatagrams(ring(t, oldWord), counting(2))
 	send := func(to int, text string) (got string) {
@@ -344,13 +349,13 @@ func TestTwoAddressesOfOneNode(t *testing.T) {
 		b = NewDatagrams(ring(t, oldWord), counting(uint64(10+life)))
 		send(1, "lost")
 		if one, two := send(1, "one"), send(2, "two"); one != "one" || two != "two" {
-			t.Errorf("life %d: arrived %q and %q", life, one, two)
+			t.Errorf("session %d: arrived %q and %q", life, one, two)
 		}
 	}
 }
 
-// TestManySenders fills the table of those that datagrams have come from: a new session begins, so that nothing can be
-// repeated, and all goes on.
+// TestManySenders fills the sender table. The bus starts a new session, which prevents replays, and
+// keeps working.
 func TestManySenders(t *testing.T) {
 	n := newNetwork(t, oldWord, oldWord)
 	n.send(0, 1, "recorded")
@@ -375,12 +380,12 @@ func TestManyPeers(t *testing.T) {
 	for i := range maxPeers + 1 {
 		d.Seal(address(i), []byte("x"))
 	}
-	if len(d.peers) != 1 || len(d.asked) != 1 {
-		t.Errorf("%d peers and %d questions are kept", len(d.peers), len(d.asked))
+	if len(d.peers) != 1 || len(d.byChallenge) != 1 {
+		t.Errorf("%d peers and %d challenges are kept", len(d.peers), len(d.byChallenge))
 	}
 }
 
-// Keys change with the upper bits of the number, at both ends.
+// Both ends change keys with the upper bits of the sequence number.
 func TestGenerations(t *testing.T) {
 	n := newNetwork(t, oldWord, oldWord)
 	n.send(0, 1, "a")
@@ -397,8 +402,8 @@ func TestGenerations(t *testing.T) {
 	}
 }
 
-// TestChaos draws losses, repetitions, restarts and a clumsy adversary: nothing arrives twice or at another node than it was
-// sent to, nothing is invented, and in the end every node reaches every other.
+// TestChaos draws losses, replays, restarts and forgeries. No datagram is delivered twice,
+// misdelivered or invented, and in the end every node reaches every other.
 func TestChaos(t *testing.T) {
 	rapid.Check(t, func(rt *rapid.T) {
 		const nodes = 3
@@ -431,7 +436,8 @@ func TestChaos(t *testing.T) {
 				}
 			case 3:
 				from, to := node.Draw(rt, "from"), node.Draw(rt, "to")
-				n.machines[from].Seal(address(to), fmt.Appendf(nil, "%d to %d: %d", from, to, step)) // lost
+				// lost
+				n.machines[from].Seal(address(to), fmt.Appendf(nil, "%d to %d: %d", from, to, step))
 			default:
 				if from, to := node.Draw(rt, "from"), node.Draw(rt, "to"); from != to {
 					n.send(from, to, fmt.Sprintf("%d to %d: %d", from, to, step))
@@ -450,7 +456,7 @@ func TestChaos(t *testing.T) {
 		for from := range nodes {
 			for to := range nodes {
 				if from != to {
-					n.send(from, to, "-1") // may tell of a new session
+					n.send(from, to, "-1") // may reveal a new session
 					n.got = nil
 					n.send(from, to, "at last")
 					if len(n.got) != 1 {

@@ -5,36 +5,37 @@ import (
 	"strings"
 )
 
-// Kind says why something was refused.
+// Kind says why a datagram or stream was rejected.
 type Kind uint8
 
 const (
-	// NotSealed: no sealed packet at all. A node without a secret sends such ones.
+	// NotSealed: plaintext, such as a node without a secret sends.
 	NotSealed Kind = iota
-	// BadVersion: of a version, or of a kind, that this one does not know.
+	// BadVersion: an unknown version or packet kind.
 	BadVersion
-	// Truncated: it ends too early. A stream that was cut.
+	// Truncated: a short packet, or a stream that closed without an end record.
 	Truncated
-	// UnknownSecret: sealed with another secret.
+	// UnknownSecret: sealed with a secret that is not in the ring.
 	UnknownSecret
-	// Forged: the seal does not fit. Changed on the way, made without the secret, or a record that is not at its place.
+	// Forged: authentication failed. The data was modified, made without the secret, or is a stream
+	// record out of sequence.
 	Forged
-	// Replayed: its number was taken before, or is too old to tell.
+	// Replayed: the sequence number was seen before or is older than the replay window.
 	Replayed
-	// Reflected: it comes from this bus itself.
+	// Reflected: sent by this bus itself.
 	Reflected
-	// StaleSession: meant for another session, such as an earlier life of this node.
+	// StaleSession: sealed for another session, such as one from before this node restarted.
 	StaleSession
-	// Unsolicited: the answer to a question that is not open.
+	// Unsolicited: a handshake reply that matches no request.
 	Unsolicited
-	// Malformed: sealed as it should be, and yet not what a bus sends.
+	// Malformed: not something that a correct bus sends, even if authentic.
 	Malformed
-	// HandshakeTimeout: a stream whose opening took too long.
+	// HandshakeTimeout: a stream's handshake took too long.
 	HandshakeTimeout
-	// HandshakesTooMany: a stream that had to make room, while it was opened, for a newer one.
+	// HandshakesTooMany: a stream was evicted during its handshake to make room for a newer one.
 	HandshakesTooMany
 
-	// Kinds is the number of kinds: counters are an array of that length, indexed by kind.
+	// Kinds is the number of kinds, for sizing an array of counters.
 	Kinds = int(HandshakesTooMany) + 1
 )
 
@@ -43,7 +44,7 @@ var kindNames = [Kinds]string{
 	"unsolicited", "malformed", "handshake timeout", "too many handshakes",
 }
 
-// String names the kind in words.
+// String returns the kind's name.
 func (k Kind) String() string {
 	if int(k) < Kinds {
 		return kindNames[k]
@@ -51,10 +52,11 @@ func (k Kind) String() string {
 	return "unknown refusal " + strconv.Itoa(int(k))
 }
 
-// Word names the kind in one word, for a field's name.
+// Word returns the kind's name with underscores, for use in field names.
 func (k Kind) Word() string { return strings.ReplaceAll(k.String(), " ", "_") }
 
-// Error is the refusal of a datagram or a stream. Whoever gets one counts it by its kind, and changes nothing else.
+// Error reports a rejected datagram or stream. The caller should count it by kind and change
+// nothing else.
 type Error struct{ Kind Kind }
 
 // Error implements error.

@@ -5,7 +5,7 @@ import (
 	"testing"
 )
 
-// FuzzOpen gives a machine any packet: it must refuse, and go on as if nothing had been.
+// FuzzOpen checks that an arbitrary packet is rejected and has no effect.
 func FuzzOpen(f *testing.F) {
 	n := newNetwork(f, oldWord, oldWord)
 	n.send(0, 1, "x")
@@ -17,14 +17,14 @@ func FuzzOpen(f *testing.F) {
 	f.Add([]byte("EMBR"))
 	f.Fuzz(func(t *testing.T, packet []byte) {
 		n := newNetwork(t, oldWord, oldWord)
-		for i := range n.machines { // the packets above are of other sessions
+		for i := range n.machines { // the seed packets belong to other sessions
 			n.machines[i] = NewDatagrams(ring(t, oldWord), counting(uint64(50+i)))
 		}
 		n.send(0, 1, "before")
 		senders := len(n.machines[1].senders)
 		opened, err := n.machines[1].Open(address(0), packet)
 		if opened.HasData || len(n.machines[1].senders) != senders || err == nil && len(opened.Answers) != 1 {
-			t.Fatalf("taken as %+v, %v", opened, err)
+			t.Fatalf("accepted as %+v, %v", opened, err)
 		}
 		for _, answer := range opened.Answers {
 			if len(answer.Bytes) > len(packet)+16 {
@@ -38,7 +38,8 @@ func FuzzOpen(f *testing.F) {
 	})
 }
 
-// FuzzStream gives both ends any bytes, whole and in pieces: neither confirms, and both judge the same.
+// FuzzStream feeds arbitrary bytes to both ends, whole and in pieces. Neither confirms, and the
+// split does not change the result.
 func FuzzStream(f *testing.F) {
 	p := openPair(f)
 	f.Add(p.fromOpener, 7)
@@ -64,7 +65,7 @@ func FuzzStream(f *testing.F) {
 				sent = append(sent, second.Send...)
 			}
 			if whole.confirmed || pieces.confirmed || len(one.Data) > 0 {
-				t.Fatalf("the %s takes a stranger's bytes", side)
+				t.Fatalf("the %s accepts unauthenticated bytes", side)
 			}
 			if (wholeErr == nil) != (pieceErr == nil) || wholeErr != nil && wholeErr.Error() != pieceErr.Error() || !bytes.Equal(one.Send, sent) {
 				t.Fatalf("the %s says %v of the whole, %v of the pieces", side, wholeErr, pieceErr)

@@ -23,7 +23,7 @@ func ring(t testing.TB, text string) *Ring {
 	return r
 }
 
-// counting returns a source of bytes that differ each time, and from those of other seeds.
+// counting returns a deterministic source whose output differs for each call and each seed.
 func counting(seed uint64) func([]byte) {
 	n := uint64(0)
 	return func(b []byte) {
@@ -38,7 +38,7 @@ func address(i int) transport.Address {
 	return netip.AddrPortFrom(netip.AddrFrom4([4]byte{10, 0, byte(i >> 8), byte(i)}), 7000)
 }
 
-// refused fails the test unless an error is the refusal of that kind.
+// refused fails the test unless err is a rejection of the given kind.
 func refused(t *testing.T, what string, err error, want Kind) {
 	t.Helper()
 	var refusal *Error

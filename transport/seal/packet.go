@@ -6,7 +6,7 @@ import (
 	"github.com/ember-cluster/ember/transport"
 )
 
-// A Session names one life of a bus. It is drawn at random.
+// A Session is a random ID for one run of a bus.
 type Session [16]byte
 
 const (
@@ -22,11 +22,11 @@ const (
 
 	// Overhead is how many bytes longer a sealed datagram is than its content.
 	Overhead = headerSize + tagSize
-	// MaxDatagram is the most bytes that one datagram of a sealed bus may carry.
+	// MaxDatagram is the maximum payload of a datagram on a sealed bus.
 	MaxDatagram = transport.MaxDatagram - Overhead
 )
 
-// packetKind is what a datagram is.
+// packetKind is the type of a datagram.
 type packetKind uint8
 
 const (
@@ -36,12 +36,12 @@ const (
 	kindData
 )
 
-// keyUses are the first part of the label of each kind's key.
+// keyUses holds the prefix of each kind's key label.
 var keyUses = [...]string{
 	kindHello: "datagram hello", kindWelcome: "datagram welcome", kindStale: "datagram stale", kindData: "datagram data",
 }
 
-// A header is all of a datagram that can be read without the secret.
+// A header is the unencrypted part of a datagram.
 type header struct {
 	kind             packetKind
 	secret           KeyID
@@ -76,12 +76,12 @@ func parseHeader(packet []byte) (h header, err error) {
 	return h, nil
 }
 
-// generationBits is how many bits of a datagram's number do not choose its key.
+// generationBits is the number of low bits of a sequence number that do not affect the key.
 const generationBits = 24
 
 func (h *header) generation() uint64 { return h.number >> generationBits }
 
-// parties is the part of a key's label that names both sides, the sender first.
+// parties returns the part of a key label that identifies the sender and then the receiver.
 func (h *header) parties() []byte {
 	return append(h.sender[:len(h.sender):len(h.sender)], h.receiver[:]...)
 }

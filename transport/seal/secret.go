@@ -12,27 +12,29 @@ import (
 	"strings"
 )
 
-// Bounds of a secret, in bytes. The least is for those that are random in every byte; 32 are better.
+// Limits on the length of a secret, in bytes. The minimum suffices only if every byte is random; 32
+// is better.
 const (
 	MinSecret = 16
 	MaxSecret = 512
 )
 
-// A KeyID tells secrets apart in the open. It says nothing of the secret.
+// A KeyID identifies a secret in cleartext headers without revealing anything about it.
 type KeyID [4]byte
 
-// A secret is what is needed of a cluster's secret.
+// A secret is the key material derived from a cluster secret.
 type secret struct {
 	id KeyID
 	// pseudorandom is the output of HKDF-Extract.
 	pseudorandom []byte
 }
 
-// Ring is the secrets that a bus accepts: one, or two while the secret is changed. The first one seals. It is not changed
-// after it was made.
+// Ring is an immutable list of the secrets that a bus accepts: one, or two during a rotation. The
+// first one seals.
 type Ring struct{ secrets []secret }
 
-// ParseRing reads one or two secrets with white space between them. An error is one line without any part of a secret.
+// ParseRing parses one or two secrets separated by white space. Its errors are one line long and
+// contain no part of a secret.
 func ParseRing(text string) (*Ring, error) {
 	words := strings.Fields(text)
 	if len(words) == 0 {
@@ -68,7 +70,7 @@ func newSecret(text string) secret {
 // first returns the secret that seals.
 func (r *Ring) first() *secret { return &r.secrets[0] }
 
-// find returns the secret of that id, or nil.
+// find returns the secret with the given ID, or nil.
 func (r *Ring) find(id KeyID) *secret {
 	for i := range r.secrets {
 		if r.secrets[i].id == id {
@@ -78,15 +80,15 @@ func (r *Ring) find(id KeyID) *secret {
 	return nil
 }
 
-// place returns the index of one of the ring's secrets.
-func (r *Ring) place(s *secret) int {
+// index returns the position of a secret in the ring.
+func (r *Ring) index(s *secret) int {
 	if s == r.first() {
 		return 0
 	}
 	return 1
 }
 
-// String tells the ids of the secrets, the sealing one first.
+// String returns the IDs of the secrets, the sealing one first.
 func (r *Ring) String() string {
 	var out bytes.Buffer
 	for i := range r.secrets {
@@ -103,8 +105,8 @@ func (s *secret) expand(label string, size int) []byte {
 	return key
 }
 
-// key derives the AES-256-GCM key of a use, between parties, for the numbers of one generation. Labels cannot be taken
-// for one another: within a use the parties have one size.
+// key derives the AES-256-GCM key for a use, a pair of parties and a generation of sequence
+// numbers. Labels are unambiguous, because parties has a fixed length for each use.
 func (s *secret) key(use string, parties []byte, generation uint64) cipher.AEAD {
 	label := binary.BigEndian.AppendUint64(append(append(make([]byte, 0, 96), use...), parties...), generation)
 	block, err := aes.NewCipher(s.expand(string(label), 32))
@@ -123,7 +125,8 @@ const (
 	nonceSize = 12
 )
 
-// A nonce is the deterministic nonce of a number. It is kept where it is used, since its address is taken.
+// A nonce is a buffer for the deterministic nonce of a sequence number. It is a field of its user,
+// because a local one would escape to the heap.
 type nonce [nonceSize]byte
 
 func (n *nonce) of(number uint64) []byte {

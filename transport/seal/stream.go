@@ -10,17 +10,20 @@ import (
 const (
 	streamMagic = "EMT"
 	randomSize  = 32
-	// openingSize is the opener's first bytes: magic, version, id of the secret, its bus, random bytes.
+	// openingSize is the size of the opener's first message: magic, version, secret ID, bus name
+	// and random bytes.
 	openingSize = len(streamMagic) + 1 + len(KeyID{}) + len(Session{}) + randomSize
 
-	// maxContent bounds what is in one record, so that a receiver holds little that is not verified yet.
+	// maxContent is the maximum content of a record. It limits the unverified data that a receiver
+	// buffers.
 	maxContent = 16 << 10
-	// atType and recordHeader are where a record's type and its content begin, behind the length.
+	// atType and recordHeader are the offsets of a record's type and content.
 	atType, recordHeader = 4, 5
 	// recordOverhead is how many bytes longer a record is than its content.
 	recordOverhead = recordHeader + tagSize
 
-	// recordGenerationBits is how many bits of a record's number do not choose its key.
+	// recordGenerationBits is the number of low bits of a record's number that do not affect the
+	// key.
 	recordGenerationBits = 20
 )
 
@@ -31,32 +34,35 @@ const (
 	recordEnd
 )
 
-// A Stream seals and opens the bytes of one stream. It is a machine without input or output of its own.
+// A Stream seals and opens the bytes of one stream. It does no I/O.
 type Stream struct {
 	ring *Ring
 	bus  Session
-	// opener is set at the side that has opened the stream.
+	// opener is set on the side that opened the stream.
 	opener bool
-	// first are this side's first bytes: the opener's opening, the acceptor's random bytes.
+	// first is this side's cleartext handshake: the opener's first message or the acceptor's random
+	// bytes.
 	first []byte
-	// secret is chosen by the opener, nil until the acceptor knows it.
+	// secret is chosen by the opener. On the acceptor it is nil until the first message arrives.
 	secret *secret
-	// keyed says that both sides' first bytes are there, confirmed that the other side has proven to know the secret.
+	// keyed is set once both cleartext handshake messages are known, and confirmed once the peer
+	// has proved that it knows the secret.
 	keyed, confirmed bool
 	out, in          direction
-	// ended is set by the last record.
+	// ended is set once the end record has arrived.
 	ended bool
-	// input is what Receive has not taken yet, rest what was left of it for the next call: less than a record.
+	// input is the data that Receive has yet to process. rest is the incomplete record left for the
+	// next call.
 	input, rest []byte
-	// opened is the room for what Receive returns.
+	// opened is the buffer for Received.Data.
 	opened  []byte
 	failure error
 }
 
-// maxKeptRoom bounds the room in bytes that a stream keeps while there is nothing in it.
-const maxKeptRoom = 256 << 10
+// maxRetainedBuffer is the most buffer memory that an idle stream keeps.
+const maxRetainedBuffer = 256 << 10
 
-// A direction of a stream numbers its records and knows their key.
+// A direction holds the record number and key for one direction of a stream.
 type direction struct {
 	use    string
 	salt   []byte
@@ -65,52 +71,56 @@ type direction struct {
 	nonce  nonce
 }
 
-// Received is what has come of bytes that a stream has received.
+// Received is the result of Stream.Receive.
 type Received struct {
-	// Send is to be sent back.
+	// Send holds bytes that the caller must send to the peer.
 	Send []byte
-	// Confirmed says that the other side has now proven to know the secret. Nothing may be sealed before.
+	// Confirmed is set if the peer has just proved that it knows the secret. Seal must not be
+	// called before that.
 	Confirmed bool
-	// Data are the bytes that were sealed, valid until the next call.
+	// Data is the decrypted data. It is valid until the next call.
 	Data []byte
 }
 
-// OpenStream begins a stream, and returns what is to be sent first. Bus is a name of this bus that no other one has.
+// OpenStream starts an outbound stream and returns the first bytes to send. bus must be unique to
+// this bus.
 func OpenStream(ring *Ring, bus Session, random func([]byte)) (s *Stream, opening []byte) {
 	s = &Stream{ring: ring, bus: bus, opener: true, secret: ring.first()}
 	s.first = append(s.first, streamMagic...)
 	s.first = append(s.first, datagramVersion)
 	s.first = append(s.first, s.secret.id[:]...)
 	s.first = append(s.first, bus[:]...)
-	s.first = append(s.first, drawn(random)...)
+	s.first = append(s.first, randomBytes(random)...)
 	return s, s.first
 }
 
-// AcceptStream begins a stream that a peer has opened.
+// AcceptStream starts an inbound stream.
 func AcceptStream(ring *Ring, bus Session, random func([]byte)) *Stream {
-	return &Stream{ring: ring, bus: bus, first: drawn(random)}
+	return &Stream{ring: ring, bus: bus, first: randomBytes(random)}
 }
 
-func drawn(random func([]byte)) []byte {
+func randomBytes(random func([]byte)) []byte {
 	bytes := make([]byte, randomSize)
 	random(bytes)
 	return bytes
 }
 
-// SetRing changes the secrets that are accepted. It reports whether the stream's own is still among them, or is not chosen yet.
+// SetRing replaces the secrets. It reports whether the stream's secret is still among them or has
+// not been chosen yet.
 func (s *Stream) SetRing(ring *Ring) (accepted bool) {
 	s.ring = ring
 	return s.secret == nil || ring.find(s.secret.id) != nil
 }
 
-// Unread returns the bytes that were received and not taken: all of them, if the stream was refused for not being sealed.
+// Unread returns the received bytes that were not consumed. After a NotSealed error that is all of
+// them.
 func (s *Stream) Unread() []byte { return s.rest }
 
-// Ended reports whether the other side has ended the stream, so that nothing of it is missing.
+// Ended reports whether the end record has arrived, which proves that the stream was not truncated.
 func (s *Stream) Ended() bool { return s.ended }
 
-// Receive takes bytes that have arrived. After an error, which is an *Error, the stream cannot be used any more; what had
-// been opened before is returned with it.
+// Receive processes received bytes. Errors are of type *Error and are permanent. Data that was
+// decrypted before the error is returned with it.
 func (s *Stream) Receive(data []byte) (r Received, err error) {
 	if s.failure != nil {
 		return r, s.failure
@@ -125,25 +135,25 @@ func (s *Stream) Receive(data []byte) (r Received, err error) {
 	}
 	s.rest, s.input = append(s.rest[:0], s.input...), nil
 	s.opened = r.Data
-	if cap(s.rest)+cap(s.opened) > maxKeptRoom {
+	if cap(s.rest)+cap(s.opened) > maxRetainedBuffer {
 		s.rest, s.opened = bytes.Clone(s.rest), nil
 	}
 	return r, s.failure
 }
 
-// step takes the next part of what was received, and reports whether there was one.
+// step processes the next handshake message or record and reports whether there was a complete one.
 func (s *Stream) step(r *Received) bool {
 	switch {
 	case s.keyed:
 		return s.record(r)
 	case s.opener:
-		return s.takeAnswer()
+		return s.readAnswer()
 	}
-	return s.takeOpening(r)
+	return s.readOpening(r)
 }
 
-// takeOpening is the acceptor's part: it judges the opener's first bytes as they come, and answers.
-func (s *Stream) takeOpening(r *Received) bool {
+// readOpening validates the opener's first message as it arrives and replies to it.
+func (s *Stream) readOpening(r *Received) bool {
 	if err := checkOpening(s.input); err != nil {
 		s.failure = err
 		return false
@@ -179,8 +189,8 @@ func checkOpening(data []byte) error {
 	return nil
 }
 
-// takeAnswer is the opener's part: with the acceptor's random bytes it has the keys.
-func (s *Stream) takeAnswer() bool {
+// readAnswer reads the acceptor's random bytes and derives the opener's keys.
+func (s *Stream) readAnswer() bool {
 	if len(s.input) < randomSize {
 		return false
 	}
@@ -189,7 +199,7 @@ func (s *Stream) takeAnswer() bool {
 	return true
 }
 
-// derive gives each direction its key, which depends on all that was said in the open.
+// derive sets up both directions, with keys that depend on the whole cleartext handshake.
 func (s *Stream) derive(opening, answer []byte) {
 	both := sha256.New()
 	both.Write(opening)
@@ -202,7 +212,7 @@ func (s *Stream) derive(opening, answer []byte) {
 	s.keyed = true
 }
 
-// record opens the next record, if it is there as a whole.
+// record opens the next record if all of it has arrived.
 func (s *Stream) record(r *Received) bool {
 	if len(s.input) < recordHeader {
 		return false
@@ -218,12 +228,13 @@ func (s *Stream) record(r *Received) bool {
 	}
 	record := s.input[:size]
 	s.input = s.input[size:]
-	s.failure = s.take(r, record)
+	s.failure = s.handleRecord(r, record)
 	return s.failure == nil
 }
 
-// take opens a record and does what it says. The first one confirms, and no other does; nothing comes after the last one.
-func (s *Stream) take(r *Received, record []byte) error {
+// handleRecord opens and applies a record. The first record must be the only confirm, and nothing
+// may follow the end record.
+func (s *Stream) handleRecord(r *Received, record []byte) error {
 	kind, before := record[atType], len(r.Data)
 	data, err := s.in.open(s.secret, r.Data, record)
 	if err != nil {
@@ -248,7 +259,7 @@ func (s *Stream) take(r *Received, record []byte) error {
 	return nil
 }
 
-// Seal appends the sealed form of bytes to be sent. It panics before the stream is confirmed.
+// Seal appends data to dst as sealed records. It panics if the stream is not confirmed.
 func (s *Stream) Seal(dst, data []byte) []byte {
 	s.mustBeConfirmed()
 	for len(data) > 0 {
@@ -259,7 +270,7 @@ func (s *Stream) Seal(dst, data []byte) []byte {
 	return dst
 }
 
-// End appends the last record.
+// End appends the end record.
 func (s *Stream) End(dst []byte) []byte {
 	s.mustBeConfirmed()
 	return s.out.seal(s.secret, dst, recordEnd, nil)
@@ -267,7 +278,7 @@ func (s *Stream) End(dst []byte) []byte {
 
 func (s *Stream) mustBeConfirmed() {
 	if !s.confirmed {
-		panic("seal: a stream is written to before the other side has confirmed it")
+		panic("seal: write to a stream before the peer has confirmed it")
 	}
 }
 

@@ -7,7 +7,7 @@ import (
 	"pgregory.net/rapid"
 )
 
-// A pair is the two ends of a stream, with all that each has sent.
+// A pair is the two ends of a stream and everything that each has sent.
 type pair struct {
 	t                testing.TB
 	opener, acceptor *Stream
@@ -22,7 +22,7 @@ func newPair(t testing.TB, openerSecrets, acceptorSecrets string) *pair {
 	return p
 }
 
-// openPair returns a pair that has confirmed each other.
+// openPair returns a pair that has completed its handshake.
 func openPair(t testing.TB) *pair {
 	t.Helper()
 	p := newPair(t, oldWord, oldWord)
@@ -66,7 +66,7 @@ func TestStreamCarriesBytes(t *testing.T) {
 	})
 }
 
-// The first bytes may come one at a time too.
+// The handshake may arrive one byte at a time.
 func TestStreamOpensByteByByte(t *testing.T) {
 	p := newPair(t, oldWord, oldWord)
 	for side, from := 0, p.fromOpener; len(from) > 0; side = 1 - side {
@@ -82,18 +82,20 @@ func TestStreamOpensByteByByte(t *testing.T) {
 	}
 }
 
-// TestForgedStream changes each byte that either side sends: the other one refuses the stream, or waits for more bytes.
+// TestForgedStream changes each byte that either side sends. The other side rejects the stream or
+// waits for more bytes.
 func TestForgedStream(t *testing.T) {
 	honest := openPair(t)
 	size := len(honest.fromOpener)
 	fromOpener := honest.opener.End(honest.opener.Seal(bytes.Clone(honest.fromOpener), []byte("data")))
 	for i := range fromOpener {
-		acceptor := AcceptStream(ring(t, oldWord), Session{2}, counting(2)) // as the honest one
+		// same randomness as the original
+		acceptor := AcceptStream(ring(t, oldWord), Session{2}, counting(2))
 		forged := bytes.Clone(fromOpener)
 		forged[i] ^= 4
 		r, err := acceptor.Receive(forged)
 		if err == nil && acceptor.ended || !bytes.HasPrefix([]byte("data"), r.Data) {
-			t.Errorf("byte %d of the opener was changed: %q is taken, with its end", i, r.Data)
+			t.Errorf("byte %d of the opener was changed: %q is accepted, with its end", i, r.Data)
 		}
 		if i < size && r.Confirmed {
 			t.Errorf("byte %d of the opener was changed: the stream is confirmed", i)
@@ -167,7 +169,7 @@ func TestOpeningRefusals(t *testing.T) {
 		_, err := AcceptStream(ring(t, oldWord), Session{2}, counting(2)).Receive(test.change(bytes.Clone(p.fromOpener)))
 		refused(t, test.name, err, test.want)
 	}
-	// The first bytes of a record that is no confirmation.
+	// The start of a record that is not a confirm.
 	if _, err := p.acceptor.Receive(p.fromOpener); err != nil {
 		t.Fatal(err)
 	}
@@ -179,20 +181,20 @@ func TestOpeningRefusals(t *testing.T) {
 	}
 }
 
-// TestReplayedStream plays one side of a recorded stream to a new one.
+// TestReplayedStream replays one side of a recorded stream to a new peer.
 func TestReplayedStream(t *testing.T) {
 	recorded := openPair(t)
 	fromOpener := recorded.opener.Seal(recorded.fromOpener, []byte("pay"))
 	r, err := AcceptStream(ring(t, oldWord), Session{2}, counting(77)).Receive(fromOpener)
 	refused(t, "to the acceptor", err, Forged)
 	if r.Confirmed || len(r.Data) > 0 {
-		t.Errorf("the replayed stream is taken: %+v", r)
+		t.Errorf("the replayed stream is accepted: %+v", r)
 	}
 	opener, _ := OpenStream(ring(t, oldWord), Session{1}, counting(78))
 	r, err = opener.Receive(recorded.fromAcceptor)
 	refused(t, "to the opener", err, Forged)
 	if r.Confirmed {
-		t.Error("the replayed answer is taken")
+		t.Error("the replayed answer is accepted")
 	}
 }
 
@@ -220,7 +222,7 @@ func TestStreamUnderEitherSecret(t *testing.T) {
 	}
 }
 
-// Keys change with the upper bits of the number, at both ends.
+// Both ends change keys with the upper bits of the record number.
 func TestStreamGenerations(t *testing.T) {
 	p := openPair(t)
 	p.opener.out.number, p.acceptor.in.number = 1<<recordGenerationBits-1, 1<<recordGenerationBits-1

@@ -7,8 +7,8 @@ import (
 	"pgregory.net/rapid"
 )
 
-// TestWindowTakesEachNumberOnce compares the window with a list of all that it has taken.
-func TestWindowTakesEachNumberOnce(t *testing.T) {
+// TestWindowAcceptsEachNumberOnce compares the window with a list of all accepted numbers.
+func TestWindowAcceptsEachNumberOnce(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		var w window
 		taken, newest := map[uint64]bool{}, uint64(0)
@@ -28,7 +28,7 @@ func TestWindowTakesEachNumberOnce(t *testing.T) {
 				t.Fatalf("number %d is fresh: %v, want %v (newest %d)", n, !want, want, newest)
 			}
 			if want {
-				w.take(n)
+				w.accept(n)
 				taken[n], newest = true, max(newest, n)
 			}
 		}
@@ -37,9 +37,9 @@ func TestWindowTakesEachNumberOnce(t *testing.T) {
 
 func TestWindowAtTheLastNumbers(t *testing.T) {
 	var w window
-	w.take(3)
-	const last = math.MaxUint64 - 1 // the sender panics long before
-	w.take(last)
+	w.accept(3)
+	const last = math.MaxUint64 - 1 // far more than a sender can reach
+	w.accept(last)
 	if w.isFresh(last) || w.isFresh(3) || !w.isFresh(last-1) || w.isFresh(last-windowSize) {
 		t.Error("the window is wrong at the end of the numbers")
 	}
