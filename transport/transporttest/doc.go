@@ -1,5 +1,7 @@
-// Package transporttest is the contract of transport.Bus as a test: every implementation passes Run.
+// Package transporttest tests the contract of transport.Bus. Every implementation must pass Run. It
+// is an implementation package: its exported names keep working, but new programs should not use
+// them.
 //
-// The suite knows nothing of time. It asks its Harness to let the network work until something has come about, so
-// the same tests drive real sockets and a simulated network.
+// The suite never measures time. It asks its Harness to run the network until a condition holds, so
+// the same tests drive both real sockets and a simulated network.
 package transporttest

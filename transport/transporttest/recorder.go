@@ -7,13 +7,13 @@ import (
 	"github.com/ember-cluster/ember/transport"
 )
 
-// A datagram is one that arrived.
+// A datagram is a received datagram.
 type datagram struct {
 	from transport.Address
 	data []byte
 }
 
-// A stream is what a Recorder was told about one stream.
+// A stream is what a Recorder has received for one stream.
 type stream struct {
 	id      transport.StreamID
 	peer    transport.Address
@@ -22,24 +22,24 @@ type stream struct {
 	data    []byte
 	closed  bool
 	reason  error
-	// deaf is set when the stream was closed from here: no more data are allowed.
-	deaf bool
+	// closedLocally is set after CloseStream, when no more data may arrive.
+	closedLocally bool
 }
 
-// A Recorder is a Receiver that keeps what it is told, and fails the test when calls come in an order that the
-// contract forbids.
+// A Recorder is a Receiver that records its calls and fails the test if their order violates the
+// contract.
 type Recorder struct {
 	t    *testing.T
 	name string
-	// echo, if set, sends everything that arrives back over this bus from within the call.
+	// echo, if set, is the bus on which everything is sent back from within the call.
 	echo transport.Bus
-	// closer, if set, closes a stream over this bus as soon as data arrive, from within the call.
+	// closer, if set, is the bus on which a stream is closed from within its first StreamData call.
 	closer transport.Bus
 
 	datagrams []datagram
-	// streams are in the order in which they were first heard of.
+	// streams are in order of first appearance.
 	streams []*stream
-	// silent is set when no further call is allowed.
+	// silent is set when no more calls are allowed.
 	silent bool
 }
 
@@ -47,7 +47,7 @@ func newRecorder(t *testing.T, name string) *Recorder {
 	return &Recorder{t: t, name: name}
 }
 
-// find returns the stream of that id, or nil if it was never heard of.
+// find returns the stream with the given ID, or nil.
 func (r *Recorder) find(id transport.StreamID) *stream {
 	for _, s := range r.streams {
 		if s.id == id {
@@ -57,7 +57,8 @@ func (r *Recorder) find(id transport.StreamID) *stream {
 	return nil
 }
 
-// inbound returns the n-th inbound stream, counted from 0, or an empty record if there are not so many yet.
+// inbound returns the n-th inbound stream, counting from 0, or an empty record if there is none
+// yet.
 func (r *Recorder) inbound(n int) *stream {
 	for _, s := range r.streams {
 		if s.inbound {
@@ -70,7 +71,7 @@ func (r *Recorder) inbound(n int) *stream {
 	return &stream{}
 }
 
-// got returns the record of a stream, an empty one if it was never heard of.
+// got is like find but returns an empty record for an unknown stream.
 func (r *Recorder) got(id transport.StreamID) *stream {
 	if s := r.find(id); s != nil {
 		return s
@@ -107,13 +108,13 @@ func (r *Recorder) StreamOpened(id transport.StreamID, peer transport.Address, i
 // StreamData implements transport.Receiver.
 func (r *Recorder) StreamData(id transport.StreamID, data []byte) {
 	s := r.got(id)
-	r.check(s.opened && !s.closed, "data outside of its life", id)
+	r.check(s.opened && !s.closed, "data before StreamOpened or after StreamClosed", id)
 	r.check(len(data) > 0, "empty data", id)
-	r.check(!s.deaf, "data after CloseStream", id)
+	r.check(!s.closedLocally, "data after CloseStream", id)
 	s.data = append(s.data, data...)
 	if r.closer != nil {
 		r.closer.CloseStream(id)
-		s.deaf = true
+		s.closedLocally = true
 	}
 	if r.echo != nil {
 		r.echo.SendStream(id, data)

@@ -9,7 +9,7 @@ import (
 	"github.com/ember-cluster/ember/transport"
 )
 
-// Run runs the contract suite, each test on a network of its own.
+// Run runs the contract suite, with a new network for each test.
 func Run(t *testing.T, newHarness func(t *testing.T) Harness) {
 	for _, test := range []struct {
 		name string
@@ -18,20 +18,20 @@ func Run(t *testing.T, newHarness func(t *testing.T) Harness) {
 		{"datagrams arrive whole, from their sender's address", testDatagram},
 		{"the largest datagram arrives", testLargestDatagram},
 		{"a datagram that is too long panics", testOversizedDatagram},
-		{"a datagram to nowhere is lost without a trace", testDatagramToNowhere},
+		{"a datagram to nowhere is dropped silently", testDatagramToNowhere},
 		{"a receiver may call the bus", testEcho},
 		{"a stream opens on both sides", testStreamOpens},
 		{"a stream carries bytes in order, both ways", testStreamBytes},
-		{"slices may be used again", testSlicesAreCopied},
+		{"slices may be reused", testSlicesAreCopied},
 		{"streams do not mix", testStreamsDoNotMix},
 		{"the opener closes, the bytes arrive first", testOpenerCloses},
 		{"the acceptor closes, the bytes arrive first", testAcceptorCloses},
-		{"a closed stream brings no more data", testCloseWhileReceiving},
+		{"a closed stream delivers no more data", testCloseWhileReceiving},
 		{"both sides close", testBothClose},
 		{"a stream to nowhere is refused, once", testRefused},
 		{"a stream is closed before it is open", testCloseWhileOpening},
 		{"closed and unknown streams are ignored", testUnknownStreams},
-		{"a closed bus is silent, its peers are told", testBusClose},
+		{"a closed bus is silent and its peers are notified", testBusClose},
 		{"a bus closes with streams opening", testBusCloseWhileOpening},
 	} {
 		t.Run(test.name, func(t *testing.T) { test.run(t, newPair(t, newHarness(t))) })
@@ -41,42 +41,42 @@ func Run(t *testing.T, newHarness func(t *testing.T) Harness) {
 // A pair is two buses that can reach each other.
 type pair struct {
 	Harness
-	left, right       transport.Bus
-	atLeft, atRight   *Recorder
-	leftAddr, rightAt transport.Address
+	left, right         transport.Bus
+	atLeft, atRight     *Recorder
+	leftAddr, rightAddr transport.Address
 }
 
 func newPair(t *testing.T, h Harness) *pair {
 	p := &pair{Harness: h, atLeft: newRecorder(t, "left"), atRight: newRecorder(t, "right")}
 	p.left, p.right = h.NewBus(p.atLeft), h.NewBus(p.atRight)
-	p.leftAddr, p.rightAt = p.left.LocalAddress(), p.right.LocalAddress()
-	if p.leftAddr == p.rightAt {
+	p.leftAddr, p.rightAddr = p.left.LocalAddress(), p.right.LocalAddress()
+	if p.leftAddr == p.rightAddr {
 		t.Fatalf("both buses are at %v", p.leftAddr)
 	}
 	return p
 }
 
-// settle lets a stream be opened, used and closed from a third bus to both sides, so that whatever else was on its
-// way to them has had its chance to arrive and to break a rule that a Recorder watches.
-func (p *pair) settle(t *testing.T) {
+// drain opens and closes a stream from a third bus to each side. That gives anything else in flight
+// a chance to arrive and be checked by the Recorders.
+func (p *pair) drain(t *testing.T) {
 	t.Helper()
 	atThird := newRecorder(t, "third")
 	third := p.NewBus(atThird)
-	for _, to := range []transport.Address{p.leftAddr, p.rightAt} {
+	for _, to := range []transport.Address{p.leftAddr, p.rightAddr} {
 		id := third.OpenStream(to)
 		third.CloseStream(id)
 		p.Run(func() bool { return atThird.got(id).closed })
 	}
 }
 
-// open opens a stream from left to right, as the n-th one, and waits until both sides know it.
+// open opens the n-th stream from left to right and waits until both sides have reported it.
 func (p *pair) open(n int) (left, right transport.StreamID) {
-	left = p.left.OpenStream(p.rightAt)
+	left = p.left.OpenStream(p.rightAddr)
 	p.Run(func() bool { return p.atLeft.got(left).opened && p.atRight.inbound(n).opened })
 	return left, p.atRight.inbound(n).id
 }
 
-// pattern returns n bytes that show a loss, a repetition and an exchange.
+// pattern returns n bytes in which loss, duplication and reordering are detectable.
 func pattern(n, seed int) []byte {
 	data := make([]byte, n)
 	state := uint32(seed)*2654435761 + 1
@@ -88,7 +88,7 @@ func pattern(n, seed int) []byte {
 }
 
 func testDatagram(t *testing.T, p *pair) {
-	p.left.SendDatagram(p.rightAt, []byte("ping"))
+	p.left.SendDatagram(p.rightAddr, []byte("ping"))
 	p.Run(func() bool { return len(p.atRight.datagrams) == 1 })
 	got := p.atRight.datagrams[0]
 	if string(got.data) != "ping" || got.from != p.leftAddr {
@@ -96,14 +96,14 @@ func testDatagram(t *testing.T, p *pair) {
 	}
 	p.right.SendDatagram(got.from, []byte("ack"))
 	p.Run(func() bool { return len(p.atLeft.datagrams) == 1 })
-	if got := p.atLeft.datagrams[0]; string(got.data) != "ack" || got.from != p.rightAt {
-		t.Errorf("left got %q from %v, want \"ack\" from %v", got.data, got.from, p.rightAt)
+	if got := p.atLeft.datagrams[0]; string(got.data) != "ack" || got.from != p.rightAddr {
+		t.Errorf("left got %q from %v, want \"ack\" from %v", got.data, got.from, p.rightAddr)
 	}
 }
 
 func testLargestDatagram(t *testing.T, p *pair) {
 	want := pattern(p.left.MaxDatagram(), 1)
-	p.left.SendDatagram(p.rightAt, want)
+	p.left.SendDatagram(p.rightAddr, want)
 	p.Run(func() bool { return len(p.atRight.datagrams) == 1 })
 	if !bytes.Equal(p.atRight.datagrams[0].data, want) {
 		t.Error("the datagram arrived changed")
@@ -116,7 +116,7 @@ func testOversizedDatagram(t *testing.T, p *pair) {
 			t.Error("no panic")
 		}
 	}()
-	p.left.SendDatagram(p.rightAt, make([]byte, p.left.MaxDatagram()+1))
+	p.left.SendDatagram(p.rightAddr, make([]byte, p.left.MaxDatagram()+1))
 }
 
 func testDatagramToNowhere(t *testing.T, p *pair) {
@@ -127,12 +127,12 @@ func testDatagramToNowhere(t *testing.T, p *pair) {
 }
 
 func testEcho(t *testing.T, p *pair) {
-	p.Run(func() bool { // with the calls held back
+	p.Run(func() bool { // inside Run, so that no receiver call overlaps
 		p.atRight.echo = p.right
 		return true
 	})
-	p.left.SendDatagram(p.rightAt, []byte("again"))
-	id := p.left.OpenStream(p.rightAt)
+	p.left.SendDatagram(p.rightAddr, []byte("again"))
+	id := p.left.OpenStream(p.rightAddr)
 	p.left.SendStream(id, []byte("and again"))
 	p.Run(func() bool { return len(p.atLeft.datagrams) == 1 && len(p.atLeft.got(id).data) == len("and again") })
 	if got := p.atLeft.datagrams[0].data; string(got) != "again" {
@@ -148,11 +148,11 @@ func testEcho(t *testing.T, p *pair) {
 func testStreamOpens(t *testing.T, p *pair) {
 	left, right := p.open(0)
 	opener, acceptor := p.atLeft.got(left), p.atRight.got(right)
-	if opener.inbound || opener.peer != p.rightAt {
-		t.Errorf("the opener was told of %+v, want an outbound stream to %v", *opener, p.rightAt)
+	if opener.inbound || opener.peer != p.rightAddr {
+		t.Errorf("the opener got %+v, want an outbound stream to %v", *opener, p.rightAddr)
 	}
 	if !acceptor.inbound || acceptor.peer.Addr() != p.leftAddr.Addr() {
-		t.Errorf("the acceptor was told of %+v, want an inbound stream from %v", *acceptor, p.leftAddr.Addr())
+		t.Errorf("the acceptor got %+v, want an inbound stream from %v", *acceptor, p.leftAddr.Addr())
 	}
 }
 
@@ -175,9 +175,9 @@ func testStreamBytes(t *testing.T, p *pair) {
 
 func testSlicesAreCopied(t *testing.T, p *pair) {
 	data := []byte("mine")
-	id := p.left.OpenStream(p.rightAt)
+	id := p.left.OpenStream(p.rightAddr)
 	p.left.SendStream(id, data)
-	p.left.SendDatagram(p.rightAt, data)
+	p.left.SendDatagram(p.rightAddr, data)
 	copy(data, "xxxx")
 	p.Run(func() bool { return len(p.atRight.datagrams) == 1 && len(p.atRight.inbound(0).data) == 4 })
 	if got := p.atRight.datagrams[0].data; string(got) != "mine" {
@@ -192,7 +192,7 @@ func testStreamsDoNotMix(t *testing.T, p *pair) {
 	const streams, rounds = 8, 20
 	var ids [streams]transport.StreamID
 	for i := range ids {
-		ids[i] = p.left.OpenStream(p.rightAt)
+		ids[i] = p.left.OpenStream(p.rightAddr)
 		for _, other := range ids[:i] {
 			if ids[i] == other || ids[i] == 0 {
 				t.Fatalf("stream id %d was given out before, or is zero", ids[i])
@@ -233,16 +233,16 @@ func testStreamsDoNotMix(t *testing.T, p *pair) {
 
 func testOpenerCloses(t *testing.T, p *pair) {
 	want := pattern(200_000, 4)
-	left := p.left.OpenStream(p.rightAt)
+	left := p.left.OpenStream(p.rightAddr)
 	p.left.SendStream(left, want)
 	p.left.CloseStream(left)
 	p.Run(func() bool { return p.atLeft.got(left).closed && p.atRight.inbound(0).closed })
-	p.settle(t)
+	p.drain(t)
 	if s := p.atRight.inbound(0); !bytes.Equal(s.data, want) || s.reason != nil {
 		t.Errorf("the acceptor got %d bytes of %d and the reason %v, want all and none", len(s.data), len(want), s.reason)
 	}
 	if s := p.atLeft.got(left); s.reason != nil {
-		t.Errorf("the opener was told %v", s.reason)
+		t.Errorf("the opener got the reason %v", s.reason)
 	}
 }
 
@@ -252,24 +252,24 @@ func testAcceptorCloses(t *testing.T, p *pair) {
 	p.right.SendStream(right, want)
 	p.right.CloseStream(right)
 	p.Run(func() bool { return p.atLeft.got(left).closed && p.atRight.got(right).closed })
-	p.settle(t)
+	p.drain(t)
 	if s := p.atLeft.got(left); !bytes.Equal(s.data, want) || s.reason != nil {
 		t.Errorf("the opener got %d bytes of %d and the reason %v, want all and none", len(s.data), len(want), s.reason)
 	}
 	if s := p.atRight.got(right); s.reason != nil {
-		t.Errorf("the acceptor was told %v", s.reason)
+		t.Errorf("the acceptor got the reason %v", s.reason)
 	}
 }
 
 func testCloseWhileReceiving(t *testing.T, p *pair) {
 	left, right := p.open(0)
-	p.Run(func() bool { // with the calls held back
+	p.Run(func() bool { // inside Run, so that no receiver call overlaps
 		p.atLeft.closer = p.left
 		return true
 	})
 	p.right.SendStream(right, pattern(1<<20, 6))
 	p.Run(func() bool { return p.atLeft.got(left).closed && p.atRight.got(right).closed })
-	p.settle(t)
+	p.drain(t)
 }
 
 func testBothClose(t *testing.T, p *pair) {
@@ -277,26 +277,26 @@ func testBothClose(t *testing.T, p *pair) {
 	p.left.CloseStream(left)
 	p.right.CloseStream(right)
 	p.Run(func() bool { return p.atLeft.got(left).closed && p.atRight.got(right).closed })
-	p.settle(t)
+	p.drain(t)
 }
 
 func testRefused(t *testing.T, p *pair) {
 	id := p.left.OpenStream(p.Unreachable())
 	p.left.SendStream(id, []byte("anyone?"))
 	p.Run(func() bool { return p.atLeft.got(id).closed })
-	p.settle(t)
+	p.drain(t)
 	if s := p.atLeft.got(id); s.opened || !errors.Is(s.reason, transport.ErrRefused) {
-		t.Errorf("told %+v, want a refused stream that was never open", *s)
+		t.Errorf("got %+v, want a refused stream that was never open", *s)
 	}
 }
 
 func testCloseWhileOpening(t *testing.T, p *pair) {
-	for _, to := range []transport.Address{p.rightAt, p.Unreachable()} {
+	for _, to := range []transport.Address{p.rightAddr, p.Unreachable()} {
 		id := p.left.OpenStream(to)
 		p.left.CloseStream(id)
 		p.Run(func() bool { return p.atLeft.got(id).closed })
 	}
-	p.settle(t)
+	p.drain(t)
 }
 
 func testUnknownStreams(t *testing.T, p *pair) {
@@ -307,7 +307,7 @@ func testUnknownStreams(t *testing.T, p *pair) {
 		p.left.SendStream(id, []byte("lost"))
 		p.left.CloseStream(id)
 	}
-	p.settle(t)
+	p.drain(t)
 	if n := len(p.atLeft.got(left).data) + len(p.atRight.got(right).data); n != 0 {
 		t.Errorf("%d bytes arrived on a closed stream", n)
 	}
@@ -319,14 +319,14 @@ func testBusClose(t *testing.T, p *pair) {
 		t.Errorf("Close: %v", err)
 	}
 	p.Run(func() bool {
-		p.atLeft.silent = true // set with the calls held back, after Close has returned
+		p.atLeft.silent = true // set inside Run, after Close has returned
 		return p.atRight.got(right).closed
 	})
 	if err := p.left.Close(); err != nil {
 		t.Errorf("second Close: %v", err)
 	}
-	p.left.SendDatagram(p.rightAt, []byte("late"))
-	id := p.left.OpenStream(p.rightAt)
+	p.left.SendDatagram(p.rightAddr, []byte("late"))
+	id := p.left.OpenStream(p.rightAddr)
 	p.left.SendStream(id, []byte("late"))
 	p.left.CloseStream(id)
 	p.right.SendDatagram(p.leftAddr, []byte("nobody there"))
@@ -342,7 +342,7 @@ func testBusClose(t *testing.T, p *pair) {
 
 func testBusCloseWhileOpening(t *testing.T, p *pair) {
 	for range 5 {
-		p.left.SendStream(p.left.OpenStream(p.rightAt), []byte("soon gone"))
+		p.left.SendStream(p.left.OpenStream(p.rightAddr), []byte("soon gone"))
 		p.left.OpenStream(p.Unreachable())
 	}
 	if err := p.left.Close(); err != nil {
