@@ -1,8 +1,9 @@
-// Package transport is the port through which the nodes of a cluster talk: datagrams, which may be lost,
-// duplicated and reordered, and streams, which deliver bytes in order or break.
+// Package transport defines the interface through which the nodes of a cluster communicate:
+// datagrams, which may be lost, duplicated and reordered, and streams, which deliver bytes in order
+// or break. It is part of Ember's supported API.
 //
-// Two packages implement it: transport/udp with real UDP datagrams and TCP streams, transport/netsim inside the
-// simulator. transport/transporttest is the contract that both pass. The life of a stream, as its bus reports it:
+// Package transport/udp implements it with UDP and TCP, and transport/netsim in the simulator. Both
+// pass the contract tests in transport/transporttest. A bus reports these states of a stream:
 //
 //	OpenStream ───► opening ─── refused, timeout ──────────────────────┐
 //	                   │                                               ▼
