@@ -8,7 +8,7 @@ import (
 	"github.com/ember-cluster/ember/storage"
 )
 
-// BenchmarkAppendSync appends 4 KiB and syncs, again and again.
+// BenchmarkAppendSync repeatedly appends 4 KiB and syncs.
 func BenchmarkAppendSync(b *testing.B) {
 	for _, reserve := range []int64{0, 1 << 20} {
 		b.Run(fmt.Sprintf("reserve=%dKiB", reserve>>10), func(b *testing.B) {
@@ -26,7 +26,7 @@ func BenchmarkAppendSync(b *testing.B) {
 	}
 }
 
-// BenchmarkGroupCommit has many writers, each of which waits until its record of 100 bytes is durable.
+// BenchmarkGroupCommit runs many writers, each waiting for its 100-byte record to become durable.
 func BenchmarkGroupCommit(b *testing.B) {
 	for _, writers := range []int{8, 64, 512} {
 		b.Run(fmt.Sprintf("writers=%d", writers), func(b *testing.B) {
@@ -74,7 +74,7 @@ func benchmarkLog(b *testing.B, reserve int64) *storage.Log {
 	return log
 }
 
-// A group syncs a log for writers that wait.
+// A group syncs a log on behalf of waiting writers.
 type group struct {
 	log     *storage.Log
 	mutex   sync.Mutex

@@ -10,7 +10,7 @@ import (
 	"github.com/ember-cluster/ember/storage"
 )
 
-func TestFailuresSayWhatHappened(t *testing.T) {
+func TestErrorsNameOperationAndCause(t *testing.T) {
 	for _, test := range []struct {
 		err  error
 		want error

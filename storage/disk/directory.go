@@ -12,23 +12,24 @@ import (
 	"github.com/ember-cluster/ember/storage"
 )
 
-// lockName is the file that holds the lock and, for people, the process that has it. CheckName refuses the name, so
-// that no file of a Directory can have it.
+// lockName is the lock file. It contains the holder's process ID, for error messages. CheckName
+// rejects the name, so it cannot collide with a file of the Directory.
 const lockName = ".lock"
 
-// A Directory is a directory of the operating system that this process has to itself. Its methods may be called
-// from several goroutines.
+// A Directory is an operating system directory that this process has locked. It is safe for
+// concurrent use.
 type Directory struct {
 	path string
-	// handle is the directory itself, to sync it.
+	// handle is the directory itself, kept open for Sync.
 	handle *os.File
 	lock   *os.File
-	// used is what UsedBefore returns.
+	// used is the result of UsedBefore.
 	used bool
 }
 
-// Open opens a directory, which it makes, readable for its owner only, if there is none, and locks it. If another
-// process has it open the error is storage.ErrLocked. Every error is one line that names the directory.
+// Open opens and locks a directory. If it does not exist, Open creates it with mode 0700. If
+// another process has it open, the error wraps storage.ErrLocked. Every error is one line that
+// names the directory.
 func Open(path string) (*Directory, error) {
 	d := &Directory{path: path}
 	if err := d.open(); err != nil {
@@ -63,27 +64,28 @@ func (d *Directory) open() error {
 	return err
 }
 
-// openLock opens the file that holds the lock. Where there is none yet, a process may have died that has made the directory and not synced it.
+// openLock opens or creates the lock file. If there was none, it syncs the parent directory,
+// because an earlier process may have died between creating the directory and syncing it.
 func (d *Directory) openLock() error {
 	path := filepath.Join(d.path, lockName)
 	_, missing := os.Lstat(path)
 	var err error
 	if d.lock, err = os.OpenFile(path, os.O_RDWR|os.O_CREATE, 0o600); err != nil {
 		if missing == nil && errors.Is(err, fs.ErrPermission) {
-			return fmt.Errorf("%s: %w", lockName, cause(err)) // of another user's, most likely
+			return fmt.Errorf("%s: %w", lockName, cause(err)) // probably owned by another user
 		}
 		return err
 	}
 	if missing != nil {
-		return syncFound(d.path)
+		return syncExisting(d.path)
 	}
 	return nil
 }
 
-// UsedBefore reports whether the directory had been opened by some process before this one opened it.
+// UsedBefore reports whether any process had opened the directory before this Open.
 func (d *Directory) UsedBefore() bool { return d.used }
 
-// owner returns " (pid 123)" if the lock file tells who holds it.
+// owner returns " (pid 123)" if the lock file names its holder, and "" otherwise.
 func owner(lock *os.File) string {
 	text := make([]byte, 20)
 	n, _ := lock.ReadAt(text, 0)
@@ -94,8 +96,8 @@ func owner(lock *os.File) string {
 	return fmt.Sprintf(" (pid %s)", pid)
 }
 
-// cause strips what the operating system's package says about the operation and the path, which the caller says
-// better, and makes a full disk known as such.
+// cause strips the operation and path that package os adds to an error, because callers add their
+// own. It maps a full disk or quota to storage.ErrFull.
 func cause(err error) error {
 	if errors.Is(err, syscall.ENOSPC) || errors.Is(err, syscall.EDQUOT) {
 		return storage.ErrFull
@@ -109,7 +111,7 @@ func cause(err error) error {
 	return err
 }
 
-// failure returns the error of an operation on a file, or nil if there is none.
+// failure adds the operation and file name to err. It returns nil if err is nil.
 func failure(operation, name string, err error) error {
 	if err == nil {
 		return nil
@@ -117,7 +119,7 @@ func failure(operation, name string, err error) error {
 	return fmt.Errorf("%s %s: %w", operation, name, cause(err))
 }
 
-// Close gives the lock back. Files that are open stay so.
+// Close releases the lock. Open files stay open.
 func (d *Directory) Close() error {
 	var first error
 	for _, f := range []*os.File{d.lock, d.handle} {
@@ -175,7 +177,7 @@ func (d *Directory) Rename(old, new string) error {
 	return failure("rename", old+" to "+new, os.Rename(filepath.Join(d.path, old), filepath.Join(d.path, new)))
 }
 
-// List implements storage.Directory. What cannot be a file of a Directory is left out.
+// List implements storage.Directory. It omits entries that are not files or have invalid names.
 func (d *Directory) List() ([]string, error) {
 	entries, err := os.ReadDir(d.path) // sorted by name
 	if err != nil {
@@ -190,7 +192,8 @@ func (d *Directory) List() ([]string, error) {
 	return names, nil
 }
 
-// isFile reports whether an entry is a file, or a link to one: somebody may have moved it to another disk.
+// isFile reports whether an entry is a regular file or a symbolic link to one, as when an operator
+// has moved the file to another disk.
 func (d *Directory) isFile(entry fs.DirEntry) bool {
 	if entry.Type()&fs.ModeSymlink == 0 {
 		return entry.Type().IsRegular()

@@ -24,7 +24,7 @@ func open(t testing.TB, path string) *disk.Directory {
 	return d
 }
 
-// harness is a directory that is given back when the test ends.
+// harness is a directory that is closed when the test ends.
 type harness struct {
 	t         *testing.T
 	path      string
@@ -115,7 +115,7 @@ func TestLinkedFilesAreListed(t *testing.T) {
 	}
 }
 
-// Reserved room must not overwrite what is appended while it is made, nor stay when the file is closed.
+// Reserve must not overwrite concurrent appends, and Close must release the reserved space.
 func TestReserveWhileAppending(t *testing.T) {
 	path := t.TempDir()
 	d := open(t, path)
@@ -153,7 +153,8 @@ func TestReserveWhileAppending(t *testing.T) {
 	}
 }
 
-// Group commit as production does it: one goroutine appends, another syncs, and what a Sync called durable is there.
+// Group commit as in production: one goroutine appends, another syncs, and every record that Sync
+// reported as durable is recovered.
 func TestLogSyncsWhileAppending(t *testing.T) {
 	path := t.TempDir()
 	d := open(t, path)

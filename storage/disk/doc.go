@@ -1,7 +1,8 @@
-// Package disk is storage.Directory with the files of the operating system.
+// Package disk implements storage.Directory with operating system files. It is an implementation
+// package: its exported names keep working, but new programs should not use them.
 //
-// A directory belongs to one process: Open takes an advisory lock (flock) on a hidden file in it, which the
-// kernel gives back when the process ends, however it ends. Sync of a file is fdatasync where there is one. Room is
-// reserved by writing zeros, since only blocks that have been written once can be written again without a change of
-// the file's metadata.
+// A directory belongs to one process. Open takes an advisory lock (flock) on a hidden file in it,
+// which the kernel releases however the process ends. File.Sync uses fdatasync where available.
+// Reserve writes zeros, because only blocks that have already been written can be overwritten
+// without changing the file's metadata.
 package disk

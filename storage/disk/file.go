@@ -12,16 +12,15 @@ type file struct {
 	handle *os.File
 	name   string
 
-	// mutex guards what is below. It is not held during Sync, so that bytes can be appended meanwhile.
+	// mutex guards the fields below. It is not held during Sync, so appends can continue.
 	mutex sync.Mutex
-	// end is where the next Append goes, size where the file ends on disk. Between them lies reserved room, zeros.
-	//
-	// Invariant: end <= size.
+	// end is the offset of the next Append, and size is the file's size on disk. The bytes between
+	// them are reserved and zero. Invariant: end <= size.
 	end, size int64
 	closed    bool
 }
 
-// zeros is what is written to reserve room.
+// zeros is the data that Reserve writes.
 var zeros [128 << 10]byte
 
 func (f *file) check(operation string) error {
@@ -64,7 +63,7 @@ func (f *file) Truncate(size int64) error {
 		return err
 	}
 	if size < 0 || size > f.end {
-		return fmt.Errorf("truncate %s: to %d bytes, it has %d", f.name, size, f.end)
+		return fmt.Errorf("truncate %s: new size %d is not between 0 and %d", f.name, size, f.end)
 	}
 	if err := f.handle.Truncate(size); err != nil {
 		return failure("truncate", f.name, err)
@@ -73,8 +72,8 @@ func (f *file) Truncate(size int64) error {
 	return nil
 }
 
-// Reserve implements storage.File. Appends wait while the zeros are written, to the page cache, since they go to
-// the same place.
+// Reserve implements storage.File. Appends block while the zeros are written to the page cache,
+// because they write to the same offsets.
 func (f *file) Reserve(n int64) error {
 	f.mutex.Lock()
 	defer f.mutex.Unlock()
@@ -99,12 +98,12 @@ func (f *file) Sync() error {
 	return failure("sync", f.name, syncData(f.handle))
 }
 
-// Close implements storage.File. It gives back what is reserved and was not used.
+// Close implements storage.File. It releases unused reserved space.
 func (f *file) Close() error {
 	f.mutex.Lock()
 	defer f.mutex.Unlock()
 	if !f.closed && f.size > f.end {
-		_ = f.handle.Truncate(f.end) // if it fails the zeros stay, which the contract allows
+		_ = f.handle.Truncate(f.end) // on failure the zeros stay, which the contract allows
 	}
 	f.closed = true
 	return failure("close", f.name, f.handle.Close())

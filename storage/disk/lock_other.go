@@ -7,7 +7,7 @@ import (
 	"os"
 )
 
-// lockFile refuses: without a lock two processes could write to one directory.
+// lockFile always fails, because without a lock two processes could write to one directory.
 func lockFile(*os.File) error {
 	return errors.ErrUnsupported
 }

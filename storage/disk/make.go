@@ -8,26 +8,26 @@ import (
 	"slices"
 )
 
-// makeDirectory makes a directory, and those above it that are missing, each durable in the one above it before the next is made. So a crash
-// leaves no more than the last one without that.
+// makeDirectory creates a directory and any missing parents. It makes each durable before creating
+// the next, so a crash leaves at most the last one unsynced.
 func makeDirectory(path string) error {
 	var missing []string
-	above := filepath.Clean(path)
+	parent := filepath.Clean(path)
 	for {
-		_, err := os.Stat(above)
+		_, err := os.Stat(parent)
 		if err == nil {
 			break
 		}
-		if !errors.Is(err, fs.ErrNotExist) || above == filepath.Dir(above) {
+		if !errors.Is(err, fs.ErrNotExist) || parent == filepath.Dir(parent) {
 			return err
 		}
-		missing = append(missing, above)
-		above = filepath.Dir(above)
+		missing = append(missing, parent)
+		parent = filepath.Dir(parent)
 	}
 	if len(missing) == 0 {
 		return nil
 	}
-	if err := syncFound(above); err != nil {
+	if err := syncExisting(parent); err != nil {
 		return err
 	}
 	for _, directory := range slices.Backward(missing) {
@@ -41,21 +41,22 @@ func makeDirectory(path string) error {
 	return nil
 }
 
-// syncFound makes a directory durable in the one above it that somebody else has made, perhaps a process of ours that has died. Where we may
-// not look it was not ours.
-func syncFound(path string) error {
+// syncExisting syncs the parent of an existing directory, which an earlier process may have created
+// just before it died. A permission error is ignored, because this program cannot have created a
+// directory in such a parent.
+func syncExisting(path string) error {
 	if err := syncDirectory(filepath.Dir(filepath.Clean(path))); !errors.Is(err, fs.ErrPermission) {
 		return err
 	}
 	return nil
 }
 
-// syncDirectory makes the names in a directory durable. Tests watch it.
+// syncDirectory makes a directory's entries durable. It is a variable so that tests can observe it.
 var syncDirectory = func(path string) error {
 	directory, err := os.Open(path)
 	if err != nil {
 		return err
 	}
-	defer func() { _ = directory.Close() }() // opened for its sync only
+	defer func() { _ = directory.Close() }() // opened only to sync it
 	return directory.Sync()
 }

@@ -7,7 +7,7 @@ import (
 	"testing"
 )
 
-// watchSyncs notes the directories that are synced until the test ends, each with what it holds then.
+// watchSyncs records each directory that is synced during the test, with its contents at the time.
 func watchSyncs(t *testing.T) *[]string {
 	var synced []string
 	original := syncDirectory
@@ -25,7 +25,7 @@ func watchSyncs(t *testing.T) *[]string {
 	return &synced
 }
 
-// Every directory that is made is durable in the one above it, whichever of them were there.
+// Every created directory is synced into its parent, however many of its ancestors already existed.
 func TestEveryDirectoryThatIsMadeIsSynced(t *testing.T) {
 	for _, there := range []string{"", "a", "a/b", "a/b/c"} {
 		base := t.TempDir()
@@ -41,7 +41,7 @@ func TestEveryDirectoryThatIsMadeIsSynced(t *testing.T) {
 			t.Fatal(err)
 		}
 		for _, path := range []string{"a", "a/b", "a/b/c"} {
-			known := len(path) < len(there) // made and used by somebody else
+			known := len(path) < len(there) // created and used by another process
 			if !known && !slices.Contains(*synced, filepath.Join(base, path)) {
 				t.Errorf("with %q there, %s was not synced into the directory above it: %q", there, path, *synced)
 			}
@@ -54,7 +54,7 @@ func TestEveryDirectoryThatIsMadeIsSynced(t *testing.T) {
 	}
 }
 
-// A directory below the working one has a relative path.
+// Relative paths work too.
 func TestRelativeDirectories(t *testing.T) {
 	t.Chdir(t.TempDir())
 	synced := watchSyncs(t)

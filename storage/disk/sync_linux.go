@@ -5,7 +5,7 @@ import (
 	"syscall"
 )
 
-// syncData makes a file's bytes durable, and of its metadata just what is needed to read them.
+// syncData makes a file's data durable, along with only the metadata needed to read it.
 func syncData(f *os.File) error {
 	connection, err := f.SyscallConn()
 	if err != nil {

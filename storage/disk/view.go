@@ -8,10 +8,10 @@ import (
 	"github.com/ember-cluster/ember/storage"
 )
 
-// View is a directory that another process may have open. It can be read, and nothing else.
+// View is a read-only view of a directory that another process may have open.
 type View struct{ Directory }
 
-// OpenView returns a view of a directory.
+// OpenView returns a view of a directory without locking it.
 func OpenView(path string) (*View, error) {
 	if _, err := os.ReadDir(path); err != nil {
 		return nil, failure("read", path, err)
@@ -45,7 +45,7 @@ func (v *View) Open(name string) (storage.File, error) {
 	return &viewedFile{handle, name}, nil
 }
 
-// viewedFile is a file that grows while it is read.
+// viewedFile is a read-only file that may grow while it is open.
 type viewedFile struct {
 	handle *os.File
 	name   string
@@ -54,7 +54,7 @@ type viewedFile struct {
 // ReadAt implements storage.File.
 func (f *viewedFile) ReadAt(p []byte, offset int64) (int, error) { return f.handle.ReadAt(p, offset) }
 
-// Size implements storage.File. What is reserved behind the end counts too.
+// Size implements storage.File. The size includes reserved space.
 func (f *viewedFile) Size() (int64, error) {
 	info, err := f.handle.Stat()
 	if err != nil {
