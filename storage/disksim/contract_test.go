@@ -9,7 +9,7 @@ import (
 	"github.com/ember-cluster/ember/storage/storagetest"
 )
 
-// harness is a disk whose process ends by itself: nothing is lost.
+// harness is a disk whose process exits cleanly, so nothing is lost.
 type harness struct{ disk *disksim.Disk }
 
 func (h harness) Directory() storage.Directory { return h.disk }

@@ -7,8 +7,8 @@ import (
 	"github.com/ember-cluster/ember/core/random"
 )
 
-// Crash takes away a part of what is not synced, and closes what is open. The part is drawn, see the package's
-// documentation.
+// Crash loses a random part of the unsynced operations and closes all open files. The package
+// documentation lists the possible outcomes.
 func (d *Disk) Crash() {
 	switch d.crashes.draw().IntN(8) {
 	case 0, 1:
@@ -22,8 +22,8 @@ func (d *Disk) Crash() {
 	}
 }
 
-// CrashPoints returns for how many values, from 0 on, CrashAt is different: one more than there are unsynced
-// operations and unsynced bytes.
+// CrashPoints returns the number of distinct arguments to CrashAt, which start at 0. It is the
+// number of unsynced units plus one.
 func (d *Disk) CrashPoints() int {
 	points := 1 + len(d.changes)
 	for _, n := range d.dirty {
@@ -34,7 +34,7 @@ func (d *Disk) CrashPoints() int {
 	return points
 }
 
-// CrashBoundaries returns, in order, for which of these values no operation is torn.
+// CrashBoundaries returns the arguments to CrashAt that tear no operation, in ascending order.
 func (d *Disk) CrashBoundaries() []int {
 	boundaries := []int{0}
 	for _, step := range d.steps() {
@@ -47,8 +47,9 @@ func (d *Disk) CrashBoundaries() []int {
 	return boundaries
 }
 
-// CrashAt crashes the disk so that the first units of what is not synced survive, in the order in which it was
-// done: an operation on the directory, a truncation and a reservation are one unit each, an append one for each byte.
+// CrashAt crashes the disk so that a prefix of the unsynced operations survives. The prefix is
+// measured in units: a directory operation, a truncation and a reservation are one unit each, and
+// an append is one unit per byte.
 func (d *Disk) CrashAt(units int) {
 	for _, step := range d.steps() {
 		if step.write == nil {
@@ -70,11 +71,11 @@ func (d *Disk) CrashAt(units int) {
 type step struct {
 	order  uint64
 	change *change
-	node   *node
+	node   *inode
 	write  *write
 }
 
-// steps returns all unsynced operations in their order.
+// steps returns all unsynced operations in order.
 func (d *Disk) steps() []step {
 	var steps []step
 	for i := range d.changes {
@@ -89,11 +90,11 @@ func (d *Disk) steps() []step {
 	return steps
 }
 
-// crashAnywhere crashes the disk so that any part of what is not synced survives.
+// crashAnywhere crashes the disk so that an arbitrary subset of the unsynced operations survives.
 func (d *Disk) crashAnywhere() {
 	var lost []change
 	for _, c := range d.changes {
-		// Drawn for each change, so that the fate of one does not move the draws of the next.
+		// Draw for every change, so that the outcome of one does not shift the draws of the next.
 		kept := d.crashes.draw().Chance(random.Million / 2)
 		if !kept || slices.ContainsFunc(lost, c.touches) {
 			lost = append(lost, c)
@@ -107,7 +108,7 @@ func (d *Disk) crashAnywhere() {
 	d.reboot()
 }
 
-// reboot makes what is durable visible, and closes what is open.
+// reboot resets the visible state to the durable state and closes all open files.
 func (d *Disk) reboot() {
 	for _, n := range d.dirty {
 		n.reread()
@@ -117,5 +118,5 @@ func (d *Disk) reboot() {
 	for _, e := range d.visible {
 		e.node.reread()
 	}
-	d.life++
+	d.boot++
 }

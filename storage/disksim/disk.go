@@ -16,45 +16,45 @@ type Disk struct {
 	timing Timing
 	faults Faults
 
-	// visible is the directory as the process sees it, durable as a crash leaves it at least.
-	//
-	// Invariant: changes applied to durable give visible.
+	// visible is the directory as the process sees it, and durable is the part that survives any
+	// crash. Invariant: applying changes to durable gives visible.
 	visible, durable listing
 	// changes are the operations on the directory since its last Sync, in order.
 	changes []change
-	// dirty are the files with unsynced writes, in the order in which they became so.
-	dirty []*node
-	// order numbers all unsynced operations, of files and directory together.
+	// dirty holds the files with unsynced writes, ordered by their first such write.
+	dirty []*inode
+	// order is the sequence counter for both file and directory operations.
 	order uint64
-	// life counts crashes and wipes. What was opened in an earlier life is closed.
-	life uint64
+	// boot is incremented by Crash, CloseAll and Wipe. Files opened in an earlier boot are closed.
+	boot uint64
 
 	counters Counters
 }
 
-// Counters count what was done to a disk since it was made.
+// Counters holds a disk's statistics.
 type Counters struct {
-	// Syncs counts syncs of files and of the directory; Lies and Failures those of them and of the other operations
-	// that a fault hit.
+	// Syncs counts file and directory syncs. Lies counts the syncs hit by Faults.LyingSyncs, and
+	// Failures the operations of any kind that failed with ErrFault.
 	Syncs, Lies, Failures uint64
 	// Written counts the bytes appended.
 	Written uint64
 }
 
-// New returns an empty disk that draws its chances from the source.
+// New returns an empty disk that takes its randomness from source.
 func New(source *random.Stream, timing Timing) *Disk {
 	return &Disk{streams: newStreams(source), timing: timing}
 }
 
-// NewTimed returns an empty disk whose chances depend on the instant at which they are drawn, and not on how many were drawn
-// before: an operation that is left out of a simulation does not change the fate of later ones. Moments returns the streams of a
-// use, now the time of the simulation, never negative.
+// NewTimed returns an empty disk whose random draws depend on the time rather than on the number of
+// earlier draws. Removing an operation from a simulation then does not change the outcome of later
+// ones. moments returns the random streams for a named use, and now returns the simulated time,
+// which must not be negative.
 func NewTimed(moments func(use string) *random.Moments, now func() time.Duration, timing Timing) *Disk {
-	one := func(use string) chances { return chances{moments: *moments(use), now: now} }
+	one := func(use string) randomSource { return randomSource{moments: *moments(use), now: now} }
 	return &Disk{streams: streams{crashes: one("crashes"), failures: one("failures"), latencies: one("latencies")}, timing: timing}
 }
 
-// Counters returns what was done so far.
+// Counters returns the statistics so far.
 func (d *Disk) Counters() Counters {
 	return d.counters
 }
@@ -67,9 +67,9 @@ func (d *Disk) Create(name string) (storage.File, error) {
 	if d.visible.find(name) != nil {
 		return nil, failure("create", name, fs.ErrExist)
 	}
-	n := &node{}
+	n := &inode{}
 	d.change(change{after: name, node: n})
-	return &file{disk: d, node: n, name: name, life: d.life}, nil
+	return &file{disk: d, node: n, name: name, boot: d.boot}, nil
 }
 
 // Open implements storage.Directory.
@@ -81,7 +81,7 @@ func (d *Disk) Open(name string) (storage.File, error) {
 	if n == nil {
 		return nil, failure("open", name, fs.ErrNotExist)
 	}
-	return &file{disk: d, node: n, name: name, life: d.life, end: int64(len(n.visible))}, nil
+	return &file{disk: d, node: n, name: name, boot: d.boot, end: int64(len(n.visible))}, nil
 }
 
 // Remove implements storage.Directory.
@@ -143,7 +143,7 @@ func (d *Disk) Sync() error {
 	return nil
 }
 
-// checkName returns an error if the name is none, or if a write error hits the operation.
+// checkName returns an error if the name is invalid or an injected write error hits the operation.
 func (d *Disk) checkName(operation, name string) error {
 	if err := storage.CheckName(name); err != nil {
 		return err
@@ -162,7 +162,7 @@ func (d *Disk) change(c change) {
 	d.changes = append(d.changes, c)
 }
 
-// used returns the bytes of all files.
+// used returns the total size of all files.
 func (d *Disk) used() int64 {
 	var used int64
 	for _, e := range d.visible {
@@ -175,30 +175,30 @@ func failure(operation, name string, cause error) error {
 	return fmt.Errorf("disksim: %s %s: %w", operation, name, cause)
 }
 
-// CloseAll closes what is open, as the operating system does when a process dies. Everything stays as it is: what is not synced
-// can be read, and is lost in a crash that comes later.
-func (d *Disk) CloseAll() { d.life++ }
+// CloseAll closes all open files, as the operating system does when a process dies. No data is
+// lost: unsynced writes stay readable and can still be lost in a later Crash.
+func (d *Disk) CloseAll() { d.boot++ }
 
-// Wipe empties the disk, as if it had been replaced. What is open is closed.
+// Wipe empties the disk, as if it had been replaced, and closes all open files.
 func (d *Disk) Wipe() {
 	d.visible, d.durable, d.changes, d.dirty = nil, nil, nil, nil
-	d.life++
+	d.boot++
 }
 
-// Reseed lets the disk draw its chances from another source from now on, so that clones meet different fates.
+// Reseed replaces the disk's source of randomness, so that clones can behave differently.
 func (d *Disk) Reseed(source *random.Stream) {
 	d.streams = newStreams(source)
 }
 
-// Clone returns an independent copy of the disk, with what is unsynced and with the chances that lie before it.
-// Files that are open stay with the original.
+// Clone returns an independent copy of the disk, including its unsynced operations and random
+// state. Open files stay attached to the original.
 func (d *Disk) Clone() *Disk {
 	clone := *d
-	copies := map[*node]*node{}
-	copyOf := func(n *node) *node {
+	copies := map[*inode]*inode{}
+	copyOf := func(n *inode) *inode {
 		if copies[n] == nil {
-			copies[n] = &node{
-				visible: slices.Clone(n.visible), durable: slices.Clone(n.durable), unsynced: slices.Clone(n.unsynced), apart: n.apart,
+			copies[n] = &inode{
+				visible: slices.Clone(n.visible), durable: slices.Clone(n.durable), unsynced: slices.Clone(n.unsynced), unshared: n.unshared,
 			}
 		}
 		return copies[n]

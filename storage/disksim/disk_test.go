@@ -34,7 +34,7 @@ func create(t *testing.T, d *disksim.Disk, name, content string) storage.File {
 	return f
 }
 
-// state describes all that a disk shows.
+// state describes every visible file of a disk.
 func state(t *testing.T, d *disksim.Disk) string {
 	t.Helper()
 	names, err := d.List()
@@ -93,7 +93,7 @@ func TestCrashAtVisitsEveryPrefix(t *testing.T) {
 	}
 }
 
-// A crash keeps what is synced, and of the rest any part.
+// A crash keeps everything synced and an arbitrary part of the rest.
 func TestCrashKeepsAnyPart(t *testing.T) {
 	seen := map[string]int{}
 	const crashes = 3000
@@ -137,7 +137,8 @@ func TestCrashKeepsAnyPart(t *testing.T) {
 	}
 }
 
-// A rename that is lost takes a later use of its old name with it: else the file that should have kept it would be gone.
+// If a rename is lost, so is a later use of its old name. Otherwise the file that should have kept
+// the name would disappear.
 func TestCrashKeepsTheOrderOnAName(t *testing.T) {
 	seen := map[string]bool{}
 	for seed := range uint64(500) {
@@ -156,7 +157,7 @@ func TestCrashKeepsTheOrderOnAName(t *testing.T) {
 	}
 }
 
-// A later sector can survive an earlier one, which is a hole of zeros then.
+// A later sector can survive while an earlier one is lost and reads as zeros.
 func TestCrashScattersSectors(t *testing.T) {
 	for seed := range uint64(1000) {
 		d, f := syncedDisk(t, seed)
@@ -170,7 +171,7 @@ func TestCrashScattersSectors(t *testing.T) {
 	t.Error("no crash left a hole")
 }
 
-func TestOpenFilesDieInACrash(t *testing.T) {
+func TestCrashClosesOpenFiles(t *testing.T) {
 	d, f := syncedDisk(t, 1)
 	d.Crash()
 	if err := f.Append([]byte("x")); !errors.Is(err, fs.ErrClosed) {
@@ -209,8 +210,8 @@ func TestLyingSyncs(t *testing.T) {
 	}
 }
 
-// After a failed Sync the bytes are shown until a crash, and no later Sync saves what that one lost.
-func TestFailedSyncLosesForGood(t *testing.T) {
+// After a failed Sync the bytes stay readable until a crash, and no later Sync saves the lost ones.
+func TestFailedSyncLosesDataPermanently(t *testing.T) {
 	lost := 0
 	for seed := range uint64(100) {
 		d, f := syncedDisk(t, seed)
@@ -234,13 +235,13 @@ func TestFailedSyncLosesForGood(t *testing.T) {
 	}
 }
 
-// A process that dies leaves what it has written to the operating system: it can be read, and a crash may still take it away.
+// The writes of a killed process stay readable, but a crash can still lose them.
 func TestAKilledProcessSyncsNothing(t *testing.T) {
 	d, f := syncedDisk(t, 1)
 	must(t, f.Append([]byte("45")))
 	d.CloseAll()
 	if err := f.Append([]byte("6")); !errors.Is(err, fs.ErrClosed) {
-		t.Errorf("the file is open still: %v", err)
+		t.Errorf("the file is still open: %v", err)
 	}
 	if got := string(content(t, d, "a")); got != "012345" {
 		t.Errorf("after the process: %q", got)
@@ -277,7 +278,7 @@ func TestFullDisk(t *testing.T) {
 	d, f := syncedDisk(t, 1)
 	must(t, f.Reserve(2))
 	d.SetFaults(disksim.Faults{Capacity: 8})
-	must(t, f.Append([]byte("45"))) // into what is reserved
+	must(t, f.Append([]byte("45"))) // fits into the reserved space
 	if err := f.Append([]byte("678")); !errors.Is(err, storage.ErrFull) {
 		t.Errorf("Append: %v, want ErrFull", err)
 	}
@@ -342,8 +343,8 @@ func TestLatency(t *testing.T) {
 	}
 }
 
-// With a clock, what was drawn at other instants does not matter.
-func TestChancesOfAnInstant(t *testing.T) {
+// With a clock, draws at other times have no effect.
+func TestTimedDrawsAreIndependent(t *testing.T) {
 	var clock time.Duration
 	timed := func(seed uint64) *disksim.Disk {
 		return disksim.NewTimed(func(use string) *random.Moments { return random.DeriveMoments(seed, use) },
@@ -369,8 +370,8 @@ func TestChancesOfAnInstant(t *testing.T) {
 	}
 }
 
-// life lets a disk go through appends, syncs, faults and crashes, and returns all that was seen.
-func life(t *testing.T, d *disksim.Disk) []string {
+// exercise runs appends, syncs, faults and crashes on a disk and returns everything observed.
+func exercise(t *testing.T, d *disksim.Disk) []string {
 	var seen []string
 	d.SetFaults(disksim.Faults{SyncErrors: 200_000, LyingSyncs: 200_000, WriteErrors: 50_000})
 	for i := range 30 {
@@ -392,29 +393,31 @@ func life(t *testing.T, d *disksim.Disk) []string {
 	return seen
 }
 
-func TestOneSeedOneLife(t *testing.T) {
-	first := life(t, newDisk(7))
-	if !slices.Equal(first, life(t, newDisk(7))) {
-		t.Error("two disks of one seed lived differently")
+func TestDiskIsDeterministic(t *testing.T) {
+	first := exercise(t, newDisk(7))
+	if !slices.Equal(first, exercise(t, newDisk(7))) {
+		t.Error("two disks with one seed behaved differently")
 	}
-	if slices.Equal(first, life(t, newDisk(8))) {
-		t.Error("two disks of different seeds lived alike")
+	if slices.Equal(first, exercise(t, newDisk(8))) {
+		t.Error("two disks with different seeds behaved identically")
 	}
 	d, _ := syncedDisk(t, 7)
 	clone := d.Clone()
-	original := life(t, d)
-	if !slices.Equal(original, life(t, clone)) {
-		t.Error("a clone lived differently")
+	original := exercise(t, d)
+	if !slices.Equal(original, exercise(t, clone)) {
+		t.Error("a clone behaved differently")
 	}
 }
 
-// Whatever is done to a file, a crash between two operations leaves what the file had between them. The model keeps each content as text of its own.
-func TestAnyHistoryOfAFileCanBeCutAnywhere(t *testing.T) {
+// After any sequence of operations, a crash between two of them leaves the content that the file
+// had at that point. The model keeps a separate copy of each content.
+func TestCrashBetweenAnyTwoOperations(t *testing.T) {
 	for seed := range uint64(300) {
 		chance, d := random.New(seed), newDisk(seed)
 		f := create(t, d, "a", "")
 		must(t, errors.Join(f.Sync(), d.Sync()))
-		// contents are those since the last sync; size is where the next Append goes.
+		// contents holds the content after each operation since the last sync. size is the offset
+		// of the next Append.
 		contents, size := []string{""}, 0
 		for range 40 {
 			now := contents[len(contents)-1]

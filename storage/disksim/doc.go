@@ -1,8 +1,10 @@
-// Package disksim is a disk in memory for the simulator: a storage.Directory that can crash and fail, and whose every
-// choice comes from a seeded stream, so that a run repeats bit for bit.
+// Package disksim is an in-memory storage.Directory for the simulator. It can crash and fail, and
+// it draws every choice from a seeded random stream, so runs are exactly reproducible. It is an
+// implementation package: its exported names keep working, but new programs should not use them.
 //
-// Every file has two contents and every disk two lists of names: what the process sees, and what is durable. What
-// lies between them is a list of unsynced operations, in the order in which they were made:
+// Each file and the directory have two states: the visible one, which the process sees, and the
+// durable one. An ordered list of unsynced operations leads from the durable state to the visible
+// one:
 //
 //	             Append, Truncate, Reserve             Sync
 //	visible  ◄──────────────┬───────────► unsynced ─────────────► durable
@@ -10,15 +12,22 @@
 //	                        │                 └──────────────────────┤
 //	visible  ◄──────────────┼────────────────── Crash ◄──────────────┘
 //
-// Crash forgets the visible state and makes a new one from the durable state and a part of the unsynced operations,
-// which it draws: none of them (power was lost), all of them (only the process died), a prefix torn at
-// any byte, or any part: each operation on the directory by itself, except that it cannot outlive an earlier one on
-// the same name, and of the bytes that were written each sector by itself, as it was written, as it was before or
-// as garbage. That is what POSIX leaves open and what real file systems do (Pillai et al., "All File Systems Are Not
-// Created Equal", OSDI 2014).
+// Crash replaces the visible state with the durable state plus a random part of the unsynced
+// operations:
 //
-// CrashAt is the same without chance: it keeps a prefix of the operations, torn at a given byte. Trying it at all
-// CrashPoints on clones of a disk visits every state that a crash of an orderly file system can leave.
+//   - none of them, as after a power loss;
+//   - all of them, as if only the process had died;
+//   - a prefix, torn at any byte; or
+//   - an arbitrary subset. Each directory operation survives independently, except that it is lost
+//     if an earlier one on the same name is. Each written sector independently holds the new data,
+//     the old data or garbage.
 //
-// Faults are switches, so that healing is Faults{} again.
+// POSIX allows all of these, and real file systems produce them (Pillai et al., "All File Systems
+// Are Not Created Equal", OSDI 2014).
+//
+// CrashAt is the deterministic form: it keeps a prefix of the operations, torn at a given byte.
+// Calling it on clones of a disk for each of the CrashPoints visits every state that a crash can
+// leave on a file system that preserves order.
+//
+// Faults stay in effect until they are changed; SetFaults(Faults{}) ends them all.
 package disksim

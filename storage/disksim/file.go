@@ -12,17 +12,17 @@ import (
 // A file is an open file of a Disk.
 type file struct {
 	disk *Disk
-	node *node
+	node *inode
 	name string
-	// life is the disk's when the file was opened.
-	life   uint64
+	// boot is the disk's boot when the file was opened.
+	boot   uint64
 	closed bool
-	// end is where the next Append goes. Behind it the node may have reserved zeros.
+	// end is the offset of the next Append. Reserved zeros may follow it.
 	end int64
 }
 
 func (f *file) check(operation string) error {
-	if f.closed || f.life != f.disk.life {
+	if f.closed || f.boot != f.disk.boot {
 		return failure(operation, f.name, fs.ErrClosed)
 	}
 	return nil
@@ -67,12 +67,12 @@ func (f *file) Append(p []byte) error {
 		p, err = p[:room], failure("append", f.name, storage.ErrFull)
 	}
 	f.disk.counters.Written += uint64(len(p))
-	f.write(write{kind: put, offset: f.end, data: p})
+	f.write(write{kind: writeData, offset: f.end, data: p})
 	f.end += int64(len(p))
 	return err
 }
 
-// room returns how many bytes can be appended before the disk is full: at least those that are reserved.
+// room returns how many bytes can be appended before the disk is full, including reserved space.
 func (f *file) room() int64 {
 	if f.disk.faults.Capacity == 0 {
 		return 1<<63 - 1
@@ -92,13 +92,13 @@ func (f *file) Truncate(size int64) error {
 		return err
 	}
 	if size < 0 || size > f.end {
-		return fmt.Errorf("disksim: truncate %s: to %d bytes, it has %d", f.name, size, f.end)
+		return fmt.Errorf("disksim: truncate %s: new size %d is not between 0 and %d", f.name, size, f.end)
 	}
 	if f.disk.fails(f.disk.faults.WriteErrors) {
 		f.disk.counters.Failures++
 		return failure("truncate", f.name, ErrFault)
 	}
-	f.write(write{kind: cut, offset: size})
+	f.write(write{kind: writeTruncate, offset: size})
 	f.end = size
 	return nil
 }
@@ -112,7 +112,7 @@ func (f *file) Reserve(n int64) error {
 		if n > f.room() {
 			return failure("reserve", f.name, storage.ErrFull)
 		}
-		f.write(write{kind: lengthen, offset: f.end + n})
+		f.write(write{kind: writeExtend, offset: f.end + n})
 	}
 	return nil
 }
@@ -145,7 +145,7 @@ func (f *file) Close() error {
 	return err
 }
 
-// write does a write, and notes it as unsynced.
+// write performs a write and marks the file as dirty.
 func (f *file) write(w write) {
 	f.disk.order++
 	w.order = f.disk.order
@@ -155,8 +155,8 @@ func (f *file) write(w write) {
 	f.node.write(w)
 }
 
-// clean notes that a file has no unsynced writes any more.
-func (d *Disk) clean(n *node) {
+// clean removes a file from the dirty list.
+func (d *Disk) clean(n *inode) {
 	if i := slices.Index(d.dirty, n); i >= 0 {
 		d.dirty = slices.Delete(d.dirty, i, i+1)
 	}

@@ -5,28 +5,28 @@ import (
 	"strings"
 )
 
-// A listing is what a directory holds, sorted by name.
+// A listing is a directory's entries, sorted by name.
 type listing []entry
 
 type entry struct {
 	name string
-	node *node
+	node *inode
 }
 
 func (l listing) search(name string) (int, bool) {
 	return slices.BinarySearchFunc(l, name, func(e entry, name string) int { return strings.Compare(e.name, name) })
 }
 
-// find returns the file of that name, or nil.
-func (l listing) find(name string) *node {
+// find returns the file with the given name, or nil.
+func (l listing) find(name string) *inode {
 	if i, ok := l.search(name); ok {
 		return l[i].node
 	}
 	return nil
 }
 
-// put gives the name to a file, whichever had it before.
-func (l *listing) put(name string, n *node) {
+// put sets the file for a name, replacing any existing one.
+func (l *listing) put(name string, n *inode) {
 	i, ok := l.search(name)
 	if ok {
 		(*l)[i].node = n
@@ -41,12 +41,12 @@ func (l *listing) remove(name string) {
 	}
 }
 
-// A change is an unsynced operation on the directory: the file gets the name after, and loses the name before.
-// Either name may be empty: a Create has no name before, a Remove none after.
+// A change is an unsynced directory operation that renames a file from before to after. before is
+// empty for a Create and after for a Remove.
 type change struct {
 	order         uint64
 	before, after string
-	node          *node
+	node          *inode
 }
 
 func (c change) apply(l *listing) {
@@ -58,7 +58,7 @@ func (c change) apply(l *listing) {
 	}
 }
 
-// touches reports whether two changes concern a common name, so that their order matters.
+// touches reports whether two changes share a name, so that their order matters.
 func (c change) touches(other change) bool {
 	return c.has(other.before) || c.has(other.after)
 }
