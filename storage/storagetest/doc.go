@@ -1,3 +1,4 @@
-// Package storagetest is the contract of storage.Directory and storage.File as a test, with the log above them: every
-// implementation passes Run.
+// Package storagetest tests the contract of storage.Directory and storage.File, and the log on top
+// of them. Every implementation must pass Run. It is an implementation package: its exported names
+// keep working, but new programs should not use them.
 package storagetest

@@ -10,7 +10,7 @@ import (
 	"github.com/ember-cluster/ember/storage"
 )
 
-// openLog opens the log "test" with small segments, and returns what it recovered.
+// openLog opens the log "test" with small segments and returns the recovered records.
 func openLog(t *testing.T, d storage.Directory) (*storage.Log, []string) {
 	t.Helper()
 	var records []string
@@ -91,7 +91,7 @@ func testLogClosed(t *testing.T, h Harness) {
 	wantError(t, log.Release(1), fs.ErrClosed)
 }
 
-// testTwoLogs keeps two logs side by side, of which one is emptied.
+// testTwoLogs keeps two logs in one directory and releases only one of them.
 func testTwoLogs(t *testing.T, h Harness) {
 	d := h.Directory()
 	names := []string{"test", "test-keys"}

@@ -11,37 +11,37 @@ import (
 	"github.com/ember-cluster/ember/storage"
 )
 
-// A Harness is an empty directory, made for one test and cleaned up with it.
+// A Harness is an empty directory that exists for one test.
 type Harness interface {
-	// Directory returns the directory, open.
+	// Directory returns the open directory.
 	Directory() storage.Directory
-	// Reopen ends the process in an orderly way, and returns the directory as the next one opens it. Files that are
-	// open at this time must not be used any more.
+	// Reopen simulates a clean restart and returns the directory as the new process opens it. Files
+	// that were open must not be used afterwards.
 	Reopen() storage.Directory
 }
 
-// Run runs the contract suite, each test on a directory of its own.
+// Run runs the contract suite, with a new directory for each test.
 func Run(t *testing.T, newHarness func(t *testing.T) Harness) {
 	for _, test := range []struct {
 		name string
 		run  func(t *testing.T, h Harness)
 	}{
-		{"a file is made once", testCreate},
+		{"a file cannot be created twice", testCreate},
 		{"a missing file is reported", testMissing},
 		{"what is appended can be read", testAppend},
-		{"reading at and behind the end", testReadAtEnd},
-		{"a file is cut", testTruncate},
-		{"reserved room is not part of a file", testReserve},
+		{"reading at and past the end", testReadAtEnd},
+		{"a file is truncated", testTruncate},
+		{"reserved space is not part of a file", testReserve},
 		{"a file is renamed over another", testRename},
 		{"a removed file can still be used", testRemove},
 		{"the list is sorted", testList},
-		{"names that are refused", testNames},
+		{"invalid names are rejected", testNames},
 		{"a closed file is refused", testClosed},
 		{"everything is there after a restart", testReopen},
 		{"a log is there after a restart", testLog},
 		{"a log rotates and releases", testLogRotates},
 		{"a closed log is refused", testLogClosed},
-		{"two logs lie in one directory", testTwoLogs},
+		{"two logs share a directory", testTwoLogs},
 	} {
 		t.Run(test.name, func(t *testing.T) { test.run(t, newHarness(t)) })
 	}
@@ -54,7 +54,7 @@ func must(t *testing.T, err error) {
 	}
 }
 
-// create makes a file with the content.
+// create creates a file with the given content.
 func create(t *testing.T, d storage.Directory, name, content string) storage.File {
 	t.Helper()
 	f, err := d.Create(name)
@@ -63,7 +63,7 @@ func create(t *testing.T, d storage.Directory, name, content string) storage.Fil
 	return f
 }
 
-// content returns all bytes of a file, through its handle.
+// content reads a whole file through its handle.
 func content(t *testing.T, f storage.File) string {
 	t.Helper()
 	size, err := f.Size()
@@ -141,7 +141,7 @@ func testReadAtEnd(t *testing.T, h Harness) {
 		t.Errorf("over the end: %d bytes %q, %v, want 2 and io.EOF", n, p[:n], err)
 	}
 	if n, err := f.ReadAt(p, 20); n != 0 || err != io.EOF {
-		t.Errorf("behind the end: %d bytes, %v, want none and io.EOF", n, err)
+		t.Errorf("past the end: %d bytes, %v, want none and io.EOF", n, err)
 	}
 	if _, err := f.ReadAt(p, -1); err == nil {
 		t.Error("before the beginning: no error")
@@ -157,7 +157,7 @@ func testTruncate(t *testing.T, h Harness) {
 	must(t, f.Append([]byte("xyz")))
 	wantContent(t, f, "0123xyz")
 	if f.Truncate(8) == nil || f.Truncate(-1) == nil {
-		t.Error("a file was lengthened by Truncate, or cut to less than nothing")
+		t.Error("Truncate accepted a larger or negative size")
 	}
 	must(t, f.Sync())
 	must(t, f.Close())
@@ -176,7 +176,7 @@ func testReserve(t *testing.T, h Harness) {
 	wantContent(t, f, "0123")
 	must(t, f.Append([]byte("45")))
 	must(t, f.Sync())
-	must(t, f.Reserve(10)) // there is more already
+	must(t, f.Reserve(10)) // more is already reserved
 	must(t, f.Append(bytes.Repeat([]byte("x"), 2000)))
 	want := "012345" + string(bytes.Repeat([]byte("x"), 2000))
 	wantContent(t, f, want)
