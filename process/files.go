@@ -6,10 +6,11 @@ import (
 	"github.com/ember-cluster/ember/storage"
 )
 
-// directory is the process's disk, which knows the files that are open.
+// directory is the process's disk. It tracks open files so that they can be closed when the process
+// ends.
 type directory struct {
 	storage.Directory
-	life *life
+	instance *instance
 }
 
 // Create implements storage.Directory.
@@ -26,26 +27,26 @@ func (d directory) opened(f storage.File, err error) (storage.File, error) {
 	if err != nil {
 		return nil, err
 	}
-	opened := &file{File: f, life: d.life}
-	d.life.files[opened] = struct{}{}
+	opened := &file{File: f, instance: d.instance}
+	d.instance.files[opened] = struct{}{}
 	return opened, nil
 }
 
 type file struct {
 	storage.File
-	life *life
+	instance *instance
 }
 
 // Close implements storage.File.
 func (f *file) Close() error {
-	delete(f.life.files, f)
+	delete(f.instance.files, f)
 	return f.File.Close()
 }
 
-// errNoDirectory is what a process without a directory gets.
+// errNoDirectory is returned by all disk operations if Options.Directory is empty.
 var errNoDirectory = errors.New("the process has no directory: Options.Directory is empty")
 
-// noDirectory takes no files.
+// noDirectory is a storage.Directory on which every operation fails.
 type noDirectory struct{}
 
 func (noDirectory) Create(string) (storage.File, error) { return nil, errNoDirectory }

@@ -11,7 +11,7 @@ import (
 	"github.com/ember-cluster/ember/transport"
 )
 
-// machine is the sim.Machine of a Runner. Its methods are called by the process, which has the mutex.
+// machine implements sim.Machine for a Runner. The process calls its methods with the mutex held.
 type machine struct{ *Runner }
 
 func (m machine) Now() time.Duration { return time.Since(m.began) }
@@ -44,12 +44,12 @@ func (m machine) Tracef(format string, args ...any) {
 func (m machine) Crash(reason string) { m.current.crashed, m.current.reason = true, reason }
 
 func (m machine) After(d time.Duration, token uint64) {
-	l := m.current
-	time.AfterFunc(d, func() { l.handle(nil, &sim.Event{Kind: sim.EventTimer, Token: token}) })
+	in := m.current
+	time.AfterFunc(d, func() { in.handle(nil, &sim.Event{Kind: sim.EventTimer, Token: token}) })
 }
 
 func (m machine) Listen(port uint16) transport.Bus {
-	s := &socket{life: m.current, port: port}
+	s := &socket{instance: m.current, port: port}
 	address := netip.AddrPortFrom(m.options.Address, port)
 	bus, err := m.options.Bus(address, s)
 	if err != nil {
@@ -57,7 +57,7 @@ func (m machine) Listen(port uint16) transport.Bus {
 		bus = unopened{address}
 	}
 	s.Bus = bus
-	s.life.sockets = append(s.life.sockets, s)
+	s.instance.sockets = append(s.instance.sockets, s)
 	return s
 }
 

@@ -17,8 +17,8 @@ import (
 	"github.com/ember-cluster/ember/transport/udp"
 )
 
-// A diary is a process that notes what happens to it, and does what its inputs say.
-type diary struct {
+// A recorder is a process that logs its events and executes its inputs as commands.
+type recorder struct {
 	host     *sim.Host
 	bus      transport.Bus
 	file     storage.File
@@ -26,9 +26,9 @@ type diary struct {
 	deadline time.Duration
 }
 
-func bootDiary(port uint16) sim.ProgramFunc {
+func bootRecorder(port uint16) sim.ProgramFunc {
 	return func(h *sim.Host) sim.Process {
-		d := &diary{host: h, bus: h.Listen(port), deadline: sim.Never}
+		d := &recorder{host: h, bus: h.Listen(port), deadline: sim.Never}
 		d.notes = append(d.notes, fmt.Sprintf("boot %d", h.Boots()))
 		if file, err := h.Disk().Open("kept"); err == nil {
 			content := make([]byte, 100)
@@ -39,9 +39,9 @@ func bootDiary(port uint16) sim.ProgramFunc {
 	}
 }
 
-func (d *diary) NextDeadline() time.Duration { return d.deadline }
+func (d *recorder) NextDeadline() time.Duration { return d.deadline }
 
-func (d *diary) Handle(e sim.Event) {
+func (d *recorder) Handle(e sim.Event) {
 	switch e.Kind {
 	case sim.EventDeadline:
 		d.notes = append(d.notes, fmt.Sprintf("deadline, late: %t", d.host.Now() < d.deadline))
@@ -57,11 +57,11 @@ func (d *diary) Handle(e sim.Event) {
 	case sim.EventStreamClosed:
 		d.notes = append(d.notes, fmt.Sprintf("stream closed: %v", e.Reason))
 	case sim.EventInput:
-		d.obey(e.Args)
+		d.execute(e.Args)
 	}
 }
 
-func (d *diary) obey(args []string) {
+func (d *recorder) execute(args []string) {
 	self := d.bus.LocalAddress()
 	switch args[0] {
 	case "keep":
@@ -82,7 +82,7 @@ func (d *diary) obey(args []string) {
 	case "stream":
 		d.bus.SendStream(d.bus.OpenStream(self), []byte(args[1]))
 	case "crash":
-		d.host.After(50*time.Millisecond, 99) // which comes to nobody
+		d.host.After(50*time.Millisecond, 99) // must never fire
 		d.host.Crash(args[1])
 		d.notes = append(d.notes, "still here")
 	case "deaf":
@@ -91,7 +91,7 @@ func (d *diary) obey(args []string) {
 	}
 }
 
-// freePort returns a port that nobody listens at, neither for streams nor for datagrams.
+// freePort returns a port that is free for both streams and datagrams.
 func freePort(t *testing.T) uint16 {
 	t.Helper()
 	bus, err := udp.Listen(netip.MustParseAddrPort("127.0.0.1:0"), nil, udp.Options{})
@@ -108,7 +108,7 @@ func options(t *testing.T) process.Options {
 
 func start(t *testing.T, o process.Options) *process.Runner {
 	t.Helper()
-	r, err := process.Start(bootDiary(freePort(t)), o)
+	r, err := process.Start(bootRecorder(freePort(t)), o)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -116,7 +116,7 @@ func start(t *testing.T, o process.Options) *process.Runner {
 	return r
 }
 
-// await waits until the diary ends with these notes.
+// await waits until the recorder's notes end with want.
 func await(t *testing.T, r *process.Runner, want ...string) {
 	t.Helper()
 	var notes []string
@@ -124,7 +124,7 @@ func await(t *testing.T, r *process.Runner, want ...string) {
 	defer poll.Stop()
 	for end := time.Now().Add(10 * time.Second); time.Now().Before(end); <-poll.C {
 		err := r.Do(func(p sim.Process) {
-			if d, ok := p.(*diary); ok {
+			if d, ok := p.(*recorder); ok {
 				notes = slices.Clone(d.notes)
 			}
 		})
@@ -135,7 +135,7 @@ func await(t *testing.T, r *process.Runner, want ...string) {
 			return
 		}
 	}
-	t.Fatalf("the notes are\n%s\nwant at their end\n%s", strings.Join(notes, "\n"), strings.Join(want, "\n"))
+	t.Fatalf("the notes are\n%s\nwant them to end with\n%s", strings.Join(notes, "\n"), strings.Join(want, "\n"))
 }
 
 func input(t *testing.T, r *process.Runner, args ...string) {
@@ -145,7 +145,7 @@ func input(t *testing.T, r *process.Runner, args ...string) {
 	}
 }
 
-func TestEventsComeAsInTheSimulator(t *testing.T) {
+func TestEventsMatchTheSimulator(t *testing.T) {
 	r := start(t, options(t))
 	await(t, r, "boot 1")
 	input(t, r, "wait")
@@ -156,7 +156,7 @@ func TestEventsComeAsInTheSimulator(t *testing.T) {
 	await(t, r, "stream says hello")
 	input(t, r, "send", "hi")
 	var port uint16
-	if err := r.Do(func(p sim.Process) { port = p.(*diary).bus.LocalAddress().Port() }); err != nil {
+	if err := r.Do(func(p sim.Process) { port = p.(*recorder).bus.LocalAddress().Port() }); err != nil {
 		t.Fatal(err)
 	}
 	await(t, r, fmt.Sprintf("hi from true at port %d", port))
@@ -165,7 +165,7 @@ func TestEventsComeAsInTheSimulator(t *testing.T) {
 	await(t, r, "timer 1", "timer 2")
 }
 
-func TestACrashedProcessFindsItsFiles(t *testing.T) {
+func TestFilesSurviveCrash(t *testing.T) {
 	o := options(t)
 	o.RestartDelay = time.Millisecond
 	crashed := make(chan string, 1)
@@ -174,14 +174,14 @@ func TestACrashedProcessFindsItsFiles(t *testing.T) {
 	input(t, r, "keep", "this")
 	input(t, r, "crash", "on purpose")
 	if reason := <-crashed; reason != "on purpose" {
-		t.Errorf("told is %q", reason)
+		t.Errorf("Crashed got %q", reason)
 	}
 	await(t, r, "boot 2", "kept this")
-	input(t, r, "late") // after the timer of the first one, which comes to nobody
+	input(t, r, "late") // fires after the first instance's timer would have
 	await(t, r, "boot 2", "kept this", "timer 3")
 }
 
-func TestACrashEndsTheRun(t *testing.T) {
+func TestCrashEndsTheRun(t *testing.T) {
 	r := start(t, options(t))
 	input(t, r, "crash", "on purpose")
 	crash, ok := errors.AsType[*process.CrashError](r.Wait())
@@ -189,36 +189,36 @@ func TestACrashEndsTheRun(t *testing.T) {
 		t.Errorf("the run ends with %v", r.Wait())
 	}
 	if err := r.Input("wait"); !errors.Is(err, process.ErrStopped) {
-		t.Errorf("an input then: %v", err)
+		t.Errorf("Input after the crash: %v", err)
 	}
 }
 
-func TestAPortInUseIsACrash(t *testing.T) {
+func TestPortInUseCrashes(t *testing.T) {
 	port := freePort(t)
-	first, err := process.Start(bootDiary(port), options(t))
+	first, err := process.Start(bootRecorder(port), options(t))
 	if err != nil {
 		t.Fatal(err)
 	}
 	defer func() { _ = first.Stop() }()
-	err = process.Run(t.Context(), bootDiary(port), options(t))
+	err = process.Run(t.Context(), bootRecorder(port), options(t))
 	if _, ok := errors.AsType[*process.CrashError](err); !ok || !strings.Contains(err.Error(), fmt.Sprintf("127.0.0.1:%d", port)) {
 		t.Errorf("the second one at port %d ends with %v", port, err)
 	}
 }
 
-func TestARunEndsWithItsContext(t *testing.T) {
+func TestRunStopsWithContext(t *testing.T) {
 	o := options(t)
 	ctx, cancel := context.WithTimeout(t.Context(), 20*time.Millisecond)
 	defer cancel()
 	port := freePort(t)
-	if err := process.Run(ctx, bootDiary(port), o); err != nil {
+	if err := process.Run(ctx, bootRecorder(port), o); err != nil {
 		t.Fatal(err)
 	}
-	r, err := process.Start(bootDiary(port), o) // port and directory are free
+	r, err := process.Start(bootRecorder(port), o) // the port and the directory are free again
 	if err != nil {
 		t.Fatal(err)
 	}
-	if _, err := process.Start(bootDiary(port), o); !errors.Is(err, storage.ErrLocked) {
+	if _, err := process.Start(bootRecorder(port), o); !errors.Is(err, storage.ErrLocked) {
 		t.Errorf("a second one in the directory: %v", err)
 	}
 	if err := errors.Join(r.Stop(), r.Stop()); err != nil {

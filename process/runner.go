@@ -17,22 +17,25 @@ import (
 	"github.com/ember-cluster/ember/transport/udp"
 )
 
-// Options say on what a program runs.
+// Options configures a [Runner].
 type Options struct {
-	// Name is what the process's Host is called. Default "process".
+	// Name is the name of the process's Host. The default is "process".
 	Name string
-	// Address is where the process listens and what its Host tells others. Default 127.0.0.1.
+	// Address is the IP address on which the process listens, and the result of Host.Address. The
+	// default is 127.0.0.1.
 	Address netip.Addr
-	// Directory is where the process's files are. It is made if there is none, and locked against other processes. Empty: the process cannot
-	// keep files.
+	// Directory holds the process's files. It is created if necessary and locked against other
+	// processes. If it is empty, all disk operations fail.
 	Directory string
-	// RestartDelay is after what time a process that has called Crash boots again. Zero: it doesn't, and the run ends with a *CrashError.
+	// RestartDelay is the time from a call of Host.Crash to the next boot. If it is zero, the run
+	// ends with a [*CrashError] instead.
 	RestartDelay time.Duration
-	// Seed decides what the process leaves to chance. Default: drawn by the operating system.
+	// Seed seeds the process's random streams. If it is zero, a random seed is used.
 	Seed uint64
-	// Crashed, if not nil, is told the reason whenever the process has called Crash, and Trace each line that the process gives to Tracef.
+	// Crashed, if not nil, receives the reason each time the process calls Host.Crash. Trace, if
+	// not nil, receives each line that it passes to Host.Tracef.
 	Crashed, Trace func(text string)
-	// Bus opens a bus at an address. Default udp.Listen with its default options.
+	// Bus opens a bus at an address. The default is udp.Listen with default options.
 	Bus func(address transport.Address, receiver transport.Receiver) (transport.Bus, error)
 }
 
@@ -43,7 +46,7 @@ func (o Options) withDefaults() Options {
 	}
 	if o.Seed == 0 {
 		var seed [8]byte
-		_, _ = rand.Read(seed[:]) // it never fails
+		_, _ = rand.Read(seed[:]) // never fails
 		o.Seed = binary.LittleEndian.Uint64(seed[:])
 	}
 	if o.Bus == nil {
@@ -54,16 +57,17 @@ func (o Options) withDefaults() Options {
 	return o
 }
 
-// A CrashError says that a process has ended itself.
+// A CrashError reports that the process called Host.Crash and was not restarted.
 type CrashError struct{ Reason string }
 
 // Error implements error.
-func (e *CrashError) Error() string { return "the process has ended itself: " + e.Reason }
+func (e *CrashError) Error() string { return "the process crashed: " + e.Reason }
 
-// ErrStopped is returned to those who want something of a process that has been stopped.
+// ErrStopped is returned by [Runner.Input] and [Runner.Do] after the run has ended.
 var ErrStopped = errors.New("the process has been stopped")
 
-// A Runner runs a program until it is stopped. Its methods may be called from any goroutine but, during a Handle, the process's own.
+// A Runner runs a program until it is stopped. Its methods are safe for concurrent use, but the
+// process itself must not call them.
 type Runner struct {
 	options Options
 	program sim.Program
@@ -71,16 +75,17 @@ type Runner struct {
 	// disk is nil if there is no directory.
 	disk  *disk.Directory
 	began time.Time
-	// ended is closed when the run is over, for the reason in err.
+	// ended is closed when the run is over, after err has been set.
 	ended chan struct{}
 	err   error
-	// closing are the goroutines that take down what a process has left open.
+	// closing tracks the goroutines that close sockets and files.
 	closing sync.WaitGroup
 
-	// mutex is held while the process boots and handles an event. Nobody waits for another goroutine with it.
+	// mutex is held while the process boots or handles an event. Its holder must not wait for
+	// another goroutine.
 	mutex sync.Mutex
-	// current is the process with all that ends with it, nil while none runs.
-	current *life
+	// current is the running instance, or nil while the process is down.
+	current *instance
 	boots   int
 	stopped bool
 	streams map[string]*random.Stream
@@ -100,7 +105,8 @@ func Start(program sim.Program, options Options) (*Runner, error) {
 	return r, nil
 }
 
-// Run runs a program until the context is done, which ends it in good order, or it has crashed for good.
+// Run runs a program until ctx is done, and then stops it as [Runner.Stop] does. It returns
+// earlier, with a [*CrashError], if the process crashes and is not restarted.
 func Run(ctx context.Context, program sim.Program, options Options) error {
 	r, err := Start(program, options)
 	if err != nil {
@@ -114,8 +120,8 @@ func Run(ctx context.Context, program sim.Program, options Options) error {
 	}
 }
 
-// Input gives the process an EventInput, as the inputs of a plan do in the simulator, and returns once it has been handled. While a crashed
-// process is down, inputs are lost, as they are there.
+// Input delivers an EventInput, like an input in a simulator plan, and returns once the process has
+// handled it. As in the simulator, an input is dropped while the process is down.
 func (r *Runner) Input(args ...string) error {
 	return r.Do(func(process sim.Process) {
 		if process != nil {
@@ -124,7 +130,8 @@ func (r *Runner) Input(args ...string) error {
 	})
 }
 
-// Do calls a function between two events, with the process, which is nil while it is down. The function may look at the process and change it.
+// Do calls f between two events. It passes the process, which f may inspect and modify, or nil
+// while the process is down.
 func (r *Runner) Do(f func(process sim.Process)) error {
 	r.mutex.Lock()
 	defer r.mutex.Unlock()
@@ -134,21 +141,23 @@ func (r *Runner) Do(f func(process sim.Process)) error {
 	case r.current == nil:
 		f(nil)
 	default:
-		r.current.perform(func(process sim.Process) { f(process) })
+		r.current.call(func(process sim.Process) { f(process) })
 	}
 	return nil
 }
 
-// Done returns a channel that is closed when the run is over. Wait says why.
+// Done returns a channel that is closed when the run is over. [Runner.Wait] returns the reason.
 func (r *Runner) Done() <-chan struct{} { return r.ended }
 
-// Wait waits until the run is over, and returns the *CrashError that has ended it, or nil if Stop has.
+// Wait waits until the run is over. It returns the [*CrashError] that ended it, or nil after
+// [Runner.Stop], joined with any error from closing the directory.
 func (r *Runner) Wait() error {
 	<-r.ended
 	return r.err
 }
 
-// Stop ends the process between two events. Its streams are closed in order, so that what was sent arrives; its files stay as they are.
+// Stop ends the process between two events and returns the result of [Runner.Wait]. It closes
+// streams gracefully, so data that was sent is delivered, and leaves the files as they are.
 func (r *Runner) Stop() error {
 	r.mutex.Lock()
 	if r.stopped {
@@ -164,7 +173,7 @@ func (r *Runner) Stop() error {
 	return r.Wait()
 }
 
-// finish ends the run once everything is closed. Called once, without the mutex.
+// finish ends the run once everything is closed. It is called once, without the mutex.
 func (r *Runner) finish(reason error) {
 	r.closing.Wait()
 	if r.disk != nil {
@@ -174,7 +183,7 @@ func (r *Runner) finish(reason error) {
 	close(r.ended)
 }
 
-// boot begins the next life of the program.
+// boot starts a new instance of the program.
 func (r *Runner) boot() {
 	r.mutex.Lock()
 	defer r.mutex.Unlock()
@@ -182,11 +191,12 @@ func (r *Runner) boot() {
 		return
 	}
 	r.boots++
-	r.current = &life{runner: r}
+	r.current = &instance{runner: r}
 	r.current.begin()
 }
 
-// crashed takes note that the process has ended itself, and boots it again after a while. Called with the mutex held.
+// crashed handles a call of Crash: it schedules a restart or ends the run. The caller must hold the
+// mutex.
 func (r *Runner) crashed(reason string) {
 	if r.options.Crashed != nil {
 		r.options.Crashed(reason)
@@ -197,7 +207,7 @@ func (r *Runner) crashed(reason string) {
 		return
 	}
 	go func() {
-		r.closing.Wait() // its ports and files must be free
+		r.closing.Wait() // the new instance needs the ports and files
 		time.AfterFunc(r.options.RestartDelay, r.boot)
 	}()
 }

@@ -5,26 +5,26 @@ import (
 	"github.com/ember-cluster/ember/transport"
 )
 
-// A socket is a bus of a process, whose arrivals become events.
+// A socket is a process's bus. It converts arrivals to events.
 type socket struct {
 	transport.Bus
-	life   *life
-	port   uint16
-	closed bool
+	instance *instance
+	port     uint16
+	closed   bool
 }
 
-// Close implements transport.Bus. Nothing arrives from now on; the port is free a moment later.
+// Close implements transport.Bus. Events stop immediately, and the port is released asynchronously.
 func (s *socket) Close() error {
 	if !s.closed {
 		s.closed = true
-		s.life.runner.closing.Go(func() { _ = s.Bus.Close() }) // of what was sent nobody is promised anything
+		s.instance.runner.closing.Go(func() { _ = s.Bus.Close() }) // delivery was never guaranteed
 	}
 	return nil
 }
 
 func (s *socket) arrived(e *sim.Event) {
 	e.Port = s.port
-	s.life.handle(s, e)
+	s.instance.handle(s, e)
 }
 
 // Datagram implements transport.Receiver.
@@ -47,7 +47,8 @@ func (s *socket) StreamClosed(id transport.StreamID, reason error) {
 	s.arrived(&sim.Event{Kind: sim.EventStreamClosed, Stream: id, Reason: reason})
 }
 
-// unopened stands for a bus that could not be opened, until the process has returned.
+// unopened is a placeholder for a bus that failed to open. The process crashes as soon as it
+// returns.
 type unopened struct{ address transport.Address }
 
 func (u unopened) LocalAddress() transport.Address                 { return u.address }
