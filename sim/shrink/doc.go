@@ -1,21 +1,26 @@
-// Package shrink makes a failing run smaller: of all that its script decides it takes away, or makes simpler, what the failure
-// does not need, until nothing more can go.
+// Package shrink minimizes a failing run. It removes or simplifies everything in the run's script
+// that the failure does not need. It is part of Ember's supported API.
 //
-// A seed cannot be shrunk: another seed is another run. A script can, since whatever it says stands for itself and
-// random streams are named by their use, so that what is left out moves little else. The method is delta debugging
-// (Zeller and Hildebrandt, "Simplifying and isolating failure-inducing input", IEEE TSE 28(2), 2002) over edits: a pass is
-// a list of edits that are independent of one another, such as the removal of each fault, and as many of them
-// are made, in chunks that become smaller, as leave the failure in place. Passes are repeated until none finds anything.
+// A seed cannot be shrunk, because a different seed is an unrelated run. A script can be, because
+// its items are independent and random streams are named after their purpose, so removing one item
+// disturbs little else.
 //
-//	script ──► hosts ──► faults ──► inputs ──► settings ──► simpler faults, times, ... ──► smaller script
-//	             ▲                                                        │
-//	             └───────────────── while something was found ────────────┘
+// The method is delta debugging (Zeller and Hildebrandt, "Simplifying and isolating
+// failure-inducing input", IEEE TSE 28(2), 2002) over edits. A pass is a list of independent edits,
+// such as removing each fault. The search applies them in ever smaller chunks and keeps each chunk
+// that preserves the failure. It repeats all passes until none makes progress.
 //
-// Hosts and faults go while the plan is long: it may fail in many ways at many times, so that less depends on each of them. A
-// candidate that goes on for many more events than the smallest run so far is given up.
+//	script ──► hosts ──► faults ──► inputs ──► settings ──► simpler faults, times ──► smaller script
+//	             ▲                                                  │
+//	             └────────── while any pass makes progress ─────────┘
 //
-// A smaller run must fail in the same way: with the same verdict, by the same check (sim.Report.Signature).
+// Hosts and faults are removed first, while there are still many inputs: a long run has many
+// chances to fail, so it depends less on any one of them. A candidate that runs for many more
+// events than the best run so far is abandoned.
 //
-// The engine knows no protocol. What is particular to one comes in as Defaults and Reductions. It is deterministic: the
-// same script and the same Run give the same result, however many runs take place at the same time, unless it is stopped.
+// By default, a smaller run must fail with the same verdict and check ([sim.Report.Signature]).
+//
+// The search knows nothing about the protocol. Options.Defaults and Options.Reductions supply
+// protocol-specific knowledge. Unless it is stopped, the search is deterministic: the same script
+// and Run function give the same result with any degree of parallelism.
 package shrink

@@ -7,10 +7,10 @@ import (
 	"github.com/ember-cluster/ember/sim"
 )
 
-// passes are all passes, the coarsest first: what takes much away makes all later runs faster.
+// passes returns all passes, coarsest first, because large removals make all later runs faster.
 func (s *search) passes() []Reduction {
 	passes := []Reduction{
-		{"what comes after the failure", later},
+		{"items after the failure", afterFailure},
 		{"hosts", hosts},
 		{"faults", faults},
 		{"inputs by kind", func(script *sim.Script, _ *sim.Report) []Edit {
@@ -22,18 +22,18 @@ func (s *search) passes() []Reduction {
 		passes,
 		Reduction{"inputs", inputs},
 		Reduction{"settings", s.settings},
-		Reduction{"hosts of faults", narrower},
-		Reduction{"durations of faults", durations},
-		Reduction{"amounts of faults", amounts},
-		Reduction{"pauses", pauses},
+		Reduction{"fault hosts", faultHosts},
+		Reduction{"fault durations", durations},
+		Reduction{"fault amounts", amounts},
+		Reduction{"idle gaps", gaps},
 		Reduction{"times", times},
-		Reduction{"numbers of settings", s.numbers},
+		Reduction{"numbers in settings", s.numbers},
 	)
 }
 
-// later is what comes after the failure, all of it at once.
-func later(script *sim.Script, report *sim.Report) []Edit {
-	faults, inputs := beginning(&script.Plan, func(at time.Duration) bool { return at > report.VirtualTime })
+// afterFailure returns one edit that removes everything scheduled after the failure.
+func afterFailure(script *sim.Script, report *sim.Report) []Edit {
+	faults, inputs := startingAt(&script.Plan, func(at time.Duration) bool { return at > report.VirtualTime })
 	if len(faults)+len(inputs) == 0 {
 		return nil
 	}
@@ -47,8 +47,8 @@ func later(script *sim.Script, report *sim.Report) []Edit {
 	}}
 }
 
-// beginning returns the numbers of the faults and inputs of a plan that begin at some instants.
-func beginning(plan *sim.Plan, when func(at time.Duration) bool) (faults, inputs []int) {
+// startingAt returns the indexes of the faults and inputs whose start time satisfies when.
+func startingAt(plan *sim.Plan, when func(at time.Duration) bool) (faults, inputs []int) {
 	for i, f := range plan.Faults {
 		if when(f.At) {
 			faults = append(faults, i)
@@ -74,7 +74,8 @@ func inputs(script *sim.Script, _ *sim.Report) []Edit {
 	return each(len(script.Plan.Inputs), RemoveInput)
 }
 
-// each is an edit for each of n items. The last ones come first: what happens late is least often the cause.
+// each returns an edit for each of n items, last item first, because late items are the least
+// likely to be the cause.
 func each(n int, remove func(script *sim.Script, index int)) []Edit {
 	edits := make([]Edit, n)
 	for i := range edits {
@@ -84,8 +85,9 @@ func each(n int, remove func(script *sim.Script, index int)) []Edit {
 	return edits
 }
 
-// Groups returns an edit for each feature that inputs have, which removes all inputs that have it. Features says what they
-// are: the kind of an operation, or what it is about.
+// Groups helps to write a [Reduction] that removes related inputs together. The function features
+// returns labels for an input, such as its command or its keys. Groups returns one edit per label,
+// which removes all inputs with that label.
 func Groups(script *sim.Script, features func(in sim.Input) []string) []Edit {
 	members := map[string][]int{}
 	var order []string
@@ -108,19 +110,19 @@ func Groups(script *sim.Script, features func(in sim.Input) []string) []Edit {
 	return edits
 }
 
-// settings gives each value its default.
+// settings returns edits that reset values to their defaults.
 func (s *search) settings(script *sim.Script, _ *sim.Report) []Edit {
 	var edits []Edit
 	eachValue(script, func(list func(*sim.Script) []sim.Setting, at, number int, name string, value sim.Value) {
-		if normal, ok := s.normal(name, value.Key); ok && normal != value.Text {
-			edits = append(edits, setValue(list, at, number, normal))
+		if defaultText, ok := s.defaultOf(name, value.Key); ok && defaultText != value.Text {
+			edits = append(edits, setValue(list, at, number, defaultText))
 		}
 	})
 	return edits
 }
 
-// normal returns the default of a value of a setting or a host; false if none is known.
-func (s *search) normal(name, key string) (text string, ok bool) {
+// defaultOf returns the default of a key in a setting or host, if it is known.
+func (s *search) defaultOf(name, key string) (text string, ok bool) {
 	if s.options.Defaults == nil {
 		return "", false
 	}
@@ -132,7 +134,7 @@ func (s *search) normal(name, key string) (text string, ok bool) {
 	return values[at].Text, true
 }
 
-// eachValue visits the values of all settings and hosts.
+// eachValue calls visit for each value of each setting and host.
 func eachValue(script *sim.Script, visit func(list func(*sim.Script) []sim.Setting, at, number int, name string, value sim.Value)) {
 	for _, list := range []func(*sim.Script) []sim.Setting{
 		func(script *sim.Script) []sim.Setting { return script.Settings },

@@ -7,15 +7,18 @@ import (
 	"github.com/ember-cluster/ember/sim"
 )
 
-// An Edit makes a script smaller or simpler, in place. It may give items other values, or mark them as removed
-// (RemoveFault, RemoveInput, RemoveHost); it must not move them, since others are made together with it.
+// An Edit makes a script smaller or simpler, in place. It may change items, or mark them as removed
+// with [RemoveFault], [RemoveInput] or [RemoveHost]. It must not change their indexes, because
+// other edits are applied to the same script.
 type Edit func(script *sim.Script)
 
-// A Reduction is a pass: edits that can be made or not, independently of one another. An edit must lead to a script that no
-// sequence of edits leads back from.
+// A Reduction is a pass: a set of edits, any subset of which can be applied. So that the search
+// terminates, no sequence of edits may lead back to an earlier script.
 type Reduction struct {
+	// Name is reported in Progress.Pass.
 	Name string
-	// Edits returns the edits that there are to a script, of whose run the report is. It must not keep or change either.
+	// Edits returns the possible edits of script, given the report of its run. It must not retain
+	// or modify its arguments.
 	Edits func(script *sim.Script, report *sim.Report) []Edit
 }
 
@@ -25,7 +28,8 @@ func RemoveFault(script *sim.Script, index int) { script.Plan.Faults[index] = si
 // RemoveInput marks an input as removed.
 func RemoveInput(script *sim.Script, index int) { script.Plan.Inputs[index] = sim.Input{} }
 
-// RemoveHost marks a host as removed, with everything that only concerns it.
+// RemoveHost marks a host as removed, along with its inputs and the faults that cannot exist
+// without it.
 func RemoveHost(script *sim.Script, index int) {
 	name := script.Hosts[index].Name
 	script.Hosts[index] = sim.Setting{}
@@ -46,7 +50,7 @@ func RemoveHost(script *sim.Script, index int) {
 	}
 }
 
-// edited returns a script with some edits made and what they have removed gone.
+// edited returns a copy of base with the edits applied and the removed items deleted.
 func edited(base *sim.Script, edits []Edit) sim.Script {
 	script := base.Clone()
 	for _, edit := range edits {
@@ -59,41 +63,42 @@ func edited(base *sim.Script, edits []Edit) sim.Script {
 	return script
 }
 
-// reduce makes as many of the edits as leave the failure in place, and reports whether there were any. It tries all, then chunks
-// of half as many, and so on down to single ones.
+// reduce applies as many of the edits as preserve the failure, and reports whether it applied any.
+// It tries all of them at once, then chunks of half the size, and so on down to single edits.
 func (s *search) reduce(edits []Edit) bool {
 	base := s.best
-	var made []Edit
+	var applied []Edit
 	left := edits
 	for size := len(edits); size >= 1; size /= 2 {
 		for at := 0; at < len(left) && !s.stopped(); {
 			chunk := func(i int) (from, to int) { return at + i*size, min(at+(i+1)*size, len(left)) }
 			found := s.first((len(left)-at+size-1)/size, func(i int) sim.Script {
 				from, to := chunk(i)
-				return edited(&base, append(slices.Clip(made), left[from:to]...))
+				return edited(&base, append(slices.Clip(applied), left[from:to]...))
 			})
 			if found < 0 {
 				break
 			}
 			from, to := chunk(found)
-			made = append(made, left[from:to]...)
+			applied = append(applied, left[from:to]...)
 			left = slices.Delete(slices.Clone(left), from, to)
 			at = from
 		}
 	}
-	return len(made) > 0
+	return len(applied) > 0
 }
 
-// trial is what became of one candidate.
+// trial is the result of running one candidate.
 type trial struct {
 	script sim.Script
 	report sim.Report
 	digest [sha256.Size]byte
 	ran    bool
-	same   bool // it fails in the same way
+	same   bool // it fails in the same way as the original
 }
 
-// first runs candidates, takes over the first one that fails in the same way, and returns its number, or -1.
+// first runs n candidates and adopts the first that fails in the same way. It returns that
+// candidate's index, or -1.
 func (s *search) first(n int, candidate func(i int) sim.Script) int {
 	trials := make([]*trial, n)
 	found := s.options.First(n, func(i int) bool {
@@ -108,8 +113,8 @@ func (s *search) first(n int, candidate func(i int) sim.Script) int {
 	for _, t := range trials {
 		if t != nil && t.ran {
 			s.runs++
-			if !t.same { // one that is, but came behind the first, may still be of use
-				s.failed[t.digest] = true
+			if !t.same { // a later candidate that also failed may be useful again
+				s.rejected[t.digest] = true
 			}
 		}
 	}
@@ -120,21 +125,21 @@ func (s *search) first(n int, candidate func(i int) sim.Script) int {
 	return found
 }
 
-// A run that is to be smaller than the best one is given up when it has taken many more events: what does not fail may go on
-// for long, and one that fails much later is no help.
+// A candidate is abandoned after eventFactor times the events of the best run, plus minEvents. A
+// run that does not fail can take long, and one that fails much later is no improvement.
 const (
-	patience = 2
-	// leastEvents is how many events take no time worth saving.
-	leastEvents = 10_000
+	eventFactor = 2
+	// minEvents is a number of events that takes negligible time.
+	minEvents = 10_000
 )
 
-// try runs a candidate, unless it is the best one again, or known not to fail.
+// try runs a candidate, unless it equals the best script or has already been rejected.
 func (s *search) try(script sim.Script) *trial {
 	t := &trial{script: script, digest: sha256.Sum256([]byte(script.String()))}
-	if t.digest == s.digest || s.failed[t.digest] || s.stopped() {
+	if t.digest == s.digest || s.rejected[t.digest] || s.stopped() {
 		return t
 	}
-	report, err := s.options.Run(script, patience*s.report.Events+leastEvents)
+	report, err := s.options.Run(script, eventFactor*s.report.Events+minEvents)
 	t.ran = true
 	if err == nil {
 		t.report = report

@@ -7,73 +7,78 @@ import (
 	"github.com/ember-cluster/ember/sim"
 )
 
-// Options say how a script is run, and what can be done to it.
+// Options configures [Shrink]. Only Run is required.
 type Options struct {
-	// Run runs a script. The error says that it cannot be run. A run that has not ended after so many events, if that is not 0,
-	// may be left as one that does not fail. It is called from several goroutines if First does so.
+	// Run runs a script. It returns an error if the script cannot be run. If most is not 0, Run may
+	// stop after that many events and report no failure. It is called concurrently if First is
+	// concurrent. [sim.Simulation.Attempt] has this signature.
 	Run func(script sim.Script, most uint64) (sim.Report, error)
-	// Same reports whether the run of a smaller script fails in the way of the original one. Nil: if it has the same signature. That may
-	// be too little, where a check finds several things: the search slides to whichever takes least.
+	// Same reports whether a smaller run fails in the same way as the original. The default
+	// compares signatures. That can be too loose if one check detects several bugs, because the
+	// search then drifts to the bug with the smallest script.
 	Same func(original, smaller *sim.Report) bool
-	// Reductions are the protocol's own.
+	// Reductions are additional, protocol-specific passes.
 	Reductions []Reduction
-	// Defaults returns the values that a setting, or a host, of a name has where nothing is set. Nil: none is known.
+	// Defaults returns the default values of the setting or host with the given name. The search
+	// tries to reset values to them.
 	Defaults func(name string) []sim.Value
-	// First returns the lowest i below n for which holds reports true, or -1. It is where runs can take place at the same
-	// time. Nil: one after another.
+	// First returns the lowest i below n for which holds(i) is true, or -1. It may call holds
+	// concurrently, which runs candidates in parallel. The default is a sequential loop.
 	First func(n int, holds func(i int) bool) int
-	// Stop ends the search when it reports true; what has been found by then is the result. It is called from wherever Run is.
-	// Nil: it never does.
+	// Stop ends the search by returning true. The result is then the best script so far. Like Run,
+	// it may be called concurrently.
 	Stop func() bool
-	// Progress is called with what has been found, each time that it is smaller, and when a pass begins. May be nil.
+	// Progress is called at the start of each pass and after each batch of candidates.
 	Progress func(p Progress)
 }
 
-// Progress is how far the search has come.
+// Progress describes the state of a search.
 type Progress struct {
-	Pass                  string // that is under way
-	Runs                  int    // so far
-	Faults, Inputs, Hosts int    // that are left
+	Pass                  string // name of the current pass
+	Runs                  int    // number of runs so far
+	Faults, Inputs, Hosts int    // size of the best script so far
 }
 
-// Result is what a script has been shrunk to.
+// Result is the result of [Shrink].
 type Result struct {
+	// Script is the smallest failing script found.
 	Script sim.Script
-	Report sim.Report // of its run
-	Runs   int
-	// Complete says that nothing more could be taken away, and not that the search was stopped.
+	Report sim.Report // the report of Script's run
+	// Runs is the number of runs that the search made.
+	Runs int
+	// Complete is set if the search finished, rather than being ended by Options.Stop.
 	Complete bool
 }
 
-// maxRounds bounds how often all passes are made. Later rounds find little.
+// maxRounds limits the repetitions of all passes, because later rounds gain little.
 const maxRounds = 12
 
-// Shrink returns a smaller script whose run fails in the same way. The error says why there is nothing to shrink: the script
-// cannot be run, or its run does not fail.
+// Shrink returns a smaller script whose run fails in the same way. It returns an error if the
+// script cannot be run or its run does not fail.
 func Shrink(script sim.Script, options Options) (Result, error) {
 	report, err := options.Run(script, 0)
 	if err != nil {
 		return Result{}, err
 	}
 	if report.Signature() == "" {
-		return Result{}, fmt.Errorf("shrink: the run does not fail, there is nothing to shrink")
+		return Result{}, fmt.Errorf("shrink: the run does not fail, so there is nothing to shrink")
 	}
 	if options.First == nil {
-		options.First = inTurn
+		options.First = firstSequential
 	}
 	if options.Same == nil {
 		options.Same = func(original, smaller *sim.Report) bool { return original.Signature() == smaller.Signature() }
 	}
 	s := &search{
-		options: options, original: report, failed: map[[sha256.Size]byte]bool{},
+		options: options, original: report, rejected: map[[sha256.Size]byte]bool{},
 		best: script.Clone(), report: report, digest: sha256.Sum256([]byte(script.String())), runs: 1,
 	}
 	s.search()
 	return Result{Script: s.best, Report: s.report, Runs: s.runs, Complete: !s.stopped()}, nil
 }
 
-// inTurn asks one after another.
-func inTurn(n int, holds func(i int) bool) int {
+// firstSequential is the default for Options.First.
+func firstSequential(n int, holds func(i int) bool) int {
 	for i := range n {
 		if holds(i) {
 			return i
@@ -82,18 +87,18 @@ func inTurn(n int, holds func(i int) bool) int {
 	return -1
 }
 
-// search is a search under way.
+// search is the state of one call of Shrink.
 type search struct {
 	options  Options
 	original sim.Report
-	// best is the smallest script so far, and report is of its run.
+	// best is the smallest failing script so far, and report is the report of its run.
 	best   sim.Script
 	report sim.Report
 	digest [sha256.Size]byte // of best
 	runs   int
 	pass   string
-	// failed holds the digests of scripts that did not fail in the same way.
-	failed map[[sha256.Size]byte]bool
+	// rejected holds the digests of scripts that did not fail in the same way.
+	rejected map[[sha256.Size]byte]bool
 }
 
 func (s *search) stopped() bool { return s.options.Stop != nil && s.options.Stop() }
@@ -107,7 +112,7 @@ func (s *search) progress() {
 	}
 }
 
-// search makes all passes until none finds anything.
+// search repeats all passes until none makes progress.
 func (s *search) search() {
 	passes := s.passes()
 	for range maxRounds {

@@ -16,7 +16,7 @@ import (
 	"github.com/ember-cluster/ember/sim"
 )
 
-// large is a script of many faults and inputs on a few hosts.
+// large returns a script with many faults and inputs on four hosts.
 func large(faults, inputs int) sim.Script {
 	script := sim.Script{Program: "test", Seed: 1}
 	for i := range 4 {
@@ -38,7 +38,7 @@ func large(faults, inputs int) sim.Script {
 
 func host(i int) string { return fmt.Sprintf("h%d", i%4) }
 
-// needs is a run that fails if the plan still has all of some inputs, by their argument.
+// needs returns a Run function that fails as long as the plan has an input for each of args.
 func needs(args ...string) func(sim.Script, uint64) (sim.Report, error) {
 	return func(script sim.Script, _ uint64) (sim.Report, error) {
 		for _, arg := range args {
@@ -58,7 +58,7 @@ func argsOf(script *sim.Script) []string {
 	return args
 }
 
-func TestJustWhatTheFailureNeedsIsLeft(t *testing.T) {
+func TestOnlyNeededItemsRemain(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		needed := rapid.SliceOfNDistinct(rapid.IntRange(0, 299), 1, 6, rapid.ID).Draw(t, "needed")
 		slices.Sort(needed)
@@ -71,7 +71,7 @@ func TestJustWhatTheFailureNeedsIsLeft(t *testing.T) {
 			t.Fatal(err)
 		}
 		if got := argsOf(&result.Script); !slices.Equal(got, args) || len(result.Script.Plan.Faults) != 0 || !result.Complete {
-			t.Fatalf("%q are needed, left are %q and %d faults", args, got, len(result.Script.Plan.Faults))
+			t.Fatalf("want %q, got %q and %d faults", args, got, len(result.Script.Plan.Faults))
 		}
 		for _, h := range result.Script.Hosts {
 			if !slices.ContainsFunc(result.Script.Plan.Inputs, func(in sim.Input) bool { return in.Host == h.Name }) {
@@ -81,7 +81,7 @@ func TestJustWhatTheFailureNeedsIsLeft(t *testing.T) {
 	})
 }
 
-// atOnce asks all at the same time.
+// atOnce is a First function that makes all calls concurrently.
 func atOnce(n int, holds func(i int) bool) int {
 	held := make([]bool, n)
 	var wait sync.WaitGroup
@@ -92,9 +92,9 @@ func atOnce(n int, holds func(i int) bool) int {
 	return slices.Index(held, true)
 }
 
-func TestTheResultDoesNotDependOnHowManyRunAtOnce(t *testing.T) {
+func TestResultDoesNotDependOnParallelism(t *testing.T) {
 	runs := []func(sim.Script, uint64) (sim.Report, error){needs("3", "77", "78")}
-	for salt := range 20 { // half of the smaller scripts fail in the same way, for no reason
+	for salt := range 20 { // a pseudo-random half of the smaller scripts fail
 		runs = append(runs, func(script sim.Script, most uint64) (sim.Report, error) {
 			digest := sha256.Sum256(fmt.Append(nil, salt, script.String()))
 			if len(script.Plan.Inputs) < 3 || len(script.Plan.Faults) < 2 || digest[0]%2 == 0 && len(script.Plan.Inputs) < 100 {
@@ -115,7 +115,7 @@ func TestTheResultDoesNotDependOnHowManyRunAtOnce(t *testing.T) {
 	}
 }
 
-func TestAnotherFailureIsNotTaken(t *testing.T) {
+func TestDifferentFailureIsRejected(t *testing.T) {
 	result, err := Shrink(large(10, 20), Options{Run: func(script sim.Script, _ uint64) (sim.Report, error) {
 		report := sim.Report{Verdict: sim.Violation, Check: "this"}
 		switch {
@@ -131,7 +131,7 @@ func TestAnotherFailureIsNotTaken(t *testing.T) {
 	}
 }
 
-func TestWhatIsLeftIsSimple(t *testing.T) {
+func TestRemainingItemsAreSimplified(t *testing.T) {
 	result, err := Shrink(large(30, 0), Options{
 		Defaults: func(string) []sim.Value { return []sim.Value{{Key: "weight", Text: "1"}} },
 		Run: func(script sim.Script, _ uint64) (sim.Report, error) {
@@ -149,14 +149,14 @@ func TestWhatIsLeftIsSimple(t *testing.T) {
 	f := result.Script.Plan.Faults[0]
 	if !slices.Equal(f.Hosts, []string{"h3"}) || f.At.Truncate(100*time.Millisecond) != f.At || f.At > 3*time.Second ||
 		f.Amount != certain || f.For > 3*time.Second || f.For.Truncate(100*time.Millisecond) != f.For {
-		t.Errorf("left is %v", f)
+		t.Errorf("got %v", f)
 	}
 	if hosts := result.Script.Hosts; len(hosts) != 1 || hosts[0].Values[0].Text != "1" {
-		t.Errorf("left are hosts %v", hosts)
+		t.Errorf("got hosts %v", hosts)
 	}
 }
 
-func TestAStoppedSearchKeepsItsBest(t *testing.T) {
+func TestStoppedSearchKeepsItsBest(t *testing.T) {
 	left := 1000
 	stop := false
 	result, err := Shrink(large(10, 500), Options{
@@ -171,11 +171,11 @@ func TestAStoppedSearchKeepsItsBest(t *testing.T) {
 	}
 }
 
-// A candidate may take some more events than the best run, and not any number.
-func TestCandidatesThatGoOnForLongAreGivenUp(t *testing.T) {
+// A candidate's event limit is somewhat above the events of the best run.
+func TestLongCandidatesAreAbandoned(t *testing.T) {
 	best, runs := uint64(0), 0
 	_, err := Shrink(large(0, 100), Options{Run: func(script sim.Script, most uint64) (sim.Report, error) {
-		if runs++; runs == 1 != (most == 0) || runs > 1 && (most < best || most > 2*best+leastEvents) {
+		if runs++; runs == 1 != (most == 0) || runs > 1 && (most < best || most > 2*best+minEvents) {
 			t.Errorf("run %d may take %d events, the best one took %d", runs, most, best)
 		}
 		report, err := needs("5", "50")(script, most)
@@ -190,8 +190,8 @@ func TestCandidatesThatGoOnForLongAreGivenUp(t *testing.T) {
 	}
 }
 
-// What can be made smaller by much is not made so step by step, each with a round of all passes; and a default that is not round
-// stays.
+// A large reduction does not take one round of passes per step, and a default that is not a round
+// number is kept.
 func TestFewRoundsAreNeeded(t *testing.T) {
 	script := large(1, 0)
 	rounds := 0
@@ -206,7 +206,7 @@ func TestFewRoundsAreNeeded(t *testing.T) {
 		},
 		Progress: func(p Progress) {
 			if p.Pass == "settings" {
-				rounds++ // it tells when the pass begins, and after each attempt
+				rounds++ // reported at the start of the pass and after each batch
 			}
 		},
 	})
@@ -215,12 +215,12 @@ func TestFewRoundsAreNeeded(t *testing.T) {
 	}
 	for _, h := range result.Script.Hosts {
 		if h.Values[0].Text != "15" {
-			t.Errorf("left is %v", h)
+			t.Errorf("got %v", h)
 		}
 	}
 }
 
-func TestThereMustBeAFailure(t *testing.T) {
+func TestShrinkNeedsAFailure(t *testing.T) {
 	_, err := Shrink(large(1, 1), Options{Run: needs("999")})
 	if err == nil || !strings.Contains(err.Error(), "does not fail") {
 		t.Error(err)
@@ -231,7 +231,7 @@ func TestThereMustBeAFailure(t *testing.T) {
 	}
 }
 
-func TestNumbersBecomeSimplerAndNeverReturn(t *testing.T) {
+func TestSmallerTerminates(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		number := rapid.Int64().Draw(t, "number")
 		for range 200 {

@@ -8,8 +8,8 @@ import (
 	"github.com/ember-cluster/ember/sim"
 )
 
-// narrower takes hosts and peers from faults that have several.
-func narrower(script *sim.Script, _ *sim.Report) []Edit {
+// faultHosts returns edits that remove a host or peer from a fault that has several.
+func faultHosts(script *sim.Script, _ *sim.Report) []Edit {
 	var edits []Edit
 	remove := func(index int, name string, side func(f *sim.Fault) *[]string) Edit {
 		return func(script *sim.Script) {
@@ -35,14 +35,14 @@ func narrower(script *sim.Script, _ *sim.Report) []Edit {
 	return edits
 }
 
-// leastSpan is the shortest duration that is worth giving to a fault.
-const leastSpan = time.Millisecond
+// minDuration is the shortest duration to which a fault is reduced.
+const minDuration = time.Millisecond
 
-// durations makes faults shorter, at either end.
+// durations returns edits that shorten faults at either end.
 func durations(script *sim.Script, _ *sim.Report) []Edit {
 	var edits []Edit
 	for i, f := range script.Plan.Faults {
-		for part := f.For / 2; part >= leastSpan; part /= 2 {
+		for part := f.For / 2; part >= minDuration; part /= 2 {
 			edits = append(edits, func(script *sim.Script) {
 				if f := &script.Plan.Faults[i]; f.For > part {
 					f.At, f.For = f.At+f.For-part, part
@@ -50,7 +50,7 @@ func durations(script *sim.Script, _ *sim.Report) []Edit {
 			})
 		}
 		for _, shorter := range smaller(int64(f.For)) {
-			if time.Duration(shorter) < leastSpan {
+			if time.Duration(shorter) < minDuration {
 				continue
 			}
 			edits = append(edits, func(script *sim.Script) { lower(&script.Plan.Faults[i].For, time.Duration(shorter)) })
@@ -59,10 +59,11 @@ func durations(script *sim.Script, _ *sim.Report) []Edit {
 	return edits
 }
 
-// certain is a chance, in parts per million, that leaves nothing to chance.
+// certain is a probability of 1, in parts per million.
 const certain = 1_000_000
 
-// amounts makes faults weaker, but for those that strike by chance: they are simplest if they always do.
+// amounts returns edits that weaken faults. A probability is raised to 1 instead, because a fault
+// that always strikes is the simplest.
 func amounts(script *sim.Script, _ *sim.Report) []Edit {
 	var edits []Edit
 	for i, f := range script.Plan.Faults {
@@ -77,15 +78,15 @@ func amounts(script *sim.Script, _ *sim.Report) []Edit {
 	return edits
 }
 
-// lower gives a number a value that is nearer to 0, unless another edit has brought it nearer still.
+// lower moves *number to a value closer to 0, unless another edit has already moved it further.
 func lower[T ~int64](number *T, to T) {
 	if to >= 0 && to < *number || to < 0 && to > *number {
 		*number = to
 	}
 }
 
-// smaller returns simpler numbers than a number, the simplest last: with fewer digits, of half the size, and of a tenth, a hundredth
-// and so on.
+// smaller returns simpler replacements for number, simplest last: with fewer significant digits,
+// then about a half, a tenth, a hundredth and so on.
 func smaller(number int64) []int64 {
 	candidates := []int64{roundDown(number, 2), roundDown(number, 1), roundDown(number/2, 1)}
 	for rest := number / 10; rest != 0; rest /= 10 {
@@ -100,7 +101,7 @@ func smaller(number int64) []int64 {
 	return all
 }
 
-// roundDown returns a number with at most so many digits that are not 0, toward 0.
+// roundDown rounds number toward 0 to the given number of significant digits.
 func roundDown(number int64, digits int) int64 {
 	unit := int64(1)
 	for rest := number; rest >= 10 || rest <= -10; rest /= 10 {
@@ -112,10 +113,10 @@ func roundDown(number int64, digits int) int64 {
 	return number / unit * unit
 }
 
-// timeUnits are what times are rounded to, the coarsest last.
+// timeUnits are the units to which times are rounded, coarsest last.
 var timeUnits = []time.Duration{time.Millisecond, 10 * time.Millisecond, 100 * time.Millisecond, time.Second}
 
-// times makes the times of faults and inputs round.
+// times returns edits that round the start times of faults and inputs.
 func times(script *sim.Script, _ *sim.Report) []Edit {
 	var edits []Edit
 	for i, f := range script.Plan.Faults {
@@ -136,16 +137,17 @@ func times(script *sim.Script, _ *sim.Report) []Edit {
 }
 
 const (
-	// mostPauses is how long a plan may be of which pauses are made shorter: each edit moves all that comes after.
-	mostPauses = 100
-	// leastPause is the shortest pause that is worth making shorter.
-	leastPause = 10 * time.Millisecond
+	// maxGapItems is the size of the largest plan whose gaps are shortened. Each such edit moves
+	// all later items.
+	maxGapItems = 100
+	// minGap is the smallest amount by which a gap is shortened.
+	minGap = 10 * time.Millisecond
 )
 
-// pauses makes the pauses shorter in which nothing begins: all that follows comes earlier.
-func pauses(script *sim.Script, _ *sim.Report) []Edit {
+// gaps returns edits that shorten the time between consecutive faults and inputs.
+func gaps(script *sim.Script, _ *sim.Report) []Edit {
 	plan := &script.Plan
-	if len(plan.Faults)+len(plan.Inputs) > mostPauses {
+	if len(plan.Faults)+len(plan.Inputs) > maxGapItems {
 		return nil
 	}
 	instants := []time.Duration{0}
@@ -158,17 +160,18 @@ func pauses(script *sim.Script, _ *sim.Report) []Edit {
 	slices.Sort(instants)
 	var edits []Edit
 	for i := 1; i < len(instants); i++ {
-		// Halves, quarters and so on: those that can be taken away add up to nearly all that can.
-		for part := (instants[i] - instants[i-1]) / 2; part > leastPause; part /= 2 {
+		// Offer a half, a quarter and so on, so that the accepted edits add up to nearly the
+		// largest possible reduction.
+		for part := (instants[i] - instants[i-1]) / 2; part > minGap; part /= 2 {
 			edits = append(edits, earlier(plan, instants[i], part))
 		}
 	}
 	return edits
 }
 
-// earlier moves all that begins at or after an instant of this plan.
+// earlier returns an edit that moves every item at or after from to an earlier time.
 func earlier(plan *sim.Plan, from, by time.Duration) Edit {
-	faults, inputs := beginning(plan, func(at time.Duration) bool { return at >= from })
+	faults, inputs := startingAt(plan, func(at time.Duration) bool { return at >= from })
 	return func(script *sim.Script) {
 		for _, i := range faults {
 			script.Plan.Faults[i].At -= by
@@ -179,20 +182,20 @@ func earlier(plan *sim.Plan, from, by time.Duration) Edit {
 	}
 }
 
-// numbers makes the numbers and durations round that settings and hosts have, but for those that are the default: settings would
-// make them that again.
+// numbers returns edits that round the numbers and durations in settings and hosts. It skips
+// default values, because the settings pass would restore them.
 func (s *search) numbers(script *sim.Script, _ *sim.Report) []Edit {
 	var edits []Edit
 	eachValue(script, func(list func(*sim.Script) []sim.Setting, at, number int, name string, value sim.Value) {
-		normal, _ := s.normal(name, value.Key)
-		if text := rounded(value.Text); text != value.Text && value.Text != normal {
+		defaultText, _ := s.defaultOf(name, value.Key)
+		if text := rounded(value.Text); text != value.Text && value.Text != defaultText {
 			edits = append(edits, setValue(list, at, number, text))
 		}
 	})
 	return edits
 }
 
-// rounded returns a number or a duration with one digit that is not 0, and any other text as it is.
+// rounded rounds a number or a duration to one significant digit. It returns other text unchanged.
 func rounded(text string) string {
 	if whole, err := strconv.ParseInt(text, 10, 64); err == nil {
 		return strconv.FormatInt(roundDown(whole, 1), 10)
