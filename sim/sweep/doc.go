@@ -1,9 +1,10 @@
-// Package sweep divides a range of seeds among machines and adds up what they found.
+// Package sweep divides a range of seeds among machines and merges their results. It is an
+// implementation package: its exported names keep working, but new programs should not use them.
 //
-// A sweep is a Range of seeds, of which one machine takes every n-th (Shard). Schedulers that start the same command many times
-// tell each start which one it is, in variables of the environment; ShardFromEnvironment knows those of Kubernetes, Slurm and
-// the usual matrices of continuous integration. Each machine writes lines of JSON, a Run for each seed and a Total at the end,
-// and Merge adds up the lines of all of them, in whatever order they come, and finds seeds that are missing or doubled.
+// A sweep covers a [Range] of seeds, of which each machine runs every n-th ([Shard]).
+// [ShardFromEnvironment] derives a machine's shard from the variables that Kubernetes, Slurm and
+// common CI systems set. Each machine writes JSON lines: a [Plan], a [Run] for each seed, and an
+// end line. A [Tally] merges those files in any order and detects missing and duplicate seeds.
 //
-// Nothing here runs a simulation or knows Ember: a sweep of another protocol divides and adds up alike.
+// The package runs no simulations and knows nothing about Ember.
 package sweep

@@ -8,47 +8,48 @@ import (
 	"github.com/ember-cluster/ember/core/random"
 )
 
-// An Explorer chooses a mix of faults for each run of a sweep, by what the runs before have found: it comes back to mixes that have led to something new,
-// with a small change. New is a mark that no run has hit, or none so often: about twice, four times, eight times as often.
+// An Explorer chooses the fault mix of each run in a coverage-guided sweep. It mutates mixes that
+// produced new coverage: a mark that no run had hit, or a hit count in a new power-of-two bucket.
 //
-// Every third run has what its seed draws, and every third a mix that is drawn anew. So nothing that a plain sweep would come to is left out for good.
+// One run in three uses the seed's own mix and one in three a fresh random mix, so the sweep still
+// reaches everything that a plain sweep would.
 type Explorer struct {
 	kinds  []Kind
 	source *random.Stream
-	// finds are the mixes that have found something, in that order.
+	// finds holds the runs that produced new coverage, in order.
 	finds []Find
 	seen  map[feature]bool
 	turn  int
 }
 
-// Kind is a kind of faults.
+// Kind is a kind of fault.
 type Kind struct {
 	Name string
-	// Switchable says that faults of the kind can also be made to come often, and not only be switched off.
+	// Switchable is set if the kind can be made frequent as well as switched off.
 	Switchable bool
 }
 
-// A Mix is what is decided about kinds of faults, in the words of the flag --faults: "crash=off", "loss=1s". The seed decides on the others, and on all
-// if the Mix is empty.
+// A Mix is a list of fault switches in the syntax of --faults, such as "crash=off" or "loss=1s".
+// The seed decides for the kinds that it omits.
 type Mix []string
 
-// Find is a run that has found something new, and the marks that no run before has hit.
+// Find is a run that produced new coverage. Marks lists the marks that it was the first to hit.
 type Find struct {
 	Mix   Mix
 	Seed  uint64
 	Marks []string
 }
 
-// feature is a mark and about how often it was hit.
+// feature is a mark and the bit length of its hit count. Size 0 stands for any count.
 type feature struct {
 	mark string
 	size int
 }
 
-// frequencies are how often a kind of fault comes that is switched on.
+// frequencies are the mean intervals with which a kind is switched on.
 var frequencies = []string{"300ms", "2s"}
 
-// NewExplorer returns an explorer of these kinds of faults. The seed decides what it draws.
+// NewExplorer returns an explorer for the given kinds. The seed determines its choices.
 func NewExplorer(kinds []Kind, seed uint64) *Explorer {
 	return &Explorer{kinds: kinds, source: random.Derive(seed, "mixes"), seen: map[feature]bool{}}
 }
@@ -66,7 +67,7 @@ func (e *Explorer) Next() Mix {
 		}
 		return mix
 	}
-	at := len(e.finds) - 1 // what was found last is what is hard to find
+	at := len(e.finds) - 1 // prefer recent finds, which are the hardest to reach
 	for at > 0 && e.source.IntN(3) == 0 {
 		at--
 	}
@@ -76,7 +77,7 @@ func (e *Explorer) Next() Mix {
 	return e.decide(mix, kind)
 }
 
-// decide adds a decision on a kind of faults: off, or often, or none.
+// decide adds a random choice for kind to mix: off, frequent, or left to the seed.
 func (e *Explorer) decide(mix Mix, kind Kind) Mix {
 	switch e.source.IntN(4) {
 	case 0, 1:
@@ -89,7 +90,7 @@ func (e *Explorer) decide(mix Mix, kind Kind) Mix {
 	return mix
 }
 
-// Learn takes what a run has hit.
+// Learn records the coverage of a run.
 func (e *Explorer) Learn(mix Mix, run *Run) {
 	found := Find{Mix: mix, Seed: run.Seed}
 	isNew := false
@@ -108,7 +109,7 @@ func (e *Explorer) Learn(mix Mix, run *Run) {
 	}
 }
 
-// Finds returns the runs that have hit marks which none before had, in the order of the runs.
+// Finds returns the runs that were the first to hit some mark, in order.
 func (e *Explorer) Finds() []Find {
 	return slices.DeleteFunc(slices.Clone(e.finds), func(f Find) bool { return len(f.Marks) == 0 })
 }

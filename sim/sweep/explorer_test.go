@@ -5,9 +5,9 @@ import (
 	"testing"
 )
 
-// A mark that is hit only where two kinds of faults are off and a third one comes often takes a plain sweep for ever. The explorer comes there step by
-// step, since each of them makes other marks more frequent.
-func TestExplorersGoWhereMarksAppear(t *testing.T) {
+// A plain sweep would almost never hit a mark that needs four particular switches. The explorer
+// finds them one at a time, because each raises the hit count of another mark.
+func TestExplorerFollowsCoverage(t *testing.T) {
 	var kinds []Kind
 	for _, name := range []string{"crash", "loss", "pause", "delay", "reset", "kill"} {
 		kinds = append(kinds, Kind{name, true})
@@ -40,7 +40,7 @@ func TestExplorersGoWhereMarksAppear(t *testing.T) {
 	}
 }
 
-func TestEveryThirdRunIsTheSeeds(t *testing.T) {
+func TestEveryThirdRunUsesTheSeedsMix(t *testing.T) {
 	e := NewExplorer([]Kind{{Name: "crash"}}, 1)
 	for range 30 {
 		if mix := e.Next(); mix != nil {

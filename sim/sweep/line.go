@@ -10,53 +10,56 @@ import (
 	"time"
 )
 
-// Plan is what a machine sets out to do: the first line that it writes.
+// Plan describes a machine's part of a sweep. It is the first line of the machine's output.
 type Plan struct {
 	Scenario string `json:"scenario"`
-	// Seeds is the whole range, of which this machine runs its shard. Nil if the sweep goes on until its time is over.
+	// Seeds is the range of the whole sweep, or nil if the sweep runs until a time limit.
 	Seeds *Range `json:"seeds,omitempty"`
 	Shard Shard  `json:"shard"`
-	// Reproduce is the command line that repeats a run, up to the seed.
+	// Reproduce is the command line that repeats a run, without the seed.
 	Reproduce string `json:"reproduce"`
-	// Marks are the names of all marks that runs can hit, Demands those that some run has to hit.
-	Marks   []string `json:"marks,omitempty"`
+	// Marks lists all marks that runs can hit.
+	Marks []string `json:"marks,omitempty"`
+	// Demands lists the marks that at least one run must hit.
 	Demands []string `json:"demands,omitempty"`
 }
 
-// Run is what one seed came to. Fields of a line that are not here are passed over.
+// Run is the result of one seed. Other fields in its line are ignored.
 type Run struct {
 	Seed    uint64            `json:"seed"`
-	Verdict string            `json:"verdict"` // "ok" if it ended well
+	Verdict string            `json:"verdict"` // "ok" if the run passed
 	Check   string            `json:"check,omitempty"`
 	Detail  string            `json:"detail,omitempty"`
 	Virtual time.Duration     `json:"virtual_ns"`
 	Events  uint64            `json:"events"`
 	Marks   map[string]uint64 `json:"marks,omitempty"`
-	// Mix is what an Explorer has decided about the faults.
+	// Mix holds the fault switches that an Explorer chose.
 	Mix Mix `json:"mix,omitempty"`
 }
 
-// line is one line of a file: the plan, or a run.
+// line is one line of a file: the plan, a run, or the end line.
 type line struct {
 	Plan *Plan         `json:"sweep"`
-	Wall time.Duration `json:"sweep_wall_ns"` // the last line
+	Wall time.Duration `json:"sweep_wall_ns"` // set in the end line
 	Run
 }
 
-// PlanLine returns the line that begins a file.
+// PlanLine returns the first line of a file, for encoding as JSON.
 func PlanLine(p *Plan) any { return map[string]*Plan{"sweep": p} }
 
-// EndLine returns the line that ends a file: without it the machine did not come to its end. Wall is the time that it took.
+// EndLine returns the last line of a file, which shows that the machine finished. The argument is
+// the elapsed time.
 func EndLine(wall time.Duration) any { return map[string]time.Duration{"sweep_wall_ns": max(wall, 1)} }
 
-// longestLine bounds a line of a file, in bytes.
-const longestLine = 64 << 20
+// maxLine is the maximum length of a line in bytes.
+const maxLine = 64 << 20
 
-// Read adds what a machine has written to the tally. Name is that of the file, for errors. Lines that are no JSON are passed over: collectors of
-// logs mix standard error in. A file with a line that breaks off is unfinished, and what it has counts.
+// Read adds one machine's output to the tally, using name in errors. It skips lines that are not
+// JSON, because log collectors mix in standard error. A truncated file is listed in t.Unfinished,
+// and its complete lines still count.
 func (t *Tally) Read(name string, file io.Reader) error {
 	lines := bufio.NewScanner(file)
-	lines.Buffer(nil, longestLine)
+	lines.Buffer(nil, maxLine)
 	begun, ended, torn := false, false, false
 	for number := 1; lines.Scan(); number++ {
 		if !bytes.HasPrefix(lines.Bytes(), []byte("{")) {
@@ -77,7 +80,7 @@ func (t *Tally) Read(name string, file io.Reader) error {
 			}
 			begun = true
 		case !begun:
-			return fmt.Errorf("%s:%d: the file does not begin as one of sweep --json", name, number)
+			return fmt.Errorf("%s:%d: the file does not start with the header of sweep --json", name, number)
 		case l.Wall > 0:
 			t.Wall = max(t.Wall, l.Wall)
 			ended = true
@@ -89,7 +92,7 @@ func (t *Tally) Read(name string, file io.Reader) error {
 		return fmt.Errorf("%s: %w", name, err)
 	}
 	if !begun {
-		return fmt.Errorf("%s: there is nothing in it that sweep --json has written", name)
+		return fmt.Errorf("%s: the file contains no output of sweep --json", name)
 	}
 	if !ended || torn {
 		t.Unfinished = append(t.Unfinished, name)

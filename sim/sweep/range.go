@@ -6,13 +6,13 @@ import (
 	"strings"
 )
 
-// Range is a range of seeds, both ends included.
+// Range is an inclusive range of seeds.
 type Range struct{ First, Last uint64 }
 
-// maxCount bounds the seeds of a range; it would take a thousand machines years to pass it.
+// maxCount limits the size of a range. A thousand machines would need years to run that many seeds.
 const maxCount = 1 << 40
 
-// UnmarshalText reads A..B, or a single seed.
+// UnmarshalText parses "A..B" or a single seed.
 func (r *Range) UnmarshalText(text []byte) error {
 	low, high, ranged := strings.Cut(string(text), "..")
 	if !ranged {
@@ -27,7 +27,7 @@ func (r *Range) UnmarshalText(text []byte) error {
 	return nil
 }
 
-// MarshalText writes A..B.
+// MarshalText returns "A..B".
 func (r Range) MarshalText() ([]byte, error) { return []byte(r.String()), nil }
 
 func (r Range) String() string { return fmt.Sprintf("%d..%d", r.First, r.Last) }

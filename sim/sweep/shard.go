@@ -6,13 +6,14 @@ import (
 	"strings"
 )
 
-// Shard is a machine's part of a sweep: of every Count seeds in a row it takes the one at Index. The zero value takes all.
+// Shard is one machine's part of a sweep: every Count-th seed, starting with the Index-th. The zero
+// value includes all seeds.
 type Shard struct {
 	Index uint64 // from 1 to Count
 	Count uint64
 }
 
-// UnmarshalText reads "i/n", i from 1 to n.
+// UnmarshalText parses "i/n", where i is from 1 to n.
 func (s *Shard) UnmarshalText(text []byte) error {
 	index, count, _ := strings.Cut(string(text), "/")
 	i, err := strconv.ParseUint(index, 10, 64)
@@ -24,7 +25,7 @@ func (s *Shard) UnmarshalText(text []byte) error {
 	return nil
 }
 
-// MarshalText writes i/n.
+// MarshalText returns "i/n".
 func (s Shard) MarshalText() ([]byte, error) { return []byte(s.String()), nil }
 
 func (s Shard) String() string {
@@ -34,7 +35,7 @@ func (s Shard) String() string {
 	return fmt.Sprintf("%d/%d", s.Index, s.Count)
 }
 
-// Seed returns the k-th seed, from 0, of this shard's part of a range, and whether there is one.
+// Seed returns the shard's k-th seed in r, counting from 0, and reports whether it exists.
 func (s Shard) Seed(r Range, k uint64) (seed uint64, ok bool) {
 	offset, step := uint64(0), uint64(1)
 	if s != (Shard{}) {
@@ -47,7 +48,7 @@ func (s Shard) Seed(r Range, k uint64) (seed uint64, ok bool) {
 	return r.First + offset + k*step, true
 }
 
-// Size returns how many seeds of a range are this shard's.
+// Size returns the number of the shard's seeds in r.
 func (s Shard) Size(r Range) uint64 {
 	if s == (Shard{}) {
 		return r.Count()
@@ -58,18 +59,21 @@ func (s Shard) Size(r Range) uint64 {
 	return (r.Count()-s.Index)/s.Count + 1
 }
 
-// scheduler is how one kind of scheduler tells a process which of many it is.
+// scheduler describes the environment variables through which a job scheduler identifies a task.
 type scheduler struct {
 	name string
-	// index and count are the variables; first is the one that holds the index of the first process, or else base is that index.
+	// index and count name the variables for the task's index and the number of tasks. first names
+	// the variable for the lowest index, if there is one.
 	index, count, first string
-	base                uint64
-	// step is the variable of the distance between two indices, if it is not 1.
+	// base is the lowest index if first is empty.
+	base uint64
+	// step names the variable for the distance between indexes, which defaults to 1.
 	step string
 }
 
-// ShardsVariable holds the number of shards where the scheduler tells only the index, and where it tells how many processes it has started this time: then
-// the indices are those of the whole sweep, from 0 on, so that some of them can be repeated.
+// ShardsVariable is the environment variable that sets the number of shards. Kubernetes requires
+// it, because it provides only the index. With Slurm it overrides the size of the array and makes
+// task IDs count from 0, so that single tasks can be rerun.
 const ShardsVariable = "EMBERSIM_SHARDS"
 
 var schedulers = []scheduler{
@@ -83,9 +87,10 @@ var schedulers = []scheduler{
 	{name: "Buildkite", index: "BUILDKITE_PARALLEL_JOB", count: "BUILDKITE_PARALLEL_JOB_COUNT"},
 }
 
-// ShardFromEnvironment returns the shard that a scheduler has made this process, by variables of the environment, and the
-// scheduler's name; without any of them the whole, and no name. Lookup is os.LookupEnv. The error is an index without
-// a count that makes sense of it: to guess would leave seeds out in silence.
+// ShardFromEnvironment returns the shard that a job scheduler has assigned to this process, and the
+// scheduler's name. Without a scheduler it returns the zero Shard and "". Pass os.LookupEnv as
+// lookup. An index without a consistent count is an error, because guessing would silently skip
+// seeds.
 func ShardFromEnvironment(lookup func(name string) (value string, set bool)) (Shard, string, error) {
 	for _, s := range schedulers {
 		if _, set := lookup(s.index); set {
@@ -104,7 +109,7 @@ func (s *scheduler) shard(lookup func(string) (string, bool)) (Shard, error) {
 		}
 		n, err := strconv.ParseUint(text, 10, 64)
 		if err != nil {
-			return 0, fmt.Errorf("%s: %s is %q where a number belongs", s.name, name, text)
+			return 0, fmt.Errorf("%s: %s is %q, which is not a number", s.name, name, text)
 		}
 		return n, nil
 	}
@@ -122,7 +127,7 @@ func (s *scheduler) shard(lookup func(string) (string, bool)) (Shard, error) {
 			return Shard{}, err
 		}
 		if index >= count {
-			return Shard{}, fmt.Errorf("%s: %s=%d is no index of %s shards from 0 on", s.name, s.index, index, all)
+			return Shard{}, fmt.Errorf("%s: %s=%d is out of range for %s shards numbered from 0", s.name, s.index, index, all)
 		}
 		return Shard{Index: index + 1, Count: count}, nil
 	}
@@ -136,7 +141,7 @@ func (s *scheduler) shard(lookup func(string) (string, bool)) (Shard, error) {
 		return Shard{}, err
 	}
 	if index < first || step == 0 || (index-first)%step != 0 || (index-first)/step >= count {
-		return Shard{}, fmt.Errorf("%s: %s=%d is no index of %d processes from %d on", s.name, s.index, index, count, first)
+		return Shard{}, fmt.Errorf("%s: %s=%d is not a valid index for %d tasks numbered from %d", s.name, s.index, index, count, first)
 	}
 	return Shard{Index: (index-first)/step + 1, Count: count}, nil
 }

@@ -9,7 +9,7 @@ import (
 	"pgregory.net/rapid"
 )
 
-func TestRangesAreRead(t *testing.T) {
+func TestParseRange(t *testing.T) {
 	for text, want := range map[string]Range{"1..500": {1, 500}, "7": {7, 7}, "0..0": {0, 0}} {
 		var r Range
 		if err := r.UnmarshalText([]byte(text)); err != nil || r != want {
@@ -19,24 +19,24 @@ func TestRangesAreRead(t *testing.T) {
 	for _, text := range []string{"", "a", "5..1", "1..", "..5", "-1..5", "1..99999999999999999"} {
 		var r Range
 		if err := r.UnmarshalText([]byte(text)); err == nil {
-			t.Errorf("%q is taken for %v", text, r)
+			t.Errorf("%q was accepted as %v", text, r)
 		}
 	}
 }
 
-func TestShardsAreRead(t *testing.T) {
+func TestParseShard(t *testing.T) {
 	var s Shard
 	if err := s.UnmarshalText([]byte("3/8")); err != nil || s != (Shard{3, 8}) {
 		t.Errorf("%v, %v", s, err)
 	}
 	for _, text := range []string{"", "1", "0/8", "9/8", "1/0", "a/b", "-1/8"} {
 		if err := s.UnmarshalText([]byte(text)); err == nil {
-			t.Errorf("%q is taken for %v", text, s)
+			t.Errorf("%q was accepted as %v", text, s)
 		}
 	}
 }
 
-// Shards of any number give out each seed of any range once.
+// The shards of any range contain each seed exactly once.
 func TestShardsDivideTheSeeds(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		first := rapid.Uint64Range(0, 1<<63).Draw(t, "first")
@@ -79,7 +79,7 @@ func environment(pairs ...string) func(string) (string, bool) {
 	}
 }
 
-func TestSchedulersAreUnderstood(t *testing.T) {
+func TestShardFromEnvironment(t *testing.T) {
 	for _, test := range []struct {
 		want      Shard
 		scheduler string
@@ -91,7 +91,7 @@ func TestSchedulersAreUnderstood(t *testing.T) {
 		{Shard{1, 4}, "Slurm array", []string{"SLURM_ARRAY_TASK_ID=10", "SLURM_ARRAY_TASK_MIN=10", "SLURM_ARRAY_TASK_COUNT=4"}},
 		{Shard{3, 4}, "Slurm array", []string{
 			"SLURM_ARRAY_TASK_ID=14", "SLURM_ARRAY_TASK_MIN=10", "SLURM_ARRAY_TASK_COUNT=4", "SLURM_ARRAY_TASK_STEP=2"}},
-		{Shard{6, 16}, "Slurm array", []string{ // one task, repeated
+		{Shard{6, 16}, "Slurm array", []string{ // a rerun of one task
 			"SLURM_ARRAY_TASK_ID=5", "SLURM_ARRAY_TASK_MIN=5", "SLURM_ARRAY_TASK_COUNT=1", "EMBERSIM_SHARDS=16"}},
 		{Shard{2, 3}, "CI matrix", []string{"CI_NODE_INDEX=2", "CI_NODE_TOTAL=3"}},
 		{Shard{3, 3}, "CircleCI", []string{"CIRCLE_NODE_INDEX=2", "CIRCLE_NODE_TOTAL=3"}},
@@ -104,7 +104,7 @@ func TestSchedulersAreUnderstood(t *testing.T) {
 	}
 }
 
-func TestAnIndexWithoutACountIsAnError(t *testing.T) {
+func TestIndexWithoutCountIsAnError(t *testing.T) {
 	for _, variables := range [][]string{
 		{"JOB_COMPLETION_INDEX=0"}, {"JOB_COMPLETION_INDEX=16", "EMBERSIM_SHARDS=16"}, {"JOB_COMPLETION_INDEX=x", "EMBERSIM_SHARDS=16"},
 		{"CI_NODE_INDEX=0", "CI_NODE_TOTAL=3"}, {"CI_NODE_INDEX=1", "CI_NODE_TOTAL=0"}, {"CI_NODE_INDEX=1", "CI_NODE_TOTAL=many"},
@@ -113,12 +113,12 @@ func TestAnIndexWithoutACountIsAnError(t *testing.T) {
 		{"SLURM_ARRAY_TASK_ID=3", "SLURM_ARRAY_TASK_MIN=0", "SLURM_ARRAY_TASK_COUNT=4", "SLURM_ARRAY_TASK_STEP=2"},
 	} {
 		if shard, _, err := ShardFromEnvironment(environment(variables...)); err == nil {
-			t.Errorf("%v is taken for %v", variables, shard)
+			t.Errorf("%v was accepted as %v", variables, shard)
 		}
 	}
 }
 
-// written is what a machine would write.
+// written returns one machine's output.
 func written(t *testing.T, p Plan, runs ...Run) string {
 	t.Helper()
 	var text strings.Builder
@@ -141,7 +141,7 @@ func samplePlan(index uint64) Plan {
 	}
 }
 
-func TestFilesOfManyMachinesAddUp(t *testing.T) {
+func TestTallyMergesFiles(t *testing.T) {
 	common, rare := map[string]uint64{"common": 3}, map[string]uint64{"common": 1, "rare": 1}
 	files := []string{
 		written(t, samplePlan(1), Run{Seed: 3, Verdict: "violation", Events: 10, Marks: rare}, Run{Seed: 1, Verdict: "ok", Events: 10, Marks: common}),
@@ -171,7 +171,7 @@ func TestFilesOfManyMachinesAddUp(t *testing.T) {
 	}
 }
 
-func TestWhatDoesNotBelongTogetherIsTold(t *testing.T) {
+func TestTallyDetectsInconsistentFiles(t *testing.T) {
 	good := written(t, samplePlan(1), Run{Seed: 1, Verdict: "ok"})
 	var tally Tally
 	for range 2 {
@@ -184,12 +184,12 @@ func TestWhatDoesNotBelongTogetherIsTold(t *testing.T) {
 	}
 	cut := good[:strings.LastIndex(good[:len(good)-1], "\n")+1]
 	if err := tally.Read("cut", strings.NewReader(cut)); err != nil || !slices.Equal(tally.Unfinished, []string{"cut"}) {
-		t.Errorf("%v breaks off, %v", tally.Unfinished, err)
+		t.Errorf("unfinished files are %v, error %v", tally.Unfinished, err)
 	}
 	tally = Tally{}
 	torn := "embersim: this is shard 1/2 of a CI matrix\n" + good[:len(good)-3]
 	if err := tally.Read("torn", strings.NewReader(torn)); err != nil || !slices.Equal(tally.Unfinished, []string{"torn"}) || tally.Runs() != 1 {
-		t.Errorf("of a file that breaks off within a line there are %d runs, unfinished are %v, %v", tally.Runs(), tally.Unfinished, err)
+		t.Errorf("a file truncated within a line gives %d runs, unfinished files %v, %v", tally.Runs(), tally.Unfinished, err)
 	}
 	other, open := samplePlan(1), samplePlan(1)
 	other.Seeds, open.Seeds = &Range{1, 5}, nil

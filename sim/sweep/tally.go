@@ -7,41 +7,41 @@ import (
 	"time"
 )
 
-// Tally adds up runs, of one machine or of many.
+// Tally accumulates the runs of one or more machines.
 type Tally struct {
-	// Plan is that of the first machine; the others must agree with it on all but the shard.
+	// Plan is the first machine's plan. The others must have the same scenario and seeds.
 	Plan     Plan
 	Verdicts map[string]int
-	// Failures are the runs that did not end well, in the order of Sort.
+	// Failures holds the runs that did not pass. Sort orders them.
 	Failures []Run
 	Events   uint64
 	Virtual  time.Duration
-	// Wall is the longest time that any machine took, as far as they have told.
+	// Wall is the longest elapsed time that a machine reported.
 	Wall time.Duration
-	// Unfinished are the files that break off.
+	// Unfinished lists the truncated files.
 	Unfinished []string
 
-	seen  map[uint64]int // runs by seed
+	seen  map[uint64]int // number of runs by seed
 	marks map[string]MarkCount
 }
 
-// MarkCount is how often a mark was hit.
+// MarkCount counts the hits of a mark.
 type MarkCount struct {
 	Name string
 	Hits uint64
-	Runs int // in so many runs
+	Runs int // number of runs with at least one hit
 }
 
-// NewTally returns a tally of a sweep that this process runs itself.
+// NewTally returns a tally for a sweep that runs in this process.
 func NewTally(p Plan) *Tally {
 	t := &Tally{}
 	if err := t.begin(&p); err != nil {
-		panic("sweep: a first plan disagrees with itself: " + err.Error())
+		panic("sweep: the first plan was rejected: " + err.Error())
 	}
 	return t
 }
 
-// begin takes in another machine's plan.
+// begin records the first plan and checks later ones against it.
 func (t *Tally) begin(p *Plan) error {
 	if t.seen == nil {
 		t.Plan = *p
@@ -79,7 +79,7 @@ func (t *Tally) Add(r Run) {
 	}
 }
 
-// Runs returns how many runs there were.
+// Runs returns the number of runs.
 func (t *Tally) Runs() int {
 	runs := 0
 	//unordered: a sum does not depend on the order
@@ -89,12 +89,13 @@ func (t *Tally) Runs() int {
 	return runs
 }
 
-// Sort orders the failures by seed, since they come as the machines finish.
+// Sort orders the failures by seed instead of by arrival.
 func (t *Tally) Sort() {
 	slices.SortFunc(t.Failures, func(a, b Run) int { return cmp.Compare(a.Seed, b.Seed) })
 }
 
-// Missing returns how many seeds of the whole range nobody has run, and the first of them; none for a sweep without a range.
+// Missing returns the number of seeds in the range that were not run, and the first of them. It
+// returns zeros if the sweep has no range.
 func (t *Tally) Missing() (count, first uint64) {
 	if t.Plan.Seeds == nil {
 		return 0, 0
@@ -110,7 +111,8 @@ func (t *Tally) Missing() (count, first uint64) {
 	return count, first
 }
 
-// Doubled returns how many seeds were run more than once, which is a mistake in giving out the shards.
+// Doubled returns the number of seeds that were run more than once, which indicates overlapping
+// shards.
 func (t *Tally) Doubled() int {
 	doubled := 0
 	//unordered: a sum does not depend on the order
@@ -122,7 +124,7 @@ func (t *Tally) Doubled() int {
 	return doubled
 }
 
-// Marks returns what is known of each mark, the rarest first. Those that were never hit are among them.
+// Marks returns the counts of all marks in the plan, rarest first, including those never hit.
 func (t *Tally) Marks() []MarkCount {
 	counts := make([]MarkCount, len(t.Plan.Marks))
 	for i, name := range t.Plan.Marks {
@@ -135,7 +137,7 @@ func (t *Tally) Marks() []MarkCount {
 	return counts
 }
 
-// Unhit returns those of some marks that were never hit, in the order given.
+// Unhit returns the names that were never hit, in the order given.
 func (t *Tally) Unhit(names []string) []string {
 	var unhit []string
 	for _, name := range names {
