@@ -1,4 +1,6 @@
-// Package parallel makes runs at the same time, without a trace of that in what comes out.
+// Package parallel runs simulations concurrently with results that do not depend on scheduling. It
+// is an implementation package: its exported names keep working, but new programs should not use
+// them.
 package parallel
 
 import (
@@ -6,8 +8,9 @@ import (
 	"sync/atomic"
 )
 
-// First returns the lowest i below n for which holds reports true, or -1, with so many calls at the same time, whose number makes no
-// difference to the answer. It begins no call that cannot matter any more.
+// First returns the lowest i below n for which holds(i) is true, or -1. It makes up to jobs calls
+// concurrently, which does not affect the result, and starts no call above an index that is known
+// to hold.
 func First(n, jobs int, holds func(i int) bool) int {
 	var next, best atomic.Int64
 	best.Store(int64(n))
@@ -34,7 +37,7 @@ func First(n, jobs int, holds func(i int) bool) int {
 	return -1
 }
 
-// lower sets a number to another one, if that is lower.
+// lower atomically sets *number to the minimum of itself and to.
 func lower(number *atomic.Int64, to int64) {
 	for current := number.Load(); to < current; current = number.Load() {
 		if number.CompareAndSwap(current, to) {

@@ -7,7 +7,7 @@ import (
 	"github.com/ember-cluster/ember/sim/parallel"
 )
 
-func TestTheFirstIsFoundWhateverTheNumberOfJobs(t *testing.T) {
+func TestFirstDoesNotDependOnJobs(t *testing.T) {
 	for jobs := 1; jobs <= 8; jobs++ {
 		for want := -1; want < 20; want++ {
 			var calls atomic.Int64
