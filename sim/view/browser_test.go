@@ -15,7 +15,8 @@ import (
 	"github.com/ember-cluster/ember/sim/view"
 )
 
-// open writes the page of a run to a file and opens it. At the end of the test the console must be empty.
+// open writes a run's page to a file and opens it. The browser's console must be empty when the
+// test ends.
 func open(t *testing.T, meta view.Meta, chunk view.Chunk) (*browsertest.Page, bool) {
 	t.Helper()
 	path := filepath.Join(t.TempDir(), "run.html")
@@ -43,12 +44,12 @@ func open(t *testing.T, meta view.Meta, chunk view.Chunk) (*browsertest.Page, bo
 	return page, true
 }
 
-// drawn waits until all that has changed is drawn.
+// drawn waits until the page has finished drawing.
 func drawn(page *browsertest.Page) {
 	page.Await("page.timeline.frames > 0 && !page.timeline.requested && !page.panels")
 }
 
-// TestPage looks at one run of more than 50,000 events, in one browser.
+// TestPage runs its subtests in one browser, on one run of more than 50,000 events.
 func TestPage(t *testing.T) {
 	outcome, chunk := record(t, "swarm", 42, 0)
 	meta, err := outcome.Result.ViewMeta()
@@ -60,25 +61,25 @@ func TestPage(t *testing.T) {
 	if !ok {
 		return
 	}
-	t.Run("parts", func(t *testing.T) { partsDoAsTheyShould(t, page.In(t)) })
-	t.Run("lanes", func(t *testing.T) { lanesAreDrawn(t, page.In(t), chunk) })
-	t.Run("operations", func(t *testing.T) { operationsAreDrawnWhereTheyAre(t, page.In(t)) })
-	t.Run("keyboard", func(t *testing.T) { stepping(t, page.In(t)) })
-	t.Run("overview", func(t *testing.T) { theOverviewMovesTheCursor(t, page.In(t)) })
-	t.Run("search", func(t *testing.T) { searchAndFilter(t, page.In(t)) })
-	t.Run("help", func(t *testing.T) { helpAndThemes(t, page.In(t)) })
-	t.Run("speed", func(t *testing.T) { manyEventsStaySmooth(t, page.In(t), chunk) })
+	t.Run("parts", func(t *testing.T) { testPureFunctions(t, page.In(t)) })
+	t.Run("lanes", func(t *testing.T) { testLanes(t, page.In(t), chunk) })
+	t.Run("operations", func(t *testing.T) { testOperations(t, page.In(t)) })
+	t.Run("keyboard", func(t *testing.T) { testStepping(t, page.In(t)) })
+	t.Run("overview", func(t *testing.T) { testOverview(t, page.In(t)) })
+	t.Run("search", func(t *testing.T) { testSearchAndFilter(t, page.In(t)) })
+	t.Run("help", func(t *testing.T) { testHelpAndThemes(t, page.In(t)) })
+	t.Run("speed", func(t *testing.T) { logFrameTimes(t, page.In(t), chunk) })
 }
 
-// pixel is an expression for the colour of the scene at a point, as a list of red, green, blue and alpha.
+// pixel is a JavaScript function that returns the RGBA colour of the scene at a point.
 const pixel = `((x, y) => {
 	const copy = window.copy ||= new OffscreenCanvas(1, 1).getContext("2d", {willReadFrequently: true});
 	copy.drawImage(page.timeline.scene, -x * devicePixelRatio, -y * devicePixelRatio);
 	return Array.from(copy.getImageData(0, 0, 1, 1).data);
 })`
 
-// partsDoAsTheyShould tries functions of the scripts that only depend on their arguments.
-func partsDoAsTheyShould(t *testing.T, page *browsertest.Page) {
+// testPureFunctions tests the JavaScript functions that depend only on their arguments.
+func testPureFunctions(t *testing.T, page *browsertest.Page) {
 	for expression, want := range map[string]string{
 		`formatTime(1500000000, 500000000)`: "1.5 s",
 		`formatTime(28176906115, 1)`:        "28.176906115 s",
@@ -87,21 +88,21 @@ func partsDoAsTheyShould(t *testing.T, page *browsertest.Page) {
 		`formatDuration(60e9)`:              "60 s",
 		`[niceStep(1), niceStep(3), niceStep(70), niceStep(500.1)].join()`:                             "1,5,100,1000",
 		`[firstAfter([1, 3, 3, 5], 4, 3), firstFrom([1, 3, 3, 5], 4, 3), firstAfter([], 0, 1)].join()`: "3,1,0",
-		// Who holds what, and what two hold.
+		// Ownership of the space, including ranges with two owners.
 		`JSON.stringify(partsOf([[0, 9], [10, 19]]).filter((p) => p.contested))`:                                  "[]",
 		`partsOf([[0, 9, 20, 29], [5, 24]]).filter((p) => p.contested).map((p) => p.first + "-" + p.last).join()`: "5-9,20-24",
 		`nameHosts(["a", "b", "c", "d", "e", "f"], [0, 1, 2, 3, 4, 5])`:                                           "all",
 		`nameHosts(["a", "b", "c", "d", "e", "f"], [0, 1, 2, 4, 5])`:                                              "all but d",
 		`nameHosts(["a", "b", "c"], [2, 0])`:                                                                      "c, a",
-		// Faults of one kind that overlap are in different rows, and kinds do not share rows.
+		// Overlapping faults of one kind get different rows, and kinds do not share rows.
 		`packFaults([{kind: "x", time: 0, end: 9}, {kind: "x", time: 5, end: 7}, {kind: "y", time: 0, end: 1}, {kind: "x", time: 9, end: 10}]).places.map((p) => p.row).join()`: "0,1,2,0",
-		// However many kinds there are, hosts stay in view.
+		// The number of rows is limited, so that the hosts stay in view.
 		`(() => {
 			const faults = [];
 			for (let i = 0; i < 100; i++) faults.push({kind: "kind-" + i % 20, family: "family-" + i % 4, time: i, end: i + 50});
 			return [5, 10, 20].map((kinds) => packFaults(faults.filter((f) => parseInt(f.kind.slice(5)) < kinds)).count).join();
 		})()`: "10,10,12",
-		// A viewport never leaves the run, and keeps the time under the mouse.
+		// The viewport stays within the run, and zooming keeps the time under the mouse.
 		`(() => { const v = new Viewport(1000e9); v.left = 0; v.right = 1000; v.fit(); const at = v.time(300); v.zoom(0.1, 300); return Math.abs(v.time(300) - at) < 1; })()`: "true",
 		`(() => { const v = new Viewport(1000e9); v.right = 1000; v.show(-1e12, 5e12); return v.start > -50e9 && v.end < 1050e9; })()`:                                        "true",
 	} {
@@ -111,7 +112,7 @@ func partsDoAsTheyShould(t *testing.T, page *browsertest.Page) {
 	}
 }
 
-func lanesAreDrawn(t *testing.T, page *browsertest.Page, chunk view.Chunk) {
+func testLanes(t *testing.T, page *browsertest.Page, chunk view.Chunk) {
 	page.Screenshot("overview")
 	counts := browsertest.Evaluate[[]int](page, `[page.run.records, page.run.from.length, page.run.operations.length, page.run.hosts.length, page.rows.lanes.length]`)
 	want := []int{len(chunk.Records.Time), len(chunk.Messages.From), len(chunk.Operations.ID), len(chunk.Hosts), len(chunk.Hosts)}
@@ -121,7 +122,7 @@ func lanesAreDrawn(t *testing.T, page *browsertest.Page, chunk view.Chunk) {
 			break
 		}
 	}
-	// In the middle of its bar every lane that is in view has another colour than the ground.
+	// Every visible lane has something other than the background at its centre line.
 	empty := browsertest.Evaluate[[]string](page, `page.rows.lanes.filter((lane) => {
 		const y = page.rows.middle(lane.host);
 		if (y > page.timeline.height - 10) return false;
@@ -132,7 +133,7 @@ func lanesAreDrawn(t *testing.T, page *browsertest.Page, chunk view.Chunk) {
 	if len(empty) > 0 {
 		t.Errorf("nothing is drawn in the lanes of %q", empty)
 	}
-	// Every node's part of the slots has its own colour in the strip.
+	// Each node's slots have their own colour in the strip.
 	owners := browsertest.Evaluate[int](page, `new Set(page.run.shares.filter((share) => share.ranges.length > 0).map((share) => share.host)).size`)
 	if colours := browsertest.Evaluate[int](page, `(() => {
 		const found = new Set(), x = page.viewport.right - 80, top = axisHeight - page.rows.scroll + page.rows.shares.y;
@@ -143,7 +144,7 @@ func lanesAreDrawn(t *testing.T, page *browsertest.Page, chunk view.Chunk) {
 	}
 }
 
-func operationsAreDrawnWhereTheyAre(t *testing.T, page *browsertest.Page) {
+func testOperations(t *testing.T, page *browsertest.Page) {
 	browsertest.Evaluate[bool](page, `(() => {
 		const operations = page.run.operations;
 		const i = operations.attempts.findIndex((a) => a.length > 3 && page.run.texts[a[2]].startsWith("MOVED"));
@@ -167,17 +168,17 @@ func operationsAreDrawnWhereTheyAre(t *testing.T, page *browsertest.Page) {
 	page.Press("o")
 	if next := browsertest.Evaluate[bool](page, `page.operation !== chosen && page.run.operations.call[page.operation] > page.run.operations.call[chosen] &&
 		(page.run.operations.attempts[page.operation].length > 3 || page.run.operations.outcome[page.operation] > 1)`); !next {
-		t.Error("the next odd operation is none, or not later")
+		t.Error("the next unusual operation is not unusual or not later")
 	}
 	browsertest.Evaluate[bool](page, "page.selectOperation(chosen), true")
 	drawn(page)
 	text := browsertest.Evaluate[string](page, `byID("inspector").textContent`)
 	if !strings.Contains(text, "MOVED") || !strings.Contains(text, "node-") {
-		t.Errorf("of a redirected operation is told: %q", text)
+		t.Errorf("the inspector shows %q for a redirected operation", text)
 	}
 }
 
-func stepping(t *testing.T, page *browsertest.Page) {
+func testStepping(t *testing.T, page *browsertest.Page) {
 	event := func() int { return browsertest.Evaluate[int](page, "page.cursor.event") }
 	browsertest.Evaluate[bool](page, `page.goToFragment("event=0"), byID("timeline").focus(), true`)
 	before := event()
@@ -207,7 +208,7 @@ func stepping(t *testing.T, page *browsertest.Page) {
 		"`event ${page.run.events.toLocaleString('en')} of ${page.run.events.toLocaleString('en')}`") {
 		t.Errorf("the clock shows %q", text)
 	}
-	// Along one host, and across a message: the event that is reached is at another host, and sent or received it.
+	// Step along one host, then follow a message to the host at its other end.
 	browsertest.Evaluate[bool](page, `page.goToFragment("event=20000&span=0.01"), true`)
 	host := browsertest.Evaluate[int](page, "page.cursor.host")
 	browsertest.Evaluate[bool](page, `press(page, "Shift+ArrowRight"), true`)
@@ -215,7 +216,7 @@ func stepping(t *testing.T, page *browsertest.Page) {
 		t.Errorf("a step along host %d leads to host %d", host, got)
 	}
 	crossed := false
-	for event := 20000; event < 20050 && !crossed; event++ { // some of them are deadlines, which have no other end
+	for event := 20000; event < 20050 && !crossed; event++ { // deadline events have no other end
 		browsertest.Evaluate[bool](page, fmt.Sprintf(`page.goToFragment("event=%d"), true`, event))
 		host = browsertest.Evaluate[int](page, "page.cursor.host")
 		page.Press("\r")
@@ -228,7 +229,7 @@ func stepping(t *testing.T, page *browsertest.Page) {
 	page.Screenshot("step")
 }
 
-func theOverviewMovesTheCursor(t *testing.T, page *browsertest.Page) {
+func testOverview(t *testing.T, page *browsertest.Page) {
 	type box struct{ X, Y, Width, Height float64 }
 	b := browsertest.Evaluate[box](page, `(({x, y, width, height}) => ({X: x, Y: y, Width: width, Height: height}))(byID("overview").getBoundingClientRect())`)
 	page.Click(b.X+b.Width/2, b.Y+b.Height/2)
@@ -237,9 +238,10 @@ func theOverviewMovesTheCursor(t *testing.T, page *browsertest.Page) {
 	}
 }
 
-func searchAndFilter(t *testing.T, page *browsertest.Page) {
+func testSearchAndFilter(t *testing.T, page *browsertest.Page) {
 	page.Press("/")
-	browsertest.Evaluate[string](page, `byID("search").value = ""`) // the slash, which the protocol types though its key was taken
+	// remove the slash, which the DevTools protocol types although the page handled the key
+	browsertest.Evaluate[string](page, `byID("search").value = ""`)
 	page.Press("client-3 mget\r")
 	drawn(page)
 	page.Screenshot("search")
@@ -287,7 +289,7 @@ func TestAFailureIsShownAtOnce(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	meta.Title = "steady, seed 1, with a lie told about one operation"
+	meta.Title = "steady, seed 1, with one reply falsified"
 	history := outcome.Result.History.Operations
 	var set, get *linearizability.Operation
 	for _, op := range history {
@@ -334,7 +336,7 @@ func TestAFailureIsShownAtOnce(t *testing.T) {
 	page.Screenshot("explanation")
 }
 
-func helpAndThemes(t *testing.T, page *browsertest.Page) {
+func testHelpAndThemes(t *testing.T, page *browsertest.Page) {
 	page.Press("?")
 	if text := browsertest.Evaluate[string](page, `byID("help-dialog").open ? byID("help-dialog").textContent : ""`); !strings.Contains(text, "next, previous event") {
 		t.Errorf("the help says %q", text)
@@ -351,12 +353,13 @@ func helpAndThemes(t *testing.T, page *browsertest.Page) {
 	page.Screenshot("dark")
 	dark := browsertest.Evaluate[[]int](page, pixel+`(page.timeline.width - 4, page.timeline.height - 4)`)
 	if light[0] < 200 || dark[0] > 60 {
-		t.Errorf("the ground is %v in light and %v in dark", light, dark)
+		t.Errorf("the background is %v in light and %v in dark", light, dark)
 	}
 }
 
-// manyEventsStaySmooth reports how long a frame takes; what is too long depends on the machine, so it has no limit.
-func manyEventsStaySmooth(t *testing.T, page *browsertest.Page, chunk view.Chunk) {
+// logFrameTimes logs how long a frame takes. It sets no limit, because that would depend on the
+// machine.
+func logFrameTimes(t *testing.T, page *browsertest.Page, chunk view.Chunk) {
 	opened := browsertest.Evaluate[float64](page, `performance.getEntriesByName("opened")[0].startTime`)
 	t.Logf("%d events: the page of %d records is open after %.0f ms", chunk.Events, len(chunk.Records.Time), opened)
 	for _, zoom := range []string{"page.viewport.fit()", "page.viewport.show(20e9, 23e9)", "page.viewport.show(20e9, 20.05e9)"} {

@@ -1,19 +1,22 @@
-// Package view records a simulated world and writes it as one HTML page that can be looked at, searched and stepped through.
+// Package view records a simulated world and writes it as one HTML page for browsing, searching and
+// stepping through the run. It is part of Ember's supported API.
 //
 //	world ──records──► Recorder ──Chunks──► WritePage ──► run.html
 //	  │                   ▲                     ▲
-//	  └─ processes ───────┘ Subject, Requester  └─ assets: HTML, CSS and JavaScript by hand
+//	  └─ processes ───────┘ Subject, Requester  └─ assets: plain HTML, CSS and JavaScript
 //
-// A Recorder is an observer of a world (sim.Config.Observe): it sees what happens and has no influence on it, nor on the hash.
-// It knows nothing of the protocol. A process that has something to show implements Subject, and its state becomes bands
-// in the lane of its host; one that makes requests of others implements Requester, and its operations become bars.
+// A [Recorder] observes a world through sim.Config.Observe. It affects neither the run nor its
+// hash, and it knows nothing about the protocol. If a process implements [Subject], its state
+// appears as bands in its host's lane. If it implements [Requester], its operations appear as bars.
 //
 // # The page
 //
-// The page has a lane for each host over virtual time. It is drawn on a canvas, with as much detail as the zoom allows, so
-// that its cost depends on the size of the window rather than on the number of events. All data is inside, as columns in
-// JSON, compressed and in base64; nothing is loaded from anywhere. Browsers have been able to unpack it by themselves
-// (DecompressionStream) since 2023.
+// The page has a lane for each host, over virtual time. It is drawn on a canvas with as much detail
+// as the zoom allows, so its cost depends on the size of the window rather than on the number of
+// events. The page loads nothing from the network: all data is embedded as columnar JSON, gzipped
+// and base64-encoded. Unpacking it needs DecompressionStream, which browsers have supported since
+// 2023.
 //
-// The scripts in assets are plain ones that share one scope, in the order of the list in page.go; each file has one subject.
+// The files in assets are plain scripts that share one scope. They are loaded in the order listed
+// in page.go.
 package view

@@ -11,7 +11,7 @@ import (
 	"github.com/ember-cluster/ember/transport"
 )
 
-// player sends a ball back that it gets. It shows how many it has had.
+// player returns every ball that it receives, and reports its count as a fact.
 type player struct {
 	bus   transport.Bus
 	other transport.Address
@@ -29,7 +29,7 @@ func (p *player) NextDeadline() time.Duration { return sim.Never }
 
 func (p *player) Facts(f *view.Facts) { f.Set("balls", fmt.Sprint(p.balls), view.Plain) }
 
-// Any protocol can be viewed that is written as a sim.Process.
+// Any protocol that is written as a sim.Process can be recorded and viewed.
 func Example() {
 	recorder := view.NewRecorder()
 	world := sim.New(sim.Config{Seed: 1, Observe: recorder.Observe})

@@ -5,23 +5,25 @@ import (
 	"strings"
 )
 
-// A Subject is a process that has something to show of its state.
+// A Subject is a process that reports its state for display.
 type Subject interface {
-	// Facts tells the present state. It is asked after every event of the process and must not change anything.
+	// Facts adds the current state to f. It is called after every event of the process and must not
+	// modify the process.
 	Facts(f *Facts)
 }
 
-// Tone says how a fact is to be read. It decides the colour.
+// Tone classifies a fact and determines its colour.
 type Tone uint8
 
+// The tones of a fact.
 const (
-	Plain   Tone = iota // neither good nor bad
+	Plain   Tone = iota // neutral
 	Leading             // the host has a special role
 	Worried             // something may be wrong
 	Wrong               // something is wrong
 )
 
-// Facts collect what a Subject tells about one instant.
+// Facts collects what a [Subject] reports at one instant.
 type Facts struct {
 	facts  []fact
 	shared bool
@@ -33,9 +35,10 @@ type fact struct {
 	tone        Tone
 }
 
-// Set tells one fact: a band in the host's lane that shows the value for as long as it stays the same. A host
-// tells its facts in the same order each time; an empty value is not shown. Every host has a band "state" already, which says whether it is up: a
-// fact of that name is shown as "process state".
+// Set reports one fact, which the page shows as a band in the host's lane for as long as the value
+// stays the same. A process must set its facts in the same order each time. An empty value is not
+// shown. The name "state" is reserved for whether the host is up, so a fact with that name appears
+// as "process state".
 func (f *Facts) Set(name, value string, tone Tone) {
 	if name == stateFact {
 		name = "process " + stateFact
@@ -43,11 +46,12 @@ func (f *Facts) Set(name, value string, tone Tone) {
 	f.facts = append(f.facts, fact{name, value, tone})
 }
 
-// Share tells which part of Meta.Space the host holds, as ranges from first to last, both included, in one slice:
-// first, last, first, last, … The slice must not be changed afterwards. Whoever never calls it holds nothing.
+// Share reports which part of Meta.Space the host holds. The slice lists inclusive ranges as first,
+// last, first, last, and so on, and must not be modified afterwards. A process that does not call
+// Share holds nothing.
 func (f *Facts) Share(ranges []int) { f.shared, f.share = true, ranges }
 
-// String returns the facts as text, a line for each that has a value.
+// String formats the non-empty facts, one per line.
 func (f *Facts) String() string {
 	var text strings.Builder
 	for _, fact := range f.facts {

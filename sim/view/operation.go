@@ -2,29 +2,32 @@ package view
 
 import "time"
 
-// A Requester is a process that makes requests of other hosts and keeps a list of them.
+// A Requester is a process that sends requests to other hosts and keeps a list of them.
 type Requester interface {
-	// Operations returns how many operations the host has begun so far, over all of its lives.
+	// Operations returns the number of operations that the host has started, across all of its
+	// boots.
 	Operations() int
-	// Operation describes one of them, in the order in which they began, from 0.
+	// Operation returns one of them. They are numbered from 0 in the order in which they started.
 	Operation(number int) Operation
 }
 
-// Outcome is what a client knows of its operation.
+// Outcome is what a client knows about the fate of its operation.
 type Outcome uint8
 
+// The possible outcomes.
 const (
 	Pending Outcome = iota // no reply yet
+	// Answered means that the client received a reply.
 	Answered
-	Refused // surely without effect
-	Unknown // no reply, and it may have had an effect
+	Refused // rejected, definitely without effect
+	Unknown // no reply, and it may have taken effect
 )
 
-// An Operation is a request with all its attempts.
+// An Operation is a request together with all attempts to send it.
 type Operation struct {
-	ID int // unique in the run
-	// Call and Return are virtual times. Return is when the client had the outcome, or gave up to wait for it; it means
-	// nothing while Pending.
+	ID int // unique within the run
+	// Call and Return are virtual times. Return is when the client learned the outcome or timed
+	// out. It is ignored while the outcome is Pending.
 	Call, Return time.Duration
 	Outcome      Outcome
 	Request      string
@@ -32,10 +35,11 @@ type Operation struct {
 	Attempts     []Attempt
 }
 
-// An Attempt is one sending of an operation.
+// An Attempt is one transmission of a request.
 type Attempt struct {
 	At time.Duration // virtual time
 	To string        // name of the host
-	// Answer is what came back if that did not end the operation, such as a redirect.
+	// Answer is the response to this attempt if it did not complete the operation, such as a
+	// redirect.
 	Answer string
 }

@@ -15,26 +15,28 @@ import (
 	"github.com/ember-cluster/ember/sim"
 )
 
-// Meta is what a page tells of the run as a whole.
+// Meta describes a run as a whole, for the page's header.
 type Meta struct {
 	Title string   `json:"title"`
-	Lines []string `json:"lines"` // on the setting and the outcome, for people
-	// Verdict is the run's, Detail what a checker found. Both are empty while the run goes on.
+	Lines []string `json:"lines"` // summary of the configuration and the result
+	// Verdict is the run's verdict, and Detail is what a check found. Both are empty while the run
+	// is in progress.
 	Verdict string `json:"verdict"`
 	Detail  string `json:"detail"`
-	// Failure is where the run failed, if it did.
+	// Failure locates the failure, if there was one.
 	Failure *Failure `json:"failure,omitempty"`
-	// Space is what hosts share, if there is something; see Facts.Share.
+	// Space is the resource that the hosts divide among themselves, if any. See [Facts.Share].
 	Space Space `json:"space"`
-	// Unexplained are the operations in which a checker found what is wrong. The page opens there.
+	// Unexplained holds the IDs of the operations that show a violation. The page opens at them.
 	Unexplained []int `json:"unexplained,omitempty"`
-	// Explanation is another page, complete HTML, that shows what the checker found. Empty: none.
+	// Explanation, if not empty, is a complete HTML page that illustrates the violation.
 	Explanation string `json:"explanation,omitempty"`
-	// Live says that the page is fed by a run that goes on.
+	// Live is set if the page receives its data from a run in progress.
 	Live bool `json:"live,omitempty"`
 }
 
-// NewMeta returns what a page tells of how a world ended, without a title. The error is that of the evidence's page.
+// NewMeta returns the Meta for a world that has ended, without a title. It returns an error if the
+// page of the world's evidence cannot be written.
 func NewMeta(world *sim.World) (Meta, error) {
 	f, evidence := world.Failure(), world.Evidence()
 	if f == nil {
@@ -56,7 +58,7 @@ func NewMeta(world *sim.World) (Meta, error) {
 	return meta, err
 }
 
-// Failure is the instant at which a run failed.
+// Failure describes when and where a run failed.
 type Failure struct {
 	Time  time.Duration `json:"time"`
 	Event uint64        `json:"event"`
@@ -64,7 +66,7 @@ type Failure struct {
 	Text  string        `json:"text"`
 }
 
-// Space is something that hosts share among them, such as hash slots.
+// Space is a resource that hosts divide among themselves, such as hash slots.
 type Space struct {
 	Name string `json:"name"`
 	Size int    `json:"size"`
@@ -73,17 +75,18 @@ type Space struct {
 //go:embed assets
 var assets embed.FS
 
-// scripts are the scripts of the page in their order: each may use what those before it define, when it is loaded.
+// scripts lists the page's scripts in load order. At load time, each may use what the earlier ones
+// define.
 var scripts = []string{
 	"run.js", "units.js", "palette.js", "viewport.js", "search.js", "rows.js", "paint_lanes.js", "paint_shares.js",
 	"paint_operations.js", "paint_messages.js", "pointer.js", "timeline.js", "overview.js", "log.js", "inspector.js", "cursor.js", "keys.js",
 	"app.js",
 }
 
-// liveScripts come on top in a page that is fed by a run that goes on.
+// liveScripts are the additional scripts of a live page.
 var liveScripts = []string{"live_controls.js", "live_map.js", "live.js"}
 
-// WritePage writes one self-contained page of a run, given as its chunks in order.
+// WritePage writes a self-contained HTML page for a run, given its chunks in order.
 func WritePage(out io.Writer, meta Meta, chunks ...Chunk) error {
 	data, err := pack(content{meta, actionNames(), chunks})
 	if err != nil {
@@ -92,7 +95,8 @@ func WritePage(out io.Writer, meta Meta, chunks ...Chunk) error {
 	return writePage(out, meta, data, scripts)
 }
 
-// WriteLivePage writes a page without a run, which takes chunks as they come: live.js tells how.
+// WriteLivePage writes a page that starts empty and receives chunks from a run in progress.
+// assets/live.js describes the protocol.
 func WriteLivePage(out io.Writer, meta Meta) error {
 	meta.Live = true
 	data, err := pack(content{meta, actionNames(), []Chunk{}})
@@ -102,14 +106,14 @@ func WriteLivePage(out io.Writer, meta Meta) error {
 	return writePage(out, meta, data, append(append([]string{}, scripts...), liveScripts...))
 }
 
-// content is the data of a page.
+// content is the data embedded in a page.
 type content struct {
 	Meta    Meta     `json:"meta"`
-	Actions []string `json:"actions"` // names by number
+	Actions []string `json:"actions"` // indexed by sim.Action
 	Chunks  []Chunk  `json:"chunks"`
 }
 
-// actionNames are the names of all actions of records.
+// actionNames returns the name of each sim.Action.
 func actionNames() []string {
 	var names []string
 	for action := sim.Action(0); action.String() != "unknown"; action++ {
@@ -118,7 +122,7 @@ func actionNames() []string {
 	return names
 }
 
-// pack encodes what a page shows as JSON, compressed, in base64.
+// pack encodes value as JSON, gzips it and encodes it in base64.
 func pack(value content) (string, error) {
 	var packed bytes.Buffer
 	text := base64.NewEncoder(base64.URLEncoding, &packed)
@@ -138,7 +142,7 @@ func pack(value content) (string, error) {
 	return packed.String(), nil
 }
 
-// script is one script of the page, with its name for the browser's debugger.
+// script is one script of the page. Its text ends with a sourceURL for the browser's debugger.
 type script struct {
 	Text template.JS
 }

@@ -6,7 +6,7 @@ import (
 	"testing"
 )
 
-// An asset that no page uses is dead, and one that a page lacks would be found by its users only.
+// Every asset is listed in page.go, and every listed asset exists.
 func TestEveryAssetIsUsed(t *testing.T) {
 	entries, err := assets.ReadDir("assets")
 	if err != nil {

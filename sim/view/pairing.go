@@ -9,16 +9,17 @@ import (
 	"github.com/ember-cluster/ember/transport/netsim"
 )
 
-// pairing finds the record in which something was sent that another record receives. Streams are exact: bytes arrive in
-// order, so their positions tell. Datagrams can be lost, doubled, overtaken and damaged, so they are told by their bytes.
+// pairing matches each receiving record with the record that sent the data. Streams are matched
+// exactly, by byte offset. Datagrams can be lost, duplicated, reordered and corrupted, so they are
+// matched by content.
 type pairing struct {
-	datagrams map[link][]datagram // sent and not forgotten, oldest first
+	datagrams map[link][]datagram // recently sent, oldest first
 	flows     map[transport.StreamID]*flow
-	opens     map[transport.StreamID]int // the record in which an end of a stream was opened
-	closes    map[transport.StreamID]int // the record in which an end of a stream was closed
+	opens     map[transport.StreamID]int // the record that opened each stream end
+	closes    map[transport.StreamID]int // the record that closed each stream end
 }
 
-// link is a way of datagrams.
+// link identifies the datagrams from one host to a port of another.
 type link struct {
 	from, to int // hosts
 	port     uint16
@@ -31,19 +32,20 @@ type datagram struct {
 	received bool
 }
 
-// flow is what an end of a stream has sent.
+// flow tracks the data that one end of a stream has sent.
 type flow struct {
-	writes   []write // not yet wholly read, oldest first
+	writes   []write // not yet fully read, oldest first
 	sent     int     // bytes
 	received int     // bytes that the other end has read
 }
 
 type write struct {
 	record int
-	end    int // bytes of the flow up to the end of this write
+	end    int // offset in the flow of the end of this write
 }
 
-// maxRemembered is how many datagrams of a link are remembered. One that arrives after so many later ones has no sender.
+// maxRemembered is the number of datagrams remembered per link. A datagram that arrives after it
+// was evicted is shown without a sender.
 const maxRemembered = 256
 
 func newPairing() pairing {
@@ -53,14 +55,14 @@ func newPairing() pairing {
 	}
 }
 
-// add takes the next record, and adds the messages that it receives to the recorder's.
+// add processes the next record, and adds any messages that it receives to the recorder.
 func (p *pairing) add(r *Recorder, number int, record *sim.Record) {
 	switch record.Action {
 	case sim.ActionSend:
 		p.sent(link{r.index(record.Host), r.peer(record), record.Peer.Port()}, number, record.Data)
 	case sim.Action(sim.EventDatagram):
-		way := link{r.peer(record), r.index(record.Host), record.Port}
-		if from, ok := p.received(way, record.Data); ok {
+		route := link{r.peer(record), r.index(record.Host), record.Port}
+		if from, ok := p.received(route, record.Data); ok {
 			r.addMessage(from, number)
 		}
 	case sim.ActionOpen:
@@ -93,7 +95,8 @@ func (r *Recorder) addMessageOf(senders map[transport.StreamID]int, stream trans
 	}
 }
 
-// ended lets go of what an end of a stream will not receive any more. The other end may still have bytes to read.
+// ended frees the state for data that a closed stream end can no longer receive. The other end may
+// still have data to read.
 func (p *pairing) ended(stream transport.StreamID) {
 	delete(p.flows, netsim.PeerStream(stream))
 	delete(p.closes, netsim.PeerStream(stream))
@@ -108,7 +111,7 @@ func (p *pairing) flow(stream transport.StreamID) *flow {
 	return f
 }
 
-// read joins all writes of which something was read with the record that has read it.
+// read adds a message from each write that the reading record consumed, in whole or in part.
 func (f *flow) read(r *Recorder, number, length int) {
 	f.received += length
 	for len(f.writes) > 0 {
@@ -124,18 +127,19 @@ func (f *flow) read(r *Recorder, number, length int) {
 	}
 }
 
-func (p *pairing) sent(way link, number int, data []byte) {
-	list := p.datagrams[way]
+func (p *pairing) sent(route link, number int, data []byte) {
+	list := p.datagrams[route]
 	if len(list) == maxRemembered {
 		list = slices.Delete(list, 0, maxRemembered/4)
 	}
-	p.datagrams[way] = append(list, datagram{record: number, hash: hashOf(data), length: len(data)})
+	p.datagrams[route] = append(list, datagram{record: number, hash: hashOf(data), length: len(data)})
 }
 
-// received finds the sender of a datagram: the oldest one with the same bytes that has not arrived, else one that has arrived
-// and was doubled, else the oldest of the same length, whose bytes were damaged.
-func (p *pairing) received(way link, data []byte) (record int, ok bool) {
-	list, hash := p.datagrams[way], hashOf(data)
+// received finds the record that sent a datagram. It prefers the oldest undelivered datagram with
+// the same bytes, then a delivered one (a duplicate), then the oldest undelivered one of the same
+// length (corruption).
+func (p *pairing) received(route link, data []byte) (record int, ok bool) {
+	list, hash := p.datagrams[route], hashOf(data)
 	for _, fits := range []func(d *datagram) bool{
 		func(d *datagram) bool { return d.hash == hash && !d.received },
 		func(d *datagram) bool { return d.hash == hash },

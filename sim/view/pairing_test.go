@@ -6,12 +6,12 @@ import (
 	"pgregory.net/rapid"
 )
 
-// A read is joined with exactly those writes of which it has got a byte.
-func TestReadsAreJoinedWithTheirWrites(t *testing.T) {
+// A read is paired with exactly the writes from which it got at least one byte.
+func TestReadsArePairedWithTheirWrites(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		var f flow
 		r := NewRecorder()
-		var sent []int // by byte: the record that wrote it
+		var sent []int // for each byte, the record that wrote it
 		read := 0
 		for record := range rapid.IntRange(1, 30).Draw(t, "records") {
 			if length := rapid.IntRange(1, 5).Draw(t, "length"); read+length > len(sent) || rapid.Bool().Draw(t, "write") {
@@ -42,10 +42,10 @@ func TestReadsAreJoinedWithTheirWrites(t *testing.T) {
 	})
 }
 
-func TestDatagramsAreJoinedByTheirBytes(t *testing.T) {
-	p, way := newPairing(), link{from: 0, to: 1, port: 7}
+func TestDatagramsArePairedByContent(t *testing.T) {
+	p, route := newPairing(), link{from: 0, to: 1, port: 7}
 	for record, text := range []string{"a", "b", "a", "longer"} {
-		p.sent(way, record, []byte(text))
+		p.sent(route, record, []byte(text))
 	}
 	for _, step := range []struct {
 		bytes string
@@ -56,26 +56,26 @@ func TestDatagramsAreJoinedByTheirBytes(t *testing.T) {
 		{"b", 1, true, "overtakes"},
 		{"a", 0, true, "the older of two"},
 		{"a", 2, true, "the other"},
-		{"b", 1, true, "a double"},
+		{"b", 1, true, "a duplicate"},
 		{"lonGer", 3, true, "damaged, of the same length"},
-		{"unknown", 0, false, "nobody sent that"},
+		{"unknown", 0, false, "never sent"},
 	} {
-		if got, ok := p.received(way, []byte(step.bytes)); got != step.want || ok != step.ok {
+		if got, ok := p.received(route, []byte(step.bytes)); got != step.want || ok != step.ok {
 			t.Errorf("%q (%s) comes from %d, %v, want %d, %v", step.bytes, step.why, got, ok, step.want, step.ok)
 		}
 	}
 }
 
-func TestTheOldestDatagramsAreForgotten(t *testing.T) {
-	p, way := newPairing(), link{from: 0, to: 1, port: 7}
+func TestOldestDatagramsAreEvicted(t *testing.T) {
+	p, route := newPairing(), link{from: 0, to: 1, port: 7}
 	for record := range 10 * maxRemembered {
-		p.sent(way, record, []byte{byte(record), byte(record >> 8)})
+		p.sent(route, record, []byte{byte(record), byte(record >> 8)})
 	}
-	if n := len(p.datagrams[way]); n > maxRemembered {
+	if n := len(p.datagrams[route]); n > maxRemembered {
 		t.Errorf("%d datagrams are remembered", n)
 	}
 	last := 10*maxRemembered - 1
-	if got, ok := p.received(way, []byte{byte(last), byte(last >> 8)}); got != last || !ok {
+	if got, ok := p.received(route, []byte{byte(last), byte(last >> 8)}); got != last || !ok {
 		t.Errorf("the last one comes from %d, %v", got, ok)
 	}
 }

@@ -10,28 +10,28 @@ import (
 	"github.com/ember-cluster/ember/sim"
 )
 
-// A Recorder records one world. Its Observe goes into sim.Config.Observe.
+// A Recorder records one world. Pass its Observe method as sim.Config.Observe.
 type Recorder struct {
 	world *sim.World
-	hosts map[netip.Addr]int // by address, also a former one: index in the world
-	// numbers are the indexes of the hosts, places their present addresses by index.
-	numbers map[*sim.Host]int
-	places  []netip.Addr
-	told    []told // by host: what is known of it
+	hosts map[netip.Addr]int // host index by current or former address
+	// indexes maps each host to its index, and addresses holds the current address of each.
+	indexes   map[*sim.Host]int
+	addresses []netip.Addr
+	states    []hostState // what has been recorded for each host
 
 	chunk Chunk
 	texts map[string]int
 	count int // records so far
 	pairs pairing
-	// streams number connections. Both ends of one have the same number.
+	// streams numbers the connections. Both ends of one have the same number.
 	streams map[uint64]int
-	// faults are those that are active, in the order in which they began, as they are written.
+	// faults holds the active faults, in the order in which they began.
 	faults      []activeFault
 	faultsBegun int
 
 	time  time.Duration // of the latest record
 	event uint64        // of the latest record
-	host  *sim.Host     // of the latest event, nil: the world
+	host  *sim.Host     // of the latest event; nil for the world
 	facts Facts
 }
 
@@ -40,26 +40,27 @@ type activeFault struct {
 	text   string
 }
 
-// told is what the page has been told of a host.
-type told struct {
+// hostState is what has been recorded for a host so far.
+type hostState struct {
 	facts      []fact
 	share      []int
-	operations int   // how many it knows
-	open       []int // those of them that have not ended
+	operations int   // number of operations seen
+	open       []int // the pending ones among them
 }
 
-// NewRecorder returns a recorder that has seen nothing yet.
+// NewRecorder returns an empty recorder.
 func NewRecorder() *Recorder {
 	return &Recorder{
-		hosts: map[netip.Addr]int{}, numbers: map[*sim.Host]int{}, texts: map[string]int{"": 0}, streams: map[uint64]int{}, pairs: newPairing(),
+		hosts: map[netip.Addr]int{}, indexes: map[*sim.Host]int{}, texts: map[string]int{"": 0}, streams: map[uint64]int{}, pairs: newPairing(),
 		chunk: Chunk{Texts: []string{""}},
 	}
 }
 
-// World returns the world that is recorded, nil before its first event.
+// World returns the recorded world, or nil before its first event.
 func (r *Recorder) World() *sim.World { return r.world }
 
-// Observe takes a record. What processes tell of themselves is asked when the event after theirs begins.
+// Observe records an event or effect. The recorder collects a process's facts when the following
+// event begins.
 func (r *Recorder) Observe(record *sim.Record) {
 	if r.world == nil && record.Host != nil {
 		r.world = record.Host.World()
@@ -79,14 +80,14 @@ func (r *Recorder) Observe(record *sim.Record) {
 	r.time = record.Time
 }
 
-// addHosts adds the hosts that are new.
+// addHosts registers the hosts that were added to the world since the last call.
 func (r *Recorder) addHosts() {
 	if r.world == nil {
 		return
 	}
-	for _, h := range r.world.Hosts()[len(r.told):] {
-		r.hosts[h.Address()], r.numbers[h] = len(r.told), len(r.told)
-		r.told, r.places = append(r.told, told{}), append(r.places, h.Address())
+	for _, h := range r.world.Hosts()[len(r.states):] {
+		r.hosts[h.Address()], r.indexes[h] = len(r.states), len(r.states)
+		r.states, r.addresses = append(r.states, hostState{}), append(r.addresses, h.Address())
 		r.chunk.Hosts = append(r.chunk.Hosts, h.Name())
 	}
 }
@@ -111,15 +112,15 @@ func (r *Recorder) index(h *sim.Host) int {
 	if h == nil {
 		return -1
 	}
-	i := r.numbers[h]
-	if h.Address() != r.places[i] { // it has moved
-		r.places[i] = h.Address()
+	i := r.indexes[h]
+	if h.Address() != r.addresses[i] { // it has moved
+		r.addresses[i] = h.Address()
 		r.hosts[h.Address()] = i
 	}
 	return i
 }
 
-// peer returns the other host of a record, -1 if it has none or nobody is there.
+// peer returns the index of the record's peer, or -1 if there is no peer or no host at its address.
 func (r *Recorder) peer(record *sim.Record) int {
 	if i, ok := r.hosts[record.Peer.Addr()]; ok {
 		return i
@@ -153,7 +154,7 @@ func (r *Recorder) text(text string) int {
 func (r *Recorder) beginFault(record *sim.Record) {
 	f, err := sim.ParseFault(record.Text)
 	if err != nil {
-		panic(fmt.Sprintf("view: the world tells of a fault that is none: %v", err))
+		panic(fmt.Sprintf("view: cannot parse the fault in a record: %v", err))
 	}
 	if !f.Kind.Instant() {
 		r.faults = append(r.faults, activeFault{r.faultsBegun, record.Text})
@@ -165,7 +166,7 @@ func (r *Recorder) beginFault(record *sim.Record) {
 	})
 }
 
-// family says what faults of a kind strike.
+// family returns the group under which the page shows a kind of fault.
 func family(kind sim.FaultKind) string {
 	switch {
 	case kind.Network():
@@ -178,28 +179,28 @@ func family(kind sim.FaultKind) string {
 	return "hosts"
 }
 
-// endFault ends the oldest active fault that is written in this way.
+// endFault ends the oldest active fault with the record's text.
 func (r *Recorder) endFault(record *sim.Record) {
 	i := slices.IndexFunc(r.faults, func(f activeFault) bool { return f.text == record.Text })
 	if i < 0 {
-		panic(fmt.Sprintf("view: fault %q ends and never began", record.Text))
+		panic(fmt.Sprintf("view: fault %q ended without having begun", record.Text))
 	}
 	r.chunk.FaultEnds = append(r.chunk.FaultEnds, faultEnd{r.faults[i].number, int64(record.Time)})
 	r.faults = slices.Delete(r.faults, i, i+1)
 }
 
-// named returns the hosts of some names.
+// named returns the indexes of the named hosts.
 func (r *Recorder) named(names []string) []int {
-	numbers := make([]int, 0, len(names))
+	indexes := make([]int, 0, len(names))
 	for _, name := range names {
 		if r.world != nil {
-			numbers = append(numbers, r.index(r.world.Host(name)))
+			indexes = append(indexes, r.index(r.world.Host(name)))
 		}
 	}
-	return numbers
+	return indexes
 }
 
-// Take returns what was recorded since the last call, up to the present instant.
+// Take returns everything recorded since the previous call.
 func (r *Recorder) Take() Chunk {
 	if r.world != nil {
 		r.sampleAll()

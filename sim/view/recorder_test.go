@@ -13,7 +13,7 @@ import (
 	"github.com/ember-cluster/ember/sim/view"
 )
 
-// record runs a scenario of a cluster, for its own time if the duration is 0.
+// record runs a cluster scenario. A duration of 0 means the scenario's default.
 func record(t *testing.T, name string, seed uint64, duration time.Duration) (*scenarios.Outcome, view.Chunk) {
 	t.Helper()
 	scenario, err := scenarios.Find(name)
@@ -69,7 +69,7 @@ func TestEverythingIsInTheChunk(t *testing.T) {
 	}
 }
 
-func TestMessagesJoinWhatIsSentWithWhatIsReceived(t *testing.T) {
+func TestMessagesPairSendsWithReceives(t *testing.T) {
 	_, chunk := record(t, "lossy", 3, 20*time.Second)
 	columns := chunk.Records
 	times := make([]int64, len(columns.Time))
@@ -100,7 +100,7 @@ func TestMessagesJoinWhatIsSentWithWhatIsReceived(t *testing.T) {
 	}
 }
 
-func TestFactsTellTheStateOfHosts(t *testing.T) {
+func TestFactsShowHostState(t *testing.T) {
 	_, chunk := record(t, "pause", 1, 0)
 	values := map[string]bool{}
 	for i, name := range chunk.Facts.Name {
@@ -108,12 +108,12 @@ func TestFactsTellTheStateOfHosts(t *testing.T) {
 	}
 	for _, want := range []string{"state: up", "state: paused", "role: primary", "believes: "} {
 		if !values[want] {
-			t.Errorf("no host ever told %q", want)
+			t.Errorf("no host ever reported %q", want)
 		}
 	}
 	suspected := slices.ContainsFunc(chunk.Texts, func(text string) bool { return strings.HasSuffix(text, " suspect") })
 	if !suspected {
-		t.Error("nobody suspected anybody while nodes were paused for long")
+		t.Error("no node was suspected during the long pauses")
 	}
 	held := 0
 	for _, share := range chunk.Shares {
@@ -126,10 +126,10 @@ func TestFactsTellTheStateOfHosts(t *testing.T) {
 	}
 }
 
-// At the end of a run one of the voters leads, and the others follow it.
-func TestFactsTellWhoDecides(t *testing.T) {
+// At the end of a run, one voter is the raft leader and the others follow it.
+func TestFactsShowRaftRoles(t *testing.T) {
 	_, chunk := record(t, "steady", 1, 0)
-	latest := map[string]map[string]string{} // by name of the fact, then of the host
+	latest := map[string]map[string]string{} // by fact name, then by host
 	for i, name := range chunk.Facts.Name {
 		of := latest[chunk.Texts[name]]
 		if of == nil {
@@ -161,7 +161,7 @@ func TestFactsTellWhoDecides(t *testing.T) {
 	}
 }
 
-func TestChunksAreTheRunInParts(t *testing.T) {
+func TestChunksAddUpToTheRun(t *testing.T) {
 	whole, parts := view.NewRecorder(), view.NewRecorder()
 	var taken []view.Chunk
 	scenario, _ := scenarios.Find("steady")
@@ -217,24 +217,24 @@ func TestPageIsSelfContained(t *testing.T) {
 	}
 }
 
-// thinker tells a fact that has the name of one that every host has.
+// thinker reports a fact with the reserved name "state".
 type thinker struct{}
 
 func (thinker) Handle(sim.Event)            {}
 func (thinker) NextDeadline() time.Duration { return sim.Never }
 func (thinker) Facts(f *view.Facts)         { f.Set("state", "thinking", view.Plain) }
 
-func TestAFactOfTheProcessHidesNoneOfItsHost(t *testing.T) {
+func TestProcessStateDoesNotHideHostState(t *testing.T) {
 	recorder := view.NewRecorder()
 	world := sim.New(sim.Config{Seed: 1, Observe: recorder.Observe})
 	world.AddHost("thinker", sim.ProgramFunc(func(*sim.Host) sim.Process { return thinker{} }), sim.HostOptions{})
 	world.Run(time.Second)
 	chunk := recorder.Take()
-	var told []string
+	var got []string
 	for i, name := range chunk.Facts.Name {
-		told = append(told, chunk.Texts[name]+": "+chunk.Texts[chunk.Facts.Value[i]])
+		got = append(got, chunk.Texts[name]+": "+chunk.Texts[chunk.Facts.Value[i]])
 	}
-	if want := []string{"state: down", "state: up", "process state: thinking"}; !slices.Equal(told, want) {
-		t.Errorf("told are %q, want %q", told, want)
+	if want := []string{"state: down", "state: up", "process state: thinking"}; !slices.Equal(got, want) {
+		t.Errorf("got %q, want %q", got, want)
 	}
 }

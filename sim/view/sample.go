@@ -6,10 +6,11 @@ import (
 	"github.com/ember-cluster/ember/sim"
 )
 
-// stateFact is the name of the fact that every host has: whether it is up.
+// stateFact is the name of the fact that shows whether a host is up.
 const stateFact = "state"
 
-// sample asks what the latest event has changed: the state of its host, or of all hosts if it was the world's.
+// sample collects the facts that the latest event may have changed: those of its host, or of all
+// hosts for an event of the world.
 func (r *Recorder) sample() {
 	switch {
 	case r.world == nil:
@@ -26,7 +27,7 @@ func (r *Recorder) sampleAll() {
 	}
 }
 
-// sampleHost asks a host for its facts and notes those that have changed.
+// sampleHost collects a host's facts and records those that have changed.
 func (r *Recorder) sampleHost(h *sim.Host) {
 	f, index := &r.facts, r.index(h)
 	f.reset()
@@ -34,13 +35,13 @@ func (r *Recorder) sampleHost(h *sim.Host) {
 	if subject, ok := h.Process().(Subject); ok {
 		subject.Facts(f)
 	}
-	known := &r.told[index]
+	known := &r.states[index]
 	for i, fact := range f.facts {
 		if i >= len(known.facts) || known.facts[i] != fact {
 			r.addFact(index, fact)
 		}
 	}
-	for i := len(f.facts); i < len(known.facts); i++ { // it is down and tells nothing more
+	for i := len(f.facts); i < len(known.facts); i++ { // the host is down, so clear its other facts
 		r.addFact(index, fact{name: known.facts[i].name})
 	}
 	known.facts = append(known.facts[:0], f.facts...)
@@ -50,7 +51,7 @@ func (r *Recorder) sampleHost(h *sim.Host) {
 	}
 }
 
-// stateOf says whether a host runs.
+// stateOf returns the value of stateFact for h.
 func stateOf(h *sim.Host) string {
 	switch {
 	case !h.Up():
@@ -70,7 +71,7 @@ func (r *Recorder) addFact(host int, f fact) {
 	columns.Tone = append(columns.Tone, int(f.tone))
 }
 
-// takeOperations adds the operations that began or went on since they were asked for last.
+// takeOperations records the operations that are new or were still pending at the last call.
 func (r *Recorder) takeOperations() {
 	for _, h := range r.world.Hosts() {
 		requester, ok := h.Process().(Requester)
@@ -78,7 +79,7 @@ func (r *Recorder) takeOperations() {
 			continue
 		}
 		index := r.index(h)
-		known := &r.told[index]
+		known := &r.states[index]
 		for ; known.operations < requester.Operations(); known.operations++ {
 			known.open = append(known.open, known.operations)
 		}

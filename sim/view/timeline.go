@@ -16,7 +16,7 @@ type Request struct {
 	Operation
 }
 
-// Requests returns the operations of all hosts that are up and tell of them.
+// Requests returns the operations of all hosts that are up and implement [Requester].
 func Requests(world *sim.World) []Request {
 	var all []Request
 	for _, h := range world.Hosts() {
@@ -29,7 +29,7 @@ func Requests(world *sim.World) []Request {
 	return all
 }
 
-// String returns the request with what came of it.
+// String formats the request and its outcome.
 func (r *Request) String() string {
 	text := r.Host + " " + r.Request
 	switch r.Outcome {
@@ -41,15 +41,15 @@ func (r *Request) String() string {
 	return text + " → unknown"
 }
 
-// moment is one line of a story.
+// moment is one line of a timeline.
 type moment struct {
 	at   time.Duration
 	text string
 }
 
-// Story tells how a world came to where it is by a script, in the order in which it happened: what went wrong when, what was asked and answered, and
-// how it ended. It is meant for short runs.
-func Story(world *sim.World, script *sim.Script) string {
+// Timeline formats a finished run of script as text, in time order: its faults, its requests with
+// their replies, and its result. It is meant for short runs, such as shrunk ones.
+func Timeline(world *sim.World, script *sim.Script) string {
 	var moments []moment
 	for _, f := range script.Plan.Faults {
 		moments = append(moments, moment{f.At, withoutTime(f.String())})
@@ -72,7 +72,7 @@ func Story(world *sim.World, script *sim.Script) string {
 	return text.String() + report.Ending()
 }
 
-// withoutTime returns a line of a plan without the time at its beginning.
+// withoutTime removes the leading time from a line of a plan.
 func withoutTime(line string) string {
 	_, rest, _ := strings.Cut(line, " ")
 	return rest
