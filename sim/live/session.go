@@ -1,12 +1,15 @@
-// Package live runs a simulation in steps, so that somebody can watch it, stop it, and do harm to it by hand.
+// Package live runs a simulation incrementally, so that a user can watch it, pause it and inject
+// faults. It is an implementation package: its exported names keep working, but new programs should
+// not use them.
 //
-// A Session makes a coroutine of a run: the run goes on as long as it is allowed to, and stands still between two events
-// otherwise. It does what it would do by itself, so an untouched session has the hash of the plain run.
+// A [Session] runs the simulation as a coroutine that yields between two events when it reaches a
+// limit. Pausing does not affect the run, so a session without injected faults has the same hash as
+// a plain run.
 //
 //	Advance ──► run ──event──event──event──┐
 //	   ▲                                   │ the limit is reached
 //	   └────────── Progress ◄──────────────┘
-//	Apply, Lift: faults of this instant
+//	Apply, Lift: faults at the current instant
 package live
 
 import (
@@ -18,29 +21,30 @@ import (
 	"github.com/ember-cluster/ember/sim/view"
 )
 
-// A Run runs one world, shows all its records to observe, and returns what came of it. The error is a mistake in what it was
-// asked to run.
+// A Run runs one world, passes all of its records to observe, and returns the result. It returns an
+// error if its configuration is invalid.
 type Run func(observe func(r *sim.Record)) (view.Meta, error)
 
-var errNotRunning = errors.New("live: the run has not begun or is over")
+var errNotRunning = errors.New("live: the run has not started or has ended")
 
-// Progress is what has happened since the last one.
+// Progress is what has happened since the previous call of Advance.
 type Progress struct {
 	Chunk view.Chunk `json:"chunk"`
-	// Ended says that the run is over. Meta then tells what came of it, or Error why it could not be run.
+	// Ended is set once the run is over. Meta then holds its result, or Error the reason why it
+	// could not run.
 	Ended bool       `json:"ended"`
 	Meta  *view.Meta `json:"meta,omitempty"`
 	Error string     `json:"error,omitempty"`
 }
 
-// A Session is a run under way. It is used by one goroutine at a time.
+// A Session is a run in progress. It is not safe for concurrent use.
 type Session struct {
 	recorder *view.Recorder
 	next     func() (struct{}, bool)
 	world    *sim.World // nil before the first event
 
-	until    time.Duration // virtual time at which the run stands still
-	events   uint64        // number of the event after which it does
+	until    time.Duration // virtual time at which the run pauses
+	events   uint64        // number of the event after which it pauses
 	stopping bool
 
 	ended bool
@@ -48,7 +52,7 @@ type Session struct {
 	err   error
 }
 
-// New returns a session whose run has not begun.
+// New returns a session whose run has not started.
 func New(run Run) *Session {
 	s := &Session{recorder: view.NewRecorder()}
 	s.next, _ = iter.Pull(func(yield func(struct{}) bool) {
@@ -63,7 +67,7 @@ func New(run Run) *Session {
 	return s
 }
 
-// eventDone stands still if the run may not go on.
+// eventDone yields for as long as the run is at its limit.
 func (s *Session) eventDone(yield func(struct{}) bool) error {
 	for !s.stopping && (s.world.Now() >= s.until || s.world.Events() >= s.events) {
 		yield(struct{}{})
@@ -74,7 +78,8 @@ func (s *Session) eventDone(yield func(struct{}) bool) error {
 	return nil
 }
 
-// Advance lets the run go on until the virtual time or for a number of events, whichever is reached first.
+// Advance continues the run until the given virtual time or for the given number of events,
+// whichever comes first.
 func (s *Session) Advance(until time.Duration, events uint64) Progress {
 	s.until, s.events = until, events
 	if s.world != nil {
@@ -94,7 +99,8 @@ func (s *Session) Advance(until time.Duration, events uint64) Progress {
 	return p
 }
 
-// Apply lets a fault begin at this instant, behind what is due already; its At does not count.
+// Apply starts a fault at the current instant, after everything that is already due. It ignores
+// f.At.
 func (s *Session) Apply(f sim.Fault) error {
 	if s.world == nil || s.ended {
 		return errNotRunning
@@ -103,7 +109,8 @@ func (s *Session) Apply(f sim.Fault) error {
 	return s.world.Load(sim.Plan{Faults: []sim.Fault{f}})
 }
 
-// Lift ends, at this instant, behind what is due already, the active faults of that kind that have these hosts and peers.
+// Lift ends the active faults that have the same kind, hosts and peers as f. They end at the
+// current instant, after everything that is already due.
 func (s *Session) Lift(f sim.Fault) error {
 	if s.world == nil || s.ended {
 		return errNotRunning
@@ -111,7 +118,7 @@ func (s *Session) Lift(f sim.Fault) error {
 	return s.world.Lift(f)
 }
 
-// Stop ends the run where it is. Nothing is judged.
+// Stop aborts the run with the verdict Unknown.
 func (s *Session) Stop() {
 	s.stopping = true
 	for !s.ended {

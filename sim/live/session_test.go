@@ -11,7 +11,7 @@ import (
 	"github.com/ember-cluster/ember/sim/view"
 )
 
-// begin returns a session of a short run of three nodes, and the outcome that it fills in at its end.
+// begin returns a session for a short run of three nodes, and the outcome that is set when it ends.
 func begin(t *testing.T) (*live.Session, *scenarios.Outcome) {
 	t.Helper()
 	outcome := &scenarios.Outcome{}
@@ -33,7 +33,7 @@ func run(observe func(*sim.Record)) (*scenarios.Outcome, error) {
 	return scenario.Run(scenarios.Options{Seed: 4, Nodes: 3, Duration: 5 * time.Second, Watch: cluster.Watch{Observe: observe}})
 }
 
-// finish lets a session come to its end, and returns its last progress.
+// finish runs a session to its end and returns the last progress.
 func finish(t *testing.T, s *live.Session) live.Progress {
 	t.Helper()
 	for range 10_000 {
@@ -45,7 +45,7 @@ func finish(t *testing.T, s *live.Session) live.Progress {
 	return live.Progress{}
 }
 
-func TestAnUntouchedSessionIsThePlainRun(t *testing.T) {
+func TestSessionMatchesPlainRun(t *testing.T) {
 	alone, err := run(nil)
 	if err != nil {
 		t.Fatal(err)
@@ -61,11 +61,11 @@ func TestAnUntouchedSessionIsThePlainRun(t *testing.T) {
 		t.Errorf("the session ends with hash %s, outcome %s, %+v; alone the run has %s", p.Chunk.Hash, outcome.Hash, p.Meta, alone.Hash)
 	}
 	if again := s.Advance(time.Hour, 1); !again.Ended || len(again.Chunk.Records.Time) != 0 {
-		t.Error("a session goes on after its end")
+		t.Error("the session continued after its end")
 	}
 }
 
-func TestTimeStandsStillAtTheLimit(t *testing.T) {
+func TestAdvanceStopsAtTheLimit(t *testing.T) {
 	s, _ := begin(t)
 	for at := time.Duration(0); at < 2*time.Second; at += 100 * time.Millisecond {
 		p := s.Advance(at, 1_000_000)
@@ -75,7 +75,7 @@ func TestTimeStandsStillAtTheLimit(t *testing.T) {
 	}
 }
 
-// state returns what a chunk says last of the state of a host, empty if nothing.
+// state returns the last state that a chunk reports for a host, or "".
 func state(chunk view.Chunk, host int, texts *[]string) string {
 	*texts = append(*texts, chunk.Texts...)
 	last := ""
@@ -87,7 +87,7 @@ func state(chunk view.Chunk, host int, texts *[]string) string {
 	return last
 }
 
-func TestFaultsByHand(t *testing.T) {
+func TestApplyAndLift(t *testing.T) {
 	s, outcome := begin(t)
 	var texts []string
 	pause := sim.Fault{Kind: sim.FaultPause, Hosts: []string{"node-2"}}
@@ -112,21 +112,21 @@ func TestFaultsByHand(t *testing.T) {
 	}
 }
 
-func TestMistakesAreTold(t *testing.T) {
+func TestApplyAndLiftErrors(t *testing.T) {
 	s, _ := begin(t)
 	f := sim.Fault{Kind: sim.FaultPause, Hosts: []string{"node-1"}}
 	if s.Apply(f) == nil || s.Lift(f) == nil {
-		t.Error("a fault is taken before the run has begun")
+		t.Error("a fault was accepted before the run started")
 	}
 	s.Advance(time.Second, 10)
 	f.Hosts[0] = "nobody"
 	if s.Apply(f) == nil || s.Lift(f) == nil {
-		t.Error("a fault of a host is taken that there is not")
+		t.Error("a fault for an unknown host was accepted")
 	}
 	finish(t, s)
 	f.Hosts[0] = "node-1"
 	if s.Apply(f) == nil || s.Lift(f) == nil {
-		t.Error("a fault is taken after the run has ended")
+		t.Error("a fault was accepted after the run ended")
 	}
 }
 
@@ -138,7 +138,7 @@ func TestStopEndsTheRun(t *testing.T) {
 		t.Errorf("stopped after 100 events, the run has %d and the verdict %s", outcome.Events, outcome.Verdict)
 	}
 	fresh, _ := begin(t)
-	fresh.Stop() // before it has begun
+	fresh.Stop() // before it has started
 	if p := fresh.Advance(time.Second, 1); !p.Ended {
 		t.Error("a run begins after it was stopped")
 	}
