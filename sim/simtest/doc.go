@@ -1,16 +1,20 @@
-// Package simtest finds the bugs of a simulated protocol in a Go test:
+// Package simtest runs a simulation as a Go test. It is part of Ember's supported API.
 //
 //	func TestRegister(t *testing.T) {
-//		simtest.Run(t, sim.Simulation{Draw: draw, Run: perform}, simtest.Options{})
+//		simtest.Run(t, sim.Simulation{Draw: draw, Run: run}, simtest.Options{})
 //	}
 //
-// Run looks first at the runs that are kept in testdata/TestRegister: each is a run that failed once, or that you want to keep, and has to end
-// well. Then it makes one run twice, which must be the same bit for bit. Then it sweeps seeds on all cores for some seconds. The first one that
-// fails is shrunk and written to testdata/TestRegister, with a page beside it to step through what happened; the test prints both, and fails until
-// the bug is mended.
+// [Run] does three things:
+//  1. It replays the scripts saved in testdata/TestRegister, each of which must pass.
+//  2. It runs one seed twice and checks that the runs are identical.
+//  3. It sweeps seeds on all cores for a few seconds.
 //
-// The variables SIM_FOR and SIM_SEEDS of the environment stand above the options, in all such tests:
+// If a seed fails, Run shrinks it and saves the script in testdata/TestRegister, with an HTML page
+// for stepping through the run. It prints both paths. The saved script makes the test fail until
+// the bug is fixed, and remains as a regression test.
+//
+// The environment variables SIM_FOR and SIM_SEEDS override the options of all such tests:
 //
 //	SIM_FOR=10m go test ./...                        sweep for longer
-//	SIM_SEEDS=7 go test -run TestRegister ./...      sweep these seeds: one, or a range such as 1000..2000
+//	SIM_SEEDS=7 go test -run TestRegister ./...      run one seed, or a range such as 1000..2000
 package simtest

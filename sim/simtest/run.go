@@ -18,26 +18,28 @@ import (
 	"github.com/ember-cluster/ember/sim/view"
 )
 
-// Options bound a test. The zero value of each field stands for its default.
+// Options configures [Run]. The zero value is valid.
 type Options struct {
-	// For is how long seeds are swept. Default 5 s.
+	// For limits the duration of the sweep. The default is 5 seconds, or no limit if Seeds is set.
 	For time.Duration
-	// Seeds are those to sweep. Default: from 1 on, until the time is over. With a range and no For the whole range is swept.
+	// Seeds is the range to sweep. By default the sweep starts at 1 and runs until the time is up.
 	Seeds sweep.Range
-	// ShrinkFor is how long a failing run is made smaller. Default 30 s.
+	// ShrinkFor limits the time spent shrinking a failure. The default is 30 seconds.
 	ShrinkFor time.Duration
-	// Shrink has what the protocol knows of making its runs smaller. Run, First and Stop are set by the test.
+	// Shrink holds protocol-specific options for shrinking. Its Run, First and Stop fields are
+	// overwritten.
 	Shrink shrink.Options
-	// Marks are those that the sweep has to hit at least once, by sim.Host.Mark: else it has not tried what it is for, and the test fails.
+	// Marks lists marks ([sim.Host.Mark]) that the sweep must hit at least once. The test fails if
+	// it misses one, because it has then not exercised what it is meant to.
 	Marks []string
-	// Directory has the runs that are kept. Default testdata with the name of the test.
+	// Directory holds the saved scripts. The default is testdata/<test name>.
 	Directory string
 }
 
-// endless is a range that no sweep comes to the end of.
+// endless is a seed that no sweep reaches.
 const endless = 1<<31 - 2
 
-// withDefaults fills in what is left open, and what the environment says.
+// withDefaults applies the environment variables and the defaults.
 func (o Options) withDefaults(name string, lookup func(string) (string, bool)) (Options, error) {
 	if text, set := lookup("SIM_SEEDS"); set {
 		if err := o.Seeds.UnmarshalText([]byte(text)); err != nil {
@@ -48,7 +50,7 @@ func (o Options) withDefaults(name string, lookup func(string) (string, bool)) (
 	if text, set := lookup("SIM_FOR"); set {
 		limit, err := time.ParseDuration(text)
 		if err != nil || limit <= 0 {
-			return o, fmt.Errorf("SIM_FOR: %q is not a time such as 10m", text)
+			return o, fmt.Errorf("SIM_FOR: %q is not a duration such as 10m", text)
 		}
 		o.For = limit
 	}
@@ -61,7 +63,8 @@ func (o Options) withDefaults(name string, lookup func(string) (string, bool)) (
 	return o, nil
 }
 
-// Run tests a simulation, as the package's text says.
+// Run replays saved scripts, checks determinism and sweeps seeds, as the package documentation
+// describes.
 func Run(t *testing.T, s sim.Simulation, options Options) {
 	t.Helper()
 	options, err := options.withDefaults(t.Name(), os.LookupEnv)
@@ -77,9 +80,9 @@ func Run(t *testing.T, s sim.Simulation, options Options) {
 		t.Run(strings.TrimSuffix(filepath.Base(path), ".sim"), func(t *testing.T) { replay(t, s, path) })
 	}
 	if t.Failed() {
-		return // seeds would find the same again
+		return // a sweep would find the same bug again
 	}
-	if err := twice(s, options.Seeds.First); err != nil {
+	if err := checkDeterminism(s, options.Seeds.First); err != nil {
 		t.Fatal(err)
 	}
 	script, err := search(t, s, &options)
@@ -87,11 +90,11 @@ func Run(t *testing.T, s sim.Simulation, options Options) {
 		t.Fatal(err)
 	}
 	if script != nil {
-		keep(t, s, script, &options)
+		saveFailure(t, s, script, &options)
 	}
 }
 
-// seeded has each script know its seed, which whoever draws it may leave out.
+// seeded wraps draw to set Script.Seed, which draw may omit.
 func seeded(draw func(seed uint64) sim.Script) func(seed uint64) sim.Script {
 	return func(seed uint64) sim.Script {
 		script := draw(seed)
@@ -100,7 +103,7 @@ func seeded(draw func(seed uint64) sim.Script) func(seed uint64) sim.Script {
 	}
 }
 
-// replay runs what is kept in a file.
+// replay runs a saved script.
 func replay(t *testing.T, s sim.Simulation, path string) {
 	text, err := os.ReadFile(path)
 	if err != nil {
@@ -119,8 +122,8 @@ func replay(t *testing.T, s sim.Simulation, path string) {
 	}
 }
 
-// twice makes a run twice, and says where the second one differs.
-func twice(s sim.Simulation, seed uint64) error {
+// checkDeterminism runs a seed twice and returns an error if the runs differ.
+func checkDeterminism(s sim.Simulation, seed uint64) error {
 	script := s.Draw(seed)
 	var failed error
 	difference := sim.Twice(func(j *sim.Journal) {
@@ -132,23 +135,23 @@ func twice(s sim.Simulation, seed uint64) error {
 		return failed
 	}
 	if difference != nil {
-		return fmt.Errorf("seed %d is not the same run twice: the process looks at something beyond its host, such as a clock or the order of a map.\n%v", seed, difference)
+		return fmt.Errorf("seed %d is not deterministic: a process depends on something outside its host, such as the real clock or map order.\n%v", seed, difference)
 	}
 	return nil
 }
 
-// search sweeps seeds, and returns what was drawn for the lowest one that fails, or nil.
+// search sweeps seeds and returns the script of the lowest one that fails, or nil.
 func search(t *testing.T, s sim.Simulation, options *Options) (*sim.Script, error) {
 	begun := time.Now()
 	tally := sweep.NewTally(sweep.Plan{Scenario: t.Name(), Seeds: &options.Seeds})
 	var (
-		mutex  sync.Mutex // guards what follows
+		mutex  sync.Mutex // guards tally, failed and broken
 		failed *sim.Script
 		broken error
 	)
 	parallel.First(int(options.Seeds.Count()), runtime.GOMAXPROCS(0), func(i int) bool {
 		if options.For > 0 && time.Since(begun) >= options.For {
-			return true // which ends the sweep
+			return true // end the sweep
 		}
 		script := s.Draw(options.Seeds.First + uint64(i))
 		report, err := s.Attempt(script, 0)
@@ -168,17 +171,17 @@ func search(t *testing.T, s sim.Simulation, options *Options) (*sim.Script, erro
 		return true
 	})
 	if broken == nil && failed == nil {
-		t.Logf("%d runs ended well: %d events, %v of virtual time, in %v", tally.Runs(), tally.Events, tally.Virtual.Round(time.Second),
+		t.Logf("%d runs passed: %d events, %v of virtual time, in %v", tally.Runs(), tally.Events, tally.Virtual.Round(time.Second),
 			time.Since(begun).Round(time.Millisecond))
 		if unhit := tally.Unhit(options.Marks); len(unhit) > 0 {
-			t.Errorf("no run has hit these marks: %s. Let faults or inputs come that lead there, or sweep for longer.", strings.Join(unhit, ", "))
+			t.Errorf("no run hit these marks: %s. Add faults or inputs that reach them, or sweep for longer.", strings.Join(unhit, ", "))
 		}
 	}
 	return failed, broken
 }
 
-// keep makes a failing run smaller, writes it down with a page, and tells of it.
-func keep(t *testing.T, s sim.Simulation, script *sim.Script, options *Options) {
+// saveFailure shrinks a failing script, saves it with a page, and fails the test.
+func saveFailure(t *testing.T, s sim.Simulation, script *sim.Script, options *Options) {
 	begun := time.Now()
 	o := options.Shrink
 	o.Run = s.Attempt
@@ -201,18 +204,18 @@ func keep(t *testing.T, s sim.Simulation, script *sim.Script, options *Options) 
 	if err := view.WritePage(page, meta, recorder.Take()); err != nil {
 		t.Fatal(err)
 	}
-	story := view.Story(world, &small.Script)
+	timeline := view.Timeline(world, &small.Script)
 	small.Script.Note = fmt.Sprintf("seed %d, shrunk from %d faults and %d inputs to %d and %d\nfails: %s\n\n%s", script.Seed,
-		len(script.Plan.Faults), len(script.Plan.Inputs), len(small.Script.Plan.Faults), len(small.Script.Plan.Inputs), small.Report.Signature(), story)
+		len(script.Plan.Faults), len(script.Plan.Inputs), len(small.Script.Plan.Faults), len(small.Script.Plan.Inputs), small.Report.Signature(), timeline)
 	base := filepath.Join(options.Directory, fmt.Sprintf("seed-%d", script.Seed))
 	if err := write(options.Directory, map[string]string{base + ".sim": small.Script.String(), base + ".html": page.String()}); err != nil {
-		t.Error(err) // the story is worth telling all the same
+		t.Error(err) // still report the failure
 	}
-	t.Errorf("seed %d fails: %s\n\n%s\n%s.sim has this run: go test -run '^%s$' repeats it.\n%s.html shows it, step by step.", script.Seed,
-		small.Report.Signature(), story, base, t.Name(), base)
+	t.Errorf("seed %d fails: %s\n\n%s\nThe run is saved in %s.sim; go test -run '^%s$' replays it.\nOpen %s.html to step through it.", script.Seed,
+		small.Report.Signature(), timeline, base, t.Name(), base)
 }
 
-// write writes files into a directory, which it makes if there is none.
+// write writes files, creating directory if necessary.
 func write(directory string, files map[string]string) error {
 	if err := os.MkdirAll(directory, 0o755); err != nil {
 		return err

@@ -31,7 +31,8 @@ func (l *lamp) Handle(e sim.Event) {
 	}
 }
 
-// lamps are simulated with a bug, if there is one: "overheats" after three inputs in a row, "wall-clock" looks at a real clock.
+// lamps returns a simulation with an optional bug: "overheats" fails after three inputs, and
+// "wall-clock" reads the real clock.
 func lamps(bug string) sim.Simulation {
 	return sim.Simulation{
 		Draw: func(seed uint64) sim.Script {
@@ -67,7 +68,7 @@ func lamps(bug string) sim.Simulation {
 	}
 }
 
-// TestLamps is what other tests run in a process of its own, where it may fail.
+// The other tests run TestLamps in a subprocess, where it may fail.
 func TestLamps(t *testing.T) {
 	simtest.Run(t, lamps(os.Getenv("LAMPS_BUG")), simtest.Options{
 		For: 100 * time.Millisecond, Directory: os.Getenv("LAMPS_DIRECTORY"), Marks: strings.Fields(os.Getenv("LAMPS_MARKS")),
@@ -83,7 +84,7 @@ func test(t *testing.T, bug, directory string, environment ...string) (passed bo
 	return err == nil, string(text)
 }
 
-func TestAFailureIsShrunkAndKept(t *testing.T) {
+func TestFailureIsShrunkAndSaved(t *testing.T) {
 	directory := filepath.Join(t.TempDir(), "kept")
 	passed, output := test(t, "overheats", directory)
 	if passed || !strings.Contains(output, "switched 3 times") {
@@ -98,33 +99,33 @@ func TestAFailureIsShrunkAndKept(t *testing.T) {
 		t.Fatal(err)
 	}
 	if script, err := sim.ParseScript(string(text)); err != nil || len(script.Plan.Inputs) != 3 {
-		t.Errorf("kept is %v\n%s", err, text)
+		t.Errorf("saved script: %v\n%s", err, text)
 	}
 	if passed, output = test(t, "overheats", directory, "SIM_SEEDS=0"); passed || !strings.Contains(output, files[1]+": violation: heat") {
-		t.Errorf("what was kept is not run again: passed %t\n%s", passed, output)
+		t.Errorf("the saved script was not replayed: passed %t\n%s", passed, output)
 	}
-	if passed, output = test(t, "", directory); !passed || !strings.Contains(output, "runs ended well") {
+	if passed, output = test(t, "", directory); !passed || !strings.Contains(output, "runs passed") {
 		t.Errorf("without the bug: passed %t\n%s", passed, output)
 	}
 }
 
-func TestAMarkThatNoRunHitsIsTold(t *testing.T) {
-	if passed, output := test(t, "", t.TempDir(), "LAMPS_MARKS=switched burnt"); passed || !strings.Contains(output, "no run has hit these marks: burnt.") {
+func TestMissedMarkFailsTheTest(t *testing.T) {
+	if passed, output := test(t, "", t.TempDir(), "LAMPS_MARKS=switched burnt"); passed || !strings.Contains(output, "no run hit these marks: burnt.") {
 		t.Errorf("passed %t\n%s", passed, output)
 	}
 }
 
-func TestALookBeyondTheHostIsTold(t *testing.T) {
-	if passed, output := test(t, "wall-clock", t.TempDir()); passed || !strings.Contains(output, "is not the same run twice") {
+func TestNondeterminismFailsTheTest(t *testing.T) {
+	if passed, output := test(t, "wall-clock", t.TempDir()); passed || !strings.Contains(output, "is not deterministic") {
 		t.Errorf("passed %t\n%s", passed, output)
 	}
 }
 
-func TestTheEnvironmentStandsAboveTheOptions(t *testing.T) {
+func TestEnvironmentOverridesOptions(t *testing.T) {
 	for setting, want := range map[string]string{
-		"SIM_SEEDS=5..9":  "5 runs ended well",
+		"SIM_SEEDS=5..9":  "5 runs passed",
 		"SIM_SEEDS=9..5":  `SIM_SEEDS: "9..5" is not a range of seeds`,
-		"SIM_FOR=a while": `SIM_FOR: "a while" is not a time such as 10m`,
+		"SIM_FOR=a while": `SIM_FOR: "a while" is not a duration such as 10m`,
 	} {
 		if passed, output := test(t, "", t.TempDir(), setting); passed == strings.Contains(want, "is not") || !strings.Contains(output, want) {
 			t.Errorf("%s: passed %t\n%s", setting, passed, output)
