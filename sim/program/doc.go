@@ -1,25 +1,28 @@
-// Package program makes a simulator of your protocol in one call:
+// Package program turns a simulation of your protocol into a command-line simulator, with one call.
+// It is part of Ember's supported API.
 //
 //	func main() {
 //		program.Main("register", "1", program.Scenario{
-//			Name: "swarm", Summary: "reads and writes among faults of all kinds",
-//			Simulation: sim.Simulation{Draw: draw, Run: perform},
+//			Name: "swarm", Summary: "reads and writes under all kinds of faults",
+//			Simulation: sim.Simulation{Draw: draw, Run: run},
 //		})
 //	}
 //
-// It has the commands that embersim has for Ember, with the same flags and exit codes:
+// The program has the same commands, flags and exit codes as embersim:
 //
-//	register run --seed 7              one run, and the line that repeats it
-//	register sweep --seeds 1..5000     many, on all cores; report adds up what several machines have found
-//	register shrink --seed 7 -o x.sim  a failing run made small, as a file
-//	register replay x.sim              that file again
-//	register view x.sim                a page of it, to look at, search and step through
-//	register serve                     the protocol live in a page, under your hands
-//	register diverge --seed 7          where two runs of one seed differ
-//	register list                      the scenarios
+//	register run --seed 7              run one seed and print how to reproduce it
+//	register sweep --seeds 1..5000     run many seeds on all cores
+//	register report *.jsonl            merge the results of a sweep on several machines
+//	register shrink --seed 7 -o x.sim  minimize a failing run and save it
+//	register replay x.sim              run a saved script
+//	register view x.sim                write a page for searching and stepping through a run
+//	register serve                     run the protocol live in a browser and inject faults
+//	register diverge --seed 7          find where two runs of one seed differ
+//	register list                      list the scenarios
 //
-// A replay of a file that package simtest has kept is the same run, and the other way round.
+// Scripts are interchangeable with those that package simtest saves.
 //
-// What a run prints and shows of your processes is what they tell by view.Subject and view.Requester, if they do. For the browser, serve builds the
-// program itself (GOOS=js GOARCH=wasm), so all that it imports has to compile there.
+// To show the state and the operations of your processes in the output, implement view.Subject and
+// view.Requester. The serve command builds the program for the browser (GOOS=js GOARCH=wasm), so
+// all of its imports must compile for that platform.
 package program

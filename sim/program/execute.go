@@ -4,7 +4,8 @@ package program
 
 import "io"
 
-// Execute runs a command line, such as "sweep", "--seeds", "1..100", and returns the exit code.
+// Execute runs the command in args, such as {"sweep", "--seeds", "1..100"}, and returns the exit
+// code.
 func (p *Program) Execute(args []string, out, errors io.Writer) int {
 	return p.simulator().Execute(args, out, errors, false)
 }

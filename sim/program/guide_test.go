@@ -13,27 +13,28 @@ import (
 	"strings"
 	"testing"
 
-	// What the guide uses, so that the go command runs its test again when any of it changes.
+	// These imports make the go command rerun the test when a package that the guide uses changes.
 	_ "github.com/ember-cluster/ember/process"
 	_ "github.com/ember-cluster/ember/sim/simtest"
 )
 
-// With -rewrite the guide shows what its commands print now, and the example has the files that it ends with:
+// With -rewrite, the test updates the command output in the guide and the files of the example:
 //
 //	go test -tags long ./sim/program -run TestTheGuideWorks -rewrite
-var rewrite = flag.Bool("rewrite", false, "write what commands print into the guide")
+var rewrite = flag.Bool("rewrite", false, "update the command output in the guide")
 
-// blocks of the guide: a file ("go protocol.go"), a change of one ("diff protocol.go"), or commands with what they print ("console").
+// blocks matches the guide's code blocks: a file ("go protocol.go"), a patch ("diff protocol.go"),
+// or commands with their output ("console").
 var blocks = regexp.MustCompile("(?ms)^```(go|diff|console) ?(\\S*)\n(.*?)^```$")
 
-// measured matches what differs from one machine to the next.
+// measured matches timings, which differ between machines.
 var measured = regexp.MustCompile(`(in|by \d+ runs in) [\d.]+(m|µ)?s\b|\d+ times real time|\t(\(cached\)|[\d.]+s)\n`)
 
-// reader does what the guide says, in an empty directory.
+// reader follows the guide in an empty directory.
 type reader struct {
 	t         *testing.T
 	directory string
-	// loopback stands for 127.0.0.1, where another test may do the same.
+	// loopback replaces 127.0.0.1, which a concurrent test might be using.
 	loopback string
 }
 
@@ -42,7 +43,8 @@ const (
 	example = "../../examples/lease"
 )
 
-// The guide in docs/simulator.md works to the letter: what it builds and runs prints what it shows. At its end there are the files of examples/lease.
+// Following the guide in docs/simulator.md produces the output that it shows, and ends with the
+// files of examples/lease.
 func TestTheGuideWorks(t *testing.T) {
 	text, err := os.ReadFile(manual)
 	if err != nil {
@@ -68,7 +70,7 @@ func TestTheGuideWorks(t *testing.T) {
 	}
 }
 
-// difference returns the first line that another text has anew.
+// difference returns the first line of changed that differs from old.
 func difference(old, changed string) string {
 	lines := strings.Split(measured.ReplaceAllString(old, "…"), "\n")
 	for i, line := range strings.Split(measured.ReplaceAllString(changed, "…"), "\n") {
@@ -79,7 +81,7 @@ func difference(old, changed string) string {
 	return "less"
 }
 
-// compare holds the files that there are now against those of the example.
+// compare compares the reader's files with those of the example.
 func (r *reader) compare() {
 	files := 0
 	err := filepath.WalkDir(r.directory, func(path string, entry fs.DirEntry, err error) error {
@@ -91,22 +93,22 @@ func (r *reader) compare() {
 		if err != nil {
 			return err
 		}
-		content, theirs := r.read(path), filepath.Join(example, name)
-		if old, err := os.ReadFile(theirs); err == nil && string(old) == content {
+		content, examplePath := r.read(path), filepath.Join(example, name)
+		if old, err := os.ReadFile(examplePath); err == nil && string(old) == content {
 			return nil
 		}
 		if !*rewrite {
-			r.t.Errorf("at the end of the guide %s is another one than the example's (-rewrite writes it):\n%s", name, content)
+			r.t.Errorf("at the end of the guide %s differs from the example's (-rewrite writes it):\n%s", name, content)
 			return nil
 		}
-		return os.WriteFile(theirs, []byte(content), 0o644)
+		return os.WriteFile(examplePath, []byte(content), 0o644)
 	})
 	if err != nil || files != 7 {
 		r.t.Errorf("%v, the guide has %d files", err, files)
 	}
 }
 
-// follow does what a block says, and returns it as it should be.
+// follow executes a block and returns it with up-to-date output.
 func (r *reader) follow(block string) string {
 	parts := blocks.FindStringSubmatch(block)
 	path, text := filepath.Join(r.directory, parts[2]), parts[3]
@@ -125,7 +127,7 @@ func (r *reader) follow(block string) string {
 		}
 		content := r.read(path)
 		if strings.Count(content, old.String()) != 1 {
-			r.t.Fatalf("%s has not once\n%s", parts[2], &old)
+			r.t.Fatalf("%s does not contain exactly once:\n%s", parts[2], &old)
 		}
 		r.write(path, strings.Replace(content, old.String(), changed.String(), 1))
 	case "console":
@@ -148,20 +150,21 @@ func (r *reader) write(path, text string) {
 	}
 }
 
-// run runs the commands of a block, and returns them with what they print.
+// run runs the commands of a block and returns them with their output.
 func (r *reader) run(text string) string {
 	var shown strings.Builder
 	for line := range strings.Lines(text) {
 		command, ok := strings.CutPrefix(line, "$ ")
 		if !ok {
-			continue // it is printed anew
+			continue // old output
 		}
 		shown.WriteString(line)
 		words := strings.Fields(strings.ReplaceAll(command, "127.0.0.1", r.loopback))
 		switch {
 		case strings.HasPrefix(command, "go mod init "):
 			r.begin()
-		case words[0] == "go" && (words[1] == "get" || words[1] == "mod"): // begin has done that
+		// begin has set up the module
+		case words[0] == "go" && (words[1] == "get" || words[1] == "mod"):
 		case words[len(words)-1] == "&":
 			r.start(words[:len(words)-1])
 		default:
@@ -182,7 +185,8 @@ func (r *reader) command(words []string) *exec.Cmd {
 	return program
 }
 
-// begin makes a module that takes this checkout for the release, with the libraries that the example knows: no network is needed.
+// begin creates a module that uses this checkout and the example's dependencies, so that no network
+// is needed.
 func (r *reader) begin() {
 	root, err := filepath.Abs("../..")
 	if err != nil {
@@ -193,7 +197,7 @@ func (r *reader) begin() {
 	r.write(filepath.Join(r.directory, "go.sum"), r.read(filepath.Join(example, "go.sum")))
 }
 
-// start runs a command until the test has ended.
+// start runs a command in the background until the test ends.
 func (r *reader) start(words []string) {
 	program := r.command(words)
 	if err := program.Start(); err != nil {

@@ -15,7 +15,8 @@ import (
 	"github.com/ember-cluster/ember/sim"
 )
 
-// The page that a program of somebody else serves runs that program in the browser, and comes to what it comes to here.
+// The page that a user's program serves runs that program in the browser, with the same hash as a
+// native run.
 func TestLivePage(t *testing.T) {
 	page, ok := browsertest.Start(t, 1600, 1000)
 	if !ok {
@@ -57,7 +58,8 @@ func TestLivePage(t *testing.T) {
 	page.Await("live.ended && !page.timeline.requested")
 	page.Screenshot("register")
 	var native sim.Report
-	text, _ := exec.Command(program, "run", "--seed", "6", "--scenario", "hasty", "--json").Output() // it exits with its verdict
+	// the exit code is the verdict
+	text, _ := exec.Command(program, "run", "--seed", "6", "--scenario", "hasty", "--json").Output()
 	if err := json.Unmarshal(text, &native); err != nil {
 		t.Fatal(err)
 	}

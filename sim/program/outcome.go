@@ -8,8 +8,8 @@ import (
 	"github.com/ember-cluster/ember/sim/view"
 )
 
-// perform runs a script.
-func perform(scenario *Scenario, script sim.Script, watch simulator.Watch) (*simulator.Outcome, error) {
+// run runs a script.
+func run(scenario *Scenario, script sim.Script, watch simulator.Watch) (*simulator.Outcome, error) {
 	world, err := scenario.Perform(sim.Config{Trace: watch.Trace, Observe: watch.Observe, Journal: watch.Journal, Until: watch.Until}, script)
 	if err != nil {
 		return nil, err
@@ -19,12 +19,12 @@ func perform(scenario *Scenario, script sim.Script, watch simulator.Watch) (*sim
 		Report: &report, Object: &report, Line: &report, Marks: report.Marks, Setting: describe(world, &script),
 		Meta:   func() (view.Meta, error) { return view.NewMeta(world) },
 		Counts: func() []simulator.Count { return count(view.Requests(world)) },
-		Story:  func() string { return view.Story(world, &script) },
+		Story:  func() string { return view.Timeline(world, &script) },
 		Dump:   func(host string) (string, error) { return dump(world, host) },
 	}, nil
 }
 
-// count counts operations by what came of them.
+// count counts operations by outcome.
 func count(requests []view.Request) []simulator.Count {
 	if len(requests) == 0 {
 		return nil
@@ -38,7 +38,7 @@ func count(requests []view.Request) []simulator.Count {
 	}}
 }
 
-// describe tells what was run.
+// describe summarizes the configuration of a run.
 func describe(world *sim.World, script *sim.Script) []string {
 	lines := []string{fmt.Sprintf("%d hosts, %d operations", len(world.Hosts()), len(script.Plan.Inputs))}
 	for i := range script.Settings {
@@ -47,11 +47,11 @@ func describe(world *sim.World, script *sim.Script) []string {
 	return lines
 }
 
-// size is how large a script is.
+// size is the size of a script.
 type size struct {
 	Faults     int `json:"faults"`
 	Operations int `json:"operations"`
-	Hosts      int `json:"hosts,omitempty"` // if the script has any: a story may always have the same
+	Hosts      int `json:"hosts,omitempty"` // 0 if the scenario's hosts are fixed
 }
 
 // Size implements simulator.Protocol.
@@ -67,7 +67,7 @@ func (s size) String() string {
 	return text
 }
 
-// dump shows what a host tells of itself.
+// dump formats the facts that a host's process reports.
 func dump(world *sim.World, name string) (string, error) {
 	host := world.Host(name)
 	if host == nil {
@@ -76,7 +76,7 @@ func dump(world *sim.World, name string) (string, error) {
 	text := fmt.Sprintf("%s at %v\n", name, world.Now())
 	subject, ok := host.Process().(view.Subject)
 	if !ok {
-		return text + "  nothing is known of it: it is down, or its process is no view.Subject\n", nil
+		return text + "  no state to show: the host is down, or its process does not implement view.Subject\n", nil
 	}
 	var facts view.Facts
 	subject.Facts(&facts)

@@ -7,38 +7,42 @@ import (
 	"github.com/ember-cluster/ember/sim"
 )
 
-// A Scenario is one story that the protocol is tried on.
+// A Scenario is a named simulation of the protocol.
 type Scenario struct {
-	Name    string // without white space
-	Summary string // a line on what happens and what is checked
-	// Simulation draws and runs the story. Draw may leave out Program, Version, Scenario and Seed: they are filled in.
+	Name    string // must not contain white space
+	Summary string // one line on what happens and what is checked
+	// Simulation generates and runs the scripts. Draw need not set Program, Version, Scenario or
+	// Seed, which are filled in.
 	sim.Simulation
-	// Switched draws as Draw does, after the user has taken some decisions on faults from the seed (--faults crash=off,loss=2s); see
-	// sim.FaultMix.Switched. Nil: kinds of faults can only be switched off.
+	// Switched is like Draw but applies the user's fault switches, as in --faults
+	// crash=off,loss=2s. See [sim.FaultMix.Switched]. If Switched is nil, faults can only be
+	// switched off.
 	Switched func(seed uint64, switches []sim.FaultSwitch) (sim.Script, error)
-	// Marks are those that enough runs of the scenario hit, by sim.Host.Mark. A sweep names those that it has never hit, and fails for them under
-	// --require-marks.
+	// Marks lists the marks ([sim.Host.Mark]) that a sweep is expected to hit. The sweep reports
+	// those that it missed, and with --require-marks it fails.
 	Marks []string
-	// Meanings say of marks what happens where they are hit, for who reads a sweep (marks).
+	// Meanings maps marks to descriptions, which the marks command prints.
 	Meanings map[string]string
 }
 
-// A Program is a simulator of which more is said than Main takes.
+// A Program is a command-line simulator. Use it instead of [Main] to add a description or commands.
 type Program struct {
-	Name        string // of the program
-	Version     string // of the protocol: a replay says so if a file is of another one
-	Description string // a line for --help
-	Scenarios   []Scenario
-	// Commands are commands of your own beside those of the simulator: a pointer to a struct as github.com/alecthomas/kong takes it. Nil: none.
+	Name        string // name of the program
+	Version     string // version of the protocol; replay warns if a script's differs
+	Description string // one line for --help
+	// Scenarios must not be empty. The first is the default.
+	Scenarios []Scenario
+	// Commands, if not nil, adds your own commands. It is a pointer to a struct with tags for
+	// github.com/alecthomas/kong.
 	Commands any
 }
 
-// Main is the main function of a simulator. The first scenario is the default. It does not return.
+// Main runs a simulator with the given scenarios and exits. The first scenario is the default.
 func Main(name, version string, scenarios ...Scenario) {
 	(&Program{Name: name, Version: version, Scenarios: scenarios}).Main()
 }
 
-// Main is the main function of the program. It does not return.
+// Main runs the command in os.Args and exits.
 func (p *Program) Main() { p.simulator().Main() }
 
 func (p *Program) simulator() *simulator.Simulator {

@@ -12,7 +12,7 @@ import (
 	"github.com/ember-cluster/ember/sim/view"
 )
 
-// A lamp is switched by its inputs, and must not be on while it rains.
+// A lamp is switched by its inputs and must not be on while it rains.
 type lamp struct {
 	host *sim.Host
 	on   bool
@@ -28,7 +28,7 @@ func (l *lamp) Facts(f *view.Facts) {
 	f.Set("light", map[bool]string{true: "on", false: "off"}[l.on], view.Plain)
 }
 
-// stormy has faults that users can ask for.
+// stormy returns a scenario that supports fault switches.
 func stormy() program.Scenario {
 	scenario := evening("dry")
 	scenario.Name = "stormy"
@@ -66,7 +66,7 @@ func evening(name string) program.Scenario {
 	}}
 }
 
-// execute runs a command line of a program with two scenarios.
+// execute runs a command line of a program with three scenarios.
 func execute(line ...string) (code int, out, errors string) {
 	p := program.Program{Name: "lamps", Version: "2", Scenarios: []program.Scenario{evening("rainy"), evening("dry"), stormy()}}
 	var stdout, stderr strings.Builder
@@ -74,7 +74,7 @@ func execute(line ...string) (code int, out, errors string) {
 	return code, stdout.String(), stderr.String()
 }
 
-func TestAProtocolHasTheCommandsOfASimulator(t *testing.T) {
+func TestCommands(t *testing.T) {
 	directory := t.TempDir()
 	saved, small, page := filepath.Join(directory, "saved.sim"), filepath.Join(directory, "small.sim"), filepath.Join(directory, "page.html")
 	for _, test := range []struct {
@@ -112,7 +112,7 @@ func TestAProtocolHasTheCommandsOfASimulator(t *testing.T) {
 	}
 }
 
-func TestWhatDoesNotFitIsRefused(t *testing.T) {
+func TestInvalidArgumentsAreRejected(t *testing.T) {
 	saved := filepath.Join(t.TempDir(), "saved.sim")
 	execute("run", "--seed", "4", "--save", saved)
 	text, err := os.ReadFile(saved)
@@ -127,12 +127,12 @@ func TestWhatDoesNotFitIsRefused(t *testing.T) {
 		return path
 	}
 	for words, line := range map[string][]string{
-		`there is no scenario "wet"`:                      {"run", "--scenario", "wet"},
-		"crash can only be switched off":                  {"run", "--faults", "crash=on"},
-		`the script is of "ember", and this simulates la`: {"replay", edit("program lamps", "program ember")},
-		`there is no scenario "snowy"`:                    {"replay", edit("scenario rainy", "scenario snowy")},
-		`there is no host "sun"`:                          {"replay", saved, "--dump", "sun"},
-		"the run does not fail":                           {"shrink", saved, "-o", saved},
+		`there is no scenario "wet"`:                  {"run", "--scenario", "wet"},
+		"crash can only be switched off":              {"run", "--faults", "crash=on"},
+		`the script is for "ember", but this program`: {"replay", edit("program lamps", "program ember")},
+		`there is no scenario "snowy"`:                {"replay", edit("scenario rainy", "scenario snowy")},
+		`there is no host "sun"`:                      {"replay", saved, "--dump", "sun"},
+		"the run does not fail":                       {"shrink", saved, "-o", saved},
 	} {
 		if code, _, errors := execute(line...); code != 1 || !strings.HasPrefix(errors, "lamps: ") || !strings.Contains(errors, words) {
 			t.Errorf("%q: exit %d, %s", line, code, errors)

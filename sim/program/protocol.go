@@ -9,7 +9,7 @@ import (
 	"github.com/ember-cluster/ember/sim/shrink"
 )
 
-// protocol is the program as the commands know it.
+// protocol adapts a Program to simulator.Protocol.
 type protocol struct{ program *Program }
 
 // Stories implements simulator.Protocol.
@@ -30,7 +30,7 @@ func (p protocol) Replay(script sim.Script, watch simulator.Watch) (*simulator.O
 	if err != nil {
 		return nil, err
 	}
-	return perform(scenario, script, watch)
+	return run(scenario, script, watch)
 }
 
 // Shrink implements simulator.Protocol.
@@ -43,18 +43,19 @@ func (p protocol) Shrink(script sim.Script, options shrink.Options) (shrink.Resu
 	return shrink.Shrink(script, options)
 }
 
-// scenarioOf returns the scenario that runs a script.
+// scenarioOf returns the scenario that can run a script.
 func (p *Program) scenarioOf(script *sim.Script) (*Scenario, error) {
 	if script.Program != "" && script.Program != p.Name {
-		return nil, fmt.Errorf("the script is of %q, and this simulates %s", script.Program, p.Name)
+		return nil, fmt.Errorf("the script is for %q, but this program simulates %s", script.Program, p.Name)
 	}
-	if len(p.Scenarios) == 1 || script.Scenario == "" { // a test has kept it, whose scripts may have no name
+	// Scripts saved by a test may have no scenario name.
+	if len(p.Scenarios) == 1 || script.Scenario == "" {
 		return &p.Scenarios[0], nil
 	}
 	return p.find(script.Scenario)
 }
 
-// find returns the scenario of a name.
+// find returns the scenario with the given name.
 func (p *Program) find(name string) (*Scenario, error) {
 	at := slices.IndexFunc(p.Scenarios, func(s Scenario) bool { return s.Name == name })
 	if at < 0 {
@@ -63,10 +64,10 @@ func (p *Program) find(name string) (*Scenario, error) {
 	return &p.Scenarios[at], nil
 }
 
-// settings are the flags that decide a run.
+// settings holds the flags that configure a run.
 type settings struct {
 	Scenario string            `help:"Scenario to run; see list." default:"${scenario}"`
-	Faults   []sim.FaultSwitch `help:"Kinds of faults to switch, such as crash=off,loss=on,reset=2s (mean time between two). The seed decides on all others." placeholder:"KIND=..."`
+	Faults   []sim.FaultSwitch `help:"Override kinds of fault, as in crash=off,loss=on,reset=2s (the mean time between faults). The seed decides for the other kinds." placeholder:"KIND=..."`
 	program  *Program
 }
 
@@ -114,12 +115,12 @@ func (s *settings) story(scenario *Scenario) simulator.Story {
 			if err != nil {
 				return nil, err
 			}
-			return perform(scenario, script, watch)
+			return run(scenario, script, watch)
 		},
 	}
 }
 
-// draw draws a run after some decisions on faults.
+// draw generates the script for a seed, with fault switches applied.
 func (s *Scenario) draw(seed uint64, switches []sim.FaultSwitch) (sim.Script, error) {
 	if len(switches) > 0 && s.Switched != nil {
 		return s.Switched(seed, switches)
@@ -127,7 +128,7 @@ func (s *Scenario) draw(seed uint64, switches []sim.FaultSwitch) (sim.Script, er
 	script := s.Draw(seed)
 	for _, choice := range switches {
 		if !choice.Off {
-			return script, fmt.Errorf("the faults of this scenario are its own: %v can only be switched off", choice.Kind)
+			return script, fmt.Errorf("this scenario has a fixed fault mix, so %v can only be switched off", choice.Kind)
 		}
 		script.Plan.Faults = slices.DeleteFunc(script.Plan.Faults, func(f sim.Fault) bool { return f.Kind == choice.Kind })
 	}
