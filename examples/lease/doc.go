@@ -1,3 +1,4 @@
-// Command lease simulates a server that lends a lock to one client at a time. The guide in docs/simulator.md leads to it from an empty directory, by way
-// of the bugs that its first versions had; the other files are what the guide ends with.
+// Command lease simulates a server that leases a lock to one client at a time. The guide in
+// docs/simulator.md builds it from an empty directory, finding and fixing three bugs on the way.
+// The other files in this directory are the guide's final result.
 package main

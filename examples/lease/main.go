@@ -16,8 +16,8 @@ func main() {
 }
 
 var scenario = program.Scenario{
-	Name: "lease", Summary: "clients want the lock all the time, among faults",
-	Simulation: sim.Simulation{Run: perform, Draw: func(seed uint64) sim.Script { return draw(seed, faults) }},
+	Name: "lease", Summary: "clients compete for the lock under faults",
+	Simulation: sim.Simulation{Run: run, Draw: func(seed uint64) sim.Script { return draw(seed, faults) }},
 	Switched: func(seed uint64, switches []sim.FaultSwitch) (sim.Script, error) {
 		mix, err := faults.Switched(switches...)
 		return draw(seed, mix), err
@@ -32,7 +32,7 @@ var (
 	clients = []string{"client-1", "client-2", "client-3"}
 )
 
-// draw decides what goes wrong in a run, and what is asked of whom.
+// draw generates the faults and the inputs for a seed.
 func draw(seed uint64, mix sim.FaultMix) sim.Script {
 	var script sim.Script
 	script.Plan.Faults = mix.Draw(seed, sim.FaultTargets{
@@ -47,8 +47,8 @@ func draw(seed uint64, mix sim.FaultMix) sim.Script {
 	return script
 }
 
-// perform lets it happen. Two clients must never have the lock at the same time.
-func perform(config sim.Config, script sim.Script) (*sim.World, error) {
+// run executes a script and checks that two clients never hold the lock at the same time.
+func run(config sim.Config, script sim.Script) (*sim.World, error) {
 	world := sim.New(config)
 	address := netip.AddrPortFrom(netip.MustParseAddr("10.0.0.1"), port)
 	world.AddHost("server", sim.ProgramFunc(bootServer), sim.HostOptions{Address: address.Addr()})

@@ -9,15 +9,15 @@ import (
 
 const (
 	lease = 5 * time.Second
-	port  = 7201 // where the server listens
+	port  = 7201 // the server's port
 )
 
-// A server lends one lock, to one client at a time.
+// A server grants a lease on one lock to one client at a time.
 type server struct {
 	host  *sim.Host
 	bus   transport.Bus
 	owner transport.Address
-	until time.Duration // by the server's clock
+	until time.Duration // on the server's clock
 }
 
 func bootServer(h *sim.Host) sim.Process {
@@ -36,14 +36,14 @@ func (s *server) Handle(e sim.Event) {
 	}
 }
 
-func (s *server) NextDeadline() time.Duration { return sim.Never } // it waits for messages only
+func (s *server) NextDeadline() time.Duration { return sim.Never } // it has no timeouts
 
-// A client asks for the lock when somebody wants it to, and then has it for a while.
+// A client requests the lock on each input and holds it until the lease expires.
 type client struct {
 	host   *sim.Host
 	bus    transport.Bus
 	server transport.Address
-	until  time.Duration // by the client's clock
+	until  time.Duration // on the client's clock
 }
 
 func (c *client) Handle(e sim.Event) {
@@ -52,7 +52,7 @@ func (c *client) Handle(e sim.Event) {
 		c.bus.SendDatagram(c.server, []byte(c.host.Now().String()))
 	case sim.EventDatagram:
 		if asked, err := time.ParseDuration(string(e.Data)); err == nil {
-			c.until = asked + lease*98/100 // clocks differ
+			c.until = asked + lease*98/100 // allow for clock drift
 			c.host.Mark("locked")
 		}
 	}

@@ -12,17 +12,17 @@ import (
 	"github.com/ember-cluster/ember/sim"
 )
 
-// commands are those beside the simulator's.
+// commands are added to the simulator's commands.
 type commands struct {
-	Lend lendCommand `cmd:"" help:"Lend the lock."`
-	Lock lockCommand `cmd:"" help:"Ask for the lock until it is there."`
+	Lend lendCommand `cmd:"" help:"Run the lock server."`
+	Lock lockCommand `cmd:"" help:"Request the lock until it is granted."`
 }
 
 type lendCommand struct {
-	Address netip.Addr `arg:"" help:"Where the server listens."`
+	Address netip.Addr `arg:"" help:"IP address of the server."`
 }
 
-// Run runs the server until an interrupt.
+// Run runs the server until it is interrupted.
 func (c *lendCommand) Run() error {
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt)
 	defer stop()
@@ -30,11 +30,11 @@ func (c *lendCommand) Run() error {
 }
 
 type lockCommand struct {
-	Server   netip.Addr    `arg:"" help:"Where the server listens."`
-	Patience time.Duration `help:"How long to ask." default:"10s"`
+	Server   netip.Addr    `arg:"" help:"IP address of the server."`
+	Patience time.Duration `help:"How long to keep trying." default:"10s"`
 }
 
-// Run runs a client until it has the lock, or its patience is over.
+// Run runs a client until it holds the lock or times out.
 func (c *lockCommand) Run() error {
 	runner, err := process.Start(sim.ProgramFunc(func(h *sim.Host) sim.Process {
 		return &client{host: h, bus: h.Listen(0), server: netip.AddrPortFrom(c.Server, port)}
@@ -42,9 +42,9 @@ func (c *lockCommand) Run() error {
 	if err != nil {
 		return err
 	}
-	locked, often := false, time.NewTicker(50*time.Millisecond)
-	defer often.Stop()
-	for end := time.Now().Add(c.Patience); !locked && err == nil && time.Now().Before(end); <-often.C {
+	locked, retry := false, time.NewTicker(50*time.Millisecond)
+	defer retry.Stop()
+	for end := time.Now().Add(c.Patience); !locked && err == nil && time.Now().Before(end); <-retry.C {
 		if err = runner.Input("lock"); err == nil {
 			err = runner.Do(func(p sim.Process) { locked = p.(*client).hasLock() })
 		}
@@ -52,6 +52,6 @@ func (c *lockCommand) Run() error {
 	if err != nil {
 		return err
 	}
-	fmt.Fprintln(os.Stdout, map[bool]string{true: "locked", false: "somebody else has the lock"}[locked])
+	fmt.Fprintln(os.Stdout, map[bool]string{true: "locked", false: "another client has the lock"}[locked])
 	return runner.Stop()
 }

@@ -15,7 +15,8 @@ func TestTheLockIsLentForReal(t *testing.T) {
 	if output, err := exec.Command("go", "build", "-o", program, ".").CombinedOutput(); err != nil {
 		t.Fatalf("%v\n%s", err, output)
 	}
-	address := fmt.Sprintf("127.%d.%d.2", 1+os.Getpid()>>8%254, os.Getpid()%256) // where no other test lends
+	// where no other test lends
+	address := fmt.Sprintf("127.%d.%d.2", 1+os.Getpid()>>8%254, os.Getpid()%256)
 	lender := exec.Command(program, "lend", address)
 	if err := lender.Start(); err != nil {
 		t.Fatal(err)
@@ -28,7 +29,7 @@ func TestTheLockIsLentForReal(t *testing.T) {
 			t.Error(err)
 		}
 	}()
-	for _, want := range []string{"locked", "somebody else has the lock"} {
+	for _, want := range []string{"locked", "another client has the lock"} {
 		patience := map[bool]string{true: "20s", false: "1s"}[want == "locked"]
 		if output, err := exec.Command(program, "lock", address, "--patience", patience).CombinedOutput(); err != nil || strings.TrimSpace(string(output)) != want {
 			t.Errorf("%v, a client says %q, want %q", err, output, want)

@@ -27,15 +27,16 @@ func (o *operation) String() string {
 	return "write " + o.Write
 }
 
-// history is all that clients have asked for.
+// history records the operations of all clients.
 type history struct {
-	// now is one clock for all clients, told who wants to know of each operation that has ended, or nil.
-	now        func() time.Duration
-	told       func(o *operation)
+	// now is a clock shared by all clients.
+	now func() time.Duration
+	// onEnd, if not nil, is called when an operation completes.
+	onEnd      func(o *operation)
 	operations []*operation
 }
 
-// request adds what an input of the plan asks for: "read", or "write" and a value.
+// request adds the operation for a plan input: "read", or "write" and a value.
 func (h *history) request(client string, args []string) *operation {
 	o := &operation{Number: len(h.operations), Client: client}
 	if args[0] == "write" {
@@ -52,12 +53,12 @@ func (h *history) end(o *operation, value string) {
 	if o.Write == "" {
 		o.Read = value
 	}
-	if h.told != nil {
-		h.told(o)
+	if h.onEnd != nil {
+		h.onEnd(o)
 	}
 }
 
-// pending returns how many operations have not ended.
+// pending returns the number of operations that have not completed.
 func (h *history) pending() int {
 	pending := 0
 	for _, o := range h.operations {
@@ -68,7 +69,7 @@ func (h *history) pending() int {
 	return pending
 }
 
-// atomic is a register that does one thing at a time.
+// atomic is the sequential specification of the register.
 var atomic = checker.Model[string, *operation, string]{
 	Step: func(value string, o *operation) (string, string) {
 		if o.Write != "" {
@@ -79,7 +80,7 @@ var atomic = checker.Model[string, *operation, string]{
 	Reads: func(o *operation) bool { return o.Write == "" },
 }
 
-// check looks for an order of the operations that explains what each of them has read.
+// check checks whether the history is linearizable.
 func (h *history) check() checker.Report {
 	seen := make([]checker.Invocation[*operation, string], len(h.operations))
 	for i, o := range h.operations {
@@ -88,15 +89,15 @@ func (h *history) check() checker.Report {
 		switch {
 		case !o.Begun:
 			seen[i].Outcome = checker.Failed
-		case !o.Ended: // it may take effect at any time
+		case !o.Ended: // it may still take effect
 			seen[i].Outcome = checker.Unknown
 		}
 	}
 	return atomic.Check(seen, checker.Options{})
 }
 
-// judge fails a world whose history has no explanation.
-func (h *history) judge(world *sim.World) {
+// verify fails the world unless the history is linearizable.
+func (h *history) verify(world *sim.World) {
 	report := h.check()
 	if report.Verdict == checker.Legal || world.Failure() != nil {
 		return
@@ -128,7 +129,7 @@ func (h *history) of(client string) []*operation {
 	return own
 }
 
-// Operations implements view.Requester: the page shows them.
+// Operations implements view.Requester, so that the page shows the client's operations.
 func (c *client) Operations() int { return len(c.history.of(c.host.Name())) }
 
 // Operation implements view.Requester.

@@ -14,9 +14,9 @@ import (
 
 const retryAfter = 200 * time.Millisecond
 
-// version is a value of the register with its place in the order of all writes.
+// version is a value of the register, with a timestamp that orders all writes.
 type version struct {
-	Number int    // the write's, one more than any that it has seen
+	Number int    // one more than the highest that the writer has seen
 	Writer string // breaks ties
 	Value  string
 }
@@ -25,10 +25,10 @@ func (v version) after(other version) bool {
 	return cmp.Or(cmp.Compare(v.Number, other.Number), cmp.Compare(v.Writer, other.Writer)) > 0
 }
 
-// message is what replicas and clients say to each other, as text. Round numbers the client's rounds, so that late answers are
-// told from those of the present round.
+// message is what clients and replicas exchange, as text. Round numbers the client's rounds, so
+// that the client can ignore late replies.
 type message struct {
-	Kind  string // "ask" and "keep" of clients, "have" and "kept" of replicas
+	Kind  string // "ask" or "keep" from a client, "have" or "kept" from a replica
 	Round int
 	version
 }
@@ -39,12 +39,12 @@ func (m message) bytes() []byte {
 
 func parse(data []byte) (m message) {
 	if _, err := fmt.Sscanf(string(data), "%s %d %d %q %q", &m.Kind, &m.Round, &m.Number, &m.Writer, &m.Value); err != nil {
-		return message{} // nobody's business
+		return message{} // not our protocol
 	}
 	return m
 }
 
-// replica keeps the latest version that it was given.
+// replica stores the latest version that it has received.
 type replica struct {
 	host   *sim.Host
 	bus    transport.Bus
@@ -60,7 +60,7 @@ func bootReplica(h *sim.Host, port uint16) sim.Process {
 		r.latest = parse(content[:n]).version
 	}
 	if err != nil && !errors.Is(err, fs.ErrNotExist) && !errors.Is(err, io.EOF) {
-		h.Crash(err.Error()) // and try again
+		h.Crash(err.Error()) // retry after the restart
 	}
 	return r
 }
@@ -75,20 +75,20 @@ func (r *replica) Handle(e sim.Event) {
 		r.bus.SendDatagram(e.From, message{"have", m.Round, r.latest}.bytes())
 	case "keep":
 		if err := r.keep(m); err != nil {
-			r.host.Crash(err.Error()) // it forgets what it may not have on its disk
+			r.host.Crash(err.Error()) // r.latest may not be durable, so reload it
 			return
 		}
 		r.bus.SendDatagram(e.From, message{"kept", m.Round, version{}}.bytes())
 	}
 }
 
-// keep makes a version durable: until the new file has the old one's name, a crash leaves the old one.
+// keep makes a version durable. A crash before the rename leaves the old version intact.
 func (r *replica) keep(m message) error {
 	if !m.after(r.latest) {
 		return nil
 	}
 	disk := r.host.Disk()
-	_ = disk.Remove("next") // which a crash may have left
+	_ = disk.Remove("next") // a crash may have left it
 	file, err := disk.Create("next")
 	if err == nil {
 		err = errors.Join(file.Append(m.bytes()), file.Sync(), file.Close())
@@ -100,21 +100,21 @@ func (r *replica) keep(m message) error {
 	return err
 }
 
-// NextDeadline implements sim.Process: a replica waits for nothing but messages.
+// NextDeadline implements sim.Process. A replica has no timeouts.
 func (r *replica) NextDeadline() time.Duration { return sim.Never }
 
-// client reads and writes the register in two rounds with a majority of the replicas: the first finds the latest version, the
-// second makes sure that a majority has it, or a later one of this client's. Any two majorities share a replica.
+// client reads and writes in two rounds. The first asks a majority for the latest version, and the
+// second stores that version, or a newer one, on a majority. Any two majorities share a replica.
 type client struct {
 	host     *sim.Host
 	bus      transport.Bus
 	replicas []transport.Address
-	hasty    bool // leaves out the second round of reads: this is the bug
+	hasty    bool // skips the second round of reads, which is the bug
 	history  *history
 
-	operation *operation // under way, or nil
+	operation *operation // in progress, or nil
 	queue     []*operation
-	keeping   bool // the second round
+	keeping   bool // in the second round
 	round     int
 	latest    version
 	answered  map[transport.Address]bool
@@ -138,7 +138,7 @@ func (c *client) Handle(e sim.Event) {
 	}
 }
 
-// NextDeadline implements sim.Process: datagrams get lost, so they are sent again.
+// NextDeadline implements sim.Process. The client retransmits, because datagrams can be lost.
 func (c *client) NextDeadline() time.Duration {
 	if c.operation == nil {
 		return sim.Never
@@ -146,7 +146,7 @@ func (c *client) NextDeadline() time.Duration {
 	return c.retry
 }
 
-// next begins the next operation.
+// next starts the next operation.
 func (c *client) next() {
 	c.operation = nil
 	if len(c.queue) > 0 {
@@ -157,7 +157,7 @@ func (c *client) next() {
 	}
 }
 
-// begin begins a round.
+// begin starts a round.
 func (c *client) begin(keeping bool) {
 	c.keeping, c.answered = keeping, map[transport.Address]bool{}
 	c.round++
@@ -177,7 +177,7 @@ func (c *client) send() {
 	c.retry = c.host.Now() + retryAfter
 }
 
-// answer takes a replica's answer to this round, and ends the round once a majority has answered.
+// answer records a replica's reply, and ends the round once a majority has replied.
 func (c *client) answer(from transport.Address, has version) {
 	if has.after(c.latest) && !c.keeping {
 		c.latest = has

@@ -14,23 +14,23 @@ import (
 
 // replicaCommand runs bootReplica on this machine.
 type replicaCommand struct {
-	Address netip.AddrPort `arg:"" help:"Where the replica listens."`
-	Dir     string         `help:"Where it keeps the register." required:"" type:"path"`
+	Address netip.AddrPort `arg:"" help:"Address to listen on."`
+	Dir     string         `help:"Directory for the replica's data." required:"" type:"path"`
 }
 
-// Run runs a replica until an interrupt.
+// Run runs a replica until it is interrupted.
 func (c *replicaCommand) Run() error {
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt)
 	defer stop()
 	program := sim.ProgramFunc(func(h *sim.Host) sim.Process { return bootReplica(h, c.Address.Port()) })
 	return process.Run(ctx, program, process.Options{
 		Address: c.Address.Addr(), Directory: c.Dir, RestartDelay: time.Second,
-		Crashed: func(reason string) { fmt.Fprintln(os.Stderr, "register: the replica starts again:", reason) },
+		Crashed: func(reason string) { fmt.Fprintln(os.Stderr, "register: restarting the replica:", reason) },
 	})
 }
 
 type readCommand struct {
-	Replicas []netip.AddrPort `arg:"" help:"All replicas."`
+	Replicas []netip.AddrPort `arg:"" help:"Addresses of all replicas."`
 }
 
 // Run prints the register.
@@ -43,8 +43,8 @@ func (c *readCommand) Run() error {
 }
 
 type writeCommand struct {
-	Value    string           `arg:"" help:"What to write."`
-	Replicas []netip.AddrPort `arg:"" help:"All replicas."`
+	Value    string           `arg:"" help:"Value to write."`
+	Replicas []netip.AddrPort `arg:"" help:"Addresses of all replicas."`
 }
 
 // Run writes the register.
@@ -53,24 +53,24 @@ func (c *writeCommand) Run() error {
 	return err
 }
 
-// patience is how long a majority of the replicas may take to answer.
-const patience = 10 * time.Second
+// timeout is how long a client waits for a majority of the replicas.
+const timeout = 10 * time.Second
 
-// ask runs a client for one operation, and returns what it has read.
+// ask runs a client for one operation and returns the value that it read.
 func ask(replicas []netip.AddrPort, args ...string) (string, error) {
 	machine, err := os.Hostname()
 	if err != nil {
 		return "", err
 	}
 	began, answers := time.Now(), make(chan string, 1)
-	h := &history{now: func() time.Duration { return time.Since(began) }, told: func(o *operation) { answers <- o.Read }}
+	h := &history{now: func() time.Duration { return time.Since(began) }, onEnd: func(o *operation) { answers <- o.Read }}
 	runner, err := process.Start(sim.ProgramFunc(func(host *sim.Host) sim.Process {
 		return &client{host: host, bus: host.Listen(0), replicas: replicas, history: h}
 	}), process.Options{Name: fmt.Sprintf("%s/%d", machine, os.Getpid())})
 	if err != nil {
 		return "", err
 	}
-	defer func() { _ = runner.Stop() }() // it has nothing to lose
+	defer func() { _ = runner.Stop() }() // a client has no state to save
 	if err := runner.Input(args...); err != nil {
 		return "", err
 	}
@@ -79,7 +79,7 @@ func ask(replicas []netip.AddrPort, args ...string) (string, error) {
 		return answer, nil
 	case <-runner.Done():
 		return "", runner.Wait()
-	case <-time.After(patience):
-		return "", fmt.Errorf("no majority of %d replicas has answered within %v", len(replicas), patience)
+	case <-time.After(timeout):
+		return "", fmt.Errorf("no majority of %d replicas replied within %v", len(replicas), timeout)
 	}
 }

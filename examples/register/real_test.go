@@ -9,7 +9,7 @@ import (
 	"testing"
 )
 
-// replicas are three processes of this machine.
+// replicas manages three replica processes on this machine.
 type replicas struct {
 	t         *testing.T
 	program   string
@@ -18,7 +18,7 @@ type replicas struct {
 	running   []*exec.Cmd
 }
 
-// start starts a replica on what it has kept.
+// start starts a replica on its existing directory.
 func (r *replicas) start(i int) {
 	r.running[i] = exec.Command(r.program, "replica", r.addresses[i], "--dir", filepath.Join(r.directory, r.addresses[i]))
 	r.running[i].Stderr = r.t.Output()
@@ -27,15 +27,15 @@ func (r *replicas) start(i int) {
 	}
 }
 
-// kill ends a replica without a warning.
+// kill sends SIGKILL to a replica.
 func (r *replicas) kill(i int) {
 	if err := r.running[i].Process.Kill(); err != nil {
 		r.t.Error(err)
 	}
-	_ = r.running[i].Wait() // which says that it was killed
+	_ = r.running[i].Wait() // it reports the kill
 }
 
-// ask runs a client, and returns what it prints.
+// ask runs a client and returns its output.
 func (r *replicas) ask(words ...string) string {
 	output, err := exec.Command(r.program, append(words, r.addresses...)...).CombinedOutput()
 	if err != nil {
@@ -44,8 +44,8 @@ func (r *replicas) ask(words ...string) string {
 	return strings.TrimSpace(string(output))
 }
 
-// addresses returns those of n machines that are this one, and where no other test listens. A port that the system gives could be taken
-// before a replica has it.
+// addresses returns n loopback addresses that no other test uses. A port allocated by the system
+// would not do, because another process could take it before the replica binds it.
 func addresses(n int) (all []string) {
 	for i := range n {
 		all = append(all, fmt.Sprintf("127.%d.%d.%d:7000", 1+os.Getpid()>>8%254, os.Getpid()%256, 10+i))
@@ -53,7 +53,8 @@ func addresses(n int) (all []string) {
 	return all
 }
 
-// TestReplicasRunForReal kills each of three replicas in its turn: the other two have what was written, and it has that again afterwards.
+// TestReplicasRunForReal kills each of three replicas in turn. The other two must serve the last
+// write, and the restarted replica must recover its state.
 func TestReplicasRunForReal(t *testing.T) {
 	r := &replicas{t: t, directory: t.TempDir(), addresses: addresses(3), running: make([]*exec.Cmd, 3)}
 	r.program = filepath.Join(r.directory, "register")

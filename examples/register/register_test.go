@@ -17,7 +17,7 @@ func TestTheRegisterIsAtomic(t *testing.T) {
 	simtest.Run(t, register().Scenarios[0].Simulation, simtest.Options{For: time.Second})
 }
 
-// execute runs a command line, which has to end with that code.
+// execute runs a command line and checks its exit code.
 func execute(t *testing.T, code int, line ...string) string {
 	t.Helper()
 	var out, errors strings.Builder
@@ -27,26 +27,26 @@ func execute(t *testing.T, code int, line ...string) string {
 	return out.String()
 }
 
-func TestTheBugIsFoundShrunkAndShown(t *testing.T) {
+func TestBugIsFoundShrunkAndShown(t *testing.T) {
 	directory := t.TempDir()
-	kept, page := filepath.Join(directory, "small.sim"), filepath.Join(directory, "small.html")
+	saved, page := filepath.Join(directory, "small.sim"), filepath.Join(directory, "small.html")
 	out := execute(t, 2, "sweep", "--scenario", "hasty", "--seeds", "1..200", "--stop-on-failure")
 	seed, _, found := strings.Cut(strings.TrimPrefix(out, "seed "), ": violation\n")
 	if !found || !strings.Contains(out, "\n  go run . run --seed "+seed+" --scenario hasty\n") {
-		t.Fatalf("the sweep tells\n%s", out)
+		t.Fatalf("the sweep prints\n%s", out)
 	}
-	if out = execute(t, 0, "shrink", "--seed", seed, "--scenario", "hasty", "-o", kept); !strings.Contains(out, "violation: linearizability") {
-		t.Errorf("the story is\n%s", out)
+	if out = execute(t, 0, "shrink", "--seed", seed, "--scenario", "hasty", "-o", saved); !strings.Contains(out, "violation: linearizability") {
+		t.Errorf("the timeline is\n%s", out)
 	}
-	text, err := os.ReadFile(kept)
+	text, err := os.ReadFile(saved)
 	if err != nil {
 		t.Fatal(err)
 	}
 	if small, err := sim.ParseScript(string(text)); err != nil || len(small.Plan.Faults) > 10 || len(small.Plan.Inputs) > 20 {
-		t.Errorf("%v, left are %d faults and %d operations:\n%s", err, len(small.Plan.Faults), len(small.Plan.Inputs), text)
+		t.Errorf("%v, %d faults and %d operations remain:\n%s", err, len(small.Plan.Faults), len(small.Plan.Inputs), text)
 	}
-	execute(t, 2, "replay", kept, "--check")
-	execute(t, 2, "view", kept, "-o", page)
+	execute(t, 2, "replay", saved, "--check")
+	execute(t, 2, "view", saved, "-o", page)
 	if text, err = os.ReadFile(page); err != nil || !strings.Contains(string(text), "<title>hasty, seed "+seed) {
 		t.Errorf("%v, the page has %d bytes", err, len(text))
 	}
@@ -59,7 +59,7 @@ func TestFaultsAreSwitched(t *testing.T) {
 	}
 }
 
-func TestAStaleReadIsFound(t *testing.T) {
+func TestStaleReadIsFound(t *testing.T) {
 	var now time.Duration
 	h := &history{now: func() time.Duration { now += 5; return now }}
 	for _, args := range [][]string{{"write", "a"}, {"write", "b"}, {"read"}} {
@@ -68,7 +68,7 @@ func TestAStaleReadIsFound(t *testing.T) {
 		h.end(o, "a")
 	}
 	if r := h.check(); r.Verdict != checker.Illegal {
-		t.Error("a read of the value before the last is taken for good")
+		t.Error("a stale read was accepted")
 	}
 	h.operations[2].Read = "b"
 	if r := h.check(); r.Verdict != checker.Legal {
@@ -76,29 +76,30 @@ func TestAStaleReadIsFound(t *testing.T) {
 	}
 }
 
-// TestTheKeptRunFailsWithTheBug: without the bug TestTheRegisterIsAtomic runs it first of all.
-func TestTheKeptRunFailsWithTheBug(t *testing.T) {
+// The saved run fails if the bug is switched on. TestTheRegisterIsAtomic replays it without the
+// bug.
+func TestSavedRunFailsWithTheBug(t *testing.T) {
 	text, err := os.ReadFile("testdata/TestTheRegisterIsAtomic/hasty.sim")
 	if err != nil {
 		t.Fatal(err)
 	}
-	kept := filepath.Join(t.TempDir(), "hasty.sim")
-	if err := os.WriteFile(kept, []byte(strings.Replace(string(text), "hasty=false", "hasty=true", 1)), 0o600); err != nil {
+	saved := filepath.Join(t.TempDir(), "hasty.sim")
+	if err := os.WriteFile(saved, []byte(strings.Replace(string(text), "hasty=false", "hasty=true", 1)), 0o600); err != nil {
 		t.Fatal(err)
 	}
-	if out := execute(t, 2, "replay", kept); !strings.Contains(out, "no order of the operations explains the replies") {
+	if out := execute(t, 2, "replay", saved); !strings.Contains(out, "no order of the operations explains the replies") {
 		t.Error(out)
 	}
 }
 
-func TestBytesOfOthersAreNoMessage(t *testing.T) {
+func TestParseRejectsForeignBytes(t *testing.T) {
 	m := message{"keep", 3, version{7, "client-1", "a value"}}
 	if got := parse(m.bytes()); got != m {
 		t.Errorf("got %+v", got)
 	}
 	for _, text := range []string{"", "keep", "keep x 1 \"a\" \"b\"", "keep 1 2"} {
 		if got := parse([]byte(text)); got != (message{}) {
-			t.Errorf("%q is taken for %+v", text, got)
+			t.Errorf("%q was parsed as %+v", text, got)
 		}
 	}
 }

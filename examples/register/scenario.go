@@ -15,16 +15,17 @@ import (
 )
 
 const (
-	port   = 1                // each host has an address of its own
-	chaos  = 20 * time.Second // in which faults strike and operations begin
-	settle = time.Minute      // in which a healed world has to answer all of them
+	port     = 1                // every host has its own address
+	chaos    = 20 * time.Second // duration of the faults and the workload
+	recovery = time.Minute      // time limit for all operations after healing
 )
 
-// story returns the scenario of replicas and clients, which may be hasty, among faults.
-func story(name, summary string, hasty bool) program.Scenario {
+// scenario returns a scenario of replicas and clients under faults. If hasty is set, the clients
+// have the bug.
+func scenario(name, summary string, hasty bool) program.Scenario {
 	return program.Scenario{
 		Name: name, Summary: summary,
-		Simulation: sim.Simulation{Run: perform, Draw: func(seed uint64) sim.Script { return draw(seed, hasty, mix) }},
+		Simulation: sim.Simulation{Run: run, Draw: func(seed uint64) sim.Script { return draw(seed, hasty, mix) }},
 		Switched: func(seed uint64, switches []sim.FaultSwitch) (sim.Script, error) {
 			switched, err := mix.Switched(switches...)
 			return draw(seed, hasty, switched), err
@@ -32,10 +33,11 @@ func story(name, summary string, hasty bool) program.Scenario {
 	}
 }
 
-// mix is of all faults that the register bears: messages have no checksum.
+// mix holds the faults that the register tolerates. It omits corruption because messages have no
+// checksum.
 var mix = sim.DefaultFaultMix().Without(sim.FaultCorrupt)
 
-// draw decides, by the seed, what happens in a run.
+// draw generates the script for a seed.
 func draw(seed uint64, hasty bool, mix sim.FaultMix) sim.Script {
 	source := random.Derive(seed, "story")
 	var script sim.Script
@@ -51,7 +53,7 @@ func draw(seed uint64, hasty bool, mix sim.FaultMix) sim.Script {
 	for _, host := range hosts {
 		script.Hosts = append(script.Hosts, sim.Setting{Name: host})
 	}
-	// Clients do not remember over a crash what they were doing.
+	// Clients must not go down, because they do not persist their pending operations.
 	script.Plan.Faults = mix.Draw(seed, sim.FaultTargets{
 		Hosts: hosts, From: time.Second, Until: chaos,
 		Allow: func(f sim.Fault, _ []sim.Fault) bool {
@@ -70,16 +72,16 @@ func draw(seed uint64, hasty bool, mix sim.FaultMix) sim.Script {
 	return script
 }
 
-// addressOf returns a host's address. It follows from the name, so that a host keeps its own, and what happens to its messages, when others are taken
-// away to make a run smaller.
+// addressOf derives a host's address from its name. A host then keeps its address, and its messages
+// keep their fate, when the shrinker removes other hosts.
 func addressOf(name string) netip.Addr {
 	kind, number, _ := strings.Cut(name, "-")
 	n, _ := strconv.Atoi(number)
 	return netip.AddrFrom4([4]byte{10, 0, byte(len(kind)), byte(n)})
 }
 
-// perform runs a script and judges what came of it.
-func perform(config sim.Config, script sim.Script) (*sim.World, error) {
+// run executes a script and checks the result.
+func run(config sim.Config, script sim.Script) (*sim.World, error) {
 	world := sim.New(config)
 	h := &history{now: world.Now}
 	var replicas []netip.AddrPort
@@ -107,9 +109,9 @@ func perform(config sim.Config, script sim.Script) (*sim.World, error) {
 	}
 	world.Run(chaos)
 	world.Heal()
-	if !world.RunUntil(chaos+settle, func() bool { return h.pending() == 0 }) && world.Failure() == nil {
-		world.Fail(sim.Stalled, "progress", fmt.Sprintf("%d operations are not answered %v after the world healed", h.pending(), settle))
+	if !world.RunUntil(chaos+recovery, func() bool { return h.pending() == 0 }) && world.Failure() == nil {
+		world.Fail(sim.Stalled, "progress", fmt.Sprintf("%d operations are not answered %v after the world healed", h.pending(), recovery))
 	}
-	h.judge(world)
+	h.verify(world)
 	return world, nil
 }

@@ -1,6 +1,7 @@
-# A sweep of ten thousand seeds by a matrix of four jobs, every night: goes to .github/workflows.
+# A nightly sweep of 10,000 seeds on a matrix of four jobs. Put this file in .github/workflows.
 #
-# A matrix has no variables of its own, so the job sets CI_NODE_INDEX, which counts from 1, and CI_NODE_TOTAL.
+# GitHub sets no shard variables for a matrix, so the job sets CI_NODE_INDEX, which counts from 1,
+# and CI_NODE_TOTAL.
 name: sweep
 on:
   schedule:

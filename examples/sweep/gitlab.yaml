@@ -1,6 +1,6 @@
-# A sweep of ten thousand seeds by four jobs: goes into .gitlab-ci.yml.
+# A sweep of 10,000 seeds on four jobs. Add this to .gitlab-ci.yml.
 #
-# GitLab gives each of parallel jobs CI_NODE_INDEX, from 1, and CI_NODE_TOTAL.
+# GitLab sets CI_NODE_INDEX, which counts from 1, and CI_NODE_TOTAL for each parallel job.
 sweep:
   image: golang:1.26
   parallel: 4

@@ -1,8 +1,10 @@
 # A sweep of a million seeds on 16 pods: kubectl apply -f kubernetes.yaml
 #
-# An indexed job tells each pod its number in JOB_COMPLETION_INDEX. How many there are it does not tell, so EMBERSIM_SHARDS
-# must be what completions is. Each pod writes lines of JSON to a file on a volume that all share, since its log may be cut when it grows long. To add them
-# up, where that volume is mounted: embersim report *.jsonl
+# An indexed job gives each pod its index in JOB_COMPLETION_INDEX but not the number of pods, so
+# EMBERSIM_SHARDS must equal completions. Each pod writes JSON lines to a shared volume, because a
+# long pod log may be truncated. To merge the results, run this on the volume:
+#
+#   embersim report *.jsonl
 apiVersion: batch/v1
 kind: Job
 metadata:
@@ -11,7 +13,7 @@ spec:
   completionMode: Indexed
   completions: 16
   parallelism: 16
-  backoffLimitPerIndex: 0 # a seed that fails fails again; the other pods go on
+  backoffLimitPerIndex: 0 # a retry would fail again; the other pods continue
   template:
     spec:
       restartPolicy: Never
