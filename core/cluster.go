@@ -16,7 +16,7 @@ func (n *Node) beginCluster(log Recovered) (err error) {
 	options := membership.Options{
 		Announce: o.Announce, Gossip: o.Gossip, MaxDatagram: o.MaxDatagram, Consensus: o.Consensus, VoterReplacement: o.VoterReplacement,
 		SeedPeers: o.SeedPeers, Random: o.Random, Marks: o.Marks, News: o.News, Streams: o.Limits.Streams, StreamIdle: o.Limits.StreamIdle,
-		Points: o.Points,
+		Points: o.Points, ClusterInit: o.ClusterInit, Consult: n.consult,
 	}
 	if o.Observer != nil {
 		options.Observer = o.Observer
@@ -114,6 +114,10 @@ func (n *Node) Open() bool { return n.cluster.MaySpeak() }
 
 // Joining reports whether the node is about to join another cluster. Until that is decided it serves nothing.
 func (n *Node) Joining() bool { return n.cluster.Joining() }
+
+// Ready reports whether the node has finished starting: its keys are loaded, the configuration has
+// this boot, and it is neither fenced nor waiting to take the slots (Options.ClusterInit).
+func (n *Node) Ready() bool { return n.cluster.Ready() && !n.Loading() }
 
 // Settled reports whether the node has nothing to change about the configuration, and nothing that is to come into force. Without a
 // log it can change nothing.

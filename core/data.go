@@ -57,7 +57,7 @@ func (n *Node) refreshDuties() {
 	n.choosy = n.memoryBound > 0 || n.replay != nil || failed || n.lapsed || n.scarce || n.follows() || n.confirming || n.journal.Waits() || n.savesInVain()
 	unable, unwilling := n.replay != nil || n.standsStill() || n.suspended || n.follows(), failed || n.paused != notPaused
 	n.still, n.hiding = unable || unwilling, unable || unwilling && !n.replicated
-	n.halting = n.paused != notPaused || n.backlog == fullBacklog || n.suspended || n.crowded || n.gated() || len(n.exports) > 0 || n.standsStill() || !n.cluster.Recalled() || n.assumes
+	n.halting = n.paused != notPaused || n.backlog == fullBacklog || n.suspended || n.crowded || n.gated() || len(n.exports) > 0 || n.standsStill() || n.starting() || n.assumes
 }
 
 // noteWrite has what is said from now on, to the client of the moment and because of it, wait for the effect that was just written.

@@ -120,6 +120,8 @@ type Meet struct {
 // the names of seed peers have come to mean. Node.Seeking says when that would help.
 type Seeds struct {
 	At []netip.AddrPort
+	// Unresolved are those of ClusterInit.SeedNames that have no address at present.
+	Unresolved []string
 }
 
 // Shutdown asks the node to tell its peers that it leaves. The driver carries out the effects and then stops.

@@ -96,10 +96,13 @@ func (n *Node) awaitsMark(c *client, p *parsed) bool {
 // startPatience is how long clients wait behind a start for the configuration to know of it. Where a majority of the voters is up, there is a leader by then.
 const startPatience = 2 * time.Second
 
+// starting reports whether the node is about to learn which slots it has.
+func (n *Node) starting() bool { return !n.cluster.Recalled() || n.cluster.Bootstrapping() }
+
 // awaitsStart makes a client wait whose command is on keys, while this node does not know yet whose they are.
 func (n *Node) awaitsStart(c *client, p *parsed) bool {
 	end := n.loaded.begun + startPatience
-	if n.cluster.Recalled() || p.err != nil || p.row == nil || p.keys != oneSlot || n.at.Now >= end || !c.session.Admitted(n.users) {
+	if !n.starting() || p.err != nil || p.row == nil || p.keys != oneSlot || n.at.Now >= end || !c.session.Admitted(n.users) {
 		return false
 	}
 	n.options.Marks.Hit(marks.StartAwaited)

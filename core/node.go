@@ -178,6 +178,7 @@ func (n *Node) Step(at Clock, event Event) []Effect {
 	case *ServerAnswered:
 		n.serverAnswered(e)
 	case *Seeds:
+		n.cluster.SetUnresolvedSeeds(e.Unresolved)
 		n.cluster.TakeSeeds(e.At)
 	case *DumpSaved:
 		n.dumpSaved(e)

@@ -48,6 +48,9 @@ type Options struct {
 	// SeedPeers are the buses of nodes that a node which is alone tries to become one cluster with, the first one above all. The same list
 	// may be given to all. Optional.
 	SeedPeers []netip.AddrPort
+	// ClusterInit makes the node take all slots if its cluster has none and it finds no existing
+	// cluster at its address or at its seed peers. Optional.
+	ClusterInit *ClusterInit
 	// Limits bound what clients and peers can make the node hold.
 	Limits Limits
 	// Replication is how the copies of a shard's data are kept the same. All members of a shard must have the same times.
@@ -125,6 +128,9 @@ type Options struct {
 
 // Announce holds the addresses under which a node is known to others.
 type Announce = membership.Announce
+
+// ClusterInit says how a node begins a cluster; see membership.ClusterInit.
+type ClusterInit = membership.ClusterInit
 
 // ProcessInfo is what INFO says of the process that the core cannot know.
 type ProcessInfo struct {

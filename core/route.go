@@ -9,6 +9,10 @@ import (
 
 // redirect finds why a keyed command cannot be executed here, or nil if it can.
 func (n *Node) redirect(c *client, p *parsed) error {
+	if err := n.cluster.Conflict(); err != nil {
+		n.counters.Unserved++
+		return redirect.Error(err.Error())
+	}
 	owner, assigned := n.State().PrimaryOf(p.slot)
 	if !assigned {
 		n.counters.Unserved++

@@ -8,7 +8,7 @@ import (
 
 // View implements command.Server.
 func (n *Node) View() *topology.View {
-	n.view.Wall = n.at.Wall
+	n.view.Wall, n.view.FailReason = n.at.Wall, n.cluster.FailReason()
 	n.view.Messages = n.cluster.MessageCounts()
 	n.view.TLS = n.current != nil && n.current.session.TLS
 	if seen := n.seenBy(n.current); seen != n.State() {

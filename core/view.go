@@ -53,7 +53,7 @@ func (n *Node) hearsOfNewKeys(state *topology.State) slots.Set {
 // configuration of this start: its slots may have been given away.
 func (n *Node) refreshServing() {
 	before := n.serving
-	n.view.Outdated = !n.cluster.Recalled() || n.lapsed
+	n.view.Outdated = !n.cluster.Recalled() || n.lapsed || n.cluster.Conflict() != nil
 	n.serving = n.view.Serving() && !n.Joining()
 	n.redirecting = n.blocked > 0
 	n.options.Marks.HitIf(before && !n.serving, marks.ServingLost)

@@ -165,7 +165,8 @@ func TestJoinBehindForwarders(t *testing.T) {
 	}
 	for i, c := range clients {
 		await(t, fmt.Sprintf("node %d is in the cluster", i), func() bool {
-			return strings.Contains(c.call("CLUSTER", "INFO"), "cluster_known_nodes:3\r")
+			info := c.call("CLUSTER", "INFO")
+			return strings.Contains(info, "cluster_known_nodes:3\r") && strings.Contains(info, "cluster_state:ok")
 		})
 		c.awaitEveryone()
 		nodes := c.call("CLUSTER", "NODES")
@@ -240,6 +241,7 @@ func TestJoinOverIPv6(t *testing.T) {
 		})
 		c.awaitEveryone()
 	}
+	second.awaitLog("msg=serving")
 	dial(t, second.address()).expect(fmt.Sprintf("MOVED 12182 ::1:%d", ports[0]), "GET", "foo")
 }
 

@@ -43,8 +43,7 @@
 // package transport/seal, and the node is told how much less a datagram carries. INFO's section stats has what the ports have refused or
 // not sent (cluster_bus_…), and the log is told of refusals now and then.
 //
-// How a node comes into a cluster (cluster-init, seed-peers by name) is settled beside the loop, by a client inside of the process that
-// gives the commands that an administrator would give.
+// Seed peers that are given by name are looked up beside the loop (formation.go).
 //
 // # Bounds
 //

@@ -2,96 +2,72 @@ package main
 
 import (
 	"context"
-	"errors"
 	"net"
 	"net/netip"
 	"slices"
-	"strconv"
 	"time"
 
 	"github.com/ember-cluster/ember/core"
-	"github.com/ember-cluster/ember/core/slots"
 )
 
-// formation makes a node part of a cluster, as its settings have it: it gives a new one all slots (cluster-init), or tells it what the
-// names of its seed peers mean. They are looked up again and again, as long as the node would go there: names come to mean other
-// addresses, and when all nodes have moved they may be the only way back. The node itself sees to peers given by address.
-type formation struct {
+// clusterInitDelay is how long a node with cluster-init listens for an existing cluster before it
+// takes the slots. A cluster sends to a member that it cannot reach twice a second.
+const clusterInitDelay = 1500 * time.Millisecond
+
+// clusterInit returns the node's option for cluster-init, or nil if that is off.
+func (c *commandLine) clusterInit() *core.ClusterInit {
+	if !c.ClusterInit {
+		return nil
+	}
+	option := &core.ClusterInit{Delay: clusterInitDelay}
+	if c.ClusterPort == 0 {
+		option.Delay = 0 // the system chooses the port, so no cluster expects a member there
+	}
+	for _, peer := range c.SeedPeers.names() {
+		option.SeedNames = append(option.SeedNames, peer.String())
+	}
+	return option
+}
+
+// seedResolver looks up the seed peers that are given by name and passes their addresses to the
+// node. It repeats that for as long as the node looks for peers, because the addresses change, and
+// after all nodes have moved the names may be the only way back to the cluster.
+type seedResolver struct {
 	server *server
-	// announce is what others are told of the node.
+	// announce is the address that the node gives to others.
 	announce core.Announce
-	// complaint is what was last said of a peer, so that it is not said again and again.
-	complaint string
+	// bound are the addresses on which the bus listens.
+	bound []netip.Addr
+	// lastError is the last error logged, so that it is not logged on every round.
+	lastError string
 }
 
 // seedPause is the time between two rounds over the seed peers.
 const seedPause = 3 * time.Second
 
-// initPause is the time between two attempts to begin a cluster.
-const initPause = 500 * time.Millisecond
-
-// newFormation is called by the loop, to whom the changeable settings belong.
-func (s *server) newFormation() *formation {
-	return &formation{server: s, announce: s.command.announce(s.clientPort, s.busPort).Override(&s.command.changeable)}
+// newSeedResolver must be called by the loop, which owns the changeable settings and the bus.
+func (s *server) newSeedResolver() *seedResolver {
+	r := &seedResolver{server: s, announce: s.command.announce(s.clientPort, s.busPort).Override(&s.command.changeable)}
+	for _, port := range s.loop.bus.ports {
+		r.bound = append(r.bound, port.LocalAddress().Addr().Unmap())
+	}
+	return r
 }
 
-// form runs beside the loop, until the node is part of a cluster or the context ends.
-func (f *formation) form(ctx context.Context) {
-	s := f.server
-	names := s.command.SeedPeers.names()
-	switch {
-	case bool(s.command.ClusterInit):
-		if err := f.initialize(ctx); err != nil && ctx.Err() == nil {
-			s.log.Error("the node cannot be made part of a cluster", "error", err)
-		}
-	case len(names) > 0:
-		f.lead(ctx, names)
-	}
-}
-
-// initialize gives all slots to a node whose cluster has none. Others may have joined it before, or may be about to: it tries until there are
-// some.
-func (f *formation) initialize(ctx context.Context) error {
-	operator, err := f.server.newOperator()
-	if err != nil {
-		return err
-	}
-	stop := context.AfterFunc(ctx, operator.close)
-	defer stop()
-	defer operator.close()
-	for {
-		assigned, err := operator.clusterInfo("cluster_slots_assigned")
-		if err != nil || assigned != "0" {
-			return err
-		}
-		_, err = operator.do("CLUSTER", "ADDSLOTSRANGE", "0", strconv.Itoa(slots.Count-1))
-		if err == nil {
-			f.server.log.Info("this node begins a cluster: it serves all slots, until others join and take some")
-			return nil
-		}
-		if refusal := errorReply(""); !errors.As(err, &refusal) {
-			return err
-		} else if text := err.Error(); text != f.complaint {
-			f.complaint = text
-			f.server.log.Warn("this node cannot begin a cluster yet", "error", err)
-		}
-		select {
-		case <-ctx.Done():
-			return nil
-		case <-time.After(initPause):
-		}
-	}
-}
-
-// lead tells the node again and again where its peers are, as long as it seeks any.
-func (f *formation) lead(ctx context.Context, peers seedPeers) {
-	for {
-		if f.seeking(ctx) {
-			var found []netip.AddrPort
+// run runs beside the loop until the context ends.
+func (r *seedResolver) run(ctx context.Context) {
+	peers := r.server.command.SeedPeers.names()
+	for len(peers) > 0 {
+		if r.seeking(ctx) {
+			seeds := &core.Seeds{}
 			for _, peer := range peers {
-				found = append(found, f.lookUp(ctx, peer)...)
+				found := r.lookUp(ctx, peer)
+				if len(found) == 0 {
+					seeds.Unresolved = append(seeds.Unresolved, peer.String())
+				}
+				seeds.At = append(seeds.At, slices.DeleteFunc(found, r.isSelf)...)
 			}
-			f.server.loop.mail.post(func() { f.server.loop.step(&core.Seeds{At: found}) })
+			r.server.loop.mail.post(func() { r.server.loop.step(seeds) })
 		}
 		select {
 		case <-ctx.Done():
@@ -101,10 +77,10 @@ func (f *formation) lead(ctx context.Context, peers seedPeers) {
 	}
 }
 
-// seeking asks the node whether it would go to its peers.
-func (f *formation) seeking(ctx context.Context) bool {
+// seeking asks the node whether it looks for peers.
+func (r *seedResolver) seeking(ctx context.Context) bool {
 	answer := make(chan bool, 1)
-	f.server.loop.mail.post(func() { answer <- f.server.loop.node.Seeking() })
+	r.server.loop.mail.post(func() { answer <- r.server.loop.node.Seeking() })
 	select {
 	case seeking := <-answer:
 		return seeking
@@ -113,36 +89,46 @@ func (f *formation) seeking(ctx context.Context) bool {
 	}
 }
 
-// lookUp returns all addresses of a peer but the node's own.
-func (f *formation) lookUp(ctx context.Context, peer seedPeer) (found []netip.AddrPort) {
+// lookUp returns the addresses of a peer to which the bus can send.
+func (r *seedResolver) lookUp(ctx context.Context, peer seedPeer) (found []netip.AddrPort) {
 	addresses, err := net.DefaultResolver.LookupNetIP(ctx, "ip", peer.host)
 	if err != nil {
-		if text := err.Error(); text != f.complaint {
-			f.complaint = text
-			f.server.log.Warn("a seed peer cannot be found", "peer", peer.String(), "error", err)
+		if text := err.Error(); text != r.lastError {
+			r.lastError = text
+			r.server.log.Warn("a seed peer cannot be found", "peer", peer.String(), "error", err)
 		}
 		return nil
 	}
 	for _, address := range addresses {
-		if at := netip.AddrPortFrom(address.Unmap(), peer.busPort); !f.isSelf(at) {
-			found = append(found, at)
+		address = address.Unmap()
+		if slices.ContainsFunc(r.bound, func(own netip.Addr) bool { return sameFamily(own, address) }) {
+			found = append(found, netip.AddrPortFrom(address, peer.busPort))
 		}
 	}
 	slices.SortFunc(found, netip.AddrPort.Compare) // all nodes begin with the same one
 	return found
 }
 
-// isSelf reports whether an address is this node's, as it is of one peer if all nodes are given the same list.
-func (f *formation) isSelf(at netip.AddrPort) bool {
-	if at.Port() != f.server.busPort && at.Port() != f.announce.BusPort {
-		return false
-	}
-	if at.Addr().IsLoopback() || at.Addr().String() == f.announce.Host {
+// sameFamily reports whether a socket bound to own handles the IP version of other.
+func sameFamily(own, other netip.Addr) bool {
+	return own.Is4() == other.Is4() || own == netip.IPv6Unspecified()
+}
+
+// isSelf reports whether an address is this node's, as one is if all nodes have the same list.
+func (r *seedResolver) isSelf(at netip.AddrPort) bool {
+	if at.Port() == r.announce.BusPort && at.Addr().String() == r.announce.Host {
 		return true
 	}
-	all, _ := net.InterfaceAddrs() // without them the node meets itself, in vain
-	return slices.ContainsFunc(all, func(a net.Addr) bool {
+	return at.Port() == r.server.busPort && slices.ContainsFunc(r.bound, func(own netip.Addr) bool {
+		return own == at.Addr() || own.IsUnspecified() && sameFamily(own, at.Addr()) && isLocal(at.Addr())
+	})
+}
+
+// isLocal reports whether an address belongs to this host.
+func isLocal(address netip.Addr) bool {
+	all, _ := net.InterfaceAddrs() // without them the node meets itself, which does no harm
+	return address.IsLoopback() || slices.ContainsFunc(all, func(a net.Addr) bool {
 		prefix, ok := a.(*net.IPNet)
-		return ok && prefix.IP.Equal(at.Addr().AsSlice())
+		return ok && prefix.IP.Equal(address.AsSlice())
 	})
 }

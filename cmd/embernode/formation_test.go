@@ -22,7 +22,6 @@ func TestSeedPeers(t *testing.T) {
 	for _, text := range []string{"host", "host:", ":7000", "host:0", "host:60000", "host:7000@0", "host:7000@x", "::1:7000"} {
 		oneLine(t, fail(t, t.TempDir(), "--seed-peers", text), "seed-peers")
 	}
-	oneLine(t, fail(t, t.TempDir(), "--seed-peers", "host:7000", "--cluster-init"), "give only one of them")
 	if got := parse(t, "--seed-peers", "127.0.0.1:7000").announce(1, 2).Host; got != "127.0.0.1" {
 		t.Errorf("the address announced to a seed peer on this host is %q", got)
 	}
@@ -105,4 +104,94 @@ func TestTwoPairsBecomeOneCluster(t *testing.T) {
 	await(t, "all nodes are of one cluster, and serve", func() bool {
 		return !slices.ContainsFunc(nodes, func(p *process) bool { return !known(p, 5, "cluster_state:ok\r", "cluster_slots_assigned:16384\r") })
 	})
+}
+
+// awaitLog waits until the process has logged a text.
+func (p *process) awaitLog(text string) {
+	p.t.Helper()
+	await(p.t, "the log has "+text, func() bool { return strings.Contains(p.log.String(), text) })
+}
+
+// The founder loses its disk and comes back with the same flags, as a pod does.
+func TestFounderWithoutItsDiskIsFenced(t *testing.T) {
+	t.Parallel()
+	ports := freePorts(t, 3)
+	founder := []string{"--port", fmt.Sprint(ports[0]), "--cluster-init"}
+	nodes := []*process{start(t, t.TempDir(), founder...)}
+	for _, port := range ports[1:] {
+		nodes = append(nodes, start(t, t.TempDir(), "--port", fmt.Sprint(port), "--seed-peers", nodes[0].address()))
+	}
+	for _, p := range nodes {
+		p.awaitLog("msg=serving")
+		c := dial(t, p.address())
+		await(t, "three nodes vote", func() bool { return c.infoField("cluster", "cluster_voters") == "3" })
+	}
+	p, dir := nodes[0], t.TempDir()
+	for range 2 {
+		p.kill()
+		p = start(t, dir, founder...)
+		c := dial(t, p.address())
+		if got := c.call("SET", "foo", "bar"); !strings.HasPrefix(got, "CLUSTERDOWN") {
+			t.Fatalf("SET: %q", got)
+		}
+		p.awaitLog("another cluster has a member at its address")
+		if got := c.call("GET", "foo"); !strings.Contains(got, "CLUSTER MEET") || strings.Contains(p.log.String(), "msg=serving") {
+			t.Fatalf("GET: %q after\n%s", got, p.log)
+		}
+	}
+	p.kill()
+	p = start(t, dir, append(founder, "--seed-peers", nodes[1].address())...)
+	p.awaitLog("msg=serving")
+	if info := dial(t, p.address()).call("CLUSTER", "INFO"); !strings.Contains(info, "cluster_known_nodes:4\r") {
+		t.Errorf("the node has not joined:\n%s", info)
+	}
+}
+
+// All nodes have cluster-init and the same seed peers, on every start.
+func TestOneCommandLineForEveryStart(t *testing.T) {
+	t.Parallel()
+	ports := freePorts(t, 3)
+	seeds := fmt.Sprintf("127.0.0.1:%d,localhost:%d,127.0.0.1:%d", ports[0], ports[1], ports[2])
+	nodes := make([]*process, 3)
+	begin := func(i int, dir string) {
+		nodes[i] = start(t, dir, "--port", fmt.Sprint(ports[i]), "--cluster-init", "--seed-peers", seeds, "--cluster-node-timeout", "600")
+	}
+	expectOneCluster := func(size int) {
+		t.Helper()
+		for _, p := range nodes {
+			p.awaitLog("msg=serving")
+			c := dial(t, p.address())
+			await(t, "the nodes are one cluster", func() bool {
+				info := c.call("CLUSTER", "INFO")
+				return strings.Contains(info, fmt.Sprintf("cluster_known_nodes:%d\r", size)) && strings.Contains(info, "cluster_size:1\r")
+			})
+			await(t, "three nodes vote", func() bool { return c.infoField("cluster", "cluster_voters") == "3" })
+		}
+	}
+	begin(0, t.TempDir())
+	begin(1, t.TempDir())
+	nodes[0].awaitLog("cannot begin a cluster yet")
+	if strings.Contains(nodes[0].log.String(), "msg=serving") {
+		t.Fatalf("a node serves before all seed peers are up:\n%s", nodes[0].log)
+	}
+	begin(2, t.TempDir())
+	expectOneCluster(3)
+	nodes[1].kill()
+	begin(1, nodes[1].dir)
+	expectOneCluster(3)
+	nodes[0].kill()
+	begin(0, t.TempDir())
+	expectOneCluster(4) // the lost member stays until it is forgotten
+}
+
+// A node reports that it serves only when the first SET succeeds.
+func TestServingIsReportedWithTheSlots(t *testing.T) {
+	t.Parallel()
+	p := start(t, t.TempDir(), "--port", fmt.Sprint(freePorts(t, 1)[0]), "--cluster-init")
+	c := dial(t, p.address())
+	p.awaitLog("msg=serving")
+	if info := c.call("CLUSTER", "INFO"); !strings.Contains(info, "cluster_state:ok") {
+		t.Errorf("after the report:\n%s", info)
+	}
+	c.expect("OK", "SET", "foo", "bar")
 }

@@ -29,9 +29,10 @@ type loop struct {
 	// opened says that this start of the node is durable, so that others may hear of it; onOpened is called then.
 	opened   bool
 	onOpened func()
-	// serves says that the keys are there as well, so that clients are served; onServing is called then.
-	serves    bool
-	onServing func()
+	// serves is set once the node has finished starting. Until then checkStart is called after each
+	// step, and reports whether it has.
+	serves     bool
+	checkStart func() bool
 	// refusal is why the node does not go on with what its directory holds.
 	refusal error
 }
@@ -147,8 +148,7 @@ func (l *loop) step(event core.Event) {
 		l.onOpened()
 	}
 	if !l.serves && l.opened && l.loading.done && !l.stopping {
-		l.serves = true
-		l.onServing()
+		l.serves = l.checkStart()
 	}
 }
 

@@ -22,7 +22,7 @@ import (
 func (c *commandLine) nodeOptions(clientPort, busPort uint16) core.Options {
 	options := core.DefaultOptions()
 	options.Announce = c.announce(clientPort, busPort)
-	options.SeedPeers = c.SeedPeers.addresses()
+	options.SeedPeers, options.ClusterInit = c.SeedPeers.addresses(), c.clusterInit()
 	options.Settings = &c.changeable
 	if c.names.Any() {
 		options.Names = &c.names

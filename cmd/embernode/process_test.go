@@ -62,7 +62,7 @@ func (b *lockedBuffer) String() string {
 	return b.bytes.String()
 }
 
-var servingLine = regexp.MustCompile(`msg=serving .*client_port=(\d+) tls_port=\d+ cluster_port=(\d+)`)
+var servingLine = regexp.MustCompile(`msg=(?:listening|serving) .*client_port=(\d+) tls_port=\d+ cluster_port=(\d+)`)
 
 // launch starts a process on a free port of the loopback interface, unless the arguments say otherwise, and does not wait.
 func launch(t *testing.T, dir string, args ...string) (*process, *bufio.Scanner) {
@@ -93,7 +93,7 @@ func launch(t *testing.T, dir string, args ...string) (*process, *bufio.Scanner)
 	return p, bufio.NewScanner(stderr)
 }
 
-// start starts a process and waits until it serves.
+// start starts a process and waits until it answers commands.
 func start(t *testing.T, dir string, args ...string) *process {
 	t.Helper()
 	p, lines := launch(t, dir, args...)

@@ -4,10 +4,8 @@ import (
 	"cmp"
 	"context"
 	"errors"
-	"fmt"
 	"log/slog"
 	"net"
-	"os"
 	"runtime"
 	"slices"
 	"sync"
@@ -175,10 +173,21 @@ func (s *server) serve() error {
 		beside.Go(func() { s.watchBus(ctx) })
 		beside.Go(func() { s.memory.run(ctx) })
 	}
-	s.loop.onServing = func() {
-		s.announceStart()
-		formation := s.newFormation()
-		beside.Go(func() { formation.form(ctx) })
+	ready := make(chan struct{})
+	listening := sync.OnceFunc(func() {
+		s.announceListening()
+		resolver := s.newSeedResolver()
+		beside.Go(func() { resolver.run(ctx) })
+		beside.Go(func() { s.notifyWhenReady(ctx, ready) })
+	})
+	s.loop.checkStart = func() bool {
+		listening()
+		if !s.ready() {
+			return false
+		}
+		s.logIdentity("serving")
+		close(ready)
+		return true
 	}
 	s.loop.loading.progress = s.announceLoading
 	if s.output != nil {
@@ -198,47 +207,4 @@ func (s *server) serve() error {
 // close gives the logs and their directory back.
 func (s *server) close() error {
 	return errors.Join(s.loop.logs[core.NodeLog].close(), s.loop.logs[core.DataLog].close(), s.directory.Close())
-}
-
-// announceLoading tells the service manager that the start takes its time.
-func (s *server) announceLoading(read, size int64) {
-	state := fmt.Sprintf("STATUS=loading the keys: %d%%\nEXTEND_TIMEOUT_USEC=%d\n", 100*read/max(size, 1), loadingPatience.Microseconds())
-	if err := s.command.Supervised.notify(state); err != nil {
-		s.log.Warn("the service manager cannot be told", "error", err)
-	}
-}
-
-// loadingPatience is how long the service manager shall wait for the next sign of a node that is loading.
-const loadingPatience = 20 * progressInterval
-
-// announceStart tells the log and the service manager that the node serves.
-func (s *server) announceStart() {
-	s.tellWhoWeAre()
-	s.tellHowOpenWeAre()
-	if err := writePidFile(s.command.PidFile); err != nil {
-		s.log.Warn("no pidfile", "error", err)
-	}
-	if err := s.command.Supervised.notify("READY=1\nSTATUS=serving\n"); err != nil {
-		s.log.Warn("the service manager cannot be told", "error", err)
-	}
-	if s.command.background != nil {
-		_ = s.command.background.Close() // whoever waits for it goes on without the node
-	}
-}
-
-// announceEnd takes back what announceStart has left.
-func (s *server) announceEnd() {
-	if s.command.PidFile != "" {
-		_ = os.Remove(s.command.PidFile) // somebody else may have done it
-	}
-	if err := s.command.Supervised.notify("STOPPING=1\n"); err != nil {
-		s.log.Warn("the service manager cannot be told", "error", err)
-	}
-}
-
-// tellWhoWeAre logs the start, and what about it should make somebody look.
-func (s *server) tellWhoWeAre() {
-	node := s.loop.node
-	s.log.Info("serving", "node", node.ID(), "name", s.command.AnnounceHumanName, "boot", node.Boot(), "client_port", s.clientPort, "tls_port", s.command.TLSPort, "cluster_port", s.busPort,
-		"nodes", len(node.State().Nodes()), "version", core.Version)
 }

@@ -28,9 +28,17 @@ func TestSupervision(t *testing.T) {
 		}
 		return string(message[:n])
 	}
-	p := start(t, t.TempDir(), "--supervised", "systemd", "--pidfile", pidFile)
-	if got := heard(); !strings.HasPrefix(got, "READY=1\n") {
+	p := start(t, t.TempDir(), "--supervised", "systemd", "--pidfile", pidFile,
+		"--cluster-init", "--port", fmt.Sprint(freePorts(t, 1)[0]))
+	got := heard()
+	for strings.Contains(got, "EXTEND_TIMEOUT_USEC") {
+		got = heard()
+	}
+	if !strings.HasPrefix(got, "READY=1\n") {
 		t.Errorf("told %q", got)
+	}
+	if info := dial(t, p.address()).call("CLUSTER", "INFO"); !strings.Contains(info, "cluster_state:ok") {
+		t.Errorf("the node is reported ready and does not serve:\n%s", info)
 	}
 	if content, err := os.ReadFile(pidFile); string(content) != fmt.Sprintf("%d\n", p.command.Process.Pid) || err != nil {
 		t.Errorf("the pidfile has %q, %v", content, err)

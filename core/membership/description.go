@@ -34,7 +34,7 @@ func (n *Node) describe() {
 	if n.trueIn == n.state && n.trueAt == n.seenAt {
 		return
 	}
-	if !n.started || n.persisted < n.openingPosition || n.describing || n.at.Now < n.describeAt || n.Fenced() != nil {
+	if !n.started || n.persisted < n.openingPosition || n.describing || n.at.Now < n.describeAt || n.Joining() {
 		return
 	}
 	if !n.tenured() {

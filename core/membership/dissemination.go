@@ -240,7 +240,7 @@ func (n *Node) adoptDurable() {
 // putIntoForce ends the adoption.
 func (n *Node) putIntoForce() {
 	state := n.adopting
-	n.adopting = nil
+	n.adopting, n.conflict.fence = nil, n.fenceIn(state)
 	switch {
 	case n.founding:
 		n.found(state)

@@ -12,6 +12,7 @@
 //   - To learn: dissemination.go (from a peer that has more), spread.go (that all have it before a client is told OK).
 //   - To come and go: meet.go, join.go, hosting.go (a newcomer's host), lost_host.go and ring.go (hosts that vanish, or wait for each other),
 //     forget.go, dissolve.go, spent.go (voices that are never used again).
+//   - To begin a cluster: bootstrap.go (cluster-init), conflict.go (another cluster at this address).
 //   - To be found: description.go (what the configuration says of the node), whereabouts.go, greeting.go, tenure.go (that an identity has one node),
 //     addressed.go (that a message reaches whom it is for), stream.go.
 //   - To remember: log.go and record.go.

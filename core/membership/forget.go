@@ -174,9 +174,9 @@ func (n *Node) endRemoval(r *removal, result topology.Result, err error) {
 
 // MayReset returns why the node cannot leave its cluster now, if that is so.
 func (n *Node) MayReset() error {
-	switch err := n.Fenced(); {
-	case err != nil:
-		return err
+	switch {
+	case n.Joining():
+		return errJoining
 	case n.logError != nil:
 		return n.logError
 	case n.resetting != nil:

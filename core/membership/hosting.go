@@ -11,6 +11,8 @@ import (
 
 // This file is the host's side of a join: any member of the cluster that a node wants to join. It has its group decide, and tells.
 
+const errHostFenced = "ERR That node accepts no members, because another cluster has a member at its address"
+
 // joinAsked has a node's wish to join decided. The error is a *wire.Error.
 func (n *Node) joinAsked(from wire.NodeID, encoded []byte, at netip.AddrPort) error {
 	change, err := topology.DecodeCommand(encoded)
@@ -27,6 +29,8 @@ func (n *Node) joinAsked(from wire.NodeID, encoded []byte, at netip.AddrPort) er
 	case n.attempt != nil:
 		n.options.Marks.Hit(marks.HostBusy)
 		n.sendMeet(at, &meetMessage{kind: meetDecided, token: join.Token, outcome: outcomeBusy, party: n.party()})
+	case n.conflict.fence != nil: // two clusters of several nodes could not be merged later
+		n.sendMeet(at, &meetMessage{kind: meetDecided, token: join.Token, outcome: outcomeRefused, text: errHostFenced})
 	default:
 		n.bringAbout(join.Token, join, func(result topology.Result) {
 			if result.Err != nil {

@@ -46,10 +46,12 @@ func (n *Node) install(state *topology.State) {
 	n.forgetStandings()
 	n.forgetAwaited()
 	n.lookAt = n.at.Now
+	n.onBootstrapStateChanged()
 	n.host.Installed(before)
 	if n.gossip != nil {
 		n.gossip.SetVersion(state.Version)
 		n.gossip.SetMembers(n.at.Now, n.MemberIDs())
+		n.scheduleNotices()
 	}
 	n.consultGroup()
 }
@@ -75,7 +77,9 @@ func (n *Node) advanceConfiguration() {
 		if n.maySpeak {
 			n.chooseVoters()
 			n.advanceJoin()
+			n.advanceBootstrap()
 			n.advanceGreetings()
+			n.advanceNotices()
 			n.advanceRemovals()
 			n.advanceReset()
 		}
@@ -96,7 +100,8 @@ func (n *Node) configurationDeadline() time.Duration {
 	}
 	deadline := min(n.machine.NextDeadline(), n.pullEnd, n.proposalDeadline(), n.spreadDeadline(), n.requestDeadline(), n.describeDeadline(), n.tenureDeadline())
 	if n.maySpeak {
-		deadline = min(deadline, n.voterDeadline(), n.joinDeadline(), n.leavingDeadline(), n.greetingDeadline())
+		deadline = min(deadline, n.voterDeadline(), n.joinDeadline(), n.leavingDeadline(), n.greetingDeadline(),
+			n.bootstrapDeadline(), n.noticeDeadline())
 	}
 	return deadline
 }

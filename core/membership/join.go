@@ -124,7 +124,7 @@ func (n *Node) Fenced() error {
 	if n.attempt != nil {
 		return errJoining
 	}
-	return nil
+	return n.Conflict()
 }
 
 // Joining reports whether the node is about to join another cluster. Until that is decided it serves nothing.

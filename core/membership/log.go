@@ -64,11 +64,12 @@ func (n *Node) open() {
 	if !n.tenured() {
 		return
 	}
-	if len(n.state.Nodes()) == 1 && n.Fenced() == nil && len(n.misdescribed()) > 0 && n.describeAt == 0 {
+	if len(n.state.Nodes()) == 1 && !n.Joining() && len(n.misdescribed()) > 0 && n.describeAt == 0 {
 		return
 	}
 	n.maySpeak, n.touched = true, true
 	n.startGossip()
+	n.logFence()
 	if _, moved := n.recorded(); !moved { // else it may be a copy, and must not have its address decided before others have said where they have it
 		n.machine.Appear(n.at.Now)
 	}
@@ -85,6 +86,7 @@ func (n *Node) appendRecord(write func(dst []byte) []byte) uint64 {
 // WriteRecord writes what the node has to know of itself at its next start, and returns the record's position.
 func (n *Node) WriteRecord() uint64 {
 	record := Record{Node: n.self, Boot: n.boot, raftIDs: n.raftIDs, dataLog: n.DataLog, State: n.newest()}
+	record.fence = n.fenceIn(record.State)
 	if n.attempt != nil && !n.attempt.Outcome {
 		record.attempt = n.attempt
 	}

@@ -234,6 +234,9 @@ func (n *Node) receiveMeet(envelope *wire.Envelope, from netip.AddrPort, reliabl
 
 // meetAnswered finds what an answer to a hello is about.
 func (n *Node) meetAnswered(m *meetMessage, envelope *wire.Envelope, from netip.AddrPort) {
+	if n.seedAnswered(m) || n.suspectAnswered(m) {
+		return
+	}
 	if n.attempt != nil && m.number == n.attempt.ring.number {
 		n.ringAnswered(m.party)
 		return

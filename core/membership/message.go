@@ -59,6 +59,7 @@ func (n *Node) message(envelope *wire.Envelope, from netip.AddrPort, reliable bo
 	}
 	if envelope.Cluster != n.state.Cluster {
 		n.heardHost(envelope, from, reliable)
+		n.checkConflict(envelope, from, reliable)
 		counters.ForeignCluster++
 		return n.isAwaited(envelope.Cluster)
 	}
@@ -138,6 +139,7 @@ func (n *Node) takeGossip() {
 		if changes[i].Kind == gossip.HealthChanged {
 			n.watchHealth(&changes[i])
 			n.host.ServingChanged()
+			n.scheduleNotices()
 			n.lookAt = n.at.Now
 		}
 	}

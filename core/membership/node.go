@@ -58,6 +58,11 @@ type Options struct {
 	StreamIdle time.Duration
 	// Observer is told of what is decided. Optional.
 	Observer Observer
+	// ClusterInit makes the node take all slots if its cluster has none. Optional.
+	ClusterInit *ClusterInit
+	// Consult asks the members whether they object to a change, and calls done with the first
+	// objection or nil. ClusterInit requires it.
+	Consult func(change topology.Command, done func(error))
 }
 
 // Observer learns what was decided about the configuration; see core.Observer.
@@ -102,6 +107,8 @@ type Node struct {
 	places
 	greetings
 	tenure
+	bootstrap bootstrap
+	conflict  conflict
 }
 
 // New returns the membership of a node that has yet to Resume. Without a record in its log the node is a new one, in a cluster of its own that
@@ -119,7 +126,7 @@ func New(options Options, settings *settings.Settings, at *step.Current, counter
 		options.Marks.Hit(marks.RebootFromRecord)
 		n.self, n.boot = last.Node, last.Boot
 		n.state, n.attempt, n.raftIDs = last.State, last.attempt, last.raftIDs
-		n.DataLog = last.dataLog
+		n.DataLog, n.conflict.fence = last.dataLog, last.fence
 	}
 	n.boot++
 	n.appended, n.persisted = log.Position, log.Position
@@ -128,6 +135,7 @@ func New(options Options, settings *settings.Settings, at *step.Current, counter
 		return nil, err
 	}
 	n.noteState()
+	n.beginBootstrap()
 	return n, nil
 }
 

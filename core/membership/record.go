@@ -16,6 +16,9 @@ import (
 //	│ 1 B  │ 1 B     │ 20 B    │ 8 B  │ 0, or 2 and itself │ count, 32 B each│ length + data │ nothing if none   │
 //	└──────┴─────────┴─────────┴──────┴────────────────────┴─────────────────┴───────────────┴───────────────────┘
 //
+// The record of a fenced node (conflict.go) has a 3, the other cluster's id and an address before
+// the attempt to join. Earlier versions refuse such a record instead of serving.
+//
 // The others are those of package consensus, which have an order of their own. They count if they are of the cluster that the last
 // record about the node names: whoever joins another cluster leaves its own log behind.
 //
@@ -34,6 +37,7 @@ const (
 	noAttempt           = 0
 	shortAttemptFollows = 1 // as earlier versions wrote it
 	attemptFollows      = 2
+	fenceFollows        = 3 // and then one of the others
 )
 
 // Record is what a node keeps on disk about itself.
@@ -45,6 +49,8 @@ type Record struct {
 	Boot uint64
 	// attempt is the join that is under way, nil if there is none.
 	attempt *attempt
+	// fence is nil unless another cluster has a member at the node's address.
+	fence *fence
 	// raftIDs are those that the node has had in clusters which it has left: it never speaks under them again.
 	raftIDs []spentID
 	// dataLog is the log of the data that belongs to the node, zero if there is none.
@@ -132,6 +138,9 @@ func (r *Record) Append(dst []byte) []byte {
 	dst = append(dst, recordKindNode, recordVersion)
 	dst = append(dst, r.Node[:]...)
 	dst = wire.AppendUint64(dst, r.Boot)
+	if r.fence != nil {
+		dst = appendAddress(append(append(dst, fenceFollows), r.fence.cluster[:]...), r.fence.peer)
+	}
 	if r.attempt != nil {
 		dst = r.attempt.append(append(dst, attemptFollows))
 	} else {
@@ -164,7 +173,12 @@ func DecodeRecord(data []byte) (Record, error) {
 	}
 	reader := wire.NewReader(data[2:])
 	record := Record{Node: reader.NodeID(), Boot: reader.Uint64()}
-	switch follows := reader.Uint8(); follows {
+	follows := reader.Uint8()
+	if follows == fenceFollows {
+		record.fence = &fence{cluster: reader.ClusterID(), peer: readAddress(&reader)}
+		follows = reader.Uint8()
+	}
+	switch follows {
 	case noAttempt:
 	case shortAttemptFollows, attemptFollows:
 		record.attempt = readAttempt(&reader, follows == shortAttemptFollows)

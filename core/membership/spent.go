@@ -51,3 +51,8 @@ func readSpent(r *wire.Reader) []spentID {
 	}
 	return all
 }
+
+// hasLeft reports whether the node remembers having voted in a cluster that it has since left.
+func (n *Node) hasLeft(cluster wire.ClusterID) bool {
+	return slices.ContainsFunc(n.raftIDs, func(s spentID) bool { return s.cluster == cluster })
+}

@@ -47,7 +47,7 @@ const (
 
 // chooseVoters has the leader propose other voters than there are, if others would be better.
 func (n *Node) chooseVoters() {
-	if n.machine.Role() != consensus.Leader || n.at.Now < n.lookAt || n.gossip == nil || n.Fenced() != nil {
+	if n.machine.Role() != consensus.Leader || n.at.Now < n.lookAt || n.gossip == nil || n.Joining() {
 		return
 	}
 	n.lookAt = n.at.Now + voterLookInterval
@@ -129,7 +129,7 @@ func (n *Node) silenceDeadline(voters []wire.NodeID) time.Duration {
 
 // voterDeadline returns when the leader has to look again: while there is something to see.
 func (n *Node) voterDeadline() time.Duration {
-	if n.machine.Role() != consensus.Leader || n.gossip == nil || n.Fenced() != nil {
+	if n.machine.Role() != consensus.Leader || n.gossip == nil || n.Joining() {
 		return step.Never
 	}
 	return n.lookAt

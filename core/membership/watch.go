@@ -287,6 +287,8 @@ func (n *Node) watchServing(serving bool, reason string) {
 func (n *Node) whyDown(reason string) []step.NewsDetail {
 	if n.attempt != nil {
 		reason = "this node is joining another cluster"
+	} else if n.conflict.fence != nil {
+		reason = "another cluster has a member at this node's address"
 	}
 	if reason != "" {
 		return []step.NewsDetail{{Name: "reason", Value: reason}}

@@ -82,6 +82,10 @@ const (
 	ScriptWarning
 	// What operators do.
 	TakenOver
+	// What cluster-init does.
+	ClusterFounded
+	ClusterInitWaits
+	AddressConflict
 
 	newsEvents
 )
@@ -124,6 +128,10 @@ var newsTexts = [newsEvents]struct {
 	ScriptVerbose: {VerboseNews, scriptSays},
 	ScriptNotice:  {NoticeNews, scriptSays},
 	ScriptWarning: {WarningNews, scriptSays},
+
+	ClusterFounded:   {NoticeNews, "this node begins a cluster: it serves all slots, until others join and take some"},
+	ClusterInitWaits: {WarningNews, "this node cannot begin a cluster yet"},
+	AddressConflict:  {WarningNews, "this node serves no keys, because another cluster has a member at its address"},
 }
 
 const scriptSays = "a script says"

@@ -89,6 +89,8 @@ type View struct {
 	// Outdated is set if the node may have missed configuration changes and so serves nothing: it
 	// has just started, or it is a primary that has long been without a lease.
 	Outdated bool
+	// FailReason is shown by CLUSTER INFO if it is not empty. It says why the node serves nothing.
+	FailReason string
 	// Endpoint is the kind of address that clients are given.
 	Endpoint EndpointType
 	// TLS is set if the client uses TLS and should be given TLS ports.

@@ -34,6 +34,9 @@ func (v *View) AppendInfo(dst []byte) []byte {
 	dst = v.appendMessages(dst, "sent", func(m *MessageCount) uint64 { return m.Sent })
 	dst = v.appendMessages(dst, "received", func(m *MessageCount) uint64 { return m.Received })
 	line("total_cluster_links_buffer_limit_exceeded", v.LinksOverLimit)
+	if v.FailReason != "" {
+		line("cluster_fail_reason", v.FailReason)
+	}
 	return dst
 }
 

@@ -1,0 +1,186 @@
+package membership
+
+import (
+	"fmt"
+	"net/netip"
+	"time"
+
+	"github.com/ember-cluster/ember/core/command"
+	"github.com/ember-cluster/ember/core/step"
+	"github.com/ember-cluster/ember/core/topology"
+	"github.com/ember-cluster/ember/core/wire"
+)
+
+// conflict detects that a node with ClusterInit is at the address of a member of another cluster,
+// which usually means that it was that member and has lost its disk. The other cluster's clients
+// still come to this address. They would find no keys and write into the wrong cluster, so the node
+// fences itself: it serves no keys until it joins a cluster with slots or is reset.
+//
+// A stray datagram must not fence a node, so the evidence has three parts:
+//
+//	this node                                member of the other cluster
+//	   ◄─── a message that only members get ───┤
+//	   ├─── hello ─────────────────────────────►
+//	   ◄─── party: my cluster has slots ───────┤
+//	   ◄─── another message for a member ──────┤
+//
+// The fence is in the node's log. It does not end when the other cluster falls silent, because that
+// cluster may be down, or may have forgotten the member while clients still use the address.
+type conflict struct {
+	// watching is set while the node can be fenced: from a start with ClusterInit until its cluster
+	// has both slots and other members, or until it is reset.
+	watching bool
+	suspect  suspect
+	// fence is nil unless the node is fenced.
+	fence *fence
+	// noticeAt is when this node next sends to unreachable members, or 0 if it does not.
+	noticeAt time.Duration
+}
+
+// suspect is a cluster that may have a member at this node's address.
+type suspect struct {
+	cluster wire.ClusterID
+	// number identifies the hello.
+	number uint64
+	// askAt is the earliest time for another hello.
+	askAt time.Duration
+	// hasSlots is set once the cluster has answered that it has slots.
+	hasSlots bool
+	// until is when the suspicion expires. The node does not take the slots before then.
+	until time.Duration
+}
+
+// fence names the cluster that has a member at this node's address.
+type fence struct {
+	cluster wire.ClusterID
+	// peer is the bus address of one of its nodes.
+	peer netip.AddrPort
+}
+
+const (
+	// noticeInterval is the time between two notices to an unreachable member. It must be well
+	// below ClusterInit.Delay, which the interval of gossip's own attempts to reconnect is not.
+	noticeInterval = 500 * time.Millisecond
+	// noticeSenders is how many members send them.
+	noticeSenders = 3
+)
+
+func (f *fence) reason() string {
+	return fmt.Sprintf("This node was started with cluster-init at the address of a member of cluster %v, whose node at %v "+
+		"still sends to it. To join that cluster, send CLUSTER MEET to this node or restart it with seed-peers. To begin a "+
+		"separate cluster, CLUSTER FORGET the old member there, then CLUSTER RESET and restart this node. "+
+		"If this node has keys, SAVE and FLUSHALL first", f.cluster, f.peer)
+}
+
+// Conflict returns the error for commands on keys while the node is fenced because another cluster
+// has a member at its address. Otherwise it returns nil.
+func (n *Node) Conflict() error {
+	if n.conflict.fence == nil {
+		return nil
+	}
+	return command.Error("CLUSTERDOWN " + n.conflict.fence.reason())
+}
+
+// checkConflict examines a message from another cluster.
+func (n *Node) checkConflict(envelope *wire.Envelope, from netip.AddrPort, reliable bool) {
+	c, now := &n.conflict, n.at.Now
+	// Greetings also go to addresses that are no member's, and a stream's source port is not the
+	// sender's bus port. A cluster that this node has left may have members that do not know yet.
+	if !c.watching || c.fence != nil || n.attempt != nil || envelope.Kind == wire.KindWhereabouts || reliable || n.hasLeft(envelope.Cluster) {
+		return
+	}
+	s := &c.suspect
+	switch confirmed := s.hasSlots && now < s.until; {
+	case confirmed && s.cluster == envelope.Cluster:
+		c.fence = &fence{cluster: envelope.Cluster, peer: from}
+		if n.logError == nil {
+			n.WriteRecord()
+		}
+		n.logFence()
+		n.host.ServingChanged()
+	case !confirmed && now >= s.askAt:
+		if s.cluster != envelope.Cluster || now >= s.until {
+			*s = suspect{cluster: envelope.Cluster, number: n.options.Random.Uint64() | 1}
+		}
+		s.askAt, s.until = now+helloInterval/2, now+4*helloInterval
+		n.sendMeet(from, &meetMessage{kind: meetHello, number: s.number, party: n.party()})
+	}
+}
+
+// suspectAnswered handles the answer to the hello of checkConflict, and reports whether it was one.
+func (n *Node) suspectAnswered(m *meetMessage) bool {
+	s := &n.conflict.suspect
+	if s.number == 0 || m.number != s.number {
+		return false
+	}
+	s.number, s.until = 0, 0
+	if s.hasSlots = m.party.Cluster == s.cluster && m.party.Slots; s.hasSlots {
+		// Nodes of earlier versions send no notices, only gossip's attempts to reconnect.
+		s.until = n.at.Now + 2*n.options.Gossip.ReconnectInterval
+	}
+	return true
+}
+
+func (n *Node) logFence() {
+	if f := n.conflict.fence; f != nil {
+		n.at.Tell(step.News{Event: step.AddressConflict, Details: []step.NewsDetail{{Name: "reason", Value: f.reason()}}})
+	}
+}
+
+// fenceIn returns the fence that holds once the node has adopted a configuration.
+func (n *Node) fenceIn(state *topology.State) *fence {
+	if state.Cluster != n.state.Cluster && (state.AssignedSlots() > 0 || n.resetting != nil) {
+		return nil
+	}
+	return n.conflict.fence
+}
+
+// scheduleNotices is called when the members or their health have changed.
+func (n *Node) scheduleNotices() {
+	if n.conflict.noticeAt == 0 && n.sendsNotices() && n.hasUnreachable() {
+		n.conflict.noticeAt = n.at.Now + noticeInterval
+	}
+}
+
+// sendsNotices reports whether this node is among the first noticeSenders live members.
+func (n *Node) sendsNotices() bool {
+	nodes, ahead := n.state.Nodes(), 0
+	for i := 0; i < len(nodes) && nodes[i].ID != n.self && ahead < noticeSenders; i++ {
+		if n.Health(nodes[i].ID) == topology.Alive {
+			ahead++
+		}
+	}
+	return ahead < noticeSenders
+}
+
+func (n *Node) hasUnreachable() bool {
+	nodes := n.state.Nodes()
+	for i := range nodes {
+		if n.Health(nodes[i].ID) != topology.Alive {
+			return true
+		}
+	}
+	return false
+}
+
+// advanceNotices sends an empty message to each unreachable member, so that a new node at its
+// address hears of this cluster before it takes the slots.
+func (n *Node) advanceNotices() {
+	if n.at.Now < n.noticeDeadline() {
+		return
+	}
+	for _, id := range n.MemberIDs() {
+		if n.Health(id) != topology.Alive {
+			n.sendDatagram(id, wire.KindConfiguration, []byte{configurationNotice})
+		}
+	}
+	n.conflict.noticeAt = 0
+	n.scheduleNotices()
+}
+
+func (n *Node) noticeDeadline() time.Duration {
+	if n.conflict.noticeAt == 0 {
+		return step.Never
+	}
+	return n.conflict.noticeAt
+}
