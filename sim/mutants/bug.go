@@ -10,23 +10,25 @@ import (
 
 // bug is one planted bug.
 type bug struct {
-	name  string
-	story string
-	// check is the one that should catch it, by the name that sim.Failure gives it.
+	name        string
+	description string
+	// check is the name, as in sim.Failure, of the check that should catch the bug.
 	check string
-	// scenario is what the simulator runs, its own default if empty. With test, a package's tests are run instead, because the simulator
-	// cannot show the bug.
-	scenario, test, because string
-	// lacks is what the simulator would need to show a bug that nothing catches yet. It is hunted all the same.
+	// scenario is the scenario to run, or empty for the simulator's default.
+	scenario string
+	// test is a package whose tests should catch the bug, and because says why the simulator can't.
+	test, because string
+	// lacks says what the simulator is missing, for a bug that nothing catches yet. Such a bug is
+	// still tried.
 	lacks string
-	// file is the source file, by its path below the module's root. Old stands in it exactly once and becomes new.
+	// file is relative to the module's root. It contains old exactly once, which new replaces.
 	file, old, new string
 }
 
 //go:embed bugs
 var bugFiles embed.FS
 
-// loadBugs returns the bugs of a directory in the order of their names.
+// loadBugs returns the bugs in a directory, sorted by name.
 func loadBugs(directory fs.FS) ([]bug, error) {
 	entries, err := fs.ReadDir(directory, ".")
 	if err != nil {
@@ -49,35 +51,35 @@ func loadBugs(directory fs.FS) ([]bug, error) {
 
 // The lines that separate the parts of a bug's file.
 const (
-	oldMark = "\n-- old --\n"
-	newMark = "\n-- new --\n"
+	oldSeparator = "\n-- old --\n"
+	newSeparator = "\n-- new --\n"
 )
 
-// parseBug reads a bug's file; see the package documentation for its form.
+// parseBug parses a bug file. The package documentation describes the format.
 func parseBug(name, text string) (bug, error) {
-	head, replacement, found := strings.Cut(text, oldMark)
+	head, replacement, found := strings.Cut(text, oldSeparator)
 	if !found {
-		return bug{}, fmt.Errorf("%s: there is no line %q", name, strings.TrimSpace(oldMark))
+		return bug{}, fmt.Errorf("%s: the line %q is missing", name, strings.TrimSpace(oldSeparator))
 	}
 	b := bug{name: name}
-	// An empty replacement leaves the mark at the very start or end.
-	b.old, b.new, found = strings.Cut("\n"+replacement, newMark)
+	// The added newline lets the separator match if the old text is empty.
+	b.old, b.new, found = strings.Cut("\n"+replacement, newSeparator)
 	if !found {
-		return bug{}, fmt.Errorf("%s: there is no line %q", name, strings.TrimSpace(newMark))
+		return bug{}, fmt.Errorf("%s: the line %q is missing", name, strings.TrimSpace(newSeparator))
 	}
 	b.old, b.new = strings.TrimPrefix(b.old, "\n"), strings.TrimSuffix(b.new, "\n")
 	lines := strings.Split(head, "\n")
-	b.story = lines[0]
+	b.description = lines[0]
 	for _, line := range lines[1:] {
-		if err := b.setting(line); err != nil {
+		if err := b.parseHeader(line); err != nil {
 			return bug{}, err
 		}
 	}
 	return b, b.validate()
 }
 
-// setting reads one "key: value" line.
-func (b *bug) setting(line string) error {
+// parseHeader parses one "key: value" line.
+func (b *bug) parseHeader(line string) error {
 	key, value, _ := strings.Cut(line, ": ")
 	switch key {
 	case "caught-by":
@@ -93,33 +95,33 @@ func (b *bug) setting(line string) error {
 	case "file":
 		b.file = value
 	default:
-		return fmt.Errorf("%s: there is no setting %q", b.name, line)
+		return fmt.Errorf("%s: unknown header line %q", b.name, line)
 	}
 	return nil
 }
 
-// validate reports a bug that nothing can come of.
+// validate returns an error if the bug is incomplete or contradictory.
 func (b *bug) validate() error {
 	switch {
-	case b.story == "" || b.file == "" || b.old == "":
-		return fmt.Errorf("%s: the story, the file or the old text is missing", b.name)
+	case b.description == "" || b.file == "" || b.old == "":
+		return fmt.Errorf("%s: the description, the file or the old text is missing", b.name)
 	case b.old == b.new:
 		return fmt.Errorf("%s: the replacement changes nothing", b.name)
 	case !oneOf(b.check, b.test, b.lacks):
-		return fmt.Errorf("%s: either a check of the simulator catches it, or a package's tests, or the simulator lacks something", b.name)
+		return fmt.Errorf("%s: exactly one of caught-by, test and lacks is required", b.name)
 	case (b.test == "") != (b.because == ""):
-		return fmt.Errorf("%s: a package's tests catch it for a reason, which is told as because", b.name)
+		return fmt.Errorf("%s: test and because must be given together", b.name)
 	}
 	return nil
 }
 
-// oneOf reports whether exactly one of some texts is not empty.
+// oneOf reports whether exactly one of the texts is not empty.
 func oneOf(texts ...string) bool {
 	return len(slices.DeleteFunc(texts, func(text string) bool { return text == "" })) == 1
 }
 
-// chosen returns the flag that chooses the scenario.
-func (b *bug) chosen() []string {
+// scenarioFlag returns the arguments that select the bug's scenario.
+func (b *bug) scenarioFlag() []string {
 	if b.scenario == "" {
 		return nil
 	}
@@ -129,7 +131,7 @@ func (b *bug) chosen() []string {
 // apply returns the source with the bug in it.
 func (b *bug) apply(source string) (string, error) {
 	if n := strings.Count(source, b.old); n != 1 {
-		return "", fmt.Errorf("%s: the old text stands in %s %d times, not once: adapt the bug to the present source", b.name, b.file, n)
+		return "", fmt.Errorf("%s: the old text occurs in %s %d times instead of once: update the bug to match the source", b.name, b.file, n)
 	}
 	return strings.Replace(source, b.old, b.new, 1), nil
 }

@@ -9,7 +9,7 @@ import (
 	"github.com/ember-cluster/ember/sim/sweep"
 )
 
-// The bugs of somebody else's protocol are caught by its own simulator.
+// The command also works on another module, with that module's simulator and bugs.
 func TestBugsOfAnotherProtocol(t *testing.T) {
 	t.Chdir("../../examples/lease")
 	c, out := cli{Program: ".", Bugs: "bugs", Seeds: sweep.Range{First: 1, Last: 100}, JSON: true}, new(strings.Builder)

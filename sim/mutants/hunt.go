@@ -13,146 +13,154 @@ import (
 	"github.com/ember-cluster/ember/sim/sweep"
 )
 
-// finding is what came of the hunt for one bug.
+// finding is the result of the search for one bug.
 type finding struct {
-	Bug    string `json:"bug"`
-	Story  string `json:"story"`
-	Caught bool   `json:"caught"`
-	// Expected is which check should have caught it; "tests" for one that tests find.
+	Bug         string `json:"bug"`
+	Description string `json:"story"`
+	Caught      bool   `json:"caught"`
+	// Expected is the check that should catch the bug, or "tests".
 	Expected string `json:"expected"`
-	// Lacks is what the simulator is known to lack, if it is not expected to catch the bug.
+	// Lacks says what the simulator is missing, if it is not expected to catch the bug.
 	Lacks string `json:"lacks,omitempty"`
-	// Seeds is how many seeds were run, the last of them the one that caught it. Wall is the time that they took.
-	Seeds uint64        `json:"seeds"`
-	Wall  time.Duration `json:"wall_ns"`
-	// Seed is that of the run that caught it, outcome what it came to.
+	// Seeds is the number of seeds tried, including the one that caught the bug.
+	Seeds uint64 `json:"seeds"`
+	// Wall is the time that they took.
+	Wall time.Duration `json:"wall_ns"`
+	// Seed and outcome describe the run that caught the bug.
 	Seed uint64 `json:"seed,omitempty"`
 	outcome
-	// Shrunk is what was left of that run, if it was shrunk.
+	// Shrunk describes that run after shrinking, if it was shrunk.
 	Shrunk *shrunk `json:"shrunk,omitempty"`
 }
 
-// outcome is what a run came to.
+// outcome is the result of one run.
 type outcome struct {
 	Verdict string `json:"verdict,omitempty"`
 	Check   string `json:"check,omitempty"`
 	Detail  string `json:"detail,omitempty"`
 }
 
-// hunt looks for a bug until it is caught or its seeds or its time are spent. The error is a bug that cannot be planted, or seeds that
-// fail without it too: they catch nothing, and the hunt goes on behind them.
-func (w workshop) hunt(b *bug, seeds sweep.Range) (f *finding, err error) {
+// hunt tries seeds until one catches the bug, or the seeds or the time run out. It returns an error
+// if the bug cannot be planted. It also returns one, along with the finding, for seeds that fail
+// without the bug; the search skips those.
+func (r runner) hunt(b *bug, seeds sweep.Range) (f *finding, err error) {
 	if b.test != "" {
-		return w.huntByTests(b)
+		return r.huntByTests(b)
 	}
-	program, err := w.simulator(b)
+	program, err := r.simulator(b)
 	if err != nil {
 		return nil, err
 	}
-	if program != w.shared {
-		defer func() { _ = os.Remove(program) }() // the directory goes at the end anyway
+	if program != r.shared {
+		defer func() { _ = os.Remove(program) }() // scratch is removed at the end anyway
 	}
-	f = &finding{Bug: b.name, Story: b.story, Expected: b.check, Lacks: b.lacks}
+	f = &finding{Bug: b.name, Description: b.description, Expected: b.check, Lacks: b.lacks}
 	begun := time.Now()
-	for seed := seeds.First; !f.Caught && seed <= seeds.Last && (w.limit == 0 || time.Since(begun) < w.limit); seed++ {
-		ended, failed := w.run(program, b, b.name, seed)
+	for seed := seeds.First; !f.Caught && seed <= seeds.Last && (r.limit == 0 || time.Since(begun) < r.limit); seed++ {
+		result, failed := r.run(program, b, b.name, seed)
 		if failed != nil {
 			return nil, failed
 		}
 		f.Seeds++
-		if ended.Verdict == "ok" || ended.Verdict == "unknown" { // a checker that has given up has caught nothing
+		if result.Verdict == "ok" || result.Verdict == "unknown" { // unknown: a checker gave up
 			continue
 		}
-		if without, failed := w.runSound(b, seed); failed != nil || without.Verdict != "ok" {
+		if without, failed := r.runBaseline(b, seed); failed != nil || without.Verdict != "ok" {
 			err = errors.Join(err, fmt.Errorf("%s: seed %d fails without the bug too: %s: %s (%v)",
 				b.name, seed, without.Verdict, without.Detail, failed))
 			continue
 		}
-		f.Caught, f.Seed, f.outcome = true, seed, ended
+		f.Caught, f.Seed, f.outcome = true, seed, result
 	}
 	f.Wall = time.Since(begun)
-	if f.Caught && w.shrinks && f.Verdict != hung {
+	if f.Caught && r.shrinks && f.Verdict != hung {
 		var failed error
-		f.Shrunk, failed = w.shrink(program, b, f.Seed)
+		f.Shrunk, failed = r.shrink(program, b, f.Seed)
 		err = errors.Join(err, failed)
 	}
 	return f, err
 }
 
-// hung is the verdict on a run that does not end. No other program than this one could shrink it.
+// hung is the verdict of a run that timed out. The simulator cannot shrink such a run.
 const hung = "hung"
 
-// runLimit is how much longer than any sound run one with a bug may take: it may well never end.
+// runLimit is the timeout of one run, because a bug can cause an endless loop.
 const runLimit = 60 * time.Second
 
-// sound has what runs without a bug have come to, which many bugs need to know of the same ones.
-type sound struct {
-	mutex sync.Mutex
-	ended map[soundRun]outcome
+// baselines caches the outcomes of runs without a bug, because many bugs fail on the same seeds.
+type baselines struct {
+	mutex    sync.Mutex
+	outcomes map[baselineKey]outcome
 }
 
-type soundRun struct {
+type baselineKey struct {
 	scenario string
 	seed     uint64
 }
 
-// runSound runs one seed of the bug's scenario without any bug.
-func (w workshop) runSound(b *bug, seed uint64) (outcome, error) {
-	run := soundRun{b.scenario, seed}
-	w.sound.mutex.Lock()
-	ended, known := w.sound.ended[run]
-	w.sound.mutex.Unlock()
+// runBaseline runs one seed of the bug's scenario without any bug.
+func (r runner) runBaseline(b *bug, seed uint64) (outcome, error) {
+	run := baselineKey{b.scenario, seed}
+	r.baselines.mutex.Lock()
+	result, known := r.baselines.outcomes[run]
+	r.baselines.mutex.Unlock()
 	if known {
-		return ended, nil
+		return result, nil
 	}
-	ended, err := w.run(w.shared, b, "", seed)
+	result, err := r.run(r.shared, b, "", seed)
 	if err == nil {
-		w.sound.mutex.Lock()
-		w.sound.ended[run] = ended
-		w.sound.mutex.Unlock()
+		r.baselines.mutex.Lock()
+		r.baselines.outcomes[run] = result
+		r.baselines.mutex.Unlock()
 	}
-	return ended, err
+	return result, err
 }
 
-// run runs one seed, with a bug switched on unless that is "". A run that does not end is stopped and counts as caught, as one that the runtime kills does.
-func (w workshop) run(program string, b *bug, planted string, seed uint64) (outcome, error) {
-	command := w.command(program, append([]string{"run", "--json", "--seed", strconv.FormatUint(seed, 10)}, b.chosen()...)...)
-	var out, complaints strings.Builder
+// run runs one seed with the bug named planted switched on, or none if planted is empty. A timeout
+// or a fatal runtime error counts as a failure.
+func (r runner) run(program string, b *bug, planted string, seed uint64) (outcome, error) {
+	command := r.command(program, append([]string{"run", "--json", "--seed", strconv.FormatUint(seed, 10)}, b.scenarioFlag()...)...)
+	var out, stderr strings.Builder
 	command.Env = append(os.Environ(), bugVariable+"="+planted)
-	command.Stdout, command.Stderr = &out, &complaints
+	command.Stdout, command.Stderr = &out, &stderr
 	if err := command.Start(); err != nil {
 		return outcome{}, err
 	}
-	watch := time.AfterFunc(runLimit, func() { _ = command.Process.Kill() }) // it may have ended by itself
+	watch := time.AfterFunc(runLimit, func() { _ = command.Process.Kill() }) // it may have exited
 	err := command.Wait()
 	if !watch.Stop() {
-		return outcome{hung, "time limit", fmt.Sprintf("the run had not ended after %v", runLimit)}, nil
+		return outcome{hung, "time limit", fmt.Sprintf("the run did not end within %v", runLimit)}, nil
 	}
 	switch {
 	case out.Len() > 0:
-		var ended outcome
-		if err := json.Unmarshal([]byte(out.String()), &ended); err != nil {
+		var result outcome
+		if err := json.Unmarshal([]byte(out.String()), &result); err != nil {
 			return outcome{}, fmt.Errorf("%s, seed %d: %w in %q", b.name, seed, err, out.String())
 		}
-		return ended, nil
-	case strings.Contains(complaints.String(), "goroutine "):
-		return outcome{"crashed", "fatal error", complaints.String()}, nil
+		return result, nil
+	case strings.Contains(stderr.String(), "goroutine "):
+		return outcome{"crashed", "fatal error", stderr.String()}, nil
 	}
-	return outcome{}, fmt.Errorf("%s, seed %d: %w: %s", b.name, seed, err, complaints.String())
+	return outcome{}, fmt.Errorf("%s, seed %d: %w: %s", b.name, seed, err, stderr.String())
 }
 
-// huntByTests runs the tests of the bug's package with the bug in it.
-func (w workshop) huntByTests(b *bug) (*finding, error) {
-	overlay, err := w.overlay(b)
+// huntByTests runs the tests of the package that should catch the bug.
+func (r runner) huntByTests(b *bug) (*finding, error) {
+	overlay, err := r.overlay(b)
 	if err != nil {
 		return nil, err
 	}
-	f := &finding{Bug: b.name, Story: b.story, Expected: "tests"}
-	if out, err := w.command("go", "vet", "-overlay", overlay, b.test).CombinedOutput(); err != nil {
+	f := &finding{Bug: b.name, Description: b.description, Expected: "tests"}
+	if out, err := r.command("go", "vet", "-overlay", overlay, b.test).CombinedOutput(); err != nil {
 		return nil, fmt.Errorf("%s does not compile: %w\n%s", b.name, err, out)
 	}
 	begun := time.Now()
-	out, err := w.command("go", "test", "-count=1", "-failfast", "-overlay", overlay, b.test).CombinedOutput()
+	test := r.command("go", "test", "-count=1", "-failfast", "-overlay", overlay, b.test)
+	if r.fullSuite {
+		test.Args = append(test.Args, "-tags=long")
+		test.Env = append(os.Environ(), "EMBER_LONG_TESTS=1")
+	}
+	out, err := test.CombinedOutput()
 	f.Wall = time.Since(begun)
 	if err != nil {
 		f.Caught, f.outcome = true, outcome{"violation", "tests", failedTest(string(out))}
@@ -160,7 +168,7 @@ func (w workshop) huntByTests(b *bug) (*finding, error) {
 	return f, nil
 }
 
-// failedTest names the test that failed, from the output of go test.
+// failedTest returns the name of the first failed test in the output of go test.
 func failedTest(out string) string {
 	for line := range strings.Lines(out) {
 		if line = strings.TrimSpace(line); strings.HasPrefix(line, "--- FAIL: ") {

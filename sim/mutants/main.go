@@ -17,22 +17,22 @@ import (
 
 // cli is the command line.
 type cli struct {
-	Program string `help:"Main package of the simulator, as the go command takes it in the root of the module." default:"./cmd/embersim" placeholder:"PACKAGE"`
-	Bugs    string `help:"Directory of the bugs; Ember's if left out." type:"existingdir" placeholder:"DIR"`
+	Program string `help:"Main package of the simulator, relative to the module's root." default:"./cmd/embersim" placeholder:"PACKAGE"`
+	Bugs    string `help:"Directory of bug files (default: Ember's bugs)." type:"existingdir" placeholder:"DIR"`
 
 	Only   []string      `help:"Plant only these bugs, by name." placeholder:"NAME"`
 	Seeds  sweep.Range   `help:"Seeds to try, such as 1..100." default:"1..100" placeholder:"A..B"`
-	Limit  time.Duration `help:"Time for the seeds of one bug, such as 1m; as long as they take if 0." default:"0"`
-	Jobs   int           `help:"Bugs at the same time; one per core if 0." default:"0"`
+	Limit  time.Duration `help:"Time limit for each bug, such as 1m (0: no limit)." default:"0"`
+	Jobs   int           `help:"Number of bugs to try in parallel (0: one per core)." default:"0"`
 	Shrink bool          `help:"Shrink the run that caught each bug."`
-	Keep   string        `help:"Keep the shrunk runs in this directory." type:"existingdir" placeholder:"DIR"`
+	Keep   string        `help:"Save the shrunk runs in this directory." type:"existingdir" placeholder:"DIR"`
 	JSON   bool          `help:"Print one JSON object per bug instead of a table." name:"json"`
-	List   bool          `help:"List the bugs and plant none."`
+	List   bool          `help:"List the bugs and exit."`
 }
 
 func main() {
 	var c cli
-	kong.Parse(&c, kong.Name("mutants"), kong.Description("Plants bugs into a protocol, Ember if you name no other, and measures how soon its simulator catches them."))
+	kong.Parse(&c, kong.Name("mutants"), kong.Description("Plant bugs in a protocol (Ember by default) and measure how quickly its simulator catches them."))
 	survivors, err := c.run(os.Stdout)
 	if err != nil {
 		fmt.Fprintf(os.Stderr, "mutants: %v\n", err)
@@ -43,7 +43,7 @@ func main() {
 	}
 }
 
-// run hunts the chosen bugs, prints what became of each, and returns how many survived.
+// run tries the chosen bugs, prints a result for each, and returns how many survived.
 func (c *cli) run(out io.Writer) (survivors int, err error) {
 	bugs, err := c.choose()
 	if err != nil {
@@ -51,7 +51,7 @@ func (c *cli) run(out io.Writer) (survivors int, err error) {
 	}
 	if c.List {
 		for _, b := range bugs {
-			fmt.Fprintf(out, "%-28s %s\n", b.name, b.story)
+			fmt.Fprintf(out, "%-28s %s\n", b.name, b.description)
 		}
 		return 0, nil
 	}
@@ -64,14 +64,18 @@ func (c *cli) run(out io.Writer) (survivors int, err error) {
 	if err != nil {
 		return 0, err
 	}
-	w := workshop{root: root, main: c.Program, scratch: scratch, sound: &sound{ended: map[soundRun]outcome{}}, jobs: c.Jobs, limit: c.Limit, shrinks: c.Shrink || c.Keep != "", keep: c.Keep}
-	if w.jobs <= 0 {
-		w.jobs = runtime.GOMAXPROCS(0)
+	r := runner{
+		root: root, main: c.Program, scratch: scratch, jobs: c.Jobs, limit: c.Limit,
+		baselines: &baselines{outcomes: map[baselineKey]outcome{}},
+		shrinks:   c.Shrink || c.Keep != "", keep: c.Keep, fullSuite: c.Bugs == "",
 	}
-	return c.hunt(w, bugs, out)
+	if r.jobs <= 0 {
+		r.jobs = runtime.GOMAXPROCS(0)
+	}
+	return c.hunt(r, bugs, out)
 }
 
-// choose returns the bugs that the command line asks for.
+// choose returns the bugs that the command line selects.
 func (c *cli) choose() ([]bug, error) {
 	source, err := fs.Sub(bugFiles, "bugs")
 	if c.Bugs != "" {
@@ -92,26 +96,26 @@ func (c *cli) choose() ([]bug, error) {
 	for _, name := range c.Only {
 		b, ok := byName[name]
 		if !ok {
-			return nil, fmt.Errorf("there is no bug %q; --list shows all", name)
+			return nil, fmt.Errorf("unknown bug %q; see --list", name)
 		}
 		chosen = append(chosen, b)
 	}
 	return chosen, nil
 }
 
-// hunt hunts several bugs at a time. A result is printed as soon as it is there.
-func (c *cli) hunt(w workshop, bugs []bug, out io.Writer) (survivors int, err error) {
-	if err := w.build(bugs); err != nil {
+// hunt tries the bugs in parallel and prints each result as soon as it is known.
+func (c *cli) hunt(r runner, bugs []bug, out io.Writer) (survivors int, err error) {
+	if err := r.build(bugs); err != nil {
 		return 0, err
 	}
 	var mutex sync.Mutex
 	var workers sync.WaitGroup
-	p := printer{out: out, json: c.JSON, shrinks: w.shrinks}
+	p := printer{out: out, json: c.JSON, shrinks: r.shrinks}
 	work := make(chan *bug)
-	for range w.jobs {
+	for range r.jobs {
 		workers.Go(func() {
 			for b := range work {
-				f, failed := w.hunt(b, c.Seeds)
+				f, failed := r.hunt(b, c.Seeds)
 				mutex.Lock()
 				if failed != nil {
 					err = errors.Join(err, failed)

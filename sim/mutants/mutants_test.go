@@ -7,20 +7,20 @@ import (
 	"testing"
 )
 
-// Every replacement still fits the source, once. A change of the product that breaks this must adapt the bug.
+// A change to code that a bug quotes must update the bug.
 func TestEveryBugApplies(t *testing.T) {
 	bugs, err := (&cli{}).choose()
 	if err != nil {
 		t.Fatal(err)
 	}
 	if len(bugs) < 25 {
-		t.Errorf("there are %d bugs only", len(bugs))
+		t.Errorf("only %d bugs were loaded", len(bugs))
 	}
 	root, err := moduleRoot()
 	if err != nil {
 		t.Fatal(err)
 	}
-	stories := map[string]string{}
+	descriptions := map[string]string{}
 	for _, b := range bugs {
 		source, err := os.ReadFile(filepath.Join(root, filepath.FromSlash(b.file)))
 		if err != nil {
@@ -30,14 +30,14 @@ func TestEveryBugApplies(t *testing.T) {
 		if _, err := b.apply(string(source)); err != nil {
 			t.Error(err)
 		}
-		if other, told := stories[b.story]; told {
-			t.Errorf("%s and %s tell the same story", b.name, other)
+		if other, seen := descriptions[b.description]; seen {
+			t.Errorf("%s and %s have the same description", b.name, other)
 		}
-		stories[b.story] = b.name
+		descriptions[b.description] = b.name
 	}
 }
 
-const sample = `A story.
+const sample = `A description.
 caught-by: linearizability
 file: core/node.go
 -- old --
@@ -46,13 +46,13 @@ file: core/node.go
 	a := 2
 `
 
-func TestABugIsRead(t *testing.T) {
+func TestParseBug(t *testing.T) {
 	b, err := parseBug("sample", sample)
 	if err != nil {
 		t.Fatal(err)
 	}
 	want := bug{
-		name: "sample", story: "A story.", check: "linearizability", file: "core/node.go",
+		name: "sample", description: "A description.", check: "linearizability", file: "core/node.go",
 		old: "\ta := 1", new: "\ta := 2",
 	}
 	if b != want {
@@ -64,19 +64,19 @@ func TestABugIsRead(t *testing.T) {
 	}
 	for _, source := range []string{"", "\ta := 1\n\ta := 1\n"} {
 		if _, err := b.apply(source); err == nil {
-			t.Errorf("it applies to %q", source)
+			t.Errorf("the bug was applied to %q", source)
 		}
 	}
 }
 
-func TestAnEmptyReplacementRemovesTheText(t *testing.T) {
+func TestEmptyReplacementRemovesText(t *testing.T) {
 	b, err := parseBug("sample", strings.Replace(sample, "\ta := 2\n", "", 1))
 	if err != nil || b.new != "" {
 		t.Errorf("got %q, %v", b.new, err)
 	}
 }
 
-func TestABadFileIsRefused(t *testing.T) {
+func TestParseBugRejectsBadFiles(t *testing.T) {
 	for _, change := range [][2]string{
 		{"-- old --", "-- before --"}, {"-- new --", "-- after --"}, {"file:", "place:"},
 		{"file: core/node.go\n", ""}, {"a := 2", "a := 1"}, {"caught-by: linearizability\n", ""}, {"caught-by:", "test: ./core\ncaught-by:"},
@@ -102,8 +102,8 @@ func sum(a int) { total += a }
 const limit = 5
 `
 
-// A bug within a function becomes a copy of that, which is called if the environment names the bug. The function itself stays as it was.
-func TestABugIsSwitched(t *testing.T) {
+// A bug within a function becomes a copy of the function, which runs only if the bug is selected.
+func TestSwitchedBugs(t *testing.T) {
 	root := t.TempDir()
 	if err := os.WriteFile(filepath.Join(root, "p.go"), []byte(function), 0o600); err != nil {
 		t.Fatal(err)
@@ -116,7 +116,8 @@ func TestABugIsSwitched(t *testing.T) {
 		{bug{name: "empty", file: "p.go", old: "return false", new: "return true"}, true},
 		{bug{name: "all", file: "p.go", old: "\tif len(key) == 0 {\n\t\treturn false\n\t}\n", new: ""}, true},
 		{bug{name: "sum", file: "p.go", old: "+= a", new: "-= a"}, true},
-		{bug{name: "limit", file: "p.go", old: "limit = 5", new: "limit = 4"}, false}, // needs a program of its own
+		// needs its own binary
+		{bug{name: "limit", file: "p.go", old: "limit = 5", new: "limit = 4"}, false},
 	} {
 		if planted, err := s.plant(&c.bug); err != nil || planted != c.planted {
 			t.Errorf("%s: planted %v, %v", c.name, planted, err)

@@ -13,7 +13,7 @@ type printer struct {
 	out              io.Writer
 	json, shrinks    bool
 	caught, survived int
-	large            int // so many runs could not be made as small as they should be
+	large            int // shrunk runs that miss the size or time goal
 }
 
 func (p *printer) print(f *finding) {
@@ -30,15 +30,15 @@ func (p *printer) print(f *finding) {
 	}
 	if p.json {
 		if err := json.NewEncoder(p.out).Encode(f); err != nil {
-			panic("mutants: a finding cannot be written: " + err.Error())
+			panic("mutants: cannot write a finding: " + err.Error())
 		}
 		return
 	}
-	fmt.Fprintf(p.out, "| %s | %s | %s | %s | ", f.Bug, f.catcher(), f.seeds(), seconds(f.Wall))
+	fmt.Fprintf(p.out, "| %s | %s | %s | %s | ", f.Bug, f.caughtBy(), f.seeds(), seconds(f.Wall))
 	if p.shrinks {
 		fmt.Fprintf(p.out, "%s | ", f.Shrunk.columns())
 	}
-	fmt.Fprintf(p.out, "%s |\n", f.Story)
+	fmt.Fprintf(p.out, "%s |\n", f.Description)
 }
 
 func (p *printer) heading() {
@@ -48,7 +48,7 @@ func (p *printer) heading() {
 		fmt.Fprint(p.out, "faults | operations | nodes | runs | seconds | ")
 		rule += "--:|--:|--:|--:|--:|"
 	}
-	fmt.Fprintf(p.out, "story |\n%s---|\n", rule)
+	fmt.Fprintf(p.out, "description |\n%s---|\n", rule)
 }
 
 func (p *printer) finish() {
@@ -58,7 +58,7 @@ func (p *printer) finish() {
 	fmt.Fprintf(p.out, "\n%d caught, %d survived\n", p.caught, p.survived)
 	if p.shrinks {
 		fmt.Fprintf(p.out, "%d shrunk runs are larger than %d faults and %d operations, or took longer than %v\n",
-			p.large, mostFaults, mostOperations, mostTime)
+			p.large, maxFaults, maxOperations, maxTime)
 	}
 }
 
@@ -66,15 +66,15 @@ func seconds(d time.Duration) string {
 	return fmt.Sprintf("%.1f", d.Round(100*time.Millisecond).Seconds())
 }
 
-// catcher says who has caught the bug, and who should have if that was another.
-func (f *finding) catcher() string {
+// caughtBy names the check that caught the bug, and the expected one if that differs.
+func (f *finding) caughtBy() string {
 	switch {
 	case !f.Caught && f.Lacks != "":
-		return "**nobody**, for lack of " + f.Lacks
+		return "**not caught**, needs " + f.Lacks
 	case f.Lacks != "":
 		return f.Check + ", unexpected"
 	case !f.Caught:
-		return "**nobody**, expected " + f.Expected
+		return "**not caught**, expected " + f.Expected
 	case f.Expected == "tests":
 		return strings.Fields(f.Detail + " tests")[0]
 	case f.Check != f.Expected:
@@ -90,7 +90,7 @@ func (f *finding) seeds() string {
 	return fmt.Sprint(f.Seeds)
 }
 
-// columns are those of the table.
+// columns returns the table cells that describe the shrunk run.
 func (s *shrunk) columns() string {
 	if s == nil {
 		return " | | | | "

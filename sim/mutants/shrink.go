@@ -11,14 +11,14 @@ import (
 	"time"
 )
 
-// What is asked of a shrunk run: that a person can follow it, and need not wait for it.
+// The goals for a shrunk run: short enough to read, and quick enough to wait for.
 const (
-	mostFaults     = 10
-	mostOperations = 20
-	mostTime       = 2 * time.Minute
+	maxFaults     = 10
+	maxOperations = 20
+	maxTime       = 2 * time.Minute
 )
 
-// shrunk is what was left of the run that caught a bug.
+// shrunk is the output of the simulator's "shrink --json".
 type shrunk struct {
 	After struct {
 		Faults     int `json:"faults"`
@@ -31,30 +31,30 @@ type shrunk struct {
 	Complete bool          `json:"complete"`
 }
 
-// small reports whether the run is as small as it should be.
+// small reports whether the shrunk run meets the goals.
 func (s *shrunk) small() bool {
-	return s.After.Faults <= mostFaults && s.After.Operations <= mostOperations && s.Wall <= mostTime
+	return s.After.Faults <= maxFaults && s.After.Operations <= maxOperations && s.Wall <= maxTime
 }
 
-// shrink makes the run small that caught a bug.
-func (w workshop) shrink(program string, b *bug, seed uint64) (*shrunk, error) {
-	directory := w.keep
+// shrink minimizes the run that caught a bug.
+func (r runner) shrink(program string, b *bug, seed uint64) (*shrunk, error) {
+	directory := r.keep
 	if directory == "" {
-		directory = w.scratch
+		directory = r.scratch
 	}
 	file, err := filepath.Abs(filepath.Join(directory, b.name+".sim"))
 	if err != nil {
 		return nil, err
 	}
-	jobs := max(runtime.GOMAXPROCS(0)/w.jobs, 1)
-	command := w.command(program, append([]string{"shrink", "--json", "--seed", strconv.FormatUint(seed, 10),
-		"--jobs", strconv.Itoa(jobs), "--for", mostTime.String(), "-o", file}, b.chosen()...)...)
+	jobs := max(runtime.GOMAXPROCS(0)/r.jobs, 1)
+	command := r.command(program, append([]string{"shrink", "--json", "--seed", strconv.FormatUint(seed, 10),
+		"--jobs", strconv.Itoa(jobs), "--for", maxTime.String(), "-o", file}, b.scenarioFlag()...)...)
 	command.Env = append(os.Environ(), bugVariable+"="+b.name)
-	var errors strings.Builder
-	command.Stderr = &errors
+	var stderr strings.Builder
+	command.Stderr = &stderr
 	out, err := command.Output()
 	if err != nil {
-		return nil, fmt.Errorf("%s: seed %d is not shrunk: %w\n%s", b.name, seed, err, errors.String())
+		return nil, fmt.Errorf("%s: cannot shrink seed %d: %w\n%s", b.name, seed, err, stderr.String())
 	}
 	s := &shrunk{}
 	return s, json.Unmarshal(out, s)

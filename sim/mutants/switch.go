@@ -13,25 +13,25 @@ import (
 	"strings"
 )
 
-// Most bugs are within a function. They are all built into one program, each in a copy of its function, and a run has the one that its
-// environment names:
+// Most bugs lie within one function. They are all built into one binary, each in a copy of its
+// function, and an environment variable selects one:
 //
 //	func (s *store) find(key []byte) (ref reference) {
 //		if plantedBug == "name" { return s.find_bug7(key) }
 //		…
 //	}
 //
-// So a hunt costs one build, and not one for each bug.
+// This takes one build for all of them, instead of one for each.
 
-// bugVariable is the variable of the environment that names the bug.
+// bugVariable is the environment variable that selects the bug.
 const bugVariable = "EMBER_PLANTED_BUG"
 
-// switched is the source with bugs that are switched on at run time.
+// switched is the source tree with bugs that can be switched on at run time.
 type switched struct {
 	root string
-	// edits are what is put into each file, by its path below the root.
+	// edits holds the insertions for each file, by its path relative to root.
 	edits map[string][]insertion
-	// bugs are the names of those that are in it.
+	// bugs holds the names of the bugs that were added.
 	bugs map[string]bool
 }
 
@@ -40,8 +40,8 @@ type insertion struct {
 	text string
 }
 
-// plant adds a bug. It reports false if that is not within one function, or if its function cannot be called by a copy of its own
-// signature: then the bug needs a program of its own.
+// plant adds a bug. It returns false if the bug needs its own binary, because it is not within one
+// function or its method has no named receiver.
 func (s *switched) plant(b *bug) (bool, error) {
 	text, err := os.ReadFile(filepath.Join(s.root, filepath.FromSlash(b.file)))
 	if err != nil {
@@ -79,7 +79,7 @@ func (s *switched) plant(b *bug) (bool, error) {
 	return false, nil
 }
 
-// callOf returns the statement that calls a function's copy in its place.
+// callOf returns the statement with which a function delegates to its copy.
 func callOf(f *ast.FuncDecl, name string, text func(ast.Node) string) (call string, ok bool) {
 	if f.Recv != nil {
 		if len(f.Recv.List[0].Names) == 0 || f.Recv.List[0].Names[0].Name == "_" {
@@ -111,7 +111,8 @@ func callOf(f *ast.FuncDecl, name string, text func(ast.Node) string) (call stri
 	return call + "; return", true
 }
 
-// write writes the files with the bugs in them to a directory, and returns what replaces what.
+// write writes the modified files to a directory, and returns a map from each original path to its
+// replacement.
 func (s *switched) write(directory string) (map[string]string, error) {
 	replace := map[string]string{}
 	put := func(place, text string) error {
@@ -143,7 +144,7 @@ func (s *switched) write(directory string) (map[string]string, error) {
 	return replace, nil
 }
 
-// insert returns a text with insertions. Those at one place come in their order.
+// insert applies the insertions to text. Insertions at the same offset keep their order.
 func insert(text string, edits []insertion) string {
 	slices.SortStableFunc(edits, func(a, b insertion) int { return a.at - b.at })
 	var out bytes.Buffer
