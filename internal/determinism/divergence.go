@@ -11,7 +11,8 @@ import (
 	"strings"
 )
 
-// locate repeats the first run of a comparison and the one at index i with a trace, and tells where they part.
+// locate repeats the first run of a comparison and the run at index i with tracing, and describes
+// their first difference.
 func (g gate) locate(ctx context.Context, c comparison, i int, directory string) string {
 	var traces [2]string
 	for k, p := range []platform{g.platforms[0], g.platforms[i]} {
@@ -22,7 +23,7 @@ func (g gate) locate(ctx context.Context, c comparison, i int, directory string)
 		defer os.RemoveAll(inner)
 		traces[k] = filepath.Join(inner, "trace")
 		limited, cancel := context.WithTimeout(ctx, g.timeout)
-		_, err = p.run(limited, func(inside string) []string { return c.scene.traced(inside + "/trace") }, inner)
+		_, err = p.run(limited, func(inside string) []string { return c.spec.traced(inside + "/trace") }, inner)
 		cancel()
 		if _, missing := os.Stat(traces[k]); missing != nil {
 			return fmt.Sprintf("no trace of %s: %v", p.name, errors.Join(err, missing))
@@ -33,14 +34,14 @@ func (g gate) locate(ctx context.Context, c comparison, i int, directory string)
 	case err != nil:
 		return err.Error()
 	case line == 0:
-		return "repeated with a trace, the two runs agree"
+		return "the two runs agree when repeated with a trace"
 	}
-	return fmt.Sprintf("the traces part at line %d:\n    %s: %s\n    %s: %s",
+	return fmt.Sprintf("the traces diverge at line %d:\n    %s: %s\n    %s: %s",
 		line, g.platforms[0].name, texts[0], g.platforms[i].name, texts[1])
 }
 
-// firstDifference returns the first line, counted from 1, in which two files differ, and what it is in each of them. It
-// returns line 0 for files that are equal.
+// firstDifference returns the number, from 1, of the first line in which two files differ, and that
+// line of each file. It returns line 0 if the files are equal.
 func firstDifference(a, b string) (line int, texts [2]string, err error) {
 	var readers [2]*bufio.Reader
 	for i, name := range []string{a, b} {

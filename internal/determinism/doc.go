@@ -1,20 +1,23 @@
-// Command determinism is the gate behind the promise "one seed, one history": it runs the simulator on the same seeds in
-// surroundings that differ in everything a program could depend on by mistake, and fails if any two of them disagree.
+// Command determinism checks that a seed always produces the same run. It runs the simulator on the
+// same seeds in environments that differ in everything a program could depend on by accident, and
+// fails if any two results differ.
 //
 //	go run ./internal/determinism --seeds 1..5 --scenario swarm
 //	go run ./internal/determinism --seeds 7 --scenario swarm -- --nodes 9
 //
-// What differs between the runs:
+// The environments are:
 //
-//   - native, twice: two processes, each with its own map seeds, addresses and goroutine timing; the second one has a
-//     single processor, a busy garbage collector and another time zone.
-//   - 386, or arm in an emulator where the kernel runs no 386: int, pointers and alignment are narrower, and another compiler back end orders the instructions.
-//   - wasm, twice: the wasip1 build under wazero, each with its own seeded random source and its own clock. The Go runtime
-//     draws from that source the seeds of map order and of select, so a difference there can be repeated, unlike the
-//     native one. Floating point is rounded by another implementation.
+//   - native, twice. Each process has its own map seeds, addresses and goroutine timing. The second
+//     also has one CPU, frequent garbage collection and another time zone.
+//   - 386, or emulated arm if the kernel cannot run 386. Ints, pointers and alignment have 32 bits,
+//     and the compiler uses another back end.
+//   - wasip1 under wazero, twice, each with its own seeded random source and clock. The Go runtime
+//     takes map order and select order from that source, so a difference found here can be
+//     reproduced, unlike a native one. Floating point has another implementation too.
 //
-// Compared are the hash over every event that `embersim run --json` prints, and the rest of its report but for real
-// time. On a difference both runs are repeated with a trace, and the first line that differs is printed.
+// The command compares the report of "embersim run --json", which includes a hash of all events,
+// except for the wall time. If two runs differ, it repeats them with a trace and prints the first
+// line that differs.
 //
-// Package tidy forbids what usually breaks the promise; this program measures whether it holds.
+// Package tidy forbids the usual causes of nondeterminism; this command tests the result.
 package main

@@ -8,20 +8,21 @@ import (
 	"time"
 )
 
-// scene is one run that must come out the same everywhere.
-type scene struct {
+// runSpec is a run that must have the same result on every platform.
+type runSpec struct {
 	name      string
 	arguments []string
-	traced    func(file string) []string // arguments that also write a trace into a file; nil if there is no such option
+	// traced returns arguments that also write a trace to file. It is nil if the program cannot.
+	traced func(file string) []string
 }
 
-// outcome is what is compared.
+// outcome is the part of a run's output that is compared.
 type outcome struct {
-	hash string // over the whole history
-	rest string // the remaining results, in a form that is equal if they are
+	hash string // hash of all events
+	rest string // the other results, in canonical form
 }
 
-// result is one run of a scene on one platform.
+// result is the result of one run on one platform.
 type result struct {
 	platform string
 	outcome  outcome
@@ -29,31 +30,31 @@ type result struct {
 	err      error
 }
 
-// comparison is a scene with its result on every platform, in the order of the platforms.
+// comparison holds the results of a run, in the order of the platforms.
 type comparison struct {
-	scene   scene
+	spec    runSpec
 	results []result
 }
 
-// gate runs every scene on every platform.
+// gate executes every run on every platform.
 type gate struct {
 	platforms []platform
-	cases     []scene
+	cases     []runSpec
 	extract   func(stdout []byte) (outcome, error)
 	jobs      int
-	timeout   time.Duration // of one run
+	timeout   time.Duration // for each run
 }
 
 func (g gate) run(ctx context.Context) []comparison {
 	comparisons := make([]comparison, len(g.cases))
-	places := make(chan struct{}, max(g.jobs, 1))
+	slots := make(chan struct{}, max(g.jobs, 1))
 	var running sync.WaitGroup
 	for i, c := range g.cases {
 		comparisons[i] = comparison{c, make([]result, len(g.platforms))}
 		for j, p := range g.platforms {
-			places <- struct{}{}
+			slots <- struct{}{}
 			running.Go(func() {
-				defer func() { <-places }()
+				defer func() { <-slots }()
 				comparisons[i].results[j] = g.runOne(ctx, p, c)
 			})
 		}
@@ -62,7 +63,7 @@ func (g gate) run(ctx context.Context) []comparison {
 	return comparisons
 }
 
-func (g gate) runOne(ctx context.Context, p platform, c scene) result {
+func (g gate) runOne(ctx context.Context, p platform, c runSpec) result {
 	r := result{platform: p.name}
 	directory, err := os.MkdirTemp("", "determinism-run-")
 	if err != nil {
@@ -76,7 +77,8 @@ func (g gate) runOne(ctx context.Context, p platform, c scene) result {
 	start := time.Now()
 	stdout, err := p.run(ctx, func(string) []string { return c.arguments }, directory)
 	r.took = time.Since(start)
-	// A run that failed may still have a report, and its hash tells whether it failed everywhere in the same way.
+	// A failed run may still print a report, whose hash shows whether it failed in the same way
+	// everywhere.
 	r.outcome, r.err = g.extract(stdout)
 	if err != nil {
 		r.err = err
@@ -84,7 +86,7 @@ func (g gate) runOne(ctx context.Context, p platform, c scene) result {
 	return r
 }
 
-// same reports whether all runs ended well and alike.
+// same reports whether all runs succeeded with the same outcome.
 func (c comparison) same() bool {
 	return len(c.problems()) == 0
 }
@@ -109,9 +111,9 @@ func (c comparison) problems() []string {
 		switch {
 		case r.outcome.hash != first.outcome.hash:
 			problems = append(problems,
-				fmt.Sprintf("%s has the hash %s, %s has %s", r.platform, r.outcome.hash, first.platform, first.outcome.hash))
+				fmt.Sprintf("%s has hash %s, %s has %s", r.platform, r.outcome.hash, first.platform, first.outcome.hash))
 		case r.outcome.rest != first.outcome.rest:
-			problems = append(problems, fmt.Sprintf("%s and %s have one hash but different reports: %s, %s",
+			problems = append(problems, fmt.Sprintf("%s and %s have the same hash but different reports: %s, %s",
 				r.platform, first.platform, r.outcome.rest, first.outcome.rest))
 		}
 	}

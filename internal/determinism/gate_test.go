@@ -12,7 +12,7 @@ import (
 	"testing"
 )
 
-// TestReport shows what of the simulator's report is compared.
+// TestReport checks which parts of the simulator's report are compared.
 func TestReport(t *testing.T) {
 	report := func(hash, events string) string {
 		return fmt.Sprintf(`{"seed":1,"hash":%s,"verdict":"ok","events":%s,"wall_ns":12,"operations":{"ok":1}}`, hash, events)
@@ -30,19 +30,20 @@ func TestReport(t *testing.T) {
 		t.Errorf("hash %q", base.hash)
 	}
 	if other := outcomeOf(strings.Replace(report(`"ab"`, "7"), "12", "13", 1)); other != base {
-		t.Errorf("real time counts: %v, %v", base, other)
+		t.Errorf("the wall time was compared: %v, %v", base, other)
 	}
 	if other := outcomeOf(report(`"ab"`, "8")); other == base {
-		t.Error("the number of events does not count")
+		t.Error("the number of events was not compared")
 	}
 	for _, bad := range []string{"", "panic: no\n", `{"seed":1}`} {
 		if _, err := simulatorOutcome([]byte(bad)); err == nil {
-			t.Errorf("%q passes as a report", bad)
+			t.Errorf("%q was accepted as a report", bad)
 		}
 	}
 }
 
-// TestUnchanged shows that an edit between two builds is noticed, and that the same source gives the same binary.
+// TestUnchanged checks that the same source gives the same binary, and that an edit between two
+// builds is detected.
 func TestUnchanged(t *testing.T) {
 	directory, binaries := t.TempDir(), t.TempDir()
 	write := func(text string) {
@@ -104,7 +105,7 @@ func TestFirstDifference(t *testing.T) {
 	}
 }
 
-// TestOptions shows that mistakes on the command line are told before anything is built.
+// TestOptions checks that usage errors are reported before anything is built.
 func TestOptions(t *testing.T) {
 	for _, arguments := range [][]string{{"--seeds", "a"}, {"--nonsense"}} {
 		var out bytes.Buffer

@@ -29,8 +29,8 @@ func main() {
 	}
 }
 
-// errDifferent says that the gate did its work and that it does not open.
-var errDifferent = errors.New("a seed has more than one history, or failed")
+// errDifferent means that the comparison ran and failed.
+var errDifferent = errors.New("a run failed or differs between platforms")
 
 func run(ctx context.Context, arguments []string, stdout, stderr io.Writer) error {
 	flags := flag.NewFlagSet("determinism", flag.ContinueOnError)
@@ -40,10 +40,10 @@ func run(ctx context.Context, arguments []string, stdout, stderr io.Writer) erro
 		flags.PrintDefaults()
 	}
 	program := flags.String("package", "./cmd/embersim", "the main package to run")
-	seedList := flags.String("seeds", "1,2,3", "seeds: a list, with ranges: 1,5,10..20")
+	seedList := flags.String("seeds", "1,2,3", "list of seeds and ranges, such as 1,5,10..20")
 	scenario := flags.String("scenario", "swarm", "the scenario to run")
-	jobs := flags.Int("jobs", runtime.NumCPU(), "runs at the same time")
-	timeout := flags.Duration("timeout", 5*time.Minute, "limit for one run")
+	jobs := flags.Int("jobs", runtime.NumCPU(), "number of parallel runs")
+	timeout := flags.Duration("timeout", 5*time.Minute, "time limit for each run")
 	if err := flags.Parse(arguments); err != nil {
 		return err
 	}
@@ -70,7 +70,7 @@ func run(ctx context.Context, arguments []string, stdout, stderr io.Writer) erro
 	return explain(ctx, gate, comparisons, directory, stdout)
 }
 
-// explain prints what is known of each comparison that failed.
+// explain prints the details of each failed comparison.
 func explain(ctx context.Context, g gate, comparisons []comparison, directory string, out io.Writer) error {
 	failed := false
 	for _, c := range comparisons {
@@ -78,11 +78,11 @@ func explain(ctx context.Context, g gate, comparisons []comparison, directory st
 			continue
 		}
 		failed = true
-		fmt.Fprintf(out, "\n%s:\n", c.scene.name)
+		fmt.Fprintf(out, "\n%s:\n", c.spec.name)
 		for _, problem := range c.problems() {
 			fmt.Fprintf(out, "  %s\n", problem)
 		}
-		if i := c.firstDifferent(); i > 0 && c.scene.traced != nil {
+		if i := c.firstDifferent(); i > 0 && c.spec.traced != nil {
 			fmt.Fprintf(out, "  %s\n", g.locate(ctx, c, i, directory))
 		}
 	}
@@ -92,7 +92,7 @@ func explain(ctx context.Context, g gate, comparisons []comparison, directory st
 	return nil
 }
 
-// maxSeeds bounds a range that was mistyped.
+// maxSeeds guards against a mistyped range.
 const maxSeeds = 100_000
 
 // parseSeeds reads a list such as "1,5,10..20".
@@ -112,7 +112,7 @@ func parseSeeds(list string) ([]uint64, error) {
 			return nil, fmt.Errorf("seed %q: %w", part, err)
 		}
 		if last < first || last-first >= maxSeeds-uint64(len(seeds)) {
-			return nil, fmt.Errorf("seeds %q: at most %d, the lower one first", part, maxSeeds)
+			return nil, fmt.Errorf("seeds %q: a range must ascend, and there may be at most %d seeds", part, maxSeeds)
 		}
 		for seed := first; ; seed++ {
 			seeds = append(seeds, seed)

@@ -13,7 +13,7 @@ import (
 	"time"
 )
 
-// TestMain lets the test's own binary be the process of a module.
+// TestMain lets the test binary act as the child process that runs a WebAssembly module.
 func TestMain(m *testing.M) {
 	if len(os.Args) > 1 && os.Args[1] == wasmMode {
 		os.Exit(runModule(context.Background(), os.Args[2:], os.Stdout, os.Stderr))
@@ -21,9 +21,9 @@ func TestMain(m *testing.M) {
 	os.Exit(m.Run())
 }
 
-// plantedCase runs one mode of testdata/planted.
-func plantedCase(mistake string) scene {
-	return scene{
+// plantedCase returns the run of testdata/planted with one mistake.
+func plantedCase(mistake string) runSpec {
+	return runSpec{
 		name:      mistake,
 		arguments: []string{mistake},
 		traced:    func(file string) []string { return []string{mistake, file} },
@@ -37,11 +37,10 @@ func plantedOutcome(stdout []byte) (outcome, error) {
 	return outcome{hash: string(bytes.TrimSpace(stdout))}, nil
 }
 
-// TestGate shows that the gate opens for a program that is a function of its arguments, and that each kind of mistake
-// closes it.
+// TestGate checks that a deterministic program passes and that each kind of mistake fails.
 func TestGate(t *testing.T) {
-	// The go command sees what a test opens, not what a process that it starts does: read the program's source, so that a
-	// change of it invalidates the cached result of this test.
+	// The test cache tracks only the files that the test itself opens. Read the program's source,
+	// so that changing it invalidates the cached result.
 	if _, err := os.ReadFile("testdata/planted/main.go"); err != nil {
 		t.Fatal(err)
 	}
@@ -54,7 +53,7 @@ func TestGate(t *testing.T) {
 	if narrow := func(p platform) bool { return p.name == "386" || p.name == "arm" }; slices.ContainsFunc(platforms.all, narrow) {
 		mistakes = append(mistakes, "int-size")
 	} else {
-		t.Log("no program with an int of 32 bits runs here: the mistake int-size is not tried")
+		t.Log("this machine runs no 32-bit programs, so int-size is not tested")
 	}
 	g := gate{platforms: platforms.all, extract: plantedOutcome, jobs: 2, timeout: time.Minute}
 	for _, mistake := range append([]string{"none"}, mistakes...) {
@@ -64,14 +63,14 @@ func TestGate(t *testing.T) {
 
 	none := comparisons[0]
 	if !none.same() {
-		t.Errorf("the gate is closed to a program without a mistake: %q", none.problems())
+		t.Errorf("a deterministic program failed: %q", none.problems())
 	}
 	if got := g.locate(ctx, none, len(g.platforms)-1, directory); !strings.Contains(got, "agree") {
 		t.Errorf("equal traces: %s", got)
 	}
 	for _, c := range comparisons[1:] {
 		if c.same() {
-			t.Errorf("the gate is open to %s", c.scene.name)
+			t.Errorf("the mistake %s was not detected", c.spec.name)
 		}
 	}
 	checkWasmDisagree(t, g, comparisons)
@@ -83,8 +82,8 @@ func TestGate(t *testing.T) {
 	}
 	for _, want := range []string{
 		"an invariant is broken", "exit status 3",
-		// The first 64 lines of the trace are the same, and int-size and clock differ in the one after them.
-		"the traces part at line 65:",
+		// int-size and clock differ in the line after the 64 common ones.
+		"the traces diverge at line 65:",
 	} {
 		if !strings.Contains(out.String(), want) {
 			t.Errorf("the explanation lacks %q:\n%s", want, out.String())
@@ -92,24 +91,25 @@ func TestGate(t *testing.T) {
 	}
 }
 
-// checkWasmDisagree shows that the two wasm worlds find by themselves, and the same way each time, what they are for.
+// checkWasmDisagree checks that the two WebAssembly platforms alone detect map order, select and
+// clock reads, and that their results are repeatable.
 func checkWasmDisagree(t *testing.T, g gate, comparisons []comparison) {
 	n := len(g.platforms)
 	for _, c := range comparisons {
 		one, two := c.results[n-2].outcome.hash, c.results[n-1].outcome.hash
-		different := c.scene.name == "map-order" || c.scene.name == "select" || c.scene.name == "clock"
+		different := c.spec.name == "map-order" || c.spec.name == "select" || c.spec.name == "clock"
 		if (one != two) != different {
-			t.Errorf("%s: the hashes of wasm are %s and %s", c.scene.name, one, two)
+			t.Errorf("%s: the hashes of wasm are %s and %s", c.spec.name, one, two)
 		}
-		if again := g.runOne(t.Context(), g.platforms[n-1], c.scene); again.outcome.hash != two {
-			t.Errorf("%s: wasm 2 has the hash %s, and again %s", c.scene.name, two, again.outcome.hash)
+		if again := g.runOne(t.Context(), g.platforms[n-1], c.spec); again.outcome.hash != two {
+			t.Errorf("%s: wasm 2 gave hash %s, then %s", c.spec.name, two, again.outcome.hash)
 		}
 	}
 }
 
-// checkEndless shows that a run that does not end is stopped, and named as such, on every platform.
+// checkEndless checks that an endless run times out on every platform.
 func checkEndless(t *testing.T, g gate) {
-	g.timeout, g.cases = 100*time.Millisecond, []scene{plantedCase("endless")}
+	g.timeout, g.cases = 100*time.Millisecond, []runSpec{plantedCase("endless")}
 	for _, r := range g.run(t.Context())[0].results {
 		if !errors.Is(r.err, context.DeadlineExceeded) {
 			t.Errorf("%s: an endless run gives %v", r.platform, r.err)

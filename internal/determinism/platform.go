@@ -13,29 +13,29 @@ import (
 	"time"
 )
 
-// platform is one of the surroundings that a program is run in.
+// platform is an environment in which the program runs.
 type platform struct {
 	name        string
-	environment []string // what is added to this process's own, or replaced in it
-	// command is the command line of a run, given a directory of this machine that it may write into.
+	environment []string // added to this process's environment
+	// command returns the command line of a run that may write to the given host directory.
 	command func(directory string, arguments []string) []string
-	// insideDirectory is that directory as the program sees it, if it sees it under another name.
+	// insideDirectory is the program's name for that directory, if it differs.
 	insideDirectory string
 }
 
-// surroundings are the platforms that one program was built for.
-type surroundings struct {
+// platformSet lists the platforms that a program was built for.
+type platformSet struct {
 	all     []platform
-	skipped []string // what cannot be run on this machine, and why
+	skipped []string // platforms that this machine cannot run, with the reason
 }
 
 // build compiles a main package for every platform into directory.
-func build(ctx context.Context, program, directory string) (*surroundings, error) {
+func build(ctx context.Context, program, directory string) (*platformSet, error) {
 	native, err := compile(ctx, program, directory, runtime.GOOS, runtime.GOARCH)
 	if err != nil {
 		return nil, err
 	}
-	result := &surroundings{all: []platform{
+	result := &platformSet{all: []platform{
 		{name: "native", command: binary(native)},
 		{name: "native, 1 CPU", command: binary(native),
 			environment: []string{"GOMAXPROCS=1", "GOGC=10", "TZ=Pacific/Kiritimati"}},
@@ -47,7 +47,7 @@ func build(ctx context.Context, program, directory string) (*surroundings, error
 	if narrow != nil {
 		result.all = append(result.all, *narrow)
 	} else {
-		result.skipped = append(result.skipped, "32 bits: this machine runs no programs for 386, nor for arm by qemu-arm")
+		result.skipped = append(result.skipped, "32 bits: this machine can run neither 386 programs nor qemu-arm")
 	}
 	module, err := compile(ctx, program, directory, "wasip1", "wasm")
 	if err != nil {
@@ -64,8 +64,8 @@ func build(ctx context.Context, program, directory string) (*surroundings, error
 	return result, nil
 }
 
-// compile builds one binary, without cgo, so that nothing of the machine's C library takes part, and without a profile, which would
-// have the standard library compiled anew for each platform.
+// compile builds one binary. It disables cgo, so that the host's C library plays no part, and
+// profile-guided optimization, which would recompile the standard library.
 func compile(ctx context.Context, program, directory, system, architecture string) (string, error) {
 	output := filepath.Join(directory, "program-"+system+"-"+architecture)
 	command := exec.CommandContext(ctx, "go", "build", "-pgo=off", "-o", output, program)
@@ -76,8 +76,8 @@ func compile(ctx context.Context, program, directory, system, architecture strin
 	return output, nil
 }
 
-// checkUnchanged builds the native binary again: if somebody edits the program meanwhile, then its builds for the
-// other platforms are other programs, and the gate would blame the platforms.
+// checkUnchanged builds the native binary again and compares the two. If the source was edited
+// between the builds, the binaries would differ and the comparison would blame the platforms.
 func checkUnchanged(ctx context.Context, program, native string) error {
 	directory := filepath.Join(filepath.Dir(native), "again")
 	again, err := compile(ctx, program, directory, runtime.GOOS, runtime.GOARCH)
@@ -93,13 +93,13 @@ func checkUnchanged(ctx context.Context, program, native string) error {
 		return err
 	}
 	if !bytes.Equal(first, second) {
-		return fmt.Errorf("the sources of %s changed while they were built: run the gate again", program)
+		return fmt.Errorf("the sources of %s changed during the build: try again", program)
 	}
 	return nil
 }
 
-// narrowPlatform builds the program for a platform whose int has 32 bits: 386 where the kernel runs it, else arm in an emulator. It
-// returns nil where there is neither.
+// narrowPlatform builds the program for a platform with a 32-bit int: 386 if the kernel runs it,
+// and otherwise arm under an emulator. It returns nil if neither is available.
 func narrowPlatform(ctx context.Context, program, directory string) (*platform, error) {
 	if runtime.GOOS != "linux" || runtime.GOARCH != "amd64" {
 		return nil, nil
@@ -123,7 +123,7 @@ func narrowPlatform(ctx context.Context, program, directory string) (*platform, 
 	}}, nil
 }
 
-// runs reports whether the kernel takes a program: many run none of 32 bits any more.
+// runs reports whether the kernel can execute a binary. Many kernels no longer run 32-bit programs.
 func runs(file string) bool {
 	command := exec.Command(file)
 	if command.Start() != nil {
@@ -134,12 +134,12 @@ func runs(file string) bool {
 	return true
 }
 
-// binary runs a program of this machine.
+// binary returns the command function for a native binary.
 func binary(file string) func(string, []string) []string {
 	return func(_ string, arguments []string) []string { return append([]string{file}, arguments...) }
 }
 
-// run executes the program. Its arguments may name files in the directory that inside stands for.
+// run executes the program. The function arguments receives the program's name for directory.
 func (p platform) run(ctx context.Context, arguments func(inside string) []string, directory string) (stdout []byte, err error) {
 	inside := directory
 	if p.insideDirectory != "" {
@@ -158,7 +158,7 @@ func (p platform) run(ctx context.Context, arguments func(inside string) []strin
 	return stdout, withStderr(err, stderr.String())
 }
 
-// withStderr adds the end of what a failed run had to say.
+// withStderr appends the end of a failed run's standard error to err.
 func withStderr(err error, stderr string) error {
 	const limit = 2000
 	stderr = strings.TrimSpace(stderr)

@@ -8,10 +8,10 @@ import (
 	"strconv"
 )
 
-// simulatorCase is one seed of one scenario, run by embersim.
-func simulatorCase(seed uint64, scenario string, more []string) scene {
+// simulatorCase returns the embersim run for one seed of a scenario.
+func simulatorCase(seed uint64, scenario string, more []string) runSpec {
 	arguments := append([]string{"run", "--seed", strconv.FormatUint(seed, 10), "--scenario", scenario, "--json"}, more...)
-	return scene{
+	return runSpec{
 		name:      "seed " + strconv.FormatUint(seed, 10),
 		arguments: arguments,
 		traced: func(file string) []string {
@@ -20,7 +20,7 @@ func simulatorCase(seed uint64, scenario string, more []string) scene {
 	}
 }
 
-// simulatorOutcome reads what `embersim run --json` prints: one object, of which everything but real time must repeat.
+// simulatorOutcome parses the output of "embersim run --json", leaving out the wall time.
 func simulatorOutcome(stdout []byte) (outcome, error) {
 	var report struct {
 		Hash       json.RawMessage `json:"hash"`
@@ -32,7 +32,7 @@ func simulatorOutcome(stdout []byte) (outcome, error) {
 		Faults     json.RawMessage `json:"faults"`
 	}
 	if err := json.Unmarshal(stdout, &report); err != nil {
-		return outcome{}, fmt.Errorf("the output is no report: %w: %.200q", err, stdout)
+		return outcome{}, fmt.Errorf("the output is not a report: %w: %.200q", err, stdout)
 	}
 	hash := string(bytes.Trim(report.Hash, `"`))
 	if hash == "" {

@@ -7,8 +7,9 @@ import (
 	"time"
 )
 
-// writeTable prints a line per scene: the first platform's hash, and for the others whether theirs is equal.
-func writeTable(out io.Writer, title string, s *surroundings, comparisons []comparison) {
+// writeTable prints one line for each run: the first platform's hash, and whether each other
+// platform matches it.
+func writeTable(out io.Writer, title string, s *platformSet, comparisons []comparison) {
 	table := tabwriter.NewWriter(out, 0, 0, 2, ' ', 0)
 	fmt.Fprint(table, title)
 	for _, p := range s.all {
@@ -16,7 +17,7 @@ func writeTable(out io.Writer, title string, s *surroundings, comparisons []comp
 	}
 	fmt.Fprintln(table)
 	for _, c := range comparisons {
-		fmt.Fprint(table, c.scene.name)
+		fmt.Fprint(table, c.spec.name)
 		for i := range c.results {
 			fmt.Fprintf(table, "\t%s", c.cell(i))
 		}
@@ -31,7 +32,7 @@ func writeTable(out io.Writer, title string, s *surroundings, comparisons []comp
 		fmt.Fprintf(table, "\t%v", total.Round(time.Millisecond))
 	}
 	fmt.Fprintln(table)
-	_ = table.Flush() // a writer that fails has failed above too, and nobody would read of it
+	_ = table.Flush() // there is nowhere to report a failure of the output
 	for _, reason := range s.skipped {
 		fmt.Fprintf(out, "not run: %s\n", reason)
 	}

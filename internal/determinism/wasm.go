@@ -15,29 +15,31 @@ import (
 	"github.com/tetratelabs/wazero/sys"
 )
 
-// A module is run in a process of its own, which is this program again with other arguments. It could be run in this
-// one, but then it could be stopped only by a check in each of its loops, which makes it three times slower.
+// A WebAssembly module runs in a child process, which is this program with other arguments. In this
+// process it could be stopped only by a check in every loop, which makes it three times slower.
 
-// wasmMode is the first argument of such a process. It is followed by the number of a world, the module's file, the
-// directory of compiled modules, the directory that the module may write into, and the module's own arguments.
+// wasmMode is the first argument of the child process. The others are the index of a wasmHost, the
+// module's file, the compilation cache directory, the directory that the module may write to, and
+// the module's own arguments.
 const wasmMode = "run-wasm-module"
 
-// world is what a module sees of its surroundings, and nothing of this machine in it.
-type world struct {
-	seed  byte      // of the random source, which seeds the Go runtime's map order and select
-	start time.Time // of the clocks
-	tick  int64     // nanoseconds by which each reading of a clock advances it
+// wasmHost is the environment that a module sees. None of it comes from the real machine.
+type wasmHost struct {
+	seed  byte      // seeds the Go runtime's map order and select
+	start time.Time // initial value of the clocks
+	tick  int64     // nanoseconds that each clock read adds
 }
 
-var worlds = []world{
+var wasmHosts = []wasmHost{
 	{seed: 1, start: time.Date(2022, 1, 1, 0, 0, 0, 0, time.UTC), tick: 1},
 	{seed: 2, start: time.Date(2038, 1, 20, 0, 0, 0, 0, time.UTC), tick: 977},
 }
 
-// insideDirectory is where a module finds the directory that it may write into.
+// insideDirectory is where the module's writable directory is mounted.
 const insideDirectory = "/out"
 
-// wasmPlatforms returns a platform per world. The module is compiled to machine code once, into directory.
+// wasmPlatforms returns one platform for each wasmHost. It compiles the module to machine code once
+// and caches the result in directory.
 func wasmPlatforms(ctx context.Context, module, directory string) ([]platform, error) {
 	self, err := os.Executable()
 	if err != nil {
@@ -51,7 +53,7 @@ func wasmPlatforms(ctx context.Context, module, directory string) ([]platform, e
 		return nil, err
 	}
 	var platforms []platform
-	for i := range worlds {
+	for i := range wasmHosts {
 		platforms = append(platforms, platform{
 			name:            fmt.Sprintf("wasm %d", i+1),
 			insideDirectory: insideDirectory,
@@ -63,7 +65,7 @@ func wasmPlatforms(ctx context.Context, module, directory string) ([]platform, e
 	return platforms, nil
 }
 
-// loadModule compiles a module, or finds it compiled.
+// loadModule compiles a module, or loads it from the cache.
 func loadModule(ctx context.Context, module, directory string) (wazero.Runtime, wazero.CompiledModule, error) {
 	code, err := os.ReadFile(module)
 	if err != nil {
@@ -85,7 +87,7 @@ func loadModule(ctx context.Context, module, directory string) (wazero.Runtime, 
 	return runtime, compiled, nil
 }
 
-// runModule is what the process of wasmMode does. It returns the exit status.
+// runModule is the main function of the child process. It returns the exit status.
 func runModule(ctx context.Context, arguments []string, stdout, stderr io.Writer) int {
 	if len(arguments) < 4 {
 		panic(fmt.Sprintf("%s: %q", wasmMode, arguments))
@@ -99,7 +101,7 @@ func runModule(ctx context.Context, arguments []string, stdout, stderr io.Writer
 		fmt.Fprintln(stderr, err)
 		return 1
 	}
-	config := worlds[number].config().
+	config := wasmHosts[number].config().
 		WithArgs(append([]string{"program"}, arguments[4:]...)...).
 		WithStdout(stdout).
 		WithStderr(stderr).
@@ -116,7 +118,7 @@ func runModule(ctx context.Context, arguments []string, stdout, stderr io.Writer
 	return 0
 }
 
-func (w world) config() wazero.ModuleConfig {
+func (w wasmHost) config() wazero.ModuleConfig {
 	now := w.start.UnixNano()
 	read := func() int64 { now += w.tick; return now }
 	return wazero.NewModuleConfig().

@@ -1,5 +1,5 @@
-// Command planted prints a hash that is a function of its arguments, or, by the name of a mistake, one that is not.
-// It imports as little as it can, since the test builds it for three platforms.
+// Command planted prints a hash. Its first argument names a mistake that makes the hash
+// nondeterministic. It imports little, because the test builds it for three platforms.
 package main
 
 import (
