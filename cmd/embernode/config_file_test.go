@@ -158,7 +158,7 @@ func TestFilesAsEditorsSaveThem(t *testing.T) {
 		}
 	}
 	for content, want := range map[string]string{
-		"\xff\xfe\x00\x00p\x00\x00\x00": "UTF-32", "\xff\xfep\x00o": "ends within a character", "port 7000\ntimeout\x00 5": "line 2 has a byte 0",
+		"\xff\xfe\x00\x00p\x00\x00\x00": "UTF-32", "\xff\xfep\x00o": "ends in the middle of a character", "port 7000\ntimeout\x00 5": "line 2 contains a NUL byte",
 	} {
 		if _, err := parseCommandLine([]string{writeConfig(t, content)}, nil); err == nil || !strings.Contains(err.Error(), want) {
 			t.Errorf("%q: %v", content, err)

@@ -15,50 +15,51 @@ import (
 	"github.com/chromedp/chromedp/kb"
 )
 
-// Keys that are no characters, for Press.
+// Special keys for [Page.Press].
 const (
 	ArrowLeft  = kb.ArrowLeft
 	ArrowRight = kb.ArrowRight
 	End        = kb.End
 )
 
-// requireChromium makes the lack of a browser a failure.
+// requireChromium is the environment variable that makes a missing browser fail the test.
 const requireChromium = "EMBER_REQUIRE_CHROMIUM"
 
-// screenshots is the directory in which Screenshot keeps its pictures, if it is set.
+// screenshots is the environment variable that names the directory for [Page.Screenshot].
 const screenshots = "EMBER_SCREENSHOTS"
 
-// spare is how long before the end of its time the test program gives up on a page that hangs, to say what it waited for.
-const spare = 10 * time.Second
+// deadlineMargin is how long before the test's deadline a wait gives up, so that the test can
+// report what it was waiting for.
+const deadlineMargin = 10 * time.Second
 
-// names are those under which a Chromium is installed.
-var names = []string{"chromium", "chromium-browser", "google-chrome", "google-chrome-stable", "chrome"}
+// browserNames are the names under which Chromium may be installed.
+var browserNames = []string{"chromium", "chromium-browser", "google-chrome", "google-chrome-stable", "chrome"}
 
-// A Page is one tab of a browser of its own.
+// A Page is the only tab of a browser.
 type Page struct {
 	t       *testing.T
 	context context.Context
 	console *console
 }
 
-// console is what a page's console has shown that is no plain message.
+// console collects a page's exceptions, errors and warnings.
 type console struct {
 	mutex  sync.Mutex
 	errors []string
 }
 
-// In returns the same page for a subtest, which then fails in place of the test that has started the browser.
+// In returns the same page for use in a subtest, so that failures are reported to the subtest.
 func (p *Page) In(t *testing.T) *Page { return &Page{t: t, context: p.context, console: p.console} }
 
-// Start starts a browser that ends with the test, and reports false if this machine has none.
+// Start starts a browser that stops when the test ends. It returns false if none is installed.
 func Start(t *testing.T, width, height int) (*Page, bool) {
 	t.Helper()
 	path, ok := find()
 	if !ok {
 		if os.Getenv(requireChromium) != "" {
-			t.Errorf("%s is set, and there is no Chromium", requireChromium)
+			t.Errorf("%s is set, but Chromium is not installed", requireChromium)
 		}
-		t.Logf("not run: there is no Chromium")
+		t.Logf("not run: Chromium is not installed")
 		return nil, false
 	}
 	options := append(chromedp.DefaultExecAllocatorOptions[:],
@@ -67,9 +68,9 @@ func Start(t *testing.T, width, height int) (*Page, bool) {
 		chromedp.Flag("disable-quic", true), chromedp.Flag("disable-component-update", true),
 	)
 	bounded := t.Context()
-	if end, any := t.Deadline(); any {
+	if end, ok := t.Deadline(); ok {
 		var cancel context.CancelFunc
-		bounded, cancel = context.WithDeadline(bounded, end.Add(-spare))
+		bounded, cancel = context.WithDeadline(bounded, end.Add(-deadlineMargin))
 		t.Cleanup(cancel)
 	}
 	allocator, cancel := chromedp.NewExecAllocator(bounded, options...)
@@ -84,7 +85,7 @@ func Start(t *testing.T, width, height int) (*Page, bool) {
 }
 
 func find() (path string, ok bool) {
-	for _, name := range names {
+	for _, name := range browserNames {
 		if path, err := exec.LookPath(name); err == nil {
 			return path, true
 		}
@@ -109,7 +110,7 @@ func (p *Page) watchConsole() {
 	}()
 }
 
-// Errors returns what the console has shown so far beside plain messages.
+// Errors returns the exceptions, errors and warnings that the console has shown so far.
 func (p *Page) Errors() []string {
 	p.console.mutex.Lock()
 	defer p.console.mutex.Unlock()
@@ -123,14 +124,14 @@ func (p *Page) do(steps ...chromedp.Action[chromedp.Void]) {
 	}
 }
 
-// Open loads an address and waits until an expression holds.
+// Open loads a URL and waits until the JavaScript expression until is true.
 func (p *Page) Open(address, until string) {
 	p.t.Helper()
 	p.do(chromedp.Navigate(address))
 	p.Await(until)
 }
 
-// Await waits until an expression holds.
+// Await waits until a JavaScript expression is true.
 func (p *Page) Await(expression string) {
 	p.t.Helper()
 	if _, err := chromedp.Run(p.context, chromedp.Poll[chromedp.Void](expression, chromedp.WithPollingTimeout(0))); err != nil {
@@ -138,7 +139,7 @@ func (p *Page) Await(expression string) {
 	}
 }
 
-// Press presses keys, one after the other, whatever has the focus.
+// Press sends the keys, in order, to the element that has the focus.
 func (p *Page) Press(keys string) {
 	p.t.Helper()
 	p.do(chromedp.KeyEvent(keys))
@@ -150,7 +151,7 @@ func (p *Page) Click(x, y float64) {
 	p.do(chromedp.MouseClickXY(x, y))
 }
 
-// Screenshot keeps a picture of the page if EMBER_SCREENSHOTS names a directory for it.
+// Screenshot saves an image of the page if EMBER_SCREENSHOTS names a directory.
 func (p *Page) Screenshot(name string) {
 	p.t.Helper()
 	directory := os.Getenv(screenshots)
@@ -166,7 +167,7 @@ func (p *Page) Screenshot(name string) {
 	}
 }
 
-// Evaluate returns the value of an expression, awaited if it is a promise.
+// Evaluate returns the value of a JavaScript expression. It waits if the value is a promise.
 func Evaluate[T any](p *Page, expression string) T {
 	p.t.Helper()
 	value, err := chromedp.Run(p.context, chromedp.Evaluate[T](expression, chromedp.EvalAwaitPromise))

@@ -1,11 +1,11 @@
-// Package libraries runs the main examples of libraries that are made for Redis, each used as its manual says, on a cluster of Ember:
+// Package libraries runs the main examples of popular Redis libraries against an Ember cluster:
 //
 //	embernode dev --nodes 3 --port 7000 &
 //	export EMBER_CLUSTER=127.0.0.1:7000
 //	go test ./...
 //	cd javascript && npm ci && node --test
 //
-// It is a module of its own, so that nobody who uses Ember needs these libraries.
+// It is a separate module, so that Ember's users do not depend on these libraries.
 package libraries
 
 import (
@@ -27,7 +27,7 @@ func cluster(t *testing.T) string {
 	t.Helper()
 	address := os.Getenv("EMBER_CLUSTER")
 	if address == "" {
-		t.Fatal("EMBER_CLUSTER names no node")
+		t.Fatal("EMBER_CLUSTER is not set")
 	}
 	return address
 }
@@ -39,19 +39,19 @@ func connect(t *testing.T) *redis.ClusterClient {
 	return client
 }
 
-// own returns a name that no earlier run has used.
-func own(name string) string {
+// unique returns a key name that no earlier run has used.
+func unique(name string) string {
 	return name + ":" + time.Now().Format(time.RFC3339Nano)
 }
 
-func TestRedsyncHasOneHolderAtATime(t *testing.T) {
-	locks, name := redsync.New(goredis.NewPool(connect(t))), own("mutex")
+func TestRedsyncMutualExclusion(t *testing.T) {
+	locks, name := redsync.New(goredis.NewPool(connect(t))), unique("mutex")
 	mine, other := locks.NewMutex(name), locks.NewMutex(name, redsync.WithTries(1))
 	if err := mine.Lock(); err != nil {
 		t.Fatal(err)
 	}
 	if err := other.Lock(); err == nil {
-		t.Error("two hold the mutex")
+		t.Error("two clients hold the mutex")
 	}
 	if ok, err := mine.Extend(); !ok || err != nil {
 		t.Errorf("extended: %t, %v", ok, err)
@@ -60,12 +60,12 @@ func TestRedsyncHasOneHolderAtATime(t *testing.T) {
 		t.Errorf("unlocked: %t, %v", ok, err)
 	}
 	if err := other.Lock(); err != nil {
-		t.Errorf("nobody holds the mutex, and yet: %v", err)
+		t.Errorf("cannot lock the released mutex: %v", err)
 	}
 }
 
-func TestRedisRateAllowsWhatTheLimitSays(t *testing.T) {
-	limiter, name, allowed := redis_rate.NewLimiter(connect(t)), own("project"), 0
+func TestRedisRateEnforcesLimit(t *testing.T) {
+	limiter, name, allowed := redis_rate.NewLimiter(connect(t)), unique("project"), 0
 	for range 15 {
 		result, err := limiter.Allow(t.Context(), name, redis_rate.PerHour(10))
 		if err != nil {
@@ -79,7 +79,7 @@ func TestRedisRateAllowsWhatTheLimitSays(t *testing.T) {
 }
 
 func TestCacheComputesAValueOnce(t *testing.T) {
-	values, key, computed := cache.New(&cache.Options{Redis: connect(t)}), own("cached"), 0
+	values, key, computed := cache.New(&cache.Options{Redis: connect(t)}), unique("cached"), 0
 	for range 3 {
 		var value string
 		err := values.Once(&cache.Item{Ctx: t.Context(), Key: key, Value: &value, TTL: time.Minute, Do: func(*cache.Item) (any, error) {
@@ -95,7 +95,7 @@ func TestCacheComputesAValueOnce(t *testing.T) {
 	}
 }
 
-func TestAsynqDoesTasksAtOnceAndLater(t *testing.T) {
+func TestAsynqRunsImmediateAndDelayedTasks(t *testing.T) {
 	at := asynq.RedisClusterClientOpt{Addrs: []string{cluster(t)}}
 	client := asynq.NewClient(at)
 	defer client.Close()
@@ -118,10 +118,10 @@ func TestAsynqDoesTasksAtOnceAndLater(t *testing.T) {
 		select {
 		case payload := <-done:
 			if payload != "hello" {
-				t.Errorf("a task had %q", payload)
+				t.Errorf("got payload %q", payload)
 			}
 		case <-time.After(20 * time.Second):
-			t.Fatal("a task was not done")
+			t.Fatal("timed out waiting for a task")
 		}
 	}
 }

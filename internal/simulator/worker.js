@@ -1,12 +1,13 @@
 "use strict";
 
-// The worker of a live page: it runs the simulator, which would block the page otherwise. A message {id, call, args} calls the
-// function simulator_<call>, and is answered by {id, reply}, in which reply is JSON: {value} or {error}.
+// The live page runs the simulator in this worker, so that it does not block the page. A message
+// {id, call, args} calls the function simulator_<call>. The answer is {id, reply}, where reply is
+// the JSON text of {value} or {error}.
 importScripts("wasm_exec.js");
 
 const go = new Go();
 const ready = WebAssembly.instantiateStreaming(fetch("live.wasm"), go.importObject).then(({instance}) => {
-  go.run(instance); // it defines its functions before it waits for the first time
+  go.run(instance); // main defines the functions before it first blocks
 });
 
 onmessage = async ({data: {id, call, args}}) => {

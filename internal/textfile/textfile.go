@@ -1,4 +1,5 @@
-// Package textfile reads texts that people have written, however their editor saves them.
+// Package textfile reads hand-written text files in the encodings and line endings that editors
+// use.
 package textfile
 
 import (
@@ -12,8 +13,8 @@ import (
 	"unicode/utf16"
 )
 
-// Read returns the lines of a file without their ends: it may have a byte-order mark, be in UTF-16, and have line feeds, carriage returns or
-// both. An error does not name the file.
+// Read returns the lines of a file without their line endings. The file may have a byte order mark,
+// be in UTF-16, and end its lines with LF, CR or CRLF. Errors do not include the path.
 func Read(path string) ([]string, error) {
 	content, err := os.ReadFile(path)
 	if cause, ok := errors.AsType[*fs.PathError](err); ok {
@@ -25,29 +26,30 @@ func Read(path string) ([]string, error) {
 	return Lines(content)
 }
 
-// Lines is Read for what was read already. In a text of 8 bits all bytes but the ends of lines stay as they are, since
-// nobody says which alphabet they are of.
+// Lines is like [Read] for content that is already in memory. It does not convert 8-bit text,
+// because the character set is unknown.
 func Lines(content []byte) ([]string, error) {
 	text, err := decodeText(content)
 	if err != nil {
 		return nil, err
 	}
-	text = strings.TrimSuffix(text, "\x1a") // how DOS ends a text
+	text = strings.TrimSuffix(text, "\x1a") // the DOS end-of-file character
 	text = strings.ReplaceAll(text, "\r\n", "\n")
 	lines := strings.Split(strings.ReplaceAll(text, "\r", "\n"), "\n")
 	for i, line := range lines {
 		if strings.ContainsRune(line, 0) {
-			return nil, fmt.Errorf("line %d has a byte 0: this is no text", i+1)
+			return nil, fmt.Errorf("line %d contains a NUL byte: this is not a text file", i+1)
 		}
-		lines[i] = strings.TrimPrefix(line, Mark) // files that were put together have one in the middle
+		lines[i] = strings.TrimPrefix(line, Mark) // concatenated files have one mid-file
 	}
 	return lines, nil
 }
 
-// Mark is what some editors begin a text in UTF-8 with.
+// Mark is the byte order mark, which some editors put at the start of UTF-8 text.
 const Mark = "\ufeff"
 
-// decodeText turns UTF-16 into UTF-8. Where a mark is missing, it is known by its zero bytes: directives are of the Latin alphabet.
+// decodeText converts UTF-16 to UTF-8. Without a byte order mark it recognizes UTF-16 by a zero
+// byte in the first character, because directives start with an ASCII character.
 func decodeText(content []byte) (string, error) {
 	switch {
 	case bytes.HasPrefix(content, []byte{0xff, 0xfe, 0, 0}), bytes.HasPrefix(content, []byte{0, 0, 0xfe, 0xff}):
@@ -66,7 +68,7 @@ func decodeText(content []byte) (string, error) {
 
 func decodeUTF16(content []byte, order binary.ByteOrder) (string, error) {
 	if len(content)%2 != 0 {
-		return "", errors.New("the text is in UTF-16 and ends within a character: save it in UTF-8")
+		return "", errors.New("the text is in UTF-16 and ends in the middle of a character: save it in UTF-8")
 	}
 	units := make([]uint16, len(content)/2)
 	for i := range units {

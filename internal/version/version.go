@@ -1,4 +1,4 @@
-// Package version says which build of Ember a program is, for people who report what it did.
+// Package version describes the running build, for --version and bug reports.
 package version
 
 import (
@@ -7,8 +7,8 @@ import (
 	"runtime/debug"
 )
 
-// Describe returns a line with the program's name, its version, the Go release that has compiled it, the platform and, where the build
-// knows it, the commit:
+// Describe returns one line with the program's name and version, the Go release, the platform and,
+// if known, the commit:
 //
 //	embernode 0.1.0 go1.26.0 linux/amd64 commit 967e382… (modified)
 func Describe(program, version string) string {
@@ -19,7 +19,7 @@ func Describe(program, version string) string {
 	return text
 }
 
-// source names what was compiled: the commit of a checkout, or the version of a module that "go install" has fetched.
+// source returns the commit of a checkout, or the module version that "go install" fetched.
 func source(info *debug.BuildInfo) string {
 	commit, modified := "", ""
 	for _, setting := range info.Settings {

@@ -7,13 +7,13 @@ import (
 	"testing"
 )
 
-func TestTheLineNamesProgramVersionAndCompiler(t *testing.T) {
+func TestDescribe(t *testing.T) {
 	if line := Describe("embernode", "1.2.3"); !strings.HasPrefix(line, "embernode 1.2.3 "+runtime.Version()+" ") || strings.Contains(line, "\n") {
 		t.Errorf("the version is %q", line)
 	}
 }
 
-func TestTheSourceIsNamedWhereItIsKnown(t *testing.T) {
+func TestSource(t *testing.T) {
 	revision := debug.BuildSetting{Key: "vcs.revision", Value: "0123abcd"}
 	for _, test := range []struct {
 		info debug.BuildInfo

@@ -1,4 +1,5 @@
-// The main examples of libraries for Node.js that are made for Redis, each used as its manual says, on the cluster that EMBER_CLUSTER names a node of.
+// Runs the main examples of popular Redis libraries for Node.js against the cluster whose address
+// is in EMBER_CLUSTER.
 import assert from 'node:assert/strict';
 import { once } from 'node:events';
 import { after, test } from 'node:test';
@@ -18,9 +19,10 @@ import { io as connectSocket } from 'socket.io-client';
 const address = process.env.EMBER_CLUSTER;
 assert.ok(address, 'EMBER_CLUSTER names no node');
 const [host, port] = address.split(':');
-const run = Date.now(); // in the names of keys, since the cluster may have been used before
+const run = Date.now(); // part of each key name, because the cluster may have been used before
 
-// ioredis and nodeRedis return a client of the cluster, which is closed behind all tests: libraries have a last word to say when they close.
+// ioredis and nodeRedis return a cluster client. Clients are closed after all tests, because the
+// libraries still send commands while they shut down.
 const clients = [];
 after(() => Promise.all(clients.map((client) => client.quit?.() ?? client.close())));
 
