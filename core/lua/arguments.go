@@ -2,20 +2,21 @@ package lua
 
 import "math"
 
-// The methods of this file read arguments, by their number from 1 on. What is wrong with the first bad one ends the call when the builtin returns; Bad tells
-// a builtin that it need not go on.
+// The methods in this file read a builtin's arguments, which are numbered from 1. The first invalid
+// argument is recorded, and its error is raised when the builtin returns. A builtin calls Bad to
+// stop early.
 
-// Bad reports whether an argument was not what was asked for.
+// Bad reports whether an invalid argument has been read.
 func (c *Call) Bad() bool { return c.err != nil }
 
-func (c *Call) refuse(number int, text string) {
+func (c *Call) argumentFailed(number int, text string) {
 	if c.err == nil {
 		c.err = c.ArgumentError(number, text)
 	}
 }
 
-func (c *Call) refuseType(number int, wanted string) {
-	c.refuse(number, wanted+" expected, got "+c.typeOf(number))
+func (c *Call) argumentTypeFailed(number int, wanted string) {
+	c.argumentFailed(number, wanted+" expected, got "+c.typeOf(number))
 }
 
 func (c *Call) typeOf(number int) string {
@@ -25,7 +26,7 @@ func (c *Call) typeOf(number int) string {
 	return c.Args[number-1].Type()
 }
 
-// Arg returns an argument, nil if it is not there.
+// Arg returns an argument, or nil if it was not passed.
 func (c *Call) Arg(number int) Value {
 	if number > len(c.Args) {
 		return Nil
@@ -33,44 +34,44 @@ func (c *Call) Arg(number int) Value {
 	return c.Args[number-1]
 }
 
-// Any returns an argument that has to be there.
+// Any returns a required argument of any type.
 func (c *Call) Any(number int) Value {
 	if number > len(c.Args) {
-		c.refuse(number, "value expected")
+		c.argumentFailed(number, "value expected")
 	}
 	return c.Arg(number)
 }
 
-// Text returns a string, or the text of a number.
+// Text returns a string argument. A number is converted to a string.
 func (c *Call) Text(number int) string {
 	v := c.Arg(number)
 	text, ok := toText(&v)
 	if !ok {
-		c.refuseType(number, "string")
+		c.argumentTypeFailed(number, "string")
 	}
 	return text
 }
 
-// Number returns a number, or that which a string spells.
+// Number returns a numeric argument. A string is converted to a number.
 //
-// float: numbers of Lua are doubles
+// float: Lua numbers are doubles
 func (c *Call) Number(number int) float64 {
 	v := c.Arg(number)
 	n, ok := c.Machine.toNumber(&v)
 	if !ok {
-		c.refuseType(number, "number")
+		c.argumentTypeFailed(number, "number")
 	}
 	return n
 }
 
-// Int returns the integer part of a number, or the integer next to it that there is.
+// Int returns a numeric argument truncated to an integer and clamped to the range of int.
 //
-// float: indices of Lua are doubles
+// float: Lua indexes are doubles
 func (c *Call) Int(number int) int {
 	return int(min(max(Truncate(c.Number(number)), math.MinInt), math.MaxInt))
 }
 
-// IntOr is Int of an argument that may be absent or nil.
+// IntOr is like Int, but returns absent if the argument is missing or nil.
 func (c *Call) IntOr(number, absent int) int {
 	if v := c.Arg(number); v.ref == nil {
 		return absent
@@ -78,20 +79,20 @@ func (c *Call) IntOr(number, absent int) int {
 	return c.Int(number)
 }
 
-// Table returns a table.
+// Table returns a table argument.
 func (c *Call) Table(number int) *Table {
 	t := c.Arg(number).AsTable()
 	if t == nil {
-		c.refuseType(number, "table")
+		c.argumentTypeFailed(number, "table")
 	}
 	return t
 }
 
-// Function returns a function.
+// Function returns a function argument.
 func (c *Call) Function(number int) Value {
 	v := c.Arg(number)
 	if v.AsFunction() == nil {
-		c.refuseType(number, "function")
+		c.argumentTypeFailed(number, "function")
 	}
 	return v
 }

@@ -1,22 +1,25 @@
 package lua
 
-// Builtin is a function that is written in Go. It answers by Return, or has the machine do something first and goes on in another Builtin: see Call.Then.
+// Builtin is a Lua function implemented in Go. It either returns results with Call.Return, or asks
+// the machine to call something and continues in another Builtin: see Call.Then.
 type Builtin func(*Call) error
 
-// Call is what a builtin is given. It is valid until the builtin returns.
+// Call is the context of a builtin. It is valid until the builtin returns.
 type Call struct {
 	Machine *Machine
-	// Args are the arguments, or what the function has returned that the builtin has called for. They may be changed.
+	// Args are the arguments. In a continuation they are the results of the function that was
+	// called. The builtin may modify them.
 	Args    []Value
 	results []Value
-	// spare takes the next results, while the last ones are arguments.
+	// spare is the buffer for the next results, because the previous results may still be in use as
+	// arguments.
 	spare []Value
 	next  next
-	// err is the first thing that is wrong with the arguments.
+	// err is the error for the first invalid argument.
 	err error
 }
 
-// next is what a builtin wants to be done.
+// next is the action that a builtin asks the machine to take when it returns.
 type next struct {
 	kind      nextKind
 	function  Value
@@ -36,37 +39,39 @@ const (
 	nextYield
 )
 
-// Push adds results.
+// Push appends values to the results.
 func (c *Call) Push(values ...Value) { c.results = append(c.results, values...) }
 
-// Return is Push for the end of a builtin.
+// Return is Push for use in a return statement. It always returns nil.
 func (c *Call) Return(values ...Value) error {
 	c.Push(values...)
 	return nil
 }
 
-// ReturnText adds a string to the results.
+// ReturnText appends a string to the results.
 func (c *Call) ReturnText(text string) error { return c.Return(c.Machine.NewString(text)) }
 
-// Then has a function called. The builtin goes on in then, with what it returns as arguments.
+// Then asks the machine to call function. The builtin continues in then, which receives the results
+// as its arguments.
 func (c *Call) Then(then Builtin, function Value, args ...Value) error {
 	c.next = next{kind: nextCall, function: function, args: args, then: then}
 	return nil
 }
 
-// Try is Then for a function that may fail. Then the builtin goes on in caught.
+// Try is like Then, but if the function fails, the builtin continues in caught.
 func (c *Call) Try(then Builtin, caught func(*Call, *Failure) error, function Value, args ...Value) error {
 	c.next = next{kind: nextCall, function: function, args: args, then: then, caught: caught}
 	return nil
 }
 
-// Pause lets the builtin go on in then when there is work left for it.
+// Pause suspends the builtin. It continues in then as soon as the run has work left.
 func (c *Call) Pause(then Builtin) error {
 	c.next = next{kind: nextPause, then: then}
 	return nil
 }
 
-// run lets a builtin do its part, or the next part of it. What it has the machine do is in a frame that waits for that.
+// run calls a builtin or one of its continuations. If the builtin asks for a further action, run
+// pushes a frame that waits for the outcome.
 func (m *Machine) run(c *Coroutine, function *Function, builtin Builtin, args []Value, f frame) error {
 	call := &m.call
 	call.Args, call.results, call.spare, call.next, call.err = args, call.spare[:0], call.results, next{}, nil
@@ -96,23 +101,23 @@ func (m *Machine) run(c *Coroutine, function *Function, builtin Builtin, args []
 	case nextResume:
 		return m.switchTo(c, then.coroutine, then.args)
 	case nextYield:
-		c.builtins-- // it is the only one, and does not hinder others
+		c.builtins-- // the yielding frame does not count as a call boundary
 		c.status = suspended
 		return m.handOver(c.outer, then.args)
 	}
-	return nil // it goes on when the run does
+	return nil // nextPause: Run resumes the frame
 }
 
-// builtinWork is what the call of a builtin counts.
+// builtinWork is the fixed cost of calling a builtin.
 const builtinWork = 4
 
-// resume goes on with the builtin whose frame is on top.
+// resume continues the builtin whose frame is on top.
 func (m *Machine) resume(c *Coroutine, values []Value) error {
 	f := c.pop()
 	return m.run(c, f.function, f.then, values, frame{base: f.base, results: f.results, wanted: f.wanted})
 }
 
-// pop takes the frame of a builtin off the stack.
+// pop removes the top frame and returns it.
 func (c *Coroutine) pop() frame {
 	last := len(c.frames) - 1
 	f := c.frames[last]
@@ -124,19 +129,19 @@ func (c *Coroutine) pop() frame {
 	return f
 }
 
-// Builtin returns a function of Lua that a builtin is behind.
+// Builtin wraps a Go function as a Lua function.
 func (m *Machine) Builtin(run Builtin) Value {
 	return Value{ref: &Function{id: m.nextID(), builtin: run}}
 }
 
-// Library sets fields of a table to builtins.
+// Library stores builtins as fields of t.
 func (m *Machine) Library(t *Table, functions []Entry) {
 	for _, f := range functions {
 		t.SetField(f.Name, m.Builtin(f.Run))
 	}
 }
 
-// Entry is a function of a library.
+// Entry is a named function of a library.
 type Entry struct {
 	Name string
 	Run  Builtin

@@ -1,15 +1,17 @@
 package lua
 
-// opcode says what an instruction does. R is a register, K a constant, RK either: a register if it is not negative, else the constant ^number.
+// opcode is the operation of an instruction. In the comments, R is a register and K a constant. RK
+// is a register if the operand is non-negative, and otherwise the constant ^operand. A negative
+// count is "open": it means all values up to the top of the stack.
 type opcode uint8
 
 const (
 	opMove       opcode = iota // R(a) = RK(b)
 	opNil                      // R(a) … R(b) = nil
-	opBoolean                  // R(a) = b != 0, and jump to d if that is not 0
-	opNewCell                  // R(a) = a cell that has R(a)
-	opGetCell                  // R(a) = what the cell R(b) has
-	opSetCell                  // the cell R(a) gets RK(b)
+	opBoolean                  // R(a) = b != 0, then jump to d unless d is 0
+	opNewCell                  // R(a) = a new cell holding R(a)
+	opGetCell                  // R(a) = the value in cell R(b)
+	opSetCell                  // cell R(a) = RK(b)
 	opGetUpvalue               // R(a) = upvalue b
 	opSetUpvalue               // upvalue a = RK(b)
 	opGetGlobal                // R(a) = global K(b)
@@ -19,7 +21,7 @@ const (
 	opSetIndex                 // RK(a)[RK(b)] = RK(c)
 	opMethod                   // R(a), R(a+1) = RK(b)[K(c)], RK(b)
 	opNewTable                 // R(a) = table with room for b elements and c fields
-	opSetList                  // R(a)[d+1 …] = R(a+1) … R(a+b); b is open if it is negative
+	opSetList                  // R(a)[d+1 …] = R(a+1) … R(a+b); b may be open
 	opAdd                      // R(a) = RK(b) + RK(c), and so on
 	opSubtract
 	opMultiply
@@ -30,22 +32,22 @@ const (
 	opNot          // R(a) = not RK(b)
 	opLength       // R(a) = #RK(b)
 	opConcatenate  // R(a) = R(b) .. … .. R(c)
-	opJump         // to d
-	opTest         // to d if the truth of RK(b) is a
-	opEqual        // to d if the truth of RK(b) == RK(c) is a, and so on
-	opLess         //
-	opLessEqual    //
-	opCall         // R(a) … = R(a)(R(a+1) … R(a+b)), c results; b and c are open if they are negative
+	opJump         // jump to d
+	opTest         // jump to d if truth(RK(b)) == a
+	opEqual        // jump to d if (RK(b) == RK(c)) == a
+	opLess         // likewise for <
+	opLessEqual    // likewise for <=
+	opCall         // R(a) … = R(a)(R(a+1) … R(a+b)), c results; b, c may be open
 	opTailCall     // return R(a)(R(a+1) … R(a+b))
-	opReturn       // return R(a) … R(a+b-1); b is open if it is negative
+	opReturn       // return R(a) … R(a+b-1); b may be open
 	opClosure      // R(a) = function b
-	opVararg       // R(a) … = the further arguments, b of them, all if that is negative
-	opArg          // R(a) = a table of the further arguments, with their number as n
-	opForPrepare   // R(a), R(a+1), R(a+2) are start, stop and step; to d
-	opForLoop      // steps R(a); to d with R(a+3) = R(a) unless it is past R(a+1)
+	opVararg       // R(a) … = b varargs; b may be open
+	opArg          // R(a) = a table of the varargs, with their count in n
+	opForPrepare   // R(a), R(a+1), R(a+2) are start, stop and step; jump to d
+	opForLoop      // step R(a); unless past R(a+1), R(a+3) = R(a) and jump to d
 	opForEach      // R(a+3) … = R(a)(R(a+1), R(a+2)), c results
-	opForEachTest  // to d with R(a+2) = R(a+3) unless that is nil
-	opInstructions // how many there are
+	opForEachTest  // unless R(a+3) is nil, R(a+2) = R(a+3) and jump to d
+	opInstructions // the number of opcodes
 )
 
 type instruction struct {
@@ -55,11 +57,11 @@ type instruction struct {
 	d    int32
 }
 
-// proto is the code of a function. It does not change and may be shared by many functions, and by machines.
+// proto is the compiled code of a function. It is immutable, so closures and machines can share it.
 type proto struct {
-	chunk      string // as errors name it
+	chunk      string // the chunk name in error messages
 	code       []instruction
-	lines      []int32 // of each instruction
+	lines      []int32 // the source line of each instruction
 	constants  []Value
 	functions  []*proto
 	captures   []capturePlan
@@ -67,20 +69,22 @@ type proto struct {
 	vararg     bool
 	registers  int
 	line       int
-	// names say, for errors, where the operands of an instruction come from: "local 'x'". Looked up by the instruction's number.
+	// names maps an instruction's index to descriptions of its operands for error messages, such as
+	// "local 'x'".
 	names map[int32][]string
 }
 
-// capturePlan says where a new function takes an upvalue from: a cell in a register of the function that makes it, or one of its upvalues.
+// capturePlan says where a new closure finds an upvalue: in a register of the enclosing function,
+// or among that function's upvalues.
 type capturePlan struct {
 	fromRegister bool
 	index        int
 }
 
-// Chunk is a compiled chunk. It can be run by any machine.
+// Chunk is a compiled chunk. Any machine can run it.
 type Chunk struct{ main *proto }
 
-// Compile compiles a chunk. The error is what is wrong with it, in the words of Lua; name is what errors call the chunk.
+// Compile compiles source. Syntax errors are worded as in Lua 5.1 and refer to the chunk by name.
 func Compile(name, source string) (chunk *Chunk, err error) {
 	defer func() {
 		if caught := recover(); caught != nil {

@@ -1,23 +1,32 @@
-// Package lua runs Lua 5.1 a slice at a time. A chunk is compiled to code for registers; what runs is data: frames and values, no goroutine and no Go
-// stack of its own. So a run can be stopped between any two instructions, in the middle of a search for a pattern too, and be taken up again, or dropped:
+// Package lua is a Lua 5.1 interpreter that runs a program in time slices. It is an implementation
+// package: its exported names keep working, but new programs should not use them.
 //
-//	Compile ──► Start ──► Run(work) ──► done: results, or a failure
-//	                        ▲    └────► not done: others may do something, then ──┐
-//	                        └────────────────────────────────────────────────────┘
+// A chunk is compiled to register-based bytecode. All execution state is plain data (frames and
+// values), with no goroutine and no Go stack of its own. A run can therefore be suspended between
+// any two instructions, or in the middle of a pattern match, and later resumed or abandoned:
 //
-// Files, in the order in which a chunk meets them:
+//	Compile ──► Start ──► Run(work) ──► done: results or a failure
+//	                        ▲    └────► suspended: the caller does other work ──┐
+//	                        └───────────────────────────────────────────────────┘
 //
-//	lexer.go, parser*.go  text to syntax tree (syntax.go); names are resolved here
+// The files, in the order in which they process a chunk:
+//
+//	lexer.go, parser*.go  source to syntax tree (syntax.go), with name resolution
 //	generate*.go          syntax tree to instructions (code.go)
-//	execute*.go           the instructions; metamethod.go when a value does not support an operation by itself
-//	call.go, thread.go    frames: who has called whom, and where results go; failure.go finds who catches an error
-//	library_*.go          the functions that a chunk can call
+//	execute*.go           the interpreter loop; metamethod.go has the slow paths
+//	call.go, coroutine.go call frames and coroutines; failure.go unwinds them on an error
+//	library_*.go          the standard library
 //
-// The language is that of https://www.lua.org/manual/5.1/. Error texts are those of Lua 5.1, since programs look at them. The order in which pairs visits a
-// table is also that of Lua 5.1, as "The Implementation of Lua 5.0" (Ierusalimschy, de Figueiredo, Celes, 2005) describes its tables: see table.go.
+// The language is specified at https://www.lua.org/manual/5.1/. Error messages match Lua 5.1,
+// because programs inspect them. So does the iteration order of pairs: table.go follows "The
+// Implementation of Lua 5.0" (Ierusalimschy, de Figueiredo, Celes, 2005).
 //
-// # Bounds
+// # Limits
 //
-// Each instruction is one unit of work, and library functions count theirs. The sizes of strings, tables and stacks are counted as they grow. When the sum
-// reaches the limit, what is still reachable is counted anew (memory.go); only if that is too much, the run fails.
+// Each instruction costs one unit of work. Allocations, comparisons and library functions are also
+// charged for the bytes and elements that they process.
+//
+// Strings, tables and stacks are counted against a memory limit as they grow. When the total
+// reaches the limit, the machine measures what is still reachable (memory.go), and fails the run
+// only if that exceeds the limit too.
 package lua

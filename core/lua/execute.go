@@ -9,9 +9,10 @@ func operand(registers, constants []Value, at int32) *Value {
 	return &constants[^at]
 }
 
-// execute runs the code of the frame on top, until a function is called or returns, or the work runs out. What is frequent is done here, the rest in perform.
+// execute runs the top frame until it calls a function or returns, or the slice is used up. It
+// handles the frequent cases inline and leaves the rest to perform.
 //
-// float: numbers of Lua are doubles, and IEEE operations on them are the same on every machine
+// float: Lua numbers are doubles, and IEEE operations are deterministic
 func (m *Machine) execute(c *Coroutine, f *frame) error {
 	code, constants, registers := f.proto.code, f.proto.constants, c.stack[f.base:f.base+f.proto.registers]
 	for pc := f.pc; ; {
@@ -88,9 +89,10 @@ func (m *Machine) execute(c *Coroutine, f *frame) error {
 	}
 }
 
-// calculate is the arithmetic of numbers. The conversions keep processors from rounding once where others round twice.
+// calculate performs an arithmetic operation. The explicit conversion prevents fused multiply-add,
+// which would round differently on some processors.
 //
-// float: numbers of Lua are doubles, and IEEE operations on them are the same on every machine
+// float: Lua numbers are doubles, and IEEE operations are deterministic
 func calculate(op opcode, x, y float64) float64 {
 	result := x
 	switch op {
@@ -103,16 +105,16 @@ func calculate(op opcode, x, y float64) float64 {
 	case opDivide:
 		result = x / y
 	case opModulo:
-		quotient := settle(x/y, x, y)
+		quotient := canonicalNaN(x/y, x, y)
 		product := float64(math.Floor(quotient) * y)
-		result = settle(x-settle(product, quotient, y), x, product)
+		result = canonicalNaN(x-canonicalNaN(product, quotient, y), x, product)
 	case opPower:
 		result = math.Pow(x, y)
 	case opNegate:
 		return -x
 	}
 	if math.IsNaN(result) {
-		return settle(result, x, y)
+		return canonicalNaN(result, x, y)
 	}
 	return result
 }

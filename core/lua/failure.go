@@ -5,14 +5,14 @@ import (
 	"strings"
 )
 
-// Failure is an error as Lua has it: any value, mostly a text.
+// Failure is a Lua error. Its value can be of any type, but is usually a string.
 type Failure struct {
 	Value Value
-	// Chunk and Line tell where it happened; Line is 0 if that is nowhere in a chunk.
+	// Chunk and Line locate the error. Line is 0 if it did not occur in a chunk.
 	Chunk string
 	Line  int
-	// placed says that they are known.
-	placed bool
+	// located is set once Chunk and Line have been determined.
+	located bool
 }
 
 func (f *Failure) Error() string {
@@ -22,16 +22,17 @@ func (f *Failure) Error() string {
 	return "(error object is a " + f.Value.Type() + " value)"
 }
 
-// failed returns an error whose text begins with the place in the chunk that is being executed.
+// failed returns an error whose message starts with the current source position.
 func (m *Machine) failed(text string) error { return &Failure{Value: Text(m.Where(1) + text)} }
 
-// Plain returns an error with nothing but a text.
+// Plain returns an error whose message has no source position.
 func Plain(text string) error { return &Failure{Value: Text(text)} }
 
-// Fail returns an error whose text begins with the place from which the builtin was called.
+// Fail returns an error whose message starts with the position of the builtin's caller.
 func (c *Call) Fail(text string) error { return c.Machine.failed(text) }
 
-// Where returns the place of a caller as errors begin with it, "" if it is not in a chunk. Level 1 is the caller of a builtin, 2 its caller, and so on.
+// Where returns the position of a caller as a prefix for error messages, or "" if the caller is not
+// in a chunk. Level 1 is the builtin's caller, level 2 is its caller, and so on.
 func (m *Machine) Where(level int) string {
 	frames := m.running.frames
 	for i := len(frames) - 1; i >= 0 && level > 0; i-- {
@@ -42,19 +43,20 @@ func (m *Machine) Where(level int) string {
 			}
 			return f.proto.chunk + ":" + strconv.Itoa(f.currentLine()) + ": "
 		}
-		level -= f.tails // their callers are gone
+		level -= f.tails // frames replaced by tail calls count as levels
 	}
 	return ""
 }
 
 func (f *frame) currentLine() int { return int(f.proto.lines[max(0, f.pc-1)]) }
 
-// hidden reports whether a function belongs to a library that is written in Lua.
+// hidden reports whether the function is library code written in Lua, which errors do not mention.
 func (p *proto) hidden() bool { return p.chunk == "" }
 
-// raise looks for who catches an error, and goes on there. If nobody does, the run has failed.
+// raise unwinds the stack to the nearest frame that catches errors. If there is none, the run
+// fails.
 func (m *Machine) raise(err error) {
-	failure := m.place(err)
+	failure := m.locate(err)
 	for {
 		c := m.running
 		for len(c.frames) > 0 {
@@ -68,34 +70,35 @@ func (m *Machine) raise(err error) {
 			if err == nil {
 				return
 			}
-			failure, c = m.place(err), m.running
+			failure, c = m.locate(err), m.running
 		}
 		c.status = dead
 		if c == m.main {
 			m.failure, m.finished = failure, true
 			return
 		}
-		m.running = c.outer // who has resumed it catches everything
+		m.running = c.outer // the resuming frame catches every error
 		m.running.status = running
 	}
 }
 
-// place notes where a failure happens.
-func (m *Machine) place(err error) *Failure {
+// locate converts err to a Failure and records the current source position in it.
+func (m *Machine) locate(err error) *Failure {
 	failure, ok := err.(*Failure)
 	if !ok {
 		failure = &Failure{Value: Text(err.Error())}
 	}
-	for i := len(m.running.frames) - 1; i >= 0 && !failure.placed; i-- {
+	for i := len(m.running.frames) - 1; i >= 0 && !failure.located; i-- {
 		if f := &m.running.frames[i]; f.proto != nil && !f.proto.hidden() {
-			failure.Chunk, failure.Line, failure.placed = f.proto.chunk, f.currentLine(), true
+			failure.Chunk, failure.Line, failure.located = f.proto.chunk, f.currentLine(), true
 		}
 	}
 	return failure
 }
 
-// unable returns the error for an operation that a value does not have. The operand's number, if it is not negative, leads to its name.
-func (m *Machine) unable(operation string, v *Value, operand int) error {
+// typeError returns the error for an operation that v does not support. If operand is not negative,
+// the message names that operand of the current instruction.
+func (m *Machine) typeError(operation string, v *Value, operand int) error {
 	name := m.operandName(operand)
 	if name != "" {
 		name += " (a " + v.Type() + " value)"
@@ -105,7 +108,7 @@ func (m *Machine) unable(operation string, v *Value, operand int) error {
 	return m.failed("attempt to " + operation + " " + name)
 }
 
-// operandName says where the operand of the present instruction comes from, as in "local 'x'".
+// operandName describes an operand of the current instruction, such as "local 'x'".
 func (m *Machine) operandName(operand int) string {
 	frames := m.running.frames
 	if len(frames) == 0 || operand < 0 {
@@ -122,7 +125,7 @@ func (m *Machine) operandName(operand int) string {
 	return names[operand]
 }
 
-// ArgumentError returns the error for an argument, by its number from 1 on, that is not what a builtin needs.
+// ArgumentError returns the error for an invalid argument. Arguments are numbered from 1.
 func (c *Call) ArgumentError(number int, text string) error {
 	kind, name, _ := strings.Cut(strings.TrimSuffix(c.Machine.calleeName(), "'"), " '")
 	if kind == "method" {
@@ -137,7 +140,7 @@ func (c *Call) ArgumentError(number int, text string) error {
 	return c.Fail("bad argument #" + strconv.Itoa(number) + " to '" + name + "' (" + text + ")")
 }
 
-// calleeName says what the builtin of the moment was called by.
+// calleeName describes the expression through which the current builtin was called.
 func (m *Machine) calleeName() string {
 	frames := m.running.frames
 	if len(frames) == 0 || frames[len(frames)-1].proto == nil {
@@ -150,8 +153,8 @@ func (m *Machine) calleeName() string {
 	return m.operandName(0)
 }
 
-// Position returns the chunk and the line that are being executed, 0 if none is.
+// Position returns the chunk and line being executed. The line is 0 if there is none.
 func (m *Machine) Position() (chunk string, line int) {
-	f := m.place(&Failure{})
+	f := m.locate(&Failure{})
 	return f.Chunk, f.Line
 }

@@ -1,12 +1,13 @@
 package lua
 
-// generator makes the code of one function. Registers are given out like a stack: local variables at the bottom, what is being computed above them.
+// generator compiles one function. Registers are allocated like a stack, with local variables at
+// the bottom and temporaries above them.
 type generator struct {
 	proto    *proto
-	free     int // the first register that is not in use
+	free     int // the first unused register
 	line     int
-	loops    [][]int          // for each loop around: the jumps that leave it
-	strings  map[string]int32 // the constants, by what they are
+	loops    [][]int          // the break jumps of each enclosing loop
+	strings  map[string]int32 // constant indexes by value
 	numbers  map[uint64]int32
 	function *function
 }
@@ -19,11 +20,11 @@ func generate(chunk string, f *function) *proto {
 	}
 	g.line = f.line
 	for _, v := range f.parameters {
-		v.register = g.take(1)
+		v.register = g.allocate(1)
 		g.open(v)
 	}
 	if f.arg != nil {
-		f.arg.register = g.take(1)
+		f.arg.register = g.allocate(1)
 		if f.usesVararg {
 			g.emit(instruction{op: opNil, a: int32(f.arg.register), b: int32(f.arg.register)})
 		} else {
@@ -37,22 +38,22 @@ func generate(chunk string, f *function) *proto {
 	return g.proto
 }
 
-// take gives out registers.
-func (g *generator) take(count int) int {
+// allocate reserves count registers and returns the first.
+func (g *generator) allocate(count int) int {
 	first := g.free
 	g.free += count
 	g.proto.registers = max(g.proto.registers, g.free)
 	return first
 }
 
-// open makes a variable's register a cell, if functions inside use the variable.
+// open moves a variable into a cell if a nested function captures it.
 func (g *generator) open(v *variable) {
 	if v.captured {
 		g.emit(instruction{op: opNewCell, a: int32(v.register)})
 	}
 }
 
-// emit adds an instruction and returns its number.
+// emit appends an instruction and returns its index.
 func (g *generator) emit(i instruction, names ...string) int {
 	at := len(g.proto.code)
 	g.proto.code = append(g.proto.code, i)
@@ -66,7 +67,7 @@ func (g *generator) emit(i instruction, names ...string) int {
 	return at
 }
 
-// patch has jumps lead to the next instruction.
+// patch points jumps at the next instruction to be emitted.
 func (g *generator) patch(jumps ...int) {
 	for _, jump := range jumps {
 		g.proto.code[jump].d = int32(len(g.proto.code))
@@ -123,7 +124,7 @@ func (g *generator) statement(s statement) {
 
 func (g *generator) localFunction(s *localFunctionStatement) {
 	g.line = s.line
-	s.variable.register = g.take(1)
+	s.variable.register = g.allocate(1)
 	register := int32(s.variable.register)
 	if !s.variable.captured {
 		g.closure(s.body, register)
@@ -131,13 +132,14 @@ func (g *generator) localFunction(s *localFunctionStatement) {
 	}
 	g.emit(instruction{op: opNil, a: register, b: register})
 	g.open(s.variable)
-	made := int32(g.take(1))
+	made := int32(g.allocate(1))
 	g.closure(s.body, made)
 	g.emit(instruction{op: opSetCell, a: register, b: made})
 	g.free = int(made)
 }
 
-// closure makes a function. Where it takes its upvalues from is known once the variables have their registers, as they have by now.
+// closure compiles a nested function. Its captures can be resolved now, because the enclosing
+// variables have their registers.
 func (g *generator) closure(f *function, target int32) {
 	line := g.line
 	made := generate(g.proto.chunk, f)
@@ -166,7 +168,7 @@ func (g *generator) loop(body []statement) {
 	g.block(body)
 }
 
-// endLoop has the breaks of the innermost loop lead here.
+// endLoop points the breaks of the innermost loop at the next instruction.
 func (g *generator) endLoop() {
 	last := len(g.loops) - 1
 	g.patch(g.loops[last]...)
@@ -212,7 +214,7 @@ func (g *generator) numericFor(s *numericForStatement) {
 		s.step = &constantExpression{Int(1)}
 	}
 	g.next(s.step)
-	s.variable.register = g.take(1)
+	s.variable.register = g.allocate(1)
 	prepare := g.emit(instruction{op: opForPrepare, a: first})
 	body := len(g.proto.code)
 	g.open(s.variable)
@@ -226,7 +228,7 @@ func (g *generator) numericFor(s *numericForStatement) {
 func (g *generator) genericFor(s *genericForStatement) {
 	g.line = s.line
 	first := int32(g.adjust(s.values, 3))
-	room := g.take(max(3, len(s.variables))) // a call has three registers of its own
+	room := g.allocate(max(3, len(s.variables))) // the iterator call needs three registers
 	enter := g.emit(instruction{op: opJump})
 	body := len(g.proto.code)
 	g.free = room + len(s.variables)
@@ -250,7 +252,7 @@ func (g *generator) returns(s *returnStatement) {
 			first, args := g.prepareCall(value)
 			g.line = value.line
 			g.emit(instruction{op: opTailCall, a: first, b: args}, describeCallee(value))
-			g.emit(instruction{op: opReturn, a: first, b: -1}) // of what has no frame to be replaced
+			g.emit(instruction{op: opReturn, a: first, b: -1}) // reached if the callee is a builtin
 			return
 		case *localExpression:
 			if !value.variable.captured {
@@ -263,7 +265,7 @@ func (g *generator) returns(s *returnStatement) {
 	g.emit(instruction{op: opReturn, a: int32(first), b: g.list(s.values)})
 }
 
-// assign evaluates all values before it changes anything.
+// assign evaluates all values before it stores any.
 func (g *generator) assign(s *assignStatement) {
 	g.line = s.line
 	if len(s.targets) == 1 && len(s.values) == 1 {
@@ -271,31 +273,32 @@ func (g *generator) assign(s *assignStatement) {
 			g.into(s.values[0], int32(local.variable.register))
 			return
 		}
-		place := g.place(s.targets[0], nil)
+		target := g.lvalue(s.targets[0], nil)
 		value := g.operand(s.values[0])
 		g.line = s.line
-		g.store(&place, value)
+		g.store(&target, value)
 		return
 	}
-	places := make([]place, len(s.targets))
+	lvalues := make([]lvalue, len(s.targets))
 	for i, target := range s.targets {
-		places[i] = g.place(target, s.targets)
+		lvalues[i] = g.lvalue(target, s.targets)
 	}
 	first := g.adjust(s.values, len(s.targets))
-	for i := len(places) - 1; i >= 0; i-- {
-		g.store(&places[i], int32(first+i))
+	for i := len(lvalues) - 1; i >= 0; i-- {
+		g.store(&lvalues[i], int32(first+i))
 	}
 }
 
-// place is what an assignment changes: a table's key, or a variable.
-type place struct {
+// lvalue is the target of an assignment: a variable or a table field.
+type lvalue struct {
 	target      expression
 	object, key int32
 }
 
-// place evaluates the parts of a target. Local variables that the same assignment changes are read now.
-func (g *generator) place(target expression, all []expression) place {
-	p := place{target: target}
+// lvalue evaluates the object and key of a target. It copies local variables that the same
+// statement assigns to, so that their old values are used.
+func (g *generator) lvalue(target expression, all []expression) lvalue {
+	p := lvalue{target: target}
 	if index, ok := target.(*indexExpression); ok {
 		p.object, p.key = g.early(index.object, all), g.early(index.key, all)
 	}
@@ -313,7 +316,7 @@ func (g *generator) early(e expression, changed []expression) int32 {
 	return g.operand(e)
 }
 
-func (g *generator) store(p *place, value int32) {
+func (g *generator) store(p *lvalue, value int32) {
 	switch target := p.target.(type) {
 	case *localExpression:
 		if target.variable.captured {

@@ -5,13 +5,13 @@ import (
 	"math/bits"
 )
 
-// constant returns the operand that stands for a constant.
+// constant returns the RK operand for a constant.
 func (g *generator) constant(v Value) int32 {
 	if s, ok := v.ref.(*String); ok {
 		return ^g.text(s)
 	}
 	if v.IsNumber() {
-		pattern := math.Float64bits(v.num) //float: told apart by their bits
+		pattern := math.Float64bits(v.num) //float: compared by bit pattern
 		at, ok := g.numbers[pattern]
 		if !ok {
 			at = g.addConstant(v)
@@ -22,7 +22,7 @@ func (g *generator) constant(v Value) int32 {
 	return ^g.addConstant(v)
 }
 
-// text returns the number of a constant string.
+// text returns the index of a string constant.
 func (g *generator) text(s *String) int32 {
 	at, ok := g.strings[s.text]
 	if !ok {
@@ -38,7 +38,8 @@ func (g *generator) addConstant(v Value) int32 {
 	return int32(len(g.proto.constants) - 1)
 }
 
-// operand returns where an instruction finds a value: variables and constants where they are, others in a register of their own.
+// operand returns an RK operand for e. Locals and constants are used in place, and anything else is
+// evaluated into a new register.
 func (g *generator) operand(e expression) int32 {
 	switch e := e.(type) {
 	case *constantExpression:
@@ -53,23 +54,24 @@ func (g *generator) operand(e expression) int32 {
 	return int32(g.next(e))
 }
 
-// next computes a value into the next register.
+// next evaluates e into the next free register.
 func (g *generator) next(e expression) int {
 	if call, ok := e.(*callExpression); ok {
 		first := g.free
 		g.call(call, 1)
 		return first
 	}
-	register := g.take(1)
+	register := g.allocate(1)
 	g.into(e, int32(register))
 	return register
 }
 
-// writesLast reports whether into writes the target when nothing is read any more, so that it may be a variable which the expression reads.
+// writesLast reports whether into writes its target only after all reads, so that the target can be
+// a variable that e uses.
 func writesLast(e expression) bool {
 	switch e := e.(type) {
 	case *binaryExpression:
-		return e.sign != "and" && e.sign != "or"
+		return e.operator != "and" && e.operator != "or"
 	case *tableExpression, *varargExpression:
 		return false
 	case *groupedExpression:
@@ -78,7 +80,7 @@ func writesLast(e expression) bool {
 	return true
 }
 
-// into computes a value into a register.
+// into evaluates e into the target register.
 func (g *generator) into(e expression, target int32) {
 	free := g.free
 	switch e := e.(type) {
@@ -110,7 +112,7 @@ func (g *generator) into(e expression, target int32) {
 	case *unaryExpression:
 		operand := g.operand(e.operand)
 		g.line = e.line
-		g.emit(instruction{op: unaryCodes[e.sign], a: target, b: operand}, describe(e.operand))
+		g.emit(instruction{op: unaryCodes[e.operator], a: target, b: operand}, describe(e.operand))
 	case *binaryExpression:
 		g.binary(e, target)
 	}
@@ -134,11 +136,11 @@ func (g *generator) index(e *indexExpression, target int32) {
 var binaryCodes = map[string]opcode{"+": opAdd, "-": opSubtract, "*": opMultiply, "/": opDivide, "%": opModulo, "^": opPower}
 
 func (g *generator) binary(e *binaryExpression, target int32) {
-	switch e.sign {
+	switch e.operator {
 	case "and", "or":
 		g.into(e.left, target)
 		wanted := int32(0)
-		if e.sign == "or" {
+		if e.operator == "or" {
 			wanted = 1
 		}
 		end := g.emit(instruction{op: opTest, a: wanted, b: target})
@@ -155,17 +157,17 @@ func (g *generator) binary(e *binaryExpression, target int32) {
 	default:
 		left, right := g.operand(e.left), g.operand(e.right)
 		g.line = e.line
-		g.emit(instruction{op: binaryCodes[e.sign], a: target, b: left, c: right}, describe(e.left), describe(e.right))
+		g.emit(instruction{op: binaryCodes[e.operator], a: target, b: left, c: right}, describe(e.left), describe(e.right))
 	}
 }
 
-// concatenate joins a whole row of strings at once.
+// concatenate compiles a chain of ".." into one instruction.
 func (g *generator) concatenate(e *binaryExpression, target int32) {
 	first := g.next(e.left)
 	names := []string{describe(e.left)}
 	for {
 		right, ok := e.right.(*binaryExpression)
-		if !ok || right.sign != ".." {
+		if !ok || right.operator != ".." {
 			break
 		}
 		g.next(right.left)
@@ -178,7 +180,8 @@ func (g *generator) concatenate(e *binaryExpression, target int32) {
 	g.emit(instruction{op: opConcatenate, a: target, b: int32(first), c: int32(last)}, names...)
 }
 
-// condition emits jumps that are taken if the truth of an expression is as wanted. The caller patches them.
+// condition emits jumps that are taken if the truth value of e equals wanted. The caller patches
+// them.
 func (g *generator) condition(e expression, wanted bool) []int {
 	free := g.free
 	defer func() { g.free = free }()
@@ -195,13 +198,13 @@ func (g *generator) condition(e expression, wanted bool) []int {
 		}
 		return nil
 	case *unaryExpression:
-		if e.sign == "not" {
+		if e.operator == "not" {
 			return g.condition(e.operand, !wanted)
 		}
 	case *binaryExpression:
-		switch e.sign {
+		switch e.operator {
 		case "and", "or":
-			if decisive := e.sign == "or"; decisive == wanted {
+			if decisive := e.operator == "or"; decisive == wanted {
 				return append(g.condition(e.left, wanted), g.condition(e.right, wanted)...)
 			}
 			over := g.condition(e.left, !wanted)
@@ -218,7 +221,7 @@ func (g *generator) condition(e expression, wanted bool) []int {
 func (g *generator) comparison(e *binaryExpression, truth int32) int {
 	left, right := g.operand(e.left), g.operand(e.right)
 	i := instruction{op: opLess, a: truth, b: left, c: right}
-	switch e.sign {
+	switch e.operator {
 	case "==":
 		i.op = opEqual
 	case "~=":
@@ -234,25 +237,25 @@ func (g *generator) comparison(e *binaryExpression, truth int32) int {
 	return g.emit(i)
 }
 
-// call emits a call. Its results lie where the function was.
+// call emits a call. The results start in the register that held the function.
 func (g *generator) call(e *callExpression, results int) {
 	first, args := g.prepareCall(e)
 	g.line = e.line
 	g.emit(instruction{op: opCall, a: first, b: args, c: int32(results)}, describeCallee(e))
 	g.free = int(first)
 	if results > 0 {
-		g.take(results)
+		g.allocate(results)
 	}
 }
 
-// prepareCall computes a function and its arguments. It returns how many these are, -1 if that is open.
+// prepareCall evaluates a function and its arguments. The argument count is -1 if it is open.
 func (g *generator) prepareCall(e *callExpression) (first, args int32) {
 	own := int32(0)
 	if e.method != nil {
 		free := g.free
 		object := g.operand(e.function)
-		g.free = free // the function may lie where the object was
-		first = int32(g.take(2))
+		g.free = free // the function may reuse the object's register
+		first = int32(g.allocate(2))
 		g.line = e.line
 		g.emit(instruction{op: opMethod, a: first, b: object, c: g.text(e.method)}, describe(e.function))
 		own = 1
@@ -265,7 +268,8 @@ func (g *generator) prepareCall(e *callExpression) (first, args int32) {
 	return first, args
 }
 
-// list computes values into the next registers. It returns how many there are, -1 if the last one gives any number of them.
+// list evaluates values into consecutive registers. It returns their count, or -1 if the last one
+// can produce any number of values.
 func (g *generator) list(values []expression) int32 {
 	for i, value := range values {
 		if i == len(values)-1 && g.spread(value) {
@@ -276,7 +280,7 @@ func (g *generator) list(values []expression) int32 {
 	return int32(len(values))
 }
 
-// spread computes all the values that a call or "..." gives, and reports false for other expressions.
+// spread evaluates all values of a call or of "...". It reports false for other expressions.
 func (g *generator) spread(e expression) bool {
 	switch e := e.(type) {
 	case *callExpression:
@@ -289,7 +293,7 @@ func (g *generator) spread(e expression) bool {
 	return false
 }
 
-// adjust computes values into as many registers as are wanted, and returns the first.
+// adjust evaluates values into exactly wanted registers, and returns the first.
 func (g *generator) adjust(values []expression, wanted int) int {
 	first := g.free
 	for i, value := range values {
@@ -302,7 +306,7 @@ func (g *generator) adjust(values []expression, wanted int) int {
 				return first
 			case *varargExpression:
 				if missing > 0 {
-					g.emit(instruction{op: opVararg, a: int32(g.take(missing)), b: int32(missing)})
+					g.emit(instruction{op: opVararg, a: int32(g.allocate(missing)), b: int32(missing)})
 				}
 				return first
 			}
@@ -313,13 +317,13 @@ func (g *generator) adjust(values []expression, wanted int) int {
 		}
 	}
 	if missing := wanted - len(values); missing > 0 {
-		at := int32(g.take(missing))
+		at := int32(g.allocate(missing))
 		g.emit(instruction{op: opNil, a: at, b: at + int32(missing) - 1})
 	}
 	return first
 }
 
-// listPage is how many elements of a constructor are put into the table at once.
+// listPage is the number of constructor elements that one opSetList stores.
 const listPage = 50
 
 func (g *generator) table(e *tableExpression, target int32) {
@@ -331,9 +335,9 @@ func (g *generator) table(e *tableExpression, target int32) {
 			known--
 		}
 	}
-	made := target // the elements come right behind it
+	made := target // the elements must follow it directly
 	if int(target) != g.free-1 {
-		made = int32(g.take(1))
+		made = int32(g.allocate(1))
 	}
 	g.emit(instruction{op: opNewTable, a: made, b: int32(roundSize(known)), c: int32(roundSize(len(e.fields)))})
 	fields, stored := e.fields, 0
@@ -363,7 +367,7 @@ func (g *generator) table(e *tableExpression, target int32) {
 	}
 }
 
-// roundSize rounds a size up to four significant bits: constructors make room for so much.
+// roundSize rounds up to four significant bits, as Lua 5.1 does when a constructor sizes a table.
 func roundSize(size int) int {
 	if spare := bits.Len(uint(size)) - 4; spare > 0 {
 		step := 1 << spare
@@ -372,7 +376,7 @@ func roundSize(size int) int {
 	return size
 }
 
-// describe says where a value comes from, if errors may name it.
+// describe returns how error messages refer to e, or "" if they do not name it.
 func describe(e expression) string {
 	switch e := e.(type) {
 	case *localExpression:

@@ -5,20 +5,20 @@ import (
 	"strings"
 )
 
-// token is a word of a chunk. The kind of keywords and signs is their text.
+// token is a lexical token. The kind of a keyword or operator is its text.
 type token struct {
 	kind string
-	text string // as an error shows it
-	// value is what a string holds.
+	text string // as shown in error messages
+	// value is the content of a string literal.
 	value string
-	// number is that of a number.
+	// number is the value of a numeric literal.
 	//
-	//float: numbers of Lua are doubles
+	//float: Lua numbers are doubles
 	number float64
 	line   int
 }
 
-// The kinds of tokens that have many texts.
+// The kinds of tokens whose text varies.
 const (
 	endToken    = "<eof>"
 	nameToken   = "<name>"
@@ -31,21 +31,21 @@ var keywords = map[string]bool{
 	"in": true, "local": true, "nil": true, "not": true, "or": true, "repeat": true, "return": true, "then": true, "true": true, "until": true, "while": true,
 }
 
-// signs of several characters, the longest first.
-var signs = []string{"...", "..", "==", "~=", "<=", ">="}
+// operators lists the multi-character operators, longest first.
+var operators = []string{"...", "..", "==", "~=", "<=", ">="}
 
-// lexer reads the tokens of a chunk. It panics with a syntaxError, which Compile catches.
+// lexer splits a chunk into tokens. It panics with a syntaxError, which Compile recovers.
 type lexer struct {
-	name   string // of the chunk, as errors show it
+	name   string // the chunk name in error messages
 	source string
 	at     int
 	line   int
 }
 
-// syntaxError is what is wrong with a chunk.
+// syntaxError is a compilation error.
 type syntaxError string
 
-// fail ends the compilation. The text is what stands there, "" for nowhere in particular.
+// fail aborts the compilation. near is the offending text, or "" if there is none.
 func (l *lexer) fail(message, near string) {
 	text := l.name + ":" + strconv.Itoa(l.line) + ": " + message
 	if near != "" {
@@ -90,13 +90,13 @@ func (l *lexer) next() token {
 		t.text = l.source[start:l.at]
 		t.line = l.line
 	default:
-		l.readSign(&t)
+		l.readOperator(&t)
 	}
 	return t
 }
 
-func (l *lexer) readSign(t *token) {
-	for _, sign := range signs {
+func (l *lexer) readOperator(t *token) {
+	for _, sign := range operators {
 		if strings.HasPrefix(l.source[l.at:], sign) {
 			l.at += len(sign)
 			t.kind, t.text = sign, sign
@@ -112,7 +112,7 @@ func (l *lexer) readSign(t *token) {
 	}
 }
 
-// skip passes blanks and comments.
+// skip skips whitespace and comments.
 func (l *lexer) skip() {
 	for l.at < len(l.source) {
 		switch c := l.source[l.at]; {
@@ -135,7 +135,7 @@ func (l *lexer) skip() {
 	}
 }
 
-// endLine passes the end of a line, which may be of two characters.
+// endLine skips a line break, which may be two characters long.
 func (l *lexer) endLine() {
 	first := l.source[l.at]
 	l.at++
@@ -145,7 +145,7 @@ func (l *lexer) endLine() {
 	l.line++
 }
 
-// readNumber takes everything that could be meant as one.
+// readNumber consumes everything that looks like part of a number, and then parses it.
 func (l *lexer) readNumber(t *token) {
 	start := l.at
 	for isDigit(l.peek(0)) || l.peek(0) == '.' {
@@ -161,14 +161,14 @@ func (l *lexer) readNumber(t *token) {
 		l.at++
 	}
 	t.kind, t.text = numberToken, l.source[start:l.at]
-	number, ok := parseNumber(t.text) //float: numbers of Lua are doubles
+	number, ok := parseNumber(t.text) //float: Lua numbers are doubles
 	if !ok {
 		l.fail("malformed number", t.text)
 	}
-	t.number = number //float: numbers of Lua are doubles
+	t.number = number //float: Lua numbers are doubles
 }
 
-// longLevel returns how many '=' stand between the brackets that begin a long string, -1 if none begins here.
+// longLevel returns the number of '=' in an opening long bracket, or -1 if none starts here.
 func (l *lexer) longLevel() int {
 	level := 0
 	for l.peek(level+1) == '=' {
@@ -180,7 +180,7 @@ func (l *lexer) longLevel() int {
 	return level
 }
 
-// readLong reads a string or a comment in long brackets. A line end right at its start does not count.
+// readLong reads a long string or comment. A line break right after the opening bracket is skipped.
 func (l *lexer) readLong(what string) string {
 	level := l.longLevel()
 	if level < 0 {
@@ -208,7 +208,7 @@ func (l *lexer) readLong(what string) string {
 	return text.String()
 }
 
-// readString reads a string in quotes.
+// readString reads a quoted string.
 func (l *lexer) readString(quote byte) string {
 	l.at++
 	var text strings.Builder
@@ -231,13 +231,13 @@ func (l *lexer) readString(quote byte) string {
 
 var escapes = map[byte]byte{'a': '\a', 'b': '\b', 'f': '\f', 'n': '\n', 'r': '\r', 't': '\t', 'v': '\v'}
 
-// readEscape reads what follows a backslash: up to three digits, the end of a line, or a character.
+// readEscape reads what follows a backslash: up to three digits, a line break or one character.
 func (l *lexer) readEscape(text *strings.Builder, quote byte) {
 	l.at++
 	c := l.peek(0)
 	switch {
 	case l.at >= len(l.source):
-		return // the string is found unfinished
+		return // the caller reports the unfinished string
 	case c == '\n' || c == '\r':
 		text.WriteByte('\n')
 		l.endLine()

@@ -5,7 +5,7 @@ import (
 	"strings"
 )
 
-// openBase defines the functions that are global variables themselves.
+// openBase defines the basic library, whose functions are globals.
 func (m *Machine) openBase() {
 	m.Globals.SetField("_G", Value{ref: m.Globals})
 	m.Globals.SetField("_VERSION", m.NewString("Lua 5.1"))
@@ -34,7 +34,7 @@ func baseAssert(c *Call) error {
 
 var collectOptions = []string{"collect", "stop", "restart", "count", "step", "setpause", "setstepmul"}
 
-// collectGarbage does nothing but tell how much memory there is: Go frees it.
+// collectGarbage only reports memory use, because Go's collector frees the memory.
 func collectGarbage(c *Call) error {
 	option := "collect"
 	if c.Arg(1).ref != nil {
@@ -52,7 +52,7 @@ func collectGarbage(c *Call) error {
 		}
 	}
 	if !c.Bad() {
-		c.refuse(1, "invalid option '"+option+"'")
+		c.argumentFailed(1, "invalid option '"+option+"'")
 	}
 	return nil
 }
@@ -87,7 +87,7 @@ func setMetatable(c *Call) error {
 	t := c.Table(1)
 	meta := c.Arg(2).AsTable()
 	if meta == nil && (c.Arg(2).ref != nil || len(c.Args) < 2) {
-		c.refuse(2, "nil or table expected")
+		c.argumentFailed(2, "nil or table expected")
 	}
 	switch {
 	case c.Bad():
@@ -158,14 +158,15 @@ func baseSelect(c *Call) error {
 		number += len(c.Args)
 	}
 	if number < 1 {
-		c.refuse(1, "index out of range")
+		c.argumentFailed(1, "index out of range")
 	}
 	return c.Return(c.Args[min(max(number, 0), len(c.Args)):]...)
 }
 
-// baseToNumber reads a number in any base up to 36 as C's strtoul does, which takes a sign and gives what is negative as a large number.
+// baseToNumber implements tonumber. For bases other than 10 it behaves like C's strtoul, which
+// wraps a negative number around to a large one.
 //
-// float: numbers of Lua are doubles
+// float: Lua numbers are doubles
 func baseToNumber(c *Call) error {
 	base := c.IntOr(2, 10)
 	if base == 10 {
@@ -179,7 +180,7 @@ func baseToNumber(c *Call) error {
 	c.Machine.work -= len(text) / 4
 	text = strings.Trim(text, blanks)
 	if base < 2 || base > 36 {
-		c.refuse(2, "base out of range")
+		c.argumentFailed(2, "base out of range")
 		return nil
 	}
 	digits := strings.TrimPrefix(strings.TrimPrefix(text, "-"), "+")
@@ -204,7 +205,8 @@ func baseToString(c *Call) error {
 	return c.Return(c.Machine.Show(v))
 }
 
-// Show returns the text of a value without asking its metatable. What has no text has a name and a number, which is the same in every run.
+// Show converts a value to a string without calling __tostring. For tables, functions and
+// coroutines it prints a deterministic ID in place of an address.
 func (m *Machine) Show(v Value) Value {
 	id := uint32(0)
 	switch x := v.ref.(type) {
@@ -226,14 +228,14 @@ func (m *Machine) Show(v Value) Value {
 	case *Coroutine:
 		id = x.id
 	}
-	const width = 14 // as addresses have
+	const width = 14 // the width of a printed address
 	digits := strconv.FormatUint(uint64(id), 16)
 	return m.NewString(v.Type() + ": 0x" + strings.Repeat("0", width-2-len(digits)) + digits)
 }
 
 func baseType(c *Call) error { return c.ReturnText(c.Any(1).Type()) }
 
-// maxUnpacked is how many values a builtin of Lua 5.1 may return.
+// maxUnpacked is the number of values that a builtin may return in Lua 5.1.
 const maxUnpacked = 8000
 
 func unpack(c *Call) error {
@@ -302,7 +304,7 @@ func (c *Call) load(source, name string) error {
 	return c.Return(c.Machine.Load(chunk))
 }
 
-// load asks a function for the pieces of a chunk, until it has no more.
+// load calls a function for pieces of source until it returns no more.
 func load(c *Call) error {
 	function, name := c.Function(1), "=(load)"
 	if c.Arg(2).ref != nil {
@@ -330,10 +332,11 @@ func load(c *Call) error {
 	return c.Then(more, function)
 }
 
-// longestName is how much of a chunk's source its name shows.
+// longestName is the number of source bytes that a chunk's name shows.
 const longestName = 43
 
-// ChunkName returns how errors name a chunk: what stands behind '=' or '@' as it is, else the beginning of the source.
+// ChunkName returns a chunk's name for error messages: the text after a leading '=' or '@', or else
+// the start of the source.
 func ChunkName(name string) string {
 	if name != "" && (name[0] == '=' || name[0] == '@') {
 		return name[1:]

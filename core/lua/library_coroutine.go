@@ -12,7 +12,7 @@ func (m *Machine) openCoroutines() {
 func (c *Call) newCoroutine() Value {
 	function := c.Function(1)
 	if !c.Bad() && function.AsFunction().proto == nil {
-		c.refuse(1, "Lua function expected")
+		c.argumentFailed(1, "Lua function expected")
 	}
 	created := &Coroutine{id: c.Machine.nextID()}
 	created.reserve(c.Machine, 1)
@@ -23,12 +23,13 @@ func (c *Call) newCoroutine() Value {
 func (c *Call) coroutine(number int) *Coroutine {
 	found, ok := c.Arg(number).ref.(*Coroutine)
 	if !ok {
-		c.refuse(number, "coroutine expected")
+		c.argumentFailed(number, "coroutine expected")
 	}
 	return found
 }
 
-// switchTo has a coroutine begin, or go on. It returns why that cannot be, or "".
+// switchTo asks the machine to start or resume a coroutine. It returns an error message, or "" on
+// success.
 func (c *Call) switchTo(to *Coroutine, args []Value, then Builtin, caught func(*Call, *Failure) error) string {
 	if to.status != suspended {
 		return "cannot resume " + to.status.String() + " coroutine"
@@ -45,9 +46,9 @@ func coroutineResume(c *Call) error {
 	if c.Bad() {
 		return nil
 	}
-	refusal := c.switchTo(to, c.Args[1:], succeeded, func(c *Call, f *Failure) error { return c.Return(False, f.Value) })
-	if refusal != "" {
-		return c.Return(False, c.Machine.NewString(refusal))
+	message := c.switchTo(to, c.Args[1:], succeeded, func(c *Call, f *Failure) error { return c.Return(False, f.Value) })
+	if message != "" {
+		return c.Return(False, c.Machine.NewString(message))
 	}
 	return nil
 }
@@ -56,14 +57,14 @@ func coroutineWrap(c *Call) error {
 	created := c.newCoroutine()
 	to := created.ref.(*Coroutine)
 	return c.Return(c.Machine.Builtin(func(c *Call) error {
-		refusal := c.switchTo(to, c.Args, func(c *Call) error { return c.Return(c.Args...) }, func(c *Call, f *Failure) error {
+		message := c.switchTo(to, c.Args, func(c *Call) error { return c.Return(c.Args...) }, func(c *Call, f *Failure) error {
 			if text, ok := toText(&f.Value); ok {
 				return c.Fail(text)
 			}
 			return f
 		})
-		if refusal != "" {
-			return c.Fail(refusal)
+		if message != "" {
+			return c.Fail(message)
 		}
 		return nil
 	}))

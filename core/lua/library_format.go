@@ -6,7 +6,7 @@ import (
 	"strings"
 )
 
-// directive is what stands between '%' and the letter of string.format.
+// directive holds the flags, width and precision of a string.format conversion.
 type directive struct {
 	left, plus, blank, alternative, zeros bool
 	width, precision                      int // precision is -1 if there is none
@@ -19,7 +19,7 @@ func stringFormat(c *Call) error {
 	var out []byte
 	c.Machine.work -= len(format) / 16
 	for argument := 2; ; argument++ {
-		// What stands before the next argument is taken as it is; "%%" is a percent sign.
+		// Copy the text up to the next conversion. "%%" is a percent sign.
 		for {
 			at := strings.IndexByte(format, '%')
 			if at < 0 || c.Bad() {
@@ -52,7 +52,7 @@ func stringFormat(c *Call) error {
 	}
 }
 
-// parseDirective reads flags, width and precision. The last result says what is wrong with them.
+// parseDirective parses flags, width and precision. problem is an error message, or "".
 func parseDirective(format string) (d directive, rest, problem string) {
 	rest = strings.TrimLeft(format, formatFlags)
 	flags := format[:len(format)-len(rest)]
@@ -79,9 +79,9 @@ func twoDigits(text string) (number int, rest string) {
 	return number, text
 }
 
-// format appends an argument as the letter says, and reports false for a letter that means nothing.
+// format appends one argument. It reports false if letter is not a known conversion.
 //
-// float: formatted for those who read it
+// float: formatting only
 func (c *Call) format(out []byte, d *directive, letter byte, argument int) ([]byte, bool) {
 	text, _ := c.Arg(argument).AsText()
 	c.Machine.work -= numberWork + len(text)/16
@@ -145,7 +145,7 @@ func (d *directive) sign(negative bool) string {
 	return ""
 }
 
-// integer appends digits behind their sign or prefix. A precision is how many of them there are at least.
+// integer appends a sign or prefix, then digits. The precision is the minimum number of digits.
 func (d *directive) integer(out []byte, prefix, digits string) []byte {
 	switch {
 	case d.precision == 0 && digits == "0":
@@ -158,10 +158,10 @@ func (d *directive) integer(out []byte, prefix, digits string) []byte {
 	return d.pad(out, prefix, digits)
 }
 
-// fill returns the zeros that are missing up to the width.
+// fill returns the zeros that pad length to the width.
 func (d *directive) fill(length int) string { return strings.Repeat("0", max(0, d.width-length)) }
 
-// pad appends a text with the blanks that are missing up to the width.
+// pad appends text, padded with spaces to the width.
 func (d *directive) pad(out []byte, prefix, text string) []byte {
 	blanks := strings.Repeat(" ", max(0, d.width-len(prefix)-len(text)))
 	if d.left {
@@ -172,7 +172,7 @@ func (d *directive) pad(out []byte, prefix, text string) []byte {
 
 // float appends a number as C's printf does.
 //
-// float: formatted for those who read it
+// float: formatting only
 func (d *directive) float(out []byte, n float64, letter byte) []byte {
 	sign := d.sign(math.Signbit(n))
 	n = math.Abs(n)
@@ -210,7 +210,7 @@ func (d *directive) float(out []byte, n float64, letter byte) []byte {
 	return d.pad(out, sign, text)
 }
 
-// keepZeros gives a number that was written for %g the zeros that %#g keeps.
+// keepZeros restores the trailing zeros that %g drops and %#g keeps.
 func keepZeros(text string, precision int) string {
 	end := strings.IndexAny(text, "eE")
 	if end < 0 {
@@ -227,7 +227,7 @@ func keepZeros(text string, precision int) string {
 	return mantissa + strings.Repeat("0", max(0, precision-digits)) + exponent
 }
 
-// appendQuoted appends a string as a chunk would write it.
+// appendQuoted appends text as a Lua string literal.
 func appendQuoted(out []byte, text string) []byte {
 	out = append(out, '"')
 	for i := range len(text) {

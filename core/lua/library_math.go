@@ -2,7 +2,8 @@ package lua
 
 import "math"
 
-// random is the sequence of math.random, that of C's lrand48: 48 bits, of which the upper 31 are drawn.
+// random is the generator behind math.random. Like C's lrand48, it has 48 bits of state and returns
+// the upper 31.
 type random struct{ state uint64 }
 
 const (
@@ -10,7 +11,7 @@ const (
 	randomRange = 1<<31 - 1
 )
 
-// Seed begins the sequence of math.random anew.
+// Seed restarts the sequence of math.random.
 func (r *random) Seed(seed uint32) { r.state = uint64(seed)<<16 | 0x330e }
 
 func (r *random) next() int {
@@ -18,9 +19,9 @@ func (r *random) next() int {
 	return int(r.state >> 17)
 }
 
-// openMath defines the functions of numbers.
+// openMath defines the math library.
 //
-// float: numbers of Lua are doubles
+// float: Lua numbers are doubles
 func (m *Machine) openMath() {
 	library := m.NewTable(0, 32)
 	for _, f := range []struct {
@@ -35,12 +36,12 @@ func (m *Machine) openMath() {
 		run := f.run
 		library.SetField(f.name, m.Builtin(func(c *Call) error {
 			x := c.Number(1)
-			return c.Return(Number(settle(run(x), x, x)))
+			return c.Return(Number(canonicalNaN(run(x), x, x)))
 		}))
 	}
 	remainder := m.Builtin(func(c *Call) error {
 		x, y := c.Number(1), c.Number(2)
-		return c.Return(Number(settle(math.Mod(x, y), x, y)))
+		return c.Return(Number(canonicalNaN(math.Mod(x, y), x, y)))
 	})
 	library.SetField("fmod", remainder)
 	library.SetField("mod", remainder)
@@ -60,7 +61,7 @@ func (m *Machine) openMath() {
 	m.Globals.SetField("math", Value{ref: library})
 }
 
-// float: numbers of Lua are doubles
+// float: Lua numbers are doubles
 func mathModf(c *Call) error {
 	x := c.Number(1)
 	if math.IsInf(x, 0) {
@@ -70,7 +71,7 @@ func mathModf(c *Call) error {
 	return c.Return(Number(whole), Number(math.Copysign(x-whole, x)))
 }
 
-// float: numbers of Lua are doubles
+// float: Lua numbers are doubles
 func mathMax(c *Call) error {
 	most := c.Number(1)
 	for i := 2; i <= len(c.Args); i++ {
@@ -81,7 +82,7 @@ func mathMax(c *Call) error {
 	return c.Return(Number(most))
 }
 
-// float: numbers of Lua are doubles
+// float: Lua numbers are doubles
 func mathMin(c *Call) error {
 	least := c.Number(1)
 	for i := 2; i <= len(c.Args); i++ {
@@ -92,9 +93,9 @@ func mathMin(c *Call) error {
 	return c.Return(Number(least))
 }
 
-// mathRandom returns a number below 1, or an integer from 1 or another one on.
+// mathRandom returns a number in [0, 1), or an integer in [1, m] or [m, n].
 //
-// float: numbers of Lua are doubles
+// float: Lua numbers are doubles
 func mathRandom(c *Call) error {
 	drawn := float64(c.Machine.next()%randomRange) / randomRange
 	low, high := 1, 0
@@ -109,7 +110,7 @@ func mathRandom(c *Call) error {
 		return c.Fail("wrong number of arguments")
 	}
 	if high < low {
-		c.refuse(len(c.Args), "interval is empty")
+		c.argumentFailed(len(c.Args), "interval is empty")
 	}
 	return c.Return(Number(math.Floor(float64(drawn*float64(high-low+1))) + float64(low)))
 }

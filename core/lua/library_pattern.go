@@ -2,13 +2,13 @@ package lua
 
 import "strings"
 
-// plainly says that a pattern has no character with a meaning of its own.
-func plainly(pattern string) bool { return !strings.ContainsAny(pattern, "^$*+?.([%-") }
+// isLiteral reports whether a pattern has no special characters.
+func isLiteral(pattern string) bool { return !strings.ContainsAny(pattern, "^$*+?.([%-") }
 
 func stringFind(c *Call) error  { return search(c, true) }
 func stringMatch(c *Call) error { return search(c, false) }
 
-// search is string.find and string.match.
+// search implements string.find and string.match.
 func search(c *Call, find bool) error {
 	source, pattern, start := c.Text(1), c.Text(2), c.IntOr(3, 1)
 	if c.Bad() {
@@ -19,7 +19,7 @@ func search(c *Call, find bool) error {
 		start--
 	}
 	start = min(max(start, 0), len(source))
-	if plain := c.Arg(4); find && (plain.Truth() || plainly(pattern)) {
+	if plain := c.Arg(4); find && (plain.Truth() || isLiteral(pattern)) {
 		if at := strings.Index(source[start:], pattern); at >= 0 {
 			c.Machine.work -= at / 16
 			return c.Return(Int(start+at+1), Int(start+at+len(pattern)))
@@ -28,14 +28,14 @@ func search(c *Call, find bool) error {
 		return c.Return(Nil)
 	}
 	x := newMatcher(source, pattern, start)
-	var goOn Builtin
-	goOn = func(c *Call) error {
+	var proceed Builtin
+	proceed = func(c *Call) error {
 		result, err := x.find(&c.Machine.work)
 		switch {
 		case err != nil:
 			return c.Fail(err.Error())
 		case result == outOfWork:
-			return c.Pause(goOn)
+			return c.Pause(proceed)
 		case result == failed:
 			return c.Return(Nil)
 		}
@@ -44,10 +44,10 @@ func search(c *Call, find bool) error {
 		}
 		return c.returnCaptures(x, !find)
 	}
-	return goOn(c)
+	return proceed(c)
 }
 
-// fromEnd returns an index of a text that may count from its end.
+// fromEnd resolves a negative string index, which counts from the end.
 func fromEnd(index, length int) int {
 	if index < 0 {
 		return max(0, length+index+1)
@@ -55,7 +55,8 @@ func fromEnd(index, length int) int {
 	return index
 }
 
-// capture returns a capture of the match, by its number from 0 on. If there is none at all, capture 0 is the whole match.
+// capture returns a capture, numbered from 0. If the pattern has none, capture 0 is the whole
+// match.
 func (c *Call) capture(x *matcher, number int) (Value, error) {
 	if number >= len(x.captures) {
 		if number == 0 {
@@ -73,7 +74,8 @@ func (c *Call) capture(x *matcher, number int) (Value, error) {
 	}
 }
 
-// returnCaptures returns all captures, and the whole match if there are none and it is wanted then.
+// returnCaptures pushes all captures. If there are none and whole is set, it pushes the whole
+// match.
 func (c *Call) returnCaptures(x *matcher, whole bool) error {
 	count := len(x.captures)
 	if count == 0 && whole {
@@ -89,7 +91,7 @@ func (c *Call) returnCaptures(x *matcher, whole bool) error {
 	return nil
 }
 
-// stringGmatch returns a function that gives the next match at each call.
+// stringGmatch returns an iterator over the matches.
 func stringGmatch(c *Call) error {
 	source, pattern := c.Text(1), c.Text(2)
 	if c.Bad() {
@@ -97,7 +99,7 @@ func stringGmatch(c *Call) error {
 	}
 	c.Machine.work -= len(pattern) / 16
 	x := newMatcher(source, pattern, 0)
-	if x.anchored { // here '^' is a character like any other
+	if x.anchored { // in gmatch, '^' is an ordinary character
 		x.anchored, x.pattern = false, "^"+x.pattern
 	}
 	var next Builtin
@@ -113,7 +115,7 @@ func stringGmatch(c *Call) error {
 		}
 		err = c.returnCaptures(x, true)
 		if x.at == x.start {
-			x.at++ // behind an empty match, the next one comes a character later
+			x.at++ // advance after an empty match
 		}
 		x.start = x.at
 		return err
@@ -121,7 +123,7 @@ func stringGmatch(c *Call) error {
 	return c.Return(c.Machine.Builtin(next))
 }
 
-// substitution is a call of string.gsub.
+// substitution is the state of a call to string.gsub.
 type substitution struct {
 	*matcher
 	replacement Value
@@ -135,7 +137,7 @@ func stringGsub(c *Call) error {
 	case "string", "number", "table", "function":
 	default:
 		if !c.Bad() {
-			c.refuse(3, "string/function/table expected")
+			c.argumentFailed(3, "string/function/table expected")
 		}
 	}
 	most := c.IntOr(4, len(source)+1)
@@ -144,25 +146,26 @@ func stringGsub(c *Call) error {
 	}
 	c.Machine.work -= len(pattern) / 16
 	s := &substitution{matcher: newMatcher(source, pattern, 0), replacement: replacement, most: most}
-	return s.goOn(c)
+	return s.proceed(c)
 }
 
-// goOn replaces the matches that are left, until a function has to be asked.
-func (s *substitution) goOn(c *Call) error {
+// proceed replaces the remaining matches. It returns early to call a function or when the slice
+// ends.
+func (s *substitution) proceed(c *Call) error {
 	for s.count < s.most {
 		result, err := s.match(&c.Machine.work)
 		switch {
 		case err != nil:
 			return c.Fail(err.Error())
 		case result == outOfWork:
-			return c.Pause(s.goOn)
+			return c.Pause(s.proceed)
 		case result == matched:
 			s.count++
-			if asks, err := s.replace(c); asks || err != nil {
+			if calls, err := s.replace(c); calls || err != nil {
 				return err
 			}
 		}
-		if !s.pass(result == matched) {
+		if !s.advance(result == matched) {
 			break
 		}
 	}
@@ -170,8 +173,8 @@ func (s *substitution) goOn(c *Call) error {
 	return c.Return(c.Machine.NewString(string(s.result)), Int(s.count))
 }
 
-// pass goes on behind a match, or a character further, and reports false at the end.
-func (s *substitution) pass(found bool) bool {
+// advance moves past a match, or by one character. It reports false at the end.
+func (s *substitution) advance(found bool) bool {
 	switch {
 	case found && s.at > s.start:
 		s.start = s.at
@@ -184,8 +187,9 @@ func (s *substitution) pass(found bool) bool {
 	return !s.anchored
 }
 
-// replace adds what stands for a match, or asks a function for it.
-func (s *substitution) replace(c *Call) (asks bool, err error) {
+// replace appends the replacement for a match. It reports whether it has asked the machine to call
+// a function for it instead.
+func (s *substitution) replace(c *Call) (calls bool, err error) {
 	switch r := s.replacement.ref.(type) {
 	case *Table:
 		key, err := c.capture(s.matcher, 0)
@@ -199,7 +203,7 @@ func (s *substitution) replace(c *Call) (asks bool, err error) {
 		if handler.ref == nil {
 			return false, s.add(c, value)
 		}
-		return true, c.Then(s.answered, handler, receiver, key)
+		return true, c.Then(s.onReplacement, handler, receiver, key)
 	case *Function:
 		before := len(c.results)
 		if err := c.returnCaptures(s.matcher, true); err != nil {
@@ -207,24 +211,24 @@ func (s *substitution) replace(c *Call) (asks bool, err error) {
 		}
 		args := append([]Value(nil), c.results[before:]...)
 		c.results = c.results[:before]
-		return true, c.Then(s.answered, Value{ref: r}, args...)
+		return true, c.Then(s.onReplacement, Value{ref: r}, args...)
 	}
 	text, _ := toText(&s.replacement)
 	return false, s.expand(c, text)
 }
 
-// answered takes what a function has returned for a match.
-func (s *substitution) answered(c *Call) error {
+// onReplacement continues with the result of the replacement function.
+func (s *substitution) onReplacement(c *Call) error {
 	if err := s.add(c, c.Arg(1)); err != nil {
 		return err
 	}
-	if !s.pass(true) {
+	if !s.advance(true) {
 		s.most = s.count
 	}
-	return s.goOn(c)
+	return s.proceed(c)
 }
 
-// add adds a value of a table or a function. Without one, the match stays as it is.
+// add appends a value from a replacement table or function. Nil and false keep the matched text.
 func (s *substitution) add(c *Call, value Value) error {
 	text, ok := toText(&value)
 	switch {
@@ -247,7 +251,7 @@ func (s *substitution) append(c *Call, text string) error {
 	return nil
 }
 
-// expand adds a text in which %0 stands for the match, and %1 to %9 for its captures.
+// expand appends a replacement string, in which %0 is the match and %1 to %9 are its captures.
 func (s *substitution) expand(c *Call, text string) error {
 	c.Machine.work -= len(text) / 16
 	for {

@@ -8,8 +8,8 @@ func (m *Machine) openStrings() {
 	m.Library(library, []Entry{
 		{"byte", stringByte}, {"char", stringChar}, {"dump", stringDump}, {"find", stringFind}, {"format", stringFormat}, {"gsub", stringGsub},
 		{"len", func(c *Call) error { return c.Return(Int(len(c.Text(1)))) }},
-		{"lower", func(c *Call) error { return c.mapped(c.Text(1), 'A', 'Z') }},
-		{"upper", func(c *Call) error { return c.mapped(c.Text(1), 'a', 'z') }},
+		{"lower", func(c *Call) error { return c.flipCase(c.Text(1), 'A', 'Z') }},
+		{"upper", func(c *Call) error { return c.flipCase(c.Text(1), 'a', 'z') }},
 		{"match", stringMatch}, {"rep", stringRep}, {"reverse", stringReverse}, {"sub", stringSub},
 	})
 	library.SetField("gmatch", gmatch)
@@ -19,11 +19,11 @@ func (m *Machine) openStrings() {
 	m.strings.SetField("__index", Value{ref: library})
 }
 
-// StringMetatable returns the metatable that all strings have.
+// StringMetatable returns the metatable shared by all strings.
 func (m *Machine) StringMetatable() *Table { return m.strings }
 
-// mapped returns the text with the letters between two of them in the other case.
-func (c *Call) mapped(text string, first, last byte) error {
+// flipCase returns text with the case of the letters from first to last flipped.
+func (c *Call) flipCase(text string, first, last byte) error {
 	c.Machine.work -= len(text) / 16
 	changed := []byte(text)
 	for i, letter := range changed {
@@ -56,14 +56,15 @@ func stringChar(c *Call) error {
 	for i := range text {
 		code := c.Int(i + 1)
 		if code != int(byte(code)) {
-			c.refuse(i+1, "invalid value")
+			c.argumentFailed(i+1, "invalid value")
 		}
 		text[i] = byte(code)
 	}
 	return c.ReturnText(string(text))
 }
 
-// stringDump returns how compiled code begins. There is none that could be loaded, and loadstring refuses such a text.
+// stringDump returns only the bytecode header. Bytecode cannot be loaded, and loadstring rejects
+// it.
 func stringDump(c *Call) error {
 	c.Function(1)
 	if c.Bad() {

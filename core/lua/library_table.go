@@ -106,7 +106,7 @@ func tableForeachi(c *Call) error {
 	return next(c)
 }
 
-// store sets an element for those who run.
+// store sets an element on behalf of Lua code, so it respects readOnly.
 func (t *Table) store(index int, value Value) error {
 	key := Int(index)
 	if text := t.put(t.element(index), &key, &value); text != "" {
@@ -165,9 +165,9 @@ func tableRemove(c *Call) error {
 	return c.Return(removed)
 }
 
-// tableMaxn returns the largest number that is a key.
+// tableMaxn returns the largest numeric key.
 //
-// float: keys of Lua are doubles
+// float: Lua keys can be doubles
 func tableMaxn(c *Call) error {
 	t, most := c.Table(1), 0.0
 	if c.Bad() {
@@ -183,7 +183,8 @@ func tableMaxn(c *Call) error {
 
 const errOrder = "invalid order function for sorting"
 
-// tableSort sorts numbers or texts by itself. In all other cases it lets a function of Lua do it, which can be stopped, and compares as the caller wants.
+// tableSort sorts all-number and all-string tables in Go. It sorts anything else with quicksort, a
+// Lua function, which can be suspended and can call a comparator.
 func tableSort(c *Call, quicksort, invalid Value) error {
 	t := c.Table(1)
 	order := c.Arg(2)
@@ -216,9 +217,10 @@ func tableSort(c *Call, quicksort, invalid Value) error {
 	}, quicksort, c.Args[0], Int(length), order, invalid)
 }
 
-// uniform reports whether all values are numbers, or all are texts, so that they have one order.
+// uniform reports whether the values are all numbers (but not NaN) or all strings, and so are
+// totally ordered.
 //
-// float: numbers of Lua are doubles
+// float: Lua numbers are doubles
 func uniform(values []Value) bool {
 	for i := range values {
 		if _, ok := before(&values[0], &values[i], false); !ok || math.IsNaN(values[i].num) {

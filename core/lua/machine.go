@@ -1,27 +1,27 @@
 package lua
 
-// Machine runs chunks, one at a time. What they leave in its globals is there for the next one.
+// Machine runs chunks, one at a time. Globals persist from one run to the next.
 type Machine struct {
-	// Globals are what chunks see as global variables.
+	// Globals holds the global variables.
 	Globals *Table
 	// strings is the metatable of all strings.
 	strings *Table
-	// main is the coroutine that a run begins in, running the one that runs now.
+	// main is the coroutine in which a run starts, and running is the current one.
 	main, running *Coroutine
-	// work is how many units are left of the slice.
+	// work is the number of units left in the slice.
 	work int
-	// finished says that the run is over: with results, or with a failure.
+	// finished is set when the run has returned or failed.
 	finished bool
 	results  []Value
 	failure  *Failure
-	// call is what builtins are given, one after the other.
+	// call is reused for every builtin.
 	call   Call
 	lastID uint32
 	memory
 	random
 }
 
-// New returns a machine with the libraries of the language.
+// New returns a machine with the standard library.
 func New() *Machine {
 	m := &Machine{}
 	m.limit = defaultLimit
@@ -38,18 +38,19 @@ func New() *Machine {
 	return m
 }
 
-// nextID numbers what has an identity: the order in which pairs visits such keys follows from it.
+// nextID returns an ID for a table, function or coroutine. The ID replaces its address in hashes,
+// which makes the order of pairs deterministic.
 func (m *Machine) nextID() uint32 {
 	m.lastID++
 	return m.lastID
 }
 
-// Load makes a function of a chunk.
+// Load returns a function that runs chunk.
 func (m *Machine) Load(chunk *Chunk) Value {
 	return Value{ref: &Function{id: m.nextID(), proto: chunk.main}}
 }
 
-// Start prepares the run of a function. What ran before is given up.
+// Start prepares a call of function. It abandons any previous run.
 func (m *Machine) Start(function Value, args ...Value) {
 	m.Stop()
 	m.main = &Coroutine{stack: m.main.stack, frames: m.main.frames[:0], status: running}
@@ -64,10 +65,10 @@ func (m *Machine) Start(function Value, args ...Value) {
 	}
 }
 
-// keptStack is how much of the stack is kept for the next run.
+// keptStack is the largest stack that is kept for the next run.
 const keptStack = 1 << 10
 
-// Stop gives up the run. Nothing of it can hold this up.
+// Stop abandons the run. Lua code cannot intercept or delay that.
 func (m *Machine) Stop() {
 	if len(m.main.stack) > keptStack {
 		m.main.stack = nil
@@ -81,15 +82,15 @@ func (m *Machine) Stop() {
 	m.running, m.finished = m.main, true
 }
 
-// Run goes on with the run for so many units of work, and reports whether it has come to its end.
+// Run continues the run for the given units of work, and reports whether it has finished.
 func (m *Machine) Run(work int) (done bool) {
 	m.work = work
 	for !m.finished {
 		if m.work <= 0 {
-			if !m.spent {
+			if !m.overLimit {
 				return false
 			}
-			m.refill()
+			m.enforceLimit()
 			continue
 		}
 		c := m.running
@@ -107,8 +108,8 @@ func (m *Machine) Run(work int) (done bool) {
 	return true
 }
 
-// Results returns what the function has returned, and the failure if it has failed. They are valid until the next run.
+// Results returns the function's results, or its failure. They are valid until the next run.
 func (m *Machine) Results() ([]Value, *Failure) { return m.results, m.failure }
 
-// Charge counts work that was done for the run outside of it.
+// Charge deducts work that was done outside the machine from the current slice.
 func (m *Machine) Charge(work int) { m.work -= work }

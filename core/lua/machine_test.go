@@ -5,7 +5,8 @@ import (
 	"testing"
 )
 
-// run runs a chunk to its end, in slices of so much work, and returns its first result as a text.
+// run runs a chunk to completion in slices of the given size, and returns its first result as a
+// string.
 func run(t *testing.T, m *Machine, source string, slice int) string {
 	t.Helper()
 	chunk, err := Compile("test", source)
@@ -26,8 +27,8 @@ func run(t *testing.T, m *Machine, source string, slice int) string {
 	return text
 }
 
-// TestEachFunctionCanCallAnother has builtins call functions of Lua that are stopped at every instruction.
-func TestEachFunctionCanCallAnother(t *testing.T) {
+// TestBuiltinsCanCallLua makes builtins call Lua functions that are suspended at every instruction.
+func TestBuiltinsCanCallLua(t *testing.T) {
 	for source, want := range map[string]string{
 		"return (('abc'):gsub('.', function(c) local s = '' for i = 1, 3 do s = s .. c end return s end))":                 "aaabbbccc",
 		"local n = 0 table.foreach({1, 2, 3}, function(k, v) n = n + v end) return n":                                      "6",
@@ -64,8 +65,9 @@ func TestDepthIsBounded(t *testing.T) {
 	}
 }
 
-// TestRunsAreAlike has two machines show what Lua leaves open: addresses, and the order of keys that have nothing else.
-func TestRunsAreAlike(t *testing.T) {
+// TestRunsAreDeterministic checks what Lua leaves unspecified: addresses, and the order of keys
+// that are hashed by address.
+func TestRunsAreDeterministic(t *testing.T) {
 	const source = `local t, s = {}, '' for i = 1, 20 do t[{}] = i t[function() end] = -i end
 for k, v in pairs(t) do s = s .. v .. tostring(k) end return s .. math.random() .. collectgarbage('count')`
 	if a, b := run(t, New(), source, 10), run(t, New(), source, 1000); a != b {

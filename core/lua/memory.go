@@ -1,29 +1,32 @@
 package lua
 
-// memory counts what a machine's values take, in bytes. Go's collector frees it; the count is what a limit can be held against, and it is the same on every
-// machine. It grows as values are made. What has become garbage is found out when the count reaches the limit: only then all that can be reached is visited.
+// memory estimates the bytes that a machine's values use. Go's collector frees them; the estimate
+// exists to enforce a limit identically on every platform. It grows with each allocation. Only when
+// it reaches the limit does the machine walk the reachable values to discount garbage.
 type memory struct {
 	allocated, limit int
-	// spent says that the limit is reached, so that the run looks into it before it goes on; workLeft is what the slice had left then.
-	spent    bool
-	workLeft int
-	visits   uint32
+	// overLimit is set when allocated has passed the limit. That interrupts the slice so that Run
+	// can recount. workLeft is the work that the slice had left at that point.
+	overLimit bool
+	workLeft  int
+	visits    uint32
 }
 
 const defaultLimit = 64 << 20
 
 const notEnoughMemory = "not enough memory"
 
-// SetMemoryLimit bounds how much the values of the machine may take, in bytes.
+// SetMemoryLimit sets the number of bytes that the machine's values may use.
 func (m *Machine) SetMemoryLimit(bytes int) { m.limit = bytes }
 
-// Memory returns how much the values of the machine take, in bytes.
+// Memory returns the number of bytes that the machine's values use.
 func (m *Machine) Memory() int {
 	m.count()
 	return m.allocated
 }
 
-// bytesPerWork is the number of bytes that can be allocated, copied or compared for one unit of work.
+// bytesPerWork is the number of bytes that can be allocated, copied or compared for one unit of
+// work.
 const bytesPerWork = 32
 
 // charge accounts for an allocation: against the memory limit, and as work, because every byte
@@ -31,23 +34,24 @@ const bytesPerWork = 32
 func (m *Machine) charge(bytes int) {
 	m.work -= bytes / bytesPerWork
 	m.allocated += bytes
-	if m.allocated > m.limit && !m.spent {
-		m.spent, m.workLeft, m.work = true, m.work, 0
+	if m.allocated > m.limit && !m.overLimit {
+		m.overLimit, m.workLeft, m.work = true, m.work, 0
 	}
 }
 
-// refill gives the slice its work back that was taken when the limit was reached. If all that can be reached is too much, the run fails.
-func (m *Machine) refill() {
-	m.spent, m.work = false, m.work+m.workLeft
+// enforceLimit recounts memory and resumes the interrupted slice. It raises an error if the
+// reachable values exceed the limit.
+func (m *Machine) enforceLimit() {
+	m.overLimit, m.work = false, m.work+m.workLeft
 	m.count()
 	if m.allocated > m.limit {
 		m.raise(Plain(notEnoughMemory))
 		m.count()
-		m.spent = false
+		m.overLimit = false
 	}
 }
 
-// Reserve returns an error if there is no room for so many bytes more.
+// Reserve returns an error if allocating bytes more would exceed the limit.
 func (m *Machine) Reserve(bytes int) error {
 	if m.allocated+bytes > m.limit {
 		m.count()
@@ -60,13 +64,13 @@ func (m *Machine) Reserve(bytes int) error {
 
 const stringBytes = 40
 
-// NewString returns a string, whose memory is counted.
+// NewString returns a string value and accounts for its memory.
 func (m *Machine) NewString(text string) Value {
 	m.charge(stringBytes + len(text))
 	return Value{ref: &String{text: text}}
 }
 
-// count finds out how much can still be reached. It visits every value once.
+// count sets allocated to the size of the reachable values. It visits each value once.
 func (m *Machine) count() {
 	m.visits++
 	v := visitor{visit: m.visits, work: &m.work}
@@ -83,12 +87,12 @@ func (m *Machine) count() {
 	m.allocated = v.bytes
 }
 
-// visitor adds up the memory of what it sees for the first time.
+// visitor sums the sizes of the values that it has not yet marked.
 type visitor struct {
 	visit  uint32
 	bytes  int
 	work   *int
-	tables []*Table // to be looked into
+	tables []*Table // marked, but not yet scanned
 }
 
 func (v *visitor) see(value Value) {

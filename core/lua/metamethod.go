@@ -2,7 +2,7 @@ package lua
 
 import "math"
 
-// maxChain bounds how many tables may stand for one another as __index or __newindex.
+// maxChain limits the length of a chain of __index or __newindex tables.
 const maxChain = 100
 
 // metatable returns the metatable of a value, or nil.
@@ -16,7 +16,7 @@ func (m *Machine) metatable(v *Value) *Table {
 	return nil
 }
 
-// metamethod returns what the metatable of a value has for an event, or nil.
+// metamethod returns v's handler for an event, or nil.
 func (m *Machine) metamethod(v *Value, event string) Value {
 	if meta := m.metatable(v); meta != nil {
 		return meta.Field(event)
@@ -24,7 +24,8 @@ func (m *Machine) metamethod(v *Value, event string) Value {
 	return Nil
 }
 
-// index looks a key up as a chunk does. A value is found at once, or handler is a function that is to be called with the object and the key.
+// index evaluates object[key]. It returns either the value, or an __index function that the caller
+// must call with receiver and key.
 func (m *Machine) index(object, key *Value, operand int) (value, handler, receiver Value, err error) {
 	receiver = *object
 	for range maxChain {
@@ -42,7 +43,7 @@ func (m *Machine) index(object, key *Value, operand int) (value, handler, receiv
 			if receiver.AsTable() != nil {
 				return Nil, Nil, Nil, nil
 			}
-			return Nil, Nil, Nil, m.unable("index", &receiver, operand)
+			return Nil, Nil, Nil, m.typeError("index", &receiver, operand)
 		case *Function:
 			return Nil, handler, receiver, nil
 		}
@@ -51,7 +52,7 @@ func (m *Machine) index(object, key *Value, operand int) (value, handler, receiv
 	return Nil, Nil, Nil, m.failed("loop in gettable")
 }
 
-// get puts the value of a key into a register, by a metamethod if need be.
+// get loads object[key] into a register, calling __index if necessary.
 func (m *Machine) get(c *Coroutine, f *frame, object, key *Value, target int) error {
 	value, handler, receiver, err := m.index(object, key, 0)
 	if err != nil {
@@ -64,7 +65,7 @@ func (m *Machine) get(c *Coroutine, f *frame, object, key *Value, target int) er
 	return nil
 }
 
-// callHandler calls a function for the frame on top, with its results in a register of that.
+// callHandler calls a metamethod for the top frame, and directs its results to the target register.
 func (m *Machine) callHandler(c *Coroutine, f *frame, target, wanted int, handler Value, args ...Value) error {
 	at := f.base + f.proto.registers
 	results := f.base + target
@@ -73,23 +74,23 @@ func (m *Machine) callHandler(c *Coroutine, f *frame, target, wanted int, handle
 	return m.enter(c, at, len(args), results, wanted)
 }
 
-// set gives a key of an object another value as a chunk does.
+// set performs object[key] = value, calling __newindex if necessary.
 func (m *Machine) set(c *Coroutine, f *frame, object, key, value *Value) error {
 	receiver, operand := *object, 0
 	for range maxChain {
 		if t, ok := receiver.ref.(*Table); ok {
 			found := t.find(key)
 			if t.meta == nil || found != nil && found.ref != nil {
-				return m.placed(t.put(found, key, value))
+				return m.failIf(t.put(found, key, value))
 			}
 		}
 		handler := m.metamethod(&receiver, "__newindex")
 		switch handler.ref.(type) {
 		case nil:
 			if t := receiver.AsTable(); t != nil {
-				return m.placed(t.put(t.find(key), key, value))
+				return m.failIf(t.put(t.find(key), key, value))
 			}
-			return m.unable("index", &receiver, operand)
+			return m.typeError("index", &receiver, operand)
 		case *Function:
 			return m.callHandler(c, f, 0, 0, handler, receiver, *key, *value)
 		}
@@ -98,17 +99,18 @@ func (m *Machine) set(c *Coroutine, f *frame, object, key, value *Value) error {
 	return m.failed("loop in settable")
 }
 
-// placed returns an error of that text, nil if there is none.
-func (m *Machine) placed(text string) error {
+// failIf returns an error with the given message, or nil if the message is empty.
+func (m *Machine) failIf(text string) error {
 	if text == "" {
 		return nil
 	}
 	return m.failed(text)
 }
 
-// put stores a value as those who run may, at its place if that is known. It returns what speaks against it, or "".
+// put stores a value on behalf of Lua code. found is the key's slot, or nil if it has none. put
+// returns an error message, or "" on success.
 //
-// float: keys of Lua are doubles
+// float: Lua keys can be doubles
 func (t *Table) put(found, key, value *Value) string {
 	switch {
 	case t.readOnly:
@@ -125,14 +127,14 @@ func (t *Table) put(found, key, value *Value) string {
 	return ""
 }
 
-// arithmeticEvents are the metamethods of the operators.
+// arithmeticEvents maps operators to their metamethods.
 var arithmeticEvents = map[opcode]string{
 	opAdd: "__add", opSubtract: "__sub", opMultiply: "__mul", opDivide: "__div", opModulo: "__mod", opPower: "__pow", opNegate: "__unm",
 }
 
-// operateSlowly is arithmetic on what is no number: a text of one, or something with a metamethod.
+// operateSlowly performs arithmetic on numeric strings and on values with metamethods.
 //
-// float: numbers of Lua are doubles
+// float: Lua numbers are doubles
 func (m *Machine) operateSlowly(c *Coroutine, f *frame, i *instruction, x, y *Value) error {
 	a, isNumber := m.toNumber(x)
 	b, areNumbers := m.toNumber(y)
@@ -149,12 +151,13 @@ func (m *Machine) operateSlowly(c *Coroutine, f *frame, i *instruction, x, y *Va
 		return m.callHandler(c, f, int(i.a), 1, handler, *x, *y)
 	}
 	if !isNumber {
-		return m.unable("perform arithmetic on", x, 0)
+		return m.typeError("perform arithmetic on", x, 0)
 	}
-	return m.unable("perform arithmetic on", y, 1)
+	return m.typeError("perform arithmetic on", y, 1)
 }
 
-// concatenate joins registers from the last to the first. Where a metamethod takes two of them, it goes on with its result in their place.
+// concatenate joins registers from right to left. If a pair needs __concat, the instruction runs
+// again afterwards with the result in place of the pair.
 func (m *Machine) concatenate(c *Coroutine, f *frame, i *instruction) error {
 	r := c.stack[f.base:]
 	first, last := int(i.b), int(i.c)
@@ -179,11 +182,11 @@ func (m *Machine) concatenate(c *Coroutine, f *frame, i *instruction) error {
 			}
 			if handler.ref == nil {
 				if _, ok := textLength(x); ok {
-					return m.unable("concatenate", y, last-first)
+					return m.typeError("concatenate", y, last-first)
 				}
-				return m.unable("concatenate", x, last-1-first)
+				return m.typeError("concatenate", x, last-1-first)
 			}
-			f.rest = int32(last - 1) // the instruction is executed again, with the result in the place of both
+			f.rest = int32(last - 1) // repeat the instruction from the handler's result
 			f.pc--
 			return m.callHandler(c, f, last-1, 1, handler, *x, *y)
 		}
@@ -201,7 +204,7 @@ func (m *Machine) concatenate(c *Coroutine, f *frame, i *instruction) error {
 	return nil
 }
 
-// textLength returns how long the text of a string or a number can be.
+// textLength returns an upper bound on the length of a string or of a formatted number.
 func textLength(v *Value) (int, bool) {
 	switch x := v.ref.(type) {
 	case *String:
@@ -216,10 +219,11 @@ func appendText(dst []byte, v *Value) []byte {
 	if s, ok := v.ref.(*String); ok {
 		return append(dst, s.text...)
 	}
-	return AppendNumber(dst, v.num, shownDigits) //float: formatted for those who read it
+	return AppendNumber(dst, v.num, shownDigits) //float: formatting only
 }
 
-// compare compares what is not two numbers, nor the same, and jumps if the result is as the instruction wants it.
+// compare is the slow path of the comparison instructions, for strings and metamethods. It jumps if
+// the result is the one that the instruction tests for.
 func (m *Machine) compare(c *Coroutine, f *frame, i *instruction, x, y *Value) error {
 	event, wanted := "__eq", forTest
 	if i.op != opEqual {
@@ -236,7 +240,7 @@ func (m *Machine) compare(c *Coroutine, f *frame, i *instruction, x, y *Value) e
 	}
 	handler := m.shared(x, y, event)
 	if handler.ref == nil && event == "__le" {
-		if handler = m.shared(x, y, "__lt"); handler.ref != nil { // a <= b is not b < a
+		if handler = m.shared(x, y, "__lt"); handler.ref != nil { // a <= b is not (b < a)
 			x, y, wanted = y, x, forOpposite
 		}
 	}
@@ -251,7 +255,7 @@ func (m *Machine) compare(c *Coroutine, f *frame, i *instruction, x, y *Value) e
 	return m.callHandler(c, f, 0, wanted, handler, *x, *y)
 }
 
-// shared returns the metamethod that both values have for a comparison.
+// shared returns the comparison metamethod of x and y, or nil if they do not have the same one.
 func (m *Machine) shared(x, y *Value, event string) Value {
 	handler := m.metamethod(x, event)
 	if other := m.metamethod(y, event); handler.ref == nil || !equal(&handler, &other) {
@@ -260,16 +264,17 @@ func (m *Machine) shared(x, y *Value, event string) Value {
 	return handler
 }
 
-// branch ends a comparison.
+// branch takes the jump of a comparison if truth is the result that it tests for.
 func (f *frame) branch(i *instruction, truth bool) {
 	if truth == (i.a != 0) {
 		f.pc = int(i.d)
 	}
 }
 
-// before compares two numbers or two strings: less, or less or equal. It reports false as ok for anything else.
+// before reports whether x < y, or x <= y if orEqual is set. ok is false unless both are numbers or
+// both are strings.
 //
-// float: numbers of Lua are doubles
+// float: Lua numbers are doubles
 func before(x, y *Value, orEqual bool) (result, ok bool) {
 	if x.IsNumber() && y.IsNumber() {
 		return x.num < y.num || orEqual && x.num == y.num, true

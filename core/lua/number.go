@@ -6,15 +6,15 @@ import (
 	"strings"
 )
 
-// shownDigits is how many digits of a number its text has.
+// shownDigits is the number of significant digits with which Lua converts a number to a string.
 const shownDigits = 14
 
 // numberWork is the cost of formatting one value.
 const numberWork = 8
 
-// AppendNumber appends the text of a number with so many significant digits at most, as C's printf does for %g.
+// AppendNumber appends n with at most the given significant digits, like C's %g.
 //
-// float: formatted for those who read it
+// float: formatting only
 func AppendNumber(dst []byte, n float64, digits int) []byte {
 	switch whole := Truncate(n); {
 	case float64(whole) == n && whole > -1e14 && whole < 1e14 && (whole != 0 || !math.Signbit(n)) && digits >= shownDigits:
@@ -31,9 +31,9 @@ func AppendNumber(dst []byte, n float64, digits int) []byte {
 	return strconv.AppendFloat(dst, n, 'g', digits, 64)
 }
 
-// Truncate returns the integer part. What does not fit gives the least integer, as on x86.
+// Truncate converts n to an integer. A value out of range gives math.MinInt64, as on x86.
 //
-// float: indices and sizes of Lua are doubles
+// float: Lua indexes and sizes are doubles
 func Truncate(n float64) int64 {
 	if n >= -1<<63 && n < 1<<63 {
 		return int64(n)
@@ -41,9 +41,9 @@ func Truncate(n float64) int64 {
 	return math.MinInt64
 }
 
-// TruncateUnsigned does the same for integers without sign. Those below 0 count from the end of the range.
+// TruncateUnsigned is Truncate for unsigned integers. Negative values wrap around.
 //
-// float: sizes and bit patterns of Lua are doubles
+// float: Lua sizes and bit patterns are doubles
 func TruncateUnsigned(n float64) uint64 {
 	if n >= 1<<63 {
 		return uint64(Truncate(n-1<<63)) ^ 1<<63
@@ -51,12 +51,13 @@ func TruncateUnsigned(n float64) uint64 {
 	return uint64(Truncate(n))
 }
 
-// blanks are what C's isspace takes for such.
+// blanks are the characters for which C's isspace is true.
 const blanks = " \t\n\v\f\r"
 
-// parseNumber reads a number as C's strtod does, with blanks around it: hexadecimal ones, inf and nan too.
+// parseNumber parses a number like C's strtod, including hexadecimal, inf and nan. It allows
+// surrounding whitespace.
 //
-// float: numbers of Lua are doubles
+// float: Lua numbers are doubles
 func parseNumber(text string) (float64, bool) {
 	if end := strings.IndexByte(text, 0); end >= 0 {
 		text = text[:end]
@@ -82,9 +83,9 @@ func parseNumber(text string) (float64, bool) {
 	return number, err == nil
 }
 
-// parseDigits reads what is nothing but a few digits.
+// parseDigits is the fast path of parseNumber for up to 15 decimal digits.
 //
-// float: numbers of Lua are doubles
+// float: Lua numbers are doubles
 func parseDigits(text string) (float64, bool) {
 	if len(text) == 0 || len(text) > 15 {
 		return 0, false
@@ -99,9 +100,9 @@ func parseDigits(text string) (float64, bool) {
 	return float64(value), true
 }
 
-// toNumber returns a number, or that which a string spells.
+// toNumber returns v as a number, converting a numeric string.
 //
-// float: numbers of Lua are doubles
+// float: Lua numbers are doubles
 func (m *Machine) toNumber(v *Value) (float64, bool) {
 	switch x := v.ref.(type) {
 	case numeric:
@@ -113,13 +114,13 @@ func (m *Machine) toNumber(v *Value) (float64, bool) {
 	return 0, false
 }
 
-// toText returns a string, or the text of a number.
+// toText returns v as a string, converting a number.
 func toText(v *Value) (string, bool) {
 	switch x := v.ref.(type) {
 	case *String:
 		return x.text, true
 	case numeric:
-		return string(AppendNumber(nil, v.num, shownDigits)), true //float: formatted for those who read it
+		return string(AppendNumber(nil, v.num, shownDigits)), true //float: formatting only
 	}
 	return "", false
 }
@@ -130,8 +131,8 @@ func isLetter(c byte) bool { return c|0x20 >= 'a' && c|0x20 <= 'z' }
 
 func isNameByte(c byte) bool { return isDigit(c) || isLetter(c) || c == '_' }
 
-// ParseNumber returns the number that a text spells.
+// ParseNumber parses text as a Lua number.
 func ParseNumber(text string) (Value, bool) {
-	n, ok := parseNumber(text) //float: numbers of Lua are doubles
-	return Number(n), ok       //float: numbers of Lua are doubles
+	n, ok := parseNumber(text) //float: Lua numbers are doubles
+	return Number(n), ok       //float: Lua numbers are doubles
 }

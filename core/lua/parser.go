@@ -2,21 +2,21 @@ package lua
 
 import "strconv"
 
-// maxLevels bounds how deep a chunk may be nested, and with it the Go stack of those who walk its tree.
+// maxLevels limits syntactic nesting, and so the Go stack of the parser and the generator.
 const maxLevels = 200
 
-// maxVariables is how many local variables a function may have at once, maxUpvalues how many of others it may use.
+// The limits on a function's live local variables and on its upvalues.
 const (
 	maxVariables = 200
 	maxUpvalues  = 60
 )
 
-// parser makes the syntax tree of a chunk.
+// parser builds the syntax tree of a chunk.
 type parser struct {
 	lexer
 	token, ahead token
 	hasAhead     bool
-	lastLine     int // of the token before the present one
+	lastLine     int // the line of the previous token
 	scope        *scope
 	levels       int
 }
@@ -29,10 +29,10 @@ type scope struct {
 	loops    int
 }
 
-// parse returns the tree of a chunk, as a function of any arguments.
+// parse returns the tree of a chunk, as a vararg function.
 func parse(name, source string) *function {
 	p := &parser{lexer: lexer{name: name, source: source, line: 1}}
-	if len(source) > 0 && source[0] == '#' { // the line that names an interpreter
+	if len(source) > 0 && source[0] == '#' { // skip a shebang line
 		for p.at < len(source) && source[p.at] != '\n' {
 			p.at++
 		}
@@ -55,7 +55,7 @@ func (p *parser) advance() {
 	p.token = p.next()
 }
 
-// lookAhead returns the token behind the present one.
+// lookAhead returns the kind of the token after the current one.
 func (p *parser) lookAhead() string {
 	if !p.hasAhead {
 		p.ahead, p.hasAhead = p.next(), true
@@ -65,7 +65,7 @@ func (p *parser) lookAhead() string {
 
 func (p *parser) is(kind string) bool { return p.token.kind == kind }
 
-// accept passes a token of that kind, if it is there.
+// accept consumes the current token if it is of the given kind.
 func (p *parser) accept(kind string) bool {
 	if !p.is(kind) {
 		return false
@@ -74,23 +74,23 @@ func (p *parser) accept(kind string) bool {
 	return true
 }
 
-func (p *parser) complain(message string) { p.fail(message, p.token.text) }
+func (p *parser) syntaxErrorAtToken(message string) { p.fail(message, p.token.text) }
 
 func (p *parser) expect(kind string) {
 	if !p.accept(kind) {
-		p.complain("'" + kind + "' expected")
+		p.syntaxErrorAtToken("'" + kind + "' expected")
 	}
 }
 
-// expectEnd passes the token that closes what began with another one.
+// expectEnd consumes the token that closes a construct opened by begin on line.
 func (p *parser) expectEnd(kind, begin string, line int) {
 	if p.accept(kind) {
 		return
 	}
 	if line == p.line {
-		p.complain("'" + kind + "' expected")
+		p.syntaxErrorAtToken("'" + kind + "' expected")
 	}
-	p.complain("'" + kind + "' expected (to close '" + begin + "' at line " + strconv.Itoa(line) + ")")
+	p.syntaxErrorAtToken("'" + kind + "' expected (to close '" + begin + "' at line " + strconv.Itoa(line) + ")")
 }
 
 func (p *parser) expectName() string {
@@ -99,7 +99,7 @@ func (p *parser) expectName() string {
 	return name
 }
 
-// enter bounds the nesting; leave is called behind it.
+// enter starts a nesting level and checks the limit. Each call is paired with leave.
 func (p *parser) enter() {
 	p.levels++
 	if p.levels > maxLevels {
@@ -109,14 +109,14 @@ func (p *parser) enter() {
 
 func (p *parser) leave() { p.levels-- }
 
-// declare makes a variable visible from here on.
+// declare brings a new variable into scope.
 func (p *parser) declare(name string) *variable {
 	v := &variable{name: name}
-	p.show(v)
+	p.bringIntoScope(v)
 	return v
 }
 
-func (p *parser) show(v *variable) {
+func (p *parser) bringIntoScope(v *variable) {
 	if len(p.scope.visible) >= maxVariables {
 		p.limit(maxVariables, "local variables")
 	}
@@ -131,7 +131,7 @@ func (p *parser) limit(most int, what string) {
 	p.fail(where+" has more than "+strconv.Itoa(most)+" "+what, "")
 }
 
-// resolve finds what a name stands for.
+// resolve resolves a name to a local, an upvalue or a global.
 func (p *parser) resolve(name string) expression {
 	if v := p.scope.local(name); v != nil {
 		return &localExpression{v}
@@ -151,7 +151,8 @@ func (s *scope) local(name string) *variable {
 	return nil
 }
 
-// upvalue returns the number of a function's upvalue of that name, -1 if no function around has such a variable.
+// upvalue returns the index of the named upvalue, adding it if necessary. It returns -1 if no
+// enclosing function has such a variable.
 func (p *parser) upvalue(s *scope, name string) int {
 	for i := range s.function.upvalues {
 		if s.function.upvalues[i].name == name {
@@ -174,7 +175,7 @@ func (p *parser) upvalue(s *scope, name string) int {
 	return len(s.function.upvalues) - 1
 }
 
-// endsBlock reports whether the present token ends the block that it stands in.
+// endsBlock reports whether the current token ends a block.
 func (p *parser) endsBlock() bool {
 	switch p.token.kind {
 	case "else", "elseif", "end", endToken, "until":
@@ -183,7 +184,7 @@ func (p *parser) endsBlock() bool {
 	return false
 }
 
-// block parses statements, whose variables are visible up to their end.
+// block parses statements in a new variable scope.
 func (p *parser) block() []statement {
 	visible := len(p.scope.visible)
 	body := p.statements()
@@ -252,7 +253,7 @@ func (p *parser) statement() statement {
 	case "break":
 		p.advance()
 		if p.scope.loops == 0 {
-			p.complain("no loop to break")
+			p.syntaxErrorAtToken("no loop to break")
 		}
 		return &breakStatement{line}
 	}
@@ -284,7 +285,7 @@ func (p *parser) repeatStatement(line int) statement {
 	body := p.statements()
 	p.scope.loops--
 	p.expectEnd("until", "repeat", line)
-	condition := p.expression() // it sees the variables of the body
+	condition := p.expression() // the body's variables are still in scope
 	p.scope.visible = p.scope.visible[:visible]
 	return &repeatStatement{body, condition, line}
 }
@@ -297,7 +298,7 @@ func (p *parser) forStatement(line int) statement {
 		return p.numericFor(names[0], line)
 	case ",", "in":
 	default:
-		p.complain("'=' or 'in' expected")
+		p.syntaxErrorAtToken("'=' or 'in' expected")
 	}
 	for p.accept(",") {
 		names = append(names, p.expectName())
@@ -375,7 +376,7 @@ func (p *parser) parameter(f *function) {
 	case p.is(nameToken):
 		f.parameters = append(f.parameters, p.declare(p.expectName()))
 	default:
-		p.complain("<name> or '...' expected")
+		p.syntaxErrorAtToken("<name> or '...' expected")
 	}
 }
 
@@ -407,7 +408,7 @@ func (p *parser) expressionStatement() statement {
 	for _, target := range targets {
 		switch target.(type) {
 		case *callExpression, *groupedExpression:
-			p.complain("syntax error")
+			p.syntaxErrorAtToken("syntax error")
 		}
 	}
 	p.expect("=")

@@ -1,6 +1,6 @@
 package lua
 
-// precedence tells how strongly the binary operators bind what stands to their left, and to their right.
+// precedence holds the left and right binding power of each binary operator.
 var precedence = map[string][2]int{
 	"or": {1, 1}, "and": {2, 2},
 	"<": {3, 3}, ">": {3, 3}, "<=": {3, 3}, ">=": {3, 3}, "~=": {3, 3}, "==": {3, 3},
@@ -20,37 +20,38 @@ func (p *parser) expressions() []expression {
 
 func (p *parser) expression() expression { return p.operation(0) }
 
-// operation parses an expression of operators that bind more strongly than limit.
+// operation parses an expression whose operators bind more tightly than limit.
 func (p *parser) operation(limit int) expression {
 	p.enter()
 	defer p.leave()
 	var left expression
 	switch p.token.kind {
 	case "not", "-", "#":
-		sign := p.token.kind
+		operator := p.token.kind
 		p.advance()
 		operand := p.operation(unaryPrecedence)
-		left = negate(&unaryExpression{sign, operand, p.lastLine})
+		left = negate(&unaryExpression{operator, operand, p.lastLine})
 	default:
 		left = p.simple()
 	}
 	for {
-		sign := p.token.kind
-		binds, ok := precedence[sign]
+		operator := p.token.kind
+		binds, ok := precedence[operator]
 		if !ok || binds[0] <= limit {
 			return left
 		}
 		p.advance()
 		right := p.operation(binds[1])
-		left = &binaryExpression{sign, left, right, p.lastLine} // errors name the line where an operation ends
+		// errors name the line where it ends
+		left = &binaryExpression{operator, left, right, p.lastLine}
 	}
 }
 
-// negate makes a negative number a constant.
+// negate folds the negation of a numeric constant.
 //
-// float: numbers of Lua are doubles
+// float: Lua numbers are doubles
 func negate(e *unaryExpression) expression {
-	if c, ok := e.operand.(*constantExpression); ok && e.sign == "-" && c.value.IsNumber() {
+	if c, ok := e.operand.(*constantExpression); ok && e.operator == "-" && c.value.IsNumber() {
 		return &constantExpression{Number(-c.value.num)}
 	}
 	return e
@@ -60,7 +61,7 @@ func (p *parser) simple() expression {
 	var e expression
 	switch p.token.kind {
 	case numberToken:
-		e = &constantExpression{Number(p.token.number)} //float: numbers of Lua are doubles
+		e = &constantExpression{Number(p.token.number)} //float: Lua numbers are doubles
 	case stringToken:
 		e = &constantExpression{Text(p.token.value)}
 	case "nil":
@@ -71,7 +72,7 @@ func (p *parser) simple() expression {
 		e = &constantExpression{False}
 	case "...":
 		if !p.scope.function.vararg {
-			p.complain("cannot use '...' outside a vararg function")
+			p.syntaxErrorAtToken("cannot use '...' outside a vararg function")
 		}
 		p.scope.function.usesVararg = true
 		e = &varargExpression{}
@@ -99,11 +100,11 @@ func (p *parser) primary() expression {
 		p.expectEnd(")", "(", line)
 		return &groupedExpression{inner}
 	}
-	p.complain("unexpected symbol")
+	p.syntaxErrorAtToken("unexpected symbol")
 	return nil
 }
 
-// suffixed parses what can be indexed and called.
+// suffixed parses a primary expression followed by any indexes and calls.
 func (p *parser) suffixed() expression {
 	e := p.primary()
 	for {
@@ -143,7 +144,7 @@ func (p *parser) arguments() []expression {
 	case "(":
 		line := p.token.line
 		if line != p.lastLine {
-			p.complain("ambiguous syntax (function call x new statement)")
+			p.syntaxErrorAtToken("ambiguous syntax (function call x new statement)")
 		}
 		p.advance()
 		if p.accept(")") {
@@ -153,7 +154,7 @@ func (p *parser) arguments() []expression {
 		p.expectEnd(")", "(", line)
 		return args
 	}
-	p.complain("function arguments expected")
+	p.syntaxErrorAtToken("function arguments expected")
 	return nil
 }
 

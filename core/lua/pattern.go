@@ -2,11 +2,12 @@ package lua
 
 import "strings"
 
-// matcher looks for a pattern in a text. It can be stopped at any time: where it would have to come back to is on a stack of its own, which is no longer
-// than the pattern.
+// matcher matches a Lua pattern. It can be suspended at any step, because it backtracks with an
+// explicit stack. The stack is never deeper than the pattern is long.
 type matcher struct {
 	source, pattern string
-	// start is where the attempt begins, at and item are where it stands in the text and in the pattern.
+	// start is where the current attempt began. at is the position in source, and item the position
+	// in pattern.
 	start, at, item int
 	anchored        bool
 	captures        []span
@@ -14,7 +15,7 @@ type matcher struct {
 	begun           bool
 }
 
-// span is a capture; its length may also be one of these.
+// span is a capture. Its length may be unfinishedCapture or positionCapture.
 type span struct{ start, length int }
 
 const (
@@ -24,26 +25,27 @@ const (
 
 const maxCaptures = 32
 
-// choice is what is to be undone, or to be tried instead, when the rest of the pattern does not match.
+// choice is a backtracking point: something to undo, or an alternative to try.
 type choice struct {
 	kind choiceKind
-	// at is where to go on in the text, least how far back that may go; item is where to go on in the pattern.
+	// at and item are the positions in source and pattern at which to continue. least is the lowest
+	// at for giveBack, and the capture's index for undoClose.
 	at, least, item int
-	// single is the item that one more character has to match, with its end.
+	// single and end delimit the pattern item that takeMore matches against one more character.
 	single, end int
 }
 
 type choiceKind uint8
 
 const (
-	undoOpen  choiceKind = iota // a capture has begun
-	undoClose                   // the capture least has ended
-	tryOther                    // go on at
-	giveBack                    // a repetition has taken as much as it could: one less
-	takeMore                    // a repetition has taken as little as it could: one more
+	undoOpen  choiceKind = iota // undo the opening of a capture
+	undoClose                   // undo the closing of a capture
+	tryOther                    // continue at the saved position
+	giveBack                    // greedy repetition: match one character less
+	takeMore                    // lazy repetition: match one character more
 )
 
-// newMatcher looks from a place of the text on. A pattern ends at a zero byte, as in C.
+// newMatcher returns a matcher that begins at start. The pattern ends at a zero byte, as in C.
 func newMatcher(source, pattern string, start int) *matcher {
 	if end := strings.IndexByte(pattern, 0); end >= 0 {
 		pattern = pattern[:end]
@@ -63,7 +65,8 @@ const (
 	outOfWork
 )
 
-// find looks for the next match at start or behind it. Out of work, it is to be called again.
+// find searches for the next match at or after x.start. If it returns outOfWork, call it again to
+// continue.
 func (x *matcher) find(work *int) (outcome, error) {
 	for x.start <= len(x.source) {
 		result, err := x.match(work)
@@ -75,7 +78,7 @@ func (x *matcher) find(work *int) (outcome, error) {
 	return failed, nil
 }
 
-// match tries the pattern at start.
+// match tries the pattern at x.start.
 func (x *matcher) match(work *int) (outcome, error) {
 	if !x.begun {
 		x.begun, x.at, x.item = true, x.start, 0
@@ -89,11 +92,11 @@ func (x *matcher) match(work *int) (outcome, error) {
 			x.begun = false
 			return matched, nil
 		}
-		goesOn, err := x.step(work)
+		matches, err := x.step(work)
 		if err != nil {
 			return failed, err
 		}
-		if !goesOn && !x.back() {
+		if !matches && !x.backtrack() {
 			x.begun = false
 			return failed, nil
 		}
@@ -101,7 +104,7 @@ func (x *matcher) match(work *int) (outcome, error) {
 }
 
 // step matches one item of the pattern.
-func (x *matcher) step(work *int) (goesOn bool, err error) {
+func (x *matcher) step(work *int) (matches bool, err error) {
 	switch c := x.pattern[x.item]; {
 	case c == '(':
 		return true, x.openCapture()
@@ -117,7 +120,7 @@ func (x *matcher) step(work *int) (goesOn bool, err error) {
 		case next == 'f':
 			return x.frontier(work)
 		case isDigit(next):
-			return x.again(int(next-'1'), work)
+			return x.backReference(int(next-'1'), work)
 		}
 	}
 	return x.repeated(work)
@@ -138,7 +141,7 @@ func (x *matcher) openCapture() error {
 	return nil
 }
 
-// The errors of patterns. The builtin that has met one tells where.
+// Pattern errors. The builtin that reports one adds the source position.
 const (
 	errTooManyCaptures  patternError = "too many captures"
 	errPatternCapture   patternError = "invalid pattern capture"
@@ -166,7 +169,7 @@ func (x *matcher) closeCapture() error {
 	return errPatternCapture
 }
 
-// balanced matches %bxy: from an x to the y that closes it.
+// balanced matches %bxy: an x and the y that balances it.
 func (x *matcher) balanced(work *int) (bool, error) {
 	if x.item+3 >= len(x.pattern) {
 		return false, errUnbalanced
@@ -191,7 +194,7 @@ func (x *matcher) balanced(work *int) (bool, error) {
 	return false, nil
 }
 
-// frontier matches %f[set]: between a character that is not of the set and one that is.
+// frontier matches %f[set]: the boundary between a character outside the set and one inside it.
 func (x *matcher) frontier(work *int) (bool, error) {
 	item := x.item + 2
 	if item >= len(x.pattern) || x.pattern[item] != '[' {
@@ -213,8 +216,8 @@ func (x *matcher) frontier(work *int) (bool, error) {
 	return !inSet(before, x.pattern[item:end]) && inSet(after, x.pattern[item:end]), nil
 }
 
-// again matches %1 and so on: what a capture has.
-func (x *matcher) again(number int, work *int) (bool, error) {
+// backReference matches %1 to %9: the text of an earlier capture.
+func (x *matcher) backReference(number int, work *int) (bool, error) {
 	if number < 0 || number >= len(x.captures) || x.captures[number].length == unfinishedCapture {
 		return false, errCaptureIndex
 	}
@@ -229,7 +232,7 @@ func (x *matcher) again(number int, work *int) (bool, error) {
 	return true, nil
 }
 
-// repeated matches a character or a class, with what may stand behind it.
+// repeated matches a character or class with an optional quantifier.
 func (x *matcher) repeated(work *int) (bool, error) {
 	item := x.item
 	end, err := x.endOfItem(item)
@@ -275,8 +278,8 @@ func (x *matcher) repeated(work *int) (bool, error) {
 	return fits, nil
 }
 
-// back goes to the last place where another way is left.
-func (x *matcher) back() bool {
+// backtrack returns to the most recent alternative. It reports false if there is none.
+func (x *matcher) backtrack() bool {
 	for len(x.choices) > 0 {
 		last := len(x.choices) - 1
 		c := &x.choices[last]
@@ -306,7 +309,7 @@ func (x *matcher) back() bool {
 	return false
 }
 
-// endOfItem returns where the character or class ends that begins there.
+// endOfItem returns the end of the character or class that starts at item.
 func (x *matcher) endOfItem(item int) (int, error) {
 	switch x.pattern[item] {
 	case '%':
@@ -333,7 +336,7 @@ func (x *matcher) endOfItem(item int) (int, error) {
 	return item + 1, nil
 }
 
-// fits reports whether the character at a place matches an item.
+// fits reports whether the character at position at matches a pattern item.
 func (x *matcher) fits(at, item, end int) bool {
 	if at >= len(x.source) {
 		return false
@@ -350,7 +353,7 @@ func (x *matcher) fits(at, item, end int) bool {
 	return c == x.pattern[item]
 }
 
-// inSet reports whether a character is in a set, which is given with its brackets.
+// inSet reports whether c is in set, which includes its brackets.
 func inSet(c byte, set string) bool {
 	set = set[1 : len(set)-1]
 	positive := true
@@ -376,7 +379,8 @@ func inSet(c byte, set string) bool {
 	return !positive
 }
 
-// inClass reports whether a character is in the class of a letter. An upper-case letter stands for all others; what is no class stands for itself.
+// inClass reports whether c is in the class %class. An upper-case letter is the complement, and a
+// character that names no class matches itself.
 func inClass(c, class byte) bool {
 	var in bool
 	switch class | 0x20 {

@@ -3,7 +3,7 @@ package lua
 // expression is a node of the syntax tree that has a value.
 type expression any
 
-// The expressions. Names are resolved while they are parsed: a name is a local variable, one of a function around (an upvalue), or a global one.
+// The expression nodes. The parser resolves each name to a local, an upvalue or a global.
 type (
 	constantExpression struct{ value Value }
 	varargExpression   struct{}
@@ -22,44 +22,46 @@ type (
 	}
 	callExpression struct {
 		function expression
-		method   *String // for object:method(…), of which function is the object
+		method   *String // set for object:method(…); function is then the object
 		args     []expression
 		line     int
 	}
 	functionExpression struct{ body *function }
 	unaryExpression    struct {
-		sign    string
-		operand expression
-		line    int
+		operator string
+		operand  expression
+		line     int
 	}
 	binaryExpression struct {
-		sign        string
+		operator    string
 		left, right expression
 		line        int
 	}
 	tableExpression struct {
 		elements []expression
-		fields   []tableField // in their order among the elements: see tableField.after
+		fields   []tableField // in source order: see tableField.after
 		line     int
 	}
-	// groupedExpression stands in parentheses, which leave one value of several.
+	// groupedExpression is a parenthesized expression, which is truncated to one value.
 	groupedExpression struct{ inner expression }
 )
 
-// tableField is a field of a table's constructor; after is how many elements stand before it.
+// tableField is a keyed field of a table constructor. after is the number of list elements before
+// it.
 type tableField struct {
 	key, value expression
 	after      int
 }
 
-// variable is a local variable. One that functions inside use is captured: it lies in a cell that outlives its block.
+// variable is a local variable. If a nested function captures it, it lives in a cell that outlives
+// its block.
 type variable struct {
 	name     string
 	captured bool
 	register int
 }
 
-// statement is a node of the syntax tree that does something.
+// statement is a statement node of the syntax tree.
 type statement any
 
 type (
@@ -118,14 +120,15 @@ type function struct {
 	parameters []*variable
 	vararg     bool
 	usesVararg bool
-	// arg is the table of the further arguments in the manner of Lua 5.0, which a function has that does not use "...".
+	// arg is the Lua 5.0 table of varargs. It is filled only if the function does not use "...".
 	arg       *variable
 	body      []statement
 	upvalues  []capture
 	line, end int
 }
 
-// capture tells where a function that is made takes an upvalue from: a variable of the function around it, or one of that function's upvalues.
+// capture says where a closure finds an upvalue: in a variable of the enclosing function, or among
+// that function's upvalues.
 type capture struct {
 	name     string
 	variable *variable

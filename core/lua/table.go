@@ -5,37 +5,41 @@ import (
 	"math/bits"
 )
 
-// Table is a table of Lua. Its values lie in two places:
+// Table is a Lua table. It has two parts:
 //
-//	list    those of the keys 1, 2, 3 … up to a size of which more than half is in use
-//	nodes   all others. Each key has a main node, which follows from its hash. When that is taken by a key that belongs there, the new one goes
-//	        to the last free node and is linked to it; when it is taken by a stranger, the stranger moves out.
+//	list    the array part: keys 1 to n, sized so that more than half are in use
+//	nodes   the hash part: all other keys
 //
-// When no node is free, both parts get new sizes. That pairs visits them in this order is not promised by Lua, yet programs show it to their users.
+// A key's hash selects its main node. If that node holds a key with the same main node, the new key
+// goes to the last free node and is chained to it. If it holds any other key, that key is moved
+// out. When no node is free, both parts are resized.
+//
+// This is the layout of Lua 5.1. Lua does not promise the resulting order of pairs, but scripts
+// expose it to their users.
 type Table struct {
 	owner    *Machine
 	meta     *Table
 	list     []Value
 	nodes    []node
-	free     int32 // the nodes from here on are not free
+	free     int32 // no node at or above this index is free
 	id       uint32
-	seen     uint32 // the last count of memory that has met the table
+	seen     uint32 // the last memory count that visited the table
 	readOnly bool
 }
 
 type node struct {
 	key, value Value
-	next       int32 // the number of the next node of the same main node, plus 1
+	next       int32 // 1 + the index of the next node in the chain, or 0
 }
 
-// sizes of what tables are made of, in bytes.
+// The sizes of a table's parts, in bytes.
 const (
 	tableBytes = 96
 	valueBytes = 24
 	nodeBytes  = 56
 )
 
-// NewTable returns a table with room for so many elements and fields.
+// NewTable returns a table with room for the given numbers of elements and fields.
 func (m *Machine) NewTable(elements, fields int) *Table {
 	t := &Table{owner: m, id: m.nextID()}
 	m.charge(tableBytes)
@@ -55,7 +59,7 @@ func (t *Table) makeNodes(count int) {
 	}
 }
 
-// field returns the value of a string as key, nil if it is not there.
+// field returns the slot of a string key, or nil.
 func (t *Table) field(key *String) *Value {
 	if len(t.nodes) == 0 {
 		return nil
@@ -72,7 +76,7 @@ func (t *Table) field(key *String) *Value {
 	}
 }
 
-// element returns the value of an integer as key, nil if it is not there.
+// element returns the slot of an integer key, or nil.
 func (t *Table) element(index int) *Value {
 	if uint(index-1) < uint(len(t.list)) {
 		return &t.list[index-1]
@@ -84,9 +88,9 @@ func (t *Table) element(index int) *Value {
 	return t.search(&key)
 }
 
-// find returns the value of a key, nil if it is not there.
+// find returns the slot of any key, or nil.
 //
-// float: keys of Lua are doubles
+// float: Lua keys can be doubles
 func (t *Table) find(key *Value) *Value {
 	switch k := key.ref.(type) {
 	case nil:
@@ -102,7 +106,7 @@ func (t *Table) find(key *Value) *Value {
 	return t.search(key)
 }
 
-// search finds a key among the nodes.
+// search looks up a key in the hash part.
 func (t *Table) search(key *Value) *Value {
 	if at := t.nodeOf(key); at >= 0 {
 		return &t.nodes[at].value
@@ -124,9 +128,10 @@ func (t *Table) nodeOf(key *Value) int {
 	}
 }
 
-// mainNode returns where a key belongs. Booleans and strings are spread by their low bits, all others by a remainder.
+// mainNode returns the index of a key's main node. Booleans and strings use the low bits of the
+// hash, and other keys a remainder.
 //
-// float: keys of Lua are doubles
+// float: Lua keys can be doubles
 func (t *Table) mainNode(key *Value) int {
 	mask := uint32(len(t.nodes) - 1)
 	hash := uint32(0)
@@ -158,10 +163,10 @@ func (t *Table) Get(key Value) Value {
 	return Nil
 }
 
-// Field returns the value of a string as key, without metamethods.
+// Field is Get for a string key.
 func (t *Table) Field(name string) Value { return t.Get(Text(name)) }
 
-// Element returns the value of an integer as key, without metamethods.
+// Element is Get for an integer key.
 func (t *Table) Element(index int) Value {
 	if found := t.element(index); found != nil {
 		return *found
@@ -169,7 +174,7 @@ func (t *Table) Element(index int) Value {
 	return Nil
 }
 
-// Set gives a key another value, without metamethods. The key is neither nil nor NaN.
+// Set stores a value, without metamethods. The key must not be nil or NaN.
 func (t *Table) Set(key, value Value) {
 	if found := t.find(&key); found != nil {
 		*found = value
@@ -178,10 +183,10 @@ func (t *Table) Set(key, value Value) {
 	t.insert(&key, &value)
 }
 
-// SetField gives the field of that name another value.
+// SetField is Set for a string key.
 func (t *Table) SetField(name string, value Value) { t.Set(Text(name), value) }
 
-// SetElement gives an element another value.
+// SetElement is Set for an integer key.
 func (t *Table) SetElement(index int, value Value) {
 	if found := t.element(index); found != nil {
 		*found = value
@@ -191,7 +196,7 @@ func (t *Table) SetElement(index int, value Value) {
 	t.insert(&key, &value)
 }
 
-// insert adds a key that is not there.
+// insert adds a key that is not in the table.
 func (t *Table) insert(key, value *Value) {
 	if len(t.nodes) == 0 {
 		t.makeRoom(key)
@@ -207,7 +212,8 @@ func (t *Table) insert(key, value *Value) {
 			return
 		}
 		if before := t.mainNode(&t.nodes[main].key); before != main {
-			// A stranger has the place: it moves to the free node, and those who lead to it are told.
+			// The occupant belongs to another chain. Move it to the free node and relink its
+			// predecessor.
 			for t.nodes[before].next != int32(main)+1 {
 				before = int(t.nodes[before].next) - 1
 			}
@@ -223,7 +229,7 @@ func (t *Table) insert(key, value *Value) {
 	t.nodes[main].key, t.nodes[main].value = *key, *value
 }
 
-// freeNode returns the last node that has never had a key, -1 if there is none.
+// freeNode returns the last node that has never held a key, or -1.
 func (t *Table) freeNode() int {
 	for t.free > 0 {
 		t.free--
@@ -234,13 +240,13 @@ func (t *Table) freeNode() int {
 	return -1
 }
 
-// powers counts the integers among keys: powers[i] those that are above 2^(i-1) and at most 2^i.
+// powers counts integer keys: powers[i] is the number of keys in (2^(i-1), 2^i].
 type powers [maxListPower + 1]int
 
 const maxListPower = 26
 
-// float: keys of Lua are doubles
-func (p *powers) note(key *Value) bool {
+// float: Lua keys can be doubles
+func (p *powers) add(key *Value) bool {
 	if !key.IsNumber() || key.num < 1 || key.num > 1<<maxListPower || key.num != math.Trunc(key.num) {
 		return false
 	}
@@ -248,7 +254,7 @@ func (p *powers) note(key *Value) bool {
 	return true
 }
 
-// makeRoom gives both parts new sizes, so that the keys that there are and one more fit.
+// makeRoom resizes both parts to fit the existing keys and extra.
 func (t *Table) makeRoom(extra *Value) {
 	var counts powers
 	integers, all := 0, 1
@@ -262,12 +268,12 @@ func (t *Table) makeRoom(extra *Value) {
 	for i := range t.nodes {
 		if t.nodes[i].value.ref != nil {
 			all++
-			if counts.note(&t.nodes[i].key) {
+			if counts.add(&t.nodes[i].key) {
 				integers++
 			}
 		}
 	}
-	if counts.note(extra) {
+	if counts.add(extra) {
 		integers++
 	}
 	size, inList, below := 0, 0, 0
@@ -307,7 +313,8 @@ func (t *Table) resizeList(size int) {
 	t.list = list
 }
 
-// Len returns a number n so that element n is there and n+1 is not. Where several do, it is the one that Lua 5.1 finds.
+// Len returns a border: an n such that element n is present and n+1 is not. If there are several,
+// it returns the one that Lua 5.1 finds.
 func (t *Table) Len() int {
 	low, high := 0, len(t.list)
 	if high > 0 && t.list[high-1].ref == nil {
@@ -327,7 +334,7 @@ func (t *Table) Len() int {
 	for t.present(high) {
 		low = high
 		if high *= 2; high > math.MaxInt32 {
-			for low = 1; t.present(low); low++ { // it was built to be hard to measure
+			for low = 1; t.present(low); low++ { // a pathological table: search linearly
 			}
 			return low - 1
 		}
@@ -347,9 +354,10 @@ func (t *Table) present(index int) bool {
 	return found != nil && found.ref != nil
 }
 
-// Next returns the key and the value that follow a key, nil behind the last one. It begins with nil, and reports false for a key that is not there.
+// Next returns the entry after key, or nil after the last one. A nil key starts the iteration. ok
+// is false if key is not in the table.
 //
-// float: keys of Lua are doubles
+// float: Lua keys can be doubles
 func (t *Table) Next(key Value) (next, value Value, ok bool) {
 	at := 0
 	if key.ref != nil {
@@ -388,16 +396,16 @@ func (t *Table) entryFrom(at int) (key, value Value, end int) {
 // Metatable returns the table's metatable, or nil.
 func (t *Table) Metatable() *Table { return t.meta }
 
-// SetMetatable gives the table another metatable, nil for none.
+// SetMetatable sets the table's metatable. Nil removes it.
 func (t *Table) SetMetatable(meta *Table) { t.meta = meta }
 
-// Freeze makes the table read-only for those who run on the machine. Go can still change it.
+// Freeze makes the table read-only for Lua code. Go code can still change it.
 func (t *Table) Freeze() { t.readOnly = true }
 
 // Value returns the table as a value.
 func (t *Table) Value() Value { return Value{ref: t} }
 
-// Count returns how many keys there are.
+// Count returns the number of keys.
 func (t *Table) Count() (count int) {
 	for i := range t.list {
 		if t.list[i].ref != nil {

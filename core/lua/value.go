@@ -2,52 +2,53 @@ package lua
 
 import "math"
 
-// Value is a value of Lua. The zero Value is nil.
+// Value is a Lua value. The zero Value is nil.
 type Value struct {
-	// ref is what tells the type: nil, numeric, truth, userdata, *String, *Table, *Function or *Coroutine.
+	// ref determines the type: nil, numeric, truth, userdata, *String, *Table, *Function or
+	// *Coroutine.
 	ref any
-	// num is the number, and 1 for true.
+	// num is the value of a number, or 1 for true.
 	//
-	//float: numbers of Lua are doubles, and IEEE operations on them are the same on every machine
+	//float: Lua numbers are doubles, and IEEE operations are deterministic
 	num float64
 }
 
 type (
 	numeric struct{}
 	truth   struct{}
-	// userdata is a value that only Go knows: its name is all that a chunk can see.
+	// userdata is an opaque value. Lua code sees only its name.
 	userdata string
 )
 
-// String is a string of any bytes.
+// String is an immutable byte string.
 type String struct {
 	text string
-	// hash is that of text, 0 as long as nobody has asked for it.
+	// hash is the cached hash of text, or 0 if it has not been computed.
 	hash uint32
-	// seen is the last count of memory that has met the string.
+	// seen is the last memory count that visited the string.
 	seen uint32
 }
 
-// Nil is nil.
+// Nil is the Lua value nil.
 var Nil Value
 
-// Null is a userdata without content, which libraries use for a null that a table can hold.
+// Null is a userdata that libraries use for null, because a table cannot hold nil.
 var Null = Value{ref: userdata("(nil)")}
 
 // True and False are the booleans.
 var (
-	True  = Value{ref: truth{}, num: 1} //float: a boolean is kept where numbers are
+	True  = Value{ref: truth{}, num: 1} //float: a boolean is stored in num
 	False = Value{ref: truth{}}
 )
 
 // Number returns a number.
 //
-// float: numbers of Lua are doubles
+// float: Lua numbers are doubles
 func Number(n float64) Value { return Value{ref: numeric{}, num: n} }
 
-// Int returns a number.
+// Int returns n as a number.
 //
-// float: numbers of Lua are doubles
+// float: Lua numbers are doubles
 func Int(n int) Value { return Value{ref: numeric{}, num: float64(n)} }
 
 // Boolean returns a boolean.
@@ -58,21 +59,21 @@ func Boolean(b bool) Value {
 	return False
 }
 
-// Text returns a string without counting its memory: see Machine.NewString.
+// Text returns a string without accounting for its memory: see Machine.NewString.
 func Text(text string) Value { return Value{ref: &String{text: text}} }
 
 // IsNil reports whether the value is nil.
 func (v Value) IsNil() bool { return v.ref == nil }
 
-// IsNumber reports whether the value is a number; a string that looks like one is none.
+// IsNumber reports whether the value is a number. A numeric string is not.
 func (v *Value) IsNumber() bool {
 	_, ok := v.ref.(numeric)
 	return ok
 }
 
-// Truth reports what the value is as a condition.
+// Truth reports whether the value is true in a condition.
 //
-// float: a boolean is kept where numbers are
+// float: a boolean is stored in num
 func (v *Value) Truth() bool {
 	if v.ref == nil {
 		return false
@@ -81,18 +82,18 @@ func (v *Value) Truth() bool {
 	return !isBoolean || v.num != 0
 }
 
-// AsBoolean returns a boolean, or false as ok if the value is none.
+// AsBoolean returns the value as a boolean, and whether it is one.
 func (v Value) AsBoolean() (value, ok bool) {
 	_, ok = v.ref.(truth)
 	return ok && v.Truth(), ok
 }
 
-// AsNumber returns a number, or false if the value is none.
+// AsNumber returns the value as a number, and whether it is one.
 //
-// float: numbers of Lua are doubles
+// float: Lua numbers are doubles
 func (v Value) AsNumber() (float64, bool) { return v.num, v.IsNumber() }
 
-// AsText returns the text of a string, or false if the value is none.
+// AsText returns the value as a string, and whether it is one.
 func (v Value) AsText() (string, bool) {
 	if s, ok := v.ref.(*String); ok {
 		return s.text, true
@@ -100,13 +101,13 @@ func (v Value) AsText() (string, bool) {
 	return "", false
 }
 
-// AsTable returns a table, or nil if the value is none.
+// AsTable returns the value as a table, or nil if it is not one.
 func (v Value) AsTable() *Table {
 	t, _ := v.ref.(*Table)
 	return t
 }
 
-// AsFunction returns a function, or nil if the value is none.
+// AsFunction returns the value as a function, or nil if it is not one.
 func (v Value) AsFunction() *Function {
 	f, _ := v.ref.(*Function)
 	return f
@@ -135,7 +136,7 @@ func (v Value) Type() string {
 
 // equal compares without metamethods.
 //
-// float: numbers of Lua are doubles
+// float: Lua numbers are doubles
 func equal(a, b *Value) bool {
 	switch x := a.ref.(type) {
 	case numeric:
@@ -147,7 +148,7 @@ func equal(a, b *Value) bool {
 	return a.ref == b.ref && a.num == b.num
 }
 
-// hashed returns the hash of the text. It looks at 32 bytes at most, from the end on.
+// hashed returns the hash of the string. It samples at most 32 bytes, starting from the end.
 func (s *String) hashed() uint32 {
 	if s.hash != 0 {
 		return s.hash
@@ -160,15 +161,16 @@ func (s *String) hashed() uint32 {
 	return hash
 }
 
-// notANumber is what an operation gives that has no result. Its sign shows when it is printed.
+// notANumber is the NaN that an invalid operation produces. Its sign is visible when it is printed.
 //
-// float: fixed here, since processors differ in the sign
+// float: fixed here, because processors differ in the sign
 var notANumber = math.Copysign(math.NaN(), -1)
 
-// settle returns the result of an operation on x and y, with a NaN that does not depend on the processor.
+// canonicalNaN returns the result of an operation on x and y, replacing a NaN with one that does
+// not depend on the processor.
 //
-// float: numbers of Lua are doubles
-func settle(result, x, y float64) float64 {
+// float: Lua numbers are doubles
+func canonicalNaN(result, x, y float64) float64 {
 	switch {
 	case !math.IsNaN(result):
 		return result

@@ -1,6 +1,7 @@
 package lua
 
-// perform executes one instruction of the frame on top. It reports whether that has left the frame, or the stack may have moved.
+// perform executes one instruction of the top frame. It reports whether control may have left the
+// frame or the stack may have moved.
 func (m *Machine) perform(c *Coroutine, f *frame, i *instruction, registers, constants []Value) (left bool, err error) {
 	at := func(number int32) *Value { return operand(registers, constants, number) }
 	switch i.op {
@@ -52,7 +53,7 @@ func (m *Machine) perform(c *Coroutine, f *frame, i *instruction, registers, con
 	return false, nil
 }
 
-// performSlowly executes what may call a metamethod, or needs more of the stack.
+// performSlowly executes the instructions that may call a metamethod or grow the stack.
 func (m *Machine) performSlowly(c *Coroutine, f *frame, i *instruction, registers, constants []Value) error {
 	at := func(number int32) *Value { return operand(registers, constants, number) }
 	switch i.op {
@@ -103,7 +104,7 @@ func (m *Machine) performSlowly(c *Coroutine, f *frame, i *instruction, register
 	return nil
 }
 
-// arguments returns how many arguments a call has.
+// arguments returns the number of arguments of a call instruction.
 func (c *Coroutine) arguments(i *instruction, first int) int {
 	if i.b >= 0 {
 		return int(i.b)
@@ -118,7 +119,7 @@ func (m *Machine) length(f *frame, i *instruction, registers []Value, v *Value) 
 	case *Table:
 		registers[i.a] = Int(x.Len())
 	default:
-		return m.unable("get length of", v, 0)
+		return m.typeError("get length of", v, 0)
 	}
 	return nil
 }
@@ -126,12 +127,12 @@ func (m *Machine) length(f *frame, i *instruction, registers []Value, v *Value) 
 func (m *Machine) setIndex(c *Coroutine, f *frame, object, key, value *Value) (left bool, err error) {
 	t, ok := object.ref.(*Table)
 	if ok && t.meta == nil {
-		return false, m.placed(t.put(t.find(key), key, value))
+		return false, m.failIf(t.put(t.find(key), key, value))
 	}
 	return true, m.set(c, f, object, key, value)
 }
 
-// closure makes a function, which shares the variables that it uses of those around it.
+// closure creates a function that shares its upvalues with the enclosing functions.
 func (m *Machine) closure(f *frame, p *proto, registers []Value) Value {
 	function := &Function{id: m.nextID(), proto: p}
 	if len(p.captures) > 0 {
@@ -148,7 +149,8 @@ func (m *Machine) closure(f *frame, p *proto, registers []Value) Value {
 	return Value{ref: function}
 }
 
-// tailCall puts a function of Lua in the place of its caller. Others are called as usual, and an opReturn follows.
+// tailCall replaces the current frame if the callee is a Lua function. Anything else is called
+// normally, and the opReturn that follows returns its results.
 func (m *Machine) tailCall(c *Coroutine, f *frame, i *instruction) error {
 	first := f.base + int(i.a)
 	args := c.arguments(i, first)
@@ -183,7 +185,7 @@ func (m *Machine) setList(c *Coroutine, f *frame, i *instruction) error {
 	return nil
 }
 
-// varargs copies the further arguments to registers.
+// varargs copies the variable arguments to registers.
 func (m *Machine) varargs(c *Coroutine, f *frame, i *instruction) {
 	first, wanted := f.base+int(i.a), int(i.b)
 	if wanted < 0 {
@@ -196,9 +198,9 @@ func (m *Machine) varargs(c *Coroutine, f *frame, i *instruction) {
 	clear(c.stack[first+given : first+wanted])
 }
 
-// prepareLoop makes numbers of what a loop begins with.
+// prepareLoop converts the start, limit and step of a for loop to numbers.
 //
-// float: numbers of Lua are doubles
+// float: Lua numbers are doubles
 func (m *Machine) prepareLoop(f *frame, i *instruction, registers []Value) error {
 	for at, name := range [...]string{"initial value", "limit", "step"} {
 		v := &registers[int(i.a)+at]

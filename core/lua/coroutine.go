@@ -1,6 +1,6 @@
 package lua
 
-// Function is a function, of a chunk or built in.
+// Function is a Lua closure or a builtin.
 type Function struct {
 	id, seen uint32
 	proto    *proto
@@ -8,23 +8,23 @@ type Function struct {
 	builtin  Builtin
 }
 
-// cell holds a variable that several functions use.
+// cell holds a variable that closures share.
 type cell struct {
 	value Value
 	seen  uint32
 }
 
-// Coroutine is a stack of frames and the values that they work with.
+// Coroutine is a stack of call frames and their values.
 type Coroutine struct {
 	id, seen uint32
 	stack    []Value
 	frames   []frame
-	// top is where the values end of which there is an open number.
+	// top is the end of an open list of values.
 	top    int
 	status status
-	// outer is the coroutine that has resumed this one.
+	// outer is the coroutine that resumed this one.
 	outer *Coroutine
-	// builtins is how many frames are those of builtins, depth how many coroutines are around.
+	// builtins is the number of builtin frames. depth is the number of enclosing coroutines.
 	builtins, depth int
 }
 
@@ -37,45 +37,45 @@ const (
 	dead
 )
 
-// frame is a call that is under way:
+// frame is an active call:
 //
-//	stack  … function, arguments │ registers of the caller's callee …
+//	stack  … function, arguments │ registers of the callee …
 //	         ▲ results go here     ▲ base
 type frame struct {
-	// proto is nil in the frame of a builtin, which waits for what it has called.
+	// proto is nil in the frame of a builtin, which waits for the function that it called.
 	proto    *proto
 	function *Function
 	pc       int
-	// start is where the function lies, base its first register.
+	// start is the stack index of the function, and base that of its first register.
 	start, base int
-	// results is where the caller wants them, wanted how many.
+	// results is the stack index for the results, and wanted is how many the caller wants.
 	results, wanted int
-	// extra is how many arguments more than parameters there are. They lie below base.
+	// extra is the number of varargs. They are stored just below base.
 	extra int
-	// tails counts the calls whose place this one has taken.
+	// tails is the number of frames that this one replaced through tail calls.
 	tails int
-	// then goes on with a builtin, with what it has called for as its arguments; caught does if that has failed.
+	// then continues a builtin with the results of its call. caught does if the call failed.
 	then   Builtin
 	caught func(*Call, *Failure) error
-	// rest is the last register that a concatenation still has to join, if it has been interrupted.
+	// rest is the last register that an interrupted concatenation has yet to join.
 	rest int32
 }
 
-// What a caller wants that is no number of results.
+// Special values of frame.wanted.
 const (
-	open        = -1 - iota // all that there are
+	open        = -1 - iota // all results
 	forBuiltin              // the caller is a builtin
-	forTest                 // a comparison goes on by the truth of the first
-	forOpposite             // or by the opposite
+	forTest                 // a comparison branches on the truth of the first result
+	forOpposite             // like forTest, but negated
 )
 
-// The bounds of how deep calls may be nested.
+// The limits on call depth.
 const (
 	maxFrames   = 20000
 	maxBuiltins = 200
 )
 
-// reserve makes room for so many values.
+// reserve grows the stack to at least size values.
 func (c *Coroutine) reserve(m *Machine, size int) {
 	if size <= len(c.stack) {
 		return
@@ -87,20 +87,21 @@ func (c *Coroutine) reserve(m *Machine, size int) {
 	m.charge(size * valueBytes)
 }
 
-// enter calls the function at a place of the stack with the arguments behind it. So many results are wanted at another place.
+// enter calls the function at stack index at, whose arguments follow it. It stores wanted results
+// at stack index results.
 func (m *Machine) enter(c *Coroutine, at, args, results, wanted int) error {
 	function, ok := c.stack[at].ref.(*Function)
 	if !ok {
 		handler := m.metamethod(&c.stack[at], "__call")
 		if handler.ref == nil {
-			return m.unable("call", &c.stack[at], 0)
+			return m.typeError("call", &c.stack[at], 0)
 		}
 		c.reserve(m, at+args+2)
 		copy(c.stack[at+1:], c.stack[at:at+args+1])
 		c.stack[at] = handler
 		args++
 		if function, ok = handler.ref.(*Function); !ok {
-			return m.unable("call", &handler, -1)
+			return m.typeError("call", &handler, -1)
 		}
 	}
 	if function.proto == nil {
@@ -126,10 +127,11 @@ func (m *Machine) enter(c *Coroutine, at, args, results, wanted int) error {
 	return nil
 }
 
-// spareRegisters are what a function may use beyond those of its code: a call of an iterator needs three.
+// spareRegisters are reserved beyond a function's own registers, for calls of metamethods and
+// iterators.
 const spareRegisters = 4
 
-// leave ends the call on top with its results.
+// leave returns from the top frame.
 func (m *Machine) leave(c *Coroutine, results []Value) error {
 	f := &c.frames[len(c.frames)-1]
 	at, wanted := f.results, f.wanted
@@ -138,7 +140,7 @@ func (m *Machine) leave(c *Coroutine, results []Value) error {
 	return m.deliver(c, at, wanted, results)
 }
 
-// deliver gives results to whoever has called for them.
+// deliver passes results to the caller.
 func (m *Machine) deliver(c *Coroutine, at, wanted int, results []Value) error {
 	if len(c.frames) == 0 {
 		return m.endCoroutine(c, results)
@@ -163,7 +165,7 @@ func (m *Machine) deliver(c *Coroutine, at, wanted int, results []Value) error {
 	return nil
 }
 
-// endCoroutine ends the run, or gives the results to whoever has resumed the coroutine.
+// endCoroutine finishes the run, or passes the results to the resuming coroutine.
 func (m *Machine) endCoroutine(c *Coroutine, results []Value) error {
 	c.status = dead
 	if c == m.main {
@@ -174,13 +176,13 @@ func (m *Machine) endCoroutine(c *Coroutine, results []Value) error {
 	return m.handOver(c.outer, results)
 }
 
-// handOver goes on in a coroutine whose top frame waits for what another one gives.
+// handOver switches to a coroutine whose top frame waits for values.
 func (m *Machine) handOver(to *Coroutine, values []Value) error {
 	m.running, to.status = to, running
 	return m.resume(to, values)
 }
 
-// switchTo begins a coroutine, or goes on with it where it has yielded.
+// switchTo starts a coroutine, or resumes it where it yielded.
 func (m *Machine) switchTo(from, to *Coroutine, args []Value) error {
 	from.status, to.status = normal, running
 	to.outer, to.depth = from, from.depth+1
