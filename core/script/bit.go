@@ -8,7 +8,7 @@ import (
 	"github.com/ember-cluster/ember/core/lua"
 )
 
-// bitLibrary is the table bit: operations on integers of 32 bits with a sign.
+// bitLibrary returns the bit library, which operates on signed 32-bit integers.
 func bitLibrary(m *lua.Machine) lua.Value {
 	t := m.NewTable(0, 16)
 	for _, f := range []struct {
@@ -45,7 +45,8 @@ func bitLibrary(m *lua.Machine) lua.Value {
 	return t.Value()
 }
 
-// bitsOf returns the lowest 32 bits of a number, rounded to an integer. Adding 2^52+2^51 brings them to the end of the double's fraction.
+// bitsOf rounds an argument to an integer and returns its low 32 bits. Adding 2^52+2^51 moves them
+// to the bottom of the mantissa.
 //
 // float: one IEEE addition, which is the same on every machine
 func bitsOf(c *lua.Call, number int) uint32 {
@@ -54,7 +55,7 @@ func bitsOf(c *lua.Call, number int) uint32 {
 
 func signed(c *lua.Call, result uint32) error { return c.Return(lua.Int(int(int32(result)))) }
 
-// toHex returns the last digits of a number, in upper case if their count is negative.
+// toHex returns the last hexadecimal digits of a number, in upper case if the count is negative.
 func toHex(c *lua.Call) error {
 	value, count := bitsOf(c, 1), 8
 	if len(c.Args) > 1 {

@@ -5,30 +5,31 @@ import (
 	"strings"
 )
 
-// Script is a script that the cache has.
+// Script is a cached script.
 type Script struct {
 	Digest, Source string
 	Flags          Flags
-	// loaded says that SCRIPT LOAD has brought it: it stays until SCRIPT FLUSH.
+	// loaded is set for a script from SCRIPT LOAD, which stays until SCRIPT FLUSH.
 	loaded bool
 }
 
-// cache has the scripts by their SHA-1. Those that came by EVAL alone make room for newer ones, as since Redis 7.4.
+// cache holds scripts by SHA-1. As in Redis 7.4, scripts that were only ever sent with EVAL are
+// evicted in LRU order.
 type cache struct {
 	sources map[string]*Script
-	// evaluated are the digests of the scripts that came by EVAL, the longest unused first.
+	// evaluated holds the digests of the evictable scripts, least recently used first.
 	evaluated []string
 	bytes     int
 }
 
-// maxEvaluated is how many scripts that came by EVAL alone are kept.
+// maxEvaluated is the number of evictable scripts that the cache keeps.
 const maxEvaluated = 500
 
-// Add puts a script into the cache, unless it does not compile. A loaded one stays there.
+// Add compiles and caches a script. If loaded is set, the script is never evicted.
 func (e *Engine) Add(source string, loaded bool) (*Script, error) {
 	digest := Digest(source)
 	if s := e.sources[digest]; s != nil {
-		e.keep(s, loaded)
+		e.touch(s, loaded)
 		return s, nil
 	}
 	flags, err := parseShebang(source)
@@ -53,8 +54,8 @@ func (e *Engine) Add(source string, loaded bool) (*Script, error) {
 	return s, nil
 }
 
-// keep notes a use of a script.
-func (c *cache) keep(s *Script, loaded bool) {
+// touch records a use of a script.
+func (c *cache) touch(s *Script, loaded bool) {
 	if s.loaded {
 		return
 	}
@@ -74,16 +75,16 @@ func (e *Engine) drop(digest string) {
 	delete(e.chunks, digest)
 }
 
-// Find returns the script of a digest, in any letter case, or nil.
+// Find returns the script with a digest, ignoring case, or nil.
 func (e *Engine) Find(digest string) *Script {
 	s := e.sources[strings.ToLower(digest)]
 	if s != nil {
-		e.keep(s, false)
+		e.touch(s, false)
 	}
 	return s
 }
 
-// Has reports whether the cache has a script.
+// Has reports whether a script is cached.
 func (e *Engine) Has(digest string) bool { return e.sources[strings.ToLower(digest)] != nil }
 
 // Flush empties the cache.
@@ -93,5 +94,5 @@ func (e *Engine) Flush() {
 	e.evaluated, e.bytes = nil, 0
 }
 
-// Scripts returns how many scripts the cache has, and how much they take, in bytes.
+// Scripts returns the number of cached scripts and their size in bytes.
 func (e *Engine) Scripts() (count, bytes int) { return len(e.sources), e.bytes }

@@ -8,7 +8,7 @@ import (
 	"github.com/ember-cluster/ember/core/lua"
 )
 
-// json is a library cjson with its settings, which scripts change by functions of it.
+// json is an instance of the cjson library. Scripts change its settings through its functions.
 type json struct {
 	machine                                 *lua.Machine
 	sparseConvert                           bool
@@ -19,7 +19,7 @@ type json struct {
 	decodeInvalidNumbers                    bool
 }
 
-// newJSON returns the library with the settings that it has at first.
+// newJSON returns a cjson library with default settings.
 func newJSON(m *lua.Machine) lua.Value {
 	j := &json{
 		machine: m, sparseRatio: 2, sparseSafe: 10, encodeDepth: 1000, decodeDepth: 1000, digits: 14, keepBuffer: true, decodeInvalidNumbers: true,
@@ -42,7 +42,7 @@ func newJSON(m *lua.Machine) lua.Value {
 	return t.Value()
 }
 
-// integer returns a function that sets a number, if it is given one, and returns it.
+// integer returns a builtin that gets, and optionally sets, an integer setting.
 func (j *json) integer(setting *int, least, most int) lua.Builtin {
 	return func(c *lua.Call) error {
 		if len(c.Args) > 1 {
@@ -61,12 +61,12 @@ func (j *json) integer(setting *int, least, most int) lua.Builtin {
 	}
 }
 
-// boolean sets a truth value, if the argument is there, and returns it.
+// boolean gets, and optionally sets, a boolean setting.
 func boolean(c *lua.Call, number int, setting *bool) error {
 	if v := c.Arg(number); !v.IsNil() {
 		value, ok := v.AsBoolean()
 		if !ok {
-			return c.ArgumentError(number, "invalid option '"+shown(v)+"'")
+			return c.ArgumentError(number, "invalid option '"+toString(v)+"'")
 		}
 		*setting = value
 	}
@@ -113,9 +113,9 @@ func (j *json) encode(c *lua.Call) error {
 
 func cannotSerialise(what, why string) error { return Error("Cannot serialise " + what + ": " + why) }
 
-// append appends a value. Its depth is how many tables are around it.
+// append appends the JSON for v. depth is the number of enclosing tables.
 //
-// float: formatted for those who read it
+// float: formatting only
 func (j *json) append(dst []byte, v lua.Value, depth int) ([]byte, error) {
 	if text, ok := v.AsText(); ok {
 		return appendJSONString(dst, text), nil
@@ -167,9 +167,9 @@ func (j *json) appendTable(dst []byte, t *lua.Table, depth int) ([]byte, error) 
 	return append(dst, ']'), nil
 }
 
-// arrayLength returns how long the array is that a table stands for, 0 if it is an object.
+// arrayLength returns the length of t as a JSON array, or 0 if t must be encoded as an object.
 //
-// float: keys of Lua are doubles
+// float: Lua keys can be doubles
 func (j *json) arrayLength(t *lua.Table) (int, error) {
 	length, items := 0, 0
 	for key, _, _ := t.Next(lua.Nil); !key.IsNil(); key, _, _ = t.Next(key) {
@@ -189,7 +189,7 @@ func (j *json) arrayLength(t *lua.Table) (int, error) {
 	return length, nil
 }
 
-// float: keys of Lua are doubles
+// float: Lua keys can be doubles
 func (j *json) appendObject(dst []byte, t *lua.Table, depth int) ([]byte, error) {
 	dst = append(dst, '{')
 	first := true
@@ -216,7 +216,7 @@ func (j *json) appendObject(dst []byte, t *lua.Table, depth int) ([]byte, error)
 
 const hexDigits = "0123456789abcdef"
 
-// jsonEscapes are the characters that have an escape of their own.
+// jsonEscapes maps characters to their short escapes.
 var jsonEscapes = map[byte]byte{'"': '"', '\\': '\\', '/': '/', '\b': 'b', '\t': 't', '\n': 'n', '\f': 'f', '\r': 'r'}
 
 func appendJSONString(dst []byte, text string) []byte {

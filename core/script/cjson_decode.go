@@ -8,14 +8,14 @@ import (
 	"github.com/ember-cluster/ember/core/lua"
 )
 
-// jsonToken is a word of a JSON text, with its place from 0 on. Its kind is as errors name it.
+// jsonToken is a JSON token and its offset. kind is its name in error messages.
 type jsonToken struct {
 	kind  string
 	at    int
 	value lua.Value
 }
 
-// jsonReader reads a text that cjson.decode was given.
+// jsonReader parses the input of cjson.decode.
 type jsonReader struct {
 	*json
 	text  string
@@ -53,11 +53,11 @@ func unexpected(wanted string, found *jsonToken) error {
 	return Error("Expected " + wanted + " but found " + found.kind + " at character " + strconv.Itoa(found.at+1))
 }
 
-var jsonSigns = map[byte]string{
+var jsonPunctuation = map[byte]string{
 	'{': "T_OBJ_BEGIN", '}': "T_OBJ_END", '[': "T_ARR_BEGIN", ']': "T_ARR_END", ',': "T_COMMA", ':': "T_COLON", 0: "T_END",
 }
 
-// next reads the next token. What is none has what is wrong with it as its kind.
+// next reads a token. The kind of an invalid token is the error message.
 func (r *jsonReader) next() jsonToken {
 	for r.at < len(r.text) && strings.IndexByte(" \t\n\r", r.text[r.at]) >= 0 {
 		r.at++
@@ -69,7 +69,7 @@ func (r *jsonReader) next() jsonToken {
 	}
 	c := r.text[r.at]
 	rest := r.text[r.at:]
-	if sign, ok := jsonSigns[c]; ok {
+	if sign, ok := jsonPunctuation[c]; ok {
 		token.kind = sign
 		r.at++
 		return token
@@ -100,7 +100,7 @@ func hasWord(text, word string) bool {
 	return len(text) >= len(word) && strings.EqualFold(text[:len(word)], word)
 }
 
-// readNumber reads as far as C's strtod does.
+// readNumber consumes as much as C's strtod would.
 func (r *jsonReader) readNumber(token *jsonToken) {
 	rest := r.text[r.at:]
 	size := numberLength(rest)
@@ -115,7 +115,7 @@ func (r *jsonReader) readNumber(token *jsonToken) {
 	r.at += size
 }
 
-// numberLength returns how much of the text strtod would take.
+// numberLength returns the length of the prefix that strtod would consume.
 func numberLength(text string) int {
 	at := 0
 	if strings.HasPrefix(text, "-") {
@@ -155,7 +155,7 @@ func numberLength(text string) int {
 	return at
 }
 
-// readString reads a string. An error is where its escape begins.
+// readString reads a string. An invalid escape is reported at its backslash.
 func (r *jsonReader) readString(token *jsonToken) {
 	r.at++
 	var text []byte
@@ -185,7 +185,8 @@ func (r *jsonReader) readString(token *jsonToken) {
 	}
 }
 
-// unescape reads an escape at the start of text. It returns what that stands for, how long it is, and what is wrong with it.
+// unescape decodes the escape at the start of text. It returns the decoded text and the escape's
+// length, or an error message.
 func unescape(text string) (decoded string, size int, problem string) {
 	letter := byte(0)
 	if len(text) > 1 {
@@ -208,7 +209,7 @@ func unescapeUnicode(text string) (decoded string, size int, problem string) {
 	switch {
 	case !ok, code&0xfc00 == 0xdc00:
 		return "", 0, invalid
-	case code&0xfc00 == 0xd800: // half of a character: the other one follows
+	case code&0xfc00 == 0xd800: // a high surrogate: the low one must follow
 		low, ok := fourHexDigits(text[6:])
 		if !ok || low&0xfc00 != 0xdc00 {
 			return "", 0, invalid

@@ -1,9 +1,13 @@
-// Package script runs the Lua scripts of EVAL in Redis's sandbox: the libraries that they find there, the commands that they call, and the replies that their
-// results become. The language itself is package lua's.
+// Package script runs the Lua scripts of EVAL and the functions of FCALL in a Redis-compatible
+// sandbox. It provides their libraries, passes their commands to a Host, and converts their results
+// to replies. Package lua implements the language. It is an implementation package: its exported
+// names keep working, but new programs should not use them.
 //
-//	Load ──► cache: SHA-1 → chunk ──► Start(script, KEYS, ARGV) ──► Run, a slice at a time ──► Reply
-//	                                                    redis.call ──► Host.Call, at once
+//	Add ──► cache: SHA-1 → chunk ──► Start(script, KEYS, ARGV) ──► Run, in slices ──► Reply
+//	                                                redis.call ──► Host.Call, synchronously
 //
-// sandbox.go says what scripts see, redis_library.go has what is in the table redis, replies.go turns replies into values and back. cjson*.go, msgpack*.go,
-// pack.go and bit.go are the libraries that Redis brings along, with their error texts; testdata has what redis-server 7.0.15 answers to 1,608 expressions.
+// sandbox.go sets up the globals, redis_library.go implements the redis table, and replies.go
+// converts between replies and Lua values. cjson*.go, msgpack.go, pack.go and bit.go implement the
+// libraries that Redis bundles, with the same error messages. testdata holds the replies of
+// redis-server 7.0.15 to 1,608 expressions.
 package script

@@ -11,15 +11,17 @@ import (
 
 // Host is the server that scripts run in.
 type Host interface {
-	// Call executes a command for the script and writes its reply in the version of the protocol that the writer has. The arguments are the host's.
+	// Call executes a command for the script and writes the reply in the writer's protocol version.
+	// The host may keep args.
 	Call(args [][]byte, reply *resp.Writer)
-	// Log takes a line for the server's log. The levels are those of Redis, from 0 for debugging to 3 for warnings.
+	// Log writes a line to the server log. The levels are Redis's, from 0 (debug) to 3 (warning).
 	Log(level int, line string)
-	// Allowed reports whether the user may execute a command, and false as known if there is no such command.
+	// Allowed reports whether the user may run a command. known is false if there is no such
+	// command.
 	Allowed(args [][]byte) (allowed, known bool)
 }
 
-// Engine keeps scripts and runs one at a time.
+// Engine caches scripts and runs one at a time.
 type Engine struct {
 	host    Host
 	version string
@@ -27,15 +29,15 @@ type Engine struct {
 	cache
 	// chunks are the compiled scripts, by their SHA-1.
 	chunks map[string]*lua.Chunk
-	// running is the SHA-1 of the script that runs, or ran last, or the name of a function.
+	// running is the SHA-1 of the current or last script, or the name of the function.
 	running string
-	// protocol is that of the replies which the script gets: see redis.setresp.
+	// protocol is the RESP version of the replies that the script receives: see redis.setresp.
 	protocol int
-	// reply takes the replies of the commands that the script calls.
+	// reply receives the replies of the script's commands.
 	reply resp.Writer
 }
 
-// New returns an engine. The version is that of Redis which scripts are told, the seed is where the sequence of math.random begins.
+// New returns an engine. version is the Redis version that scripts see, and seed seeds math.random.
 func New(host Host, version string, seed uint32) *Engine {
 	e := &Engine{host: host, version: version, chunks: map[string]*lua.Chunk{}}
 	e.cache.sources = map[string]*Script{}
@@ -45,7 +47,7 @@ func New(host Host, version string, seed uint32) *Engine {
 	return e
 }
 
-// Digest returns the name of a script: the SHA-1 of its text.
+// Digest returns the SHA-1 of a script in hexadecimal.
 func Digest(source string) string {
 	sum := sha1.Sum([]byte(source))
 	return hex.EncodeToString(sum[:])
@@ -53,14 +55,14 @@ func Digest(source string) string {
 
 const userScript = "user_script"
 
-// compile returns the chunk of a script, and why there is none.
+// compile returns the compiled chunk of a script.
 func (e *Engine) compile(s *Script) (*lua.Chunk, error) {
 	if chunk := e.chunks[s.Digest]; chunk != nil {
 		return chunk, nil
 	}
 	body := s.Source
 	if strings.HasPrefix(body, "#!") {
-		body = body[len(firstLine(body)):] // the line end stays, so that errors name the right lines
+		body = body[len(firstLine(body)):] // keep the newline, so that line numbers stay right
 	}
 	chunk, err := lua.Compile(userScript, body)
 	if err != nil {
@@ -75,7 +77,7 @@ type Error string
 
 func (e Error) Error() string { return string(e) }
 
-// Start prepares the run of a script of the cache.
+// Start prepares a run of a cached script.
 func (e *Engine) Start(s *Script, keys, args [][]byte) error {
 	chunk, err := e.compile(s)
 	if err != nil {
@@ -96,23 +98,23 @@ func (e *Engine) list(texts [][]byte) lua.Value {
 	return t.Value()
 }
 
-// Run goes on with the script for so many units of work, and reports whether it has come to its end.
+// Run continues the script for the given units of work, and reports whether it has finished.
 func (e *Engine) Run(work int) (done bool) { return e.machine.Run(work) }
 
 // Charge deducts work from the current slice. Host.Call uses it for what a command does beyond
 // reading its arguments and writing its reply, which the engine charges for itself.
 func (e *Engine) Charge(work int) { e.machine.Charge(work) }
 
-// Stop gives up the script. It cannot hold that up.
+// Stop abandons the script, which cannot intercept that.
 func (e *Engine) Stop() { e.machine.Stop() }
 
-// Position returns where the script is, as errors say it.
+// Position returns the script's current position as a suffix for error messages.
 func (e *Engine) Position() string {
 	chunk, line := e.machine.Position()
 	return position(e.running, &lua.Failure{Chunk: chunk, Line: line})
 }
 
-// Reply writes what the script has returned, or the error that has ended it.
+// Reply writes the script's result, or the error that ended it.
 func (e *Engine) Reply(w *resp.Writer) {
 	results, failure := e.machine.Results()
 	if failure != nil {
@@ -131,7 +133,8 @@ func (e *Engine) Reply(w *resp.Writer) {
 	e.machine.Stop()
 }
 
-// errorText returns the text of what a script has raised. Redis puts "ERR" before what has no code of its own.
+// errorText returns the message of a raised value. As in Redis, a value that is not an error table
+// gets the prefix "ERR".
 func errorText(v *lua.Value) string {
 	if t := v.AsTable(); t != nil {
 		if text, ok := t.Field("err").AsText(); ok {
@@ -139,11 +142,11 @@ func errorText(v *lua.Value) string {
 		}
 		return "ERR unknown error"
 	}
-	return "ERR " + shown(*v)
+	return "ERR " + toString(*v)
 }
 
-// Running returns the SHA-1 of the script that runs, or the name of the function.
+// Running returns the SHA-1 of the running script, or the name of the running function.
 func (e *Engine) Running() string { return e.running }
 
-// Memory returns how much the values of scripts take, in bytes.
+// Memory returns the number of bytes that Lua values use.
 func (e *Engine) Memory() int { return e.machine.Memory() }

@@ -10,7 +10,7 @@ import (
 	"github.com/ember-cluster/ember/core/resp"
 )
 
-// echoHost has the few commands that the scripts of these tests call.
+// echoHost implements the few commands that the test scripts call.
 type echoHost struct{ called int }
 
 func (h *echoHost) Call(args [][]byte, reply *resp.Writer) {
@@ -33,7 +33,7 @@ func (*echoHost) Allowed([][]byte) (allowed, known bool) { return true, true }
 
 func newTestEngine() *Engine { return New(&echoHost{}, "7.0.15", 0) }
 
-// evaluate runs a script to its end, in slices of so much work, and returns its reply.
+// evaluate runs a script to completion in slices of the given size, and returns its reply.
 func evaluate(e *Engine, source string, slice int) string {
 	w := resp.Writer{Protocol: 2}
 	s, err := e.Add(source, false)
@@ -50,10 +50,10 @@ func evaluate(e *Engine, source string, slice int) string {
 	return string(w.Buf)
 }
 
-// wholeRun is more work than any script of the tests needs.
+// wholeRun is more work than any test script needs.
 const wholeRun = 1 << 30
 
-// forEachAnswer calls check with each script of a file and what Redis has answered to it.
+// forEachAnswer calls check with each script in a file and Redis's recorded reply.
 func forEachAnswer(t *testing.T, path string, check func(script, want string)) {
 	t.Helper()
 	file, err := os.Open(path)
@@ -84,13 +84,13 @@ func forEachAnswer(t *testing.T, path string, check func(script, want string)) {
 	}
 }
 
-// wrapped is the script in which the expressions were sent to Redis.
+// wrapped is the script that was used to evaluate each expression on Redis.
 const wrapped = `local function go() return EXPRESSION end
 local function list(...) local t = {} for i = 1, select('#', ...) do local v = select(i, ...) if type(v) == 'table' then v = 'table ' .. #v elseif type(v) == 'function' then v = 'function' else v = type(v) .. ' ' .. tostring(v) end t[i] = v end return t end
 return list(pcall(go))`
 
-// TestExpressionsAreThoseOfRedis evaluates each expression in one go and a few instructions at a time.
-func TestExpressionsAreThoseOfRedis(t *testing.T) {
+// TestExpressionsMatchRedis evaluates each expression in one slice and in very short slices.
+func TestExpressionsMatchRedis(t *testing.T) {
 	for _, slice := range []int{wholeRun, 7} {
 		e := newTestEngine()
 		forEachAnswer(t, "testdata/expressions.txt", func(expression, want string) {
@@ -102,7 +102,7 @@ func TestExpressionsAreThoseOfRedis(t *testing.T) {
 	}
 }
 
-func TestScriptsAreThoseOfRedis(t *testing.T) {
+func TestScriptsMatchRedis(t *testing.T) {
 	for _, slice := range []int{wholeRun, 13} {
 		e := newTestEngine()
 		forEachAnswer(t, "testdata/scripts.txt", func(source, want string) {
@@ -113,8 +113,8 @@ func TestScriptsAreThoseOfRedis(t *testing.T) {
 	}
 }
 
-// TestCacheKeepsWhatWasLoaded fills the cache with scripts of EVAL, which make room for one another.
-func TestCacheKeepsWhatWasLoaded(t *testing.T) {
+// TestCacheKeepsLoadedScripts checks that only scripts from EVAL are evicted, in LRU order.
+func TestCacheKeepsLoadedScripts(t *testing.T) {
 	e := newTestEngine()
 	loaded, err := e.Add("return 'loaded'", true)
 	if err != nil {
@@ -140,8 +140,8 @@ func TestCacheKeepsWhatWasLoaded(t *testing.T) {
 	}
 }
 
-// TestScriptIsStoppedAnywhere runs scripts that never end, each in another part of the engine.
-func TestScriptIsStoppedAnywhere(t *testing.T) {
+// TestScriptCanBeStoppedAnywhere stops endless scripts in different parts of the engine.
+func TestScriptCanBeStoppedAnywhere(t *testing.T) {
 	for _, source := range []string{
 		"while true do end",
 		"while true do pcall(function() while true do end end) end",
@@ -164,9 +164,9 @@ func TestScriptIsStoppedAnywhere(t *testing.T) {
 		for range 50 {
 			if e.Run(10000) {
 				if strings.Contains(source, "t[k + 1]") {
-					break // the stack has an end
+					break // it overflows the stack
 				}
-				t.Fatalf("%s has come to an end", source)
+				t.Fatalf("%s has finished", source)
 			}
 		}
 		e.Stop()
@@ -176,7 +176,8 @@ func TestScriptIsStoppedAnywhere(t *testing.T) {
 	}
 }
 
-// TestMemoryIsBounded runs scripts that want more memory than there is, all at once or little by little, and one that makes much garbage.
+// TestMemoryIsBounded runs scripts that exceed the memory limit, at once or gradually, and one that
+// only makes garbage.
 func TestMemoryIsBounded(t *testing.T) {
 	for source, want := range map[string]string{
 		"return #string.rep('x', 2^40)":                                                                           "not enough memory",

@@ -7,23 +7,23 @@ import (
 	"github.com/ember-cluster/ember/core/lua"
 )
 
-// Functions keeps libraries of functions and runs these, in an engine of its own:
-//
-//	#!lua name=library  ──► its code runs once, sees nothing but redis.register_function ──► functions ──► FCALL
+// Functions holds function libraries and runs their functions in a separate engine. A library's
+// code runs once, when it is loaded, and can only log and call redis.register_function. FCALL then
+// runs the registered functions.
 type Functions struct {
 	*Engine
 	// libraries are sorted by name.
 	libraries []*Library
-	// full and bare are the global variables that functions see, and those that a library sees while it is loaded.
+	// full holds the globals that functions see, and bare those that a library sees while it loads.
 	full, bare *lua.Table
-	// loading is the library whose code runs.
+	// loading is the library being loaded.
 	loading *Library
 }
 
-// Library is a library. It does not change.
+// Library is a function library. It is immutable.
 type Library struct {
 	Name, Code string
-	// Functions are in the order in which they were registered.
+	// Functions are in registration order.
 	Functions []*Function
 }
 
@@ -36,7 +36,7 @@ type Function struct {
 
 const userFunction = "user_function"
 
-// loadWork is how much the code of a library may do when it is loaded, in units of work: about half a second.
+// loadWork limits the work that loading a library may do. It amounts to about half a second.
 const loadWork = 30_000_000
 
 // NewFunctions returns an engine without libraries.
@@ -67,7 +67,7 @@ func isFunctionName(name string) bool {
 	}) < 0
 }
 
-// parseLibrary reads the first line of a library.
+// parseLibrary returns the library name from the shebang line.
 func parseLibrary(code string) (name string, err error) {
 	if !strings.HasPrefix(code, "#!") {
 		return "", Error("ERR Missing library metadata")
@@ -99,7 +99,7 @@ func parseLibrary(code string) (name string, err error) {
 	return name, nil
 }
 
-// Load takes a library, in the place of one of the same name if that may be replaced.
+// Load loads a library. If replace is set, it may replace one with the same name.
 func (f *Functions) Load(code string, replace bool) (name string, err error) {
 	name, err = parseLibrary(code)
 	if err != nil {
@@ -150,7 +150,7 @@ func (f *Functions) build(name, code string) (*Library, error) {
 	return library, nil
 }
 
-// Library returns the library of a name, or nil.
+// Library returns the named library, or nil.
 func (f *Functions) Library(name string) *Library {
 	if at, found := slices.BinarySearchFunc(f.libraries, name, compareLibrary); found {
 		return f.libraries[at]
@@ -161,7 +161,7 @@ func (f *Functions) Library(name string) *Library {
 // Libraries returns all libraries, sorted by name.
 func (f *Functions) Libraries() []*Library { return f.libraries }
 
-// find returns a function, whose name may be in any letter case, and its library.
+// find returns the named function, ignoring case, and its library.
 func (f *Functions) find(name string) (*Library, *Function) {
 	for _, library := range f.libraries {
 		for _, function := range library.Functions {
@@ -173,13 +173,13 @@ func (f *Functions) find(name string) (*Library, *Function) {
 	return nil, nil
 }
 
-// Function returns the function of a name, in any letter case, or nil.
+// Function returns the named function, ignoring case, or nil.
 func (f *Functions) Function(name string) *Function {
 	_, function := f.find(name)
 	return function
 }
 
-// Delete drops a library, and reports whether it was there.
+// Delete removes a library and reports whether it existed.
 func (f *Functions) Delete(name string) bool {
 	at, found := slices.BinarySearchFunc(f.libraries, name, compareLibrary)
 	if found {
@@ -188,7 +188,7 @@ func (f *Functions) Delete(name string) bool {
 	return found
 }
 
-// Restore takes libraries together, or none of them. Those that there are go first if flush is set.
+// Restore loads all of the libraries or none. If flush is set, they replace all existing libraries.
 func (f *Functions) Restore(codes []string, flush, replace bool) error {
 	before := f.libraries
 	if flush {
@@ -197,7 +197,8 @@ func (f *Functions) Restore(codes []string, flush, replace bool) error {
 	for _, code := range codes {
 		name, err := parseLibrary(code)
 		if err == nil && !replace && f.Library(name) != nil {
-			err = Error("ERR Library " + name + " already exists") // without quotes here, as in Redis
+			// without quotes here, as in Redis
+			err = Error("ERR Library " + name + " already exists")
 		}
 		if err == nil {
 			_, err = f.Load(code, replace)
@@ -210,13 +211,14 @@ func (f *Functions) Restore(codes []string, flush, replace bool) error {
 	return nil
 }
 
-// StartFunction prepares the run of a function.
+// StartFunction prepares a run of a function.
 func (f *Functions) StartFunction(function *Function, keys, args [][]byte) {
 	f.running, f.protocol = function.Name, 2
 	f.machine.Start(function.callback, f.list(keys), f.list(args))
 }
 
-// register is redis.register_function: a name, a function and more, or a table with all of that.
+// register implements redis.register_function. It takes a name and a callback, or one table of
+// named arguments.
 func (f *Functions) register(c *lua.Call) error {
 	if f.loading == nil {
 		return f.raised("ERR redis.register_function can only be called on FUNCTION LOAD command")
@@ -250,7 +252,7 @@ func (f *Functions) register(c *lua.Call) error {
 	return nil
 }
 
-// readNamed reads named arguments, and returns what is wrong with them.
+// readNamed reads named arguments. It returns an error message, or "".
 func (f *Function) readNamed(t *lua.Table) (problem string) {
 	for key, value, _ := t.Next(lua.Nil); !key.IsNil(); key, value, _ = t.Next(key) {
 		name, _ := key.AsText()
@@ -294,7 +296,7 @@ func (f *Function) readNamed(t *lua.Table) (problem string) {
 	return ""
 }
 
-// Names returns the words of the flags, sorted.
+// Names returns the names of the flags, sorted.
 func (f Flags) Names() (names []string) {
 	for _, name := range []string{"allow-cross-slot-keys", "allow-oom", "allow-stale", "no-cluster", "no-writes"} {
 		if f.Has(flagNames[name]) {

@@ -6,7 +6,8 @@ import (
 	"github.com/ember-cluster/ember/core/resp"
 )
 
-// FuzzScript runs any text in two engines, a few instructions at a time and in longer slices: both must say the same, and go on afterwards.
+// FuzzScript runs arbitrary source with short and with long slices. Both runs must give the same
+// reply.
 func FuzzScript(f *testing.F) {
 	t := &testing.T{}
 	forEachAnswer(t, "testdata/scripts.txt", func(source, _ string) { f.Add(source) })

@@ -8,7 +8,8 @@ import (
 	"github.com/ember-cluster/ember/core/lua"
 )
 
-// messagePackLibrary is the table cmsgpack: see https://github.com/msgpack/msgpack/blob/master/spec.md.
+// messagePackLibrary returns the cmsgpack library. See
+// https://github.com/msgpack/msgpack/blob/master/spec.md.
 func messagePackLibrary(m *lua.Machine) lua.Value {
 	t := m.NewTable(0, 8)
 	m.Library(t, []lua.Entry{
@@ -23,7 +24,7 @@ func messagePackLibrary(m *lua.Machine) lua.Value {
 	return t.Value()
 }
 
-// maxMessageDepth is how deep tables may be nested. What is deeper is packed as nil.
+// maxMessageDepth limits table nesting. Deeper tables are packed as nil.
 const maxMessageDepth = 16
 
 func packMessages(c *lua.Call) error {
@@ -38,9 +39,9 @@ func packMessages(c *lua.Call) error {
 	return c.ReturnText(string(out))
 }
 
-// appendMessage appends a value in the shortest form that has all of it.
+// appendMessage appends the shortest lossless encoding of v.
 //
-// float: numbers of Lua are doubles
+// float: Lua numbers are doubles
 func appendMessage(out []byte, v lua.Value, depth int) []byte {
 	if text, ok := v.AsText(); ok {
 		return append(appendMessageString(out, len(text)), text...)
@@ -98,7 +99,7 @@ func appendMessageString(out []byte, size int) []byte {
 	return appendMessageSize(out, size, 0xda)
 }
 
-// appendMessageSize appends a size of 16 bits behind a code, or one of 32 bits behind the next code.
+// appendMessageSize appends code and a 16-bit size, or code+1 and a 32-bit size.
 func appendMessageSize(out []byte, size int, code byte) []byte {
 	if size <= math.MaxUint16 {
 		return binary.BigEndian.AppendUint16(append(out, code), uint16(size))
@@ -106,9 +107,9 @@ func appendMessageSize(out []byte, size int, code byte) []byte {
 	return binary.BigEndian.AppendUint32(append(out, code+1), uint32(size))
 }
 
-// appendMessageTable packs a table as an array if its keys are 1, 2, 3 and so on without a gap.
+// appendMessageTable packs a table as an array if its keys are 1 to n, and otherwise as a map.
 //
-// float: keys of Lua are doubles
+// float: Lua keys can be doubles
 func appendMessageTable(out []byte, t *lua.Table, depth int) []byte {
 	count, array, most := 0, true, 0.0
 	for key, _, _ := t.Next(lua.Nil); !key.IsNil(); key, _, _ = t.Next(key) {
@@ -139,14 +140,15 @@ func appendMessageTable(out []byte, t *lua.Table, depth int) []byte {
 	return out
 }
 
-// messageReader reads what a string has, from a place on.
+// messageReader decodes MessagePack.
 type messageReader struct {
 	machine *lua.Machine
 	data    []byte
 	err     string
 }
 
-// unpackMessages returns the values of a string from offset on: all of them, or up to a limit, with the offset behind them first, -1 at the end.
+// unpackMessages decodes values starting at offset. If limit and offset are 0, it returns all
+// values. Otherwise it returns the next offset (-1 at the end), followed by up to limit values.
 func unpackMessages(c *lua.Call, limit, offset int) error {
 	data := c.Text(1)
 	all := limit == 0 && offset == 0
@@ -181,7 +183,7 @@ const (
 	errMessageFormat = "Bad data format in input."
 )
 
-// take returns the next bytes. If they are not all there, that is the reader's error.
+// take consumes size bytes. If there are too few, it sets r.err.
 func (r *messageReader) take(size int) []byte {
 	if size > len(r.data) {
 		r.err = errMessageShort
@@ -207,7 +209,7 @@ func (r *messageReader) text(size int) lua.Value { return r.machine.NewString(st
 
 // value reads a value.
 //
-// float: numbers of Lua are doubles
+// float: Lua numbers are doubles
 func (r *messageReader) value(depth int) lua.Value {
 	r.machine.Charge(2)
 	code := r.take(1)[0]
@@ -249,7 +251,7 @@ func (r *messageReader) value(depth int) lua.Value {
 	return lua.Nil
 }
 
-// maxReadDepth bounds how deep what is unpacked may be nested.
+// maxReadDepth limits the nesting of decoded values.
 const maxReadDepth = 5000
 
 func (r *messageReader) array(count, depth int) lua.Value {

@@ -9,29 +9,30 @@ import (
 	"github.com/ember-cluster/ember/core/lua"
 )
 
-// structLibrary is the table struct: values as the bytes of C's types.
+// structLibrary returns the struct library, which converts between Lua values and C structs.
 func structLibrary(m *lua.Machine) lua.Value {
 	t := m.NewTable(0, 4)
 	m.Library(t, []lua.Entry{{Name: "pack", Run: packStruct}, {Name: "unpack", Run: unpackStruct}, {Name: "size", Run: sizeOfStruct}})
 	return t.Value()
 }
 
-// layout reads a format, option by option.
+// layout parses a format string, one option at a time.
 type layout struct {
 	format string
 	big    bool
 	align  int
 	option byte
-	size   int // of the option, 0 if that depends on the value
+	size   int // of the current option; 0 if it depends on the value
 }
 
-// The bounds of sizes, in bytes.
+// Size limits, in bytes.
 const (
-	maxIntegerSize   = 32
-	greatestAligment = 8
+	maxIntegerSize = 32
+	maxAlignment   = 8
 )
 
-// next reads an option, and reports false at the end. An option that only changes how others are read has no size.
+// next parses the next option, and reports false at the end. An option that only sets the byte
+// order or alignment has size 0.
 func (l *layout) next(c *lua.Call) (ok bool, err error) {
 	if l.format == "" {
 		return false, nil
@@ -58,7 +59,7 @@ func (l *layout) next(c *lua.Call) (ok bool, err error) {
 	case '>', '<':
 		l.big = l.option == '>'
 	case '!':
-		if l.align = l.number(greatestAligment); l.align&(l.align-1) != 0 || l.align == 0 {
+		if l.align = l.number(maxAlignment); l.align&(l.align-1) != 0 || l.align == 0 {
 			return false, c.Fail("alignment " + strconv.Itoa(l.align) + " is not a power of 2")
 		}
 	default:
@@ -67,7 +68,7 @@ func (l *layout) next(c *lua.Call) (ok bool, err error) {
 	return true, nil
 }
 
-// number reads digits, if there are any.
+// number parses an optional decimal number.
 func (l *layout) number(absent int) int {
 	rest := strings.TrimLeft(l.format, "0123456789")
 	if len(rest) == len(l.format) {
@@ -81,8 +82,8 @@ func (l *layout) number(absent int) int {
 	return n
 }
 
-// gap returns how many bytes are left out before the option, so that it is aligned.
-func (l *layout) gap(offset int) int {
+// padding returns the number of bytes needed to align the current option.
+func (l *layout) padding(offset int) int {
 	size := min(l.size, l.align)
 	if size == 0 || l.option == 'c' {
 		return 0
@@ -90,9 +91,9 @@ func (l *layout) gap(offset int) int {
 	return (size - offset&(size-1)) & (size - 1)
 }
 
-// packStruct appends the arguments one after the other.
+// packStruct implements struct.pack.
 //
-// float: the bytes of doubles are what is asked for
+// float: the format asks for the bytes of a double
 func packStruct(c *lua.Call) error {
 	l := layout{format: c.Text(1), align: 1}
 	var out []byte
@@ -102,7 +103,7 @@ func packStruct(c *lua.Call) error {
 		if !ok || err != nil {
 			return finish(c, out, err)
 		}
-		out = append(out, make([]byte, l.gap(len(out)))...)
+		out = append(out, make([]byte, l.padding(len(out)))...)
 		switch l.option {
 		case 'x':
 			out = append(out, 0)
@@ -156,7 +157,7 @@ func (l *layout) appendInteger(out []byte, value uint64) []byte {
 	return out
 }
 
-// unpackStruct returns the values that lie in a string from a place on, and the place behind them.
+// unpackStruct implements struct.unpack. It returns the values, followed by the next position.
 func unpackStruct(c *lua.Call) error {
 	l, data, at := layout{format: c.Text(1), align: 1}, c.Text(2), c.IntOr(3, 1)-1
 	if at < 0 && !c.Bad() {
@@ -172,7 +173,7 @@ func unpackStruct(c *lua.Call) error {
 			c.Push(values...)
 			return c.Return(lua.Int(at + 1))
 		}
-		at += l.gap(at)
+		at += l.padding(at)
 		if l.option == 'c' && l.size == 0 {
 			size, isNumber := last(values).AsNumber() //float: a size that was read before
 			if !isNumber {
@@ -204,9 +205,9 @@ func last(values []lua.Value) lua.Value {
 	return values[len(values)-1]
 }
 
-// value returns what the bytes of an option stand for, nil if that is nothing.
+// value decodes the bytes of the current option. It returns nil for an option without a value.
 //
-// float: the bytes of doubles are what is asked for
+// float: the format asks for the bytes of a double
 func (l *layout) value(c *lua.Call, data string) lua.Value {
 	switch l.option {
 	case 'c':
@@ -253,7 +254,7 @@ func sizeOfStruct(c *lua.Call) error {
 		case l.option == 'c' && l.size == 0:
 			return c.ArgumentError(1, "option 'c0' has no fixed size")
 		}
-		size += l.gap(size) + l.size
+		size += l.padding(size) + l.size
 	}
 	return nil
 }

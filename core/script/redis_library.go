@@ -7,7 +7,7 @@ import (
 	"github.com/ember-cluster/ember/core/lua"
 )
 
-// redisLibrary is the table redis.
+// redisLibrary returns the redis table.
 func (e *Engine) redisLibrary() lua.Value {
 	m := e.machine
 	t := m.NewTable(0, 32)
@@ -17,7 +17,7 @@ func (e *Engine) redisLibrary() lua.Value {
 		{Name: "error_reply", Run: e.errorReply}, {Name: "status_reply", Run: e.statusReply},
 		{Name: "sha1hex", Run: e.sha1Hex}, {Name: "log", Run: e.log}, {Name: "setresp", Run: e.setProtocol}, {Name: "set_repl", Run: e.setReplication},
 		{Name: "acl_check_cmd", Run: e.checkCommand},
-		// Effects are what is replicated, always.
+		// Scripts are always replicated by their effects.
 		{Name: "replicate_commands", Run: func(c *lua.Call) error { return c.Return(lua.True) }},
 		// There is no debugger.
 		{Name: "breakpoint", Run: func(c *lua.Call) error { return c.Return(lua.False) }},
@@ -27,7 +27,7 @@ func (e *Engine) redisLibrary() lua.Value {
 	return t.Value()
 }
 
-// setConstants tells scripts the levels of the log and the version.
+// setConstants defines the log levels, the replication flags and the version.
 func (e *Engine) setConstants(t *lua.Table) {
 	m := e.machine
 	for _, constant := range []struct {
@@ -48,10 +48,10 @@ func (e *Engine) setConstants(t *lua.Table) {
 	t.SetField("REDIS_VERSION_NUM", lua.Int(number))
 }
 
-// raised is an error that scripts catch as a table with the field err.
+// raised returns an error that scripts catch as a table with an err field.
 func (e *Engine) raised(text string) error { return &lua.Failure{Value: e.errorTable(text)} }
 
-// call executes a command. An error is raised, or returned as a table.
+// call implements redis.call, which raises errors, and redis.pcall, which returns them as tables.
 func (e *Engine) call(c *lua.Call, raise bool) error {
 	refuse := func(text string) error {
 		if raise {
@@ -87,7 +87,7 @@ func (e *Engine) call(c *lua.Call, raise bool) error {
 }
 
 const (
-	// exactDigits tell every number apart.
+	// exactDigits is enough significant digits to distinguish all doubles.
 	exactDigits = 17
 	// maxKeptReply is the largest reply buffer that is kept for the next call.
 	maxKeptReply = 64 << 10
@@ -139,7 +139,7 @@ func (e *Engine) sha1Hex(c *lua.Call) error {
 	}
 	text := ""
 	if v := c.Args[0]; v.IsText() || v.Type() == "number" {
-		text = shown(v)
+		text = toString(v)
 	}
 	e.machine.Charge(argumentWork + len(text)/hashedBytesPerWork)
 	return c.ReturnText(Digest(text))
@@ -159,7 +159,7 @@ func (e *Engine) log(c *lua.Call) error {
 	var words []string
 	for _, arg := range c.Args[1:] {
 		if arg.IsText() || arg.Type() == "number" {
-			words = append(words, shown(arg))
+			words = append(words, toString(arg))
 		}
 	}
 	e.machine.Charge(callWork + argumentsWork(c))
@@ -179,7 +179,8 @@ func (e *Engine) setProtocol(c *lua.Call) error {
 	return nil
 }
 
-// setReplication takes what Redis takes. It changes nothing: what a script has done is on the disk and at the replicas.
+// setReplication implements redis.set_repl. It validates its argument like Redis and ignores it: a
+// script's writes are always logged and replicated.
 func (e *Engine) setReplication(c *lua.Call) error {
 	if len(c.Args) != 1 {
 		return e.raised("ERR redis.set_repl() requires one argument.")

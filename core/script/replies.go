@@ -10,13 +10,13 @@ import (
 	"github.com/ember-cluster/ember/core/resp"
 )
 
-// maxReplyDepth is how deep a script's result may be nested, as Redis's stack allows it.
+// maxReplyDepth limits the nesting of a script's result to what Redis's Lua stack allows.
 const maxReplyDepth = 2600
 
 const errStackLimit = "ERR reached lua stack limit"
 
-// shown is what tostring gives for a value that has no metatable.
-func shown(v lua.Value) string {
+// toString returns what tostring gives for a value without a metatable.
+func toString(v lua.Value) string {
 	if text, ok := v.AsText(); ok {
 		return text
 	}
@@ -29,7 +29,7 @@ func shown(v lua.Value) string {
 	return v.Type()
 }
 
-// position says where in a script an error has happened.
+// position formats the location of a failure for an error reply.
 func position(digest string, failure *lua.Failure) string {
 	if failure.Line == 0 {
 		return ""
@@ -37,7 +37,7 @@ func position(digest string, failure *lua.Failure) string {
 	return " script: " + digest + ", on @" + failure.Chunk + ":" + strconv.Itoa(failure.Line) + "."
 }
 
-// write writes a value of a script as a reply. It reports false if that is nested too deeply.
+// write writes a Lua value as a reply. It reports false if the value is nested too deeply.
 //
 // float: formatted for the client only
 func (e *Engine) write(w *resp.Writer, v lua.Value, depth int) bool {
@@ -70,7 +70,8 @@ func (e *Engine) write(w *resp.Writer, v lua.Value, depth int) bool {
 	return true
 }
 
-// writeTable writes a table by its first field that stands for a type, or as an array up to its first nil.
+// writeTable writes a table as the RESP type that its first special field selects (err, ok, double
+// and so on), or else as an array that ends at the first nil.
 //
 // float: formatted for the client only
 func (e *Engine) writeTable(w *resp.Writer, t *lua.Table, depth int) bool {
@@ -135,9 +136,9 @@ func (e *Engine) writePairs(w *resp.Writer, t *lua.Table, values bool, depth int
 	return true
 }
 
-// value turns the reply at the start of data into a value, and returns what stands behind it.
+// value converts the reply at the start of data to a Lua value, and returns the remaining bytes.
 //
-// float: numbers of Lua are doubles
+// float: Lua numbers are doubles
 func (e *Engine) value(data []byte) (v lua.Value, rest []byte) {
 	line, rest, _ := bytes.Cut(data[1:], []byte("\r\n"))
 	switch kind := data[0]; kind {
@@ -164,7 +165,7 @@ func (e *Engine) value(data []byte) (v lua.Value, rest []byte) {
 		return e.array(line, rest)
 	case '%', '~':
 		return e.pairs(kind, line, rest)
-	case '|': // attributes, which are for clients that know them
+	case '|': // attributes are skipped
 		_, rest = e.pairs('%', line, rest)
 		return e.value(rest)
 	case '_':
@@ -180,10 +181,10 @@ func (e *Engine) value(data []byte) (v lua.Value, rest []byte) {
 	case '(':
 		return e.tagged("big_number", e.machine.NewString(string(line))), rest
 	}
-	panic("script: a command has replied " + strconv.Quote(string(data[:min(len(data), 64)])))
+	panic("script: invalid reply from a command: " + strconv.Quote(string(data[:min(len(data), 64)])))
 }
 
-// bulk returns as many bytes as the line says, nil if there is no value.
+// bulk returns the payload of a bulk string whose length is in line, or nil for a null.
 func bulk(line, data []byte) (text, rest []byte) {
 	size, _ := strconv.Atoi(string(line))
 	if size < 0 {
@@ -205,7 +206,7 @@ func (e *Engine) array(line, data []byte) (v lua.Value, rest []byte) {
 	return t.Value(), data
 }
 
-// pairs reads a map or a set, whose members are the keys of a table.
+// pairs reads a map, or a set whose members become the keys of a table.
 func (e *Engine) pairs(kind byte, line, data []byte) (v lua.Value, rest []byte) {
 	count, _ := strconv.Atoi(string(line))
 	t := e.machine.NewTable(0, count)
@@ -226,12 +227,12 @@ func (e *Engine) pairs(kind byte, line, data []byte) (v lua.Value, rest []byte) 
 	return e.tagged("set", t.Value()), data
 }
 
-// tagged returns a table with one field, whose name tells a type of the protocol.
+// tagged returns a table with a single field, whose name is a RESP type.
 func (e *Engine) tagged(name string, v lua.Value) lua.Value {
 	t := e.machine.NewTable(0, 1)
 	t.SetField(name, v)
 	return t.Value()
 }
 
-// errorTable returns an error as scripts have it, with a code before the text.
+// errorTable returns the table for an error. text starts with the error code.
 func (e *Engine) errorTable(text string) lua.Value { return e.tagged("err", e.machine.NewString(text)) }

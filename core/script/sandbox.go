@@ -2,7 +2,8 @@ package script
 
 import "github.com/ember-cluster/ember/core/lua"
 
-// openSandbox gives scripts their libraries, and makes all that they see read-only: one script must not change what the next one finds.
+// openSandbox installs the libraries and makes them and the globals read-only, so that one script
+// cannot affect the next.
 func (e *Engine) openSandbox() {
 	m := e.machine
 	m.Globals.SetField("redis", e.redisLibrary())
@@ -17,7 +18,7 @@ func (e *Engine) openSandbox() {
 	m.StringMetatable().Freeze()
 	guard := m.NewTable(0, 1)
 	guard.SetField("__index", m.Builtin(func(c *lua.Call) error {
-		return c.Fail("Script attempted to access nonexistent global variable '" + shown(c.Arg(2)) + "'")
+		return c.Fail("Script attempted to access nonexistent global variable '" + toString(c.Arg(2)) + "'")
 	}))
 	guard.Freeze()
 	m.Globals.SetMetatable(guard)
@@ -26,8 +27,8 @@ func (e *Engine) openSandbox() {
 	m.Globals.Freeze()
 }
 
-// protectedCall is pcall, which gives the text of an error that redis.call has raised in place of its table. Without a function, it calls what it would
-// return first, as Redis does.
+// protectedCall implements Redis's pcall, which returns the message of an error from redis.call
+// rather than its table. Without arguments it tries to call true, as Redis does.
 func protectedCall(c *lua.Call) error {
 	if len(c.Args) == 0 {
 		c.Args = []lua.Value{lua.True}

@@ -2,26 +2,27 @@ package script
 
 import "strings"
 
-// Flags say what a script does, as its first line declares it.
+// Flags are the flags that a script declares in its shebang line.
 type Flags uint8
 
-// The flags, with their words in that line.
+// The flags. Each comment ends with the flag's name in the shebang line.
 const (
-	// NoWrites scripts change no data: no-writes.
+	// NoWrites scripts do not change data: no-writes.
 	NoWrites Flags = 1 << iota
-	// AllowOOM scripts run when there is no memory left: allow-oom.
+	// AllowOOM scripts may run above maxmemory: allow-oom.
 	AllowOOM
-	// AllowStale scripts run on a replica without its primary: allow-stale.
+	// AllowStale scripts may run on a replica that has lost its primary: allow-stale.
 	AllowStale
 	// NoCluster scripts do not run in a cluster: no-cluster.
 	NoCluster
 	// AllowCrossSlotKeys scripts may use keys of several slots: allow-cross-slot-keys.
 	AllowCrossSlotKeys
-	// Declared is set if the script has such a line at all. Without it, a script may do what Redis 6 allowed.
+	// Declared is set if the script has a shebang line. A script without one follows the rules of
+	// Redis 6.
 	Declared
 )
 
-// Has reports whether all of other is set.
+// Has reports whether all flags in other are set.
 func (f Flags) Has(other Flags) bool { return f&other == other }
 
 var flagNames = map[string]Flags{
@@ -33,7 +34,7 @@ func firstLine(source string) string {
 	return line
 }
 
-// parseShebang reads the first line of a script if that begins with "#!".
+// parseShebang returns the flags of a script that starts with "#!".
 func parseShebang(source string) (Flags, error) {
 	if !strings.HasPrefix(source, "#!") {
 		return 0, nil
