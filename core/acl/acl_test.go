@@ -6,7 +6,7 @@ import (
 	"testing"
 )
 
-// The commands of these tests, in categories of their own.
+// The categories of the test commands.
 const (
 	reads uint32 = 1 << iota
 	writes
@@ -23,7 +23,8 @@ var testCommands = NewCommands([]string{"read", "write", "admin"}, []Command{
 
 const secretHash = "2bb80d537b1da3e38bd30361aa855686bde0eacd7162fef6a25fe97bf527a25b" // of "secret"
 
-// TestRulesMakeUsers has what ACL LIST shows of a new user after rules, or the error. A live Redis is asked for the same in package core.
+// TestRulesMakeUsers checks the ACL LIST line, or the error, that rules produce for a new user.
+// Package core compares the same with a live Redis.
 func TestRulesMakeUsers(t *testing.T) {
 	const none = "off sanitize-payload resetchannels -@all"
 	for rules, want := range map[string]string{
@@ -76,12 +77,12 @@ func TestRulesMakeUsers(t *testing.T) {
 		}
 		copied := NewList(testCommands)
 		if err := copied.Load("users", list.Text()); err != nil || copied.Text() != list.Text() {
-			t.Errorf("%s: written and read again it is %q (%v), not %q", rules, copied.Text(), err, list.Text())
+			t.Errorf("%s: after a round trip: got %q (%v), want %q", rules, copied.Text(), err, list.Text())
 		}
 	}
 }
 
-// TestChecks has which of some commands a user with some rules may execute, and what is told of the others.
+// TestChecks checks which commands each set of rules allows, and the reason for each denial.
 func TestChecks(t *testing.T) {
 	requests := map[string]Request{
 		"get a":       {Command: 0, Keys: []Key{{1, Read}}},
@@ -112,10 +113,10 @@ func TestChecks(t *testing.T) {
 		{"+@admin -@write", "config set", Denial{DeniedCommand, 0}},
 		{"+publish", "publish x", Denial{DeniedChannel, 1}},
 		{"+publish &x*", "publish x", Denial{}},
-		{"+publish &x*", "publish x?", Denial{DeniedChannel, 1}}, // a pattern is allowed by its own text only
+		{"+publish &x*", "publish x?", Denial{DeniedChannel, 1}}, // a pattern must match literally
 		{"+publish &x?", "publish x?", Denial{}},
 		{"+get ~b (+get ~a)", "get a", Denial{}},
-		{"+get ~a (+get ~b)", "get a b", Denial{DeniedKey, 2}}, // selectors do not add up
+		{"+get ~a (+get ~b)", "get a b", Denial{DeniedKey, 2}}, // selectors do not combine
 		{"~a (+get)", "get a", Denial{DeniedKey, 1}},
 	} {
 		list := NewList(testCommands)
@@ -136,17 +137,17 @@ func TestPasswords(t *testing.T) {
 	list := NewList(testCommands)
 	list.Set("bob", []string{">one", ">two"})
 	if list.Authenticate("bob", []byte("one")) != nil {
-		t.Error("a disabled user has logged in")
+		t.Error("a disabled user logged in")
 	}
 	list.Set("bob", []string{"on"})
 	bob := list.Find("bob")
 	for password, right := range map[string]bool{"one": true, "two": true, "three": false, "": false} { //unordered: each is a test of its own
 		if (list.Authenticate("bob", []byte(password)) == bob) != right {
-			t.Errorf("the password %q is right: %t", password, !right)
+			t.Errorf("password %q accepted: %t", password, !right)
 		}
 	}
 	if list.Authenticate("alice", nil) != nil {
-		t.Error("somebody who does not exist has logged in")
+		t.Error("an unknown user logged in")
 	}
 	list.SetDefaultPassword("secret")
 	if u := list.Default(); u.Open() || list.Authenticate(DefaultName, []byte("secret")) != u || list.Authenticate(DefaultName, []byte("one")) != nil {
@@ -154,7 +155,7 @@ func TestPasswords(t *testing.T) {
 	}
 }
 
-// TestAFileReplacesAllUsersOrNone has each mistake of a file in its error.
+// TestAFileReplacesAllUsersOrNone also checks that the error lists every mistake in the file.
 func TestAFileReplacesAllUsersOrNone(t *testing.T) {
 	list := NewList(testCommands)
 	list.Set("old", nil)
@@ -178,7 +179,7 @@ func TestAFileReplacesAllUsersOrNone(t *testing.T) {
 	}
 }
 
-func TestSetTellsOfLostChannels(t *testing.T) {
+func TestSetReportsLostChannels(t *testing.T) {
 	for _, test := range []struct {
 		before, rule string
 		lost         bool
@@ -189,7 +190,7 @@ func TestSetTellsOfLostChannels(t *testing.T) {
 		list := NewList(testCommands)
 		list.Set("bob", []string{test.before})
 		if lost, err := list.Set("bob", []string{test.rule}); lost != test.lost || err != nil {
-			t.Errorf("%s behind %s: lost %t (%v)", test.rule, test.before, lost, err)
+			t.Errorf("%s after %s: lost %t (%v)", test.rule, test.before, lost, err)
 		}
 	}
 }
@@ -210,7 +211,7 @@ func TestListsAreBounded(t *testing.T) {
 	}
 }
 
-func TestLogJoinsWhatIsAlike(t *testing.T) {
+func TestLogMergesIdenticalDenials(t *testing.T) {
 	var log Log
 	deny := func(object string, wall int64) {
 		log.Deny(Entry{Reason: DeniedKey, Context: "toplevel", Object: object, User: "bob", Client: object}, wall, 3)
@@ -221,7 +222,7 @@ func TestLogJoinsWhatIsAlike(t *testing.T) {
 	if latest := log.Latest(9); len(latest) != 2 || latest[0].Object != "a" || latest[0].Count != 2 || latest[0].Created != 1000 || latest[0].Updated != 3000 {
 		t.Errorf("%+v", latest)
 	}
-	deny("a", 3001+sameWithin)
+	deny("a", 3001+mergeWindow)
 	deny("c", 70_000)
 	latest := log.Latest(-1)
 	if latest = append(latest, log.Latest(2)...); len(latest) != 2 || latest[0].Object != "c" || latest[0].ID != 3 || latest[1].ID != 2 {

@@ -2,52 +2,55 @@ package acl
 
 import "cmp"
 
-// Request is a command that somebody wants to be executed.
+// Request is a command to be authorized.
 type Request struct {
-	// Command is its number.
+	// Command is the command's index in the list passed to NewCommands.
 	Command int
 	Args    [][]byte
 	Keys    []Key
-	// FirstChannel is where the channels begin among the arguments, Channels how many there are. Patterns says that they are patterns of channels.
+	// FirstChannel is the index in Args of the first channel, and Channels is their count.
 	FirstChannel, Channels int
-	Patterns               bool
+	// Patterns is set if the channels are patterns.
+	Patterns bool
 }
 
-// Key is a key among the arguments of a command.
+// Key is the position of a key among the arguments, and the access that the command needs.
 type Key struct {
 	At     int
 	Access Access
 }
 
-// Reason is why something is denied.
+// Reason is the reason for a denial.
 type Reason uint8
 
-// The reasons, the less telling ones first.
+// The reasons, from least to most specific.
 const (
 	Allowed Reason = iota
 	DeniedCommand
 	DeniedKey
 	DeniedChannel
-	// DeniedLogin is for a wrong name or password.
+	// DeniedLogin means a wrong user name or password.
 	DeniedLogin
 
 	reasons
 )
 
-// String returns the word of ACL LOG.
+// String returns the reason as ACL LOG shows it.
 func (r Reason) String() string {
 	return [reasons]string{"allowed", "command", "key", "channel", "auth"}[r]
 }
 
-// Denial is why a command is not allowed, and the place of the key or channel among its arguments. The zero value says that it is.
+// Denial is the reason for denying a command, and the position of the offending key or channel. The
+// zero value means that the command is allowed.
 type Denial struct {
 	Reason Reason
 	At     int
 }
 
-// Check returns why a user may not execute a command: of all selectors, the one that allows the most of it tells.
+// Check returns why the user may not run a command. If all selectors deny it, Check returns the
+// denial of the selector that allowed the most.
 func (u *User) Check(r *Request) Denial {
-	most := u.own.check(r)
+	most := u.root.check(r)
 	for _, selector := range u.others {
 		if most.Reason == Allowed {
 			break
@@ -60,9 +63,9 @@ func (u *User) Check(r *Request) Denial {
 	return most
 }
 
-// MayListen reports whether a user may listen to a channel, or to a pattern of channels.
+// MayListen reports whether the user may subscribe to a channel or pattern.
 func (u *User) MayListen(name string, isPattern bool) bool {
-	if u.own.allowsChannel([]byte(name), isPattern) {
+	if u.root.allowsChannel([]byte(name), isPattern) {
 		return true
 	}
 	for _, selector := range u.others {

@@ -5,31 +5,33 @@ import (
 	"strings"
 )
 
-// Command is a command or subcommand as rules see it.
+// Command describes a command or subcommand that rules can name.
 type Command struct {
-	// Name is in lower case. A subcommand's is qualified by its container's: "config|get".
+	// Name is in lower case. A subcommand's name includes its container: "config|get".
 	Name string
-	// Categories has a bit for each category, in the order of their names.
+	// Categories has one bit per category, in the order passed to NewCommands.
 	Categories uint32
-	// Exempt commands may be used by everybody: without them nobody could log in.
+	// Exempt commands are allowed for every user, because clients need them to log in.
 	Exempt bool
 }
 
-// Commands are all commands, with the sets of them that rules name. They never change.
+// Commands is an immutable index of all commands and categories.
 type Commands struct {
 	all []Command
-	// members are the commands that a rule about this one changes: itself and its subcommands.
+	// members holds, for each command, the commands that a rule naming it affects: itself and its
+	// subcommands.
 	members []commandSet
-	// containers are those that have subcommands.
+	// containers are the commands that have subcommands.
 	containers commandSet
 	numbers    map[string]int
-	// categories are by name. A container in a category brings all of its subcommands.
+	// categories maps a category name to its commands. A container includes all of its subcommands.
 	categories map[string]commandSet
 	// match reports whether a text matches a glob-style pattern.
 	match func(pattern string, text []byte) bool
 }
 
-// NewCommands returns the commands, whose places in the list are their numbers from then on. A container stands somewhere in front of its subcommands.
+// NewCommands indexes commands. A command's number is its index in all. A container must come
+// before its subcommands.
 func NewCommands(categories []string, all []Command, match func(pattern string, text []byte) bool) *Commands {
 	c := &Commands{
 		all: all, members: make([]commandSet, len(all)), numbers: make(map[string]int, len(all)),
@@ -57,7 +59,7 @@ func NewCommands(categories []string, all []Command, match func(pattern string, 
 	return c
 }
 
-// find returns the number of a command in lower case.
+// find returns the number of the command with a lower-case name.
 func (c *Commands) find(name string) (number int, found bool) {
 	number, found = c.numbers[name]
 	return number, found
@@ -65,7 +67,7 @@ func (c *Commands) find(name string) (number int, found bool) {
 
 func (c *Commands) newSet() commandSet { return make(commandSet, (len(c.all)+63)/64) }
 
-// commandSet has a bit for each command, by number.
+// commandSet is a bit set of command numbers.
 type commandSet []uint64
 
 func (s commandSet) add(number int)           { s[number/64] |= 1 << (number % 64) }

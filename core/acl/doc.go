@@ -1,11 +1,13 @@
-// Package acl holds the access control list: who may log in, and which commands, keys and channels each user may use. It speaks the rules of
-// Redis's ACL SETUSER, and does no more than to keep and judge them:
+// Package acl implements Redis access control lists: which users may log in, and which commands,
+// keys and channels each may use. It stores and evaluates the rules of ACL SETUSER. It is an
+// implementation package: its exported names keep working, but new programs should not use them.
 //
 //	ACL SETUSER bob on >secret ~app:* &news +@read -keys (%W~log:* +append)
-//	                └─ user ─┘ └──── its own selector ───┘ └─ another one ─┘
+//	                └─ user ─┘ └───── root selector ─────┘ └── selector ──┘
 //
-// A command is allowed if one selector alone allows the command, all of its keys and all of its channels. See
-// https://redis.io/docs/latest/operate/oss_and_stack/management/security/acl/.
+// A command is allowed if a single selector allows the command and all of its keys and channels.
+// See https://redis.io/docs/latest/operate/oss_and_stack/management/security/acl/.
 //
-// The package knows commands by what NewCommands is told of them. A User stays the same one when its rules change, so a session may hold on to it.
+// The package knows only the commands passed to NewCommands. A User keeps its identity when its
+// rules change, so a session can hold a pointer to it.
 package acl

@@ -5,8 +5,9 @@ import (
 	"strings"
 )
 
-// Load replaces all users by those of a file, which has lines as Text writes them. If anything is wrong with it nothing changes, and the error tells
-// all that is, with the file's path. Users other than the default one are new ones, also under their old names.
+// Load replaces all users with those in an ACL file, in the format of Text. If the file has errors,
+// nothing changes, and the returned error lists them all with path. Every user except the default
+// user becomes a new User, even if its name is unchanged.
 func (l *List) Load(path, text string) error {
 	loaded := &List{commands: l.commands, EveryChannel: l.EveryChannel}
 	var errors strings.Builder
@@ -18,48 +19,48 @@ func (l *List) Load(path, text string) error {
 	if errors.Len() > 0 {
 		return Error(errors.String() + "WARNING: ACL errors detected, no change to the previously active ACL rules was performed")
 	}
-	rights := l.openRights()
+	permissions := l.defaultPermissions()
 	if user := loaded.Find(DefaultName); user != nil {
-		rights = user.rights
+		permissions = user.permissions
 		at, _ := loaded.search(DefaultName)
 		loaded.users[at] = l.defaultUser
 	} else {
 		loaded.insert(l.defaultUser)
 	}
-	l.defaultUser.rights, l.users = rights, loaded.users
+	l.defaultUser.permissions, l.users = permissions, loaded.users
 	return nil
 }
 
-// loadLine takes the words of a line and adds to the errors what is wrong with them. Of a user's rules it tells all unknown names, and the first of
-// the other mistakes, without the rule, which may be a password.
+// loadLine loads one line and appends its errors. It reports every unknown command or category, but
+// only the first other error, and omits that rule because it may be a password.
 func (l *List) loadLine(errors *strings.Builder, place string, number int, words []string) {
 	switch {
 	case words[0] != "user" || len(words) < 2:
 		fmt.Fprintf(errors, "%s should start with user keyword followed by the username. ", place)
 		return
-	case hasBlanks(words[1]):
+	case hasWhitespace(words[1]):
 		fmt.Fprintf(errors, "'%s: username '%s' contains invalid characters. ", place, words[1])
 		return
 	case l.Find(words[1]) != nil:
 		fmt.Fprintf(errors, "WARNING: Duplicate user '%s' found on line %d. ", words[1], number)
 		return
 	}
-	user := &User{name: words[1], rights: l.newRights()}
+	user := &User{name: words[1], permissions: l.newPermissions()}
 	l.insert(user)
 	rules, open := joinSelectors(words[2:])
 	if open != "" {
 		fmt.Fprintf(errors, "%s: Unmatched parenthesis in selector definition.", place)
 		return
 	}
-	told := false
+	reported := false
 	for _, rule := range rules {
 		rule = strings.Trim(rule, "\t\r")
-		switch err := l.apply(&user.rights, rule); {
+		switch err := l.apply(&user.permissions, rule); {
 		case err == errUnknown: //nolint:errorlint // apply returns it as it is
 			fmt.Fprintf(errors, "%s: Error in applying operation '%s': %s. ", place, rule, err)
-		case err != nil && !told:
+		case err != nil && !reported:
 			fmt.Fprintf(errors, "%s: %s. ", place, err)
-			told = true
+			reported = true
 		}
 	}
 }

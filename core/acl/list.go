@@ -6,38 +6,40 @@ import (
 	"strings"
 )
 
-// DefaultName is the name of the user that every connection begins with. It is always there.
+// DefaultName is the name of the user that every connection starts as. That user always exists.
 const DefaultName = "default"
 
 // List is the access control list of a server.
 type List struct {
-	// EveryChannel says that new users and selectors may use all channels (acl-pubsub-default).
+	// EveryChannel gives new users and selectors access to all channels (acl-pubsub-default).
 	EveryChannel bool
 	Log
 
 	commands *Commands
-	// users are sorted by name. Invariant: the default user is among them, and always the same one.
+	// users are sorted by name. Invariant: they include defaultUser, which is never replaced.
 	users       []*User
 	defaultUser *User
 }
 
-// NewList returns one with the default user, who may do everything and needs no password.
+// NewList returns a list with only the default user, who has full access and needs no password.
 func NewList(commands *Commands) *List {
 	l := &List{commands: commands}
-	l.defaultUser = &User{name: DefaultName, rights: l.openRights()}
+	l.defaultUser = &User{name: DefaultName, permissions: l.defaultPermissions()}
 	l.users = []*User{l.defaultUser}
 	return l
 }
 
-// newRights are those of a new user: none.
-func (l *List) newRights() rights { return rights{own: newSelector(l.commands, l.EveryChannel)} }
+// newPermissions returns the permissions of a new user: none.
+func (l *List) newPermissions() permissions {
+	return permissions{root: newSelector(l.commands, l.EveryChannel)}
+}
 
-// openRights are those of a default user of whom nobody has said anything.
-func (l *List) openRights() rights {
+// defaultPermissions returns the permissions of an unconfigured default user.
+func (l *List) defaultPermissions() permissions {
 	everything := newSelector(l.commands, true)
 	everything.everyKey = true
-	everything.restart(true)
-	return rights{enabled: true, anyPassword: true, own: everything}
+	everything.resetCommands(true)
+	return permissions{enabled: true, anyPassword: true, root: everything}
 }
 
 // Default returns the default user.
@@ -46,7 +48,7 @@ func (l *List) Default() *User { return l.defaultUser }
 // Users returns all users, sorted by name. The caller must not change them.
 func (l *List) Users() []*User { return l.users }
 
-// Find returns the user of a name, or nil.
+// Find returns the named user, or nil.
 func (l *List) Find(name string) *User {
 	if at, found := l.search(name); found {
 		return l.users[at]
@@ -58,7 +60,7 @@ func (l *List) search(name string) (at int, found bool) {
 	return slices.BinarySearchFunc(l.users, name, func(u *User, name string) int { return cmp.Compare(u.name, name) })
 }
 
-// Authenticate returns the user of a name and a password, or nil.
+// Authenticate returns the named user if the password is right, and otherwise nil.
 func (l *List) Authenticate(name string, password []byte) *User {
 	if user := l.Find(name); user != nil && user.accepts(password) {
 		return user
@@ -68,13 +70,14 @@ func (l *List) Authenticate(name string, password []byte) *User {
 
 const errName Error = "Usernames can't contain spaces or null characters"
 
-// Set changes a user by rules, or makes a new one: by all of them or, after an error, by none. It reports whether the user has lost channels.
+// Set applies rules to a user, creating it if necessary. On error it applies none of them. It
+// reports whether the user has lost access to any channel.
 func (l *List) Set(name string, rules []string) (narrowed bool, err error) {
-	if hasBlanks(name) {
+	if hasWhitespace(name) {
 		return false, errName
 	}
 	user := l.Find(name)
-	changed := l.newRights()
+	changed := l.newPermissions()
 	if user != nil {
 		changed = user.clone()
 	}
@@ -82,17 +85,17 @@ func (l *List) Set(name string, rules []string) (narrowed bool, err error) {
 		return false, err
 	}
 	if user == nil {
-		user = &User{name: name, rights: changed}
+		user = &User{name: name, permissions: changed}
 		l.insert(user)
 		return false, nil
 	}
-	narrowed = changed.lacksChannels(&user.rights)
-	user.rights = changed
+	narrowed = changed.lacksChannels(&user.permissions)
+	user.permissions = changed
 	return narrowed, nil
 }
 
-// lacksChannels reports whether a rule about channels is missing that others have.
-func (r *rights) lacksChannels(others *rights) bool {
+// lacksChannels reports whether others has a channel rule that r lacks.
+func (r *permissions) lacksChannels(others *permissions) bool {
 	had, hadAll := others.channels()
 	has, all := r.channels()
 	kept := make(map[string]bool, len(has))
@@ -102,9 +105,10 @@ func (r *rights) lacksChannels(others *rights) bool {
 	return !all && (hadAll || slices.ContainsFunc(had, func(channel string) bool { return !kept[channel] }))
 }
 
-// channels returns the patterns of all selectors, and whether one of these may use all channels.
-func (r *rights) channels() (patterns []string, all bool) {
-	for _, selector := range append([]*Selector{r.own}, r.others...) {
+// channels returns the channel patterns of all selectors, and whether any selector allows all
+// channels.
+func (r *permissions) channels() (patterns []string, all bool) {
+	for _, selector := range append([]*Selector{r.root}, r.others...) {
 		patterns, all = append(patterns, selector.channels...), all || selector.everyChannel
 	}
 	return patterns, all
@@ -115,7 +119,8 @@ func (l *List) insert(user *User) {
 	l.users = slices.Insert(l.users, at, user)
 }
 
-// SetDefaultPassword makes a password the only one of the default user; without one, any will do (requirepass).
+// SetDefaultPassword sets the default user's only password (requirepass). If it is empty, any
+// password is accepted.
 func (l *List) SetDefaultPassword(password string) {
 	u := l.defaultUser
 	u.anyPassword, u.passwords = password == "", nil
@@ -124,7 +129,7 @@ func (l *List) SetDefaultPassword(password string) {
 	}
 }
 
-// Delete removes a user and reports whether there was one. The default user stays.
+// Delete removes a user and reports whether it did. The default user cannot be removed.
 func (l *List) Delete(name string) bool {
 	at, found := l.search(name)
 	if !found || name == DefaultName {
@@ -137,7 +142,7 @@ func (l *List) Delete(name string) bool {
 // Has reports whether a user is still in the list.
 func (l *List) Has(user *User) bool { return l.Find(user.name) == user }
 
-// Text returns what a file has that makes this list: a line for each user.
+// Text returns the list in the format of an ACL file, with one line per user.
 func (l *List) Text() string {
 	var text strings.Builder
 	for _, user := range l.users {

@@ -5,24 +5,24 @@ import (
 	"strings"
 )
 
-// Error says what is wrong with a user or a rule, in Redis's words.
+// Error describes an invalid user or rule, in Redis's wording.
 type Error string
 
 // Error implements error.
 func (e Error) Error() string { return string(e) }
 
-// RuleError is an error with the rule that it is about.
+// RuleError is an error in a specific rule.
 type RuleError struct {
 	Rule    string
 	Problem error
 }
 
-// Error implements error, as ACL SETUSER answers. The text has the rule, which may be a password.
+// Error returns the message of ACL SETUSER. It includes the rule, which may be a password.
 func (e *RuleError) Error() string {
 	return "Error in ACL SETUSER modifier '" + e.Rule + "': " + e.Problem.Error()
 }
 
-// Unwrap returns what is wrong with the rule.
+// Unwrap returns the underlying error.
 func (e *RuleError) Unwrap() error { return e.Problem }
 
 const (
@@ -38,10 +38,10 @@ const (
 	errTooMany     Error = "A user has at most 4096 passwords and selectors, and a selector as many patterns"
 )
 
-// maxRules bounds each list of a user or a selector: what is in one is looked for one by one.
+// maxRules limits each list in a user or selector, because the lists are searched linearly.
 const maxRules = 4096
 
-// apply takes one rule of a selector.
+// apply applies one selector rule.
 func (s *Selector) apply(rule string) error {
 	switch word := lower(rule); {
 	case word == "":
@@ -55,10 +55,10 @@ func (s *Selector) apply(rule string) error {
 	case word == "resetchannels":
 		s.everyChannel, s.channels = false, nil
 	case word == "allcommands", word == "+@all":
-		s.restart(true)
+		s.resetCommands(true)
 	case word == "nocommands", word == "-@all":
-		s.restart(false)
-	case word == "alldbs": // what Valkey says of a user in every database: there is one
+		s.resetCommands(false)
+	case word == "alldbs": // Valkey's rule for all databases; there is only one
 	case rule[0] == '~', rule[0] == '%':
 		return s.addKeys(rule)
 	case rule[0] == '&':
@@ -71,8 +71,8 @@ func (s *Selector) apply(rule string) error {
 	return nil
 }
 
-// restart allows all commands, or none.
-func (s *Selector) restart(all bool) {
+// resetCommands allows all commands, or none.
+func (s *Selector) resetCommands(all bool) {
 	s.allowed.fill(0)
 	if all {
 		s.allowed.fill(^uint64(0))
@@ -80,7 +80,7 @@ func (s *Selector) restart(all bool) {
 	s.everyCommand, s.fromAll, s.rules, s.firstArguments = all, all, nil, nil
 }
 
-// addKeys takes ~pattern, %R~pattern, %W~pattern or %RW~pattern.
+// addKeys applies ~pattern, %R~pattern, %W~pattern or %RW~pattern.
 func (s *Selector) addKeys(rule string) error {
 	if s.everyKey {
 		return errAfterKeys
@@ -90,7 +90,7 @@ func (s *Selector) addKeys(rule string) error {
 	if letters != "" {
 		access = parseAccess(lower(letters[1:]))
 	}
-	if access == 0 || hasBlanks(pattern) {
+	if access == 0 || hasWhitespace(pattern) {
 		return errSyntax
 	}
 	if at := slices.IndexFunc(s.keys, func(known keyPattern) bool { return known.pattern == pattern }); at >= 0 {
@@ -104,7 +104,7 @@ func (s *Selector) addKeys(rule string) error {
 	return nil
 }
 
-// parseAccess reads one or both of the letters r and w. It returns 0 for anything else.
+// parseAccess parses "r", "w" or both. It returns 0 for anything else.
 func parseAccess(letters string) Access {
 	switch letters {
 	case "r":
@@ -121,7 +121,7 @@ func (s *Selector) addChannels(pattern string) error {
 	switch {
 	case s.everyChannel:
 		return errAfterChannels
-	case hasBlanks(pattern):
+	case hasWhitespace(pattern):
 		return errSyntax
 	case slices.Contains(s.channels, pattern):
 		return nil
@@ -132,10 +132,11 @@ func (s *Selector) addChannels(pattern string) error {
 	return nil
 }
 
-// hasBlanks reports whether a text would not be one word of a line.
-func hasBlanks(text string) bool { return strings.ContainsAny(text, " \t\n\v\f\r\x00") }
+// hasWhitespace reports whether text contains whitespace or NUL, and so cannot be a word in an ACL
+// file.
+func hasWhitespace(text string) bool { return strings.ContainsAny(text, " \t\n\v\f\r\x00") }
 
-// lower returns a text with its ASCII letters in lower case.
+// lower converts ASCII letters to lower case.
 func lower(text string) string {
 	lowered := []byte(text)
 	for i, c := range lowered {
@@ -146,7 +147,8 @@ func lower(text string) string {
 	return string(lowered)
 }
 
-// changeCommands allows or forbids what a name stands for: a category, a command or a subcommand; or allows a command with one first argument.
+// changeCommands allows or forbids a category, command or subcommand, or allows a command with a
+// specific first argument.
 func (s *Selector) changeCommands(name string, allow bool) error {
 	if category, ok := strings.CutPrefix(name, "@"); ok {
 		set, known := s.commands.categories[category]
@@ -154,7 +156,7 @@ func (s *Selector) changeCommands(name string, allow bool) error {
 			return errUnknown
 		}
 		s.change(set, allow)
-		s.remember(name, allow)
+		s.recordRule(name, allow)
 		return nil
 	}
 	number, known := s.commands.find(name)
@@ -165,11 +167,11 @@ func (s *Selector) changeCommands(name string, allow bool) error {
 		return errUnknown
 	}
 	s.change(s.commands.members[number], allow)
-	s.remember(name, allow)
+	s.recordRule(name, allow)
 	return nil
 }
 
-// change allows or forbids commands, with any first argument.
+// change allows or forbids a set of commands, whatever their first argument.
 func (s *Selector) change(set commandSet, allow bool) {
 	if allow {
 		s.allowed.addAll(set)
@@ -180,7 +182,7 @@ func (s *Selector) change(set commandSet, allow bool) {
 	s.firstArguments = slices.DeleteFunc(s.firstArguments, func(first firstArgument) bool { return set.contains(first.command) })
 }
 
-// allowWithArgument allows a command with one first argument, such as select|0.
+// allowWithArgument allows a command with a specific first argument, such as select|0.
 func (s *Selector) allowWithArgument(name string) error {
 	at := strings.LastIndexByte(name, '|')
 	command, word := name[:at], name[at+1:]
@@ -200,12 +202,13 @@ func (s *Selector) allowWithArgument(name string) error {
 	default:
 		s.firstArguments = append(s.firstArguments, firstArgument{number, word})
 	}
-	s.remember(name, true)
+	s.recordRule(name, true)
 	return nil
 }
 
-// remember puts a rule behind the others, in the place of those that it makes void: about the same name, or a subcommand of it.
-func (s *Selector) remember(name string, allow bool) {
+// recordRule appends a command rule, and removes the rules that it overrides: those for the same
+// name or for its subcommands.
+func (s *Selector) recordRule(name string, allow bool) {
 	s.rules = slices.DeleteFunc(s.rules, func(rule string) bool {
 		return rule[1:] == name || strings.HasPrefix(rule[1:], name) && rule[1+len(name)] == '|'
 	})

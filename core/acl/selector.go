@@ -5,26 +5,28 @@ import (
 	"strings"
 )
 
-// Access says what is done with a key.
+// Access is the kind of access to a key that a command needs.
 type Access uint8
 
 const (
-	// Read is to learn what is in it, Write to change it. Neither is to learn no more than that it is there, or how large.
+	// Read reveals a key's contents, and Write changes them. A command that only checks a key's
+	// existence or size needs neither.
 	Read Access = 1 << iota
 	Write
 )
 
-// Selector is one set of permissions. What it does not allow may be allowed by another one of the same user.
+// Selector is one set of permissions. A user may run whatever any one of its selectors allows.
 type Selector struct {
 	commands *Commands
-	// allowed are the commands. everyCommand says that none was taken out since all were allowed.
-	allowed      commandSet
+	// allowed is the set of allowed commands.
+	allowed commandSet
+	// everyCommand is set if all commands were allowed and none has been removed since.
 	everyCommand bool
-	// fromAll says that the rules begin with all commands, and not with none. rules are those that followed, each with its sign, without the ones
-	// that later ones have made void.
+	// fromAll is set if the command rules start with +@all rather than -@all.
 	fromAll bool
-	rules   []string
-	// firstArguments are allowed with commands that are not.
+	// rules are the later command rules with their signs, without those that were overridden.
+	rules []string
+	// firstArguments allow otherwise forbidden commands with a specific first argument.
 	firstArguments []firstArgument
 	everyKey       bool
 	keys           []keyPattern
@@ -54,10 +56,10 @@ func (s *Selector) clone() *Selector {
 	return &copied
 }
 
-// unrestricted reports whether nothing is forbidden.
+// unrestricted reports whether the selector allows everything.
 func (s *Selector) unrestricted() bool { return s.everyCommand && s.everyKey && s.everyChannel }
 
-// Commands returns the rules about commands, as ACL GETUSER shows them.
+// Commands returns the command rules, as ACL GETUSER shows them.
 func (s *Selector) Commands() string {
 	first := "-@all"
 	if s.fromAll {
@@ -66,7 +68,7 @@ func (s *Selector) Commands() string {
 	return strings.Join(append([]string{first}, s.rules...), " ")
 }
 
-// Keys returns the rules about keys.
+// Keys returns the key rules.
 func (s *Selector) Keys() string {
 	if s.everyKey {
 		return "~*"
@@ -78,7 +80,7 @@ func (s *Selector) Keys() string {
 	return strings.Join(rules, " ")
 }
 
-// Channels returns the rules about channels.
+// Channels returns the channel rules.
 func (s *Selector) Channels() string {
 	if s.everyChannel {
 		return "&*"
@@ -90,7 +92,7 @@ func (s *Selector) Channels() string {
 	return strings.Join(rules, " ")
 }
 
-// describe returns the rules that make the selector out of a new one, whatever a new one is allowed.
+// describe returns rules that recreate the selector under any acl-pubsub-default.
 func (s *Selector) describe() string {
 	var rules []string
 	if keys := s.Keys(); keys != "" {
@@ -105,7 +107,7 @@ func (s *Selector) describe() string {
 	return strings.Join(append(rules, s.Commands()), " ")
 }
 
-// allowsCommand reports whether the selector allows a command, whatever its keys and channels are.
+// allowsCommand reports whether the selector allows the command, ignoring keys and channels.
 func (s *Selector) allowsCommand(r *Request) bool {
 	if s.allowed.contains(r.Command) || s.commands.all[r.Command].Exempt {
 		return true
@@ -121,14 +123,15 @@ func (s *Selector) allowsKey(key []byte, access Access) bool {
 	})
 }
 
-// allowsChannel reports whether one may listen to a channel, or send to it. A pattern of channels is allowed only as it stands in a rule.
+// allowsChannel reports whether the selector allows subscribing or publishing to a channel. A
+// pattern is allowed only if a rule has exactly that pattern.
 func (s *Selector) allowsChannel(name []byte, isPattern bool) bool {
 	return s.everyChannel || slices.ContainsFunc(s.channels, func(known string) bool {
 		return isPattern && known == string(name) || !isPattern && s.commands.match(known, name)
 	})
 }
 
-// check returns why the selector does not allow a command.
+// check returns why the selector denies a request.
 func (s *Selector) check(r *Request) Denial {
 	if !s.allowsCommand(r) {
 		return Denial{Reason: DeniedCommand}

@@ -8,51 +8,55 @@ import (
 	"strings"
 )
 
-// User is one who may log in.
+// User is an ACL user.
 type User struct {
 	name string
-	rights
+	permissions
 }
 
-// rights are all of a user but the name, and never changed in place.
-type rights struct {
-	// enabled users may log in. Those who have already stay.
+// permissions are everything about a user except its name. ACL SETUSER changes a copy and then
+// replaces them as a whole.
+type permissions struct {
+	// enabled users may log in. Disabling a user does not affect its existing connections.
 	enabled bool
-	// anyPassword says that every password is right.
+	// anyPassword is set by nopass.
 	anyPassword bool
-	// trusted is shown, and changes nothing: payloads of RESTORE are always checked.
+	// trusted is set by skip-sanitize-payload. It is only displayed: RESTORE always validates
+	// payloads.
 	trusted bool
-	// passwords are hashes, as hexadecimal digits.
+	// passwords are SHA-256 hashes in hexadecimal.
 	passwords []string
-	// own is what the user may do, others is what else.
-	own    *Selector
+	// root is the selector that every user has.
+	root *Selector
+	// others are the additional selectors.
 	others []*Selector
 }
 
 // Name returns the user's name.
 func (u *User) Name() string { return u.name }
 
-// Open reports whether one may be this user without logging in, if it is the default one.
+// Open reports whether the user is enabled and needs no password. Clients are logged in as the
+// default user automatically if it is open.
 func (u *User) Open() bool { return u.enabled && u.anyPassword }
 
-// AnyPassword reports whether every password is right.
+// AnyPassword reports whether any password is accepted.
 func (u *User) AnyPassword() bool { return u.anyPassword }
 
-// Unrestricted reports whether nothing is forbidden to the user, so that no command need be checked.
+// Unrestricted reports whether the user may do everything, so that its commands need no check.
 func (u *User) Unrestricted() bool {
-	return u.own.unrestricted() || slices.ContainsFunc(u.others, (*Selector).unrestricted)
+	return u.root.unrestricted() || slices.ContainsFunc(u.others, (*Selector).unrestricted)
 }
 
-// Own returns the selector that every user has.
-func (u *User) Own() *Selector { return u.own }
+// Own returns the root selector.
+func (u *User) Own() *Selector { return u.root }
 
-// Selectors returns the others.
+// Selectors returns the additional selectors.
 func (u *User) Selectors() []*Selector { return u.others }
 
 // Passwords returns the hashes of the passwords.
 func (u *User) Passwords() []string { return u.passwords }
 
-// Flags returns the words of ACL GETUSER for what the user is.
+// Flags returns the user's flags, as ACL GETUSER shows them.
 func (u *User) Flags() []string {
 	flags := []string{"off"}
 	if u.enabled {
@@ -67,20 +71,20 @@ func (u *User) Flags() []string {
 	return append(flags, "sanitize-payload")
 }
 
-// Describe returns the line that makes the user, as ACL LIST shows it.
+// Describe returns the user's line in ACL LIST.
 func (u *User) Describe() string {
 	words := append([]string{"user", u.name}, u.Flags()...)
 	for _, password := range u.passwords {
 		words = append(words, "#"+password)
 	}
-	words = append(words, u.own.describe())
+	words = append(words, u.root.describe())
 	for _, selector := range u.others {
 		words = append(words, "("+selector.describe()+")")
 	}
 	return strings.Join(words, " ")
 }
 
-// accepts reports whether somebody with this password may be the user. The time that it takes does not tell how much of the password is right.
+// accepts reports whether password logs the user in. It compares in constant time.
 func (u *User) accepts(password []byte) bool {
 	if !u.enabled || u.anyPassword {
 		return u.enabled
@@ -97,15 +101,16 @@ func hashPassword(password string) string {
 	return hex.EncodeToString(hash[:])
 }
 
-// clone returns rights that can be changed while these are in force.
-func (r *rights) clone() rights {
+// clone returns a copy that can be changed without affecting r.
+func (r *permissions) clone() permissions {
 	copied := *r
-	copied.passwords, copied.own, copied.others = slices.Clone(r.passwords), r.own.clone(), slices.Clone(r.others)
+	copied.passwords, copied.root, copied.others = slices.Clone(r.passwords), r.root.clone(), slices.Clone(r.others)
 	return copied
 }
 
-// applyAll takes rules in their order, those in parentheses put together. The error names the first that is wrong.
-func (l *List) applyAll(r *rights, rules []string) error {
+// applyAll applies rules in order, after joining parenthesized selectors. The error names the first
+// invalid rule.
+func (l *List) applyAll(r *permissions, rules []string) error {
 	rules, open := joinSelectors(rules)
 	if open != "" {
 		return Error("Unmatched parenthesis in acl selector starting at '" + open + "'.")
@@ -118,7 +123,8 @@ func (l *List) applyAll(r *rights, rules []string) error {
 	return nil
 }
 
-// joinSelectors makes one rule of those from one that begins with a parenthesis to the next that ends with one. What is open at the end is returned.
+// joinSelectors joins the words of each parenthesized selector into one rule. If a selector is not
+// closed, open is its first word.
 func joinSelectors(rules []string) (joined []string, open string) {
 	for i := 0; i < len(rules); i++ {
 		if !strings.HasPrefix(rules[i], "(") || strings.HasSuffix(rules[i], ")") {
@@ -135,8 +141,8 @@ func joinSelectors(rules []string) (joined []string, open string) {
 	return joined, ""
 }
 
-// apply takes one rule.
-func (l *List) apply(r *rights, rule string) error {
+// apply applies one user rule.
+func (l *List) apply(r *permissions, rule string) error {
 	switch word := lower(rule); {
 	case word == "":
 	case word == "on", word == "off":
@@ -148,19 +154,19 @@ func (l *List) apply(r *rights, rule string) error {
 	case word == "clearselectors":
 		r.others = nil
 	case word == "reset":
-		*r = l.newRights()
+		*r = l.newPermissions()
 	case strings.ContainsRune(">#<!", rune(rule[0])):
 		return r.changePassword(rule)
 	case rule[0] == '(' && strings.HasSuffix(rule, ")"):
 		return l.addSelector(r, strings.Fields(rule[1:len(rule)-1]))
 	default:
-		return r.own.apply(rule)
+		return r.root.apply(rule)
 	}
 	return nil
 }
 
 // changePassword adds a password or its hash (> and #), or removes it (< and !).
-func (r *rights) changePassword(rule string) error {
+func (r *permissions) changePassword(rule string) error {
 	hash := rule[1:]
 	if rule[0] == '>' || rule[0] == '<' {
 		hash = hashPassword(hash)
@@ -187,7 +193,7 @@ func isHash(text string) bool {
 	return len(text) == 2*sha256.Size && strings.Trim(text, "0123456789abcdef") == ""
 }
 
-func (l *List) addSelector(r *rights, rules []string) error {
+func (l *List) addSelector(r *permissions, rules []string) error {
 	if len(r.others) == maxRules {
 		return errTooMany
 	}
