@@ -1,9 +1,11 @@
-// Package replies holds what clients are told until it leaves, in the order of their commands.
+// Package replies buffers the output to clients and sends it in command order. It is an
+// implementation package: its exported names keep working, but new programs should not use them.
 //
-//	command ──► Writer ──► Flush ──┬── nothing holds it back ───────────► Reply effect
-//	later answer ──► Promise ──────┤                                          ▲
-//	message, invalidation ──► Push ┴── Queue: what waits, oldest first ── Release
+//	command ──► Writer ──► Flush ──┬── may be sent now ─────────────────► Reply effect
+//	deferred reply ──► Promise ────┤                                          ▲
+//	message, invalidation ──► Push ┴── Queue: parked, oldest first ────── Release
 //
-// A reply waits if it is not known yet, if it shows a write that a crash could still take back, or if something said to the same client waits
-// already. What is pushed waits for the same reasons.
+// A reply or push is parked if it is not complete yet, if it reveals a write that is not committed,
+// if it reveals a read that is not yet confirmed to be current, or if earlier output to the same
+// client is parked.
 package replies

@@ -10,37 +10,42 @@ import (
 	"github.com/ember-cluster/ember/core/step"
 )
 
-// Gate is what the replies ask of the node around them, once for all that a client is told in a row.
+// Gate is the node's decision on when replies may be sent. It is consulted once for each run of
+// consecutive replies to a client.
 type Gate interface {
-	// Withholds reports whether nobody may be told yet what shows the log up to a position.
+	// Withholds reports whether a reply that depends on the log up to position until must wait.
 	Withholds(until uint64) bool
-	// Doubts reports whether it is not sure yet that no other node had taken this one's place when something was read. Reading returns when that is, of what is
-	// read now.
+	// Doubts reports whether a read made at the given time may be stale, because the node has not
+	// yet confirmed that it had not been replaced by then.
 	Doubts(read time.Duration) bool
+	// Reading returns the time to pass to Doubts for a read made now.
 	Reading() time.Duration
 }
 
-// Limits bound what clients are told, in bytes.
+// Limits bound the output to each client, in bytes.
 type Limits struct {
-	// Burst is how much one client is sent before its next commands wait for that to leave.
+	// Burst is the amount that can be sent to a client before its next commands wait for the output
+	// to drain.
 	Burst int
-	// Waiting is how much may wait for one client before its next commands wait too, Pushes what it may be pushed beyond that.
+	// Waiting is the amount that can be parked before the client's next commands wait. Pushes is
+	// the additional amount allowed for pushes.
 	Waiting, Pushes int
 }
 
-// Counters count what clients were sent.
+// Counters count the output to clients.
 type Counters struct {
-	// Outputs counts the pieces, OutputBytes their bytes.
+	// Outputs is the number of reply effects, and OutputBytes their total size.
 	Outputs, OutputBytes uint64
 }
 
-// Out takes what clients are told in a step.
+// Out collects the output to all clients during a step.
 type Out struct {
-	// Writer writes replies. Its bytes from written on belong to to and have not been sent.
+	// Writer receives replies. Its bytes from offset written on are unsent and belong to the queue
+	// to.
 	Writer  resp.Writer
 	written int
 	to      *Queue
-	// waiting are the queues in which something waits, in the order in which they began to.
+	// waiting lists the queues with parked replies, in the order in which they first parked one.
 	waiting  []*Queue
 	at       *step.Current
 	gate     Gate
@@ -49,13 +54,13 @@ type Out struct {
 	marks    *marks.Set
 }
 
-// New returns an Out whose effects go to the step. The marks may be nil.
+// New returns an Out that emits its effects to at. marks may be nil.
 func New(at *step.Current, gate Gate, limits Limits, counters *Counters, marks *marks.Set) Out {
 	return Out{Writer: resp.Writer{Protocol: 2}, at: at, gate: gate, limits: limits, counters: counters, marks: marks}
 }
 
-// Begin begins a step, and takes back the replies of the last one. A buffer that has outgrown step.MaxArena is given up, and is what Effect.Kept is
-// about.
+// Begin starts a step and reuses the buffer of the previous one. A buffer larger than step.MaxArena
+// is not reused, which is why its effects have Effect.Kept set.
 func (o *Out) Begin() {
 	o.Writer.Buf, o.written, o.to = o.Writer.Buf[:0], 0, nil
 	if cap(o.Writer.Buf) > step.MaxArena {
@@ -63,7 +68,7 @@ func (o *Out) Begin() {
 	}
 }
 
-// To makes the writer's next bytes a client's, in its protocol.
+// To directs the writer's next bytes to a client, in that client's protocol version.
 func (o *Out) To(q *Queue) {
 	if o.to != q {
 		o.Flush()
@@ -72,13 +77,13 @@ func (o *Out) To(q *Queue) {
 	o.Writer.Protocol = q.session.Protocol
 }
 
-// Unsent returns how many bytes are written and have not been sent.
+// Unsent returns the number of bytes written but not yet sent.
 func (o *Out) Unsent() int { return len(o.Writer.Buf) - o.written }
 
-// Full reports whether so much is written that it should leave.
+// Full reports whether enough has been written that it should be flushed.
 func (o *Out) Full() bool { return o.Unsent() >= o.limits.Burst }
 
-// Flush sends the replies that have been written, or has them wait if they may not leave yet.
+// Flush sends the written replies, or parks them if they must wait.
 func (o *Out) Flush() {
 	bytes := o.Writer.Buf[o.written:]
 	if len(bytes) == 0 {
@@ -86,7 +91,7 @@ func (o *Out) Flush() {
 	}
 	q := o.to
 	if o.Waits(q, q.Until) || q.Read > 0 && o.gate.Doubts(q.Read) {
-		o.enqueue(q, &Reply{ready: true, until: q.Until, read: q.Read, bytes: append([]byte(nil), bytes...)})
+		o.enqueue(q, &Reply{ready: true, waitPosition: q.Until, read: q.Read, bytes: append([]byte(nil), bytes...)})
 		o.Writer.Buf = o.Writer.Buf[:o.written]
 		return
 	}
@@ -94,13 +99,13 @@ func (o *Out) Flush() {
 	o.written = len(o.Writer.Buf)
 }
 
-// Waits reports whether what a client is told now has to wait, if it shows the log up to a position.
+// Waits reports whether new output to q that depends on the log up to until must be parked.
 func (o *Out) Waits(q *Queue, until uint64) bool {
 	return len(q.waiting) > 0 || o.gate.Withholds(until)
 }
 
-// Send sends bytes at once, and holds the client's next commands until they have left if drain is set. If they are kept, their memory is not used
-// again.
+// Send sends bytes immediately. If drain is set, the client's next commands wait until the output
+// has drained. kept means that the memory of bytes will not be reused.
 func (o *Out) Send(q *Queue, bytes []byte, drain, kept bool) {
 	kind := step.Reply
 	if drain {
@@ -119,7 +124,8 @@ func (o *Out) emit(q *Queue, reply step.Effect) {
 	o.at.Emit(reply)
 }
 
-// Promise adds a reply that is not known yet. What the client has been told so far in this step stays ahead.
+// Promise parks a placeholder for a reply that is not known yet, after the client's earlier
+// replies.
 func (o *Out) Promise(q *Queue) *Reply {
 	o.Flush()
 	r := &Reply{muted: q.session.Muted(), reads: q.Read > 0}
@@ -139,14 +145,15 @@ func (o *Out) enqueue(q *Queue, r *Reply) {
 	}
 }
 
-// Push sends a client what it did not ask for just now. The bytes are lent by the step, and show the log up to a position. It reports false if more
-// waits than there is room for: the client cannot be made to wait, and has to go.
+// Push sends an out-of-band message. The bytes are borrowed from the step, and depend on the log up
+// to until. Push reports false if too much output is parked. The caller must then disconnect the
+// client, because delaying its commands would not slow down pushes.
 func (o *Out) Push(q *Queue, lent []byte, until uint64) (fits bool) {
 	if q == o.to {
-		o.Flush() // what it was replied comes first
+		o.Flush() // earlier replies come first
 	}
 	if o.Waits(q, until) {
-		o.enqueue(q, &Reply{ready: true, until: until, bytes: append([]byte(nil), lent...)})
+		o.enqueue(q, &Reply{ready: true, waitPosition: until, bytes: append([]byte(nil), lent...)})
 	} else {
 		q.unread += len(lent)
 		o.Send(q, lent, q.unread >= o.limits.Burst && !q.Draining(), !o.at.Reuses())
@@ -154,26 +161,29 @@ func (o *Out) Push(q *Queue, lent []byte, until uint64) (fits bool) {
 	return q.size <= o.limits.Waiting+o.limits.Pushes
 }
 
-// Waiting returns the queues in which something waits, in the order in which they began to. Some may be of clients that have gone.
+// Waiting returns the queues with parked replies, in the order in which they first parked one. It
+// may include queues of disconnected clients.
 func (o *Out) Waiting() []*Queue { return o.waiting }
 
-// TakeWaiting empties that list for who calls Release for each queue, and then List.
+// TakeWaiting returns and clears that list. The caller must call Release and then List for each
+// queue.
 func (o *Out) TakeWaiting() []*Queue {
 	waiting := o.waiting
 	o.waiting = nil
 	return waiting
 }
 
-// List puts a queue back if something still waits in it.
+// List puts q back on the list if it still has parked replies.
 func (o *Out) List(q *Queue) {
 	if len(q.waiting) > 0 {
 		o.waiting = append(o.waiting, q)
 	}
 }
 
-// Release sends the head of what waits for a client, as far as it is known and may leave. It reports whether that was all.
+// Release sends q's parked replies up to the first that must still wait. It reports whether the
+// queue is now empty.
 func (o *Out) Release(q *Queue) (empty bool) {
-	for len(q.waiting) > 0 && o.mayLeave(q.waiting[0]) {
+	for len(q.waiting) > 0 && o.sendable(q.waiting[0]) {
 		o.marks.Hit(marks.ParkedReplySent)
 		bytes := q.waiting[0].bytes
 		q.waiting = q.waiting[1:]
@@ -186,23 +196,24 @@ func (o *Out) Release(q *Queue) (empty bool) {
 	return true
 }
 
-// mayLeave reports whether a reply is known, and nothing that it shows is in doubt.
-func (o *Out) mayLeave(r *Reply) bool {
-	if r.ready && r.reads { // what was promised may have been read at any time until now
+// sendable reports whether a reply is complete and everything that it reveals is committed and
+// confirmed.
+func (o *Out) sendable(r *Reply) bool {
+	if r.ready && r.reads { // a promised reply may have read data at any time until now
 		r.reads, r.read = false, o.gate.Reading()
 	}
-	return r.ready && !o.gate.Withholds(r.until) && (r.read == 0 || !o.gate.Doubts(r.read))
+	return r.ready && !o.gate.Withholds(r.waitPosition) && (r.read == 0 || !o.gate.Doubts(r.read))
 }
 
-// Check checks that nothing waits without a reason, and that whoever something waits for is listed.
+// Check verifies that q's first parked reply has a reason to wait, and that q is listed as waiting.
 func (o *Out) Check(q *Queue) error {
 	switch {
 	case len(q.waiting) == 0:
 		return nil
-	case !q.waiting[0].reads && o.mayLeave(q.waiting[0]):
-		return fmt.Errorf("replies: client %d has a ready reply that nothing keeps", q.client)
+	case !q.waiting[0].reads && o.sendable(q.waiting[0]):
+		return fmt.Errorf("replies: client %d has a sendable reply that is still parked", q.client)
 	case !slices.Contains(o.waiting, q):
-		return fmt.Errorf("replies: client %d has replies that wait and is not among those that wait", q.client)
+		return fmt.Errorf("replies: client %d has parked replies but is not listed as waiting", q.client)
 	}
 	return nil
 }

@@ -8,84 +8,87 @@ import (
 	"github.com/ember-cluster/ember/core/step"
 )
 
-// Queue is what one client is told.
+// Queue is the output state of one client.
 type Queue struct {
 	client  step.ClientID
 	session *session.Session
-	// Until is up to where the log must be committed before the client may see the reply that is being written: a crash could still take back
-	// what it shows. It does not fall while there is a log, as replies keep their order.
+	// Until is the log position that must be committed before the reply being written may be sent,
+	// because a crash could still undo what it reveals. Replies keep their order, so it never
+	// decreases while there is a log.
 	Until uint64
-	// Read is when the client last had data read that another node might have changed by then, if that has to be ruled out before it is answered, else 0. It is an instant
-	// of the Gate's, and does not fall.
+	// Read is the time of the client's last read that must be confirmed as current before the reply
+	// is sent, or 0. It comes from Gate.Reading and never decreases.
 	Read time.Duration
-	// waiting are replies that may not leave yet, oldest first, and size is the sum of their bytes. Invariant: while there are any, every later
-	// reply waits behind them.
+	// waiting holds the parked replies, oldest first. While it is not empty, every later reply is
+	// parked too.
 	waiting []*Reply
-	size    int
-	// unread is what was pushed to the client since everything had left, in bytes.
+	// size is the total number of bytes in waiting.
+	size int
+	// unread is the number of bytes pushed since the output last drained.
 	unread int
-	// held says why the client's next commands have to wait.
+	// held is the set of reasons for which the client's next commands must wait.
 	held hold
 }
 
-// hold is a set of reasons.
+// hold is a set of reasons for backpressure.
 type hold uint8
 
 const (
-	draining hold = 1 << iota // a burst that the client was sent has not left yet
-	full                      // what waits fills its bound, or is the last that the client is told
+	draining hold = 1 << iota // a burst of output has not drained yet
+	full                      // the parked replies exceed the limit, or are the client's last
 )
 
-// NewQueue returns the queue of a client that has just come.
+// NewQueue returns the queue for a new client.
 func NewQueue(client step.ClientID, s *session.Session) Queue {
 	return Queue{client: client, session: s}
 }
 
-// Client returns whose queue it is.
+// Client returns the queue's client.
 func (q *Queue) Client() step.ClientID { return q.client }
 
-// Holds reports whether the client's next commands have to wait until more of what it was told has left.
+// Holds reports whether the client's next commands must wait until more output has been sent.
 func (q *Queue) Holds() bool { return q.held != 0 }
 
-// Draining reports whether a burst has not left yet.
+// Draining reports whether a burst of output has yet to drain.
 func (q *Queue) Draining() bool { return q.held&draining != 0 }
 
-// Drained says that everything has left that the client was sent.
+// Drained records that all output sent to the client has drained.
 func (q *Queue) Drained() { q.held, q.unread = q.held&^draining, 0 }
 
-// End says that no command of the client is executed any more: what waits is the last that it is told.
+// End stops the execution of the client's commands. The parked replies are its last.
 func (q *Queue) End() { q.held |= full }
 
-// Drop forgets what waits, since the client has gone.
+// Drop discards the parked replies of a disconnected client.
 func (q *Queue) Drop() { q.waiting = nil }
 
-// Len returns how many replies wait, Size their bytes.
+// Len returns the number of parked replies.
 func (q *Queue) Len() int { return len(q.waiting) }
 
-// Size returns the sum of the bytes that wait.
+// Size returns the total size of the parked replies in bytes.
 func (q *Queue) Size() int { return q.size }
 
-// AwaitsAny reports whether a reply waits that shows a position of the log of which the function is true.
+// AwaitsAny reports whether awaited is true for the log position of any parked reply.
 func (q *Queue) AwaitsAny(awaited func(position uint64) bool) bool {
-	return slices.ContainsFunc(q.waiting, func(r *Reply) bool { return awaited(r.until) })
+	return slices.ContainsFunc(q.waiting, func(r *Reply) bool { return awaited(r.waitPosition) })
 }
 
-// Shows reports whether a reply waits that shows data of which it may not be sure that they were the latest.
+// Shows reports whether any parked reply reveals a read that needs confirmation.
 func (q *Queue) Shows() bool {
 	return slices.ContainsFunc(q.waiting, func(r *Reply) bool { return r.read > 0 || r.reads })
 }
 
-// Renumber follows a log whose positions have become others.
+// Renumber translates the queue's log positions after the log has been renumbered.
 func (q *Queue) Renumber(position func(old uint64) uint64) {
 	q.Until = position(q.Until)
 	for _, r := range q.waiting {
-		r.until = position(r.until)
+		r.waitPosition = position(r.waitPosition)
 	}
 }
 
-// AnswerInParts answers a promised reply without moving the bytes: the first part is the reply itself, the others wait behind it.
+// AnswerInParts completes a promised reply without copying. The first part becomes the reply
+// itself, and the others are parked after it.
 func (q *Queue) AnswerInParts(r *Reply, until uint64, parts [][]byte) {
-	if r.ready, r.until = true, until; r.muted {
+	if r.ready, r.waitPosition = true, until; r.muted {
 		return
 	}
 	r.bytes = parts[0]
@@ -95,23 +98,24 @@ func (q *Queue) AnswerInParts(r *Reply, until uint64, parts [][]byte) {
 	}
 }
 
-// Reply is a reply, or several in a row, that may not leave yet.
+// Reply is a parked reply, or several consecutive ones.
 type Reply struct {
-	// ready says that bytes are complete. It is false while the answer is not known.
+	// ready is set once bytes is complete.
 	ready bool
-	// until is up to where the log must be committed.
-	until uint64
-	// read is when data were read that it shows, as Queue.Read. Reads says that this is found out when it is known.
-	read  time.Duration
+	// waitPosition is the log position that must be committed first.
+	waitPosition uint64
+	// read is the time of the read that the reply reveals, like Queue.Read.
+	read time.Duration
+	// reads is set if read must be determined when the reply becomes ready.
 	reads bool
 	bytes []byte
-	// muted says that nobody wants the answer that is still to come (CLIENT REPLY).
+	// muted is set if the client has turned the promised reply off with CLIENT REPLY.
 	muted bool
 }
 
-// Answer gives a promised reply its bytes, which show the log up to a position.
+// Answer completes a promised reply, which depends on the log up to until.
 func (r *Reply) Answer(bytes []byte, until uint64) {
-	if r.ready, r.until = true, until; !r.muted {
+	if r.ready, r.waitPosition = true, until; !r.muted {
 		r.bytes = bytes
 	}
 }

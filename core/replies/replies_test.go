@@ -13,18 +13,18 @@ import (
 	"github.com/ember-cluster/ember/core/step"
 )
 
-// committed is a gate that opens as a log is committed.
+// committed is a Gate with a commit position.
 type committed uint64
 
 func (c *committed) Withholds(until uint64) bool { return until > uint64(*c) }
 
-// Doubts and Reading implement Gate for those who read nothing.
+// Doubts and Reading implement Gate for clients that never read.
 func (c *committed) Doubts(time.Duration) bool { return false }
 func (c *committed) Reading() time.Duration    { return 0 }
 
-// TestClientsAreToldInOrder says things to three clients in all ways, while a log is committed now and then. Each of them hears all of it, in the order
-// in which it was said or promised, and nothing that the log may still lose.
-func TestClientsAreToldInOrder(t *testing.T) {
+// TestOutputKeepsItsOrder sends replies, promises and pushes to three clients while the commit
+// position advances. Each client must receive all of its output in order, and nothing uncommitted.
+func TestOutputKeepsItsOrder(t *testing.T) {
 	for seed := range uint64(200) {
 		draw := random.New(seed)
 		var at step.Current
@@ -32,7 +32,7 @@ func TestClientsAreToldInOrder(t *testing.T) {
 		var counters Counters
 		out := New(&at, &gate, Limits{Burst: 64, Waiting: 64, Pushes: 1 << 20}, &counters, nil)
 		sessions, queues := make([]session.Session, 3), make([]Queue, 3)
-		var said, heard [3][]string
+		var produced, received [3][]string
 		shows := map[string]uint64{}
 		promised := map[string]*Reply{}
 		log := uint64(0)
@@ -43,9 +43,9 @@ func TestClientsAreToldInOrder(t *testing.T) {
 			for _, effect := range at.Effects {
 				for word := range strings.FieldsSeq(string(effect.Bytes)) {
 					if shows[word] > uint64(gate) {
-						t.Fatalf("seed %d: %s is told at %d, and shows %d", seed, word, gate, shows[word])
+						t.Fatalf("seed %d: %s was sent at commit position %d, but depends on %d", seed, word, gate, shows[word])
 					}
-					heard[effect.Client] = append(heard[effect.Client], word)
+					received[effect.Client] = append(received[effect.Client], word)
 				}
 			}
 		}
@@ -60,12 +60,12 @@ func TestClientsAreToldInOrder(t *testing.T) {
 				q.Until = log
 				out.To(q)
 				out.Writer.Raw([]byte(word + " "))
-				said[client], shows[word] = append(said[client], word), log
+				produced[client], shows[word] = append(produced[client], word), log
 			case 2:
-				said[client], promised[word] = append(said[client], word), out.Promise(q)
+				produced[client], promised[word] = append(produced[client], word), out.Promise(q)
 			case 3:
 				out.Push(q, at.Lend([]byte(word+" ")), log)
-				said[client], shows[word] = append(said[client], word), log
+				produced[client], shows[word] = append(produced[client], word), log
 			case 4:
 				gate = committed(log)
 			case 5:
@@ -93,13 +93,13 @@ func TestClientsAreToldInOrder(t *testing.T) {
 		}
 		for _, q := range out.TakeWaiting() {
 			if !out.Release(q) {
-				t.Fatalf("seed %d: client %d is not told all", seed, q.Client())
+				t.Fatalf("seed %d: client %d still has parked replies", seed, q.Client())
 			}
 		}
 		deliver()
-		for client := range said {
-			if !slices.Equal(said[client], heard[client]) {
-				t.Fatalf("seed %d: client %d was told %v, and has heard %v", seed, client, said[client], heard[client])
+		for client := range produced {
+			if !slices.Equal(produced[client], received[client]) {
+				t.Fatalf("seed %d: client %d should receive %v, but received %v", seed, client, produced[client], received[client])
 			}
 		}
 	}
