@@ -2,7 +2,8 @@ package session
 
 import "fmt"
 
-// Check verifies that the tables know the same in both directions, and that nothing is left of a session that has ended.
+// Check verifies that both directions of every table agree, and that no table refers to a closed
+// session.
 func (r *Registry) Check() error {
 	for _, check := range []func() error{r.checkSessions, r.checkChannels, r.checkWatches, r.checkTracked, r.checkPrefixes} {
 		if err := check(); err != nil {
@@ -10,17 +11,17 @@ func (r *Registry) Check() error {
 		}
 	}
 	if r.current != nil || r.tracking.pending() {
-		return fmt.Errorf("session: a command of session %v, or what it has to tell, is left over", r.current)
+		return fmt.Errorf("session: a command of session %v has not ended, or its invalidations are unsent", r.current)
 	}
 	return nil
 }
 
-// checkSessions walks from the sessions to the tables.
+// checkSessions checks the direction from sessions to tables.
 func (r *Registry) checkSessions() error {
 	retained, last := 0, int64(0)
 	for id, s := range r.sessions.all() {
 		if s.ID != id || id <= last {
-			return fmt.Errorf("session: session %d is kept as %d, behind %d", s.ID, id, last)
+			return fmt.Errorf("session: session %d is stored under ID %d, after %d", s.ID, id, last)
 		}
 		last = id
 		retained += s.retained
@@ -40,27 +41,27 @@ func (r *Registry) checkSession(s *Session) error {
 		for name, ch := range s.subscriptions[kind].all() {
 			retained += len(name) + entryOverhead
 			if known, _ := r.channels[kind].get(name); known != ch || !ch.subscribers.has(s.ID) {
-				return fmt.Errorf("session: %q of kind %d does not know its subscriber %d", name, kind, s.ID)
+				return fmt.Errorf("session: %q of kind %d does not list its subscriber %d", name, kind, s.ID)
 			}
 		}
 	}
 	for key := range s.watched.all() {
 		retained += len(key) + entryOverhead
 		if table, ok := r.watches.get(key); !ok || !table.sessions.has(s.ID) {
-			return fmt.Errorf("session: key %q does not know its watcher %d", key, s.ID)
+			return fmt.Errorf("session: key %q does not list its watcher %d", key, s.ID)
 		}
 	}
 	for name, p := range s.Tracking.prefixes.all() {
 		retained += len(name) + entryOverhead
 		if known, _ := r.tracking.prefixes.get(name); known != p || !p.sessions.has(s.ID) {
-			return fmt.Errorf("session: prefix %q does not know session %d", name, s.ID)
+			return fmt.Errorf("session: prefix %q does not list session %d", name, s.ID)
 		}
 	}
 	if retained != s.retained {
 		return fmt.Errorf("session: session %d retains %d bytes, counted %d", s.ID, retained, s.retained)
 	}
 	if s.Monitor != r.monitors.has(s.ID) || s.Tracking.On != r.tracking.clients.has(s.ID) {
-		return fmt.Errorf("session: session %d is not listed as monitor or tracking as it says", s.ID)
+		return fmt.Errorf("session: session %d disagrees with the monitor or tracking table", s.ID)
 	}
 	return s.checkTracked()
 }
@@ -68,30 +69,30 @@ func (r *Registry) checkSession(s *Session) error {
 func (s *Session) checkTracked() error {
 	known := 0
 	for _, key := range s.Tracking.keys {
-		if key.forgotten {
+		if key.removed {
 			continue
 		}
 		known++
 		if _, ok := key.find(s); !ok {
-			return fmt.Errorf("session: key %q does not know that session %d tracks it", key.name, s.ID)
+			return fmt.Errorf("session: key %q does not list session %d, which tracks it", key.name, s.ID)
 		}
 	}
-	if known != s.Tracking.known || len(s.Tracking.keys) > 2*known+slack {
-		return fmt.Errorf("session: session %d tracks %d keys, counted %d, listed %d", s.ID, known, s.Tracking.known, len(s.Tracking.keys))
+	if known != s.Tracking.live || len(s.Tracking.keys) > 2*known+slack {
+		return fmt.Errorf("session: session %d tracks %d keys, counted %d, listed %d", s.ID, known, s.Tracking.live, len(s.Tracking.keys))
 	}
 	return nil
 }
 
-// checkSubscribed walks from the tables to the sessions, as the ones below do.
+// checkChannels and the functions below check the direction from tables to sessions.
 func (r *Registry) checkChannels() error {
 	for kind := range kinds {
 		for name, ch := range r.channels[kind].all() {
 			if ch.subscribers.len() == 0 {
-				return fmt.Errorf("session: nobody listens to %q of kind %d", name, kind)
+				return fmt.Errorf("session: %q of kind %d has no subscribers", name, kind)
 			}
 			for id, s := range ch.subscribers.all() {
 				if r.Find(id) != s || !s.subscriptions[kind].has(name) {
-					return fmt.Errorf("session: session %d does not listen to %q of kind %d", id, name, kind)
+					return fmt.Errorf("session: session %d is not subscribed to %q of kind %d", id, name, kind)
 				}
 			}
 		}
@@ -102,7 +103,7 @@ func (r *Registry) checkChannels() error {
 func (r *Registry) checkWatches() error {
 	for key, table := range r.watches.all() {
 		if table.sessions.len() == 0 {
-			return fmt.Errorf("session: nobody watches key %q", key)
+			return fmt.Errorf("session: key %q has no watchers", key)
 		}
 		for id, s := range table.sessions.all() {
 			if r.Find(id) != s || !s.watched.has(key) || s.Transaction.Changed {
@@ -117,8 +118,8 @@ func (r *Registry) checkTracked() error {
 	t := &r.tracking
 	items, known := 0, 0
 	for name, key := range t.keys.all() {
-		if key.name != name || key.forgotten || len(key.sessions) == 0 {
-			return fmt.Errorf("session: nobody tracks key %q", name)
+		if key.name != name || key.removed || len(key.sessions) == 0 {
+			return fmt.Errorf("session: key %q has no tracking sessions", name)
 		}
 		items += len(key.sessions)
 		for _, s := range key.sessions {
@@ -128,7 +129,7 @@ func (r *Registry) checkTracked() error {
 		}
 	}
 	for _, s := range t.clients.all() {
-		known += s.Tracking.known
+		known += s.Tracking.live
 	}
 	if items != t.items || items != known || t.MaxKeys > 0 && t.keys.len() > t.MaxKeys {
 		return fmt.Errorf("session: %d tracked items, counted %d, known to sessions %d, %d keys", items, t.items, known, t.keys.len())

@@ -1,23 +1,26 @@
-// Package session is what a node remembers of its clients' connections: who they are, the channels to which they listen,
-// the keys that they watch, and the keys that they keep in caches of their own.
+// Package session holds a node's state for each client connection: its user, its subscriptions, the
+// keys that it watches and the keys that it caches. It is an implementation package: its exported
+// names keep working, but new programs should not use them.
 //
-// A Session is one connection. The Registry holds all of them and the tables between them:
+// A Session is one connection. The Registry holds all sessions and the tables that refer to them:
 //
-//	               ┌── sessions        by id, in the order in which they came
-//	               ├── subscriptions   channel, pattern, shard channel ⇄ sessions        SUBSCRIBE, PUBLISH
-//	Registry ──────┼── watches         key ⇄ sessions                                    WATCH, EXEC
-//	               ├── tracked keys    key ⇄ sessions, the oldest given up first         CLIENT TRACKING
-//	               ├── prefixes        prefix ⇄ sessions                                 CLIENT TRACKING … BCAST
-//	               └── monitors        sessions                                          MONITOR
+//	            ┌── sessions       by ID, in connection order
+//	            ├── subscriptions  channel, pattern, shard channel ⇄ sessions   SUBSCRIBE
+//	Registry ───┼── watches        key ⇄ sessions                               WATCH
+//	            ├── tracked keys   key ⇄ sessions, oldest evicted first         CLIENT TRACKING
+//	            ├── prefixes       prefix ⇄ sessions                            … BCAST
+//	            └── monitors       sessions                                     MONITOR
 //
-// Every table knows both directions, so that a connection which ends leaves nothing behind (see Registry.Check), and each
-// is walked in the order in which its entries came, so that equal histories have equal deliveries. What a session makes the
-// node remember is counted in Session.Retained; the node bounds it.
+// Every table is indexed in both directions, so a closed connection leaves nothing behind (see
+// Registry.Check). Tables are iterated in insertion order, which makes deliveries deterministic.
+// Session.Retained counts the memory held for a session, and the node limits it.
 //
-// A node tells the registry of every change of a key, once it has been made, and of the beginning and end of each command.
-// What sessions are to be told comes back through the Outbox.
+// The node calls the registry after each change of a key, and at the start and end of each command.
+// The registry sends pushes through the Outbox.
 //
-// Sources: the Redis documentation of transactions (https://redis.io/docs/latest/develop/interact/transactions/), pub/sub
+// Sources: the Redis documentation of transactions
+// (https://redis.io/docs/latest/develop/interact/transactions/), pub/sub
 // (https://redis.io/docs/latest/develop/interact/pubsub/) and client-side caching
-// (https://redis.io/docs/latest/develop/reference/client-side-caching/), and the behaviour of Redis 7.
+// (https://redis.io/docs/latest/develop/reference/client-side-caching/), and the behaviour of Redis
+// 7.
 package session

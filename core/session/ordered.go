@@ -2,15 +2,15 @@ package session
 
 import "iter"
 
-// ordered is a map that is walked in the order in which its keys were added. Finding, adding and removing take constant
-// time, amortized. The zero value is empty.
+// ordered is a map that iterates in insertion order. Lookup, insertion and removal take amortized
+// constant time. The zero value is an empty map.
 type ordered[K comparable, V any] struct {
-	// index tells where in entries a key is. It is never ranged over.
+	// index maps a key to its position in entries. It is never ranged over.
 	index map[K]int
-	// entries are in the order of their adding, with those that were removed still among them.
-	// Invariant: at most half of them are removed ones, but for a few.
+	// entries are in insertion order, and include tombstones for removed keys. Invariant:
+	// len(entries) <= 2*len(index)+slack.
 	entries []orderedEntry[K, V]
-	// first is an index before which no entry is left.
+	// first is a position before which there are only tombstones.
 	first int
 }
 
@@ -20,7 +20,7 @@ type orderedEntry[K comparable, V any] struct {
 	present bool
 }
 
-// slack is how many removed entries an ordered keeps at least before it bothers to close the gaps.
+// slack is the number of tombstones that are always tolerated before compaction.
 const slack = 16
 
 func (o *ordered[K, V]) len() int { return len(o.index) }
@@ -38,7 +38,7 @@ func (o *ordered[K, V]) has(key K) bool {
 	return ok
 }
 
-// put sets the value of a key. A key that is there already keeps its place.
+// put sets the value of a key. An existing key keeps its position.
 func (o *ordered[K, V]) put(key K, value V) {
 	if at, ok := o.index[key]; ok {
 		o.entries[at].value = value
@@ -51,7 +51,7 @@ func (o *ordered[K, V]) put(key K, value V) {
 	o.entries = append(o.entries, orderedEntry[K, V]{key: key, value: value, present: true})
 }
 
-// remove takes a key out and reports whether it was there.
+// remove removes a key and reports whether it was present.
 func (o *ordered[K, V]) remove(key K) bool {
 	at, ok := o.index[key]
 	if !ok {
@@ -63,12 +63,12 @@ func (o *ordered[K, V]) remove(key K) bool {
 		o.first++
 	}
 	if len(o.entries) > 2*len(o.index)+slack {
-		o.closeGaps()
+		o.compact()
 	}
 	return true
 }
 
-func (o *ordered[K, V]) closeGaps() {
+func (o *ordered[K, V]) compact() {
 	left := make([]orderedEntry[K, V], 0, len(o.index))
 	for _, e := range o.entries[o.first:] {
 		if e.present {
@@ -79,7 +79,7 @@ func (o *ordered[K, V]) closeGaps() {
 	o.entries, o.first = left, 0
 }
 
-// oldest returns the key that was added first of those that are there.
+// oldest returns the entry that was inserted first.
 func (o *ordered[K, V]) oldest() (key K, value V, ok bool) {
 	if o.first == len(o.entries) {
 		return key, value, false
@@ -88,7 +88,7 @@ func (o *ordered[K, V]) oldest() (key K, value V, ok bool) {
 	return e.key, e.value, true
 }
 
-// all walks over the entries, oldest first. Nothing may be added or removed meanwhile.
+// all iterates over the entries, oldest first. The map must not be modified during the iteration.
 func (o *ordered[K, V]) all() iter.Seq2[K, V] {
 	return func(yield func(K, V) bool) {
 		for i := o.first; i < len(o.entries); i++ {

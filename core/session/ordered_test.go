@@ -7,7 +7,7 @@ import (
 	"pgregory.net/rapid"
 )
 
-// An ordered does what a plain list of pairs does.
+// An ordered map behaves like a plain list of pairs.
 func TestOrderedAgreesWithAList(t *testing.T) {
 	type pair struct{ key, value int }
 	rapid.Check(t, func(rt *rapid.T) {

@@ -8,12 +8,12 @@ import (
 	"github.com/ember-cluster/ember/core/resp"
 )
 
-// prefix is the beginning of keys whose changes are told to whoever asks (CLIENT TRACKING … BCAST PREFIX).
+// prefix is a key prefix that sessions track with CLIENT TRACKING … BCAST PREFIX.
 type prefix struct {
-	// sessions are by id. Invariant: not empty.
+	// sessions are keyed by ID. Invariant: not empty.
 	sessions ordered[int64, *Session]
-	// changed are the keys that have changed in the current command, each with the session that was the first to change
-	// it, nil if the node did. Empty between commands.
+	// changed maps each key that the current command changed to the session that changed it first,
+	// or to nil if the node did. It is empty between commands.
 	changed ordered[string, *Session]
 }
 
@@ -41,15 +41,15 @@ func (r *Registry) dropPrefix(s *Session, name string) {
 	r.retain(s, -len(name)-entryOverhead)
 }
 
-// Prefixes returns the prefixes of a session that tracks by them, sorted.
+// Prefixes returns the prefixes that the session tracks, sorted.
 func (t *Tracking) Prefixes() []string {
 	names := t.prefixes.keys()
 	slices.Sort(names)
 	return names
 }
 
-// noteForPrefixes notes a change for the prefixes that the key has.
-func (r *Registry) noteForPrefixes(key []byte) {
+// recordForPrefixes records a changed key under each prefix that it matches.
+func (r *Registry) recordForPrefixes(key []byte) {
 	for name, p := range r.tracking.prefixes.all() {
 		if bytes.HasPrefix(key, []byte(name)) && !p.changed.has(string(key)) {
 			p.changed.put(string(key), r.current)
@@ -58,8 +58,8 @@ func (r *Registry) noteForPrefixes(key []byte) {
 	}
 }
 
-// tellPrefixes tells what has changed, prefix by prefix, in the order of their names, and within each in that of the keys.
-func (r *Registry) tellPrefixes() {
+// flushPrefixes sends the recorded invalidations, sorted by prefix and then by key.
+func (r *Registry) flushPrefixes() {
 	r.tracking.broadcast = false
 	names := r.tracking.prefixes.keys()
 	slices.Sort(names)
@@ -70,14 +70,14 @@ func (r *Registry) tellPrefixes() {
 		}
 		for _, s := range p.sessions.all() {
 			if keys := p.keysFor(s); len(keys) > 0 {
-				r.tellKeys(s, keys)
+				r.sendKeys(s, keys)
 			}
 		}
 		p.changed.clear()
 	}
 }
 
-// keysFor returns the changed keys of which a session is to be told, sorted.
+// keysFor returns the changed keys to send to s, sorted.
 func (p *prefix) keysFor(s *Session) []string {
 	var keys []string
 	for key, by := range p.changed.all() {
@@ -89,8 +89,8 @@ func (p *prefix) keysFor(s *Session) []string {
 	return keys
 }
 
-func (r *Registry) tellKeys(s *Session, keys []string) {
-	r.tell(s, func(w *resp.Writer) {
+func (r *Registry) sendKeys(s *Session, keys []string) {
+	r.sendInvalidation(s, func(w *resp.Writer) {
 		w.Array(len(keys))
 		for _, key := range keys {
 			w.BulkString(key)
@@ -98,8 +98,9 @@ func (r *Registry) tellKeys(s *Session, keys []string) {
 	})
 }
 
-// Overlapping reports the prefix among names that is the beginning of another, or has it as its own, together with that one:
-// one of the session's own, or a later one of the names. A session with such would be told of a key twice.
+// Overlapping finds a prefix in names that overlaps another prefix, which would make the session
+// receive an invalidation twice. other is one of the session's existing prefixes if own is set, and
+// otherwise a later element of names.
 func (t *Tracking) Overlapping(names []string) (name, other string, own, found bool) {
 	for i, name := range names {
 		for existing := range t.prefixes.all() {

@@ -6,28 +6,28 @@ import (
 	"github.com/ember-cluster/ember/core/resp"
 )
 
-// Kind is a kind of name to which a client can listen.
+// Kind is a kind of subscription.
 type Kind uint8
 
 const (
-	// Channel is the name of a channel (SUBSCRIBE).
+	// Channel is a subscription to a channel (SUBSCRIBE).
 	Channel Kind = iota
-	// Pattern stands for all channels whose names it matches (PSUBSCRIBE).
+	// Pattern is a subscription to all channels that match a pattern (PSUBSCRIBE).
 	Pattern
-	// ShardChannel is a channel that belongs to the shard which serves the slot of its name (SSUBSCRIBE).
+	// ShardChannel is a subscription to a channel of the shard that serves its slot (SSUBSCRIBE).
 	ShardChannel
 
 	kinds
 )
 
-// channel is a name with those who listen to it.
+// channel is a channel or pattern with its subscribers.
 type channel struct {
 	name string
-	// subscribers are by id, in the order in which they subscribed. Invariant: not empty.
+	// subscribers are keyed by ID, in subscription order. Invariant: not empty.
 	subscribers ordered[int64, *Session]
 }
 
-// Subscribe makes a session listen to a name. It reports whether that is new.
+// Subscribe adds a subscription and reports whether it is new.
 func (r *Registry) Subscribe(s *Session, kind Kind, name string) bool {
 	if s.subscriptions[kind].has(name) {
 		return false
@@ -43,7 +43,7 @@ func (r *Registry) Subscribe(s *Session, kind Kind, name string) bool {
 	return true
 }
 
-// Unsubscribe takes that back. It reports whether the session has listened to the name.
+// Unsubscribe removes a subscription and reports whether it existed.
 func (r *Registry) Unsubscribe(s *Session, kind Kind, name string) bool {
 	ch, ok := s.subscriptions[kind].get(name)
 	if !ok {
@@ -58,25 +58,26 @@ func (r *Registry) Unsubscribe(s *Session, kind Kind, name string) bool {
 	return true
 }
 
-// SubscribedNames returns what a session listens to, oldest first.
+// SubscribedNames returns the session's subscriptions of one kind, oldest first.
 func (s *Session) SubscribedNames(kind Kind) []string { return s.subscriptions[kind].keys() }
 
-// Publish tells the subscribers of a channel, and then those of the patterns that match it, of a message, each in the order
-// of subscription. It returns how many were told; a session that listens in several ways is told as often.
+// Publish sends a message to the subscribers of a channel and then to those of matching patterns,
+// each in subscription order. It returns the number of deliveries. A session receives one copy for
+// each matching subscription.
 func (r *Registry) Publish(name, text []byte, match func(pattern string, name []byte) bool) int {
-	told := 0
+	delivered := 0
 	if ch, ok := r.channels[Channel].get(string(name)); ok {
-		told += r.deliver(ch, func(w *resp.Writer) { writePush(w, "message", name, text) })
+		delivered += r.deliver(ch, func(w *resp.Writer) { writePush(w, "message", name, text) })
 	}
 	for pattern, ch := range r.channels[Pattern].all() {
 		if match(pattern, name) {
-			told += r.deliver(ch, func(w *resp.Writer) { writePush(w, "pmessage", []byte(pattern), name, text) })
+			delivered += r.deliver(ch, func(w *resp.Writer) { writePush(w, "pmessage", []byte(pattern), name, text) })
 		}
 	}
-	return told
+	return delivered
 }
 
-// PublishShard is Publish for a shard channel, to which no pattern applies.
+// PublishShard is Publish for a shard channel. Patterns do not apply.
 func (r *Registry) PublishShard(name, text []byte) int {
 	ch, ok := r.channels[ShardChannel].get(string(name))
 	if !ok {
@@ -102,7 +103,8 @@ func writePush(w *resp.Writer, kind string, parts ...[]byte) {
 	}
 }
 
-// DropShardChannels ends the subscriptions to shard channels that this node no longer serves, and tells the subscribers.
+// DropShardChannels cancels the subscriptions to shard channels that this node no longer serves,
+// and notifies the subscribers.
 func (r *Registry) DropShardChannels(served func(name string) bool) {
 	for _, name := range r.channels[ShardChannel].keys() {
 		if served(name) {
@@ -123,17 +125,17 @@ func (r *Registry) DropShardChannels(served func(name string) bool) {
 	}
 }
 
-// Names returns the names of a kind that somebody listens to, sorted.
+// Names returns the channels or patterns that have subscribers, sorted.
 func (r *Registry) Names(kind Kind) []string {
 	names := r.channels[kind].keys()
 	slices.Sort(names)
 	return names
 }
 
-// NameCount returns how many names of a kind somebody listens to.
+// NameCount returns the number of channels or patterns that have subscribers.
 func (r *Registry) NameCount(kind Kind) int { return r.channels[kind].len() }
 
-// Subscribers returns how many sessions listen to a name.
+// Subscribers returns the number of subscribers of a channel or pattern.
 func (r *Registry) Subscribers(kind Kind, name string) int {
 	ch, ok := r.channels[kind].get(name)
 	if !ok {

@@ -6,34 +6,35 @@ import (
 	"github.com/ember-cluster/ember/core/resp"
 )
 
-// Outbox takes what sessions are to be told beside the replies to their own commands.
+// Outbox delivers pushes: all output to sessions other than the replies to their own commands.
 type Outbox interface {
-	// Lend copies a message to where it may be pushed from, to any number of sessions.
+	// Lend copies a message into a buffer from which it can be pushed to any number of sessions.
 	Lend(message []byte) []byte
-	// Push sends a lent message to a session: at once, or, to the session whose command is being executed, behind its reply.
-	Push(to *Session, lent []byte)
+	// Push sends a message returned by Lend. If the session's own command is running, the message
+	// follows that command's reply.
+	Push(to *Session, borrowed []byte)
 }
 
-// Registry holds the open sessions and the tables between them.
+// Registry holds the open sessions and the tables that refer to them.
 type Registry struct {
 	outbox   Outbox
 	sessions ordered[int64, *Session]
-	// channels are what is subscribed to, by kind.
+	// channels holds the subscriptions by kind.
 	channels [kinds]ordered[string, *channel]
 	watches  ordered[string, *watchers]
 	monitors ordered[int64, *Session]
 	tracking trackingTable
-	// current is the session whose command is being executed, nil between commands.
+	// current is the session whose command is running, or nil between commands.
 	current *Session
-	// writer2 and writer3 are for messages in the two protocols.
+	// writer2 and writer3 encode messages in RESP2 and RESP3.
 	writer2, writer3 resp.Writer
-	// retained is the sum over the sessions.
+	// retained is the sum of Session.retained over all sessions.
 	retained int
-	// Deliveries counts the messages of PUBLISH that were pushed.
+	// Deliveries is the number of published messages pushed to subscribers.
 	Deliveries uint64
 }
 
-// NewRegistry returns one without sessions.
+// NewRegistry returns an empty registry.
 func NewRegistry(outbox Outbox) *Registry {
 	return &Registry{
 		outbox: outbox, writer2: resp.Writer{Protocol: 2}, writer3: resp.Writer{Protocol: 3},
@@ -41,17 +42,17 @@ func NewRegistry(outbox Outbox) *Registry {
 	}
 }
 
-// Open adds a session. Ids must rise.
+// Open adds a session. IDs must increase.
 func (r *Registry) Open(s *Session) { r.sessions.put(s.ID, s) }
 
-// Close removes a session and all that the tables hold for it.
+// Close removes a session from the registry and all of its tables.
 func (r *Registry) Close(s *Session) {
 	r.forget(s)
 	r.sessions.remove(s.ID)
 }
 
-// Reset brings a session back to how it was when the connection was made (RESET). The library stays known, since it is the
-// same at the other end. Whether the client has to authenticate again is for the caller to say.
+// Reset returns a session to the state of a new connection (RESET). It keeps the library name and
+// version, because the client is the same. Authentication is left to the caller.
 func (r *Registry) Reset(s *Session) {
 	r.forget(s)
 	s.Name = ""
@@ -71,7 +72,7 @@ func (r *Registry) forget(s *Session) {
 	}
 }
 
-// Find returns the open session of an id, or nil.
+// Find returns the open session with an ID, or nil.
 func (r *Registry) Find(id int64) *Session {
 	s, _ := r.sessions.get(id)
 	return s
@@ -80,7 +81,8 @@ func (r *Registry) Find(id int64) *Session {
 // Len returns the number of open sessions.
 func (r *Registry) Len() int { return r.sessions.len() }
 
-// All walks over the open sessions in the order of their ids. None may be opened or closed meanwhile.
+// All iterates over the open sessions in ID order. Sessions must not be opened or closed during the
+// iteration.
 func (r *Registry) All() iter.Seq[*Session] {
 	return func(yield func(*Session) bool) {
 		for _, s := range r.sessions.all() {
@@ -91,77 +93,78 @@ func (r *Registry) All() iter.Seq[*Session] {
 	}
 }
 
-// Retained returns how many bytes the tables hold for all sessions; the queues of MULTI are not in it.
+// Retained returns the bytes that the tables hold for all sessions, excluding MULTI queues.
 func (r *Registry) Retained() int { return r.retained }
 
-// retain counts what a session makes the tables hold. It is negative for what is given back.
+// retain adjusts the bytes that the tables hold for a session. bytes is negative for a release.
 func (r *Registry) retain(s *Session, bytes int) {
 	s.retained += bytes
 	r.retained += bytes
 }
 
-// Begin says that a command of the session is about to be executed.
+// Begin records that a command of s is about to run.
 func (r *Registry) Begin(s *Session) { r.current = s }
 
-// End says that the command, or the transaction, is over: what it did is told to those who track it.
+// End records that the command or transaction has finished, and sends the invalidations that it
+// deferred.
 func (r *Registry) End() {
 	if r.tracking.pending() {
-		r.tellTracking()
+		r.flushInvalidations()
 	}
 	r.current = nil
 }
 
-// Monitor shows every command to a session from now on.
+// Monitor makes s a monitor, which is sent every command.
 func (r *Registry) Monitor(s *Session) {
 	s.Monitor = true
 	r.monitors.put(s.ID, s)
 }
 
-// StopMonitor ends what Monitor has begun.
+// StopMonitor undoes Monitor.
 func (r *Registry) StopMonitor(s *Session) {
 	s.Monitor = false
 	r.monitors.remove(s.ID)
 }
 
-// Monitors returns how many sessions are shown every command.
+// Monitors returns the number of monitors.
 func (r *Registry) Monitors() int { return r.monitors.len() }
 
-// Calm reports whether nobody is shown commands, or tracks keys.
-func (r *Registry) Calm() bool { return r.monitors.len() == 0 && !r.tracking.active() }
+// AllowsFastPath reports whether no session is a monitor or tracks keys.
+func (r *Registry) AllowsFastPath() bool { return r.monitors.len() == 0 && !r.tracking.active() }
 
-// Show tells the monitors of a command, by a line without its end.
+// Show sends a line, given without its line ending, to all monitors.
 func (r *Registry) Show(line string) {
 	r.writer2.Buf = r.writer2.Buf[:0]
 	r.writer2.Simple(line)
-	lent := r.outbox.Lend(r.writer2.Buf)
+	borrowed := r.outbox.Lend(r.writer2.Buf)
 	for _, s := range r.monitors.all() {
-		r.outbox.Push(s, lent)
+		r.outbox.Push(s, borrowed)
 	}
 }
 
-// message is a push in both protocols, each written when the first session wants it.
+// message is a push that is encoded on demand, at most once for each protocol version.
 type message struct {
-	registry     *Registry
-	write        func(*resp.Writer)
-	lent2, lent3 []byte
+	registry             *Registry
+	write                func(*resp.Writer)
+	borrowed2, borrowed3 []byte
 }
 
-// push sends the message to a session in its own protocol.
+// push sends the message in the session's protocol version.
 func (m *message) push(to *Session) {
-	lent, writer := &m.lent2, &m.registry.writer2
+	borrowed, writer := &m.borrowed2, &m.registry.writer2
 	if to.Protocol == 3 {
-		lent, writer = &m.lent3, &m.registry.writer3
+		borrowed, writer = &m.borrowed3, &m.registry.writer3
 	}
-	if *lent == nil {
+	if *borrowed == nil {
 		writer.Buf = writer.Buf[:0]
 		m.write(writer)
-		*lent = m.registry.outbox.Lend(writer.Buf)
+		*borrowed = m.registry.outbox.Lend(writer.Buf)
 		if cap(writer.Buf) > maxKeptWriter {
 			writer.Buf = nil
 		}
 	}
-	m.registry.outbox.Push(to, *lent)
+	m.registry.outbox.Push(to, *borrowed)
 }
 
-// maxKeptWriter bounds the memory that stays with a writer behind a large message.
+// maxKeptWriter is the largest buffer that a writer keeps after a message.
 const maxKeptWriter = 1 << 20

@@ -8,11 +8,11 @@ import (
 	"pgregory.net/rapid"
 )
 
-// outbox keeps what sessions are pushed.
+// outbox records the pushes to each session.
 type outbox map[int64]string
 
-func (o outbox) Lend(message []byte) []byte    { return []byte(string(message)) }
-func (o outbox) Push(to *Session, lent []byte) { o[to.ID] += string(lent) }
+func (o outbox) Lend(message []byte) []byte        { return []byte(string(message)) }
+func (o outbox) Push(to *Session, borrowed []byte) { o[to.ID] += string(borrowed) }
 
 func equal(pattern string, name []byte) bool { return strings.HasPrefix(string(name), pattern) }
 
@@ -105,28 +105,28 @@ func (m *machine) publish(rt *rapid.T, kind Kind, name string) {
 			}
 		}
 	}
-	var told int
+	var delivered int
 	if kind == ShardChannel {
-		told = m.registry.PublishShard([]byte(name), []byte("x"))
+		delivered = m.registry.PublishShard([]byte(name), []byte("x"))
 	} else {
-		told = m.registry.Publish([]byte(name), []byte("x"), equal)
+		delivered = m.registry.Publish([]byte(name), []byte("x"), equal)
 	}
-	if told != want {
-		rt.Fatalf("%d were told, want %d", told, want)
+	if delivered != want {
+		rt.Fatalf("%d deliveries, want %d", delivered, want)
 	}
 }
 
-// change writes a key: who watches it is marked, who caches it is told.
+// change writes a key. Its watchers must be marked, and its trackers notified.
 func (m *machine) change(rt *rapid.T, name string) {
 	clear(m.pushed)
 	m.registry.Changed([]byte(name), false)
 	for _, s := range m.sessions {
 		entry := fmt.Sprint(s.ID, " ", name)
 		if m.watching[entry] && !s.Transaction.Changed {
-			rt.Fatalf("session %d did not learn of %q", s.ID, name)
+			rt.Fatalf("session %d was not marked for %q", s.ID, name)
 		}
-		if told := strings.Contains(m.pushed[s.ID], "$1\r\n"+name); told != m.caching[entry] {
-			rt.Fatalf("session %d was told %q of %q", s.ID, m.pushed[s.ID], name)
+		if delivered := strings.Contains(m.pushed[s.ID], "$1\r\n"+name); delivered != m.caching[entry] {
+			rt.Fatalf("session %d received %q for %q", s.ID, m.pushed[s.ID], name)
 		}
 		delete(m.caching, entry)
 		if s.Transaction.Changed {
@@ -160,7 +160,7 @@ func TestRegistryAgreesWithSets(t *testing.T) {
 		}
 		clients, keys, items, prefixes := m.registry.TrackingCounts()
 		if m.registry.Retained()+clients+keys+items+prefixes != 0 {
-			rt.Fatal("something is left of the closed sessions")
+			rt.Fatal("closed sessions left entries behind")
 		}
 	})
 }
@@ -174,20 +174,20 @@ func (m *machine) watched() (count int) {
 	return count
 }
 
-// Each one-sided entry of a table is found by Check.
+// Check finds every entry that only one direction of a table has.
 func TestCheckFindsOneSidedEntries(t *testing.T) {
-	for name, spoil := range map[string]func(*Registry, *Session){
-		"a subscriber that does not know": func(r *Registry, s *Session) { s.subscriptions[Channel].remove("a") },
-		"a channel that does not know": func(r *Registry, s *Session) {
+	for name, corrupt := range map[string]func(*Registry, *Session){
+		"subscription missing in the session": func(r *Registry, s *Session) { s.subscriptions[Channel].remove("a") },
+		"subscriber missing in the channel": func(r *Registry, s *Session) {
 			ch, _ := r.channels[Channel].get("a")
 			ch.subscribers.remove(s.ID)
 		},
-		"a watcher that does not know":    func(r *Registry, s *Session) { s.watched.remove("k") },
+		"watch missing in the session":    func(r *Registry, s *Session) { s.watched.remove("k") },
 		"a watched key without a watcher": func(r *Registry, s *Session) { r.watches.remove("k") },
 		"a marked watcher":                func(r *Registry, s *Session) { s.Transaction.Changed = true },
-		"a tracked key that is forgotten": func(r *Registry, s *Session) { s.Tracking.keys[0].forgotten = true },
+		"a tracked key marked as removed": func(r *Registry, s *Session) { s.Tracking.keys[0].removed = true },
 		"a tracking that is not listed":   func(r *Registry, s *Session) { r.tracking.clients.remove(s.ID) },
-		"a prefix that does not know":     func(r *Registry, s *Session) { r.tracking.prefixes.remove("p") },
+		"prefix missing in the registry":  func(r *Registry, s *Session) { r.tracking.prefixes.remove("p") },
 		"a session that is gone":          func(r *Registry, s *Session) { r.sessions.remove(s.ID) },
 		"a count that is wrong":           func(r *Registry, s *Session) { r.retained++ },
 		"a monitor that is not listed":    func(r *Registry, s *Session) { s.Monitor = true },
@@ -203,15 +203,15 @@ func TestCheckFindsOneSidedEntries(t *testing.T) {
 		if err := r.Check(); err != nil {
 			t.Fatal(err)
 		}
-		spoil(r, s)
+		corrupt(r, s)
 		if r.Check() == nil {
 			t.Errorf("%s: not found", name)
 		}
 	}
 }
 
-// A session that reads a key again and again, as it is written, does not remember more and more.
-func TestForgottenKeysAreLetGo(t *testing.T) {
+// Reading and writing a key repeatedly does not grow the session's key list.
+func TestRemovedKeysAreReleased(t *testing.T) {
 	r := NewRegistry(outbox{})
 	s := &Session{ID: 1, Protocol: 3}
 	r.Open(s)

@@ -4,89 +4,96 @@ import "net/netip"
 
 // Session is one client's connection.
 type Session struct {
-	// ID is the number that CLIENT ID answers. It is never reused while the server runs.
+	// ID is the value of CLIENT ID. It is never reused while the server runs.
 	ID int64
-	// Connection is the number under which the node finds the connection. It is reused once the connection has ended.
+	// Connection is the node's handle for the connection. It is reused after the connection closes.
 	Connection uint32
-	// Name is what CLIENT SETNAME gave, or empty.
+	// Name is set by CLIENT SETNAME.
 	Name string
-	// LibraryName and LibraryVersion are what CLIENT SETINFO gave, or empty.
+	// LibraryName and LibraryVersion are set by CLIENT SETINFO.
 	LibraryName, LibraryVersion string
-	// Protocol is the version of RESP in which the client is answered: 2 or 3.
+	// Protocol is the RESP version of the replies: 2 or 3.
 	Protocol int
 	// Address is the client's end of the connection, LocalAddress the server's.
 	Address, LocalAddress string
-	// Unix says that the client has come by a Unix socket, whose path and a port of 0 are its addresses then.
+	// Unix is set for a Unix socket connection. Both addresses are then the socket's path with port
+	// 0.
 	Unix bool
-	// TLS says that the client has come by TLS.
+	// TLS is set for a TLS connection.
 	TLS bool
-	// CreatedWall is when the connection was made, and UsedWall when its last command came, in Unix milliseconds.
+	// CreatedWall is the time of the connection and UsedWall that of its last command, in Unix
+	// milliseconds.
 	CreatedWall, UsedWall int64
-	// Received and Sent are how many bytes the client has sent and was sent, LargestSent the most that it was sent at once.
+	// Received and Sent are the bytes received from the client and sent to it.
 	Received, Sent uint64
-	LargestSent    int
-	// LastCommand is the full name of the last command that there was, or empty.
+	// LargestSent is the size of the largest single output.
+	LargestSent int
+	// LastCommand is the full name of the last command, or empty.
 	LastCommand string
 	Login
 	// ReadOnly lets a replica serve the client's reads (READONLY).
 	ReadOnly bool
-	// Asking lets the next command, or transaction, use a slot that is being imported (ASKING). The node clears it after that.
+	// Asking lets the next command or transaction use a slot that is being imported (ASKING). The
+	// node clears it afterwards.
 	Asking bool
-	// NoEvict and NoTouch are what CLIENT NO-EVICT and CLIENT NO-TOUCH have set.
+	// NoEvict and NoTouch are set by CLIENT NO-EVICT and CLIENT NO-TOUCH.
 	NoEvict, NoTouch bool
-	// Waiting is the size of the command that waits for something to be in a key, in bytes, 0 if none does.
+	// Waiting is the size in bytes of the command that is blocked on a key, or 0.
 	Waiting int
-	// Monitor says that the client is shown every command.
+	// Monitor is set by MONITOR.
 	Monitor bool
-	// CloseAfterReply asks the node to close the connection once the replies written so far have left.
+	// CloseAfterReply asks the node to close the connection once the replies written so far are
+	// sent.
 	CloseAfterReply bool
-	// Sync is what REPLCONF has set.
+	// Sync is set by REPLCONF.
 	Sync SyncOptions
-	// Replies is what CLIENT REPLY has set.
+	// Replies is set by CLIENT REPLY.
 	Replies ReplyMode
-	// Transaction is where the client stands with MULTI.
+	// Transaction is the state of MULTI.
 	Transaction Transaction
-	// Tracking is what CLIENT TRACKING has set.
+	// Tracking is set by CLIENT TRACKING.
 	Tracking Tracking
 
-	// subscriptions are the names to which the client listens, by kind.
+	// subscriptions holds the client's subscriptions by kind.
 	subscriptions [kinds]ordered[string, *channel]
 	// watched are the keys that the client watches.
 	watched ordered[string, watch]
-	// retained is what the tables hold for the session, in bytes.
+	// retained is the number of bytes that the registry's tables hold for the session.
 	retained int
 }
 
-// Local reports whether the client is on the host of the server.
+// Local reports whether the client connected from the server's own host.
 func (s *Session) Local() bool {
 	address, err := netip.ParseAddrPort(s.Address)
 	return s.Unix || err == nil && address.Addr().Unmap().IsLoopback()
 }
 
-// SyncOptions say what a client wants of SYNC.
+// SyncOptions are a client's options for SYNC.
 type SyncOptions struct {
-	// UntilMark says that it can take a file whose length is not known beforehand, FileOnly that it wants nothing behind the file, WithoutKeys
-	// that the file need not have the keys.
+	// UntilMark is set if the client accepts a file that ends with a marker instead of starting
+	// with its length (capa eof). FileOnly is set if it wants no command stream after the file
+	// (rdb-only). WithoutKeys is set if the file may omit the keys (rdb-filter-only).
 	UntilMark, FileOnly, WithoutKeys bool
 }
 
-// ReplyMode says which replies a client wants.
+// ReplyMode is the mode of CLIENT REPLY.
 type ReplyMode uint8
 
 const (
-	// ReplyOn is how a connection begins: every command is answered.
+	// ReplyOn, the default, replies to every command.
 	ReplyOn ReplyMode = iota
-	// ReplyOff answers none.
+	// ReplyOff replies to no command.
 	ReplyOff
-	// ReplySkipNext leaves out the reply of the next command, ReplySkip that of this one.
+	// ReplySkipNext skips the reply to the next command.
 	ReplySkipNext
+	// ReplySkip skips the reply to the current command.
 	ReplySkip
 )
 
-// Muted reports whether the command being executed is not answered.
+// Muted reports whether the reply to the current command is suppressed.
 func (s *Session) Muted() bool { return s.Replies == ReplyOff || s.Replies == ReplySkip }
 
-// NextReply moves the mode on behind a command.
+// NextReply advances the reply mode after a command.
 func (s *Session) NextReply() {
 	switch s.Replies {
 	case ReplySkipNext:
@@ -96,37 +103,38 @@ func (s *Session) NextReply() {
 	}
 }
 
-// Transaction is where a client stands with MULTI. The node holds the queued commands themselves.
+// Transaction is the state of MULTI. The node holds the queued commands themselves.
 type Transaction struct {
 	// Open is set from MULTI to EXEC or DISCARD.
 	Open bool
-	// Failed says that a command could not be queued, so that EXEC will refuse.
+	// Failed is set if a command could not be queued. EXEC then fails.
 	Failed bool
-	// Changed says that a watched key has changed, so that EXEC will do nothing.
+	// Changed is set if a watched key has changed. EXEC then returns null.
 	Changed bool
 	// Commands and Bytes are the size of the queue.
 	Commands, Bytes int
 }
 
-// entryOverhead is what an entry of a table is counted beyond its name, in bytes.
+// entryOverhead is the number of bytes counted for a table entry in addition to its name.
 const entryOverhead = 64
 
-// Retained returns how many bytes the node has to remember for the session.
+// Retained returns the number of bytes that the node holds for the session.
 func (s *Session) Retained() int { return s.retained + s.Transaction.Bytes + s.Waiting }
 
-// Subscribed reports whether the client listens to anything.
+// Subscribed reports whether the client has any subscription.
 func (s *Session) Subscribed() bool {
 	return s.subscriptions[Channel].len()+s.subscriptions[Pattern].len()+s.subscriptions[ShardChannel].len() > 0
 }
 
-// Calm reports whether the client listens to nothing, tracks and watches nothing, and has said nothing that counts for its next command.
-func (s *Session) Calm() bool {
+// AllowsFastPath reports whether the session has no state that affects its next command: no
+// subscriptions, tracking, watches, transaction or ASKING.
+func (s *Session) AllowsFastPath() bool {
 	return s.Retained() == 0 && !s.Subscribed() && !s.Monitor && !s.Tracking.On && !s.Tracking.Caching && !s.Asking && !s.Transaction.Open &&
 		!s.CloseAfterReply
 }
 
-// Subscriptions returns how many names of a kind the client listens to.
+// Subscriptions returns the number of subscriptions of one kind.
 func (s *Session) Subscriptions(kind Kind) int { return s.subscriptions[kind].len() }
 
-// Watching returns how many keys the client watches.
+// Watching returns the number of watched keys.
 func (s *Session) Watching() int { return s.watched.len() }

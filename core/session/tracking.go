@@ -7,79 +7,85 @@ import (
 	"github.com/ember-cluster/ember/core/resp"
 )
 
-// Tracking is what CLIENT TRACKING has set for a session, so that it is told when keys change that it keeps in a cache.
+// Tracking is a session's CLIENT TRACKING state, which makes it receive invalidations for the keys
+// that it caches.
 type Tracking struct {
-	// On says that the session tracks keys: those that it reads or, with Broadcast, all that begin with certain prefixes.
+	// On enables tracking: of the keys that the session reads or, with Broadcast, of all keys with
+	// certain prefixes.
 	On, Broadcast bool
-	// OptIn tracks what is read right behind CLIENT CACHING YES only; OptOut all but what is read behind CLIENT CACHING NO.
+	// OptIn tracks only reads that directly follow CLIENT CACHING YES. OptOut tracks all reads
+	// except those that directly follow CLIENT CACHING NO.
 	OptIn, OptOut bool
-	// NoLoop leaves out the session's own changes.
+	// NoLoop suppresses invalidations for the session's own writes.
 	NoLoop bool
-	// Redirect is the id of the session that is told instead, or 0.
+	// Redirect is the ID of the session that receives the invalidations instead, or 0.
 	Redirect int64
-	// BrokenRedirect says that there was something to tell after that session had ended.
+	// BrokenRedirect is set once an invalidation was due after that session had closed.
 	BrokenRedirect bool
-	// Caching says that CLIENT CACHING has named an exception for the next command, or transaction. The node clears it.
+	// Caching is set by CLIENT CACHING for the next command or transaction. The node clears it.
 	Caching bool
 
-	// prefixes are those of Broadcast.
+	// prefixes are the tracked prefixes in Broadcast mode.
 	prefixes ordered[string, *prefix]
-	// keys are the keys that were read, forgotten ones among them; known are those that are not forgotten.
-	// Invariant: len(keys) <= 2*known+slack.
-	keys  []*trackedKey
-	known int
+	// keys are the keys that the session has read, including some that were since removed from the
+	// table. Invariant: len(keys) <= 2*live+slack.
+	keys []*trackedKey
+	// live is the number of keys that are not removed.
+	live int
 }
 
-// trackingTable is the keys that sessions have in their caches.
+// trackingTable records which sessions cache which keys.
 type trackingTable struct {
-	// MaxKeys bounds the keys (tracking-table-max-keys), 0 for no bound. Beyond it the oldest is declared changed.
+	// MaxKeys limits the number of keys (tracking-table-max-keys); 0 means no limit. Above it, the
+	// oldest key is invalidated.
 	MaxKeys  int
 	clients  ordered[int64, *Session]
 	keys     ordered[string, *trackedKey]
-	items    int // the sum of the keys' sessions
+	items    int // the number of (key, session) pairs
 	prefixes ordered[string, *prefix]
-	// own are the changes of the current session that it is to be told of itself.
-	own []ownChange
-	// broadcast says that some prefix has changes that were not told.
+	// deferred holds invalidations for the current session, which must follow its reply.
+	deferred []invalidation
+	// broadcast is set if any prefix has unsent invalidations.
 	broadcast bool
 }
 
 // DefaultTrackedKeys is Redis's default of tracking-table-max-keys.
 const DefaultTrackedKeys = 1_000_000
 
-// trackedKey is a key that some session has in its cache.
+// trackedKey is a key that at least one session caches.
 type trackedKey struct {
 	name string
-	// sessions are sorted by id. Invariant: not empty, as long as the key is not forgotten.
+	// sessions are sorted by ID. Invariant: not empty unless removed is set.
 	sessions []*Session
-	// forgotten says that the key is in the table no more.
-	forgotten bool
+	// removed is set once the key has left the table.
+	removed bool
 }
 
-// ownChange is a key that has changed, or all of them.
-type ownChange struct {
+// invalidation is an invalidation of one key, or of all keys.
+type invalidation struct {
 	key string
 	all bool
 }
 
 func (t *trackingTable) active() bool { return t.clients.len() > 0 }
 
-func (t *trackingTable) pending() bool { return len(t.own) > 0 || t.broadcast }
+func (t *trackingTable) pending() bool { return len(t.deferred) > 0 || t.broadcast }
 
-// TrackingCounts returns how many sessions track, how many keys they know, in all, each key counted for every session, and
-// how many prefixes there are.
+// TrackingCounts returns the numbers of tracking sessions, tracked keys, (key, session) pairs and
+// tracked prefixes.
 func (r *Registry) TrackingCounts() (clients, keys, items, prefixes int) {
 	t := &r.tracking
 	return t.clients.len(), t.keys.len(), t.items, t.prefixes.len()
 }
 
-// SetMaxTrackedKeys bounds the keys in the tracking table.
+// SetMaxTrackedKeys limits the number of keys in the tracking table.
 func (r *Registry) SetMaxTrackedKeys(keys int) {
 	r.tracking.MaxKeys = keys
 	r.trimTracked()
 }
 
-// StartTracking sets what a session tracks from now on. Of the new settings, what counts is what CLIENT TRACKING gives.
+// StartTracking enables or reconfigures tracking. It uses only those fields of settings that are
+// options of CLIENT TRACKING.
 func (r *Registry) StartTracking(s *Session, settings Tracking, prefixes []string) {
 	t := &s.Tracking
 	r.tracking.clients.put(s.ID, s)
@@ -91,13 +97,13 @@ func (r *Registry) StartTracking(s *Session, settings Tracking, prefixes []strin
 	}
 }
 
-// StopTracking forgets what a session has in its cache.
+// StopTracking disables tracking and removes the session from the table.
 func (r *Registry) StopTracking(s *Session) {
 	if !s.Tracking.On {
 		return
 	}
 	for _, key := range s.Tracking.keys {
-		if !key.forgotten {
+		if !key.removed {
 			r.dropTracked(key, s)
 		}
 	}
@@ -108,25 +114,26 @@ func (r *Registry) StopTracking(s *Session) {
 	s.Tracking = Tracking{}
 }
 
-// Remember notes that a session has read a key, if it wants to be told of its next change.
+// Remember records that s has read a key and must be notified of its next change.
 func (r *Registry) Remember(s *Session, name []byte) {
 	key, ok := r.tracking.keys.get(string(name))
 	if !ok {
 		key = &trackedKey{name: string(name)}
 		r.tracking.keys.put(key.name, key)
 	}
-	at, known := key.find(s)
-	if known {
+	at, found := key.find(s)
+	if found {
 		return
 	}
 	key.sessions = slices.Insert(key.sessions, at, s)
 	r.tracking.items++
 	s.Tracking.keys = append(s.Tracking.keys, key)
-	s.Tracking.known++
+	s.Tracking.live++
 	r.trimTracked()
 }
 
-// Remembers reports whether reading tells the registry what the session caches, as far as its settings and CLIENT CACHING go.
+// Remembers reports whether the current command's reads are tracked, given the options and CLIENT
+// CACHING.
 func (t *Tracking) Remembers() bool {
 	return t.On && !t.Broadcast && !(t.OptIn && !t.Caching) && !(t.OptOut && t.Caching)
 }
@@ -135,136 +142,137 @@ func (k *trackedKey) find(s *Session) (at int, found bool) {
 	return slices.BinarySearchFunc(k.sessions, s.ID, func(s *Session, id int64) int { return cmp.Compare(s.ID, id) })
 }
 
-// dropTracked takes one session from a key.
+// dropTracked removes one session from a key.
 func (r *Registry) dropTracked(key *trackedKey, s *Session) {
 	at, _ := key.find(s)
 	key.sessions = slices.Delete(key.sessions, at, at+1)
 	r.tracking.items--
-	s.Tracking.known--
+	s.Tracking.live--
 	if len(key.sessions) == 0 {
-		key.forgotten = true
+		key.removed = true
 		r.tracking.keys.remove(key.name)
 	}
 }
 
-// forgetTracked takes a key out of the table, and returns the sessions that had it.
-func (r *Registry) forgetTracked(key *trackedKey) []*Session {
+// removeTracked removes a key from the table and returns the sessions that tracked it.
+func (r *Registry) removeTracked(key *trackedKey) []*Session {
 	sessions := key.sessions
-	key.sessions, key.forgotten = nil, true
+	key.sessions, key.removed = nil, true
 	r.tracking.keys.remove(key.name)
 	r.tracking.items -= len(sessions)
 	for _, s := range sessions {
-		s.Tracking.known--
+		s.Tracking.live--
 		s.Tracking.trim()
 	}
 	return sessions
 }
 
-// trim lets go of forgotten keys, once they are the most.
+// trim drops removed keys from t.keys once they are the majority.
 func (t *Tracking) trim() {
-	if len(t.keys) > 2*t.known+slack {
-		t.keys = slices.DeleteFunc(t.keys, func(key *trackedKey) bool { return key.forgotten })
+	if len(t.keys) > 2*t.live+slack {
+		t.keys = slices.DeleteFunc(t.keys, func(key *trackedKey) bool { return key.removed })
 	}
 }
 
-// trimTracked declares the oldest keys changed until the table is within its bound.
+// trimTracked invalidates the oldest keys until the table is within its limit.
 func (r *Registry) trimTracked() {
 	t := &r.tracking
 	for t.MaxKeys > 0 && t.keys.len() > t.MaxKeys {
 		_, key, _ := t.keys.oldest()
-		r.tellTracked(r.forgetTracked(key), key.name, nil)
+		r.notifyTracking(r.removeTracked(key), key.name, nil)
 	}
 }
 
-// invalidate tells those who have the key in their caches that it has changed.
+// invalidate notifies the sessions that cache a key.
 func (r *Registry) invalidate(name []byte) {
-	r.noteForPrefixes(name)
+	r.recordForPrefixes(name)
 	if key, ok := r.tracking.keys.get(string(name)); ok {
-		r.tellTracked(r.forgetTracked(key), key.name, r.current)
+		r.notifyTracking(r.removeTracked(key), key.name, r.current)
 	}
 }
 
-// tellTracked tells sessions that a key has changed: at once, but for the current session, which learns of it behind its
-// reply. by is who has changed it.
-func (r *Registry) tellTracked(sessions []*Session, name string, by *Session) {
+// notifyTracking sends an invalidation to sessions. The current session gets it after its reply. by
+// is the session that changed the key.
+func (r *Registry) notifyTracking(sessions []*Session, name string, by *Session) {
 	for _, s := range sessions {
 		switch {
 		case s.Tracking.NoLoop && s == by:
 		case s == r.current:
-			r.tracking.own = append(r.tracking.own, ownChange{key: name})
+			r.tracking.deferred = append(r.tracking.deferred, invalidation{key: name})
 		default:
-			r.tellKey(s, name)
+			r.sendKey(s, name)
 		}
 	}
 }
 
-// CachesKeys reports whether somebody is to be told of the next change of a key that was read.
+// CachesKeys reports whether any key that a session has read is tracked.
 func (r *Registry) CachesKeys() bool { return r.tracking.keys.len() > 0 }
 
-// ForgetCaches tells everybody who tracks keys to forget all of them, also if there was none to be deleted.
+// ForgetCaches invalidates the whole cache of every tracking session, even if no key was deleted.
 func (r *Registry) ForgetCaches() {
 	if r.tracking.active() {
 		r.invalidateAll()
 	}
 }
 
-// invalidateAll tells everybody to forget all.
+// invalidateAll invalidates all keys for all tracking sessions.
 func (r *Registry) invalidateAll() {
 	for _, s := range r.tracking.clients.all() {
 		if s == r.current {
-			r.tracking.own = append(r.tracking.own, ownChange{all: true})
+			r.tracking.deferred = append(r.tracking.deferred, invalidation{all: true})
 		} else {
-			r.tellAll(s)
+			r.sendFlush(s)
 		}
 	}
 	for _, name := range r.tracking.keys.keys() {
 		key, _ := r.tracking.keys.get(name)
-		r.forgetTracked(key)
+		r.removeTracked(key)
 	}
 }
 
-// tellTracking tells what had to wait for the end of the command.
-func (r *Registry) tellTracking() {
-	for _, change := range r.tracking.own {
+// flushInvalidations sends the invalidations that were deferred to the end of the command.
+func (r *Registry) flushInvalidations() {
+	for _, change := range r.tracking.deferred {
 		if change.all {
-			r.tellAll(r.current)
+			r.sendFlush(r.current)
 		} else {
-			r.tellKey(r.current, change.key)
+			r.sendKey(r.current, change.key)
 		}
 	}
-	clear(r.tracking.own)
-	r.tracking.own = r.tracking.own[:0]
+	clear(r.tracking.deferred)
+	r.tracking.deferred = r.tracking.deferred[:0]
 	if r.tracking.broadcast {
-		r.tellPrefixes()
+		r.flushPrefixes()
 	}
 }
 
-func (r *Registry) tellKey(s *Session, name string) {
-	r.tell(s, func(w *resp.Writer) {
+func (r *Registry) sendKey(s *Session, name string) {
+	r.sendInvalidation(s, func(w *resp.Writer) {
 		w.Array(1)
 		w.BulkString(name)
 	})
 }
 
-// tellAll writes the null in the protocol of the session that tracks, also where another one is told.
-func (r *Registry) tellAll(s *Session) {
+// sendFlush invalidates all of a session's keys. The null is encoded in that session's protocol
+// version, even if it is redirected to another session.
+func (r *Registry) sendFlush(s *Session) {
 	null := "$-1\r\n"
 	if s.Protocol == 3 {
 		null = "_\r\n"
 	}
-	r.tell(s, func(w *resp.Writer) { w.Raw([]byte(null)) })
+	r.sendInvalidation(s, func(w *resp.Writer) { w.Raw([]byte(null)) })
 }
 
-// trackingChannel is where a RESP2 connection, to which another one redirects, is told.
+// trackingChannel is the channel on which a RESP2 connection receives redirected invalidations.
 const trackingChannel = "__redis__:invalidate"
 
-// tell pushes what has changed to a session, or to the one to which it redirects. A RESP2 connection can be told only if
-// it is redirected to and listens to channels.
-func (r *Registry) tell(s *Session, what func(*resp.Writer)) {
+// sendInvalidation pushes an invalidation to s or to its redirect target. A RESP2 connection
+// receives it only if it is a redirect target and has subscriptions.
+func (r *Registry) sendInvalidation(s *Session, what func(*resp.Writer)) {
 	to := s
 	if s.Tracking.Redirect != 0 {
 		if to = r.Find(s.Tracking.Redirect); to == nil {
-			r.tellBroken(s)
+			r.sendBrokenRedirect(s)
 			return
 		}
 	}
@@ -285,8 +293,8 @@ func (r *Registry) tell(s *Session, what func(*resp.Writer)) {
 	m.push(to)
 }
 
-// tellBroken tells a session that whom it redirects to is gone.
-func (r *Registry) tellBroken(s *Session) {
+// sendBrokenRedirect notifies s that its redirect target has closed.
+func (r *Registry) sendBrokenRedirect(s *Session) {
 	s.Tracking.BrokenRedirect = true
 	if s.Protocol != 3 {
 		return

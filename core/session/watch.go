@@ -2,21 +2,21 @@ package session
 
 // watchers are the sessions that watch a key.
 type watchers struct {
-	// sessions are by id. Invariant: not empty.
+	// sessions are keyed by ID. Invariant: not empty.
 	sessions ordered[int64, *Session]
 }
 
-// watch is what a session remembers of a key that it watches.
+// watch is a session's record of a watched key.
 type watch struct {
-	// present says that the key was there when WATCH came; one past its time counts as absent. As long as the session is
-	// not marked, the key is as it was then.
+	// present is set if the key existed and had not expired at the time of WATCH. Until
+	// Transaction.Changed is set, the key has not been written since.
 	present bool
 }
 
-// Watch makes a session learn of changes of a key. present says whether the key is there and not past its time.
+// Watch makes s watch a key. present says whether the key exists and has not expired.
 func (r *Registry) Watch(s *Session, key string, present bool) {
 	if s.Transaction.Changed || s.watched.has(key) {
-		return // what is to be learnt is known already
+		return // the transaction already fails, or the key is already watched
 	}
 	table, ok := r.watches.get(key)
 	if !ok {
@@ -28,13 +28,13 @@ func (r *Registry) Watch(s *Session, key string, present bool) {
 	r.retain(s, len(key)+entryOverhead)
 }
 
-// Unwatch ends the watching of all keys, and forgets that any of them has changed.
+// Unwatch removes all watches of s and clears Transaction.Changed.
 func (r *Registry) Unwatch(s *Session) {
 	s.Transaction.Changed = false
 	r.dropWatches(s)
 }
 
-// dropWatches takes a session out of the tables.
+// dropWatches removes s from the watch table.
 func (r *Registry) dropWatches(s *Session) {
 	for key := range s.watched.all() {
 		table, _ := r.watches.get(key)
@@ -47,15 +47,15 @@ func (r *Registry) dropWatches(s *Session) {
 	s.watched.clear()
 }
 
-// EndTransaction closes what MULTI and WATCH have begun.
+// EndTransaction clears the state of MULTI and WATCH.
 func (r *Registry) EndTransaction(s *Session) {
 	r.Unwatch(s)
 	s.Transaction = Transaction{}
 }
 
-// WatchedStand reports whether the watched keys that were there still are: one that is past its time by now has seen no
-// change, and is not what WATCH saw.
-func (s *Session) WatchedStand(present func(key string) bool) bool {
+// WatchedKeysPresent reports whether the watched keys that existed at WATCH still exist. It catches
+// a key that has expired but has not been deleted yet.
+func (s *Session) WatchedKeysPresent(present func(key string) bool) bool {
 	for key, w := range s.watched.all() {
 		if w.present && !present(key) {
 			return false
@@ -64,10 +64,11 @@ func (s *Session) WatchedStand(present func(key string) bool) bool {
 	return true
 }
 
-// Followed reports whether anybody watches or tracks keys, and so has to be told of changes.
-func (r *Registry) Followed() bool { return r.watches.len() > 0 || r.tracking.active() }
+// KeysObserved reports whether any session watches or tracks keys, so that changes must be reported
+// to Changed.
+func (r *Registry) KeysObserved() bool { return r.watches.len() > 0 || r.tracking.active() }
 
-// Changed takes notice of a change of a key. deleted says that the key is gone.
+// Changed reports a change of a key to the registry. deleted is set if the key was deleted.
 func (r *Registry) Changed(key []byte, deleted bool) {
 	if r.watches.len() > 0 {
 		r.markWatchers(key, deleted)
@@ -77,8 +78,8 @@ func (r *Registry) Changed(key []byte, deleted bool) {
 	}
 }
 
-// markWatchers marks those who watch the key. A marked session needs its watches no more, so they are dropped, and a key that
-// is written often costs nothing further.
+// markWatchers fails the transactions that watch a key. It also drops their watches, which are no
+// longer needed, so that further writes to a hot key cost nothing.
 func (r *Registry) markWatchers(key []byte, deleted bool) {
 	table, ok := r.watches.get(string(key))
 	if !ok {
@@ -87,26 +88,27 @@ func (r *Registry) markWatchers(key []byte, deleted bool) {
 	for _, id := range table.sessions.keys() {
 		s, _ := table.sessions.get(id)
 		if w, _ := s.watched.get(string(key)); deleted && !w.present {
-			continue // past its time at WATCH already: nothing has changed
+			continue // the key had already expired at WATCH, so nothing has changed
 		}
 		s.Transaction.Changed = true
 		r.dropWatches(s)
 	}
 }
 
-// Flushed takes notice that keys are gone, those that gone reports. Whoever tracks keys is told to forget all.
+// Flushed reports that the keys for which gone is true were deleted. It also invalidates all client
+// caches.
 func (r *Registry) Flushed(gone func(key string) bool) {
 	r.markSessions(func(key string, present bool) bool { return present && gone(key) })
 	r.ForgetCaches()
 }
 
-// Disowned takes notice that another node makes keys that do not exist yet, from now on: those that elsewhere reports. This node does not hear when one is
-// made, so no transaction here can rely on its absence.
+// Disowned reports that the keys for which elsewhere is true will from now on be created on another
+// node. This node would not see that, so transactions that rely on their absence must fail.
 func (r *Registry) Disowned(elsewhere func(key string) bool) {
 	r.markSessions(func(key string, present bool) bool { return !present && elsewhere(key) })
 }
 
-// markSessions marks the sessions that watch one of some keys.
+// markSessions fails the transactions that watch a key for which among is true.
 func (r *Registry) markSessions(among func(key string, present bool) bool) {
 	if r.watches.len() == 0 {
 		return
@@ -119,7 +121,8 @@ func (r *Registry) markSessions(among func(key string, present bool) bool) {
 	}
 }
 
-// Watches reports whether the session watches one of some keys. They are told apart by name, and by whether they were there at WATCH.
+// Watches reports whether among is true for any watched key. among receives the key and whether it
+// existed at WATCH.
 func (s *Session) Watches(among func(key string, present bool) bool) bool {
 	for key, w := range s.watched.all() {
 		if among(key, w.present) {

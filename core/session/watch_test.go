@@ -2,10 +2,10 @@ package session
 
 import "testing"
 
-// FLUSHALL marks whoever watches a key that was there, whichever of the watched keys that is, and nobody else.
-func TestAFlushMarksWhoeverLosesAWatchedKey(t *testing.T) {
+// FLUSHALL marks exactly the sessions that watch a key that existed.
+func TestFlushMarksWatchersOfExistingKeys(t *testing.T) {
 	for _, c := range []struct {
-		present []bool // of the watched keys, in their order
+		present []bool // for each watched key
 		marked  bool
 	}{{[]bool{false, true}, true}, {[]bool{true, false}, true}, {[]bool{false, false}, false}, {nil, false}} {
 		r, s := NewRegistry(outbox{}), &Session{ID: 1, Protocol: 3}
@@ -15,7 +15,7 @@ func TestAFlushMarksWhoeverLosesAWatchedKey(t *testing.T) {
 		}
 		r.Flushed(func(string) bool { return true })
 		if s.Transaction.Changed != c.marked {
-			t.Errorf("watched keys there %v: marked %v", c.present, s.Transaction.Changed)
+			t.Errorf("watched keys present %v: marked %v", c.present, s.Transaction.Changed)
 		}
 	}
 }
