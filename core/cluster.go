@@ -22,6 +22,7 @@ func (n *Node) beginCluster(log Recovered) (err error) {
 		options.Observer = o.Observer
 	}
 	n.cluster, err = membership.New(options, &n.settings, &n.at, &n.counters.Bus, clusterHost{n}, log)
+	n.publisher = publisher{cluster: n.cluster, at: &n.at, counters: &n.counters.Bus, deadline: Never}
 	return err
 }
 
@@ -64,7 +65,7 @@ func (h clusterHost) Release() { h.node.releaseReplies() }
 func (h clusterHost) Receive(message *wire.Envelope, reliable bool) (known bool, err error) {
 	switch {
 	case message.Kind == wire.KindPublish && reliable:
-		return true, h.node.receivePublished(message.Payload)
+		return true, h.node.receivePublished(message)
 	case message.Kind == wire.KindMigration && reliable:
 		return true, h.node.receiveMigration(message)
 	case message.Kind == wire.KindLibrary && reliable:

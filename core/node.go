@@ -31,6 +31,8 @@ type Node struct {
 	proposedView topology.View
 	// serving caches view.Serving, which every keyed command asks.
 	serving bool
+	// publisher sends published messages to the other nodes.
+	publisher publisher
 	// migration moves slots with their keys.
 	migration *migration.Machine
 	space     *keyspace.Space
@@ -243,6 +245,7 @@ func (n *Node) advance() {
 		n.stirred = false
 		n.advanceCluster()
 	}
+	n.publisher.advance()
 	n.endUncertainty()
 	if n.standsStill() {
 		n.endPatience()
@@ -316,7 +319,7 @@ func (n *Node) NextDeadline() time.Duration {
 	if n.restless || n.untidy() || len(n.exports) > 0 && n.exportsUrgent() {
 		return n.at.Now
 	}
-	deadline := min(n.dueAt, n.pauseEnd, n.nextTimeout, n.waitDeadline(), n.scriptDeadline(), n.lapseDeadline())
+	deadline := min(n.dueAt, n.publisher.deadline, n.pauseEnd, n.nextTimeout, n.waitDeadline(), n.scriptDeadline(), n.lapseDeadline())
 	if n.nextLook != Never {
 		deadline = min(deadline, n.savePointsDeadline())
 	}

@@ -1,6 +1,8 @@
 package core
 
 import (
+	"slices"
+
 	"github.com/ember-cluster/ember/core/command"
 	"github.com/ember-cluster/ember/core/slots"
 	"github.com/ember-cluster/ember/core/topology"
@@ -16,7 +18,7 @@ import (
 //	│ 1 B   │ length, data │ to the end  │
 //	└───────┴──────────────┴─────────────┘
 
-// maxPublish is the largest payload that fits into a frame. A larger message stays at the node that was told.
+// maxPublish is the largest payload that fits into a frame. A larger one goes in parts.
 const maxPublish = wire.MaxFrame - wire.Overhead
 
 // published is a message on its way to the subscribers of other nodes.
@@ -31,11 +33,14 @@ func (p *published) append(dst []byte) []byte {
 	return append(dst, p.message...)
 }
 
+// isControl reports whether the message is for the receiver's publisher and not for its clients.
+func (p *published) isControl() bool { return p.shard && string(p.channel) == controlChannel }
+
 // decodePublished reads a payload, which the result aliases. The error is a *wire.Error.
 func decodePublished(payload []byte) (p published, err error) {
 	reader := wire.NewReader(payload)
 	p.shard = reader.Bool()
-	p.channel = reader.Prefixed(maxPublish)
+	p.channel = reader.Prefixed(len(payload))
 	p.message = reader.Bytes(reader.Len())
 	return p, reader.Finish()
 }
@@ -47,10 +52,6 @@ func (n *Node) Broadcast(shard bool, channel, message []byte) {
 	}
 	p := published{shard: shard, channel: channel, message: message}
 	payload := p.append(nil)
-	if len(payload) > maxPublish {
-		n.counters.Bus.PublishesTooLarge++
-		return
-	}
 	if len(n.heldMessages) > 0 || n.journal.Awaits(n.cause) {
 		n.holdMessage(heldMessage{until: n.cause, shard: shard, channel: string(channel), payload: payload})
 		return
@@ -60,16 +61,10 @@ func (n *Node) Broadcast(shard bool, channel, message []byte) {
 
 // spread sends a message to the nodes whose clients may listen.
 func (n *Node) spread(shard bool, channel, payload []byte) {
-	var sealed []byte
-	for _, member := range n.listeners(shard, channel) {
-		if member == n.ID() || n.Health(member) == topology.Failed {
-			continue
-		}
-		if sealed == nil {
-			sealed = n.cluster.Seal(wire.KindPublish, payload)
-		}
-		n.cluster.SendSealed(member, sealed)
-	}
+	listeners := slices.DeleteFunc(n.listeners(shard, channel), func(member wire.NodeID) bool {
+		return member == n.ID() || n.Health(member) == topology.Failed
+	})
+	n.publisher.send(listeners, payload)
 }
 
 // heldMessage is a message that may tell of what the journal has up to a position, and waits until that is committed, as replies do.
@@ -82,7 +77,7 @@ type heldMessage struct {
 
 // holdMessage keeps a message, if there is room: delivery is at most once.
 func (n *Node) holdMessage(m heldMessage) {
-	if n.heldBytes+len(m.payload) > n.options.Limits.ParkedPushes {
+	if n.heldBytes >= n.options.Limits.ParkedPushes {
 		n.counters.Bus.PublishesHeldUp++
 		return
 	}
@@ -101,18 +96,25 @@ func (n *Node) releaseMessages() {
 	}
 }
 
-// listeners are the nodes whose clients may listen to a channel, sorted.
+// listeners returns a new, sorted list of the nodes whose clients may listen to a channel.
 func (n *Node) listeners(shard bool, channel []byte) []wire.NodeID {
 	if !shard {
 		return n.cluster.MemberIDs()
 	}
 	owner, _ := n.State().Owner(slots.Of(channel))
-	return owner.Members
+	return slices.Clone(owner.Members)
 }
 
 // receivePublished tells the subscribers of this node of a message that another node was given.
-func (n *Node) receivePublished(payload []byte) error {
-	p, err := decodePublished(payload)
+func (n *Node) receivePublished(envelope *wire.Envelope) error {
+	p, err := decodePublished(envelope.Payload)
+	if err == nil && p.isControl() {
+		var payload []byte
+		if payload, err = n.publisher.receive(envelope.Sender, envelope.Boot, p.message); payload == nil {
+			return err
+		}
+		p, err = decodePublished(payload)
+	}
 	if err != nil {
 		return err
 	}

@@ -3,7 +3,6 @@ package core
 import (
 	"bytes"
 	"net/netip"
-	"strings"
 	"testing"
 
 	"github.com/ember-cluster/ember/core/wire"
@@ -46,10 +45,6 @@ func TestPublishedMessagesCrossTheBus(t *testing.T) {
 
 func TestWhatCannotBePublishedIsDropped(t *testing.T) {
 	h := bootTwoNodes(t, testOptions())
-	h.expect(0, "PUBLISH news "+strings.Repeat("x", wire.MaxFrame), ":0\r\n")
-	if len(h.streams) != 0 || h.node.Counters().Bus.PublishesTooLarge != 1 {
-		t.Fatal("a message larger than a frame was sent")
-	}
 	h.step(&Datagram{From: peerAddress, Bytes: sealed(wire.KindPublish, (&published{channel: []byte("a")}).append(nil))})
 	if h.node.Counters().Bus.UnknownKind != 1 {
 		t.Error("a datagram was taken for a message")

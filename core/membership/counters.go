@@ -18,9 +18,11 @@ type Counters struct {
 	Misdirected uint64
 	// ConsensusRefused counts messages of the consensus group that did not fit what this node knew of the group, or not any more.
 	ConsensusRefused uint64
-	// PublishesTooLarge counts messages of PUBLISH that do not fit into a frame, and were delivered at this node only.
+	// PublishesTooLarge counts published messages that do not fit into a frame and were dropped for a
+	// peer, because it did not acknowledge their parts.
 	PublishesTooLarge uint64
-	// PublishesHeldUp counts messages of PUBLISH that were delivered at this node only, since too many waited for the disk.
+	// PublishesHeldUp counts published messages that were dropped because too many were waiting,
+	// for the disk or for a peer.
 	PublishesHeldUp uint64
 	// StreamsRefused counts streams beyond the bound.
 	StreamsRefused uint64
