@@ -92,7 +92,7 @@ func harmAtABusyInstant(t *testing.T, page *browsertest.Page) {
 		await live.start();
 		live.setPlaying(false); // before the first frame
 		const before = [page.run.now, page.run.events].join();
-		await live.strike("apply", "0s pause hosts=node-4");
+		await live.inject("apply", "0s pause hosts=node-4");
 		return [before, document.querySelectorAll("#map .host")[3].classList.contains("paused"), live.controls.error.textContent].join();
 	})()`)
 	if look != "0,1,true," {
@@ -167,15 +167,15 @@ func harmOfEveryKind(t *testing.T, page *browsertest.Page) {
 		faults string
 	}{
 		{`document.querySelectorAll("#map .host")[1]`, []string{"Slow down"}, []string{"Speed up"}, "slow"},
-		{`document.querySelectorAll("#map .host")[1]`, []string{"Clock +10 s", "Clock 10% fast"}, []string{"Clock back", "Clock right"}, "clock-drift,wall-jump"},
+		{`document.querySelectorAll("#map .host")[1]`, []string{"Clock +10 s", "Clock 10% fast"}, []string{"Undo clock jump", "Stop clock drift"}, "clock-drift,wall-jump"},
 		{
 			`document.querySelectorAll("#map .host")[2]`, []string{"Slow disk", "Full disk", "Unreadable disk"},
-			[]string{"Quick disk", "Free disk", "Readable disk"}, "disk-full,disk-read-error,disk-slow",
+			[]string{"Normal disk", "Free disk", "Readable disk"}, "disk-full,disk-read-error,disk-slow",
 		},
-		{`document.querySelectorAll("#map .host")[0]`, []string{"Isolate", "Lose 30%"}, []string{"Rejoin", "Lose nothing"}, "loss,partition"},
+		{`document.querySelectorAll("#map .host")[0]`, []string{"Isolate", "Lose 30%"}, []string{"Rejoin", "No loss"}, "loss,partition"},
 		{
 			`document.querySelectorAll("#map .grip")[1]`, []string{"Heal", "Throttle", "Delay", "Lose 30%", "Cut"},
-			[]string{"Full speed", "No delay", "Lose nothing", "Heal"}, "delay,loss,partition,throttle",
+			[]string{"Full speed", "No delay", "No loss", "Heal"}, "delay,loss,partition,throttle",
 		},
 	} {
 		click(test.chosen)

@@ -1,6 +1,6 @@
 "use strict";
 
-// A Page joins the run, the view of it, and the parts that draw and steer.
+// A Page connects the run, the viewport, and the components that draw and navigate.
 class Page {
   constructor(meta, actions) {
     this.run = new Run(meta, actions);
@@ -8,8 +8,8 @@ class Page {
     this.viewport = new Viewport(1);
     this.filter = new Filter(this.run);
     this.hits = new Column(Int32Array);
-    this.messages = "event"; // which are drawn: "event", "all" or "none"
-    this.operation = -1; // the one that is selected
+    this.messages = "event"; // which to draw: "event", "all" or "none"
+    this.operation = -1; // index of the selected operation
     this.rows = new Rows(this.run);
     this.overview = {drawWindow() {}};
     this.cursor = new Cursor(this);
@@ -23,7 +23,7 @@ class Page {
     this.conclude(meta);
   }
 
-  // begin shows another run, of which nothing is known yet.
+  // begin switches to a new, empty run.
   begin(meta) {
     this.run = new Run(meta, this.run.actions);
     this.filter.begin(this.run);
@@ -36,7 +36,7 @@ class Page {
     this.conclude(meta);
   }
 
-  // append takes more of the run.
+  // append adds a chunk of the run.
   append(chunk) {
     const from = this.run.records;
     this.run.append(chunk);
@@ -47,10 +47,10 @@ class Page {
     this.extend(this.run.now);
   }
 
-  // extend makes the run at least so long.
+  // extend makes the time axis reach at least limit.
   extend(limit) { this.viewport.limit = Math.max(this.viewport.limit, limit, 1); }
 
-  // conclude shows what the run came to.
+  // conclude shows the run's title and result.
   conclude(meta) {
     this.run.meta = meta;
     this.run.unexplained = new Set(meta.unexplained || []);
@@ -73,13 +73,13 @@ class Page {
     this.moved();
   }
 
-  // moved follows the cursor.
+  // moved updates the page after the cursor has moved.
   moved() {
     const {run, cursor} = this, operations = run.operations, chosen = this.operation;
     if (chosen >= 0 && (cursor.time < operations.call[chosen] || cursor.time > operations.end[chosen])) this.operation = -1;
     this.panels ||= requestAnimationFrame(() => {
       this.panels = 0;
-      this.inspector.draw(); // first, since it leaves more or less room for the log
+      this.inspector.draw(); // first, because it determines the log's height
       this.log.reveal();
     });
     this.timeline.invalidate();
@@ -91,7 +91,7 @@ class Page {
     }, 300);
   }
 
-  // play steps through the run by itself, or stops doing so.
+  // play starts or stops automatic stepping.
   play() { this.cursor.play(); }
 
   zoom(factor) {
@@ -110,7 +110,8 @@ class Page {
     this.timeline.invalidate();
   }
 
-  // goToFailure shows the operations that have no explanation, or else the event at which the run failed.
+  // goToFailure shows the operations that are not linearizable, or else the event at which the run
+  // failed.
   goToFailure() {
     const {run, viewport} = this, failure = run.meta.failure, operations = run.operations;
     if (!failure) return;
@@ -128,8 +129,8 @@ class Page {
     this.cursor.goTo(run.recordAt(end));
   }
 
-  // goToFragment goes to the place that the address names: event=N, and beside it span=SECONDS, search=WORDS, messages=all|none,
-  // theme=light|dark.
+  // goToFragment applies the URL fragment: event=N, span=SECONDS, search=WORDS, messages=all|none
+  // and theme=light|dark.
   goToFragment(fragment) {
     const wanted = new URLSearchParams(fragment), {run, viewport} = this;
     if (wanted.has("theme")) {
@@ -151,13 +152,14 @@ class Page {
     this.cursor.goTo(this.run.recordAt(this.run.operations.call[index]));
   }
 
-  // nextOddOperation selects the next or previous operation after the cursor that was not answered at the first attempt.
-  nextOddOperation(by) {
+  // nextUnusualOperation selects the next or previous operation that was retried, refused or has an
+  // unknown outcome.
+  nextUnusualOperation(by) {
     const {run, cursor} = this, operations = run.operations, here = this.operation >= 0 ? operations.call[this.operation] : cursor.time;
     let best = -1;
     for (let i = 0; i < operations.length; i++) {
-      const odd = operations.attempts[i].length > 3 || operations.outcome[i] > 1, ahead = (operations.call[i] - here) * by;
-      if (odd && ahead > 0 && (best < 0 || ahead < (operations.call[best] - here) * by)) best = i;
+      const unusual = operations.attempts[i].length > 3 || operations.outcome[i] > 1, ahead = (operations.call[i] - here) * by;
+      if (unusual && ahead > 0 && (best < 0 || ahead < (operations.call[best] - here) * by)) best = i;
     }
     if (best < 0) return;
     this.rows.revealLane(operations.host[best], this.timeline.height);
@@ -170,7 +172,8 @@ class Page {
     byID("explanation-text").textContent = detail;
     frame.hidden = !explanation;
     dialog.showModal();
-    if (explanation && !frame.srcdoc) frame.srcdoc = explanation; // it measures itself, so it has to be shown first
+    // Load the frame after showing it, because its page measures itself.
+    if (explanation && !frame.srcdoc) frame.srcdoc = explanation;
   }
 
   setMessages(which) {
@@ -189,7 +192,7 @@ class Page {
     this.repaint();
   }
 
-  // repaint follows a change of the colours.
+  // repaint redraws the page after a change of theme.
   repaint() {
     this.palette = new Palette();
     fillHelp(this);
@@ -253,17 +256,17 @@ class Page {
   }
 }
 
-// unpack reads what pack in page.go has written.
+// unpack decodes the output of pack in page.go.
 async function unpack(text) {
   const bytes = Uint8Array.from(atob(text.replaceAll("-", "+").replaceAll("_", "/")), (c) => c.charCodeAt(0));
   const stream = new Blob([bytes]).stream().pipeThrough(new DecompressionStream("gzip"));
   return JSON.parse(await new Response(stream).text());
 }
 
-// page is the Page, once it is there.
+// page is the Page, once the data has been unpacked.
 let page = null;
 
-// opened is resolved when the page is there.
+// opened resolves when the page is ready.
 const opened = unpack(packedRun).then(({meta, actions, chunks}) => {
   page = new Page(meta, actions);
   for (const chunk of chunks) page.append(chunk);

@@ -1,6 +1,6 @@
 "use strict";
 
-// The Cursor is at one record, and with it at an event and an instant. Stepping is from event to event.
+// The Cursor points at one record, and so at an event and an instant. It steps from event to event.
 class Cursor {
   constructor(page) {
     this.page = page;
@@ -22,7 +22,7 @@ class Cursor {
     this.page.moved();
   }
 
-  // step moves by events.
+  // step moves by a number of events.
   step(by) {
     const run = this.page.run, event = Math.max(0, Math.min(this.event + by, run.starts.length - 1));
     this.goTo(run.starts.data[event]);
@@ -54,7 +54,8 @@ class Cursor {
     if (lane) this.follow(lane.host);
   }
 
-  // across moves to the other end of a message of this event: where it came from, or else where it went.
+  // across moves to the other end of one of this event's messages: the sender if there is one, or
+  // else the receiver.
   across() {
     const run = this.page.run, event = this.event;
     let target = -1;
@@ -64,7 +65,7 @@ class Cursor {
     if (target >= 0) this.goTo(target);
   }
 
-  // hit moves to the next or previous record that the search has found.
+  // hit moves to the next or previous search result.
   hit(by) {
     const hits = this.page.hits, n = hits.length;
     if (!n) return;
@@ -72,13 +73,13 @@ class Cursor {
     this.goTo(hits.data[(i + n) % n]);
   }
 
-  // fault moves to the next or previous beginning of a fault.
+  // fault moves to the start of the next or previous fault.
   fault(by) {
     const run = this.page.run, times = run.faults.map((f) => f.time).filter((t) => (by > 0 ? t > this.time : t < this.time));
     if (times.length) this.goTo(firstFrom(run.time.data, run.records, by > 0 ? Math.min(...times) : Math.max(...times)));
   }
 
-  // play steps by itself until it is stopped or the run ends.
+  // play starts or stops automatic stepping, which also stops at the end of the run.
   play() {
     if (this.playing) {
       clearInterval(this.playing);

@@ -1,21 +1,22 @@
 "use strict";
 
-// describeOperation puts an operation into words, a line for each part.
+// describeOperation formats an operation: its request, its outcome and each attempt, one per line.
 function describeOperation(run, i) {
   const operations = run.operations, attempts = operations.attempts[i], lines = [];
   lines.push(`${run.hosts[operations.host[i]]}: ${run.texts[operations.request[i]]}`);
   const outcome = outcomes[operations.outcome[i]], reply = run.texts[operations.reply[i]];
   const took = operations.end[i] === Infinity ? "" : ` after ${formatDuration(operations.end[i] - operations.call[i])}`;
-  lines.push(outcome === "answered" ? `→ ${reply}${took}` : outcome + took + (outcome === "unknown" ? ": it may have had an effect" : ""));
+  lines.push(outcome === "answered" ? `→ ${reply}${took}` : outcome + took + (outcome === "unknown" ? ": it may have taken effect" : ""));
   for (let a = 0; a < attempts.length; a += 3) {
-    const to = attempts[a + 1] < 0 ? "nobody" : run.hosts[attempts[a + 1]], answer = run.texts[attempts[a + 2]];
+    const to = attempts[a + 1] < 0 ? "unknown host" : run.hosts[attempts[a + 1]], answer = run.texts[attempts[a + 2]];
     lines.push(`${formatTime(attempts[a], microsecond)} to ${to}${answer ? ": " + answer : ""}`);
   }
-  if (run.unexplained.has(operations.ids[i])) lines.push("no order of the operations explains this");
+  if (run.unexplained.has(operations.ids[i])) lines.push("this operation cannot be linearized");
   return lines.join("\n");
 }
 
-// The Inspector tells all about the event at the cursor, the operation that is selected, and how all hosts stand at that time.
+// The Inspector shows the event at the cursor, the selected operation, and the state of all hosts
+// at that time.
 class Inspector {
   constructor(page) {
     this.page = page;
@@ -29,8 +30,8 @@ class Inspector {
     if (operation >= 0) parts.push(element("h2", {}, "Operation"), ...describeOperation(run, operation).split("\n").map((line) => element("p", {className: "line"}, line)));
     parts.push(element("h2", {}, `Event ${formatCount(run.event.data[cursor.record])}`), ...this.event(cursor.event));
     const faults = run.faults.filter((f) => f.time <= cursor.time && cursor.time < f.end);
-    if (faults.length) parts.push(element("h2", {}, "Faults now"), ...faults.map((f) => element("p", {}, f.kind + " " + faultLabel(run, f))));
-    parts.push(element("h2", {}, "Hosts now"), this.hosts(cursor));
+    if (faults.length) parts.push(element("h2", {}, "Active faults"), ...faults.map((f) => element("p", {}, f.kind + " " + faultLabel(run, f))));
+    parts.push(element("h2", {}, "Hosts"), this.hosts(cursor));
     this.element.replaceChildren(...parts);
   }
 
@@ -61,7 +62,8 @@ class Inspector {
         const {value, tone} = run.fact(track, cursor.time);
         if (value) facts.append(facts.childNodes.length ? " · " : "", element("span", {className: "tone-" + tone, title: track.name}, value));
       }
-      if (state === "up" && !facts.childNodes.length && host !== cursor.host) return; // nothing to tell
+      // nothing to show
+      if (state === "up" && !facts.childNodes.length && host !== cursor.host) return;
       row.append(facts);
       if (host === cursor.host) row.dataset.here = "";
       body.append(row);

@@ -1,6 +1,6 @@
 "use strict";
 
-// A Simulator is the simulator in its worker.
+// A Simulator is a proxy for the simulator, which runs in a web worker.
 class Simulator {
   constructor() {
     this.worker = new Worker("worker.js");
@@ -13,7 +13,7 @@ class Simulator {
     };
   }
 
-  // call calls a function of the simulator; a promise of its value is returned.
+  // call calls a function of the simulator and returns a promise of its result.
   call(name, ...args) {
     const id = ++this.calls;
     return new Promise((resolve, reject) => {
@@ -23,15 +23,15 @@ class Simulator {
   }
 }
 
-// maxEventsAtOnce bounds what happens between two frames, so that the page stays responsive.
+// maxEventsAtOnce limits the events between two frames, so that the page stays responsive.
 const maxEventsAtOnce = 2000;
 
-// Live runs a simulation in the page: it starts runs, lets their time pass, and hands over faults.
+// Live controls a simulation from the page: it starts runs, advances their time and injects faults.
 class Live {
   constructor(page) {
     this.page = page;
     this.simulator = new Simulator();
-    this.map = new HostMap(page, (call, fault) => this.strike(call, fault));
+    this.map = new HostMap(page, (call, fault) => this.inject(call, fault));
     this.playing = false;
     this.started = false;
     this.ended = false;
@@ -39,11 +39,11 @@ class Live {
     this.busy = false;
     this.controls = this.build();
     page.play = () => this.play();
-    this.letGo();
+    this.unfollowOnInput();
   }
 
-  // letGo stops following the run when the user turns to something else.
-  letGo() {
+  // unfollowOnInput stops following the run when the user navigates.
+  unfollowOnInput() {
     const {follow} = this.controls;
     for (const id of ["timeline", "overview", "log"]) byID(id).addEventListener("pointerdown", () => { follow.checked = false; });
     document.addEventListener("keydown", (e) => {
@@ -51,15 +51,15 @@ class Live {
     });
   }
 
-  // build makes the bar above the lanes.
+  // build creates the toolbar above the lanes.
   build() {
     const field = (label, input) => element("label", {}, label, input);
     const seed = element("input", {type: "number", min: 0, value: 42}), nodes = element("input", {type: "number", min: 1, max: 50, placeholder: "auto", className: "small"});
     const scenario = element("select", {}), faults = element("input", {type: "checkbox", checked: true}), follow = element("input", {type: "checkbox", checked: true});
-    const speed = element("input", {type: "range", min: -3, max: 2, step: 0.25, value: 0, title: "virtual time beside real time"});
+    const speed = element("input", {type: "range", min: -3, max: 2, step: 0.25, value: 0, title: "Ratio of virtual time to real time"});
     const start = element("button", {onclick: () => this.start()}, "Start"), play = element("button", {onclick: () => this.play(), disabled: true}, "▶ Play");
     const step = element("button", {onclick: () => this.step(), disabled: true, title: "One event (.)"}, "Step");
-    const end = element("button", {onclick: () => this.toEnd(), disabled: true, title: "As fast as it can, to the end"}, "To the end");
+    const end = element("button", {onclick: () => this.toEnd(), disabled: true, title: "Run to the end as fast as possible"}, "To the end");
     const rate = element("output", {}), status = element("output", {className: "hash", id: "live-status"}), error = element("output", {className: "error"});
     speed.oninput = () => { rate.textContent = Number((10 ** speed.value).toPrecision(2)) + "×"; };
     speed.oninput();
@@ -68,7 +68,7 @@ class Live {
     return {seed, nodes, scenario, faults, follow, speed, start, play, step, end, status, error};
   }
 
-  // begin fills in what there is to choose, once the simulator is there.
+  // begin loads the list of scenarios from the simulator.
   async begin() {
     const {scenarios, sized} = await this.simulator.call("choices");
     this.controls.scenario.append(...scenarios.map((name) => element("option", {}, name)));
@@ -78,12 +78,12 @@ class Live {
     this.ready = true;
   }
 
-  // start begins a run, and lets it come to its first event.
+  // start starts a run and advances it to its first event.
   async start() {
     const {seed, nodes, scenario, faults, error, play, step, end} = this.controls;
     this.setPlaying(false);
     error.textContent = "";
-    await this.settled();
+    await this.idle();
     try {
       await this.simulator.call("start", Number(seed.value), faults.checked, JSON.stringify({nodes: Number(nodes.value), scenario: scenario.value}));
     } catch (e) {
@@ -91,7 +91,7 @@ class Live {
       return;
     }
     this.started = true;
-    this.ended = this.touched = this.hurry = false;
+    this.ended = this.touched = this.fastForward = false;
     this.map.clear();
     this.page.begin({...this.page.run.meta, title: `${scenario.value}, seed ${seed.value}, live`, verdict: "", detail: "", failure: undefined, explanation: "", unexplained: []});
     for (const button of [play, step, end]) button.disabled = false;
@@ -103,8 +103,8 @@ class Live {
     this.setPlaying(true);
   }
 
-  // settled waits until no call to advance is under way.
-  async settled() { while (this.busy) await new Promise((done) => setTimeout(done, 5)); }
+  // idle waits until no call to advance is in progress.
+  async idle() { while (this.busy) await new Promise((done) => setTimeout(done, 5)); }
 
   play() {
     if (!this.started || this.ended) return this.page.cursor.play();
@@ -113,7 +113,7 @@ class Live {
 
   setPlaying(on) {
     this.playing = on;
-    this.hurry = this.hurry && on;
+    this.fastForward = this.fastForward && on;
     this.controls.play.textContent = on ? "❚❚ Pause" : "▶ Play";
     byID("play").textContent = on ? "❚❚" : "▶";
     if (!on) return;
@@ -122,34 +122,34 @@ class Live {
     requestAnimationFrame(() => this.tick());
   }
 
-  // tick lets as much virtual time pass as real time has, times the speed.
+  // tick advances virtual time by the elapsed real time multiplied by the speed.
   async tick() {
     if (!this.playing) return;
     const now = performance.now(), passed = Math.min(now - this.last, 100);
     this.last = now;
     this.target = Math.max(this.target, this.page.run.now - second) + passed * millisecond * 10 ** this.controls.speed.value;
-    if (!this.busy) await this.advance(this.hurry ? 1e18 : this.target, this.hurry ? 5 * maxEventsAtOnce : maxEventsAtOnce);
+    if (!this.busy) await this.advance(this.fastForward ? 1e18 : this.target, this.fastForward ? 5 * maxEventsAtOnce : maxEventsAtOnce);
     if (this.playing) requestAnimationFrame(() => this.tick());
   }
 
   async step(events = 1) {
     this.setPlaying(false);
-    await this.settled();
+    await this.idle();
     if (this.started && !this.ended) await this.advance(1e18, events);
   }
 
-  // instant lets all happen that is due now, whatever it is, and the first thing after it.
+  // instant runs everything that is due now, and the first event after that.
   async instant() {
-    await this.settled();
+    await this.idle();
     if (this.started && !this.ended) await this.advance(this.page.run.now + 1, maxEventsAtOnce);
   }
 
   toEnd() {
     this.setPlaying(true);
-    this.hurry = true;
+    this.fastForward = true;
   }
 
-  // advance lets the run go on, and shows what has happened.
+  // advance continues the run and shows the new records.
   async advance(until, events) {
     this.busy = true;
     try {
@@ -165,7 +165,7 @@ class Live {
   show(progress) {
     const {page, controls} = this, {run, cursor, viewport} = page, before = run.records;
     page.append(progress.chunk);
-    this.map.noticed(progress.chunk.messages);
+    this.map.highlight(progress.chunk.messages);
     if (controls.follow.checked && run.records > before) {
       const {span} = viewport;
       cursor.record = run.starts.data[run.starts.length - 1];
@@ -174,7 +174,7 @@ class Live {
     if (progress.ended) this.end(progress);
     page.redraw();
     this.map.draw();
-    controls.status.textContent = `${formatTime(run.now, millisecond)} · ${plural(run.events, "event")} · hash ${run.hash}${this.touched ? " (touched by hand)" : ""}`;
+    controls.status.textContent = `${formatTime(run.now, millisecond)} · ${plural(run.events, "event")} · hash ${run.hash}${this.touched ? " (with injected faults)" : ""}`;
   }
 
   end(progress) {
@@ -188,12 +188,13 @@ class Live {
     if (progress.meta && progress.meta.failure) page.goToFailure();
   }
 
-  // strike begins or ends a fault.
-  async strike(call, fault) {
+  // inject starts or ends a fault.
+  async inject(call, fault) {
     this.touched = true;
     try {
       await this.simulator.call(call, fault);
-      if (!this.playing) await this.instant(); // the fault itself, and what it causes at once, such as a start
+      // show the fault and its immediate effects, such as a boot
+      if (!this.playing) await this.instant();
     } catch (e) {
       this.controls.error.textContent = e.message;
     }
@@ -202,7 +203,7 @@ class Live {
 
 keys.push([".", ["."], "live: one event", () => live.step()]);
 
-// live is the Live, once the page is there.
+// live is the Live, once the page is ready.
 let live = null;
 opened.then((page) => {
   live = new Live(page);

@@ -1,25 +1,25 @@
 "use strict";
 
-// A HostMap shows hosts and the links between them as they are now. A click on a link cuts or heals it, a click on a host or
-// a link offers what else can be done to it.
+// A HostMap shows the current state of the hosts and their links. Clicking a link cuts or heals it.
+// Clicking a host or a link also shows the faults available for it.
 class HostMap {
   constructor(page, act) {
     this.page = page;
-    this.act = act; // act("apply" or "lift", a fault as a line of a plan)
+    this.act = act; // act("apply" or "lift", the fault as a plan line)
     this.element = byID("map");
-    this.chosen = -1; // a host
-    this.pair = null; // two hosts, whose link is chosen
-    this.lively = new Map(); // by link: the real time until which it is marked
+    this.chosen = -1; // the selected host
+    this.pair = null; // the two hosts of the selected link
+    this.lively = new Map(); // by link: the real time until which it is highlighted
     this.controls = new HostControls(page, act);
   }
 
-  // clear forgets the hosts of the run before.
+  // clear removes the hosts of the previous run.
   clear() {
     this.nodes = null;
     this.element.replaceChildren();
   }
 
-  // begin makes the drawing for the hosts of a run: those that clients ask inside, clients around them.
+  // begin draws the hosts of a run, with servers in the inner ring and clients in the outer one.
   begin() {
     const {run} = this.page, svg = shape("svg", {viewBox: "0 0 380 250", role: "group", "aria-label": "Hosts and links"});
     this.clients = run.hosts.map((name) => name.startsWith("client"));
@@ -70,7 +70,7 @@ class HostMap {
     return {group, state};
   }
 
-  // cuts returns the active faults that let nothing pass between two hosts in one of the directions.
+  // cuts returns the active faults that block traffic between two hosts in either direction.
   cuts(a, b) {
     const joins = (f, from, to) => f.hosts.includes(from) && (f.peers.length ? f.peers.includes(to) : !f.hosts.includes(to));
     return this.active((f) => ["partition", "partition-one-way", "clog"].includes(f.kind) && (joins(f, a, b) || joins(f, b, a)));
@@ -90,8 +90,8 @@ class HostMap {
     else this.act("apply", `0s partition hosts=${hosts[a]} peers=${hosts[b]}`);
   }
 
-  // noticed marks the links over which something came.
-  noticed(messages) {
+  // highlight marks the links that carried the given messages.
+  highlight(messages) {
     const {run} = this.page, until = performance.now() + 250;
     for (const record of messages.to || []) {
       const host = run.host.data[record], peer = run.peer.data[record] >= 0 ? run.peer.data[record] : this.sender(record);
@@ -124,7 +124,7 @@ class HostMap {
   }
 }
 
-// shape makes an SVG element.
+// shape creates an SVG element.
 function shape(name, attributes, text) {
   const e = document.createElementNS("http://www.w3.org/2000/svg", name);
   for (const [key, value] of Object.entries(attributes)) e.setAttribute(key, value);
@@ -132,7 +132,7 @@ function shape(name, attributes, text) {
   return e;
 }
 
-// onPress calls f for a click, and for Enter and space from the keyboard.
+// onPress calls f on a click, Enter or space.
 function onPress(target, f) {
   target.addEventListener("click", f);
   target.addEventListener("keydown", (e) => {

@@ -1,17 +1,17 @@
 "use strict";
 
-// The Log lists the records that pass the filter. Only those in view are elements of the document.
+// The Log lists the records that pass the filter. Only the visible rows exist in the DOM.
 class Log {
   constructor(page) {
     this.page = page;
     this.element = byID("log");
     this.rowHeight = 19;
-    // Browsers bound the height of an element: beyond it, the list is scrolled in proportion.
+    // Browsers limit the height of an element, so a longer list is scrolled proportionally.
     this.maxHeight = 8_000_000;
     this.filler = element("div", {});
     this.rows = element("div", {style: "position:sticky;top:0;height:0"});
     this.element.append(this.rows, this.filler);
-    this.top = 0; // the index of the first record in view, with a fraction
+    this.top = 0; // fractional index of the first visible record
     this.element.addEventListener("scroll", () => this.scrolled());
     this.element.addEventListener("click", (e) => {
       const row = e.target.closest(".row");
@@ -22,7 +22,7 @@ class Log {
 
   get visible() { return Math.ceil(this.element.clientHeight / this.rowHeight) + 1; }
 
-  // refresh takes a new list of records.
+  // refresh adapts to a new list of records.
   refresh() {
     const count = this.page.hits.length;
     this.filler.style.height = Math.min(this.maxHeight, count * this.rowHeight) + "px";
@@ -30,14 +30,14 @@ class Log {
   }
 
   scrolled() {
-    if (this.own) { this.own = false; return; }
+    if (this.ownScroll) { this.ownScroll = false; return; }
     const room = this.filler.offsetHeight - this.element.clientHeight;
     const most = Math.max(0, this.page.hits.length - this.element.clientHeight / this.rowHeight);
     this.top = room > 0 ? this.element.scrollTop / room * most : 0;
     this.draw();
   }
 
-  // reveal scrolls to the cursor, or to where it would be.
+  // reveal scrolls to the cursor's record, or to the nearest one that passes the filter.
   reveal() {
     const {hits, cursor} = this.page;
     const index = firstFrom(hits.data, hits.length, cursor.record), fits = this.element.clientHeight / this.rowHeight;
@@ -46,7 +46,7 @@ class Log {
       this.top = Math.max(0, Math.min(index - fits / 3, most));
       const room = this.filler.offsetHeight - this.element.clientHeight, before = this.element.scrollTop;
       this.element.scrollTop = most > 0 ? this.top / most * room : 0;
-      this.own = this.element.scrollTop !== before;
+      this.ownScroll = this.element.scrollTop !== before;
     }
     this.draw();
   }
@@ -55,7 +55,7 @@ class Log {
     const {hits, run} = this.page, first = Math.floor(this.top), rows = [];
     for (let i = first; i < Math.min(hits.length, first + this.visible); i++) rows.push(this.row(hits.data[i], (i - this.top) * this.rowHeight));
     this.rows.replaceChildren(...rows);
-    if (!hits.length && run.records) this.rows.replaceChildren(element("div", {className: "row quiet"}, "Nothing fits the search and the filter."));
+    if (!hits.length && run.records) this.rows.replaceChildren(element("div", {className: "row quiet"}, "No records match the search and the filter."));
   }
 
   row(record, top) {
@@ -72,7 +72,7 @@ class Log {
     return row;
   }
 
-  // marked splits a text where the words of the search are.
+  // marked splits text into plain parts and highlighted search words.
   marked(text) {
     const {words} = this.page.filter;
     if (!words.length) return [text];

@@ -1,7 +1,7 @@
 "use strict";
 
-// The Overview shows the whole run in one strip: how much happens when, faults, the failure, what is in view and where the cursor
-// is. It is the scrubber: pressing or dragging moves the cursor.
+// The Overview shows the whole run in one strip: event density, faults, the failure, the viewport
+// and the cursor. Clicking or dragging moves the cursor.
 class Overview {
   constructor(page) {
     this.page = page;
@@ -28,7 +28,7 @@ class Overview {
     this.drawBackground();
   }
 
-  // drawBackground draws what only changes with the run or the theme.
+  // drawBackground draws the parts that change only with the run or the theme.
   drawBackground() {
     const {run, palette, viewport} = this.page, c = this.background.getContext("2d");
     const x = (time) => time / viewport.limit * this.width;
@@ -55,7 +55,7 @@ class Overview {
     this.drawWindow();
   }
 
-  // drawWindow draws the rest.
+  // drawWindow draws the viewport and the cursor.
   drawWindow() {
     const {viewport, cursor, palette, run} = this.page, c = this.canvas.getContext("2d");
     const x = (time) => time / viewport.limit * this.width;

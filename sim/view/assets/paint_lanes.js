@@ -1,7 +1,7 @@
 "use strict";
 
-// eachSpan goes through what a track said over time: visit(value, tone, x0, x1) for each span in view. Of spans that begin in one
-// pixel, that pixel shows the worst, and the last of them goes on from there.
+// eachSpan calls visit(value, tone, x0, x1) for each visible span of a track. If several spans
+// start in one pixel, that pixel shows the most severe, and the last one continues from there.
 function eachSpan(track, viewport, until, visit) {
   const times = track.times.data, n = track.times.length, last = Math.min(viewport.end, until);
   for (let i = Math.max(0, firstAfter(times, n, viewport.start) - 1); i < n && times[i] < last; i++) {
@@ -17,7 +17,7 @@ function eachSpan(track, viewport, until, visit) {
   }
 }
 
-// paintText writes a text into a band, as much of it as fits.
+// paintText draws text in a band, truncated to fit.
 function paintText(c, text, x0, x1, y, colour, font) {
   const room = x1 - x0 - 8;
   if (room < 14 || !text) return;
@@ -30,7 +30,8 @@ function paintText(c, text, x0, x1, y, colour, font) {
   c.fillText(text, x0 + 4, y);
 }
 
-// paintLane draws one host: whether it runs, its leading fact, its events, the other facts, its operations.
+// paintLane draws one host: its state, its first fact (the role), its events, its other facts and
+// its operations.
 function paintLane(c, page, lane, top) {
   const {run, viewport, palette} = page, tracks = run.tracks[lane.host];
   const bar = laneHeight;
@@ -91,7 +92,7 @@ function paintState(c, page, tracks, top, bar) {
   });
 }
 
-// paintRole writes the leading fact at the beginning of each of its spans, where there is room.
+// paintRole labels each span of the first fact, where there is room.
 function paintRole(c, page, host, top, bar) {
   const {run, viewport, palette} = page;
   eachSpan(run.tracks[host][1], viewport, run.now, (value, tone, x0, x1) => {
@@ -105,7 +106,7 @@ function paintRole(c, page, host, top, bar) {
   });
 }
 
-// paintCuts marks the times in which a host was cut off from others: a dashed line along both edges of its bar.
+// paintCuts draws dashed lines along a host's bar while it is partitioned from others.
 function paintCuts(c, page, host, top, bar) {
   const {run, viewport, palette} = page;
   c.strokeStyle = palette.trouble;
@@ -124,7 +125,8 @@ function paintCuts(c, page, host, top, bar) {
   c.setLineDash([]);
 }
 
-// paintEvents draws the events and effects of a host: a tick for each while there is room, else how many there are.
+// paintEvents draws a tick for each of a host's events and effects, or their density if there are
+// too many.
 function paintEvents(c, page, host, top, bar) {
   const {run, viewport} = page, {times, records} = run.lanes[host];
   const first = firstFrom(times.data, times.length, viewport.start), last = firstAfter(times.data, times.length, viewport.end);
@@ -146,7 +148,7 @@ function paintTicks(c, page, records, first, last, top, bar) {
   }
 }
 
-// paintCross marks what never came.
+// paintCross marks a message that never arrived.
 function paintCross(c, x, y, colour) {
   c.strokeStyle = colour;
   c.lineWidth = 1.5;
@@ -155,7 +157,7 @@ function paintCross(c, x, y, colour) {
   c.stroke();
 }
 
-// paintDensity draws a column for each two pixels, as high as the number of records that fall into it.
+// paintDensity draws a column every two pixels, whose height shows the number of records there.
 function paintDensity(c, page, times, first, top, bar) {
   const {viewport, palette} = page, width = 2, data = times.data, n = times.length;
   c.fillStyle = palette.dense;
@@ -189,7 +191,7 @@ function paintFaults(c, page, top) {
   });
 }
 
-// nameHosts names some hosts as briefly as it can.
+// nameHosts returns the shortest description of a set of hosts.
 function nameHosts(all, some) {
   const others = all.filter((_, host) => !some.includes(host));
   if (others.length === 0) return "all";
@@ -197,7 +199,7 @@ function nameHosts(all, some) {
   return some.map((host) => all[host]).join(", ");
 }
 
-// faultLabel says whom a fault strikes, and how much.
+// faultLabel describes a fault's targets and amount.
 function faultLabel(run, fault) {
   const list = (hosts) => nameHosts(run.hosts, hosts);
   const amount = /amount=(\S+)/.exec(fault.text);

@@ -1,10 +1,10 @@
 "use strict";
 
-// maxArrows is how many arrows are drawn at once: more would be a grey area, and slow.
+// maxArrows limits the messages drawn at once, because more would be slow and unreadable.
 const maxArrows = 1500;
 
-// paintAllMessages draws the messages in view as lines from where they were sent to where they came. If there are too many, it
-// draws some of them and says so.
+// paintAllMessages draws the visible messages as lines from sender to receiver. If there are too
+// many, it draws every nth. It returns n.
 function paintAllMessages(c, page) {
   const {run, viewport, palette} = page;
   const first = firstFrom(run.received.data, run.received.length, viewport.start);
@@ -27,7 +27,7 @@ function paintAllMessages(c, page) {
   return step;
 }
 
-// arrowEnds returns where a message leaves and comes in, or null if one of its hosts has no lane.
+// arrowEnds returns the end points of a message, or null if one of its hosts has no lane.
 function arrowEnds(page, from, to) {
   const {run, viewport, rows} = page;
   const y0 = rows.middle(run.host.data[from]), y1 = rows.middle(run.host.data[to]);
@@ -35,7 +35,8 @@ function arrowEnds(page, from, to) {
   return {x0: viewport.x(run.time.data[from]), y0, x1: viewport.x(run.time.data[to]), y1};
 }
 
-// paintEventMessages draws the messages that an event received and sent. What never came is a short line with a cross.
+// paintEventMessages draws the messages that an event received and sent. A lost message is a short
+// line with a cross.
 function paintEventMessages(c, page, event) {
   const {run, palette, viewport, rows} = page;
   for (let r = run.starts.data[event]; r < run.endOf(event); r++) {

@@ -1,11 +1,12 @@
 "use strict";
 
-// paintOperations draws the operations of a client as bars. Those that are narrower than a pixel become one column with the worst
-// outcome of them.
+// paintOperations draws a client's operations as bars. Very narrow ones are merged into a column
+// that shows their worst outcome.
 function paintOperations(c, page, lane, top) {
   const {run, viewport, palette} = page, operations = run.operations;
   const height = operationHeight - 1.5, columns = Math.ceil(viewport.width) + 1;
-  const narrow = new Float64Array(lane.operationRows * columns).fill(-1); // by row and pixel: the rank of the worst operation
+  // by row and pixel: the rank of the worst operation
+  const narrow = new Float64Array(lane.operationRows * columns).fill(-1);
   const wide = [];
   operations.visible(lane.host, viewport.start, viewport.end, (i) => {
     const row = Math.min(operations.row[i], lane.operationRows - 1), end = Math.min(operations.end[i], run.now);
@@ -19,7 +20,7 @@ function paintOperations(c, page, lane, top) {
   for (let w = 0; w < wide.length; w += 4) paintOperation(c, page, wide[w], wide[w + 1], wide[w + 2], wide[w + 3], height);
 }
 
-// paintNarrow draws the pixels in which there are narrow operations, colour by colour, equal neighbours at once.
+// paintNarrow draws the merged columns, one colour at a time, joining equal neighbours.
 function paintNarrow(c, page, ranks, columns, top, height) {
   const {viewport, palette} = page, colours = [palette.good, palette.pending, palette.refused, palette.unknown];
   colours.forEach((colour, rank) => {
@@ -33,7 +34,7 @@ function paintNarrow(c, page, ranks, columns, top, height) {
   });
 }
 
-// rankOf orders operations by how much they deserve to be seen.
+// rankOf ranks an operation by how important it is to show.
 function rankOf(page, i) {
   const operations = page.run.operations;
   if (page.run.unexplained.has(operations.ids[i])) return 4;
@@ -43,14 +44,15 @@ function rankOf(page, i) {
 function paintOperation(c, page, i, x0, x1, y, height) {
   const {run, viewport, palette} = page, operations = run.operations, outcome = outcomes[operations.outcome[i]];
   c.fillStyle = palette.outcomes[operations.outcome[i]];
-  if (outcome === "unknown" && x1 - x0 > 6) { // hollow: nobody knows whether it happened
+  if (outcome === "unknown" && x1 - x0 > 6) { // hatched, because it may not have happened
     c.fillStyle = palette.pattern(c, palette.unknown, "diagonal");
     c.fillRect(x0, y, x1 - x0, height);
     c.strokeStyle = palette.unknown;
     c.lineWidth = 1;
     c.strokeRect(x0 + 0.5, y + 0.5, x1 - x0 - 1, height - 1);
   } else {
-    c.fillRect(x0, y, x1 - x0 > 4 ? x1 - x0 - 1 : x1 - x0, height); // neighbours do not touch
+    // leave a gap between neighbours
+    c.fillRect(x0, y, x1 - x0 > 4 ? x1 - x0 - 1 : x1 - x0, height);
   }
   if (run.unexplained.has(operations.ids[i])) {
     c.strokeStyle = palette.cursor;
@@ -67,7 +69,7 @@ function paintOperation(c, page, i, x0, x1, y, height) {
     paintText(c, text, x0 - 2, x1, y + height - 1, outcome === "unknown" ? palette.text : "#000", font);
   }
   const attempts = operations.attempts[i];
-  for (let a = 3; a < attempts.length && x1 - x0 > 5; a += 3) { // a diamond where it was sent again
+  for (let a = 3; a < attempts.length && x1 - x0 > 5; a += 3) { // a diamond for each retry
     const x = viewport.x(attempts[a]);
     if (x < viewport.left || x > viewport.right) continue;
     c.fillStyle = palette.text;
@@ -77,7 +79,7 @@ function paintOperation(c, page, i, x0, x1, y, height) {
   }
 }
 
-// operationAt returns the operation at a point of a client's lane, -1 if there is none.
+// operationAt returns the operation at a point in a client's lane, or -1.
 function operationAt(page, lane, x, y) {
   const {run, viewport} = page, operations = run.operations;
   const row = Math.floor((y - lane.operationsY) / operationHeight);

@@ -1,7 +1,7 @@
 "use strict";
 
-// paintShares draws the space that hosts share, from its first element at the top to its last: who holds what, over time. What
-// nobody holds stays empty, what two hold at once is marked as trouble.
+// paintShares draws which host holds which part of the shared space over time, with the first
+// element at the top. Unowned parts stay empty, and parts with two owners get the warning colour.
 function paintShares(c, page, top) {
   const {run, viewport, palette, rows} = page, height = rows.shares.height, size = run.meta.space.size;
   c.fillStyle = palette.pattern(c, palette.line, "diagonal");
@@ -28,13 +28,14 @@ function paintShares(c, page, top) {
   });
 }
 
-// labelColour returns black or white, whichever can be read on a colour.
+// labelColour returns black or white, whichever is more legible on the given colour.
 function labelColour(colour) {
   const [r, g, b] = [1, 3, 5].map((i) => parseInt(colour.slice(i, i + 2), 16));
   return 0.299 * r + 0.587 * g + 0.114 * b > 140 ? "#000" : "#fff";
 }
 
-// shareChanges returns who holds what from which time on, as parts without overlap. The result is kept until there is more.
+// shareChanges returns the ownership of the space after each change. The result is cached until
+// more shares arrive.
 function shareChanges(run) {
   if (run.shareChanges && run.shareChanges.count === run.shares.length) return run.shareChanges.list;
   const held = run.hosts.map(() => []), list = [];

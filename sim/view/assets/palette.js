@@ -1,10 +1,11 @@
 "use strict";
 
-// Colours of hosts in the strip of shares: after Okabe and Ito, who chose colours that the colour-blind can tell apart,
-// without the one that means trouble. With more hosts than colours, later rounds are hatched.
+// Host colours for the ownership strip. They follow Okabe and Ito's colour-blind-safe palette,
+// without the warning colour. If there are more hosts than colours, the repeats are hatched.
 const hostColours = ["#0072b2", "#e69f00", "#009e73", "#cc79a7", "#56b4e9", "#c9bc1f", "#6a5acd", "#8c8c8c"];
 
-// A Palette holds the colours of the present theme, and the patterns that go with them: nothing is told by colour alone.
+// A Palette holds the colours of the current theme and their patterns, so that nothing is conveyed
+// by colour alone.
 class Palette {
   constructor() {
     const style = getComputedStyle(document.documentElement);

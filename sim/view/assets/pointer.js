@@ -1,6 +1,6 @@
 "use strict";
 
-// The Pointer is what the mouse does on the timeline: moving it by dragging, zooming it, telling what is under it, and choosing that.
+// The Pointer handles the mouse on the timeline: panning, zooming, tooltips and selection.
 class Pointer {
   constructor(page, timeline) {
     this.page = page;
@@ -42,13 +42,13 @@ class Pointer {
     }, {passive: false});
   }
 
-  // laneAt returns the lane at a height of the screen.
+  // laneAt returns the lane at a screen y coordinate.
   laneAt(y) {
     const inside = y - axisHeight + this.page.rows.scroll;
     return this.page.rows.lanes.find((lane) => inside >= lane.y && inside < lane.y + lane.height + 4);
   }
 
-  // at says what is at a point: an operation, a record, a fault, part of the space, or nothing.
+  // at returns what is at a point: an operation, a record, a lane, a fault or nothing.
   at(x, y) {
     const {run, viewport, rows} = this.page;
     if (x < gutterWidth - 4 || y < axisHeight) return {};

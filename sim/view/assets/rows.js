@@ -1,12 +1,12 @@
 "use strict";
 
 const axisHeight = 26, gutterWidth = 132, laneHeight = 18, trackHeight = 14, faultHeight = 15, shareHeight = 84, operationHeight = 10;
-const maxFaultRows = 3; // of one kind
-const maxAllFaultRows = 12; // of all kinds: below them there is room for hosts
+const maxFaultRows = 3; // per kind
+const maxAllFaultRows = 12; // in total, to leave room for the hosts
 const maxOperationRows = 8;
 
-// Rows say what is drawn where, from top to bottom: faults, the strip of shares, then a lane for each host. The axis above them
-// does not scroll.
+// Rows is the vertical layout: faults, the ownership strip, then a lane for each host. The axis
+// above them does not scroll.
 class Rows {
   constructor(run) {
     this.run = run;
@@ -14,7 +14,7 @@ class Rows {
     this.layOut(new Set());
   }
 
-  // layOut places everything. Hosts that are hidden get no lane.
+  // layOut computes the layout. Hidden hosts get no lane.
   layOut(hidden) {
     const run = this.run;
     let y = 6;
@@ -46,7 +46,8 @@ class Rows {
 
   laneOf(host) { return this.lanes.find((lane) => lane.host === host); }
 
-  // middle returns the screen's y of the middle of a host's main bar, or null if it has no lane. A record of the world is above.
+  // middle returns the screen y coordinate of the centre of a host's main bar, or null if it has no
+  // lane. Records of the world are placed at the axis.
   middle(host) {
     if (host < 0) return axisHeight;
     const lane = this.laneOf(host);
@@ -57,7 +58,7 @@ class Rows {
     this.scroll = Math.max(0, Math.min(this.scroll + pixels, this.height + axisHeight - visible));
   }
 
-  // revealLane scrolls until a host's lane is in view.
+  // revealLane scrolls a host's lane into view.
   revealLane(host, visible) {
     const lane = this.laneOf(host);
     if (!lane) return;
@@ -67,8 +68,8 @@ class Rows {
   }
 }
 
-// packFaults gives each kind of fault rows of its own: the fewer, the more kinds there are. Where even one for each would be too many, faults of the
-// network, of hosts, of disks and of points are together.
+// packFaults assigns rows to faults. Each kind gets its own rows, fewer if there are many kinds. If
+// one row per kind is still too many, faults are grouped by family instead.
 function packFaults(faults) {
   let packed;
   for (const [name, most] of [["kind", maxFaultRows], ["kind", 2], ["kind", 1], ["family", maxFaultRows]]) {
@@ -78,8 +79,8 @@ function packFaults(faults) {
   return packed;
 }
 
-// packFaultsBy gives the faults of one name rows of their own, and each fault one in which no other is active at the same time. Those for which there is
-// none share the last.
+// packFaultsBy groups faults by the property name and gives each group up to most rows. A fault
+// takes the first row that is free at its start, or else shares the last one.
 function packFaultsBy(name, most, faults) {
   const kinds = [], places = [];
   for (const fault of faults) {

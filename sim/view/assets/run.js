@@ -1,6 +1,6 @@
 "use strict";
 
-// A Column is a typed array that grows.
+// A Column is a growable typed array.
 class Column {
   constructor(type, capacity = 1024) {
     this.data = new type(capacity);
@@ -36,7 +36,7 @@ function firstFrom(data, n, value) {
   return low;
 }
 
-// Categories of actions, by the names that traces use. An action that is not here is a category of its own accord: note.
+// Categories of actions, by their names in traces. Any other action is a note.
 const categories = ["received", "sent", "timer", "input", "machine", "trouble", "note"];
 const categoryOf = {
   "datagram from": "received", "opened": "received", "data": "received", "closed": "received",
@@ -48,7 +48,8 @@ const categoryOf = {
 };
 const outcomes = ["pending", "answered", "refused", "unknown"];
 
-// A Run is all that was recorded, as columns, with the indexes that drawing needs. Chunks are appended as they come.
+// A Run holds everything that was recorded, as columns, with the indexes needed for drawing. It
+// grows by chunks.
 class Run {
   constructor(meta, actions) {
     this.meta = meta;
@@ -70,7 +71,7 @@ class Run {
     this.text = new Column(Int32Array);
     this.starts = new Column(Int32Array); // the first record of each event
     this.lanes = []; // by host: {times, records}
-    // Messages, by number, in the order in which they are received; and lists of those of a record.
+    // Messages, by number, in order of receipt, and a linked list of them for each record.
     this.from = new Column(Int32Array);
     this.to = new Column(Int32Array);
     this.received = new Column(Float64Array);
@@ -157,16 +158,16 @@ class Run {
     }
   }
 
-  // eventOf returns the index, among starts, of the event that a record belongs to.
+  // eventOf returns the index in starts of the event that a record belongs to.
   eventOf(record) { return firstAfter(this.starts.data, this.starts.length, record) - 1; }
 
-  // endOf returns the number after that of the last record of an event.
+  // endOf returns the index after the last record of an event.
   endOf(event) { return event + 1 < this.starts.length ? this.starts.data[event + 1] : this.records; }
 
   // recordAt returns the last record at or before a time.
   recordAt(time) { return Math.max(0, firstAfter(this.time.data, this.records, time) - 1); }
 
-  // fact returns what a track said at a time.
+  // fact returns the value and tone of a track at a time.
   fact(track, time) {
     const i = firstAfter(track.times.data, track.times.length, time) - 1;
     return i < 0 ? {value: "", tone: 0} : {value: track.values[i], tone: track.tones[i]};
@@ -174,13 +175,13 @@ class Run {
 
   categoryName(record) { return categories[this.categories[this.action.data[record]]]; }
 
-  // who names the host of a record.
+  // who returns the name of a record's host.
   who(record) {
     const host = this.host.data[record];
     return host < 0 ? "world" : this.hosts[host];
   }
 
-  // what says what a record tells, after its time and host.
+  // what formats a record, without its time and host.
   what(record) {
     const words = [this.actions[this.action.data[record]]];
     if (this.peer.data[record] >= 0) words.push(this.hosts[this.peer.data[record]]);
@@ -190,7 +191,8 @@ class Run {
     return words.join(" ");
   }
 
-  // arrival returns the record in which a host received what another one sent it at a time, -1 if it never did.
+  // arrival returns the record in which host to received what host from sent at the given time, or
+  // -1.
   arrival(from, to, time) {
     const {times, records} = this.lanes[from];
     let arrived = -1;
@@ -202,7 +204,7 @@ class Run {
     return arrived;
   }
 
-  // isLost reports whether a record sends a datagram that nobody has received.
+  // isLost reports whether a record sends a datagram that has not been received.
   isLost(record) { return this.firstOut.data[record] < 0 && this.actions[this.action.data[record]] === "send to"; }
 
   // messagesOf calls visit(from, to) for each message that a record sends or receives.
@@ -212,18 +214,18 @@ class Run {
   }
 }
 
-// Operations are what clients asked for, by index in the order in which they were first heard of.
+// Operations holds the client operations, indexed in order of first appearance.
 class Operations {
   constructor() {
     this.byID = new Map();
     this.host = [];
     this.call = [];
-    this.end = []; // Infinity while there is none
+    this.end = []; // Infinity while pending
     this.outcome = [];
     this.request = [];
     this.reply = [];
     this.attempts = []; // [time, host, answer, …]
-    this.row = []; // in the lane: operations of a host that overlap are in different rows
+    this.row = []; // row in the lane; overlapping operations get different rows
     this.ids = [];
     this.lanes = []; // by host: {indexes, rowEnds, longest}
   }
@@ -254,7 +256,7 @@ class Operations {
     }
   }
 
-  // place gives an operation the first row that is free. Operations of a host come in the order of their calls.
+  // place assigns the first free row to an operation. A host's operations arrive in call order.
   place(index) {
     const host = this.host[index];
     const lane = this.lanes[host] ||= {indexes: [], calls: new Column(Float64Array), rowEnds: [], longest: 0};
@@ -266,7 +268,7 @@ class Operations {
     this.row[index] = row;
   }
 
-  // visible calls visit(index) for each operation of a host that is under way between two times.
+  // visible calls visit(index) for each of a host's operations that overlaps a time range.
   visible(host, start, end, visit) {
     const lane = this.lanes[host];
     if (!lane) return;

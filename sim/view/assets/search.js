@@ -1,6 +1,7 @@
 "use strict";
 
-// A Filter decides which records are shown: all words of the search, and the categories and hosts that are switched on.
+// A Filter selects the records that contain all search words and whose category and host are
+// enabled.
 class Filter {
   constructor(run) {
     this.words = [];
@@ -8,18 +9,18 @@ class Filter {
     this.begin(run);
   }
 
-  // begin turns to another run. The search and the categories stay.
+  // begin switches to another run and keeps the search and the categories.
   begin(run) {
     this.run = run;
     this.hiddenHosts = new Set();
-    this.texts = []; // lower case, by text
+    this.texts = []; // run.texts in lower case
   }
 
   set query(text) { this.words = text.toLowerCase().split(/\s+/).filter((word) => word); }
 
   get searching() { return this.words.length > 0; }
 
-  // matches returns the numbers of the records that are shown, from one on, in order.
+  // matches returns the indexes of the matching records, starting at from.
   matches(from = 0) {
     const run = this.run, found = new Column(Int32Array);
     const hits = this.words.map((word) => this.hitsOf(word));
@@ -30,7 +31,8 @@ class Filter {
     return found;
   }
 
-  // hitsOf returns a function that tells whether a record has the word. Texts are few beside records, so they are searched once.
+  // hitsOf returns a function that reports whether a record contains word. It searches each
+  // distinct text once, because there are far fewer texts than records.
   hitsOf(word) {
     const run = this.run;
     while (this.texts.length < run.texts.length) this.texts.push(run.texts[this.texts.length].toLowerCase());

@@ -1,6 +1,7 @@
 "use strict";
 
-// The Timeline draws the lanes. The scene is redrawn when the view changes, what moves with the cursor and the mouse is above it.
+// The Timeline draws the lanes. The scene is redrawn when the view changes, and an overlay holds
+// everything that moves with the cursor.
 class Timeline {
   constructor(page) {
     this.page = page;
@@ -30,7 +31,7 @@ class Timeline {
     this.invalidate();
   }
 
-  // invalidate has everything drawn anew with the next frame.
+  // invalidate schedules a full redraw for the next frame.
   invalidate() {
     this.stale = true;
     this.invalidateOverlay();
@@ -107,7 +108,7 @@ class Timeline {
     c.fillText(formatDuration(viewport.span) + " in view", 10, axisHeight - 9);
   }
 
-  // drawGutter names what is in the rows, left of them.
+  // drawGutter draws the labels to the left of the rows.
   drawGutter(c, top) {
     const {palette, rows, run, cursor} = this.page;
     c.fillStyle = palette.ground;
@@ -167,7 +168,7 @@ class Timeline {
       }
     }
     c.restore();
-    if (page.messages === "all" && this.drawnEach > 1) this.note(c, `every ${this.drawnEach}th message is drawn: zoom in for all`);
+    if (page.messages === "all" && this.drawnEach > 1) this.note(c, `showing 1 in ${this.drawnEach} messages: zoom in to see all`);
   }
 
   note(c, text) {
@@ -179,7 +180,7 @@ class Timeline {
     c.textAlign = "left";
   }
 
-  // drawHits marks where the search has found something, along the axis.
+  // drawHits marks the search results along the axis.
   drawHits(c) {
     const {filter, hits, run, viewport, palette} = this.page;
     if (!filter.searching) return;
@@ -209,7 +210,7 @@ class Timeline {
     c.fillText(text, left + 6, 12);
   }
 
-  // drawOperation shows where an operation went: an arrow for each attempt, and what came back.
+  // drawOperation draws an arrow for each attempt of an operation, labelled with its answer.
   drawOperation(c, i) {
     const {run, viewport, rows, palette} = this.page, operations = run.operations, attempts = operations.attempts[i];
     const lane = rows.laneOf(operations.host[i]);

@@ -1,10 +1,10 @@
 "use strict";
 
-// A Viewport is the part of virtual time that is in view, and where it is on the screen.
+// A Viewport maps the visible range of virtual time to screen coordinates.
 class Viewport {
   constructor(limit) {
     this.limit = Math.max(limit, 1); // the end of the run
-    this.left = 0; // pixels of the first and after the last column
+    this.left = 0; // left and right are the pixel bounds; right is exclusive
     this.right = 1;
     this.start = 0;
     this.end = this.limit;
@@ -17,7 +17,7 @@ class Viewport {
   x(time) { return this.left + (time - this.start) / this.perPixel; }
   time(x) { return this.start + (x - this.left) * this.perPixel; }
 
-  // show puts an interval into view. A part of it is always inside the run, with a little room on both sides.
+  // show sets the visible range, clamped to the run plus a small margin.
   show(start, end) {
     const span = Math.min(Math.max(end - start, 200 * nanosecond), this.limit * 1.04);
     const room = span * 0.02;
@@ -29,7 +29,7 @@ class Viewport {
 
   fit() { this.show(-this.limit * 0.02, this.limit * 1.02); }
 
-  // zoom scales around a pixel, which keeps its time.
+  // zoom scales the range while keeping the time at pixel x fixed.
   zoom(factor, x) {
     const time = this.time(x), span = this.span * factor, part = (x - this.left) / this.width;
     this.show(time - span * part, time + span * (1 - part));
@@ -40,13 +40,13 @@ class Viewport {
     this.show(this.start + by, this.end + by);
   }
 
-  // reveal brings a time into view, at a third of the width if it was not.
+  // reveal scrolls a time that is out of view to a third of the width.
   reveal(time) {
     const margin = this.span * 0.05;
     if (time < this.start + margin || time > this.end - margin) this.show(time - this.span / 3, time + this.span * 2 / 3);
   }
 
-  // ticks calls visit(time, x) for each mark of the axis, and returns their distance.
+  // ticks calls visit(time, x) for each tick of the axis, and returns their spacing.
   ticks(visit) {
     const step = niceStep(this.perPixel * 95);
     for (let i = Math.ceil(Math.max(0, this.start) / step); i * step <= this.end; i++) visit(i * step, this.x(i * step));
