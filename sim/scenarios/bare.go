@@ -8,7 +8,7 @@ import (
 	"github.com/ember-cluster/ember/transport"
 )
 
-// A player sends back each datagram that it gets: a protocol that does nothing, so that its run takes what the framework takes.
+// A player echoes every datagram. It does no other work, so a run measures only the framework.
 type player struct{ bus transport.Bus }
 
 // Handle implements sim.Process.
@@ -21,7 +21,7 @@ func (p player) Handle(e sim.Event) {
 // NextDeadline implements sim.Process.
 func (player) NextDeadline() time.Duration { return sim.Never }
 
-// bareBenchmark has five pairs of players with twenty balls each.
+// bareBenchmark runs five pairs of players with twenty datagrams in flight per pair.
 func bareBenchmark(bool) (uint64, time.Duration, error) {
 	const pairs, balls, port = 5, 20, 1
 	world := sim.New(sim.Config{Seed: 1})

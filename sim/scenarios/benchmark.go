@@ -8,22 +8,23 @@ import (
 	"github.com/ember-cluster/ember/sim"
 )
 
-// Benchmark is a load on the simulator of which its speed is told.
+// Benchmark is a workload for measuring the speed of the simulator.
 type Benchmark struct {
 	Name string
-	// Summary says what is simulated.
+	// Summary describes what is simulated.
 	Summary string
-	// Checked says that the run of a whole cluster is checked while it goes on and at its end.
+	// Checked is set if the workload is a whole cluster, whose checks run during and after the run.
 	Checked bool
-	// Run simulates it once, with or without the checks, and returns how many events there were in how much virtual time. The
-	// error is a run that did not end well: a benchmark of something broken means nothing.
+	// Run simulates the workload once, skipping the checks if unchecked is set, and returns the
+	// number of events and the virtual time. It returns an error if the run fails, because the
+	// measurement would then be meaningless.
 	Run func(unchecked bool) (events uint64, virtual time.Duration, err error)
 }
 
-// Benchmarks returns the loads that `embersim bench` measures.
+// Benchmarks returns the workloads that `embersim bench` measures.
 func Benchmarks() []Benchmark {
 	return []Benchmark{
-		{"bare", "10 hosts that send datagrams to and fro, and do nothing else", false, bareBenchmark},
+		{"bare", "10 hosts that only echo datagrams", false, bareBenchmark},
 		{"idle", "6 nodes, no clients, 10 minutes", true, idleBenchmark},
 		{"busy", "6 nodes, 8 clients, no faults, 1 minute", true, busyBenchmark},
 		{"swarm", "6 nodes, 8 clients, faults of 5 seeds, 1 minute each", true, swarmBenchmark},
@@ -32,7 +33,8 @@ func Benchmarks() []Benchmark {
 	}
 }
 
-// gossipBenchmark is a group of members and nothing else, one of which falls silent after a while, so that there is news.
+// gossipBenchmark runs only the failure detectors of a group. One member goes silent after a while,
+// so that there is something to disseminate.
 func gossipBenchmark(members int, duration time.Duration) func(unchecked bool) (uint64, time.Duration, error) {
 	return func(bool) (uint64, time.Duration, error) {
 		silent := cell{experiment: threshold, seed: 1, members: members, anomalous: 1, length: duration}
@@ -46,25 +48,25 @@ func gossipBenchmark(members int, duration time.Duration) func(unchecked bool) (
 }
 
 func idleBenchmark(unchecked bool) (uint64, time.Duration, error) {
-	s := newStory("idle", Options{Seed: 1}, defaults{nodes: 6, clients: 0, duration: 10 * time.Minute})
+	s := newBuilder("idle", Options{Seed: 1}, defaults{nodes: 6, clients: 0, duration: 10 * time.Minute})
 	s.config.Unchecked = unchecked
-	return measured(perform("idle", s.config, s.plan))
+	return measured(run("idle", s.config, s.plan))
 }
 
 func busyBenchmark(unchecked bool) (uint64, time.Duration, error) {
-	s := newStory("busy", Options{Seed: 1}, defaults{nodes: 6, clients: 8, duration: time.Minute})
+	s := newBuilder("busy", Options{Seed: 1}, defaults{nodes: 6, clients: 8, duration: time.Minute})
 	s.config.Unchecked = unchecked
 	s.drawOperations()
-	return measured(perform("busy", s.config, s.plan))
+	return measured(run("busy", s.config, s.plan))
 }
 
 func swarmBenchmark(unchecked bool) (events uint64, virtual time.Duration, err error) {
 	for seed := uint64(1); seed <= 5; seed++ {
-		s := newStory("swarm", Options{Seed: seed, Nodes: 6}, defaults{duration: time.Minute})
+		s := newBuilder("swarm", Options{Seed: seed, Nodes: 6}, defaults{duration: time.Minute})
 		s.config.Unchecked = unchecked
 		drawSwarm(s, 8)
 		s.drawOperations()
-		e, v, err := measured(perform("swarm", s.config, s.plan))
+		e, v, err := measured(run("swarm", s.config, s.plan))
 		if err != nil {
 			return 0, 0, err
 		}
@@ -73,7 +75,7 @@ func swarmBenchmark(unchecked bool) (events uint64, virtual time.Duration, err e
 	return events, virtual, nil
 }
 
-// measured returns the sizes of a run that ended well.
+// measured returns the events and virtual time of a run, or an error if it failed.
 func measured(o *Outcome, err error) (uint64, time.Duration, error) {
 	switch {
 	case err != nil:

@@ -2,7 +2,7 @@ package scenarios
 
 import "testing"
 
-// BenchmarkLoads is what `embersim bench` measures, for profiles:
+// BenchmarkLoads runs the workloads of `embersim bench`, for profiling:
 //
 //	go test ./sim/scenarios -run - -cpu 1 -bench 'Loads/swarm' -benchtime 12x -cpuprofile swarm.prof
 func BenchmarkLoads(b *testing.B) {

@@ -7,18 +7,20 @@ import (
 	"github.com/ember-cluster/ember/sim"
 )
 
-// core is a swarm run at whose end only some of the nodes are healed: any of them, or a bare quorum of those who decide on the
-// configuration. The others stay cut off, stopped or gone, and what is left must do what it can: be of one mind, decide if it is a
-// quorum, serve its own slots if the settings let it, and answer or refuse everything.
-var core = clusterScenario("core", "a swarm run at whose end only a random part of the nodes is healed, or a bare quorum",
+// core is a swarm run at the end of which only some nodes are healed: a random subset, or a minimal
+// quorum of the voters. The others stay partitioned or paused. The healed nodes must agree with
+// each other, commit changes if they are a quorum, serve their own slots if the settings allow it,
+// and answer or reject every request.
+var core = clusterScenario("core", "a swarm run in which only a random subset of the nodes, or a minimal quorum, is healed",
 	defaults{duration: 30 * time.Second},
-	func(s *story) {
+	func(s *builder) {
 		drawSwarm(s, 0)
 		healed := s.anyCore()
 		if s.random.Chance(500_000) {
 			healed = s.quorum()
 		}
-		if !slices.Contains(healed, s.config.NodeNames()[0]) { // by whom those who have moved would find each other
+		// Nodes that changed address need node 1 to find each other.
+		if !slices.Contains(healed, s.config.NodeNames()[0]) {
 			s.plan.Faults = slices.DeleteFunc(s.plan.Faults, func(f sim.Fault) bool { return f.Kind == sim.FaultMove })
 		}
 		last := s.options.Duration - time.Millisecond
@@ -33,19 +35,19 @@ var core = clusterScenario("core", "a swarm run at whose end only a random part 
 		}
 	})
 
-// anyCore draws some of the nodes, the first of them always.
-func (s *story) anyCore() []string {
+// anyCore draws a subset of the nodes that includes the first.
+func (s *builder) anyCore() []string {
 	return slices.DeleteFunc(s.config.NodeNames(), func(node string) bool {
 		return node != s.config.NodeNames()[0] && s.random.Chance(400_000)
 	})
 }
 
-// quorum draws as few of the voters as can decide.
-func (s *story) quorum() []string {
+// quorum draws a minimal majority of the voters.
+func (s *builder) quorum() []string {
 	voters, err := s.config.Voters()
 	if err != nil {
-		s.mistake = err
+		s.err = err
 		return s.config.NodeNames()
 	}
-	return s.some(voters, len(voters)/2+1, len(voters)/2+1)
+	return s.pick(voters, len(voters)/2+1, len(voters)/2+1)
 }

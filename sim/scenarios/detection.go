@@ -11,40 +11,47 @@ import (
 	"github.com/ember-cluster/ember/sim"
 )
 
-// detection is the experiment of the Lifeguard paper: members of a group of 128 that are slow, in lock-step, and what
-// SWIM, each part of Lifeguard, and the whole of it make of them. It runs gossip machines alone, without nodes around
-// them, one world for each variant and cell of the sample, and prints what it measures beside what was published.
+// detection reproduces the experiments of the Lifeguard paper. Some members of a group of 128 stall
+// in lock-step, and the scenario measures how SWIM, each component of Lifeguard, and full Lifeguard
+// react. It runs only the gossip state machines, without nodes, in one world for each variant and
+// cell of the sample, and prints its measurements next to the published ones.
 //
 // # The anomaly
 //
-// As in the paper, anomalous members block immediately before they send and after they receive any message, over
-// streams too, all at the same time; see blocked. It is not sim.FaultPause: a paused process does nothing at all, so
-// a probe that would have begun begins after the pause, succeeds, and there is hardly a false positive. What differs
-// from the paper: in the gap between two anomalies a member handles all that waits, at once, where a real one has to
-// read it; its buffers are without limit; and once it waits in a ping, suspicions that run out do so at the end of
-// the anomaly, before the mail is read, which is later and no other verdict.
+// As in the paper, anomalous members all block at the same time, immediately before they send and
+// after they receive any message, including on streams; see blocked. sim.FaultPause would not do: a
+// paused process starts its probe only after the pause, the probe succeeds, and there are hardly
+// any false positives.
+//
+// The model differs from the paper in three ways. Between two anomalies a member handles its whole
+// backlog instantly, whereas a real one needs time to read it. Its buffers are unbounded. And once
+// it is blocked in a ping, its suspicions time out only at the end of the anomaly, before it reads
+// its inbox, which delays the verdict but does not change it.
 //
 // # The sample
 //
-// The paper has 4320 runs of the Interval experiment for each configuration. Options.Duration is the virtual time of
-// that experiment for each variant: a run of it takes two minutes, so the default of 36 minutes is 18 runs, and 144
-// hours are as many as the paper's. For every two of them there is a run of the Threshold experiment, with the two
-// lengths of anomalies that are long enough to be found. A few more are for checks and are in no table. The sample is
-// stratified, see drawCells, and what is printed are averages per run, so that they compare with the published sums.
-// Options.Nodes can be from 8 to 1000 instead of the paper's 128; the number of anomalous members scales with it.
+// The paper ran the Interval experiment 4320 times per configuration. Options.Duration is the total
+// virtual time of that experiment per variant. One run takes two minutes, so the default of 36
+// minutes gives 18 runs, and 144 hours give the paper's number. For every two of those there is one
+// run of the Threshold experiment, using the two anomaly lengths that are long enough to be
+// detected. A few additional runs serve only the checks and appear in no table.
 //
-// # The verdict
+// The sample is stratified (see drawCells), and the tables show averages per run, so that they are
+// comparable with the published totals. Options.Nodes may be from 8 to 1000 instead of the paper's
+// 128, and the number of anomalous members scales with it.
 //
-//   - Completeness (SWIM, section 3): every healthy member holds dead who is silent for longer than a confirmed
-//     suspicion lasts, and a fair time for the probes before it and the rumours after it.
-//   - Healing: after the last anomaly every member is alive to every other one.
-//   - Accuracy: Lifeguard has at most a quarter of SWIM's false positives, over the sample and some runs in which
-//     SWIM must have many.
-//   - The machines' own invariants, now and then; no message that another machine refuses; no datagram of more than
-//     1400 bytes.
+// # The checks
+//
+//   - Completeness (SWIM, section 3): every healthy member declares a silent member dead within the
+//     timeout of a confirmed suspicion, plus allowances for probing and dissemination.
+//   - Healing: after the last anomaly, every member sees every other as alive.
+//   - Accuracy: Lifeguard has at most a quarter of SWIM's false positives, over the sample and some
+//     runs in which SWIM is certain to have many.
+//   - The state machines' own invariants hold when sampled, no member rejects a message, and no
+//     datagram exceeds 1400 bytes.
 var detection = Scenario{
 	Name:    "detection",
-	Summary: "failure detection alone, with slow members: SWIM and Lifeguard beside the published figures",
+	Summary: "failure detection only, with slow members: SWIM and Lifeguard compared with published figures",
 	Run: func(options Options) (*Outcome, error) {
 		var variants []variant
 		for _, v := range gossip.Variants {
@@ -60,7 +67,7 @@ const (
 	maxIntervals           = 100_000
 )
 
-// detect tries the variants on a sample of cells.
+// detect runs the variants on a sample of cells.
 func detect(options Options, variants []variant) (*Outcome, error) {
 	members, duration := options.Nodes, options.Duration
 	if members == 0 {
@@ -71,7 +78,7 @@ func detect(options Options, variants []variant) (*Outcome, error) {
 	}
 	intervals := max(int(min(duration/experimentTime, maxIntervals)), 1)
 	if members < minMembers || members > maxMembers {
-		return nil, fmt.Errorf("detection has from %d to %d nodes, not %d", minMembers, maxMembers, members)
+		return nil, fmt.Errorf("detection needs from %d to %d nodes, not %d", minMembers, maxMembers, members)
 	}
 	d := &detectionRun{options: options, hash: fnv.New64a()}
 	d.outcome.Report = sim.Report{Seed: options.Seed, Scenario: "detection", Verdict: sim.OK, Faults: map[string]int64{}}
@@ -89,15 +96,15 @@ func detect(options Options, variants []variant) (*Outcome, error) {
 	return &d.outcome, nil
 }
 
-// detectionRun is the scenario under way.
+// detectionRun is the state of one run of the scenario.
 type detectionRun struct {
 	options Options
 	outcome Outcome
 	tallies []tally     // by variant
-	hash    hash.Hash64 // over the hashes of the worlds
+	hash    hash.Hash64 // hash of the worlds' hashes
 }
 
-// try tries the variants on the cells, until something is wrong.
+// try runs every variant on every cell, and stops at the first failure.
 func (d *detectionRun) try(cells []cell, variants []variant) {
 	for _, c := range cells {
 		for i, v := range variants {
@@ -106,7 +113,7 @@ func (d *detectionRun) try(cells []cell, variants []variant) {
 				by.progress = func(virtual time.Duration) { d.options.Progress(passed + virtual) }
 			}
 			if c.experiment == contrast && v.Variant != gossip.SWIM && v.Variant != gossip.Lifeguard {
-				continue // nothing is demanded of them
+				continue // the accuracy check does not use them
 			}
 			m := newTrial(c, v, by).run(by.progress)
 			d.add(&m)
@@ -120,7 +127,7 @@ func (d *detectionRun) try(cells []cell, variants []variant) {
 	}
 }
 
-// add adds a world to the report.
+// add adds one world's measurement to the report.
 func (d *detectionRun) add(m *measurement) {
 	_, _ = d.hash.Write(binary.BigEndian.AppendUint64(nil, m.hash)) // never fails
 	d.outcome.Events += m.report.Events
@@ -128,7 +135,8 @@ func (d *detectionRun) add(m *measurement) {
 	d.outcome.Faults["block"] += int64(m.cell.anomalies())
 }
 
-// compareFalsePositives demands that Lifeguard has far fewer of them than SWIM: 1.5 % were published.
+// compareFalsePositives checks that Lifeguard has far fewer false positives than SWIM. The paper
+// reports 1.5% as many.
 func (d *detectionRun) compareFalsePositives() {
 	var compared [len(gossip.Variants)]int64
 	for i := range d.tallies {

@@ -8,58 +8,60 @@ import (
 	"github.com/ember-cluster/ember/core/wire"
 )
 
-// blocked is what an anomaly does to a member: it blocks immediately before it sends and after it receives any message.
+// blocked models an anomaly: the member blocks immediately before it sends and after it receives
+// any message.
 //
-// The measured implementation has a loop of its own for the probes, which waits in the first ping that it sends, one
-// for gossip, and timers for suspicions. So until the machine has composed the ping of a probe, its deadlines are met
-// in time and what it composes waits; then they wait too, until the end. A probe that was begun meanwhile has failed
-// by then, for its time is over before its answer can be read; and a suspicion runs out though the refutation is
-// there, unread:
+// The implementation that the paper measured has a probe loop, which blocks in the first ping that
+// it sends, a gossip loop, and timers for suspicions. So the state machine's deadlines fire on
+// time, with its output queued, until it produces the ping of a probe. After that, its deadlines
+// also wait for the end of the anomaly. By then the probe has timed out before its ack can be read,
+// and a suspicion can time out although its refutation is in the inbox:
 //
 //	          anomaly begins                      sends a ping of its own probe
 //	running ─────────────────► blocked ─────────────────────────────────────► stuck
 //	   ▲                          │                                              │
 //	   └── outbox, timers, inbox ─┴──────────────── anomaly ends ────────────────┘
 type blocked struct {
-	// until is when the anomaly ends, 0 if there is none.
+	// until is the end of the current anomaly, or 0.
 	until time.Duration
-	// stuck is set when the failure detector's loop waits in a send.
+	// stuck is set while the probe loop is blocked in a send.
 	stuck  bool
-	outbox mail // composed and not sent
-	inbox  mail // received and not acted on
+	outbox mailbox // produced but not yet sent
+	inbox  mailbox // received but not yet handled
 }
 
-// mail is messages that wait, in order.
-type mail struct {
-	letters []letter
-	bytes   []byte // the payloads, one after another
+// mailbox is a FIFO queue of messages.
+type mailbox struct {
+	messages []queuedMessage
+	bytes    []byte // the concatenated payloads
 }
 
-type letter struct {
+type queuedMessage struct {
 	peer     wire.NodeID
 	reliable bool
 	length   int
 }
 
-func (m *mail) put(l letter, payload []byte) {
+func (m *mailbox) put(l queuedMessage, payload []byte) {
 	l.length = len(payload)
-	m.letters = append(m.letters, l)
+	m.messages = append(m.messages, l)
 	m.bytes = append(m.bytes, payload...)
 }
 
-// empty takes all messages out, and keeps the memory. They may not be put in again meanwhile.
-func (m *mail) empty(take func(l letter, payload []byte)) {
+// drain passes every message to take and empties the mailbox, keeping its memory. The function take
+// must not add to the mailbox.
+func (m *mailbox) drain(take func(l queuedMessage, payload []byte)) {
 	at := 0
-	for _, l := range m.letters {
+	for _, l := range m.messages {
 		take(l, m.bytes[at:at+l.length])
 		at += l.length
 	}
-	m.letters, m.bytes = m.letters[:0], m.bytes[:0]
+	m.messages, m.bytes = m.messages[:0], m.bytes[:0]
 }
 
-// followAnomaly lets an anomaly end and the next one begin, if it is time. At the end of each there is a deadline, so
-// it is not missed.
-func (m *member) followAnomaly(now time.Duration) {
+// updateAnomaly ends the current anomaly and starts the next when they are due. The member has a
+// deadline at the end of each anomaly, so it cannot miss one.
+func (m *member) updateAnomaly(now time.Duration) {
 	if !m.trial.isAnomalous[m.index] {
 		return
 	}
@@ -74,14 +76,14 @@ func (m *member) followAnomaly(now time.Duration) {
 	}
 }
 
-// unblock lets everything happen that the anomaly has kept. First come the timers, which needed no message, and then
-// what was received.
+// unblock sends the outbox, fires the overdue timers, and then handles the inbox. Timers go before
+// the inbox because they did not have to wait for a message.
 func (m *member) unblock(now time.Duration) {
 	m.until, m.stuck = 0, false
-	m.outbox.empty(func(l letter, payload []byte) { m.transmit(l.peer, payload, l.reliable) })
+	m.outbox.drain(func(l queuedMessage, payload []byte) { m.transmit(l.peer, payload, l.reliable) })
 	m.advance(now)
-	m.inbox.empty(func(l letter, payload []byte) { m.receive(l.peer, payload, l.reliable) })
+	m.inbox.drain(func(l queuedMessage, payload []byte) { m.receive(l.peer, payload, l.reliable) })
 }
 
-// isProbe reports whether a payload is a ping of the machine's own probe.
+// isProbe reports whether payload is the ping of the member's own probe.
 func isProbe(payload []byte) bool { return strings.HasPrefix(gossip.Describe(payload), "ping #") }

@@ -9,24 +9,27 @@ import (
 )
 
 const (
-	// firstProbe, in protocol periods, is how long it may take until somebody probes a member that has fallen silent, and
-	// others confirm the suspicion, by which it shrinks to its least timeout. SWIM expects the first after 1/(1-e^-q)
-	// periods, q the part of the members that is not silent. That nobody has probed a member after 20 periods has odds
-	// of e^-15, with a quarter of them silent.
+	// firstProbe is the allowance, in protocol periods, until some member probes a silent one and
+	// others confirm the suspicion, which reduces its timeout to the minimum. SWIM expects the
+	// first probe after 1/(1-e^-q) periods, where q is the fraction of members that are not silent.
+	// With a quarter silent, the probability of no probe in 20 periods is e^-15.
 	firstProbe = 20
-	// spreading is how long a rumour may take to reach all. Median infections take one to three periods.
+	// spreading is the allowance, in protocol periods, for an update to reach all members. The
+	// median is one to three periods.
 	spreading = 10
 )
 
-// leastSuspicion returns an upper bound, at most a sixth of α periods above it, of how long a suspicion lasts that is
-// confirmed: α·log10(n) periods. The digits of n⁶ bound the logarithm without a float: 6·log10(n) < digits.
+// leastSuspicion returns an upper bound on the timeout of a confirmed suspicion, α·log10(n)
+// periods, that is at most α/6 periods too high. It avoids floating point by counting the digits of
+// n⁶: 6·log10(n) < digits.
 func leastSuspicion(members int) time.Duration {
 	config := gossip.DefaultConfig()
 	digits := 0
 	for power := sixthPower(uint64(members)); power > 0; power /= 10 {
 		digits++
 	}
-	return config.ProbeInterval * time.Duration(config.Alpha*max(digits, 6)) / 6 // log10(n) counts as at least 1
+	// log10(n) counts as at least 1
+	return config.ProbeInterval * time.Duration(config.Alpha*max(digits, 6)) / 6
 }
 
 func sixthPower(n uint64) uint64 {
@@ -41,13 +44,14 @@ func sixthPower(n uint64) uint64 {
 	return power
 }
 
-// detectionBound is the time after which every healthy member must hold a silent one dead, whatever the variant.
+// detectionBound is the time within which every healthy member must declare a silent one dead, in
+// any variant.
 func detectionBound(members int) time.Duration {
 	bound := leastSuspicion(members) + (firstProbe+spreading)*gossip.DefaultConfig().ProbeInterval
 	return bound.Truncate(time.Second) + time.Second
 }
 
-// checkComplete is SWIM's completeness: every silent member is held dead by every healthy one.
+// checkComplete checks SWIM's completeness: every healthy member considers every silent one dead.
 func (t *trial) checkComplete() {
 	for about, silent := range t.isAnomalous {
 		for at, m := range t.members {
@@ -63,10 +67,10 @@ func (t *trial) checkComplete() {
 	}
 }
 
-// healedNow reports whether every member is alive to every other one.
+// healedNow reports whether every member sees every other as alive.
 func (t *trial) healedNow() bool { return t.unhealed() == "" }
 
-// unhealed names a member that is not alive to another one.
+// unhealed describes a member that another does not see as alive, or returns "".
 func (t *trial) unhealed() string {
 	for at, m := range t.members {
 		if m == nil {

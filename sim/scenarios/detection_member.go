@@ -13,11 +13,12 @@ import (
 
 const (
 	gossipPort = 7946
-	// checkInterval is the time between two looks at a machine's invariants, which cost more than the machine does.
+	// checkInterval is the time between checks of a state machine's invariants, which cost more
+	// than running it.
 	checkInterval = 10 * time.Second
 )
 
-// detector is what a member does its failure detection with: a *gossip.Machine, or what a test puts in its place.
+// detector is a member's failure detector: a *gossip.Machine, or a test's substitute.
 type detector interface {
 	Receive(now time.Duration, from wire.NodeID, payload []byte, reliable bool) error
 	Advance(now time.Duration)
@@ -27,27 +28,28 @@ type detector interface {
 	Check() error
 }
 
-// member is the process of one member: a failure detector, and nothing else. Datagrams carry bare payloads, of which
-// the address tells the sender; what is to be reliable takes a stream of its own, whose end is the message's.
+// member is a process that runs only a failure detector. Datagrams carry bare payloads, and the
+// source address identifies the sender. Each reliable message uses its own stream and ends when the
+// stream closes.
 type member struct {
 	trial   *trial
 	index   int
 	host    *sim.Host
 	machine detector
-	// sendDatagram and sendStream carry a payload to a member.
+	// sendDatagram and sendStream send a payload to a member.
 	sendDatagram, sendStream func(to netip.AddrPort, payload []byte)
-	arriving                 map[uint64]*arrival // streams that peers have opened
+	arriving                 map[uint64]*arrival // inbound streams
 	checkAt                  time.Duration
 	blocked
 }
 
-// arrival is a reliable message of which not everything is here yet.
+// arrival is a partly received reliable message.
 type arrival struct {
 	from    wire.NodeID
 	payload []byte
 }
 
-// memberProgram is what a member's host runs.
+// memberProgram is the sim.Program of a member's host.
 type memberProgram struct {
 	trial *trial
 	index int
@@ -71,7 +73,7 @@ func (p memberProgram) Boot(h *sim.Host) sim.Process {
 		bus.CloseStream(stream)
 	}
 	t.members[index] = m
-	m.settle()
+	m.flush()
 	return m
 }
 
@@ -90,7 +92,7 @@ func (m *member) NextDeadline() time.Duration {
 // Handle implements sim.Process.
 func (m *member) Handle(e sim.Event) {
 	now := m.host.Now()
-	m.followAnomaly(now)
+	m.updateAnomaly(now)
 	switch e.Kind {
 	case sim.EventDatagram:
 		m.receive(memberAt(e.From.Addr()), e.Data, false)
@@ -105,7 +107,7 @@ func (m *member) Handle(e sim.Event) {
 	case sim.EventStreamClosed:
 		a := m.arriving[uint64(e.Stream)]
 		delete(m.arriving, uint64(e.Stream))
-		if a != nil && e.Reason == nil { // else it is this member's own, or one that broke
+		if a != nil && e.Reason == nil { // ignore outbound and broken streams
 			m.receive(a.from, a.payload, true)
 		}
 	default:
@@ -115,24 +117,24 @@ func (m *member) Handle(e sim.Event) {
 
 func (m *member) receive(from wire.NodeID, payload []byte, reliable bool) {
 	if m.until > 0 {
-		m.inbox.put(letter{peer: from, reliable: reliable}, payload)
+		m.inbox.put(queuedMessage{peer: from, reliable: reliable}, payload)
 		return
 	}
 	if err := m.machine.Receive(m.host.Now(), from, payload, reliable); err != nil {
 		m.trial.violated("%s refuses a message of %v: %v: %s", m.host.Name(), from, err, gossip.Describe(payload))
 	}
-	m.settle()
+	m.flush()
 }
 
 func (m *member) advance(now time.Duration) {
 	if !m.stuck {
 		m.machine.Advance(now)
-		m.settle()
+		m.flush()
 	}
 }
 
-// settle carries out what the machine wants, and looks at its invariants now and then.
-func (m *member) settle() {
+// flush carries out the state machine's output and periodically checks its invariants.
+func (m *member) flush() {
 	sends, changes := m.machine.Take()
 	for i := range sends {
 		m.send(&sends[i])
@@ -152,17 +154,18 @@ func (m *member) check() {
 	}
 }
 
-// send sends a message, or keeps it for the end of the anomaly.
+// send sends a message, or queues it until the anomaly ends.
 func (m *member) send(s *gossip.Send) {
 	if m.until > 0 {
-		m.outbox.put(letter{peer: s.To, reliable: s.Reliable}, s.Payload)
+		m.outbox.put(queuedMessage{peer: s.To, reliable: s.Reliable}, s.Payload)
 		m.stuck = m.stuck || isProbe(s.Payload)
 		return
 	}
 	m.transmit(s.To, s.Payload, s.Reliable)
 }
 
-// transmit gives a message to the network. It is counted as in production, where it goes in an envelope.
+// transmit passes a message to the network. Its size is counted with the envelope that production
+// adds.
 func (m *member) transmit(to wire.NodeID, payload []byte, reliable bool) {
 	length := len(payload) + wire.Overhead
 	m.trial.sent(length)
@@ -177,12 +180,12 @@ func (m *member) transmit(to wire.NodeID, payload []byte, reliable bool) {
 	}
 }
 
-// Members are numbered from 0. The name, the id and the address of each tell its number.
+// Members are numbered from 0. A member's name, ID and address each encode its number.
 func memberName(index int) string { return fmt.Sprintf("member-%d", index+1) }
 
 func memberID(index int) wire.NodeID {
 	var id wire.NodeID
-	binary.BigEndian.PutUint32(id[:], uint32(index)+1) // traces show these bytes of it
+	binary.BigEndian.PutUint32(id[:], uint32(index)+1) // traces show these bytes
 	return id
 }
 

@@ -7,24 +7,25 @@ import (
 )
 
 const (
-	// publishedMembers is the size of the group that the published figures were measured on.
+	// publishedMembers is the group size of the published figures.
 	publishedMembers = 128
-	// publishedRuns of the Interval experiment add up to each published total: 9 numbers of anomalous members,
-	// 6 durations, 8 gaps, 10 repetitions.
+	// publishedRuns is the number of Interval runs in each published total: 9 counts of anomalous
+	// members, 6 durations, 8 gaps and 10 repetitions.
 	publishedRuns = 9 * 6 * 8 * 10
 )
 
-// published are the figures of one variant in Dadgar, Phillips, Currey: Lifeguard: Local Health Awareness for More
-// Accurate Failure Detection, arXiv 1707.00788v2, for α = 5 and β = 6.
+// published holds the figures for one variant in Dadgar, Phillips and Currey, "Lifeguard: Local
+// Health Awareness for More Accurate Failure Detection", arXiv 1707.00788v2, for α = 5 and β = 6.
 type published struct {
-	// Totals of the Interval experiment: FP Events and FP- Events (Table IV), messages and bytes sent.
+	// Totals of the Interval experiment: FP Events and FP- Events (Table IV), messages and bytes
+	// sent.
 	falsePositives, atHealthy int64
 	messages, mebibytes       int64
 	// Latencies of the Threshold experiment: median, 99th and 99.9th percentile.
 	first, full [3]time.Duration
 }
 
-// publishedFigures returns what the paper has measured of a variant.
+// publishedFigures returns the paper's measurements of a variant.
 func publishedFigures(v gossip.Variant) published {
 	return [...]published{
 		gossip.SWIM: {339002, 1326, millions(435, 33), gibibytes(149, 15),
@@ -40,13 +41,13 @@ func publishedFigures(v gossip.Variant) published {
 	}[v]
 }
 
-// millions is whole.hundredths millions.
+// millions returns whole.hundredths million.
 func millions(whole, hundredths int64) int64 { return (100*whole + hundredths) * 10_000 }
 
-// gibibytes is whole.hundredths GiB, in MiB.
+// gibibytes converts whole.hundredths GiB to MiB.
 func gibibytes(whole, hundredths int64) int64 { return (100*whole + hundredths) * 1024 / 100 }
 
-// hundredths is three percentiles, of which each is given in hundredths of a second.
+// hundredths converts three percentiles from hundredths of a second.
 func hundredths(median, p99, p999 time.Duration) [3]time.Duration {
 	const unit = 10 * time.Millisecond
 	return [3]time.Duration{median * unit, p99 * unit, p999 * unit}

@@ -12,16 +12,16 @@ var (
 	anomalousCounts = []int{1, 4, 8, 12, 16, 20, 24, 28, 32} // C, of publishedMembers
 	anomalyLengths  = milliseconds(128, 512, 2048, 8192, 16384, 32768)
 	anomalyGaps     = milliseconds(1, 4, 16, 64, 256, 1024, 4096, 16384)
-	// Shorter anomalies than these pass before a suspicion does, and nothing is detected.
+	// Shorter anomalies end before a suspicion times out, so they are never detected.
 	detectableLengths = milliseconds(16384, 32768)
 )
 
 const (
-	quiesce        = 15 * time.Second  // from the start of the members to the first anomaly
+	quiesce        = 15 * time.Second  // from the members' boot to the first anomaly
 	experimentTime = 120 * time.Second // from there to the end of the experiment
 
-	// In the contrast experiment suspicions run out within each anomaly, and there is hardly any time to hear of a
-	// refutation.
+	// In the contrast experiment, suspicions time out within each anomaly, and the gaps are too
+	// short for a refutation to spread.
 	contrastLength = 16384 * time.Millisecond
 	contrastGap    = 4 * time.Millisecond
 )
@@ -34,14 +34,14 @@ func milliseconds(values ...int) []time.Duration {
 	return durations
 }
 
-// experiment says how the anomalies of a cell follow one another.
+// experiment is the pattern of anomalies in a cell.
 type experiment uint8
 
 const (
-	interval  experiment = iota // the paper's: again and again for experimentTime
-	threshold                   // the paper's: once
-	silence                     // once, for longer than any failure detector may need: for the check of completeness
-	contrast                    // again and again, with parameters that SWIM is sure to have false positives with
+	interval  experiment = iota // from the paper: repeated for experimentTime
+	threshold                   // from the paper: once
+	silence                     // once, for longer than detectionBound, to check completeness
+	contrast                    // repeated, with parameters that guarantee false positives in SWIM
 	experiments
 )
 
@@ -52,14 +52,15 @@ func (e experiment) String() string { return experimentNames[e] }
 // repeats reports whether there is more than one anomaly.
 func (e experiment) repeats() bool { return e == interval || e == contrast }
 
-// cell is one point of the space of parameters. Every variant is tried on the same cells, with the same seeds.
+// cell is one point in the parameter space. Every variant runs on the same cells with the same
+// seeds.
 type cell struct {
 	experiment experiment
 	seed       uint64
 	members    int           // n
-	anomalous  int           // C: how many members are anomalous
-	length     time.Duration // D: how long an anomaly lasts
-	gap        time.Duration // I: from its end to the next one, if they repeat
+	anomalous  int           // C: number of anomalous members
+	length     time.Duration // D: duration of an anomaly
+	gap        time.Duration // I: time between anomalies, if they repeat
 }
 
 func (c cell) String() string {
@@ -70,7 +71,7 @@ func (c cell) String() string {
 	return fmt.Sprintf("%s, seed %d", text, c.seed)
 }
 
-// anomalies returns how many anomalies there are: with gaps in between, they go on until the experiment's time is over.
+// anomalies returns the number of anomalies. Repeating ones continue for experimentTime.
 func (c cell) anomalies() int {
 	if !c.experiment.repeats() {
 		return 1
@@ -79,12 +80,12 @@ func (c cell) anomalies() int {
 	return int((experimentTime + period - 1) / period)
 }
 
-// end returns when the last anomaly ends.
+// end returns the time at which the last anomaly ends.
 func (c cell) end() time.Duration {
 	return quiesce + time.Duration(c.anomalies()-1)*(c.length+c.gap) + c.length
 }
 
-// anomalyAt returns when the anomaly ends that lasts at an instant, 0 if there is none.
+// anomalyAt returns the end of the anomaly that is in progress at now, or 0.
 func (c cell) anomalyAt(now time.Duration) (until time.Duration) {
 	if now < quiesce || now >= c.end() {
 		return 0
@@ -96,8 +97,8 @@ func (c cell) anomalyAt(now time.Duration) (until time.Duration) {
 	return begin + c.length
 }
 
-// drawCells draws so many cells of the Interval experiment, half as many of the Threshold experiment, and a few for
-// checks.
+// drawCells draws the given number of Interval cells, half as many Threshold cells, and a few cells
+// for the checks.
 func drawCells(seed uint64, members, intervals int) []cell {
 	scaled := func(count int) int { return max(count*members/publishedMembers, 1) }
 	var cells []cell
@@ -114,7 +115,8 @@ func drawCells(seed uint64, members, intervals int) []cell {
 	add(silence, 1+intervals/36, func(c *cell) {
 		c.anomalous, c.length = scaled(anomalousCounts[counts.draw(len(anomalousCounts))]), detectionBound(members)+time.Second
 	})
-	add(contrast, max(publishedMembers/members, 1), func(c *cell) { // several of small groups, which leave more to chance
+	// Small groups are noisier, so they get more runs.
+	add(contrast, max(publishedMembers/members, 1), func(c *cell) {
 		c.anomalous, c.length, c.gap = members/4, contrastLength, contrastGap
 	})
 	add(threshold, (intervals+1)/2, func(c *cell) {
@@ -129,14 +131,15 @@ func drawCells(seed uint64, members, intervals int) []cell {
 	return cells
 }
 
-// strata draws the parameters of the Interval experiment. Each value comes as often as any other, so an average over
-// the sample is an unbiased estimate of that over all cells. As most false positives come from few cells, with long
-// anomalies of many members and short gaps, parameters are drawn jointly: with each length come the lower, the middle
-// and the upper third of the numbers of members equally often, and so does each gap.
+// strata draws the parameters of the Interval experiment. Every value occurs equally often, so the
+// sample's mean is an unbiased estimate of the mean over all cells. Most false positives come from
+// the few cells with long anomalies, many anomalous members and short gaps, so parameters are drawn
+// jointly: each length is paired equally often with each third of the member counts and with each
+// gap.
 type strata struct {
-	pairs  deck    // of a length and a third
-	counts [3]deck // of each third
-	gaps   []deck  // of each length
+	pairs  deck    // pairs of a length and a third
+	counts [3]deck // member counts within each third
+	gaps   []deck  // gaps for each length
 }
 
 func newStrata(source *random.Stream) *strata {
@@ -159,7 +162,7 @@ func (s *strata) draw(c *cell) {
 	c.gap = anomalyGaps[s.gaps[length].draw(len(anomalyGaps))]
 }
 
-// deck draws without putting back, and is shuffled anew when it is empty.
+// deck draws without replacement, and is reshuffled when it is empty.
 type deck struct {
 	source *random.Stream
 	cards  []int

@@ -8,15 +8,15 @@ import (
 	"github.com/ember-cluster/ember/core/gossip"
 )
 
-// tally sums up the trials of one variant.
+// tally accumulates the trials of one variant.
 type tally struct {
 	variant                   gossip.Variant
-	intervals                 int64 // runs of the Interval experiment, which the sums are about
+	intervals                 int64 // number of Interval runs in the sums below
 	falsePositives, atHealthy int64
 	messages, bytes           int64
 	first, full               []time.Duration // of the Threshold experiment
 	healed                    []time.Duration // of all experiments
-	compared                  int64           // false positives of the Interval experiment and the contrast
+	compared                  int64           // false positives in Interval and contrast runs
 }
 
 func (t *tally) add(m *measurement) {
@@ -37,7 +37,8 @@ func (t *tally) add(m *measurement) {
 	}
 }
 
-// percentile returns the nearest-rank percentile of a sample, in thousandths: 500 is the median. 0 if there is none.
+// percentile returns the nearest-rank percentile of sample, or 0 if it is empty. The rank is in
+// thousandths, so 500 is the median.
 func percentile(sample []time.Duration, thousandths int) time.Duration {
 	if len(sample) == 0 {
 		return 0
@@ -48,7 +49,7 @@ func percentile(sample []time.Duration, thousandths int) time.Duration {
 	return sorted[max(rank, 1)-1]
 }
 
-// average formats total/count with so many digits after the point.
+// average formats total/count with the given number of decimal places.
 func average(total, count int64, digits int) string {
 	unit := int64(1)
 	for range digits {
@@ -67,14 +68,15 @@ func describeCells(cells []cell, variants []variant) []string {
 		counts[c.experiment]++
 	}
 	return []string{
-		fmt.Sprintf("%d members, and %d variants of their failure detector, each on the same cells and seeds",
+		fmt.Sprintf("%d members and %d failure detector variants, each on the same parameters and seeds",
 			cells[0].members, len(variants)),
-		fmt.Sprintf("%d runs of the Interval experiment, %d of the Threshold experiment, and %d for checks, of each variant",
+		fmt.Sprintf("%d runs of the Interval experiment, %d of the Threshold experiment, and %d for checks, per variant",
 			counts[interval], counts[threshold], counts[silence]+counts[contrast]),
 	}
 }
 
-// intervalTable compares averages per run of the Interval experiment: the published totals are sums over all cells.
+// intervalTable compares the Interval experiment with the paper as averages per run, because the
+// published figures are totals over all cells.
 func intervalTable(tallies []tally, members int) []string {
 	lines := []string{
 		heading("Interval experiment: averages of %d runs", tallies[0].intervals, members, "averages of 4320 runs"),
@@ -95,7 +97,7 @@ func intervalTable(tallies []tally, members int) []string {
 	return lines
 }
 
-// percent formats a part of a whole, "-" if there is none.
+// percent formats part as a percentage of whole, or "-" if whole is 0.
 func percent(part, whole int64) string {
 	if whole == 0 {
 		return "-"
@@ -103,19 +105,20 @@ func percent(part, whole int64) string {
 	return average(100*part, whole, 1) + " %"
 }
 
-// thresholdTable compares percentiles of the latencies of the Threshold experiment, and shows how long healing took.
+// thresholdTable compares the latency percentiles of the Threshold experiment with the paper, and
+// lists the healing times.
 func thresholdTable(tallies []tally, members int) []string {
 	lines := []string{
-		heading("Threshold experiment: median / 99 %% / 99.9 %% of %d anomalies found out, in seconds", int64(len(tallies[0].first)),
+		heading("Threshold experiment: median / 99 %% / 99.9 %% of %d detected anomalies, in seconds", int64(len(tallies[0].first)),
 			members, "of all"),
-		fmt.Sprintf("%-15s%-46s%s", "", "first verdict", "known to every healthy member"),
+		fmt.Sprintf("%-15s%-46s%s", "", "first detection", "known to every healthy member"),
 	}
 	for i := range tallies {
 		t, p := &tallies[i], publishedFigures(tallies[i].variant)
 		lines = append(lines, fmt.Sprintf("%-15s%-46s%s", t.variant,
 			percentiles(t.first)+bracket(members, seconds(p.first[:])), percentiles(t.full)+bracket(members, seconds(p.full[:]))))
 	}
-	lines = append(lines, "From the end of the last anomaly until all were alive to all: median, longest")
+	lines = append(lines, "From the end of the last anomaly until all see each other alive: median, longest")
 	for i := range tallies {
 		t := &tallies[i]
 		lines = append(lines, fmt.Sprintf("%-15s%v, %v", t.variant, percentile(t.healed, 500), percentile(t.healed, 1000)))
@@ -123,7 +126,7 @@ func thresholdTable(tallies []tally, members int) []string {
 	return lines
 }
 
-// heading says what a table has measured, and what was published beside it.
+// heading formats a table's title, with a note on the published figures.
 func heading(format string, count int64, members int, published string) string {
 	return fmt.Sprintf(format, count) + bracket(members, "published: "+published)
 }
@@ -132,7 +135,7 @@ func percentiles(sample []time.Duration) string {
 	return seconds([]time.Duration{percentile(sample, 500), percentile(sample, 990), percentile(sample, 999)})
 }
 
-// seconds formats durations as seconds with two digits.
+// seconds formats durations as seconds with two decimal places.
 func seconds(durations []time.Duration) string {
 	text := ""
 	for i, d := range durations {
@@ -144,7 +147,8 @@ func seconds(durations []time.Duration) string {
 	return text
 }
 
-// bracket puts a published figure behind a measured one, if they are of groups of the same size.
+// bracket formats a published figure to follow a measured one. It returns "" if the group sizes
+// differ.
 func bracket(members int, text string) string {
 	if members != publishedMembers {
 		return ""

@@ -16,12 +16,12 @@ import (
 	"github.com/ember-cluster/ember/sim"
 )
 
-// smallSample is a sample of detection that takes about a second.
+// smallSample returns options for a detection run that takes about a second.
 func smallSample(seed uint64) Options {
 	return Options{Seed: seed, Nodes: 16, Duration: 4 * time.Minute}
 }
 
-// A sample is clean, its history repeats, and it shows what was measured of each variant.
+// A sample passes, is deterministic, and reports measurements for each variant.
 func TestDetectionRepeats(t *testing.T) {
 	var outcomes []*Outcome
 	divergence := sim.Twice(func(journal *sim.Journal) {
@@ -61,8 +61,8 @@ func TestDetectionOptions(t *testing.T) {
 	}
 }
 
-// In the contrast experiment SWIM has false positives and Lifeguard next to none, whatever the seed and the size: the
-// comparison rests on it.
+// The accuracy check relies on the contrast experiment, in which SWIM has false positives and
+// Lifeguard almost none, for any seed and size.
 func TestDetectionContrast(t *testing.T) {
 	for _, members := range []int{minMembers, 16, 32} {
 		for seed := uint64(1); seed <= 3; seed++ {
@@ -77,8 +77,8 @@ func TestDetectionContrast(t *testing.T) {
 	}
 }
 
-// sabotaged is a detector with a planted bug: each function, if there is one, takes the place of a method's result or
-// argument.
+// sabotaged is a detector with a planted bug. Each non-nil function alters a method's argument or
+// result.
 type sabotaged struct {
 	detector
 	hears  func(payload []byte) bool
@@ -119,7 +119,7 @@ func sabotage(v gossip.Variant, plant func(s *sabotaged, index int)) variant {
 	return planted
 }
 
-// ignored is a detector that does not know of some members, and so never probes them.
+// ignored is a detector that does not know some members and so never probes them.
 type ignored struct{ detector }
 
 func (i ignored) Receive(now time.Duration, from wire.NodeID, payload []byte, reliable bool) error {
@@ -130,14 +130,15 @@ func (i ignored) Receive(now time.Duration, from wire.NodeID, payload []byte, re
 	return err
 }
 
-// Each check of the scenario catches the bug that it is there for.
+// Each of the scenario's checks catches the bug that it is meant for.
 func TestDetectionCatchesPlantedBugs(t *testing.T) {
 	swim, lifeguard := newVariant(gossip.SWIM), newVariant(gossip.Lifeguard)
-	impatient, patient, unimpressed, proud := lifeguard, swim, lifeguard, lifeguard
+	impatient, patient, unconfirmed, plainSWIM := lifeguard, swim, lifeguard, lifeguard
 	impatient.config.Alpha, impatient.config.Beta = 1, 1
 	patient.config.Alpha = 60
-	unimpressed.config.Alpha, unimpressed.config.Beta = 30, 1 // the timeout of a suspicion that nobody confirms, for all
-	proud.config = swim.config
+	// every suspicion gets the unconfirmed timeout
+	unconfirmed.config.Alpha, unconfirmed.config.Beta = 30, 1
+	plainSWIM.config = swim.config
 
 	unprobed := newVariant(gossip.SWIM)
 	unprobed.build = func(config gossip.Config, index int, ids []wire.NodeID, source *random.Stream) detector {
@@ -147,7 +148,7 @@ func TestDetectionCatchesPlantedBugs(t *testing.T) {
 		return ignored{machine}
 	}
 	unrefuting := sabotage(gossip.SWIM, func(s *sabotaged, index int) {
-		own := memberID(index).String()[:8] // as Describe shows it
+		own := memberID(index).String()[:8] // as Describe prints it
 		s.hears = func(payload []byte) bool {
 			text := gossip.Describe(payload)
 			return !strings.Contains(text, "suspect("+own) && !strings.Contains(text, "dead("+own)
@@ -175,9 +176,9 @@ func TestDetectionCatchesPlantedBugs(t *testing.T) {
 		planted variant
 		detail  string
 	}{
-		{"suspicions run out too soon", impatient, "false positives on the sample"},
-		{"Lifeguard does nothing", proud, "false positives on the sample"},
-		{"confirmations are ignored", unimpressed, "every healthy member must hold it dead"},
+		{"suspicions time out too soon", impatient, "false positives on the sample"},
+		{"Lifeguard does nothing", plainSWIM, "false positives on the sample"},
+		{"confirmations are ignored", unconfirmed, "every healthy member must hold it dead"},
 		{"suspicions last too long", patient, "every healthy member must hold it dead"},
 		{"some are never probed", unprobed, "every healthy member must hold it dead"},
 		{"nobody refutes", unrefuting, "after the last anomaly member-"},
@@ -197,7 +198,8 @@ func TestDetectionCatchesPlantedBugs(t *testing.T) {
 	}
 }
 
-// A blocked member sends nothing, and all that it has composed and received meanwhile goes on at the end.
+// A blocked member sends nothing, and its queued messages are sent and handled when the anomaly
+// ends.
 func TestDetectionBlocks(t *testing.T) {
 	var trace bytes.Buffer
 	c := cell{experiment: interval, seed: 1, members: minMembers, anomalous: 2, length: 8192 * time.Millisecond, gap: 1024 * time.Millisecond}
@@ -223,8 +225,8 @@ func TestDetectionBlocks(t *testing.T) {
 		}
 	}
 	for _, m := range trial.members {
-		if len(m.inbox.letters)+len(m.outbox.letters) > 0 || m.until > 0 {
-			t.Errorf("%s holds back %d and %d messages until %v", m.host.Name(), len(m.inbox.letters), len(m.outbox.letters), m.until)
+		if len(m.inbox.messages)+len(m.outbox.messages) > 0 || m.until > 0 {
+			t.Errorf("%s holds back %d and %d messages until %v", m.host.Name(), len(m.inbox.messages), len(m.outbox.messages), m.until)
 		}
 		sent += m.host.Boots()
 	}
@@ -233,7 +235,7 @@ func TestDetectionBlocks(t *testing.T) {
 	}
 }
 
-// Anomalies are where a walk from the first to the last finds them.
+// The closed-form anomaly times match an enumeration.
 func TestDetectionAnomalies(t *testing.T) {
 	for _, length := range anomalyLengths {
 		for _, gap := range anomalyGaps {
@@ -255,8 +257,7 @@ func TestDetectionAnomalies(t *testing.T) {
 	}
 }
 
-// The sample is stratified: each value of a parameter comes equally often, and so does each pair of those drawn
-// jointly.
+// Each value of a parameter occurs equally often, and so does each jointly drawn pair.
 func TestDetectionSampleIsStratified(t *testing.T) {
 	counts := map[string]int{}
 	for _, c := range drawCells(1, publishedMembers, 144) {
@@ -278,7 +279,7 @@ func TestDetectionSampleIsStratified(t *testing.T) {
 	}
 }
 
-// The bound of a confirmed suspicion is above the paper's formula, and not far.
+// leastSuspicion is at least the paper's formula and not much more.
 func TestDetectionSuspicionBound(t *testing.T) {
 	for _, members := range []int{8, 10, 11, 100, 128, 500, 1000} {
 		want := 5 * max(math.Log10(float64(members)), 1)
@@ -308,7 +309,8 @@ func TestDetectionPercentiles(t *testing.T) {
 	}
 }
 
-// BenchmarkDetection is one run of the Interval experiment with Lifeguard, of about the average number of messages.
+// BenchmarkDetection runs one Interval cell with Lifeguard that sends about the average number of
+// messages.
 func BenchmarkDetection(b *testing.B) {
 	c := cell{
 		experiment: interval, seed: 1, members: publishedMembers, anomalous: 8,

@@ -12,21 +12,22 @@ import (
 )
 
 const (
-	// healTime is the virtual time within which every member must be alive to every other one after the last anomaly.
+	// healTime is the virtual time after the last anomaly within which all members must see each
+	// other as alive.
 	healTime = 5 * time.Minute
-	// healStep is how often that is looked at.
+	// healStep is the interval at which that is checked.
 	healStep = 250 * time.Millisecond
 )
 
-// variant is a failure detector under trial.
+// variant is a failure detector under test.
 type variant struct {
 	gossip.Variant
 	config gossip.Config
-	// build makes the detector of a member.
+	// build creates a member's detector.
 	build func(config gossip.Config, index int, ids []wire.NodeID, source *random.Stream) detector
 }
 
-// newVariant returns a variant of the paper with its parameters.
+// newVariant returns one of the paper's variants with its parameters.
 func newVariant(v gossip.Variant) variant {
 	return variant{Variant: v, config: gossip.DefaultConfig().With(v), build: buildMachine}
 }
@@ -37,49 +38,51 @@ func buildMachine(config gossip.Config, index int, ids []wire.NodeID, source *ra
 	return machine
 }
 
-// observer is who watches a trial.
+// observer holds the optional outputs of a trial.
 type observer struct {
 	trace    io.Writer
 	journal  *sim.Journal
-	progress func(virtual time.Duration) // in this trial
+	progress func(virtual time.Duration) // virtual time within this trial
 }
 
-// trial is one world: one variant on one cell.
+// trial is one world, which runs one variant on one cell.
 type trial struct {
 	cell
 	variant variant
 	world   *sim.World
 	ids     []wire.NodeID
 	members []*member
-	// isAnomalous says of each member whether it has anomalies, healthy is how many have none.
+	// isAnomalous marks the members that have anomalies, and healthy counts the others.
 	isAnomalous []bool
 	healthy     int
 
-	// Of an anomalous member: when a healthy one held it dead first, when all did, and how many do. 0: not so far.
+	// For each anomalous member, first and full are the times at which the first and the last
+	// healthy member declared it dead, or 0.
 	first, full []time.Duration
-	believers   []int
-	believes    []bool // n·n: member i holds member j dead, at i·n+j
+	// believers counts the healthy members that currently consider each member dead.
+	believers []int
+	believes  []bool // n×n: element i·n+j is set if i considers j dead
 
 	measured measurement
 }
 
-// measurement is what a trial comes to.
+// measurement is the result of a trial.
 type measurement struct {
 	cell           cell
 	variant        gossip.Variant
-	falsePositives int64 // verdicts, at any member, on one that never had an anomaly
-	atHealthy      int64 // those of them at a member that never had one either: FP-
-	messages       int64 // sent from the first anomaly to the end of the last
-	bytes          int64 // of those, with their envelopes
-	// first and full are the latencies of those anomalous members that were found out: to the first healthy member that
-	// held it dead, and to the last.
+	falsePositives int64 // declarations, by any member, that a healthy one is dead
+	atHealthy      int64 // those made by a healthy member: FP-
+	messages       int64 // sent between the start of the first anomaly and the end of the last
+	bytes          int64 // size of those messages, with envelopes
+	// first and full hold, for each anomalous member that was detected, the latency until the first
+	// and the last healthy member declared it dead.
 	first, full []time.Duration
-	healed      time.Duration // from the end of the last anomaly until all were alive to all
+	healed      time.Duration // from the end of the last anomaly until all see each other alive
 	report      sim.Report
 	hash        uint64
 }
 
-// newTrial makes the world of a variant and a cell.
+// newTrial creates the world for a variant and a cell.
 func newTrial(c cell, v variant, by observer) *trial {
 	t := &trial{
 		cell: c, variant: v, members: make([]*member, c.members), isAnomalous: make([]bool, c.members),
@@ -101,7 +104,7 @@ func newTrial(c cell, v variant, by observer) *trial {
 	return t
 }
 
-// run lets the experiment happen, and then the healing.
+// run runs the experiment and then waits for the group to heal.
 func (t *trial) run(progress func(time.Duration)) measurement {
 	if t.experiment == silence {
 		t.runTo(quiesce+detectionBound(t.cell.members), progress)
@@ -124,7 +127,7 @@ func (t *trial) run(progress func(time.Duration)) measurement {
 	return t.finish()
 }
 
-// runTo runs up to an instant, a second at a time.
+// runTo runs until the given time, reporting progress every virtual second.
 func (t *trial) runTo(until time.Duration, progress func(time.Duration)) {
 	for t.world.Now() < until && t.world.Failure() == nil {
 		t.world.Run(min(t.world.Now()+time.Second, until))
@@ -134,7 +137,7 @@ func (t *trial) runTo(until time.Duration, progress func(time.Duration)) {
 	}
 }
 
-// finish sums the trial up.
+// finish returns the trial's measurement.
 func (t *trial) finish() measurement {
 	m := &t.measured
 	m.cell, m.variant = t.cell, t.variant.Variant
@@ -158,7 +161,7 @@ func (t *trial) sent(bytes int) {
 	}
 }
 
-// changed takes news that a member has of another one.
+// changed records a change in one member's view of another.
 func (t *trial) changed(at int, c *gossip.Change) {
 	if c.Kind != gossip.HealthChanged {
 		return
@@ -167,7 +170,7 @@ func (t *trial) changed(at int, c *gossip.Change) {
 	dead := c.Health == gossip.Dead
 	switch {
 	case t.isAnomalous[about] && !t.isAnomalous[at]:
-		t.noteBelief(at, about, dead)
+		t.recordBelief(at, about, dead)
 	case dead && !t.isAnomalous[about]:
 		t.measured.falsePositives++
 		if !t.isAnomalous[at] {
@@ -176,9 +179,9 @@ func (t *trial) changed(at int, c *gossip.Change) {
 	}
 }
 
-// noteBelief keeps how many healthy members hold an anomalous one dead. A verdict counts as a detection while the
-// anomaly lasts.
-func (t *trial) noteBelief(at, about int, dead bool) {
+// recordBelief counts the healthy members that consider an anomalous one dead. That counts as a
+// detection only while the anomaly lasts.
+func (t *trial) recordBelief(at, about int, dead bool) {
 	believes := &t.believes[at*t.cell.members+about]
 	if *believes == dead {
 		return
@@ -201,7 +204,7 @@ func (t *trial) noteBelief(at, about int, dead bool) {
 	}
 }
 
-// violated ends the trial.
+// violated fails the trial. The text is part of its hash.
 func (t *trial) violated(format string, args ...any) {
 	t.world.Fail(sim.Violation, "detection", fmt.Sprintf(format, args...))
 }

@@ -8,34 +8,36 @@ import (
 	"github.com/ember-cluster/ember/sim"
 )
 
-// disks lets nodes start again and again on disks that fail, and on some that lose what they had promised to keep. A node then
-// either is who it was, with its keys, or says what is damaged and does not start; none takes up a number that it has used. One whose disk was full, or has
-// failed for a while, changes the configuration again as soon as it can, without a start.
-var disks = clusterScenario("disks", "nodes restart on disks that fail, rot, lie and lose",
+// disks restarts nodes repeatedly on disks that fail, some of which lose durable data. A node must
+// either come back with its identity and keys, or report the damage and refuse to start. It must
+// never reuse a boot number. A node whose disk was full or failing must resume configuration
+// changes once the disk recovers, without a restart.
+var disks = clusterScenario("disks", "nodes restart on disks with I/O errors, bit rot, lying syncs and wipes",
 	defaults{nodes: 8, clients: 4, duration: 2 * time.Minute},
-	func(s *story) {
-		s.spare(3)
+	func(s *builder) {
+		s.makeSpares(3)
 		s.drawDurability()
-		s.config.FullCoverage = false // a node may be gone for good, with its slots
+		s.config.FullCoverage = false // a node and its slots may be lost permanently
 		s.config.LogSegment = s.random.Between(1, 8_000)
-		for i := range s.config.Nodes { // crashes come while records are on their way to the disk
+		// Slow syncs let crashes hit records that are not yet durable.
+		for i := range s.config.Nodes {
 			s.config.Nodes[i].DiskLatency = s.random.Duration(50*time.Microsecond, 100*time.Millisecond)
-			if s.config.Nodes[i].Share > 0 { // clients wait for it
+			if s.config.Nodes[i].Share > 0 { // clients wait for this disk
 				s.config.Nodes[i].DiskLatency /= 50
 			}
 		}
 		voters, err := s.config.Voters()
-		s.mistake = err
+		s.err = err
 		s.drawFaults(diskFaults, sim.FaultTargets{
 			Hosts: s.config.NodeNames(),
 			From:  time.Second,
 			Until: s.options.Duration,
-			Allow: func(f sim.Fault, _ []sim.Fault) bool { return s.atlas(f, voters) },
+			Allow: func(f sim.Fault, _ []sim.Fault) bool { return s.allowDiskFault(f, voters) },
 		})
-	}).demanding(marks.RebootFromRecord, marks.LogFailed, marks.LogReopened, marks.DataLogFailed, marks.DataLogReopened)
+	}).requiring(marks.RebootFromRecord, marks.LogFailed, marks.LogReopened, marks.DataLogFailed, marks.DataLogReopened)
 
-// diskFaults stop nodes often, and hit their disks in every way. Most seeds have a few kinds only: a node that cannot start for
-// long has nothing to lose.
+// diskFaults crashes nodes often and includes every kind of disk fault. Most seeds enable only a
+// few kinds, because a node that cannot start has nothing to lose.
 var diskFaults = sim.FaultMix{
 	{Kind: sim.FaultCrash, On: 1_000_000, Every: 4 * time.Second, Shortest: time.Millisecond, Longest: 5 * time.Second},
 	{Kind: sim.FaultKill, On: 500_000, Every: 4 * time.Second, Shortest: time.Millisecond, Longest: time.Second},
@@ -49,9 +51,10 @@ var diskFaults = sim.FaultMix{
 	{Kind: sim.FaultWipe, On: 200_000, Every: 30 * time.Second, Shortest: time.Millisecond, Longest: 5 * time.Second},
 }
 
-// atlas keeps what the promises assume: of the nodes, whose disks may all fail for a while, at most one loses what was durable. It does not forget
-// a vote or an entry without a word: a group that is one vote from losing its quorum could not bear that.
-func (s *story) atlas(f sim.Fault, voters []string) bool {
+// allowDiskFault keeps faults within Ember's fault model. Any disk may fail temporarily, but at
+// most one node loses durable data. A voter's syncs never lie, because raft cannot tolerate a
+// silently forgotten vote or entry when the quorum depends on it.
+func (s *builder) allowDiskFault(f sim.Fault, voters []string) bool {
 	switch f.Kind {
 	case sim.FaultDiskLyingSync, sim.FaultDiskBitRot, sim.FaultWipe:
 		nodes := s.config.NodeNames()

@@ -7,38 +7,40 @@ import (
 	"github.com/ember-cluster/ember/sim"
 )
 
-// failover takes one node after the other away: by a crash, by a pause that is longer than a replica waits, or by cutting it off. Another one of its shard
-// serves then, with every write that a client was told of.
-var failover = clusterScenario("failover", "nodes crash, stop for a while or are cut off, one at a time, and their replicas take over without loss",
+// failover takes one node at a time away, by a crash, a pause or a partition. If the outage is long
+// enough, another member of its shard must take over with every acknowledged write.
+var failover = clusterScenario("failover", "nodes crash, pause or are partitioned, one at a time, and replicas take over without data loss",
 	defaults{nodes: 6, clients: 5, duration: time.Minute},
-	func(s *story) {
+	func(s *builder) {
 		s.replicate(2)
 		nodes := s.config.NodeNames()
 		for at := s.random.Duration(6*time.Second, 9*time.Second); at < s.options.Duration; {
 			f := sim.Fault{
-				At: at, Kind: []sim.FaultKind{sim.FaultCrash, sim.FaultPause, sim.FaultPartition}[s.random.IntN(3)], Hosts: s.some(nodes, 1, 1),
+				At: at, Kind: []sim.FaultKind{sim.FaultCrash, sim.FaultPause, sim.FaultPartition}[s.random.IntN(3)], Hosts: s.pick(nodes, 1, 1),
 				For: s.random.Duration(100*time.Millisecond, 8*time.Second),
 			}
-			if s.random.Chance(400_000) { // it is back before anybody goes on without it
+			if s.random.Chance(400_000) { // it restarts before it can be replaced
 				f.Kind, f.For = sim.FaultCrash, s.random.Duration(10*time.Millisecond, 900*time.Millisecond)
 			}
 			s.fault(f)
-			at += f.For + s.random.Duration(5*time.Second, 9*time.Second) // its copy is complete again by then
+			// leave time for it to get back in sync
+			at += f.For + s.random.Duration(5*time.Second, 9*time.Second)
 		}
 	})
 
-// partitionPrimary cuts the links between a primary, its replica and those who decide on the configuration, one or several at a time, while clients reach
-// all of them: whoever is not sure to be the primary must not answer.
-var partitionPrimary = clusterScenario("partition-primary", "a primary, its replica and the voters are cut off from each other in every way, and clients reach them all",
+// partitionPrimary cuts the links between a primary, its replica and the voters, in various
+// combinations, while clients can reach all of them. A node that is not certain to be the primary
+// must not serve.
+var partitionPrimary = clusterScenario("partition-primary", "a primary, its replica and the voters are partitioned in every way, while clients reach them all",
 	defaults{nodes: 6, clients: 5, duration: time.Minute},
-	func(s *story) {
+	func(s *builder) {
 		s.replicate(2)
 		nodes := s.config.NodeNames()
 		half := len(nodes) / 2
 		for at := s.random.Duration(6*time.Second, 9*time.Second); at < s.options.Duration; {
 			shard := s.random.IntN(half)
 			one, other := nodes[shard], nodes[half+shard]
-			if s.random.Chance(500_000) { // who is the primary by now is not known
+			if s.random.Chance(500_000) { // either may be the primary by now
 				one, other = other, one
 			}
 			f := sim.Fault{At: at, Kind: sim.FaultPartition, Hosts: []string{one}, For: s.random.Duration(100*time.Millisecond, 12*time.Second)}
@@ -53,4 +55,4 @@ var partitionPrimary = clusterScenario("partition-primary", "a primary, its repl
 			s.fault(f)
 			at += f.For + s.random.Duration(5*time.Second, 9*time.Second)
 		}
-	}).demanding(marks.LeaseLapsed)
+	}).requiring(marks.LeaseLapsed)

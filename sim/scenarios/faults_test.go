@@ -9,14 +9,15 @@ import (
 	"github.com/ember-cluster/ember/sim"
 )
 
-// mixes are those that scenarios draw from, and where each is drawn.
+// mixes holds the fault mixes, by the scenario that uses them.
 var mixes = map[string]sim.FaultMix{"swarm": swarmFaults, "disks": diskFaults}
 
-// tooMuchForSwarm are the kinds that destroy what was durable, with what a cluster must do then: they come in disks only.
+// tooMuchForSwarm lists the kinds that destroy durable data. Only the disks scenario uses them.
 var tooMuchForSwarm = []sim.FaultKind{sim.FaultWipe, sim.FaultDiskLyingSync, sim.FaultDiskBitRot}
 
-// Every kind of fault is in the swarm's mix once, or, if it is beyond what a cluster bears, in that of disks. Its switch turns it
-// on for every seed, or off, or sets how often it comes, and moves none of the other kinds.
+// Every kind of fault occurs exactly once in the swarm's mix or, if it destroys durable data, in
+// the mix of disks. Its switch turns it on or off or sets its frequency, without affecting other
+// kinds.
 func TestEveryKindOfFaultHasItsOwnSwitch(t *testing.T) {
 	targets := sim.FaultTargets{Hosts: []string{"node-1", "node-2", "node-3", "client-1"}, From: time.Second, Until: 20 * time.Minute}
 	for _, kind := range sim.FaultKinds() {
@@ -27,7 +28,7 @@ func TestEveryKindOfFaultHasItsOwnSwitch(t *testing.T) {
 		mix := mixes[name]
 		of := func(c sim.FaultClass) bool { return c.Kind == kind }
 		if at := slices.IndexFunc(mix, of); at < 0 || slices.ContainsFunc(mix[at+1:], of) {
-			t.Errorf("%v is not once in the mix of %s", kind, name)
+			t.Errorf("%v does not occur exactly once in the mix of %s", kind, name)
 			continue
 		}
 		drawn := func(seed uint64, choice sim.FaultSwitch) (own, others []sim.Fault) {
@@ -65,7 +66,7 @@ func TestEveryKindOfFaultHasItsOwnSwitch(t *testing.T) {
 	}
 }
 
-// A swarm's seeds draw all that it has, and its clusters bear it.
+// Within 60 seeds, the swarm draws every kind in its mix.
 func TestTheSwarmDrawsEveryKind(t *testing.T) {
 	missing := slices.DeleteFunc(sim.FaultKinds(), func(kind sim.FaultKind) bool { return slices.Contains(tooMuchForSwarm, kind) })
 	for seed := uint64(1); seed <= 60 && len(missing) > 0; seed++ {
@@ -82,7 +83,7 @@ func TestTheSwarmDrawsEveryKind(t *testing.T) {
 	}
 }
 
-// An upgrade changes settings for the releases that have them, and the first release has none.
+// The upgrade scenario leaves hosts on different releases and passes.
 func TestUpgradesChangeSettings(t *testing.T) {
 	outcome, err := upgrade.Run(Options{Seed: 3, Duration: time.Minute})
 	if err != nil || outcome.Verdict != sim.OK {

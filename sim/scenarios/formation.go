@@ -11,12 +11,13 @@ import (
 	"github.com/ember-cluster/ember/sim/cluster"
 )
 
-// formation starts new nodes that know each other as seed peers, in any order, as a service manager does: some late, some to crash at
-// once and come back. One of them is given all slots when it starts (cluster-init); it has no seed peers. Each of the others has some, by
-// address or by name, which lead to that one, if only from peer to peer. In the end all are one cluster.
-var formation = clusterScenario("formation", "new nodes start in any order, and find each other by their seed peers, among faults",
+// formation starts new nodes that are configured with seed peers, in any order, as a service
+// manager would. Some start late, and some crash and restart. One node has no seed peers and takes
+// all slots at startup, as with cluster-init. The seed peers of the others, given by address or by
+// name, lead to that node directly or transitively. In the end all must form one cluster.
+var formation = clusterScenario("formation", "new nodes start in any order and find each other through seed peers, under faults",
 	defaults{nodes: 0, clients: 0, duration: 30 * time.Second},
-	func(s *story) {
+	func(s *builder) {
 		nodes := s.options.Nodes
 		if nodes == 0 {
 			nodes = 3 + s.random.IntN(6)
@@ -24,7 +25,7 @@ var formation = clusterScenario("formation", "new nodes start in any order, and 
 		s.emptyNodes(nodes)
 		s.drawSeeds()
 		var founder string
-		var starts []time.Duration // of the others
+		var starts []time.Duration // start times of the other nodes
 		for i, name := range s.config.NodeNames() {
 			late := s.random.Duration(0, 15*time.Second)
 			if s.random.Chance(500_000) {
@@ -36,21 +37,22 @@ var formation = clusterScenario("formation", "new nodes start in any order, and 
 				starts = append(starts, late)
 			} else {
 				founder, s.config.Operators = name, 1
-				s.claim(late+s.random.Duration(0, 200*time.Millisecond), 1, i+1, 0, slots.Count-1)
+				s.addSlots(late+s.random.Duration(0, 200*time.Millisecond), 1, i+1, 0, slots.Count-1)
 			}
 		}
 		faults := configurationFaults
 		if slices.ContainsFunc(s.config.Nodes, func(n cluster.NodeConfig) bool { return n.SeedNames }) {
-			often := moves // names lead there all the same
-			often.On, often.Every = 700_000, 5*time.Second
-			faults = append(slices.Clone(faults), often)
+			frequent := moves // names still resolve after a move
+			frequent.On, frequent.Every = 700_000, 5*time.Second
+			faults = append(slices.Clone(faults), frequent)
 			s.moveWhileOthersJoin(founder, starts)
 		}
 		s.drawFaults(faults, sim.FaultTargets{Hosts: s.config.NodeNames(), From: 0, Until: s.options.Duration})
-	}).demanding(marks.ClusterLeft)
+	}).requiring(marks.ClusterLeft)
 
-// drawSeeds gives all nodes but one seed peers: all the same list, or each a way of its own to that one.
-func (s *story) drawSeeds() {
+// drawSeeds gives seed peers to all nodes but one: either the same list for all, or individual
+// lists that lead to that node.
+func (s *builder) drawSeeds() {
 	nodes := s.config.Nodes
 	order := make([]int, len(nodes))
 	for i := range order {
@@ -59,18 +61,19 @@ func (s *story) drawSeeds() {
 	s.random.Shuffle(len(order), func(i, j int) { order[i], order[j] = order[j], order[i] })
 	alike, names := s.random.Chance(500_000), s.random.Chance(300_000)
 	for i, number := range order[1:] {
-		node, way := &nodes[number-1], order[s.random.IntN(i+1)]
+		node, via := &nodes[number-1], order[s.random.IntN(i+1)]
 		node.SeedNames = names
 		for other := 1; other <= len(nodes); other++ {
-			if alike || other == way || other != number && s.random.Chance(200_000) {
+			if alike || other == via || other != number && s.random.Chance(200_000) {
 				node.Seeds = append(node.Seeds, other)
 			}
 		}
 	}
 }
 
-// moveWhileOthersJoin has a node move at about the times when others ask it to take them in, in some runs. It is slow then to write down what is decided.
-func (s *story) moveWhileOthersJoin(host string, starts []time.Duration) {
+// moveWhileOthersJoin, in some runs, changes a node's address at about the times when others join
+// through it, and gives it a slow disk.
+func (s *builder) moveWhileOthersJoin(host string, starts []time.Duration) {
 	source := random.Derive(s.options.Seed, "moving host")
 	if !source.Chance(500_000) {
 		return

@@ -7,43 +7,49 @@ import (
 	"github.com/ember-cluster/ember/sim/cluster"
 )
 
-// A primary answers reads by its clock alone. These stories are about clocks, and about the time between a look at the clock and what is said then.
+// A primary serves reads on the strength of its lease, which depends on its clock. The scenarios in
+// this file test clock drift, and pauses between reading the clock and replying.
 
-// clockDrift lets clocks run as fast and as slow as they may, while primaries are cut off from those who replace them and still reach clients.
-var clockDrift = clusterScenario("clock-drift", "clocks drift up to the bound that leases are made for, while primaries are replaced that still reach clients",
+// clockDrift sets clocks to the maximum allowed drift, while primaries that clients can still reach
+// are partitioned from their successors.
+var clockDrift = clusterScenario("clock-drift", "clocks drift up to the lease's bound, while primaries that clients can still reach are replaced",
 	defaults{nodes: 6, clients: 6, duration: time.Minute},
-	func(s *story) {
+	func(s *builder) {
 		s.replicate(2)
-		s.readMuch()
+		s.readHeavy()
 		for i := range s.config.Nodes {
 			s.config.Nodes[i].ClockDrift = []int64{-driftBound, 0, driftBound}[s.random.IntN(3)]
 		}
-		s.cutPrimaries()
+		s.isolatePrimaries()
 	})
 
-// driftBound is that of replication.DefaultOptions, in parts per million.
+// driftBound is the drift bound of replication.DefaultOptions, in parts per million.
 const driftBound = 100_000
 
-// pauseBetween stops nodes for as long as a lease and a grace take, at any moment between a request and its reply, while others replace them.
-var pauseBetween = clusterScenario("pause-between", "nodes stop for a moment all the time, between a request and its reply too, while others replace them",
+// pauseBetween pauses nodes for about a lease plus the grace period, at any moment between a
+// request and its reply, while failovers happen.
+var pauseBetween = clusterScenario("pause-between", "nodes pause briefly and often, even between a request and its reply, during failovers",
 	defaults{nodes: 6, clients: 6, duration: time.Minute},
-	func(s *story) {
+	func(s *builder) {
 		s.replicate(2)
-		s.readMuch()
-		s.cutPrimaries()
+		s.readHeavy()
+		s.isolatePrimaries()
 		nodes := s.config.NodeNames()
 		s.repeat(400*time.Millisecond, func(at time.Duration) {
-			s.fault(sim.Fault{At: at, Kind: sim.FaultPause, Hosts: s.some(nodes, 1, 1), For: s.random.Exponential(500 * time.Millisecond)})
+			s.fault(sim.Fault{At: at, Kind: sim.FaultPause, Hosts: s.pick(nodes, 1, 1), For: s.random.Exponential(500 * time.Millisecond)})
 		})
 	})
 
-// quorumReads lets clocks run far faster and slower than leases are made for. Reads are confirmed by the replicas, so they are right nevertheless.
-var quorumReads = clusterScenario("quorum-reads", "clocks drift far beyond the bound of leases, and primaries have each read confirmed (read-consistency quorum)",
+// quorumReads makes clocks drift far beyond what leases tolerate. Reads must still be correct,
+// because the replicas confirm each one.
+var quorumReads = clusterScenario("quorum-reads", "clocks drift far beyond the lease's bound, and replicas confirm reads (read-consistency quorum)",
 	defaults{nodes: 6, clients: 6, duration: time.Minute},
-	func(s *story) {
+	func(s *builder) {
 		s.replicate(2)
-		s.readMuch()
-		s.config.QuorumReads, s.config.Lease = true, 10*time.Second // so that there is time to find the next primary while the last one believes to have its lease
+		s.readHeavy()
+		// A long lease gives clients time to find the new primary while the old one still trusts
+		// its lease.
+		s.config.QuorumReads, s.config.Lease = true, 10*time.Second
 		nodes, clients := s.config.NodeNames(), s.config.ClientNames()
 		half := len(nodes) / 2
 		for i, node := range nodes {
@@ -59,17 +65,18 @@ var quorumReads = clusterScenario("quorum-reads", "clocks drift far beyond the b
 		}
 	})
 
-// readMuch has clients read what others have just written. Half of them do nothing else.
-func (s *story) readMuch() {
+// readHeavy makes clients read keys that others have just written. Half of the clients only read.
+func (s *builder) readHeavy() {
 	s.workload.Strings, s.workload.Counters, s.workload.Readers = 4, 2, len(s.config.Clients)/2
 	s.workload.Weights[cluster.FamilyGet] *= 3
 }
 
-// cutPrimaries cuts nodes off from all others, and often from the clients that write, so that these find the next primary. Who only reads still reaches them.
-func (s *story) cutPrimaries() {
+// isolatePrimaries partitions nodes from all other nodes, and often from the writing clients, which
+// then find the new primary. Read-only clients still reach the old one.
+func (s *builder) isolatePrimaries() {
 	nodes, clients := s.config.NodeNames(), s.config.ClientNames()
 	for at := s.random.Duration(6*time.Second, 9*time.Second); at < s.options.Duration; {
-		node := s.some(nodes, 1, 1)
+		node := s.pick(nodes, 1, 1)
 		f := sim.Fault{At: at, Kind: sim.FaultPartition, Hosts: node, Peers: without(nodes, node), For: s.random.Duration(1500*time.Millisecond, 8*time.Second)}
 		if s.random.Chance(700_000) {
 			f.Peers = append(f.Peers, clients[:len(clients)-s.workload.Readers]...)

@@ -8,12 +8,12 @@ import (
 	"github.com/ember-cluster/ember/sim/cluster"
 )
 
-// longScripts has scripts run for so long that keys end and nodes lose power between two of their slices. For everybody else each is still one operation, which has
-// happened as a whole or not at all.
-var longScripts = clusterScenario("long-scripts", "keys end and nodes lose power while scripts run for long, of which nobody sees a half",
+// longScripts runs scripts for so long that keys expire and nodes lose power between their time
+// slices. Each script must still appear atomic to all other clients.
+var longScripts = clusterScenario("long-scripts", "keys expire and nodes lose power during long scripts, which must stay atomic",
 	defaults{nodes: 3, clients: 6, duration: 40 * time.Second},
-	func(s *story) {
-		s.keepData()
+	func(s *builder) {
+		s.enableDataLog()
 		s.config.Scripts, s.config.ScriptPause = 400_000, s.random.Duration(time.Millisecond, 100*time.Millisecond)
 		s.workload.Weights = [cluster.FamilyCount]int{
 			cluster.FamilyGet: 40, cluster.FamilySet: 30, cluster.FamilySetOptions: 30, cluster.FamilyExpiry: 20, cluster.FamilyCounter: 10, cluster.FamilyDelete: 5,
@@ -24,6 +24,6 @@ var longScripts = clusterScenario("long-scripts", "keys end and nodes lose power
 			if s.random.Chance(300_000) {
 				kind = sim.FaultKill
 			}
-			s.fault(sim.Fault{At: at, Kind: kind, Hosts: s.some(nodes, 1, 1), For: s.random.Duration(time.Millisecond, time.Second)})
+			s.fault(sim.Fault{At: at, Kind: kind, Hosts: s.pick(nodes, 1, 1), For: s.random.Duration(time.Millisecond, time.Second)})
 		})
-	}).demanding(marks.DataLoaded)
+	}).requiring(marks.DataLoaded)

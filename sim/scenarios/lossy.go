@@ -8,15 +8,16 @@ import (
 	"github.com/ember-cluster/ember/sim"
 )
 
-// lossy troubles the links and cuts none: packets are lost, late, doubled, reordered and damaged, for a while each,
-// on links between some hosts and all others. In half of the runs the nodes have a secret, and somebody repeats what they say.
-var lossy = clusterScenario("lossy", "links lose, delay, double, reorder and damage packets",
+// lossy degrades links without cutting them. Packets between some hosts and the rest are lost,
+// delayed, duplicated, reordered or corrupted for a while. In half of the runs the nodes share a
+// secret, and their messages are replayed.
+var lossy = clusterScenario("lossy", "links lose, delay, duplicate, reorder and corrupt packets",
 	defaults{nodes: 6, clients: 8, duration: 60 * time.Second},
-	func(s *story) {
+	func(s *builder) {
 		s.config.Sealed = random.Derive(s.options.Seed, "secret").Chance(500_000)
 		hosts := append(s.config.NodeNames(), s.config.ClientNames()...)
 		s.repeat(3*time.Second, func(at time.Duration) {
-			f := sim.Fault{At: at, For: s.random.Duration(time.Second, 15*time.Second), Hosts: s.some(hosts, 1, len(hosts)/2)}
+			f := sim.Fault{At: at, For: s.random.Duration(time.Second, 15*time.Second), Hosts: s.pick(hosts, 1, len(hosts)/2)}
 			switch s.random.IntN(5) {
 			case 0:
 				f.Kind, f.Amount = sim.FaultLoss, s.random.Between(1_000, 300_000)
@@ -31,4 +32,4 @@ var lossy = clusterScenario("lossy", "links lose, delay, double, reorder and dam
 			}
 			s.fault(f)
 		})
-	}).demanding(marks.DatagramDamaged, marks.IndirectProbe, marks.NackSent)
+	}).requiring(marks.DatagramDamaged, marks.IndirectProbe, marks.NackSent)

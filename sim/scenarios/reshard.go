@@ -11,23 +11,24 @@ import (
 	"github.com/ember-cluster/ember/sim"
 )
 
-// reshard has operators move slots in both ways, while clients use the keys: one key after the other, by the commands of `redis-cli --cluster reshard`
-// in its order, and with all keys at once.
-var reshard = clusterScenario("reshard", "operators move slots with their keys, in both ways, with crashes and partitions in between, while clients use them",
+// reshard makes operators migrate slots while clients use their keys, both key by key, with the
+// command sequence of `redis-cli --cluster reshard`, and atomically.
+var reshard = clusterScenario("reshard", "slots migrate atomically and key by key, under crashes and partitions, while clients use them",
 	defaults{nodes: 6, clients: 5, duration: time.Minute},
-	func(s *story) {
-		s.keepData()
+	func(s *builder) {
+		s.enableDataLog()
 		s.config.FullCoverage = false
-		s.slowly()
-		calm := random.Derive(s.options.Seed, "calm").Chance(300_000) // clients notice no more than a few redirects
-		if !calm {
-			s.late()
+		s.slowSomeDisks()
+		// without faults, clients must notice only a few redirects
+		faultFree := random.Derive(s.options.Seed, "calm").Chance(300_000)
+		if !faultFree {
+			s.delayDatagrams()
 		}
 		s.config.Operators = 2
-		s.config.Settle = 5 * time.Minute // they carry out all that they could not before, one after the other
+		s.config.Settle = 5 * time.Minute // time for the commands that queued up
 		s.drawReshards(s.random, time.Second)
 		s.drawMigrations(s.random, 5*time.Second)
-		if calm {
+		if faultFree {
 			return
 		}
 		s.config.Hesitations = random.Derive(s.options.Seed, "hesitations").IntN(300_000)
@@ -35,16 +36,20 @@ var reshard = clusterScenario("reshard", "operators move slots with their keys, 
 			Hosts: s.config.NodeNames(), From: time.Second, Until: s.options.Duration,
 			Allow: func(f sim.Fault, _ []sim.Fault) bool { return s.config.Bears(f) },
 		})
-	}).demanding(marks.Asked, marks.ServedAsking, marks.SplitCommand, marks.KeysMoved, marks.MigrationCommitted)
+	}).requiring(marks.Asked, marks.ServedAsking, marks.SplitCommand, marks.KeysMoved, marks.MigrationCommitted)
 
-// drawReshards has all operators move slots all the time, with a mean pause between two. The workload must be drawn.
-func (s *story) drawReshards(source *random.Stream, pause time.Duration) {
+// drawReshards makes every operator run key-by-key migrations throughout the run, with the given
+// mean pause between them. The workload must already be drawn.
+func (s *builder) drawReshards(source *random.Stream, pause time.Duration) {
 	single, shared := s.workload.Slots()
 	used := slices.Concat(single, shared)
-	if source.Chance(300_000) { // all want the same few, so that each way of a slot begins while the last one still ends somewhere
+	// Concentrate on a few slots, so that a migration starts while the previous one is still
+	// finishing.
+	if source.Chance(300_000) {
 		single, shared, pause = single[:1], shared[:1], pause/2
 	}
-	var holders, all []int // nodes that own slots or may, and all that are members from the start
+	// holders are the nodes that own or may own slots, and all are the initial members.
+	var holders, all []int
 	for i, node := range s.config.Nodes {
 		if node.Share > 0 || s.config.AppendFsync != "" && !node.Empty && node.Follows == 0 {
 			holders = append(holders, i+1)
@@ -59,7 +64,7 @@ func (s *story) drawReshards(source *random.Stream, pause time.Duration) {
 			switch source.IntN(3) {
 			case 0:
 				slot = shared[source.IntN(len(shared))]
-			case 1: // one without keys, which may go to a node that crashes
+			case 1: // a slot without keys may go to a node that crashes
 				if slot = slots.Slot(source.IntN(slots.Count)); !slices.Contains(used, slot) {
 					targets = all
 				}
@@ -69,8 +74,9 @@ func (s *story) drawReshards(source *random.Stream, pause time.Duration) {
 	}
 }
 
-// slowly has some nodes take long to write down what they learn of the configuration, in some runs. So they know later than others whose a slot is.
-func (s *story) slowly() {
+// slowSomeDisks, in some runs, gives some nodes a slow disk, so that they apply changes of slot
+// ownership later than others.
+func (s *builder) slowSomeDisks() {
 	source := random.Derive(s.options.Seed, "slowly")
 	if !source.Chance(500_000) {
 		return
@@ -82,36 +88,38 @@ func (s *story) slowly() {
 	}
 }
 
-// moveSlot has an operator move a slot to a node.
-func (s *story) moveSlot(source *random.Stream, at time.Duration, operator int, slot slots.Slot, target int, members []int) {
+// moveSlot makes an operator migrate a slot to a node key by key, with random pauses and omitted
+// steps.
+func (s *builder) moveSlot(source *random.Stream, at time.Duration, operator int, slot slots.Slot, target int, members []int) {
 	number, owner, to := fmt.Sprint(slot), fmt.Sprintf("owner-%d", slot), fmt.Sprintf("#node-%d", target)
-	s.order(at, operator, target, "CLUSTER", "SETSLOT", number, "IMPORTING", "#"+owner)
-	s.orderTo(at, operator, owner, "CLUSTER", "SETSLOT", number, "MIGRATING", to)
+	s.command(at, operator, target, "CLUSTER", "SETSLOT", number, "IMPORTING", "#"+owner)
+	s.commandTo(at, operator, owner, "CLUSTER", "SETSLOT", number, "MIGRATING", to)
 	at += source.Exponential(time.Second)
-	for source.Chance(700_000) { // all keys, or some
+	for source.Chance(700_000) { // migrate all keys or only some
 		words := []string{"MOVEKEYS", number, "@node-" + fmt.Sprint(target), fmt.Sprint(1 + source.IntN(20)), fmt.Sprint(1 + source.IntN(1000))}
 		if source.Chance(300_000) {
 			words = append(words, "ONCE")
 		}
-		s.orderTo(at, operator, owner, words...)
+		s.commandTo(at, operator, owner, words...)
 		at += source.Exponential(100 * time.Millisecond)
 	}
-	if source.Chance(100_000) { // the slot is taken from its owner on its way, and only whoever has its keys gets it back
-		s.orderTo(at, operator, owner, "CLUSTER", "DELSLOTS", number)
+	// Unassign the slot in mid-migration. Only a node that has its keys may claim it again.
+	if source.Chance(100_000) {
+		s.commandTo(at, operator, owner, "CLUSTER", "DELSLOTS", number)
 		for _, node := range members {
-			s.order(at, operator, node, "CLUSTER", "ADDSLOTS", number)
+			s.command(at, operator, node, "CLUSTER", "ADDSLOTS", number)
 		}
 	}
 	if source.Chance(700_000) {
-		s.order(at, operator, target, "CLUSTER", "SETSLOT", number, "NODE", to)
+		s.command(at, operator, target, "CLUSTER", "SETSLOT", number, "NODE", to)
 		for _, node := range members {
 			if node != target {
-				s.order(at, operator, node, "CLUSTER", "SETSLOT", number, "NODE", to)
+				s.command(at, operator, node, "CLUSTER", "SETSLOT", number, "NODE", to)
 			}
 		}
 	}
 	if source.Chance(900_000) {
-		s.order(at, operator, target, "CLUSTER", "SETSLOT", number, "STABLE")
-		s.orderTo(at, operator, owner, "CLUSTER", "SETSLOT", number, "STABLE")
+		s.command(at, operator, target, "CLUSTER", "SETSLOT", number, "STABLE")
+		s.commandTo(at, operator, owner, "CLUSTER", "SETSLOT", number, "STABLE")
 	}
 }

@@ -7,19 +7,20 @@ import (
 	"github.com/ember-cluster/ember/sim"
 )
 
-// rumours has some nodes lose most of what they say and hear, and stop for a while, so that they are accused, and refute that, all the time.
-// There are no clients: it is about what nodes come to believe of each other, and why.
-var rumours = clusterScenario("rumours", "nodes that lose most of what they say are accused, and refute that, all the time",
+// rumours makes some nodes lose most of their packets and pause, so that they are constantly
+// suspected and refute it. It has no clients, because it tests only what nodes believe about each
+// other, and why.
+var rumours = clusterScenario("rumours", "nodes with heavy packet loss are constantly suspected and refute it",
 	defaults{nodes: 8, clients: 0, duration: time.Minute},
-	func(s *story) {
+	func(s *builder) {
 		nodes := s.config.NodeNames()
 		s.repeat(2*time.Second, func(at time.Duration) {
 			s.fault(sim.Fault{
-				At: at, Kind: sim.FaultLoss, Hosts: s.some(nodes, 1, 3), Amount: s.random.Between(300_000, 900_000),
+				At: at, Kind: sim.FaultLoss, Hosts: s.pick(nodes, 1, 3), Amount: s.random.Between(300_000, 900_000),
 				For: s.random.Duration(time.Second, 15*time.Second),
 			})
 		})
 		s.repeat(5*time.Second, func(at time.Duration) {
-			s.fault(sim.Fault{At: at, Kind: sim.FaultPause, Hosts: s.some(nodes, 1, 2), For: s.random.Duration(500*time.Millisecond, 8*time.Second)})
+			s.fault(sim.Fault{At: at, Kind: sim.FaultPause, Hosts: s.pick(nodes, 1, 2), For: s.random.Duration(500*time.Millisecond, 8*time.Second)})
 		})
-	}).demanding(marks.SuspicionConfirmed, marks.SuspicionRefuted, marks.SuspicionExpired, marks.PauseForgiven)
+	}).requiring(marks.SuspicionConfirmed, marks.SuspicionRefuted, marks.SuspicionExpired, marks.PauseForgiven)

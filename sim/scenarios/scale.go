@@ -11,21 +11,22 @@ import (
 	"github.com/ember-cluster/ember/sim/cluster"
 )
 
-// scale is a large cluster in which nothing goes wrong: it measures how long a change of the configuration is on its way to all nodes, and
-// what the nodes' conversation costs each of them, while nothing happens and while the configuration changes.
+// scale runs a large cluster without faults. It measures how long a configuration change takes to
+// reach all nodes, and each node's bus traffic both while idle and during changes.
 var scale = Scenario{
 	Name:    "scale",
-	Summary: "a large cluster: how soon all know of a change, and what the bus costs a node (--nodes 1000 takes a minute)",
+	Summary: "a large cluster: propagation time of changes, and bus traffic per node (--nodes 1000 takes a minute)",
 	Run:     runScale,
 }
 
 const (
 	scaleNodes   = 200
 	scaleChanges = 5
-	// scaleStart is how long it takes until all know of each other, after a start that no real cluster has: of all nodes at once.
-	// What that costs is told, and not judged.
+	// scaleStart is the time that nodes need to discover each other after all starting at once,
+	// which no real cluster does. The traffic in that period is reported but not checked.
 	scaleStart = 20 * time.Second
-	// Bounds of the verdict: every node knows of a change within scaleLimit, and sends and receives less than scaleBytes a second.
+	// The run fails unless every change reaches every node within scaleLimit, and each node's
+	// traffic, sent plus received, is below scaleBytes per second.
 	scaleLimit = 3 * time.Second
 	scaleBytes = 50_000
 )
@@ -41,16 +42,16 @@ func runScale(options Options) (*Outcome, error) {
 	return &Outcome{Report: c.World.Report("scale"), Findings: []string{
 		fmt.Sprintf("a change is known to all nodes after %v on average, %v at most (%d changes)",
 			s.mean.Round(time.Millisecond), s.slowest.Round(time.Millisecond), scaleChanges),
-		"bus traffic, sent and received, in bytes a second:",
+		"bus traffic, sent and received, in bytes per second:",
 		"    while all nodes start at once: " + s.start.String(),
-		"    while nothing happens:         " + s.quiet.String(),
-		fmt.Sprintf("    with a change each %-12v %s", s.gap.String()+":", s.busy.String()),
+		"    while idle:                    " + s.quiet.String(),
+		fmt.Sprintf("    with a change every %-11v %s", s.gap.String()+":", s.busy.String()),
 	}}, nil
 }
 
-// scaling is what the scenario measures.
+// scaling holds the scenario's measurements.
 type scaling struct {
-	// slowest and mean are how long after a command its change is known to all nodes.
+	// slowest and mean are the times from a command until all nodes know its change.
 	slowest, mean time.Duration
 	// gap is the time between two changes.
 	gap                time.Duration
@@ -66,7 +67,7 @@ func measureScale(options Options) (*cluster.Cluster, scaling, error) {
 		options.Duration = 2*scaleStart + 5*time.Second
 	}
 	if len(options.Faults) > 0 {
-		return nil, scaling{}, errors.New("nothing goes wrong in this scenario")
+		return nil, scaling{}, errors.New("this scenario has no faults to switch")
 	}
 	config := cluster.DefaultConfig(options.Seed, options.Nodes, 0)
 	config.Watch, config.Operators, config.Described = options.Watch, 1, true
@@ -94,7 +95,8 @@ func measureScale(options Options) (*cluster.Cluster, scaling, error) {
 	return c, s, nil
 }
 
-// changesFrom returns the changes, each at another node: the one with the highest epoch has nothing to change.
+// changesFrom returns the configuration changes. Each goes to a different node, because BUMPEPOCH
+// does nothing on the node that has the highest epoch.
 func changesFrom(begin, gap time.Duration, options Options) (plan sim.Plan) {
 	first := random.Derive(options.Seed, "scenario/scale").IntN(options.Nodes)
 	for i := range scaleChanges {
@@ -106,13 +108,13 @@ func changesFrom(begin, gap time.Duration, options Options) (plan sim.Plan) {
 	return plan
 }
 
-// meter measures what the nodes send and receive on the bus, second by second.
+// meter measures the nodes' bus traffic, sent plus received, second by second.
 type meter struct {
 	cluster *cluster.Cluster
-	// total is what each node has had so far, peak the most that one has had in a second, in bytes.
+	// total holds each node's bytes so far, and peak the most bytes of one node in one second.
 	total         []int64
 	peak, seconds int64
-	// before is what each had had when the second under way began, which ends at end.
+	// before holds each node's byte count at the start of the current second, which ends at end.
 	before []int64
 	end    time.Duration
 }
@@ -123,17 +125,17 @@ func newMeter(c *cluster.Cluster) *meter {
 	return m
 }
 
-// measure runs a cluster to an instant.
+// measure runs a cluster until the given time and returns its traffic.
 func measure(c *cluster.Cluster, until time.Duration) *meter {
 	m := newMeter(c)
 	m.run(until, nil)
 	return m
 }
 
-// begin begins a second.
+// begin starts a new second.
 func (m *meter) begin() { m.before, m.end = m.cluster.BusBytes(), m.cluster.World.Now()+time.Second }
 
-// run runs the cluster to an instant or until a condition holds, and reports whether it does.
+// run runs the cluster until the given time or until met is true, and reports whether it is.
 func (m *meter) run(until time.Duration, met func() bool) bool {
 	for world := m.cluster.World; !world.Ended(); {
 		if world.RunUntil(min(until, m.end), met) {
@@ -149,7 +151,7 @@ func (m *meter) run(until time.Duration, met func() bool) bool {
 	return false
 }
 
-// measure ends a second.
+// measure records the second that has ended.
 func (m *meter) measure() {
 	before := m.before
 	m.begin()
@@ -160,7 +162,7 @@ func (m *meter) measure() {
 	}
 }
 
-// mean returns the bytes a second of the average node, worst those of the node that has most.
+// mean returns the bytes per second of the average node.
 func (m *meter) mean() int64 {
 	sum := int64(0)
 	for _, bytes := range m.total {
@@ -169,8 +171,9 @@ func (m *meter) mean() int64 {
 	return sum / max(m.seconds*int64(len(m.total)), 1)
 }
 
+// worst returns the bytes per second of the busiest node.
 func (m *meter) worst() int64 { return slices.Max(m.total) / max(m.seconds, 1) }
 
 func (m *meter) String() string {
-	return fmt.Sprintf("%d a node, %d the busiest node, %d the busiest second of one", m.mean(), m.worst(), m.peak)
+	return fmt.Sprintf("%d per node, %d on the busiest node, %d in the busiest second", m.mean(), m.worst(), m.peak)
 }

@@ -9,17 +9,17 @@ import (
 	"github.com/ember-cluster/ember/sim"
 )
 
-// A change of the configuration is known to all nodes soon, and no node bears the cost of telling it: neither do all hear everything at
-// once, nor do all ask the one that knows it first.
+// A configuration change reaches all nodes quickly, and no single node carries the load of
+// distributing it, whether by pushing it to all or by being asked by all.
 func TestDisseminationScales(t *testing.T) {
 	c, s, err := measureScale(Options{Seed: 3})
 	if err != nil || c.World.Report("scale").Verdict != sim.OK {
 		t.Fatal(err, c.World.Report("scale").Detail)
 	}
 	const (
-		limit = 1500 * time.Millisecond // half of what is allowed with five times as many nodes
+		limit = 1500 * time.Millisecond // half of the limit for five times as many nodes
 		mean  = 8_000
-		peak  = 30_000 // less than it takes to answer every node
+		peak  = 30_000 // less than replying to every node would take
 	)
 	if s.slowest > limit || s.slowest <= 0 {
 		t.Errorf("a change took %v to be known to all, more than %v", s.slowest, limit)

@@ -1,7 +1,9 @@
-// Package scenarios holds the stories that Ember is tried on, each in a file of its own.
+// Package scenarios defines the simulations that Ember is tested with. It is part of Ember's
+// supported API.
 //
-// A scenario is a function of its options: it draws the cluster, the faults and the clients' operations from the seed,
-// runs them, and judges what came of it. The same options give the same run, bit for bit.
+// A [Scenario] is a function of its [Options]: it draws the cluster, the faults and the client
+// operations from the seed, runs them, and checks the result. The same options always give the same
+// run, bit for bit. [All] lists the scenarios, and [Replay] runs a saved script.
 package scenarios
 
 import (
@@ -13,58 +15,63 @@ import (
 	"github.com/ember-cluster/ember/sim/cluster"
 )
 
-// Options are what a user may decide about a run. Zero values leave the decision to the scenario.
+// Options configures a run. A zero field means the scenario's default.
 type Options struct {
 	Seed uint64
 	// Nodes is the number of nodes.
 	Nodes int
-	// Duration is the virtual time in which faults strike and operations begin.
+	// Duration is the virtual time during which faults and operations start.
 	Duration time.Duration
-	// Faults take decisions on kinds of faults from the seed. Scenarios that draw from a mix obey them; of others they can switch
-	// kinds off.
+	// Faults override the seed's choices for kinds of fault. A scenario that does not draw from a
+	// sim.FaultMix supports only switching kinds off.
 	Faults []sim.FaultSwitch
-	// Watch influences nothing. Observe takes the events of a scenario that is one world.
+	// Watch observes the run without affecting it. Its Observe function is used only by scenarios
+	// that consist of one world.
 	cluster.Watch
 }
 
-// Scenario is one story.
+// Scenario is a named family of simulated runs, one for each seed.
 type Scenario struct {
 	Name string
 	// Summary is one line on what happens and what is checked.
 	Summary string
-	// Demands are marks that a sweep of this scenario, in its own size, has to hit at least once: what it is about must happen.
+	// Demands lists the marks that a sweep with the default options must hit at least once, which
+	// shows that the scenario exercises what it is meant to.
 	Demands []marks.Mark
-	// Run tells the story. The error is a mistake in the options.
+	// Run draws, runs and checks one run. It returns an error if the options are invalid.
 	Run func(Options) (*Outcome, error)
-	// Draw decides all that Run decides before the run begins; Replay does the rest. Nil for a scenario of many runs.
+	// Draw returns the script of the run, which [Replay] can execute. It is nil if the scenario
+	// cannot be written as one script.
 	Draw func(Options) (sim.Script, error)
 }
 
-// Outcome is what came of a run.
+// Outcome is the result of a run.
 type Outcome struct {
 	sim.Report
 	Operations cluster.Operations `json:"operations"`
 	Redirects  cluster.Redirects  `json:"redirects"`
-	// Marks is how often the nodes took rare paths, by mark; see package marks. Nil for a scenario without nodes.
+	// Marks holds the number of hits of each mark in package marks. It is nil for a scenario
+	// without nodes.
 	Marks map[string]uint64 `json:"-"`
-	// Setting describes the cluster and its clients, Findings what the scenario measured, in lines for people.
-	Setting  []string `json:"-"`
+	// Setting describes the cluster and its clients, as lines of text.
+	Setting []string `json:"-"`
+	// Findings holds the scenario's measurements, as lines of text.
 	Findings []string `json:"-"`
-	// Result is how a scenario of a whole cluster ended; nil for others.
+	// Result is the final state of the cluster, or nil if the scenario does not provide one.
 	Result *cluster.Result `json:"-"`
 }
 
-// Replay runs what a script says. The error says why it cannot be run.
+// Replay runs a script. It returns an error if the script is invalid.
 func Replay(script sim.Script, watch cluster.Watch) (*Outcome, error) {
 	config, plan, err := cluster.FromScript(script)
 	if err != nil {
 		return nil, err
 	}
 	config.Watch = watch
-	return perform(script.Scenario, config, plan)
+	return run(script.Scenario, config, plan)
 }
 
-// All returns the scenarios in the order in which a newcomer should meet them. The first one is the default.
+// All returns all scenarios, in a suggested reading order. The first is the default.
 func All() []Scenario {
 	return []Scenario{
 		swarm, steady, lossy, partition, detour, pause, rumours, flapping, upgrade, moving, core, disks, cache,
@@ -75,30 +82,31 @@ func All() []Scenario {
 	}
 }
 
-// demanding returns the scenario with demands.
-func (s Scenario) demanding(demands ...marks.Mark) Scenario {
+// requiring returns the scenario with Demands set.
+func (s Scenario) requiring(demands ...marks.Mark) Scenario {
 	s.Demands = demands
 	return s
 }
 
-// beyondSwarm are the marks that no run of the swarm can hit, and why. Whoever makes one of them reachable there takes it out.
+// beyondSwarm lists the marks that the swarm scenario cannot hit, with the reason. Remove a mark
+// when it becomes reachable.
 var beyondSwarm = map[marks.Mark]string{
 	marks.MeetingRedirected: noRings,
 	marks.HostBusy:          noRings,
 	marks.RingBroken:        noRings,
-	marks.JoinAborted:       "the swarm's new nodes claim nothing",
+	marks.JoinAborted:       "the swarm's new nodes claim no slots",
 	marks.IdentityTaken:     "no directory is copied",
-	marks.ClusterLeft:       "new nodes are led to members that have slots",
+	marks.ClusterLeft:       "new nodes join members that have slots",
 
-	marks.OrphanRelieved:   "nobody is away for so long while others have replicas to spare",
+	marks.OrphanRelieved:   "no outage is long enough while other shards have spare replicas",
 	marks.MigrationOverrun: "no client writes tens of megabytes while a slot moves",
-	marks.MigrationDiffers: "it takes a bug",
+	marks.MigrationDiffers: "only a bug can cause it",
 }
 
-const noRings = "new nodes are led to members only"
+const noRings = "new nodes only join existing members"
 
-// Reachable returns the marks that enough seeds of the scenario are known to hit, in their order: what it is about, and of the swarm
-// nearly all.
+// Reachable returns the marks that a large enough sweep of the scenario is known to hit: nearly all
+// marks for swarm, and Demands for the others.
 func (s Scenario) Reachable() []marks.Mark {
 	if s.Name != swarm.Name {
 		return s.Demands
@@ -112,7 +120,7 @@ func (s Scenario) Reachable() []marks.Mark {
 	return reachable
 }
 
-// Find returns the scenario of a name.
+// Find returns the scenario with the given name.
 func Find(name string) (Scenario, error) {
 	for _, scenario := range All() {
 		if scenario.Name == name {

@@ -25,7 +25,8 @@ func tested() []Scenario {
 	})
 }
 
-// Every scenario is clean on its pinned seeds, and in them happens what it is about. Seed 1 is left to .ci/run, which runs it twice.
+// Every scenario passes on its pinned seeds and hits the marks that it requires. Seed 1 is left to
+// .ci/run, which runs it twice.
 func TestPinnedSeeds(t *testing.T) {
 	for _, scenario := range tested() {
 		t.Run(scenario.Name, func(t *testing.T) {
@@ -37,7 +38,7 @@ func TestPinnedSeeds(t *testing.T) {
 			for seed := uint64(2); seed == 2 || seed <= 17 && lacks(); seed++ {
 				options := Options{Seed: seed}
 				if scenario.Name == detection.Name {
-					options = smallSample(seed) // the whole takes a minute
+					options = smallSample(seed) // the full sample takes a minute
 				}
 				outcome, err := scenario.Run(options)
 				if err != nil {
@@ -52,21 +53,21 @@ func TestPinnedSeeds(t *testing.T) {
 			}
 			for _, mark := range scenario.Demands {
 				if hit[mark.String()] == 0 {
-					t.Errorf("%v, which the scenario is about, has not happened", mark)
+					t.Errorf("the required mark %v was not hit", mark)
 				}
 			}
 		})
 	}
 }
 
-// A run that was written down is the same run.
+// Replaying a run's script gives the same hash.
 func TestReplayIsBitForBit(t *testing.T) {
 	for _, scenario := range tested() {
 		if scenario.Draw == nil {
 			continue
 		}
 		options := Options{Seed: 5, Duration: 5 * time.Second}
-		switch scenario.Name { // these take seconds by their size
+		switch scenario.Name { // these are slow at their default size
 		case "scale":
 			options.Nodes = 20
 		case "crash-everywhere":
@@ -91,13 +92,14 @@ func TestReplayIsBitForBit(t *testing.T) {
 	}
 }
 
-// Scripts in testdata are runs that failed once, or that show a planted bug: they end well. So do some seeds that no other test has.
+// The scripts in testdata once failed, or expose a planted bug. They must pass, and so must a few
+// seeds that no other test runs.
 func TestSavedRuns(t *testing.T) {
 	simtest.Run(t, sim.Simulation{
 		Draw: func(seed uint64) sim.Script {
 			script, err := swarm.Draw(Options{Seed: seed, Duration: 10 * time.Second})
 			if err != nil {
-				panic(err) // there are no options to be wrong
+				panic(err) // the options are constant
 			}
 			return script
 		},

@@ -6,7 +6,7 @@ import (
 	"github.com/ember-cluster/ember/core/marks"
 )
 
-// steady is a cluster to which nothing happens: what is slow or wrong here is not a fault's doing.
-var steady = clusterScenario("steady", "no faults: clients with wrong and empty slot caches find every key",
+// steady runs a cluster without faults, as a baseline.
+var steady = clusterScenario("steady", "no faults: clients with wrong or empty slot caches must find every key",
 	defaults{nodes: 6, clients: 8, duration: 30 * time.Second},
-	func(*story) {}).demanding(marks.CommandRefused)
+	func(*builder) {}).requiring(marks.CommandRefused)

@@ -11,18 +11,18 @@ import (
 	"github.com/ember-cluster/ember/sim/cluster"
 )
 
-// swarm draws everything from the seed: the size of the cluster, its settings, clocks and disks, which kinds of faults there
-// are and how often they strike, and what clients ask for. Each seed switches much of it off, so that what is rare beside
-// everything else has its chance (Groce et al., "Swarm testing", ISSTA 2012).
+// swarm draws everything from the seed: the cluster's size, settings, clocks and disks, the kinds
+// and frequency of faults, and the workload. Each seed disables many features, so that rare
+// behaviour is not drowned out by the rest (Groce et al., "Swarm testing", ISSTA 2012).
 var swarm = clusterScenario("swarm", "draws its own mix of cluster, faults and operations from the seed",
 	defaults{duration: 60 * time.Second},
-	func(s *story) {
-		s.operated = true
+	func(s *builder) {
+		s.withOperators = true
 		drawSwarm(s, 0)
 	})
 
-// drawSwarm draws everything. The number of clients is drawn too if it is 0.
-func drawSwarm(s *story, clients int) {
+// drawSwarm draws a swarm run. If clients is 0, it also draws the number of clients.
+func drawSwarm(s *builder, clients int) {
 	s.drawSettings()
 	s.drawNodes()
 	replicated := s.drawReplicas()
@@ -32,7 +32,8 @@ func drawSwarm(s *story, clients int) {
 	if source := random.Derive(s.options.Seed, "changed settings"); keepsLog(s.config.AppendFsync) && source.Chance(300_000) {
 		s.workload.Weights[cluster.FamilySettings] = 1 + source.IntN(5)
 	}
-	if strings.HasPrefix(s.config.Eviction, "volatile-") { // which is for those who have many keys that end, and room for the others
+	// These policies need many keys with a TTL, and room for the others.
+	if strings.HasPrefix(s.config.Eviction, "volatile-") {
 		s.config.MaxMemory *= 4
 		s.workload.Crowd, s.workload.Cache = max(s.workload.Crowd, 300), true
 		s.workload.Weights[cluster.FamilyCrowd] += 200
@@ -40,32 +41,33 @@ func drawSwarm(s *story, clients int) {
 	if source := random.Derive(s.options.Seed, "expiry"); source.Chance(400_000) {
 		s.config.ExpiryInterval = source.Duration(100*time.Millisecond, 5*time.Second)
 	}
-	if s.operated && random.Derive(s.options.Seed, "changes").Chance(950_000) {
+	if s.withOperators && random.Derive(s.options.Seed, "changes").Chance(950_000) {
 		s.drawOperators()
 	}
 	s.boundDisks(replicated)
 	if replicated {
-		s.judgeByReplies()
+		s.restrictToReplyCheckable()
 	}
 	if s.config.Operators == 0 {
-		s.workload.Weights[cluster.FamilyProposal] = 0 // nobody changes the configuration
+		s.workload.Weights[cluster.FamilyProposal] = 0 // the configuration never changes
 	}
 	if s.config.QueryBuffer+s.config.Upgrade.QueryBuffer > 0 {
-		s.workload.Largest = 2<<10 + 1 // a larger value would end its connection
+		s.workload.Largest = 2<<10 + 1 // a larger value would close its connection
 	}
 	s.drawFaults(swarmFaults, sim.FaultTargets{
 		Hosts: append(s.config.NodeNames(), s.config.ClientNames()...),
 		From:  time.Second,
 		Until: s.options.Duration,
 		Allow: func(f sim.Fault, _ []sim.Fault) bool {
-			stays := s.config.NodeNames()[0] // by whom all others find each other again
+			// node 1 keeps its address, so the others can find each other
+			stays := s.config.NodeNames()[0]
 			return s.config.Bears(f) && (f.Kind != sim.FaultMove || !slices.Contains(f.Hosts, stays))
 		},
 	})
 }
 
-// drawDurability draws when the nodes' data are durable, and how soon their log is written anew.
-func (s *story) drawDurability() {
+// drawDurability draws the fsync policy and the thresholds for rewriting the data log.
+func (s *builder) drawDurability() {
 	config, source := &s.config, random.Derive(s.options.Seed, "durability")
 	policies := []string{
 		cluster.FsyncAlways, cluster.FsyncAlways, cluster.FsyncAlways, cluster.FsyncEverySecond, cluster.FsyncEverySecond, cluster.FsyncNever, cluster.FsyncOff,
@@ -74,11 +76,11 @@ func (s *story) drawDurability() {
 	s.drawRewriting(source)
 }
 
-// keepsLog reports whether nodes with this policy begin with a log of their data.
+// keepsLog reports whether nodes with this fsync policy start with a data log.
 func keepsLog(policy string) bool { return policy != "" && policy != cluster.FsyncOff }
 
-// drawRewriting draws how soon the log of the data is written anew: often, for most seeds.
-func (s *story) drawRewriting(source *random.Stream) {
+// drawRewriting draws the thresholds for rewriting the data log. Most seeds rewrite often.
+func (s *builder) drawRewriting(source *random.Stream) {
 	if source.Chance(700_000) {
 		s.config.RewriteMinSize = 500 << source.IntN(8)
 		s.config.RewritePercentage = source.Between(10, 100)
@@ -91,8 +93,8 @@ func (s *story) drawRewriting(source *random.Stream) {
 // swarmFaults are the kinds of faults that every cluster must bear, and the unlikely turns that its nodes may take.
 var swarmFaults = append(sim.DefaultFaultMix(), moves, sim.PointClass(points.Names()...))
 
-// drawSettings draws what all nodes and links have in common.
-func (s *story) drawSettings() {
+// drawSettings draws the settings that all nodes and links share.
+func (s *builder) drawSettings() {
 	config, source := &s.config, random.Derive(s.options.Seed, "settings")
 	config.FullCoverage = source.Chance(500_000)
 	config.AllowReadsWhenDown = source.Chance(300_000)
@@ -102,7 +104,7 @@ func (s *story) drawSettings() {
 	if source.Chance(300_000) {
 		config.QueryBuffer = 4_000 + source.IntN(12_000)
 	}
-	if source.Chance(300_000) { // streams are closed while the peer still uses them
+	if source.Chance(300_000) { // idle streams close while the peer still uses them
 		config.StreamIdle = source.Duration(100*time.Millisecond, 5*time.Second)
 	}
 	if source.Chance(500_000) { // many small files
@@ -117,7 +119,7 @@ func (s *story) drawSettings() {
 	s.drawDurability()
 	config.Network.Latency = source.Duration(20*time.Microsecond, 2*time.Millisecond)
 	config.Network.Jitter = source.Duration(0, 2*time.Millisecond)
-	if source.Chance(500_000) { // impatient failure detection raises more suspicions, most of them false
+	if source.Chance(500_000) { // aggressive timeouts raise more suspicions, most of them false
 		config.Gossip.ProbeInterval = source.Duration(200*time.Millisecond, time.Second)
 		config.Gossip.ProbeTimeout = config.Gossip.ProbeInterval / 2
 		config.Gossip.Alpha = 2 + source.IntN(4)
@@ -126,13 +128,13 @@ func (s *story) drawSettings() {
 	if source.Chance(200_000) {
 		config.Gossip.LHAProbe, config.Gossip.LHASuspicion, config.Gossip.Buddy = false, false, false
 	}
-	if source.Chance(200_000) { // rumours that do not fit into a datagram have to wait for the next
+	if source.Chance(200_000) { // updates that do not fit must wait for the next datagram
 		config.Gossip.MaxPayload = 150 + source.IntN(100)
 	}
 }
 
-// drawBounds draws how near the nodes are to the ends of what they have: of tables of keys, of memory, of files of the log; and zones.
-func (s *story) drawBounds(source *random.Stream) {
+// drawBounds draws small limits for key tables, memory and log segments, and the number of zones.
+func (s *builder) drawBounds(source *random.Stream) {
 	config := &s.config
 	if source.Chance(400_000) {
 		config.Zones = 1 + source.IntN(4)
@@ -140,24 +142,24 @@ func (s *story) drawBounds(source *random.Stream) {
 	if source.Chance(500_000) {
 		config.TableHomes = 1 + source.IntN(4)
 	}
-	if source.Chance(200_000) { // a file or two for each record
+	if source.Chance(200_000) { // one or two files per record
 		config.LogSegment = source.Between(1, 300)
 	}
 	if source.Chance(250_000) {
 		policies := []string{"noeviction", "allkeys-lru", "allkeys-lfu", "allkeys-random", "volatile-lru", "volatile-lfu", "volatile-random", "volatile-ttl"}
 		config.MaxMemory, config.Eviction = source.Between(300, 1_000)<<source.IntN(5), policies[source.IntN(len(policies))]
 	}
-	if source.Chance(500_000) { // the gaps between a few hundred keys are closed
+	if source.Chance(500_000) { // a few hundred keys trigger compaction
 		config.ChunkUnits = 256 + source.IntN(256)
 	}
-	if source.Chance(250_000) { // what one client reads pushes out what others have read
+	if source.Chance(250_000) { // one client's reads evict the keys tracked for others
 		config.TrackedKeys = source.Between(1, 6)
 	}
 	config.SmallCollections = random.Derive(s.options.Seed, "collections").Chance(500_000)
 }
 
-// drawUpgrade draws what upgrades of nodes change.
-func (s *story) drawUpgrade(source *random.Stream) {
+// drawUpgrade draws the settings that change in an upgrade.
+func (s *builder) drawUpgrade(source *random.Stream) {
 	upgrade := &s.config.Upgrade
 	if source.Chance(500_000) {
 		upgrade.ReplyBurst = 1 + source.IntN(2000)
@@ -179,8 +181,8 @@ func (s *story) drawUpgrade(source *random.Stream) {
 	}
 }
 
-// drawNodes draws the nodes, their clocks and disks, and who owns how many slots.
-func (s *story) drawNodes() {
+// drawNodes draws the nodes with their clocks, disks and shares of the slots.
+func (s *builder) drawNodes() {
 	source := random.Derive(s.options.Seed, "nodes")
 	nodes := s.options.Nodes
 	if nodes == 0 {
@@ -197,9 +199,10 @@ func (s *story) drawNodes() {
 		if i == 0 || source.Chance(700_000) {
 			node.Share = 1 + source.IntN(4)
 		}
-		if source.Chance(100_000) { // what a node hears while its boot record is on its way has to wait
+		if source.Chance(100_000) { // messages must wait until the boot record is durable
 			slow := source.Duration(50*time.Millisecond, 500*time.Millisecond)
-			if node.Share == 0 || s.config.AppendFsync != cluster.FsyncAlways { // else clients could not do all that they want to
+			// Otherwise clients could not finish their operations.
+			if node.Share == 0 || s.config.AppendFsync != cluster.FsyncAlways {
 				node.DiskLatency = slow
 			}
 		}
@@ -207,9 +210,10 @@ func (s *story) drawNodes() {
 	}
 }
 
-// boundDisks keeps slow disks from holding up clients for all the time that they have. Clients can have a node sync before it answers, operators can bring
-// slots to any node, and a write may wait for the disks of replicas.
-func (s *story) boundDisks(replicated bool) {
+// boundDisks limits disk latency where it would block clients for the whole run. That can happen if
+// clients can switch a node to appendfsync always, if operators can move slots to any node, or if
+// writes wait for the replicas' disks.
+func (s *builder) boundDisks(replicated bool) {
 	if s.workload.Weights[cluster.FamilySettings] == 0 && (s.config.Operators == 0 && !replicated || s.config.AppendFsync != cluster.FsyncAlways) {
 		return
 	}
@@ -220,8 +224,9 @@ func (s *story) boundDisks(replicated bool) {
 	}
 }
 
-// drawClients draws the clients: what they believe of the slots, what they learn from redirects, and whether they pipeline.
-func (s *story) drawClients(count int) {
+// drawClients draws the clients: their initial slot caches, how they follow redirects, and whether
+// they pipeline.
+func (s *builder) drawClients(count int) {
 	source := random.Derive(s.options.Seed, "clients")
 	if count == 0 {
 		count = 2 + source.IntN(9)
@@ -241,9 +246,9 @@ func (s *story) drawClients(count int) {
 	}
 }
 
-// drawBursts draws whether clients want much at one instant, so that nodes get many commands at once: what fills a window, what does not
-// fit into one, and what a command leaves for those behind it.
-func (s *story) drawBursts() {
+// drawBursts draws whether clients send many commands at one instant. Bursts fill and overflow a
+// node's batch of commands, and test the state that one command leaves for the next.
+func (s *builder) drawBursts() {
 	source := random.Derive(s.options.Seed, "bursts")
 	if source.Chance(500_000) {
 		return
@@ -251,7 +256,7 @@ func (s *story) drawBursts() {
 	sizes := []int{4, 16, 100}
 	s.workload.Burst = 2 + source.IntN(sizes[source.IntN(len(sizes))])
 	for i := range s.config.Clients {
-		if source.Chance(500_000) { // the others send one after the other
+		if source.Chance(500_000) { // the other clients send one at a time
 			s.config.Clients[i].Depth = 1 + s.workload.Burst
 		}
 	}

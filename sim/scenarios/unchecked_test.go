@@ -6,7 +6,7 @@ import (
 	"github.com/ember-cluster/ember/internal/longtest"
 )
 
-// What is left out of a run without checks is the checks alone: its history is the same, bit for bit.
+// Disabling the checks does not change a run's history.
 func TestChecksChangeNothing(t *testing.T) {
 	for seed := uint64(1); seed <= longtest.Pick[uint64](1, 3); seed++ {
 		options := Options{Seed: seed}

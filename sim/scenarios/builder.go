@@ -10,30 +10,32 @@ import (
 	"github.com/ember-cluster/ember/sim/cluster"
 )
 
-// story is a run of a cluster while it is being drawn.
-type story struct {
+// builder holds the configuration and plan of a cluster run while a scenario draws them.
+type builder struct {
 	options  Options
 	random   *random.Stream
 	config   cluster.Config
 	workload cluster.Workload
 	plan     sim.Plan
-	// operated says that operators may be drawn, who change the configuration.
-	operated bool
-	// mixed says that faults were drawn from a mix; mistake is one in the options that showed then.
-	mixed   bool
-	mistake error
+	// withOperators allows drawSwarm to add operators, which change the configuration.
+	withOperators bool
+	// usesMix is set once faults have been drawn from a mix.
+	usesMix bool
+	// err is an error in the options that was found while drawing.
+	err error
 }
 
-// defaults are the sizes of a scenario where the user has left them open.
+// defaults are a scenario's sizes, for the options that the user leaves at zero.
 type defaults struct {
 	nodes, clients int
 	duration       time.Duration
 }
 
-// clusterScenario is a scenario of a whole cluster: draw completes the story's configuration and adds its faults.
-func clusterScenario(name, summary string, sizes defaults, draw func(*story)) Scenario {
-	tell := func(options Options) (*story, error) {
-		s := newStory(name, options, sizes)
+// clusterScenario returns a scenario that runs a whole cluster. The function draw completes the
+// configuration and adds the faults.
+func clusterScenario(name, summary string, sizes defaults, draw func(*builder)) Scenario {
+	build := func(options Options) (*builder, error) {
+		s := newBuilder(name, options, sizes)
 		draw(s)
 		s.drawOperations()
 		return s, s.switchFaults()
@@ -41,14 +43,14 @@ func clusterScenario(name, summary string, sizes defaults, draw func(*story)) Sc
 	return Scenario{
 		Name: name, Summary: summary,
 		Run: func(options Options) (*Outcome, error) {
-			s, err := tell(options)
+			s, err := build(options)
 			if err != nil {
 				return nil, err
 			}
-			return perform(name, s.config, s.plan)
+			return run(name, s.config, s.plan)
 		},
 		Draw: func(options Options) (sim.Script, error) {
-			s, err := tell(options)
+			s, err := build(options)
 			if err != nil {
 				return sim.Script{}, err
 			}
@@ -57,55 +59,57 @@ func clusterScenario(name, summary string, sizes defaults, draw func(*story)) Sc
 	}
 }
 
-func newStory(name string, options Options, sizes defaults) *story {
+func newBuilder(name string, options Options, sizes defaults) *builder {
 	if options.Nodes == 0 && sizes.nodes > 0 {
 		options.Nodes = sizes.nodes
 	}
 	if options.Duration == 0 {
 		options.Duration = sizes.duration
 	}
-	s := &story{options: options, random: random.Derive(options.Seed, "scenario/"+name)}
-	s.config = cluster.DefaultConfig(options.Seed, options.Nodes, sizes.clients) // swarm draws its own hosts
+	s := &builder{options: options, random: random.Derive(options.Seed, "scenario/"+name)}
+	// swarm draws its own hosts
+	s.config = cluster.DefaultConfig(options.Seed, options.Nodes, sizes.clients)
 	s.config.Chaos = options.Duration
 	s.config.Watch = options.Watch
 	s.workload = cluster.DefaultWorkload()
 	return s
 }
 
-// drawFaults draws faults from a mix, with the decisions that the options take.
-func (s *story) drawFaults(mix sim.FaultMix, targets sim.FaultTargets) {
+// drawFaults draws faults from mix, with the user's switches applied.
+func (s *builder) drawFaults(mix sim.FaultMix, targets sim.FaultTargets) {
 	switched, err := mix.Switched(s.options.Faults...)
 	if err != nil {
-		s.mistake = err
+		s.err = err
 		return
 	}
-	s.mixed = true
+	s.usesMix = true
 	s.plan.Faults = append(s.plan.Faults, switched.Draw(s.options.Seed, targets)...)
 }
 
-// switchFaults takes kinds of faults out that are switched off, and returns what is wrong with the switches.
-func (s *story) switchFaults() error {
+// switchFaults removes the faults that the user switched off, and returns any error in the options.
+func (s *builder) switchFaults() error {
 	for _, choice := range s.options.Faults {
-		if !choice.Off && !s.mixed && s.mistake == nil {
-			return fmt.Errorf("the faults of this scenario are its own: %v can only be switched off", choice.Kind)
+		if !choice.Off && !s.usesMix && s.err == nil {
+			return fmt.Errorf("this scenario has a fixed fault mix, so %v can only be switched off", choice.Kind)
 		}
 		s.plan.Faults = slices.DeleteFunc(s.plan.Faults, func(f sim.Fault) bool { return choice.Off && f.Kind == choice.Kind })
 	}
-	return s.mistake
+	return s.err
 }
 
 // fault adds a fault to the plan.
-func (s *story) fault(f sim.Fault) { s.plan.Faults = append(s.plan.Faults, f) }
+func (s *builder) fault(f sim.Fault) { s.plan.Faults = append(s.plan.Faults, f) }
 
-// repeat calls strike at random times with a mean pause between them, from the first pause to the end of the chaos.
-func (s *story) repeat(pause time.Duration, strike func(at time.Duration)) {
+// repeat calls f at random times within the run's duration, with the given mean pause before each
+// call.
+func (s *builder) repeat(pause time.Duration, f func(at time.Duration)) {
 	for at := s.random.Exponential(pause); at < s.options.Duration; at += s.random.Exponential(pause) {
-		strike(at)
+		f(at)
 	}
 }
 
-// some returns between low and high different elements of all, in their order.
-func (s *story) some(all []string, low, high int) []string {
+// pick returns between low and high distinct elements of all, in their original order.
+func (s *builder) pick(all []string, low, high int) []string {
 	count := min(low+s.random.IntN(max(high-low, 0)+1), len(all))
 	order := make([]int, len(all))
 	for i := range order {
@@ -125,8 +129,9 @@ func (s *story) some(all []string, low, high int) []string {
 	return some
 }
 
-// spare takes the slots from the last so many nodes, which may then crash: keys live in memory only.
-func (s *story) spare(count int) {
+// makeSpares takes the slots from the last count nodes, which can then crash even if keys are only
+// in memory.
+func (s *builder) makeSpares(count int) {
 	for i := range s.config.Nodes {
 		if i >= len(s.config.Nodes)-count && i > 0 {
 			s.config.Nodes[i].Share = 0
@@ -134,8 +139,8 @@ func (s *story) spare(count int) {
 	}
 }
 
-// drawOperations draws what clients ask for.
-func (s *story) drawOperations() {
+// drawOperations draws the client operations.
+func (s *builder) drawOperations() {
 	operations := random.Derive(s.options.Seed, "operations")
 	drawn := s.workload.Draw(operations, len(s.config.Clients), s.config.Chaos)
 	if len(s.plan.Inputs) > 0 {
@@ -144,27 +149,27 @@ func (s *story) drawOperations() {
 	s.plan.Inputs = drawn
 }
 
-// perform lets a story happen.
-func perform(name string, config cluster.Config, plan sim.Plan) (*Outcome, error) {
+// run runs a cluster and returns its outcome.
+func run(name string, config cluster.Config, plan sim.Plan) (*Outcome, error) {
 	result, err := cluster.Run(name, config, plan)
 	if err != nil {
 		return nil, err
 	}
 	return &Outcome{
 		Report: result.Report, Operations: result.Operations, Redirects: result.Redirects,
-		Setting: setting(&config, plan), Marks: result.Marks, Result: result,
+		Setting: describe(&config, plan), Marks: result.Marks, Result: result,
 	}, nil
 }
 
-// setting describes a story for people.
-func setting(config *cluster.Config, plan sim.Plan) []string {
+// describe summarizes the configuration of a run.
+func describe(config *cluster.Config, plan sim.Plan) []string {
 	depth := 0
 	for _, client := range config.Clients {
 		depth = max(depth, client.Depth)
 	}
 	return []string{
 		fmt.Sprintf("%d nodes, of which %d own no slot", len(config.Nodes), len(config.Spares())),
-		fmt.Sprintf("%d clients with up to %d operations under way, %d operations in %v",
+		fmt.Sprintf("%d clients with up to %d operations in flight, %d operations in %v",
 			len(config.Clients), depth, len(plan.Inputs), config.Chaos),
 	}
 }

@@ -11,13 +11,15 @@ import (
 	"github.com/ember-cluster/ember/sim/cluster"
 )
 
-// Slots move with their keys, and each of these stories makes one thing about that common which is rare in reshard and atomic.
+// Each scenario in this file makes one aspect of slot migration common that is rare in reshard and
+// atomic.
 
-// backAndForth moves a few slots between two nodes all the time, in both ways, so that what is left of one move meets the next.
-var backAndForth = clusterScenario("reshard-back-and-forth", "a few slots move to and fro between two nodes all the time, in both ways",
+// backAndForth migrates a few slots between two nodes continually, both atomically and key by key,
+// so that leftovers of one migration meet the next.
+var backAndForth = clusterScenario("reshard-back-and-forth", "a few slots migrate back and forth between two nodes, atomically and key by key",
 	defaults{nodes: 3, clients: 5, duration: 30 * time.Second},
-	func(s *story) {
-		s.keepData()
+	func(s *builder) {
+		s.enableDataLog()
 		s.config.Operators = 1
 		s.config.Settle = 5 * time.Minute
 		_, shared := s.workload.Slots()
@@ -26,26 +28,28 @@ var backAndForth = clusterScenario("reshard-back-and-forth", "a few slots move t
 			slot, target := shared[s.random.IntN(len(shared))], 1+s.random.IntN(2)
 			s.moveEitherWay(at, slot, target, members)
 		}
-	}).demanding(marks.KeysMoved, marks.MigrationCommitted)
+	}).requiring(marks.KeysMoved, marks.MigrationCommitted)
 
-// ttlInFlight has most keys end soon, many of them while their slot is on its way. Each ends when it was to end.
-var ttlInFlight = clusterScenario("ttl-in-flight", "keys end while their slots are on their way, when they were to end",
+// ttlInFlight gives most keys a short TTL, so that many expire while their slot is migrating. Each
+// must expire at its original deadline.
+var ttlInFlight = clusterScenario("ttl-in-flight", "keys expire while their slots migrate, and must keep their deadlines",
 	defaults{nodes: 4, clients: 6, duration: 30 * time.Second},
-	func(s *story) {
-		s.keepData()
+	func(s *builder) {
+		s.enableDataLog()
 		s.config.Operators = 2
 		s.config.Settle = 5 * time.Minute
 		s.workload.Weights[cluster.FamilyExpiry] = 100
 		s.workload.Crowd, s.workload.Cache, s.workload.Weights[cluster.FamilyCrowd] = 300, true, 100
 		s.drawReshards(s.random, 2*time.Second)
 		s.drawMigrations(s.random, time.Second)
-	}).demanding(marks.KeysMoved, marks.MigrationCommitted)
+	}).requiring(marks.KeysMoved, marks.MigrationCommitted)
 
-// reshardCancel has one operator end moves that another one has just begun, whatever has come of them by then.
-var reshardCancel = clusterScenario("reshard-cancel", "moves of slots are cancelled a moment after they have begun, in every phase",
+// reshardCancel makes one operator cancel the migrations that another has just started, in whatever
+// phase they are.
+var reshardCancel = clusterScenario("reshard-cancel", "slot migrations are cancelled shortly after they start, in every phase",
 	defaults{nodes: 4, clients: 5, duration: 30 * time.Second},
-	func(s *story) {
-		s.keepData()
+	func(s *builder) {
+		s.enableDataLog()
 		s.config.Operators = 2
 		s.config.Settle = 5 * time.Minute
 		single, shared := s.workload.Slots()
@@ -53,15 +57,16 @@ var reshardCancel = clusterScenario("reshard-cancel", "moves of slots are cancel
 		s.repeat(500*time.Millisecond, func(at time.Duration) {
 			slot := used[s.random.IntN(len(used))]
 			s.migrate(at, 1, slot, slot, slot, 1+s.random.IntN(4))
-			s.orderTo(at+s.random.Exponential(10*time.Millisecond), 2, ownerName(slot), "CLUSTER", "CANCELSLOTMIGRATIONS")
+			s.commandTo(at+s.random.Exponential(10*time.Millisecond), 2, ownerName(slot), "CLUSTER", "CANCELSLOTMIGRATIONS")
 		})
-	}).demanding(marks.MigrationBegun, marks.MigrationCommitted)
+	}).requiring(marks.MigrationBegun, marks.MigrationCommitted)
 
-// bigValue moves slots whose values are as large as the bounds at which a node keeps and copies them in another way, while clients write into them.
-var bigValue = clusterScenario("big-value", "slots with large values move while clients write into them",
+// bigValue migrates slots while clients modify their values, whose sizes are near the thresholds at
+// which nodes store and copy values differently.
+var bigValue = clusterScenario("big-value", "slots with large values migrate while clients modify the values",
 	defaults{nodes: 3, clients: 5, duration: 30 * time.Second},
-	func(s *story) {
-		s.keepData()
+	func(s *builder) {
+		s.enableDataLog()
 		s.config.Operators = 1
 		s.config.Settle = 5 * time.Minute
 		s.workload.Weights[cluster.FamilyLarge] = 200
@@ -69,13 +74,14 @@ var bigValue = clusterScenario("big-value", "slots with large values move while 
 			slot, target := slots.Of(fmt.Appendf(nil, "l%d", s.random.IntN(3))), 1+s.random.IntN(3)
 			s.moveEitherWay(at, slot, target, []int{1, 2, 3})
 		})
-	}).demanding(marks.KeysMoved, marks.MigrationCommitted)
+	}).requiring(marks.KeysMoved, marks.MigrationCommitted)
 
-// drainNode moves all slots of a node to the others, piece by piece, as who takes it out of service does, while nodes crash and are cut off.
-var drainNode = clusterScenario("drain-node", "all slots of a node move to the others, while nodes crash and are cut off",
+// drainNode migrates all slots of a node to the others in batches, as when decommissioning it,
+// while nodes crash and are partitioned.
+var drainNode = clusterScenario("drain-node", "all slots of a node migrate to the others, under crashes and partitions",
 	defaults{nodes: 4, clients: 5, duration: 20 * time.Second},
-	func(s *story) {
-		s.keepData()
+	func(s *builder) {
+		s.enableDataLog()
 		s.config.FullCoverage = false
 		s.config.Operators = 1
 		s.config.Settle = 5 * time.Minute
@@ -90,10 +96,10 @@ var drainNode = clusterScenario("drain-node", "all slots of a node move to the o
 			Hosts: s.config.NodeNames(), From: time.Second, Until: s.options.Duration,
 			Allow: func(f sim.Fault, _ []sim.Fault) bool { return s.config.Bears(f) },
 		})
-	}).demanding(marks.MigrationCommitted)
+	}).requiring(marks.MigrationCommitted)
 
-// moveEitherWay has the first operator move a slot to a node, key by key or as a whole.
-func (s *story) moveEitherWay(at time.Duration, slot slots.Slot, target int, members []int) {
+// moveEitherWay makes the first operator migrate a slot to a node, either key by key or atomically.
+func (s *builder) moveEitherWay(at time.Duration, slot slots.Slot, target int, members []int) {
 	if s.random.Chance(500_000) {
 		s.moveSlot(s.random, at, 1, slot, target, members)
 	} else {
@@ -101,10 +107,11 @@ func (s *story) moveEitherWay(at time.Duration, slot slots.Slot, target int, mem
 	}
 }
 
-// migrate has an operator tell the owner of a slot to move some slots to a node as a whole.
-func (s *story) migrate(at time.Duration, operator int, owned, first, last slots.Slot, target int) {
-	s.orderTo(at, operator, ownerName(owned), "CLUSTER", "MIGRATESLOTS", "SLOTSRANGE", fmt.Sprint(first), fmt.Sprint(last), "NODE", fmt.Sprintf("#node-%d", target))
+// migrate makes an operator send CLUSTER MIGRATESLOTS for a range of slots to the owner of the slot
+// owned.
+func (s *builder) migrate(at time.Duration, operator int, owned, first, last slots.Slot, target int) {
+	s.commandTo(at, operator, ownerName(owned), "CLUSTER", "MIGRATESLOTS", "SLOTSRANGE", fmt.Sprint(first), fmt.Sprint(last), "NODE", fmt.Sprintf("#node-%d", target))
 }
 
-// ownerName names the node that owns a slot when an order's turn comes.
+// ownerName returns a placeholder for the node that owns slot at the time when the command is sent.
 func ownerName(slot slots.Slot) string { return fmt.Sprintf("owner-%d", slot) }
