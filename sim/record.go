@@ -30,7 +30,7 @@ const (
 	ActionFault                                            // a fault begins
 	ActionFaultEnd                                         // a fault ends
 	ActionHeal                                             // the world is healed
-	ActionLostInput                                        // an input is dropped because its host is down
+	ActionLostInput                                        // an input finds its host down
 	ActionNote                                             // a line from Tracef
 	ActionFail                                             // the run fails
 	actions

@@ -13,7 +13,7 @@ type Verdict string
 // The possible verdicts.
 const (
 	OK               Verdict = "ok"
-	Violation        Verdict = "violation"        // an invariant or a checker found a wrong state or reply
+	Violation        Verdict = "violation"        // a check found a wrong state or reply
 	Stalled          Verdict = "stalled"          // no progress within the allowed virtual time
 	Unknown          Verdict = "unknown"          // a checker ran out of budget
 	Crashed          Verdict = "crashed"          // a process panicked
@@ -26,8 +26,8 @@ type Failure struct {
 	Time    time.Duration `json:"virtual_ns"`      // virtual time
 	Event   uint64        `json:"event"`           // number of the latest event, from 1
 	Host    string        `json:"host,omitempty"`  // host that handled that event, if any
-	Last    string        `json:"last,omitempty"`  // trace line of the last event that a process got
-	Check   string        `json:"check"`           // name of the check, or of the function that panicked
+	Last    string        `json:"last,omitempty"`  // trace line of the last process event
+	Check   string        `json:"check"`           // the check, or the function that panicked
 	Detail  string        `json:"detail"`          // what the check found
 	Stack   string        `json:"stack,omitempty"` // stack trace of a panic
 }
