@@ -3,6 +3,7 @@ package core
 import (
 	"github.com/ember-cluster/ember/core/command"
 	"github.com/ember-cluster/ember/core/keyspace"
+	"github.com/ember-cluster/ember/core/slots"
 )
 
 // Keys make room when the node uses more memory than it may (maxmemory). Which, is the keyspace's choice; when, is decided
@@ -72,6 +73,30 @@ func (n *Node) makeRoom() bool {
 	return n.evictDown()
 }
 
+// makeRoomForImport is makeRoom for keys that arrive from another node. They also arrive while the
+// node may not evict, so then only a policy that can evict later lets them pass the limit.
+func (n *Node) makeRoomForImport() bool {
+	if n.still && n.overMemory() && !n.space.Working() {
+		_, _, found := n.space.Victim()
+		return found
+	}
+	return n.makeRoom()
+}
+
+// victimDraws is how often victim draws before it settles for a key of a migration.
+const victimDraws = 64
+
+// victim returns the next key to evict. It avoids the keys that a migration has brought so far,
+// because evicting one fails the migration.
+func (n *Node) victim() (slot slots.Slot, key []byte, found bool) {
+	for range victimDraws {
+		if slot, key, found = n.space.Victim(); !found || !n.migration.Needs(slot, key) {
+			break
+		}
+	}
+	return slot, key, found
+}
+
 // evictDown is makeRoom's loop.
 func (n *Node) evictDown() bool {
 	tenacity := n.settings.EvictionTenacity
@@ -87,7 +112,7 @@ func (n *Node) evictDown() bool {
 			n.expire(1)
 			continue
 		}
-		slot, key, ok := n.space.Victim()
+		slot, key, ok := n.victim()
 		if !ok {
 			return false
 		}

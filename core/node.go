@@ -94,7 +94,7 @@ func New(options Options, log Recovered) (*Node, error) {
 		n.round.SetPageBytes(options.RecordBytes)
 	}
 	n.migration = migration.New(migrationHost{n}, n.space, options.Marks)
-	n.migration.Points = options.Points
+	n.migration.Points, n.migration.MakeRoom = options.Points, n.makeRoomForImport
 	n.observed = options.Observer != nil
 	if options.DataLog {
 		n.replay = shard.NewReplay(n.space)

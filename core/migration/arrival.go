@@ -88,6 +88,9 @@ func (m *Machine) receiveKeys(from wire.NodeID, boot uint64, keys *keysMessage) 
 	var err error
 	if !a.ended && !a.broken {
 		err = a.take(keys.offset, keys.data, func(kind byte, body []byte) error { return m.takeKeys(a, kind, body) })
+		if err == nil && a.way == bringing && m.overflows(a) {
+			return nil
+		}
 	}
 	if err != nil || a.broken {
 		m.drop(a)

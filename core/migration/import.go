@@ -27,6 +27,8 @@ type incoming struct {
 	// flags are what the source was told last. failed says that the attempt cannot go on here.
 	flags  byte
 	failed bool
+	// full is set if the attempt has failed because the keys do not fit into memory.
+	full bool
 	// pages and seal are where in the log all pages were written, and everything, if hasPages and hasSeal are set.
 	pages, seal       uint64
 	hasPages, hasSeal bool
@@ -70,6 +72,8 @@ func (m *Machine) importEnded(i *incoming) {
 	switch {
 	case i.record.Committed:
 		m.update(i.job, stateSuccess, "")
+	case i.full:
+		m.update(i.job, stateFailed, reasonOutOfMemory)
 	case i.job.State != stateCancelled:
 		m.update(i.job, stateFailed, "The source has given the move up")
 	}
@@ -82,10 +86,14 @@ func (m *Machine) take(i *incoming, data *message) error {
 		return nil
 	}
 	if !i.failed {
+		sealed := i.hasSeal
 		if err := i.take(data.offset, data.data, func(kind byte, body []byte) error { return m.takeItem(i, kind, body) }); err != nil {
 			i.failed = true
 			m.tell(i)
 			return err
+		}
+		if !sealed { // otherwise the source may be committing already
+			m.checkMemory(i)
 		}
 	}
 	m.tell(i)
@@ -172,6 +180,9 @@ func (m *Machine) tell(i *incoming) {
 		i.told = i.received
 	}
 	state := message{kind: messageState, name: i.record.Name, attempt: i.record.Attempt, offset: i.told, flags: i.flags}
+	if i.full {
+		state.offset = outOfMemory
+	}
 	m.node.Send(i.source, state.append(nil))
 }
 
@@ -219,7 +230,7 @@ func (m *Machine) advanceImport(i *incoming) {
 func (m *Machine) Evicting(slot slots.Slot) {
 	for _, i := range m.imports {
 		if i.record.Slots.Contains(slot) && !i.hasSeal {
-			i.failed = true
+			i.failed, i.full = true, true
 		}
 	}
 }

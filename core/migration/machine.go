@@ -62,7 +62,10 @@ type Machine struct {
 	marks *marks.Set
 	// Points says where unlikely turns are taken. Optional.
 	Points points.Turns
-	at     Clock
+	// MakeRoom evicts keys if the node is over its memory limit, and reports false if that does not
+	// help. Optional: without it an atomic migration is accepted whatever its size.
+	MakeRoom func() bool
+	at       Clock
 	// self and boot are the node's identity and start, state the configuration in force.
 	self  wire.NodeID
 	boot  uint64
@@ -242,10 +245,12 @@ func (m *Machine) Receive(at Clock, from wire.NodeID, boot uint64, payload []byt
 		}
 	}
 	if e := m.exportNamed(message.name); e != nil && e.record.Attempt == message.attempt && e.target == from && e.phase != waiting {
-		switch message.kind {
-		case messageState:
+		switch {
+		case message.kind == messageState && message.flags&flagFailed != 0 && message.offset == outOfMemory:
+			m.fail(e, reasonOutOfMemory) // another attempt would end the same way
+		case message.kind == messageState:
 			m.answered(e, boot, &message)
-		case messageManifest:
+		case message.kind == messageManifest:
 			return m.takeManifest(e, boot, &message)
 		}
 	}

@@ -1,0 +1,53 @@
+package migration
+
+import (
+	"errors"
+	"math"
+	"slices"
+
+	"github.com/ember-cluster/ember/core/slots"
+)
+
+// outOfMemory takes the place of the offset in a state message with flagFailed. It says that the
+// keys do not fit into the target's maxmemory. It is not a flag, because earlier versions reject
+// unknown flags, whereas they ignore the offset of a failure.
+const outOfMemory = math.MaxUint64
+
+const reasonOutOfMemory = "OOM The keys do not fit into the target's maxmemory"
+
+// Needs reports whether a key belongs to an unfinished import or transfer.
+func (m *Machine) Needs(slot slots.Slot, key []byte) bool {
+	return m.held[string(key)] || slices.ContainsFunc(m.imports, func(i *incoming) bool {
+		return !i.hasSeal && !i.failed && i.record.Slots.Contains(slot) && !i.record.Committed
+	})
+}
+
+// fits reports whether the node is within its memory limit, after evicting keys if it may.
+func (m *Machine) fits() bool { return m.MakeRoom == nil || m.MakeRoom() }
+
+// checkMemory fails an import whose keys have taken the node over its memory limit. It deletes them
+// at once, because the node refuses its own clients' writes for as long as it is over the limit.
+func (m *Machine) checkMemory(i *incoming) {
+	if i.record.Slots.Overlaps(m.space.Occupied()) && (!m.fits() || i.full) {
+		i.failed, i.full = true, true
+		m.clear(i)
+	}
+}
+
+// overflows reports whether the keys of a transfer have taken the node over its memory limit, and
+// if so deletes and refuses them. The sender still has them all.
+func (m *Machine) overflows(a *arrival) bool {
+	if !a.ended {
+		m.holdArrived(a) // so that the eviction of a key that is incomplete is noticed
+	}
+	err := m.node.Room()
+	if err == nil && a.broken { // only its own keys were left to evict
+		err = errors.New(reasonOutOfMemory)
+	}
+	if err != nil {
+		a.ended = false // nobody has seen the keys yet, so drop may delete them
+		m.drop(a)
+		m.decline(a.from, keysAnswer{number: a.number, outcome: refused, reason: err.Error()})
+	}
+	return err != nil
+}
