@@ -14,29 +14,31 @@ import (
 // benchCommand is `embersim bench`.
 type benchCommand struct {
 	simulator.Simulating
-	Loads   []string `arg:"" optional:"" help:"Only these loads, by name."`
-	Repeats int      `help:"Runs of each load; the median counts, and the fastest is shown beside it." default:"5"`
-	JSON    bool     `help:"Print one JSON object per load instead of a table." name:"json"`
+	Loads   []string `arg:"" optional:"" help:"Workloads to measure (default: all)."`
+	Repeats int      `help:"Number of runs of each workload. The table shows the median and the fastest." default:"5"`
+	JSON    bool     `help:"Print one JSON object per workload instead of a table." name:"json"`
 }
 
-// benchResult is how fast one load was simulated.
+// benchResult is the simulation speed of one workload.
 type benchResult struct {
 	Load string `json:"load"`
-	// Events and Virtual are those of one run, Wall is the median of all.
+	// Events and Virtual are the same in every run. Wall is the median.
 	Events  uint64        `json:"events"`
 	Virtual time.Duration `json:"virtual_ns"`
 	Wall    time.Duration `json:"wall_ns"`
-	// Checking is the part of Wall that the checks take, in percent: what is saved by leaving them out, by the median of the
-	// repeats, in which one run follows the other. 0 if there are none.
+	// Checking is the percentage of Wall that the checks take, or 0 without checks. It is the
+	// median saving of an unchecked run over the checked run just before it.
 	Checking float64 `json:"checking_percent"`
-	// EventsPerSecond and TimesRealTime follow from them. Fastest is TimesRealTime of the fastest run: what else a machine does only
-	// ever adds time, so on a shared one that tells most of the simulator.
+	// EventsPerSecond and TimesRealTime are based on Wall.
 	EventsPerSecond float64 `json:"events_per_second"`
 	TimesRealTime   float64 `json:"times_real_time"`
-	Fastest         float64 `json:"fastest_times_real_time"`
+	// Fastest is TimesRealTime for the fastest run. Other processes can only add time, so this is
+	// the most reliable figure on a shared machine.
+	Fastest float64 `json:"fastest_times_real_time"`
 }
 
-// Run executes the command. The loads are run in turns, so that a machine that slows down does so for all of them.
+// Run executes the command. It alternates between the workloads, so that a slowdown of the machine
+// affects all of them equally.
 func (c *benchCommand) Run(s *simulator.Session) error {
 	if c.Repeats < 1 {
 		return fmt.Errorf("--repeats must be at least 1")
@@ -67,35 +69,35 @@ func (c *benchCommand) Run(s *simulator.Session) error {
 	}
 	bar.Finish()
 	for i := range results {
-		results[i].conclude(walls[i], shares[i])
+		results[i].summarize(walls[i], shares[i])
 	}
 	return c.print(s, loads, results)
 }
 
-// choose returns the loads that the command line asks for.
+// choose returns the workloads that the command line selects.
 func (c *benchCommand) choose(all []scenarios.Benchmark) ([]scenarios.Benchmark, error) {
 	for _, name := range c.Loads {
 		if !slices.ContainsFunc(all, func(load scenarios.Benchmark) bool { return load.Name == name }) {
-			return nil, fmt.Errorf("there is no load %q", name)
+			return nil, fmt.Errorf("unknown workload %q", name)
 		}
 	}
 	return slices.DeleteFunc(all, func(load scenarios.Benchmark) bool { return len(c.Loads) > 0 && !slices.Contains(c.Loads, load.Name) }), nil
 }
 
-// measure runs a load once and returns how long that took.
+// measure runs a workload once and returns how long it took.
 func (r *benchResult) measure(load scenarios.Benchmark, unchecked bool) (time.Duration, error) {
 	begun := time.Now()
 	events, virtual, err := load.Run(unchecked)
 	wall := time.Since(begun)
 	if err == nil && r.Events > 0 && events != r.Events {
-		err = fmt.Errorf("%s: %d events, and %d in another run", load.Name, events, r.Events)
+		err = fmt.Errorf("%s is not deterministic: %d events in one run, %d in another", load.Name, events, r.Events)
 	}
 	r.Load, r.Events, r.Virtual = load.Name, events, virtual
 	return wall, err
 }
 
-// conclude takes the median of the times, and of the shares that checking has had of them.
-func (r *benchResult) conclude(walls []time.Duration, shares []float64) {
+// summarize computes the result from each run's wall time and percentage spent on checks.
+func (r *benchResult) summarize(walls []time.Duration, shares []float64) {
 	r.Wall = max(median(walls), 1)
 	if len(shares) > 0 {
 		r.Checking = max(median(shares), 0)

@@ -6,25 +6,25 @@ import (
 	"time"
 )
 
-func TestABenchmarkTellsMedians(t *testing.T) {
+func TestBenchReportsMedians(t *testing.T) {
 	r := benchResult{Events: 1000, Virtual: time.Minute}
-	r.conclude([]time.Duration{3 * time.Second, time.Second, 2 * time.Second}, []float64{40, -10, 30})
+	r.summarize([]time.Duration{3 * time.Second, time.Second, 2 * time.Second}, []float64{40, -10, 30})
 	if r.Wall != 2*time.Second || r.EventsPerSecond != 500 || r.TimesRealTime != 30 || r.Fastest != 60 || r.Checking != 30 {
 		t.Errorf("got %+v", r)
 	}
 	unchecked := benchResult{}
-	unchecked.conclude([]time.Duration{time.Second}, nil)
+	unchecked.summarize([]time.Duration{time.Second}, nil)
 	if unchecked.Checking != 0 {
-		t.Errorf("nothing was checked, and that has taken %v%%", unchecked.Checking)
+		t.Errorf("checks took %v%% of a run without checks", unchecked.Checking)
 	}
 }
 
-func TestABenchmarkMeasuresWhatIsAskedFor(t *testing.T) {
+func TestBenchSelectsWorkloads(t *testing.T) {
 	code, out, errors := execute("bench", "bare", "--repeats", "1")
 	if code != 0 || !strings.Contains(out, "| bare | ") || strings.Contains(out, "| idle | ") {
 		t.Errorf("exit %d, %s\n%s", code, errors, out)
 	}
-	if code, _, errors = execute("bench", "bear"); code != 1 || !strings.Contains(errors, `there is no load "bear"`) {
+	if code, _, errors = execute("bench", "bear"); code != 1 || !strings.Contains(errors, `unknown workload "bear"`) {
 		t.Errorf("exit %d, %s", code, errors)
 	}
 }

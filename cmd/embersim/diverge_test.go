@@ -11,7 +11,7 @@ import (
 	"github.com/ember-cluster/ember/internal/simulator"
 )
 
-// childVariable makes the test's program an embersim, so that diverge can run it again.
+// childVariable makes the test binary act as embersim, so that diverge can execute it.
 const childVariable = "EMBERSIM_TEST_CHILD"
 
 func TestMain(m *testing.M) {
@@ -21,9 +21,9 @@ func TestMain(m *testing.M) {
 	os.Exit(m.Run())
 }
 
-func TestTwoProcessesDoTheSame(t *testing.T) {
+func TestDivergeFindsNoDifferenceBetweenProcesses(t *testing.T) {
 	t.Setenv(childVariable, "1")
-	path := savedFailure(t) // that a run fails makes no difference
+	path := savedFailure(t) // diverge must also accept a failing run
 	for _, args := range [][]string{{"diverge", "--seed", "3", "--duration", "2s"}, {"diverge", path}} {
 		code, out, errors := execute(args...)
 		if code != simulator.ExitOK || !strings.HasPrefix(out, "the runs are the same, in ") {
@@ -31,11 +31,11 @@ func TestTwoProcessesDoTheSame(t *testing.T) {
 		}
 	}
 	if code, _, errors := execute("diverge", "--seed", "3", "--nodes", "5000"); code != simulator.ExitUsage || !strings.Contains(errors, "1 to 1000 nodes") {
-		t.Errorf("a run that cannot be: exit %d, %s", code, errors)
+		t.Errorf("invalid settings: exit %d, %s", code, errors)
 	}
 }
 
-// tracesOf returns the trace with hashes of a run, and that of the run with an edit of its file.
+// tracesOf returns the traces of a saved run before and after an edit of its file.
 func tracesOf(t *testing.T, old, edited string) (first, second string) {
 	t.Helper()
 	directory := t.TempDir()
@@ -54,7 +54,7 @@ func tracesOf(t *testing.T, old, edited string) (first, second string) {
 	return first, second
 }
 
-func TestTheFirstDifferenceIsNamed(t *testing.T) {
+func TestDivergeShowsFirstDifference(t *testing.T) {
 	first, second := tracesOf(t, "seed 3", "seed 4")
 	code, out, _ := execute("diverge", first, second)
 	if code != simulator.ExitNondeterministic || !strings.Contains(out, "the runs differ after ") || strings.Count(out, "\n") > 20 {

@@ -11,18 +11,18 @@ import (
 	"github.com/ember-cluster/ember/internal/simulator"
 )
 
-// With -rewrite the page is brought up to date instead of compared: a change of the core gives each seed another history.
+// With -rewrite the test updates the manual instead of comparing it. That is needed after most
+// changes to the core, because they change the run of every seed.
 //
 //	go test ./cmd/embersim -run TestTheManualShowsWhatCommandsPrint -rewrite
-var rewrite = flag.Bool("rewrite", false, "write what commands print into the manual")
+var rewrite = flag.Bool("rewrite", false, "update the command output in the manual")
 
-// measured matches what differs from one run of a seed to the next: the wall time, and what follows from it.
+// measured matches the output that depends on wall time.
 var measured = regexp.MustCompile(`in [\d.]+m?s, \d+ times|"wall_ns":\d+`)
 
-// shown is what the manual shows of one command: the text between before and after.
+// shown locates the output of a command in the manual: the text between before and after.
 type shown struct{ command, before, after string }
 
-// What the manual says that a command prints is what it prints.
 func TestTheManualShowsWhatCommandsPrint(t *testing.T) {
 	manual, err := filepath.Abs("../../docs/simulator.md")
 	if err != nil {
@@ -33,7 +33,7 @@ func TestTheManualShowsWhatCommandsPrint(t *testing.T) {
 		t.Fatal(err)
 	}
 	page := string(text)
-	t.Chdir(t.TempDir()) // where pages are written
+	t.Chdir(t.TempDir()) // view writes its page here
 	for _, sample := range []shown{
 		{"list", "$ go run ./cmd/embersim list\n", "```"},
 		{"run --seed 42", "$ go run ./cmd/embersim run --seed 42\n", "```"},

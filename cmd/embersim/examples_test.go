@@ -14,7 +14,7 @@ import (
 	"github.com/ember-cluster/ember/internal/simulator"
 )
 
-// process is one of many: the environment that its scheduler gives it, and the command line.
+// process is one process of a sharded sweep, as its scheduler starts it.
 type process struct {
 	environment map[string]string
 	command     []string
@@ -35,7 +35,8 @@ func readExample(t *testing.T, name string, into any) string {
 	return string(text)
 }
 
-// kubernetesStarts are the pods that Kubernetes makes of the example: an indexed job's number is all that it adds.
+// kubernetesStarts returns the pods of the example. An indexed job only adds the pod's index to the
+// environment.
 func kubernetesStarts(t *testing.T) (starts []process) {
 	var job struct {
 		Spec struct {
@@ -73,12 +74,12 @@ func kubernetesStarts(t *testing.T) (starts []process) {
 
 var slurmArray = regexp.MustCompile(`(?m)^#SBATCH --array=(\d+)-(\d+)$`)
 
-// slurmStarts are the tasks that sbatch makes of the example.
+// slurmStarts returns the tasks that sbatch creates from the example.
 func slurmStarts(t *testing.T) (starts []process) {
 	script := readExample(t, "slurm.sbatch", nil)
 	array := slurmArray.FindStringSubmatch(script)
 	if array == nil {
-		t.Fatal("the script is no array")
+		t.Fatal("the script is not a job array")
 	}
 	first, _ := strconv.Atoi(array[1])
 	last, _ := strconv.Atoi(array[2])
@@ -94,7 +95,7 @@ func slurmStarts(t *testing.T) (starts []process) {
 	return starts
 }
 
-// githubStarts are the jobs that GitHub makes of the example's matrix.
+// githubStarts returns the jobs that GitHub creates from the example's matrix.
 func githubStarts(t *testing.T) (starts []process) {
 	var workflow struct {
 		Jobs map[string]struct {
@@ -119,7 +120,7 @@ func githubStarts(t *testing.T) (starts []process) {
 	return starts
 }
 
-// gitlabStarts are the jobs that GitLab makes of the example.
+// gitlabStarts returns the jobs that GitLab creates from the example.
 func gitlabStarts(t *testing.T) (starts []process) {
 	var pipeline map[string]struct {
 		Parallel int
@@ -135,11 +136,11 @@ func gitlabStarts(t *testing.T) (starts []process) {
 	return starts
 }
 
-// arguments returns what the command line gives to embersim, for a few seeds and a short while.
+// arguments returns the process's arguments for embersim, reduced to a few short runs.
 func (p process) arguments(t *testing.T, seeds string) []string {
 	t.Helper()
 	line := strings.Join(p.command, " ")
-	line, _, _ = strings.Cut(line, " > ") // the shell's
+	line, _, _ = strings.Cut(line, " > ") // drop the redirection
 	_, arguments, found := strings.Cut(line, "embersim ")
 	ranged := regexp.MustCompile(`--seeds \S+`)
 	if !found || !ranged.MatchString(arguments) {
@@ -148,14 +149,15 @@ func (p process) arguments(t *testing.T, seeds string) []string {
 	return strings.Fields(ranged.ReplaceAllString(arguments, "--seeds "+seeds) + " --duration 500ms")
 }
 
-// Each example is started as its scheduler would, every process of it; together they run each seed once.
-func TestEveryExampleOfASweepCoversItsSeeds(t *testing.T) {
+// The test starts every process of each example as its scheduler would. Together they must run each
+// seed once.
+func TestSweepExamplesCoverAllSeeds(t *testing.T) {
 	for name, starts := range map[string][]process{
 		"kubernetes": kubernetesStarts(t), "slurm": slurmStarts(t), "github": githubStarts(t), "gitlab": gitlabStarts(t),
 	} {
 		t.Run(name, func(t *testing.T) {
 			if len(starts) < 2 {
-				t.Fatalf("%d processes share nothing", len(starts))
+				t.Fatalf("the example has %d processes, want at least 2", len(starts))
 			}
 			directory, report := t.TempDir(), []string{"report"}
 			seeds := len(starts) + 3

@@ -1,7 +1,8 @@
-// Command embersim runs Ember in a deterministic simulator. A run is a function of its seed and its settings: whatever goes
-// wrong in it goes wrong again.
+// Command embersim runs Ember in a deterministic simulator. A run depends only on its seed and its
+// settings, so every failure can be reproduced.
 //
-// Its commands are those of package simulator. Here is what is Ember's own: the settings of a run, what is told of it, and the benchmark.
+// Package internal/simulator implements the commands. This package adds what is specific to Ember:
+// the settings of a run, its statistics, and the bench command.
 package main
 
 import (
@@ -12,14 +13,14 @@ import (
 
 func main() { embersim().Main() }
 
-// ownCommands are those that other simulators do not have.
+// ownCommands are the commands that only embersim has.
 type ownCommands struct {
 	Bench benchCommand `cmd:"" help:"Measure the simulator's own speed."`
 }
 
 func embersim() *simulator.Simulator {
 	return &simulator.Simulator{
-		Name: "embersim", Description: "Deterministic simulation of Ember clusters: one seed, one history.",
+		Name: "embersim", Description: "Deterministic simulation of Ember clusters. The same seed always gives the same run.",
 		Subject: "Ember", Version: core.Version, Package: "github.com/ember-cluster/ember/cmd/embersim",
 		Marked: "core", Host: "node", Commands: &ownCommands{}, Protocol: protocol{}, Space: cluster.Space(), Sized: true,
 	}

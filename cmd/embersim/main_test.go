@@ -13,14 +13,14 @@ import (
 	"github.com/ember-cluster/ember/sim/scenarios"
 )
 
-// execute runs a command line as from a pipe.
+// execute runs a command line without a terminal.
 func execute(args ...string) (code int, out, errors string) {
 	var stdout, stderr bytes.Buffer
 	code = embersim().Execute(args, &stdout, &stderr, false)
 	return code, stdout.String(), stderr.String()
 }
 
-func TestRunPrintsWhatHappenedAndHowToRepeatIt(t *testing.T) {
+func TestRunPrintsResultAndReproduceLine(t *testing.T) {
 	code, out, errors := execute("run", "--seed", "7", "--scenario", "steady", "--nodes", "3", "--duration", "2s")
 	if code != simulator.ExitOK || errors != "" {
 		t.Fatalf("exit %d, stderr %q", code, errors)
@@ -35,7 +35,7 @@ func TestRunPrintsWhatHappenedAndHowToRepeatIt(t *testing.T) {
 	}
 }
 
-func TestJSONHasItsFieldsAndRepeats(t *testing.T) {
+func TestJSONIsCompleteAndDeterministic(t *testing.T) {
 	type object map[string]any
 	var runs [2]object
 	for i := range runs {
@@ -61,7 +61,7 @@ func TestJSONHasItsFieldsAndRepeats(t *testing.T) {
 	}
 }
 
-func TestASeedIsPickedAndTold(t *testing.T) {
+func TestRunPicksAndPrintsRandomSeed(t *testing.T) {
 	_, out, _ := execute("run", "--scenario", "steady", "--duration", "1s")
 	_, again, _ := execute("run", "--scenario", "steady", "--duration", "1s")
 	if line(out, "seed") == "" || line(out, "seed") == line(again, "seed") {
@@ -114,7 +114,7 @@ func TestHelpAndList(t *testing.T) {
 	}
 }
 
-func TestTheVersionIsToldHoweverItIsAskedFor(t *testing.T) {
+func TestVersion(t *testing.T) {
 	for _, word := range []string{"--version", "-v", "version"} {
 		if code, out, errors := execute(word); code != simulator.ExitOK || errors != "" || !strings.HasPrefix(out, "embersim "+core.Version+" go") {
 			t.Errorf("%s: exit %d, %q, stderr %q", word, code, out, errors)
@@ -122,7 +122,7 @@ func TestTheVersionIsToldHoweverItIsAskedFor(t *testing.T) {
 	}
 }
 
-func TestSweepSumsUp(t *testing.T) {
+func TestSweepPrintsTotals(t *testing.T) {
 	code, out, _ := execute("sweep", "--seeds", "3..6", "--duration", "1s", "--jobs", "2")
 	if code != simulator.ExitOK || !strings.Contains(out, "swarm: 4 runs: 4 ok; ") {
 		t.Errorf("exit %d, %q", code, out)
@@ -152,7 +152,7 @@ func TestViewWritesAPage(t *testing.T) {
 	}
 }
 
-func TestKindsOfFaultsAreSwitched(t *testing.T) {
+func TestFaultsFlag(t *testing.T) {
 	code, out, errors := execute("run", "--seed", "7", "--duration", "10s", "--faults", "delay=off,clog=on", "--faults", "reset=100ms")
 	faults := line(out, "faults")
 	if code != simulator.ExitOK || strings.Contains(faults, "delay") || !strings.Contains(faults, "reset") {

@@ -12,14 +12,14 @@ import (
 	"github.com/ember-cluster/ember/sim/shrink"
 )
 
-// protocol is Ember as the commands know it.
+// protocol implements simulator.Protocol for Ember.
 type protocol struct{}
 
-// Stories implements simulator.Protocol.
-func (protocol) Stories() []simulator.Story {
-	var all []simulator.Story
+// Scenarios implements simulator.Protocol.
+func (protocol) Scenarios() []simulator.Scenario {
+	var all []simulator.Scenario
 	for _, scenario := range scenarios.All() {
-		all = append(all, (&settings{}).storyOf(scenario))
+		all = append(all, (&settings{}).applyTo(scenario))
 	}
 	return all
 }
@@ -29,7 +29,7 @@ func (protocol) Settings() simulator.Settings { return &settings{} }
 
 // Replay implements simulator.Protocol.
 func (protocol) Replay(script sim.Script, watch simulator.Watch) (*simulator.Outcome, error) {
-	return told(scenarios.Replay(script, watchOf(watch)))
+	return convertOutcome(scenarios.Replay(script, watchOf(watch)))
 }
 
 // Shrink implements simulator.Protocol.
@@ -37,24 +37,24 @@ func (protocol) Shrink(script sim.Script, options shrink.Options) (shrink.Result
 	return cluster.Shrink(script, options)
 }
 
-// storyOf returns a scenario with these settings.
-func (s *settings) storyOf(scenario scenarios.Scenario) simulator.Story {
-	story := simulator.Story{
+// applyTo returns a scenario with these settings applied.
+func (s *settings) applyTo(scenario scenarios.Scenario) simulator.Scenario {
+	applied := simulator.Scenario{
 		Name: scenario.Name, Summary: scenario.Summary,
 		Run: func(seed uint64, watch simulator.Watch) (*simulator.Outcome, error) {
 			options := s.options(seed)
 			options.Watch = watchOf(watch)
-			return told(scenario.Run(options))
+			return convertOutcome(scenario.Run(options))
 		},
 		Marks: marks.Names(), Meanings: markMeanings(), Reachable: markNames(scenario.Reachable()),
 	}
 	if scenario.Draw != nil {
-		story.Draw = func(seed uint64) (sim.Script, error) { return scenario.Draw(s.options(seed)) }
+		applied.Draw = func(seed uint64) (sim.Script, error) { return scenario.Draw(s.options(seed)) }
 	}
-	if s.ownSize() {
-		story.Demands = markNames(scenario.Demands)
+	if s.isDefault() {
+		applied.Demands = markNames(scenario.Demands)
 	}
-	return story
+	return applied
 }
 
 func markMeanings() map[string]string {
@@ -77,14 +77,14 @@ func watchOf(w simulator.Watch) cluster.Watch {
 	return cluster.Watch{Trace: w.Trace, Observe: w.Observe, Journal: w.Journal, Until: w.Until, Progress: w.Progress}
 }
 
-// markedOutcome is an outcome as a sweep prints it, with the marks that were hit.
+// markedOutcome is an outcome with its marks, as sweep --json prints it.
 type markedOutcome struct {
 	*scenarios.Outcome
 	Marks map[string]uint64 `json:"marks,omitempty"`
 }
 
-// told returns an outcome as the commands tell it.
-func told(o *scenarios.Outcome, err error) (*simulator.Outcome, error) {
+// convertOutcome converts the result of a scenario for package simulator.
+func convertOutcome(o *scenarios.Outcome, err error) (*simulator.Outcome, error) {
 	if err != nil {
 		return nil, err
 	}
@@ -98,12 +98,12 @@ func told(o *scenarios.Outcome, err error) (*simulator.Outcome, error) {
 				{Name: "redirects", Text: fmt.Sprintf("%d MOVED, %d ASK", o.Redirects.Moved, o.Redirects.Ask)},
 			}
 		}
-		outcome.Meta, outcome.Story, outcome.Dump = o.Result.ViewMeta, o.Result.Story, o.Result.Cluster.Dump
+		outcome.Meta, outcome.Timeline, outcome.Dump = o.Result.ViewMeta, o.Result.Story, o.Result.Cluster.Dump
 	}
 	return outcome, nil
 }
 
-// size is how large a script is.
+// size is the size of a script.
 type size struct {
 	Faults     int `json:"faults"`
 	Operations int `json:"operations"`

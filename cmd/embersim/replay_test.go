@@ -9,7 +9,7 @@ import (
 	"github.com/ember-cluster/ember/internal/simulator"
 )
 
-func TestASavedRunIsReplayed(t *testing.T) {
+func TestReplayMatchesSavedRun(t *testing.T) {
 	path := filepath.Join(t.TempDir(), "run.sim")
 	_, run, _ := execute("run", "--seed", "11", "--duration", "3s", "--save", path)
 	code, replay, errors := execute("replay", path, "--check")
@@ -23,7 +23,7 @@ func TestASavedRunIsReplayed(t *testing.T) {
 	}
 }
 
-func TestAReplayStopsAndShowsANode(t *testing.T) {
+func TestReplayUntilAndDump(t *testing.T) {
 	path := filepath.Join(t.TempDir(), "run.sim")
 	execute("run", "--seed", "11", "--duration", "3s", "--save", path)
 	code, out, errors := execute("replay", path, "--until", "500", "--dump", "node-1")
@@ -31,11 +31,11 @@ func TestAReplayStopsAndShowsANode(t *testing.T) {
 		t.Errorf("exit %d, %s\n%s", code, errors, out)
 	}
 	if code, _, _ := execute("replay", path, "--dump", "node-99"); code != simulator.ExitUsage {
-		t.Errorf("a node that there is not: exit %d", code)
+		t.Errorf("unknown node: exit %d", code)
 	}
 }
 
-func TestFilesThatDoNotFitAreRefused(t *testing.T) {
+func TestReplayRejectsIncompatibleFiles(t *testing.T) {
 	path := filepath.Join(t.TempDir(), "run.sim")
 	execute("run", "--seed", "11", "--duration", "1s", "--save", path)
 	saved, err := os.ReadFile(path)
@@ -58,7 +58,7 @@ func TestFilesThatDoNotFitAreRefused(t *testing.T) {
 	if err := os.WriteFile(path, []byte(strings.Replace(string(saved), "version ", "version 0.0.", 1)), 0o600); err != nil {
 		t.Fatal(err)
 	}
-	if code, _, errors := execute("replay", path); code != simulator.ExitOK || !strings.Contains(errors, "the run may be another one") {
+	if code, _, errors := execute("replay", path); code != simulator.ExitOK || !strings.Contains(errors, "the run may differ") {
 		t.Errorf("another version: exit %d, %s", code, errors)
 	}
 	if code, _, errors := execute("run", "--scenario", "detection", "--save", path); code != simulator.ExitUsage || !strings.Contains(errors, "many runs") {

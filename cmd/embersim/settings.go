@@ -11,12 +11,12 @@ import (
 	"github.com/ember-cluster/ember/sim/scenarios"
 )
 
-// settings are the flags that decide a run. They are those of the line that reproduces it.
+// settings are the flags that determine a run. They appear in the line that reproduces it.
 type settings struct {
-	Scenario string            `help:"Scenario to run; see list." default:"swarm"`
-	Nodes    int               `help:"Number of nodes; the scenario's own if 0." default:"0"`
-	Duration time.Duration     `help:"Virtual time in which faults strike; the scenario's own if 0." default:"0"`
-	Faults   []sim.FaultSwitch `help:"Kinds of faults to switch, such as crash=off,loss=on,reset=2s (mean time between two). The seed decides on all others." placeholder:"KIND=..."`
+	Scenario string            `help:"Scenario to run (see the list command)." default:"swarm"`
+	Nodes    int               `help:"Number of nodes (0: the scenario's default)." default:"0"`
+	Duration time.Duration     `help:"Virtual time during which faults are injected (0: the scenario's default)." default:"0"`
+	Faults   []sim.FaultSwitch `help:"Turn kinds of faults off or on, or set their mean interval, such as crash=off,loss=on,reset=2s. The seed decides the other kinds." placeholder:"KIND=..."`
 }
 
 // Arguments implements simulator.Settings.
@@ -47,20 +47,20 @@ func (s *settings) Switched(faults []sim.FaultSwitch) simulator.Settings {
 	return &more
 }
 
-// Story implements simulator.Settings.
-func (s *settings) Story() (simulator.Story, error) {
+// Resolve implements simulator.Settings.
+func (s *settings) Resolve() (simulator.Scenario, error) {
 	if s.Nodes < 0 || s.Duration < 0 {
-		return simulator.Story{}, fmt.Errorf("--nodes and --duration cannot be negative")
+		return simulator.Scenario{}, fmt.Errorf("--nodes and --duration cannot be negative")
 	}
 	scenario, err := scenarios.Find(s.Scenario)
 	if err != nil {
-		return simulator.Story{}, err
+		return simulator.Scenario{}, err
 	}
-	return s.storyOf(scenario), nil
+	return s.applyTo(scenario), nil
 }
 
-// ownSize reports whether the scenario decides everything but the seed.
-func (s *settings) ownSize() bool { return s.Nodes == 0 && s.Duration == 0 && len(s.Faults) == 0 }
+// isDefault reports whether no flag overrides the scenario's size or faults.
+func (s *settings) isDefault() bool { return s.Nodes == 0 && s.Duration == 0 && len(s.Faults) == 0 }
 
 func (s *settings) options(seed uint64) scenarios.Options {
 	return scenarios.Options{Seed: seed, Nodes: s.Nodes, Duration: s.Duration, Faults: s.Faults}

@@ -11,7 +11,7 @@ import (
 	"github.com/ember-cluster/ember/sim"
 )
 
-// savedFailure writes a run to a file in which a node that owns slots loses its keys, and returns the path.
+// savedFailure saves a run in which nodes that own slots lose their keys, and returns its path.
 func savedFailure(t *testing.T) string {
 	t.Helper()
 	path := filepath.Join(t.TempDir(), "run.sim")
@@ -27,13 +27,13 @@ func savedFailure(t *testing.T) string {
 	return path
 }
 
-func TestAFailingRunIsShrunkIntoAFile(t *testing.T) {
+func TestShrinkSavesMinimalRun(t *testing.T) {
 	path, output := savedFailure(t), filepath.Join(t.TempDir(), "small.sim")
 	code, out, errors := execute("shrink", path, "-o", output, "--jobs", "2")
 	if code != simulator.ExitOK || errors != "" {
 		t.Fatalf("exit %d, %s", code, errors)
 	}
-	for _, words := range []string{"crash hosts=", "violation: ", "to 1 faults, ", "1 nodes, 1 clients by ", "nothing more can go"} {
+	for _, words := range []string{"crash hosts=", "violation: ", "to 1 faults, ", "1 nodes, 1 clients by ", "nothing more can be removed"} {
 		if !strings.Contains(out, words) {
 			t.Errorf("the output lacks %q:\n%s", words, out)
 		}
@@ -46,7 +46,7 @@ func TestAFailingRunIsShrunkIntoAFile(t *testing.T) {
 	}
 }
 
-func TestShrinkNeedsARunThatFails(t *testing.T) {
+func TestShrinkUsageErrors(t *testing.T) {
 	output := filepath.Join(t.TempDir(), "small.sim")
 	for words, args := range map[string][]string{
 		"does not fail":              {"--seed", "1", "--scenario", "steady", "--duration", "1s"},
@@ -61,7 +61,7 @@ func TestShrinkNeedsARunThatFails(t *testing.T) {
 	}
 }
 
-func TestSizesAreCounted(t *testing.T) {
+func TestScriptSize(t *testing.T) {
 	script := sim.Script{Hosts: []sim.Setting{{Name: "node-1"}, {Name: "client-1"}, {Name: "node-2"}}}
 	if got := fmt.Sprint(protocol{}.Size(&script)); got != "0 faults, 0 operations, 2 nodes, 1 clients" {
 		t.Error(got)

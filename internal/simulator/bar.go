@@ -11,10 +11,11 @@ import (
 // isTerminal reports whether a file is a terminal.
 func isTerminal(file *os.File) bool { return term.IsTerminal(int(file.Fd())) }
 
-// Bar is a progress bar on a terminal, and nothing in a pipe.
+// Bar is a progress bar. It draws nothing unless standard error is a terminal. Its methods ignore
+// write errors, because progress is not part of a command's result.
 type Bar struct{ shown *progressbar.ProgressBar }
 
-// NewBar begins a bar of so many steps; with 0 the end is not known, and it spins.
+// NewBar starts a progress bar with the given number of steps, or a spinner if steps is 0.
 func (s *Session) NewBar(description string, steps int64) Bar {
 	if !s.terminal {
 		return Bar{}
@@ -32,9 +33,7 @@ func (s *Session) NewBar(description string, steps int64) Bar {
 	)}
 }
 
-// The errors of a progress bar concern nobody.
-
-// Describe says what is under way.
+// Describe sets the text beside the bar.
 func (b Bar) Describe(text string) {
 	if b.shown != nil {
 		b.shown.Describe(text)
@@ -42,14 +41,14 @@ func (b Bar) Describe(text string) {
 	}
 }
 
-// Step tells that a step is done.
+// Step advances the bar by one step.
 func (b Bar) Step() {
 	if b.shown != nil {
 		_ = b.shown.Add(1)
 	}
 }
 
-// Finish takes the bar away.
+// Finish removes the bar.
 func (b Bar) Finish() {
 	if b.shown != nil {
 		_ = b.shown.Finish()

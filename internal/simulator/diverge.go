@@ -14,12 +14,12 @@ import (
 	"strings"
 )
 
-// divergeCommand finds where two runs part.
+// divergeCommand finds the first difference between two runs.
 type divergeCommand struct {
-	Files    []string `arg:"" optional:"" help:"Two traces to compare, as run --trace FILE --hashes writes them; or one file of a run, to run it twice." type:"existingfile"`
-	Seed     *uint64  `help:"Seed of the run, if there is no file."`
+	Files    []string `arg:"" optional:"" help:"Two traces written by run --trace FILE --hashes, or one saved run to execute twice." type:"existingfile"`
+	Seed     *uint64  `help:"Seed to run, if no file is given."`
 	Settings Settings `embed:""`
-	Other    string   `help:"Program for the second run, such as an ${program} of another version or architecture; this one again if left out." type:"existingfile" placeholder:"PROGRAM"`
+	Other    string   `help:"Program for the second run, such as another version or architecture of ${program} (default: this program)." type:"existingfile" placeholder:"PROGRAM"`
 }
 
 // Run executes the command.
@@ -54,37 +54,37 @@ func (c *divergeCommand) Run(s *Session) error {
 	return compareFiles(s, traces[0], traces[1])
 }
 
-// runArguments is the command line of the run that takes place twice.
+// runArguments returns the arguments of the run that is executed twice.
 func (c *divergeCommand) runArguments() ([]string, error) {
 	switch {
 	case len(c.Files) == 1 && c.Seed == nil:
 		return []string{"replay", c.Files[0]}, nil
 	case len(c.Files) > 0 || c.Seed == nil:
-		return nil, errors.New("diverge takes two traces, the file of a run, or --seed")
+		return nil, errors.New("diverge needs two traces, a saved run, or --seed")
 	}
-	if _, err := c.Settings.Story(); err != nil {
+	if _, err := c.Settings.Resolve(); err != nil {
 		return nil, err
 	}
 	return arguments(c.Settings, *c.Seed), nil
 }
 
-// traceRun lets another process run something. What the run comes to does not matter here.
+// traceRun executes a run in another process. A failing verdict is not an error.
 func traceRun(program string, args []string) error {
-	var complaint bytes.Buffer
+	var stderr bytes.Buffer
 	command := exec.Command(program, args...)
-	command.Stderr = &complaint
+	command.Stderr = &stderr
 	err := command.Run()
 	var exited *exec.ExitError
 	if errors.As(err, &exited) && exited.ExitCode() > ExitUsage {
 		return nil
 	}
 	if err != nil {
-		return fmt.Errorf("%s %s: %w: %s", program, strings.Join(args, " "), err, strings.TrimSpace(complaint.String()))
+		return fmt.Errorf("%s %s: %w: %s", program, strings.Join(args, " "), err, strings.TrimSpace(stderr.String()))
 	}
 	return nil
 }
 
-// compareFiles compares two traces, and tells where they part.
+// compareFiles compares two trace files and prints the first difference.
 func compareFiles(s *Session, first, second string) error {
 	var readers [2]io.Reader
 	for i, path := range []string{first, second} {
@@ -109,13 +109,13 @@ func compareFiles(s *Session, first, second string) error {
 }
 
 const (
-	linesBefore = 8 // that both traces have, before the difference
-	linesAfter  = 4 // of either trace, from the difference on
+	linesBefore = 8 // common lines shown before the difference
+	linesAfter  = 4 // lines of each trace shown from the difference on
 )
 
-// divergence is where two traces part.
+// divergence is the first difference between two traces, with its context.
 type divergence struct {
-	line   int // so many lines are the same
+	line   int // number of equal lines
 	found  bool
 	before []string
 	after  [2][]string
@@ -135,7 +135,7 @@ func compareTraces(first, second io.Reader) (divergence, error) {
 		}
 		if !more[0] && !more[1] {
 			if d.line == 0 {
-				return d, errors.New("neither trace has any line")
+				return d, errors.New("both traces are empty")
 			}
 			return d, nil
 		}
@@ -159,7 +159,7 @@ func compareTraces(first, second io.Reader) (divergence, error) {
 
 func (d divergence) String() string {
 	var b strings.Builder
-	fmt.Fprintf(&b, "the runs differ after %d events and effects that are the same; the last of these:\n", d.line)
+	fmt.Fprintf(&b, "the runs differ after %d identical events and effects, ending with:\n", d.line)
 	for _, line := range d.before {
 		b.WriteString("  " + line + "\n")
 	}

@@ -7,10 +7,10 @@ import (
 	"testing"
 )
 
-func TestTracesAreCompared(t *testing.T) {
+func TestCompareTraces(t *testing.T) {
 	for _, c := range []struct{ first, second, want string }{
-		{"a\nb\nc\n", "a\nb\nd\n", "differ after 2 events and effects that are the same; the last of these:\n  a\n  b\nthen the first run:\n  c\nthen the second run:\n  d\n"},
-		{"a\n", "a\nb\n", "differ after 1 events and effects that are the same; the last of these:\n  a\nthen the first run:\n  has ended\nthen the second run:\n  b\n"},
+		{"a\nb\nc\n", "a\nb\nd\n", "differ after 2 identical events and effects, ending with:\n  a\n  b\nthen the first run:\n  c\nthen the second run:\n  d\n"},
+		{"a\n", "a\nb\n", "differ after 1 identical events and effects, ending with:\n  a\nthen the first run:\n  has ended\nthen the second run:\n  b\n"},
 		{"a\n", "", "differ after 0 "},
 	} {
 		d, err := compareTraces(strings.NewReader(c.first), strings.NewReader(c.second))
@@ -22,6 +22,6 @@ func TestTracesAreCompared(t *testing.T) {
 		t.Errorf("equal traces: %v, %v", d, err)
 	}
 	if _, err := compareTraces(strings.NewReader(""), strings.NewReader("")); err == nil {
-		t.Error("nothing was compared with nothing")
+		t.Error("two empty traces were accepted")
 	}
 }

@@ -1,10 +1,12 @@
-// Package simulator is the command line of a simulator: embersim, which simulates Ember, and what package sim/program makes of any other protocol.
+// Package simulator implements the command line that all simulators share: embersim, which
+// simulates Ember, and the programs that package sim/program builds for other protocols.
 //
 //	embersim ─────┐                                    ┌─► run, replay, view, diverge: one run
-//	              ├─► Simulator ─► Main ─► a command ──┼─► sweep, report: many
+//	              ├─► Simulator ─► Main ─► a command ──┼─► sweep, report: many runs
 //	sim/program ──┘                                    ├─► shrink
 //	                                                   └─► serve ─► the same program in a browser
 //
-// The commands know a protocol as Stories, which Settings of the command line choose, and as Outcomes of their runs. Compiled for a browser (js/wasm),
-// Main gives the live page its functions in place of a command line.
+// A [Protocol] offers [Scenario] values, the flags in [Settings] select one, and each run of it
+// returns an [Outcome]. When the program is compiled for a browser (js/wasm), Main exports
+// functions to the live page instead of parsing a command line.
 package simulator

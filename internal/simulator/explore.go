@@ -10,12 +10,14 @@ import (
 	"github.com/ember-cluster/ember/sim/sweep"
 )
 
-// exploration is a sweep that chooses the mix of faults for each run.
+// exploration chooses the fault mix of each run in a sweep with --explore.
 type exploration struct {
 	settings Switchable
 	explorer *sweep.Explorer
-	// ended are runs that the explorer has not learned of yet, by their number in the sweep, and learned is how many it has.
-	ended   map[uint64]exploredRun
+	// ended holds the finished runs that the explorer has not seen yet, by their index in the
+	// sweep.
+	ended map[uint64]exploredRun
+	// learned is the number of runs that the explorer has seen.
 	learned uint64
 }
 
@@ -24,27 +26,28 @@ type exploredRun struct {
 	run sweep.Run
 }
 
-// horizon is how many runs behind a run may be under way for its mix to be chosen. What the explorer knows then follows from the seeds alone, however many
-// workers there are and whoever is the first.
+// horizon is how far the explorer lags behind the sweep: the mix of run n depends only on the runs
+// up to n-horizon. The choice therefore depends on the seeds alone, and not on the number of
+// workers or the order in which they finish.
 const horizon = 128
 
-// samples is in how many seeds the kinds of faults are looked for that come.
+// samples is the number of seeds that are drawn to find out which kinds of faults a scenario has.
 const samples = 20
 
-// newExploration returns one of the faults that come by themselves.
+// newExploration returns an exploration of the kinds of faults that the scenario draws by default.
 func newExploration(settings Settings, seed uint64) (*exploration, error) {
 	e := &exploration{ended: map[uint64]exploredRun{}}
-	story, err := settings.Story()
+	scenario, err := settings.Resolve()
 	if err != nil {
 		return nil, err
 	}
 	var ok bool
-	if e.settings, ok = settings.(Switchable); !ok || story.Draw == nil {
-		return nil, errors.New("the faults of this scenario cannot be chosen")
+	if e.settings, ok = settings.(Switchable); !ok || scenario.Draw == nil {
+		return nil, errors.New("this scenario does not support --explore, because its faults cannot be switched")
 	}
 	var found []sim.FaultKind
 	for number := range uint64(samples) {
-		script, err := story.Draw(number)
+		script, err := scenario.Draw(number)
 		if err != nil {
 			return nil, err
 		}
@@ -57,7 +60,7 @@ func newExploration(settings Settings, seed uint64) (*exploration, error) {
 	slices.Sort(found)
 	var kinds []sweep.Kind
 	for _, kind := range found {
-		often, err := e.settings.Switched([]sim.FaultSwitch{{Kind: kind}}).Story()
+		often, err := e.settings.Switched([]sim.FaultSwitch{{Kind: kind}}).Resolve()
 		if err == nil {
 			_, err = often.Draw(0)
 		}
@@ -67,7 +70,8 @@ func newExploration(settings Settings, seed uint64) (*exploration, error) {
 	return e, nil
 }
 
-// ready reports whether the mix of a run can be chosen: all that it follows from have ended.
+// ready reports whether the mix of a run can be chosen, because the runs that it depends on have
+// finished.
 func (e *exploration) ready(number uint64) bool {
 	if number < horizon || number-horizon < e.learned {
 		return true
@@ -76,7 +80,7 @@ func (e *exploration) ready(number uint64) bool {
 	return ended
 }
 
-// next chooses the mix of a run that is ready. The runs are asked for in their order.
+// next chooses the mix of a run that is ready. It must be called in the order of the runs.
 func (e *exploration) next(number uint64) sweep.Mix {
 	if number >= horizon {
 		e.learn(number - horizon + 1)
@@ -84,7 +88,7 @@ func (e *exploration) next(number uint64) sweep.Mix {
 	return e.explorer.Next()
 }
 
-// learn has the explorer learn of the first runs, in their order, as far as they have ended.
+// learn passes the finished runs with an index below runs to the explorer, in order.
 func (e *exploration) learn(runs uint64) {
 	for ; e.learned < runs; e.learned++ {
 		if known, ended := e.ended[e.learned]; ended {
@@ -94,25 +98,25 @@ func (e *exploration) learn(runs uint64) {
 	}
 }
 
-// story returns what a mix makes of a story.
-func (e *exploration) story(plain Story, mix sweep.Mix) Story {
+// scenario returns the scenario with the mix applied.
+func (e *exploration) scenario(plain Scenario, mix sweep.Mix) Scenario {
 	if len(mix) == 0 {
 		return plain
 	}
 	switches := make([]sim.FaultSwitch, len(mix))
 	for i, choice := range mix {
 		if err := switches[i].UnmarshalText([]byte(choice)); err != nil {
-			panic("simulator: a mix that nobody can read: " + err.Error())
+			panic("simulator: cannot parse a fault mix: " + err.Error())
 		}
 	}
-	story, err := e.settings.Switched(switches).Story()
+	scenario, err := e.settings.Switched(switches).Resolve()
 	if err != nil {
-		story.Run = func(uint64, Watch) (*Outcome, error) { return nil, err }
+		scenario.Run = func(uint64, Watch) (*Outcome, error) { return nil, err }
 	}
-	return story
+	return scenario
 }
 
-// print tells which mix has led where no run had been before.
+// print lists the mixes that were the first to hit a mark.
 func (e *exploration) print(s *Session, t *sweep.Tally) {
 	if e == nil {
 		return
@@ -121,11 +125,11 @@ func (e *exploration) print(s *Session, t *sweep.Tally) {
 	const shown = 12
 	finds := slices.DeleteFunc(e.explorer.Finds(), func(f sweep.Find) bool { return len(f.Mix) == 0 })
 	if len(finds) == 0 {
-		fmt.Fprintln(s.Out, "every mark was hit first with faults as the seeds draw them")
+		fmt.Fprintln(s.Out, "every mark was first hit with the default fault mix")
 		return
 	}
-	fmt.Fprintln(s.Out, "mixes of faults that were the first to hit marks:")
+	fmt.Fprintln(s.Out, "fault mixes that were the first to hit a mark:")
 	for _, f := range finds[max(0, len(finds)-shown):] {
-		fmt.Fprintf(s.Out, "  %s\n    %s\n", strings.Join(f.Marks, ", "), repeat(t, f.Seed, f.Mix))
+		fmt.Fprintf(s.Out, "  %s\n    %s\n", strings.Join(f.Marks, ", "), reproduceRun(t, f.Seed, f.Mix))
 	}
 }

@@ -6,7 +6,7 @@ import (
 	"strings"
 )
 
-// describeFaults lists the faults that began, the most frequent kind first.
+// describeFaults lists the number of faults of each kind, the most frequent kind first.
 func describeFaults(faults map[string]int64) string {
 	kinds := make([]string, 0, len(faults))
 	for kind, count := range faults {

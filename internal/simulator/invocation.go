@@ -8,12 +8,13 @@ import (
 	"strings"
 )
 
-// invocation returns how the user runs this program, for lines that are to be repeated.
+// invocation returns the command that runs this program, for command lines that the user can copy.
 func (s *Session) invocation() string {
 	return invocationOf(os.Args[0], os.Executable, s.simulator.mainPackage())
 }
 
-// invocationOf returns the program's name or path if it is installed, and a call of the go command if that has built it for this one time.
+// invocationOf returns the program's name or path as the user typed it, or a "go run" command if
+// the go command built a temporary binary.
 func invocationOf(typed string, executable func() (string, error), pkg string) string {
 	path, err := executable()
 	if err != nil || strings.Contains(path, "go-build") {
@@ -28,7 +29,7 @@ func invocationOf(typed string, executable func() (string, error), pkg string) s
 	return typed
 }
 
-// mainPackage returns the program's main package as the go command takes it in the root of its module.
+// mainPackage returns the program's main package, relative to its module's root if possible.
 func (s *Simulator) mainPackage() string {
 	info, ok := debug.ReadBuildInfo()
 	if !ok {

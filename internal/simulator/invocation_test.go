@@ -2,7 +2,7 @@ package simulator
 
 import "testing"
 
-func TestLinesToRepeatNameTheProgramAsItWasCalled(t *testing.T) {
+func TestInvocationOf(t *testing.T) {
 	for _, test := range []struct{ typed, executable, want string }{
 		{"cache/go-build12/b001/exe/embersim", "cache/go-build12/b001/exe/embersim", "go run ./cmd/embersim"},
 		{"embersim", "go/bin/embersim", "embersim"},
@@ -10,7 +10,7 @@ func TestLinesToRepeatNameTheProgramAsItWasCalled(t *testing.T) {
 		{"bin/ann's tools/embersim", "bin/ann's tools/embersim", `'bin/ann'\''s tools/embersim'`},
 	} {
 		if got := invocationOf(test.typed, func() (string, error) { return test.executable, nil }, "./cmd/embersim"); got != test.want {
-			t.Errorf("%s is called %s, want %s", test.typed, got, test.want)
+			t.Errorf("%s: got %s, want %s", test.typed, got, test.want)
 		}
 	}
 }

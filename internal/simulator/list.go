@@ -2,17 +2,17 @@ package simulator
 
 import "fmt"
 
-// listCommand names what can be run.
+// listCommand lists the scenarios.
 type listCommand struct{}
 
 // Run executes the command.
 func (c *listCommand) Run(s *Session) error {
-	stories, width := s.simulator.Protocol.Stories(), 0
-	for _, story := range stories {
-		width = max(width, len(story.Name))
+	scenarios, width := s.simulator.Protocol.Scenarios(), 0
+	for _, scenario := range scenarios {
+		width = max(width, len(scenario.Name))
 	}
-	for _, story := range stories {
-		fmt.Fprintf(s.Out, "%-*s  %s\n", width, story.Name, story.Summary)
+	for _, scenario := range scenarios {
+		fmt.Fprintf(s.Out, "%-*s  %s\n", width, scenario.Name, scenario.Summary)
 	}
 	return nil
 }

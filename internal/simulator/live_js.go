@@ -11,25 +11,26 @@ import (
 	"github.com/ember-cluster/ember/sim/view"
 )
 
-// Main is the main function of the program, in a worker of the page that serve serves. See worker.js.
+// Main is the program's main function in a browser. It runs in the live page's worker (see
+// worker.js).
 func (s *Simulator) Main() {
 	l := &livePage{simulator: s}
 	for name, f := range map[string]func(args []js.Value) (any, error){
 		"start":   l.start,
 		"advance": l.advance,
-		"apply":   func(args []js.Value) (any, error) { return l.strike(args, (*live.Session).Apply) },
-		"lift":    func(args []js.Value) (any, error) { return l.strike(args, (*live.Session).Lift) },
+		"apply":   func(args []js.Value) (any, error) { return l.changeFault(args, (*live.Session).Apply) },
+		"lift":    func(args []js.Value) (any, error) { return l.changeFault(args, (*live.Session).Lift) },
 		"choices": func([]js.Value) (any, error) { return l.choices(), nil },
 	} {
 		js.Global().Set("simulator_"+name, js.FuncOf(func(_ js.Value, args []js.Value) any { return answer(f(args)) }))
 	}
-	select {} // the functions live as long as the program
+	select {} // the functions can be called only while the program runs
 }
 
-// livePage is what the page has asked for.
+// livePage implements the calls from the live page.
 type livePage struct {
 	simulator *Simulator
-	// session is the run under way, nil before the first one.
+	// session is the current run, or nil before the first.
 	session *live.Session
 }
 
@@ -41,23 +42,24 @@ func answer(value any, err error) string {
 	}
 	text, err := json.Marshal(reply)
 	if err != nil {
-		panic(fmt.Sprintf("simulator: a reply that cannot be encoded: %v", err))
+		panic(fmt.Sprintf("simulator: cannot encode a reply: %v", err))
 	}
 	return string(text)
 }
 
-// start begins a run: start(seed, whether the faults of the plan come, settings as JSON).
+// start starts a run. Its arguments are the seed, whether to inject the planned faults, and the
+// settings as JSON.
 func (l *livePage) start(args []js.Value) (any, error) {
 	protocol := l.simulator.Protocol
 	settings := protocol.Settings()
 	if err := json.Unmarshal([]byte(args[2].String()), settings); err != nil {
 		return nil, err
 	}
-	story, err := settings.Story()
+	scenario, err := settings.Resolve()
 	if err != nil {
 		return nil, err
 	}
-	script, err := story.script(uint64(args[0].Float()))
+	script, err := scenario.script(uint64(args[0].Float()))
 	if err != nil {
 		return nil, err
 	}
@@ -77,18 +79,18 @@ func (l *livePage) start(args []js.Value) (any, error) {
 	return nil, nil
 }
 
-// advance lets the run go on: advance(virtual nanoseconds, events).
+// advance continues the run. Its arguments are limits on virtual nanoseconds and on events.
 func (l *livePage) advance(args []js.Value) (any, error) {
 	if l.session == nil {
-		return nil, fmt.Errorf("nothing has been started")
+		return nil, fmt.Errorf("no run has been started")
 	}
 	return l.session.Advance(time.Duration(args[0].Float()), uint64(args[1].Float())), nil
 }
 
-// strike begins or ends a fault: strike(a fault as a line of a plan).
-func (l *livePage) strike(args []js.Value, act func(*live.Session, sim.Fault) error) (any, error) {
+// changeFault starts or ends a fault. Its argument is the fault as a line of a plan.
+func (l *livePage) changeFault(args []js.Value, act func(*live.Session, sim.Fault) error) (any, error) {
 	if l.session == nil {
-		return nil, fmt.Errorf("nothing has been started")
+		return nil, fmt.Errorf("no run has been started")
 	}
 	f, err := sim.ParseFault(args[0].String())
 	if err != nil {
@@ -97,17 +99,17 @@ func (l *livePage) strike(args []js.Value, act func(*live.Session, sim.Fault) er
 	return nil, act(l.session, f)
 }
 
-// choices is what the user can choose from.
+// choices describes the options that the page offers.
 type choices struct {
-	Scenarios []string `json:"scenarios"` // that a page can show
-	Sized     bool     `json:"sized"`     // whether there is a number of nodes to choose
+	Scenarios []string `json:"scenarios"` // those that the page can show
+	Sized     bool     `json:"sized"`     // whether the number of nodes can be set
 }
 
 func (l *livePage) choices() choices {
 	c := choices{Sized: l.simulator.Sized}
-	for _, story := range l.simulator.Protocol.Stories() {
-		if story.Draw != nil {
-			c.Scenarios = append(c.Scenarios, story.Name)
+	for _, scenario := range l.simulator.Protocol.Scenarios() {
+		if scenario.Draw != nil {
+			c.Scenarios = append(c.Scenarios, scenario.Name)
 		}
 	}
 	return c

@@ -16,14 +16,14 @@ import (
 
 // commands is the command line.
 type commands struct {
-	Run    runCommand    `cmd:"" help:"Run one scenario and print what happened."`
-	Replay replayCommand `cmd:"" help:"Run what a file says, which run --save or shrink has written."`
-	Shrink shrinkCommand `cmd:"" help:"Make a failing run smaller, and write it to a file."`
-	Sweep  sweepCommand  `cmd:"" help:"Run one scenario on a range of seeds."`
-	Report reportCommand `cmd:"" help:"Add up what several machines have printed by sweep --json."`
+	Run    runCommand    `cmd:"" help:"Run a scenario with one seed and print the result."`
+	Replay replayCommand `cmd:"" help:"Replay a run that was saved by run --save or shrink."`
+	Shrink shrinkCommand `cmd:"" help:"Minimize a failing run and save it to a file."`
+	Sweep  sweepCommand  `cmd:"" help:"Run a scenario with many seeds."`
+	Report reportCommand `cmd:"" help:"Combine the output of sweep --json from several machines."`
 	List   listCommand   `cmd:"" help:"List the scenarios."`
-	Marks  marksCommand  `cmd:"" help:"Say what the marks mean that a sweep tells of."`
-	View   viewCommand   `cmd:"" help:"Write a run as a page to look at, search and step through."`
+	Marks  marksCommand  `cmd:"" help:"Describe the marks: the rare code paths that a sweep counts."`
+	View   viewCommand   `cmd:"" help:"Write a run as an HTML page that you can search and step through."`
 	Own    any           `embed:""`
 	hostCommands
 	Version versionCommand `cmd:"" help:"Print the version."`
@@ -40,7 +40,7 @@ func newCommands(s *Simulator) *commands {
 	return c
 }
 
-// Main is the main function of the program.
+// Main is the program's main function. It does not return.
 func (s *Simulator) Main() {
 	os.Exit(s.Execute(os.Args[1:], os.Stdout, os.Stderr, isTerminal(os.Stderr)))
 }
@@ -56,15 +56,15 @@ func (s *Simulator) Execute(args []string, out, errors io.Writer, terminal bool)
 		kong.Exit(func(code int) { exited = code }),
 		kong.Bind(session),
 		kong.Vars{
-			"version": s.describeVersion(), "program": s.Name, "scenario": s.Protocol.Stories()[0].Name,
+			"version": s.describeVersion(), "program": s.Name, "scenario": s.Protocol.Scenarios()[0].Name,
 			"marked": s.Marked, "host": s.Host, "placeholder": strings.ToUpper(s.Host),
 		},
 	)
 	if err != nil {
-		panic(s.Name + ": the command line is malformed: " + err.Error())
+		panic(s.Name + ": invalid command definition: " + err.Error())
 	}
 	context, err := parser.Parse(args)
-	if exited >= 0 { // --help has been answered
+	if exited >= 0 { // kong has handled --help or --version
 		return exited
 	}
 	if err == nil {
@@ -77,7 +77,8 @@ func (s *Simulator) Execute(args []string, out, errors io.Writer, terminal bool)
 	return session.exit
 }
 
-// excerpt leaves out the middle of a text that nobody wants to read: an error quotes the line or the word that is wrong, however long it is.
+// excerpt removes the middle of a very long message. Errors quote the offending line or word, which
+// can have any length.
 func excerpt(text string) string {
 	const begin, end = 600, 400
 	if len(text) <= 2*(begin+end) {
@@ -87,7 +88,7 @@ func excerpt(text string) string {
 	return fmt.Sprintf("%s [… %d bytes …] %s", first, len(text)-begin-end, last)
 }
 
-// explain adds where to look to an error of the command line.
+// explain adds a pointer to --help to a parse error.
 func (s *Simulator) explain(err error) error {
 	var parse *kong.ParseError
 	if errors.As(err, &parse) {
@@ -96,7 +97,7 @@ func (s *Simulator) explain(err error) error {
 	return err
 }
 
-// versionCommand prints what --version does.
+// versionCommand prints the same line as --version.
 type versionCommand struct{}
 
 // Run executes the command.

@@ -6,25 +6,25 @@ import (
 	"strings"
 )
 
-// marksCommand says what happens where marks are hit.
+// marksCommand prints the meaning of each mark.
 type marksCommand struct {
-	Names []string `arg:"" optional:"" help:"Only these marks."`
+	Names []string `arg:"" optional:"" help:"Marks to describe (default: all)."`
 }
 
 // Run executes the command.
 func (c *marksCommand) Run(s *Session) error {
 	meanings, names, width := map[string]string{}, []string(nil), 0
-	for _, story := range s.simulator.Protocol.Stories() {
-		for _, name := range story.Marks {
+	for _, scenario := range s.simulator.Protocol.Scenarios() {
+		for _, name := range scenario.Marks {
 			if _, known := meanings[name]; !known {
 				names, width = append(names, name), max(width, len(name))
-				meanings[name] = story.Meanings[name]
+				meanings[name] = scenario.Meanings[name]
 			}
 		}
 	}
 	for _, name := range c.Names {
 		if !slices.Contains(names, name) {
-			return fmt.Errorf("there is no mark %q", name)
+			return fmt.Errorf("unknown mark %q", name)
 		}
 	}
 	for _, name := range names {

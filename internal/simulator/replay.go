@@ -10,15 +10,15 @@ import (
 	"github.com/ember-cluster/ember/sim"
 )
 
-// script returns what a story decides before a run.
-func (s *Story) script(seed uint64) (sim.Script, error) {
+// script returns the script that the scenario draws for a seed.
+func (s *Scenario) script(seed uint64) (sim.Script, error) {
 	if s.Draw == nil {
-		return sim.Script{}, fmt.Errorf("scenario %s consists of many runs, which no file can hold", s.Name)
+		return sim.Script{}, fmt.Errorf("scenario %s consists of many runs and cannot be saved as one", s.Name)
 	}
 	return s.Draw(seed)
 }
 
-// readScript reads a file that run --save or shrink has written.
+// readScript reads a run that was saved by run --save or shrink.
 func (s *Session) readScript(path string) (sim.Script, error) {
 	lines, err := readLines(path)
 	if err != nil {
@@ -29,12 +29,12 @@ func (s *Session) readScript(path string) (sim.Script, error) {
 		return sim.Script{}, fmt.Errorf("%s: %w", path, err)
 	}
 	if known := s.simulator; script.Version != known.Version && script.Version != "" {
-		fmt.Fprintf(s.Err, "%s: %s is of %s %s, and this is %s: the run may be another one\n", known.Name, path, known.Subject, script.Version, known.Version)
+		fmt.Fprintf(s.Err, "%s: %s was saved by %s %s, but this is %s: the run may differ\n", known.Name, path, known.Subject, script.Version, known.Version)
 	}
 	return script, nil
 }
 
-// readLines reads a file, or what somebody writes to the command if that is named "-".
+// readLines reads a file, or standard input if path is "-".
 func readLines(path string) ([]string, error) {
 	if path != "-" {
 		return textfile.Read(path)
@@ -46,13 +46,13 @@ func readLines(path string) ([]string, error) {
 	return textfile.Lines(content)
 }
 
-// replayCommand runs a file.
+// replayCommand replays a saved run.
 type replayCommand struct {
 	Simulating
-	File string `arg:"" help:"File that run --save or shrink has written; it may have been edited." type:"existingfile"`
-	performance
-	Until uint64   `help:"Stop after the event of this number, without a verdict." placeholder:"EVENT"`
-	Dump  []string `help:"Show the state of this ${host} at the end; may be repeated." placeholder:"${placeholder}"`
+	File string `arg:"" help:"Run saved by run --save or shrink. You may edit the file." type:"existingfile"`
+	runOptions
+	Until uint64   `help:"Stop after this event, without a verdict." placeholder:"EVENT"`
+	Dump  []string `help:"Print the final state of this ${host}. May be repeated." placeholder:"${placeholder}"`
 }
 
 // Run executes the command.
@@ -61,7 +61,7 @@ func (c *replayCommand) Run(s *Session) error {
 	if err != nil {
 		return err
 	}
-	outcome, err := c.perform(s, func(watch Watch) (*Outcome, error) {
+	outcome, err := c.execute(s, func(watch Watch) (*Outcome, error) {
 		watch.Until = c.Until
 		return s.simulator.Protocol.Replay(script, watch)
 	})
@@ -79,5 +79,5 @@ func (c *replayCommand) Run(s *Session) error {
 		fmt.Fprintf(s.Out, "stopped after event %d, at %v\n", outcome.Events, outcome.VirtualTime)
 		return nil
 	}
-	return c.tell(s, outcome, "replay of "+c.File, s.invocation()+" replay "+c.File)
+	return c.report(s, outcome, "replay of "+c.File, s.invocation()+" replay "+c.File)
 }

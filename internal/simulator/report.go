@@ -6,9 +6,9 @@ import (
 	"github.com/ember-cluster/ember/sim/sweep"
 )
 
-// reportCommand adds up what several machines have found.
+// reportCommand combines the results of a sweep that ran on several machines.
 type reportCommand struct {
-	Files []string `arg:"" help:"What machines have printed by sweep --json." type:"existingfile" placeholder:"FILE"`
+	Files []string `arg:"" help:"Files with the output of sweep --json." type:"existingfile" placeholder:"FILE"`
 }
 
 // Run executes the command.

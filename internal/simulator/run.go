@@ -13,31 +13,31 @@ func arguments(settings Settings, seed uint64) []string {
 	return append([]string{"run", "--seed", strconv.FormatUint(seed, 10)}, settings.Arguments()...)
 }
 
-// reproduce returns the command line that gives the same run again.
+// reproduce returns the command line that reproduces a run.
 func (s *Session) reproduce(settings Settings, seed uint64) string {
 	return s.invocation() + " " + strings.Join(arguments(settings, seed), " ")
 }
 
-// seedPlace stands for the seed in the command line for any run.
-const seedPlace = "SEED"
+// seedPlaceholder stands for the seed in the result of reproduceAny.
+const seedPlaceholder = "SEED"
 
-// reproduceAny returns the command line for a run whose seed is to be filled in.
+// reproduceAny is like reproduce, with a placeholder for the seed.
 func (s *Session) reproduceAny(settings Settings) string {
-	return strings.Replace(s.reproduce(settings, 0), "--seed 0", "--seed "+seedPlace, 1)
+	return strings.Replace(s.reproduce(settings, 0), "--seed 0", "--seed "+seedPlaceholder, 1)
 }
 
 // runCommand runs one seed.
 type runCommand struct {
 	Simulating
-	Seed     *uint64  `help:"Seed of the run; picked at random if left out."`
+	Seed     *uint64  `help:"Seed to run (default: random)."`
 	Settings Settings `embed:""`
-	performance
-	Save string `help:"Write down what the seed has decided before the run; see replay." placeholder:"FILE"`
+	runOptions
+	Save string `help:"Save the run's settings, faults and inputs to this file, for replay." placeholder:"FILE"`
 }
 
 // Run executes the command.
 func (c *runCommand) Run(s *Session) error {
-	story, err := c.Settings.Story()
+	scenario, err := c.Settings.Resolve()
 	if err != nil {
 		return err
 	}
@@ -46,30 +46,30 @@ func (c *runCommand) Run(s *Session) error {
 		c.Seed = &seed
 	}
 	if c.Save != "" {
-		if err := c.save(&story); err != nil {
+		if err := c.save(&scenario); err != nil {
 			return err
 		}
 	}
-	outcome, err := c.perform(s, func(watch Watch) (*Outcome, error) { return story.Run(*c.Seed, watch) })
+	outcome, err := c.execute(s, func(watch Watch) (*Outcome, error) { return scenario.Run(*c.Seed, watch) })
 	if err != nil {
 		return err
 	}
-	if outcome.Absent, err = absent(c.Settings, *c.Seed, outcome.Report); err != nil {
+	if outcome.Absent, err = explainAbsentFaults(c.Settings, *c.Seed, outcome.Report); err != nil {
 		return err
 	}
-	return c.tell(s, outcome, story.Summary, s.reproduce(c.Settings, *c.Seed))
+	return c.report(s, outcome, scenario.Summary, s.reproduce(c.Settings, *c.Seed))
 }
 
 // save writes the script of the run.
-func (c *runCommand) save(story *Story) error {
-	script, err := story.script(*c.Seed)
+func (c *runCommand) save(scenario *Scenario) error {
+	script, err := scenario.script(*c.Seed)
 	if err != nil {
 		return err
 	}
 	return os.WriteFile(c.Save, []byte(script.String()), 0o644)
 }
 
-// pickSeed draws a seed that is short enough to read out.
+// pickSeed returns a random seed of at most nine digits, so that it is easy to copy.
 func pickSeed() uint64 {
 	var bytes [8]byte
 	if _, err := rand.Read(bytes[:]); err != nil {

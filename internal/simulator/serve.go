@@ -27,13 +27,13 @@ import (
 //go:embed worker.js
 var worker []byte
 
-// hostCommands are those that need an operating system: sockets, processes, and the go command.
+// hostCommands are the commands that need sockets, processes or the go command.
 type hostCommands struct {
-	Serve   serveCommand   `cmd:"" help:"Serve a page in which the simulator runs live."`
-	Diverge divergeCommand `cmd:"" help:"Name the first event at which two runs of one seed differ, of one program or of two."`
+	Serve   serveCommand   `cmd:"" help:"Serve a page that runs the simulator live in the browser."`
+	Diverge divergeCommand `cmd:"" help:"Find the first event at which two runs of a seed differ, in one program or in two."`
 }
 
-// settings returns where the settings of these commands go.
+// settings returns the Settings fields of these commands.
 func (c *hostCommands) settings() []*Settings { return []*Settings{&c.Diverge.Settings} }
 
 // serveCommand serves the live page.
@@ -64,7 +64,8 @@ func (c *serveCommand) Run(s *Session) error {
 	return nil
 }
 
-// LivePage builds this program for browsers, with the go command, and returns what serves it with its page.
+// LivePage compiles this program to WebAssembly with the go command, and returns a handler that
+// serves it together with the live page.
 func (s *Simulator) LivePage(ctx context.Context) (http.Handler, error) {
 	simulator, err := s.buildLive(ctx)
 	if err != nil {
@@ -91,7 +92,7 @@ func (s *Simulator) LivePage(ctx context.Context) (http.Handler, error) {
 		mux.HandleFunc("GET "+file.path, func(w http.ResponseWriter, _ *http.Request) {
 			w.Header().Set("Content-Type", file.kind)
 			w.Header().Set("Cache-Control", "no-store")
-			_, _ = w.Write(file.content) // the browser is gone if this fails
+			_, _ = w.Write(file.content) // fails only if the browser has gone
 		})
 	}
 	return mux, nil
@@ -115,9 +116,9 @@ func (s *Simulator) buildLive(ctx context.Context) ([]byte, error) {
 	return os.ReadFile(file)
 }
 
-// source returns the directory in which the go command finds the source of this program, and the program's main package there. It is where the
-// program was compiled, or among the modules that the go command keeps, for one that was installed from there. An empty directory is the
-// working one.
+// source returns the directory in which to build this program, and its main package. The directory
+// is the one that the program was compiled in or, for a program from "go install", its module in
+// the module cache. Empty means the working directory.
 func (s *Simulator) source(ctx context.Context) (directory, pkg string) {
 	if directory, ok := mainDirectory(); ok {
 		return directory, "."
@@ -141,7 +142,7 @@ func (s *Simulator) source(ctx context.Context) (directory, pkg string) {
 	return module.Dir, pkg
 }
 
-// mainDirectory returns the directory of the program's main function, if that is on this machine.
+// mainDirectory returns the source directory of main.main, if it exists on this machine.
 func mainDirectory() (string, bool) {
 	callers := make([]uintptr, 64)
 	frames := runtime.CallersFrames(callers[:runtime.Callers(0, callers)])
@@ -157,7 +158,7 @@ func mainDirectory() (string, bool) {
 	return "", false
 }
 
-// wasmSupport returns the script with which this version of Go runs in a browser.
+// wasmSupport returns the wasm_exec.js of the installed Go release.
 func wasmSupport(ctx context.Context) ([]byte, error) {
 	root, err := exec.CommandContext(ctx, "go", "env", "GOROOT").Output()
 	if err != nil {

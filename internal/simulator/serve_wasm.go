@@ -1,7 +1,7 @@
 package simulator
 
-// hostCommands are those that need an operating system, of which WebAssembly has none. It keeps the program small that the
-// determinism gate compiles.
+// hostCommands is empty under WebAssembly, which has no sockets or processes. This also keeps the
+// binary that internal/determinism compiles small.
 type hostCommands struct{}
 
 func (c *hostCommands) settings() []*Settings { return nil }

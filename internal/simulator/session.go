@@ -6,7 +6,7 @@ import (
 	"github.com/ember-cluster/ember/sim"
 )
 
-// Exit codes. A script can tell from them what a run came to.
+// Exit codes. Each verdict has its own, so that scripts can tell them apart.
 const (
 	ExitOK               = 0
 	ExitUsage            = 1 // bad arguments, or a file that cannot be written
@@ -17,18 +17,18 @@ const (
 	ExitUnknown          = 6
 )
 
-// exitCodes gives the code of each verdict.
+// exitCodes maps each verdict to its exit code.
 var exitCodes = map[sim.Verdict]int{
 	sim.OK: ExitOK, sim.Violation: ExitViolation, sim.Stalled: ExitStalled, sim.Crashed: ExitCrashed,
 	sim.Nondeterministic: ExitNondeterministic, sim.Unknown: ExitUnknown,
 }
 
-// A Session is what every command is given.
+// A Session holds the output streams and the exit code of one command.
 type Session struct {
 	Out, Err  io.Writer
 	simulator *Simulator
-	// terminal says that Err is a terminal, on which a progress bar can be drawn.
+	// terminal is set if Err is a terminal and can show a progress bar.
 	terminal bool
-	// exit is the code to leave with if the command itself succeeds.
+	// exit is the exit code if the command returns no error.
 	exit int
 }

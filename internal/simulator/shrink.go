@@ -15,16 +15,16 @@ import (
 	"github.com/ember-cluster/ember/sim/shrink"
 )
 
-// shrinkCommand makes a failing run smaller.
+// shrinkCommand minimizes a failing run.
 type shrinkCommand struct {
 	Simulating
-	File     string        `arg:"" optional:"" help:"File of the run, as run --save has written it." type:"existingfile"`
-	Seed     *uint64       `help:"Seed of the run, if there is no file."`
+	File     string        `arg:"" optional:"" help:"Run saved by run --save." type:"existingfile"`
+	Seed     *uint64       `help:"Seed to shrink, if no file is given."`
 	Settings Settings      `embed:""`
-	Output   string        `help:"Where to write the smaller run." short:"o" required:"" placeholder:"FILE"`
-	For      time.Duration `help:"Stop after this time, with the best so far; no limit if 0." default:"0"`
-	Jobs     int           `help:"Runs at the same time; one per core if 0." default:"0"`
-	JSON     bool          `help:"Print a JSON object instead of the story." name:"json"`
+	Output   string        `help:"File to save the shrunk run to." short:"o" required:"" placeholder:"FILE"`
+	For      time.Duration `help:"Stop after this time and keep the smallest run so far (0: no limit)." default:"0"`
+	Jobs     int           `help:"Number of parallel runs (0: one per core)." default:"0"`
+	JSON     bool          `help:"Print a JSON object instead of the timeline." name:"json"`
 }
 
 // Run executes the command.
@@ -47,14 +47,15 @@ func (c *shrinkCommand) script(s *Session) (sim.Script, error) {
 	case c.File != "" || c.Seed == nil:
 		return sim.Script{}, errors.New("shrink takes either a file or --seed")
 	}
-	story, err := c.Settings.Story()
+	scenario, err := c.Settings.Resolve()
 	if err != nil {
 		return sim.Script{}, err
 	}
-	return story.script(*c.Seed)
+	return scenario.script(*c.Seed)
 }
 
-// shrink searches until nothing more can go, the time is up, or the user interrupts it, and writes the smallest run.
+// shrink searches until the run is minimal, the time is up or the user interrupts, and then saves
+// the smallest run found.
 func (c *shrinkCommand) shrink(s *Session, script sim.Script, interrupts <-chan os.Signal) error {
 	begun := time.Now()
 	var stop atomic.Bool
@@ -75,10 +76,10 @@ func (c *shrinkCommand) shrink(s *Session, script sim.Script, interrupts <-chan 
 	if err != nil {
 		return err
 	}
-	return c.tell(s, script, result, time.Since(begun))
+	return c.report(s, script, result, time.Since(begun))
 }
 
-// timeout is a channel on which something comes after a time, or never if there is no limit.
+// timeout returns a channel that fires after limit, or never if limit is not positive.
 func timeout(limit time.Duration) <-chan time.Time {
 	if limit <= 0 {
 		return nil
@@ -86,17 +87,17 @@ func timeout(limit time.Duration) <-chan time.Time {
 	return time.After(limit)
 }
 
-// tell writes the file and prints the story of the smaller run.
-func (c *shrinkCommand) tell(s *Session, original sim.Script, result shrink.Result, wall time.Duration) error {
+// report saves the shrunk run and prints its timeline.
+func (c *shrinkCommand) report(s *Session, original sim.Script, result shrink.Result, wall time.Duration) error {
 	protocol := s.simulator.Protocol
 	outcome, err := protocol.Replay(result.Script, Watch{})
 	if err != nil {
 		return err
 	}
-	story, before, after := outcome.Story(), protocol.Size(&original), protocol.Size(&result.Script)
+	timeline, before, after := outcome.Timeline(), protocol.Size(&original), protocol.Size(&result.Script)
 	summary := fmt.Sprintf("shrunk from %v to %v", before, after)
 	script := result.Script
-	script.Note = fmt.Sprintf("%s, seed %d, %s\nfails: %s\n\n%s", original.Scenario, original.Seed, summary, result.Report.Signature(), story)
+	script.Note = fmt.Sprintf("%s, seed %d, %s\nfails: %s\n\n%s", original.Scenario, original.Seed, summary, result.Report.Signature(), timeline)
 	if err := os.WriteFile(c.Output, []byte(script.String()), 0o644); err != nil {
 		return err
 	}
@@ -106,28 +107,28 @@ func (c *shrinkCommand) tell(s *Session, original sim.Script, result shrink.Resu
 			Runs: result.Runs, Wall: wall, Complete: result.Complete,
 		})
 	}
-	fmt.Fprint(s.Out, story)
-	end := "nothing more can go"
+	fmt.Fprint(s.Out, timeline)
+	end := "nothing more can be removed"
 	if !result.Complete {
-		end = "stopped before the end"
+		end = "stopped early"
 	}
 	fmt.Fprintf(s.Out, "\n%s by %d runs in %v; %s\n", summary, result.Runs, wall.Round(time.Millisecond), end)
 	fmt.Fprintf(s.Out, "%s replay %s\n", s.invocation(), c.Output)
 	return nil
 }
 
-// shrunk is what became of a run, for programs.
+// shrunk is the output of shrink --json.
 type shrunk struct {
 	Signature string        `json:"signature"` // how it fails
 	Before    any           `json:"before"`
 	After     any           `json:"after"`
-	Runs      int           `json:"runs"` // that it took
+	Runs      int           `json:"runs"` // runs that the search took
 	Wall      time.Duration `json:"wall_ns"`
-	Complete  bool          `json:"complete"` // nothing more can go
+	Complete  bool          `json:"complete"` // the search was not stopped early
 }
 
-// firstOf returns how to find the first of some candidates with so many at the same time. Whatever their number, the answer
-// is the same.
+// firstOf returns a search for the first candidate that holds, which tries jobs candidates in
+// parallel. The result does not depend on jobs.
 func firstOf(jobs int) func(n int, holds func(i int) bool) int {
 	if jobs <= 0 {
 		jobs = runtime.GOMAXPROCS(0)

@@ -7,7 +7,7 @@ import (
 	"github.com/ember-cluster/ember/sim/shrink"
 )
 
-// shrinkBar tells how far a search has come. Runs take place at the same time, so it is locked.
+// shrinkBar shows the progress of shrinking. It has a mutex because runs execute in parallel.
 type shrinkBar struct {
 	Bar
 	mutex sync.Mutex
@@ -17,7 +17,7 @@ type shrinkBar struct {
 
 func newShrinkBar(s *Session) *shrinkBar { return &shrinkBar{Bar: s.NewBar("shrinking", 0)} }
 
-// progress takes what the search has found.
+// progress records the smallest run found so far.
 func (b *shrinkBar) progress(p shrink.Progress) {
 	b.mutex.Lock()
 	defer b.mutex.Unlock()
@@ -25,7 +25,7 @@ func (b *shrinkBar) progress(p shrink.Progress) {
 	b.show()
 }
 
-// counting returns the same as a way to find the first of some candidates, and counts the runs.
+// counting wraps a search function so that it counts the runs.
 func (b *shrinkBar) counting(first func(n int, holds func(i int) bool) int) func(n int, holds func(i int) bool) int {
 	return func(n int, holds func(i int) bool) int {
 		return first(n, func(i int) bool {

@@ -11,100 +11,113 @@ import (
 
 // A Simulator is a program that simulates a protocol.
 type Simulator struct {
-	Name        string // of the program
-	Description string // a line for --help
-	Subject     string // what is simulated, for people
-	Version     string // of the subject
-	// Package is the import path of the program's main package. Empty: as the go command has noted it when it built the program.
+	Name        string // the program's name
+	Description string // one line, for --help
+	Subject     string // the name of what is simulated
+	Version     string // the version of Subject
+	// Package is the import path of the main package. If empty, it is taken from the build
+	// information.
 	Package string
-	// Marked is what has marks, and Host what a host is called, both in help: "core", "node".
-	Marked, Host string
-	// Commands are the program's own, beside those that all simulators have: a pointer to a struct as Kong takes it, or nil.
+	// Marked names the code that has marks, for help texts: "core".
+	Marked string
+	// Host is the word for a host in help texts: "node".
+	Host string
+	// Commands are additional commands, as a pointer to a Kong struct, or nil.
 	Commands any
 	Protocol Protocol
-	// Space is what the hosts share, if there is something.
+	// Space is the range that the hosts divide among themselves, such as hash slots, if any.
 	Space view.Space
-	// Sized says that the settings have a number of nodes.
+	// Sized is set if the settings include the number of nodes.
 	Sized bool
 }
 
-// A Protocol is what is simulated.
+// A Protocol is the system that is simulated.
 type Protocol interface {
-	// Stories returns all stories as they are without settings, the default first.
-	Stories() []Story
-	// Settings returns a pointer to flags at their defaults, as Kong takes them. The live page sets them by a JSON object.
+	// Scenarios returns all scenarios with default settings. The first is the default scenario.
+	Scenarios() []Scenario
+	// Settings returns a pointer to a Kong struct of flags with their default values. The live page
+	// fills it from a JSON object.
 	Settings() Settings
-	// Replay runs a script. The error says why it cannot be run.
+	// Replay runs a script. It returns an error if the script is not valid for the protocol.
 	Replay(script sim.Script, watch Watch) (*Outcome, error)
-	// Shrink makes a failing run smaller. Of the options it sets what is the protocol's own.
+	// Shrink minimizes a failing run. It fills in the protocol-specific options.
 	Shrink(script sim.Script, options shrink.Options) (shrink.Result, error)
-	// Size returns how large a script is: text by its String, and an object as JSON.
+	// Size returns the size of a script as a value that can be printed and encoded as JSON.
 	Size(script *sim.Script) any
 }
 
-// Settings are the flags that decide a run beside its seed.
+// Settings are the flags that, together with the seed, determine a run.
 type Settings interface {
-	// Arguments returns those that are not at their defaults, as they are typed.
+	// Arguments returns the command-line arguments for the flags that differ from their defaults.
 	Arguments() []string
-	// Story returns what they choose. The error is the user's mistake.
-	Story() (Story, error)
+	// Resolve returns the scenario that the flags select, or a usage error.
+	Resolve() (Scenario, error)
 }
 
-// Switchable are Settings that have the flag --faults.
+// Switchable is implemented by Settings that have the flag --faults.
 type Switchable interface {
-	// Switches returns what the flag says.
+	// Switches returns the value of the flag.
 	Switches() []sim.FaultSwitch
-	// Switched returns settings that decide more about the faults, and are the same otherwise.
+	// Switched returns a copy of the settings with additional fault switches.
 	Switched(faults []sim.FaultSwitch) Settings
 }
 
-// A Story is a scenario as settings have made it.
-type Story struct {
+// A Scenario is a scenario with its settings applied.
+type Scenario struct {
 	Name    string
-	Summary string // a line on what happens and what is checked
-	// Run runs the story with a seed.
+	Summary string // one line on what happens and what is checked
+	// Run runs the scenario with a seed.
 	Run func(seed uint64, watch Watch) (*Outcome, error)
-	// Draw decides all that Run decides before the run begins; Replay does the rest. Nil for a story of many runs.
+	// Draw returns the script for a seed, so that Run is Draw followed by Replay. It is nil for a
+	// scenario that consists of many runs.
 	Draw func(seed uint64) (sim.Script, error)
-	// Marks are all that runs can hit. Demands are those that a sweep has to hit, Reachable those that it has to under --require-marks.
-	Marks, Demands, Reachable []string
-	// Meanings say of marks what happens where they are hit.
+	// Marks lists all marks.
+	Marks []string
+	// Demands lists the marks that every sweep must hit.
+	Demands []string
+	// Reachable lists the marks that a sweep with --require-marks must hit.
+	Reachable []string
+	// Meanings maps each mark to its description.
 	Meanings map[string]string
 }
 
-// A Watch looks at a run, and has no influence on it. See sim.Config for all but the last.
+// A Watch observes a run without affecting it. [sim.Config] describes all fields but Progress.
 type Watch struct {
 	Trace   io.Writer
 	Observe func(r *sim.Record)
 	Journal *sim.Journal
 	Until   uint64
-	// Progress is called now and then, if the protocol does so.
+	// Progress is called periodically, if the protocol supports it.
 	Progress func(virtual time.Duration)
 }
 
-// An Outcome is what came of a run.
+// An Outcome is the result of a run.
 type Outcome struct {
 	*sim.Report
-	// Object is the run as JSON, and Line the same with its marks, for a sweep. Both have the report in them, by reference.
-	Object, Line any
-	// Marks is how often the run has hit each mark that it has hit at all.
+	// Object is the value that run --json prints. It refers to Report.
+	Object any
+	// Line is the value that sweep --json prints: Object with the marks added.
+	Line any
+	// Marks counts the hits of each mark that the run hit.
 	Marks map[string]uint64
-	// Setting describes what was run, Findings what was measured, in lines for people.
-	Setting, Findings []string
-	// Absent says of faults that were asked for and never came why that is so.
+	// Setting describes the configuration of the run, in lines of text.
+	Setting []string
+	// Findings describes what the run measured, in lines of text.
+	Findings []string
+	// Absent explains why requested faults never occurred.
 	Absent []string
 
-	// What follows is of a story that is one world, and nil for others.
+	// The remaining fields are nil for a scenario that consists of many runs.
 
-	// Counts returns lines of numbers.
+	// Counts returns the run's statistics.
 	Counts func() []Count
-	// Meta returns what a page tells of the run, but for title and lines.
+	// Meta returns the metadata for the run's page, without Title and Lines.
 	Meta func() (view.Meta, error)
-	// Story tells the run in the order in which it happened. It is meant for short runs.
-	Story func() string
-	// Dump shows a host as it is at the end.
+	// Timeline describes the run in chronological order. It is meant for short runs.
+	Timeline func() string
+	// Dump describes the final state of a host.
 	Dump func(host string) (string, error)
 }
 
-// A Count is a line of numbers: "operations", "12 ok, 1 failed".
+// A Count is one line of statistics, such as "operations", "12 ok, 1 failed".
 type Count struct{ Name, Text string }

@@ -20,20 +20,23 @@ import (
 	"github.com/ember-cluster/ember/sim/view"
 )
 
-// fake is a protocol whose runs come to what a function says.
+// fake is a protocol whose reports come from a function.
 type fake struct{ run func(seed uint64) sim.Report }
 
-// sized are its settings: in another size than its own it demands nothing.
+// sized holds the settings of fake. It demands no marks unless the size is the default.
 type sized struct {
 	Nodes    int
 	protocol fake
 }
 
-func (f fake) Settings() Settings          { return &sized{protocol: f} }
-func (f fake) Stories() []Story            { story, _ := f.Settings().Story(); return []Story{story} }
+func (f fake) Settings() Settings { return &sized{protocol: f} }
+func (f fake) Scenarios() []Scenario {
+	scenario, _ := f.Settings().Resolve()
+	return []Scenario{scenario}
+}
 func (f fake) Size(script *sim.Script) any { return len(script.Plan.Faults) }
 func (f fake) outcome(r sim.Report) *Outcome {
-	return &Outcome{Report: &r, Object: &r, Line: &r, Story: func() string { return "once upon a time\n" }, Meta: func() (view.Meta, error) { return view.Meta{}, nil }}
+	return &Outcome{Report: &r, Object: &r, Line: &r, Timeline: func() string { return "once upon a time\n" }, Meta: func() (view.Meta, error) { return view.Meta{}, nil }}
 }
 
 func (f fake) Replay(script sim.Script, _ Watch) (*Outcome, error) {
@@ -49,11 +52,11 @@ func (s *sized) Arguments() []string {
 	return slices.Repeat([]string{"--nodes", fmt.Sprint(s.Nodes)}, min(s.Nodes, 1))
 }
 
-func (s *sized) Story() (Story, error) {
+func (s *sized) Resolve() (Scenario, error) {
 	if s.Nodes > 100 {
-		return Story{}, errors.New("too many")
+		return Scenario{}, errors.New("too many")
 	}
-	story := Story{
+	scenario := Scenario{
 		Name: "odd", Reachable: []string{"rare", "rarer"}, Marks: []string{"rare", "rarer"},
 		Draw: func(seed uint64) (sim.Script, error) {
 			return sim.Script{Program: "fake", Version: "1", Scenario: "odd", Seed: seed, Hosts: []sim.Setting{{Name: "a"}}}, nil
@@ -65,9 +68,9 @@ func (s *sized) Story() (Story, error) {
 		},
 	}
 	if s.Nodes == 0 {
-		story.Demands = []string{"rare"}
+		scenario.Demands = []string{"rare"}
 	}
-	return story, nil
+	return scenario, nil
 }
 
 // failing is a protocol whose odd seeds are violations and whose seed 4 stalls.
@@ -89,34 +92,34 @@ func execute(protocol Protocol, args ...string) (code int, out, errors string) {
 	return code, stdout.String(), stderr.String()
 }
 
-func TestASweepNamesARunThatDoesNotEnd(t *testing.T) {
+func TestSweepWarnsAboutEndlessRun(t *testing.T) {
 	defer func(was time.Duration) { longRun = was }(longRun)
 	longRun = time.Millisecond
-	told, stderr := io.Pipe()
+	warnings, stderr := io.Pipe()
 	var line string
 	endless := fake{func(seed uint64) sim.Report {
-		line, _ = bufio.NewReader(told).ReadString('\n')
+		line, _ = bufio.NewReader(warnings).ReadString('\n')
 		return sim.Report{Seed: seed, Verdict: sim.OK}
 	}}
 	s := &Simulator{Name: "fake", Protocol: endless}
 	s.Execute([]string{"sweep", "--seeds", "7..7"}, io.Discard, stderr, false)
 	if !strings.HasPrefix(line, "fake: seed 7 has been running for 1ms") {
-		t.Errorf("the user is told %q", line)
+		t.Errorf("got the warning %q", line)
 	}
 }
 
-// One task of an array looks like an array of one.
-func TestAnArrayOfOneIsTold(t *testing.T) {
+// A single repeated task of a Slurm array looks like an array of one, so the sweep prints a hint.
+func TestSweepExplainsSingleShard(t *testing.T) {
 	for name, value := range map[string]string{"SLURM_ARRAY_TASK_ID": "5", "SLURM_ARRAY_TASK_MIN": "5", "SLURM_ARRAY_TASK_COUNT": "1"} {
 		t.Setenv(name, value)
 	}
 	_, out, errors := execute(failing, "sweep", "--seeds", "6..8")
-	if !strings.Contains(errors, "to repeat one of several, set EMBERSIM_SHARDS") || !strings.Contains(out, "3 runs") {
+	if !strings.Contains(errors, "to rerun one of several shards, set EMBERSIM_SHARDS") || !strings.Contains(out, "3 runs") {
 		t.Errorf("%s\n%s", errors, out)
 	}
 }
 
-func TestAnErrorIsShortWhateverItQuotes(t *testing.T) {
+func TestLongErrorsAreShortened(t *testing.T) {
 	path := filepath.Join(t.TempDir(), "long.sim")
 	if err := os.WriteFile(path, []byte("format 1\n"+strings.Repeat("é", 1e6)), 0o600); err != nil {
 		t.Fatal(err)
@@ -128,7 +131,7 @@ func TestAnErrorIsShortWhateverItQuotes(t *testing.T) {
 	}
 }
 
-func TestSweepNamesTheFailures(t *testing.T) {
+func TestSweepListsFailures(t *testing.T) {
 	code, out, _ := execute(failing, "sweep", "--seeds", "2..5", "--jobs", "2", "--nodes", "4")
 	want := `seed 3: violation
   lost a write
@@ -145,8 +148,8 @@ odd: 4 runs: 2 violation, 1 stalled, 1 ok; 40 events,`
 	}
 }
 
-// A sweep in which what the scenario is about has not happened is no success, however well its runs ended.
-func TestAnUnmetDemandIsReported(t *testing.T) {
+// A sweep fails if it misses a demanded mark, even if all its runs pass.
+func TestSweepFailsOnMissedMark(t *testing.T) {
 	fine := fake{func(seed uint64) sim.Report { return sim.Report{Seed: seed, Verdict: sim.OK} }}
 	for _, test := range []struct {
 		flags string
@@ -155,15 +158,15 @@ func TestAnUnmetDemandIsReported(t *testing.T) {
 		{"", ExitOK}, {"--require-marks", ExitUnknown}, {"--nodes 3", ExitOK},
 	} {
 		code, out, _ := execute(fine, append([]string{"sweep", "--seeds", "1..3"}, strings.Fields(test.flags)...)...)
-		if told := strings.Contains(out, "FAILED, these marks have to be hit: rarer\n"); code != test.exit || told != (test.exit != ExitOK) {
+		if printed := strings.Contains(out, "FAILED, these marks have to be hit: rarer\n"); code != test.exit || printed != (test.exit != ExitOK) {
 			t.Errorf("%q: exit %d, got\n%s", test.flags, code, out)
 		}
 	}
 }
 
-// A simulation may use more memory than it needs, and is quicker for it. What runs for real is not the simulator's to tune.
-func TestOnlySimulationsAreLavishWithMemory(t *testing.T) {
-	t.Setenv("GOGC", "") // as if nobody had set it
+// Simulations trade memory for speed. Other commands must keep Go's defaults.
+func TestOnlySimulationsTuneGC(t *testing.T) {
+	t.Setenv("GOGC", "") // as if it were not set
 	before := debug.SetGCPercent(100)
 	defer debug.SetGCPercent(before)
 	for command, want := range map[string]int{"list": 100, "run --seed 2": 400} {
@@ -197,10 +200,10 @@ type lamp struct{}
 func (lamp) Handle(sim.Event)            {}
 func (lamp) NextDeadline() time.Duration { return sim.Never }
 
-func TestNondeterminismIsToldWithTheEvent(t *testing.T) {
+func TestCheckReportsFirstDifferentEvent(t *testing.T) {
 	runs := 0
-	outcome, err := (&performance{Check: true}).perform(&Session{Out: &bytes.Buffer{}, Err: &bytes.Buffer{}}, func(watch Watch) (*Outcome, error) {
-		runs++ // each run sees another input
+	outcome, err := (&runOptions{Check: true}).execute(&Session{Out: &bytes.Buffer{}, Err: &bytes.Buffer{}}, func(watch Watch) (*Outcome, error) {
+		runs++ // each run gets a different input
 		world := sim.New(sim.Config{Journal: watch.Journal})
 		world.AddHost("lamp", sim.ProgramFunc(func(*sim.Host) sim.Process { return lamp{} }), sim.HostOptions{})
 		if err := world.Load(sim.Plan{Inputs: []sim.Input{{At: time.Second, Host: "lamp", Args: []string{fmt.Sprint(runs)}}}}); err != nil {
@@ -215,7 +218,7 @@ func TestNondeterminismIsToldWithTheEvent(t *testing.T) {
 	}
 }
 
-// endless is a protocol whose runs can always be made smaller.
+// endless is a protocol whose shrinking never finishes.
 type endless struct{ fake }
 
 func (endless) Shrink(script sim.Script, options shrink.Options) (shrink.Result, error) {
@@ -225,7 +228,7 @@ func (endless) Shrink(script sim.Script, options shrink.Options) (shrink.Result,
 	return shrink.Result{Script: script, Runs: 1}, nil
 }
 
-func TestAnInterruptKeepsTheBestSoFar(t *testing.T) {
+func TestInterruptedShrinkSavesSmallestRun(t *testing.T) {
 	output := filepath.Join(t.TempDir(), "small.sim")
 	var out bytes.Buffer
 	s := &Session{Out: &out, Err: &out, simulator: &Simulator{Protocol: endless{failing}}}
@@ -234,10 +237,10 @@ func TestAnInterruptKeepsTheBestSoFar(t *testing.T) {
 	if err := (&shrinkCommand{Output: output}).shrink(s, sim.Script{Seed: 3}, interrupts); err != nil {
 		t.Fatal(err)
 	}
-	if !strings.Contains(out.String(), "stopped before the end") {
+	if !strings.Contains(out.String(), "stopped early") {
 		t.Errorf("got %s", out.String())
 	}
 	if text, err := os.ReadFile(output); err != nil || !strings.Contains(string(text), "once upon a time") {
-		t.Errorf("what was kept: %v\n%.200s", err, text)
+		t.Errorf("the saved run: %v\n%.200s", err, text)
 	}
 }

@@ -18,22 +18,22 @@ import (
 type sweepCommand struct {
 	Simulating
 	Seeds         *sweep.Range  `help:"Seeds to run, such as 1..500." placeholder:"A..B"`
-	For           time.Duration `help:"Run for so long; without --seeds, seeds from a random one on." placeholder:"10m"`
+	For           time.Duration `help:"Stop after this time. Without --seeds, start at a random seed." placeholder:"10m"`
 	Settings      Settings      `embed:""`
-	Jobs          int           `help:"Runs at the same time; one per core if 0." default:"0"`
-	Shard         *sweep.Shard  `help:"Run only every n-th seed, from the i-th on. Left out, a scheduler's variables are asked." placeholder:"i/n"`
-	StopOnFailure bool          `help:"Begin no further run after one that did not end well."`
-	RequireMarks  bool          `help:"Fail if a rare path of the ${marked} that runs of the scenario are known to take was never taken."`
-	Explore       bool          `help:"Choose the mix of faults for each run: come back to what has led to rare paths. The seeds alone do not repeat the runs then, the lines printed do."`
+	Jobs          int           `help:"Number of parallel runs (0: one per core)." default:"0"`
+	Shard         *sweep.Shard  `help:"Run only every n-th seed, starting with the i-th (default: from the job scheduler's environment variables)." placeholder:"i/n"`
+	StopOnFailure bool          `help:"Start no more runs after the first failure."`
+	RequireMarks  bool          `help:"Fail unless the sweep hits every mark (rare path) in the ${marked} that the scenario is known to reach."`
+	Explore       bool          `help:"Vary the fault mix between runs, favouring mixes that reached rare paths. To reproduce a run, use the printed command: the seed alone is not enough."`
 	JSON          bool          `help:"Print a line of JSON per run, for report." name:"json"`
 }
 
 // Run executes the command.
 func (c *sweepCommand) Run(s *Session) error {
 	if c.Seeds == nil && c.For <= 0 {
-		return errors.New("sweep needs --seeds A..B or --for a time such as 10m")
+		return errors.New("sweep needs --seeds A..B or a duration such as --for 10m")
 	}
-	story, err := c.Settings.Story()
+	scenario, err := c.Settings.Resolve()
 	if err != nil {
 		return err
 	}
@@ -41,10 +41,11 @@ func (c *sweepCommand) Run(s *Session) error {
 	if err != nil {
 		return err
 	}
-	return c.sweep(s, story, shard)
+	return c.sweep(s, scenario, shard)
 }
 
-// shard returns this process's part, which the command line or else a scheduler says.
+// shard returns this process's share of the seeds, from --shard or else from the environment
+// variables of a job scheduler.
 func (c *sweepCommand) shard(s *Session, lookup func(string) (string, bool)) (sweep.Shard, error) {
 	if c.Shard != nil {
 		return *c.Shard, nil
@@ -54,47 +55,47 @@ func (c *sweepCommand) shard(s *Session, lookup func(string) (string, bool)) (sw
 	case err != nil || scheduler == "":
 	case shard.Count > 1:
 		fmt.Fprintf(s.Err, "%s: this is shard %v of a %s\n", s.simulator.Name, shard, scheduler)
-	default: // it may also be one of many that is repeated, which the scheduler does not tell
-		fmt.Fprintf(s.Err, "%s: this %s has one process, which runs all seeds; to repeat one of several, set %s to their number\n",
+	default: // schedulers report a rerun of one task in the same way
+		fmt.Fprintf(s.Err, "%s: this %s has one process, which runs all seeds; to rerun one of several shards, set %s to the number of shards\n",
 			s.simulator.Name, scheduler, sweep.ShardsVariable)
 	}
 	return shard, err
 }
 
-// plan says what the sweep sets out to do.
-func (c *sweepCommand) plan(s *Session, story *Story, shard sweep.Shard) sweep.Plan {
+// plan returns the plan of the sweep.
+func (c *sweepCommand) plan(s *Session, scenario *Scenario, shard sweep.Shard) sweep.Plan {
 	p := sweep.Plan{
-		Scenario: story.Name, Seeds: c.Seeds, Shard: shard, Reproduce: s.reproduceAny(c.Settings), Marks: story.Marks, Demands: story.Demands,
+		Scenario: scenario.Name, Seeds: c.Seeds, Shard: shard, Reproduce: s.reproduceAny(c.Settings), Marks: scenario.Marks, Demands: scenario.Demands,
 	}
 	if c.RequireMarks {
-		p.Demands = story.Reachable
+		p.Demands = scenario.Reachable
 	}
 	return p
 }
 
-// sweeper is a sweep under way.
+// sweeper is the state of a running sweep.
 type sweeper struct {
-	command *sweepCommand
-	session *Session
-	story   Story
-	explore *exploration // nil unless the user wants that
-	bar     Bar
-	begun   time.Time
+	command  *sweepCommand
+	session  *Session
+	scenario Scenario
+	explore  *exploration // nil without --explore
+	bar      Bar
+	begun    time.Time
 
 	mutex   sync.Mutex
-	ended   *sync.Cond // a run has ended, or the sweep
+	ended   *sync.Cond // signalled when a run ends or the sweep stops
 	tally   *sweep.Tally
 	seeds   sweep.Range
-	next    uint64 // how many seeds of the shard were given out
+	next    uint64 // number of the shard's seeds handed out
 	stopped bool
 	err     error
-	latest  sim.Report // with all faults that came in any run
+	latest  sim.Report // the last run, with the fault counts of all runs
 }
 
-// sweep runs the story on all seeds of the shard and prints the sum.
-func (c *sweepCommand) sweep(s *Session, story Story, shard sweep.Shard) error {
-	w := &sweeper{command: c, session: s, story: story, begun: time.Now(), tally: sweep.NewTally(c.plan(s, &story, shard))}
-	size := int64(0) // not known
+// sweep runs the scenario on all seeds of the shard and prints the totals.
+func (c *sweepCommand) sweep(s *Session, scenario Scenario, shard sweep.Shard) error {
+	w := &sweeper{command: c, session: s, scenario: scenario, begun: time.Now(), tally: sweep.NewTally(c.plan(s, &scenario, shard))}
+	size := int64(0) // unknown
 	if c.Seeds != nil {
 		w.seeds, size = *c.Seeds, int64(shard.Size(*c.Seeds))
 	} else {
@@ -123,19 +124,19 @@ func (c *sweepCommand) sweep(s *Session, story Story, shard sweep.Shard) error {
 		w.encode(sweep.EndLine(w.tally.Wall))
 	}
 	if shard.Count > 1 || w.stopped || c.For > 0 {
-		w.tally.Plan.Seeds = nil // seeds are missing on purpose
+		w.tally.Plan.Seeds = nil // missing seeds are expected
 	}
 	if shard.Count > 1 {
-		w.tally.Plan.Demands = nil // report asks for them
+		w.tally.Plan.Demands = nil // the report command checks them across shards
 	}
 	if !c.JSON {
-		lines, err := absent(c.Settings, w.latest.Seed, &w.latest)
+		lines, err := explainAbsentFaults(c.Settings, w.latest.Seed, &w.latest)
 		if err != nil {
 			return err
 		}
 		printTally(s, w.tally)
 		for _, line := range lines {
-			fmt.Fprintf(s.Out, "no run had a fault that was asked for: %s\n", line)
+			fmt.Fprintf(s.Out, "a requested fault never occurred: %s\n", line)
 		}
 		w.explore.print(s, w.tally)
 	}
@@ -143,7 +144,7 @@ func (c *sweepCommand) sweep(s *Session, story Story, shard sweep.Shard) error {
 	return w.err
 }
 
-// run lets workers run seeds until none is left, or until the user has had enough.
+// run runs the workers until no seeds are left or the user interrupts.
 func (w *sweeper) run() {
 	interrupts := make(chan os.Signal, 1)
 	signal.Notify(interrupts, os.Interrupt)
@@ -152,7 +153,7 @@ func (w *sweeper) run() {
 	go func() {
 		select {
 		case <-interrupts:
-			signal.Stop(interrupts) // another one ends the program, also if a run never ends
+			signal.Stop(interrupts) // a second interrupt ends the program, even if a run hangs
 			w.stop()
 		case <-done:
 		}
@@ -169,7 +170,7 @@ func (w *sweeper) run() {
 	close(done)
 }
 
-// stop lets no further run begin.
+// stop prevents further runs from starting.
 func (w *sweeper) stop() {
 	w.mutex.Lock()
 	defer w.mutex.Unlock()
@@ -184,24 +185,25 @@ func (w *sweeper) work() {
 		if !ok {
 			return
 		}
-		watchdog := time.AfterFunc(longRun, func() { w.tellLong(seed) })
-		outcome, err := w.explore.story(w.story, mix).Run(seed, Watch{})
+		watchdog := time.AfterFunc(longRun, func() { w.warnLongRun(seed) })
+		outcome, err := w.explore.scenario(w.scenario, mix).Run(seed, Watch{})
 		watchdog.Stop()
 		w.record(number, outcome, mix, err)
 	}
 }
 
-// longRun is how long a run takes before the user is told of it. A test shortens it.
+// longRun is how long a run may take before the sweep warns about it. A test shortens it.
 var longRun = 2 * time.Minute
 
-// tellLong names a seed whose run does not end. Nothing else would: the simulation has no say while a process handles an event.
-func (w *sweeper) tellLong(seed uint64) {
+// warnLongRun reports a seed whose run does not end. The simulator cannot detect this itself,
+// because it has no control while a process handles an event.
+func (w *sweeper) warnLongRun(seed uint64) {
 	w.mutex.Lock()
 	defer w.mutex.Unlock()
 	fmt.Fprintf(w.session.Err, "%s: seed %d has been running for %v: a process may be in an endless loop. SIGQUIT (Ctrl-\\) shows where\n", w.session.simulator.Name, seed, longRun)
 }
 
-// take gives out the next seed with its number in the sweep, and what is decided about its faults.
+// take hands out the next seed, with its index in the sweep and its fault mix.
 func (w *sweeper) take() (number, seed uint64, mix sweep.Mix, ok bool) {
 	w.mutex.Lock()
 	defer w.mutex.Unlock()
@@ -220,7 +222,7 @@ func (w *sweeper) take() (number, seed uint64, mix sweep.Mix, ok bool) {
 	return number, seed, mix, ok
 }
 
-// record adds a run to the sum.
+// record adds a run to the tally.
 func (w *sweeper) record(number uint64, outcome *Outcome, mix sweep.Mix, err error) {
 	w.mutex.Lock()
 	defer w.mutex.Unlock()

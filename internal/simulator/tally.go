@@ -10,15 +10,15 @@ import (
 	"github.com/ember-cluster/ember/sim/sweep"
 )
 
-// severity orders the verdicts that a sweep's exit code can come from, the worst first.
+// severity lists the verdicts, the worst first. A sweep exits with the code of its worst verdict.
 var severity = []sim.Verdict{sim.Violation, sim.Crashed, sim.Nondeterministic, sim.Stalled, sim.Unknown, sim.OK}
 
-// printTally sums a sweep up.
+// printTally prints the failures and the totals of a sweep.
 func printTally(s *Session, t *sweep.Tally) {
 	t.Sort()
 	for i := range t.Failures {
 		f := &t.Failures[i]
-		fmt.Fprintf(s.Out, "seed %d: %s\n%s\n  %s\n", f.Seed, f.Verdict, indent(f.Detail), repeat(t, f.Seed, f.Mix))
+		fmt.Fprintf(s.Out, "seed %d: %s\n%s\n  %s\n", f.Seed, f.Verdict, indent(f.Detail), reproduceRun(t, f.Seed, f.Mix))
 	}
 	var counts []string
 	for _, verdict := range severity {
@@ -33,16 +33,17 @@ func printTally(s *Session, t *sweep.Tally) {
 	printGaps(s, t)
 }
 
-// repeat returns the command line that repeats a run.
-func repeat(t *sweep.Tally, seed uint64, mix sweep.Mix) string {
-	line := strings.Replace(t.Plan.Reproduce, seedPlace, fmt.Sprint(seed), 1)
+// reproduceRun returns the command line that reproduces one run of a sweep.
+func reproduceRun(t *sweep.Tally, seed uint64, mix sweep.Mix) string {
+	line := strings.Replace(t.Plan.Reproduce, seedPlaceholder, fmt.Sprint(seed), 1)
 	if len(mix) > 0 {
 		line += " --faults " + strings.Join(mix, ",")
 	}
 	return line
 }
 
-// printMarks tells how often the rare paths of the core were taken, unless the scenario has no nodes that could.
+// printMarks prints how many runs hit each mark, and which marks were missed. A scenario that hits
+// none, such as one without nodes, gets no list of missed marks unless it demands them.
 func printMarks(s *Session, t *sweep.Tally) {
 	var never, hit []string
 	for _, mark := range t.Marks() {
@@ -63,20 +64,21 @@ func printMarks(s *Session, t *sweep.Tally) {
 	}
 }
 
-// printGaps tells of seeds that are missing or were run twice, and of files that break off.
+// printGaps reports missing seeds, duplicate seeds and truncated files.
 func printGaps(s *Session, t *sweep.Tally) {
 	if count, first := t.Missing(); count > 0 {
-		fmt.Fprintf(s.Out, "FAILED, %d seeds were not run, %d first\n", count, first)
+		fmt.Fprintf(s.Out, "FAILED, %d seeds were not run, starting with %d\n", count, first)
 	}
 	if doubled := t.Doubled(); doubled > 0 {
 		fmt.Fprintf(s.Out, "FAILED, %d seeds were run more than once: the shards overlap\n", doubled)
 	}
 	for _, name := range t.Unfinished {
-		fmt.Fprintf(s.Out, "FAILED, %s breaks off before the end of its sweep\n", name)
+		fmt.Fprintf(s.Out, "FAILED, %s is truncated: its sweep did not finish\n", name)
 	}
 }
 
-// exitOf returns the exit code of the worst verdict; that of unknown if a sweep of good runs has not done what it should.
+// exitOf returns the exit code of the worst verdict, or ExitUnknown if all runs passed but the
+// sweep is incomplete.
 func exitOf(t *sweep.Tally) int {
 	missing, _ := t.Missing()
 	incomplete := missing > 0 || t.Doubled() > 0 || len(t.Unfinished) > 0 || len(t.Unhit(t.Plan.Demands)) > 0
@@ -90,7 +92,7 @@ func exitOf(t *sweep.Tally) int {
 	return ExitOK
 }
 
-// wrap puts words behind a heading, in lines of bounded length.
+// wrap formats a heading and a comma-separated list as lines of limited width.
 func wrap(heading string, words []string) string {
 	const width = 120
 	var text strings.Builder

@@ -10,68 +10,68 @@ import (
 	"github.com/ember-cluster/ember/sim/view"
 )
 
-// viewCommand writes a run as a page.
+// viewCommand writes a run as an HTML page.
 type viewCommand struct {
 	Simulating
-	File     string   `arg:"" optional:"" help:"File that run --save or shrink has written. Without one, a seed is run." type:"existingfile"`
-	Seed     *uint64  `help:"Seed of the run; picked at random if left out."`
+	File     string   `arg:"" optional:"" help:"Run saved by run --save or shrink. Without a file, a seed is run." type:"existingfile"`
+	Seed     *uint64  `help:"Seed to run (default: random)."`
 	Settings Settings `embed:""`
-	Output   string   `help:"Page to write." short:"o" default:"run.html"`
+	Output   string   `help:"HTML file to write." short:"o" default:"run.html"`
 }
 
 // Run executes the command.
 func (c *viewCommand) Run(s *Session) error {
 	recorder := view.NewRecorder()
-	told, err := c.perform(s, Watch{Observe: recorder.Observe})
+	run, err := c.execute(s, Watch{Observe: recorder.Observe})
 	if err != nil {
 		return err
 	}
-	meta, err := told.meta()
+	meta, err := run.meta()
 	if err != nil {
 		return err
 	}
 	if err := writePage(c.Output, meta, recorder.Take()); err != nil {
 		return err
 	}
-	outcome := told.outcome
+	outcome := run.outcome
 	s.exit = exitCodes[outcome.Verdict]
 	fmt.Fprintf(s.Out, "%s: %s, %d events, verdict %s\n", c.Output, meta.Title, outcome.Events, outcome.Verdict)
 	return nil
 }
 
-// toldRun is a run with what there is to tell of it.
-type toldRun struct {
+// describedRun is the outcome of a run with the lines that describe it on the page.
+type describedRun struct {
 	outcome            *Outcome
 	summary, reproduce string
 }
 
-// perform runs the file or the seed.
-func (c *viewCommand) perform(s *Session, watch Watch) (toldRun, error) {
+// execute runs the saved file or the seed.
+func (c *viewCommand) execute(s *Session, watch Watch) (describedRun, error) {
 	if c.File != "" {
 		script, err := s.readScript(c.File)
 		if err != nil {
-			return toldRun{}, err
+			return describedRun{}, err
 		}
 		outcome, err := s.simulator.Protocol.Replay(script, watch)
-		return toldRun{outcome, "replay of " + c.File, s.invocation() + " replay " + c.File}, err
+		return describedRun{outcome, "replay of " + c.File, s.invocation() + " replay " + c.File}, err
 	}
-	story, err := c.Settings.Story()
+	scenario, err := c.Settings.Resolve()
 	if err != nil {
-		return toldRun{}, err
+		return describedRun{}, err
 	}
-	if story.Draw == nil {
-		return toldRun{}, fmt.Errorf("scenario %s consists of many runs, which no page can show", story.Name)
+	if scenario.Draw == nil {
+		return describedRun{}, fmt.Errorf("scenario %s consists of many runs and cannot be shown as one", scenario.Name)
 	}
 	if c.Seed == nil {
 		seed := pickSeed()
 		c.Seed = &seed
 	}
-	outcome, err := story.Run(*c.Seed, watch)
-	return toldRun{outcome, story.Summary, s.reproduce(c.Settings, *c.Seed)}, err
+	outcome, err := scenario.Run(*c.Seed, watch)
+	return describedRun{outcome, scenario.Summary, s.reproduce(c.Settings, *c.Seed)}, err
 }
 
 // meta describes the run as `embersim run` does.
-func (r toldRun) meta() (view.Meta, error) {
+func (r describedRun) meta() (view.Meta, error) {
 	meta, err := r.outcome.Meta()
 	if err != nil {
 		return meta, err

@@ -17,10 +17,10 @@ func run(scenario *Scenario, script sim.Script, watch simulator.Watch) (*simulat
 	report := world.Report(script.Scenario)
 	return &simulator.Outcome{
 		Report: &report, Object: &report, Line: &report, Marks: report.Marks, Setting: describe(world, &script),
-		Meta:   func() (view.Meta, error) { return view.NewMeta(world) },
-		Counts: func() []simulator.Count { return count(view.Requests(world)) },
-		Story:  func() string { return view.Timeline(world, &script) },
-		Dump:   func(host string) (string, error) { return dump(world, host) },
+		Meta:     func() (view.Meta, error) { return view.NewMeta(world) },
+		Counts:   func() []simulator.Count { return count(view.Requests(world)) },
+		Timeline: func() string { return view.Timeline(world, &script) },
+		Dump:     func(host string) (string, error) { return dump(world, host) },
 	}, nil
 }
 

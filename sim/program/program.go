@@ -50,7 +50,7 @@ func (p *Program) simulator() *simulator.Simulator {
 		panic("program: " + p.Name + " has no scenario")
 	}
 	return &simulator.Simulator{
-		Name: p.Name, Description: cmp.Or(p.Description, "Deterministic simulation of "+p.Name+": one seed, one history."),
+		Name: p.Name, Description: cmp.Or(p.Description, "Deterministic simulation of "+p.Name+". The same seed always gives the same run."),
 		Subject: p.Name, Version: p.Version, Marked: "protocol", Host: "host", Commands: p.Commands, Protocol: protocol{p},
 	}
 }

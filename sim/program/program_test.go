@@ -84,7 +84,7 @@ func TestCommands(t *testing.T) {
 	}{
 		{"list", 0, "rainy   somebody plays with the switch\ndry     somebody plays with the switch\n"},
 		{"run --seed 4 --scenario stormy --faults crash=1s,loss=1s", 0, "            no crash: the scenario allows none of the "},
-		{"sweep --seeds 1..4 --scenario stormy --faults reset=1000h,loss=1s", 0, "no run had a fault that was asked for: no reset: the first one would start at "},
+		{"sweep --seeds 1..4 --scenario stormy --faults reset=1000h,loss=1s", 0, "a requested fault never occurred: no reset: the first one would start at "},
 		{"run --seed 4 --check", 0, "setting     1 hosts, 4 operations\nfaults      1 × pause\n"},
 		{"run --seed 4 --faults pause=off", 0, "faults      none\n"},
 		{"run --seed 5 --scenario dry", 0, "verdict     ok\nreproduce   go run ./sim/program run --seed 5 --scenario dry\n"},
@@ -141,7 +141,7 @@ func TestInvalidArgumentsAreRejected(t *testing.T) {
 	if code, out, errors := execute("replay", edit("scenario rainy", "scenario")); code != 0 {
 		t.Errorf("without a scenario: exit %d, %s\n%s", code, errors, out)
 	}
-	if _, _, errors := execute("replay", edit("version 2", "version 1")); !strings.Contains(errors, "is of lamps 1, and this is 2: the run may be another one") {
+	if _, _, errors := execute("replay", edit("version 2", "version 1")); !strings.Contains(errors, "was saved by lamps 1, but this is 2: the run may differ") {
 		t.Errorf("of another version: %s", errors)
 	}
 }

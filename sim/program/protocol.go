@@ -12,11 +12,11 @@ import (
 // protocol adapts a Program to simulator.Protocol.
 type protocol struct{ program *Program }
 
-// Stories implements simulator.Protocol.
-func (p protocol) Stories() []simulator.Story {
-	var all []simulator.Story
+// Scenarios implements simulator.Protocol.
+func (p protocol) Scenarios() []simulator.Scenario {
+	var all []simulator.Scenario
 	for i := range p.program.Scenarios {
-		all = append(all, (&settings{program: p.program}).story(&p.program.Scenarios[i]))
+		all = append(all, (&settings{program: p.program}).applyTo(&p.program.Scenarios[i]))
 	}
 	return all
 }
@@ -93,22 +93,22 @@ func (s *settings) Switched(faults []sim.FaultSwitch) simulator.Settings {
 	return &more
 }
 
-// Story implements simulator.Settings.
-func (s *settings) Story() (simulator.Story, error) {
+// Resolve implements simulator.Settings.
+func (s *settings) Resolve() (simulator.Scenario, error) {
 	scenario, err := s.program.find(s.Scenario)
 	if err != nil {
-		return simulator.Story{}, err
+		return simulator.Scenario{}, err
 	}
-	return s.story(scenario), nil
+	return s.applyTo(scenario), nil
 }
 
-func (s *settings) story(scenario *Scenario) simulator.Story {
+func (s *settings) applyTo(scenario *Scenario) simulator.Scenario {
 	draw := func(seed uint64) (sim.Script, error) {
 		script, err := scenario.draw(seed, s.Faults)
 		script.Program, script.Version, script.Scenario, script.Seed = s.program.Name, s.program.Version, scenario.Name, seed
 		return script, err
 	}
-	return simulator.Story{
+	return simulator.Scenario{
 		Name: scenario.Name, Summary: scenario.Summary, Draw: draw, Marks: scenario.Marks, Reachable: scenario.Marks, Meanings: scenario.Meanings,
 		Run: func(seed uint64, watch simulator.Watch) (*simulator.Outcome, error) {
 			script, err := draw(seed)

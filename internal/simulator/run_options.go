@@ -12,28 +12,28 @@ import (
 	"github.com/ember-cluster/ember/sim"
 )
 
-// performance are the flags that decide how a run is watched and told.
-type performance struct {
-	Check  bool   `help:"Run twice and compare the histories event by event."`
+// runOptions are the flags that control how a run is checked, traced and printed.
+type runOptions struct {
+	Check  bool   `help:"Run twice and compare the runs event by event."`
 	Trace  string `help:"Write a line per event to this file." placeholder:"FILE"`
-	Hashes bool   `help:"Begin each line of the trace with the hash of all that has happened, for diverge."`
+	Hashes bool   `help:"Prefix each trace line with the hash of the run so far, for diverge."`
 	JSON   bool   `help:"Print one JSON object instead of text." name:"json"`
 }
 
-// play is a run that can be repeated.
-type play func(watch Watch) (*Outcome, error)
+// runFunc executes a run. Every call executes the same run.
+type runFunc func(watch Watch) (*Outcome, error)
 
-// perform runs once, with trace and bar, and once more if the two are to be compared.
-func (p *performance) perform(s *Session, run play) (outcome *Outcome, err error) {
-	trace, closeTrace, err := openTrace(p.Trace)
+// execute executes a run with a trace and a progress bar. With --check it executes it twice.
+func (o *runOptions) execute(s *Session, run runFunc) (outcome *Outcome, err error) {
+	trace, closeTrace, err := openTrace(o.Trace)
 	if err != nil {
 		return nil, err
 	}
 	bar := s.NewBar("running", 0)
-	watch := p.watch(trace)
+	watch := o.watch(trace)
 	watch.Progress = func(virtual time.Duration) { bar.Describe(fmt.Sprintf("virtual time %v", virtual)) }
 	begun := time.Now()
-	divergence := p.once(watch, func(watch Watch) {
+	divergence := o.repeat(watch, func(watch Watch) {
 		if err == nil {
 			outcome, err = run(watch)
 		}
@@ -53,9 +53,9 @@ func (p *performance) perform(s *Session, run play) (outcome *Outcome, err error
 	return outcome, nil
 }
 
-// watch returns who writes the trace.
-func (p *performance) watch(trace io.Writer) Watch {
-	if !p.Hashes || trace == nil {
+// watch returns the Watch that writes the trace.
+func (o *runOptions) watch(trace io.Writer) Watch {
+	if !o.Hashes || trace == nil {
 		return Watch{Trace: trace}
 	}
 	hash := uint64(0)
@@ -63,13 +63,13 @@ func (p *performance) watch(trace io.Writer) Watch {
 		if r.Host != nil {
 			hash = r.Host.World().Hash()
 		}
-		_, _ = fmt.Fprintf(trace, "%016x %v\n", hash, r) // an error is told by the flush
+		_, _ = fmt.Fprintf(trace, "%016x %v\n", hash, r) // Flush reports errors
 	}}
 }
 
-// once runs once, or twice with a comparison under --check. Only the first run writes the trace.
-func (p *performance) once(watch Watch, run func(Watch)) *sim.Divergence {
-	if !p.Check {
+// repeat calls run once, or with --check twice, and compares the runs. Only the first is traced.
+func (o *runOptions) repeat(watch Watch, run func(Watch)) *sim.Divergence {
+	if !o.Check {
 		run(watch)
 		return nil
 	}
@@ -80,10 +80,10 @@ func (p *performance) once(watch Watch, run func(Watch)) *sim.Divergence {
 	})
 }
 
-// tell prints what came of a run, and sets the exit code.
-func (p *performance) tell(s *Session, outcome *Outcome, summary, reproduce string) error {
+// report prints the outcome of a run and sets the exit code.
+func (o *runOptions) report(s *Session, outcome *Outcome, summary, reproduce string) error {
 	s.exit = exitCodes[outcome.Verdict]
-	if p.JSON {
+	if o.JSON {
 		for _, line := range outcome.Absent {
 			fmt.Fprintf(s.Err, "%s: %s\n", s.simulator.Name, line)
 		}
@@ -93,7 +93,8 @@ func (p *performance) tell(s *Session, outcome *Outcome, summary, reproduce stri
 	return nil
 }
 
-// openTrace opens the trace file, if there is to be one.
+// openTrace creates the trace file and returns it with a function that closes it. The writer is nil
+// if path is empty.
 func openTrace(path string) (io.Writer, func() error, error) {
 	if path == "" {
 		return nil, func() error { return nil }, nil
@@ -112,7 +113,7 @@ func openTrace(path string) (io.Writer, func() error, error) {
 	}, nil
 }
 
-// printOutcome tells a person what happened.
+// printOutcome prints an outcome as text.
 func printOutcome(w io.Writer, o *Outcome, summary, reproduce string) {
 	row := func(name, format string, args ...any) {
 		fmt.Fprintf(w, "%-12s%s\n", name, fmt.Sprintf(format, args...))
