@@ -122,7 +122,7 @@ func TestMigrateAnswersAsRedisDoes(t *testing.T) {
 	g.expect(2, "MIGRATE 127.0.0.1 7001 "+key+" 0 10", "-"+string(errMigrateBack)+"\r\n")
 	g.expect(1, toNode2+key+" 0 10", "-MOVED 5 127.0.0.1:7001\r\n")
 	g.expect(0, toNode2+other+" 0 10 COPY", moved+"6 127.0.0.1:7001\r\n")
-	if got := g.do(0, "EVAL return(redis.call('MIGRATE','127.0.0.1',7003,KEYS[1],0,10)) 1 "+other); !strings.HasPrefix(got, "-ERR MIGRATE waits for another server, and a script cannot") {
+	if got := g.do(0, "EVAL return(redis.call('MIGRATE','127.0.0.1',7003,KEYS[1],0,10)) 1 "+other); !strings.HasPrefix(got, "-ERR MIGRATE is not allowed in a script") {
 		t.Errorf("a script is told %q", got)
 	}
 }

@@ -10,32 +10,32 @@ import (
 
 var (
 	usernameArgument = Argument{Name: "username", Type: StringArgument}
-	toldToAllNodes   = []string{"request_policy:all_nodes", "response_policy:all_succeeded"}
+	allNodesTips     = []string{"request_policy:all_nodes", "response_policy:all_succeeded"}
 )
 
-var aclRow = &Row{
+var aclSpec = &Spec{
 	Name: "acl", Arity: -2,
-	Group: "server", Since: "6.0.0", Summary: "Commands about users.", Complexity: "Depends on the subcommand.",
-	Subcommands: slices.Concat(aclUserRows, aclOtherRows),
+	Group: "server", Since: "6.0.0", Summary: "Manages users and their permissions.", Complexity: "Depends on the subcommand.",
+	Subcommands: slices.Concat(aclUserSpecs, aclOtherSpecs),
 }
 
-// aclUserRows are for those who may say who may do what.
-var aclUserRows = []*Row{
+// aclUserSpecs are the administrative ACL subcommands.
+var aclUserSpecs = []*Spec{
 	{
-		Name: "acl|setuser", Arity: -3, Flags: Admin | NoScript | Loading | Stale, Tips: toldToAllNodes,
-		Group: "server", Since: "6.0.0", Summary: "Makes a user, or changes one, by rules.", Complexity: "O(N) in the number of rules",
+		Name: "acl|setuser", Arity: -3, Flags: Admin | NoScript | Loading | Stale, Tips: allNodesTips,
+		Group: "server", Since: "6.0.0", Summary: "Creates or modifies a user by applying ACL rules.", Complexity: "O(N) in the number of rules",
 		Arguments: []Argument{usernameArgument, {Name: "rule", Type: StringArgument, Optional: true, Multiple: true}},
 		IsSecret:  func(_ [][]byte, index int) bool { return index > 1 },
 		Run:       aclSetUser,
 	},
 	{
 		Name: "acl|getuser", Arity: 3, Flags: Admin | NoScript | Loading | Stale,
-		Group: "server", Since: "6.0.0", Summary: "Returns what a user may do.", Complexity: "O(N) in the number of rules",
+		Group: "server", Since: "6.0.0", Summary: "Returns a user's permissions.", Complexity: "O(N) in the number of rules",
 		Arguments: []Argument{usernameArgument},
 		Run:       aclGetUser,
 	},
 	{
-		Name: "acl|deluser", Arity: -3, Flags: Admin | NoScript | Loading | Stale, Tips: toldToAllNodes,
+		Name: "acl|deluser", Arity: -3, Flags: Admin | NoScript | Loading | Stale, Tips: allNodesTips,
 		Group: "server", Since: "6.0.0", Summary: "Removes users and closes their connections.", Complexity: "O(N) in the number of connections",
 		Arguments: []Argument{{Name: "username", Type: StringArgument, Multiple: true}},
 		Run:       aclDeleteUser,
@@ -47,28 +47,28 @@ var aclUserRows = []*Row{
 	},
 	{
 		Name: "acl|list", Arity: 2, Flags: Admin | NoScript | Loading | Stale,
-		Group: "server", Since: "6.0.0", Summary: "Lists the users with their rules, as a file has them.", Complexity: "O(N) in the number of users",
+		Group: "server", Since: "6.0.0", Summary: "Lists the users and their rules in ACL file format.", Complexity: "O(N) in the number of users",
 		Run: func(c *Context) { c.listUsers((*acl.User).Describe) },
 	},
 	{
 		Name: "acl|load", Arity: 2, Flags: Admin | NoScript | Loading | Stale,
-		Group: "server", Since: "6.0.0", Summary: "Replaces the users by those of the file for them.", Complexity: "O(N) in the number of users",
+		Group: "server", Since: "6.0.0", Summary: "Replaces all users with those in the ACL file.", Complexity: "O(N) in the number of users",
 		Run: func(c *Context) {
 			err := c.Server.LoadUsers()
 			if err == nil {
-				c.followUsers(c.Users.Default())
+				c.enforceUsers(c.Users.Default())
 			}
-			c.answer(err)
+			c.replyOutcome(err)
 		},
 	},
 	{
-		Name: "acl|save", Arity: 2, Flags: Admin | NoScript | Loading | Stale, Tips: toldToAllNodes,
-		Group: "server", Since: "6.0.0", Summary: "Writes the users to the file for them.", Complexity: "O(N) in the number of users",
-		Run: func(c *Context) { c.answer(c.Server.SaveUsers()) },
+		Name: "acl|save", Arity: 2, Flags: Admin | NoScript | Loading | Stale, Tips: allNodesTips,
+		Group: "server", Since: "6.0.0", Summary: "Writes all users to the ACL file.", Complexity: "O(N) in the number of users",
+		Run: func(c *Context) { c.replyOutcome(c.Server.SaveUsers()) },
 	},
 	{
 		Name: "acl|log", Arity: -2, Flags: Admin | NoScript | Loading | Stale,
-		Group: "server", Since: "6.0.0", Summary: "Shows what was denied lately, or forgets it.", Complexity: "O(N) in the number of entries",
+		Group: "server", Since: "6.0.0", Summary: "Lists recent denials, or clears them.", Complexity: "O(N) in the number of entries",
 		Arguments: []Argument{{Name: "operation", Type: OneOf, Optional: true, Arguments: []Argument{
 			{Name: "count", Type: IntegerArgument}, token("RESET", ""),
 		}}},
@@ -76,7 +76,7 @@ var aclUserRows = []*Row{
 	},
 	{
 		Name: "acl|dryrun", Arity: -4, Flags: Admin | NoScript | Loading | Stale,
-		Group: "server", Since: "7.0.0", Summary: "Tells whether a user may execute a command, and does not execute it.", Complexity: "O(1)",
+		Group: "server", Since: "7.0.0", Summary: "Checks whether a user may run a command, without running it.", Complexity: "O(1)",
 		Arguments: []Argument{
 			usernameArgument, {Name: "command", Type: StringArgument}, {Name: "arg", Type: StringArgument, Optional: true, Multiple: true},
 		},
@@ -84,7 +84,7 @@ var aclUserRows = []*Row{
 	},
 }
 
-var aclOtherRows = []*Row{
+var aclOtherSpecs = []*Spec{
 	{
 		Name: "acl|whoami", Arity: 2, Flags: NoScript | Loading | Stale,
 		Group: "server", Since: "6.0.0", Summary: "Returns the name of this connection's user.", Complexity: "O(1)",
@@ -98,7 +98,7 @@ var aclOtherRows = []*Row{
 	},
 	{
 		Name: "acl|cat", Arity: -2, Flags: NoScript | Loading | Stale,
-		Group: "server", Since: "6.0.0", Summary: "Lists the categories of commands, or the commands of one.",
+		Group: "server", Since: "6.0.0", Summary: "Lists the ACL categories, or the commands in one.",
 		Complexity: "O(N) in the number of commands",
 		Arguments:  []Argument{{Name: "category", Type: StringArgument, Optional: true}},
 		Run:        aclCategories,
@@ -109,11 +109,11 @@ var aclOtherRows = []*Row{
 		Arguments: []Argument{{Name: "bits", Type: IntegerArgument, Optional: true}},
 		Run:       aclGenerate,
 	},
-	helpRow("acl", "server", "6.0.0", 0),
+	helpSpec("acl", "server", "6.0.0", 0),
 }
 
-// answer writes the reply of a command that has nothing to tell but whether it has failed.
-func (c *Context) answer(err error) {
+// replyOutcome writes OK, or err as an error reply.
+func (c *Context) replyOutcome(err error) {
 	if err != nil {
 		c.fail(err)
 		return
@@ -132,19 +132,19 @@ func aclSetUser(c *Context) {
 		c.fail(Error("ERR " + err.Error()))
 		return
 	case narrowed:
-		c.followUsers(c.Users.Find(name))
+		c.enforceUsers(c.Users.Find(name))
 	default:
-		c.followUsers(nil)
+		c.enforceUsers(nil)
 	}
 	c.ok()
 }
 
-const errDefaultStays Error = "ERR The 'default' user cannot be removed"
+const errDeleteDefault Error = "ERR The 'default' user cannot be removed"
 
 func aclDeleteUser(c *Context) {
 	names := c.Args[2:]
 	if slices.ContainsFunc(names, func(name []byte) bool { return string(name) == acl.DefaultName }) {
-		c.fail(errDefaultStays)
+		c.fail(errDeleteDefault)
 		return
 	}
 	deleted := 0
@@ -154,7 +154,7 @@ func aclDeleteUser(c *Context) {
 		}
 	}
 	if deleted > 0 {
-		c.followUsers(nil)
+		c.enforceUsers(nil)
 	}
 	c.Reply.Int(int64(deleted))
 }
@@ -217,9 +217,9 @@ func aclCategories(c *Context) {
 		return
 	}
 	var names []string
-	for _, row := range commands.numbered {
-		if row.AllCategories()&category != 0 {
-			names = append(names, row.Name)
+	for _, spec := range commands.numbered {
+		if spec.AllCategories()&category != 0 {
+			names = append(names, spec.Name)
 		}
 	}
 	c.Reply.Array(len(names))
@@ -296,30 +296,30 @@ func (c *Context) describeDenial(e *acl.Entry) {
 	w.Int(e.Updated)
 }
 
-// seconds writes a number of milliseconds in seconds.
+// seconds writes a duration in milliseconds as seconds.
 //
 // float: shown to the client only
 func (c *Context) seconds(milliseconds int64) { c.Reply.Double(float64(milliseconds) / 1000) }
 
 func aclDryRun(c *Context) {
 	args := c.Args[3:]
-	user, row := c.Users.Find(string(c.Args[2])), Resolve(args)
+	user, spec := c.Users.Find(string(c.Args[2])), Resolve(args)
 	switch {
 	case user == nil:
 		c.fail(Error("ERR User '" + string(quotable(c.Args[2], len(c.Args[2]))) + "' not found"))
 		return
-	case row == nil:
+	case spec == nil:
 		c.fail(Error("ERR Command '" + string(quotable(args[0], len(args[0]))) + "' not found"))
 		return
-	case !row.ArityFits(len(args)):
-		c.fail(WrongArity(row))
+	case !spec.ArityFits(len(args)):
+		c.fail(WrongArity(spec))
 		return
 	}
-	switch denial := user.Check(c.accessRequest(row, args)); denial.Reason {
+	switch denial := user.Check(c.accessRequest(spec, args)); denial.Reason {
 	case acl.Allowed:
 		c.ok()
 	case acl.DeniedCommand:
-		c.Reply.BulkString("User " + user.Name() + " has no permissions to run the '" + row.Name + "' command")
+		c.Reply.BulkString("User " + user.Name() + " has no permissions to run the '" + spec.Name + "' command")
 	default:
 		c.Reply.BulkString("User " + user.Name() + " has no permissions to access the '" + string(args[denial.At]) + "' " + denial.Reason.String())
 	}

@@ -4,8 +4,8 @@ import (
 	"bytes"
 )
 
-// allKeyRows look at the keys of all slots.
-var allKeyRows = []*Row{
+// allKeySpecs are commands that are not limited to one slot.
+var allKeySpecs = []*Spec{
 	{
 		Name: "keys", Arity: 2, Flags: ReadOnly, Categories: KeyspaceCategory | DangerousCategory,
 		Tips:  []string{"request_policy:all_shards", "nondeterministic_output_order"},
@@ -17,18 +17,18 @@ var allKeyRows = []*Row{
 	{
 		Name: "randomkey", Arity: 1, Flags: ReadOnly, Categories: KeyspaceCategory,
 		Tips:  []string{"request_policy:all_shards", "response_policy:special", "nondeterministic_output"},
-		Group: "generic", Since: "1.0.0", Summary: "Returns one of this node's keys, each with the same chance.",
+		Group: "generic", Since: "1.0.0", Summary: "Returns a uniformly random key of this node.",
 		Complexity: "O(1)",
 		Run:        randomKey,
 	},
-	objectRow,
+	objectSpec,
 }
 
-// maxReplicaDraws bounds the search for a key that has not expired where expired keys cannot be deleted.
+// maxReplicaDraws limits the search for an unexpired key on a node that cannot delete expired ones.
 const maxReplicaDraws = 100
 
-// randomKey deletes the expired keys that it meets. On a replica, which must not, it returns one of them if it finds
-// nothing else.
+// randomKey implements RANDOMKEY, and deletes the expired keys that it draws. A replica must not
+// delete them, so it returns an expired key if it finds no other.
 func randomKey(c *Context) {
 	for draws := 1; c.Space.Len() > 0; draws++ {
 		slot, key := c.Space.RandomKey(c.Server.Random())
@@ -39,7 +39,7 @@ func randomKey(c *Context) {
 			continue
 		}
 		if c.Space.Expired(slot, key, c.Wall) && !(c.Replica && draws == maxReplicaDraws) {
-			c.expire(slot, bytes.Clone(key)) // the key itself goes with it
+			c.expire(slot, bytes.Clone(key)) // the deletion frees the key's bytes
 			continue
 		}
 		c.Reply.Bulk(key)

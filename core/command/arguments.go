@@ -6,20 +6,20 @@ import "strings"
 type Argument struct {
 	Name string
 	Type ArgumentType
-	// Token is a word that stands before the argument or, of a TokenArgument, is all of it.
+	// Token is a keyword that precedes the argument. For a TokenArgument it is the whole argument.
 	Token string
 	Since string
-	// Optional: it may be left out. Multiple: it may be repeated.
+	// Optional arguments may be omitted, and Multiple arguments may be repeated.
 	Optional, Multiple bool
-	// MultipleToken: the token stands before each repetition.
+	// MultipleToken is set if the token precedes each repetition.
 	MultipleToken bool
-	// KeySpec says which of the row's KeyParts a KeyArgument belongs to.
+	// KeySpec is the index in Spec.KeyParts to which a KeyArgument belongs.
 	KeySpec int
 	// Arguments are the alternatives of a OneOf, or the parts of a Block.
 	Arguments []Argument
 }
 
-// ArgumentType is the kind of an argument, in the words of COMMAND DOCS.
+// ArgumentType is the type of an argument, as COMMAND DOCS names it.
 type ArgumentType string
 
 const (
@@ -34,12 +34,12 @@ const (
 	Block           ArgumentType = "block"
 )
 
-// token documents an argument that is one fixed word.
+// token documents an argument that is a fixed keyword.
 func token(word, since string) Argument {
 	return Argument{Name: strings.ToLower(word), Type: TokenArgument, Token: word, Since: since}
 }
 
-// flags returns the words by which COMMAND DOCS tells how often an argument may stand.
+// flags returns the argument's flags for COMMAND DOCS.
 func (a Argument) flags() []string {
 	var flags []string
 	if a.Optional {

@@ -4,7 +4,7 @@ import (
 	"github.com/ember-cluster/ember/core/acl"
 )
 
-var authRow = &Row{
+var authSpec = &Spec{
 	Name: "auth", Arity: -2, Flags: NoScript | Loading | Stale | Fast | NoAuth | AllowBusy, Categories: ConnectionCategory,
 	Group: "connection", Since: "1.0.0", Summary: "Authenticates the connection.", Complexity: "O(1)",
 	Arguments: []Argument{
@@ -22,10 +22,10 @@ const (
 		"option can be used to authenticate the client and select the RESP protocol version at the same time"
 )
 
-// AuthenticationRequired is the error for a command before AUTH.
+// AuthenticationRequired returns the error for a command sent before AUTH.
 func AuthenticationRequired() error { return errNoAuth }
 
-// auth takes a name and a password, or the password of the default user.
+// auth implements AUTH, with a user name and password or with the default user's password.
 func auth(c *Context) {
 	user, password := []byte(acl.DefaultName), c.Args[1]
 	switch {

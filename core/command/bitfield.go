@@ -2,14 +2,14 @@ package command
 
 import "github.com/ember-cluster/ember/core/keyspace"
 
-var bitfieldRow = &Row{
+var bitfieldSpec = &Spec{
 	Name: "bitfield", Arity: -2, Flags: Write | DenyOOM, Event: "setbit", Categories: BitmapCategory,
 	Keys: KeySpec{
 		First: 1, Last: 1, Step: 1, Flags: "RW access update variable_flags",
 		Notes: "This command allows both access and modification of the key",
 	},
 	VariableKeyFlags: bitfieldKeyFlags,
-	Group:            "bitmap", Since: "3.2.0", Summary: "Reads and writes integers of any width in the value of a key.",
+	Group:            "bitmap", Since: "3.2.0", Summary: "Reads and writes integers of any width in a string.",
 	Complexity: "O(1) for each operation",
 	Arguments: []Argument{
 		{Name: "key", Type: KeyArgument},
@@ -37,9 +37,9 @@ var bitfieldRow = &Row{
 	Run: func(c *Context) { c.bitfield(false) },
 }
 
-var readOnlyBitfieldRow = &Row{
+var readOnlyBitfieldSpec = &Spec{
 	Name: "bitfield_ro", Arity: -2, Flags: ReadOnly | Fast, Categories: BitmapCategory, Keys: oneKey("RO access"),
-	Group: "bitmap", Since: "6.0.0", Summary: "Reads integers of any width in the value of a key.",
+	Group: "bitmap", Since: "6.0.0", Summary: "Reads integers of any width in a string.",
 	Complexity: "O(1) for each operation",
 	Arguments: []Argument{
 		{Name: "key", Type: KeyArgument},
@@ -65,7 +65,7 @@ const (
 	incrementField
 )
 
-// fieldOperation is one operation of BITFIELD on the integer that begins at a bit.
+// fieldOperation is one BITFIELD operation on the integer at a bit offset.
 type fieldOperation struct {
 	action   fieldAction
 	overflow overflowRule
@@ -78,7 +78,8 @@ type fieldOperation struct {
 // last returns the position of the integer's last bit.
 func (o *fieldOperation) last() int64 { return o.offset + int64(o.kind.bits) - 1 }
 
-// fieldOperations reads the operations, or writes an error reply. OVERFLOW holds for those behind it.
+// fieldOperations parses the operations, or writes an error reply. OVERFLOW applies to the
+// operations after it.
 func (c *Context) fieldOperations(args [][]byte) (operations []fieldOperation, ok bool) {
 	overflow := overflowWraps
 	for len(args) > 0 {
@@ -120,7 +121,7 @@ func (c *Context) fieldOperations(args [][]byte) (operations []fieldOperation, o
 	return operations, true
 }
 
-// fieldOffset reads the position of an integer's first bit, or writes an error reply: "#3" counts integers of this width.
+// fieldOffset parses a bit offset, or writes an error reply. "#3" means three times the width.
 func (c *Context) fieldOffset(arg []byte, bits int) (int64, bool) {
 	if len(arg) == 0 || arg[0] != '#' {
 		return c.bitOffset(arg)
@@ -133,8 +134,8 @@ func (c *Context) fieldOffset(arg []byte, bits int) (int64, bool) {
 	return index * int64(bits), true
 }
 
-// bitfield executes the operations in order on a copy of the bytes that they write, and then writes those at once: one
-// effect, so that nobody ever sees half of the command.
+// bitfield runs the operations in order on a copy of the affected bytes, and then writes the copy
+// back. That makes the command a single mutation, so it is atomic.
 func (c *Context) bitfield(readOnly bool) {
 	key := c.Args[1]
 	operations, ok := c.fieldOperations(c.Args[2:])
@@ -172,7 +173,7 @@ func (c *Context) bitfield(readOnly bool) {
 	}
 }
 
-// writtenBits returns the range of the bits that the operations may write, if there are any.
+// writtenBits returns the range of bits that the operations may write, if any.
 func writtenBits(operations []fieldOperation) (written bitRange, writes bool) {
 	for i := range operations {
 		operation := &operations[i]
@@ -187,17 +188,17 @@ func writtenBits(operations []fieldOperation) (written bitRange, writes bool) {
 	return written, writes
 }
 
-// fieldBytes is a string with a window into it that can be written. Behind its end are zeros.
+// fieldBytes is a string with a writable window. Reads past its end return zeros.
 type fieldBytes struct {
 	text []byte
-	// window holds the bytes from windowAt on in place of those of text.
+	// window replaces the bytes of text from windowAt on.
 	window   []byte
 	windowAt int64
-	// changed says that the string is no longer what it was.
+	// changed is set if the string was modified or extended.
 	changed bool
 }
 
-// open makes a range writable. The string reaches to its end from then on, even if nothing is written.
+// open makes a range writable. The string is extended to cover it, even if nothing is written.
 func (f *fieldBytes) open(r bitRange) {
 	f.windowAt = r.first >> 3
 	end := r.last>>3 + 1
@@ -243,7 +244,7 @@ func (f *fieldBytes) store(offset int64, width int, bits uint64) {
 	}
 }
 
-// execute returns the operation's result, or false if it was refused for its overflow.
+// execute returns the operation's result, or false if it failed because of OVERFLOW FAIL.
 func (f *fieldBytes) execute(o *fieldOperation) (result int64, ok bool) {
 	before := o.kind.extend(f.load(o.offset, o.kind.bits))
 	if o.action == getField {
@@ -267,7 +268,7 @@ func (f *fieldBytes) execute(o *fieldOperation) (result int64, ok bool) {
 	return after, true
 }
 
-// bitfieldKeyFlags says that BITFIELD without any SET and INCRBY reads its key only.
+// bitfieldKeyFlags marks the key as read-only if there is no SET or INCRBY.
 func bitfieldKeyFlags(args [][]byte) string {
 	for rest := args[2:]; len(rest) > 0; {
 		switch word := rest[0]; {

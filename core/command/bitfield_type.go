@@ -9,11 +9,12 @@ import (
 // fieldType is the type of an integer in a bit field.
 type fieldType struct {
 	signed bool
-	// bits is the width. Invariant: 1 to 64 if signed, else 1 to 63, so that every value is an int64.
+	// bits is the width. Invariant: 1 to 64 if signed, else 1 to 63, so that every value is an
+	// int64.
 	bits int
 }
 
-// parseFieldType reads a type such as i16 or u8. A NUL ends the text, as in C.
+// parseFieldType parses a type such as i16 or u8. A NUL ends the text, as in C.
 func parseFieldType(text []byte) (t fieldType, ok bool) {
 	text = quotable(text, len(text))
 	if len(text) == 0 || text[0] != 'i' && text[0] != 'u' {
@@ -37,7 +38,7 @@ func (t fieldType) limits() (least, greatest int64) {
 	return -greatest - 1, greatest
 }
 
-// extend returns the value of an integer's bits.
+// extend sign- or zero-extends the bits of an integer.
 func (t fieldType) extend(bits uint64) int64 {
 	unused := 64 - t.bits
 	if t.signed {
@@ -46,15 +47,15 @@ func (t fieldType) extend(bits uint64) int64 {
 	return int64(bits << unused >> unused)
 }
 
-// overflowRule says what becomes of a result that does not fit.
+// overflowRule says what happens to a result that does not fit.
 type overflowRule uint8
 
 const (
 	// overflowWraps keeps the low bits.
 	overflowWraps overflowRule = iota
-	// overflowSaturates takes the nearest value that fits.
+	// overflowSaturates clamps to the nearest value that fits.
 	overflowSaturates
-	// overflowFails refuses the operation.
+	// overflowFails fails the operation.
 	overflowFails
 )
 
@@ -70,11 +71,12 @@ func parseOverflowRule(word []byte) (overflowRule, bool) {
 	return 0, false
 }
 
-// add returns value + increment, or false if that is refused.
+// add returns value + increment, or false if the operation fails.
 func (t fieldType) add(value, increment int64, rule overflowRule) (int64, bool) {
 	least, greatest := t.limits()
 	switch {
-	// The differences cannot overflow where they are looked at: value and the limit have the same sign, or are narrow.
+	// These differences cannot overflow: either value and the limit have the same sign, or the type
+	// is narrower than 64 bits.
 	case increment > 0 && (value >= 0 || t.bits < 64) && increment > greatest-value:
 		return t.overflowing(value+increment, greatest, rule)
 	case increment < 0 && (value < 0 || t.bits < 64) && increment < least-value:
@@ -83,8 +85,8 @@ func (t fieldType) add(value, increment int64, rule overflowRule) (int64, bool) 
 	return value + increment, true
 }
 
-// fit returns value as an integer of the type, or false if that is refused. To an unsigned type a negative number is a very
-// great one.
+// fit converts value to the type, or returns false if the operation fails. An unsigned type treats
+// a negative value as a very large one.
 func (t fieldType) fit(value int64, rule overflowRule) (int64, bool) {
 	least, greatest := t.limits()
 	switch {
@@ -96,7 +98,7 @@ func (t fieldType) fit(value int64, rule overflowRule) (int64, bool) {
 	return value, true
 }
 
-// overflowing applies the rule to a sum of which only the low bits are right, beyond the limit that is given.
+// overflowing applies the rule to a result that exceeds limit. Only the low bits of sum are valid.
 func (t fieldType) overflowing(sum, limit int64, rule overflowRule) (int64, bool) {
 	switch rule {
 	case overflowSaturates:

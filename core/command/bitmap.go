@@ -2,12 +2,12 @@ package command
 
 import "github.com/ember-cluster/ember/core/keyspace"
 
-// Bits are counted from the highest of the first byte on: bit 0 is 0x80 of byte 0.
+// Bits are numbered from the most significant bit of the first byte: bit 0 is 0x80 of byte 0.
 
-var bitmapRows = []*Row{
+var bitmapSpecs = []*Spec{
 	{
 		Name: "setbit", Arity: 4, Flags: Write | DenyOOM, Categories: BitmapCategory, Keys: oneKey("RW access update"),
-		Group: "bitmap", Since: "2.2.0", Summary: "Sets or clears a bit of the value of a key and returns what it was.",
+		Group: "bitmap", Since: "2.2.0", Summary: "Sets or clears a bit in a string and returns its old value.",
 		Complexity: "O(1)",
 		Arguments: []Argument{
 			{Name: "key", Type: KeyArgument}, {Name: "offset", Type: IntegerArgument}, {Name: "value", Type: IntegerArgument},
@@ -16,11 +16,11 @@ var bitmapRows = []*Row{
 	},
 	{
 		Name: "getbit", Arity: 3, Flags: ReadOnly | Fast, Categories: BitmapCategory, Keys: oneKey("RO access"),
-		Group: "bitmap", Since: "2.2.0", Summary: "Returns a bit of the value of a key.", Complexity: "O(1)",
+		Group: "bitmap", Since: "2.2.0", Summary: "Returns a bit of a string.", Complexity: "O(1)",
 		Arguments: []Argument{{Name: "key", Type: KeyArgument}, {Name: "offset", Type: IntegerArgument}},
 		Run:       getBit,
 	},
-	bitcountRow, bitposRow, bitopRow, bitfieldRow, readOnlyBitfieldRow,
+	bitcountSpec, bitposSpec, bitopSpec, bitfieldSpec, readOnlyBitfieldSpec,
 }
 
 const (
@@ -28,8 +28,7 @@ const (
 	errBit       Error = "ERR bit is not an integer or out of range"
 )
 
-// bitOffset reads the position of a bit, or writes an error reply. The position lies within a string of the greatest
-// length.
+// bitOffset parses a bit offset within the maximum string length, or writes an error reply.
 func (c *Context) bitOffset(arg []byte) (int64, bool) {
 	offset, ok := keyspace.ParseInteger(arg)
 	if !ok || offset < 0 || offset>>3 >= int64(c.maxStringLength()) {
@@ -67,7 +66,7 @@ func setBit(c *Context) {
 	if bit == 1 {
 		after |= mask
 	}
-	// A string that is too short becomes longer even if the bit stays 0.
+	// A short string is extended even if the bit stays 0.
 	if after != before || index >= int64(len(text)) {
 		c.chargeBytes(max(0, int(index)-len(text)))
 		c.scratch[0] = after

@@ -1,12 +1,12 @@
 package command
 
-var bitopRow = &Row{
+var bitopSpec = &Spec{
 	Name: "bitop", Arity: -4, Flags: Write | DenyOOM, Event: "set", Categories: BitmapCategory,
 	Keys: KeySpec{First: 2, Last: -1, Step: 1},
 	KeyParts: []KeySpec{
 		{First: 2, Last: 2, Step: 1, Flags: "OW update"}, {First: 3, Last: -1, Step: 1, Flags: "RO access"},
 	},
-	Group: "bitmap", Since: "2.6.0", Summary: "Combines the values of keys bit by bit and stores the result.",
+	Group: "bitmap", Since: "2.6.0", Summary: "Applies a bitwise operation to strings and stores the result.",
 	Complexity: "O(N) in the lengths of the values",
 	Arguments: []Argument{
 		{Name: "operation", Type: OneOf, Arguments: []Argument{
@@ -23,7 +23,7 @@ const errBitopNot Error = "ERR BITOP NOT must be called with a single source key
 // bitOperator combines the accumulated bytes with those of another string, byte by byte.
 type bitOperator func(accumulated, other []byte)
 
-// parseBitOperator returns the operator of a word; none for NOT, which combines nothing.
+// parseBitOperator returns the operator for a keyword. It is nil for NOT, which has one operand.
 func parseBitOperator(word []byte) (operator bitOperator, ok bool) {
 	switch {
 	case isWord(word, "and"):
@@ -36,7 +36,7 @@ func parseBitOperator(word []byte) (operator bitOperator, ok bool) {
 	return nil, isWord(word, "not")
 }
 
-// andBytes takes what other lacks for zeros.
+// andBytes treats other as padded with zeros.
 func andBytes(accumulated, other []byte) {
 	for i, b := range other {
 		accumulated[i] &= b
@@ -62,7 +62,8 @@ func notBytes(text []byte) {
 	}
 }
 
-// bitOperation takes an absent key for an empty string, and strings as if zeros made all of them as long as the longest.
+// bitOperation implements BITOP. An absent key is an empty string, and shorter strings are padded
+// with zeros.
 func bitOperation(c *Context) {
 	operator, ok := parseBitOperator(c.Args[1])
 	destination, sources := c.Args[2], c.Args[3:]
@@ -92,11 +93,12 @@ func bitOperation(c *Context) {
 	c.chargeBytes(longest * (len(sources) + 1))
 	result := c.combine(operator, sources, longest)
 	c.replace(destination, nil, 0)
-	c.extend(destination, result) // Redis, too, keeps the result as a string that is written into
+	c.extend(destination, result) // as in Redis, the result has the raw encoding
 	c.Reply.Int(int64(longest))
 }
 
-// combine applies the operator to strings that have been found already: nothing changes any more while it looks them up.
+// combine applies the operator to the sources. The caller has already read them, so the lookups
+// here cannot expire a key.
 func (c *Context) combine(operator bitOperator, sources [][]byte, length int) []byte {
 	result := make([]byte, length)
 	first, _ := c.Space.Lookup(c.Slot, sources[0], c.Wall)

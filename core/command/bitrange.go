@@ -11,10 +11,10 @@ var bitUnit = Argument{Name: "unit", Type: OneOf, Since: "7.0.0", Optional: true
 	token("BYTE", ""), token("BIT", ""),
 }}
 
-var bitcountRow = &Row{
+var bitcountSpec = &Spec{
 	Name: "bitcount", Arity: -2, Flags: ReadOnly, Categories: BitmapCategory, Keys: oneKey("RO access"),
-	Group: "bitmap", Since: "2.6.0", Summary: "Counts the bits that are set in the value of a key, or in a part of it.",
-	Complexity: "O(N) in the length of the part",
+	Group: "bitmap", Since: "2.6.0", Summary: "Counts the set bits in a string, or in a range of it.",
+	Complexity: "O(N) in the length of the range",
 	Arguments: []Argument{
 		{Name: "key", Type: KeyArgument},
 		{Name: "range", Type: Block, Optional: true, Arguments: []Argument{
@@ -24,10 +24,10 @@ var bitcountRow = &Row{
 	Run: bitCount,
 }
 
-var bitposRow = &Row{
+var bitposSpec = &Spec{
 	Name: "bitpos", Arity: -3, Flags: ReadOnly, Categories: BitmapCategory, Keys: oneKey("RO access"),
-	Group: "bitmap", Since: "2.8.7", Summary: "Finds the first bit that is set, or that is clear, in the value of a key.",
-	Complexity: "O(N) in the length of the part that is searched",
+	Group: "bitmap", Since: "2.8.7", Summary: "Finds the first set or clear bit in a string.",
+	Complexity: "O(N) in the length of the range",
 	Arguments: []Argument{
 		{Name: "key", Type: KeyArgument},
 		{Name: "bit", Type: IntegerArgument},
@@ -43,10 +43,10 @@ var bitposRow = &Row{
 
 const errBitArgument Error = "ERR The bit argument must be 1 or 0."
 
-// bitRange is a part of a string in bits, both ends included.
+// bitRange is an inclusive range of bits.
 type bitRange struct{ first, last int64 }
 
-// wholeOf returns the range of all bits; last is -1 if there are none.
+// wholeOf returns the range of all bits in text. last is -1 if it is empty.
 func wholeOf(text []byte) bitRange { return bitRange{0, int64(len(text))*8 - 1} }
 
 // parseBitUnit reports whether a range counts bits rather than bytes.
@@ -55,7 +55,8 @@ func parseBitUnit(word []byte) (isBit, ok bool) {
 	return isBit, isBit || isWord(word, "byte")
 }
 
-// bitRangeOf turns the indexes of bits or bytes into a range of bits, or reports false if that is empty.
+// bitRangeOf converts bit or byte indexes to a range of bits. It reports false if the range is
+// empty.
 func bitRangeOf(start, end int64, isBit bool, text []byte) (bitRange, bool) {
 	if isBit {
 		first, last, ok := clampRange(start, end, int64(len(text))*8)
@@ -65,7 +66,8 @@ func bitRangeOf(start, end int64, isBit bool, text []byte) (bitRange, bool) {
 	return bitRange{first * 8, last*8 + 7}, ok
 }
 
-// bitCount looks at the arguments only once it has found the key, and at the unit last, as Redis does.
+// bitCount implements BITCOUNT. Like Redis, it parses the arguments only if the key exists, and the
+// unit last.
 func bitCount(c *Context) {
 	value, found, ok := c.readString(c.Args[1])
 	switch {
@@ -124,13 +126,14 @@ func (r bitRange) count(text []byte) int64 {
 	for _, b := range rest {
 		count += bits.OnesCount8(b)
 	}
-	before, behind := r.outside()
-	count -= bits.OnesCount8(part[0]&before) + bits.OnesCount8(part[len(part)-1]&behind)
+	before, after := r.outside()
+	count -= bits.OnesCount8(part[0]&before) + bits.OnesCount8(part[len(part)-1]&after)
 	return int64(count)
 }
 
-// outside returns the masks of what the first byte holds before the range and of what the last byte holds behind it.
-func (r bitRange) outside() (before, behind byte) {
+// outside returns the masks of the bits before the range in its first byte, and after it in its
+// last byte.
+func (r bitRange) outside() (before, after byte) {
 	return ^byte(0xff >> (r.first & 7)), byte(0x7f) >> (r.last & 7)
 }
 
@@ -147,7 +150,7 @@ func bitPosition(c *Context) {
 	switch {
 	case !ok:
 		return
-	case !found: // an absent key is like zeros without end
+	case !found: // an absent key is an endless run of zeros
 		c.Reply.Int(-bit)
 		return
 	}
@@ -168,15 +171,15 @@ func bitPosition(c *Context) {
 	switch {
 	case found:
 		c.Reply.Int(position)
-	case bit == 0 && len(c.Args) < 5: // without an end to the range, zeros follow the string
+	case bit == 0 && len(c.Args) < 5: // without an explicit end, zeros follow the string
 		c.Reply.Int(part.last + 1)
 	default:
 		c.Reply.Int(-1)
 	}
 }
 
-// searchRange reads the range of BITPOS and reports whether it is not empty, or has failed with an error reply. It looks
-// at the unit before the end.
+// searchRange parses the range of BITPOS. ok is false if the range is empty, and failed is set
+// after an error reply. Like Redis, it checks the unit before the end.
 func (c *Context) searchRange(args [][]byte, text []byte) (part bitRange, ok, failed bool) {
 	part = wholeOf(text)
 	switch {
@@ -206,14 +209,14 @@ func (c *Context) searchRange(args [][]byte, text []byte) (part bitRange, ok, fa
 	return part, ok, false
 }
 
-// find returns the position of the first bit of the range that is set, or clear.
+// find returns the position of the first bit in the range that is set, or clear.
 func (r bitRange) find(text []byte, set bool) (position int64, found bool) {
-	var flip byte      // makes the bits that are looked for ones
-	var nothing uint64 // eight bytes without such a bit
+	var flip byte      // turns the wanted bits into ones
+	var nothing uint64 // eight bytes without a wanted bit
 	if !set {
 		flip, nothing = 0xff, math.MaxUint64
 	}
-	before, behind := r.outside()
+	before, after := r.outside()
 	firstByte, lastByte := r.first>>3, r.last>>3
 	for i := firstByte; i <= lastByte; i++ {
 		for i+8 <= lastByte && binary.BigEndian.Uint64(text[i:]) == nothing {
@@ -224,7 +227,7 @@ func (r bitRange) find(text []byte, set bool) (position int64, found bool) {
 			b &^= before
 		}
 		if i == lastByte {
-			b &^= behind
+			b &^= after
 		}
 		if b != 0 {
 			return i*8 + int64(bits.LeadingZeros8(b)), true

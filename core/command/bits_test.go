@@ -8,8 +8,8 @@ import (
 	"github.com/ember-cluster/ember/core/keyspace"
 )
 
-// The effects of commands on bits carry what has changed, not the string.
-func TestBitsAreLoggedAlone(t *testing.T) {
+// The mutations of bit commands hold only the changed bytes, not the whole string.
+func TestBitCommandsLogOnlyChangedBytes(t *testing.T) {
 	n := newTestNode()
 	n.expect(t, "SETRANGE k 100000 x", ":100001\r\n")
 	for _, c := range []struct {
@@ -53,7 +53,7 @@ func TestStringsHaveALimit(t *testing.T) {
 	n.expect(t, "BITFIELD k GET u8 #9223372036854775807", badOffset)
 	n.expect(t, "BITFIELD k GET u8 #9", "*1\r\n:99\r\n")
 	n.expect(t, "LCS k k", "-"+string(errLCSMemory)+"\r\n")
-	n.context.MaxStringLength = math.MaxInt // more than an effect can carry
+	n.context.MaxStringLength = math.MaxInt // more than a mutation can hold
 	n.expect(t, "SETRANGE k 536870912 a", tooLong)
 	n.check(t)
 }

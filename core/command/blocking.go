@@ -8,34 +8,36 @@ import (
 	"github.com/ember-cluster/ember/core/session"
 )
 
-// Wait is what a client waits for whose command has found nothing to return.
+// Wait describes what a blocked client waits for.
 type Wait struct {
-	// Keys are those of which one must get a value of the Type. OrGone: the client is also to be told if one is deleted or gets another type.
-	Keys   [][]byte
-	Type   keyspace.Type
+	// Keys are the keys of which one must receive a value of Type.
+	Keys [][]byte
+	Type keyspace.Type
+	// OrGone also wakes the client if a key is deleted or changes its type.
 	OrGone bool
-	// Timeout is how long the client waits, in milliseconds, 0 if there is no end to it.
+	// Timeout is in milliseconds. 0 means no timeout.
 	Timeout int64
-	// Args are the arguments with which the command is executed again.
+	// Args are the arguments with which the command is retried.
 	Args [][]byte
 }
 
-// Blocker is a Server that can have clients wait.
+// Blocker is a Server that can block clients.
 type Blocker interface {
-	// Block leaves the reply to the node, which executes the command again once there may be something for it. If there is not in time, the reply
-	// is null. Keys and arguments are lent.
+	// Block blocks the client. The node retries the command when a key may be ready, and replies
+	// null on timeout. Keys and Args are valid only during the call.
 	Block(wait Wait)
-	// Unblock ends the waiting of a client as a timeout does, or by an error, and reports whether it was waiting.
+	// Unblock wakes a client as if it had timed out, or with an error if failed is set. It reports
+	// whether the client was blocked.
 	Unblock(s *session.Session, failed bool) bool
 }
 
 const (
 	errTimeoutFloat Error = "ERR timeout is not a float or out of range"
-	// ErrUnblocked is what a client is told whose waiting is ended by CLIENT UNBLOCK with ERROR.
+	// ErrUnblocked is the reply to a client that CLIENT UNBLOCK … ERROR wakes.
 	ErrUnblocked Error = "UNBLOCKED client unblocked via CLIENT UNBLOCK"
 )
 
-// wait has the client wait. Within a transaction that is over at once.
+// wait blocks the client. In a transaction it times out immediately.
 func (c *Context) wait(w Wait) {
 	if blocker, ok := c.Server.(Blocker); ok && !c.InTransaction {
 		blocker.Block(w)
@@ -44,7 +46,7 @@ func (c *Context) wait(w Wait) {
 	c.Reply.NullArray()
 }
 
-// timeout reads for how long to wait, in milliseconds, or writes an error reply.
+// timeout parses a timeout in milliseconds, or writes an error reply.
 func (c *Context) timeout(arg []byte) (int64, bool) {
 	timeout, ok := keyspace.ParseInteger(arg)
 	if !ok {
@@ -54,7 +56,8 @@ func (c *Context) timeout(arg []byte) (int64, bool) {
 	return timeout, c.checkTimeout(timeout)
 }
 
-// timeoutInSeconds reads for how long to wait, of which what is left of a millisecond counts as one. Else it writes an error reply.
+// timeoutInSeconds parses a timeout in seconds and rounds it up to milliseconds, or writes an error
+// reply.
 func (c *Context) timeoutInSeconds(arg []byte) (int64, bool) {
 	seconds, ok := parseExtended(arg)
 	if !ok {

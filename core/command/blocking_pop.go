@@ -6,23 +6,22 @@ import (
 	"github.com/ember-cluster/ember/core/keyspace"
 )
 
-// poppedKeys is the specification of the keys of BLPOP and its kin: all arguments but the last, which is a timeout.
+// poppedKeys is the KeySpec of BLPOP and similar commands: all arguments except the final timeout.
 var poppedKeys = KeySpec{First: 1, Last: -2, Step: 1, Flags: "RW access delete"}
 
-// timeoutArgument documents for how long to wait.
 var timeoutArgument = Argument{Name: "timeout", Type: DoubleArgument}
 
-var blockingRows = []*Row{
+var blockingSpecs = []*Spec{
 	{
 		Name: "blpop", Arity: -3, Flags: Write | Blocking, Event: "lpop", Categories: ListCategory, Keys: poppedKeys,
-		Group: "list", Since: "2.0.0", Summary: "Removes the first element of the first list that there is, and returns it; waits for one if there is none.",
+		Group: "list", Since: "2.0.0", Summary: "Pops the first element of the first non-empty list, and blocks if there is none.",
 		Complexity: "O(N) in the number of keys",
 		Arguments:  []Argument{{Name: "key", Type: KeyArgument, Multiple: true}, timeoutArgument},
 		Run:        func(c *Context) { c.awaitElement(true) },
 	},
 	{
 		Name: "brpop", Arity: -3, Flags: Write | Blocking, Event: "rpop", Categories: ListCategory, Keys: poppedKeys,
-		Group: "list", Since: "2.0.0", Summary: "Removes the last element of the first list that there is, and returns it; waits for one if there is none.",
+		Group: "list", Since: "2.0.0", Summary: "Pops the last element of the first non-empty list, and blocks if there is none.",
 		Complexity: "O(N) in the number of keys",
 		Arguments:  []Argument{{Name: "key", Type: KeyArgument, Multiple: true}, timeoutArgument},
 		Run:        func(c *Context) { c.awaitElement(false) },
@@ -30,7 +29,7 @@ var blockingRows = []*Row{
 	{
 		Name: "blmove", Arity: 6, Flags: Write | DenyOOM | Blocking, Categories: ListCategory,
 		Keys: KeySpec{First: 1, Last: 2, Step: 1}, KeyParts: movedKeys,
-		Group: "list", Since: "6.2.0", Summary: "Does what LMOVE does; waits for an element if there is none.",
+		Group: "list", Since: "6.2.0", Summary: "Like LMOVE, but blocks until the source has an element.",
 		Complexity: "O(log(N)) in the length of the lists",
 		Arguments:  append(slices.Clone(moveArguments), timeoutArgument),
 		Run: func(c *Context) {
@@ -46,7 +45,7 @@ var blockingRows = []*Row{
 	{
 		Name: "brpoplpush", Arity: 4, Flags: Write | DenyOOM | Blocking, Categories: ListCategory,
 		Keys: KeySpec{First: 1, Last: 2, Step: 1}, KeyParts: movedKeys,
-		Group: "list", Since: "2.2.0", Summary: "Does what RPOPLPUSH does; waits for an element if there is none.",
+		Group: "list", Since: "2.2.0", Summary: "Like RPOPLPUSH, but blocks until the source has an element.",
 		Complexity:      "O(log(N)) in the length of the lists",
 		DeprecatedSince: "6.2.0", ReplacedBy: "`BLMOVE` with the `RIGHT` and `LEFT` arguments",
 		Arguments: []Argument{{Name: "source", Type: KeyArgument}, {Name: "destination", Type: KeyArgument, KeySpec: 1}, timeoutArgument},
@@ -54,7 +53,7 @@ var blockingRows = []*Row{
 	},
 	{
 		Name: "blmpop", Arity: -5, Flags: Write | Blocking, Categories: ListCategory, Keys: countedKeys(2, "RW access delete"), FindKeys: awaitedKeys,
-		Group: "list", Since: "7.0.0", Summary: "Does what LMPOP does; waits for a list if there is none.",
+		Group: "list", Since: "7.0.0", Summary: "Like LMPOP, but blocks until a list has an element.",
 		Complexity: "O(N+M) in the number of keys and of elements that are returned",
 		Arguments: []Argument{
 			timeoutArgument,
@@ -67,21 +66,21 @@ var blockingRows = []*Row{
 	},
 	{
 		Name: "bzpopmin", Arity: -3, Flags: Write | Fast | Blocking, Event: "zpopmin", Categories: SortedSetCategory, Keys: poppedKeys,
-		Group: "sorted-set", Since: "5.0.0", Summary: "Removes the member with the lowest score from the first sorted set that there is, and returns it; waits for one if there is none.",
+		Group: "sorted-set", Since: "5.0.0", Summary: "Pops the lowest-scoring member of the first non-empty sorted set, and blocks if there is none.",
 		Complexity: "O(log(N)) in the number of members",
 		Arguments:  []Argument{{Name: "key", Type: KeyArgument, Multiple: true}, timeoutArgument},
 		Run:        func(c *Context) { c.awaitMember(true) },
 	},
 	{
 		Name: "bzpopmax", Arity: -3, Flags: Write | Fast | Blocking, Event: "zpopmax", Categories: SortedSetCategory, Keys: poppedKeys,
-		Group: "sorted-set", Since: "5.0.0", Summary: "Removes the member with the highest score from the first sorted set that there is, and returns it; waits for one if there is none.",
+		Group: "sorted-set", Since: "5.0.0", Summary: "Pops the highest-scoring member of the first non-empty sorted set, and blocks if there is none.",
 		Complexity: "O(log(N)) in the number of members",
 		Arguments:  []Argument{{Name: "key", Type: KeyArgument, Multiple: true}, timeoutArgument},
 		Run:        func(c *Context) { c.awaitMember(false) },
 	},
 	{
 		Name: "bzmpop", Arity: -5, Flags: Write | Blocking, Categories: SortedSetCategory, Keys: countedKeys(2, "RW access delete"), FindKeys: awaitedKeys,
-		Group: "sorted-set", Since: "7.0.0", Summary: "Does what ZMPOP does; waits for a sorted set if there is none.",
+		Group: "sorted-set", Since: "7.0.0", Summary: "Like ZMPOP, but blocks until a sorted set has a member.",
 		Complexity: "O(K+M*log(N)) for K keys and M members",
 		Arguments: []Argument{
 			timeoutArgument,
@@ -94,7 +93,7 @@ var blockingRows = []*Row{
 	},
 }
 
-// awaitedKeys finds the keys of BLMPOP and BZMPOP, behind their number.
+// awaitedKeys finds the keys of BLMPOP and BZMPOP, which follow numkeys.
 func awaitedKeys(args [][]byte) KeyRange {
 	if len(args) > 2 {
 		if count := countOfKeys(args[2]); count > 0 && count < len(args)-2 {
@@ -104,7 +103,7 @@ func awaitedKeys(args [][]byte) KeyRange {
 	return KeyRange{}
 }
 
-// awaitValue writes what pop takes from the first of the keys that has a value of a type, or has the client wait for one.
+// awaitValue calls pop on the first key that exists, or blocks the client until one does.
 func (c *Context) awaitValue(kind keyspace.Type, pop func(key []byte, value keyspace.Value)) {
 	last := len(c.Args) - 1
 	timeout, ok := c.timeoutInSeconds(c.Args[last])
@@ -125,7 +124,7 @@ func (c *Context) awaitValue(kind keyspace.Type, pop func(key []byte, value keys
 	c.wait(Wait{Keys: keys, Type: kind, Timeout: timeout, Args: c.Args})
 }
 
-// awaitElement is BLPOP and BRPOP.
+// awaitElement implements BLPOP and BRPOP.
 func (c *Context) awaitElement(front bool) {
 	c.awaitValue(keyspace.List, func(key []byte, list keyspace.Value) {
 		c.Reply.Array(2)
@@ -135,7 +134,7 @@ func (c *Context) awaitElement(front bool) {
 	})
 }
 
-// awaitMember is BZPOPMIN and BZPOPMAX.
+// awaitMember implements BZPOPMIN and BZPOPMAX.
 func (c *Context) awaitMember(lowest bool) {
 	c.awaitValue(keyspace.SortedSet, func(key []byte, set keyspace.Value) {
 		c.Reply.Array(3)
@@ -144,7 +143,7 @@ func (c *Context) awaitMember(lowest bool) {
 	})
 }
 
-// awaitMove is BLMOVE and BRPOPLPUSH.
+// awaitMove implements BLMOVE and BRPOPLPUSH.
 func (c *Context) awaitMove(fromFront, toFront bool) {
 	timeout, ok := c.timeoutInSeconds(c.Args[len(c.Args)-1])
 	if !ok {
@@ -160,19 +159,20 @@ func (c *Context) awaitMove(fromFront, toFront bool) {
 	}
 }
 
-// awaitMultiPop is BLMPOP and BZMPOP, which are LMPOP and ZMPOP with a timeout in front. That is judged last.
+// awaitMultiPop implements BLMPOP and BZMPOP, which are LMPOP and ZMPOP with a leading timeout. The
+// timeout is validated last.
 func (c *Context) awaitMultiPop(kind keyspace.Type, pop func(args [][]byte, w *multiPopWait)) {
 	pop(c.Args[2:], &multiPopWait{kind: kind, timeout: c.Args[1]})
 }
 
-// multiPopWait is what BLMPOP and BZMPOP have beyond LMPOP and ZMPOP, which have none.
+// multiPopWait is the blocking part of BLMPOP and BZMPOP. It is nil for LMPOP and ZMPOP.
 type multiPopWait struct {
 	kind         keyspace.Type
 	timeout      []byte
 	milliseconds int64
 }
 
-// begin reads the timeout once all else has been read, or writes an error reply.
+// begin parses the timeout after all other arguments, or writes an error reply.
 func (w *multiPopWait) begin(c *Context) (ok bool) {
 	if w == nil {
 		return true
@@ -181,7 +181,7 @@ func (w *multiPopWait) begin(c *Context) (ok bool) {
 	return ok
 }
 
-// end is for keys of which none has anything.
+// end handles the case in which none of the keys exists.
 func (w *multiPopWait) end(c *Context, keys [][]byte) {
 	if w == nil {
 		c.Reply.NullArray()

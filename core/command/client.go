@@ -2,19 +2,19 @@ package command
 
 import "slices"
 
-var clientRow = &Row{
+var clientSpec = &Spec{
 	Name: "client", Arity: -2,
-	Group: "connection", Since: "2.4.0", Summary: "Commands about connections.",
+	Group: "connection", Since: "2.4.0", Summary: "Manages client connections.",
 	Complexity: "Depends on the subcommand.",
-	Subcommands: slices.Concat(clientIdentityRows, clientListRows, clientModeRows, clientTrackingRows, []*Row{
-		helpRow("client", "connection", "5.0.0", ConnectionCategory),
+	Subcommands: slices.Concat(clientIdentitySpecs, clientListSpecs, clientModeSpecs, clientTrackingSpecs, []*Spec{
+		helpSpec("client", "connection", "5.0.0", ConnectionCategory),
 	}),
 }
 
-var clientIdentityRows = []*Row{
+var clientIdentitySpecs = []*Spec{
 	{
 		Name: "client|id", Arity: 2, Flags: NoScript | Loading | Stale, Categories: ConnectionCategory,
-		Group: "connection", Since: "5.0.0", Summary: "Returns the number of this connection.", Complexity: "O(1)",
+		Group: "connection", Since: "5.0.0", Summary: "Returns the ID of this connection.", Complexity: "O(1)",
 		Run: func(c *Context) { c.Reply.Int(c.Session.ID) },
 	},
 	{
@@ -24,13 +24,13 @@ var clientIdentityRows = []*Row{
 	},
 	{
 		Name: "client|setname", Arity: 3, Flags: NoScript | Loading | Stale, Categories: ConnectionCategory,
-		Group: "connection", Since: "2.6.9", Summary: "Names this connection.", Complexity: "O(1)",
+		Group: "connection", Since: "2.6.9", Summary: "Sets the name of this connection.", Complexity: "O(1)",
 		Arguments: []Argument{{Name: "connection-name", Type: StringArgument}},
 		Run:       setClientName,
 	},
 	{
 		Name: "client|setinfo", Arity: 4, Flags: NoScript | Loading | Stale, Categories: ConnectionCategory,
-		Group: "connection", Since: "7.2.0", Summary: "Tells which library, of which version, is at the other end of this connection.",
+		Group: "connection", Since: "7.2.0", Summary: "Sets the name or version of this connection's client library.",
 		Complexity: "O(1)",
 		Arguments: []Argument{{Name: "attr", Type: OneOf, Arguments: []Argument{
 			{Name: "libname", Type: StringArgument, Token: "lib-name"}, {Name: "libver", Type: StringArgument, Token: "lib-ver"},
@@ -76,7 +76,8 @@ func setClientInfo(c *Context) {
 	c.ok()
 }
 
-// printable reports whether the text has only visible ASCII characters, so that it can stand in a line of CLIENT LIST.
+// printable reports whether text has only visible ASCII characters, so that CLIENT LIST can show
+// it.
 func printable(text []byte) bool {
 	for _, c := range text {
 		if c < '!' || c > '~' {

@@ -9,10 +9,10 @@ import (
 	"github.com/ember-cluster/ember/core/session"
 )
 
-// adminOfClients are the flags of the CLIENT subcommands that concern other clients.
+// adminOfClients are the flags of the CLIENT subcommands that affect other clients.
 const adminOfClients = Admin | NoScript | Loading | Stale
 
-var clientListRows = []*Row{
+var clientListSpecs = []*Spec{
 	{
 		Name: "client|info", Arity: 2, Flags: NoScript | Loading | Stale, Categories: ConnectionCategory,
 		Tips:  []string{"nondeterministic_output"},
@@ -22,7 +22,7 @@ var clientListRows = []*Row{
 	{
 		Name: "client|list", Arity: -2, Flags: adminOfClients, Categories: ConnectionCategory,
 		Tips:  []string{"nondeterministic_output"},
-		Group: "connection", Since: "2.4.0", Summary: "Describes the connections, all or some.",
+		Group: "connection", Since: "2.4.0", Summary: "Lists the client connections.",
 		Complexity: "O(N) in the number of connections",
 		Arguments: []Argument{
 			{Name: "client-type", Type: OneOf, Token: "TYPE", Since: "5.0.0", Optional: true, Arguments: clientTypes},
@@ -56,14 +56,14 @@ const (
 	errNoClient       Error = "ERR No such client"
 )
 
-// clientType is a type of CLIENT LIST and CLIENT KILL.
+// clientType is the TYPE filter of CLIENT LIST and CLIENT KILL.
 type clientType uint8
 
 const (
 	anyClient clientType = iota
 	normalClient
 	pubsubClient
-	// otherClient is a type of which there are none: nodes of Ember do not come as clients of each other.
+	// otherClient matches nothing, because Ember nodes do not connect to each other as clients.
 	otherClient
 )
 
@@ -124,8 +124,8 @@ func (c *Context) describeSessions(text *strings.Builder, kind clientType) {
 	}
 }
 
-// describeSession returns the line of CLIENT LIST, without its end: the fields of Redis 7.2, and then those that came with Redis 8 and
-// Valkey 8.1.
+// describeSession returns a line of CLIENT LIST without its line ending: the fields of Redis 7.2,
+// followed by those added in Redis 8 and Valkey 8.1.
 func (c *Context) describeSession(s *session.Session) string {
 	queued := -1
 	if s.Transaction.Open {
@@ -154,7 +154,7 @@ func (c *Context) describeSession(s *session.Session) string {
 		s.Received, s.Sent, buffers.Commands)
 }
 
-// userOf returns the name of a client's user, in Redis's words if it has none.
+// userOf returns the name of a client's user, or Redis's placeholder if it has none.
 func userOf(s *session.Session) string {
 	if s.User == nil {
 		return "(superuser)"
@@ -162,7 +162,7 @@ func userOf(s *session.Session) string {
 	return s.User.Name()
 }
 
-// secondsSince is 0 if the wall clock has been set back meanwhile.
+// secondsSince returns 0 if the wall clock was set back.
 func secondsSince(then, now int64) int64 { return max(0, now-then) / 1000 }
 
 // sessionFlags returns the letters of CLIENT LIST.
@@ -196,7 +196,7 @@ func sessionFlags(s *session.Session) string {
 	return string(letters)
 }
 
-// killFilter says which connections CLIENT KILL closes: those that fit all that is given.
+// killFilter selects the connections that CLIENT KILL closes: those that match every given field.
 type killFilter struct {
 	id             int64 // 0: any
 	address, local string
@@ -240,7 +240,7 @@ func clientKill(c *Context) {
 	}
 }
 
-// disconnect closes a connection: this one behind the reply, others at the end of the command.
+// disconnect closes a connection: the current one after its reply, any other when the command ends.
 func (c *Context) disconnect(s *session.Session) {
 	if s == c.Session {
 		s.CloseAfterReply = true

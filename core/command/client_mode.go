@@ -8,17 +8,17 @@ import (
 	"github.com/ember-cluster/ember/core/session"
 )
 
-// clientModeRows change how connections are served.
-var clientModeRows = []*Row{
+// clientModeSpecs change how connections are served.
+var clientModeSpecs = []*Spec{
 	{
 		Name: "client|reply", Arity: 3, Flags: NoScript | Loading | Stale, Categories: ConnectionCategory,
-		Group: "connection", Since: "3.2.0", Summary: "Says which commands of this connection are answered.", Complexity: "O(1)",
+		Group: "connection", Since: "3.2.0", Summary: "Turns replies to this connection on or off, or skips one.", Complexity: "O(1)",
 		Arguments: []Argument{{Name: "on-off-skip", Type: OneOf, Arguments: []Argument{token("ON", ""), token("OFF", ""), token("SKIP", "")}}},
 		Run:       clientReply,
 	},
 	{
 		Name: "client|pause", Arity: -3, Flags: adminOfClients, Categories: ConnectionCategory,
-		Group: "connection", Since: "3.0.0", Summary: "Holds the commands of clients for a time.", Complexity: "O(1)",
+		Group: "connection", Since: "3.0.0", Summary: "Suspends client commands for a time.", Complexity: "O(1)",
 		Arguments: []Argument{
 			{Name: "timeout", Type: IntegerArgument},
 			{Name: "mode", Type: OneOf, Since: "6.2.0", Optional: true, Arguments: []Argument{token("WRITE", ""), token("ALL", "")}},
@@ -27,12 +27,12 @@ var clientModeRows = []*Row{
 	},
 	{
 		Name: "client|unpause", Arity: 2, Flags: adminOfClients, Categories: ConnectionCategory,
-		Group: "connection", Since: "6.2.0", Summary: "Ends a pause.", Complexity: "O(N) in the number of clients that wait",
+		Group: "connection", Since: "6.2.0", Summary: "Resumes the clients that CLIENT PAUSE suspended.", Complexity: "O(N) in the number of paused clients",
 		Run: func(c *Context) { c.Server.Unpause(); c.ok() },
 	},
 	{
 		Name: "client|unblock", Arity: -3, Flags: adminOfClients, Categories: ConnectionCategory,
-		Group: "connection", Since: "5.0.0", Summary: "Ends the waiting of another connection's blocking command.", Complexity: "O(1)",
+		Group: "connection", Since: "5.0.0", Summary: "Wakes a connection that is in a blocking command.", Complexity: "O(1)",
 		Arguments: []Argument{
 			{Name: "client-id", Type: IntegerArgument},
 			{Name: "unblock-type", Type: OneOf, Optional: true, Arguments: []Argument{token("TIMEOUT", ""), token("ERROR", "")}},
@@ -41,13 +41,13 @@ var clientModeRows = []*Row{
 	},
 	{
 		Name: "client|no-evict", Arity: 3, Flags: adminOfClients, Categories: ConnectionCategory,
-		Group: "connection", Since: "7.0.0", Summary: "Exempts this connection from being closed when memory is short.", Complexity: "O(1)",
+		Group: "connection", Since: "7.0.0", Summary: "Exempts this connection from client eviction.", Complexity: "O(1)",
 		Arguments: onOff,
 		Run:       func(c *Context) { c.flip(&c.Session.NoEvict) },
 	},
 	{
 		Name: "client|no-touch", Arity: 3, Flags: NoScript | Loading | Stale, Categories: ConnectionCategory,
-		Group: "connection", Since: "7.2.0", Summary: "Lets reads of this connection leave no trace in what is known of keys' use.", Complexity: "O(1)",
+		Group: "connection", Since: "7.2.0", Summary: "Stops this connection's reads from updating LRU and LFU data.", Complexity: "O(1)",
 		Arguments: onOff,
 		Run:       func(c *Context) { c.flip(&c.Session.NoTouch) },
 	},
@@ -60,7 +60,7 @@ const (
 	errUnblockReason Error = "ERR CLIENT UNBLOCK reason should be TIMEOUT or ERROR"
 )
 
-// clientReply answers ON only.
+// clientReply implements CLIENT REPLY. Only ON gets a reply.
 func clientReply(c *Context) {
 	switch mode := c.Args[2]; {
 	case isWord(mode, "on"):

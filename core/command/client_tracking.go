@@ -7,11 +7,11 @@ import (
 	"github.com/ember-cluster/ember/core/session"
 )
 
-// clientTrackingRows are about keys that clients keep in caches of their own.
-var clientTrackingRows = []*Row{
+// clientTrackingSpecs are the commands for client-side caching.
+var clientTrackingSpecs = []*Spec{
 	{
 		Name: "client|tracking", Arity: -3, Flags: NoScript | Loading | Stale, Categories: ConnectionCategory,
-		Group: "connection", Since: "6.0.0", Summary: "Says of which keys' changes this connection is to be told.", Complexity: "O(1)",
+		Group: "connection", Since: "6.0.0", Summary: "Turns invalidation messages for client-side caching on or off.", Complexity: "O(1)",
 		Arguments: []Argument{
 			{Name: "status", Type: OneOf, Arguments: []Argument{token("ON", ""), token("OFF", "")}},
 			{Name: "client-id", Type: IntegerArgument, Token: "REDIRECT", Optional: true},
@@ -25,25 +25,25 @@ var clientTrackingRows = []*Row{
 	},
 	{
 		Name: "client|trackinginfo", Arity: 2, Flags: NoScript | Loading | Stale, Categories: ConnectionCategory,
-		Group: "connection", Since: "6.2.0", Summary: "Tells how this connection tracks keys.", Complexity: "O(1)",
+		Group: "connection", Since: "6.2.0", Summary: "Returns this connection's tracking options.", Complexity: "O(1)",
 		Run: clientTrackingInfo,
 	},
 	{
 		Name: "client|caching", Arity: 3, Flags: NoScript | Loading | Stale, Categories: ConnectionCategory,
-		Group: "connection", Since: "6.0.0", Summary: "Says whether the keys of the next command are tracked.", Complexity: "O(1)",
+		Group: "connection", Since: "6.0.0", Summary: "Sets whether the keys of the next command are tracked.", Complexity: "O(1)",
 		Arguments: []Argument{{Name: "mode", Type: OneOf, Arguments: []Argument{token("YES", ""), token("NO", "")}}},
 		Run:       clientCaching,
 	},
 	{
 		Name: "client|getredir", Arity: 2, Flags: NoScript | Loading | Stale, Categories: ConnectionCategory,
-		Group: "connection", Since: "6.0.0", Summary: "Returns the connection that is told of this one's keys.", Complexity: "O(1)",
+		Group: "connection", Since: "6.0.0", Summary: "Returns the ID of the connection that receives this one's invalidations.", Complexity: "O(1)",
 		Run: func(c *Context) { c.Reply.Int(c.redirect()) },
 	},
 }
 
 const (
 	errTrackingTwice     Error = "ERR A client can only redirect to a single other client"
-	errTrackingNobody    Error = "ERR The client ID you want redirect to does not exist"
+	errTrackingNoTarget  Error = "ERR The client ID you want redirect to does not exist"
 	errTrackingPrefix    Error = "ERR PREFIX option requires BCAST mode to be enabled"
 	errTrackingSwitch    Error = "ERR You can't switch BCAST mode on/off before disabling tracking for this client, and then re-enabling it with a different mode."
 	errTrackingBroadcast Error = "ERR OPTIN and OPTOUT are not compatible with BCAST"
@@ -114,13 +114,13 @@ func (c *Context) parseRedirect(settings *session.Tracking, word []byte) error {
 	case !ok:
 		return errNotInteger
 	case c.Sessions.Find(id) == nil:
-		return errTrackingNobody
+		return errTrackingNoTarget
 	}
 	settings.Redirect = id
 	return nil
 }
 
-// checkTracking checks that the settings agree with each other, and with those before.
+// checkTracking checks that the options are consistent with each other and with the current ones.
 func checkTracking(before, settings *session.Tracking, prefixes []string) error {
 	switch {
 	case !settings.Broadcast && len(prefixes) > 0:
@@ -145,7 +145,7 @@ func checkTracking(before, settings *session.Tracking, prefixes []string) error 
 	return Error(fmt.Sprintf("ERR Prefix '%s' overlaps with %s '%s'. Prefixes for a single client must not overlap.", name, which, other))
 }
 
-// redirect returns the id of who is told instead: 0 for nobody else, -1 if keys are not tracked.
+// redirect returns the ID of the redirect target: 0 if there is none, and -1 if tracking is off.
 func (c *Context) redirect() int64 {
 	if !c.Session.Tracking.On {
 		return -1

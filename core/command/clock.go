@@ -2,24 +2,24 @@ package command
 
 import "strconv"
 
-var clockRows = []*Row{
+var clockSpecs = []*Spec{
 	{
 		Name: "time", Arity: 1, Flags: Loading | Stale | Fast, Tips: []string{"nondeterministic_output"},
-		Group: "server", Since: "2.6.0", Summary: "Returns the time in seconds and, of the current second, microseconds.",
+		Group: "server", Since: "2.6.0", Summary: "Returns the Unix time in seconds and microseconds.",
 		Complexity: "O(1)",
 		Run:        wallTime,
 	},
 	{
 		Name: "lastsave", Arity: 1, Flags: Loading | Stale | Fast, Categories: AdminCategory | DangerousCategory,
 		Tips:  []string{"nondeterministic_output"},
-		Group: "server", Since: "1.0.0", Summary: "Returns when the data was last saved as a whole, in Unix seconds.",
+		Group: "server", Since: "1.0.0", Summary: "Returns the Unix time of the last complete save.",
 		Complexity: "O(1)",
 		Run:        func(c *Context) { c.Reply.Int(c.LastSave / 1000) },
 	},
 	{
 		Name: "wait", Arity: 3, Categories: ConnectionCategory,
 		Tips:  []string{"request_policy:all_shards", "response_policy:agg_min"},
-		Group: "generic", Since: "3.0.0", Summary: "Returns how many replicas have the writes of this connection.",
+		Group: "generic", Since: "3.0.0", Summary: "Waits for replicas to acknowledge this connection's writes, and returns how many have.",
 		Complexity: "O(1)",
 		Arguments:  []Argument{{Name: "numreplicas", Type: IntegerArgument}, {Name: "timeout", Type: IntegerArgument}},
 		Run:        waitForReplicas,
@@ -34,14 +34,15 @@ const (
 	errTimeoutRange    Error = "ERR timeout is out of range"
 )
 
-// wallTime knows the time to the millisecond.
+// wallTime implements TIME, with millisecond resolution.
 func wallTime(c *Context) {
 	c.Reply.Array(2)
 	c.Reply.Bulk(strconv.AppendInt(c.scratch[:0], c.Wall/1000, 10))
 	c.Reply.Bulk(strconv.AppendInt(c.scratch[:0], c.Wall%1000*1000, 10))
 }
 
-// waitForReplicas has nothing to wait for as a rule: a client is answered only when every replica that is in sync has what it has written.
+// waitForReplicas implements WAIT. It usually has nothing to wait for, because a write is
+// acknowledged only after every in-sync replica has it.
 func waitForReplicas(c *Context) {
 	if !c.isPrimary() {
 		c.fail(errWaitReplica)
@@ -52,6 +53,6 @@ func waitForReplicas(c *Context) {
 		return
 	}
 	if timeout, ok := c.timeout(c.Args[2]); ok {
-		c.Server.AwaitReceipts(c, Receipts{Replicas: replicas, Timeout: timeout})
+		c.Server.AwaitReceipts(c, Acks{Replicas: replicas, Timeout: timeout})
 	}
 }

@@ -10,17 +10,17 @@ import (
 	"github.com/ember-cluster/ember/core/wire"
 )
 
-var clusterRows = []*Row{{
+var clusterSpecs = []*Spec{{
 	Name: "cluster", Arity: -2,
-	Group: "cluster", Since: "3.0.0", Summary: "Commands about the cluster.", Complexity: "Depends on the subcommand.",
-	Subcommands: slices.Concat(clusterViewRows, clusterMemberRows, clusterSlotRows, clusterMigrationRows, clusterSlotStatsRows),
+	Group: "cluster", Since: "3.0.0", Summary: "Inspects and manages the cluster.", Complexity: "Depends on the subcommand.",
+	Subcommands: slices.Concat(clusterViewSpecs, clusterMemberSpecs, clusterSlotSpecs, clusterMigrationSpecs, clusterSlotStatsSpecs),
 }}
 
-// clusterViewRows show the cluster, and what is in a slot.
-var clusterViewRows = []*Row{
+// clusterViewSpecs show the cluster and the contents of slots.
+var clusterViewSpecs = []*Spec{
 	{
 		Name: "cluster|info", Arity: 2, Flags: Stale, Tips: []string{"nondeterministic_output"},
-		Group: "cluster", Since: "3.0.0", Summary: "Tells the state of the cluster.", Complexity: "O(1)",
+		Group: "cluster", Since: "3.0.0", Summary: "Returns the state of the cluster.", Complexity: "O(1)",
 		Run: func(c *Context) { c.Reply.Verbatim("txt", string(c.Server.View().AppendInfo(nil))) },
 	},
 	{
@@ -44,12 +44,12 @@ var clusterViewRows = []*Row{
 	},
 	{
 		Name: "cluster|myid", Arity: 2, Flags: Stale,
-		Group: "cluster", Since: "3.0.0", Summary: "Returns the id of this node.", Complexity: "O(1)",
+		Group: "cluster", Since: "3.0.0", Summary: "Returns the ID of this node.", Complexity: "O(1)",
 		Run: func(c *Context) { c.Reply.BulkString(c.Server.View().Self.String()) },
 	},
 	{
 		Name: "cluster|myshardid", Arity: 2, Flags: Stale, Tips: []string{"nondeterministic_output"},
-		Group: "cluster", Since: "7.2.0", Summary: "Returns the id of this node's shard.", Complexity: "O(1)",
+		Group: "cluster", Since: "7.2.0", Summary: "Returns the ID of this node's shard.", Complexity: "O(1)",
 		Run: clusterMyShardID,
 	},
 	{
@@ -61,21 +61,21 @@ var clusterViewRows = []*Row{
 	},
 	{
 		Name: "cluster|countkeysinslot", Arity: 3, Flags: Stale,
-		Group: "cluster", Since: "3.0.0", Summary: "Returns the number of keys of a slot in this node.",
+		Group: "cluster", Since: "3.0.0", Summary: "Returns the number of keys in a slot on this node.",
 		Complexity: "O(1)",
 		Arguments:  []Argument{{Name: "slot", Type: IntegerArgument}},
 		Run:        clusterCountKeys,
 	},
 	{
 		Name: "cluster|getkeysinslot", Arity: 4, Flags: Stale, Tips: []string{"nondeterministic_output"},
-		Group: "cluster", Since: "3.0.0", Summary: "Returns some keys of a slot in this node.",
+		Group: "cluster", Since: "3.0.0", Summary: "Returns keys in a slot on this node.",
 		Complexity: "O(N) in the number of keys that are asked for",
 		Arguments:  []Argument{{Name: "slot", Type: IntegerArgument}, {Name: "count", Type: IntegerArgument}},
 		Run:        clusterGetKeys,
 	},
 	{
 		Name: "cluster|links", Arity: 2, Flags: Stale, Tips: []string{"nondeterministic_output"},
-		Group: "cluster", Since: "7.0.0", Summary: "Lists the streams between this node and others.",
+		Group: "cluster", Since: "7.0.0", Summary: "Lists this node's connections to other nodes.",
 		Complexity: "O(N) in the number of streams",
 		Run:        func(c *Context) { c.Server.View().WriteLinks(c.Reply) },
 	},
@@ -101,7 +101,7 @@ var clusterViewRows = []*Row{
 		Arguments:  nodeArgument,
 		Run:        clusterFailureReports,
 	},
-	helpRow("cluster", "cluster", "5.0.0", 0),
+	helpSpec("cluster", "cluster", "5.0.0", 0),
 }
 
 // nodeArgument documents the argument of the commands about one node.
@@ -113,7 +113,7 @@ const (
 	errNotPrimary         Error = "ERR The specified node is not a master"
 )
 
-// clusterMyShardID answers for a node that has no shard with zeros.
+// clusterMyShardID replies with zeros if the node has no shard.
 func clusterMyShardID(c *Context) {
 	view := c.Server.View()
 	shard, _ := view.State.ShardOf(view.Self)
@@ -131,7 +131,7 @@ func clusterCountKeys(c *Context) {
 	}
 }
 
-// countKeys returns the number of keys of a slot, as clients may see them.
+// countKeys returns the number of keys in a slot that clients may see.
 func (c *Context) countKeys(slot slots.Slot) int {
 	if hidden := c.Space.Hidden(); hidden.Contains(slot) {
 		return 0
@@ -161,7 +161,7 @@ func clusterGetKeys(c *Context) {
 	c.writeKeys()
 }
 
-// findNode returns a member of the cluster and its shard by the text of its id.
+// findNode returns the node with an ID given as text, and its shard.
 func (c *Context) findNode(text []byte) (topology.Node, topology.Shard, bool) {
 	id, err := wire.ParseNodeID(string(text))
 	if err != nil {
@@ -173,7 +173,7 @@ func (c *Context) findNode(text []byte) (topology.Node, topology.Shard, bool) {
 	return node, shard, ok
 }
 
-// namedNode is findNode for a command that fails if there is no such node.
+// namedNode is like findNode, but writes an error reply if there is no such node.
 func (c *Context) namedNode(text []byte) (topology.Node, topology.Shard, bool) {
 	node, shard, ok := c.findNode(text)
 	if !ok {
@@ -182,7 +182,7 @@ func (c *Context) namedNode(text []byte) (topology.Node, topology.Shard, bool) {
 	return node, shard, ok
 }
 
-// cString returns a client's word as C's printf repeats it.
+// cString returns text up to its first NUL, as C's printf would print it.
 func cString(text []byte) string { return string(quotable(text, len(text))) }
 
 func clusterReplicas(c *Context) {

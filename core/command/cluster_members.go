@@ -10,11 +10,11 @@ import (
 	"github.com/ember-cluster/ember/core/wire"
 )
 
-// clusterMemberRows change which nodes there are and what they are to each other.
-var clusterMemberRows = []*Row{
+// clusterMemberSpecs change the cluster's members and their roles.
+var clusterMemberSpecs = []*Spec{
 	{
 		Name: "cluster|meet", Arity: -4, Flags: Admin | Stale | NoAsyncLoading,
-		Group: "cluster", Since: "3.0.0", Summary: "Makes one cluster of this node's and another node's.", Complexity: "O(1)",
+		Group: "cluster", Since: "3.0.0", Summary: "Joins this node and another node in one cluster.", Complexity: "O(1)",
 		Arguments: []Argument{
 			{Name: "ip", Type: StringArgument}, {Name: "port", Type: IntegerArgument},
 			{Name: "cluster-bus-port", Type: IntegerArgument, Optional: true, Since: "4.0.0"},
@@ -23,7 +23,7 @@ var clusterMemberRows = []*Row{
 	},
 	{
 		Name: "cluster|forget", Arity: 3, Flags: Admin | Stale | NoAsyncLoading,
-		Group: "cluster", Since: "3.0.0", Summary: "Removes a node from the cluster, for all of its nodes.", Complexity: "O(1)",
+		Group: "cluster", Since: "3.0.0", Summary: "Removes a node from the whole cluster.", Complexity: "O(1)",
 		Arguments: nodeArgument,
 		Run:       clusterForget,
 	},
@@ -35,27 +35,27 @@ var clusterMemberRows = []*Row{
 	},
 	{
 		Name: "cluster|failover", Arity: -2, Flags: Admin | Stale | NoAsyncLoading,
-		Group: "cluster", Since: "3.0.0", Summary: "Makes this replica the primary of its shard.", Complexity: "O(1)",
+		Group: "cluster", Since: "3.0.0", Summary: "Promotes this replica to primary of its shard.", Complexity: "O(1)",
 		Arguments: []Argument{{Name: "options", Type: OneOf, Optional: true, Arguments: []Argument{token("FORCE", ""), token("TAKEOVER", "")}}},
 		Run:       clusterFailover,
 	},
 	{
 		Name: "cluster|reset", Arity: -2, Flags: Admin | Stale | NoScript,
-		Group: "cluster", Since: "3.0.0", Summary: "Makes this node a cluster of its own again.",
+		Group: "cluster", Since: "3.0.0", Summary: "Removes this node from its cluster and makes it a single-node cluster.",
 		Complexity: "O(N) in the number of nodes",
 		Arguments:  []Argument{{Name: "reset-type", Type: OneOf, Optional: true, Arguments: []Argument{token("HARD", ""), token("SOFT", "")}}},
 		Run:        clusterReset,
 	},
 	{
 		Name: "cluster|saveconfig", Arity: 2, Flags: Admin | Stale | NoAsyncLoading,
-		Group: "cluster", Since: "3.0.0", Summary: "Answers once the configuration is on disk.",
+		Group: "cluster", Since: "3.0.0", Summary: "Returns once the cluster configuration is on disk.",
 		Complexity: "O(1)",
 		Proposes:   true,
 		Run:        func(c *Context) { c.Propose(topology.Batch{}) },
 	},
 	{
 		Name: "cluster|set-config-epoch", Arity: 3, Flags: Admin | Stale | NoAsyncLoading,
-		Group: "cluster", Since: "3.0.0", Summary: "Sets the epoch of a node that knows no other.", Complexity: "O(1)",
+		Group: "cluster", Since: "3.0.0", Summary: "Sets the epoch of a node that has no peers.", Complexity: "O(1)",
 		Arguments: []Argument{{Name: "config-epoch", Type: IntegerArgument}},
 		Proposes:  true,
 		Run:       clusterSetEpoch,
@@ -79,7 +79,7 @@ const (
 	errResetFull        Error = "ERR CLUSTER RESET can't be called with master nodes containing keys"
 )
 
-// busPortDistance is how far the port of the bus is above that for clients unless it is given.
+// busPortDistance is the default offset of the bus port from the client port.
 const busPortDistance = 10000
 
 func clusterMeet(c *Context) {
@@ -109,7 +109,7 @@ func clusterMeet(c *Context) {
 
 func isPort(number int64) bool { return number > 0 && number <= math.MaxUint16 }
 
-// clusterForget proposes to remove a node. One that was forgotten before is not found, and forgotten.
+// clusterForget proposes to remove a node. It replies OK for a node that was already forgotten.
 func clusterForget(c *Context) {
 	view := c.Server.View()
 	node, _, ok := c.findNode(c.Args[2])
@@ -132,7 +132,8 @@ func clusterForget(c *Context) {
 	}
 }
 
-// clusterReplicate checks what Redis checks. The client is answered when the configuration has the replica, which gets its data then.
+// clusterReplicate makes the same checks as Redis. It replies once the configuration lists the
+// replica; the full sync follows.
 func clusterReplicate(c *Context) {
 	node, shard, ok := c.namedNode(c.Args[2])
 	if !ok {
@@ -169,14 +170,14 @@ func clusterFailover(c *Context) {
 	case !forced && !view.Reaches(own.Primary):
 		c.fail(errFailoverDown)
 	default:
-		way := Coordinated
+		mode := Coordinated
 		switch {
 		case len(c.Args) == 3 && isWord(c.Args[2], "takeover"):
-			way = Takeover
+			mode = Takeover
 		case len(c.Args) == 3:
-			way = Forced
+			mode = Forced
 		}
-		if err := c.Server.FailOver(way); err != nil {
+		if err := c.Server.FailOver(mode); err != nil {
 			c.fail(Error("ERR " + err.Error()))
 			return
 		}

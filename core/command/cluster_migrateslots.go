@@ -10,11 +10,11 @@ import (
 	"github.com/ember-cluster/ember/core/wire"
 )
 
-// clusterMigrationRows move slots with all their keys at once, as Valkey 9 does it.
-var clusterMigrationRows = []*Row{
+// clusterMigrationSpecs migrate slots atomically, as in Valkey 9.
+var clusterMigrationSpecs = []*Spec{
 	{
 		Name: "cluster|migrateslots", Arity: -4, Flags: Admin | Stale | NoAsyncLoading,
-		Group: "cluster", Since: "9.0.0", Summary: "Moves ranges of slots with their keys from this node to others.",
+		Group: "cluster", Since: "9.0.0", Summary: "Atomically migrates slot ranges from this node to others.",
 		Complexity: "O(N) in the number of keys, in the background",
 		Arguments: []Argument{{Name: "migration", Type: Block, Multiple: true, Arguments: []Argument{
 			{Name: "slotsrange", Type: Block, Token: "SLOTSRANGE", Multiple: true, Arguments: []Argument{
@@ -27,43 +27,48 @@ var clusterMigrationRows = []*Row{
 	},
 	{
 		Name: "cluster|getslotmigrations", Arity: 2, Flags: Admin | Stale, Tips: []string{"nondeterministic_output"},
-		Group: "cluster", Since: "9.0.0", Summary: "Lists the moves of slots from this node and to it.",
-		Complexity: "O(N) in the number of moves",
+		Group: "cluster", Since: "9.0.0", Summary: "Lists the atomic migrations from and to this node.",
+		Complexity: "O(N) in the number of migrations",
 		Run:        clusterGetSlotMigrations,
 	},
 	{
 		Name: "cluster|cancelslotmigrations", Arity: 2, Flags: Admin | Stale | NoAsyncLoading,
-		Group: "cluster", Since: "9.0.0", Summary: "Ends all moves of slots from this node that are under way.",
-		Complexity: "O(N) in the number of moves",
+		Group: "cluster", Since: "9.0.0", Summary: "Cancels all running atomic migrations from this node.",
+		Complexity: "O(N) in the number of migrations",
 		Run:        clusterCancelSlotMigrations,
 	},
-	clusterMigrationRow,
+	clusterMigrationSpec,
 }
 
-// SlotMigration is a move of slots as CLUSTER GETSLOTMIGRATIONS and CLUSTER MIGRATION STATUS show it.
+// SlotMigration is an atomic migration as CLUSTER GETSLOTMIGRATIONS and CLUSTER MIGRATION STATUS
+// show it.
 type SlotMigration struct {
 	Name           string
 	Import         bool
 	Slots          slots.Set
 	Source, Target wire.NodeID
-	// Created, Updated and Acknowledged are in Unix milliseconds, as is Ended, which is -1 until it has.
+	// Created, Updated, Acknowledged and Ended are in Unix milliseconds. Ended is -1 while the
+	// migration runs.
 	Created, Updated, Acknowledged, Ended int64
-	// State is Valkey's word for it. Message tells how far it is, or what went wrong; LastError only that.
+	// State is Valkey's name for the state. Message describes the progress or the error, and
+	// LastError only the error.
 	State, Message, LastError string
-	// Retries counts the attempts that came to nothing, Paused the milliseconds that commands on the slots have waited for the new owner.
+	// Retries counts the failed attempts. Paused is the time in milliseconds for which commands on
+	// the slots waited for the new owner.
 	Retries, Paused int64
-	// Remaining is how much is to be sent, in bytes.
+	// Remaining is the number of bytes still to be sent.
 	Remaining int64
 }
 
-// Migrator is a Server that moves slots with their keys.
+// Migrator is a Server that migrates slots atomically.
 type Migrator interface {
-	// SlotMigrations returns the moves from this node and to it, the newest first.
+	// SlotMigrations returns the migrations from and to this node, newest first.
 	SlotMigrations() []SlotMigration
-	// CancelSlotMigrations has all moves from this node come to nothing that are not committed, and answers the client then. It reports false if there are none.
+	// CancelSlotMigrations cancels all uncommitted migrations from this node, and then replies to
+	// the client. It reports false if there are none.
 	CancelSlotMigrations() bool
-	// CancelTasks has the moves from this node and to it come to nothing that are not committed, or only the one with a name, and answers the client with
-	// their number then. It reports false if there are none.
+	// CancelTasks cancels the named uncommitted migration from or to this node, or all if name is
+	// empty, and then replies with their number. It reports false if there are none.
 	CancelTasks(name string) bool
 }
 
@@ -80,7 +85,7 @@ const (
 	errMigrateNone      Error = "ERR No migrations ongoing"
 )
 
-// clusterMigrateSlots proposes that some moves begin. The rest is done by the nodes.
+// clusterMigrateSlots proposes to start migrations. The nodes carry them out in the background.
 func clusterMigrateSlots(c *Context) {
 	view := c.Server.View()
 	own, _ := view.State.ShardOf(view.Self)
@@ -114,7 +119,7 @@ func clusterMigrateSlots(c *Context) {
 	c.Propose(batch)
 }
 
-// admitMigration refuses a move while slots of this node are on their way key by key.
+// admitMigration refuses an atomic migration while this node takes part in a key-by-key one.
 func (c *Context) admitMigration(own topology.Shard) error {
 	view := c.Server.View()
 	if own.Primary != view.Self {
@@ -134,7 +139,7 @@ func (c *Context) admitMigration(own topology.Shard) error {
 	return nil
 }
 
-// parseMigration reads one SLOTSRANGE … NODE, and returns the arguments behind it.
+// parseMigration parses one SLOTSRANGE … NODE group, and returns the remaining arguments.
 func (c *Context) parseMigration(own topology.Shard, args [][]byte) (set slots.Set, target topology.Shard, rest [][]byte, err error) {
 	if !isWord(args[0], "slotsrange") {
 		return set, target, nil, errSyntax
@@ -169,7 +174,7 @@ func (c *Context) parseMigration(own topology.Shard, args [][]byte) (set slots.S
 	return set, target, rest[2:], err
 }
 
-// parseMigratedRanges reads pairs of a first and a last slot, up to what is no number.
+// parseMigratedRanges parses pairs of first and last slots, up to the first non-numeric argument.
 func (c *Context) parseMigratedRanges(args [][]byte) (set slots.Set, rest [][]byte, err error) {
 	var ranges []slots.Range
 	for len(args) > 0 {
@@ -208,7 +213,7 @@ func (c *Context) parseMigratedRanges(args [][]byte) (set slots.Set, rest [][]by
 	return set, args, nil
 }
 
-// oneOwner refuses a range of slots that are not all of one shard, the same as those before.
+// oneOwner checks that a range has a single owner, the same as the earlier ranges.
 func (c *Context) oneOwner(before []slots.Range, first, last slots.Slot) error {
 	state := c.Server.View().State
 	of := first
@@ -227,7 +232,7 @@ func (c *Context) oneOwner(before []slots.Range, first, last slots.Slot) error {
 	return nil
 }
 
-// migrations returns the moves from this node and to it.
+// migrations returns the migrations from and to this node.
 func (c *Context) migrations() []SlotMigration {
 	if m, ok := c.Server.(Migrator); ok {
 		return m.SlotMigrations()
@@ -235,7 +240,7 @@ func (c *Context) migrations() []SlotMigration {
 	return nil
 }
 
-// ranges shows the slots as both servers do, a single one as 7-7.
+// ranges formats the slots as Redis and Valkey do. A single slot is 7-7.
 func (m *SlotMigration) ranges() string {
 	var ranges []string
 	for _, r := range m.Slots.Ranges() {
@@ -275,7 +280,7 @@ func clusterGetSlotMigrations(c *Context) {
 		w.BulkString("message")
 		w.BulkString(m.Message)
 		w.BulkString("cow_size")
-		w.Int(0) // nothing is copied on write
+		w.Int(0) // there is no copy-on-write
 		w.BulkString("remaining_repl_size")
 		w.Int(m.Remaining)
 	}

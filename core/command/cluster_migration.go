@@ -8,10 +8,11 @@ import (
 	"github.com/ember-cluster/ember/core/topology"
 )
 
-// clusterMigrationRow has Redis 8.4's form of the same moves: the node that is to have the slots is asked, and each move is a task with an ID.
-var clusterMigrationRow = &Row{
+// clusterMigrationSpec is Redis 8.4's interface to the same migrations. It is sent to the target,
+// and each migration is a task with an ID.
+var clusterMigrationSpec = &Spec{
 	Name: "cluster|migration", Arity: -4, Flags: Admin | Stale | NoAsyncLoading,
-	Group: "cluster", Since: "8.4.0", Summary: "Moves ranges of slots with their keys to this node, lists such moves and ends them.",
+	Group: "cluster", Since: "8.4.0", Summary: "Starts, lists or cancels atomic migrations of slots to this node.",
 	Complexity: "O(N) in the number of slots, and of keys in the background",
 	Arguments: []Argument{{Name: "subcommand", Type: OneOf, Arguments: []Argument{
 		{Name: "import", Type: Block, Token: "IMPORT", Arguments: oneRangeOrMore},
@@ -65,7 +66,7 @@ func clusterMigration(c *Context) {
 	}
 }
 
-// forTasks calls a function with the ID that the command names, or with nothing for ALL.
+// forTasks calls do with the task ID in the command, or with "" for ALL.
 func (c *Context) forTasks(do func(id string)) {
 	switch args := c.Args[3:]; {
 	case isWord(args[0], "id") && len(args) == 2:
@@ -79,7 +80,8 @@ func (c *Context) forTasks(do func(id string)) {
 	}
 }
 
-// importSlots proposes that slots of another node begin to move here. The reply is the ID of the move.
+// importSlots proposes to migrate another node's slots to this one. The reply is the migration's
+// ID.
 func (c *Context) importSlots() error {
 	view := c.Server.View()
 	own, _ := view.State.ShardOf(view.Self)
@@ -112,7 +114,7 @@ func (c *Context) importSlots() error {
 	return nil
 }
 
-// parseImported reads the ranges, which must all have the same owner.
+// parseImported parses the ranges, which must all have the same owner.
 func (c *Context) parseImported(state *topology.State) (set slots.Set, source topology.Shard, err error) {
 	first := true
 	err = parseRanges(c.Args[3:], func(slot slots.Slot) error {
@@ -132,14 +134,14 @@ func (c *Context) parseImported(state *topology.State) (set slots.Set, source to
 	return set, source, err
 }
 
-// taskStates are Redis's words for Valkey's, of moves from the node and to it.
+// taskStates maps Valkey's names of migration states to Redis's.
 var taskStates = map[string]string{
 	"connecting": "connecting", "snapshotting": "send-bulk-and-stream", "replicating": "send-stream", "failover-paused": "handoff", "failover-granted": "stream-eof",
 	"receiving-snapshot": "accumulate-buffer", "waiting-for-paused": "streaming-buffer", "failover-requested": "wait-stream-eof", "cleaning-up": "takeover",
 	"success": "completed", "failed": "failed", "cancelled": "canceled",
 }
 
-// showTask writes a move as CLUSTER MIGRATION STATUS has it.
+// showTask writes a migration in the format of CLUSTER MIGRATION STATUS.
 func (m *SlotMigration) showTask(w *resp.Writer) {
 	operation := "migrate"
 	if m.Import {

@@ -7,14 +7,14 @@ import (
 	"github.com/ember-cluster/ember/core/topology"
 )
 
-// clusterSetSlot executes SETSLOT, which resharding tools send in this order for each slot:
+// clusterSetSlot implements CLUSTER SETSLOT. Resharding tools send, for each slot:
 //
-//	target: IMPORTING source    the target's intent
-//	source: MIGRATING target    the source agrees: from now on its absent keys are the target's
-//	source: GETKEYSINSLOT and MIGRATE, until it holds no key of the slot
-//	target, source, all others: NODE target    the first one makes the target the owner, the others find it so
+//	target:  IMPORTING source   the target declares its intent
+//	source:  MIGRATING target   from now on, keys that the source lacks belong to the target
+//	source:  GETKEYSINSLOT and MIGRATE, until the slot is empty
+//	all:     NODE target        the first makes the target the owner; the rest change nothing
 //
-// STABLE ends it without a change of owner.
+// STABLE ends the migration without a change of owner.
 func clusterSetSlot(c *Context) {
 	view := c.Server.View()
 	own, _ := view.State.ShardOf(view.Self)
@@ -41,7 +41,8 @@ func clusterSetSlot(c *Context) {
 	}
 }
 
-// otherShard returns the shard of the node that SETSLOT names. A node that is unknown gets an error that begins with unknown.
+// otherShard returns the shard of the node that SETSLOT names. For an unknown node it writes an
+// error with the prefix unknown.
 func (c *Context) otherShard(unknown string) (topology.Shard, bool) {
 	node, shard, ok := c.findNode(c.Args[4])
 	switch {
@@ -77,7 +78,8 @@ func (c *Context) markImporting(own topology.Shard, slot slots.Slot) {
 	}
 }
 
-// assign gives the slot to the shard of the node that is named. To find it there already is no error.
+// assign gives the slot to the named node's shard. It is not an error if that shard already owns
+// it.
 func (c *Context) assign(own topology.Shard, slot slots.Slot) {
 	target, ok := c.otherShard("ERR Unknown node ")
 	if !ok {
@@ -87,7 +89,7 @@ func (c *Context) assign(own topology.Shard, slot slots.Slot) {
 	case !assigned:
 		c.Propose(topology.AddSlots{Shard: target.ID, Epoch: target.Epoch, Slots: oneSlotSet(slot)})
 	case owner.ID == target.ID && owner.ID == own.ID && c.Space.Count(slot) == 0:
-		c.Server.Stabilize(c, slot) // an empty slot that was on its way stays, as with Redis
+		c.Server.Stabilize(c, slot) // as in Redis, this ends the migration of an empty slot
 	case owner.ID == target.ID:
 		c.ok()
 	case owner.ID == own.ID && c.Space.Count(slot) > 0:

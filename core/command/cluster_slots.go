@@ -16,8 +16,8 @@ var (
 	}}}
 )
 
-// clusterSlotRows assign slots.
-var clusterSlotRows = []*Row{
+// clusterSlotSpecs assign slots.
+var clusterSlotSpecs = []*Spec{
 	{
 		Name: "cluster|addslots", Arity: -3, Flags: Admin | Stale | NoAsyncLoading,
 		Group: "cluster", Since: "3.0.0", Summary: "Assigns slots to this node's shard.",
@@ -36,7 +36,7 @@ var clusterSlotRows = []*Row{
 	},
 	{
 		Name: "cluster|delslots", Arity: -3, Flags: Admin | Stale | NoAsyncLoading,
-		Group: "cluster", Since: "3.0.0", Summary: "Takes slots from this node's shard, or from one that has failed.",
+		Group: "cluster", Since: "3.0.0", Summary: "Unassigns slots of this node's shard, or of a failed one.",
 		Complexity: "O(N) in the number of slots",
 		Arguments:  oneSlotOrMore,
 		Proposes:   true,
@@ -44,7 +44,7 @@ var clusterSlotRows = []*Row{
 	},
 	{
 		Name: "cluster|delslotsrange", Arity: -4, Flags: Admin | Stale | NoAsyncLoading,
-		Group: "cluster", Since: "7.0.0", Summary: "Takes ranges of slots from this node's shard, or from one that has failed.",
+		Group: "cluster", Since: "7.0.0", Summary: "Unassigns slot ranges of this node's shard, or of a failed one.",
 		Complexity: "O(N) in the number of slots",
 		Arguments:  oneRangeOrMore,
 		Proposes:   true,
@@ -52,14 +52,14 @@ var clusterSlotRows = []*Row{
 	},
 	{
 		Name: "cluster|flushslots", Arity: 2, Flags: Admin | Stale | NoAsyncLoading,
-		Group: "cluster", Since: "3.0.0", Summary: "Takes all slots from this node's shard.",
+		Group: "cluster", Since: "3.0.0", Summary: "Unassigns all slots of this node's shard.",
 		Complexity: "O(1)",
 		Proposes:   true,
 		Run:        clusterFlushSlots,
 	},
 	{
 		Name: "cluster|flushslot", Arity: -3, Flags: Admin | Stale | NoAsyncLoading,
-		Group: "cluster", Since: "9.0.0", Summary: "Deletes the keys of a slot in this node.",
+		Group: "cluster", Since: "9.0.0", Summary: "Deletes the keys in a slot on this node.",
 		Complexity:   "O(N) in the number of keys",
 		Arguments:    []Argument{{Name: "slot", Type: IntegerArgument}, flushMode("", "", "")},
 		MayReplicate: true,
@@ -67,7 +67,7 @@ var clusterSlotRows = []*Row{
 	},
 	{
 		Name: "cluster|setslot", Arity: -4, Flags: Admin | Stale | NoAsyncLoading,
-		Group: "cluster", Since: "3.0.0", Summary: "Says whose a slot is, or between whom it is on its way.",
+		Group: "cluster", Since: "3.0.0", Summary: "Sets a slot's owner or migration state.",
 		Complexity: "O(1)",
 		Arguments: []Argument{{Name: "slot", Type: IntegerArgument}, {Name: "subcommand", Type: OneOf, Arguments: []Argument{
 			{Name: "importing", Type: StringArgument, Token: "IMPORTING"}, {Name: "migrating", Type: StringArgument, Token: "MIGRATING"},
@@ -80,26 +80,28 @@ var clusterSlotRows = []*Row{
 const (
 	errBadSlot       Error = "ERR Invalid or out of range slot"
 	errFlushSlots    Error = "ERR DB must be empty to perform CLUSTER FLUSHSLOTS."
-	errManyOwners    Error = "ERR The slots have more owners than one change can have"
+	errManyOwners    Error = "ERR The slots have too many different owners for one command"
 	errWriteReplica  Error = "READONLY You can't write against a read only replica."
 	errSetSlotHere   Error = "ERR Please use SETSLOT only with masters."
 	errSetSlotAction Error = "ERR Invalid CLUSTER SETSLOT action or number of arguments. Try CLUSTER HELP"
 	errSetSlotTarget Error = "ERR Target node is not a master"
 )
 
-// SlotTaker is a Server that can take slots from others with their keys: those that a transaction first calls nobody's, and then adds.
+// SlotTaker is a Server that can take over other shards' slots with their keys. A transaction asks
+// for that with DELSLOTS followed by ADDSLOTS.
 type SlotTaker interface {
-	// Disclaim notes slots of others that the transaction has called nobody's, which Disclaimed returns.
+	// Disclaim records other shards' slots that the transaction has deleted with DELSLOTS.
 	Disclaim(set slots.Set)
+	// Disclaimed returns the slots that Disclaim has recorded.
 	Disclaimed() slots.Set
-	// TakeSlots has slots come here with their keys, and answers the client when they have, or not.
+	// TakeSlots migrates slots to this node, and replies to the client when that succeeds or fails.
 	TakeSlots(set slots.Set)
 }
 
-// slotParser gives the slots that the arguments name to admit, one after the other. The first error ends it.
+// slotParser calls admit for each slot in the arguments, and stops at the first error.
 type slotParser func(c *Context, admit func(slots.Slot) error) error
 
-// parseSlots reads single slots, all of them before any is admitted.
+// parseSlots parses single slots. It parses all of them before it admits any.
 func parseSlots(c *Context, admit func(slots.Slot) error) error {
 	parsed := make([]slots.Slot, 0, len(c.Args))
 	for _, arg := range c.Args[2:] {
@@ -117,7 +119,8 @@ func parseSlots(c *Context, admit func(slots.Slot) error) error {
 	return nil
 }
 
-// parseSlotRanges reads pairs of a first and a last slot, and admits each before it reads the next, as Redis does.
+// parseSlotRanges parses pairs of first and last slots. Like Redis, it admits each range before it
+// parses the next.
 func parseSlotRanges(c *Context, admit func(slots.Slot) error) error {
 	if len(c.Args)%2 != 0 {
 		return WrongArity(c.Row)
@@ -125,7 +128,7 @@ func parseSlotRanges(c *Context, admit func(slots.Slot) error) error {
 	return parseRanges(c.Args[2:], admit)
 }
 
-// parseRanges reads an even number of arguments.
+// parseRanges parses an even number of arguments.
 func parseRanges(pairs [][]byte, admit func(slots.Slot) error) error {
 	for ; len(pairs) > 0; pairs = pairs[2:] {
 		first, firstOK := parseSlot(pairs[0])
@@ -153,8 +156,8 @@ func parseSlot(text []byte) (slots.Slot, bool) {
 	return slots.Slot(number), true
 }
 
-// addSlots proposes that this node's shard owns slots that nobody owns. What is already plain here is refused here,
-// with Redis's words; the change is judged once more when it is decided.
+// addSlots proposes to assign unowned slots to this node's shard. Errors that are already visible
+// get Redis's messages here. The change is validated again when it is committed.
 func (c *Context) addSlots(parse slotParser) {
 	view := c.Server.View()
 	taker, takes := c.Server.(SlotTaker)
@@ -191,9 +194,10 @@ func (c *Context) addSlots(parse slotParser) {
 	c.Propose(topology.AddSlots{Shard: shard.ID, Epoch: shard.Epoch, Slots: set})
 }
 
-// deleteSlots proposes that nobody owns slots which have an owner now. A node speaks for its own slots: of those of others it forgets at
-// most that it means to import them, as Redis does, where the owner claims them again at once. Only the slots of a node that has failed
-// are taken from it, so that they can be given to those that are there (redis-cli --cluster fix).
+// deleteSlots proposes to unassign slots. A node can give up only its own slots. For another node's
+// slots it merely cancels its own intent to import them, which matches Redis, where the owner
+// reclaims them at once. The exception is a failed node, whose slots can be unassigned so that
+// redis-cli --cluster fix can give them to live nodes.
 func (c *Context) deleteSlots(parse slotParser) {
 	view := c.Server.View()
 	var given, others slots.Set
@@ -222,9 +226,9 @@ func (c *Context) deleteSlots(parse slotParser) {
 	c.proposeDeletion(given)
 }
 
-// endedImports returns the commands that end the ways of a failed node's slots, so that these can be taken from it. What their targets hold
-// stays there.
-func (c *Context) endedImports(set slots.Set) (commands []topology.Command) {
+// closeFailedImports returns the commands that end the migrations of a failed node's slots, so that
+// the slots can be unassigned. The targets keep the keys that they have.
+func (c *Context) closeFailedImports(set slots.Set) (commands []topology.Command) {
 	view := c.Server.View()
 	for _, mark := range view.State.Marks() {
 		source, _ := view.State.Shard(mark.Source)
@@ -240,10 +244,10 @@ func (c *Context) endedImports(set slots.Set) (commands []topology.Command) {
 	return commands
 }
 
-// proposeDeletion proposes to take slots from whoever owns them, and finds out who that is.
+// proposeDeletion proposes to unassign slots, with one command for each owner.
 func (c *Context) proposeDeletion(set slots.Set) {
 	state := c.Server.View().State
-	batch := topology.Batch{Commands: c.endedImports(set)}
+	batch := topology.Batch{Commands: c.closeFailedImports(set)}
 	for rest := set; !rest.Empty(); {
 		first, _ := rest.Next(0)
 		owner, _ := state.Owner(first)
@@ -292,7 +296,7 @@ func clusterFlushSlot(c *Context) {
 	}
 }
 
-// slotSet collects the slots that the arguments name, each admitted by check and named once.
+// slotSet collects the slots in the arguments. Each must pass check and occur only once.
 func (c *Context) slotSet(parse slotParser, check func(slots.Slot) error) (set slots.Set, err error) {
 	err = parse(c, func(slot slots.Slot) error {
 		if err := check(slot); err != nil {

@@ -9,11 +9,11 @@ import (
 	"github.com/ember-cluster/ember/core/slots"
 )
 
-// clusterSlotStatsRows is the statistics of slots, which Valkey 8 has.
-var clusterSlotStatsRows = []*Row{{
+// clusterSlotStatsSpecs holds CLUSTER SLOT-STATS, from Valkey 8.
+var clusterSlotStatsSpecs = []*Spec{{
 	Name: "cluster|slot-stats", Arity: -4, Flags: Loading | Stale,
 	Tips:  []string{"nondeterministic_output", "request_policy:all_shards"},
-	Group: "cluster", Since: "8.0.0", Summary: "Returns what is counted for each slot of this node's shard.",
+	Group: "cluster", Since: "8.0.0", Summary: "Returns statistics for the slots of this node's shard.",
 	Complexity: "O(N) in the number of slots, O(N*log(N)) with ORDERBY",
 	Arguments: []Argument{{Name: "filter", Type: OneOf, Arguments: []Argument{
 		{Name: "slotsrange", Type: Block, Token: "SLOTSRANGE", Arguments: []Argument{
@@ -58,7 +58,7 @@ func (c *Context) slotStatsOfRange() {
 	c.writeSlotStats(slices.DeleteFunc(c.ownSlots(), func(slot slots.Slot) bool { return slot < first || slot > last }))
 }
 
-// orderedSlotStats executes ORDERBY: by what is counted, and by number where that is equal.
+// orderedSlotStats implements ORDERBY. Ties are in slot order.
 func (c *Context) orderedSlotStats() {
 	if !isWord(c.Args[3], "key-count") {
 		c.fail(errUnknownMetric)
@@ -79,7 +79,7 @@ func (c *Context) orderedSlotStats() {
 	c.writeSlotStats(all[:min(limit, len(all))])
 }
 
-// slotStatsFilters reads [LIMIT limit] [ASC | DESC].
+// slotStatsFilters parses [LIMIT limit] [ASC | DESC].
 func slotStatsFilters(args [][]byte) (limit int, ascending bool, err error) {
 	limit = slots.Count
 	limits, orders := 0, 0
@@ -117,7 +117,7 @@ func (c *Context) ownSlots() (list []slots.Slot) {
 	return list
 }
 
-// writeSlotStats writes the statistics of slots. Keys are all that is counted, as in Valkey unless it is told to count more.
+// writeSlotStats writes the statistics of slots. Only keys are counted, which is Valkey's default.
 func (c *Context) writeSlotStats(list []slots.Slot) {
 	w := c.Reply
 	w.Array(len(list))

@@ -7,16 +7,16 @@ import (
 	"github.com/ember-cluster/ember/core/keyspace"
 )
 
-// What the commands on hashes, sets, lists and sorted sets have in common.
+// This file holds the code shared by the hash, set, list and sorted set commands.
 
-// findCollection is find for a command that works on one type only. It reports not ok, after an error reply, if the value is of another
-// type. A key that is not there is an empty collection.
+// findCollection is find for a command that requires one type. For any other type it writes
+// WRONGTYPE and returns !ok. An absent key acts as an empty collection.
 func (c *Context) findCollection(key []byte, kind keyspace.Type) (value keyspace.Value, found, ok bool) {
 	value, found = c.find(key)
 	return value, found, c.isType(value, found, kind)
 }
 
-// readCollection is read for a command that works on one type only, like findCollection.
+// readCollection is like findCollection, but uses read.
 func (c *Context) readCollection(key []byte, kind keyspace.Type) (value keyspace.Value, found, ok bool) {
 	value, found = c.read(key)
 	return value, found, c.isType(value, found, kind)
@@ -30,23 +30,23 @@ func (c *Context) isType(value keyspace.Value, found bool, kind keyspace.Type) b
 	return true
 }
 
-// writeElement writes the element of a row: a field, a member, or an element of a list.
+// writeElement writes a row's field, member or list element.
 func (c *Context) writeElement(row keyspace.Row) { c.Reply.Bulk(row.Text(&c.scratch)) }
 
 // writeValue writes the value of a field.
 func (c *Context) writeValue(row keyspace.Row) { c.Reply.Bulk(row.ValueText(&c.scratch)) }
 
-// writeElements writes the elements of so many rows, from the one with a number on.
+// writeElements writes count elements, starting at index number.
 func (c *Context) writeElements(collection keyspace.Value, number, count int) {
 	collection.Texts(number, count, &c.scratch, func(text []byte) { c.Reply.Bulk(text) })
 }
 
-// visitRows visits so many rows from the one with a number on, or from there back.
+// visitRows visits count rows, starting at index number and going forward or backward.
 func visitRows(collection keyspace.Value, number, count int, backward bool, visit func(keyspace.Row)) {
 	if count == 0 {
 		return
 	}
-	// Two loops, since a sequence that is chosen takes memory.
+	// There are two loops because choosing an iterator at run time would allocate.
 	if backward {
 		for row := range collection.RowsBackward(number) {
 			visit(row)
@@ -64,8 +64,8 @@ func visitRows(collection keyspace.Value, number, count int, backward bool, visi
 	}
 }
 
-// kindOf returns the type of the collections that a command is for.
-func kindOf(row *Row) keyspace.Type {
+// kindOf returns the collection type that a command works on.
+func kindOf(row *Spec) keyspace.Type {
 	switch row.Group {
 	case "hash":
 		return keyspace.Hash
@@ -77,13 +77,14 @@ func kindOf(row *Row) keyspace.Type {
 	return keyspace.SortedSet
 }
 
-// An effect has up to maxEffectElements elements and about maxEffectBytes, or one element: what takes it has little to do at once.
+// A mutation holds at most maxEffectElements elements and about maxEffectBytes, or else a single
+// element. That bounds the time to apply one.
 const (
 	maxEffectElements = 1024
 	maxEffectBytes    = 64 << 10
 )
 
-// addElements puts fields with their values into a hash, or members into a set, and returns that.
+// addElements adds field-value pairs to a hash or members to a set, and returns the new value.
 func (c *Context) addElements(key []byte, kind keyspace.Type, elements [][]byte) keyspace.Value {
 	most, added := maxEffectElements, elements
 	if kind == keyspace.Hash {
@@ -97,10 +98,10 @@ func (c *Context) addElements(key []byte, kind keyspace.Type, elements [][]byte)
 		c.applyElements(keyspace.Add, key, value, 0)
 		elements = elements[count:]
 	}
-	return c.noteEncoding(key, added)
+	return c.recordEncoding(key, added)
 }
 
-// addMembers puts members with their scores into a sorted set.
+// addMembers adds members with their scores to a sorted set.
 func (c *Context) addMembers(key []byte, members [][]byte, scores []keyspace.Score) {
 	added := members
 	for len(members) > 0 {
@@ -112,10 +113,10 @@ func (c *Context) addMembers(key []byte, members [][]byte, scores []keyspace.Sco
 		c.applyElements(keyspace.Add, key, value, 0)
 		members, scores = members[count:], scores[count:]
 	}
-	c.noteEncoding(key, added)
+	c.recordEncoding(key, added)
 }
 
-// insertElements puts elements into a list, before the one with a number.
+// insertElements inserts elements into a list before index number.
 func (c *Context) insertElements(key []byte, number int, elements [][]byte) {
 	for len(elements) > 0 {
 		value, count := c.elements[:0], 0
@@ -128,7 +129,8 @@ func (c *Context) insertElements(key []byte, number int, elements [][]byte) {
 	}
 }
 
-// applyElements applies an effect whose value was built in c.elements. The number is that of an element of a list, else 0.
+// applyElements applies a mutation whose value was built in c.elements. number is a list index, or
+// 0.
 func (c *Context) applyElements(kind keyspace.EffectKind, key, value []byte, number int) {
 	if cap(value) <= 2*maxEffectBytes {
 		c.elements = value[:0]
@@ -138,7 +140,7 @@ func (c *Context) applyElements(kind keyspace.EffectKind, key, value []byte, num
 	c.applyEffect()
 }
 
-// removeAll takes elements out of a hash, set or sorted set.
+// removeAll removes elements from a hash, set or sorted set.
 func (c *Context) removeAll(key []byte, elements [][]byte) {
 	for len(elements) > 0 {
 		value, count := c.elements[:0], 0
@@ -151,7 +153,7 @@ func (c *Context) removeAll(key []byte, elements [][]byte) {
 	}
 }
 
-// removeElements is HDEL, SREM and ZREM.
+// removeElements implements HDEL, SREM and ZREM.
 func removeElements(c *Context) {
 	key := c.Args[1]
 	value, found, ok := c.findCollection(key, kindOf(c.Row))
@@ -168,14 +170,15 @@ func removeElements(c *Context) {
 	c.Reply.Int(int64(removed))
 }
 
-// countElements is HLEN, SCARD, ZCARD and LLEN.
+// countElements implements HLEN, SCARD, ZCARD and LLEN.
 func countElements(c *Context) {
 	if value, _, ok := c.readCollection(c.Args[1], kindOf(c.Row)); ok {
 		c.Reply.Int(int64(c.countOf(value)))
 	}
 }
 
-// scanElements is HSCAN, SSCAN and ZSCAN. Like Redis it judges the options only if there is something to scan.
+// scanElements implements HSCAN, SSCAN and ZSCAN. Like Redis, it validates the options only if the
+// key exists.
 func scanElements(c *Context) {
 	cursor, ok := parseCursor(c.Args[2])
 	if !ok {
@@ -201,10 +204,10 @@ func scanElements(c *Context) {
 		return
 	}
 	var rows []keyspace.Row
-	ended := value.EndedFields(c.Wall)
+	expired := value.EndedFields(c.Wall)
 	next := value.ScanElements(cursor, options.count, func(row keyspace.Row) {
 		c.Work += scanWork
-		if ended.Has(row) {
+		if expired.Has(row) {
 			return
 		}
 		if options.pattern == nil || globMatch(options.pattern, row.Text(&c.scratch), false) {

@@ -5,7 +5,8 @@ import (
 	"testing"
 )
 
-// BenchmarkCollections runs commands on collections of a million elements, as a node does behind its checks.
+// BenchmarkCollections runs commands on collections of a million elements, without the node's
+// checks.
 func BenchmarkCollections(b *testing.B) {
 	n := newTestNode()
 	for i := 0; i < 1_000_000; i += 100 {
@@ -49,7 +50,7 @@ func BenchmarkCollections(b *testing.B) {
 	}
 }
 
-// BenchmarkLargeAtOnce runs commands that have to do with a million elements at once.
+// BenchmarkLargeAtOnce runs commands that process a million elements at once.
 func BenchmarkLargeAtOnce(b *testing.B) {
 	for _, prepared := range []struct{ name, fill, act string }{
 		{"copy hash", "HSET h", "COPY h {h}"}, {"copy list", "RPUSH h", "COPY h {h}"}, {"copy stream", "XADD h * f", "COPY h {h}"},

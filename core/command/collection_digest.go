@@ -9,13 +9,14 @@ import (
 	"github.com/ember-cluster/ember/core/resp"
 )
 
-// redisTypeNumbers are Redis's numbers of the types.
+// redisTypeNumbers are Redis's numbers for the types.
 var redisTypeNumbers = [...]uint32{
 	keyspace.String: 0, keyspace.List: 1, keyspace.PlainSet: 2, keyspace.SortedSet: 3, keyspace.Hash: 4,
 	keyspace.Stream: 6,
 }
 
-// addCollection adds the elements of a collection: those of a list in their order, of other types in any.
+// addCollection adds a collection's elements to the digest. Order matters only for lists and
+// streams.
 func (d *valueDigest) addCollection(value keyspace.Value) {
 	if value.Type() == keyspace.Stream {
 		d.addStream(value.Stream())
@@ -42,7 +43,7 @@ func (d *valueDigest) addCollection(value keyspace.Value) {
 	}
 }
 
-// addStream adds the entries of a stream. Nothing else of it counts.
+// addStream adds a stream's entries, but not its groups or metadata.
 func (d *valueDigest) addStream(stream keyspace.StreamView) {
 	for entry := range stream.Entries(keyspace.StreamID{}, keyspace.MaxStreamID, false) {
 		d.mix(fmt.Appendf(nil, "%d.%d", entry.ID.Milliseconds, entry.ID.Sequence))

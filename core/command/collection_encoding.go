@@ -6,23 +6,26 @@ import (
 	"github.com/ember-cluster/ember/core/settings"
 )
 
-// OBJECT ENCODING answers with Redis's names for the ways in which it keeps a collection. Which it is depends on settings, and on what has
-// been in the collection: it goes over to another way if there are too many elements, or one is too long, and does not come back. So the
-// ways of a type are numbered from 1, and the one that a collection has reached is recorded with its key. Nothing but that answer depends on
-// it. The record of a collection that has come as a whole, from another node or by RESTORE, is 0: what is in it decides.
+// encodingNames are the encodings that OBJECT ENCODING reports for each type, numbered from 1.
+//
+// Redis converts a collection to the next encoding when it has too many elements or one that is too
+// long, and never converts it back. The answer therefore depends on the settings and on the
+// collection's history, so the encoding is recorded with the key. Only OBJECT ENCODING uses it. A
+// collection that arrived whole, from another node or by RESTORE, has the record 0, and its
+// contents decide.
 var encodingNames = [...][]string{
 	keyspace.PlainSet:  {"", "intset", "listpack", "hashtable"},
 	keyspace.Hash:      {"", "listpack", "hashtable"},
 	keyspace.SortedSet: {"", "listpack", "skiplist"},
 }
 
-// encodingRules are the settings on which it depends.
+// encodingRules are the settings that determine the encoding.
 type encodingRules settings.TypeSettings
 
-// encodingRules returns those that are in force.
+// encodingRules returns the current rules.
 func (c *Context) encodingRules() *encodingRules { return (*encodingRules)(&c.Settings.TypeSettings) }
 
-// bounds return how many elements, and of which length, the first way of a type takes beside the last one.
+// bounds returns the largest element count and element length of a type's listpack encoding.
 func (r *encodingRules) bounds(kind keyspace.Type) (entries, length int64) {
 	switch kind {
 	case keyspace.Hash:
@@ -33,7 +36,7 @@ func (r *encodingRules) bounds(kind keyspace.Type) (entries, length int64) {
 	return r.SortedSetEntries, r.SortedSetValue
 }
 
-// encodingOfElement returns the way in which an element can be kept, at least.
+// encodingOfElement returns the lowest encoding that can hold an element.
 func (r *encodingRules) encodingOfElement(kind keyspace.Type, length int, isInteger bool) uint8 {
 	last := uint8(len(encodingNames[kind]) - 1)
 	_, longest := r.bounds(kind)
@@ -46,7 +49,7 @@ func (r *encodingRules) encodingOfElement(kind keyspace.Type, length int, isInte
 	return last - 1
 }
 
-// encodingOfCount returns the way for so many elements that could be kept in another one.
+// encodingOfCount returns encoding if it can hold count elements, and otherwise the last encoding.
 func (r *encodingRules) encodingOfCount(kind keyspace.Type, encoding uint8, count int) uint8 {
 	most, _ := r.bounds(kind)
 	if kind == keyspace.PlainSet && encoding == 1 {
@@ -58,7 +61,7 @@ func (r *encodingRules) encodingOfCount(kind keyspace.Type, encoding uint8, coun
 	return encoding
 }
 
-// holds reports whether a collection that is kept in the last way but one still can be, with some elements that it has been given.
+// holds reports whether a listpack still suffices after elements were added to it.
 func (r *encodingRules) holds(kind keyspace.Type, elements [][]byte, count int) bool {
 	most, longest := r.bounds(kind)
 	for _, element := range elements {
@@ -69,8 +72,9 @@ func (r *encodingRules) holds(kind keyspace.Type, elements [][]byte, count int) 
 	return int64(count) <= most
 }
 
-// noteEncoding records the way in which Redis would keep a collection that has been given some elements, and returns the collection.
-func (c *Context) noteEncoding(key []byte, elements [][]byte) keyspace.Value {
+// recordEncoding records the encoding that Redis would use after adding elements, and returns the
+// collection.
+func (c *Context) recordEncoding(key []byte, elements [][]byte) keyspace.Value {
 	value, found := c.Space.Peek(c.Slot, key)
 	if !found {
 		return value
@@ -95,7 +99,7 @@ func (c *Context) noteEncoding(key []byte, elements [][]byte) keyspace.Value {
 	return value
 }
 
-// encodingNumber returns the way in which Redis keeps a collection.
+// encodingNumber returns the encoding that Redis would use for a collection.
 func (c *Context) encodingNumber(value keyspace.Value) uint8 {
 	if recorded := value.Encoding(); recorded != 0 {
 		return recorded
@@ -117,9 +121,10 @@ func (c *Context) encodingNumber(value keyspace.Value) uint8 {
 	return rules.encodingOfCount(kind, encoding, value.Count())
 }
 
-// isListpack reports whether Redis would keep a list in one piece if it had come as a whole. What it once was is not recorded.
+// isListpack reports whether Redis would load a list as one listpack. A list's history is not
+// recorded.
 func (r *encodingRules) isListpack(list keyspace.Value) bool {
-	count, size := 0, 7 // what is around the entries
+	count, size := 0, 7 // the listpack's header and terminator
 	for row := range list.Rows(0) {
 		count++
 		if size += rdb.ListpackSize(row.Element()); !r.holdsList(count, size) {
@@ -129,16 +134,16 @@ func (r *encodingRules) isListpack(list keyspace.Value) bool {
 	return true
 }
 
-// holdsList reports whether a list of so many elements and bytes is one piece in Redis.
+// holdsList reports whether a list of this count and size fits in one Redis listpack.
 func (r *encodingRules) holdsList(count, bytes int) bool {
-	const most = 8 << 10 // even if the elements are counted
+	const most = 8 << 10 // applies even if the limit is a count
 	if r.ListSize >= 0 {
 		return count <= int(max(r.ListSize, 1)) && bytes <= most
 	}
 	return bytes <= most>>1<<(min(-r.ListSize, 5)-1)
 }
 
-// encodingNameOf returns the name of the way in which Redis keeps a collection.
+// encodingNameOf returns the name of the encoding that Redis would use for a collection.
 func (c *Context) encodingNameOf(value keyspace.Value) string {
 	switch value.Type() {
 	case keyspace.Stream:

@@ -11,22 +11,23 @@ const (
 	errOutOfSigned Error = "ERR value is out of range, value must between -9223372036854775807 and 9223372036854775807"
 )
 
-// maxRepeated bounds the elements that a negative count asks for: there is an end to what a client can read, and no collection sets one.
+// maxRepeated limits a negative count. The collection's size does not bound such a reply, and no
+// client could read an arbitrarily large one.
 const maxRepeated = 1 << 24
 
-// drawable are the rows of a collection to draw from.
+// drawable holds the rows from which random elements are drawn.
 type drawable struct {
 	collection keyspace.Value
-	// left are those that have not ended, if some have.
+	// left holds the unexpired fields, if any field has expired.
 	left []keyspace.Row
 }
 
 func (c *Context) drawable(collection keyspace.Value) drawable {
 	d := drawable{collection: collection}
-	if ended := collection.EndedFields(c.Wall); ended != nil {
+	if expired := collection.EndedFields(c.Wall); expired != nil {
 		c.Work += collection.Count() * scanWork
 		for row := range collection.Rows(0) {
-			if !ended.Has(row) {
+			if !expired.Has(row) {
 				d.left = append(d.left, row)
 			}
 		}
@@ -41,7 +42,7 @@ func (d *drawable) count() int {
 	return d.collection.Count()
 }
 
-// row returns the row with a number.
+// row returns the row at an index.
 func (d *drawable) row(number int) keyspace.Row {
 	if d.left != nil {
 		return d.left[number]
@@ -62,8 +63,9 @@ func (d *drawable) visit(visit func(keyspace.Row) bool) {
 	}
 }
 
-// randomRows is HRANDFIELD, SRANDMEMBER or ZRANDMEMBER with a count: of that many different elements, or of the magnitude of a negative
-// count, in which the same may come again. The option says that value writes something behind each.
+// randomRows implements HRANDFIELD, SRANDMEMBER and ZRANDMEMBER with a count. A positive count
+// returns distinct elements, and a negative one allows repeats. If option is given, value writes
+// the value or score after each element.
 func (c *Context) randomRows(kind keyspace.Type, option string, value func(keyspace.Row)) {
 	count, ok := c.integer(c.Args[2])
 	if !ok {
@@ -118,11 +120,11 @@ func (c *Context) randomRows(kind keyspace.Type, option string, value func(keysp
 	c.distinctRows(drawn, int(replies), write)
 }
 
-// distinctRows visits so many different rows, any of them with the same chance.
+// distinctRows visits count distinct rows, chosen uniformly.
 func (c *Context) distinctRows(rows drawable, count int, visit func(keyspace.Row)) {
 	size, random := rows.count(), c.Server.Random()
 	if count*sparse < size {
-		// Robert Floyd's way to draw without repetition: of a number that has come already, the place of the draw is taken.
+		// Robert Floyd's sampling algorithm: if a number was already drawn, take last instead.
 		drawn := make(map[int]bool, count)
 		for last := size - count; last < size; last++ {
 			number := random.IntN(last + 1)
@@ -145,5 +147,5 @@ func (c *Context) distinctRows(rows drawable, count int, visit func(keyspace.Row
 	})
 }
 
-// sparse is how many times as many rows there must be as are drawn for these to be looked up one by one, rather than all walked over.
+// sparse is the ratio of rows to draws above which looking up each draw beats scanning all rows.
 const sparse = 8

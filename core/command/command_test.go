@@ -12,94 +12,95 @@ import (
 	"github.com/ember-cluster/ember/core/topology"
 )
 
-// allRows returns the rows and their subcommands.
-func allRows() []*Row {
-	var all []*Row
-	for _, row := range Rows() {
-		all = append(append(all, row), row.Subcommands...)
+// allSpecs returns all commands and subcommands.
+func allSpecs() []*Spec {
+	var all []*Spec
+	for _, spec := range Specs() {
+		all = append(append(all, spec), spec.Subcommands...)
 	}
 	return all
 }
 
-func TestRowsAreWhole(t *testing.T) {
-	if !slices.IsSortedFunc(Rows(), compareNames) {
-		t.Error("the rows are not in the order of their names")
+func TestSpecsAreComplete(t *testing.T) {
+	if !slices.IsSortedFunc(Specs(), compareNames) {
+		t.Error("the commands are not sorted by name")
 	}
-	for _, row := range allRows() {
+	for _, spec := range allSpecs() {
 		switch {
-		case row.Name != strings.ToLower(row.Name):
-			t.Errorf("%s: the name is not in lower case", row.Name)
-		case row.Run == nil && (len(row.Subcommands) == 0 || row.Arity != -2):
-			t.Errorf("%s: neither runs nor demands a subcommand", row.Name)
-		case row.Arity == 0 || row.Group == "" || row.Since == "" || row.Complexity == "":
-			t.Errorf("%s: lacks its arity or its documentation", row.Name)
-		case !strings.HasSuffix(row.Summary, "."):
-			t.Errorf("%s: the summary %q is no sentence", row.Name, row.Summary)
-		case row.Flags.Has(Write) && row.Flags.Has(ReadOnly):
-			t.Errorf("%s: reads only, and writes", row.Name)
-		case (row.Keys.Step == 0) != (row.Keys == KeySpec{}):
-			t.Errorf("%s: half a key specification", row.Name)
+		case spec.Name != strings.ToLower(spec.Name):
+			t.Errorf("%s: the name is not in lower case", spec.Name)
+		case spec.Run == nil && (len(spec.Subcommands) == 0 || spec.Arity != -2):
+			t.Errorf("%s: has no Run and does not require a subcommand", spec.Name)
+		case spec.Arity == 0 || spec.Group == "" || spec.Since == "" || spec.Complexity == "":
+			t.Errorf("%s: lacks its arity or its documentation", spec.Name)
+		case !strings.HasSuffix(spec.Summary, "."):
+			t.Errorf("%s: the summary %q is not a sentence", spec.Name, spec.Summary)
+		case spec.Flags.Has(Write) && spec.Flags.Has(ReadOnly):
+			t.Errorf("%s: is both ReadOnly and Write", spec.Name)
+		case (spec.Keys.Step == 0) != (spec.Keys == KeySpec{}):
+			t.Errorf("%s: incomplete key specification", spec.Name)
 		}
-		for _, subcommand := range row.Subcommands {
-			if !strings.HasPrefix(subcommand.Name, row.Name+"|") || byFullName([]byte(subcommand.Name)) != subcommand {
-				t.Errorf("%s is not a subcommand of %s", subcommand.Name, row.Name)
+		for _, subcommand := range spec.Subcommands {
+			if !strings.HasPrefix(subcommand.Name, spec.Name+"|") || byFullName([]byte(subcommand.Name)) != subcommand {
+				t.Errorf("%s is not a subcommand of %s", subcommand.Name, spec.Name)
 			}
 		}
 	}
 }
 
-// Key specifications that come in parts lie side by side and are, together, the one that finds the keys.
+// A command's KeyParts are adjacent, and together cover the same keys as Keys.
 func TestKeyPartsMakeUpTheKeys(t *testing.T) {
-	for _, row := range allRows() {
-		for _, argument := range row.Arguments {
-			if argument.KeySpec > 0 && argument.KeySpec >= len(row.KeyParts) {
-				t.Errorf("%s: the argument %s belongs to no part", row.Name, argument.Name)
+	for _, spec := range allSpecs() {
+		for _, argument := range spec.Arguments {
+			if argument.KeySpec > 0 && argument.KeySpec >= len(spec.KeyParts) {
+				t.Errorf("%s: the argument %s belongs to no part", spec.Name, argument.Name)
 			}
 		}
-		if row.Keys.Counted || len(row.KeyParts) > 1 && (row.KeyParts[1].Keyword != "" || row.KeyParts[1].Unknown) {
+		if spec.Keys.Counted || len(spec.KeyParts) > 1 && (spec.KeyParts[1].Keyword != "" || spec.KeyParts[1].Unknown) {
 			continue // see TestKeysAreCounted and TestKeysThatOptionsName
 		}
-		next := row.Keys.First
-		for _, part := range row.KeyParts {
+		next := spec.Keys.First
+		for _, part := range spec.KeyParts {
 			if part.First != next || part.Step != 1 || part.Flags == "" {
-				t.Errorf("%s: %+v does not begin at %d", row.Name, part, next)
+				t.Errorf("%s: %+v does not begin at %d", spec.Name, part, next)
 			}
 			next = part.Last + 1
 		}
-		if len(row.KeyParts) > 0 && next != row.Keys.Last+1 {
-			t.Errorf("%s: the parts end before %d, the keys at %d", row.Name, next, row.Keys.Last)
+		if len(spec.KeyParts) > 0 && next != spec.Keys.Last+1 {
+			t.Errorf("%s: the parts end before %d, the keys at %d", spec.Name, next, spec.Keys.Last)
 		}
 	}
 }
 
-// Whenever the arity fits, the keys are there: the number of arguments says it all.
+// If the arity fits, the keys are present: their positions follow from the number of arguments.
 func TestKeysFollowFromTheArity(t *testing.T) {
-	for _, row := range allRows() {
+	for _, spec := range allSpecs() {
 		for count := 1; count < 12; count++ {
 			args := make([][]byte, count)
-			keys, ok := row.KeyPositions(args)
-			if !row.ArityFits(count) || row.Keys.Counted || row.FindKeys != nil {
+			keys, ok := spec.KeyPositions(args)
+			if !spec.ArityFits(count) || spec.Keys.Counted || spec.FindKeys != nil {
 				continue
 			}
-			if !ok || (keys.Count > 0) != (row.Keys.Step > 0) && !row.Keys.Optional {
-				t.Errorf("%s with %d arguments: %+v, %t", row.Name, count, keys, ok)
+			if !ok || (keys.Count > 0) != (spec.Keys.Step > 0) && !spec.Keys.Optional {
+				t.Errorf("%s with %d arguments: %+v, %t", spec.Name, count, keys, ok)
 			}
 			if keys.Count == 0 {
 				continue
 			}
 			last := keys.First + (keys.Count-1)*keys.Step
-			complete := row.Keys.Last > 0 || last+keys.Step > count+row.Keys.Last
+			complete := spec.Keys.Last > 0 || last+keys.Step > count+spec.Keys.Last
 			if keys.First < 1 || last >= count || !complete {
-				t.Errorf("%s with %d arguments: keys from %d to %d", row.Name, count, keys.First, last)
+				t.Errorf("%s with %d arguments: keys from %d to %d", spec.Name, count, keys.First, last)
 			}
 		}
 	}
 	if _, ok := Lookup([]byte("get")).KeyPositions([][]byte{[]byte("get")}); ok {
-		t.Error("GET without a key has one")
+		t.Error("found a key in GET without arguments")
 	}
 }
 
-// Some commands are told how many keys they have, or where they are. What cannot be is theirs to refuse, and names no key.
+// Some commands take the number or position of their keys as an argument. An invalid one yields no
+// keys, and the command rejects it.
 func TestKeysAreCounted(t *testing.T) {
 	for line, want := range map[string][]int{
 		"SINTERCARD 2 a b LIMIT 1": {2, 3}, "SINTERCARD 1 a": {2}, "LMPOP 2 a b LEFT": {2, 3}, "ZUNIONSTORE d 2 a b WEIGHTS 1 2": {1, 3, 4},
@@ -121,29 +122,29 @@ func TestKeysAreCounted(t *testing.T) {
 		}
 	}
 	if _, ok := Lookup([]byte("sintercard")).KeyPositions([][]byte{[]byte("sintercard")}); ok {
-		t.Error("SINTERCARD without a number of keys has some")
+		t.Error("found keys in SINTERCARD without numkeys")
 	}
 }
 
-func TestLookupTakesAnyLetterCase(t *testing.T) {
+func TestLookupIgnoresCase(t *testing.T) {
 	for _, name := range []string{"get", "GET", "gEt"} {
-		if row := Lookup([]byte(name)); row == nil || row.Name != "get" {
-			t.Errorf("Lookup(%s) = %v", name, row)
+		if spec := Lookup([]byte(name)); spec == nil || spec.Name != "get" {
+			t.Errorf("Lookup(%s) = %v", name, spec)
 		}
 	}
-	// The Kelvin sign folds to k in Unicode; in a protocol of bytes it is no letter.
+	// Unicode folds the Kelvin sign to k, but command names are bytes.
 	for _, name := range []string{"", "ge", "gets", "get ", "g\x00t", "as\u212Aing", strings.Repeat("g", 1000), "cluster|info"} {
-		if row := Lookup([]byte(name)); row != nil {
-			t.Errorf("Lookup(%q) = %s", name, row.Name)
+		if spec := Lookup([]byte(name)); spec != nil {
+			t.Errorf("Lookup(%q) = %s", name, spec.Name)
 		}
 	}
 	args := [][]byte{[]byte("Cluster"), []byte("KeySlot")}
-	if row := Resolve(args); row == nil || row.Name != "cluster|keyslot" {
-		t.Errorf("Resolve(%q) = %v", args, row)
+	if spec := Resolve(args); spec == nil || spec.Name != "cluster|keyslot" {
+		t.Errorf("Resolve(%q) = %v", args, spec)
 	}
 }
 
-// The hot path: a client's reads and replacements need no memory beyond the stored value.
+// Reads and overwrites on the hot path allocate nothing beyond the stored value.
 func TestHotCommandsAllocateNothing(t *testing.T) {
 	n := newTestNode()
 	n.run("SET key " + strings.Repeat("v", 64))
@@ -173,8 +174,8 @@ func TestHotCommandsAllocateNothing(t *testing.T) {
 	}
 }
 
-// A node that is filled with small collections has no garbage beside them.
-func TestSmallCollectionsAreMadeWithoutGarbage(t *testing.T) {
+// Creating small collections produces no garbage.
+func TestSmallCollectionsProduceNoGarbage(t *testing.T) {
 	n := newTestNode()
 	n.run("SET {k}other v") // so that the slot keeps its table
 	deletion := [][]byte{[]byte("DEL"), []byte("k")}
@@ -202,7 +203,7 @@ func TestAppendHasALimit(t *testing.T) {
 	n.expect(t, "APPEND k 1234567890", ":10\r\n")
 	n.expect(t, "APPEND k 1", tooLong)
 	n.expect(t, "GET k", "$10\r\n1234567890\r\n")
-	n.context.MaxStringLength = 0 // Redis's own
+	n.context.MaxStringLength = 0 // Redis's default
 	n.expect(t, "APPEND k 1", ":11\r\n")
 }
 
@@ -216,8 +217,8 @@ func TestEqualExpiries(t *testing.T) {
 	n.expect(t, "PEXPIRE k 1000 LT", ":1\r\n")
 }
 
-// A write over a key that is past its time deletes that first, and counts it, whether it needs the old value or not.
-func TestWritesDeleteWhatHasExpired(t *testing.T) {
+// A write to an expired key first deletes and counts it, whether or not it needs the old value.
+func TestWritesDeleteExpiredKeys(t *testing.T) {
 	for _, words := range []string{"SET k w", "SET k w PX 100", "SET k w NX", "SETEX k 1 w", "APPEND k w", "MSET k w", "GETSET k w", "BITOP NOT k {k}2"} {
 		n := newTestNode()
 		n.expect(t, "SET {k}2 v", replyOK)
@@ -233,8 +234,8 @@ func TestWritesDeleteWhatHasExpired(t *testing.T) {
 	}
 }
 
-// What SCAN finds past its time it deletes, in whichever slot that is.
-func TestScanDeletesWhatHasExpired(t *testing.T) {
+// SCAN deletes the expired keys that it finds, in any slot.
+func TestScanDeletesExpiredKeys(t *testing.T) {
 	n := newTestNode()
 	for _, key := range []string{"a", "b", "c"} {
 		n.expect(t, "SET "+key+" v PX 1", replyOK)
@@ -242,11 +243,11 @@ func TestScanDeletesWhatHasExpired(t *testing.T) {
 	n.expect(t, "SET d v", replyOK)
 	n.context.Wall += 2
 	n.expect(t, "SCAN 0 MATCH [b-d]", "*2\r\n$1\r\n0\r\n*1\r\n$1\r\nd\r\n")
-	n.expect(t, "DBSIZE", ":2\r\n") // a does not match, so SCAN did not look at its time
+	n.expect(t, "DBSIZE", ":2\r\n") // a does not match, so SCAN did not check its expiry
 	n.check(t)
 }
 
-func TestSessionsRememberWhatTheClientSaid(t *testing.T) {
+func TestConnectionCommandsUpdateTheSession(t *testing.T) {
 	n := newTestNode()
 	for _, line := range []string{
 		"ASKING", "READONLY", "CLIENT SETNAME me", "CLIENT SETINFO lib-name lib", "CLIENT SETINFO lib-ver 1",
@@ -296,7 +297,7 @@ func TestRoleOfAReplica(t *testing.T) {
 	}
 }
 
-// A node speaks for its own slots, and for those of nodes that have failed; the slots of others stay where they are.
+// A node can unassign its own slots and those of failed nodes, but no others.
 func TestDeletingSlotsOfSeveralShards(t *testing.T) {
 	n := newTestNode()
 	mine, _ := n.view.State.Node(n.view.Self)
@@ -340,8 +341,8 @@ func TestRefusalOfUnfindableKeys(t *testing.T) {
 	}
 }
 
-// FuzzCommands runs lines of NUL-separated arguments on one node, in the protocol that the first byte chooses. Each
-// command writes exactly one reply, and the data stays whole.
+// FuzzCommands runs lines of NUL-separated arguments on one node, in the protocol that the first
+// byte selects. Each command must write exactly one reply and leave the data consistent.
 func FuzzCommands(f *testing.F) {
 	seeds := []string{
 		"SET k v EX 10 NX GET", "SET k v PXAT 1 KEEPTTL", "INCRBY k -9223372036854775808", "APPEND k v", "MSET {a}1 1 {a}2 2",
@@ -377,7 +378,7 @@ func FuzzCommands(f *testing.F) {
 		for line := range bytes.SplitSeq(data[1:], []byte("\n")) {
 			reply := node.do(bytes.Split(line, []byte{0})...)
 			if _, n, err := resp.ReadValue(reply, resp.ReplyLimits{}); err != nil || n != len(reply) {
-				t.Fatalf("%q is answered by %q: one reply of %d bytes, %v", line, reply, n, err)
+				t.Fatalf("%q got the reply %q: one reply of %d bytes, %v", line, reply, n, err)
 			}
 			node.context.Wall++
 		}
@@ -385,7 +386,8 @@ func FuzzCommands(f *testing.F) {
 	})
 }
 
-// restart empties the node and begins a new connection. It keeps the Space, which takes long to make.
+// restart empties the node and starts a new connection. It reuses the Space, which is slow to
+// create.
 func (n *testNode) restart(protocol int) {
 	n.context.Space.Apply(keyspace.Effect{Kind: keyspace.FlushAll})
 	n.log = n.log[:0]
@@ -394,7 +396,7 @@ func (n *testNode) restart(protocol int) {
 	n.connect(protocol)
 }
 
-// Keys that options name stand anywhere, in any order, and are found with the first one.
+// Keys that options name are found in any position and order, along with the first key.
 func TestKeysThatOptionsName(t *testing.T) {
 	for command, expected := range map[string]string{
 		"georadius k 1 2 3 m": "k", "georadius k 1 2 3 m store a": "k a", "georadius k 1 2 3 m asc STOREDIST a": "k a",
@@ -404,8 +406,8 @@ func TestKeysThatOptionsName(t *testing.T) {
 		"sort k store a desc store b": "k b",
 	} {
 		args := bytes.Fields([]byte(command))
-		row := Lookup(args[0])
-		keys, ok := row.KeyPositions(args)
+		spec := Lookup(args[0])
+		keys, ok := spec.KeyPositions(args)
 		var found []string
 		for i := range keys.Count {
 			found = append(found, string(args[keys.At(i)]))

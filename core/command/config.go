@@ -9,13 +9,13 @@ import (
 	"github.com/ember-cluster/ember/core/settings"
 )
 
-var serverRows = []*Row{infoRow, configRow, memoryRow, functionRow, roleRow}
+var serverSpecs = []*Spec{infoSpec, configSpec, memorySpec, functionSpec, roleSpec}
 
-var configRow = &Row{
+var configSpec = &Spec{
 	Name: "config", Arity: -2,
-	Group: "server", Since: "2.0.0", Summary: "Commands about the server's configuration.",
+	Group: "server", Since: "2.0.0", Summary: "Reads and changes the server configuration.",
 	Complexity: "Depends on the subcommand.",
-	Subcommands: []*Row{
+	Subcommands: []*Spec{
 		{
 			Name: "config|get", Arity: -3, Flags: Admin | NoScript | Loading | Stale,
 			Group: "server", Since: "2.0.0", Summary: "Returns the parameters whose names match a pattern.",
@@ -28,7 +28,7 @@ var configRow = &Row{
 		{
 			Name: "config|set", Arity: -4, Flags: Admin | NoScript | Loading | Stale,
 			Tips:  []string{"request_policy:all_nodes", "response_policy:all_succeeded"},
-			Group: "server", Since: "2.0.0", Summary: "Changes parameters, all of those given or none.",
+			Group: "server", Since: "2.0.0", Summary: "Sets parameters atomically.",
 			Complexity: "O(N) in the number of parameters",
 			Arguments: []Argument{{Name: "data", Type: Block, Multiple: true, Arguments: []Argument{
 				{Name: "parameter", Type: StringArgument}, {Name: "value", Type: StringArgument},
@@ -39,7 +39,7 @@ var configRow = &Row{
 		{
 			Name: "config|resetstat", Arity: 2, Flags: Admin | NoScript | Loading | Stale,
 			Tips:  []string{"request_policy:all_nodes", "response_policy:all_succeeded"},
-			Group: "server", Since: "2.0.0", Summary: "Lets what INFO counts begin at zero again.", Complexity: "O(1)",
+			Group: "server", Since: "2.0.0", Summary: "Resets the statistics of INFO.", Complexity: "O(1)",
 			Run: func(c *Context) {
 				c.Counts = Counts{}
 				c.Statistics.Reset()
@@ -59,21 +59,22 @@ var configRow = &Row{
 				c.ok()
 			},
 		},
-		helpRow("config", "server", "5.0.0", 0),
+		helpSpec("config", "server", "5.0.0", 0),
 	},
 }
 
-// errNoConfigFile is what CONFIG REWRITE answers where there is nothing to rewrite.
+// errNoConfigFile is the reply to CONFIG REWRITE if there is no configuration file.
 const errNoConfigFile Error = "ERR The server is running without a config file"
 
-// NoConfigFile is the error for a CONFIG REWRITE where there is no file.
+// NoConfigFile returns the error for CONFIG REWRITE without a configuration file.
 func NoConfigFile() error { return errNoConfigFile }
 
-// RewriteFailed is the error for a CONFIG REWRITE that could not write the file.
+// RewriteFailed returns the error for a CONFIG REWRITE that could not write the file.
 func RewriteFailed(reason error) error { return Error("ERR Rewriting config file: " + reason.Error()) }
 
-// parameters returns what CONFIG GET lists, sorted by name: the settings, what is fixed, and foreign parameters, also under their other names. Of two
-// with the same name that one counts which is named first here.
+// parameters returns what CONFIG GET lists, sorted by name and with aliases: the settings, the
+// immutable parameters, and the foreign ones that exist only for compatibility. If a name occurs
+// twice, the earlier group wins.
 func (c *Context) parameters() []settings.Parameter {
 	all := c.Settings.Parameters()
 	for _, fixed := range c.Server.Parameters() {
@@ -111,7 +112,8 @@ func configGet(c *Context) {
 	}
 }
 
-// unlisted returns the value of a parameter that only those learn who ask for it by its name.
+// unlisted returns the value of a parameter that CONFIG GET shows only for its exact name, not for
+// a pattern.
 func (c *Context) unlisted(all []settings.Parameter, name string) (value string, ok bool) {
 	canonical := settings.CanonicalName(name)
 	for i := range all {
@@ -123,8 +125,8 @@ func (c *Context) unlisted(all []settings.Parameter, name string) (value string,
 	return foreign.Value, ok && !foreign.OfModule
 }
 
-// matchesAny reports whether a parameter is asked for, and how it is called then: by the client's own word, if that is a name
-// and not a pattern.
+// matchesAny reports whether any pattern matches a parameter, and returns the name to show. For an
+// exact name, that is the client's spelling.
 func matchesAny(patterns [][]byte, name string) (shown string, ok bool) {
 	for _, pattern := range patterns {
 		switch {
@@ -137,10 +139,10 @@ func matchesAny(patterns [][]byte, name string) (shown string, ok bool) {
 	return "", false
 }
 
-// SettingRefused is an error of who carries out the Settings: the setting of that name cannot be had, for the reason given.
+// SettingRefused returns the error with which Connections.Reconfigure rejects a setting.
 func SettingRefused(name, reason string) error { return setFailed([]byte(name), reason) }
 
-// configSet changes nothing unless all of its parameters are right.
+// configSet implements CONFIG SET. It changes nothing unless all parameters are valid.
 func configSet(c *Context) {
 	pairs := c.Args[2:]
 	if len(pairs)%2 != 0 {
@@ -167,7 +169,8 @@ func configSet(c *Context) {
 	c.ok()
 }
 
-// change gives a parameter another value. What is fixed takes the one that it has: that is how scripts make sure of it.
+// change sets one parameter. An immutable parameter accepts its current value, because setup
+// scripts set values just to be sure of them.
 func (c *Context) change(changed *settings.Settings, name []byte, value string) error {
 	canonical := settings.CanonicalName(string(name))
 	if settings.Exists(canonical) {
@@ -181,11 +184,11 @@ func (c *Context) change(changed *settings.Settings, name []byte, value string) 
 		}
 		return settings.WhyFixed(canonical)
 	}
-	foreign, _ := settings.FindForeign(canonical) // it was found before
+	foreign, _ := settings.FindForeign(canonical) // checkSettable has found it
 	return changed.SetForeign(&foreign, value)
 }
 
-// checkSettable checks that the names are those of parameters, each given once.
+// checkSettable checks that every name is a parameter and occurs only once.
 func (c *Context) checkSettable(pairs [][]byte) error {
 	for i := 0; i < len(pairs); i += 2 {
 		name := pairs[i]

@@ -1,6 +1,6 @@
 package command
 
-var connectionRows = []*Row{
+var connectionSpecs = []*Spec{
 	{
 		Name: "ping", Arity: -1, Flags: Fast, Categories: ConnectionCategory,
 		Tips:  []string{"request_policy:all_shards", "response_policy:all_succeeded"},
@@ -17,7 +17,7 @@ var connectionRows = []*Row{
 	},
 	{
 		Name: "select", Arity: 2, Flags: Loading | Stale | Fast, Categories: ConnectionCategory,
-		Group: "connection", Since: "1.0.0", Summary: "Chooses the database; a cluster has only the one of index 0.",
+		Group: "connection", Since: "1.0.0", Summary: "Selects a database; a cluster has only database 0.",
 		Complexity: "O(1)",
 		Arguments:  []Argument{{Name: "index", Type: IntegerArgument}},
 		Run:        selectDatabase,
@@ -31,7 +31,7 @@ var connectionRows = []*Row{
 	},
 	{
 		Name: "reset", Arity: 1, Flags: NoScript | Loading | Stale | Fast | NoAuth | AllowBusy, Categories: ConnectionCategory,
-		Group: "connection", Since: "6.2.0", Summary: "Brings the connection back to how it began.", Complexity: "O(1)",
+		Group: "connection", Since: "6.2.0", Summary: "Resets the connection to its initial state.", Complexity: "O(1)",
 		Immediate: true, Subscriber: true,
 		Run: reset,
 	},
@@ -49,19 +49,19 @@ var connectionRows = []*Row{
 	},
 	{
 		Name: "readwrite", Arity: 1, Flags: Loading | Stale | Fast, Categories: ConnectionCategory,
-		Group: "cluster", Since: "3.0.0", Summary: "Takes READONLY back.", Complexity: "O(1)",
+		Group: "cluster", Since: "3.0.0", Summary: "Cancels READONLY.", Complexity: "O(1)",
 		Run: func(c *Context) { c.Session.ReadOnly = false; c.ok() },
 	},
-	helloRow,
-	authRow,
-	aclRow,
-	clientRow,
+	helloSpec,
+	authSpec,
+	aclSpec,
+	clientSpec,
 }
 
 const errSelect Error = "ERR SELECT is not allowed in cluster mode"
 
 func ping(c *Context) {
-	// A RESP2 connection that listens to channels can tell this answer from the messages on them.
+	// A subscribed RESP2 connection gets the reply in the same shape as its messages.
 	inSubscriberMode := c.Session.Protocol == 2 && c.Session.Subscribed()
 	switch len(c.Args) {
 	case 1:
@@ -111,6 +111,6 @@ func reset(c *Context) {
 	c.Reply.Simple("RESET")
 }
 
-// SpeaksHTTP reports whether what stands for a command is the first word of an HTTP request with a body, or of the header that every
-// request has. Redis knows them by the same words.
+// SpeaksHTTP reports whether a command name is really the start of an HTTP POST request or of a
+// Host header. Redis checks for the same two words.
 func SpeaksHTTP(name []byte) bool { return isWord(name, "post") || isWord(name, "host:") }

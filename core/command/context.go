@@ -15,59 +15,66 @@ import (
 	"github.com/ember-cluster/ember/core/topology"
 )
 
-// Context is what a command runs in. A node has one and sets it up anew for each command.
+// Context is the environment in which a command runs. A node has one, and updates it for each
+// command.
 type Context struct {
 	// Args are the command's name and arguments.
 	Args [][]byte
-	// Row is the row being run.
-	Row *Row
-	// Reply takes the reply. A command writes exactly one, unless it leaves that to Propose.
+	// Row is the Spec of the running command.
+	Row *Spec
+	// Reply receives the reply. A command writes exactly one, unless it leaves that to the Server.
 	Reply *resp.Writer
-	// Space is for reading: Apply changes it.
+	// Space is the keyspace. Commands read it directly, and change it through Apply.
 	Space *keyspace.Space
-	// Slot is the slot of the keys. It means nothing if the command has none.
+	// Slot is the slot of the command's keys. It is undefined if there are none.
 	Slot slots.Slot
-	// Wall is the time of the command, in Unix milliseconds, the same from its start to its end.
+	// Wall is the time of the command in Unix milliseconds. It does not advance while the command
+	// runs.
 	Wall    int64
 	Session *session.Session
-	// Sessions are all open ones, that of the command among them.
+	// Sessions holds all open sessions, including Session.
 	Sessions *session.Registry
-	// Users are those who may log in.
+	// Users is the access control list.
 	Users *acl.List
-	// Settings are what CONFIG SET changes, Statistics what the commands have been counted by.
-	Settings   *settings.Settings
+	// Settings are the values that CONFIG SET changes.
+	Settings *settings.Settings
+	// Statistics holds the per-command statistics.
 	Statistics *Statistics
 	Server     Server
-	// InTransaction says that the command is run by EXEC, or by a script, InScript that it is by a script.
+	// InTransaction is set if EXEC or a script runs the command. InScript is set if a script does.
 	InTransaction, InScript bool
-	// Unmuted is where CLIENT REPLY ON answers when Reply leads nowhere.
+	// Unmuted is the client's real writer. CLIENT REPLY ON uses it while Reply discards output.
 	Unmuted *resp.Writer
-	// Replica says that the node does not own the data: a key past its time is hidden and not deleted.
+	// Replica is set if the node must not delete expired keys itself. Commands then only hide them.
 	Replica bool
-	// MaxStringLength bounds the strings that commands may make, in bytes (proto-max-bulk-len). 0 stands for Redis's own
-	// 512 MiB, which is also the most that there can be.
+	// MaxStringLength limits the strings that commands create, in bytes (proto-max-bulk-len). 0
+	// means Redis's default of 512 MiB, which is also the maximum.
 	MaxStringLength int
-	// LastSave is when the data was last saved to disk as a whole, or else when the node started, in Unix milliseconds.
+	// LastSave is the time of the last complete save, or else of the node's start, in Unix
+	// milliseconds.
 	LastSave int64
 	Counts   Counts
-	// Events is nil as long as nobody wants to hear of changes.
+	// Events is nil while keyspace notifications are disabled.
 	Events *Events
 	// Marks counts rare paths; it may be nil.
 	Marks *marks.Set
 
-	// event is what changes are called, if not as the Row has it. It means nothing while Events is nil, and is empty between commands else.
+	// event overrides the Spec's event name. It is ignored while Events is nil, and is otherwise
+	// empty between commands.
 	event Event
-	// scratch takes the digits of integers, so that replies need no memory of their own.
+	// scratch holds the digits of integers, so that replies do not allocate.
 	scratch [keyspace.MaxIntegerLength]byte
-	// request is what the access control list is asked.
+	// request is reused for ACL checks.
 	request acl.Request
-	// keys collects the keys that SCAN, KEYS and CLUSTER GETKEYSINSLOT find. Empty between commands.
+	// keys collects the keys that SCAN and CLUSTER GETKEYSINSLOT find. It is empty between
+	// commands.
 	keys [][]byte
-	// effect is the one being applied: it is lent by its address, and must not be made anew for that each time.
+	// effect is the mutation being applied. It is passed by address, and lives here to avoid an
+	// allocation.
 	effect keyspace.Effect
-	// elements takes the elements that an effect on a collection carries.
+	// elements is the buffer for the elements of a collection mutation.
 	elements []byte
-	// encoder writes payloads, for DUMP.
+	// encoder encodes DUMP payloads.
 	encoder rdb.Encoder
 
 	// Work accumulates the work that commands do beyond reading arguments and writing replies, in
@@ -75,18 +82,18 @@ type Context struct {
 	Work int
 }
 
-// Counts count what commands did, over the life of the Context.
+// Counts are counters over the lifetime of the Context.
 type Counts struct {
-	// Hits and Misses count the keys that reading commands found, and those that they did not.
+	// Hits and Misses count the keys that read commands found and did not find.
 	Hits, Misses uint64
-	// Expired counts the keys that commands found past their time and deleted.
+	// Expired counts the expired keys that commands deleted.
 	Expired uint64
-	// ExpiredFields counts the fields of hashes that commands found past their time and deleted.
+	// ExpiredFields counts the expired hash fields that commands deleted.
 	ExpiredFields uint64
 }
 
-// note counts a key that a reading command has looked for.
-func (c *Counts) note(found bool) {
+// recordLookup counts a hit or a miss.
+func (c *Counts) recordLookup(found bool) {
 	if found {
 		c.Hits++
 	} else {
@@ -94,24 +101,25 @@ func (c *Counts) note(found bool) {
 	}
 }
 
-// Apply has the node change the data.
+// Apply applies a mutation through the node.
 func (c *Context) Apply(e keyspace.Effect) {
 	c.effect = e
 	c.applyEffect()
 }
 
-// applyEffect is Apply for who has written into effect.
+// applyEffect applies the mutation that the caller has stored in c.effect.
 func (c *Context) applyEffect() {
 	c.Server.Apply(&c.effect)
 	c.effect.Key, c.effect.Value = nil, nil
 }
 
-// Propose leaves the reply to the node, which gives it once the change of the configuration is decided.
+// Propose proposes a configuration change. The node replies to the client once it is committed.
 func (c *Context) Propose(change topology.Command) { c.Server.Propose(c, change) }
 
-// ProposalReply returns the reply to a command whose change of the configuration has been decided. A Batch is answered as the
-// one command that it comes from: with the first of its errors. A BeginMigration alone comes from CLUSTER MIGRATION IMPORT, which tells its name. The
-// state is that with which it came into force.
+// ProposalReply returns the reply to a command whose configuration change has been committed. state
+// is the configuration in which it was applied. A Batch comes from a single command, so the reply
+// is its first error. A BeginMigration outside a Batch comes from CLUSTER MIGRATION IMPORT, which
+// returns the migration's name.
 func ProposalReply(change topology.Command, result topology.Result, state *topology.State) []byte {
 	var w resp.Writer
 	err := result.Err
@@ -138,7 +146,7 @@ func ProposalReply(change topology.Command, result topology.Result, state *topol
 	return w.Buf
 }
 
-// OutcomeReply returns the reply to a command that has nothing to tell but whether it has failed.
+// OutcomeReply returns OK, or err as an error reply.
 func OutcomeReply(err error) []byte {
 	var w resp.Writer
 	if err != nil {
@@ -149,7 +157,7 @@ func OutcomeReply(err error) []byte {
 	return w.Buf
 }
 
-// CountReply returns the reply to a command that was carried out elsewhere and tells how many things that has changed.
+// CountReply returns count as an integer reply, or err as an error reply.
 func CountReply(count int, err error) []byte {
 	if err != nil {
 		return OutcomeReply(err)
@@ -159,10 +167,10 @@ func CountReply(count int, err error) []byte {
 	return w.Buf
 }
 
-// ErrLoading is the error for a command on data that are not all there yet.
+// ErrLoading is the error for a command that needs data that is still being loaded.
 const ErrLoading Error = "LOADING Redis is loading the dataset in memory"
 
-// LogFailed is the error for a command that needs the log when that has failed.
+// LogFailed returns the error for a command that needs the data log after it has failed.
 func LogFailed(reason string) error {
 	return Error("MISCONF Errors writing to the AOF file: " + reason)
 }
@@ -171,11 +179,12 @@ const errSaveFailed Error = "MISCONF Redis is configured to save RDB snapshots, 
 	"because this instance is configured to report errors during writes if RDB snapshotting fails (stop-writes-on-bgsave-error option). Please check the Redis logs for " +
 	"details about the RDB error."
 
-// SaveFailed is the error for a write while the keys cannot be saved as save asks for it.
+// SaveFailed returns the error for a write while the snapshots that the save setting asks for are
+// failing.
 func SaveFailed() error { return errSaveFailed }
 
-// read returns the value of a key for a command that reads it, and counts whether it was there. That is a use of the key,
-// unless the command or the client leaves no trace.
+// read looks up a key for a command that reads it, and counts the hit or miss. It updates the key's
+// LRU or LFU data, unless the command or the client is NoTouch.
 func (c *Context) read(key []byte) (keyspace.Value, bool) {
 	var value keyspace.Value
 	var found bool
@@ -185,52 +194,53 @@ func (c *Context) read(key []byte) (keyspace.Value, bool) {
 		value, found = c.Space.Use(c.Slot, key)
 	}
 	if value.Due(c.Wall) {
-		value, found = c.overdue(key, value)
+		value, found = c.handleExpired(key, value)
 	}
-	if c.Counts.note(found); !found && c.Events != nil && c.event != eventUnnamed {
-		c.tells(eventMissed, key)
+	if c.Counts.recordLookup(found); !found && c.Events != nil && c.event != eventUnnamed {
+		c.addEvent(eventMissed, key)
 	}
 	return value, found
 }
 
-// find returns the value of a key. One that is past its time is deleted, if the node owns it, and reported absent. To change
-// the key by an effect will be a use of it, to find it is none.
+// find looks up a key for a command that may write it. An expired key is reported as absent, and
+// deleted unless c.Replica is set. find does not update LRU or LFU data; a later mutation does.
 func (c *Context) find(key []byte) (keyspace.Value, bool) {
 	value, found := c.Space.Peek(c.Slot, key)
 	if value.Due(c.Wall) {
-		return c.overdue(key, value)
+		return c.handleExpired(key, value)
 	}
 	return value, found
 }
 
-// overdue is what a command finds at a key that is past its time, or that of a field: nothing, or a hash without some of its fields.
-func (c *Context) overdue(key []byte, value keyspace.Value) (keyspace.Value, bool) {
+// handleExpired handles a key that has expired or has expired fields. It returns nothing, or the
+// hash that remains.
+func (c *Context) handleExpired(key []byte, value keyspace.Value) (keyspace.Value, bool) {
 	if !value.Expired(c.Wall) {
-		return c.removeEnded(key, value), true
+		return c.removeExpiredFields(key, value), true
 	}
 	c.expire(c.Slot, key)
 	return keyspace.Value{}, false
 }
 
-// touch makes a look-up that has changed nothing a use of the key.
+// touch updates a key's LRU or LFU data for a write command that changed nothing.
 func (c *Context) touch(key []byte) {
 	if !c.Session.NoTouch {
 		c.Space.Use(c.Slot, key)
 	}
 }
 
-// expire deletes a key that is past its time, unless the node has to leave that to its primary.
+// expire deletes an expired key, unless the node must leave that to its primary.
 func (c *Context) expire(slot slots.Slot, key []byte) {
 	if c.Replica {
 		return
 	}
 	c.Counts.Expired++
-	before := c.Calls(EventExpired)
+	before := c.SetEvent(EventExpired)
 	c.Apply(keyspace.Effect{Kind: keyspace.Delete, Slot: slot, Key: key})
-	c.Calls(before)
+	c.SetEvent(before)
 }
 
-// delete removes a key and reports whether it was there.
+// delete deletes a key and reports whether it existed.
 func (c *Context) delete(key []byte) bool {
 	if _, ok := c.find(key); !ok {
 		return false
@@ -239,15 +249,13 @@ func (c *Context) delete(key []byte) bool {
 	return true
 }
 
-// findString is find for a command that works on strings only. It reports not ok, after an error reply, if the value is of
-// another type.
+// findString is find for string commands. For any other type it writes WRONGTYPE and returns !ok.
 func (c *Context) findString(key []byte) (value keyspace.Value, found, ok bool) {
 	value, found = c.find(key)
 	return value, found, c.isString(value, found)
 }
 
-// readString is read for a command that works on strings only. It reports not ok, after an error reply, if the value is of
-// another type.
+// readString is read for string commands. For any other type it writes WRONGTYPE and returns !ok.
 func (c *Context) readString(key []byte) (value keyspace.Value, found, ok bool) {
 	value, found = c.read(key)
 	return value, found, c.isString(value, found)
@@ -261,7 +269,7 @@ func (c *Context) isString(value keyspace.Value, found bool) bool {
 	return false
 }
 
-// maxStringLength returns the bound on the strings that commands make, in bytes.
+// maxStringLength returns the limit on the strings that commands create, in bytes.
 func (c *Context) maxStringLength() int {
 	if c.MaxStringLength == 0 {
 		return keyspace.MaxStringLength
@@ -269,16 +277,16 @@ func (c *Context) maxStringLength() int {
 	return min(c.MaxStringLength, keyspace.MaxStringLength)
 }
 
-// ok writes the reply of a command that has nothing to tell.
+// ok writes the reply OK.
 func (c *Context) ok() { c.Reply.OK() }
 
 // fail writes an error reply.
 func (c *Context) fail(err error) { c.Reply.Error(err.Error()) }
 
-// value writes the value of a string.
+// value writes a string value.
 func (c *Context) value(v keyspace.Value) { c.Reply.Bulk(v.Bytes(&c.scratch)) }
 
-// integer reads an argument as a signed 64-bit integer, or writes an error reply.
+// integer parses a signed 64-bit integer, or writes an error reply.
 func (c *Context) integer(arg []byte) (int64, bool) {
 	number, ok := keyspace.ParseInteger(arg)
 	if !ok {
@@ -287,7 +295,7 @@ func (c *Context) integer(arg []byte) (int64, bool) {
 	return number, ok
 }
 
-// integer32 reads an argument as a signed 32-bit integer, or writes an error reply.
+// integer32 parses a signed 32-bit integer, or writes an error reply.
 func (c *Context) integer32(arg []byte) (int32, bool) {
 	number, ok := c.integer(arg)
 	if !ok {

@@ -12,7 +12,7 @@ const (
 	errNeedsRESP3 Error = "ERR RESP2 is not supported by this command"
 )
 
-// debugProtocol answers with a value of the kind that is named, for those who test how a client reads it.
+// debugProtocol replies with a sample of the named RESP type, for testing clients.
 //
 // float: a constant for the client
 func debugProtocol(c *Context) {
@@ -47,7 +47,7 @@ func debugProtocol(c *Context) {
 	case isWord(kind, "false"):
 		w.Bool(false)
 	default:
-		c.debugAside(kind)
+		c.debugOutOfBand(kind)
 	}
 }
 
@@ -57,8 +57,8 @@ func (c *Context) firstIntegers() {
 	}
 }
 
-// debugAside answers with what does not stand alone, and with something behind it.
-func (c *Context) debugAside(kind []byte) {
+// debugOutOfBand replies with an attribute or a push, followed by an ordinary reply.
+func (c *Context) debugOutOfBand(kind []byte) {
 	w := c.Reply
 	switch {
 	case isWord(kind, "attrib"):
@@ -82,7 +82,7 @@ func (c *Context) debugAside(kind []byte) {
 	}
 }
 
-// debugDigest answers Redis's own digest of all keys, which does not depend on their order.
+// debugDigest replies with the same order-independent digest of all keys as Redis.
 func debugDigest(c *Context) {
 	var all valueDigest
 	if c.Space.Len() > 0 {

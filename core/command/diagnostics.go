@@ -10,9 +10,9 @@ import (
 	"github.com/ember-cluster/ember/core/slots"
 )
 
-var monitorRow = &Row{
+var monitorSpec = &Spec{
 	Name: "monitor", Arity: 1, Flags: Admin | NoScript | Loading | Stale,
-	Group: "server", Since: "1.0.0", Summary: "Shows this connection every command that is executed.", Complexity: "O(1)",
+	Group: "server", Since: "1.0.0", Summary: "Streams every executed command to this connection.", Complexity: "O(1)",
 	Run: func(c *Context) {
 		if c.InTransaction {
 			c.fail(errMonitor)
@@ -25,9 +25,9 @@ var monitorRow = &Row{
 
 const errMonitor Error = "ERR MONITOR isn't allowed for DENY BLOCKING client"
 
-var debugRow = &Row{
+var debugSpec = &Spec{
 	Name: "debug", Arity: -2, Flags: Admin | NoScript | Loading | Stale,
-	Group: "server", Since: "1.0.0", Summary: "Commands for tests and tools.", Complexity: "Depends on the subcommand.",
+	Group: "server", Since: "1.0.0", Summary: "Provides commands for tests and tools.", Complexity: "Depends on the subcommand.",
 	Run: debug,
 }
 
@@ -36,14 +36,14 @@ var debugHelp = []string{
 	"DIGEST", "    Returns a digest of all keys with their values.",
 	"DIGEST-VALUE <key> [<key> ...]", "    Returns digests of the values of keys.",
 	"OBJECT <key>", "    Describes the value of a key.",
-	"PAUSE-CRON <0|1>", "    Does nothing: no timer changes what a client sees.",
+	"PAUSE-CRON <0|1>", "    Does nothing, because no timer affects what clients see.",
 	"PROTOCOL <type>", "    Replies with a test value of the type: string, integer, double, bignum, null, array, set, map, attrib,",
 	"    push, verbatim, true or false.",
-	"QUICKLIST-PACKED-THRESHOLD <size>", "    Does nothing: long elements of lists are kept in one way.",
-	"RELOAD [NOSAVE] [NOFLUSH] [MERGE]", "    Brings all keys back from what the log would have of them. NOFLUSH without MERGE fails if there are any.",
-	"SET-ACTIVE-EXPIRE <0|1>", "    Switches the removal of expired keys that nobody asks for.",
+	"QUICKLIST-PACKED-THRESHOLD <size>", "    Does nothing, because lists have only one encoding for long elements.",
+	"RELOAD [NOSAVE] [NOFLUSH] [MERGE]", "    Reloads all keys from their on-disk form. NOFLUSH without MERGE fails if any key exists.",
+	"SET-ACTIVE-EXPIRE <0|1>", "    Turns active expiry off or on.",
 	"SET-DISABLE-DENY-SCRIPTS <0|1>", "    Lets scripts call DEBUG PROTOCOL, DEBUG SLEEP and CLIENT LIST.",
-	"SLEEP <seconds>", "    Has the node stand still, so that others take it for dead.",
+	"SLEEP <seconds>", "    Blocks the whole node for the given time.",
 	"HELP", "    Prints this help.",
 }
 
@@ -55,15 +55,16 @@ const (
 	errSleep        Error = "ERR DEBUG SLEEP is supported for 0 seconds only"
 )
 
-// Debugger is a Server that does for DEBUG what is of use to tests only.
+// Debugger is a Server that supports the DEBUG subcommands for tests.
 type Debugger interface {
-	// Sleep has the node stand still for some milliseconds. It reports false if it cannot.
+	// Sleep blocks the whole node for a time. It reports false if it cannot.
 	Sleep(milliseconds int64) bool
-	// LetScriptsDebug says whether scripts may call DEBUG PROTOCOL, DEBUG SLEEP and CLIENT LIST.
+	// LetScriptsDebug sets whether scripts may call DEBUG PROTOCOL, DEBUG SLEEP and CLIENT LIST.
 	LetScriptsDebug(allowed bool)
 }
 
-// debugger returns the server as one, or writes an error reply: what it does harms others, so enable-debug-command has to allow it.
+// debugger returns the server's Debugger, or writes an error reply. Its methods harm other clients,
+// so enable-debug-command must allow them.
 func (c *Context) debugger() Debugger {
 	d, ok := c.Server.(Debugger)
 	if !ok || !c.Settings.AllowsDebug(c.Session.Local()) {
@@ -73,7 +74,8 @@ func (c *Context) debugger() Debugger {
 	return d
 }
 
-// debugReload takes the options of Redis, which goes wrong if a key comes that is there, and may be told to merge them.
+// debugReload implements DEBUG RELOAD. As in Redis, NOFLUSH fails on an existing key unless MERGE
+// is given.
 func debugReload(c *Context) {
 	keeps, merges := false, false
 	for _, word := range c.Args[2:] {
@@ -159,8 +161,8 @@ func debugObject(c *Context) {
 		c.encodingOf(value), value.Len(), value.AccessRecord(), c.Space.Idle(value)))
 }
 
-// debugDigests returns a digest for each key, Redis's own, which redis-cli compares between nodes; zeros for a key that is
-// not there.
+// debugDigests implements DEBUG DIGEST-VALUE, with zeros for an absent key. The digests match
+// Redis's, because redis-cli compares them between nodes.
 func debugDigests(c *Context) {
 	keys := c.Args[2:]
 	c.Reply.Array(len(keys))
@@ -173,10 +175,10 @@ func debugDigests(c *Context) {
 	}
 }
 
-// valueDigest is a digest of a value, as DEBUG DIGEST-VALUE makes it.
+// valueDigest is a digest as DEBUG DIGEST-VALUE computes it.
 type valueDigest [sha1.Size]byte
 
-// blend adds data in a way that does not depend on the order, mix in one that does.
+// blend adds data to the digest so that order does not matter. With mix it does.
 func (d *valueDigest) blend(data []byte) {
 	for i, b := range sha1.Sum(data) {
 		d[i] ^= b
@@ -202,9 +204,9 @@ func (d *valueDigest) addValue(value keyspace.Value) {
 	}
 }
 
-var shutdownRow = &Row{
+var shutdownSpec = &Spec{
 	Name: "shutdown", Arity: -1, Flags: Admin | NoScript | Loading | Stale | NoMulti | AllowBusy,
-	Group: "server", Since: "1.0.0", Summary: "Ends the server.", Complexity: "O(N) in what is saved",
+	Group: "server", Since: "1.0.0", Summary: "Shuts down the server.", Complexity: "O(N) in the data to be saved",
 	Arguments: []Argument{
 		{Name: "save-selector", Type: OneOf, Optional: true, Arguments: []Argument{token("NOSAVE", ""), token("SAVE", "")}},
 		{Name: "now", Type: TokenArgument, Token: "NOW", Since: "7.0.0", Optional: true},
@@ -216,11 +218,11 @@ var shutdownRow = &Row{
 
 const errNoShutdown Error = "ERR No shutdown in progress."
 
-// ErrShutdown refuses an end by which something would be lost.
+// ErrShutdown is the error for a SHUTDOWN that would lose data.
 const ErrShutdown Error = "ERR Errors trying to SHUTDOWN. Check logs."
 
-// shutdown asks for the end and answers nothing, unless that is refused: the client sees the connection close. There is nothing to abort, since
-// the end does not wait.
+// shutdown implements SHUTDOWN. On success there is no reply, and the client sees the connection
+// close. ABORT always fails, because a shutdown never waits.
 func shutdown(c *Context) {
 	var options StopOptions
 	abort := false

@@ -1,23 +1,30 @@
-// Package command holds the commands that clients send: one Row for each, with all that is to be known of it (name,
-// arity, flags, keys, help) and the function that runs it.
+// Package command implements the Redis commands. Each has a Spec, which holds its name, arity,
+// flags, key positions and documentation, and the function that runs it. It is an implementation
+// package: its exported names keep working, but new programs should not use them.
 //
-// A node takes a command through three steps, and may put its own checks between them:
+// A node takes a command through three stages, and adds its own checks between them:
 //
-//	args ──► Resolve ──► Row ──► KeyPositions ──► slot: served here? ──► Row.Run(Context) ──► reply
-//	            │                                      │                     │
-//	            └─ unknown, wrong arity: Refusal       └─ MOVED, …           ├─ Context.Apply ───► Space, Server.Emit
-//	                                                                         └─ Context.Propose ─► Server.Propose (replies later)
+//	args ──► Resolve ──► KeyPositions ──► Spec.Run(Context) ──► reply
+//	            │             │              ├─ Context.Apply ───► Server.Apply
+//	            │             │              └─ Context.Propose ─► Server.Propose (replies later)
+//	            │             └─ slot not served here: MOVED, ASK, …
+//	            └─ unknown command or wrong arity: Refusal
 //
-// A command reads the Space and writes it by effects only: it computes the result on the owner and applies that, so
-// INCR becomes a Set and EXPIRE an absolute time. A key that is found past its time is deleted by an effect of its own,
-// before the command's.
+// A command reads the keyspace directly, but changes it only by applying mutations. A mutation
+// holds the result that the primary computed, so INCR becomes a Set, and EXPIRE an absolute time.
+// When a command finds an expired key, it first deletes the key with a separate mutation.
 //
-// Replies, error texts, flags and key specifications are those of Redis 7.2. The golden scripts in testdata were
-// recorded from a Redis server and are replayed by go test. Where a reply is words for humans (HELP, summaries), the
-// words are Ember's.
+// Replies, error messages, flags and key specifications match Redis 7.2. The golden scripts in
+// testdata/redis were recorded from a Redis server, and go test replays them. Prose for humans
+// (HELP, summaries) is Ember's own.
 //
-// All numbers are exact and equal on every architecture, those of INCRBYFLOAT included (extended.go). DUMP's payloads are
-// those of Redis's RDB files (payload.go, lzf.go).
+// All arithmetic gives identical results on every architecture, including INCRBYFLOAT
+// (extended.go). DUMP payloads use Redis's RDB format (package rdb).
 //
-// Sources: the Redis command reference and, for what it leaves open, the behaviour of Redis 7.0.15 and 7.2.
+// To add a command, add its Spec to one of the lists that table.go names. If it takes keys, add an
+// example to key_examples_test.go. If it can do more work than its arguments and reply show, charge
+// for that work (work.go).
+//
+// Sources: the Redis command reference and, where that is silent, the behaviour of Redis 7.0.15 and
+// 7.2.
 package command

@@ -2,17 +2,17 @@ package command
 
 import "strings"
 
-// describeKeys writes the key specifications of COMMAND INFO: how a client finds the keys among the arguments.
-func (c *Context) describeKeys(row *Row) {
+// describeKeys writes the key specifications of COMMAND INFO, from which clients locate keys.
+func (c *Context) describeKeys(spec *Spec) {
 	switch {
-	case len(row.KeyParts) > 0:
-		c.Reply.Set(len(row.KeyParts))
-		for i := range row.KeyParts {
-			c.describeKeySpec(&row.KeyParts[i])
+	case len(spec.KeyParts) > 0:
+		c.Reply.Set(len(spec.KeyParts))
+		for i := range spec.KeyParts {
+			c.describeKeySpec(&spec.KeyParts[i])
 		}
-	case row.Keys.Step > 0:
+	case spec.Keys.Step > 0:
 		c.Reply.Set(1)
-		c.describeKeySpec(&row.Keys)
+		c.describeKeySpec(&spec.Keys)
 	default:
 		c.Reply.Set(0)
 	}
@@ -75,46 +75,46 @@ func (c *Context) describeKeySpec(keys *KeySpec) {
 	w.Map(3)
 	last := keys.Last
 	if last >= 0 {
-		last -= keys.First // a last key that does not count from the end counts from the first
+		last -= keys.First // a non-negative last key is relative to the first
 	}
 	c.fieldInt("lastkey", last)
 	c.fieldInt("keystep", keys.Step)
 	c.fieldInt("limit", keys.Limit)
 }
 
-// commandDocs writes a map from names to documentation. Names that are unknown are left out.
+// commandDocs writes a map from names to documentation. It skips unknown names.
 func commandDocs(c *Context) {
-	rows := commands.rows
+	specs := commands.specs
 	if names := c.Args[2:]; len(names) > 0 {
-		rows = nil
+		specs = nil
 		for _, name := range names {
-			if row := byFullName(name); row != nil {
-				rows = append(rows, row)
+			if spec := byFullName(name); spec != nil {
+				specs = append(specs, spec)
 			}
 		}
 	}
-	c.documentRows(rows)
+	c.documentSpecs(specs)
 }
 
-func (c *Context) documentRows(rows []*Row) {
-	c.Reply.Map(len(rows))
-	for _, row := range rows {
-		c.Reply.BulkString(row.Name)
-		c.document(row)
+func (c *Context) documentSpecs(specs []*Spec) {
+	c.Reply.Map(len(specs))
+	for _, spec := range specs {
+		c.Reply.BulkString(spec.Name)
+		c.document(spec)
 	}
 }
 
 // document writes the map that documents a command.
-func (c *Context) document(row *Row) {
+func (c *Context) document(spec *Spec) {
 	fields := []Field{
-		{"summary", row.Summary}, {"since", row.Since}, {"group", row.Group}, {"complexity", row.Complexity},
+		{"summary", spec.Summary}, {"since", spec.Since}, {"group", spec.Group}, {"complexity", spec.Complexity},
 	}
 	size := len(fields)
-	deprecated := row.DeprecatedSince != ""
+	deprecated := spec.DeprecatedSince != ""
 	if deprecated {
 		size += 3
 	}
-	for _, present := range [...]bool{row.Internal, len(row.Arguments) > 0, len(row.Subcommands) > 0} {
+	for _, present := range [...]bool{spec.Internal, len(spec.Arguments) > 0, len(spec.Subcommands) > 0} {
 		if present {
 			size++
 		}
@@ -126,20 +126,20 @@ func (c *Context) document(row *Row) {
 	if deprecated {
 		c.Reply.BulkString("doc_flags")
 		c.statusSet([]string{"deprecated"})
-		c.field("deprecated_since", row.DeprecatedSince)
-		c.field("replaced_by", row.ReplacedBy)
+		c.field("deprecated_since", spec.DeprecatedSince)
+		c.field("replaced_by", spec.ReplacedBy)
 	}
-	if row.Internal {
+	if spec.Internal {
 		c.Reply.BulkString("doc_flags")
 		c.statusSet([]string{"syscmd"})
 	}
-	if len(row.Arguments) > 0 {
+	if len(spec.Arguments) > 0 {
 		c.Reply.BulkString("arguments")
-		c.documentArguments(row.Arguments)
+		c.documentArguments(spec.Arguments)
 	}
-	if len(row.Subcommands) > 0 {
+	if len(spec.Subcommands) > 0 {
 		c.Reply.BulkString("subcommands")
-		c.documentRows(row.Subcommands)
+		c.documentSpecs(spec.Subcommands)
 	}
 }
 
@@ -150,7 +150,8 @@ func (c *Context) documentArguments(arguments []Argument) {
 	}
 }
 
-// documentArgument writes the map that documents an argument. Every field of it is optional but the name and the type.
+// documentArgument writes the map that documents an argument. Only the name and type are always
+// present.
 func (c *Context) documentArgument(a *Argument) {
 	fields := []Field{{"name", a.Name}, {"type", string(a.Type)}}
 	if !a.composite() {

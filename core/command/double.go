@@ -10,21 +10,22 @@ import (
 	"github.com/ember-cluster/ember/core/resp"
 )
 
-// parseScore reads a score as C's strtod does, without blanks before or behind it. It refuses what is not a number, and what is too large, or
-// too small, but not zero.
+// parseScore parses a score like C's strtod, without surrounding whitespace. It rejects NaN,
+// overflow, and underflow to zero.
 //
-// float: a number that a client has sent, read exactly and not computed with
+// float: client input, parsed exactly and not used in arithmetic
 func parseScore(text []byte) (keyspace.Score, bool) {
-	if number, ok := keyspace.ParseInteger(text); ok && int64(int32(number)) == number { // as most are
+	// the common case
+	if number, ok := keyspace.ParseInteger(text); ok && int64(int32(number)) == number {
 		return keyspace.IntegerScore(int32(number)), true
 	}
 	digits := bytes.TrimLeft(text, "+-")
 	if len(text)-len(digits) > 1 || bytes.IndexByte(digits, '_') >= 0 {
-		return 0, false // what Go takes beyond C
+		return 0, false // Go accepts these, but C does not
 	}
 	literal := string(text)
 	if len(digits) > 2 && digits[0] == '0' && lower(digits[1]) == 'x' && !bytes.ContainsAny(digits, "pP") {
-		literal += "p0" // what C takes beyond Go
+		literal += "p0" // C allows omitting the exponent, but Go does not
 	}
 	number, err := strconv.ParseFloat(literal, 64)
 	if err != nil || math.IsNaN(number) || number == 0 && !spellsZero(digits) {
@@ -33,7 +34,7 @@ func parseScore(text []byte) (keyspace.Score, bool) {
 	return keyspace.ScoreOf(number), true
 }
 
-// spellsZero reports whether all digits of a number are zeros, those of its exponent aside.
+// spellsZero reports whether all digits of a number's mantissa are zero.
 func spellsZero(digits []byte) bool {
 	exponent := "eE"
 	if len(digits) > 1 && lower(digits[1]) == 'x' {
@@ -46,9 +47,10 @@ func spellsZero(digits []byte) bool {
 	return len(bytes.Trim(digits, "0.")) == 0
 }
 
-// addScores returns the sum of two scores, or false if there is none: infinity less infinity.
+// addScores returns a + b, or false if that is NaN (infinity minus infinity).
 //
-// float: sorted sets are defined on floating-point numbers, and one IEEE addition is the same on every machine
+// float: sorted sets are defined on floating-point numbers, and one IEEE addition is the same on
+// every machine
 func addScores(a, b keyspace.Score) (keyspace.Score, bool) {
 	sum := a.Float() + b.Float()
 	if math.IsNaN(sum) {
@@ -67,10 +69,10 @@ func appendScore(dst []byte, s keyspace.Score) []byte { return resp.AppendDouble
 // float: formatted for the client only
 func (c *Context) score(s keyspace.Score) { c.Reply.Double(s.Float()) }
 
-// parseLooseScore reads a number as those that end a range of scores are read: there may be blanks before it, nothing at all is 0, and what is
-// too large is infinite.
+// parseLooseScore parses a bound of a score range. It allows leading whitespace, an empty string is
+// 0, and overflow gives infinity.
 //
-// float: a number that a client has sent, read exactly and not computed with
+// float: client input, parsed exactly and not used in arithmetic
 func parseLooseScore(text []byte) (keyspace.Score, bool) {
 	if end := bytes.IndexByte(text, 0); end >= 0 {
 		text = text[:end]
@@ -89,7 +91,8 @@ func parseLooseScore(text []byte) (keyspace.Score, bool) {
 
 // multiplyScores returns the product of two scores, or 0 for infinity times 0.
 //
-// float: sorted sets are defined on floating-point numbers, and one IEEE multiplication is the same on every machine
+// float: sorted sets are defined on floating-point numbers, and one IEEE multiplication is the same
+// on every machine
 func multiplyScores(a, b keyspace.Score) keyspace.Score {
 	product := a.Float() * b.Float()
 	if math.IsNaN(product) {

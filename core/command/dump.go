@@ -16,11 +16,11 @@ var restoreArguments = []Argument{
 	{Name: "frequency", Type: IntegerArgument, Token: "FREQ", Since: "5.0.0", Optional: true},
 }
 
-var dumpRows = []*Row{
+var dumpSpecs = []*Spec{
 	{
 		Name: "dump", Arity: 2, Flags: ReadOnly, Categories: KeyspaceCategory, Keys: oneKey("RO access"),
 		Tips:  []string{"nondeterministic_output"},
-		Group: "generic", Since: "2.6.0", Summary: "Returns the value of a key in a form that RESTORE takes.",
+		Group: "generic", Since: "2.6.0", Summary: "Returns a key's value serialized for RESTORE.",
 		Complexity: "O(N) in the length of the value",
 		Arguments:  []Argument{{Name: "key", Type: KeyArgument}},
 		Run:        dump,
@@ -28,7 +28,7 @@ var dumpRows = []*Row{
 	{
 		Name: "restore", Arity: -4, Flags: Write | DenyOOM, Categories: KeyspaceCategory | DangerousCategory,
 		Keys:  oneKey("OW update"),
-		Group: "generic", Since: "2.6.0", Summary: "Makes a key of what DUMP has returned.",
+		Group: "generic", Since: "2.6.0", Summary: "Creates a key from the output of DUMP.",
 		Complexity: "O(N) in the length of the value",
 		Arguments:  restoreArguments,
 		Run:        restore,
@@ -36,7 +36,7 @@ var dumpRows = []*Row{
 	{
 		Name: "restore-asking", Arity: -4, Flags: Write | DenyOOM | Asking, Categories: KeyspaceCategory | DangerousCategory,
 		Keys:  oneKey("OW update"),
-		Group: "server", Since: "3.0.0", Summary: "Does what RESTORE does, in a slot that is being imported.",
+		Group: "server", Since: "3.0.0", Summary: "Like RESTORE, but for a slot that is being imported.",
 		Complexity: "O(N) in the length of the value",
 		Internal:   true,
 		Arguments:  restoreArguments,
@@ -64,15 +64,16 @@ func dump(c *Context) {
 	c.Reply.Bulk(c.encoder.AppendPayload(nil, value))
 }
 
-// restoreOptions are what may stand behind RESTORE's payload.
+// restoreOptions are the options of RESTORE.
 type restoreOptions struct {
 	replace, absolute bool
-	// idle and frequency say that there is one, seconds and counter which.
-	idle, frequency  bool
+	// idle and frequency are set if IDLETIME or FREQ is given.
+	idle, frequency bool
+	// seconds and counter are the values of IDLETIME and FREQ.
 	seconds, counter int64
 }
 
-// restoreOptions reads the options, or writes an error reply.
+// restoreOptions parses the options, or writes an error reply.
 func (c *Context) restoreOptions(args [][]byte) (o restoreOptions, ok bool) {
 	for i := 0; i < len(args); i++ {
 		switch word := args[i]; {
@@ -110,7 +111,7 @@ func (c *Context) restoreOptions(args [][]byte) (o restoreOptions, ok bool) {
 	return o, true
 }
 
-// restore leaves a key whose time has passed already absent, and is content with that.
+// restore implements RESTORE. If the expiry time has passed, it succeeds and leaves the key absent.
 func restore(c *Context) {
 	key := c.Args[1]
 	options, ok := c.restoreOptions(c.Args[4:])
@@ -139,15 +140,15 @@ func restore(c *Context) {
 	switch {
 	case expireAt == 0 || expireAt > c.Wall:
 		c.restoreValue(key, &value, expireAt, found)
-		c.restoreUse(key, options)
+		c.restoreAccess(key, options)
 	case found:
 		c.Apply(keyspace.Effect{Kind: keyspace.Delete, Slot: c.Slot, Key: key})
 	}
 	c.ok()
 }
 
-// restoreUse takes over what another server knew of a key's use, if this one records the same.
-func (c *Context) restoreUse(key []byte, o restoreOptions) {
+// restoreAccess applies IDLETIME or FREQ, if the eviction policy tracks that.
+func (c *Context) restoreAccess(key []byte, o restoreOptions) {
 	switch byFrequency := c.Settings.Eviction.Policy.ByFrequency(); {
 	case o.idle && !byFrequency:
 		c.Space.SetIdle(c.Slot, key, o.seconds)
@@ -156,7 +157,7 @@ func (c *Context) restoreUse(key []byte, o restoreOptions) {
 	}
 }
 
-// restoreExpiry returns when the key ends, 0 for never, or writes an error reply.
+// restoreExpiry returns the expiry time, or 0 for none, or writes an error reply.
 func (c *Context) restoreExpiry(absolute bool) (expireAt int64, ok bool) {
 	ttl, ok := c.integer(c.Args[2])
 	switch {
@@ -168,10 +169,10 @@ func (c *Context) restoreExpiry(absolute bool) (expireAt int64, ok bool) {
 	case ttl == 0 || absolute:
 		return ttl, true
 	}
-	return ttl + c.Wall, true // beyond 64 bits it wraps around to a time long past, as in Redis
+	return ttl + c.Wall, true // an overflow wraps to a time in the past, as in Redis
 }
 
-// restoreValue makes a key of a value, in the place of what was there.
+// restoreValue stores value under key, replacing any existing value.
 func (c *Context) restoreValue(key []byte, value *rdb.Value, expireAt int64, found bool) {
 	c.chargeBytes(len(value.Text))
 	for _, element := range value.Elements {
@@ -185,9 +186,9 @@ func (c *Context) restoreValue(key []byte, value *rdb.Value, expireAt int64, fou
 		return
 	}
 	if found {
-		before := c.Calls(eventReplaced)
+		before := c.SetEvent(eventReplaced)
 		c.Apply(keyspace.Effect{Kind: keyspace.Delete, Slot: c.Slot, Key: key})
-		c.Calls(before)
+		c.SetEvent(before)
 	}
 	switch value.Kind {
 	case keyspace.Stream:

@@ -8,29 +8,30 @@ import (
 	"github.com/ember-cluster/ember/core/slots"
 )
 
-// Keyspace events tell those who subscribe to them what happens to keys, if notify-keyspace-events asks for it:
+// Keyspace notifications publish changes of keys if notify-keyspace-events enables them:
 //
-//	LPOP l ──► Apply takes out the last element: Events notes a change of l, called like the command
-//	       └─► behind the command it is told: __keyspace@0__:l lpop, __keyevent@0__:lpop l, and the same with del
+//	LPOP l ──► Apply removes the last element, and Events records a change "lpop" of l
+//	       └─► after the command, Events publishes "lpop" and then "del", each on
+//	           __keyspace@0__:l and on __keyevent@0__:<event>
 //
-// A change is called like the command that makes it, or as the command's row says (Row.Event). A command that changes several keys in different
-// senses says so by Context.Calls.
+// An event is named after its command, or by Spec.Event. A command that causes several different
+// events names each with Context.SetEvent.
 
-// Event is what a change of a key is called.
+// Event is the name of a keyspace event.
 type Event string
 
-// Events that are no command's.
+// Events that are not named after a command.
 const (
 	EventDeleted Event = "del"
 	EventEvicted Event = "evicted"
 	EventExpired Event = "expired"
-	// eventFieldsExpired is what becomes of EventExpired if it is not the key that has ended.
+	// eventFieldsExpired replaces EventExpired if only fields of a hash have expired.
 	eventFieldsExpired Event = "hexpired"
 	eventCreated       Event = "new"
 	eventMissed        Event = "keymiss"
-	// eventReplaced is the end of a value in whose place the same command puts another one. Nobody is told of it.
+	// eventReplaced is the deletion of a value that the same command replaces. It is not published.
 	eventReplaced Event = "replaced"
-	// eventUnnamed is a change of which the command itself tells.
+	// eventUnnamed is a change for which the command adds its own events.
 	eventUnnamed Event = "unnamed"
 )
 
@@ -51,15 +52,16 @@ var eventNames = map[settings.EventClasses][]Event{
 	settings.ExpiredEvents: {EventExpired}, settings.EvictedEvents: {EventEvicted}, settings.NewKeyEvents: {eventCreated}, settings.MissedKeyEvents: {eventMissed},
 }
 
-// eventTraits is what is known of an event.
+// eventTraits are the properties of an event.
 type eventTraits struct {
 	class settings.EventClasses
-	// takes says that it takes something out of a key: it is told also if nothing is left, ahead of the key's deletion.
-	takes bool
-	// ends says that it is the key's deletion itself.
-	ends bool
-	// anew says that the key is a new one for Redis, whatever had the name before.
-	anew bool
+	// removes is set if the event removes elements. It is published even if the key becomes empty,
+	// before the key's del event.
+	removes bool
+	// deletes is set if the event is itself the deletion of the key.
+	deletes bool
+	// creates is set if Redis treats the key as new even if the name existed.
+	creates bool
 }
 
 var traitsOfEvents = func() map[Event]eventTraits {
@@ -73,36 +75,37 @@ var traitsOfEvents = func() map[Event]eventTraits {
 		"lpop", "rpop", "lrem", "ltrim", "srem", "spop", "hdel", eventFieldsExpired, "zrem", "zremrangebyrank", "zremrangebyscore", "zremrangebylex", "zpopmin",
 		"zpopmax",
 	} {
-		traits[name] = eventTraits{class: traits[name].class, takes: true}
+		traits[name] = eventTraits{class: traits[name].class, removes: true}
 	}
 	for _, name := range []Event{EventExpired, EventEvicted} {
-		traits[name] = eventTraits{class: traits[name].class, takes: true, ends: true}
+		traits[name] = eventTraits{class: traits[name].class, removes: true, deletes: true}
 	}
 	for _, name := range []Event{"copy_to", "restore"} {
-		traits[name] = eventTraits{class: traits[name].class, anew: true}
+		traits[name] = eventTraits{class: traits[name].class, creates: true}
 	}
 	return traits
 }()
 
-// Events notes what a command does to keys, until Tell tells those who subscribe to it.
+// Events records a command's changes until Publish sends them to subscribers.
 type Events struct {
-	context *Context
-	classes settings.EventClasses
-	noted   []notedChange
+	context  *Context
+	classes  settings.EventClasses
+	recorded []recordedChange
 }
 
-// notedChange is what a command does to a key.
-type notedChange struct {
+// recordedChange is one command's change of one key.
+type recordedChange struct {
 	event Event
 	slot  slots.Slot
 	key   []byte
-	// before says whether the key was there.
+	// before is set if the key existed before the change.
 	before bool
-	// told says that the command has told what there is to tell, whatever becomes of the key.
-	told bool
+	// explicit is set for an event that the command added itself. It is published whatever happens
+	// to the key.
+	explicit bool
 }
 
-// Listen has the changes of the data noted from now on as far as classes want them, in the context's Events.
+// Listen enables keyspace notifications for the given classes, or disables them if there are none.
 func (c *Context) Listen(classes settings.EventClasses) {
 	c.event, c.Events = "", nil
 	if classes.Heard() {
@@ -110,22 +113,24 @@ func (c *Context) Listen(classes settings.EventClasses) {
 	}
 }
 
-// Calls says what the next changes are called, by the command's row again if event is empty, and returns what they were called before.
-func (c *Context) Calls(event Event) (before Event) {
+// SetEvent sets the event name for the following changes, and returns the previous name. An empty
+// name restores the Spec's.
+func (c *Context) SetEvent(event Event) (before Event) {
 	before, c.event = c.event, event
 	return before
 }
 
-// tells notes an event that comes with no effect of its own.
-func (c *Context) tells(event Event, key []byte) {
+// addEvent records an event that has no mutation of its own.
+func (c *Context) addEvent(event Event, key []byte) {
 	if c.Events != nil {
-		c.Events.noted = append(c.Events.noted, notedChange{event: event, key: bytes.Clone(key), told: true})
+		c.Events.recorded = append(c.Events.recorded, recordedChange{event: event, key: bytes.Clone(key), explicit: true})
 	}
 }
 
-// Note notes an effect that is about to be applied. What one command does to a key by several effects is one change.
-func (e *Events) Note(effect *keyspace.Effect) {
-	change := notedChange{event: e.context.event, slot: effect.Slot, key: effect.Key}
+// Record records a mutation that is about to be applied. Several mutations of one key by one
+// command count as one change.
+func (e *Events) Record(effect *keyspace.Effect) {
+	change := recordedChange{event: e.context.event, slot: effect.Slot, key: effect.Key}
 	if change.event == "" {
 		change.event = e.context.Row.Event
 	}
@@ -141,8 +146,8 @@ func (e *Events) Note(effect *keyspace.Effect) {
 			change.event = eventFieldsExpired
 		}
 	}
-	if last := len(e.noted) - 1; last >= 0 && bytes.Equal(e.noted[last].key, change.key) {
-		switch was := &e.noted[last]; {
+	if last := len(e.recorded) - 1; last >= 0 && bytes.Equal(e.recorded[last].key, change.key) {
+		switch was := &e.recorded[last]; {
 		case was.event == eventReplaced:
 			was.event = change.event
 			return
@@ -151,35 +156,35 @@ func (e *Events) Note(effect *keyspace.Effect) {
 		}
 	}
 	change.key = bytes.Clone(change.key)
-	e.noted = append(e.noted, change)
+	e.recorded = append(e.recorded, change)
 }
 
-// Tell tells what has been noted, in Redis's order. The next changes are called by their rows again.
-func (e *Events) Tell() {
+// Publish publishes the recorded events in Redis's order, and resets the event name.
+func (e *Events) Publish() {
 	e.context.event = ""
-	for _, change := range e.noted {
+	for _, change := range e.recorded {
 		if change.event == eventUnnamed {
 			continue
 		}
 		traits := traitsOfEvents[change.event]
-		if change.told {
+		if change.explicit {
 			e.publish(traits.class, change.event, change.key)
 			continue
 		}
 		_, after := e.context.Space.Peek(change.slot, change.key)
 		gone := change.before && !after
-		if after && (!change.before || traits.anew) {
+		if after && (!change.before || traits.creates) {
 			e.publish(settings.NewKeyEvents, eventCreated, change.key)
 		}
-		if !gone || traits.takes {
+		if !gone || traits.removes {
 			e.publish(traits.class, change.event, change.key)
 		}
-		if gone && !traits.ends {
+		if gone && !traits.deletes {
 			e.publish(settings.GenericEvents, EventDeleted, change.key)
 		}
 	}
-	clear(e.noted)
-	e.noted = e.noted[:0]
+	clear(e.recorded)
+	e.recorded = e.recorded[:0]
 }
 
 func (e *Events) publish(class settings.EventClasses, event Event, key []byte) {

@@ -2,27 +2,27 @@ package command
 
 import "github.com/ember-cluster/ember/core/keyspace"
 
-// expiryCondition documents the options of EXPIRE and its kin.
+// expiryCondition documents the options of the EXPIRE family.
 var expiryCondition = Argument{Name: "condition", Type: OneOf, Since: "7.0.0", Optional: true, Arguments: []Argument{
 	token("NX", ""), token("XX", ""), token("GT", ""), token("LT", ""),
 }}
 
-var expiryRows = []*Row{
+var expirySpecs = []*Spec{
 	{
 		Name: "expire", Arity: -3, Flags: Write | Fast, Categories: KeyspaceCategory, Keys: oneKey("RW update"),
-		Group: "generic", Since: "1.0.0", Summary: "Lets a key end after some seconds.", Complexity: "O(1)",
+		Group: "generic", Since: "1.0.0", Summary: "Sets a key's time to live in seconds.", Complexity: "O(1)",
 		Arguments: []Argument{{Name: "key", Type: KeyArgument}, {Name: "seconds", Type: IntegerArgument}, expiryCondition},
 		Run:       func(c *Context) { c.changeExpiry(expiryUnit{set: true, seconds: true}) },
 	},
 	{
 		Name: "pexpire", Arity: -3, Flags: Write | Fast, Event: "expire", Categories: KeyspaceCategory, Keys: oneKey("RW update"),
-		Group: "generic", Since: "2.6.0", Summary: "Lets a key end after some milliseconds.", Complexity: "O(1)",
+		Group: "generic", Since: "2.6.0", Summary: "Sets a key's time to live in milliseconds.", Complexity: "O(1)",
 		Arguments: []Argument{{Name: "key", Type: KeyArgument}, {Name: "milliseconds", Type: IntegerArgument}, expiryCondition},
 		Run:       func(c *Context) { c.changeExpiry(expiryUnit{set: true}) },
 	},
 	{
 		Name: "expireat", Arity: -3, Flags: Write | Fast, Event: "expire", Categories: KeyspaceCategory, Keys: oneKey("RW update"),
-		Group: "generic", Since: "1.2.0", Summary: "Lets a key end at a time in Unix seconds.", Complexity: "O(1)",
+		Group: "generic", Since: "1.2.0", Summary: "Sets a key to expire at a Unix time in seconds.", Complexity: "O(1)",
 		Arguments: []Argument{
 			{Name: "key", Type: KeyArgument}, {Name: "unix-time-seconds", Type: TimeArgument}, expiryCondition,
 		},
@@ -30,7 +30,7 @@ var expiryRows = []*Row{
 	},
 	{
 		Name: "pexpireat", Arity: -3, Flags: Write | Fast, Event: "expire", Categories: KeyspaceCategory, Keys: oneKey("RW update"),
-		Group: "generic", Since: "2.6.0", Summary: "Lets a key end at a time in Unix milliseconds.", Complexity: "O(1)",
+		Group: "generic", Since: "2.6.0", Summary: "Sets a key to expire at a Unix time in milliseconds.", Complexity: "O(1)",
 		Arguments: []Argument{
 			{Name: "key", Type: KeyArgument}, {Name: "unix-time-milliseconds", Type: TimeArgument}, expiryCondition,
 		},
@@ -38,7 +38,7 @@ var expiryRows = []*Row{
 	},
 	{
 		Name: "expiretime", Arity: 2, Flags: ReadOnly | Fast, Categories: KeyspaceCategory, Keys: oneKey("RO access"),
-		Group: "generic", Since: "7.0.0", Summary: "Returns when a key will end, in Unix seconds.", Complexity: "O(1)",
+		Group: "generic", Since: "7.0.0", Summary: "Returns a key's expiry as a Unix time in seconds.", Complexity: "O(1)",
 		Arguments: []Argument{{Name: "key", Type: KeyArgument}},
 		NoTouch:   true,
 		Run: func(c *Context) {
@@ -49,7 +49,7 @@ var expiryRows = []*Row{
 	},
 	{
 		Name: "pexpiretime", Arity: 2, Flags: ReadOnly | Fast, Categories: KeyspaceCategory, Keys: oneKey("RO access"),
-		Group: "generic", Since: "7.0.0", Summary: "Returns when a key will end, in Unix milliseconds.", Complexity: "O(1)",
+		Group: "generic", Since: "7.0.0", Summary: "Returns a key's expiry as a Unix time in milliseconds.", Complexity: "O(1)",
 		Arguments: []Argument{{Name: "key", Type: KeyArgument}},
 		NoTouch:   true,
 		Run: func(c *Context) {
@@ -61,7 +61,7 @@ var expiryRows = []*Row{
 	{
 		Name: "ttl", Arity: 2, Flags: ReadOnly | Fast, Categories: KeyspaceCategory, Keys: oneKey("RO access"),
 		Tips:  []string{"nondeterministic_output"},
-		Group: "generic", Since: "1.0.0", Summary: "Returns in how many seconds a key will end.", Complexity: "O(1)",
+		Group: "generic", Since: "1.0.0", Summary: "Returns a key's time to live in seconds.", Complexity: "O(1)",
 		Arguments: []Argument{{Name: "key", Type: KeyArgument}},
 		NoTouch:   true,
 		Run: func(c *Context) {
@@ -73,7 +73,7 @@ var expiryRows = []*Row{
 	{
 		Name: "pttl", Arity: 2, Flags: ReadOnly | Fast, Categories: KeyspaceCategory, Keys: oneKey("RO access"),
 		Tips:  []string{"nondeterministic_output"},
-		Group: "generic", Since: "2.6.0", Summary: "Returns in how many milliseconds a key will end.",
+		Group: "generic", Since: "2.6.0", Summary: "Returns a key's time to live in milliseconds.",
 		Complexity: "O(1)",
 		Arguments:  []Argument{{Name: "key", Type: KeyArgument}},
 		NoTouch:    true,
@@ -85,7 +85,7 @@ var expiryRows = []*Row{
 	},
 	{
 		Name: "persist", Arity: 2, Flags: Write | Fast, Categories: KeyspaceCategory, Keys: oneKey("RW update"),
-		Group: "generic", Since: "2.2.0", Summary: "Lets a key stay for good.", Complexity: "O(1)",
+		Group: "generic", Since: "2.2.0", Summary: "Removes a key's expiry.", Complexity: "O(1)",
 		Arguments: []Argument{{Name: "key", Type: KeyArgument}},
 		Run:       persist,
 	},
@@ -96,11 +96,11 @@ const (
 	errExpiryGTLT Error = "ERR GT and LT options at the same time are not compatible"
 )
 
-// expiryOptions are the conditions under which EXPIRE changes a key: it has no expiry (NX), it has one (XX), the new
-// one is later (GT), the new one is sooner (LT). A key without expiry counts as ending at infinity.
+// expiryOptions are the conditions of EXPIRE: the key has no expiry (NX), it has one (XX), the new
+// one is later (GT), or it is sooner (LT). A key without an expiry counts as expiring at infinity.
 type expiryOptions struct{ none, some, later, sooner bool }
 
-// met reports whether the conditions hold for a change from one expiry to another; before is 0 if there is none.
+// met reports whether the conditions allow changing the expiry. before is 0 if there is none.
 func (o expiryOptions) met(before, after int64) bool {
 	switch {
 	case o.none && before != 0,
@@ -136,7 +136,7 @@ func parseExpiryOptions(args [][]byte) (o expiryOptions, err error) {
 	return o, nil
 }
 
-// changeExpiry executes EXPIRE and its kin. A time that has passed already deletes the key.
+// changeExpiry implements the EXPIRE family. A time in the past deletes the key.
 func (c *Context) changeExpiry(unit expiryUnit) {
 	key := c.Args[1]
 	options, err := parseExpiryOptions(c.Args[3:])
@@ -167,8 +167,8 @@ func (c *Context) changeExpiry(unit expiryUnit) {
 	c.Reply.Int(1)
 }
 
-// timeToLive returns how many milliseconds the command's key has left, or writes the reply for one that is not there or
-// does not end.
+// timeToLive returns the key's remaining milliseconds. If the key is absent or has no expiry, it
+// writes the reply itself and returns !ok.
 func (c *Context) timeToLive() (left int64, ok bool) {
 	value, found := c.read(c.Args[1])
 	switch {
@@ -182,7 +182,7 @@ func (c *Context) timeToLive() (left int64, ok bool) {
 	return 0, false
 }
 
-// roundToSeconds rounds milliseconds that are not negative.
+// roundToSeconds rounds non-negative milliseconds to the nearest second.
 func roundToSeconds(milliseconds int64) int64 { return int64((uint64(milliseconds) + 500) / 1000) }
 
 func persist(c *Context) {

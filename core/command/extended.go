@@ -5,30 +5,32 @@ import (
 	"math/big"
 )
 
-// Redis computes INCRBYFLOAT in C's long double, which on x86-64 is the 80-bit extended format: a mantissa of 64 bits
-// and an exponent of 15. The same is done here with math/big, on every architecture alike. An extended number is a
-// *big.Float of that precision whose range is checked whenever one is made.
+// Redis computes INCRBYFLOAT in C's long double, which on x86-64 is the 80-bit extended format,
+// with a 64-bit mantissa and a 15-bit exponent. This file emulates it with math/big, identically on
+// every architecture. An extended number is a *big.Float of that precision, whose range is checked
+// when it is created.
 //
-// The format's subnormal numbers, below 2^-16382, have fewer bits than the *big.Float that stands for them. That makes no
-// difference: they and their sums print as 0, and added to a number that does not, they vanish.
+// The format's subnormal numbers, below 2^-16382, have fewer bits than the *big.Float that
+// represents them. That is not observable: they and their sums print as 0, and they vanish when
+// added to a number that does not.
 const (
 	extendedPrecision = 64
 	// A finite number is below 2^maxExtendedExponent.
 	maxExtendedExponent = 16384
-	// maxExtendedText bounds the text of a number (MAX_LONG_DOUBLE_CHARS in Redis), in bytes.
+	// maxExtendedText limits the text of a number, in bytes (MAX_LONG_DOUBLE_CHARS in Redis).
 	maxExtendedText = 5*1024 - 1
-	// extendedDecimals is how many decimals are printed at most.
+	// extendedDecimals is the maximum number of decimals printed.
 	extendedDecimals = 17
 )
 
-// vanishing is the greatest number that is rounded to zero: half of the least subnormal one.
+// vanishing is the largest number that rounds to zero: half of the smallest subnormal.
 var vanishing = new(big.Float).SetMantExp(new(big.Float).SetInt64(1), -16446)
 
 func zeroExtended() *big.Float { return new(big.Float).SetPrec(extendedPrecision) }
 
-// parseExtended reads a number as C's strtold does, without blanks before or behind it: a decimal number with an optional
-// fraction and exponent, a hexadecimal one (0x1.8p3), or an infinity. It refuses what is not a number and what is too
-// large, or too small, but not zero.
+// parseExtended parses a number like C's strtold, without surrounding whitespace: decimal with an
+// optional fraction and exponent, hexadecimal (0x1.8p3), or infinity. It rejects NaN, overflow, and
+// underflow to zero.
 func parseExtended(text []byte) (*big.Float, bool) {
 	if len(text) > maxExtendedText {
 		return nil, false
@@ -54,14 +56,14 @@ func parseExtended(text []byte) (*big.Float, bool) {
 	return number, ok
 }
 
-// numeral is a number in parts: digits·base^exponent.
+// numeral is a number split into parts: digits·base^exponent.
 type numeral struct {
 	digits   []byte
 	exponent int
 }
 
-// splitNumeral finds the parts of a number whose exponent, if it has one, stands behind a letter. Each digit behind the
-// point makes the exponent less by fractionWeight.
+// splitNumeral splits a number whose optional exponent follows letter. Each fractional digit
+// reduces the exponent by fractionWeight.
 func splitNumeral(text []byte, isDigit func(byte) bool, letter byte, fractionWeight int) (n numeral, ok bool) {
 	i := 0
 	for ; i < len(text) && isDigit(text[i]); i++ {
@@ -87,7 +89,8 @@ func splitNumeral(text []byte, isDigit func(byte) bool, letter byte, fractionWei
 	return n, true
 }
 
-// parseExponent reads the letter, a sign and digits. What is far beyond any number's range is cut off there.
+// parseExponent parses the letter, a sign and digits. It clamps exponents that are far out of
+// range.
 func parseExponent(text []byte, letter byte) (int, bool) {
 	const limit = 1_000_000
 	if lower(text[0]) != letter {
@@ -128,7 +131,7 @@ func parseDecimal(text []byte) (*big.Float, bool) {
 	if len(n.digits) == 0 {
 		return zeroExtended(), true
 	}
-	// Powers of ten beyond the range need not be computed to be refused.
+	// Reject out-of-range powers of ten without computing them.
 	const most, least = 4933, -4951
 	if magnitude := len(n.digits) + n.exponent; magnitude > most || magnitude < least {
 		return nil, false
@@ -169,7 +172,7 @@ func addExtended(a, b *big.Float) (*big.Float, bool) {
 	return sum, sum.MantExp(nil) <= maxExtendedExponent
 }
 
-// appendExtended prints a finite number as C's "%.17Lf" does, and cuts zeros off the end of the fraction.
+// appendExtended formats a finite number like C's "%.17Lf", without trailing zeros.
 func appendExtended(dst []byte, number *big.Float) []byte {
 	text := number.Append(nil, 'f', extendedDecimals)
 	text = bytes.TrimRight(text, "0")

@@ -1,6 +1,6 @@
 package command
 
-// Flags say how a command behaves towards the server.
+// Flags are the command flags of COMMAND INFO.
 type Flags uint32
 
 const (
@@ -8,23 +8,23 @@ const (
 	Write Flags = 1 << iota
 	// ReadOnly reads keys and never changes them.
 	ReadOnly
-	// DenyOOM is refused when memory is short.
+	// DenyOOM is refused above maxmemory.
 	DenyOOM
 	// Admin manages the server.
 	Admin
-	// PubSub is about messages between clients.
+	// PubSub is a publish/subscribe command.
 	PubSub
 	// NoScript may not be called from scripts.
 	NoScript
-	// Blocking may have the client wait.
+	// Blocking may block the client.
 	Blocking
 	// Loading is served while the data is being loaded.
 	Loading
 	// Stale is served by a replica that has lost its primary.
 	Stale
-	// SkipSlowlog is not shown in the slow log: what it runs is.
+	// SkipSlowlog is left out of the slow log, which shows the commands that it runs instead.
 	SkipSlowlog
-	// Asking is served as if ASKING came before it.
+	// Asking is served as if ASKING preceded it.
 	Asking
 	// Fast takes O(1) or O(log N) time.
 	Fast
@@ -32,17 +32,17 @@ const (
 	NoAuth
 	// NoAsyncLoading is refused while a replica replaces its data.
 	NoAsyncLoading
-	// NoMulti may not be queued behind MULTI.
+	// NoMulti may not be queued in a transaction.
 	NoMulti
 	// AllowBusy is served while a script blocks the server.
 	AllowBusy
-	// SkipMonitor is shown to monitors by the command itself, ahead of what it runs.
+	// SkipMonitor shows itself to monitors, so that it appears before the commands that it runs.
 	SkipMonitor
-	// NoMandatoryKeys runs commands of its own, on keys that need not be among its arguments.
+	// NoMandatoryKeys runs other commands, whose keys need not be among its arguments.
 	NoMandatoryKeys
 )
 
-// flagNames are the words of COMMAND INFO, in the order of the bits.
+// flagNames are the names in COMMAND INFO, in bit order.
 var flagNames = [...]string{
 	"write", "readonly", "denyoom", "admin", "pubsub", "noscript", "blocking", "loading", "stale", "skip_slowlog", "asking", "fast", "no_auth",
 	"no_async_loading", "no_multi", "allow_busy", "skip_monitor", "no_mandatory_keys",
@@ -51,10 +51,10 @@ var flagNames = [...]string{
 // Has reports whether all of the flags are set.
 func (f Flags) Has(flags Flags) bool { return f&flags == flags }
 
-// Names returns the words of COMMAND INFO.
+// Names returns the names of the flags in COMMAND INFO.
 func (f Flags) Names() []string { return bitNames(uint32(f), flagNames[:]) }
 
-// Categories are ACL categories, groups of commands that a user can be allowed together.
+// Categories is a set of ACL categories.
 type Categories uint32
 
 const (
@@ -81,18 +81,18 @@ const (
 	ScriptingCategory
 )
 
-// categoryNames are the words of COMMAND INFO, in the order of the bits.
+// categoryNames are the names in COMMAND INFO, in bit order.
 var categoryNames = [...]string{
 	"@keyspace", "@read", "@write", "@set", "@sortedset", "@list", "@hash", "@string", "@bitmap", "@hyperloglog", "@geo", "@stream",
 	"@pubsub", "@admin", "@fast", "@slow", "@blocking", "@dangerous", "@connection", "@transaction", "@scripting",
 }
 
-// Names returns the words of COMMAND INFO.
+// Names returns the names of the categories in COMMAND INFO.
 func (c Categories) Names() []string { return bitNames(uint32(c), categoryNames[:]) }
 
-// AllCategories returns the row's categories together with those that follow from its flags.
-func (r *Row) AllCategories() Categories {
-	all := r.Categories
+// AllCategories returns the command's categories, including those that its flags imply.
+func (s *Spec) AllCategories() Categories {
+	all := s.Categories
 	for _, implied := range [...]struct {
 		flag       Flags
 		categories Categories
@@ -104,14 +104,14 @@ func (r *Row) AllCategories() Categories {
 		{Fast, FastCategory},
 		{Blocking, BlockingCategory},
 	} {
-		if r.Flags.Has(implied.flag) {
+		if s.Flags.Has(implied.flag) {
 			all |= implied.categories
 		}
 	}
-	if all&ScriptingCategory != 0 && r.Flags.Has(ReadOnly) {
-		all &^= ReadCategory // what a script may read is not for its command to say
+	if all&ScriptingCategory != 0 && s.Flags.Has(ReadOnly) {
+		all &^= ReadCategory // the script's own commands are checked instead
 	}
-	if !r.Flags.Has(Fast) {
+	if !s.Flags.Has(Fast) {
 		all |= SlowCategory
 	}
 	return all

@@ -2,7 +2,7 @@ package command
 
 import "github.com/ember-cluster/ember/core/keyspace"
 
-var floatRows = []*Row{{
+var floatSpecs = []*Spec{{
 	Name: "incrbyfloat", Arity: 3, Flags: Write | DenyOOM | Fast, Categories: StringCategory, Keys: oneKey("RW access update"),
 	Group: "string", Since: "2.6.0", Summary: "Adds a number to the floating-point number at a key; an absent key counts as 0.",
 	Complexity: "O(1)",
@@ -15,7 +15,8 @@ const (
 	errNaNInfinity Error = "ERR increment would produce NaN or Infinity"
 )
 
-// incrementByFloat keeps the key's expiry time. The effect carries the sum, so the rounding happens once, on the owner.
+// incrementByFloat implements INCRBYFLOAT and keeps the expiry. The mutation holds the sum, so only
+// the primary rounds.
 func incrementByFloat(c *Context) {
 	key := c.Args[1]
 	value, found, ok := c.findString(key)

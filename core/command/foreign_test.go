@@ -2,8 +2,8 @@ package command
 
 import "testing"
 
-// TestForeignParametersAreTakenWhereThatDeceivesNobody gives CONFIG SET what scripts give it.
-func TestForeignParametersAreTakenWhereThatDeceivesNobody(t *testing.T) {
+// TestHarmlessForeignParametersAreAccepted sends the CONFIG SET commands that setup scripts send.
+func TestHarmlessForeignParametersAreAccepted(t *testing.T) {
 	n := newTestNode()
 	for _, c := range []struct {
 		words []string
@@ -48,9 +48,9 @@ func TestNames(t *testing.T) {
 		}
 	}
 	for word, want := range map[string]string{"flushall": "", "get": "", "cfg": "", "CONFIG": "get", "Setup": "config", "set": "set", "own:flushall": "flushall"} {
-		row := n.Resolve([][]byte{[]byte(word)})
-		if row == nil && want != "" || row != nil && row.Name != want {
-			t.Errorf("%s is %v, not %q", word, row, want)
+		spec := n.Resolve([][]byte{[]byte(word)})
+		if spec == nil && want != "" || spec != nil && spec.Name != want {
+			t.Errorf("%s is %v, not %q", word, spec, want)
 		}
 	}
 	args := [][]byte{[]byte("setup"), []byte("gett")}

@@ -2,18 +2,20 @@ package command
 
 import "github.com/ember-cluster/ember/core/rdb"
 
-// Functions are what a Server has to offer that keeps libraries of functions.
+// Functions is a Server that supports function libraries.
 type Functions interface {
-	// LoadLibrary takes a library and returns its name. The error says what is wrong with it.
+	// LoadLibrary loads a library and returns its name.
 	LoadLibrary(code []byte, replace bool) (name string, err error)
-	// DeleteLibrary drops a library and reports whether it was there, FlushLibraries drops all.
+	// DeleteLibrary deletes a library and reports whether it existed.
 	DeleteLibrary(name []byte) bool
+	// FlushLibraries deletes all libraries.
 	FlushLibraries()
-	// RestoreLibraries takes the code of several libraries, or none of them. With flush, those that there are go first.
+	// RestoreLibraries loads all of the libraries or none. If flush is set, they replace all
+	// existing libraries.
 	RestoreLibraries(codes []string, flush, replace bool) error
-	// Libraries returns all, sorted by name.
+	// Libraries returns all libraries, sorted by name.
 	Libraries() []Library
-	// RunningFunction returns the function that runs.
+	// RunningFunction returns the function that is running, if any.
 	RunningFunction() (running RunningFunction, ok bool)
 }
 
@@ -23,20 +25,21 @@ type Library struct {
 	Functions  []LibraryFunction
 }
 
-// LibraryFunction is a function, with the words of its flags.
+// LibraryFunction is a function and the names of its flags.
 type LibraryFunction struct {
 	Name, Description string
 	Flags             []string
 }
 
-// RunningFunction is a function that takes long, or a script, whose name is its SHA-1, with the command that has called it.
+// RunningFunction is a long-running function or script, and the command that called it. A script's
+// name is its SHA-1.
 type RunningFunction struct {
 	Name         string
 	Command      [][]byte
 	Milliseconds int64
 }
 
-// flushMode documents the ways in which a flush may be executed.
+// flushMode documents the ASYNC and SYNC options.
 func flushMode(since, asyncSince, syncSince string) Argument {
 	return Argument{Name: "flush-type", Type: OneOf, Since: since, Optional: true, Arguments: []Argument{
 		token("ASYNC", asyncSince), token("SYNC", syncSince),
@@ -45,11 +48,11 @@ func flushMode(since, asyncSince, syncSince string) Argument {
 
 func isFlushMode(word []byte) bool { return isWord(word, "async") || isWord(word, "sync") }
 
-var functionRow = &Row{
+var functionSpec = &Spec{
 	Name: "function", Arity: -2,
-	Group: "scripting", Since: "7.0.0", Summary: "Commands about functions.",
+	Group: "scripting", Since: "7.0.0", Summary: "Manages function libraries.",
 	Complexity: "Depends on the subcommand.",
-	Subcommands: []*Row{
+	Subcommands: []*Spec{
 		{
 			Name: "function|delete", Arity: 3, Flags: NoScript | Write, Categories: ScriptingCategory,
 			Tips:  []string{"request_policy:all_shards", "response_policy:all_succeeded"},
@@ -59,7 +62,7 @@ var functionRow = &Row{
 		},
 		{
 			Name: "function|dump", Arity: 2, Flags: NoScript, Categories: ScriptingCategory,
-			Group: "scripting", Since: "7.0.0", Summary: "Returns all libraries in a form that FUNCTION RESTORE takes.",
+			Group: "scripting", Since: "7.0.0", Summary: "Returns all libraries serialized for FUNCTION RESTORE.",
 			Complexity: "O(N) in the number of functions",
 			Run:        functionDump,
 		},
@@ -73,7 +76,7 @@ var functionRow = &Row{
 		{
 			Name: "function|kill", Arity: 2, Flags: NoScript | AllowBusy, Categories: ScriptingCategory,
 			Tips:  []string{"request_policy:all_shards", "response_policy:one_succeeded"},
-			Group: "scripting", Since: "7.0.0", Summary: "Ends the function that runs, if it has not written.", Complexity: "O(1)",
+			Group: "scripting", Since: "7.0.0", Summary: "Stops the running function if it has not written.", Complexity: "O(1)",
 			Run: func(c *Context) { c.kill(true) },
 		},
 		{
@@ -89,7 +92,7 @@ var functionRow = &Row{
 		{
 			Name: "function|load", Arity: -3, Flags: NoScript | Write | DenyOOM, Categories: ScriptingCategory,
 			Tips:  []string{"request_policy:all_shards", "response_policy:all_succeeded"},
-			Group: "scripting", Since: "7.0.0", Summary: "Takes a library of functions.", Complexity: "O(N) in the length of the code",
+			Group: "scripting", Since: "7.0.0", Summary: "Loads a function library.", Complexity: "O(N) in the length of the code",
 			Arguments: []Argument{
 				{Name: "replace", Type: TokenArgument, Token: "REPLACE", Optional: true},
 				{Name: "function-code", Type: StringArgument},
@@ -99,7 +102,7 @@ var functionRow = &Row{
 		{
 			Name: "function|restore", Arity: -3, Flags: NoScript | Write | DenyOOM, Categories: ScriptingCategory,
 			Tips:  []string{"request_policy:all_shards", "response_policy:all_succeeded"},
-			Group: "scripting", Since: "7.0.0", Summary: "Takes the libraries that FUNCTION DUMP has returned.",
+			Group: "scripting", Since: "7.0.0", Summary: "Loads libraries from the output of FUNCTION DUMP.",
 			Complexity: "O(N) in the number of functions",
 			Arguments: []Argument{
 				{Name: "serialized-value", Type: StringArgument},
@@ -112,10 +115,10 @@ var functionRow = &Row{
 		{
 			Name: "function|stats", Arity: 2, Flags: NoScript | AllowBusy, Categories: ScriptingCategory,
 			Tips:  []string{"nondeterministic_output", "request_policy:all_shards", "response_policy:special"},
-			Group: "scripting", Since: "7.0.0", Summary: "Tells which function runs, and how many there are.", Complexity: "O(1)",
+			Group: "scripting", Since: "7.0.0", Summary: "Returns the running function and the numbers of libraries and functions.", Complexity: "O(1)",
 			Run: functionStatistics,
 		},
-		helpRow("function", "scripting", "7.0.0", ScriptingCategory),
+		helpSpec("function", "scripting", "7.0.0", ScriptingCategory),
 	},
 }
 
@@ -126,7 +129,7 @@ const (
 	errNoCode          Error = "ERR Function code is missing"
 	errRestorePolicy   Error = "ERR Wrong restore policy given, value should be either FLUSH, APPEND or REPLACE."
 	errFunctionPayload Error = "ERR failed loading the given functions payload"
-	// ErrNoFunction is the answer to who calls a function that there is not.
+	// ErrNoFunction is the error for a call of an unknown function.
 	ErrNoFunction Error = "ERR Function not found"
 )
 

@@ -8,13 +8,13 @@ import (
 )
 
 const (
-	errUnit        Error = "ERR unsupported unit provided. please use M, KM, FT, MI"
-	errNoSuchPlace Error = "ERR could not decode requested zset member"
+	errUnit         Error = "ERR unsupported unit provided. please use M, KM, FT, MI"
+	errNoSuchMember Error = "ERR could not decode requested zset member"
 )
 
-// position reads a longitude and a latitude, or writes an error reply.
+// position parses a longitude and a latitude, or writes an error reply.
 //
-// float: places are defined on floating-point numbers, and read exactly
+// float: coordinates are floating-point numbers, parsed exactly
 func (c *Context) position(args [][]byte) (position, bool) {
 	longitude, ok := parseScore(args[0])
 	latitude, ok2 := parseScore(args[1])
@@ -43,10 +43,10 @@ func sixDecimals(number float64) string {
 	return strconv.FormatFloat(number, 'f', 6, 64)
 }
 
-// maxFinite is the greatest number there is.
+// maxFinite is the largest finite float64.
 const maxFinite = 0x1p1023 * (1 + (1 - 0x1p-52))
 
-// metres reads how many metres a unit has, or writes an error reply.
+// metres parses a unit and returns its length in metres, or writes an error reply.
 //
 // float: distances are defined on floating-point numbers
 func (c *Context) metres(unit []byte) (float64, bool) {
@@ -64,8 +64,8 @@ func (c *Context) metres(unit []byte) (float64, bool) {
 	return 0, false
 }
 
-// placeOf returns where a member is.
-func placeOf(row keyspace.Row) position { return cellOfScore(row.Score()).center() }
+// positionOf returns a member's position.
+func positionOf(row keyspace.Row) position { return cellOfScore(row.Score()).center() }
 
 func geoAdd(c *Context) {
 	var o scoreOptions
@@ -88,11 +88,11 @@ func geoAdd(c *Context) {
 	var pairs [][]byte
 	var scores []keyspace.Score
 	for ; len(args) > 0; args = args[3:] {
-		place, ok := c.position(args)
+		point, ok := c.position(args)
 		if !ok {
 			return
 		}
-		score, _ := cellAt(place, cellSteps, maxLatitude).scores()
+		score, _ := cellAt(point, cellSteps, maxLatitude).scores()
 		pairs, scores = append(pairs, nil, args[2]), append(scores, score)
 	}
 	set, _, ok := c.findCollection(c.Args[1], keyspace.SortedSet)
@@ -129,7 +129,7 @@ func geoDistance(c *Context) {
 		c.Reply.Null()
 		return
 	}
-	c.distance(placeOf(a).distance(placeOf(b)) / unit)
+	c.distance(positionOf(a).distance(positionOf(b)) / unit)
 }
 
 // distance writes a distance, with four decimals.
@@ -162,14 +162,15 @@ func geoPositions(c *Context) {
 	c.Reply.Array(len(c.Args) - 2)
 	for _, member := range c.Args[2:] {
 		if row, found := set.Find(member); found {
-			c.coordinates(placeOf(row))
+			c.coordinates(positionOf(row))
 		} else {
 			c.Reply.NullArray()
 		}
 	}
 }
 
-// geoHashes writes geohashes as others have them: of a map up to the poles. They have 55 bits, of which the last ones are always 0 here.
+// geoHashes implements GEOHASH. Standard geohashes cover latitudes up to the poles and have 55
+// bits. The last five are always 0 here.
 func geoHashes(c *Context) {
 	const letters, length, poles = "0123456789bcdefghjkmnpqrstuvwxyz", 11, 90
 	set, _, ok := c.readCollection(c.Args[1], keyspace.SortedSet)
@@ -183,7 +184,7 @@ func geoHashes(c *Context) {
 			c.Reply.Null()
 			continue
 		}
-		number := cellAt(placeOf(row), cellSteps, poles).bits()
+		number := cellAt(positionOf(row), cellSteps, poles).bits()
 		var text [length]byte
 		for i := range text {
 			text[i] = letters[0]

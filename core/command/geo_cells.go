@@ -6,27 +6,28 @@ import (
 	"github.com/ember-cluster/ember/core/keyspace"
 )
 
-// A member's place is its score: an integer of 52 bits that divides the world into cells. Of its bits, from the highest on, one says in which
-// half of the longitudes it lies, the next in which half of the latitudes, and so on. Members whose first bits are the same lie in one cell and
-// have neighbouring scores.
+// A member's position is encoded in its score, a 52-bit geohash. From the most significant bit
+// down, the bits alternately select a half of the longitude range and a half of the latitude range.
+// Members with a common prefix are in the same cell and have adjacent scores.
 
 const (
-	// cellSteps is how often the world is halved in each direction.
+	// cellSteps is the number of times the map is halved in each direction.
 	cellSteps = 26
-	// The places that there can be: those of a square map (EPSG:3857).
+	// The valid coordinates are those of the square Web Mercator map (EPSG:3857).
 	maxLongitude, maxLatitude = 180, 85.05112878
 )
 
-// cell is a part of the map of which the sides are 1/2^steps of the whole. Its numbers count from the south-west. What lies exactly on the
-// eastern or northern edge of the map is in cells of its own behind it, as in Redis, and its scores have another bit.
+// cell is a part of the map whose sides are 1/2^steps of the whole. Columns and rows count from the
+// south-west. As in Redis, a position exactly on the eastern or northern edge falls into an extra
+// cell beyond it, and its score has an extra bit.
 type cell struct {
 	column, row uint32
 	steps       uint
 }
 
-// cellAt returns the cell with a place, on a map that goes up to a latitude.
+// cellAt returns the cell that contains p, on a map whose latitudes end at highest.
 //
-// float: a place becomes an integer by a subtraction, a division and a multiplication, each the same on every machine
+// float: one addition, division and multiplication, each identical on every machine
 func cellAt(p position, steps uint, highest float64) cell {
 	number := func(at, most float64) uint32 {
 		share := float64(float64(at+most) / float64(2*most))
@@ -35,7 +36,7 @@ func cellAt(p position, steps uint, highest float64) cell {
 	return cell{column: number(p.longitude, maxLongitude), row: number(p.latitude, highest), steps: steps}
 }
 
-// bits returns the cell's number in the order of scores.
+// bits returns the cell's geohash.
 func (c cell) bits() (number uint64) {
 	for i := range 32 {
 		number |= uint64(c.row>>i&1)<<(2*i) | uint64(c.column>>i&1)<<(2*i+1)
@@ -43,9 +44,9 @@ func (c cell) bits() (number uint64) {
 	return number
 }
 
-// cellOfScore returns the least cell of a score.
+// cellOfScore returns the smallest cell for a score.
 //
-// float: scores are floating-point numbers, and those of places integers
+// float: scores are floating-point numbers, but geohash scores are integers
 func cellOfScore(score keyspace.Score) cell {
 	c, number := cell{steps: cellSteps}, uint64(0)
 	if value := score.Float(); value >= 0 && value < 1<<63 {
@@ -68,7 +69,7 @@ func (c cell) bounds() (southWest, northEast position) {
 	return position{edge(c.column, maxLongitude), edge(c.row, maxLatitude)}, position{edge(c.column+1, maxLongitude), edge(c.row+1, maxLatitude)}
 }
 
-// center returns the middle of a cell, which stands for all places in it.
+// center returns the centre of a cell, which represents all positions in it.
 //
 // float: see cellAt
 func (c cell) center() position {
@@ -79,7 +80,7 @@ func (c cell) center() position {
 	}
 }
 
-// neighbour returns the cell so many columns to the east and rows to the north. The map goes on at its other side.
+// neighbour returns the cell at an offset to the east and north. The map wraps around.
 func (c cell) neighbour(east, north int) cell {
 	mask := uint32(1)<<c.steps - 1
 	if east != 0 {
@@ -91,12 +92,12 @@ func (c cell) neighbour(east, north int) cell {
 	return c
 }
 
-// around are the directions in which a search looks, one after the other.
+// around lists the neighbouring cells in search order.
 var around = [...]struct{ east, north int }{{0, 0}, {0, 1}, {0, -1}, {1, 0}, {-1, 0}, {1, 1}, {-1, 1}, {1, -1}, {-1, -1}}
 
-// area is what a search covers: a circle, or a box with two sides along circles of latitude.
+// area is the shape of a search: a circle, or a box with two sides along parallels.
 //
-// float: places are defined on floating-point numbers
+// float: coordinates are floating-point numbers
 type area struct {
 	center position
 	// radius, width and height are in metres. A box has no radius.
@@ -104,9 +105,9 @@ type area struct {
 	isBox                 bool
 }
 
-// distance returns how far a place is from the centre, or false if it is not in the area.
+// distance returns p's distance from the centre, and whether p is inside the area.
 //
-// float: see distance of position
+// float: see position.distance
 func (a *area) distance(p position) (metres float64, inside bool) {
 	if a.isBox {
 		if latitudeDistance(p.latitude, a.center.latitude) > a.height/2 ||
@@ -119,9 +120,9 @@ func (a *area) distance(p position) (metres float64, inside bool) {
 	return metres, metres <= a.radius
 }
 
-// corners returns the south-western and the north-eastern corner of what surrounds the area.
+// corners returns the south-west and north-east corners of the area's bounding box.
 //
-// float: see distance of position
+// float: see position.distance
 func (a *area) corners() (southWest, northEast position) {
 	width, height := a.radius, a.radius
 	if a.isBox {
@@ -137,9 +138,9 @@ func (a *area) corners() (southWest, northEast position) {
 		position{float64(a.center.longitude + aside), float64(a.center.latitude + up)}
 }
 
-// cosineAnywhere is cosine for angles of any size, which a large area has beyond the poles.
+// cosineAnywhere is cosine for any angle. A large area can extend beyond the poles.
 //
-// float: see distance of position
+// float: see position.distance
 func cosineAnywhere(x float64) float64 {
 	x = math.Mod(math.Abs(x), float64(4*halfPi.high))
 	switch {
@@ -151,9 +152,9 @@ func cosineAnywhere(x float64) float64 {
 	return cosine(float64(x - 4*halfPi.high))
 }
 
-// steps returns how small cells may be for nine of them to cover a radius.
+// steps returns the finest cell size at which nine cells cover the area.
 //
-// float: see distance of position
+// float: see position.distance
 func (a *area) steps() uint {
 	const halfEquator = 20037726.37
 	radius := a.radius
@@ -167,7 +168,7 @@ func (a *area) steps() uint {
 	for ; radius < halfEquator; radius *= 2 {
 		steps++
 	}
-	// Towards the poles the same angle is a shorter way.
+	// Near the poles the same angle spans a shorter distance.
 	if latitude := math.Abs(a.center.latitude); latitude > 66 {
 		steps--
 		if latitude > 80 {
@@ -177,9 +178,9 @@ func (a *area) steps() uint {
 	return uint(max(1, min(steps, cellSteps)))
 }
 
-// cells returns the cells that may have places of the area, in the order of around.
+// cells returns the cells that may intersect the area, in the order of around.
 //
-// float: see distance of position
+// float: see position.distance
 func (a *area) cells() (cells []cell) {
 	southWest, northEast := a.corners()
 	steps := a.steps()
@@ -201,7 +202,7 @@ func (a *area) cells() (cells []cell) {
 		beyond := direction.north < 0 && low.latitude < southWest.latitude || direction.north > 0 && high.latitude > northEast.latitude ||
 			direction.east < 0 && low.longitude < southWest.longitude || direction.east > 0 && high.longitude > northEast.longitude
 		c := middle.neighbour(direction.east, direction.north)
-		// On a map of few cells the same one lies in several directions.
+		// On a coarse map the same cell can be a neighbour in several directions.
 		if steps >= 2 && beyond || len(cells) > 0 && cells[len(cells)-1] == c {
 			continue
 		}
@@ -210,9 +211,9 @@ func (a *area) cells() (cells []cell) {
 	return cells
 }
 
-// scores returns the least score in a cell, and the least one behind it.
+// scores returns the half-open range of scores in a cell.
 //
-// float: the integers that scores of places are
+// float: geohash scores are exact integers
 func (c cell) scores() (from, to keyspace.Score) {
 	shift := 2 * (cellSteps - c.steps)
 	return keyspace.ScoreOf(float64(c.bits() << shift)), keyspace.ScoreOf(float64((c.bits() + 1) << shift))

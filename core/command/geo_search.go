@@ -17,45 +17,48 @@ const (
 	errAny            Error = "ERR the ANY argument requires COUNT argument"
 )
 
-// placeSearch is what GEOSEARCH and its kin have been asked for.
+// geoQuery is a parsed GEOSEARCH or GEORADIUS request.
 //
-// float: places are defined on floating-point numbers
-type placeSearch struct {
+// float: coordinates are floating-point numbers
+type geoQuery struct {
 	area area
-	// unit is how many metres the unit of distances has.
+	// unit is the length of the distance unit in metres.
 	unit float64
-	// hasCenter and hasShape say that area is complete.
+	// hasCenter and hasShape record which parts of area were given.
 	hasCenter, hasShape bool
 
-	withDistance, withHash, withPlace bool
-	descending, ascending             bool
-	// count is how many members are wanted, 0 for all. With any it need not be the nearest ones.
+	withDistance, withHash, withCoordinates bool
+	descending, ascending                   bool
+	// count is the number of members to return, or 0 for all.
 	count int64
-	any   bool
-	// store says that the result becomes the value of target, with distances for scores if those are wanted.
+	// any is set if they need not be the nearest ones.
+	any bool
+	// store is set if the result is stored in target. storeDistances stores distances as the
+	// scores.
 	store, storeDistances bool
 	target                []byte
 }
 
-// foundPlace is a member within the area.
+// geoMatch is a member inside the area.
 //
-// float: places are defined on floating-point numbers
-type foundPlace struct {
+// float: coordinates are floating-point numbers
+type geoMatch struct {
 	member   []byte
 	score    keyspace.Score
-	place    position
+	point    position
 	distance float64 // in the unit of the search
 }
 
-// searchPlaces is GEOSEARCH, GEORADIUS and all their kin, of which the key and the options are at these places.
+// geoSearch implements GEOSEARCH, GEORADIUS and their variants. key and options are argument
+// positions.
 //
 // float: distances are defined on floating-point numbers
-func (c *Context) searchPlaces(key, options int) {
+func (c *Context) geoSearch(key, options int) {
 	set, found, ok := c.findOrRead(c.Args[key])
 	if !ok {
 		return
 	}
-	s := placeSearch{unit: 1}
+	s := geoQuery{unit: 1}
 	byRadius := options > 3
 	if byRadius && !c.circle(&s, set, found, c.Args[key+1:options]) || !c.searchOptions(&s, set, found, c.Args[options:], byRadius) {
 		return
@@ -63,7 +66,7 @@ func (c *Context) searchPlaces(key, options int) {
 	if key == 2 {
 		s.store, s.target = true, c.Args[1]
 	}
-	if s.store && (s.withDistance || s.withHash || s.withPlace) {
+	if s.store && (s.withDistance || s.withHash || s.withCoordinates) {
 		name := "STORE option in GEORADIUS"
 		if !byRadius {
 			name = "GEOSEARCHSTORE"
@@ -82,18 +85,18 @@ func (c *Context) searchPlaces(key, options int) {
 		c.fail(errAny)
 		return
 	}
-	var places []foundPlace
+	var matches []geoMatch
 	if found {
-		places = s.find(c, set)
+		matches = s.find(c, set)
 	}
 	if s.store {
-		c.storePlaces(&s, places)
+		c.storeMatchingMembers(&s, matches)
 	} else {
-		c.writePlaces(&s, places)
+		c.writeMatchingMembers(&s, matches)
 	}
 }
 
-// findOrRead returns a sorted set, for a command that may write or not.
+// findOrRead looks up a sorted set with find for a write command, and with read otherwise.
 func (c *Context) findOrRead(key []byte) (set keyspace.Value, found, ok bool) {
 	if c.Row.Flags.Has(Write) {
 		return c.findCollection(key, keyspace.SortedSet)
@@ -101,37 +104,37 @@ func (c *Context) findOrRead(key []byte) (set keyspace.Value, found, ok bool) {
 	return c.readCollection(key, keyspace.SortedSet)
 }
 
-// circle reads what stands before the options of GEORADIUS and GEORADIUSBYMEMBER, or writes an error reply.
-func (c *Context) circle(s *placeSearch, set keyspace.Value, found bool, args [][]byte) (ok bool) {
+// circle parses the centre and radius of GEORADIUS and GEORADIUSBYMEMBER, or writes an error reply.
+func (c *Context) circle(s *geoQuery, set keyspace.Value, found bool, args [][]byte) (ok bool) {
 	switch {
 	case len(args) == 4:
 		s.area.center, ok = c.position(args)
 	case !found:
-		return true // Redis does not look at the radius then
+		return true // Redis does not check the radius in this case
 	default:
 		ok = c.centerAt(s, set, found, args[0])
 	}
 	return ok && c.radius(s, args[len(args)-2:])
 }
 
-// centerAt makes a member the centre. In a key that is not there any will do.
-func (c *Context) centerAt(s *placeSearch, set keyspace.Value, found bool, member []byte) bool {
+// centerAt makes a member the centre. If the key is absent, any member is accepted.
+func (c *Context) centerAt(s *geoQuery, set keyspace.Value, found bool, member []byte) bool {
 	if !found {
 		return true
 	}
 	row, there := set.Find(member)
 	if !there {
-		c.fail(errNoSuchPlace)
+		c.fail(errNoSuchMember)
 		return false
 	}
-	s.area.center = placeOf(row)
+	s.area.center = positionOf(row)
 	return true
 }
 
-// radius reads a radius and its unit, or writes an error reply.
+// radius parses a radius and its unit, or writes an error reply.
 //
 // float: distances are defined on floating-point numbers
-func (c *Context) radius(s *placeSearch, args [][]byte) bool {
+func (c *Context) radius(s *geoQuery, args [][]byte) bool {
 	radius, ok := parseScore(args[0])
 	switch {
 	case !ok:
@@ -146,10 +149,10 @@ func (c *Context) radius(s *placeSearch, args [][]byte) bool {
 	return ok
 }
 
-// box reads a width, a height and their unit, or writes an error reply.
+// box parses a width, a height and their unit, or writes an error reply.
 //
 // float: distances are defined on floating-point numbers
-func (c *Context) box(s *placeSearch, args [][]byte) bool {
+func (c *Context) box(s *geoQuery, args [][]byte) bool {
 	width, ok := parseScore(args[0])
 	height, ok2 := parseScore(args[1])
 	switch {
@@ -168,8 +171,8 @@ func (c *Context) box(s *placeSearch, args [][]byte) bool {
 	return ok
 }
 
-// searchOptions reads the options, or writes an error reply.
-func (c *Context) searchOptions(s *placeSearch, set keyspace.Value, found bool, args [][]byte, byRadius bool) bool {
+// searchOptions parses the options, or writes an error reply.
+func (c *Context) searchOptions(s *geoQuery, set keyspace.Value, found bool, args [][]byte, byRadius bool) bool {
 	for len(args) > 0 {
 		word, taken, ok := args[0], 1, true
 		switch {
@@ -206,15 +209,15 @@ func (c *Context) searchOptions(s *placeSearch, set keyspace.Value, found bool, 
 	return true
 }
 
-// flag takes an option that is one word.
-func (s *placeSearch) flag(word []byte) bool {
+// flag parses a one-word option.
+func (s *geoQuery) flag(word []byte) bool {
 	switch {
 	case isWord(word, "withdist"):
 		s.withDistance = true
 	case isWord(word, "withhash"):
 		s.withHash = true
 	case isWord(word, "withcoord"):
-		s.withPlace = true
+		s.withCoordinates = true
 	case isWord(word, "any"):
 		s.any = true
 	case isWord(word, "asc"):
@@ -227,11 +230,11 @@ func (s *placeSearch) flag(word []byte) bool {
 	return true
 }
 
-// find returns the members that are wanted, in order.
+// find returns the matching members in the requested order.
 //
 // float: distances are defined on floating-point numbers
-func (s *placeSearch) find(c *Context, set keyspace.Value) (places []foundPlace) {
-	enough := func() bool { return s.any && int64(len(places)) >= s.count }
+func (s *geoQuery) find(c *Context, set keyspace.Value) (matches []geoMatch) {
+	enough := func() bool { return s.any && int64(len(matches)) >= s.count }
 	for _, cell := range s.area.cells() {
 		from, to := cell.scores()
 		for row := range set.Rows(set.Rank(keyspace.BeforeScore(from))) {
@@ -239,15 +242,15 @@ func (s *placeSearch) find(c *Context, set keyspace.Value) (places []foundPlace)
 				break
 			}
 			c.Work += distanceWork
-			place := placeOf(row)
-			if distance, inside := s.area.distance(place); inside {
+			point := positionOf(row)
+			if distance, inside := s.area.distance(point); inside {
 				member := row.Element().Bytes(new([keyspace.MaxIntegerLength]byte))
-				places = append(places, foundPlace{slices.Clone(member), row.Score(), place, distance / s.unit})
+				matches = append(matches, geoMatch{slices.Clone(member), row.Score(), point, distance / s.unit})
 			}
 		}
 	}
 	if s.ascending || s.descending || s.count > 0 && !s.any {
-		slices.SortStableFunc(places, func(a, b foundPlace) int {
+		slices.SortStableFunc(matches, func(a, b geoMatch) int {
 			if s.descending {
 				return cmp.Compare(b.distance, a.distance)
 			}
@@ -255,24 +258,24 @@ func (s *placeSearch) find(c *Context, set keyspace.Value) (places []foundPlace)
 		})
 	}
 	if s.count > 0 {
-		places = places[:min(int64(len(places)), s.count)]
+		matches = matches[:min(int64(len(matches)), s.count)]
 	}
-	return places
+	return matches
 }
 
-// writePlaces writes members with the details that are wanted.
+// writeMatchingMembers writes the members with the requested details.
 //
 // float: distances are defined on floating-point numbers
-func (c *Context) writePlaces(s *placeSearch, places []foundPlace) {
+func (c *Context) writeMatchingMembers(s *geoQuery, matches []geoMatch) {
 	details := 1
-	for _, wanted := range [...]bool{s.withDistance, s.withHash, s.withPlace} {
+	for _, wanted := range [...]bool{s.withDistance, s.withHash, s.withCoordinates} {
 		if wanted {
 			details++
 		}
 	}
-	c.Reply.Array(len(places))
-	for i := range places {
-		p := &places[i]
+	c.Reply.Array(len(matches))
+	for i := range matches {
+		p := &matches[i]
 		if details > 1 {
 			c.Reply.Array(details)
 		}
@@ -283,18 +286,19 @@ func (c *Context) writePlaces(s *placeSearch, places []foundPlace) {
 		if s.withHash {
 			c.Reply.Int(int64(cellOfScore(p.score).bits()))
 		}
-		if s.withPlace {
-			c.coordinates(p.place)
+		if s.withCoordinates {
+			c.coordinates(p.point)
 		}
 	}
 }
 
-// storePlaces makes a sorted set of places. The effects carry the scores, so that distances are computed once.
+// storeMatchingMembers stores the members as a sorted set. The mutations hold the scores, so only
+// the primary computes distances.
 //
 // float: distances are defined on floating-point numbers
-func (c *Context) storePlaces(s *placeSearch, places []foundPlace) {
+func (c *Context) storeMatchingMembers(s *geoQuery, matches []geoMatch) {
 	r := combination{}
-	for _, p := range places {
+	for _, p := range matches {
 		score := p.score
 		if s.storeDistances {
 			score = keyspace.ScoreOf(p.distance)

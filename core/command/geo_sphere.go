@@ -2,21 +2,22 @@ package command
 
 import "math"
 
-// Distances between places, on a sphere. They decide what a search finds and what STOREDIST stores, so they have to be the same on every
-// machine, and the sines of Go's math package are not. Here they are computed in pairs of numbers, whose sum has more than 100 bits, by single
-// IEEE operations, and rounded once. That is what a good C library returns, too, nearly always.
+// This file computes distances on a sphere. Distances decide search results and are stored by
+// STOREDIST, so they must be identical on every machine, which the trigonometric functions of
+// package math are not. They are computed here in double-double arithmetic (over 100 bits) from
+// single IEEE operations, and rounded once. A good C library nearly always returns the same result.
 
-// earthRadius is that of the sphere, in metres.
+// earthRadius is in metres.
 //
-// float: places are defined on floating-point numbers
+// float: coordinates are floating-point numbers
 const earthRadius float64 = 6372797.560856
 
-// pair is the sum of two numbers, of which the second is below the precision of the first.
+// pair is a double-double number: the sum of high and a correction that is below high's precision.
 //
 // float: see above
 type pair struct{ high, low float64 }
 
-// pairOf returns the exact sum of two numbers (Knuth).
+// pairOf returns the exact sum of two numbers (Knuth's two-sum).
 //
 // float: see above
 func pairOf(a, b float64) pair {
@@ -56,8 +57,9 @@ func quotientOf(numerator, denominator int) pair {
 // float: see above
 var halfPi = pair{1.5707963267948966, 6.123233995736766e-17}
 
-// sineRatios and arcsineRatios are those of neighbouring terms in the power series, but for the square of the variable. That of the arcsine is
-// used up to 1/2, where each term is less than a quarter of the one before.
+// sineRatios and arcsineRatios are the ratios of consecutive power series terms, without the factor
+// x². The arcsine series is used only up to 1/2, where each term is less than a quarter of the
+// previous one.
 var sineRatios, arcsineRatios = seriesRatios()
 
 func seriesRatios() (sine, arcsine []pair) {
@@ -107,7 +109,7 @@ func arcsine(x float64) float64 {
 	if x <= 0.5 {
 		return series(pair{high: x}, arcsineRatios).high
 	}
-	// π/2 - 2·arcsine(√((1-x)/2)), and the root in two steps, since it needs the whole precision.
+	// Use π/2 - 2·arcsine(√((1-x)/2)). The root is refined once, because it needs full precision.
 	half := float64((1 - min(x, 1)) / 2)
 	root := math.Sqrt(half)
 	if root == 0 {
@@ -118,7 +120,7 @@ func arcsine(x float64) float64 {
 	return halfPi.plus(angle.plus(angle).negative()).high
 }
 
-// position is a place on earth, in degrees.
+// position is a point on earth, in degrees.
 //
 // float: see above
 type position struct{ longitude, latitude float64 }
@@ -129,14 +131,14 @@ func radians(degrees float64) float64 { return float64(degrees * 0.0174532925199
 // float: see above
 func degrees(radians float64) float64 { return float64(radians / 0.017453292519943295769) }
 
-// latitudeDistance returns the distance between two circles of latitude, in metres.
+// latitudeDistance returns the distance between two parallels, in metres.
 //
 // float: see above
 func latitudeDistance(a, b float64) float64 {
 	return float64(earthRadius * math.Abs(float64(radians(b)-radians(a))))
 }
 
-// distance returns the distance of two places in metres, by the haversine formula.
+// distance returns the distance between two points in metres, by the haversine formula.
 //
 // float: see above
 func (p position) distance(q position) float64 {

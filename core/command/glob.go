@@ -1,19 +1,20 @@
 package command
 
-// globMatch reports whether text matches a glob-style pattern, as Redis's stringmatchlen does:
+// globMatch reports whether text matches a glob-style pattern, like Redis's stringmatchlen:
 //
-//	?         one byte                      [abc] [a-z] [^a]   one byte of (not of) a set
-//	*         any bytes, also none          \x                 the byte x itself
+//	?   one byte                [abc] [a-z] [^a]   one byte in (or not in) a set
+//	*   zero or more bytes      \x                 the byte x
 //
-// An unclosed set ends with the pattern, a range may be given in either order, and an empty text matches only the empty
-// pattern, not even "*". The time is at most proportional to the product of the lengths: behind a "*" that has matched,
-// an earlier one is never tried again, since the later one can match all that it could.
+// An unclosed set ends with the pattern, and a range may be given in either order. An empty text
+// matches only the empty pattern, not even "*". The time is at most proportional to the product of
+// the lengths, because only the last "*" is ever retried: it can absorb whatever an earlier one
+// could.
 func globMatch(pattern, text []byte, ignoreCase bool) bool {
 	if len(text) == 0 {
 		return len(pattern) == 0
 	}
 	p, t := 0, 0
-	star, starText := -1, 0 // the last '*' in the pattern, and where in the text what follows it is tried
+	star, starText := -1, 0 // the last '*', and where in text its successor is being tried
 	for t < len(text) {
 		if p < len(pattern) && pattern[p] == '*' {
 			star, starText = p, t
@@ -39,8 +40,8 @@ func globMatch(pattern, text []byte, ignoreCase bool) bool {
 	return p == len(pattern)
 }
 
-// matchOne matches one byte with the element at the start of the pattern, which is not a '*', and returns the element's
-// size.
+// matchOne matches one byte against the first element of pattern, which is not '*', and returns the
+// element's size.
 func matchOne(pattern []byte, c byte, ignoreCase bool) (size int, ok bool) {
 	switch {
 	case pattern[0] == '?':
@@ -64,7 +65,7 @@ func matchSet(pattern []byte, c byte, ignoreCase bool) (size int, ok bool) {
 	for i < len(pattern) && pattern[i] != ']' {
 		switch rest := pattern[i:]; {
 		case rest[0] == '\\' && len(rest) >= 2:
-			matched = matched || rest[1] == c // an escaped byte is itself in one case only
+			matched = matched || rest[1] == c // an escaped byte is always case-sensitive
 			i += 2
 		case len(rest) >= 3 && rest[1] == '-':
 			first, last := min(rest[0], rest[2]), max(rest[0], rest[2])
@@ -76,7 +77,7 @@ func matchSet(pattern []byte, c byte, ignoreCase bool) (size int, ok bool) {
 			i++
 		}
 	}
-	// An unclosed set has no bracket to step over.
+	// An unclosed set has no closing bracket to skip.
 	return min(i+1, len(pattern)), matched != negated
 }
 

@@ -23,7 +23,7 @@ func naiveGlob(pattern, text string) bool {
 	return ok && naiveGlob(pattern[size:], text[1:])
 }
 
-// naiveElement reads the set of bytes that an element stands for, all 256 of them.
+// naiveElement expands a pattern element into its set of bytes.
 func naiveElement(pattern string, c byte) (size int, ok bool) {
 	if pattern[0] == '\\' && len(pattern) > 1 {
 		return 2, pattern[1] == c
@@ -80,7 +80,7 @@ func TestGlobIgnoresCase(t *testing.T) {
 	}
 }
 
-// Stars that match nothing must not multiply the time: Redis once took exponential time for such patterns
+// Stars must not multiply the running time. Redis once took exponential time for such patterns
 // (CVE-2022-36021).
 func TestGlobTakesPolynomialTime(t *testing.T) {
 	pattern, text := make([]byte, 0, 400), make([]byte, 2000)

@@ -13,17 +13,18 @@ import (
 	"github.com/ember-cluster/ember/core/resp"
 )
 
-// redisAddress names a Redis server whose replies are compared with the golden ones or, with -rewrite, recorded. The
-// server must be alone in its cluster, own all slots and hold nothing of value:
+// redisAddress names a Redis server whose replies are compared with the golden ones or, with
+// -rewrite, recorded. The server must be a single-node cluster that owns all slots. The test
+// deletes its data:
 //
 //	redis-server --port 7777 --cluster-enabled yes --save ""
 //	redis-cli -p 7777 cluster addslotsrange 0 16383
-//	go test ./core/command -run TestRepliesAreThoseOfRedis -rewrite -redis 127.0.0.1:7777
+//	go test ./core/command -run TestRepliesMatchRedis -rewrite -redis 127.0.0.1:7777
 var redisAddress = flag.String("redis", "", "compare the golden replies of Redis with those of the server at this `address`")
 
 // target executes commands.
 type target interface {
-	// connect begins a new connection that speaks a version of RESP.
+	// connect starts a new connection with a RESP version.
 	connect(protocol int)
 	do(args ...[]byte) []byte
 	// wait lets time pass.
@@ -32,8 +33,8 @@ type target interface {
 
 func (n *testNode) wait(d time.Duration) { n.context.Wall += d.Milliseconds() }
 
-// TestRepliesAreThoseOfRedis replays what a Redis server has answered, byte for byte.
-func TestRepliesAreThoseOfRedis(t *testing.T) {
+// TestRepliesMatchRedis compares replies byte for byte with those recorded from Redis.
+func TestRepliesMatchRedis(t *testing.T) {
 	datadriven.Walk(t, "testdata/redis", func(t *testing.T, path string) {
 		if *redisAddress != "" {
 			server := &redisServer{t: t, network: "tcp", address: *redisAddress}
@@ -47,7 +48,7 @@ func TestRepliesAreThoseOfRedis(t *testing.T) {
 	})
 }
 
-// TestReplies replays replies that are Ember's own.
+// TestReplies checks the replies that are specific to Ember.
 func TestReplies(t *testing.T) {
 	datadriven.Walk(t, "testdata/ember", func(t *testing.T, path string) {
 		node := newTestNode()
@@ -56,8 +57,9 @@ func TestReplies(t *testing.T) {
 	})
 }
 
-// runScript executes the commands of a script: "exec", optionally with the version of RESP, runs each line on one new
-// connection and shows each reply as a Go string; "wait ms=…" lets time pass; "text" shows one reply as it is.
+// runScript runs a golden script. "exec" runs each line on one new connection, with an optional
+// RESP version, and shows each reply as a Go string. "wait ms=…" advances the time. "text" shows
+// one reply verbatim.
 func runScript(t *testing.T, path string, to target) {
 	datadriven.RunTest(t, path, func(t *testing.T, d *datadriven.TestData) string {
 		var out strings.Builder
@@ -83,7 +85,7 @@ func runScript(t *testing.T, path string, to target) {
 	})
 }
 
-// parseLine splits a line at blanks. A word in double quotes is a Go string.
+// parseLine splits a line at spaces. A word in double quotes is a Go string.
 func parseLine(t *testing.T, line string) (args [][]byte) {
 	for rest := strings.TrimSpace(line); rest != ""; rest = strings.TrimLeft(rest, " ") {
 		word, after, _ := strings.Cut(rest, " ")

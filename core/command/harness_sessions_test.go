@@ -6,7 +6,7 @@ import (
 	"github.com/ember-cluster/ember/core/session"
 )
 
-// The testNode has one connection, nobody to push to, and no process to stop.
+// A testNode has one connection, no other clients to push to, and no process to stop.
 
 func (n *testNode) Lend(message []byte) []byte        { return message }
 func (n *testNode) Push(*session.Session, []byte)     {}
@@ -24,7 +24,7 @@ func (n *testNode) SetActiveExpiry(bool)              {}
 func (n *testNode) Stop(StopOptions) error            { return nil }
 func (n *testNode) LoadUsers() error                  { return ErrNoAccessFile }
 func (n *testNode) SaveUsers() error                  { return ErrNoAccessFile }
-func (n *testNode) UsersChanged()                     { n.context.Sessions.FollowUsers(n.context.Users) }
+func (n *testNode) UsersChanged()                     { n.context.Sessions.RefreshPermissions(n.context.Users) }
 
 func (n *testNode) Secret(bytes []byte) {
 	for i := range bytes {
@@ -32,7 +32,7 @@ func (n *testNode) Secret(bytes []byte) {
 	}
 }
 
-// equipSessions gives the context what commands about connections need.
+// equipSessions adds to the context what the connection commands need.
 func (n *testNode) equipSessions() {
 	settings := DefaultSettings()
 	n.context.Sessions = session.NewRegistry(n)

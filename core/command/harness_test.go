@@ -16,8 +16,8 @@ import (
 	"github.com/ember-cluster/ember/core/wire"
 )
 
-// testNode is the least node that can run commands: one that owns all slots, decides proposals at once and keeps its
-// log.
+// testNode is a minimal node for running commands. It owns all slots, commits proposals immediately
+// and keeps its log in memory.
 type testNode struct {
 	context Context
 	writer  resp.Writer
@@ -59,7 +59,7 @@ func newTestNode() *testNode {
 	return n
 }
 
-// connect begins a new connection.
+// connect starts a new connection.
 func (n *testNode) connect(protocol int) {
 	n.session = session.Session{ID: n.session.ID + 1, Protocol: protocol, CreatedWall: n.context.Wall}
 	n.session.LogOut(n.context.Users)
@@ -109,9 +109,9 @@ func (n *testNode) Saved(ctx *Context) { ctx.Reply.Simple("OK") }
 
 func (n *testNode) FailOver(Failover) error { return nil }
 
-func (n *testNode) Copies() Copies { return Copies{Whole: true} }
+func (n *testNode) Copies() ReplicationStatus { return ReplicationStatus{Whole: true} }
 
-func (n *testNode) AwaitReceipts(ctx *Context, wanted Receipts) {
+func (n *testNode) AwaitReceipts(ctx *Context, wanted Acks) {
 	if !wanted.Disks {
 		ctx.Reply.Raw(wanted.Reply(false, 0))
 		return
@@ -123,8 +123,8 @@ func (n *testNode) ResetCluster(ctx *Context, hard bool) {
 	ctx.Reply.Simple(fmt.Sprintf("reset hard=%t", hard))
 }
 
-// do executes a command with the checks that a node puts before it, and returns the reply, which is valid until the
-// next one.
+// do runs a command after the checks that a node makes, and returns the reply, which is valid until
+// the next call.
 func (n *testNode) do(args ...[]byte) []byte {
 	n.writer.Buf = n.writer.Buf[:0]
 	n.writer.Protocol = n.session.Protocol
@@ -168,7 +168,7 @@ func (n *testNode) run(line string) string {
 	return string(n.do(args...))
 }
 
-// check verifies the Space, and that the log alone leads to the same content.
+// check verifies the Space, and that replaying the log produces the same data.
 func (n *testNode) check(t interface{ Fatalf(string, ...any) }) {
 	if err := n.context.Space.Check(); err != nil {
 		t.Fatalf("%v", err)
@@ -183,7 +183,7 @@ func (n *testNode) check(t interface{ Fatalf(string, ...any) }) {
 		rest = rest[size:]
 	}
 	if replayed.Digest() != n.context.Space.Digest() || replayed.Len() != n.context.Space.Len() {
-		t.Fatalf("the log leads to %d keys with digest %#x, the commands to %d with %#x",
+		t.Fatalf("replaying the log gives %d keys with digest %#x, the commands gave %d with %#x",
 			replayed.Len(), replayed.Digest(), n.context.Space.Len(), n.context.Space.Digest())
 	}
 }

@@ -7,7 +7,7 @@ import (
 	"github.com/ember-cluster/ember/core/keyspace"
 )
 
-var hashRows = []*Row{
+var hashSpecs = []*Spec{
 	{
 		Name: "hset", Arity: -4, Flags: Write | DenyOOM | Fast, Categories: HashCategory, Keys: oneKey("RW update"),
 		Group: "hash", Since: "2.0.0", Summary: "Sets fields of a hash, and returns how many of them are new.",
@@ -37,7 +37,7 @@ var hashRows = []*Row{
 	},
 	{
 		Name: "hsetnx", Arity: 4, Flags: Write | DenyOOM | Fast, Event: "hset", Categories: HashCategory, Keys: oneKey("RW insert"),
-		Group: "hash", Since: "2.0.0", Summary: "Sets a field of a hash, if it is not there yet.",
+		Group: "hash", Since: "2.0.0", Summary: "Sets a field of a hash if it does not exist.",
 		Complexity: "O(1)",
 		Arguments: []Argument{
 			{Name: "key", Type: KeyArgument},
@@ -62,14 +62,14 @@ var hashRows = []*Row{
 	},
 	{
 		Name: "hdel", Arity: -3, Flags: Write | Fast, Categories: HashCategory, Keys: oneKey("RW delete"),
-		Group: "hash", Since: "2.0.0", Summary: "Deletes fields of a hash, and returns how many there were. An empty hash is deleted.",
+		Group: "hash", Since: "2.0.0", Summary: "Deletes fields of a hash, and returns how many existed. An empty hash is deleted.",
 		Complexity: "O(N) in the number of fields",
 		Arguments:  []Argument{{Name: "key", Type: KeyArgument}, {Name: "field", Type: StringArgument, Multiple: true}},
 		Run:        removeElements,
 	},
 	{
 		Name: "hexists", Arity: 3, Flags: ReadOnly | Fast, Categories: HashCategory, Keys: oneKey("RO"),
-		Group: "hash", Since: "2.0.0", Summary: "Tells whether a hash has a field.",
+		Group: "hash", Since: "2.0.0", Summary: "Checks whether a hash has a field.",
 		Complexity: "O(1)",
 		Arguments:  []Argument{{Name: "key", Type: KeyArgument}, {Name: "field", Type: StringArgument}},
 		Run:        hashExists,
@@ -151,8 +151,8 @@ var hashRows = []*Row{
 	{
 		Name: "hscan", Arity: -3, Flags: ReadOnly, Categories: HashCategory, Keys: oneKey("RO access"),
 		Tips:  []string{"nondeterministic_output"},
-		Group: "hash", Since: "2.8.0", Summary: "Walks over the fields of a hash, some at a time.",
-		Complexity: "O(COUNT) for every call, O(N) in the number of fields for the whole walk",
+		Group: "hash", Since: "2.8.0", Summary: "Iterates over the fields of a hash.",
+		Complexity: "O(COUNT) for every call, O(N) in the number of fields for a full iteration",
 		Arguments: []Argument{
 			{Name: "key", Type: KeyArgument},
 			{Name: "cursor", Type: IntegerArgument},
@@ -169,7 +169,7 @@ const (
 	errInfinite       Error = "ERR value is NaN or Infinity"
 )
 
-// hashSet is HSET and HMSET, which differ in the reply.
+// hashSet implements HSET and HMSET, which differ only in their reply.
 func hashSet(c *Context) {
 	if len(c.Args)%2 != 0 {
 		c.fail(WrongArity(c.Row))
@@ -205,7 +205,8 @@ func hashGet(c *Context) {
 	if !ok {
 		return
 	}
-	if row, found := hash.Find(c.Args[2]); found && !hash.EndedFields(c.Wall).Has(row) { // as findField, without a copy of the row
+	// findField, without copying the row
+	if row, found := hash.Find(c.Args[2]); found && !hash.EndedFields(c.Wall).Has(row) {
 		c.writeValue(row)
 		return
 	}
@@ -251,10 +252,10 @@ func hashGetAll(c *Context) {
 	if !ok {
 		return
 	}
-	ended := hash.EndedFields(c.Wall)
-	c.Reply.Map(hash.Count() - ended.Count())
+	expired := hash.EndedFields(c.Wall)
+	c.Reply.Map(hash.Count() - expired.Count())
 	for row := range hash.Rows(0) {
-		if !ended.Has(row) {
+		if !expired.Has(row) {
 			c.writeElement(row)
 			c.writeValue(row)
 		}
@@ -266,10 +267,10 @@ func hashFields(c *Context) {
 	if !ok {
 		return
 	}
-	ended := hash.EndedFields(c.Wall)
-	c.Reply.Array(hash.Count() - ended.Count())
+	expired := hash.EndedFields(c.Wall)
+	c.Reply.Array(hash.Count() - expired.Count())
 	for row := range hash.Rows(0) {
-		if !ended.Has(row) {
+		if !expired.Has(row) {
 			c.writeElement(row)
 		}
 	}
@@ -280,10 +281,10 @@ func hashValues(c *Context) {
 	if !ok {
 		return
 	}
-	ended := hash.EndedFields(c.Wall)
-	c.Reply.Array(hash.Count() - ended.Count())
+	expired := hash.EndedFields(c.Wall)
+	c.Reply.Array(hash.Count() - expired.Count())
 	for row := range hash.Rows(0) {
-		if !ended.Has(row) {
+		if !expired.Has(row) {
 			c.writeValue(row)
 		}
 	}
@@ -315,7 +316,8 @@ func hashIncrement(c *Context) {
 	c.Reply.Int(number)
 }
 
-// hashIncrementByFloat has the effect carry the sum, so the rounding happens once, on the owner.
+// hashIncrementByFloat implements HINCRBYFLOAT. The mutation holds the sum, so only the primary
+// rounds.
 func hashIncrementByFloat(c *Context) {
 	key, field := c.Args[1], c.Args[2]
 	increment, ok := parseExtended(c.Args[3])

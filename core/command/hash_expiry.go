@@ -6,8 +6,8 @@ import (
 	"github.com/ember-cluster/ember/core/keyspace"
 )
 
-// Fields of a hash may end before it does, as in Redis 7.4 and 8.0. Whoever asks for a field that has ended is told that there is none, though
-// it may be there for a while: see keyspace.EndedFields.
+// Hash fields can have their own expiry, as in Redis 7.4 and 8.0. An expired field is never
+// visible, although it may remain stored for a while.
 
 const (
 	errFieldsWord    Error = "ERR Mandatory argument FIELDS is missing or not at the right position"
@@ -21,39 +21,40 @@ const (
 	errFieldUnits    Error = "ERR Only one of EX, PX, EXAT, PXAT or KEEPTTL arguments can be specified"
 )
 
-// What HEXPIRE and its kin answer for a field.
+// The per-field replies of the HEXPIRE family.
 const (
 	fieldAbsent    = -2
-	fieldTimeless  = -1 // it does not end
+	fieldNoExpiry  = -1 // the field has no expiry
 	fieldUnchanged = 0  // the condition is not met
 	fieldChanged   = 1
-	fieldDeleted   = 2 // since the time has passed already
+	fieldDeleted   = 2 // the time is in the past
 )
 
-// endedAtOnce bounds the ended fields that a command removes beside its own work: about a millisecond.
-const endedAtOnce = 256
+// maxLazyFields limits the expired fields that one command deletes, to about a millisecond of work.
+const maxLazyFields = 256
 
-// removeEnded removes fields of a key that have ended, unless the node has to leave that to its primary, and returns the value as it is then.
-func (c *Context) removeEnded(key []byte, value keyspace.Value) keyspace.Value {
+// removeExpiredFields deletes expired fields, unless the node must leave that to its primary. It
+// returns the resulting value.
+func (c *Context) removeExpiredFields(key []byte, value keyspace.Value) keyspace.Value {
 	if c.Replica {
 		return value
 	}
-	if effect, any := c.Space.RemoveEnded(c.Slot, key, c.Wall, endedAtOnce); any {
+	if effect, any := c.Space.RemoveEnded(c.Slot, key, c.Wall, maxLazyFields); any {
 		c.Counts.ExpiredFields += uint64(effect.Elements())
-		before := c.Calls(EventExpired)
+		before := c.SetEvent(EventExpired)
 		c.Apply(effect)
-		c.Calls(before)
+		c.SetEvent(before)
 		value, _ = c.Space.Peek(c.Slot, key)
 	}
 	return value
 }
 
-// countOf returns how many elements a collection has that have not ended.
+// countOf returns the number of unexpired elements in a collection.
 func (c *Context) countOf(collection keyspace.Value) int {
 	return collection.Count() - collection.EndedFields(c.Wall).Count()
 }
 
-// findField returns the row of a field that has not ended.
+// findField returns the row of an unexpired field.
 func (c *Context) findField(hash keyspace.Value, field []byte) (keyspace.Row, bool) {
 	row, found := hash.Find(field)
 	if found && hash.EndedFields(c.Wall).Has(row) {
@@ -62,7 +63,7 @@ func (c *Context) findField(hash keyspace.Value, field []byte) (keyspace.Row, bo
 	return row, found
 }
 
-// fieldsAt reads FIELDS numfields field …, the rest of the command from an argument on, or writes an error reply.
+// fieldsAt parses the trailing FIELDS numfields field … at position at, or writes an error reply.
 func (c *Context) fieldsAt(at int, notCount Error) ([][]byte, bool) {
 	if at >= len(c.Args) || !isWord(c.Args[at], "fields") {
 		c.fail(errFieldsWord)
@@ -84,7 +85,7 @@ func (c *Context) fieldsAt(at int, notCount Error) ([][]byte, bool) {
 	return fields, true
 }
 
-// fieldTime reads when fields are to end, or writes an error reply.
+// fieldTime parses the expiry time for fields, or writes an error reply.
 func (c *Context) fieldTime(unit expiryUnit, text []byte) (at int64, ok bool) {
 	number, ok := c.integer(text)
 	if !ok {
@@ -98,15 +99,15 @@ func (c *Context) fieldTime(unit expiryUnit, text []byte) (at int64, ok bool) {
 		c.fail(c.invalidExpiry())
 		return 0, false
 	}
-	return max(at, 1), true // 0 would be no time
+	return max(at, 1), true // 0 would mean no expiry
 }
 
-// fieldChanges are what a command does to the fields of a hash, one after the other.
+// fieldChanges batches a command's changes to the fields of a hash.
 type fieldChanges struct {
 	key     []byte
 	times   keyspace.Effect
 	removed [][]byte
-	// single says that each change is applied at once, since the same field may come again.
+	// single makes each change apply immediately. It is set if a field occurs twice.
 	single bool
 }
 
@@ -122,7 +123,7 @@ func newFieldChanges(key []byte, fields [][]byte) *fieldChanges {
 	return changes
 }
 
-// expire has a field end at a time, which removes it if that has passed, or not any more if it is 0.
+// expire sets a field's expiry. A time in the past removes the field, and 0 removes its expiry.
 func (f *fieldChanges) expire(c *Context, field []byte, at int64) (removed bool) {
 	if at != 0 && at <= c.Wall {
 		f.remove(c, field)
@@ -142,26 +143,26 @@ func (f *fieldChanges) remove(c *Context, field []byte) {
 	}
 }
 
-// apply applies the changes that have not been.
+// apply applies the pending changes.
 func (f *fieldChanges) apply(c *Context) {
 	if len(f.times.Value) > 0 {
 		f.times.Kind, f.times.Slot, f.times.Key = keyspace.ExpireFields, c.Slot, f.key
 		c.Apply(f.times)
 		f.times = keyspace.Effect{Value: f.times.Value[:0]}
 	}
-	before := c.Calls("hdel")
+	before := c.SetEvent("hdel")
 	c.removeAll(f.key, f.removed)
-	c.Calls(before)
+	c.SetEvent(before)
 	f.removed = f.removed[:0]
 }
 
-// parseFieldCondition reads the condition of HEXPIRE, if there is one.
+// parseFieldCondition parses the optional condition of HEXPIRE.
 func parseFieldCondition(word []byte) (o expiryOptions, given bool) {
 	o = expiryOptions{none: isWord(word, "nx"), some: isWord(word, "xx"), later: isWord(word, "gt"), sooner: isWord(word, "lt")}
 	return o, o != expiryOptions{}
 }
 
-// expireFields is HEXPIRE, HPEXPIRE, HEXPIREAT and HPEXPIREAT.
+// expireFields implements HEXPIRE, HPEXPIRE, HEXPIREAT and HPEXPIREAT.
 func (c *Context) expireFields(unit expiryUnit) {
 	key := c.Args[1]
 	hash, _, ok := c.findCollection(key, keyspace.Hash)
@@ -200,7 +201,7 @@ func (c *Context) expireFields(unit expiryUnit) {
 	changes.apply(c)
 }
 
-// persistFields is HPERSIST.
+// persistFields implements HPERSIST.
 func persistFields(c *Context) {
 	key := c.Args[1]
 	hash, _, ok := c.findCollection(key, keyspace.Hash)
@@ -218,7 +219,7 @@ func persistFields(c *Context) {
 		if _, found := c.findField(hash, field); !found {
 			result = fieldAbsent
 		} else if hash.FieldExpireAt(field) == 0 {
-			result = fieldTimeless
+			result = fieldNoExpiry
 		} else {
 			changes.expire(c, field, 0)
 		}
@@ -230,7 +231,7 @@ func persistFields(c *Context) {
 	changes.apply(c)
 }
 
-// fieldTimes is HTTL, HPTTL, HEXPIRETIME and HPEXPIRETIME.
+// fieldTimes implements HTTL, HPTTL, HEXPIRETIME and HPEXPIRETIME.
 func (c *Context) fieldTimes(unit expiryUnit) {
 	hash, _, ok := c.readCollection(c.Args[1], keyspace.Hash)
 	if !ok {
@@ -247,7 +248,7 @@ func (c *Context) fieldTimes(unit expiryUnit) {
 			c.Reply.Int(fieldAbsent)
 			continue
 		} else if at == 0 {
-			c.Reply.Int(fieldTimeless)
+			c.Reply.Int(fieldNoExpiry)
 			continue
 		}
 		if !unit.absolute {
@@ -260,7 +261,7 @@ func (c *Context) fieldTimes(unit expiryUnit) {
 	}
 }
 
-// hashGetExpire is HGETEX.
+// hashGetExpire implements HGETEX.
 func hashGetExpire(c *Context) {
 	key, first := c.Args[1], 2
 	hash, _, ok := c.findCollection(key, keyspace.Hash)
@@ -280,9 +281,9 @@ func hashGetExpire(c *Context) {
 	if !ok {
 		return
 	}
-	c.Calls("hexpire")
+	c.SetEvent("hexpire")
 	if at == 0 {
-		c.Calls("hpersist")
+		c.SetEvent("hpersist")
 	}
 	c.takeFields(key, hash, fields, func(change *fieldChanges, field []byte, before int64) {
 		if changes && (at != 0 || before != 0) {
@@ -291,7 +292,7 @@ func hashGetExpire(c *Context) {
 	})
 }
 
-// hashGetDelete is HGETDEL.
+// hashGetDelete implements HGETDEL.
 func hashGetDelete(c *Context) {
 	hash, _, ok := c.findCollection(c.Args[1], keyspace.Hash)
 	if !ok {
@@ -304,7 +305,8 @@ func hashGetDelete(c *Context) {
 	c.takeFields(c.Args[1], hash, fields, func(change *fieldChanges, field []byte, _ int64) { change.remove(c, field) })
 }
 
-// takeFields writes the values of fields, and does something to each that is there, which is told when it was to end.
+// takeFields writes the values of fields, and calls change for each existing field with its current
+// expiry.
 func (c *Context) takeFields(key []byte, hash keyspace.Value, fields [][]byte, change func(changes *fieldChanges, field []byte, before int64)) {
 	c.Reply.Array(len(fields))
 	changes := newFieldChanges(key, fields)
@@ -322,11 +324,11 @@ func (c *Context) takeFields(key []byte, hash keyspace.Value, fields [][]byte, c
 	changes.apply(c)
 }
 
-// setExpireOptions are what stands before the fields of HSETEX.
+// setExpireOptions are the parsed arguments of HSETEX.
 type setExpireOptions struct {
 	mustExist, mustNotExist, keep bool
 	unit                          expiryUnit
-	// at is when the fields end, if the unit is set.
+	// at is the expiry time, if unit is set.
 	at int64
 	// pairs are the fields with their values.
 	pairs [][]byte
@@ -369,7 +371,8 @@ func (c *Context) parseSetExpire() (o setExpireOptions, ok bool) {
 	return o, false
 }
 
-// fieldPairs reads FIELDS numfields field value …, the rest of the command from an argument on, or writes an error reply.
+// fieldPairs parses the trailing FIELDS numfields field value … at position at, or writes an error
+// reply.
 func (c *Context) fieldPairs(at int) ([][]byte, bool) {
 	if at+3 >= len(c.Args) {
 		c.fail(WrongArity(c.Row))
@@ -387,7 +390,7 @@ func (c *Context) fieldPairs(at int) ([][]byte, bool) {
 	return pairs, true
 }
 
-// hashSetExpire is HSETEX.
+// hashSetExpire implements HSETEX.
 func hashSetExpire(c *Context) {
 	key := c.Args[1]
 	o, ok := c.parseSetExpire()
@@ -411,15 +414,15 @@ func hashSetExpire(c *Context) {
 		fields = append(fields, field)
 	}
 	if o.unit.set && o.at <= c.Wall {
-		c.Calls("hdel")
+		c.SetEvent("hdel")
 		c.removeAll(key, fields)
 		c.Reply.Int(1)
 		return
 	}
-	c.Calls("hset")
+	c.SetEvent("hset")
 	c.addElements(key, keyspace.Hash, o.pairs)
 	if o.unit.set {
-		c.Calls("hexpire")
+		c.SetEvent("hexpire")
 		for _, field := range fields {
 			changes.expire(c, field, o.at)
 		}
@@ -428,7 +431,7 @@ func hashSetExpire(c *Context) {
 	c.Reply.Int(1)
 }
 
-// setField gives a field of a hash another value and leaves its time.
+// setField sets a field's value and keeps its expiry.
 func (c *Context) setField(key []byte, hash keyspace.Value, field, value []byte) {
 	at := int64(0)
 	if _, found := c.findField(hash, field); found {

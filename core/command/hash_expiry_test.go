@@ -12,13 +12,14 @@ import (
 	"pgregory.net/rapid"
 )
 
-// modelField is a field of a hash in the model: at is when it ends, 0 if it does not.
+// modelField is a hash field in the model. at is its expiry time, or 0.
 type modelField struct {
 	value string
 	at    int64
 }
 
-// fieldMachine runs commands on hashes whose fields end beside a map of maps, from which a field goes in the moment in which it ends.
+// fieldMachine compares the field expiry commands with a map of maps, from which a field disappears
+// the moment it expires.
 type fieldMachine struct {
 	node  *testNode
 	model map[string]map[string]modelField
@@ -33,7 +34,7 @@ var (
 
 func (m *fieldMachine) wall() int64 { return m.node.context.Wall }
 
-// live forgets the fields whose time has passed, and hashes without any.
+// live drops expired fields, and hashes that become empty.
 func (m *fieldMachine) live() {
 	for key, hash := range m.model {
 		maps.DeleteFunc(hash, func(_ string, f modelField) bool { return f.at != 0 && f.at < m.wall() })
@@ -43,7 +44,7 @@ func (m *fieldMachine) live() {
 	}
 }
 
-// hash returns the hash of a key, which is made if need be.
+// hash returns the hash at key, creating it if necessary.
 func (m *fieldMachine) hash(key string) map[string]modelField {
 	if m.model[key] == nil {
 		m.model[key] = map[string]modelField{}
@@ -118,7 +119,8 @@ func (m *fieldMachine) remove(t *rapid.T) {
 	m.expect(t, replyInt(removed), "HDEL", key, strings.Join(fields, " "))
 }
 
-// drawTime draws a time for fields as the name of a unit, or the end of a command's name, and its number.
+// drawTime draws a field expiry: a unit (an option or a command suffix), its argument, and the
+// resulting time.
 func (m *fieldMachine) drawTime(t *rapid.T) (unit, number string, at int64) {
 	left := rapid.SampledFrom([]int64{0, 1, 999, 1000, 2000, 5000, 100_000}).Draw(t, "left")
 	switch unit = rapid.SampledFrom([]string{"EX", "PX", "EXAT", "PXAT"}).Draw(t, "unit"); unit {
@@ -134,7 +136,7 @@ func (m *fieldMachine) drawTime(t *rapid.T) (unit, number string, at int64) {
 	return unit, strconv.FormatInt(at, 10), at
 }
 
-// expireField has a field end, and reports whether it has already.
+// expireField sets a field's expiry, and reports whether that deleted it.
 func (m *fieldMachine) expireField(key, field string, at int64) (deleted bool) {
 	if at <= m.wall() {
 		delete(m.model[key], field)
@@ -187,7 +189,7 @@ func (m *fieldMachine) persist(t *rapid.T) {
 	m.expect(t, replyArray(replies...), "HPERSIST", key, named(fields))
 }
 
-// getAndChange is HGETEX and HGETDEL.
+// getAndChange runs HGETEX or HGETDEL.
 func (m *fieldMachine) getAndChange(t *rapid.T) {
 	key, fields := hashesOfTest.Draw(t, "key"), fieldsOfTest.Draw(t, "fields")
 	words, change := "HGETEX "+key, func(string) {}
@@ -251,7 +253,7 @@ func (m *fieldMachine) setExpire(t *rapid.T) {
 	m.expect(t, replyInt(1), words)
 }
 
-// copyHash is COPY and RENAME.
+// copyHash runs COPY or RENAME.
 func (m *fieldMachine) copyHash(t *rapid.T) {
 	from, to := "{h}1", "{h}2"
 	if rapid.Bool().Draw(t, "back") {
@@ -279,7 +281,8 @@ func (m *fieldMachine) pass(t *rapid.T) {
 	m.live()
 }
 
-// read compares all that can be read. Every other time it does so as a node that may not remove what has ended.
+// read compares everything that can be read. Half of the time it acts as a replica, which may not
+// delete expired fields.
 func (m *fieldMachine) read(t *rapid.T) {
 	m.node.context.Replica = rapid.Bool().Draw(t, "replica")
 	defer func() { m.node.context.Replica = false }()
@@ -311,7 +314,7 @@ func (m *fieldMachine) read(t *rapid.T) {
 	}
 }
 
-// sortPairs returns the fields with their values of a reply in the order of the fields.
+// sortPairs returns the field-value pairs of a reply, sorted by field.
 func sortPairs(reply string) (pairs []string) {
 	lines := strings.SplitAfter(reply, "\r\n")
 	for ; len(lines) > 4; lines = lines[4:] {
@@ -321,8 +324,9 @@ func sortPairs(reply string) (pairs []string) {
 	return pairs
 }
 
-// TestFieldsThatEndAgreeWithMaps compares every command for fields that end, and those that all hashes have, with a map.
-func TestFieldsThatEndAgreeWithMaps(t *testing.T) {
+// TestFieldExpiryAgreesWithMaps compares the field expiry commands and the plain hash commands with
+// a map.
+func TestFieldExpiryAgreesWithMaps(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		m := &fieldMachine{node: newTestNode(), model: map[string]map[string]modelField{}}
 		t.Repeat(map[string]func(*rapid.T){

@@ -2,9 +2,9 @@ package command
 
 import "github.com/ember-cluster/ember/core/keyspace"
 
-var helloRow = &Row{
+var helloSpec = &Spec{
 	Name: "hello", Arity: -1, Flags: NoScript | Loading | Stale | Fast | NoAuth | AllowBusy, Categories: ConnectionCategory,
-	Group: "connection", Since: "6.0.0", Summary: "Agrees on the version of the protocol and describes the server.",
+	Group: "connection", Since: "6.0.0", Summary: "Negotiates the protocol version and describes the server.",
 	Complexity: "O(1)",
 	Arguments: []Argument{{Name: "arguments", Type: Block, Optional: true, Arguments: []Argument{
 		{Name: "protover", Type: IntegerArgument},
@@ -24,7 +24,7 @@ const (
 	errClientName         Error = "ERR Client names cannot contain spaces, newlines or special characters."
 )
 
-// hello changes nothing unless all of its options are right.
+// hello implements HELLO. It changes nothing unless all options are valid.
 func hello(c *Context) {
 	version := int64(c.Session.Protocol)
 	options := c.Args[1:]
@@ -68,8 +68,8 @@ func parseProtocol(text []byte) (int64, error) {
 	return version, nil
 }
 
-// helloOptions are what may stand behind HELLO's version: the name that is set, the user and the password, each nil if it is not given. Of several the
-// last one counts.
+// helloOptions are the options of HELLO, each nil if it is not given. If one is repeated, the last
+// wins.
 type helloOptions struct{ name, user, password []byte }
 
 func parseHelloOptions(options [][]byte) (given helloOptions, err error) {
@@ -92,7 +92,7 @@ func parseHelloOptions(options [][]byte) (given helloOptions, err error) {
 	return given, nil
 }
 
-// describeServer writes the map by which HELLO answers.
+// describeServer writes the reply to HELLO.
 func (c *Context) describeServer() {
 	role := "master"
 	if !c.isPrimary() {
@@ -116,8 +116,8 @@ func (c *Context) describeServer() {
 	w.Array(0)
 }
 
-// isPrimary reports whether the node is the primary of its shard. A node without a shard counts as a primary that owns
-// no slot.
+// isPrimary reports whether the node is its shard's primary. A node without a shard counts as a
+// primary without slots.
 func (c *Context) isPrimary() bool {
 	view := c.Server.View()
 	shard, ok := view.State.ShardOf(view.Self)

@@ -10,10 +10,10 @@ import (
 	"github.com/ember-cluster/ember/core/keyspace"
 )
 
-var hyperLogLogRows = []*Row{
+var hyperLogLogSpecs = []*Spec{
 	{
 		Name: "pfadd", Arity: -2, Flags: Write | DenyOOM | Fast, Categories: HyperLogLogCategory, Keys: oneKey("RW insert"),
-		Group: "hyperloglog", Since: "2.8.9", Summary: "Adds elements to a HyperLogLog, and tells whether its estimate may have changed.",
+		Group: "hyperloglog", Since: "2.8.9", Summary: "Adds elements to a HyperLogLog, and returns whether its estimate may have changed.",
 		Complexity: "O(1) for each element",
 		Arguments:  []Argument{{Name: "key", Type: KeyArgument}, {Name: "element", Type: StringArgument, Optional: true, Multiple: true}},
 		Run:        hyperLogLogAdd,
@@ -24,8 +24,8 @@ var hyperLogLogRows = []*Row{
 			First: 1, Last: -1, Step: 1, Flags: "RW access",
 			Notes: "RW because it may change the internal representation of the key, and propagate to replicas",
 		},
-		Group: "hyperloglog", Since: "2.8.9", Summary: "Estimates how many different elements some HyperLogLogs have seen together.",
-		Complexity: "O(1) for one key whose estimate is known, O(N) in the number of keys else",
+		Group: "hyperloglog", Since: "2.8.9", Summary: "Estimates the number of distinct elements in the union of HyperLogLogs.",
+		Complexity: "O(1) for one key with a cached estimate, otherwise O(N) in the number of keys",
 		Arguments:  []Argument{{Name: "key", Type: KeyArgument, Multiple: true}},
 		Run:        hyperLogLogCount,
 	},
@@ -33,7 +33,7 @@ var hyperLogLogRows = []*Row{
 		Name: "pfmerge", Arity: -2, Flags: Write | DenyOOM, Event: "pfadd", Categories: HyperLogLogCategory,
 		Keys:     KeySpec{First: 1, Last: -1, Step: 1},
 		KeyParts: []KeySpec{oneKey("RW access insert"), {First: 2, Last: -1, Step: 1, Flags: "RO access"}},
-		Group:    "hyperloglog", Since: "2.8.9", Summary: "Adds to a HyperLogLog what some others have seen.",
+		Group:    "hyperloglog", Since: "2.8.9", Summary: "Merges HyperLogLogs into a destination.",
 		Complexity: "O(N) in the number of keys",
 		Arguments: []Argument{
 			{Name: "destkey", Type: KeyArgument},
@@ -51,7 +51,7 @@ var hyperLogLogRows = []*Row{
 	},
 	{
 		Name: "pfselftest", Arity: 1, Flags: Admin, Categories: HyperLogLogCategory,
-		Group: "hyperloglog", Since: "2.8.9", Summary: "Checks that HyperLogLogs count well, sparse and dense ones alike.",
+		Group: "hyperloglog", Since: "2.8.9", Summary: "Tests the sparse and dense HyperLogLog encodings.",
 		Complexity: "O(1)",
 		Internal:   true,
 		Run:        hyperLogLogSelfTest,
@@ -59,15 +59,16 @@ var hyperLogLogRows = []*Row{
 }
 
 const (
-	errNotHyperLogLog   Error = "WRONGTYPE Key is not a valid HyperLogLog string value."
-	errSpoiltRegisters  Error = "INVALIDOBJ Corrupted HLL object detected"
-	errMissingKey       Error = "ERR The specified key does not exist"
-	errNotSparse        Error = "ERR HLL encoding is not sparse"
-	errTestOfRegisters  Error = "TESTFAILED sparse and dense registers differ"
-	errTestOfEstimation Error = "TESTFAILED the estimate is too far from the truth"
+	errNotHyperLogLog    Error = "WRONGTYPE Key is not a valid HyperLogLog string value."
+	errCorruptRegisters  Error = "INVALIDOBJ Corrupted HLL object detected"
+	errMissingKey        Error = "ERR The specified key does not exist"
+	errNotSparse         Error = "ERR HLL encoding is not sparse"
+	errSelfTestRegisters Error = "TESTFAILED sparse and dense registers differ"
+	errSelfTestEstimate  Error = "TESTFAILED the estimate is too inaccurate"
 )
 
-// hyperLogLogIn returns the HyperLogLog that is in a value, nil if that was not found. The error reply is written if it is something else.
+// hyperLogLogIn returns the HyperLogLog in a value, or nil if the key is absent. For any other
+// value it writes an error reply.
 func (c *Context) hyperLogLogIn(value keyspace.Value, found bool) (h hyperLogLog, ok bool) {
 	if !found || !c.isString(value, found) {
 		return nil, !found
@@ -80,13 +81,13 @@ func (c *Context) hyperLogLogIn(value keyspace.Value, found bool) (h hyperLogLog
 	return text, true
 }
 
-// sparseLimit is how long a value with sparse registers may be, in bytes.
+// sparseLimit returns the maximum size of a sparse HyperLogLog, in bytes.
 func (c *Context) sparseLimit() int64 { return c.Settings.HyperLogLogSparse }
 
 func hyperLogLogAdd(c *Context) {
 	key := c.Args[1]
 	value, found := c.find(key)
-	lent, ok := c.hyperLogLogIn(value, found)
+	borrowed, ok := c.hyperLogLogIn(value, found)
 	if !ok {
 		return
 	}
@@ -96,18 +97,18 @@ func hyperLogLogAdd(c *Context) {
 	}
 	for _, element := range c.Args[2:] {
 		index, rank := registerOf(element)
-		if found && !lent.isDense() {
-			c.Work += len(lent) / 4 // sparse registers are searched from the start
+		if found && !borrowed.isDense() {
+			c.Work += len(borrowed) / 4 // sparse registers are searched from the start
 		}
-		if h == nil { // most elements change nothing, and then the value is not copied
-			before, ok := lent.rank(index)
+		if h == nil { // copy lazily, because most elements change nothing
+			before, ok := borrowed.rank(index)
 			if ok && before >= rank {
 				continue
 			}
-			h = slices.Clone(lent)
+			h = slices.Clone(borrowed)
 		}
 		if h, ok = h.raise(index, rank, c.sparseLimit()); !ok {
-			c.fail(errSpoiltRegisters)
+			c.fail(errCorruptRegisters)
 			return
 		}
 	}
@@ -118,9 +119,10 @@ func hyperLogLogAdd(c *Context) {
 	c.writeBit(h != nil)
 }
 
-// rewrite makes a text the value of a key that has had another one, and keeps its expiry time. The effects have the parts that differ.
+// rewrite replaces a key's value with text and keeps its expiry. The mutations hold only the blocks
+// that differ.
 func (c *Context) rewrite(key []byte, value keyspace.Value, found bool, text []byte) {
-	const block = 64 // parts are so long, since an effect has some bytes of its own
+	const block = 64 // not smaller, because each mutation has a header
 	if !found {
 		c.set(key, text, 0)
 		return
@@ -130,7 +132,7 @@ func (c *Context) rewrite(key []byte, value keyspace.Value, found bool, text []b
 		c.set(key, text, value.ExpireAt())
 		return
 	}
-	// The value is lent only until the first effect.
+	// Compare first, because the first mutation invalidates before.
 	var parts [][2]int
 	for at := 0; at < len(text); at += block {
 		end := min(at+block, len(text))
@@ -167,7 +169,7 @@ func hyperLogLogCount(c *Context) {
 		c.Work += registerWork
 		counted, ok := h.count()
 		if !ok {
-			c.fail(errSpoiltRegisters)
+			c.fail(errCorruptRegisters)
 			return
 		}
 		count = counted.estimate()
@@ -178,7 +180,7 @@ func hyperLogLogCount(c *Context) {
 	c.Reply.Int(int64(count))
 }
 
-// countUnion is PFCOUNT of several keys.
+// countUnion implements PFCOUNT of several keys.
 func (c *Context) countUnion() {
 	var registers [registerCount]uint8
 	for _, key := range c.Args[1:] {
@@ -189,7 +191,7 @@ func (c *Context) countUnion() {
 		case !ok:
 			return
 		case found && !h.raiseEach(&registers):
-			c.fail(errSpoiltRegisters)
+			c.fail(errCorruptRegisters)
 			return
 		}
 	}
@@ -200,7 +202,7 @@ func (c *Context) countUnion() {
 	c.Reply.Int(int64(counted.estimate()))
 }
 
-// hyperLogLogMerge makes the first key's registers dense if any key's are.
+// hyperLogLogMerge implements PFMERGE. The result is dense if any input is.
 func hyperLogLogMerge(c *Context) {
 	var registers [registerCount]uint8
 	dense := false
@@ -212,7 +214,7 @@ func hyperLogLogMerge(c *Context) {
 		case !ok:
 			return
 		case found && !h.raiseEach(&registers):
-			c.fail(errSpoiltRegisters)
+			c.fail(errCorruptRegisters)
 			return
 		}
 		dense = dense || found && h.isDense()
@@ -224,7 +226,7 @@ func hyperLogLogMerge(c *Context) {
 		merged = slices.Clone(value.Bytes(&c.scratch))
 	}
 	if dense {
-		merged, _ = merged.dense() // all registers have been read
+		merged, _ = merged.dense() // cannot fail: the registers were validated above
 	}
 	for index, rank := range registers {
 		if rank > 0 {
@@ -232,9 +234,9 @@ func hyperLogLogMerge(c *Context) {
 		}
 	}
 	merged[staleAt] |= staleBit
-	if found { // that is an event even if nothing changes
-		c.Calls(eventUnnamed)
-		c.tells("pfadd", key)
+	if found { // Redis publishes the event even if nothing changes
+		c.SetEvent(eventUnnamed)
+		c.addEvent("pfadd", key)
 	}
 	c.rewrite(key, value, found, merged)
 	c.ok()
@@ -259,7 +261,7 @@ func hyperLogLogDebug(c *Context) {
 	case isWord(word, "getreg"), isWord(word, "todense"):
 		dense, ok := h.dense()
 		if !ok {
-			c.fail(errSpoiltRegisters)
+			c.fail(errCorruptRegisters)
 			return
 		}
 		wasSparse := !h.isDense()
@@ -281,7 +283,7 @@ func hyperLogLogDebug(c *Context) {
 	}
 }
 
-// describe lists the runs of sparse registers: z and Z for zeros, in one byte and in two, v for ranks.
+// describe lists the sparse runs: z and Z for one- and two-byte runs of zeros, and v for ranks.
 func (h hyperLogLog) describe() string {
 	var runs []string
 	for at := hyperLogLogHeader; at < len(h); {
@@ -301,7 +303,7 @@ func (h hyperLogLog) describe() string {
 	return strings.Join(runs, " ")
 }
 
-// hyperLogLogSelfTest counts a few thousand elements with sparse registers and with dense ones.
+// hyperLogLogSelfTest counts a few thousand elements in both encodings.
 func hyperLogLogSelfTest(c *Context) {
 	const elements, tolerated = 4000, 200 // the standard error is 0.81%
 	sparse := newHyperLogLog()
@@ -315,9 +317,9 @@ func hyperLogLogSelfTest(c *Context) {
 	again, _ := dense.count()
 	switch count := counted.estimate(); {
 	case !ok || counted != again:
-		c.fail(errTestOfRegisters)
+		c.fail(errSelfTestRegisters)
 	case count < elements-tolerated || count > elements+tolerated:
-		c.fail(errTestOfEstimation)
+		c.fail(errSelfTestEstimate)
 	default:
 		c.ok()
 	}

@@ -2,14 +2,16 @@ package command
 
 import "math"
 
-// beyondEstimates is what Redis makes of an infinite estimate. No elements lead to one, but registers that a client has written may.
-const beyondEstimates = 1 << 63
+// infiniteEstimate is what Redis returns for an infinite estimate. Only registers that a client
+// wrote directly can produce one.
+const infiniteEstimate = 1 << 63
 
-// estimate returns how many elements the registers stand for, by Otmar Ertl, "New cardinality estimation algorithms for HyperLogLog sketches"
-// (2017), algorithm 6.
+// estimate returns the cardinality estimate, by algorithm 6 of Otmar Ertl, "New cardinality
+// estimation algorithms for HyperLogLog sketches" (2017).
 //
-// float: the result is stored, and must be Redis's. It is made of single IEEE operations, which are the same on every machine: a conversion around
-// each product or quotient keeps the compiler from making one operation of it and a sum
+// float: the result is stored and must match Redis. It uses single IEEE operations, which are
+// identical on every machine. The conversion around each product or quotient stops the compiler
+// from fusing it with a sum
 func (r *ranks) estimate() uint64 {
 	const (
 		registers = float64(registerCount)
@@ -21,12 +23,12 @@ func (r *ranks) estimate() uint64 {
 	}
 	z += float64(registers * ertlSigma(float64(float64(r[0])/registers)))
 	if z == 0 {
-		return beyondEstimates
+		return infiniteEstimate
 	}
 	return uint64(math.Round(float64(float64(bias*registers)*registers) / z))
 }
 
-// ertlSigma is x + Σ x^(2^k)·2^(k-1) for k from 1 on: what the registers that are 0 count for.
+// ertlSigma is x + Σ x^(2^k)·2^(k-1) for k ≥ 1: the correction for zero registers.
 //
 // float: see estimate
 func ertlSigma(x float64) float64 {
@@ -43,7 +45,7 @@ func ertlSigma(x float64) float64 {
 	return sum
 }
 
-// ertlTau is (1 - x - Σ (1-x^(2^-k))²·2^-k) / 3 for k from 1 on: what the registers of the highest rank count for.
+// ertlTau is (1 - x - Σ (1-x^(2^-k))²·2^-k) / 3 for k ≥ 1: the correction for saturated registers.
 //
 // float: see estimate
 func ertlTau(x float64) float64 {

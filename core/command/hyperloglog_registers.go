@@ -6,24 +6,26 @@ import (
 	"slices"
 )
 
-// A HyperLogLog is a string that estimates how many different elements it has been told of. Each element's hash chooses one of 16,384
-// registers and has a rank: how many zero bits it ends with, and one. The register keeps the highest rank.
+// hyperLogLog is a string that estimates the number of distinct elements added to it. An element's
+// hash selects one of 16,384 registers and has a rank: its number of trailing zero bits, plus one.
+// The register keeps the highest rank.
 //
 //	0      4          5        8              16
 //	┌──────┬──────────┬────────┬──────────────┬───────────┐
 //	│ HYLL │ encoding │ unused │ cached count │ registers │
 //	└──────┴──────────┴────────┴──────────────┴───────────┘
 //
-// The count is in little-endian order. Its highest bit says that registers have changed since.
+// The count is little-endian. Its highest bit is set if it is stale.
 //
-// Dense registers have 6 bits each, from the lowest bit of the first byte on. Sparse ones are runs of equal registers:
+// Dense registers have 6 bits each, starting at the lowest bit of the first byte. Sparse registers
+// are run-length encoded:
 //
 //	00nnnnnn             n+1 registers that are 0
 //	01nnnnnn nnnnnnnn    the same, up to 16,384
 //	1vvvvvnn             n+1 registers that are v+1
 //
-// These are Redis's bytes, so that values can be exchanged. Which runs there are depends on the order in which registers have changed, and
-// that is as in Redis, too.
+// The format is Redis's, so that values can be exchanged. The runs depend on the order of updates,
+// in the same way as in Redis.
 type hyperLogLog []byte
 
 const (
@@ -33,21 +35,21 @@ const (
 	registerIndexBits = 14
 	registerCount     = 1 << registerIndexBits
 	denseLength       = hyperLogLogHeader + registerCount*registerBits/8
-	// maxRank is the rank of a hash of which all bits but those for the index are zero.
+	// maxRank is the rank of a hash whose non-index bits are all zero.
 	maxRank = 64 - registerIndexBits + 1
 
 	encodingAt, denseEncoding, sparseEncoding = 4, 0, 1
 	cachedCountAt, staleAt, staleBit          = 8, 15, 0x80
 )
 
-// The longest runs, and the highest register, that sparse registers can express.
+// The longest runs and the highest rank that the sparse encoding can express.
 const (
 	maxShortZeros = 64
 	maxRankRun    = 4
 	maxSparseRank = 32
 )
 
-// newHyperLogLog returns one that has seen nothing.
+// newHyperLogLog returns an empty HyperLogLog.
 func newHyperLogLog() hyperLogLog {
 	h := make(hyperLogLog, hyperLogLogHeader, hyperLogLogHeader+16)
 	copy(h, hyperLogLogMagic)
@@ -55,8 +57,8 @@ func newHyperLogLog() hyperLogLog {
 	return appendRun(h, 0, registerCount)
 }
 
-// isHyperLogLog reports whether a text begins as one and, if it is dense, has the right length. Sparse registers are checked when they are
-// read.
+// isHyperLogLog reports whether text has a valid header and, if it is dense, the right length.
+// Sparse registers are validated when they are read.
 func isHyperLogLog(text []byte) bool {
 	return len(text) >= hyperLogLogHeader && string(text[:len(hyperLogLogMagic)]) == hyperLogLogMagic &&
 		(text[encodingAt] == sparseEncoding || text[encodingAt] == denseEncoding && len(text) == denseLength)
@@ -64,12 +66,12 @@ func isHyperLogLog(text []byte) bool {
 
 func (h hyperLogLog) isDense() bool { return h[encodingAt] == denseEncoding }
 
-// cached returns the count of the last time, if that still holds.
+// cached returns the cached count, if it is still valid.
 func (h hyperLogLog) cached() (count uint64, ok bool) {
 	return binary.LittleEndian.Uint64(h[cachedCountAt:]), h[staleAt]&staleBit == 0
 }
 
-// register returns the register of dense ones with an index.
+// register returns a dense register.
 func (h hyperLogLog) register(index int) uint8 {
 	at, shift := hyperLogLogHeader+index*registerBits/8, index*registerBits%8
 	word := uint(h[at])
@@ -88,7 +90,7 @@ func (h hyperLogLog) setRegister(index int, rank uint8) {
 	}
 }
 
-// readRun reads the run at the start of sparse registers. Its size in bytes is 0 if it is cut off.
+// readRun decodes the sparse run at the start of text. size is 0 if the run is truncated.
 func readRun(text []byte) (rank uint8, length, size int) {
 	switch first := text[0]; {
 	case first&0x80 != 0:
@@ -102,7 +104,7 @@ func readRun(text []byte) (rank uint8, length, size int) {
 	}
 }
 
-// appendRun appends a run. One of ranks has up to maxRankRun registers.
+// appendRun appends a run. A non-zero run has at most maxRankRun registers.
 func appendRun(dst []byte, rank uint8, length int) []byte {
 	switch {
 	case length == 0:
@@ -116,7 +118,7 @@ func appendRun(dst []byte, rank uint8, length int) []byte {
 	}
 }
 
-// eachRun visits the runs that are not 0. It reports false if the registers are not as many as there must be.
+// eachRun visits the non-zero runs. It reports false if the number of registers is wrong.
 func (h hyperLogLog) eachRun(visit func(index int, rank uint8, length int)) bool {
 	index := 0
 	for at := hyperLogLogHeader; at < len(h); {
@@ -132,7 +134,7 @@ func (h hyperLogLog) eachRun(visit func(index int, rank uint8, length int)) bool
 	return index == registerCount
 }
 
-// dense returns the value with dense registers. It reports false if the sparse ones are spoilt.
+// dense returns h in the dense encoding. It reports false if h is corrupt.
 func (h hyperLogLog) dense() (hyperLogLog, bool) {
 	if h.isDense() {
 		return h, true
@@ -148,19 +150,19 @@ func (h hyperLogLog) dense() (hyperLogLog, bool) {
 	return converted, ok
 }
 
-// place is where the run with a register of sparse ones is.
-type place struct {
-	// before is the offset of the run before it, or its own if it is the first.
+// runPosition locates the sparse run that holds a register.
+type runPosition struct {
+	// before is the offset of the previous run, or of this run if it is the first.
 	before, at, size int
 	rank             uint8
 	length           int
-	// offset is the register's number within the run.
+	// offset is the register's index within the run.
 	offset int
 }
 
-// find returns the run with a register of sparse ones. It reports false if there is none: the value is spoilt.
-func (h hyperLogLog) find(index int) (place, bool) {
-	p := place{before: hyperLogLogHeader, at: hyperLogLogHeader, offset: index}
+// find returns the sparse run that holds a register. It reports false if h is corrupt.
+func (h hyperLogLog) find(index int) (runPosition, bool) {
+	p := runPosition{before: hyperLogLogHeader, at: hyperLogLogHeader, offset: index}
 	for p.at < len(h) {
 		p.rank, p.length, p.size = readRun(h[p.at:])
 		if p.size == 0 {
@@ -171,10 +173,10 @@ func (h hyperLogLog) find(index int) (place, bool) {
 		}
 		p.before, p.at, p.offset = p.at, p.at+p.size, p.offset-p.length
 	}
-	return place{}, false
+	return runPosition{}, false
 }
 
-// rank returns the register with an index, sparse or dense.
+// rank returns a register in either encoding.
 func (h hyperLogLog) rank(index int) (uint8, bool) {
 	if h.isDense() {
 		return h.register(index), true
@@ -183,8 +185,9 @@ func (h hyperLogLog) rank(index int) (uint8, bool) {
 	return p.rank, ok
 }
 
-// raise makes the register with an index at least rank. Sparse registers become dense ones if they cannot express it, or if the value would
-// grow beyond sparseLimit bytes. The value returned may share memory with h. It reports false if the value is spoilt.
+// raise makes a register at least rank. It converts to the dense encoding if the sparse one cannot
+// express the rank or would exceed sparseLimit bytes. The result may share memory with h. It
+// reports false if h is corrupt.
 func (h hyperLogLog) raise(index int, rank uint8, sparseLimit int64) (hyperLogLog, bool) {
 	if before, ok := h.rank(index); !ok || before >= rank {
 		return h, ok
@@ -204,7 +207,8 @@ func (h hyperLogLog) raise(index int, rank uint8, sparseLimit int64) (hyperLogLo
 	return h, true
 }
 
-// raiseSparse divides the run with the register, whose rank is lower. It reports false if the value would be too long.
+// raiseSparse splits the run that holds the register, whose rank must be lower. It reports false if
+// the result would be too long.
 func (h hyperLogLog) raiseSparse(index int, rank uint8, sparseLimit int64) (hyperLogLog, bool) {
 	p, _ := h.find(index)
 	var memory [5]byte // at most two runs of zeros and a rank
@@ -217,8 +221,8 @@ func (h hyperLogLog) raiseSparse(index int, rank uint8, sparseLimit int64) (hype
 	return slices.Replace(h, p.at, p.at+p.size, runs...).joinRuns(p.before), true
 }
 
-// joinRuns makes one run of neighbours with the same rank, as far as a run can be so long. Like Redis it looks at five places, from the run
-// at an offset on.
+// joinRuns merges adjacent runs of equal rank, up to the maximum run length. Like Redis, it checks
+// five positions, starting at offset at.
 func (h hyperLogLog) joinRuns(at int) hyperLogLog {
 	for places := 5; places > 0 && at < len(h); places-- {
 		rank, length, size := readRun(h[at:])
@@ -229,7 +233,7 @@ func (h hyperLogLog) joinRuns(at int) hyperLogLog {
 			if next, more, _ := readRun(h[at+size:]); next == rank && length+more <= maxRankRun {
 				h = slices.Delete(h, at, at+size)
 				appendRun(h[:at], rank, length+more)
-				continue // the longer run may take up the next one, too
+				continue // the merged run may absorb the next one too
 			}
 		}
 		at += size
@@ -237,7 +241,7 @@ func (h hyperLogLog) joinRuns(at int) hyperLogLog {
 	return h
 }
 
-// raiseEach raises registers to those of h. It reports false if the value is spoilt.
+// raiseEach merges h into registers. It reports false if h is corrupt.
 func (h hyperLogLog) raiseEach(registers *[registerCount]uint8) bool {
 	if !h.isDense() {
 		return h.eachRun(func(index int, rank uint8, length int) {
@@ -252,10 +256,10 @@ func (h hyperLogLog) raiseEach(registers *[registerCount]uint8) bool {
 	return true
 }
 
-// ranks counts registers by what they are.
+// ranks is a histogram of register values.
 type ranks [1 << registerBits]int
 
-// count counts the registers. It reports false if the value is spoilt.
+// count returns the histogram of the registers. It reports false if h is corrupt.
 func (h hyperLogLog) count() (counted ranks, ok bool) {
 	if h.isDense() {
 		for i := range registerCount {
@@ -277,7 +281,7 @@ func registerOf(element []byte) (index int, rank uint8) {
 	return int(hash % registerCount), uint8(bits.TrailingZeros64(hash>>registerIndexBits|1<<(maxRank-1))) + 1
 }
 
-// murmur64 is Austin Appleby's MurmurHash64A, with the seed that Redis has.
+// murmur64 is Austin Appleby's MurmurHash64A, with Redis's seed.
 func murmur64(text []byte) uint64 {
 	const seed, multiplier, shift = 0xadc83b19, 0xc6a4a7935bd1e995, 47
 	hash := seed ^ uint64(len(text))*multiplier

@@ -5,9 +5,9 @@ import (
 	"testing"
 )
 
-// TestEstimatesAreThoseOfRedis tells a HyperLogLog of more and more elements. The estimates were read from Redis 7.0.15 and are stored beside the
-// registers, so they have to be the same on every architecture.
-func TestEstimatesAreThoseOfRedis(t *testing.T) {
+// TestEstimatesMatchRedis adds more and more elements. The estimates come from Redis 7.0.15. They
+// are stored in the value, so they must be identical on every architecture.
+func TestEstimatesMatchRedis(t *testing.T) {
 	h, added := newHyperLogLog(), 0
 	for _, test := range []struct {
 		elements int
@@ -26,9 +26,10 @@ func TestEstimatesAreThoseOfRedis(t *testing.T) {
 	}
 }
 
-// Clients can store any bytes, ranks that no element has among them. What Redis answers then is no estimate, but the same everywhere.
+// Clients can store registers that no element produces. Redis's reply is then meaningless, but must
+// be identical everywhere.
 func TestEstimateOfImpossibleRegisters(t *testing.T) {
-	for rank, expected := range map[int]uint64{0: 0, maxRank + 1: beyondEstimates, 63: beyondEstimates} {
+	for rank, expected := range map[int]uint64{0: 0, maxRank + 1: infiniteEstimate, 63: infiniteEstimate} {
 		var counted ranks
 		counted[rank] = registerCount
 		if got := counted.estimate(); got != expected {

@@ -6,42 +6,41 @@ import (
 	"strings"
 )
 
-// index finds the rows of commands by name. It is read for every command that arrives, so it is a table of its own: a Go map
-// would hash the whole name, in its one letter case.
+// index maps names to commands. Every request uses it, so it is a custom hash table: a Go map would
+// need the name in lower case, and would hash all of it.
 //
-// The place of a name depends on its length and on its first letters, without regard to case; entries whose places meet lie
-// behind each other.
+// The hash covers the first eight bytes of a name, ignoring case. Collisions use linear probing.
 type index struct {
-	// places has a length that is a power of two, and is at most a quarter full.
-	places []indexEntry
-	shift  uint
+	// buckets has a power-of-two length, and is at most a quarter full.
+	buckets []indexEntry
+	shift   uint
 }
 
-// indexEntry is a row with its name as packName packs it.
+// indexEntry is a command and its name as packed by packName.
 type indexEntry struct {
 	packed uint64
-	row    *Row // nil: the place is free
-	// whole says that packed says all of the name: up to eight letters. In a letter, setting the bit of lower case maps
-	// nothing but its own two cases to it.
+	spec   *Spec // nil if the bucket is free
+	// whole is set if packed identifies the name, which holds for up to eight letters. Setting the
+	// lower-case bit maps only a letter's two cases to that letter.
 	whole bool
 }
 
-// newIndex returns the index of rows with different names.
-func newIndex(rows []*Row) index {
+// newIndex indexes commands, whose names must be distinct.
+func newIndex(specs []*Spec) index {
 	bits := uint(4)
-	for 1<<bits < 4*len(rows) {
+	for 1<<bits < 4*len(specs) {
 		bits++
 	}
-	x := index{places: make([]indexEntry, 1<<bits), shift: 64 - bits}
-	for _, row := range rows {
-		packed := packName([]byte(row.Name))
+	x := index{buckets: make([]indexEntry, 1<<bits), shift: 64 - bits}
+	for _, spec := range specs {
+		packed := packName([]byte(spec.Name))
 		at := x.home(packed)
-		for ; x.places[at].row != nil; at = x.after(at) {
-			if x.places[at].row.Name == row.Name {
-				panic(fmt.Sprintf("command: there are two rows %q", row.Name))
+		for ; x.buckets[at].spec != nil; at = x.after(at) {
+			if x.buckets[at].spec.Name == spec.Name {
+				panic(fmt.Sprintf("command: duplicate command %q", spec.Name))
 			}
 		}
-		x.places[at] = indexEntry{packed: packed, row: row, whole: len(row.Name) <= 8 && isLetters(row.Name)}
+		x.buckets[at] = indexEntry{packed: packed, spec: spec, whole: len(spec.Name) <= 8 && isLetters(spec.Name)}
 	}
 	return x
 }
@@ -50,29 +49,29 @@ func isLetters(name string) bool {
 	return strings.IndexFunc(name, func(c rune) bool { return c < 'a' || c > 'z' }) < 0
 }
 
-// find returns the row of a name in any letter case, or nil.
-func (x *index) find(name []byte) *Row {
+// find returns the named command, ignoring case, or nil.
+func (x *index) find(name []byte) *Spec {
 	packed := packName(name)
-	for at := x.home(packed); x.places[at].row != nil; at = x.after(at) {
-		e := &x.places[at]
-		if e.packed == packed && len(e.row.Name) == len(name) && (e.whole || isWord(name, e.row.Name)) {
-			return e.row
+	for at := x.home(packed); x.buckets[at].spec != nil; at = x.after(at) {
+		e := &x.buckets[at]
+		if e.packed == packed && len(e.spec.Name) == len(name) && (e.whole || isWord(name, e.spec.Name)) {
+			return e.spec
 		}
 	}
 	return nil
 }
 
-func (x *index) after(at int) int { return (at + 1) & (len(x.places) - 1) }
+func (x *index) after(at int) int { return (at + 1) & (len(x.buckets) - 1) }
 
-// home returns the place at which the search for a name begins (multiplicative hashing, Knuth, TAOCP 6.4).
+// home returns the first bucket to probe (multiplicative hashing, Knuth, TAOCP 6.4).
 func (x *index) home(packed uint64) int {
 	const multiplier = 0x9e37_79b9_7f4a_7c15
 	return int(packed * multiplier >> x.shift)
 }
 
-// packName packs up to eight bytes of a name into a word, letters in lower case.
+// packName packs up to eight bytes of a name into a word, with letters in lower case.
 func packName(name []byte) uint64 {
-	const lowerCase = 0x2020_2020_2020_2020 // the bit in which the cases of a letter differ, in each byte
+	const lowerCase = 0x2020_2020_2020_2020 // the ASCII case bit of each byte
 	switch n := len(name); {
 	case n >= 8:
 		return binary.LittleEndian.Uint64(name) | lowerCase

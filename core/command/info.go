@@ -5,23 +5,23 @@ import (
 	"strings"
 )
 
-var infoRow = &Row{
+var infoSpec = &Spec{
 	Name: "info", Arity: -1, Flags: Loading | Stale, Categories: DangerousCategory,
 	Tips:  []string{"nondeterministic_output", "request_policy:all_shards", "response_policy:special"},
-	Group: "server", Since: "1.0.0", Summary: "Tells about the server, section by section.", Complexity: "O(1)",
+	Group: "server", Since: "1.0.0", Summary: "Returns information and statistics about the server.", Complexity: "O(1)",
 	Arguments: []Argument{{Name: "section", Type: StringArgument, Optional: true, Multiple: true}},
 	Run:       info,
 }
 
-// infoSection is a part of the reply of INFO.
+// infoSection is a section of INFO.
 type infoSection struct {
-	// name selects the section, title heads it.
+	// name selects the section, and title is its heading.
 	name, title string
-	// standard says that the section is shown if none is named.
+	// standard is set if the section is shown by default.
 	standard bool
 }
 
-// infoSections are all sections in the order in which they are shown.
+// infoSections lists all sections in output order.
 var infoSections = []infoSection{
 	{"server", "Server", true},
 	{"clients", "Clients", true},
@@ -38,7 +38,7 @@ var infoSections = []infoSection{
 	{"keyspace", "Keyspace", true},
 }
 
-// info writes the chosen sections, each once and in the fixed order; names that are unknown choose nothing.
+// info writes each selected section once, in a fixed order. It ignores unknown names.
 func info(c *Context) {
 	var text strings.Builder
 	for _, section := range infoSections {
@@ -69,7 +69,7 @@ func (s *infoSection) chosen(names [][]byte) bool {
 	return false
 }
 
-// ownInfo returns what needs no knowledge of the node.
+// ownInfo returns the fields of a section that do not come from Server.Info.
 func (c *Context) ownInfo(section string) []Field {
 	switch section {
 	case "server":
@@ -88,12 +88,12 @@ func (c *Context) ownInfo(section string) []Field {
 	case "replication":
 		role := "master"
 		if !c.isPrimary() {
-			role = "slave" // HELLO knows the newer word, INFO does not
+			role = "slave" // INFO still uses the old term, unlike HELLO
 		}
 		return []Field{{"role", role}}
 	case "keyspace":
 		if keys := c.Space.Visible(); keys > 0 {
-			left := int64(0) // that keys with an expiry have on average, in milliseconds
+			left := int64(0) // the mean TTL of keys with an expiry, in milliseconds
 			if mean, any := c.Space.MeanExpiry(); any {
 				left = max(mean-c.Wall, 0)
 			}

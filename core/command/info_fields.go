@@ -2,8 +2,8 @@ package command
 
 import "strings"
 
-// infoLayout returns the fields that a section of INFO has in Redis 7.2, in their order, for tools that look for them. Those of
-// parts that there are not here have a value that says so: 0 or what stands behind "=".
+// infoLayout returns the fields of an INFO section in Redis 7.2, in order, because tools look for
+// them. A field that Ember does not provide has the value after "=", or else 0.
 func infoLayout(section string) string {
 	switch section {
 	case "server":
@@ -47,7 +47,8 @@ func infoLayout(section string) string {
 	return ""
 }
 
-// arrange brings the fields of a section into Redis's order and adds what is missing. What Redis does not have comes last.
+// arrange puts a section's fields in Redis's order and adds the missing ones. Ember's own fields
+// come last.
 func arrange(section string, fields []Field) []Field {
 	var arranged []Field
 	known := make(map[string]int, len(fields))

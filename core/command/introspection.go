@@ -2,18 +2,18 @@ package command
 
 import "strings"
 
-var introspectionRows = []*Row{
+var introspectionSpecs = []*Spec{
 	{
 		Name: "command", Arity: -1, Flags: Loading | Stale, Categories: ConnectionCategory,
 		Tips:  []string{"nondeterministic_output_order"},
 		Group: "server", Since: "2.8.13", Summary: "Describes all commands.",
 		Complexity: "O(N) in the number of commands",
 		Run:        func(c *Context) { c.describeAll() },
-		Subcommands: []*Row{
+		Subcommands: []*Spec{
 			{
 				Name: "command|count", Arity: 2, Flags: Loading | Stale, Categories: ConnectionCategory,
 				Group: "server", Since: "2.8.13", Summary: "Returns the number of commands.", Complexity: "O(1)",
-				Run: func(c *Context) { c.Reply.Int(int64(len(commands.rows))) },
+				Run: func(c *Context) { c.Reply.Int(int64(len(commands.specs))) },
 			},
 			{
 				Name: "command|info", Arity: -2, Flags: Loading | Stale, Categories: ConnectionCategory,
@@ -26,7 +26,7 @@ var introspectionRows = []*Row{
 			{
 				Name: "command|docs", Arity: -2, Flags: Loading | Stale, Categories: ConnectionCategory,
 				Tips:  []string{"nondeterministic_output_order"},
-				Group: "server", Since: "7.0.0", Summary: "Documents some commands, or all.",
+				Group: "server", Since: "7.0.0", Summary: "Returns the documentation of some commands, or of all.",
 				Complexity: "O(N) in the number of commands",
 				Arguments:  []Argument{{Name: "command-name", Type: StringArgument, Optional: true, Multiple: true}},
 				Run:        commandDocs,
@@ -52,12 +52,12 @@ var introspectionRows = []*Row{
 			},
 			{
 				Name: "command|getkeysandflags", Arity: -3, Flags: Loading | Stale, Categories: ConnectionCategory,
-				Group: "server", Since: "7.0.0", Summary: "Returns the keys of a command and what it does with them.",
+				Group: "server", Since: "7.0.0", Summary: "Returns the keys of a command and their access flags.",
 				Complexity: "O(N) in the number of arguments",
 				Arguments:  fullCommand,
 				Run:        func(c *Context) { c.writeFoundKeys(true) },
 			},
-			helpRow("command", "server", "5.0.0", ConnectionCategory),
+			helpSpec("command", "server", "5.0.0", ConnectionCategory),
 		},
 	},
 }
@@ -77,9 +77,9 @@ const (
 
 // describeAll writes every command as COMMAND does.
 func (c *Context) describeAll() {
-	c.Reply.Array(len(commands.rows))
-	for _, row := range commands.rows {
-		c.describe(row)
+	c.Reply.Array(len(commands.specs))
+	for _, spec := range commands.specs {
+		c.describe(spec)
 	}
 }
 
@@ -91,53 +91,53 @@ func commandInfo(c *Context) {
 	}
 	c.Reply.Array(len(names))
 	for _, name := range names {
-		if row := byFullName(name); row != nil {
-			c.describe(row)
+		if spec := byFullName(name); spec != nil {
+			c.describe(spec)
 		} else {
 			c.Reply.Null()
 		}
 	}
 }
 
-// describe writes the ten elements by which COMMAND INFO describes a command.
-func (c *Context) describe(row *Row) {
+// describe writes the ten-element description of COMMAND INFO.
+func (c *Context) describe(spec *Spec) {
 	w := c.Reply
 	w.Array(10)
-	w.BulkString(row.Name)
-	w.Int(int64(row.Arity))
-	flags, first, last, step := row.Flags.Names(), row.Keys.First, row.Keys.Last, row.Keys.Step
-	if row.FindKeys != nil {
+	w.BulkString(spec.Name)
+	w.Int(int64(spec.Arity))
+	flags, first, last, step := spec.Flags.Names(), spec.Keys.First, spec.Keys.Last, spec.Keys.Step
+	if spec.FindKeys != nil {
 		flags = append(flags, "movablekeys")
-		if row.Keys.Counted || row.Keys.Keyword != "" {
+		if spec.Keys.Counted || spec.Keys.Keyword != "" {
 			first, last, step = 0, 0, 0
 		}
-	} else if row.Keys.Counted { // what clients without key specifications are told of
+	} else if spec.Keys.Counted { // the legacy key positions, for clients without key specs
 		target := min(first-1, 1)
 		flags, first, last, step = append(flags, "movablekeys"), target, target, target
-	} else if row.OptionKeys != nil || len(row.KeyParts) > 1 && row.KeyParts[1].Unknown {
+	} else if spec.OptionKeys != nil || len(spec.KeyParts) > 1 && spec.KeyParts[1].Unknown {
 		flags = append(flags, "movablekeys")
 	}
 	c.statusSet(flags)
 	w.Int(int64(first))
 	w.Int(int64(last))
 	w.Int(int64(step))
-	c.statusSet(row.AllCategories().Names())
-	w.Set(len(row.Tips))
-	for _, tip := range row.Tips {
+	c.statusSet(spec.AllCategories().Names())
+	w.Set(len(spec.Tips))
+	for _, tip := range spec.Tips {
 		w.BulkString(tip)
 	}
-	c.describeKeys(row)
-	if len(row.Subcommands) == 0 {
-		w.Set(0) // as Redis has it: none is a set, some are an array
+	c.describeKeys(spec)
+	if len(spec.Subcommands) == 0 {
+		w.Set(0) // as in Redis: an empty set, but a non-empty array
 		return
 	}
-	w.Array(len(row.Subcommands))
-	for _, subcommand := range row.Subcommands {
+	w.Array(len(spec.Subcommands))
+	for _, subcommand := range spec.Subcommands {
 		c.describe(subcommand)
 	}
 }
 
-// statusSet writes a set of words.
+// statusSet writes a set of simple strings.
 func (c *Context) statusSet(words []string) {
 	c.Reply.Set(len(words))
 	for _, word := range words {
@@ -145,7 +145,7 @@ func (c *Context) statusSet(words []string) {
 	}
 }
 
-// commandList writes the names of the commands and subcommands, all or those that a filter lets pass.
+// commandList writes the names of all commands and subcommands that pass the filter.
 func commandList(c *Context) {
 	passes, ok := parseListFilter(c.Args[2:])
 	if !ok {
@@ -153,11 +153,11 @@ func commandList(c *Context) {
 		return
 	}
 	var names []string
-	for _, row := range commands.rows {
-		if passes(row) {
-			names = append(names, row.Name)
+	for _, spec := range commands.specs {
+		if passes(spec) {
+			names = append(names, spec.Name)
 		}
-		for _, subcommand := range row.Subcommands {
+		for _, subcommand := range spec.Subcommands {
 			if passes(subcommand) {
 				names = append(names, subcommand.Name)
 			}
@@ -169,25 +169,25 @@ func commandList(c *Context) {
 	}
 }
 
-func parseListFilter(args [][]byte) (passes func(*Row) bool, ok bool) {
+func parseListFilter(args [][]byte) (passes func(*Spec) bool, ok bool) {
 	switch {
 	case len(args) == 0:
-		return func(*Row) bool { return true }, true
+		return func(*Spec) bool { return true }, true
 	case len(args) != 3 || !isWord(args[0], "filterby"):
 		return nil, false
 	case isWord(args[1], "module"): // there are no modules
-		return func(*Row) bool { return false }, true
+		return func(*Spec) bool { return false }, true
 	case isWord(args[1], "aclcat"):
 		category := categoryOf(args[2])
-		return func(row *Row) bool { return row.AllCategories()&category != 0 }, true
+		return func(spec *Spec) bool { return spec.AllCategories()&category != 0 }, true
 	case isWord(args[1], "pattern"):
 		pattern := args[2]
-		return func(row *Row) bool { return globMatch(pattern, []byte(row.Name), true) }, true
+		return func(spec *Spec) bool { return globMatch(pattern, []byte(spec.Name), true) }, true
 	}
 	return nil, false
 }
 
-// categoryOf returns the category of a name without the leading '@', or 0.
+// categoryOf returns the category for a name without the leading '@', or 0.
 func categoryOf(name []byte) Categories {
 	for i, known := range categoryNames {
 		if isWord(name, known[1:]) {
@@ -197,23 +197,23 @@ func categoryOf(name []byte) Categories {
 	return 0
 }
 
-// writeFoundKeys executes COMMAND GETKEYS and GETKEYSANDFLAGS.
+// writeFoundKeys implements COMMAND GETKEYS and GETKEYSANDFLAGS.
 func (c *Context) writeFoundKeys(withFlags bool) {
 	args := c.Args[2:]
-	row := Resolve(args)
+	spec := Resolve(args)
 	switch {
-	case row == nil:
+	case spec == nil:
 		c.fail(errNoCommand)
 		return
-	case row.Keys.Step == 0:
+	case spec.Keys.Step == 0:
 		c.fail(errNoKeys)
 		return
-	case !row.ArityFits(len(args)):
+	case !spec.ArityFits(len(args)):
 		c.fail(errNoArity)
 		return
 	}
-	keys, ok := row.KeyPositions(args)
-	if !ok || keys.Count == 0 && (row.Keys.Counted || row.FindKeys != nil) && !row.Flags.Has(NoMandatoryKeys) {
+	keys, ok := spec.KeyPositions(args)
+	if !ok || keys.Count == 0 && (spec.Keys.Counted || spec.FindKeys != nil) && !spec.Flags.Has(NoMandatoryKeys) {
 		c.fail(errNoArguments)
 		return
 	}
@@ -225,23 +225,23 @@ func (c *Context) writeFoundKeys(withFlags bool) {
 		}
 		c.Reply.Bulk(args[at])
 		if withFlags {
-			c.statusSet(strings.Fields(row.keyFlags(args, at)))
+			c.statusSet(strings.Fields(spec.keyFlags(args, at)))
 		}
 	}
 }
 
-// keyFlags returns what a command does with the key among its arguments at a place.
-func (r *Row) keyFlags(args [][]byte, at int) string {
-	if r.VariableKeyFlags != nil {
-		return r.VariableKeyFlags(args)
+// keyFlags returns the flags of the key at position at.
+func (s *Spec) keyFlags(args [][]byte, at int) string {
+	if s.VariableKeyFlags != nil {
+		return s.VariableKeyFlags(args)
 	}
-	if r.OptionKeys != nil && at > r.Keys.Last {
-		return r.KeyParts[len(r.KeyParts)-1].Flags
+	if s.OptionKeys != nil && at > s.Keys.Last {
+		return s.KeyParts[len(s.KeyParts)-1].Flags
 	}
-	for i := range r.KeyParts {
-		if part := &r.KeyParts[i]; at >= part.First && (part.Last < 0 || at <= part.Last || part.Counted) {
+	for i := range s.KeyParts {
+		if part := &s.KeyParts[i]; at >= part.First && (part.Last < 0 || at <= part.Last || part.Counted) {
 			return part.Flags
 		}
 	}
-	return r.Keys.Flags
+	return s.Keys.Flags
 }

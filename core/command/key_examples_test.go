@@ -85,7 +85,7 @@ XINFO STREAM @stream; XINFO GROUPS @stream; XINFO CONSUMERS @stream g
 // example is one command of keyExamples. Its keys are named {k}0, {k}1 and so on.
 type example struct {
 	text string
-	row  *Row
+	spec *Spec
 	args [][]byte
 	keys []exampleKey
 }
@@ -117,20 +117,20 @@ func parseExamples() (examples []example) {
 			}
 			e.args = append(e.args, []byte(word))
 		}
-		e.row = Resolve(e.args)
+		e.spec = Resolve(e.args)
 		examples = append(examples, e)
 	}
 	return examples
 }
 
 func TestEveryKeyedCommandHasAnExample(t *testing.T) {
-	covered := map[*Row]bool{}
+	covered := map[*Spec]bool{}
 	for _, e := range parseExamples() {
-		if e.row == nil || !e.row.ArityFits(len(e.args)) {
+		if e.spec == nil || !e.spec.ArityFits(len(e.args)) {
 			t.Fatalf("%s is not a valid command", e.text)
 		}
-		covered[e.row] = true
-		keys, _ := e.row.KeyPositions(e.args)
+		covered[e.spec] = true
+		keys, _ := e.spec.KeyPositions(e.args)
 		if keys.Count != len(e.keys) {
 			t.Fatalf("%s has %d keys", e.text, keys.Count)
 		}
@@ -140,11 +140,11 @@ func TestEveryKeyedCommandHasAnExample(t *testing.T) {
 			}
 		}
 	}
-	for _, row := range commands.numbered {
+	for _, spec := range commands.numbered {
 		// Shard channels are only routed like keys, and a script reaches its keys through other
 		// commands.
-		if row.Keys.Step > 0 && row.Keys.Flags != "not_key" && !row.Flags.Has(NoMandatoryKeys) && !covered[row] {
-			t.Errorf("keyExamples has no example of %s", row.Name)
+		if spec.Keys.Step > 0 && spec.Keys.Flags != "not_key" && !spec.Flags.Has(NoMandatoryKeys) && !covered[spec] {
+			t.Errorf("keyExamples has no example of %s", spec.Name)
 		}
 	}
 }

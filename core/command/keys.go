@@ -2,11 +2,11 @@ package command
 
 import "github.com/ember-cluster/ember/core/keyspace"
 
-var keyRows = []*Row{
+var keySpecs = []*Spec{
 	{
 		Name: "del", Arity: -2, Flags: Write, Categories: KeyspaceCategory, Keys: everyKey(1, "RM delete"),
 		Tips:  []string{"request_policy:multi_shard", "response_policy:agg_sum"},
-		Group: "generic", Since: "1.0.0", Summary: "Deletes keys and returns how many there were.",
+		Group: "generic", Since: "1.0.0", Summary: "Deletes keys and returns how many existed.",
 		Complexity: "O(N) in the number of keys",
 		Arguments:  []Argument{{Name: "key", Type: KeyArgument, Multiple: true}},
 		Run:        deleteKeys,
@@ -14,7 +14,7 @@ var keyRows = []*Row{
 	{
 		Name: "unlink", Arity: -2, Flags: Write | Fast, Categories: KeyspaceCategory, Keys: everyKey(1, "RM delete"),
 		Tips:  []string{"request_policy:multi_shard", "response_policy:agg_sum"},
-		Group: "generic", Since: "4.0.0", Summary: "Deletes keys and returns how many there were.",
+		Group: "generic", Since: "4.0.0", Summary: "Deletes keys and returns how many existed.",
 		Complexity: "O(N) in the number of keys",
 		Arguments:  []Argument{{Name: "key", Type: KeyArgument, Multiple: true}},
 		Run:        deleteKeys,
@@ -22,7 +22,7 @@ var keyRows = []*Row{
 	{
 		Name: "touch", Arity: -2, Flags: ReadOnly | Fast, Categories: KeyspaceCategory, Keys: everyKey(1, "RO"),
 		Tips:  []string{"request_policy:multi_shard", "response_policy:agg_sum"},
-		Group: "generic", Since: "3.2.1", Summary: "Counts which of the keys exist; a key given twice counts twice.",
+		Group: "generic", Since: "3.2.1", Summary: "Updates the access time of keys and returns how many exist.",
 		Complexity: "O(N) in the number of keys",
 		Arguments:  []Argument{{Name: "key", Type: KeyArgument, Multiple: true}},
 		Run:        exists,
@@ -46,8 +46,8 @@ var keyRows = []*Row{
 	{
 		Name: "scan", Arity: -2, Flags: ReadOnly, Categories: KeyspaceCategory,
 		Tips:  []string{"nondeterministic_output", "request_policy:special", "response_policy:special"},
-		Group: "generic", Since: "2.8.0", Summary: "Walks over the keys of this node, some at a time.",
-		Complexity: "O(COUNT) for every call, O(N) in the number of keys for the whole walk",
+		Group: "generic", Since: "2.8.0", Summary: "Iterates over the keys of this node.",
+		Complexity: "O(COUNT) for every call, O(N) in the number of keys for a full iteration",
 		Arguments: []Argument{
 			{Name: "cursor", Type: IntegerArgument},
 			{Name: "pattern", Type: PatternArgument, Token: "MATCH", Optional: true},
@@ -109,7 +109,8 @@ func typeOf(c *Context) {
 	c.Reply.Simple(value.Type().String())
 }
 
-// flushAll takes both modes for the same: what makes way at once in ASYNC mode is left to the garbage collector anyway.
+// flushAll treats SYNC and ASYNC alike, because the garbage collector frees the memory in the
+// background either way.
 func flushAll(c *Context) {
 	known := len(c.Args) == 1 || len(c.Args) == 2 && isFlushMode(c.Args[1])
 	if !known {

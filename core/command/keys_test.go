@@ -10,7 +10,7 @@ import (
 	"github.com/ember-cluster/ember/core/resp"
 )
 
-// Only strings exist yet, so a value of no type stands for what is to come.
+// The zero Value has no type, so it stands for any type other than string.
 func TestOtherTypesAreRefused(t *testing.T) {
 	n := newTestNode()
 	if n.context.isString(keyspace.Value{}, true) || string(n.writer.Buf) != "-"+string(errWrongType)+"\r\n" {
@@ -47,7 +47,7 @@ func TestMemoryStatistics(t *testing.T) {
 		}
 	}
 	if seen != len(want) {
-		t.Errorf("%d of %d fields are there", seen, len(want))
+		t.Errorf("%d of %d fields are present", seen, len(want))
 	}
 	usage := int64(0)
 	for _, key := range []string{"a", "b"} {
@@ -59,8 +59,9 @@ func TestMemoryStatistics(t *testing.T) {
 	}
 }
 
-// A time that is now has passed for the commands that are given it, though a key lives through its last millisecond.
-func TestATimeThatIsNowHasPassed(t *testing.T) {
+// A command treats an expiry equal to the current time as past, although an existing key lives
+// through its last millisecond.
+func TestExpiryAtTheCurrentTimeDeletes(t *testing.T) {
 	n := newTestNode()
 	now := strconv.FormatInt(startWall, 10)
 	n.expect(t, "SET k v", replyOK)
@@ -73,11 +74,11 @@ func TestATimeThatIsNowHasPassed(t *testing.T) {
 	logged := len(n.log)
 	n.expect(t, "GETEX k PERSIST", "$1\r\nv\r\n")
 	if len(n.log) != logged {
-		t.Error("GETEX takes from a key an expiry that it has not")
+		t.Error("GETEX PERSIST logged a change for a key without an expiry")
 	}
 }
 
-// RANDOMKEY finds every key, in an order that the seed decides.
+// RANDOMKEY finds every key, in an order determined by the seed.
 func TestRandomKey(t *testing.T) {
 	draw := func() string {
 		n := newTestNode()
@@ -101,8 +102,9 @@ func TestRandomKey(t *testing.T) {
 	}
 }
 
-// What KEYS and RANDOMKEY find past its time: the owner's RANDOMKEY deletes it, a replica returns it if there is no other.
-func TestAllKeysPastTheirTime(t *testing.T) {
+// KEYS hides expired keys. RANDOMKEY deletes them on a primary; a replica returns one if there is
+// no other key.
+func TestKeysAndRandomKeyWithExpiredKeys(t *testing.T) {
 	n := newTestNode()
 	n.expect(t, "SET a v PX 1", replyOK)
 	n.expect(t, "SET b v PX 1", replyOK)

@@ -8,20 +8,23 @@ import (
 	"github.com/ember-cluster/ember/core/resp"
 )
 
-// Continuation is the rest of a command that takes long: each call does a bounded piece of it, at a wall time in Unix
-// milliseconds. When it is done it returns the whole reply, in one or more parts, which the caller may keep.
+// Continuation is the remainder of a long-running command. Each call does a bounded amount of work;
+// wall is the current time in Unix milliseconds. The last call returns the whole reply in one or
+// more parts, which the caller may keep.
 type Continuation func(wall int64) (reply [][]byte, done bool)
 
 const (
-	// keysAtOnce is how many keys KEYS looks at without letting others go first, keysPerPiece how many in a piece of its work.
+	// keysAtOnce is the largest keyspace that KEYS scans without yielding. For a larger one it
+	// scans keysPerPiece keys at a time.
 	keysAtOnce   = 4096
 	keysPerPiece = 1024
-	// partSize is about how long a part of a long reply is, in bytes.
+	// partSize is the approximate size of each part of a long reply, in bytes.
 	partSize = 256 << 10
 )
 
-// matchingKeys executes KEYS. If there are many keys it takes them as SCAN does, so that a key which is there all the time is in
-// the reply once, and one that comes or goes meanwhile may be.
+// matchingKeys implements KEYS. It scans a large keyspace incrementally, with the guarantees of
+// SCAN: a key that exists throughout is returned exactly once, and one that is added or deleted
+// meanwhile may be returned.
 func matchingKeys(c *Context) {
 	w := &keyWalk{space: c.Space, pattern: c.Args[1]}
 	if c.Space.Len() > keysAtOnce && !c.InTransaction {
@@ -43,7 +46,7 @@ type keyWalk struct {
 	pattern []byte
 	cursor  uint64
 	found   int
-	// parts are the keys that were found, as they stand in the reply. The last one may grow.
+	// parts hold the matching keys, already encoded. Only the last part grows.
 	parts []resp.Writer
 }
 
@@ -54,9 +57,9 @@ func (w *keyWalk) next(wall int64) (reply [][]byte, done bool) {
 	return w.reply(), true
 }
 
-// step looks at about so many keys, and reports whether those were the last ones.
+// step scans roughly the given number of keys, and reports whether the scan is complete.
 func (w *keyWalk) step(wall int64, keys int) (done bool) {
-	all := string(w.pattern) == "*" // unlike any other pattern, it takes the empty key too
+	all := string(w.pattern) == "*" // the only pattern that also matches the empty key
 	w.cursor = w.space.Scan(w.cursor, keys, func(key []byte, value keyspace.Value) {
 		if !value.Expired(wall) && (all || globMatch(w.pattern, key, false)) {
 			w.take(key)

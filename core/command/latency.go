@@ -8,47 +8,47 @@ import (
 	"time"
 )
 
-var latencyRow = &Row{
+var latencySpec = &Spec{
 	Name: "latency", Arity: -2,
-	Group: "server", Since: "2.8.13", Summary: "Commands about what took long.", Complexity: "Depends on the subcommand.",
-	Subcommands: []*Row{
-		latencyView("latest", 2, "Returns the newest and the worst latency of every event.", nil, latencyLatest),
+	Group: "server", Since: "2.8.13", Summary: "Inspects latency spikes.", Complexity: "Depends on the subcommand.",
+	Subcommands: []*Spec{
+		latencyView("latest", 2, "Returns the latest and the worst latency of each event.", nil, latencyLatest),
 		latencyView("history", 3, "Returns the latencies of an event.", latencyEventArgument, latencyHistory),
 		latencyView("graph", 3, "Draws the latencies of an event.", latencyEventArgument, latencyGraph),
-		latencyView("histogram", -2, "Returns how the durations of commands are distributed.", []Argument{
+		latencyView("histogram", -2, "Returns the latency histograms of commands.", []Argument{
 			{Name: "command", Type: StringArgument, Optional: true, Multiple: true},
 		}, latencyHistogram),
-		latencyView("doctor", 2, "Tells in words what took long.", nil, latencyDoctor),
+		latencyView("doctor", 2, "Returns a readable report of latency spikes.", nil, latencyDoctor),
 		{
 			Name: "latency|reset", Arity: -2, Flags: Admin | NoScript | Loading | Stale,
 			Tips:  []string{"request_policy:all_nodes", "response_policy:all_succeeded"},
-			Group: "server", Since: "2.8.13", Summary: "Forgets the latencies of events, of some or all.", Complexity: "O(1)",
+			Group: "server", Since: "2.8.13", Summary: "Clears the samples of some events, or of all.", Complexity: "O(1)",
 			Arguments: []Argument{{Name: "event", Type: StringArgument, Optional: true, Multiple: true}},
 			Run:       latencyReset,
 		},
-		helpRow("latency", "server", "2.8.13", 0),
+		helpSpec("latency", "server", "2.8.13", 0),
 	},
 }
 
 var latencyEventArgument = []Argument{{Name: "event", Type: StringArgument}}
 
-func latencyView(name string, arity int, summary string, arguments []Argument, run func(*Context)) *Row {
-	return &Row{
+func latencyView(name string, arity int, summary string, arguments []Argument, run func(*Context)) *Spec {
+	return &Spec{
 		Name: "latency|" + name, Arity: arity, Flags: Admin | NoScript | Loading | Stale,
 		Tips:  []string{"nondeterministic_output", "request_policy:all_nodes", "response_policy:special"},
 		Group: "server", Since: "2.8.13", Summary: summary, Complexity: "O(1)", Arguments: arguments, Run: run,
 	}
 }
 
-// latencyEvent is what LATENCY knows of one kind of work. Statistics.events are sorted by name.
+// latencyEvent is the history of one LATENCY event. Statistics.events is sorted by name.
 type latencyEvent struct {
 	name string
-	// samples are from old to new, at most maxLatencySamples, one for a second at most.
+	// samples holds up to maxLatencySamples samples, oldest first, and at most one per second.
 	samples []latencySample
 	worst   int64
 }
 
-// latencySample is the worst latency of a second.
+// latencySample is the worst latency within one second.
 type latencySample struct {
 	seconds      int64 // Unix time
 	milliseconds int64
@@ -56,7 +56,7 @@ type latencySample struct {
 
 const maxLatencySamples = 160
 
-func (s *Statistics) noteLatency(name string, wall int64, duration time.Duration) {
+func (s *Statistics) recordLatency(name string, wall int64, duration time.Duration) {
 	at, found := s.findEvent(name)
 	if !found {
 		s.events = slices.Insert(s.events, at, latencyEvent{name: name})
@@ -91,7 +91,7 @@ func latencyLatest(c *Context) {
 	}
 }
 
-// samplesOf returns nothing for an event that has not been seen.
+// samplesOf returns an event's samples, or nil if it has none.
 func (c *Context) samplesOf(name []byte) []latencySample {
 	if at, found := c.Statistics.findEvent(string(name)); found {
 		return c.Statistics.events[at].samples
@@ -112,7 +112,7 @@ func latencyHistory(c *Context) {
 // graphRows is the height of a graph, in lines.
 const graphRows = 4
 
-// latencyGraph draws a column for every sample, from old to new.
+// latencyGraph draws one column per sample, oldest first.
 func latencyGraph(c *Context) {
 	samples := c.samplesOf(c.Args[2])
 	if len(samples) == 0 {
@@ -168,12 +168,12 @@ func latencyReset(c *Context) {
 		c.Statistics.events = nil
 		return
 	}
-	forgotten := int64(0)
+	cleared := int64(0)
 	for _, name := range names {
 		if at, found := c.Statistics.findEvent(string(name)); found {
 			c.Statistics.events = slices.Delete(c.Statistics.events, at, at+1)
-			forgotten++
+			cleared++
 		}
 	}
-	c.Reply.Int(forgotten)
+	c.Reply.Int(cleared)
 }

@@ -7,11 +7,11 @@ import (
 	"time"
 )
 
-// histogram counts the durations of a command, one count for each power of two of 1024 ns, from the shortest on.
+// histogram counts a command's durations. Bucket i ends at about 1024 ns << i.
 type histogram [32]uint64
 
-// edge returns the longest duration that is counted at an index. Redis's histogram has two digits within a power of two, so that
-// it shows a little more than the power: 33 µs for 32.
+// edge returns the upper bound of a bucket. It is slightly above the power of two, such as 33 µs
+// for 32, to match Redis's histogram with its two significant digits.
 func (h *histogram) edge(i int) time.Duration { return time.Duration(1024<<i + 8<<i - 1) }
 
 func (h *histogram) add(duration time.Duration, count uint64) {
@@ -33,7 +33,7 @@ func (h *histogram) total() (total uint64) {
 	return total
 }
 
-// percentile returns a duration that so many parts in a hundred thousand of all have not passed.
+// percentile returns the duration at a percentile, which is given in parts per 100,000.
 func (h *histogram) percentile(parts uint64) time.Duration {
 	total, sum := h.total(), uint64(0)
 	for i, count := range h {
@@ -44,9 +44,9 @@ func (h *histogram) percentile(parts uint64) time.Duration {
 	return h.edge(len(h) - 1)
 }
 
-// took counts so many executions of a command that each took a duration.
-func (s *Statistics) took(row *Row, duration time.Duration, executions int) {
-	count := &s.calls[row.number]
+// took records executions of a command that each took duration.
+func (s *Statistics) took(spec *Spec, duration time.Duration, executions int) {
+	count := &s.calls[spec.number]
 	count.spent += duration * time.Duration(executions)
 	if count.histogram == nil {
 		count.histogram = &histogram{}
@@ -54,18 +54,18 @@ func (s *Statistics) took(row *Row, duration time.Duration, executions int) {
 	count.histogram.add(duration, uint64(executions))
 }
 
-// latencyHistogram shows, of each command that was asked for and has been used, how many executions took up to which time.
+// latencyHistogram writes the cumulative histogram of each requested command that has been run.
 func latencyHistogram(c *Context) {
-	var rows []*Row
-	for _, row := range commands.numbered {
-		if c.Statistics.calls[row.number].histogram != nil && namedOrAll(c.Args[2:], row) {
-			rows = append(rows, row)
+	var specs []*Spec
+	for _, spec := range commands.numbered {
+		if c.Statistics.calls[spec.number].histogram != nil && namedOrAll(c.Args[2:], spec) {
+			specs = append(specs, spec)
 		}
 	}
-	c.Reply.Map(len(rows))
-	for _, row := range rows {
-		h := c.Statistics.calls[row.number].histogram
-		c.Reply.BulkString(row.Name)
+	c.Reply.Map(len(specs))
+	for _, spec := range specs {
+		h := c.Statistics.calls[spec.number].histogram
+		c.Reply.BulkString(spec.Name)
 		c.Reply.Map(2)
 		c.Reply.BulkString("calls")
 		c.Reply.Int(int64(h.total()))
@@ -85,21 +85,21 @@ func latencyHistogram(c *Context) {
 	}
 }
 
-// namedOrAll reports whether a command, or its container, is among the names, or there are no names.
-func namedOrAll(names [][]byte, row *Row) bool {
+// namedOrAll reports whether names is empty, or includes the command or its container.
+func namedOrAll(names [][]byte, spec *Spec) bool {
 	for _, name := range names {
-		if named := byFullName(name); named == row || named != nil && len(row.Name) > len(named.Name) && row.Name[:len(named.Name)+1] == named.Name+"|" {
+		if named := byFullName(name); named == spec || named != nil && len(spec.Name) > len(named.Name) && spec.Name[:len(named.Name)+1] == named.Name+"|" {
 			return true
 		}
 	}
 	return len(names) == 0
 }
 
-// latencyFields are the lines of INFO latencystats, with some percentiles.
+// latencyFields returns the lines of INFO latencystats for the given percentiles.
 func (s *Statistics) latencyFields(percentiles []string) []Field {
 	var fields []Field
-	for _, row := range commands.numbered {
-		h := s.calls[row.number].histogram
+	for _, spec := range commands.numbered {
+		h := s.calls[spec.number].histogram
 		if h == nil || len(percentiles) == 0 {
 			continue
 		}
@@ -108,12 +108,12 @@ func (s *Statistics) latencyFields(percentiles []string) []Field {
 			d := h.percentile(partsOf(percentile))
 			shown[i] = fmt.Sprintf("p%s=%d.%03d", percentile, d/time.Microsecond, d%time.Microsecond)
 		}
-		fields = append(fields, Field{"latency_percentiles_usec_" + row.Name, strings.Join(shown, ",")})
+		fields = append(fields, Field{"latency_percentiles_usec_" + spec.Name, strings.Join(shown, ",")})
 	}
 	return fields
 }
 
-// partsOf returns how many parts in a hundred thousand a percentile such as 99.9 is. What it says beyond that is left out.
+// partsOf converts a percentile such as 99.9 to parts per 100,000, and drops further digits.
 func partsOf(percentile string) (parts uint64) {
 	whole, fraction, _ := strings.Cut(percentile, ".")
 	for _, digit := range whole + (fraction + "000")[:3] {

@@ -6,7 +6,7 @@ import (
 	"github.com/ember-cluster/ember/core/keyspace"
 )
 
-var lcsRow = &Row{
+var lcsSpec = &Spec{
 	Name: "lcs", Arity: -3, Flags: ReadOnly, Categories: StringCategory,
 	Keys:  KeySpec{First: 1, Last: 2, Step: 1, Flags: "RO access"},
 	Group: "string", Since: "7.0.0", Summary: "Finds a longest common subsequence of the values of two keys.",
@@ -29,14 +29,14 @@ const (
 	errLCSMemory  Error = "ERR Insufficient memory, transient memory for LCS exceeds proto-max-bulk-len"
 )
 
-// lcsOptions say what of the subsequence is wanted.
+// lcsOptions are the options of LCS.
 type lcsOptions struct {
 	length, indexes, withMatchLength bool
-	// minMatchLength is the length from which on matches are listed.
+	// minMatchLength is the length of the shortest match to list.
 	minMatchLength int64
 }
 
-// lcsOptions reads the options, or writes an error reply.
+// lcsOptions parses the options, or writes an error reply.
 func (c *Context) lcsOptions(args [][]byte) (o lcsOptions, ok bool) {
 	for i := 0; i < len(args); i++ {
 		switch word := args[i]; {
@@ -65,7 +65,7 @@ func (c *Context) lcsOptions(args [][]byte) (o lcsOptions, ok bool) {
 
 func longestCommonSubsequence(c *Context) {
 	first, firstFound := c.read(c.Args[1])
-	a := first.Append(nil) // the second look-up may change the Space, after which the first value is no longer lent
+	a := first.Append(nil) // copy, because the second lookup may invalidate first
 	second, secondFound := c.read(c.Args[2])
 	if firstFound && first.Type() != keyspace.String || secondFound && second.Type() != keyspace.String {
 		c.fail(errLCSType)
@@ -98,8 +98,8 @@ func longestCommonSubsequence(c *Context) {
 	}
 }
 
-// lcsTable holds, for all i and j, the length of the longest common subsequence of the first i bytes of a and the first j
-// bytes of b: the textbook dynamic programme.
+// lcsTable is the textbook dynamic programming table. For all i and j it holds the length of the
+// longest common subsequence of a[:i] and b[:j].
 type lcsTable struct {
 	a, b    []byte
 	lengths []uint32
@@ -126,8 +126,8 @@ func (t *lcsTable) at(i, j int) uint32 { return t.lengths[i*(len(t.b)+1)+j] }
 // length returns the length of the subsequence.
 func (t *lcsTable) length() uint32 { return t.at(len(t.a), len(t.b)) }
 
-// walk follows a longest common subsequence from its end to its start. It tells the place of each of its bytes. Of several
-// subsequences it finds the one that Redis does.
+// walk visits the positions of a longest common subsequence, from last to first. If there are
+// several, it picks the same one as Redis.
 func (t *lcsTable) walk(visit func(i, j int)) {
 	for i, j := len(t.a), len(t.b); i > 0 && j > 0; {
 		switch {
@@ -154,10 +154,11 @@ func (t *lcsTable) subsequence() []byte {
 	return result
 }
 
-// lcsMatch is a part of the subsequence that is contiguous in both strings. The indexes of its ends are included.
+// lcsMatch is a part of the subsequence that is contiguous in both strings. The indexes are
+// inclusive.
 type lcsMatch struct{ firstA, lastA, firstB, lastB int }
 
-// matches returns the parts, the last one first.
+// matches returns the contiguous parts, last first.
 func (t *lcsTable) matches() (matches []lcsMatch) {
 	t.walk(func(i, j int) {
 		if n := len(matches); n > 0 && matches[n-1].firstA == i+1 && matches[n-1].firstB == j+1 {

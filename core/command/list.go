@@ -6,7 +6,7 @@ import (
 	"github.com/ember-cluster/ember/core/keyspace"
 )
 
-// movedKeys and moveArguments are those of LMOVE, and of what is made like it.
+// movedKeys and moveArguments describe LMOVE and its variants.
 var (
 	movedKeys     = []KeySpec{oneKey("RW access delete"), {First: 2, Last: 2, Step: 1, Flags: "RW insert"}}
 	moveArguments = []Argument{
@@ -17,31 +17,31 @@ var (
 	}
 )
 
-var listRows = []*Row{
+var listSpecs = []*Spec{
 	{
 		Name: "lpush", Arity: -3, Flags: Write | DenyOOM | Fast, Categories: ListCategory, Keys: oneKey("RW insert"),
-		Group: "list", Since: "1.0.0", Summary: "Puts elements before those of a list, and returns its length.",
+		Group: "list", Since: "1.0.0", Summary: "Prepends elements to a list, and returns its length.",
 		Complexity: "O(N) in the number of elements",
 		Arguments:  []Argument{{Name: "key", Type: KeyArgument}, {Name: "element", Type: StringArgument, Multiple: true}},
 		Run:        func(c *Context) { c.push(true, false) },
 	},
 	{
 		Name: "rpush", Arity: -3, Flags: Write | DenyOOM | Fast, Categories: ListCategory, Keys: oneKey("RW insert"),
-		Group: "list", Since: "1.0.0", Summary: "Puts elements behind those of a list, and returns its length.",
+		Group: "list", Since: "1.0.0", Summary: "Appends elements to a list, and returns its length.",
 		Complexity: "O(N) in the number of elements",
 		Arguments:  []Argument{{Name: "key", Type: KeyArgument}, {Name: "element", Type: StringArgument, Multiple: true}},
 		Run:        func(c *Context) { c.push(false, false) },
 	},
 	{
 		Name: "lpushx", Arity: -3, Flags: Write | DenyOOM | Fast, Event: "lpush", Categories: ListCategory, Keys: oneKey("RW insert"),
-		Group: "list", Since: "2.2.0", Summary: "Puts elements before those of a list, if there is one.",
+		Group: "list", Since: "2.2.0", Summary: "Prepends elements to a list if it exists.",
 		Complexity: "O(N) in the number of elements",
 		Arguments:  []Argument{{Name: "key", Type: KeyArgument}, {Name: "element", Type: StringArgument, Multiple: true}},
 		Run:        func(c *Context) { c.push(true, true) },
 	},
 	{
 		Name: "rpushx", Arity: -3, Flags: Write | DenyOOM | Fast, Event: "rpush", Categories: ListCategory, Keys: oneKey("RW insert"),
-		Group: "list", Since: "2.2.0", Summary: "Puts elements behind those of a list, if there is one.",
+		Group: "list", Since: "2.2.0", Summary: "Appends elements to a list if it exists.",
 		Complexity: "O(N) in the number of elements",
 		Arguments:  []Argument{{Name: "key", Type: KeyArgument}, {Name: "element", Type: StringArgument, Multiple: true}},
 		Run:        func(c *Context) { c.push(false, true) },
@@ -76,7 +76,7 @@ var listRows = []*Row{
 	},
 	{
 		Name: "lrange", Arity: 4, Flags: ReadOnly, Categories: ListCategory, Keys: oneKey("RO access"),
-		Group: "list", Since: "1.0.0", Summary: "Returns a part of a list; a negative index counts from its end.",
+		Group: "list", Since: "1.0.0", Summary: "Returns a range of a list; a negative index counts from the end.",
 		Complexity: "O(log(N)+M) in the length of the list and the number of elements that are returned",
 		Arguments: []Argument{
 			{Name: "key", Type: KeyArgument},
@@ -98,8 +98,8 @@ var listRows = []*Row{
 	},
 	{
 		Name: "linsert", Arity: 5, Flags: Write | DenyOOM, Categories: ListCategory, Keys: oneKey("RW insert"),
-		Group: "list", Since: "2.2.0", Summary: "Puts an element before or behind another one of a list.",
-		Complexity: "O(N) in the number of elements up to that one",
+		Group: "list", Since: "2.2.0", Summary: "Inserts an element before or after another element of a list.",
+		Complexity: "O(N) in the number of elements before the pivot",
 		Arguments: []Argument{
 			{Name: "key", Type: KeyArgument},
 			{Name: "where", Type: OneOf, Arguments: []Argument{token("BEFORE", ""), token("AFTER", "")}},
@@ -121,7 +121,7 @@ var listRows = []*Row{
 	},
 	{
 		Name: "ltrim", Arity: 4, Flags: Write, Categories: ListCategory, Keys: oneKey("RW delete"),
-		Group: "list", Since: "1.0.0", Summary: "Removes all of a list but a part.",
+		Group: "list", Since: "1.0.0", Summary: "Trims a list to a range.",
 		Complexity: "O(N) in the number of elements that are removed",
 		Arguments: []Argument{
 			{Name: "key", Type: KeyArgument},
@@ -146,7 +146,7 @@ var listRows = []*Row{
 	{
 		Name: "lmove", Arity: 5, Flags: Write | DenyOOM, Categories: ListCategory,
 		Keys: KeySpec{First: 1, Last: 2, Step: 1}, KeyParts: movedKeys,
-		Group: "list", Since: "6.2.0", Summary: "Takes an element from an end of a list, puts it to an end of another one, and returns it.",
+		Group: "list", Since: "6.2.0", Summary: "Pops an element from one list, pushes it onto another, and returns it.",
 		Complexity: "O(log(N)) in the length of the lists",
 		Arguments:  moveArguments,
 		Run:        listMove,
@@ -154,7 +154,7 @@ var listRows = []*Row{
 	{
 		Name: "rpoplpush", Arity: 3, Flags: Write | DenyOOM, Categories: ListCategory,
 		Keys: KeySpec{First: 1, Last: 2, Step: 1}, KeyParts: movedKeys,
-		Group: "list", Since: "1.2.0", Summary: "Takes the last element of a list, puts it before those of another one, and returns it.",
+		Group: "list", Since: "1.2.0", Summary: "Pops the last element of one list, prepends it to another, and returns it.",
 		Complexity:      "O(log(N)) in the length of the lists",
 		DeprecatedSince: "6.2.0", ReplacedBy: "`LMOVE` with the `RIGHT` and `LEFT` arguments",
 		Arguments: []Argument{{Name: "source", Type: KeyArgument}, {Name: "destination", Type: KeyArgument, KeySpec: 1}},
@@ -162,7 +162,7 @@ var listRows = []*Row{
 	},
 	{
 		Name: "lmpop", Arity: -4, Flags: Write, Categories: ListCategory, Keys: countedKeys(1, "RW access delete"),
-		Group: "list", Since: "7.0.0", Summary: "Removes elements from an end of the first list that there is, and returns them.",
+		Group: "list", Since: "7.0.0", Summary: "Pops elements from the first non-empty list.",
 		Complexity: "O(N+M) in the number of keys and of elements that are returned",
 		Arguments: []Argument{
 			{Name: "numkeys", Type: IntegerArgument},
@@ -179,7 +179,8 @@ const (
 	errPopCount Error = "ERR count should be greater than 0"
 )
 
-// push puts the command's elements to an end of a list. The first of them comes first.
+// push pushes the command's elements onto one end of a list, in argument order. If existing is set,
+// the list must exist.
 func (c *Context) push(front, existing bool) {
 	key := c.Args[1]
 	list, found, ok := c.findCollection(key, keyspace.List)
@@ -195,7 +196,7 @@ func (c *Context) push(front, existing bool) {
 	c.Reply.Int(int64(length + len(c.Args) - 2))
 }
 
-// pushElements puts elements to an end of a list of some length.
+// pushElements pushes elements onto one end of a list of the given length.
 func (c *Context) pushElements(key []byte, elements [][]byte, length int, front bool) {
 	if !front {
 		c.insertElements(key, length, elements)
@@ -246,7 +247,7 @@ func (c *Context) pop(front bool) {
 	}
 }
 
-// writeEnd writes the elements at an end of a list, from there on.
+// writeEnd writes count elements from one end of a list, outermost first.
 func (c *Context) writeEnd(list keyspace.Value, count int, front bool) {
 	if count == 1 {
 		c.Reply.Bulk(list.EndText(front, &c.scratch))
@@ -257,7 +258,7 @@ func (c *Context) writeEnd(list keyspace.Value, count int, front bool) {
 	}
 }
 
-// cutEnd removes elements from an end of a list of some length.
+// cutEnd removes count elements from one end of a list of the given length.
 func (c *Context) cutEnd(key []byte, length, count int, front bool) {
 	if front {
 		c.cut(key, 0, count, length)
@@ -266,7 +267,7 @@ func (c *Context) cutEnd(key []byte, length, count int, front bool) {
 	}
 }
 
-// cut removes elements from a list of some length, from the one with a number on.
+// cut removes count elements, starting at index number, from a list of the given length.
 func (c *Context) cut(key []byte, number, count, length int) {
 	switch {
 	case count <= 0:
@@ -292,22 +293,22 @@ func listIndex(c *Context) {
 	if !ok {
 		return
 	}
-	if number, ok := numberOf(index, list.Count()); ok {
+	if number, ok := resolveIndex(index, list.Count()); ok {
 		c.writeElement(list.Row(number))
 	} else {
 		c.Reply.Null()
 	}
 }
 
-// numberOf returns the number of the element that an index means, of which a negative one counts from the end.
-func numberOf(index int64, length int) (number int, ok bool) {
+// resolveIndex resolves a list index, which counts from the end if it is negative.
+func resolveIndex(index int64, length int) (number int, ok bool) {
 	if index < 0 {
 		index += int64(length)
 	}
 	return int(index), index >= 0 && index < int64(length)
 }
 
-// readRange reads the two indexes that stand behind the key, or writes an error reply.
+// readRange parses the two indexes after the key, or writes an error reply.
 func (c *Context) readRange() (start, end int64, ok bool) {
 	if start, ok = c.integer(c.Args[2]); !ok {
 		return 0, 0, false
@@ -316,7 +317,8 @@ func (c *Context) readRange() (start, end int64, ok bool) {
 	return start, end, ok
 }
 
-// clampElements is clampRange for the elements of a collection: what ends before the first one is empty.
+// clampElements is clampRange for collections, where a range that ends before the first element is
+// empty.
 func clampElements(start, end int64, length int) (first, count int) {
 	if end < 0 && end+int64(length) < 0 {
 		return 0, 0
@@ -357,7 +359,7 @@ func listTrim(c *Context) {
 		c.Work += (length - count) * scanWork
 		switch count {
 		case length:
-			c.tells("ltrim", c.Args[1])
+			c.addEvent("ltrim", c.Args[1])
 		case 0:
 			c.cut(c.Args[1], 0, length, length)
 		default:
@@ -381,7 +383,7 @@ func listSet(c *Context) {
 	if !ok {
 		return
 	}
-	number, ok := numberOf(index, list.Count())
+	number, ok := resolveIndex(index, list.Count())
 	if !ok {
 		c.fail(errIndex)
 		return
@@ -391,8 +393,8 @@ func listSet(c *Context) {
 }
 
 func listInsert(c *Context) {
-	behind := isWord(c.Args[2], "after")
-	if !behind && !isWord(c.Args[2], "before") {
+	after := isWord(c.Args[2], "after")
+	if !after && !isWord(c.Args[2], "before") {
 		c.fail(errSyntax)
 		return
 	}
@@ -408,7 +410,7 @@ func listInsert(c *Context) {
 	for row := range list.Rows(0) {
 		if c.isElement(row, c.Args[3]) {
 			length := list.Count()
-			if behind {
+			if after {
 				number++
 			}
 			c.insertElements(c.Args[1], number, c.Args[4:])
@@ -420,7 +422,7 @@ func listInsert(c *Context) {
 	c.Reply.Int(-1)
 }
 
-// parseEnd reads the word for an end of a list.
+// parseEnd parses LEFT or RIGHT.
 func parseEnd(word []byte) (front, ok bool) {
 	front = isWord(word, "left")
 	return front, front || isWord(word, "right")
@@ -436,7 +438,8 @@ func listMove(c *Context) {
 	c.move(from, to)
 }
 
-// move takes an element from an end of the first list and puts it to one of the second, which may be the same.
+// move pops an element from the first list and pushes it onto the second, which may be the same
+// list.
 func (c *Context) move(fromFront, toFront bool) {
 	from, to := c.Args[1], c.Args[2]
 	_, found, ok := c.findCollection(from, keyspace.List)
@@ -450,16 +453,17 @@ func (c *Context) move(fromFront, toFront bool) {
 	if _, _, ok = c.findCollection(to, keyspace.List); !ok {
 		return
 	}
-	// Looking for the second one may have removed an expired key, and moved the first.
+	// Look the source up again, because expiring the destination may have moved it in memory.
 	source, _ := c.find(from)
 	length, number := source.Count(), 0
 	if !fromFront {
 		number = length - 1
 	}
-	moved := newTexts(1)
+	moved := newElementCopies(1)
 	moved.add(source.Row(number).Element())
-	// It is put to its new place first, so that a list of one that is turned does not go, and with it the time at which it ends.
-	c.Calls(endEvent(toFront, "lpush", "rpush"))
+	// Push before popping, so that rotating a one-element list does not delete the key and its
+	// expiry.
+	c.SetEvent(endEvent(toFront, "lpush", "rpush"))
 	target, _ := c.find(to)
 	c.pushElements(to, moved.list, target.Count(), toFront)
 	if string(from) == string(to) {
@@ -468,12 +472,12 @@ func (c *Context) move(fromFront, toFront bool) {
 			number++
 		}
 	}
-	c.Calls(endEvent(fromFront, "lpop", "rpop"))
+	c.SetEvent(endEvent(fromFront, "lpop", "rpop"))
 	c.cut(from, number, 1, length)
 	c.Reply.Bulk(moved.list[0])
 }
 
-// endEvent returns the event of what is done at an end of a list.
+// endEvent returns the event for an operation at one end of a list.
 func endEvent(front bool, atFront, atBack Event) Event {
 	if front {
 		return atFront
@@ -481,7 +485,7 @@ func endEvent(front bool, atFront, atBack Event) Event {
 	return atBack
 }
 
-// popLists is LMPOP. Its arguments begin with the number of keys.
+// popLists implements LMPOP. args starts with numkeys.
 func (c *Context) popLists(args [][]byte, w *multiPopWait) {
 	keys, rest, ok := c.multiPopKeys(args)
 	if !ok {
@@ -510,15 +514,15 @@ func (c *Context) popLists(args [][]byte, w *multiPopWait) {
 		c.Reply.Bulk(key)
 		c.Reply.Array(size)
 		c.writeEnd(list, size, front)
-		c.Calls(endEvent(front, "lpop", "rpop"))
+		c.SetEvent(endEvent(front, "lpop", "rpop"))
 		c.cutEnd(key, length, size, front)
 		return
 	}
 	w.end(c, keys)
 }
 
-// multiPopKeys returns the keys of LMPOP or ZMPOP, and what is behind them, which is the end to take from at least. Else it writes an error
-// reply.
+// multiPopKeys splits the arguments of LMPOP or ZMPOP into the keys and the rest, which is not
+// empty, or writes an error reply.
 func (c *Context) multiPopKeys(args [][]byte) (keys, rest [][]byte, ok bool) {
 	count, ok := keyspace.ParseInteger(args[0])
 	if !ok || count <= 0 {
@@ -532,7 +536,7 @@ func (c *Context) multiPopKeys(args [][]byte) (keys, rest [][]byte, ok bool) {
 	return rest[:count], rest[count:], true
 }
 
-// popCount reads COUNT, which may be left out, or writes an error reply.
+// popCount parses the optional COUNT, or writes an error reply.
 func (c *Context) popCount(options [][]byte) (int64, bool) {
 	switch {
 	case len(options) == 0:

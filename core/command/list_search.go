@@ -15,7 +15,7 @@ const (
 	errNegativeMax   Error = "ERR MAXLEN can't be negative"
 )
 
-// isElement reports whether a row has a given element.
+// isElement reports whether a row equals element.
 func (c *Context) isElement(row keyspace.Row, element []byte) bool {
 	text := row.Text(&c.scratch)
 	c.chargeScan(min(len(text), len(element)))
@@ -46,7 +46,8 @@ func listRemove(c *Context) {
 	if count >= 0 {
 		slices.Reverse(numbers)
 	}
-	// From the end on, so that the numbers of those before stay, and neighbours at once.
+	// Remove from the back, so that earlier indexes stay valid, and remove adjacent matches
+	// together.
 	for i := 0; i < len(numbers); {
 		run := 1
 		for i+run < len(numbers) && numbers[i+run] == numbers[i]-run {
@@ -59,8 +60,8 @@ func listRemove(c *Context) {
 	c.Reply.Int(int64(len(numbers)))
 }
 
-// matches returns the numbers of the elements that are equal to a given one, up to limit of them, among the first so many, or the last in
-// turn.
+// matches returns the indexes of up to limit elements that equal element. It examines at most among
+// elements, from the front or from the back.
 func (c *Context) matches(list keyspace.Value, element []byte, backward bool, limit, among int) (numbers []int) {
 	rows, number, step := list.Rows(0), 0, 1
 	if backward {
@@ -80,15 +81,16 @@ func (c *Context) matches(list keyspace.Value, element []byte, backward bool, li
 	return numbers
 }
 
-// positionOptions are what may stand behind LPOS's element.
+// positionOptions are the options of LPOS.
 type positionOptions struct {
-	// rank is which of the matches is the first that counts; a negative one counts from the end.
+	// rank selects the first match to return. A negative rank searches from the end.
 	rank int64
-	// count is how many are returned, -1 for one alone, and 0 for all. most is how many elements are looked at, 0 for all.
+	// count is the number of matches to return: 0 for all, or -1 for one that is not in an array.
+	// most is the number of elements to examine, or 0 for all.
 	count, most int64
 }
 
-// positionOptions reads the options, or writes an error reply.
+// positionOptions parses the options, or writes an error reply.
 func (c *Context) positionOptions(args [][]byte) (o positionOptions, ok bool) {
 	o = positionOptions{rank: 1, count: -1}
 	for ; len(args) >= 2; args = args[2:] {

@@ -9,7 +9,7 @@ import (
 	"pgregory.net/rapid"
 )
 
-// bitActions are the commands on bits. Their model is a text of the digits 0 and 1.
+// bitActions are the bit commands. Their model is a string of the digits 0 and 1.
 func (m *commandMachine) bitActions() map[string]func(*rapid.T) {
 	return map[string]func(*rapid.T){
 		"setbit":       m.setbit,
@@ -21,7 +21,7 @@ func (m *commandMachine) bitActions() map[string]func(*rapid.T) {
 	}
 }
 
-// digits spells the bits of a string.
+// digits returns the bits of a string as digits.
 func digits(value string) string {
 	var text strings.Builder
 	for i := range len(value) {
@@ -30,7 +30,7 @@ func digits(value string) string {
 	return text.String()
 }
 
-// undigits returns the string of which digits are the bits, filled up to whole bytes with zeros.
+// undigits is the inverse of digits. It pads to whole bytes with zeros.
 func undigits(digits string) string {
 	var text strings.Builder
 	for ; digits != ""; digits = digits[min(8, len(digits)):] {
@@ -40,7 +40,7 @@ func undigits(digits string) string {
 	return text.String()
 }
 
-// padded fills digits up to a length.
+// padded pads digits with zeros to a length.
 func padded(digits string, length int) string {
 	return digits + strings.Repeat("0", max(0, length-len(digits)))
 }
@@ -61,7 +61,7 @@ func (m *commandMachine) setbit(t *rapid.T) {
 	m.expect(t, replyBit(before[offset] == '1'), "SETBIT", key, strconv.Itoa(offset), bit)
 }
 
-// drawBitRange returns the arguments of a range and the digits that lie in it, of which the first has the index from.
+// drawBitRange returns the arguments of a range, the digits in it, and the index of the first.
 func (m *commandMachine) drawBitRange(t *rapid.T, text string) (args []string, part string, from int) {
 	start, end := rapid.IntRange(-70, 70).Draw(t, "start"), rapid.IntRange(-70, 70).Draw(t, "end")
 	args = []string{strconv.Itoa(start), strconv.Itoa(end)}
@@ -160,7 +160,7 @@ func (m *commandMachine) bitop(t *rapid.T) {
 	m.expect(t, replyInt(int64(length)), append([]string{"BITOP", name, destination}, sources...)...)
 }
 
-// bitfield runs some operations, computed with integers of any size.
+// bitfield runs some operations and models them with big integers.
 func (m *commandMachine) bitfield(t *rapid.T) {
 	key := keyName(t)
 	k, present := m.keys[key]
@@ -239,7 +239,7 @@ func fieldValue(bits string, signed bool) *big.Int {
 	return value
 }
 
-// fieldBits spells an integer in some digits, under a rule for one that does not fit.
+// fieldBits formats an integer in width digits, applying an overflow rule.
 func fieldBits(value *big.Int, signed bool, width int, rule string) (bits string, ok bool) {
 	modulus := new(big.Int).Lsh(big.NewInt(1), uint(width))
 	least, beyond := new(big.Int), new(big.Int).Set(modulus)

@@ -11,7 +11,8 @@ var evictionPolicies = []string{
 	"volatile-lru", "volatile-lfu", "volatile-random", "volatile-ttl", "allkeys-lru", "allkeys-lfu", "allkeys-random", "noeviction",
 }
 
-// evict lets keys make room, as a node does when memory is short, and compares what is told of the use of those that stay.
+// evict evicts keys as a node does above maxmemory, and checks the access data of the remaining
+// keys.
 func (m *commandMachine) evict(t *rapid.T) {
 	policy := rapid.SampledFrom(evictionPolicies).Draw(t, "policy")
 	m.expect(t, replyOK, "CONFIG", "SET", "maxmemory-policy", policy)

@@ -17,7 +17,7 @@ const (
 	replyTooLong = "-ERR string exceeds maximum allowed size (proto-max-bulk-len)\r\n"
 )
 
-// stringActions are the commands on strings and keys beyond the first ones.
+// stringActions are the string and key commands that actions does not cover.
 func (m *commandMachine) stringActions() map[string]func(*rapid.T) {
 	return map[string]func(*rapid.T){
 		"setnx":       m.setnx,
@@ -148,7 +148,7 @@ func (m *commandMachine) getrange(t *rapid.T) {
 	key := keyName(t)
 	start, end := rapid.IntRange(-60, 60).Draw(t, "start"), rapid.IntRange(-60, 60).Draw(t, "end")
 	text := m.keys[key].value
-	// An index counts from the end if it is negative; what lies outside is cut off.
+	// A negative index counts from the end, and the range is clamped.
 	from, to := start, end
 	if from < 0 {
 		from = max(0, len(text)+from)
@@ -165,7 +165,8 @@ func (m *commandMachine) getrange(t *rapid.T) {
 	m.expect(t, replyBulk(part), name, key, strconv.Itoa(start), strconv.Itoa(end))
 }
 
-// incrbyfloat adds numbers of few digits, which the extended format has room for, and compares with exact fractions.
+// incrbyfloat adds short numbers, which the extended format can hold, and compares with exact
+// fractions.
 func (m *commandMachine) incrbyfloat(t *rapid.T) {
 	key := keyName(t)
 	draw := func(name string) *big.Rat {
@@ -179,7 +180,8 @@ func (m *commandMachine) incrbyfloat(t *rapid.T) {
 	m.expect(t, replyBulk(k.value), "INCRBYFLOAT", key, increment.FloatString(6))
 }
 
-// lcs checks that the reply is a common subsequence and that a recursion over both strings finds no longer one.
+// lcs checks that the reply is a common subsequence and that a recursion over both strings finds no
+// longer one.
 func (m *commandMachine) lcs(t *rapid.T) {
 	a, b := keyName(t), keyName(t)
 	limit := m.node.context.MaxStringLength
@@ -349,7 +351,7 @@ func (m *commandMachine) object(t *rapid.T) {
 	m.expect(t, references, "OBJECT", "REFCOUNT", key)
 }
 
-// restore takes a value through its payload to another key.
+// restore copies a value to another key with DUMP and RESTORE.
 func (m *commandMachine) restore(t *rapid.T) {
 	from, to := keyName(t), keyName(t)
 	reply, _, err := resp.ReadValue(m.node.do([]byte("DUMP"), []byte(from)), resp.ReplyLimits{})

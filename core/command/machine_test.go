@@ -15,7 +15,7 @@ import (
 	"pgregory.net/rapid"
 )
 
-// The replies of RESP2, spelled once more.
+// RESP2 replies, written independently of package resp.
 const (
 	replyOK   = "+OK\r\n"
 	replyNull = "$-1\r\n"
@@ -28,23 +28,23 @@ func replyBulk(s string) string { return fmt.Sprintf("$%d\r\n%s\r\n", len(s), s)
 type mapKey struct {
 	value    string
 	expireAt int64
-	// written says that the value was last written into; unsure that it may have been.
+	// written is set if the value was last modified in place, and unsure if it may have been.
 	written, unsure bool
 }
 
-// writeInto notes a change of a value that was not set as a whole.
+// writeInto records an in-place modification.
 func (k *mapKey) writeInto(value string, present bool) {
 	k.unsure = present && k.value == value // there may have been nothing to write
 	k.value, k.written = value, true
 }
 
-// commandMachine runs commands on a testNode and says what a plain map makes of them.
+// commandMachine runs commands on a testNode and predicts their replies with a plain map.
 type commandMachine struct {
 	node *testNode
 	keys map[string]mapKey
 }
 
-// live forgets the keys whose time has passed.
+// live drops the expired keys.
 func (m *commandMachine) live() {
 	maps.DeleteFunc(m.keys, func(_ string, k mapKey) bool { return k.expireAt != 0 && k.expireAt < m.wall() })
 }
@@ -62,7 +62,7 @@ func (m *commandMachine) expect(t *rapid.T, want string, args ...string) {
 	}
 }
 
-// All keys are in one slot, and few, so that they meet again.
+// All keys are in one slot, and there are few, so that commands collide.
 func keyName(t *rapid.T) string { return fmt.Sprintf("{k}%d", rapid.IntRange(0, 9).Draw(t, "key")) }
 
 func keyNames(t *rapid.T) []string {
@@ -150,7 +150,7 @@ func (m *commandMachine) set(t *rapid.T) {
 	m.expect(t, want, args...)
 }
 
-// drawSetExpiry returns the words of an expiry option and the expiry that they stand for.
+// drawSetExpiry returns an expiry option and the resulting expiry time.
 func (m *commandMachine) drawSetExpiry(t *rapid.T, old int64) (words string, at int64) {
 	ms := rapid.Int64Range(1, 5000).Draw(t, "milliseconds")
 	past := rapid.Int64Range(1, 2*startWall).Draw(t, "time")
@@ -287,7 +287,7 @@ func (m *commandMachine) flushAll(t *rapid.T) {
 	m.expect(t, replyOK, "FLUSHALL")
 }
 
-// expireDue deletes what nobody asks for, as a node does it.
+// expireDue runs active expiry, as a node does.
 func (m *commandMachine) expireDue(*rapid.T) {
 	for e := range m.node.context.Space.Due(m.wall(), 3) {
 		m.node.Apply(&e)
@@ -323,7 +323,7 @@ func (m *commandMachine) scan(t *rapid.T) {
 	}
 }
 
-// check asks everything about some keys, with commands that only read, and verifies the node's data and log.
+// check queries some keys with read-only commands, and verifies the node's data and log.
 func (m *commandMachine) check(t *rapid.T) {
 	names := keyNames(t)
 	exist, values := int64(0), fmt.Sprintf("*%d\r\n", len(names))
@@ -348,9 +348,9 @@ func (m *commandMachine) check(t *rapid.T) {
 	m.expect(t, values, append([]string{"MGET"}, names...)...)
 	m.expect(t, replyInt(exist), append([]string{"EXISTS"}, names...)...)
 	space := m.node.context.Space
-	for slot := range space.Keys(slots.Of([]byte("{k}")), 100) { // what is left of the expired keys
+	for slot := range space.Keys(slots.Of([]byte("{k}")), 100) { // may include expired keys
 		if _, ok := m.keys[string(slot)]; !ok && !space.Expired(slots.Of(slot), slot, m.wall()) {
-			t.Fatalf("%q should not be there", slot)
+			t.Fatalf("%q should not exist", slot)
 		}
 	}
 	m.node.check(t)
@@ -382,6 +382,6 @@ func TestAReplicaDeletesNothingByItself(t *testing.T) {
 	n.expect(t, "GET k", replyNull)
 	e, _, err := keyspace.DecodeEffect(n.log[logged:])
 	if err != nil || e.Kind != keyspace.Delete || n.context.Space.Len() != 0 || n.context.Counts.Expired != 1 {
-		t.Errorf("the owner logged %v, %v", e, err)
+		t.Errorf("the primary logged %v, %v", e, err)
 	}
 }

@@ -1,12 +1,12 @@
 package command
 
-var memoryRow = &Row{
+var memorySpec = &Spec{
 	Name: "memory", Arity: -2,
-	Group: "server", Since: "4.0.0", Summary: "Commands about memory.", Complexity: "Depends on the subcommand.",
-	Subcommands: []*Row{
+	Group: "server", Since: "4.0.0", Summary: "Inspects memory usage.", Complexity: "Depends on the subcommand.",
+	Subcommands: []*Spec{
 		{
 			Name: "memory|usage", Arity: -3, Flags: ReadOnly, Keys: subcommandKey("RO"),
-			Group: "server", Since: "4.0.0", Summary: "Returns the bytes that a key and its value take.", Complexity: "O(1)",
+			Group: "server", Since: "4.0.0", Summary: "Returns the number of bytes that a key and its value use.", Complexity: "O(1)",
 			Arguments: []Argument{
 				{Name: "key", Type: KeyArgument}, {Name: "count", Type: IntegerArgument, Token: "SAMPLES", Optional: true},
 			},
@@ -15,7 +15,7 @@ var memoryRow = &Row{
 		{
 			Name: "memory|stats", Arity: 2,
 			Tips:  []string{"nondeterministic_output", "request_policy:all_shards", "response_policy:special"},
-			Group: "server", Since: "4.0.0", Summary: "Tells what the memory is used for.", Complexity: "O(1)",
+			Group: "server", Since: "4.0.0", Summary: "Returns a breakdown of memory usage.", Complexity: "O(1)",
 			Run: memoryStatistics,
 		},
 		{
@@ -28,24 +28,24 @@ var memoryRow = &Row{
 		{
 			Name: "memory|malloc-stats", Arity: 2,
 			Tips:  []string{"nondeterministic_output", "request_policy:all_shards", "response_policy:special"},
-			Group: "server", Since: "4.0.0", Summary: "Tells about the allocator, which has nothing to tell.",
+			Group: "server", Since: "4.0.0", Summary: "Reports that allocator statistics are not supported.",
 			Complexity: "O(1)",
 			Run:        func(c *Context) { c.Reply.BulkString("Stats not supported for the current allocator") },
 		},
 		{
 			Name: "memory|purge", Arity: 2,
 			Tips:  []string{"request_policy:all_shards", "response_policy:all_succeeded"},
-			Group: "server", Since: "4.0.0", Summary: "Gives memory that is free back to the system at once.",
+			Group: "server", Since: "4.0.0", Summary: "Returns free memory to the operating system.",
 			Complexity: "O(1)",
 			Run:        purgeMemory,
 		},
-		helpRow("memory", "server", "4.0.0", 0),
+		helpSpec("memory", "server", "4.0.0", 0),
 	},
 }
 
-// Purger is a Server that can give memory back to the system.
+// Purger is a Server that can return memory to the operating system.
 type Purger interface {
-	// PurgeMemory has that done soon. It does not wait.
+	// PurgeMemory starts that in the background.
 	PurgeMemory()
 }
 
@@ -56,7 +56,7 @@ func purgeMemory(c *Context) {
 	c.ok()
 }
 
-// memoryUsage does not count as a use of the key, and deletes nothing.
+// memoryUsage implements MEMORY USAGE. It neither touches the key nor deletes an expired one.
 func memoryUsage(c *Context) {
 	for args := c.Args[3:]; len(args) > 0; args = args[2:] {
 		if !isWord(args[0], "samples") || len(args) < 2 {

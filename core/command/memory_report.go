@@ -8,31 +8,34 @@ import (
 	"github.com/ember-cluster/ember/core/keyspace"
 )
 
-// MemoryReport says what a node's memory is used for, in bytes. Used counts against maxmemory.
+// MemoryReport describes a node's memory usage, in bytes.
 type MemoryReport struct {
-	// Used is the data with all that is needed to find it, and Clients, what is kept for clients. Peak is the most it has been.
+	// Used is the data, its indexes and Clients; it counts against maxmemory. Peak is its maximum
+	// so far. Clients is the memory held for clients.
 	Used, Peak, Clients int64
-	// Resident is what the process has of the system, System what there is in all; 0 if it is not known.
+	// Resident is the process's resident set size, and System the host's memory. Each is 0 if
+	// unknown.
 	Resident, System int64
-	// Links is what there is for other nodes.
+	// Links is the memory held for connections to other nodes.
 	Links int64
-	// Bound is what Used may be before keys make room or writes are refused: maxmemory, or what a container's limit leaves if that is
-	// less. 0: no bound but maxmemory.
+	// Bound is the limit on Used above which keys are evicted or writes refused: maxmemory, or less
+	// if a container's limit requires that. 0 means maxmemory.
 	Bound int64
-	// Space is where the memory of the data is.
+	// Space breaks down the memory of the keyspace.
 	Space keyspace.Memory
-	// Scripts counts the scripts that are kept, ScriptBytes is how much they take, LuaBytes what the values of those that run do.
+	// Scripts is the number of cached scripts, and ScriptBytes their size. LuaBytes is the size of
+	// the Lua values.
 	Scripts, ScriptBytes, LuaBytes int64
-	// Freeing says that keys that are gone still have memory.
+	// Freeing is set while deleted keys still hold memory.
 	Freeing bool
 }
 
-// overhead is what is not data.
+// overhead returns the memory that is not data.
 func (m *MemoryReport) overhead() int64 { return m.Space.Tables + m.Space.Expiry + m.Clients + m.Links }
 
 func (m *MemoryReport) dataset() int64 { return m.Used - m.overhead() }
 
-// held is what is taken from Go's runtime: Used, and the room between the blocks.
+// held returns the memory taken from the Go runtime: Used plus the free space between blocks.
 func (m *MemoryReport) held() int64 { return m.Space.Total() + m.Clients + m.Links }
 
 func (m *MemoryReport) resident() int64 {
@@ -42,7 +45,7 @@ func (m *MemoryReport) resident() int64 {
 	return m.Resident
 }
 
-// memoryFields are the lines of INFO memory.
+// memoryFields returns the lines of INFO memory.
 func (c *Context) memoryFields() []Field {
 	m := c.Server.Memory()
 	var l fieldList
@@ -106,16 +109,16 @@ type fieldList []Field
 func (l *fieldList) add(name, value string)          { *l = append(*l, Field{name, value}) }
 func (l *fieldList) number(name string, value int64) { l.add(name, strconv.FormatInt(value, 10)) }
 
-// size adds a number of bytes, and then the same for people.
+// size adds a byte count and its human-readable form.
 func (l *fieldList) size(name string, bytes int64) {
 	l.number(name, bytes)
 	l.add(name+"_human", HumanBytes(bytes))
 }
 
-// percent writes a part of a whole as Redis does: "12.34%".
+// percent formats a percentage as Redis does: "12.34%".
 func percent(part, whole int64) string { return ratio(part*100, whole) + "%" }
 
-// ratio writes a quotient with two digits behind the point; 0 stands for what would have no meaning.
+// ratio formats a quotient with two decimals, or 0.00 if it is undefined.
 func ratio(a, b int64) string {
 	if b <= 0 || a <= 0 {
 		return "0.00"
@@ -123,7 +126,7 @@ func ratio(a, b int64) string {
 	return fmt.Sprintf("%d.%02d", a/b, a%b*100/b)
 }
 
-// HumanBytes writes a size as Redis does: "1.50M".
+// HumanBytes formats a size as Redis does: "1.50M".
 func HumanBytes(bytes int64) string {
 	if bytes < 1<<10 {
 		return strconv.FormatInt(bytes, 10) + "B"
@@ -136,7 +139,7 @@ func HumanBytes(bytes int64) string {
 	return ratio(bytes, size) + "KMGTP"[unit:unit+1]
 }
 
-// memoryStatistics shows MEMORY STATS.
+// memoryStatistics implements MEMORY STATS.
 //
 // float: formatted for the client only
 func memoryStatistics(c *Context) {
@@ -180,7 +183,7 @@ func memoryStatistics(c *Context) {
 }
 
 const (
-	// littleMemory is below what MEMORY DOCTOR looks for problems in.
+	// littleMemory is the usage below which MEMORY DOCTOR does not look for problems.
 	littleMemory = 5 << 20
 	doctorEmpty  = "Hi Sam, this instance is empty or is using very little memory, my issues detector can't be used in these " +
 		"conditions. Please, leave for your mission on Earth and fill it with some data. The new Sam and I will be back to our " +
@@ -188,18 +191,18 @@ const (
 	doctorHealthy = "Hi Sam, I can't find any memory issue in your instance. I can only account for what occurs on this base.\n"
 )
 
-// memoryDoctor looks for what Redis looks for, as far as it can happen here.
+// memoryDoctor makes those of Redis's checks that apply to Ember.
 func memoryDoctor(c *Context) {
 	m := c.Server.Memory()
 	var issues string
 	if m.Peak > m.Used+m.Used/2 {
-		issues += fmt.Sprintf(" * Peak: %s were in use once, now it is %s. What is free is used again.\n\n", HumanBytes(m.Peak), HumanBytes(m.Used))
+		issues += fmt.Sprintf(" * Peak: usage peaked at %s and is now %s. Freed memory is reused.\n\n", HumanBytes(m.Peak), HumanBytes(m.Used))
 	}
 	if m.held() > m.Used+m.Used*2/5 && m.held()-m.Used > 10<<20 {
-		issues += fmt.Sprintf(" * Fragmentation: %s between the keys are free. Compaction goes on with every write.\n\n", HumanBytes(m.held()-m.Used))
+		issues += fmt.Sprintf(" * Fragmentation: %s is free between keys. Each write compacts some of it.\n\n", HumanBytes(m.held()-m.Used))
 	}
 	if clients := int64(max(c.Sessions.Len(), 1)); m.Clients/clients > 200<<10 {
-		issues += fmt.Sprintf(" * Clients: %s are kept for %d of them.\n\n", HumanBytes(m.Clients), clients)
+		issues += fmt.Sprintf(" * Clients: %s is held for %d connections.\n\n", HumanBytes(m.Clients), clients)
 	}
 	switch {
 	case m.Used < littleMemory:

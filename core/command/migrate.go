@@ -6,8 +6,9 @@ import (
 	"github.com/ember-cluster/ember/core/resp"
 )
 
-// MIGRATE moves keys to another server: RESTORE there, and DEL here once that has worked. How the keys get there is the node's part.
-var migrateRows = []*Row{{
+// MIGRATE moves keys to another server: it restores them there, and then deletes them here. The
+// node does the transfer.
+var migrateSpecs = []*Spec{{
 	Name: "migrate", Arity: -6, Flags: Write, Categories: KeyspaceCategory | DangerousCategory,
 	Keys: KeySpec{First: 3, Last: 3, Step: 1, Flags: migratedKeys}, FindKeys: findMigratedKeys,
 	KeyParts: []KeySpec{
@@ -16,7 +17,7 @@ var migrateRows = []*Row{{
 	},
 	Tips:  []string{"nondeterministic_output"},
 	Group: "generic", Since: "2.6.0", Summary: "Moves keys to another server.",
-	Complexity: "O(N) in the size of the values, here and there",
+	Complexity: "O(N) in the size of the values, on both servers",
 	Arguments: []Argument{
 		{Name: "host", Type: StringArgument}, {Name: "port", Type: IntegerArgument},
 		{Name: "key-selector", Type: OneOf, Arguments: []Argument{{Name: "key", Type: KeyArgument}, {Name: "empty-string", Type: TokenArgument, Token: `""`}}},
@@ -37,36 +38,37 @@ var migrateRows = []*Row{{
 
 const migratedKeys = "RW access delete"
 
-// KeyMigration is what MIGRATE asks for. Its bytes are lent for the call.
+// KeyMigration is a parsed MIGRATE request. Its bytes are valid only during the call.
 type KeyMigration struct {
 	Host, Port []byte
-	// Keys are those that are here.
+	// Keys are the requested keys that exist.
 	Keys [][]byte
-	// Database is the one that takes them.
+	// Database is the destination database.
 	Database int64
-	// Timeout is how long the other server may be silent, in milliseconds.
+	// Timeout is the longest time without a response from the other server, in milliseconds.
 	Timeout int64
-	// Copy leaves the keys here too, Replace takes the place of those that are there.
+	// Copy keeps the local keys. Replace overwrites existing keys at the destination.
 	Copy, Replace bool
-	// Credentials are the arguments of AUTH there, if there are any.
+	// Credentials are the arguments for AUTH at the destination, if any.
 	Credentials [][]byte
 }
 
 // KeyMigrator is a Server that moves keys to other servers.
 type KeyMigrator interface {
-	// MigrateKeys moves keys, and answers the client itself.
+	// MigrateKeys moves keys and replies to the client.
 	MigrateKeys(ctx *Context, m *KeyMigration)
 }
 
 const (
 	errMigrateKeys   Error = "ERR When using MIGRATE KEYS option, the key argument must be set to the empty string"
-	errMigrateScript Error = "ERR MIGRATE waits for another server, and a script cannot: send it as a command, or in MULTI"
+	errMigrateScript Error = "ERR MIGRATE is not allowed in a script because it waits for another server: send it directly or in MULTI"
 	// defaultMigrateTimeout is Redis's, in milliseconds.
 	defaultMigrateTimeout = 1000
 )
 
-// Restoring returns what another server has to be sent to have the keys: commands of which each is answered by one line. The leading ones are not about a key.
-func (c *Context) Restoring(m *KeyMigration) (request []byte, leading int) {
+// RestoreRequest returns the commands that create the keys on another server. Each gets a one-line
+// reply. leading is the number of commands before the first key.
+func (c *Context) RestoreRequest(m *KeyMigration) (request []byte, leading int) {
 	if len(m.Credentials) > 0 {
 		request = resp.AppendCommand(request, append([][]byte{[]byte("AUTH")}, m.Credentials...)...)
 		leading++
@@ -74,7 +76,7 @@ func (c *Context) Restoring(m *KeyMigration) (request []byte, leading int) {
 	request = resp.AppendCommand(request, "SELECT", strconv.FormatInt(m.Database, 10))
 	for _, key := range m.Keys {
 		value, _ := c.Space.Peek(c.Slot, key)
-		// The end is an absolute time, so that it stays what it is however long this takes.
+		// Send an absolute expiry, so that the transfer time does not extend it.
 		args := [][]byte{[]byte("RESTORE-ASKING"), key, strconv.AppendInt(nil, value.ExpireAt(), 10), c.encoder.AppendPayload(nil, value), []byte("ABSTTL")}
 		if m.Replace {
 			args = append(args, []byte("REPLACE"))
@@ -84,7 +86,7 @@ func (c *Context) Restoring(m *KeyMigration) (request []byte, leading int) {
 	return request, leading + 1
 }
 
-// findMigratedKeys returns the one key of MIGRATE, or those behind KEYS.
+// findMigratedKeys returns MIGRATE's single key, or the keys after KEYS.
 func findMigratedKeys(args [][]byte) KeyRange {
 	for i := 6; i < len(args) && len(args[3]) == 0; i++ {
 		switch word := args[i]; {
@@ -133,7 +135,7 @@ func migrate(c *Context) {
 	}
 }
 
-// readOptions reads what stands behind the timeout.
+// readOptions parses the arguments after the timeout.
 func (m *KeyMigration) readOptions(args [][]byte) error {
 	for i := 6; i < len(args); i++ {
 		more := len(args) - 1 - i

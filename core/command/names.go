@@ -7,24 +7,24 @@ import (
 	"strings"
 )
 
-// Names are the names by which clients call commands, where they are not the commands' own (rename-command). The zero value renames
-// nothing.
+// Names implements rename-command: it maps the names that clients use to commands. The zero value
+// renames nothing.
 type Names struct {
-	// Own begins a name that stands for itself, whatever was renamed. It is for those who run the node, and empty if there is none.
+	// Own is a prefix that bypasses renaming, for the process that runs the node. It may be empty.
 	Own string
-	// renamed are sorted by name. A row that is nil says that there is no such command any more.
+	// renamed is sorted by name. A nil spec means that the name is disabled.
 	renamed []renamedCommand
 }
 
 type renamedCommand struct {
 	name string
-	row  *Row
+	spec *Spec
 }
 
-// Rename calls a command by another name, or by none if that is empty.
+// Rename renames a command, or disables it if to is empty.
 func (n *Names) Rename(from, to string) error {
-	row := n.lookup([]byte(from))
-	if row == nil {
+	spec := n.lookup([]byte(from))
+	if spec == nil {
 		return errors.New("No such command in rename-command: " + from)
 	}
 	if to != "" && !strings.EqualFold(from, to) && n.lookup([]byte(to)) != nil {
@@ -32,38 +32,38 @@ func (n *Names) Rename(from, to string) error {
 	}
 	n.set(from, nil)
 	if to != "" {
-		n.set(to, row)
+		n.set(to, spec)
 	}
 	return nil
 }
 
-func (n *Names) set(name string, row *Row) {
+func (n *Names) set(name string, spec *Spec) {
 	name = strings.ToLower(name)
 	at, found := slices.BinarySearchFunc(n.renamed, name, compareRenamed)
 	if !found {
 		n.renamed = slices.Insert(n.renamed, at, renamedCommand{name: name})
 	}
-	n.renamed[at].row = row
+	n.renamed[at].spec = spec
 }
 
 func compareRenamed(r renamedCommand, name string) int { return strings.Compare(r.name, name) }
 
-// Any reports whether any command has another name.
+// Any reports whether any command is renamed.
 func (n *Names) Any() bool { return len(n.renamed) > 0 }
 
-// Resolve is the function Resolve for those names.
-func (n *Names) Resolve(args [][]byte) *Row {
-	row := n.lookup(args[0])
-	if row == nil || len(row.Subcommands) == 0 || len(args) == 1 {
-		return row
+// Resolve is like the function Resolve, but applies the renaming.
+func (n *Names) Resolve(args [][]byte) *Spec {
+	spec := n.lookup(args[0])
+	if spec == nil || len(spec.Subcommands) == 0 || len(args) == 1 {
+		return spec
 	}
-	return row.subcommand(args[1])
+	return spec.subcommand(args[1])
 }
 
-// Refusal is the function Refusal for those names.
-func (n *Names) Refusal(args [][]byte, row *Row) error {
-	if row != nil {
-		return Refusal(args, row)
+// Refusal is like the function Refusal, but applies the renaming.
+func (n *Names) Refusal(args [][]byte, spec *Spec) error {
+	if spec != nil {
+		return Refusal(args, spec)
 	}
 	if container := n.lookup(args[0]); container != nil {
 		return unknownSubcommand(container, args[1])
@@ -71,13 +71,13 @@ func (n *Names) Refusal(args [][]byte, row *Row) error {
 	return UnknownCommand(args)
 }
 
-func (n *Names) lookup(name []byte) *Row {
+func (n *Names) lookup(name []byte) *Spec {
 	if n.Own != "" && bytes.HasPrefix(name, []byte(n.Own)) {
 		return Lookup(name[len(n.Own):])
 	}
 	lower := strings.ToLower(string(name))
 	if at, found := slices.BinarySearchFunc(n.renamed, lower, compareRenamed); found {
-		return n.renamed[at].row
+		return n.renamed[at].spec
 	}
 	return Lookup(name)
 }

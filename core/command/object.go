@@ -2,14 +2,14 @@ package command
 
 import "github.com/ember-cluster/ember/core/keyspace"
 
-var objectRow = &Row{
+var objectSpec = &Spec{
 	Name: "object", Arity: -2,
-	Group: "generic", Since: "2.2.3", Summary: "Commands about how values are kept.", Complexity: "Depends on the subcommand.",
-	Subcommands: []*Row{
+	Group: "generic", Since: "2.2.3", Summary: "Inspects how values are stored.", Complexity: "Depends on the subcommand.",
+	Subcommands: []*Spec{
 		{
 			Name: "object|encoding", Arity: 3, Flags: ReadOnly, Categories: KeyspaceCategory, Keys: subcommandKey("RO"),
 			Tips:  []string{"nondeterministic_output"},
-			Group: "generic", Since: "2.2.3", Summary: "Returns the way in which the value of a key is kept.", Complexity: "O(1)",
+			Group: "generic", Since: "2.2.3", Summary: "Returns the encoding of a key's value.", Complexity: "O(1)",
 			Arguments: []Argument{{Name: "key", Type: KeyArgument}},
 			NoTouch:   true,
 			Run:       objectEncoding,
@@ -17,7 +17,7 @@ var objectRow = &Row{
 		{
 			Name: "object|freq", Arity: 3, Flags: ReadOnly, Categories: KeyspaceCategory, Keys: subcommandKey("RO"),
 			Tips:  []string{"nondeterministic_output"},
-			Group: "generic", Since: "4.0.0", Summary: "Returns the logarithmic count of a key's uses, if the eviction policy needs it.", Complexity: "O(1)",
+			Group: "generic", Since: "4.0.0", Summary: "Returns a key's logarithmic access counter; requires an LFU policy.", Complexity: "O(1)",
 			Arguments: []Argument{{Name: "key", Type: KeyArgument}},
 			NoTouch:   true,
 			Run:       objectFrequency,
@@ -25,7 +25,7 @@ var objectRow = &Row{
 		{
 			Name: "object|idletime", Arity: 3, Flags: ReadOnly, Categories: KeyspaceCategory, Keys: subcommandKey("RO"),
 			Tips:  []string{"nondeterministic_output"},
-			Group: "generic", Since: "2.2.3", Summary: "Returns for how many seconds a key was not used, unless the eviction policy counts uses.",
+			Group: "generic", Since: "2.2.3", Summary: "Returns the seconds since a key was last accessed; requires a non-LFU policy.",
 			Complexity: "O(1)",
 			Arguments:  []Argument{{Name: "key", Type: KeyArgument}},
 			NoTouch:    true,
@@ -34,13 +34,13 @@ var objectRow = &Row{
 		{
 			Name: "object|refcount", Arity: 3, Flags: ReadOnly, Categories: KeyspaceCategory, Keys: subcommandKey("RO"),
 			Tips:  []string{"nondeterministic_output"},
-			Group: "generic", Since: "2.2.3", Summary: "Returns how many references there are to the value of a key.",
+			Group: "generic", Since: "2.2.3", Summary: "Returns the reference count of a key's value.",
 			Complexity: "O(1)",
 			Arguments:  []Argument{{Name: "key", Type: KeyArgument}},
 			NoTouch:    true,
 			Run:        objectReferences,
 		},
-		helpRow("object", "generic", "6.2.0", KeyspaceCategory),
+		helpSpec("object", "generic", "6.2.0", KeyspaceCategory),
 	},
 }
 
@@ -52,16 +52,16 @@ const (
 )
 
 const (
-	// maxEmbedded is the length of the longest string that Redis keeps within its object.
+	// maxEmbedded is the longest string for which Redis uses the embstr encoding.
 	maxEmbedded = 44
-	// Redis has the integers below sharedIntegers once only, with a count of references that says so.
+	// Redis shares the integers below sharedIntegers, and reports sharedReferences for them.
 	sharedIntegers   = 10000
 	sharedReferences = 1<<31 - 1
 )
 
 // readObject returns the value of a subcommand's key, or writes null.
 func (c *Context) readObject() (keyspace.Value, bool) {
-	c.Calls(eventUnnamed) // to look for a key that is not there is no event here
+	c.SetEvent(eventUnnamed) // OBJECT does not publish keymiss
 	value, found := c.read(c.Args[2])
 	if !found {
 		c.Reply.Null()
@@ -75,7 +75,8 @@ func objectEncoding(c *Context) {
 	}
 }
 
-// encodingOf returns Redis's word for how it would keep a value. What was written into stays ready for more of that.
+// encodingOf returns the encoding that Redis would use. A string that was modified in place stays
+// raw.
 func (c *Context) encodingOf(value keyspace.Value) string {
 	if value.Type() != keyspace.String {
 		return c.encodingNameOf(value)
@@ -114,7 +115,8 @@ func objectIdleTime(c *Context) {
 	}
 }
 
-// objectReferences answers what Redis does: an integer that it has once only cannot have a record of use for each key.
+// objectReferences replies as Redis would. Redis does not share integers under an LRU or LFU
+// policy, because each key then needs its own access data.
 func objectReferences(c *Context) {
 	value, found := c.readObject()
 	if !found {

@@ -7,8 +7,9 @@ import (
 	"github.com/ember-cluster/ember/core/rdb"
 )
 
-// The compact forms that servers before 7.0 wrote, and that of sets since 7.2, as their documentation draws them.
-func TestRestoreTakesThePackedFormsOfAllVersions(t *testing.T) {
+// The compact encodings of servers before 7.0, and that of sets since 7.2, built from their
+// documentation.
+func TestRestoreAcceptsPackedEncodingsOfAllVersions(t *testing.T) {
 	ziplist := "\x1e\x00\x00\x00\x19\x00\x00\x00\x04\x00" + "\x00\x01a" + "\x03\xf2" + "\x02\xfe\x80" + "\x03\xc0\x39\x30" + "\xff"
 	ziplist = string(append([]byte{byte(len(ziplist))}, ziplist[1:]...))
 	for name, test := range map[string]struct{ body, command, want string }{
@@ -68,7 +69,7 @@ func TestRestoreTakesThePackedFormsOfAllVersions(t *testing.T) {
 	}
 }
 
-// What is damaged, empty, or has an element twice is refused, and changes nothing.
+// A payload that is corrupt, empty or has a duplicate element is refused and changes nothing.
 func TestRestoreRefusesDamagedCollections(t *testing.T) {
 	for _, body := range []string{
 		"\x04\x00", "\x02\x00", "\x01\x00", "\x05\x00", "\x02\x02\x01a\x01a", "\x04\x02\x01a\x01b\x01a\x01c", "\x02\x80\xff\xff\xff\xff\x01a",

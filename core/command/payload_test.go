@@ -9,16 +9,16 @@ import (
 	"github.com/ember-cluster/ember/core/resp"
 )
 
-// streamPayload are the entries 1-1, 1-2 and 5-0 in a listpack, streamID the ID of one.
+// streamPayload holds the entries 1-1, 1-2 and 5-0 in a listpack, and streamID is the ID of one.
 const (
 	streamID      = "\x00\x00\x00\x00\x00\x00\x00\x01\x00\x00\x00\x00\x00\x00\x00\x02"
 	streamPayload = "\x01\x10\x00\x00\x00\x00\x00\x00\x00\x01\x00\x00\x00\x00\x00\x00\x00\x01>>\x00\x00\x00\x19\x00\x03\x01\x00\x01\x02\x01\x81a\x02\x81b\x02\x00\x01" +
 		"\x02\x01\x00\x01\x00\x01\x01\x01\x02\x01\x05\x01\x02\x01\x00\x01\x01\x01\x03\x01\x04\x01\x05\x01\x00\x01\x04\x01\xdf\xff\x02\x01\x01\x81x\x02\x81y\x02\x06\x01\xff"
 )
 
-// TestStreamPayloadsOfAllVersionsAreTaken restores what servers from 5.0 to 7.2 write.
-func TestStreamPayloadsOfAllVersionsAreTaken(t *testing.T) {
-	const time = "\x00h\xe5\xcf\x8b\x01\x00\x00" // the least byte first
+// TestRestoreAcceptsStreamsOfAllVersions restores the payloads of servers from 5.0 to 7.2.
+func TestRestoreAcceptsStreamsOfAllVersions(t *testing.T) {
+	const time = "\x00h\xe5\xcf\x8b\x01\x00\x00" // little-endian
 	for name, test := range map[string]struct{ body, groups, pending string }{
 		"5.0": {"\x0f" + streamPayload + "\x03\x05\x00\x01\x01g\x05\x00\x01" + streamID + time + "\x01\x01\x01c" + time + "\x01" + streamID, ":3\r\n$3\r\nlag\r\n:0", ":1"},
 		"7.0": {"\x13" + streamPayload + "\x03\x05\x00\x01\x01\x00\x00\x03\x01\x01g\x01\x02\x02\x01" + streamID + time + "\x01\x01\x01c" + time + "\x01" + streamID, ":2\r\n$3\r\nlag\r\n:1", ":1"},
@@ -37,7 +37,8 @@ func TestStreamPayloadsOfAllVersionsAreTaken(t *testing.T) {
 	}
 }
 
-// FuzzRestore restores any bytes with a right footer. What is taken comes back from DUMP as the same value.
+// FuzzRestore restores arbitrary bytes with a valid footer. An accepted value must survive a round
+// trip through DUMP.
 func FuzzRestore(f *testing.F) {
 	for _, seed := range []string{
 		"", "\x00", "\x00\x03abc", "\x00\xc0\x7f", "\x00\xc1\x00\x80", "\x00\xc2\x00\x00\x00\x80", "\x00\x40\x03abc",

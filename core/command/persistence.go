@@ -2,47 +2,48 @@ package command
 
 import "github.com/ember-cluster/ember/core/resp"
 
-// Persistence is what a command may ask of the node about the disk. Everything that is written is in the log of the data already (see
-// AppendSettings), so to save is to wait for the disk.
+// Persistence is the part of a Server that writes to disk. Every write is already in the data log,
+// so saving means waiting for the disk.
 type Persistence interface {
-	// Rewrite begins to write the log anew, or says why not.
+	// Rewrite starts a rewrite of the data log.
 	Rewrite() error
-	// Save notes that somebody wants to know when all that has been written so far is on the disk, or says why that cannot be.
+	// Save starts a background save, which completes when all writes so far are on disk.
 	Save() error
-	// Saved answers the client once all that has been written so far is on the disk, or with an error.
+	// Saved replies to the client once all writes so far are on disk, or with an error.
 	Saved(ctx *Context)
-	// AwaitReceipts answers the client where all that has been written so far has arrived, once that is where it wants it.
-	AwaitReceipts(ctx *Context, wanted Receipts)
-	// Export sends the client all keys as an RDB file, as its session asks for.
+	// AwaitReceipts replies to WAIT or WAITAOF once all writes so far have the wanted
+	// acknowledgements.
+	AwaitReceipts(ctx *Context, wanted Acks)
+	// Export sends the client an RDB file of all keys, using the session's SyncOptions.
 	Export(ctx *Context)
-	// Reload brings all keys back from what the disk would have of them.
+	// Reload reloads all keys from their on-disk form.
 	Reload() error
 }
 
-var persistenceRows = []*Row{
+var persistenceSpecs = []*Spec{
 	{
 		Name: "bgrewriteaof", Arity: 1, Flags: Admin | NoScript | NoAsyncLoading,
-		Group: "server", Since: "1.0.0", Summary: "Writes the log of the data anew, beside other work.",
+		Group: "server", Since: "1.0.0", Summary: "Rewrites the data log in the background.",
 		Complexity: "O(1)",
 		Run:        rewriteLog,
 	},
 	{
 		Name: "bgsave", Arity: -1, Flags: Admin | NoScript | NoAsyncLoading,
-		Group: "server", Since: "1.0.0", Summary: "Has all data written to the disk, beside other work.",
+		Group: "server", Since: "1.0.0", Summary: "Saves all data to disk in the background.",
 		Complexity: "O(1)",
 		Arguments:  []Argument{{Name: "schedule", Type: TokenArgument, Token: "SCHEDULE", Since: "3.2.2", Optional: true}},
-		Run:        saveBehind,
+		Run:        backgroundSave,
 	},
 	{
 		Name: "save", Arity: 1, Flags: Admin | NoScript | NoAsyncLoading | NoMulti,
-		Group: "server", Since: "1.0.0", Summary: "Returns when all data are on the disk.",
+		Group: "server", Since: "1.0.0", Summary: "Returns once all data is on disk.",
 		Complexity: "O(1)",
 		Run:        save,
 	},
 	{
 		Name: "waitaof", Arity: 4, Flags: NoScript, Categories: ConnectionCategory,
 		Tips:  []string{"request_policy:all_shards", "response_policy:agg_min"},
-		Group: "generic", Since: "7.2.0", Summary: "Returns when the disks of this node and of replicas have the writes of this connection.",
+		Group: "generic", Since: "7.2.0", Summary: "Waits until this connection's writes are on disk on this node and on replicas.",
 		Complexity: "O(1)",
 		Arguments: []Argument{
 			{Name: "numlocal", Type: IntegerArgument}, {Name: "numreplicas", Type: IntegerArgument}, {Name: "timeout", Type: IntegerArgument},
@@ -52,7 +53,7 @@ var persistenceRows = []*Row{
 }
 
 const (
-	// ErrNoLog is the error for a command that needs the log when nothing is written.
+	// ErrNoLog is the error for a command that needs the data log under appendonly no.
 	ErrNoLog Error = "ERR Nothing is written to disk while appendonly is disabled."
 	// ErrRewriting is the error for a second BGREWRITEAOF.
 	ErrRewriting Error = "ERR Background append only file rewriting already in progress"
@@ -61,7 +62,7 @@ const (
 
 	errWaitDiskReplica Error = "ERR WAITAOF cannot be used with replica instances. Please also note that writes to replicas are just local " +
 		"and are not propagated."
-	// ErrWaitNoLog is the error for WAITAOF when nothing is written.
+	// ErrWaitNoLog is the error for WAITAOF under appendonly no.
 	ErrWaitNoLog  Error = "ERR WAITAOF cannot be used when numlocal is set but appendonly is disabled."
 	errOneDisk    Error = "ERR value is out of range, value must between 0 and 1"
 	errNoneOrMore Error = "ERR value is out of range, must be positive"
@@ -75,8 +76,8 @@ func rewriteLog(c *Context) {
 	c.Reply.Simple("Background append only file rewriting started")
 }
 
-// saveBehind takes SCHEDULE too: it can always begin at once.
-func saveBehind(c *Context) {
+// backgroundSave implements BGSAVE. It ignores SCHEDULE, because a save can always start at once.
+func backgroundSave(c *Context) {
 	if len(c.Args) > 2 || len(c.Args) == 2 && !isWord(c.Args[1], "schedule") {
 		c.fail(errSyntax)
 		return
@@ -90,7 +91,7 @@ func saveBehind(c *Context) {
 
 func save(c *Context) { c.Server.Saved(c) }
 
-// waitForDisks waits for that of this node only: there are no replicas that could be waited for.
+// waitForDisks implements WAITAOF.
 func waitForDisks(c *Context) {
 	local, ok := c.integer(c.Args[1])
 	if !ok {
@@ -116,20 +117,21 @@ func waitForDisks(c *Context) {
 	case local > 0 && !c.Settings.AppendOnly:
 		c.fail(ErrWaitNoLog)
 	default:
-		c.Server.AwaitReceipts(c, Receipts{Disks: true, Local: local > 0, Replicas: replicas, Timeout: timeout})
+		c.Server.AwaitReceipts(c, Acks{Disks: true, Local: local > 0, Replicas: replicas, Timeout: timeout})
 	}
 }
 
-// Receipts is what WAIT or WAITAOF waits for.
-type Receipts struct {
-	// Disks says that writes count when they are on a disk, and Local that they are wanted on that of this node.
+// Acks describes the acknowledgements that WAIT or WAITAOF waits for.
+type Acks struct {
+	// Disks is set if a write counts only once it is on disk. Local is set if it must be on this
+	// node's disk.
 	Disks, Local bool
-	// Replicas is how many of these are to have them, Timeout for how many milliseconds the client waits: 0 is for ever.
+	// Replicas is the number of replicas required. Timeout is in milliseconds; 0 means none.
 	Replicas, Timeout int64
 }
 
-// Reply returns what the client is told if the disk of this node has the writes, or not, and so many replicas have them.
-func (r Receipts) Reply(local bool, replicas int) []byte {
+// Reply returns the reply, given whether the local disk has the writes and how many replicas do.
+func (r Acks) Reply(local bool, replicas int) []byte {
 	var w resp.Writer
 	if r.Disks {
 		w.Array(2)

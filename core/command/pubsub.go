@@ -17,75 +17,75 @@ func optional(arguments []Argument) []Argument {
 	return []Argument{argument}
 }
 
-var pubsubRows = []*Row{
+var pubsubSpecs = []*Spec{
 	{
 		Name: "publish", Arity: 3, Flags: PubSub | Loading | Stale | Fast, MayReplicate: true, channels: firstChannel,
-		Group: "pubsub", Since: "2.0.0", Summary: "Sends a message to those who listen to a channel.",
+		Group: "pubsub", Since: "2.0.0", Summary: "Publishes a message to a channel.",
 		Complexity: "O(N+M) in the channel's subscribers and in all patterns",
 		Arguments:  []Argument{{Name: "channel", Type: StringArgument}, messageArgument},
 		Run:        publish,
 	},
-	subscribeRow("subscribe", "2.0.0", "Listens to channels.", session.Channel, channelArguments),
-	subscribeRow("psubscribe", "2.0.0", "Listens to all channels whose names match a pattern.", session.Pattern, patternArguments),
-	unsubscribeRow("unsubscribe", "2.0.0", "Listens to channels no longer: to some, or to any.", session.Channel, channelArguments),
-	unsubscribeRow("punsubscribe", "2.0.0", "Takes patterns of channels back: some, or all.", session.Pattern, patternArguments),
-	shardRow(subscribeRow("ssubscribe", "7.0.0", "Listens to channels of this shard.", session.ShardChannel, shardArguments), false),
-	shardRow(unsubscribeRow("sunsubscribe", "7.0.0", "Listens to channels of this shard no longer.", session.ShardChannel, shardArguments), true),
+	subscribeSpec("subscribe", "2.0.0", "Subscribes to channels.", session.Channel, channelArguments),
+	subscribeSpec("psubscribe", "2.0.0", "Subscribes to channels that match patterns.", session.Pattern, patternArguments),
+	unsubscribeSpec("unsubscribe", "2.0.0", "Unsubscribes from some channels, or from all.", session.Channel, channelArguments),
+	unsubscribeSpec("punsubscribe", "2.0.0", "Unsubscribes from some patterns, or from all.", session.Pattern, patternArguments),
+	shardSpec(subscribeSpec("ssubscribe", "7.0.0", "Subscribes to shard channels.", session.ShardChannel, shardArguments), false),
+	shardSpec(unsubscribeSpec("sunsubscribe", "7.0.0", "Unsubscribes from some shard channels, or from all.", session.ShardChannel, shardArguments), true),
 	{
 		Name: "spublish", Arity: 3, Flags: PubSub | Loading | Stale | Fast, Keys: oneKey("not_key"), MayReplicate: true, channels: firstChannel,
-		Group: "pubsub", Since: "7.0.0", Summary: "Sends a message to those who listen to a channel of this shard.",
+		Group: "pubsub", Since: "7.0.0", Summary: "Publishes a message to a shard channel.",
 		Complexity: "O(N) in the channel's subscribers",
 		Arguments:  []Argument{{Name: "shardchannel", Type: StringArgument}, messageArgument},
 		Run:        publishShard,
 	},
 	{
 		Name: "pubsub", Arity: -2,
-		Group: "pubsub", Since: "2.8.0", Summary: "Commands about channels.", Complexity: "Depends on the subcommand.",
-		Subcommands: []*Row{
-			pubsubView("channels", -2, "2.8.0", "Lists the channels that somebody listens to.", optional(patternArguments),
+		Group: "pubsub", Since: "2.8.0", Summary: "Inspects channels and subscriptions.", Complexity: "Depends on the subcommand.",
+		Subcommands: []*Spec{
+			pubsubView("channels", -2, "2.8.0", "Lists the channels that have subscribers.", optional(patternArguments),
 				func(c *Context) { c.listChannels(session.Channel) }),
-			pubsubView("numsub", -2, "2.8.0", "Counts who listens to channels.", optional(channelArguments),
+			pubsubView("numsub", -2, "2.8.0", "Counts the subscribers of channels.", optional(channelArguments),
 				func(c *Context) { c.countSubscribers(session.Channel) }),
-			pubsubView("numpat", 2, "2.8.0", "Counts the patterns that somebody listens to.", nil,
+			pubsubView("numpat", 2, "2.8.0", "Counts the patterns that have subscribers.", nil,
 				func(c *Context) { c.Reply.Int(int64(c.Sessions.NameCount(session.Pattern))) }),
-			pubsubView("shardchannels", -2, "7.0.0", "Lists the channels of this shard that somebody listens to.", optional(patternArguments),
+			pubsubView("shardchannels", -2, "7.0.0", "Lists the shard channels that have subscribers.", optional(patternArguments),
 				func(c *Context) { c.listChannels(session.ShardChannel) }),
-			pubsubView("shardnumsub", -2, "7.0.0", "Counts who listens to channels of this shard.", optional(shardArguments),
+			pubsubView("shardnumsub", -2, "7.0.0", "Counts the subscribers of shard channels.", optional(shardArguments),
 				func(c *Context) { c.countSubscribers(session.ShardChannel) }),
-			helpRow("pubsub", "pubsub", "6.2.0", 0),
+			helpSpec("pubsub", "pubsub", "6.2.0", 0),
 		},
 	},
 }
 
-func subscribeRow(name, since, summary string, kind session.Kind, arguments []Argument) *Row {
+func subscribeSpec(name, since, summary string, kind session.Kind, arguments []Argument) *Spec {
 	channels := everyChannel
 	if kind == session.Pattern {
 		channels = everyPattern
 	}
-	return &Row{
+	return &Spec{
 		Name: name, Arity: -2, Flags: PubSub | NoScript | Loading | Stale, Subscriber: true, PushReply: true, channels: channels,
 		Group: "pubsub", Since: since, Summary: summary, Complexity: "O(N) in the number of names", Arguments: arguments,
 		Run: func(c *Context) { c.subscribe(kind) },
 	}
 }
 
-func unsubscribeRow(name, since, summary string, kind session.Kind, arguments []Argument) *Row {
-	return &Row{
+func unsubscribeSpec(name, since, summary string, kind session.Kind, arguments []Argument) *Spec {
+	return &Spec{
 		Name: name, Arity: -1, Flags: PubSub | NoScript | Loading | Stale, Subscriber: true, PushReply: true,
 		Group: "pubsub", Since: since, Summary: summary, Complexity: "O(N) in the number of names", Arguments: optional(arguments),
 		Run: func(c *Context) { c.unsubscribe(kind) },
 	}
 }
 
-// shardRow routes a command by the slots of its channels, as if they were keys.
-func shardRow(row *Row, optional bool) *Row {
-	row.Keys = everyKey(1, "not_key")
-	row.Keys.Optional = optional
-	return row
+// shardSpec makes a command route by the slots of its channels, as if they were keys.
+func shardSpec(spec *Spec, optional bool) *Spec {
+	spec.Keys = everyKey(1, "not_key")
+	spec.Keys.Optional = optional
+	return spec
 }
 
-func pubsubView(name string, arity int, since, summary string, arguments []Argument, run func(*Context)) *Row {
-	return &Row{
+func pubsubView(name string, arity int, since, summary string, arguments []Argument, run func(*Context)) *Spec {
+	return &Spec{
 		Name: "pubsub|" + name, Arity: arity, Flags: PubSub | Loading | Stale,
 		Group: "pubsub", Since: since, Summary: summary, Complexity: "O(N) in the number of names", Arguments: arguments, Run: run,
 	}
@@ -93,7 +93,7 @@ func pubsubView(name string, arity int, since, summary string, arguments []Argum
 
 func matchChannel(pattern string, name []byte) bool { return globMatch([]byte(pattern), name, false) }
 
-// Deliver tells the listeners of this node of a message, and returns how many were told.
+// Deliver sends a message to this node's subscribers, and returns the number of deliveries.
 func Deliver(sessions *session.Registry, shard bool, channel, message []byte) int {
 	if shard {
 		return sessions.PublishShard(channel, message)
@@ -101,17 +101,17 @@ func Deliver(sessions *session.Registry, shard bool, channel, message []byte) in
 	return sessions.Publish(channel, message, matchChannel)
 }
 
-// publish answers with the number of listeners at this node, as Redis Cluster does.
+// publish replies with the number of subscribers on this node only, as Redis Cluster does.
 func publish(c *Context) {
-	told := Deliver(c.Sessions, false, c.Args[1], c.Args[2])
+	delivered := Deliver(c.Sessions, false, c.Args[1], c.Args[2])
 	c.Server.Broadcast(false, c.Args[1], c.Args[2])
-	c.Reply.Int(int64(told))
+	c.Reply.Int(int64(delivered))
 }
 
 func publishShard(c *Context) {
-	told := Deliver(c.Sessions, true, c.Args[1], c.Args[2])
+	delivered := Deliver(c.Sessions, true, c.Args[1], c.Args[2])
 	c.Server.Broadcast(true, c.Args[1], c.Args[2])
-	c.Reply.Int(int64(told))
+	c.Reply.Int(int64(delivered))
 }
 
 const errShardSubscribe Error = "ERR SSUBSCRIBE isn't allowed for a DENY BLOCKING client"
@@ -127,7 +127,8 @@ func (c *Context) subscribe(kind session.Kind) {
 	}
 }
 
-// unsubscribe confirms every name that it was given, or else every one that was left, or else that there was none.
+// unsubscribe confirms each given name. Without names it confirms each current subscription, or
+// sends one null if there are none.
 func (c *Context) unsubscribe(kind session.Kind) {
 	names := c.Args[1:]
 	if len(names) == 0 {
@@ -144,8 +145,8 @@ func (c *Context) unsubscribe(kind session.Kind) {
 	}
 }
 
-// confirm writes the push that answers for one name, with the number of subscriptions that there are then: channels and
-// patterns are counted together, shard channels by themselves.
+// confirm writes the push for one name, with the resulting number of subscriptions. Channels and
+// patterns are counted together, and shard channels separately.
 func (c *Context) confirm(command string, name []byte, kind session.Kind) {
 	s := c.Session
 	count := s.Subscriptions(session.ShardChannel)
@@ -187,14 +188,14 @@ func (c *Context) countSubscribers(kind session.Kind) {
 	}
 }
 
-// AdmitListener returns the error for a command on a connection that listens to channels or shows commands, or nil. A RESP2
-// connection that listens has nothing but messages and the answers to a few commands.
-func AdmitListener(s *session.Session, row *Row) error {
+// AdmitListener returns an error if a subscriber or monitor may not run a command. A RESP2
+// subscriber may run only a few commands, and a monitor may not use keys.
+func AdmitListener(s *session.Session, spec *Spec) error {
 	switch {
-	case s.Subscribed() && s.Protocol == 2 && !row.Subscriber:
-		return Error("ERR Can't execute '" + row.Name +
+	case s.Subscribed() && s.Protocol == 2 && !spec.Subscriber:
+		return Error("ERR Can't execute '" + spec.Name +
 			"': only (P|S)SUBSCRIBE / (P|S)UNSUBSCRIBE / PING / QUIT / RESET are allowed in this context")
-	case s.Monitor && (row.Flags&(Write|ReadOnly) != 0 || row.MayReplicate):
+	case s.Monitor && (spec.Flags&(Write|ReadOnly) != 0 || spec.MayReplicate):
 		return errReplicaClient
 	}
 	return nil

@@ -12,7 +12,7 @@ func appendSeconds(dst []byte, wall int64) []byte {
 	return append(dst, "000"...)
 }
 
-// appendQuoted appends text in double quotes, with what is not printable ASCII escaped as Redis does it.
+// appendQuoted appends text in double quotes, and escapes unprintable bytes as Redis does.
 func appendQuoted(dst, text []byte) []byte {
 	dst = append(dst, '"')
 	for _, b := range text {

@@ -2,12 +2,12 @@ package command
 
 import "github.com/ember-cluster/ember/core/keyspace"
 
-var renameRows = []*Row{
+var renameSpecs = []*Spec{
 	{
 		Name: "rename", Arity: 3, Flags: Write, Categories: KeyspaceCategory,
 		Keys:     KeySpec{First: 1, Last: 2, Step: 1},
 		KeyParts: []KeySpec{oneKey("RW access delete"), {First: 2, Last: 2, Step: 1, Flags: "OW update"}},
-		Group:    "generic", Since: "1.0.0", Summary: "Gives a key another name, which may be taken.", Complexity: "O(1)",
+		Group:    "generic", Since: "1.0.0", Summary: "Renames a key, overwriting the destination.", Complexity: "O(1)",
 		Arguments: []Argument{{Name: "key", Type: KeyArgument}, {Name: "newkey", Type: KeyArgument, KeySpec: 1}},
 		Run: func(c *Context) {
 			if renamed, ok := c.rename(true); ok && renamed {
@@ -19,7 +19,7 @@ var renameRows = []*Row{
 		Name: "renamenx", Arity: 3, Flags: Write | Fast, Categories: KeyspaceCategory,
 		Keys:     KeySpec{First: 1, Last: 2, Step: 1},
 		KeyParts: []KeySpec{oneKey("RW access delete"), {First: 2, Last: 2, Step: 1, Flags: "OW insert"}},
-		Group:    "generic", Since: "1.0.0", Summary: "Gives a key another name, if that is free.", Complexity: "O(1)",
+		Group:    "generic", Since: "1.0.0", Summary: "Renames a key if the new name does not exist.", Complexity: "O(1)",
 		Arguments: []Argument{{Name: "key", Type: KeyArgument}, {Name: "newkey", Type: KeyArgument, KeySpec: 1}},
 		Run: func(c *Context) {
 			if renamed, ok := c.rename(false); ok {
@@ -31,7 +31,7 @@ var renameRows = []*Row{
 		Name: "copy", Arity: -3, Flags: Write | DenyOOM, Event: "copy_to", Categories: KeyspaceCategory,
 		Keys:     KeySpec{First: 1, Last: 2, Step: 1},
 		KeyParts: []KeySpec{oneKey("RO access"), {First: 2, Last: 2, Step: 1, Flags: "OW update"}},
-		Group:    "generic", Since: "6.2.0", Summary: "Copies a key, with its value and the time at which it ends.",
+		Group:    "generic", Since: "6.2.0", Summary: "Copies a key with its value and expiry.",
 		Complexity: "O(N) in the length of the value",
 		Arguments: []Argument{
 			{Name: "source", Type: KeyArgument},
@@ -43,14 +43,14 @@ var renameRows = []*Row{
 	},
 	{
 		Name: "move", Arity: 3, Flags: Write | Fast, Categories: KeyspaceCategory, Keys: oneKey("RW access update"),
-		Group: "generic", Since: "1.0.0", Summary: "Moves a key to another database; a cluster has no other.",
+		Group: "generic", Since: "1.0.0", Summary: "Moves a key to another database; not allowed in a cluster.",
 		Complexity: "O(1)",
 		Arguments:  []Argument{{Name: "key", Type: KeyArgument}, {Name: "db", Type: IntegerArgument}},
 		Run:        func(c *Context) { c.fail(errMove) },
 	},
 	{
 		Name: "swapdb", Arity: 3, Flags: Write | Fast, Categories: KeyspaceCategory | DangerousCategory,
-		Group: "server", Since: "4.0.0", Summary: "Swaps two databases; a cluster has only one.", Complexity: "O(1)",
+		Group: "server", Since: "4.0.0", Summary: "Swaps two databases; not allowed in a cluster.", Complexity: "O(1)",
 		Arguments: []Argument{{Name: "index1", Type: IntegerArgument}, {Name: "index2", Type: IntegerArgument}},
 		Run:       func(c *Context) { c.fail(errSwapDatabases) },
 	},
@@ -65,12 +65,12 @@ const (
 	errSwapDatabases Error = "ERR SWAPDB is not allowed in cluster mode"
 )
 
-// databases is how many databases Redis has unless it is told otherwise. A cluster uses the first one only, but COPY tells
-// an index that there is not from one that may not be used.
+// databases is Redis's default number of databases. A cluster uses only the first, but COPY has
+// different errors for an index that is out of range and one that is not allowed.
 const databases = 16
 
-// rename moves the first key to the name of the second. It reports whether it has done so, which it does not if the name
-// is taken and may not be replaced; not ok stands for an error reply.
+// rename renames the first key to the second. renamed is false if the new name exists and replace
+// is not set. ok is false after an error reply.
 func (c *Context) rename(replace bool) (renamed, ok bool) {
 	key, name := c.Args[1], c.Args[2]
 	if _, found := c.find(key); !found {
@@ -78,37 +78,39 @@ func (c *Context) rename(replace bool) (renamed, ok bool) {
 		return false, false
 	}
 	c.touch(key)
-	value, _ := c.find(key) // with that use, which the new name takes over
+	value, _ := c.find(key) // includes that touch, which the new name inherits
 	if string(key) == string(name) {
 		return replace, true
 	}
 	if value.Type() != keyspace.String {
 		return c.renameCollection(key, name, replace), true
 	}
-	c.Calls(eventUnnamed)
+	c.SetEvent(eventUnnamed)
 	c.chargeValue(value) // a string is copied
 	expireAt := value.ExpireAt()
-	text := value.Append(nil) // the look-up of the name may change the Space
+	text := value.Append(nil) // copy, because looking up name may invalidate value
 	if _, taken := c.find(name); taken && !replace {
 		return false, true
 	}
 	c.set(name, text, expireAt)
 	c.Space.CopyAccess(c.Slot, name, value)
 	c.Apply(keyspace.Effect{Kind: keyspace.Delete, Slot: c.Slot, Key: key})
-	c.tellsOfRename(key, name)
+	c.addRenameEvents(key, name)
 	return true, true
 }
 
-// tellsOfRename notes what Redis makes of it: the name is that of a new key, whatever had it before.
-func (c *Context) tellsOfRename(key, name []byte) {
-	c.tells(eventCreated, name)
-	c.tells("rename_from", key)
-	c.tells("rename_to", name)
+// addRenameEvents records the events of a rename. Redis treats the new name as a new key, even if
+// it existed.
+func (c *Context) addRenameEvents(key, name []byte) {
+	c.addEvent(eventCreated, name)
+	c.addEvent("rename_from", key)
+	c.addEvent("rename_to", name)
 }
 
-// renameCollection gives a collection another name, whatever its size. It reports false if the name is taken and may not be replaced.
+// renameCollection renames a collection in constant time. It reports false if the new name exists
+// and replace is not set.
 func (c *Context) renameCollection(key, name []byte, replace bool) bool {
-	c.Calls(eventUnnamed)
+	c.SetEvent(eventUnnamed)
 	if _, taken := c.find(name); taken {
 		if !replace {
 			return false
@@ -116,11 +118,11 @@ func (c *Context) renameCollection(key, name []byte, replace bool) bool {
 		c.Apply(keyspace.Effect{Kind: keyspace.Delete, Slot: c.Slot, Key: name})
 	}
 	c.Apply(keyspace.Effect{Kind: keyspace.Rename, Slot: c.Slot, Key: key, Value: name})
-	c.tellsOfRename(key, name)
+	c.addRenameEvents(key, name)
 	return true
 }
 
-// parseCopyOptions reads the options of COPY, or writes an error reply.
+// parseCopyOptions parses the options of COPY, or writes an error reply.
 func (c *Context) parseCopyOptions(args [][]byte) (replace, ok bool) {
 	database := int32(0)
 	for i := 0; i < len(args); i++ {
@@ -166,7 +168,8 @@ func copyKey(c *Context) {
 		c.Reply.Int(0)
 		return
 	}
-	value, _ := c.find(key) // looked up last, because looking up the destination may change the Space
+	// looked up last, because looking up the destination may change the Space
+	value, _ := c.find(key)
 	c.chargeValue(value)
 	if value.Type() == keyspace.String {
 		c.set(name, value.Append(nil), value.ExpireAt())

@@ -2,39 +2,41 @@ package command
 
 import "github.com/ember-cluster/ember/core/topology"
 
-// Replicator is the part of a Server that knows of the other nodes of its shard.
+// Replicator is the part of a Server that deals with replication within its shard.
 type Replicator interface {
-	// FailOver has this node, a replica, become the primary of its shard. It does not wait for that.
+	// FailOver starts promoting this replica to primary. It does not wait for the result.
 	FailOver(way Failover) error
-	// Copies returns how far this node and the others of its shard have come.
-	Copies() Copies
+	// Copies returns the replication status of this node's shard.
+	Copies() ReplicationStatus
 }
 
-// Failover is the way in which a replica becomes the primary.
+// Failover is a mode of CLUSTER FAILOVER.
 type Failover uint8
 
 const (
-	// Coordinated failover is brought about by the primary, which gives up its place.
+	// Coordinated failover is driven by the primary, which steps down.
 	Coordinated Failover = iota
-	// Forced failover does without the primary, but for what it may still do.
+	// Forced failover does not need the primary's cooperation, but waits until it can no longer
+	// serve.
 	Forced
-	// Takeover does without everybody who has more of the data. Acknowledged writes may be lost.
+	// Takeover does not wait for nodes that have more data. It may lose acknowledged writes.
 	Takeover
 )
 
-// Copies are those of a shard's data, as one of its nodes knows them.
-type Copies struct {
-	// Offset is how many changes this node has.
+// ReplicationStatus is one node's view of replication in its shard.
+type ReplicationStatus struct {
+	// Offset is the number of changes that this node has.
 	Offset uint64
-	// Linked says of a replica that it hears its primary, Whole that it has no data to get before it follows the changes.
+	// On a replica, Linked is set if it is connected to its primary, and Whole if it needs no full
+	// sync.
 	Linked, Whole bool
-	// Replicas are the others that a primary hears.
+	// Replicas are the replicas connected to a primary.
 	Replicas []Replica
-	// InSync is how many nodes beside the primary have every acknowledged write.
+	// InSync is the number of replicas that have every acknowledged write.
 	InSync int
 }
 
-// Replica is one, as its primary knows it.
+// Replica is a primary's view of one replica.
 type Replica struct {
 	Node   topology.Node
 	Offset uint64

@@ -2,21 +2,21 @@ package command
 
 import "strconv"
 
-var roleRow = &Row{
+var roleSpec = &Spec{
 	Name: "role", Arity: 1, Flags: NoScript | Loading | Stale | Fast, Categories: AdminCategory | DangerousCategory,
-	Group: "server", Since: "2.8.12", Summary: "Tells whether this node is a primary, and who follows whom.", Complexity: "O(1)",
+	Group: "server", Since: "2.8.12", Summary: "Returns this node's replication role, and its primary or replicas.", Complexity: "O(1)",
 	Run: role,
 }
 
-// role tells of a primary how far its replicas have come, and of a replica whom it follows.
+// role implements ROLE. A primary lists its replicas' offsets, and a replica names its primary.
 func role(c *Context) {
-	copies := c.Server.Copies()
+	status := c.Server.Copies()
 	if c.isPrimary() {
 		c.Reply.Array(3)
 		c.Reply.BulkString("master")
-		c.Reply.Int(int64(copies.Offset))
-		c.Reply.Array(len(copies.Replicas))
-		for _, replica := range copies.Replicas {
+		c.Reply.Int(int64(status.Offset))
+		c.Reply.Array(len(status.Replicas))
+		for _, replica := range status.Replicas {
 			c.Reply.Array(3)
 			c.Reply.BulkString(replica.Node.Host)
 			c.Reply.BulkString(strconv.Itoa(int(replica.Node.ClientPort)))
@@ -29,9 +29,9 @@ func role(c *Context) {
 	primary, _ := view.State.Node(own.Primary)
 	state := "connected"
 	switch {
-	case !copies.Linked:
+	case !status.Linked:
 		state = "connect"
-	case !copies.Whole:
+	case !status.Whole:
 		state = "sync"
 	}
 	c.Reply.Array(5)
@@ -39,5 +39,5 @@ func role(c *Context) {
 	c.Reply.BulkString(primary.Host)
 	c.Reply.Int(int64(primary.ClientPort))
 	c.Reply.BulkString(state)
-	c.Reply.Int(int64(copies.Offset))
+	c.Reply.Int(int64(status.Offset))
 }

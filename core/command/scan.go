@@ -11,10 +11,10 @@ import (
 
 const errBadCursor Error = "ERR invalid cursor"
 
-// defaultScanCount is how many keys SCAN visits if it is not told otherwise.
+// defaultScanCount is the default COUNT of SCAN.
 const defaultScanCount = 10
 
-// scanOptions say which of the visited keys SCAN returns, and how many it visits.
+// scanOptions are the options of SCAN.
 type scanOptions struct {
 	count int
 	// pattern and typeName are nil if they do not filter.
@@ -51,7 +51,7 @@ func scan(c *Context) {
 	}
 }
 
-// writeKeys writes the collected keys as an array and forgets them.
+// writeKeys writes c.keys as an array and clears it.
 func (c *Context) writeKeys() {
 	c.Reply.Array(len(c.keys))
 	for _, key := range c.keys {
@@ -61,7 +61,7 @@ func (c *Context) writeKeys() {
 	c.keys = c.keys[:0]
 }
 
-// scanOptions reads the options, or writes an error reply.
+// scanOptions parses the options, or writes an error reply.
 func (c *Context) scanOptions(args [][]byte) (o scanOptions, ok bool) {
 	o.count = defaultScanCount
 	for ; len(args) >= 2; args = args[2:] {
@@ -80,7 +80,7 @@ func (c *Context) scanOptions(args [][]byte) (o scanOptions, ok bool) {
 		case isWord(word, "match"):
 			o.pattern = argument
 			if string(argument) == "*" {
-				o.pattern = nil // unlike the pattern, it takes the empty key too
+				o.pattern = nil // unlike globMatch, this also matches the empty key
 			}
 		case isWord(word, "type"):
 			o.typeName = argument
@@ -96,7 +96,7 @@ func (c *Context) scanOptions(args [][]byte) (o scanOptions, ok bool) {
 	return o, true
 }
 
-// parseCursor reads a cursor as C's strtoul does: nothing at all is 0, and a sign may stand before the digits.
+// parseCursor parses a cursor like C's strtoul: an empty string is 0, and a sign is allowed.
 func parseCursor(text []byte) (uint64, bool) {
 	if len(text) == 0 {
 		return 0, true
@@ -106,7 +106,7 @@ func parseCursor(text []byte) (uint64, bool) {
 		text = text[1:]
 	}
 	if len(text) == 0 || text[0] < '0' || text[0] > '9' {
-		return 0, false // ParseUint would take another sign
+		return 0, false // reject a second sign
 	}
 	cursor, err := strconv.ParseUint(string(text), 10, 64)
 	if err != nil {

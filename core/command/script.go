@@ -2,23 +2,23 @@ package command
 
 import "github.com/ember-cluster/ember/core/keyspace"
 
-// Scripts are what a Server has to offer that runs the scripts of EVAL.
+// Scripts is a Server that runs scripts.
 type Scripts interface {
-	// RunScript runs a script and answers the client.
+	// RunScript runs a script and replies to the client.
 	RunScript(ctx *Context, call *ScriptCall)
-	// LoadScript keeps a script and returns its SHA-1. The error is that it does not compile.
+	// LoadScript caches a script and returns its SHA-1, or a compilation error.
 	LoadScript(source []byte) (digest string, err error)
-	// HasScript reports whether a script is kept.
+	// HasScript reports whether a script is cached.
 	HasScript(digest []byte) bool
-	// FlushScripts forgets all of them.
+	// FlushScripts empties the script cache.
 	FlushScripts()
-	// KillScript ends the script that runs, or the function. The error says why that cannot be.
+	// KillScript stops the running script or function, or returns why it cannot.
 	KillScript(function bool) error
 }
 
-// ScriptCall is what EVAL and its relatives ask for.
+// ScriptCall is a parsed EVAL, EVALSHA or FCALL request.
 type ScriptCall struct {
-	// Script is the text, or the SHA-1 of one that is kept, or the name of a function.
+	// Script is the source, or a SHA-1 if Kept is set, or a function name if Function is set.
 	Script         []byte
 	Kept, Function bool
 	// ReadOnly scripts may not write.
@@ -34,9 +34,9 @@ var scriptArguments = []Argument{
 
 const evalFlags = NoScript | Stale | SkipMonitor | NoMandatoryKeys
 
-// evalRow is a command that runs a script, or a function.
-func evalRow(name, since, summary, script string, call ScriptCall) *Row {
-	row := &Row{
+// evalSpec returns a command that runs a script or function.
+func evalSpec(name, since, summary, script string, call ScriptCall) *Spec {
+	spec := &Spec{
 		Name: name, Arity: -3, Flags: evalFlags, Categories: ScriptingCategory,
 		Keys: KeySpec{
 			First: 2, Step: 1, Counted: true, Flags: "RW access update",
@@ -56,38 +56,38 @@ func evalRow(name, since, summary, script string, call ScriptCall) *Row {
 		Run:          func(c *Context) { c.evaluate(call) },
 	}
 	if call.ReadOnly {
-		row.Flags |= ReadOnly
-		row.Keys.Flags = "RO access"
-		row.Keys.Notes = "We cannot tell how the keys will be used so we assume the worst, RO and ACCESS"
+		spec.Flags |= ReadOnly
+		spec.Keys.Flags = "RO access"
+		spec.Keys.Notes = "We cannot tell how the keys will be used so we assume the worst, RO and ACCESS"
 	}
-	if call.Kept { // Redis says it of the others only
-		row.Keys.Notes = ""
+	if call.Kept { // Redis has no note for EVALSHA
+		spec.Keys.Notes = ""
 	}
-	return row
+	return spec
 }
 
-var scriptRows = []*Row{
-	evalRow("eval", "2.6.0", "Runs a script.", "script", ScriptCall{}),
-	evalRow("eval_ro", "7.0.0", "Runs a script that only reads.", "script", ScriptCall{ReadOnly: true}),
-	evalRow("evalsha", "2.6.0", "Runs a script that the server keeps.", "sha1", ScriptCall{Kept: true}),
-	evalRow("evalsha_ro", "7.0.0", "Runs a script that the server keeps and that only reads.", "sha1", ScriptCall{Kept: true, ReadOnly: true}),
-	evalRow("fcall", "7.0.0", "Runs a function.", "function", ScriptCall{Function: true}),
-	evalRow("fcall_ro", "7.0.0", "Runs a function that only reads.", "function", ScriptCall{Function: true, ReadOnly: true}),
+var scriptSpecs = []*Spec{
+	evalSpec("eval", "2.6.0", "Runs a script.", "script", ScriptCall{}),
+	evalSpec("eval_ro", "7.0.0", "Runs a read-only script.", "script", ScriptCall{ReadOnly: true}),
+	evalSpec("evalsha", "2.6.0", "Runs a cached script.", "sha1", ScriptCall{Kept: true}),
+	evalSpec("evalsha_ro", "7.0.0", "Runs a cached read-only script.", "sha1", ScriptCall{Kept: true, ReadOnly: true}),
+	evalSpec("fcall", "7.0.0", "Runs a function.", "function", ScriptCall{Function: true}),
+	evalSpec("fcall_ro", "7.0.0", "Runs a read-only function.", "function", ScriptCall{Function: true, ReadOnly: true}),
 	{
 		Name: "script", Arity: -2,
-		Group: "scripting", Since: "2.6.0", Summary: "Commands about scripts.",
+		Group: "scripting", Since: "2.6.0", Summary: "Manages scripts.",
 		Complexity: "Depends on the subcommand.",
-		Subcommands: []*Row{
+		Subcommands: []*Spec{
 			{
 				Name: "script|debug", Arity: 3, Flags: NoScript, Categories: ScriptingCategory,
-				Group: "scripting", Since: "3.2.0", Summary: "Refuses to debug scripts: there is no debugger.", Complexity: "O(1)",
+				Group: "scripting", Since: "3.2.0", Summary: "Accepts only NO, because there is no script debugger.", Complexity: "O(1)",
 				Arguments: []Argument{{Name: "mode", Type: OneOf, Arguments: []Argument{token("YES", ""), token("SYNC", ""), token("NO", "")}}},
 				Run:       scriptDebug,
 			},
 			{
 				Name: "script|exists", Arity: -3, Flags: NoScript, Categories: ScriptingCategory,
 				Tips:  []string{"request_policy:all_shards", "response_policy:agg_logical_and"},
-				Group: "scripting", Since: "2.6.0", Summary: "Tells which of the scripts are kept.",
+				Group: "scripting", Since: "2.6.0", Summary: "Checks which scripts are cached.",
 				Complexity: "O(N) in the number of scripts",
 				Arguments:  []Argument{{Name: "sha1", Type: StringArgument, Multiple: true}},
 				Run:        scriptExists,
@@ -95,40 +95,41 @@ var scriptRows = []*Row{
 			{
 				Name: "script|flush", Arity: -2, Flags: NoScript, Categories: ScriptingCategory,
 				Tips:  []string{"request_policy:all_nodes", "response_policy:all_succeeded"},
-				Group: "scripting", Since: "2.6.0", Summary: "Forgets all scripts.", Complexity: "O(N) in the number of scripts",
+				Group: "scripting", Since: "2.6.0", Summary: "Empties the script cache.", Complexity: "O(N) in the number of scripts",
 				Arguments: []Argument{flushMode("6.2.0", "", "")},
 				Run:       scriptFlush,
 			},
 			{
 				Name: "script|kill", Arity: 2, Flags: NoScript | AllowBusy, Categories: ScriptingCategory,
 				Tips:  []string{"request_policy:all_shards", "response_policy:one_succeeded"},
-				Group: "scripting", Since: "2.6.0", Summary: "Ends the script that runs, if it has not written.", Complexity: "O(1)",
+				Group: "scripting", Since: "2.6.0", Summary: "Stops the running script if it has not written.", Complexity: "O(1)",
 				Run: func(c *Context) { c.kill(false) },
 			},
 			{
 				Name: "script|load", Arity: 3, Flags: NoScript | Stale, Categories: ScriptingCategory,
 				Tips:  []string{"request_policy:all_nodes", "response_policy:all_succeeded"},
-				Group: "scripting", Since: "2.6.0", Summary: "Keeps a script and returns its SHA-1.", Complexity: "O(N) in the length of the script",
+				Group: "scripting", Since: "2.6.0", Summary: "Caches a script and returns its SHA-1.", Complexity: "O(N) in the length of the script",
 				Arguments: []Argument{{Name: "script", Type: StringArgument}},
 				Run:       scriptLoad,
 			},
-			helpRow("script", "scripting", "5.0.0", ScriptingCategory),
+			helpSpec("script", "scripting", "5.0.0", ScriptingCategory),
 		},
 	},
 }
 
 const (
 	errDebugMode      Error = "ERR Use SCRIPT DEBUG YES/SYNC/NO"
-	errNoDebugger     Error = "ERR Scripts cannot be debugged here: there is no debugger"
+	errNoDebugger     Error = "ERR Script debugging is not supported"
 	errScriptFlush    Error = "ERR SCRIPT FLUSH only support SYNC|ASYNC option"
 	errTooManyKeys    Error = "ERR Number of keys can't be greater than number of args"
 	errBadKeyNumber   Error = "ERR Bad number of keys provided"
 	errNegativeKeys   Error = "ERR Number of keys can't be negative"
-	errScriptsMissing Error = "ERR This server runs no scripts"
+	errScriptsMissing Error = "ERR This server does not support scripts"
 
-	// ErrNotBusy is the answer to who wants to end a script when there is none.
+	// ErrNotBusy is the reply to SCRIPT KILL if no script is running.
 	ErrNotBusy Error = "NOTBUSY No scripts in execution right now."
-	// ErrNoScript is the answer to who asks for a script that is not kept. Clients send its text then.
+	// ErrNoScript is the reply to EVALSHA for a script that is not cached. Clients then send its
+	// source.
 	ErrNoScript Error = "NOSCRIPT No matching script. Please use EVAL."
 )
 
@@ -142,7 +143,7 @@ func (c *Context) scripts() Scripts {
 	return scripts
 }
 
-// evaluate runs a script on the keys and with the arguments that follow their number.
+// evaluate splits the arguments at numkeys and runs the script.
 func (c *Context) evaluate(call ScriptCall) {
 	count, ok := keyspace.ParseInteger(c.Args[2])
 	rest := c.Args[3:]
@@ -200,7 +201,7 @@ func scriptFlush(c *Context) {
 	}
 }
 
-// kill ends the script that runs, or the function.
+// kill stops the running script or function.
 func (c *Context) kill(function bool) {
 	scripts := c.scripts()
 	if scripts == nil {

@@ -5,12 +5,13 @@ import (
 	"github.com/ember-cluster/ember/core/settings"
 )
 
-// This file knows where passwords and their like stand in commands. The slow log, MONITOR and errors show what clients have sent to people
-// who need not know these. Commands come misspelt, cut short and with a word too many, so they are shown what is known to be harmless, and not all
-// but what is known to be secret.
+// This file finds passwords in commands, because the slow log, MONITOR and error messages show
+// commands to other people. Commands can be misspelt, truncated or have extra words, so the rule is
+// to show only what is known to be harmless, rather than to hide what is known to be secret.
 
-// hidesSetting is IsSecret of CONFIG SET: the names of settings are shown and the values of those that are known to be harmless. A first
-// name is shown also if there is no such setting; one further back may be a part of a password with blanks in it.
+// hidesSetting is IsSecret for CONFIG SET. It shows the names of settings, and the values of
+// harmless ones. It shows an unknown name only in the first position, because a later one may be
+// part of a password with spaces.
 func hidesSetting(args [][]byte, index int) bool {
 	switch {
 	case index <= 2:
@@ -21,7 +22,7 @@ func hidesSetting(args [][]byte, index int) bool {
 	return !settings.Exists(string(args[index-1])) || settings.IsSecret(string(args[index-1]))
 }
 
-// hidesHello is IsSecret of HELLO: the version is shown, the words of its options, and the name of the client.
+// hidesHello is IsSecret for HELLO. It shows the version, the option keywords and the client name.
 func hidesHello(args [][]byte, index int) bool {
 	at := 1
 	if len(args) > 1 {
@@ -51,8 +52,8 @@ func hidesHello(args [][]byte, index int) bool {
 	return true
 }
 
-// hidesCredentials is for a command that nobody here knows, and that may have its credentials anywhere, such as MIGRATE … AUTH2 user
-// password: what stands behind a word for them is hidden.
+// hidesCredentials is IsSecret for MIGRATE and for unknown commands, whose credentials can be
+// anywhere. It hides what follows a keyword such as AUTH or AUTH2.
 func hidesCredentials(args [][]byte, index int) bool {
 	for back := 1; back <= 2 && index-back >= 0; back++ {
 		word := args[index-back]
@@ -63,20 +64,20 @@ func hidesCredentials(args [][]byte, index int) bool {
 	return false
 }
 
-// hidden stands in the place of an argument that is not shown.
+// hidden replaces a secret argument.
 var hidden = []byte("(redacted)")
 
-// shown returns the arguments with those hidden that must not be shown.
-func (r *Row) shown(args [][]byte) [][]byte {
-	if r.IsSecret == nil {
+// redacted returns args with the secrets replaced.
+func (s *Spec) redacted(args [][]byte) [][]byte {
+	if s.IsSecret == nil {
 		return args
 	}
-	shown := make([][]byte, len(args))
+	redacted := make([][]byte, len(args))
 	for i := range args {
-		shown[i] = args[i]
-		if r.IsSecret(args, i) {
-			shown[i] = hidden
+		redacted[i] = args[i]
+		if s.IsSecret(args, i) {
+			redacted[i] = hidden
 		}
 	}
-	return shown
+	return redacted
 }

@@ -10,32 +10,37 @@ import (
 	"github.com/ember-cluster/ember/core/topology"
 )
 
-// Version is the version of Redis whose behaviour the commands have, as HELLO and INFO report it. Clients choose their
-// ways by it: from 8 on some expect commands that Redis 7 does not have.
+// Version is the Redis version that HELLO and INFO report and whose behaviour the commands follow.
+// Clients choose features by it: some assume that version 8 has commands that Redis 7 lacks.
 const Version = "7.2.11"
 
-// Server is what a command may ask of the node that runs it.
+// Server is the interface through which commands use the node that runs them.
 type Server interface {
-	// View returns the cluster as the node shows it to its clients.
+	// View returns the cluster as this node presents it to clients.
 	View() *topology.View
-	// Apply changes the data. The effect and its bytes are lent for the call.
+	// Apply applies a mutation. The mutation and its bytes are valid only during the call.
 	Apply(effect *keyspace.Effect)
-	// Propose asks for a change of the configuration and answers the client itself, now or once the change is decided.
+	// Propose proposes a configuration change, and replies to the client now or once the change is
+	// committed.
 	Propose(ctx *Context, change topology.Command)
-	// Meet makes one cluster of this node's and that of the node at an address, and answers the client itself.
+	// Meet joins this node's cluster and that of the node at an address, and replies to the client.
 	Meet(ctx *Context, host netip.Addr, port, busPort uint16)
-	// Import notes that this node's shard means to take a slot from another, or from none any more.
+	// Import records that this node's shard intends to import a slot from source. A zero source
+	// cancels that.
 	Import(slot slots.Slot, source topology.ShardID)
-	// Assign gives a slot that somebody owns to another shard, if its owner holds no key of it. Stabilize ends a slot's way without a
-	// change of owner, if its target holds no key of it. Both answer the client themselves.
+	// Assign gives an owned slot to another shard if its owner has no keys in it, and replies to
+	// the client.
 	Assign(ctx *Context, slot slots.Slot, target topology.ShardID)
+	// Stabilize ends a slot's migration without a change of owner if the target has no keys in it,
+	// and replies to the client.
 	Stabilize(ctx *Context, slot slots.Slot)
-	// ResetCluster makes the node a cluster of its own, under a new id if it is hard, and answers the client itself.
+	// ResetCluster makes the node a single-node cluster, with a new ID if hard is set, and replies
+	// to the client.
 	ResetCluster(ctx *Context, hard bool)
-	// Info returns what the node knows under a section of INFO (see infoSections for the names), beyond what the
-	// commands know themselves: the version, the keys.
+	// Info returns the node's fields for an INFO section (see infoSections). The INFO command
+	// itself adds those that it can compute, such as the version and the key counts.
 	Info(section string) []Field
-	// Memory returns what the node's memory is used for.
+	// Memory returns the node's memory usage.
 	Memory() MemoryReport
 	// Parameters returns what CONFIG GET shows, sorted by name.
 	Parameters() []settings.Parameter

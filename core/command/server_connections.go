@@ -8,62 +8,69 @@ import (
 	"github.com/ember-cluster/ember/core/step"
 )
 
-// Connections is what a command may ask of its node about connections and about the process.
+// Connections is the part of a Server that manages connections and the process.
 type Connections interface {
-	// Execute runs the commands that the session has queued behind MULTI, each with its reply, and nothing in between.
+	// Execute runs the session's queued transaction atomically, and writes each reply.
 	Execute(ctx *Context)
-	// Continue executes the rest of the current command in pieces, while others go on, and answers the client when it is done.
+	// Continue runs the rest of the current command in slices between other clients' commands, and
+	// then replies.
 	Continue(rest Continuation)
-	// Broadcast hands a message of PUBLISH, or with shard one of SPUBLISH, to the other nodes whose clients may listen.
+	// Broadcast forwards a PUBLISH message, or an SPUBLISH message if shard is set, to the other
+	// nodes that may have subscribers.
 	Broadcast(shard bool, channel, message []byte)
 	// Disconnect closes a session once the command is over.
 	Disconnect(s *session.Session)
-	// Pause holds the commands of clients, all or those that may write, for a time. Unpause ends it.
+	// Pause holds all client commands, or only possible writes, for a duration.
 	Pause(all bool, duration time.Duration)
+	// Unpause ends a pause.
 	Unpause()
 	// Describe returns what CLIENT LIST shows of a session's buffers.
 	Describe(s *session.Session) Buffers
-	// Reconfigure has the process take on settings that are about to change. An error refuses them all.
+	// Reconfigure applies changed settings to the process before they take effect. An error rejects
+	// all of them.
 	Reconfigure(changed *settings.Settings) error
-	// SettingsChanged says that the Settings have other values now.
+	// SettingsChanged notifies the node that the Settings have changed.
 	SettingsChanged()
 	// RewriteParameters writes the Settings to the configuration file.
 	RewriteParameters() error
-	// ResetCounters lets what INFO counts begin anew.
+	// ResetCounters resets the INFO counters.
 	ResetCounters()
-	// SetActiveExpiry switches the removal of expired keys that nobody asks for (DEBUG SET-ACTIVE-EXPIRE).
+	// SetActiveExpiry turns active expiry on or off (DEBUG SET-ACTIVE-EXPIRE).
 	SetActiveExpiry(on bool)
-	// Stop asks for the end of the process. The error says why it may not end: something would be lost.
+	// Stop requests a shutdown. It returns an error if that would lose data.
 	Stop(options StopOptions) error
 }
 
 // Buffers are the sizes of a session's buffers, in bytes.
 type Buffers struct {
-	// Input is what has come and has not been executed, the command of the moment included, and InputRoom what is kept free for more.
+	// Input is the input that has not been executed, including the current command. InputRoom is
+	// the free space after it.
 	Input, InputRoom int
-	// Arguments are those of the command of the moment.
+	// Arguments is the size of the current command's arguments.
 	Arguments int
-	// Reply is the size of the buffer in which replies are made, which all clients share, and Unsent what is in it for this one.
+	// Reply is the size of the reply buffer that all clients share, and Unsent is this client's
+	// part of it.
 	Reply, Unsent int
-	// Output is what has been sent and has not left, in so many parts.
+	// Output is the size of the output that has not drained yet, and OutputParts the number of its
+	// parts.
 	Output, OutputParts int
-	// Commands counts those that the client has sent.
+	// Commands is the number of commands that the client has sent.
 	Commands uint64
-	// Total is all the memory that there is for the session.
+	// Total is all memory held for the session.
 	Total int
 }
 
-// StopOptions are the words of SHUTDOWN.
+// StopOptions are the options of SHUTDOWN.
 type StopOptions = step.StopOptions
 
-// DescribeCommand returns a command as MONITOR shows it: the time, the database and the client, the words quoted.
-func DescribeCommand(wall int64, s *session.Session, row *Row, args [][]byte) string {
+// DescribeCommand formats a command for MONITOR: the time, database, client and quoted arguments.
+func DescribeCommand(wall int64, s *session.Session, spec *Spec, args [][]byte) string {
 	line := make([]byte, 0, 128)
 	line = appendSeconds(line, wall)
 	line = append(line, " [0 "...)
 	line = append(line, s.Address...)
 	line = append(line, ']')
-	for _, arg := range row.shown(args) {
+	for _, arg := range spec.redacted(args) {
 		line = append(line, ' ')
 		line = appendQuoted(line, arg)
 	}

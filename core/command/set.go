@@ -6,14 +6,14 @@ import (
 	"github.com/ember-cluster/ember/core/keyspace"
 )
 
-var setRow = &Row{
+var setSpec = &Spec{
 	Name: "set", Arity: -3, Flags: Write | DenyOOM, Categories: StringCategory,
 	Keys: KeySpec{
 		First: 1, Last: 1, Step: 1, Flags: "RW access update variable_flags",
 		Notes: "RW and ACCESS due to the optional `GET` argument",
 	},
 	VariableKeyFlags: setKeyFlags,
-	Group:            "string", Since: "1.0.0", Summary: "Sets the value of a key, and the time at which it ends.",
+	Group:            "string", Since: "1.0.0", Summary: "Sets the value of a key, and optionally its expiry.",
 	Complexity: "O(1)",
 	Arguments: []Argument{
 		{Name: "key", Type: KeyArgument},
@@ -31,25 +31,25 @@ var setRow = &Row{
 	Run: set,
 }
 
-// setOptions are what may stand behind SET's value.
+// setOptions are the options of SET.
 type setOptions struct {
 	onlyAbsent, onlyPresent bool // NX, XX
 	get, keepTTL            bool
 	expiry                  expiryUnit
-	// amount is the argument of the option that gives the expiry.
+	// amount is the argument of the expiry option.
 	amount []byte
 }
 
-// expiryUnit is the way in which an expiry is given.
+// expiryUnit says how an expiry is expressed.
 type expiryUnit struct {
 	set bool
-	// seconds rather than milliseconds; absolute rather than from now on.
+	// seconds selects seconds over milliseconds, and absolute a Unix time over a TTL.
 	seconds, absolute bool
 }
 
 func set(c *Context) {
 	if len(c.Args) == 3 {
-		c.setPlainly()
+		c.setWithoutOptions()
 		return
 	}
 	options, ok := parseSetOptions(c.Args[3:])
@@ -86,17 +86,17 @@ func set(c *Context) {
 	}
 	c.setUnlessPast(key, c.Args[2], expireAt, found)
 	if options.expiry.set && expireAt >= c.Wall {
-		c.tells("expire", key)
+		c.addEvent("expire", key)
 	}
 }
 
-// setPlainly is SET without options.
-func (c *Context) setPlainly() {
+// setWithoutOptions is the fast path of SET.
+func (c *Context) setWithoutOptions() {
 	c.ok()
 	c.replace(c.Args[1], c.Args[2], 0)
 }
 
-// findForSet returns the old value. Only if the client gets it does it count as read, and has to be a string.
+// findForSet returns the old value. Only with GET does that count as a read and require a string.
 func (c *Context) findForSet(key []byte, get bool) (value keyspace.Value, found, ok bool) {
 	if get {
 		return c.readString(key)
@@ -105,8 +105,8 @@ func (c *Context) findForSet(key []byte, get bool) (value keyspace.Value, found,
 	return value, found, true
 }
 
-// setUnlessPast sets a key, or deletes it if the time at which it is to end has passed already. Who watches or tracks a key that is not
-// there is told all the same: it was written to.
+// setUnlessPast sets a key, or deletes it if the expiry is in the past. That counts as a write for
+// watching and tracking clients, even if the key was absent.
 func (c *Context) setUnlessPast(key, value []byte, expireAt int64, found bool) {
 	switch {
 	case expireAt == 0 || expireAt >= c.Wall:
@@ -118,7 +118,8 @@ func (c *Context) setUnlessPast(key, value []byte, expireAt int64, found bool) {
 	}
 }
 
-// parseSetOptions reports false for a word that is unknown, that contradicts one before it, or that lacks its argument.
+// parseSetOptions reports false for an option that is unknown, conflicts with an earlier one, or
+// lacks its argument.
 func parseSetOptions(args [][]byte) (o setOptions, ok bool) {
 	for i := 0; i < len(args); i++ {
 		word := args[i]
@@ -133,7 +134,7 @@ func parseSetOptions(args [][]byte) (o setOptions, ok bool) {
 			o.keepTTL = true
 		default:
 			unit := parseExpiryUnit(word)
-			// The same unit may be given again; the last one counts.
+			// The same option may be repeated; the last one wins.
 			if !unit.set || o.keepTTL || o.expiry.set && o.expiry != unit || i+1 == len(args) {
 				return setOptions{}, false
 			}
@@ -158,7 +159,8 @@ func parseExpiryUnit(word []byte) expiryUnit {
 	return expiryUnit{}
 }
 
-// futureExpiry reads an expiry that must be positive and returns it in Unix milliseconds, or writes an error reply.
+// futureExpiry parses a positive expiry and returns it in Unix milliseconds, or writes an error
+// reply.
 func (c *Context) futureExpiry(unit expiryUnit, amount []byte) (int64, bool) {
 	number, ok := c.integer(amount)
 	if !ok {
@@ -172,7 +174,7 @@ func (c *Context) futureExpiry(unit expiryUnit, amount []byte) (int64, bool) {
 	return at, true
 }
 
-// at returns the expiry in Unix milliseconds, or false if that is beyond 64 bits.
+// at returns the expiry in Unix milliseconds, or false on overflow.
 func (u expiryUnit) at(number, wall int64) (int64, bool) {
 	if u.seconds {
 		if number > math.MaxInt64/1000 || number < math.MinInt64/1000 {
@@ -190,7 +192,7 @@ func (c *Context) invalidExpiry() error {
 	return Error("ERR invalid expire time in '" + c.Row.Name + "' command")
 }
 
-// setKeyFlags says that SET reads its key only with GET.
+// setKeyFlags marks the key as read only if SET has the GET option.
 func setKeyFlags(args [][]byte) string {
 	for _, word := range args[3:] {
 		if isWord(word, "get") {

@@ -9,7 +9,7 @@ import (
 	"github.com/ember-cluster/ember/core/rdb"
 )
 
-var setTypeRows = []*Row{
+var setTypeSpecs = []*Spec{
 	{
 		Name: "sadd", Arity: -3, Flags: Write | DenyOOM | Fast, Categories: SetCategory, Keys: oneKey("RW insert"),
 		Group: "set", Since: "1.0.0", Summary: "Adds members to a set, and returns how many of them are new.",
@@ -19,21 +19,21 @@ var setTypeRows = []*Row{
 	},
 	{
 		Name: "srem", Arity: -3, Flags: Write | Fast, Categories: SetCategory, Keys: oneKey("RW delete"),
-		Group: "set", Since: "1.0.0", Summary: "Removes members from a set, and returns how many there were. An empty set is deleted.",
+		Group: "set", Since: "1.0.0", Summary: "Removes members from a set, and returns how many existed. An empty set is deleted.",
 		Complexity: "O(N) in the number of members",
 		Arguments:  []Argument{{Name: "key", Type: KeyArgument}, {Name: "member", Type: StringArgument, Multiple: true}},
 		Run:        removeElements,
 	},
 	{
 		Name: "sismember", Arity: 3, Flags: ReadOnly | Fast, Categories: SetCategory, Keys: oneKey("RO"),
-		Group: "set", Since: "1.0.0", Summary: "Tells whether a set has a member.",
+		Group: "set", Since: "1.0.0", Summary: "Checks whether a set has a member.",
 		Complexity: "O(1)",
 		Arguments:  []Argument{{Name: "key", Type: KeyArgument}, {Name: "member", Type: StringArgument}},
 		Run:        setHas,
 	},
 	{
 		Name: "smismember", Arity: -3, Flags: ReadOnly | Fast, Categories: SetCategory, Keys: oneKey("RO access"),
-		Group: "set", Since: "6.2.0", Summary: "Tells for each of some members whether a set has it.",
+		Group: "set", Since: "6.2.0", Summary: "Checks whether a set has each of several members.",
 		Complexity: "O(N) in the number of members",
 		Arguments:  []Argument{{Name: "key", Type: KeyArgument}, {Name: "member", Type: StringArgument, Multiple: true}},
 		Run:        setHasEach,
@@ -57,7 +57,7 @@ var setTypeRows = []*Row{
 		Name: "smove", Arity: 4, Flags: Write | Fast, Categories: SetCategory,
 		Keys:     KeySpec{First: 1, Last: 2, Step: 1},
 		KeyParts: []KeySpec{oneKey("RW access delete"), {First: 2, Last: 2, Step: 1, Flags: "RW insert"}},
-		Group:    "set", Since: "1.0.0", Summary: "Moves a member from a set to another one.",
+		Group:    "set", Since: "1.0.0", Summary: "Moves a member from one set to another.",
 		Complexity: "O(1)",
 		Arguments: []Argument{
 			{Name: "source", Type: KeyArgument},
@@ -85,14 +85,14 @@ var setTypeRows = []*Row{
 	{
 		Name: "sinter", Arity: -2, Flags: ReadOnly, Categories: SetCategory, Keys: everyKey(1, "RO access"),
 		Tips:  []string{"nondeterministic_output_order"},
-		Group: "set", Since: "1.0.0", Summary: "Returns the members that are in all of some sets.",
+		Group: "set", Since: "1.0.0", Summary: "Returns the intersection of sets.",
 		Complexity: "O(N*M) in the size of the smallest set and the number of sets",
 		Arguments:  []Argument{{Name: "key", Type: KeyArgument, Multiple: true}},
 		Run:        setIntersect,
 	},
 	{
 		Name: "sintercard", Arity: -3, Flags: ReadOnly, Categories: SetCategory, Keys: countedKeys(1, "RO access"),
-		Group: "set", Since: "7.0.0", Summary: "Returns how many members are in all of some sets.",
+		Group: "set", Since: "7.0.0", Summary: "Returns the size of the intersection of sets.",
 		Complexity: "O(N*M) in the size of the smallest set and the number of sets",
 		Arguments: []Argument{
 			{Name: "numkeys", Type: IntegerArgument},
@@ -105,7 +105,7 @@ var setTypeRows = []*Row{
 		Name: "sinterstore", Arity: -3, Flags: Write | DenyOOM, Categories: SetCategory,
 		Keys:     KeySpec{First: 1, Last: -1, Step: 1},
 		KeyParts: []KeySpec{oneKey("RW update"), {First: 2, Last: -1, Step: 1, Flags: "RO access"}},
-		Group:    "set", Since: "1.0.0", Summary: "Makes a set of the members that are in all of some sets.",
+		Group:    "set", Since: "1.0.0", Summary: "Stores the intersection of sets.",
 		Complexity: "O(N*M) in the size of the smallest set and the number of sets",
 		Arguments:  []Argument{{Name: "destination", Type: KeyArgument}, {Name: "key", Type: KeyArgument, KeySpec: 1, Multiple: true}},
 		Run:        setIntersect,
@@ -113,24 +113,24 @@ var setTypeRows = []*Row{
 	{
 		Name: "sunion", Arity: -2, Flags: ReadOnly, Categories: SetCategory, Keys: everyKey(1, "RO access"),
 		Tips:  []string{"nondeterministic_output_order"},
-		Group: "set", Since: "1.0.0", Summary: "Returns the members that are in any of some sets.",
+		Group: "set", Since: "1.0.0", Summary: "Returns the union of sets.",
 		Complexity: "O(N) in the number of members of all sets",
 		Arguments:  []Argument{{Name: "key", Type: KeyArgument, Multiple: true}},
-		Run:        setUnite,
+		Run:        setUnion,
 	},
 	{
 		Name: "sunionstore", Arity: -3, Flags: Write | DenyOOM, Categories: SetCategory,
 		Keys:     KeySpec{First: 1, Last: -1, Step: 1},
 		KeyParts: []KeySpec{oneKey("OW update"), {First: 2, Last: -1, Step: 1, Flags: "RO access"}},
-		Group:    "set", Since: "1.0.0", Summary: "Makes a set of the members that are in any of some sets.",
+		Group:    "set", Since: "1.0.0", Summary: "Stores the union of sets.",
 		Complexity: "O(N) in the number of members of all sets",
 		Arguments:  []Argument{{Name: "destination", Type: KeyArgument}, {Name: "key", Type: KeyArgument, KeySpec: 1, Multiple: true}},
-		Run:        setUnite,
+		Run:        setUnion,
 	},
 	{
 		Name: "sdiff", Arity: -2, Flags: ReadOnly, Categories: SetCategory, Keys: everyKey(1, "RO access"),
 		Tips:  []string{"nondeterministic_output_order"},
-		Group: "set", Since: "1.0.0", Summary: "Returns the members of a set that are in none of some others.",
+		Group: "set", Since: "1.0.0", Summary: "Returns the members of the first set that are in none of the others.",
 		Complexity: "O(N) in the number of members of all sets",
 		Arguments:  []Argument{{Name: "key", Type: KeyArgument, Multiple: true}},
 		Run:        setSubtract,
@@ -139,7 +139,7 @@ var setTypeRows = []*Row{
 		Name: "sdiffstore", Arity: -3, Flags: Write | DenyOOM, Categories: SetCategory,
 		Keys:     KeySpec{First: 1, Last: -1, Step: 1},
 		KeyParts: []KeySpec{oneKey("OW update"), {First: 2, Last: -1, Step: 1, Flags: "RO access"}},
-		Group:    "set", Since: "1.0.0", Summary: "Makes a set of the members of a set that are in none of some others.",
+		Group:    "set", Since: "1.0.0", Summary: "Stores the members of the first set that are in none of the others.",
 		Complexity: "O(N) in the number of members of all sets",
 		Arguments:  []Argument{{Name: "destination", Type: KeyArgument}, {Name: "key", Type: KeyArgument, KeySpec: 1, Multiple: true}},
 		Run:        setSubtract,
@@ -147,8 +147,8 @@ var setTypeRows = []*Row{
 	{
 		Name: "sscan", Arity: -3, Flags: ReadOnly, Categories: SetCategory, Keys: oneKey("RO access"),
 		Tips:  []string{"nondeterministic_output"},
-		Group: "set", Since: "2.8.0", Summary: "Walks over the members of a set, some at a time.",
-		Complexity: "O(COUNT) for every call, O(N) in the number of members for the whole walk",
+		Group: "set", Since: "2.8.0", Summary: "Iterates over the members of a set.",
+		Complexity: "O(COUNT) for every call, O(N) in the number of members for a full iteration",
 		Arguments: []Argument{
 			{Name: "key", Type: KeyArgument},
 			{Name: "cursor", Type: IntegerArgument},
@@ -181,7 +181,7 @@ func setAdd(c *Context) {
 	c.Reply.Int(int64(set.Count() - before))
 }
 
-// hasAll reports whether a collection has all of some elements already.
+// hasAll reports whether a collection contains all of the elements.
 func hasAll(collection keyspace.Value, elements [][]byte) bool {
 	return !slices.ContainsFunc(elements, func(element []byte) bool { _, there := collection.Find(element); return !there })
 }
@@ -226,10 +226,10 @@ func setMove(c *Context) {
 	_, found := source.Find(member)
 	if found && string(from) != string(to) {
 		_, taken := target.Find(member)
-		c.Calls("srem")
+		c.SetEvent("srem")
 		c.removeAll(from, c.Args[3:])
 		if !taken {
-			c.Calls("sadd")
+			c.SetEvent("sadd")
 			c.addElements(to, keyspace.PlainSet, c.Args[3:])
 		}
 	}
@@ -245,7 +245,7 @@ func setPop(c *Context) {
 		case !found:
 			c.Reply.Null()
 		default:
-			popped := newTexts(1)
+			popped := newElementCopies(1)
 			popped.add(set.Row(c.Server.Random().IntN(set.Count())).Element())
 			c.removeAll(key, popped.list)
 			c.Reply.Bulk(popped.list[0])
@@ -277,7 +277,7 @@ func setPop(c *Context) {
 		c.Apply(keyspace.Effect{Kind: keyspace.Delete, Slot: c.Slot, Key: key})
 		return
 	}
-	popped := newTexts(size)
+	popped := newElementCopies(size)
 	c.distinctRows(drawable{collection: set}, size, func(row keyspace.Row) {
 		popped.add(row.Element())
 		c.writeElement(row)
@@ -303,14 +303,14 @@ func setRandomMembers(c *Context) {
 	}
 }
 
-// readSets returns the sets of some keys. One that is not there is empty.
+// readSets returns the sets at keys. An absent key is an empty set.
 func (c *Context) readSets(keys [][]byte) (sets []keyspace.Value, ok bool) {
 	for _, key := range keys {
 		if _, _, ok := c.readCollection(key, keyspace.PlainSet); !ok {
 			return nil, false
 		}
 	}
-	// To look at a key that has ended changes the Space, so the values are taken when all have been seen.
+	// Expiring a key invalidates earlier values, so fetch them only after all keys have been read.
 	for _, key := range keys {
 		set, _ := c.Space.Lookup(c.Slot, key, c.Wall)
 		sets = append(sets, set)
@@ -345,11 +345,12 @@ func (c *Context) subtract(sets []keyspace.Value, visit func(keyspace.Element) b
 	}
 }
 
-// fewSets are so few that it takes less time to look for a member in all of them than to remember each that was seen.
+// fewSets is the number of sets up to which probing the earlier ones is faster than keeping a map
+// of seen members.
 const fewSets = 6
 
-// unite visits the members that are in any set, each once.
-func (c *Context) unite(sets []keyspace.Value, visit func(keyspace.Element) bool) {
+// union visits the members that are in any set, each once.
+func (c *Context) union(sets []keyspace.Value, visit func(keyspace.Element) bool) {
 	var scratch [keyspace.MaxIntegerLength]byte
 	seen := map[string]struct{}{}
 	for i, set := range sets {
@@ -370,10 +371,10 @@ func (c *Context) unite(sets []keyspace.Value, visit func(keyspace.Element) bool
 }
 
 func setIntersect(c *Context) { c.combineSets(c.intersect) }
-func setUnite(c *Context)     { c.combineSets(c.unite) }
+func setUnion(c *Context)     { c.combineSets(c.union) }
 func setSubtract(c *Context)  { c.combineSets(c.subtract) }
 
-// combineSets returns what comes of some sets, or makes it the value of a key.
+// combineSets writes the result of a set operation, or stores it.
 func (c *Context) combineSets(combine func([]keyspace.Value, func(keyspace.Element) bool)) {
 	keys := c.Args[1:]
 	store := c.Row.Flags.Has(Write)
@@ -384,7 +385,7 @@ func (c *Context) combineSets(combine func([]keyspace.Value, func(keyspace.Eleme
 	if !ok {
 		return
 	}
-	members := newTexts(0)
+	members := newElementCopies(0)
 	combine(sets, func(member keyspace.Element) bool {
 		members.add(member)
 		return true
@@ -399,11 +400,11 @@ func (c *Context) combineSets(combine func([]keyspace.Value, func(keyspace.Eleme
 	}
 }
 
-// store makes a collection the value of the command's first key, or deletes that if the collection is empty, and writes the number of its
-// elements.
+// store stores a collection at the command's first key, or deletes the key if the collection is
+// empty. It replies with the number of elements.
 func (c *Context) store(value *rdb.Value) { c.storeAt(c.Args[1], value) }
 
-// storeAt is store for a command that names the key elsewhere.
+// storeAt is store with an explicit key.
 func (c *Context) storeAt(key []byte, value *rdb.Value) {
 	_, found := c.find(key)
 	switch {
@@ -446,7 +447,8 @@ func setCountIntersection(c *Context) {
 	c.Reply.Int(count)
 }
 
-// countedKeys returns the keys behind an argument that says how many they are, and what is behind them, or writes an error reply.
+// countedKeys splits the arguments after the numkeys at position at into keys and the rest, or
+// writes an error reply.
 func (c *Context) countedKeys(at int) (keys, rest [][]byte, ok bool) {
 	count, ok := keyspace.ParseInteger(c.Args[at])
 	rest = c.Args[at+1:]

@@ -2,36 +2,36 @@ package command
 
 import "github.com/ember-cluster/ember/core/keyspace"
 
-// setVariantRows are commands that do what SET does with options, or nearly so.
-var setVariantRows = []*Row{
+// setVariantSpecs are commands that resemble SET or GET with options.
+var setVariantSpecs = []*Spec{
 	{
 		Name: "setnx", Arity: 3, Flags: Write | DenyOOM | Fast, Event: "set", Categories: StringCategory, Keys: oneKey("OW insert"),
-		Group: "string", Since: "1.0.0", Summary: "Sets the value of a key that is not there.", Complexity: "O(1)",
+		Group: "string", Since: "1.0.0", Summary: "Sets the value of a key if it does not exist.", Complexity: "O(1)",
 		DeprecatedSince: "2.6.12", ReplacedBy: "`SET` with the `NX` argument",
 		Arguments: []Argument{{Name: "key", Type: KeyArgument}, {Name: "value", Type: StringArgument}},
 		Run:       setIfAbsent,
 	},
 	{
 		Name: "setex", Arity: 4, Flags: Write | DenyOOM, Event: "set", Categories: StringCategory, Keys: oneKey("OW update"),
-		Group: "string", Since: "2.0.0", Summary: "Sets the value of a key that ends after some seconds.", Complexity: "O(1)",
+		Group: "string", Since: "2.0.0", Summary: "Sets the value of a key and its time to live in seconds.", Complexity: "O(1)",
 		DeprecatedSince: "2.6.12", ReplacedBy: "`SET` with the `EX` argument",
 		Arguments: []Argument{
 			{Name: "key", Type: KeyArgument}, {Name: "seconds", Type: IntegerArgument}, {Name: "value", Type: StringArgument},
 		},
-		Run: func(c *Context) { c.setEnding(expiryUnit{set: true, seconds: true}) },
+		Run: func(c *Context) { c.setWithTTL(expiryUnit{set: true, seconds: true}) },
 	},
 	{
 		Name: "psetex", Arity: 4, Flags: Write | DenyOOM, Event: "set", Categories: StringCategory, Keys: oneKey("OW update"),
-		Group: "string", Since: "2.6.0", Summary: "Sets the value of a key that ends after some milliseconds.",
+		Group: "string", Since: "2.6.0", Summary: "Sets the value of a key and its time to live in milliseconds.",
 		Complexity: "O(1)", DeprecatedSince: "2.6.12", ReplacedBy: "`SET` with the `PX` argument",
 		Arguments: []Argument{
 			{Name: "key", Type: KeyArgument}, {Name: "milliseconds", Type: IntegerArgument}, {Name: "value", Type: StringArgument},
 		},
-		Run: func(c *Context) { c.setEnding(expiryUnit{set: true}) },
+		Run: func(c *Context) { c.setWithTTL(expiryUnit{set: true}) },
 	},
 	{
 		Name: "getset", Arity: 3, Flags: Write | DenyOOM | Fast, Event: "set", Categories: StringCategory, Keys: oneKey("RW access update"),
-		Group: "string", Since: "1.0.0", Summary: "Sets the value of a key and returns the one before.", Complexity: "O(1)",
+		Group: "string", Since: "1.0.0", Summary: "Sets the value of a key and returns the old value.", Complexity: "O(1)",
 		DeprecatedSince: "6.2.0", ReplacedBy: "`SET` with the `!GET` argument",
 		Arguments: []Argument{{Name: "key", Type: KeyArgument}, {Name: "value", Type: StringArgument}},
 		Run:       getSet,
@@ -41,7 +41,7 @@ var setVariantRows = []*Row{
 		Keys: KeySpec{
 			First: 1, Last: 1, Step: 1, Flags: "RW access update", Notes: "RW and UPDATE because it changes the TTL",
 		},
-		Group: "string", Since: "6.2.0", Summary: "Returns the value of a key, and changes the time at which it ends.",
+		Group: "string", Since: "6.2.0", Summary: "Returns the value of a key, and optionally changes its expiry.",
 		Complexity: "O(1)",
 		Arguments: []Argument{
 			{Name: "key", Type: KeyArgument},
@@ -57,7 +57,7 @@ var setVariantRows = []*Row{
 	},
 	{
 		Name: "msetnx", Arity: -3, Flags: Write | DenyOOM, Event: "set", Categories: StringCategory, Keys: everyKey(2, "OW insert"),
-		Group: "string", Since: "1.0.1", Summary: "Sets the values of several keys, if none of them is there.",
+		Group: "string", Since: "1.0.1", Summary: "Sets the values of several keys if none of them exists.",
 		Complexity: "O(N) in the number of keys",
 		Arguments: []Argument{{Name: "data", Type: Block, Multiple: true, Arguments: []Argument{
 			{Name: "key", Type: KeyArgument}, {Name: "value", Type: StringArgument},
@@ -76,14 +76,14 @@ func setIfAbsent(c *Context) {
 	c.Reply.Int(1)
 }
 
-// setEnding executes SETEX and PSETEX.
-func (c *Context) setEnding(unit expiryUnit) {
+// setWithTTL implements SETEX and PSETEX.
+func (c *Context) setWithTTL(unit expiryUnit) {
 	expireAt, ok := c.futureExpiry(unit, c.Args[2])
 	if !ok {
 		return
 	}
 	c.replace(c.Args[1], c.Args[3], expireAt)
-	c.tells("expire", c.Args[1])
+	c.addEvent("expire", c.Args[1])
 	c.ok()
 }
 
@@ -101,15 +101,16 @@ func getSet(c *Context) {
 	c.set(key, c.Args[2], 0)
 }
 
-// getexOptions are what may stand behind GETEX's key.
+// getexOptions are the options of GETEX.
 type getexOptions struct {
 	persist bool
 	expiry  expiryUnit
-	// amount is the argument of the option that gives the expiry.
+	// amount is the argument of the expiry option.
 	amount []byte
 }
 
-// parseGetexOptions reports false for a word that is unknown, that contradicts one before it, or that lacks its argument.
+// parseGetexOptions reports false for an option that is unknown, conflicts with an earlier one, or
+// lacks its argument.
 func parseGetexOptions(args [][]byte) (o getexOptions, ok bool) {
 	for i := 0; i < len(args); i++ {
 		if isWord(args[i], "persist") && !o.expiry.set {
@@ -126,7 +127,7 @@ func parseGetexOptions(args [][]byte) (o getexOptions, ok bool) {
 	return o, true
 }
 
-// getWithExpiry executes GETEX. A time that has passed already deletes the key.
+// getWithExpiry implements GETEX. A time in the past deletes the key.
 func getWithExpiry(c *Context) {
 	key := c.Args[1]
 	options, ok := parseGetexOptions(c.Args[2:])
@@ -143,7 +144,7 @@ func getWithExpiry(c *Context) {
 		return
 	}
 	effect := keyspace.Effect{Kind: keyspace.ExpireAt, Slot: c.Slot, Key: key}
-	c.Calls("expire")
+	c.SetEvent("expire")
 	if options.expiry.set {
 		if effect.ExpireAt, ok = c.futureExpiry(options.expiry, options.amount); !ok {
 			return
@@ -153,7 +154,7 @@ func getWithExpiry(c *Context) {
 	switch {
 	case options.persist && value.ExpireAt() != 0:
 		effect.Kind = keyspace.Persist
-		c.Calls("persist")
+		c.SetEvent("persist")
 	case !options.expiry.set:
 		return
 	case effect.ExpireAt <= c.Wall:

@@ -2,24 +2,24 @@ package command
 
 import "github.com/ember-cluster/ember/core/settings"
 
-// The settings were here before they had a package of their own.
+// These declarations have moved to package settings.
 
 // Settings are the parameters that CONFIG SET can change.
 //
 // Deprecated: use settings.Settings.
 type Settings = settings.Settings
 
-// ProcessSettings concern the process around the node.
+// ProcessSettings are the settings of the process that runs the node.
 //
 // Deprecated: use settings.ProcessSettings.
 type ProcessSettings = settings.ProcessSettings
 
-// TLSSettings are how clients of the TLS port are served.
+// TLSSettings are the settings of the TLS port.
 //
 // Deprecated: use settings.TLSSettings.
 type TLSSettings = settings.TLSSettings
 
-// AnnounceSettings are what others are told of the node.
+// AnnounceSettings are the addresses that the node announces.
 //
 // Deprecated: use settings.AnnounceSettings.
 type AnnounceSettings = settings.AnnounceSettings
@@ -34,12 +34,12 @@ type Parameter = settings.Parameter
 // Deprecated: use settings.OutputClass.
 type OutputClass = settings.OutputClass
 
-// OutputLimit bounds what waits to be read by a client.
+// OutputLimit limits a client's output buffer.
 //
 // Deprecated: use settings.OutputLimit.
 type OutputLimit = settings.OutputLimit
 
-// OutputLimits has one for each class.
+// OutputLimits holds an OutputLimit for each class.
 //
 // Deprecated: use settings.OutputLimits.
 type OutputLimits = settings.OutputLimits
@@ -53,7 +53,7 @@ const (
 	PubSubOutput  = settings.PubSubOutput
 )
 
-// DefaultNodeTimeout is the NodeTimeout at which failure detection has the parameters that it was given.
+// DefaultNodeTimeout is the NodeTimeout at which the failure detector's parameters apply unscaled.
 //
 // Deprecated: use settings.DefaultNodeTimeout.
 const DefaultNodeTimeout = settings.DefaultNodeTimeout

@@ -8,13 +8,13 @@ import (
 	"github.com/ember-cluster/ember/core/keyspace"
 )
 
-// diagnosticRows tell what the server does, and how long it takes.
-var diagnosticRows = []*Row{slowlogRow, latencyRow, monitorRow, debugRow, shutdownRow}
+// diagnosticSpecs are the commands for monitoring, debugging and shutting down the server.
+var diagnosticSpecs = []*Spec{slowlogSpec, latencySpec, monitorSpec, debugSpec, shutdownSpec}
 
-var slowlogRow = &Row{
+var slowlogSpec = &Spec{
 	Name: "slowlog", Arity: -2,
-	Group: "server", Since: "2.2.12", Summary: "Commands about the slow log.", Complexity: "Depends on the subcommand.",
-	Subcommands: []*Row{
+	Group: "server", Since: "2.2.12", Summary: "Inspects the slow log.", Complexity: "Depends on the subcommand.",
+	Subcommands: []*Spec{
 		{
 			Name: "slowlog|get", Arity: -2, Flags: Admin | Loading | Stale,
 			Tips:  []string{"request_policy:all_nodes", "nondeterministic_output"},
@@ -34,13 +34,13 @@ var slowlogRow = &Row{
 			Group: "server", Since: "2.2.12", Summary: "Empties the slow log.", Complexity: "O(N) in the entries",
 			Run: func(c *Context) { c.Statistics.slow.entries = nil; c.ok() },
 		},
-		helpRow("slowlog", "server", "6.2.0", 0),
+		helpSpec("slowlog", "server", "6.2.0", 0),
 	},
 }
 
-// slowLog holds the commands that took long.
+// slowLog holds the entries of SLOWLOG.
 type slowLog struct {
-	// entries are from old to new.
+	// entries are ordered oldest first.
 	entries []slowEntry
 	lastID  int64
 }
@@ -54,7 +54,7 @@ type slowEntry struct {
 	address, named string
 }
 
-// What an entry shows of a command's arguments.
+// The limits on the number and length of the arguments in an entry.
 const (
 	maxSlowArguments = 32
 	maxSlowArgument  = 128
@@ -71,7 +71,7 @@ func (l *slowLog) add(e *Execution, maxLength int64) {
 	}
 }
 
-// shownArguments cuts what is too long, and says so.
+// shownArguments truncates the arguments for the slow log, and marks where it did.
 func shownArguments(args [][]byte) []string {
 	shown := make([]string, 0, min(len(args), maxSlowArguments))
 	for i, arg := range args {
@@ -89,7 +89,7 @@ func shownArguments(args [][]byte) []string {
 
 const errSlowlogCount Error = "ERR count should be greater than or equal to -1"
 
-// slowlogGet shows ten entries, or as many as are asked for, or all for -1; the newest first.
+// slowlogGet writes the newest entries first: ten by default, or all for a count of -1.
 func slowlogGet(c *Context) {
 	entries := c.Statistics.slow.entries
 	count := int64(10)

@@ -9,7 +9,7 @@ import (
 	"github.com/ember-cluster/ember/core/rdb"
 )
 
-// sortArguments are those of SORT_RO, and of SORT, which has a destination behind them.
+// sortArguments document SORT_RO. SORT adds a destination.
 var sortArguments = []Argument{
 	{Name: "key", Type: KeyArgument},
 	{Name: "pattern", Type: PatternArgument, Token: "BY", KeySpec: 1, Optional: true},
@@ -28,7 +28,7 @@ var sortParts = []KeySpec{
 	{Unknown: true, Flags: "OW update", Notes: "For the optional STORE keyword. It is marked 'unknown' because the keyword can appear anywhere in the argument array"},
 }
 
-var sortRows = []*Row{
+var sortSpecs = []*Spec{
 	{
 		Name: "sort", Arity: -2, Flags: Write | DenyOOM, Event: "sortstore", Categories: SetCategory | SortedSetCategory | ListCategory | DangerousCategory,
 		Keys: oneKey("RO access"), KeyParts: sortParts, OptionKeys: sortDestination,
@@ -53,7 +53,7 @@ const (
 	errNotScores Error = "ERR One or more scores can't be converted into double"
 )
 
-// sortDestination returns where the key behind STORE is.
+// sortDestination returns the position of the key after STORE.
 func sortDestination(args [][]byte) (at, none int) {
 	for i := 2; i < len(args); i++ {
 		switch {
@@ -69,14 +69,14 @@ func sortDestination(args [][]byte) (at, none int) {
 	return at, 0
 }
 
-// sortOptions are what stands behind SORT's key.
+// sortOptions are the options of SORT.
 type sortOptions struct {
 	descending, alphabetic, unsorted bool
-	offset, count                    int64 // a negative count: all
+	offset, count                    int64 // a negative count means all
 	target                           []byte
 }
 
-// sortOptions reads the options, or writes an error reply.
+// sortOptions parses the options, or writes an error reply.
 func (c *Context) sortOptions(args [][]byte) (o sortOptions, ok bool) {
 	o.count = -1
 	for len(args) > 0 {
@@ -99,7 +99,8 @@ func (c *Context) sortOptions(args [][]byte) (o sortOptions, ok bool) {
 		case isWord(word, "store") && len(args) > 1 && c.Row.Flags.Has(Write):
 			taken, o.target = 2, args[1]
 		case isWord(word, "by") && len(args) > 1:
-			// A pattern names keys by the elements, which may be anywhere. One without a place for them says that there is nothing to sort by.
+			// A pattern with '*' names other keys, which may be in any slot. A pattern without one
+			// means "do not sort".
 			if bytes.IndexByte(args[1], '*') >= 0 {
 				c.fail(errSortBy)
 				return o, false
@@ -128,7 +129,7 @@ func sortElements(c *Context) {
 		return
 	}
 	c.chargeValue(value)
-	elements := newTexts(value.Count())
+	elements := newElementCopies(value.Count())
 	for row := range value.Rows(0) {
 		elements.add(row.Element())
 	}
@@ -140,7 +141,7 @@ func sortElements(c *Context) {
 			slices.Reverse(sorted)
 		}
 	case o.unsorted && o.target == nil:
-	default: // a set has no order that a list could be made of
+	default: // a set has no order of its own, so it is sorted before it is stored
 		if !o.sort(sorted) {
 			c.fail(errNotScores)
 			return
@@ -157,7 +158,7 @@ func sortElements(c *Context) {
 	}
 }
 
-// sort puts elements in order. It reports false if they should be numbers and are not.
+// sort sorts elements. It reports false if they must be numbers and are not.
 func (o *sortOptions) sort(elements [][]byte) bool {
 	type scored struct {
 		score keyspace.Score
@@ -186,7 +187,8 @@ func (o *sortOptions) sort(elements [][]byte) bool {
 	return true
 }
 
-// sortScore reads a number as C does, with blanks before it. Nothing at all is 0.
+// sortScore parses a number like C's strtod: it allows leading whitespace, and an empty string is
+// 0.
 func sortScore(text []byte) (keyspace.Score, bool) {
 	if end := bytes.IndexByte(text, 0); end >= 0 {
 		text = text[:end]
@@ -197,7 +199,7 @@ func sortScore(text []byte) (keyspace.Score, bool) {
 	return parseScore(bytes.TrimLeft(text, " \t\n\v\f\r"))
 }
 
-// limit returns the elements that are wanted.
+// limit applies LIMIT.
 func (o *sortOptions) limit(elements [][]byte) [][]byte {
 	elements = elements[min(max(o.offset, 0), int64(len(elements))):]
 	if o.count >= 0 {

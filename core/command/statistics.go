@@ -11,9 +11,9 @@ import (
 	"github.com/ember-cluster/ember/core/settings"
 )
 
-// Statistics count what commands did: for INFO, the slow log and LATENCY.
+// Statistics holds the command statistics for INFO, SLOWLOG and LATENCY.
 type Statistics struct {
-	// calls are by Row.number.
+	// calls is indexed by Spec.number.
 	calls []callCount
 	// errors are sorted by code.
 	errors []errorCount
@@ -21,46 +21,46 @@ type Statistics struct {
 	events []latencyEvent
 }
 
-// callCount is what INFO commandstats shows of a command.
+// callCount is one command's line in INFO commandstats.
 type callCount struct {
 	calls, rejected, failed uint64
 	spent                   time.Duration
-	// histogram is nil until a time was taken.
+	// histogram is nil until a duration is recorded.
 	histogram *histogram
 }
 
-// errorCount is what INFO errorstats shows of an error's code.
+// errorCount is one error code's line in INFO errorstats.
 type errorCount struct {
 	code  string
 	count uint64
 }
 
-// maxErrorCodes bounds the codes that are counted.
+// maxErrorCodes limits the number of distinct error codes.
 const maxErrorCodes = 128
 
-// NewStatistics returns one that has seen nothing.
+// NewStatistics returns empty statistics.
 func NewStatistics() *Statistics {
 	return &Statistics{calls: make([]callCount, len(commands.numbered))}
 }
 
-// Reset lets the counts begin at zero again. The slow log and the latencies have resets of their own.
+// Reset clears the counters. SLOWLOG and LATENCY have their own reset commands.
 func (s *Statistics) Reset() {
 	clear(s.calls)
 	s.errors = nil
 }
 
-// Execution is one execution of a command, as the node saw it.
+// Execution describes one execution of a command.
 type Execution struct {
-	Row      *Row
+	Row      *Spec
 	Args     [][]byte
 	Session  *session.Session
-	Wall     int64         // when it was over, in Unix milliseconds
-	Duration time.Duration // 0 if the node cannot tell
-	// kept is what the slow log shows of Args, once those are not there any more.
+	Wall     int64         // when it finished, in Unix milliseconds
+	Duration time.Duration // 0 if the node cannot measure it
+	// kept is the slow log's copy of Args, after Keep has dropped them.
 	kept []string
 }
 
-// Keep makes the execution independent of the memory of its arguments: it is not over when the command returns.
+// Keep copies what is needed from Args, for an execution that outlives its arguments.
 func (e *Execution) Keep() { e.kept, e.Args = e.shownArguments(), nil }
 
 // shownArguments returns what the slow log shows of the arguments.
@@ -68,54 +68,58 @@ func (e *Execution) shownArguments() []string {
 	if e.kept != nil {
 		return e.kept
 	}
-	return shownArguments(e.Row.shown(e.Args))
+	return shownArguments(e.Row.redacted(e.Args))
 }
 
-// Executed counts an execution, and whether its reply was an error. Its time comes by Took or TookTogether.
-func (s *Statistics) Executed(row *Row, failed bool) {
-	count := &s.calls[row.number]
+// Executed counts an execution, and whether it replied with an error. Took or TookTogether records
+// its duration.
+func (s *Statistics) Executed(spec *Spec, failed bool) {
+	count := &s.calls[spec.number]
 	count.calls++
 	if failed {
 		count.failed++
 	}
 }
 
-// ExecutedTimes is Executed for so many executions that did not fail.
-func (s *Statistics) ExecutedTimes(row *Row, times int) { s.calls[row.number].calls += uint64(times) }
+// ExecutedTimes counts several successful executions.
+func (s *Statistics) ExecutedTimes(spec *Spec, times int) {
+	s.calls[spec.number].calls += uint64(times)
+}
 
-// Postponed takes back the count of an execution, ahead of Executed: the command waits, and will be executed again.
-func (s *Statistics) Postponed(row *Row) { s.calls[row.number].calls-- }
+// Postponed cancels the next Executed for a command that has blocked and will run again.
+func (s *Statistics) Postponed(spec *Spec) { s.calls[spec.number].calls-- }
 
-// Took takes notice of the time that an execution took.
+// Took records the duration of an execution.
 func (s *Statistics) Took(e *Execution, settings *settings.Settings) {
 	s.took(e.Row, e.Duration, 1)
 	if settings.SlowlogSlowerThan >= 0 && e.Duration.Microseconds() >= settings.SlowlogSlowerThan && !e.Row.Flags.Has(SkipSlowlog) {
 		s.slow.add(e, settings.SlowlogMaxLength)
 	}
-	s.noteSlow(e, settings)
+	s.recordSpike(e, settings)
 }
 
-// TookTogether takes notice of the time that several executions took, one behind the other. Each counts for an equal share of
-// the duration in first, which is the first of them. The slow log has nothing of several: it could not tell which was slow.
-func (s *Statistics) TookTogether(rows []*Row, first *Execution, settings *settings.Settings) {
-	if len(rows) == 1 {
+// TookTogether records consecutive executions that were timed as a group. first is the first
+// execution and holds the total duration, of which each gets an equal share. A group never enters
+// the slow log, because the slow command cannot be identified.
+func (s *Statistics) TookTogether(specs []*Spec, first *Execution, settings *settings.Settings) {
+	if len(specs) == 1 {
 		s.Took(first, settings)
 		return
 	}
-	share := first.Duration / time.Duration(len(rows))
-	for len(rows) > 0 { // the same command often comes many times in a row
+	share := first.Duration / time.Duration(len(specs))
+	for len(specs) > 0 { // runs of the same command are common
 		same := 1
-		for same < len(rows) && rows[same] == rows[0] {
+		for same < len(specs) && specs[same] == specs[0] {
 			same++
 		}
-		s.took(rows[0], share, same)
-		rows = rows[same:]
+		s.took(specs[0], share, same)
+		specs = specs[same:]
 	}
-	s.noteSlow(first, settings)
+	s.recordSpike(first, settings)
 }
 
-// noteSlow notes a latency that is worth it.
-func (s *Statistics) noteSlow(e *Execution, settings *settings.Settings) {
+// recordSpike records a LATENCY sample if the execution reached the threshold.
+func (s *Statistics) recordSpike(e *Execution, settings *settings.Settings) {
 	if settings.LatencyThreshold == 0 || e.Duration.Milliseconds() < settings.LatencyThreshold {
 		return
 	}
@@ -123,17 +127,17 @@ func (s *Statistics) noteSlow(e *Execution, settings *settings.Settings) {
 	if e.Row.Flags.Has(Fast) {
 		event = "fast-command"
 	}
-	s.noteLatency(event, e.Wall, e.Duration)
+	s.recordLatency(event, e.Wall, e.Duration)
 }
 
-// Rejected counts a command that was refused before it was executed. row is nil if there is no such command.
-func (s *Statistics) Rejected(row *Row) {
-	if row != nil {
-		s.calls[row.number].rejected++
+// Rejected counts a command that was refused before it ran. spec is nil for an unknown command.
+func (s *Statistics) Rejected(spec *Spec) {
+	if spec != nil {
+		s.calls[spec.number].rejected++
 	}
 }
 
-// Failed counts an error reply, given without the leading '-', by its code, the first word.
+// Failed counts an error reply by its first word. reply excludes the leading '-'.
 func (s *Statistics) Failed(reply []byte) {
 	end := slices.IndexFunc(reply, func(b byte) bool { return b <= ' ' })
 	if end < 0 {
@@ -149,7 +153,8 @@ func (s *Statistics) Failed(reply []byte) {
 	}
 }
 
-// TotalCalls returns how many commands were executed, those of transactions included; what was refused before was not.
+// TotalCalls returns the number of commands executed, including those in transactions but not
+// rejected ones.
 func (s *Statistics) TotalCalls() uint64 {
 	total := uint64(0)
 	for i := range s.calls {
@@ -175,11 +180,11 @@ func (s *Statistics) errorFields() []Field {
 	return fields
 }
 
-// commandFields shows the commands that were used, in the order of their names.
+// commandFields returns the lines of INFO commandstats, sorted by name.
 func (s *Statistics) commandFields() []Field {
 	var fields []Field
-	for _, row := range commands.numbered {
-		c := &s.calls[row.number]
+	for _, spec := range commands.numbered {
+		c := &s.calls[spec.number]
 		if c.calls+c.rejected == 0 {
 			continue
 		}
@@ -189,7 +194,7 @@ func (s *Statistics) commandFields() []Field {
 			hundredths = int64(c.spent) / 10 / int64(c.calls)
 		}
 		fields = append(fields, Field{
-			"cmdstat_" + row.Name,
+			"cmdstat_" + spec.Name,
 			fmt.Sprintf("calls=%d,usec=%d,usec_per_call=%d.%02d,rejected_calls=%d,failed_calls=%d",
 				c.calls, micros, hundredths/100, hundredths%100, c.rejected, c.failed),
 		})

@@ -32,7 +32,7 @@ func (c *Context) applyStream(key []byte, change keyspace.StreamChange) {
 // beginStream returns an empty change, to be applied by applyStream.
 func (c *Context) beginStream() keyspace.StreamChange { return keyspace.StreamChange(c.elements[:0]) }
 
-// findStream returns the stream of a key that is to be changed, like findCollection.
+// findStream is findCollection for a stream.
 func (c *Context) findStream(key []byte) (stream keyspace.StreamView, found, ok bool) {
 	value, found, ok := c.findCollection(key, keyspace.Stream)
 	if !ok {
@@ -41,7 +41,7 @@ func (c *Context) findStream(key []byte) (stream keyspace.StreamView, found, ok 
 	return value.Stream(), found, true
 }
 
-// readStream returns the stream of a key that is read, like readCollection.
+// readStream is readCollection for a stream.
 func (c *Context) readStream(key []byte) (stream keyspace.StreamView, found, ok bool) {
 	value, found, ok := c.readCollection(key, keyspace.Stream)
 	if !ok {
@@ -50,18 +50,21 @@ func (c *Context) readStream(key []byte) (stream keyspace.StreamView, found, ok 
 	return value.Stream(), found, true
 }
 
-// trimming says which of the oldest entries XTRIM and XADD remove.
+// trimming holds the trimming options of XTRIM and XADD.
 type trimming struct {
 	byLength, byID bool
-	// length is how many entries may stay, minID the least ID of those that may.
+	// length is the MAXLEN threshold.
 	length int64
-	minID  keyspace.StreamID
-	// approximate trims whole nodes, and removes up to limit entries, or any number if that is 0.
+	// minID is the MINID threshold.
+	minID keyspace.StreamID
+	// approximate trims only whole nodes, and at most limit entries unless limit is 0. limited is
+	// set if LIMIT was given.
 	approximate, limited bool
 	limit                int64
 }
 
-// parse reads one of the options at the start of args, and returns how many words it has: 0 if it is none.
+// parse parses one option at the start of args. It returns the number of arguments consumed, or 0
+// if there is no trimming option.
 func (t *trimming) parse(args [][]byte) (words int, err error) {
 	if len(args) < 2 {
 		return 0, nil
@@ -115,7 +118,7 @@ func (t *trimming) parseBound(byLength bool, bound []byte) error {
 	return nil
 }
 
-// check judges the options together, and sets the limit that Redis has if none is given: a hundred nodes.
+// check validates the options together, and sets Redis's default limit of 100 nodes.
 func (t *trimming) check(nodeEntries int64) error {
 	switch {
 	case t.limit != 0 && !t.byLength && !t.byID:
@@ -132,10 +135,12 @@ func (t *trimming) check(nodeEntries int64) error {
 	return nil
 }
 
-// count returns how many of the oldest entries to remove, of so many, of which before are older than the ID.
+// count returns the number of oldest entries to remove from a stream of the given length, in which
+// before entries are older than minID.
 //
-// Redis keeps entries in nodes of stream-node-max-entries, or fewer if they are long, and removes whole ones if it may choose. Here there are no
-// such nodes, but what is removed is the same, if the entries are short and none was deleted from between others.
+// Redis stores entries in nodes of stream-node-max-entries (fewer if they are long), and
+// approximate trimming removes whole nodes. Ember has no such nodes, but removes the same entries,
+// provided that they are short and none was deleted from the middle.
 func (t *trimming) count(length, before int, added uint64, nodeEntries int64) int {
 	remove := int64(before)
 	if t.byLength {
@@ -150,26 +155,29 @@ func (t *trimming) count(length, before int, added uint64, nodeEntries int64) in
 	if remove >= int64(length) {
 		return length
 	}
-	if nodeEntries <= 0 { // there is only one node
+	if nodeEntries <= 0 { // a single unbounded node
 		return 0
 	}
-	first := nodeEntries - int64((added-uint64(length))%uint64(nodeEntries)) // what is left of the oldest node
+	// entries left in the oldest node
+	first := nodeEntries - int64((added-uint64(length))%uint64(nodeEntries))
 	if remove < first {
 		return 0
 	}
 	return int(first + (remove-first)/nodeEntries*nodeEntries)
 }
 
-// addOptions are what stands before the fields of XADD.
+// addOptions are the arguments of XADD before the fields.
 type addOptions struct {
 	trimming
 	noCreate bool
-	// id is the one given; anyID says that there is none, anySequence that its second part is to be chosen.
-	id                 keyspace.StreamID
+	// id is the given ID.
+	id keyspace.StreamID
+	// anyID is set for "*", and anySequence for "<milliseconds>-*".
 	anyID, anySequence bool
 }
 
-// parseAdd reads the options and the ID, and returns what is behind them, or writes an error reply.
+// parseAdd parses the options and the ID and returns the remaining arguments, or writes an error
+// reply.
 func (c *Context) parseAdd() (o addOptions, fields [][]byte, ok bool) {
 	args := c.Args[2:]
 	for ; len(args) > 0; args = args[1:] {
@@ -206,7 +214,7 @@ func (c *Context) parseAdd() (o addOptions, fields [][]byte, ok bool) {
 	return o, args[1:], true
 }
 
-// streamAdd is XADD.
+// streamAdd implements XADD.
 func streamAdd(c *Context) {
 	o, fields, ok := c.parseAdd()
 	if !ok {
@@ -256,12 +264,13 @@ func streamAdd(c *Context) {
 	}
 	c.applyStream(key, change)
 	if trimmed > 0 {
-		c.tells("xtrim", key)
+		c.addEvent("xtrim", key)
 	}
 	c.writeID(id)
 }
 
-// trimTo adds the removal of the oldest entries to a change. last is the ID of the entry behind all that the stream has, if there is one.
+// trimTo adds the removal of the oldest entries to a change. last is the ID of the entry that the
+// same change adds, or zero.
 func trimTo(change *keyspace.StreamChange, stream keyspace.StreamView, remove int, last keyspace.StreamID) {
 	switch {
 	case remove == 0:
@@ -302,7 +311,7 @@ func (c *Context) nextID(o *addOptions, last keyspace.StreamID) (id keyspace.Str
 	return id, nil
 }
 
-// streamTrim is XTRIM.
+// streamTrim implements XTRIM.
 func streamTrim(c *Context) {
 	var t trimming
 	for args := c.Args[2:]; len(args) > 0; {
@@ -342,7 +351,7 @@ func streamTrim(c *Context) {
 	c.Reply.Int(int64(remove))
 }
 
-// parseIDs reads IDs, or writes an error reply.
+// parseIDs parses IDs, or writes an error reply.
 func (c *Context) parseIDs(args [][]byte) ([]keyspace.StreamID, bool) {
 	ids := make([]keyspace.StreamID, len(args))
 	for i, arg := range args {
@@ -354,7 +363,7 @@ func (c *Context) parseIDs(args [][]byte) ([]keyspace.StreamID, bool) {
 	return ids, true
 }
 
-// streamDelete is XDEL.
+// streamDelete implements XDEL.
 func streamDelete(c *Context) {
 	stream, found, ok := c.findStream(c.Args[1])
 	if !ok {
@@ -384,7 +393,7 @@ func streamDelete(c *Context) {
 	}
 }
 
-// streamLength is XLEN.
+// streamLength implements XLEN.
 func streamLength(c *Context) {
 	if stream, _, ok := c.readStream(c.Args[1]); ok {
 		c.Reply.Int(int64(stream.Len()))
@@ -401,7 +410,7 @@ func (c *Context) writeEntry(entry keyspace.StreamEntry) {
 	}
 }
 
-// writeEntries writes the entries of an interval, up to a limit unless that is 0.
+// writeEntries writes the entries in an inclusive range, at most limit unless that is 0.
 func (c *Context) writeEntries(stream keyspace.StreamView, from, to keyspace.StreamID, limit int64, backward bool) {
 	count := 0
 	if from.Compare(to) <= 0 {
@@ -425,7 +434,7 @@ func (c *Context) writeEntries(stream keyspace.StreamView, from, to keyspace.Str
 	}
 }
 
-// streamRange is XRANGE and XREVRANGE.
+// streamRange implements XRANGE and XREVRANGE.
 func (c *Context) streamRange(backward bool) {
 	first, last := c.Args[2], c.Args[3]
 	if backward {
@@ -462,7 +471,7 @@ func (c *Context) streamRange(backward bool) {
 	}
 }
 
-// setIDOptions are what stands behind the ID of XSETID.
+// setIDOptions are the options of XSETID.
 type setIDOptions struct {
 	added     int64 // -1 if it is not given
 	deletedID keyspace.StreamID
@@ -496,7 +505,7 @@ func (c *Context) parseSetID(id keyspace.StreamID) (o setIDOptions, ok bool) {
 	return o, true
 }
 
-// streamSetID is XSETID.
+// streamSetID implements XSETID.
 func streamSetID(c *Context) {
 	id, ok := c.streamID(c.Args[2], 0)
 	if !ok {

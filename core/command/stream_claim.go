@@ -6,27 +6,28 @@ import (
 	"github.com/ember-cluster/ember/core/keyspace"
 )
 
-// claiming is what XCLAIM and XAUTOCLAIM do with pending entries: they give them to a consumer.
-type claiming struct {
+// claim is an XCLAIM or XAUTOCLAIM in progress, which transfers pending entries to a consumer.
+type claim struct {
 	key, group, consumer []byte
-	// idle is how long ago, in milliseconds, an entry must have been delivered at least.
+	// idle is the minimum idle time of an entry, in milliseconds.
 	idle int64
-	// delivered is when the entries count as delivered, deliveries how often, or -1: once more than before.
+	// delivered is the new delivery time. deliveries is the new delivery count, or -1 to increment
+	// it.
 	delivered, deliveries int64
-	// force makes entries pending that are not, onlyIDs returns no more than the IDs.
+	// force also claims entries that are not pending (FORCE). onlyIDs returns only IDs (JUSTID).
 	force, onlyIDs bool
 	lastID         keyspace.StreamID
 
-	// claimed are the entries that the consumer gets, one twice if it was named twice; deleted those that are not in the stream any more, which
-	// nobody can have.
+	// claimed are the transferred entries. An ID that was given twice occurs twice.
 	claimed []keyspace.PendingEntry
+	// deleted are pending entries that are no longer in the stream, and so cannot be claimed.
 	deleted []keyspace.StreamID
 }
 
 const errClaimCount Error = "ERR COUNT must be > 0"
 
 // find returns the group whose entries are claimed, or writes an error reply.
-func (m *claiming) find(c *Context) (stream keyspace.StreamView, group keyspace.StreamGroup, ok bool) {
+func (m *claim) find(c *Context) (stream keyspace.StreamView, group keyspace.StreamGroup, ok bool) {
 	if stream, _, ok = c.findStream(m.key); !ok {
 		return stream, group, false
 	}
@@ -36,7 +37,7 @@ func (m *claiming) find(c *Context) (stream keyspace.StreamView, group keyspace.
 	return stream, group, ok
 }
 
-// parseIdle reads the least idle time, or writes an error reply.
+// parseIdle parses the minimum idle time, or writes an error reply.
 func (c *Context) parseIdle(arg []byte, command string) (int64, bool) {
 	idle, ok := keyspace.ParseInteger(arg)
 	if !ok {
@@ -45,8 +46,8 @@ func (c *Context) parseIdle(arg []byte, command string) (int64, bool) {
 	return max(idle, 0), ok
 }
 
-// parseOptions reads what stands behind the IDs of XCLAIM, or writes an error reply.
-func (m *claiming) parseOptions(c *Context, args [][]byte) (ok bool) {
+// parseOptions parses the options of XCLAIM, or writes an error reply.
+func (m *claim) parseOptions(c *Context, args [][]byte) (ok bool) {
 	m.delivered, m.deliveries = -1, -1
 	for ; len(args) > 0; args = args[1:] {
 		word := args[0]
@@ -96,8 +97,8 @@ func (c *Context) claimOption(args [][]byte, name string) (int64, bool) {
 	return number, ok
 }
 
-// take claims an entry if that may be, and reports whether it was.
-func (m *claiming) take(c *Context, stream keyspace.StreamView, e keyspace.PendingEntry, pending bool) bool {
+// take claims an entry if it is eligible, and reports whether it did.
+func (m *claim) take(c *Context, stream keyspace.StreamView, e keyspace.PendingEntry, pending bool) bool {
 	switch _, there := stream.Entry(e.ID); {
 	case !there && pending:
 		m.deleted = append(m.deleted, e.ID)
@@ -117,8 +118,8 @@ func (m *claiming) take(c *Context, stream keyspace.StreamView, e keyspace.Pendi
 	return true
 }
 
-// finish writes the entries that were claimed, and makes them the consumer's.
-func (m *claiming) finish(c *Context, stream keyspace.StreamView, group keyspace.StreamGroup) {
+// finish writes the claimed entries and assigns them to the consumer.
+func (m *claim) finish(c *Context, stream keyspace.StreamView, group keyspace.StreamGroup) {
 	c.Reply.Array(len(m.claimed))
 	for _, e := range m.claimed {
 		if m.onlyIDs {
@@ -128,7 +129,7 @@ func (m *claiming) finish(c *Context, stream keyspace.StreamView, group keyspace
 		entry, _ := stream.Entry(e.ID)
 		c.writeEntry(entry)
 	}
-	c.tellsOfConsumer(m.key, group, m.consumer)
+	c.addConsumerEvent(m.key, group, m.consumer)
 	active := consumerOf(group, m.consumer).Active
 	if len(m.claimed) > 0 {
 		active = c.Wall
@@ -142,9 +143,9 @@ func (m *claiming) finish(c *Context, stream keyspace.StreamView, group keyspace
 	c.acknowledge(m.key, m.group, m.deleted)
 }
 
-// streamClaim is XCLAIM.
+// streamClaim implements XCLAIM.
 func streamClaim(c *Context) {
-	m := claiming{key: c.Args[1], group: c.Args[2], consumer: c.Args[3]}
+	m := claim{key: c.Args[1], group: c.Args[2], consumer: c.Args[3]}
 	stream, group, ok := m.find(c)
 	if !ok {
 		return
@@ -167,24 +168,24 @@ func streamClaim(c *Context) {
 	if m.delivered < 0 || m.delivered > c.Wall {
 		m.delivered = c.Wall
 	}
-	places := make(map[keyspace.StreamID]int, len(ids)) // among the claimed
+	indexes := make(map[keyspace.StreamID]int, len(ids)) // indexes in m.claimed
 	for _, id := range ids {
 		e, pending := group.PendingEntry(id)
-		if at, again := places[id]; again { // an ID that comes again finds what the first one has done
+		if at, again := indexes[id]; again { // a repeated ID sees the effect of its first claim
 			e, pending = m.claimed[at], true
 		}
 		e.ID = id
 		if m.take(c, stream, e, pending) {
-			places[id] = len(m.claimed) - 1
+			indexes[id] = len(m.claimed) - 1
 		}
 	}
 	m.finish(c, stream, group)
 }
 
-// streamAutoClaim is XAUTOCLAIM. It looks at ten times as many pending entries as it may return.
+// streamAutoClaim implements XAUTOCLAIM. It examines at most ten times COUNT pending entries.
 func streamAutoClaim(c *Context) {
-	const usualCount, attempts = 100, 10
-	m := claiming{key: c.Args[1], group: c.Args[2], consumer: c.Args[3], delivered: c.Wall, deliveries: -1}
+	const defaultCount, attempts = 100, 10
+	m := claim{key: c.Args[1], group: c.Args[2], consumer: c.Args[3], delivered: c.Wall, deliveries: -1}
 	var ok bool
 	if m.idle, ok = c.parseIdle(c.Args[4], "XAUTOCLAIM"); !ok {
 		return
@@ -193,7 +194,7 @@ func streamAutoClaim(c *Context) {
 	if !ok {
 		return
 	}
-	count := int64(usualCount)
+	count := int64(defaultCount)
 	for args := c.Args[6:]; len(args) > 0; args = args[1:] {
 		switch {
 		case isWord(args[0], "count") && len(args) > 1:

@@ -13,17 +13,17 @@ const (
 	errEntriesRead Error = "ERR value for ENTRIESREAD must be positive or -1"
 )
 
-// noGroup returns the error for a group that is not there, in the words of XGROUP and XINFO.
+// noGroup returns the error of XGROUP and XINFO for an unknown group.
 func noGroup(key, group []byte) error {
 	return Error("NOGROUP No such consumer group '" + string(group) + "' for key name '" + string(key) + "'")
 }
 
-// noKeyOrGroup returns the same in the words of the commands on what is pending.
+// noKeyOrGroup returns the error of XPENDING, XCLAIM and XAUTOCLAIM for an unknown key or group.
 func noKeyOrGroup(key, group []byte) error {
 	return Error("NOGROUP No such key '" + string(key) + "' or consumer group '" + string(group) + "'")
 }
 
-// groupOptions are what may stand behind the ID of XGROUP CREATE and SETID.
+// groupOptions are the options of XGROUP CREATE and SETID.
 type groupOptions struct {
 	makeStream bool
 	read       int64
@@ -53,7 +53,7 @@ func (c *Context) parseGroupOptions(args [][]byte, create bool) (o groupOptions,
 	return o, true
 }
 
-// findGroup returns the group that a subcommand of XGROUP is about, or writes an error reply.
+// findGroup returns the group that an XGROUP subcommand names, or writes an error reply.
 func (c *Context) findGroup() (stream keyspace.StreamView, group keyspace.StreamGroup, ok bool) {
 	stream, found, ok := c.findStream(c.Args[2])
 	if !ok {
@@ -164,7 +164,8 @@ func groupCreateConsumer(c *Context) {
 	c.writeBit(!exists)
 }
 
-// groupDeleteConsumer takes away what is pending for the consumer first, in pieces if that is much.
+// groupDeleteConsumer first removes the consumer's pending entries, in several mutations if there
+// are many.
 func groupDeleteConsumer(c *Context) {
 	key, name := c.Args[2], c.Args[3]
 	_, group, ok := c.findGroup()
@@ -189,7 +190,7 @@ func groupDeleteConsumer(c *Context) {
 	c.Reply.Int(int64(pending))
 }
 
-// acknowledge takes entries out of what is pending.
+// acknowledge removes entries from a group's pending entries list.
 func (c *Context) acknowledge(key, group []byte, ids []keyspace.StreamID) {
 	for len(ids) > 0 {
 		now := min(len(ids), maxEffectElements)
@@ -200,7 +201,7 @@ func (c *Context) acknowledge(key, group []byte, ids []keyspace.StreamID) {
 	}
 }
 
-// streamAcknowledge is XACK.
+// streamAcknowledge implements XACK.
 func streamAcknowledge(c *Context) {
 	stream, _, ok := c.findStream(c.Args[1])
 	if !ok {
@@ -220,7 +221,7 @@ func streamAcknowledge(c *Context) {
 	c.Reply.Int(int64(len(ids)))
 }
 
-// distinct returns the IDs that are taken, each once, in the place of the others.
+// distinct filters ids in place. It keeps the first occurrence of each ID for which take is true.
 func distinct(ids []keyspace.StreamID, take func(keyspace.StreamID) bool) []keyspace.StreamID {
 	var seen map[keyspace.StreamID]bool
 	if len(ids) > 1 {
@@ -238,7 +239,7 @@ func distinct(ids []keyspace.StreamID, take func(keyspace.StreamID) bool) []keys
 	return taken
 }
 
-// pendingRange is what XPENDING asks for if not for a summary.
+// pendingRange holds the arguments of the extended form of XPENDING.
 type pendingRange struct {
 	idle, count int64
 	from, to    keyspace.StreamID
@@ -275,7 +276,7 @@ func (c *Context) parsePendingRange() (r pendingRange, ok bool) {
 	return r, true
 }
 
-// streamPending is XPENDING.
+// streamPending implements XPENDING.
 func streamPending(c *Context) {
 	var r pendingRange
 	summary := len(c.Args) == 3

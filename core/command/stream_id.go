@@ -13,11 +13,11 @@ const (
 	errIntervalEnd   Error = "ERR invalid end ID for the interval"
 )
 
-// maxIDArgument bounds the text of an ID.
+// maxIDArgument is the maximum length of an ID.
 const maxIDArgument = 127
 
-// parseUnsigned reads an unsigned integer as Redis does: what is not in its usual form may still have blanks, a sign and zeros in front, and
-// then a negative one wraps around.
+// parseUnsigned parses an unsigned integer as Redis does. A non-canonical number may have leading
+// whitespace, a sign and zeros, and then a negative one wraps around.
 func parseUnsigned(text []byte) (uint64, bool) {
 	if number, ok := keyspace.ParseInteger(text); ok {
 		return uint64(number), number >= 0
@@ -41,8 +41,8 @@ func parseUnsigned(text []byte) (uint64, bool) {
 	return number, len(text) > 0
 }
 
-// parseStreamID reads <milliseconds>-<sequence>. If the sequence is left out, it is missing. It is to be chosen, and chosen is true, if it is a
-// star.
+// parseStreamID parses <milliseconds>-<sequence>. An omitted sequence defaults to missing. chosen
+// is set if the sequence is "*", which leaves it to the server.
 func parseStreamID(text []byte, missing uint64) (id keyspace.StreamID, chosen, ok bool) {
 	if len(text) > maxIDArgument {
 		return id, false, false
@@ -65,7 +65,7 @@ func parseStreamID(text []byte, missing uint64) (id keyspace.StreamID, chosen, o
 	return id, false, ok
 }
 
-// streamID reads an ID, or writes an error reply.
+// streamID parses an ID, or writes an error reply.
 func (c *Context) streamID(text []byte, missing uint64) (keyspace.StreamID, bool) {
 	id, chosen, ok := parseStreamID(text, missing)
 	if !ok || chosen {
@@ -75,7 +75,7 @@ func (c *Context) streamID(text []byte, missing uint64) (keyspace.StreamID, bool
 	return id, true
 }
 
-// edgeID is streamID for an argument that may also be "-" or "+", the least and the greatest ID.
+// edgeID is like streamID, but also accepts "-" and "+" for the smallest and largest ID.
 func (c *Context) edgeID(text []byte, missing uint64) (keyspace.StreamID, bool) {
 	switch string(text) {
 	case "-":
@@ -86,12 +86,13 @@ func (c *Context) edgeID(text []byte, missing uint64) (keyspace.StreamID, bool) 
 	return c.streamID(text, missing)
 }
 
-// startID reads the beginning of an interval, from which "(" excludes the ID itself. Else it writes an error reply.
+// startID parses the start of a range, which a leading "(" makes exclusive, or writes an error
+// reply.
 func (c *Context) startID(text []byte) (keyspace.StreamID, bool) {
 	return c.intervalID(text, 0, keyspace.StreamID.Next, errIntervalStart)
 }
 
-// endID reads the end of an interval.
+// endID parses the end of a range.
 func (c *Context) endID(text []byte) (keyspace.StreamID, bool) {
 	return c.intervalID(text, math.MaxUint64, keyspace.StreamID.Previous, errIntervalEnd)
 }

@@ -6,10 +6,10 @@ import (
 	"github.com/ember-cluster/ember/core/keyspace"
 )
 
-// usualInfoCount is how many entries XINFO STREAM FULL shows of each kind.
-const usualInfoCount = 10
+// defaultInfoCount is the default COUNT of XINFO STREAM FULL.
+const defaultInfoCount = 10
 
-// readInfo returns the stream that a subcommand of XINFO is about, or writes an error reply.
+// readInfo returns the stream that an XINFO subcommand names, or writes an error reply.
 func (c *Context) readInfo() (keyspace.StreamView, bool) {
 	stream, found, ok := c.readStream(c.Args[2])
 	if ok && !found {
@@ -18,7 +18,7 @@ func (c *Context) readInfo() (keyspace.StreamView, bool) {
 	return stream, ok && found
 }
 
-// parseFull reads FULL and COUNT behind it, or writes an error reply.
+// parseFull parses [FULL [COUNT count]], or writes an error reply.
 func (c *Context) parseFull() (full bool, count int64, ok bool) {
 	options := c.Args[3:]
 	if len(options) == 0 {
@@ -28,18 +28,18 @@ func (c *Context) parseFull() (full bool, count int64, ok bool) {
 		c.fail(wrongSubcommandSyntax(c.Args))
 		return false, 0, false
 	}
-	if count = usualInfoCount; len(options) == 3 {
+	if count = defaultInfoCount; len(options) == 3 {
 		if count, ok = c.integer(options[2]); !ok {
 			return false, 0, false
 		}
 		if count < 0 {
-			count = usualInfoCount
+			count = defaultInfoCount
 		}
 	}
 	return true, count, true
 }
 
-// streamInfo is XINFO STREAM. Redis keeps the entries in nodes of a radix tree; their number is what it would be there.
+// streamInfo implements XINFO STREAM. The radix tree fields report what Redis's tree would have.
 func streamInfo(c *Context) {
 	stream, ok := c.readInfo()
 	if !ok {
@@ -91,7 +91,8 @@ func (c *Context) fieldID(name string, id keyspace.StreamID) {
 	c.writeID(id)
 }
 
-// writeGroups writes all groups with all of their consumers, and up to count entries that are pending for each; 0 stands for all.
+// writeGroups writes all groups and consumers, each with up to count pending entries, or all if
+// count is 0.
 func (c *Context) writeGroups(stream keyspace.StreamView, count int64) {
 	c.Reply.BulkString("groups")
 	c.Reply.Array(stream.GroupCount())
@@ -119,7 +120,8 @@ func (c *Context) writeConsumer(consumer keyspace.StreamConsumer, count int64) {
 	c.writePendingFields(consumer.PendingCount(), consumer.Pending(keyspace.StreamID{}), count, false)
 }
 
-// writePendingFields writes how many entries are pending and, up to a limit unless that is 0, which, and of a group who has them.
+// writePendingFields writes the number of pending entries, and up to limit of them (all if it is
+// 0). For a group, each entry includes its consumer.
 func (c *Context) writePendingFields(count int, pending iter.Seq[keyspace.PendingEntry], limit int64, ofGroup bool) {
 	c.fieldInt("pel-count", count)
 	if limit > 0 {
@@ -145,7 +147,7 @@ func (c *Context) writePendingFields(count int, pending iter.Seq[keyspace.Pendin
 	}
 }
 
-// writeProgress writes how many entries a group has read, and how many it has not: null, if that cannot be told.
+// writeProgress writes a group's entries-read and lag, or null where they are unknown.
 func (c *Context) writeProgress(stream keyspace.StreamView, group keyspace.StreamGroup) {
 	read, added := group.Read, int64(stream.Added)
 	c.Reply.BulkString("entries-read")
@@ -168,7 +170,7 @@ func (c *Context) writeProgress(stream keyspace.StreamView, group keyspace.Strea
 	}
 }
 
-// streamGroupsInfo is XINFO GROUPS.
+// streamGroupsInfo implements XINFO GROUPS.
 func streamGroupsInfo(c *Context) {
 	stream, ok := c.readInfo()
 	if !ok {
@@ -186,7 +188,7 @@ func streamGroupsInfo(c *Context) {
 	}
 }
 
-// streamConsumersInfo is XINFO CONSUMERS.
+// streamConsumersInfo implements XINFO CONSUMERS.
 func streamConsumersInfo(c *Context) {
 	stream, ok := c.readInfo()
 	if !ok {

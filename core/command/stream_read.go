@@ -16,8 +16,8 @@ const (
 		"a proper ID, or use the > ID to get new messages. The $ ID would just return an empty result set."
 )
 
-// streamKeys finds the keys of XREAD and XREADGROUP: the first half of what stands behind STREAMS. That word may also be the name of a group or
-// of a stream.
+// streamKeys finds the keys of XREAD and XREADGROUP: the first half of the arguments after STREAMS.
+// It parses the options, because a group or stream may itself be named "streams".
 func streamKeys(args [][]byte) KeyRange {
 	for i := 1; i < len(args); i++ {
 		switch word := args[i]; {
@@ -35,24 +35,26 @@ func streamKeys(args [][]byte) KeyRange {
 	return KeyRange{}
 }
 
-// reading is what XREAD or XREADGROUP asks for.
-type reading struct {
+// streamRead is a parsed XREAD or XREADGROUP request.
+type streamRead struct {
 	ofGroup         bool
 	group, consumer []byte
 	noAck           bool
-	// limit is how many entries of each stream to return, 0 for all.
+	// limit is the number of entries to return from each stream, or 0 for all.
 	limit int64
-	// blocks says that there is a timeout, which is 0 if there is no end to waiting.
+	// blocks is set if BLOCK was given. A timeout of 0 then means none.
 	blocks  bool
 	timeout int64
-	// from are the IDs behind which to read, one for each key. In that of a group, newer says that it is to go on from where the group is.
+	// keys and ids are the two halves of the arguments after STREAMS.
 	keys, ids [][]byte
-	from      []keyspace.StreamID
-	newer     []bool
+	// from holds, for each key, the ID after which to read.
+	from []keyspace.StreamID
+	// newer is set for each key whose ID is ">", which continues from the group's last ID.
+	newer []bool
 }
 
-// parse reads the arguments, or writes an error reply.
-func (r *reading) parse(c *Context) bool {
+// parse parses the arguments, or writes an error reply.
+func (r *streamRead) parse(c *Context) bool {
 	for args := c.Args[1:]; len(args) > 0; {
 		words, ok := r.parseOption(c, args)
 		if !ok {
@@ -74,8 +76,8 @@ func (r *reading) parse(c *Context) bool {
 	return true
 }
 
-// parseOption reads an option and returns how many words it has, 0 for STREAMS.
-func (r *reading) parseOption(c *Context, args [][]byte) (words int, ok bool) {
+// parseOption parses one option and returns the number of arguments consumed, or 0 for STREAMS.
+func (r *streamRead) parseOption(c *Context, args [][]byte) (words int, ok bool) {
 	switch word := args[0]; {
 	case isWord(word, "block") && len(args) > 1 && c.InScript:
 		c.fail(Error("ERR " + c.Row.Name + " command is not allowed with BLOCK option from scripts"))
@@ -119,8 +121,8 @@ func (r *reading) parseOption(c *Context, args [][]byte) (words int, ok bool) {
 	return 0, false
 }
 
-// resolve finds out from where to read each stream, or writes an error reply.
-func (r *reading) resolve(c *Context) bool {
+// resolve determines where to start reading each stream, or writes an error reply.
+func (r *streamRead) resolve(c *Context) bool {
 	r.from, r.newer = make([]keyspace.StreamID, len(r.keys)), make([]bool, len(r.keys))
 	for i, key := range r.keys {
 		stream, found, ok := c.readStream(key)
@@ -148,15 +150,15 @@ func (r *reading) resolve(c *Context) bool {
 			if r.from[i], ok = c.streamID(r.ids[i], 0); !ok {
 				return false
 			}
-			r.newer[i] = r.ofGroup && r.from[i] == keyspace.MaxStreamID // Redis takes it for ">"
+			r.newer[i] = r.ofGroup && r.from[i] == keyspace.MaxStreamID // Redis treats it as ">"
 		}
 	}
 	return true
 }
 
-// readStreams is XREAD and XREADGROUP. Each stream of which there is something to return is in the reply.
+// readStreams implements XREAD and XREADGROUP. The reply omits streams with nothing to return.
 func readStreams(c *Context) {
-	r := reading{ofGroup: c.Row.Name == "xreadgroup"}
+	r := streamRead{ofGroup: c.Row.Name == "xreadgroup"}
 	if !r.parse(c) || !r.resolve(c) {
 		return
 	}
@@ -170,7 +172,7 @@ func readStreams(c *Context) {
 		r.wait(c)
 		return
 	}
-	// What is read from one stream can leave nothing of the next, so only now is it known how many there are.
+	// Reading one stream can consume the entries of the next, so the count is known only now.
 	header := resp.Writer{Protocol: c.Reply.Protocol}
 	if header.Protocol == 3 {
 		header.Map(count)
@@ -180,8 +182,8 @@ func readStreams(c *Context) {
 	c.Reply.Buf = slices.Insert(c.Reply.Buf, start, header.Buf...)
 }
 
-// read writes what there is of a stream, and reports whether there is anything.
-func (r *reading) read(c *Context, i int) bool {
+// read writes the entries of one stream, and reports whether it wrote anything.
+func (r *streamRead) read(c *Context, i int) bool {
 	key := r.keys[i]
 	value, _ := c.find(key)
 	stream, from := value.Stream(), r.from[i]
@@ -191,7 +193,7 @@ func (r *reading) read(c *Context, i int) bool {
 	}
 	if history := r.ofGroup && !r.newer[i]; !history && (stream.Len() == 0 || stream.TopID().Compare(from) <= 0) {
 		if r.ofGroup {
-			c.tellsOfConsumer(key, group, r.consumer)
+			c.addConsumerEvent(key, group, r.consumer)
 			change := c.beginStream()
 			change.Consumer(r.group, r.consumer, c.Wall, consumerOf(group, r.consumer).Active)
 			c.applyStream(key, change)
@@ -207,17 +209,18 @@ func (r *reading) read(c *Context, i int) bool {
 		from, _ = from.Next()
 		c.writeEntries(stream, from, keyspace.MaxStreamID, r.limit, false)
 	case r.newer[i]:
-		c.tellsOfConsumer(key, group, r.consumer)
+		c.addConsumerEvent(key, group, r.consumer)
 		c.deliver(r, key, stream, group)
 	default:
-		c.tellsOfConsumer(key, group, r.consumer)
+		c.addConsumerEvent(key, group, r.consumer)
 		c.writeHistory(r, key, stream, group, from)
 	}
 	return true
 }
 
-// wait has the client wait for entries if it means to. A "$" stands for where the stream is now, and not for where it will be then.
-func (r *reading) wait(c *Context) {
+// wait blocks the client if BLOCK was given. It replaces "$" with the current last ID, so that the
+// retry does not skip new entries.
+func (r *streamRead) wait(c *Context) {
 	if !r.blocks {
 		c.Reply.NullArray()
 		return
@@ -234,7 +237,7 @@ func (r *reading) wait(c *Context) {
 	c.wait(Wait{Type: keyspace.Stream, Keys: r.keys, OrGone: r.ofGroup, Timeout: r.timeout, Args: args})
 }
 
-// consumerOf returns a consumer of a group, one that was never active if there is none.
+// consumerOf returns a group's consumer, or a new one that has never been active.
 func consumerOf(group keyspace.StreamGroup, name []byte) keyspace.StreamConsumer {
 	if consumer, found := group.Consumer(name); found {
 		return consumer
@@ -242,15 +245,16 @@ func consumerOf(group keyspace.StreamGroup, name []byte) keyspace.StreamConsumer
 	return keyspace.StreamConsumer{Name: name, Active: -1}
 }
 
-// tellsOfConsumer notes that reading for a consumer makes it, if there is none yet.
-func (c *Context) tellsOfConsumer(key []byte, group keyspace.StreamGroup, name []byte) {
+// addConsumerEvent records the event for creating a consumer, if it does not exist yet.
+func (c *Context) addConsumerEvent(key []byte, group keyspace.StreamGroup, name []byte) {
 	if _, found := group.Consumer(name); !found {
-		c.tells("xgroup-createconsumer", key)
+		c.addEvent("xgroup-createconsumer", key)
 	}
 }
 
-// deliver writes the entries that a group has not read yet, and makes them pending for the consumer.
-func (c *Context) deliver(r *reading, key []byte, stream keyspace.StreamView, group keyspace.StreamGroup) {
+// deliver writes the entries that a group has not read yet, and makes them pending for the
+// consumer.
+func (c *Context) deliver(r *streamRead, key []byte, stream keyspace.StreamView, group keyspace.StreamGroup) {
 	active := consumerOf(group, r.consumer).Active
 	from, _ := group.LastID.Next()
 	c.writeEntries(stream, from, keyspace.MaxStreamID, r.limit, false)
@@ -278,7 +282,8 @@ func (c *Context) deliver(r *reading, key []byte, stream keyspace.StreamView, gr
 	c.setPending(key, change, r.group, r.consumer, pending)
 }
 
-// setPending applies a change that makes entries pending for a consumer, in pieces if they are many.
+// setPending adds entries to a consumer's pending list and applies the change, in several mutations
+// if there are many.
 func (c *Context) setPending(key []byte, change keyspace.StreamChange, group, consumer []byte, entries []keyspace.PendingEntry) {
 	for len(entries) > 0 {
 		now := min(len(entries), maxEffectElements)
@@ -291,12 +296,12 @@ func (c *Context) setPending(key []byte, change keyspace.StreamChange, group, co
 	c.applyStream(key, change)
 }
 
-// writeHistory writes the entries that are pending for a consumer already, from behind an ID on. That counts as another delivery. Of those which
-// are not in the stream any more it writes the ID only.
-func (c *Context) writeHistory(r *reading, key []byte, stream keyspace.StreamView, group keyspace.StreamGroup, behind keyspace.StreamID) {
+// writeHistory writes a consumer's pending entries after an ID, and counts another delivery for
+// each. For an entry that is no longer in the stream it writes only the ID.
+func (c *Context) writeHistory(r *streamRead, key []byte, stream keyspace.StreamView, group keyspace.StreamGroup, after keyspace.StreamID) {
 	consumer := consumerOf(group, r.consumer)
 	var entries, again []keyspace.PendingEntry
-	if from, ok := behind.Next(); ok && consumer.PendingCount() > 0 {
+	if from, ok := after.Next(); ok && consumer.PendingCount() > 0 {
 		for e := range consumer.Pending(from) {
 			entries = append(entries, e)
 			if int64(len(entries)) == r.limit {
@@ -321,13 +326,14 @@ func (c *Context) writeHistory(r *reading, key []byte, stream keyspace.StreamVie
 	c.setPending(key, change, r.group, r.consumer, again)
 }
 
-// hasTombstones reports whether an entry may have been deleted from between those from an ID on.
+// hasTombstones reports whether an entry at or after from may have been deleted from the middle of
+// the stream.
 func hasTombstones(stream keyspace.StreamView, from keyspace.StreamID) bool {
 	deleted := stream.MaxDeletedID
 	return stream.Len() > 0 && !deleted.IsZero() && stream.FirstID().Compare(deleted) <= 0 && from.Compare(deleted) <= 0
 }
 
-// estimatedRead returns how many entries there have ever been up to an ID, or UnknownRead.
+// estimatedRead returns the number of entries ever added up to an ID, or UnknownRead.
 func estimatedRead(stream keyspace.StreamView, id keyspace.StreamID) int64 {
 	added, order := int64(stream.Added), id.Compare(stream.LastID)
 	switch {

@@ -7,7 +7,7 @@ import (
 	"github.com/ember-cluster/ember/core/keyspace"
 )
 
-var stringRows = []*Row{
+var stringSpecs = []*Spec{
 	{
 		Name: "get", Arity: 2, Flags: ReadOnly | Fast, Categories: StringCategory, Keys: oneKey("RO access"),
 		Group: "string", Since: "1.0.0", Summary: "Returns the value of a key.", Complexity: "O(1)",
@@ -31,7 +31,7 @@ var stringRows = []*Row{
 	{
 		Name: "mset", Arity: -3, Flags: Write | DenyOOM, Event: "set", Categories: StringCategory, Keys: everyKey(2, "OW update"),
 		Tips:  []string{"request_policy:multi_shard", "response_policy:all_succeeded"},
-		Group: "string", Since: "1.0.1", Summary: "Sets the values of several keys, all of them or none.",
+		Group: "string", Since: "1.0.1", Summary: "Sets the values of several keys atomically.",
 		Complexity: "O(N) in the number of keys",
 		Arguments: []Argument{{Name: "data", Type: Block, Multiple: true, Arguments: []Argument{
 			{Name: "key", Type: KeyArgument}, {Name: "value", Type: StringArgument},
@@ -40,7 +40,7 @@ var stringRows = []*Row{
 	},
 	{
 		Name: "append", Arity: 3, Flags: Write | DenyOOM | Fast, Categories: StringCategory, Keys: oneKey("RW insert"),
-		Group: "string", Since: "2.0.0", Summary: "Puts a string behind the value of a key.",
+		Group: "string", Since: "2.0.0", Summary: "Appends a string to the value of a key.",
 		Complexity: "O(1), amortized",
 		Arguments:  []Argument{{Name: "key", Type: KeyArgument}, {Name: "value", Type: StringArgument}},
 		Run:        appendValue,
@@ -79,8 +79,8 @@ var stringRows = []*Row{
 		Arguments:  []Argument{{Name: "key", Type: KeyArgument}, {Name: "decrement", Type: IntegerArgument}},
 		Run:        decrementBy,
 	},
-	setRow,
-	lcsRow,
+	setSpec,
+	lcsSpec,
 }
 
 const (
@@ -115,7 +115,7 @@ func getDelete(c *Context) {
 	c.Apply(keyspace.Effect{Kind: keyspace.Delete, Slot: c.Slot, Key: key})
 }
 
-// multiGet returns null for what is no string, too.
+// multiGet implements MGET, which returns null for keys of other types.
 func multiGet(c *Context) {
 	c.Reply.Array(len(c.Args) - 1)
 	for _, key := range c.Args[1:] {
@@ -138,15 +138,15 @@ func multiSet(c *Context) {
 	c.ok()
 }
 
-// set makes value the value of a key that ends at expireAt, or never if that is 0.
+// set stores a string that expires at expireAt, or never if that is 0.
 func (c *Context) set(key, value []byte, expireAt int64) {
 	c.effect = keyspace.Effect{}
 	c.effect.Kind, c.effect.Slot, c.effect.Key, c.effect.Value, c.effect.ExpireAt = keyspace.Set, c.Slot, key, value, expireAt
 	c.applyEffect()
 }
 
-// replace is set for a command that does not need to know whether the key is there. One that is past its time is deleted first, as by
-// any look at it.
+// replace is set for a command that has not looked the key up. Like any lookup, it first deletes
+// the key if it has expired.
 func (c *Context) replace(key, value []byte, expireAt int64) {
 	if c.Space.Expiring() > 0 {
 		c.find(key)
@@ -169,7 +169,7 @@ func appendValue(c *Context) {
 	c.Reply.Int(int64(size + len(more)))
 }
 
-// extend puts more behind the value of a key.
+// extend appends to the string at key.
 func (c *Context) extend(key, more []byte) {
 	c.Apply(keyspace.Effect{Kind: keyspace.Append, Slot: c.Slot, Key: key, Value: more})
 }
@@ -190,7 +190,7 @@ func decrementBy(c *Context) {
 	by, ok := c.integer(c.Args[2])
 	switch {
 	case !ok:
-	case by == math.MinInt64: // it has no negative
+	case by == math.MinInt64: // it cannot be negated
 		c.fail(errDecrementOverflow)
 	default:
 		c.increment(-by)

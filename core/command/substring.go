@@ -2,26 +2,26 @@ package command
 
 import "github.com/ember-cluster/ember/core/keyspace"
 
-var substringRows = []*Row{
+var substringSpecs = []*Spec{
 	{
 		Name: "getrange", Arity: 4, Flags: ReadOnly, Categories: StringCategory, Keys: oneKey("RO access"),
-		Group: "string", Since: "2.4.0", Summary: "Returns a part of the value of a key; a negative index counts from its end.",
-		Complexity: "O(N) in the length of the part",
+		Group: "string", Since: "2.4.0", Summary: "Returns a substring of a value; a negative index counts from the end.",
+		Complexity: "O(N) in the length of the range",
 		Arguments:  substringArguments,
 		Run:        getRange,
 	},
 	{
 		Name: "substr", Arity: 4, Flags: ReadOnly, Categories: StringCategory, Keys: oneKey("RO access"),
-		Group: "string", Since: "1.0.0", Summary: "Returns a part of the value of a key; a negative index counts from its end.",
-		Complexity:      "O(N) in the length of the part",
+		Group: "string", Since: "1.0.0", Summary: "Returns a substring of a value; a negative index counts from the end.",
+		Complexity:      "O(N) in the length of the range",
 		DeprecatedSince: "2.0.0", ReplacedBy: "`GETRANGE`",
 		Arguments: substringArguments,
 		Run:       getRange,
 	},
 	{
 		Name: "setrange", Arity: 4, Flags: Write | DenyOOM, Categories: StringCategory, Keys: oneKey("RW update"),
-		Group: "string", Since: "2.2.0", Summary: "Overwrites a part of the value of a key, filled up with zeros if it is too short.",
-		Complexity: "O(N) in the length of the part and of what is filled up",
+		Group: "string", Since: "2.2.0", Summary: "Overwrites part of a string, padding it with zero bytes if necessary.",
+		Complexity: "O(N) in the length of the new bytes and the padding",
 		Arguments: []Argument{
 			{Name: "key", Type: KeyArgument}, {Name: "offset", Type: IntegerArgument}, {Name: "value", Type: StringArgument},
 		},
@@ -50,7 +50,7 @@ func getRange(c *Context) {
 	}
 	text := value.Bytes(&c.scratch)
 	if start < 0 && end < 0 && start > end {
-		text = nil // from behind the end back to before it, which clamping would make one byte at the start
+		text = nil // an empty range, which clamping would turn into the first byte
 	}
 	first, last, ok := clampRange(start, end, int64(len(text)))
 	if !ok {
@@ -60,8 +60,8 @@ func getRange(c *Context) {
 	c.Reply.Bulk(text[first : last+1])
 }
 
-// clampRange turns indexes of which negative ones count from the end into ones that lie within the length. It reports
-// false if nothing lies between them.
+// clampRange resolves negative indexes and clamps the range to length. It reports false if the
+// range is empty.
 func clampRange(start, end, length int64) (first, last int64, ok bool) {
 	if start < 0 {
 		start += length
@@ -101,7 +101,7 @@ func setRange(c *Context) {
 	c.Reply.Int(size)
 }
 
-// overwrite puts part over the value of a key from offset on.
+// overwrite writes part into the string at key, starting at offset.
 func (c *Context) overwrite(key []byte, offset uint32, part []byte) {
 	c.Apply(keyspace.Effect{Kind: keyspace.Overwrite, Slot: c.Slot, Key: key, Value: part, Offset: offset})
 }

@@ -5,49 +5,50 @@ import (
 	"strings"
 )
 
-// There are no replicas that follow a node by Redis's protocol. But tools take a copy of the keys by the beginning of it: redis-cli --rdb says that it wants
-// no more than that.
+// Ember's replicas do not use Redis's replication protocol. Tools such as redis-cli --rdb use its
+// first steps to fetch a snapshot, and only that is supported:
 //
 //	REPLCONF capa eof ─► REPLCONF rdb-only 1 ─► SYNC ─► $EOF:<mark> │ RDB file │ <mark>
-var syncRows = []*Row{
+var syncSpecs = []*Spec{
 	{
 		Name: "replconf", Arity: -1, Flags: Admin | NoScript | Loading | Stale | AllowBusy,
-		Group: "server", Since: "3.0.0", Summary: "Says what a client wants of SYNC.", Complexity: "O(1)", Internal: true,
+		Group: "server", Since: "3.0.0", Summary: "Sets the options for SYNC.", Complexity: "O(1)", Internal: true,
 		Run: configureSync,
 	},
 	{
 		Name: "sync", Arity: 1, Flags: Admin | NoScript | NoAsyncLoading | NoMulti,
-		Group: "server", Since: "1.0.0", Summary: "Sends all keys as an RDB file, as they are now.", Complexity: "O(N) in the number of keys",
+		Group: "server", Since: "1.0.0", Summary: "Sends a snapshot of all keys as an RDB file.", Complexity: "O(N) in the number of keys",
 		Run: syncKeys,
 	},
 	{
 		Name: "psync", Arity: -3, Flags: Admin | NoScript | NoAsyncLoading | NoMulti,
-		Group: "server", Since: "2.8.0", Summary: "Does what SYNC does.", Complexity: "O(N) in the number of keys",
+		Group: "server", Since: "2.8.0", Summary: "Like SYNC.", Complexity: "O(N) in the number of keys",
 		Arguments: []Argument{{Name: "replicationid", Type: StringArgument}, {Name: "offset", Type: IntegerArgument}},
 		Run:       syncKeys,
 	},
-	replicaOfRow("replicaof", "5.0.0"), replicaOfRow("slaveof", "1.0.0"),
+	replicaOfSpec("replicaof", "5.0.0"), replicaOfSpec("slaveof", "1.0.0"),
 }
 
 const errReplicaOf Error = "ERR REPLICAOF not allowed in cluster mode."
 
-// replicaOfRow is a command that makes a server a replica where there is no cluster.
-func replicaOfRow(name, since string) *Row {
-	return &Row{
+// replicaOfSpec returns REPLICAOF or its alias, which a cluster node always refuses.
+func replicaOfSpec(name, since string) *Spec {
+	return &Spec{
 		Name: name, Arity: 3, Flags: Admin | NoScript | Stale | NoAsyncLoading,
-		Group: "server", Since: since, Summary: "Is refused in a cluster: CLUSTER REPLICATE does it there.", Complexity: "O(1)",
+		Group: "server", Since: since, Summary: "Not allowed in a cluster; use CLUSTER REPLICATE.", Complexity: "O(1)",
 		Arguments: []Argument{{Name: "host", Type: StringArgument}, {Name: "port", Type: IntegerArgument}},
 		Run:       func(c *Context) { c.fail(errReplicaOf) },
 	}
 }
 
 const (
-	errNoReplicas Error = "ERR There are no replicas of this kind. A copy of the keys is sent to who says REPLCONF capa eof and REPLCONF rdb-only 1 first, " +
+	errNoReplicas Error = "ERR Redis replication is not supported. To fetch a snapshot, send REPLCONF capa eof and REPLCONF rdb-only 1 first, " +
 		"as redis-cli --rdb does"
 	errSyncFilter Error = "ERR Unsupported rdb-filter-only option"
 )
 
-// configureSync takes what replicas say of themselves too, which means nothing here.
+// configureSync implements REPLCONF. It accepts and ignores the options with which replicas
+// describe themselves.
 func configureSync(c *Context) {
 	if len(c.Args)%2 == 0 {
 		c.fail(errSyntax)
@@ -71,7 +72,7 @@ func configureSync(c *Context) {
 				return
 			}
 		case isWord(name, "ack"):
-			return // which is not answered
+			return // ACK has no reply
 		case isWord(name, "listening-port"), isWord(name, "ip-address"), isWord(name, "version"), isWord(name, "getack"):
 		default:
 			c.fail(Error(fmt.Sprintf("ERR Unrecognized REPLCONF option: %s", name)))

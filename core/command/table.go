@@ -6,79 +6,81 @@ import (
 	"strings"
 )
 
-// table holds all rows.
+// table is the command table.
 type table struct {
-	// rows are the commands without the subcommands, sorted by name.
-	rows []*Row
-	// byName finds a row of rows.
+	// specs are the top-level commands, sorted by name.
+	specs []*Spec
+	// byName indexes specs.
 	byName index
-	// numbered are the rows and their subcommands, by number.
-	numbered []*Row
+	// numbered holds all commands and subcommands, indexed by Spec.number.
+	numbered []*Spec
 }
 
-// commands is filled by init, since the functions of some rows read it.
+// commands is set in init to avoid an initialization cycle, because some commands read it.
 var commands table
 
 func init() {
-	commands = newTable(stringRows, setVariantRows, substringRows, floatRows, bitmapRows, keyRows, allKeyRows, expiryRows, renameRows,
-		dumpRows, migrateRows, hashRows, hashExpiryRows, setTypeRows, listRows,
-		sortedSetRows, sortedRangeRows, sortedCombinationRows, hyperLogLogRows, geoRows, sortRows, streamRows, blockingRows,
-		clockRows, persistenceRows, syncRows, connectionRows, introspectionRows, serverRows, clusterRows, transactionRows, pubsubRows, diagnosticRows, scriptRows)
+	commands = newTable(stringSpecs, setVariantSpecs, substringSpecs, floatSpecs, bitmapSpecs, keySpecs, allKeySpecs, expirySpecs, renameSpecs,
+		dumpSpecs, migrateSpecs, hashSpecs, hashExpirySpecs, setTypeSpecs, listSpecs,
+		sortedSetSpecs, sortedRangeSpecs, sortedCombinationSpecs, hyperLogLogSpecs, geoSpecs, sortSpecs, streamSpecs, blockingSpecs,
+		clockSpecs, persistenceSpecs, syncSpecs, connectionSpecs, introspectionSpecs, serverSpecs, clusterSpecs, transactionSpecs, pubsubSpecs, diagnosticSpecs, scriptSpecs)
 	accessCommands = newAccessCommands()
 }
 
-func newTable(groups ...[]*Row) table {
+func newTable(groups ...[]*Spec) table {
 	var t table
 	for _, group := range groups {
-		for _, row := range group {
-			t.rows = append(t.rows, row)
-			slices.SortFunc(row.Subcommands, compareNames)
+		for _, spec := range group {
+			t.specs = append(t.specs, spec)
+			slices.SortFunc(spec.Subcommands, compareNames)
 		}
 	}
-	slices.SortFunc(t.rows, compareNames)
-	t.byName = newIndex(t.rows)
-	for _, row := range t.rows {
-		t.number(row)
-		for _, subcommand := range row.Subcommands {
+	slices.SortFunc(t.specs, compareNames)
+	t.byName = newIndex(t.specs)
+	for _, spec := range t.specs {
+		t.number(spec)
+		for _, subcommand := range spec.Subcommands {
 			t.number(subcommand)
 		}
 	}
 	return t
 }
 
-func (t *table) number(row *Row) {
-	row.number, row.constant = len(t.numbered), strings.HasPrefix(row.Complexity, "O(1)")
-	row.plain, row.briefArguments, row.element = row.isPlain(), row.mostBriefly(), row.elementPlace()
-	if row.Event == "" {
-		row.Event = Event(strings.ReplaceAll(row.Name, "|", "-"))
+func (t *table) number(spec *Spec) {
+	spec.number, spec.constant = len(t.numbered), strings.HasPrefix(spec.Complexity, "O(1)")
+	spec.fastPath, spec.briefArguments, spec.element = spec.computeFastPath(), spec.maxBriefArguments(), spec.elementPosition()
+	if spec.Event == "" {
+		spec.Event = Event(strings.ReplaceAll(spec.Name, "|", "-"))
 	}
-	t.numbered = append(t.numbered, row)
+	t.numbered = append(t.numbered, spec)
 }
 
-func compareNames(a, b *Row) int { return cmp.Compare(a.Name, b.Name) }
+func compareNames(a, b *Spec) int { return cmp.Compare(a.Name, b.Name) }
 
-// Lookup returns the command of that name, in any letter case, or nil.
-func Lookup(name []byte) *Row { return commands.byName.find(name) }
+// Lookup returns the named command, ignoring case, or nil.
+func Lookup(name []byte) *Spec { return commands.byName.find(name) }
 
-// Rows returns the commands, without subcommands, in the order of their names. The caller must not change them.
-func Rows() []*Row { return commands.rows }
+// Specs returns the top-level commands, sorted by name. The caller must not modify them.
+func Specs() []*Spec { return commands.specs }
 
-// Resolve returns the row that executes a command: for a container with arguments that of its subcommand. It returns
-// nil if there is none; Refusal tells why. The arguments must not be empty.
-func Resolve(args [][]byte) *Row {
-	row := Lookup(args[0])
-	if row == nil || len(row.Subcommands) == 0 || len(args) == 1 {
-		return row
+// Resolve returns the Spec that runs args: the subcommand's, if the command is a container and has
+// arguments. It returns nil if there is none, and Refusal then gives the error. args must not be
+// empty.
+func Resolve(args [][]byte) *Spec {
+	spec := Lookup(args[0])
+	if spec == nil || len(spec.Subcommands) == 0 || len(args) == 1 {
+		return spec
 	}
-	return row.subcommand(args[1])
+	return spec.subcommand(args[1])
 }
 
-// byFullName returns the command or subcommand of a name such as "get" or "Cluster|KeySlot", or nil.
-func byFullName(name []byte) *Row {
+// byFullName returns the command or subcommand for a name such as "get" or "Cluster|KeySlot", or
+// nil.
+func byFullName(name []byte) *Spec {
 	container, subcommand, qualified := strings.Cut(string(name), "|")
-	row := Lookup([]byte(container))
-	if row == nil || !qualified {
-		return row
+	spec := Lookup([]byte(container))
+	if spec == nil || !qualified {
+		return spec
 	}
-	return row.subcommand([]byte(subcommand))
+	return spec.subcommand([]byte(subcommand))
 }

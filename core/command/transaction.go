@@ -7,30 +7,30 @@ import (
 	"github.com/ember-cluster/ember/core/slots"
 )
 
-var transactionRows = []*Row{
+var transactionSpecs = []*Spec{
 	{
 		Name: "multi", Arity: 1, Flags: NoScript | Loading | Stale | Fast | AllowBusy, Categories: TransactionCategory,
-		Group: "transactions", Since: "1.2.0", Summary: "Begins a transaction: commands are queued from now on.", Complexity: "O(1)",
+		Group: "transactions", Since: "1.2.0", Summary: "Starts a transaction.", Complexity: "O(1)",
 		Immediate: true,
 		Run:       multi,
 	},
 	{
 		Name: "exec", Arity: 1, Flags: NoScript | Loading | Stale | SkipSlowlog, Categories: TransactionCategory,
-		Group: "transactions", Since: "1.2.0", Summary: "Executes the queued commands, with nothing in between.",
+		Group: "transactions", Since: "1.2.0", Summary: "Runs the queued commands atomically.",
 		Complexity: "Depends on the commands in the transaction",
 		Immediate:  true,
 		Run:        execTransaction,
 	},
 	{
 		Name: "discard", Arity: 1, Flags: NoScript | Loading | Stale | Fast | AllowBusy, Categories: TransactionCategory,
-		Group: "transactions", Since: "2.0.0", Summary: "Forgets the queued commands.", Complexity: "O(N) in the queued commands",
+		Group: "transactions", Since: "2.0.0", Summary: "Discards the queued commands.", Complexity: "O(N) in the queued commands",
 		Immediate: true,
 		Run:       discard,
 	},
 	{
 		Name: "watch", Arity: -2, Flags: NoScript | Loading | Stale | Fast | AllowBusy, Categories: TransactionCategory,
 		Keys:  everyKey(1, "RO"),
-		Group: "transactions", Since: "2.2.0", Summary: "Lets the next EXEC do nothing if one of the keys changes before it.",
+		Group: "transactions", Since: "2.2.0", Summary: "Makes the next EXEC fail if one of the keys changes first.",
 		Complexity: "O(1) for every key",
 		Arguments:  []Argument{{Name: "key", Type: KeyArgument, Multiple: true}},
 		Immediate:  true,
@@ -38,7 +38,7 @@ var transactionRows = []*Row{
 	},
 	{
 		Name: "unwatch", Arity: 1, Flags: NoScript | Loading | Stale | Fast | AllowBusy, Categories: TransactionCategory,
-		Group: "transactions", Since: "2.2.0", Summary: "Forgets the watched keys.", Complexity: "O(1)",
+		Group: "transactions", Since: "2.2.0", Summary: "Stops watching all keys.", Complexity: "O(1)",
 		Run: func(c *Context) { c.Sessions.Unwatch(c.Session); c.ok() },
 	},
 }
@@ -55,19 +55,20 @@ const (
 	errTooFewReplicas   Error = "NOREPLICAS Not enough good replicas to write."
 )
 
-// NotInTransaction is the error for a command that may not be queued.
+// NotInTransaction returns the error for a command that may not be queued.
 func NotInTransaction() error { return errNotInTransaction }
 
-// OutOfMemory is the error for a command that needs memory when there is none.
+// OutOfMemory returns the error for a DenyOOM command above maxmemory.
 func OutOfMemory() error { return errOutOfMemory }
 
-// TooFewReplicas is the error for a write when fewer members of the shard are in sync than must have it.
+// TooFewReplicas returns the error for a write while too few replicas are in sync.
 func TooFewReplicas() error { return errTooFewReplicas }
 
-// WritesReplica is the error for a write without keys on a replica: one with keys is sent to the primary.
+// WritesReplica returns the error for a keyless write on a replica. A write with keys is redirected
+// instead.
 func WritesReplica() error { return errWriteReplica }
 
-// ExecAbort returns the error for an EXEC that is refused itself.
+// ExecAbort returns the error for an EXEC that is itself refused.
 func ExecAbort(reason error) error {
 	return Error(execAbortPrefix + strings.TrimPrefix(reason.Error(), "ERR "))
 }
@@ -81,14 +82,15 @@ func multi(c *Context) {
 	c.ok()
 }
 
-// execTransaction lets the node run the queue, unless something speaks against it. What was watched is forgotten in any case.
+// execTransaction implements EXEC. It runs the queue unless a command failed to queue or a watched
+// key changed, and always clears the watches.
 func execTransaction(c *Context) {
 	t := &c.Session.Transaction
 	if !t.Open {
 		c.fail(errExecAlone)
 		return
 	}
-	switch changed := t.Changed || !c.Session.WatchedStand(c.present); {
+	switch changed := t.Changed || !c.Session.WatchedKeysPresent(c.present); {
 	case t.Failed:
 		c.fail(errExecAbort)
 	case changed:
@@ -121,7 +123,7 @@ func watch(c *Context) {
 	c.ok()
 }
 
-// present reports whether a key is there and not past its time. It changes nothing.
+// present reports whether a key exists and has not expired. It has no side effects.
 func (c *Context) present(key string) bool {
 	name := []byte(key)
 	value, ok := c.Space.Peek(slots.Of(name), name)

@@ -70,7 +70,7 @@ func (e *example) wantsTypeError(values []fixture) bool {
 		if !e.keys[i].accepts(f.kind) {
 			return true
 		}
-		switch e.row.Name {
+		switch e.spec.Name {
 		case "lmove", "blmove", "rpoplpush", "brpoplpush", "smove":
 			if f.kind == "none" {
 				return false // without a source, the destination is not checked
@@ -115,7 +115,7 @@ func TestEveryTypeBehavesAsInRedis(t *testing.T) {
 	n, digest := newTestNode(), parseLine(t, "DEBUG DIGEST")
 	for _, e := range parseExamples() {
 		// The server is not in cluster mode, so it allows MOVE. MIGRATE needs a second server.
-		if e.row.Name == "move" || e.row.Name == "migrate" {
+		if e.spec.Name == "move" || e.spec.Name == "migrate" {
 			continue
 		}
 		for _, values := range combinations(len(e.keys)) {
@@ -125,7 +125,7 @@ func TestEveryTypeBehavesAsInRedis(t *testing.T) {
 			if strings.HasPrefix(want, "-ERR unknown command") {
 				break // the command is newer than the server
 			}
-			switch e.row.Name {
+			switch e.spec.Name {
 			case "dump", "memory|usage", "object|encoding", "object|idletime":
 				got, want = got[:1], want[:1] // the rest depends on the version or on the clock
 			}
@@ -143,7 +143,8 @@ func TestEveryTypeBehavesAsInRedis(t *testing.T) {
 // value "no" runs the tests without one.
 const requireRedis = "EMBER_REQUIRE_REDIS"
 
-// startRedis starts a standalone redis-server on a Unix socket. It returns nil if none is installed.
+// startRedis starts a standalone redis-server on a Unix socket. It returns nil if none is
+// installed.
 func startRedis(t *testing.T) *redisServer {
 	path, err := exec.LookPath("redis-server")
 	switch required := os.Getenv(requireRedis); {

@@ -41,7 +41,7 @@ func TestWorkIsCharged(t *testing.T) {
 	for _, f := range fixtures[1:] {
 		n.fillLarge("{k}"+f.kind, f.kind)
 	}
-	most := map[*Row]int{}
+	most := map[*Spec]int{}
 	for _, e := range parseExamples() {
 		for _, key := range e.keys {
 			n.run("DEL " + key.name)
@@ -55,16 +55,16 @@ func TestWorkIsCharged(t *testing.T) {
 		reply := n.do(e.args...)
 		work := n.context.Work - before
 		// Redis flags XADD and XAUTOCLAIM as fast although they trim and scan.
-		if e.row.Flags.Has(Fast) && work >= largeSize && e.row.Name != "xadd" && e.row.Name != "xautoclaim" {
+		if e.spec.Flags.Has(Fast) && work >= largeSize && e.spec.Name != "xadd" && e.spec.Name != "xautoclaim" {
 			t.Errorf("%s is charged %d units", e.text, work)
 		}
-		if !e.row.Flags.Has(Fast) && !e.row.Constant() && !slices.Contains(boundedCommands, e.row.Name) {
-			most[e.row] = max(most[e.row], work+len(reply))
+		if !e.spec.Flags.Has(Fast) && !e.spec.Constant() && !slices.Contains(boundedCommands, e.spec.Name) {
+			most[e.spec] = max(most[e.spec], work+len(reply))
 		}
 	}
-	for _, row := range commands.numbered {
-		if work, scans := most[row]; scans && work < largeSize {
-			t.Errorf("%s is charged only %d units", row.Name, work)
+	for _, spec := range commands.numbered {
+		if work, scans := most[spec]; scans && work < largeSize {
+			t.Errorf("%s is charged only %d units", spec.Name, work)
 		}
 	}
 }

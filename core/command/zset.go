@@ -2,10 +2,10 @@ package command
 
 import "github.com/ember-cluster/ember/core/keyspace"
 
-var sortedSetRows = []*Row{
+var sortedSetSpecs = []*Spec{
 	{
 		Name: "zadd", Arity: -4, Flags: Write | DenyOOM | Fast, Categories: SortedSetCategory, Keys: oneKey("RW update"),
-		Group: "sorted-set", Since: "1.2.0", Summary: "Adds members with scores to a sorted set, or gives them other scores, and returns how many are new.",
+		Group: "sorted-set", Since: "1.2.0", Summary: "Adds members to a sorted set or updates their scores, and returns how many are new.",
 		Complexity: "O(log(N)) for each member",
 		Arguments: []Argument{
 			{Name: "key", Type: KeyArgument},
@@ -33,7 +33,7 @@ var sortedSetRows = []*Row{
 	},
 	{
 		Name: "zrem", Arity: -3, Flags: Write | Fast, Categories: SortedSetCategory, Keys: oneKey("RW delete"),
-		Group: "sorted-set", Since: "1.2.0", Summary: "Removes members from a sorted set, and returns how many there were. An empty sorted set is deleted.",
+		Group: "sorted-set", Since: "1.2.0", Summary: "Removes members from a sorted set, and returns how many existed. An empty sorted set is deleted.",
 		Complexity: "O(M*log(N)) for M members",
 		Arguments:  []Argument{{Name: "key", Type: KeyArgument}, {Name: "member", Type: StringArgument, Multiple: true}},
 		Run:        removeElements,
@@ -61,7 +61,7 @@ var sortedSetRows = []*Row{
 	},
 	{
 		Name: "zrank", Arity: -3, Flags: ReadOnly | Fast, Categories: SortedSetCategory, Keys: oneKey("RO access"),
-		Group: "sorted-set", Since: "2.0.0", Summary: "Returns how many members of a sorted set come before one of them.",
+		Group: "sorted-set", Since: "2.0.0", Summary: "Returns the rank of a member in ascending score order.",
 		Complexity: "O(log(N)) in the number of members",
 		Arguments: []Argument{{Name: "key", Type: KeyArgument}, {Name: "member", Type: StringArgument},
 			{Name: "withscore", Type: TokenArgument, Token: "WITHSCORE", Since: "7.2.0", Optional: true}},
@@ -69,7 +69,7 @@ var sortedSetRows = []*Row{
 	},
 	{
 		Name: "zrevrank", Arity: -3, Flags: ReadOnly | Fast, Categories: SortedSetCategory, Keys: oneKey("RO access"),
-		Group: "sorted-set", Since: "2.0.0", Summary: "Returns how many members of a sorted set come behind one of them.",
+		Group: "sorted-set", Since: "2.0.0", Summary: "Returns the rank of a member in descending score order.",
 		Complexity: "O(log(N)) in the number of members",
 		Arguments: []Argument{{Name: "key", Type: KeyArgument}, {Name: "member", Type: StringArgument},
 			{Name: "withscore", Type: TokenArgument, Token: "WITHSCORE", Since: "7.2.0", Optional: true}},
@@ -92,8 +92,8 @@ var sortedSetRows = []*Row{
 	{
 		Name: "zscan", Arity: -3, Flags: ReadOnly, Categories: SortedSetCategory, Keys: oneKey("RO access"),
 		Tips:  []string{"nondeterministic_output"},
-		Group: "sorted-set", Since: "2.8.0", Summary: "Walks over the members of a sorted set, some at a time.",
-		Complexity: "O(COUNT) for every call, O(N) in the number of members for the whole walk",
+		Group: "sorted-set", Since: "2.8.0", Summary: "Iterates over the members of a sorted set.",
+		Complexity: "O(COUNT) for every call, O(N) in the number of members for a full iteration",
 		Arguments: []Argument{
 			{Name: "key", Type: KeyArgument},
 			{Name: "cursor", Type: IntegerArgument},
@@ -118,7 +118,7 @@ var sortedSetRows = []*Row{
 	},
 	{
 		Name: "zmpop", Arity: -4, Flags: Write, Categories: SortedSetCategory, Keys: countedKeys(1, "RW access delete"),
-		Group: "sorted-set", Since: "7.0.0", Summary: "Removes members from an end of the first sorted set that there is, and returns them.",
+		Group: "sorted-set", Since: "7.0.0", Summary: "Pops members from the first non-empty sorted set.",
 		Complexity: "O(K+M*log(N)) for K keys and M members",
 		Arguments: []Argument{
 			{Name: "numkeys", Type: IntegerArgument},
@@ -137,7 +137,7 @@ const (
 	errNaNScore       Error = "ERR resulting score is not a number (NaN)"
 )
 
-// scoreOptions are what may stand before ZADD's scores.
+// scoreOptions are the options of ZADD.
 type scoreOptions struct {
 	onlyAbsent, onlyPresent bool // NX, XX
 	greater, less           bool // GT, LT
@@ -145,7 +145,7 @@ type scoreOptions struct {
 	increment               bool // INCR
 }
 
-// parseScoreOptions reads the options and returns what is behind them.
+// parse parses the options and returns the remaining arguments.
 func (o *scoreOptions) parse(args [][]byte) [][]byte {
 	for len(args) > 0 {
 		switch word := args[0]; {
@@ -169,7 +169,7 @@ func (o *scoreOptions) parse(args [][]byte) [][]byte {
 	return args
 }
 
-// check returns what is wrong with the options for so many members.
+// check validates the options for the given number of members.
 func (o *scoreOptions) check(members int) error {
 	switch {
 	case o.onlyAbsent && o.onlyPresent:
@@ -182,7 +182,7 @@ func (o *scoreOptions) check(members int) error {
 	return nil
 }
 
-// addScored is ZADD, and ZINCRBY, which is ZADD with INCR.
+// addScored implements ZADD, and ZINCRBY as ZADD with INCR.
 func (c *Context) addScored(o scoreOptions) {
 	pairs := o.parse(c.Args[2:])
 	if len(pairs) == 0 || len(pairs)%2 != 0 {
@@ -193,7 +193,7 @@ func (c *Context) addScored(o scoreOptions) {
 		c.fail(err)
 		return
 	}
-	scores := make([]keyspace.Score, 0, fewMembers) // on the stack, unless there are more
+	scores := make([]keyspace.Score, 0, fewMembers) // on the stack in the common case
 	for i := 0; i < len(pairs); i += 2 {
 		score, ok := parseScore(pairs[i])
 		if !ok {
@@ -217,14 +217,15 @@ func (c *Context) addScored(o scoreOptions) {
 	c.Reply.Int(int64(added))
 }
 
-// fewMembers are so few that a table of them would take longer than to compare each with those before.
+// fewMembers is the number of members up to which a linear search is faster than a map.
 const fewMembers = 16
 
-// setScores gives members scores as far as the options let it, and returns how many are new, and how many had other scores.
+// setScores sets the scores that the options allow. It returns the numbers of added and of changed
+// members.
 func (c *Context) setScores(set keyspace.Value, o scoreOptions, pairs [][]byte, scores []keyspace.Score) (added, changed int) {
 	key := c.Args[1]
 	members, taken := make([][]byte, 0, fewMembers), scores[:0]
-	// What is yet to be applied counts for a member that comes again. A few are looked through.
+	// A repeated member must see its earlier score in this command, which has not been applied yet.
 	var pending map[string]keyspace.Score
 	if len(scores) > fewMembers {
 		pending = make(map[string]keyspace.Score, len(scores))
@@ -257,7 +258,7 @@ func (c *Context) setScores(set keyspace.Value, o scoreOptions, pairs [][]byte, 
 	return added, changed
 }
 
-// allows reports whether a member may get a score, which is to be another one.
+// allows reports whether the options allow this score, and it changes the member.
 func (o *scoreOptions) allows(found bool, before, score keyspace.Score) bool {
 	if !found {
 		return !o.onlyPresent
@@ -287,7 +288,7 @@ func (c *Context) incrementScore(set keyspace.Value, o scoreOptions, member []by
 			return
 		}
 	}
-	c.Calls("zincr")
+	c.SetEvent("zincr")
 	c.addMembers(c.Args[1], [][]byte{member}, []keyspace.Score{score})
 	c.score(score)
 }
@@ -320,7 +321,7 @@ func sortedScores(c *Context) {
 	}
 }
 
-// rank is ZRANK, and ZREVRANK, which counts from the other end.
+// rank implements ZRANK and ZREVRANK.
 func (c *Context) rank(reverse bool) {
 	withScore := len(c.Args) > 3
 	switch {
@@ -370,7 +371,7 @@ func sortedRandomMembers(c *Context) {
 	}
 }
 
-// popScored is ZPOPMIN and ZPOPMAX.
+// popScored implements ZPOPMIN and ZPOPMAX.
 func (c *Context) popScored(lowest bool) {
 	if len(c.Args) > 3 {
 		c.fail(errSyntax)
@@ -398,7 +399,7 @@ func (c *Context) popScored(lowest bool) {
 	c.takeScored(c.Args[1], set, size, lowest, nested)
 }
 
-// takeScored removes members from an end of a sorted set, and writes each with its score.
+// takeScored removes members from one end of a sorted set, and writes each with its score.
 func (c *Context) takeScored(key []byte, set keyspace.Value, size int, lowest, nested bool) {
 	if size == 0 {
 		return
@@ -424,7 +425,7 @@ func (c *Context) takeScored(key []byte, set keyspace.Value, size int, lowest, n
 	}
 }
 
-// popSortedSets is ZMPOP. Its arguments begin with the number of keys.
+// popSortedSets implements ZMPOP. args starts with numkeys.
 func (c *Context) popSortedSets(args [][]byte, w *multiPopWait) {
 	keys, rest, ok := c.multiPopKeys(args)
 	if !ok {
@@ -451,7 +452,7 @@ func (c *Context) popSortedSets(args [][]byte, w *multiPopWait) {
 		c.Reply.Array(2)
 		c.Reply.Bulk(key)
 		c.Reply.Array(size)
-		c.Calls(endEvent(lowest, "zpopmin", "zpopmax"))
+		c.SetEvent(endEvent(lowest, "zpopmin", "zpopmax"))
 		c.takeScored(key, set, size, lowest, true)
 		return
 	}

@@ -10,10 +10,10 @@ import (
 	"github.com/ember-cluster/ember/core/rdb"
 )
 
-var sortedCombinationRows = []*Row{
+var sortedCombinationSpecs = []*Spec{
 	{
 		Name: "zunion", Arity: -3, Flags: ReadOnly, Categories: SortedSetCategory, Keys: countedKeys(1, "RO access"),
-		Group: "sorted-set", Since: "6.2.0", Summary: "Returns the members that are in any of some sorted sets.",
+		Group: "sorted-set", Since: "6.2.0", Summary: "Returns the union of sorted sets.",
 		Complexity: "O(N*log(N)) in the number of members of all",
 		Arguments: []Argument{
 			{Name: "numkeys", Type: IntegerArgument},
@@ -22,13 +22,13 @@ var sortedCombinationRows = []*Row{
 			{Name: "aggregate", Type: OneOf, Token: "AGGREGATE", Optional: true, Arguments: []Argument{token("SUM", ""), token("MIN", ""), token("MAX", "")}},
 			{Name: "withscores", Type: TokenArgument, Token: "WITHSCORES", Optional: true},
 		},
-		Run: func(c *Context) { c.combineSorted(c.uniteSorted, 1) },
+		Run: func(c *Context) { c.combineSorted(c.unionSorted, 1) },
 	},
 	{
 		Name: "zunionstore", Arity: -4, Flags: Write | DenyOOM, Categories: SortedSetCategory,
 		Keys:     countedKeys(2, ""),
 		KeyParts: []KeySpec{oneKey("OW update"), countedKeys(2, "RO access")},
-		Group:    "sorted-set", Since: "2.0.0", Summary: "Makes a sorted set of the members that are in any of some others.",
+		Group:    "sorted-set", Since: "2.0.0", Summary: "Stores the union of sorted sets.",
 		Complexity: "O(N*log(N)) in the number of members of all",
 		Arguments: []Argument{
 			{Name: "destination", Type: KeyArgument},
@@ -37,11 +37,11 @@ var sortedCombinationRows = []*Row{
 			{Name: "weight", Type: IntegerArgument, Token: "WEIGHTS", Optional: true, Multiple: true},
 			{Name: "aggregate", Type: OneOf, Token: "AGGREGATE", Optional: true, Arguments: []Argument{token("SUM", ""), token("MIN", ""), token("MAX", "")}},
 		},
-		Run: func(c *Context) { c.combineSorted(c.uniteSorted, 2) },
+		Run: func(c *Context) { c.combineSorted(c.unionSorted, 2) },
 	},
 	{
 		Name: "zinter", Arity: -3, Flags: ReadOnly, Categories: SortedSetCategory, Keys: countedKeys(1, "RO access"),
-		Group: "sorted-set", Since: "6.2.0", Summary: "Returns the members that are in all of some sorted sets.",
+		Group: "sorted-set", Since: "6.2.0", Summary: "Returns the intersection of sorted sets.",
 		Complexity: "O(N*K+M*log(M)) in the size of the smallest, the number of sets and of members that are returned",
 		Arguments: []Argument{
 			{Name: "numkeys", Type: IntegerArgument},
@@ -56,7 +56,7 @@ var sortedCombinationRows = []*Row{
 		Name: "zinterstore", Arity: -4, Flags: Write | DenyOOM, Categories: SortedSetCategory,
 		Keys:     countedKeys(2, ""),
 		KeyParts: []KeySpec{oneKey("OW update"), countedKeys(2, "RO access")},
-		Group:    "sorted-set", Since: "2.0.0", Summary: "Makes a sorted set of the members that are in all of some others.",
+		Group:    "sorted-set", Since: "2.0.0", Summary: "Stores the intersection of sorted sets.",
 		Complexity: "O(N*K+M*log(M)) in the size of the smallest, the number of sets and of members that are stored",
 		Arguments: []Argument{
 			{Name: "destination", Type: KeyArgument},
@@ -69,7 +69,7 @@ var sortedCombinationRows = []*Row{
 	},
 	{
 		Name: "zintercard", Arity: -3, Flags: ReadOnly, Categories: SortedSetCategory, Keys: countedKeys(1, "RO access"),
-		Group: "sorted-set", Since: "7.0.0", Summary: "Returns how many members are in all of some sorted sets.",
+		Group: "sorted-set", Since: "7.0.0", Summary: "Returns the size of the intersection of sorted sets.",
 		Complexity: "O(N*K) in the size of the smallest and the number of sets",
 		Arguments: []Argument{
 			{Name: "numkeys", Type: IntegerArgument},
@@ -80,7 +80,7 @@ var sortedCombinationRows = []*Row{
 	},
 	{
 		Name: "zdiff", Arity: -3, Flags: ReadOnly, Categories: SortedSetCategory, Keys: countedKeys(1, "RO access"),
-		Group: "sorted-set", Since: "6.2.0", Summary: "Returns the members of a sorted set that are in none of some others.",
+		Group: "sorted-set", Since: "6.2.0", Summary: "Returns the members of the first sorted set that are in none of the others.",
 		Complexity: "O(N*K) in the size of the first and the number of sets",
 		Arguments: []Argument{
 			{Name: "numkeys", Type: IntegerArgument},
@@ -93,7 +93,7 @@ var sortedCombinationRows = []*Row{
 		Name: "zdiffstore", Arity: -4, Flags: Write | DenyOOM, Categories: SortedSetCategory,
 		Keys:     countedKeys(2, ""),
 		KeyParts: []KeySpec{oneKey("OW update"), countedKeys(2, "RO access")},
-		Group:    "sorted-set", Since: "6.2.0", Summary: "Makes a sorted set of the members of one that are in none of some others.",
+		Group:    "sorted-set", Since: "6.2.0", Summary: "Stores the members of the first sorted set that are in none of the others.",
 		Complexity: "O(N*K) in the size of the first and the number of sets",
 		Arguments: []Argument{
 			{Name: "destination", Type: KeyArgument},
@@ -106,16 +106,17 @@ var sortedCombinationRows = []*Row{
 
 const errWeight Error = "ERR weight value is not a float"
 
-// source is a sorted set, or a set, whose members all have the score 1, that is combined with others.
+// source is an input of a union, intersection or difference. A plain set's members have the score
+// 1.
 type source struct {
 	keyspace.Value
 	weight keyspace.Score
 }
 
-// one is the score and the weight of what has none.
+// one is the default score and weight.
 var one = keyspace.IntegerScore(1)
 
-// score returns what a member's score counts for.
+// score returns a member's weighted score.
 func (s *source) score(row keyspace.Row) keyspace.Score {
 	score := one
 	if s.Type() == keyspace.SortedSet {
@@ -127,10 +128,10 @@ func (s *source) score(row keyspace.Row) keyspace.Score {
 	return multiplyScores(score, s.weight)
 }
 
-// aggregate makes one score of two.
+// aggregate combines two scores.
 type aggregate func(a, b keyspace.Score) keyspace.Score
 
-// sumScores is the sum, or 0 for infinity less infinity.
+// sumScores returns a + b, or 0 for infinity minus infinity.
 func sumScores(a, b keyspace.Score) keyspace.Score {
 	if sum, ok := addScores(a, b); ok {
 		return sum
@@ -141,14 +142,14 @@ func sumScores(a, b keyspace.Score) keyspace.Score {
 func lowerScore(a, b keyspace.Score) keyspace.Score  { return min(a, b) }
 func higherScore(a, b keyspace.Score) keyspace.Score { return max(a, b) }
 
-// combination is what comes of some sources.
+// combination holds the inputs and the result of a union, intersection or difference.
 type combination struct {
 	sources   []source
 	aggregate aggregate
-	// limit is how many members are wanted.
+	// limit is the maximum number of members in the result.
 	limit int64
 
-	members texts
+	members elementCopies
 	scores  []keyspace.Score
 }
 
@@ -157,7 +158,7 @@ func (r *combination) add(row keyspace.Row, score keyspace.Score) {
 	r.scores = append(r.scores, score)
 }
 
-// sortBySize puts the smallest source first. Sums of scores are made in this order.
+// sortBySize sorts the sources by size, smallest first. Scores are summed in this order.
 func (r *combination) sortBySize() {
 	slices.SortStableFunc(r.sources, func(a, b source) int { return cmp.Compare(a.Count(), b.Count()) })
 }
@@ -186,7 +187,7 @@ func (c *Context) intersectSorted(r *combination) {
 	}
 }
 
-func (c *Context) uniteSorted(r *combination) {
+func (c *Context) unionSorted(r *combination) {
 	r.sortBySize()
 	var scratch [keyspace.MaxIntegerLength]byte
 	numbers := map[string]int{}
@@ -235,7 +236,7 @@ func (r *combination) sorted() *rdb.Value {
 	return result
 }
 
-// combineSorted is ZUNION, ZINTER and ZDIFF with their kin. The argument with the number of keys stands at a place.
+// combineSorted implements ZUNION, ZINTER, ZDIFF and their variants. at is the position of numkeys.
 func (c *Context) combineSorted(combine func(*combination), at int) {
 	count, ok := c.integer(c.Args[at])
 	switch rest := int64(len(c.Args) - at - 1); {
@@ -268,7 +269,7 @@ func (c *Context) combineSorted(combine func(*combination), at int) {
 	}
 }
 
-// readSources takes the values of some keys, or writes an error reply. What is not there is empty.
+// readSources reads the input keys, or writes an error reply. An absent key is empty.
 func (c *Context) readSources(r *combination, keys [][]byte) bool {
 	for _, key := range keys {
 		if value, found := c.read(key); found && value.Type() != keyspace.SortedSet && value.Type() != keyspace.PlainSet {
@@ -276,7 +277,7 @@ func (c *Context) readSources(r *combination, keys [][]byte) bool {
 			return false
 		}
 	}
-	// To look at a key that has ended changes the Space, so the values are taken when all have been seen.
+	// Expiring a key invalidates earlier values, so fetch them only after all keys have been read.
 	for _, key := range keys {
 		value, _ := c.Space.Lookup(c.Slot, key, c.Wall)
 		r.sources = append(r.sources, source{Value: value, weight: one})
@@ -284,7 +285,7 @@ func (c *Context) readSources(r *combination, keys [][]byte) bool {
 	return true
 }
 
-// combinationOptions reads what stands behind the keys, or writes an error reply.
+// combinationOptions parses the options after the keys, or writes an error reply.
 func (c *Context) combinationOptions(r *combination, args [][]byte) (withScores, ok bool) {
 	cardinality, difference := c.Row.Name == "zintercard", c.Row.Name == "zdiff" || c.Row.Name == "zdiffstore"
 	for len(args) > 0 {

@@ -5,10 +5,10 @@ import (
 	"github.com/ember-cluster/ember/core/rdb"
 )
 
-var sortedRangeRows = []*Row{
+var sortedRangeSpecs = []*Spec{
 	{
 		Name: "zrange", Arity: -4, Flags: ReadOnly, Categories: SortedSetCategory, Keys: oneKey("RO access"),
-		Group: "sorted-set", Since: "1.2.0", Summary: "Returns a part of a sorted set, by indexes, scores or members.",
+		Group: "sorted-set", Since: "1.2.0", Summary: "Returns a range of a sorted set by rank, by score or lexicographically.",
 		Complexity: "O(log(N)+M) for M members that are returned",
 		Arguments: []Argument{
 			{Name: "key", Type: KeyArgument},
@@ -28,7 +28,7 @@ var sortedRangeRows = []*Row{
 		Name: "zrangestore", Arity: -5, Flags: Write | DenyOOM, Categories: SortedSetCategory,
 		Keys:     KeySpec{First: 1, Last: 2, Step: 1},
 		KeyParts: []KeySpec{oneKey("OW update"), {First: 2, Last: 2, Step: 1, Flags: "RO access"}},
-		Group:    "sorted-set", Since: "6.2.0", Summary: "Makes a sorted set of a part of another one.",
+		Group:    "sorted-set", Since: "6.2.0", Summary: "Stores a range of a sorted set.",
 		Complexity: "O(log(N)+M) for M members that are stored",
 		Arguments: []Argument{
 			{Name: "dst", Type: KeyArgument},
@@ -82,7 +82,7 @@ var sortedRangeRows = []*Row{
 	},
 	{
 		Name: "zrangebylex", Arity: -4, Flags: ReadOnly, Categories: SortedSetCategory, Keys: oneKey("RO access"),
-		Group: "sorted-set", Since: "2.8.9", Summary: "Returns the members of a sorted set in a range of texts, if all scores are the same.",
+		Group: "sorted-set", Since: "2.8.9", Summary: "Returns a lexicographic range of a sorted set whose scores are equal.",
 		Complexity:      "O(log(N)+M) for M members that are returned",
 		DeprecatedSince: "6.2.0", ReplacedBy: "`ZRANGE` with the `BYLEX` argument",
 		Arguments: []Argument{
@@ -94,11 +94,11 @@ var sortedRangeRows = []*Row{
 				{Name: "count", Type: IntegerArgument},
 			}},
 		},
-		Run: func(c *Context) { c.sortedRange(rangeOptions{by: byText, fixedBy: true, fixedOrder: true}) },
+		Run: func(c *Context) { c.sortedRange(rangeOptions{by: byLex, fixedBy: true, fixedOrder: true}) },
 	},
 	{
 		Name: "zrevrangebylex", Arity: -4, Flags: ReadOnly, Categories: SortedSetCategory, Keys: oneKey("RO access"),
-		Group: "sorted-set", Since: "2.8.9", Summary: "Returns the members of a sorted set in a range of texts, the last first, if all scores are the same.",
+		Group: "sorted-set", Since: "2.8.9", Summary: "Returns a lexicographic range of a sorted set whose scores are equal, in reverse order.",
 		Complexity:      "O(log(N)+M) for M members that are returned",
 		DeprecatedSince: "6.2.0", ReplacedBy: "`ZRANGE` with the `REV` and `BYLEX` arguments",
 		Arguments: []Argument{
@@ -111,12 +111,12 @@ var sortedRangeRows = []*Row{
 			}},
 		},
 		Run: func(c *Context) {
-			c.sortedRange(rangeOptions{by: byText, fixedBy: true, reverse: true, fixedOrder: true})
+			c.sortedRange(rangeOptions{by: byLex, fixedBy: true, reverse: true, fixedOrder: true})
 		},
 	},
 	{
 		Name: "zrevrange", Arity: -4, Flags: ReadOnly, Categories: SortedSetCategory, Keys: oneKey("RO access"),
-		Group: "sorted-set", Since: "1.2.0", Summary: "Returns a part of a sorted set by indexes, the highest scores first.",
+		Group: "sorted-set", Since: "1.2.0", Summary: "Returns a range of a sorted set by rank, highest score first.",
 		Complexity:      "O(log(N)+M) for M members that are returned",
 		DeprecatedSince: "6.2.0", ReplacedBy: "`ZRANGE` with the `REV` argument",
 		Arguments: []Argument{
@@ -140,18 +140,18 @@ var sortedRangeRows = []*Row{
 	},
 	{
 		Name: "zlexcount", Arity: 4, Flags: ReadOnly | Fast, Categories: SortedSetCategory, Keys: oneKey("RO access"),
-		Group: "sorted-set", Since: "2.8.9", Summary: "Returns how many members of a sorted set are in a range of texts, if all scores are the same.",
+		Group: "sorted-set", Since: "2.8.9", Summary: "Counts the members in a lexicographic range of a sorted set whose scores are equal.",
 		Complexity: "O(log(N)) in the number of members",
 		Arguments: []Argument{
 			{Name: "key", Type: KeyArgument},
 			{Name: "min", Type: StringArgument},
 			{Name: "max", Type: StringArgument},
 		},
-		Run: func(c *Context) { c.countRange(byText) },
+		Run: func(c *Context) { c.countRange(byLex) },
 	},
 	{
 		Name: "zremrangebyrank", Arity: 4, Flags: Write, Categories: SortedSetCategory, Keys: oneKey("RW delete"),
-		Group: "sorted-set", Since: "2.0.0", Summary: "Removes a part of a sorted set by indexes.",
+		Group: "sorted-set", Since: "2.0.0", Summary: "Removes a range of a sorted set by rank.",
 		Complexity: "O(log(N)+M) for M members that are removed",
 		Arguments: []Argument{
 			{Name: "key", Type: KeyArgument},
@@ -173,46 +173,47 @@ var sortedRangeRows = []*Row{
 	},
 	{
 		Name: "zremrangebylex", Arity: 4, Flags: Write, Categories: SortedSetCategory, Keys: oneKey("RW delete"),
-		Group: "sorted-set", Since: "2.8.9", Summary: "Removes the members of a sorted set in a range of texts, if all scores are the same.",
+		Group: "sorted-set", Since: "2.8.9", Summary: "Removes a lexicographic range of a sorted set whose scores are equal.",
 		Complexity: "O(log(N)+M) for M members that are removed",
 		Arguments: []Argument{
 			{Name: "key", Type: KeyArgument},
 			{Name: "min", Type: StringArgument},
 			{Name: "max", Type: StringArgument},
 		},
-		Run: func(c *Context) { c.removeRange(byText) },
+		Run: func(c *Context) { c.removeRange(byLex) },
 	},
 }
 
 const (
-	errScoreRange    Error = "ERR min or max is not a float"
-	errTextRange     Error = "ERR min or max not valid string range item"
-	errLimitByRank   Error = "ERR syntax error, LIMIT is only supported in combination with either BYSCORE or BYLEX"
-	errScoresByTexts Error = "ERR syntax error, WITHSCORES not supported in combination with BYLEX"
+	errScoreRange  Error = "ERR min or max is not a float"
+	errLexRange    Error = "ERR min or max not valid string range item"
+	errLimitByRank Error = "ERR syntax error, LIMIT is only supported in combination with either BYSCORE or BYLEX"
+	errScoresByLex Error = "ERR syntax error, WITHSCORES not supported in combination with BYLEX"
 )
 
-// rangeKind says what the ends of a range of a sorted set are.
+// rangeKind says how the bounds of a sorted set range are given.
 type rangeKind uint8
 
 const (
 	byRank rangeKind = iota
 	byScore
-	byText
+	byLex
 )
 
-// rangeOptions are what ZRANGE can be told, and what its kin are by their names.
+// rangeOptions are the options of ZRANGE. Its variants imply some of them.
 type rangeOptions struct {
 	by rangeKind
 	// reverse begins at the high end.
 	reverse bool
-	// fixedBy and fixedOrder say that by and reverse cannot be chosen, or have been.
+	// fixedBy and fixedOrder are set once by and reverse are determined, by the command or by an
+	// option.
 	fixedBy, fixedOrder bool
 	store, withScores   bool
-	// offset and limit choose among the members of the range; a negative limit is none.
+	// offset and limit are the arguments of LIMIT. A negative limit means all.
 	offset, limit int64
 }
 
-// parse reads the options, or writes an error reply.
+// parse parses the options, or writes an error reply.
 func (o *rangeOptions) parse(c *Context, args [][]byte) bool {
 	o.limit = -1
 	for i := 0; i < len(args); i++ {
@@ -231,7 +232,7 @@ func (o *rangeOptions) parse(c *Context, args [][]byte) bool {
 		case isWord(word, "rev") && !o.fixedOrder:
 			o.reverse, o.fixedOrder = true, true
 		case isWord(word, "bylex") && !o.fixedBy:
-			o.by, o.fixedBy = byText, true
+			o.by, o.fixedBy = byLex, true
 		case isWord(word, "byscore") && !o.fixedBy:
 			o.by, o.fixedBy = byScore, true
 		default:
@@ -243,14 +244,14 @@ func (o *rangeOptions) parse(c *Context, args [][]byte) bool {
 	case o.limit != -1 && o.by == byRank:
 		c.fail(errLimitByRank)
 		return false
-	case o.withScores && o.by == byText:
-		c.fail(errScoresByTexts)
+	case o.withScores && o.by == byLex:
+		c.fail(errScoresByLex)
 		return false
 	}
 	return true
 }
 
-// sortedRange is ZRANGE with all its kin.
+// sortedRange implements ZRANGE and its variants.
 func (c *Context) sortedRange(o rangeOptions) {
 	args := c.Args[1:]
 	if o.store {
@@ -282,7 +283,7 @@ func (c *Context) sortedRange(o rangeOptions) {
 	c.writeRange(set, first, count, &o)
 }
 
-// limited applies LIMIT to a range that begins with a number, counted from where the range's order begins.
+// limited applies LIMIT to a range. first counts from the end at which the iteration starts.
 func (o *rangeOptions) limited(first, count int) (int, int) {
 	if o.offset < 0 || o.offset >= int64(count) {
 		return 0, 0
@@ -295,7 +296,8 @@ func (o *rangeOptions) limited(first, count int) (int, int) {
 	return first + offset, count
 }
 
-// rangeRows visits so many members from one on, whose number is counted from the end if they are to come in reverse.
+// rangeRows visits count members, starting at index first, which counts from the end if reverse is
+// set.
 func rangeRows(set keyspace.Value, first, count int, reverse bool, visit func(keyspace.Row)) {
 	if reverse {
 		first = set.Count() - 1 - first
@@ -327,7 +329,7 @@ func (c *Context) writeRange(set keyspace.Value, first, count int, o *rangeOptio
 
 func (c *Context) storeRange(set keyspace.Value, first, count int, reverse bool) {
 	stored := rdb.Value{Kind: keyspace.SortedSet}
-	members := newTexts(count)
+	members := newElementCopies(count)
 	rangeRows(set, first, count, reverse, func(row keyspace.Row) {
 		members.add(row.Element())
 		stored.Scores = append(stored.Scores, row.Score())
@@ -336,21 +338,21 @@ func (c *Context) storeRange(set keyspace.Value, first, count int, reverse bool)
 	c.store(&stored)
 }
 
-// span is a range of a sorted set: between two indexes or two bounds.
+// span is a range of a sorted set, between two indexes or two bounds.
 type span struct {
 	by         rangeKind
 	start, end int64
-	low, high  edgeOfSpan
+	low, high  spanBound
 }
 
-// edgeOfSpan is an end of a range, which may be that of the whole set.
-type edgeOfSpan struct {
+// spanBound is a bound of a span. first and last stand for the ends of the whole set.
+type spanBound struct {
 	bound       keyspace.Bound
 	first, last bool
 }
 
-// rank returns how many members come before the end.
-func (e *edgeOfSpan) rank(set keyspace.Value) int {
+// rank returns the number of members before the bound.
+func (e *spanBound) rank(set keyspace.Value) int {
 	switch {
 	case e.first:
 		return 0
@@ -360,7 +362,8 @@ func (e *edgeOfSpan) rank(set keyspace.Value) int {
 	return set.Rank(e.bound)
 }
 
-// in returns the first member of the range and how many there are. The number is counted from the end in reverse.
+// in returns the index of the span's first member, and the number of members. The index counts from
+// the end if reverse is set.
 func (s *span) in(set keyspace.Value, reverse bool) (first, count int) {
 	if s.by == byRank {
 		return clampElements(s.start, s.end, set.Count())
@@ -375,7 +378,7 @@ func (s *span) in(set keyspace.Value, reverse bool) (first, count int) {
 	return from, to - from
 }
 
-// parseSpan reads the ends of a range, or writes an error reply.
+// parseSpan parses the bounds of a range, or writes an error reply.
 func (c *Context) parseSpan(by rangeKind, low, high []byte) (s span, ok bool) {
 	s.by = by
 	switch by {
@@ -394,14 +397,14 @@ func (c *Context) parseSpan(by rangeKind, low, high []byte) (s span, ok bool) {
 		}
 		return s, true
 	}
-	if !s.low.parseText(low, false) || !s.high.parseText(high, true) {
-		c.fail(errTextRange)
+	if !s.low.parseLex(low, false) || !s.high.parseLex(high, true) {
+		c.fail(errLexRange)
 		return s, false
 	}
 	return s, true
 }
 
-// parseScoreBound reads an end of a range of scores, which does not belong to it behind a bracket.
+// parseScoreBound parses a score bound, which a leading "(" makes exclusive.
 func parseScoreBound(text []byte, high bool) (keyspace.Bound, bool) {
 	exclusive := len(text) > 0 && text[0] == '('
 	if exclusive {
@@ -414,8 +417,8 @@ func parseScoreBound(text []byte, high bool) (keyspace.Bound, bool) {
 	return keyspace.BeforeScore(score), ok
 }
 
-// parseText reads an end of a range of texts.
-func (e *edgeOfSpan) parseText(text []byte, high bool) bool {
+// parseLex parses a lexicographic bound.
+func (e *spanBound) parseLex(text []byte, high bool) bool {
 	switch {
 	case string(text) == "-":
 		e.first = true
@@ -433,7 +436,7 @@ func (e *edgeOfSpan) parseText(text []byte, high bool) bool {
 	return true
 }
 
-// countRange is ZCOUNT and ZLEXCOUNT.
+// countRange implements ZCOUNT and ZLEXCOUNT.
 func (c *Context) countRange(by rangeKind) {
 	span, ok := c.parseSpan(by, c.Args[2], c.Args[3])
 	if !ok {
@@ -445,7 +448,7 @@ func (c *Context) countRange(by rangeKind) {
 	}
 }
 
-// removeRange is ZREMRANGEBYRANK, BYSCORE and BYLEX.
+// removeRange implements ZREMRANGEBYRANK, ZREMRANGEBYSCORE and ZREMRANGEBYLEX.
 func (c *Context) removeRange(by rangeKind) {
 	span, ok := c.parseSpan(by, c.Args[2], c.Args[3])
 	if !ok {
@@ -468,8 +471,8 @@ func (c *Context) removeRange(by rangeKind) {
 	c.Reply.Int(int64(count))
 }
 
-// removeMembers takes members out of a sorted set, from the one with a number on. The effect names the first and the last: numbers would mean nothing
-// where a part of the set is not yet.
+// removeMembers removes count members, starting at index first. The mutation names the first and
+// last member, because indexes would be wrong on a node that has received only part of the set.
 func (c *Context) removeMembers(key []byte, set keyspace.Value, first, count int) {
 	from := set.Row(first)
 	value := keyspace.AppendEnd(c.elements[:0], from.Score(), from.Text(&c.scratch))

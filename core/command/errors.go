@@ -11,33 +11,33 @@ type Error string
 // Error returns the text.
 func (e Error) Error() string { return string(e) }
 
-// The error replies that more than one command gives.
+// Error replies that several commands use.
 const (
 	errSyntax     Error = "ERR syntax error"
 	errNotInteger Error = "ERR value is not an integer or out of range"
 	errWrongType  Error = "WRONGTYPE Operation against a key holding the wrong kind of value"
-	// errNotInteger32 is the same for an integer that has to fit into 32 bits.
+	// errNotInteger32 is errNotInteger for a 32-bit integer.
 	errNotInteger32 Error = "ERR value is out of range, value must between -2147483648 and 2147483647"
 )
 
-// maxQuoted is how much of a client's own words an error repeats, in bytes.
+// maxQuoted is the number of bytes of client input that an error message repeats.
 const maxQuoted = 128
 
-// Refusal returns the error for a command that cannot be executed as it stands: row is what Resolve has returned for
-// it, and is nil or does not fit the arguments.
-func Refusal(args [][]byte, row *Row) error {
+// Refusal returns the error for a command that is unknown or has the wrong arity. spec is the
+// result of Resolve.
+func Refusal(args [][]byte, spec *Spec) error {
 	switch {
-	case row == nil:
+	case spec == nil:
 		return unknown(args)
-	case !row.ArityFits(len(args)):
-		return WrongArity(row)
+	case !spec.ArityFits(len(args)):
+		return WrongArity(spec)
 	}
 	return errSyntax
 }
 
 // WrongArity returns the error for a command with too few or too many arguments.
-func WrongArity(row *Row) error {
-	return Error("ERR wrong number of arguments for '" + row.Name + "' command")
+func WrongArity(spec *Spec) error {
+	return Error("ERR wrong number of arguments for '" + spec.Name + "' command")
 }
 
 func unknown(args [][]byte) error {
@@ -47,8 +47,8 @@ func unknown(args [][]byte) error {
 	return UnknownCommand(args)
 }
 
-// UnknownCommand returns the error for a command that there is not. It repeats the first arguments, about 128 bytes of
-// them.
+// UnknownCommand returns the error for an unknown command. It repeats about 128 bytes of the
+// arguments.
 func UnknownCommand(args [][]byte) error {
 	var text strings.Builder
 	text.WriteString("ERR unknown command '")
@@ -71,18 +71,19 @@ func UnknownCommand(args [][]byte) error {
 	return Error(text.String())
 }
 
-func unknownSubcommand(container *Row, name []byte) error {
+func unknownSubcommand(container *Spec, name []byte) error {
 	return Error("ERR unknown subcommand '" + string(quotable(name, maxQuoted)) +
 		"'. Try " + strings.ToUpper(container.Name) + " HELP.")
 }
 
-// wrongSubcommandSyntax returns the error of a subcommand that takes fewer arguments than its arity allows.
+// wrongSubcommandSyntax returns the error for a subcommand whose arguments fit its arity but not
+// its syntax.
 func wrongSubcommandSyntax(args [][]byte) error {
 	return Error("ERR unknown subcommand or wrong number of arguments for '" + string(quotable(args[1], maxQuoted)) +
 		"'. Try " + strings.ToUpper(string(args[0])) + " HELP.")
 }
 
-// quotable returns the first bytes of text, up to a limit or to the NUL that ends a C string.
+// quotable truncates text at limit or at the first NUL, like a C string.
 func quotable(text []byte, limit int) []byte {
 	text = text[:min(len(text), limit)]
 	if end := bytes.IndexByte(text, 0); end >= 0 {

@@ -16,7 +16,7 @@ var streamsArguments = Argument{Name: "streams", Type: Block, Token: "STREAMS", 
 	{Name: "id", Type: StringArgument, Multiple: true},
 }}
 
-// streamsKeys is the specification of their keys, from a place on.
+// streamsKeys returns the KeySpec of those commands, for a STREAMS keyword at or after from.
 func streamsKeys(from int) KeySpec {
 	return KeySpec{First: from, Last: -1, Step: 1, Limit: 2, Flags: "RO access", Keyword: "STREAMS"}
 }
@@ -28,7 +28,7 @@ var (
 	countArgument    = Argument{Name: "count", Type: IntegerArgument, Token: "COUNT", Optional: true}
 )
 
-var streamRows = []*Row{
+var streamSpecs = []*Spec{
 	{
 		Name: "xadd", Arity: -5, Flags: Write | DenyOOM | Fast, Categories: StreamCategory,
 		Keys:  KeySpec{First: 1, Last: 1, Step: 1, Flags: "RW update", Notes: "UPDATE instead of INSERT because of the optional trimming feature"},
@@ -56,7 +56,7 @@ var streamRows = []*Row{
 	},
 	{
 		Name: "xdel", Arity: -3, Flags: Write | Fast, Categories: StreamCategory, Keys: oneKey("RW delete"),
-		Group: "stream", Since: "5.0.0", Summary: "Removes entries from a stream, and returns how many there were.",
+		Group: "stream", Since: "5.0.0", Summary: "Removes entries from a stream, and returns how many existed.",
 		Complexity: "O(log(N)) for each entry",
 		Arguments:  []Argument{{Name: "key", Type: KeyArgument}, {Name: "id", Type: StringArgument, Multiple: true}},
 		Run:        streamDelete,
@@ -69,7 +69,7 @@ var streamRows = []*Row{
 	},
 	{
 		Name: "xrange", Arity: -4, Flags: ReadOnly, Categories: StreamCategory, Keys: oneKey("RO access"),
-		Group: "stream", Since: "5.0.0", Summary: "Returns the entries of a stream from one ID to another.",
+		Group: "stream", Since: "5.0.0", Summary: "Returns the entries of a stream in a range of IDs.",
 		Complexity: "O(log(N)+M) for M entries that are returned",
 		Arguments: []Argument{
 			{Name: "key", Type: KeyArgument}, {Name: "start", Type: StringArgument}, {Name: "end", Type: StringArgument}, countArgument,
@@ -78,7 +78,7 @@ var streamRows = []*Row{
 	},
 	{
 		Name: "xrevrange", Arity: -4, Flags: ReadOnly, Categories: StreamCategory, Keys: oneKey("RO access"),
-		Group: "stream", Since: "5.0.0", Summary: "Returns the entries of a stream from one ID back to another.",
+		Group: "stream", Since: "5.0.0", Summary: "Returns the entries of a stream in a range of IDs, in reverse order.",
 		Complexity: "O(log(N)+M) for M entries that are returned",
 		Arguments: []Argument{
 			{Name: "key", Type: KeyArgument}, {Name: "end", Type: StringArgument}, {Name: "start", Type: StringArgument}, countArgument,
@@ -87,7 +87,7 @@ var streamRows = []*Row{
 	},
 	{
 		Name: "xsetid", Arity: -3, Flags: Write | DenyOOM | Fast, Categories: StreamCategory, Keys: oneKey("RW update"),
-		Group: "stream", Since: "5.0.0", Summary: "Sets the last ID of a stream, behind which the next one comes.", Complexity: "O(1)",
+		Group: "stream", Since: "5.0.0", Summary: "Sets the last generated ID of a stream.", Complexity: "O(1)",
 		Arguments: []Argument{
 			{Name: "key", Type: KeyArgument}, {Name: "last-id", Type: StringArgument},
 			{Name: "entries-added", Type: IntegerArgument, Token: "ENTRIESADDED", Since: "7.0.0", Optional: true},
@@ -97,7 +97,7 @@ var streamRows = []*Row{
 	},
 	{
 		Name: "xread", Arity: -4, Flags: ReadOnly | Blocking, Categories: StreamCategory, Keys: streamsKeys(1), FindKeys: streamKeys,
-		Group: "stream", Since: "5.0.0", Summary: "Returns the entries of streams behind given IDs. It can wait until there are any.",
+		Group: "stream", Since: "5.0.0", Summary: "Returns the entries of streams after given IDs, and optionally blocks until there are any.",
 		Complexity: "O(log(N)+M) for M entries that are returned",
 		Arguments: []Argument{
 			countArgument,
@@ -108,7 +108,7 @@ var streamRows = []*Row{
 	},
 	{
 		Name: "xreadgroup", Arity: -7, Flags: Write | Blocking, Categories: StreamCategory, Keys: streamsKeys(4), FindKeys: streamKeys,
-		Group: "stream", Since: "5.0.0", Summary: "Returns entries of streams that no other consumer of the group gets. It can wait until there are any.",
+		Group: "stream", Since: "5.0.0", Summary: "Reads stream entries for a consumer in a group, and optionally blocks until there are any.",
 		Complexity: "O(log(N)+M) for M entries that are returned",
 		Arguments: []Argument{
 			{Name: "group-block", Type: Block, Token: "GROUP", Arguments: []Argument{groupArgument, consumerArgument}},
@@ -121,7 +121,7 @@ var streamRows = []*Row{
 	},
 	{
 		Name: "xack", Arity: -4, Flags: Write | Fast, Categories: StreamCategory, Keys: oneKey("RW update"),
-		Group: "stream", Since: "5.0.0", Summary: "Says that entries have been dealt with, and returns how many of them were pending.",
+		Group: "stream", Since: "5.0.0", Summary: "Acknowledges entries, and returns how many were pending.",
 		Complexity: "O(log(N)) for each entry",
 		Arguments:  []Argument{{Name: "key", Type: KeyArgument}, groupArgument, {Name: "id", Type: StringArgument, Multiple: true}},
 		Run:        streamAcknowledge,
@@ -129,7 +129,7 @@ var streamRows = []*Row{
 	{
 		Name: "xpending", Arity: -3, Flags: ReadOnly, Categories: StreamCategory, Keys: oneKey("RO access"),
 		Tips:  []string{"nondeterministic_output"},
-		Group: "stream", Since: "5.0.0", Summary: "Tells which entries were delivered to a group and are not acknowledged.",
+		Group: "stream", Since: "5.0.0", Summary: "Returns a group's entries that were delivered but not acknowledged.",
 		Complexity: "O(log(N)+M) for M entries that are returned, or looked at if IDLE is given; O(C) for C consumers without a range",
 		Arguments: []Argument{
 			{Name: "key", Type: KeyArgument}, groupArgument,
@@ -144,7 +144,7 @@ var streamRows = []*Row{
 	{
 		Name: "xclaim", Arity: -6, Flags: Write | Fast, Categories: StreamCategory, Keys: oneKey("RW update"),
 		Tips:  []string{"nondeterministic_output"},
-		Group: "stream", Since: "5.0.0", Summary: "Gives pending entries to another consumer.", Complexity: "O(log(N)) for each entry",
+		Group: "stream", Since: "5.0.0", Summary: "Transfers pending entries to a consumer.", Complexity: "O(log(N)) for each entry",
 		Arguments: []Argument{
 			{Name: "key", Type: KeyArgument}, groupArgument, consumerArgument, {Name: "min-idle-time", Type: StringArgument},
 			{Name: "id", Type: StringArgument, Multiple: true},
@@ -160,7 +160,7 @@ var streamRows = []*Row{
 	{
 		Name: "xautoclaim", Arity: -6, Flags: Write | Fast, Categories: StreamCategory, Keys: oneKey("RW delete"),
 		Tips:  []string{"nondeterministic_output"},
-		Group: "stream", Since: "6.2.0", Summary: "Gives entries that have been pending for long to another consumer.",
+		Group: "stream", Since: "6.2.0", Summary: "Transfers idle pending entries to a consumer.",
 		Complexity: "O(log(N)+M) for M pending entries that are looked at",
 		Arguments: []Argument{
 			{Name: "key", Type: KeyArgument}, groupArgument, consumerArgument, {Name: "min-idle-time", Type: StringArgument},
@@ -171,13 +171,13 @@ var streamRows = []*Row{
 	},
 	{
 		Name: "xgroup", Arity: -2,
-		Group: "stream", Since: "5.0.0", Summary: "Commands that manage groups of consumers.", Complexity: "Depends on the subcommand.",
-		Subcommands: groupRows,
+		Group: "stream", Since: "5.0.0", Summary: "Manages consumer groups.", Complexity: "Depends on the subcommand.",
+		Subcommands: groupSpecs,
 	},
 	{
 		Name: "xinfo", Arity: -2,
-		Group: "stream", Since: "5.0.0", Summary: "Commands that describe streams.", Complexity: "Depends on the subcommand.",
-		Subcommands: []*Row{
+		Group: "stream", Since: "5.0.0", Summary: "Inspects streams and consumer groups.", Complexity: "Depends on the subcommand.",
+		Subcommands: []*Spec{
 			{
 				Name: "xinfo|stream", Arity: -3, Flags: ReadOnly, Categories: StreamCategory, Keys: subcommandKey("RO access"),
 				Group: "stream", Since: "5.0.0", Summary: "Describes a stream.", Complexity: "O(1)",
@@ -200,16 +200,16 @@ var streamRows = []*Row{
 				Arguments: []Argument{{Name: "key", Type: KeyArgument}, groupArgument},
 				Run:       streamConsumersInfo,
 			},
-			helpRow("xinfo", "stream", "5.0.0", StreamCategory),
+			helpSpec("xinfo", "stream", "5.0.0", StreamCategory),
 		},
 	},
 }
 
-// groupRows are the subcommands of XGROUP.
-var groupRows = []*Row{
+// groupSpecs are the subcommands of XGROUP.
+var groupSpecs = []*Spec{
 	{
 		Name: "xgroup|create", Arity: -5, Flags: Write | DenyOOM, Categories: StreamCategory, Keys: subcommandKey("RW insert"),
-		Group: "stream", Since: "5.0.0", Summary: "Creates a group that reads a stream from behind an ID on.", Complexity: "O(1)",
+		Group: "stream", Since: "5.0.0", Summary: "Creates a consumer group that starts reading after an ID.", Complexity: "O(1)",
 		Arguments: []Argument{
 			{Name: "key", Type: KeyArgument}, groupArgument, groupStart,
 			{Name: "mkstream", Type: TokenArgument, Token: "MKSTREAM", Optional: true},
@@ -219,7 +219,7 @@ var groupRows = []*Row{
 	},
 	{
 		Name: "xgroup|setid", Arity: -5, Flags: Write, Categories: StreamCategory, Keys: subcommandKey("RW update"),
-		Group: "stream", Since: "5.0.0", Summary: "Sets the ID from behind which a group reads on.", Complexity: "O(1)",
+		Group: "stream", Since: "5.0.0", Summary: "Sets the last delivered ID of a group.", Complexity: "O(1)",
 		Arguments: []Argument{
 			{Name: "key", Type: KeyArgument}, groupArgument, groupStart,
 			{Name: "entries-read", Type: IntegerArgument, Token: "ENTRIESREAD", Since: "7.0.0", Optional: true},
@@ -228,7 +228,7 @@ var groupRows = []*Row{
 	},
 	{
 		Name: "xgroup|destroy", Arity: 4, Flags: Write, Categories: StreamCategory, Keys: subcommandKey("RW delete"),
-		Group: "stream", Since: "5.0.0", Summary: "Removes a group with its consumers and what is pending.", Complexity: "O(1)",
+		Group: "stream", Since: "5.0.0", Summary: "Deletes a group with its consumers and pending entries.", Complexity: "O(1)",
 		Arguments: []Argument{{Name: "key", Type: KeyArgument}, groupArgument},
 		Run:       groupDestroy,
 	},
@@ -245,7 +245,7 @@ var groupRows = []*Row{
 		Arguments:  []Argument{{Name: "key", Type: KeyArgument}, groupArgument, consumerArgument},
 		Run:        groupDeleteConsumer,
 	},
-	helpRow("xgroup", "stream", "5.0.0", StreamCategory),
+	helpSpec("xgroup", "stream", "5.0.0", StreamCategory),
 }
 
 var groupStart = Argument{Name: "id-selector", Type: OneOf, Arguments: []Argument{idArgument, {Name: "new-id", Type: TokenArgument, Token: "$"}}}

@@ -1,6 +1,6 @@
 package command
 
-// The arguments of the commands for fields that end.
+// The arguments of the field expiry commands.
 var (
 	fieldsArgument = Argument{Name: "fields", Type: Block, Token: "FIELDS", Arguments: []Argument{
 		{Name: "numfields", Type: IntegerArgument},
@@ -17,9 +17,9 @@ var (
 	}
 )
 
-// expireFieldsRow is HEXPIRE or one of its kin.
-func expireFieldsRow(name, summary string, unit expiryUnit, time Argument) *Row {
-	return &Row{
+// expireFieldsSpec returns a command of the HEXPIRE family.
+func expireFieldsSpec(name, summary string, unit expiryUnit, time Argument) *Spec {
+	return &Spec{
 		Name: name, Arity: -6, Flags: Write | DenyOOM | Fast, Event: "hexpire", Categories: HashCategory, Keys: oneKey("RW update"),
 		Group: "hash", Since: "7.4.0", Summary: summary, Complexity: "O(N) in the number of fields",
 		Arguments: []Argument{{Name: "key", Type: KeyArgument}, time, fieldCondition, fieldsArgument},
@@ -27,42 +27,42 @@ func expireFieldsRow(name, summary string, unit expiryUnit, time Argument) *Row 
 	}
 }
 
-// fieldTimesRow is HTTL or one of its kin.
-func fieldTimesRow(name, summary string, unit expiryUnit) *Row {
-	row := &Row{
+// fieldTimesSpec returns a command of the HTTL family.
+func fieldTimesSpec(name, summary string, unit expiryUnit) *Spec {
+	spec := &Spec{
 		Name: name, Arity: -5, Flags: ReadOnly | Fast, Categories: HashCategory, Keys: oneKey("RO access"),
 		Group: "hash", Since: "7.4.0", Summary: summary, Complexity: "O(N) in the number of fields",
 		Arguments: []Argument{{Name: "key", Type: KeyArgument}, fieldsArgument},
 		Run:       func(c *Context) { c.fieldTimes(unit) },
 	}
 	if !unit.absolute {
-		row.Tips = []string{"nondeterministic_output"}
+		spec.Tips = []string{"nondeterministic_output"}
 	}
-	return row
+	return spec
 }
 
-var hashExpiryRows = []*Row{
-	expireFieldsRow("hexpire", "Lets fields of a hash end after some seconds.", expiryUnit{set: true, seconds: true},
+var hashExpirySpecs = []*Spec{
+	expireFieldsSpec("hexpire", "Sets the time to live of hash fields in seconds.", expiryUnit{set: true, seconds: true},
 		Argument{Name: "seconds", Type: IntegerArgument}),
-	expireFieldsRow("hpexpire", "Lets fields of a hash end after some milliseconds.", expiryUnit{set: true},
+	expireFieldsSpec("hpexpire", "Sets the time to live of hash fields in milliseconds.", expiryUnit{set: true},
 		Argument{Name: "milliseconds", Type: IntegerArgument}),
-	expireFieldsRow("hexpireat", "Lets fields of a hash end at a Unix time in seconds.", expiryUnit{set: true, seconds: true, absolute: true},
+	expireFieldsSpec("hexpireat", "Sets hash fields to expire at a Unix time in seconds.", expiryUnit{set: true, seconds: true, absolute: true},
 		Argument{Name: "unix-time-seconds", Type: TimeArgument}),
-	expireFieldsRow("hpexpireat", "Lets fields of a hash end at a Unix time in milliseconds.", expiryUnit{set: true, absolute: true},
+	expireFieldsSpec("hpexpireat", "Sets hash fields to expire at a Unix time in milliseconds.", expiryUnit{set: true, absolute: true},
 		Argument{Name: "unix-time-milliseconds", Type: TimeArgument}),
-	fieldTimesRow("httl", "Returns how many seconds fields of a hash have left.", expiryUnit{seconds: true}),
-	fieldTimesRow("hpttl", "Returns how many milliseconds fields of a hash have left.", expiryUnit{}),
-	fieldTimesRow("hexpiretime", "Returns when fields of a hash end, as Unix times in seconds.", expiryUnit{seconds: true, absolute: true}),
-	fieldTimesRow("hpexpiretime", "Returns when fields of a hash end, as Unix times in milliseconds.", expiryUnit{absolute: true}),
+	fieldTimesSpec("httl", "Returns the time to live of hash fields in seconds.", expiryUnit{seconds: true}),
+	fieldTimesSpec("hpttl", "Returns the time to live of hash fields in milliseconds.", expiryUnit{}),
+	fieldTimesSpec("hexpiretime", "Returns the expiry of hash fields as Unix times in seconds.", expiryUnit{seconds: true, absolute: true}),
+	fieldTimesSpec("hpexpiretime", "Returns the expiry of hash fields as Unix times in milliseconds.", expiryUnit{absolute: true}),
 	{
 		Name: "hpersist", Arity: -5, Flags: Write | Fast, Categories: HashCategory, Keys: oneKey("RW update"),
-		Group: "hash", Since: "7.4.0", Summary: "Lets fields of a hash not end any more.", Complexity: "O(N) in the number of fields",
+		Group: "hash", Since: "7.4.0", Summary: "Removes the expiry of hash fields.", Complexity: "O(N) in the number of fields",
 		Arguments: []Argument{{Name: "key", Type: KeyArgument}, fieldsArgument},
 		Run:       persistFields,
 	},
 	{
 		Name: "hgetex", Arity: -5, Flags: Write | Fast, Categories: HashCategory, Keys: oneKey("RW access update"),
-		Group: "hash", Since: "8.0.0", Summary: "Returns the values of fields of a hash, and may change when they end.",
+		Group: "hash", Since: "8.0.0", Summary: "Returns the values of hash fields, and optionally changes their expiry.",
 		Complexity: "O(N) in the number of fields",
 		Arguments: []Argument{
 			{Name: "key", Type: KeyArgument},
@@ -80,7 +80,7 @@ var hashExpiryRows = []*Row{
 	},
 	{
 		Name: "hsetex", Arity: -6, Flags: Write | DenyOOM | Fast, Categories: HashCategory, Keys: oneKey("RW update"),
-		Group: "hash", Since: "8.0.0", Summary: "Sets fields of a hash, and when they end.",
+		Group: "hash", Since: "8.0.0", Summary: "Sets hash fields, and optionally their expiry.",
 		Complexity: "O(N) in the number of fields",
 		Arguments: []Argument{
 			{Name: "key", Type: KeyArgument},

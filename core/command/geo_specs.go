@@ -3,9 +3,9 @@ package command
 // geoUnits are the units of distances.
 var geoUnits = Argument{Name: "unit", Type: OneOf, Arguments: []Argument{token("M", ""), token("KM", ""), token("FT", ""), token("MI", "")}}
 
-// What the arguments of several commands have in common.
+// Arguments that several commands share.
 var (
-	geoPlace = []Argument{{Name: "longitude", Type: DoubleArgument}, {Name: "latitude", Type: DoubleArgument}}
+	geoPoint = []Argument{{Name: "longitude", Type: DoubleArgument}, {Name: "latitude", Type: DoubleArgument}}
 	geoOrder = Argument{Name: "order", Type: OneOf, Optional: true, Arguments: []Argument{token("ASC", ""), token("DESC", "")}}
 	geoCount = Argument{Name: "count", Type: Block, Optional: true, Arguments: []Argument{
 		{Name: "count", Type: IntegerArgument, Token: "COUNT"},
@@ -19,7 +19,7 @@ var (
 	geoShape = []Argument{
 		{Name: "from", Type: OneOf, Arguments: []Argument{
 			{Name: "member", Type: StringArgument, Token: "FROMMEMBER"},
-			{Name: "longitude_latitude", Type: Block, Token: "FROMLONLAT", Arguments: geoPlace},
+			{Name: "longitude_latitude", Type: Block, Token: "FROMLONLAT", Arguments: geoPoint},
 		}},
 		{Name: "by", Type: OneOf, Arguments: []Argument{
 			{Name: "circle", Type: Block, Arguments: []Argument{{Name: "radius", Type: DoubleArgument, Token: "BYRADIUS"}, geoUnits}},
@@ -35,7 +35,7 @@ var (
 	}
 )
 
-// geoArguments returns the arguments of a command on a key.
+// geoArguments returns a key argument followed by the groups.
 func geoArguments(groups ...[]Argument) []Argument {
 	all := []Argument{{Name: "key", Type: KeyArgument}}
 	for _, group := range groups {
@@ -52,7 +52,7 @@ var (
 	geoWanted = []Argument{geoCount, geoOrder}
 )
 
-// storeParts are the keys of GEORADIUS and its like, which has its options from a place on.
+// storeParts returns the key specifications of a GEORADIUS command whose options start at from.
 func storeParts(from int) []KeySpec {
 	return []KeySpec{
 		oneKey("RO access"),
@@ -61,7 +61,8 @@ func storeParts(from int) []KeySpec {
 	}
 }
 
-// storeKeys returns where the keys are that stand behind STORE and STOREDIST, from an argument on.
+// storeKeys returns an OptionKeys function that finds the keys after STORE and STOREDIST, starting
+// at from.
 func storeKeys(from int) func(args [][]byte) (int, int) {
 	return func(args [][]byte) (first, second int) {
 		store, distances := 0, 0
@@ -82,16 +83,16 @@ func storeKeys(from int) func(args [][]byte) (int, int) {
 	}
 }
 
-var geoRows = []*Row{
+var geoSpecs = []*Spec{
 	{
 		Name: "geoadd", Arity: -5, Flags: Write | DenyOOM, Event: "zadd", Categories: GeoCategory, Keys: oneKey("RW update"),
-		Group: "geo", Since: "3.2.0", Summary: "Adds members with their places to a sorted set.",
+		Group: "geo", Since: "3.2.0", Summary: "Adds members with coordinates to a sorted set.",
 		Complexity: "O(log(N)) for each member",
 		Arguments: []Argument{
 			{Name: "key", Type: KeyArgument},
 			{Name: "condition", Type: OneOf, Since: "6.2.0", Optional: true, Arguments: []Argument{token("NX", ""), token("XX", "")}},
 			{Name: "change", Type: TokenArgument, Token: "CH", Since: "6.2.0", Optional: true},
-			{Name: "longitude_latitude_member", Type: Block, Multiple: true, Arguments: append(geoPlace[:2:2], geoMember...)},
+			{Name: "longitude_latitude_member", Type: Block, Multiple: true, Arguments: append(geoPoint[:2:2], geoMember...)},
 		},
 		Run: geoAdd,
 	},
@@ -107,7 +108,7 @@ var geoRows = []*Row{
 	},
 	{
 		Name: "geohash", Arity: -2, Flags: ReadOnly, Categories: GeoCategory, Keys: oneKey("RO access"),
-		Group: "geo", Since: "3.2.0", Summary: "Returns the places of members as geohashes, of 11 letters.",
+		Group: "geo", Since: "3.2.0", Summary: "Returns the positions of members as 11-character geohashes.",
 		Complexity: "O(log(N)) for each member",
 		Arguments:  []Argument{{Name: "key", Type: KeyArgument}, {Name: "member", Type: StringArgument, Multiple: true}},
 		Run:        geoHashes,
@@ -124,47 +125,47 @@ var geoRows = []*Row{
 		Group: "geo", Since: "6.2.0", Summary: "Returns the members within a circle or a box.",
 		Complexity: geoComplexity,
 		Arguments:  geoArguments(geoShape, geoDetails),
-		Run:        func(c *Context) { c.searchPlaces(1, 2) },
+		Run:        func(c *Context) { c.geoSearch(1, 2) },
 	},
 	{
 		Name: "geosearchstore", Arity: -8, Flags: Write | DenyOOM, Categories: GeoCategory,
 		Keys:     KeySpec{First: 1, Last: 2, Step: 1},
 		KeyParts: []KeySpec{oneKey("OW update"), {First: 2, Last: 2, Step: 1, Flags: "RO access"}},
-		Group:    "geo", Since: "6.2.0", Summary: "Makes a sorted set of the members within a circle or a box.",
+		Group:    "geo", Since: "6.2.0", Summary: "Stores the members within a circle or a box in a sorted set.",
 		Complexity: geoComplexity,
 		Arguments: append([]Argument{{Name: "destination", Type: KeyArgument}, {Name: "source", Type: KeyArgument, KeySpec: 1}},
 			append(geoShape[:4:4], Argument{Name: "storedist", Type: TokenArgument, Token: "STOREDIST", Optional: true})...),
-		Run: func(c *Context) { c.searchPlaces(2, 3) },
+		Run: func(c *Context) { c.geoSearch(2, 3) },
 	},
 	{
 		Name: "georadius", Arity: -6, Flags: Write | DenyOOM, Event: "georadiusstore", Categories: GeoCategory,
 		Keys: oneKey(""), KeyParts: storeParts(6), OptionKeys: storeKeys(6),
-		Group: "geo", Since: "3.2.0", Summary: "Returns the members within a circle around a place, or stores them.",
+		Group: "geo", Since: "3.2.0", Summary: "Returns or stores the members within a radius of a point.",
 		Complexity: geoComplexity, DeprecatedSince: "6.2.0", ReplacedBy: "`GEOSEARCH` and `GEOSEARCHSTORE` with the `BYRADIUS` argument",
-		Arguments: geoArguments(geoPlace, geoRadius, geoDetails, geoWanted, geoStore),
-		Run:       func(c *Context) { c.searchPlaces(1, 6) },
+		Arguments: geoArguments(geoPoint, geoRadius, geoDetails, geoWanted, geoStore),
+		Run:       func(c *Context) { c.geoSearch(1, 6) },
 	},
 	{
 		Name: "georadius_ro", Arity: -6, Flags: ReadOnly, Categories: GeoCategory, Keys: oneKey("RO access"),
-		Group: "geo", Since: "3.2.10", Summary: "Returns the members within a circle around a place.",
+		Group: "geo", Since: "3.2.10", Summary: "Returns the members within a radius of a point.",
 		Complexity: geoComplexity, DeprecatedSince: "6.2.0", ReplacedBy: "`GEOSEARCH` with the `BYRADIUS` argument",
-		Arguments: geoArguments(geoPlace, geoRadius, geoDetails, geoWanted),
-		Run:       func(c *Context) { c.searchPlaces(1, 6) },
+		Arguments: geoArguments(geoPoint, geoRadius, geoDetails, geoWanted),
+		Run:       func(c *Context) { c.geoSearch(1, 6) },
 	},
 	{
 		Name: "georadiusbymember", Arity: -5, Flags: Write | DenyOOM, Event: "georadiusstore", Categories: GeoCategory,
 		Keys: oneKey(""), KeyParts: storeParts(5), OptionKeys: storeKeys(5),
-		Group: "geo", Since: "3.2.0", Summary: "Returns the members within a circle around one of them, or stores them.",
+		Group: "geo", Since: "3.2.0", Summary: "Returns or stores the members within a radius of a member.",
 		Complexity: geoComplexity, DeprecatedSince: "6.2.0",
 		ReplacedBy: "`GEOSEARCH` and `GEOSEARCHSTORE` with the `BYRADIUS` and `FROMMEMBER` arguments",
 		Arguments:  geoArguments(geoMember, geoRadius, geoDetails, geoWanted, geoStore),
-		Run:        func(c *Context) { c.searchPlaces(1, 5) },
+		Run:        func(c *Context) { c.geoSearch(1, 5) },
 	},
 	{
 		Name: "georadiusbymember_ro", Arity: -5, Flags: ReadOnly, Categories: GeoCategory, Keys: oneKey("RO access"),
-		Group: "geo", Since: "3.2.10", Summary: "Returns the members within a circle around one of them.",
+		Group: "geo", Since: "3.2.10", Summary: "Returns the members within a radius of a member.",
 		Complexity: geoComplexity, DeprecatedSince: "6.2.0", ReplacedBy: "`GEOSEARCH` with the `BYRADIUS` and `FROMMEMBER` arguments",
 		Arguments: geoArguments(geoMember, geoRadius, geoDetails, geoWanted),
-		Run:       func(c *Context) { c.searchPlaces(1, 5) },
+		Run:       func(c *Context) { c.geoSearch(1, 5) },
 	},
 }
