@@ -14,8 +14,8 @@ const (
 )
 
 // CheckReadability applies the readability rules to the module at root and to the modules nested in
-// it. It leaves out the package directories and Markdown files that are listed in exempt.
-func CheckReadability(root string, exempt []string) ([]Finding, error) {
+// it. It checks the package directories and Markdown files for which selected returns true.
+func CheckReadability(root string, selected func(name string) bool) ([]Finding, error) {
 	m, err := load(root)
 	if err != nil {
 		return nil, err
@@ -26,16 +26,16 @@ func CheckReadability(root string, exempt []string) ([]Finding, error) {
 	}
 	c := &checker{module: m, seen: map[finding]bool{}}
 	for _, p := range m.packages {
-		if len(p.source) > 0 && !slices.Contains(exempt, p.dir) {
+		if len(p.source) > 0 && selected(p.dir) {
 			c.checkTier(p)
 			c.checkStructure(p)
 		}
 	}
 	err = m.walkTexts(func(name string) error {
 		switch ext := path.Ext(name); {
-		case ext == ".md" && !slices.Contains(exempt, name):
+		case ext == ".md" && selected(name):
 			return c.checkMarkdownWords(name, frozen)
-		case ext == ".go" && !slices.Contains(exempt, path.Dir(name)):
+		case ext == ".go" && selected(path.Dir(name)):
 			file, err := m.parse(name)
 			if err != nil {
 				return err

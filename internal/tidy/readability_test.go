@@ -17,7 +17,9 @@ func TestReadabilityFixture(t *testing.T) {
 		t.Fatal(err)
 	}
 	wanted := readWanted(t, root)
-	findings, err := CheckReadability(root, []string{"core/pending", "pending.md"})
+	findings, err := CheckReadability(root, func(name string) bool {
+		return name != "core/pending" && name != "pending.md"
+	})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -54,7 +56,7 @@ func TestMethodCountMustEqualTheLimit(t *testing.T) {
 				t.Fatal(err)
 			}
 		}
-		findings, err := CheckReadability(root, nil)
+		findings, err := CheckReadability(root, func(string) bool { return true })
 		if err != nil || (len(findings) == 0) != (extra == 0) {
 			t.Errorf("%+d methods: got findings %v, error %v", extra, findings, err)
 		}

@@ -22,21 +22,19 @@ func TestModule(t *testing.T) {
 }
 
 func TestReadability(t *testing.T) {
-	if *only == "" {
-		findings, err := CheckReadability(repository, pending)
-		failOnFindings(t, findings, err)
-		return
-	}
-	patterns := strings.Split(*only, ",")
-	for _, pattern := range patterns {
-		if _, err := os.Stat(path.Join(repository, strings.TrimSuffix(pattern, "/**"))); err != nil {
-			t.Fatal(err)
+	selected := func(name string) bool { return !slices.Contains(pending, name) }
+	if *only != "" {
+		patterns := strings.Split(*only, ",")
+		for _, pattern := range patterns {
+			dir := strings.TrimSuffix(pattern, "/**")
+			if _, err := os.Stat(path.Join(repository, dir)); err != nil {
+				t.Fatal(err)
+			}
 		}
+		selected = func(name string) bool { return matchesAny(patterns, name) }
 	}
-	findings, err := CheckReadability(repository, nil)
-	failOnFindings(t, slices.DeleteFunc(findings, func(f Finding) bool {
-		return !matchesAny(patterns, f.File) && !matchesAny(patterns, path.Dir(f.File))
-	}), err)
+	findings, err := CheckReadability(repository, selected)
+	failOnFindings(t, findings, err)
 }
 
 func failOnFindings(t *testing.T, findings []Finding, err error) {
