@@ -34,7 +34,7 @@ func serveLive(t *testing.T) (*browsertest.Page, bool) {
 	return page, true
 }
 
-// start is an expression that starts a run in the live page.
+// start returns a JavaScript expression that starts a run in the live page.
 func start(seed, scenario string) string {
 	return `(async () => {
 		live.controls.seed.value = ` + seed + `;
@@ -49,14 +49,14 @@ func TestLivePage(t *testing.T) {
 	if !ok {
 		return
 	}
-	t.Run("same hash as native", func(t *testing.T) { runsAsTheNativeSimulatorDoes(t, page.In(t)) })
-	t.Run("harm at a busy instant", func(t *testing.T) { harmAtABusyInstant(t, page.In(t)) })
-	t.Run("harm by hand", func(t *testing.T) { harmByHand(t, page.In(t)) })
-	t.Run("harm of every kind", func(t *testing.T) { harmOfEveryKind(t, page.In(t)) })
-	t.Run("mistakes", func(t *testing.T) { mistakesAreTold(t, page.In(t)) })
+	t.Run("same hash as native", func(t *testing.T) { matchesNativeRun(t, page.In(t)) })
+	t.Run("fault at a busy instant", func(t *testing.T) { faultAtBusyInstant(t, page.In(t)) })
+	t.Run("manual faults", func(t *testing.T) { manualFaults(t, page.In(t)) })
+	t.Run("every fault button", func(t *testing.T) { everyFaultButton(t, page.In(t)) })
+	t.Run("invalid settings", func(t *testing.T) { invalidSettingsAreReported(t, page.In(t)) })
 }
 
-func runsAsTheNativeSimulatorDoes(t *testing.T, page *browsertest.Page) {
+func matchesNativeRun(t *testing.T, page *browsertest.Page) {
 	scenario, err := scenarios.Find("swarm")
 	if err != nil {
 		t.Fatal(err)
@@ -84,8 +84,9 @@ func runsAsTheNativeSimulatorDoes(t *testing.T, page *browsertest.Page) {
 	}
 }
 
-// harmAtABusyInstant pauses a node while all are still to start, at one instant: that is seen though much else is due before.
-func harmAtABusyInstant(t *testing.T, page *browsertest.Page) {
+// faultAtBusyInstant pauses a node at time 0, when all nodes are about to start. The page must show
+// the pause although many other events are due at that instant.
+func faultAtBusyInstant(t *testing.T, page *browsertest.Page) {
 	look := browsertest.Evaluate[string](page, `(async () => {
 		live.controls.seed.value = 1;
 		live.controls.scenario.value = "steady";
@@ -100,7 +101,7 @@ func harmAtABusyInstant(t *testing.T, page *browsertest.Page) {
 	}
 }
 
-func harmByHand(t *testing.T, page *browsertest.Page) {
+func manualFaults(t *testing.T, page *browsertest.Page) {
 	browsertest.Evaluate[string](page, start("1", "steady"))
 	page.Await("page.run.now > 3e8")
 	page.Press(" ") // stop
@@ -111,7 +112,7 @@ func harmByHand(t *testing.T, page *browsertest.Page) {
 	if after := browsertest.Evaluate[int](page, "page.run.events"); after != before+1 {
 		t.Errorf("one step leads from event %d to %d", before, after)
 	}
-	// Cut the link between the first two nodes, pause the third and kill the fourth, as a user would.
+	// Cut the link between the first two nodes, pause the third and kill the fourth, by clicking.
 	browsertest.Evaluate[bool](page, `(async () => {
 		const click = (target) => target.dispatchEvent(new MouseEvent("click", {bubbles: true}));
 		const press = (label) => click([...document.querySelectorAll("#map button")].find((b) => b.textContent === label));
@@ -126,12 +127,12 @@ func harmByHand(t *testing.T, page *browsertest.Page) {
 	page.Await("page.run.now > 8e9")
 	page.Press(" ")
 	page.Await("!live.playing && !live.busy")
-	page.Screenshot("live-harm")
+	page.Screenshot("live-faults")
 	look := browsertest.Evaluate[string](page, `[document.querySelectorAll("#map .link.cut").length > 0,
 		document.querySelectorAll("#map .host")[2].classList.contains("paused"), document.querySelectorAll("#map .host")[3].classList.contains("down"),
 		page.run.tracks[0].find((track) => track.name === "believes").empty, live.touched, live.controls.error.textContent].join()`)
 	if look != "true,true,true,false,true," {
-		t.Errorf("cut, paused, down, nobody suspects anybody, touched, error: %s", look)
+		t.Errorf("cut, paused, down, no suspicions, touched, error: %s", look)
 	}
 	press := func(label string) {
 		browsertest.Evaluate[bool](page, `[...document.querySelectorAll("#map button")].find((b) => b.textContent === "`+label+`").click(), true`)
@@ -144,8 +145,9 @@ func harmByHand(t *testing.T, page *browsertest.Page) {
 	page.Await(`!live.busy && page.run.faults.every((f) => f.end < Infinity)`)
 }
 
-// harmOfEveryKind begins and ends whatever the page has a button for: at a machine, its clocks, its disk, its links, and one link.
-func harmOfEveryKind(t *testing.T, page *browsertest.Page) {
+// everyFaultButton starts and ends each fault that the page has a button for: on a machine, its
+// clocks, its disk, all its links and a single link.
+func everyFaultButton(t *testing.T, page *browsertest.Page) {
 	browsertest.Evaluate[string](page, start("2", "steady"))
 	page.Await("page.run.now > 3e8")
 	page.Press(" ")
@@ -196,7 +198,7 @@ func harmOfEveryKind(t *testing.T, page *browsertest.Page) {
 	}
 }
 
-func mistakesAreTold(t *testing.T, page *browsertest.Page) {
+func invalidSettingsAreReported(t *testing.T, page *browsertest.Page) {
 	browsertest.Evaluate[bool](page, `live.controls.nodes.value = 5000, true`)
 	if message := browsertest.Evaluate[string](page, start("1", "steady")); !strings.Contains(message, "1000 nodes") {
 		t.Errorf("5000 nodes give %q", message)
