@@ -5,29 +5,33 @@ import (
 	"github.com/ember-cluster/ember/core/slots"
 )
 
-// access keeps the record of a key's use, for eviction and for OBJECT IDLETIME and FREQ. It is in the 24 bits that a header
-// has for it, either the time of the last use or its frequency:
+// access tracks how keys are used, for eviction and for OBJECT IDLETIME and OBJECT FREQ. Each
+// entry's header has a 24-bit access record, in one of two formats:
 //
+//	LRU                                          LFU
 //	23                                   0       23               8 7          0
 //	┌────────────────────────────────────┐       ┌──────────────────┬───────────┐
-//	│ second of the last use             │       │ minute of it     │ counter   │
+//	│ second of the last access          │       │ minute of access │ counter   │
 //	└────────────────────────────────────┘       └──────────────────┴───────────┘
 //
-// Times are Unix time, modulo their range. The counter is Morris's: the higher it is, the less likely a use raises it, so that
-// 255 stands for about a million uses; and it falls with time. Both are as Redis has them, see "Key eviction" in its
-// documentation, and Morris, "Counting large numbers of events in small registers" (1978).
+// Times are Unix times, truncated to their field. The counter is a Morris counter: the higher it
+// is, the less likely an access increments it, so that 255 represents about a million accesses. It
+// decays over time. Both formats are Redis's; see "Key eviction" in its manual, and Morris,
+// "Counting large numbers of events in small registers" (1978).
 //
-// The record is this node's own: it is in no effect, and no result depends on it but the choice of what is evicted.
+// Access records are local to the node. They are not part of any mutation, and they affect only
+// which keys are evicted.
 type access struct {
-	// byFrequency chooses the record.
+	// byFrequency selects the LFU format.
 	byFrequency bool
-	// logFactor slows the counter down. decayMinutes is how long an unused key keeps a count of one, 0 for ever.
+	// logFactor slows the counter's growth (lfu-log-factor). The counter of an unused key drops by
+	// one every decayMinutes, or never if that is 0 (lfu-decay-time).
 	logFactor, decayMinutes int64
-	// fresh is the record of a key that is new now.
+	// fresh is the record for a key created now.
 	fresh uint32
-	// second and minute are the time now.
+	// second and minute are the current time.
 	second, minute uint32
-	// random draws whether a use counts.
+	// random decides whether an access increments the counter.
 	random *random.Stream
 }
 
@@ -36,10 +40,10 @@ const (
 	counterBits   = 8
 	counterMask   = 1<<counterBits - 1
 	minuteMask    = 1<<16 - 1
-	newKeyCounter = 5 // a new key is not the first to be evicted
+	newKeyCounter = 5 // so that a new key is not the first to be evicted
 )
 
-// SetTime tells the wall time, in Unix milliseconds, at which keys are used from now on.
+// SetTime sets the wall time, in Unix milliseconds, that is recorded for subsequent accesses.
 func (s *Space) SetTime(wall int64) {
 	if second := uint32(wall/1000) & accessMask; second != s.access.second {
 		s.access.setTime(wall)
@@ -51,7 +55,7 @@ func (a *access) setTime(wall int64) {
 	a.refresh()
 }
 
-// refresh renews the record of new keys.
+// refresh recomputes the record for new keys.
 func (a *access) refresh() {
 	a.fresh = a.second
 	if a.byFrequency {
@@ -59,16 +63,16 @@ func (a *access) refresh() {
 	}
 }
 
-// used returns the header of an entry that is used now.
+// used returns h updated for an access now.
 func (a *access) used(h header) header {
 	if !a.byFrequency {
 		return h.withAccess(a.second)
 	}
-	return a.usedOften(h)
+	return a.usedLFU(h)
 }
 
-// usedOften is used where the record is that of frequency.
-func (a *access) usedOften(h header) header {
+// usedLFU implements used for the LFU format.
+func (a *access) usedLFU(h header) header {
 	counter := a.frequency(h.access())
 	if counter < counterMask && a.random.Uint64N(uint64(max(counter-newKeyCounter, 0)*a.logFactor+1)) == 0 {
 		counter++
@@ -76,7 +80,7 @@ func (a *access) usedOften(h header) header {
 	return h.withAccess(a.minute<<counterBits | uint32(counter))
 }
 
-// frequency returns the counter of a record as it is now.
+// frequency returns a record's counter after decay.
 func (a *access) frequency(record uint32) int64 {
 	counter := int64(record & counterMask)
 	if a.decayMinutes == 0 {
@@ -86,10 +90,10 @@ func (a *access) frequency(record uint32) int64 {
 	return max(counter-unused/a.decayMinutes, 0)
 }
 
-// idle returns for how many seconds a key has not been used.
+// idle returns the seconds since a record's last access.
 func (a *access) idle(record uint32) int64 { return int64((a.second - record) & accessMask) }
 
-// Use is Peek for a command that uses the key.
+// Use is like Peek, but records an access to the key.
 func (s *Space) Use(slot slots.Slot, key []byte) (Value, bool) {
 	_, p, found := s.find(slot, key)
 	if !found {
@@ -104,7 +108,7 @@ func (s *Space) Use(slot slots.Slot, key []byte) (Value, bool) {
 	return Value{store: &s.store, header: h, ref: ref}, true
 }
 
-// recordUse tells of a use of an entry, and returns its header.
+// recordUse records an access to an entry and returns its updated header.
 func (s *Space) recordUse(ref reference) header {
 	h := s.store.arena.header(ref)
 	to := s.access.used(h)
@@ -114,23 +118,24 @@ func (s *Space) recordUse(ref reference) header {
 	return to
 }
 
-// Idle returns for how many seconds the key of a value has not been used, as far as uses are recorded by their time.
+// Idle returns the seconds since v's key was last accessed. It is meaningless under an LFU policy.
 func (s *Space) Idle(v Value) int64 { return s.access.idle(v.header.access()) }
 
-// Frequency returns the counter of a value's key, 0 to 255, as far as uses are recorded by their frequency.
+// Frequency returns the LFU counter of v's key, 0 to 255. It is meaningful only under an LFU
+// policy.
 func (s *Space) Frequency(v Value) int64 { return s.access.frequency(v.header.access()) }
 
-// CopyAccess gives a key the record of the key that had a value.
+// CopyAccess gives key the access record of from's key.
 func (s *Space) CopyAccess(slot slots.Slot, key []byte, from Value) {
 	s.setAccess(slot, key, from.header.access())
 }
 
-// SetIdle makes a key one that was used last so many seconds ago.
+// SetIdle records that key was last accessed the given number of seconds ago.
 func (s *Space) SetIdle(slot slots.Slot, key []byte, seconds int64) {
 	s.setAccess(slot, key, (s.access.second-uint32(seconds))&accessMask)
 }
 
-// SetFrequency makes a key one with a counter, 0 to 255.
+// SetFrequency sets key's LFU counter, 0 to 255.
 func (s *Space) SetFrequency(slot slots.Slot, key []byte, counter int64) {
 	s.setAccess(slot, key, s.access.minute<<counterBits|uint32(counter)&counterMask)
 }
@@ -142,5 +147,5 @@ func (s *Space) setAccess(slot slots.Slot, key []byte, record uint32) {
 	}
 }
 
-// AccessRecord returns what is recorded of the use of a value's key, for people.
+// AccessRecord returns the raw access record of v's key, for debugging.
 func (v Value) AccessRecord() uint32 { return v.header.access() }

@@ -7,13 +7,17 @@ import (
 	"github.com/ember-cluster/ember/core/slots"
 )
 
-// Apply changes the data as the effect says. It is total: an effect on a key that is not there, other than Set, Append, Overwrite, Add, Insert,
-// ChangeStream and Rename, changes nothing, nor does one on a key of another type, other than Set. The bytes of the effect are copied; keys and
-// values lent before are no longer valid.
-func (s *Space) Apply(e Effect) { s.ApplyLent(&e) }
+// Apply applies a mutation. It copies the mutation's bytes and invalidates all borrowed keys and
+// values.
+//
+// Apply never fails. Set, Append, Overwrite, Add, Insert and ChangeStream create a missing key,
+// Rename and Copy of a missing key delete the destination, and other mutations of a missing key do
+// nothing. A mutation for one type of value does nothing to a key of another type, except for Set.
+func (s *Space) Apply(e Mutation) { s.ApplyBorrowed(&e) }
 
-// ApplyLent is Apply for callers that have the effect in memory already. It stays as it is.
-func (s *Space) ApplyLent(e *Effect) {
+// ApplyBorrowed is like Apply, but avoids copying the Mutation struct. It neither modifies nor
+// retains e.
+func (s *Space) ApplyBorrowed(e *Mutation) {
 	switch e.Kind {
 	case Set:
 		s.set(e)
@@ -40,24 +44,24 @@ func (s *Space) ApplyLent(e *Effect) {
 	case Copy:
 		s.copy(e)
 	case FlushSlot:
-		s.tellFlush(e)
+		s.notifyFlush(e)
 		s.flushSlot(e.Slot)
 	case FlushAll:
-		s.tellFlush(e)
+		s.notifyFlush(e)
 		s.reset()
 	case SetLibraries:
 		s.libraries = bytes.Clone(e.Value)
 	default:
-		panic(fmt.Sprintf("keyspace: effect of unknown kind %d", e.Kind))
+		panic(fmt.Sprintf("keyspace: unknown mutation kind %d", e.Kind))
 	}
-	if e.Kind != FlushSlot { // a node that gives slots away empties thousands in one Step
+	if e.Kind != FlushSlot { // a node that hands over slots flushes thousands in one Step
 		s.upkeep()
 	}
-	s.store.located.ref = noReference
+	s.store.lastLookup.ref = noReference
 }
 
-// set writes a key's value and expiry time. A value that is a number's decimal form is kept as the number.
-func (s *Space) set(e *Effect) {
+// set applies a Set. A value in canonical decimal form is stored as an integer.
+func (s *Space) set(e *Mutation) {
 	hash, p, found := s.find(e.Slot, e.Key)
 	from := s.entryHeader(p, found, e.Key)
 	to := from.withExpiry(e.ExpireAt != 0)
@@ -68,9 +72,9 @@ func (s *Space) set(e *Effect) {
 		to = to.withText(len(e.Value))
 	}
 	var ref reference
-	settled := false
+	accounted := false
 	if found {
-		ref, settled = s.reshape(e.Slot, p.reference(), from, to, e.ExpireAt, false)
+		ref, accounted = s.reshape(e.Slot, p.reference(), from, to, e.ExpireAt, false)
 	} else {
 		ref = s.insert(e.Slot, e.Key, hash, to, e.ExpireAt)
 	}
@@ -79,14 +83,14 @@ func (s *Space) set(e *Effect) {
 	} else {
 		s.store.setText(ref, to, e.Value)
 	}
-	if !settled {
+	if !accounted {
 		s.account(e.Slot, s.store.footprint(ref))
 	}
 }
 
-// extend appends the value of an effect, and then so many zero bytes, to a key's value. The result stays a text even if it spells a
-// number: what is appended to is likely to be again.
-func (s *Space) extend(e *Effect, zeros int) {
+// extend appends e.Value and then the given number of zero bytes to a string. It never stores the
+// result as an integer, because a string that was appended to is likely to be appended to again.
+func (s *Space) extend(e *Mutation, zeros int) {
 	var old Value
 	_, p, found := s.find(e.Slot, e.Key)
 	var grown header
@@ -97,36 +101,37 @@ func (s *Space) extend(e *Effect, zeros int) {
 		}
 	}
 	var scratch [MaxIntegerLength]byte
-	var head []byte // what comes before the appended bytes and is not in its place already
+	var head []byte // the old value, if it must be rewritten in a new encoding
 	before := old.Len()
 	after := before + len(e.Value) + zeros
 	if old.isInteger() || before <= maxInlineValue && after > maxInlineValue {
 		head = append(scratch[:0], old.Bytes(&scratch)...)
 	}
 	shape := func(h header) header { return h.withText(after) | grown }
-	ref, settled := s.write(e.Slot, e.Key, shape, old.ExpireAt(), !old.isInteger())
+	ref, accounted := s.write(e.Slot, e.Key, shape, old.ExpireAt(), !old.isInteger())
 	b := s.store.arena.at(ref)
 	h := b.header()
-	if h.encoding() == outside {
-		s.store.outside.appendValue(b.index(h), head, e.Value, zeros)
+	if h.encoding() == external {
+		s.store.external.appendValue(b.index(h), head, e.Value, zeros)
 	} else {
 		value := b.inlineText(h)
 		copy(value, head)
 		copy(value[before:], e.Value)
 		clear(value[before+len(e.Value):])
 	}
-	if !settled {
+	if !accounted {
 		s.account(e.Slot, s.store.footprint(ref))
 	}
 }
 
-// account adds to the footprints of a slot's entries.
+// account adds bytes to the memory usage of a slot and of the Space.
 func (s *Space) account(slot slots.Slot, bytes int64) {
 	s.bytes += bytes
 	s.tables[slot].bytes += bytes
 }
 
-// entryHeader returns the header of an entry that was found, or else of a new one with the key and no value yet.
+// entryHeader returns the header of the entry at p if found, or else a header for a new entry
+// without a value.
 func (s *Space) entryHeader(p place, found bool, key []byte) header {
 	if found {
 		return s.store.arena.header(*p.reference())
@@ -134,9 +139,9 @@ func (s *Space) entryHeader(p place, found bool, key []byte) header {
 	return newHeader(key).withAccess(s.access.fresh)
 }
 
-// write finds or makes the entry of a key and gives it the header that shape makes of the one before. The caller writes
-// the value and then, unless it is settled, accounts for the entry's footprint.
-func (s *Space) write(slot slots.Slot, key []byte, shape func(header) header, expireAt int64, keep bool) (_ reference, settled bool) {
+// write finds or creates key's entry and replaces its header h with shape(h). The caller must write
+// the value and then, unless accounted is true, account for the entry's footprint.
+func (s *Space) write(slot slots.Slot, key []byte, shape func(header) header, expireAt int64, keep bool) (_ reference, accounted bool) {
 	hash, p, found := s.find(slot, key)
 	from := s.entryHeader(p, found, key)
 	if found {
@@ -145,17 +150,18 @@ func (s *Space) write(slot slots.Slot, key []byte, shape func(header) header, ex
 	return s.insert(slot, key, hash, shape(from), expireAt), false
 }
 
-// insert makes the entry of a key that is not there. The caller writes the value and then accounts for the entry's footprint.
+// insert creates an entry for a key that does not exist. The caller must write the value and then
+// account for the entry's footprint.
 func (s *Space) insert(slot slots.Slot, key []byte, hash uint64, h header, expireAt int64) reference {
 	t := s.tables[slot]
 	if t == nil {
 		t = newTable()
-		s.roomFor(slot, t)
+		s.presize(slot, t)
 		s.tables[slot] = t
 		s.occupied.Add(slot)
 		s.tableBytes += t.memory()
 	}
-	s.window.tablesChange()
+	s.window.onTablesChanged()
 	ref := s.store.create(h, key)
 	if expireAt != 0 {
 		s.expiry.add(expiryItem{at: expireAt, ref: ref, slot: slot})
@@ -165,26 +171,27 @@ func (s *Space) insert(slot slots.Slot, key []byte, hash uint64, h header, expir
 	t.insert(&s.store, hash, ref)
 	s.tableBytes += t.memory()
 	s.population.add(slot, 1)
-	s.noteTable(slot, t)
+	s.updateDirectory(slot, t)
 	return ref
 }
 
-// reshape gives an entry another header and expiry time, and writes where it is now to at, the field of its table. It
-// takes the entry's footprint off, for the caller to account for the new one; that is settled if nothing of the entry moves.
-func (s *Space) reshape(slot slots.Slot, at *reference, from, to header, expireAt int64, keep bool) (ref reference, settled bool) {
+// reshape changes an entry's header and expiry time. If the entry moves, reshape updates *at, its
+// reference in the table. If the layout is unchanged, accounted is true. Otherwise the old
+// footprint has been subtracted, and the caller must account for the new one.
+func (s *Space) reshape(slot slots.Slot, at *reference, from, to header, expireAt int64, keep bool) (ref reference, accounted bool) {
 	ref, to = *at, s.access.used(to)
-	if !to.sameShape(from) || to.hasOutside() {
+	if !to.sameShape(from) || to.hasExternal() {
 		return s.rebuild(slot, at, from, to, expireAt, keep), false
 	}
 	b := s.store.arena.at(ref)
 	b.setHeader(to)
-	if to.ends() {
+	if to.hasExpiry() {
 		s.expiry.reschedule(ref, b.expireAt(from), expireAt)
 	}
 	return ref, true
 }
 
-// rebuild is reshape for an entry whose parts get other places.
+// rebuild implements reshape for an entry whose layout changes.
 func (s *Space) rebuild(slot slots.Slot, at *reference, from, to header, expireAt int64, keep bool) reference {
 	ref := *at
 	b := s.store.arena.at(ref)
@@ -193,17 +200,17 @@ func (s *Space) rebuild(slot slots.Slot, at *reference, from, to header, expireA
 	if from.kind() != to.kind() {
 		s.store.releaseCollection(b, from)
 	}
-	if from.ends() && !to.ends() {
-		s.expiry.remove(b.due())
+	if from.hasExpiry() && !to.hasExpiry() {
+		s.expiry.remove(b.heapIndex())
 		s.tables[slot].expiring--
 	}
 	ref = s.store.reshape(ref, to, keep)
 	*at = ref
 	switch {
-	case from.ends() && to.ends():
-		s.expiry.items.at(s.store.arena.at(ref).due()).ref = ref
+	case from.hasExpiry() && to.hasExpiry():
+		s.expiry.items.at(s.store.arena.at(ref).heapIndex()).ref = ref
 		s.expiry.reschedule(ref, before, expireAt)
-	case to.ends():
+	case to.hasExpiry():
 		s.expiry.add(expiryItem{at: expireAt, ref: ref, slot: slot})
 		s.tables[slot].expiring++
 	}
@@ -215,16 +222,16 @@ func (s *Space) remove(slot slots.Slot, key []byte) {
 	if !found {
 		return
 	}
-	s.window.tablesChange()
+	s.window.onTablesChanged()
 	ref := *p.reference()
 	t := s.tables[slot]
 	s.account(slot, -s.store.footprint(ref))
-	if s.store.arena.at(ref).header().ends() {
+	if s.store.arena.at(ref).header().hasExpiry() {
 		t.expiring--
 	}
 	s.tableBytes -= t.memory()
 	t.remove(&s.store, hash, p)
-	s.directory.note(slot, t)
+	s.directory.update(slot, t)
 	s.tableBytes += t.memory()
 	s.population.add(slot, -1)
 	s.forget(ref)
@@ -233,11 +240,11 @@ func (s *Space) remove(slot slots.Slot, key []byte) {
 	}
 }
 
-// forget frees an entry that is in no table any more.
+// forget frees an entry that has been removed from its table.
 func (s *Space) forget(ref reference) {
 	b := s.store.arena.at(ref)
-	if b.header().ends() {
-		s.expiry.remove(b.due())
+	if b.header().hasExpiry() {
+		s.expiry.remove(b.heapIndex())
 	}
 	s.store.release(ref)
 }
@@ -253,14 +260,14 @@ func (s *Space) changeExpiry(slot slots.Slot, key []byte, expireAt int64) {
 		s.changeHashExpiry(ref, expireAt)
 		return
 	}
-	if ref, settled := s.reshape(slot, p.reference(), from, from.withExpiry(expireAt != 0), expireAt, true); !settled {
+	if ref, accounted := s.reshape(slot, p.reference(), from, from.withExpiry(expireAt != 0), expireAt, true); !accounted {
 		s.account(slot, s.store.footprint(ref))
 	}
 }
 
-// reset forgets all keys, but not what the hashes of expected keys are.
+// reset removes all keys. It keeps the hashes cached in the prefetch window.
 func (s *Space) reset() {
-	s.window.tablesChange()
+	s.window.onTablesChanged()
 	clear(s.tables[:])
 	s.directory = nil
 	s.occupied = slots.Set{}

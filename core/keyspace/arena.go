@@ -6,12 +6,12 @@ import (
 	"math/bits"
 )
 
-// reference is where a block begins: the number of its chunk, then its first unit there. Units of 16 bytes let 32 bits
-// reach 64 GiB.
+// reference is the address of a block: a chunk index and an offset in 16-byte units. Its 32 bits
+// address 64 GiB.
 //
 //	31        16 15         0
 //	┌───────────┬────────────┐
-//	│ chunk     │ unit       │    0 is no block: the first unit of chunk 0 is never given out
+//	│ chunk     │ unit       │    0 is nil: the first unit of chunk 0 is never allocated
 //	└───────────┴────────────┘
 type reference uint32
 
@@ -21,9 +21,11 @@ const (
 	unitBits              = 16
 	chunkUnits            = 1 << unitBits // 1 MiB
 	maxChunks             = 1 << (32 - unitBits)
-	// firstChunkUnits is what chunk 0 begins with; it doubles while it is the only one, so that small data stay small.
+	// firstChunkUnits is the initial size of chunk 0. It doubles while it is the only chunk, so
+	// that a small dataset uses little memory.
 	firstChunkUnits = 256
-	// maxClass is the number of free lists: one for each size up to it, the last one for larger blocks too.
+	// maxClass is the number of free lists. There is one per block size; the last one also holds
+	// all larger blocks.
 	maxClass = 256
 )
 
@@ -34,42 +36,44 @@ func makeReference(chunk int, unit uint32) reference {
 func (r reference) chunk() int   { return int(r >> unitBits) }
 func (r reference) unit() uint32 { return uint32(r) & (1<<unitBits - 1) }
 
-// arena gives out blocks of memory in which there are no pointers, so that the garbage collector never looks into them.
+// arena allocates blocks from pointer-free chunks, which the garbage collector does not scan.
 //
-//	chunk   │ live │ free │ live │ live │ free    │ live │ not given out yet
-//	        ▲                                             ▲
-//	        blocks follow each other without a gap        chunk.used
+//	chunk   │ live │ free │ live │ live │ free    │ live │ never allocated
+//	        ▲                                            ▲
+//	        blocks are contiguous                        chunk.used
 //
-// A block that is needed comes from the free list of its size, else from that of the next larger size that has one,
-// which is split, else from the end of the newest chunk. A block that is freed is joined with a free one right behind
-// it. What then is still scattered is gathered by evacuating whole chunks: see compaction.
+// An allocation tries the free list of its size, then splits the next larger free block, and
+// finally takes from the end of the newest chunk. A freed block is merged with a free block that
+// directly follows it. Compaction removes the remaining fragmentation; see evacuation.
 type arena struct {
 	chunks []chunk
-	// vacant are the chunks that were given back.
+	// vacant lists the indexes of released chunks.
 	vacant []uint32
-	// newest is the chunk whose end blocks come from.
+	// newest is the chunk that bumpAllocate uses.
 	newest int
-	// lists[size-1] is the first free block of a size; a list's links are in the blocks.
+	// lists[size-1] is the head of the free list for that size. The links are in the blocks.
 	lists [maxClass]reference
-	// listed has a bit for each list that is not empty.
+	// listed has one bit per non-empty free list.
 	listed [maxClass / 64]uint64
-	// live and used are the sums over all chunks, held the bytes of their memory.
+	// live and used are sums over all chunks, in units.
 	live, used uint64
-	held       int64
-	// limit is the size of a chunk in units: chunkUnits, unless SetChunkUnits has said otherwise.
+	// held is the total size of all chunks in bytes.
+	held int64
+	// limit is the chunk size in units: chunkUnits, unless SetChunkUnits changed it.
 	limit      uint32
 	evacuation evacuation
-	// allocated is told of each new chunk of full size. May be nil.
+	// allocated, if not nil, is called with each new full-size chunk.
 	allocated func(chunk []byte)
 }
 
 type chunk struct {
 	bytes []byte
-	// used is how many units are in blocks, live or free. live is how many are in live ones.
+	// used counts the units in live or free blocks; live counts those in live blocks.
 	used, live uint32
 }
 
-// A free block's size is in its header from sizeShift on; in a list, the next and the previous follow.
+// A free block stores its size in the header's bits from sizeShift up. If it is on a free list, the
+// links to the next and previous blocks follow the header.
 const (
 	sizeShift      = 8
 	nextOffset     = headerBytes
@@ -86,7 +90,7 @@ func (h header) blockUnits() uint32 {
 	return h.freeUnits()
 }
 
-// at returns the memory from a block on.
+// at returns the memory from the start of a block to the end of its chunk.
 func (a *arena) at(ref reference) block {
 	return a.chunks[ref.chunk()].bytes[int(ref.unit())*unitBytes:]
 }
@@ -97,29 +101,30 @@ func (a *arena) header(ref reference) header {
 	return header(binary.LittleEndian.Uint64(bytes[at : at+headerBytes : at+headerBytes]))
 }
 
-// part returns some bytes of a block with no room to grow into what is behind them.
-func (a *arena) part(ref reference, offset, length int) []byte {
+// slice returns length bytes of a block, with no spare capacity.
+func (a *arena) slice(ref reference, offset, length int) []byte {
 	bytes, at := a.chunks[ref.chunk()].bytes, int(ref.unit())*unitBytes+offset
 	return bytes[at : at+length : at+length]
 }
 
-// address returns the first byte of a block.
+// address returns a pointer to the first byte of a block.
 func (a *arena) address(ref reference) *byte {
 	return &a.chunks[ref.chunk()].bytes[int(ref.unit())*unitBytes]
 }
 
-// allocate returns a block for the caller to fill. Memory seen before may have moved: it has to be asked for again.
+// allocate returns an uninitialized block. It may reallocate a chunk, so it invalidates slices
+// obtained from the arena earlier.
 func (a *arena) allocate(units uint32) reference {
 	ref := a.reuse(units)
 	if ref == noReference {
-		ref = a.carve(units)
+		ref = a.bumpAllocate(units)
 	}
 	a.chunks[ref.chunk()].live += units
 	a.live += uint64(units)
 	return ref
 }
 
-// reuse takes the smallest free block that is large enough, and lists what is left of it.
+// reuse takes the smallest free block that is large enough and puts the remainder on a free list.
 func (a *arena) reuse(units uint32) reference {
 	class, ok := a.classFrom(units)
 	if !ok {
@@ -134,7 +139,7 @@ func (a *arena) reuse(units uint32) reference {
 	return ref
 }
 
-// classFrom returns the first list with blocks of at least some size.
+// classFrom returns the first non-empty free list whose blocks have at least the given size.
 func (a *arena) classFrom(units uint32) (class int, ok bool) {
 	class = classOf(units)
 	word := class / 64
@@ -150,8 +155,8 @@ func (a *arena) classFrom(units uint32) (class int, ok bool) {
 
 func classOf(units uint32) int { return int(min(units, maxClass)) - 1 }
 
-// carve takes a block from the end of the newest chunk.
-func (a *arena) carve(units uint32) reference {
+// bumpAllocate takes a block from the end of the newest chunk.
+func (a *arena) bumpAllocate(units uint32) reference {
 	if len(a.chunks) == 0 || a.chunks[a.newest].used+units > a.limit {
 		a.addChunk()
 	}
@@ -165,7 +170,7 @@ func (a *arena) carve(units uint32) reference {
 	return ref
 }
 
-// addChunk begins a new chunk. What is left of the newest becomes a free block.
+// addChunk starts a new chunk. The unused end of the previous one becomes a free block.
 func (a *arena) addChunk() {
 	first := len(a.chunks) == 0
 	if !first {
@@ -194,13 +199,13 @@ func (a *arena) addChunk() {
 		a.growChunk(c, int(a.limit)*unitBytes)
 	}
 	if a.newest == 0 {
-		a.markVoid(noReference, 1)
+		a.markUnlisted(noReference, 1)
 		c.used = 1
 		a.used++
 	}
 }
 
-// growChunk gives a chunk more memory, if it has less than that and may have more.
+// growChunk grows a chunk to size bytes, or to the chunk size limit if that is less.
 func (a *arena) growChunk(c *chunk, size int) {
 	size = min(size, int(a.limit)*unitBytes)
 	if size <= len(c.bytes) {
@@ -215,17 +220,17 @@ func (a *arena) growChunk(c *chunk, size int) {
 	c.bytes = grown
 }
 
-// free takes a block back.
+// free frees a block.
 func (a *arena) free(ref reference, units uint32) {
 	c := &a.chunks[ref.chunk()]
 	c.live -= units
 	a.live -= uint64(units)
 	if a.evacuation.passed(ref) {
-		a.markVoid(ref, units)
+		a.markUnlisted(ref, units)
 		return
 	}
-	if behind := ref.unit() + units; behind < c.used {
-		next := makeReference(ref.chunk(), behind)
+	if after := ref.unit() + units; after < c.used {
+		next := makeReference(ref.chunk(), after)
 		if h := a.at(next).header(); !h.live() && h.listed() {
 			a.unlist(next)
 			units += h.freeUnits()
@@ -234,19 +239,19 @@ func (a *arena) free(ref reference, units uint32) {
 	a.list(ref, units)
 }
 
-// shrink gives back the end of a block.
+// shrink frees the end of a block.
 func (a *arena) shrink(ref reference, from, to uint32) {
 	if from > to {
 		a.free(makeReference(ref.chunk(), ref.unit()+to), from-to)
 	}
 }
 
-// markVoid makes a block one that is neither live nor in a list.
-func (a *arena) markVoid(ref reference, units uint32) {
+// markUnlisted marks a block as free without putting it on a free list.
+func (a *arena) markUnlisted(ref reference, units uint32) {
 	a.at(ref).setHeader(header(units) << sizeShift)
 }
 
-// list puts a free block in front of the list of its size.
+// list pushes a free block onto the free list for its size.
 func (a *arena) list(ref reference, units uint32) {
 	class := classOf(units)
 	head := a.lists[class]
@@ -261,7 +266,7 @@ func (a *arena) list(ref reference, units uint32) {
 	a.listed[class/64] |= 1 << (class % 64)
 }
 
-// unlist takes a free block out of its list.
+// unlist removes a block from its free list.
 func (a *arena) unlist(ref reference) {
 	b := a.at(ref)
 	next, previous := b.link(nextOffset), b.link(previousOffset)

@@ -9,7 +9,7 @@ import (
 	"pgregory.net/rapid"
 )
 
-// Blocks of all sizes come and go; none may overlap another, and what is in them must stay.
+// Blocks of all sizes are allocated and freed. They must not overlap, and must keep their content.
 func TestArenaAgreesWithAMap(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		a := &arena{limit: rapid.SampledFrom([]uint32{256, 1000}).Draw(t, "limit")}
@@ -23,12 +23,12 @@ func TestArenaAgreesWithAMap(t *testing.T) {
 				refs[i] = refs[len(refs)-1]
 				refs = refs[:len(refs)-1]
 			} else {
-				// A header of the size that is wanted, so that check can walk the blocks.
+				// Write a header of the right size, so that check can walk the blocks.
 				length := rapid.IntRange(0, maxInlineValue).Draw(t, "length")
 				h := newHeader(nil).withText(length)
 				ref := a.allocate(h.units())
 				if _, known := sizes[ref]; known {
-					t.Fatalf("the block at %#x was given out twice", ref)
+					t.Fatalf("the block at %#x was allocated twice", ref)
 				}
 				b := a.at(ref)
 				b.setHeader(h)
@@ -63,7 +63,7 @@ func TestFreedBlocksAreReused(t *testing.T) {
 	for range 5 {
 		for i := range 5000 {
 			key := fmt.Appendf(nil, "key%d", i)
-			s.Apply(Effect{Kind: Delete, Slot: slots.Of(key), Key: key})
+			s.Apply(Mutation{Kind: Delete, Slot: slots.Of(key), Key: key})
 		}
 		grow(100)
 	}
@@ -72,15 +72,15 @@ func TestFreedBlocksAreReused(t *testing.T) {
 	}
 }
 
-// Values that grow leave holes that nothing fits into. Compaction must keep what is held near to what is live, and give
-// chunks back when most keys are gone.
+// Growing values leave holes that nothing fits into. Compaction must keep the arena close to the
+// live size, and release chunks once most keys are deleted.
 func TestCompactionBoundsFragmentation(t *testing.T) {
 	s := New(1)
 	s.store.arena.limit = 1024
 	a := &s.store.arena
 	const keys = 4000
 	worst := uint64(0)
-	apply := func(e Effect) {
+	apply := func(e Mutation) {
 		s.Apply(e)
 		if a.used > a.live {
 			worst = max(worst, (a.used-a.live)*1000/(a.used+8*uint64(a.limit)))
@@ -99,14 +99,14 @@ func TestCompactionBoundsFragmentation(t *testing.T) {
 		t.Errorf("up to %d per thousand of the arena were free", worst)
 	}
 	if s.store.touched == 0 || len(a.vacant) == 0 {
-		t.Errorf("%d moves, %d chunks given back: the test shows nothing", s.store.touched, len(a.vacant))
+		t.Errorf("%d moves, %d chunks released: compaction was not exercised", s.store.touched, len(a.vacant))
 	}
 	for i := range keys {
 		if i%20 != 0 {
 			apply(remove([]byte(key(i))))
 		}
 	}
-	for range 1000 { // what is left to do is done by any effects
+	for range 1000 { // any mutation advances compaction
 		apply(set("other", "value", 0))
 	}
 	if held := int64(a.used-a.live) * unitBytes; held > s.Memory().Live/7+int64(a.limit)*unitBytes || s.Check() != nil {
@@ -120,8 +120,8 @@ func TestCompactionBoundsFragmentation(t *testing.T) {
 	}
 }
 
-// Large blocks that go from between small ones are the worst case: much becomes free at once, and to use it many small
-// blocks have to move.
+// The worst case is freeing large blocks between small ones: much space becomes free at once, and
+// reclaiming it moves many small blocks.
 func TestCompactionKeepsUpWithLargeBlocks(t *testing.T) {
 	s := New(1)
 	s.store.arena.limit = 2048
@@ -157,10 +157,10 @@ func TestMemoryAddsUp(t *testing.T) {
 	least := Memory{
 		Live: keys * 48, Arena: m.Live, Outside: 1 << 20, Tables: keys * 64 / lanesPerBucket, Expiry: keys * expiryItemBytes,
 	}
-	for _, part := range [][2]int64{
+	for _, node := range [][2]int64{
 		{m.Live, least.Live}, {m.Arena, least.Arena}, {m.Outside, least.Outside}, {m.Tables, least.Tables}, {m.Expiry, least.Expiry},
 	} {
-		if have, want := part[0], part[1]; have < want || have > want*2 {
+		if have, want := node[0], node[1]; have < want || have > want*2 {
 			t.Errorf("%+v is less than %+v, or far more", m, least)
 		}
 	}
@@ -184,27 +184,27 @@ func TestPagesAgreeWithASlice(t *testing.T) {
 			t.Fatalf("%d items, want %d", p.length, len(twin))
 		}
 	}
-	for _, top := range []int{10, pageItems, pageItems + 1, 3*pageItems + 5} {
-		for len(twin) < top {
+	for _, root := range []int{10, pageItems, pageItems + 1, 3*pageItems + 5} {
+		for len(twin) < root {
 			step(true)
 		}
-		for range 3 { // to and fro over the edge of a page
+		for range 3 { // cross a page boundary in both directions
 			step(false)
 			step(false)
 			step(true)
 			step(true)
 		}
-		for len(twin) > top/3 {
+		for len(twin) > root/3 {
 			step(false)
 		}
-		if room := int64(p.room); room > int64(top/3+3*pageItems) {
+		if room := int64(p.room); room > int64(root/3+3*pageItems) {
 			t.Errorf("room for %d items beside %d", room, len(twin))
 		}
 	}
 }
 
-// A driver is told of each chunk of full size, also of those that come after everything was forgotten.
-func TestAllocationsAreTold(t *testing.T) {
+// OnAllocation reports every full-size chunk, including those allocated after a FlushAll.
+func TestOnAllocationReportsEveryChunk(t *testing.T) {
 	s := New(1)
 	told := 0
 	s.OnAllocation(func(chunk []byte) {
@@ -220,9 +220,9 @@ func TestAllocationsAreTold(t *testing.T) {
 	}
 	fill()
 	first := told
-	s.Apply(Effect{Kind: FlushAll})
+	s.Apply(Mutation{Kind: FlushAll})
 	fill()
 	if held := int(s.store.arena.held) / (chunkUnits * unitBytes); first < 3 || told-first != held {
-		t.Errorf("told of %d chunks and then of %d, there are %d", first, told-first, held)
+		t.Errorf("reported %d chunks and then %d, want %d", first, told-first, held)
 	}
 }

@@ -19,7 +19,7 @@ func benchmarkSpace(b *testing.B, expireAt int64) *Space {
 	var key []byte
 	for i := range benchmarkKeys {
 		key = fmt.Appendf(key[:0], "key:%012d", i)
-		e := Effect{Kind: Set, Slot: slots.Of(key), Key: key, Value: value}
+		e := Mutation{Kind: Set, Slot: slots.Of(key), Key: key, Value: value}
 		if expireAt != 0 {
 			e.ExpireAt = expireAt + int64(i*7919%benchmarkKeys)
 		}
@@ -28,8 +28,8 @@ func benchmarkSpace(b *testing.B, expireAt int64) *Space {
 	return s
 }
 
-// inWindows calls run for b.N keys, no two neighbours of which are near in memory; prefetched says whether their memory is
-// asked for in windows of 32. The keys are spelled in a buffer, as those of commands are.
+// inWindows calls run for b.N keys that are scattered in memory. If prefetched is set, it
+// prefetches them in windows of 32. The keys live in a buffer, like the arguments of commands.
 func inWindows(b *testing.B, s *Space, prefetched bool, run func(slot slots.Slot, key []byte)) {
 	b.ReportAllocs()
 	const window = 32
@@ -74,13 +74,13 @@ func BenchmarkGet(b *testing.B) {
 	}
 }
 
-// BenchmarkGetDivided looks for keys as BenchmarkGet does where each slot has so many that its table is divided.
-func BenchmarkGetDivided(b *testing.B) {
+// BenchmarkGetSplit is like BenchmarkGet, with so many keys per slot that the tables are split.
+func BenchmarkGetSplit(b *testing.B) {
 	s := New(1)
 	s.SetTableHomes(4)
 	for i := range benchmarkKeys {
 		key := fmt.Appendf(nil, "key:%012d", i)
-		s.Apply(Effect{Kind: Set, Slot: slots.Of(key), Key: key, Value: key})
+		s.Apply(Mutation{Kind: Set, Slot: slots.Of(key), Key: key, Value: key})
 	}
 	found := 0
 	b.ResetTimer()
@@ -97,13 +97,13 @@ func BenchmarkSet(b *testing.B) {
 	for _, prefetched := range []bool{false, true} {
 		b.Run(fmt.Sprintf("prefetched=%t", prefetched), func(b *testing.B) {
 			inWindows(b, s, prefetched, func(slot slots.Slot, key []byte) {
-				s.Apply(Effect{Kind: Set, Slot: slot, Key: key, Value: value})
+				s.Apply(Mutation{Kind: Set, Slot: slot, Key: key, Value: value})
 			})
 		})
 	}
 }
 
-// BenchmarkMemory reports the bytes per key, of the heap and by the Space's own account.
+// BenchmarkMemory reports the bytes per key, according to the heap and to the Space.
 func BenchmarkMemory(b *testing.B) {
 	for _, expireAt := range []int64{0, 1_000_000} {
 		b.Run(fmt.Sprintf("expiring=%t", expireAt != 0), func(b *testing.B) {
@@ -131,7 +131,7 @@ func BenchmarkDigest(b *testing.B) {
 	}
 }
 
-// BenchmarkInsert fills one slot, whose table then grows all the time.
+// BenchmarkInsert fills one slot, so its table keeps growing.
 func BenchmarkInsert(b *testing.B) {
 	s := New(1)
 	value := []byte(strings.Repeat("v", 64))
@@ -141,7 +141,7 @@ func BenchmarkInsert(b *testing.B) {
 		for j := range 8 {
 			key[j] = byte(i >> (8 * j))
 		}
-		s.Apply(Effect{Kind: Set, Key: key, Value: value})
+		s.Apply(Mutation{Kind: Set, Key: key, Value: value})
 	}
 }
 
@@ -155,20 +155,20 @@ func BenchmarkScan(b *testing.B) {
 	}
 }
 
-// BenchmarkExpire removes keys whose time has passed, as a node does it.
+// BenchmarkExpire removes expired keys as active expiry does.
 func BenchmarkExpire(b *testing.B) {
 	b.ReportAllocs()
 	for left := b.N; left > 0; {
 		b.StopTimer()
 		s := New(1)
 		var key []byte
-		for i := range benchmarkKeys { // 200 come in a millisecond
+		for i := range benchmarkKeys { // 200 expire per millisecond
 			key = fmt.Appendf(key[:0], "key:%012d", i*611953%benchmarkKeys)
-			s.Apply(Effect{Kind: Set, Slot: slots.Of(key), Key: key, Value: key, ExpireAt: int64(1 + i/200)})
+			s.Apply(Mutation{Kind: Set, Slot: slots.Of(key), Key: key, Value: key, ExpireAt: int64(1 + i/200)})
 		}
 		b.StartTimer()
 		for left > 0 && s.Len() > 0 {
-			for e := range s.Due(1<<40, min(left, 64)) {
+			for e := range s.Expirations(1<<40, min(left, 64)) {
 				s.Apply(e)
 				left--
 			}

@@ -2,38 +2,40 @@ package keyspace
 
 import "math/bits"
 
-// lanesPerBucket is how many keys a bucket takes.
+// lanesPerBucket is the number of keys that a bucket holds.
 const lanesPerBucket = 12
 
-// bucket is one cache line of a table: twelve lanes, each a tag and a reference, and what tells a search when to stop.
+// bucket is one cache line of a table: twelve lanes, each with a tag and a reference, and an
+// overflow count.
 //
 //	0            8        12         16                                  64
 //	┌────────────┬────────┬──────────┬───────────────────────────────────┐
 //	│ 8 tags     │ 4 tags │ overflow │ 12 references of 4 bytes          │
 //	└────────────┴────────┴──────────┴───────────────────────────────────┘
 //
-// All tags are compared at once, in two words, so a search reads this line and then, in all likelihood, only the entry it
-// looks for: a lane of another key has the same tag once in 255.
+// A search compares all tags at once, as two words. It usually reads only this line and the entry
+// that it is looking for, because another key has the same tag with probability 1/255.
 type bucket struct {
-	// lowTags and highTags are a byte per lane, lane 0 in the lowest byte; 0 marks a free lane.
+	// lowTags and highTags hold one byte per lane, with lane 0 in the lowest byte. Tag 0 marks a
+	// free lane.
 	lowTags  uint64
 	highTags uint32
-	// overflow counts the keys whose search has to go past this bucket: their homes are here or before, and they lie
-	// behind. So a search ends at the first bucket whose count is 0, and a removal leaves no tombstone (the same
-	// counts are in Bronson and Shi's F14 tables).
+	// overflow counts the keys that are stored after this bucket but whose home is this bucket or
+	// an earlier one. A search stops at the first bucket with a count of 0, so removal needs no
+	// tombstones. The technique comes from Bronson and Shi's F14.
 	overflow   uint32
 	references [lanesPerBucket]reference
 }
 
-// tagOf returns the tag of a hash, 1 to 255. It is taken from the low half of the hash, since keys of one bucket
-// agree in leading bits.
+// tagOf returns the tag of a hash, 1 to 255. It uses the low half of the hash, because the keys of
+// a bucket share their leading bits.
 func tagOf(hash uint64) uint8 { return uint8(hash&0xffff_ffff*255>>32) + 1 }
 
-// lanes is a set of lanes: bit 8i stands for lane i, bit 8i+1 for lane 8+i. It is what comparing the bytes of two words
-// yields with the least work.
+// lanes is a set of lanes: bit 8i represents lane i, and bit 8i+1 lane 8+i. This layout is the
+// cheapest to compute in match.
 type lanes uint64
 
-// first returns the lowest lane of one word and, in between, of the other. The set must not be empty.
+// first returns the lane of the lowest set bit. The set must not be empty.
 func (l lanes) first() int {
 	place := bits.TrailingZeros64(uint64(l))
 	return place>>3 | place&1<<3
@@ -45,15 +47,15 @@ func (l lanes) rest() lanes { return l & (l - 1) }
 const (
 	everyByte   = 0x0101_0101_0101_0101
 	lowSevens   = 0x7f7f_7f7f_7f7f_7f7f
-	highTagBits = 0x8080_8080 // of the four bytes of highTags
+	highTagBits = 0x8080_8080 // the top bits of highTags' four bytes
 )
 
-// zeroBytes returns a word with the highest bit of each byte set that is 0 in word, and no other bit.
+// zeroBytes returns a word that has 0x80 in each byte where word has 0, and 0 in the others.
 func zeroBytes(word uint64) uint64 {
 	return ^((word&lowSevens + lowSevens) | word | lowSevens)
 }
 
-// match returns the lanes with the given tag; of tag 0, the free lanes.
+// match returns the lanes with the given tag. Tag 0 matches the free lanes.
 func (b *bucket) match(tag uint8) lanes {
 	pattern := uint64(tag) * everyByte
 	low := zeroBytes(b.lowTags ^ pattern)

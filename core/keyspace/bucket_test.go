@@ -21,7 +21,7 @@ func TestBucketAgreesWithAnArrayOfTags(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		var b bucket
 		var twin [lanesPerBucket]uint8
-		// Tags that differ in one bit are what a comparison by carries could confuse.
+		// A comparison that relies on carries could confuse tags that differ in one bit.
 		tag := rapid.SampledFrom([]uint8{0, 1, 2, 0x7f, 0x80, 0x81, 0xfe, 0xff})
 		for range rapid.IntRange(0, 40).Draw(t, "steps") {
 			lane := rapid.IntRange(0, lanesPerBucket-1).Draw(t, "lane")
@@ -54,7 +54,7 @@ func TestBucketAgreesWithAnArrayOfTags(t *testing.T) {
 	})
 }
 
-func TestTagsAreNeverThatOfAFreeLane(t *testing.T) {
+func TestTagsAreNeverZero(t *testing.T) {
 	seen := map[uint8]bool{}
 	for i := range uint64(1 << 16) {
 		seen[tagOf(i<<16|0xffff)] = true

@@ -7,11 +7,12 @@ import (
 	"github.com/ember-cluster/ember/core/slots"
 )
 
-// candidates are keys that eviction has drawn and not chosen. With the best of many draws at hand, a few new ones for each key
-// that is evicted come close to a choice among all keys. They are remembered by their hashes, so a candidate may be gone, or
-// be used again; who takes one looks.
+// candidates is the eviction pool: keys that were sampled but not evicted. Keeping the best of
+// earlier samples lets a few new samples per eviction approximate a choice among all keys.
+// Candidates are identified by hash and may since have been deleted or accessed, so the caller of
+// take must recheck them.
 type candidates struct {
-	// Invariant: the first count items are sorted, from the most used to the least used.
+	// The first count items are sorted by ascending coldness.
 	items [maxCandidates]candidate
 	count int
 }
@@ -19,14 +20,14 @@ type candidates struct {
 const maxCandidates = 16
 
 type candidate struct {
-	disuse int64
-	hash   uint64
-	slot   slots.Slot
+	coldness int64
+	hash     uint64
+	slot     slots.Slot
 }
 
 func (c *candidates) clear() { c.count = 0 }
 
-// add puts a candidate in its place. If there is no room, the most used one goes.
+// add inserts a candidate in order. If the pool is full, it drops the hottest one.
 func (c *candidates) add(fresh candidate) {
 	known := c.items[:c.count]
 	at := 0
@@ -34,7 +35,7 @@ func (c *candidates) add(fresh candidate) {
 		if known[i].hash == fresh.hash && known[i].slot == fresh.slot {
 			return
 		}
-		if known[i].disuse < fresh.disuse {
+		if known[i].coldness < fresh.coldness {
 			at = i + 1
 		}
 	}
@@ -51,7 +52,7 @@ func (c *candidates) add(fresh candidate) {
 	c.items[at] = fresh
 }
 
-// take takes out the candidate that is used the least.
+// take removes and returns the coldest candidate.
 func (c *candidates) take() (candidate, bool) {
 	if c.count == 0 {
 		return candidate{}, false
@@ -62,5 +63,5 @@ func (c *candidates) take() (candidate, bool) {
 
 // sorted reports whether the candidates are in order.
 func (c *candidates) sorted() bool {
-	return slices.IsSortedFunc(c.items[:c.count], func(a, b candidate) int { return cmp.Compare(a.disuse, b.disuse) })
+	return slices.IsSortedFunc(c.items[:c.count], func(a, b candidate) int { return cmp.Compare(a.coldness, b.coldness) })
 }

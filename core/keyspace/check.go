@@ -6,14 +6,15 @@ import (
 	"github.com/ember-cluster/ember/core/slots"
 )
 
-// Check verifies all invariants of the Space and names the first that does not hold. It visits every key and every block,
-// but of the slots that should be empty only a part, the next each time: there are so many that they would take most of its time.
+// Check verifies the Space's invariants and returns the first violation. It visits every key and
+// every block. Each call checks only a rotating subset of the empty slots, because checking all of
+// them would dominate its running time.
 func (s *Space) Check() error {
-	seen := inventory{outside: make([]bool, s.store.outside.parts.length), parts: make([]bool, s.store.parts.references.length)}
+	seen := inventory{external: make([]bool, s.store.external.entries.length), nodes: make([]bool, s.store.nodes.references.length)}
 	for slot, ok := s.occupied.Next(0); ok; slot, ok = s.occupied.Next(slot + 1) {
 		t := s.tables[slot]
 		if t == nil {
-			return fmt.Errorf("keyspace: slot %d: no table, marked as occupied", slot)
+			return fmt.Errorf("keyspace: slot %d: marked as occupied but has no table", slot)
 		}
 		if err := s.checkTable(slot, t, &seen); err != nil {
 			return fmt.Errorf("keyspace: slot %d: %w", slot, err)
@@ -28,7 +29,7 @@ func (s *Space) Check() error {
 	if err := s.checkDropped(&seen); err != nil {
 		return err
 	}
-	if err := s.store.checkParts(&seen); err != nil {
+	if err := s.store.checkNodes(&seen); err != nil {
 		return fmt.Errorf("keyspace: %w", err)
 	}
 	want := totals{
@@ -39,7 +40,7 @@ func (s *Space) Check() error {
 		return fmt.Errorf("keyspace: tables hold %+v, totals say %+v", seen.totals, want)
 	}
 	if !s.candidates.sorted() {
-		return fmt.Errorf("keyspace: candidates for eviction out of order")
+		return fmt.Errorf("keyspace: eviction candidates are out of order")
 	}
 	if err := s.population.check(s); err != nil {
 		return err
@@ -47,13 +48,13 @@ func (s *Space) Check() error {
 	if err := s.expiry.check(); err != nil {
 		return err
 	}
-	if err := s.store.outside.check(seen.outside); err != nil {
+	if err := s.store.external.check(seen.external); err != nil {
 		return err
 	}
 	return s.store.arena.check()
 }
 
-// checkedAtOnce is how many slots are looked at whether they are as empty as they should be.
+// checkedAtOnce is the number of slots that one call of checkEmpty examines.
 const checkedAtOnce = slots.Count / 16
 
 // checkEmpty verifies that no slot has a table without being marked as occupied.
@@ -62,7 +63,7 @@ func (s *Space) checkEmpty() error {
 		slot := s.nextChecked
 		s.nextChecked = (slot + 1) % slots.Count
 		if s.tables[slot] != nil && !s.occupied.Contains(slot) {
-			return fmt.Errorf("keyspace: slot %d: a table, not marked as occupied", slot)
+			return fmt.Errorf("keyspace: slot %d: has a table but is not marked as occupied", slot)
 		}
 		if s.directory != nil && s.directory[slot] != nil && s.tables[slot] == nil {
 			return fmt.Errorf("keyspace: slot %d: in the directory without a table", slot)
@@ -71,27 +72,27 @@ func (s *Space) checkEmpty() error {
 	return nil
 }
 
-// inventory is what was found on the way through the tables.
+// inventory accumulates what Check has seen.
 type inventory struct {
 	totals
-	// outside marks the numbers of outside parts that some entry has, parts those of parts of collections.
-	outside, parts []bool
+	// external and nodes mark the external indexes and node IDs that have an owner.
+	external, nodes []bool
 }
 
 type totals struct {
 	keys, expiring int
-	dropped        int // of those that expire, not counted in keys
+	dropped        int // expiring entries of flushed slots; not included in keys
 	bytes, tables  int64
-	live           uint64 // units of blocks
+	live           uint64 // in arena units
 }
 
-// checkDropped visits the entries that are still to be freed.
+// checkDropped checks the entries that await lazy freeing.
 func (s *Space) checkDropped(seen *inventory) error {
 	before := seen.totals
 	for i := range s.dropped {
-		d := s.dropped[i].array
-		seen.tables += d.heldBelow()
-		if d.fork == nil {
+		d := s.dropped[i].segment
+		seen.tables += d.totalMemory()
+		if d.branch == nil {
 			d.buckets = d.buckets[s.dropped[i].from:]
 		}
 		var err error
@@ -109,52 +110,52 @@ func (s *Space) checkDropped(seen *inventory) error {
 	return nil
 }
 
-// check verifies the sums over slots.
+// check verifies the key counts against the tables.
 func (p *population) check(s *Space) error {
 	var want population
 	for slot, ok := s.occupied.Next(0); ok; slot, ok = s.occupied.Next(slot + 1) {
 		want.add(slot, s.tables[slot].count)
 	}
 	if *p != want {
-		return fmt.Errorf("keyspace: the groups of slots have %d keys, counted as %d", want.keys, p.keys)
+		return fmt.Errorf("keyspace: the slot groups hold %d keys, counted as %d", want.keys, p.keys)
 	}
 	return nil
 }
 
 func (s *Space) checkTable(slot slots.Slot, t *table, seen *inventory) error {
 	if t.count == 0 {
-		return fmt.Errorf("a table without keys")
+		return fmt.Errorf("empty table")
 	}
 	before := seen.totals
-	if err := s.checkArray(slot, &t.array, 0, 0, seen); err != nil {
+	if err := s.checkSegment(slot, &t.segment, 0, 0, seen); err != nil {
 		return err
 	}
 	seen.tables += tableBytes
-	if held := t.heldBelow(); held != t.held() {
-		return fmt.Errorf("%d bytes of arrays, counted as %d", held, t.held())
+	if held := t.totalMemory(); held != t.held() {
+		return fmt.Errorf("%d bytes of segments, counted as %d", held, t.held())
 	}
 	expiring, bytes := seen.expiring-before.expiring, seen.bytes-before.bytes
 	if expiring != int(t.expiring) || bytes != t.bytes {
-		return fmt.Errorf("%d keys of %d that end and %d bytes, counted as %d and %d", expiring, t.count, bytes, t.expiring, t.bytes)
+		return fmt.Errorf("%d of %d keys expire and they use %d bytes, counted as %d and %d", expiring, t.count, bytes, t.expiring, t.bytes)
 	}
 	return nil
 }
 
-// checkArray verifies an array whose keys have hashes that begin with the known leading bits of prefix.
-func (s *Space) checkArray(slot slots.Slot, a *array, prefix uint64, known uint, seen *inventory) error {
+// checkSegment verifies a segment whose keys' hashes start with the first prefixLen bits of prefix.
+func (s *Space) checkSegment(slot slots.Slot, a *segment, prefix uint64, prefixLen uint, seen *inventory) error {
 	before := seen.keys
 	seen.tables += a.memory()
 	switch {
-	case a.fork != nil && (len(a.buckets) > 0 || a.homes > 0 || a.count <= s.store.joinedKeys()):
-		return fmt.Errorf("a fork beside %d buckets with %d homes, for %d keys", len(a.buckets), a.homes, a.count)
-	case a.fork != nil:
-		for i := range a.fork {
-			if err := s.checkArray(slot, &a.fork[i], prefix|uint64(i)<<(hashWidth-forkBits)>>known, known+forkBits, seen); err != nil {
+	case a.branch != nil && (len(a.buckets) > 0 || a.homes > 0 || a.count <= s.store.mergeThreshold()):
+		return fmt.Errorf("invalid branch with %d buckets, %d homes and %d keys", len(a.buckets), a.homes, a.count)
+	case a.branch != nil:
+		for i := range a.branch {
+			if err := s.checkSegment(slot, &a.branch[i], prefix|uint64(i)<<(hashWidth-branchBits)>>prefixLen, prefixLen+branchBits, seen); err != nil {
 				return err
 			}
 		}
 	default:
-		if err := s.checkBuckets(slot, a, prefix, known, seen); err != nil {
+		if err := s.checkBuckets(slot, a, prefix, prefixLen, seen); err != nil {
 			return err
 		}
 	}
@@ -164,18 +165,19 @@ func (s *Space) checkArray(slot slots.Slot, a *array, prefix uint64, known uint,
 	return nil
 }
 
-// checkSize verifies that an array has a size that suits its number of keys.
-func (s *store) checkSize(a *array, known uint) error {
-	divisible := known < hashWidth
-	if tooFull(a.count, a.homes) || tooEmpty(a.count, a.homes) || divisible && a.homes > s.maxHomes || len(a.buckets) < a.homes {
+// checkSize verifies that a segment's size suits its number of keys.
+func (s *store) checkSize(a *segment, prefixLen uint) error {
+	splittable := prefixLen < hashWidth
+	if tooFull(a.count, a.homes) || tooEmpty(a.count, a.homes) || splittable && a.homes > s.maxHomes || len(a.buckets) < a.homes {
 		return fmt.Errorf("%d keys with %d homes in %d buckets", a.count, a.homes, len(a.buckets))
 	}
 	return nil
 }
 
-// checkBuckets verifies that each key can be found in an array, that none is far from its home, and that the overflow counts are right.
-func (s *Space) checkBuckets(slot slots.Slot, a *array, prefix uint64, known uint, seen *inventory) error {
-	if err := s.store.checkSize(a, known); err != nil {
+// checkBuckets verifies that every key of a segment is reachable and near its home, and that the
+// overflow counts are correct.
+func (s *Space) checkBuckets(slot slots.Slot, a *segment, prefix uint64, prefixLen uint, seen *inventory) error {
+	if err := s.store.checkSize(a, prefixLen); err != nil {
 		return err
 	}
 	passes := make([]uint32, len(a.buckets))
@@ -188,12 +190,12 @@ func (s *Space) checkBuckets(slot slots.Slot, a *array, prefix uint64, known uin
 				return err
 			}
 			hash := s.store.hashAt(ref)
-			home := a.home(hash << known)
+			home := a.home(hash << prefixLen)
 			if b.tag(lane) != tagOf(hash) {
-				return fmt.Errorf("key %q has another tag in bucket %d", s.store.key(ref), i)
+				return fmt.Errorf("key %q has the wrong tag in bucket %d", s.store.key(ref), i)
 			}
-			if (hash^prefix)>>(hashWidth-known) != 0 || home > i || home+tooFar <= i && known < hashWidth {
-				return fmt.Errorf("key %q with home %d is in bucket %d, or in the wrong array", s.store.key(ref), home, i)
+			if (hash^prefix)>>(hashWidth-prefixLen) != 0 || home > i || home+maxProbeDistance <= i && prefixLen < hashWidth {
+				return fmt.Errorf("key %q with home %d is in bucket %d, or in the wrong segment", s.store.key(ref), home, i)
 			}
 			for passed := home; passed < i; passed++ {
 				passes[passed]++
@@ -202,7 +204,7 @@ func (s *Space) checkBuckets(slot slots.Slot, a *array, prefix uint64, known uin
 	}
 	for i, want := range passes {
 		if got := a.buckets[i].overflow; got != want {
-			return fmt.Errorf("%d keys have to go past bucket %d, which says %d", want, i, got)
+			return fmt.Errorf("%d keys overflow bucket %d, counted as %d", want, i, got)
 		}
 	}
 	return nil
@@ -214,12 +216,12 @@ func (s *Space) checkEntry(slot slots.Slot, ref reference, seen *inventory) erro
 	if !h.live() || h.kind() < String || h.kind() > Stream {
 		return fmt.Errorf("the block at %#x has the header %#x", ref, uint64(h))
 	}
-	if h.hasOutside() {
+	if h.hasExternal() {
 		index := int(b.index(h))
-		if index >= len(seen.outside) || seen.outside[index] {
-			return fmt.Errorf("the parts outside with the number %d are missing or another's too", index)
+		if index >= len(seen.external) || seen.external[index] {
+			return fmt.Errorf("external index %d is missing or has two owners", index)
 		}
-		seen.outside[index] = true
+		seen.external[index] = true
 	}
 	key := s.store.key(ref)
 	if owner := slots.Of(key); owner != slot {
@@ -233,62 +235,62 @@ func (s *Space) checkEntry(slot slots.Slot, ref reference, seen *inventory) erro
 			return fmt.Errorf("key %q: %w", key, err)
 		}
 	}
-	if !h.ends() {
+	if !h.hasExpiry() {
 		return nil
 	}
 	seen.expiring++
-	due := b.due()
-	if due >= s.expiry.size() {
-		return fmt.Errorf("key %q has no place %d of the expiry index", key, due)
+	heapIndex := b.heapIndex()
+	if heapIndex >= s.expiry.size() {
+		return fmt.Errorf("key %q has heap index %d, which is out of range", key, heapIndex)
 	}
-	if item := *s.expiry.items.at(due); item.ref != ref || item.slot != slot || item.at > b.expireAt(h) && !s.expiry.postponed {
-		return fmt.Errorf("key %q, which ends at %d, has the item %+v of the expiry index", key, b.expireAt(h), item)
+	if item := *s.expiry.items.at(heapIndex); item.ref != ref || item.slot != slot || item.at > b.expireAt(h) && !s.expiry.postponed {
+		return fmt.Errorf("key %q expires at %d but has the expiry item %+v", key, b.expireAt(h), item)
 	}
 	return nil
 }
 
-// check verifies the order of the heap. That each item is at its entry's place follows from the tables' check and the
-// equal numbers.
+// check verifies the heap order. checkEntry has verified that each entry points to its item, and
+// Check that there are no other items.
 func (x *expiryIndex) check() error {
 	for i := 1; i < x.size(); i++ {
 		parent, item := *x.items.at((i - 1) / expiryArity), *x.items.at(i)
 		if x.compare(parent, item) >= 0 {
-			return fmt.Errorf("keyspace: expiry index: %q at %d lies below %q at %d",
+			return fmt.Errorf("keyspace: expiry index: %q at %d is a child of %q at %d",
 				x.store.key(item.ref), item.at, x.store.key(parent.ref), parent.at)
 		}
 	}
 	return nil
 }
 
-// check verifies that each number is an entry's or free, and the sum.
-func (o *outsideTable) check(used []bool) error {
+// check verifies the byte count, and that every index is either in use or free.
+func (o *externalTable) check(used []bool) error {
 	for i := range o.free.length {
 		index := *o.free.at(i)
 		if used[index] {
-			return fmt.Errorf("keyspace: the parts outside with the number %d are free and used, or free twice", index)
+			return fmt.Errorf("keyspace: external index %d is both free and in use, or free twice", index)
 		}
 		used[index] = true
 	}
 	var bytes int64
-	for i := range o.parts.length {
+	for i := range o.entries.length {
 		if !used[i] {
-			return fmt.Errorf("keyspace: the parts outside with the number %d are nobody's", i)
+			return fmt.Errorf("keyspace: external index %d is leaked", i)
 		}
 		bytes += o.at(uint32(i)).memory()
 	}
 	if bytes != o.bytes {
-		return fmt.Errorf("keyspace: %d bytes outside, counted as %d", bytes, o.bytes)
+		return fmt.Errorf("keyspace: %d external bytes, counted as %d", bytes, o.bytes)
 	}
 	return nil
 }
 
-// check verifies what the directory has of a slot with a table.
+// check verifies the directory entry of a slot that has a table.
 func (d *directory) check(slot slots.Slot, t *table) error {
 	if d == nil || d[slot] == nil {
 		return nil
 	}
-	if want := t.ownHomes(); len(d[slot]) != len(want) || len(want) > 0 && &d[slot][0] != &want[0] {
-		return fmt.Errorf("the directory has %d homes, which are not the %d of the table", len(d[slot]), len(want))
+	if want := t.homeBuckets(); len(d[slot]) != len(want) || len(want) > 0 && &d[slot][0] != &want[0] {
+		return fmt.Errorf("the directory's %d home buckets are not the table's %d", len(d[slot]), len(want))
 	}
 	return nil
 }

@@ -2,8 +2,8 @@ package keyspace
 
 import "fmt"
 
-// check verifies that the blocks fill their chunks, that the sums are right, and that the lists hold exactly the blocks
-// that say so.
+// check verifies that the blocks tile their chunks, that the totals are correct, and that the free
+// lists hold exactly the blocks marked as listed.
 func (a *arena) check() error {
 	var live, used uint64
 	var held int64
@@ -35,7 +35,7 @@ func (a *arena) check() error {
 	return a.checkVacant()
 }
 
-// checkChunk walks the blocks of a chunk and returns how many are listed.
+// checkChunk walks a chunk's blocks and returns how many are on a free list.
 func (a *arena) checkChunk(index int) (listed int, err error) {
 	c := &a.chunks[index]
 	if int(c.used)*unitBytes > len(c.bytes) || len(c.bytes) > int(a.limit)*unitBytes {
@@ -49,14 +49,14 @@ func (a *arena) checkChunk(index int) (listed int, err error) {
 		if units == 0 || unit+units > c.used {
 			return 0, fmt.Errorf("a block of %d units at %d of %d", units, unit, c.used)
 		}
-		void := ref == noReference || a.evacuation.passed(ref)
+		unlisted := ref == noReference || a.evacuation.passed(ref)
 		switch {
 		case h.live():
 			live += units
-			if a.evacuation.phase == moving && void && unit < a.evacuation.cursor {
+			if a.evacuation.phase == moving && unlisted && unit < a.evacuation.cursor {
 				return 0, fmt.Errorf("the live block at %d should have been moved", unit)
 			}
-		case h.listed() == void:
+		case h.listed() == unlisted:
 			return 0, fmt.Errorf("the free block at %d is listed %t", unit, h.listed())
 		case h.listed():
 			listed++
@@ -72,7 +72,7 @@ func (a *arena) checkChunk(index int) (listed int, err error) {
 // checkList walks a free list and returns its length.
 func (a *arena) checkList(class int) (length int, err error) {
 	if marked := a.listed[class/64]>>(class%64)&1 != 0; marked != (a.lists[class] != noReference) {
-		return 0, fmt.Errorf("marked as filled %t", marked)
+		return 0, fmt.Errorf("wrongly marked as non-empty: %t", marked)
 	}
 	previous := noReference
 	for ref := a.lists[class]; ref != noReference; ref = a.at(ref).link(nextOffset) {
@@ -86,7 +86,7 @@ func (a *arena) checkList(class int) (length int, err error) {
 	return length, nil
 }
 
-// checkVacant verifies that the chunks given back are those without memory.
+// checkVacant verifies that vacant lists exactly the chunks without memory.
 func (a *arena) checkVacant() error {
 	vacant := 0
 	for i := range a.chunks {

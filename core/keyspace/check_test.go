@@ -8,7 +8,8 @@ import (
 	"github.com/ember-cluster/ember/core/slots"
 )
 
-// broken returns a Space with something of everything: a divided table, long keys and values, free blocks, chunks given back.
+// broken returns a Space to corrupt. It has a split table, external keys and values, free blocks
+// and released chunks.
 func broken() *Space {
 	s := New(1)
 	s.store.maxHomes, s.directoryKeys = 2, 1
@@ -26,15 +27,16 @@ func broken() *Space {
 	return s
 }
 
-// lastUsed returns the last array of the slot's table that holds a key, the last bucket there that does, and a lane of it.
-func lastUsed(s *Space, slot slots.Slot) (*array, *bucket, int) {
-	a := &s.tables[slot].array
-	for a.fork != nil {
-		i := len(a.fork) - 1
-		for a.fork[i].count == 0 {
+// lastUsed returns the last non-empty segment of a slot's table, its last non-empty bucket, and a
+// used lane.
+func lastUsed(s *Space, slot slots.Slot) (*segment, *bucket, int) {
+	a := &s.tables[slot].segment
+	for a.branch != nil {
+		i := len(a.branch) - 1
+		for a.branch[i].count == 0 {
 			i--
 		}
-		a = &a.fork[i]
+		a = &a.branch[i]
 	}
 	for i := len(a.buckets) - 1; ; i-- {
 		if b := &a.buckets[i]; b.used() != 0 {
@@ -43,7 +45,7 @@ func lastUsed(s *Space, slot slots.Slot) (*array, *bucket, int) {
 	}
 }
 
-// Each sabotage breaks one invariant; Check must see it.
+// Each case breaks one invariant, which Check must detect.
 func TestCheckSeesPlantedBugs(t *testing.T) {
 	slot := slots.Of([]byte("{tag}"))
 	some := func(s *Space) block {
@@ -58,7 +60,7 @@ func TestCheckSeesPlantedBugs(t *testing.T) {
 			b.references[lane]++
 		},
 		"overflow too high": func(s *Space) { _, b, _ := lastUsed(s, slot); b.overflow++ },
-		"behind its home with no way to it": func(s *Space) {
+		"unreachable from its home": func(s *Space) {
 			a, b, lane := lastUsed(s, slot)
 			tag, ref := b.tag(lane), b.references[lane]
 			b.clear(lane)
@@ -72,7 +74,7 @@ func TestCheckSeesPlantedBugs(t *testing.T) {
 			tag, ref := b.tag(lane), b.references[lane]
 			b.clear(lane)
 			a.count--
-			other := &s.tables[slot].fork[0]
+			other := &s.tables[slot].branch[0]
 			other.put(0, tag, ref)
 			other.count++
 		},
@@ -80,28 +82,28 @@ func TestCheckSeesPlantedBugs(t *testing.T) {
 			other := slots.Of([]byte("key0"))
 			s.directory[other] = append([]bucket(nil), s.directory[other]...)
 		},
-		"directory of a divided table": func(s *Space) { s.directory[slot] = make([]bucket, 1) },
-		"fork lost":                    func(s *Space) { s.tables[slot].fork = nil },
-		"fork for a few keys":          func(s *Space) { s.store.maxHomes = 99 },
-		"wrong count of an array": func(s *Space) {
+		"directory of a split table": func(s *Space) { s.directory[slot] = make([]bucket, 1) },
+		"fork lost":                  func(s *Space) { s.tables[slot].branch = nil },
+		"branch with too few keys":   func(s *Space) { s.store.maxHomes = 99 },
+		"wrong segment count": func(s *Space) {
 			a, _, _ := lastUsed(s, slot)
 			a.count++
 		},
 		"far from its home": func(s *Space) {
-			a := &s.tables[slots.Of([]byte("key0"))].array
+			a := &s.tables[slots.Of([]byte("key0"))].segment
 			b := &a.buckets[0]
 			lane := b.used().first()
 			tag, ref := b.tag(lane), b.references[lane]
 			b.clear(lane)
-			for range tooFar {
+			for range maxProbeDistance {
 				a.extend()
 			}
-			for i := range tooFar {
+			for i := range maxProbeDistance {
 				a.buckets[i].overflow++
 			}
-			a.buckets[tooFar].put(0, tag, ref)
-			s.tables[slots.Of([]byte("key0"))].pieces += tooFar
-			s.tableBytes += tooFar * bucketBytes
+			a.buckets[maxProbeDistance].put(0, tag, ref)
+			s.tables[slots.Of([]byte("key0"))].pieces += maxProbeDistance
+			s.tableBytes += maxProbeDistance * bucketBytes
 		},
 		"wrong slot": func(s *Space) {
 			s.tables[slot+1], s.tables[slot] = s.tables[slot], nil
@@ -113,12 +115,12 @@ func TestCheckSeesPlantedBugs(t *testing.T) {
 		"wrong expiring":     func(s *Space) { s.tables[slot].expiring++ },
 		"wrong table bytes":  func(s *Space) { s.tables[slot].bytes++ },
 		"wrong tables' size": func(s *Space) { s.tableBytes-- },
-		"dropped and kept":   func(s *Space) { s.dropped = append(s.dropped, dropped{array: s.tables[slot].array}) },
+		"dropped and kept":   func(s *Space) { s.dropped = append(s.dropped, dropped{segment: s.tables[slot].segment}) },
 		"wrong dropped":      func(s *Space) { s.droppedExpiring++ },
 		"candidates mixed up": func(s *Space) {
-			s.candidates.add(candidate{disuse: 1, hash: 1})
-			s.candidates.add(candidate{disuse: 2, hash: 2})
-			s.candidates.items[0].disuse = 3
+			s.candidates.add(candidate{coldness: 1, hash: 1})
+			s.candidates.add(candidate{coldness: 2, hash: 2})
+			s.candidates.items[0].coldness = 3
 		},
 		"wrong table count": func(s *Space) { s.tables[slot].count-- },
 		"wrong bytes":       func(s *Space) { s.bytes-- },
@@ -128,7 +130,7 @@ func TestCheckSeesPlantedBugs(t *testing.T) {
 		"too many homes": func(s *Space) {
 			t := s.tables[slots.Of([]byte("key0"))]
 			s.tableBytes -= t.held()
-			t.resize(&s.store, &t.array, 0, 2)
+			t.resize(&s.store, &t.segment, 0, 2)
 			s.tableBytes += t.held()
 		},
 		"dead entry":         func(s *Space) { some(s).setHeader(some(s).header() &^ headerLive) },
@@ -148,9 +150,9 @@ func TestCheckSeesPlantedBugs(t *testing.T) {
 			s.expiry.put(0, b)
 			s.expiry.put(1, a)
 		},
-		"outside parts of nobody":      func(s *Space) { s.store.outside.add() },
-		"outside parts free and used":  func(s *Space) { s.store.outside.free.push(0) },
-		"wrong bytes outside":          func(s *Space) { s.store.outside.bytes++ },
+		"leaked external index":        func(s *Space) { s.store.external.add() },
+		"external index free and used": func(s *Space) { s.store.external.free.push(0) },
+		"wrong external bytes":         func(s *Space) { s.store.external.bytes++ },
 		"wrong live units":             func(s *Space) { s.store.arena.live++ },
 		"wrong live units of a chunk":  func(s *Space) { s.store.arena.chunks[0].live++ },
 		"wrong used units":             func(s *Space) { s.store.arena.used++ },
@@ -175,8 +177,9 @@ func TestCheckSeesPlantedBugs(t *testing.T) {
 	}
 }
 
-// Whether empty slots are empty is looked at bit by bit, all of them within so many checks.
-func TestCheckSeesATableThatStays(t *testing.T) {
+// Check examines the empty slots in rotation, and covers all of them within a bounded number of
+// calls.
+func TestCheckDetectsAStrayTable(t *testing.T) {
 	for name, sabotage := range map[string]func(*Space, slots.Slot){
 		"table":           func(s *Space, slot slots.Slot) { s.tables[slot] = newTable() },
 		"directory entry": func(s *Space, slot slots.Slot) { s.directory[slot] = make([]bucket, 1) },
@@ -195,7 +198,7 @@ func TestCheckSeesATableThatStays(t *testing.T) {
 	}
 }
 
-// firstClass returns the first free list that is not empty, firstFree the first block there.
+// firstClass returns the first non-empty free list. firstFree returns its first block.
 func (s *Space) firstClass() int {
 	class, ok := s.store.arena.classFrom(1)
 	if !ok {

@@ -6,144 +6,148 @@ import (
 	"github.com/ember-cluster/ember/core/slots"
 )
 
-// A collection is the value of a key that is no string. A small one is a run in the entry of its key, with no further memory. A large one has
-// a root there, which leads to its trees:
+// meta is the entry value of a large collection. A collection is any value other than a string. A
+// small one is stored as a run in its key's entry, and a large one in trees:
 //
-//	entry   header │ key │ run [│ bytes of the texts outside 8 B]                     up to 2 KiB
-//	entry   header │ key │ top 4 B │ members 4 B │ count 8 B │ bytes 8 B              above
-//	                         │         └──► of a sorted set: a tree of the same members by their hashes, with their scores
-//	                         └──► tree
+//	entry   header │ key │ run [│ size of external strings 8 B]            up to 2 KiB
+//	entry   header │ key │ root 4 B │ members 4 B │ count 8 B │ bytes 8 B   larger
+//	                         │          └──► member index of a sorted set: hash ──► score
+//	                         └──► main tree
 //
-// No collection is empty: the effect that takes the last element deletes the key.
-type root struct {
-	top, members uint32
-	// count is the number of rows, bytes the size of the parts and of the texts outside.
+// Only streams may be empty. A mutation that removes any other collection's last element deletes
+// the key.
+type meta struct {
+	root, members uint32
+	// count is the number of rows. bytes is the size of the nodes and external strings.
 	count, bytes int64
 }
 
 const (
-	// rootPlace is the value's place of a large collection; that of a small one is text.
-	rootPlace = number
-	rootBytes = 24
-	// countOffset is where a root has its count.
+	// treeEncoding is the encoding of a large collection. A small one has the encoding text.
+	treeEncoding = number
+	metaBytes    = 24
+	// countOffset is the offset of count in an encoded meta.
 	countOffset = 8
-	// textsBytes is the size of the field behind a run of which texts lie outside.
+	// textsBytes is the size of the field that follows a run with external strings.
 	textsBytes = 8
-	// A large collection becomes a run again if it is one leaf, which takes at most 1/smallCollection of what a run may.
+	// A large collection turns back into a run when it is a single leaf of at most
+	// maxRun/smallCollection bytes.
 	smallCollection = 2
 )
 
-// collections are what a store has for collections beside their entries.
+// collections is the part of a store that serves collections.
 type collections struct {
-	parts partTable
-	// elementBytes is the length of all texts of elements that lie outside.
+	nodes nodeTable
+	// elementBytes is the total length of all external elements.
 	elementBytes int64
-	// collectionSizes are those that the constants say, but in tests.
+	// collectionSizes is defaultSizes, except in tests.
 	collectionSizes
 
-	// What follows is memory for the work on one collection.
+	// The remaining fields are scratch space and caches for the current operation.
 
-	// runScratch, leafScratch, nodeScratch and rowScratch take copies of what is changed.
+	// runScratch, leafScratch, nodeScratch and rowScratch hold copies that are being edited.
 	runScratch, leafScratch, nodeScratch, rowScratch []byte
-	// halvesScratch takes the halves of a leaf that is divided, and behind them theirs.
+	// halvesScratch is a stack that holds the halves of a leaf during recursive splits.
 	halvesScratch []byte
-	// fieldScratch and nameScratch take the fields of a stream's entry.
+	// fieldScratch and nameScratch hold the fields of a stream entry.
 	fieldScratch, nameScratch []byte
-	// children are the leaves that a leaf was divided into, groupNumbers and hashes what is known of the rows of a run.
+	// children holds the leaves that result from a split. groupNumbers and hashes hold one item per
+	// row of a run.
 	children     []child
 	groupNumbers []uint8
 	hashes       []uint64
-	// leafPath leads to the leaf that an editor has open.
-	leafPath path
-	located  located
-	descents descents
+	// leafPath is the path to an editor's open leaf.
+	leafPath   path
+	lastLookup lastLookup
+	pathCache  pathCache
 }
 
-// collectionSizes bound the runs in entries and in leaves, in bytes, and the inner nodes.
+// collectionSizes limits the bytes of a run in an entry, the bytes of a leaf, and the children of
+// an inner node.
 type collectionSizes struct{ maxRun, leafBytes, maxChildren int }
 
 var (
-	usualSizes = collectionSizes{maxRun: maxInlineValue, leafBytes: leafBytes, maxChildren: maxChildren}
-	smallSizes = collectionSizes{maxRun: 100, leafBytes: 120, maxChildren: 4}
+	defaultSizes = collectionSizes{maxRun: maxInlineValue, leafBytes: leafBytes, maxChildren: maxChildren}
+	smallSizes   = collectionSizes{maxRun: 100, leafBytes: 120, maxChildren: 4}
 )
 
-func readRoot(value []byte) root {
-	return root{
-		top:     binary.LittleEndian.Uint32(value),
+func readMeta(value []byte) meta {
+	return meta{
+		root:    binary.LittleEndian.Uint32(value),
 		members: binary.LittleEndian.Uint32(value[4:]),
 		count:   int64(binary.LittleEndian.Uint64(value[8:])),
 		bytes:   int64(binary.LittleEndian.Uint64(value[16:])),
 	}
 }
 
-func (r *root) write(value []byte) {
-	binary.LittleEndian.PutUint32(value, r.top)
+func (r *meta) write(value []byte) {
+	binary.LittleEndian.PutUint32(value, r.root)
 	binary.LittleEndian.PutUint32(value[4:], r.members)
 	binary.LittleEndian.PutUint64(value[8:], uint64(r.count))
 	binary.LittleEndian.PutUint64(value[16:], uint64(r.bytes))
 }
 
-// The record of a collection's encoding, which OBJECT ENCODING tells, is in two bits of the header.
+// Two header bits hold a collection's encoding hint, which OBJECT ENCODING reports.
 const (
-	recordShift = 10
-	recordMask  = 3
+	hintShift = 10
+	hintMask  = 3
 )
 
-func (h header) record() uint8 { return uint8(h >> recordShift & recordMask) }
+func (h header) hint() uint8 { return uint8(h >> hintShift & hintMask) }
 
-// withRecord returns the header of the same entry with another record of its encoding.
-func (h header) withRecord(record uint8) header {
-	return h&^(recordMask<<recordShift) | header(record)<<recordShift
+// withHint returns h with a different encoding hint.
+func (h header) withHint(record uint8) header {
+	return h&^(hintMask<<hintShift) | header(record)<<hintShift
 }
 
-// withCollection returns the header of the same key with a collection for its value; length is that of the run or the root.
-func (h header) withCollection(kind Type, place encoding, length int) header {
+// withCollection returns h with a different type, encoding and value length.
+func (h header) withCollection(kind Type, enc encoding, length int) header {
 	return h&^(typeMask<<typeShift|encodingMask<<encodingShift|lengthMask<<valueShift) |
-		header(kind)<<typeShift | header(place)<<encodingShift | header(length)<<valueShift
+		header(kind)<<typeShift | header(enc)<<encodingShift | header(length)<<valueShift
 }
 
-// runIn returns the run of a small collection, which it lends.
+// runIn returns the run of a small collection. It aliases the entry.
 func (s *store) runIn(b block, h header) run {
 	r := run{store: s, kind: h.kind(), data: b.inlineText(h)}
-	if r.hasOutside() {
+	if r.hasExternal() {
 		r.data = r.data[:len(r.data)-textsBytes]
 	}
 	return r
 }
 
-// collectionBytes returns what a collection has beside its entry, in bytes.
+// collectionBytes returns the size of a collection's nodes and external strings.
 func (s *store) collectionBytes(b block, h header) int64 {
 	value := b.inlineText(h)
-	if h.encoding() == rootPlace {
-		root := readRoot(value)
-		return root.bytes
+	if h.encoding() == treeEncoding {
+		meta := readMeta(value)
+		return meta.bytes
 	}
-	if r := (run{data: value}); r.hasOutside() {
+	if r := (run{data: value}); r.hasExternal() {
 		return int64(binary.LittleEndian.Uint64(value[len(value)-textsBytes:]))
 	}
 	return 0
 }
 
-// releaseCollection frees what a collection has beside its entry. The parts of a large one are freed bit by bit.
+// releaseCollection frees a collection's external strings and nodes. Trees are freed lazily.
 func (s *store) releaseCollection(b block, h header) {
-	if h.encoding() == rootPlace {
-		root := readRoot(b.inlineText(h))
-		s.doom(root.top)
-		s.doom(root.members)
+	if h.encoding() == treeEncoding {
+		meta := readMeta(b.inlineText(h))
+		s.freeLater(meta.root)
+		s.freeLater(meta.members)
 		if h.kind() == Stream {
-			s.doom(readStreamRoot(b.inlineText(h)).names)
+			s.freeLater(readStreamMeta(b.inlineText(h)).names)
 		}
 		if h.hasFieldTimes() {
 			times, _ := readTimes(b.inlineText(h))
-			s.doom(times)
+			s.freeLater(times)
 		}
 		return
 	}
 	r := s.runIn(b, h)
-	r.outsideTexts(s.releaseOutside)
+	r.externalTexts(s.releaseExternal)
 }
 
-// editor changes a collection. What it is opened for has to be closed before anything else is done with the Space.
+// editor modifies a collection. It must be closed before the Space is used for anything else.
 type editor struct {
 	space *Space
 	slot  slots.Slot
@@ -151,28 +155,29 @@ type editor struct {
 	kind  Type
 	at    place
 	found bool
-	// large says that root counts, else it is run.
+	// large is set if the collection is in the trees of meta rather than in run.
 	large bool
-	// times is the top of the tree of the times at which fields of a hash end, 0 if none does.
+	// times is the root of a hash's field expiry tree, or 0 if no field expires.
 	times uint32
 	run   run
-	root  root
-	// leafIsOpen says that run is a leaf of the large sorted set: see openLeaf.
+	meta  meta
+	// leafIsOpen is set while run holds a leaf of a large sorted set; see openLeaf.
 	leafIsOpen bool
-	// held is what the store's parts and elements took when the editor was opened.
+	// held is the value of store.held when the editor was opened.
 	held int64
 }
 
-// held returns what all parts and texts of elements take, in bytes.
-func (s *store) held() int64 { return s.parts.bytes + s.elementBytes }
+// held returns the size in bytes of all nodes and external elements.
+func (s *store) held() int64 { return s.nodes.bytes + s.elementBytes }
 
-// open makes a new editor that of the collection of a key, which may not be there yet. It reports false if the key has another type.
+// open initializes a zero editor for key, which need not exist. It returns false if the key has
+// another type.
 func (e *editor) open(s *Space, slot slots.Slot, key []byte, kind Type) bool {
 	_, at, found := s.find(slot, key)
 	return e.openAt(s, slot, key, kind, at, found)
 }
 
-// openAt is open for a key that has been looked for.
+// openAt is like open, but takes the result of an earlier lookup.
 func (e *editor) openAt(s *Space, slot slots.Slot, key []byte, kind Type, at place, found bool) bool {
 	e.space, e.slot, e.key, e.kind, e.at, e.found, e.held = s, slot, key, kind, at, found, s.store.held()
 	e.run.store, e.run.kind, e.run.data = &s.store, kind, s.store.runScratch[:0]
@@ -185,15 +190,15 @@ func (e *editor) openAt(s *Space, slot slots.Slot, key []byte, kind Type, at pla
 	if h.kind() != kind {
 		return false
 	}
-	if h.encoding() == rootPlace {
-		e.large, e.root = true, readRoot(b.inlineText(h))
+	if h.encoding() == treeEncoding {
+		e.large, e.meta = true, readMeta(b.inlineText(h))
 		if h.hasFieldTimes() {
 			e.times, _ = readTimes(b.inlineText(h))
 		}
 		return true
 	}
 	current := s.store.runIn(b, h)
-	if current.hasOutside() {
+	if current.hasExternal() {
 		e.run.data = append(e.run.data, current.data...)
 		return true
 	}
@@ -204,20 +209,20 @@ func (e *editor) openAt(s *Space, slot slots.Slot, key []byte, kind Type, at pla
 
 func (e *editor) count() int {
 	if e.large {
-		return int(e.root.count)
+		return int(e.meta.count)
 	}
 	return e.run.count()
 }
 
-// tree returns the tree of a large collection.
-func (e *editor) tree() tree { return tree{store: &e.space.store, kind: e.kind, top: e.root.top} }
+// tree returns the main tree of a large collection.
+func (e *editor) tree() tree { return tree{store: &e.space.store, kind: e.kind, root: e.meta.root} }
 
-// memberTree returns the tree that finds the members of a large sorted set.
+// memberTree returns the member index of a large sorted set.
 func (e *editor) memberTree() tree {
-	return tree{store: &e.space.store, kind: Hash, top: e.root.members}
+	return tree{store: &e.space.store, kind: Hash, root: e.meta.members}
 }
 
-// grow makes a collection large if its run has become too long for an entry.
+// grow converts the collection to a tree if its run no longer fits in an entry.
 func (e *editor) grow() {
 	e.run.regroup()
 	if !e.large && len(e.run.data)+textsBytes > e.space.store.maxRun {
@@ -225,42 +230,42 @@ func (e *editor) grow() {
 	}
 }
 
-// enlarge makes a small collection large.
+// enlarge converts a small collection to a tree.
 func (e *editor) enlarge() {
 	s := &e.space.store
-	e.run.leavePlace(0)
+	e.run.copyOut(0)
 	e.large = true
-	e.root = root{count: int64(e.run.count())}
+	e.meta = meta{count: int64(e.run.count())}
 	if e.kind == SortedSet {
 		members := run{store: s, kind: Hash, data: append([]byte(nil), e.run.data...)}
-		members.setHead(members.head() &^ flagOutside) // the texts are those of the other tree
-		e.root.members = newTree(s, &members).top
+		members.setHead(members.head() &^ flagExternal) // the main tree owns the external strings
+		e.meta.members = newTree(s, &members).root
 	}
-	e.root.top = newTree(s, &e.run).top
+	e.meta.root = newTree(s, &e.run).root
 }
 
-// close writes the collection back. An empty one is deleted.
+// close writes the collection back, or deletes the key if the collection is empty.
 func (e *editor) close() {
 	e.closeLeaf()
 	s := e.space
-	if e.large && e.count() > 0 && e.root.top != 0 && e.times == 0 {
+	if e.large && e.count() > 0 && e.meta.root != 0 && e.times == 0 {
 		e.shrink()
 	}
 	if e.found && !e.large && e.count() > 0 && e.writeInPlace() {
 		return
 	}
-	e.run.leavePlace(0)
+	e.run.copyOut(0)
 	s.store.runScratch = e.run.data[:0]
 	if e.found && e.large {
 		b := s.store.arena.at(*e.at.reference())
-		if h := b.header(); h.encoding() == rootPlace && e.count() > 0 && h.hasFieldTimes() == (e.times != 0) {
-			bytes := e.root.bytes
-			e.root.bytes += s.store.held() - e.held
-			e.root.write(b.inlineText(h))
+		if h := b.header(); h.encoding() == treeEncoding && e.count() > 0 && h.hasFieldTimes() == (e.times != 0) {
+			bytes := e.meta.bytes
+			e.meta.bytes += s.store.held() - e.held
+			e.meta.write(b.inlineText(h))
 			if e.times != 0 {
 				s.expiry.reschedule(*e.at.reference(), b.expireAt(h), e.writeTimes(b.inlineText(h)))
 			}
-			s.account(e.slot, e.root.bytes-bytes)
+			s.account(e.slot, e.meta.bytes-bytes)
 			s.recordUse(*e.at.reference())
 			return
 		}
@@ -279,13 +284,14 @@ func (e *editor) close() {
 	e.write(own)
 }
 
-// writeInPlace leaves a run in the entry that it came from, or writes it back, if that stays as large and has nothing beside it. It reports whether it did.
+// writeInPlace stores the run in its existing entry, provided that the block size stays the same
+// and there are no external strings. It reports whether it succeeded.
 func (e *editor) writeInPlace() bool {
 	s := e.space
 	b := s.store.arena.at(*e.at.reference())
 	h := b.header()
 	to := h.withCollection(e.kind, text, len(e.run.data))
-	if h.encoding() != text || to.units() != h.units() || e.run.hasOutside() || s.store.collectionBytes(b, h) != 0 {
+	if h.encoding() != text || to.units() != h.units() || e.run.hasExternal() || s.store.collectionBytes(b, h) != 0 {
 		return false
 	}
 	if !e.run.inPlace {
@@ -296,12 +302,13 @@ func (e *editor) writeInPlace() bool {
 	return true
 }
 
-// disown has an entry forget what else its collection has, and returns how many bytes that is. The caller has it now. When the key ends stays.
+// disown transfers an entry's nodes and external strings to the caller and returns their size in
+// bytes. The key's expiry time is preserved.
 func (s *Space) disown(slot slots.Slot, b block, h header) int64 {
 	bytes := s.store.collectionBytes(b, h)
 	s.account(slot, -bytes)
 	value := b.inlineText(h)
-	if h.encoding() == rootPlace {
+	if h.encoding() == treeEncoding {
 		if h.hasFieldTimes() {
 			value = value[:keyExpiryOffset]
 		}
@@ -309,75 +316,76 @@ func (s *Space) disown(slot slots.Slot, b block, h header) int64 {
 		return bytes
 	}
 	r := run{data: value}
-	r.setHead(r.head() &^ flagOutside)
+	r.setHead(r.head() &^ flagExternal)
 	return bytes
 }
 
-// write gives the entry its value anew. own is what the collection has beside it, in bytes.
+// write rewrites the entry's value. own is the size of the collection's nodes and external strings.
 func (e *editor) write(own int64) {
 	s := e.space
-	place, value := text, e.run.data
+	enc, value := text, e.run.data
 	expireAt := int64(0)
 	if e.found {
 		expireAt = s.store.value(*e.at.reference()).ExpireAt()
 	}
 	switch {
 	case e.times != 0:
-		e.root.bytes = own
-		place, value = rootPlace, append(value[:0], make([]byte, timedRootBytes)...)
-		e.root.write(value)
+		e.meta.bytes = own
+		enc, value = treeEncoding, append(value[:0], make([]byte, timedMetaBytes)...)
+		e.meta.write(value)
 		binary.LittleEndian.PutUint64(value[keyExpiryOffset:], uint64(expireAt))
 		expireAt = e.writeTimes(value)
 	case e.large:
-		e.root.bytes = own
-		place, value = rootPlace, append(value[:0], make([]byte, rootBytes)...)
-		e.root.write(value)
-	case e.run.hasOutside():
+		e.meta.bytes = own
+		enc, value = treeEncoding, append(value[:0], make([]byte, metaBytes)...)
+		e.meta.write(value)
+	case e.run.hasExternal():
 		value = binary.LittleEndian.AppendUint64(value, uint64(own))
 	}
 	shape := func(h header) header {
-		return h.withCollection(e.kind, place, len(value)).withExpiry(expireAt != 0)
+		return h.withCollection(e.kind, enc, len(value)).withExpiry(expireAt != 0)
 	}
 	var ref reference
-	var settled bool
+	var accounted bool
 	if e.found {
 		from := s.store.arena.header(*e.at.reference())
-		ref, settled = s.reshape(e.slot, e.at.reference(), from, shape(from), expireAt, false)
+		ref, accounted = s.reshape(e.slot, e.at.reference(), from, shape(from), expireAt, false)
 	} else {
-		ref, settled = s.write(e.slot, e.key, shape, 0, false)
+		ref, accounted = s.write(e.slot, e.key, shape, 0, false)
 	}
 	b := s.store.arena.at(ref)
 	copy(b.inlineText(b.header()), value)
-	if settled {
+	if accounted {
 		s.account(e.slot, own)
 	} else {
 		s.account(e.slot, s.store.footprint(ref))
 	}
 }
 
-// shrink makes a run of a large collection that is a single leaf by now.
+// shrink converts a large collection to a run if only one small leaf is left.
 func (e *editor) shrink() {
 	s := &e.space.store
-	leaf, inner := s.part(e.root.top)
-	if inner || len(leaf) > s.maxRun/smallCollection {
+	leaf, isInner := s.node(e.meta.root)
+	if isInner || len(leaf) > s.maxRun/smallCollection {
 		return
 	}
 	e.run.data = append(e.run.data[:0], leaf...)
-	s.freePart(e.root.top)
+	s.freeNode(e.meta.root)
 	if e.kind == SortedSet {
-		s.freeTree(e.root.members)
+		s.freeTree(e.meta.members)
 	}
 	e.large = false
 	e.run.regroup()
 }
 
-// Encoding returns the record of a collection's encoding, 0 to 3. It is this node's own, in no effect, and 0 in what has come as a whole.
-func (v Value) Encoding() uint8 { return v.header.record() }
+// Encoding returns a collection's encoding hint for OBJECT ENCODING, 0 to 3. The hint is local to
+// the node and not part of any mutation, so it is 0 in a collection that was loaded or replicated.
+func (v Value) Encoding() uint8 { return v.header.hint() }
 
-// SetEncoding changes the record of the encoding of a key's collection.
+// SetEncoding sets the encoding hint of key's collection.
 func (s *Space) SetEncoding(slot slots.Slot, key []byte, record uint8) {
 	if _, p, found := s.find(slot, key); found {
 		b := s.store.arena.at(*p.reference())
-		b.setHeader(b.header().withRecord(record))
+		b.setHeader(b.header().withHint(record))
 	}
 }

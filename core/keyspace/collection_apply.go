@@ -2,57 +2,56 @@ package keyspace
 
 import "github.com/ember-cluster/ember/core/wire"
 
-// The effects on collections carry their elements one behind the other, each with its length in front:
+// A mutation of a collection carries a sequence of length-prefixed elements in its Value, so that
+// its size in the log is proportional to the change:
 //
-//	Add      type 1 B, then   field value field value …   of a hash
-//	                          member member …             of a set
-//	                          score 8 B, member, …        of a sorted set; see Score
+//	Add      type 1 B, then   field value field value …   hash
+//	                          member member …             set
+//	                          score 8 B, member, …        sorted set; see Score
 //	Remove   field or member …
-//	Insert   element …                                    of a list
-//
-// What is logged is so in proportion to what changes.
+//	Insert   element …                                    list
 
-// AppendElement appends an element to the Value of an effect.
+// AppendElement appends an element to a mutation's Value.
 func AppendElement(value, element []byte) []byte {
-	if len(element) < prefixedLongly { // as nearly all are
+	if len(element) < longPrefixFrom { // the common case
 		return append(append(value, byte(len(element))), element...)
 	}
 	return wire.AppendPrefixed(value, element)
 }
 
-// prefixedLongly is the length from which on an element has it in more than one byte in front.
-const prefixedLongly = 0x80
+// longPrefixFrom is the smallest length whose prefix takes more than one byte.
+const longPrefixFrom = 0x80
 
-// AppendScore appends the score that stands before a member in an Add to a sorted set.
+// AppendScore appends the score that precedes a member in an Add to a sorted set.
 func AppendScore(value []byte, score Score) []byte { return wire.AppendUint64(value, uint64(score)) }
 
-// BeginAdd appends what the Value of an Add begins with.
+// BeginAdd appends the type byte that starts the Value of an Add.
 func BeginAdd(value []byte, kind Type) []byte { return append(value, byte(kind)) }
 
-// changeCollection applies an effect on a part of a collection.
-func (s *Space) changeCollection(effect *Effect) {
-	switch effect.Kind {
+// changeCollection applies an Add, Remove, Insert, Cut or Replace.
+func (s *Space) changeCollection(mutation *Mutation) {
+	switch mutation.Kind {
 	case Add:
-		s.addElements(effect)
+		s.addElements(mutation)
 	case Remove:
-		s.removeElements(effect)
+		s.removeElements(mutation)
 	default:
-		s.changeList(effect)
+		s.changeList(mutation)
 	}
 }
 
-func (s *Space) addElements(effect *Effect) {
-	_, at, found := s.find(effect.Slot, effect.Key)
-	if !found || !s.setOne(effect, at) {
-		s.editElements(effect, at, found)
+func (s *Space) addElements(mutation *Mutation) {
+	_, at, found := s.find(mutation.Slot, mutation.Key)
+	if !found || !s.setOne(mutation, at) {
+		s.editElements(mutation, at, found)
 	}
 }
 
-// editElements is addElements for all effects.
-func (s *Space) editElements(effect *Effect, at place, found bool) {
-	elements := wire.NewReader(effect.Value)
+// editElements is the slow path of addElements.
+func (s *Space) editElements(mutation *Mutation, at place, found bool) {
+	elements := wire.NewReader(mutation.Value)
 	var e editor
-	if !e.openAt(s, effect.Slot, effect.Key, Type(elements.Uint8()), at, found) {
+	if !e.openAt(s, mutation.Slot, mutation.Key, Type(elements.Uint8()), at, found) {
 		return
 	}
 	for elements.Len() > 0 {
@@ -61,7 +60,7 @@ func (s *Space) editElements(effect *Effect, at place, found bool) {
 		case Hash:
 			field := elements.Prefixed(MaxStringLength)
 			if e.times != 0 {
-				e.forgetTime(field)
+				e.clearTime(field)
 			}
 			first = cellOf(field)
 			second = cellOf(elements.Prefixed(MaxStringLength))
@@ -76,18 +75,18 @@ func (s *Space) editElements(effect *Effect, at place, found bool) {
 	e.close()
 }
 
-func (s *Space) removeElements(effect *Effect) {
-	kind := s.kindOf(effect)
+func (s *Space) removeElements(mutation *Mutation) {
+	kind := s.kindOf(mutation)
 	if !kind.isHashed() && kind != SortedSet {
 		return
 	}
 	var e editor
-	e.open(s, effect.Slot, effect.Key, kind)
-	elements := wire.NewReader(effect.Value)
+	e.open(s, mutation.Slot, mutation.Key, kind)
+	elements := wire.NewReader(mutation.Value)
 	for elements.Len() > 0 && e.count() > 0 {
 		text := elements.Prefixed(MaxStringLength)
 		if e.times != 0 {
-			e.forgetTime(text)
+			e.clearTime(text)
 		}
 		element := cellOf(text)
 		e.remove(&element)
@@ -95,59 +94,59 @@ func (s *Space) removeElements(effect *Effect) {
 	e.close()
 }
 
-// kindOf returns the type of an effect's key, or 0 if there is no such key.
-func (s *Space) kindOf(effect *Effect) Type {
-	value, found := s.Peek(effect.Slot, effect.Key)
+// kindOf returns the type of a mutation's key, or 0 if the key does not exist.
+func (s *Space) kindOf(mutation *Mutation) Type {
+	value, found := s.Peek(mutation.Slot, mutation.Key)
 	if !found {
 		return 0
 	}
 	return value.Type()
 }
 
-func (s *Space) changeList(effect *Effect) {
-	_, at, found := s.find(effect.Slot, effect.Key)
-	if !found || effect.Kind == Replace || !s.changeEnd(effect, at) {
-		s.editList(effect, at, found)
+func (s *Space) changeList(mutation *Mutation) {
+	_, at, found := s.find(mutation.Slot, mutation.Key)
+	if !found || mutation.Kind == Replace || !s.changeEnd(mutation, at) {
+		s.editList(mutation, at, found)
 	}
 }
 
-// editList is changeList for all effects.
-func (s *Space) editList(effect *Effect, at place, found bool) {
+// editList is the slow path of changeList.
+func (s *Space) editList(mutation *Mutation, at place, found bool) {
 	var e editor
-	if !e.openAt(s, effect.Slot, effect.Key, List, at, found) || !found && effect.Kind != Insert {
+	if !e.openAt(s, mutation.Slot, mutation.Key, List, at, found) || !found && mutation.Kind != Insert {
 		return
 	}
 	count := e.count()
-	number := int(min(uint64(effect.Offset), uint64(count)+1)) // which is beyond any element, and fits an int of 32 bits too
+	number := int(min(uint64(mutation.Offset), uint64(count)+1)) // clamp to fit a 32-bit int
 	switch {
-	case effect.Kind == Insert && number <= count:
-		elements := wire.NewReader(effect.Value)
+	case mutation.Kind == Insert && number <= count:
+		elements := wire.NewReader(mutation.Value)
 		e.insert(number, func() ([]byte, bool) {
 			if elements.Len() == 0 {
 				return nil, false
 			}
 			return elements.Prefixed(MaxStringLength), true
 		})
-	case effect.Kind == Cut && number < count:
-		e.cut(number, int(min(uint64(effect.Count), uint64(count-number))))
-	case effect.Kind == Replace && number < count:
-		element := cellOf(effect.Value)
+	case mutation.Kind == Cut && number < count:
+		e.cut(number, int(min(uint64(mutation.Count), uint64(count-number))))
+	case mutation.Kind == Replace && number < count:
+		element := cellOf(mutation.Value)
 		e.replace(number, &element)
 	default:
 		return
 	}
-	s.tellCursors(effect, e.count()-count)
+	s.notifyCursors(mutation, e.count()-count)
 	e.close()
 }
 
-// checkElements reads the elements of an effect's Value and fails the reader of the effect if they are none, or not what they should be.
-func checkElements(effect *Effect, reader *wire.Reader) {
-	elements := wire.NewReader(effect.Value)
+// checkElements fails reader if the mutation's Value has no elements or is malformed.
+func checkElements(mutation *Mutation, reader *wire.Reader) {
+	elements := wire.NewReader(mutation.Value)
 	kind := List
-	if effect.Kind == Add {
+	if mutation.Kind == Add {
 		kind = Type(elements.Uint8())
 	}
-	known := effect.Kind != Add || kind.isHashed() || kind == SortedSet
+	known := mutation.Kind != Add || kind.isHashed() || kind == SortedSet
 	if !known || elements.Len() == 0 {
 		reader.Fail(wire.Malformed)
 		return

@@ -7,19 +7,20 @@ import (
 	"github.com/ember-cluster/ember/core/slots"
 )
 
-// benchmarkElements are the elements of one large collection.
+// benchmarkElements is the size of a large collection.
 const benchmarkElements = 1_000_000
 
 var benchmarkKey = []byte("collection")
 
-// largeCollection holds one collection of many elements of 10 bytes, each with a value of 10, a score, or nothing.
+// largeCollection holds one collection of many elements of 10 bytes, each with a value of 10, a
+// score, or nothing.
 func largeCollection(b *testing.B, kind Type) *Space {
 	b.Helper()
 	s := New(1)
 	var value []byte
 	for i := 0; i < benchmarkElements; {
 		value = value[:0]
-		e := Effect{Kind: Add, Key: benchmarkKey, Slot: slots.Of(benchmarkKey)}
+		e := Mutation{Kind: Add, Key: benchmarkKey, Slot: slots.Of(benchmarkKey)}
 		if kind == List {
 			e.Kind, e.Offset = Insert, uint32(i)
 		} else {
@@ -53,7 +54,7 @@ func BenchmarkLargeCollections(b *testing.B) {
 		slot := slots.Of(benchmarkKey)
 		b.Run(kind.String()+"/find", func(b *testing.B) {
 			if kind == List {
-				return // has no index by element
+				return // lists have no lookup by element
 			}
 			b.ReportAllocs()
 			b.ReportMetric(float64(s.Bytes())/benchmarkElements, "B/element")
@@ -82,14 +83,14 @@ func BenchmarkLargeCollections(b *testing.B) {
 			b.ReportMetric(float64(s.Bytes())/benchmarkElements, "B/element")
 			var value []byte
 			for i := range b.N {
-				e := Effect{Kind: Add, Key: benchmarkKey, Slot: slot}
+				e := Mutation{Kind: Add, Key: benchmarkKey, Slot: slot}
 				if kind == List {
 					e.Kind, value = Insert, value[:0]
 				} else {
 					value = BeginAdd(value[:0], kind)
 				}
 				e.Value = appendBenchmarkRow(value, kind, i+benchmarkElements/2+i%2*benchmarkElements)
-				s.ApplyLent(&e)
+				s.ApplyBorrowed(&e)
 			}
 		})
 	}

@@ -5,8 +5,8 @@ import (
 	"math"
 )
 
-// digest returns a hash of a collection that depends on its elements only, and on their order in a list. A sum does not depend on the order of
-// its terms.
+// digest returns a hash of a collection's content. It sums the elements' hashes, so the order
+// matters only in a list, where the position is hashed too.
 func (v Value) digest(key hashKey) uint64 {
 	if v.Type() == Stream {
 		return v.Stream().digest(key)
@@ -38,7 +38,7 @@ func (v Value) digest(key hashKey) uint64 {
 	return sum
 }
 
-// checkCollection verifies a collection and counts what it has.
+// checkCollection verifies a collection and adds its nodes and external strings to seen.
 func (s *Space) checkCollection(ref reference, seen *inventory) error {
 	b := s.store.arena.at(ref)
 	h := b.header()
@@ -48,7 +48,7 @@ func (s *Space) checkCollection(ref reference, seen *inventory) error {
 		if bytes, err = s.checkStream(s.store.value(ref), seen); err != nil {
 			return err
 		}
-	} else if h.encoding() != rootPlace {
+	} else if h.encoding() != treeEncoding {
 		r := s.store.runIn(b, h)
 		if r.count() == 0 || len(r.data)+textsBytes > s.store.maxRun || r.grouped() && r.count() < groupedFrom {
 			return fmt.Errorf("a run of %d rows in %d bytes, grouped %t", r.count(), len(r.data), r.grouped())
@@ -57,21 +57,21 @@ func (s *Space) checkCollection(ref reference, seen *inventory) error {
 			return err
 		}
 	} else {
-		root := readRoot(b.inlineText(h))
-		c := treeCheck{tree: tree{store: &s.store, kind: h.kind(), top: root.top}, seen: seen}
-		if err := c.check(root.count); err != nil {
+		meta := readMeta(b.inlineText(h))
+		c := treeCheck{tree: tree{store: &s.store, kind: h.kind(), root: meta.root}, seen: seen}
+		if err := c.check(meta.count); err != nil {
 			return err
 		}
 		bytes = c.bytes
 		if h.hasFieldTimes() {
 			times, err := s.checkTimes(ref, seen)
 			if err != nil {
-				return fmt.Errorf("times of fields: %w", err)
+				return fmt.Errorf("field expiry times: %w", err)
 			}
 			bytes += times
 		} else if h.kind() == SortedSet {
-			members := treeCheck{tree: tree{store: &s.store, kind: Hash, top: root.members}, seen: seen}
-			if err := members.check(root.count); err != nil {
+			members := treeCheck{tree: tree{store: &s.store, kind: Hash, root: meta.members}, seen: seen}
+			if err := members.check(meta.count); err != nil {
 				return fmt.Errorf("members: %w", err)
 			}
 			bytes += members.bytes
@@ -81,23 +81,23 @@ func (s *Space) checkCollection(ref reference, seen *inventory) error {
 		}
 	}
 	if counted := s.store.collectionBytes(b, h); counted != bytes {
-		return fmt.Errorf("%d bytes beside the entry, counted as %d", bytes, counted)
+		return fmt.Errorf("%d bytes of nodes and external strings, counted as %d", bytes, counted)
 	}
 	return nil
 }
 
-// checkScores verifies that each member of a sorted set is found with its score.
+// checkScores verifies that looking up each member of a sorted set yields its score.
 func (v Value) checkScores() error {
 	for row := range v.Rows(0) {
 		member := row.Element().Append(nil)
 		if found, ok := v.Find(member); !ok || found.Score() != row.Score() {
-			return fmt.Errorf("member %q is found %t with another score", member, ok)
+			return fmt.Errorf("member %q is missing or has the wrong score in the index (found: %t)", member, ok)
 		}
 	}
 	return nil
 }
 
-// check verifies the rows of a run, and adds the sizes of the texts that lie outside to bytes.
+// check verifies a run's rows and adds the size of their external strings to *bytes.
 func (r *run) check(seen *inventory, bytes *int64) error {
 	count, group := 0, 0
 	var last row
@@ -112,7 +112,7 @@ func (r *run) check(seen *inventory, bytes *int64) error {
 			return fmt.Errorf("the element %q is in group %d", Element{element}.Append(nil), group)
 		}
 		if found, _ := r.find(&element, hash); r.kind != List && r.kind != Stream && found.at != at {
-			return fmt.Errorf("the element %q is there twice", Element{element}.Append(nil))
+			return fmt.Errorf("the element %q is duplicated", Element{element}.Append(nil))
 		}
 		if r.kind == PlainSet && r.head()&flagIntegers != 0 && (at+r.integerRow() != w.next || count > 0 && r.number(&last) >= r.number(&w)) {
 			return fmt.Errorf("the integer %q is out of order", Element{element}.Append(nil))
@@ -120,7 +120,7 @@ func (r *run) check(seen *inventory, bytes *int64) error {
 		if (r.kind == SortedSet || r.kind == Stream) && count > 0 && !r.before(&last, &w) {
 			return fmt.Errorf("%q is out of order", Element{element}.Append(nil))
 		}
-		if err := r.checkOutside(&w, seen, bytes); err != nil {
+		if err := r.checkExternal(&w, seen, bytes); err != nil {
 			return err
 		}
 		last, at = w, w.next
@@ -131,38 +131,38 @@ func (r *run) check(seen *inventory, bytes *int64) error {
 	return nil
 }
 
-// number returns the integer that a row's element is.
+// number returns a row's element, which must be an integer.
 func (r *run) number(w *row) int64 { return int64(readNumber(w.code, r.data, w.data)) }
 
-// before reports whether a row of a sorted set or a dictionary comes before another one.
+// before reports whether row a sorts before row b in a sorted set or dictionary.
 func (r *run) before(a, b *row) bool {
 	if r.kind == Stream {
 		bound := textBound(Element{r.element(b)}.Append(nil), false)
-		return bound.follows(r, a)
+		return bound.isAfter(r, a)
 	}
 	score, member := r.second(b), r.element(b)
 	bound := Bound{order: byScoreAndMember, score: score.score(), member: Element{member}.Append(nil)}
-	return bound.follows(r, a)
+	return bound.isAfter(r, a)
 }
 
-func (r *run) checkOutside(w *row, seen *inventory, bytes *int64) error {
+func (r *run) checkExternal(w *row, seen *inventory, bytes *int64) error {
 	for i, code := range [...]uint8{w.code, w.secondCode} {
-		if code != codeOutside {
+		if code != codeExternal {
 			continue
 		}
 		at := w.data
 		if i == 1 {
 			at = w.secondData
 		}
-		number := uint32(readNumber(codeOutside, r.data, at))
-		if r.head()&flagPairs != 0 && !r.hasOutside() && r.kind == Hash && seen.outside[number] {
-			continue // of a sorted set, where the other tree has it
+		number := uint32(readNumber(codeExternal, r.data, at))
+		if r.head()&flagPairs != 0 && !r.hasExternal() && r.kind == Hash && seen.external[number] {
+			continue // a member index: the main tree owns the string
 		}
-		if int(number) >= len(seen.outside) || seen.outside[number] || !r.hasOutside() {
-			return fmt.Errorf("the text outside with the number %d is missing, another's too, or not noted", number)
+		if int(number) >= len(seen.external) || seen.external[number] || !r.hasExternal() {
+			return fmt.Errorf("external string %d is missing, has two owners, or is in an unflagged run", number)
 		}
-		seen.outside[number] = true
-		*bytes += r.store.outside.at(number).length()
+		seen.external[number] = true
+		*bytes += r.store.external.at(number).length()
 	}
 	return nil
 }
@@ -172,27 +172,28 @@ type treeCheck struct {
 	tree
 	seen  *inventory
 	bytes int64
-	// height is that of the first leaf, -1 until that has been seen.
+	// height is the depth of the first leaf, or -1 until that has been visited.
 	height int
 }
 
 func (c *treeCheck) check(count int64) error {
 	c.height = -1
-	found, err := c.visit(c.top, 0, 0, math.MaxUint64)
+	found, err := c.visit(c.root, 0, 0, math.MaxUint64)
 	if err == nil && int64(found) != count {
 		err = fmt.Errorf("%d rows in the tree, counted as %d", found, count)
 	}
 	return err
 }
 
-// visit verifies what is below a part, of which the keys must be between two, and returns the number of rows.
-func (c *treeCheck) visit(part uint32, level int, low, high uint64) (count int, err error) {
-	if err := c.store.checkPart(part, c.seen); err != nil {
+// visit verifies a subtree whose keys must lie between low and high, and returns its number of
+// rows.
+func (c *treeCheck) visit(node uint32, level int, low, high uint64) (count int, err error) {
+	if err := c.store.checkNode(node, c.seen); err != nil {
 		return 0, err
 	}
-	c.bytes += int64(c.store.arena.at(*c.store.parts.references.at(int(part))).header().units()) * unitBytes
-	content, inner := c.store.part(part)
-	if !inner {
+	c.bytes += int64(c.store.arena.at(*c.store.nodes.references.at(int(node))).header().units()) * unitBytes
+	content, isInner := c.store.node(node)
+	if !isInner {
 		if c.height < 0 {
 			c.height = level
 		}
@@ -220,7 +221,7 @@ func (c *treeCheck) visit(part uint32, level int, low, high uint64) (count int, 
 		if below < low || above > high {
 			return 0, fmt.Errorf("the keys %#x and %#x are not between %#x and %#x", below, above, low, high)
 		}
-		found, err := c.visit(readChild(content, i*childBytes).part, level+1, below, above)
+		found, err := c.visit(readChild(content, i*childBytes).node, level+1, below, above)
 		if err != nil {
 			return 0, err
 		}
@@ -232,7 +233,7 @@ func (c *treeCheck) visit(part uint32, level int, low, high uint64) (count int, 
 	return count, nil
 }
 
-// checkKeys verifies that the rows of a leaf are between two keys.
+// checkKeys verifies that the keys of a leaf's rows lie between low and high.
 func (c *treeCheck) checkKeys(r *run, low, high uint64) error {
 	for at := r.start(); at < len(r.data) && c.kind != List; {
 		w := r.row(at)
@@ -250,54 +251,56 @@ func (c *treeCheck) checkKeys(r *run, low, high uint64) error {
 	return nil
 }
 
-// checkPart verifies that a part is where its number leads, and nobody else's, and counts it.
-func (s *store) checkPart(part uint32, seen *inventory) error {
-	if part == 0 || int(part) >= len(seen.parts) || seen.parts[part] {
-		return fmt.Errorf("part %d is missing or another's too", part)
+// checkNode verifies that a node ID leads to that node's block and has a single owner, and adds it
+// to seen.
+func (s *store) checkNode(node uint32, seen *inventory) error {
+	if node == 0 || int(node) >= len(seen.nodes) || seen.nodes[node] {
+		return fmt.Errorf("node %d is missing or has two owners", node)
 	}
-	seen.parts[part] = true
-	b := s.arena.at(*s.parts.references.at(int(part)))
+	seen.nodes[node] = true
+	b := s.arena.at(*s.nodes.references.at(int(node)))
 	h := b.header()
-	number := b.partNumber()
-	sharer, shared := s.parts.sharers[number]
-	if !h.live() || h.kind() != partType || number != part && !(shared && sharer == part) || shared != (h.record() == sharedBlock) {
-		return fmt.Errorf("part %d is a block with the header %#x and the number %d, shared %t", part, uint64(h), number, shared)
+	number := b.nodeID()
+	sharer, shared := s.nodes.sharers[number]
+	if !h.live() || h.kind() != nodeType || number != node && !(shared && sharer == node) || shared != (h.hint() == sharedBlock) {
+		return fmt.Errorf("node %d has a block with header %#x and ID %d, shared %t", node, uint64(h), number, shared)
 	}
-	if number == part {
+	if number == node {
 		seen.live += uint64(h.units())
 	}
 	return nil
 }
 
-// checkParts verifies the parts that are still to be freed, and that each number is that of a part or free.
-func (s *store) checkParts(seen *inventory) error {
-	for i := range s.parts.doomed.length {
-		if err := s.checkDoomed(*s.parts.doomed.at(i), seen); err != nil {
+// checkNodes verifies the nodes that await lazy freeing, and that every ID is either in use or
+// free.
+func (s *store) checkNodes(seen *inventory) error {
+	for i := range s.nodes.garbage.length {
+		if err := s.checkGarbage(*s.nodes.garbage.at(i), seen); err != nil {
 			return err
 		}
 	}
-	for part := s.parts.free; part != 0; part = uint32(*s.parts.references.at(int(part))) {
-		if seen.parts[part] {
-			return fmt.Errorf("part %d is free and used, or free twice", part)
+	for node := s.nodes.free; node != 0; node = uint32(*s.nodes.references.at(int(node))) {
+		if seen.nodes[node] {
+			return fmt.Errorf("node %d is both free and in use, or free twice", node)
 		}
-		seen.parts[part] = true
+		seen.nodes[node] = true
 	}
-	for part := 1; part < len(seen.parts); part++ {
-		if !seen.parts[part] {
-			return fmt.Errorf("part %d is nobody's", part)
+	for node := 1; node < len(seen.nodes); node++ {
+		if !seen.nodes[node] {
+			return fmt.Errorf("node %d is leaked", node)
 		}
 	}
 	return nil
 }
 
-func (s *store) checkDoomed(part uint32, seen *inventory) error {
-	if err := s.checkPart(part, seen); err != nil {
+func (s *store) checkGarbage(node uint32, seen *inventory) error {
+	if err := s.checkNode(node, seen); err != nil {
 		return err
 	}
-	content, inner := s.part(part)
-	if inner {
+	content, isInner := s.node(node)
+	if isInner {
 		for at := 0; at < len(content); at += childBytes {
-			if err := s.checkDoomed(readChild(content, at).part, seen); err != nil {
+			if err := s.checkGarbage(readChild(content, at).node, seen); err != nil {
 				return err
 			}
 		}
@@ -307,9 +310,9 @@ func (s *store) checkDoomed(part uint32, seen *inventory) error {
 	if r.head()&flagPairs != 0 {
 		r.kind = Hash
 	}
-	r.outsideTexts(func(number uint32) { seen.outside[number] = true })
-	for _, top := range s.nested(content) {
-		if err := s.checkDoomed(top, seen); err != nil {
+	r.externalTexts(func(number uint32) { seen.external[number] = true })
+	for _, root := range s.nested(content) {
+		if err := s.checkGarbage(root, seen); err != nil {
 			return err
 		}
 	}

@@ -1,6 +1,7 @@
 package keyspace
 
-// set gives a hash a field with a value, a set a member, or a sorted set a member with a score.
+// set adds or updates a row: a hash's field and value, a set's member, or a sorted set's member and
+// score.
 func (e *editor) set(first, second *cell) {
 	s := &e.space.store
 	if e.kind == SortedSet {
@@ -19,7 +20,7 @@ func (e *editor) set(first, second *cell) {
 	e.grow()
 }
 
-// set puts a row of a hash or set into the run, and returns by how much the number of rows changes.
+// set adds or updates a row of a hash or set, and returns the change in the number of rows.
 func (r *run) set(first, second *cell, hash uint64) (change int) {
 	s := r.store
 	if r.head()&flagIntegers != 0 {
@@ -39,26 +40,26 @@ func (r *run) set(first, second *cell, hash uint64) (change int) {
 	if !found {
 		_, to = r.span(hash)
 		from, change = to, 1
-		s.putOutside(first)
+		s.storeExternal(first)
 	} else {
-		*first = r.element(&w) // with the number under which it lies outside
-		if w.secondCode == codeOutside {
-			s.releaseOutside(uint32(readNumber(codeOutside, r.data, w.secondData)))
+		*first = r.element(&w) // keep the field's external index
+		if w.secondCode == codeExternal {
+			s.releaseExternal(uint32(readNumber(codeExternal, r.data, w.secondData)))
 		}
 	}
 	if r.kind.isPair() {
-		s.putOutside(second)
+		s.storeExternal(second)
 	}
 	s.rowScratch = appendRow(s.rowScratch[:0], r.kind, first, second)
 	r.splice(from, to, s.rowScratch, change, hash)
-	r.noteOutside(first, second)
+	r.markIfExternal(first, second)
 	return change
 }
 
 func (e *editor) setInTree(first, second *cell, hash uint64) {
-	t, l := e.tree(), &e.space.store.located
+	t, l := e.tree(), &e.space.store.lastLookup
 	p := &l.at.path
-	if !e.found || l.ref != *e.at.reference() || l.at.hash != hash { // else setField has been there
+	if !e.found || l.ref != *e.at.reference() || l.at.hash != hash { // no path cached by setField
 		*p = t.toHash(hash)
 	}
 	l.ref = noReference
@@ -67,13 +68,13 @@ func (e *editor) setInTree(first, second *cell, hash uint64) {
 	if change == 0 && !e.kind.isPair() {
 		return
 	}
-	t.put(p, &leaf, between)
-	e.root.top, e.root.count = t.top, e.root.count+int64(change)
+	t.put(p, &leaf, inMiddle)
+	e.meta.root, e.meta.count = t.root, e.meta.count+int64(change)
 }
 
-// setScore takes a member that has another score out of its place first.
+// setScore adds a member to a sorted set, or moves it to its new score.
 func (e *editor) setScore(member, score *cell) {
-	var at memberPlace
+	var at memberPos
 	old, found := e.score(member, &at)
 	switch {
 	case found && old == score.score():
@@ -81,7 +82,7 @@ func (e *editor) setScore(member, score *cell) {
 	case found:
 		*member = e.takeRow(member, old, at.row)
 	default:
-		e.space.store.putOutside(member)
+		e.space.store.storeExternal(member)
 	}
 	var scratch [MaxIntegerLength]byte
 	bound := Bound{order: byScoreAndMember, inclusive: true, score: score.score(), member: Element{*member}.Bytes(&scratch)}
@@ -93,16 +94,16 @@ func (e *editor) setScore(member, score *cell) {
 	}
 	t := e.tree()
 	t.insertAt(&bound, member, score)
-	e.root.top = t.top
+	e.meta.root = t.root
 	if !found {
-		e.root.count++
+		e.meta.count++
 	}
 	e.setMember(member, score, &at)
 }
 
-// insertAt puts a row of a sorted set where it belongs.
+// insertAt inserts a row of a sorted set at bound.
 func (t *tree) insertAt(bound *Bound, member, score *cell) {
-	if t.top == 0 {
+	if t.root == 0 {
 		only := run{store: t.store, kind: t.kind}
 		only.clear()
 		only.insertRow(headBytes, member, score)
@@ -117,59 +118,62 @@ func (t *tree) insertAt(bound *Bound, member, score *cell) {
 	t.put(&p, &leaf, added)
 }
 
-// edge tells where in its tree a row is added to the leaf at the end of a path.
+// edge classifies an insertion into the leaf at p. first and last describe the position within that
+// leaf.
 func (t *tree) edge(p *path, first, last bool) edge {
 	for _, step := range p.steps[:p.height] {
-		node, _ := t.store.part(step.part)
+		inner, _ := t.store.node(step.node)
 		first = first && step.index() == 0
-		last = last && step.index() == len(node)/childBytes-1
+		last = last && step.index() == len(inner)/childBytes-1
 	}
 	switch {
 	case last:
-		return behind
+		return atEnd
 	case first:
-		return ahead
+		return atStart
 	}
-	return between
+	return inMiddle
 }
 
-// insertRow puts a row of a sorted set or list at an offset.
+// insertRow inserts a row at a byte offset.
 func (r *run) insertRow(at int, first, second *cell) {
 	s := r.store
 	s.rowScratch = appendRow(s.rowScratch[:0], r.kind, first, second)
 	r.splice(at, at, s.rowScratch, 1, 0)
-	r.noteOutside(first, second)
+	r.markIfExternal(first, second)
 }
 
-// memberPlace is where a member of a sorted set is, or would be, in what finds members: a tree, which the path leads through, or the run.
-type memberPlace struct {
+// memberPos is the position of a sorted set's member in the member index, or in the run of a small
+// sorted set, where path is unused.
+type memberPos struct {
 	path path
 	row  row
 	hash uint64
 }
 
-// setMember notes the score of a member in the tree that finds members, where score has looked for it. What lies outside is the other tree's.
-func (e *editor) setMember(member, score *cell, place *memberPlace) {
+// setMember stores a member's score in the member index, at the position found by score. The main
+// tree owns any external string.
+func (e *editor) setMember(member, score *cell, place *memberPos) {
 	s := &e.space.store
 	t := e.memberTree()
 	leaf := t.edit(&place.path)
 	from, to, change := place.row.at, place.row.next, 0
-	if to == 0 { // it was not there
+	if to == 0 { // new member
 		_, to = leaf.span(place.hash)
 		from, change = to, 1
 	}
 	s.rowScratch = appendRow(s.rowScratch[:0], Hash, member, score)
 	leaf.splice(from, to, s.rowScratch, change, place.hash)
-	t.put(&place.path, &leaf, between)
-	e.root.members = t.top
+	t.put(&place.path, &leaf, inMiddle)
+	e.meta.members = t.root
 }
 
-// score returns the score of a member of the sorted set, and notes the member's place.
-func (e *editor) score(member *cell, at *memberPlace) (score Score, found bool) {
+// score returns a member's score and stores its position in at.
+func (e *editor) score(member *cell, at *memberPos) (score Score, found bool) {
 	s := &e.space.store
-	if e.found && s.located.take(*e.at.reference(), member) {
-		*at = s.located.at
-		return s.located.score, s.located.found
+	if e.found && s.lastLookup.take(*e.at.reference(), member) {
+		*at = s.lastLookup.at
+		return s.lastLookup.score, s.lastLookup.found
 	}
 	r := &e.run
 	if e.large {
@@ -182,8 +186,8 @@ func (e *editor) score(member *cell, at *memberPlace) (score Score, found bool) 
 	return at.find(r, member)
 }
 
-// find looks for a member in the run to which the place leads, and returns its score.
-func (at *memberPlace) find(r *run, member *cell) (score Score, found bool) {
+// find searches r, the run that at leads to, for a member and returns its score.
+func (at *memberPos) find(r *run, member *cell) (score Score, found bool) {
 	if at.row, found = r.find(member, at.hash); !found {
 		return 0, false
 	}
@@ -191,8 +195,8 @@ func (at *memberPlace) find(r *run, member *cell) (score Score, found bool) {
 	return second.score(), true
 }
 
-// takeRow takes the row of a member out of a sorted set, but leaves it in the tree that finds members. The score and the row are what score has
-// found. It returns the member with the number under which it lies outside, if it does.
+// takeRow removes a member's row from a sorted set, but not from the member index. The score and
+// row are those found by editor.score. It returns the member with its external index, if any.
 func (e *editor) takeRow(member *cell, score Score, w row) cell {
 	r := &e.run
 	var t tree
@@ -205,22 +209,22 @@ func (e *editor) takeRow(member *cell, score Score, w row) cell {
 		r = &leaf
 		var found bool
 		if w, found = r.find(member, 0); !found {
-			panic("keyspace: a member of a sorted set is not where its score is")
+			panic("keyspace: sorted set member is not at its indexed score")
 		}
 	}
 	taken := cell{code: w.code, number: member.number, text: member.text}
-	if w.code == codeOutside {
+	if w.code == codeExternal {
 		taken.number = readNumber(w.code, r.data, w.data)
 	}
 	r.splice(w.at, w.next, nil, -1, 0)
 	if e.large {
-		t.put(&p, r, between)
-		e.root.top = t.top
+		t.put(&p, r, inMiddle)
+		e.meta.root = t.root
 	}
 	return taken
 }
 
-// remove takes an element out of a hash, set or sorted set.
+// remove removes an element from a hash, set or sorted set.
 func (e *editor) remove(first *cell) {
 	if e.kind == SortedSet {
 		e.removeMember(first)
@@ -233,7 +237,7 @@ func (e *editor) remove(first *cell) {
 		e.run.regroup()
 		return
 	}
-	if e.root.top == 0 {
+	if e.meta.root == 0 {
 		return
 	}
 	t := e.tree()
@@ -242,12 +246,12 @@ func (e *editor) remove(first *cell) {
 	if !leaf.remove(first, hash) {
 		return
 	}
-	t.put(&p, &leaf, between)
-	e.root.top = t.top
-	e.root.count--
+	t.put(&p, &leaf, inMiddle)
+	e.meta.root = t.root
+	e.meta.count--
 }
 
-// remove takes a row of a hash or set out of the run, and reports whether it was there.
+// remove removes a row of a hash or set and reports whether it existed.
 func (r *run) remove(first *cell, hash uint64) bool {
 	w, found := r.find(first, hash)
 	if !found {
@@ -258,15 +262,15 @@ func (r *run) remove(first *cell, hash uint64) bool {
 	return true
 }
 
-// releaseRows forgets the texts outside of the rows between two offsets.
+// releaseRows frees the external strings of the rows between two offsets.
 func (r *run) releaseRows(from, to int) {
 	for from < to {
 		w := r.row(from)
-		if w.code == codeOutside {
-			r.store.releaseOutside(uint32(readNumber(codeOutside, r.data, w.data)))
+		if w.code == codeExternal {
+			r.store.releaseExternal(uint32(readNumber(codeExternal, r.data, w.data)))
 		}
-		if r.kind.isPair() && w.secondCode == codeOutside {
-			r.store.releaseOutside(uint32(readNumber(codeOutside, r.data, w.secondData)))
+		if r.kind.isPair() && w.secondCode == codeExternal {
+			r.store.releaseExternal(uint32(readNumber(codeExternal, r.data, w.secondData)))
 		}
 		from = w.next
 	}
@@ -276,7 +280,7 @@ func (e *editor) removeMember(member *cell) {
 	if e.count() == 0 {
 		return
 	}
-	var at memberPlace
+	var at memberPos
 	score, found := e.score(member, &at)
 	if !found {
 		return
@@ -292,13 +296,14 @@ func (e *editor) removeMember(member *cell) {
 	t := e.memberTree()
 	leaf := t.edit(&at.path)
 	leaf.splice(at.row.at, at.row.next, nil, -1, at.hash)
-	t.put(&at.path, &leaf, between)
-	e.root.members = t.top
-	e.root.count--
+	t.put(&at.path, &leaf, inMiddle)
+	e.meta.members = t.root
+	e.meta.count--
 }
 
-// openLeaf copies the leaf of a large sorted set that has a member to run, and returns the member's row there. Members that are removed together are
-// neighbours more often than not, so the leaf is put back only when another one is needed, or the editor closes.
+// openLeaf copies the leaf that contains member into e.run and returns the member's row. Members
+// that are removed together are often adjacent, so the leaf is written back only when another one
+// is needed or the editor closes.
 func (e *editor) openLeaf(member *cell, score Score) row {
 	if e.leafIsOpen {
 		if w, found := e.run.find(member, 0); found {
@@ -315,16 +320,16 @@ func (e *editor) openLeaf(member *cell, score Score) row {
 	e.run, e.leafIsOpen = leaf, true
 	w, found := e.run.find(member, 0)
 	if !found {
-		panic("keyspace: a member of a sorted set is not where its score is")
+		panic("keyspace: sorted set member is not at its indexed score")
 	}
 	return w
 }
 
-// closeLeaf puts the open leaf back, if there is one.
+// closeLeaf writes back the open leaf, if any.
 func (e *editor) closeLeaf() {
 	if e.leafIsOpen {
 		t := e.tree()
-		t.put(&e.space.store.leafPath, &e.run, between)
-		e.root.top, e.leafIsOpen = t.top, false
+		t.put(&e.space.store.leafPath, &e.run, inMiddle)
+		e.meta.root, e.leafIsOpen = t.root, false
 	}
 }

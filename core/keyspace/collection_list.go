@@ -1,9 +1,9 @@
 package keyspace
 
-// rowsAtOnce bounds the elements that are put into a list before its leaf is divided.
+// rowsAtOnce limits the elements inserted into a leaf before it is written back and split.
 const rowsAtOnce = 256
 
-// insert puts elements into a list, before the one with a number. next returns the next element, or false behind the last.
+// insert inserts elements into a list before index number. It calls next until that returns false.
 func (e *editor) insert(number int, next func() ([]byte, bool)) {
 	for more := true; more; {
 		var count int
@@ -17,25 +17,26 @@ func (e *editor) insert(number int, next func() ([]byte, bool)) {
 	}
 }
 
-// insert puts elements at an offset until the run has so many bytes, and returns how many. It reports whether there may be more.
+// insert inserts elements at a byte offset until the run reaches limit bytes. It returns how many
+// it inserted and whether next may have more.
 func (r *run) insert(at, limit int, next func() ([]byte, bool)) (count int, more bool) {
 	s := r.store
 	rows := s.rowScratch[:0]
-	outside := false
+	external := false
 	for more = true; count < rowsAtOnce && len(r.data)+len(rows) < limit; count++ {
 		var text []byte
 		if text, more = next(); !more {
 			break
 		}
 		c := cellOf(text)
-		s.putOutside(&c)
-		outside = outside || c.code == codeOutside
+		s.storeExternal(&c)
+		external = external || c.code == codeExternal
 		rows = appendRow(rows, List, &c, nil)
 	}
 	s.rowScratch = rows
 	r.splice(at, at, rows, count, 0)
-	if outside {
-		r.markOutside()
+	if external {
+		r.markExternal()
 	}
 	return count, more
 }
@@ -45,20 +46,20 @@ func (e *editor) insertInTree(number int, next func() ([]byte, bool)) (count int
 	total := e.count()
 	p, rest := t.toRow(number, total)
 	leaf := t.edit(&p)
-	added := between
+	added := inMiddle
 	switch number {
 	case total:
-		added = behind
+		added = atEnd
 	case 0:
-		added = ahead
+		added = atStart
 	}
 	count, more = leaf.insert(leaf.offset(rest), len(leaf.data)+e.space.store.maxRun, next)
 	t.put(&p, &leaf, added)
-	e.root.top, e.root.count = t.top, e.root.count+int64(count)
+	e.meta.root, e.meta.count = t.root, e.meta.count+int64(count)
 	return count, more
 }
 
-// cut takes some elements out of a list, from the one with a number on.
+// cut removes count elements from a list, starting at index number.
 func (e *editor) cut(number, count int) {
 	if !e.large {
 		e.run.cut(number, count)
@@ -69,22 +70,22 @@ func (e *editor) cut(number, count int) {
 		p, rest := t.toRow(number, e.count())
 		leaf := t.edit(&p)
 		if rest == 0 && count >= leaf.count() {
-			if rows, bytes := t.cutBranches(number, count, e.count()); rows > 0 {
+			if rows, bytes := t.cutSubtrees(number, count, e.count()); rows > 0 {
 				e.held += bytes
-				e.root.top, e.root.count = t.top, e.root.count-int64(rows)
+				e.meta.root, e.meta.count = t.root, e.meta.count-int64(rows)
 				count -= rows
 				continue
 			}
 		}
 		now := min(count, leaf.count()-rest)
 		leaf.cut(rest, now)
-		t.put(&p, &leaf, between)
-		e.root.top, e.root.count = t.top, e.root.count-int64(now)
+		t.put(&p, &leaf, inMiddle)
+		e.meta.root, e.meta.count = t.root, e.meta.count-int64(now)
 		count -= now
 	}
 }
 
-// cut takes some rows out of the run of a list.
+// cut removes count rows from a list's run, starting at index number.
 func (r *run) cut(number, count int) {
 	from := r.offset(number)
 	to := from
@@ -95,9 +96,9 @@ func (r *run) cut(number, count int) {
 	r.splice(from, to, nil, -count, 0)
 }
 
-// replace puts another element into the place of the one with a number.
+// replace replaces the list element at index number.
 func (e *editor) replace(number int, c *cell) {
-	e.space.store.putOutside(c)
+	e.space.store.storeExternal(c)
 	if !e.large {
 		e.run.replace(number, c)
 		e.grow()
@@ -107,8 +108,8 @@ func (e *editor) replace(number int, c *cell) {
 	p, rest := t.toRow(number, e.count())
 	leaf := t.edit(&p)
 	leaf.replace(rest, c)
-	t.put(&p, &leaf, between)
-	e.root.top = t.top
+	t.put(&p, &leaf, inMiddle)
+	e.meta.root = t.root
 }
 
 func (r *run) replace(number int, c *cell) {
@@ -116,5 +117,5 @@ func (r *run) replace(number int, c *cell) {
 	r.releaseRows(w.at, w.next)
 	r.store.rowScratch = appendRow(r.store.rowScratch[:0], List, c, nil)
 	r.splice(w.at, w.next, r.store.rowScratch, 0, 0)
-	r.noteOutside(c, nil)
+	r.markIfExternal(c, nil)
 }

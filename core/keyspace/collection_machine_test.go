@@ -12,7 +12,7 @@ import (
 	"pgregory.net/rapid"
 )
 
-// modelCollection is a key of any type: rows in order, those of a hash or set in the order of their elements.
+// modelCollection models a key of any type as ordered rows. Hashes and sets are sorted by element.
 type modelCollection struct {
 	kind     Type
 	text     string
@@ -23,7 +23,7 @@ type modelCollection struct {
 type modelRow struct {
 	element, value string
 	score          Score
-	// expireAt is when a field ends, 0 if it does not.
+	// expireAt is a field's expiry time, or 0.
 	expireAt int64
 }
 
@@ -34,20 +34,20 @@ type collectionMachine struct {
 	scans          []*elementScan
 }
 
-// elementScan is a scan of a key that goes on while the collection changes.
+// elementScan is a scan that continues while its collection changes.
 type elementScan struct {
 	key    string
 	kind   Type
 	cursor uint64
-	// staying are the elements that have been there since the start, met counts the visits.
+	// staying holds the elements present since the scan started. met counts the visits.
 	staying map[string]bool
 	met     map[string]int
 }
 
-func (m *collectionMachine) apply(t *rapid.T, e Effect) {
+func (m *collectionMachine) apply(t *rapid.T, e Mutation) {
 	e.Slot = slots.Of(e.Key)
 	encoded := e.Append(nil)
-	decoded, size, err := DecodeEffect(encoded)
+	decoded, size, err := DecodeMutation(encoded)
 	if err != nil || size != len(encoded) || decoded.String() != e.String() {
 		t.Fatalf("%v came back as %v, %d bytes of %d, %v", e, decoded, size, len(encoded), err)
 	}
@@ -73,7 +73,8 @@ func drawScore(t *rapid.T) Score {
 	return ScoreOf(rapid.SampledFrom([]float64{0, 1, 1, 1, 2, 2.5, -1, -7.25, 1e300, -1e300, 1 << 53, 300, 70000}).Draw(t, "score"))
 }
 
-// at returns the model's collection of a type at a key, which is made if it is to be. It returns nil if there is another type.
+// at returns the model's collection at key, creating it if create is set. It returns nil if the key
+// has another type.
 func (m *collectionMachine) at(key string, kind Type, create bool) *modelCollection {
 	c := m.model[key]
 	if c == nil && create {
@@ -117,7 +118,7 @@ func (m *collectionMachine) add(kind Type) func(*rapid.T) {
 		if c != nil {
 			c.sort()
 		}
-		m.apply(t, Effect{Kind: Add, Key: []byte(key), Value: value})
+		m.apply(t, Mutation{Kind: Add, Key: []byte(key), Value: value})
 	}
 }
 
@@ -149,10 +150,10 @@ func (m *collectionMachine) remove(t *rapid.T) {
 		}
 	}
 	m.forgetEmpty(key)
-	m.apply(t, Effect{Kind: Remove, Key: []byte(key), Value: value})
+	m.apply(t, Mutation{Kind: Remove, Key: []byte(key), Value: value})
 }
 
-// removeRange takes out what is between two members, which need not be there, or be in order.
+// removeRange removes the range between two members, which may be missing or out of order.
 func (m *collectionMachine) removeRange(t *rapid.T) {
 	key := collectionKeys.Draw(t, "key")
 	c := m.at(key, SortedSet, false)
@@ -172,15 +173,15 @@ func (m *collectionMachine) removeRange(t *rapid.T) {
 	}
 	if c != nil {
 		c.rows = slices.DeleteFunc(c.rows, func(row modelRow) bool {
-			between := compareRows(row, ends[0]) >= 0 && compareRows(row, ends[1]) <= 0
-			if between {
+			inMiddle := compareRows(row, ends[0]) >= 0 && compareRows(row, ends[1]) <= 0
+			if inMiddle {
 				m.gone(key, row.element)
 			}
-			return between
+			return inMiddle
 		})
 		m.forgetEmpty(key)
 	}
-	m.apply(t, Effect{Kind: RemoveRange, Key: []byte(key), Value: value})
+	m.apply(t, Mutation{Kind: RemoveRange, Key: []byte(key), Value: value})
 }
 
 func (m *collectionMachine) gone(key, element string) {
@@ -227,7 +228,7 @@ func (m *collectionMachine) fill(t *rapid.T) {
 		}
 	}
 	c.sort()
-	m.apply(t, Effect{Kind: Add, Key: []byte(key), Value: value})
+	m.apply(t, Mutation{Kind: Add, Key: []byte(key), Value: value})
 }
 
 // drain removes most elements of a collection.
@@ -249,15 +250,15 @@ func (m *collectionMachine) drain(t *rapid.T) {
 		m.gone(key, row.element)
 	}
 	if c.rows = left; value != nil {
-		m.apply(t, Effect{Kind: Remove, Key: []byte(key), Value: value})
+		m.apply(t, Mutation{Kind: Remove, Key: []byte(key), Value: value})
 	}
 }
 
-// expireFields has fields end, or not any more.
+// expireFields sets or clears the expiry times of some fields.
 func (m *collectionMachine) expireFields(t *rapid.T) {
 	key := collectionKeys.Draw(t, "key")
 	c := m.at(key, Hash, false)
-	e := Effect{Kind: ExpireFields, Key: []byte(key)}
+	e := Mutation{Kind: ExpireFields, Key: []byte(key)}
 	for range rapid.IntRange(1, 20).Draw(t, "fields") {
 		field, at := drawElement(t), rapid.Int64Range(0, 50).Draw(t, "time")
 		if c != nil {
@@ -273,26 +274,26 @@ func (m *collectionMachine) expireFields(t *rapid.T) {
 	m.apply(t, e)
 }
 
-// expire removes what has ended at a time, a few at once.
+// expire removes what has expired at a random time, in small batches.
 func (m *collectionMachine) expire(t *rapid.T) {
 	wall := rapid.Int64Range(0, 60).Draw(t, "wall")
 	for _, key := range slices.Sorted(maps.Keys(m.model)) {
 		c := m.model[key]
 		left := slices.DeleteFunc(slices.Clone(c.rows), func(row modelRow) bool { return row.expireAt != 0 && row.expireAt < wall })
 		value, _ := m.space.Peek(slots.Of([]byte(key)), []byte(key))
-		ended := value.EndedFields(wall)
+		ended := value.ExpiredFields(wall)
 		if gone := c.kind != String && len(left) == 0; value.Expired(wall) != gone || ended.Count() != len(c.rows)-len(left) {
-			t.Fatalf("%q is over %t with %d ended fields, want %t with %d", key, !gone, ended.Count(), gone, len(c.rows)-len(left))
+			t.Fatalf("%q: expired %t with %d expired fields, want %t with %d", key, !gone, ended.Count(), gone, len(c.rows)-len(left))
 		}
 		for _, row := range c.rows {
 			found, _ := value.Find([]byte(row.element))
 			if c.kind == Hash && ended.Has(found) != (row.expireAt != 0 && row.expireAt < wall) {
-				t.Fatalf("field %q, which ends at %d, is there at %d, or not", row.element, row.expireAt, wall)
+				t.Fatalf("field %q, which expires at %d, is there at %d, or not", row.element, row.expireAt, wall)
 			}
 		}
 	}
 	for range 1000 {
-		for e := range m.space.Due(wall, rapid.IntRange(1, 40).Draw(t, "limit")) {
+		for e := range m.space.Expirations(wall, rapid.IntRange(1, 40).Draw(t, "limit")) {
 			e.Key = bytes.Clone(e.Key)
 			m.apply(t, e)
 		}
@@ -329,7 +330,7 @@ func (m *collectionMachine) insert(t *rapid.T) {
 		value = AppendElement(value, []byte(element))
 		rows = append(rows, modelRow{element: element})
 	}
-	m.apply(t, Effect{Kind: Insert, Key: []byte(key), Value: value, Offset: uint32(at)})
+	m.apply(t, Mutation{Kind: Insert, Key: []byte(key), Value: value, Offset: uint32(at)})
 	if at > length {
 		return
 	}
@@ -345,7 +346,7 @@ func (m *collectionMachine) cut(t *rapid.T) {
 		c.rows = slices.Delete(c.rows, at, at+min(count, len(c.rows)-at))
 		m.forgetEmpty(key)
 	}
-	m.apply(t, Effect{Kind: Cut, Key: []byte(key), Offset: uint32(at), Count: uint32(count)})
+	m.apply(t, Mutation{Kind: Cut, Key: []byte(key), Offset: uint32(at), Count: uint32(count)})
 }
 
 func (m *collectionMachine) replace(t *rapid.T) {
@@ -353,14 +354,14 @@ func (m *collectionMachine) replace(t *rapid.T) {
 	if c := m.at(key, List, false); c != nil && at < len(c.rows) {
 		c.rows[at].element = element
 	}
-	m.apply(t, Effect{Kind: Replace, Key: []byte(key), Offset: uint32(at), Value: []byte(element)})
+	m.apply(t, Mutation{Kind: Replace, Key: []byte(key), Offset: uint32(at), Value: []byte(element)})
 }
 
-// other applies the effects that are there for all types.
+// other applies the mutations that work on every type.
 func (m *collectionMachine) other(t *rapid.T) {
 	key, name := collectionKeys.Draw(t, "key"), collectionKeys.Draw(t, "name")
 	c := m.model[key]
-	e := Effect{Key: []byte(key)}
+	e := Mutation{Key: []byte(key)}
 	switch rapid.IntRange(0, 7).Draw(t, "effect") {
 	case 0:
 		e.Kind, e.Value = Set, []byte(drawElement(t))
@@ -457,7 +458,7 @@ func (m *collectionMachine) check(t *rapid.T) {
 		c := m.model[key]
 		value, found := m.space.Peek(slots.Of([]byte(key)), []byte(key))
 		if !found || value.Type() != c.kind || value.ExpireAt() != c.expireAt {
-			t.Fatalf("%q: %t, a %v that ends at %d, want a %v at %d", key, found, value.Type(), value.ExpireAt(), c.kind, c.expireAt)
+			t.Fatalf("%q: %t, a %v that expires at %d, want a %v at %d", key, found, value.Type(), value.ExpireAt(), c.kind, c.expireAt)
 		}
 		if c.kind == String {
 			if got := string(value.Append(nil)); got != c.text {
@@ -469,7 +470,7 @@ func (m *collectionMachine) check(t *rapid.T) {
 	}
 }
 
-// checkRows compares all that can be asked of a collection.
+// checkRows compares every query of a collection with the model.
 func checkRows(t *rapid.T, value Value, c *modelCollection) {
 	describe := func(row Row) modelRow {
 		described := modelRow{element: string(row.Element().Append(nil))}
@@ -522,14 +523,14 @@ func checkRows(t *rapid.T, value Value, c *modelCollection) {
 			}
 		}
 		rank, _, found := value.RankOf([]byte(want.element))
-		if !found || rank != number || value.Rank(BeforeScore(want.score)) != below || value.Rank(BehindScore(want.score)) != upTo {
+		if !found || rank != number || value.Rank(BeforeScore(want.score)) != below || value.Rank(AfterScore(want.score)) != upTo {
 			t.Fatalf("%v has the rank %d, want %d; %d below and %d up to its score", want, rank, number, below, upTo)
 		}
 	}
 }
 
-// TestCollectionsAgreeWithSlices crosses every bound within a few steps: runs become trees beyond 100 bytes, leaves are divided at
-// 80, chunks are small.
+// TestCollectionsAgreeWithSlices uses tiny runs, leaves and chunks, so that a few steps cross every
+// size limit.
 func TestCollectionsAgreeWithSlices(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		m := &collectionMachine{space: New(rapid.Uint64().Draw(t, "seed")), replica: New(1), model: map[string]*modelCollection{}}

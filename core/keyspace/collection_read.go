@@ -6,16 +6,16 @@ import (
 	"iter"
 )
 
-// A Row is a field of a hash with its value, a member of a set, a member of a sorted set with its score, or an element of a list. It is lent
-// as a Value is.
+// A Row is a hash's field and value, a set's member, a sorted set's member and score, or a list's
+// element. Like a Value, it is valid until the next Apply.
 type Row struct {
 	store *store
-	// data are those of the row's run.
+	// data is the run that contains the row.
 	data []byte
 	row  row
 }
 
-// Element returns the field, the member, or the element of the list.
+// Element returns the field, member or list element.
 func (r Row) Element() Element { return Element{r.store.cellAt(r.row.code, r.data, r.row.data)} }
 
 // Value returns the value of a field.
@@ -23,7 +23,7 @@ func (r Row) Value() Element {
 	return Element{r.store.cellAt(r.row.secondCode, r.data, r.row.secondData)}
 }
 
-// Text returns the bytes of the Element. Like ValueText it is quicker than that.
+// Text is a faster equivalent of Element().Bytes(scratch).
 func (r Row) Text(scratch *[MaxIntegerLength]byte) []byte {
 	if code := int(r.row.code); code <= maxShortText {
 		return r.data[r.row.data : r.row.data+code]
@@ -31,7 +31,7 @@ func (r Row) Text(scratch *[MaxIntegerLength]byte) []byte {
 	return r.Element().Bytes(scratch)
 }
 
-// ValueText returns the bytes of the Value.
+// ValueText is a faster equivalent of Value().Bytes(scratch).
 func (r Row) ValueText(scratch *[MaxIntegerLength]byte) []byte {
 	if code := int(r.row.secondCode); code <= maxShortText {
 		return r.data[r.row.secondData : r.row.secondData+code]
@@ -45,44 +45,45 @@ func (r Row) Score() Score {
 	return score.score()
 }
 
-// lend returns a row as it is seen from outside.
-func (r *run) lend(w row) Row { return Row{store: r.store, data: r.data, row: w} }
+// asRow returns the exported form of a row.
+func (r *run) asRow(w row) Row { return Row{store: r.store, data: r.data, row: w} }
 
-// root returns the root of a large collection.
-func (v Value) root() root { return readRoot(v.store.arena.at(v.ref).inlineText(v.header)) }
+// meta returns the meta of a large collection.
+func (v Value) meta() meta { return readMeta(v.store.arena.at(v.ref).inlineText(v.header)) }
 
 // isLarge reports whether the value is a large collection.
-func (v Value) isLarge() bool { return v.header.encoding() == rootPlace }
+func (v Value) isLarge() bool { return v.header.encoding() == treeEncoding }
 
-// run lends the run of a small collection.
+// run returns the run of a small collection. It aliases the entry.
 func (v Value) run() run { return v.store.runIn(v.store.arena.at(v.ref), v.header) }
 
-// tree returns the tree of a large collection.
-func (v Value) tree() tree { return tree{store: v.store, kind: v.Type(), top: v.root().top} }
+// tree returns the main tree of a large collection.
+func (v Value) tree() tree { return tree{store: v.store, kind: v.Type(), root: v.meta().root} }
 
-// hashedTop returns the top of the tree that finds the fields or members of a large collection by their hashes, 0 if the value has none.
-func (v Value) hashedTop() uint32 {
+// hashTreeRoot returns the root of the tree that indexes a large collection's fields or members by
+// hash, or 0 if there is no such tree.
+func (v Value) hashTreeRoot() uint32 {
 	switch kind := v.Type(); {
 	case v.isLarge() && kind.isHashed():
-		return v.root().top
+		return v.meta().root
 	case v.isLarge() && kind == SortedSet:
-		return v.root().members
+		return v.meta().members
 	}
 	return 0
 }
 
-// Count returns the number of elements of a collection: of a hash, its fields.
+// Count returns the number of rows in a collection.
 func (v Value) Count() int {
 	if v.store == nil {
 		return 0
 	}
 	if v.isLarge() {
-		return int(binary.LittleEndian.Uint64(v.store.arena.part(v.ref, v.header.valueOffset()+countOffset, 8)))
+		return int(binary.LittleEndian.Uint64(v.store.arena.slice(v.ref, v.header.valueOffset()+countOffset, 8)))
 	}
-	return int(binary.LittleEndian.Uint16(v.store.arena.part(v.ref, v.header.valueOffset(), headBytes)) & countMask)
+	return int(binary.LittleEndian.Uint16(v.store.arena.slice(v.ref, v.header.valueOffset(), headBytes)) & countMask)
 }
 
-// Describe returns the beginning of a string, and of a collection the type and the number of elements, for people.
+// Describe returns a summary for debugging: the start of a string, or a collection's type and size.
 func (v Value) Describe() string {
 	if v.Type() == String {
 		return fmt.Sprintf("%.60q", v.Append(nil))
@@ -101,7 +102,7 @@ func (v Value) Find(element []byte) (Row, bool) {
 	if v.isLarge() {
 		t := v.tree()
 		if t.kind == SortedSet {
-			t = tree{store: v.store, kind: Hash, top: v.root().members}
+			t = tree{store: v.store, kind: Hash, root: v.meta().members}
 		}
 		hash = v.store.hashCell(&c)
 		p := t.toHash(hash)
@@ -110,11 +111,12 @@ func (v Value) Find(element []byte) (Row, bool) {
 		hash = v.store.hashCell(&c)
 	}
 	w, found := r.find(&c, hash)
-	return r.lend(w), found
+	return r.asRow(w), found
 }
 
-// Rows returns the rows from the one with a number on: in the order of positions, of scores, or of a hash's or set's own, which stays as long as
-// the collection does.
+// Rows iterates over the rows from index number on. Lists are ordered by position and sorted sets
+// by score. The order of a hash or set is unspecified, but stable while the collection is
+// unchanged.
 func (v Value) Rows(number int) iter.Seq[Row] {
 	return func(yield func(Row) bool) {
 		if number >= v.Count() {
@@ -134,8 +136,9 @@ func (v Value) Rows(number int) iter.Seq[Row] {
 	}
 }
 
-// Texts visits the bytes of the elements of so many rows, from the one with a number on. It is Rows for who wants no more of them. A text that is
-// built in scratch is valid until the next one.
+// Texts calls visit with the elements of up to count rows, starting at index number. It is faster
+// than Rows when only the elements are needed. An element built in scratch is valid until the next
+// call of visit.
 func (v Value) Texts(number, count int, scratch *[MaxIntegerLength]byte, visit func(text []byte)) {
 	total := v.Count()
 	if count <= 0 || number >= total {
@@ -157,7 +160,8 @@ func (v Value) Texts(number, count int, scratch *[MaxIntegerLength]byte, visit f
 	}
 }
 
-// texts visits the bytes of so many elements from an offset on, and returns how many of them are not in the run.
+// texts visits up to count elements, starting at a byte offset, and returns how many remain to be
+// visited after this run.
 func (r *run) texts(at, count int, scratch *[MaxIntegerLength]byte, visit func(text []byte)) (left int) {
 	data, codes := r.data, 1
 	if r.kind.isPair() {
@@ -166,7 +170,7 @@ func (r *run) texts(at, count int, scratch *[MaxIntegerLength]byte, visit func(t
 	for ; at < len(data) && count > 0; count-- {
 		code, start := data[at], at+codes
 		next := start + int(dataSizes[code])
-		if code <= maxShortText { // as most are
+		if code <= maxShortText { // the common case
 			visit(data[start:next:next])
 		} else {
 			next = start + dataSize(code, data, start)
@@ -184,16 +188,16 @@ func (r *run) texts(at, count int, scratch *[MaxIntegerLength]byte, visit func(t
 	return count
 }
 
-// longText returns the bytes of an element that is no short text.
+// longText returns the bytes of an element that is not a short string.
 func (r *run) longText(code uint8, at int, scratch *[MaxIntegerLength]byte) []byte {
 	return Element{r.store.cellAt(code, r.data, at)}.Bytes(scratch)
 }
 
-// each yields the rows from an offset on. It reports false if it was stopped.
+// each yields the rows from a byte offset on. It returns false if yield stopped it.
 func (r *run) each(at int, yield func(Row) bool) bool {
 	for at < len(r.data) {
 		w := r.row(at)
-		if !yield(r.lend(w)) {
+		if !yield(r.asRow(w)) {
 			return false
 		}
 		at = w.next
@@ -201,7 +205,7 @@ func (r *run) each(at int, yield func(Row) bool) bool {
 	return true
 }
 
-// RowsBackward returns the rows from the one with a number back to the first.
+// RowsBackward iterates over the rows from index number down to 0.
 func (v Value) RowsBackward(number int) iter.Seq[Row] {
 	return func(yield func(Row) bool) {
 		count := v.Count()
@@ -224,7 +228,8 @@ func (v Value) RowsBackward(number int) iter.Seq[Row] {
 	}
 }
 
-// eachBackward yields the rows from one with a number back to the first. Rows can be walked forward only, so it notes where they are.
+// eachBackward yields the rows from index number down to 0. It collects their offsets first,
+// because rows can only be parsed forward.
 func (r *run) eachBackward(number int, yield func(Row) bool) bool {
 	var few [64]int
 	offsets := few[:0]
@@ -232,22 +237,22 @@ func (r *run) eachBackward(number int, yield func(Row) bool) bool {
 		offsets = append(offsets, at)
 	}
 	for i := number; i >= 0; i-- {
-		if !yield(r.lend(r.row(offsets[i]))) {
+		if !yield(r.asRow(r.row(offsets[i]))) {
 			return false
 		}
 	}
 	return true
 }
 
-// Row returns the row with a number. There must be one.
+// Row returns the row at index number, which must be in range.
 func (v Value) Row(number int) Row {
 	for row := range v.Rows(number) {
 		return row
 	}
-	panic("keyspace: a row with a number that there is not")
+	panic("keyspace: row index out of range")
 }
 
-// Rank returns how many members of a sorted set come before a bound.
+// Rank returns the number of a sorted set's members that come before bound.
 func (v Value) Rank(bound Bound) int {
 	if v.Count() == 0 {
 		return 0
@@ -261,7 +266,7 @@ func (v Value) Rank(bound Bound) int {
 	return t.rank(&bound)
 }
 
-// RankOf returns how many members of a sorted set come before one of them.
+// RankOf returns the rank and score of a sorted set's member.
 func (v Value) RankOf(member []byte) (rank int, score Score, found bool) {
 	row, found := v.Find(member)
 	if !found {
@@ -271,13 +276,15 @@ func (v Value) RankOf(member []byte) (rank int, score Score, found bool) {
 	return v.Rank(Bound{order: byScoreAndMember, score: score, member: member}), score, true
 }
 
-// cursorShift is how many bits of a hash a cursor lacks.
+// cursorShift is the number of low hash bits that a cursor omits.
 const cursorShift = 64 - CursorBits
 
-// ScanElements visits the fields or members of a hash, set or sorted set from a cursor on, and returns the cursor at which to go on, 0 at the
-// end. A small collection is visited at once, a large one about limit elements at a time. Any number is a valid cursor.
+// ScanElements visits the rows of a hash, set or sorted set from cursor on, and returns the next
+// cursor, or 0 at the end. It visits a small collection in one call, and a large one about limit
+// rows at a time. Any number is a valid cursor.
 //
-// What is there from the scan's start to its end is visited exactly once, for the cursor is a position in the order of hashes.
+// An element that exists throughout the scan is visited exactly once, because the cursor is a
+// position in hash order.
 func (v Value) ScanElements(cursor uint64, limit int, visit func(Row)) (next uint64) {
 	if v.Count() == 0 || cursor>>CursorBits != 0 {
 		return 0
@@ -289,7 +296,7 @@ func (v Value) ScanElements(cursor uint64, limit int, visit func(Row)) (next uin
 	}
 	t := v.tree()
 	if t.kind == SortedSet {
-		t = tree{store: v.store, kind: Hash, top: v.root().members}
+		t = tree{store: v.store, kind: Hash, root: v.meta().members}
 	}
 	from := cursor << cursorShift
 	p := t.toHash(from)
@@ -305,7 +312,7 @@ func (v Value) ScanElements(cursor uint64, limit int, visit func(Row)) (next uin
 	}
 }
 
-// visitFrom visits the rows of which the hash is at least from, and returns how many there are.
+// visitFrom visits the rows whose hash is at least from and returns their number.
 func (r *run) visitFrom(from uint64, visit func(Row)) (visited int) {
 	r.each(r.start(), func(row Row) bool {
 		if element := r.element(&row.row); from == 0 || r.store.hashCell(&element) >= from {

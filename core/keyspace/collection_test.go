@@ -12,7 +12,7 @@ import (
 
 // add puts numbered elements into a collection.
 func add(s *Space, key string, kind Type, from, to int) {
-	e := Effect{Kind: Add, Key: []byte(key), Slot: slots.Of([]byte(key)), Value: BeginAdd(nil, kind)}
+	e := Mutation{Kind: Add, Key: []byte(key), Slot: slots.Of([]byte(key)), Value: BeginAdd(nil, kind)}
 	for i := from; i < to; i++ {
 		if kind == SortedSet {
 			e.Value = AppendScore(e.Value, ScoreOf(float64(i)))
@@ -25,15 +25,16 @@ func add(s *Space, key string, kind Type, from, to int) {
 	s.Apply(e)
 }
 
-// However large a collection is, to delete it takes no longer than a small one: what it has is freed by the work of later effects.
-func TestLargeCollectionsAreFreedInPortions(t *testing.T) {
+// Deleting a large collection takes no longer than deleting a small one, because its nodes are
+// freed lazily.
+func TestLargeCollectionsAreFreedLazily(t *testing.T) {
 	for _, kind := range []Type{Hash, PlainSet, SortedSet} {
 		s := New(1)
 		for i := 0; i < 100_000; i += 1000 {
 			add(s, "large", kind, i, i+1000)
 		}
 		before := s.Memory().Live
-		s.Apply(Effect{Kind: Delete, Key: []byte("large"), Slot: slots.Of([]byte("large"))})
+		s.Apply(Mutation{Kind: Delete, Key: []byte("large"), Slot: slots.Of([]byte("large"))})
 		if freed := before - s.Memory().Live; s.Len() != 0 || s.Bytes() != 0 || freed > before/50 {
 			t.Errorf("%v: %d bytes of %d are freed at once, %d counted", kind, freed, before, s.Bytes())
 		}
@@ -42,11 +43,11 @@ func TestLargeCollectionsAreFreedInPortions(t *testing.T) {
 			last := s.Memory().Live
 			s.Work()
 			if freed := last - s.Memory().Live; freed > 256*maxClass*unitBytes {
-				t.Errorf("%v: %d bytes are freed by one piece of work", kind, freed)
+				t.Errorf("%v: %d bytes are freed by one call of Work", kind, freed)
 			}
 		}
 		if live := s.Memory().Live; live > unitBytes || steps < 10 {
-			t.Errorf("%v: %d bytes are left after %d pieces of work", kind, live, steps)
+			t.Errorf("%v: %d bytes are left after %d calls of Work", kind, live, steps)
 		}
 		if err := s.Check(); err != nil {
 			t.Error(err)
@@ -54,7 +55,7 @@ func TestLargeCollectionsAreFreedInPortions(t *testing.T) {
 	}
 }
 
-// An element takes little more memory than its text and a value.
+// An element takes little more memory than its bytes and its value.
 func TestCollectionsAreCompact(t *testing.T) {
 	for kind, most := range map[Type]int64{Hash: 30, PlainSet: 22, SortedSet: 55} {
 		s := New(1)
@@ -67,7 +68,7 @@ func TestCollectionsAreCompact(t *testing.T) {
 	}
 }
 
-func TestScoresAreInTheOrderOfTheirNumbers(t *testing.T) {
+func TestScoresPreserveOrder(t *testing.T) {
 	numbers := []float64{
 		math.Inf(-1), -math.MaxFloat64, -1e300, -1 << 53, -2.5, -2, -1, -math.SmallestNonzeroFloat64, 0, math.SmallestNonzeroFloat64, 1, 1.5, 2, 47, 48,
 		127, 128, 1 << 31, 1<<53 - 1, 1 << 53, 1e300, math.MaxFloat64, math.Inf(1),
@@ -92,13 +93,13 @@ func TestScoresAreInTheOrderOfTheirNumbers(t *testing.T) {
 	}
 }
 
-// Texts tells what Rows does, whatever the size of the collection and wherever it begins.
-func TestTextsAreThoseOfRows(t *testing.T) {
+// Texts agrees with Rows for every collection size and starting index.
+func TestTextsAgreesWithRows(t *testing.T) {
 	for _, kind := range []Type{Hash, PlainSet, SortedSet} {
 		for _, size := range []int{1, 30, 3000} {
 			s, slot := New(1), slots.Of([]byte("key"))
 			add(s, "key", kind, 0, size)
-			s.Apply(Effect{Kind: Remove, Key: []byte("key"), Slot: slot, Value: AppendElement(nil, []byte("absent"))})
+			s.Apply(Mutation{Kind: Remove, Key: []byte("key"), Slot: slot, Value: AppendElement(nil, []byte("absent"))})
 			value, _ := s.Peek(slot, []byte("key"))
 			var scratch [MaxIntegerLength]byte
 			var all []string
@@ -118,14 +119,14 @@ func TestTextsAreThoseOfRows(t *testing.T) {
 	}
 }
 
-// Members that go together are gone whatever their order is, and those between them stay.
+// A Remove deletes its members in any order, and keeps the members between them.
 func TestMembersAreRemovedTogether(t *testing.T) {
 	const members = 3000
 	for step, name := range map[int]string{1: "in order", 7: "over all leaves", members - 1: "backwards"} {
 		s, slot := New(1), slots.Of([]byte("key"))
 		add(s, "key", SortedSet, 0, members)
 		gone := map[int]bool{}
-		remove := Effect{Kind: Remove, Key: []byte("key"), Slot: slot}
+		remove := Mutation{Kind: Remove, Key: []byte("key"), Slot: slot}
 		for i, number := 0, 100; i < members/2; i++ {
 			gone[number] = true
 			remove.Value = AppendElement(remove.Value, fmt.Appendf(nil, "element %d", number))
@@ -147,8 +148,9 @@ func TestMembersAreRemovedTogether(t *testing.T) {
 	}
 }
 
-// Scores are added next to each other, far apart, as fractions and as large numbers, to sorted sets whose members the caller has located, or has not.
-func TestLocatedMembersAreScoredAlike(t *testing.T) {
+// Adding adjacent, distant, fractional and large scores gives the same result with and without a
+// preceding LocateScore.
+func TestLocateScoreDoesNotChangeResults(t *testing.T) {
 	draws := random.New(7)
 	plain, located := New(1), New(1)
 	key := []byte("scores")
@@ -162,15 +164,15 @@ func TestLocatedMembersAreScoredAlike(t *testing.T) {
 		if i%2 == 0 {
 			member = append(member, " is a member"...)
 		}
-		e := Effect{Kind: Add, Slot: slot, Key: key, Value: AppendElement(AppendScore(BeginAdd(nil, SortedSet), score), member)}
+		e := Mutation{Kind: Add, Slot: slot, Key: key, Value: AppendElement(AppendScore(BeginAdd(nil, SortedSet), score), member)}
 		if i%5 == 0 {
-			e = Effect{Kind: Remove, Slot: slot, Key: key, Value: AppendElement(nil, member)}
+			e = Mutation{Kind: Remove, Slot: slot, Key: key, Value: AppendElement(nil, member)}
 		}
 		before, _ := plain.Peek(slot, key)
 		row, there := before.Find(member)
 		value, _ := located.Peek(slot, key)
 		other := member
-		if i%7 == 0 { // what was located is not what changes
+		if i%7 == 0 { // locate one member but change another
 			other = []byte("3 is a member")
 		}
 		if found, ok := value.LocateScore(other); i%7 != 0 && (ok != there || ok && found != row.Score()) {
@@ -184,7 +186,7 @@ func TestLocatedMembersAreScoredAlike(t *testing.T) {
 	}
 }
 
-// A walk that skips scores by their numbers ends where one row after the other says.
+// The skipScores fast path finds the same position as a row-by-row search.
 func TestBoundsAmongScores(t *testing.T) {
 	draws := random.New(3)
 	for range 300 {
@@ -213,22 +215,23 @@ func TestBoundsAmongScores(t *testing.T) {
 	}
 }
 
-// What a growing collection leaves behind is resident until it is collected, and counts as its memory for whoever looks from outside.
-func TestDividedLeavesLeaveNoGarbage(t *testing.T) {
+// Garbage from a growing collection stays resident until it is collected, and inflates the
+// process's memory usage.
+func TestLeafSplitsLeaveNoGarbage(t *testing.T) {
 	for _, kind := range []Type{Hash, PlainSet, SortedSet, List} {
 		s := New(1)
-		effects := make([]Effect, 20_000)
-		for i := range effects {
-			effects[i] = Effect{Kind: Add, Key: benchmarkKey, Value: appendBenchmarkRow(BeginAdd(nil, kind), kind, i)}
+		mutations := make([]Mutation, 20_000)
+		for i := range mutations {
+			mutations[i] = Mutation{Kind: Add, Key: benchmarkKey, Value: appendBenchmarkRow(BeginAdd(nil, kind), kind, i)}
 			if kind == List {
-				effects[i].Kind, effects[i].Value = Insert, effects[i].Value[1:]
+				mutations[i].Kind, mutations[i].Value = Insert, mutations[i].Value[1:]
 			}
 		}
 		allocations := testing.AllocsPerRun(1, func() {
-			for _, e := range effects[:10_000] {
+			for _, e := range mutations[:10_000] {
 				s.Apply(e)
 			}
-			effects = effects[10_000:]
+			mutations = mutations[10_000:]
 		})
 		if allocations > 20 {
 			t.Errorf("%v: 10,000 more elements take %v allocations", kind, allocations)

@@ -6,17 +6,18 @@ import (
 	"github.com/ember-cluster/ember/core/slots"
 )
 
-// evacuation is the state of compaction. When too much of the arena is free memory between live blocks, the chunk with the
-// most of it is emptied, in steps of a few blocks, and given back:
+// evacuation is the state of compaction. When too much of the arena is free, compaction empties the
+// chunk with the most free space, a few blocks per mutation, and releases it:
 //
-//	idle ──too much is free──► sealing ──end of the chunk──► moving ──end of the chunk──► chunk given back, idle
+//	idle ──fragmented──► sealing ──end of chunk──► moving ──end of chunk──► release, idle
 //
-// Sealing takes the chunk's free blocks out of their lists, so that nothing new comes into it; moving then gives each live
-// block another place. Blocks that are freed where the walk has been are not listed any more.
+// Sealing takes the chunk's free blocks off the free lists, so that nothing new is allocated there.
+// Moving then relocates each live block. A block that is freed in the sealed part of the chunk is
+// not put on a free list.
 type evacuation struct {
 	phase  evacuationPhase
 	victim int
-	// cursor is the unit of the first block that the walk has not seen.
+	// cursor is the offset, in units, of the next block to visit.
 	cursor uint32
 }
 
@@ -29,23 +30,24 @@ const (
 )
 
 const (
-	// compactionStep is how many blocks an effect's share of the work visits, and urgentStep how many if compaction falls
-	// behind. A victim has at most seven live units for each free one and an effect frees one block, so the first keeps
-	// up with blocks of about the same size, the second with any mixture. Either takes some microseconds.
+	// compactionStep is the number of blocks that compaction visits per mutation, and urgentStep
+	// the number once it has fallen behind. A victim has at most seven live units per free unit,
+	// and a mutation frees one block, so compactionStep keeps up with blocks of similar size, and
+	// urgentStep with any mixture. Either takes a few microseconds.
 	compactionStep = 24
 	urgentStep     = 192
-	// Compaction begins when more than 1/fragmentDenominator of the arena and a chunk are free, and becomes urgent at
-	// more than 1/urgentDenominator and a chunk.
+	// Compaction starts when the free space exceeds 1/fragmentDenominator of the arena plus one
+	// chunk. It becomes urgent at 1/urgentDenominator plus one chunk.
 	fragmentDenominator = 8
 	urgentDenominator   = 4
 )
 
-// passed reports whether a block lies where nothing may be given out any more.
+// passed reports whether a block lies in the sealed part of the victim.
 func (e *evacuation) passed(ref reference) bool {
 	return e.phase != idle && ref.chunk() == e.victim && (e.phase == moving || ref.unit() < e.cursor)
 }
 
-// fragmented reports whether more than one part in denominator of the arena, and a chunk, are free.
+// fragmented reports whether the free space exceeds 1/denominator of the arena plus one chunk.
 func (a *arena) fragmented(denominator uint64) bool {
 	return a.used-a.live > a.used/denominator+uint64(a.limit)
 }
@@ -61,12 +63,13 @@ func (a *arena) chooseVictim() int {
 	return victim
 }
 
-// wantsCompaction reports whether there is something to do for compact.
+// wantsCompaction reports whether compact has work to do.
 func (a *arena) wantsCompaction() bool {
 	return a.evacuation.phase != idle || a.fragmented(fragmentDenominator)
 }
 
-// compact does a step's share of compaction. The blocks are in tables, since nothing is left to be freed.
+// compact does one mutation's share of compaction. Lazy freeing must be finished, so that every
+// live entry is in a table.
 func (s *Space) compact() {
 	a := &s.store.arena
 	if a.evacuation.phase == idle {
@@ -93,7 +96,7 @@ func (s *Space) visitBlock() {
 			e.phase, e.cursor = moving, 0
 			return
 		}
-		a.giveBack(e.victim)
+		a.releaseChunk(e.victim)
 		*e = evacuation{}
 		return
 	}
@@ -106,18 +109,18 @@ func (s *Space) visitBlock() {
 		s.move(ref, units)
 	case h.listed():
 		a.unlist(ref)
-		a.markVoid(ref, units)
+		a.markUnlisted(ref, units)
 	}
 }
 
-// move gives an entry or a part another block of the same size.
+// move relocates an entry or tree node to a new block of the same size.
 func (s *Space) move(from reference, units uint32) {
 	a := &s.store.arena
 	to := a.allocate(units)
 	source, destination := a.at(from), a.at(to)
 	copy(destination[:units*unitBytes], source[:units*unitBytes])
-	if destination.header().kind() == partType {
-		s.store.movedPart(to)
+	if destination.header().kind() == nodeType {
+		s.store.onNodeMoved(to)
 		a.free(from, units)
 		return
 	}
@@ -127,18 +130,18 @@ func (s *Space) move(from reference, units uint32) {
 		panic(fmt.Sprintf("keyspace: key %q at %#x is in no table", key, from))
 	}
 	*p.reference() = to
-	if h := destination.header(); h.ends() {
-		s.expiry.items.at(destination.due()).ref = to
+	if h := destination.header(); h.hasExpiry() {
+		s.expiry.items.at(destination.heapIndex()).ref = to
 	}
 	a.free(from, units)
 	s.store.touched++
 }
 
-// giveBack lets go of a chunk without live blocks.
-func (a *arena) giveBack(index int) {
+// releaseChunk releases the memory of a chunk that has no live blocks.
+func (a *arena) releaseChunk(index int) {
 	c := &a.chunks[index]
 	if c.live != 0 {
-		panic(fmt.Sprintf("keyspace: chunk %d is given back with %d live units", index, c.live))
+		panic(fmt.Sprintf("keyspace: chunk %d is released with %d live units", index, c.live))
 	}
 	a.used -= uint64(c.used)
 	a.held -= int64(len(c.bytes))

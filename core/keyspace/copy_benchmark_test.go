@@ -8,8 +8,8 @@ import (
 	"github.com/ember-cluster/ember/core/slots"
 )
 
-// BenchmarkCopy copies a million keys, and as much as that in one key of each type, in pages of 64 KiB. The longest page is the one that clients
-// would wait for.
+// BenchmarkCopy copies a million keys, and one equally large key of each type, in 64 KiB pages. The
+// slowest page determines how long clients wait.
 func BenchmarkCopy(b *testing.B) {
 	const size = 1_000_000
 	for name, fill := range map[string]func(*Space){
@@ -17,13 +17,13 @@ func BenchmarkCopy(b *testing.B) {
 			value := make([]byte, 64)
 			for i := range size {
 				key := fmt.Appendf(nil, "key:%d", i)
-				s.Apply(Effect{Kind: Set, Slot: slots.Of(key), Key: key, Value: value})
+				s.Apply(Mutation{Kind: Set, Slot: slots.Of(key), Key: key, Value: value})
 			}
 		},
 		"integers": func(s *Space) {
 			for i := range size {
 				key := fmt.Appendf(nil, "%d", i)
-				s.Apply(Effect{Kind: Set, Slot: slots.Of(key), Key: key, Value: key})
+				s.Apply(Mutation{Kind: Set, Slot: slots.Of(key), Key: key, Value: key})
 			}
 		},
 		"a hash":       func(s *Space) { fillOne(s, Hash, size) },
@@ -31,7 +31,7 @@ func BenchmarkCopy(b *testing.B) {
 		"a sorted set": func(s *Space) { fillOne(s, SortedSet, size) },
 		"a list":       func(s *Space) { fillOne(s, List, size) },
 		"a string": func(s *Space) {
-			s.Apply(Effect{Kind: Set, Slot: slots.Of([]byte("key")), Key: []byte("key"), Value: make([]byte, 64*size)})
+			s.Apply(Mutation{Kind: Set, Slot: slots.Of([]byte("key")), Key: []byte("key"), Value: make([]byte, 64*size)})
 		},
 	} {
 		b.Run(name, func(b *testing.B) {
@@ -61,11 +61,11 @@ func BenchmarkCopy(b *testing.B) {
 	}
 }
 
-// fillOne makes a key with so many elements.
+// fillOne creates a key with count elements.
 func fillOne(s *Space, kind Type, count int) {
 	key := []byte("key")
 	for i := range count {
-		e := Effect{Kind: Insert, Slot: slots.Of(key), Key: key, Offset: uint32(i)}
+		e := Mutation{Kind: Insert, Slot: slots.Of(key), Key: key, Offset: uint32(i)}
 		if kind != List {
 			e.Kind, e.Offset, e.Value = Add, 0, BeginAdd(nil, kind)
 		}

@@ -7,29 +7,33 @@ import (
 	"github.com/ember-cluster/ember/core/wire"
 )
 
-// A copy that was cut short need not begin from nothing. The reader lists what it has in a manifest, slot by slot:
+// An interrupted copy can be resumed. The reader lists the keys that it has in a manifest, slot by
+// slot:
 //
-//	entry   slot (2), length of the key, the key, digest of the key with its value and expiry (8)
+//	entry   slot (2 B), key length, key, digest of the key, value and expiry time (8 B)
 //
-// Before the next cursor copies a slot, it compares each entry with what there is now. A key that is the same is kept: it counts as behind from then on.
-// The reader is told to delete any other one, which leaves it ahead as in every copy. So it does not matter how much of the last copy the reader has
-// applied, or what either side has lost or changed since.
+// Before the new cursor copies a slot, it compares each entry with the current data. An identical
+// key is kept and counts as passed from then on. For any other key the cursor emits a Delete, and
+// the key is ahead as in a fresh copy. So it does not matter how much of the earlier copy the
+// reader applied, or what either side has lost or changed since.
 //
-// An entry stays true until it is compared, since the reader is given no effect on a key that is ahead. Only a flush voids entries.
+// An entry stays accurate until it is compared, because the reader receives no mutations for keys
+// that are ahead. Only a flush invalidates entries.
 
 const (
-	// maxListed is how large a value may be to have a digest in a manifest, in the bytes of CopySize: to make one must not hold up a Step. Larger
-	// values have noDigest, and are copied again.
+	// maxListed is the largest CopySize of a value that gets a digest in a manifest, so that
+	// computing a digest does not stall a Step. Larger values have noDigest and are copied again.
 	maxListed = 256 << 10
 	noDigest  = 0
-	// fewKept bounds the keys whose map serves the next slot too: to clear one takes as long as it has ever been large.
+	// fewKept is the largest kept map that is reused for the next slot, because clearing a map
+	// takes time proportional to its peak size.
 	fewKept = 1024
 )
 
 // ManifestCursor writes the manifest of some slots, a page at a time.
 type ManifestCursor struct{ keys KeyCursor }
 
-// Manifest returns a cursor before all keys of some slots.
+// Manifest returns a cursor that lists the keys of the given slots.
 func (s *Space) Manifest(set slots.Set) *ManifestCursor {
 	return &ManifestCursor{KeyCursor{s.walk(set)}}
 }
@@ -37,7 +41,8 @@ func (s *Space) Manifest(set slots.Set) *ManifestCursor {
 // Done reports whether all keys are listed.
 func (c *ManifestCursor) Done() bool { return c.keys.Done() }
 
-// Page appends whole entries to dst, for as many keys as a page of a copy with that limit would have.
+// Page appends whole entries to dst, for as many keys as a copy's page with the same limit would
+// hold.
 func (c *ManifestCursor) Page(dst []byte, limit int) []byte {
 	for limit > 0 && !c.Done() {
 		slot := c.keys.Slot()
@@ -52,7 +57,7 @@ func (c *ManifestCursor) Page(dst []byte, limit int) []byte {
 	return dst
 }
 
-// listedDigest returns the digest of a key in a manifest, and how much of a page it takes to make it.
+// listedDigest returns a key's manifest digest and the cost to charge against the page limit.
 func listedDigest(key []byte, value Value) (digest uint64, cost int) {
 	size := value.CopySize()
 	if size > maxListed {
@@ -71,24 +76,28 @@ func readManifestEntry(r *wire.Reader) manifestEntry {
 	return manifestEntry{slot: slots.Slot(r.Uint16()), key: r.Prefixed(math.MaxInt32), digest: r.Uint64()}
 }
 
-// comparison is what a CopyCursor knows of its reader's manifest.
+// comparison is a CopyCursor's state for its reader's manifest.
 type comparison struct {
-	// entries are those that are yet to be compared, open says that more may come, and last is the slot of the latest one that has. Invariant: none
-	// is of a slot behind the cursor.
+	// entries holds the entries not yet compared. None belongs to a slot that the cursor has
+	// passed.
 	entries []byte
-	open    bool
-	last    slots.Slot
-	// compared says that all entries of the cursor's slot are.
+	// open is set while more of the manifest may arrive.
+	open bool
+	// last is the slot of the latest entry received.
+	last slots.Slot
+	// compared is set once all entries of the current slot have been compared.
 	compared bool
-	// flushed is the first slot whose entries no flush has made void.
+	// flushed is the first slot whose entries no flush has invalidated.
 	flushed slots.Slot
-	// kept are the keys of the cursor's slot that the reader has, keptCount counts those of all slots.
+	// kept holds the current slot's keys that the reader already has. keptCount counts such keys in
+	// all slots.
 	kept      map[string]bool
 	keptCount int
 }
 
-// Resume returns a cursor as Copy does, for a reader that has keys of the slots already and is given what is Needed, no more. The cursor goes as far as
-// the reader's manifest has come: see Compare.
+// Resume is like Copy, but for a reader that already has keys in the slots. The reader must receive
+// only the mutations that Needed returns. The cursor advances only as far as the manifest passed to
+// Compare.
 func (s *Space) Resume(set slots.Set) *CopyCursor {
 	c := s.Copy(set)
 	c.open = true
@@ -96,7 +105,8 @@ func (s *Space) Resume(set slots.Set) *CopyCursor {
 	return c
 }
 
-// Compare takes the next page of the reader's manifest. With an error, a *wire.Error, it takes nothing.
+// Compare adds the next page of the reader's manifest. If the page is invalid, Compare ignores all
+// of it and returns a *wire.Error.
 func (c *CopyCursor) Compare(page []byte) error {
 	r, last := wire.NewReader(page), c.last
 	for r.Len() > 0 {
@@ -113,19 +123,20 @@ func (c *CopyCursor) Compare(page []byte) error {
 	return nil
 }
 
-// EndManifest says that the reader has no other keys.
+// EndManifest marks the manifest as complete.
 func (c *CopyCursor) EndManifest() { c.open = false }
 
-// Uncompared returns how many bytes of the manifest wait for the cursor.
+// Uncompared returns the number of manifest bytes not yet compared.
 func (c *CopyCursor) Uncompared() int { return len(c.entries) }
 
-// Starved reports whether the cursor cannot go on before more of the manifest has come.
+// Starved reports whether the cursor needs more of the manifest to continue.
 func (c *CopyCursor) Starved() bool { return c.open && len(c.entries) == 0 }
 
-// Kept returns how many keys were not copied, since the reader had them.
+// Kept returns the number of keys skipped because the reader already had them.
 func (c *CopyCursor) Kept() int { return c.keptCount }
 
-// enter goes to the first slot from one on in which there may be something to do. The reader may have keys in a slot that is empty here.
+// enter advances to the first slot at or after from that may need work. That includes empty slots,
+// because the reader may have keys in them.
 func (c *CopyCursor) enter(from slots.Slot) {
 	if len(c.kept) > fewKept {
 		c.kept = nil
@@ -141,7 +152,7 @@ func (c *CopyCursor) enter(from slots.Slot) {
 	}
 }
 
-// compareNext compares the next entry, or finds that the slot has no more.
+// compareNext compares the next entry, or sets compared if the current slot has no more.
 func (c *CopyCursor) compareNext(p *page) {
 	r := wire.NewReader(c.entries)
 	entry := readManifestEntry(&r)
@@ -159,7 +170,7 @@ func (c *CopyCursor) compareNext(p *page) {
 	}
 	p.left -= cost
 	if digest == noDigest || digest != entry.digest {
-		p.add(&Effect{Kind: Delete, Slot: c.slot, Key: entry.key})
+		p.add(&Mutation{Kind: Delete, Slot: c.slot, Key: entry.key})
 		return
 	}
 	if c.kept == nil {
@@ -169,8 +180,9 @@ func (c *CopyCursor) compareNext(p *page) {
 	c.keptCount++
 }
 
-// tellFlush tells the cursors of a flush. Those whose readers apply it too cannot rely on what these have listed.
-func (s *Space) tellFlush(e *Effect) {
+// notifyFlush reports a flush to the open cursors. Their readers apply it too, which invalidates
+// the affected manifest entries.
+func (s *Space) notifyFlush(e *Mutation) {
 	for _, c := range s.cursors {
 		switch {
 		case e.Kind == FlushAll:

@@ -11,7 +11,7 @@ import (
 	"pgregory.net/rapid"
 )
 
-// resumeMachine cuts a copy short again and again, and resumes it. Pages of the manifest are under way for a while.
+// resumeMachine repeatedly interrupts and resumes a copy. Manifest pages arrive with a delay.
 type resumeMachine struct {
 	copyMachine
 	manifest *ManifestCursor
@@ -33,7 +33,7 @@ func (m *resumeMachine) resume(t *rapid.T) {
 	m.cursor.maxWhole = m.whole
 }
 
-// step lists some keys, has a page of the manifest arrive, or copies.
+// step lists some keys, delivers a manifest page, or copies a page.
 func (m *resumeMachine) step(t *rapid.T) {
 	limit := rapid.SampledFrom([]int{1, 200, 20000}).Draw(t, "limit")
 	switch turn := rapid.IntRange(0, 2).Draw(t, "turn"); {
@@ -105,8 +105,9 @@ func TestAResumedCopyAgreesWithItsSource(t *testing.T) {
 	})
 }
 
-// Whatever is the same stays, in a slot that has changes too. A value that is too large for a digest is copied again.
-func TestAResumedCopyBringsOnlyWhatDiffers(t *testing.T) {
+// Unchanged keys are kept, even in a slot with changes. A value that is too large for a digest is
+// copied again.
+func TestResumedCopySendsOnlyDifferences(t *testing.T) {
 	m := &resumeMachine{copyMachine: copyMachine{source: New(1), needed: New(2), whole: maxWhole}}
 	m.slots.AddRange(slots.Range{First: 0, Last: slots.Count - 1})
 	resume := func() {
@@ -115,32 +116,32 @@ func TestAResumedCopyBringsOnlyWhatDiffers(t *testing.T) {
 		m.cursor.Close()
 	}
 	for i := range 10_000 {
-		m.apply(Effect{Kind: Set, Key: fmt.Appendf(nil, "{%d}%d", i%100, i), Value: []byte("old")})
+		m.apply(Mutation{Kind: Set, Key: fmt.Appendf(nil, "{%d}%d", i%100, i), Value: []byte("old")})
 	}
-	m.apply(Effect{Kind: Set, Key: []byte("large"), Value: make([]byte, maxListed+1)})
+	m.apply(Mutation{Kind: Set, Key: []byte("large"), Value: make([]byte, maxListed+1)})
 	resume()
 	if m.cursor.Kept() != 0 {
 		t.Errorf("%d keys are kept of none", m.cursor.Kept())
 	}
 	m.cursor = nil
-	m.apply(Effect{Kind: Set, Key: []byte("{1}1"), Value: []byte("new")})
-	m.apply(Effect{Kind: ExpireAt, Key: []byte("{2}2"), ExpireAt: 5})
-	m.apply(Effect{Kind: Delete, Key: []byte("{3}3")})
-	m.apply(Effect{Kind: FlushSlot, Slot: slots.Of([]byte("4"))})
+	m.apply(Mutation{Kind: Set, Key: []byte("{1}1"), Value: []byte("new")})
+	m.apply(Mutation{Kind: ExpireAt, Key: []byte("{2}2"), ExpireAt: 5})
+	m.apply(Mutation{Kind: Delete, Key: []byte("{3}3")})
+	m.apply(Mutation{Kind: FlushSlot, Slot: slots.Of([]byte("4"))})
 	resume()
 	if want := 10_000 - 3 - 100; m.cursor.Kept() != want {
 		t.Errorf("%d keys are kept, want %d", m.cursor.Kept(), want)
 	}
 }
 
-// A key that is made again as it was before a flush is not the one that the reader has listed.
-func TestAFlushVoidsWhatIsListed(t *testing.T) {
-	set := Effect{Kind: Set, Key: []byte("key"), Value: []byte("value")}
-	for _, flush := range []Effect{{Kind: FlushAll}, {Kind: FlushSlot, Slot: slots.Of(set.Key)}} {
+// A key that is flushed and then recreated with the same value must be copied again.
+func TestFlushInvalidatesManifest(t *testing.T) {
+	set := Mutation{Kind: Set, Key: []byte("key"), Value: []byte("value")}
+	for _, flush := range []Mutation{{Kind: FlushAll}, {Kind: FlushSlot, Slot: slots.Of(set.Key)}} {
 		m := &resumeMachine{copyMachine: copyMachine{source: New(1), needed: New(2), whole: maxWhole}}
 		m.slots.Add(slots.Of(set.Key))
 		m.apply(set)
-		m.needed.Apply(Effect{Kind: Set, Slot: slots.Of(set.Key), Key: set.Key, Value: set.Value})
+		m.needed.Apply(Mutation{Kind: Set, Slot: slots.Of(set.Key), Key: set.Key, Value: set.Value})
 		m.cursor, m.manifest = m.source.Resume(m.slots), m.needed.Manifest(m.slots)
 		m.underWay = [][]byte{m.manifest.Page(nil, 1000)}
 		m.apply(flush)
@@ -149,7 +150,7 @@ func TestAFlushVoidsWhatIsListed(t *testing.T) {
 	}
 }
 
-func TestAManifestThatCannotBeIsRefused(t *testing.T) {
+func TestInvalidManifestIsRejected(t *testing.T) {
 	entry := func(slot uint16) []byte {
 		return wire.AppendUint64(wire.AppendPrefixed(wire.AppendUint16(nil, slot), []byte("key")), 1)
 	}
@@ -163,17 +164,18 @@ func TestAManifestThatCannotBeIsRefused(t *testing.T) {
 		set.AddRange(slots.Range{First: 5, Last: 6})
 		c := New(1).Resume(set)
 		if _, typed := errors.AsType[*wire.Error](c.Compare(page)); !typed || c.Uncompared() > 0 {
-			t.Errorf("%s: it is taken", name)
+			t.Errorf("%s: accepted, want an error", name)
 		}
 	}
 }
 
-// BenchmarkResume resumes a copy of a million keys, all of which the reader has. Its pages should take about as long as those of BenchmarkCopy.
+// BenchmarkResume resumes a copy of a million keys that the reader already has. Its pages should
+// take about as long as BenchmarkCopy's.
 func BenchmarkResume(b *testing.B) {
 	source, reader := New(1), New(2)
 	for i := range 1_000_000 {
 		key := fmt.Appendf(nil, "key:%d", i)
-		set := Effect{Kind: Set, Slot: slots.Of(key), Key: key, Value: make([]byte, 64)}
+		set := Mutation{Kind: Set, Slot: slots.Of(key), Key: key, Value: make([]byte, 64)}
 		source.Apply(set)
 		reader.Apply(set)
 	}

@@ -7,38 +7,39 @@ import (
 	"slices"
 )
 
-// parts is a key that a CopyCursor copies in parts, since its value is too large for a page. The reader has what comes before some place in its
-// value, and is given what comes behind.
+// partialKey is a key that a CopyCursor copies in parts because its value is too large for one
+// page. The reader has the value up to some position, and the next part continues from there.
 //
-// The value may be gone meanwhile, or be another one. The reader has that as a whole then, since it comes from effects alone; whatever else
-// is copied of it changes nothing.
-type parts struct {
+// The value may be deleted or replaced meanwhile. The reader then builds the whole new value from
+// mutations alone, and further parts change nothing.
+type partialKey struct {
 	active bool
 	key    []byte
 	kind   Type
-	// count is the place in a string, in bytes, and in a list, in elements. Invariant: the reader has as many elements of the list, or all.
+	// count is the position: bytes of a string, or elements of a list. The reader has count
+	// elements of the list, or all of them.
 	count int
-	// score, hash and element are those of the last row that was copied, if begun is set: the place in a sorted set is by score and element, in a
-	// hash or set by hash and element.
+	// begun is set once a row has been copied. The last such row is the position: (score, element)
+	// in a sorted set, (hash, element) in a hash or set.
 	begun   bool
 	score   Score
 	hash    uint64
 	element []byte
-	// cursor is the place in a stream.
+	// cursor is the position in a stream.
 	cursor []byte
 }
 
-func (q *parts) isOf(key []byte) bool { return q.active && string(q.key) == string(key) }
+func (q *partialKey) isOf(key []byte) bool { return q.active && string(q.key) == string(key) }
 
-// beginParts removes what the reader may have of a key, for nextPart to go on.
+// beginParts starts to copy a key in parts by deleting whatever the reader has of it.
 func (c *CopyCursor) beginParts(p *page, key []byte, value Value) {
-	c.parts = parts{active: true, key: append(c.parts.key[:0], key...), kind: value.Type(), element: c.parts.element[:0]}
-	p.add(&Effect{Kind: Delete, Slot: c.slot, Key: key})
+	c.partial = partialKey{active: true, key: append(c.partial.key[:0], key...), kind: value.Type(), element: c.partial.element[:0]}
+	p.add(&Mutation{Kind: Delete, Slot: c.slot, Key: key})
 }
 
-// nextPart copies as much of the value as the page takes.
+// nextPart copies as much of the value as fits in the page.
 func (c *CopyCursor) nextPart(p *page) {
-	q := &c.parts
+	q := &c.partial
 	value, found := c.space.Peek(c.slot, q.key)
 	if !found || value.Type() != q.kind {
 		q.active = false
@@ -60,33 +61,34 @@ func (c *CopyCursor) nextPart(p *page) {
 	}
 }
 
-// copyStream copies about limit bytes of a stream from a cursor on, and returns the next one, nil at the end.
+// copyStream copies about limit bytes of a stream from cursor on. It returns the next cursor, or
+// nil at the end.
 func (c *CopyCursor) copyStream(p *page, key []byte, value Value, cursor []byte, limit int) (next []byte) {
 	c.value, next = value.Stream().StreamPage(c.value[:0], cursor, limit)
-	if len(c.value) > 0 { // else all behind the cursor has gone
-		p.add(&Effect{Kind: ChangeStream, Slot: c.slot, Key: key, Value: c.value})
+	if len(c.value) > 0 { // empty if everything after the cursor was removed
+		p.add(&Mutation{Kind: ChangeStream, Slot: c.slot, Key: key, Value: c.value})
 	}
 	return next
 }
 
-// nextBytes copies the next bytes of a string. The last one goes ahead: from then on the reader has the room for all of them, which it would have to make
-// anew again and again otherwise.
+// nextBytes copies the next part of a string. It sends the last byte first, so that the reader
+// allocates the string once instead of growing it repeatedly.
 func (c *CopyCursor) nextBytes(p *page, value Value) (finished bool) {
 	var scratch [MaxIntegerLength]byte
 	text := value.Bytes(&scratch)
-	if c.parts.count == 0 && len(text) > 0 {
+	if c.partial.count == 0 && len(text) > 0 {
 		last := len(text) - 1
-		p.add(&Effect{Kind: Overwrite, Slot: c.slot, Key: c.parts.key, Offset: uint32(last), Value: text[last:]})
+		p.add(&Mutation{Kind: Overwrite, Slot: c.slot, Key: c.partial.key, Offset: uint32(last), Value: text[last:]})
 	}
-	from := min(c.parts.count, len(text))
+	from := min(c.partial.count, len(text))
 	to := min(from+max(p.left, 1), len(text))
-	p.add(&Effect{Kind: Overwrite, Slot: c.slot, Key: c.parts.key, Offset: uint32(from), Value: text[from:to]})
-	c.parts.count = to
+	p.add(&Mutation{Kind: Overwrite, Slot: c.slot, Key: c.partial.key, Offset: uint32(from), Value: text[from:to]})
+	c.partial.count = to
 	return to == len(text)
 }
 
 func (c *CopyCursor) nextRows(p *page, value Value) (finished bool) {
-	q := &c.parts
+	q := &c.partial
 	c.beginRows(q.kind)
 	offset, copied := q.count, 0
 	var hash uint64
@@ -113,8 +115,8 @@ func (c *CopyCursor) nextRows(p *page, value Value) (finished bool) {
 	return true
 }
 
-// rest returns the rows behind the place. With those of a hash or set come their hashes.
-func (q *parts) rest(value Value) iter.Seq2[uint64, Row] {
+// rest iterates over the rows after the position. For a hash or set it also yields their hashes.
+func (q *partialKey) rest(value Value) iter.Seq2[uint64, Row] {
 	return func(yield func(uint64, Row) bool) {
 		if q.kind.isHashed() {
 			value.eachByHash(q.hash, func(hash uint64, row Row) bool {
@@ -134,8 +136,8 @@ func (q *parts) rest(value Value) iter.Seq2[uint64, Row] {
 	}
 }
 
-// order compares the place in a hash or set with a row.
-func (q *parts) order(hash uint64, row Row) int {
+// order compares the position in a hash or set with a row.
+func (q *partialKey) order(hash uint64, row Row) int {
 	if hash != q.hash {
 		return cmp.Compare(q.hash, hash)
 	}
@@ -143,12 +145,13 @@ func (q *parts) order(hash uint64, row Row) int {
 	return bytes.Compare(q.element, row.Text(&scratch))
 }
 
-// follow keeps the place in a list where it is among the elements. An effect does to the elements that the reader has what it does to the list
-// as far as there are any: Apply puts nothing behind the end of a list, and cuts off no more than there is.
+// onListChanged adjusts the position in a list for a mutation. The mutation changes the reader's
+// prefix exactly as it changes that part of the source's list, because Apply ignores an Insert past
+// the end and clamps a Cut:
 //
-//	the list     a b c d│e f g        Insert at 2: a b x c d│e f g      Insert at 6: a b c d│e f x g
-//	the reader   a b c d              a b x c d                         a b c d
-func (q *parts) follow(e *Effect, inserted int) {
+//	source   a b c d│e f g     Insert at 2: a b x c d│e f g     Insert at 6: a b c d│e f x g
+//	reader   a b c d                        a b x c d                        a b c d
+func (q *partialKey) onListChanged(e *Mutation, inserted int) {
 	if q.kind != List || !q.isOf(e.Key) {
 		return
 	}
@@ -161,8 +164,8 @@ func (q *parts) follow(e *Effect, inserted int) {
 	}
 }
 
-// eachByHash visits the fields or members of a hash or set of which the hash is at least from, in the order of hashes and, of those that are
-// equal, of the elements, until visit returns false.
+// eachByHash visits the rows of a hash or set whose hash is at least from, in (hash, element)
+// order, until visit returns false.
 func (v Value) eachByHash(from uint64, visit func(hash uint64, row Row) bool) {
 	if !v.isLarge() {
 		r := v.run()
@@ -179,9 +182,9 @@ func (v Value) eachByHash(from uint64, visit func(hash uint64, row Row) bool) {
 	}
 }
 
-// eachByHash is that of a Value. It reports false if it was stopped.
+// eachByHash implements Value.eachByHash for one run. It returns false if visit stopped it.
 func (r *run) eachByHash(from uint64, visit func(hash uint64, row Row) bool) bool {
-	// at is where in the run the row is.
+	// at is the row's offset in the run.
 	type hashedRow struct {
 		hash uint64
 		at   int
@@ -201,17 +204,17 @@ func (r *run) eachByHash(from uint64, visit func(hash uint64, row Row) bool) boo
 			return cmp.Compare(a.hash, b.hash)
 		}
 		var x, y [MaxIntegerLength]byte
-		return bytes.Compare(r.lend(r.row(a.at)).Text(&x), r.lend(r.row(b.at)).Text(&y))
+		return bytes.Compare(r.asRow(r.row(a.at)).Text(&x), r.asRow(r.row(b.at)).Text(&y))
 	})
 	for _, row := range rows {
-		if !visit(row.hash, r.lend(r.row(row.at))) {
+		if !visit(row.hash, r.asRow(r.row(row.at))) {
 			return false
 		}
 	}
 	return true
 }
 
-// beginRows begins an effect that adds rows to a collection.
+// beginRows starts a mutation that adds rows to a collection.
 func (c *CopyCursor) beginRows(kind Type) {
 	c.value = c.value[:0]
 	if c.kind = kind; kind != List {
@@ -238,9 +241,10 @@ func (c *CopyCursor) addRow(p *page, value Value, row Row) {
 	}
 }
 
-// endRows adds the effect to the page, and when the fields among the rows end. The rows of a list come in at an offset.
+// endRows adds the mutation to the page, followed by the expiry times of its fields. List rows are
+// inserted at offset.
 func (c *CopyCursor) endRows(p *page, key []byte, offset int) {
-	e := Effect{Kind: Add, Slot: c.slot, Key: key, Value: c.value}
+	e := Mutation{Kind: Add, Slot: c.slot, Key: key, Value: c.value}
 	if c.kind == List {
 		e.Kind, e.Offset = Insert, uint32(offset)
 	}
@@ -248,6 +252,6 @@ func (c *CopyCursor) endRows(p *page, key []byte, offset int) {
 	if len(c.times.Value) > 0 {
 		c.times.Kind, c.times.Slot, c.times.Key = ExpireFields, c.slot, key
 		p.add(&c.times)
-		c.times = Effect{Value: c.times.Value[:0]}
+		c.times = Mutation{Value: c.times.Value[:0]}
 	}
 }

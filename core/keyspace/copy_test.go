@@ -10,30 +10,31 @@ import (
 	"pgregory.net/rapid"
 )
 
-// copyMachine changes a Space while a cursor copies it to two readers: one, if it is there, is given all effects since the copy began, the other what it needs.
+// copyMachine modifies a Space while a cursor copies it to two readers. One, which is optional,
+// receives every mutation since the copy began. The other receives only what Needed returns.
 type copyMachine struct {
 	source, all, needed *Space
 	slots               slots.Set
 	cursor              *CopyCursor
 	whole               int64
-	// largest is the length of the longest value that an effect has had.
+	// largest is the length of the longest mutation Value so far.
 	largest int
 }
 
-// The keys are in three slots, of which the first two are copied where not all are.
+// The keys are in three slots. A partial copy covers the first two.
 var copiedKeys = rapid.Custom(func(t *rapid.T) []byte {
 	return fmt.Appendf(nil, "{%c}%d", 'a'+rapid.IntRange(0, 2).Draw(t, "tag"), rapid.IntRange(0, 5).Draw(t, "name"))
 })
 
-// key draws one, and every other time that which is being copied in parts.
+// key draws a key. Half of the time it is the one being copied in parts.
 func (m *copyMachine) key(t *rapid.T) []byte {
-	if m.cursor != nil && m.cursor.parts.active && rapid.Bool().Draw(t, "in parts") {
-		return bytes.Clone(m.cursor.parts.key)
+	if m.cursor != nil && m.cursor.partial.active && rapid.Bool().Draw(t, "in parts") {
+		return bytes.Clone(m.cursor.partial.key)
 	}
 	return copiedKeys.Draw(t, "key")
 }
 
-func (m *copyMachine) apply(e Effect) {
+func (m *copyMachine) apply(e Mutation) {
 	if e.Kind.hasKey() {
 		e.Slot = slots.Of(e.Key)
 	}
@@ -49,15 +50,16 @@ func (m *copyMachine) apply(e Effect) {
 	m.source.Apply(e)
 }
 
-// start begins a copy, perhaps in the place of another one. The readers may have anything.
+// start starts a copy, replacing any current one. The readers may hold arbitrary data.
 func (m *copyMachine) start() {
 	if m.cursor != nil {
 		m.cursor.Close()
 	}
 	m.cursor = m.source.Copy(m.slots)
 	m.cursor.maxWhole = m.whole
-	m.needed.Apply(Effect{Kind: FlushAll}) // an effect that it would need tells it of what is gone
-	m.all.Apply(Effect{Kind: FlushAll})
+	// this reader receives no deletions of keys that are ahead
+	m.needed.Apply(Mutation{Kind: FlushAll})
+	m.all.Apply(Mutation{Kind: FlushAll})
 }
 
 func (m *copyMachine) page(t *rapid.T) {
@@ -73,12 +75,13 @@ func (m *copyMachine) page(t *rapid.T) {
 // copy gives the readers a page.
 func (m *copyMachine) copy(t rapid.TB, limit int) {
 	page := m.cursor.Page(nil, limit)
-	// Beside its value an effect has a key and some lengths. Of a stream the name of a group stands in three records that belong together.
+	// A mutation also has a key and some lengths. In a stream, a group's name appears in three
+	// records that cannot be separated.
 	if most := limit + int(m.whole) + 3*m.largest + 200; len(page) > most {
 		t.Fatalf("a page of %d bytes, at most %d are asked for", len(page), most)
 	}
 	for len(page) > 0 {
-		e, size, err := DecodeEffect(page)
+		e, size, err := DecodeMutation(page)
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -90,7 +93,7 @@ func (m *copyMachine) copy(t rapid.TB, limit int) {
 	}
 }
 
-// changes has some effects and pages follow each other.
+// changes interleaves mutations and pages.
 func (m *copyMachine) changes(t *rapid.T) {
 	for range rapid.IntRange(1, 20).Draw(t, "changes") {
 		m.change(t)
@@ -100,7 +103,7 @@ func (m *copyMachine) changes(t *rapid.T) {
 	}
 }
 
-// change applies an effect that a command would have made for what there is.
+// change applies a mutation that a command could have made for the current data.
 func (m *copyMachine) change(t *rapid.T) {
 	key := m.key(t)
 	value, found := m.source.Peek(slots.Of(key), key)
@@ -108,7 +111,7 @@ func (m *copyMachine) change(t *rapid.T) {
 	if !found {
 		kind = rapid.SampledFrom([]Type{String, List, PlainSet, Hash, SortedSet, Stream}).Draw(t, "type")
 	}
-	e := Effect{Key: key}
+	e := Mutation{Key: key}
 	switch rapid.IntRange(0, 12).Draw(t, "effect") {
 	case 0:
 		e.Kind, e.Value = Set, drawValue(t)
@@ -120,8 +123,8 @@ func (m *copyMachine) change(t *rapid.T) {
 		e.Kind = Persist
 	case 4, 5:
 		e.Kind, e.Value = drawNaming(t, kind), fmt.Appendf(nil, "%s%d", key[:3], rapid.IntRange(0, 5).Draw(t, "to"))
-		if m.cursor != nil && m.cursor.parts.active && rapid.Bool().Draw(t, "onto parts") {
-			e.Key, e.Value = copiedKeys.Draw(t, "other"), bytes.Clone(m.cursor.parts.key)
+		if m.cursor != nil && m.cursor.partial.active && rapid.Bool().Draw(t, "onto parts") {
+			e.Key, e.Value = copiedKeys.Draw(t, "other"), bytes.Clone(m.cursor.partial.key)
 			e.Key = append(e.Value[:3:3], e.Key[3:]...)
 		}
 	default:
@@ -130,15 +133,15 @@ func (m *copyMachine) change(t *rapid.T) {
 	m.apply(e)
 }
 
-// drawNaming draws an effect that gives another key the value of one. A string is renamed only: to copy one is to Set the other.
-func drawNaming(t *rapid.T, kind Type) EffectKind {
+// drawNaming draws Rename or Copy. Strings are only renamed, because COPY of a string is a Set.
+func drawNaming(t *rapid.T, kind Type) MutationKind {
 	if kind != String && rapid.Bool().Draw(t, "copy") {
 		return Copy
 	}
 	return Rename
 }
 
-func (m *copyMachine) changeValue(t *rapid.T, e *Effect, kind Type, value Value) {
+func (m *copyMachine) changeValue(t *rapid.T, e *Mutation, kind Type, value Value) {
 	switch kind {
 	case String:
 		e.Kind, e.Value = Append, drawValue(t)
@@ -187,8 +190,8 @@ func (m *copyMachine) changeValue(t *rapid.T, e *Effect, kind Type, value Value)
 	}
 }
 
-// drawFieldTimes has some fields of a hash end, or not any more.
-func drawFieldTimes(t *rapid.T, e *Effect, value Value) {
+// drawFieldTimes sets or clears the expiry times of some fields.
+func drawFieldTimes(t *rapid.T, e *Mutation, value Value) {
 	e.Kind = ExpireFields
 	left := rapid.IntRange(1, value.Count()).Draw(t, "fields")
 	for row := range value.Rows(rapid.IntRange(0, value.Count()-1).Draw(t, "from")) {
@@ -199,7 +202,7 @@ func drawFieldTimes(t *rapid.T, e *Effect, value Value) {
 	}
 }
 
-// drawStreamChange draws what commands do to a stream: add entries, deliver them, take them away.
+// drawStreamChange draws a change that adds, delivers or removes entries.
 func drawStreamChange(t *rapid.T, value Value) []byte {
 	var change StreamChange
 	stream := value.Stream()
@@ -255,10 +258,10 @@ func drawRows(t *rapid.T, value []byte, kind Type) []byte {
 
 func (m *copyMachine) flush(t *rapid.T) {
 	if rapid.IntRange(0, 4).Draw(t, "all") == 0 {
-		m.apply(Effect{Kind: FlushAll})
+		m.apply(Mutation{Kind: FlushAll})
 		return
 	}
-	m.apply(Effect{Kind: FlushSlot, Slot: slots.Of(copiedKeys.Draw(t, "key"))})
+	m.apply(Mutation{Kind: FlushSlot, Slot: slots.Of(copiedKeys.Draw(t, "key"))})
 }
 
 // check compares the readers with the source if they should be equal.
@@ -287,8 +290,8 @@ func describeSlot(s *Space, slot slots.Slot) string {
 	return text + "\n"
 }
 
-// TestCopyAgreesWithItsSource crosses every bound with few keys: those of tables, runs, leaves and chunks, and those between what is copied at
-// once and what goes in parts.
+// TestCopyAgreesWithItsSource uses small limits for tables, runs, leaves, chunks and maxWhole, so
+// that a few keys cross all of them.
 func TestCopyAgreesWithItsSource(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		m := &copyMachine{source: New(rapid.Uint64().Draw(t, "seed")), all: New(1), needed: New(2)}
@@ -327,26 +330,26 @@ func TestCopyAgreesWithItsSource(t *testing.T) {
 // TestCopyFollowsRenames renames keys of a slot while the third of them is copied in parts.
 func TestCopyFollowsRenames(t *testing.T) {
 	for name, renames := range map[string][]struct{ from, to int }{
-		"one behind to the one in parts":        {{0, 2}},
-		"the one in parts to one behind":        {{2, 0}},
-		"the one in parts to one ahead":         {{2, 4}},
-		"one ahead to one behind":               {{4, 0}},
-		"one ahead to one behind, to the next":  {{4, 0}, {0, 1}},
-		"one ahead to one behind, and forth":    {{4, 0}, {0, 4}},
-		"one ahead to the one in parts":         {{4, 2}},
-		"the one in parts away, another one to": {{2, 0}, {1, 2}},
-		"one that is not there, to one behind":  {{4, 1}, {4, 0}},
+		"passed to partial":                  {{0, 2}},
+		"partial to passed":                  {{2, 0}},
+		"partial to ahead":                   {{2, 4}},
+		"ahead to passed":                    {{4, 0}},
+		"ahead to passed to passed":          {{4, 0}, {0, 1}},
+		"ahead to passed and back":           {{4, 0}, {0, 4}},
+		"ahead to partial":                   {{4, 2}},
+		"partial away, then its name reused": {{2, 0}, {1, 2}},
+		"missing to passed":                  {{4, 1}, {4, 0}},
 	} {
 		for _, kind := range []Type{List, PlainSet} {
 			for _, gone := range []bool{false, true} {
 				t.Run(fmt.Sprintf("%s, %v, %t", name, kind, gone), func(t *testing.T) {
 					m, order := copyInParts(t, kind)
 					for _, rename := range renames {
-						m.apply(Effect{Kind: Rename, Key: order[rename.from], Value: order[rename.to]})
+						m.apply(Mutation{Kind: Rename, Key: order[rename.from], Value: order[rename.to]})
 					}
 					m.copy(t, 200)
 					if gone {
-						m.apply(Effect{Kind: Delete, Key: order[renames[len(renames)-1].to]})
+						m.apply(Mutation{Kind: Delete, Key: order[renames[len(renames)-1].to]})
 					}
 					for !m.cursor.Done() {
 						m.copy(t, 200)
@@ -358,12 +361,12 @@ func TestCopyFollowsRenames(t *testing.T) {
 	}
 }
 
-// copyInParts returns a copy that has come to the middle of the third of five keys, and these in their order.
+// copyInParts returns a copy that is halfway through the third of five keys, and the keys in order.
 func copyInParts(t *testing.T, kind Type) (m *copyMachine, order [][]byte) {
 	m = &copyMachine{source: New(1), all: New(2), needed: New(3), whole: 100}
 	m.slots.Add(slots.Of([]byte("a")))
 	for i := range 5 {
-		e := Effect{Kind: Insert, Key: fmt.Appendf(nil, "{a}%d", i)}
+		e := Mutation{Kind: Insert, Key: fmt.Appendf(nil, "{a}%d", i)}
 		if kind != List {
 			e.Kind, e.Value = Add, BeginAdd(nil, kind)
 		}
@@ -376,13 +379,13 @@ func copyInParts(t *testing.T, kind Type) (m *copyMachine, order [][]byte) {
 		order = append(order, bytes.Clone(key))
 	}
 	m.start()
-	for !m.cursor.parts.isOf(order[2]) || m.cursor.parts.count == 0 {
+	for !m.cursor.partial.isOf(order[2]) || m.cursor.partial.count == 0 {
 		m.copy(t, 200)
 	}
 	return m, order
 }
 
-// A slot that has gone to another owner is not copied any more, nor is what has come since and gone.
+// A slot that was dropped is not copied, nor are keys that were added and removed since.
 func TestCopyOfNothing(t *testing.T) {
 	s := New(1)
 	c := s.Copy(s.Occupied())
@@ -394,21 +397,21 @@ func TestCopyOfNothing(t *testing.T) {
 	c = s.Copy(s.Occupied())
 	s.DropSlot(slots.Of([]byte("a")))
 	page := c.Page(nil, 100)
-	if !c.Done() || len(page) != 0 || !c.Behind(slots.Of([]byte("a")), []byte("a")) {
+	if !c.Done() || len(page) != 0 || !c.Passed(slots.Of([]byte("a")), []byte("a")) {
 		t.Errorf("page %q, done %t", page, c.Done())
 	}
 	c.Close()
 	if len(s.cursors) != 0 {
-		t.Error("a closed cursor is still told of changes")
+		t.Error("a closed cursor is still registered")
 	}
 }
 
-// A few keys are copied as they are, whatever there was of them, and others are left alone.
-func TestSomeKeysAreCopied(t *testing.T) {
+// CopyKeys replaces the reader's version of the given keys and leaves other keys alone.
+func TestCopyKeys(t *testing.T) {
 	source, reader := New(1), New(2)
 	fillOne(source, Hash, 5000)
 	slot := slots.Of([]byte("key"))
-	for _, e := range []Effect{
+	for _, e := range []Mutation{
 		{Kind: Set, Key: []byte("{key}1"), Value: []byte("one"), ExpireAt: 5},
 		{Kind: Set, Key: []byte("{key}2"), Value: []byte("two")},
 	} {
@@ -416,7 +419,7 @@ func TestSomeKeysAreCopied(t *testing.T) {
 		source.Apply(e)
 	}
 	for _, key := range []string{"key", "{key}1", "{key}3"} {
-		reader.Apply(Effect{Kind: Append, Slot: slot, Key: []byte(key), Value: []byte("old")})
+		reader.Apply(Mutation{Kind: Append, Slot: slot, Key: []byte(key), Value: []byte("old")})
 	}
 	pages, ends := 0, 0
 	for cursor := source.CopyKeys(slot, []string{"{key}1", "key"}); !cursor.Done(); pages++ {
@@ -425,7 +428,7 @@ func TestSomeKeysAreCopied(t *testing.T) {
 			ends++
 		}
 		for len(page) > 0 {
-			e, size, err := DecodeEffect(page)
+			e, size, err := DecodeMutation(page)
 			if err != nil {
 				t.Fatal(err)
 			}
@@ -440,20 +443,21 @@ func TestSomeKeysAreCopied(t *testing.T) {
 		t.Errorf("%d fields", value.Count())
 	}
 	if value, _ := reader.Peek(slot, []byte("{key}1")); value.ExpireAt() != 5 || value.Len() != 3 {
-		t.Errorf("%d bytes that end at %d", value.Len(), value.ExpireAt())
+		t.Errorf("%d bytes that expire at %d", value.Len(), value.ExpireAt())
 	}
 	if count := reader.Count(slot); count != 3 {
 		t.Errorf("%d keys", count)
 	}
 }
 
-// A long string has its length from its first part on. To make room for each part anew would keep the clients of the reader waiting.
-func TestALongStringGetsItsRoomAtOnce(t *testing.T) {
+// The first part of a long string gives it its full length, because growing it for each part would
+// stall the reader's clients.
+func TestCopiedStringIsAllocatedOnce(t *testing.T) {
 	const length = 1 << 20
 	source, reader := New(1), New(2)
 	key := []byte("key")
 	slot := slots.Of(key)
-	source.Apply(Effect{Kind: Set, Slot: slot, Key: key, Value: bytes.Repeat([]byte("v"), length)})
+	source.Apply(Mutation{Kind: Set, Slot: slot, Key: key, Value: bytes.Repeat([]byte("v"), length)})
 	var all slots.Set
 	all.Add(slot)
 	c := source.Copy(all)
@@ -461,7 +465,7 @@ func TestALongStringGetsItsRoomAtOnce(t *testing.T) {
 	pages := 0
 	for ; !c.Done(); pages++ {
 		for page := c.Page(nil, 32<<10); len(page) > 0; {
-			e, size, err := DecodeEffect(page)
+			e, size, err := DecodeMutation(page)
 			if err != nil {
 				t.Fatal(err)
 			}

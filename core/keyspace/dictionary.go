@@ -6,22 +6,24 @@ import (
 	"iter"
 )
 
-// dictionary is a tree of texts with values, in the order of the texts' bytes. Its rows are pairs as those of a hash, but neither element is ever
-// kept as an integer. The key that divides two leaves is the first eight bytes of the first text of the second one.
+// dictionary is a tree that maps byte strings to values, in lexicographic order. Streams are built
+// from dictionaries. Rows are pairs, as in a hash, but never use the integer encoding. The
+// separator between two leaves is the first eight bytes of the right leaf's first string.
 type dictionary struct {
 	tree
-	// nests says that values begin with the tops of two trees, which go with them.
+	// nests is set if each value starts with the roots of two trees that it owns.
 	nests bool
 }
 
-// flagNests marks the leaves of a dictionary of which the values have trees. It is flagIntegers in those that have pairs.
+// flagNests marks the leaves of a dictionary that nests. It reuses flagIntegers, which has no other
+// meaning in a run of pairs.
 const flagNests = flagIntegers
 
-func (s *store) dictionary(top uint32, nests bool) dictionary {
-	return dictionary{tree: tree{store: s, kind: Stream, top: top}, nests: nests}
+func (s *store) dictionary(root uint32, nests bool) dictionary {
+	return dictionary{tree: tree{store: s, kind: Stream, root: root}, nests: nests}
 }
 
-// textCell is cellOf without the integers.
+// textCell is like cellOf, but never uses the integer encoding.
 func textCell(text []byte) cell {
 	switch {
 	case len(text) <= maxShortText:
@@ -29,10 +31,11 @@ func textCell(text []byte) cell {
 	case len(text) <= maxElementText:
 		return cell{code: codeLongText, text: text}
 	}
-	return cell{code: codeOutside, text: text}
+	return cell{code: codeExternal, text: text}
 }
 
-// textPrefix returns the first bytes of a text as a number. It rises with the texts, but may be equal for several.
+// textPrefix returns the first eight bytes of text as a number. It preserves order, but different
+// strings may have the same prefix.
 func textPrefix(text []byte) uint64 {
 	if len(text) >= 8 {
 		return binary.BigEndian.Uint64(text)
@@ -42,12 +45,12 @@ func textPrefix(text []byte) uint64 {
 	return binary.BigEndian.Uint64(padded[:])
 }
 
-// textBound is the place before a text, or behind it.
+// textBound returns the position before text or, if inclusive, after it.
 func textBound(text []byte, inclusive bool) Bound {
 	return Bound{order: byText, score: Score(textPrefix(text)), member: text, inclusive: inclusive}
 }
 
-// findText returns the row of a text or, if that is not there, the place where it belongs.
+// findText returns the row of text or, if there is none, the position at which to insert it.
 func (r *run) findText(text []byte) (w row, found bool) {
 	for at := r.start(); at < len(r.data); at = w.next {
 		w = r.row(at)
@@ -59,22 +62,22 @@ func (r *run) findText(text []byte) (w row, found bool) {
 	return row{at: len(r.data), next: len(r.data)}, false
 }
 
-// find returns the row of a text.
+// find returns the row of text.
 func (d *dictionary) find(text []byte) (Row, bool) {
-	if d.top == 0 {
+	if d.root == 0 {
 		return Row{}, false
 	}
 	bound := textBound(text, true)
 	p := d.toBound(&bound)
 	leaf := d.leaf(&p)
 	w, found := leaf.findText(text)
-	return leaf.lend(w), found
+	return leaf.asRow(w), found
 }
 
-// set gives a text a value, and reports whether the text is new.
+// set sets the value of text and reports whether text is new.
 func (d *dictionary) set(text, value []byte) bool {
 	first, second := textCell(text), textCell(value)
-	if d.top == 0 {
+	if d.root == 0 {
 		only := run{store: d.store, kind: d.kind}
 		only.clear()
 		if d.nests {
@@ -94,46 +97,46 @@ func (d *dictionary) set(text, value []byte) bool {
 		d.put(&p, &leaf, added)
 		return true
 	}
-	first = leaf.element(&w) // with the number under which it lies outside
-	if w.secondCode == codeOutside {
-		d.store.releaseOutside(uint32(readNumber(codeOutside, leaf.data, w.secondData)))
+	first = leaf.element(&w) // keep the string's external index
+	if w.secondCode == codeExternal {
+		d.store.releaseExternal(uint32(readNumber(codeExternal, leaf.data, w.secondData)))
 	}
-	d.store.putOutside(&second)
+	d.store.storeExternal(&second)
 	d.store.rowScratch = appendRow(d.store.rowScratch[:0], d.kind, &first, &second)
 	leaf.splice(w.at, w.next, d.store.rowScratch, 0, 0)
-	leaf.noteOutside(&first, &second)
-	d.put(&p, &leaf, between)
+	leaf.markIfExternal(&first, &second)
+	d.put(&p, &leaf, inMiddle)
 	return false
 }
 
-// append is set for a text that comes behind all others.
+// append is like set, for a string that sorts after all others.
 func (d *dictionary) append(text, value []byte) {
-	if d.top == 0 {
+	if d.root == 0 {
 		d.set(text, value)
 		return
 	}
 	var p path
-	for p.leaf = d.top; ; {
-		node, inner := d.store.part(p.leaf)
-		if !inner {
+	for p.leaf = d.root; ; {
+		inner, isInner := d.store.node(p.leaf)
+		if !isInner {
 			break
 		}
-		p.leaf = p.take(p.leaf, node, len(node)/childBytes-1)
+		p.leaf = p.take(p.leaf, inner, len(inner)/childBytes-1)
 	}
 	leaf, first, second := d.edit(&p), textCell(text), textCell(value)
 	d.insert(&leaf, len(leaf.data), &first, &second)
-	d.put(&p, &leaf, behind)
+	d.put(&p, &leaf, atEnd)
 }
 
 func (d *dictionary) insert(r *run, at int, first, second *cell) {
-	d.store.putOutside(first)
-	d.store.putOutside(second)
+	d.store.storeExternal(first)
+	d.store.storeExternal(second)
 	r.insertRow(at, first, second)
 }
 
-// remove takes out a text with its value, and reports whether it was there.
+// remove removes the row of text and reports whether it existed.
 func (d *dictionary) remove(text []byte) bool {
-	if d.top == 0 {
+	if d.root == 0 {
 		return false
 	}
 	bound := textBound(text, true)
@@ -146,16 +149,17 @@ func (d *dictionary) remove(text []byte) bool {
 	leaf = d.edit(&p)
 	leaf.releaseRows(w.at, w.next)
 	leaf.splice(w.at, w.next, nil, -1, 0)
-	d.put(&p, &leaf, between)
+	d.put(&p, &leaf, inMiddle)
 	return true
 }
 
-// removeBefore takes out all that comes before a text, and returns how much that is, and what of it is still held, in bytes.
+// removeBefore removes all rows before text. It returns their number, and how many of their bytes
+// await lazy freeing.
 func (d *dictionary) removeBefore(text []byte) (removed int, held int64) {
 	bound, start := textBound(text, false), textBound(nil, false)
-	for d.top != 0 {
+	for d.root != 0 {
 		end := d.toBound(&bound)
-		if rows, bytes := d.cutBranches(0, d.before(&end), d.count()); rows > 0 {
+		if rows, bytes := d.cutSubtrees(0, d.before(&end), d.count()); rows > 0 {
 			removed, held = removed+rows, held+bytes
 			continue
 		}
@@ -168,7 +172,7 @@ func (d *dictionary) removeBefore(text []byte) (removed int, held int64) {
 		more := at == len(leaf.data)
 		leaf.releaseRows(leaf.start(), at)
 		leaf.splice(leaf.start(), at, nil, -count, 0)
-		d.put(&p, &leaf, between)
+		d.put(&p, &leaf, inMiddle)
 		if removed += count; !more {
 			break
 		}
@@ -176,10 +180,10 @@ func (d *dictionary) removeBefore(text []byte) (removed int, held int64) {
 	return removed, held
 }
 
-// from returns the rows from a text on.
+// from iterates forward, starting at text.
 func (d *dictionary) from(text []byte) iter.Seq[Row] {
 	return func(yield func(Row) bool) {
-		if d.top == 0 {
+		if d.root == 0 {
 			return
 		}
 		bound := textBound(text, false)
@@ -192,10 +196,10 @@ func (d *dictionary) from(text []byte) iter.Seq[Row] {
 	}
 }
 
-// backFrom returns the rows from a text back to the first one.
+// backFrom iterates backward, starting at text.
 func (d *dictionary) backFrom(text []byte) iter.Seq[Row] {
 	return func(yield func(Row) bool) {
-		if d.top == 0 {
+		if d.root == 0 {
 			return
 		}
 		bound := textBound(text, true)

@@ -2,12 +2,12 @@ package keyspace
 
 import "github.com/ember-cluster/ember/core/slots"
 
-// digestKey is public and the same everywhere, so that two nodes can compare: a digest guards against mistakes, not
-// against an adversary.
+// digestKey is public and fixed, so that nodes can compare digests. A digest detects bugs, not
+// tampering.
 var digestKey = hashKey{first: 0x656d6265722d6b65, second: 0x7973706163652d31}
 
-// Digest returns a hash of all keys with their values and expiry times. Equal content has an equal digest, however it
-// came about and whatever the seed of the Space. It visits every key.
+// Digest returns a hash of all keys, values and expiry times. Equal content has an equal digest,
+// regardless of history and of the Space's seed. It visits every key.
 func (s *Space) Digest() uint64 {
 	var sum uint64
 	for slot, ok := s.occupied.Next(0); ok; slot, ok = s.occupied.Next(slot + 1) {
@@ -16,19 +16,21 @@ func (s *Space) Digest() uint64 {
 	return sum
 }
 
-// DigestSlot returns the digest of the keys of one slot. The digests of all slots add up to that of the Space.
+// DigestSlot returns the digest of the keys of one slot. The digests of all slots add up to that of
+// the Space.
 func (s *Space) DigestSlot(slot slots.Slot) uint64 {
 	t := s.tables[slot]
 	if t == nil {
 		return 0
 	}
-	// A sum does not depend on the order of its terms.
+	// Summing makes the digest independent of iteration order.
 	var sum uint64
 	t.references(func(ref reference) { sum += digestOf(s.store.key(ref), s.store.value(ref)) })
 	return sum
 }
 
-// digestOf chains the hash of a key into that of its value, so that swapped values do not cancel out.
+// digestOf chains the hash of a key into that of its value, so that swapped values do not cancel
+// out.
 func digestOf(name []byte, value Value) uint64 {
 	var scratch [MaxIntegerLength]byte
 	key := hashKey{first: digestKey.sum(name), second: digestKey.second ^ uint64(value.ExpireAt())}

@@ -2,35 +2,37 @@ package keyspace
 
 import "github.com/ember-cluster/ember/core/slots"
 
-// directory has the homes of each slot's table, as far as it is a single array: an empty slice says that the table has to be asked. To find the bucket of a key it is enough to look here, which spares a window the loads of its tables: those of
-// all slots are more than what stays near to the processor, and the directory is less.
+// directory maps each slot to the home buckets of its table, if that is a single segment. An empty
+// slice means that the table must be consulted. The directory saves Prefetch a cache miss per key,
+// because it fits in the CPU cache and the tables of all slots do not.
 //
-// Invariant: what is here is what ownHomes returns of the slot's table.
+// A non-nil entry equals homeBuckets of the slot's table.
 type directory [slots.Count][]bucket
 
-// manyKeys are so many that most slots have a table.
+// manyKeys is the number of keys at which most slots have a table.
 const manyKeys = slots.Count
 
-// noteTable tells the directory of a slot's table that has changed.
-func (s *Space) noteTable(slot slots.Slot, t *table) {
+// updateDirectory records a change to a slot's table, and creates the directory once there are
+// enough keys.
+func (s *Space) updateDirectory(slot slots.Slot, t *table) {
 	if s.directory == nil && s.population.keys >= s.directoryKeys {
 		s.directory = &directory{}
 	}
-	s.directory.note(slot, t)
+	s.directory.update(slot, t)
 }
 
-// note follows each change of a slot's table; nil says that there is none any more.
-func (d *directory) note(slot slots.Slot, t *table) {
+// update must be called after each change to a slot's table. t is nil if the table was removed.
+func (d *directory) update(slot slots.Slot, t *table) {
 	switch {
 	case d == nil:
 	case t == nil:
 		d[slot] = nil
 	default:
-		d[slot] = t.ownHomes()
+		d[slot] = t.homeBuckets()
 	}
 }
 
-// bucket returns the bucket at which the search for a hash begins, or nil if the directory does not know it.
+// bucket returns the home bucket of a hash, or nil if the directory does not have it.
 func (d *directory) bucket(slot slots.Slot, hash uint64) *bucket {
 	if homes := d[slot]; len(homes) > 0 {
 		return &homes[homeOf(hash, len(homes))]
@@ -38,5 +40,5 @@ func (d *directory) bucket(slot slots.Slot, hash uint64) *bucket {
 	return nil
 }
 
-// ownHomes returns the homes of an array, none if it has a fork.
-func (a *array) ownHomes() []bucket { return a.buckets[:a.homes:a.homes] }
+// homeBuckets returns a segment's home buckets. A segment that was split has none.
+func (a *segment) homeBuckets() []bucket { return a.buckets[:a.homes:a.homes] }

@@ -7,8 +7,8 @@ import (
 	"github.com/ember-cluster/ember/core/slots"
 )
 
-// From so many keys on the directory knows where the buckets of a slot are, unless the table is divided, and forgets slots that
-// are emptied.
+// Once there are enough keys, the directory has the buckets of every slot whose table is not split.
+// It forgets slots that become empty.
 func TestDirectory(t *testing.T) {
 	s := New(1)
 	s.directoryKeys, s.store.maxHomes = 100, 18
@@ -23,7 +23,7 @@ func TestDirectory(t *testing.T) {
 		}
 		slot, hash := slots.Of(key(i)), s.store.hash(key(i))
 		want := s.tables[slot].homeBucket(hash)
-		if s.tables[slot].fork != nil {
+		if s.tables[slot].branch != nil {
 			want = nil
 		}
 		if got := s.directory.bucket(slot, hash); got != want {
@@ -41,7 +41,7 @@ func TestDirectory(t *testing.T) {
 	if s.Len() > 0 || s.Check() != nil {
 		t.Errorf("%d keys, %v", s.Len(), s.Check())
 	}
-	s.Apply(Effect{Kind: FlushAll})
+	s.Apply(Mutation{Kind: FlushAll})
 	if s.directory != nil {
 		t.Error("a directory without keys")
 	}

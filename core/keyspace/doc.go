@@ -1,98 +1,117 @@
-// Package keyspace holds the data of one node: keys with their values and expiry times, in a table per slot.
+// Package keyspace stores one node's keys, values and expiry times, in one hash table per slot. It
+// is an implementation package: its exported names keep working, but new programs should not use
+// them.
 //
-// # One way in
+// # Mutations
 //
-// Data changes by Space.Apply and by nothing else. An Effect is deterministic: it carries absolute times and results,
-// never a clock, a random choice or "increment by". So a primary that executes a command, a replica that follows its
-// log and a restart that replays the log all reach the same content:
+// Data changes only through [Space.Apply]. A [Mutation] is deterministic: it carries absolute times
+// and results, never a relative time, a random choice or "increment by". A primary that executes a
+// command, a replica that applies the primary's log, and a restarted node that replays its own log
+// therefore all reach the same state:
 //
-//	command ──► Effect ──► Space.Apply              on the owner, at once
+//	command ─► Mutation ─► Space.Apply                       on the primary, immediately
 //	              │
-//	              └─ Append ─► log ─► DecodeEffect ──► Space.Apply   on a replica, on a restart, at a slot's new owner
+//	              └─► Append ─► log ─► DecodeMutation ─► Space.Apply
+//	                                                         on a replica, after a restart,
+//	                                                         or on a migration's target
 //
-// # Where things are
+// # Memory layout
 //
-// A slot's table is an array of buckets, one cache line each: twelve one-byte tags of the hash, and twelve references into
-// an arena of 1 MiB chunks, where the entries are: header, key, value. So a look-up reads one line of the table and then
-// the entry, and 32 bits reach 64 GiB. There is no pointer in either, so the garbage collector never looks at keys. What
-// is too long for a block lies outside, in memory of its own.
+// A slot's table is an array of buckets of one cache line each. A bucket holds twelve one-byte hash
+// tags and twelve 32-bit references into an arena of 1 MiB chunks, enough to address 64 GiB. The
+// arena holds the entries: header, key and value. A lookup reads one cache line of the table and
+// then the entry. Neither buckets nor chunks contain pointers, so the garbage collector never scans
+// them. A key or value that is too long for an arena block is external: it has its own allocation
+// (external.go).
 //
 //	slot ──► table ──► bucket   tags ▒▒▒▒▒▒▒▒▒▒▒▒  overflow  references ▪▪▪▪▪▪▪▪▪▪▪▪
-//	                                    └ equal to the hash's? ──────────┘
+//	                                    └ matches the hash's tag? ───────┘
 //	                                                                     │
 //	arena    chunk │ entry │ free │ header, key, value │ entry │ …  ◄────┘
 //
-// With many keys a directory leads from the slot to its buckets directly, and the keys of a window of commands are looked up
-// together (window).
+// Once there are many keys, a directory maps each slot directly to its buckets (directory.go). The
+// keys of a batch of commands are prefetched together (window.go).
 //
 // # Collections
 //
-// Hashes, sets, lists and sorted sets are packed: each element is a code of one byte and its bytes, or an integer in as few as it needs
-// (element). A small collection is one run of such rows in its key's entry (run). A large one is a counted B+ tree of runs (tree), in the
-// order of positions, of scores, or of the hashes of fields and members; so each of its elements is found in O(log n), by its rank too. A
-// sorted set has a second tree, which finds the score of a member.
+// Hashes, sets, lists and sorted sets are packed. Each element is a one-byte code followed by a
+// string or a variable-width integer (element.go). A row is one element, or a pair such as a field
+// and its value. A run is a packed sequence of rows, like a Redis listpack (run.go). A small
+// collection is a single run inside its key's entry. A large one is a counted B+ tree whose leaves
+// are runs (tree.go), ordered by position, by score, or by the hash of the field or member, so that
+// a lookup by element or by rank takes O(log n). A large sorted set has a second tree, the member
+// index, which maps members to scores.
 //
 //	entry   header │ key │ run                               up to 2 KiB
-//	entry   header │ key │ root ──► inner node ──► leaf      above
+//	entry   header │ key │ meta ──► inner node ──► leaf      larger
 //
-// Most effects are about one element. They change it where it lies (in_place, list_end); an editor copies what else is changed, and divides and joins leaves.
+// Most mutations change a single element and take a fast path that edits it in place (in_place.go,
+// list_end.go). The others use an editor, which can split and merge leaves. Tree nodes are arena
+// blocks, like entries, but are referred to by ID (node.go).
 //
-// A hash whose fields end has a sorted set of them beside, by their times (field_times). A copy has the leaves of its original until one of the two
-// is changed (clone).
+// A hash with expiring fields also has a sorted set of those fields, ordered by expiry time
+// (field_expiry.go). COPY shares leaves between the two collections until one of them changes
+// (clone.go). A stream consists of several trees: its entries, its consumer groups, and their
+// consumers and pending entries (stream.go).
 //
-// A stream is several of these trees (stream): its entries in the order of their IDs, and its groups with their consumers and what is pending for
-// them.
+// # Bounded work
 //
-// Leaves and inner nodes are parts (part): blocks of the arena like entries, which others know by a number.
+// No operation takes time proportional to the whole dataset. A large table is split into small
+// segments, and a mutation rebuilds at most one (table.go). The arena is compacted a few blocks at
+// a time (compaction.go). Long slices grow by pages (pages.go). Flushed slots and deleted large
+// collections are freed lazily (lazy_free.go).
 //
-// # Bounded steps
+// # Key order
 //
-// Nothing takes long at once, however much there is: a large table is divided into small arrays, of which a change makes one anew
-// at most (table), the arena is compacted a few blocks at a time (evacuation), sequences grow by pages, an emptied slot is put aside
-// and freed bit by bit (drop), and so is what a large collection had.
+// The keys of a slot are ordered by their keyed hash (SipHash-1-3), and by their bytes if the
+// hashes are equal. A key's home is bucket ⌊hash·homes/2⁶⁴⌋, which is monotonic in the hash for any
+// number of home buckets. A key is stored in its home or, if that is full, in the next bucket with
+// room. Each bucket counts the keys that overflowed past it.
 //
-// # Order
+//	bucket 0, full          bucket 1              bucket 2
+//	c a … b  overflow: 1    e d f  overflow: 0    h g  overflow: 0     a < b < c < … < h
+//	                          └ its home is bucket 0
 //
-// The keys of a slot have an order: that of their keyed hash (SipHash-1-3), equal hashes in the order of the keys. The
-// home of a key is the bucket ⌊hash·homes/2⁶⁴⌋, which rises with the hash, for any number of homes. A key lies in its home
-// or, if that is full, in the next bucket that is not; each bucket counts the keys that had to go past it.
+// To iterate in order, it is enough to sort the keys of each group of buckets that ends with an
+// overflow count of 0. The order depends only on the keys and the seed, not on history, and
+// survives resizing. If a slot has too many keys for one segment, or they cluster in a part of the
+// hash range (as they do after deleting in SCAN order), the table becomes a trie of segments
+// indexed by the leading bits of the hash, which preserves the order.
 //
-//	bucket 0, full        bucket 1              bucket 2
-//	c a … b   passed: 1   e d f   passed: 0     h g   passed: 0        a < b < c < d < e < f < g < h
-//	                        └ its home is bucket 0
+// A cursor (SCAN's, or a [CopyCursor]) is therefore just a hash. It visits every key that exists
+// throughout the iteration exactly once, whatever is inserted, deleted or resized meanwhile.
+// Clients cannot craft collisions, because the hash is keyed. Even if all keys collide, the table
+// is only slower.
 //
-// So the keys of one home are those of its bucket and, as far as the counts lead, of those behind; sorted, and home after
-// home, they are in order. The order is a function of the keys and of the seed, not of history, and survives growth and
-// shrinking. Where a slot has too many keys for one array of buckets, or they are crowded in a part of the range, as after deletions in
-// this very order, the table is a tree of arrays by the leading bits of the hash, which keeps the order.
+// # Copying
 //
-// So a position in it can simply be a hash, and a walk that remembers such a position (SCAN's cursor, a
-// CopyCursor) meets each key that stays exactly once, whatever is inserted, deleted or resized meanwhile.
-// The hash is keyed, so a client cannot choose keys that collide; should all keys collide, everything still works, only
-// slower.
+// A [CopyCursor] serializes the keys as pages of mutations while they keep changing. It serves log
+// rewrites, full syncs and slot migrations. Apply notifies open cursors only of renames, copies,
+// list changes and flushes.
 //
-// # Copies
+// # Expiry
 //
-// A CopyCursor makes the keys anew elsewhere in pages of bounded length, while they go on changing: for a log that is written anew, for a
-// replica, for a slot's new owner. It has no part in an effect but a Rename, a Copy and those on lists.
-//
-// # Time
-//
-// A Space has no clock. A lookup is told the wall time and reports a key whose time has passed as absent; the key stays
-// until its owner applies a Delete. An index by (time, slot, key) tells what is due next, on every node in the same order.
+// A Space has no clock. [Space.Lookup] takes the wall time and reports an expired key as absent,
+// but the key remains until the slot's owner applies a Delete. An index ordered by (time, slot,
+// key) yields the next key to expire, in the same order on every node.
 //
 // # Eviction
 //
-// When memory is short, some keys make room. Space.Victim chooses the next by a policy; the caller deletes it by an effect.
-// What is recorded of keys' use for that takes no memory of its own (access), and what is drawn and compared is bounded
-// (candidates).
+// [Space.Victim] chooses a key according to the eviction policy, and the caller deletes it with a
+// mutation. LRU and LFU data live in spare bits of the entry's header (access.go). Victims are
+// chosen from a bounded sample (candidates.go).
 //
-// # Lending
+// # Borrowed data
 //
-// Keys and values that a Space hands out are its own bytes, lent until the next Apply.
+// The keys and values that a Space returns are borrowed: they alias its memory and are valid only
+// until the next Apply.
 //
-// Sources: Bronson and Shi, "Open-sourcing F14 for faster, more memory-efficient hash tables" (2019), for the tags and
-// the overflow counts; Aumasson and Bernstein, "SipHash: a fast short-input PRF" (2012); Wilson, Johnstone, Neely and
-// Boles, "Dynamic storage allocation: a survey and critical review" (1995), for segregated lists; the Redis
-// documentation of SCAN, section "Scan guarantees", and of EXPIRE, "How Redis expires keys".
+// # References
+//
+//   - Bronson and Shi, "Open-sourcing F14 for faster, more memory-efficient hash tables" (2019):
+//     tags and overflow counts.
+//   - Aumasson and Bernstein, "SipHash: a fast short-input PRF" (2012).
+//   - Wilson, Johnstone, Neely and Boles, "Dynamic storage allocation: a survey and critical
+//     review" (1995): segregated free lists.
+//   - The Redis manual: SCAN, "Scan guarantees", and EXPIRE, "How Redis expires keys".
 package keyspace

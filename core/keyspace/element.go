@@ -8,14 +8,18 @@ import (
 	"strconv"
 )
 
-// An element of a collection is kept as a code of one byte and, somewhere behind that, its data:
+// An element of a collection is stored as a one-byte code and its data:
 //
-//	code  0–191    a text of that many bytes          248  a score that is no integer, 8 B
-//	      192–239  the integers 0–47, no data         253  a text of up to 1 KiB behind its length of 2 B
-//	      240–245  an integer of 1, 2, 3, 4, 6, 8 B   254  the number, 4 B, under which a longer text lies outside
+//	0–191     a string of that length
+//	192–239   the integers 0–47; no data
+//	240–245   an integer of 1, 2, 3, 4, 6 or 8 B
+//	248       a score that is not an integer, 8 B
+//	253       a string of up to 1 KiB, preceded by its length (2 B)
+//	254       the index (4 B) of a longer, external string
 //
-// Each text has one form: what is the decimal form of an int64 is kept as that. So texts are equal if their codes and data are,
-// but for those that lie outside. Numbers are little-endian.
+// The encoding is canonical: a string that is the decimal form of an int64 is stored as that
+// integer. Two elements that are not external are therefore equal if and only if their codes and
+// data are. Numbers are little-endian.
 const (
 	maxShortText     = 191
 	codeSmallInteger = 192
@@ -23,15 +27,15 @@ const (
 	codeInteger      = codeSmallInteger + smallIntegers
 	codeScore        = 248
 	codeLongText     = 253
-	codeOutside      = 254
-	// maxElementText bounds the texts that lie among the others.
+	codeExternal     = 254
+	// maxElementText is the longest string stored inside a run.
 	maxElementText = 1 << 10
 )
 
-// integerSizes are the sizes in bytes for the codes from codeInteger on.
+// integerSizes holds the data sizes of the codes from codeInteger on.
 var integerSizes = [...]uint8{1, 2, 3, 4, 6, 8}
 
-// dataSizes has the size of an element's data by its code. That of codeLongText is with the data.
+// dataSizes maps a code to the size of its data. For codeLongText the size is in the data instead.
 var dataSizes = func() (sizes [256]uint8) {
 	for length := range maxShortText + 1 {
 		sizes[length] = uint8(length)
@@ -40,11 +44,11 @@ var dataSizes = func() (sizes [256]uint8) {
 		sizes[codeInteger+i] = size
 	}
 	sizes[codeScore] = 8
-	sizes[codeOutside] = 4
+	sizes[codeExternal] = 4
 	return sizes
 }()
 
-// dataSize returns the size of the data that an element with a code has at an offset.
+// dataSize returns the size of the element data at offset at.
 func dataSize(code uint8, data []byte, at int) int {
 	if code == codeLongText {
 		return 2 + int(binary.LittleEndian.Uint16(data[at:]))
@@ -52,15 +56,15 @@ func dataSize(code uint8, data []byte, at int) int {
 	return int(dataSizes[code])
 }
 
-// cell is an element that is looked for or to be written.
+// cell is a decoded element: one that was read, is being searched for, or is about to be written.
 type cell struct {
 	code uint8
-	// number is the value of an integer, the bits of a score, or the number of a text outside once it lies there.
+	// number is an integer's value, a score's bits, or a stored external string's index.
 	number uint64
 	text   []byte
 }
 
-// cellOf returns the cell of a text, which it lends.
+// cellOf returns the cell for a string. The cell aliases text.
 func cellOf(text []byte) cell {
 	if len(text) <= MaxIntegerLength {
 		if n, ok := ParseInteger(text); ok {
@@ -70,14 +74,14 @@ func cellOf(text []byte) cell {
 	return textCell(text)
 }
 
-// integerCodes has the code of an integer by the number of bytes that it needs.
+// integerCodes maps the bytes that an integer needs to its code, relative to codeInteger.
 var integerCodes = [...]uint8{0, 0, 1, 2, 3, 4, 4, 5, 5}
 
 func integerCell(n int64) cell {
 	if n >= 0 && n < smallIntegers {
 		return cell{code: codeSmallInteger + uint8(n), number: uint64(n)}
 	}
-	size := bits.Len64(uint64(n^n>>63))/8 + 1 // one bit is for the sign
+	size := bits.Len64(uint64(n^n>>63))/8 + 1 // including a sign bit
 	return cell{code: codeInteger + integerCodes[size], number: uint64(n)}
 }
 
@@ -97,7 +101,7 @@ func (c *cell) appendData(dst []byte) []byte {
 	return dst
 }
 
-// readNumber returns the number that an element's data are, as a cell has it.
+// readNumber decodes an element's data into the form of cell.number.
 func readNumber(code uint8, data []byte, at int) uint64 {
 	if code < codeInteger {
 		return uint64(code - codeSmallInteger)
@@ -114,13 +118,13 @@ func readNumber(code uint8, data []byte, at int) uint64 {
 		return uint64(int32(binary.LittleEndian.Uint32(data)))
 	case codeInteger + 4:
 		return uint64(binary.LittleEndian.Uint32(data)) | uint64(int16(binary.LittleEndian.Uint16(data[4:])))<<32
-	case codeOutside:
+	case codeExternal:
 		return uint64(binary.LittleEndian.Uint32(data))
 	}
 	return binary.LittleEndian.Uint64(data)
 }
 
-// is reports whether an element with the code of the cell is the cell's.
+// is reports whether the element at offset at, which has the same code as c, equals c.
 func (s *store) is(c *cell, data []byte, at int) bool {
 	switch {
 	case c.code <= maxShortText:
@@ -128,13 +132,14 @@ func (s *store) is(c *cell, data []byte, at int) bool {
 	case c.code == codeLongText:
 		size := int(binary.LittleEndian.Uint16(data[at:]))
 		return string(data[at+2:at+2+size]) == string(c.text)
-	case c.code == codeOutside:
-		return bytes.Equal(s.outside.at(uint32(readNumber(codeOutside, data, at))).value, c.text)
+	case c.code == codeExternal:
+		return bytes.Equal(s.external.at(uint32(readNumber(codeExternal, data, at))).value, c.text)
 	}
 	return readNumber(c.code, data, at) == c.number
 }
 
-// hashCell returns the keyed hash of an element. That of an integer is of its number, since it has no digits here.
+// hashCell returns the keyed hash of an element. An integer is hashed in binary, which avoids
+// formatting it.
 func (s *store) hashCell(c *cell) uint64 {
 	if c.code <= maxShortText || c.code >= codeLongText {
 		return s.secret.sum(c.text)
@@ -144,29 +149,30 @@ func (s *store) hashCell(c *cell) uint64 {
 	return s.secret.sum(number[:])
 }
 
-// cellAt returns the cell of an element that is there. It lends the text.
+// cellAt decodes the element at offset at. The cell's text is borrowed.
 func (s *store) cellAt(code uint8, data []byte, at int) cell {
 	switch {
 	case code <= maxShortText:
 		return cell{code: code, text: within(data, at, int(code))}
 	case code == codeLongText:
 		return cell{code: code, text: within(data, at+2, int(binary.LittleEndian.Uint16(data[at:])))}
-	case code == codeOutside:
+	case code == codeExternal:
 		number := readNumber(code, data, at)
-		return cell{code: code, number: number, text: s.outside.at(uint32(number)).value}
+		return cell{code: code, number: number, text: s.external.at(uint32(number)).value}
 	}
 	return cell{code: code, number: readNumber(code, data, at)}
 }
 
-// Element is an element of a collection as a Space lends it: valid until the Space's next Apply.
+// Element is a borrowed element of a collection. It is valid until the next Apply.
 type Element struct{ cell cell }
 
-// Integer returns the number that the element spells: see ParseInteger.
+// Integer returns the element as an integer, if it is one according to ParseInteger.
 func (e Element) Integer() (int64, bool) {
 	return int64(e.cell.number), e.cell.code >= codeSmallInteger && e.cell.code < codeScore
 }
 
-// Bytes returns the text of the element. It is built in scratch if it is kept as an integer; else it is lent.
+// Bytes returns the element as a string. An integer is formatted into scratch; any other result is
+// borrowed.
 func (e Element) Bytes(scratch *[MaxIntegerLength]byte) []byte {
 	if n, ok := e.Integer(); ok {
 		return strconv.AppendInt(scratch[:0], n, 10)
@@ -174,7 +180,7 @@ func (e Element) Bytes(scratch *[MaxIntegerLength]byte) []byte {
 	return e.cell.text
 }
 
-// Append appends the text of the element to dst.
+// Append appends the element, as a string, to dst.
 func (e Element) Append(dst []byte) []byte {
 	if n, ok := e.Integer(); ok {
 		return strconv.AppendInt(dst, n, 10)
@@ -182,7 +188,7 @@ func (e Element) Append(dst []byte) []byte {
 	return append(dst, e.cell.text...)
 }
 
-// Len returns the length of the element's text in bytes.
+// Len returns the length of the element as a string.
 func (e Element) Len() int {
 	if n, ok := e.Integer(); ok {
 		return decimalLength(n)
@@ -202,19 +208,19 @@ func decimalLength(number int64) int {
 	return n
 }
 
-// Score is the score of a member of a sorted set: the bits of a floating-point number, changed so that scores are in the order of
-// their numbers. There is none for what is not a number, and only one for zero.
+// Score is the score of a sorted set's member: the bits of a float64, transformed so that integer
+// order matches numeric order. NaN has no Score, and both zeros have the same one.
 type Score uint64
 
 const scoreSign Score = 1 << 63
 
-// valid reports whether there is a number that the score is, and no other score for it.
+// valid reports whether ScoreOf can return s.
 func (s Score) valid() bool {
 	const infinity = 0x7ff << 52
 	return s >= ^(scoreSign|infinity) && s <= scoreSign|infinity && s != ^scoreSign
 }
 
-// ScoreOf returns the score that a number is. It must not be NaN.
+// ScoreOf returns the score for a number, which must not be NaN.
 //
 // float: no arithmetic, only the bits of a number that a client has sent
 func ScoreOf(number float64) Score {
@@ -228,12 +234,12 @@ func ScoreOf(number float64) Score {
 	return bits | scoreSign
 }
 
-// IntegerScore returns the score of a small integer.
+// IntegerScore returns the score for a small integer.
 //
-// float: integers of this size are floating-point numbers
+// float: integers of this size convert exactly
 func IntegerScore(n int32) Score { return ScoreOf(float64(n)) }
 
-// Float returns the number of a score.
+// Float returns the score as a number.
 //
 // float: no arithmetic, only the bits of a number that a client has sent
 func (s Score) Float() float64 {
@@ -243,10 +249,10 @@ func (s Score) Float() float64 {
 	return math.Float64frombits(uint64(^s))
 }
 
-// exactIntegers bounds the integers that are all floating-point numbers.
+// exactIntegers is the bound below which a float64 represents every integer exactly.
 const exactIntegers = 1 << 53
 
-// scoreCell returns the cell of a score, which is shorter if the score is an integer.
+// scoreCell encodes a score, using the shorter integer encoding if possible.
 //
 // float: the conversion is exact, or its result is not used
 func scoreCell(s Score) cell {
@@ -257,9 +263,9 @@ func scoreCell(s Score) cell {
 	return cell{code: codeScore, number: uint64(s)}
 }
 
-// score returns the score that a cell is.
+// score decodes a cell made by scoreCell.
 //
-// float: integers of this size are floating-point numbers
+// float: integers of this size convert exactly
 func (c *cell) score() Score {
 	if c.code == codeScore {
 		return Score(c.number)

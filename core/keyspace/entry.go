@@ -2,37 +2,39 @@ package keyspace
 
 import "encoding/binary"
 
-// An entry is a key with all that belongs to it, in one block of the arena:
+// header is the first word of a block. An entry is a block that holds a key and its value:
 //
-//	┌────────┬─────────────────────────┬───────────────┬──────────────────┬───────────────────┐
-//	│ header │ place in the expiry     │ index outside │ key              │ value             │
-//	│ 8 B    │ index 4 B, expiry 8 B   │ 4 B           │                  │                   │
-//	└────────┴─────────────────────────┴───────────────┴──────────────────┴───────────────────┘
-//	           if the key ends           if key or       unless it lies      the text, or 8 bytes
-//	                                     value do        outside             of a number, or nothing
+//	┌────────┬─────────────────────┬────────────────┬───────────┬─────────────────────┐
+//	│ header │ heap index 4 B,     │ external index │ key       │ value               │
+//	│ 8 B    │ expiry time 8 B     │ 4 B            │           │                     │
+//	└────────┴─────────────────────┴────────────────┴───────────┴─────────────────────┘
+//	           if the key expires    if the key or    unless      a string, an 8-byte
+//	                                 value is         external    integer, a run or a
+//	                                 external                     meta; unless external
 //
-// Numbers are little-endian.
+// Numbers are little-endian. The header of a live block has these bits:
 //
-// header is the first word of a block. Of a live one:
-//
-//	63          40 39        26 25       12 11     10      9      6 5      4 3        2       1        0
-//	┌─────────────┬────────────┬───────────┬──────┬───────┬────────┬────────┬────────┬────────┬────────┬──────┐
-//	│ access      │ value      │ key       │ free │ grown │ type   │ value's│ key    │ ends   │ listed │ live │
-//	│ (see below) │ length     │ length    │      │       │        │ place  │ outside│        │ = 0    │ = 1  │
-//	└─────────────┴────────────┴───────────┴──────┴───────┴────────┴────────┴────────┴────────┴────────┴──────┘
-//
-// The lengths are those of what lies in the block. The 24 bits of access tell when or how often the key was used.
+//	0       live (1)
+//	1       on a free list (0)
+//	2       expires
+//	3       the key is external
+//	4–5     encoding of the value
+//	6–9     type
+//	10–11   encoding hint of a collection; in a string, bit 10 is headerGrown
+//	12–25   length of the key within the block
+//	26–39   length of the value within the block
+//	40–63   access record; see access
 type header uint64
 
 const (
-	headerLive       header = 1 << 0
-	headerListed     header = 1 << 1 // of a free block: it is in a free list
-	headerEnds       header = 1 << 2
-	headerKeyOutside header = 1 << 3
-	headerGrown      header = 1 << 10 // the value was last written into, not set as a whole
+	headerLive        header = 1 << 0
+	headerListed      header = 1 << 1 // a free block that is on a free list
+	headerExpires     header = 1 << 2
+	headerKeyExternal header = 1 << 3
+	headerGrown       header = 1 << 10 // the string was last modified in place, not replaced
 
-	// headerExtended are the bits of those entries in which something lies between header and key.
-	headerExtended = headerEnds | headerKeyOutside | header(outside)<<encodingShift
+	// headerExtended masks the bits that imply extra fields between the header and the key.
+	headerExtended = headerExpires | headerKeyExternal | header(external)<<encodingShift
 
 	encodingShift = 4
 	encodingMask  = 3
@@ -44,20 +46,21 @@ const (
 	lengthMask    = 1<<14 - 1
 )
 
-// encoding says how a value is kept.
+// encoding identifies how a value is stored.
 type encoding uint8
 
 const (
-	// text is the bytes of a string, in the block.
+	// text is a string stored in the block.
 	text encoding = iota
-	// number is a string that is the decimal form of an int64, kept as that.
+	// number is a string in canonical decimal form, stored as an int64.
 	number
-	// outside is a value that does not lie in the block: a long string. Collections will lie there too. No other place has its bit.
-	outside
+	// external is a long string stored outside the block. No other encoding has its bit set, which
+	// headerExtended relies on.
+	external
 )
 
 const (
-	// maxInlineKey and maxInlineValue bound what is kept in a block, in bytes.
+	// maxInlineKey and maxInlineValue are the longest key and value stored in a block.
 	maxInlineKey   = 1 << 10
 	maxInlineValue = 2 << 10
 
@@ -68,63 +71,65 @@ const (
 	maxBlockSize = headerBytes + expiryBytes + indexBytes + maxInlineKey + maxInlineValue
 )
 
-const _ = -uint((maxBlockSize + unitBytes - 1) / unitBytes / (maxClass + 1)) // fails to compile unless each block has a class
+// This fails to compile unless every block size has its own free list.
+const _ = -uint((maxBlockSize + unitBytes - 1) / unitBytes / (maxClass + 1))
 
-// newHeader returns the header of a string without a value yet.
+// newHeader returns the header for a string entry with no value yet.
 func newHeader(key []byte) header {
 	h := headerLive | header(String)<<typeShift
 	if len(key) > maxInlineKey {
-		return h | headerKeyOutside
+		return h | headerKeyExternal
 	}
 	return h | header(len(key))<<keyShift
 }
 
 func (h header) live() bool         { return h&headerLive != 0 }
 func (h header) listed() bool       { return h&headerListed != 0 }
-func (h header) ends() bool         { return h&headerEnds != 0 }
-func (h header) keyOutside() bool   { return h&headerKeyOutside != 0 }
+func (h header) hasExpiry() bool    { return h&headerExpires != 0 }
+func (h header) keyExternal() bool  { return h&headerKeyExternal != 0 }
 func (h header) encoding() encoding { return encoding(h >> encodingShift & encodingMask) }
 func (h header) kind() Type         { return Type(h >> typeShift & typeMask) }
 func (h header) keyLength() int     { return int(h >> keyShift & lengthMask) }
 func (h header) valueLength() int   { return int(h >> valueShift & lengthMask) }
 
-// hasOutside reports whether a part of the entry lies outside.
-func (h header) hasOutside() bool { return h.keyOutside() || h.encoding() == outside }
+// hasExternal reports whether the key or the value is external.
+func (h header) hasExternal() bool { return h.keyExternal() || h.encoding() == external }
 
-// withValue returns the header of the same key with a string for its value; length is that of the part in the block.
+// withValue returns h with a string value that takes length bytes in the block.
 func (h header) withValue(e encoding, length int) header {
-	return (h &^ (recordMask << recordShift)).withCollection(String, e, length)
+	return (h &^ (hintMask << hintShift)).withCollection(String, e, length)
 }
 
-// withText returns the header of the same key with a text of some length for its value, which may be too long for a block.
+// withText returns h with a string value of the given length, inline if it fits and external
+// otherwise.
 func (h header) withText(length int) header {
 	if length > maxInlineValue {
-		return h.withValue(outside, 0)
+		return h.withValue(external, 0)
 	}
 	return h.withValue(text, length)
 }
 
-// withExpiry returns the header of the same entry with or without an expiry time.
-func (h header) withExpiry(ends bool) header {
-	if ends {
-		return h | headerEnds
+// withExpiry returns h with or without an expiry time.
+func (h header) withExpiry(hasExpiry bool) header {
+	if hasExpiry {
+		return h | headerExpires
 	}
-	return h &^ headerEnds
+	return h &^ headerExpires
 }
 
-// access returns what is recorded of the use of the key.
+// access returns the access record.
 func (h header) access() uint32 { return uint32(h >> accessShift) }
 
-// withAccess returns the header of the same entry with another record of its use, of 24 bits.
+// withAccess returns h with a different 24-bit access record.
 func (h header) withAccess(access uint32) header {
 	return h&(1<<accessShift-1) | header(access)<<accessShift
 }
 
-// sameShape reports whether two headers differ in the record of use at most.
+// sameShape reports whether two headers are equal apart from their access records.
 func (h header) sameShape(other header) bool { return (h^other)<<(64-accessShift) == 0 }
 
 func (h header) indexOffset() int {
-	if h.ends() {
+	if h.hasExpiry() {
 		return headerBytes + expiryBytes
 	}
 	return headerBytes
@@ -134,7 +139,7 @@ func (h header) keyOffset() int {
 	if h&headerExtended == 0 {
 		return headerBytes
 	}
-	if h.hasOutside() {
+	if h.hasExternal() {
 		return h.indexOffset() + indexBytes
 	}
 	return h.indexOffset()
@@ -147,7 +152,7 @@ func (h header) units() uint32 {
 	return uint32(h.valueOffset()+h.valueLength()+unitBytes-1) / unitBytes
 }
 
-// block is the memory of an entry, and what follows it in its chunk.
+// block is the memory from the start of a block to the end of its chunk.
 type block []byte
 
 func (b block) header() header            { return header(binary.LittleEndian.Uint64(b)) }
@@ -157,7 +162,7 @@ func (b block) inlineText(h header) []byte {
 	return within(b, h.valueOffset(), h.valueLength())
 }
 
-// within returns bytes of a block with no room to grow into what is behind them.
+// within returns length bytes of b, with no spare capacity.
 func within(b block, offset, length int) []byte { return b[offset : offset+length : offset+length] }
 
 func (b block) number(h header) int64 {
@@ -168,13 +173,13 @@ func (b block) setNumber(h header, n int64) {
 	binary.LittleEndian.PutUint64(b[h.valueOffset():], uint64(n))
 }
 
-// due returns the place in the expiry index of an entry that ends.
-func (b block) due() int         { return int(binary.LittleEndian.Uint32(b[headerBytes:])) }
-func (b block) setDue(place int) { binary.LittleEndian.PutUint32(b[headerBytes:], uint32(place)) }
+// heapIndex returns an expiring entry's position in the expiry index.
+func (b block) heapIndex() int         { return int(binary.LittleEndian.Uint32(b[headerBytes:])) }
+func (b block) setHeapIndex(place int) { binary.LittleEndian.PutUint32(b[headerBytes:], uint32(place)) }
 
-// expireAt returns when an entry ends, or 0 if it does not.
+// expireAt returns an entry's expiry time, or 0 if it has none.
 func (b block) expireAt(h header) int64 {
-	if !h.ends() {
+	if !h.hasExpiry() {
 		return 0
 	}
 	return int64(binary.LittleEndian.Uint64(b[headerBytes+4:]))
@@ -182,7 +187,7 @@ func (b block) expireAt(h header) int64 {
 
 func (b block) setExpireAt(at int64) { binary.LittleEndian.PutUint64(b[headerBytes+4:], uint64(at)) }
 
-// index returns where the outside parts of an entry are. It must have some.
+// index returns an entry's index in the externalTable. The key or value must be external.
 func (b block) index(h header) uint32 { return binary.LittleEndian.Uint32(b[h.indexOffset():]) }
 
 func (b block) setIndex(h header, index uint32) {

@@ -2,49 +2,50 @@ package keyspace
 
 import "github.com/ember-cluster/ember/core/slots"
 
-// EvictionPolicy says which keys make room when memory is short (maxmemory-policy).
+// EvictionPolicy selects the keys to evict when memory is short (maxmemory-policy).
 type EvictionPolicy uint8
 
 const (
-	// NoEviction takes none.
+	// NoEviction evicts nothing.
 	NoEviction EvictionPolicy = iota
-	// AllKeysLRU and VolatileLRU take the key that has not been used for the longest time, of all keys or of those that end.
+	// AllKeysLRU and VolatileLRU evict the least recently used key. Volatile policies consider only
+	// keys with an expiry time.
 	AllKeysLRU
 	VolatileLRU
-	// AllKeysLFU and VolatileLFU take the key that is used the least.
+	// AllKeysLFU and VolatileLFU evict the least frequently used key.
 	AllKeysLFU
 	VolatileLFU
-	// AllKeysRandom and VolatileRandom take any.
+	// AllKeysRandom and VolatileRandom evict a random key.
 	AllKeysRandom
 	VolatileRandom
-	// VolatileTTL takes the key that ends first.
+	// VolatileTTL evicts the key that expires soonest.
 	VolatileTTL
 )
 
-// ByFrequency reports whether the policy needs to know how often keys are used, instead of when.
+// ByFrequency reports whether p is an LFU policy.
 func (p EvictionPolicy) ByFrequency() bool { return p == AllKeysLFU || p == VolatileLFU }
 
-// ByUse reports whether the policy needs to know of keys' use at all.
+// ByUse reports whether p is an LRU or LFU policy.
 func (p EvictionPolicy) ByUse() bool {
 	return p == AllKeysLRU || p == VolatileLRU || p.ByFrequency()
 }
 
-// volatile reports whether the policy takes keys that end only.
+// volatile reports whether p evicts only keys with an expiry time.
 func (p EvictionPolicy) volatile() bool {
 	return p == VolatileLRU || p == VolatileLFU || p == VolatileRandom || p == VolatileTTL
 }
 
-// Eviction is how keys are chosen that make room.
+// Eviction holds the eviction settings.
 type Eviction struct {
 	Policy EvictionPolicy
-	// Samples is how many keys are looked at for each that is taken (maxmemory-samples).
+	// Samples is the number of keys sampled per eviction (maxmemory-samples).
 	Samples int64
-	// LogFactor and DecayMinutes tune the count of uses (lfu-log-factor, lfu-decay-time).
+	// LogFactor and DecayMinutes tune the LFU counter (lfu-log-factor, lfu-decay-time).
 	LogFactor, DecayMinutes int64
 }
 
-// SetEviction chooses how keys are evicted, and with that what is recorded of their use from now on. The records there are
-// are taken for those of the new kind until the keys are used again.
+// SetEviction changes the eviction settings. After a switch between LRU and LFU, a key's existing
+// access record is read in the new format until the key is accessed again.
 func (s *Space) SetEviction(e Eviction) {
 	e.Samples = max(e.Samples, 1)
 	if s.eviction == e {
@@ -57,28 +58,29 @@ func (s *Space) SetEviction(e Eviction) {
 	a.refresh()
 }
 
-// Victim returns the key that makes room next, for the caller to delete by an effect. It reports false if the policy has
-// none. There must be no Work. The key is lent until the next Apply.
+// Victim returns the next key to evict, or false if the policy finds none. The caller deletes the
+// key with a mutation. The key is valid until the next Apply. Working must be false.
 //
-// The least used of all keys is not known, since to know it would take memory and time for every use. So some keys are drawn,
-// and the best of them and of what was drawn before is taken: see candidates.
+// LRU and LFU are approximate, because an exact order would cost memory and time on every access.
+// Victim samples a few keys and picks the coldest among them and earlier samples; see candidates.
 func (s *Space) Victim() (slots.Slot, []byte, bool) {
 	policy := s.eviction.Policy
 	switch {
 	case policy == NoEviction, s.Len() == 0, policy.volatile() && s.expiry.size() == 0:
 		return 0, nil, false
 	case policy == VolatileTTL:
-		return s.firstToEnd()
+		return s.soonestToExpire()
 	case policy == VolatileRandom:
-		return s.anyToEnd()
+		return s.randomVolatileKey()
 	case policy == AllKeysRandom:
 		slot, key := s.RandomKey(s.access.random)
 		return slot, key, true
 	}
 	for range triesPerVictim {
-		// Fresh candidates are as good as when they were drawn, so this ends soon unless most of what ends are fields of hashes.
+		// A fresh candidate is always valid, so this loop ends quickly unless the expiry index
+		// mostly holds hashes in which only fields expire.
 		if policy.volatile() {
-			s.sampleEnding()
+			s.sampleVolatile()
 		} else {
 			s.sample()
 		}
@@ -89,68 +91,70 @@ func (s *Space) Victim() (slots.Slot, []byte, bool) {
 	return 0, nil, false
 }
 
-// triesPerVictim bounds the draws of a key that ends from what is in the expiry index: hashes are there too of which only fields do.
+// triesPerVictim limits the attempts to sample a volatile key. An attempt can fail, because the
+// expiry index also holds hashes in which only fields expire.
 const triesPerVictim = 100
 
-// prolongedPerVictim bounds the keys that are found to end later than the expiry index says, for one victim: about a hundred
-// microseconds.
-const prolongedPerVictim = 64
+// refreshesPerVictim limits the stale expiry items that are refreshed per eviction, to about 100 µs
+// of work.
+const refreshesPerVictim = 64
 
-// firstToEnd returns the key that ends first, or one that did when it was last given a time.
-func (s *Space) firstToEnd() (slots.Slot, []byte, bool) {
-	for range prolongedPerVictim {
-		if !s.expiry.putRight() {
+// soonestToExpire returns the key that expires soonest. If many expiry times were extended, it may
+// go by a key's earlier time.
+func (s *Space) soonestToExpire() (slots.Slot, []byte, bool) {
+	for range refreshesPerVictim {
+		if !s.expiry.refreshFront() {
 			break
 		}
 	}
 	for i := range min(triesPerVictim, s.expiry.size()) {
-		if item := s.expiry.items.at(i); s.ends(item.ref) {
+		if item := s.expiry.items.at(i); s.keyExpires(item.ref) {
 			return item.slot, s.store.key(item.ref), true
 		}
 	}
-	return s.anyToEnd()
+	return s.randomVolatileKey()
 }
 
-// anyToEnd returns any key that ends.
-func (s *Space) anyToEnd() (slots.Slot, []byte, bool) {
+// randomVolatileKey returns a random key that has an expiry time.
+func (s *Space) randomVolatileKey() (slots.Slot, []byte, bool) {
 	for range triesPerVictim {
-		if item := s.expiry.items.at(s.access.random.IntN(s.expiry.size())); s.ends(item.ref) {
+		if item := s.expiry.items.at(s.access.random.IntN(s.expiry.size())); s.keyExpires(item.ref) {
 			return item.slot, s.store.key(item.ref), true
 		}
 	}
 	return 0, nil, false
 }
 
-// ends reports whether a key ends, and not just fields of it.
-func (s *Space) ends(ref reference) bool { return s.store.value(ref).ExpireAt() != 0 }
+// keyExpires reports whether the key itself has an expiry time, rather than only its fields.
+func (s *Space) keyExpires(ref reference) bool { return s.store.value(ref).ExpireAt() != 0 }
 
-// sample draws keys, those of a bucket together, and makes them candidates.
+// sample adds random keys to the candidates, a bucket at a time.
 func (s *Space) sample() {
 	for left := s.eviction.Samples; left > 0; {
 		slot := s.drawSlot(s.access.random)
-		b := s.tables[slot].drawArray(s.access.random).drawBucket(s.access.random)
+		b := s.tables[slot].drawSegment(s.access.random).drawBucket(s.access.random)
 		s.store.prefetchEntries(b)
-		first := s.access.random.IntN(lanesPerBucket) // else the last lanes would be drawn less often
+		first := s.access.random.IntN(lanesPerBucket) // so that all lanes are equally likely
 		for i := 0; i < lanesPerBucket && left > 0; i++ {
 			if ref := b.references[(first+i)%lanesPerBucket]; ref != noReference {
-				s.consider(slot, ref)
+				s.addCandidate(slot, ref)
 				left--
 			}
 		}
 	}
 }
 
-// sampleEnding draws keys that end, and makes them candidates.
-func (s *Space) sampleEnding() {
+// sampleVolatile adds random volatile keys to the candidates.
+func (s *Space) sampleVolatile() {
 	for range s.eviction.Samples {
-		if item := s.expiry.items.at(s.access.random.IntN(s.expiry.size())); s.ends(item.ref) {
-			s.consider(item.slot, item.ref)
+		if item := s.expiry.items.at(s.access.random.IntN(s.expiry.size())); s.keyExpires(item.ref) {
+			s.addCandidate(item.slot, item.ref)
 		}
 	}
 }
 
-// disuse returns how little an entry is used: the more, the sooner it goes.
-func (s *Space) disuse(ref reference) int64 {
+// coldness rates an entry for eviction. Colder entries are evicted first.
+func (s *Space) coldness(ref reference) int64 {
 	record := s.store.arena.at(ref).header().access()
 	if s.access.byFrequency {
 		return counterMask - s.access.frequency(record)
@@ -158,12 +162,12 @@ func (s *Space) disuse(ref reference) int64 {
 	return s.access.idle(record)
 }
 
-// consider makes an entry a candidate.
-func (s *Space) consider(slot slots.Slot, ref reference) {
-	s.candidates.add(candidate{disuse: s.disuse(ref), hash: s.store.hashAt(ref), slot: slot})
+func (s *Space) addCandidate(slot slots.Slot, ref reference) {
+	s.candidates.add(candidate{coldness: s.coldness(ref), hash: s.store.hashAt(ref), slot: slot})
 }
 
-// bestCandidate takes out the candidate that is used the least, if there is one that still is so.
+// bestCandidate removes and returns the coldest candidate that still exists, is evictable, and has
+// not been accessed since it was sampled.
 func (s *Space) bestCandidate() (slots.Slot, []byte, bool) {
 	for {
 		c, ok := s.candidates.take()
@@ -171,7 +175,7 @@ func (s *Space) bestCandidate() (slots.Slot, []byte, bool) {
 			return 0, nil, false
 		}
 		accept := func(ref reference) bool {
-			return s.store.hashAt(ref) == c.hash && s.disuse(ref) >= c.disuse && s.evictable(ref)
+			return s.store.hashAt(ref) == c.hash && s.coldness(ref) >= c.coldness && s.evictable(ref)
 		}
 		if p, found := s.tables[c.slot].search(c.hash, accept); found {
 			return c.slot, s.store.key(*p.reference()), true
@@ -179,7 +183,7 @@ func (s *Space) bestCandidate() (slots.Slot, []byte, bool) {
 	}
 }
 
-// evictable reports whether the policy may take an entry.
+// evictable reports whether the policy allows evicting an entry.
 func (s *Space) evictable(ref reference) bool {
-	return !s.eviction.Policy.volatile() || s.ends(ref)
+	return !s.eviction.Policy.volatile() || s.keyExpires(ref)
 }

@@ -9,8 +9,8 @@ import (
 	"github.com/ember-cluster/ember/core/slots"
 )
 
-// evictHalf fills a Space with keys that are used one after the other, evicts half of them, and returns how many of those were
-// of the half that was used first.
+// evictHalf fills a Space, accesses the keys in order, and evicts half of them. It returns how many
+// victims came from the half that was accessed first.
 func evictHalf(t *testing.T, e Eviction, key func(i int) []byte, use func(s *Space, i int)) (older int) {
 	t.Helper()
 	const keys = 4000
@@ -27,7 +27,7 @@ func evictHalf(t *testing.T, e Eviction, key func(i int) []byte, use func(s *Spa
 		if !ok {
 			t.Fatal("no key to evict")
 		}
-		s.Apply(Effect{Kind: Delete, Slot: slot, Key: bytes.Clone(victim)})
+		s.Apply(Mutation{Kind: Delete, Slot: slot, Key: bytes.Clone(victim)})
 	}
 	for i := range keys / 2 {
 		if _, ok := s.Peek(slots.Of(key(i)), key(i)); !ok {
@@ -37,8 +37,9 @@ func evictHalf(t *testing.T, e Eviction, key func(i int) []byte, use func(s *Spa
 	return older * 100 / (keys / 2)
 }
 
-// What matters of an approximation: how many of the victims belong there. A choice by chance would get half of them right.
-func TestEvictionPrefersWhatIsUsedLeast(t *testing.T) {
+// The quality of the approximation is the share of victims that an exact policy would also evict.
+// Random eviction scores 50%.
+func TestEvictionPrefersColdKeys(t *testing.T) {
 	spread := func(i int) []byte { return fmt.Append(nil, i) }
 	inOneSlot := func(i int) []byte { return fmt.Appendf(nil, "{tag}%d", i) }
 	byTime := func(key func(int) []byte) func(*Space, int) {
@@ -61,10 +62,10 @@ func TestEvictionPrefersWhatIsUsedLeast(t *testing.T) {
 		{"LRU, 5 samples", Eviction{Policy: AllKeysLRU, Samples: 5}, spread, byTime(spread), 90},
 		{"LRU, 10 samples", Eviction{Policy: AllKeysLRU, Samples: 10}, spread, byTime(spread), 95},
 		{"LRU, one slot", Eviction{Policy: AllKeysLRU, Samples: 5}, inOneSlot, byTime(inOneSlot), 90},
-		{"LRU of keys that end", Eviction{Policy: VolatileLRU, Samples: 5}, spread, byTime(spread), 90},
+		{"LRU of volatile keys", Eviction{Policy: VolatileLRU, Samples: 5}, spread, byTime(spread), 90},
 		{"LFU", Eviction{Policy: AllKeysLFU, Samples: 5, DecayMinutes: 1}, spread, byCount(spread), 90},
-		{"LFU of keys that end", Eviction{Policy: VolatileLFU, Samples: 5, DecayMinutes: 1}, spread, byCount(spread), 90},
-		{"the first to end", Eviction{Policy: VolatileTTL}, spread, byTime(spread), 100},
+		{"LFU of volatile keys", Eviction{Policy: VolatileLFU, Samples: 5, DecayMinutes: 1}, spread, byCount(spread), 90},
+		{"soonest to expire", Eviction{Policy: VolatileTTL}, spread, byTime(spread), 100},
 	} {
 		if share := evictHalf(t, test.by, test.key, test.use); share < test.least {
 			t.Errorf("%s: %d%% of the victims were of the half that should go, want at least %d%%", test.name, share, test.least)
@@ -72,7 +73,7 @@ func TestEvictionPrefersWhatIsUsedLeast(t *testing.T) {
 	}
 }
 
-// Chance treats all keys alike.
+// Random eviction treats all keys alike.
 func TestRandomEvictionIsFair(t *testing.T) {
 	for _, policy := range []EvictionPolicy{AllKeysRandom, VolatileRandom} {
 		share := evictHalf(t, Eviction{Policy: policy}, func(i int) []byte { return fmt.Append(nil, i) }, func(*Space, int) {})
@@ -151,14 +152,15 @@ func TestFrequencyCounterDecays(t *testing.T) {
 	}
 }
 
-// However full a slot is, to empty it is not more work than another effect; the rest is done in bounded pieces.
-func TestLargeSlotsAreEmptiedBitByBit(t *testing.T) {
+// Flushing a slot of any size costs no more than other mutations. Its entries are freed in bounded
+// steps.
+func TestLargeSlotsAreFreedLazily(t *testing.T) {
 	const keys = 20_000
 	for _, way := range []struct {
 		name  string
 		empty func(*Space, slots.Slot)
 	}{
-		{"FLUSHSLOT", func(s *Space, slot slots.Slot) { s.Apply(Effect{Kind: FlushSlot, Slot: slot}) }},
+		{"FLUSHSLOT", func(s *Space, slot slots.Slot) { s.Apply(Mutation{Kind: FlushSlot, Slot: slot}) }},
 		{"DropSlot", (*Space).DropSlot},
 	} {
 		s := New(1)
@@ -171,14 +173,14 @@ func TestLargeSlotsAreEmptiedBitByBit(t *testing.T) {
 		full := s.Memory().Used()
 		way.empty(s, slot)
 		if s.Count(slot) != 0 || s.Len() != 1 || s.Expiring() != 0 || !s.Working() {
-			t.Fatalf("%s: %d keys are left, %d in all, of which %d end; work left: %t", way.name, s.Count(slot), s.Len(), s.Expiring(), s.Working())
+			t.Fatalf("%s: %d keys are left, %d in all, of which %d expire; work left: %t", way.name, s.Count(slot), s.Len(), s.Expiring(), s.Working())
 		}
-		for range s.Due(1000, 10) {
-			t.Fatalf("%s: a key that is gone is due", way.name)
+		for range s.Expirations(1000, 10) {
+			t.Fatalf("%s: a flushed key is reported as expired", way.name)
 		}
 		last, pieces := s.Memory().Used(), 0
 		if last < full/2 {
-			t.Errorf("%s: of %d bytes %d are left: that was no bounded work", way.name, full, last)
+			t.Errorf("%s: of %d bytes %d are left: too much was freed at once", way.name, full, last)
 		}
 		for ; s.Working(); pieces++ {
 			s.Work()
@@ -186,18 +188,19 @@ func TestLargeSlotsAreEmptiedBitByBit(t *testing.T) {
 				t.Fatalf("%s: %v", way.name, err)
 			}
 			if freed := last - s.Memory().Used(); freed > full/10 {
-				t.Errorf("%s: a piece of work has freed %d bytes of %d", way.name, freed, full)
+				t.Errorf("%s: one call of Work freed %d bytes of %d", way.name, freed, full)
 			}
 			last = s.Memory().Used()
 		}
 		if pieces < keys/droppedPerWork || last > empty+3*pageItems*expiryItemBytes {
-			t.Errorf("%s: %d bytes are left after %d pieces of work, %d at the start", way.name, last, pieces, empty)
+			t.Errorf("%s: %d bytes are left after %d calls of Work, %d at the start", way.name, last, pieces, empty)
 		}
 	}
 }
 
-// A node that gives slots away empties thousands of them in one Step, while clients wait: what their keys have left is freed later.
-func TestManySlotsAreEmptiedAtOnce(t *testing.T) {
+// A node that hands over slots flushes thousands in one Step while clients wait, so their entries
+// must be freed later.
+func TestFlushingManySlotsDefersFreeing(t *testing.T) {
 	s := New(1)
 	for i := range 5000 {
 		s.Apply(set(fmt.Sprint(i), "value", 0))
@@ -205,7 +208,7 @@ func TestManySlotsAreEmptiedAtOnce(t *testing.T) {
 	live := s.Memory().Live
 	occupied := s.Occupied()
 	for slot, ok := occupied.Next(1000); ok; slot, ok = occupied.Next(slot + 1) {
-		s.Apply(Effect{Kind: FlushSlot, Slot: slot})
+		s.Apply(Mutation{Kind: FlushSlot, Slot: slot})
 	}
 	if left := s.Memory().Live; left != live {
 		t.Errorf("of %d bytes %d are left at once", live, left)

@@ -7,25 +7,27 @@ import (
 	"github.com/ember-cluster/ember/core/slots"
 )
 
-// expiryIndex orders the keys that expire by (time, slot, key), the earliest first. It is a 4-ary heap, so a key is added and
-// taken out in O(log n), and the earliest is at hand. Keys differ, so the order is total: which key is next depends on
-// the content only. The slot comes before the key since it is at hand: where many keys end in the same millisecond, their entries are
-// not looked into.
+// expiryIndex is a 4-ary min-heap of the keys that expire, ordered by (time, slot, key). The order
+// is total, so the next key to expire depends only on the data. The slot is compared before the key
+// because it is stored in the item, which avoids loading entries when many keys expire in the same
+// millisecond.
 //
-// A key that is given a later time, as sessions and caches do it with each use, keeps its item as it is: that one is put right
-// when it has come to the front. So to prolong a key looks into no memory but its entry.
+// Extending a key's expiry time, as session stores and caches do on every access, touches only the
+// entry. The item keeps the old time until it reaches the front and refreshFront corrects it.
 //
-// Invariant: the entry of item i has due i and, unless it was postponed, the item's time or a later one; and no item comes before its parent, item (i-1)/4.
+// Invariants: item i does not sort before its parent, item (i-1)/4. Its entry has heap index i and,
+// unless the item was postponed, an expiry time no earlier than the item's.
 type expiryIndex struct {
 	store *store
 	items pages[expiryItem]
-	// postponed says that there may be items with a later time than their entries have.
+	// postponed is set once an item may have a later time than its entry.
 	postponed bool
 }
 
 // expiryItem is a key that expires.
 type expiryItem struct {
-	// at is when, in Unix milliseconds, or before that: the entry knows. Most comparisons need not look there.
+	// at is the expiry time in Unix milliseconds. It may be earlier than the entry's, which is
+	// authoritative. The copy lets most comparisons avoid loading the entry.
 	at   int64
 	ref  reference
 	slot slots.Slot
@@ -48,7 +50,7 @@ func (x *expiryIndex) compare(a, b expiryItem) int {
 
 func (x *expiryIndex) size() int { return x.items.length }
 
-// earliest returns the item at the front. No key ends before it.
+// earliest returns the front item. No key expires before its time.
 func (x *expiryIndex) earliest() (expiryItem, bool) {
 	if x.size() == 0 {
 		return expiryItem{}, false
@@ -56,29 +58,29 @@ func (x *expiryIndex) earliest() (expiryItem, bool) {
 	return *x.items.at(0), true
 }
 
-// add puts in an entry whose header says that it ends.
+// add indexes an entry, whose header must have headerExpires set, and writes its expiry time.
 func (x *expiryIndex) add(item expiryItem) {
 	x.store.arena.at(item.ref).setExpireAt(item.at)
 	x.items.push(item)
-	x.rise(x.size()-1, item)
+	x.siftUp(x.size()-1, item)
 }
 
-// reschedule gives an entry that is in the index another time.
+// reschedule changes the expiry time of an indexed entry.
 func (x *expiryIndex) reschedule(ref reference, from, to int64) {
 	b := x.store.arena.at(ref)
 	b.setExpireAt(to)
 	if to >= from {
 		return
 	}
-	i := b.due()
+	i := b.heapIndex()
 	if item := *x.items.at(i); to < item.at {
 		item.at = to
-		x.rise(i, item)
+		x.siftUp(i, item)
 	}
 }
 
-// putRight gives the item at the front the time of its entry. It reports whether it had another.
-func (x *expiryIndex) putRight() bool {
+// refreshFront updates the front item to its entry's expiry time and reports whether that differed.
+func (x *expiryIndex) refreshFront() bool {
 	item := *x.items.at(0)
 	b := x.store.arena.at(item.ref)
 	at := b.expireAt(b.header())
@@ -86,39 +88,39 @@ func (x *expiryIndex) putRight() bool {
 		return false
 	}
 	item.at = at
-	x.sink(0, item)
+	x.siftDown(0, item)
 	return true
 }
 
-// postpone gives the item at the front a later time than its entry has: it is not to be taken out before.
+// postpone moves the front item to a time after its entry's, which delays the key's active expiry.
 func (x *expiryIndex) postpone(to int64) {
 	item := *x.items.at(0)
 	item.at = to
 	x.postponed = true
-	x.sink(0, item)
+	x.siftDown(0, item)
 }
 
-// remove takes the item at index i out: the last item moves into its place.
+// remove removes item i by moving the last item into its position.
 func (x *expiryIndex) remove(i int) {
 	last := x.size() - 1
 	item := *x.items.at(last)
 	x.items.pop()
 	if i < last {
-		x.settle(i, item)
+		x.fix(i, item)
 	}
 }
 
-// settle puts an item into place i or, if it does not belong there, nearer to the root or to the leaves.
-func (x *expiryIndex) settle(i int, item expiryItem) {
+// fix stores item at position i and restores the heap order.
+func (x *expiryIndex) fix(i int, item expiryItem) {
 	if i > 0 && x.compare(item, *x.items.at((i - 1) / expiryArity)) < 0 {
-		x.rise(i, item)
+		x.siftUp(i, item)
 		return
 	}
-	x.sink(i, item)
+	x.siftDown(i, item)
 }
 
-// rise moves the free place i towards the root until item fits in.
-func (x *expiryIndex) rise(i int, item expiryItem) {
+// siftUp stores item at position i or, if the heap order requires it, nearer the root.
+func (x *expiryIndex) siftUp(i int, item expiryItem) {
 	for i > 0 {
 		parent := (i - 1) / expiryArity
 		if x.compare(item, *x.items.at(parent)) >= 0 {
@@ -130,8 +132,8 @@ func (x *expiryIndex) rise(i int, item expiryItem) {
 	x.put(i, item)
 }
 
-// sink moves the free place i towards the leaves until item fits in.
-func (x *expiryIndex) sink(i int, item expiryItem) {
+// siftDown stores item at position i or, if the heap order requires it, nearer the leaves.
+func (x *expiryIndex) siftDown(i int, item expiryItem) {
 	for {
 		child := x.earliestChild(i)
 		if child < 0 || x.compare(item, *x.items.at(child)) <= 0 {
@@ -160,21 +162,21 @@ func (x *expiryIndex) earliestChild(i int) int {
 
 func (x *expiryIndex) put(i int, item expiryItem) {
 	*x.items.at(i) = item
-	x.store.arena.at(item.ref).setDue(i)
+	x.store.arena.at(item.ref).setHeapIndex(i)
 }
 
-// maxMeanSamples bounds the keys that MeanExpiry looks at.
+// maxMeanSamples limits the keys that MeanExpiry samples.
 const maxMeanSamples = 1000
 
-// MeanExpiry returns when the keys that have an expiry time end on average, in Unix milliseconds. With many keys it is an estimate. It
-// reports false if there are none.
+// MeanExpiry returns the mean expiry time in Unix milliseconds, or false if no key expires. With
+// many keys it is an estimate.
 func (s *Space) MeanExpiry() (wall int64, ok bool) {
 	size := s.expiry.size()
 	step := max((size+maxMeanSamples-1)/maxMeanSamples, 1)
 	for i := 0; i < size; i += step {
 		b := s.store.arena.at(s.expiry.items.at(i).ref)
 		at, seen := b.expireAt(b.header()), int64(i/step+1)
-		wall += (at - wall) / seen // a sum might not fit
+		wall += (at - wall) / seen // a running mean, because a sum could overflow
 	}
 	return wall, size > 0
 }

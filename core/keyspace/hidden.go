@@ -2,12 +2,14 @@ package keyspace
 
 import "github.com/ember-cluster/ember/core/slots"
 
-// Hide says of which slots the keys are not for clients yet: Scan and Population pass over them, and they do not end by themselves, since their owner is
-// another node, which says when they do.
+// Hide sets the slots whose keys clients must not see yet, such as those being imported. Scan and
+// Visible skip them. So does Expirations, because the node that owns a slot decides when its keys
+// expire.
 func (s *Space) Hide(hidden slots.Set) { s.hidden = hidden }
 
-// hiddenPause is how long a hidden key whose time has passed is left alone, in milliseconds. So long may its end be late when it is not hidden any more.
-const hiddenPause = 1000
+// hiddenExpiryDelay is how long Expirations postpones an expired hidden key, in milliseconds. It
+// bounds the delay of active expiry after the slot becomes visible.
+const hiddenExpiryDelay = 1000
 
 // Hidden returns the slots that are hidden.
 func (s *Space) Hidden() slots.Set { return s.hidden }

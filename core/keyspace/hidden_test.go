@@ -6,16 +6,16 @@ import (
 	"github.com/ember-cluster/ember/core/slots"
 )
 
-// end deletes the keys whose time has passed, and returns them.
-func end(s *Space, wall int64) (keys string) {
-	for effect := range s.Due(wall, 10) {
-		keys += string(effect.Key)
-		s.Apply(effect)
+// expireKeys deletes and returns the expired keys.
+func expireKeys(s *Space, wall int64) (keys string) {
+	for mutation := range s.Expirations(wall, 10) {
+		keys += string(mutation.Key)
+		s.Apply(mutation)
 	}
 	return keys
 }
 
-func TestHiddenKeysAreNotShownAndDoNotEnd(t *testing.T) {
+func TestHiddenKeysAreNotScannedOrExpired(t *testing.T) {
 	s := New(1)
 	s.Apply(set("a", "1", 1000))
 	s.Apply(set("b", "1", 1000))
@@ -27,15 +27,15 @@ func TestHiddenKeysAreNotShownAndDoNotEnd(t *testing.T) {
 	if scanned != "b" || s.Visible() != 1 {
 		t.Errorf("clients see %q, and a count of %d keys", scanned, s.Visible())
 	}
-	if keys := end(s, 2000); keys != "b" {
-		t.Errorf("%q end while a is hidden", keys)
+	if keys := expireKeys(s, 2000); keys != "b" {
+		t.Errorf("%q expire while a is hidden", keys)
 	}
 	if err := s.Check(); err != nil {
 		t.Error(err)
 	}
 	s.Hide(slots.Set{})
-	if keys := end(s, 2000+hiddenPause+1); keys != "a" {
-		t.Errorf("%q end when none is hidden", keys)
+	if keys := expireKeys(s, 2000+hiddenExpiryDelay+1); keys != "a" {
+		t.Errorf("%q expire when none is hidden", keys)
 	}
 }
 
@@ -55,7 +55,7 @@ func TestAttachChangesKeysOnly(t *testing.T) {
 		t.Errorf("a is there: %t, of %d keys", found, s.Len())
 	}
 	if s.eviction != eviction || !s.access.byFrequency || s.Visible() != 0 {
-		t.Errorf("what was said since is forgotten: %+v, %d keys are visible", s.eviction, s.Visible())
+		t.Errorf("Attach lost later settings: %+v, %d keys are visible", s.eviction, s.Visible())
 	}
 	if err := s.Check(); err != nil {
 		t.Error(err)

@@ -5,37 +5,39 @@ import (
 	"github.com/ember-cluster/ember/core/wire"
 )
 
-// Most changes of hashes and sorted sets are of one field or member. Unless something lies outside, or groups or leaves change, setField and setMember make them
-// where it lies. What they leave is what an editor would have left.
+// This file has the fast paths for setting one field of a hash or one member of a sorted set. They
+// edit the row in place, unless external strings are involved or groups or leaves would change. The
+// result is identical to an editor's.
 
-// setOne applies an Add to the collection at a place if it is about one field or member, and can be made there. It reports whether it did.
-func (s *Space) setOne(effect *Effect, at place) bool {
+// setOne applies an Add of a single field or member in place, if possible, and reports whether it
+// did.
+func (s *Space) setOne(mutation *Mutation, at place) bool {
 	h := s.store.arena.header(*at.reference())
-	if len(effect.Value) == 0 || Type(effect.Value[0]) != h.kind() {
+	if len(mutation.Value) == 0 || Type(mutation.Value[0]) != h.kind() {
 		return false
 	}
 	switch h.kind() {
 	case Hash:
-		return !h.hasFieldTimes() && s.setField(effect, at, h)
+		return !h.hasFieldTimes() && s.setField(mutation, at, h)
 	case SortedSet:
-		return h.encoding() != rootPlace && s.setMember(effect, at, h)
+		return h.encoding() != treeEncoding && s.setMember(mutation, at, h)
 	}
 	return false
 }
 
-// setField is setOne for a hash.
-func (s *Space) setField(effect *Effect, at place, h header) bool {
-	elements := wire.NewReader(effect.Value[1:])
+// setField implements setOne for a hash.
+func (s *Space) setField(mutation *Mutation, at place, h header) bool {
+	elements := wire.NewReader(mutation.Value[1:])
 	field, value := cellOf(elements.Prefixed(MaxStringLength)), cellOf(elements.Prefixed(MaxStringLength))
 	if elements.Len() > 0 || max(field.code, value.code) >= codeLongText {
 		return false
 	}
 	ref := *at.reference()
-	if h.encoding() == rootPlace {
+	if h.encoding() == treeEncoding {
 		return s.overwriteInTree(ref, h, &field, &value)
 	}
 	r := s.store.runIn(s.store.arena.at(ref), h)
-	if r.hasOutside() {
+	if r.hasExternal() {
 		return false
 	}
 	hash := uint64(0)
@@ -51,20 +53,20 @@ func (s *Space) setField(effect *Effect, at place, h header) bool {
 	if !found {
 		w.at, w.next, added = len(r.data), len(r.data), 1
 	}
-	return !r.grouped() && r.count()+added <= groupedAbove && s.putRow(effect.Slot, at, h, &r, w, w.at, &field, &value)
+	return !r.grouped() && r.count()+added <= groupedAbove && s.putRow(mutation.Slot, at, h, &r, w, w.at, &field, &value)
 }
 
-// setMember is setOne for a small sorted set.
-func (s *Space) setMember(effect *Effect, at place, h header) bool {
-	elements := wire.NewReader(effect.Value[1:])
+// setMember implements setOne for a small sorted set.
+func (s *Space) setMember(mutation *Mutation, at place, h header) bool {
+	elements := wire.NewReader(mutation.Value[1:])
 	score, text := Score(elements.Uint64()), elements.Prefixed(MaxStringLength)
 	member, second := cellOf(text), scoreCell(score)
 	ref := *at.reference()
 	r := s.store.runIn(s.store.arena.at(ref), h)
-	if elements.Len() > 0 || member.code >= codeLongText || r.hasOutside() {
+	if elements.Len() > 0 || member.code >= codeLongText || r.hasExternal() {
 		return false
 	}
-	l := &s.store.located
+	l := &s.store.lastLookup
 	if !l.take(ref, &member) {
 		l.score, l.found = l.at.find(&r, &member)
 	}
@@ -77,11 +79,11 @@ func (s *Space) setMember(effect *Effect, at place, h header) bool {
 	if !l.found {
 		w.at, w.next = to, to
 	}
-	return s.putRow(effect.Slot, at, h, &r, w, to, &member, &second)
+	return s.putRow(mutation.Slot, at, h, &r, w, to, &member, &second)
 }
 
-// putRow takes a row out of the run in the entry at a place, unless it is empty, and puts another one to an offset, which is not within it. It reports false
-// if the run would be too long.
+// putRow removes the row old, which may be empty, from a small collection and inserts a new row at
+// offset to, which must not be inside old. It returns false if the run would become too long.
 func (s *Space) putRow(slot slots.Slot, at place, h header, r *run, old row, to int, first, second *cell) bool {
 	rows := appendRow(s.store.rowScratch[:0], r.kind, first, second)
 	s.store.rowScratch = rows
@@ -105,10 +107,11 @@ func (s *Space) putRow(slot slots.Slot, at place, h header, r *run, old row, to 
 	return true
 }
 
-// overwriteInTree gives a field of a large hash another value of the same size. If it cannot, the path to the field is known to the editor.
+// overwriteInTree replaces the value of a large hash's field with one of the same size. If it
+// cannot, it leaves the field's path in lastLookup for the editor.
 func (s *Space) overwriteInTree(ref reference, h header, field, value *cell) bool {
-	l := &s.store.located
-	t := tree{store: &s.store, kind: Hash, top: readRoot(s.store.arena.at(ref).inlineText(h)).top}
+	l := &s.store.lastLookup
+	t := tree{store: &s.store, kind: Hash, root: readMeta(s.store.arena.at(ref).inlineText(h)).root}
 	l.ref, l.at.hash = ref, s.store.hashCell(field)
 	l.at.path = t.toHash(l.at.hash)
 	leaf := t.leaf(&l.at.path)
@@ -120,7 +123,8 @@ func (s *Space) overwriteInTree(ref reference, h header, field, value *cell) boo
 	return true
 }
 
-// overwrite gives a row another second element if that is as long as the one before. Neither lies outside.
+// overwrite replaces a row's second element if the new one has the same size, and reports whether
+// it did. second must not be a long or external string.
 func (r *run) overwrite(w *row, second *cell) bool {
 	if w.secondCode >= codeLongText || dataSizes[w.secondCode] != dataSizes[second.code] {
 		return false
@@ -130,7 +134,7 @@ func (r *run) overwrite(w *row, second *cell) bool {
 	return true
 }
 
-// resize gives the run of a small collection another length. What there was of it up to there stays.
+// resize changes the length of a small collection's run, keeping as much of its content as fits.
 func (s *Space) resize(slot slots.Slot, at place, from header, length int) []byte {
 	ref, to := *at.reference(), from.withCollection(from.kind(), text, length)
 	before, after := from.units(), to.units()
@@ -138,14 +142,14 @@ func (s *Space) resize(slot slots.Slot, at place, from header, length int) []byt
 	switch {
 	case before == after:
 		to = s.access.used(to)
-	case from&headerExtended != 0: // others know where it is
+	case from&headerExtended != 0: // the layout has extra fields to maintain
 		ref, _ = s.reshape(slot, at.reference(), from, to, a.at(ref).expireAt(from), true)
 		s.account(slot, s.store.footprint(ref))
 		return a.at(ref).inlineText(to)
 	case before < after:
 		to = s.access.used(to)
 		ref = a.allocate(after)
-		copy(a.at(ref), a.part(*at.reference(), 0, from.valueOffset()+from.valueLength()))
+		copy(a.at(ref), a.slice(*at.reference(), 0, from.valueOffset()+from.valueLength()))
 		a.free(*at.reference(), before)
 		*at.reference() = ref
 		s.account(slot, int64(after-before)*unitBytes)

@@ -9,23 +9,24 @@ import (
 	"github.com/ember-cluster/ember/core/slots"
 )
 
-// A field or member that is set where it lies leaves the same rows in the same blocks as an editor does.
-func TestRowsAreSetAsByAnEditor(t *testing.T) {
+// The in-place fast path produces the same rows in the same blocks as an editor.
+func TestSetOneMatchesEditor(t *testing.T) {
 	for _, kind := range []Type{Hash, SortedSet} {
 		for seed := range uint64(3) {
 			draws := random.New(seed)
 			quick, edited := New(1), New(1)
 			inPlace := 0
 			for step := range 8000 {
-				e := drawRowEffect(draws, kind, 20<<(step/2000))
+				e := drawRowMutation(draws, kind, 20<<(step/2000))
 				_, at, found := quick.find(e.Slot, e.Key)
-				if found && kind == SortedSet && draws.IntN(2) == 0 { // a command may look there first
+				// a command may look the member up first
+				if found && kind == SortedSet && draws.IntN(2) == 0 {
 					quick.store.value(*at.reference()).LocateScore([]byte("member 7"))
 				}
 				if found && e.Kind == Add && quick.setOne(&e, at) {
 					inPlace++
 					quick.upkeep()
-					quick.store.located.ref = noReference
+					quick.store.lastLookup.ref = noReference
 				} else {
 					quick.Apply(e)
 				}
@@ -41,17 +42,18 @@ func TestRowsAreSetAsByAnEditor(t *testing.T) {
 			}
 			compareCollections(t, quick, edited)
 			if err := quick.Check(); err != nil || inPlace < 1500 {
-				t.Errorf("%v, seed %d: %d rows set in their place, %v", kind, seed, inPlace, err)
+				t.Errorf("%v, seed %d: %d rows set in place, %v", kind, seed, inPlace, err)
 			}
 		}
 	}
 }
 
-// drawRowEffect draws a change of one of three hashes or sorted sets, most of which set one of so many fields or members.
-func drawRowEffect(draws *random.Stream, kind Type, elements int) Effect {
+// drawRowMutation draws a mutation of one of three hashes or sorted sets. Most set a single field
+// or member.
+func drawRowMutation(draws *random.Stream, kind Type, elements int) Mutation {
 	key := func() []byte { return []byte{'{', 'a', '}', byte('1' + draws.IntN(3))} }
 	element := func() []byte { return fmt.Appendf(nil, "member %d", draws.IntN(elements)) }
-	e := Effect{Kind: Add, Key: key(), Value: BeginAdd(nil, kind)}
+	e := Mutation{Kind: Add, Key: key(), Value: BeginAdd(nil, kind)}
 	e.Slot = slots.Of(e.Key)
 	switch draw := draws.IntN(400); {
 	case draw == 0:

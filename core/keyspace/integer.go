@@ -2,9 +2,9 @@ package keyspace
 
 import "math"
 
-// ParseInteger reads the decimal form of a signed 64-bit integer as Redis does it (string2ll): an optional minus, then
-// digits without leading zeros; no plus, no blank, no "-0". So each integer has one form, and a value that is such a
-// form can be kept as the number alone.
+// ParseInteger parses a signed 64-bit decimal integer like Redis's string2ll: an optional minus
+// sign, then digits without leading zeros. It rejects a plus sign, spaces and "-0". Each integer
+// has exactly one such form, so the string can be stored as the integer alone.
 func ParseInteger(text []byte) (int64, bool) {
 	if len(text) == 0 || len(text) > MaxIntegerLength {
 		return 0, false

@@ -7,18 +7,19 @@ import (
 	"github.com/ember-cluster/ember/core/slots"
 )
 
-// keyWalk is a way over the keys of some slots, slot by slot in the order of the keyed hash, while they change. At each time a key is behind or ahead,
-// whether it is there or not.
+// keyWalk iterates over the keys of some slots, slot by slot in hash order, while they change. At
+// any time every possible key, existing or not, is either passed or ahead.
 type keyWalk struct {
 	space *Space
 	slots slots.Set
-	// slot is the one on the way, slots.Count at the end. All slots before are behind it.
+	// slot is the current slot, or slots.Count at the end. All earlier slots are passed.
 	slot slots.Slot
-	// hash and key are those of the last key of the slot that is behind, if begun is set.
+	// begun is set once a key of the slot has been passed. hash and key then identify the last such
+	// key.
 	begun bool
 	hash  uint64
 	key   []byte
-	// walked says that all keys of the slot are behind.
+	// walked is set once all keys of the slot are passed.
 	walked bool
 }
 
@@ -28,11 +29,11 @@ func (s *Space) walk(set slots.Set) keyWalk {
 	return w
 }
 
-// Done reports whether all keys are behind.
+// Done reports whether all keys have been passed.
 func (w *keyWalk) Done() bool { return !w.slot.Valid() }
 
-// Behind reports whether a key is one that was passed, or would have been if it were there.
-func (w *keyWalk) Behind(slot slots.Slot, key []byte) bool {
+// Passed reports whether the walk has passed a key's position. The key need not exist.
+func (w *keyWalk) Passed(slot slots.Slot, key []byte) bool {
 	if slot != w.slot {
 		return slot < w.slot && w.slots.Contains(slot)
 	}
@@ -44,7 +45,8 @@ func (w *keyWalk) order(hash uint64, key []byte) int {
 	return cmp.Or(cmp.Compare(hash, w.hash), bytes.Compare(key, w.key))
 }
 
-// visit walks on within the slot. It ends before a key for which there is no room, or behind one for which take returns false. Key and value are lent.
+// visit continues within the current slot. It stops before a key if room returns false, and after a
+// key if take returns false. The key and value are borrowed.
 func (w *keyWalk) visit(room func() bool, take func(key []byte, value Value) bool) {
 	s := &w.space.store
 	t := w.space.tables[w.slot]
@@ -56,7 +58,7 @@ func (w *keyWalk) visit(room func() bool, take func(key []byte, value Value) boo
 	if w.begun {
 		from = w.hash
 	}
-	w.walked = s.walk(&t.array, 0, from, func(e hashed) bool {
+	w.walked = s.walk(&t.segment, 0, from, func(e hashedRef) bool {
 		key := s.key(e.ref)
 		if w.begun && w.order(e.hash, key) <= 0 {
 			return true
@@ -69,7 +71,7 @@ func (w *keyWalk) visit(room func() bool, take func(key []byte, value Value) boo
 	})
 }
 
-// nextSlot goes to the first slot from one on that has keys.
+// nextSlot advances to the first non-empty slot of the walk at or after from.
 func (w *keyWalk) nextSlot(from slots.Slot) {
 	w.begun, w.walked = false, false
 	for w.slot = slots.Count; from.Valid(); from++ {
@@ -87,17 +89,18 @@ func (w *keyWalk) nextSlot(from slots.Slot) {
 	}
 }
 
-// KeyCursor walks over all keys of some slots, while they change.
+// KeyCursor iterates over the keys of some slots while they change.
 type KeyCursor struct{ keyWalk }
 
-// Walk returns a cursor before all keys of some slots.
+// Walk returns a cursor over the keys of the given slots.
 func (s *Space) Walk(set slots.Set) *KeyCursor { return &KeyCursor{s.walk(set)} }
 
-// Slot returns the slot of the keys that come next, slots.Count at the end.
+// Slot returns the current slot, or slots.Count at the end.
 func (c *KeyCursor) Slot() slots.Slot { return c.slot }
 
-// Visit visits keys of the slot, and leaves it when all are behind. It ends before a key for which there is no room, or behind one for which take
-// returns false. Key and value are lent.
+// Visit visits keys of the current slot, and advances to the next slot once it has visited them
+// all. It stops before a key if room returns false, and after a key if take returns false. The key
+// and value are borrowed.
 func (c *KeyCursor) Visit(room func() bool, take func(key []byte, value Value) bool) {
 	if c.visit(room, take); c.walked {
 		c.nextSlot(c.slot + 1)

@@ -9,22 +9,22 @@ import (
 	"github.com/ember-cluster/ember/core/slots"
 )
 
-// What is done to an end of a list in its place leaves the same elements in the same blocks as an editor does.
-func TestEndsOfListsChangeAsByAnEditor(t *testing.T) {
+// The fast path for list ends produces the same elements in the same blocks as an editor.
+func TestChangeEndMatchesEditor(t *testing.T) {
 	for seed := range uint64(4) {
 		draws := random.New(seed)
 		quick, edited := New(1), New(1)
 		atEnds := 0
 		for step := range 8000 {
-			e := drawListEffect(draws, quick, step/2000%2 == 0)
+			e := drawListMutation(draws, quick, step/2000%2 == 0)
 			_, at, found := quick.find(e.Slot, e.Key)
-			if found && e.Kind == Cut { // a command may look there first
+			if found && e.Kind == Cut { // a command may read the end first
 				checkEnds(t, quick.store.value(*at.reference()))
 			}
 			if found && (e.Kind == Insert || e.Kind == Cut) && quick.changeEnd(&e, at) {
 				atEnds++
 				quick.upkeep()
-				quick.store.located.ref = noReference
+				quick.store.lastLookup.ref = noReference
 			} else {
 				quick.Apply(e)
 			}
@@ -45,18 +45,19 @@ func TestEndsOfListsChangeAsByAnEditor(t *testing.T) {
 	}
 }
 
-// drawListEffect draws a change of one of three lists, most of which are of one element at an end. The lists grow, or shrink.
-func drawListEffect(draws *random.Stream, s *Space, grow bool) Effect {
+// drawListMutation draws a mutation of one of three lists. Most push or pop a single element. grow
+// selects whether the lists tend to grow or shrink.
+func drawListMutation(draws *random.Stream, s *Space, grow bool) Mutation {
 	key := func() []byte { return []byte{'{', 'a', '}', byte('1' + draws.IntN(3))} }
-	e := Effect{Kind: Insert, Key: key()}
+	e := Mutation{Kind: Insert, Key: key()}
 	e.Slot = slots.Of(e.Key)
 	list, _ := s.Peek(e.Slot, e.Key)
 	last := list.Count()
 	switch insert := draws.IntN(3) > 0 == grow; {
 	case draws.Chance(5000):
-		return Effect{Kind: Copy, Slot: e.Slot, Key: e.Key, Value: key()}
+		return Mutation{Kind: Copy, Slot: e.Slot, Key: e.Key, Value: key()}
 	case draws.Chance(5000):
-		return Effect{Kind: ExpireAt, Slot: e.Slot, Key: e.Key, ExpireAt: 1000}
+		return Mutation{Kind: ExpireAt, Slot: e.Slot, Key: e.Key, ExpireAt: 1000}
 	case !insert && last > 0:
 		e.Kind, e.Count = Cut, 1
 		last--
@@ -78,7 +79,7 @@ func drawListEffect(draws *random.Stream, s *Space, grow bool) Effect {
 	return e
 }
 
-// checkEnds compares what is at the ends of a list with what a walk finds there.
+// checkEnds compares EndText with a full iteration.
 func checkEnds(t *testing.T, list Value) {
 	t.Helper()
 	var scratch, other [MaxIntegerLength]byte
@@ -93,7 +94,8 @@ func checkEnds(t *testing.T, list Value) {
 	}
 }
 
-// compareCollections compares the collections of three keys in a Space with those in one that was changed by an editor.
+// compareCollections compares three collections changed by the fast path with those changed by an
+// editor.
 func compareCollections(t *testing.T, quick, edited *Space) {
 	t.Helper()
 	for _, key := range []string{"{a}1", "{a}2", "{a}3"} {
@@ -110,7 +112,8 @@ func compareCollections(t *testing.T, quick, edited *Space) {
 	}
 }
 
-// sameBlocks reports whether two arenas have the same blocks in the same places, with the same headers.
+// sameBlocks reports whether two arenas have the same blocks in the same places, with the same
+// headers.
 func sameBlocks(a, b *arena) bool {
 	if len(a.chunks) != len(b.chunks) || a.lists != b.lists {
 		return false

@@ -7,7 +7,7 @@ import (
 	"pgregory.net/rapid"
 )
 
-// passTime lets a little time pass, or so much that it shows in the records of use.
+// passTime advances the time, sometimes by enough to show in the access records.
 func (m *spaceMachine) passTime(t *rapid.T) {
 	m.wall += rapid.OneOf(rapid.Int64Range(0, 30), rapid.Int64Range(0, 200_000)).Draw(t, "passes")
 	m.space.SetTime(m.wall)
@@ -34,7 +34,7 @@ func (m *spaceMachine) use(t *rapid.T) {
 	}
 }
 
-// evict makes room for some keys by a policy.
+// evict evicts some keys under a random policy.
 func (m *spaceMachine) evict(t *rapid.T) {
 	policy := EvictionPolicy(rapid.IntRange(int(NoEviction), int(VolatileTTL)).Draw(t, "policy"))
 	if policy.ByFrequency() || m.space.eviction.Policy.ByFrequency() {
@@ -50,7 +50,7 @@ func (m *spaceMachine) evict(t *rapid.T) {
 	for range rapid.IntRange(0, 20).Draw(t, "keys") {
 		slot, key, ok := m.space.Victim()
 		if ok != (policy != NoEviction && (m.space.Expiring() > 0 || !policy.volatile() && len(m.model) > 0)) {
-			t.Fatalf("policy %d found a key %t, with %d keys of which %d end", policy, ok, len(m.model), m.space.Expiring())
+			t.Fatalf("policy %d found a key %t, with %d keys of which %d expire", policy, ok, len(m.model), m.space.Expiring())
 		}
 		if !ok {
 			return
@@ -60,13 +60,13 @@ func (m *spaceMachine) evict(t *rapid.T) {
 			t.Fatalf("policy %d takes %q of slot %d, which is %+v, %t", policy, key, slot, victim, known)
 		}
 		if next, _ := m.space.NextExpiry(); policy == VolatileTTL && victim.expireAt != next-1 && next != 0 {
-			t.Fatalf("%q, which ends at %d, goes before the one of %d", key, victim.expireAt, next-1)
+			t.Fatalf("%q, which expires at %d, goes before the one of %d", key, victim.expireAt, next-1)
 		}
-		m.apply(t, Effect{Kind: Delete, Slot: slot, Key: bytes.Clone(key)})
+		m.apply(t, Mutation{Kind: Delete, Slot: slot, Key: bytes.Clone(key)})
 	}
 }
 
-// checkUse compares what is recorded of a key's use.
+// checkUse compares a key's access record with the model.
 func (m *spaceMachine) checkUse(t *rapid.T, key []byte, value Value) {
 	if at, known := m.used[string(key)]; known && !m.space.eviction.Policy.ByFrequency() && m.space.Idle(value) != m.wall/1000-at {
 		t.Fatalf("%q is idle for %d s, want %d", key, m.space.Idle(value), m.wall/1000-at)

@@ -19,11 +19,11 @@ type modelEntry struct {
 	expireAt int64
 }
 
-// openScan is a walk that goes on while the data changes.
+// openScan is a scan that continues while the data changes.
 type openScan struct {
 	cursor uint64
-	// staying are the keys that were there at the start and have been ever since; met counts how often each key was
-	// visited, and comings how often it was there at the start or came since.
+	// staying holds the keys present since the scan started. met counts each key's visits. comings
+	// counts how often each key was present at the start or created since.
 	staying map[string]bool
 	met     map[string]int
 	comings map[string]int
@@ -36,13 +36,13 @@ type spaceMachine struct {
 	wall  int64
 	log   []byte
 	scans []*openScan
-	// used are the times of the keys' last uses, in seconds, since uses were last recorded by their frequency.
+	// used holds each key's last access time in seconds, for accesses since the last LFU policy.
 	used map[string]int64
 }
 
-// drawKey draws from few slots, so that tables grow, and from few names, so that keys meet again.
+// drawKey draws from few slots, so that tables grow, and from few names, so that keys repeat.
 func drawKey(t *rapid.T) []byte {
-	if rapid.IntRange(0, 40).Draw(t, "long") == 0 { // at both sides of what fits in a block
+	if rapid.IntRange(0, 40).Draw(t, "long") == 0 { // lengths around maxInlineKey
 		return bytes.Repeat([]byte{'k'}, maxInlineKey+rapid.IntRange(-1, 2).Draw(t, "beyond"))
 	}
 	if rapid.IntRange(0, 20).Draw(t, "special") == 0 {
@@ -64,11 +64,11 @@ func (m *spaceMachine) drawExpiry(t *rapid.T) int64 {
 	return max(1, m.wall+rapid.Int64Range(-5, 50).Draw(t, "expiry"))
 }
 
-// apply sends an effect through its binary form, as a log would, to the Space and to the model.
-func (m *spaceMachine) apply(t *rapid.T, e Effect) {
+// apply encodes and decodes a mutation, as a log would, and applies it to the Space and the model.
+func (m *spaceMachine) apply(t *rapid.T, e Mutation) {
 	start := len(m.log)
 	m.log = e.Append(m.log)
-	decoded, size, err := DecodeEffect(m.log[start:])
+	decoded, size, err := DecodeMutation(m.log[start:])
 	if err != nil || size != len(m.log)-start || decoded.String() != e.String() || decoded.Slot != e.Slot {
 		t.Fatalf("%v came back as %v, %d bytes of %d, %v", e, decoded, size, len(m.log)-start, err)
 	}
@@ -79,7 +79,7 @@ func (m *spaceMachine) apply(t *rapid.T, e Effect) {
 	}
 }
 
-func (m *spaceMachine) applyToModel(e Effect) {
+func (m *spaceMachine) applyToModel(e Mutation) {
 	key := string(e.Key)
 	entry, known := m.model[key]
 	switch e.Kind {
@@ -133,10 +133,10 @@ func (m *spaceMachine) leave(gone func(string) bool) {
 func (m *spaceMachine) sortedKeys() []string { return slices.Sorted(maps.Keys(m.model)) }
 
 func (m *spaceMachine) actions() map[string]func(*rapid.T) {
-	keyed := func(kind EffectKind) func(*rapid.T) {
+	keyed := func(kind MutationKind) func(*rapid.T) {
 		return func(t *rapid.T) {
 			key := drawKey(t)
-			m.apply(t, Effect{Kind: kind, Key: key, Slot: slots.Of(key)})
+			m.apply(t, Mutation{Kind: kind, Key: key, Slot: slots.Of(key)})
 		}
 	}
 	return map[string]func(*rapid.T){
@@ -154,7 +154,7 @@ func (m *spaceMachine) actions() map[string]func(*rapid.T) {
 		"use":       m.use,
 		"evict":     m.evict,
 		"work":      func(*rapid.T) { m.space.Work() },
-		"due":       m.removeDue,
+		"due":       m.removeExpired,
 		"scan":      m.startScan,
 		"scan step": m.stepScans,
 		"":          m.check,
@@ -163,7 +163,7 @@ func (m *spaceMachine) actions() map[string]func(*rapid.T) {
 
 func (m *spaceMachine) set(t *rapid.T) {
 	key := drawKey(t)
-	e := Effect{Kind: Set, Key: key, Slot: slots.Of(key), Value: drawValue(t)}
+	e := Mutation{Kind: Set, Key: key, Slot: slots.Of(key), Value: drawValue(t)}
 	if rapid.Bool().Draw(t, "ends") {
 		e.ExpireAt = m.drawExpiry(t)
 	}
@@ -174,7 +174,7 @@ func (m *spaceMachine) set(t *rapid.T) {
 func (m *spaceMachine) fill(t *rapid.T) {
 	for i := range rapid.IntRange(1, 150).Draw(t, "keys") {
 		key := fmt.Appendf(nil, "{a}%d", i)
-		m.apply(t, Effect{Kind: Set, Key: key, Slot: slots.Of(key), Value: []byte("filled")})
+		m.apply(t, Mutation{Kind: Set, Key: key, Slot: slots.Of(key), Value: []byte("filled")})
 	}
 }
 
@@ -183,36 +183,36 @@ func (m *spaceMachine) drain(t *rapid.T) {
 	every := rapid.IntRange(1, 3).Draw(t, "every")
 	for i := 0; i < 150; i += every {
 		key := fmt.Appendf(nil, "{a}%d", i)
-		m.apply(t, Effect{Kind: Delete, Key: key, Slot: slots.Of(key)})
+		m.apply(t, Mutation{Kind: Delete, Key: key, Slot: slots.Of(key)})
 	}
 }
 
 func (m *spaceMachine) append(t *rapid.T) {
 	key := drawKey(t)
-	m.apply(t, Effect{Kind: Append, Key: key, Slot: slots.Of(key), Value: drawValue(t)})
+	m.apply(t, Mutation{Kind: Append, Key: key, Slot: slots.Of(key), Value: drawValue(t)})
 }
 
 func (m *spaceMachine) overwrite(t *rapid.T) {
 	key := drawKey(t)
 	offset := uint32(rapid.IntRange(0, 60).Draw(t, "offset"))
-	m.apply(t, Effect{Kind: Overwrite, Key: key, Slot: slots.Of(key), Value: drawValue(t), Offset: offset})
+	m.apply(t, Mutation{Kind: Overwrite, Key: key, Slot: slots.Of(key), Value: drawValue(t), Offset: offset})
 }
 
 func (m *spaceMachine) expire(t *rapid.T) {
 	key := drawKey(t)
-	m.apply(t, Effect{Kind: ExpireAt, Key: key, Slot: slots.Of(key), ExpireAt: m.drawExpiry(t)})
+	m.apply(t, Mutation{Kind: ExpireAt, Key: key, Slot: slots.Of(key), ExpireAt: m.drawExpiry(t)})
 }
 
 func (m *spaceMachine) flush(t *rapid.T) {
 	if rapid.IntRange(0, 9).Draw(t, "all") == 0 {
-		m.apply(t, Effect{Kind: FlushAll})
+		m.apply(t, Mutation{Kind: FlushAll})
 		return
 	}
-	m.apply(t, Effect{Kind: FlushSlot, Slot: slots.Of(drawKey(t))})
+	m.apply(t, Mutation{Kind: FlushSlot, Slot: slots.Of(drawKey(t))})
 }
 
-// removeDue expires some keys and compares their order with that of a sort.
-func (m *spaceMachine) removeDue(t *rapid.T) {
+// removeExpired expires some keys and compares their order with that of a sort.
+func (m *spaceMachine) removeExpired(t *rapid.T) {
 	var want []string
 	for _, key := range m.sortedKeys() {
 		if at := m.model[key].expireAt; at != 0 && at < m.wall {
@@ -229,16 +229,16 @@ func (m *spaceMachine) removeDue(t *rapid.T) {
 	}
 	want = want[:min(limit, len(want))]
 	var got []string
-	for e := range m.space.Due(m.wall, limit) {
+	for e := range m.space.Expirations(m.wall, limit) {
 		got = append(got, string(e.Key))
 		m.apply(t, e)
 	}
 	if len(got) > len(want) || !slices.Equal(got, want[:len(got)]) {
-		t.Fatalf("due are %q, want %q", got, want)
+		t.Fatalf("expired %q, want %q", got, want)
 	}
-	// Instead of the others it has looked at keys that end later by now.
+	// Expirations may have spent its limit on keys whose expiry time was extended.
 	if next, ok := m.space.NextExpiry(); len(got) < len(want) && (!ok || next > m.wall) {
-		t.Fatalf("due are %q, of %q, and no more before %d", got, want, next)
+		t.Fatalf("expired %q of %q, and no more before %d", got, want, next)
 	}
 }
 
@@ -250,7 +250,7 @@ func (m *spaceMachine) startScan(*rapid.T) {
 	m.scans = append(m.scans, s)
 }
 
-// stepScans takes every open scan one call further, and judges those that end.
+// stepScans advances every open scan by one call, and checks those that finish.
 func (m *spaceMachine) stepScans(t *rapid.T) {
 	limit := rapid.IntRange(0, 20).Draw(t, "count")
 	m.scans = slices.DeleteFunc(m.scans, func(s *openScan) bool {
@@ -272,8 +272,8 @@ func (m *spaceMachine) stepScans(t *rapid.T) {
 	})
 }
 
-// judge checks SCAN's guarantee, and more: what stayed was met exactly once, and no key was met more often than it
-// came.
+// judge checks a stronger form of SCAN's guarantee: each key present throughout was visited exactly
+// once, and no key was visited more often than it was created.
 func (s *openScan) judge(t *rapid.T) {
 	for _, key := range slices.Sorted(maps.Keys(s.staying)) {
 		if s.met[key] != 1 {
@@ -291,7 +291,7 @@ func describe(v Value) modelEntry {
 	return modelEntry{value: string(v.Append(nil)), expireAt: v.ExpireAt()}
 }
 
-// check compares everything that can be asked.
+// check compares every query with the model.
 func (m *spaceMachine) check(t *rapid.T) {
 	if err := m.space.Check(); err != nil {
 		t.Fatal(err)
@@ -310,10 +310,10 @@ func (m *spaceMachine) check(t *rapid.T) {
 		}
 	}
 	if m.space.Len() != len(m.model) || m.space.Expiring() != expiring {
-		t.Fatalf("%d keys of which %d end, want %d and %d", m.space.Len(), m.space.Expiring(), len(m.model), expiring)
+		t.Fatalf("%d keys of which %d expire, want %d and %d", m.space.Len(), m.space.Expiring(), len(m.model), expiring)
 	}
 	if wall, ok := m.space.NextExpiry(); !m.space.Working() && (ok != (expiring > 0) || ok && wall > first+1) {
-		t.Fatalf("the next key is due at %d, %t, want %d", wall, ok, first+1)
+		t.Fatalf("NextExpiry is %d, %t, want %d", wall, ok, first+1)
 	}
 	var occupied slots.Set
 	for _, slot := range slices.Sorted(maps.Keys(counts)) {
@@ -335,10 +335,10 @@ func (m *spaceMachine) checkKey(t *rapid.T, key []byte, entry modelEntry) {
 	value, _ := m.space.Peek(slot, key)
 	m.checkUse(t, key, value)
 	if _, ok := m.space.Lookup(slot, key, m.wall); ok == past {
-		t.Fatalf("at %d %q, which ends at %d, is there: %t", m.wall, key, entry.expireAt, ok)
+		t.Fatalf("at %d %q, which expires at %d, is there: %t", m.wall, key, entry.expireAt, ok)
 	}
 	if m.space.Expired(slot, key, m.wall) != past {
-		t.Fatalf("at %d %q, which ends at %d, has not expired: %t", m.wall, key, entry.expireAt, past)
+		t.Fatalf("at %d %q, which expires at %d, has not expired: %t", m.wall, key, entry.expireAt, past)
 	}
 }
 
@@ -354,7 +354,7 @@ func TestSpaceAgreesWithAMap(t *testing.T) {
 		replayed, rebuilt := New(seed+1), New(seed)
 		rebuilt.store.hashBits, rebuilt.store.maxHomes = m.space.store.hashBits, m.space.store.maxHomes
 		for rest := m.log; len(rest) > 0; {
-			e, size, err := DecodeEffect(rest)
+			e, size, err := DecodeMutation(rest)
 			if err != nil {
 				t.Fatal(err)
 			}
@@ -370,8 +370,8 @@ func TestSpaceAgreesWithAMap(t *testing.T) {
 	})
 }
 
-// makeSmall has everything that is rare with few keys happen often: keys with the same tag, position or hash, tables
-// that are divided, chunks that fill up and are evacuated.
+// makeSmall makes rare events common with few keys: equal tags, positions and hashes, table splits,
+// and compaction.
 func (m *spaceMachine) makeSmall(t *rapid.T) {
 	store := &m.space.store
 	store.hashBits = rapid.SampledFrom([]uint64{math.MaxUint64, 7 << 61, 1<<63 | 1, 0}).Draw(t, "hash bits")

@@ -2,44 +2,44 @@ package keyspace
 
 import "github.com/ember-cluster/ember/core/slots"
 
-// Memory says where the memory of a Space is, in bytes.
+// Memory is a breakdown of a Space's memory usage, in bytes.
 type Memory struct {
-	// Live is what the blocks of all entries take, Arena what is held for blocks.
+	// Live is the size of all live blocks. Arena is the size of the chunks that contain them.
 	Live, Arena int64
-	// Outside is what long keys and values take, with the room that they have to grow.
+	// Outside is the capacity of the long keys and values stored outside the arena.
 	Outside int64
-	// Tables is what the slots' tables take.
+	// Tables is the size of the slots' hash tables.
 	Tables int64
-	// Expiry is what the expiry index takes.
+	// Expiry is the size of the expiry index.
 	Expiry int64
-	// Parts is what it takes to find the parts of large collections.
+	// Parts is the size of the table that locates the tree nodes of large collections.
 	Parts int64
 }
 
-// Used returns what is needed for the content as it is: all that is held, but free room between the blocks.
+// Used returns Total minus the free space in the arena.
 func (m Memory) Used() int64 { return m.Live + m.Outside + m.Tables + m.Expiry + m.Parts }
 
-// Total returns the sum of all that is held.
+// Total returns all memory held by the Space.
 func (m Memory) Total() int64 { return m.Arena + m.Outside + m.Tables + m.Expiry + m.Parts }
 
-// Memory measures the Space.
+// Memory returns the Space's memory usage.
 func (s *Space) Memory() Memory {
 	m := Memory{
 		Live:    int64(s.store.arena.live) * unitBytes,
 		Arena:   s.store.arena.held,
-		Outside: s.store.outside.memory(),
+		Outside: s.store.external.memory(),
 		Tables:  s.tableBytes,
 		Expiry:  int64(s.expiry.items.room) * expiryItemBytes,
-		Parts:   int64(s.store.parts.references.room+s.store.parts.doomed.room) * 4,
+		Parts:   int64(s.store.nodes.references.room+s.store.nodes.garbage.room) * 4,
 	}
 	return m
 }
 
-// outsidePartsBytes is the size of outsideParts on a 64-bit machine.
-const outsidePartsBytes = 48
+// externalDataBytes is the size of externalData on a 64-bit machine.
+const externalDataBytes = 48
 
-// Usage returns the bytes that a key takes with all that belongs to it: its block, what lies outside of that, its place in the
-// expiry index, and its share of its slot's table. It is 0 for a key that is not there.
+// Usage returns the bytes that a key uses: its block, its tree nodes and external data, its expiry
+// item, and its share of the slot's table. It returns 0 if the key does not exist.
 func (s *Space) Usage(slot slots.Slot, key []byte) int64 {
 	t := s.tables[slot]
 	_, p, found := s.find(slot, key)

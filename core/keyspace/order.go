@@ -6,33 +6,35 @@ import (
 	"slices"
 )
 
-// hashed is an entry with the hash of its key.
-type hashed struct {
+// hashedRef is an entry with the hash of its key.
+type hashedRef struct {
 	hash uint64
 	ref  reference
 }
 
-// walk visits the entries of an array whose hash is at least from, in order of (hash, key), until visit returns false. The keys of
-// the array agree in so many leading bits. It reports whether it came to the end. The table must not change meanwhile.
-func (s *store) walk(a *array, known uint, from uint64, visit func(hashed) bool) bool {
-	if a.fork == nil {
-		return s.walkBuckets(a, known, from, visit)
+// walk visits a segment's entries whose hash is at least from, in (hash, key) order, until visit
+// returns false. The segment's hashes share their first prefixLen bits. walk reports whether it
+// reached the end. The table must not change during the call.
+func (s *store) walk(a *segment, prefixLen uint, from uint64, visit func(hashedRef) bool) bool {
+	if a.branch == nil {
+		return s.walkBuckets(a, prefixLen, from, visit)
 	}
-	for i := from << known >> (hashWidth - forkBits); i < 1<<forkBits; i++ {
-		if a.fork[i].count > 0 && !s.walk(&a.fork[i], known+forkBits, from, visit) {
+	for i := from << prefixLen >> (hashWidth - branchBits); i < 1<<branchBits; i++ {
+		if a.branch[i].count > 0 && !s.walk(&a.branch[i], prefixLen+branchBits, from, visit) {
 			return false
 		}
-		from = 0 // all that follows comes behind it
+		from = 0 // all later segments hold greater hashes
 	}
 	return true
 }
 
-// walkBuckets is walk for an array without a fork. It takes the buckets in runs that no key's search leaves: a key of a run has
-// its home there, so what is in one run comes before what is in the next.
-func (s *store) walkBuckets(a *array, known uint, from uint64, visit func(hashed) bool) bool {
-	var memory [3 * lanesPerBucket]hashed
+// walkBuckets implements walk for a segment without a branch. It sorts one group of buckets at a
+// time, where a group ends at a bucket with no overflow. Every key's home is in its own group, so
+// the groups are already in order.
+func (s *store) walkBuckets(a *segment, prefixLen uint, from uint64, visit func(hashedRef) bool) bool {
+	var memory [3 * lanesPerBucket]hashedRef
 	run := memory[:0]
-	for i := a.home(from << known); i < len(a.buckets); i++ {
+	for i := a.home(from << prefixLen); i < len(a.buckets); i++ {
 		b := &a.buckets[i]
 		run = s.gatherBucket(b, run)
 		if b.overflow > 0 {
@@ -40,7 +42,7 @@ func (s *store) walkBuckets(a *array, known uint, from uint64, visit func(hashed
 		}
 		s.sort(run)
 		for _, e := range run {
-			if e.hash >= from && !visit(e) { // the first run may have begun before from
+			if e.hash >= from && !visit(e) { // the first group may start before from
 				return false
 			}
 		}
@@ -49,9 +51,9 @@ func (s *store) walkBuckets(a *array, known uint, from uint64, visit func(hashed
 	return true
 }
 
-// sort puts entries in order.
-func (s *store) sort(entries []hashed) {
-	slices.SortFunc(entries, func(x, y hashed) int {
+// sort sorts entries by (hash, key).
+func (s *store) sort(entries []hashedRef) {
+	slices.SortFunc(entries, func(x, y hashedRef) int {
 		if order := cmp.Compare(x.hash, y.hash); order != 0 {
 			return order
 		}

@@ -11,7 +11,7 @@ import (
 	"pgregory.net/rapid"
 )
 
-// orders are those in which clients name the keys of a slot that they have inserted in the order of inserted.
+// orders lists the orders in which a client might revisit the keys that it inserted into a slot.
 var orders = []struct {
 	name    string
 	arrange func(s *Space, inserted [][]byte) [][]byte
@@ -60,7 +60,7 @@ func taggedKeys(count int) [][]byte {
 	return keys
 }
 
-// Whatever the order in which the keys of a slot are deleted and come back, all are there that should be, and the table stays sound.
+// Deleting and reinserting a slot's keys in any order loses no key and keeps the table valid.
 func TestEveryOrderIsSound(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		s := New(rapid.Uint64().Draw(t, "seed"))
@@ -99,7 +99,8 @@ func TestEveryOrderIsSound(t *testing.T) {
 	})
 }
 
-// No order costs much more than another, and none more for a key if there are ten times as many.
+// No order costs much more than another, and the cost per key does not grow with ten times as many
+// keys.
 func TestNoOrderIsSlow(t *testing.T) {
 	cost := func(count int, arrange func(*Space, [][]byte) [][]byte) (touched, displaced int) {
 		s := New(1)
@@ -112,7 +113,7 @@ func TestNoOrderIsSlow(t *testing.T) {
 		before := s.store.touched
 		observe := func(i int) {
 			if i%(count/10) == count/20 {
-				displaced = max(displaced, displacement(&s.tables[slot].array)*10/s.Count(slot))
+				displaced = max(displaced, displacement(&s.tables[slot].segment)*10/s.Count(slot))
 			}
 		}
 		for i, key := range keys {
@@ -131,17 +132,17 @@ func TestNoOrderIsSlow(t *testing.T) {
 		t.Run(order.name, func(t *testing.T) {
 			few, _ := cost(10_000, order.arrange)
 			touched, displaced := cost(100_000, order.arrange)
-			t.Logf("for ten keys %d entries are touched, of ten times as many %d, which lie %d buckets behind their homes", few, touched, displaced)
+			t.Logf("for ten keys %d entries are touched, of ten times as many %d, which lie %d buckets from their homes", few, touched, displaced)
 			if touched > 150 || touched > 2*few || displaced > 60 {
-				t.Errorf("for ten keys %d entries are touched, with a tenth of them %d, and the keys lie up to %d buckets behind their homes",
+				t.Errorf("for ten keys %d entries are touched, with a tenth of them %d, and the keys lie up to %d buckets from their homes",
 					touched, few, displaced)
 			}
 		})
 	}
 }
 
-// Who deletes what SCAN or GETKEYSINSLOT shows, a page at a time, does not pay for what is gone.
-func TestPagesThatAreDeletedCostTheSame(t *testing.T) {
+// Deleting each page that SCAN or GETKEYSINSLOT returns does not make later pages more expensive.
+func TestDeletingScannedPagesCostsLinearTime(t *testing.T) {
 	const keys = 100_000
 	for name, page := range map[string]func(s *Space, slot slots.Slot) [][]byte{
 		"by slot": func(s *Space, slot slots.Slot) (page [][]byte) {

@@ -4,11 +4,11 @@ import (
 	"github.com/ember-cluster/ember/core/wire"
 )
 
-// Overwrite exists beside Set so that one bit of a string of 512 MiB can change without the log, and all who read it,
-// taking 512 MiB for that.
+// Overwrite exists so that changing one bit of a 512 MiB string does not write 512 MiB to the log
+// and to every replica, as a Set would.
 
-// decodeOffset reads the offset of an Overwrite whose value has the given length. What would make a string that is too
-// long is refused here, so that Apply never has to make room for it.
+// decodeOffset decodes the offset of an Overwrite whose value has the given length. It rejects an
+// offset that would exceed MaxStringLength, so that Apply never allocates such a string.
 func decodeOffset(reader *wire.Reader, length int) uint32 {
 	offset := reader.Uvarint()
 	if offset > uint64(MaxStringLength-length) {
@@ -18,9 +18,9 @@ func decodeOffset(reader *wire.Reader, length int) uint32 {
 	return uint32(offset)
 }
 
-// overwrite applies an Overwrite: it first makes the string long enough, with zeros in a gap, and then writes in place.
-// The result stays a text even if it spells a number, as with extend.
-func (s *Space) overwrite(e *Effect) {
+// overwrite applies an Overwrite. It pads the string with zeros if necessary and then writes in
+// place. Like extend, it never stores the result as an integer.
+func (s *Space) overwrite(e *Mutation) {
 	offset := int(e.Offset)
 	var old Value
 	_, p, found := s.find(e.Slot, e.Key)
@@ -31,7 +31,7 @@ func (s *Space) overwrite(e *Effect) {
 		}
 	}
 	if end := offset + len(e.Value); !found || old.isInteger() || end > old.Len() {
-		s.extend(&Effect{Kind: Append, Slot: e.Slot, Key: e.Key}, max(end-old.Len(), 0))
+		s.extend(&Mutation{Kind: Append, Slot: e.Slot, Key: e.Key}, max(end-old.Len(), 0))
 		_, p, _ = s.find(e.Slot, e.Key)
 	} else {
 		s.recordUse(*p.reference())

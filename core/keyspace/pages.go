@@ -1,20 +1,21 @@
 package keyspace
 
-// pageItems is how many items a page has.
+// pageItems is the number of items in a full page.
 const (
 	pageShift = 12
 	pageItems = 1 << pageShift
-	// firstPageItems is what the first page begins with. Its growth is not left to append, so that it is the same everywhere.
+	// firstPageItems is the initial capacity of the first page. push grows it explicitly, because
+	// append's growth differs between platforms and Go versions.
 	firstPageItems = 8
 )
 
-// pages is a sequence that grows and shrinks at its end a page at a time: unlike a slice's, its growth never copies more
-// than a page, however long it is.
+// pages is a slice that grows and shrinks one page at a time, so that growth never copies more than
+// one page.
 type pages[T any] struct {
-	// Invariant: all pages but the last two are full; there is at most one empty page behind those in use.
+	// All pages but the last two are full. At most one empty page follows those in use.
 	pages  [][]T
 	length int
-	// room is the number of items that there is memory for.
+	// room is the total capacity in items.
 	room int
 }
 
@@ -24,7 +25,7 @@ func (p *pages[T]) push(item T) {
 	page := p.length >> pageShift
 	if page == len(p.pages) {
 		size := pageItems
-		if page == 0 { // the first one grows, since most sequences are short
+		if page == 0 { // start small, because most slices stay short
 			size = firstPageItems
 		}
 		p.pages = append(p.pages, make([]T, 0, size))
@@ -42,7 +43,7 @@ func (p *pages[T]) push(item T) {
 func (p *pages[T]) pop() {
 	p.length--
 	page, i := p.length>>pageShift, p.length&(pageItems-1)
-	clear(p.pages[page][i:]) // what it points to must not be kept
+	clear(p.pages[page][i:]) // drop its pointers
 	p.pages[page] = p.pages[page][:i]
 	if page+2 < len(p.pages) {
 		p.room -= cap(p.pages[page+2])

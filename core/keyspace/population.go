@@ -5,8 +5,8 @@ import (
 	"github.com/ember-cluster/ember/core/slots"
 )
 
-// population counts the keys of groups of slots, so that a key can be drawn, each with the same chance, without a walk over
-// all slots:
+// population counts keys per group of slots, so that a uniformly random key can be chosen without
+// visiting every slot:
 //
 //	all keys ──► 32 regions of 32 groups ──► 1024 groups of 16 slots ──► the slots' tables
 type population struct {
@@ -22,7 +22,7 @@ const (
 	regionCount     = groupCount / groupsPerRegion
 )
 
-// add follows a change of a slot's number of keys.
+// add records a change in a slot's number of keys.
 func (p *population) add(slot slots.Slot, keys int) {
 	group := int(slot) / slotsPerGroup
 	p.keys += keys
@@ -30,7 +30,8 @@ func (p *population) add(slot slots.Slot, keys int) {
 	p.regions[group/groupsPerRegion] += keys
 }
 
-// skip returns the first index from which on a number falls into the counts, and what is left of the number there.
+// skip returns the index of the count that contains item number, and the item's position within
+// that count.
 func skip(counts []int, number int) (index, left int) {
 	for number >= counts[index] {
 		number -= counts[index]
@@ -39,7 +40,7 @@ func skip(counts []int, number int) (index, left int) {
 	return index, number
 }
 
-// slotOf returns the slot of the key with a number, counting the keys slot by slot.
+// slotOf returns the slot of key number, counting keys in slot order.
 func (s *Space) slotOf(number int) slots.Slot {
 	p := &s.population
 	region, number := skip(p.regions[:], number)
@@ -53,32 +54,32 @@ func (s *Space) slotOf(number int) slots.Slot {
 	return slot
 }
 
-// drawSlot returns the slot of a key, each key with the same chance. There must be one.
+// drawSlot returns the slot of a uniformly random key. The Space must not be empty.
 func (s *Space) drawSlot(source *random.Stream) slots.Slot { return s.slotOf(source.IntN(s.Len())) }
 
-// RandomKey draws a key, each with the same chance. An expired one counts too. There must be one.
+// RandomKey returns a uniformly random key, which may have expired. The Space must not be empty.
 func (s *Space) RandomKey(source *random.Stream) (slots.Slot, []byte) {
 	slot := s.drawSlot(source)
-	a := s.tables[slot].drawArray(source)
+	a := s.tables[slot].drawSegment(source)
 	for {
-		// An array is never so empty that this takes long.
+		// The minimum load factor keeps this loop short.
 		if ref := a.drawBucket(source).references[source.IntN(lanesPerBucket)]; ref != noReference {
 			return slot, s.store.key(ref)
 		}
 	}
 }
 
-// drawArray returns the array of a key, each key with the same chance. There must be one.
-func (t *table) drawArray(source *random.Stream) *array {
-	a := &t.array
-	for a.fork != nil {
-		a = a.fork.arrayOf(source.IntN(a.count))
+// drawSegment returns the segment of a uniformly random key. The table must not be empty.
+func (t *table) drawSegment(source *random.Stream) *segment {
+	a := &t.segment
+	for a.branch != nil {
+		a = a.branch.segmentOf(source.IntN(a.count))
 	}
 	return a
 }
 
-// arrayOf returns the array of the key with a number, counting the keys array by array.
-func (f *fork) arrayOf(number int) *array {
+// segmentOf returns the segment of key number, counting keys in segment order.
+func (f *branch) segmentOf(number int) *segment {
 	i := 0
 	for ; number >= f[i].count; i++ {
 		number -= f[i].count
@@ -86,7 +87,7 @@ func (f *fork) arrayOf(number int) *array {
 	return &f[i]
 }
 
-// drawBucket returns any of the buckets.
-func (a *array) drawBucket(source *random.Stream) *bucket {
+// drawBucket returns a random bucket.
+func (a *segment) drawBucket(source *random.Stream) *bucket {
 	return &a.buckets[source.IntN(len(a.buckets))]
 }

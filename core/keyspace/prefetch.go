@@ -2,18 +2,18 @@
 
 package keyspace
 
-// prefetchEntry has the cache line of an entry's first byte brought near, and the next one. It changes nothing that a program can
-// see but time, whatever is there.
+// prefetchEntry prefetches the cache line at address and the next one. It affects only timing,
+// whatever the address.
 //
 //go:noescape
 func prefetchEntry(address *byte)
 
-// prefetchBucket does the same for a bucket, which is one line.
+// prefetchBucket prefetches a bucket, which is one cache line.
 //
 //go:noescape
 func prefetchBucket(address *bucket)
 
-// prefetchArray does the same for the first line of an array.
+// prefetchSegment prefetches the first cache line of a segment.
 //
 //go:noescape
-func prefetchArray(address *array)
+func prefetchSegment(address *segment)

@@ -13,8 +13,8 @@ TEXT ·prefetchBucket(SB), NOSPLIT, $0-8
 	PREFETCHT0 (AX)
 	RET
 
-// func prefetchArray(address *array)
-TEXT ·prefetchArray(SB), NOSPLIT, $0-8
+// func prefetchSegment(address *segment)
+TEXT ·prefetchSegment(SB), NOSPLIT, $0-8
 	MOVQ address+0(FP), AX
 	PREFETCHT0 (AX)
 	RET

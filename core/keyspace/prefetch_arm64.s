@@ -13,8 +13,8 @@ TEXT ·prefetchBucket(SB), NOSPLIT, $0-8
 	PRFM (R0), PLDL1KEEP
 	RET
 
-// func prefetchArray(address *array)
-TEXT ·prefetchArray(SB), NOSPLIT, $0-8
+// func prefetchSegment(address *segment)
+TEXT ·prefetchSegment(SB), NOSPLIT, $0-8
 	MOVD address+0(FP), R0
 	PRFM (R0), PLDL1KEEP
 	RET

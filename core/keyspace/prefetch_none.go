@@ -2,11 +2,10 @@
 
 package keyspace
 
-// prefetchEntry does nothing where there is no instruction for it.
+// The prefetch functions do nothing on architectures without an assembly implementation.
+
 func prefetchEntry(*byte) {}
 
-// prefetchBucket does nothing either.
 func prefetchBucket(*bucket) {}
 
-// prefetchArray does nothing either.
-func prefetchArray(*array) {}
+func prefetchSegment(*segment) {}

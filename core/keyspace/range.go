@@ -6,41 +6,45 @@ import (
 	"github.com/ember-cluster/ember/core/wire"
 )
 
-// A RemoveRange names the first and the last of the members that it takes out of a sorted set, however many are between:
+// The Value of a RemoveRange names the first and last members to remove from a sorted set, however
+// many lie between them:
 //
-//	score 8 B, member       of the first
-//	score 8 B, member       of the last
+//	score 8 B, member       first
+//	score 8 B, member       last
 //
-// Whoever has a part of the sorted set so far takes out what he has of them. The tree in the order of scores loses whole branches, which are freed bit
-// by bit. In the tree that finds members they are scattered: if they are many, it is walked over once, else each is looked for.
+// The reader of a partial copy removes the members that it has in that range. The main tree drops
+// whole subtrees, which are freed lazily. In the member index the same members are scattered, so
+// they are removed with one full scan if there are many, and with individual lookups otherwise.
 
-// AppendEnd appends an end of the range of a RemoveRange to its Value.
+// AppendEnd appends one end of the range to the Value of a RemoveRange: the first member, then the
+// last.
 func AppendEnd(value []byte, score Score, member []byte) []byte {
 	return AppendElement(AppendScore(value, score), member)
 }
 
-// scatteredShare is the part of a sorted set from which on it takes less time to walk over all members than to look for those that go.
-const scatteredShare = 64
+// Removing at least 1/fullScanFraction of a sorted set is faster with a full scan of the member
+// index than with individual lookups.
+const fullScanFraction = 64
 
-// memberRange is what is between two bounds.
+// memberRange is the range of members between two bounds.
 type memberRange struct{ low, high Bound }
 
 func readRange(value []byte) (r memberRange) {
-	ends := wire.NewReader(value)
-	r.low = Bound{order: byScoreAndMember, score: Score(ends.Uint64()), member: ends.Prefixed(MaxStringLength)}
-	r.high = Bound{order: byScoreAndMember, inclusive: true, score: Score(ends.Uint64()), member: ends.Prefixed(MaxStringLength)}
+	bounds := wire.NewReader(value)
+	r.low = Bound{order: byScoreAndMember, score: Score(bounds.Uint64()), member: bounds.Prefixed(MaxStringLength)}
+	r.high = Bound{order: byScoreAndMember, inclusive: true, score: Score(bounds.Uint64()), member: bounds.Prefixed(MaxStringLength)}
 	return r
 }
 
-func checkRange(e *Effect, reader *wire.Reader) {
-	ends := wire.NewReader(e.Value)
+func checkRange(e *Mutation, reader *wire.Reader) {
+	bounds := wire.NewReader(e.Value)
 	for range 2 {
-		if !Score(ends.Uint64()).valid() {
-			ends.Fail(wire.Malformed)
+		if !Score(bounds.Uint64()).valid() {
+			bounds.Fail(wire.Malformed)
 		}
-		ends.Prefixed(MaxStringLength)
+		bounds.Prefixed(MaxStringLength)
 	}
-	if ends.Finish() != nil {
+	if bounds.Finish() != nil {
 		reader.Fail(wire.Malformed)
 	}
 }
@@ -49,18 +53,18 @@ func checkRange(e *Effect, reader *wire.Reader) {
 func (m *memberRange) has(r *run, w *row) bool {
 	score := cell{code: w.secondCode, number: readNumber(w.secondCode, r.data, w.secondData)}
 	if s := score.score(); s <= m.low.score || s >= m.high.score {
-		return s >= m.low.score && s <= m.high.score && !m.low.follows(r, w) && m.high.follows(r, w)
+		return s >= m.low.score && s <= m.high.score && !m.low.isAfter(r, w) && m.high.isAfter(r, w)
 	}
 	return true
 }
 
-func (s *Space) removeRange(effect *Effect) {
-	if s.kindOf(effect) != SortedSet {
+func (s *Space) removeRange(mutation *Mutation) {
+	if s.kindOf(mutation) != SortedSet {
 		return
 	}
 	var e editor
-	e.open(s, effect.Slot, effect.Key, SortedSet)
-	members := readRange(effect.Value)
+	e.open(s, mutation.Slot, mutation.Key, SortedSet)
+	members := readRange(mutation.Value)
 	if e.large {
 		e.removeRange(&members)
 	} else {
@@ -69,7 +73,7 @@ func (s *Space) removeRange(effect *Effect) {
 	e.close()
 }
 
-// removeRange takes a range out of the run of a small sorted set.
+// removeRange removes a range from the run of a small sorted set.
 func (r *run) removeRange(members *memberRange) {
 	from, before := r.toBound(&members.low)
 	to, upTo := r.toBound(&members.high)
@@ -79,7 +83,7 @@ func (r *run) removeRange(members *memberRange) {
 	}
 }
 
-// removeRange takes a range out of a large sorted set.
+// removeRange removes a range from a large sorted set.
 func (e *editor) removeRange(members *memberRange) {
 	s, t := &e.space.store, e.tree()
 	first := t.rank(&members.low)
@@ -88,22 +92,22 @@ func (e *editor) removeRange(members *memberRange) {
 	case count <= 0:
 		return
 	case count == e.count():
-		e.held += s.sizeOf(e.root.top) + s.sizeOf(e.root.members)
-		s.doom(e.root.top)
-		s.doom(e.root.members)
-		e.root = root{}
+		e.held += s.sizeOf(e.meta.root) + s.sizeOf(e.meta.members)
+		s.freeLater(e.meta.root)
+		s.freeLater(e.meta.members)
+		e.meta = meta{}
 		return
-	case count < e.count()/scatteredShare:
-		e.forgetMembers(first, count)
+	case count < e.count()/fullScanFraction:
+		e.unindexMembers(first, count)
 	default:
-		sieve := sieve{tree: e.memberTree(), gone: members, children: s.children[:0]}
-		e.root.members = sieve.sift()
+		filter := rangeFilter{tree: e.memberTree(), gone: members, children: s.children[:0]}
+		e.meta.members = filter.apply()
 	}
 	e.cut(first, count)
 }
 
-// forgetMembers takes so many members, from the one with a number on, out of the tree that finds them.
-func (e *editor) forgetMembers(first, count int) {
+// unindexMembers removes count members, starting at rank first, from the member index.
+func (e *editor) unindexMembers(first, count int) {
 	s, t, members := &e.space.store, e.tree(), e.memberTree()
 	p, number := t.toRow(first, e.count())
 	for leaf := t.leaf(&p); count > 0; leaf, number = t.leaf(&p), 0 {
@@ -115,121 +119,122 @@ func (e *editor) forgetMembers(first, count int) {
 			found := members.edit(&place)
 			row, there := found.find(&member, hash)
 			if !there {
-				panic("keyspace: a member of a sorted set is not found")
+				panic("keyspace: sorted set member is missing from the member index")
 			}
 			found.splice(row.at, row.next, nil, -1, hash)
-			members.put(&place, &found, between)
+			members.put(&place, &found, inMiddle)
 			at = w.next
 		}
 		t.next(&p)
 	}
-	e.root.members = members.top
+	e.meta.members = members.root
 }
 
-// sieve takes all members of a range out of the tree that finds members. That is made anew of the leaves that remain, several of which may become one.
-type sieve struct {
+// rangeFilter removes a range of members from the member index in one pass. It rebuilds the tree
+// from the remaining leaves and merges small neighbours.
+type rangeFilter struct {
 	tree
 	gone *memberRange
-	// children are the leaves that are finished.
+	// children holds the finished leaves.
 	children []child
-	// together are those that will be one, size is what they take, in bytes.
+	// together holds the leaves to be merged next, and size their total size in bytes.
 	together []child
 	size     int
 }
 
-// sift returns the top of the tree. There must be something left.
-func (f *sieve) sift() (top uint32) {
-	f.visit(child{part: f.top})
+// apply runs the filter and returns the new root. At least one member must remain.
+func (f *rangeFilter) apply() (root uint32) {
+	f.visit(child{node: f.root})
 	f.finish()
 	f.store.children = f.children
-	f.setTop(f.children)
-	return f.top
+	f.setRoot(f.children)
+	return f.root
 }
 
-func (f *sieve) visit(c child) {
+func (f *rangeFilter) visit(c child) {
 	s := f.store
-	node, inner := s.part(c.part)
-	if !inner {
+	inner, isInner := s.node(c.node)
+	if !isInner {
 		f.visitLeaf(c)
 		return
 	}
-	s.prefetchChildren(node)
-	for at := 0; at < len(node); at += childBytes {
-		below := readChild(node, at)
+	s.prefetchChildren(inner)
+	for at := 0; at < len(inner); at += childBytes {
+		below := readChild(inner, at)
 		if at == 0 {
 			below.key = c.key
 		}
 		f.visit(below)
 	}
-	s.freePart(c.part)
+	s.freeNode(c.node)
 }
 
-func (f *sieve) visitLeaf(c child) {
+func (f *rangeFilter) visitLeaf(c child) {
 	s := f.store
-	leaf := f.edit(&path{leaf: c.part})
+	leaf := f.edit(&path{leaf: c.node})
 	before := len(leaf.data)
 	leaf.removeAll(f.gone)
 	switch c.count = uint32(leaf.count()); {
 	case c.count == 0:
-		s.freePart(c.part)
+		s.freeNode(c.node)
 		return
 	case !leaf.inPlace && len(leaf.data) < before:
-		s.writePart(c.part, leaf.data)
+		s.writeNode(c.node, leaf.data)
 	case leaf.inPlace:
-		b := s.arena.at(*s.parts.references.at(int(c.part)))
+		b := s.arena.at(*s.nodes.references.at(int(c.node)))
 		b.setHeader(b.header().withAccess(uint32(len(leaf.data))))
 	}
 	size := len(leaf.data) - groupedBytes
-	if f.size+size > s.leafBytes-s.leafBytes/joinedRoom-groupedBytes {
+	if f.size+size > s.leafBytes-s.leafBytes/mergeSlack-groupedBytes {
 		f.finish()
 	}
 	f.together, f.size = append(f.together, c), f.size+size
 }
 
-// finish makes one leaf of those that belong together.
-func (f *sieve) finish() {
+// finish merges the leaves in together into one.
+func (f *rangeFilter) finish() {
 	s := f.store
 	if len(f.together) == 0 {
 		return
 	}
 	one := f.together[0]
-	leaf := f.edit(&path{leaf: one.part})
+	leaf := f.edit(&path{leaf: one.node})
 	if len(f.together) > 1 {
-		one.count = f.join(&leaf)
+		one.count = f.merge(&leaf)
 	}
 	if leaf.inPlace || len(f.together) > 1 {
-		s.writeLeaf(one.part, &leaf, between)
+		s.writeLeaf(one.node, &leaf, inMiddle)
 	}
 	for _, c := range f.together[1:] {
-		s.freePart(c.part)
+		s.freeNode(c.node)
 	}
 	f.children, f.together, f.size = append(f.children, one), f.together[:0], 0
 }
 
-// join gives a run the rows of all leaves that belong together, and returns how many there are.
-func (f *sieve) join(leaf *run) (count uint32) {
+// merge fills leaf with the rows of all leaves in together and returns their number.
+func (f *rangeFilter) merge(leaf *run) (count uint32) {
 	s := f.store
-	joined := append(s.leafScratch[:0], leaf.data[:groupedBytes]...)
+	merged := append(s.leafScratch[:0], leaf.data[:groupedBytes]...)
 	for group := range groups {
 		for _, c := range f.together {
-			part := f.leaf(&path{leaf: c.part})
+			node := f.leaf(&path{leaf: c.node})
 			from := groupedBytes
 			if group > 0 {
-				from = part.end(group - 1)
+				from = node.end(group - 1)
 			}
-			joined = append(joined, part.data[from:part.end(group)]...)
+			merged = append(merged, node.data[from:node.end(group)]...)
 		}
-		binary.LittleEndian.PutUint16(joined[headBytes+2*group:], uint16(len(joined)))
+		binary.LittleEndian.PutUint16(merged[headBytes+2*group:], uint16(len(merged)))
 	}
 	for _, c := range f.together {
 		count += c.count
 	}
-	s.leafScratch, leaf.data, leaf.inPlace = joined, joined, false
+	s.leafScratch, leaf.data, leaf.inPlace = merged, merged, false
 	leaf.setHead(leaf.head()&^countMask | uint16(count))
 	return count
 }
 
-// removeAll takes the members of a range out of a leaf that finds members, in the same memory.
+// removeAll removes the members in a range from a leaf of the member index, in place.
 func (r *run) removeAll(gone *memberRange) {
 	to, at, count := groupedBytes, groupedBytes, 0
 	for group := range groups {

@@ -5,28 +5,33 @@ import (
 	"slices"
 )
 
-// A run is rows of elements, packed one behind the other. A small collection is one run, a large one is a tree of them.
+// A run is a packed sequence of rows. A small collection is one run, and a large one a tree of
+// runs.
 //
 //	 0        2                 18
-//	┌────────┬─────────────────┬────────────────────────────────────────┐      ┌──────┬──────┐
-//	│ head   │ ends of groups  │ row │ row │ row │ …                    │      │ code │ data │      list, set
-//	│ 2 B    │ 8 × 2 B, if it  │                                        │      ├──────┼──────┼──────┬──────┐
-//	│        │ is grouped      │                                        │      │ code │ code │ data │ data │
-//	└────────┴─────────────────┴────────────────────────────────────────┘      └──────┴──────┴──────┴──────┘
-//	head: count of rows (12 bits), something lies outside,                      hash: field, value. sorted set: member, score
-//	      grouped, the rows have two elements, all are integers
+//	┌────────┬─────────────────┬─────────────────────┐
+//	│ head   │ group ends      │ row │ row │ row │ … │
+//	│ 2 B    │ 8 × 2 B, only   │                     │
+//	│        │ if grouped      │                     │
+//	└────────┴─────────────────┴─────────────────────┘
 //
-// The rows of a list are in the order of their positions, those of a sorted set in that of (score, member). Those of a hash or a
-// set are found by walking. A long walk is shortened by groups: a row is in group g = hash mod 8, and ends[g] is where that ends.
-// Below that length the order is that in which the elements came, as clients know it from Redis.
+//	head   row count (12 bits), flagExternal, flagGrouped, flagPairs, flagIntegers
+//	row    code │ data                    list, set
+//	       code │ code │ data │ data      hash (field, value), sorted set (member, score)
+//
+// List rows are ordered by position, and sorted set rows by (score, member). Hashes and sets are
+// searched linearly. To shorten the search, a long run is partitioned into eight groups by hash mod
+// 8, and the offset of each group's end is stored. A short run keeps insertion order, which clients
+// expect from Redis.
 type run struct {
 	store *store
 	kind  Type
-	// inPlace says that data are those of a leaf itself, and their room that of its block: see tree.edit. countBefore is how many rows the leaf had.
-	inPlace     bool
+	// inPlace is set if data aliases a block and may grow into its slack; see tree.edit.
+	inPlace bool
+	// countBefore is the leaf's row count before the edit.
 	countBefore uint16
-	// ofEntry says that the same is so with an entry.
-	// Invariant: no text of an entry that is changed in place lies outside.
+	// ofEntry is set if that block is an entry rather than a leaf. An entry that is edited in place
+	// has no external strings.
 	ofEntry bool
 	data    []byte
 }
@@ -36,14 +41,14 @@ const (
 	groups       = 8
 	groupedBytes = headBytes + 2*groups
 
-	countMask   = 1<<12 - 1
-	flagOutside = 1 << 12
-	flagGrouped = 1 << 13
-	flagPairs   = 1 << 14
-	// flagIntegers is that of a set of integers only.
+	countMask    = 1<<12 - 1
+	flagExternal = 1 << 12
+	flagGrouped  = 1 << 13
+	flagPairs    = 1 << 14
+	// flagIntegers marks a set that holds only integers; see run_integers.go.
 	flagIntegers = 1 << 15
 
-	// A run of more rows than groupedAbove is grouped, one of fewer than groupedFrom is not any more.
+	// A run becomes grouped above groupedAbove rows, and ungrouped below groupedFrom.
 	groupedAbove = 32
 	groupedFrom  = 16
 )
@@ -54,7 +59,7 @@ func (t Type) isPair() bool { return t >= Hash }
 // isHashed reports whether the rows of a type are found by their hash.
 func (t Type) isHashed() bool { return t == Hash || t == PlainSet }
 
-// clear makes the run one without rows, in the same memory.
+// clear empties the run and keeps its memory.
 func (r *run) clear() {
 	head := uint16(0)
 	if r.kind.isPair() {
@@ -69,9 +74,9 @@ func (r *run) head() uint16        { return binary.LittleEndian.Uint16(r.data) }
 func (r *run) setHead(head uint16) { binary.LittleEndian.PutUint16(r.data, head) }
 func (r *run) count() int          { return int(r.head() & countMask) }
 func (r *run) grouped() bool       { return r.head()&flagGrouped != 0 }
-func (r *run) hasOutside() bool    { return r.head()&flagOutside != 0 }
+func (r *run) hasExternal() bool   { return r.head()&flagExternal != 0 }
 
-// start returns where the first row is.
+// start returns the offset of the first row.
 func (r *run) start() int {
 	if r.grouped() {
 		return groupedBytes
@@ -89,7 +94,7 @@ func (r *run) setEnd(group, end int) {
 
 func groupOf(hash uint64) int { return int(hash % groups) }
 
-// span returns where the rows with a hash are, if there are any.
+// span returns the range of offsets to search for an element with the given hash.
 func (r *run) span(hash uint64) (from, to int) {
 	if !r.grouped() {
 		return headBytes, len(r.data)
@@ -102,10 +107,11 @@ func (r *run) span(hash uint64) (from, to int) {
 	return from, r.end(group)
 }
 
-// row is where the parts of a row are in its run.
+// row holds the offsets and codes of a row within its run.
 type row struct {
 	at, next int
-	// codes and data are those of the element and of the second one, if there is one.
+	// code and data describe the first element; secondCode and secondData describe the second, if
+	// any.
 	code, secondCode uint8
 	data, secondData int
 }
@@ -124,20 +130,21 @@ func (r *run) row(at int) row {
 	}
 }
 
-// element returns the element of a row: a field, a member, or an element of a list.
+// element returns a row's first element: a field, member or list element.
 func (r *run) element(w *row) cell { return r.store.cellAt(w.code, r.data, w.data) }
 
 // second returns the value of a field, or the score of a member.
 func (r *run) second(w *row) cell { return r.store.cellAt(w.secondCode, r.data, w.secondData) }
 
-// find returns the row of an element. The hash is that of the element if the run is grouped.
+// find returns the row of an element. hash is used only if the run is grouped.
 func (r *run) find(c *cell, hash uint64) (row, bool) {
 	if r.head()&flagIntegers != 0 {
 		return r.findInteger(c)
 	}
 	at, to := r.span(hash)
 	data, pairs := r.data[:to], r.kind.isPair()
-	// Elements of one collection tend to differ at their ends, so that of a text is compared first.
+	// Compare a string's last byte first, because the elements of a collection tend to share a
+	// prefix.
 	last, isText := byte(0), c.code > 0 && c.code <= maxShortText
 	if isText {
 		last = c.text[len(c.text)-1]
@@ -165,8 +172,9 @@ func (r *run) find(c *cell, hash uint64) (row, bool) {
 	return row{}, false
 }
 
-// pairOf returns the offset of the row, from at on, of which the first of two elements is a short text, or the end. Most of what is done with small
-// hashes and sorted sets is this walk.
+// pairOf searches a run of pairs, from offset at, for the row whose first element is the short
+// string text. It returns the row's offset, or len(data). This is the hot loop for small hashes and
+// sorted sets.
 func pairOf(data []byte, at int, text []byte) int {
 	size, last := uint8(len(text)), text[len(text)-1]
 	for at+1 < len(data) {
@@ -185,7 +193,7 @@ func pairOf(data []byte, at int, text []byte) int {
 	return len(data)
 }
 
-// skip returns the row with a number. There must be one.
+// skip returns the row at index number, which must be in range.
 func (r *run) skip(number int) row {
 	w := r.row(r.start())
 	for ; number > 0; number-- {
@@ -194,7 +202,8 @@ func (r *run) skip(number int) row {
 	return w
 }
 
-// offset returns where the row with a number is, or would be behind the last one.
+// offset returns the offset of the row at index number, or the run's length if number is the row
+// count.
 func (r *run) offset(number int) int {
 	if number == r.count() {
 		return len(r.data)
@@ -214,28 +223,28 @@ func appendRow(dst []byte, kind Type, first, second *cell) []byte {
 	return second.appendData(first.appendData(append(dst, first.code, second.code)))
 }
 
-// putOutside finds a place for a text that is too long for a run.
-func (s *store) putOutside(c *cell) {
-	if c.code == codeOutside {
-		number := s.outside.add()
-		s.outside.setValue(number, c.text)
+// storeExternal stores c's string externally if it is too long for a run, and sets c's index.
+func (s *store) storeExternal(c *cell) {
+	if c.code == codeExternal {
+		number := s.external.add()
+		s.external.setValue(number, c.text)
 		s.elementBytes += int64(len(c.text))
 		c.number = uint64(number)
 	}
 }
 
-// releaseOutside forgets a text outside that no row has any more.
-func (s *store) releaseOutside(number uint32) {
-	s.elementBytes -= s.outside.at(number).length()
-	s.outside.release(number)
+// releaseExternal frees an external string that no row refers to any more.
+func (s *store) releaseExternal(number uint32) {
+	s.elementBytes -= s.external.at(number).length()
+	s.external.release(number)
 }
 
-// splice puts rows, which may be none, in the place of those between two offsets. The hash is that of the elements if the run is grouped;
-// rows of several groups cannot be replaced at once. count is by how much the number of rows changes.
+// splice replaces the bytes between two offsets with rows, which may be empty. count is the change
+// in the number of rows. In a grouped run, all affected rows must belong to the group of hash.
 func (r *run) splice(from, to int, rows []byte, count int, hash uint64) {
 	before, change := len(r.data), len(rows)-(to-from)
 	if before+change > cap(r.data) {
-		r.leavePlace(change)
+		r.copyOut(change)
 		r.data = slices.Grow(r.data, change)
 	}
 	r.data = r.data[:before+max(change, 0)]
@@ -250,21 +259,22 @@ func (r *run) splice(from, to int, rows []byte, count int, hash uint64) {
 	r.setHead(r.head() + uint16(count))
 }
 
-// noteOutside marks a run that gets rows with texts outside. The mark stays until there are no rows.
-func (r *run) noteOutside(first, second *cell) {
-	if first.code == codeOutside || r.kind.isPair() && second.code == codeOutside {
-		r.markOutside()
+// markIfExternal sets flagExternal if a new row has an external string. The flag stays set until
+// the run is cleared.
+func (r *run) markIfExternal(first, second *cell) {
+	if first.code == codeExternal || r.kind.isPair() && second.code == codeExternal {
+		r.markExternal()
 	}
 }
 
-func (r *run) markOutside() {
+func (r *run) markExternal() {
 	if r.ofEntry {
-		r.leavePlace(0)
+		r.copyOut(0)
 	}
-	r.setHead(r.head() | flagOutside)
+	r.setHead(r.head() | flagExternal)
 }
 
-// regroup gives a run of a hash or set groups, or takes them away, as its length asks for.
+// regroup groups or ungroups the run of a hash or set, according to its row count.
 func (r *run) regroup() {
 	if !r.kind.isHashed() || r.head()&flagIntegers != 0 {
 		return
@@ -279,7 +289,7 @@ func (r *run) regroup() {
 	}
 }
 
-// inGroups returns the same rows in groups.
+// inGroups returns a grouped copy of the run.
 func (r *run) inGroups() []byte {
 	members := r.store.groupNumbers[:0]
 	for at := r.start(); at < len(r.data); {
@@ -305,27 +315,27 @@ func (r *run) inGroups() []byte {
 	return grouped
 }
 
-// releaseTexts forgets all texts of a run that lie outside.
+// releaseTexts frees all external strings of a run.
 func (s *store) releaseTexts(data []byte) {
 	r := run{store: s, kind: List, data: data}
 	if r.head()&flagPairs != 0 {
 		r.kind = Hash
 	}
-	r.outsideTexts(s.releaseOutside)
+	r.externalTexts(s.releaseExternal)
 }
 
-// outsideTexts calls visit with the number of each text that lies outside.
-func (r *run) outsideTexts(visit func(number uint32)) {
-	if !r.hasOutside() {
+// externalTexts calls visit with the index of each external string.
+func (r *run) externalTexts(visit func(number uint32)) {
+	if !r.hasExternal() {
 		return
 	}
 	for at := r.start(); at < len(r.data); {
 		w := r.row(at)
-		if w.code == codeOutside {
-			visit(uint32(readNumber(codeOutside, r.data, w.data)))
+		if w.code == codeExternal {
+			visit(uint32(readNumber(codeExternal, r.data, w.data)))
 		}
-		if r.kind.isPair() && w.secondCode == codeOutside {
-			visit(uint32(readNumber(codeOutside, r.data, w.secondData)))
+		if r.kind.isPair() && w.secondCode == codeExternal {
+			visit(uint32(readNumber(codeExternal, r.data, w.secondData)))
 		}
 		at = w.next
 	}

@@ -2,17 +2,19 @@ package keyspace
 
 import "sort"
 
-// A run of a set that has had integers only has them in ascending order, and all of the same size, so that they are found by halves:
+// A set that has only ever held integers stores them in ascending order and at a single width, like
+// a Redis intset, so that lookups can use binary search:
 //
 //	head │ code │ integer │ code │ integer │ …
 //
-// So an integer may take more bytes here than its own code says. The first member that is no integer ends that, and so does a tree; it does not
-// come back.
+// An integer may therefore be wider than its canonical encoding. The set leaves this format for
+// good when it gets a member that is not an integer, or becomes a tree.
 
 // integerRow returns the size of a row, which is the same for all.
 func (r *run) integerRow() int { return 1 + int(dataSizes[r.data[headBytes]]) }
 
-// findInteger returns the row of an integer, or where it belongs.
+// findInteger returns the row of an integer or, if there is none, the position at which to insert
+// it.
 func (r *run) findInteger(c *cell) (w row, found bool) {
 	if c.code < codeSmallInteger || c.code >= codeScore {
 		return row{}, false
@@ -29,9 +31,9 @@ func (r *run) findInteger(c *cell) (w row, found bool) {
 	return w, readNumber(w.code, r.data, w.data) == c.number
 }
 
-// setInteger puts an integer into the run, and returns by how much the number of rows changes.
+// setInteger adds an integer to the run and returns the change in the number of rows.
 func (r *run) setInteger(c *cell) int {
-	wide := max(c.code, codeInteger) // those without data have their own size otherwise
+	wide := max(c.code, codeInteger) // the codes without data cannot represent a common width
 	if r.count() > 0 {
 		if wide <= r.data[headBytes] {
 			wide = r.data[headBytes]
@@ -56,9 +58,9 @@ func (r *run) insertInteger(at int, c *cell, code uint8) {
 	r.splice(at, at, s.rowScratch, 1, 0)
 }
 
-// recode writes all integers with a code, or each with its own if that is 0.
+// recode re-encodes all integers with the given code, or canonically if code is 0.
 func (r *run) recode(code uint8) {
-	if r.count() == 0 { // as in each new set of texts, which keeps its memory so
+	if r.count() == 0 { // avoid an allocation for every new set of strings
 		return
 	}
 	recoded := make([]byte, headBytes, 2*len(r.data))
@@ -75,7 +77,7 @@ func (r *run) recode(code uint8) {
 	r.data, r.inPlace = recoded, false
 }
 
-// endIntegers makes the run one that takes any text.
+// endIntegers converts the run to the general format, which accepts any string.
 func (r *run) endIntegers() {
 	if r.head()&flagIntegers != 0 {
 		r.recode(0)

@@ -6,35 +6,39 @@ import (
 	"github.com/ember-cluster/ember/core/slots"
 )
 
-// A scan cursor is a position in the order of all keys: the slot, then the leading bits of the hash.
+// A scan cursor is a position in the order of all keys: the slot, then the leading bits of the
+// hash.
 //
 //	52       39 38                                 0
 //	┌──────────┬────────────────────────────────────┐
 //	│ slot     │ leading 39 bits of the hash        │    0 is the start, and also the end
 //	└──────────┴────────────────────────────────────┘
 //
-// Keys that agree in both are never split between two calls: a cursor could not tell them apart.
+// Keys with the same position are always returned by the same call, because a cursor cannot
+// distinguish them.
 const (
-	// CursorBits is how long a cursor is at most, of SCAN and of its kin within a key. Many clients keep it in a signed integer, or in a
-	// floating-point number as JavaScript and Lua have them, which are exact up to 2⁵³ only.
+	// CursorBits is the width of a cursor of SCAN, HSCAN, SSCAN and ZSCAN. Many clients store
+	// cursors in a signed integer or, as in JavaScript and Lua, in a float64, which is exact only
+	// up to 2⁵³.
 	CursorBits   = 53
 	slotBits     = 14
 	positionBits = CursorBits - slotBits
-	// restBits is how many bits of the hash a cursor does not have.
+	// restBits is the number of low hash bits that a cursor omits.
 	restBits = hashWidth - positionBits
 )
 
-const _ = -uint(slots.Count - 1<<slotBits) // fails to compile unless a cursor has a bit for each bit of a slot
+const _ = -uint(slots.Count - 1<<slotBits) // fails to compile unless slotBits matches slots.Count
 
-// Scan visits the keys from a cursor on, expired ones included, and returns the cursor at which to go on, 0 at the end.
-// It visits about limit keys, at least one if there is any, and more only to finish keys of the same position. Any
-// number is taken for a cursor: the next one is greater or 0, so a scan ends wherever it began.
+// Scan visits keys from cursor on, including expired ones, and returns the next cursor, or 0 at the
+// end. It visits at least one key if any remain, and exceeds limit only to finish the keys with the
+// same position. Any number is a valid cursor: the next cursor is always greater or 0, so every
+// scan terminates.
 //
-// A key that is there from the scan's start to its end is visited exactly once; one that comes or goes meanwhile, at
-// most once if it does so once. The visit must not change the Space.
+// A key that exists throughout the scan is visited exactly once. A key that is added or removed
+// once during the scan is visited at most once. visit must not modify the Space.
 func (s *Space) Scan(cursor uint64, limit int, visit func(key []byte, value Value)) (next uint64) {
 	if cursor>>CursorBits != 0 {
-		return 0 // no scan has given it out
+		return 0 // Scan never returns such a cursor
 	}
 	limit = max(limit, 1)
 	from := cursor << restBits
@@ -72,11 +76,11 @@ func makeCursor(slot slots.Slot, hash uint64) uint64 {
 	return uint64(slot)<<positionBits | hash>>restBits
 }
 
-// scan visits the keys whose hash is at least from, up to limit of them. It reports the hash at which it stopped, or
-// how much of the limit is left at the end of the table.
+// scan visits about limit keys of t whose hash is at least from. It returns the hash at which it
+// stopped or, if it reached the end of the table, the unused part of limit.
 func (s *store) scan(t *table, from uint64, limit int, visit func([]byte, Value)) (left int, next uint64, stopped bool) {
 	var position uint64
-	s.walk(&t.array, 0, from, func(e hashed) bool {
+	s.walk(&t.segment, 0, from, func(e hashedRef) bool {
 		if limit == 0 && e.hash>>restBits != position {
 			next, stopped = e.hash, true
 			return false
@@ -89,15 +93,15 @@ func (s *store) scan(t *table, from uint64, limit int, visit func([]byte, Value)
 	return limit, next, stopped
 }
 
-// Keys returns up to limit keys of a slot in order, expired ones included. The caller must not change the Space
-// before it has finished.
+// Keys iterates over up to limit keys of a slot in order, including expired ones. The Space must
+// not be modified during the iteration.
 func (s *Space) Keys(slot slots.Slot, limit int) iter.Seq[[]byte] {
 	return func(yield func([]byte) bool) {
 		t := s.tables[slot]
 		if t == nil || limit <= 0 {
 			return
 		}
-		s.store.walk(&t.array, 0, 0, func(e hashed) bool {
+		s.store.walk(&t.segment, 0, 0, func(e hashedRef) bool {
 			limit--
 			return yield(s.store.key(e.ref)) && limit > 0
 		})

@@ -8,8 +8,9 @@ import (
 // hashKey is the secret of a keyed hash.
 type hashKey struct{ first, second uint64 }
 
-// sum returns SipHash-1-3 of data: one round per eight bytes, three to finish. It is the variant that hash tables
-// use (Rust, Ruby, Python); SipHash-2-4 has the greater margin that a message authentication code needs.
+// sum returns the SipHash-1-3 of data: one round per eight bytes and three final rounds. Rust, Ruby
+// and Python use this variant for hash tables. Only a MAC needs the larger security margin of
+// SipHash-2-4.
 func (k hashKey) sum(data []byte) uint64 {
 	// The secret is mixed into the constant "somepseudorandomlygeneratedbytes".
 	v0, v1 := k.first^0x736f6d6570736575, k.second^0x646f72616e646f6d
@@ -23,7 +24,7 @@ func (k hashKey) sum(data []byte) uint64 {
 	}
 	last := uint64(len(data)) << 56
 	if i < len(data) {
-		last |= restOf(data)
+		last |= tailBytes(data)
 	}
 	v3 ^= last
 	v0, v1, v2, v3 = sipRound(v0, v1, v2, v3)
@@ -35,10 +36,10 @@ func (k hashKey) sum(data []byte) uint64 {
 	return v0 ^ v1 ^ v2 ^ v3
 }
 
-// restOf returns the bytes behind the last whole word, of which there are some.
-func restOf(data []byte) (rest uint64) {
+// tailBytes returns the bytes after the last whole word. There must be at least one.
+func tailBytes(data []byte) (rest uint64) {
 	count := uint(len(data) & 7)
-	if len(data) >= 8 { // from a word that overlaps the one before
+	if len(data) >= 8 { // load a word that overlaps the previous one
 		return binary.LittleEndian.Uint64(data[len(data)-8:]) >> (64 - 8*count)
 	}
 	for i, b := range data {
@@ -47,7 +48,8 @@ func restOf(data []byte) (rest uint64) {
 	return rest
 }
 
-// sipRound stirs the four words of SipHash's state. It is small enough to be inlined, so that they stay in registers.
+// sipRound is one round of SipHash. It is small enough to be inlined, which keeps the state in
+// registers.
 func sipRound(v0, v1, v2, v3 uint64) (uint64, uint64, uint64, uint64) {
 	v0 += v1
 	v1 = bits.RotateLeft64(v1, 13) ^ v0

@@ -51,9 +51,9 @@ func naiveSipHash(compression, finalization int, k hashKey, data []byte) uint64 
 func TestSipHashVectors(t *testing.T) {
 	k := hashKey{first: 0x0706050403020100, second: 0x0f0e0d0c0b0a0908}
 	message := []byte{0, 1, 2, 3, 4, 5, 6, 7, 8, 9, 10, 11, 12, 13, 14}
-	// The example of the paper's appendix shows that the twin is right.
+	// The example in the paper's appendix validates naiveSipHash.
 	if got := naiveSipHash(2, 4, k, message); got != 0xa129ca6149be45e5 {
-		t.Fatalf("the twin's SipHash-2-4 of the paper's message is %#x", got)
+		t.Fatalf("naive SipHash-2-4 of the paper's message is %#x", got)
 	}
 	// A change of these numbers changes the order of keys in every recorded history.
 	if got := k.sum(nil); got != 0xabac0158050fc4dc {

@@ -12,9 +12,9 @@ import (
 
 // Space is the data of one node. It is not safe for concurrent use.
 type Space struct {
-	// tables are the slots that hold a key, nil for the others. Invariant: no table is empty.
+	// tables holds each slot's table, or nil if the slot is empty. No table is empty.
 	tables [slots.Count]*table
-	// directory is nil until there are directoryKeys keys: manyKeys, but in tests.
+	// directory is nil until the Space has directoryKeys keys. That is manyKeys, except in tests.
 	directory     *directory
 	directoryKeys int
 	// occupied is the set of slots that have a table.
@@ -23,30 +23,30 @@ type Space struct {
 	expiry   expiryIndex
 	window   window
 	access   access
-	expectation
+	sizeHint
 	eviction Eviction
-	// candidates are the keys that eviction has seen and not chosen yet.
+	// candidates is the eviction pool.
 	candidates candidates
 	population population
-	// dropped are the tables of slots that were emptied as a whole. Their entries are freed bit by bit.
+	// dropped holds the segments of flushed slots, whose entries await lazy freeing.
 	dropped []dropped
-	// droppedExpiring is how many of these entries are in the expiry index.
+	// droppedExpiring counts the entries in dropped that are still in the expiry index.
 	droppedExpiring int
-	// bytes is the sum of the footprints of all entries in tables, tableBytes the memory of the tables, the dropped ones
-	// included.
+	// bytes is the total footprint of the entries in tables. tableBytes is the size of the tables,
+	// including dropped ones.
 	bytes, tableBytes int64
-	// hidden are slots whose keys are not for clients: see Hide.
+	// hidden is the set of slots that clients must not see; see Hide.
 	hidden slots.Set
-	// cursors copy the data elsewhere. They are told what they cannot see from where they are.
+	// cursors lists the open copy cursors, which Apply notifies of some mutations.
 	cursors []*CopyCursor
-	// libraries are those of functions, in the form of an RDB file, nil if there never were any.
+	// libraries holds the function libraries in RDB format, or nil if they were never set.
 	libraries []byte
-	// nextChecked is where Check goes on to look for tables that should not be there.
+	// nextChecked is the slot at which checkEmpty continues.
 	nextChecked slots.Slot
 }
 
-// New returns an empty Space. The seed decides the order of the keys within a slot; it should be secret where
-// clients are not trusted, and need not be the same on every node.
+// New returns an empty Space. The seed determines the order of keys within a slot. It should be
+// secret if clients are untrusted, and may differ between nodes.
 func New(hashSeed uint64) *Space {
 	source := random.New(hashSeed)
 	s := &Space{store: newStore(hashKey{first: source.Uint64(), second: source.Uint64()}), directoryKeys: manyKeys}
@@ -55,19 +55,22 @@ func New(hashSeed uint64) *Space {
 	return s
 }
 
-// SetMarks says where rare paths are counted; nil: nowhere.
+// SetMarks sets the coverage counters for rare code paths. set may be nil.
 func (s *Space) SetMarks(set *marks.Set) { s.store.marks = set }
 
-// SetTableHomes has tables divide as soon as they need more than so many homes, of some ten keys each: at most MaxTableHomes, which is
-// usual. It is for an empty Space, and changes no result.
+// SetTableHomes makes a table segment split when it needs more than the given number of home
+// buckets, each of which holds about ten keys. The default and maximum is MaxTableHomes. Tests
+// lower it to exercise splits with few keys. The Space must be empty. It does not affect results.
 func (s *Space) SetTableHomes(homes int) { s.store.maxHomes = homes }
 
-// SetChunkUnits has keys lie in pieces of memory of so many units of 16 bytes, from MinChunkUnits to MaxChunkUnits, which is usual: in small
-// ones gaps are closed though there are not many keys. It is for an empty Space, and changes no result.
+// SetChunkUnits sets the size of the arena's chunks in 16-byte units, from MinChunkUnits to the
+// default, MaxChunkUnits. Tests lower it to exercise compaction with few keys. The Space must be
+// empty. It does not affect results.
 func (s *Space) SetChunkUnits(units int) { s.store.arena.limit = uint32(units) }
 
-// SetSmallCollections has collections become trees at some ten elements, with leaves of as many and inner nodes of four children. It is for an empty Space, and changes
-// no result but the order of those that have none.
+// SetSmallCollections makes collections become trees at about ten elements, with leaves of that
+// size and four children per inner node. It is for tests. The Space must be empty. It affects no
+// results except the order of unordered collections.
 func (s *Space) SetSmallCollections() { s.store.collectionSizes = smallSizes }
 
 // The bounds of SetChunkUnits.
@@ -76,12 +79,13 @@ const (
 	MaxChunkUnits = chunkUnits
 )
 
-// OnAllocation has a function told of each large piece of memory that entries will lie in, before it is used. It may look at
-// where the memory is, but not into it.
+// OnAllocation registers a function that is called with each new full-size arena chunk before the
+// chunk is used. The function may use the chunk's address, but must not access its content.
 func (s *Space) OnAllocation(allocated func(chunk []byte)) { s.store.arena.allocated = allocated }
 
-// Lookup returns the value of a key of a slot. A key whose time has passed at the wall time (Unix milliseconds) is
-// reported absent. The caller that owns the slot then deletes it by an effect; Expired or Peek tells.
+// Lookup returns the value of a key. It reports a key that has expired at the wall time, in Unix
+// milliseconds, as absent. The slot's owner can detect that case with Expired or Peek, and should
+// then delete the key with a mutation.
 func (s *Space) Lookup(slot slots.Slot, key []byte, wall int64) (Value, bool) {
 	value, ok := s.Peek(slot, key)
 	if !ok || value.Expired(wall) {
@@ -90,13 +94,13 @@ func (s *Space) Lookup(slot slots.Slot, key []byte, wall int64) (Value, bool) {
 	return value, true
 }
 
-// Expired reports whether a key is there but past its time.
+// Expired reports whether a key is still stored but has expired.
 func (s *Space) Expired(slot slots.Slot, key []byte, wall int64) bool {
 	value, ok := s.Peek(slot, key)
 	return ok && value.Expired(wall)
 }
 
-// Peek returns the value of a key, also of one whose time has passed.
+// Peek returns the value of a key, even if it has expired.
 func (s *Space) Peek(slot slots.Slot, key []byte) (Value, bool) {
 	_, p, found := s.find(slot, key)
 	if !found {
@@ -119,7 +123,7 @@ func (s *Space) Count(slot slots.Slot) int {
 	return 0
 }
 
-// SlotBytes returns the part of Bytes that the keys of a slot take.
+// SlotBytes returns a slot's share of Bytes.
 func (s *Space) SlotBytes(slot slots.Slot) int64 {
 	if t := s.tables[slot]; t != nil {
 		return t.bytes
@@ -130,33 +134,35 @@ func (s *Space) SlotBytes(slot slots.Slot) int64 {
 // Occupied returns the slots that hold a key.
 func (s *Space) Occupied() slots.Set { return s.occupied }
 
-// Bytes returns the memory that the keys and values take: their blocks, what lies outside of those, and their places in
-// the expiry index. But for large collections, whose parts have room to grow, it depends on the content only, not on history; Memory
-// tells of tables and unused room too.
+// Bytes returns the memory used by keys and values: their blocks, external data and expiry items.
+// It depends only on the content, not on history, except for the slack in large collections. Memory
+// also covers tables and unused space.
 func (s *Space) Bytes() int64 { return s.bytes }
 
-// NextExpiry returns a wall time (Unix milliseconds) before which Due has no key, if it may ever have one. It is the first at which
-// it has one, unless there is Work or that key has been given a later time: then Due finds that out.
+// NextExpiry returns a wall time, in Unix milliseconds, before which Expirations yields nothing. It
+// returns false if no key will ever expire. Expirations yields a key at that time, unless Working
+// is true or the key's expiry time was extended.
 func (s *Space) NextExpiry() (wall int64, ok bool) {
 	item, ok := s.expiry.earliest()
-	// A key lives through the millisecond of its expiry time, and the last one does not end.
+	// A key expires after the millisecond of its expiry time, so MaxInt64 never expires.
 	if !ok || item.at == math.MaxInt64 {
 		return 0, false
 	}
 	return item.at + 1, true
 }
 
-// Due returns Delete effects, one at a time, for the keys whose time has passed, in the order of (time, slot, key), and Remove effects for fields
-// of hashes. The caller applies each before it asks for the next; one that it does not apply ends the walk. The effect's key is valid until the
-// next one is asked for, unlike what a Space lends otherwise. While there is Work, none is due.
+// Expirations implements active expiry. It yields a Delete for each expired key and a Remove for
+// expired hash fields, in (time, slot, key) order. The caller must apply each mutation before it
+// continues; otherwise the iteration stops. Unlike borrowed data, the mutation's key survives Apply
+// and is valid until the next iteration. Nothing is yielded while Working is true.
 //
-// At most limit keys and fields are looked at, among them those which have been given a later time since they were last: if NextExpiry
-// is not after the wall time then, there may be more.
-func (s *Space) Due(wall int64, limit int) iter.Seq[Effect] {
-	return func(yield func(Effect) bool) {
+// Expirations examines at most limit keys and fields, including keys whose expiry time turns out to
+// have been extended. More may remain if NextExpiry is then still at or before wall.
+func (s *Space) Expirations(wall int64, limit int) iter.Seq[Mutation] {
+	return func(yield func(Mutation) bool) {
 		var last []byte
 		first := true
-		lastFields := 0 // how many fields of that hash were to end
+		lastFields := 0 // the number of expiring fields in the previous key
 		for ; limit > 0; limit-- {
 			if s.Working() {
 				return
@@ -166,10 +172,10 @@ func (s *Space) Due(wall int64, limit int) iter.Seq[Effect] {
 				return
 			}
 			if s.hidden.Contains(item.slot) {
-				s.expiry.postpone(wall + hiddenPause)
+				s.expiry.postpone(wall + hiddenExpiryDelay)
 				continue
 			}
-			if s.expiry.putRight() {
+			if s.expiry.refreshFront() {
 				continue
 			}
 			value, fields := s.store.value(item.ref), 0
@@ -183,22 +189,22 @@ func (s *Space) Due(wall int64, limit int) iter.Seq[Effect] {
 			}
 			first, lastFields = false, fields
 			last = append(last[:0], key...)
-			effect := Effect{Kind: Delete, Slot: item.slot, Key: last}
+			mutation := Mutation{Kind: Delete, Slot: item.slot, Key: last}
 			if fields > 0 {
-				effect, _ = value.removeEnded(item.slot, last, wall, limit)
-				limit -= effect.Elements() - 1
+				mutation, _ = value.removeExpiredFields(item.slot, last, wall, limit)
+				limit -= mutation.Elements() - 1
 			}
-			if !yield(effect) {
+			if !yield(mutation) {
 				return
 			}
 		}
 	}
 }
 
-// Libraries returns what SetLibraries has said last. It is lent until the next one.
+// Libraries returns the Value of the last SetLibraries. It is valid until the next one.
 func (s *Space) Libraries() []byte { return s.libraries }
 
-// Detach returns a Space that has all keys, and leaves this one empty.
+// Detach moves all keys into a new Space and leaves s empty.
 func (s *Space) Detach() *Space {
 	detached := *s
 	detached.expiry.store, detached.cursors = &detached.store, nil
@@ -206,7 +212,8 @@ func (s *Space) Detach() *Space {
 	return &detached
 }
 
-// Attach gives the Space the keys that Detach has taken from it, in the place of those that it has. Whatever else was said to it since counts.
+// Attach replaces s's keys with those of a Space returned by Detach. s keeps its current time,
+// eviction settings, hidden slots and cursors.
 func (s *Space) Attach(detached *Space) {
 	access, eviction, hidden, cursors := s.access, s.eviction, s.hidden, s.cursors
 	*s = *detached

@@ -13,11 +13,11 @@ import (
 	"github.com/ember-cluster/ember/core/slots"
 )
 
-func set(key, value string, expireAt int64) Effect {
-	return Effect{Kind: Set, Slot: slots.Of([]byte(key)), Key: []byte(key), Value: []byte(value), ExpireAt: expireAt}
+func set(key, value string, expireAt int64) Mutation {
+	return Mutation{Kind: Set, Slot: slots.Of([]byte(key)), Key: []byte(key), Value: []byte(value), ExpireAt: expireAt}
 }
 
-// filled returns a Space with keys of one slot and of others, some of which end.
+// filled returns a Space with keys in several slots, some of which expire.
 func filled() *Space {
 	s := New(1)
 	for i := range 40 {
@@ -27,8 +27,8 @@ func filled() *Space {
 	return s
 }
 
-// TestScripts runs the scripts of testdata/scripts. The commands are those of parseEffect, and scan, keys, due and
-// state.
+// TestScripts runs the scripts of testdata/scripts. The commands are those of parseMutation, and
+// scan, keys, due and state.
 func TestScripts(t *testing.T) {
 	datadriven.Walk(t, "testdata/scripts", func(t *testing.T, path string) {
 		space := New(42)
@@ -37,7 +37,7 @@ func TestScripts(t *testing.T) {
 			switch d.Cmd {
 			case "apply":
 				for line := range strings.Lines(d.Input) {
-					space.Apply(parseEffect(t, strings.Fields(line)))
+					space.Apply(parseMutation(t, strings.Fields(line)))
 				}
 			case "scan":
 				var cursor uint64
@@ -51,14 +51,14 @@ func TestScripts(t *testing.T) {
 			case "due":
 				var wall int64
 				d.ScanArgs(t, "wall", &wall)
-				for e := range space.Due(wall, 100) {
+				for e := range space.Expirations(wall, 100) {
 					space.Apply(e)
 					fmt.Fprintln(&out, e)
 				}
 				next, ok := space.NextExpiry()
 				fmt.Fprintln(&out, "next", next, ok)
 			case "state":
-				fmt.Fprintf(&out, "%d keys, %d end, slots %v, %d bytes, digest %#x\n",
+				fmt.Fprintf(&out, "%d keys, %d expiring, slots %v, %d bytes, digest %#x\n",
 					space.Len(), space.Expiring(), space.Occupied(), space.Bytes(), space.Digest())
 			default:
 				t.Fatalf("unknown command %q", d.Cmd)
@@ -71,14 +71,14 @@ func TestScripts(t *testing.T) {
 	})
 }
 
-// parseEffect reads "set key value [expiry]", "append key value", "delete key", "expire key time", "persist key",
-// "flushslot key" or "flushall".
-func parseEffect(t *testing.T, words []string) Effect {
-	kinds := map[string]EffectKind{
+// parseMutation reads "set key value [expiry]", "append key value", "delete key", "expire key
+// time", "persist key", "flushslot key" or "flushall".
+func parseMutation(t *testing.T, words []string) Mutation {
+	kinds := map[string]MutationKind{
 		"set": Set, "append": Append, "delete": Delete, "expire": ExpireAt, "persist": Persist,
 		"flushslot": FlushSlot, "flushall": FlushAll,
 	}
-	e := Effect{Kind: kinds[words[0]]}
+	e := Mutation{Kind: kinds[words[0]]}
 	rest := words[1:]
 	if e.Kind.hasKey() || e.Kind == FlushSlot {
 		e.Key, rest = []byte(rest[0]), rest[1:]
@@ -95,10 +95,11 @@ func parseEffect(t *testing.T, words []string) Effect {
 	return e
 }
 
-// Redis's guarantee does not depend on the hash: keys that a cursor cannot tell apart come in one call.
+// SCAN's guarantee holds even if hashes collide, because one call returns all keys with the same
+// position.
 func TestScanWithEqualHashes(t *testing.T) {
 	s := New(1)
-	s.store.hashBits = 3<<62 | 1 // four positions, each of two hashes that agree in all bits that a cursor has
+	s.store.hashBits = 3<<62 | 1 // four positions with two hashes each
 	slot := slots.Of([]byte("{x}"))
 	position := map[uint64]int{}
 	for i := range 100 {
@@ -125,7 +126,7 @@ func TestScanWithEqualHashes(t *testing.T) {
 	}
 }
 
-// Any number is a cursor, since clients can send any.
+// Any number is a valid cursor, because clients can send any.
 func TestScanFromAnywhere(t *testing.T) {
 	s := filled()
 	for _, cursor := range []uint64{1, 1<<39 - 1, 1 << 39, 12345 << 39, 1<<53 - 1, 1 << 53, math.MaxUint64, 1 << 63} {
@@ -159,31 +160,32 @@ func TestKeysStopAtTheLimit(t *testing.T) {
 	}
 }
 
-// The keys that Due lends stay valid while their effect is applied and logged.
-func TestDueStopsAtAnEffectThatIsNotApplied(t *testing.T) {
+// The keys that Expirations yields stay valid while their mutation is applied and logged.
+func TestExpirationsStopsAtAnUnappliedMutation(t *testing.T) {
 	s := filled()
 	count := 0
-	for range s.Due(math.MaxInt64, 100) {
+	for range s.Expirations(math.MaxInt64, 100) {
 		count++
 	}
 	if count != 1 {
 		t.Errorf("%d effects, want 1", count)
 	}
-	for e := range s.Due(math.MaxInt64, 100) {
+	for e := range s.Expirations(math.MaxInt64, 100) {
 		key := string(e.Key)
 		s.Apply(e)
 		if key != string(e.Key) {
-			t.Errorf("the effect on %s became one on %s", key, e.Key)
+			t.Errorf("the mutation's key changed from %s to %s", key, e.Key)
 		}
 		break
 	}
 	if s.Expiring() != 25 {
-		t.Errorf("%d keys end, want 25 of the 26", s.Expiring())
+		t.Errorf("%d keys expire, want 25 of the 26", s.Expiring())
 	}
 }
 
-// A key that is given another time ends then, whether the index knows of that already or not, and no look at the index takes long.
-func TestKeysAreGivenAnotherTime(t *testing.T) {
+// A key expires at its new time whether or not the index has been refreshed, and each call does
+// bounded work.
+func TestChangingExpiryTimes(t *testing.T) {
 	s := New(1)
 	const keys, perLook = 40, 5
 	expire := func(i int, at int64) { s.Apply(set(fmt.Sprintf("key%02d", i), "v", at)) }
@@ -200,7 +202,7 @@ func TestKeysAreGivenAnotherTime(t *testing.T) {
 	take := func(wall int64) int {
 		looks := 0
 		for next, ok := s.NextExpiry(); ok && next <= wall; next, ok = s.NextExpiry() {
-			for e := range s.Due(wall, perLook) {
+			for e := range s.Expirations(wall, perLook) {
 				got = append(got, string(e.Key))
 				s.Apply(e)
 			}
@@ -216,10 +218,10 @@ func TestKeysAreGivenAnotherTime(t *testing.T) {
 		want = append(want, fmt.Sprintf("key%02d", i))
 	}
 	if looks := take(1999); !slices.Equal(got, want) || looks < keys/perLook {
-		t.Errorf("%d looks found %q, want %q", looks, got, want)
+		t.Errorf("%d calls found %q, want %q", looks, got, want)
 	}
 	if next, _ := s.NextExpiry(); next != 2001 {
-		t.Errorf("the next ends at %d", next)
+		t.Errorf("NextExpiry is %d", next)
 	}
 	want = append(want, "key08")
 	for i := keys - 2; i >= 0; i -= 2 {
@@ -243,22 +245,22 @@ func TestAKeyLivesThroughItsLastMillisecond(t *testing.T) {
 		t.Error("there after its expiry")
 	}
 	wall, _ := s.NextExpiry()
-	for range s.Due(wall-1, 1) {
+	for range s.Expirations(wall-1, 1) {
 		t.Error("due before NextExpiry")
 	}
 	due := 0
-	for range s.Due(wall, 1) {
+	for range s.Expirations(wall, 1) {
 		due++
 	}
 	if due != 1 {
-		t.Error("not due at NextExpiry")
+		t.Error("not expired at NextExpiry")
 	}
 	s.Apply(set("k", "v", math.MaxInt64))
-	for range s.Due(wall, 1) {
-		t.Error("due though it was given another time")
+	for range s.Expirations(wall, 1) {
+		t.Error("expired despite a later expiry time")
 	}
 	if _, ok := s.NextExpiry(); ok {
-		t.Error("the last millisecond there is has a next")
+		t.Error("NextExpiry reports a key that expires at MaxInt64")
 	}
 }
 
@@ -268,11 +270,11 @@ func TestDropSlotForgetsOneSlot(t *testing.T) {
 	s.DropSlot(slot)
 	s.DropSlot(slot)
 	if s.Count(slot) != 0 || s.Len() != 40 || s.Expiring() != 0 || s.Check() != nil {
-		t.Errorf("%d keys there, %d in all, %d end, %v", s.Count(slot), s.Len(), s.Expiring(), s.Check())
+		t.Errorf("%d keys there, %d in all, %d expire, %v", s.Count(slot), s.Len(), s.Expiring(), s.Check())
 	}
 }
 
-// The hot path: what is read, or replaced by something of its size, needs no memory.
+// Reading a value, or replacing it with one of the same size, does not allocate.
 func TestHotPathAllocatesNothing(t *testing.T) {
 	s := filled()
 	key := []byte("key7")
@@ -285,16 +287,16 @@ func TestHotPathAllocatesNothing(t *testing.T) {
 			value, _ := s.Lookup(slot, key, 0)
 			read += len(value.Bytes(&scratch))
 		},
-		"SET": func(i int) { s.Apply(Effect{Kind: Set, Slot: slot, Key: key, Value: values[i%2]}) },
+		"SET": func(i int) { s.Apply(Mutation{Kind: Set, Slot: slot, Key: key, Value: values[i%2]}) },
 		"SET of another size": func(i int) {
-			s.Apply(Effect{Kind: Set, Slot: slot, Key: key, Value: values[i%3]})
+			s.Apply(Mutation{Kind: Set, Slot: slot, Key: key, Value: values[i%3]})
 		},
 		"INCR": func(i int) {
-			s.Apply(Effect{Kind: Set, Slot: slot, Key: key, Value: strconv.AppendInt(scratch[:0], int64(i)<<40, 10)})
+			s.Apply(Mutation{Kind: Set, Slot: slot, Key: key, Value: strconv.AppendInt(scratch[:0], int64(i)<<40, 10)})
 		},
-		"EXPIRE": func(i int) { s.Apply(Effect{Kind: ExpireAt, Slot: slot, Key: key, ExpireAt: int64(i%7 + 1)}) },
+		"EXPIRE": func(i int) { s.Apply(Mutation{Kind: ExpireAt, Slot: slot, Key: key, ExpireAt: int64(i%7 + 1)}) },
 		"EXPIRE and PERSIST": func(i int) {
-			s.Apply(Effect{Kind: ExpireAt + EffectKind(i%2), Slot: slot, Key: key, ExpireAt: int64(1 - i%2)})
+			s.Apply(Mutation{Kind: ExpireAt + MutationKind(i%2), Slot: slot, Key: key, ExpireAt: int64(1 - i%2)})
 		},
 		"a window of commands": func(int) { s.Expect(slot, key); s.Prefetch(); s.EndWindow() },
 	} {
@@ -307,7 +309,7 @@ func TestHotPathAllocatesNothing(t *testing.T) {
 
 func TestDigestsDiffer(t *testing.T) {
 	base := filled().Digest()
-	for name, change := range map[string]Effect{
+	for name, change := range map[string]Mutation{
 		"value":   set("key1", "other", 0),
 		"expiry":  set("key1", "1", 5),
 		"key":     set("new", "", 0),
@@ -328,16 +330,17 @@ func TestDigestsDiffer(t *testing.T) {
 	}
 }
 
-func TestUnknownEffectsPanic(t *testing.T) {
+func TestUnknownMutationsPanic(t *testing.T) {
 	defer func() {
 		if recover() == nil {
-			t.Error("an effect of no kind was applied")
+			t.Error("a mutation of unknown kind was applied")
 		}
 	}()
-	New(1).Apply(Effect{})
+	New(1).Apply(Mutation{})
 }
 
-// The mean is exact within its rounding for few keys and near for many, however late they end.
+// The mean is exact up to rounding for few keys and close for many, even with very late expiry
+// times.
 func TestMeanExpiry(t *testing.T) {
 	s := New(1)
 	if _, ok := s.MeanExpiry(); ok {

@@ -7,17 +7,18 @@ import (
 	"github.com/ember-cluster/ember/core/marks"
 )
 
-// store keeps the entries: their blocks, and what of them lies outside.
+// store owns the memory of all entries: their blocks and their external data.
 type store struct {
 	secret hashKey
-	// hashBits are the bits of the hash that count: all, but in tests of colliding hashes.
+	// hashBits masks every key's hash. Tests clear bits to force collisions.
 	hashBits uint64
-	// maxHomes bounds an array that can be divided: the constant, but where few keys are to meet what many do.
+	// maxHomes is the largest size of a segment that can still be split; see SetTableHomes.
 	maxHomes int
 	arena    arena
-	outside  outsideTable
+	external externalTable
 	collections
-	// touched counts how often an entry was given another place, or looked at to find its place in the order, as part of other work.
+	// touched counts the entries moved or rehashed as a side effect of other operations. Tests use
+	// it to measure work.
 	touched uint64
 	// marks counts rare paths; it may be nil.
 	marks *marks.Set
@@ -30,11 +31,11 @@ func newStore(secret hashKey) store {
 		maxHomes: MaxTableHomes,
 		arena:    arena{limit: chunkUnits},
 
-		collections: collections{collectionSizes: usualSizes},
+		collections: collections{collectionSizes: defaultSizes},
 	}
 }
 
-// reset forgets all entries.
+// reset removes all entries.
 func (s *store) reset() {
 	fresh := arena{limit: s.arena.limit, allocated: s.arena.allocated}
 	*s = store{
@@ -53,35 +54,36 @@ func (s *store) hashAt(ref reference) uint64 { return s.hash(s.key(ref)) }
 func (s *store) key(ref reference) []byte {
 	b := s.arena.at(ref)
 	h := b.header()
-	if h.keyOutside() {
-		return s.outside.at(b.index(h)).key
+	if h.keyExternal() {
+		return s.external.at(b.index(h)).key
 	}
 	return b.inlineKey(h)
 }
 
-// holds reports whether an entry is that of a key.
+// holds reports whether an entry has the given key.
 func (s *store) holds(ref reference, key []byte) bool {
 	h := s.arena.header(ref)
-	if h.keyOutside() {
-		return bytes.Equal(s.outside.at(s.arena.at(ref).index(h)).key, key)
+	if h.keyExternal() {
+		return bytes.Equal(s.external.at(s.arena.at(ref).index(h)).key, key)
 	}
-	return h.keyLength() == len(key) && string(s.arena.part(ref, h.keyOffset(), len(key))) == string(key)
+	return h.keyLength() == len(key) && string(s.arena.slice(ref, h.keyOffset(), len(key))) == string(key)
 }
 
-// value lends an entry's value.
+// value returns an entry's value, borrowed.
 func (s *store) value(ref reference) Value {
 	return Value{store: s, header: s.arena.header(ref), ref: ref}
 }
 
-// footprint returns the bytes that an entry takes: its block, what lies outside, and its place in the expiry index.
+// footprint returns the size in bytes of an entry's block, external data, tree nodes and expiry
+// item.
 func (s *store) footprint(ref reference) int64 {
 	b := s.arena.at(ref)
 	h := b.header()
 	size := int64(h.units()) * unitBytes
-	if h.hasOutside() {
-		size += s.outside.at(b.index(h)).length()
+	if h.hasExternal() {
+		size += s.external.at(b.index(h)).length()
 	}
-	if h.ends() {
+	if h.hasExpiry() {
 		size += expiryItemBytes
 	}
 	if h.kind() != String {
@@ -90,16 +92,17 @@ func (s *store) footprint(ref reference) int64 {
 	return size
 }
 
-// create makes an entry with a header and a key. Its value and its expiry are for the caller to write.
+// create allocates an entry with the given header and key. The caller writes the value and expiry
+// time.
 func (s *store) create(h header, key []byte) reference {
 	ref := s.arena.allocate(h.units())
 	b := s.arena.at(ref)
 	b.setHeader(h)
-	if h.hasOutside() {
-		index := s.outside.add()
+	if h.hasExternal() {
+		index := s.external.add()
 		b.setIndex(h, index)
-		if h.keyOutside() {
-			s.outside.setKey(index, key)
+		if h.keyExternal() {
+			s.external.setKey(index, key)
 			return ref
 		}
 	}
@@ -107,21 +110,22 @@ func (s *store) create(h header, key []byte) reference {
 	return ref
 }
 
-// release frees all that an entry has.
+// release frees an entry and everything that it owns.
 func (s *store) release(ref reference) {
 	b := s.arena.at(ref)
 	h := b.header()
 	if h.kind() != String {
 		s.releaseCollection(b, h)
 	}
-	if h.hasOutside() {
-		s.outside.release(b.index(h))
+	if h.hasExternal() {
+		s.external.release(b.index(h))
 	}
 	s.arena.free(ref, h.units())
 }
 
-// reshape gives an entry another header and moves its parts to where they then belong, into another block if this one is
-// too small. Of the value, it keeps what fits if keep is set. It returns where the entry is now.
+// reshape changes an entry's header and moves its fields to match, reallocating the block if it is
+// too small. If keep is set, it preserves as much of the value as fits. It returns the entry's new
+// reference.
 func (s *store) reshape(ref reference, to header, keep bool) reference {
 	source := s.arena.at(ref)
 	from := source.header()
@@ -129,9 +133,9 @@ func (s *store) reshape(ref reference, to header, keep bool) reference {
 		source.setHeader(to)
 		return ref
 	}
-	due, expireAt, index := 0, source.expireAt(from), s.reindex(source, from, to)
-	if from.ends() {
-		due = source.due()
+	heapIndex, expireAt, index := 0, source.expireAt(from), s.reindex(source, from, to)
+	if from.hasExpiry() {
+		heapIndex = source.heapIndex()
 	}
 	before, after := from.units(), to.units()
 	target := ref
@@ -148,11 +152,11 @@ func (s *store) reshape(ref reference, to header, keep bool) reference {
 		copy(within(destination, to.keyOffset(), kept), within(source, from.keyOffset(), kept))
 	}
 	destination.setHeader(to)
-	if from.ends() && to.ends() {
-		destination.setDue(due)
+	if from.hasExpiry() && to.hasExpiry() {
+		destination.setHeapIndex(heapIndex)
 		destination.setExpireAt(expireAt)
 	}
-	if to.hasOutside() {
+	if to.hasExternal() {
 		destination.setIndex(to, index)
 	}
 	if target == ref {
@@ -163,28 +167,29 @@ func (s *store) reshape(ref reference, to header, keep bool) reference {
 	return target
 }
 
-// reindex sees to the outside parts of an entry whose header changes, and returns their number if there are any.
+// reindex allocates or frees an entry's external data for a change of header, and returns the
+// external index, if any.
 func (s *store) reindex(b block, from, to header) uint32 {
 	switch {
-	case from.hasOutside() && to.hasOutside():
+	case from.hasExternal() && to.hasExternal():
 		index := b.index(from)
-		if to.encoding() != outside {
-			s.outside.dropValue(index)
+		if to.encoding() != external {
+			s.external.dropValue(index)
 		}
 		return index
-	case from.hasOutside():
-		s.outside.release(b.index(from))
-	case to.hasOutside():
-		return s.outside.add()
+	case from.hasExternal():
+		s.external.release(b.index(from))
+	case to.hasExternal():
+		return s.external.add()
 	}
 	return 0
 }
 
-// setText writes the value of an entry whose header is ready for a text of that length.
+// setText writes a string into an entry whose header already has the matching length.
 func (s *store) setText(ref reference, h header, value []byte) {
-	if h.encoding() == outside {
-		s.outside.setValue(s.arena.at(ref).index(h), value)
+	if h.encoding() == external {
+		s.external.setValue(s.arena.at(ref).index(h), value)
 		return
 	}
-	copy(s.arena.part(ref, h.valueOffset(), len(value)), value)
+	copy(s.arena.slice(ref, h.valueOffset(), len(value)), value)
 }

@@ -2,57 +2,59 @@ package keyspace
 
 import "encoding/binary"
 
-// A stream is entries in the order of their IDs, and beside them the groups of consumers that read it. All of it is in dictionaries, so that
-// nothing that grows is one piece:
+// streamMeta is the entry value of a stream. A stream's entries and consumer groups are all stored
+// in dictionaries, so that nothing grows as a single allocation:
 //
-//	entry    header │ key │ root │ last ID │ greatest ID deleted │ entries added │ names of fields
+//	entry    header │ key │ meta │ last ID │ max deleted ID │ entries added │ field names
 //	                        ├──► entries    ID ──► fields and values
 //	                        └──► groups     name ──► last ID, entries read
-//	                                          ├──► consumers    name ──► when seen, when active
-//	                                          │                   └──► pending    ID ──► nothing
-//	                                          └──► pending      ID ──► consumer, when delivered, how often
+//	                                          ├──► consumers  name ──► seen and active times
+//	                                          │                 └──► pending  ID ──► nothing
+//	                                          └──► pending    ID ──► consumer, time, count
 //
-// What was delivered to a consumer and is not acknowledged is pending: both with its group and with the consumer, as each is asked for it.
-// Unlike other collections a stream may be empty: what it knows of IDs outlives its entries.
-type streamRoot struct {
-	// root's top are the entries, members the groups. It begins like that of any large collection.
-	root
+// An entry that was delivered but not acknowledged is pending. It is indexed under both its group
+// and its consumer, because commands query both. Unlike other collections, a stream may be empty,
+// because its IDs must outlive its entries.
+type streamMeta struct {
+	// meta has the same layout as in other large collections. Its root holds the entries, and its
+	// members the groups.
+	meta
 	StreamState
-	// names is the top of the dictionary of names: see StreamEntry.
+	// names is the root of the dictionary of field name lists; see stream_fields.go.
 	names uint32
 }
 
-// StreamState is what a stream knows beside its entries and groups.
+// StreamState is a stream's metadata, apart from its entries and groups.
 type StreamState struct {
-	// LastID is the greatest ID that an entry has had. New ones come behind it.
+	// LastID is the greatest ID ever added. New entries must have a greater one.
 	LastID StreamID
-	// MaxDeletedID is the greatest ID of the entries that were deleted from between others.
+	// MaxDeletedID is the greatest ID deleted individually, as by XDEL.
 	MaxDeletedID StreamID
-	// Added counts the entries that there have ever been.
+	// Added counts all entries ever added.
 	Added uint64
 }
 
 const (
-	namesAt         = rootBytes + 2*idBytes + 8
-	streamRootBytes = namesAt + 4
+	namesAt         = metaBytes + 2*idBytes + 8
+	streamMetaBytes = namesAt + 4
 )
 
-func readStreamRoot(value []byte) streamRoot {
-	return streamRoot{root: readRoot(value), StreamState: StreamState{
-		LastID: getID(value[rootBytes:]), MaxDeletedID: getID(value[rootBytes+idBytes:]),
-		Added: binary.LittleEndian.Uint64(value[rootBytes+2*idBytes:]),
+func readStreamMeta(value []byte) streamMeta {
+	return streamMeta{meta: readMeta(value), StreamState: StreamState{
+		LastID: getID(value[metaBytes:]), MaxDeletedID: getID(value[metaBytes+idBytes:]),
+		Added: binary.LittleEndian.Uint64(value[metaBytes+2*idBytes:]),
 	}, names: binary.LittleEndian.Uint32(value[namesAt:])}
 }
 
-func (r *streamRoot) write(value []byte) {
-	r.root.write(value)
-	putID(value[rootBytes:], r.LastID)
-	putID(value[rootBytes+idBytes:], r.MaxDeletedID)
-	binary.LittleEndian.PutUint64(value[rootBytes+2*idBytes:], r.Added)
+func (r *streamMeta) write(value []byte) {
+	r.meta.write(value)
+	putID(value[metaBytes:], r.LastID)
+	putID(value[metaBytes+idBytes:], r.MaxDeletedID)
+	binary.LittleEndian.PutUint64(value[metaBytes+2*idBytes:], r.Added)
 	binary.LittleEndian.PutUint32(value[namesAt:], r.names)
 }
 
-// UnknownRead is the number of entries that a group has read if that cannot be told.
+// UnknownRead is a group's count of entries read when that cannot be determined.
 const UnknownRead = -1
 
 // groupRecord is the value of a group in the dictionary of groups.
@@ -61,11 +63,11 @@ type groupRecord struct {
 	lastID             StreamID
 	// read is how many entries the group has read, or UnknownRead.
 	read int64
-	// bytes is what the parts and the texts outside take that belong to the group, but for its own row.
+	// bytes is the size of the group's nodes and external strings, excluding its own row.
 	bytes int64
 }
 
-// nestedBytes is where the tops of two trees are in the values of a dictionary that nests.
+// nestedBytes is the size of the two tree roots that start each value of a nesting dictionary.
 const nestedBytes = 8
 
 const groupRecordBytes = nestedBytes + idBytes + 16
@@ -87,10 +89,12 @@ func (g *groupRecord) write(value *[groupRecordBytes]byte) []byte {
 	return value[:]
 }
 
-// consumerRecord is the value of a consumer in its group's dictionary. The second tree of its value is none.
+// consumerRecord is a value in a group's dictionary of consumers. Its second nested tree is always
+// empty.
 type consumerRecord struct {
 	pending uint32
-	// seen is when the consumer last asked for entries, active when it last got any, or -1; in Unix milliseconds.
+	// seen is when the consumer last asked for entries, and active when it last received any, or
+	// -1. Both are in Unix milliseconds.
 	seen, active int64
 }
 
@@ -110,7 +114,8 @@ func (c *consumerRecord) write(value *[consumerRecordBytes]byte) []byte {
 	return value[:]
 }
 
-// A pending entry's value in its group's dictionary is when it was delivered, 8 B, how often, 8 B, and the name of the consumer.
+// A value in a group's dictionary of pending entries is the delivery time (8 B), the delivery count
+// (8 B) and the consumer's name.
 const pendingBytes = 16
 
 func appendPending(value []byte, delivered int64, deliveries uint64, consumer []byte) []byte {
@@ -119,8 +124,8 @@ func appendPending(value []byte, delivered int64, deliveries uint64, consumer []
 	return append(value, consumer...)
 }
 
-// nested returns the tops of the trees that the values of a leaf have.
-func (s *store) nested(data []byte) (tops []uint32) {
+// nested returns the roots of the trees that a leaf's values own.
+func (s *store) nested(data []byte) (roots []uint32) {
 	r := run{store: s, kind: Stream, data: data}
 	if r.head()&(flagPairs|flagNests) != flagPairs|flagNests {
 		return nil
@@ -128,11 +133,11 @@ func (s *store) nested(data []byte) (tops []uint32) {
 	r.each(r.start(), func(row Row) bool {
 		value := row.Value().cell.text
 		for at := 0; at < nestedBytes; at += 4 {
-			if top := binary.LittleEndian.Uint32(value[at:]); top != 0 {
-				tops = append(tops, top)
+			if root := binary.LittleEndian.Uint32(value[at:]); root != 0 {
+				roots = append(roots, root)
 			}
 		}
 		return true
 	})
-	return tops
+	return roots
 }

@@ -7,7 +7,7 @@ import (
 	"github.com/ember-cluster/ember/core/slots"
 )
 
-// streamOf returns a Space in which a key is a stream of so many entries.
+// streamOf returns a Space with one stream of the given length.
 func streamOf(key []byte, entries int) *Space {
 	s := New(1)
 	for i := range entries {
@@ -15,12 +15,12 @@ func streamOf(key []byte, entries int) *Space {
 		id := StreamID{1_700_000_000_000 + uint64(i)/30, uint64(i) % 30}
 		c.State(StreamState{LastID: id, Added: uint64(i + 1)})
 		c.Entry(id, [][]byte{[]byte("field"), fmt.Appendf(nil, "v:%08d", i)})
-		s.Apply(Effect{Kind: ChangeStream, Slot: slots.Of(key), Key: key, Value: c})
+		s.Apply(Mutation{Kind: ChangeStream, Slot: slots.Of(key), Key: key, Value: c})
 	}
 	return s
 }
 
-// BenchmarkStreams tells what an entry costs that is added, copied, or trimmed with many others.
+// BenchmarkStreams measures the cost per entry of adding, copying and bulk trimming.
 func BenchmarkStreams(b *testing.B) {
 	key, copied := []byte("s"), []byte("{s}2")
 	b.Run("add", func(b *testing.B) { streamOf(key, b.N) })
@@ -31,7 +31,7 @@ func BenchmarkStreams(b *testing.B) {
 			value, _ := s.Peek(slots.Of(key), key)
 			var page StreamChange
 			page, cursor = value.Stream().StreamPage(nil, cursor, 64<<10)
-			s.Apply(Effect{Kind: ChangeStream, Slot: slots.Of(key), Key: copied, Value: page})
+			s.Apply(Mutation{Kind: ChangeStream, Slot: slots.Of(key), Key: copied, Value: page})
 		}
 	})
 	b.Run("trim", func(b *testing.B) {
@@ -39,6 +39,6 @@ func BenchmarkStreams(b *testing.B) {
 		b.ResetTimer()
 		var c StreamChange
 		c.Trim(MaxStreamID)
-		s.Apply(Effect{Kind: ChangeStream, Slot: slots.Of(key), Key: key, Value: c})
+		s.Apply(Mutation{Kind: ChangeStream, Slot: slots.Of(key), Key: key, Value: c})
 	})
 }

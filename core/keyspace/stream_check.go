@@ -2,20 +2,20 @@ package keyspace
 
 import "fmt"
 
-// checkStream verifies a stream and returns what its parts and texts outside take, in bytes.
+// checkStream verifies a stream and returns the size in bytes of its nodes and external strings.
 func (s *Space) checkStream(v Value, seen *inventory) (bytes int64, err error) {
 	stream := v.Stream()
 	entries := stream.entries()
-	if bytes, err = entries.check(seen, stream.root.count); err != nil {
+	if bytes, err = entries.check(seen, stream.meta.count); err != nil {
 		return 0, fmt.Errorf("entries: %w", err)
 	}
-	if top := stream.TopID(); top.Compare(stream.LastID) > 0 {
-		return 0, fmt.Errorf("there is an entry %v, the last ID is %v", top, stream.LastID)
+	if last := stream.TopID(); last.Compare(stream.LastID) > 0 {
+		return 0, fmt.Errorf("entry %v is after the last ID %v", last, stream.LastID)
 	}
 	names := s.store.dictionary(stream.names, false)
 	own, err := names.check(seen, int64(names.count()))
 	if err != nil {
-		return 0, fmt.Errorf("names of fields: %w", err)
+		return 0, fmt.Errorf("field names: %w", err)
 	}
 	bytes += own
 	groups := stream.groups()
@@ -39,7 +39,7 @@ func (s *Space) checkStream(v Value, seen *inventory) (bytes int64, err error) {
 
 // check verifies the tree of a dictionary, and returns its size in bytes.
 func (d *dictionary) check(seen *inventory, count int64) (bytes int64, err error) {
-	if d.top == 0 {
+	if d.root == 0 {
 		if count != 0 {
 			return 0, fmt.Errorf("%d rows and no tree", count)
 		}
@@ -50,7 +50,8 @@ func (d *dictionary) check(seen *inventory, count int64) (bytes int64, err error
 	return c.bytes, err
 }
 
-// check verifies what a group has, and that each pending entry is its consumer's and nobody else's.
+// check verifies a group's trees, and that each pending entry belongs to exactly the consumer that
+// it names.
 func (g *StreamGroup) check(seen *inventory) (bytes int64, err error) {
 	pending, consumers := g.pending(), g.consumers()
 	if bytes, err = pending.check(seen, int64(pending.count())); err != nil {

@@ -2,31 +2,34 @@ package keyspace
 
 import "github.com/ember-cluster/ember/core/slots"
 
-// streamEditor changes a stream. What it is opened for has to be closed before anything else is done with the Space.
+// streamEditor modifies a stream. It must be closed before the Space is used for anything else.
 type streamEditor struct {
 	space *Space
 	slot  slots.Slot
 	key   []byte
 	at    place
-	// found says that there was a stream when the editor was opened, exists that there is one by now.
+	// found is set if the stream existed when the editor was opened; exists, if it exists now.
 	found, exists bool
-	root          streamRoot
-	// greatest is an ID that no entry is behind: that of the last one, if looked is set.
-	greatest StreamID
-	looked   bool
-	// held is what the store's parts and elements took when the editor was opened, disowned how much of that the stream has lost and is still
-	// to be freed.
+	meta          streamMeta
+	// greatest is an upper bound on the entries' IDs. greatestExact is set once it has been read
+	// from the last entry.
+	greatest      StreamID
+	greatestExact bool
+	// held is the value of store.held when the editor was opened. disowned is how much of that has
+	// left the stream and awaits lazy freeing.
 	held, disowned int64
-	// scratch takes the value of an entry or a pending entry, or the name of the consumer who has it, nameScratch the names of fields.
+	// scratch holds the value of an entry or pending entry, or a consumer's name. nameScratch holds
+	// field names.
 	scratch, nameScratch []byte
 	// group is the group that is being changed.
 	group groupEditor
 }
 
-// maxKeptScratch bounds the memory for fields that is kept from one change to the next.
+// maxKeptScratch limits the scratch memory kept between mutations.
 const maxKeptScratch = 8 << 10
 
-// openStream returns an editor for the stream of a key, which may not be there yet. It reports false if the key has another type.
+// openStream returns an editor for key, which need not exist. It returns false if the key has
+// another type.
 func (s *Space) openStream(slot slots.Slot, key []byte) (e streamEditor, ok bool) {
 	e = streamEditor{space: s, slot: slot, key: key, held: s.store.held(), scratch: s.store.fieldScratch, nameScratch: s.store.nameScratch}
 	if _, e.at, e.found = s.find(slot, key); !e.found {
@@ -37,8 +40,8 @@ func (s *Space) openStream(slot slots.Slot, key []byte) (e streamEditor, ok bool
 	if h.kind() != Stream {
 		return e, false
 	}
-	e.exists, e.root = true, readStreamRoot(b.inlineText(h))
-	e.greatest = e.root.LastID
+	e.exists, e.meta = true, readStreamMeta(b.inlineText(h))
+	e.greatest = e.meta.LastID
 	return e, true
 }
 
@@ -52,63 +55,64 @@ func (e *streamEditor) close() {
 	}
 	s := e.space
 	own := s.store.held() - e.held - e.disowned
-	e.root.bytes += own
+	e.meta.bytes += own
 	if e.found {
 		ref := *e.at.reference()
 		b := s.store.arena.at(ref)
-		e.root.write(b.inlineText(b.header()))
+		e.meta.write(b.inlineText(b.header()))
 		s.account(e.slot, own)
 		s.recordUse(ref)
 		return
 	}
-	shape := func(h header) header { return h.withCollection(Stream, rootPlace, streamRootBytes) }
+	shape := func(h header) header { return h.withCollection(Stream, treeEncoding, streamMetaBytes) }
 	ref, _ := s.write(e.slot, e.key, shape, 0, false)
 	b := s.store.arena.at(ref)
-	e.root.write(b.inlineText(b.header()))
+	e.meta.write(b.inlineText(b.header()))
 	s.account(e.slot, s.store.footprint(ref))
 }
 
 func (e *streamEditor) entries() dictionary {
-	return e.space.store.dictionary(e.root.top, false)
+	return e.space.store.dictionary(e.meta.root, false)
 }
 
 func (e *streamEditor) groups() dictionary {
-	return e.space.store.dictionary(e.root.members, true)
+	return e.space.store.dictionary(e.meta.members, true)
 }
 
-// addEntry gives an ID an entry. The fields are as a record has them.
+// addEntry adds or replaces an entry. fields is encoded as in an entry record.
 func (e *streamEditor) addEntry(id StreamID, fields []byte) {
 	entries, key := e.entries(), id.key()
-	if !e.looked && id.Compare(e.greatest) <= 0 { // a copy is told the last ID before it has the entries
-		e.looked, e.greatest = true, StreamView{store: &e.space.store, root: e.root.root}.TopID()
+	// a copy receives the last ID before the entries
+	if !e.greatestExact && id.Compare(e.greatest) <= 0 {
+		e.greatestExact, e.greatest = true, StreamView{store: &e.space.store, meta: e.meta.meta}.TopID()
 	}
 	if id.Compare(e.greatest) > 0 {
 		entries.append(key.bytes(), e.pack(fields))
-		e.root.count++
+		e.meta.count++
 		e.greatest = id
 	} else if entries.set(key.bytes(), e.pack(fields)) {
-		e.root.count++
+		e.meta.count++
 	}
-	e.root.top = entries.top
-	if id.Compare(e.root.LastID) > 0 {
-		e.root.LastID = id
+	e.meta.root = entries.root
+	if id.Compare(e.meta.LastID) > 0 {
+		e.meta.LastID = id
 	}
 }
 
 func (e *streamEditor) removeEntry(id StreamID) {
 	entries, key := e.entries(), id.key()
 	if entries.remove(key.bytes()) {
-		e.root.count--
+		e.meta.count--
 	}
-	e.root.top = entries.top
+	e.meta.root = entries.root
 }
 
 // trim removes all entries before an ID.
 func (e *streamEditor) trim(id StreamID) {
 	entries, key := e.entries(), id.key()
 	removed, held := entries.removeBefore(key.bytes())
-	e.root.count -= int64(removed)
-	e.root.top, e.disowned = entries.top, e.disowned+held
+	e.meta.count -= int64(removed)
+	e.meta.root, e.disowned = entries.root, e.disowned+held
 }
 
 // groupEditor changes a group of the stream that is being edited.
@@ -120,8 +124,8 @@ type groupEditor struct {
 	held int64
 }
 
-// openGroup returns an editor for a group, which stays open for the next change of the same one. It returns nil if there is none, unless it is to
-// be made.
+// openGroup returns an editor for a group, which stays open for further changes to the same group.
+// It returns nil if the group does not exist and create is false.
 func (e *streamEditor) openGroup(name []byte, create bool) *groupEditor {
 	if e.group.name != nil && string(e.group.name) == string(name) {
 		return &e.group
@@ -147,11 +151,11 @@ func (e *streamEditor) closeGroup() {
 	var value [groupRecordBytes]byte
 	groups := e.groups()
 	groups.set(g.name, g.write(&value))
-	e.root.members = groups.top
+	e.meta.members = groups.root
 	*g = groupEditor{}
 }
 
-// removeGroup takes out a group with all that it has, which is freed bit by bit.
+// removeGroup removes a group. Its consumers and pending entries are freed lazily.
 func (e *streamEditor) removeGroup(name []byte) {
 	e.closeGroup()
 	groups := e.groups()
@@ -160,11 +164,11 @@ func (e *streamEditor) removeGroup(name []byte) {
 		return
 	}
 	g := readGroup(row.Value().cell.text)
-	e.space.store.doom(g.consumers)
-	e.space.store.doom(g.pending)
+	e.space.store.freeLater(g.consumers)
+	e.space.store.freeLater(g.pending)
 	e.disowned += g.bytes
 	groups.remove(name)
-	e.root.members = groups.top
+	e.meta.members = groups.root
 }
 
 func (g *groupEditor) consumerTable() dictionary {
@@ -188,17 +192,17 @@ func (g *groupEditor) writeConsumer(name []byte, c *consumerRecord) {
 	var value [consumerRecordBytes]byte
 	consumers := g.consumerTable()
 	consumers.set(name, c.write(&value))
-	g.consumers = consumers.top
+	g.consumers = consumers.root
 }
 
-// setConsumer makes a consumer, or changes when it was seen and active.
+// setConsumer sets a consumer's seen and active times, creating the consumer if necessary.
 func (g *groupEditor) setConsumer(name []byte, seen, active int64) {
 	c, _ := g.consumer(name)
 	c.seen, c.active = seen, active
 	g.writeConsumer(name, &c)
 }
 
-// setPending says that an entry was delivered to a consumer of the group, whoever had it before.
+// setPending marks an entry as pending for a consumer, and removes it from any previous owner.
 func (g *groupEditor) setPending(name []byte, id StreamID, delivered int64, deliveries uint64) {
 	c, ok := g.consumer(name)
 	if !ok {
@@ -211,14 +215,14 @@ func (g *groupEditor) setPending(name []byte, id StreamID, delivered int64, deli
 	s := &g.stream.space.store
 	own := s.dictionary(c.pending, false)
 	own.set(key.bytes(), nil)
-	g.movePending(name, &c, own.top)
+	g.movePending(name, &c, own.root)
 	pending := g.pendingTable()
 	g.stream.scratch = appendPending(g.stream.scratch[:0], delivered, deliveries, name)
 	pending.set(key.bytes(), g.stream.scratch)
-	g.pending = pending.top
+	g.pending = pending.root
 }
 
-// owner returns a copy of the name of the consumer that has a pending entry, valid until the next one is asked for.
+// owner returns the name of a pending entry's consumer. The name is in the editor's scratch buffer.
 func (g *groupEditor) owner(key []byte) (name []byte, found bool) {
 	pending := g.pendingTable()
 	row, found := pending.find(key)
@@ -230,23 +234,23 @@ func (g *groupEditor) owner(key []byte) (name []byte, found bool) {
 	return *scratch, true
 }
 
-// removeFrom takes a pending entry from a consumer.
+// removeFrom removes an entry from a consumer's pending entries.
 func (g *groupEditor) removeFrom(name, key []byte) {
 	c, _ := g.consumer(name)
 	own := g.stream.space.store.dictionary(c.pending, false)
 	own.remove(key)
-	g.movePending(name, &c, own.top)
+	g.movePending(name, &c, own.root)
 }
 
-// movePending notes where the top of a consumer's pending entries is by now.
-func (g *groupEditor) movePending(name []byte, c *consumerRecord, top uint32) {
-	if c.pending != top {
-		c.pending = top
+// movePending stores the new root of a consumer's pending entries, if it changed.
+func (g *groupEditor) movePending(name []byte, c *consumerRecord, root uint32) {
+	if c.pending != root {
+		c.pending = root
 		g.writeConsumer(name, c)
 	}
 }
 
-// acknowledge takes out a pending entry.
+// acknowledge removes a pending entry.
 func (g *groupEditor) acknowledge(id StreamID) {
 	key := id.key()
 	owner, found := g.owner(key.bytes())
@@ -256,24 +260,24 @@ func (g *groupEditor) acknowledge(id StreamID) {
 	g.removeFrom(owner, key.bytes())
 	pending := g.pendingTable()
 	pending.remove(key.bytes())
-	g.pending = pending.top
+	g.pending = pending.root
 }
 
-// removeConsumer takes out a consumer with what is pending for it.
+// removeConsumer removes a consumer and its pending entries.
 func (g *groupEditor) removeConsumer(name []byte) {
 	c, found := g.consumer(name)
 	if !found {
 		return
 	}
 	own, pending := g.stream.space.store.dictionary(c.pending, false), g.pendingTable()
-	for own.top != 0 {
-		r, w := own.first(own.top)
+	for own.root != 0 {
+		r, w := own.first(own.root)
 		key := append([]byte(nil), r.element(&w).text...)
 		own.remove(key)
 		pending.remove(key)
 	}
-	g.pending = pending.top
+	g.pending = pending.root
 	consumers := g.consumerTable()
 	consumers.remove(name)
-	g.consumers = consumers.top
+	g.consumers = consumers.root
 }

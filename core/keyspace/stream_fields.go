@@ -8,47 +8,52 @@ import (
 	"github.com/ember-cluster/ember/core/wire"
 )
 
-// The entries of a stream mostly have the same fields, so these are kept once for all:
+// The entries of a stream usually have the same field names, so each list of names is stored once
+// and entries refer to it by number:
 //
 //	entry    0 │ field │ value │ field │ value …        or         n │ value │ value …
 //	names    n ──► field │ field …
 //
-// Texts are as the elements of collections are: a code, and data if need be. Of the longest, the length is with the text.
+// Strings are encoded like collection elements, except that the longest are stored inline, with a
+// length prefix, instead of externally.
 const (
-	// maxNames is how many lists of names a stream has, maxNamesBytes how long they may be.
+	// maxNames limits a stream's name lists, and maxNamesBytes the size of each.
 	maxNames      = 16
 	maxNamesBytes = 512
-	// A stream begins to have them when it has namesFrom entries: for few it does not pay.
+	// A stream uses name lists only once it has namesFrom entries, because they do not pay off for
+	// fewer.
 	namesFrom = 16
 )
 
 func appendText(dst, text []byte) []byte {
 	c := cellOf(text)
-	if c.code == codeOutside {
-		return append(wire.AppendUvarint(append(dst, codeOutside), uint64(len(text))), text...)
+	if c.code == codeExternal {
+		return append(wire.AppendUvarint(append(dst, codeExternal), uint64(len(text))), text...)
 	}
 	return c.appendData(append(dst, c.code))
 }
 
-// textAt returns the text at an offset, and where the next one is. It is built in scratch if it is kept as an integer.
+// textAt returns the string at an offset, and the offset of the next one. An integer is formatted
+// into scratch.
 func textAt(data []byte, at int, scratch *[MaxIntegerLength]byte) (text []byte, next int) {
 	code := data[at]
-	if at++; code == codeOutside {
+	if at++; code == codeExternal {
 		length, size := binary.Uvarint(data[at:])
 		return within(data, at+size, int(length)), at + size + int(length)
 	}
-	e := Element{(*store)(nil).cellAt(code, data, at)} // which asks for what lies outside only
+	e := Element{(*store)(nil).cellAt(code, data, at)} // only external strings need a store
 	return e.Bytes(scratch), at + dataSize(code, data, at)
 }
 
-// StreamEntry is an entry of a stream. It is lent.
+// StreamEntry is a borrowed entry of a stream.
 type StreamEntry struct {
 	ID StreamID
-	// names are the fields, nil if they are in turn with the values.
+	// names holds the field names, or is nil if they are interleaved in values.
 	names, values []byte
 }
 
-// Elements returns the fields and values in turn. Each is valid until the next but one.
+// Elements iterates over alternating fields and values. A field and its value are valid until the
+// next field.
 func (e StreamEntry) Elements() iter.Seq[[]byte] {
 	return func(yield func([]byte) bool) {
 		var scratch [2][MaxIntegerLength]byte
@@ -100,7 +105,7 @@ func (e StreamEntry) fields() (names []byte) {
 	return names
 }
 
-// appendFields appends the fields and values in turn, each behind its length, as a record has them.
+// appendFields appends alternating length-prefixed fields and values, as in an entry record.
 func (e StreamEntry) appendFields(dst []byte) []byte {
 	for element := range e.Elements() {
 		dst = wire.AppendPrefixed(dst, element)
@@ -108,12 +113,12 @@ func (e StreamEntry) appendFields(dst []byte) []byte {
 	return dst
 }
 
-func (e *streamEditor) names() dictionary { return e.space.store.dictionary(e.root.names, false) }
+func (e *streamEditor) names() dictionary { return e.space.store.dictionary(e.meta.names, false) }
 
-// pack returns how the fields and values of a record are kept.
+// pack converts the fields and values of an entry record to their stored form.
 func (e *streamEditor) pack(fields []byte) []byte {
-	if e.root.count < namesFrom {
-		return e.packInTurn(fields)
+	if e.meta.count < namesFrom {
+		return e.packInterleaved(fields)
 	}
 	packed, names := append(e.scratch[:0], 0), e.nameScratch[:0]
 	for r := wire.NewReader(fields); r.Len() > 0; {
@@ -125,12 +130,12 @@ func (e *streamEditor) pack(fields []byte) []byte {
 		packed[0] = e.nameList(names)
 	}
 	if packed[0] == 0 {
-		return e.packInTurn(fields)
+		return e.packInterleaved(fields)
 	}
 	return packed
 }
 
-func (e *streamEditor) packInTurn(fields []byte) []byte {
+func (e *streamEditor) packInterleaved(fields []byte) []byte {
 	packed := append(e.scratch[:0], 0)
 	for r := wire.NewReader(fields); r.Len() > 0; {
 		packed = appendText(packed, r.Prefixed(MaxStringLength))
@@ -139,7 +144,8 @@ func (e *streamEditor) packInTurn(fields []byte) []byte {
 	return packed
 }
 
-// nameList returns the number of a list of names, which is added if there is room, or 0.
+// nameList returns the number of a name list, adding the list if necessary. It returns 0 if there
+// is no room for it.
 func (e *streamEditor) nameList(names []byte) uint8 {
 	lists, last := e.names(), uint8(0)
 	for row := range lists.from(nil) {
@@ -152,11 +158,11 @@ func (e *streamEditor) nameList(names []byte) uint8 {
 		return 0
 	}
 	lists.set([]byte{last + 1}, names)
-	e.root.names = lists.top
+	e.meta.names = lists.root
 	return last + 1
 }
 
-// entryReader makes entries of rows. It remembers the names that came last.
+// entryReader decodes rows into entries. It caches the most recent name list.
 type entryReader struct {
 	lists  dictionary
 	number uint8

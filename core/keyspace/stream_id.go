@@ -8,13 +8,14 @@ import (
 	"strconv"
 )
 
-// StreamID is the name of an entry in a stream: a time in Unix milliseconds and a number within it. Entries are in the order of their IDs.
+// StreamID identifies and orders the entries of a stream. It is a time in Unix milliseconds and a
+// sequence number.
 type StreamID struct{ Milliseconds, Sequence uint64 }
 
 // MaxStreamID is the greatest ID.
 var MaxStreamID = StreamID{math.MaxUint64, math.MaxUint64}
 
-// Compare returns -1, 0 or 1, as the ID comes before another one, is the same, or comes behind it.
+// Compare returns -1, 0 or +1 if id is less than, equal to or greater than other.
 func (id StreamID) Compare(other StreamID) int {
 	if order := cmp.Compare(id.Milliseconds, other.Milliseconds); order != 0 {
 		return order
@@ -25,7 +26,7 @@ func (id StreamID) Compare(other StreamID) int {
 // IsZero reports whether this is 0-0, which no entry has.
 func (id StreamID) IsZero() bool { return id == StreamID{} }
 
-// Next returns the ID behind this one. It reports false if this is the greatest.
+// Next returns the ID after id, or false if id is MaxStreamID.
 func (id StreamID) Next() (StreamID, bool) {
 	if id.Sequence < math.MaxUint64 {
 		return StreamID{id.Milliseconds, id.Sequence + 1}, true
@@ -33,7 +34,7 @@ func (id StreamID) Next() (StreamID, bool) {
 	return StreamID{id.Milliseconds + 1, 0}, id.Milliseconds < math.MaxUint64
 }
 
-// Previous returns the ID before this one. It reports false if this is 0-0.
+// Previous returns the ID before id, or false if id is 0-0.
 func (id StreamID) Previous() (StreamID, bool) {
 	if id.Sequence > 0 {
 		return StreamID{id.Milliseconds, id.Sequence - 1}, true
@@ -49,11 +50,11 @@ func (id StreamID) Append(dst []byte) []byte {
 
 func (id StreamID) String() string { return string(id.Append(nil)) }
 
-// idKey is the ID as a text in a dictionary. Keys are in the order of their IDs, and short: 6 bytes for a time until the year 6429, and one more for
-// the second or the hundredth entry of a millisecond.
+// idKey is a compact, order-preserving encoding of a StreamID, used as a dictionary key. It takes 6
+// bytes for times until the year 6429, plus one byte for a small non-zero sequence number.
 //
-//	time        6 B, the first of them below 0x80             or   0x80 │ 8 B
-//	sequence    nothing for 0 │ one byte for 1 to 247         or   0xf7 + n │ n B
+//	time        6 B, the first below 0x80                or   0x80 │ 8 B
+//	sequence    nothing for 0, one byte for 1 to 247     or   0xf7 + n │ n B
 type idKey struct {
 	data [maxIDKey]byte
 	size int
@@ -86,7 +87,7 @@ func (id StreamID) key() (key idKey) {
 	return key
 }
 
-// append appends the last bytes of a number, the greatest first.
+// append appends the low size bytes of number, big-endian.
 func (k *idKey) append(number uint64, size int) {
 	for i := size - 1; i >= 0; i-- {
 		k.data[k.size] = byte(number >> (8 * i))
@@ -96,7 +97,7 @@ func (k *idKey) append(number uint64, size int) {
 
 func (k *idKey) bytes() []byte { return k.data[:k.size] }
 
-// idOf returns the ID of a key.
+// idOf decodes an idKey.
 func idOf(key []byte) (id StreamID) {
 	size := 6
 	if key[0] >= longTime {
@@ -110,7 +111,7 @@ func idOf(key []byte) (id StreamID) {
 	return id
 }
 
-// bigEndian returns the number that some bytes are, the greatest first.
+// bigEndian decodes a big-endian number of up to eight bytes.
 func bigEndian(data []byte) (number uint64) {
 	for _, b := range data {
 		number = number<<8 | uint64(b)
@@ -118,7 +119,7 @@ func bigEndian(data []byte) (number uint64) {
 	return number
 }
 
-// idBytes is the size of an ID in a root or a record.
+// idBytes is the size of an ID in a streamMeta or groupRecord.
 const idBytes = 16
 
 func putID(dst []byte, id StreamID) {

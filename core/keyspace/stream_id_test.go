@@ -7,7 +7,7 @@ import (
 	"pgregory.net/rapid"
 )
 
-func TestKeysOfIDsAreInTheirOrder(t *testing.T) {
+func TestIDKeysPreserveOrder(t *testing.T) {
 	ids := rapid.Custom(func(t *rapid.T) StreamID {
 		number := rapid.Custom(func(t *rapid.T) uint64 {
 			return rapid.Uint64().Draw(t, "number")>>rapid.IntRange(0, 63).Draw(t, "shift") + rapid.SampledFrom([]uint64{0, 0, 1, shortTimes - 1, shortSequence, 255}).Draw(t, "near")

@@ -38,15 +38,16 @@ func (s *modelStream) clone() *modelStream {
 type streamMachine struct {
 	space, replica, copied *Space
 	model                  map[string]*modelStream
-	// copying is the key that is being copied, "" if there is none; cursor is where the next page begins.
+	// copying is the key that is being copied, "" if there is none; cursor is where the next page
+	// begins.
 	copying string
 	cursor  []byte
 }
 
-func (m *streamMachine) apply(t *rapid.T, e Effect) {
+func (m *streamMachine) apply(t *rapid.T, e Mutation) {
 	e.Slot = slots.Of(e.Key)
 	encoded := e.Append(nil)
-	decoded, size, err := DecodeEffect(encoded)
+	decoded, size, err := DecodeMutation(encoded)
 	if err != nil || size != len(encoded) || decoded.String() != e.String() {
 		t.Fatalf("%v came back as %v, %d bytes of %d, %v", e, decoded, size, len(encoded), err)
 	}
@@ -66,7 +67,7 @@ var (
 	})
 )
 
-// change draws a few records and makes them true of the model.
+// change draws a few records and applies them to the model.
 func (m *streamMachine) change(t *rapid.T) {
 	key := streamKeys.Draw(t, "key")
 	s, change := m.model[key], StreamChange(nil)
@@ -79,7 +80,7 @@ func (m *streamMachine) change(t *rapid.T) {
 		}
 	}
 	if len(change) > 0 {
-		m.apply(t, Effect{Kind: ChangeStream, Key: []byte(key), Value: change})
+		m.apply(t, Mutation{Kind: ChangeStream, Key: []byte(key), Value: change})
 	}
 }
 
@@ -91,7 +92,7 @@ func (m *streamMachine) changeEntries(t *rapid.T, key string, s *modelStream, ch
 			s = &modelStream{entries: map[StreamID]string{}, groups: map[string]*modelGroup{}}
 			m.model[key] = s
 		}
-		s.state = StreamState{LastID: s.top(), MaxDeletedID: id, Added: rapid.Uint64().Draw(t, "added")}
+		s.state = StreamState{LastID: s.topID(), MaxDeletedID: id, Added: rapid.Uint64().Draw(t, "added")}
 		change.State(s.state)
 		return s
 	case removalRecord:
@@ -108,7 +109,8 @@ func (m *streamMachine) changeEntries(t *rapid.T, key string, s *modelStream, ch
 	if id.IsZero() {
 		return s
 	}
-	for range rapid.SampledFrom([]int{1, 1, 1, 40}).Draw(t, "entries") { // in a row, as producers add them
+	// in a row, as producers add them
+	for range rapid.SampledFrom([]int{1, 1, 1, 40}).Draw(t, "entries") {
 		elements := [][]byte{[]byte(rapid.SampledFrom([]string{"field", "field", "7", fmt.Sprint("f", len(*change))}).Draw(t, "field")), []byte(drawElement(t))}
 		if rapid.IntRange(0, 9).Draw(t, "another") == 0 {
 			elements = append(elements, []byte(drawElement(t)), []byte(drawElement(t)))
@@ -124,13 +126,13 @@ func (m *streamMachine) changeEntries(t *rapid.T, key string, s *modelStream, ch
 	return s
 }
 
-func (s *modelStream) top() (top StreamID) {
+func (s *modelStream) topID() (topID StreamID) {
 	for id := range s.entries {
-		if id.Compare(top) > 0 {
-			top = id
+		if id.Compare(topID) > 0 {
+			topID = id
 		}
 	}
-	return top
+	return topID
 }
 
 func (s *modelStream) changeGroups(t *rapid.T, change *StreamChange, kind streamRecordKind) {
@@ -140,7 +142,7 @@ func (s *modelStream) changeGroups(t *rapid.T, change *StreamChange, kind stream
 		g = s.groups[name]
 	}
 	switch kind {
-	case groupIsRecord:
+	case setGroupRecord:
 		id, read := streamIDs.Draw(t, "id"), rapid.Int64Range(-1, 1000).Draw(t, "read")
 		change.Group([]byte(name), id, read)
 		if s != nil && g == nil {
@@ -150,16 +152,16 @@ func (s *modelStream) changeGroups(t *rapid.T, change *StreamChange, kind stream
 		if g != nil {
 			g.lastID, g.read = id, read
 		}
-	case noGroupRecord:
+	case removeGroupRecord:
 		if change.RemoveGroup([]byte(name)); s != nil {
 			delete(s.groups, name)
 		}
-	case consumerIsRecord:
+	case setConsumerRecord:
 		seen, active := rapid.Int64Range(0, 1<<41).Draw(t, "seen"), rapid.Int64Range(-1, 1<<41).Draw(t, "active")
 		if change.Consumer([]byte(name), []byte(consumer), seen, active); g != nil {
 			g.consumers[consumer] = [2]int64{seen, active}
 		}
-	case noConsumerRecord:
+	case removeConsumerRecord:
 		if change.RemoveConsumer([]byte(name), []byte(consumer)); g != nil {
 			delete(g.consumers, consumer)
 			maps.DeleteFunc(g.pending, func(_ StreamID, e PendingEntry) bool { return string(e.Consumer) == consumer })
@@ -196,7 +198,7 @@ func (g *modelGroup) deliver(t *rapid.T, change *StreamChange, name, consumer st
 
 func (m *streamMachine) other(t *rapid.T) {
 	key, name := streamKeys.Draw(t, "key"), streamKeys.Draw(t, "name")
-	e := Effect{Key: []byte(key)}
+	e := Mutation{Key: []byte(key)}
 	switch rapid.IntRange(0, 3).Draw(t, "effect") {
 	case 3:
 		e.Kind, e.Value = Copy, []byte(name)
@@ -205,7 +207,7 @@ func (m *streamMachine) other(t *rapid.T) {
 				m.model[name] = s.clone()
 			}
 		}
-		m.copying = "" // a copier begins anew
+		m.copying = "" // a copy would start over
 	case 0:
 		e.Kind = Delete
 		delete(m.model, key)
@@ -217,7 +219,7 @@ func (m *streamMachine) other(t *rapid.T) {
 				m.model[name] = s
 			}
 		}
-		m.copying = "" // a copier begins anew
+		m.copying = "" // a copy would start over
 	case 2:
 		e.Kind, e.Value = Add, AppendElement(BeginAdd(nil, PlainSet), []byte("member"))
 		if m.model[key] == nil {
@@ -244,7 +246,7 @@ func (m *streamMachine) copyPage(t *rapid.T) {
 		t.Fatalf("the cursor stays at %x", next)
 	}
 	if len(page) > 0 {
-		m.copied.Apply(Effect{Kind: ChangeStream, Slot: slots.Of(key), Key: key, Value: page})
+		m.copied.Apply(Mutation{Kind: ChangeStream, Slot: slots.Of(key), Key: key, Value: page})
 	}
 	if m.cursor = next; next != nil {
 		return
@@ -333,7 +335,7 @@ func (s *modelStream) checkRanges(t *rapid.T, stream StreamView) {
 		}
 		slices.Reverse(want)
 	}
-	if stream.CountBefore(from) != before || stream.Len() != len(s.entries) || stream.TopID() != s.top() {
+	if stream.CountBefore(from) != before || stream.Len() != len(s.entries) || stream.TopID() != s.topID() {
 		t.Fatalf("%d of %d entries are before %v, want %d of %d; the top is %v", stream.CountBefore(from), stream.Len(), from, before, len(s.entries), stream.TopID())
 	}
 	if before < stream.Len() && len(want) > 0 && stream.At(before) != want[0] {
@@ -341,7 +343,8 @@ func (s *modelStream) checkRanges(t *rapid.T, stream StreamView) {
 	}
 }
 
-// TestStreamsAgreeWithMaps crosses every bound of the trees within a few steps, and copies streams while they change.
+// TestStreamsAgreeWithMaps crosses every size limit of the trees within a few steps, and copies
+// streams while they change.
 func TestStreamsAgreeWithMaps(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		m := &streamMachine{space: New(rapid.Uint64().Draw(t, "seed")), replica: New(1), model: map[string]*modelStream{}}
@@ -355,14 +358,14 @@ func TestStreamsAgreeWithMaps(t *testing.T) {
 	})
 }
 
-// A group with much that is pending goes at once, and its memory bit by bit.
-func TestLargeStreamsAreFreedInPortions(t *testing.T) {
+// A group with many pending entries is removed immediately and freed lazily.
+func TestLargeStreamsAreFreedLazily(t *testing.T) {
 	s, key := New(1), []byte("k")
 	slot := slots.Of(key)
 	change := func(fill func(*StreamChange)) {
 		var c StreamChange
 		fill(&c)
-		s.Apply(Effect{Kind: ChangeStream, Slot: slot, Key: key, Value: c})
+		s.Apply(Mutation{Kind: ChangeStream, Slot: slot, Key: key, Value: c})
 	}
 	change(func(c *StreamChange) {
 		c.State(StreamState{})
@@ -378,15 +381,15 @@ func TestLargeStreamsAreFreedInPortions(t *testing.T) {
 		}
 		change(func(c *StreamChange) { c.Pending([]byte("g"), []byte("c"), entries) })
 	}
-	parts := s.store.parts.bytes
+	nodes := s.store.nodes.bytes
 	change(func(c *StreamChange) { c.RemoveGroup([]byte("g")) })
-	if s.Bytes() >= small || s.store.parts.bytes < parts/2 || !s.Working() {
-		t.Fatalf("%d bytes of a stream, %d of parts, which were %d", s.Bytes(), s.store.parts.bytes, parts)
+	if s.Bytes() >= small || s.store.nodes.bytes < nodes/2 || !s.Working() {
+		t.Fatalf("%d bytes of a stream, %d of nodes, which were %d", s.Bytes(), s.store.nodes.bytes, nodes)
 	}
 	for s.Working() {
 		s.Work()
 	}
-	if err := s.Check(); err != nil || s.store.parts.bytes != 0 {
-		t.Fatalf("%d bytes of parts, %v", s.store.parts.bytes, err)
+	if err := s.Check(); err != nil || s.store.nodes.bytes != 0 {
+		t.Fatalf("%d bytes of nodes, %v", s.store.nodes.bytes, err)
 	}
 }

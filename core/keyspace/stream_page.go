@@ -6,21 +6,24 @@ import (
 	"github.com/ember-cluster/ember/core/wire"
 )
 
-// A stream is copied in pages: changes that, applied one after the other to a key that was not there, make the same stream. The cursor between
-// two pages is a place in what the stream holds, so it stays good if that changes meanwhile:
+// A stream is copied in pages: StreamChanges that rebuild the stream when applied in order to a
+// missing key. The cursor between pages names IDs and groups rather than offsets, so it stays valid
+// while the stream changes:
 //
-//	0 │ ID                            the entries from there on
-//	1 │ group │ consumer │ ID         the group, from the consumer on, of whose pending entries those from there on
+//	0 │ ID                         continue with this entry
+//	1 │ group │ consumer │ ID      continue with this pending entry of this consumer
 //
-// What changes before the cursor must reach the copy too. Behind it, it may.
+// The reader must also receive concurrent changes before the cursor. Changes after the cursor are
+// optional.
 
 const (
 	entriesPage byte = iota
 	groupsPage
 )
 
-// StreamPage appends to page what makes a copy of the stream from a cursor on, about limit bytes. The cursor is nil at first, and next is nil at the
-// end; it is memory of its own. There may be nothing behind a cursor by the time when it is used.
+// StreamPage appends about limit bytes of records to page, copying the stream from cursor on. Pass
+// a nil cursor at first. next is newly allocated, or nil at the end. The page may be empty if
+// everything after the cursor was removed.
 func (s StreamView) StreamPage(page StreamChange, cursor []byte, limit int) (_ StreamChange, next []byte) {
 	p := pager{page: page, limit: len(page) + limit}
 	position := wire.NewReader(cursor)
@@ -51,12 +54,12 @@ func (s StreamView) StreamPage(page StreamChange, cursor []byte, limit int) (_ S
 type pager struct {
 	page  StreamChange
 	limit int
-	// added says that the page has come further than its cursor, so that it may end.
+	// added is set once the page has made progress. Only then may it end.
 	added bool
 	next  []byte
-	// pending takes the pending entries of a consumer.
+	// pending is scratch space for a consumer's pending entries.
 	pending []PendingEntry
-	// fields takes those of an entry.
+	// fields is scratch space for an entry's fields.
 	fields []byte
 }
 
@@ -91,9 +94,10 @@ func (p *pager) addGroups(s StreamView, position *wire.Reader) {
 	}
 }
 
-// addConsumer adds a consumer with what is pending for it, from an ID on. It reports false if the page is full.
+// addConsumer adds a consumer and its pending entries from the given ID on. It returns false if the
+// page is full.
 func (p *pager) addConsumer(g *StreamGroup, c *StreamConsumer, from StreamID) bool {
-	const pendingSize = 16 // bytes, about
+	const pendingSize = 16 // estimated bytes per pending entry
 	if p.full() {
 		p.stop(g.Name, c.Name, from)
 		return false
@@ -119,28 +123,28 @@ func (p *pager) stop(group, consumer []byte, id StreamID) {
 	p.next = appendID(wire.AppendPrefixed(wire.AppendPrefixed([]byte{groupsPage}, group), consumer), id)
 }
 
-// digest adds up the hashes of all that the stream holds.
+// digest sums the hashes of everything in the stream.
 func (s StreamView) digest(key hashKey) uint64 {
-	var fact StreamChange
-	fact.State(s.StreamState)
-	sum := key.sum(fact)
+	var record StreamChange
+	record.State(s.StreamState)
+	sum := key.sum(record)
 	for entry := range s.Entries(StreamID{}, MaxStreamID, false) {
-		fact = entry.appendFields(appendID(append(fact[:0], byte(entryRecord)), entry.ID))
-		sum += key.sum(fact)
+		record = entry.appendFields(appendID(append(record[:0], byte(entryRecord)), entry.ID))
+		sum += key.sum(record)
 	}
 	for g := range s.Groups(nil) {
-		fact = fact[:0]
-		fact.Group(g.Name, g.LastID, g.Read)
-		sum += key.sum(fact)
+		record = record[:0]
+		record.Group(g.Name, g.LastID, g.Read)
+		sum += key.sum(record)
 		for c := range g.Consumers(nil) {
-			fact = fact[:0]
-			fact.Consumer(g.Name, c.Name, c.Seen, c.Active)
-			sum += key.sum(fact)
+			record = record[:0]
+			record.Consumer(g.Name, c.Name, c.Seen, c.Active)
+			sum += key.sum(record)
 		}
 		for e := range g.Pending(StreamID{}) {
-			fact = fact[:0]
-			fact.Pending(g.Name, e.Consumer, []PendingEntry{e})
-			sum += key.sum(fact)
+			record = record[:0]
+			record.Pending(g.Name, e.Consumer, []PendingEntry{e})
+			sum += key.sum(record)
 		}
 	}
 	return sum

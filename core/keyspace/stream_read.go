@@ -5,29 +5,29 @@ import (
 	"iter"
 )
 
-// StreamView is a stream as a Space lends it, valid until the Space's next Apply. The zero StreamView is a stream in which there has never been
-// anything.
+// StreamView is a borrowed stream, valid until the next Apply. The zero StreamView is an empty
+// stream that never had an entry.
 type StreamView struct {
 	StreamState
 	store *store
-	root  root
-	// names is the top of the dictionary of names.
+	meta  meta
+	// names is the root of the dictionary of field name lists.
 	names uint32
 }
 
-// Stream returns the stream that a value is. It must be one, or the zero Value.
+// Stream returns v as a stream. v must be a stream or the zero Value.
 func (v Value) Stream() StreamView {
 	if v.store == nil {
 		return StreamView{}
 	}
-	r := readStreamRoot(v.store.arena.at(v.ref).inlineText(v.header))
-	return StreamView{store: v.store, root: r.root, StreamState: r.StreamState, names: r.names}
+	r := readStreamMeta(v.store.arena.at(v.ref).inlineText(v.header))
+	return StreamView{store: v.store, meta: r.meta, StreamState: r.StreamState, names: r.names}
 }
 
 // Len returns the number of entries.
-func (s StreamView) Len() int { return int(s.root.count) }
+func (s StreamView) Len() int { return int(s.meta.count) }
 
-func (s StreamView) entries() dictionary { return s.store.dictionary(s.root.top, false) }
+func (s StreamView) entries() dictionary { return s.store.dictionary(s.meta.root, false) }
 
 // Entry returns the entry with an ID.
 func (s StreamView) Entry(id StreamID) (StreamEntry, bool) {
@@ -43,7 +43,8 @@ func (s StreamView) Entry(id StreamID) (StreamEntry, bool) {
 	return reader.entry(row), true
 }
 
-// Entries returns the entries from an ID on to another one, both included; backward, from the second one back.
+// Entries iterates over the entries with IDs between from and to, inclusive, in descending order if
+// backward is set.
 func (s StreamView) Entries(from, to StreamID, backward bool) iter.Seq[StreamEntry] {
 	return func(yield func(StreamEntry) bool) {
 		if s.store == nil {
@@ -68,7 +69,7 @@ func (s StreamView) Entries(from, to StreamID, backward bool) iter.Seq[StreamEnt
 	}
 }
 
-// At returns the ID of the entry with a number, counted from the first. There must be one.
+// At returns the ID of the entry at index number, which must be in range.
 func (s StreamView) At(number int) StreamID {
 	entries := s.entries()
 	p, rest := entries.toRow(number, s.Len())
@@ -103,18 +104,18 @@ func (s StreamView) CountBefore(id StreamID) int {
 	return entries.rank(&bound)
 }
 
-// StreamGroup is a group of consumers that reads a stream. It is lent.
+// StreamGroup is a borrowed consumer group.
 type StreamGroup struct {
 	Name []byte
-	// LastID is that of the last entry that was delivered.
+	// LastID is the ID of the last entry delivered.
 	LastID StreamID
-	// Read is how many entries were, or UnknownRead.
+	// Read is the number of entries delivered, or UnknownRead.
 	Read   int64
 	store  *store
 	record groupRecord
 }
 
-func (s StreamView) groups() dictionary { return s.store.dictionary(s.root.members, true) }
+func (s StreamView) groups() dictionary { return s.store.dictionary(s.meta.members, true) }
 
 func (s StreamView) groupOf(row Row) StreamGroup {
 	g := readGroup(row.Value().cell.text)
@@ -158,10 +159,11 @@ func (s StreamView) Groups(from []byte) iter.Seq[StreamGroup] {
 	}
 }
 
-// StreamConsumer is a consumer of a group. It is lent.
+// StreamConsumer is a borrowed consumer of a group.
 type StreamConsumer struct {
 	Name []byte
-	// Seen is when the consumer last asked for entries, Active when it last got any, or -1; in Unix milliseconds.
+	// Seen is when the consumer last asked for entries, and Active when it last received any, or
+	// -1. Both are in Unix milliseconds.
 	Seen, Active int64
 	group        StreamGroup
 	pending      uint32
@@ -202,12 +204,14 @@ func (g StreamGroup) Consumers(from []byte) iter.Seq[StreamConsumer] {
 	}
 }
 
-// PendingEntry is an entry that was delivered and is not acknowledged. It may have been removed from the stream meanwhile.
+// PendingEntry is an entry that was delivered but not acknowledged. The stream may no longer
+// contain it.
 type PendingEntry struct {
 	ID StreamID
-	// Consumer is who has it. It is lent.
+	// Consumer is the owner's name. It is borrowed.
 	Consumer []byte
-	// Delivered is when the entry was last delivered, in Unix milliseconds, Deliveries how often it was.
+	// Delivered is the time of the last delivery, in Unix milliseconds. Deliveries counts the
+	// deliveries.
 	Delivered  int64
 	Deliveries uint64
 }
@@ -265,7 +269,7 @@ func (c StreamConsumer) PendingCount() int {
 	return pending.count()
 }
 
-// Pending returns what is pending for the consumer, from an ID on.
+// Pending iterates over the consumer's pending entries from the given ID on.
 func (c StreamConsumer) Pending(from StreamID) iter.Seq[PendingEntry] {
 	return func(yield func(PendingEntry) bool) {
 		pending, key := c.group.store.dictionary(c.pending, false), from.key()

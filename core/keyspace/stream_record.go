@@ -7,22 +7,22 @@ import (
 	"github.com/ember-cluster/ember/core/wire"
 )
 
-// StreamChange is the Value of a ChangeStream: records, one behind the other. Each of them is a fact about the stream, not a step: what is said
-// twice is true once, and a record on a group or a consumer that is not there changes nothing. So a copy that is made of a stream while that
-// changes gets it right in the end.
+// StreamChange is the Value of a ChangeStream: a sequence of records. Each record is idempotent,
+// and a record about a missing group or consumer does nothing. A copy that is made while the stream
+// changes therefore converges.
 //
-//	state        1 │ last ID │ greatest ID deleted │ entries added                         makes the stream if need be
-//	entry        2 │ ID │ size │ length, field, length, value …                            and the last ID at least that
-//	removal      3 │ ID
-//	trim         4 │ ID                                                                    removes the entries before
-//	group        5 │ name │ last ID │ entries read + 1
-//	no group     6 │ name
-//	consumer     7 │ group │ name │ seen │ active + 1
-//	no consumer  8 │ group │ name                                                          with what is pending for it
-//	pending      9 │ group │ consumer │ how many │ ID │ when delivered │ how often │ …
-//	acknowledged 10 │ group │ how many │ ID …
+//	state             1 │ last ID │ max deleted ID │ entries added    creates the stream
+//	entry             2 │ ID │ size │ length, field, length, value …  raises the last ID
+//	remove entry      3 │ ID
+//	trim              4 │ ID                                          removes earlier entries
+//	set group         5 │ name │ last ID │ entries read + 1
+//	remove group      6 │ name
+//	set consumer      7 │ group │ name │ seen │ active + 1
+//	remove consumer   8 │ group │ name                                and its pending entries
+//	pending           9 │ group │ consumer │ count │ ID │ delivery time │ deliveries │ …
+//	acknowledged     10 │ group │ count │ ID …
 //
-// Numbers are uvarints, of which an ID has two; names have their length in front.
+// Numbers are uvarints, an ID is two of them, and names are length-prefixed.
 type StreamChange []byte
 
 type streamRecordKind uint8
@@ -32,15 +32,15 @@ const (
 	entryRecord
 	removalRecord
 	trimRecord
-	groupIsRecord
-	noGroupRecord
-	consumerIsRecord
-	noConsumerRecord
+	setGroupRecord
+	removeGroupRecord
+	setConsumerRecord
+	removeConsumerRecord
 	pendingRecord
 	acknowledgedRecord
 )
 
-// MaxStreamEntry bounds the fields and values of an entry together, in bytes.
+// MaxStreamEntry is the maximum total size in bytes of an entry's fields and values.
 const MaxStreamEntry = MaxStringLength - 1<<10
 
 func appendID(dst []byte, id StreamID) []byte {
@@ -51,12 +51,12 @@ func readID(r *wire.Reader) StreamID { return StreamID{r.Uvarint(), r.Uvarint()}
 
 func (c *StreamChange) begin(kind streamRecordKind) []byte { return append(*c, byte(kind)) }
 
-// State says what the stream knows beside its entries and groups.
+// State sets the stream's metadata, creating the stream if necessary.
 func (c *StreamChange) State(s StreamState) {
 	*c = wire.AppendUvarint(appendID(appendID(c.begin(stateRecord), s.LastID), s.MaxDeletedID), s.Added)
 }
 
-// Entry adds an entry of fields and values in turn.
+// Entry adds an entry. elements holds alternating fields and values.
 func (c *StreamChange) Entry(id StreamID, elements [][]byte) {
 	size, length := 0, [10]byte{}
 	for _, element := range elements {
@@ -74,33 +74,35 @@ func (c *StreamChange) Remove(id StreamID) { *c = appendID(c.begin(removalRecord
 // Trim removes the entries before an ID.
 func (c *StreamChange) Trim(id StreamID) { *c = appendID(c.begin(trimRecord), id) }
 
-// Group says what a group has read, which is made if need be: up to which ID, and how many entries or UnknownRead. Clients can set the counts that it comes
-// from so high that it is less than nothing: then it is not known.
+// Group sets a group's last delivered ID and its count of entries read, creating the group if
+// necessary. Any negative count is stored as UnknownRead, because clients can set counters so high
+// that it overflows.
 func (c *StreamChange) Group(name []byte, lastID StreamID, read int64) {
-	*c = wire.AppendUvarint(appendID(wire.AppendPrefixed(c.begin(groupIsRecord), name), lastID), uint64(max(read, UnknownRead))+1)
+	*c = wire.AppendUvarint(appendID(wire.AppendPrefixed(c.begin(setGroupRecord), name), lastID), uint64(max(read, UnknownRead))+1)
 }
 
-// RemoveGroup removes a group with its consumers and what is pending.
+// RemoveGroup removes a group with its consumers and pending entries.
 func (c *StreamChange) RemoveGroup(name []byte) {
-	*c = wire.AppendPrefixed(c.begin(noGroupRecord), name)
+	*c = wire.AppendPrefixed(c.begin(removeGroupRecord), name)
 }
 
 func (c *StreamChange) beginConsumer(kind streamRecordKind, group, name []byte) {
 	*c = wire.AppendPrefixed(wire.AppendPrefixed(c.begin(kind), group), name)
 }
 
-// Consumer says when a consumer, which is made if need be, was last seen, and when it last got an entry: never, if that is -1.
+// Consumer sets a consumer's seen and active times, creating the consumer if necessary. active is
+// -1 if it never received an entry.
 func (c *StreamChange) Consumer(group, name []byte, seen, active int64) {
-	c.beginConsumer(consumerIsRecord, group, name)
+	c.beginConsumer(setConsumerRecord, group, name)
 	*c = wire.AppendUvarint(wire.AppendUvarint(*c, uint64(seen)), uint64(active)+1)
 }
 
-// RemoveConsumer removes a consumer with what is pending for it.
+// RemoveConsumer removes a consumer and its pending entries.
 func (c *StreamChange) RemoveConsumer(group, name []byte) {
-	c.beginConsumer(noConsumerRecord, group, name)
+	c.beginConsumer(removeConsumerRecord, group, name)
 }
 
-// Pending says that entries were delivered to a consumer and are not acknowledged.
+// Pending marks entries as delivered to a consumer and not yet acknowledged.
 func (c *StreamChange) Pending(group, consumer []byte, entries []PendingEntry) {
 	c.beginConsumer(pendingRecord, group, consumer)
 	*c = wire.AppendUvarint(*c, uint64(len(entries)))
@@ -109,7 +111,7 @@ func (c *StreamChange) Pending(group, consumer []byte, entries []PendingEntry) {
 	}
 }
 
-// Acknowledge says that entries are not pending any more.
+// Acknowledge removes entries from a group's pending entries.
 func (c *StreamChange) Acknowledge(group []byte, ids []StreamID) {
 	*c = wire.AppendUvarint(wire.AppendPrefixed(c.begin(acknowledgedRecord), group), uint64(len(ids)))
 	for _, id := range ids {
@@ -117,26 +119,28 @@ func (c *StreamChange) Acknowledge(group []byte, ids []StreamID) {
 	}
 }
 
-// Wakes reports whether those who wait to read the stream want to know of the change: there is an entry, or a group is gone.
+// Wakes reports whether the change must wake clients blocked on the stream, because it adds an
+// entry or removes a group.
 func (c StreamChange) Wakes() bool {
 	for records := (streamRecords{reader: wire.NewReader(c)}); records.next(); {
-		if records.kind == entryRecord || records.kind == noGroupRecord {
+		if records.kind == entryRecord || records.kind == removeGroupRecord {
 			return true
 		}
 	}
 	return false
 }
 
-// streamRecord is a record or, of those on several entries, what it says of one.
+// streamRecord is a decoded record. A record about several entries is decoded as one streamRecord
+// per entry.
 type streamRecord struct {
 	kind            streamRecordKind
 	group, consumer []byte
 	id              StreamID
 	fields          []byte
 	state           StreamState
-	// read is that of a group, seen and active those of a consumer.
+	// read belongs to a group; seen and active belong to a consumer.
 	read, seen, active int64
-	// delivered and deliveries are those of a pending entry.
+	// delivered and deliveries belong to a pending entry.
 	delivered  int64
 	deliveries uint64
 }
@@ -145,11 +149,11 @@ type streamRecord struct {
 type streamRecords struct {
 	reader wire.Reader
 	streamRecord
-	// left is of how many entries the record still tells.
+	// left is the number of entries that remain in the current record.
 	left int
 }
 
-// next reads the next record. It reports false at the end, or if what follows is none.
+// next decodes the next record. It returns false at the end or on malformed input.
 func (r *streamRecords) next() bool {
 	if r.left > 0 {
 		r.readItem()
@@ -167,7 +171,7 @@ func (r *streamRecords) next() bool {
 		r.readFields()
 	case removalRecord, trimRecord:
 		r.id = readID(&r.reader)
-	case groupIsRecord, noGroupRecord, consumerIsRecord, noConsumerRecord, pendingRecord, acknowledgedRecord:
+	case setGroupRecord, removeGroupRecord, setConsumerRecord, removeConsumerRecord, pendingRecord, acknowledgedRecord:
 		r.group = r.reader.Prefixed(MaxStringLength)
 		r.readGroup()
 	default:
@@ -176,18 +180,18 @@ func (r *streamRecords) next() bool {
 	return r.reader.Err() == nil
 }
 
-// readGroup reads what a record says of a group.
+// readGroup decodes the rest of a record that starts with a group name.
 func (r *streamRecords) readGroup() {
 	switch r.kind {
-	case groupIsRecord:
+	case setGroupRecord:
 		r.id = readID(&r.reader)
 		r.read = r.numberOrNone()
 		return
-	case consumerIsRecord, noConsumerRecord, pendingRecord:
+	case setConsumerRecord, removeConsumerRecord, pendingRecord:
 		r.consumer = r.reader.Prefixed(MaxStringLength)
 	}
 	switch r.kind {
-	case consumerIsRecord:
+	case setConsumerRecord:
 		r.seen = r.number()
 		r.active = r.numberOrNone()
 	case pendingRecord, acknowledgedRecord:
@@ -215,7 +219,7 @@ func (r *streamRecords) number() int64 {
 	return int64(number)
 }
 
-// numberOrNone reads a number that is -1 or more, of which there is one more than is told.
+// numberOrNone decodes a number of at least -1, which is encoded plus one.
 func (r *streamRecords) numberOrNone() int64 {
 	number := r.reader.Uvarint()
 	if number > 1<<63 {
@@ -236,9 +240,9 @@ func (r *streamRecords) readFields() {
 	}
 }
 
-// checkStream fails the reader of an effect if its Value is no StreamChange.
-func checkStream(effect *Effect, reader *wire.Reader) {
-	records := streamRecords{reader: wire.NewReader(effect.Value)}
+// checkStream fails reader if the mutation's Value is not a valid StreamChange.
+func checkStream(mutation *Mutation, reader *wire.Reader) {
+	records := streamRecords{reader: wire.NewReader(mutation.Value)}
 	if records.reader.Len() == 0 {
 		reader.Fail(wire.Malformed)
 	}
@@ -249,7 +253,7 @@ func checkStream(effect *Effect, reader *wire.Reader) {
 	}
 }
 
-// String returns the record for traces and golden scripts.
+// String formats the record for traces and golden scripts.
 func (r *streamRecord) String() string {
 	switch r.kind {
 	case stateRecord:
@@ -264,13 +268,13 @@ func (r *streamRecord) String() string {
 		return fmt.Sprintf("remove %v", r.id)
 	case trimRecord:
 		return fmt.Sprintf("trim before %v", r.id)
-	case groupIsRecord:
+	case setGroupRecord:
 		return fmt.Sprintf("group %q at %v read %d", r.group, r.id, r.read)
-	case noGroupRecord:
+	case removeGroupRecord:
 		return fmt.Sprintf("remove group %q", r.group)
-	case consumerIsRecord:
+	case setConsumerRecord:
 		return fmt.Sprintf("consumer %q of %q seen %d active %d", r.consumer, r.group, r.seen, r.active)
-	case noConsumerRecord:
+	case removeConsumerRecord:
 		return fmt.Sprintf("remove consumer %q of %q", r.consumer, r.group)
 	case pendingRecord:
 		return fmt.Sprintf("%v pending for %q of %q since %d, %d times", r.id, r.consumer, r.group, r.delivered, r.deliveries)
@@ -278,8 +282,8 @@ func (r *streamRecord) String() string {
 	return fmt.Sprintf("%v acknowledged by %q", r.id, r.group)
 }
 
-// describeStream returns a ChangeStream for traces and golden scripts.
-func (e *Effect) describeStream() string {
+// describeStream formats a ChangeStream for traces and golden scripts.
+func (e *Mutation) describeStream() string {
 	text, separator := fmt.Sprintf("change stream %q", e.Key), ": "
 	records := streamRecords{reader: wire.NewReader(e.Value)}
 	for records.next() {
@@ -290,17 +294,17 @@ func (e *Effect) describeStream() string {
 }
 
 // changeStream applies a ChangeStream, whose records are well-formed.
-func (s *Space) changeStream(effect *Effect) {
-	e, ok := s.openStream(effect.Slot, effect.Key)
+func (s *Space) changeStream(mutation *Mutation) {
+	e, ok := s.openStream(mutation.Slot, mutation.Key)
 	if !ok {
 		return
 	}
-	records := streamRecords{reader: wire.NewReader(effect.Value)}
+	records := streamRecords{reader: wire.NewReader(mutation.Value)}
 	for records.next() {
 		e.apply(&records.streamRecord)
 	}
 	if err := records.reader.Err(); err != nil {
-		panic(fmt.Sprintf("keyspace: a change of a stream that nobody has checked: %v", err))
+		panic(fmt.Sprintf("keyspace: malformed stream change: %v", err))
 	}
 	e.closeGroup()
 	e.close()
@@ -311,19 +315,19 @@ func (e *streamEditor) apply(r *streamRecord) {
 	if !e.exists {
 		return
 	}
-	if r.kind < groupIsRecord {
-		e.closeGroup() // which has no part in what follows
+	if r.kind < setGroupRecord {
+		e.closeGroup() // so that this change's memory is not charged to the group
 	}
 	switch r.kind {
 	case stateRecord:
-		e.root.StreamState = r.state
+		e.meta.StreamState = r.state
 	case entryRecord:
 		e.addEntry(r.id, r.fields)
 	case removalRecord:
 		e.removeEntry(r.id)
 	case trimRecord:
 		e.trim(r.id)
-	case noGroupRecord:
+	case removeGroupRecord:
 		e.removeGroup(r.group)
 	default:
 		e.applyToGroup(r)
@@ -331,16 +335,16 @@ func (e *streamEditor) apply(r *streamRecord) {
 }
 
 func (e *streamEditor) applyToGroup(r *streamRecord) {
-	g := e.openGroup(r.group, r.kind == groupIsRecord)
+	g := e.openGroup(r.group, r.kind == setGroupRecord)
 	if g == nil {
 		return
 	}
 	switch r.kind {
-	case groupIsRecord:
+	case setGroupRecord:
 		g.lastID, g.read = r.id, r.read
-	case consumerIsRecord:
+	case setConsumerRecord:
 		g.setConsumer(r.consumer, r.seen, r.active)
-	case noConsumerRecord:
+	case removeConsumerRecord:
 		g.removeConsumer(r.consumer)
 	case pendingRecord:
 		g.setPending(r.consumer, r.id, r.delivered, r.deliveries)

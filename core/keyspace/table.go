@@ -2,22 +2,25 @@ package keyspace
 
 import "github.com/ember-cluster/ember/core/marks"
 
-// table finds the keys of one slot. It is a single array as long as that is small and its keys lie near their homes. Else it is a
-// tree: a fork has an array for each of the values that the next four bits of the hash have, and any of these may fork again.
+// table is the hash table of one slot. It is a single segment while it is small and its keys are
+// near their homes. Otherwise it is a trie: a branch has one segment for each value of the next
+// four bits of the hash, and each of those may branch again.
 //
-//	hash    0 ──────────────────────────────────────────────────── 2⁶⁴
-//	fork    │ 0     │ 1     │ 2     │ …                     │ 15     │
-//	        │ array │ none  │ fork: │ 20 │ 21 │ …           │ array  │
+//	hash     0 ──────────────────────────────────────────────────── 2⁶⁴
+//	branch   │ 0       │ 1     │ 2                     │ … │ 15      │
+//	         │ segment │ empty │ branch: │ 20 │ 21 │ … │   │ segment │
 //
-// An array spreads its keys evenly over its homes, which is right as long as their hashes are spread so. They are at first, but
-// who deletes in the order of SCAN, or puts back in that order what he has deleted, leaves some part of the range full and the rest
-// empty. Each array has as many homes as its own keys need, and divides where they are crowded all the same. So every order of
-// insertions and deletions costs about the same, and none takes long at once: at most one array is made anew for a change.
+// A segment spreads its hash range evenly over its homes, which works while the hashes are uniform.
+// A client that deletes or reinserts keys in SCAN order breaks that: it leaves one part of the
+// range full and the rest empty. Each segment is therefore sized for its own keys, and splits if
+// they still cluster. Every order of insertions and deletions costs about the same, and a mutation
+// rebuilds at most one segment.
 //
-// With 64-bit words a table fills one cache line: most slots have one.
+// On a 64-bit machine the struct fills one cache line. That matters because most slots have a
+// table.
 type table struct {
-	array
-	// pieces is the memory of all arrays and forks, in that of a bucket.
+	segment
+	// pieces is the memory of all segments and branches, in units of bucketBytes.
 	pieces int32
 	// expiring is the number of keys that have an expiry time.
 	expiring uint32
@@ -26,16 +29,18 @@ type table struct {
 }
 
 const (
-	// An array grows by a quarter if more than 7/8 of its lanes would be in use. It shrinks if less than half of that is.
-	// Either way at most 7/10 are in use then, so a key that comes and goes does not resize it each time.
+	// A segment grows by a quarter when its load factor would exceed 7/8, and shrinks when it falls
+	// below 7/16. Afterwards the load factor is at most 7/10, so adding and removing one key does
+	// not resize it repeatedly.
 	fullNumerator, fullDenominator = 7, 8
 	emptyDenominator               = 16
 	roomNumerator, roomDenominator = 7, 10
-	// MaxTableHomes bounds an array that can be divided, and with that what a change may take: some hundred keys move.
+	// MaxTableHomes is the largest number of home buckets in a segment that can still be split. It
+	// limits a resize to moving a few hundred keys.
 	MaxTableHomes = 64
-	// tooFar is how many buckets behind its home no key lies, unless the array cannot be divided. Where hashes are spread evenly, the
-	// farthest is some four buckets behind.
-	tooFar = 16
+	// A segment splits, if it can, when a key would be maxProbeDistance buckets from its home. With
+	// uniform hashes the longest distance is about four.
+	maxProbeDistance = 16
 )
 
 func newTable() *table { return &table{} }
@@ -48,13 +53,14 @@ func tooEmpty(count, homes int) bool {
 	return count*emptyDenominator < homes*lanesPerBucket*fullNumerator && homesFor(count) < homes
 }
 
-// homesFor returns the number of homes for an array that is made for so many keys.
+// homesFor returns the number of homes for a new segment with count keys.
 func homesFor(count int) int {
 	const perHome = lanesPerBucket * roomNumerator
 	return (count*roomDenominator + perHome - 1) / perHome
 }
 
-// place is where a key was found. It is valid until the next key is added to the table or taken from it.
+// place is a key's position in a table. It is valid until a key is added to or removed from that
+// table.
 type place struct {
 	bucket *bucket
 	lane   int
@@ -63,23 +69,22 @@ type place struct {
 // reference returns the field that holds the key's reference.
 func (p place) reference() *reference { return &p.bucket.references[p.lane] }
 
-// arrayOf returns the array that a key with the given hash is in, if it is there, and what is left of the hash below the forks
-// that lead to it.
-func (t *table) arrayOf(hash uint64) (a *array, rest uint64) {
-	a = &t.array
-	for a.fork != nil {
-		a = a.fork.at(hash)
-		hash <<= forkBits
+// segmentOf returns the segment for a hash, and the hash with that segment's prefix shifted out.
+func (t *table) segmentOf(hash uint64) (a *segment, rest uint64) {
+	a = &t.segment
+	for a.branch != nil {
+		a = a.branch.at(hash)
+		hash <<= branchBits
 	}
 	return a, hash
 }
 
-// find returns where a key is.
+// find returns the place of a key.
 func (t *table) find(s *store, hash uint64, key []byte) (place, bool) {
 	if t == nil {
 		return place{}, false
 	}
-	a, rest := t.arrayOf(hash)
+	a, rest := t.segmentOf(hash)
 	tag := tagOf(hash)
 	for i := a.home(rest); i < len(a.buckets); i++ {
 		b := &a.buckets[i]
@@ -96,17 +101,17 @@ func (t *table) find(s *store, hash uint64, key []byte) (place, bool) {
 	return place{}, false
 }
 
-// locate returns where the reference of an entry with the given hash is.
+// locate returns the place of the entry ref, whose key has the given hash.
 func (t *table) locate(hash uint64, ref reference) (place, bool) {
 	return t.search(hash, func(candidate reference) bool { return candidate == ref })
 }
 
-// search returns where the first entry is that has the tag of a hash and is accepted.
+// search returns the place of the first entry that has the hash's tag and satisfies accept.
 func (t *table) search(hash uint64, accept func(reference) bool) (place, bool) {
 	if t == nil {
 		return place{}, false
 	}
-	a, rest := t.arrayOf(hash)
+	a, rest := t.segmentOf(hash)
 	tag := tagOf(hash)
 	for i := a.home(rest); i < len(a.buckets); i++ {
 		b := &a.buckets[i]
@@ -122,83 +127,83 @@ func (t *table) search(hash uint64, accept func(reference) bool) (place, bool) {
 	return place{}, false
 }
 
-// homeBucket returns the bucket at which the search for a hash begins, or nil.
-func (t *table) homeBucket(hash uint64) *bucket { return t.bucketBehind(hash, 0) }
+// homeBucket returns the home bucket of a hash, or nil.
+func (t *table) homeBucket(hash uint64) *bucket { return t.bucketAt(hash, 0) }
 
-// secondBucket returns the bucket that a search looks into behind the home of a hash, or nil.
-func (t *table) secondBucket(hash uint64) *bucket { return t.bucketBehind(hash, 1) }
+// secondBucket returns the bucket after the home of a hash, or nil.
+func (t *table) secondBucket(hash uint64) *bucket { return t.bucketAt(hash, 1) }
 
-func (t *table) bucketBehind(hash uint64, distance int) *bucket {
+func (t *table) bucketAt(hash uint64, distance int) *bucket {
 	if t == nil {
 		return nil
 	}
-	a, rest := t.arrayOf(hash)
+	a, rest := t.segmentOf(hash)
 	if i := a.home(rest) + distance; i < len(a.buckets) {
 		return &a.buckets[i]
 	}
 	return nil
 }
 
-// insert adds an entry whose key is not there.
+// insert adds an entry. Its key must not be in the table.
 func (t *table) insert(s *store, hash uint64, ref reference) {
-	t.insertBelow(s, &t.array, 0, hash, ref)
+	t.insertBelow(s, &t.segment, 0, hash, ref)
 }
 
-// insertBelow is insert for an array whose keys agree in so many leading bits.
-func (t *table) insertBelow(s *store, a *array, known uint, hash uint64, ref reference) {
-	for ; ; known += forkBits {
+// insertBelow inserts into a segment whose hashes share their first prefixLen bits.
+func (t *table) insertBelow(s *store, a *segment, prefixLen uint, hash uint64, ref reference) {
+	for ; ; prefixLen += branchBits {
 		a.count++
-		if a.fork == nil && tooFull(a.count, a.homes) {
-			t.enlarge(s, a, known)
+		if a.branch == nil && tooFull(a.count, a.homes) {
+			t.enlarge(s, a, prefixLen)
 		}
-		if a.fork == nil {
+		if a.branch == nil {
 			break
 		}
-		a = a.fork.at(hash << known)
+		a = a.branch.at(hash << prefixLen)
 	}
 	before := len(a.buckets)
-	distance := a.put(hash<<known, tagOf(hash), ref)
+	distance := a.put(hash<<prefixLen, tagOf(hash), ref)
 	t.pieces += int32(len(a.buckets) - before)
-	if distance >= tooFar && known < hashWidth {
-		t.divide(s, a, known)
+	if distance >= maxProbeDistance && prefixLen < hashWidth {
+		t.split(s, a, prefixLen)
 	}
 }
 
-// remove takes out the reference of an entry with the given hash.
+// remove removes the entry at p, whose key has the given hash.
 func (t *table) remove(s *store, hash uint64, p place) {
-	a, known := &t.array, uint(0)
-	var joined *array
-	var joinedKnown uint
-	for ; a.fork != nil; known += forkBits {
-		if a.count--; a.count <= s.joinedKeys() && joined == nil {
-			joined, joinedKnown = a, known
+	a, prefixLen := &t.segment, uint(0)
+	var merged *segment
+	var mergedPrefixLen uint
+	for ; a.branch != nil; prefixLen += branchBits {
+		if a.count--; a.count <= s.mergeThreshold() && merged == nil {
+			merged, mergedPrefixLen = a, prefixLen
 		}
-		a = a.fork.at(hash << known)
+		a = a.branch.at(hash << prefixLen)
 	}
 	a.count--
-	a.take(hash<<known, p)
+	a.take(hash<<prefixLen, p)
 	switch {
-	case joined != nil:
-		t.join(s, joined, joinedKnown)
+	case merged != nil:
+		t.merge(s, merged, mergedPrefixLen)
 	case tooEmpty(a.count, a.homes):
 		s.marks.Hit(marks.TableShrinks)
-		t.resize(s, a, known, homesFor(a.count))
+		t.resize(s, a, prefixLen, homesFor(a.count))
 	}
 }
 
-// enlarge makes room in an array, or divides it.
-func (t *table) enlarge(s *store, a *array, known uint) {
-	if homes := a.homes + max(1, a.homes/4); homes <= s.maxHomes || known >= hashWidth {
+// enlarge grows a segment, or splits it if it is at the maximum size.
+func (t *table) enlarge(s *store, a *segment, prefixLen uint) {
+	if homes := a.homes + max(1, a.homes/4); homes <= s.maxHomes || prefixLen >= hashWidth {
 		s.marks.Hit(marks.TableGrows)
-		t.resize(s, a, known, homes)
+		t.resize(s, a, prefixLen, homes)
 		return
 	}
-	t.divide(s, a, known)
+	t.split(s, a, prefixLen)
 }
 
-// resize gives an array another number of homes.
-func (t *table) resize(s *store, a *array, known uint, homes int) {
-	resized := array{buckets: make([]bucket, homes), homes: homes, count: a.count}
+// resize rebuilds a segment with the given number of homes.
+func (t *table) resize(s *store, a *segment, prefixLen uint, homes int) {
+	resized := segment{buckets: make([]bucket, homes), homes: homes, count: a.count}
 	farthest := 0
 	for i := range a.buckets {
 		b := &a.buckets[i]
@@ -206,31 +211,31 @@ func (t *table) resize(s *store, a *array, known uint, homes int) {
 		for used := b.used(); used != 0; used = used.rest() {
 			lane := used.first()
 			ref := b.references[lane]
-			farthest = max(farthest, resized.put(s.hashAt(ref)<<known, b.tag(lane), ref))
+			farthest = max(farthest, resized.put(s.hashAt(ref)<<prefixLen, b.tag(lane), ref))
 			s.touched++
 		}
 	}
-	if farthest >= tooFar && known < hashWidth {
-		t.divide(s, a, known)
+	if farthest >= maxProbeDistance && prefixLen < hashWidth {
+		t.split(s, a, prefixLen)
 		return
 	}
 	t.hold(resized.memory() - a.memory())
 	*a = resized
 }
 
-// prefetchEntries has the entries of a bucket brought near.
+// prefetchEntries prefetches the entries of a bucket.
 func (s *store) prefetchEntries(b *bucket) {
 	for used := b.used(); used != 0; used = used.rest() {
 		prefetchEntry(&s.arena.at(b.references[used.first()])[0])
 	}
 }
 
-// tableBytes is what a table takes beside its arrays.
+// tableBytes is the size of the table struct on a 64-bit machine.
 const tableBytes = 64
 
-// memory returns the bytes that the table takes.
+// memory returns the table's total size in bytes.
 func (t *table) memory() int64 { return tableBytes + t.held() }
 
-// held returns the memory of all arrays and forks in bytes, and hold changes that.
+// held returns the size in bytes of all segments and branches. hold adds to it.
 func (t *table) held() int64      { return int64(t.pieces) * bucketBytes }
 func (t *table) hold(bytes int64) { t.pieces += int32(bytes / bucketBytes) }

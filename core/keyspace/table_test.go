@@ -7,11 +7,12 @@ import (
 	"github.com/ember-cluster/ember/core/slots"
 )
 
-func tagged(i int) Effect { return set(fmt.Sprintf("{x}%d", i), "", 0) }
+func tagged(i int) Mutation { return set(fmt.Sprintf("{x}%d", i), "", 0) }
 
-func remove(key []byte) Effect { return Effect{Kind: Delete, Slot: slots.Of(key), Key: key} }
+func remove(key []byte) Mutation { return Mutation{Kind: Delete, Slot: slots.Of(key), Key: key} }
 
-// A table grows, is divided and joined again under a scan which meets what stays exactly once.
+// A table grows, splits and merges during a scan, which still visits each remaining key exactly
+// once.
 func TestLargeTableGrowsAndShrinksUnderAScan(t *testing.T) {
 	s := New(1)
 	slot := slots.Of([]byte("{x}"))
@@ -71,15 +72,16 @@ func TestLargeTableGrowsAndShrinksUnderAScan(t *testing.T) {
 	}
 }
 
-// Growth and shrinking are far apart, so a key that comes and goes at a threshold does not resize the table each time.
-func TestTableResizesSeldom(t *testing.T) {
+// The thresholds for growing and shrinking are far apart, so adding and removing one key does not
+// resize the table repeatedly.
+func TestTableResizesRarely(t *testing.T) {
 	s := New(1)
 	slot := slots.Of([]byte("{x}"))
-	resizes, homes, forked := 0, 0, false
-	step := func(e Effect) {
+	resizes, homes, branched := 0, 0, false
+	step := func(e Mutation) {
 		s.Apply(e)
-		if table := s.tables[slot]; table != nil && (table.homes != homes || table.fork != nil != forked) {
-			resizes, homes, forked = resizes+1, table.homes, table.fork != nil
+		if table := s.tables[slot]; table != nil && (table.homes != homes || table.branch != nil != branched) {
+			resizes, homes, branched = resizes+1, table.homes, table.branch != nil
 		}
 	}
 	const keys = 3000
@@ -93,7 +95,7 @@ func TestTableResizesSeldom(t *testing.T) {
 		step(tagged(keys))
 		step(remove(tagged(keys).Key))
 	}
-	if resizes > 50 { // by a quarter from 1 to 64 homes, into a fork, and back
+	if resizes > 50 { // by quarters from 1 to 64 homes, then a split, and back
 		t.Errorf("%d resizes for %d keys that came and went", resizes, keys)
 	}
 	if homes != 1 {
@@ -101,7 +103,8 @@ func TestTableResizesSeldom(t *testing.T) {
 	}
 }
 
-// Growth must never take a step over a millisecond, at any size: no effect may move more than some hundred entries.
+// Growth must never stall a Step for a millisecond, so no mutation may move more than a few hundred
+// entries.
 func TestNoInsertionMovesManyKeys(t *testing.T) {
 	s := New(1)
 	const keys = 1_000_000
@@ -112,36 +115,37 @@ func TestNoInsertionMovesManyKeys(t *testing.T) {
 			key[place] = byte(i >> (8 * place))
 		}
 		before := s.store.touched
-		s.Apply(Effect{Kind: Set, Key: key}) // all into one slot
+		s.Apply(Mutation{Kind: Set, Key: key}) // all into one slot
 		moved := s.store.touched - before
 		most, total = max(most, moved), total+moved
 	}
-	// All of an array, which is divided.
+	// The worst case is splitting a full segment.
 	if limit := uint64(MaxTableHomes * lanesPerBucket); most > limit {
-		t.Errorf("one effect moved %d entries, want at most %d", most, limit)
+		t.Errorf("one mutation moved %d entries, want at most %d", most, limit)
 	}
 	if s.Count(0) != keys || total > 6*keys {
 		t.Errorf("%d keys were moved %d times", s.Count(0), total)
 	}
 }
 
-// A long search would show a hash or a load factor gone wrong.
+// Long probe sequences would indicate a bad hash or load factor.
 func TestSearchesAreShort(t *testing.T) {
 	s := New(3)
 	const keys = 60_000
 	for i := range keys {
 		s.Apply(tagged(i))
 	}
-	if displaced := displacement(&s.tables[slots.Of([]byte("{x}"))].array); displaced > keys/4 {
-		t.Errorf("%d keys lie %d buckets behind their homes in all", keys, displaced)
+	if displaced := displacement(&s.tables[slots.Of([]byte("{x}"))].segment); displaced > keys/4 {
+		t.Errorf("%d keys lie %d buckets from their homes in all", keys, displaced)
 	}
 }
 
-// displacement returns the sum of the distances of an array's keys from their homes, in buckets. It is that of the overflow counts.
-func displacement(a *array) (sum int) {
-	if a.fork != nil {
-		for i := range a.fork {
-			sum += displacement(&a.fork[i])
+// displacement returns the total distance of a segment's keys from their homes, in buckets. It
+// equals the sum of the overflow counts.
+func displacement(a *segment) (sum int) {
+	if a.branch != nil {
+		for i := range a.branch {
+			sum += displacement(&a.branch[i])
 		}
 	}
 	for i := range a.buckets {

@@ -5,112 +5,118 @@ import (
 	"slices"
 )
 
-// A tree is a large collection: runs as leaves, and inner nodes that count the rows below each child (a counted B+ tree). All types
-// have the same tree; only what leads to a leaf differs:
+// tree is a counted B+ tree: its leaves are runs, and its inner nodes store the number of rows
+// under each child. All large collections use it, and differ only in the search key:
 //
-//	list        the number of rows before it
+//	list        position
 //	sorted set  (score, member)
-//	hash, set   the hash of the field or member
+//	hash, set   hash of the field or member
 //
-//	inner node   key 8 B │ child's part 4 B │ rows below 4 B │ key │ part │ rows │ …
+//	inner node   key 8 B │ child ID 4 B │ row count 4 B │ key │ child ID │ row count │ …
 //
-// The key of a child, other than the first, is a score or a hash that divides it from the one before: none there is above it, none
-// below the child is under it. In a list it is 0. Rows with equal scores may be on both sides; then the member of the first row behind
-// the key decides. Rows with equal hashes are never divided.
+// The key of each child but the first is a separator: a score or hash that is no less than any in
+// the previous child and no greater than any in this one. It is 0 in a list. Rows with equal scores
+// may lie on both sides of a separator, and a search then compares the member of the child's first
+// row. Rows with equal hashes are never separated.
 //
-// A leaf that is full is divided in the middle, but what comes behind the last row of all, or before the first, begins a new leaf: so
-// queues and time series fill theirs. Two neighbours of which one has become small are joined if they fit into one well.
+// A full leaf is split in the middle, except that rows added at either end of the tree start a new
+// leaf, so that queues and time series fill their leaves. A small node is merged with a sibling if
+// the result has room to spare.
 type tree struct {
 	store *store
 	kind  Type
-	// top is the part at the top, 0 if the tree is empty.
-	top uint32
+	// root is the ID of the root node, or 0 if the tree is empty.
+	root uint32
 }
 
 const (
 	childBytes  = 16
 	maxChildren = 62
-	// maxHeight bounds the inner nodes above a leaf. Each has many children, so it is far away.
+	// maxHeight limits the inner nodes above a leaf. The high fan-out keeps real trees far below
+	// it.
 	maxHeight = 16
-	// leafBytes is the size up to which a leaf grows, but in tests.
+	// leafBytes is the size above which a leaf splits, except in tests.
 	leafBytes = 768
-	// A part that is smaller than 1/smallPart of what it may have looks for a neighbour to join. Together they must leave 1/joinedRoom.
-	smallPart  = 4
-	joinedRoom = 4
+	// A node below 1/smallNode of its maximum size is merged with a sibling, if that leaves
+	// 1/mergeSlack of the maximum free.
+	smallNode  = 4
+	mergeSlack = 4
 )
 
 // child is an entry of an inner node.
 type child struct {
 	key         uint64
-	part, count uint32
+	node, count uint32
 }
 
-func readChild(node []byte, at int) child {
+func readChild(inner []byte, at int) child {
 	return child{
-		key:   binary.LittleEndian.Uint64(node[at:]),
-		part:  binary.LittleEndian.Uint32(node[at+8:]),
-		count: binary.LittleEndian.Uint32(node[at+12:]),
+		key:   binary.LittleEndian.Uint64(inner[at:]),
+		node:  binary.LittleEndian.Uint32(inner[at+8:]),
+		count: binary.LittleEndian.Uint32(inner[at+12:]),
 	}
 }
 
-func appendChild(node []byte, c child) []byte {
-	node = binary.LittleEndian.AppendUint64(node, c.key)
-	node = binary.LittleEndian.AppendUint32(node, c.part)
-	return binary.LittleEndian.AppendUint32(node, c.count)
+func appendChild(inner []byte, c child) []byte {
+	inner = binary.LittleEndian.AppendUint64(inner, c.key)
+	inner = binary.LittleEndian.AppendUint32(inner, c.node)
+	return binary.LittleEndian.AppendUint32(inner, c.count)
 }
 
-func countAt(node []byte, index int) int {
-	return int(binary.LittleEndian.Uint32(node[index*childBytes+12:]))
+func countAt(inner []byte, index int) int {
+	return int(binary.LittleEndian.Uint32(inner[index*childBytes+12:]))
 }
 
-func keyAt(node []byte, index int) uint64 { return binary.LittleEndian.Uint64(node[index*childBytes:]) }
+func keyAt(inner []byte, index int) uint64 {
+	return binary.LittleEndian.Uint64(inner[index*childBytes:])
+}
 
 // count returns the number of rows.
 func (t *tree) count() int {
-	if t.top == 0 {
+	if t.root == 0 {
 		return 0
 	}
-	content, inner := t.store.part(t.top)
-	if inner {
+	content, isInner := t.store.node(t.root)
+	if isInner {
 		return int(countRows(content))
 	}
 	return int(binary.LittleEndian.Uint16(content) & countMask)
 }
 
-// path leads from the top of a tree to a leaf. It is valid until the tree changes.
+// path leads from a tree's root to a leaf. It is valid until the tree changes.
 type path struct {
 	steps  [maxHeight]step
 	height int
 	leaf   uint32
 }
 
-// step is an inner node on the way, and the child that is taken.
-type step struct{ part, child uint32 }
+// step is an inner node on a path, with the index of the child taken.
+type step struct{ node, child uint32 }
 
 func (s step) index() int { return int(s.child) }
 
-// leaf lends the run at the end of a path.
+// leaf returns the run at the end of a path, for reading only.
 func (t *tree) leaf(p *path) run {
-	data, _ := t.store.part(p.leaf)
+	data, _ := t.store.node(p.leaf)
 	return run{store: t.store, kind: t.kind, data: data}
 }
 
-// edit returns the run at the end of a path, to be changed and put back. It is changed where it lies as long as its block has room, unless another
-// part has that too. A run that is not changed need not be put back.
+// edit returns the run at the end of a path for modification. The caller writes it back with put,
+// unless it made no change. The run is edited in place while its block has room and is not shared.
 func (t *tree) edit(p *path) run {
-	b := t.store.arena.at(*t.store.parts.references.at(int(p.leaf)))
+	b := t.store.arena.at(*t.store.nodes.references.at(int(p.leaf)))
 	h := b.header()
-	end := partHeaderBytes + int(h.access())
-	r := run{store: t.store, kind: t.kind, inPlace: true, data: b[partHeaderBytes : end : int(h.units())*unitBytes]}
+	end := nodeHeaderBytes + int(h.access())
+	r := run{store: t.store, kind: t.kind, inPlace: true, data: b[nodeHeaderBytes : end : int(h.units())*unitBytes]}
 	r.countBefore = uint16(r.count())
-	if h.record() == sharedBlock {
-		r.leavePlace(0)
+	if h.hint() == sharedBlock {
+		r.copyOut(0)
 	}
 	return r
 }
 
-// leavePlace makes the run of a leaf or an entry a copy with some room, if it is none yet.
-func (r *run) leavePlace(room int) {
+// copyOut moves a run that aliases a block into scratch memory, with room extra bytes of capacity.
+func (r *run) copyOut(room int) {
 	if !r.inPlace {
 		return
 	}
@@ -122,21 +128,21 @@ func (r *run) leavePlace(room int) {
 	r.data, r.inPlace = *scratch, false
 }
 
-// edge tells where rows were added to a run: behind all others of the tree, before them, or in between.
+// edge describes where rows were added, relative to the whole tree.
 type edge int8
 
 const (
-	between edge = iota
-	behind
-	ahead
+	inMiddle edge = iota
+	atEnd
+	atStart
 )
 
-// put puts a run in the place of the one at the end of a path, which leads nowhere afterwards.
+// put writes an edited run back to the leaf at the end of p. It invalidates p.
 func (t *tree) put(p *path, r *run, added edge) {
 	s := t.store
 	change := r.count() - int(r.countBefore)
-	if len(r.data) > s.leafBytes || r.count() == 0 || change < 0 && t.joined(p, len(r.data)) >= 0 {
-		r.leavePlace(0)
+	if len(r.data) > s.leafBytes || r.count() == 0 || change < 0 && t.mergeCandidate(p, len(r.data)) >= 0 {
+		r.copyOut(0)
 		t.restructure(p, r, added)
 		return
 	}
@@ -145,19 +151,19 @@ func (t *tree) put(p *path, r *run, added edge) {
 		return
 	}
 	for _, step := range p.steps[:p.height] {
-		node, _ := s.part(step.part)
-		count := node[step.index()*childBytes+12:]
+		inner, _ := s.node(step.node)
+		count := inner[step.index()*childBytes+12:]
 		binary.LittleEndian.PutUint32(count, binary.LittleEndian.Uint32(count)+uint32(change))
 	}
 }
 
-// replacement is what comes into the place of some children of an inner node.
+// replacement describes the children that replace those in [from, to) of an inner node.
 type replacement struct {
 	from, to int
 	children []child
 }
 
-// restructure is put where leaves come or go.
+// restructure implements put when a leaf must be split, merged or removed.
 func (t *tree) restructure(p *path, r *run, added edge) {
 	s := t.store
 	changed := replacement{children: s.children[:0]}
@@ -166,193 +172,194 @@ func (t *tree) restructure(p *path, r *run, added edge) {
 		changed.to = changed.from + 1
 	}
 	if r.count() == 0 {
-		s.freePart(p.leaf)
+		s.freeNode(p.leaf)
 	} else {
-		t.joinLeaf(p, r, &changed)
-		changed.children = t.divide(changed.children, child{part: p.leaf}, r, added)
+		t.mergeLeaf(p, r, &changed)
+		changed.children = t.split(changed.children, child{node: p.leaf}, r, added)
 	}
 	for level := p.height - 1; level >= 0; level-- {
 		t.replaceChildren(p, level, &changed)
 	}
 	s.children = changed.children
-	t.setTop(changed.children)
+	t.setRoot(changed.children)
 }
 
-// joined returns the index of the neighbour that the leaf at the end of a path is to be joined with if it has so many bytes, or -1.
-func (t *tree) joined(p *path, size int) int {
+// mergeCandidate returns the index of the sibling that the leaf at the end of p should be merged
+// with if it had the given size, or -1.
+func (t *tree) mergeCandidate(p *path, size int) int {
 	if p.height == 0 {
 		return -1
 	}
-	return t.store.joinable(p.steps[p.height-1], size)
+	return t.store.mergeableSibling(p.steps[p.height-1], size)
 }
 
-// joinable is joined for the leaf below a step.
-func (s *store) joinable(parent step, size int) int {
-	if size >= s.leafBytes/smallPart {
+// mergeableSibling implements mergeCandidate, given the leaf's parent.
+func (s *store) mergeableSibling(parent step, size int) int {
+	if size >= s.leafBytes/smallNode {
 		return -1
 	}
-	node, _ := s.part(parent.part)
-	index := neighbour(node, parent.index())
+	inner, _ := s.node(parent.node)
+	index := sibling(inner, parent.index())
 	if index < 0 {
 		return -1
 	}
-	data, _ := s.part(readChild(node, index*childBytes).part)
-	if len(data)+size > s.leafBytes-s.leafBytes/joinedRoom {
+	data, _ := s.node(readChild(inner, index*childBytes).node)
+	if len(data)+size > s.leafBytes-s.leafBytes/mergeSlack {
 		return -1
 	}
 	return index
 }
 
-// joinLeaf adds the rows of a neighbour to a run that has become small, if they fit.
-func (t *tree) joinLeaf(p *path, r *run, changed *replacement) {
+// mergeLeaf adds a sibling's rows to a run that has become small, if they fit.
+func (t *tree) mergeLeaf(p *path, r *run, changed *replacement) {
 	s := t.store
-	index := t.joined(p, len(r.data))
+	index := t.mergeCandidate(p, len(r.data))
 	if index < 0 {
 		return
 	}
 	parent := p.steps[p.height-1]
-	node, _ := s.part(parent.part)
-	part := readChild(node, index*childBytes).part
-	data, _ := s.part(part)
+	inner, _ := s.node(parent.node)
+	node := readChild(inner, index*childBytes).node
+	data, _ := s.node(node)
 	other := run{store: s, kind: t.kind, data: slices.Clone(data)}
 	if index < parent.index() {
-		r.data = joinRuns(&other, r)
+		r.data = mergeRuns(&other, r)
 		changed.from--
 	} else {
-		r.data = joinRuns(r, &other)
+		r.data = mergeRuns(r, &other)
 		changed.to++
 	}
-	s.freePart(part)
+	s.freeNode(node)
 }
 
-// neighbour returns the index of a child beside another one, or -1 if that is alone.
-func neighbour(node []byte, index int) int {
-	if index+1 < len(node)/childBytes {
+// sibling returns the index of an adjacent child, or -1 if there is none.
+func sibling(inner []byte, index int) int {
+	if index+1 < len(inner)/childBytes {
 		return index + 1
 	}
 	return index - 1
 }
 
-// replaceChildren puts children in the place of those of the inner node at a level of the path, and says what its parent has to put in the
-// place of that node.
+// replaceChildren applies changed to the inner node at a level of the path. It then updates changed
+// to describe the resulting change to that node's parent.
 func (t *tree) replaceChildren(p *path, level int, changed *replacement) {
 	s := t.store
-	part := p.steps[level].part
-	content, _ := s.part(part)
+	node := p.steps[level].node
+	content, _ := s.node(node)
 	if len(changed.children) > 0 {
 		changed.children[0].key = keyAt(content, changed.from)
 	}
-	node := append(s.nodeScratch[:0], content[:changed.from*childBytes]...)
+	inner := append(s.nodeScratch[:0], content[:changed.from*childBytes]...)
 	for _, c := range changed.children {
-		node = appendChild(node, c)
+		inner = appendChild(inner, c)
 	}
-	node = append(node, content[changed.to*childBytes:]...)
+	inner = append(inner, content[changed.to*childBytes:]...)
 	*changed = replacement{children: changed.children[:0]}
 	if level > 0 {
 		changed.from = p.steps[level-1].index()
 		changed.to = changed.from + 1
-		if len(node) > 0 && len(node) < s.maxChildren*childBytes/smallPart {
-			node = t.joinNode(p.steps[level-1], node, changed)
+		if len(inner) > 0 && len(inner) < s.maxChildren*childBytes/smallNode {
+			inner = t.mergeNode(p.steps[level-1], inner, changed)
 		}
 	}
-	s.nodeScratch = node
-	if len(node) == 0 {
-		s.freePart(part)
+	s.nodeScratch = inner
+	if len(inner) == 0 {
+		s.freeNode(node)
 		return
 	}
-	changed.children = s.divideNode(changed.children, part, node)
+	changed.children = s.splitNode(changed.children, node, inner)
 }
 
-// divideNode writes the children of an inner node to as many nodes as they need, and appends these to nodes. The first is a part that there is
-// already, unless that is 0.
-func (s *store) divideNode(nodes []child, part uint32, node []byte) []child {
-	count := len(node) / childBytes
+// splitNode writes the children in inner to as many nodes as they need, and appends those to nodes.
+// The first reuses the ID node, unless that is 0.
+func (s *store) splitNode(nodes []child, node uint32, inner []byte) []child {
+	count := len(inner) / childBytes
 	pieces := (count + s.maxChildren - 1) / s.maxChildren
 	for i := range pieces {
-		piece := node[count*i/pieces*childBytes : count*(i+1)/pieces*childBytes]
-		c := child{key: keyAt(piece, 0), part: part, count: countRows(piece)}
-		if part != 0 {
-			s.writePart(part, piece)
-			part = 0
+		piece := inner[count*i/pieces*childBytes : count*(i+1)/pieces*childBytes]
+		c := child{key: keyAt(piece, 0), node: node, count: countRows(piece)}
+		if node != 0 {
+			s.writeNode(node, piece)
+			node = 0
 		} else {
-			c.part = s.makePart(innerPart, piece)
+			c.node = s.makeNode(innerEncoding, piece)
 		}
 		nodes = append(nodes, c)
 	}
 	return nodes
 }
 
-// joinNode adds the children of a neighbour to those of an inner node that has become small, if they fit.
-func (t *tree) joinNode(parent step, node []byte, changed *replacement) []byte {
+// mergeNode adds a sibling's children to an inner node that has become small, if they fit.
+func (t *tree) mergeNode(parent step, inner []byte, changed *replacement) []byte {
 	s := t.store
-	siblings, _ := s.part(parent.part)
-	index := neighbour(siblings, parent.index())
+	siblings, _ := s.node(parent.node)
+	index := sibling(siblings, parent.index())
 	if index < 0 {
-		return node
+		return inner
 	}
 	beside := readChild(siblings, index*childBytes)
-	other, _ := s.part(beside.part)
-	if len(other)+len(node) > (s.maxChildren-s.maxChildren/joinedRoom)*childBytes {
-		return node
+	other, _ := s.node(beside.node)
+	if len(other)+len(inner) > (s.maxChildren-s.maxChildren/mergeSlack)*childBytes {
+		return inner
 	}
-	// The first key of a node counts for nothing there, and does between the two.
+	// The right node's first key was unused, and now becomes a separator.
 	if index < parent.index() {
-		binary.LittleEndian.PutUint64(node, keyAt(siblings, parent.index()))
-		node = slices.Insert(node, 0, other...)
+		binary.LittleEndian.PutUint64(inner, keyAt(siblings, parent.index()))
+		inner = slices.Insert(inner, 0, other...)
 		changed.from--
 	} else {
-		join := len(node)
-		node = append(node, other...)
-		binary.LittleEndian.PutUint64(node[join:], beside.key)
+		join := len(inner)
+		inner = append(inner, other...)
+		binary.LittleEndian.PutUint64(inner[join:], beside.key)
 		changed.to++
 	}
-	s.freePart(beside.part)
-	return node
+	s.freeNode(beside.node)
+	return inner
 }
 
-func countRows(node []byte) uint32 {
+func countRows(inner []byte) uint32 {
 	sum := 0
-	for i := range len(node) / childBytes {
-		sum += countAt(node, i)
+	for i := range len(inner) / childBytes {
+		sum += countAt(inner, i)
 	}
 	return uint32(sum)
 }
 
-// setTop makes a tree of what has come into the place of its top.
-func (t *tree) setTop(children []child) {
+// setRoot makes children the top level of the tree, adding or removing levels as necessary.
+func (t *tree) setRoot(children []child) {
 	s := t.store
 	if len(children) == 0 {
-		t.top = 0
+		t.root = 0
 		return
 	}
 	for len(children) > 1 {
-		node := s.nodeScratch[:0]
+		inner := s.nodeScratch[:0]
 		for _, c := range children {
-			node = appendChild(node, c)
+			inner = appendChild(inner, c)
 		}
-		s.nodeScratch = node
-		children = s.divideNode(children[:0], 0, node)
+		s.nodeScratch = inner
+		children = s.splitNode(children[:0], 0, inner)
 	}
-	t.top = children[0].part
+	t.root = children[0].node
 	for {
-		node, inner := s.part(t.top)
-		if !inner || len(node) > childBytes {
+		inner, isInner := s.node(t.root)
+		if !isInner || len(inner) > childBytes {
 			return
 		}
-		only := readChild(node, 0).part
-		s.freePart(t.top)
-		t.top = only
+		only := readChild(inner, 0).node
+		s.freeNode(t.root)
+		t.root = only
 	}
 }
 
-// newTree makes a tree of the rows of a run.
+// newTree builds a tree from the rows of a run.
 func newTree(s *store, r *run) tree {
 	t := tree{store: s, kind: r.kind}
 	if r.kind.isHashed() && !r.grouped() {
 		r.endIntegers()
 		r.data = r.inGroups()
 	}
-	s.children = t.divide(s.children[:0], child{}, r, behind)
-	t.setTop(s.children)
+	s.children = t.split(s.children[:0], child{}, r, atEnd)
+	t.setRoot(s.children)
 	return t
 }

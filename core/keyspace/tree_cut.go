@@ -1,15 +1,16 @@
 package keyspace
 
-// What takes many rows out of a tree at once, as LTRIM and XTRIM do, leaves most of them where they are: whole branches are cut off, and freed bit
-// by bit. Leaves are changed at the two ends only.
+// Bulk removals such as LTRIM and XTRIM detach whole subtrees and free them lazily. Only the leaves
+// at the two ends of the range are edited.
 //
-//	inner node   │ a │ b │ c │ d │ e │          the rows from the middle of a to the middle of d
-//	                  └─────┘                   cut off
-//	               └┐           └┐              leaves changed
+//	inner node   │ a │ b │ c │ d │ e │     removing from the middle of a to the middle of d
+//	                  └─────┘              detached
+//	               └┐           └┐         edited
 
-// cutBranches cuts off branches that begin at a row and have no more than count rows together: as many as one inner node has, the highest one that
-// can. It returns how many rows that were, and what they take in bytes, which is still held.
-func (t *tree) cutBranches(number, count, total int) (rows int, bytes int64) {
+// cutSubtrees detaches adjacent subtrees that start at row number and hold at most count rows in
+// total. It takes them from one inner node, the highest possible. It returns the number of rows
+// removed, and their size in bytes, which awaits lazy freeing.
+func (t *tree) cutSubtrees(number, count, total int) (rows int, bytes int64) {
 	p, rest := t.toRow(number, total)
 	if rest != 0 {
 		return 0, 0
@@ -20,19 +21,19 @@ func (t *tree) cutBranches(number, count, total int) (rows int, bytes int64) {
 	}
 	for level := highest; level < p.height; level++ {
 		step := p.steps[level]
-		node, _ := t.store.part(step.part)
+		inner, _ := t.store.node(step.node)
 		to := step.index()
-		for to < len(node)/childBytes && rows+countAt(node, to) <= count {
-			rows += countAt(node, to)
+		for to < len(inner)/childBytes && rows+countAt(inner, to) <= count {
+			rows += countAt(inner, to)
 			to++
 		}
 		if rows == 0 {
 			continue
 		}
 		for index := step.index(); index < to; index++ {
-			branch := readChild(node, index*childBytes).part
-			bytes += t.store.sizeOf(branch)
-			t.store.doom(branch)
+			subtree := readChild(inner, index*childBytes).node
+			bytes += t.store.sizeOf(subtree)
+			t.store.freeLater(subtree)
 		}
 		t.removeChildren(&p, level, to)
 		return rows, bytes
@@ -40,7 +41,8 @@ func (t *tree) cutBranches(number, count, total int) (rows int, bytes int64) {
 	return 0, 0
 }
 
-// removeChildren takes children out of the inner node at a level of a path: from the one on the path up to another.
+// removeChildren removes children of the inner node at a level of the path, from the path's child
+// up to but excluding index to.
 func (t *tree) removeChildren(p *path, level, to int) {
 	s := t.store
 	changed := replacement{from: p.steps[level].index(), to: to, children: s.children[:0]}
@@ -48,17 +50,17 @@ func (t *tree) removeChildren(p *path, level, to int) {
 		t.replaceChildren(p, level, &changed)
 	}
 	s.children = changed.children
-	t.setTop(changed.children)
+	t.setRoot(changed.children)
 }
 
-// sizeOf returns what a branch takes in bytes, with its texts outside.
-func (s *store) sizeOf(part uint32) int64 {
-	bytes := int64(s.arena.at(*s.parts.references.at(int(part))).header().units()) * unitBytes
-	content, inner := s.part(part)
-	if inner {
+// sizeOf returns the size in bytes of a subtree and its external strings.
+func (s *store) sizeOf(node uint32) int64 {
+	bytes := int64(s.arena.at(*s.nodes.references.at(int(node))).header().units()) * unitBytes
+	content, isInner := s.node(node)
+	if isInner {
 		s.prefetchChildren(content)
 		for at := 0; at < len(content); at += childBytes {
-			bytes += s.sizeOf(readChild(content, at).part)
+			bytes += s.sizeOf(readChild(content, at).node)
 		}
 		return bytes
 	}
@@ -66,6 +68,6 @@ func (s *store) sizeOf(part uint32) int64 {
 	if r.head()&flagPairs != 0 {
 		r.kind = Hash
 	}
-	r.outsideTexts(func(number uint32) { bytes += s.outside.at(number).length() })
+	r.externalTexts(func(number uint32) { bytes += s.external.at(number).length() })
 	return bytes
 }

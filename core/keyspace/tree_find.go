@@ -6,172 +6,177 @@ import (
 	"math/bits"
 )
 
-// take adds an inner node to a path and returns the part of the child that is taken.
-func (p *path) take(part uint32, node []byte, index int) uint32 {
-	p.steps[p.height] = step{part: part, child: uint32(index)}
+// take appends a step to the path and returns the ID of the chosen child.
+func (p *path) take(node uint32, inner []byte, index int) uint32 {
+	p.steps[p.height] = step{node: node, child: uint32(index)}
 	p.height++
-	return readChild(node, index*childBytes).part
+	return readChild(inner, index*childBytes).node
 }
 
 // toHash returns the path to the leaf where a hash belongs.
 func (t *tree) toHash(hash uint64) (p path) {
-	if known := t.store.descents.known(t.top, hash); known != nil {
+	if known := t.store.pathCache.known(t.root, hash); known != nil {
 		return *known
 	}
-	part := t.top
+	node := t.root
 	for {
-		node, inner := t.store.part(part)
-		if !inner {
-			p.leaf = part
+		inner, isInner := t.store.node(node)
+		if !isInner {
+			p.leaf = node
 			return p
 		}
-		part = p.take(part, node, childOfHash(node, hash))
+		node = p.take(node, inner, childOfHash(inner, hash))
 	}
 }
 
-// childOfHash returns the index of the child of an inner node below which a hash belongs. Hashes leave nothing to predict, so there is no branch but for the end.
-func childOfHash(node []byte, hash uint64) (low int) {
-	for left := len(node) / childBytes; left > 1; {
+// childOfHash returns the index of the child that covers a hash. The binary search is branchless,
+// because comparisons of hashes are unpredictable.
+func childOfHash(inner []byte, hash uint64) (low int) {
+	for left := len(inner) / childBytes; left > 1; {
 		half := left / 2
-		_, before := bits.Sub64(hash, keyAt(node, low+half), 0)
-		low += half & (int(before) - 1) // all of it, or nothing if the hash comes before that child
+		_, before := bits.Sub64(hash, keyAt(inner, low+half), 0)
+		low += half & (int(before) - 1) // adds 0 if hash is before that child
 		left -= half
 	}
 	return low
 }
 
-// toRow returns the path to the leaf that has the row with a number, and the number of the row there. If there are only so many rows, it is
-// the place behind the last one. total is the number of rows of the tree.
+// toRow returns the path to the leaf that holds the row at index number, and the row's index in
+// that leaf. total is the tree's row count. If number equals total, the result is the position
+// after the last row.
 func (t *tree) toRow(number, total int) (p path, rest int) {
-	part := t.top
+	node := t.root
 	for {
-		node, inner := t.store.part(part)
-		if !inner {
-			p.leaf = part
+		inner, isInner := t.store.node(node)
+		if !isInner {
+			p.leaf = node
 			return p, number
 		}
 		index := 0
-		if number > total/2 { // the end is nearer
-			index = len(node)/childBytes - 1
-			left := total - countAt(node, index)
+		if number > total/2 { // count from the nearer end
+			index = len(inner)/childBytes - 1
+			left := total - countAt(inner, index)
 			for left > number {
 				index--
-				left -= countAt(node, index)
+				left -= countAt(inner, index)
 			}
 			number -= left
 		} else {
-			for last := len(node)/childBytes - 1; index < last && number >= countAt(node, index); index++ {
-				number -= countAt(node, index)
+			for last := len(inner)/childBytes - 1; index < last && number >= countAt(inner, index); index++ {
+				number -= countAt(inner, index)
 			}
 		}
-		total = countAt(node, index)
-		part = p.take(part, node, index)
+		total = countAt(inner, index)
+		node = p.take(node, inner, index)
 	}
 }
 
-// next leads a path to the leaf on the right. It reports false if there is none.
+// next moves p to the next leaf. It returns false if there is none.
 func (t *tree) next(p *path) bool {
 	for level := p.height - 1; level >= 0; level-- {
 		step := p.steps[level]
-		node, _ := t.store.part(step.part)
-		if step.index()+1 == len(node)/childBytes {
+		inner, _ := t.store.node(step.node)
+		if step.index()+1 == len(inner)/childBytes {
 			continue
 		}
 		p.height = level
-		part := p.take(step.part, node, step.index()+1)
+		node := p.take(step.node, inner, step.index()+1)
 		for {
-			node, inner := t.store.part(part)
-			if !inner {
-				p.leaf = part
+			inner, isInner := t.store.node(node)
+			if !isInner {
+				p.leaf = node
 				return true
 			}
-			part = p.take(part, node, 0)
+			node = p.take(node, inner, 0)
 		}
 	}
 	return false
 }
 
-// previous leads a path to the leaf on the left. It reports false if there is none.
+// previous moves p to the previous leaf. It returns false if there is none.
 func (t *tree) previous(p *path) bool {
 	for level := p.height - 1; level >= 0; level-- {
 		step := p.steps[level]
 		if step.index() == 0 {
 			continue
 		}
-		node, _ := t.store.part(step.part)
+		inner, _ := t.store.node(step.node)
 		p.height = level
-		part := p.take(step.part, node, step.index()-1)
+		node := p.take(step.node, inner, step.index()-1)
 		for {
-			node, inner := t.store.part(part)
-			if !inner {
-				p.leaf = part
+			inner, isInner := t.store.node(node)
+			if !isInner {
+				p.leaf = node
 				return true
 			}
-			part = p.take(part, node, len(node)/childBytes-1)
+			node = p.take(node, inner, len(inner)/childBytes-1)
 		}
 	}
 	return false
 }
 
-// key returns what divides the leaf at the end of a path from the one to its left. There must be one.
+// key returns the separator between the leaf at the end of p and the previous leaf, which must
+// exist.
 func (t *tree) key(p *path) uint64 {
 	for level := p.height - 1; level >= 0; level-- {
 		if step := p.steps[level]; step.index() > 0 {
-			node, _ := t.store.part(step.part)
-			return keyAt(node, step.index())
+			inner, _ := t.store.node(step.node)
+			return keyAt(inner, step.index())
 		}
 	}
 	return 0
 }
 
-// first returns the first row below a part.
-func (t *tree) first(part uint32) (run, row) {
+// first returns the first row of a subtree.
+func (t *tree) first(node uint32) (run, row) {
 	for {
-		content, inner := t.store.part(part)
-		if !inner {
+		content, isInner := t.store.node(node)
+		if !isInner {
 			r := run{store: t.store, kind: t.kind, data: content}
 			return r, r.row(r.start())
 		}
-		part = readChild(content, 0).part
+		node = readChild(content, 0).node
 	}
 }
 
-// Bound is a place among the members of a sorted set, or the texts of a dictionary: behind those that come before it, and before all others.
+// Bound is a position between two members of a sorted set, or between two strings of a dictionary.
 type Bound struct {
 	order boundOrder
-	// inclusive says that what is equal comes before the bound.
+	// inclusive is set if equal rows come before the bound.
 	inclusive bool
 	score     Score
 	member    []byte
 }
 
-// boundOrder says what a Bound compares.
+// boundOrder selects what a Bound compares.
 type boundOrder uint8
 
 const (
 	byScore boundOrder = iota
 	byMember
 	byScoreAndMember
-	// byText is the order of a dictionary. The score is the text's prefix.
+	// byText is the order of a dictionary. The score holds the string's textPrefix.
 	byText
 )
 
-// BeforeScore is the place before all members with a score.
+// BeforeScore returns the position before all members with the given score.
 func BeforeScore(score Score) Bound { return Bound{score: score} }
 
-// BehindScore is the place behind all members with a score.
-func BehindScore(score Score) Bound { return Bound{score: score, inclusive: true} }
+// AfterScore returns the position after all members with the given score.
+func AfterScore(score Score) Bound { return Bound{score: score, inclusive: true} }
 
-// BeforeMember is the place before a member by its bytes, in a sorted set in which all scores are the same.
+// BeforeMember returns the lexicographic position before member, for a sorted set whose scores are
+// all equal.
 func BeforeMember(member []byte) Bound { return Bound{order: byMember, member: member} }
 
-// BehindMember is the place behind a member by its bytes, in a sorted set in which all scores are the same.
-func BehindMember(member []byte) Bound {
+// AfterMember returns the lexicographic position after member, for a sorted set whose scores are
+// all equal.
+func AfterMember(member []byte) Bound {
 	return Bound{order: byMember, member: member, inclusive: true}
 }
 
-// follows reports whether a row comes before the bound.
-func (b *Bound) follows(r *run, w *row) bool {
+// isAfter reports whether the bound comes after a row.
+func (b *Bound) isAfter(r *run, w *row) bool {
 	if b.order != byMember && b.order != byText {
 		score := cell{code: w.secondCode, number: readNumber(w.secondCode, r.data, w.secondData)}
 		if s := score.score(); s != b.score || b.order == byScore {
@@ -183,44 +188,44 @@ func (b *Bound) follows(r *run, w *row) bool {
 	return order < 0 || order == 0 && b.inclusive
 }
 
-// passes reports whether all that is left of a child, other than the first, comes before the bound.
-func (t *tree) passes(b *Bound, node []byte, index int) bool {
+// precedes reports whether the first row of a child comes before the bound. index must not be 0.
+func (t *tree) precedes(b *Bound, inner []byte, index int) bool {
 	if b.order != byMember {
-		if key := Score(keyAt(node, index)); key != b.score || b.order == byScore {
+		if key := Score(keyAt(inner, index)); key != b.score || b.order == byScore {
 			return key < b.score || key == b.score && b.inclusive
 		}
 	}
-	r, w := t.first(readChild(node, index*childBytes).part)
-	return b.follows(&r, &w)
+	r, w := t.first(readChild(inner, index*childBytes).node)
+	return b.isAfter(&r, &w)
 }
 
 // toBound returns the path to the leaf with the last row before a bound, or the first leaf.
 func (t *tree) toBound(b *Bound) (p path) {
-	part := t.top
+	node := t.root
 	for {
-		node, inner := t.store.part(part)
-		if !inner {
-			p.leaf = part
+		inner, isInner := t.store.node(node)
+		if !isInner {
+			p.leaf = node
 			return p
 		}
-		low, high := 0, len(node)/childBytes
+		low, high := 0, len(inner)/childBytes
 		for high-low > 1 {
-			if middle := (low + high) / 2; t.passes(b, node, middle) {
+			if middle := (low + high) / 2; t.precedes(b, inner, middle) {
 				low = middle
 			} else {
 				high = middle
 			}
 		}
-		part = p.take(part, node, low)
+		node = p.take(node, inner, low)
 	}
 }
 
-// before returns the number of rows left of the leaf at the end of a path.
+// before returns the number of rows in the leaves before the one at the end of p.
 func (t *tree) before(p *path) (rows int) {
 	for _, step := range p.steps[:p.height] {
-		node, _ := t.store.part(step.part)
+		inner, _ := t.store.node(step.node)
 		for i := range step.index() {
-			rows += countAt(node, i)
+			rows += countAt(inner, i)
 		}
 	}
 	return rows
@@ -234,9 +239,10 @@ func (t *tree) rank(b *Bound) int {
 	return t.before(&p) + inLeaf
 }
 
-// skipScores returns the offset behind the rows of a sorted set from at on whose scores are integers below a score that is one too, and their number.
-// So most rows are passed without more than a look at their numbers.
-func (r *run) skipScores(at int, score Score) (behind, rows int) {
+// skipScores is a fast path for toBound. Starting at offset at, it skips rows while both their
+// score and the given score are integers and theirs is less. It returns the offset reached and the
+// number of rows skipped.
+func (r *run) skipScores(at int, score Score) (after, rows int) {
 	bound := scoreCell(score)
 	if bound.code == codeScore {
 		return at, 0
@@ -250,7 +256,7 @@ func (r *run) skipScores(at int, score Score) (behind, rows int) {
 		switch {
 		case second >= codeScore:
 			return at, rows
-		case second >= codeInteger && start+8 <= len(data): // what is behind the number is shifted away
+		case second >= codeInteger && start+8 <= len(data): // the shifts discard the extra bytes
 			number = int64(binary.LittleEndian.Uint64(data[start:])<<(64-8*size)) >> (64 - 8*size)
 		default:
 			number = int64(readNumber(second, data, start))
@@ -264,7 +270,7 @@ func (r *run) skipScores(at int, score Score) (behind, rows int) {
 	return at, rows
 }
 
-// toBound returns where the first row behind a bound is, or would be, and the number of rows before.
+// toBound returns the offset and index of the first row after a bound.
 func (r *run) toBound(b *Bound) (at, before int) {
 	at = r.start()
 	if b.order == byScore || b.order == byScoreAndMember {
@@ -272,7 +278,7 @@ func (r *run) toBound(b *Bound) (at, before int) {
 	}
 	for ; at < len(r.data); before++ {
 		w := r.row(at)
-		if !b.follows(r, &w) {
+		if !b.isAfter(r, &w) {
 			break
 		}
 		at = w.next

@@ -34,8 +34,8 @@ func (t Type) String() string {
 	return "Type(" + strconv.Itoa(int(t)) + ")"
 }
 
-// Value is a key's value as a Space lends it: valid until the Space's next Apply. The zero Value is of no type. It is a
-// place, not a copy, so that a command pays only for what it looks at.
+// Value is a borrowed value, valid until the next Apply. It refers to the entry instead of copying
+// it, so a command pays only for what it reads. The zero Value has no type.
 type Value struct {
 	// store is nil in the zero Value.
 	store  *store
@@ -49,9 +49,9 @@ const MaxIntegerLength = 20
 // Type returns the value's type.
 func (v Value) Type() Type { return v.header.kind() }
 
-// ExpireAt returns when the key ends, in Unix milliseconds, or 0 if it does not.
+// ExpireAt returns the key's expiry time in Unix milliseconds, or 0 if it has none.
 func (v Value) ExpireAt() int64 {
-	if !v.header.ends() {
+	if !v.header.hasExpiry() {
 		return 0
 	}
 	if v.header.hasFieldTimes() {
@@ -61,34 +61,36 @@ func (v Value) ExpireAt() int64 {
 	return v.store.arena.at(v.ref).expireAt(v.header)
 }
 
-// Expired reports whether the key's time has passed at a wall time in Unix milliseconds, or that of all its fields. A key lives through the
-// millisecond that it names.
-func (v Value) Expired(wall int64) bool { return v.Due(wall) && !v.outlives(wall) }
+// Expired reports whether the key, or all of its fields, have expired at the given wall time in
+// Unix milliseconds. A key still exists during the millisecond of its expiry time.
+func (v Value) Expired(wall int64) bool { return v.AnyExpired(wall) && !v.survives(wall) }
 
-// Grown reports whether the value was last changed by an effect that writes into it, and not set as a whole.
+// Grown reports whether the string was last changed by an Append or Overwrite rather than a Set.
 func (v Value) Grown() bool { return v.header&headerGrown != 0 }
 
-// isInteger says that the value is kept as a number, of which it is the decimal form.
+// isInteger reports whether the string is stored as an integer.
 func (v Value) isInteger() bool { return v.header.encoding() == number }
 
-// number is the number as which the value is kept.
+// number returns a string that is stored as an integer.
 func (v Value) number() int64 { return v.store.arena.at(v.ref).number(v.header) }
 
-// text is the value if it is not kept as a number.
+// text returns a string that is not stored as an integer.
 func (v Value) text() []byte {
 	switch {
 	case v.store == nil:
 		return nil
-	case v.header.encoding() == outside:
-		return v.store.outside.at(v.store.arena.at(v.ref).index(v.header)).value
+	case v.header.encoding() == external:
+		return v.store.external.at(v.store.arena.at(v.ref).index(v.header)).value
 	}
 	return v.store.arena.at(v.ref).inlineText(v.header)
 }
 
-// Bytes returns the value of a string. Its form is built in scratch if it is kept as an integer; else it is lent.
+// Bytes returns the value of a string. An integer is formatted into scratch; any other result is
+// borrowed.
 func (v Value) Bytes(scratch *[MaxIntegerLength]byte) []byte {
-	if v.header&(headerExtended|header(encodingMask)<<encodingShift) == 0 && v.store != nil { // as most are: a text behind the key
-		return v.store.arena.part(v.ref, headerBytes+v.header.keyLength(), v.header.valueLength())
+	// The common case is an inline string in an entry with no extra fields.
+	if v.header&(headerExtended|header(encodingMask)<<encodingShift) == 0 && v.store != nil {
+		return v.store.arena.slice(v.ref, headerBytes+v.header.keyLength(), v.header.valueLength())
 	}
 	if v.isInteger() {
 		return strconv.AppendInt(scratch[:0], v.number(), 10)
@@ -112,7 +114,7 @@ func (v Value) Len() int {
 	return decimalLength(v.number())
 }
 
-// Integer returns the number that a string spells, as INCR reads it: see ParseInteger.
+// Integer returns a string as an integer, if it is one according to ParseInteger.
 func (v Value) Integer() (int64, bool) {
 	if v.isInteger() {
 		return v.number(), true

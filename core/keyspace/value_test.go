@@ -9,7 +9,7 @@ import (
 	"pgregory.net/rapid"
 )
 
-// naiveParseInteger accepts a text if printing the number that it spells gives it back.
+// naiveParseInteger accepts a string if formatting its number reproduces it.
 func naiveParseInteger(text []byte) (int64, bool) {
 	number, err := strconv.ParseInt(string(text), 10, 64)
 	return number, err == nil && strconv.FormatInt(number, 10) == string(text)
@@ -41,12 +41,12 @@ func TestParseInteger(t *testing.T) {
 	})
 }
 
-// stored returns what a Space makes of a value that is set and then extended.
+// stored returns the Value that results from a Set followed by Appends.
 func stored(value string, more ...string) Value {
 	s := New(1)
 	s.Apply(set("k", value, 0))
 	for _, text := range more {
-		s.Apply(Effect{Kind: Append, Slot: slots.Of([]byte("k")), Key: []byte("k"), Value: []byte(text)})
+		s.Apply(Mutation{Kind: Append, Slot: slots.Of([]byte("k")), Key: []byte("k"), Value: []byte(text)})
 	}
 	v, _ := s.Peek(slots.Of([]byte("k")), []byte("k"))
 	return v
@@ -77,7 +77,7 @@ func TestValuesOfNumbersAndBytesReadAlike(t *testing.T) {
 	}
 }
 
-// What is appended to a number is read as one text, and as a number if it still spells one.
+// Appending to an integer yields one string, which reads as an integer if it still is one.
 func TestExtendedNumbers(t *testing.T) {
 	value := stored("12", "3")
 	if number, ok := value.Integer(); !ok || number != 123 || value.Len() != 3 || value.isInteger() {
@@ -88,14 +88,13 @@ func TestExtendedNumbers(t *testing.T) {
 	}
 	long := strings.Repeat("y", 3*maxInlineValue)
 	if value := stored("12", long, "z"); string(value.text()) != "12"+long+"z" {
-		t.Errorf("a long text behind 12 makes %d bytes", value.Len())
+		t.Errorf("appending a long string to 12 gives %d bytes", value.Len())
 	}
 }
 
-// A long value that has become shorter must not hold on to its old memory, and one of about the same size must not
-// need new memory.
+// A long value that shrinks a lot must release its buffer. One of similar size must reuse it.
 func TestLongValueBuffersAreReusedWithinReason(t *testing.T) {
-	var o outsideTable
+	var o externalTable
 	index := o.add()
 	o.setValue(index, make([]byte, 10000))
 	buffer := &o.at(index).value[0]

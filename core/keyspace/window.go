@@ -2,59 +2,63 @@ package keyspace
 
 import "github.com/ember-cluster/ember/core/slots"
 
-// windowKeys is how many keys a window remembers; more are served as well, only not ahead of time.
+// windowKeys is the number of keys that a window prefetches. Further keys work normally, without
+// prefetching.
 const windowKeys = 64
 
-// window remembers the hashes of keys that are about to be used. A load from memory takes longer than all else that a
-// command does, so the loads for a window of commands are begun before the first is executed. Where each leads is known only
-// when the one before has come, so they are begun in rounds over all keys:
+// window prefetches the keys of a batch of commands and caches their hashes. A cache miss costs
+// more than the rest of a command, so the loads for the whole batch start before the first command
+// runs. Each load's address depends on the previous load, so they proceed in passes over all keys:
 //
-//	Expect      its hash
-//	Prefetch    its bucket is on its way: the directory tells where it is, or, as long as keys are few, its table, which is near then
-//	            the bucket is near; its entry is on its way, by its tag
-//	            the same with the next bucket, for those that are not in their homes
-//	            down the trees of large collections (descents)
-//	commands    in order; all is near
+//	Expect      hash the key
+//	Prefetch    prefetch the home bucket, found through the directory or, with few keys,
+//	            through the table, which is then in cache
+//	            match the tag, and prefetch the entry
+//	            do the same in the next bucket for keys that overflowed
+//	            descend the trees of large collections (pathCache)
+//	commands    run in order, without cache misses
 //	EndWindow
 //
-// Most of these loads lead to a page that the processor has not seen lately, and it goes on only a little way before it has found
-// out where that is. In a round it looks for several at once.
+// Most of these loads also miss the TLB, and the CPU cannot run far ahead of a page walk. A tight
+// pass lets it overlap several walks.
 //
-// A key is recognised by where it lies in memory, so this works only while the callers leave their bytes as they are;
-// what is not recognised is hashed again. Results never depend on it.
+// A key is recognized by its address, so callers must not move or modify its bytes. A key that is
+// not recognized is hashed again. Results never depend on the window.
 type window struct {
 	keys  [windowKeys]expectedKey
 	count int
-	// elements are the fields and members that will be looked for in some of the keys.
+	// elements lists the fields and members that will be looked up in some of the keys.
 	elements []expectedElement
-	// displaced are the numbers of the keys that are not in their homes, as it seems.
+	// displaced lists the indexes of the keys that appear to have overflowed their homes.
 	displaced      [windowKeys]uint8
 	displacedCount int
-	// next is the place of the key behind the one that was recognised last. Those before that one are not recognised any more.
+	// next is the index after the most recently recognized key. Keys before that one are no longer
+	// recognized.
 	next int
-	// moved says that a key has been added to a table, or taken from one, since the window began: candidates may be elsewhere.
+	// moved is set once a key has been added or removed during the window, which invalidates the
+	// keys' candidates.
 	moved bool
-	// found is where key number foundKey-1 was found, if foundKey is not 0: who looks before he writes searches once.
-	// Invariant: no key has been added to a table since, or taken from one.
+	// found caches the place of keys[foundKey-1], if foundKey is not 0, so that a read followed by
+	// a write searches once. Adding or removing a key clears foundKey.
 	found    place
 	foundKey int
 }
 
-// expectedKey is a key of the window. It keeps the key's memory alive until the end of the window.
+// expectedKey is a key in the window. It keeps the key's memory alive until the window ends.
 type expectedKey struct {
 	first  *byte
 	length int
 	slot   slots.Slot
 	hash   uint64
-	// home is the bucket at which the search begins, nil if there is none, and candidates are those of its lanes that have the key's tag.
-	// If it has no such lane, and keys that had no room there, home is the bucket behind it.
-	// Both count until the window has moved.
+	// home is the key's home bucket, or nil if there is none. If no tag there matches and the
+	// bucket has overflowed, it is the next bucket instead. candidates is the set of its lanes with
+	// the key's tag. Both are valid until window.moved is set.
 	home       *bucket
 	candidates lanes
 }
 
-// Expect announces that a key will be used before the next EndWindow. Until then the bytes of key must stay where and
-// what they are, and nothing may be applied before Prefetch.
+// Expect announces that a key will be used before the next EndWindow. Until then the caller must
+// not move or modify key's bytes. It must not call Apply between Expect and Prefetch.
 func (s *Space) Expect(slot slots.Slot, key []byte) {
 	w := &s.window
 	if len(key) == 0 || w.count == windowKeys {
@@ -65,13 +69,13 @@ func (s *Space) Expect(slot slots.Slot, key []byte) {
 	w.count++
 }
 
-// WindowFull reports whether no further key will be remembered before the next EndWindow.
+// WindowFull reports whether Expect will ignore further keys until EndWindow.
 func (s *Space) WindowFull() bool { return s.window.count == windowKeys }
 
-// WindowRoom returns how many further keys will be remembered before the next EndWindow.
+// WindowRoom returns how many more keys Expect accepts until EndWindow.
 func (s *Space) WindowRoom() int { return windowKeys - s.window.count }
 
-// Prefetch has all that leads to the expected keys brought near, and their entries.
+// Prefetch prefetches the buckets and entries of the expected keys.
 func (s *Space) Prefetch() {
 	w := &s.window
 	keys := w.keys[:w.count]
@@ -92,37 +96,37 @@ func (s *Space) Prefetch() {
 	}
 }
 
-// fetchByDirectory has the buckets of expected keys brought near. Those of divided tables take two rounds more: the table, and the array
-// that its fork has for the key.
+// fetchByDirectory prefetches the home buckets of keys. A table with a branch takes two extra
+// passes: one for the table and one for the key's segment.
 func (s *Space) fetchByDirectory(keys []expectedKey) {
-	var divided [windowKeys]uint8
+	var branched [windowKeys]uint8
 	count := 0
 	for i := range keys {
 		k := &keys[i]
 		if k.home = s.directory.bucket(k.slot, k.hash); k.home != nil {
 			prefetchBucket(k.home)
 		} else if t := s.tables[k.slot]; t != nil {
-			prefetchArray(&t.array)
-			divided[count] = uint8(i)
+			prefetchSegment(&t.segment)
+			branched[count] = uint8(i)
 			count++
 		}
 	}
-	for _, i := range divided[:count] {
-		if t := s.tables[keys[i].slot]; t.fork != nil {
-			prefetchArray(t.fork.at(keys[i].hash))
+	for _, i := range branched[:count] {
+		if t := s.tables[keys[i].slot]; t.branch != nil {
+			prefetchSegment(t.branch.at(keys[i].hash))
 		}
 	}
-	for _, i := range divided[:count] {
+	for _, i := range branched[:count] {
 		s.fetchBuckets(keys[i : i+1])
 	}
 }
 
-// fetchBuckets has the buckets of expected keys brought near, once their tables are.
+// fetchBuckets prefetches the home buckets of keys whose tables are already in cache.
 func (s *Space) fetchBuckets(keys []expectedKey) {
 	for i := range keys {
 		k := &keys[i]
 		t := s.tables[k.slot]
-		if t != nil && t.fork == nil { // as nearly all are
+		if t != nil && t.branch == nil { // the common case
 			if home := t.home(k.hash); home < len(t.buckets) {
 				k.home = &t.buckets[home]
 				prefetchBucket(k.home)
@@ -133,8 +137,8 @@ func (s *Space) fetchBuckets(keys []expectedKey) {
 	}
 }
 
-// findCandidates finds which lanes of their homes may have the expected keys. If there is none with a key's tag in its home, the next bucket is brought
-// near instead.
+// findCandidates finds the lanes that match each key's tag. If there are none and the home bucket
+// has overflowed, it prefetches the next bucket.
 func (s *Space) findCandidates(keys []expectedKey) {
 	w := &s.window
 	for i := range keys {
@@ -153,7 +157,7 @@ func (s *Space) findCandidates(keys []expectedKey) {
 	}
 }
 
-// fetchEntries has the entries brought near that may be those of expected keys.
+// fetchEntries prefetches the entries in each key's candidate lanes.
 func (s *Space) fetchEntries(keys []expectedKey) {
 	for i := range keys {
 		for rest := keys[i].candidates; rest != 0; rest = rest.rest() {
@@ -162,8 +166,8 @@ func (s *Space) fetchEntries(keys []expectedKey) {
 	}
 }
 
-// tablesChange tells that a key is added to a table, or taken from one.
-func (w *window) tablesChange() { w.moved, w.foundKey = true, 0 }
+// onTablesChanged invalidates cached positions when a key is added or removed.
+func (w *window) onTablesChanged() { w.moved, w.foundKey = true, 0 }
 
 // EndWindow forgets the expected keys.
 func (s *Space) EndWindow() {
@@ -174,13 +178,13 @@ func (s *Space) EndWindow() {
 	w.count, w.displacedCount, w.next, w.moved, w.foundKey = 0, 0, 0, false, 0
 }
 
-// find returns the hash of a key and, if the key is there, its place.
+// find returns a key's hash and, if the key exists, its place.
 func (s *Space) find(slot slots.Slot, key []byte) (hash uint64, at place, found bool) {
 	w := &s.window
 	number := w.next + 1
-	if w.next < w.count && w.keys[w.next].is(key) { // keys are used in the order in which they were expected, or nearly so
+	if w.next < w.count && w.keys[w.next].is(key) { // keys are usually used in the expected order
 		w.next++
-	} else if w.foundKey != 0 && w.keys[w.foundKey-1].is(key) { // or several times by one command
+	} else if w.foundKey != 0 && w.keys[w.foundKey-1].is(key) { // or repeatedly by one command
 		return w.keys[w.foundKey-1].hash, w.found, true
 	} else if number = w.numberOfOther(key); number == 0 {
 		hash = s.store.hash(key)
@@ -191,7 +195,7 @@ func (s *Space) find(slot slots.Slot, key []byte) (hash uint64, at place, found 
 		return w.keys[number-1].hash, w.found, true
 	}
 	k := &w.keys[number-1]
-	if !w.moved { // the key may still be where its tag was seen
+	if !w.moved { // the candidates are still valid
 		for rest := k.candidates; rest != 0; rest = rest.rest() {
 			at = place{bucket: k.home, lane: rest.first()}
 			if s.store.holds(*at.reference(), key) {
@@ -206,8 +210,8 @@ func (s *Space) find(slot slots.Slot, key []byte) (hash uint64, at place, found 
 	return k.hash, at, found
 }
 
-// numberOfOther returns the number of an expected key that is not the next, from 1: that of the one before, which is used again, or of a later one. It is 0 if
-// the key was not expected.
+// numberOfOther searches the previous key and all later keys of the window. It returns the key's
+// index plus one, or 0 if it is not among them.
 func (w *window) numberOfOther(key []byte) int {
 	for i := max(w.next-1, 0); i < w.count; i++ {
 		if w.keys[i].is(key) {
@@ -218,5 +222,5 @@ func (w *window) numberOfOther(key []byte) int {
 	return 0
 }
 
-// is reports whether this is the key that lies there. None is empty.
+// is reports whether key is the same slice as the expected key, which is never empty.
 func (k *expectedKey) is(key []byte) bool { return k.length == len(key) && k.first == &key[0] }

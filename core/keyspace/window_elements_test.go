@@ -9,7 +9,7 @@ import (
 	"github.com/ember-cluster/ember/core/slots"
 )
 
-func TestExpectedElementsAreNotSoughtAgain(t *testing.T) {
+func TestExpectedElementsAreSearchedOnce(t *testing.T) {
 	for _, kind := range []Type{Hash, PlainSet, SortedSet} {
 		s, key, element := New(1), []byte("key"), []byte("element 7")
 		add(s, "key", kind, 0, 20_000)
@@ -22,17 +22,18 @@ func TestExpectedElementsAreNotSoughtAgain(t *testing.T) {
 		if _, found := value.Find(element); !found {
 			t.Errorf("%v: the element is not found", kind)
 		}
-		members, way := tree{store: &s.store}, &s.store.descents.ways[0].path
-		if !members.next(way) { // were the element sought again, this would not show
+		members, way := tree{store: &s.store}, &s.store.pathCache.paths[0].path
+		if !members.next(way) { // a fresh search would hide this change
 			members.previous(way)
 		}
 		if _, found := value.Find(element); found {
-			t.Errorf("%v: the element was sought again", kind)
+			t.Errorf("%v: the element was searched again", kind)
 		}
 	}
 }
 
-// Leaves are divided and joined, and keys go and come with other types, between the rounds of a window and the commands that it was for.
+// Between Prefetch and the commands, leaves split and merge, and keys are deleted and recreated
+// with other types.
 func TestExpectedElementsDoNotChangeResults(t *testing.T) {
 	const elements = 200
 	rapid.Check(t, func(t *rapid.T) {
@@ -55,12 +56,12 @@ func TestExpectedElementsDoNotChangeResults(t *testing.T) {
 					if value, there := s.Peek(slot, key); there && value.Type() != String {
 						_, found[j] = value.Find(fmt.Appendf(nil, "element %d", number))
 					}
-					e := Effect{Kind: Remove, Slot: slot, Key: key}
+					e := Mutation{Kind: Remove, Slot: slot, Key: key}
 					switch {
 					case change == 29:
 						s.Apply(remove(key))
 					case change == 30:
-						s.Apply(Effect{Kind: Copy, Slot: slot, Key: key, Value: keys[1-i%2]})
+						s.Apply(Mutation{Kind: Copy, Slot: slot, Key: key, Value: keys[1-i%2]})
 					case change%3 == 1:
 						for n := range count {
 							e.Value = AppendElement(e.Value, fmt.Appendf(nil, "element %d", number+n))

@@ -13,7 +13,7 @@ func TestExpectedKeysAreHashedOnce(t *testing.T) {
 	key := []byte("key7")
 	slot := slots.Of(key)
 	s.Expect(slot, key)
-	s.window.keys[0].hash ^= 1 << 31 // were the key hashed again, this would not show
+	s.window.keys[0].hash ^= 1 << 31 // hashing again would hide this change
 	if _, ok := s.Peek(slot, key); ok {
 		t.Error("the hash was computed again")
 	}
@@ -29,13 +29,13 @@ func TestExpectedKeysAreHashedOnce(t *testing.T) {
 	}
 }
 
-// Whatever is expected, in whatever order it then comes, nothing changes but time.
+// The keys expected, and the order in which they are used, affect only timing.
 func TestWindowsDoNotChangeResults(t *testing.T) {
 	plain, windowed := New(1), New(1)
 	windowed.directoryKeys = 30
 	for round := range 100 {
-		var effects []Effect
-		for i := range 90 { // more than a window remembers
+		var mutations []Mutation
+		for i := range 90 { // more than windowKeys
 			e := set(fmt.Sprintf("{%c}%d", 'a'+i%3, (i*7+round)%50), fmt.Sprint(round, i), 0)
 			if i%4 == 0 {
 				e = remove(e.Key)
@@ -43,16 +43,16 @@ func TestWindowsDoNotChangeResults(t *testing.T) {
 			if i%5 != 0 {
 				windowed.Expect(e.Slot, e.Key)
 			}
-			effects = append(effects, e)
+			mutations = append(mutations, e)
 		}
 		windowed.Expect(0, nil)
-		effects = append(effects, set("", "empty", 0))
+		mutations = append(mutations, set("", "empty", 0))
 		if round%10 == 9 {
-			effects = append(effects, Effect{Kind: FlushAll}, effects[1])
+			mutations = append(mutations, Mutation{Kind: FlushAll}, mutations[1])
 		}
 		windowed.Prefetch()
-		for i := range effects {
-			e := effects[i*31%len(effects)]
+		for i := range mutations {
+			e := mutations[i*31%len(mutations)]
 			plain.Apply(e)
 			windowed.Apply(e)
 		}
@@ -63,9 +63,9 @@ func TestWindowsDoNotChangeResults(t *testing.T) {
 	}
 }
 
-// Where an expected key was seen is not trusted any more once the tables have changed: the memory that it was seen in may be one
-// that a table has left, with all that is written there.
-func TestExpectedKeysAreFoundWhereTablesHaveGone(t *testing.T) {
+// Cached positions must not be used after the tables change, because they may point into old
+// buckets that still hold stale references.
+func TestExpectedKeysSurviveTableChanges(t *testing.T) {
 	key := func(i int) []byte { return fmt.Appendf(nil, "{a}%d", i) }
 	value := func(round, i int) string { return strings.Repeat("v", (round*37+i*11)%90) }
 	for name, change := range map[string]func(s *Space, round int){
@@ -80,7 +80,7 @@ func TestExpectedKeysAreFoundWhereTablesHaveGone(t *testing.T) {
 			}
 		},
 		"flushed": func(s *Space, round int) {
-			s.Apply(Effect{Kind: FlushAll})
+			s.Apply(Mutation{Kind: FlushAll})
 			for i := range 30 {
 				s.Apply(set(string(key(i)), value(round+1, i), 0))
 			}
@@ -94,21 +94,21 @@ func TestExpectedKeysAreFoundWhereTablesHaveGone(t *testing.T) {
 			plain, windowed := New(1), New(1)
 			windowed.directoryKeys = 50
 			for round := range 60 {
-				effects := make([]Effect, 30)
-				for i := range effects {
-					effects[i] = set(string(key(i)), value(round, i), 0)
-					windowed.Expect(effects[i].Slot, effects[i].Key)
+				mutations := make([]Mutation, 30)
+				for i := range mutations {
+					mutations[i] = set(string(key(i)), value(round, i), 0)
+					windowed.Expect(mutations[i].Slot, mutations[i].Key)
 				}
 				windowed.Prefetch()
 				change(windowed, round)
 				change(plain, round)
-				for i := range effects {
-					_, want := plain.Peek(effects[i].Slot, effects[i].Key)
-					if _, ok := windowed.Peek(effects[i].Slot, effects[i].Key); ok != want {
+				for i := range mutations {
+					_, want := plain.Peek(mutations[i].Slot, mutations[i].Key)
+					if _, ok := windowed.Peek(mutations[i].Slot, mutations[i].Key); ok != want {
 						t.Fatalf("round %d: key %d is there: %v, want %v", round, i, ok, want)
 					}
-					windowed.Apply(effects[i])
-					plain.Apply(effects[i])
+					windowed.Apply(mutations[i])
+					plain.Apply(mutations[i])
 				}
 				windowed.EndWindow()
 				if err := windowed.Check(); err != nil || plain.Digest() != windowed.Digest() {
@@ -119,8 +119,8 @@ func TestExpectedKeysAreFoundWhereTablesHaveGone(t *testing.T) {
 	}
 }
 
-// Keys for which their homes had no room are brought near as well, as long as they are in the next bucket, whatever else has their tags.
-func TestDisplacedKeysAreBroughtNear(t *testing.T) {
+// A key that overflowed into the next bucket is prefetched too.
+func TestOverflowedKeysArePrefetched(t *testing.T) {
 	s := New(1)
 	key := func(i int) []byte { return fmt.Appendf(nil, "{a}%d", i) }
 	const keys = 3000
@@ -145,7 +145,7 @@ func TestDisplacedKeysAreBroughtNear(t *testing.T) {
 			if want.bucket == table.secondBucket(k.hash) {
 				next++
 				if table.homeBucket(k.hash).match(tagOf(k.hash)) != 0 {
-					continue // what has the tag at home comes first
+					continue // a false match in the home bucket takes precedence
 				}
 			}
 			among := false
@@ -159,6 +159,6 @@ func TestDisplacedKeysAreBroughtNear(t *testing.T) {
 		s.EndWindow()
 	}
 	if next < keys/100 {
-		t.Errorf("only %d keys are in the bucket behind their homes: this test tests nothing", next)
+		t.Errorf("only %d keys are in the bucket after their homes: overflow was not exercised", next)
 	}
 }

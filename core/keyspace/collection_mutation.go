@@ -8,8 +8,9 @@ import (
 	"github.com/ember-cluster/ember/core/wire"
 )
 
-// decodeChange reads what an effect on a collection, or a Rename, has behind its value, and judges that.
-func (e *Effect) decodeChange(reader *wire.Reader) {
+// decodeChange decodes the fields that follow the Value of a collection mutation, Rename or Copy,
+// and validates the Value.
+func (e *Mutation) decodeChange(reader *wire.Reader) {
 	if e.Kind.hasOffset() || e.Kind == Cut {
 		e.Offset = decodeUint32(reader)
 	}
@@ -29,8 +30,8 @@ func (e *Effect) decodeChange(reader *wire.Reader) {
 	}
 }
 
-// Elements returns how many elements a Remove takes out.
-func (e *Effect) Elements() (count int) {
+// Elements returns the number of elements in a Remove.
+func (e *Mutation) Elements() (count int) {
 	for elements := wire.NewReader(e.Value); elements.Len() > 0; count++ {
 		elements.Prefixed(MaxStringLength)
 	}
@@ -46,8 +47,8 @@ func decodeUint32(reader *wire.Reader) uint32 {
 	return uint32(number)
 }
 
-// describeChange returns an effect on a collection, or a Rename, for traces and golden scripts.
-func (e *Effect) describeChange() string {
+// describeChange formats a collection mutation, Rename or Copy for traces and golden scripts.
+func (e *Mutation) describeChange() string {
 	switch e.Kind {
 	case Cut:
 		return fmt.Sprintf("cut %q from %d, %d elements", e.Key, e.Offset, e.Count)
@@ -58,8 +59,8 @@ func (e *Effect) describeChange() string {
 	case Copy:
 		return fmt.Sprintf("copy %q to %q", e.Key, e.Value)
 	case RemoveRange:
-		ends := readRange(e.Value)
-		return fmt.Sprintf("remove from %q all from %#x %q to %#x %q", e.Key, ends.low.score, ends.low.member, ends.high.score, ends.high.member)
+		bounds := readRange(e.Value)
+		return fmt.Sprintf("remove from %q all from %#x %q to %#x %q", e.Key, bounds.low.score, bounds.low.member, bounds.high.score, bounds.high.member)
 	}
 	elements := wire.NewReader(e.Value)
 	text, kind := "insert into", List
@@ -88,12 +89,13 @@ func (e *Effect) describeChange() string {
 	return text
 }
 
-// rename gives the value of a key to another one, whatever its size. If there is none, the other one has none either then.
-func (s *Space) rename(e *Effect) {
+// rename applies a Rename without copying trees or external data. If the source is missing, the
+// destination is deleted.
+func (s *Space) rename(e *Mutation) {
 	if string(e.Key) == string(e.Value) {
 		return
 	}
-	s.tellCursors(e, 0)
+	s.notifyCursors(e, 0)
 	s.remove(e.Slot, e.Value)
 	_, p, found := s.find(e.Slot, e.Key)
 	if !found {
@@ -102,23 +104,23 @@ func (s *Space) rename(e *Effect) {
 	b := s.store.arena.at(*p.reference())
 	from, expireAt := b.header(), b.expireAt(b.header())
 	value := append([]byte(nil), b.inlineText(from)...)
-	var outsideText []byte
-	if from.encoding() == outside {
-		parts := s.store.outside.at(b.index(from))
-		outsideText, parts.value = parts.value, nil
-		s.account(e.Slot, -int64(len(outsideText)))
+	var externalText []byte
+	if from.encoding() == external {
+		data := s.store.external.at(b.index(from))
+		externalText, data.value = data.value, nil
+		s.account(e.Slot, -int64(len(externalText)))
 	} else if from.kind() != String {
 		s.disown(e.Slot, b, from)
 	}
 	shape := func(h header) header {
-		h = h.withCollection(from.kind(), from.encoding(), len(value)).withExpiry(from.ends())
-		return h.withAccess(from.access()).withRecord(from.record())
+		h = h.withCollection(from.kind(), from.encoding(), len(value)).withExpiry(from.hasExpiry())
+		return h.withAccess(from.access()).withHint(from.hint())
 	}
 	ref, _ := s.write(e.Slot, e.Value, shape, expireAt, false)
 	b = s.store.arena.at(ref)
 	copy(b.inlineText(b.header()), value)
-	if from.encoding() == outside {
-		s.store.outside.at(b.index(b.header())).value = outsideText
+	if from.encoding() == external {
+		s.store.external.at(b.index(b.header())).value = externalText
 	}
 	s.account(e.Slot, s.store.footprint(ref))
 	s.remove(e.Slot, e.Key)

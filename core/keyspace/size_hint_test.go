@@ -8,12 +8,13 @@ import (
 	"github.com/ember-cluster/ember/core/slots"
 )
 
-// TestExpectedKeysFindRoom loads the pages of a copy: no table has to grow for keys that are in the page which makes it.
-func TestExpectedKeysFindRoom(t *testing.T) {
+// TestExpectRunPresizesTables loads the pages of a copy. A table must not grow for the keys of the
+// page that creates it.
+func TestExpectRunPresizesTables(t *testing.T) {
 	s := New(1)
 	for i := range 3000 {
 		key := fmt.Appendf(nil, "{%d}%d", i%30, i)
-		s.Apply(Effect{Kind: Set, Slot: slots.Of(key), Key: key, Value: key})
+		s.Apply(Mutation{Kind: Set, Slot: slots.Of(key), Key: key, Value: key})
 	}
 	copied := New(2)
 	grown := new(marks.Set)
@@ -23,21 +24,21 @@ func TestExpectedKeysFindRoom(t *testing.T) {
 	cursor := s.Copy(all)
 	defer cursor.Close()
 	for !cursor.Done() {
-		var effects []Effect
+		var mutations []Mutation
 		for page := cursor.Page(nil, 1<<20); len(page) > 0; {
-			e, size, err := DecodeEffect(page)
+			e, size, err := DecodeMutation(page)
 			if err != nil {
 				t.Fatal(err)
 			}
-			effects, page = append(effects, e), page[size:]
+			mutations, page = append(mutations, e), page[size:]
 		}
-		for i := range effects {
-			copied.ExpectRun(effects, i)
-			copied.Apply(effects[i])
+		for i := range mutations {
+			copied.ExpectRun(mutations, i)
+			copied.Apply(mutations[i])
 		}
 	}
 	if copied.Digest() != s.Digest() || copied.Len() != s.Len() {
-		t.Errorf("%d keys became others: %d", s.Len(), copied.Len())
+		t.Errorf("the copy of %d keys differs and has %d", s.Len(), copied.Len())
 	}
 	if err := copied.Check(); err != nil {
 		t.Error(err)

@@ -9,8 +9,8 @@ import (
 	"github.com/ember-cluster/ember/core/wire"
 )
 
-// examples is an effect of each kind.
-var examples = []Effect{
+// examples has a mutation of each kind.
+var examples = []Mutation{
 	set("key", "value", 0),
 	set("", "", 1),
 	set("{tag}x", "12", 1<<62),
@@ -36,8 +36,9 @@ var examples = []Effect{
 	{Kind: RemoveRange, Slot: slots.Of([]byte("key")), Key: []byte("key"), Value: []byte("\xbf\xf0\x00\x00\x00\x00\x00\x00\x01m\xc0\x00\x00\x00\x00\x00\x00\x00\x00")},
 }
 
-// The log on disk holds these bytes. Those that are there stay as they are, so that each log can be read that was ever written.
-func TestEffectBytesArePinned(t *testing.T) {
+// These bytes are stored in data logs. They must never change, so that every existing log stays
+// readable.
+func TestMutationEncodingIsPinned(t *testing.T) {
 	for i, want := range []string{
 		"\x01\x03key\x05value\x00",
 		"\x01\x00\x00\x01",
@@ -63,13 +64,13 @@ func TestEffectBytesArePinned(t *testing.T) {
 		if got := examples[i].Append(nil); string(got) != want {
 			t.Errorf("%v: %q, want %q", examples[i], got, want)
 		}
-		if e, _, err := DecodeEffect([]byte(want)); err != nil || e.String() != examples[i].String() {
+		if e, _, err := DecodeMutation([]byte(want)); err != nil || e.String() != examples[i].String() {
 			t.Errorf("%q is read as %v, %v", want, e, err)
 		}
 	}
 }
 
-func TestEffectsReadWell(t *testing.T) {
+func TestMutationString(t *testing.T) {
 	for i, want := range []string{
 		`set "key" "value"`, `set "" "" at 1`, `set "{tag}x" "12" at 4611686018427387904`, `append "key" "more"`,
 		`delete "key"`, `expire "key" at 1234`, `persist "key"`, "flush slot 16383", "flush all",
@@ -85,7 +86,7 @@ func TestEffectsReadWell(t *testing.T) {
 	}
 }
 
-func TestDecodeEffectRefuses(t *testing.T) {
+func TestDecodeMutationRejectsMalformedInput(t *testing.T) {
 	for name, c := range map[string]struct {
 		data string
 		kind wire.ErrorKind
@@ -115,7 +116,7 @@ func TestDecodeEffectRefuses(t *testing.T) {
 		"string too long":      {"\x08\x03key\x04over\xfd\xff\xff\xff\x01", wire.TooLarge},
 		"long form of a count": {"\x03\x80\x00", wire.Malformed},
 	} {
-		e, size, err := DecodeEffect([]byte(c.data))
+		e, size, err := DecodeMutation([]byte(c.data))
 		var wireError *wire.Error
 		if !errors.As(err, &wireError) || wireError.Kind != c.kind || size != 0 || e.Kind != 0 {
 			t.Errorf("%s: %v, %d, %v; want %v", name, e, size, err, c.kind)
@@ -123,8 +124,9 @@ func TestDecodeEffectRefuses(t *testing.T) {
 	}
 }
 
-// FuzzDecodeEffect decodes any bytes as a log. What decodes has exactly one binary form, and can be applied.
-func FuzzDecodeEffect(f *testing.F) {
+// FuzzDecodeMutation decodes arbitrary bytes as a log. Whatever decodes must re-encode to the same
+// bytes and be safe to apply.
+func FuzzDecodeMutation(f *testing.F) {
 	var log []byte
 	for _, e := range examples {
 		f.Add(e.Append(nil))
@@ -134,7 +136,7 @@ func FuzzDecodeEffect(f *testing.F) {
 	f.Fuzz(func(t *testing.T, data []byte) {
 		s := New(1)
 		for len(data) > 0 {
-			e, size, err := DecodeEffect(data)
+			e, size, err := DecodeMutation(data)
 			if err != nil {
 				var wireError *wire.Error
 				if !errors.As(err, &wireError) {
@@ -145,7 +147,7 @@ func FuzzDecodeEffect(f *testing.F) {
 			if again := e.Append(nil); !bytes.Equal(again, data[:size]) {
 				t.Fatalf("%q decodes as %v, which encodes as %q", data[:size], e, again)
 			}
-			if e.Offset <= 1<<20 { // a larger one is as good, and takes the fuzzer's time
+			if e.Offset <= 1<<20 { // larger offsets only slow the fuzzer down
 				s.Apply(e)
 			}
 			data = data[size:]
@@ -156,13 +158,13 @@ func FuzzDecodeEffect(f *testing.F) {
 	})
 }
 
-// The largest elements that a client may send, behind small ones, are an effect that can be read again. Only its beginning is made here: where it
-// ends early the length was taken.
-func TestDecodeEffectTakesTheLargestElements(t *testing.T) {
-	for _, kind := range []EffectKind{Add, ChangeStream} {
+// A mutation with the largest elements that a client may send, after some small ones, must be
+// decodable. The test builds only its start: a truncation error shows that the length was accepted.
+func TestDecodeMutationAcceptsTheLargestElements(t *testing.T) {
+	for _, kind := range []MutationKind{Add, ChangeStream} {
 		for length, want := range map[uint64]wire.ErrorKind{2*MaxStringLength + 64<<10: wire.Truncated, 3 * MaxStringLength: wire.TooLarge} {
 			data := wire.AppendUvarint([]byte{byte(kind), 1, 'k'}, length)
-			_, _, err := DecodeEffect(append(data, byte(Hash)))
+			_, _, err := DecodeMutation(append(data, byte(Hash)))
 			var failure *wire.Error
 			if !errors.As(err, &failure) || failure.Kind != want {
 				t.Errorf("kind %d, elements of %d bytes: %v, want %v", kind, length, err, want)

@@ -5,32 +5,33 @@ import (
 	"slices"
 )
 
-// divide writes the rows of a run to as many leaves as they need, and appends these to children. The first is the part of c, or a
-// new one if that is 0.
-func (t *tree) divide(children []child, c child, r *run, added edge) []child {
+// split writes a run's rows to as many leaves as they need, and appends those to children. The
+// first leaf reuses c's node, unless that is 0.
+func (t *tree) split(children []child, c child, r *run, added edge) []child {
 	s := t.store
 	if len(r.data) > s.leafBytes {
 		taken := len(s.halvesScratch)
 		if left, right, key, ok := t.halves(r, added); ok {
-			children = t.divide(children, c, &left, added)
-			children = t.divide(children, child{key: key}, &right, added)
+			children = t.split(children, c, &left, added)
+			children = t.split(children, child{key: key}, &right, added)
 			s.halvesScratch = s.halvesScratch[:taken]
 			return children
 		}
 	}
 	c.count = uint32(r.count())
-	if c.part == 0 {
-		c.part = s.makePart(text, r.data)
+	if c.node == 0 {
+		c.node = s.makeNode(text, r.data)
 	} else {
-		s.writePart(c.part, r.data)
+		s.writeNode(c.node, r.data)
 	}
 	return append(children, c)
 }
 
-// maxHalvesBytes bounds the memory that is kept for halves. It is enough for a leaf that one row has made too long.
-const maxHalvesBytes = 2 * maxPartBytes
+// maxHalvesBytes limits halvesScratch. It is enough to split a leaf that has overflowed by one row.
+const maxHalvesBytes = 2 * maxNodeBytes
 
-// roomForHalf returns an empty slice with room for so many bytes, until divide has written them: a collection that grows would leave as much garbage as it has data.
+// roomForHalf returns an empty slice with the given capacity, valid until split has written the
+// half. Without this scratch space, a growing collection would produce as much garbage as data.
 func (s *store) roomForHalf(size int) []byte {
 	from := len(s.halvesScratch)
 	if from+size > maxHalvesBytes {
@@ -40,7 +41,8 @@ func (s *store) roomForHalf(size int) []byte {
 	return s.halvesScratch[from : from : from+size]
 }
 
-// halves divides the rows of a run, and returns the key of the second half. It reports false if that cannot be.
+// halves splits a run in two and returns the separator key. It returns false if the run cannot be
+// split.
 func (t *tree) halves(r *run, added edge) (left, right run, key uint64, ok bool) {
 	if t.kind.isHashed() {
 		return r.halvesByHash()
@@ -64,7 +66,7 @@ func (t *tree) halves(r *run, added edge) (left, right run, key uint64, ok bool)
 	return left, right, key, true
 }
 
-// sortKey returns what inner nodes know of a row of a sorted set or a dictionary.
+// sortKey returns the separator key for a row of a sorted set or dictionary.
 func (r *run) sortKey(w *row) uint64 {
 	if r.kind == Stream {
 		element := r.element(w)
@@ -74,17 +76,18 @@ func (r *run) sortKey(w *row) uint64 {
 	return uint64(score.score())
 }
 
-// middle returns where the second half of a run begins, and how many rows are before. There must be two.
+// middle returns the offset and index of the row at which to split a run. The run must have at
+// least two rows.
 func (r *run) middle(limit int, added edge) (at, number int) {
 	at, number = r.row(r.start()).next, 1
 	for last := r.count() - 1; number < last; number++ {
 		next := r.row(at).next
 		switch added {
-		case behind:
+		case atEnd:
 			if next > limit {
 				return at, number
 			}
-		case ahead:
+		case atStart:
 			if headBytes+len(r.data)-at <= limit {
 				return at, number
 			}
@@ -98,8 +101,8 @@ func (r *run) middle(limit int, added edge) (at, number int) {
 	return at, number
 }
 
-// halvesByHash divides rows by the median of their hashes. Only the bits of a hash that a cursor has count, so that a scan can stop between any
-// two leaves.
+// halvesByHash splits a run at the median hash. It uses only the hash bits that fit in a cursor, so
+// that a scan can stop between any two leaves.
 func (r *run) halvesByHash() (left, right run, key uint64, ok bool) {
 	hashes := r.store.hashes[:0]
 	for at := r.start(); at < len(r.data); {
@@ -119,12 +122,12 @@ func (r *run) halvesByHash() (left, right run, key uint64, ok bool) {
 		return run{}, run{}, 0, false
 	}
 	key = sorted[median]
-	left, right = r.part(hashes, func(hash uint64) bool { return hash < key }), r.part(hashes, func(hash uint64) bool { return hash >= key })
+	left, right = r.filter(hashes, func(hash uint64) bool { return hash < key }), r.filter(hashes, func(hash uint64) bool { return hash >= key })
 	return left, right, key, true
 }
 
-// part returns the rows of a grouped run whose hashes are taken.
-func (r *run) part(hashes []uint64, take func(hash uint64) bool) run {
+// filter returns the rows of a grouped run whose hashes satisfy take.
+func (r *run) filter(hashes []uint64, take func(hash uint64) bool) run {
 	taken := run{store: r.store, kind: r.kind, data: r.store.roomForHalf(len(r.data))[:groupedBytes]}
 	at, number, count := r.start(), 0, 0
 	for group := range groups {
@@ -143,21 +146,21 @@ func (r *run) part(hashes []uint64, take func(hash uint64) bool) run {
 	return taken
 }
 
-// joinRuns returns the rows of two runs, all of the first before those of the second, as far as their order counts.
-func joinRuns(left, right *run) []byte {
-	joined := make([]byte, 0, len(left.data)+len(right.data))
-	joined = binary.LittleEndian.AppendUint16(joined, left.head()|right.head()&flagOutside)
+// mergeRuns concatenates two runs, group by group if they are grouped.
+func mergeRuns(left, right *run) []byte {
+	merged := make([]byte, 0, len(left.data)+len(right.data))
+	merged = binary.LittleEndian.AppendUint16(merged, left.head()|right.head()&flagExternal)
 	if !left.grouped() {
-		joined = append(append(joined, left.data[headBytes:]...), right.data[headBytes:]...)
+		merged = append(append(merged, left.data[headBytes:]...), right.data[headBytes:]...)
 	} else {
-		joined = joined[:groupedBytes]
+		merged = merged[:groupedBytes]
 		fromLeft, fromRight := groupedBytes, groupedBytes
 		for group := range groups {
-			joined = append(append(joined, left.data[fromLeft:left.end(group)]...), right.data[fromRight:right.end(group)]...)
+			merged = append(append(merged, left.data[fromLeft:left.end(group)]...), right.data[fromRight:right.end(group)]...)
 			fromLeft, fromRight = left.end(group), right.end(group)
-			binary.LittleEndian.PutUint16(joined[headBytes+2*group:], uint16(len(joined)))
+			binary.LittleEndian.PutUint16(merged[headBytes+2*group:], uint16(len(merged)))
 		}
 	}
-	binary.LittleEndian.PutUint16(joined, binary.LittleEndian.Uint16(joined)+uint16(right.count()))
-	return joined
+	binary.LittleEndian.PutUint16(merged, binary.LittleEndian.Uint16(merged)+uint16(right.count()))
+	return merged
 }

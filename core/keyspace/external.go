@@ -1,0 +1,88 @@
+package keyspace
+
+// externalData holds a key or value that is stored outside the arena, because it would waste arena
+// space and take too long to move during compaction.
+type externalData struct {
+	// key and value are nil if they are stored in the block.
+	key, value []byte
+}
+
+// externalTable assigns indexes to externalData, so that blocks need no pointers.
+type externalTable struct {
+	entries pages[externalData]
+	// free lists the indexes available for reuse.
+	free pages[uint32]
+	// bytes is the total capacity of all keys and values.
+	bytes int64
+}
+
+func (o *externalTable) at(index uint32) *externalData { return o.entries.at(int(index)) }
+
+// add allocates an empty externalData and returns its index.
+func (o *externalTable) add() uint32 {
+	if n := o.free.length; n > 0 {
+		index := *o.free.at(n - 1)
+		o.free.pop()
+		return index
+	}
+	o.entries.push(externalData{})
+	return uint32(o.entries.length - 1)
+}
+
+// release frees an index and its data.
+func (o *externalTable) release(index uint32) {
+	p := o.at(index)
+	o.bytes -= p.memory()
+	*p = externalData{}
+	o.free.push(index)
+}
+
+// memory returns the size in bytes of the table and its data.
+func (o *externalTable) memory() int64 {
+	return o.bytes + int64(o.entries.room)*externalDataBytes + int64(o.free.room)*4
+}
+
+func (p *externalData) memory() int64 { return int64(cap(p.key) + cap(p.value)) }
+
+// length returns the combined length of the key and value.
+func (p *externalData) length() int64 { return int64(len(p.key) + len(p.value)) }
+
+func (o *externalTable) setKey(index uint32, key []byte) {
+	p := o.at(index)
+	o.bytes -= p.memory()
+	p.key = append([]byte(nil), key...)
+	o.bytes += p.memory()
+}
+
+// setValue stores a copy of value. It reuses the old buffer unless that would be mostly empty.
+func (o *externalTable) setValue(index uint32, value []byte) {
+	p := o.at(index)
+	o.bytes -= p.memory()
+	if n := len(value); cap(p.value) < n || cap(p.value) > 2*n {
+		p.value = make([]byte, 0, n)
+	}
+	p.value = append(p.value[:0], value...)
+	o.bytes += p.memory()
+}
+
+// dropValue frees a value that is moving into the block.
+func (o *externalTable) dropValue(index uint32) {
+	p := o.at(index)
+	o.bytes -= int64(cap(p.value))
+	p.value = nil
+}
+
+// appendValue appends two strings and then the given number of zero bytes to a value.
+func (o *externalTable) appendValue(index uint32, first, second []byte, zeros int) {
+	p := o.at(index)
+	o.bytes -= p.memory()
+	if p.value == nil && zeros > 0 {
+		// Memory fresh from the OS is already zero, so this can avoid clearing it.
+		p.value = make([]byte, len(first)+len(second)+zeros)
+		copy(p.value[copy(p.value, first):], second)
+	} else {
+		// The compiler extends the slice in place, without allocating the zeros.
+		p.value = append(append(append(p.value, first...), second...), make([]byte, zeros)...)
+	}
+	o.bytes += p.memory()
+}

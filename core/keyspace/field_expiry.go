@@ -1,0 +1,342 @@
+package keyspace
+
+import (
+	"encoding/binary"
+	"fmt"
+	"iter"
+
+	"github.com/ember-cluster/ember/core/slots"
+	"github.com/ember-cluster/ember/core/wire"
+)
+
+// Hash fields can expire individually (HEXPIRE). A hash with expiring fields is always stored as a
+// large collection, with an extra sorted set of those fields scored by expiry time. That set yields
+// the next field to expire, the number of expired fields, and each field's expiry time.
+//
+//	entry   header │ expiry │ key │ root │ members │ count │ bytes │ times │ key expiry 8 B
+//	                 │               │       └───────────┬────────────┘
+//	                 │               └──► fields         └──► sorted set of expiring fields
+//	                 └ the earliest expiry time of the key or any field; in the expiry index
+//
+// Such an entry always has headerExpires set, so the usual check for an expired key also detects
+// expired fields. Other hashes pay nothing for the feature.
+const (
+	timesOffset           = metaBytes
+	keyExpiryOffset       = timesOffset + 4
+	timedMetaBytes        = keyExpiryOffset + 8
+	timedHashMask         = header(typeMask)<<typeShift | header(encodingMask)<<encodingShift | header(lengthMask)<<valueShift
+	timedHash             = header(Hash)<<typeShift | header(treeEncoding)<<encodingShift | header(timedMetaBytes)<<valueShift
+	fieldTimeBits         = 46
+	maxExpiredFieldsBytes = 64 << 10
+)
+
+// MaxFieldTime is the latest expiry time of a field, in Unix milliseconds. It is the same as in
+// Redis.
+const MaxFieldTime = 1<<fieldTimeBits - 1
+
+// hasFieldTimes reports whether an entry is a hash with expiring fields.
+func (h header) hasFieldTimes() bool { return h&timedHashMask == timedHash }
+
+// timeScore converts a field's expiry time to a score.
+//
+// float: integers of this size convert exactly
+func timeScore(at int64) Score { return ScoreOf(float64(at)) }
+
+// time is the inverse of timeScore.
+//
+// float: integers of this size convert exactly
+func (s Score) time() int64 { return int64(s.Float()) }
+
+// readTimes returns the root of the field expiry tree and the key's own expiry time, given the
+// entry value of a hash with expiring fields.
+func readTimes(value []byte) (times uint32, expireAt int64) {
+	return binary.LittleEndian.Uint32(value[timesOffset:]), int64(binary.LittleEndian.Uint64(value[keyExpiryOffset:]))
+}
+
+// writeTimes stores the root of the field expiry tree and returns the entry's earliest expiry time.
+// value must already hold the key's own expiry time.
+func (e *editor) writeTimes(value []byte) (earliest int64) {
+	binary.LittleEndian.PutUint32(value[timesOffset:], e.times)
+	return e.space.store.earliestExpiry(value)
+}
+
+// earliestExpiry returns the earliest expiry time of a hash or any of its fields.
+func (s *store) earliestExpiry(value []byte) int64 {
+	root, expireAt := readTimes(value)
+	times := tree{store: s, kind: SortedSet, root: root}
+	r, w := times.first(root)
+	score := r.second(&w)
+	earliest := score.score().time()
+	if expireAt != 0 {
+		earliest = min(earliest, expireAt)
+	}
+	return earliest
+}
+
+// changeHashExpiry implements changeExpiry for a hash with expiring fields.
+func (s *Space) changeHashExpiry(ref reference, expireAt int64) {
+	b := s.store.arena.at(ref)
+	h := b.header()
+	value := b.inlineText(h)
+	binary.LittleEndian.PutUint64(value[keyExpiryOffset:], uint64(expireAt))
+	s.expiry.reschedule(ref, b.expireAt(h), s.store.earliestExpiry(value))
+	s.recordUse(ref)
+}
+
+// expireFields applies an ExpireFields.
+func (s *Space) expireFields(mutation *Mutation) {
+	var e editor
+	if !e.open(s, mutation.Slot, mutation.Key, Hash) || !e.found {
+		return
+	}
+	fields := wire.NewReader(mutation.Value)
+	for fields.Len() > 0 {
+		at, field := int64(fields.Uint64()), cellOf(fields.Prefixed(MaxStringLength))
+		if e.has(&field) {
+			e.setTime(&field, at)
+		}
+	}
+	e.close()
+}
+
+// AddFieldTime adds a field to an ExpireFields, with an expiry time in Unix milliseconds, or 0 to
+// clear it. Each field is encoded in Value as
+//
+//	time 8 B │ length, field
+func (e *Mutation) AddFieldTime(at int64, field []byte) {
+	e.Value = AppendElement(wire.AppendUint64(e.Value, uint64(at)), field)
+	if at != 0 && (e.ExpireAt == 0 || at < e.ExpireAt) {
+		e.ExpireAt = at
+	}
+}
+
+// readFieldTimes validates the Value of an ExpireFields and derives ExpireAt from it. It fails
+// reader if the Value is malformed.
+func (e *Mutation) readFieldTimes(reader *wire.Reader) {
+	fields := wire.NewReader(e.Value)
+	for first := uint64(0); ; {
+		at := fields.Uint64()
+		fields.Prefixed(MaxStringLength)
+		if fields.Err() != nil || at > MaxFieldTime {
+			reader.Fail(wire.Malformed)
+			return
+		}
+		if at != 0 && (first == 0 || at < first) {
+			first = at
+		}
+		if fields.Len() == 0 {
+			e.ExpireAt = int64(first)
+			return
+		}
+	}
+}
+
+// has reports whether the hash has a field.
+func (e *editor) has(field *cell) bool {
+	r, hash := &e.run, e.space.store.hashCell(field)
+	if e.large {
+		t := e.tree()
+		p := t.toHash(hash)
+		leaf := t.leaf(&p)
+		r = &leaf
+	}
+	_, found := r.find(field, hash)
+	return found
+}
+
+// clearTime removes a field's expiry time.
+func (e *editor) clearTime(field []byte) {
+	c := cellOf(field)
+	e.setTime(&c, 0)
+}
+
+// setTime sets a field's expiry time, or removes it if at is 0.
+func (e *editor) setTime(field *cell, at int64) {
+	s := &e.space.store
+	expiring := editor{space: e.space, kind: SortedSet, large: e.times != 0, meta: meta{root: e.times, members: e.meta.members}}
+	switch {
+	case at == 0 && !expiring.large:
+		return
+	case at == 0:
+		times := expiring.tree()
+		expiring.meta.count = int64(times.count())
+		expiring.run.data = e.run.data[:0] // unused, because the hash is large
+		expiring.removeMember(field)
+		expiring.closeLeaf()
+	default:
+		if !e.large {
+			e.enlarge()
+		}
+		if !expiring.large {
+			expiring.run = run{store: s, kind: SortedSet}
+			expiring.run.clear()
+		}
+		score := scoreCell(timeScore(at))
+		if expiring.setScore(field, &score); !expiring.large {
+			expiring.enlarge()
+		}
+	}
+	e.times, e.meta.members = expiring.meta.root, expiring.meta.members
+}
+
+// HasFieldTimes reports whether the value is a hash with expiring fields.
+func (v Value) HasFieldTimes() bool { return v.header.hasFieldTimes() }
+
+// FieldExpireAt returns a hash field's expiry time in Unix milliseconds, or 0 if it has none.
+func (v Value) FieldExpireAt(field []byte) int64 {
+	if !v.header.hasFieldTimes() {
+		return 0
+	}
+	c := cellOf(field)
+	return v.timeOf(&c)
+}
+
+// timeOf implements FieldExpireAt for a hash with expiring fields.
+func (v Value) timeOf(field *cell) int64 {
+	hash := v.store.hashCell(field)
+	members := tree{store: v.store, kind: Hash, root: v.meta().members}
+	p := members.toHash(hash)
+	leaf := members.leaf(&p)
+	w, found := leaf.find(field, hash)
+	if !found {
+		return 0
+	}
+	score := leaf.second(&w)
+	return score.score().time()
+}
+
+// times returns the tree of expiring fields, ordered by expiry time.
+func (v Value) times() tree {
+	root, _ := readTimes(v.store.arena.at(v.ref).inlineText(v.header))
+	return tree{store: v.store, kind: SortedSet, root: root}
+}
+
+// nextExpiry returns the earliest expiry time of the key or any of its fields.
+func (v Value) nextExpiry() int64 { return v.store.arena.at(v.ref).expireAt(v.header) }
+
+// AnyExpired reports whether the key or any of its fields has expired at the given wall time.
+func (v Value) AnyExpired(wall int64) bool { return v.header.hasExpiry() && v.nextExpiry() < wall }
+
+// survives reports whether a value for which AnyExpired is true still exists: the key has not
+// expired, and neither have all of its fields.
+func (v Value) survives(wall int64) bool {
+	if !v.header.hasFieldTimes() {
+		return false
+	}
+	expireAt := v.ExpireAt()
+	return (expireAt == 0 || expireAt >= wall) && v.countExpiredFields(wall) < v.Count()
+}
+
+// countExpiredFields returns the number of fields that have expired at the given wall time.
+func (v Value) countExpiredFields(wall int64) int {
+	times, bound := v.times(), BeforeScore(timeScore(min(wall, MaxFieldTime+1)))
+	return times.rank(&bound)
+}
+
+// ExpiredFields is the set of a hash's fields that have expired but have not been removed yet.
+// Commands must hide them. A nil *ExpiredFields is empty.
+type ExpiredFields struct {
+	count int
+	hash  Value
+	wall  int64
+}
+
+// ExpiredFields returns the fields that have expired at the given wall time in Unix milliseconds,
+// or nil if there are none.
+func (v Value) ExpiredFields(wall int64) *ExpiredFields {
+	if !v.header.hasFieldTimes() || !v.AnyExpired(wall) {
+		return nil
+	}
+	return v.findExpiredFields(wall)
+}
+
+func (v Value) findExpiredFields(wall int64) *ExpiredFields {
+	count := v.countExpiredFields(wall)
+	if count == 0 {
+		return nil // only the key itself has expired
+	}
+	return &ExpiredFields{count: count, hash: v, wall: wall}
+}
+
+// Count returns the number of expired fields.
+func (f *ExpiredFields) Count() int {
+	if f == nil {
+		return 0
+	}
+	return f.count
+}
+
+// Has reports whether a row of the hash has expired.
+func (f *ExpiredFields) Has(row Row) bool { return f != nil && f.has(row) }
+
+func (f *ExpiredFields) has(row Row) bool {
+	field := row.Element().cell
+	at := f.hash.timeOf(&field)
+	return at != 0 && at < f.wall
+}
+
+// RemoveExpiredFields returns a mutation that removes up to limit expired fields of a hash,
+// earliest first. It returns false if there are none.
+func (s *Space) RemoveExpiredFields(slot slots.Slot, key []byte, wall int64, limit int) (Mutation, bool) {
+	value, found := s.Peek(slot, key)
+	if !found || !value.header.hasFieldTimes() {
+		return Mutation{}, false
+	}
+	return value.removeExpiredFields(slot, key, wall, limit)
+}
+
+func (v Value) removeExpiredFields(slot slots.Slot, key []byte, wall int64, limit int) (Mutation, bool) {
+	e := Mutation{Kind: Remove, Slot: slot, Key: key}
+	var scratch [MaxIntegerLength]byte
+	for row := range v.ExpiringFields() {
+		if limit--; limit < 0 || len(e.Value) >= maxExpiredFieldsBytes || row.FieldTime() >= wall {
+			break
+		}
+		e.Value = AppendElement(e.Value, row.Text(&scratch))
+	}
+	return e, len(e.Value) > 0
+}
+
+// ExpiringFields iterates over the fields that have an expiry time, earliest first. Row.FieldTime
+// returns that time.
+func (v Value) ExpiringFields() iter.Seq[Row] {
+	return func(yield func(Row) bool) {
+		if !v.header.hasFieldTimes() {
+			return
+		}
+		times := v.times()
+		p, _ := times.toRow(0, times.count())
+		leaf := times.leaf(&p)
+		for leaf.each(leaf.start(), yield) && times.next(&p) {
+			leaf = times.leaf(&p)
+		}
+	}
+}
+
+// FieldTime returns the expiry time, in Unix milliseconds, of a row from ExpiringFields.
+func (r Row) FieldTime() int64 { return r.Score().time() }
+
+// checkTimes verifies a hash's field expiry trees and returns their size in bytes.
+func (s *Space) checkTimes(ref reference, seen *inventory) (bytes int64, err error) {
+	v := s.store.value(ref)
+	times := treeCheck{tree: v.times(), seen: seen}
+	count := int64(times.count())
+	if err := times.check(count); err != nil {
+		return 0, err
+	}
+	members := treeCheck{tree: tree{store: &s.store, kind: Hash, root: v.meta().members}, seen: seen}
+	if err := members.check(count); err != nil {
+		return 0, fmt.Errorf("members: %w", err)
+	}
+	for row := range v.ExpiringFields() {
+		field := row.Element().Append(nil)
+		if _, found := v.Find(field); !found || v.FieldExpireAt(field) != row.FieldTime() {
+			return 0, fmt.Errorf("field %q is missing or has the wrong expiry time (found: %t)", field, found)
+		}
+	}
+	b := s.store.arena.at(ref)
+	if earliest := s.store.earliestExpiry(b.inlineText(b.header())); earliest != v.nextExpiry() {
+		return 0, fmt.Errorf("earliest expiry time is %d, recorded as %d", earliest, v.nextExpiry())
+	}
+	return times.bytes + members.bytes, nil
+}

@@ -1,0 +1,111 @@
+package keyspace
+
+import (
+	"github.com/ember-cluster/ember/core/marks"
+	"github.com/ember-cluster/ember/core/slots"
+)
+
+// Flushing a slot takes constant time: its table is detached, and the unreachable entries are freed
+// lazily, a few at a time. Compaction and active expiry pause until then, because they would
+// encounter those entries.
+
+const (
+	// droppedPerMutation is the number of entries that each mutation frees, rounded up to a whole
+	// bucket. A mutation adds at most one entry, so freeing keeps up. The number is small because a
+	// migration applies hundreds of mutations in one Step while clients wait. Work frees the rest.
+	droppedPerMutation = 2
+	// droppedPerWork is the number of entries that one call of Work frees, in about 100 µs.
+	droppedPerWork = 256
+)
+
+// dropped is a segment of a detached table.
+type dropped struct {
+	segment
+	// from is the first bucket whose entries have not been freed.
+	from int
+}
+
+func (s *Space) flushSlot(slot slots.Slot) {
+	t := s.tables[slot]
+	switch {
+	case t == nil:
+		return
+	case t.count == s.Len():
+		s.reset()
+		return
+	}
+	s.window.onTablesChanged()
+	s.bytes -= t.bytes
+	s.population.add(slot, -t.count)
+	s.droppedExpiring += int(t.expiring)
+	s.detach(slot)
+	s.tableBytes += t.held()
+	s.dropped = append(s.dropped, dropped{segment: t.segment})
+}
+
+// detach removes a slot's table.
+func (s *Space) detach(slot slots.Slot) {
+	s.store.marks.Hit(marks.SlotEmptied)
+	s.tableBytes -= s.tables[slot].memory()
+	s.tables[slot] = nil
+	s.directory.update(slot, nil)
+	s.occupied.Remove(slot)
+}
+
+// Working reports whether flushed slots or deleted collections await lazy freeing by Work.
+func (s *Space) Working() bool { return len(s.dropped) > 0 || s.store.nodes.garbage.length > 0 }
+
+// Work does a bounded amount of lazy freeing. It affects only Memory and Expirations.
+func (s *Space) Work() { s.freeDropped(droppedPerWork) }
+
+// upkeep does one mutation's share of lazy freeing or compaction.
+func (s *Space) upkeep() {
+	switch {
+	case s.Working():
+		s.freeDropped(droppedPerMutation)
+	case s.store.arena.wantsCompaction():
+		s.compact()
+	}
+}
+
+// freeDropped frees about limit entries or tree nodes, always finishing a bucket. An empty bucket
+// and a segment each count as one entry.
+func (s *Space) freeDropped(limit int) {
+	for ; limit > 0 && len(s.dropped) > 0; limit-- {
+		last := len(s.dropped) - 1
+		d := &s.dropped[last]
+		if d.from < len(d.buckets) {
+			limit -= max(1, s.freeBucket(&d.buckets[d.from])) - 1
+			d.from++
+			continue
+		}
+		finished := d.segment
+		s.tableBytes -= finished.memory()
+		*d = dropped{}
+		s.dropped = s.dropped[:last]
+		if finished.branch != nil {
+			for _, below := range finished.branch {
+				s.dropped = append(s.dropped, dropped{segment: below})
+			}
+		}
+	}
+	if len(s.dropped) == 0 {
+		s.dropped = nil
+	}
+	s.store.freeGarbage(limit)
+}
+
+// freeBucket frees the entries of a bucket and returns how many there were.
+func (s *Space) freeBucket(b *bucket) int {
+	s.store.prefetchEntries(b)
+	freed := 0
+	for used := b.used(); used != 0; used = used.rest() {
+		ref := b.references[used.first()]
+		if s.store.arena.at(ref).header().hasExpiry() {
+			s.droppedExpiring--
+		}
+		s.forget(ref)
+		freed++
+	}
+	return freed
+}

@@ -1,0 +1,219 @@
+package keyspace
+
+import (
+	"fmt"
+	"math"
+
+	"github.com/ember-cluster/ember/core/slots"
+	"github.com/ember-cluster/ember/core/wire"
+)
+
+// MutationKind identifies what a Mutation does. The values are part of the binary encoding.
+type MutationKind uint8
+
+const (
+	// Set replaces Key's value with Value and its expiry time with ExpireAt.
+	Set MutationKind = 1
+	// Append appends Value to the string at Key, creating it if necessary. It keeps the expiry
+	// time.
+	Append MutationKind = 2
+	// Delete removes Key.
+	Delete MutationKind = 3
+	// ExpireAt sets Key's expiry time to ExpireAt.
+	ExpireAt MutationKind = 4
+	// Persist removes Key's expiry time.
+	Persist MutationKind = 5
+	// FlushSlot removes all keys of Slot.
+	FlushSlot MutationKind = 6
+	// FlushAll removes all keys.
+	FlushAll MutationKind = 7
+	// Overwrite writes Value into the string at Key, starting at Offset. It creates the string and
+	// pads it with zero bytes if necessary, and keeps the expiry time.
+	Overwrite MutationKind = 8
+	// Add adds elements to the hash, set or sorted set at Key, creating it if necessary. Build the
+	// Value with BeginAdd, AppendScore and AppendElement.
+	Add MutationKind = 9
+	// Remove removes fields or members from the hash, set or sorted set at Key.
+	Remove MutationKind = 10
+	// Insert inserts elements before index Offset of the list at Key, creating it if necessary.
+	Insert MutationKind = 11
+	// Cut removes Count elements from the list at Key, starting at index Offset.
+	Cut MutationKind = 12
+	// Replace sets the element at index Offset of the list at Key to Value.
+	Replace MutationKind = 13
+	// Rename renames Key to Value, which must be in the same slot. The destination's old value is
+	// deleted even if Key does not exist.
+	Rename MutationKind = 14
+	// ExpireFields sets or clears the expiry times of fields of the hash at Key; see AddFieldTime.
+	// An Add clears the expiry times of its fields.
+	ExpireFields MutationKind = 16
+	// Copy copies the collection at Key to the key Value, which must be in the same slot. The
+	// destination's old value is deleted even if Key does not exist.
+	Copy MutationKind = 17
+	// ChangeStream applies the records in Value to the stream at Key; see StreamChange.
+	ChangeStream MutationKind = 20
+	// SetLibraries replaces all function libraries with Value. It has no key, and FlushAll keeps
+	// the libraries.
+	SetLibraries MutationKind = 21
+	// RemoveRange removes a range of members from the sorted set at Key. Build the Value with
+	// AppendEnd.
+	RemoveRange MutationKind = 22
+)
+
+// Mutation is one change to the data: the result of a command, not the command itself. It depends
+// on no clock and no randomness, so it has the same result wherever it is applied to the same data.
+type Mutation struct {
+	Kind MutationKind
+	// Slot is slots.Of(Key) in a mutation of a key, the slot to flush in FlushSlot, and 0 in
+	// FlushAll.
+	Slot       slots.Slot
+	Key, Value []byte
+	// Offset is a byte offset in Overwrite, where Offset+len(Value) must not exceed
+	// MaxStringLength. In list mutations it is an element index.
+	Offset uint32
+	// Count is the number of elements that Cut removes.
+	Count uint32
+	// ExpireAt is the key's expiry time in Unix milliseconds. It is positive, except that 0 in a
+	// Set means no expiry. In ExpireFields it is the earliest time in Value, or 0 if there is none,
+	// and is not encoded.
+	ExpireAt int64
+}
+
+// MaxStringLength is the maximum length of a key or value: Redis's proto-max-bulk-len, 512 MiB.
+const MaxStringLength = 512 << 20
+
+// maxElements is the maximum size of the Value of a collection or stream mutation. It allows a
+// field and a value of maximum length, preceded by small elements.
+const maxElements = 2*MaxStringLength + 1<<20
+
+// Append appends the mutation's binary encoding to dst. The encoding has the fields that the kind
+// uses, in this order:
+//
+//	┌──────┬──────────────┬──────────────┬──────────┬────────┬─────────┬─────────┐
+//	│ kind │ key          │ value        │ expiry   │ slot   │ offset  │ count   │
+//	│ 1 B  │ length, data │ length, data │ uvarint  │ 2 B    │ uvarint │ uvarint │
+//	└──────┴──────────────┴──────────────┴──────────┴────────┴─────────┴─────────┘
+//
+//	Set                                  key, value, expiry
+//	Delete, Persist                      key
+//	ExpireAt                             key, expiry
+//	Overwrite, Insert, Replace           key, value, offset
+//	Cut                                  key, offset, count
+//	FlushSlot                            slot
+//	FlushAll                             none
+//	SetLibraries                         value
+//	all others                           key, value
+//
+// A key's slot is not encoded. The decoder computes it, so the two cannot disagree.
+func (e *Mutation) Append(dst []byte) []byte {
+	if e.Kind == Set && len(e.Key)|len(e.Value) < 0x80 && e.ExpireAt == 0 {
+		// Fast path for the common case, in which every number takes one byte.
+		dst = append(append(dst, byte(Set), byte(len(e.Key))), e.Key...)
+		return append(append(append(dst, byte(len(e.Value))), e.Value...), 0)
+	}
+	dst = append(dst, byte(e.Kind))
+	if e.Kind.hasKey() {
+		dst = wire.AppendPrefixed(dst, e.Key)
+	}
+	if e.Kind.hasValue() {
+		dst = wire.AppendPrefixed(dst, e.Value)
+	}
+	if e.Kind.hasExpiry() {
+		dst = wire.AppendUvarint(dst, uint64(e.ExpireAt))
+	}
+	if e.Kind == FlushSlot {
+		dst = wire.AppendUint16(dst, uint16(e.Slot))
+	}
+	if e.Kind.hasOffset() {
+		dst = wire.AppendUvarint(dst, uint64(e.Offset))
+	}
+	if e.Kind == Cut {
+		dst = wire.AppendUvarint(dst, uint64(e.Count))
+	}
+	return dst
+}
+
+func (k MutationKind) hasKey() bool    { return k != FlushSlot && k != FlushAll && k != SetLibraries }
+func (k MutationKind) hasValue() bool  { return k == Set || k == Append || k >= Overwrite && k != Cut }
+func (k MutationKind) hasOffset() bool { return k == Overwrite || k >= Insert && k <= Replace }
+func (k MutationKind) hasExpiry() bool { return k == Set || k == ExpireAt }
+
+// DecodeMutation decodes the mutation at the start of data and returns its encoded size. Key and
+// Value alias data. Any error is a *wire.Error.
+func DecodeMutation(data []byte) (e Mutation, size int, err error) {
+	reader := wire.NewReader(data)
+	e.Kind = MutationKind(reader.Uint8())
+	if e.Kind < Set || e.Kind > Rename && e.Kind < ExpireFields || e.Kind > Copy && e.Kind < ChangeStream || e.Kind > RemoveRange {
+		reader.Fail(wire.Malformed)
+	}
+	if e.Kind.hasKey() {
+		e.Key = reader.Prefixed(MaxStringLength)
+		e.Slot = slots.Of(e.Key)
+	}
+	if e.Kind.hasValue() {
+		most := MaxStringLength
+		switch e.Kind {
+		case Add, Remove, Insert, ExpireFields, ChangeStream, RemoveRange:
+			most = maxElements
+		}
+		e.Value = reader.Prefixed(most)
+	}
+	if e.Kind.hasExpiry() {
+		at := reader.Uvarint()
+		if at > math.MaxInt64 || at == 0 && e.Kind == ExpireAt {
+			reader.Fail(wire.Malformed)
+		}
+		e.ExpireAt = int64(at)
+	}
+	if e.Kind == FlushSlot {
+		e.Slot = slots.Slot(reader.Uint16())
+		if !e.Slot.Valid() {
+			reader.Fail(wire.Malformed)
+		}
+	}
+	switch e.Kind {
+	case Overwrite:
+		e.Offset = decodeOffset(&reader, len(e.Value))
+	case Add, Remove, Insert, Cut, Replace, Rename, ExpireFields, Copy, RemoveRange:
+		e.decodeChange(&reader)
+	case ChangeStream:
+		checkStream(&e, &reader)
+	}
+	if err := reader.Err(); err != nil {
+		return Mutation{}, 0, err
+	}
+	return e, len(data) - reader.Len(), nil
+}
+
+// String formats the mutation for traces and golden scripts.
+func (e Mutation) String() string {
+	text := fmt.Sprintf("slot %d", e.Slot)
+	switch e.Kind {
+	case Set:
+		text = fmt.Sprintf("set %q %q", e.Key, e.Value)
+	case Append:
+		text = fmt.Sprintf("append %q %q", e.Key, e.Value)
+	case Overwrite:
+		text = fmt.Sprintf("overwrite %q %q from %d", e.Key, e.Value, e.Offset)
+	case Delete:
+		text = fmt.Sprintf("delete %q", e.Key)
+	case ExpireAt:
+		text = fmt.Sprintf("expire %q", e.Key)
+	case Persist:
+		text = fmt.Sprintf("persist %q", e.Key)
+	case Add, Remove, Insert, Cut, Replace, Rename, ExpireFields, Copy, RemoveRange:
+		text = e.describeChange()
+	case ChangeStream:
+		text = e.describeStream()
+	case FlushSlot:
+		text = fmt.Sprintf("flush slot %d", e.Slot)
+	case FlushAll:
+		text = "flush all"
+	case SetLibraries:
+		text = fmt.Sprintf("set libraries %q", e.Value)
+	}
+	if e.ExpireAt != 0 {
+		text += fmt.Sprintf(" at %d", e.ExpireAt)
+	}
+	return text
+}
