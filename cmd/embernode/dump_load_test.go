@@ -100,9 +100,9 @@ func TestADamagedDumpStopsTheStart(t *testing.T) {
 	damaged := append([]byte{}, whole...)
 	damaged[len(damaged)/2] ^= 1
 	for want, content := range map[string][]byte{
-		"is not whole":       whole[:len(whole)*2/3],
+		"is truncated":       whole[:len(whole)*2/3],
 		"checksum":           damaged,
-		"this is no RDB":     []byte("Once upon a time there was a file."),
+		"not an RDB file":    []byte("Once upon a time there was a file."),
 		"more than once":     append(append(append([]byte{}, whole[:len(whole)-9]...), "\x00\x05key:7\x01v\xff"...), make([]byte, 8)...),
 		"keys in database 3": append(append([]byte{}, whole[:9]...), 254, 3),
 	} {

@@ -1,12 +1,17 @@
-// Package rdb reads and writes Redis's form of data: the payloads of DUMP and RESTORE, and whole RDB files (dump.rdb).
+// Package rdb reads and writes Redis's serialization format: the payloads of DUMP and RESTORE, and
+// whole RDB files (dump.rdb). It is an implementation package: its exported names keep working, but
+// new programs should not use them.
 //
 //	payload   type │ value │ RDB version 2 B │ CRC-64 8 B
 //	file      "REDIS0010" │ opcode … │ type │ key │ value │ … │ 255 │ CRC-64 8 B
 //
-// A Redis server writes a value in the way in which it keeps it, of which there are many, and reads those of all its versions. So does this
-// package read them all; it writes what Redis 7.0 reads.
+// Redis serializes each value in its in-memory encoding, of which there are many, and reads the
+// encodings of all earlier versions. This package reads them all too. It writes what Redis 7.0 can
+// read, except for hashes with expiring fields.
 //
-// Reading costs no more memory than the bytes can stand for, whatever lengths they claim. Of a file, a large collection comes in parts.
+// The reader never allocates more than the input could decode to, whatever lengths the input
+// claims. It reads a file's large collections in parts.
 //
-// Source: rdb.c, listpack.c, ziplist.c, intset.c, zipmap.c, t_stream.c of Redis 7 and rdb.h of Valkey 9.
+// Sources: rdb.c, listpack.c, ziplist.c, intset.c, zipmap.c and t_stream.c of Redis 7, and rdb.h of
+// Valkey 9.
 package rdb

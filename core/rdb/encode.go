@@ -9,32 +9,32 @@ import (
 	"github.com/ember-cluster/ember/core/keyspace"
 )
 
-// Small collections are written as Redis keeps them by its own defaults, in one piece, and so it keeps them on. All others are written element by
-// element.
+// A collection within Redis's default limits is written as a single listpack or intset, so that
+// Redis keeps it in that compact encoding. Larger ones are written element by element.
 const (
 	maxPacked       = 8 << 10
 	maxPackedHash   = 512
 	maxPackedOthers = 128
 	maxPackedText   = 64
 	maxIntset       = 512
-	// uncompressed is the length from which on a string is written as it is: to compress it would take long.
-	uncompressed = 64 << 10
+	// Strings of maxCompressed bytes or more are not compressed, because that would take too long.
+	maxCompressed = 64 << 10
 )
 
-// valueWriter writes one value, a part at a time. The value must not change meanwhile.
+// valueWriter writes one value incrementally. The value must not change meanwhile.
 type valueWriter struct {
-	// begun says that the type and what comes before the elements has been written.
+	// begun is set once everything before the elements has been written.
 	begun bool
-	// next is the number of the next element of a collection, or byte of a string.
+	// next is the index of the next element of a collection, or byte of a string.
 	next int
-	// packed is the value in one piece, if it is written so.
+	// packed is the value's compact encoding, if it uses one.
 	packed []byte
-	// least is the least time of the fields of a hash that end.
-	least int64
+	// minTime is the earliest expiry time of a hash's fields.
+	minTime int64
 	streamWriter
 }
 
-// appendType appends the type of a value.
+// appendType chooses a value's encoding and appends its type byte.
 func (w *valueWriter) appendType(e *Encoder, dst []byte, value keyspace.Value) []byte {
 	switch value.Type() {
 	case keyspace.String:
@@ -66,7 +66,7 @@ func (w *valueWriter) appendType(e *Encoder, dst []byte, value keyspace.Value) [
 	return append(dst, typeSortedSet)
 }
 
-// packRows returns a collection in one piece, nil if it is too large for that.
+// packRows returns a collection as a listpack, or nil if it is too large.
 func (e *Encoder) packRows(value keyspace.Value, most int) []byte {
 	if value.Count() > min(most, maxPacked/2) {
 		return nil
@@ -91,7 +91,7 @@ func (e *Encoder) packRows(value keyspace.Value, most int) []byte {
 	return e.pack.finish()
 }
 
-// packScore adds a score as its text.
+// packScore adds a score to the listpack as a string.
 //
 // float: a number as it is stored
 func (e *Encoder) packScore(score keyspace.Score) {
@@ -107,7 +107,8 @@ func (e *Encoder) packScore(score keyspace.Score) {
 	e.pack.text([]byte(text))
 }
 
-// packIntegers returns a set of integers in one piece, nil if it isn't one, or too large.
+// packIntegers returns a set as an intset, or nil if it is too large or has a member that is not an
+// integer.
 func (e *Encoder) packIntegers(set keyspace.Value) []byte {
 	if set.Count() > maxIntset {
 		return nil
@@ -139,7 +140,7 @@ func (e *Encoder) packIntegers(set keyspace.Value) []byte {
 	return packed
 }
 
-// appendAll appends all that comes behind the type and, in a file, behind the key.
+// appendAll appends the whole value, which follows the type byte and, in a file, the key.
 func (w *valueWriter) appendAll(e *Encoder, dst []byte, value keyspace.Value) []byte {
 	for done := false; !done; {
 		dst, done = w.append(e, dst, value, math.MaxInt)
@@ -147,7 +148,8 @@ func (w *valueWriter) appendAll(e *Encoder, dst []byte, value keyspace.Value) []
 	return dst
 }
 
-// append appends the next part of a value of which the type has been written: about limit bytes of work. It reports whether that was the last one.
+// append appends the next part of a value, doing about limit bytes of work. It reports whether the
+// value is complete. appendType must have been called.
 func (w *valueWriter) append(e *Encoder, dst []byte, value keyspace.Value, limit int) (_ []byte, done bool) {
 	switch {
 	case value.Type() == keyspace.Stream:
@@ -156,7 +158,7 @@ func (w *valueWriter) append(e *Encoder, dst []byte, value keyspace.Value, limit
 		return w.appendBytes(e, dst, value.Bytes(&e.scratch), limit)
 	case w.packed != nil:
 		if value.Type() == keyspace.List {
-			dst = append(dst, 1, packedPiece)
+			dst = append(dst, 1, packedNode)
 		}
 		return e.appendText(dst, w.packed), true
 	}
@@ -185,7 +187,7 @@ func (w *valueWriter) append(e *Encoder, dst []byte, value keyspace.Value, limit
 }
 
 func (w *valueWriter) appendBytes(e *Encoder, dst, text []byte, limit int) (_ []byte, done bool) {
-	if len(text) < uncompressed {
+	if len(text) < maxCompressed {
 		return e.appendText(dst, text), true
 	}
 	if !w.begun {

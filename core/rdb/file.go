@@ -10,41 +10,42 @@ import (
 	"github.com/ember-cluster/ember/core/slots"
 )
 
-// The opcodes of a file. Any other byte in the place of one is the type of a value, behind which come its key and the value.
+// The opcodes of a file. Any other byte in an opcode's position is a value type, followed by a key
+// and its value.
 const (
-	opSlotInfo     = 244 // three numbers, which are hints
-	opFunction     = 245 // the code of a library
-	opModuleAux    = 247 // what a module knows beside keys
-	opIdle         = 248 // of the next key, a number
-	opFrequency    = 249 // of the next key, a byte
+	opSlotInfo     = 244 // three numbers, which are only hints
+	opFunction     = 245 // the code of a function library
+	opModuleAux    = 247 // a module's auxiliary data
+	opIdle         = 248 // the next key's idle time, a number
+	opFrequency    = 249 // the next key's LFU counter, a byte
 	opAux          = 250 // a name and a value
-	opResize       = 251 // two numbers, which are hints
-	opMilliseconds = 252 // the time of the next key, 8 B
-	opSeconds      = 253 // the same, 4 B
+	opResize       = 251 // two numbers, which are only hints
+	opMilliseconds = 252 // the next key's expiry time in milliseconds, 8 B
+	opSeconds      = 253 // the next key's expiry time in seconds, 4 B
 	opDatabase     = 254 // a number
 	opEnd          = 255
 )
 
 const (
 	magicSize = 9 // REDIS and four digits, or VALKEY and three
-	// firstSummed is the version from which on a file ends with a checksum.
-	firstSummed = 5
-	oldestFile  = 1
+	// firstChecksumVersion is the first version whose files end with a checksum.
+	firstChecksumVersion = 5
+	oldestVersion        = 1
 )
 
-// FileError says what is wrong with a file, and where.
+// FileError describes why a file could not be loaded.
 type FileError struct {
-	// Offset is the place, in bytes.
+	// Offset is the byte offset of the problem.
 	Offset int64
 	Reason string
-	// Err is why it could not be read, nil if its content is the reason.
+	// Err is the I/O error, or nil if the problem is the file's content.
 	Err error
 }
 
 // Error implements error.
 func (e *FileError) Error() string {
 	if e.Err != nil {
-		return fmt.Sprintf("it cannot be read at byte %d: %v", e.Offset, e.Err)
+		return fmt.Sprintf("read error at byte %d: %v", e.Offset, e.Err)
 	}
 	return fmt.Sprintf("at byte %d: %s", e.Offset, e.Reason)
 }
@@ -52,61 +53,66 @@ func (e *FileError) Error() string {
 // Unwrap returns Err.
 func (e *FileError) Unwrap() error { return e.Err }
 
-// Survey is what a file was found to have.
+// Survey summarizes the content of a file.
 type Survey struct {
-	// Writer is the server that has written it, such as "redis 7.0.15", empty if it does not say.
+	// Writer identifies the server that wrote the file, such as "redis 7.0.15". It may be empty.
 	Writer string
-	// Keys counts those that were taken, Expired those whose time had passed, Elsewhere those of slots that are not wanted.
+	// Keys counts the keys loaded. Expired and Elsewhere count those skipped because they had
+	// expired or were not in a wanted slot.
 	Keys, Expired, Elsewhere int
-	// Functions counts libraries.
+	// Functions counts the function libraries.
 	Functions int
 }
 
-// FileReader reads an RDB file into effects that make its keys.
+// FileReader converts an RDB file into mutations that create its keys.
 type FileReader struct {
 	reader
 	file source
-	// Wall is the time, in Unix milliseconds: a key that has ended by then is passed over, as by a Redis primary.
+	// Wall is the current time in Unix milliseconds. Like a Redis primary, the reader skips keys
+	// that have expired by then.
 	Wall int64
-	// Wanted are the slots of which the keys are taken.
+	// Wanted is the set of slots whose keys are loaded.
 	Wanted slots.Set
 	Survey Survey
-	apply  func(*keyspace.Effect)
-	// libraries are those of functions so far.
+	apply  func(*keyspace.Mutation)
+	// libraries holds the function libraries read so far.
 	libraries []byte
-	// change is memory for the elements of an effect.
+	// change is scratch space for a mutation's Value.
 	change []byte
-	// expireAt is the time of the next key, in Unix milliseconds, 0 if it has none.
+	// expireAt is the next key's expiry time in Unix milliseconds, or 0.
 	expireAt int64
 	reason   string
-	// collection is the key that is being read, part its method take.
+	// collection is the key being read. part caches the method value collection.take.
 	collection fileKey
 	part       func(Value)
-	// set is the effect for a string.
-	set keyspace.Effect
+	// set is the reusable mutation for a string.
+	set keyspace.Mutation
 }
 
-// NewFileReader returns a reader for a file of a size.
+// NewFileReader returns a reader for a file of the given size.
 func NewFileReader(from io.Reader, size int64) *FileReader {
 	f := &FileReader{file: source{from: from, left: size}}
-	f.reader.source, f.reader.many, f.part = &f.file, true, f.collection.take
+	f.reader.source, f.reader.useSlab, f.part = &f.file, true, f.collection.take
 	return f
 }
 
-// Offset returns about how much has been read, in bytes.
+// Offset returns the approximate number of bytes read.
 func (f *FileReader) Offset() int64 { return f.file.read - int64(len(f.data)) }
 
-// Read reads the whole file, which a server must have written that Ember can follow: it has keys in database 0 only, and none of a module. The effects
-// are lent to apply; an error that it returns ends the reading. Any other error is a *FileError, and then the effects are void.
-func (f *FileReader) Read(apply func(*keyspace.Effect) error) error {
-	var refusal error
-	f.apply = func(e *keyspace.Effect) {
-		if refusal == nil {
-			refusal = apply(e)
+// Read reads the whole file and calls apply with each mutation, which is valid only during the
+// call. The file must have no module keys and no keys outside database 0.
+//
+// If apply returns an error, Read stops and returns it. Any other error is a *FileError, and the
+// caller must then discard the mutations.
+func (f *FileReader) Read(apply func(*keyspace.Mutation) error) error {
+	var applyErr error
+	f.apply = func(e *keyspace.Mutation) {
+		if applyErr == nil {
+			applyErr = apply(e)
 		}
 	}
 	version := f.magic()
-	for !f.failed && refusal == nil {
+	for !f.failed && applyErr == nil {
 		if code := f.byte(); code == opEnd && !f.failed {
 			f.end(version)
 			break
@@ -115,32 +121,32 @@ func (f *FileReader) Read(apply func(*keyspace.Effect) error) error {
 		}
 	}
 	switch {
-	case refusal != nil:
-		return refusal
+	case applyErr != nil:
+		return applyErr
 	case f.file.err != nil:
 		return &FileError{Offset: f.file.offset, Err: f.file.err}
 	case f.failed:
 		switch {
 		case f.reason != "":
 		case f.file.short:
-			f.reason = "what begins here goes on beyond the end of the file, which is not whole"
+			f.reason = "the data extends past the end: the file is truncated"
 		default:
-			f.reason = "this is nothing that a server has written: the file is damaged"
+			f.reason = "invalid data: the file is damaged"
 		}
 		return &FileError{Offset: f.file.offset, Reason: f.reason}
 	}
 	return nil
 }
 
-// refuse ends the reading with a reason.
-func (f *FileReader) refuse(format string, args ...any) {
+// reject stops the reading with the given reason.
+func (f *FileReader) reject(format string, args ...any) {
 	if !f.failed {
 		f.reason = fmt.Sprintf(format, args...)
 		f.fail()
 	}
 }
 
-// magic reads the first bytes, and returns the version.
+// magic reads the file's header and returns its version.
 func (f *FileReader) magic() int {
 	magic := string(f.take(magicSize))
 	digits := ""
@@ -152,13 +158,13 @@ func (f *FileReader) magic() int {
 		digits = magic[6:]
 	}
 	version, err := strconv.Atoi(digits)
-	if !f.failed && (err != nil || version < oldestFile) {
-		f.refuse("this is no RDB file")
+	if !f.failed && (err != nil || version < oldestVersion) {
+		f.reject("not an RDB file")
 	}
 	return version
 }
 
-// opcode does what an opcode says. It reports false if it is the type of a value.
+// opcode handles an opcode. It returns false if code is a value type instead.
 func (f *FileReader) opcode(code byte) bool {
 	switch code {
 	case opAux:
@@ -169,8 +175,8 @@ func (f *FileReader) opcode(code byte) bool {
 		}
 	case opDatabase:
 		if number := f.number(); number != 0 {
-			f.refuse("there are keys in database %d, and a cluster has database 0 only. In the server that they come from, MOVE them there, or "+
-				"delete them, and save once more", number)
+			f.reject("there are keys in database %d, but a cluster has only database 0. On the source server, MOVE them to database 0 or "+
+				"delete them, then save again", number)
 		}
 	case opMilliseconds:
 		if data := f.take(8); data != nil {
@@ -195,7 +201,7 @@ func (f *FileReader) opcode(code byte) bool {
 		f.libraries = AppendLibrary(f.libraries, string(f.text()))
 		f.Survey.Functions++
 		if !f.failed {
-			f.apply(&keyspace.Effect{Kind: keyspace.SetLibraries, Value: f.libraries})
+			f.apply(&keyspace.Mutation{Kind: keyspace.SetLibraries, Value: f.libraries})
 		}
 	case opModuleAux:
 		f.number()
@@ -208,7 +214,7 @@ func (f *FileReader) opcode(code byte) bool {
 	return true
 }
 
-// skipModule passes over what a module has written: numbers and strings, each behind a number that says what it is.
+// skipModule skips a module's data: numbers and strings, each preceded by a type code.
 func (f *FileReader) skipModule() {
 	for !f.failed {
 		switch f.number() {
@@ -238,8 +244,8 @@ func (f *FileReader) key(kind byte) {
 	case f.failed:
 		return
 	case kind == typeModule || kind == typeOldModule:
-		f.refuse("key %.60q belongs to the module %s, and there are no modules here. In the server that it comes from, delete such keys, or "+
-			"convert them, and save once more", key, moduleName(f.number()))
+		f.reject("key %.60q belongs to the module %s, but Ember does not support modules. On the source server, delete or "+
+			"convert such keys, then save again", key, moduleName(f.number()))
 		return
 	}
 	k := &f.collection
@@ -255,28 +261,28 @@ func (f *FileReader) key(kind byte) {
 	value := f.value(kind, f.part)
 	if f.failed {
 		if f.reason == "" && !knownType(kind) {
-			f.file.offset, f.reason = start-1, fmt.Sprintf("key %.60q is of type %d, which is not known here: a newer server has written it", key, kind)
+			f.file.offset, f.reason = start-1, fmt.Sprintf("key %.60q has the unknown type %d: a newer server wrote the file", key, kind)
 		}
 		return
 	}
 	if value.Kind == keyspace.String && !k.skipped {
 		f.Survey.Keys++
-		f.set = keyspace.Effect{Kind: keyspace.Set, Slot: k.slot, Key: key, Value: value.Text, ExpireAt: max(expireAt, 0)}
+		f.set = keyspace.Mutation{Kind: keyspace.Set, Slot: k.slot, Key: key, Value: value.Text, ExpireAt: max(expireAt, 0)}
 		f.apply(&f.set)
 		return
 	}
 	k.take(value)
-	clear(value.Elements) // they keep pieces of the file in memory
+	clear(value.Elements) // so that they do not keep the read buffers alive
 	f.elements, f.scores = value.Elements, value.Scores
-	if k.made {
+	if k.created {
 		f.Survey.Keys++
 		if expireAt > 0 {
-			f.apply(&keyspace.Effect{Kind: keyspace.ExpireAt, Slot: k.slot, Key: key, ExpireAt: expireAt})
+			f.apply(&keyspace.Mutation{Kind: keyspace.ExpireAt, Slot: k.slot, Key: key, ExpireAt: expireAt})
 		}
 	}
 }
 
-// moduleName returns the name of a module's type: nine characters of six bits, in front of a version.
+// moduleName decodes a module type ID: nine six-bit characters, followed by a version.
 func moduleName(id uint64) string {
 	const characters = "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789-_"
 	name := make([]byte, 9)
@@ -286,19 +292,19 @@ func moduleName(id uint64) string {
 	return string(name)
 }
 
-// end compares the checksum, which is 0 if the server has made none.
+// end verifies the checksum. A checksum of 0 means that the server did not compute one.
 func (f *FileReader) end(version int) {
-	if version < firstSummed {
+	if version < firstChecksumVersion {
 		return
 	}
 	f.fetch(8)
 	f.sum()
-	wanted, summed := f.take(8), f.file.summed
+	wanted, summed := f.take(8), f.file.checksum
 	if f.failed {
 		return
 	}
 	if sum := binary.LittleEndian.Uint64(wanted); sum != 0 && sum != summed {
-		f.refuse("the checksum of the file is %016x, and that of what it has %016x: it is damaged", sum, summed)
+		f.reject("the stored checksum is %016x but the content's is %016x: the file is damaged", sum, summed)
 	}
 }
 
@@ -307,24 +313,24 @@ type fileKey struct {
 	file *FileReader
 	key  []byte
 	slot slots.Slot
-	// skipped says that nobody wants it, made that there is something of it.
-	skipped, made bool
-	// count is how many elements of a list there are.
+	// skipped is set if the key is not wanted; created, once a mutation has created it.
+	skipped, created bool
+	// count is the number of list elements so far.
 	count int
 }
 
-// take turns a part of the value into effects.
+// take converts a part of the value into mutations.
 func (k *fileKey) take(v Value) {
 	f := k.file
 	if k.skipped || f.failed {
 		return
 	}
-	e := keyspace.Effect{Slot: k.slot, Key: k.key}
+	e := keyspace.Mutation{Slot: k.slot, Key: k.key}
 	if v.Kind == keyspace.Stream {
 		e.Kind = keyspace.ChangeStream
 		for _, change := range v.Changes {
 			if len(change) > 0 {
-				k.made, e.Value = true, change
+				k.created, e.Value = true, change
 				f.apply(&e)
 			}
 		}
@@ -352,11 +358,11 @@ func (k *fileKey) take(v Value) {
 			}
 			k.count++
 		}
-		k.made = true
+		k.created = true
 		if cap(e.Value) <= 2*changeBytes {
 			f.change = e.Value[:0]
 		}
 		f.apply(&e)
 	}
-	v.EachFieldTimes(keyspace.Effect{Slot: k.slot, Key: k.key}, f.apply)
+	v.EachFieldTimes(keyspace.Mutation{Slot: k.slot, Key: k.key}, f.apply)
 }

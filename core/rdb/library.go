@@ -1,13 +1,15 @@
 package rdb
 
-// A library of functions is its code behind an opcode, in a file as in a payload of FUNCTION DUMP, which has several of them in front of the footer.
+// A function library is encoded as opFunction followed by its code, both in a file and in a
+// FUNCTION DUMP payload, which holds any number of them before the footer.
 
 // AppendLibrary appends the code of a library.
 func AppendLibrary(dst []byte, code string) []byte {
 	return append(appendLength(append(dst, opFunction), len(code)), code...)
 }
 
-// Libraries returns the code of the libraries that the body of a payload has. It reports false if there is anything else.
+// Libraries returns the code of each library in a payload's body. It returns false if the body
+// holds anything else.
 func Libraries(body []byte) (codes []string, ok bool) {
 	r := reader{data: body}
 	for len(r.data) > 0 && !r.failed {

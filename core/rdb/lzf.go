@@ -2,27 +2,27 @@ package rdb
 
 import "math"
 
-// LZF is the compression of strings in RDB payloads. A compressed text is a sequence of
+// RDB compresses strings with LZF. A compressed string is a sequence of
 //
-//	000nnnnn  n+1 bytes                 n+1 bytes as they are (1 to 32)
-//	lllddddd  dddddddd                  l+2 bytes (3 to 8) that were d+1 bytes before
-//	111ddddd  llllllll dddddddd         l+9 bytes (9 to 264) that were d+1 bytes before
+//	000nnnnn  n+1 bytes             n+1 literal bytes (1 to 32)
+//	lllddddd  dddddddd              copy l+2 bytes (3 to 8) from d+1 bytes back
+//	111ddddd  llllllll dddddddd     copy l+9 bytes (9 to 264) from d+1 bytes back
 //
-// Source: Lehmann, LibLZF, http://oldhome.schmorp.de/marc/liblzf.html. The compressor makes the same choices as that
-// library with Redis's settings, so that payloads are the same byte for byte.
+// Source: Lehmann, LibLZF, http://oldhome.schmorp.de/marc/liblzf.html. The compressor makes the
+// same choices as that library with Redis's settings, so that payloads are identical byte for byte.
 const (
 	lzfMaxLiterals = 32
 	lzfMaxMatch    = 264
 	lzfMaxDistance = 1 << 13
 	lzfMinMatch    = 3
-	// lzfMaxRatio bounds how many bytes a compressed byte can stand for: a match of 264 takes three.
+	// lzfMaxRatio is the highest possible compression ratio: three bytes encode a match of 264.
 	lzfMaxRatio = lzfMaxMatch / 3
 	lzfHashBits = 16
 )
 
-// lzfCompressor remembers where each hash of three bytes was seen last. It can be used again and again.
+// lzfCompressor remembers the last position of each three-byte hash. It is reusable.
 type lzfCompressor struct {
-	// seen holds positions plus base; what is not above base was left by an earlier text.
+	// seen holds positions plus base. Values up to base are left over from earlier inputs.
 	seen [1 << lzfHashBits]uint32
 	base uint32
 }
@@ -33,8 +33,9 @@ func lzfHash(text []byte) uint16 {
 	return uint16(h>>(24-lzfHashBits) - h*5)
 }
 
-// note records the position and returns the one recorded before for the same hash. The position 0 is as good as none.
-func (z *lzfCompressor) note(text []byte, position int) (before int) {
+// record stores a position and returns the previous one with the same hash, or 0 for none. Position
+// 0 can therefore never be matched.
+func (z *lzfCompressor) record(text []byte, position int) (before int) {
 	slot := &z.seen[lzfHash(text[position:])]
 	if *slot > z.base {
 		before = int(*slot - z.base)
@@ -43,7 +44,8 @@ func (z *lzfCompressor) note(text []byte, position int) (before int) {
 	return before
 }
 
-// lzfOutput is a compressed text as it grows. Its last run of literals is open: its length is yet to be written.
+// lzfOutput is compressed output under construction. Its last run of literals is open: the length
+// has not been written yet.
 type lzfOutput struct {
 	bytes []byte
 	// literals is the length of the open run, whose length byte is at bytes[len-literals-1].
@@ -64,7 +66,7 @@ func (o *lzfOutput) openRun() {
 	o.literals = 0
 }
 
-// closeRun writes the length of the open run, or takes it back if it is empty.
+// closeRun writes the length of the open run, or removes the run if it is empty.
 func (o *lzfOutput) closeRun() {
 	start := len(o.bytes) - o.literals - 1
 	if o.literals == 0 {
@@ -86,18 +88,18 @@ func (o *lzfOutput) match(distance, length int) {
 	o.openRun()
 }
 
-// compress returns the compressed text, or false if that would take more than limit bytes, or nearly so: like the library,
-// it gives up when it might run out of room.
+// compress returns the compressed text, or false if that would exceed limit bytes. Like LibLZF, it
+// already gives up when it comes close to the limit.
 func (z *lzfCompressor) compress(text []byte, limit int) ([]byte, bool) {
 	if uint64(z.base)+uint64(len(text)) > math.MaxUint32 {
 		*z = lzfCompressor{}
 	}
-	defer func() { z.base += uint32(len(text)) }() // forgets what was seen of this text
+	defer func() { z.base += uint32(len(text)) }() // invalidates this input's positions
 	out := lzfOutput{bytes: make([]byte, 0, limit+4)}
 	out.openRun()
 	i := 0
 	for i < len(text)-2 {
-		before := z.note(text, i)
+		before := z.record(text, i)
 		length := matchLength(text, before, i)
 		if length == 0 {
 			if len(out.bytes) >= limit {
@@ -115,9 +117,9 @@ func (z *lzfCompressor) compress(text []byte, limit int) ([]byte, bool) {
 		if i >= len(text)-2 {
 			break
 		}
-		// Of the positions within the match only the last two are noted.
-		z.note(text, i-2)
-		z.note(text, i-1)
+		// Record only the last two positions within the match.
+		z.record(text, i-2)
+		z.record(text, i-1)
 	}
 	if len(out.bytes)+3 > limit {
 		return nil, false
@@ -129,8 +131,8 @@ func (z *lzfCompressor) compress(text []byte, limit int) ([]byte, bool) {
 	return out.bytes, true
 }
 
-// matchLength returns how many bytes from position on are the same as those from before on, as far as a match can say so,
-// or 0 if there is no match.
+// matchLength returns the length of the longest encodable match between the bytes at before and at
+// position, or 0 if there is none.
 func matchLength(text []byte, before, position int) int {
 	if before == 0 || position-before > lzfMaxDistance {
 		return 0
@@ -138,7 +140,8 @@ func matchLength(text []byte, before, position int) int {
 	if string(text[before:before+lzfMinMatch]) != string(text[position:position+lzfMinMatch]) {
 		return 0
 	}
-	// The last two bytes stay literals, except that the library compares the first 19 bytes without looking at the end.
+	// The last two bytes stay literals, except that LibLZF compares the first 19 bytes without
+	// checking for the end.
 	const unchecked = 19
 	most := min(lzfMaxMatch, len(text)-position-2)
 	switch {
@@ -154,13 +157,13 @@ func matchLength(text []byte, before, position int) int {
 	return length
 }
 
-// decompressLZF returns the text of a length that is known beforehand, or false if it is another or the bytes are no
-// compressed text. It takes no more memory than the compressed bytes can stand for.
+// decompress decompresses a string of known length. It returns false if the input is malformed or
+// has another length. It never allocates more than the input could decode to.
 func (r *reader) decompress(compressed []byte, length int) ([]byte, bool) {
 	if length > len(compressed)*lzfMaxRatio {
 		return nil, false
 	}
-	text := r.memory(length)
+	text := r.alloc(length)
 	for len(compressed) > 0 {
 		control := int(compressed[0])
 		compressed = compressed[1:]
@@ -189,7 +192,7 @@ func (r *reader) decompress(compressed []byte, length int) ([]byte, bool) {
 		if start < 0 || size > length-len(text) {
 			return nil, false
 		}
-		for size > 0 { // the match may overlap what it makes, which repeats then
+		for size > 0 { // a match may overlap its own output
 			run := min(size, len(text)-start)
 			text = append(text, text[start:start+run]...)
 			size -= run

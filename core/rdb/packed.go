@@ -7,16 +7,18 @@ import (
 	"github.com/ember-cluster/ember/core/keyspace"
 )
 
-// Redis keeps small collections in one piece of memory each, and writes that into payloads as it is:
+// Redis keeps a small collection in a single buffer, which it writes to payloads unchanged:
 //
-//	listpack  bytes 4 B │ count 2 B │ entry │ … │ 255          entry: encoding, data, size of both backwards
-//	ziplist   bytes 4 B │ last 4 B │ count 2 B │ entry │ … │ 255     entry: size of the one before, encoding, data
-//	intset    width 4 B │ count 4 B │ integer │ …                 sorted
-//	zipmap    count │ field │ value │ … │ 255                    each behind its length
+//	listpack  bytes 4 B │ count 2 B │ entry │ … │ 255
+//	          entry: encoding, data, backlen (the size of both)
+//	ziplist   bytes 4 B │ last 4 B │ count 2 B │ entry │ … │ 255
+//	          entry: size of the previous entry, encoding, data
+//	intset    width 4 B │ count 4 B │ integer │ …     sorted
+//	zipmap    count │ field │ value │ … │ 255         each length-prefixed
 //
-// Source: listpack.c, ziplist.c, intset.c and zipmap.c of Redis 7.
+// Sources: listpack.c, ziplist.c, intset.c and zipmap.c of Redis 7.
 
-// endOfPack is the last byte of all but intsets.
+// endOfPack terminates all of these formats except intsets.
 const endOfPack = 0xff
 
 // listpack appends the elements of a listpack.
@@ -29,7 +31,7 @@ func (r *reader) listpack(elements [][]byte) [][]byte {
 	for !r.failed && len(r.data) > 0 && r.data[0] != endOfPack {
 		before := len(r.data)
 		elements = append(elements, r.listpackEntry())
-		r.take(backwardSize(before - len(r.data)))
+		r.take(backlenSize(before - len(r.data)))
 	}
 	if len(r.data) != 1 {
 		r.fail()
@@ -37,9 +39,9 @@ func (r *reader) listpack(elements [][]byte) [][]byte {
 	return elements
 }
 
-// backwardSize returns the bytes in which the size of a listpack's entry is written behind it: 7 bits in each, and sometimes one more than
-// needed.
-func backwardSize(entry int) int {
+// backlenSize returns the size of the backlen that follows a listpack entry. It has 7 bits per byte
+// and, as in Redis, sometimes one byte more than necessary.
+func backlenSize(entry int) int {
 	switch {
 	case entry < 1<<7:
 		return 1
@@ -57,14 +59,14 @@ func (r *reader) listpackEntry() []byte {
 	first := r.byte()
 	switch {
 	case first < 0x80: // 7 bits
-		return strconv.AppendInt(r.memory(keyspace.MaxIntegerLength), int64(first), 10)
-	case first < 0xc0: // a text, 6 bits of length
+		return strconv.AppendInt(r.alloc(keyspace.MaxIntegerLength), int64(first), 10)
+	case first < 0xc0: // a string with a 6-bit length
 		return r.take(int(first & 0x3f))
 	case first < 0xe0: // 13 bits, signed
-		return strconv.AppendInt(r.memory(keyspace.MaxIntegerLength), int64(int16(uint16(first)<<11|uint16(r.byte())<<3)>>3), 10)
-	case first < 0xf0: // a text, 12 bits of length
+		return strconv.AppendInt(r.alloc(keyspace.MaxIntegerLength), int64(int16(uint16(first)<<11|uint16(r.byte())<<3)>>3), 10)
+	case first < 0xf0: // a string with a 12-bit length
 		return r.take(int(first&0x0f)<<8 | int(r.byte()))
-	case first == 0xf0: // a text, 32 bits of length
+	case first == 0xf0: // a string with a 32-bit length
 		return r.longText(binary.LittleEndian)
 	case first <= 0xf4:
 		return r.packedInteger([...]int{2, 3, 4, 8}[first-0xf1])
@@ -90,7 +92,7 @@ func (r *reader) ziplist(elements [][]byte) [][]byte {
 		return nil
 	}
 	for !r.failed && len(r.data) > 0 && r.data[0] != endOfPack {
-		if r.byte() == 0xfe { // the size of the entry before takes four bytes more
+		if r.byte() == 0xfe { // a long previous-entry size follows
 			r.take(4)
 		}
 		elements = append(elements, r.ziplistEntry())
@@ -104,11 +106,11 @@ func (r *reader) ziplist(elements [][]byte) [][]byte {
 func (r *reader) ziplistEntry() []byte {
 	first := r.byte()
 	switch {
-	case first < 0x40: // a text, 6 bits of length
+	case first < 0x40: // a string with a 6-bit length
 		return r.take(int(first))
-	case first < 0x80: // a text, 14 bits of length
+	case first < 0x80: // a string with a 14-bit length
 		return r.take(int(first&0x3f)<<8 | int(r.byte()))
-	case first == 0x80: // a text, 32 bits of length
+	case first == 0x80: // a string with a 32-bit length
 		return r.longText(binary.BigEndian)
 	case first == 0xc0:
 		return r.packedInteger(2)
@@ -121,7 +123,7 @@ func (r *reader) ziplistEntry() []byte {
 	case first == 0xfe:
 		return r.packedInteger(1)
 	case first > 0xf0 && first < 0xfe: // 0 to 12
-		return strconv.AppendInt(r.memory(keyspace.MaxIntegerLength), int64(first-0xf1), 10)
+		return strconv.AppendInt(r.alloc(keyspace.MaxIntegerLength), int64(first-0xf1), 10)
 	}
 	r.fail()
 	return nil
@@ -146,7 +148,7 @@ func (r *reader) intset(elements [][]byte) [][]byte {
 
 // zipmap appends the fields and values of a zipmap.
 func (r *reader) zipmap(elements [][]byte) [][]byte {
-	r.byte() // the count, which is not kept if it is large
+	r.byte() // the count, which is unreliable if large
 	for !r.failed && len(r.data) > 0 && r.data[0] != endOfPack {
 		elements = append(elements, r.take(r.zipmapLength()))
 		length := r.zipmapLength()

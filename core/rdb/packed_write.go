@@ -14,7 +14,7 @@ type listpackWriter struct {
 	count int
 }
 
-// text adds a text, as an integer if it is the decimal form of one.
+// text adds a string, encoded as an integer if possible.
 func (w *listpackWriter) text(text []byte) {
 	if number, ok := keyspace.ParseInteger(text); ok {
 		w.integer(number)
@@ -50,10 +50,10 @@ func (w *listpackWriter) integer(number int64) {
 	w.end(start)
 }
 
-// end writes the size of the entry behind it, from which it is found backwards.
+// end appends the entry's backlen, which allows backward traversal.
 func (w *listpackWriter) end(start int) {
 	entry := len(w.data) - start
-	size := backwardSize(entry)
+	size := backlenSize(entry)
 	for i := size - 1; i >= 0; i-- {
 		b := byte(entry>>(7*i)) & 0x7f
 		if i < size-1 {
@@ -64,7 +64,7 @@ func (w *listpackWriter) end(start int) {
 	w.count++
 }
 
-// finish returns the listpack with what is around its entries.
+// finish returns the listpack with its header and terminator.
 func (w *listpackWriter) finish() []byte {
 	whole := binary.LittleEndian.AppendUint32(nil, uint32(len(w.data)+7))
 	whole = binary.LittleEndian.AppendUint16(whole, uint16(min(w.count, math.MaxUint16)))
@@ -84,7 +84,7 @@ func ListpackSize(e keyspace.Element) int {
 			size++
 		}
 	}
-	return size + backwardSize(size)
+	return size + backlenSize(size)
 }
 
 func listpackIntegerSize(number int64) int {

@@ -10,21 +10,22 @@ import (
 )
 
 const (
-	// version is the one that is written, that of Redis 7.0.
+	// version is the RDB version written: that of Redis 7.0.
 	version = 10
-	// newestVersion is the newest of Redis that is read. From valkeyVersion on, Valkey counts its own; newestValkeyVersion is the newest of
-	// these. What a newer server writes in an older way is read all the same: the type of each value says which way that is.
+	// newestVersion is the newest Redis version accepted. Valkey numbers its own versions from
+	// valkeyVersion, and those up to newestValkeyVersion are accepted. A newer server's value is
+	// readable if it uses a known encoding, which its type byte identifies.
 	newestVersion       = 13
 	valkeyVersion       = 80
 	newestValkeyVersion = 82
 	footerSize          = 10
 )
 
-// The errors of payloads.
+// Errors for invalid payloads.
 var (
-	// ErrFooter says that the version is unknown, or the checksum wrong.
+	// ErrFooter means that the version is unknown or the checksum is wrong.
 	ErrFooter = errors.New("rdb: the version or the checksum of a payload is wrong")
-	// ErrMalformed says that a payload holds no value of a known type.
+	// ErrMalformed means that the payload does not hold a valid value of a known type.
 	ErrMalformed = errors.New("rdb: a payload is malformed")
 )
 
@@ -35,8 +36,8 @@ func knownVersion(number int) bool {
 // crcTable is of the polynomial 0xad93d23594c935a9 (Jones), reflected.
 var crcTable = crc64.MakeTable(0x95ac9329ac4bc9b5)
 
-// addChecksum returns the CRC-64 of data behind those of which the CRC-64 is sum, 0 at the beginning: unlike the package's, Redis's starts from 0
-// and is not inverted.
+// addChecksum extends the CRC-64 sum, initially 0, with data. Unlike hash/crc64, Redis inverts
+// neither the initial nor the final value.
 func addChecksum(sum uint64, data []byte) uint64 { return ^crc64.Update(^sum, crcTable, data) }
 
 // AppendFooter appends the footer of a payload that begins at the start of dst.
@@ -64,8 +65,8 @@ func CheckFooter(payload []byte) (body []byte, err error) {
 	return body, nil
 }
 
-// ParsePayload returns the value that a payload holds, parts of which may alias it. Like Redis it does not mind what is behind the value. The error
-// is ErrFooter or ErrMalformed.
+// ParsePayload decodes a payload. The result may alias it. Like Redis, it ignores any bytes between
+// the value and the footer. The error is ErrFooter or ErrMalformed.
 func ParsePayload(payload []byte) (Value, error) {
 	body, err := CheckFooter(payload)
 	if err != nil {
@@ -79,7 +80,7 @@ func ParsePayload(payload []byte) (Value, error) {
 	return value, nil
 }
 
-// littleEndian returns a signed integer of up to eight bytes.
+// littleEndian decodes a signed integer of up to eight bytes.
 func littleEndian(data []byte) int64 {
 	var bits uint64
 	for i, b := range data {
@@ -89,12 +90,12 @@ func littleEndian(data []byte) int64 {
 	return int64(bits<<unused) >> unused
 }
 
-// bitsOfScore returns the bits of the floating-point number that a score is.
+// bitsOfScore returns a score's IEEE 754 bits.
 //
 // float: a number as it is stored
 func bitsOfScore(score keyspace.Score) uint64 { return math.Float64bits(score.Float()) }
 
-// scoreOfBits returns the score of a floating-point number by its bits.
+// scoreOfBits converts IEEE 754 bits to a score. It returns false for NaN.
 //
 // float: a number as it is stored
 func scoreOfBits(bits uint64) (keyspace.Score, bool) {

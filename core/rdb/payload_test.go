@@ -16,7 +16,7 @@ func TestPayloadChecksum(t *testing.T) {
 	}
 }
 
-// compressible draws texts with repetitions, near and far.
+// compressible draws strings with near and distant repetitions.
 func compressible(t *rapid.T) []byte {
 	parts := rapid.SliceOfN(rapid.SliceOfN(rapid.ByteRange('a', 'd'), 1, 40), 1, 6).Draw(t, "parts")
 	var text []byte
@@ -29,11 +29,11 @@ func compressible(t *rapid.T) []byte {
 	return text
 }
 
-func TestCompressedTextsComeBack(t *testing.T) {
+func TestLZFRoundTrip(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		z := &lzfCompressor{}
 		z.base = rapid.SampledFrom([]uint32{0, 1, math.MaxUint32 - 100}).Draw(t, "base")
-		for range 3 { // what one text leaves behind must not disturb the next
+		for range 3 { // state from one input must not affect the next
 			text := compressible(t)
 			compressed, ok := z.compress(text, 2*len(text)+8)
 			if !ok {
@@ -47,17 +47,17 @@ func TestCompressedTextsComeBack(t *testing.T) {
 				t.Fatalf("%q came back as %q, %t", text, again, ok)
 			}
 			if _, ok := (&reader{}).decompress(compressed, len(text)+1); ok {
-				t.Fatal("a length too great was taken")
+				t.Fatal("accepted a length that is too large")
 			}
 			if _, ok := (&reader{}).decompress(compressed, len(text)-1); ok {
-				t.Fatal("a length too small was taken")
+				t.Fatal("accepted a length that is too small")
 			}
 		}
 	})
 }
 
-// Newer servers than Redis 7.0 write other versions, and the same strings.
-func TestPayloadsOfNewerServersAreTaken(t *testing.T) {
+// Servers newer than Redis 7.0 write higher versions but encode strings the same way.
+func TestPayloadsOfNewerServersAreAccepted(t *testing.T) {
 	for version, want := range map[uint16]error{1: nil, 10: nil, 11: nil, 12: nil, 80: nil, 14: ErrFooter, 79: ErrFooter, 999: ErrFooter} {
 		payload := binary.LittleEndian.AppendUint16([]byte("\x00\x03abc"), version)
 		payload = binary.LittleEndian.AppendUint64(payload, addChecksum(0, payload))
@@ -67,8 +67,8 @@ func TestPayloadsOfNewerServersAreTaken(t *testing.T) {
 	}
 }
 
-// A stream of one listpack whose entries share a long name: what they stand for is out of proportion, so it is refused.
-func TestStreamsThatUnfoldToFarMoreAreRefused(t *testing.T) {
+// A listpack whose entries share a long field name expands out of all proportion, and is rejected.
+func TestStreamExpansionIsLimited(t *testing.T) {
 	stream := func(nameLength, entries int) []byte {
 		var w listpackWriter
 		w.integer(int64(entries))
@@ -94,13 +94,14 @@ func TestStreamsThatUnfoldToFarMoreAreRefused(t *testing.T) {
 		t.Errorf("what a server writes by default is refused: %v", err)
 	}
 	if _, err := ParsePayload(stream(1<<20, 20000)); err != ErrMalformed {
-		t.Errorf("20 GB come out of a megabyte: %v", err)
+		t.Errorf("one megabyte expands to 20 GB: %v", err)
 	}
 }
 
-// A few bytes that claim to stand for many make nobody reserve room for those.
+// A few bytes that claim a huge length must not cause a huge allocation.
 func TestRestoreReservesNoMoreThanThePayloadCanHold(t *testing.T) {
-	payload := AppendFooter([]byte("\x00\xc3\x03\x80\x20\x00\x00\x00\xe0\xff\x00")) // LZF: 3 bytes that stand for 512 MiB
+	// LZF: 3 bytes that claim 512 MiB
+	payload := AppendFooter([]byte("\x00\xc3\x03\x80\x20\x00\x00\x00\xe0\xff\x00"))
 	allocations := testing.AllocsPerRun(10, func() {
 		if _, err := ParsePayload(payload); err != ErrMalformed {
 			t.Error(err)

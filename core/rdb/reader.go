@@ -6,16 +6,18 @@ import (
 	"github.com/ember-cluster/ember/core/keyspace"
 )
 
-// reader reads data from memory or, if it has a source, from a file of which memory has a piece. What it returns may alias memory, which is not
-// written again. After a failure it returns nothing more.
+// reader decodes data from memory or, if it has a source, from a buffered file. Its results may
+// alias its buffers, which are never overwritten. After a failure it returns only zero values.
 type reader struct {
 	data   []byte
 	failed bool
 	source *source
-	// room is memory for short texts that are made of what is read, if many are to come. Like data it is not written again.
-	room []byte
-	many bool
-	// elements and scores are memory for those of the next value, where one is used before the next is read.
+	// slab supplies memory for short decoded strings if useSlab is set. Like data, it is never
+	// overwritten.
+	slab    []byte
+	useSlab bool
+	// elements and scores are reused for the next value, when each value is consumed before the
+	// next is read.
 	elements [][]byte
 	scores   []keyspace.Score
 }
@@ -23,36 +25,37 @@ type reader struct {
 // source is a file that is being read.
 type source struct {
 	from io.Reader
-	// left is how many bytes of it have not been read yet.
+	// left is the number of bytes not yet read.
 	left int64
-	// piece is what was read last, to its end: reader.data is the end of it. summed is the checksum of all before.
-	piece  []byte
-	summed uint64
-	// read is how many bytes have been read, offset where reading has failed.
+	// buffer is the data not yet checksummed, of which reader.data is a suffix. checksum covers
+	// everything before it.
+	buffer   []byte
+	checksum uint64
+	// read is the number of bytes read, and offset the position of the failure.
 	read, offset int64
-	// err is why no more could be read, short says that something goes on beyond the end.
+	// err is the I/O error, if any. short is set if the data extends past the end of the file.
 	err   error
 	short bool
 }
 
 const (
-	// pieceSize is how much of a file is read at once.
-	pieceSize = 1 << 20
-	// roomSize is how much memory is taken for short texts at once, where there may be many.
-	roomSize = 64 << 10
+	// readSize is the number of bytes read from a file at a time.
+	readSize = 1 << 20
+	// slabSize is the size of each slab allocation.
+	slabSize = 64 << 10
 )
 
-// memory returns memory for a text of at most so many bytes.
-func (r *reader) memory(size int) []byte {
-	if !r.many || size > roomSize/16 {
+// alloc returns an empty slice with the given capacity.
+func (r *reader) alloc(size int) []byte {
+	if !r.useSlab || size > slabSize/16 {
 		return make([]byte, 0, size)
 	}
-	if size > len(r.room) {
-		r.room = make([]byte, roomSize)
+	if size > len(r.slab) {
+		r.slab = make([]byte, slabSize)
 	}
-	memory := r.room[:0:size]
-	r.room = r.room[size:]
-	return memory
+	alloc := r.slab[:0:size]
+	r.slab = r.slab[size:]
+	return alloc
 }
 
 func (r *reader) fail() {
@@ -62,7 +65,7 @@ func (r *reader) fail() {
 	r.data, r.failed = nil, true
 }
 
-// fetch reads on until there are so many bytes in memory. It reports false if there aren't as many.
+// fetch reads until size bytes are buffered. It returns false if the input has fewer.
 func (r *reader) fetch(size int) bool {
 	s := r.source
 	if s == nil || r.failed {
@@ -76,28 +79,28 @@ func (r *reader) fetch(size int) bool {
 		return len(r.data) >= size
 	}
 	r.sum()
-	more := min(max(missing, pieceSize), s.left)
-	s.piece = make([]byte, len(r.data)+int(more))
-	rest := copy(s.piece, r.data)
-	r.data = s.piece[:rest]
-	if _, err := io.ReadFull(s.from, s.piece[rest:]); err != nil {
+	more := min(max(missing, readSize), s.left)
+	s.buffer = make([]byte, len(r.data)+int(more))
+	rest := copy(s.buffer, r.data)
+	r.data = s.buffer[:rest]
+	if _, err := io.ReadFull(s.from, s.buffer[rest:]); err != nil {
 		s.err = err
 		r.fail()
 		return false
 	}
-	r.data = s.piece
+	r.data = s.buffer
 	s.left, s.read = s.left-more, s.read+more
 	return len(r.data) >= size
 }
 
-// sum adds what has been taken to the checksum.
+// sum adds the consumed bytes to the checksum.
 func (r *reader) sum() {
 	s := r.source
-	taken := len(s.piece) - len(r.data)
-	s.summed, s.piece = addChecksum(s.summed, s.piece[:taken]), s.piece[taken:]
+	taken := len(s.buffer) - len(r.data)
+	s.checksum, s.buffer = addChecksum(s.checksum, s.buffer[:taken]), s.buffer[taken:]
 }
 
-// remaining is how many bytes there are to come.
+// remaining returns the number of bytes not yet consumed.
 func (r *reader) remaining() int64 {
 	if r.source == nil {
 		return int64(len(r.data))
@@ -125,8 +128,8 @@ func (r *reader) byte() byte {
 	return 0
 }
 
-// count reads how many elements follow, each of which takes some bytes at least. There must be any, but in a file: some old servers have kept empty
-// collections.
+// count reads the number of elements that follow, each of which takes at least bytesEach bytes. A
+// count of 0 is valid only in a file, because some old servers saved empty collections.
 func (r *reader) count(bytesEach int) int {
 	count := r.number()
 	if count == 0 && r.source == nil || count > uint64(r.remaining())/uint64(bytesEach) {

@@ -10,46 +10,51 @@ import (
 	"github.com/ember-cluster/ember/core/slots"
 )
 
-// Snapshot writes all keys into an RDB file as they were when it began, a piece at a time, while they go on changing.
+// Snapshot writes a point-in-time RDB file incrementally, while the keys keep changing.
 //
-// A file cannot take back what it has, nor have a key twice. So each key is written once, with the value that it had at the beginning: when the walk
-// over the keys comes to it or, if an effect is about to change it before that, right then. What was not there at the beginning is passed over.
+// A file can neither retract a key nor contain it twice. Each key is therefore written once, with
+// its initial value: when the cursor reaches it or, if sooner, just before a mutation changes it.
+// Keys created after the start are skipped.
 //
-//	                    │ the walk
+//	                    │ cursor
 //	keys     a  b  c  d │ e  f  g  h
-//	         written    │    ▲ early: an effect has come for it, so it was written before that
+//	         written    │    ▲ written early, before a mutation changed it
 //
-// This is what Redis gets from a fork, which copies a page of memory when it is written to. It costs memory for what was written early and the reader has not
-// taken yet, and for the names of these keys, until the walk has passed their slot.
+// This replaces the copy-on-write that Redis gets from fork. It costs memory for output that was
+// written early and not yet consumed, and for the names of those keys until the cursor has passed
+// their slot.
 //
-// A large value takes several pieces, and what is written early meanwhile stands aside until it is whole. An effect on it has the rest written at once,
-// which may take long: who can make clients wait for it should ask Holds.
+// A large value is written over several calls, and keys written early meanwhile are buffered until
+// it is complete. A mutation of a large value forces the rest to be written at once, which can be
+// slow. A caller that can delay the client should check ShouldWait first.
 type Snapshot struct {
 	space   *keyspace.Space
 	wanted  slots.Set
 	cursor  *keyspace.KeyCursor
 	encoder Encoder
-	// wall is when the snapshot began, in Unix milliseconds: what had ended by then is passed over.
+	// wall is the start time in Unix milliseconds. Keys that had expired by then are skipped.
 	wall int64
-	// early has the keys ahead of the walk that are not to be written any more, by their slots.
+	// early holds, per slot, the keys ahead of the cursor that it must skip.
 	early map[slots.Slot]map[string]struct{}
-	// out is what was written and not taken, aside what comes behind the large value, summed the checksum of all that was taken.
-	out, aside []byte
-	summed     uint64
-	// large is the value that is being written in pieces, if its key is not nil.
+	// out is the output not yet returned by Next. deferred is the output that must follow the large
+	// value.
+	out, deferred []byte
+	// checksum covers all output returned so far.
+	checksum uint64
+	// large is the value being written in parts, if its key is not nil.
 	large struct {
 		slot slots.Slot
 		key  []byte
-		// awaited says that somebody waits for it.
+		// awaited is set if a client waits for this value.
 		awaited bool
 		valueWriter
 	}
-	// awaited are large values for which somebody waits, in order.
+	// awaited queues the other large values that clients wait for.
 	awaited []awaitedKey
-	// left is how much may still be written at this time, in bytes with what small things cost.
+	// left is the current call's remaining budget in bytes, after fixed costs.
 	left int
-	// ended says that the end of the file was taken, void that there will be none.
-	ended, void bool
+	// finished is set once Next has returned the end of the file; aborted, if it never will.
+	finished, aborted bool
 }
 
 type awaitedKey struct {
@@ -58,13 +63,14 @@ type awaitedKey struct {
 }
 
 const (
-	// wholeSize is how large a value may be to be written in one piece.
+	// wholeSize is the largest CopySize of a value that is written in one call.
 	wholeSize = 32 << 10
-	// keyCost is what each key costs beside its texts.
+	// keyCost is the fixed cost per key, in bytes of work.
 	keyCost = 32
 )
 
-// NewSnapshot begins a file with the keys of some slots, as a Redis of a version would write it. Before has to be called with each effect from now on.
+// NewSnapshot starts a snapshot of the given slots, labelled with the given Redis version. From now
+// on the caller must call Before for every mutation.
 func NewSnapshot(space *keyspace.Space, wanted slots.Set, wall int64, version string) *Snapshot {
 	s := &Snapshot{space: space, wanted: wanted, cursor: space.Walk(wanted), wall: wall, early: map[slots.Slot]map[string]struct{}{}}
 	s.encoder.Wall = wall
@@ -83,13 +89,14 @@ func (s *Snapshot) addAux(name, value string) {
 	s.out = s.encoder.appendText(s.out, []byte(value))
 }
 
-// Done reports whether the whole file has been taken, or there will be none: see Void.
-func (s *Snapshot) Done() bool { return s.ended || s.void }
+// Done reports whether Next has returned the whole file, or the snapshot was aborted.
+func (s *Snapshot) Done() bool { return s.finished || s.aborted }
 
-// Void reports that FLUSHALL has come, which ends a save in Redis too. What was taken is not to be used.
-func (s *Snapshot) Void() bool { return s.void }
+// Aborted reports whether a FLUSHALL has aborted the snapshot, as it aborts a save in Redis. The
+// caller must then discard the output.
+func (s *Snapshot) Aborted() bool { return s.aborted }
 
-// Next appends the next piece of the file to dst: about limit bytes, or less.
+// Next appends the next part of the file to dst: about limit bytes, or fewer.
 func (s *Snapshot) Next(dst []byte, limit int) []byte {
 	if s.Done() {
 		return dst
@@ -102,23 +109,23 @@ func (s *Snapshot) Next(dst []byte, limit int) []byte {
 	if s.out = s.out[size:]; len(s.out) == 0 {
 		s.out = nil
 		if s.isWritten() {
-			s.ended = true
+			s.finished = true
 			dst = append(dst, opEnd)
 		}
 	}
-	s.summed = addChecksum(s.summed, dst[start:])
-	if s.ended {
-		dst = binary.LittleEndian.AppendUint64(dst, s.summed)
+	s.checksum = addChecksum(s.checksum, dst[start:])
+	if s.finished {
+		dst = binary.LittleEndian.AppendUint64(dst, s.checksum)
 	}
 	return dst
 }
 
-// isWritten reports whether all keys are.
+// isWritten reports whether all keys have been written.
 func (s *Snapshot) isWritten() bool {
 	return s.large.key == nil && len(s.awaited) == 0 && s.cursor.Done()
 }
 
-// write goes on for about as long as it takes to write so many bytes.
+// write does about limit bytes of work.
 func (s *Snapshot) write(limit int) {
 	for s.left = limit; s.left > 0 && !s.isWritten(); {
 		switch {
@@ -136,7 +143,7 @@ func (s *Snapshot) write(limit int) {
 	}
 }
 
-// walk writes keys of a slot.
+// walk writes keys of the cursor's current slot.
 func (s *Snapshot) walk() {
 	slot := s.cursor.Slot()
 	s.cursor.Visit(func() bool { return s.left > 0 }, func(key []byte, value keyspace.Value) bool {
@@ -152,7 +159,7 @@ func (s *Snapshot) walk() {
 	}
 }
 
-// appendKey appends a key or, unless it has to be written as a whole, begins with one whose value is large.
+// appendKey appends a key and its value. For a large value it only starts, unless whole is set.
 func (s *Snapshot) appendKey(dst []byte, slot slots.Slot, key []byte, value keyspace.Value, whole bool) []byte {
 	s.left -= keyCost
 	if value.Expired(s.wall) {
@@ -173,11 +180,11 @@ func (s *Snapshot) appendKey(dst []byte, slot slots.Slot, key []byte, value keys
 	return dst
 }
 
-// writeLarge goes on with the large value.
+// writeLarge continues writing the large value.
 func (s *Snapshot) writeLarge(limit int) {
 	value, found := s.space.Peek(s.large.slot, s.large.key)
 	if !found {
-		panic("rdb: a value is gone that was being written, and nobody has said so")
+		panic("rdb: a value was deleted during a snapshot without a call of Before")
 	}
 	before := s.encoder.work
 	var done bool
@@ -185,16 +192,16 @@ func (s *Snapshot) writeLarge(limit int) {
 	s.left -= s.encoder.work - before
 	if done {
 		s.large.key, s.large.awaited = nil, false
-		s.out, s.aside = append(s.out, s.aside...), nil
+		s.out, s.deferred = append(s.out, s.deferred...), nil
 	}
 }
 
-// Before has to be called before each effect is applied.
-func (s *Snapshot) Before(e *keyspace.Effect) {
+// Before must be called before each mutation is applied.
+func (s *Snapshot) Before(e *keyspace.Mutation) {
 	switch {
-	case s.void || s.isWritten() || e.Kind == keyspace.SetLibraries:
+	case s.aborted || s.isWritten() || e.Kind == keyspace.SetLibraries:
 	case e.Kind == keyspace.FlushAll:
-		*s = Snapshot{void: true}
+		*s = Snapshot{aborted: true}
 	case e.Kind == keyspace.FlushSlot:
 		s.saveSlot(e.Slot)
 	default:
@@ -205,7 +212,7 @@ func (s *Snapshot) Before(e *keyspace.Effect) {
 	}
 }
 
-// save writes what is left to write of a key that is about to change.
+// save finishes writing a key that is about to change.
 func (s *Snapshot) save(slot slots.Slot, key []byte) {
 	if s.isLarge(slot, key) {
 		for s.large.key != nil {
@@ -216,7 +223,7 @@ func (s *Snapshot) save(slot slots.Slot, key []byte) {
 	}
 }
 
-// saveSlot writes what is left to write of a slot that is about to be emptied.
+// saveSlot finishes writing a slot that is about to be flushed.
 func (s *Snapshot) saveSlot(slot slots.Slot) {
 	if !s.wanted.Contains(slot) {
 		return
@@ -232,21 +239,22 @@ func (s *Snapshot) saveSlot(slot slots.Slot) {
 	}
 }
 
-// isLarge reports whether a key is the one whose value is being written in pieces.
+// isLarge reports whether a key is the one being written in parts.
 func (s *Snapshot) isLarge(slot slots.Slot, key []byte) bool {
 	return s.large.key != nil && s.large.slot == slot && string(s.large.key) == string(key)
 }
 
-// isAhead reports whether a key would still be written by the walk.
+// isAhead reports whether the cursor has yet to write a key.
 func (s *Snapshot) isAhead(slot slots.Slot, key []byte) bool {
-	if !s.wanted.Contains(slot) || s.cursor.Behind(slot, key) {
+	if !s.wanted.Contains(slot) || s.cursor.Passed(slot, key) {
 		return false
 	}
 	_, early := s.early[slot][string(key)]
 	return !early
 }
 
-// writeEarly writes a key that is ahead of the walk, if it is there, or begins to.
+// writeEarly writes, or starts to write, a key that is ahead of the cursor, if it exists. The
+// cursor will skip it.
 func (s *Snapshot) writeEarly(slot slots.Slot, key []byte, whole bool) {
 	if s.early[slot] == nil {
 		s.early[slot] = map[string]struct{}{}
@@ -256,19 +264,21 @@ func (s *Snapshot) writeEarly(slot slots.Slot, key []byte, whole bool) {
 	switch {
 	case !found:
 	case s.large.key != nil:
-		s.aside = s.appendKey(s.aside, slot, key, value, whole)
+		s.deferred = s.appendKey(s.deferred, slot, key, value, whole)
 	default:
 		s.out = s.appendKey(s.out, slot, key, value, whole)
 	}
 }
 
-// Holds reports whether a key has a large value that is not written yet: who wants to change it should wait while Work goes on, which comes to it next.
-func (s *Snapshot) Holds(slot slots.Slot, key []byte) bool {
+// ShouldWait reports whether a key has a large value that has not been written completely. If so,
+// it queues the value to be written next, and the caller should delay changes to the key and call
+// Work.
+func (s *Snapshot) ShouldWait(slot slots.Slot, key []byte) bool {
 	if s.isLarge(slot, key) {
 		s.large.awaited = true
 		return true
 	}
-	if s.void || s.isWritten() || !s.isAhead(slot, key) {
+	if s.aborted || s.isWritten() || !s.isAhead(slot, key) {
 		return false
 	}
 	value, found := s.space.Peek(slot, key)
@@ -281,12 +291,12 @@ func (s *Snapshot) Holds(slot slots.Slot, key []byte) bool {
 	return true
 }
 
-// Awaited reports whether somebody waits, whom Holds has told to.
+// Awaited reports whether a value for which ShouldWait returned true is still unwritten.
 func (s *Snapshot) Awaited() bool { return s.large.key != nil && s.large.awaited || len(s.awaited) > 0 }
 
-// Work goes on with the file, whether or not what is written is taken, for about as long as it takes to write so many bytes.
+// Work does about limit bytes of work, even if the earlier output has not been consumed.
 func (s *Snapshot) Work(limit int) {
-	if !s.void {
+	if !s.aborted {
 		s.write(limit)
 	}
 }

@@ -23,7 +23,7 @@ func load(t interface{ Fatalf(string, ...any) }, file []byte) (*keyspace.Space, 
 	space := keyspace.New(7)
 	r := NewFileReader(bytes.NewReader(file), int64(len(file)))
 	r.Wall, r.Wanted = testWall, allSlots()
-	err := r.Read(func(e *keyspace.Effect) error {
+	err := r.Read(func(e *keyspace.Mutation) error {
 		space.Apply(*e)
 		return nil
 	})
@@ -36,15 +36,17 @@ func load(t interface{ Fatalf(string, ...any) }, file []byte) (*keyspace.Space, 
 	return space, r.Survey
 }
 
-// keys are few, in three slots, so that effects often meet those that are being written.
+// drawKey draws from few keys in three slots, so that mutations often hit keys that are being
+// written.
 func drawKey(t *rapid.T) []byte {
 	return fmt.Appendf(nil, "{%c}%d", rapid.IntRange('a', 'c').Draw(t, "tag"), rapid.IntRange(0, 12).Draw(t, "number"))
 }
 
-// drawEffect draws one that a command could have made: on a key of another type there is none but those that replace it.
-func drawEffect(t *rapid.T, space *keyspace.Space) keyspace.Effect {
+// drawMutation draws a mutation that a command could have made: one that matches the key's type or
+// replaces the key.
+func drawMutation(t *rapid.T, space *keyspace.Space) keyspace.Mutation {
 	key := drawKey(t)
-	e := keyspace.Effect{Slot: slots.Of(key), Key: key}
+	e := keyspace.Mutation{Slot: slots.Of(key), Key: key}
 	value, found := space.Peek(e.Slot, key)
 	element := func(i int) []byte {
 		if i%3 == 0 {
@@ -113,12 +115,13 @@ func drawEffect(t *rapid.T, space *keyspace.Space) keyspace.Effect {
 	return e
 }
 
-// TestSnapshotsAreOfOneMoment changes keys of all types while a file is written, and finds in the file what there was at the beginning.
-func TestSnapshotsAreOfOneMoment(t *testing.T) {
+// TestSnapshotsArePointInTime changes keys of all types while a file is written, and expects the
+// file to hold the initial data.
+func TestSnapshotsArePointInTime(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		space := keyspace.New(7)
 		for range rapid.IntRange(0, 40).Draw(t, "effects before") {
-			space.Apply(drawEffect(t, space))
+			space.Apply(drawMutation(t, space))
 		}
 		want := keyspace.New(7)
 		for cursor := space.Copy(allSlots()); !cursor.Done(); {
@@ -132,11 +135,11 @@ func TestSnapshotsAreOfOneMoment(t *testing.T) {
 				page = page[size:]
 			}
 		}
-		for _, key := range []byte("abc") { // what had ended is not written
+		for _, key := range []byte("abc") { // expired keys are not written
 			for i := range 13 {
 				name := fmt.Appendf(nil, "{%c}%d", key, i)
 				if want.Expired(slots.Of(name), name, testWall) {
-					want.Apply(keyspace.Effect{Kind: keyspace.Delete, Slot: slots.Of(name), Key: name})
+					want.Apply(keyspace.Mutation{Kind: keyspace.Delete, Slot: slots.Of(name), Key: name})
 				}
 			}
 		}
@@ -148,9 +151,9 @@ func TestSnapshotsAreOfOneMoment(t *testing.T) {
 				file = s.Next(file, limit)
 				continue
 			}
-			e := drawEffect(t, space)
-			if e.Kind != keyspace.FlushSlot && s.Holds(e.Slot, e.Key) && rapid.Bool().Draw(t, "wait") {
-				for s.Holds(e.Slot, e.Key) {
+			e := drawMutation(t, space)
+			if e.Kind != keyspace.FlushSlot && s.ShouldWait(e.Slot, e.Key) && rapid.Bool().Draw(t, "wait") {
+				for s.ShouldWait(e.Slot, e.Key) {
 					s.Work(limit)
 				}
 			}
@@ -164,15 +167,15 @@ func TestSnapshotsAreOfOneMoment(t *testing.T) {
 	})
 }
 
-// FLUSHALL ends the saving, as in Redis.
-func TestNoSnapshotOutlivesAFlush(t *testing.T) {
+// FLUSHALL aborts the save, as in Redis.
+func TestFlushAllAbortsSnapshot(t *testing.T) {
 	space := keyspace.New(7)
-	space.Apply(keyspace.Effect{Kind: keyspace.Set, Slot: slots.Of([]byte("k")), Key: []byte("k"), Value: []byte("v")})
+	space.Apply(keyspace.Mutation{Kind: keyspace.Set, Slot: slots.Of([]byte("k")), Key: []byte("k"), Value: []byte("v")})
 	s := NewSnapshot(space, allSlots(), testWall, "7.0.0")
-	flush := keyspace.Effect{Kind: keyspace.FlushAll}
+	flush := keyspace.Mutation{Kind: keyspace.FlushAll}
 	s.Before(&flush)
 	space.Apply(flush)
-	if !s.Void() || !s.Done() || len(s.Next(nil, 100)) > 0 || s.Holds(0, nil) {
-		t.Error("it goes on")
+	if !s.Aborted() || !s.Done() || len(s.Next(nil, 100)) > 0 || s.ShouldWait(0, nil) {
+		t.Error("the snapshot was not aborted")
 	}
 }

@@ -6,31 +6,36 @@ import (
 	"github.com/ember-cluster/ember/core/keyspace"
 )
 
-// A stream has its entries in listpacks, each behind the ID of its first entry. All of a listpack are told as what differs from that one:
+// A stream's entries are stored in listpacks, each preceded by the ID of its first entry. Entries
+// are encoded relative to that one:
 //
-//	listpack   live │ deleted │ fields │ field … │ 0 │ entry │ entry …
-//	entry      flags │ milliseconds and sequence beyond the first ID │ value …                       │ elements of it
-//	                                                                 │ fields │ field │ value …      │    if the fields are others
-//	stream     listpacks │ ID 16 B, listpack … │ length │ last ID │ first ID │ greatest ID deleted │ entries added │
-//	           groups │ name, last ID, entries read │ pending: ID 16 B, time 8 B, count … │ consumers: name, seen 8 B, active 8 B, ID 16 B … │ …
+//	stream     listpack count │ (ID 16 B, listpack) … │ length │ last ID │ first ID │
+//	           max deleted ID │ entries added │ group count │ group …
+//	group      name │ last ID │ entries read │ pending: (ID 16 B, time 8 B, count) … │
+//	           consumers: (name, seen 8 B, active 8 B, ID 16 B …) …
+//	listpack   live │ deleted │ field count │ field … │ 0 │ entry …
+//	entry      flags │ ID deltas │ value …                         │ element count
+//	           flags │ ID deltas │ field count │ (field, value) …  │ element count
 //
-// Redis 5.0 (typeStream5) writes no first ID, greatest ID deleted, entries added and entries read, Redis 7.0 (typeStream7) no times at which
-// consumers were active.
+// An entry has the second form if its fields differ from the listpack's. Redis 5.0 (typeStream5)
+// omits the first ID, max deleted ID, entries added and entries read. Redis 7.0 (typeStream7) omits
+// the consumers' active times.
 const (
 	streamEntryDeleted    = 1
 	streamEntrySameFields = 2
 
 	rawIDBytes = 16
 
-	// A listpack has up to so many entries, or about so many bytes.
+	// A listpack holds up to maxPackedEntries entries or about maxPackedBytes bytes.
 	maxPackedEntries = 100
 	maxPackedBytes   = 4 << 10
 
-	// changeBytes is about how long the changes are that make a stream.
+	// changeBytes is the approximate size of each mutation produced while reading.
 	changeBytes = 64 << 10
-	// maxUnfolding bounds how many bytes a byte of a listpack may stand for, as its entries share the names of their fields. A server that puts up to
-	// 100 entries into one, which is usual, stays below.
-	maxUnfolding = 100
+	// maxExpansion limits how much larger than a listpack its decoded entries may be. They can be
+	// larger because they share their field names. A server with the default of 100 entries per
+	// listpack stays below the limit.
+	maxExpansion = 100
 )
 
 func appendID(dst []byte, id keyspace.StreamID) []byte {
@@ -53,7 +58,7 @@ func (r *reader) rawID() keyspace.StreamID {
 	return keyspace.StreamID{Milliseconds: binary.BigEndian.Uint64(data), Sequence: binary.BigEndian.Uint64(data[8:])}
 }
 
-// time reads a time in Unix milliseconds, of which there are none below the least.
+// time reads a time in Unix milliseconds and raises it to least if it is lower.
 func (r *reader) time(least int64) int64 {
 	data := r.take(8)
 	if r.failed {
@@ -62,15 +67,15 @@ func (r *reader) time(least int64) int64 {
 	return max(int64(binary.LittleEndian.Uint64(data)), least)
 }
 
-// streamReader reads a stream into changes that make it.
+// streamReader converts a stream into the changes that create it.
 type streamReader struct {
 	*reader
 	kind byte
-	// part is given the changes if it is not nil, but for the last ones, which are in value like all others otherwise.
+	// part, if not nil, receives all changes but the last. The others accumulate in value.
 	part   func(Value)
 	value  Value
 	change keyspace.StreamChange
-	// state is what is known of the stream, firstID the ID of its first entry, length their number.
+	// state is the stream's metadata so far. firstID, lastID and length describe the entries read.
 	state           keyspace.StreamState
 	firstID, lastID keyspace.StreamID
 	length          int
@@ -79,7 +84,7 @@ type streamReader struct {
 // stream reads a stream.
 func (r *reader) stream(kind byte, part func(Value)) Value {
 	s := streamReader{reader: r, kind: kind, part: part, value: Value{Kind: keyspace.Stream}}
-	s.change.State(keyspace.StreamState{}) // which makes the stream
+	s.change.State(keyspace.StreamState{}) // creates the stream
 	for listpacks := s.number(); listpacks > 0 && !r.failed; listpacks-- {
 		if r.length() != rawIDBytes {
 			r.fail()
@@ -88,14 +93,14 @@ func (r *reader) stream(kind byte, part func(Value)) Value {
 		text := r.text()
 		packed := reader{data: text}
 		elements := packed.listpack(nil)
-		if packed.failed || !s.entries(first, elements, maxUnfolding*len(text)+changeBytes) {
+		if packed.failed || !s.entries(first, elements, maxExpansion*len(text)+changeBytes) {
 			r.fail()
 		}
 	}
 	length := r.number()
 	s.state.LastID = r.id()
 	if s.state.Added = length; kind >= typeStream7 {
-		r.id() // that of the first entry, which is known
+		r.id() // the first entry's ID, which is redundant
 		s.state.MaxDeletedID = r.id()
 		s.state.Added = r.number()
 	}
@@ -111,7 +116,7 @@ func (r *reader) stream(kind byte, part func(Value)) Value {
 	return s.value
 }
 
-// flush begins another change if there is much in this one.
+// flush starts a new change if the current one is large.
 func (s *streamReader) flush() {
 	if len(s.change) < changeBytes {
 		return
@@ -124,7 +129,7 @@ func (s *streamReader) flush() {
 	}
 }
 
-// packedElements takes numbers and texts from the elements of a listpack.
+// packedElements is a cursor over the elements of a listpack.
 type packedElements struct {
 	left   [][]byte
 	failed bool
@@ -150,7 +155,8 @@ func (p *packedElements) integer() int64 {
 	return 0
 }
 
-// entries reads the entries of a listpack, whose fields may take so many bytes. It reports false if they are malformed.
+// entries reads the entries of a listpack, whose shared field names may expand to room bytes. It
+// returns false if they are malformed.
 func (s *streamReader) entries(first keyspace.StreamID, elements [][]byte, room int) bool {
 	p := packedElements{left: elements}
 	live, deleted := p.integer(), p.integer()
@@ -176,7 +182,7 @@ func (s *streamReader) entries(first keyspace.StreamID, elements [][]byte, room 
 		} else if count := p.integer(); count <= int64(len(p.left)) {
 			entry = p.take(2 * count)
 		}
-		p.integer() // how many elements the entry has
+		p.integer() // the entry's element count
 		if flags&streamEntryDeleted != 0 {
 			continue
 		}
@@ -194,7 +200,7 @@ func (s *streamReader) entries(first keyspace.StreamID, elements [][]byte, room 
 	return live == 0 && !p.failed && len(p.left) == 0
 }
 
-// group reads a group, whose name must be new.
+// group reads a group, whose name must not be in names.
 func (s *streamReader) group(names map[string]bool) {
 	r := s.reader
 	name, lastID := r.text(), r.id()
@@ -222,12 +228,12 @@ func (s *streamReader) group(names map[string]bool) {
 	for left := r.number(); left > 0 && !r.failed; left-- {
 		s.consumer(name, consumers, pending)
 	}
-	if len(pending) > 0 { // nobody has them
+	if len(pending) > 0 { // pending entries without a consumer
 		r.fail()
 	}
 }
 
-// consumer reads a consumer, and takes its entries out of those that are pending.
+// consumer reads a consumer and removes its entries from pending.
 func (s *streamReader) consumer(group []byte, names map[string]bool, pending map[keyspace.StreamID]keyspace.PendingEntry) {
 	r := s.reader
 	name, seen := r.text(), r.time(0)
@@ -262,7 +268,7 @@ func (s *streamReader) consumer(group []byte, names map[string]bool, pending map
 	flush()
 }
 
-// estimatedRead returns how many entries a group has read of which an older server did not write that.
+// estimatedRead estimates a group's entries read, which older servers did not save.
 func (s *streamReader) estimatedRead(id keyspace.StreamID) int64 {
 	added := int64(s.length)
 	switch {

@@ -6,13 +6,15 @@ import (
 	"github.com/ember-cluster/ember/core/keyspace"
 )
 
-// streamWriter writes a stream as Redis 7.0 does, a part at a time: the listpacks are counted first, since their number comes first.
+// streamWriter writes a stream incrementally in Redis 7.0's format. It counts the listpacks in a
+// first pass, because their number precedes them.
 type streamWriter struct {
 	stage streamStage
-	// from is the ID with which the next listpack begins, packs how many there are.
+	// from is the ID at which the next listpack starts. packs is the number of listpacks counted
+	// and not yet written.
 	from  keyspace.StreamID
 	packs int
-	// group is the name of the last group that was written, if grouped is set.
+	// group is the name of the last group written, if grouped is set.
 	group   []byte
 	grouped bool
 }
@@ -25,7 +27,7 @@ const (
 	writingGroups
 )
 
-// countedPack is what it costs to count a listpack, in bytes of work.
+// countedPack is the cost of counting a listpack, in bytes of work.
 const countedPack = 1 << 10
 
 // appendStream appends the next part of a stream: about limit bytes of work, or one group.
@@ -64,7 +66,7 @@ func (w *streamWriter) appendStream(e *Encoder, dst []byte, stream keyspace.Stre
 	return dst, false
 }
 
-// nextGroup returns the group behind the last one that was written.
+// nextGroup returns the group after the last one written.
 func (w *streamWriter) nextGroup(stream keyspace.StreamView) (_ keyspace.StreamGroup, more bool) {
 	for group := range stream.Groups(w.group) {
 		if !w.grouped || string(group.Name) != string(w.group) {
@@ -93,8 +95,8 @@ func (e *Encoder) appendGroup(dst []byte, group keyspace.StreamGroup) []byte {
 	return dst
 }
 
-// packFrom visits the entries of the listpack that begins with the first one from an ID on. It returns the ID with which the next listpack begins,
-// 0-0 if there is none.
+// packFrom visits the entries of the listpack that starts at from. It returns the ID at which the
+// next listpack starts, or 0-0 if there is none.
 func packFrom(stream keyspace.StreamView, from keyspace.StreamID, visit func(keyspace.StreamEntry)) (next keyspace.StreamID) {
 	count, size := 0, 0
 	for entry := range stream.Entries(from, keyspace.MaxStreamID, false) {
@@ -129,7 +131,7 @@ type streamPack struct {
 	count    int
 }
 
-// newStreamPack begins a listpack in which the entry will be the first.
+// newStreamPack starts a listpack for the given first entry.
 func newStreamPack(entry keyspace.StreamEntry) streamPack {
 	p := streamPack{first: entry}
 	p.elements.integer(0)
@@ -149,7 +151,7 @@ func (p *streamPack) addFields(entry keyspace.StreamEntry) {
 	}
 }
 
-// add adds an entry, without its fields if they are those of the first one.
+// add adds an entry. It omits the field names if they match the first entry's.
 func (p *streamPack) add(entry keyspace.StreamEntry) {
 	p.count++
 	before, same, flags := p.elements.count, entry.SameFields(p.first), int64(0)

@@ -8,12 +8,13 @@ import (
 	"github.com/ember-cluster/ember/core/keyspace"
 )
 
-// A string is a length and its bytes, or one of the special encodings that a leading 11 announces:
+// A string is a length followed by its bytes, or a special encoding marked by the leading bits 11:
 //
-//	00nnnnnn                   length of 6 bits       11000000 b                  int8
-//	01nnnnnn nnnnnnnn          length of 14 bits      11000001 bb                 int16, little-endian
-//	10000000 nnnn              length of 32 bits      11000010 bbbb               int32, little-endian
-//	10000001 nnnnnnnn          length of 64 bits      11000011 length length …    LZF: compressed length, length, bytes
+//	00nnnnnn             6-bit length      11000000 b               int8
+//	01nnnnnn nnnnnnnn    14-bit length     11000001 bb              int16, little-endian
+//	10000000 bbbb        32-bit length     11000010 bbbb            int32, little-endian
+//	10000001 bbbbbbbb    64-bit length     11000011 size length …   LZF: compressed size,
+//	                                                                length, data
 const (
 	length14     = 0x40
 	length32     = 0x80
@@ -23,33 +24,34 @@ const (
 	encodedInt32 = 0xc2
 	encodedLZF   = 0xc3
 
-	// maxLengthSize is how many bytes a length takes at most.
+	// maxLengthSize is the largest encoded size of a length.
 	maxLengthSize = 9
-	// maxIntegerText is the length of the longest text that is stored as an integer, that of an int32.
+	// maxIntegerText is the length of the longest decimal int32.
 	maxIntegerText = 11
-	// minCompressed is the length from which on compression is tried.
+	// minCompressed is the shortest string that the encoder tries to compress.
 	minCompressed = 21
 	// minSaving is how many bytes compression must save.
 	minSaving = 4
-	// textCost is what each text costs beside its bytes.
+	// textCost is the fixed cost per string, in bytes of work.
 	textCost = 16
 )
 
 // Encoder writes values. The zero Encoder is ready for use.
 type Encoder struct {
-	// Wall is the time, in Unix milliseconds: fields that have ended by then are left out.
+	// Wall is the current time in Unix milliseconds. Hash fields that have expired by then are
+	// omitted.
 	Wall    int64
 	scratch [keyspace.MaxIntegerLength]byte
-	// work is how much has been written, in bytes before they are compressed and with what short texts cost: the time that it takes.
+	// work approximates the time spent, as uncompressed bytes written plus fixed costs.
 	work int
-	// compressor is made when the first text is compressed.
+	// compressor is allocated on first use.
 	compressor *lzfCompressor
-	// pack is memory for small collections, scores for the text of one.
+	// pack is scratch space for small collections, and scores for a formatted score.
 	pack   listpackWriter
 	scores [32]byte
 }
 
-// appendText appends a string in the shortest form that Redis finds.
+// appendText appends a string in the encoding that Redis would choose.
 func (e *Encoder) appendText(dst, text []byte) []byte {
 	e.work += len(text) + textCost
 	if len(text) <= maxIntegerText {
@@ -92,7 +94,7 @@ func appendLength(dst []byte, length int) []byte {
 	return binary.BigEndian.AppendUint32(append(dst, length32), uint32(length))
 }
 
-// appendNumber appends a number in the form of a length.
+// appendNumber appends a number in the length encoding.
 func appendNumber(dst []byte, number uint64) []byte {
 	if number <= math.MaxUint32 {
 		return appendLength(dst, int(number))
@@ -100,10 +102,10 @@ func appendNumber(dst []byte, number uint64) []byte {
 	return binary.BigEndian.AppendUint64(append(dst, length64), number)
 }
 
-// number reads a number in the form of a length.
+// number reads a number in the length encoding.
 func (r *reader) number() uint64 {
 	if len(r.data) < maxLengthSize {
-		r.fetch(maxLengthSize) // there may be less
+		r.fetch(maxLengthSize) // fewer bytes may remain
 	}
 	first := r.byte()
 	switch {
@@ -124,7 +126,7 @@ func (r *reader) number() uint64 {
 	return 0
 }
 
-// length reads a length of at most a string's greatest length.
+// length reads a length of at most keyspace.MaxStringLength.
 func (r *reader) length() int {
 	number := r.number()
 	if number > keyspace.MaxStringLength {
@@ -161,17 +163,17 @@ func (r *reader) text() []byte {
 	return r.take(r.length())
 }
 
-// integer reads an integer behind the byte that says how long it is, and returns its text.
+// integer reads an encoding byte and the integer after it, and returns the integer as a string.
 func (r *reader) integer(size int) []byte {
 	r.byte()
 	return r.packedInteger(size)
 }
 
-// packedInteger reads an integer and returns its text.
+// packedInteger reads an integer of size bytes and returns it as a string.
 func (r *reader) packedInteger(size int) []byte {
 	data := r.take(size)
 	if r.failed {
 		return nil
 	}
-	return strconv.AppendInt(r.memory(keyspace.MaxIntegerLength), littleEndian(data), 10)
+	return strconv.AppendInt(r.alloc(keyspace.MaxIntegerLength), littleEndian(data), 10)
 }

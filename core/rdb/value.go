@@ -9,13 +9,14 @@ import (
 	"github.com/ember-cluster/ember/core/keyspace"
 )
 
-// The types of values. Of each kind of value there are several. All are read that Redis servers from 2.6 to 7.4 and Valkey 8 and 9.0 write; those are
-// written that Redis 7.0 reads, but for fields that end.
+// The type bytes, which identify a value's type and encoding. This package reads all that Redis 2.6
+// to 7.4 and Valkey 8 and 9.0 write. It writes only those that Redis 7.0 reads, except for hashes
+// with expiring fields.
 const (
 	typeString        = 0
 	typeList          = 1
 	typeSet           = 2
-	typeOldSortedSet  = 3 // with scores as text
+	typeOldSortedSet  = 3 // with scores as strings
 	typeHash          = 4
 	typeSortedSet     = 5
 	typeOldModule     = 6
@@ -25,42 +26,45 @@ const (
 	typeIntset        = 11
 	typeSortedZiplist = 12
 	typeHashZiplist   = 13
-	typeZiplists      = 14 // a list in pieces
+	typeZiplists      = 14 // a quicklist of ziplists
 	typeStream5       = 15
 	typeHashListpack  = 16
 	typeSortedPack    = 17
-	typeListpacks     = 18 // a list in pieces: listpacks, or plain elements
+	typeListpacks     = 18 // a quicklist of listpacks and plain elements
 	typeStream7       = 19
 	typeSetListpack   = 20
 	typeStream72      = 21
-	typeValkeyHash    = 22 // with the times at which fields end, of Valkey 9
-	typeTimedHash     = 24 // the same, of Redis 7.4
+	typeValkeyHash    = 22 // with expiring fields, Valkey 9
+	typeTimedHash     = 24 // with expiring fields, Redis 7.4
 	typeTimedListpack = 25
 )
 
-// knownType reports whether there are values of a type that can be read.
+// knownType reports whether a type byte is supported.
 func knownType(kind byte) bool {
 	return kind <= typeSortedSet || kind >= typeZipmap && kind <= typeValkeyHash || kind == typeTimedHash || kind == typeTimedListpack
 }
 
-// Value is a value that was read, or a part of it.
+// Value is a decoded value, or a part of one.
 type Value struct {
 	Kind keyspace.Type
-	// Text is that of a string, Elements are those of a collection: of a hash, fields and values in turn.
-	Text     []byte
+	// Text is the value of a string.
+	Text []byte
+	// Elements holds a collection's elements. In a hash, fields and values alternate.
 	Elements [][]byte
-	// Scores are those of the Elements of a sorted set.
+	// Scores holds the score of each element of a sorted set.
 	Scores []keyspace.Score
-	// FieldTimes are when the fields of a hash end, in Unix milliseconds, 0 for one that does not. It is nil if none does.
+	// FieldTimes holds each hash field's expiry time in Unix milliseconds, or 0. It is nil if no
+	// field expires.
 	FieldTimes []int64
-	// Changes make a stream, one after the other.
+	// Changes create a stream when applied in order.
 	Changes []keyspace.StreamChange
 }
 
-// partElements is how many elements of a collection come at a time where it comes in parts.
+// partElements is the number of elements in each part of a large collection.
 const partElements = 1024
 
-// value reads a value of a type. If there is a function for parts it is given all but the last elements of a large collection, lent for the call.
+// value reads a value of the given type. If part is not nil, it receives all but the last part of a
+// large collection. Each part is valid only during the call.
 func (r *reader) value(kind byte, part func(Value)) (v Value) {
 	switch kind {
 	case typeString:
@@ -74,7 +78,7 @@ func (r *reader) value(kind byte, part func(Value)) (v Value) {
 	case typeOldSortedSet, typeSortedSet, typeSortedZiplist, typeSortedPack:
 		v.Kind = keyspace.SortedSet
 	case typeStream5, typeStream7, typeStream72:
-		own := *r // which alone has to outlive a call
+		own := *r // a copy, so that only it escapes to the heap
 		v = own.stream(kind, part)
 		*r = own
 		return v
@@ -95,12 +99,12 @@ func (r *reader) value(kind byte, part func(Value)) (v Value) {
 			for range each {
 				v.Elements = append(v.Elements, r.text())
 			}
-			v.offer(part)
+			v.flushPart(part)
 		}
 	case typeTimedHash, typeTimedListpack, typeValkeyHash:
 		r.timedHash(&v, kind, part)
 	case typeListpacks, typeZiplists:
-		r.pieces(&v, kind, part)
+		r.quicklist(&v, kind, part)
 	default:
 		r.packed(&v, kind)
 	}
@@ -110,16 +114,16 @@ func (r *reader) value(kind byte, part func(Value)) (v Value) {
 	return v
 }
 
-// offer gives the elements away if there are many.
-func (v *Value) offer(part func(Value)) {
+// flushPart passes the elements to part once there are enough.
+func (v *Value) flushPart(part func(Value)) {
 	if part != nil && len(v.Elements) >= partElements {
 		part(*v)
-		clear(v.Elements) // they keep pieces of a file in memory
+		clear(v.Elements) // so that they do not keep the read buffers alive
 		v.Elements, v.Scores, v.FieldTimes = v.Elements[:0], v.Scores[:0], v.FieldTimes[:0]
 	}
 }
 
-// sortedSet reads members with their scores, which are text behind a length in the old form.
+// sortedSet reads members and their scores. In the old encoding, scores are strings.
 func (r *reader) sortedSet(v *Value, old bool, part func(Value)) {
 	for count := r.count(2); count > 0 && !r.failed; count-- {
 		v.Elements = append(v.Elements, r.text())
@@ -134,11 +138,11 @@ func (r *reader) sortedSet(v *Value, old bool, part func(Value)) {
 			r.fail()
 		}
 		v.Scores = append(v.Scores, score)
-		v.offer(part)
+		v.flushPart(part)
 	}
 }
 
-// oldScore reads a score as text; three lengths stand for what has no digits.
+// oldScore reads a length-prefixed score. Three special lengths represent -inf, inf and NaN.
 func (r *reader) oldScore() (keyspace.Score, bool) {
 	switch length := r.byte(); length {
 	case 255:
@@ -152,11 +156,12 @@ func (r *reader) oldScore() (keyspace.Score, bool) {
 	}
 }
 
-// parseScore reads a score that a server has printed. One that is too large for the type is infinite, as C has it.
+// parseScore parses a score that a server formatted. As with strtod, overflow yields infinity.
 //
 // float: a number as it is stored
 func parseScore(text []byte) (keyspace.Score, bool) {
-	if number, ok := keyspace.ParseInteger(text); ok && int64(int32(number)) == number { // as most are
+	// the common case
+	if number, ok := keyspace.ParseInteger(text); ok && int64(int32(number)) == number {
 		return keyspace.IntegerScore(int32(number)), true
 	}
 	number, err := strconv.ParseFloat(string(text), 64)
@@ -166,37 +171,38 @@ func parseScore(text []byte) (keyspace.Score, bool) {
 	return keyspace.ScoreOf(number), true
 }
 
-// The forms of a piece of a list.
+// The container types of a quicklist node.
 const (
-	plainPiece  = 1
-	packedPiece = 2
+	plainNode  = 1
+	packedNode = 2
 )
 
-// pieces reads a list in pieces. One may be a single element instead.
-func (r *reader) pieces(v *Value, kind byte, part func(Value)) {
+// quicklist reads a list stored as a sequence of nodes. A node is packed, or a single plain
+// element.
+func (r *reader) quicklist(v *Value, kind byte, part func(Value)) {
 	for count := r.count(1); count > 0 && !r.failed; count-- {
-		form := packedPiece
+		form := packedNode
 		if kind == typeListpacks {
 			form = r.length()
 		}
 		switch {
 		case kind == typeZiplists:
 			r.packed(v, typeListZiplist)
-		case form == plainPiece:
+		case form == plainNode:
 			v.Elements = append(v.Elements, r.text())
-		case form == packedPiece:
+		case form == packedNode:
 			r.packed(v, typeHashListpack)
 		default:
 			r.fail()
 		}
-		v.offer(part)
+		v.flushPart(part)
 	}
 }
 
-// packed reads a string that is a collection in one of Redis's compact forms.
+// packed reads a string that holds a collection in one of Redis's compact encodings.
 func (r *reader) packed(v *Value, kind byte) {
-	packed := reader{data: r.text(), many: r.many}
-	packed.room = r.room
+	packed := reader{data: r.text(), useSlab: r.useSlab}
+	packed.slab = r.slab
 	switch kind {
 	case typeIntset:
 		v.Elements = packed.intset(v.Elements)
@@ -207,13 +213,13 @@ func (r *reader) packed(v *Value, kind byte) {
 	default:
 		v.Elements = packed.ziplist(v.Elements)
 	}
-	r.room = packed.room
+	r.slab = packed.slab
 	if packed.failed {
 		r.fail()
 	}
 }
 
-// splitScores takes the scores from between the members.
+// splitScores moves every second element into Scores.
 func (r *reader) splitScores(v *Value) {
 	members := v.Elements[:0]
 	for i := 0; i+1 < len(v.Elements); i += 2 {
@@ -230,7 +236,7 @@ func (r *reader) splitScores(v *Value) {
 	v.Elements = members
 }
 
-// valid reports whether a collection that was read as a whole has elements, and none of them twice.
+// valid reports whether a complete collection is non-empty and has no duplicate fields or members.
 func (v *Value) valid() bool {
 	if v.Kind == keyspace.String || v.Kind == keyspace.Stream {
 		return true

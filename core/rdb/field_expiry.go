@@ -7,13 +7,14 @@ import (
 	"github.com/ember-cluster/ember/core/keyspace"
 )
 
-// A hash with fields that end has their times in front of them, or behind. An older server than Redis 7.4 or Valkey 9 does not read it.
+// A hash with expiring fields has one of three encodings. Servers before Redis 7.4 and Valkey 9
+// read none of them.
 //
-//	Redis 7.4   the least time 8 B │ count │ time beyond that + 1, or 0 │ field │ value │ …
-//	            the least time 8 B │ listpack: field │ value │ time, or 0 │ …
+//	Redis 7.4   min time 8 B │ count │ time - min time + 1, or 0 │ field │ value │ …
+//	            min time 8 B │ listpack: field │ value │ time, or 0 │ …
 //	Valkey 9    count │ field │ value │ time 8 B, or -1 │ …
 
-// timedHash reads one in any of these forms.
+// timedHash reads a hash with expiring fields, in any of these encodings.
 func (r *reader) timedHash(v *Value, kind byte, part func(Value)) {
 	if kind == typeTimedListpack {
 		r.take(8)
@@ -21,17 +22,17 @@ func (r *reader) timedHash(v *Value, kind byte, part func(Value)) {
 		r.splitTimes(v)
 		return
 	}
-	least := uint64(0)
+	minTime := uint64(0)
 	if kind == typeTimedHash {
 		if data := r.take(8); data != nil {
-			least = binary.LittleEndian.Uint64(data)
+			minTime = binary.LittleEndian.Uint64(data)
 		}
 	}
 	for count := r.count(3); count > 0 && !r.failed; count-- {
 		at := uint64(0)
 		if kind == typeTimedHash {
 			if at = r.number(); at != 0 {
-				at += least - 1
+				at += minTime - 1
 			}
 		}
 		v.Elements = append(v.Elements, r.text(), r.text())
@@ -44,7 +45,7 @@ func (r *reader) timedHash(v *Value, kind byte, part func(Value)) {
 			}
 		}
 		r.addTime(v, at)
-		v.offer(part)
+		v.flushPart(part)
 	}
 }
 
@@ -56,7 +57,7 @@ func (r *reader) addTime(v *Value, at uint64) {
 	v.FieldTimes = append(v.FieldTimes, int64(at))
 }
 
-// splitTimes takes the times from behind the values.
+// splitTimes moves every third element into FieldTimes.
 func (r *reader) splitTimes(v *Value) {
 	if len(v.Elements)%3 != 0 {
 		r.fail()
@@ -75,8 +76,9 @@ func (r *reader) splitTimes(v *Value) {
 	}
 }
 
-// EachFieldTimes calls apply with the effects by which the fields of a hash, which is there, get their times. The effect that is given has the key.
-func (v *Value) EachFieldTimes(e keyspace.Effect, apply func(*keyspace.Effect)) {
+// EachFieldTimes calls apply with the mutations that set the expiry times of the hash's fields,
+// which must already exist. e supplies the key and slot.
+func (v *Value) EachFieldTimes(e keyspace.Mutation, apply func(*keyspace.Mutation)) {
 	e.Kind = keyspace.ExpireFields
 	for i, at := range v.FieldTimes {
 		if at != 0 {
@@ -89,18 +91,18 @@ func (v *Value) EachFieldTimes(e keyspace.Effect, apply func(*keyspace.Effect)) 
 	}
 }
 
-// appendTimedHash appends the next part of a hash with fields that end.
+// appendTimedHash appends the next part of a hash with expiring fields.
 func (w *valueWriter) appendTimedHash(e *Encoder, dst []byte, hash keyspace.Value, limit int) (_ []byte, done bool) {
-	ended := hash.EndedFields(e.Wall)
+	expired := hash.ExpiredFields(e.Wall)
 	if !w.begun {
 		w.begun = true
-		for field := range hash.EndingFields() {
-			if w.least = field.FieldTime(); w.least >= e.Wall {
+		for field := range hash.ExpiringFields() {
+			if w.minTime = field.FieldTime(); w.minTime >= e.Wall {
 				break
 			}
 		}
-		dst = binary.LittleEndian.AppendUint64(dst, uint64(w.least))
-		dst = appendLength(dst, hash.Count()-ended.Count())
+		dst = binary.LittleEndian.AppendUint64(dst, uint64(w.minTime))
+		dst = appendLength(dst, hash.Count()-expired.Count())
 	}
 	start := e.work
 	for row := range hash.Rows(w.next) {
@@ -108,12 +110,12 @@ func (w *valueWriter) appendTimedHash(e *Encoder, dst []byte, hash keyspace.Valu
 			return dst, false
 		}
 		w.next++
-		if ended.Has(row) {
+		if expired.Has(row) {
 			continue
 		}
 		at := hash.FieldExpireAt(row.Text(&e.scratch))
 		if at != 0 {
-			at += 1 - w.least
+			at += 1 - w.minTime
 		}
 		dst = appendNumber(dst, uint64(at))
 		dst = e.appendText(e.appendText(dst, row.Text(&e.scratch)), row.ValueText(&e.scratch))

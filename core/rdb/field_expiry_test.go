@@ -7,15 +7,16 @@ import (
 	"github.com/ember-cluster/ember/core/slots"
 )
 
-// A field that has ended and is still there is in no payload, and the others keep their times.
-func TestEndedFieldsAreLeftOut(t *testing.T) {
+// A payload omits fields that have expired but are still stored, and keeps the others' expiry
+// times.
+func TestExpiredFieldsAreOmitted(t *testing.T) {
 	space, key := keyspace.New(7), []byte("k")
-	e := keyspace.Effect{Kind: keyspace.Add, Slot: slots.Of(key), Key: key, Value: keyspace.BeginAdd(nil, keyspace.Hash)}
+	e := keyspace.Mutation{Kind: keyspace.Add, Slot: slots.Of(key), Key: key, Value: keyspace.BeginAdd(nil, keyspace.Hash)}
 	for _, text := range []string{"ended", "1", "ends", "2", "stays", "3"} {
 		e.Value = keyspace.AppendElement(e.Value, []byte(text))
 	}
 	space.Apply(e)
-	times := keyspace.Effect{Kind: keyspace.ExpireFields, Slot: e.Slot, Key: key}
+	times := keyspace.Mutation{Kind: keyspace.ExpireFields, Slot: e.Slot, Key: key}
 	times.AddFieldTime(testWall-1, []byte("ended"))
 	times.AddFieldTime(testWall+5, []byte("ends"))
 	space.Apply(times)
