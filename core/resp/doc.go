@@ -1,17 +1,18 @@
-// Package resp speaks RESP2 and RESP3, the protocols between Redis and its clients, on bytes alone: no socket, no
-// goroutine, no clock.
+// Package resp encodes and decodes RESP2 and RESP3, the protocols between Redis and its clients. It
+// works on byte slices and does no I/O. It is an implementation package: its exported names keep
+// working, but new programs should not use them.
 //
-// Server side, Parser takes requests apart and Writer appends replies. Client side, AppendCommand writes requests and
-// ValueParser reads replies.
+// A server parses requests with [Parser] and writes replies with [Writer]. A client writes requests
+// with [AppendCommand] and parses replies with [ValueParser].
 //
-// A request has one of two forms, told apart by its first byte:
+// A request's first byte selects one of two forms:
 //
-//	*2 CR LF  $3 CR LF  GET CR LF  $3 CR LF  key CR LF      multibulk: a count, then lengths and bytes
-//	GET key LF                                              inline: for people with telnet; quotes as in a shell
+//	*2 CRLF $3 CRLF GET CRLF $3 CRLF key CRLF    multibulk: a count, then lengths and bytes
+//	GET key LF                                   inline: for telnet, with shell-like quoting
 //
-// Parser follows Redis to the byte, also where Redis is lax: the byte behind a CR and the two behind an argument are not
-// looked at, a negative count is an empty command, a NUL hides the rest of a line. A client that Redis serves is served
-// here, one that Redis refuses is refused with the same words.
+// Parser matches Redis byte for byte, including where Redis is lenient: it does not check the byte
+// after a CR or the two after an argument, a negative count is an empty command, and a NUL hides
+// the rest of a line. It accepts what Redis accepts, and rejects the rest with the same error text.
 //
 //	         ┌── "*" ──► count line ──► n > 0 ──► length line ──► argument ──┐
 //	start ───┤               │                        ▲                      │ n arguments?
@@ -19,9 +20,9 @@
 //	  │                      │                                               │ yes
 //	  └──── command ◄────────┴───────────────────────────────────────────────┘
 //
-// All of it is incremental, and what has been parsed is not looked at again: a value of 512 MB that arrives in pieces
-// costs one pass over its header, not one per piece. Arguments alias the caller's buffer.
+// Parsing is incremental and never repeats work: a 512 MB value that arrives in pieces has its
+// header parsed once. Arguments alias the caller's buffer.
 //
-// Sources: the RESP3 specification (redis.io/docs/latest/develop/reference/protocol-spec); for limits, error texts and
-// the laxness, the behaviour of Redis 7.
+// Sources: the RESP3 specification (redis.io/docs/latest/develop/reference/protocol-spec), and the
+// behaviour of Redis 7 for limits, error texts and leniency.
 package resp

@@ -6,18 +6,21 @@ import (
 	"strconv"
 )
 
-// longestDouble is room for every text of AppendDouble: sign, 17 digits, point, and six zeros or an exponent of five.
+// longestDouble bounds the output of AppendDouble: a sign, 17 digits, a point, and either six zeros
+// or a five-byte exponent.
 const longestDouble = 32
 
-// AppendDouble appends value as Redis 7.2 writes doubles: "inf", "-inf", "nan", "-0", integers up to 2^62 with all their
-// digits, and for the rest the shortest digits that are read back as the same number, as in "0.1", "1e+22" or "1.5e-9".
+// AppendDouble formats value like Redis 7.2: "inf", "-inf", "nan", "-0", integers up to 2^62 in
+// full, and otherwise the shortest digits that parse back to the same number, as in "0.1", "1e+22"
+// or "1.5e-9".
 //
-// Redis's printer is Grisu2, which nearly always finds the shortest digits, and the closest among those. Where it does
-// not, its last digits differ from these, while both texts are read back as the same number.
+// Redis uses Grisu2, which almost always finds the shortest and closest digits. Where it does not,
+// its last digits differ from these, but both texts parse to the same number.
 //
 // float: formatted for the client only
 func AppendDouble(dst []byte, value float64) []byte {
-	const exactIntegers = float64(math.MaxInt64 / 2) // 2^62: Redis converts to an integer and back up to here
+	// 2^62: Redis converts to an integer and back up to here
+	const exactIntegers = float64(math.MaxInt64 / 2)
 	switch {
 	case math.IsNaN(value):
 		return append(dst, "nan"...)
@@ -33,7 +36,7 @@ func AppendDouble(dst []byte, value float64) []byte {
 	if value < 0 {
 		dst, value = append(dst, '-'), -value
 	}
-	// d.ddde±xx, of which digits and exponent are taken and laid out anew.
+	// Format as d.ddde±xx, then rearrange the digits and the exponent.
 	var scratch [longestDouble]byte
 	mantissa, exponentText, _ := bytes.Cut(strconv.AppendFloat(scratch[:0], value, 'e', -1, 64), []byte("e"))
 	exponent, err := strconv.Atoi(string(exponentText))
@@ -42,15 +45,15 @@ func AppendDouble(dst []byte, value float64) []byte {
 	}
 	digits := mantissa[:1]
 	if len(mantissa) > 1 {
-		digits = append(digits, mantissa[2:]...) // over the point, in place
+		digits = append(digits, mantissa[2:]...) // remove the point in place
 	}
-	return layOut(dst, digits, exponent)
+	return formatDigits(dst, digits, exponent)
 }
 
-// layOut appends the number d.ddd·10^exponent as Redis's printer (fpconv) lays it out: an integer with up to seven zeros
-// behind its digits; a fraction with at most six digits behind the point, or from 0.001 to below 10000; all else in
-// scientific form.
-func layOut(dst, digits []byte, exponent int) []byte {
+// formatDigits appends d.ddd·10^exponent in the layout of Redis's fpconv. It uses plain notation
+// for an integer with up to seven trailing zeros, and for a fraction that has at most six decimals
+// or lies in [0.001, 10000). Everything else is in scientific notation.
+func formatDigits(dst, digits []byte, exponent int) []byte {
 	scale := exponent - (len(digits) - 1) // of the last digit
 	distance := max(exponent, -exponent)
 	switch {

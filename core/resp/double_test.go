@@ -9,8 +9,8 @@ import (
 	"pgregory.net/rapid"
 )
 
-// The right column is what Redis 7.2's printer makes of the number.
-func TestDoublesLookAsInRedis(t *testing.T) {
+// The right column is Redis 7.2's output.
+func TestDoublesMatchRedis(t *testing.T) {
 	for _, test := range []struct {
 		value float64
 		want  string
@@ -28,7 +28,7 @@ func TestDoublesLookAsInRedis(t *testing.T) {
 		{1e17, "100000000000000000"},
 		{1 << 62, "4611686018427387904"},
 		{-(1 << 62), "-4611686018427387904"},
-		{5e18, "5e+18"}, // beyond 2^62: the printer of fractions takes over
+		{5e18, "5e+18"}, // above 2^62, the general formatter applies
 		{9223372036854775807, "9223372036854776000"},
 		{1.2345678e19, "1.2345678e+19"},
 		{1.234567890123e19, "12345678901230000000"},

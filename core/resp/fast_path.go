@@ -2,60 +2,65 @@ package resp
 
 import "slices"
 
-// Nearly all requests are small, plain, and wholly there when Next is first called. For those this is one loop instead of
-// the general path's steps, in about half of the time. Whatever is unusual about a request, quick leaves alone: the general
-// path judges it from its start. So what quick accepts, the general path would accept as well.
+// Almost all requests are small, ordinary and complete at the first call of Next. The fast path
+// parses those in one loop, in about half the time of the general path. It leaves anything unusual
+// to the general path, which then starts from the beginning of the request. It accepts nothing that
+// the general path would reject.
 
-// quickArguments bounds the work that is done twice for a request that turns out to be incomplete.
-const quickArguments = 64
+// maxFastArguments limits the work that is repeated when a request turns out to be incomplete.
+const maxFastArguments = 64
 
-// quick reads the request at the start of buf and appends its arguments. It returns its size, or 0 if it needs a closer look.
-func (p *Parser) quick(args [][]byte, buf []byte) (extended [][]byte, size int) {
+// parseFast parses the request at the start of buf and appends its arguments to args. It returns
+// the request's size, or 0 if the general path is needed.
+func (p *Parser) parseFast(args [][]byte, buf []byte) (extended [][]byte, size int) {
 	count, at := shortNumber('*', buf, 0)
-	if count == 0 || count > quickArguments || !p.mayBeQuick(count) {
+	if count == 0 || count > maxFastArguments || !p.canUseFastPath(count) {
 		return nil, 0
 	}
 	extended = slices.Grow(args, count)[:len(args)+count]
-	places := extended[len(args):]
-	if size = p.quickArguments(places, buf, at); size == 0 {
-		clear(places)
+	dst := extended[len(args):]
+	if size = p.parseArgumentsFast(dst, buf, at); size == 0 {
+		clear(dst)
 		return nil, 0
 	}
 	return extended, size
 }
 
-// quickArguments reads the arguments that begin at a place of buf, and returns where the last one ends, or 0 if they need a closer
-// look.
-func (p *Parser) quickArguments(places [][]byte, buf []byte, at int) (end int) {
-	for i := range places {
+// parseArgumentsFast fills dst with the arguments that start at offset at. It returns the offset
+// after the last one, or 0 if the general path is needed.
+func (p *Parser) parseArgumentsFast(dst [][]byte, buf []byte, at int) (end int) {
+	for i := range dst {
 		length, start := shortNumber('$', buf, at)
 		end := start + length
 		if start == 0 || end > len(buf)-lineEnd || p.Limits.MaxBulk != 0 && length > p.Limits.MaxBulk {
 			return 0
 		}
-		places[i] = buf[start:end:end]
+		dst[i] = buf[start:end:end]
 		at = end + lineEnd
 	}
 	return at
 }
 
-// mayBeQuick reports whether the parser is at the start of a request, and one of so many arguments is within the limits.
-func (p *Parser) mayBeQuick(count int) bool {
+// canUseFastPath reports whether the parser is between requests and its limits allow count
+// arguments.
+func (p *Parser) canUseFastPath(count int) bool {
 	return p.missing == 0 && p.at == 0 && !p.unauthenticated && p.failed == nil && p.Limits.allowShort(count)
 }
 
-// allowShort reports whether a request of so many arguments, and lines as long as shortNumber reads, are within the limits.
+// allowShort reports whether the limits allow the given number of arguments and every line that
+// shortNumber accepts.
 func (l *Limits) allowShort(arguments int) bool {
 	return (l.MaxInline == 0 || l.MaxInline >= longestShort) && (l.MaxArguments == 0 || arguments <= l.MaxArguments)
 }
 
-// longestShort is the longest line that shortNumber reads: a type byte, six digits and the line's end.
+// longestShort is the longest line that shortNumber reads: a type byte, six digits and the line's
+// end.
 const longestShort = 1 + 6 + lineEnd
 
-// shortNumber reads the line at a place of buf: a type byte and a short number without sign or leading zero. It returns where the line
-// ends; 0 if it is of any other form or not all there.
+// shortNumber parses the line at offset at: a type byte and a short number without sign or leading
+// zero. It returns the offset after the line, or 0 if the line is incomplete or has another form.
 func shortNumber(kind byte, buf []byte, at int) (n, end int) {
-	const least = 3 + lineEnd // the last line of a request has at least the end of its argument behind it
+	const least = 3 + lineEnd // even a request's last length line is followed by at least a CRLF
 	if at > len(buf)-least {
 		return 0, 0
 	}
@@ -75,7 +80,7 @@ func shortNumber(kind byte, buf []byte, at int) (n, end int) {
 	return longerNumber(int(first)*10+int(second), buf, at)
 }
 
-// longerNumber reads on behind the first two digits, whose value is n.
+// longerNumber continues shortNumber after the first two digits, whose value is n.
 func longerNumber(n int, buf []byte, at int) (_, end int) {
 	for i := at + 3; i < min(len(buf), at+longestShort)-1; i++ {
 		digit := buf[i] - '0'

@@ -1,16 +1,18 @@
 package resp
 
-// Most replies, and most elements of others, are short and plain. These are read here in one go; the general path judges
-// whatever is unusual about a value, from its start. So what quickValue accepts, the general path would accept as well.
+// Most replies, and most elements of aggregates, are short and ordinary. The fast path parses those
+// in one step and leaves anything unusual to the general path. It accepts nothing that the general
+// path would reject.
 
-// quickValue reads the value at the start of buf into v. It returns its size, or 0 if it needs a closer look.
-func quickValue(buf []byte, v *Value) (size int) {
+// parseValueFast parses the value at the start of buf into v. It returns the value's size, or 0 if
+// the general path is needed.
+func parseValueFast(buf []byte, v *Value) (size int) {
 	if len(buf) < 1+lineEnd {
 		return 0
 	}
 	switch buf[0] {
 	case '$':
-		return quickBulk(buf, v)
+		return parseBulkFast(buf, v)
 	case '+', ':':
 		end := shortLine(buf)
 		if end == 0 {
@@ -36,8 +38,8 @@ func quickValue(buf []byte, v *Value) (size int) {
 	return 0
 }
 
-// quickBulk reads a bulk string, or RESP2's null.
-func quickBulk(buf []byte, v *Value) (size int) {
+// parseBulkFast reads a bulk string, or RESP2's null.
+func parseBulkFast(buf []byte, v *Value) (size int) {
 	length, line := shortNumber('$', buf, 0)
 	if line == 0 {
 		const null = "$-1\r\n"
@@ -55,7 +57,8 @@ func quickBulk(buf []byte, v *Value) (size int) {
 	return end + lineEnd
 }
 
-// shortLine returns where the CRLF of a short line begins that has no other control characters, or 0.
+// shortLine returns the offset of the CRLF that ends a short line without other control characters,
+// or 0.
 func shortLine(buf []byte) (end int) {
 	const longest = 24
 	for i := 1; i < min(len(buf)-1, longest); i++ {
@@ -70,5 +73,5 @@ func shortLine(buf []byte) (end int) {
 	return 0
 }
 
-// allowShort reports whether no limit is so tight that a short line or string could be beyond it.
+// allowShort reports whether the limits are the defaults, which no value on the fast path exceeds.
 func (l *ReplyLimits) allowShort() bool { return l.MaxLine == 0 && l.MaxBulk == 0 }

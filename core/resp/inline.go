@@ -1,6 +1,6 @@
 package resp
 
-// inline reads a request that is a line of words. It is looked for from the start of buf: p.at stays 0.
+// inline parses an inline request. The line always starts at buf[0], so p.at stays 0.
 func (p *Parser) inline(args [][]byte, buf []byte, limits Limits) (
 	extended [][]byte, complete bool, size int, failure *ProtocolError) {
 	end, found := p.find('\n', buf, limits)
@@ -21,19 +21,20 @@ func (p *Parser) inline(args [][]byte, buf []byte, limits Limits) (
 	return s.args, true, end + 1, nil
 }
 
-// splitter cuts a line into words as redis-cli and the configuration file do (Redis's sdssplitargs):
+// splitter splits a line into words like Redis's sdssplitargs, which redis-cli and the
+// configuration file also use:
 //
-//	word          bytes up to a blank or a quote; a quote starts the quoted part, which also ends the word
-//	"…"           \n \r \t \b \a, \xHH, and a backslash before any other byte stands for that byte
-//	'…'           \' only
+//	word   bytes up to a space; a quote starts a quoted part, which ends the word
+//	"…"    \n \r \t \b \a and \xHH; a backslash before any other byte yields that byte
+//	'…'    \' only
 //
-// A closing quote must be followed by a blank or the end of the line.
+// A closing quote must be followed by a space or the end of the line.
 type splitter struct {
-	line []byte // Invariant: without NUL, which stands for the end of the line here as it does in C.
+	line []byte // contains no NUL, which ends the line as it does in C
 	at   int
-	args [][]byte // the words: bare ones alias line, those with quotes text
-	// text has the words with quotes, behind each other. All of them share one array, made at the first quote: one for
-	// each would let a line of tiny words cost its length squared.
+	args [][]byte // the words; bare ones alias line, and quoted ones alias text
+	// text holds all quoted words. It is allocated once, at the first quote, because an allocation
+	// per word would make a line of tiny words cost quadratic memory.
 	text []byte
 }
 
@@ -52,7 +53,7 @@ func (s *splitter) split() (balanced bool) {
 	}
 }
 
-// peek returns the byte that is ahead by so many, 0 beyond the end.
+// peek returns the byte at s.at+ahead, or 0 past the end.
 func (s *splitter) peek(ahead int) byte {
 	if s.at+ahead < len(s.line) {
 		return s.line[s.at+ahead]
@@ -60,12 +61,12 @@ func (s *splitter) peek(ahead int) byte {
 	return 0
 }
 
-// word reads one word up to the blank or the end behind it.
+// word reads one word.
 func (s *splitter) word() (balanced bool) {
 	start := s.at
 	for {
 		switch s.peek(0) {
-		case 0, ' ', '\n', '\r', '\t': // not \v and \f, which separate words only in front of one
+		case 0, ' ', '\n', '\r', '\t': // \v and \f are skipped only before a word
 			s.args = append(s.args, s.line[start:s.at:s.at])
 			return true
 		case '"', '\'':
@@ -75,10 +76,10 @@ func (s *splitter) word() (balanced bool) {
 	}
 }
 
-// quotedWord reads the rest of the word that began at start and has come to its quote.
+// quotedWord reads the rest of the word that began at start. s.at is at its opening quote.
 func (s *splitter) quotedWord(start int) (balanced bool) {
 	if s.text == nil {
-		s.text = make([]byte, 0, len(s.line)-start) // no word is longer than what it was written as
+		s.text = make([]byte, 0, len(s.line)-start) // unquoting never makes a word longer
 	}
 	textStart, quote := len(s.text), s.peek(0)
 	s.text = append(s.text, s.line[start:s.at]...)
@@ -105,7 +106,7 @@ func (s *splitter) doubleQuoted() (balanced bool) {
 		case b == '\\' && s.peek(0) == 'x' && isHexDigit(s.peek(1)) && isHexDigit(s.peek(2)):
 			b = hexValue(s.peek(1))<<4 | hexValue(s.peek(2))
 			s.at += 3
-		case b == '\\': // at the end of the line it does not matter what it stands for: the quotes are open
+		case b == '\\': // at the end of the line, the quotes are unbalanced anyway
 			b = unescape(s.peek(0))
 			s.at++
 		}
@@ -131,7 +132,7 @@ func (s *splitter) singleQuoted() (balanced bool) {
 	}
 }
 
-// closed reports whether what follows a closing quote may follow it.
+// closed reports whether the byte after a closing quote is valid.
 func (s *splitter) closed() bool {
 	next := s.peek(0)
 	return next == 0 || isSpace(next)
@@ -166,5 +167,5 @@ func hexValue(b byte) byte {
 	if b <= '9' {
 		return b - '0'
 	}
-	return b&^0x20 - 'A' + 10 // the bit that tells lower case from upper case is cleared
+	return b&^0x20 - 'A' + 10 // clear the lower-case bit
 }

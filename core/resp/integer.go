@@ -2,9 +2,9 @@ package resp
 
 import "math"
 
-// ParseInteger reads a decimal integer by the rule that Redis has for lengths and for integer arguments: an optional
-// '-', digits without a leading zero, nothing else. So "+1", "01", "-0", " 1" and "" are no integers, nor is what does not
-// fit into 64 bits.
+// ParseInteger parses a decimal integer by Redis's rule for lengths and integer arguments: an
+// optional '-', then digits without a leading zero. It rejects "+1", "01", "-0", " 1", "" and
+// anything that overflows an int64.
 func ParseInteger(text []byte) (value int64, ok bool) {
 	digits, negative := text, false
 	if len(text) > 0 && text[0] == '-' {

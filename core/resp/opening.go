@@ -6,34 +6,39 @@ import (
 	"slices"
 )
 
-// Opening is how a request begins: up to where its second argument does. Clients send requests of few kinds, whose keys are of
-// few lengths. So most requests begin, byte for byte, like one before:
+// Opening is a request's prefix, up to the start of its second argument. Clients use few commands
+// and few key lengths, so most requests have the same prefix as an earlier one:
 //
 //	*3\r\n$3\r\nSET\r\n$16\r\n | key:000000000042\r\n$5\r\nhello\r\n
 //	└────── opening ─────────┘
 //
-// Whoever keeps the opening can have a request's beginning compared instead of parsed, and knows what command it is.
+// A caller that caches openings can compare the prefix instead of parsing it, and can skip the
+// command lookup.
 type Opening struct {
-	// words are its bytes, and zeros behind them. masks have the bits set that count of the last two.
+	// words holds the opening's bytes, padded with zeros. masks selects the significant bits of the
+	// last two words.
 	words [openingWords]uint64
 	masks [2]uint64
-	// size is its length in bytes, count the number of the request's arguments.
+	// size is the opening's length in bytes, and count the request's number of arguments.
 	size, count int
-	// name is where the first argument is, second the length of the other, longest no less than that of either.
-	name            span
+	// name is the position of the first argument.
+	name span
+	// second is the length of the second argument. longest is at least the length of either.
 	second, longest int
 }
 
 const (
 	openingWords = 4
-	// An opening is compared as four words, of which the first two are full. Nearly all are as long as that.
+	// An opening is compared as four words, of which the first two must be full. Almost all
+	// openings have such a length.
 	minOpening, maxOpening = 16, 8 * openingWords
 )
 
-// NewOpening returns the opening of a request that Next has read. It reports false if the request is too unusual to have one.
+// NewOpening returns the opening of a request that Next has parsed. It returns false if the request
+// is too unusual to have one.
 func NewOpening(request []byte) (o Opening, ok bool) {
 	count, line := shortNumber('*', request, 0)
-	if line == 0 || count < 2 || count > quickArguments {
+	if line == 0 || count < 2 || count > maxFastArguments {
 		return Opening{}, false
 	}
 	length, name := shortNumber('$', request, line)
@@ -65,7 +70,7 @@ func wordsOf(b *[maxOpening]byte) [openingWords]uint64 {
 	}
 }
 
-// Begins reports whether some bytes begin with the opening. The zero Opening is nobody's.
+// Begins reports whether request starts with the opening. The zero Opening matches nothing.
 func (o *Opening) Begins(request []byte) bool {
 	if len(request) >= maxOpening {
 		return o.size > 0 && o.begins((*[maxOpening]byte)(request))
@@ -81,7 +86,8 @@ func (o *Opening) begins(b *[maxOpening]byte) bool {
 	return (first^o.words[0])|(second^o.words[1])|(third^o.words[2])&o.masks[0]|(fourth^o.words[3])&o.masks[1] == 0
 }
 
-// Digest returns few bits that tell most openings apart, of the bytes that a request begins with; false if they are too few.
+// Digest returns a DigestBits-bit hash of a request's first bytes, for indexing a cache of
+// openings. It returns false if the request is too short.
 func Digest(request []byte) (digest uint64, ok bool) {
 	if len(request) < minOpening {
 		return 0, false
@@ -94,17 +100,18 @@ func Digest(request []byte) (digest uint64, ok bool) {
 // DigestBits is the size of a digest.
 const DigestBits = 5
 
-// AppendAlike reads requests from the start of buf as long as they begin with an opening, at most one for each of ends, and appends the arguments of
-// all as AppendNext does. It notes where each of them ends and returns how many there are. Behind them may be one that is not all there, or that needs
-// a closer look: AppendNext tells.
+// AppendAlike parses up to len(ends) consecutive requests that start with o, and appends their
+// arguments to args as AppendNext does. It stores each request's end offset in ends and returns the
+// number of requests. It stops at a request that is incomplete or needs the general path, which the
+// caller should pass to AppendNext.
 func (p *Parser) AppendAlike(o *Opening, args [][]byte, buf []byte, ends []int) (extended [][]byte, requests int) {
-	second := o.size + o.second // where the second argument of a request ends
-	if !p.mayBeQuick(o.count) || p.Limits.MaxBulk != 0 && o.longest > p.Limits.MaxBulk || len(buf) < second+lineEnd {
+	second := o.size + o.second // the offset at which a request's second argument ends
+	if !p.canUseFastPath(o.count) || p.Limits.MaxBulk != 0 && o.longest > p.Limits.MaxBulk || len(buf) < second+lineEnd {
 		return args, 0
 	}
-	name := buf[o.name.start:o.name.end:o.name.end] // the same bytes in all
+	name := buf[o.name.start:o.name.end:o.name.end] // identical in all these requests
 	args = slices.Grow(args, o.count*min(len(ends), len(buf)/o.size))
-	places, used := args[len(args):cap(args)], 0
+	dst, used := args[len(args):cap(args)], 0
 	at, last, lastWide := 0, len(buf)-second-lineEnd, len(buf)-maxOpening
 	for requests < len(ends) && at <= last {
 		if at > lastWide {
@@ -115,11 +122,11 @@ func (p *Parser) AppendAlike(o *Opening, args [][]byte, buf []byte, ends []int) 
 			break
 		}
 		end := at + second
-		places[used], places[used+1] = name, buf[at+o.size:end:end]
+		dst[used], dst[used+1] = name, buf[at+o.size:end:end]
 		end += lineEnd
 		if o.count > 2 {
-			if end = p.quickArguments(places[used+2:used+o.count], buf, end); end == 0 {
-				clear(places[used : used+o.count])
+			if end = p.parseArgumentsFast(dst[used+2:used+o.count], buf, end); end == 0 {
+				clear(dst[used : used+o.count])
 				break
 			}
 		}

@@ -9,7 +9,7 @@ import (
 	"pgregory.net/rapid"
 )
 
-// Few names and lengths, so that requests often begin alike, or nearly so.
+// Few names and lengths, so that requests often have equal or similar openings.
 var openedRequest = rapid.Custom(func(t *rapid.T) []byte {
 	args := []string{rapid.SampledFrom([]string{"", "get", "GET", "set", "incr", "expire", "setrange", "incrbyfloat", "a-very-long-name-of-a-command"}).Draw(t, "name")}
 	for range rapid.IntRange(0, 3).Draw(t, "arguments") {
@@ -18,15 +18,16 @@ var openedRequest = rapid.Custom(func(t *rapid.T) []byte {
 	return AppendCommand(nil, args...)
 })
 
-// appendAlike reads one request by an opening, and returns its size, 0 if it was not read.
+// appendAlike parses one request with an opening and returns its size, or 0.
 func appendAlike(p *Parser, o *Opening, input []byte) (args [][]byte, size int) {
 	var end [1]int
 	args, _ = p.AppendAlike(o, nil, input, end[:])
 	return args, end[0]
 }
 
-// Requests that begin alike are read in one go, up to the first that does not, or is not all there.
-func TestRequestsThatBeginAlikeAreReadTogether(t *testing.T) {
+// AppendAlike parses requests with the same opening in one call, up to the first that differs or is
+// incomplete.
+func TestAppendAlikeParsesABatch(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		first := openedRequest.Draw(t, "first")
 		opening, ok := NewOpening(first)
@@ -61,9 +62,9 @@ func TestRequestsThatBeginAlikeAreReadTogether(t *testing.T) {
 	})
 }
 
-// Whoever knows the opening of one request reads another that begins with it as a parser does that knows nothing, and none that
-// begins otherwise.
-func TestARequestIsReadByTheOpeningOfAnother(t *testing.T) {
+// Parsing with a cached opening gives the same result as the general path, and rejects requests
+// with another prefix.
+func TestOpeningAgreesWithTheGeneralPath(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		first := openedRequest.Draw(t, "first")
 		second := first
@@ -102,8 +103,8 @@ func TestARequestIsReadByTheOpeningOfAnother(t *testing.T) {
 	})
 }
 
-// What a parser is in the middle of, or may not read, an opening does not make it read.
-func TestAnOpeningLiftsNoLimit(t *testing.T) {
+// An opening bypasses neither the parser's limits nor a request in progress.
+func TestOpeningRespectsLimits(t *testing.T) {
 	request := AppendCommand(nil, "GET", "key:1")
 	opening, ok := NewOpening(request)
 	if !ok {

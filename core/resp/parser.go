@@ -5,10 +5,11 @@ import (
 	"math"
 )
 
-// Limits bounds a request. A field that is 0 stands for Redis's default.
+// Limits bounds a request. A zero field selects Redis's default.
 type Limits struct {
-	MaxBulk      int // bytes of one argument; default 512 MiB (proto-max-bulk-len)
-	MaxInline    int // bytes of an inline request, or of the line that holds a count or a length; default 64 KiB
+	MaxBulk int // bytes of one argument; default 512 MiB (proto-max-bulk-len)
+	// bytes of an inline request, or of the line that holds a count or a length; default 64 KiB
+	MaxInline    int
 	MaxArguments int // arguments of one request; default 2^31-1, as in Redis since 7.0
 }
 
@@ -17,15 +18,15 @@ const (
 	defaultMaxInline    = 64 << 10
 	defaultMaxArguments = math.MaxInt32
 
-	// Before authentication a stranger may not make the server hold more than this.
+	// These tighter limits apply before a client has authenticated.
 	unauthenticatedMaxArguments = 10
 	unauthenticatedMaxBulk      = 16384
 
-	// Room for as many arguments stays with the parser from one request to the next. More is given back, since
-	// otherwise each connection would hold on to what its largest request ever took.
+	// keptArguments limits the capacity that a parser keeps between requests, so that a connection
+	// does not hold on to the memory of its largest request.
 	keptArguments = 1024
 
-	lineEnd = 2 // bytes: CR LF, or whatever two bytes stand there
+	lineEnd = 2 // CRLF, or any two bytes in its place
 )
 
 // withDefaults returns the limits with the defaults filled in.
@@ -39,57 +40,61 @@ func (l Limits) withDefaults() Limits {
 	if l.MaxArguments == 0 {
 		l.MaxArguments = defaultMaxArguments
 	}
-	l.MaxBulk = min(l.MaxBulk, math.MaxInt-lineEnd) // so that no sum overflows where int has 32 bits
+	// so that no sum overflows where int has 32 bits
+	l.MaxBulk = min(l.MaxBulk, math.MaxInt-lineEnd)
 	return l
 }
 
-// Parser takes the requests of one connection apart. The zero value is ready, with Redis's default limits.
+// Parser parses the requests of one connection. The zero value is ready to use, with Redis's
+// default limits.
 //
-// It does not bound a whole request: arguments may be many and each large. Whoever keeps the bytes of an incomplete
-// request bounds them (Redis's client-query-buffer-limit), since only he knows what he can afford.
+// Parser does not limit a request's total size. The caller that buffers an incomplete request must
+// do that (client-query-buffer-limit), because only it knows how much memory is available.
 type Parser struct {
-	// Limits may be changed between calls; what has been accepted already stays accepted.
+	// Limits may be changed between calls. A change does not affect what was already accepted.
 	Limits Limits
 
 	unauthenticated bool
-	failed          *ProtocolError // the connection's last word: nothing is parsed after it
+	failed          *ProtocolError // sticky: nothing is parsed after an error
 
-	// The request in progress. Positions count from the start of the bytes that Next is given; they are numbers, not
-	// slices, because those bytes may move between calls.
+	// The remaining fields describe the request in progress. They hold offsets into Next's buffer
+	// rather than slices, because the buffer may move between calls.
 	at      int    // everything before it is parsed
 	scanned int    // Invariant: at <= scanned; buf[at:scanned] holds no end of line.
-	missing int    // arguments still to come; 0 between requests, and until the count has been read
-	inBulk  bool   // whether the length of the next argument is known. Invariant: only if missing > 0.
+	missing int    // arguments still to come; 0 until the count has been read
+	inBulk  bool   // the next argument's length is known; implies missing > 0
 	bulk    int    // that length
 	wanted  int    // bytes that the argument lacked at the last call
-	spans   []span // the arguments that are there, in order
+	spans   []span // the arguments parsed so far
 
-	args [][]byte // returned by Next; kept to be used again
+	args [][]byte // Next's result, kept for reuse
 }
 
-// span is an argument's place.
+// span is the position of an argument in the buffer.
 type span struct{ start, end int }
 
-// SetAuthenticated lifts (true) or sets (false) the tighter limits that Redis has for connections that still have to
-// authenticate. A new Parser has them lifted. It takes effect at the next count or length that is read, so a batch must
-// not be parsed past an AUTH that has not been executed.
+// SetAuthenticated(false) enables Redis's tighter limits for unauthenticated connections, and
+// SetAuthenticated(true) restores the default. It takes effect at the next count or length, so the
+// caller must not parse past an AUTH that it has not executed.
 func (p *Parser) SetAuthenticated(authenticated bool) { p.unauthenticated = !authenticated }
 
-// Needs returns how many bytes the argument in progress still wanted at the last call of Next, its CRLF included; 0 if its
-// length was not known yet. A caller can size its buffer by it, but must not trust it: the number is the client's.
+// Needs returns how many bytes the current argument, including its CRLF, still lacked at the last
+// call of Next, or 0 if its length was unknown. The caller may use it to size its buffer, but must
+// not trust it, because the client chose it.
 func (p *Parser) Needs() int { return p.wanted }
 
-// Next reads the request at the start of buf. It has three outcomes:
+// Next parses the request at the start of buf. There are three outcomes:
 //
-//   - n > 0: a whole request took buf[:n]. The slice args is valid until the next call; the arguments themselves alias
-//     buf (inline words with quotes have a fresh array), so they may be kept as long as its bytes stay.
-//     There may be none (a blank line, a count of 0): that request gets no reply.
-//   - n == 0, no error: the request is incomplete. Call again with the same bytes and more behind them; they may have
-//     moved to another array.
-//   - a *ProtocolError: answer with its text and close the connection. Every further call returns it again.
+//   - n > 0: the request is buf[:n]. The args slice is valid until the next call. The arguments
+//     alias buf, except for quoted inline words, and are valid as long as its bytes are. A request
+//     may have no arguments (a blank line, or a count of 0), and then gets no reply.
+//   - n == 0 and no error: the request is incomplete. Call again with the same bytes followed by
+//     more. They may have moved to another array.
+//   - a *ProtocolError: reply with its text and close the connection. All further calls return the
+//     same error.
 //
-// A call allocates nothing unless the request has more arguments than those before, or quotes. A call with an empty buf
-// between requests lets go of the array that the last arguments aliased.
+// Next allocates only if the request has quotes, or more arguments than earlier ones. Calling it
+// with an empty buf between requests drops its references to the previous buffer.
 func (p *Parser) Next(buf []byte) (args [][]byte, n int, err error) {
 	p.release()
 	args, n, err = p.AppendNext(p.args, buf)
@@ -99,16 +104,16 @@ func (p *Parser) Next(buf []byte) (args [][]byte, n int, err error) {
 	return args, n, err
 }
 
-// AppendNext is Next for a caller who gathers the arguments of many requests: it appends them to args, which is the
-// caller's.
+// AppendNext is like Next, but appends the arguments to args, so that the caller can collect those
+// of many requests.
 func (p *Parser) AppendNext(args [][]byte, buf []byte) (extended [][]byte, n int, err error) {
 	p.wanted = 0
-	if extended, n = p.quick(args, buf); n > 0 {
-		p.scanned = 0 // of a part of this request that came before
+	if extended, n = p.parseFast(args, buf); n > 0 {
+		p.scanned = 0 // an earlier call may have scanned a part of this request
 		return extended, n, nil
 	}
 	if len(buf) < p.scanned {
-		panic(fmt.Sprintf("resp: %d bytes, of which %d were seen before", len(buf), p.scanned))
+		panic(fmt.Sprintf("resp: %d bytes, but an earlier call had already scanned %d", len(buf), p.scanned))
 	}
 	extended, complete, size, failure := p.advance(args, buf)
 	switch {
@@ -125,7 +130,7 @@ func (p *Parser) AppendNext(args [][]byte, buf []byte) (extended [][]byte, n int
 	return extended, size, nil
 }
 
-// release forgets the arguments of the last call, and memory that only an unusual request needs.
+// release drops the previous call's arguments and any oversized memory.
 func (p *Parser) release() {
 	clear(p.args)
 	p.args = p.args[:0]
@@ -134,8 +139,8 @@ func (p *Parser) release() {
 	}
 }
 
-// advance parses as far as the bytes go. With the request complete, its arguments are appended to args, and size is its
-// length.
+// advance parses as much as buf allows. If the request is complete, it appends the arguments to
+// args and returns the request's size.
 func (p *Parser) advance(args [][]byte, buf []byte) (extended [][]byte, complete bool, size int, failure *ProtocolError) {
 	if p.failed != nil {
 		return nil, false, 0, p.failed
@@ -157,7 +162,7 @@ func (p *Parser) advance(args [][]byte, buf []byte) (extended [][]byte, complete
 			return nil, false, 0, failure
 		}
 	}
-	// Only now is buf the array that the caller will have: earlier parts of the request may have come in others.
+	// Slice the arguments only now, because earlier calls may have had a different array.
 	for _, s := range p.spans {
 		args = append(args, buf[s.start:s.end:s.end])
 	}
@@ -175,18 +180,19 @@ func (p *Parser) count(buf []byte, limits Limits) (ok bool, failure *ProtocolErr
 	case p.unauthenticated && n > unauthenticatedMaxArguments:
 		return false, &ProtocolError{Kind: UnauthenticatedMultibulkLength}
 	}
-	p.missing = int(max(n, 0)) // with nothing missing the request is complete, and empty
+	p.missing = int(max(n, 0)) // a count of 0 or less is a complete, empty request
 	return true, nil
 }
 
-// argument reads one "$n" line, if its length is not known yet, and the bytes behind it.
+// argument parses an argument's "$n" line, unless it already has, and the bytes after it.
 func (p *Parser) argument(buf []byte, limits Limits) (ok bool, failure *ProtocolError) {
 	if !p.inBulk {
 		if ok, failure := p.length(buf, limits); !ok {
 			return false, failure
 		}
 	}
-	// The bytes themselves are not looked at, so waiting for a long argument costs this comparison per call.
+	// The argument's bytes are not scanned, so waiting for a long one costs one comparison per
+	// call.
 	if left := len(buf) - p.at; left < p.bulk+lineEnd {
 		p.wanted = p.bulk + lineEnd - left
 		return false, nil
@@ -214,14 +220,14 @@ func (p *Parser) length(buf []byte, limits Limits) (ok bool, failure *ProtocolEr
 	return true, nil
 }
 
-// number reads the line at p.at: the byte kind, which stands at the start of a request already, and an integer.
+// number parses the line at p.at, which must be the type byte kind followed by an integer.
 func (p *Parser) number(kind byte, buf []byte, limits Limits, tooLong, invalid ProtocolErrorKind) (
 	n int64, ok bool, failure *ProtocolError) {
 	line, ok, failure := p.line(buf, limits, tooLong)
 	switch {
 	case !ok:
 		return 0, false, failure
-	case len(line) == 0: // what stands where the '$' should is the line's CR
+	case len(line) == 0: // the line's CR is where the '$' should be
 		return 0, false, &ProtocolError{Kind: ExpectedDollar, Got: '\r'}
 	case line[0] != kind:
 		return 0, false, &ProtocolError{Kind: ExpectedDollar, Got: line[0]}
@@ -232,8 +238,8 @@ func (p *Parser) number(kind byte, buf []byte, limits Limits, tooLong, invalid P
 	return n, true, nil
 }
 
-// line returns the line at p.at without its CR and the byte behind it, and moves p.at past both. A line whose end does
-// not come within the limit is a failure of the given kind.
+// line returns the line at p.at without its CR and the byte after it, and advances p.at past both.
+// A line that exceeds the limit is an error of the given kind.
 func (p *Parser) line(buf []byte, limits Limits, kind ProtocolErrorKind) (line []byte, ok bool, failure *ProtocolError) {
 	end, found := p.find('\r', buf, limits)
 	switch {
@@ -248,9 +254,9 @@ func (p *Parser) line(buf []byte, limits Limits, kind ProtocolErrorKind) (line [
 	return nil, false, nil
 }
 
-// find returns the place of the first byte equal to end, from p.at on. Like the string functions that Redis uses it
-// does not look past a NUL, nor past the longest line that is allowed. The next search goes on where this one stopped,
-// so a line that trickles in byte by byte is still read once.
+// find returns the offset of the first byte equal to end at or after p.at. Like the C string
+// functions that Redis uses, it stops at a NUL. It also stops at the maximum line length. The next
+// search resumes where this one stopped, so a line that arrives byte by byte is scanned once.
 func (p *Parser) find(end byte, buf []byte, limits Limits) (place int, found bool) {
 	bound := len(buf)
 	if bound-p.at > limits.MaxInline {

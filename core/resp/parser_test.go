@@ -12,7 +12,7 @@ import (
 	"pgregory.net/rapid"
 )
 
-// history is what a stream of requests comes to: the requests, then the failure, if any, or the bytes left over.
+// history is the result of parsing a stream: the requests, then the failure or the leftover bytes.
 type history struct {
 	requests [][]string
 	failure  string
@@ -25,7 +25,7 @@ func (h history) String() string {
 
 func (h history) equal(other history) bool { return h.String() == other.String() }
 
-// naiveHistory is the whole stream, read by the twin.
+// naiveHistory parses the whole stream with the reference parser.
 func naiveHistory(stream []byte, limits Limits, unauthenticated bool) (h history) {
 	for {
 		args, size, failure := naiveParse(stream, limits, unauthenticated)
@@ -42,8 +42,8 @@ func naiveHistory(stream []byte, limits Limits, unauthenticated bool) (h history
 	}
 }
 
-// chunkedHistory feeds the stream to p in pieces. Each call gets a fresh array, and in it the bytes that the parser has
-// accepted are spoilt: it must neither keep the old array nor look again.
+// chunkedHistory feeds the stream to p in pieces. Each call gets a fresh array in which the bytes
+// already parsed are corrupted, so the parser must neither keep the old array nor read them again.
 func chunkedHistory(p *Parser, stream []byte, piece func(left int) int) (h history) {
 	var pending []byte
 	for {
@@ -75,7 +75,7 @@ func chunkedHistory(p *Parser, stream []byte, piece func(left int) int) (h histo
 	}
 }
 
-// headerBytes returns the places that the parser says it is through with and that are no argument's.
+// headerBytes returns the offsets that the parser has consumed and that belong to no argument.
 func headerBytes(p *Parser) (places []int) {
 	at := 0
 	for _, s := range p.spans {
@@ -90,7 +90,7 @@ func headerBytes(p *Parser) (places []int) {
 	return places
 }
 
-// Small limits bring the edges near.
+// Small limits make boundary cases likely.
 var anyLimits = rapid.Custom(func(t *rapid.T) Limits {
 	return Limits{
 		MaxBulk:      rapid.SampledFrom([]int{0, 5, 20000}).Draw(t, "max bulk"),
@@ -164,7 +164,7 @@ func FuzzParser(f *testing.F) {
 	})
 }
 
-// What redis-server 7.0.15 answered to these bytes, and whether it went on or closed the connection.
+// The expected results are what redis-server 7.0.15 replied, and whether it closed the connection.
 func TestRequestsAsRedisReadsThem(t *testing.T) {
 	for stream, want := range map[string]history{
 		"*1\r\nPING\r\n":                       {failure: "ERR Protocol error: expected '$', got 'P'"},
@@ -223,12 +223,12 @@ func TestRequestsAsRedisReadsThem(t *testing.T) {
 			}
 		}
 		if got := naiveHistory([]byte(stream), Limits{}, false); !got.equal(want) {
-			t.Errorf("%.60q: the twin got %.200v", stream, got)
+			t.Errorf("%.60q: the reference parser got %.200v", stream, got)
 		}
 	}
 }
 
-func TestStrangersGetTighterLimits(t *testing.T) {
+func TestUnauthenticatedClientsGetTighterLimits(t *testing.T) {
 	for stream, want := range map[string]string{
 		"*10\r\n":                 "",
 		"*11\r\n":                 "ERR Protocol error: unauthenticated multibulk length",
@@ -265,8 +265,7 @@ func TestAFailureIsFinal(t *testing.T) {
 	}
 }
 
-// A big value in pieces costs one pass over its header: afterwards it does not matter what the header has become, and the
-// value itself is never looked at.
+// A large value that arrives in pieces has its header parsed once, and its content is never read.
 func TestABigValueInPiecesIsNotReadAgain(t *testing.T) {
 	const size = 3 << 20
 	header := "*3\r\n$3\r\nSET\r\n$1\r\nk\r\n$3145728\r\n"
@@ -342,7 +341,7 @@ func TestSteadyStateAllocatesNothing(t *testing.T) {
 	}
 }
 
-func TestAnUnusualRequestLeavesNoMemoryBehind(t *testing.T) {
+func TestLargeRequestRetainsNoMemory(t *testing.T) {
 	var p Parser
 	many := AppendCommand(nil, make([][]byte, 5000)...)
 	if args, n, err := p.Next(many); len(args) != 5000 || n != len(many) || err != nil {
@@ -359,7 +358,8 @@ func TestAnUnusualRequestLeavesNoMemoryBehind(t *testing.T) {
 	}
 }
 
-// A batch keeps the arguments of many requests at once: later calls must not touch those of earlier ones.
+// A batch keeps the arguments of many requests at once: later calls must not touch those of earlier
+// ones.
 func TestArgumentsOutliveTheNextCall(t *testing.T) {
 	stream := []byte("a 'b c' d\r\n\"x\\ty\" z\n*2\r\n$2\r\nzz\r\n$1\r\ny\r\n'last one'\n")
 	var p Parser
@@ -378,8 +378,8 @@ func TestArgumentsOutliveTheNextCall(t *testing.T) {
 	}
 }
 
-// An argument must not be grown into its neighbour, whichever way it was read.
-func TestArgumentsHaveNoRoomToGrow(t *testing.T) {
+// Appending to an argument must not overwrite the next one, on any parsing path.
+func TestArgumentsHaveNoSpareCapacity(t *testing.T) {
 	for _, stream := range []string{"*2\r\n$1\r\na\r\n$1\r\nb\r\n", "a b\r\n"} {
 		for _, before := range []int{0, 1, 4} { // at once, or after an incomplete call
 			var p Parser
@@ -392,8 +392,8 @@ func TestArgumentsHaveNoRoomToGrow(t *testing.T) {
 	}
 }
 
-// The buffer of an incomplete request is the caller's to reuse, and to let go.
-func TestAnIncompleteRequestIsNotHeld(t *testing.T) {
+// The parser keeps no reference to the buffer of an incomplete request.
+func TestIncompleteRequestIsNotRetained(t *testing.T) {
 	var p Parser
 	p.Next([]byte("*2\r\n$1\r\na\r\n$1\r\nb\r\n"))
 	p.Next([]byte("*3\r\n$1\r\na\r\n$1\r\nb\r\n$1\r\n"))

@@ -2,25 +2,26 @@ package resp
 
 import "strconv"
 
-// ProtocolErrorKind says in which way a request was not a request.
+// ProtocolErrorKind classifies an invalid request.
 type ProtocolErrorKind uint8
 
 const (
-	TooBigInline                   ProtocolErrorKind = iota // no end of line within Limits.MaxInline
-	UnbalancedQuotes                                        // or a closing quote with something right behind it
-	TooBigMultibulkCount                                    // "*", and no end of line within Limits.MaxInline
-	InvalidMultibulkLength                                  // "*" and no integer, or one above Limits.MaxArguments
-	UnauthenticatedMultibulkLength                          // more than a stranger may send
-	TooBigBulkCount                                         // "$", and no end of line within Limits.MaxInline
-	ExpectedDollar                                          // something else where an argument's length should be
-	InvalidBulkLength                                       // "$" and no integer, a negative one, or one above Limits.MaxBulk
-	UnauthenticatedBulkLength                               // more than a stranger may send
+	// no end of line within Limits.MaxInline
+	TooBigInline                   ProtocolErrorKind = iota
+	UnbalancedQuotes                                 // or a closing quote not followed by a space
+	TooBigMultibulkCount                             // "*", and no end of line within Limits.MaxInline
+	InvalidMultibulkLength                           // "*" and no integer, or one above Limits.MaxArguments
+	UnauthenticatedMultibulkLength                   // above the limit before AUTH
+	TooBigBulkCount                                  // "$", and no end of line within Limits.MaxInline
+	ExpectedDollar                                   // something else where an argument's length should be
+	InvalidBulkLength                                // "$" and no integer, a negative one, or one above Limits.MaxBulk
+	UnauthenticatedBulkLength                        // above the limit before AUTH
 
-	// ProtocolErrorKinds is the number of kinds: counters are an array of that length, indexed by kind.
+	// ProtocolErrorKinds is the number of kinds, for arrays of counters indexed by kind.
 	ProtocolErrorKinds = int(UnauthenticatedBulkLength) + 1
 )
 
-// protocolErrorTexts are the words of Redis, which clients and their tests know.
+// protocolErrorTexts are Redis's texts, which clients and their tests expect.
 var protocolErrorTexts = [ProtocolErrorKinds]string{
 	TooBigInline:                   "too big inline request",
 	UnbalancedQuotes:               "unbalanced quotes in request",
@@ -40,11 +41,11 @@ func (k ProtocolErrorKind) String() string {
 	return "unknown protocol error " + strconv.Itoa(int(k))
 }
 
-// ProtocolError is a request that can't be understood. Nothing behind it can be either: the client gets the text, and
-// then the connection is closed.
+// ProtocolError reports an invalid request. Nothing after it can be parsed, so the server sends the
+// error and closes the connection.
 type ProtocolError struct {
 	Kind ProtocolErrorKind
-	Got  byte // what stood there, of ExpectedDollar
+	Got  byte // the unexpected byte, for ExpectedDollar
 }
 
 // Error returns Redis's error line, without the leading '-' and the CRLF.

@@ -6,8 +6,8 @@ import (
 	"strings"
 )
 
-// naiveParse is the dumb twin of Parser: it looks at the whole request each time, in the order of the protocol's text.
-// Size 0 without an error means that the request is incomplete.
+// naiveParse is a simple reference implementation of Parser that rereads the whole request on each
+// call. Size 0 without an error means that the request is incomplete.
 func naiveParse(buf []byte, limits Limits, unauthenticated bool) (args []string, size int, failure string) {
 	limits = limits.withDefaults()
 	if len(buf) == 0 {
@@ -65,7 +65,8 @@ func naiveParse(buf []byte, limits Limits, unauthenticated bool) (args []string,
 	return args, at, ""
 }
 
-// naiveLine returns the line at the place given and where the next one starts; 0 if there is none.
+// naiveLine returns the line at the given offset and the offset of the next one, or 0 if the line
+// is incomplete.
 func naiveLine(buf []byte, at int, limits Limits, tooLong string) (line string, next int, failure string) {
 	end := bytes.IndexAny(buf[at:], "\r\x00")
 	if end > limits.MaxInline || end < 0 || buf[at+end] == 0 {
@@ -80,8 +81,8 @@ func naiveLine(buf []byte, at int, limits Limits, tooLong string) (line string, 
 	return string(buf[at : at+end]), at + end + 2, ""
 }
 
-// naiveSplit cuts a line into words with one table of states: outside words, in a bare part, in each kind of quotes,
-// behind a backslash in them, and behind a closing quote.
+// naiveSplit splits a line into words with a state machine: between words, in a bare word, in each
+// kind of quotes, after a backslash, and after a closing quote.
 func naiveSplit(line string) (words []string, balanced bool) {
 	const (
 		outside = iota

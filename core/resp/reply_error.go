@@ -2,19 +2,19 @@ package resp
 
 import "strconv"
 
-// ReplyErrorKind says in which way a reply was not a reply.
+// ReplyErrorKind classifies an invalid reply.
 type ReplyErrorKind uint8
 
 const (
-	UnknownType     ReplyErrorKind = iota // a first byte that starts no reply
-	MalformedLine                         // no number, truth value, … where one is wanted, or a bare CR or LF
+	UnknownType     ReplyErrorKind = iota // an unknown type byte
+	MalformedLine                         // an invalid number or boolean, or a bare CR or LF
 	LineTooLong                           // beyond ReplyLimits.MaxLine
 	BulkTooLong                           // beyond ReplyLimits.MaxBulk
 	TooManyElements                       // beyond ReplyLimits.MaxElements
 	TooDeep                               // beyond ReplyLimits.MaxDepth
-	Unterminated                          // a string without CRLF behind it
+	Unterminated                          // a string not followed by CRLF
 
-	// ReplyErrorKinds is the number of kinds: counters are an array of that length, indexed by kind.
+	// ReplyErrorKinds is the number of kinds, for arrays of counters indexed by kind.
 	ReplyErrorKinds = int(Unterminated) + 1
 )
 
@@ -30,10 +30,10 @@ func (k ReplyErrorKind) String() string {
 	return "unknown reply error " + strconv.Itoa(int(k))
 }
 
-// ReplyError is a reply that can't be understood; the connection is of no use any more.
+// ReplyError reports an invalid reply. The connection is unusable afterwards.
 type ReplyError struct {
 	Kind   ReplyErrorKind
-	Offset int // of the line that is wrong, from the start of the reply
+	Offset int // of the invalid line, from the start of the reply
 }
 
 func (e *ReplyError) Error() string {

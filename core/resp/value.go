@@ -12,7 +12,7 @@ const (
 	KindArray                 // *
 	KindMap                   // %
 	KindSet                   // ~
-	KindPush                  // ">": answers no request
+	KindPush                  // ">": not a reply to a request
 	KindDouble                // ,
 	KindBool                  // #
 	KindVerbatim              // =
@@ -32,18 +32,20 @@ func (k Kind) String() string {
 	return "unknown kind of reply"
 }
 
-// Value is a reply as a client reads it. Str aliases the bytes that it was read from.
+// Value is a parsed reply. Str aliases the input.
 type Value struct {
 	Kind Kind
-	// Str is the text of a simple string, an error (without '-' or CRLF), a bulk or verbatim string, a double, a big number.
+	// Str is the text of a simple string, an error (without '-' or CRLF), a bulk or verbatim
+	// string, a double, a big number.
 	Str    []byte
 	Format string // of a verbatim string: three letters
 	Int    int64  // of an integer; of a boolean 1 or 0
 	//float: what a client reads; no decision of a node rests on it
 	Double float64 // of a double
-	// Array has the elements of an array, a set or a push, and the keys and values of a map in turns.
+	// Array holds the elements of an array, set or push, or the alternating keys and values of a
+	// map.
 	Array []Value
-	// Attributes are remarks on this value: keys and values in turns.
+	// Attributes holds the value's RESP3 attributes as alternating keys and values.
 	Attributes []Value
 }
 

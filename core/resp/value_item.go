@@ -6,10 +6,10 @@ import (
 	"strconv"
 )
 
-// item is what one line of a reply announces.
+// item is one parsed line of a reply.
 type item struct {
-	line      int   // bytes, with its CRLF
-	value     Value // as far as the line tells
+	line      int   // the line's length, including CRLF
+	value     Value // the part of the value that the line contains
 	hasString bool  // a string of length bytes and a CRLF follow
 	length    int64
 	children  int  // values that follow and belong to this one
@@ -25,7 +25,7 @@ func startsReply(b byte) bool {
 	return false
 }
 
-// parse reads a line, given without its CRLF. If it is none, kind says why.
+// parse parses a line without its CRLF. If the line is invalid, kind gives the reason.
 func (it *item) parse(line []byte) (kind ReplyErrorKind, ok bool) {
 	*it = item{line: len(line) + lineEnd}
 	text := line[1:]
@@ -60,7 +60,8 @@ func (it *item) parse(line []byte) (kind ReplyErrorKind, ok bool) {
 	return MalformedLine, ok
 }
 
-// parseString reads the length of a string that is at least so long. A bulk string of length -1 is RESP2's null.
+// parseString parses a string's length, which must be at least shortest. A bulk string of length -1
+// is RESP2's null.
 func (it *item) parseString(kind Kind, text []byte, shortest int64) (ReplyErrorKind, bool) {
 	length, ok := ParseInteger(text)
 	switch {
@@ -74,7 +75,8 @@ func (it *item) parseString(kind Kind, text []byte, shortest int64) (ReplyErrorK
 	return 0, true
 }
 
-// parseAggregate reads a number of elements, each of which is so many values. An array of -1 is RESP2's null array.
+// parseAggregate parses an element count. Each element has width values. An array of length -1 is
+// RESP2's null array.
 func (it *item) parseAggregate(kind Kind, text []byte, width int) (ReplyErrorKind, bool) {
 	n, ok := ParseInteger(text)
 	switch {
@@ -83,7 +85,7 @@ func (it *item) parseAggregate(kind Kind, text []byte, width int) (ReplyErrorKin
 		return 0, true
 	case !ok || n < 0:
 		return MalformedLine, false
-	case n > (math.MaxInt32-1)/2: // no limit is above it, and twice as many and one still fit into an int
+	case n > (math.MaxInt32-1)/2: // above any limit; also keeps 2n+1 within an int32
 		return TooManyElements, false
 	}
 	it.value.Kind, it.children = kind, int(n)*width
@@ -115,7 +117,8 @@ func parseScalar(kind byte, text []byte) (v Value, ok bool) {
 	return Value{}, false
 }
 
-// parseDouble reads a decimal number or one of "inf", "-inf", "nan"; not what else ParseFloat would take.
+// parseDouble reads a decimal number or one of "inf", "-inf", "nan"; not what else ParseFloat would
+// take.
 //
 // float: what a client reads; no decision of a node rests on it
 func parseDouble(text []byte) (float64, bool) {
@@ -134,7 +137,7 @@ func parseDouble(text []byte) (float64, bool) {
 	return number, err == nil
 }
 
-// isBigNumber reports whether text is digits, behind a sign or not.
+// isBigNumber reports whether text is an optional sign followed by digits.
 func isBigNumber(text []byte) bool {
 	if len(text) > 0 && (text[0] == '+' || text[0] == '-') {
 		text = text[1:]
@@ -147,17 +150,17 @@ func isBigNumber(text []byte) bool {
 	return len(text) > 0
 }
 
-// builder makes the values of a reply that is whole and was checked.
+// builder builds the Values of a complete, validated reply.
 type builder struct {
 	data []byte
 	at   int
-	// elements is memory for as many values as the reply has beside itself.
+	// elements has room for all the reply's nested values.
 	elements []Value
 }
 
 // value builds the value at b.at. Its recursion is as deep as the reply, which the limits bound.
 func (b *builder) value() (v Value) {
-	if size := quickValue(b.data[b.at:], &v); size > 0 {
+	if size := parseValueFast(b.data[b.at:], &v); size > 0 {
 		b.at += size
 		return v
 	}
@@ -170,7 +173,7 @@ func (b *builder) value() (v Value) {
 	return b.whole(&it)
 }
 
-// whole builds the value of an item from it and from what is behind its line, at b.at.
+// whole builds an item's value from its line and from the data at b.at.
 func (b *builder) whole(it *item) Value {
 	v := it.value
 	switch {

@@ -6,10 +6,11 @@ import (
 	"math"
 )
 
-// ReplyLimits bounds a reply. A field that is 0 stands for its default.
+// ReplyLimits bounds a reply. A zero field selects the default.
 type ReplyLimits struct {
-	MaxBulk     int // bytes of one string; default 512 MiB
-	MaxLine     int // bytes of a line without its CRLF: a simple string, an error, a number; default 64 KiB
+	MaxBulk int // bytes of one string; default 512 MiB
+	// bytes of a line without its CRLF: a simple string, an error, a number; default 64 KiB
+	MaxLine     int
 	MaxElements int // values in one reply, on all levels together; default 1024·1024
 	MaxDepth    int // levels of arrays, maps, …; default 32
 }
@@ -33,15 +34,17 @@ func (l ReplyLimits) withDefaults() ReplyLimits {
 	if l.MaxDepth == 0 {
 		l.MaxDepth = defaultMaxDepth
 	}
-	l.MaxBulk = min(l.MaxBulk, math.MaxInt-lineEnd) // so that no sum overflows where int has 32 bits
+	// so that no sum overflows where int has 32 bits
+	l.MaxBulk = min(l.MaxBulk, math.MaxInt-lineEnd)
 	return l
 }
 
-// ValueParser reads the replies of one connection, RESP2 and RESP3. The zero value is ready.
+// ValueParser parses the RESP2 and RESP3 replies of one connection. The zero value is ready to use.
 //
-// It goes over a reply twice. The first pass only finds its end: it counts, allocates nothing, and goes on where the last
-// call stopped. The second builds the values once all bytes are there, so nothing is allocated on the word of a count. A reply
-// of a single value is known after the first, and if it is short and plain at once.
+// It makes two passes. The first only finds the reply's end: it allocates nothing and resumes where
+// the previous call stopped. The second builds the values once all bytes have arrived, so a claimed
+// count alone never causes an allocation. A reply that is a single value needs only the first pass,
+// and a short, ordinary one takes the fast path.
 type ValueParser struct {
 	Limits ReplyLimits
 
@@ -50,34 +53,33 @@ type ValueParser struct {
 	// scanned is where the search for a line's end goes on. Invariant: at <= scanned.
 	scanned  int
 	elements int // values announced so far, the reply itself not counted
-	// open has, for each aggregate that has begun and not ended, the number of values that it lacks.
-	// Invariant: none is 0.
+	// open holds the number of missing values, never 0, of each unfinished aggregate.
 	open []int
-	// elementMemory is that of the elements of replies.
+	// elementMemory is reused for the elements of successive replies.
 	elementMemory []Value
 }
 
-// ReadValue reads the reply at the start of buf, as ValueParser.Next does, without a memory of earlier calls.
+// ReadValue is a stateless version of ValueParser.Next.
 func ReadValue(buf []byte, limits ReplyLimits) (v Value, n int, err error) {
 	p := ValueParser{Limits: limits}
 	return p.Next(buf)
 }
 
-// Next reads the reply at the start of buf. It has three outcomes:
+// Next parses the reply at the start of buf. There are three outcomes:
 //
-//   - n > 0: the reply took buf[:n], which it aliases. Its elements are valid until the next call.
-//   - n == 0, no error: the reply is incomplete. Call again with the same bytes and more behind them; they may have moved to
-//     another array.
-//   - a *ReplyError: close the connection. Every further call returns it again.
+//   - n > 0: the reply is buf[:n], which v aliases. Its elements are valid until the next call.
+//   - n == 0 and no error: the reply is incomplete. Call again with the same bytes followed by
+//     more. They may have moved to another array.
+//   - a *ReplyError: close the connection. All further calls return the same error.
 func (p *ValueParser) Next(buf []byte) (v Value, n int, err error) {
 	if p.failed != nil {
 		return Value{}, 0, p.failed
 	}
 	if len(buf) < p.scanned {
-		panic(fmt.Sprintf("resp: %d bytes, of which %d were seen before", len(buf), p.scanned))
+		panic(fmt.Sprintf("resp: %d bytes, but an earlier call had already scanned %d", len(buf), p.scanned))
 	}
 	if p.scanned == 0 && p.Limits.allowShort() {
-		if n = quickValue(buf, &v); n > 0 {
+		if n = parseValueFast(buf, &v); n > 0 {
 			return v, n, nil
 		}
 	}
@@ -106,8 +108,8 @@ func (p *ValueParser) Next(buf []byte) (v Value, n int, err error) {
 	return v, n, nil
 }
 
-// findEnd moves p.at to the end of the reply, as far as the bytes go. It returns the last item, and where that starts, or -1 if
-// the reply is not complete.
+// findEnd advances p.at towards the end of the reply. It stores the last item in it and returns
+// that item's offset, or -1 if the reply is incomplete.
 func (p *ValueParser) findEnd(buf []byte, limits ReplyLimits, it *item) (start int, failure *ReplyError) {
 	for {
 		size, failure := p.item(buf, limits, it)
@@ -128,10 +130,10 @@ func (p *ValueParser) findEnd(buf []byte, limits ReplyLimits, it *item) (start i
 	}
 }
 
-// keptElements is for how many elements memory is kept from one reply to the next.
+// keptElements limits the element memory kept between replies.
 const keptElements = 1024
 
-// memoryFor returns memory for so many elements.
+// memoryFor returns room for the given number of elements.
 func (p *ValueParser) memoryFor(elements int) []Value {
 	if elements > keptElements {
 		return make([]Value, elements)
@@ -155,7 +157,8 @@ func (p *ValueParser) enter(children int, limits ReplyLimits) *ReplyError {
 	return nil
 }
 
-// leave ends a value, and the aggregates of which it was the last one. It reports whether that was the whole reply.
+// leave finishes a value and every aggregate that it completes. It reports whether the whole reply
+// is complete.
 func (p *ValueParser) leave() (whole bool) {
 	for last := len(p.open) - 1; last >= 0; last-- {
 		p.open[last]--
@@ -167,11 +170,11 @@ func (p *ValueParser) leave() (whole bool) {
 	return true
 }
 
-// item reads the line at p.at and checks the string behind it, if it announces one. Size is the bytes of both; it is 0 if there
-// is a failure, or if that much has not arrived.
+// item parses the line at p.at and checks the string that follows it, if any. size covers both. It
+// is 0 on failure or if the input is incomplete.
 func (p *ValueParser) item(buf []byte, limits ReplyLimits, it *item) (size int, failure *ReplyError) {
 	if p.scanned == p.at && p.Limits.allowShort() {
-		if size = quickValue(buf[p.at:], &it.value); size > 0 {
+		if size = parseValueFast(buf[p.at:], &it.value); size > 0 {
 			it.line, it.children, it.hasString, it.attribute = size, 0, false, false
 			return size, nil
 		}

@@ -68,7 +68,8 @@ func anyReply(levels int) *rapid.Generator[reply] {
 	})
 }
 
-// drawAggregate draws an array, a set, a push, a map, a null array or a value with attributes (in RESP3).
+// drawAggregate draws an array, a set, a push, a map, a null array or a value with attributes (in
+// RESP3).
 func drawAggregate(t *rapid.T, kind, levels int) reply {
 	n := rapid.IntRange(0, 3).Draw(t, "elements")
 	width := 1
@@ -113,7 +114,7 @@ func drawAggregate(t *rapid.T, kind, levels int) reply {
 	}
 }
 
-// normal makes a value comparable: an empty string is the same with and without an array behind it.
+// normal makes a value comparable by treating nil and empty strings alike.
 func normal(v Value) Value {
 	if len(v.Str) == 0 {
 		v.Str = nil
@@ -128,7 +129,7 @@ func normal(v Value) Value {
 	return v
 }
 
-// Everything that can be written is read back as what was meant, in any splitting, and nothing of it twice.
+// Every reply that Writer can write is parsed back exactly once, however the input is split.
 func TestRepliesAreReadBack(t *testing.T) {
 	checkOften(t, func(t *rapid.T) {
 		r := anyReply(3).Draw(t, "reply")
@@ -155,7 +156,7 @@ func TestRepliesAreReadBack(t *testing.T) {
 	})
 }
 
-func TestOddButGoodReplies(t *testing.T) {
+func TestUnusualValidReplies(t *testing.T) {
 	for text, want := range map[string]Value{
 		"$-1\r\n":         {},
 		"*-1\r\n":         {},
@@ -184,7 +185,7 @@ func TestOddButGoodReplies(t *testing.T) {
 	}
 }
 
-func TestRepliesThatAreNone(t *testing.T) {
+func TestMalformedReplies(t *testing.T) {
 	limits := ReplyLimits{MaxBulk: 10, MaxLine: 30, MaxElements: 6, MaxDepth: 3}
 	for text, want := range map[string]ReplyError{
 		"x":                           {UnknownType, 0},
@@ -256,7 +257,7 @@ func TestRepliesThatAreNone(t *testing.T) {
 	}
 }
 
-// Each limit is what still passes, in one reply after the other.
+// Each limit is inclusive and applies to each reply separately.
 func TestRepliesAtTheirLimits(t *testing.T) {
 	p := ValueParser{Limits: ReplyLimits{MaxBulk: 10, MaxLine: 30, MaxElements: 6, MaxDepth: 3}}
 	for _, text := range []string{
@@ -277,7 +278,7 @@ func TestRepliesAtTheirLimits(t *testing.T) {
 	}
 }
 
-// A reply of many small values that arrives in many pieces is looked through once, and built once.
+// A reply of many small values that arrives in many pieces is scanned once and built once.
 func TestALongReplyInPiecesIsNotReadAgain(t *testing.T) {
 	const n = 5000
 	w := Writer{}
@@ -302,7 +303,7 @@ func TestALongReplyInPiecesIsNotReadAgain(t *testing.T) {
 	}
 }
 
-// Whatever comes, a reply that is read is within its limits, and chunks make no difference.
+// For any input, an accepted reply is within the limits, and splitting the input changes nothing.
 func FuzzReadValue(f *testing.F) {
 	for _, seed := range []string{
 		"+OK\r\n", "-ERR x\r\n", ":1\r\n", "$3\r\nabc\r\n", "*2\r\n:1\r\n*1\r\n_\r\n", "%1\r\n+a\r\n#t\r\n", "~1\r\n,1.5\r\n", ">0\r\n",

@@ -5,8 +5,8 @@ import (
 	"strconv"
 )
 
-// Writer appends replies to Buf in the protocol version of the connection. Where RESP2 lacks a type, its reply is the one
-// that Redis gives instead, so a command says what it means once.
+// Writer appends replies to Buf in the connection's protocol version. Where RESP2 lacks a type, it
+// substitutes the same one as Redis, so commands need not check the version.
 //
 //	             RESP3          RESP2
 //	Null         _              $-1
@@ -30,18 +30,18 @@ func (w *Writer) Simple(status string) {
 	w.endLine()
 }
 
-// OK appends the status that says that there is nothing to tell.
+// OK appends the status "+OK".
 func (w *Writer) OK() { w.Buf = append(w.Buf, "+OK\r\n"...) }
 
-// Error appends an error line, given without the leading '-'; it starts with a code ("ERR …") that the caller puts
-// there. As in Redis, line ends around it are cut off and a CR or LF within it becomes a space.
+// Error appends an error. text starts with a code such as "ERR" and has no leading '-'. As in
+// Redis, leading and trailing line breaks are trimmed, and any other CR or LF becomes a space.
 func (w *Writer) Error(text string) {
 	w.Buf = append(w.Buf, '-')
 	w.Buf = appendOneLine(w.Buf, trimLineEnds(text))
 	w.endLine()
 }
 
-// Err appends the text of err as Error does. An error that can append its text is not asked for a string.
+// Err appends err like Error. It uses err's AppendText method, if any, to avoid an allocation.
 func (w *Writer) Err(err error) {
 	appender, ok := err.(interface{ AppendText(dst []byte) []byte })
 	if !ok {
@@ -51,14 +51,14 @@ func (w *Writer) Err(err error) {
 	w.Buf = append(w.Buf, '-')
 	start := len(w.Buf)
 	w.Buf = appender.AppendText(w.Buf)
-	spaceOut(w.Buf[start:])
+	replaceLineBreaks(w.Buf[start:])
 	w.endLine()
 }
 
 // Int appends an integer.
 func (w *Writer) Int(value int64) { w.number(':', value) }
 
-// Bulk appends a string of any bytes.
+// Bulk appends a bulk string.
 func (w *Writer) Bulk(value []byte) {
 	var buf []byte
 	if length := uint(len(value)); length-10 < 90 { // as appendNumber, without the call
@@ -70,14 +70,14 @@ func (w *Writer) Bulk(value []byte) {
 	w.Buf = append(buf, '\r', '\n')
 }
 
-// BulkString is Bulk of a string.
+// BulkString is like Bulk, for a string.
 func (w *Writer) BulkString(value string) {
 	buf := appendNumber(w.Buf, '$', int64(len(value)))
 	buf = append(buf, value...)
 	w.Buf = append(buf, '\r', '\n')
 }
 
-// Null appends the reply that says that there is no such value.
+// Null appends a null.
 func (w *Writer) Null() {
 	if w.resp3() {
 		w.Buf = append(w.Buf, "_\r\n"...)
@@ -86,7 +86,7 @@ func (w *Writer) Null() {
 	w.Buf = append(w.Buf, "$-1\r\n"...)
 }
 
-// NullArray appends the reply that says that there is no such array.
+// NullArray appends a null array.
 func (w *Writer) NullArray() {
 	if w.resp3() {
 		w.Buf = append(w.Buf, "_\r\n"...)
@@ -95,10 +95,11 @@ func (w *Writer) NullArray() {
 	w.Buf = append(w.Buf, "*-1\r\n"...)
 }
 
-// Array starts an array: the next n replies are its elements. It panics if n is negative, as the other starts do.
+// Array starts an array of the next n replies. Like the other aggregate methods, it panics if n is
+// negative.
 func (w *Writer) Array(n int) { w.aggregate('*', n, 1) }
 
-// Map starts a map: the next 2n replies are its keys and values, in turns.
+// Map starts a map. The next 2n replies are its alternating keys and values.
 func (w *Writer) Map(n int) {
 	if w.resp3() {
 		w.aggregate('%', n, 1)
@@ -116,7 +117,7 @@ func (w *Writer) Set(n int) {
 	w.aggregate('*', n, 1)
 }
 
-// Push starts a message that answers no request: the next n replies are its elements.
+// Push starts an out-of-band message of the next n replies.
 func (w *Writer) Push(n int) {
 	if w.resp3() {
 		w.aggregate('>', n, 1)
@@ -125,7 +126,8 @@ func (w *Writer) Push(n int) {
 	w.aggregate('*', n, 1)
 }
 
-// Attribute starts n pairs of remarks on the reply that follows them. It panics in RESP2, which has no place for them.
+// Attribute starts n key-value pairs that annotate the following reply. It panics in RESP2, which
+// has no attributes.
 func (w *Writer) Attribute(n int) {
 	if !w.resp3() {
 		panic(fmt.Sprintf("resp: attribute in protocol version %d", w.Protocol))
@@ -133,7 +135,7 @@ func (w *Writer) Attribute(n int) {
 	w.aggregate('|', n, 1)
 }
 
-// Double appends a floating-point number; AppendDouble tells how it looks.
+// Double appends a floating-point number, formatted by AppendDouble.
 //
 // float: formatted for the client only
 func (w *Writer) Double(value float64) {
@@ -148,7 +150,7 @@ func (w *Writer) Double(value float64) {
 	w.Bulk(text)
 }
 
-// Bool appends a truth value.
+// Bool appends a boolean.
 func (w *Writer) Bool(value bool) {
 	switch {
 	case w.resp3() && value:
@@ -162,7 +164,8 @@ func (w *Writer) Bool(value bool) {
 	}
 }
 
-// Verbatim appends a text for people. The format has three letters: "txt", or "mkd" for Markdown. It panics if it has not.
+// Verbatim appends a verbatim string. format is "txt", or "mkd" for Markdown. Verbatim panics
+// unless it has three bytes.
 func (w *Writer) Verbatim(format, text string) {
 	if len(format) != verbatimFormat {
 		panic(fmt.Sprintf("resp: verbatim format %q", format))
@@ -192,7 +195,7 @@ func (w *Writer) BigNumber(text string) {
 	w.endLine()
 }
 
-// Raw appends bytes that are whole replies, or elements of one, already.
+// Raw appends already encoded replies or elements.
 func (w *Writer) Raw(reply []byte) { w.Buf = append(w.Buf, reply...) }
 
 func (w *Writer) resp3() bool { return w.Protocol == 3 }
@@ -244,12 +247,12 @@ func appendLongNumber(dst []byte, kind byte, value int64) []byte {
 func appendOneLine(dst []byte, text string) []byte {
 	start := len(dst)
 	dst = append(dst, text...)
-	spaceOut(dst[start:])
+	replaceLineBreaks(dst[start:])
 	return dst
 }
 
-// spaceOut makes every CR and LF a space.
-func spaceOut(text []byte) {
+// replaceLineBreaks makes every CR and LF a space.
+func replaceLineBreaks(text []byte) {
 	for i, b := range text {
 		if b == '\r' || b == '\n' {
 			text[i] = ' '

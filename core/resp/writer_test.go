@@ -54,7 +54,7 @@ type appendable string
 func (appendable) Error() string                  { panic("asked for a string") }
 func (a appendable) AppendText(dst []byte) []byte { return append(dst, a...) }
 
-func TestWriterRefusesWhatNoReplyIs(t *testing.T) {
+func TestWriterPanicsOnInvalidReplies(t *testing.T) {
 	for name, write := range map[string]func(w *Writer){
 		"negative array":          func(w *Writer) { w.Array(-1) },
 		"negative map":            func(w *Writer) { w.Map(-1) },
