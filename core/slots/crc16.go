@@ -9,9 +9,10 @@ import (
 
 // tables[k][b] is the checksum of the byte b followed by k zero bytes.
 //
-// A CRC with initial value 0 is linear over XOR: the checksum of eight bytes is the XOR of the checksums of each byte
-// alone, every other byte being zero. Leading zeros do not count and trailing ones select the table, so the eight
-// look-ups do not wait for each other. They go by one pointer, not by eight addresses.
+// A CRC with initial value 0 is linear over XOR: the checksum of eight bytes is the XOR of the
+// checksums of each byte with the others zeroed. Leading zeros have no effect and trailing zeros
+// select the table, so the eight lookups are independent. tables is a pointer so that they share
+// one base register.
 var tables = buildTables()
 
 func buildTables() *[8][256]uint16 {
@@ -26,9 +27,10 @@ func buildTables() *[8][256]uint16 {
 	return t
 }
 
-// CRC16 returns the CRC-16/XMODEM checksum of data; of "123456789" it is 0x31C3.
+// CRC16 returns the CRC-16/XMODEM checksum of data. For "123456789" it is 0x31C3.
 func CRC16(data []byte) uint16 {
-	// The bytes that do not fill a word come first: in front of them zeros are free, behind the data they are not.
+	// Process the partial word first, because leading zeros do not change the checksum but trailing
+	// zeros do.
 	crc := uint16(0)
 	if head := len(data) & 7; head != 0 {
 		crc = fold(leadingWord(data, head))
@@ -45,38 +47,40 @@ const (
 	highBits  = 0x8080_8080_8080_8080
 )
 
-// Finder finds the slots of keys that come one after the other. Many begin like the one before, as those of "session:…" do, and then the checksum of
-// the beginning is known. The zero Finder is ready.
+// Finder computes the slots of successive keys. Keys often share a prefix, such as "session:", so
+// it caches the checksum of the previous key's prefix. The zero Finder is ready to use.
 type Finder struct {
-	// beginning are the first bytes of the last key, as many as leave whole words, as the end of a little-endian number, and checksum is theirs.
-	beginning uint64
-	checksum  uint16
-	// found has the highest bit of some byte set if one of them is '{'.
+	// prefix holds the previous key's first 1 to 8 bytes, chosen so that whole words remain, in the
+	// high bytes of a little-endian word. checksum is their CRC.
+	prefix   uint64
+	checksum uint16
+	// found has the top bit of some byte set if prefix contains '{'.
 	found uint64
 }
 
-// Of returns the slot of a key. Nearly all keys are themselves what decides, so the checksum is computed of them while they are searched for a '{'.
+// Of returns the slot of a key. Few keys have a hash tag, so it computes the whole key's checksum
+// in the same pass that searches for '{'.
 func (f *Finder) Of(key []byte) Slot {
 	if len(key) == 0 {
 		return 0
 	}
 	size := (len(key)-1)&7 + 1
-	var beginning uint64
+	var prefix uint64
 	if len(key) < 8 {
-		beginning = bits.ReverseBytes64(leadingWord(key, size))
+		prefix = bits.ReverseBytes64(leadingWord(key, size))
 	} else {
-		beginning = binary.LittleEndian.Uint64(key)
-		if byte(beginning) == '{' { // as most tags begin
+		prefix = binary.LittleEndian.Uint64(key)
+		if byte(prefix) == '{' { // most hash tags start the key
 			return Slot(CRC16(HashTag(key)) & (Count - 1))
 		}
-		beginning <<= (64 - 8*uint(size)) & 63
+		prefix <<= (64 - 8*uint(size)) & 63
 	}
-	if beginning != f.beginning {
-		*f = Finder{beginning: beginning, checksum: fold(bits.ReverseBytes64(beginning)), found: zeroBytes(beginning ^ '{'*everyByte)}
+	if prefix != f.prefix {
+		*f = Finder{prefix: prefix, checksum: fold(bits.ReverseBytes64(prefix)), found: zeroBytes(prefix ^ '{'*everyByte)}
 	}
 	t, crc, found, last := tables, f.checksum, f.found, len(key)-8
 	for i := size; i <= last; i += 8 {
-		b := (*[8]byte)(key[i : i+8 : i+8]) // fold of bytes that are in memory
+		b := (*[8]byte)(key[i : i+8 : i+8]) // like fold, for bytes in memory
 		found |= zeroBytes(binary.LittleEndian.Uint64(b[:]) ^ '{'*everyByte)
 		crc = t[7][b[0]^byte(crc>>8)] ^ t[6][b[1]^byte(crc)] ^ t[5][b[2]] ^ t[4][b[3]] ^ t[3][b[4]] ^ t[2][b[5]] ^ t[1][b[6]] ^ t[0][b[7]]
 	}
@@ -86,7 +90,8 @@ func (f *Finder) Of(key []byte) Slot {
 	return Slot(crc & (Count - 1))
 }
 
-// zeroBytes returns a word in which the highest bit of some byte is set if a byte of word is 0, and of none if none is.
+// zeroBytes returns a word in which some byte has its top bit set if and only if word has a zero
+// byte.
 func zeroBytes(word uint64) uint64 { return (word - everyByte) &^ word }
 
 // leadingWord returns the first n bytes of data (0 < n < 8) as a big-endian number.
@@ -100,7 +105,7 @@ func leadingWord(data []byte, n int) uint64 {
 		return uint64(first)<<(8*uint(n-4)) | uint64(last)
 	case n == 1:
 		return uint64(data[0])
-	default: // two or three bytes: the middle one is the last of two
+	default: // two or three bytes; the two parts overlap if there are two
 		first, last := data[0], binary.BigEndian.Uint16(data[n-2:])
 		return uint64(first)<<(8*uint(n-1)) | uint64(last)
 	}

@@ -23,7 +23,8 @@ func TestCRC16Vectors(t *testing.T) {
 	}
 }
 
-// Every length up to several words, with each single bit set: this pins each table and each way of reading the head.
+// Every length up to several words, with each single bit set: this pins each table and each way of
+// reading the head.
 func TestCRC16OfEverySingleBitAgreesWithSigurn(t *testing.T) {
 	for length := range 40 {
 		data := make([]byte, length)

@@ -1,17 +1,20 @@
-// Package slots maps keys to the 16384 hash slots of a Redis cluster, and keeps sets of them.
+// Package slots maps keys to the 16384 hash slots of a Redis cluster, and provides sets of slots.
+// It is an implementation package: its exported names keep working, but new programs should not use
+// them.
 //
-// A key's slot is CRC16(hash tag of the key) mod 16384. The hash tag is what stands between the first '{' and the
-// first '}' behind it; a key without such a pair, or with nothing between, is hashed whole:
+// A key's slot is CRC16(hash tag) mod 16384. The hash tag is the text between the first '{' and the
+// first '}' after it. If there is no such pair, or it is empty, the whole key is hashed:
 //
-//	user:1000            ──────────────────► "user:1000"
-//	{user:1000}.name     ──► user:1000 ────► "user:1000"     the same slot: usable in one multi-key command
-//	a{}b                 ──► empty ────────► "a{}b"
-//	{{x}}                ──► {x ───────────► "{x"            only the first '{' counts, and the first '}' behind it
+//	key                 hashed
+//	user:1000           user:1000
+//	{user:1000}.name    user:1000    the same slot, so usable in one multi-key command
+//	a{}b                a{}b
+//	{{x}}               {x
 //
-// The checksum is CRC-16/XMODEM (polynomial 0x1021, initial value 0, nothing reflected, no final XOR). Its tables are
-// built by github.com/sigurn/crc16; the loop here takes eight bytes a step ("slicing by 8": Kounavis and Berry, "A
-// Systematic Approach to Building High Performance, Software-based, CRC Generators", 2005), since a slot is computed
-// for every key of every command.
+// The checksum is CRC-16/XMODEM (polynomial 0x1021, initial value 0, no reflection, no final XOR).
+// github.com/sigurn/crc16 builds the tables. The loop here processes eight bytes at a time, because
+// every key of every command needs a slot ("slicing by 8": Kounavis and Berry, "A Systematic
+// Approach to Building High Performance, Software-based, CRC Generators", 2005).
 //
-// Source: the Redis cluster specification, sections "Key distribution model" and "Hash tags".
+// Source: the Redis Cluster specification, "Key distribution model" and "Hash tags".
 package slots

@@ -12,7 +12,7 @@ type Range struct {
 	Last  Slot // Invariant: First <= Last < Count.
 }
 
-// Valid reports whether r keeps its invariant.
+// Valid reports whether First <= Last < Count.
 func (r Range) Valid() bool { return r.First <= r.Last && r.Last.Valid() }
 
 // Len returns the number of slots in r.
@@ -31,7 +31,7 @@ func (r Range) Append(dst []byte) []byte {
 // String returns "5-10", or "7" for a single slot.
 func (r Range) String() string { return string(r.Append(nil)) }
 
-// ParseError tells why a text is no slot, no range or no set.
+// ParseError describes an invalid slot, range or set.
 type ParseError struct {
 	Text   string // the word that was not understood
 	Reason string
@@ -39,12 +39,12 @@ type ParseError struct {
 
 func (e *ParseError) Error() string { return fmt.Sprintf("slots: %q %s", e.Text, e.Reason) }
 
-// Parse reads the decimal number of a slot. Signs, spaces and leading zeros are errors, as is a number from Count on.
-// The error is a *ParseError.
+// Parse parses a decimal slot number. It rejects signs, spaces, leading zeros and numbers of Count
+// or more. The error is a *ParseError.
 func Parse(text string) (Slot, error) {
 	switch {
 	case text == "":
-		return 0, &ParseError{Text: text, Reason: "is empty where a slot is wanted"}
+		return 0, &ParseError{Text: text, Reason: "is empty, want a slot number"}
 	case len(text) > 1 && text[0] == '0':
 		return 0, &ParseError{Text: text, Reason: "has a leading zero"}
 	}
@@ -53,7 +53,7 @@ func Parse(text string) (Slot, error) {
 		if digit < '0' || digit > '9' {
 			return 0, &ParseError{Text: text, Reason: "is not a decimal slot number"}
 		}
-		// Held at Count, a long text can't overflow; what follows is still looked at.
+		// Clamp to avoid overflow, but keep checking the remaining digits.
 		number = min(number*10+int(digit-'0'), Count)
 	}
 	if number == Count {
@@ -62,7 +62,8 @@ func Parse(text string) (Slot, error) {
 	return Slot(number), nil
 }
 
-// ParseRange reads what String writes, and "7-7" for "7". The error is a *ParseError.
+// ParseRange parses the output of Range.String, and also accepts "7-7" for "7". The error is a
+// *ParseError.
 func ParseRange(text string) (Range, error) {
 	firstText, lastText, dashed := strings.Cut(text, "-")
 	first, err := Parse(firstText)

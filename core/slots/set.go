@@ -6,16 +6,16 @@ import (
 	"strings"
 )
 
-// Set is a set of slots: a bitmap of 2 KiB. The zero value is the empty set. It is a value: assignment copies it and
-// == compares the contents. Methods that visit one slot take a pointer, so that a loop over slots does not copy the
-// bitmap each time; those that read every word anyway take the value.
+// Set is a set of slots, stored as a 2 KiB bitmap. The zero value is the empty set. Assignment
+// copies a Set, and == compares contents. Methods that access one slot have pointer receivers, so
+// that a loop does not copy the bitmap. Those that read every word have value receivers.
 type Set struct {
 	// words[s/64] has bit s%64 set if the slot s is in the set.
 	words [Count / wordBits]uint64
 	summary
 }
 
-// summary is the part of a set that is enough to see whether it is empty: who asks that neither reads nor copies the rest.
+// summary lets Empty answer without reading or copying the whole bitmap.
 type summary struct {
 	// used[i/64] has bit i%64 set if the word i is not 0.
 	used [Count / wordBits / wordBits]uint64
@@ -23,19 +23,19 @@ type summary struct {
 
 const wordBits = 64
 
-// Add puts slot into the set. It panics if slot is not Valid, as all methods do that change the set.
+// Add adds slot to the set. Like all methods that modify the set, it panics on an invalid slot.
 func (s *Set) Add(slot Slot) {
-	i, bit := place(slot)
+	i, bit := position(slot)
 	s.put(i, s.words[i]|bit)
 }
 
 // Remove takes slot out of the set.
 func (s *Set) Remove(slot Slot) {
-	i, bit := place(slot)
+	i, bit := position(slot)
 	s.put(i, s.words[i]&^bit)
 }
 
-// put changes a word.
+// put sets a word and updates the summary.
 func (s *Set) put(i int, word uint64) {
 	s.words[i] = word
 	if bit := uint64(1) << (i % wordBits); word != 0 {
@@ -45,8 +45,8 @@ func (s *Set) put(i int, word uint64) {
 	}
 }
 
-// place returns which word holds slot, and slot's bit in it.
-func place(slot Slot) (word int, bit uint64) {
+// position returns the index of slot's word, and its bit in that word.
+func position(slot Slot) (word int, bit uint64) {
 	if !slot.Valid() {
 		panic(fmt.Sprintf("slots: slot %d is not within 0-%d", slot, Count-1))
 	}
@@ -63,7 +63,8 @@ func (s *Set) RemoveRange(r Range) {
 	s.eachWord(r, func(word, mask uint64) uint64 { return word &^ mask })
 }
 
-// eachWord replaces each word that r touches by what change makes of it and of the mask of r's bits in it.
+// eachWord replaces each word that r overlaps with change(word, mask), where mask has r's bits in
+// that word.
 func (s *Set) eachWord(r Range, change func(word, mask uint64) uint64) {
 	if !r.Valid() {
 		panic(fmt.Sprintf("slots: range %d-%d is not within 0-%d", r.First, r.Last, Count-1))
@@ -86,7 +87,8 @@ func (s *Set) Contains(slot Slot) bool {
 	return slot.Valid() && s.words[slot/wordBits]>>(slot%wordBits)&1 != 0
 }
 
-// Next returns the lowest slot of the set that is not below from, and false if there is none. All slots in order:
+// Next returns the lowest slot in the set that is at least from, or false if there is none. To
+// visit all slots in order:
 //
 //	for slot, ok := set.Next(0); ok; slot, ok = set.Next(slot + 1) { … }
 func (s *Set) Next(from Slot) (Slot, bool) {
@@ -98,7 +100,7 @@ func (s *Set) nextAbsent(from Slot) (Slot, bool) {
 	return s.scan(from, ^uint64(0))
 }
 
-// scan returns the lowest slot from from on whose bit, after an XOR with flip, is set.
+// scan returns the lowest slot at or after from whose bit is set after an XOR with flip.
 func (s *Set) scan(from Slot, flip uint64) (Slot, bool) {
 	if !from.Valid() {
 		return 0, false
@@ -141,7 +143,7 @@ func (s Set) Intersect(other Set) Set {
 	for i := range s.words {
 		s.words[i] &= other.words[i]
 	}
-	s.lookThrough()
+	s.updateSummary()
 	return s
 }
 
@@ -150,19 +152,19 @@ func (s Set) Subtract(other Set) Set {
 	for i := range s.words {
 		s.words[i] &^= other.words[i]
 	}
-	s.lookThrough()
+	s.updateSummary()
 	return s
 }
 
-// lookThrough works out which words are used, behind a change that has left some of them empty.
-func (s *Set) lookThrough() {
+// updateSummary recomputes the summary after a change that only cleared bits.
+func (s *Set) updateSummary() {
 	for i, before := range s.used {
 		if before == 0 {
 			continue
 		}
 		var used uint64
 		for bit, word := range (*[wordBits]uint64)(s.words[i*wordBits:]) {
-			used |= (word | -word) >> (wordBits - 1) << bit // without a branch: it is 1 unless the word is 0
+			used |= (word | -word) >> (wordBits - 1) << bit // branchless word != 0
 		}
 		s.used[i] = used
 	}
@@ -192,7 +194,8 @@ func (s Set) Ranges() []Range {
 	return ranges
 }
 
-// Append appends the set's ranges, separated by single spaces, as CLUSTER NODES shows them; nothing if it is empty.
+// Append appends the set's ranges, separated by single spaces, as CLUSTER NODES shows them; nothing
+// if it is empty.
 func (s Set) Append(dst []byte) []byte {
 	for i, r := range s.Ranges() {
 		if i > 0 {
@@ -206,8 +209,9 @@ func (s Set) Append(dst []byte) []byte {
 // String returns the set's ranges, as in "0-5 7".
 func (s Set) String() string { return string(s.Append(nil)) }
 
-// ParseSet reads ranges that are separated by single spaces, in any order; the empty text is the empty set. A slot that
-// is named twice is an error: where slots are written down by hand it is a slip. The error is a *ParseError.
+// ParseSet parses ranges separated by single spaces, in any order. The empty string is the empty
+// set. A slot that appears twice is an error, because that is probably a typo. The error is a
+// *ParseError.
 func ParseSet(text string) (Set, error) {
 	var set Set
 	if text == "" {

@@ -10,7 +10,7 @@ import (
 	"pgregory.net/rapid"
 )
 
-// naiveSet is the dumb twin of Set.
+// naiveSet is a simple reference implementation of Set.
 type naiveSet [Count]bool
 
 func (n *naiveSet) sorted() []Slot {
@@ -181,16 +181,16 @@ func TestSlotsBeyondTheLast(t *testing.T) {
 	}
 }
 
-func TestParseTellsWhatIsWrong(t *testing.T) {
+func TestParseErrors(t *testing.T) {
 	for text, want := range map[string]string{
 		"x":              `slots: "x" is not a decimal slot number`,
 		"+5":             `slots: "+5" is not a decimal slot number`,
-		"-5":             `slots: "" is empty where a slot is wanted`,
-		"5-":             `slots: "" is empty where a slot is wanted`,
+		"-5":             `slots: "" is empty, want a slot number`,
+		"5-":             `slots: "" is empty, want a slot number`,
 		"1-2-3":          `slots: "2-3" is not a decimal slot number`,
-		" 5":             `slots: "" is empty where a slot is wanted`,
-		"5 ":             `slots: "" is empty where a slot is wanted`,
-		"5  6":           `slots: "" is empty where a slot is wanted`,
+		" 5":             `slots: "" is empty, want a slot number`,
+		"5 ":             `slots: "" is empty, want a slot number`,
+		"5  6":           `slots: "" is empty, want a slot number`,
 		"5\t6":           `slots: "5\t6" is not a decimal slot number`,
 		"05":             `slots: "05" has a leading zero`,
 		"16384":          `slots: "16384" is beyond the last slot, 16383`,

@@ -11,7 +11,7 @@ type Slot uint16
 // Count is the number of hash slots of a cluster.
 const Count = 16384
 
-// A mask replaces the division of the specification.
+// A mask replaces the specification's modulo.
 const _ = -uint(Count & (Count - 1)) // fails to compile unless Count is a power of two
 
 // Of returns the slot of a key.
@@ -20,8 +20,9 @@ func Of(key []byte) Slot {
 	return f.Of(key)
 }
 
-// HashTag returns the part of key that decides its slot: what stands between the first '{' and the first '}' behind
-// it, or the whole key if there is no such pair or nothing between the two. The result aliases key.
+// HashTag returns the part of key that determines its slot: the text between the first '{' and the
+// first '}' after it, or the whole key if there is no such pair or it is empty. The result aliases
+// key.
 func HashTag(key []byte) []byte {
 	open := bytes.IndexByte(key, '{')
 	if open < 0 {
@@ -35,7 +36,7 @@ func HashTag(key []byte) []byte {
 	return key
 }
 
-// Valid reports whether s is a slot of a cluster, not a number beyond.
+// Valid reports whether s is less than Count.
 func (s Slot) Valid() bool { return s < Count }
 
 // String returns the slot's decimal number.

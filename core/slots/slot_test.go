@@ -8,8 +8,8 @@ import (
 	"pgregory.net/rapid"
 )
 
-// Slots as redis-server 7.0.15 answers them to CLUSTER KEYSLOT.
-func TestSlotsAreThoseOfRedis(t *testing.T) {
+// The expected slots are redis-server 7.0.15's replies to CLUSTER KEYSLOT.
+func TestSlotsMatchRedis(t *testing.T) {
 	for key, want := range map[string]Slot{
 		"":                      0,
 		"foo":                   12182,
@@ -54,7 +54,7 @@ func TestHashTagEdges(t *testing.T) {
 		"{one{two}":  "one{two",
 		"{\x00}":     "\x00",
 		"x{ }y":      " ",
-		"{}}":        "{}}", // the first '}' behind the '{' leaves nothing between
+		"{}}":        "{}}", // the first pair is empty
 	} {
 		if got := string(HashTag([]byte(key))); got != want {
 			t.Errorf("hash tag of %q = %q, want %q", key, got, want)
@@ -108,8 +108,8 @@ func FuzzOf(f *testing.F) {
 	})
 }
 
-// What a Finder remembers of the keys before changes nothing, whatever they have in common with a key.
-func TestSlotsOfKeysOneAfterTheOther(t *testing.T) {
+// A Finder's cached prefix never changes the result, whatever consecutive keys have in common.
+func TestFinderCacheDoesNotChangeResults(t *testing.T) {
 	piece := rapid.SampledFrom([]string{"", "a", "\x00", "{", "}", "session:", "12345678", "{tag}", "\x00\x00\x00\x00\x00\x00\x00\x00"})
 	rapid.Check(t, func(t *rapid.T) {
 		var finder Finder
