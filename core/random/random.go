@@ -1,11 +1,13 @@
-// Package random gives every part of Ember its own reproducible stream of pseudo-random numbers.
+// Package random provides reproducible, independent streams of pseudo-random numbers. It is part of
+// Ember's supported API.
 //
-// A stream is named. Its numbers depend on the seed and on the name only, so a part that draws more or less than
-// before does not move the numbers of any other part: "net/3→5", "disk/2" and "client/7" are independent. All
-// arithmetic is on integers, so a stream is the same on every architecture.
+// Each stream has a name, such as "net/3→5", "disk/2" or "client/7". Its numbers depend only on the
+// seed and the name, so a component that draws more or fewer numbers does not affect any other. All
+// arithmetic is on integers, so a stream is identical on every architecture.
 //
-// The generator is xoshiro256** (Blackman and Vigna, "Scrambled linear pseudorandom number generators", 2018),
-// its state filled by SplitMix64 as its authors recommend. It is not for cryptography.
+// The generator is xoshiro256** (Blackman and Vigna, "Scrambled linear pseudorandom number
+// generators", 2018), seeded with SplitMix64 as its authors recommend. It is not cryptographically
+// secure.
 package random
 
 import (
@@ -19,26 +21,26 @@ type Stream struct {
 	state [4]uint64
 }
 
-// New returns the stream of a bare seed. Streams of different seeds are unrelated.
+// New returns the stream for a seed. Streams with different seeds are unrelated.
 func New(seed uint64) *Stream {
 	s := &Stream{}
 	s.restart(seed)
 	return s
 }
 
-// restart makes the stream that of a bare seed.
+// restart reseeds the stream.
 func (s *Stream) restart(seed uint64) {
-	// SplitMix64 gives each number once in its period, so that at most one of these is zero.
+	// SplitMix64 yields each number once per period, so at most one of these is zero.
 	s.state[0] = splitMix(&seed)
 	s.state[1] = splitMix(&seed)
 	s.state[2] = splitMix(&seed)
 	s.state[3] = splitMix(&seed)
 }
 
-// Derive returns the stream that the seed gives to a name.
+// Derive returns the stream for a seed and a name.
 func Derive(seed uint64, name string) *Stream { return New(derive(seed, name)) }
 
-// derive returns the seed of a name.
+// derive combines a seed and a name into a new seed.
 func derive(seed uint64, name string) uint64 {
 	// FNV-1a of the name, folded into the seed through one SplitMix64 round so that
 	// neighbouring seeds and similar names do not give related states.
@@ -73,7 +75,8 @@ func (s *Stream) Uint64() uint64 {
 
 // Uint64N returns a uniform number in [0, n). It panics if n is 0.
 //
-// The method is Lemire's ("Fast random integer generation in an interval", 2019): exact, and it nearly never draws twice.
+// It uses Lemire's method ("Fast random integer generation in an interval", 2019), which is
+// unbiased and rarely needs a second draw.
 func (s *Stream) Uint64N(n uint64) uint64 {
 	if n == 0 {
 		panic("random: empty interval")
@@ -112,16 +115,17 @@ func (s *Stream) Duration(low, high time.Duration) time.Duration {
 	return time.Duration(s.Between(int64(low), int64(high)))
 }
 
-// Million is the whole in the unit of Chance: parts per million.
+// Million is the probability 1 in Chance's unit, parts per million.
 const Million = 1_000_000
 
-// Chance reports true with a probability of perMillion parts in a million. It draws
-// one number whatever the probability, so a rate can be changed without moving later draws.
+// Chance returns true with a probability of perMillion/Million. It draws one number whatever the
+// probability, so changing a rate does not shift later draws.
 func (s *Stream) Chance(perMillion int) bool {
 	return s.Uint64N(Million) < uint64(max(perMillion, 0))
 }
 
-// Exponential returns an exponentially distributed duration of the given mean, at most about 44 times the mean.
+// Exponential returns an exponentially distributed duration of the given mean, at most about 44
+// times the mean.
 func (s *Stream) Exponential(mean time.Duration) time.Duration {
 	// -ln(u) = ln2 · (64 - log2(x)) for a uniform x in [1, 2^64), with log2 in 16.16 fixed point.
 	minusLog2 := int64(64<<16) - log2(s.Uint64()|1)
@@ -139,7 +143,7 @@ var log2Steps = func() (steps [257]int64) {
 	return steps
 }()
 
-// log2 returns log2(x) in 16.16 fixed point, between steps by a straight line: at most 2/2^16 off.
+// log2 returns log2(x) in 16.16 fixed point, by linear interpolation. The error is at most 2/2^16.
 func log2(x uint64) int64 {
 	exponent := bits.Len64(x) - 1
 	mantissa := x << (63 - exponent) // its top bit is the 1 before the point
@@ -149,7 +153,8 @@ func log2(x uint64) int64 {
 	return int64(exponent)<<16 + low + (high-low)*rest>>16
 }
 
-// exactLog2 returns log2(x) in 16.16 fixed point, rounded down, by repeated squaring of the mantissa.
+// exactLog2 returns log2(x) in 16.16 fixed point, rounded down, by repeated squaring of the
+// mantissa.
 func exactLog2(x uint64) int64 {
 	exponent := bits.Len64(x) - 1
 	mantissa := x << (63 - exponent) // in [2^63, 2^64): a number in [1, 2) times 2^63

@@ -67,7 +67,7 @@ func TestChance(t *testing.T) {
 	}
 	for range 1_000 {
 		if s.Chance(0) || !s.Chance(Million) {
-			t.Fatal("never happened, or always did not")
+			t.Fatal("Chance is wrong for probability 0 or 1")
 		}
 	}
 }
@@ -150,7 +150,7 @@ func TestMomentsDependOnTheInstantOnly(t *testing.T) {
 				n.At(time.Duration(rapid.Int64Min(0).Draw(t, "other"))).Uint64()
 			}
 			now := time.Duration(at)
-			n.At(now - now%2 + (now+1)%2) // another instant, so that this one begins anew
+			n.At(now - now%2 + (now+1)%2) // visit another instant, so that this one restarts
 			m.At(now - now%2 + (now+1)%2)
 			for range 3 {
 				if a, b := m.At(now).Uint64(), n.At(now).Uint64(); a != b {
@@ -161,7 +161,7 @@ func TestMomentsDependOnTheInstantOnly(t *testing.T) {
 	})
 }
 
-// The first draws of neighbouring instants look like those of one stream: all values about as often, and no two alike.
+// The first draws of adjacent instants look like one stream: unbiased and all distinct.
 func TestMomentsAreUnrelated(t *testing.T) {
 	m := DeriveMoments(1, "net")
 	seen := map[uint64]bool{}
