@@ -1,35 +1,38 @@
-// Package wire is what all messages between nodes share: identifiers, the envelope around each message, and the cursor
-// that their decoders are written with.
+// Package wire defines what all messages between nodes share: identifiers, the envelope around each
+// message, and the Reader that their decoders use. It is an implementation package: its exported
+// names keep working, but new programs should not use them.
 //
-// An envelope is the same in a datagram and on a stream. Integers are big-endian.
+// The envelope is the same in a datagram and on a stream. Integers are big-endian.
 //
 //	offset
 //	   0  ┌──────────────────────────────────────────────┐
 //	      │ magic "EMBR"                               4 │
-//	   4  │ version, now 2                             1 │
-//	   5  │ kind: what the payload is                  1 │
-//	   6  │ kept, zero                                 2 │
+//	   4  │ version, currently 2                       1 │
+//	   5  │ kind of payload                            1 │
+//	   6  │ reserved, zero                             2 │
 //	   8  │ length of the payload                      4 │
-//	  12  │ cluster id                                16 │
-//	  28  │ sender's node id                          20 │
+//	  12  │ cluster ID                                16 │
+//	  28  │ sender's node ID                          20 │
 //	  48  │ sender's boot number                       8 │
-//	  56  │ generation, version and hash of the          │
+//	  56  │ stamp: generation, version and hash of the   │
 //	      │ sender's configuration                    24 │
-//	  80  │ kept for an authentication tag, zero      16 │
+//	  80  │ reserved for an authentication tag, zero  16 │
 //	  96  │ CRC-32C of all other bytes                 4 │
 //	 100  ├──────────────────────────────────────────────┤
 //	      │ payload                                      │
 //	      └──────────────────────────────────────────────┘
 //
-// The checksum covers the header and the payload, so the flip of any bit is caught: by the checksum, or before it by
-// the magic, the version or the length. It guards against accidents. Against an adversary the bus below seals the envelope as a
-// whole (transport/seal); the 16 kept bytes have room for a tag of one's own, and are zero until a version defines one, so an
-// envelope has exactly one encoding.
+// The checksum covers the header and the payload, so any flipped bit is detected, either by the
+// checksum or by the earlier checks of magic, version and length. That protects against accidents
+// only. To protect against attackers, transport/seal seals the whole envelope. The reserved bytes
+// must be zero until a version defines them, so that an envelope has exactly one encoding.
 //
-// The cluster id keeps two clusters apart that come to share addresses. The boot number is counted up by each start of
-// the sender, so that what an earlier life sent can be told from what the present one says. The stamp tells whoever has an older configuration where to get a newer one.
+// The cluster ID separates two clusters that come to share addresses. The boot number increases
+// each time the sender starts, which identifies messages from an earlier boot. The stamp shows a
+// receiver with an older configuration where to fetch a newer one.
 //
-// Decoders follow three rules, which Reader makes easy to keep: no read goes past the end, no number from the wire
-// decides an allocation before it is bounded, and each way to fail is an Error of a kind that can be counted. The variable-length
-// integer is the unsigned LEB128 of encoding/binary, in its shortest form only: equal values have equal bytes.
+// Decoders follow three rules, which [Reader] makes easy: never read past the end, bound every
+// number from the wire before allocating for it, and report every failure as an [Error] with a
+// countable kind. Variable-length integers are encoding/binary's unsigned LEB128. Only the shortest
+// form is valid, so equal values have equal bytes.
 package wire

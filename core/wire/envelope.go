@@ -7,40 +7,41 @@ import (
 	"strconv"
 )
 
-// Kind says what the payload of an envelope is.
+// Kind identifies the type of an envelope's payload.
 type Kind uint8
 
 const (
 	// KindGossip is a gossip message.
 	KindGossip Kind = 1
-	// KindPublish is a message of PUBLISH or SPUBLISH for the clients of other nodes.
+	// KindPublish carries a PUBLISH or SPUBLISH to the subscribers on other nodes.
 	KindPublish Kind = 2
-	// KindConsensus is a message of the group that decides on the configuration.
+	// KindConsensus is a raft message of the group that commits the configuration.
 	KindConsensus Kind = 3
-	// KindConfiguration brings a configuration to a node that lacks it.
+	// KindConfiguration requests or delivers a newer configuration.
 	KindConfiguration Kind = 4
-	// KindMeet is between nodes of different clusters, one of which is to join the other.
+	// KindMeet is a message between nodes of different clusters, one of which is joining the other.
 	KindMeet Kind = 5
-	// KindSlot is about the end of a slot's way between two shards.
+	// KindSlot is a request to another member, such as to finish a slot's migration, or its
+	// response.
 	KindSlot Kind = 6
-	// KindWhereabouts is about where nodes are found.
-	KindWhereabouts Kind = 7
-	// KindAddressed is a message of the consensus group behind the id of its receiver.
+	// KindDiscovery is a message about the addresses at which members can be reached.
+	KindDiscovery Kind = 7
+	// KindAddressed is a raft message preceded by the receiver's ID.
 	KindAddressed Kind = 8
-	// KindMigration brings slots with their keys to a new owner.
+	// KindMigration transfers slots and their keys to a new owner.
 	KindMigration Kind = 9
-	// KindReplication is between the members of a shard, which keep copies of its data.
+	// KindReplication is a message between a shard's primary and its replicas.
 	KindReplication Kind = 10
-	// KindLibrary is a library of functions for the node that gets slots.
+	// KindLibrary carries a function library to a migration's target.
 	KindLibrary Kind = 11
 )
 
 var kindNames = [...]string{
 	KindGossip: "gossip", KindPublish: "publish", KindConsensus: "consensus", KindConfiguration: "configuration", KindMeet: "meet", KindSlot: "slot",
-	KindWhereabouts: "whereabouts", KindAddressed: "consensus", KindMigration: "migration", KindReplication: "replication", KindLibrary: "library",
+	KindDiscovery: "whereabouts", KindAddressed: "consensus", KindMigration: "migration", KindReplication: "replication", KindLibrary: "library",
 }
 
-// String returns what messages of the kind are about.
+// String returns the kind's name.
 func (k Kind) String() string {
 	if k > 0 && int(k) < len(kindNames) {
 		return kindNames[k]
@@ -52,14 +53,14 @@ func (k Kind) String() string {
 const (
 	// Overhead is the size of an envelope without payload.
 	Overhead = 100
-	// MaxDatagram is the largest envelope that goes into a datagram: it fits into an Ethernet frame with room
-	// for the headers of tunnels, so that it is never split on its way.
+	// MaxDatagram is the largest envelope in a datagram. It fits in an Ethernet frame with room for
+	// tunnel headers, so it is never fragmented.
 	MaxDatagram = 1400
 	// MaxFrame is the largest envelope on a stream.
 	MaxFrame = 1 << 20
 )
 
-// Offsets of the fields; doc.go draws them.
+// Field offsets; see the package documentation.
 const (
 	magic   = "EMBR"
 	version = 2
@@ -76,7 +77,7 @@ const (
 	atChecksum = 96
 )
 
-// The fields lie side by side, and the checksum is the last of them.
+// These fail to compile if the fields overlap or the checksum does not fit in the header.
 const (
 	_ = uint(atSender-atCluster-len(ClusterID{})) + uint(atBoot-atSender-len(NodeID{})) + uint(atTag-atStamp-stampSize)
 	_ = uint(Overhead-atChecksum-4) + uint(MaxDatagram-Overhead) + uint(MaxFrame-MaxDatagram)
@@ -89,12 +90,13 @@ type Envelope struct {
 	Kind    Kind
 	Cluster ClusterID // the sender's cluster
 	Sender  NodeID
-	Boot    uint64 // the sender's boot number: one more at each of its starts
-	Stamp   Stamp  // of the configuration that the sender has in force
+	Boot    uint64 // the sender's boot number, incremented at each start
+	Stamp   Stamp  // identifies the configuration that the sender has applied
 	Payload []byte // at most MaxFrame-Overhead bytes
 }
 
-// Append appends the envelope's binary form. It panics if the payload is larger than a frame can carry.
+// Append appends the envelope's binary form. It panics if the payload is larger than a frame can
+// carry.
 func (e *Envelope) Append(dst []byte) []byte {
 	if len(e.Payload) > MaxFrame-Overhead {
 		panic(fmt.Sprintf("wire: payload of %d bytes in a frame of at most %d", len(e.Payload), MaxFrame))
@@ -114,14 +116,15 @@ func (e *Envelope) Append(dst []byte) []byte {
 	return dst
 }
 
-// Open reads the envelope at the start of data, which may be followed by others. It has three outcomes:
+// Open decodes the envelope at the start of data, which may be followed by others. There are three
+// outcomes:
 //
-//   - size > 0: the envelope took data[:size]. Its payload aliases data.
-//   - size == 0, no error: data is the start of an envelope. On a stream, call again when there is more; of a datagram it
-//     is all that came, see OpenDatagram.
-//   - an *Error: nothing that follows on this stream can be trusted.
+//   - size > 0: the envelope is data[:size]. Its payload aliases data.
+//   - size == 0 and no error: the envelope is incomplete. On a stream, call again with more data.
+//     For datagrams, use OpenDatagram.
+//   - an *Error: the rest of the stream cannot be trusted.
 //
-// A payload of more than maxPayload bytes is refused as soon as its length is there to read.
+// Open rejects a payload above maxPayload bytes as soon as its length field has arrived.
 func Open(data []byte, maxPayload int) (e Envelope, size int, err error) {
 	length, err := checkHeader(data, maxPayload)
 	if err != nil || len(data) < Overhead || len(data)-Overhead < length {
@@ -132,7 +135,7 @@ func Open(data []byte, maxPayload int) (e Envelope, size int, err error) {
 	if binary.BigEndian.Uint32(whole[atChecksum:]) != checksum(whole) {
 		return Envelope{}, 0, &Error{Kind: BadChecksum, Offset: atChecksum}
 	}
-	if err := checkKeptBytes(whole); err != nil {
+	if err := checkReservedBytes(whole); err != nil {
 		return Envelope{}, 0, err
 	}
 	return Envelope{
@@ -145,7 +148,8 @@ func Open(data []byte, maxPayload int) (e Envelope, size int, err error) {
 	}, size, nil
 }
 
-// KindOf returns the kind of an envelope that Append made, without a look at the rest; 0 of less than a header.
+// KindOf returns the kind of an envelope made by Append, without validating it. It returns 0 if the
+// header is incomplete.
 func KindOf(envelope []byte) Kind {
 	if len(envelope) < Overhead {
 		return 0
@@ -167,8 +171,8 @@ func OpenDatagram(data []byte) (Envelope, error) {
 	return e, nil
 }
 
-// checkHeader judges as much of the header as is there, so that a stream of something else is refused at its first
-// bytes. The length is meaningful once len(data) >= Overhead.
+// checkHeader validates as much of the header as has arrived, so that a stream in another protocol
+// is rejected at its first bytes. The length is meaningful once len(data) >= Overhead.
 func checkHeader(data []byte, maxPayload int) (length int, err error) {
 	for i := range min(len(data), len(magic)) {
 		if data[i] != magic[i] {
@@ -188,9 +192,9 @@ func checkHeader(data []byte, maxPayload int) (length int, err error) {
 	return int(claimed), nil
 }
 
-// checkKeptBytes refuses an envelope whose reserved bytes are in use: this version gives them no meaning, and to ignore
-// them would let two different encodings mean the same.
-func checkKeptBytes(whole []byte) error {
+// checkReservedBytes rejects an envelope with non-zero reserved bytes, because ignoring them would
+// give one envelope several encodings.
+func checkReservedBytes(whole []byte) error {
 	for i := atReserved; i < atLength; i++ {
 		if whole[i] != 0 {
 			return &Error{Kind: Malformed, Offset: i}
@@ -210,6 +214,7 @@ func checksum(whole []byte) uint32 {
 	return crc32.Update(header, castagnoli, whole[Overhead:])
 }
 
-// NumbersOf returns the number behind which a node numbers what it asks in one of its starts. So no answer that was meant for an earlier start is taken for one to a
-// question of this one.
-func NumbersOf(boot uint64) uint64 { return boot << 32 }
+// RequestIDBase returns the number after which a node numbers its requests during the given boot.
+// Each boot has its own range, so a response to an earlier boot's request is never mistaken for a
+// current one.
+func RequestIDBase(boot uint64) uint64 { return boot << 32 }

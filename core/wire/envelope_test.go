@@ -28,7 +28,7 @@ func sameEnvelope(a, b Envelope) bool {
 		bytes.Equal(a.Payload, b.Payload)
 }
 
-// kindOf returns the kind of a refusal. Any other error fails the test.
+// kindOf returns the kind of a wire error. Any other error fails the test.
 func kindOf(t interface{ Fatalf(string, ...any) }, err error) ErrorKind {
 	var refusal *Error
 	if !errors.As(err, &refusal) {
@@ -37,7 +37,7 @@ func kindOf(t interface{ Fatalf(string, ...any) }, err error) ErrorKind {
 	return refusal.Kind
 }
 
-// The drawing in doc.go, byte for byte. A change here is a change of the protocol's version.
+// This is the diagram in doc.go, byte for byte. Changing it requires a new protocol version.
 func TestEnvelopeBytesArePinned(t *testing.T) {
 	e := example()
 	want := strings.Join([]string{
@@ -68,8 +68,8 @@ func TestEveryFlippedBitIsCaught(t *testing.T) {
 		caught[kindOf(t, err)]++
 		data[bit/8] ^= 1 << (bit % 8)
 	}
-	// Of the length's 32 bits those that stay below a datagram's size make it look cut (8 more bits) or longer than
-	// its end (the 3 set bits); those above are refused at once.
+	// Of the length's 32 bits, 8 make the datagram look truncated, the 3 set bits make it look
+	// longer than its envelope, and the high bits are rejected as too large.
 	for kind, want := range map[ErrorKind]int{BadMagic: 32, BadVersion: 8, TooLarge: 21, Truncated: 8} {
 		if caught[kind] != want {
 			t.Errorf("%d bits were caught as %v, want %d", caught[kind], kind, want)
@@ -91,7 +91,8 @@ func drawEnvelope(t *rapid.T) Envelope {
 	return e
 }
 
-// A stream of envelopes, arriving in pieces, gives the same envelopes, and never an error in between.
+// A stream of envelopes, arriving in pieces, gives the same envelopes, and never an error in
+// between.
 func TestEnvelopesOnAStream(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		var sent []Envelope
@@ -131,7 +132,7 @@ func TestOpenRefuses(t *testing.T) {
 	change := func(at int, value byte) []byte {
 		data := bytes.Clone(good)
 		data[at] = value
-		AppendUint32(data[:atChecksum], checksum(data)) // an honest checksum over dishonest bytes
+		AppendUint32(data[:atChecksum], checksum(data)) // a valid checksum over invalid bytes
 		return data
 	}
 	for name, test := range map[string]struct {
@@ -144,7 +145,7 @@ func TestOpenRefuses(t *testing.T) {
 		"version 1":                 {change(atVersion, 1), 100, Error{BadVersion, atVersion}},
 		"too long for the caller":   {good, 6, Error{TooLarge, atLength}},
 		"the same, payload to come": {good[:atCluster], 6, Error{TooLarge, atLength}},
-		"kept bytes in use":         {change(atReserved+1, 1), 100, Error{Malformed, atReserved + 1}},
+		"reserved bytes in use":     {change(atReserved+1, 1), 100, Error{Malformed, atReserved + 1}},
 		"tag in use":                {change(atTag+15, 1), 100, Error{Malformed, atTag + 15}},
 		"damaged payload":           {append(bytes.Clone(good[:len(good)-1]), 'x'), 100, Error{BadChecksum, atChecksum}},
 	} {
@@ -210,7 +211,7 @@ func FuzzOpen(f *testing.F) {
 	f.Add(append(bytes.Clone(good), good...), 3)
 	f.Add([]byte("EMBR"), -1)
 	f.Fuzz(func(t *testing.T, data []byte, maxPayload int) {
-		if len(data) >= Overhead { // past the checksum, which fuzzing would hardly guess
+		if len(data) >= Overhead { // fix the checksum, which the fuzzer would not guess
 			end := min(uint64(len(data)), Overhead+uint64(binary.BigEndian.Uint32(data[atLength:])))
 			data = bytes.Clone(data)
 			AppendUint32(data[:atChecksum], checksum(data[:end]))

@@ -2,19 +2,19 @@ package wire
 
 import "strconv"
 
-// ErrorKind says in which way bytes from the network were wrong.
+// ErrorKind classifies invalid input from the network.
 type ErrorKind uint8
 
 const (
 	Truncated   ErrorKind = iota // the bytes end before the message does
-	BadMagic                     // not an envelope at all
-	BadVersion                   // an envelope of a version that this node does not speak
-	TooLarge                     // a length or a count beyond its bound
-	BadChecksum                  // damaged on its way
-	Malformed                    // whole and undamaged, yet not what an honest node sends
-	Trailing                     // bytes left over behind the end of the message
+	BadMagic                     // not an envelope
+	BadVersion                   // an unsupported envelope version
+	TooLarge                     // a length or count above its limit
+	BadChecksum                  // corrupted in transit
+	Malformed                    // intact, but not something a correct node sends
+	Trailing                     // extra bytes after the end of the message
 
-	// Kinds is the number of kinds: counters are an array of that length, indexed by kind.
+	// Kinds is the number of kinds, for arrays of counters indexed by kind.
 	Kinds = int(Trailing) + 1
 )
 
@@ -29,10 +29,11 @@ func (k ErrorKind) String() string {
 	return "unknown wire error " + strconv.Itoa(int(k))
 }
 
-// Error is the refusal of bytes from the network. Whoever gets one counts it by its kind and changes nothing else.
+// Error reports invalid input from the network. The receiver counts it by kind and changes no other
+// state.
 type Error struct {
 	Kind   ErrorKind
-	Offset int // where in the decoded bytes the trouble was found
+	Offset int // byte offset at which the problem was detected
 }
 
 func (e *Error) Error() string {

@@ -6,10 +6,11 @@ import (
 	"fmt"
 )
 
-// NodeID names a node for its whole life, over restarts and changes of address. Redis shows it as 40 hexadecimal digits.
+// NodeID identifies a node across restarts and address changes. Its text form is 40 hexadecimal
+// digits, as in Redis.
 type NodeID [20]byte
 
-// ClusterID names a cluster: 32 hexadecimal digits as text.
+// ClusterID identifies a cluster. Its text form is 32 hexadecimal digits.
 type ClusterID [16]byte
 
 // ParseNodeID reads 40 hexadecimal digits, in lower case as Redis writes them.
@@ -24,14 +25,14 @@ func ParseClusterID(text string) (id ClusterID, err error) {
 	return id, err
 }
 
-// parseHex fills dst from exactly as many lower-case digits as it needs, and leaves it as it is on an error.
+// parseHex decodes exactly 2*len(dst) lower-case digits into dst. It leaves dst unchanged on error.
 func parseHex(dst []byte, text, what string) error {
 	if len(text) != 2*len(dst) {
 		return fmt.Errorf("wire: a %s id has %d hexadecimal digits, not %d", what, 2*len(dst), len(text))
 	}
 	for _, digit := range []byte(text) {
 		if (digit < '0' || digit > '9') && (digit < 'a' || digit > 'f') {
-			return fmt.Errorf("wire: %q is no digit of a %s id", digit, what)
+			return fmt.Errorf("wire: %q is not a digit of a %s id", digit, what)
 		}
 	}
 	_, err := hex.Decode(dst, []byte(text))
@@ -44,7 +45,7 @@ func (id NodeID) String() string { return hex.EncodeToString(id[:]) }
 // AppendHex appends what String returns.
 func (id NodeID) AppendHex(dst []byte) []byte { return hex.AppendEncode(dst, id[:]) }
 
-// Compare orders ids as their bytes, and so as their texts.
+// Compare orders IDs by their bytes, which is also the order of their text forms.
 func (id NodeID) Compare(other NodeID) int { return bytes.Compare(id[:], other[:]) }
 
 // IsZero reports whether id is the zero value, which names no node.
@@ -53,7 +54,7 @@ func (id NodeID) IsZero() bool { return id == NodeID{} }
 // String returns the id's 32 hexadecimal digits.
 func (id ClusterID) String() string { return hex.EncodeToString(id[:]) }
 
-// Compare orders ids as their bytes, and so as their texts.
+// Compare orders IDs by their bytes, which is also the order of their text forms.
 func (id ClusterID) Compare(other ClusterID) int { return bytes.Compare(id[:], other[:]) }
 
 // IsZero reports whether id is the zero value, which names no cluster.

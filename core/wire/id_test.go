@@ -36,9 +36,9 @@ func TestIDsAreParsedStrictly(t *testing.T) {
 		"":                 "wire: a node id has 40 hexadecimal digits, not 0",
 		digits[:39]:        "wire: a node id has 40 hexadecimal digits, not 39",
 		digits[:41]:        "wire: a node id has 40 hexadecimal digits, not 41",
-		digits[:39] + "g":  "wire: 'g' is no digit of a node id",
-		digits[:39] + "A":  "wire: 'A' is no digit of a node id",
-		" " + digits[1:40]: "wire: ' ' is no digit of a node id",
+		digits[:39] + "g":  "wire: 'g' is not a digit of a node id",
+		digits[:39] + "A":  "wire: 'A' is not a digit of a node id",
+		" " + digits[1:40]: "wire: ' ' is not a digit of a node id",
 	} {
 		if id, err := ParseNodeID(text); err == nil || err.Error() != want || !id.IsZero() {
 			t.Errorf("%q: %v, %v; want %s", text, id, err, want)

@@ -6,9 +6,9 @@ import (
 	"math/bits"
 )
 
-// Reader is a cursor over bytes from the network. It never reads past their end: the first read that fails sets the
-// error, and from then on every read returns zero values. So a decoder reads all of its fields in a row and looks at
-// Err or Finish once, before it uses any of them.
+// Reader decodes bytes from the network without reading past their end. The first failed read sets
+// a sticky error, after which every read returns zero values. A decoder can therefore read all its
+// fields and then check Err or Finish once, before using any of them.
 type Reader struct {
 	data []byte
 	at   int // Invariant: 0 <= at <= len(data).
@@ -42,7 +42,8 @@ func (r *Reader) Finish() error {
 	return r.Err()
 }
 
-// Fail records an error of the decoder's own finding, at the place read last. The first error stays.
+// Fail records an error that the decoder itself detected, at the current offset. An earlier error
+// takes precedence.
 func (r *Reader) Fail(kind ErrorKind) {
 	if r.err == nil {
 		r.err = &Error{Kind: kind, Offset: r.at}
@@ -102,8 +103,8 @@ func (r *Reader) Uint64() uint64 {
 	return 0
 }
 
-// Uvarint reads an unsigned LEB128 integer. One that does not fit into 64 bits, or that is longer than it need be, is
-// malformed.
+// Uvarint reads an unsigned LEB128 integer. It is malformed if it overflows 64 bits or is not in
+// its shortest form.
 func (r *Reader) Uvarint() uint64 {
 	if r.err != nil {
 		return 0
@@ -121,16 +122,19 @@ func (r *Reader) Uvarint() uint64 {
 	return value
 }
 
-// uvarintSize returns the number of bytes of the shortest encoding: seven bits a byte, at least one byte.
+// uvarintSize returns the number of bytes of the shortest encoding: seven bits a byte, at least one
+// byte.
 func uvarintSize(value uint64) int { return (bits.Len64(value|1) + 6) / 7 }
 
-// Bytes reads n bytes. The result aliases the data; it is nil after an error. A negative n is an error.
+// Bytes reads n bytes. The result aliases the data; it is nil after an error. A negative n is an
+// error.
 func (r *Reader) Bytes(n int) []byte { return r.take(n) }
 
-// Prefixed reads a length (a uvarint of at most max) and that many bytes. The result aliases the data; it is nil after an
-// error.
+// Prefixed reads a length (a uvarint of at most max) and that many bytes. The result aliases the
+// data; it is nil after an error.
 func (r *Reader) Prefixed(max int) []byte {
-	if at := r.at; r.err == nil && at < len(r.data) && r.data[at] < 0x80 { // nearly all are so short
+	// the common case: a one-byte length
+	if at := r.at; r.err == nil && at < len(r.data) && r.data[at] < 0x80 {
 		if length := int(r.data[at]); length <= max && length < len(r.data)-at {
 			r.at = at + 1 + length
 			return r.data[at+1 : r.at : r.at]
@@ -143,8 +147,9 @@ func (r *Reader) Prefixed(max int) []byte {
 	return r.take(length)
 }
 
-// Count reads a number of elements (a uvarint of at most max), each of which takes at least elementSize bytes (at least 1).
-// A count that the remaining bytes can't hold is an error, so it is safe to allocate room for as many elements.
+// Count reads a number of elements (a uvarint of at most max), each of which takes at least
+// elementSize bytes. elementSize must be positive. A count that the remaining bytes cannot hold is
+// an error, so the caller may safely allocate that many elements.
 func (r *Reader) Count(max, elementSize int) int {
 	n := r.bounded(max)
 	if n > r.Len()/elementSize {
@@ -187,7 +192,7 @@ func AppendUint64(dst []byte, value uint64) []byte { return binary.BigEndian.App
 
 // AppendUvarint appends what Reader.Uvarint reads.
 func AppendUvarint(dst []byte, value uint64) []byte {
-	if value < 0x80 { // nearly all are
+	if value < 0x80 { // the common case
 		return append(dst, byte(value))
 	}
 	return binary.AppendUvarint(dst, value)

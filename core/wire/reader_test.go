@@ -69,7 +69,7 @@ func TestReaderReadsWhatWasAppended(t *testing.T) {
 		if kind := kindOf(t, cut.Finish()); kind != Truncated {
 			t.Fatalf("cut short: %v", kind)
 		}
-		// One byte more, and it is seen.
+		// A trailing byte is detected.
 		longer := NewReader(append(bytes.Clone(data), 0))
 		for _, f := range fields {
 			f.read(&longer)
@@ -127,8 +127,8 @@ func TestReaderCounts(t *testing.T) {
 	}
 }
 
-// What is read must not be grown into what follows it.
-func TestReadBytesHaveNoRoomToGrow(t *testing.T) {
+// Appending to a result must not overwrite the data after it.
+func TestReadBytesHaveNoSpareCapacity(t *testing.T) {
 	r := NewReader([]byte("ab\x02cd and more"))
 	if b := r.Bytes(2); string(b) != "ab" || cap(b) != 2 {
 		t.Errorf("%q, room for %d", b, cap(b))
@@ -153,7 +153,7 @@ func TestUvarintSize(t *testing.T) {
 	}
 }
 
-func TestErrorsReadWell(t *testing.T) {
+func TestErrorStrings(t *testing.T) {
 	if got := (&Error{Kind: BadChecksum, Offset: 72}).Error(); got != "wire: bad checksum at byte 72" {
 		t.Error(got)
 	}
@@ -169,7 +169,8 @@ func TestErrorsReadWell(t *testing.T) {
 	}
 }
 
-// The program's bytes choose the reads, the data's bytes are read. Nothing panics, nothing overruns, and an error is final.
+// The program's bytes choose the reads, the data's bytes are read. Nothing panics, nothing
+// overruns, and an error is final.
 func FuzzReader(f *testing.F) {
 	f.Add([]byte{0, 1, 2, 3, 4, 5, 6, 7, 8, 9}, []byte("some data to read from, long enough for all of it"))
 	f.Add([]byte{4, 4, 4}, []byte("\x80\x80\x80\x80\x80\x80\x80\x80\x80\x80\x01"))
