@@ -5,7 +5,7 @@ import (
 	"strconv"
 )
 
-// Kind tells the two redirections apart.
+// Kind distinguishes MOVED from ASK.
 type Kind uint8
 
 const (
@@ -23,19 +23,19 @@ func (k Kind) String() string {
 	return "no redirection"
 }
 
-// Redirect is a redirection as a client reads it.
+// Redirect is a parsed redirection.
 type Redirect struct {
 	Kind     Kind
 	Slot     uint16
-	Endpoint string // empty: the host that sent it
+	Endpoint string // empty for the host that sent the redirection
 	Port     uint16
 }
 
-// slotCount is the number of slots of a cluster; this package imports nothing of ours.
+// slotCount repeats slots.Count, so that this package imports no other Ember package.
 const slotCount = 16384
 
-// Parse reads an error line without the leading '-' and the CRLF. It reports false for every line that is not a well-formed
-// MOVED or ASK: to the client that is an error like any other.
+// Parse parses an error line without the leading '-' and the CRLF. It returns false unless the line
+// is a well-formed MOVED or ASK. A client should treat any other line as an ordinary error.
 func Parse(line []byte) (Redirect, bool) {
 	var r Redirect
 	rest, moved := bytes.CutPrefix(line, []byte(movedCode))

@@ -2,14 +2,14 @@ package redirect
 
 import "strconv"
 
-// Moved says that the slot is served by another node from now on.
+// Moved is the error for a slot that another node owns.
 type Moved struct {
 	Slot     uint16
 	Endpoint string // address or host name; empty: the host that the client is connected to
 	Port     uint16
 }
 
-// Ask says that this one request is to be repeated at another node, behind ASKING.
+// Ask is the error for a single request that the client must retry at another node, after ASKING.
 type Ask struct {
 	Slot     uint16
 	Endpoint string // address or host name; empty: the host that the client is connected to
@@ -45,7 +45,7 @@ func appendLine(dst []byte, slot uint16, endpoint string, port uint16) []byte {
 	return strconv.AppendUint(dst, uint64(port), 10)
 }
 
-// Error is one of the cluster's errors that name no node: its value is the whole line.
+// Error is a cluster error that names no node. Its value is the whole line.
 type Error string
 
 func (e Error) Error() string { return string(e) }
