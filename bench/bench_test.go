@@ -22,7 +22,7 @@ func TestRows(t *testing.T) {
 	if r := newRow("GET P=16", rate, [][]float64{{0}, {7}}); r.Values[1].Ratio != 0 {
 		t.Errorf("a ratio to nothing is %v", r.Values[1].Ratio)
 	}
-	if r := newRow("a test", longestPause, [][]float64{nil, {0.5}}); r.Values[1].Ratio != 0 || r.Bar == nil || !r.Bar.Absolute {
+	if r := newRow("a test", longestPause, [][]float64{nil, {0.5}}); r.Values[1].Ratio != 0 || r.Target == nil || !r.Target.Absolute {
 		t.Errorf("without a baseline: %+v", r)
 	}
 	samples := sampleRows("t", [][]load.Sample{{{Rate: 1, Processor: 2 * time.Microsecond, P50: 3e6, P99: 4e6}}})
@@ -33,12 +33,12 @@ func TestRows(t *testing.T) {
 	}
 }
 
-// TestBars shows for each kind of bar what meets it, and that only embernode is held to it.
-func TestBars(t *testing.T) {
+// TestTargets checks each kind of target, and that only embernode is judged.
+func TestTargets(t *testing.T) {
 	for _, test := range []struct {
-		bar  bar
-		v    value
-		want bool
+		target target
+		v      value
+		want   bool
 	}{
 		{atLeast(3), value{Median: 1, Ratio: 3}, true},
 		{atLeast(3), value{Median: 9, Ratio: 2.99}, false},
@@ -47,8 +47,8 @@ func TestBars(t *testing.T) {
 		{below(1), value{Median: 1, Ratio: 9}, true},
 		{below(1), value{Median: 1.01}, false},
 	} {
-		if got := test.bar.isMetBy(test.v); got != test.want {
-			t.Errorf("%v is met by %+v: %v", test.bar, test.v, got)
+		if got := test.target.isMetBy(test.v); got != test.want {
+			t.Errorf("%v is met by %+v: %v", test.target, test.v, got)
 		}
 	}
 	servers := []serverResult{{Kind: "redis"}, {Kind: "valkey"}, {Kind: "ember"}}
@@ -100,7 +100,7 @@ func TestReport(t *testing.T) {
 	}
 }
 
-// TestOptions shows that mistakes on the command line are told before anything is started.
+// TestOptions checks that invalid flags are reported before any server starts.
 func TestOptions(t *testing.T) {
 	for _, arguments := range [][]string{
 		{"--pipelines", "0"}, {"--pipelines", "1,x"}, {"--pipelines", ""}, {"--tests", ""}, {"--keys", "999"}, {"--repeats", "-1"},

@@ -10,19 +10,19 @@ import (
 	"github.com/ember-cluster/ember/bench/server"
 )
 
-// collectorShare is how many times more keys the collector is measured with.
-const collectorShare = 5
+// The collector suite uses collectorKeysFactor times as many keys as --keys.
+const collectorKeysFactor = 5
 
-// collected is what the garbage collector did during one run.
-type collected struct{ share, longest, cycles float64 }
+// gcSample describes the garbage collector's work during one run.
+type gcSample struct{ share, longest, cycles float64 }
 
-// collector measures embernode alone: the others have no garbage collector.
+// collector measures only embernode, because the other servers have no garbage collector.
 func (b *bench) collector(ctx context.Context) ([]row, error) {
 	place := slices.Index(b.servers, server.Ember)
 	if place < 0 {
 		return nil, nil
 	}
-	keys := collectorShare * b.keys
+	keys := collectorKeysFactor * b.keys
 	filling := server.Strings(keys, b.valueSize, 0)
 	fmt.Fprintln(b.log, filling.Name)
 	started, err := b.fleet.StartAll(ctx, []string{server.Ember}, filling)
@@ -31,36 +31,36 @@ func (b *bench) collector(ctx context.Context) ([]row, error) {
 	}
 	defer server.StopAll(started)
 	b.versions[server.Ember] = started[0].Version
-	samples, err := interleave(ctx, started, b.repeats, func(ctx context.Context, s *server.Server) (collected, error) {
+	samples, err := interleave(ctx, started, b.repeats, func(ctx context.Context, s *server.Server) (gcSample, error) {
 		return b.collect(ctx, s, keys)
 	})
 	if err != nil {
 		return nil, err
 	}
-	all := make([][]collected, len(b.servers))
+	all := make([][]gcSample, len(b.servers))
 	all[place] = samples[0]
 	name := "SET P=16 with " + thousands(int64(keys)) + " keys"
 	return []row{
-		newRow(name, collectorCycles, pick(all, func(c collected) float64 { return c.cycles })),
-		newRow(name, collectorPart, pick(all, func(c collected) float64 { return c.share })),
-		newRow(name, longestPause, pick(all, func(c collected) float64 { return c.longest })),
+		newRow(name, collectorCycles, pick(all, func(c gcSample) float64 { return c.cycles })),
+		newRow(name, collectorCPUShare, pick(all, func(c gcSample) float64 { return c.share })),
+		newRow(name, longestPause, pick(all, func(c gcSample) float64 { return c.longest })),
 	}, nil
 }
 
-// collect loads the node with writes for a while. It asks for one collection in the middle, so that there is a pause to be
-// measured also where the node makes so little garbage that it needs none.
-func (b *bench) collect(ctx context.Context, s *server.Server, keys int) (collected, error) {
+// collect runs a write load. It forces one collection halfway through, so that there is a pause to
+// measure even if the node produces too little garbage to need one.
+func (b *bench) collect(ctx context.Context, s *server.Server, keys int) (gcSample, error) {
 	writes := load.Generator{
 		Command: load.NewCommand("SET", "key:"+load.RandomNumber, fmt.Sprintf("%0*d", b.valueSize, 0)), Numbers: keys,
 		Connections: b.connections, Pipeline: 16, Duration: b.runLength(),
 	}
 	before, err := s.ReadCollector(ctx)
 	if err != nil {
-		return collected{}, err
+		return gcSample{}, err
 	}
 	start, err := s.ProcessorTime()
 	if err != nil {
-		return collected{}, err
+		return gcSample{}, err
 	}
 	asked := make(chan error, 1)
 	go func() {
@@ -72,17 +72,17 @@ func (b *bench) collect(ctx context.Context, s *server.Server, keys int) (collec
 		}
 	}()
 	if _, err := writes.Run(ctx, s); err != nil {
-		return collected{}, err
+		return gcSample{}, err
 	}
 	if err := <-asked; err != nil {
-		return collected{}, err
+		return gcSample{}, err
 	}
 	end, err := s.ProcessorTime()
 	if err != nil {
-		return collected{}, err
+		return gcSample{}, err
 	}
 	after, err := s.ReadCollector(ctx)
-	return collected{
+	return gcSample{
 		share:   100 * ratio(float64(after.Processor-before.Processor), float64(end-start)),
 		longest: milliseconds(after.LongestPause(before)),
 		cycles:  float64(after.Cycles - before.Cycles),

@@ -1,37 +1,39 @@
-// Command bench runs embernode beside Redis, and beside Valkey where it is installed, under the same load and prints what
-// each makes of it, with the bars that embernode is held to:
+// Command bench runs the same load against embernode, Redis and, if it is installed, Valkey. It
+// prints the results next to embernode's targets:
 //
 //	go run ./bench                        # the throughput suites, about six minutes
 //	go run ./bench --suite types          # hashes, sets, sorted sets and lists
-//	go run ./bench --suite full           # all suites, about twenty-five minutes and 5 GB of memory
+//	go run ./bench --suite full           # all suites, about 25 minutes and 5 GB of memory
 //	go run ./bench --suite memory,offered --repeats 5 --json >result.json
 //	go run ./bench --suite migration --keys 50000 --seconds 1 --repeats 1 --large-value 16
-//	go run ./bench --servers redis,redis  # how far two equal servers seem to differ here
+//	go run ./bench --servers redis,redis  # the measurement noise on this machine
 //	go run ./bench --suite full --keys 10000 --requests 20000 --repeats 1 --seconds 1
 //
-// The suites:
+// The suites are:
 //
-//	pipelines  SET and GET of 64-byte values, with 1, 16 and 64 requests sent at a time
-//	cached     GET with so few keys that the processor's caches hold them
-//	commands   INCR, MGET and MSET of ten keys with a common hash tag, EXPIRE
-//	offered    latency when all servers are offered half of what the baseline can do, in an open loop
-//	memory     resident bytes per key: 64-byte values, 8-byte values, with a time to live
-//	collector  the share of the processor that embernode's garbage collector takes, and its longest pause, under load
-//	growth     throughput with many keys over that with few
-//	durability what it costs to keep the keys on disk, and how long a start takes then
-//	migration  how fast slots move between two nodes, and what clients notice of it; needs redis-cli
-//	replication what a replica costs, how fast a new one copies all keys, and how long a shard is down whose primary is killed
+//	pipelines    SET and GET of 64-byte values, at pipeline depths 1, 16 and 64
+//	cached       GET with a dataset that fits in the CPU caches
+//	commands     INCR, EXPIRE, EVAL, and MGET and MSET of ten keys with one hash tag
+//	types        commands and memory per element, for large and small collections
+//	offered      open-loop latency at half the baseline's maximum throughput
+//	memory       resident bytes per key: 64-byte values, 8-byte values, with a TTL
+//	collector    embernode's garbage collection under load: CPU share and longest pause
+//	growth       throughput with many keys relative to throughput with few
+//	durability   the cost of persistence, and the time to restart
+//	migration    the speed of slot migration and its impact on clients; needs redis-cli
+//	replication  the cost of a replica, the speed of a full sync, and the failover time
 //
-// How many keys each of them has follows from --keys: a hundredth of it in cached, five times as many in collector, a tenth
-// and ten times as many in growth.
+// The number of keys derives from --keys: cached uses a hundredth of it, collector five times it,
+// and growth both a tenth and ten times it.
 //
-// Every server is started by this command on a free port of the loopback, as a cluster of one node (of more in the suites migration and replication) that owns all the
-// slots and, but for the suite durability, keeps nothing on disk, and is stopped by its process. All of them are filled with the same keys first, so a
-// GET always finds one. The load is redis-benchmark's, the same program for all, where requests are
-// sent one at a time, and package load's generator's where they are pipelined: redis-benchmark would be the limit there.
+// The command starts and stops every server itself, on a free loopback port. Each is a single-node
+// cluster that owns all slots, except in the migration and replication suites, and only the
+// durability suite enables persistence. All servers are filled with the same keys first, so every
+// GET is a hit. Unpipelined load comes from redis-benchmark. Pipelined load comes from package
+// load's generator, because redis-benchmark would be the bottleneck.
 //
-// A shared machine is not the same from one minute to the next. So the runs are interleaved, A B A B, each figure is the
-// median of several runs with the lowest and the highest beside it, and beside the throughput stands the processor time
-// that the server took per request: it depends less on what else the machine does, and without pipelining, where the
-// client is the limit, it is the one that tells servers apart.
+// A shared machine's speed varies from minute to minute. Runs are therefore interleaved (A B A B),
+// and each figure is the median of several runs, shown with their range. Each throughput figure
+// comes with the server's CPU time per request. That depends less on other activity on the machine,
+// and it still distinguishes servers without pipelining, where the client is the bottleneck.
 package main

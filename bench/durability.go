@@ -12,7 +12,7 @@ import (
 	"github.com/ember-cluster/ember/bench/server"
 )
 
-// The tests of the suite durability.
+// The tests of the durability suite.
 const (
 	testEverySecond = "SET P=16, appendfsync everysec"
 	testLogged      = "SET P=16, everysec over in memory"
@@ -22,12 +22,13 @@ const (
 	testStartAfter  = "start, log rewritten"
 )
 
-// logged are settings of a server that keeps its keys on disk. It rewrites its log when it is told to.
-func logged(appendfsync string) []string {
+// aofSettings returns the settings for a server with persistence and no automatic rewrites.
+func aofSettings(appendfsync string) []string {
 	return []string{"--appendonly", "yes", "--appendfsync", appendfsync, "--auto-aof-rewrite-percentage", "0"}
 }
 
-// durability measures what it costs to keep keys on disk. All servers write to the same disk, the one that has the directory for temporary files.
+// durability measures the cost of persistence. All servers write to the same disk, the one with the
+// temporary directory.
 func (b *bench) durability(ctx context.Context) ([]row, error) {
 	filling := server.Strings(b.keys, b.valueSize, 0)
 	inMemory, err := b.start(ctx, filling)
@@ -35,7 +36,7 @@ func (b *bench) durability(ctx context.Context) ([]row, error) {
 		return nil, err
 	}
 	defer server.StopAll(inMemory)
-	onDisk, err := b.start(ctx, filling, logged("everysec")...)
+	onDisk, err := b.start(ctx, filling, aofSettings("everysec")...)
 	if err != nil {
 		return nil, err
 	}
@@ -51,7 +52,7 @@ func (b *bench) durability(ctx context.Context) ([]row, error) {
 	}
 	rows = append(rows, more...)
 	server.StopAll(onDisk)
-	for _, part := range []func(context.Context, server.Filling) ([]row, error){b.synced, b.starting} {
+	for _, part := range []func(context.Context, server.Filling) ([]row, error){b.synced, b.restarts} {
 		more, err := part(ctx, filling)
 		if err != nil {
 			return nil, err
@@ -61,9 +62,9 @@ func (b *bench) durability(ctx context.Context) ([]row, error) {
 	return rows, nil
 }
 
-// synced measures writes that are on the disk before they are answered.
+// synced measures writes with appendfsync always.
 func (b *bench) synced(ctx context.Context, filling server.Filling) ([]row, error) {
-	servers, err := b.start(ctx, filling, logged("always")...)
+	servers, err := b.start(ctx, filling, aofSettings("always")...)
 	if err != nil {
 		return nil, err
 	}
@@ -76,7 +77,7 @@ func (b *bench) synced(ctx context.Context, filling server.Filling) ([]row, erro
 	return sampleRows(testAlways, samples), nil
 }
 
-// writes is a load of SET for a time.
+// writes returns a timed load of SET commands.
 func (b *bench) writes(pipeline int) load.Generator {
 	return load.Generator{
 		Command: load.NewCommand("SET", "key:"+load.RandomNumber, strings.Repeat("y", b.valueSize)), Numbers: b.keys,
@@ -84,7 +85,7 @@ func (b *bench) writes(pipeline int) load.Generator {
 	}
 }
 
-// throughputOnDisk runs the same load on servers with and without a log, in turns.
+// throughputOnDisk alternates the same load between servers with and without persistence.
 func (b *bench) throughputOnDisk(ctx context.Context, inMemory, onDisk []*server.Server) ([]row, error) {
 	fmt.Fprintln(b.log, testEverySecond)
 	writes := b.closedLoop(b.keys, 16, "set")
@@ -105,10 +106,10 @@ func (b *bench) throughputOnDisk(ctx context.Context, inMemory, onDisk []*server
 	return append(sampleRows(testEverySecond, samples), newRow(testLogged, rateShare, shares)), nil
 }
 
-// rewritten is what a run under rewriting is to one without.
-type rewritten struct{ rate, p99, memory float64 }
+// rewriteImpact holds the ratios of a run during log rewrites to a run without.
+type rewriteImpact struct{ rate, p99, memory float64 }
 
-// rewriting runs a load while the server does nothing but write its log anew, and one while it does not.
+// rewriting compares a load during back-to-back log rewrites with the same load alone.
 func (b *bench) rewriting(ctx context.Context, servers []*server.Server) ([]row, error) {
 	fmt.Fprintln(b.log, testRewriting)
 	samples, err := interleave(ctx, servers, b.repeats, b.rewriteUnderLoad)
@@ -116,28 +117,28 @@ func (b *bench) rewriting(ctx context.Context, servers []*server.Server) ([]row,
 		return nil, err
 	}
 	return []row{
-		newRow(testRewriting, rateShare, pick(samples, func(r rewritten) float64 { return r.rate })),
-		newRow(testRewriting, p99Share, pick(samples, func(r rewritten) float64 { return r.p99 })),
-		newRow(testRewriting, memoryShare, pick(samples, func(r rewritten) float64 { return r.memory })),
+		newRow(testRewriting, rateShare, pick(samples, func(r rewriteImpact) float64 { return r.rate })),
+		newRow(testRewriting, p99Share, pick(samples, func(r rewriteImpact) float64 { return r.p99 })),
+		newRow(testRewriting, memoryShare, pick(samples, func(r rewriteImpact) float64 { return r.memory })),
 	}, nil
 }
 
-func (b *bench) rewriteUnderLoad(ctx context.Context, s *server.Server) (rewritten, error) {
+func (b *bench) rewriteUnderLoad(ctx context.Context, s *server.Server) (rewriteImpact, error) {
 	quiet, quietMemory, err := b.runWatched(ctx, s, func() error { return nil })
 	if err != nil {
-		return rewritten{}, err
+		return rewriteImpact{}, err
 	}
 	busy, busyMemory, err := b.runWatched(ctx, s, func() error { return keepRewriting(ctx, s) })
 	if err != nil {
-		return rewritten{}, err
+		return rewriteImpact{}, err
 	}
-	return rewritten{
+	return rewriteImpact{
 		rate: ratio(busy.Rate, quiet.Rate), p99: ratio(float64(busy.P99), float64(quiet.P99)), memory: ratio(float64(busyMemory), float64(quietMemory)),
 	}, awaitRewritten(ctx, s)
 }
 
-// runWatched runs a load, and calls look all the time. It returns the most memory that the server had.
-func (b *bench) runWatched(ctx context.Context, s *server.Server, look func() error) (sample load.Sample, most int64, err error) {
+// runWatched runs a load and calls poll periodically. It also returns the server's peak memory.
+func (b *bench) runWatched(ctx context.Context, s *server.Server, poll func() error) (sample load.Sample, most int64, err error) {
 	ended := make(chan error, 1)
 	go func() {
 		var err error
@@ -147,7 +148,7 @@ func (b *bench) runWatched(ctx context.Context, s *server.Server, look func() er
 	tick := time.NewTicker(50 * time.Millisecond)
 	defer tick.Stop()
 	for {
-		if err := look(); err != nil {
+		if err := poll(); err != nil {
 			return sample, most, err
 		}
 		held, err := s.AllBytes()
@@ -163,14 +164,14 @@ func (b *bench) runWatched(ctx context.Context, s *server.Server, look func() er
 	}
 }
 
-// isRewriting reports whether the server writes its log anew.
+// isRewriting reports whether a log rewrite is running or scheduled.
 func isRewriting(ctx context.Context, s *server.Server) (bool, error) {
 	info, err := s.Call(ctx, "INFO", "persistence")
 	fields := strings.Fields(info)
 	return slices.Contains(fields, "aof_rewrite_in_progress:1") || slices.Contains(fields, "aof_rewrite_scheduled:1"), err
 }
 
-// keepRewriting has the server write its log anew unless it does.
+// keepRewriting starts a log rewrite unless one is already running.
 func keepRewriting(ctx context.Context, s *server.Server) error {
 	if busy, err := isRewriting(ctx, s); busy || err != nil {
 		return err
@@ -192,9 +193,10 @@ func awaitRewritten(ctx context.Context, s *server.Server) error {
 	}
 }
 
-// starting measures starts: from a log of the writes that have made the keys, and from one that has just been written anew.
-func (b *bench) starting(ctx context.Context, filling server.Filling) ([]row, error) {
-	servers, err := b.start(ctx, filling, logged("everysec")...)
+// restarts measures the time to restart, first from the log as written and then from a rewritten
+// log.
+func (b *bench) restarts(ctx context.Context, filling server.Filling) ([]row, error) {
+	servers, err := b.start(ctx, filling, aofSettings("everysec")...)
 	if err != nil {
 		return nil, err
 	}

@@ -8,12 +8,12 @@ import (
 	"github.com/ember-cluster/ember/bench/server"
 )
 
-// growthShare is how many times fewer keys, and how many times more, growth is measured with.
-const growthShare = 10
+// The growth suite compares --keys/growthFactor keys with --keys*growthFactor.
+const growthFactor = 10
 
-// growth runs a small and a big server of each kind beside each other.
+// growth runs a small and a large server of each kind side by side.
 func (b *bench) growth(ctx context.Context) ([]row, error) {
-	fewKeys, manyKeys := b.keys/growthShare, b.keys*growthShare
+	fewKeys, manyKeys := b.keys/growthFactor, b.keys*growthFactor
 	few, err := b.start(ctx, server.Strings(fewKeys, b.valueSize, 0))
 	if err != nil {
 		return nil, err
@@ -31,7 +31,7 @@ func (b *bench) growth(ctx context.Context) ([]row, error) {
 		ratios := make([][]float64, len(few))
 		for range b.repeats {
 			for i := range few {
-				share, err := b.grown(ctx, test, few[i], many[i])
+				share, err := b.growthRatio(ctx, test, few[i], many[i])
 				if err != nil {
 					return nil, err
 				}
@@ -43,13 +43,13 @@ func (b *bench) growth(ctx context.Context) ([]row, error) {
 	return rows, nil
 }
 
-// grown returns the throughput with many keys over that with few.
-func (b *bench) grown(ctx context.Context, test string, few, many *server.Server) (float64, error) {
-	small, err := b.closedLoop(b.keys/growthShare, 16, test).Run(ctx, few)
+// growthRatio returns the throughput with many keys divided by the throughput with few.
+func (b *bench) growthRatio(ctx context.Context, test string, few, many *server.Server) (float64, error) {
+	small, err := b.closedLoop(b.keys/growthFactor, 16, test).Run(ctx, few)
 	if err != nil {
 		return 0, few.Explain(err)
 	}
-	big, err := b.closedLoop(b.keys*growthShare, 16, test).Run(ctx, many)
+	big, err := b.closedLoop(b.keys*growthFactor, 16, test).Run(ctx, many)
 	if err != nil {
 		return 0, many.Explain(err)
 	}

@@ -8,7 +8,7 @@ import (
 	"github.com/ember-cluster/ember/bench/server"
 )
 
-// memory measures what a server holds before and after it is filled, with a new one for each figure.
+// memory measures resident memory before and after filling. Each sample uses a fresh server.
 func (b *bench) memory(ctx context.Context) ([]row, error) {
 	const smallValue, timeToLive = 8, 1_000_000 * time.Second
 	var rows []row

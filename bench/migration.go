@@ -11,15 +11,17 @@ import (
 	"github.com/ember-cluster/ember/bench/server"
 )
 
-// The tests of the suite migration. The baseline moves slots by redis-cli --cluster reshard in all of them, for it has no other way.
+// The tests of the migration suite. The baseline uses redis-cli --cluster reshard in all of them,
+// because it has no atomic migration.
 const (
-	testMoveAtOnce = "moving slots at once, idle"
+	testMoveAtomic = "moving slots at once, idle"
 	testMoveByKeys = "moving slots by redis-cli, idle"
 	testMoveLoaded = "SET and GET while slots move"
 	testMoveLarge  = "SET and GET while a large value moves"
 )
 
-// allSlots is how many slots there are. movedSlots of them move to and fro at once, or fewSlots one by one, each of which takes its time.
+// An atomic migration moves movedSlots slots back and forth. A key-by-key migration is slower and
+// moves only fewSlots.
 const (
 	allSlots   = 16384
 	movedSlots = allSlots / 4
@@ -29,22 +31,23 @@ const (
 // largeKey is the key of the large value, which is in the first slot.
 const largeKey = "large:7973"
 
-// moveBest moves some of the first slots of a pair from a node to the other one as the kind of server does it best. It returns the slots a second.
+// moveBest migrates up to count of the first slots to the pair's other node, by the server's
+// fastest method. It returns the slots per second.
 func moveBest(ctx context.Context, p *server.Pair, from, count int) (float64, error) {
 	if p.Nodes[0].Kind == server.Ember {
-		took, err := p.MoveAtOnce(ctx, from, 0, count-1)
+		took, err := p.MoveAtomically(ctx, from, 0, count-1)
 		return float64(count) / took.Seconds(), err
 	}
 	return moveByKeys(ctx, p, from, min(count, fewSlots))
 }
 
-// moveByKeys does it by redis-cli.
+// moveByKeys is like moveBest, but always uses redis-cli.
 func moveByKeys(ctx context.Context, p *server.Pair, from, count int) (float64, error) {
 	took, err := p.MoveByKeys(ctx, from, count)
 	return float64(count) / took.Seconds(), err
 }
 
-// migration measures how fast slots move between two nodes, and what clients notice of it.
+// migration measures the speed of slot migration between two nodes, and its impact on clients.
 func (b *bench) migration(ctx context.Context) ([]row, error) {
 	if _, err := exec.LookPath("redis-cli"); err != nil {
 		return nil, err
@@ -64,11 +67,11 @@ func (b *bench) migration(ctx context.Context) ([]row, error) {
 		move  func(context.Context, *server.Pair, int, int) (float64, error)
 		count int
 	}{
-		{testMoveAtOnce, moveBest, movedSlots},
+		{testMoveAtomic, moveBest, movedSlots},
 		{testMoveByKeys, moveByKeys, fewSlots},
 	} {
 		fmt.Fprintln(b.log, test.name)
-		speeds, err := inTurns(pairs, b.repeats, func(p *server.Pair) (speeds []float64, err error) {
+		speeds, err := interleavePairs(pairs, b.repeats, func(p *server.Pair) (speeds []float64, err error) {
 			for from := 0; from < len(p.Nodes) && err == nil; from++ {
 				var speed float64
 				speed, err = test.move(ctx, p, from, test.count)
@@ -91,8 +94,8 @@ func (b *bench) migration(ctx context.Context) ([]row, error) {
 	return rows, nil
 }
 
-// inTurns takes samples of the pairs in turns.
-func inTurns[T any](pairs []*server.Pair, repeats int, take func(p *server.Pair) ([]T, error)) ([][]T, error) {
+// interleavePairs is like interleave, for pairs.
+func interleavePairs[T any](pairs []*server.Pair, repeats int, take func(p *server.Pair) ([]T, error)) ([][]T, error) {
 	samples := make([][]T, len(pairs))
 	for range repeats {
 		for i, p := range pairs {
@@ -106,38 +109,38 @@ func inTurns[T any](pairs []*server.Pair, repeats int, take func(p *server.Pair)
 	return samples, nil
 }
 
-// disturbance is what clients see while something happens, beside what they see while nothing does.
-type disturbance struct {
-	rate, p99, longest, longestElse, longestTrip, errors float64
+// impact compares what clients see during an event with what they see without it.
+type impact struct {
+	rate, p99, longest, longestIdleWait, longestTrip, errors float64
 }
 
-// disturb runs a load on a server's cluster while nothing else happens, and one while something does.
-func (b *bench) disturb(ctx context.Context, s *server.Server, clients load.Cluster, event func(context.Context) error) (disturbance, error) {
-	quiet, err := clients.Run(ctx, s.Port, b.rest)
+// measureImpact runs a load on a server's cluster twice: undisturbed, and during event.
+func (b *bench) measureImpact(ctx context.Context, s *server.Server, clients load.Cluster, event func(context.Context) error) (impact, error) {
+	quiet, err := clients.Run(ctx, s.Port, b.idle)
 	if err != nil {
-		return disturbance{}, err
+		return impact{}, err
 	}
 	busy, err := clients.Run(ctx, s.Port, event)
-	return disturbance{
+	return impact{
 		rate: ratio(busy.Rate, quiet.Rate), p99: ratio(float64(busy.P99), float64(quiet.P99)), longest: milliseconds(busy.Longest),
-		longestElse: milliseconds(quiet.Longest), longestTrip: milliseconds(busy.LongestTrip), errors: float64(busy.Errors),
+		longestIdleWait: milliseconds(quiet.Longest), longestTrip: milliseconds(busy.LongestTrip), errors: float64(busy.Errors),
 	}, err
 }
 
-// disturbByMoves is disturb for the first slots of a pair, which move to and fro.
-func (b *bench) disturbByMoves(ctx context.Context, p *server.Pair, clients load.Cluster, count int) ([]disturbance, error) {
-	d, err := b.disturb(ctx, p.Nodes[0], clients, func(ctx context.Context) (err error) {
+// measureMigrationImpact measures the impact of migrating a pair's first slots back and forth.
+func (b *bench) measureMigrationImpact(ctx context.Context, p *server.Pair, clients load.Cluster, count int) ([]impact, error) {
+	d, err := b.measureImpact(ctx, p.Nodes[0], clients, func(ctx context.Context) (err error) {
 		began := time.Now()
 		for from := 0; err == nil && (from != 0 || time.Since(began) < b.runLength()); from = 1 - from {
 			_, err = moveBest(ctx, p, from, count)
 		}
 		return err
 	})
-	return []disturbance{d}, err
+	return []impact{d}, err
 }
 
-// rest waits for the length of a run.
-func (b *bench) rest(ctx context.Context) error {
+// idle waits for the length of a run.
+func (b *bench) idle(ctx context.Context) error {
 	select {
 	case <-time.After(b.runLength()):
 		return nil
@@ -146,22 +149,22 @@ func (b *bench) rest(ctx context.Context) error {
 	}
 }
 
-// halfLoad returns a load of half of what a server's cluster can serve.
+// halfLoad returns a load at half the maximum throughput of a server's cluster.
 func (b *bench) halfLoad(ctx context.Context, s *server.Server) (load.Cluster, error) {
 	clients := load.Cluster{Keys: b.keys, ValueSize: b.valueSize, Connections: b.connections}
-	most, err := clients.Run(ctx, s.Port, b.rest)
+	most, err := clients.Run(ctx, s.Port, b.idle)
 	clients.Rate = most.Rate / 2
 	return clients, err
 }
 
-func disturbanceRows(test string, samples [][]disturbance) []row {
+func impactRows(test string, samples [][]impact) []row {
 	return []row{
-		newRow(test, rateShare, pick(samples, func(d disturbance) float64 { return d.rate })),
-		newRow(test, p99Share, pick(samples, func(d disturbance) float64 { return d.p99 })),
-		newRow(test, longestWait, pick(samples, func(d disturbance) float64 { return d.longest })),
-		newRow(test, longestElse, pick(samples, func(d disturbance) float64 { return d.longestElse })),
-		newRow(test, longestTrip, pick(samples, func(d disturbance) float64 { return d.longestTrip })),
-		newRow(test, errorReplies, pick(samples, func(d disturbance) float64 { return d.errors })),
+		newRow(test, rateShare, pick(samples, func(d impact) float64 { return d.rate })),
+		newRow(test, p99Share, pick(samples, func(d impact) float64 { return d.p99 })),
+		newRow(test, longestWait, pick(samples, func(d impact) float64 { return d.longest })),
+		newRow(test, longestIdleWait, pick(samples, func(d impact) float64 { return d.longestIdleWait })),
+		newRow(test, longestTrip, pick(samples, func(d impact) float64 { return d.longestTrip })),
+		newRow(test, errorReplies, pick(samples, func(d impact) float64 { return d.errors })),
 	}
 }
 
@@ -169,21 +172,22 @@ func disturbanceRows(test string, samples [][]disturbance) []row {
 func (b *bench) movingUnderLoad(ctx context.Context, pairs []*server.Pair) ([]row, error) {
 	fmt.Fprintln(b.log, testMoveLoaded)
 	began := time.Now()
-	samples, err := inTurns(pairs, b.repeats, func(p *server.Pair) ([]disturbance, error) {
+	samples, err := interleavePairs(pairs, b.repeats, func(p *server.Pair) ([]impact, error) {
 		clients, err := b.halfLoad(ctx, p.Nodes[0])
 		if err != nil {
 			return nil, err
 		}
-		return b.disturbByMoves(ctx, p, clients, movedSlots)
+		return b.measureMigrationImpact(ctx, p, clients, movedSlots)
 	})
 	if err != nil {
 		return nil, err
 	}
-	freezes, err := inTurns(pairs, 1, func(p *server.Pair) ([]float64, error) { return freezesOf(ctx, p, began) })
-	return append(disturbanceRows(testMoveLoaded, samples), newRow(testMoveLoaded, freezeTime, freezes)), err
+	freezes, err := interleavePairs(pairs, 1, func(p *server.Pair) ([]float64, error) { return freezesOf(ctx, p, began) })
+	return append(impactRows(testMoveLoaded, samples), newRow(testMoveLoaded, freezeTime, freezes)), err
 }
 
-// freezesOf returns for how long the slots of each move since some time were frozen. Only embers move slots so.
+// freezesOf returns how long each migration since the given time blocked its slots. Only embernode
+// reports that.
 func freezesOf(ctx context.Context, p *server.Pair, since time.Time) ([]float64, error) {
 	if p.Nodes[0].Kind != server.Ember {
 		return nil, nil
@@ -204,10 +208,11 @@ func (b *bench) movingLargeValue(ctx context.Context, pairs []*server.Pair) ([]r
 			return nil, err
 		}
 	}
-	clients := load.Cluster{Keys: b.keys, ValueSize: b.valueSize, Connections: b.connections, Rate: gentleRate}
-	samples, err := inTurns(pairs, b.repeats, func(p *server.Pair) ([]disturbance, error) { return b.disturbByMoves(ctx, p, clients, 1) })
-	return disturbanceRows(testMoveLarge, samples), err
+	clients := load.Cluster{Keys: b.keys, ValueSize: b.valueSize, Connections: b.connections, Rate: lightRate}
+	samples, err := interleavePairs(pairs, b.repeats, func(p *server.Pair) ([]impact, error) { return b.measureMigrationImpact(ctx, p, clients, 1) })
+	return impactRows(testMoveLarge, samples), err
 }
 
-// gentleRate is one that leaves the processors time, in requests a second: what clients wait for then is the value.
-const gentleRate = 5000
+// lightRate is a load, in requests per second, that leaves the CPUs mostly idle, so that any
+// latency comes from the large value.
+const lightRate = 5000

@@ -10,7 +10,8 @@ import (
 	"testing"
 )
 
-// TestEmbernode runs the suites that need no redis-benchmark on two real nodes, and reads the result as JSON.
+// TestEmbernode runs the suites that need no redis-benchmark on two real nodes, and reads the
+// result as JSON.
 func TestEmbernode(t *testing.T) {
 	binary := filepath.Join(t.TempDir(), "embernode")
 	if output, err := exec.CommandContext(t.Context(), "go", "build", "-pgo=off", "-o", binary, "../cmd/embernode").CombinedOutput(); err != nil {
@@ -39,7 +40,7 @@ func TestEmbernode(t *testing.T) {
 			t.Error("no garbage collection was measured")
 		}
 	}
-	if figures[residentPerKey] != 3 || figures[collectorPart] != 1 || figures[longestPause] != 1 {
+	if figures[residentPerKey] != 3 || figures[collectorCPUShare] != 1 || figures[longestPause] != 1 {
 		t.Errorf("the figures are %v", figures)
 	}
 }

@@ -12,7 +12,7 @@ import (
 	"github.com/ember-cluster/ember/bench/server"
 )
 
-// options are what the command line can change.
+// options holds the command-line flags.
 type options struct {
 	servers     []string
 	ember       string // a binary; built from ./cmd/embernode if empty
@@ -23,9 +23,9 @@ type options struct {
 	connections int
 	valueSize   int // bytes
 	keys        int
-	requests    int // of a run of redis-benchmark without pipelining
+	requests    int // per unpipelined run of redis-benchmark
 	threads     int // of redis-benchmark
-	seconds     int // of a run of the generator
+	seconds     int // per run of the generator
 	largeValue  int // MiB
 	repeats     int
 	json        bool
@@ -39,18 +39,18 @@ func parse(arguments []string, stderr io.Writer) (options, error) {
 	chosen := flags.String("suite", "quick", "suites to run: "+suiteNames()+"; quick (the first three) or full (all)")
 	servers := flags.String("servers", "", "servers to compare, the baseline first: redis, valkey, ember (default: those installed)")
 	flags.StringVar(&o.ember, "ember", "", "path of embernode (default: build ./cmd/embernode)")
-	emberFlags := flags.String("ember-flags", "", "more arguments for embernode, separated by spaces")
-	tests := flags.String("tests", "set,get", "tests of redis-benchmark, of the suite pipelines")
-	pipelines := flags.String("pipelines", "1,16,64", "requests that a connection sends at a time, of the suite pipelines")
-	flags.IntVar(&o.connections, "connections", 50, "connections at the same time")
-	flags.IntVar(&o.valueSize, "value-size", 64, "bytes of a value")
-	flags.IntVar(&o.keys, "keys", 1_000_000, "different keys")
+	emberFlags := flags.String("ember-flags", "", "extra arguments for embernode, separated by spaces")
+	tests := flags.String("tests", "set,get", "redis-benchmark tests for the pipelines suite")
+	pipelines := flags.String("pipelines", "1,16,64", "pipeline depths for the pipelines suite")
+	flags.IntVar(&o.connections, "connections", 50, "number of connections")
+	flags.IntVar(&o.valueSize, "value-size", 64, "value size in bytes")
+	flags.IntVar(&o.keys, "keys", 1_000_000, "number of keys")
 	flags.IntVar(&o.requests, "requests", 300_000,
-		"requests of a run of redis-benchmark without pipelining; a pipelined run of it has up to 8 times as many, to take about as long")
-	flags.IntVar(&o.threads, "client-threads", 0, "threads of redis-benchmark, which is the load of pipelined runs too then (0: one, and they have the generator's)")
-	flags.IntVar(&o.seconds, "seconds", 5, "length of a run of the load that is not redis-benchmark's, as most are")
-	flags.IntVar(&o.largeValue, "large-value", 256, "MiB of the large value of the suite migration")
-	flags.IntVar(&o.repeats, "repeats", 3, "runs of which the median counts")
+		"requests per redis-benchmark run without pipelining; pipelined runs send up to 8 times as many")
+	flags.IntVar(&o.threads, "client-threads", 0, "redis-benchmark threads; if not 0, pipelined runs also use redis-benchmark instead of the built-in generator")
+	flags.IntVar(&o.seconds, "seconds", 5, "duration of each run of the built-in generator, which most tests use")
+	flags.IntVar(&o.largeValue, "large-value", 256, "size in MiB of the migration suite's large value")
+	flags.IntVar(&o.repeats, "repeats", 3, "number of runs; the median is reported")
 	flags.BoolVar(&o.json, "json", false, "print JSON instead of Markdown")
 	flags.DurationVar(&o.limit, "limit", time.Hour, "give up after this time")
 	if err := flags.Parse(arguments); err != nil {
@@ -67,15 +67,15 @@ func parse(arguments []string, stderr io.Writer) (options, error) {
 	for _, text := range split(*pipelines) {
 		pipeline, err := strconv.Atoi(text)
 		if err != nil || pipeline < 1 {
-			return o, fmt.Errorf("pipeline %q is no positive number", text)
+			return o, fmt.Errorf("pipeline %q is not a positive number", text)
 		}
 		o.pipelines = append(o.pipelines, pipeline)
 	}
 	return o, o.check(flags.Args())
 }
 
-// leastKeys leaves some for every suite.
-const leastKeys = 1000
+// minKeys is enough for every suite to have some keys.
+const minKeys = 1000
 
 func (o options) check(rest []string) error {
 	switch {
@@ -83,8 +83,8 @@ func (o options) check(rest []string) error {
 		return fmt.Errorf("unexpected argument %q", rest[0])
 	case len(o.suites) == 0 || len(o.tests) == 0 || len(o.pipelines) == 0:
 		return errors.New("no suites, no tests or no pipelines: nothing to measure")
-	case o.keys < leastKeys:
-		return fmt.Errorf("%d keys are too few: at least %d", o.keys, leastKeys)
+	case o.keys < minKeys:
+		return fmt.Errorf("%d keys are too few: at least %d", o.keys, minKeys)
 	case min(o.connections, o.valueSize, o.requests, o.repeats, o.seconds, o.largeValue) < 1 || o.largeValue > 512:
 		return errors.New("connections, value size, requests, repeats, seconds and the large value must be positive, the last at most 512")
 	}

@@ -8,17 +8,18 @@ import (
 	"github.com/ember-cluster/ember/bench/server"
 )
 
-// The tests of the suite replication. Redis answers a write before its replica has it, and embernode when it has.
+// The tests of the replication suite. Redis acknowledges a write before its replica has it, and
+// embernode only afterwards.
 const (
-	testCopiedMany  = "SET P=16, one replica"
-	testCopiedOne   = "SET P=1, one replica"
-	testCopy        = "copy for a new replica"
-	testCopyLoaded  = "SET and GET while a replica copies"
-	testReplacement = "kill -9 of a primary until writes"
-	testHasty       = "the same, cluster-node-timeout 1000"
+	testReplicatedPipelined  = "SET P=16, one replica"
+	testReplicatedSingle     = "SET P=1, one replica"
+	testFullSync             = "copy for a new replica"
+	testFullSyncLoaded       = "SET and GET while a replica copies"
+	testFailover             = "kill -9 of a primary until writes"
+	testFailoverShortTimeout = "the same, cluster-node-timeout 1000"
 )
 
-// replication measures what a replica costs, and what it is good for.
+// replication measures the cost of a replica, the speed of a full sync, and the failover time.
 func (b *bench) replication(ctx context.Context) ([]row, error) {
 	var primaries []*server.Server
 	shards := map[*server.Server]*server.Shard{}
@@ -31,7 +32,7 @@ func (b *bench) replication(ctx context.Context) ([]row, error) {
 		primaries, shards[shard.Primary], b.versions[kind] = append(primaries, shard.Primary), shard, shard.Primary.Version
 	}
 	var rows []row
-	for _, t := range []trial{{testCopiedMany, b.closedLoop(b.keys, 16, "set")}, {testCopiedOne, b.closedLoop(b.keys, 1, "set")}} {
+	for _, t := range []trial{{testReplicatedPipelined, b.closedLoop(b.keys, 16, "set")}, {testReplicatedSingle, b.closedLoop(b.keys, 1, "set")}} {
 		fmt.Fprintln(b.log, t.test)
 		samples, err := interleave(ctx, primaries, b.repeats, t.load.Run)
 		if err != nil {
@@ -39,79 +40,80 @@ func (b *bench) replication(ctx context.Context) ([]row, error) {
 		}
 		rows = append(rows, sampleRows(t.test, samples)...)
 	}
-	fmt.Fprintln(b.log, testCopy)
+	fmt.Fprintln(b.log, testFullSync)
 	speeds, err := interleave(ctx, primaries, b.repeats, func(ctx context.Context, s *server.Server) (float64, error) {
-		return b.copySpeed(ctx, shards[s])
+		return b.fullSyncSpeed(ctx, shards[s])
 	})
 	if err != nil {
 		return nil, err
 	}
-	fmt.Fprintln(b.log, testCopyLoaded)
-	disturbances, err := interleave(ctx, primaries, b.repeats, func(ctx context.Context, s *server.Server) (disturbance, error) {
-		return b.copyLoaded(ctx, shards[s])
+	fmt.Fprintln(b.log, testFullSyncLoaded)
+	impacts, err := interleave(ctx, primaries, b.repeats, func(ctx context.Context, s *server.Server) (impact, error) {
+		return b.fullSyncUnderLoad(ctx, shards[s])
 	})
 	if err != nil {
 		return nil, err
 	}
-	rows = append(append(rows, newRow(testCopy, copyRate, speeds)), disturbanceRows(testCopyLoaded, disturbances)...)
+	rows = append(append(rows, newRow(testFullSync, fullSyncRate, speeds)), impactRows(testFullSyncLoaded, impacts)...)
 	server.StopAll(primaries)
 	for _, t := range []struct {
 		test    string
 		timeout time.Duration
-	}{{testReplacement, 0}, {testHasty, time.Second}} { // as long as an ember's lease: both bear the same silence then
+		// One second is embernode's lease, so both servers then tolerate the same silence.
+	}{{testFailover, 0}, {testFailoverShortTimeout, time.Second}} {
 		fmt.Fprintln(b.log, t.test)
-		replacements, err := b.replacements(ctx, t.timeout)
+		failoverTimes, err := b.failoverTimes(ctx, t.timeout)
 		if err != nil {
 			return nil, err
 		}
-		rows = append(rows, newRow(t.test, startTime, replacements))
+		rows = append(rows, newRow(t.test, startTime, failoverTimes))
 	}
 	return rows, nil
 }
 
-// keySize is how many bytes a key of server.Strings has.
+// keySize is the length of a key of server.Strings.
 const keySize = 16
 
-// copySpeed has a new replica copy all keys. It returns the megabytes of keys and values in a second.
-func (b *bench) copySpeed(ctx context.Context, shard *server.Shard) (float64, error) {
-	if err := shard.Enlist(ctx); err != nil {
+// fullSyncSpeed measures a new replica's full sync, in megabytes of keys and values per second.
+func (b *bench) fullSyncSpeed(ctx context.Context, shard *server.Shard) (float64, error) {
+	if err := shard.ResetReplica(ctx); err != nil {
 		return 0, err
 	}
-	took, err := shard.Copy(ctx)
+	took, err := shard.FullSync(ctx)
 	return float64(b.keys*(keySize+b.valueSize)) / 1e6 / took.Seconds(), err
 }
 
-// copyLoaded has a new replica copy all keys while clients use them.
-func (b *bench) copyLoaded(ctx context.Context, shard *server.Shard) (disturbance, error) {
-	if err := shard.Enlist(ctx); err != nil {
-		return disturbance{}, err
+// fullSyncUnderLoad measures the impact of a full sync on clients.
+func (b *bench) fullSyncUnderLoad(ctx context.Context, shard *server.Shard) (impact, error) {
+	if err := shard.ResetReplica(ctx); err != nil {
+		return impact{}, err
 	}
 	clients, err := b.halfLoad(ctx, shard.Primary)
 	if err != nil {
-		return disturbance{}, err
+		return impact{}, err
 	}
-	return b.disturb(ctx, shard.Primary, clients, func(ctx context.Context) error {
-		_, err := shard.Copy(ctx)
+	return b.measureImpact(ctx, shard.Primary, clients, func(ctx context.Context) error {
+		_, err := shard.FullSync(ctx)
 		return err
 	})
 }
 
-// replacements kills primaries, each of a new cluster with a node timeout, or its default for 0. It returns the seconds until writes were answered again, by kind
-// of server.
-func (b *bench) replacements(ctx context.Context, timeout time.Duration) ([][]float64, error) {
+// failoverTimes kills the primary of a fresh cluster for each sample. timeout is the node timeout,
+// or 0 for the default. It returns the seconds until a write succeeded again, by server.
+func (b *bench) failoverTimes(ctx context.Context, timeout time.Duration) ([][]float64, error) {
 	samples := make([][]float64, len(b.servers))
 	for range b.repeats {
 		for i, kind := range b.servers {
-			shard, err := b.fleet.StartElectorate(ctx, kind)
+			shard, err := b.fleet.StartFailoverShard(ctx, kind)
 			if err == nil && timeout > 0 {
 				err = shard.SetNodeTimeout(ctx, timeout)
 			}
 			if err != nil {
 				return nil, err
 			}
-			took, err := time.Duration(0), b.rest(ctx) // it is no cluster that has just been made
+			took, err := time.Duration(0), b.idle(ctx) // let the new cluster settle
 			if err == nil {
-				took, err = shard.Replace(ctx)
+				took, err = shard.Failover(ctx)
 			}
 			shard.Stop()
 			if err != nil {

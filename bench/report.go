@@ -6,10 +6,10 @@ import (
 	"strings"
 )
 
-// none stands where there is nothing to tell.
+// none fills an empty cell.
 const none = "–"
 
-// writeMarkdown prints the table that goes into the documentation.
+// writeMarkdown prints the result as a Markdown table.
 func (r result) writeMarkdown(out io.Writer) error {
 	var text strings.Builder
 	fmt.Fprintf(&text, "%s, %d processors; %d connections, %d-byte values, %s random keys; medians of interleaved runs, %d each "+
@@ -23,7 +23,7 @@ func (r result) writeMarkdown(out io.Writer) error {
 	return err
 }
 
-// writeHeader names the columns: the servers with their ratios to the first, and the bar.
+// writeHeader writes the column names: the servers, their ratios to the first, and the target.
 func (r result) writeHeader(text *strings.Builder) {
 	text.WriteString("| test | figure |")
 	rule := "|---|---|"
@@ -51,13 +51,13 @@ func (r result) writeRow(text *strings.Builder, row *row) {
 		}
 	}
 	limit := none
-	if row.Bar != nil {
-		limit = row.Bar.String()
+	if row.Target != nil {
+		limit = row.Target.String()
 	}
 	fmt.Fprintf(text, " %s | %s |\n", limit, verdict(row.judge(r.Servers)))
 }
 
-// cell writes a median and the range that it was taken from.
+// cell formats a median and its range.
 func (f figure) cell(v *value) string {
 	switch {
 	case v == nil:
@@ -68,7 +68,7 @@ func (f figure) cell(v *value) string {
 	return fmt.Sprintf("%s (%s–%s)", f.format(v.Median), f.format(v.Lowest), f.format(v.Highest))
 }
 
-// verdict tells whether every server that is held to a bar meets it.
+// verdict summarizes whether every judged server meets its target.
 func verdict(met []bool) string {
 	text := none
 	for _, m := range met {
@@ -80,7 +80,7 @@ func verdict(met []bool) string {
 	return text
 }
 
-// thousands groups the digits of a number that is not negative.
+// thousands formats a non-negative number with thousands separators.
 func thousands(n int64) string {
 	if n < 1000 {
 		return fmt.Sprint(n)

@@ -8,7 +8,7 @@ import (
 	"github.com/ember-cluster/ember/bench/server"
 )
 
-// result is everything that one call of this command measured.
+// result is everything that one invocation measured.
 type result struct {
 	System      string         `json:"system"`
 	Processors  int            `json:"processors"`
@@ -49,22 +49,22 @@ type row struct {
 	Figure figure `json:"figure"`
 	// Values are in the order of the servers; nil where nothing was measured.
 	Values []*value `json:"values"`
-	// Bar is what embernode is held to, nil if nothing.
-	Bar *bar `json:"bar,omitempty"`
+	// Target is embernode's target, or nil if there is none.
+	Target *target `json:"bar,omitempty"`
 }
 
-// value is what a server made of it.
+// value summarizes one server's samples.
 type value struct {
 	Median  float64 `json:"median"`
 	Lowest  float64 `json:"lowest"`
 	Highest float64 `json:"highest"`
-	// Ratio is that of the median to the baseline's; 0 if the baseline has none.
+	// Ratio is Median divided by the baseline's, or 0 if the baseline has none.
 	Ratio float64 `json:"ratio"`
 }
 
 // newRow takes the median of each server's samples, and its ratio to the first server's.
 func newRow(test string, f figure, samples [][]float64) row {
-	r := row{Test: test, Figure: f, Bar: barOf(test, f)}
+	r := row{Test: test, Figure: f, Target: targetOf(test, f)}
 	for _, s := range samples {
 		r.Values = append(r.Values, summarize(s))
 	}
@@ -83,15 +83,15 @@ func summarize(samples []float64) *value {
 		return nil
 	}
 	sorted := slices.Sorted(slices.Values(samples))
-	return &value{Median: middle(sorted), Lowest: sorted[0], Highest: sorted[len(sorted)-1]}
+	return &value{Median: median(sorted), Lowest: sorted[0], Highest: sorted[len(sorted)-1]}
 }
 
-// middle returns the median of sorted values; of an even number the mean of the two in the middle.
-func middle(values []float64) float64 {
+// median returns the median of sorted values.
+func median(values []float64) float64 {
 	return (values[(len(values)-1)/2] + values[len(values)/2]) / 2
 }
 
-// ratio is 0 where the baseline measured nothing, as in a run that is shorter than a clock tick.
+// ratio returns value/baseline, or 0 if the baseline is 0, as in a run shorter than a clock tick.
 func ratio(value, baseline float64) float64 {
 	if baseline == 0 {
 		return 0
@@ -99,15 +99,15 @@ func ratio(value, baseline float64) float64 {
 	return value / baseline
 }
 
-// judge returns the verdict on each server that is held to the bar and has a value, in the order of the servers. A bar on a ratio
-// says nothing of the first server, to which the ratios are, nor where that one has no value.
+// judge reports, in server order, whether each embernode with a value meets the target. A target on
+// a ratio is skipped for the baseline itself, and if the baseline has no value.
 func (r *row) judge(servers []serverResult) (met []bool) {
 	for i, v := range r.Values {
-		if r.Bar == nil || v == nil || servers[i].Kind != server.Ember {
+		if r.Target == nil || v == nil || servers[i].Kind != server.Ember {
 			continue
 		}
-		if r.Bar.Absolute || i > 0 && r.Values[0] != nil {
-			met = append(met, r.Bar.isMetBy(*v))
+		if r.Target.Absolute || i > 0 && r.Values[0] != nil {
+			met = append(met, r.Target.isMetBy(*v))
 		}
 	}
 	return met

@@ -17,7 +17,7 @@ type suite struct {
 	run  func(*bench, context.Context) ([]row, error)
 }
 
-// suites are all there are; those of throughput come first.
+// suites lists all suites, the throughput suites first.
 var suites = []suite{
 	{"pipelines", (*bench).pipelines},
 	{"cached", (*bench).cached},
@@ -32,7 +32,7 @@ var suites = []suite{
 	{"replication", (*bench).replication},
 }
 
-// quickSuites is how many of the suites a quick run has.
+// quickSuites is the number of suites that "quick" selects.
 const quickSuites = 3
 
 func suiteNames() string {
@@ -43,7 +43,7 @@ func suiteNames() string {
 	return strings.Join(names, ", ")
 }
 
-// findSuites returns the suites with some names.
+// findSuites returns the named suites.
 func findSuites(names []string) ([]suite, error) {
 	var found []suite
 	for _, name := range names {
@@ -61,7 +61,7 @@ func findSuites(names []string) ([]suite, error) {
 	return found, nil
 }
 
-// bench measures what the options ask for.
+// bench runs the suites that the options select.
 type bench struct {
 	options
 	fleet    *server.Fleet
@@ -89,7 +89,7 @@ func (b *bench) measure(ctx context.Context) (result, error) {
 	return r, nil
 }
 
-// start starts one server of each kind, filled alike.
+// start starts one server of each kind, with the same data.
 func (b *bench) start(ctx context.Context, filling server.Filling, settings ...string) ([]*server.Server, error) {
 	fmt.Fprintf(b.log, "%s %s\n", filling.Name, strings.Join(settings, " "))
 	started, err := b.fleet.StartAll(ctx, b.servers, filling, settings...)
@@ -102,11 +102,11 @@ func (b *bench) start(ctx context.Context, filling server.Filling, settings ...s
 	return started, nil
 }
 
-// runLength is how long a run of the generator takes.
+// runLength returns the duration of one run of the generator.
 func (b *bench) runLength() time.Duration { return time.Duration(b.seconds) * time.Second }
 
-// interleave takes a sample of every server in turns, so that what the machine does meanwhile hits them alike. The result has
-// the samples by server.
+// interleave samples the servers in turn, so that other activity on the machine affects them
+// equally. The result is indexed by server.
 func interleave[T any](ctx context.Context, servers []*server.Server, repeats int,
 	take func(context.Context, *server.Server) (T, error)) ([][]T, error) {
 	samples := make([][]T, len(servers))

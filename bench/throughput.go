@@ -16,8 +16,8 @@ type trial struct {
 	load load.Load
 }
 
-// try runs loads on servers that are filled alike.
-func (b *bench) try(ctx context.Context, filling server.Filling, trials ...trial) ([]row, error) {
+// runTrials runs loads on servers with the same data.
+func (b *bench) runTrials(ctx context.Context, filling server.Filling, trials ...trial) ([]row, error) {
 	servers, err := b.start(ctx, filling)
 	if err != nil {
 		return nil, err
@@ -45,7 +45,7 @@ func sampleRows(test string, samples [][]load.Sample) []row {
 	}
 }
 
-// pick returns one figure of all samples.
+// pick extracts one figure from all samples.
 func pick[T any](samples [][]T, figure func(T) float64) [][]float64 {
 	values := make([][]float64, len(samples))
 	for i := range samples {
@@ -59,9 +59,10 @@ func pick[T any](samples [][]T, figure func(T) float64) [][]float64 {
 func microseconds(d time.Duration) float64 { return float64(d) / float64(time.Microsecond) }
 func milliseconds(d time.Duration) float64 { return float64(d) / float64(time.Millisecond) }
 
-// closedLoop returns a load whose connections wait for their replies. The command is one of redis-benchmark's own tests, such as "get", or one with
-// its arguments. Pipelined, redis-benchmark makes fewer requests than embernode can answer, so it would measure itself: the generator takes
-// its place then, where it knows the test.
+// closedLoop returns a load whose connections wait for their replies. command is one of
+// redis-benchmark's built-in tests, such as "get", or a command with its arguments. With
+// pipelining, redis-benchmark is slower than embernode and would measure itself, so the generator
+// replaces it for the tests that it knows.
 func (b *bench) closedLoop(keys, pipeline int, command ...string) load.Load {
 	if words := b.words(command); pipeline > 1 && len(words) > 1 && b.threads == 0 {
 		return load.Generator{
@@ -74,7 +75,7 @@ func (b *bench) closedLoop(keys, pipeline int, command ...string) load.Load {
 	}
 }
 
-// words returns what a test of redis-benchmark sends, with its arguments, if it is one of the usual ones.
+// words expands a common redis-benchmark test into the command that it sends.
 func (b *bench) words(command []string) []string {
 	if len(command) > 1 {
 		return command
@@ -98,20 +99,21 @@ func (b *bench) pipelines(ctx context.Context) ([]row, error) {
 			trials = append(trials, trial{name, b.closedLoop(b.keys, pipeline, test)})
 		}
 	}
-	return b.try(ctx, server.Strings(b.keys, b.valueSize, 0), trials...)
+	return b.runTrials(ctx, server.Strings(b.keys, b.valueSize, 0), trials...)
 }
 
-// cachedShare is how many times fewer keys fit into the caches.
-const cachedShare = 100
+// The cached suite uses --keys/cachedKeysDivisor keys, which fit in the CPU caches.
+const cachedKeysDivisor = 100
 
 func (b *bench) cached(ctx context.Context) ([]row, error) {
-	keys := b.keys / cachedShare
-	return b.try(ctx, server.Strings(keys, b.valueSize, 0),
+	keys := b.keys / cachedKeysDivisor
+	return b.runTrials(ctx, server.Strings(keys, b.valueSize, 0),
 		trial{"GET P=16, few keys", b.closedLoop(keys, 16, "get")},
 		trial{"GET P=64, few keys", b.closedLoop(keys, 64, "get")})
 }
 
-// rateLimiter is what libraries that limit rates send: so many points of a budget are taken, which is renewed after some time.
+// rateLimiter is a typical rate limiting script: it takes points from a budget that is renewed
+// periodically.
 const rateLimiter = `
 redis.call('SET', KEYS[1], 0, 'EX', ARGV[2], 'NX')
 local used = redis.call('INCRBY', KEYS[1], ARGV[1])
@@ -119,7 +121,7 @@ local left = redis.call('PTTL', KEYS[1])
 if used > tonumber(ARGV[3]) then return {0, left} end
 return {tonumber(ARGV[3]) - used, left}`
 
-// commands measures each command on servers of its own, since each has keys of its own.
+// commands starts fresh servers for each dataset, because the commands need different keys.
 func (b *bench) commands(ctx context.Context) ([]row, error) {
 	const pipeline = 16
 	groups := server.Groups(b.keys, b.valueSize)
@@ -138,7 +140,7 @@ func (b *bench) commands(ctx context.Context) ([]row, error) {
 	}
 	var rows []row
 	for _, t := range tests {
-		more, err := b.try(ctx, t.filling, t.trials...)
+		more, err := b.runTrials(ctx, t.filling, t.trials...)
 		if err != nil {
 			return nil, err
 		}
@@ -147,8 +149,9 @@ func (b *bench) commands(ctx context.Context) ([]row, error) {
 	return rows, nil
 }
 
-// onGroups returns a load of one command on all the keys of one of server.Groups, with a value after each if there is one.
-// redis-benchmark cannot draw one number for all the keys of a command, so without it they would not share a slot.
+// onGroups returns a load of one command on all keys of a group from server.Groups, each followed
+// by value unless that is empty. It needs the generator, because redis-benchmark cannot use the
+// same random number in all keys of a command, so they would not share a slot.
 func (b *bench) onGroups(pipeline int, name, value string) load.Generator {
 	arguments := []string{name}
 	for key := range server.GroupSize {
@@ -163,7 +166,7 @@ func (b *bench) onGroups(pipeline int, name, value string) load.Generator {
 	}
 }
 
-// offered finds out what the baseline can do at most, and offers half of that to every server.
+// offered measures the baseline's maximum throughput and offers half of it to every server.
 func (b *bench) offered(ctx context.Context) ([]row, error) {
 	servers, err := b.start(ctx, server.Strings(b.keys, b.valueSize, 0))
 	if err != nil {

@@ -9,7 +9,7 @@ import (
 	"github.com/ember-cluster/ember/bench/server"
 )
 
-// typeTests are the commands that are measured on collections of each type, behind the key.
+// typeTests lists the commands measured for each type of collection, without their key.
 var typeTests = map[string][][]string{
 	"hash": {{"HGET", element}, {"HSET", element, "v:87654321"}},
 	"set":  {{"SISMEMBER", element}, {"SADD", element}},
@@ -19,7 +19,8 @@ var typeTests = map[string][][]string{
 
 const element = "e:" + load.RandomNumber
 
-// types measures commands on collections, pipelined, and what they take of memory: one large collection of each type, and many small ones.
+// types measures pipelined commands and memory use for each type of collection, with one large
+// collection and with many small ones.
 func (b *bench) types(ctx context.Context) ([]row, error) {
 	const pipeline = 16
 	var rows []row
@@ -38,7 +39,7 @@ func (b *bench) types(ctx context.Context) ([]row, error) {
 				name := fmt.Sprintf("%s, %s %s P=%d", test[0], size.name, kind, pipeline)
 				trials = append(trials, trial{name, b.closedLoop(size.numbers, pipeline, command...)})
 			}
-			more, err := b.try(ctx, size.filling, trials...)
+			more, err := b.runTrials(ctx, size.filling, trials...)
 			if err != nil {
 				return nil, err
 			}
@@ -57,7 +58,7 @@ func (b *bench) types(ctx context.Context) ([]row, error) {
 	return rows, nil
 }
 
-// isOfTypes reports whether a test is one of commands on collections.
-func isOfTypes(test string) bool {
+// isCollectionTest reports whether a test belongs to the types suite.
+func isCollectionTest(test string) bool {
 	return strings.Contains(test, ", large ") || strings.Contains(test, ", small ")
 }

@@ -1,15 +1,20 @@
-// Command instructions counts the instructions that a node takes for a command, from the bytes of the request to those of the reply:
+// Command instructions counts the CPU instructions that a node executes per command, from the
+// request's bytes to the reply's:
 //
-//	go run ./bench/instructions            # a table; fails if a command takes 2% more than was accepted
-//	go run ./bench/instructions --accept   # accepts what it counts: commit bench/instructions/accepted.txt
-//	go run ./bench/instructions --misses   # what the caches lack too, three times as long
-//	go run ./bench/instructions --out bench/out && callgrind_annotate bench/out/callgrind.out.2   # where those of a GET go
+//	go run ./bench/instructions            # fails if a count is 2% above the accepted one
+//	go run ./bench/instructions --accept   # updates bench/instructions/accepted.txt
+//	go run ./bench/instructions --misses   # also counts cache misses; three times slower
+//	go run ./bench/instructions --out bench/out
+//	callgrind_annotate bench/out/callgrind.out.2   # shows where a GET spends them
 //
-// Time differs from run to run by more than most changes are worth, and more so on a busy machine. This does not: the node is driven as in
-// a simulation, with pinned seeds, and valgrind's callgrind counts. Two runs differ by an instruction or two. The figures are those of one
-// version of Go, on linux/amd64, without what only some processors can do; with another version they are shown and not judged.
+// Timings vary between runs by more than most changes are worth, especially on a busy machine.
+// Instruction counts vary by only one or two, because the node is driven as in a simulation, with
+// fixed seeds, under valgrind's callgrind. The accepted counts are for one Go version on
+// linux/amd64, with optional CPU features disabled. With another version, the counts are shown but
+// not checked.
 //
-// Four clients send 16 commands at a time, on a thousand keys of 16 bytes with values of 64; a hash or a sorted set has ten elements, and one list
-// has thousands; a large hash or sorted set has a thousand, and a small list some dozens. With a journal, the record that a write leaves there is made too. Sockets and disks do not count. The profile of the command in the
-// nth line of the table is callgrind.out.2n.
+// Four clients each pipeline 16 commands over a thousand 16-byte keys with 64-byte values. A hash
+// or sorted set has ten elements, and a large one a thousand. The list has thousands, and a small
+// list a few dozen. The rows marked "journal" include encoding the data log's records. Network and
+// disk I/O are not counted. The profile for row n of the table is callgrind.out.2n.
 package main

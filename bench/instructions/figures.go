@@ -7,7 +7,7 @@ import (
 	"strings"
 )
 
-// figures are how many instructions each command takes.
+// figures holds the instruction count of each command.
 type figures struct {
 	platform string
 	rows     []figure
@@ -16,14 +16,16 @@ type figures struct {
 type figure struct {
 	command      string
 	instructions int
-	// misses are those of the first caches, lastMisses those of the last one, of a command on average. Both are 0 if they were not counted.
+	// misses and lastMisses are the mean L1 and last-level cache misses per command, or 0 if they
+	// were not counted.
 	misses, lastMisses float64
 }
 
-// tolerated is by how many hundredths a command may grow before somebody has to accept it.
-const tolerated = 2
+// tolerancePercent is how much a count may grow before it must be accepted again.
+const tolerancePercent = 2
 
-// String returns the figures as parseFigures reads them: the platform, then a line for each command.
+// String returns the figures as parseFigures reads them: the platform, then a line for each
+// command.
 func (f figures) String() string {
 	var b strings.Builder
 	fmt.Fprintln(&b, f.platform)
@@ -40,14 +42,14 @@ func parseFigures(text string) (figures, error) {
 		number, command, _ := strings.Cut(strings.TrimSpace(line), " ")
 		instructions, err := strconv.Atoi(number)
 		if err != nil || command == "" || instructions <= 0 {
-			return figures{}, fmt.Errorf("%q is no figure", line)
+			return figures{}, fmt.Errorf("invalid line %q", line)
 		}
 		f.rows = append(f.rows, figure{command: command, instructions: instructions})
 	}
 	return f, nil
 }
 
-// of returns the figure of a command, 0 if it has none.
+// of returns a command's count, or 0 if it has none.
 func (f figures) of(command string) int {
 	for _, row := range f.rows {
 		if row.command == command {
@@ -57,7 +59,7 @@ func (f figures) of(command string) int {
 	return 0
 }
 
-// compare returns a table of both.
+// compare returns a table of the accepted and current counts.
 func compare(before, now figures) string {
 	var b strings.Builder
 	fmt.Fprintf(&b, "| command | accepted | now | |\n|---|--:|--:|--:|\n")
@@ -71,7 +73,7 @@ func compare(before, now figures) string {
 	return b.String()
 }
 
-// describeMisses returns a table of what the caches lacked.
+// describeMisses returns a table of cache misses.
 func (f figures) describeMisses() string {
 	var b strings.Builder
 	fmt.Fprintf(&b, "| command | misses in L1 | in the last cache |\n|---|--:|--:|\n")
@@ -81,19 +83,20 @@ func (f figures) describeMisses() string {
 	return b.String()
 }
 
-// judge returns an error that names the commands which have grown too much, or which nobody has accepted a figure of.
+// judge returns an error that names every command whose count has grown too much or was never
+// accepted.
 func judge(before, now figures) error {
 	var problems []error
 	for _, row := range now.rows {
 		switch old := before.of(row.command); {
 		case old == 0:
 			problems = append(problems, fmt.Errorf("%s has no accepted figure", row.command))
-		case row.instructions*100 > old*(100+tolerated):
+		case row.instructions*100 > old*(100+tolerancePercent):
 			problems = append(problems, fmt.Errorf("%s takes %d instructions, %d were accepted", row.command, row.instructions, old))
 		}
 	}
 	if problems == nil {
 		return nil
 	}
-	return fmt.Errorf("%w\nCut them, or accept the new figures: go run ./bench/instructions --accept", errors.Join(problems...))
+	return fmt.Errorf("%w\nReduce them, or accept the new counts: go run ./bench/instructions --accept", errors.Join(problems...))
 }

@@ -18,7 +18,7 @@ func TestFiguresAreReadAsWritten(t *testing.T) {
 	}
 }
 
-func TestACommandThatGrewIsNamed(t *testing.T) {
+func TestRegressionsAreReported(t *testing.T) {
 	before := figures{rows: []figure{{command: "GET", instructions: 1000}, {command: "SET", instructions: 1000}, {command: "HGET", instructions: 1000}}}
 	if err := judge(before, figures{rows: []figure{{command: "GET", instructions: 1020}, {command: "SET", instructions: 500}}}); err != nil {
 		t.Errorf("within what is tolerated: %v", err)
@@ -42,10 +42,10 @@ func TestTotalsOfAProfile(t *testing.T) {
 	}
 }
 
-// The commands run to their end, and none is refused.
+// All workloads run to completion without an error reply.
 func TestTheLoadRuns(t *testing.T) {
-	for _, journal := range []bool{false, true} {
-		l, err := newLoad(journal)
+	for _, dataLog := range []bool{false, true} {
+		l, err := newLoad(dataLog)
 		if err != nil {
 			t.Fatal(err)
 		}

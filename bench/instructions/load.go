@@ -15,23 +15,23 @@ import (
 )
 
 const (
-	clients   = 4
-	pipelined = 16   // commands that each of them sends at a time
-	numbers   = 1000 // so few that all is near the processor: work is counted, not waiting
-	batches   = 100  // for which a command is counted
-	rehearsed = 10   // batches that come first, so that what is made once is there
+	clients       = 4
+	pipelined     = 16   // commands per client and batch
+	numbers       = 1000 // few enough keys to stay in the CPU caches
+	batches       = 100  // measured batches per command
+	warmUpBatches = 10   // unmeasured batches, for one-time setup
 
 	wall = 1_767_225_600_000 // 2026-01-01
 )
 
-// counted is a command that is counted. Both of its texts have words that stand for others: see wordFor.
-type counted struct {
+// workload is a command to measure. command and fill contain placeholders; see wordFor.
+type workload struct {
 	name, command string
-	// fill makes what the command finds, once for each number.
+	// fill, if set, runs once per number to create the command's data.
 	fill string
 }
 
-var commands = []counted{
+var commands = []workload{
 	{name: "GET", command: "GET KEY", fill: "SET KEY VALUE"},
 	{name: "SET", command: "SET KEY VALUE"},
 	{name: "INCR", command: "INCR COUNT", fill: "SET COUNT 100000"},
@@ -47,7 +47,7 @@ var commands = []counted{
 	{name: "ZRANGE", command: "ZRANGE BIG 0 9", fill: "ZADD BIG NUMBER KEY"},
 }
 
-// wordFor returns what a word of a counted command stands for. Collections have ten elements each.
+// wordFor expands a placeholder for the given number. Collections have ten elements each.
 func wordFor(word string, number int) string {
 	switch word {
 	case "KEY":
@@ -73,18 +73,18 @@ type load struct {
 	node  *core.Node
 	now   time.Duration
 	draws *random.Stream
-	// persisted is the position up to which the log of the data was reported to be durable.
+	// persisted is the data log position last reported as durable.
 	persisted uint64
-	// words are what a word of a command stands for, as an argument, by its number.
+	// words caches each placeholder's encoded argument, by number.
 	words map[string][]string
 }
 
-// execute has all commands executed in this process, without a journal and with one. What lies between countingBegins and countingEnds
-// counts for the next command of the list.
+// execute runs all workloads in this process, first without and then with a data log. Each
+// workload's measured part lies between countingBegins and countingEnds.
 func execute() error {
-	debug.SetGCPercent(-1) // the collector comes when it likes, and what it does is nobody's
-	for _, journal := range []bool{false, true} {
-		l, err := newLoad(journal)
+	debug.SetGCPercent(-1) // collections would be charged to arbitrary commands
+	for _, dataLog := range []bool{false, true} {
+		l, err := newLoad(dataLog)
 		if err != nil {
 			return err
 		}
@@ -98,7 +98,7 @@ func execute() error {
 	return nil
 }
 
-func (l *load) count(c counted) error {
+func (l *load) count(c workload) error {
 	if c.fill != "" {
 		for number := range numbers {
 			if err := l.do(&core.ClientBatch{Inputs: []core.ClientInput{{Bytes: l.appendRequest(nil, c.fill, func() int { return number })}}}); err != nil {
@@ -106,18 +106,18 @@ func (l *load) count(c counted) error {
 			}
 		}
 	}
-	events := make([]*core.ClientBatch, rehearsed+batches)
+	events := make([]*core.ClientBatch, warmUpBatches+batches)
 	for i := range events {
 		events[i] = l.batch(c.command)
 	}
-	for _, batch := range events[:rehearsed] {
+	for _, batch := range events[:warmUpBatches] {
 		if err := l.do(batch); err != nil {
 			return err
 		}
 	}
 	countingBegins()
 	defer countingEnds()
-	for _, batch := range events[rehearsed:] {
+	for _, batch := range events[warmUpBatches:] {
 		if err := l.do(batch); err != nil {
 			return err
 		}
@@ -125,7 +125,7 @@ func (l *load) count(c counted) error {
 	return nil
 }
 
-// Valgrind writes down what it has counted, and begins anew, whenever one of these is called.
+// Callgrind dumps and resets its counters whenever one of these functions is called.
 
 //go:noinline
 func countingBegins() {}
@@ -133,12 +133,12 @@ func countingBegins() {}
 //go:noinline
 func countingEnds() {}
 
-// newLoad returns the load of a node that owns all slots.
-func newLoad(journal bool) (*load, error) {
+// newLoad returns a load whose node owns all slots.
+func newLoad(dataLog bool) (*load, error) {
 	options := core.DefaultOptions()
 	options.Announce = core.Announce{Host: "127.0.0.1", ClientPort: 7000, BusPort: 17000}
 	options.Random = random.New(1)
-	if journal {
+	if dataLog {
 		chosen := settings.Default()
 		chosen.AppendOnly, chosen.AppendFsync = true, settings.FsyncEverySecond
 		options.Settings, options.DataLog = &chosen, true
@@ -151,7 +151,7 @@ func newLoad(journal bool) (*load, error) {
 	}
 	l := &load{node: node, now: time.Second, draws: random.New(2), words: map[string][]string{}}
 	events := []core.Event{&core.Start{}}
-	if journal {
+	if dataLog {
 		events = append(events, &core.DataRecords{End: true})
 	}
 	for client := range clients {
@@ -169,7 +169,8 @@ func newLoad(journal bool) (*load, error) {
 	return l, nil
 }
 
-// do hands the node an event, and tells it what is durable by then: of its own log all, of the data's log now and then.
+// do steps the node with an event and then reports its appends as durable: the node log's
+// immediately, and the data log's every 100 records.
 func (l *load) do(event core.Event) error {
 	var own, data uint64
 	l.now += time.Microsecond
@@ -193,7 +194,7 @@ func (l *load) do(event core.Event) error {
 	return nil
 }
 
-// batch returns what all clients send at a time.
+// batch returns one pipeline of commands from each client.
 func (l *load) batch(command string) *core.ClientBatch {
 	batch := &core.ClientBatch{Inputs: make([]core.ClientInput, clients)}
 	for client := range batch.Inputs {
@@ -206,7 +207,7 @@ func (l *load) batch(command string) *core.ClientBatch {
 	return batch
 }
 
-// appendRequest appends a command in the form in which clients send it. Each of its words has a number of its own.
+// appendRequest appends a command in RESP. It draws a separate number for each placeholder.
 func (l *load) appendRequest(to []byte, command string, number func() int) []byte {
 	words := strings.Split(command, " ")
 	to = fmt.Appendf(to, "*%d\r\n", len(words))

@@ -30,15 +30,15 @@ func main() {
 	}
 }
 
-// acceptedFile has the figures that a run is held against.
+// acceptedFile holds the counts that a run is compared with.
 var acceptedFile = filepath.Join("bench", "instructions", "accepted.txt")
 
 func run(ctx context.Context, arguments []string, stdout, stderr io.Writer) error {
 	flags := flag.NewFlagSet("instructions", flag.ContinueOnError)
 	flags.SetOutput(stderr)
 	accept := flags.Bool("accept", false, "write the figures to "+acceptedFile+", to be committed")
-	misses := flags.Bool("misses", false, "count the misses of caches too, of 32 and 48 KB and 2 MB: takes three times as long")
-	out := flags.String("out", "", "directory in which the profiles stay, for callgrind_annotate (default: none)")
+	misses := flags.Bool("misses", false, "also count cache misses (32 KB L1i, 48 KB L1d, 2 MB last level); three times slower")
+	out := flags.String("out", "", "directory in which to keep the profiles for callgrind_annotate (default: none)")
 	if err := flags.Parse(arguments); err != nil {
 		return err
 	}
@@ -65,11 +65,11 @@ func run(ctx context.Context, arguments []string, stdout, stderr io.Writer) erro
 		return os.WriteFile(acceptedFile, []byte(now.String()), 0o644)
 	}
 	if before.platform != now.platform {
-		fmt.Fprintf(stdout, "\nThe accepted figures are of %s, these of %s: not judged.\n", before.platform, now.platform)
+		fmt.Fprintf(stdout, "\nNot checked: the accepted counts are for %s, and these are for %s.\n", before.platform, now.platform)
 		return nil
 	}
 	return judge(before, now)
 }
 
-// platform says what the figures depend on beside the sources.
+// platform identifies what the counts depend on apart from the source.
 func platform() string { return runtime.Version() + " " + runtime.GOOS + "/" + runtime.GOARCH }

@@ -15,20 +15,21 @@ import (
 
 const (
 	packagePath = "github.com/ember-cluster/ember/bench/instructions"
-	// executeArgument has this program be the one that is measured.
+	// executeArgument makes this program run the workloads, as callgrind's child.
 	executeArgument = "execute"
-	// limit is for a machine that has much else to do: it takes 15 seconds of a processor.
+	// limit allows for a busy machine. A run takes about 15 CPU seconds.
 	limit = 5 * time.Minute
 )
 
-// cacheFlags have valgrind simulate caches too, the same ones on each machine.
+// cacheFlags make callgrind simulate the same caches on every machine.
 var cacheFlags = []string{"--cache-sim=yes", "--I1=32768,8,64", "--D1=49152,12,64", "--LL=2097152,16,64"}
 
-// measure counts the instructions of each command, and what its caches lack if that is wanted. The profiles stay in a directory, if one is named.
+// measure counts each command's instructions and, if misses is set, its cache misses. It keeps the
+// profiles in the directory out, unless that is empty.
 func measure(ctx context.Context, out string, misses bool) (figures, error) {
 	valgrind, err := exec.LookPath("valgrind")
 	if err != nil {
-		return figures{}, errors.New("valgrind is not installed, which counts the instructions")
+		return figures{}, errors.New("counting instructions needs valgrind, which is not installed")
 	}
 	ctx, cancel := context.WithTimeout(ctx, limit)
 	defer cancel()
@@ -43,7 +44,7 @@ func measure(ctx context.Context, out string, misses bool) (figures, error) {
 		return figures{}, err
 	}
 	program, profile := filepath.Join(scratch, "execute"), filepath.Join(out, "callgrind.out")
-	// go run leaves out the names of functions, and what the flags of the moment are must not matter.
+	// Build explicitly, because go run strips symbols and the caller's GOFLAGS must not matter.
 	build := exec.CommandContext(ctx, "go", "build", "-trimpath", "-pgo=off", "-gcflags=all=-dwarf=false", "-ldflags=-w", "-o", program, packagePath)
 	build.Env = append(os.Environ(), "GOAMD64=v1", "GOFLAGS=", "CGO_ENABLED=0")
 	if output, err := build.CombinedOutput(); err != nil {
@@ -54,7 +55,7 @@ func measure(ctx context.Context, out string, misses bool) (figures, error) {
 		arguments = append(arguments, cacheFlags...)
 	}
 	count := exec.CommandContext(ctx, valgrind, append(arguments, program, executeArgument)...)
-	// What processors differ in is not used, and one thread does all the work.
+	// Disable optional CPU features, and do all the work on one thread.
 	count.Env = append(os.Environ(), "GODEBUG=cpu.all=off,asyncpreemptoff=1", "GOMAXPROCS=1", "GOGC=off")
 	if output, err := count.CombinedOutput(); err != nil {
 		return figures{}, fmt.Errorf("valgrind: %w\n%s", err, output)
@@ -62,7 +63,7 @@ func measure(ctx context.Context, out string, misses bool) (figures, error) {
 	return readProfiles(profile)
 }
 
-// readProfiles reads the profiles that were written at the marks, two for each command: what came before it, and itself.
+// readProfiles reads callgrind's dumps. Each command has two: its setup and its measured part.
 func readProfiles(path string) (figures, error) {
 	f := figures{platform: platform()}
 	part := 0
@@ -88,13 +89,13 @@ func readProfiles(path string) (figures, error) {
 	return f, nil
 }
 
-// totalsOf returns how often each event was counted in a profile of callgrind: Ir are the instructions.
+// totalsOf returns a callgrind profile's total for each event. The event Ir counts instructions.
 func totalsOf(profile []byte) (map[string]int, error) {
 	if !bytes.Contains(profile, []byte("\ndesc: Trigger: --dump-before=main.countingEnds\n")) {
-		return nil, errors.New("the profile is not one of a command")
+		return nil, errors.New("the profile does not cover a command")
 	}
 	names, counts := fieldsOf(profile, "\nevents: "), fieldsOf(profile, "\ntotals: ")
-	if len(counts) == 0 || len(counts) > len(names) { // what is 0 at the end of the line is left out
+	if len(counts) == 0 || len(counts) > len(names) { // trailing zeros are omitted
 		return nil, errors.New("the profile has no total")
 	}
 	totals := map[string]int{}
@@ -108,7 +109,7 @@ func totalsOf(profile []byte) (map[string]int, error) {
 	return totals, nil
 }
 
-// fieldsOf returns the words of the line that begins so.
+// fieldsOf returns the words of the line with the given prefix.
 func fieldsOf(profile []byte, beginning string) []string {
 	_, rest, _ := bytes.Cut(profile, []byte(beginning))
 	line, _, _ := bytes.Cut(rest, []byte("\n"))

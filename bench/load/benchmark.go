@@ -16,19 +16,19 @@ import (
 
 // Benchmark is one run of redis-benchmark.
 type Benchmark struct {
-	// Command is one of its own tests, such as "get", if it is a single word. Otherwise it is a command with its
-	// arguments, in which __rand_int__ stands for the twelve digits of a random number.
+	// Command is a single word that names one of redis-benchmark's tests, such as "get", or a
+	// command with its arguments, in which __rand_int__ stands for a random twelve-digit number.
 	Command     []string
 	Connections int
 	Pipeline    int // requests that a connection sends at a time
 	ValueSize   int // bytes
-	Keys        int // different random numbers
-	// Requests are those of a run without pipelining.
+	Keys        int // distinct random numbers
+	// Requests is the number of requests in a run without pipelining.
 	Requests int
-	Threads  int // of redis-benchmark; 0: its own choice
+	Threads  int // redis-benchmark's threads; 0 for its default
 }
 
-// count is the number of requests of a run: pipelined ones are faster, so there are more of them.
+// count returns the number of requests in a run. Pipelined runs have more, because they are faster.
 func (b Benchmark) count() int {
 	const most = 8
 	return b.Requests * max(1, min(most, b.Pipeline/4))
@@ -65,8 +65,8 @@ func (b Benchmark) Run(ctx context.Context, s *server.Server) (Sample, error) {
 	})
 }
 
-// parseCSV reads the table that redis-benchmark --csv prints for one test, by the names of its columns. What precedes
-// the table are warnings about commands that a server lacks.
+// parseCSV parses the output of redis-benchmark --csv for one test. It skips the warnings about
+// unsupported commands that may precede the table.
 func parseCSV(output string) (Sample, error) {
 	start := strings.Index(output, `"test"`)
 	if start < 0 {

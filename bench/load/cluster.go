@@ -17,34 +17,38 @@ import (
 	"github.com/ember-cluster/ember/core/slots"
 )
 
-// Cluster is a load of SET and GET in turns, on the keys of server.Strings, from clients of a cluster whose slots may move meanwhile. Each has one request
-// under way, and follows redirects.
+// Cluster is a load of alternating SET and GET commands on the keys of server.Strings, for a
+// cluster whose slots may be migrating. Each client has one request in flight and follows
+// redirects.
 type Cluster struct {
 	Keys, ValueSize int
 	Connections     int
-	// Rate is how many requests all of them send in a second, 0 for as many as they can.
+	// Rate is the total requests per second, or 0 for as many as possible.
 	Rate float64
 }
 
-// ClusterSample is what the clients have seen.
+// ClusterSample is what the clients observed.
 type ClusterSample struct {
 	Rate float64
-	// P99 and Longest are of the time from when a request was due to its last reply, redirects included.
+	// P99 and Longest measure from when a request was due until its final reply, including
+	// redirects.
 	P99, Longest time.Duration
-	// LongestTrip counts from when a request was sent instead. A server that stands still shows in both, clients that fall behind their rate in Longest alone.
+	// LongestTrip measures from when a request was sent instead. A server stall shows in both;
+	// clients that fall behind their rate show only in Longest.
 	LongestTrip time.Duration
 	// Errors counts the replies that are errors other than redirects.
 	Errors int
 }
 
-// warmUp is how long a load runs before it counts: the clients learn who has the slots.
+// warmUp is the unmeasured start of a run, in which the clients learn the slots' owners.
 const warmUp = 500 * time.Millisecond
 
-// Run loads the cluster, of which one node is at a port, for as long as a function runs.
+// Run loads the cluster of the node at port until the function during returns.
 func (l Cluster) Run(ctx context.Context, port int, during func(context.Context) error) (ClusterSample, error) {
 	ctx, cancel := context.WithCancelCause(ctx)
 	defer cancel(nil)
-	var owners [slots.Count]atomic.Pointer[string] // which all clients learn together, nil where nobody has been redirected
+	// shared by all clients; nil until the slot's first MOVED
+	var owners [slots.Count]atomic.Pointer[string]
 	first := fmt.Sprintf("127.0.0.1:%d", port)
 	clients := make([]*clusterClient, l.Connections)
 	var running sync.WaitGroup
@@ -79,7 +83,6 @@ func (l Cluster) Run(ctx context.Context, port int, during func(context.Context)
 	return sample, err
 }
 
-// clusterClient is one of the clients.
 type clusterClient struct {
 	Cluster
 	first       string
@@ -97,7 +100,7 @@ func (c *clusterClient) close() {
 	}
 }
 
-// run sends requests until it is told to end.
+// run sends requests until ending is closed.
 func (c *clusterClient) run(ctx context.Context, began time.Time, ending chan struct{}) error {
 	value := bytes.Repeat([]byte{'z'}, c.ValueSize)
 	due := began.Add(-warmUp)
@@ -129,17 +132,17 @@ func (c *clusterClient) run(ctx context.Context, began time.Time, ending chan st
 	}
 }
 
-// maxRedirects is more than a slot that moves can cause.
+// maxRedirects exceeds the redirects that one migration can cause.
 const maxRedirects = 16
 
-// do sends a request to whoever has its slot.
+// do sends a request to its slot's owner, following redirects.
 func (c *clusterClient) do(slot slots.Slot, request []byte) error {
 	address := c.first
 	if owner := c.owners[slot].Load(); owner != nil {
 		address = *owner
 	}
 	for range maxRedirects {
-		reply, err := c.ask(address, request)
+		reply, err := c.roundTrip(address, request)
 		if err != nil || !reply.IsError() {
 			return err
 		}
@@ -150,10 +153,10 @@ func (c *clusterClient) do(slot slots.Slot, request []byte) error {
 			address = target
 			c.owners[slot].Store(&target)
 		case "ASK":
-			if _, err := c.ask(target, resp.AppendCommand(nil, []byte("ASKING"))); err != nil {
+			if _, err := c.roundTrip(target, resp.AppendCommand(nil, []byte("ASKING"))); err != nil {
 				return err
 			}
-			if reply, err = c.ask(target, request); err != nil || !reply.IsError() {
+			if reply, err = c.roundTrip(target, request); err != nil || !reply.IsError() {
 				return err
 			}
 		default:
@@ -161,7 +164,7 @@ func (c *clusterClient) do(slot slots.Slot, request []byte) error {
 			return nil
 		}
 	}
-	return errors.New("a request is redirected again and again")
+	return errors.New("too many redirects")
 }
 
 // link is a connection to a node.
@@ -170,8 +173,8 @@ type link struct {
 	received   []byte
 }
 
-// ask sends a request to a node and returns its reply, which is valid until the next one.
-func (c *clusterClient) ask(address string, request []byte) (resp.Value, error) {
+// roundTrip sends a request to a node and returns the reply, which is valid until the next call.
+func (c *clusterClient) roundTrip(address string, request []byte) (resp.Value, error) {
 	l := c.links[address]
 	if l == nil {
 		connection, err := net.Dial("tcp", address)

@@ -10,7 +10,7 @@ import (
 	"time"
 )
 
-// redirectingNode answers each request as a function says, and returns its port.
+// redirectingNode starts a server that replies with answer's results, and returns its port.
 func redirectingNode(t *testing.T, answer func(request string) string) (port int) {
 	listener, err := net.Listen("tcp", "127.0.0.1:0")
 	if err != nil {
@@ -41,7 +41,7 @@ func redirectingNode(t *testing.T, answer func(request string) string) (port int
 	return listener.Addr().(*net.TCPAddr).Port
 }
 
-// Clients go where a redirect sends them, ask with ASKING only after ASK, remember what MOVED says, and count errors that are none of these.
+// Clients follow redirects, send ASKING only after ASK, remember MOVED, and count other errors.
 func TestClientsOfAClusterFollowRedirects(t *testing.T) {
 	var moved, asked, served atomic.Int32
 	second := redirectingNode(t, func(request string) string {

@@ -6,16 +6,17 @@ import (
 	"github.com/ember-cluster/ember/core/resp"
 )
 
-// RandomNumber stands for twelve digits in the arguments of a Command, as it does for redis-benchmark.
+// RandomNumber stands for twelve digits in the arguments of a Command, as it does for
+// redis-benchmark.
 const RandomNumber = "__rand_int__"
 
-// Command is a command in Redis's protocol in which some places hold a random number, the same in all of them.
+// Command is an encoded command with placeholders, which all receive the same random number.
 type Command struct {
 	encoded []byte
-	places  []int
+	offsets []int
 }
 
-// NewCommand returns the command with some arguments, in which RandomNumber marks the places.
+// NewCommand encodes a command whose arguments may contain the placeholder RandomNumber.
 func NewCommand(arguments ...string) Command {
 	var raw [][]byte
 	for _, argument := range arguments {
@@ -27,12 +28,12 @@ func NewCommand(arguments ...string) Command {
 		if i < 0 {
 			return c
 		}
-		c.places = append(c.places, from+i)
+		c.offsets = append(c.offsets, from+i)
 		from += i + len(RandomNumber)
 	}
 }
 
-// appendTo appends the command with a number in its places.
+// appendTo appends the command with its placeholders set to number.
 func (c Command) appendTo(buffer []byte, number uint64) []byte {
 	var digits [len(RandomNumber)]byte
 	for i := len(digits) - 1; i >= 0; i-- {
@@ -41,7 +42,7 @@ func (c Command) appendTo(buffer []byte, number uint64) []byte {
 	}
 	start := len(buffer)
 	buffer = append(buffer, c.encoded...)
-	for _, place := range c.places {
+	for _, place := range c.offsets {
 		copy(buffer[start+place:], digits[:])
 	}
 	return buffer

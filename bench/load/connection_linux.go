@@ -9,12 +9,12 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// connection is a socket that never blocks.
+// connection is a non-blocking socket.
 type connection struct {
 	descriptor int
 	output     []byte          // not written yet
-	input      []byte          // read, and not a whole reply yet
-	due        []time.Duration // when the requests without a reply should have been sent, the first first
+	input      []byte          // an incomplete reply
+	due        []time.Duration // when each unanswered request was due, oldest first
 }
 
 func connect(port int) (*connection, error) {
@@ -36,7 +36,7 @@ func connect(port int) (*connection, error) {
 
 func (c *connection) close() { _ = unix.Close(c.descriptor) }
 
-// write writes what the socket takes.
+// write writes as much as the socket accepts.
 func (c *connection) write() error {
 	if len(c.output) == 0 {
 		return nil
@@ -52,7 +52,7 @@ func (c *connection) write() error {
 	return nil
 }
 
-// read reads what is there, up to the size of the buffer.
+// read reads the available input, up to the buffer's capacity.
 func (c *connection) read() error {
 	const room = 64 << 10
 	c.input = slices.Grow(c.input, room)
@@ -69,7 +69,7 @@ func (c *connection) read() error {
 	return nil
 }
 
-// replies takes the whole replies from the input and returns how many there were.
+// replies removes the complete replies from the input and returns their number.
 func (c *connection) replies() (int, error) {
 	count, at := 0, 0
 	for {

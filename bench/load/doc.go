@@ -1,10 +1,14 @@
-// Package load puts load on a server and measures what comes of it. Two programs do so. Benchmark is redis-benchmark: the
-// established one, the same for all servers. Generator is for what that cannot do: commands on several keys of one slot, runs of
-// a given time, and a load that does not wait for the server.
+// Package load generates load for a server and measures the result. It is an implementation
+// package: its exported names keep working, but new programs should not use them.
 //
-// redis-benchmark is a closed loop: a connection sends its next request when the last one has been answered. A server
-// that stalls is asked less meanwhile, so the requests that would have suffered are never sent, and the percentiles look
-// better than what users see ("coordinated omission": Gil Tene, "How NOT to Measure Latency", 2015; Schroeder et al., "Open
-// Versus Closed: A Cautionary Tale", NSDI 2006). The generator's open loop draws beforehand when each request is due, as a
-// Poisson process, and counts a latency from that instant, whether or not the request could be sent by then.
+// [Benchmark] runs redis-benchmark, the established tool. [Generator] covers what that cannot do:
+// commands on several keys of one slot, runs of a fixed duration, and open-loop load. [Cluster]
+// follows redirects.
+//
+// redis-benchmark is a closed loop: a connection sends its next request only after the previous
+// reply. A stalled server then receives fewer requests, so the requests that would have been slow
+// are never sent, and the percentiles look better than what users see ("coordinated omission": Gil
+// Tene, "How NOT to Measure Latency", 2015; Schroeder et al., "Open Versus Closed: A Cautionary
+// Tale", NSDI 2006). The generator's open loop schedules requests as a Poisson process and measures
+// latency from each request's scheduled time, even if it was sent later.
 package load

@@ -7,17 +7,17 @@ import (
 	"github.com/ember-cluster/ember/bench/server"
 )
 
-// Generator is a load of one command with random numbers, from one thread.
+// Generator is a single-threaded load of one command with random numbers.
 type Generator struct {
 	Command     Command
-	Numbers     int // different random numbers, from 0
+	Numbers     int // distinct random numbers, starting at 0
 	Connections int
-	// Pipeline is how many requests a connection sends at a time, and waits for, in a closed loop.
+	// Pipeline is the number of requests that a connection sends before it waits, in a closed loop.
 	Pipeline int
-	// Rate makes the loop an open one if it is positive: so many requests per second are sent, on the connections in
-	// turns, whatever the server does.
+	// A positive Rate selects an open loop, which sends Rate requests per second, round-robin over
+	// the connections, regardless of the replies.
 	Rate float64
-	// Duration is for how long requests are sent.
+	// Duration is how long requests are sent.
 	Duration time.Duration
 }
 

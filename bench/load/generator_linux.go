@@ -16,8 +16,8 @@ const stallLimit = 10 * time.Second
 
 var errStalled = fmt.Errorf("the server gave no reply for %v", stallLimit)
 
-// generation is a generator at work. It is one thread that sends what is due, waits for replies with a precision that timers
-// of Go's scheduler do not have, and reads them.
+// generation is one run of a Generator. A single thread sends requests and reads replies. It waits
+// in ppoll, because Go's timers are not precise enough.
 type generation struct {
 	Generator
 	schedule    schedule
@@ -25,17 +25,17 @@ type generation struct {
 	connections []*connection
 	polled      []unix.PollFd
 	start       time.Time
-	underWay    int // requests without a reply
+	inFlight    int // requests without a reply
 	lastReply   time.Duration
-	progress    time.Duration // when a request was last sent with none under way, or a reply received
+	progress    time.Duration // time of the last reply, or of the last send with nothing in flight
 	latencies   []time.Duration
 }
 
-// run returns the latency of every request, and how long it was from the start to the last reply.
+// run returns each request's latency, and the time from the start to the last reply.
 func (g Generator) run(ctx context.Context, port int) ([]time.Duration, time.Duration, error) {
 	runtime.LockOSThread()
 	defer runtime.UnlockOSThread()
-	// The same numbers and the same instants for every server.
+	// Fixed seeds give every server the same numbers and the same schedule.
 	r := &generation{Generator: g, source: rand.New(rand.NewPCG(1, 1))}
 	if g.Rate > 0 {
 		r.schedule = newOpenLoop(rand.New(rand.NewPCG(2, 2)), g.Connections, g.Rate, g.Duration)
@@ -70,7 +70,7 @@ func (r *generation) loop(ctx context.Context) error {
 		if err := r.send(); err != nil {
 			return err
 		}
-		if _, more := r.schedule.next(); !more && r.underWay == 0 {
+		if _, more := r.schedule.next(); !more && r.inFlight == 0 {
 			return nil
 		}
 		if err := r.wait(); err != nil {
@@ -85,7 +85,7 @@ func (r *generation) loop(ctx context.Context) error {
 	}
 }
 
-// send puts what is due on its connections, and writes as much as they take.
+// send queues the requests that are due and writes as much as the sockets accept.
 func (r *generation) send() error {
 	now := r.now()
 	for {
@@ -96,10 +96,10 @@ func (r *generation) send() error {
 		c := r.connections[number]
 		c.output = r.Command.appendTo(c.output, r.source.Uint64N(uint64(r.Numbers)))
 		c.due = append(c.due, at)
-		if r.underWay == 0 {
+		if r.inFlight == 0 {
 			r.progress = now
 		}
-		r.underWay++
+		r.inFlight++
 	}
 	for _, c := range r.connections {
 		if err := c.write(); err != nil {
@@ -118,10 +118,10 @@ func (r *generation) wait() error {
 		}
 	}
 	now := r.now()
-	if r.underWay > 0 && now-r.progress > stallLimit {
+	if r.inFlight > 0 && now-r.progress > stallLimit {
 		return errStalled
 	}
-	limit := 100 * time.Millisecond // so that a context that ends is noticed
+	limit := 100 * time.Millisecond // so that cancellation is noticed
 	if at, ok := r.schedule.next(); ok {
 		limit = min(limit, max(at-now, 0))
 	}
@@ -151,7 +151,7 @@ func (r *generation) receive() error {
 			r.latencies = append(r.latencies, now-at)
 		}
 		c.due = append(c.due[:0], c.due[answered:]...)
-		r.underWay -= answered
+		r.inFlight -= answered
 		if answered > 0 {
 			r.lastReply, r.progress = now, now
 		}

@@ -8,7 +8,7 @@ import (
 	"time"
 )
 
-// stallingServer answers every line "PING" with "+PONG", and stops for a while at the first.
+// stallingServer answers every PING, and stalls at the first.
 func stallingServer(t *testing.T, stall time.Duration, reply string) (port int) {
 	listener, err := net.Listen("tcp", "127.0.0.1:0")
 	if err != nil {
@@ -42,8 +42,9 @@ func stallingServer(t *testing.T, stall time.Duration, reply string) (port int) 
 	return listener.Addr().(*net.TCPAddr).Port
 }
 
-// TestOmission is the difference between the two loops: a server stalls for half of the run. In a closed loop one request on each
-// connection notices, in an open one all that came meanwhile.
+// TestOmission demonstrates coordinated omission with a server that stalls for half of the run. In
+// a closed loop only one request per connection is slow. In an open loop, all requests during the
+// stall are.
 func TestOmission(t *testing.T) {
 	const stall = 400 * time.Millisecond
 	g := Generator{Command: NewCommand("PING"), Numbers: 1, Connections: 2, Pipeline: 1, Duration: 2 * stall}
@@ -75,7 +76,8 @@ func TestOmission(t *testing.T) {
 	}
 }
 
-// TestPipelining shows that a closed loop waits for all replies of a pipeline, and counts every request.
+// TestPipelining shows that a closed loop waits for all replies of a pipeline, and counts every
+// request.
 func TestPipelining(t *testing.T) {
 	g := Generator{Command: NewCommand("PING"), Numbers: 1, Connections: 3, Pipeline: 16, Duration: 20 * time.Millisecond}
 	latencies, took, err := g.run(t.Context(), stallingServer(t, 0, "+PONG\r\n"))

@@ -88,7 +88,7 @@ func resp12(number uint64) string {
 	return strings.TrimSpace(string(w.Buf[1:]))
 }
 
-// TestReplySize compares with the parser of RESP values, for whole replies and for those that are cut off anywhere.
+// TestReplySize compares replySize with the RESP parser, for complete and truncated replies.
 func TestReplySize(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		w := resp.Writer{Protocol: 2}
@@ -161,7 +161,8 @@ func TestClosedLoop(t *testing.T) {
 	}
 }
 
-// TestOpenLoop shows that as many requests are due as were asked for, in turns, and that no reply is needed.
+// TestOpenLoop checks that the open loop schedules the requested rate, round-robin, without any
+// replies.
 func TestOpenLoop(t *testing.T) {
 	const rate, connections = 10_000, 7
 	l := newOpenLoop(rand.New(rand.NewPCG(1, 1)), connections, rate, time.Second)

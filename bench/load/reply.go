@@ -6,13 +6,13 @@ import (
 	"strconv"
 )
 
-// replySize returns the size of the RESP2 reply at the start of the received bytes, 0 if it is not all there. It is an error if
-// that is an error reply, or something else that the load cannot have asked for.
+// replySize returns the size of the RESP2 reply at the start of received, or 0 if it is incomplete.
+// An error reply or an unexpected type is an error.
 //
-// It looks at no more than it must: the generator has to be quicker than the server.
+// It parses as little as possible, because the generator must be faster than the server.
 func replySize(received []byte) (int, error) {
 	at := 0
-	for lacking := 1; lacking > 0; lacking-- {
+	for remaining := 1; remaining > 0; remaining-- {
 		end := bytes.IndexByte(received[at:], '\n')
 		if end < 0 {
 			return 0, nil
@@ -27,7 +27,7 @@ func replySize(received []byte) (int, error) {
 			continue
 		case '$', '*':
 		default:
-			return 0, fmt.Errorf("the server says: %s", line)
+			return 0, fmt.Errorf("the server replied: %s", line)
 		}
 		n, err := strconv.Atoi(string(line[1:]))
 		if err != nil {
@@ -37,7 +37,7 @@ func replySize(received []byte) (int, error) {
 			continue
 		}
 		if line[0] == '*' {
-			lacking += n
+			remaining += n
 		} else if at += n + len("\r\n"); at > len(received) {
 			return 0, nil
 		}

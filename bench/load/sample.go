@@ -11,7 +11,7 @@ import (
 // Sample is one run of a load against one server.
 type Sample struct {
 	Rate      float64       // requests per second
-	Processor time.Duration // of the server, per request
+	Processor time.Duration // the server's CPU time per request
 	P50, P99  time.Duration // latency as the client saw it
 }
 
@@ -20,7 +20,8 @@ type Load interface {
 	Run(ctx context.Context, s *server.Server) (Sample, error)
 }
 
-// measure runs a load that makes so many requests, and takes the server's processor time before and after it.
+// measure calls run, which also returns its number of requests, and adds the server's CPU time per
+// request to the sample.
 func measure(s *server.Server, run func() (Sample, int, error)) (Sample, error) {
 	before, err := s.ProcessorTime()
 	if err != nil {
@@ -38,7 +39,7 @@ func measure(s *server.Server, run func() (Sample, int, error)) (Sample, error) 
 	return result, nil
 }
 
-// percentile returns the least of the sorted values that a part of them, in hundredths, does not exceed.
+// percentile returns the nearest-rank percentile of sorted values.
 func percentile(sorted []time.Duration, hundredths int) time.Duration {
 	if len(sorted) == 0 {
 		return 0
@@ -47,7 +48,7 @@ func percentile(sorted []time.Duration, hundredths int) time.Duration {
 	return sorted[max(rank, 1)-1]
 }
 
-// summarize sorts the latencies of a run that took some time.
+// summarize returns the Sample for a run that took the given time. It sorts latencies.
 func summarize(latencies []time.Duration, took time.Duration) Sample {
 	slices.Sort(latencies)
 	return Sample{

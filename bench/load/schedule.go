@@ -5,18 +5,18 @@ import (
 	"time"
 )
 
-// schedule decides which connection sends when. It is told the time since the start of the run.
+// schedule decides which connection sends when. Times are relative to the start of the run.
 type schedule interface {
-	// due returns the connection that has to send a request and the instant at which it should have; false if there is
-	// none at this time.
+	// due returns the connection that must send a request and the time at which it was due, or
+	// false if none is due.
 	due(now time.Duration) (connection int, at time.Duration, ok bool)
-	// answered says that a connection has the replies to all that it sent.
+	// answered reports that a connection has received all its replies.
 	answered(connection int)
-	// next returns the time of the next request, if that depends on no reply.
+	// next returns the time of the next request, if that does not depend on a reply.
 	next() (at time.Duration, ok bool)
 }
 
-// closedLoop lets every connection send a pipeline of requests when it has the replies to the last.
+// closedLoop makes each connection send a new pipeline once the previous one is answered.
 type closedLoop struct {
 	pipeline int
 	duration time.Duration
@@ -48,7 +48,7 @@ func (l *closedLoop) answered(connection int) { l.ready = append(l.ready, connec
 
 func (l *closedLoop) next() (time.Duration, bool) { return 0, false }
 
-// openLoop lets the connections send in turns, at instants that are a Poisson process.
+// openLoop sends round-robin over the connections, at the times of a Poisson process.
 type openLoop struct {
 	source      *rand.Rand
 	connections int

@@ -27,7 +27,7 @@ func main() {
 	}
 }
 
-// options are what the command line can change.
+// options holds the command-line flags.
 type options struct {
 	commands    commandList
 	ember       string
@@ -40,7 +40,7 @@ type options struct {
 	seconds     int
 }
 
-// commandList is an option that may be given more than once.
+// commandList is a repeatable flag.
 type commandList []string
 
 // String implements flag.Value.
@@ -62,13 +62,13 @@ func parse(arguments []string, stderr io.Writer) (options, error) {
 	flags.Var(&o.commands, "command", "command to profile, may be repeated; "+load.RandomNumber+
 		" stands for a random number of twelve digits (default: SET and GET)")
 	flags.StringVar(&o.ember, "ember", "", "path of embernode (default: build ./cmd/embernode)")
-	flags.StringVar(&o.emberFlags, "ember-flags", "", "more arguments for embernode, separated by spaces")
-	flags.StringVar(&o.out, "out", filepath.Join("bench", "out"), "directory of the profiles")
-	flags.IntVar(&o.keys, "keys", 1_000_000, "different keys")
-	flags.IntVar(&o.valueSize, "value-size", 64, "bytes of a value")
-	flags.IntVar(&o.connections, "connections", 50, "connections at the same time")
-	flags.IntVar(&o.pipeline, "pipeline", 16, "requests that a connection sends at a time")
-	flags.IntVar(&o.seconds, "seconds", 10, "time that a profile covers")
+	flags.StringVar(&o.emberFlags, "ember-flags", "", "extra arguments for embernode, separated by spaces")
+	flags.StringVar(&o.out, "out", filepath.Join("bench", "out"), "output directory")
+	flags.IntVar(&o.keys, "keys", 1_000_000, "number of keys")
+	flags.IntVar(&o.valueSize, "value-size", 64, "value size in bytes")
+	flags.IntVar(&o.connections, "connections", 50, "number of connections")
+	flags.IntVar(&o.pipeline, "pipeline", 16, "pipeline depth")
+	flags.IntVar(&o.seconds, "seconds", 10, "duration of each profile")
 	if err := flags.Parse(arguments); err != nil {
 		return o, err
 	}

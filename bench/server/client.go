@@ -10,11 +10,11 @@ import (
 	"github.com/ember-cluster/ember/core/resp"
 )
 
-// client is one connection, for setting up; the load itself comes from package load.
+// client is a connection for setting up a server. Package load generates the measured load.
 type client struct {
 	connection net.Conn
 	request    []byte
-	received   []byte // what was read; received[:taken] has been used
+	received   []byte // received[:taken] has been consumed
 	taken      int
 }
 
@@ -57,7 +57,7 @@ func (c *client) flush() error {
 	return err
 }
 
-// receive returns the next reply as text; a reply that is an error is one.
+// receive returns the next reply as text, or an error for an error reply.
 func (c *client) receive() (string, error) {
 	value, err := c.receiveValue()
 	if value.Kind == resp.KindInteger {
@@ -66,7 +66,7 @@ func (c *client) receive() (string, error) {
 	return string(value.Str), err
 }
 
-// receiveValue lends the next reply.
+// receiveValue returns the next reply, which is valid until the next call.
 func (c *client) receiveValue() (resp.Value, error) {
 	for {
 		value, size, err := resp.ReadValue(c.received[c.taken:], resp.ReplyLimits{})
@@ -81,13 +81,13 @@ func (c *client) receiveValue() (resp.Value, error) {
 		}
 		c.taken += size
 		if value.IsError() {
-			return resp.Value{}, fmt.Errorf("the server says: %s", value.Str)
+			return resp.Value{}, fmt.Errorf("the server replied: %s", value.Str)
 		}
 		return value, nil
 	}
 }
 
-// read appends what has arrived, in the place of what was used.
+// read discards the consumed input and reads more.
 func (c *client) read() error {
 	c.received = append(c.received[:0], c.received[c.taken:]...)
 	c.taken = 0

@@ -2,14 +2,15 @@ package server
 
 import "fmt"
 
-// CollectionTypes are the types of collections, by the names of their keys: hash, set, zset and list, or hash:000000000000 and so on.
+// CollectionTypes lists the types of collections. Keys are named after their type, as in "hash" or
+// "hash:000000000000".
 var CollectionTypes = []string{"hash", "set", "zset", "list"}
 
 // collectionBatch is how many elements one command adds to a large collection.
 const collectionBatch = 100
 
-// LargeCollection returns one collection, called like its type, with elements e:000000000000 and so on, 14 bytes each. A field has a value of
-// 10 bytes, a member a random score.
+// LargeCollection returns a single collection, named after its type, with the 14-byte elements
+// e:000000000000 and so on. Hash values have 10 bytes, and scores are pseudo-random.
 func LargeCollection(kind string, elements int) Filling {
 	return Filling{
 		Keys: elements, Name: fmt.Sprintf("a %s of %d elements", kind, elements), batch: collectionBatch,
@@ -19,11 +20,11 @@ func LargeCollection(kind string, elements int) Filling {
 	}
 }
 
-// SmallCollectionSize is the number of elements of one of SmallCollections.
+// SmallCollectionSize is the number of elements in each of the SmallCollections.
 const SmallCollectionSize = 10
 
-// SmallCollections returns collections of SmallCollectionSize elements, called like their type and a number, as many as there are elements in
-// all by that size. Each has the elements e:000000000000 to e:000000000009.
+// SmallCollections returns numbered collections with the given total number of elements. Each has
+// the elements e:000000000000 to e:000000000009.
 func SmallCollections(kind string, elements int) Filling {
 	return Filling{
 		Keys: elements, Name: fmt.Sprintf("%d elements in a %s for each %d", elements, kind, SmallCollectionSize), batch: SmallCollectionSize,

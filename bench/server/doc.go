@@ -1,3 +1,7 @@
-// Package server starts the servers that are compared, each as a cluster of one node on a free port of the loopback that
-// owns all the slots and keeps nothing on disk, fills them with keys, and reads what the system tells of their processes.
+// Package server starts the servers that the benchmarks compare, fills them with keys, and reads
+// their process statistics. It is an implementation package: its exported names keep working, but
+// new programs should not use them.
+//
+// By default, each server is a single-node cluster on a free loopback port, owns all slots and has
+// no persistence.
 package server

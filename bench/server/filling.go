@@ -8,11 +8,11 @@ import (
 	"time"
 )
 
-// Filling is what a server holds before it is measured.
+// Filling is the dataset that a server holds before it is measured.
 type Filling struct {
-	// Keys is how many there are.
+	// Keys is the number of keys.
 	Keys int
-	// Name says in words what they are.
+	// Name describes the dataset.
 	Name string
 	// batch is how many keys one command adds.
 	batch int
@@ -23,8 +23,8 @@ type Filling struct {
 // commands is how many commands add all the keys.
 func (f *Filling) commands() int { return f.Keys / f.batch }
 
-// Strings returns the keys that redis-benchmark -r asks for, key:000000000000 and so on, 16 bytes, with values of a size in
-// bytes. A time to live of 0 is none.
+// Strings returns the 16-byte keys that redis-benchmark -r uses, key:000000000000 and so on. A
+// timeToLive of 0 means no expiry.
 func Strings(keys, valueSize int, timeToLive time.Duration) Filling {
 	f := Filling{Keys: keys, Name: fmt.Sprintf("%d keys with %d-byte values", keys, valueSize), batch: 1}
 	value := string(bytes.Repeat([]byte{'x'}, valueSize))
@@ -39,7 +39,8 @@ func Strings(keys, valueSize int, timeToLive time.Duration) Filling {
 	return f
 }
 
-// Counters returns the keys that redis-benchmark -t incr asks for, counter:000000000000 and so on, all 0.
+// Counters returns the keys that redis-benchmark -t incr uses, counter:000000000000 and so on, all
+// 0.
 func Counters(keys int) Filling {
 	return Filling{
 		Keys: keys, Name: fmt.Sprintf("%d counters", keys), batch: 1,
@@ -55,7 +56,8 @@ const GroupSize = 10
 // GroupKey returns one key of a group, from 0: {000000000000}:0 and so on.
 func GroupKey(group, key int) string { return fmt.Sprintf("{%012d}:%d", group, key) }
 
-// Groups returns keys of which GroupSize share a hash tag, so that one command can have them all.
+// Groups returns keys in groups of GroupSize that share a hash tag, so that one command can use a
+// whole group.
 func Groups(keys, valueSize int) Filling {
 	value := string(bytes.Repeat([]byte{'x'}, valueSize))
 	return Filling{
@@ -83,7 +85,7 @@ func (s *Server) Fill(ctx context.Context, filling Filling) error {
 	return nil
 }
 
-// fill keeps one pipeline of commands under way.
+// fill sends the commands one pipeline at a time.
 func (c *client) fill(ctx context.Context, filling Filling) error {
 	const pipeline = 1000
 	var arguments []string

@@ -10,13 +10,15 @@ import (
 	"strconv"
 )
 
-// Ember is the kind of server that this repository builds. The others are the programs of the same name.
+// Ember is the kind of server that this repository builds. The other kinds are "redis" and
+// "valkey".
 const Ember = "ember"
 
-// binaries are the programs that are compared where they are installed; embernode is built.
+// binaries maps the other kinds to their executables.
 var binaries = map[string]string{"redis": "redis-server", "valkey": "valkey-server"}
 
-// Installed returns the kinds of server that can be compared on this machine: the first is the baseline.
+// Installed returns the kinds of server that can be compared on this machine: the first is the
+// baseline.
 func Installed() []string {
 	kinds := []string{"redis"}
 	if _, err := exec.LookPath(binaries["valkey"]); err == nil {
@@ -25,7 +27,7 @@ func Installed() []string {
 	return append(kinds, Ember)
 }
 
-// Fleet starts servers, and stops those that still run when it is done.
+// Fleet starts servers and can stop all of them.
 type Fleet struct {
 	directory string
 	ember     string // a binary; built from ./cmd/embernode when first needed, if empty
@@ -34,13 +36,14 @@ type Fleet struct {
 	servers   []*Server
 }
 
-// NewFleet returns a fleet whose servers work in a directory and run, if they are embers, a binary with some arguments. An
-// empty binary is built from ./cmd/embernode. What the fleet does is told to the log.
+// NewFleet returns a fleet whose servers work under directory. Ember servers run the binary ember
+// with emberFlags; if ember is empty, the fleet builds ./cmd/embernode. Progress is written to log.
 func NewFleet(directory, ember string, emberFlags []string, log io.Writer) *Fleet {
 	return &Fleet{directory: directory, ember: ember, flags: emberFlags, log: log}
 }
 
-// Start starts a server of a kind and returns it when it serves all the slots. It keeps nothing on disk, unless there are settings that say so.
+// Start starts a server and waits until it serves all slots. Persistence is off unless settings
+// enable it.
 func (f *Fleet) Start(ctx context.Context, kind string, settings ...string) (*Server, error) {
 	s, err := f.launch(ctx, kind, settings)
 	if err != nil {
@@ -94,7 +97,8 @@ func StopAll(servers []*Server) {
 	}
 }
 
-// commandLine returns how a server of one kind is started; the port and the directory are added by start.
+// commandLine returns the binary and arguments for a kind of server. start adds the port and
+// directory.
 func (f *Fleet) commandLine(ctx context.Context, kind string, settings []string) (binary string, arguments []string, err error) {
 	if len(settings) == 0 {
 		settings = []string{"--appendonly", "no"}

@@ -13,17 +13,18 @@ import (
 	"github.com/ember-cluster/ember/core/resp"
 )
 
-// Pair is a cluster of two nodes, between which slots move. Its first node begins with all of them.
+// Pair is a two-node cluster for migrating slots. The first node initially owns all of them.
 type Pair struct {
 	Nodes [2]*Server
 	ids   [2]string
 }
 
-// StartPair starts a cluster of two nodes of a kind that keep nothing on disk, and fills it.
+// StartPair starts and fills a two-node cluster without persistence.
 func (f *Fleet) StartPair(ctx context.Context, kind string, filling Filling) (*Pair, error) {
 	settings := []string{"--appendonly", "no"}
 	if kind != Ember {
-		settings = append(settings, "--cluster-allow-replica-migration", "no") // else a node that gives its last slot becomes a replica
+		// or a node that gives up its last slot becomes a replica
+		settings = append(settings, "--cluster-allow-replica-migration", "no")
 	}
 	first, err := f.Start(ctx, kind, settings...)
 	if err != nil {
@@ -43,9 +44,9 @@ func (f *Fleet) StartPair(ctx context.Context, kind string, filling Filling) (*P
 	return p, nil
 }
 
-// meet makes one cluster of the two nodes.
+// meet joins the two nodes into one cluster.
 func (p *Pair) meet(ctx context.Context) error {
-	c, err := p.Nodes[1].listened(ctx)
+	c, err := p.Nodes[1].awaitListening(ctx)
 	if err != nil {
 		return err
 	}
@@ -67,7 +68,7 @@ func (p *Pair) meet(ctx context.Context) error {
 	return nil
 }
 
-// agree reports whether both nodes say the same of the slots, which redis-cli asks for.
+// agree reports whether both nodes have the same slot map, which redis-cli requires.
 func (p *Pair) agree(ctx context.Context) bool {
 	var owned [2]string
 	for i, s := range p.Nodes {
@@ -90,7 +91,8 @@ func slotsOf(nodes, id string) string {
 	return ""
 }
 
-// MoveByKeys has redis-cli move the first slots of a node to the other one, all keys of a slot at a time. It returns how long that took.
+// MoveByKeys migrates a node's first count slots to the other node with redis-cli, one slot at a
+// time. It returns how long that took.
 func (p *Pair) MoveByKeys(ctx context.Context, from, count int) (time.Duration, error) {
 	began := time.Now()
 	output, err := exec.CommandContext(ctx, "redis-cli", "--cluster", "reshard", address(p.Nodes[from].Port), "--cluster-from", p.ids[from],
@@ -98,13 +100,14 @@ func (p *Pair) MoveByKeys(ctx context.Context, from, count int) (time.Duration, 
 	if err != nil {
 		return 0, fmt.Errorf("redis-cli --cluster reshard: %w\n%s", err, output[max(len(output)-1000, 0):])
 	}
-	err = p.Nodes[from].await(ctx, "knew whose the slots are", startLimit, func() bool { return p.agree(ctx) })
+	err = p.Nodes[from].await(ctx, "agreed on the slots' owners", startLimit, func() bool { return p.agree(ctx) })
 	return time.Since(began), err
 }
 
-// MoveAtOnce has embers move a range of slots from a node to the other one with all keys at once. It returns how long that took, from when they took the
-// command: slots that have just come cannot leave at once.
-func (p *Pair) MoveAtOnce(ctx context.Context, from, first, last int) (time.Duration, error) {
+// MoveAtomically migrates a range of slots to the other node with CLUSTER MIGRATESLOTS. It returns
+// the time since the node accepted the command, because a node briefly refuses to migrate slots
+// that it has just received.
+func (p *Pair) MoveAtomically(ctx context.Context, from, first, last int) (time.Duration, error) {
 	s := p.Nodes[from]
 	var began time.Time
 	var failure error
@@ -116,9 +119,9 @@ func (p *Pair) MoveAtOnce(ctx context.Context, from, first, last int) (time.Dura
 	if err := errors.Join(failure, err); err != nil {
 		return 0, err
 	}
-	const lookPause = 20 * time.Millisecond // while a node has commands, it copies less
+	const pollInterval = 20 * time.Millisecond // a node migrates more slowly while it has commands
 	err = s.await(ctx, "moved the slots", loadLimit, func() bool {
-		<-time.After(lookPause)
+		<-time.After(pollInterval)
 		var nodes string
 		nodes, failure = s.Call(ctx, "CLUSTER", "NODES")
 		return failure != nil || covers(slotsOf(nodes, p.ids[1-from]), first, last) && p.agree(ctx)
@@ -126,7 +129,8 @@ func (p *Pair) MoveAtOnce(ctx context.Context, from, first, last int) (time.Dura
 	return time.Since(began), errors.Join(failure, err)
 }
 
-// Freezes returns for how many whole milliseconds commands on the slots had to wait, of each move from an ember that has begun since some time.
+// Freezes returns, for each outgoing migration since the given time, how many whole milliseconds it
+// blocked commands. The server must be an embernode.
 func (s *Server) Freezes(ctx context.Context, since time.Time) (freezes []float64, err error) {
 	c, err := dial(ctx, s.Port)
 	if err != nil {
@@ -150,7 +154,7 @@ func (s *Server) Freezes(ctx context.Context, since time.Time) (freezes []float6
 	return freezes, err
 }
 
-// covers reports whether one of some ranges has all slots of another one.
+// covers reports whether one of the ranges contains all slots from first to last.
 func covers(ranges string, first, last int) bool {
 	for word := range strings.FieldsSeq(ranges) {
 		var low, high int

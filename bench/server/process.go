@@ -9,13 +9,14 @@ import (
 	"time"
 )
 
-// process reads what Linux tells about another process, see proc(5).
+// process reads another process's statistics from Linux's /proc; see proc(5).
 type process struct{ id int }
 
-// clockTicks is the unit of the times in /proc: a hundredth of a second on every Linux that Go runs on.
+// clockTicks is the unit of the times in /proc: a hundredth of a second on every Linux that Go runs
+// on.
 const clockTicks = 100
 
-// processorTime returns what all threads of the process have used, in user mode and in the kernel.
+// processorTime returns the process's total user and system CPU time.
 func (p process) processorTime() (time.Duration, error) {
 	text, err := os.ReadFile(fmt.Sprintf("/proc/%d/stat", p.id))
 	if err != nil {
@@ -51,7 +52,7 @@ func lastCut(text, separator string) (before, after string, found bool) {
 	return text[:i], text[i+len(separator):], true
 }
 
-// residentBytes returns the memory that the process holds.
+// residentBytes returns the process's resident set size.
 func (p process) residentBytes() (int64, error) {
 	text, err := os.ReadFile(fmt.Sprintf("/proc/%d/status", p.id))
 	if err != nil {
@@ -60,7 +61,8 @@ func (p process) residentBytes() (int64, error) {
 	return parseStatus(string(text))
 }
 
-// allBytes returns the memory of the process and of its children. A page that several processes share counts for each with its part.
+// allBytes returns the proportional set size of the process and its children, which counts each
+// shared page once.
 func (p process) allBytes() (total int64, err error) {
 	children, err := os.ReadFile(fmt.Sprintf("/proc/%d/task/%[1]d/children", p.id))
 	if err != nil {
@@ -69,7 +71,7 @@ func (p process) allBytes() (total int64, err error) {
 	for _, id := range append(strings.Fields(string(children)), strconv.Itoa(p.id)) {
 		text, err := os.ReadFile("/proc/" + id + "/smaps_rollup")
 		if err != nil && id != strconv.Itoa(p.id) {
-			continue // the child has ended meanwhile
+			continue // the child has exited
 		}
 		if err != nil {
 			return 0, err
@@ -85,7 +87,7 @@ func (p process) allBytes() (total int64, err error) {
 
 func parseStatus(text string) (int64, error) { return parseSize(text, "VmRSS") }
 
-// parseSize finds a number of bytes by its name in a file of /proc/PID.
+// parseSize returns the named size, in bytes, from a file in /proc/PID.
 func parseSize(text, name string) (int64, error) {
 	for line := range strings.Lines(text) {
 		if value, ok := strings.CutPrefix(line, name+":"); ok {

@@ -11,8 +11,8 @@ import (
 	"time"
 )
 
-// WriteProfile writes one of the node's profiles, "profile" for the processor's or "allocs" for the allocations of a
-// duration, in the form that go tool pprof reads.
+// WriteProfile writes a pprof profile of the given duration. name is "profile" for CPU or "allocs"
+// for allocations.
 func (s *Server) WriteProfile(ctx context.Context, name string, duration time.Duration, out io.Writer) error {
 	body, err := s.get(ctx, "/debug/pprof/"+name+"?seconds="+strconv.Itoa(int(duration/time.Second)))
 	if err != nil {
@@ -34,18 +34,19 @@ func (s *Server) Collect(ctx context.Context) error {
 	return err
 }
 
-// Collector is what a node's garbage collector has done since the node was started.
+// Collector holds a node's garbage collection statistics since it started.
 type Collector struct {
 	Cycles int64
-	// Processor is the time that it took of all processors, idle ones included. Go adds to it when a cycle ends.
+	// Processor is the collector's CPU time on all processors, including idle ones. Go updates it
+	// at the end of each cycle.
 	Processor time.Duration
-	// Pauses are the times for which the collector stopped the whole node.
+	// Pauses is a histogram of the stop-the-world pauses.
 	Pauses []Pause
 }
 
-// Pause counts the pauses of about one length.
+// Pause is one bucket of that histogram.
 type Pause struct {
-	// AtMost is the upper end of that length.
+	// AtMost is the bucket's upper bound.
 	AtMost time.Duration
 	Count  int64
 }
@@ -74,7 +75,7 @@ func parseCollector(body io.Reader) (Collector, error) {
 		return Collector{}, fmt.Errorf("the node's metrics: %w", err)
 	}
 	if metrics.Cycles == nil || metrics.Seconds == nil || metrics.Pauses == nil {
-		return Collector{}, errors.New("the node's metrics tell nothing of its garbage collector")
+		return Collector{}, errors.New("the node's metrics have no garbage collector data")
 	}
 	c := Collector{Cycles: *metrics.Cycles, Processor: seconds(*metrics.Seconds)}
 	for _, p := range metrics.Pauses {
@@ -85,8 +86,8 @@ func parseCollector(body io.Reader) (Collector, error) {
 
 func seconds(s float64) time.Duration { return time.Duration(s * float64(time.Second)) }
 
-// LongestPause returns the upper end of the longest pause that there is in c and was not yet in an earlier state; 0 if
-// there is none.
+// LongestPause returns the upper bound of the longest pause since the state earlier, or 0 if there
+// was none.
 func (c Collector) LongestPause(earlier Collector) time.Duration {
 	before := map[time.Duration]int64{}
 	for _, p := range earlier.Pauses {
@@ -103,7 +104,7 @@ func (c Collector) LongestPause(earlier Collector) time.Duration {
 
 var errNoProfiles = errors.New("only embernode offers profiles")
 
-// get asks the node's port of profiles. The caller closes the body.
+// get sends a request to the node's pprof port. The caller closes the body.
 func (s *Server) get(ctx context.Context, path string) (io.ReadCloser, error) {
 	if s.profiles == 0 {
 		return nil, errNoProfiles

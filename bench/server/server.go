@@ -17,11 +17,11 @@ import (
 // Server is a running process under test.
 type Server struct {
 	Kind    string // as given to Fleet.Start
-	Version string // what it says of itself
-	Port    int    // of its clients, on 127.0.0.1
+	Version string // as reported by INFO
+	Port    int    // the client port on 127.0.0.1
 
 	process  process
-	profiles int // the port of its profiles, 0 if it has none
+	profiles int // the pprof port, or 0
 	command  *exec.Cmd
 	output   *bytes.Buffer // read only after the process has ended
 	ended    chan struct{} // closed when the process has ended
@@ -57,14 +57,15 @@ func (s *Server) launch() error {
 	s.process = process{id: s.command.Process.Pid}
 	command, ended := s.command, s.ended
 	go func() {
-		// How it ended is told by whoever missed it; a server that was stopped may end as it likes.
+		// Callers report an unexpected exit. After Stop, the exit status does not matter.
 		_ = command.Wait()
 		close(ended)
 	}()
 	return nil
 }
 
-// Restart stops the server and starts it again on what it has on disk. It returns how long it took from the start until all keys were there.
+// Restart restarts the server from its directory. It returns the time from the start until all keys
+// were loaded.
 func (s *Server) Restart(ctx context.Context, keys int) (time.Duration, error) {
 	s.Stop()
 	again := exec.Command(s.command.Path, s.command.Args[1:]...)
@@ -75,13 +76,13 @@ func (s *Server) Restart(ctx context.Context, keys int) (time.Duration, error) {
 		return 0, err
 	}
 	var size string
-	err := s.await(ctx, "had its keys again", loadLimit, func() bool {
+	err := s.await(ctx, "reloaded its keys", loadLimit, func() bool {
 		var err error
 		size, err = s.Call(ctx, "DBSIZE")
-		return err == nil // while it loads that is an error
+		return err == nil // DBSIZE fails during loading
 	})
 	if err == nil && size != strconv.Itoa(keys) {
-		err = fmt.Errorf("%s keys are there after a start, want %d", size, keys)
+		err = fmt.Errorf("%s keys after a restart, want %d", size, keys)
 	}
 	return time.Since(began), err
 }
@@ -96,13 +97,13 @@ func (s *Server) Call(ctx context.Context, arguments ...string) (string, error) 
 	return c.call(arguments...)
 }
 
-// address is a port of the loopback.
+// address returns the loopback address for a port.
 func address(port int) string { return net.JoinHostPort("127.0.0.1", strconv.Itoa(port)) }
 
-// busPortDistance is how far the bus port of a Redis Cluster node is from its client port, by default.
+// busPortDistance is the default offset from a Redis Cluster node's client port to its bus port.
 const busPortDistance = 10000
 
-// freePort returns a port that nobody listens on now, nor on the bus port that goes with it.
+// freePort returns a port that is currently free, as is its bus port.
 func freePort() (int, error) {
 	const attempts = 100
 	var last error
@@ -116,7 +117,7 @@ func freePort() (int, error) {
 			return 0, err
 		}
 		if port+busPortDistance > 65535 {
-			// The system prefers high ports; the ones that are lower by the distance are as good.
+			// The kernel prefers high ports. Use a lower one, so that the bus port is valid.
 			port -= 2 * busPortDistance
 		}
 		if last = errors.Join(tryListen(port), tryListen(port+busPortDistance)); last == nil {
@@ -141,7 +142,7 @@ const (
 	pollPeriod = 5 * time.Millisecond
 )
 
-// await calls ready until it reports true, the server ends, or the time is up.
+// await polls ready until it returns true, the server exits, or limit has passed.
 func (s *Server) await(ctx context.Context, what string, limit time.Duration, ready func() bool) error {
 	ctx, cancel := context.WithTimeout(ctx, limit)
 	defer cancel()
@@ -159,8 +160,8 @@ func (s *Server) await(ctx context.Context, what string, limit time.Duration, re
 	return nil
 }
 
-// listened waits until the server takes clients.
-func (s *Server) listened(ctx context.Context) (c *client, err error) {
+// awaitListening waits until the server accepts a connection.
+func (s *Server) awaitListening(ctx context.Context) (c *client, err error) {
 	err = s.await(ctx, "listened", startLimit, func() bool {
 		var err error
 		c, err = dial(ctx, s.Port)
@@ -171,7 +172,7 @@ func (s *Server) listened(ctx context.Context) (c *client, err error) {
 
 // serve makes the server a cluster of one node and asks for its version.
 func (s *Server) serve(ctx context.Context) error {
-	c, err := s.listened(ctx)
+	c, err := s.awaitListening(ctx)
 	if err != nil {
 		return err
 	}
@@ -190,8 +191,8 @@ func (s *Server) serve(ctx context.Context) error {
 	return err
 }
 
-// versionOf finds the version in the server section of INFO. Valkey and ember also name the Redis that they are
-// compatible with, so the server's own line comes first.
+// versionOf extracts the version from INFO server. Valkey and Ember also report a compatible Redis
+// version, so their own fields take precedence.
 func versionOf(info string) string {
 	for _, field := range []string{"valkey_version:", "ember_version:", "redis_version:"} {
 		for line := range strings.Lines(info) {
@@ -203,16 +204,16 @@ func versionOf(info string) string {
 	return "unknown"
 }
 
-// ProcessorTime returns what the server has used so far, in user mode and in the kernel.
+// ProcessorTime returns the server's total user and system CPU time.
 func (s *Server) ProcessorTime() (time.Duration, error) { return s.process.processorTime() }
 
-// AllBytes returns the memory that the server holds together with its children, what they share counted once.
+// AllBytes returns the memory of the server and its children, counting shared pages once.
 func (s *Server) AllBytes() (int64, error) { return s.process.allBytes() }
 
-// ResidentBytes returns the memory that the server holds.
+// ResidentBytes returns the server's resident set size.
 func (s *Server) ResidentBytes() (int64, error) { return s.process.residentBytes() }
 
-// Explain adds the end of what the server printed to an error. It stops the server first.
+// Explain stops the server and adds the end of its output to err.
 func (s *Server) Explain(err error) error {
 	s.Stop()
 	const limit = 2000
@@ -223,7 +224,7 @@ func (s *Server) Explain(err error) error {
 	return fmt.Errorf("%s: %w\n%s", s.Kind, err, text)
 }
 
-// Stop ends the process, by its id, and waits for it. A server that has ended already stays as it is.
+// Stop terminates the process, if it is still running, and waits for it.
 func (s *Server) Stop() {
 	_ = s.command.Process.Signal(syscall.SIGTERM) // fails if it has ended already
 	select {
@@ -235,7 +236,7 @@ func (s *Server) Stop() {
 	<-s.ended
 }
 
-// kill ends the process as kill -9 does.
+// kill sends SIGKILL and waits for the process.
 func (s *Server) kill() {
 	_ = s.command.Process.Kill() // fails if it has ended already
 	<-s.ended

@@ -13,7 +13,7 @@ import (
 	"github.com/ember-cluster/ember/core/resp"
 )
 
-// fakeServer makes the test's own binary a server for the tests that start one.
+// fakeServer is the environment variable that makes the test binary act as a server.
 const fakeServer = "BENCH_TEST_FAKE_SERVER"
 
 func TestMain(m *testing.M) {
@@ -24,7 +24,7 @@ func TestMain(m *testing.M) {
 	os.Exit(m.Run())
 }
 
-// serve takes the options of a server and answers what is asked to start and fill it.
+// serve accepts a server's flags and answers the commands that start and fill it.
 func serve(behaviour string, arguments []string) {
 	if behaviour == "broken" {
 		fmt.Fprintln(os.Stderr, "no such option")
@@ -50,7 +50,7 @@ func serve(behaviour string, arguments []string) {
 	}
 }
 
-// answer refuses every command that does not fit to TestFilling's.
+// answer rejects every command that the test's filling would not send.
 func answer(connection net.Conn) {
 	var parser resp.Parser
 	reply := resp.Writer{Protocol: 2}
@@ -95,7 +95,7 @@ func fakeFleet(t *testing.T, behaviour string) *Fleet {
 	return NewFleet(t.TempDir(), binary, nil, &bytes.Buffer{})
 }
 
-// TestServers starts two servers, fills them and stops them by their processes.
+// TestServers starts, fills and stops two servers.
 func TestServers(t *testing.T) {
 	fleet := fakeFleet(t, "works")
 	defer fleet.Stop()
@@ -122,7 +122,7 @@ func TestServers(t *testing.T) {
 	}
 }
 
-// TestRefusedFilling shows that a key that was not stored is told.
+// TestRefusedFilling checks that Fill reports a key that was not stored.
 func TestRefusedFilling(t *testing.T) {
 	fleet := fakeFleet(t, "works")
 	defer fleet.Stop()
@@ -132,7 +132,8 @@ func TestRefusedFilling(t *testing.T) {
 	}
 }
 
-// TestBrokenServer shows that a server that ends at once is told with its last words, without waiting for it.
+// TestBrokenServer checks that a server that exits immediately is reported at once, with its
+// output.
 func TestBrokenServer(t *testing.T) {
 	fleet := fakeFleet(t, "broken")
 	defer fleet.Stop()
@@ -145,7 +146,7 @@ func TestBrokenServer(t *testing.T) {
 	}
 }
 
-// TestFillings shows the last command of each filling, and that there are as many as the keys need.
+// TestFillings checks each filling's last command and its number of commands.
 func TestFillings(t *testing.T) {
 	for _, test := range []struct {
 		filling  Filling

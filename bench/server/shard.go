@@ -9,15 +9,16 @@ import (
 	"time"
 )
 
-// Shard is a cluster in which one node has the keys, and another one copies them.
+// Shard is a cluster in which one primary holds all keys and has one replica.
 type Shard struct {
 	Primary, Replica *Server
 	fleet            *Fleet
-	// voters are nodes that have a slot each, and none of the keys: Redis's replicas ask primaries whether they may take another one's place.
+	// voters are extra primaries with one slot each and no keys, because a Redis replica needs the
+	// votes of other primaries to fail over.
 	voters []*Server
 }
 
-// StartShard starts a primary with keys, and a replica. Neither keeps anything on disk.
+// StartShard starts and fills a primary, and adds a replica. Neither has persistence.
 func (f *Fleet) StartShard(ctx context.Context, kind string, filling Filling) (*Shard, error) {
 	primary, err := f.Start(ctx, kind)
 	if err != nil {
@@ -27,15 +28,15 @@ func (f *Fleet) StartShard(ctx context.Context, kind string, filling Filling) (*
 		return nil, err
 	}
 	s := &Shard{Primary: primary, fleet: f}
-	if err := s.Enlist(ctx); err != nil {
+	if err := s.ResetReplica(ctx); err != nil {
 		return nil, err
 	}
-	_, err = s.Copy(ctx)
+	_, err = s.FullSync(ctx)
 	return s, err
 }
 
-// StartElectorate starts a shard without keys in a cluster that can replace its primary.
-func (f *Fleet) StartElectorate(ctx context.Context, kind string) (*Shard, error) {
+// StartFailoverShard starts an empty shard in a cluster that is ready to fail it over.
+func (f *Fleet) StartFailoverShard(ctx context.Context, kind string) (*Shard, error) {
 	primary, err := f.Start(ctx, kind)
 	if err != nil {
 		return nil, err
@@ -51,37 +52,38 @@ func (f *Fleet) StartElectorate(ctx context.Context, kind string) (*Shard, error
 		}
 		s.voters = append(s.voters, voter)
 	}
-	if err := s.Enlist(ctx); err != nil {
+	if err := s.ResetReplica(ctx); err != nil {
 		return nil, err
 	}
-	if _, err := s.Copy(ctx); err != nil {
+	if _, err := s.FullSync(ctx); err != nil {
 		return nil, err
 	}
-	return s, primary.await(ctx, "could be replaced", startLimit, func() bool {
-		return !slices.ContainsFunc(append(s.voters, s.Primary, s.Replica), func(n *Server) bool { return !n.outlivesOthers(ctx) })
+	return s, primary.await(ctx, "became ready for failover", startLimit, func() bool {
+		return !slices.ContainsFunc(append(s.voters, s.Primary, s.Replica), func(n *Server) bool { return !n.readyForFailover(ctx) })
 	})
 }
 
-// outlivesOthers reports whether the node knows all of a cluster that can replace a primary.
-func (s *Server) outlivesOthers(ctx context.Context) bool {
+// readyForFailover reports whether the node sees a complete cluster that can fail over.
+func (s *Server) readyForFailover(ctx context.Context) bool {
 	state, err := s.Call(ctx, "CLUSTER", "INFO")
 	if err != nil || !strings.Contains(state, "cluster_state:ok") || !strings.Contains(state, "cluster_size:3") {
 		return false
 	}
 	info, err := s.Call(ctx, "INFO", "everything")
-	// Embers decide by nodes that they choose a while after a cluster was made. A replica counts itself.
+	// Ember chooses its voters some time after the cluster forms. A replica counts itself as in
+	// sync.
 	return err == nil && !strings.Contains(info, "cluster_voters:1\r\n") && !strings.Contains(info, "ember_in_sync_replicas:0")
 }
 
 const allSlots = 16384
 
-// join starts a node and makes it a member of the cluster. It takes a slot along, unless that is negative.
+// join starts a node and adds it to the cluster. The node claims slot, unless that is negative.
 func (s *Shard) join(ctx context.Context, slot int) (*Server, error) {
 	joiner, err := s.fleet.launch(ctx, s.Primary.Kind, nil)
 	if err != nil {
 		return nil, err
 	}
-	c, err := joiner.listened(ctx)
+	c, err := joiner.awaitListening(ctx)
 	if err != nil {
 		return nil, joiner.Explain(err)
 	}
@@ -98,14 +100,14 @@ func (s *Shard) join(ctx context.Context, slot int) (*Server, error) {
 	if _, err := c.call("CLUSTER", "MEET", "127.0.0.1", strconv.Itoa(s.Primary.Port)); err != nil {
 		return nil, err
 	}
-	return joiner, joiner.await(ctx, "was a member", startLimit, func() bool {
+	return joiner, joiner.await(ctx, "joined the cluster", startLimit, func() bool {
 		nodes, err := s.Primary.Call(ctx, "CLUSTER", "NODES")
 		return err == nil && strings.Contains(nodes, id) && !strings.Contains(nodes, "handshake")
 	})
 }
 
-// Enlist puts a node that has nothing yet in the place of the replica.
-func (s *Shard) Enlist(ctx context.Context) (err error) {
+// ResetReplica replaces the replica, if any, with an empty node that is not yet replicating.
+func (s *Shard) ResetReplica(ctx context.Context) (err error) {
 	if s.Replica != nil {
 		id, err := s.Replica.Call(ctx, "CLUSTER", "MYID")
 		if err != nil {
@@ -120,8 +122,8 @@ func (s *Shard) Enlist(ctx context.Context) (err error) {
 	return err
 }
 
-// Copy makes the enlisted node a replica, and returns how long it took until it had all keys.
-func (s *Shard) Copy(ctx context.Context) (time.Duration, error) {
+// FullSync makes the node from ResetReplica a replica, and returns the time until it had all keys.
+func (s *Shard) FullSync(ctx context.Context) (time.Duration, error) {
 	id, err := s.Primary.Call(ctx, "CLUSTER", "MYID")
 	if err != nil {
 		return 0, err
@@ -131,13 +133,13 @@ func (s *Shard) Copy(ctx context.Context) (time.Duration, error) {
 		return 0, err
 	}
 	var began time.Time
-	var refusal error
+	var lastErr error
 	if err := s.Replica.await(ctx, "became a replica", startLimit, func() bool {
 		began = time.Now()
-		_, refusal = s.Replica.Call(ctx, "CLUSTER", "REPLICATE", id)
-		return refusal == nil
+		_, lastErr = s.Replica.Call(ctx, "CLUSTER", "REPLICATE", id)
+		return lastErr == nil
 	}); err != nil {
-		return 0, errors.Join(err, refusal)
+		return 0, errors.Join(err, lastErr)
 	}
 	err = s.Replica.await(ctx, "had all keys", loadLimit, func() bool {
 		info, err := s.Replica.Call(ctx, "INFO", "replication")
@@ -150,7 +152,7 @@ func (s *Shard) Copy(ctx context.Context) (time.Duration, error) {
 	return time.Since(began), err
 }
 
-// SetNodeTimeout gives all nodes another cluster-node-timeout.
+// SetNodeTimeout sets cluster-node-timeout on all nodes.
 func (s *Shard) SetNodeTimeout(ctx context.Context, timeout time.Duration) error {
 	for _, node := range append(s.voters, s.Primary, s.Replica) {
 		if _, err := node.Call(ctx, "CONFIG", "SET", "cluster-node-timeout", strconv.FormatInt(timeout.Milliseconds(), 10)); err != nil {
@@ -160,12 +162,12 @@ func (s *Shard) SetNodeTimeout(ctx context.Context, timeout time.Duration) error
 	return nil
 }
 
-// Replace kills the primary, and returns how long it took until its replica took a write.
-func (s *Shard) Replace(ctx context.Context) (time.Duration, error) {
+// Failover kills the primary and returns the time until its replica accepted a write.
+func (s *Shard) Failover(ctx context.Context) (time.Duration, error) {
 	began := time.Now()
 	s.Primary.kill()
 	var last error
-	if err := s.Replica.await(ctx, "took its primary's place", loadLimit, func() bool {
+	if err := s.Replica.await(ctx, "replaced its primary", loadLimit, func() bool {
 		_, last = s.Replica.Call(ctx, "SET", "key:000000000000", "x")
 		return last == nil
 	}); err != nil {
