@@ -1,12 +1,15 @@
-// Package marks counts how often the rare paths of the core are taken, so that a sweep can tell what it has never tried.
+// Package marks counts how often the core's rare code paths run, so that a sweep of simulations can
+// report what it never exercised. It is an implementation package: its exported names keep working,
+// but new programs should not use them.
 //
-// A passing sweep says nothing about code that it did not reach. Each rare path has a Mark, and says so when it is taken:
+// A passing sweep says nothing about code that it did not reach. Each rare path therefore has a
+// Mark, which it hits when it runs:
 //
 //	n.marks.Hit(marks.DatagramDamaged)
 //
-// Who runs the node gives it a Set, or nil, which counts nothing. A Set belongs to one simulated world, so simulations that run
-// side by side share none; there is no registry beside the list of constants. A hit is one addition and never allocates. Still,
-// the path of an ordinary command has none.
+// The driver gives the node a Set, or nil to count nothing. Each simulated world has its own Set,
+// so parallel simulations share no state. A hit is one increment and never allocates. Even so, the
+// path of an ordinary command has no marks.
 //
-// The idea is FoundationDB's "code probes" and TigerBeetle's "marks".
+// The idea comes from FoundationDB's "code probes" and TigerBeetle's "marks".
 package marks

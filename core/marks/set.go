@@ -3,21 +3,21 @@ package marks
 // Set counts the hits of each mark. A nil Set counts nothing.
 type Set struct{ hits [Count]uint64 }
 
-// Hit counts that a path was taken.
+// Hit counts one hit of a mark.
 func (s *Set) Hit(m Mark) {
 	if s != nil {
 		s.hits[m]++
 	}
 }
 
-// HitIf counts that a path was taken, if it was.
+// HitIf counts one hit of a mark if taken is true.
 func (s *Set) HitIf(taken bool, m Mark) {
 	if taken {
 		s.Hit(m)
 	}
 }
 
-// Hits returns how often a path was taken.
+// Hits returns a mark's number of hits.
 func (s *Set) Hits(m Mark) uint64 {
 	if s == nil {
 		return 0
@@ -34,7 +34,7 @@ func Names() []string {
 	return names
 }
 
-// ByName returns the hits of those marks that were hit.
+// ByName returns the non-zero counts by mark name.
 func (s *Set) ByName() map[string]uint64 {
 	byName := map[string]uint64{}
 	for m := range Count {
