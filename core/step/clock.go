@@ -2,34 +2,37 @@ package step
 
 import "time"
 
-// Clock is the time at which an event is handled, read by the driver after it has read the event's input.
+// Clock is the time of a step. The driver reads it after reading the event's input.
 type Clock struct {
-	// Now is the node's own monotonic clock, counted from an arbitrary start. It never falls.
+	// Now is the node's monotonic clock, measured from an arbitrary start. It never decreases.
 	Now time.Duration
-	// Wall is Unix time in milliseconds. It may jump either way, and only the expiry of keys looks at it.
+	// Wall is the Unix time in milliseconds. It may jump in either direction, and only key expiry
+	// depends on it.
 	Wall int64
 }
 
-// Never is the deadline of one who waits for nothing.
+// Never is the deadline that means no deadline.
 const Never = time.Duration(1<<63 - 1)
 
-// ClientID names a client's connection. A driver gives out small numbers and reuses those of closed connections, since
-// the node keeps its clients in a slice.
+// ClientID identifies a client connection. A driver should assign small numbers and reuse those of
+// closed connections, because the node keeps its clients in a slice.
 type ClientID uint32
 
-// StreamID names a stream of the bus. The node chooses the numbers of the streams that it opens, the driver those of
-// the streams that come in, by setting InboundStream in them.
+// StreamID identifies a stream of the cluster bus. The node numbers the streams that it opens. The
+// driver numbers incoming streams, and sets InboundStream in their IDs.
 type StreamID uint64
 
-// InboundStream is the bit that tells the numbers of incoming streams from those of outgoing ones.
+// InboundStream is the bit that marks the ID of an incoming stream.
 const InboundStream StreamID = 1 << 63
 
-// LogID names one of the logs that a driver keeps for a node. Each numbers its records by itself.
+// LogID identifies one of the logs that a driver stores for a node. Each log numbers its records
+// independently.
 type LogID uint8
 
 const (
-	// NodeLog holds who the node is, the configuration and what the consensus group has to keep. Every node has one.
+	// NodeLog holds the node's identity, the cluster configuration and the raft state. Every node
+	// has one.
 	NodeLog LogID = iota
-	// DataLog holds the changes of the data, in order. A node has one if Options.DataLog is set.
+	// DataLog is the write-ahead log of the data. A node has one if Options.DataLog is set.
 	DataLog
 )

@@ -1,22 +1,24 @@
 package step
 
-// Current is the step that is under way: when it is, and what the driver is to do. All parts of a node share one.
+// Current is the step in progress: its time and its effects. All components of a node share one.
 type Current struct {
 	Clock
-	// Effects are those of the step so far, in the order in which the driver carries them out.
+	// Effects holds the step's effects so far, in the order in which the driver executes them.
 	Effects []Effect
-	// arena holds the bytes that are lent to the driver until the next step.
+	// arena holds the bytes that the driver borrows until the next step.
 	arena []byte
-	newsDesk
+	rateLimiter
 }
 
-// MaxArena bounds the buffers for what is lent that survive a step, in bytes: one huge reply must not be held for ever.
+// MaxArena is the largest buffer, in bytes, that is kept from one step to the next, so that one
+// huge reply does not pin its memory forever.
 const MaxArena = 4 << 20
 
-// Begin begins a step, and takes back what the last one has lent. An arena that has outgrown MaxArena is given up.
+// Begin starts a step and invalidates the bytes borrowed in the previous one. It drops an arena
+// that has outgrown MaxArena.
 func (c *Current) Begin(at Clock) {
 	c.Clock = at
-	clear(c.Effects) // the lent bytes must be collectable
+	clear(c.Effects) // so that their bytes can be collected
 	c.Effects = c.Effects[:0]
 	c.arena = c.arena[:0]
 	if !c.Reuses() {
@@ -27,21 +29,23 @@ func (c *Current) Begin(at Clock) {
 // Emit adds an effect.
 func (c *Current) Emit(effect Effect) { c.Effects = append(c.Effects, effect) }
 
-// Lend copies bytes that belong to somebody else, for an effect.
+// CopyToArena returns a copy of bytes for use in an effect. The copy is valid until the next step.
 //
-// When the arena grows it moves, and what was lent before stays where it was: the old memory is not written again.
-func (c *Current) Lend(bytes []byte) []byte {
+// Growing the arena does not invalidate earlier results, because the old memory is never written
+// again.
+func (c *Current) CopyToArena(bytes []byte) []byte {
 	start := len(c.arena)
 	c.arena = append(c.arena, bytes...)
 	return c.arena[start:len(c.arena):len(c.arena)]
 }
 
-// LendFrom lends what a function appends.
-func (c *Current) LendFrom(appendTo func(dst []byte) []byte) []byte {
+// AppendToArena is like CopyToArena, for the bytes that appendTo appends.
+func (c *Current) AppendToArena(appendTo func(dst []byte) []byte) []byte {
 	start := len(c.arena)
 	c.arena = appendTo(c.arena)
 	return c.arena[start:len(c.arena):len(c.arena)]
 }
 
-// Reuses reports whether the next step writes over what was lent last. Otherwise that stays valid, which is what Effect.Kept is about.
+// Reuses reports whether the next step overwrites the arena's latest result. If not, the result
+// stays valid, and its effect may set Kept.
 func (c *Current) Reuses() bool { return cap(c.arena) <= MaxArena }

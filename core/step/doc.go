@@ -1,8 +1,13 @@
-// Package step is the vocabulary of a step: the clock, the names of what a driver has, and the effects. How much of a long copy of keys goes into each is a matter of Pace.
+// Package step defines what the components of a node share during one step: the clock, the IDs of
+// the driver's resources, the effects and the log events. It is an implementation package: its
+// exported names keep working, but new programs should not use them.
 //
-// A node consists of parts, such as the protocols of the cluster and the journal of the data. In a step, which core.Node.Step begins and ends,
-// each of them may have something for the driver to do. All have the pointer to one Current, so what they want is in the order in which it came up:
+// A node consists of components, such as the cluster protocols and the data log. During a call of
+// core.Node.Step, each may emit effects for the driver. They all point to one [Current], so the
+// effects are in the order in which they were emitted:
 //
-//	Begin(clock) ──► part ── Emit ──►┐
-//	                   └──► part ────► Effects ──► the driver
+//	Begin(clock) ──► component ── Emit ──►┐
+//	                   └──► component ────► Effects ──► driver
+//
+// [Pace] spreads a long copy of keys over many steps.
 package step

@@ -5,56 +5,65 @@ import (
 	"time"
 )
 
-// EffectKind says what the driver has to do. The comment names the fields of Effect that count.
+// EffectKind identifies what the driver must do. Each kind's comment names the fields of Effect
+// that it uses.
 type EffectKind uint8
 
 const (
 	// Reply sends Bytes to Client.
 	Reply EffectKind = iota + 1
-	// ReplyAndDrain sends Bytes to Client and asks for a ClientDrained once everything has left: the node holds
-	// the client's further commands until then, so a client that does not read cannot make it hold more.
+	// ReplyAndDrain sends Bytes to Client and requests a ClientDrained event once all output has
+	// been written. The node pauses the client's commands until then. This backpressure bounds the
+	// memory used by a client that does not read.
 	ReplyAndDrain
-	// CloseClient closes Client after what was sent to it has left, or at once if Abort is set. ClientClosed is not sent back.
+	// CloseClient closes Client after its output has been written, or immediately if Abort is set.
+	// No ClientClosed event follows.
 	CloseClient
-	// SendDatagram sends Bytes to the bus address To, once, perhaps in vain.
+	// SendDatagram sends Bytes to the bus address To, once, with no guarantee of delivery.
 	SendDatagram
-	// OpenStream opens Stream to the bus address To. What is sent on it before it is open waits at the driver, within
-	// the driver's bounds. StreamClosed follows when it ends, also when it never opened.
+	// OpenStream opens Stream to the bus address To. The driver buffers data sent before the stream
+	// is open, up to its own limits. A StreamClosed event follows when the stream ends, even if it
+	// never opened.
 	OpenStream
-	// SendStream sends Bytes on Stream, behind what was sent before.
+	// SendStream sends Bytes on Stream, after all earlier data.
 	SendStream
-	// CloseStream closes Stream. StreamClosed is not sent back.
+	// CloseStream closes Stream. No StreamClosed event follows.
 	CloseStream
-	// Append appends Bytes to Log as the record at Position, and starts to make it durable; Persisted or LogFailed follows. Bytes for the
-	// DataLog stay valid until then.
+	// Append appends Bytes to Log as the record at Position, and starts to make it durable. A
+	// Persisted or LogFailed event follows. For the DataLog, Bytes stays valid until then.
 	Append
-	// Release says that the records of Log before Position are no longer needed.
+	// Release allows the driver to delete the records of Log before Position.
 	Release
-	// Stop ends the process in good order, as if its operator had asked for it, with the options in Stop: the driver gives
-	// the node a Shutdown event, carries out its effects and ends. A client has asked for it (SHUTDOWN), or the log has failed
-	// before this start was durable, so that nobody may be told of it, or Err says why the node cannot go on.
+	// Stop requests an orderly shutdown with the options in Stop. The driver sends the node a
+	// Shutdown event, executes its effects and exits. The cause is a client's SHUTDOWN, a log
+	// failure before this boot became durable (so the node may send nothing), or the fatal error in
+	// Err.
 	Stop
-	// Tell has something for the log, which is in News. It comes only if the options ask for News.
-	Tell
-	// Sync makes durable what has been appended to Log, also if the settings do not ask for that; a Persisted that is not Written follows.
+	// Log writes the event in News to the operator's log. It occurs only if Options.News is set.
+	Log
+	// Sync makes everything appended to Log durable, regardless of the fsync settings. A Persisted
+	// event without Written follows.
 	Sync
-	// CallServer sends another server what is in Call, as a client does; a ServerAnswered follows.
+	// CallServer sends the request in Call to an external server, as a client would. A
+	// ServerAnswered event follows.
 	CallServer
 )
 
 var effectNames = [...]string{
 	Reply: "reply", ReplyAndDrain: "reply-and-drain", CloseClient: "close-client", SendDatagram: "send-datagram",
 	OpenStream: "open-stream", SendStream: "send-stream", CloseStream: "close-stream", Append: "append", Release: "release",
-	Stop: "stop", Tell: "tell", Sync: "sync", CallServer: "call-server",
+	Stop: "stop", Log: "tell", Sync: "sync", CallServer: "call-server",
 }
 
 // String returns the name of the effect in traces.
 func (k EffectKind) String() string { return effectNames[k] }
 
-// Effect is one thing that the driver has to do. Bytes belong to the node and are valid until its next Step.
+// Effect is an action for the driver to execute. Bytes belongs to the node and is valid until its
+// next Step.
 type Effect struct {
 	Kind EffectKind
-	// Kept says that the node does not use the memory of Bytes again, so that they stay valid: large replies need no copy.
+	// Kept is set if the node will not reuse the memory of Bytes, so that the driver need not copy
+	// a large reply.
 	Kept     bool
 	Abort    bool
 	Client   ClientID
@@ -63,45 +72,46 @@ type Effect struct {
 	Position uint64
 	To       netip.AddrPort
 	Stop     StopOptions
-	// Err is why the node cannot go on, in a Stop that nobody has asked for: the DataLog cannot be read.
+	// Err is the fatal error that caused a Stop that no client requested, such as an unreadable
+	// DataLog.
 	Err   error
 	Bytes []byte
-	// News are not used again by the node, nor is what a Call holds.
-	News *News
+	// News and Call belong to the driver: the node does not use them again.
+	News *LogEvent
 	Call *Call
 }
 
-// Call is a request to a server that is none of the cluster's.
+// Call is a request to a server outside the cluster.
 type Call struct {
-	// Number names the call, among all of this start of the node.
+	// Number identifies the call. It is unique within one boot of the node.
 	Number uint64
-	// Host is an address or a name, Port a number, as a client has named them.
+	// Host and Port are as the client gave them. Host is an address or a name.
 	Host, Port string
-	// Request holds commands, each of which is answered by one line. Replies is how many they are.
+	// Request holds the commands, each of which has a one-line reply. Replies is their number.
 	Request []byte
 	Replies int
-	// Timeout is how long the server may be silent, at any moment.
+	// Timeout is the longest that the server may be silent at any point.
 	Timeout time.Duration
 }
 
-// CallFailure says how a call has ended early.
+// CallFailure identifies why a call ended early.
 type CallFailure uint8
 
 const (
-	// NoFailure: there are as many replies as were to come.
+	// NoFailure means that all replies arrived.
 	NoFailure CallFailure = iota
-	// HostUnknown: the server was not found.
+	// HostUnknown means that the server was not found.
 	HostUnknown
-	// RequestUnsent: not all of the request has left.
+	// RequestUnsent means that the request was not sent completely.
 	RequestUnsent
-	// RepliesMissing: the connection has ended, or was silent for too long, ahead of the last reply.
+	// RepliesMissing means that the connection closed or timed out before the last reply.
 	RepliesMissing
 )
 
-// StopOptions are the words of SHUTDOWN.
+// StopOptions holds the arguments of SHUTDOWN.
 type StopOptions struct {
-	// Save and NoSave ask for the data to be saved, or not, against the configuration.
+	// Save and NoSave force or skip saving the data, overriding the settings.
 	Save, NoSave bool
-	// Now does not wait for replicas. Force ignores what would prevent the end.
+	// Now skips waiting for replicas. Force ignores errors that would prevent the shutdown.
 	Now, Force bool
 }

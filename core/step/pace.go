@@ -2,44 +2,52 @@ package step
 
 import "time"
 
-// Pace decides when a node goes on with a long copy of keys, of which it makes a page in a Step: some 100 µs of work. Commands come first:
+// Pace schedules a long copy of keys, which a node produces one page per Step, about 100 µs of work
+// each. Commands have priority:
 //
-//   - While there are some, pages have pauses between them. A page that comes late tells that the node has much to do, or gets little of its
-//     processor: the pause behind it is longer.
-//   - When there have been no commands for a while, nobody is kept waiting, and pages follow each other at once.
+//   - While commands arrive, there is a pause between pages. A late page shows that the node is
+//     busy or short of CPU, so the next pause is longer.
+//   - After a few pages without commands, no client is being delayed, so pages follow each other
+//     immediately.
 type Pace struct {
-	// Pause is the shortest one. With a page of 100 µs for each millisecond, clients lose a tenth of what the node does.
+	// Pause is the shortest pause. One 100 µs page per millisecond takes a tenth of the node's
+	// time.
 	Pause time.Duration
-	// last is when the last page was made, and pause how long the next one waits. Without a page there is nothing to wait for.
+	// last is the time of the previous page, and pause the wait before the next. Both are 0 before
+	// the first page.
 	last, pause time.Duration
-	// commands are how many had been executed then, and quiet counts the pages since the last command.
+	// commands is the node's command count at the previous page. quiet counts the pages since the
+	// last command.
 	commands uint64
 	quiet    int
-	// held says that something else than time has kept the next page from being made.
+	// held is set if something other than time has delayed the next page.
 	held bool
 }
 
 const (
-	// longestPause bounds the pause, so that each copy ends.
+	// longestPause limits the pause, so that every copy finishes.
 	longestPause = 20 * time.Millisecond
-	// latePause is by how many times of its delay a page makes the next one wait longer. Up to timerDelay a timer is late by itself.
-	latePause  = 4
-	timerDelay = time.Millisecond
-	quietPages = 3
+	// A late page lengthens the next pause by latenessFactor times its delay. A delay of up to
+	// timerDelay is normal timer inaccuracy and does not count.
+	latenessFactor = 4
+	timerDelay     = time.Millisecond
+	quietPages     = 3
 )
 
-// Due returns when the next page is due. The node has executed so many commands.
+// Due returns when the next page is due. commands is the number of commands that the node has
+// executed.
 func (p *Pace) Due(commands uint64) time.Duration {
 	if commands == p.commands && p.quiet >= quietPages {
-		return p.last + 1 // in another Step
+		return p.last + 1 // in the next Step
 	}
 	return p.last + p.pause
 }
 
-// Hold notes that a page may not be made for another reason than time. That the next one comes late tells nothing then.
+// Hold records that the next page is waiting for something other than time, so that its delay is
+// not taken as a sign of load.
 func (p *Pace) Hold() { p.held = true }
 
-// Made notes that a page is made now, which has been due since then.
+// Made records that a page was produced at now, having been due at due.
 func (p *Pace) Made(now, due time.Duration, commands uint64) {
 	if p.quiet++; commands != p.commands {
 		p.quiet = 0
@@ -48,6 +56,6 @@ func (p *Pace) Made(now, due time.Duration, commands uint64) {
 	if p.held || p.pause == 0 {
 		late = 0
 	}
-	p.pause = min(p.Pause+latePause*late, longestPause)
+	p.pause = min(p.Pause+latenessFactor*late, longestPause)
 	p.last, p.commands, p.held = now, commands, false
 }

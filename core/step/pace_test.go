@@ -5,7 +5,8 @@ import (
 	"time"
 )
 
-// pages counts the pages that a pace allows within a second, if the node looks at it again and again and has executed so many commands each time.
+// pages counts the pages that p allows in one second, if the node polls it at the given interval
+// and executes the given number of commands in between.
 func pages(p *Pace, between time.Duration, commands uint64) (count int) {
 	executed := uint64(0)
 	for now := time.Second; now < 2*time.Second; now += between {
@@ -36,17 +37,17 @@ func TestPace(t *testing.T) {
 	}
 }
 
-// A page that waits for the other side, and not for this node, says nothing about how much this node has to do.
-func TestPaceThatIsHeld(t *testing.T) {
+// A page that waits for the peer is no evidence that this node is busy.
+func TestPaceIgnoresHeldPages(t *testing.T) {
 	p := Pace{Pause: time.Millisecond}
 	p.Made(time.Second, 0, 1)
 	p.Hold()
 	p.Made(2*time.Second, p.Due(2), 2)
 	if due := p.Due(3); due != 2*time.Second+time.Millisecond {
-		t.Errorf("the next page is due at %v, want a millisecond behind the last one", due)
+		t.Errorf("the next page is due at %v, want a millisecond after the last one", due)
 	}
 	p.Made(3*time.Second, p.Due(3), 3)
 	if due := p.Due(4); due != 3*time.Second+longestPause {
-		t.Errorf("the next page is due at %v, want the longest pause behind one that was late", due)
+		t.Errorf("the next page is due at %v, want the longest pause after one that was late", due)
 	}
 }

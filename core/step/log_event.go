@@ -1,0 +1,178 @@
+package step
+
+import (
+	"strconv"
+	"strings"
+	"unicode"
+	"unicode/utf8"
+
+	"github.com/ember-cluster/ember/core/wire"
+)
+
+// LogEvent is one line of the operator's log.
+type LogEvent struct {
+	// Event is what happened.
+	Event LogEventKind
+	// Node is the other member concerned, or zero if there is none.
+	Node wire.NodeID
+	// Details holds further fields, in display order.
+	Details []LogField
+	// LeftOut counts the events of the same kind that the rate limit has dropped since the previous
+	// one.
+	LeftOut int
+}
+
+// LogField is a named detail of a LogEvent. Name is a lower-case word. Value may be untrusted text;
+// see AppendQuoted.
+type LogField struct{ Name, Value string }
+
+// LogLevel is the severity of a LogEvent, with the same levels as Redis.
+type LogLevel uint8
+
+const (
+	LogDebug LogLevel = iota
+	LogVerbose
+	LogNotice
+	LogWarning
+)
+
+var logLevelNames = [...]string{"debug", "verbose", "notice", "warning"}
+
+// String returns the level's name in the loglevel setting.
+func (l LogLevel) String() string { return logLevelNames[l] }
+
+// LogEventKind identifies what a LogEvent reports.
+type LogEventKind uint8
+
+const (
+	// Events about other members.
+	MemberSuspected LogEventKind = iota + 1
+	MemberAnswers
+	MemberFailed
+	MemberStopped
+	MemberBack
+	MemberJoined
+	MemberForgotten
+	MemberMoved
+	// Events about this node and its view of the cluster.
+	ClusterJoined
+	ClusterLeft
+	ClusterUp
+	ClusterDown
+	LeaderChanged
+	LeaderMissing
+	MeetFailed
+	IdentityCopied
+	// Events about the disk.
+	DiskSlow
+	DiskCaughtUp
+	DiskFailed
+	DiskBack
+	// Events about the data log.
+	DataSlow
+	DataHeld
+	DataCaughtUp
+	DataFailed
+	DataBack
+	DataOutdated
+	// Events about clients.
+	HTTPRefused
+	// Messages from scripts, by level.
+	ScriptDebug
+	ScriptVerbose
+	ScriptNotice
+	ScriptWarning
+	// Events caused by operators.
+	TakenOver
+	// Events of cluster-init.
+	ClusterFounded
+	ClusterInitWaits
+	AddressConflict
+
+	logEventKinds
+)
+
+// logMessages holds each kind's level and message. The messages for the cluster state are Redis's.
+var logMessages = [logEventKinds]struct {
+	level LogLevel
+	text  string
+}{
+	MemberSuspected: {LogNotice, "a node does not answer and is suspected"},
+	MemberAnswers:   {LogNotice, "a suspected node answers"},
+	MemberFailed:    {LogWarning, "a node has failed"},
+	MemberStopped:   {LogNotice, "a node has been stopped"},
+	MemberBack:      {LogNotice, "a node is back"},
+	MemberJoined:    {LogNotice, "a node has joined the cluster"},
+	MemberForgotten: {LogNotice, "a node was forgotten and is no longer a member"},
+	MemberMoved:     {LogNotice, "a node has moved to another address"},
+	ClusterJoined:   {LogNotice, "this node has joined a cluster"},
+	ClusterLeft:     {LogNotice, "this node is no longer a member of its cluster and is now alone"},
+	ClusterUp:       {LogNotice, "Cluster state changed: ok"},
+	ClusterDown:     {LogWarning, "Cluster state changed: fail"},
+	LeaderChanged:   {LogNotice, "the configuration's raft group has a new leader"},
+	LeaderMissing:   {LogWarning, "no node leads the raft group: the configuration cannot change until a majority of the voters is connected"},
+	MeetFailed:      {LogWarning, "meeting another node has failed"},
+	IdentityCopied:  {LogWarning, "another node has this node's identity: was its directory copied?"},
+	DiskSlow:        {LogWarning, "the disk is slow: earlier writes are not durable yet"},
+	DiskCaughtUp:    {LogNotice, "the disk has caught up"},
+	DiskFailed:      {LogWarning, "the disk has failed: commands that need it are refused, others are served"},
+	DiskBack:        {LogNotice, "the disk works again"},
+	DataSlow:        {LogWarning, "the disk is slow: writes are queueing in memory, and clients that write will have to wait if this continues"},
+	DataHeld:        {LogWarning, "clients that write wait for the disk"},
+	DataCaughtUp:    {LogNotice, "the disk has caught up with the queued writes"},
+	DataFailed:      {LogWarning, "the data log has failed: writes are refused, reads are served"},
+	DataBack:        {LogNotice, "the data log works again"},
+	DataOutdated:    {LogWarning, "SHUTDOWN is refused: appendonly has been turned on, and not all keys are written yet"},
+	HTTPRefused: {LogWarning, "Possible SECURITY ATTACK detected: a client sent HTTP, as a browser does when a web page makes it send " +
+		"commands. The connection was closed and no command was executed"},
+	TakenOver:     {LogWarning, "this node has taken over without being in sync: acknowledged writes may be lost"},
+	ScriptDebug:   {LogDebug, scriptMessage},
+	ScriptVerbose: {LogVerbose, scriptMessage},
+	ScriptNotice:  {LogNotice, scriptMessage},
+	ScriptWarning: {LogWarning, scriptMessage},
+
+	ClusterFounded:   {LogNotice, "this node begins a cluster: it serves all slots, until others join and take some"},
+	ClusterInitWaits: {LogWarning, "this node cannot begin a cluster yet"},
+	AddressConflict:  {LogWarning, "this node serves no keys, because another cluster has a member at its address"},
+}
+
+const scriptMessage = "a script says"
+
+// Level returns the kind's severity.
+func (e LogEventKind) Level() LogLevel { return logMessages[e].level }
+
+// String returns the kind's message, which contains no line break.
+func (e LogEventKind) String() string { return logMessages[e].text }
+
+// All returns Details together with fields for Node and LeftOut, if those are set.
+func (n *LogEvent) All() []LogField {
+	all := make([]LogField, 0, len(n.Details)+2)
+	if !n.Node.IsZero() {
+		all = append(all, LogField{"node", n.Node.String()})
+	}
+	all = append(all, n.Details...)
+	if n.LeftOut > 0 {
+		all = append(all, LogField{"left_out", strconv.Itoa(n.LeftOut)})
+	}
+	return all
+}
+
+// String formats the event as its message followed by name=value fields, without a newline.
+func (n *LogEvent) String() string {
+	line := []byte(n.Event.String())
+	for _, detail := range n.All() {
+		line = append(append(append(line, ' '), detail.Name...), '=')
+		line = AppendQuoted(line, detail.Value)
+	}
+	return string(line)
+}
+
+// AppendQuoted appends untrusted text as a single word of a log line. Unless the text is a plain
+// word, it is quoted and escaped.
+func AppendQuoted(dst []byte, text string) []byte {
+	plain := func(r rune) bool { return r > ' ' && r != '"' && r != '=' && r != utf8.RuneError && unicode.IsPrint(r) }
+	if text != "" && strings.IndexFunc(text, func(r rune) bool { return !plain(r) }) < 0 {
+		return append(dst, text...)
+	}
+	return strconv.AppendQuote(dst, text)
+}
