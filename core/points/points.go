@@ -1,23 +1,25 @@
-// Package points names the places in the core at which a simulation may have a node take an unlikely turn: one that the protocols allow, and that hardly ever
-// comes by itself. It waits less than it would, or cuts what it does into small pieces.
+// Package points names the core's buggify points: places where a simulation can force a branch that
+// the protocols allow but that rarely occurs, such as a very short timeout or a tiny batch. It is
+// an implementation package: its exported names keep working, but new programs should not use them.
 //
 //	if n.options.Points.Take(points.ShortScriptSlice) {
 //		work = 100
 //	}
 //
-// The simulator draws which points are switched on, when and at which nodes, as it draws faults. A node in production has no Turns, and no turn is taken.
+// The simulator chooses which points are enabled, when and on which nodes, as it chooses faults. A
+// production node has a nil Buggify, which forces nothing.
 //
-// The idea is FoundationDB's BUGGIFY.
+// The idea comes from FoundationDB's BUGGIFY.
 package points
 
-// A Point is such a place.
+// A Point identifies a buggify point.
 type Point uint8
 
-// The points, with the turn that is taken there.
+// The points, each with the behaviour that it forces.
 const (
 	ShortWindow      Point = iota // the commands of a batch are executed a few at a time
 	ShortScriptSlice              // a script is suspended after a little work
-	EarlyRewrite                  // the log of the data is written anew though it is short
+	EarlyRewrite                  // the data log is rewritten although it is short
 	SmallPage                     // keys move to another node one at a time
 	ImpatientPull                 // a newer configuration is asked for again almost at once
 
@@ -35,8 +37,8 @@ func (p Point) String() string { return names[p] }
 // Names returns the names of all points, in their order.
 func Names() []string { return append([]string(nil), names[:]...) }
 
-// Turns says whether the turn at a point is to be taken now. Nil: none ever is.
-type Turns func(p Point) bool
+// Buggify decides whether to force the rare branch at a point. A nil Buggify never does.
+type Buggify func(p Point) bool
 
-// Take reports whether the turn at a point is taken.
-func (t Turns) Take(p Point) bool { return t != nil && t(p) }
+// Take reports whether to take the rare branch at p.
+func (b Buggify) Take(p Point) bool { return b != nil && b(p) }

@@ -13,8 +13,8 @@ func TestEveryPointHasAName(t *testing.T) {
 	}
 }
 
-func TestNobodyTakesTurnsByItself(t *testing.T) {
-	if Turns(nil).Take(SmallPage) {
-		t.Error("a node without turns takes one")
+func TestNilBuggifyTakesNoPoint(t *testing.T) {
+	if Buggify(nil).Take(SmallPage) {
+		t.Error("a nil Buggify forced a branch")
 	}
 }
