@@ -112,7 +112,7 @@ func (s *Space) extend(e *Mutation, zeros int) {
 	b := s.store.arena.at(ref)
 	h := b.header()
 	if h.encoding() == external {
-		s.store.external.appendValue(b.index(h), head, e.Value, zeros)
+		s.store.outside.appendValue(b.index(h), head, e.Value, zeros)
 	} else {
 		value := b.inlineText(h)
 		copy(value, head)

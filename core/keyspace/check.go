@@ -10,7 +10,7 @@ import (
 // every block. Each call checks only a rotating subset of the empty slots, because checking all of
 // them would dominate its running time.
 func (s *Space) Check() error {
-	seen := inventory{external: make([]bool, s.store.external.entries.length), nodes: make([]bool, s.store.nodes.references.length)}
+	seen := inventory{external: make([]bool, s.store.outside.entries.length), nodes: make([]bool, s.store.nodes.references.length)}
 	for slot, ok := s.occupied.Next(0); ok; slot, ok = s.occupied.Next(slot + 1) {
 		t := s.tables[slot]
 		if t == nil {
@@ -48,7 +48,7 @@ func (s *Space) Check() error {
 	if err := s.expiry.check(); err != nil {
 		return err
 	}
-	if err := s.store.external.check(seen.external); err != nil {
+	if err := s.store.outside.check(seen.external); err != nil {
 		return err
 	}
 	return s.store.arena.check()

@@ -150,9 +150,9 @@ func TestCheckSeesPlantedBugs(t *testing.T) {
 			s.expiry.put(0, b)
 			s.expiry.put(1, a)
 		},
-		"leaked external index":        func(s *Space) { s.store.external.add() },
-		"external index free and used": func(s *Space) { s.store.external.free.push(0) },
-		"wrong external bytes":         func(s *Space) { s.store.external.bytes++ },
+		"leaked external index":        func(s *Space) { s.store.outside.add() },
+		"external index free and used": func(s *Space) { s.store.outside.free.push(0) },
+		"wrong external bytes":         func(s *Space) { s.store.outside.bytes++ },
 		"wrong live units":             func(s *Space) { s.store.arena.live++ },
 		"wrong live units of a chunk":  func(s *Space) { s.store.arena.chunks[0].live++ },
 		"wrong used units":             func(s *Space) { s.store.arena.used++ },

@@ -105,9 +105,9 @@ func (c *cloner) text(number []byte) {
 	from := binary.LittleEndian.Uint32(number)
 	to, known := c.texts[from]
 	if !known {
-		text := c.store.external.at(from).value
-		to = c.store.external.add()
-		c.store.external.setValue(to, text)
+		text := c.store.outside.at(from).value
+		to = c.store.outside.add()
+		c.store.outside.setValue(to, text)
 		c.store.elementBytes += int64(len(text))
 		c.texts[from] = to
 	}

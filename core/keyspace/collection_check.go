@@ -162,7 +162,7 @@ func (r *run) checkExternal(w *row, seen *inventory, bytes *int64) error {
 			return fmt.Errorf("external string %d is missing, has two owners, or is in an unflagged run", number)
 		}
 		seen.external[number] = true
-		*bytes += r.store.external.at(number).length()
+		*bytes += r.store.outside.at(number).length()
 	}
 	return nil
 }

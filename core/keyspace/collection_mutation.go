@@ -106,7 +106,7 @@ func (s *Space) rename(e *Mutation) {
 	value := append([]byte(nil), b.inlineText(from)...)
 	var externalText []byte
 	if from.encoding() == external {
-		data := s.store.external.at(b.index(from))
+		data := s.store.outside.at(b.index(from))
 		externalText, data.value = data.value, nil
 		s.account(e.Slot, -int64(len(externalText)))
 	} else if from.kind() != String {
@@ -120,7 +120,7 @@ func (s *Space) rename(e *Mutation) {
 	b = s.store.arena.at(ref)
 	copy(b.inlineText(b.header()), value)
 	if from.encoding() == external {
-		s.store.external.at(b.index(b.header())).value = externalText
+		s.store.outside.at(b.index(b.header())).value = externalText
 	}
 	s.account(e.Slot, s.store.footprint(ref))
 	s.remove(e.Slot, e.Key)

@@ -133,7 +133,7 @@ func (s *store) is(c *cell, data []byte, at int) bool {
 		size := int(binary.LittleEndian.Uint16(data[at:]))
 		return string(data[at+2:at+2+size]) == string(c.text)
 	case c.code == codeExternal:
-		return bytes.Equal(s.external.at(uint32(readNumber(codeExternal, data, at))).value, c.text)
+		return bytes.Equal(s.outside.at(uint32(readNumber(codeExternal, data, at))).value, c.text)
 	}
 	return readNumber(c.code, data, at) == c.number
 }
@@ -158,7 +158,7 @@ func (s *store) cellAt(code uint8, data []byte, at int) cell {
 		return cell{code: code, text: within(data, at+2, int(binary.LittleEndian.Uint16(data[at:])))}
 	case code == codeExternal:
 		number := readNumber(code, data, at)
-		return cell{code: code, number: number, text: s.external.at(uint32(number)).value}
+		return cell{code: code, number: number, text: s.outside.at(uint32(number)).value}
 	}
 	return cell{code: code, number: readNumber(code, data, at)}
 }

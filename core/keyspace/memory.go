@@ -27,7 +27,7 @@ func (s *Space) Memory() Memory {
 	m := Memory{
 		Live:    int64(s.store.arena.live) * unitBytes,
 		Arena:   s.store.arena.held,
-		Outside: s.store.external.memory(),
+		Outside: s.store.outside.memory(),
 		Tables:  s.tableBytes,
 		Expiry:  int64(s.expiry.items.room) * expiryItemBytes,
 		Parts:   int64(s.store.nodes.references.room+s.store.nodes.garbage.room) * 4,

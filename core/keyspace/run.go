@@ -226,8 +226,8 @@ func appendRow(dst []byte, kind Type, first, second *cell) []byte {
 // storeExternal stores c's string externally if it is too long for a run, and sets c's index.
 func (s *store) storeExternal(c *cell) {
 	if c.code == codeExternal {
-		number := s.external.add()
-		s.external.setValue(number, c.text)
+		number := s.outside.add()
+		s.outside.setValue(number, c.text)
 		s.elementBytes += int64(len(c.text))
 		c.number = uint64(number)
 	}
@@ -235,8 +235,8 @@ func (s *store) storeExternal(c *cell) {
 
 // releaseExternal frees an external string that no row refers to any more.
 func (s *store) releaseExternal(number uint32) {
-	s.elementBytes -= s.external.at(number).length()
-	s.external.release(number)
+	s.elementBytes -= s.outside.at(number).length()
+	s.outside.release(number)
 }
 
 // splice replaces the bytes between two offsets with rows, which may be empty. count is the change

@@ -15,7 +15,7 @@ type store struct {
 	// maxHomes is the largest size of a segment that can still be split; see SetTableHomes.
 	maxHomes int
 	arena    arena
-	external externalTable
+	outside  externalTable
 	collections
 	// touched counts the entries moved or rehashed as a side effect of other operations. Tests use
 	// it to measure work.
@@ -55,7 +55,7 @@ func (s *store) key(ref reference) []byte {
 	b := s.arena.at(ref)
 	h := b.header()
 	if h.keyExternal() {
-		return s.external.at(b.index(h)).key
+		return s.outside.at(b.index(h)).key
 	}
 	return b.inlineKey(h)
 }
@@ -64,7 +64,7 @@ func (s *store) key(ref reference) []byte {
 func (s *store) holds(ref reference, key []byte) bool {
 	h := s.arena.header(ref)
 	if h.keyExternal() {
-		return bytes.Equal(s.external.at(s.arena.at(ref).index(h)).key, key)
+		return bytes.Equal(s.outside.at(s.arena.at(ref).index(h)).key, key)
 	}
 	return h.keyLength() == len(key) && string(s.arena.slice(ref, h.keyOffset(), len(key))) == string(key)
 }
@@ -81,7 +81,7 @@ func (s *store) footprint(ref reference) int64 {
 	h := b.header()
 	size := int64(h.units()) * unitBytes
 	if h.hasExternal() {
-		size += s.external.at(b.index(h)).length()
+		size += s.outside.at(b.index(h)).length()
 	}
 	if h.hasExpiry() {
 		size += expiryItemBytes
@@ -99,10 +99,10 @@ func (s *store) create(h header, key []byte) reference {
 	b := s.arena.at(ref)
 	b.setHeader(h)
 	if h.hasExternal() {
-		index := s.external.add()
+		index := s.outside.add()
 		b.setIndex(h, index)
 		if h.keyExternal() {
-			s.external.setKey(index, key)
+			s.outside.setKey(index, key)
 			return ref
 		}
 	}
@@ -118,7 +118,7 @@ func (s *store) release(ref reference) {
 		s.releaseCollection(b, h)
 	}
 	if h.hasExternal() {
-		s.external.release(b.index(h))
+		s.outside.release(b.index(h))
 	}
 	s.arena.free(ref, h.units())
 }
@@ -174,13 +174,13 @@ func (s *store) reindex(b block, from, to header) uint32 {
 	case from.hasExternal() && to.hasExternal():
 		index := b.index(from)
 		if to.encoding() != external {
-			s.external.dropValue(index)
+			s.outside.dropValue(index)
 		}
 		return index
 	case from.hasExternal():
-		s.external.release(b.index(from))
+		s.outside.release(b.index(from))
 	case to.hasExternal():
-		return s.external.add()
+		return s.outside.add()
 	}
 	return 0
 }
@@ -188,7 +188,7 @@ func (s *store) reindex(b block, from, to header) uint32 {
 // setText writes a string into an entry whose header already has the matching length.
 func (s *store) setText(ref reference, h header, value []byte) {
 	if h.encoding() == external {
-		s.external.setValue(s.arena.at(ref).index(h), value)
+		s.outside.setValue(s.arena.at(ref).index(h), value)
 		return
 	}
 	copy(s.arena.slice(ref, h.valueOffset(), len(value)), value)

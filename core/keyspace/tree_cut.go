@@ -68,6 +68,6 @@ func (s *store) sizeOf(node uint32) int64 {
 	if r.head()&flagPairs != 0 {
 		r.kind = Hash
 	}
-	r.externalTexts(func(number uint32) { bytes += s.external.at(number).length() })
+	r.externalTexts(func(number uint32) { bytes += s.outside.at(number).length() })
 	return bytes
 }

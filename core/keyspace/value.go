@@ -80,7 +80,7 @@ func (v Value) text() []byte {
 	case v.store == nil:
 		return nil
 	case v.header.encoding() == external:
-		return v.store.external.at(v.store.arena.at(v.ref).index(v.header)).value
+		return v.store.outside.at(v.store.arena.at(v.ref).index(v.header)).value
 	}
 	return v.store.arena.at(v.ref).inlineText(v.header)
 }
