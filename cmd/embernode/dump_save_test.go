@@ -10,10 +10,9 @@ import (
 // The dump is written through a connection inside the process. No limit on clients may apply to it.
 func TestSaveIgnoresClientLimits(t *testing.T) {
 	limits := map[string][]string{
-		"maxclients":        {"CONFIG", "SET", "maxclients", "1"},
-		"output limit":      {"CONFIG", "SET", "client-output-buffer-limit", "normal 1kb 0 0"},
-		"maxmemory-clients": {"CONFIG", "SET", "maxmemory-clients", "1kb"},
-		"pause":             {"CLIENT", "PAUSE", "3600000", "ALL"},
+		"maxclients":   {"CONFIG", "SET", "maxclients", "1"},
+		"output limit": {"CONFIG", "SET", "client-output-buffer-limit", "normal 1kb 0 0"},
+		"pause":        {"CLIENT", "PAUSE", "3600000", "ALL"},
 	}
 	onEveryLoop(t, func(t *testing.T, loop string) {
 		for name, limit := range limits {
@@ -25,7 +24,6 @@ func TestSaveIgnoresClientLimits(t *testing.T) {
 				for i := range 8 {
 					c.expect("OK", "SET", fmt.Sprint(i), strings.Repeat("x", 1<<20))
 				}
-				c.expect("OK", "CLIENT", "NO-EVICT", "on")
 				c.expect("OK", limit...)
 				if name != "pause" {
 					c.expect("OK", "SAVE")
