@@ -126,6 +126,10 @@ linters:
       # A test checks the results that it is about and may ignore the others.
       - path: _test\.go
         linters: [errcheck]
+      # These tests check that deprecated names still work.
+      - path: deprecated_test\.go
+        linters: [staticcheck]
+        text: SA1019
       # A deferred close of a file that was only read, or removal of a temporary directory, cannot
       # lose data. In storage it can.
       - path-except: ^storage/
