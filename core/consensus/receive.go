@@ -7,6 +7,7 @@ import (
 
 	"go.etcd.io/raft/v3"
 	pb "go.etcd.io/raft/v3/raftpb"
+	"go.etcd.io/raft/v3/tracker"
 
 	"github.com/ember-cluster/ember/core/wire"
 )
@@ -155,11 +156,35 @@ func isResponse(kind pb.MessageType) bool {
 	return false
 }
 
+// lostMatchedEntries reports whether a message shows that a member lacks entries that it has
+// acknowledged: it runs on an older copy of its log. Raft never lowers a match index, so this leader
+// can never repair it. A new leader probes the member's log from scratch.
+func (m *Machine) lostMatchedEntries(message *pb.Message) (lost bool) {
+	rejects := message.GetType() == pb.MsgAppResp && message.GetReject() && message.GetTerm() == m.term
+	if m.role != Leader || !rejects && message.GetType() != pb.MsgPreVote {
+		return false
+	}
+	m.raft.WithProgress(func(id uint64, _ raftProgressType, progress tracker.Progress) {
+		switch {
+		case id != message.GetFrom() || progress.Match == 0:
+		case rejects:
+			lost = progress.State == tracker.StateProbe && message.GetIndex() == progress.Match
+		default: // it campaigns because it refuses heartbeats that commit entries it lacks
+			lost = !progress.RecentActive && message.GetIndex() < progress.Match
+		}
+	})
+	return lost
+}
+
 // stepRaft passes a message to raft. It resets the election timer if the message came from the
 // leader or won this node's vote.
 func (m *Machine) stepRaft(from wire.NodeID, message *pb.Message) {
 	if message.GetType() == pb.MsgTimeoutNow && m.diskStalled() {
 		return // a node with a stalled disk must not take over
+	}
+	if m.lostMatchedEntries(message) {
+		m.transferLeadership(m.otherVoters())
+		return
 	}
 	vote := m.raft.BasicStatus().GetVote()
 	if err := m.raft.Step(message); err != nil && !errors.Is(err, raft.ErrStepPeerNotFound) {
