@@ -102,6 +102,9 @@ func (n *Node) admitChoosy(c *client, p *parsed) error {
 
 // keepsNoWrites returns why writes are refused if they would not be kept on the disk as the settings promise it.
 func (n *Node) keepsNoWrites() error {
+	if n.cluster.Resetting() {
+		return redirect.ClusterDown // the keys would leave the cluster with the node
+	}
 	if reason := n.journal.Failure(); reason != "" {
 		return command.LogFailed(reason)
 	}

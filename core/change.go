@@ -248,7 +248,11 @@ func (n *Node) ResetCluster(ctx *command.Context, hard bool) {
 		return
 	}
 	reply := n.answerLater()
-	n.cluster.Reset(hard, func(err error) { n.answer(reply, err) })
+	n.cluster.Reset(hard, func(err error) {
+		n.answer(reply, err)
+		n.refreshDuties()
+	})
+	n.refreshDuties()
 }
 
 // answer gives a promised reply its bytes: OK, or an error.

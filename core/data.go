@@ -54,7 +54,8 @@ type persisting struct {
 // refreshDuties follows a change of what choosy, still, hiding and halting depend on.
 func (n *Node) refreshDuties() {
 	failed := n.journal.Failure() != ""
-	n.choosy = n.memoryBound > 0 || n.replay != nil || failed || n.lapsed || n.scarce || n.follows() || n.confirming || n.journal.Waits() || n.savesInVain()
+	n.choosy = n.memoryBound > 0 || n.replay != nil || failed || n.lapsed || n.scarce || n.follows() || n.confirming || n.journal.Waits() || n.savesInVain() ||
+		n.cluster.Resetting()
 	unable, unwilling := n.replay != nil || n.standsStill() || n.suspended || n.follows(), failed || n.paused != notPaused
 	n.still, n.hiding = unable || unwilling, unable || unwilling && !n.replicated
 	n.halting = n.paused != notPaused || n.backlog == fullBacklog || n.suspended || n.crowded || n.gated() || len(n.exports) > 0 || n.standsStill() || n.starting() || n.assumes
@@ -176,7 +177,9 @@ func (n *Node) dataFailed(reason string) {
 	if n.journal.IsOpen() {
 		n.options.Marks.Hit(marks.DataLogFailed)
 		n.journal.Fail(reason)
-		n.noteCut()
+		if !n.syncsAlways() {
+			n.noteCut(math.MaxUint64)
+		}
 		n.failSaves(command.LogFailed(reason))
 		n.refreshDuties()
 		n.at.Tell(News{Event: DataFailed, Details: []NewsDetail{{Name: "error", Value: reason}}})
@@ -262,6 +265,7 @@ func (n *Node) dataSettings() {
 		n.round.Abandon()
 		n.share()
 		n.journal.Close()
+		n.noteCut(math.MaxUint64)
 		n.failSaves(command.ErrNoLog)
 		n.migration.LogEndsAt(0)
 		for _, c := range n.byID {
@@ -270,7 +274,9 @@ func (n *Node) dataSettings() {
 			}
 		}
 	}
-	n.noteCut()
+	if n.journal.Failure() != "" && !n.syncsAlways() {
+		n.noteCut(math.MaxUint64)
+	}
 	n.markAnew()
 	n.noteLife()
 	n.relaxed = true

@@ -52,7 +52,7 @@ func (n *Node) nameDataLog() {
 	switch d := &n.cluster.DataLog; {
 	case !n.journal.IsOpen():
 		if d.ID != none {
-			*d = membership.DataLogID{}
+			*d = membership.DataLogID{Cut: d.Cut}
 			n.cluster.WriteRecord()
 		}
 	case d.ID == none:

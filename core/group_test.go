@@ -23,6 +23,10 @@ type testGroup struct {
 	mute map[int]bool
 	// uninformed says that no configuration arrives that one node tells another.
 	uninformed bool
+	// unreplicated drops all replication messages.
+	unreplicated bool
+	// stuck is a node whose node log does not become durable.
+	stuck *harness
 	// slow says that data become durable only as told, also if a node wants them to be.
 	slow bool
 	// prompt says that data become durable at once.
@@ -111,7 +115,7 @@ func (g *testGroup) round() (happened bool) {
 		if h.node.NextDeadline() <= h.clock.Now {
 			h.step(&DeadlineReached{})
 		}
-		if last := h.base + uint64(len(h.records)); h.durable < last {
+		if last := h.base + uint64(len(h.records)); h.durable < last && h != g.stuck {
 			happened = true
 			h.persist()
 		}
@@ -154,6 +158,9 @@ func (g *testGroup) stream(from int, effect *Effect) {
 		g.links[end], g.links[other] = other, end
 		g.nodes[to].step(&StreamOpened{Stream: other.stream, Peer: effect.To})
 	case SendStream:
+		if g.unreplicated && wire.KindOf(effect.Bytes) == wire.KindReplication {
+			return
+		}
 		if other, open := g.links[end]; open && !g.mute[from] && !g.mute[other.node] && !(g.uninformed && wire.KindOf(effect.Bytes) == wire.KindConfiguration) {
 			if g.heard != nil {
 				g.heard(from, other.node, effect.Bytes)

@@ -60,8 +60,17 @@ func (n *Node) setLapsed(lapsed bool) {
 
 // whyDown returns what keeps this node from serving though the cluster may be well, or nothing.
 func (n *Node) whyDown() string {
-	if n.lapsed {
-		return "this primary has no lease: it hears neither all replicas that are in sync nor a decision to go on without them"
+	if !n.lapsed {
+		return ""
 	}
-	return ""
+	if n.copies != nil {
+		const wayOut = "; CLUSTER FAILOVER TAKEOVER on this node goes on with the data that it has"
+		if member, waiting := n.copies.AwaitedMember(); waiting {
+			return "this primary has restarted and waits for replica " + member.String() + ", which may have data that it has lost" + wayOut
+		}
+		if n.copies.Void() {
+			return "this primary has only a part of a full sync" + wayOut
+		}
+	}
+	return "this primary has no lease: it hears neither all replicas that are in sync nor a decision to go on without them"
 }

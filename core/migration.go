@@ -87,6 +87,12 @@ func (h migrationHost) Assigns(slot slots.Slot) bool { return h.node.Assigns(slo
 
 // Room implements migration.Node.
 func (h migrationHost) Room() error {
+	switch {
+	case h.node.cluster.Resetting():
+		return redirect.ClusterDown
+	case h.node.scarce:
+		return command.TooFewReplicas()
+	}
 	if reason := h.node.journal.Failure(); reason != "" {
 		return command.LogFailed(reason)
 	}

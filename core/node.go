@@ -184,6 +184,8 @@ func (n *Node) Step(at Clock, event Event) []Effect {
 		n.cluster.TakeSeeds(e.At)
 	case *DumpSaved:
 		n.dumpSaved(e)
+	case *DiscardedSaved:
+		n.fullSync.discard.onSaved(at.Now, e)
 	case *End:
 		n.endSaved(step.StopOptions{}, nil)
 	case *Shutdown:

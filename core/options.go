@@ -105,6 +105,10 @@ type Options struct {
 	// SaveDump has the driver write all keys into a file, which it gets by SYNC, and report that by a DumpSaved (SAVE, BGSAVE). It must not wait for
 	// that. Optional: then to save means that the DataLog has all changes.
 	SaveDump func()
+	// SaveDiscarded makes the driver write all keys into a new file, like SaveDump, and report the
+	// outcome with DiscardedSaved. A replica calls it before a full sync erases committed data that
+	// its primary may lack. If it is nil, the data are erased.
+	SaveDiscarded func()
 	// TableHomes makes the tables of keys divide with fewer keys than is usual, so that a simulation meets what many keys do: from 10 to
 	// 700 keys of one slot on for 1 to 64. 0: the usual.
 	TableHomes int

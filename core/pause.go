@@ -107,14 +107,28 @@ func (n *Node) usesData(c *client, p *parsed) bool {
 	case row == execRow:
 		slot, keys = c.queueSlot, c.queueKeys
 		if keys == keyless {
-			return slices.ContainsFunc(c.queue, func(q queuedCommand) bool { return q.row.Flags&(command.ReadOnly|command.Write) != 0 })
+			return c.session.Watches(func(string, bool) bool { return true }) ||
+				slices.ContainsFunc(c.queue, func(q queuedCommand) bool { return mayReadData(q.row, n.lapsed) })
 		}
 	case row.Flags.Has(command.PubSub):
 		return false
 	case keys == keyless:
-		return row.Flags&(command.ReadOnly|command.Write) != 0 || asksForKeys(row)
+		return mayReadData(row, n.lapsed)
 	}
 	return keys == oneSlot && (n.owned.Contains(slot) || n.importing.Contains(slot))
+}
+
+// mayReadData reports whether a command that names no key may read or change data. A script may,
+// so it waits for the lease. Once the lease has timed out, a script runs instead, and admitCall
+// refuses those of its commands that really use data.
+func mayReadData(row *command.Row, leaseTimedOut bool) bool {
+	switch row.Name {
+	case "function|list", "function|dump", "fcall", "fcall_ro": // libraries are replicated data
+		return true
+	case "eval", "eval_ro", "evalsha", "evalsha_ro":
+		return !leaseTimedOut
+	}
+	return row.Flags&(command.ReadOnly|command.Write) != 0 || asksForKeys(row)
 }
 
 // mayWrite reports whether a command may change data, or send something that others see.

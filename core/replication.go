@@ -47,6 +47,10 @@ type replicating struct {
 	// regranted says that one of these has changed since those who wait were looked at last.
 	regranted bool
 	placing
+	// fullSync is the full sync that the node receives.
+	fullSync fullSync
+	// replicaReads decides what READONLY clients may read.
+	replicaReads replicaReads
 	lapse
 	// life is what the log of the data says last of their worth, found what it said at the start.
 	life, found shard.Life
@@ -114,7 +118,10 @@ func (n *Node) followCopies() {
 	if n.followsLate = n.standsStill(); n.followsLate {
 		return // what a script has done so far is nobody's yet
 	}
-	n.followRole()
+	redundant := n.follows() && (n.cluster.Resetting() || n.copies != nil && n.copies.Redundant())
+	if n.followRole(); redundant && !n.replicated {
+		copiesHost{n}.dropData()
+	}
 	if !n.replicated && n.copies == nil || n.Loading() || !n.cluster.Recalled() {
 		n.followOffice()
 		return
@@ -128,6 +135,9 @@ func (n *Node) followCopies() {
 	n.setCopies()
 	takeovers, _ := n.copies.Takeovers()
 	n.copies.Follow(n.at.Now, n.State())
+	if n.copies.BootReused() {
+		copiesHost{n}.stopForNewBoot()
+	}
 	n.tellLoss(takeovers)
 	if begins && n.journal.IsOpen() {
 		n.writePlace() // with the entries that only the log's beginning has, which may go
@@ -141,6 +151,7 @@ func (n *Node) followCopies() {
 		n.tenure = tenure
 		n.journal.Share(tenure > 0)
 	}
+	n.followCount()
 	n.journal.Count(n.counts())
 	n.noteLife()
 	n.followCommit()
@@ -174,6 +185,7 @@ func (n *Node) beginCopies() {
 	options := n.options.Replication
 	n.life.Since = n.found.SinceAt(n.Boot(), n.options.System)
 	start := replication.Start{Now: n.at.Now, Self: n.ID(), Boot: n.Boot(), Since: n.life.Since, Void: n.found.Void}
+	start.Healths, start.MayDiscard = n, copiesHost{n}.mayDiscard
 	n.recallPlace(&start)
 	copies, err := replication.New(copiesHost{n}, options, start)
 	if err != nil {
@@ -199,12 +211,15 @@ func (n *Node) noteLife() {
 		Boot: n.Boot(), Since: n.life.Since, System: n.options.System, Whole: true, Synced: n.settings.AppendFsync == settings.FsyncAlways,
 		Ended: n.leaving, Void: n.copies.Void(),
 	}
-	if life != n.life {
-		if n.life.Synced && !life.Synced {
-			n.at.Emit(Effect{Kind: Sync, Log: DataLog})
-		}
-		n.life = life
-		n.writeLife()
+	if life == n.life {
+		return
+	}
+	weaker := n.life.Synced && !life.Synced
+	n.life = life
+	n.writeLife()
+	if weaker { // until that record is on disk, a restart would trust the log too much
+		n.at.Emit(Effect{Kind: Sync, Log: DataLog})
+		n.noteCut(n.journal.Last())
 	}
 }
 
@@ -286,9 +301,14 @@ func (n *Node) lookAtCopies() {
 	n.lookAtLapse()
 }
 
-// followCount lets those go on who have waited for other members, once none counts any more.
+// followCount releases the replies that wait for replicas once none is in sync. If that leaves
+// fewer copies than min-in-sync, it closes their connections instead, because the writes were
+// executed and must not be acknowledged.
 func (n *Node) followCount() {
 	if n.copies != nil && n.journal.Counts() && !n.counts() {
+		if n.office && n.settings.ReplicationAck == settings.AckInSync && !n.copies.Enough(1) {
+			n.closeUndecided()
+		}
 		n.journal.Count(false)
 		n.relaxed, n.stirred = true, true
 		n.refreshDuties()
@@ -333,7 +353,7 @@ func (n *Node) advanceCopies() {
 	}
 	n.copies.Vouch(n.vouches())
 	n.copies.Executed(n.counters.Commands)
-	n.copies.Congest(n.congested())
+	n.copies.Congest(copiesHost{n}.awaitsDisk() || n.congested())
 	n.askForReceipts()
 	n.copies.Advance(n.at.Now)
 	n.relieve()
@@ -350,8 +370,8 @@ func (n *Node) advanceCopies() {
 		}
 	case n.journal.Counts():
 		n.restless = true // see followCount
-	default:
-		n.journal.Agreed(n.copies.Committed())
+	case n.journal.Agreed(n.copies.Committed()) && n.copies.Counts() && n.migration.Busy():
+		n.restless = true // a migration waits for replicas even if clients do not
 	}
 	n.restless = n.restless || n.journal.Agrees(n.copies.Committed()) || n.suspended && n.copies.Leased(n.at.Now)
 }

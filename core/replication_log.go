@@ -1,8 +1,6 @@
 package core
 
 import (
-	"math"
-
 	"github.com/ember-cluster/ember/core/keyspace"
 	"github.com/ember-cluster/ember/core/replication"
 	"github.com/ember-cluster/ember/core/settings"
@@ -78,10 +76,15 @@ func (c *copyOfAll) Page(dst []byte, bytes int) []byte {
 // Load implements replication.Node.
 func (h copiesHost) Load(p replication.Page) {
 	if p.First {
+		gap := h.node.round.Gap()
+		h.node.fullSync = fullSync{unsynced: true}
 		h.node.round.Abandon()
 		h.node.notePlace()
 		h.node.noteLife()
 		h.node.follow(&keyspace.Effect{Kind: keyspace.FlushAll})
+		if gap { // a restart ignores everything after a gap that no rewrite has closed
+			h.node.beginRound(true)
+		}
 	}
 	h.node.applyPage(p.Data)
 	h.node.tieCopied()
@@ -192,18 +195,24 @@ func (n *Node) placePersisted() {
 	}
 }
 
-// noteCut notes in the node's own log that the log of the data has failed. Others may have been told of entries that it lacks, unless they are told only of what the disk
-// has: so a restart must not count on what it finds there.
-func (n *Node) noteCut() {
-	if n.copies != nil && n.journal.Failure() != "" && n.settings.AppendFsync != settings.FsyncAlways && !n.cluster.DataLog.Cut {
-		n.cluster.DataLog.Cut, n.cutNoted, n.cutUntil = true, false, math.MaxUint64
-		n.writeCut()
+// noteCut records in the node log that the data log may lack acknowledged entries until it is
+// synced up to a position: it has failed, or its fsync policy has become weaker. The node
+// acknowledges no entry until one of the two logs says so (see vouches).
+func (n *Node) noteCut(until uint64) {
+	if n.copies == nil {
+		return
 	}
+	if n.cluster.DataLog.Cut {
+		n.cutUntil = max(n.cutUntil, until)
+		return
+	}
+	n.cluster.DataLog.Cut, n.cutNoted, n.cutUntil = true, false, until
+	n.writeCut()
 }
 
 // endCut notes that the log of the data has everything again.
 func (n *Node) endCut() {
-	if n.cluster.DataLog.Cut && n.journal.Failure() == "" && n.journal.LastPersisted() >= n.cutUntil {
+	if n.cluster.DataLog.Cut && n.journal.Failure() == "" && n.synced >= n.cutUntil {
 		n.cluster.DataLog.Cut = false
 		n.writeCut()
 	}
@@ -235,6 +244,7 @@ func (n *Node) noteWritten() {
 
 // markAnew follows a log that goes on in another way.
 func (n *Node) markAnew() {
+	n.fullSync.end = 0
 	n.marked, n.mark, n.syncing = nil, replication.Position{}, markedPosition{}
 	n.setCopies()
 	n.followOffice()

@@ -45,7 +45,11 @@ func TestReplicaTakesOverAfterRestart(t *testing.T) {
 func TestReplicaRewritesItsLogBeforeItKnowsOfItsShard(t *testing.T) {
 	g := newReplicatedGroup(t, func() Options { return dataOptions(settings.FsyncAlways) })
 	g.advance(300 * time.Millisecond)
-	g.expect(0, "SET a 1", "+OK\r\n")
+	g.nodes[0].send(0, "SET a 1\r\n")
+	g.stepUntil("the replica has the entry on disk", func() bool {
+		h := g.nodes[1]
+		return h.node.copies.End() == g.nodes[0].node.copies.End() && h.node.copies.End() != h.node.copies.Applied() && h.node.isSaved()
+	})
 	if value, applied := g.nodes[1].node.Space().Peek(slots.Of([]byte("a")), []byte("a")); applied {
 		t.Fatalf("the replica has applied %v, before it can know that it is committed", value)
 	}

@@ -101,6 +101,9 @@ func (n *Node) receiveFromMember(envelope *wire.Envelope) error {
 		return err
 	}
 	err = n.copies.Receive(n.at.Now, envelope.Sender, envelope.Boot, message)
+	if envelope.Sender == own.Primary {
+		n.replicaReads.onPrimaryMessage(envelope.Stamp, n.copies)
+	}
 	if n.confirming && len(n.out.Waiting()) > 0 {
 		n.relaxed, n.stirred = true, true
 	}

@@ -62,8 +62,15 @@ func (n *Node) redirectOwned(c *client, p *parsed, owner *topology.Node) error {
 
 // shows reports whether this node is a replica that answers a command which reads, for a client that has asked for that (READONLY).
 func (n *Node) shows(c *client, p *parsed) bool {
-	if !c.session.ReadOnly || !n.follows() || n.copies == nil || !n.copies.Shows() || !n.inShardOf(p.slot) {
+	if !c.session.ReadOnly || !n.follows() || n.copies == nil || !n.copies.Shows() || !n.replicaReads.serves(p.slot) {
 		return false
+	}
+	if !n.replicaReads.trustsMisses(n.State()) {
+		for key := range c.keysOf(p) {
+			if _, found := n.space.Peek(p.slot, key); !found {
+				return false
+			}
+		}
 	}
 	return p.row.Flags.Has(command.ReadOnly) || p.row == execRow && !n.changesData(c, p.row)
 }

@@ -203,10 +203,16 @@ func (n *Node) admitCall(p *parsed) error {
 	if err := n.context.PermitInScript(p.row, p.args); err != nil {
 		return err
 	}
+	if n.lapsed && p.keys == keyless && mayReadData(p.row, true) {
+		return errDownInScript // admitScriptKeys does the same for commands with keys
+	}
 	run := n.script
 	if p.row.Flags.Has(command.Write) {
 		if run.readOnly {
 			return errReadOnlyScript
+		}
+		if n.follows() && p.keys == keyless {
+			return command.WritesReplica()
 		}
 		if err := n.admitScriptWrites(); err != nil && !run.wrote { // what has begun to write may finish, or half of it would stay
 			return err

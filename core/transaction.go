@@ -5,6 +5,7 @@ import (
 
 	"github.com/ember-cluster/ember/core/command"
 	"github.com/ember-cluster/ember/core/marks"
+	"github.com/ember-cluster/ember/core/redirect"
 	"github.com/ember-cluster/ember/core/slots"
 )
 
@@ -89,6 +90,10 @@ func (n *Node) executeQueue(queue []queuedCommand) {
 	for i := range queue {
 		if migrates && n.concernsMigrated(&queue[i]) {
 			ctx.Reply.Error(errMigrateFollows.Error())
+			continue
+		}
+		if n.choosy && n.cluster.Resetting() && queue[i].row.Flags.Has(command.Write) {
+			ctx.Reply.Error(redirect.ClusterDown.Error())
 			continue
 		}
 		migrates = migrates || queue[i].row == migrateRow

@@ -24,6 +24,7 @@ func (n *Node) refreshView() {
 	if shard, ok := n.State().ShardOf(n.ID()); ok && shard.Primary == n.ID() {
 		n.owned = n.State().SlotsOf(shard.ID)
 	}
+	n.replicaReads.onConfig(n.State(), n.ID())
 	migrated := n.migrating
 	n.refreshOpenSlots()
 	n.giveAway(migrated)

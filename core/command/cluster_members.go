@@ -166,6 +166,11 @@ func clusterFailover(c *Context) {
 	case len(c.Args) == 3 && !forced:
 		c.fail(errSyntax)
 	case own.Primary == view.Self:
+		// TAKEOVER makes a restarted primary stop waiting for replicas that may have more data.
+		if forced && isWord(c.Args[2], "takeover") && c.Server.FailOver(Takeover) == nil {
+			c.ok()
+			return
+		}
 		c.fail(errFailoverPrimary)
 	case !forced && !view.Reaches(own.Primary):
 		c.fail(errFailoverDown)

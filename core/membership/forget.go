@@ -193,6 +193,9 @@ func (n *Node) Reset(hard bool, answer func(error)) {
 	}
 }
 
+// Resetting reports whether a Reset is under way.
+func (n *Node) Resetting() bool { return n.resetting != nil }
+
 // askToLeave has the node's slots and then the node itself taken out of the configuration.
 func (n *Node) askToLeave() {
 	shard, _ := n.state.ShardOf(n.self)
@@ -211,6 +214,7 @@ func (n *Node) askToLeave() {
 	err := n.Propose(topology.DeleteSlots{Shard: shard.ID, Epoch: shard.Epoch, Slots: owned}, func(result topology.Result, err error) {
 		switch {
 		case err != nil: // the deadline tells
+		case n.resetting == nil: // it has timed out, and the node may have accepted writes since
 		case result.Err != nil:
 			n.endReset(result.Err)
 		default:

@@ -35,6 +35,8 @@ type persistence struct {
 	logError error
 	// DataLog is what the records about the node say of the log of its data. Who changes it has a record written.
 	DataLog DataLogID
+	// SkipToBoot, if not 0, is logged as the boot number, so that the next boot has a higher one.
+	SkipToBoot uint64
 }
 
 // writtenRecord says at which position of the node's log a record of the consensus group is.
@@ -85,7 +87,7 @@ func (n *Node) appendRecord(write func(dst []byte) []byte) uint64 {
 
 // WriteRecord writes what the node has to know of itself at its next start, and returns the record's position.
 func (n *Node) WriteRecord() uint64 {
-	record := Record{Node: n.self, Boot: n.boot, raftIDs: n.raftIDs, dataLog: n.DataLog, State: n.newest()}
+	record := Record{Node: n.self, Boot: max(n.boot, n.SkipToBoot), raftIDs: n.raftIDs, dataLog: n.DataLog, State: n.newest()}
 	record.fence = n.fenceIn(record.State)
 	if n.attempt != nil && !n.attempt.Outcome {
 		record.attempt = n.attempt

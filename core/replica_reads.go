@@ -1,0 +1,73 @@
+package core
+
+import (
+	"github.com/ember-cluster/ember/core/replication"
+	"github.com/ember-cluster/ember/core/slots"
+	"github.com/ember-cluster/ember/core/topology"
+	"github.com/ember-cluster/ember/core/wire"
+)
+
+// replicaReads decides for which slots a replica may answer READONLY clients. A replica may return
+// an old value, but it must not report a key as missing only because the key is migrating. Its
+// configuration and its data advance independently, so either may be ahead:
+//
+//   - The configuration is ahead: a slot belongs to the shard, but its keys are not applied yet.
+//   - The data are ahead: the primary has deleted keys for a migration that the replica does not
+//     know of yet.
+//
+// In both cases, and while a slot migrates key by key, the replica redirects to its primary.
+type replicaReads struct {
+	// stable are the shard's slots that do not migrate key by key.
+	stable slots.Set
+	// arriving are the stable slots whose keys the replica may not have applied yet.
+	arriving slots.Set
+	// arrivedIn is the configuration that last added to arriving.
+	arrivedIn wire.Stamp
+	// arrivedBy is an entry number that covers their keys, or 0 until the primary has spoken under
+	// arrivedIn.
+	arrivedBy uint64
+	// primaryStamp is the newest configuration under which the primary has sent anything.
+	primaryStamp wire.Stamp
+}
+
+// onConfig is called with each configuration that is applied.
+func (r *replicaReads) onConfig(state *topology.State, self wire.NodeID) {
+	own, _ := state.ShardOf(self)
+	if own.Primary == self {
+		*r = replicaReads{stable: r.stable}
+	}
+	stable := state.SlotsOf(own.ID)
+	for _, mark := range state.Marks() {
+		stable.Remove(mark.Slot)
+	}
+	if added := stable.Subtract(r.stable); !added.Empty() && own.Primary != self {
+		r.arriving, r.arrivedIn, r.arrivedBy = r.arriving.Union(added), state.Stamp(), 0
+	}
+	r.stable = stable
+}
+
+// onPrimaryMessage is called after repl has handled a message that the primary sent under stamp.
+func (r *replicaReads) onPrimaryMessage(stamp wire.Stamp, repl *replication.Machine) {
+	if stamp.Newer(r.primaryStamp) {
+		r.primaryStamp = stamp
+	}
+	if r.arrivedIn == (wire.Stamp{}) || r.arrivedIn.Newer(stamp) || !repl.Hears() {
+		return
+	}
+	if end := repl.KnownEnd(); r.arrivedBy == 0 || end < r.arrivedBy {
+		r.arrivedBy = end
+	}
+	if repl.Applied().Number >= r.arrivedBy {
+		r.arriving, r.arrivedIn = slots.Set{}, wire.Stamp{}
+	}
+}
+
+// serves reports whether the replica has the keys of a slot.
+func (r *replicaReads) serves(slot slots.Slot) bool {
+	return r.stable.Contains(slot) && !r.arriving.Contains(slot)
+}
+
+// trustsMisses reports whether a key that is missing here is missing in the cluster.
+func (r *replicaReads) trustsMisses(state *topology.State) bool {
+	return !r.primaryStamp.Newer(state.Stamp())
+}

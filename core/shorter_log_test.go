@@ -1,0 +1,220 @@
+package core
+
+import (
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/ember-cluster/ember/core/settings"
+)
+
+// writeKeys writes 100 keys at node 0, which then has 101.
+func (g *testGroup) writeKeys(value string) {
+	g.t.Helper()
+	for i := range 100 {
+		g.must(0, fmt.Sprintf("SET k%d %s", i, value), replyOK)
+	}
+	g.pass(1)
+}
+
+// expectKeys checks the number of keys at the first two nodes, and that one of them serves.
+func (g *testGroup) expectKeys(want int) {
+	g.t.Helper()
+	g.pass(5)
+	g.awaitInSync(2)
+	for node := range 2 {
+		g.expect(node, "DBSIZE", fmt.Sprintf(":%d\r\n", want))
+	}
+}
+
+// dropReplica cuts node 1 off until node 0 is the only member in sync.
+func (g *testGroup) dropReplica() {
+	g.t.Helper()
+	g.mute[1] = true
+	g.awaitInSync(1)
+}
+
+func TestEmptyPrimaryYieldsToAnOutOfSyncReplica(t *testing.T) {
+	for _, away := range []int{0, 60} {
+		t.Run(fmt.Sprint(away, " seconds away"), func(t *testing.T) {
+			g := newReplicatedGroup(t, testOptions) // no data log
+			g.writeKeys("v")
+			g.dropReplica()
+			g.restart(0)
+			if g.pass(away); away > 0 {
+				g.expect(0, "GET k1", "-CLUSTERDOWN The cluster is down\r\n")
+				if log := strings.Join(g.nodes[0].news, "\n"); !strings.Contains(log, "CLUSTER FAILOVER TAKEOVER") {
+					t.Errorf("the log does not name the way out:\n%s", log)
+				}
+			}
+			g.unmute(1)
+			g.expectKeys(101)
+		})
+	}
+}
+
+func TestTakeoverEndsTheWaitOfAnEmptyPrimary(t *testing.T) {
+	g := newReplicatedGroup(t, testOptions)
+	g.expect(0, "CLUSTER FAILOVER TAKEOVER", "-ERR You should send CLUSTER FAILOVER to a replica\r\n")
+	g.dropReplica()
+	g.restart(0)
+	g.pass(20)
+	g.must(0, "CLUSTER FAILOVER TAKEOVER", replyOK)
+	g.awaitReply(0, "INCR a", ":1")
+}
+
+func TestPrimaryWithDataDoesNotWaitForAFailedReplica(t *testing.T) {
+	g := newReplicatedGroup(t, everySecondSync) // a restart may have lost the tail
+	g.writeKeys("v")
+	g.dropReplica()
+	g.reload(0)
+	g.pass(15)
+	g.expect(0, "GET k1", "$1\r\nv\r\n")
+}
+
+// An older copy of the primary's directory claims to have lost nothing.
+func TestRestoredPrimaryYieldsToItsReplica(t *testing.T) {
+	for _, restarts := range []int{0, 1, 2} {
+		for _, inSync := range []bool{true, false} {
+			t.Run(fmt.Sprintf("%d restarts since the copy, replica in sync %t", restarts, inSync), func(t *testing.T) {
+				g := newReplicatedGroup(t, alwaysSync)
+				records, data := slices.Clone(g.nodes[0].records), slices.Clone(g.nodes[0].data)
+				for range restarts {
+					g.reload(0)
+					g.pass(5)
+				}
+				g.writeKeys("v")
+				if !inSync {
+					g.dropReplica()
+				}
+				g.nodes[0].records, g.nodes[0].data = records, data
+				g.reload(0)
+				g.pass(1)
+				g.unmute(1)
+				for range 150 {
+					if g.advance(100 * time.Millisecond); errors.Is(g.nodes[0].refusal, ErrBootReused) {
+						g.reload(0)
+					}
+				}
+				g.expectKeys(101)
+			})
+		}
+	}
+}
+
+// newSyncingGroup returns a cluster in which node 1 has received a full sync that is not on its disk.
+func newSyncingGroup(t *testing.T) *testGroup {
+	g := newUnreplicatedGroup(t, func() Options { return dataOptions(settings.FsyncNever) })
+	g.writeKeys(strings.Repeat("v", 10_000))
+	g.prompt, g.slow = false, true
+	g.must(1, "CLUSTER REPLICATE "+nodeName(0), replyOK)
+	g.pass(3)
+	g.must(1, "DBSIZE", ":101\r\n")
+	return g
+}
+
+func TestReplicaJoinsOnlyWhenItsFullSyncIsOnDisk(t *testing.T) {
+	g := newSyncingGroup(t)
+	if shard, _ := g.nodes[0].node.State().ShardOf(g.nodes[0].node.ID()); len(shard.InSync) != 1 {
+		t.Fatal("the replica is in sync")
+	}
+	g.expect(0, "SET a 1", replyOK) // clients do not wait for that disk
+	g.slow = false                  // which syncs only what the node asks for
+	g.expectKeys(102)
+}
+
+func TestIncompleteFullSyncNeverServes(t *testing.T) {
+	g := newSyncingGroup(t)
+	g.slow = false
+	g.awaitInSync(2)
+	g.mute[0] = true
+	g.waitFor("the replica takes over", func() bool { return g.nodes[1].node.office })
+	data := g.nodes[1].data // the disk loses what it had synced
+	g.restart(1).load(slices.Clone(data[:len(data)/2]))
+	g.prompt = true
+	g.pass(20)
+	g.expect(1, "GET k1", "-CLUSTERDOWN The cluster is down\r\n")
+	g.unmute(0)
+	g.pass(5)
+	g.expectKeys(101)
+}
+
+// A replica must not acknowledge under a weaker policy while a restart would still find the old one.
+func TestWeakerPersistenceIsLoggedBeforeItApplies(t *testing.T) {
+	for _, setting := range []string{"appendfsync everysec", "appendfsync no", "appendonly no"} {
+		t.Run(setting, func(t *testing.T) {
+			g := newReplicatedGroup(t, alwaysSync)
+			g.must(0, "CONFIG SET appendfsync everysec", replyOK)
+			g.pass(2)
+			h := g.nodes[1]
+			data, records := slices.Clone(h.data), slices.Clone(h.records)
+			g.prompt, g.slow, g.stuck = false, true, h
+			h.do(0, "CONFIG SET "+setting)
+			acknowledged := g.do(0, "SET a 1") == replyOK
+			g.mute[0] = true
+			h.data, h.records = data, records // the replica loses power
+			g.prompt, g.slow = true, false
+			g.reload(1)
+			g.awaitReply(1, "INCR {b}n", ":1")
+			if got := g.do(1, "GET a"); acknowledged && got != "$1\r\n1\r\n" {
+				t.Errorf("an acknowledged write is lost: GET a returned %q", got)
+			}
+		})
+	}
+}
+
+func TestReplicaAcknowledgesAgainOnceWeakerPersistenceIsLogged(t *testing.T) {
+	for _, setting := range []string{"appendfsync everysec", "appendonly no"} {
+		g := newReplicatedGroup(t, alwaysSync)
+		g.must(1, "CONFIG SET "+setting, replyOK)
+		g.expect(0, "SET a 1", replyOK)
+	}
+}
+
+// countSaves makes node 1 count its calls of SaveDiscarded.
+func (g *testGroup) countSaves() *int {
+	saves := new(int)
+	g.nodes[1].node.options.SaveDiscarded = func() { *saves++ }
+	return saves
+}
+
+func TestFullSyncWaitsUntilCommittedDataAreSaved(t *testing.T) {
+	g := newReplicatedGroup(t, testOptions)
+	saves := g.countSaves()
+	g.writeKeys("v")
+	g.dropReplica()
+	g.restart(0)
+	g.pass(10)
+	g.must(0, "CLUSTER FAILOVER TAKEOVER", replyOK)
+	for i := range 200 { // the new history grows longer than the old one
+		g.awaitReply(0, "INCR a", fmt.Sprint(":", i+1))
+	}
+	g.unmute(1)
+	for attempt, outcome := range []DiscardedSaved{{Failed: true}, {}} {
+		if g.pass(10); *saves != attempt+1 {
+			t.Fatalf("%d saves, want %d", *saves, attempt+1)
+		}
+		g.must(1, "DBSIZE", ":101\r\n")
+		g.nodes[1].step(&outcome)
+	}
+	g.expectKeys(1)
+}
+
+func TestRoutineFullSyncSavesNothing(t *testing.T) {
+	g := newReplicatedGroup(t, testOptions)
+	saves := g.countSaves()
+	g.must(1, "CLUSTER FAILOVER", replyOK)
+	g.awaitReply(1, "INCR a", ":1")
+	g.mute[1] = true
+	g.nodes[1].open(1)
+	g.nodes[1].expect(1, "SET uncommitted 1", "")
+	g.awaitReply(0, "INCR a", ":2")
+	g.unmute(1)
+	g.expectKeys(2)
+	if *saves != 0 {
+		t.Errorf("the deposed primary saved its data %d times", *saves)
+	}
+}
