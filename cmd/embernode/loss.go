@@ -28,6 +28,9 @@ func explainLoss(dir string, left int, err error) error {
 
 // explainDataLoss says in one line why a node does not start on the keys that its directory holds, and what to do about it.
 func explainDataLoss(dir string, err error) error {
+	if errors.Is(err, core.ErrBootReused) {
+		return fmt.Errorf("%s: %w", dir, err)
+	}
 	if damage, damaged := errors.AsType[*storage.DamageError](err); damaged {
 		err = fmt.Errorf("%s: offset %d: %s", filepath.Join(dir, damage.File), damage.Offset, damage.Reason)
 	}

@@ -1,6 +1,7 @@
 package main
 
 import (
+	"errors"
 	"fmt"
 	"io"
 	"os"
@@ -81,10 +82,17 @@ func run(args []string, stdout, stderr io.Writer) int {
 		}
 		log.Info("profiles are served", "address", address)
 	}
-	go s.stopOn(signals)
 	s.output = output
 	s.reopenLogOn(syscall.SIGHUP)
-	if err := s.serve(); err != nil {
+	err = s.serveUntil(signals)
+	if errors.Is(err, core.ErrBootReused) {
+		log.Warn("restarting with a new boot number: the other members of the shard may have newer data", "reason", err)
+		if s, err = openServer(c, log); err == nil {
+			s.output = output
+			err = s.serveUntil(signals)
+		}
+	}
+	if err != nil {
 		return complain(stderr, err)
 	}
 	log.Info("stopped")
@@ -97,10 +105,18 @@ func complain(stderr io.Writer, err error) int {
 	return 1
 }
 
-// stopOn stops the server in good order at the first signal. A second one ends the process at once.
-func (s *server) stopOn(signals chan os.Signal) {
-	received := <-signals
-	signal.Stop(signals)
-	s.log.Info("stopping", "signal", received.String())
-	s.loop.stop()
+// serveUntil serves, and stops in good order at the first signal. A second one ends the process.
+func (s *server) serveUntil(signals chan os.Signal) error {
+	served := make(chan struct{})
+	defer close(served)
+	go func() {
+		select {
+		case received := <-signals:
+			signal.Stop(signals)
+			s.log.Info("stopping", "signal", received.String())
+			s.loop.stop()
+		case <-served:
+		}
+	}()
+	return s.serve()
 }

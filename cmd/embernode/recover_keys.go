@@ -44,6 +44,9 @@ func (c *recoverCommand) recoverKeys(out io.Writer, remnants []*remnant) (damage
 		if !c.Yes {
 			continue
 		}
+		if err := r.skipBoot(); err != nil {
+			return damaged, explainLoss(r.dir, 0, err)
+		}
 		if err := left.write(r.directory); err != nil {
 			return damaged, fmt.Errorf("the keys in %s: %w", r.dir, err)
 		}
@@ -53,6 +56,33 @@ func (c *recoverCommand) recoverKeys(out io.Writer, remnants []*remnant) (damage
 		return damaged, errUnchanged
 	}
 	return damaged, nil
+}
+
+// skipBoot logs a boot that never ran. A node trusts its data log to be complete only if the previous
+// boot wrote it, so from now on it asks the other members of its shard whether they have more. This
+// must be durable before the data log is cut. A damaged node log gets a higher boot number anyway.
+func (r *remnant) skipBoot() (err error) {
+	if r.damage != nil {
+		return nil
+	}
+	var newest core.Record
+	for _, data := range r.recovered.Records {
+		if record, err := core.DecodeRecord(data); err == nil {
+			newest = record
+		}
+	}
+	newest.Boot++
+	r.boot++
+	log, err := storage.OpenLog(r.directory, nodeLogOptions())
+	if err != nil {
+		return err
+	}
+	defer func() { err = cmp.Or(err, log.Close()) }()
+	if _, err := log.Append(newest.Append(nil)); err != nil {
+		return err
+	}
+	_, err = log.Sync()
+	return err
 }
 
 // refusesKeys returns why the node does not take a log of keys for its own that is whole, nil if it does.
@@ -158,6 +188,11 @@ func (l *keysLeft) write(directory storage.Directory) (err error) {
 			return err
 		}
 		if err := shard.WriteRound(l.space, write); err != nil {
+			return err
+		}
+		// Keys are missing, so the data are at no position of the shard's history.
+		nowhere := shard.Record{Kind: shard.KindPlace, Body: new(shard.Place).Append(nil)}
+		if _, err := log.Append(nowhere.Append(nil)); err != nil {
 			return err
 		}
 	}

@@ -142,7 +142,7 @@ func (s *server) connect(options *core.Options) {
 	}
 	options.PurgeMemory = s.memory.purge
 	options.Sleep = time.Sleep //nolint:forbidigo // DEBUG SLEEP asks for just that
-	options.SaveDump = s.saveDump
+	options.SaveDump, options.SaveDiscarded = s.saveDump, s.saveDiscarded
 	options.Queued = func(client core.ClientID) int { return s.loop.clients.queued(client) }
 	options.Unread = func() int { return s.loop.clients.unread() }
 	options.Process.Refused = func() uint64 { return s.loop.clients.refused() }

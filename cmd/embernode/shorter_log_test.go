@@ -1,0 +1,179 @@
+package main
+
+import (
+	"fmt"
+	"os"
+	"path/filepath"
+	"strconv"
+	"strings"
+	"syscall"
+	"testing"
+)
+
+// replicaPair is a primary with one replica, and three nodes without slots that keep a majority of
+// the voters up while both are down.
+type replicaPair struct {
+	t                *testing.T
+	args             []string
+	primary, replica *process
+}
+
+func newReplicaPair(t *testing.T, args ...string) *replicaPair {
+	t.Helper()
+	ports := freePorts(t, 5)
+	p := &replicaPair{t: t, args: args}
+	p.primary = p.start(t.TempDir(), ports[0], "--cluster-init")
+	seed := []string{"--seed-peers", p.primary.address()}
+	p.replica = p.start(t.TempDir(), ports[1], seed...)
+	for _, port := range ports[2:] {
+		p.start(t.TempDir(), port, seed...)
+	}
+	p.await(p.primary, "cluster_voters:5", "INFO")
+	p.await(p.replica, "OK", "CLUSTER", "REPLICATE", p.call(p.primary, "CLUSTER", "MYID"))
+	p.await(p.primary, "ember_in_sync_replicas:1", "INFO", "replication")
+	return p
+}
+
+func (p *replicaPair) start(dir string, port int, args ...string) *process {
+	p.t.Helper()
+	return start(p.t, dir, append(append(args, "--port", strconv.Itoa(port)), p.args...)...)
+}
+
+func (p *replicaPair) restart(old *process) *process { return p.start(old.dir, old.port) }
+
+func (p *replicaPair) call(node *process, args ...string) string {
+	p.t.Helper()
+	c := dial(p.t, node.address())
+	defer c.close()
+	return c.call(args...)
+}
+
+// await repeats a command until its reply contains want.
+func (p *replicaPair) await(node *process, want string, args ...string) {
+	p.t.Helper()
+	c := dial(p.t, node.address())
+	defer c.close()
+	await(p.t, fmt.Sprint(args, " returns ", want), func() bool { return strings.Contains(c.call(args...), want) })
+}
+
+// fill writes 300 keys and waits until the replica has them.
+func (p *replicaPair) fill() {
+	p.t.Helper()
+	p.await(p.primary, "OK", "SET", "key 0", "v")
+	c := dial(p.t, p.primary.address())
+	defer c.close()
+	for i := range 300 {
+		c.expect("OK", "SET", fmt.Sprint("key ", i), strings.Repeat("v", 100))
+	}
+	p.await(p.replica, "300", "DBSIZE")
+}
+
+// stopReplica stops the replica and waits until the primary is the only member in sync.
+func (p *replicaPair) stopReplica() {
+	p.replica.stop(syscall.SIGTERM)
+	p.await(p.primary, "ember_in_sync_replicas:0", "INFO", "replication")
+}
+
+// expectKeys waits until the former primary follows the former replica, and counts their keys.
+func (p *replicaPair) expectKeys() {
+	p.t.Helper()
+	await(p.t, "the pair is in sync", func() bool {
+		first, second := p.call(p.primary, "INFO", "replication"), p.call(p.replica, "INFO", "replication")
+		return strings.Contains(first+second, "master_link_status:up") && strings.Contains(first+second, "state=online") &&
+			strings.Contains(first, "ember_in_sync_replicas:1")
+	})
+	for _, node := range []*process{p.primary, p.replica} {
+		if keys := p.call(node, "DBSIZE"); keys != "300" {
+			p.t.Errorf("%s keys, want 300:\n%s", keys, node.log)
+		}
+	}
+}
+
+func TestReplicaShowsWhatWaitHasCounted(t *testing.T) {
+	t.Parallel()
+	p := newReplicaPair(t)
+	p.fill()
+	primary, replica := dial(t, p.primary.address()), dial(t, p.replica.address())
+	replica.expect("OK", "READONLY")
+	for i := 0; i < 300 && !t.Failed(); i++ {
+		primary.expect("OK", "SET", "k", strconv.Itoa(i))
+		primary.expect("1", "WAIT", "1", "0")
+		replica.expect(strconv.Itoa(i), "GET", "k")
+	}
+}
+
+func TestRecoveredPrimaryDoesNotEraseItsReplica(t *testing.T) {
+	t.Parallel()
+	p := newReplicaPair(t, "--appendfsync", "always")
+	p.fill()
+	p.primary.kill()
+	p.replica.kill()
+	if err := damage(filepath.Join(p.primary.dir, "data-000001.wal"), 5000); err != nil {
+		t.Fatal(err)
+	}
+	if stdout, stderr, status := recoverCluster(t, "--damaged", "--yes", p.primary.dir); status != 0 {
+		t.Fatalf("status %d:\n%s%s", status, stdout, stderr)
+	}
+	p.primary = p.restart(p.primary)
+	p.replica = p.restart(p.replica)
+	p.expectKeys()
+}
+
+func TestEmptyPrimaryDoesNotEraseItsReplica(t *testing.T) {
+	t.Parallel()
+	p := newReplicaPair(t)
+	p.fill()
+	p.stopReplica()
+	p.primary.kill()
+	p.primary = p.start(p.primary.dir, p.primary.port, "--appendonly", "no")
+	p.replica = p.restart(p.replica)
+	p.expectKeys()
+}
+
+func TestOlderDirectoryDoesNotEraseItsReplica(t *testing.T) {
+	t.Parallel()
+	p := newReplicaPair(t, "--replica-priority", "0") // the primary keeps its role while it is down
+	p.primary.stop(syscall.SIGTERM)
+	older := filepath.Join(t.TempDir(), "copy")
+	if err := os.CopyFS(older, os.DirFS(p.primary.dir)); err != nil {
+		t.Fatal(err)
+	}
+	p.primary = p.restart(p.primary)
+	p.fill()
+	p.stopReplica()
+	p.primary.kill()
+	p.primary = p.start(older, p.primary.port)
+	p.replica = p.restart(p.replica)
+	p.expectKeys()
+}
+
+func TestDiscardedKeysAreSavedAndCanBeLoaded(t *testing.T) {
+	t.Parallel()
+	p := newReplicaPair(t)
+	p.fill()
+	p.stopReplica()
+	p.primary.kill()
+	p.primary = p.start(p.primary.dir, p.primary.port, "--appendonly", "no")
+	p.await(p.primary, "OK", "CLUSTER", "FAILOVER", "TAKEOVER")
+	p.await(p.primary, "OK", "SET", "new", "1")
+	for i := range maxDiscarded {
+		if err := os.WriteFile(filepath.Join(p.replica.dir, fmt.Sprintf("discarded-2000010%dT000000Z.rdb", i+1)), nil, 0o600); err != nil {
+			t.Fatal(err)
+		}
+	}
+	p.replica = p.restart(p.replica)
+	p.await(p.primary, "ember_in_sync_replicas:1", "INFO", "replication")
+	files, _ := filepath.Glob(filepath.Join(p.replica.dir, "discarded-*"))
+	if len(files) != maxDiscarded || strings.Contains(files[0], "20000101") {
+		t.Fatalf("want the newest %d files, got %v", maxDiscarded, files)
+	}
+	saved, dir := files[len(files)-1], t.TempDir()
+	if !strings.Contains(p.replica.log.String(), saved) {
+		t.Errorf("the log does not name %s:\n%s", saved, p.replica.log)
+	}
+	if err := os.Rename(saved, filepath.Join(dir, "dump.rdb")); err != nil {
+		t.Fatal(err)
+	}
+	_, c := loaded(t, dir, "--cluster-init")
+	c.expect("300", "DBSIZE")
+}
