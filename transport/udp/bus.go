@@ -15,15 +15,17 @@ import (
 	"github.com/ember-cluster/ember/transport"
 )
 
-// Options bound what a bus takes. The zero value of each field stands for its default.
+// Options sets the limits of a bus. For each field the zero value selects the default.
 type Options struct {
-	// ConnectTimeout is how long a stream may take to open. Default 2 s.
+	// ConnectTimeout limits how long a stream may take to open. The default is 2s.
 	ConnectTimeout time.Duration
-	// CloseTimeout is how long a peer may take to accept the last bytes of a stream that is closed. Default 5 s.
+	// CloseTimeout limits how long a peer may take to read the last bytes of a closed stream. The
+	// default is 5s.
 	CloseTimeout time.Duration
-	// SendQueue is how many bytes may wait to be sent on one stream. Default 8 MiB, at least transport.MinSendQueue.
+	// SendQueue limits the bytes queued on one stream. The default is 8 MiB, and the minimum is
+	// transport.MinSendQueue.
 	SendQueue int
-	// MaxInbound is how many inbound streams may be open at a time; more are reset. Default 4096.
+	// MaxInbound limits the open inbound streams; further ones are reset. The default is 4096.
 	MaxInbound int
 }
 
@@ -44,34 +46,36 @@ func (o Options) withDefaults() Options {
 	return o
 }
 
-// Counters count what a bus has dropped since it was opened.
+// Counters counts what a bus has dropped since it was opened.
 type Counters struct {
-	// DatagramsDropped counts those that were to be sent faster than the socket takes them, or that it refused;
-	// DatagramsTooLong those that arrived with more than transport.MaxDatagram bytes.
+	// DatagramsDropped counts outgoing datagrams that overflowed the queue or that the socket
+	// rejected. DatagramsTooLong counts incoming ones longer than transport.MaxDatagram.
 	DatagramsDropped, DatagramsTooLong uint64
-	// StreamsTooSlow counts streams closed since too many bytes waited on them, StreamsTooMany inbound ones
-	// refused since too many were open.
+	// StreamsTooSlow counts streams closed for exceeding SendQueue. StreamsTooMany counts inbound
+	// streams reset for exceeding MaxInbound.
 	StreamsTooSlow, StreamsTooMany uint64
 }
 
-// A Bus is an open bus. Its methods may be called from several goroutines.
+// A Bus is a transport.Bus on real sockets. It is safe for concurrent use.
 type Bus struct {
 	options  Options
 	local    transport.Address
 	packets  *net.UDPConn
 	listener *net.TCPListener
-	// outgoing are the datagrams that wait to be sent. Nobody else takes from it than writeDatagrams, which closes written at its end.
+	// outgoing queues the datagrams to send. Only writeDatagrams receives from it.
 	outgoing chan outgoing
-	written  chan struct{}
+	// written is closed when writeDatagrams returns.
+	written chan struct{}
 
-	// queues is memory for what waits on streams.
+	// queues recycles the streams' send queues.
 	queues queues
 
-	// delivery is held during each call of the receiver. No other lock is, so that the receiver can call the bus.
+	// delivery is held during each call to the receiver. No other lock is, so the receiver can call
+	// the bus.
 	delivery sync.Mutex
 	receiver transport.Receiver
 
-	// stopping is done when Close is called.
+	// stopping is cancelled by Close.
 	stopping context.Context
 	stop     context.CancelFunc
 	running  sync.WaitGroup
@@ -79,21 +83,21 @@ type Bus struct {
 	mutex   sync.Mutex
 	streams map[transport.StreamID]*stream
 	last    transport.StreamID
-	// inbound counts the inbound ones of streams.
+	// inbound is the number of inbound streams.
 	inbound int
 	closed  bool
 
 	datagramsDropped, datagramsTooLong, streamsTooSlow, streamsTooMany atomic.Uint64
 }
 
-// Listen opens a bus at an address, whose port 0 stands for any that is free for both UDP and TCP. An error is one
-// line that names the address and what failed.
+// Listen opens a bus at an address. Port 0 selects a port that is free for both UDP and TCP. An
+// error is one line that names the address and what failed.
 func Listen(address transport.Address, receiver transport.Receiver, options Options) (*Bus, error) {
 	packets, listener, err := bind(address)
 	if err != nil {
 		return nil, err
 	}
-	_ = packets.SetReadBuffer(1 << 20) // as much of it as the system grants
+	_ = packets.SetReadBuffer(1 << 20) // best effort; the system may grant less
 	b := &Bus{
 		options:  options.withDefaults(),
 		local:    unmap(listener.Addr().(*net.TCPAddr).AddrPort()),
@@ -111,10 +115,10 @@ func Listen(address transport.Address, receiver transport.Receiver, options Opti
 	return b, nil
 }
 
-// bindAttempts is how many free TCP ports are tried for one that is free for UDP as well.
+// bindAttempts is how many free TCP ports are tried to find one that is also free for UDP.
 const bindAttempts = 20
 
-// bind opens both sockets at the same port.
+// bind opens both sockets on the same port.
 func bind(address transport.Address) (*net.UDPConn, *net.TCPListener, error) {
 	for attempt := 1; ; attempt++ {
 		listener, err := net.ListenTCP("tcp"+family(address), net.TCPAddrFromAddrPort(address))
@@ -134,8 +138,9 @@ func bind(address transport.Address) (*net.UDPConn, *net.TCPListener, error) {
 	}
 }
 
-// family returns what restricts a network of package net to IPv4, if the address is one: otherwise 0.0.0.0 would stand
-// for every address of IPv6 as well. An IPv6 socket takes IPv4 too, if it listens on every interface.
+// family returns the suffix that restricts a network name to IPv4 if the address is IPv4. Without
+// it, 0.0.0.0 would also listen on every IPv6 address. An IPv6 socket that listens on all
+// interfaces accepts IPv4 too.
 func family(address transport.Address) string {
 	if address.Addr().Is4() {
 		return "4"
@@ -143,7 +148,7 @@ func family(address transport.Address) string {
 	return ""
 }
 
-// bindError says what failed without the layers of the operating system's packages.
+// bindError describes a failed bind without the wrapping of packages net and os.
 func bindError(address transport.Address, protocol string, err error) error {
 	if call, ok := errors.AsType[*os.SyscallError](err); ok {
 		err = call.Err
@@ -151,17 +156,18 @@ func bindError(address transport.Address, protocol string, err error) error {
 	return fmt.Errorf("bus %s: cannot listen on %s: %w", address, protocol, err)
 }
 
-// unmap gives an IPv4 address that came through an IPv6 socket its own form.
+// unmap converts an IPv4-mapped IPv6 address to IPv4.
 func unmap(address transport.Address) transport.Address {
 	return netip.AddrPortFrom(address.Addr().Unmap(), address.Port())
 }
 
-// LocalAddress implements transport.Bus. A bus that listens on every interface returns the unspecified address.
+// LocalAddress implements transport.Bus. A bus that listens on all interfaces returns the
+// unspecified address.
 func (b *Bus) LocalAddress() transport.Address {
 	return b.local
 }
 
-// Counters returns what was dropped so far.
+// Counters returns the drops so far.
 func (b *Bus) Counters() Counters {
 	return Counters{
 		DatagramsDropped: b.datagramsDropped.Load(),
@@ -171,7 +177,7 @@ func (b *Bus) Counters() Counters {
 	}
 }
 
-// deliver makes a call of the receiver, unless the bus is closed.
+// deliver calls the receiver, unless the bus is closed.
 func (b *Bus) deliver(call func(transport.Receiver)) {
 	b.delivery.Lock()
 	defer b.delivery.Unlock()
@@ -180,7 +186,8 @@ func (b *Bus) deliver(call func(transport.Receiver)) {
 	}
 }
 
-// pause waits a little after an error of a socket, such as a want of memory or of file descriptors, that may pass.
+// pause waits briefly after a socket error that may be temporary, such as a lack of memory or file
+// descriptors.
 func (b *Bus) pause() {
 	select {
 	case <-b.stopping.Done():
@@ -188,11 +195,12 @@ func (b *Bus) pause() {
 	}
 }
 
-// lastDatagrams is how long the system may take for the datagrams that wait when the bus is closed.
-const lastDatagrams = 100 * time.Millisecond
+// flushTimeout limits how long Close spends sending the queued datagrams.
+const flushTimeout = 100 * time.Millisecond
 
-// Close implements transport.Bus. Datagrams that were to be sent before are sent: a goodbye is the last of them. It waits for a call of
-// the receiver that is under way, so it must not be called from within one.
+// Close implements transport.Bus. It first sends the queued datagrams, which may include a node's
+// leave announcement. It waits for any running call to the receiver, so it must not be called from
+// within one.
 func (b *Bus) Close() error {
 	b.mutex.Lock()
 	first := !b.closed
@@ -204,7 +212,8 @@ func (b *Bus) Close() error {
 	b.mutex.Unlock()
 	var err error
 	if first {
-		_ = b.packets.SetWriteDeadline(time.Now().Add(lastDatagrams)) // it does not fail while the socket is open
+		// cannot fail while the socket is open
+		_ = b.packets.SetWriteDeadline(time.Now().Add(flushTimeout))
 		<-b.written
 		err = cmp.Or(b.packets.Close(), b.listener.Close())
 	}

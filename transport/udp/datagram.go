@@ -6,7 +6,7 @@ import (
 	"github.com/ember-cluster/ember/transport"
 )
 
-// An outgoing datagram waits to be sent.
+// outgoing is a queued datagram.
 type outgoing struct {
 	to   transport.Address
 	data []byte
@@ -28,7 +28,7 @@ func (b *Bus) SendDatagram(to transport.Address, data []byte) {
 	}
 }
 
-// writeDatagrams sends until the bus is closed, and then what was to be sent before.
+// writeDatagrams sends datagrams until the bus is closed, and then drains the queue.
 func (b *Bus) writeDatagrams() {
 	defer close(b.written)
 	for {

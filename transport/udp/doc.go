@@ -1,4 +1,5 @@
-// Package udp is transport.Bus over real sockets: UDP datagrams, and TCP streams at the same port number.
+// Package udp implements transport.Bus on real sockets, with UDP datagrams and TCP streams on the
+// same port number. It is part of Ember's supported API.
 //
 //	             caller                                        Receiver, one call at a time
 //	                │                                                    ▲
@@ -10,11 +11,11 @@
 //	         ▼                    ▼                    └────▲─────┘  └────▲─────┘
 //	       UDP socket           TCP connection              │             │
 //
-// The caller writes to a stream itself while nothing is queued there.
-// No call of the bus waits for the network: what cannot be sent at once is queued, and what the queue has no room for is
-// dropped (a datagram) or ends its stream, so that a slow peer costs a bounded amount of memory. A stream's
-// reader also dials, decides how the stream ended, and makes the last call of its Receiver.
+// No method of the bus waits for the network. While a stream's queue is empty, the caller writes to
+// the socket directly, and whatever cannot be sent immediately is queued. If a queue is full, a
+// datagram is dropped and a stream is closed, so a slow peer costs a bounded amount of memory. A
+// stream's reader goroutine also dials, determines why the stream ended, and calls StreamClosed.
 //
-// To close in order is to send what is queued, then FIN, and to read until the peer's FIN: a socket that is closed with
-// unread bytes sends a reset, which can overtake what was sent before.
+// An orderly close sends the queued bytes and a FIN, and then reads until the peer's FIN. Closing a
+// socket with unread bytes would send a reset, which can overtake earlier data.
 package udp

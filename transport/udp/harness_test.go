@@ -11,8 +11,8 @@ import (
 	"github.com/ember-cluster/ember/transport/udp"
 )
 
-// A harness is the loopback interface. Its lock is held during every call of a receiver, and while a condition
-// looks at what the receivers were told.
+// A harness runs buses on the loopback interface. Its lock is held during every call to a receiver
+// and while a condition is evaluated.
 type harness struct {
 	t       *testing.T
 	address netip.Addr
@@ -46,7 +46,7 @@ func (h *harness) listen(receiver transport.Receiver) *udp.Bus {
 	return bus
 }
 
-// Run waits for as long as the test may run.
+// Run waits until the condition holds or the test times out.
 func (h *harness) Run(until func() bool) {
 	h.mutex.Lock()
 	defer h.mutex.Unlock()
@@ -55,7 +55,7 @@ func (h *harness) Run(until func() bool) {
 	}
 }
 
-// Unreachable returns the port of a service that is nowhere offered any more.
+// Unreachable returns the port of an obsolete service, on which nothing listens.
 func (h *harness) Unreachable() transport.Address {
 	return netip.AddrPortFrom(h.address, 1)
 }
@@ -89,7 +89,7 @@ func (l locked) StreamClosed(id transport.StreamID, reason error) {
 	l.call(func() { l.receiver.StreamClosed(id, reason) })
 }
 
-// loopbacks are the loopback addresses of this machine: that of IPv6 only where there is IPv6.
+// loopbacks returns this machine's loopback addresses, including IPv6 if it is available.
 func loopbacks() []string {
 	addresses := []string{"127.0.0.1"}
 	if listener, err := net.Listen("tcp", "[::1]:0"); err == nil {

@@ -5,12 +5,12 @@ import "syscall"
 // ipBindAddressNoPort is IP_BIND_ADDRESS_NO_PORT of ip(7).
 const ipBindAddressNoPort = 24
 
-// leavePortOpen lets a socket that is bound to an address, but to no port, get its port only when it is connected. It
-// can be one then that connections to other peers use as well; otherwise every connection takes a port for itself
-// alone, and a busy host runs out of them.
-func leavePortOpen(_, _ string, connection syscall.RawConn) error {
+// deferPortChoice makes a socket that is bound to an address choose its port only when it connects.
+// It can then share a port with connections to other peers. Otherwise each connection needs its own
+// port, and a busy host runs out.
+func deferPortChoice(_, _ string, connection syscall.RawConn) error {
 	return connection.Control(func(descriptor uintptr) {
-		// Without the option connecting works as well.
+		// Connecting also works without the option.
 		_ = syscall.SetsockoptInt(int(descriptor), syscall.SOL_IP, ipBindAddressNoPort, 1)
 	})
 }

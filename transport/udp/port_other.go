@@ -4,7 +4,7 @@ package udp
 
 import "syscall"
 
-// leavePortOpen does nothing: the option for it is Linux's.
-func leavePortOpen(_, _ string, _ syscall.RawConn) error {
+// deferPortChoice does nothing, because the socket option exists only on Linux.
+func deferPortChoice(_, _ string, _ syscall.RawConn) error {
 	return nil
 }

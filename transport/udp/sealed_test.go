@@ -18,7 +18,7 @@ import (
 	"github.com/ember-cluster/ember/transport/udp"
 )
 
-// sealedHarness seals what goes over the loopback interface.
+// sealedHarness wraps each bus in a sealed one.
 type sealedHarness struct {
 	*harness
 	options seal.Options
@@ -70,15 +70,15 @@ func TestSealedContract(t *testing.T) {
 	}
 }
 
-// awaitRefusals waits until a bus has refused so many for a reason.
+// awaitRefusals waits until a bus has counted the given number of rejections of a kind.
 func awaitRefusals(bus *seal.Bus, kind seal.Kind, count uint64) {
 	for bus.Counters()[kind] < count {
 		runtime.Gosched()
 	}
 }
 
-// TestStrangers has all that listens behind the seal hear nothing of those who do not know the secret.
-func TestStrangers(t *testing.T) {
+// TestUnauthenticatedPeers checks that nothing from a peer without the secret reaches the receiver.
+func TestUnauthenticatedPeers(t *testing.T) {
 	h := newSealedHarness(t, "127.0.0.1")
 	var got log
 	bus := h.listen(&got)
@@ -101,16 +101,16 @@ func TestStrangers(t *testing.T) {
 	other.Run(func() bool { return len(told.closed) == 1 })
 	plain.Run(func() bool { return len(plainTold.closed) == 1 })
 	if reason := told.reasons[0]; !errors.Is(reason, transport.ErrRefused) || len(told.opened) > 0 {
-		t.Errorf("the stranger's stream was opened %v and closed for %v", told.opened, reason)
+		t.Errorf("the unauthenticated stream was opened %v and closed for %v", told.opened, reason)
 	}
 	h.Run(func() bool { return true })
 	if len(got.datagrams)+len(got.opened)+len(got.closed) > 0 {
-		t.Errorf("the receiver was told of %+v", got)
+		t.Errorf("the receiver got %+v", got)
 	}
 }
 
-// A stream on which nothing is said is closed after a time, and before it if many wait.
-func TestSilentStrangers(t *testing.T) {
+// A stream that sends no handshake is closed after a timeout, or earlier if many are waiting.
+func TestSilentInboundStreams(t *testing.T) {
 	h := newSealedHarness(t, "127.0.0.1")
 	h.options.MaxHandshakes = 2
 	h.options.HandshakeTimeout = 50 * time.Millisecond
@@ -138,12 +138,13 @@ func TestSilentStrangers(t *testing.T) {
 	}
 	awaitRefusals(bus, seal.HandshakesTooMany, 3)
 	var told log
-	peer := h.listen(&told) // finds its place
+	peer := h.listen(&told) // a real peer still gets in
 	peer.OpenStream(bus.LocalAddress())
 	h.Run(func() bool { return len(told.opened) == 1 })
 }
 
-// A peer that takes a stream and never says a word: the opener's ends, whether it was closed before or not.
+// If a peer accepts a stream but never replies, the opener's stream ends, whether or not it was
+// already closed.
 func TestSilentAcceptor(t *testing.T) {
 	h := newSealedHarness(t, "127.0.0.1")
 	h.options.HandshakeTimeout = 30 * time.Millisecond
@@ -163,7 +164,8 @@ func TestSilentAcceptor(t *testing.T) {
 	}
 }
 
-// relay passes a stream on until it has seen so many bytes from the opener, then ends both sides in order.
+// relay forwards a stream until it has seen limit bytes from the opener, then closes both sides
+// cleanly.
 func relay(t *testing.T, to transport.Address, limit int64) (at transport.Address) {
 	t.Helper()
 	listener, err := net.Listen("tcp", "127.0.0.1:0")
@@ -193,8 +195,9 @@ func relay(t *testing.T, to transport.Address, limit int64) (at transport.Addres
 	return address(t, listener.Addr())
 }
 
-// TestCutStream ends a stream in order at the level of TCP, in the midst of it: that is no end in order.
-func TestCutStream(t *testing.T) {
+// TestTruncatedStream closes the TCP connection cleanly in mid-stream, which must not be reported
+// as an orderly close.
+func TestTruncatedStream(t *testing.T) {
 	h := newSealedHarness(t, "127.0.0.1")
 	var atOpener, atAcceptor log
 	bus, peer := h.listen(&atOpener), h.listen(&atAcceptor)
@@ -214,7 +217,7 @@ func TestCutStream(t *testing.T) {
 	}
 }
 
-// TestRotationClosesStreams: a stream lives as long as its secret.
+// TestRotationClosesStreams checks that a stream is closed when its secret is removed.
 func TestRotationClosesStreams(t *testing.T) {
 	h := newSealedHarness(t, "127.0.0.1")
 	var atLeft, atRight log
@@ -241,7 +244,8 @@ func TestRotationClosesStreams(t *testing.T) {
 	}
 }
 
-// TestModes brings a secret in: buses of neighbouring steps hear each other, those of others do not.
+// TestModes introduces a secret step by step. Buses at adjacent steps can communicate, and others
+// cannot.
 func TestModes(t *testing.T) {
 	const plain = seal.Mode(255) // a bus without a secret
 	for _, test := range []struct {
@@ -285,7 +289,7 @@ func TestModes(t *testing.T) {
 	}
 }
 
-// TestRequiringClosesPlainStreams: what is not sealed does not outlive the last step.
+// TestRequiringClosesPlainStreams checks that switching to Require closes plaintext streams.
 func TestRequiringClosesPlainStreams(t *testing.T) {
 	h := newSealedHarness(t, "127.0.0.1")
 	h.options.Mode = seal.Accept
@@ -301,7 +305,7 @@ func TestRequiringClosesPlainStreams(t *testing.T) {
 	}
 }
 
-// BenchmarkDatagram measures one datagram and its answer, plain and sealed.
+// BenchmarkDatagram measures a datagram round trip, in plaintext and sealed.
 func BenchmarkDatagram(b *testing.B) {
 	for _, sealed := range []bool{false, true} {
 		b.Run(fmt.Sprintf("sealed=%v", sealed), func(b *testing.B) {
@@ -332,7 +336,7 @@ func BenchmarkDatagram(b *testing.B) {
 	}
 }
 
-// answering sends datagrams back, or tells of them.
+// answering echoes datagrams or signals their arrival.
 type answering struct {
 	log
 	bus     atomic.Pointer[transport.Bus]

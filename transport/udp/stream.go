@@ -14,40 +14,41 @@ import (
 	"github.com/ember-cluster/ember/transport"
 )
 
-// A stream is one TCP connection, from the first attempt to make it.
+// A stream is one TCP connection, including the attempt to make it.
 type stream struct {
 	bus     *Bus
 	id      transport.StreamID
 	peer    transport.Address
 	inbound bool
-	// dialing is done when the stream is to end at once, connected or not.
+	// dialing is cancelled when the stream is aborted, whether or not it is connected.
 	dialing context.Context
 	cancel  context.CancelFunc
 
 	mutex sync.Mutex
-	// changed tells the writer of a change to what follows.
+	// changed signals the writer that a field below has changed.
 	changed *sync.Cond
 	// connection is nil until the stream is open.
 	connection *net.TCPConn
-	// queue holds the bytes that wait to be sent, in memory of the bus's queues; it has none while nothing waits. Sending counts those that the writer has taken
-	// from it.
-	//
+	// queue holds the bytes waiting to be sent, in a buffer from Bus.queues. It is nil when empty.
+	queue []byte
+	// sending is the number of bytes that the writer has taken from queue and not yet written.
 	// Invariant: len(queue) + sending <= Options.SendQueue.
-	queue   []byte
 	sending int
-	// idle is the connection while the writer waits for bytes, so that others may write to it, else nil.
+	// idle is the raw connection while the writer is waiting, so that SendStream can write
+	// directly. Otherwise it is nil.
 	idle syscall.RawConn
-	// closing is set by CloseStream: what is queued is still sent, what arrives is dropped.
+	// closing is set by CloseStream. Queued bytes are still sent, and incoming bytes are dropped.
 	closing bool
-	// aborted is set when the stream is to end at once, for the given reason.
+	// aborted is set when the stream must end immediately, with reason as the cause.
 	aborted bool
 	reason  error
 }
 
-// maxKeptQueue is the size in bytes of the largest empty queue that is kept for what comes next, on whatever stream.
+// maxKeptQueue is the capacity of the largest buffer that is recycled.
 const maxKeptQueue = 1 << 20
 
-// queues keeps memory for the queues of streams, so that a stream which is busy needs no new memory for each message, and one that is not holds none.
+// queues is a pool of send buffers, so that a busy stream does not allocate for each message and an
+// idle one holds no buffer.
 type queues struct{ pool sync.Pool }
 
 func (q *queues) get() []byte {
@@ -73,8 +74,8 @@ func (b *Bus) OpenStream(to transport.Address) transport.StreamID {
 	return s.id
 }
 
-// add makes a stream and runs it: an inbound one if it has a connection. It returns nil if the bus is closed, or has too
-// many inbound ones.
+// add creates and starts a stream, which is inbound if connection is not nil. It returns nil if the
+// bus is closed or has too many inbound streams.
 func (b *Bus) add(peer transport.Address, connection *net.TCPConn) *stream {
 	b.mutex.Lock()
 	defer b.mutex.Unlock()
@@ -102,7 +103,7 @@ func (b *Bus) add(peer transport.Address, connection *net.TCPConn) *stream {
 	return s
 }
 
-// remove forgets a stream: from now on its id is unknown.
+// remove unregisters a stream's ID.
 func (b *Bus) remove(s *stream) {
 	b.mutex.Lock()
 	defer b.mutex.Unlock()
@@ -112,7 +113,7 @@ func (b *Bus) remove(s *stream) {
 	}
 }
 
-// find returns the stream of that id, or nil.
+// find returns the stream with the given ID, or nil.
 func (b *Bus) find(id transport.StreamID) *stream {
 	b.mutex.Lock()
 	defer b.mutex.Unlock()
@@ -129,7 +130,8 @@ func (b *Bus) SendStream(id transport.StreamID, data []byte) {
 	s.abort(transport.ErrTooSlow)
 }
 
-// enqueue sends bytes, or queues what the connection does not take at once. It reports true if there is no room for them.
+// enqueue writes what the socket accepts without blocking and queues the rest. It returns true if
+// the queue has no room.
 func (s *stream) enqueue(data []byte) (full bool) {
 	s.mutex.Lock()
 	defer s.mutex.Unlock()
@@ -139,8 +141,8 @@ func (s *stream) enqueue(data []byte) (full bool) {
 	if len(data) > s.bus.options.SendQueue-len(s.queue)-s.sending {
 		return true
 	}
-	if s.idle != nil && len(s.queue) == 0 { // to wake the writer takes longer than to write
-		if data = data[writeAtOnce(s.idle, data):]; len(data) == 0 {
+	if s.idle != nil && len(s.queue) == 0 { // writing directly is faster than waking the writer
+		if data = data[tryWrite(s.idle, data):]; len(data) == 0 {
 			return false
 		}
 	}
@@ -170,13 +172,13 @@ func (b *Bus) CloseStream(id transport.StreamID) {
 	s.changed.Signal()
 }
 
-// limitClose bounds how long the rest of a stream that is closed may take. Called with the mutex held.
+// limitClose starts the CloseTimeout of a closing stream. The caller must hold the mutex.
 func (s *stream) limitClose() {
-	// It fails only for a connection that is closed already.
+	// This fails only if the connection is already closed.
 	_ = s.connection.SetDeadline(time.Now().Add(s.bus.options.CloseTimeout))
 }
 
-// abort ends a stream at once.
+// abort ends a stream immediately.
 func (s *stream) abort(reason error) {
 	s.mutex.Lock()
 	defer s.mutex.Unlock()
@@ -191,7 +193,7 @@ func (s *stream) abort(reason error) {
 	s.changed.Signal()
 }
 
-// open dials, and goes on as the stream's reader.
+// open dials and then runs as the stream's reader.
 func (s *stream) open() {
 	connection, err := s.dial()
 	if err != nil {
@@ -209,13 +211,13 @@ func (s *stream) open() {
 	s.run()
 }
 
-// dial makes the connection. The error is the reason why the stream is closed.
+// dial makes the connection. Its error is the reason for StreamClosed.
 func (s *stream) dial() (*net.TCPConn, error) {
 	dialer := net.Dialer{Timeout: s.bus.options.ConnectTimeout}
 	if local := s.bus.local.Addr(); !local.IsUnspecified() {
-		// A host of several addresses shall be seen at the one where it listens.
+		// On a host with several addresses, connect from the one that the bus listens on.
 		dialer.LocalAddr = net.TCPAddrFromAddrPort(netip.AddrPortFrom(local, 0))
-		dialer.Control = leavePortOpen
+		dialer.Control = deferPortChoice
 	}
 	connection, err := dialer.DialContext(s.dialing, "tcp", s.peer.String())
 	switch {
@@ -227,7 +229,7 @@ func (s *stream) dial() (*net.TCPConn, error) {
 	default:
 		return nil, fmt.Errorf("%w: %w", transport.ErrRefused, err)
 	}
-	// The kernel may choose the very port that is dialled as the local one, and then the connection is with itself.
+	// The kernel may pick the dialled port as the local port, which connects the socket to itself.
 	if connection.LocalAddr().String() == connection.RemoteAddr().String() {
 		connection.Close()
 		return nil, fmt.Errorf("%w: connected to itself", transport.ErrRefused)
@@ -240,7 +242,7 @@ func isTimeout(err error) bool {
 	return ok && failure.Timeout()
 }
 
-// accept takes inbound connections.
+// accept accepts inbound connections.
 func (b *Bus) accept() {
 	for b.stopping.Err() == nil {
 		connection, err := b.listener.AcceptTCP()
@@ -250,13 +252,13 @@ func (b *Bus) accept() {
 		}
 		s := b.add(unmap(connection.RemoteAddr().(*net.TCPAddr).AddrPort()), connection)
 		if s == nil {
-			_ = connection.SetLinger(0) // a reset: the peer shall not take it for an orderly close
+			_ = connection.SetLinger(0) // reset, so that the peer does not see an orderly close
 			connection.Close()
 		}
 	}
 }
 
-// run reads a connected stream to its end, beside its writer.
+// run starts the writer and reads a connected stream until it ends.
 func (s *stream) run() {
 	s.bus.deliver(func(r transport.Receiver) {
 		if !s.isClosing() {
@@ -277,7 +279,7 @@ func (s *stream) isClosing() bool {
 	return s.closing
 }
 
-// read delivers what arrives until the stream ends, and returns how it ended.
+// read delivers incoming bytes until the stream ends, and returns the final error.
 func (s *stream) read() error {
 	buffer := make([]byte, 64<<10)
 	for {
@@ -295,7 +297,7 @@ func (s *stream) read() error {
 	}
 }
 
-// reasonOf returns why a stream is closed on which reading has ended with an error.
+// reasonOf converts the final read error to the reason for StreamClosed.
 func (s *stream) reasonOf(err error) error {
 	switch {
 	case errors.Is(err, io.EOF):
@@ -306,19 +308,19 @@ func (s *stream) reasonOf(err error) error {
 	return fmt.Errorf("%w: %w", transport.ErrReset, err)
 }
 
-// write sends what is queued until the stream ends.
+// write sends queued bytes until the stream ends.
 func (s *stream) write() {
 	for {
 		data, ok := s.next()
 		if !ok {
 			return
 		}
-		if len(data) == 0 { // closing, and all is sent
+		if len(data) == 0 { // closing, and the queue is empty
 			_ = s.connection.CloseWrite()
 			return
 		}
 		if _, err := s.connection.Write(data); err != nil {
-			// The reader finds out why: there may be an orderly end behind what has arrived already.
+			// Let the reader determine the reason: the unread data may end with an orderly close.
 			_ = s.connection.SetReadDeadline(time.Now().Add(s.bus.options.CloseTimeout))
 			return
 		}
@@ -326,13 +328,14 @@ func (s *stream) write() {
 	}
 }
 
-// next waits for bytes to send and takes all that are queued. It returns none when the stream is closing, and reports false when it has ended.
+// next waits for queued bytes and takes all of them. It returns no data if the stream is closing,
+// and false if it was aborted.
 func (s *stream) next() (data []byte, ok bool) {
 	s.mutex.Lock()
 	defer s.mutex.Unlock()
 	s.sending = 0
 	for len(s.queue) == 0 && !s.closing && !s.aborted {
-		s.idle, _ = s.connection.SyscallConn() // without it all goes by the queue
+		s.idle, _ = s.connection.SyscallConn() // on failure everything goes through the queue
 		s.changed.Wait()
 	}
 	data, s.queue, s.idle = s.queue, nil, nil
@@ -340,7 +343,7 @@ func (s *stream) next() (data []byte, ok bool) {
 	return data, !s.aborted
 }
 
-// end makes the last call for a stream, with the reason for which it was aborted, else the given one.
+// end calls StreamClosed. If the stream was aborted, that reason overrides the given one.
 func (s *stream) end(reason error) {
 	s.mutex.Lock()
 	if s.aborted {

@@ -14,13 +14,13 @@ import (
 	"github.com/ember-cluster/ember/transport"
 )
 
-// A receiver that forgets what it is told.
-type deaf struct{}
+// discard is a receiver that ignores everything.
+type discard struct{}
 
-func (deaf) Datagram(transport.Address, []byte)                       {}
-func (deaf) StreamOpened(transport.StreamID, transport.Address, bool) {}
-func (deaf) StreamData(transport.StreamID, []byte)                    {}
-func (deaf) StreamClosed(transport.StreamID, error)                   {}
+func (discard) Datagram(transport.Address, []byte)                       {}
+func (discard) StreamOpened(transport.StreamID, transport.Address, bool) {}
+func (discard) StreamData(transport.StreamID, []byte)                    {}
+func (discard) StreamClosed(transport.StreamID, error)                   {}
 
 func listen(t *testing.T, receiver transport.Receiver) *Bus {
 	t.Helper()
@@ -36,7 +36,7 @@ func TestQueueIsBoundedWhileItIsSent(t *testing.T) {
 	s := &stream{bus: &Bus{options: Options{SendQueue: 10}}}
 	s.changed = sync.NewCond(&s.mutex)
 	if s.enqueue(make([]byte, 6)) || !s.enqueue(make([]byte, 5)) {
-		t.Error("the queue takes another number of bytes than 10")
+		t.Error("the queue's limit is not 10 bytes")
 	}
 	if data, ok := s.next(); len(data) != 6 || !ok {
 		t.Errorf("%d bytes to send, want 6", len(data))
@@ -52,15 +52,16 @@ func TestQueueIsBoundedWhileItIsSent(t *testing.T) {
 	}
 }
 
-// The caller writes what an idle connection takes, and the stream's writer the rest, and what comes meanwhile.
-func TestBytesKeepTheirOrderWhoeverWritesThem(t *testing.T) {
+// The caller writes what an idle connection accepts, and the stream's writer sends the rest and
+// anything queued in the meantime.
+func TestDirectAndQueuedWritesStayInOrder(t *testing.T) {
 	peer, err := net.ListenTCP("tcp", &net.TCPAddr{IP: net.IPv4(127, 0, 0, 1)})
 	if err != nil {
 		t.Fatal(err)
 	}
 	defer peer.Close()
-	sent := make([]byte, 16<<20) // more than a socket takes
-	bus, err := Listen(netip.MustParseAddrPort("127.0.0.1:0"), deaf{}, Options{SendQueue: 2 * len(sent)})
+	sent := make([]byte, 16<<20) // more than a socket buffer holds
+	bus, err := Listen(netip.MustParseAddrPort("127.0.0.1:0"), discard{}, Options{SendQueue: 2 * len(sent)})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -84,9 +85,9 @@ func TestBytesKeepTheirOrderWhoeverWritesThem(t *testing.T) {
 	}
 }
 
-// A closedAware tells when a stream is closed.
+// A closedAware signals when a stream is closed.
 type closedAware struct {
-	deaf
+	discard
 	closed chan transport.StreamID
 }
 
@@ -103,9 +104,9 @@ func TestClosedStreamsAreForgotten(t *testing.T) {
 	}
 }
 
-// A busyReceiver takes its time for a datagram.
+// A busyReceiver blocks in Datagram.
 type busyReceiver struct {
-	deaf
+	discard
 	entered, closing chan struct{}
 	finished         *bool
 }
@@ -123,13 +124,13 @@ func TestCloseWaitsForTheReceiver(t *testing.T) {
 	finished := false
 	receiver := busyReceiver{entered: make(chan struct{}), closing: make(chan struct{}), finished: &finished}
 	bus := listen(t, receiver)
-	listen(t, deaf{}).SendDatagram(bus.LocalAddress(), []byte("work"))
+	listen(t, discard{}).SendDatagram(bus.LocalAddress(), []byte("work"))
 	<-receiver.entered
 	close(receiver.closing)
 	if err := bus.Close(); err != nil {
 		t.Fatal(err)
 	}
 	if !finished {
-		t.Error("Close has returned within a call of the receiver")
+		t.Error("Close returned during a call to the receiver")
 	}
 }

@@ -18,7 +18,7 @@ import (
 	"github.com/ember-cluster/ember/transport/udp"
 )
 
-// A log keeps the calls of a receiver as lines of text.
+// A log records a receiver's calls as lines of text.
 type log struct {
 	datagrams []string
 	opened    []transport.StreamID
@@ -51,7 +51,7 @@ func address(t *testing.T, a net.Addr) transport.Address {
 	return parsed
 }
 
-// occupy takes one of the two sockets of a free port, and leaves the other.
+// occupy binds a free port for one protocol only.
 func occupy(t *testing.T, protocol string) transport.Address {
 	t.Helper()
 	for {
@@ -86,7 +86,8 @@ func TestListenNeedsBothSockets(t *testing.T) {
 	}
 }
 
-// A bus on every interface is reached by IPv4, from addresses that are those of IPv4.
+// A bus that listens on all interfaces is reachable over IPv4 and reports plain IPv4 peer
+// addresses.
 func TestListenOnEveryInterface(t *testing.T) {
 	everywhere := []string{"0.0.0.0"}
 	if slices.Contains(loopbacks(), "::1") {
@@ -131,8 +132,9 @@ func TestLongDatagramsAreDropped(t *testing.T) {
 	}
 }
 
-// What a bus was to send before it was closed arrives: on the loopback interface in order, ahead of what others send later.
-func TestCloseSendsWhatWaits(t *testing.T) {
+// Datagrams queued before Close are delivered. On the loopback interface they arrive in order,
+// before later ones from other buses.
+func TestCloseSendsQueuedDatagrams(t *testing.T) {
 	h := newHarness(t, "127.0.0.1")
 	var got log
 	to := h.listen(&got).LocalAddress()
@@ -242,7 +244,7 @@ func TestResetByPeer(t *testing.T) {
 	}
 }
 
-// A listener whose backlog is full does not answer, as a host does not that is down.
+// A listener with a full backlog does not respond, like a host that is down.
 func TestConnectTimeout(t *testing.T) {
 	descriptor, err := syscall.Socket(syscall.AF_INET, syscall.SOCK_STREAM, 0)
 	if err != nil {
@@ -289,7 +291,8 @@ func TestTooManyInboundStreams(t *testing.T) {
 	h.Run(func() bool { return len(inside.opened) == 3 && slices.Contains(outside.opened, again) })
 }
 
-// churn opens, uses and closes streams from several goroutines, then closes the buses amid it all.
+// churn opens, uses and closes streams from several goroutines, and closes the buses while they
+// run.
 func churn(t *testing.T) {
 	var received log
 	h := newHarness(t, "127.0.0.1")
@@ -324,7 +327,7 @@ func TestCloseLeavesNoGoroutine(t *testing.T) {
 	for range 3 {
 		churn(t)
 	}
-	// A goroutine that Close has waited for has still to vanish.
+	// A goroutine that Close has waited for may not have exited yet.
 	for runtime.NumGoroutine() > before {
 		runtime.Gosched()
 	}

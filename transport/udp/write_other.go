@@ -4,5 +4,5 @@ package udp
 
 import "syscall"
 
-// writeAtOnce leaves everything to the stream's writer: a write might wait here.
-func writeAtOnce(syscall.RawConn, []byte) (written int) { return 0 }
+// tryWrite leaves everything to the stream's writer, because a write might block on this platform.
+func tryWrite(syscall.RawConn, []byte) (written int) { return 0 }

@@ -4,8 +4,9 @@ package udp
 
 import "syscall"
 
-// writeAtOnce gives a socket as much as it takes without waiting, and returns how much that is. Of an error it says nothing: whoever writes the rest meets it again.
-func writeAtOnce(socket syscall.RawConn, data []byte) (written int) {
+// tryWrite writes as much as the socket accepts without blocking and returns the count. It ignores
+// errors, because the writer gets them again when it sends the rest.
+func tryWrite(socket syscall.RawConn, data []byte) (written int) {
 	_ = socket.Write(func(descriptor uintptr) bool {
 		written, _ = syscall.Write(int(descriptor), data)
 		return true
