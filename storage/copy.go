@@ -8,30 +8,34 @@ import (
 	"slices"
 )
 
-// CopyLog copies a log into a directory that has none of the name, as it is at some moment: another process may append to it and release
-// segments meanwhile. The records are given to Recover as OpenLog does, and the position of the last one is returned. A damaged log is a
-// *DamageError. Nothing is changed in the directory that is read; the copy is durable. Pause is called to let the other process write, for some
-// milliseconds, if a record is met that is not whole.
+// CopyLog copies a consistent snapshot of a log into a directory that has no log of that name.
+// Another process may append and release segments during the copy. CopyLog passes the records to
+// options.Recover, as OpenLog does, and returns the position of the last one. It does not modify
+// the source, and the copy is durable when it returns. A damaged log yields a *DamageError.
+//
+// If it meets an incomplete record, CopyLog calls pause, which should wait a few milliseconds so
+// that the writer can finish.
 func CopyLog(from, to Directory, options LogOptions, pause func()) (last uint64, err error) {
 	options, err = options.withDefaults()
 	if err != nil {
 		return 0, err
 	}
 	r := recovery{directory: from, options: options}
-	if err := r.readEnd(); err != nil { // first, so that the files have what it speaks of
+	// read first, so that the segments contain everything it refers to
+	if err := r.readEnd(); err != nil {
 		return 0, err
 	}
-	source, err := hold(from, options.Name)
+	source, err := pin(from, options.Name)
 	if err != nil {
 		return 0, err
 	}
-	defer source.letGo()
+	defer source.closeAll()
 	r.directory = source
 	if err := r.readLive(pause); err != nil {
 		return r.last, err
 	}
 	for _, s := range r.segments {
-		err := r.with(s.number, func(reader *segmentReader) error {
+		err := r.withSegment(s.number, func(reader *segmentReader) error {
 			return copySegment(reader, to, segmentName(options.Name, s.number), s.size)
 		})
 		if err != nil {
@@ -41,31 +45,32 @@ func CopyLog(from, to Directory, options LogOptions, pause func()) (last uint64,
 	return r.last, to.Sync()
 }
 
-// ReadLiveLog reads a log as CopyLog does, and copies nothing.
+// ReadLiveLog reads a log as CopyLog does, without copying it.
 func ReadLiveLog(from Directory, options LogOptions, pause func()) (last uint64, err error) {
 	options, err = options.withDefaults()
 	if err != nil {
 		return 0, err
 	}
-	source, err := hold(from, options.Name)
+	source, err := pin(from, options.Name)
 	if err != nil {
 		return 0, err
 	}
-	defer source.letGo()
+	defer source.closeAll()
 	r := recovery{directory: source, options: options}
 	err = r.readLive(pause)
 	return r.last, err
 }
 
 const (
-	// liveAttempts is how often a place is looked at that seems damaged: whoever writes there now will have done so.
+	// liveAttempts is how often an apparently damaged frame is reread, in case it is being written.
 	liveAttempts = 5
-	// holdAttempts is how often the files of a log are opened while they are being released.
-	holdAttempts = 100
+	// pinAttempts is how often opening a log's files is retried while segments are being released.
+	pinAttempts = 100
 )
 
-// readLive reads a log that may be written to. The place where it seems to end may have been written a moment later, and then there are records
-// behind it by now, though nothing is damaged.
+// readLive reads a log that may be growing. A frame may be written just after it was found missing,
+// and later frames then make an intact log look damaged, so readLive rereads the frame before it
+// reports damage.
 func (r *recovery) readLive(pause func()) error {
 	if err := r.list(); err != nil {
 		return err
@@ -74,7 +79,7 @@ func (r *recovery) readLive(pause func()) error {
 		return err
 	}
 	for range liveAttempts {
-		damaged, err := r.knowsMore()
+		damaged, err := r.tailWasDurable()
 		if err != nil {
 			return err
 		}
@@ -87,7 +92,7 @@ func (r *recovery) readLive(pause func()) error {
 		pause()
 		written := false
 		end := r.segments[len(r.segments)-1]
-		err = r.with(end.number, func(reader *segmentReader) error {
+		err = r.withSegment(end.number, func(reader *segmentReader) error {
 			_, reason, err := r.frameAt(reader, end)
 			written = reason == ""
 			return err
@@ -120,37 +125,38 @@ func copySegment(reader *segmentReader, to Directory, name string, size int64) e
 	return cmp.Or(err, file.Close())
 }
 
-// held is a directory with the files of a log that were there at some moment. They are open, so that they can be read also once they are removed.
-type held struct {
+// pinnedDirectory is a view of a log's files at one moment. It keeps them open, so that they stay
+// readable after they are removed.
+type pinnedDirectory struct {
 	Directory
 	names []string
-	// files are open, by the place of their names.
+	// files is parallel to names.
 	files []File
 }
 
-func hold(from Directory, log string) (*held, error) {
+func pin(from Directory, log string) (*pinnedDirectory, error) {
 	for attempt := 1; ; attempt++ {
-		h := &held{Directory: from}
+		h := &pinnedDirectory{Directory: from}
 		err := h.openAll(log)
 		if err == nil {
 			return h, nil
 		}
-		h.letGo()
-		if !errors.Is(err, fs.ErrNotExist) || attempt == holdAttempts {
+		h.closeAll()
+		if !errors.Is(err, fs.ErrNotExist) || attempt == pinAttempts {
 			return nil, err
 		}
 	}
 }
 
-func (h *held) openAll(log string) error {
+func (h *pinnedDirectory) openAll(log string) error {
 	names, err := h.Directory.List()
 	if err != nil {
 		return err
 	}
 	for _, name := range names {
 		_, segment := parseNumberedName(log, name, segmentSuffix)
-		_, former := parseNumberedName(log, name, formerSuffix)
-		if !segment && !former {
+		_, legacy := parseNumberedName(log, name, legacySuffix)
+		if !segment && !legacy {
 			continue
 		}
 		file, err := h.Directory.Open(name)
@@ -162,24 +168,24 @@ func (h *held) openAll(log string) error {
 	return nil
 }
 
-func (h *held) letGo() {
+func (h *pinnedDirectory) closeAll() {
 	for _, file := range h.files {
-		_ = file.Close() // opened for reading only
+		_ = file.Close() // opened only for reading
 	}
 }
 
 // List implements Directory.
-func (h *held) List() ([]string, error) { return slices.Clone(h.names), nil }
+func (h *pinnedDirectory) List() ([]string, error) { return slices.Clone(h.names), nil }
 
 // Open implements Directory.
-func (h *held) Open(name string) (File, error) {
+func (h *pinnedDirectory) Open(name string) (File, error) {
 	if i := slices.Index(h.names, name); i >= 0 {
 		return keptOpen{h.files[i]}, nil
 	}
 	return nil, fs.ErrNotExist
 }
 
-// keptOpen is a file that others go on reading.
+// keptOpen is a shared file whose Close does nothing.
 type keptOpen struct{ File }
 
 // Close implements File.

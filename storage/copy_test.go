@@ -10,7 +10,7 @@ import (
 	"github.com/ember-cluster/ember/storage"
 )
 
-// busyDirectory is one in which something happens whenever a file of records is read.
+// busyDirectory runs a callback whenever a segment is read.
 type busyDirectory struct {
 	storage.Directory
 	happens func()
@@ -35,8 +35,8 @@ func (f busyFile) ReadAt(p []byte, offset int64) (int, error) {
 	return n, err
 }
 
-// A log is copied while it is written to, synced and released: the copy holds what the log held at some moment, from a record on that it still
-// had then.
+// A log is copied while it is appended to, synced and released. The copy holds a consistent
+// snapshot of it.
 func TestCopyOfALogInUse(t *testing.T) {
 	disk, target := newDisk(1), newDisk(2)
 	log, _ := mustOpen(t, disk, small())
@@ -79,7 +79,7 @@ func TestCopyOfALogInUse(t *testing.T) {
 	}
 }
 
-// A damaged log is not copied, however often it is looked at.
+// A damaged log is not copied, despite the retries.
 func TestCopyOfADamagedLog(t *testing.T) {
 	disk, target := newDisk(1), newDisk(2)
 	log, _ := mustOpen(t, disk, storage.LogOptions{Name: "test"})
@@ -94,11 +94,12 @@ func TestCopyOfADamagedLog(t *testing.T) {
 		t.Errorf("error %v after %d pauses", err, pauses)
 	}
 	if names, _ := target.List(); len(names) > 0 {
-		t.Errorf("of a damaged log there are %v", names)
+		t.Errorf("the copy of a damaged log has the files %v", names)
 	}
 }
 
-// A log that has lost its last files looks like one that was never longer. The copy would have nothing that tells of them.
+// A log that has lost its last segments is not copied, because the copy would show no sign of the
+// loss.
 func TestCopyOfALogWithoutItsEnd(t *testing.T) {
 	disk, target := newDisk(1), newDisk(2)
 	log, _ := mustOpen(t, disk, small())
@@ -112,7 +113,7 @@ func TestCopyOfALogWithoutItsEnd(t *testing.T) {
 	}
 	names = slices.DeleteFunc(names, func(name string) bool { return !strings.HasSuffix(name, ".wal") })
 	slices.Sort(names)
-	for _, name := range names[len(names)-2:] { // the very last may have no record yet
+	for _, name := range names[len(names)-2:] { // the last one may have no record yet
 		if err := disk.Remove(name); err != nil {
 			t.Fatal(err)
 		}

@@ -14,10 +14,10 @@ import (
 	"github.com/ember-cluster/ember/storage/disksim"
 )
 
-// errDied is what a process meets that has died: nothing happens any more.
+// errDied is returned by every operation once the process has died.
 var errDied = errors.New("the process died")
 
-// A dying directory lets its process do a number of operations that change something.
+// A dying directory fails after a given number of modifying operations, as if its process had died.
 type dying struct {
 	storage.Directory
 	left *int
@@ -91,17 +91,18 @@ func (f dyingFile) Sync() error {
 	return f.File.Sync()
 }
 
-// A story is what the users of a log know of it.
-type story struct {
-	// appended are all records in order, the first one at position 1.
+// A workload is a sequence of log calls and what the caller knows from them.
+type workload struct {
+	// appended holds all records in order, starting at position 1.
 	appended []string
-	// durable is the position up to which a Sync has said so, released that before which records were released.
+	// durable is the position that Sync last reported. released is the argument of the last
+	// Release.
 	durable, released uint64
 }
 
-// tell runs a short story of several segments over a directory, until it dies. In the end all records are released, and
-// the last segment holds none.
-func (s *story) tell(d storage.Directory) error {
+// run writes several segments to a directory, until it dies. At the end all records are released
+// and the last segment is empty.
+func (s *workload) run(d storage.Directory) error {
 	log, err := s.open(d)
 	if err != nil {
 		return err
@@ -128,7 +129,7 @@ func (s *story) tell(d storage.Directory) error {
 	return log.Release(s.released)
 }
 
-func (s *story) sync(log *storage.Log) error {
+func (s *workload) sync(log *storage.Log) error {
 	upTo, err := log.Sync()
 	if err == nil {
 		s.durable = upTo
@@ -136,21 +137,21 @@ func (s *story) sync(log *storage.Log) error {
 	return err
 }
 
-func (s *story) open(d storage.Directory) (*storage.Log, error) {
+func (s *workload) open(d storage.Directory) (*storage.Log, error) {
 	options := small()
 	options.SegmentSize, options.Reserve = 120, 48
 	return storage.OpenLog(d, options)
 }
 
-// append notes the record first: if its Append fails it may be there all the same.
-func (s *story) append(log *storage.Log, record string) error {
+// append records the record first, because it may survive even if Append fails.
+func (s *workload) append(log *storage.Log, record string) error {
 	s.appended = append(s.appended, record)
 	_, err := log.Append([]byte(record))
 	return err
 }
 
-// check opens the log after a crash and returns what it has lost or made up. Then it goes on with it.
-func (s *story) check(d *disksim.Disk) error {
+// check opens the log after a crash, reports lost or invented records, and then continues the log.
+func (s *workload) check(d *disksim.Disk) error {
 	options := small()
 	options.Salt = 8
 	log, records, err := openRecording(d, options)
@@ -168,11 +169,11 @@ func (s *story) check(d *disksim.Disk) error {
 	case !slices.Equal(records, s.appended[first-1:last]):
 		return fmt.Errorf("records %q, want %q", records, s.appended[first-1:last])
 	}
-	return goOn(d, log, records)
+	return continueLog(d, log, records)
 }
 
-// goOn appends to a recovered log, lets the power fail, and checks that all is there.
-func goOn(d *disksim.Disk, log *storage.Log, records []string) error {
+// continueLog appends to a recovered log, crashes the disk and checks that nothing is lost.
+func continueLog(d *disksim.Disk, log *storage.Log, records []string) error {
 	if _, err := log.Append([]byte("new")); err != nil {
 		return err
 	}
@@ -190,7 +191,8 @@ func goOn(d *disksim.Disk, log *storage.Log, records []string) error {
 	return nil
 }
 
-// crashes calls f with clones of the disk after every orderly crash, and after some that are not so.
+// crashes calls f with a clone of the disk for every in-order crash point and for some random
+// out-of-order crashes.
 func crashes(d *disksim.Disk, disorderly int, f func(d *disksim.Disk, crash string)) {
 	for point := range d.CrashPoints() {
 		clone := d.Clone()
@@ -205,14 +207,14 @@ func crashes(d *disksim.Disk, disorderly int, f func(d *disksim.Disk, crash stri
 	}
 }
 
-// The process dies after every operation of the story in turn, and the power fails in every way: a prefix of all that
-// is not synced survives, torn at every byte, or anything of it. What was durable is there, the rest is a
-// prefix of what was appended.
+// The process dies after each operation of the workload in turn, followed by every possible crash:
+// a prefix of the unsynced data torn at each byte, or an arbitrary subset. All durable records
+// survive, and the log is a prefix of what was appended.
 func TestEveryCrashPointRecovers(t *testing.T) {
 	for steps := 0; ; steps++ {
 		d, left := newDisk(1), steps
-		var s story
-		died := s.tell(dying{d, &left})
+		var s workload
+		died := s.run(dying{d, &left})
 		crashes(d, 50, func(d *disksim.Disk, crash string) {
 			if err := s.check(d); err != nil {
 				t.Errorf("dead after %d operations, %s: %v", steps, crash, err)
@@ -220,19 +222,19 @@ func TestEveryCrashPointRecovers(t *testing.T) {
 		})
 		if died == nil {
 			if steps < 30 {
-				t.Errorf("the story has %d operations only", steps)
+				t.Errorf("the workload has %d operations only", steps)
 			}
 			return
 		}
 	}
 }
 
-// The same when the process dies again while it recovers, after each of its operations.
+// The same holds if the process dies again after each operation of the recovery.
 func TestEveryCrashOfARecoveryRecovers(t *testing.T) {
 	for steps := 0; ; steps++ {
 		d, left := newDisk(1), steps
-		var s story
-		died := s.tell(dying{d, &left})
+		var s workload
+		died := s.run(dying{d, &left})
 		for seed := range longtest.Pick(1, 3) {
 			crashed := d.Clone()
 			crashed.Reseed(random.New(uint64(seed)))
@@ -259,7 +261,8 @@ func TestEveryCrashOfARecoveryRecovers(t *testing.T) {
 	}
 }
 
-// A racing directory appends to the log while a Sync of it waits for the disk, as another goroutine may.
+// A racing directory appends to the log while a Sync waits for the disk, as another goroutine
+// might.
 type racing struct {
 	dying
 	race func()
@@ -294,12 +297,12 @@ func (f racingFile) Sync() error {
 	return err
 }
 
-// Records are appended before and after every operation of a Sync, in particular while it begins a new segment.
+// Records are appended before and after every operation of a Sync, including a rotation.
 func TestEveryCrashPointOfARacingSyncRecovers(t *testing.T) {
 	for steps := 0; ; steps++ {
 		d, left := newDisk(1), steps
-		var s story
-		died := s.tellRacing(dying{d, &left})
+		var s workload
+		died := s.runRacing(dying{d, &left})
 		crashes(d, 60, func(d *disksim.Disk, crash string) {
 			if err := s.check(d); err != nil {
 				t.Errorf("dead after %d operations, %s: %v", steps, crash, err)
@@ -314,8 +317,8 @@ func TestEveryCrashPointOfARacingSyncRecovers(t *testing.T) {
 	}
 }
 
-// tellRacing syncs a log while records are appended to it, until it dies.
-func (s *story) tellRacing(d dying) error {
+// runRacing syncs a log while records are appended to it, until the process dies.
+func (s *workload) runRacing(d dying) error {
 	var log *storage.Log
 	race := func() {
 		if log != nil {
@@ -338,10 +341,10 @@ func (s *story) tellRacing(d dying) error {
 	return nil
 }
 
-// A failing directory fails one of its syncs, the way of a disk that then forgets what it could not write.
+// A failing directory fails one sync, like a disk that then drops the data it could not write.
 type failing struct {
 	*disksim.Disk
-	// left counts the syncs of files before the one that fails.
+	// left is the number of file syncs before the one that fails.
 	left *int
 }
 
@@ -369,29 +372,30 @@ func (f failingFile) Sync() error {
 	return f.File.Sync()
 }
 
-// Each Sync of the story fails in turn. The same process, or the next one of the same operating system, opens the
-// log again and reads what the disk does not have. What it does then survives a crash all the same.
+// Each Sync of the workload fails in turn. The log is then reopened without a reboot, so it reads
+// data that is not on disk. What it does next must still survive a crash.
 func TestEveryFailedSyncIsRecovered(t *testing.T) {
-	for name, tell := range map[string]func(*story, dying) error{
-		"alone":  func(s *story, d dying) error { return s.tell(d) },
-		"racing": (*story).tellRacing,
+	for name, run := range map[string]func(*workload, dying) error{
+		"alone":  func(s *workload, d dying) error { return s.run(d) },
+		"racing": (*workload).runRacing,
 	} {
 		t.Run(name, func(t *testing.T) {
-			for syncs := 0; failSync(t, syncs, tell); syncs++ {
+			for syncs := 0; failSync(t, syncs, run); syncs++ {
 			}
 		})
 	}
 }
 
-// failSync fails one Sync of the story, with several seeds. It reports false if the story has no such Sync.
-func failSync(t *testing.T, sync int, tell func(*story, dying) error) bool {
+// failSync fails one Sync of the workload, with several seeds. It returns false if there is no such
+// Sync.
+func failSync(t *testing.T, sync int, run func(*workload, dying) error) bool {
 	for seed := range uint64(20) {
 		d, left, alive := newDisk(seed), sync, -1
-		var s story
-		err := tell(&s, dying{failing{d, &left}, &alive})
+		var s workload
+		err := run(&s, dying{failing{d, &left}, &alive})
 		if err == nil {
 			if sync < 5 {
-				t.Errorf("the story has %d syncs", sync)
+				t.Errorf("the workload has %d syncs", sync)
 			}
 			return false
 		}
@@ -402,12 +406,12 @@ func failSync(t *testing.T, sync int, tell func(*story, dying) error) bool {
 	return true
 }
 
-// The check is able to fail: a disk that lies about a file's Sync is found out.
-func TestALyingDiskIsFoundOut(t *testing.T) {
+// The check can fail: it detects a disk that lies about a file's Sync.
+func TestALyingDiskIsDetected(t *testing.T) {
 	d, left := newDisk(1), -1
 	d.SetFaults(disksim.Faults{LyingSyncs: random.Million})
-	var s story
-	if err := s.tell(dying{d, &left}); err != nil {
+	var s workload
+	if err := s.run(dying{d, &left}); err != nil {
 		t.Fatal(err)
 	}
 	found := 0
@@ -422,9 +426,9 @@ func TestALyingDiskIsFoundOut(t *testing.T) {
 	}
 }
 
-// A crash at a random moment of a log's life with every byte of its tail in doubt must not depend on luck with old
-// bytes: what is cut stays cut, also when the records that follow it are the same.
-func TestWhatIsCutStaysCut(t *testing.T) {
+// A truncated tail stays truncated, even if identical records are appended afterwards and a crash
+// exposes the old bytes.
+func TestTruncatedTailStaysTruncated(t *testing.T) {
 	for seed := range uint64(300) {
 		d := newDisk(seed)
 		options := small()

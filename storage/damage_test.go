@@ -10,13 +10,13 @@ import (
 	"github.com/ember-cluster/ember/storage/disksim"
 )
 
-// A place is a frame of a log on disk, or a segment's header.
+// A place is a frame or a segment header on disk.
 type place struct {
 	storage.Frame
 	file string
 }
 
-// writeLog fills a disk with a log of three segments whose records are all synced, apart from the given number.
+// writeLog writes a log of three segments in which all records except the given number are synced.
 func writeLog(t testing.TB, unsynced int) *disksim.Disk {
 	t.Helper()
 	d := newDisk(1)
@@ -49,7 +49,7 @@ func segments(t testing.TB, d storage.Directory) []string {
 	return slices.DeleteFunc(names, func(name string) bool { return !strings.HasSuffix(name, ".wal") })
 }
 
-// boundOf returns the position up to which the log was durable according to what lies beside it.
+// boundOf returns the durable position according to the end file.
 func boundOf(t testing.TB, d storage.Directory) uint64 {
 	t.Helper()
 	marks := storage.Frames(fileBytes(t, d, "test.end"), 0)
@@ -75,12 +75,12 @@ func places(t testing.TB, d *disksim.Disk) []place {
 	return all
 }
 
-// expectation says what must come of damage to the i-th place: an error, or the records that are left. It is the
-// rule of the package's documentation, applied to frames whose truth is known. Bound is the position up to which the log is known to have been
-// durable from beside it.
+// expectation returns the expected result of damaging the i-th place: an error or the surviving
+// records. It applies the rule in the package documentation to the original frames. bound is the
+// durable position according to the end file.
 func expectation(all []place, i int, bound uint64) (damage string, left []string) {
 	hit := all[i]
-	next := hit.Position + 1 // the record that is missing now, or would follow
+	next := hit.Position + 1 // the first missing record
 	if hit.Kind == "record" {
 		next = hit.Position
 	}
@@ -99,8 +99,9 @@ func expectation(all []place, i int, bound uint64) (damage string, left []string
 	return "", left
 }
 
-// Every bit of every byte of a log, damaged alone: what was durable is refused with the frame that was hit, what was
-// not is cut there. No record is ever taken for another. Without the file that lies beside the log, its frames are all that tells.
+// Each bit of a log is flipped in turn. Damage to durable data is reported at the affected frame,
+// and anything else is truncated there. A wrong record is never returned. Without the end file, the
+// frames alone must decide.
 func TestEveryDamagedByteIsRefusedOrCut(t *testing.T) {
 	for _, test := range []struct {
 		unsynced int
@@ -157,7 +158,8 @@ func recoverDamaged(t *testing.T, d *disksim.Disk, wantDamage string, wantLeft [
 	return ""
 }
 
-// A file that has lost its end: what was durable and is missing is refused by file and offset, the rest is a torn tail.
+// A shortened file is reported by name and offset if durable data is missing, and is otherwise a
+// torn tail.
 func TestEveryShortenedFileIsRefusedOrCut(t *testing.T) {
 	for _, unsynced := range []int{0, 1, 3} {
 		d := writeLog(t, unsynced)
@@ -167,7 +169,7 @@ func TestEveryShortenedFileIsRefusedOrCut(t *testing.T) {
 			wantDamage, wantLeft := expectation(all, i, bound)
 			for size := hit.From; size < hit.To; size++ {
 				if size == hit.From && hit.Kind == "record" && i > 0 && all[i-1].file == hit.file && all[i-1].Kind == "mark" {
-					continue // the mark before it says the same
+					continue // the previous mark has the same position
 				}
 				clone := d.Clone()
 				shorten(t, clone, hit.file, size)
@@ -203,19 +205,19 @@ func shorten(t *testing.T, d *disksim.Disk, name string, size int64) {
 	}
 }
 
-// What is left of a log that has released everything is not taken for a new log when it is damaged.
+// A damaged log whose records were all released is not mistaken for a new log.
 func TestReleasedLogIsNotTakenForANewOne(t *testing.T) {
 	d := newDisk(1)
 	log, _ := mustOpen(t, d, small())
 	mustAppend(t, log, strings.Repeat("x", 200))
-	mustSync(t, log) // begins a segment
+	mustSync(t, log) // starts a new segment
 	if err := log.Release(2); err != nil {
 		t.Fatal(err)
 	}
 	names := segments(t, d)
 	for size := range int64(storage.SegmentHeaderSize + storage.FrameSize) {
 		clone := d.Clone()
-		remove(t, clone, "test.end") // which would show it too
+		remove(t, clone, "test.end") // it would reveal the damage too
 		shorten(t, clone, names[0], size)
 		if _, err := storage.OpenLog(clone, small()); err == nil {
 			t.Errorf("%s of %d bytes was opened", names[0], size)
@@ -227,8 +229,8 @@ func TestReleasedLogIsNotTakenForANewOne(t *testing.T) {
 	}
 }
 
-// What knows of a damaged record may be far behind it, and lie across the pieces in which a file is read.
-func TestEvidenceFarBehindTheDamage(t *testing.T) {
+// The proof that a damaged record was durable may be far after it and span two reads.
+func TestEvidenceFarAfterTheDamage(t *testing.T) {
 	for _, length := range []int{256<<10 - 48, 256<<10 - 33, 256<<10 - 64, 600_000} {
 		d := newDisk(1)
 		log, _ := mustOpen(t, d, storage.LogOptions{Name: "test"})
@@ -243,7 +245,7 @@ func TestEvidenceFarBehindTheDamage(t *testing.T) {
 	}
 }
 
-// A segment in another's place, as a careless restore leaves it.
+// Two segments are swapped, as a careless restore might do.
 func TestExchangedSegmentsAreRefused(t *testing.T) {
 	d := writeLog(t, 0)
 	if err := d.Rename("test-000001.wal", "test-000002.wal"); err != nil {
@@ -255,7 +257,7 @@ func TestExchangedSegmentsAreRefused(t *testing.T) {
 	}
 }
 
-// Segments of two logs that happen to fit by number and position.
+// Segments of two logs are mixed whose numbers and positions happen to fit.
 func TestSegmentsOfAnotherLogAreRefused(t *testing.T) {
 	d, other := writeLog(t, 0), newDisk(1)
 	log, _ := mustOpen(t, other, small())

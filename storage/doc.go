@@ -1,99 +1,119 @@
-// Package storage is what Ember keeps on disk: the file port that it is written against, and the segmented log of
-// checksummed records above that port.
+// Package storage provides a segmented write-ahead log of checksummed records, and the small file
+// interface that the log is built on. It is part of Ember's supported API.
 //
-// # The port
+// # The file interface
 //
-// Directory and File are the little of a file system that the log needs. Two packages implement them: storage/disk
-// with the operating system's files, storage/disksim in memory, with crashes and faults for the simulator.
-// storage/storagetest is the contract that both pass.
+// Directory and File are the part of a file system that the log needs. Package storage/disk
+// implements them with operating system files, and storage/disksim in memory, with crashes and
+// faults for the simulator. Both pass the contract tests in storage/storagetest.
 //
 // # The log
 //
-// A Log is a sequence of records, numbered from 1 by their position, in segment files that are numbered from 1:
+// A Log is a sequence of records in segment files. Record positions and segment numbers both start
+// at 1:
 //
 //	ember-000007.wal     ember-000008.wal     ember-000009.wal
 //	┌───┬─┬──┬───┬──┐    ┌───┬─┬───┬──┬──┐    ┌───┬─┬──┬─┬──┬ ─ ─ ─ ┐
 //	│hdr│S│41│42 │43│    │hdr│S│44 │45│46│    │hdr│S│47│M│48│ zeros
 //	└───┴─┴──┴───┴──┘    └───┴─┴───┴──┴──┘    └───┴─┴──┴─┴──┴ ─ ─ ─ ┘
 //
-// A segment begins with 32 bytes of its own; all integers are little-endian:
+// A segment starts with a 32-byte header. All integers are little-endian:
 //
 //	 0          8           16        24      28      32
 //	┌──────────┬───────────┬─────────┬───────┬───────┐
 //	│ EMBERLG1 │ number    │ salt    │ zero  │ check │
 //	└──────────┴───────────┴─────────┴───────┴───────┘
 //
-// then frames follow. A frame is a record, the start of a segment (S: nothing but the position and the chain that the
-// segment goes on from) or a mark (M: nothing but the position up to which the log is durable):
+// Frames follow the header. A frame is a record, a start (S) or a mark (M). A start is the first
+// frame of a segment and holds the position and checksum from which the segment continues. A mark
+// only records the durable position:
 //
 //	 0      1      4        8          16        24        28      32        32+length
 //	┌──────┬──────┬────────┬──────────┬─────────┬─────────┬───────┬──────────┐
 //	│ kind │ zero │ length │ position │ durable │ content │ check │ record   │
 //	└──────┴──────┴────────┴──────────┴─────────┴─────────┴───────┴──────────┘
 //
-// position is the record's, or of a start and a mark that of the record before it. durable is the position up to which
-// the log was known to be durable when the frame was written. content is the CRC-32C of the records of the log so
-// far, each one's continued from the one before it, so a frame is valid only behind the very records that it was
-// written behind. check is the CRC-32C of the frame's first 28 bytes, begun from the CRC of the segment's number and
-// salt, combined with the frame's offset. So a frame is valid only where it was written: never inside of a client's
-// value, never in a file that was renamed or recycled.
+// The fields are:
 //
-// # A torn tail, or damage
+//   - position: the record's position or, in a start or a mark, that of the preceding record.
+//   - durable: the log's durable position when the frame was written.
+//   - content: the running CRC-32C of all records so far. A frame is therefore valid only after
+//     exactly the records that preceded it when it was written.
+//   - check: the CRC-32C of the frame's first 28 bytes, seeded with the segment's number and salt
+//     and the frame's offset. A frame is therefore valid only where it was written, never inside a
+//     client's value or in a renamed or recycled file.
 //
-// What was appended and not synced may be gone after a crash, wholly or in part: the file system writes its pages in
-// any order, so that a later record can be there whole while an earlier one is not. What was synced stays. So when
-// recovery comes to a place where record p should be and is not, either p was never synced, and what follows is a torn
-// tail that is cut; or p was synced and the disk has damaged it, and the log is refused with a DamageError.
+// # Torn tail or damage
 //
-// The frames themselves tell which. Whoever wrote a frame with durable ≥ p knew that p had been synced. Recovery
-// looks for such a frame in all bytes behind the bad place, at every offset, in this segment and in the later ones:
+// A crash can lose any part of the unsynced data. The file system writes pages in any order, so a
+// later record may be intact while an earlier one is not. Synced data survives. When recovery does
+// not find record p, there are two possibilities. If p was never synced, the rest is a torn tail
+// and is truncated. If p was synced, the disk has damaged it, and the log is rejected with a
+// DamageError.
+//
+// The frames show which case applies: a frame with durable ≥ p proves that p was synced. Recovery
+// searches for such a frame at every offset after the bad one, in the same and all later segments:
 //
 //	                  bad                              bad
 //	      ┌───┬───┬───┬╳╳╳┬───┐            ┌───┬───┬───┬╳╳╳┬───┬───────────┐
 //	      │ 1 │ 2 │ 3 │ 4 │ 5 │            │ 1 │ 2 │ 3 │ 4 │ 5 │ 6         │
 //	      └───┴───┴───┴╳╳╳┴───┘            └───┴───┴───┴╳╳╳┴───┴───────────┘
 //	durable 0   0   2   3   3        durable 0   0   2   3   3   4 ≥ 4
-//	      4 and 5 are torn: cut            4 was synced: damage
+//	      4 and 5 are torn: truncate       4 was synced: damage
 //
-// Sound: no frame with durable ≥ p is written before p is synced, so after any crash of a disk that keeps what it
-// has synced the bad place is never refused; and it is at or behind the end of what was synced, so cutting there
-// loses none of it. Complete, but for one case: damage to what the last sync wrote, of which no later frame knows. To
-// make that case rare, a Sync that leaves the log idle appends a mark (which the next Sync makes durable).
-// The record 4 that was cut is not there twice: 5 is not valid behind another 4.
+// The rule is sound. No frame with durable ≥ p is written before p is synced, so a crash of a disk
+// that keeps synced data never causes a DamageError. The bad frame is then at or after the end of
+// the synced data, so truncating there loses none of it.
 //
-// # An end that is missing
+// The frames detect all damage except to the data of the last sync, which no later frame covers. To
+// make that case rare, a Sync that leaves the log idle appends a mark, which the next Sync makes
+// durable. Truncated records cannot reappear: in the diagram, the old record 5 is not valid after a
+// different record 4.
 //
-// A log that somebody has shortened looks like one that was never longer. So beside the segments lies ember.end, a segment's header (number 0)
-// and marks: after each Sync one is appended that says up to where the log is durable. Recovery refuses a log that ends before that, one that
-// has other records there, and a directory in which this file is all that is left. It takes no Sync of its own, only a write to the page
-// cache: nobody waits for it, and it is never ahead of the log. So it knows of everything while the operating system lives, and after a
-// failure of the power of all but the last seconds. (To sync it too would about double the time of a Sync.)
+// # The end file
 //
-// ReadLog says what is left of a damaged log, and LogOptions.CutDamage goes on with that.
+// A shortened log looks like one that was never longer. To detect that, the file ember.end holds a
+// segment header (number 0) and one mark per Sync with the durable position. Recovery rejects a log
+// that ends before that position or has different records there, and a directory in which only the
+// end file remains.
+//
+// The end file is not synced, because that would roughly double the time of a Sync. It is never
+// ahead of the log. It is current as long as the operating system keeps running, and may lack the
+// last few seconds after a power failure.
+//
+// ReadLog reports what is left of a damaged log, and LogOptions.CutDamage continues from there.
 //
 // # Formats
 //
-// The present format is 2, of the log with a node's state (named ember) and of that with its keys (named data). In format 1 (until commit 967e382) segments are called ember-000007.log, which jobs that clean up after programs take
-// for something to delete, and there is no ember.end. What the segments hold is the same.
+// The current format is 2, for both the node log (named ember) and the data log (named data). In
+// format 1 (until commit 967e382) there is no ember.end, and segments have names like
+// ember-000007.log, which log cleanup jobs tend to delete. The segments' contents are the same in
+// both formats.
 //
-//   - This program opens format 2, and format 1, whose files it renames in an order that leaves a whole log at every instant.
-//   - A program that knows format 1 only refuses a directory of format 2 ("format version '2', this program reads version '1'"). It would see no
-//     segment and begin anew, were it not for the guard, ember-000001.log, which has a header of that version and no data.
-//   - A program that knows format 2 and no log of keys opens the directory, keeps keys in memory only, and leaves that log as it is.
+//   - This package opens both formats. It upgrades format 1 by renaming the files, in an order that
+//     leaves a complete log at every step.
+//   - A program that knows only format 1 rejects a format 2 directory ("format version '2', this
+//     program reads version '1'"). That is the purpose of the guard file ember-000001.log, which
+//     has a version 2 header and no data. Without it, the program would find no segments and start
+//     an empty log.
+//   - A program that knows format 2 but not the data log opens the directory, keeps its keys only
+//     in memory and leaves the data log untouched.
 //
-// What the records hold has versions of its own: see packages core and core/shard.
+// The contents of the records are versioned separately; see packages core and core/shard.
 //
 // # Order of operations
 //
-//   - A file gets its name when its content is durable; until then the name ends in ".new". So a segment whose header is bad is damaged, and
-//     one that is empty has been emptied.
-//   - A segment is begun while the one before it may hold unsynced records. A Sync syncs the older one first,
-//     and only then says that records of the newer one are durable.
-//   - Release removes whole segments, the oldest first, each removal synced before the next, so that the numbers
-//     that are left never have a gap.
-//   - Recovery makes the cut, and all that it has shown to its caller, durable before it returns. A segment with
-//     frames that are not known to be durable is copied for that, and the copy renamed over it.
-//   - An error of Append or Sync ends the log: what is on disk is unknown from then on, and only opening it again
-//     (Reopen, in the same process) finds out. A failed fsync in particular may leave pages that can be read, are not on the disk, and that the
-//     next fsync will not write (Rebello et al., "Can Applications Recover from fsync Failures?", USENIX ATC 2020).
+//   - A file gets its final name only when its content is durable; until then the name ends in
+//     ".new". A segment that is empty or has a bad header is therefore damaged.
+//   - A new segment can start while the previous one still has unsynced records. Sync syncs the
+//     older segment before it reports any record of the newer one as durable.
+//   - Release removes whole segments, oldest first, and syncs after each removal, so the remaining
+//     numbers never have a gap.
+//   - Before recovery returns, it makes the truncation and every record that it reported durable.
+//     To do so it copies each segment whose frames are not known to be durable and renames the copy
+//     over the original.
+//   - An error from Append or Sync fails the log, because the state on disk is then unknown until
+//     the log is opened again (with Reopen, in the same process). In particular, a failed fsync can
+//     leave pages that are readable but not on disk, and that the next fsync does not write
+//     (Rebello et al., "Can Applications Recover from fsync Failures?", USENIX ATC 2020).
 package storage

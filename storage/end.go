@@ -6,29 +6,31 @@ import (
 	"io/fs"
 )
 
-// An endFile says of a log up to where it was durable, at least. A log that ends before that has lost its end, which the log itself does
-// not show: it looks like one that was never longer.
+// An endFile records a lower bound on a log's durable position. It detects a lost tail, which the
+// log alone cannot, because a shortened log looks like one that was never longer.
 //
-// The file is a segment's header with the number 0, and marks, of which the one with the highest position counts. A mark is appended
-// after each Sync and is never waited for: it costs a write to the page cache. So the file may be behind after a failure of the power, by
-// what the operating system had not written yet; never ahead, as nothing is said in it before it is so.
+// The file is a segment header with number 0, followed by marks; the highest position counts. A
+// mark is appended after each Sync but is not synced, so it costs only a write to the page cache.
+// After a power failure the file may therefore lag behind the log. It is never ahead, because a
+// mark is written only after its position is durable.
 type endFile struct {
 	file File
 	seed uint32
 	size int64
 }
 
-// endFileSize is the size in bytes at which a file of marks is begun anew.
+// endFileSize is the size at which the end file is replaced with a new one.
 const endFileSize = segmentHeaderSize + 2000*frameSize
 
-// A lowerBound is what an endFile says.
+// A lowerBound is the content of an end file.
 type lowerBound struct {
-	// found is whether there is such a file, whatever it holds: then something of the log was durable once.
+	// found is set if the file exists, whatever it contains. That proves that part of the log was
+	// once durable.
 	found bool
-	// durable is the position up to which the log was durable, content the checksum of its records up to there.
+	// durable is the durable position, and content the checksum of the records up to it.
 	durable uint64
 	content uint32
-	// salt is the file's, and size its size if more can be appended to it, or 0.
+	// salt and size are the file's. Both are 0 if it cannot be appended to.
 	salt uint64
 	size int64
 }
@@ -37,7 +39,7 @@ func markOf(durable uint64, content uint32) frame {
 	return frame{kind: frameMark, position: durable, durable: durable, content: content}
 }
 
-// readEnd reads what the file of marks says. What cannot be read in it says nothing.
+// readEnd reads the end file. It ignores any part that is not valid.
 func (r *recovery) readEnd() error {
 	err := r.withFile(r.options.Name+endSuffix, func(reader *segmentReader) error {
 		r.bound.found = true
@@ -70,7 +72,8 @@ func (r *recovery) readEnd() error {
 	return err
 }
 
-// lostEnd returns what is missing of a log that ends where nothing in it says that there was more, or nil.
+// lostEnd returns an error if the end file shows that the log has lost durable records, and
+// otherwise nil.
 func (r *recovery) lostEnd() *DamageError {
 	switch {
 	case len(r.numbers) == 0 && r.bound.found:
@@ -83,13 +86,14 @@ func (r *recovery) lostEnd() *DamageError {
 	return nil
 }
 
-// openEnd opens the file of marks of a log that was recovered, or begins it. It is begun anew if the log was cut on purpose.
+// openEnd opens or creates the end file of a recovered log. With CutDamage it always replaces the
+// file.
 func (l *Log) openEnd(bound lowerBound) error {
 	if l.durable == 0 {
 		return nil // nothing can be lost yet
 	}
 	if bound.size == 0 || l.options.CutDamage {
-		return l.beginEnd(l.durable, l.content)
+		return l.replaceEnd(l.durable, l.content)
 	}
 	file, err := l.directory.Open(l.options.Name + endSuffix)
 	if err != nil {
@@ -99,11 +103,11 @@ func (l *Log) openEnd(bound lowerBound) error {
 	if bound.durable == l.durable {
 		return nil
 	}
-	return l.noteEnd(l.durable, l.content)
+	return l.recordEnd(l.durable, l.content)
 }
 
-// beginEnd begins the file of marks anew, with one.
-func (l *Log) beginEnd(durable uint64, content uint32) error {
+// replaceEnd replaces the end file with one that has a single mark.
+func (l *Log) replaceEnd(durable uint64, content uint32) error {
 	if l.end.file != nil {
 		if err := l.end.file.Close(); err != nil {
 			return err
@@ -113,7 +117,7 @@ func (l *Log) beginEnd(durable uint64, content uint32) error {
 	name, seed := l.options.Name+endSuffix, frameSeed(0, l.options.Salt)
 	data := appendSegmentHeader(nil, 0, l.options.Salt)
 	data = markOf(durable, content).append(data, seed, segmentHeaderSize)
-	file, err := createWhole(l.directory, name, data)
+	file, err := createAtomically(l.directory, name, data)
 	if err != nil {
 		return err
 	}
@@ -121,10 +125,11 @@ func (l *Log) beginEnd(durable uint64, content uint32) error {
 	return nil
 }
 
-// noteEnd adds a mark. Called while syncing is held, or before anyone else knows the log.
-func (l *Log) noteEnd(durable uint64, content uint32) error {
+// recordEnd appends a mark to the end file. The caller must hold syncing or have the only reference
+// to the log.
+func (l *Log) recordEnd(durable uint64, content uint32) error {
 	if l.end.file == nil || l.end.size >= endFileSize {
-		return l.beginEnd(durable, content)
+		return l.replaceEnd(durable, content)
 	}
 	mark := markOf(durable, content).append(nil, l.end.seed, l.end.size)
 	if err := l.end.file.Append(mark); err != nil {

@@ -5,13 +5,13 @@ import (
 	"strings"
 )
 
-// The sizes that tests of damaged bytes count with.
+// The sizes that the corruption tests need.
 const (
 	FrameSize         = frameSize
 	SegmentHeaderSize = segmentHeaderSize
 )
 
-// Frame is a place in a segment that holds one frame, with its record.
+// Frame is the location of one frame and its record in a segment.
 type Frame struct {
 	From, To int64
 	Position uint64
@@ -20,7 +20,7 @@ type Frame struct {
 	Record   string
 }
 
-// Frames returns the valid frames of a segment's bytes up to the first place without one.
+// Frames returns a segment's frames up to the first invalid one.
 func Frames(data []byte, number uint64) []Frame {
 	salt, reason := decodeSegmentHeader(data, number)
 	if reason != "" {
@@ -44,7 +44,7 @@ func Frames(data []byte, number uint64) []Frame {
 	return frames
 }
 
-// Dump draws a segment: its frames, and what is behind them.
+// Dump formats a segment's frames and any bytes after them.
 func Dump(data []byte, number uint64) string {
 	var text strings.Builder
 	if _, reason := decodeSegmentHeader(data, number); reason != "" {

@@ -19,7 +19,7 @@ func TestFramesAreValidWhereTheyWereWritten(t *testing.T) {
 	}
 }
 
-// What this package never writes is not read either, whatever its checksum says.
+// A frame that this package would never write is rejected even if its checksum is valid.
 func TestImplausibleFramesAreRefused(t *testing.T) {
 	for _, f := range []frame{
 		{kind: 0, position: 1},

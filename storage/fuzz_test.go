@@ -8,7 +8,7 @@ import (
 	"github.com/ember-cluster/ember/storage"
 )
 
-// Whatever two segments hold, opening them ends with an error or with a log that works.
+// Opening two arbitrary segments yields either an error or a working log.
 func FuzzRecovery(f *testing.F) {
 	d := writeLog(f, 3)
 	first, second := fileBytes(f, d, "test-000001.wal"), fileBytes(f, d, "test-000002.wal")
@@ -34,13 +34,13 @@ func FuzzRecovery(f *testing.F) {
 			}
 			return
 		}
-		if err := goOn(d, log, records); err != nil {
+		if err := continueLog(d, log, records); err != nil {
 			t.Fatal(err)
 		}
 	})
 }
 
-// Whatever is written over a log, or cut off from it, its records are a prefix of what they were, or it is refused.
+// After any overwrite or truncation, a log is either rejected or a prefix of the original.
 func FuzzOverwrittenLog(f *testing.F) {
 	f.Add(uint8(0), uint16(70), []byte("overwritten"), uint16(0), uint64(1))
 	f.Add(uint8(1), uint16(0), make([]byte, 100), uint16(0), uint64(2))

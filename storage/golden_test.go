@@ -12,24 +12,24 @@ import (
 	"github.com/ember-cluster/ember/storage/disksim"
 )
 
-// A scriptedLog is what a golden script acts on.
+// A scriptedLog is the state of a golden script.
 type scriptedLog struct {
 	t    *testing.T
 	disk *disksim.Disk
 	log  *storage.Log
 }
 
-// TestGolden runs the scripts of testdata. Their verbs are
+// TestGolden runs the scripts in testdata. The commands are
 //
-//	open [segment=<bytes>] [reserve=<bytes>]   opens the log, and prints what it recovers
+//	open [segment=<bytes>] [reserve=<bytes>]   opens the log and prints the recovered records
 //	append <record>...                         prints the positions
-//	sync                                       prints the position up to which the log is durable
+//	sync                                       prints the durable position
 //	release <position>
-//	crash [keep=<units>]                       loses what is not synced, but for so many units of CrashAt
-//	exit                                       ends the process, nothing is lost
+//	crash [keep=<units>]                       loses unsynced data, except for units (CrashAt)
+//	exit                                       ends the process without losing anything
 //	flip <file> <offset>                       inverts all bits of a byte
 //	remove <file>
-//	dump                                       draws all segments as they are visible
+//	dump                                       prints the visible frames of all segments
 //	hex <file>                                 prints a segment's bytes
 func TestGolden(t *testing.T) {
 	datadriven.Walk(t, "testdata", func(t *testing.T, path string) {
@@ -125,7 +125,8 @@ func (s *scriptedLog) dump() (string, error) {
 			fmt.Fprintf(&text, "%s, the guard\n", name)
 			continue
 		}
-		number, _ := strconv.ParseUint(strings.TrimSuffix(strings.TrimPrefix(name, "ember-"), ".wal"), 10, 64) // 0 of ember.end
+		// 0 for ember.end
+		number, _ := strconv.ParseUint(strings.TrimSuffix(strings.TrimPrefix(name, "ember-"), ".wal"), 10, 64)
 		fmt.Fprintf(&text, "%s, %d bytes\n%s", name, len(data), storage.Dump(data, number))
 	}
 	return text.String(), nil

@@ -8,42 +8,50 @@ import (
 	"sync"
 )
 
-// DefaultSegmentSize is the size in bytes of a segment unless LogOptions says another.
+// DefaultSegmentSize is the default for LogOptions.SegmentSize.
 const DefaultSegmentSize = 64 << 20
 
-// ErrTooLarge is the cause of a refusal to append a record that has more bytes than the log takes.
+// ErrTooLarge is wrapped by the error for a record that exceeds LogOptions.MaxRecord.
 var ErrTooLarge = errors.New("record too large")
 
-// LogOptions says how a Log is kept. The zero value of each field but Name stands for its default.
+// LogOptions configures a Log. Name is required; for every other field the zero value selects the
+// default.
 type LogOptions struct {
-	// Name is what the names of the log's files begin with: "ember" gives "ember-000001.wal". Logs of different names lie in one directory
-	// and have nothing to do with each other.
+	// Name is the prefix of the log's file names: "ember" gives "ember-000001.wal". Logs with
+	// different names can share a directory and are independent.
 	Name string
-	// Salt is mixed into every check of the segments made from now on. Draw it at random at each start, so that
-	// no client can put bytes into a record that look like a frame of this log. Default 0, which anybody can guess.
+	// Salt is mixed into the frame checksums of new segments. Draw it at random on each start, so
+	// that a client cannot store bytes in a record that look like a frame of this log. The default,
+	// 0, is guessable.
 	Salt uint64
-	// SegmentSize is the size in bytes at which the next Sync begins a new segment. Default DefaultSegmentSize.
+	// SegmentSize is the size in bytes at which the next Sync starts a new segment. The default is
+	// DefaultSegmentSize.
 	SegmentSize int64
-	// MaxRecord bounds the bytes of one record that is appended. Default and highest value MaxRecord.
+	// MaxRecord is the size limit in bytes for appended records. The default and maximum is the
+	// constant MaxRecord.
 	MaxRecord int
-	// Reserve is how many bytes are kept reserved behind the end of the log (File.Reserve) while syncs are small.
-	// Default 0, nothing is reserved.
+	// Reserve is the number of bytes to keep preallocated after the end of the log (see
+	// File.Reserve) while syncs are small. The default is 0.
 	Reserve int64
-	// Room is how many bytes there must be room for, beyond what the log has: OpenLog fails with ErrFull otherwise. Default 0. A program that
-	// opens a log again whose disk was full asks for what it is about to write, so as not to fail again at once.
+	// Room is the free space in bytes that OpenLog requires; with less it fails with ErrFull. After
+	// a full disk, set it to the amount about to be written, so that the log does not fail again
+	// immediately. The default is 0.
 	Room int64
-	// Recover is called for every record that the log holds, in order, while it is opened. The record's bytes are
-	// valid during the call only. An error stops OpenLog, which returns it. If OpenLog fails in another way, what
-	// was recovered so far must not be used. Default: nothing is called.
+	// Recover is called for every record that the log holds, in order, while it is opened. The
+	// record's bytes are valid during the call only. An error stops OpenLog, which returns it. If
+	// OpenLog fails in another way, what was recovered so far must not be used. Default: nothing is
+	// called.
 	Recover func(position uint64, record []byte) error
-	// CutDamage has a damaged log opened all the same, up to the damage: what is behind is lost for good. A log of which nothing can be
-	// read is refused as ever. ReadLog tells first what is left.
+	// CutDamage opens a damaged log by truncating it at the damage, which permanently discards
+	// everything after it. A log without any readable record is still rejected. Use ReadLog first
+	// to see what would remain.
 	CutDamage bool
-	// Unguarded leaves out the file that keeps programs away which know format 1 only: right for a log that no such program has ever kept.
+	// Unguarded omits the guard file, which stops programs that know only format 1. Set it for a
+	// log that no such program has ever used.
 	Unguarded bool
 }
 
-// withDefaults returns the options with every default filled in.
+// withDefaults validates the options and fills in the defaults.
 func (o LogOptions) withDefaults() (LogOptions, error) {
 	if o.SegmentSize == 0 {
 		o.SegmentSize = DefaultSegmentSize
@@ -52,7 +60,7 @@ func (o LogOptions) withDefaults() (LogOptions, error) {
 		o.MaxRecord = MaxRecord
 	}
 	if o.SegmentSize < 0 || o.MaxRecord < 0 || o.MaxRecord > MaxRecord || o.Reserve < 0 || o.Room < 0 {
-		return o, fmt.Errorf("storage: log options out of range: %d bytes a segment, %d a record, %d reserved, room for %d",
+		return o, fmt.Errorf("storage: log options out of range: SegmentSize %d, MaxRecord %d, Reserve %d, Room %d",
 			o.SegmentSize, o.MaxRecord, o.Reserve, o.Room)
 	}
 	if o.Name == "" {
@@ -61,57 +69,60 @@ func (o LogOptions) withDefaults() (LogOptions, error) {
 	return o, CheckName(segmentName(o.Name, 1))
 }
 
-// A Log is an open log: a sequence of records, the first one at position 1.
+// A Log is an open write-ahead log: a sequence of records whose positions start at 1.
 //
-// Append may be called while Sync or Release runs in another goroutine. Used from one goroutine only, a log is
-// deterministic: what it does to its directory is a function of the calls.
+// Append may be called while Sync or Release runs in another goroutine. When used from one
+// goroutine, a log is deterministic: its directory operations depend only on the calls.
 type Log struct {
 	directory Directory
 	options   LogOptions
 
-	// syncing is held by Sync, Release and Close, which wait for the disk. It is taken before mutex.
+	// syncing is held by Sync, Release, Reopen and Close, which wait for the disk. It is locked
+	// before mutex.
 	syncing sync.Mutex
-	// mutex guards what is below, and is held for as long as a write to the page cache takes.
+	// mutex guards the fields below. It is normally held only for as long as a write to the page
+	// cache.
 	mutex sync.Mutex
-	// file is the last segment's.
+	// file is the last segment's file.
 	file File
-	// segments are those of the log, oldest first.
+	// segments are the log's segments, oldest first.
 	//
-	// Invariant: between two calls of Sync all but the last are durable, and if there are several so is the last one's
-	// start. So Release may remove the others.
+	// Invariant: between calls to Sync, all but the last are durable, and if there are several, so
+	// is the last one's start frame. Release can therefore remove the others.
 	segments []*segment
-	// last is the position of the last record, content the checksum of all records up to it.
+	// last is the position of the last record, and content the checksum of all records up to it.
 	last    uint64
 	content uint32
-	// durable is the position up to which all is durable.
-	//
-	// Invariant: durable <= last, and it never decreases.
+	// durable is the position up to which the log is durable. Invariant: durable <= last, and it
+	// never decreases.
 	durable uint64
-	// reserved is the offset in the last segment up to which room is reserved, synced what of it the last Sync found.
+	// reserved is the offset in the last segment up to which space is preallocated. synced is that
+	// segment's size at the last Sync.
 	reserved, synced int64
-	// end is what says beside the log how far it was durable. It belongs to whoever holds syncing.
+	// end is the end file. It is guarded by syncing.
 	end endFile
-	// buffer is where a frame and its record are put together.
+	// buffer is where a frame and its record are assembled.
 	buffer []byte
-	// failure is the first error of Append or Sync, which ended the log; every later call returns it, until a Reopen.
+	// failure is the first error of Append or Sync. Every later call returns it until Reopen
+	// succeeds.
 	failure error
-	// doubtful says that a sync has failed, so that what the log's files show need not be on the disk.
-	doubtful bool
-	// torn is how many bytes of a torn tail were cut when the log was opened.
+	// syncFailed is set after a failed sync, when the files may return data that is not on disk.
+	syncFailed bool
+	// torn is the size of the torn tail that OpenLog removed.
 	torn int64
 }
 
-// errClosed ends a log that was closed.
+// errClosed is the failure of a closed log.
 var errClosed = fmt.Errorf("storage: log: %w", fs.ErrClosed)
 
-// contentAfter returns the checksum of a log's records when one more follows those with the given checksum.
+// contentAfter extends the running checksum of a log's records with one more record.
 func contentAfter(content uint32, record []byte) uint32 {
 	return crc32.Update(content, castagnoli, record)
 }
 
-// OpenLog opens the log of the options' name in the directory, recovers its records, cuts a torn tail and makes the
-// rest durable. Where there is no log it begins one. A damaged log is refused with a *DamageError and left as it is; so is one of which
-// nothing is left but signs that it was there.
+// OpenLog opens the log options.Name in a directory, or creates it if there is none. It recovers
+// the records, truncates a torn tail and makes the rest durable. If the log is damaged, or only
+// traces of it remain, OpenLog returns a *DamageError and leaves the files untouched.
 func OpenLog(directory Directory, options LogOptions) (*Log, error) {
 	options, err := options.withDefaults()
 	if err != nil {
@@ -131,14 +142,15 @@ func OpenLog(directory Directory, options LogOptions) (*Log, error) {
 		err = l.openEnd(r.bound)
 	}
 	if err != nil {
-		_ = l.closeFiles() // the first error counts
+		_ = l.closeFiles() // report the first error
 		return nil, err
 	}
 	return l, nil
 }
 
-// ReadLog reads the log of the options' name in the directory, calls Recover as OpenLog does, and changes nothing. It returns the position of
-// the last record that can be read; the error of a damaged log is a *DamageError, and what came before the damage is whole.
+// ReadLog reads the log options.Name and calls Recover as OpenLog does, but modifies nothing. It
+// returns the position of the last readable record. For a damaged log it also returns a
+// *DamageError; the records before the damage are intact.
 func ReadLog(directory Directory, options LogOptions) (last uint64, err error) {
 	options, err = options.withDefaults()
 	if err != nil {
@@ -149,7 +161,8 @@ func ReadLog(directory Directory, options LogOptions) (last uint64, err error) {
 	return r.last, err
 }
 
-// begin makes a recovered log ready: it has a segment, the segment its start, and its last frame tells what is durable.
+// begin prepares a recovered log for appending. Afterwards it has a segment with a start frame, and
+// its last frame records the durable position.
 func (l *Log) begin() error {
 	if len(l.segments) == 0 {
 		s := newSegment(1, l.options.Salt, 0)
@@ -167,14 +180,14 @@ func (l *Log) begin() error {
 	return l.appendMark()
 }
 
-// First returns the position of the oldest record that the log holds: Last()+1 if it holds none.
+// First returns the position of the oldest record, or Last()+1 if the log has none.
 func (l *Log) First() uint64 {
 	l.mutex.Lock()
 	defer l.mutex.Unlock()
 	return l.segments[0].before + 1
 }
 
-// Last returns the position of the last record appended, 0 if there was none yet.
+// Last returns the position of the last appended record, or 0 if there has been none.
 func (l *Log) Last() uint64 {
 	l.mutex.Lock()
 	defer l.mutex.Unlock()
@@ -188,11 +201,11 @@ func (l *Log) Durable() uint64 {
 	return l.durable
 }
 
-// Torn returns how many bytes behind the last whole record were cut when the log was opened: what a crash has left of records that were
-// never durable.
+// Torn returns the size in bytes of the torn tail that OpenLog removed: the remains of records that
+// were not yet durable at a crash.
 func (l *Log) Torn() int64 { return l.torn }
 
-// Size returns the bytes of all segments, without what is reserved.
+// Size returns the total size of the segments in bytes, excluding reserved space.
 func (l *Log) Size() int64 {
 	l.mutex.Lock()
 	defer l.mutex.Unlock()
@@ -203,8 +216,9 @@ func (l *Log) Size() int64 {
 	return size
 }
 
-// Append adds a record at the end and returns its position. The record is durable once a Sync that began after this
-// call has returned. ErrTooLarge is the caller's mistake and leaves the log as it was; every other error ends it.
+// Append adds a record and returns its position. The record is durable once a Sync that started
+// after this call has returned. ErrTooLarge leaves the log unchanged; any other error fails the log
+// until Reopen.
 func (l *Log) Append(record []byte) (position uint64, err error) {
 	if len(record) > l.options.MaxRecord {
 		return 0, fmt.Errorf("storage: %w: %d bytes, at most %d are allowed", ErrTooLarge, len(record), l.options.MaxRecord)
@@ -231,8 +245,8 @@ func (l *Log) Append(record []byte) (position uint64, err error) {
 // maxKeptBuffer is the size in bytes of the largest buffer that is kept for the next record.
 const maxKeptBuffer = 1 << 20
 
-// appendFrame writes a frame at the end of the last segment. Called with the mutex held, or before anyone
-// else knows the log. An error ends the log.
+// appendFrame writes a frame at the end of the last segment. Called with the mutex held, or before
+// anyone else knows the log. An error ends the log.
 func (l *Log) appendFrame(f frame, record []byte) error {
 	s := l.segments[len(l.segments)-1]
 	l.buffer = f.append(l.buffer[:0], s.seed, s.size)
@@ -247,12 +261,12 @@ func (l *Log) appendFrame(f frame, record []byte) error {
 	return nil
 }
 
-// appendMark writes a mark of what is durable. Called as appendFrame is.
+// appendMark writes a mark with the durable position. It locks like appendFrame.
 func (l *Log) appendMark() error {
 	return l.appendFrame(frame{kind: frameMark, position: l.last, durable: l.durable, content: l.content}, nil)
 }
 
-// fail ends the log with its first error, and returns that one. Called with the mutex held.
+// fail records the log's first error and returns it. The caller must hold the mutex.
 func (l *Log) fail(err error) error {
 	if l.failure == nil {
 		l.failure = err
@@ -260,7 +274,7 @@ func (l *Log) fail(err error) error {
 	return l.failure
 }
 
-// Close closes the log's files, without making anything durable that is not. Later calls fail with fs.ErrClosed.
+// Close closes the log's files without syncing them. Later calls fail with fs.ErrClosed.
 func (l *Log) Close() error {
 	l.syncing.Lock()
 	defer l.syncing.Unlock()

@@ -6,12 +6,12 @@ import (
 	"io/fs"
 )
 
-// Sync makes durable everything that was appended before it was called, and returns the position up to which
-// the log is durable. Any error ends the log.
+// Sync makes everything appended before the call durable and returns the durable position. Any
+// error fails the log until Reopen.
 //
-// What is appended while it runs may or may not be part of it, so the next Sync takes all that has gathered
-// meanwhile: group commit needs nothing else. Syncs wait for each other. A Sync that finds the last segment
-// full begins the next one.
+// Records appended during a Sync may or may not be included, and the next Sync covers them all,
+// which is all that group commit needs. Concurrent Syncs run one at a time. A Sync that finds the
+// last segment full starts a new one.
 func (l *Log) Sync() (upTo uint64, err error) {
 	l.syncing.Lock()
 	defer l.syncing.Unlock()
@@ -21,72 +21,74 @@ func (l *Log) Sync() (upTo uint64, err error) {
 	}
 	l.reserve(file, target.offset)
 	if err := file.Sync(); err != nil {
-		return 0, l.doubt(err)
+		return 0, l.failUnsynced(err)
 	}
-	if full := l.synchronised(target); full {
+	if full := l.markSynced(target); full {
 		if target, err = l.rotate(); err != nil {
 			return 0, err
 		}
 	}
-	if err := l.noteEnd(target.position, target.content); err != nil {
-		_ = l.failSync(err) // as with the mark: this Sync has been a success
+	if err := l.recordEnd(target.position, target.content); err != nil {
+		_ = l.failSync(err) // this Sync has succeeded; the next call returns the error
 	}
 	return target.position, nil
 }
 
-// A place is one that a log has reached: its last record, the checksum of all up to it, and where that ends in the last segment.
-type place struct {
+// A syncPoint is a point in the log: a record's position, the checksum of all records up to it, and
+// the size of the last segment at that time.
+type syncPoint struct {
 	position uint64
 	content  uint32
 	offset   int64
 }
 
-// syncTarget returns the file to be synced and what is written by now. There is no file if everything is durable.
-func (l *Log) syncTarget() (File, place, error) {
+// syncTarget returns the file to sync and the current end of the log. The file is nil if everything
+// is durable.
+func (l *Log) syncTarget() (File, syncPoint, error) {
 	l.mutex.Lock()
 	defer l.mutex.Unlock()
 	if l.failure != nil {
-		return nil, place{}, l.failure
+		return nil, syncPoint{}, l.failure
 	}
 	if l.durable == l.last {
-		return nil, place{position: l.durable}, nil
+		return nil, syncPoint{position: l.durable}, nil
 	}
-	return l.file, l.reached(), nil
+	return l.file, l.currentPoint(), nil
 }
 
-// reached returns how far the log has come. Called with the mutex held.
-func (l *Log) reached() place {
-	return place{position: l.last, content: l.content, offset: l.segments[len(l.segments)-1].size}
+// currentPoint returns the current end of the log. The caller must hold the mutex.
+func (l *Log) currentPoint() syncPoint {
+	return syncPoint{position: l.last, content: l.content, offset: l.segments[len(l.segments)-1].size}
 }
 
-// reserve keeps room behind the end of the file. Only a small sync gains by it: a large one would pay for writing
-// everything twice.
+// reserve preallocates space after the end of the file. Only small syncs benefit; large ones would
+// pay for writing everything twice.
 func (l *Log) reserve(file File, end int64) {
 	batch := end - l.synced
 	l.synced = end
 	if batch > l.options.Reserve/16 || l.reserved-end >= l.options.Reserve/2 {
 		return
 	}
-	// An error means that there is little room left, which the appends themselves will find out.
+	// An error means that the disk is nearly full, which the appends will report.
 	if file.Reserve(l.options.Reserve) == nil {
 		l.reserved = end + l.options.Reserve
 	}
 }
 
-// synchronised notes that the last segment is durable up to a place, and reports whether it is full.
-func (l *Log) synchronised(target place) (full bool) {
+// markSynced records that the last segment is durable up to target and reports whether it is full.
+func (l *Log) markSynced(target syncPoint) (full bool) {
 	l.mutex.Lock()
 	defer l.mutex.Unlock()
 	l.durable = target.position
 	if l.failure != nil {
-		return false // an append has failed meanwhile, and what it has left is behind the last frame, where nothing may follow
+		return false // a concurrent append failed; no frame may follow its partial write
 	}
 	if target.offset >= l.options.SegmentSize {
-		return true // the next segment's start will tell what is durable
+		return true // the next segment's start frame will record the durable position
 	}
 	if l.last == target.position {
-		// No frame will follow soon that knows what this Sync has made durable. If the mark cannot be written, this
-		// Sync has been a success all the same: the next call will have the error.
+		// The log is idle, so no record will soon carry the new durable position. If the mark
+		// cannot be written, this Sync has still succeeded, and the next call returns the error.
 		_ = l.appendMark()
 	}
 	return false
@@ -98,37 +100,40 @@ func (l *Log) failSync(err error) error {
 	return l.fail(err)
 }
 
-// doubt ends the log with an error behind which its files may show what is not on the disk.
-func (l *Log) doubt(err error) error {
+// failUnsynced fails the log with an error after which its files may return data that is not on
+// disk.
+func (l *Log) failUnsynced(err error) error {
 	l.mutex.Lock()
 	defer l.mutex.Unlock()
-	l.doubtful = true
+	l.syncFailed = true
 	return l.fail(err)
 }
 
-// rotate begins a new segment, makes the one before it and the new one's start durable, and returns how far the log is durable then.
-// Appends are held up only while the start is written.
-func (l *Log) rotate() (upTo place, err error) {
+// rotate starts a new segment, syncs the previous one and the new start frame, and returns the
+// durable point. Appends are blocked only while the start frame is written.
+func (l *Log) rotate() (upTo syncPoint, err error) {
 	number := l.segments[len(l.segments)-1].number + 1
 	s := newSegment(number, l.options.Salt, 0)
 	file, err := l.createSegment(s)
 	if errors.Is(err, ErrFull) {
-		return place{}, l.failSync(err) // the new file is begun anew, those that there are hold what they show
+		// the existing files are intact, and the new one will be recreated
+		return syncPoint{}, l.failSync(err)
 	}
 	if err != nil {
-		return place{}, l.doubt(err)
+		return syncPoint{}, l.failUnsynced(err)
 	}
 	older, target, err := l.switchTo(s, file)
 	if err != nil {
-		return place{}, err
+		return syncPoint{}, err
 	}
-	// Records may have come into the older segment after its last sync, and into the new one already. Only the next
-	// Sync will call those of the new one durable, and the older segment is so by then.
+	// Records may have been appended to the older segment since its last sync, and already to the
+	// new one. Those in the new one are reported durable only by the next Sync, when the older
+	// segment is durable too.
 	if err := cmp.Or(older.Sync(), older.Close()); err != nil {
-		return place{}, l.doubt(err)
+		return syncPoint{}, l.failUnsynced(err)
 	}
 	if err := file.Sync(); err != nil {
-		return place{}, l.doubt(err)
+		return syncPoint{}, l.failUnsynced(err)
 	}
 	l.mutex.Lock()
 	defer l.mutex.Unlock()
@@ -136,13 +141,13 @@ func (l *Log) rotate() (upTo place, err error) {
 	return target, nil
 }
 
-// createSegment makes the file of a segment with nothing but its header.
+// createSegment creates a segment's file with only its header.
 func (l *Log) createSegment(s *segment) (File, error) {
-	return createWhole(l.directory, segmentName(l.options.Name, s.number), appendSegmentHeader(nil, s.number, s.salt))
+	return createAtomically(l.directory, segmentName(l.options.Name, s.number), appendSegmentHeader(nil, s.number, s.salt))
 }
 
-// startSegment writes the start frame of a segment, which goes on from the log's last record. Called with the
-// mutex held, or before anyone else knows the log.
+// startSegment writes a segment's start frame, which continues from the log's last record. The
+// caller must hold the mutex or have the only reference to the log.
 func (l *Log) startSegment(file File, s *segment) error {
 	f := frame{kind: frameStart, position: l.last, durable: l.durable, content: l.content}
 	if err := file.Append(f.append(nil, s.seed, s.size)); err != nil {
@@ -153,19 +158,20 @@ func (l *Log) startSegment(file File, s *segment) error {
 	return nil
 }
 
-// switchTo begins a segment: what is appended from now on goes there. It returns the file of the one before it, and
-// how far the log has come in it.
-func (l *Log) switchTo(s *segment, file File) (older File, target place, err error) {
+// switchTo directs further appends to a new segment. It returns the previous segment's file and the
+// end of the log in it.
+func (l *Log) switchTo(s *segment, file File) (older File, target syncPoint, err error) {
 	l.mutex.Lock()
 	defer l.mutex.Unlock()
-	target = l.reached()
-	err = l.failure // of an append meanwhile, which may have left a whole frame in the older segment
+	target = l.currentPoint()
+	// a concurrent append may have failed after writing a whole frame to the older segment
+	err = l.failure
 	if err == nil {
 		err = l.startSegment(file, s)
 	}
 	if err != nil {
 		_ = file.Close()
-		return nil, place{}, err
+		return nil, syncPoint{}, err
 	}
 	older, l.file = l.file, file
 	l.segments = append(l.segments, s)
@@ -173,8 +179,8 @@ func (l *Log) switchTo(s *segment, file File) (older File, target place, err err
 	return older, target, nil
 }
 
-// Release says that the records before the position are not needed any more. The segments that hold none
-// but such records are removed; the last segment always stays.
+// Release declares that the records before a position are no longer needed. It removes the segments
+// that hold only such records, except the last segment.
 func (l *Log) Release(before uint64) error {
 	l.syncing.Lock()
 	defer l.syncing.Unlock()
@@ -183,13 +189,14 @@ func (l *Log) Release(before uint64) error {
 		if err != nil || number == 0 {
 			return err
 		}
-		// It may be gone already if an earlier Release failed halfway.
+		// An earlier Release may have removed the file before it failed.
 		if err := l.directory.Remove(segmentName(l.options.Name, number)); err != nil && !errors.Is(err, fs.ErrNotExist) {
 			return err
 		}
-		// For good before the next one: a later removal that survives a crash alone would leave a gap.
+		// Sync each removal, because a later one surviving a crash without this one would leave a
+		// gap.
 		if err := l.directory.Sync(); err != nil {
-			return l.doubt(err)
+			return l.failUnsynced(err)
 		}
 		l.mutex.Lock()
 		l.segments = l.segments[1:]
@@ -197,7 +204,7 @@ func (l *Log) Release(before uint64) error {
 	}
 }
 
-// releasable returns the number of the oldest segment if all of its records are before the position, or 0.
+// releasable returns the oldest segment's number if it can be released, and otherwise 0.
 func (l *Log) releasable(before uint64) (uint64, error) {
 	l.mutex.Lock()
 	defer l.mutex.Unlock()

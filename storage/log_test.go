@@ -17,13 +17,13 @@ func newDisk(seed uint64) *disksim.Disk {
 	return disksim.New(random.New(seed), disksim.DefaultTiming)
 }
 
-// small are options with which a few records fill a segment.
+// small returns options with which a few records fill a segment.
 func small() storage.LogOptions {
 	return storage.LogOptions{Name: "test", Salt: 7, SegmentSize: 256}
 }
 
-// openRecording opens a log and returns the records that it recovered, which must have the positions from the
-// log's first one on.
+// openRecording opens a log and returns the recovered records, whose positions must be consecutive
+// from First.
 func openRecording(d storage.Directory, options storage.LogOptions) (*storage.Log, []string, error) {
 	var records []string
 	var positions []uint64
@@ -118,8 +118,8 @@ func TestAnErrorOfRecoverIsReturned(t *testing.T) {
 	}
 }
 
-// The first error ends a log, whatever works again afterwards; what it had called durable is there.
-func TestTheFirstErrorEndsTheLog(t *testing.T) {
+// The first error fails the log even if the disk recovers. Everything reported as durable survives.
+func TestTheFirstErrorFailsTheLog(t *testing.T) {
 	for _, test := range []struct {
 		name   string
 		faults disksim.Faults
@@ -170,8 +170,8 @@ func syncOnly(log *storage.Log) error {
 	return err
 }
 
-// If only the mark behind a Sync cannot be written, that Sync has been a success.
-func TestFullDiskBehindASync(t *testing.T) {
+// A Sync succeeds even if the mark after it cannot be written.
+func TestFullDiskAfterASync(t *testing.T) {
 	d := newDisk(1)
 	log, _ := mustOpen(t, d, small())
 	mustAppend(t, log, "kept")
@@ -249,9 +249,9 @@ func TestClosedLogIsClosed(t *testing.T) {
 	}
 }
 
-// A client that knows the format, the name, the offset and everything else but the salt cannot make a torn tail look like
-// damage by what it writes.
-func TestForgedFramesAreNotBelieved(t *testing.T) {
+// A client that knows everything except the salt cannot write records that make a torn tail look
+// like damage.
+func TestForgedFramesAreIgnored(t *testing.T) {
 	forgery := func(salt uint64) []byte {
 		d := newDisk(1)
 		options := small()
@@ -271,7 +271,8 @@ func TestForgedFramesAreNotBelieved(t *testing.T) {
 		log, _ := mustOpen(t, d, options)
 		mustAppend(t, log, "")
 		mustSync(t, log)
-		// The forged mark comes to lie where it is valid: behind a start, a record, a mark and its own frame.
+		// The forged mark lands at the offset where it is valid: after a start, a record, a mark
+		// and its own frame header.
 		const at = storage.SegmentHeaderSize + 4*storage.FrameSize
 		record := forgery(test.salt)[at:]
 		mustAppend(t, log, string(record))
@@ -304,8 +305,8 @@ func fileBytes(t testing.TB, d storage.Directory, name string) []byte {
 	return data
 }
 
-// A log is not opened where there is less room than it needs, and nothing is left of the attempt.
-func TestRoomIsAskedFor(t *testing.T) {
+// OpenLog fails if there is less free space than Room, and leaves no files from the attempt.
+func TestOpenRequiresRoom(t *testing.T) {
 	d := newDisk(1)
 	log, _ := mustOpen(t, d, small())
 	mustAppend(t, log, "kept")

@@ -11,14 +11,15 @@ import (
 	"github.com/ember-cluster/ember/storage/disksim"
 )
 
-// A logMachine drives a log over a simulated disk through crashes and faults, beside the simplest model of a log: a
+// A logMachine drives a log on a simulated disk through crashes and faults, and compares it with a
 // list of records.
 type logMachine struct {
 	disk *disksim.Disk
 	log  *storage.Log
-	story
-	// promised is whether the disk has kept its promises so far: then nothing durable may be lost, and no damage be
-	// reported. Otherwise there is only one promise left: no record is taken for another.
+	workload
+	// promised is set while the disk has never lost synced data. Then no durable record may be lost
+	// and no damage reported. Otherwise the only guarantee is that a wrong record is never
+	// returned.
 	promised bool
 }
 
@@ -36,7 +37,7 @@ func (m *logMachine) append(t *rapid.T) {
 	m.appended = append(m.appended, record)
 	position, err := m.log.Append([]byte(record))
 	if err != nil {
-		m.goOn(t)
+		m.resume(t)
 		return
 	}
 	if position != uint64(len(m.appended)) {
@@ -47,7 +48,7 @@ func (m *logMachine) append(t *rapid.T) {
 func (m *logMachine) sync(t *rapid.T) {
 	upTo, err := m.log.Sync()
 	if err != nil {
-		m.goOn(t)
+		m.resume(t)
 		return
 	}
 	if upTo != uint64(len(m.appended)) {
@@ -60,7 +61,7 @@ func (m *logMachine) release(t *rapid.T) {
 	before := rapid.Uint64Range(0, m.durable+1).Draw(t, "before")
 	m.released = max(m.released, before)
 	if m.log.Release(before) != nil {
-		m.goOn(t)
+		m.resume(t)
 	}
 }
 
@@ -93,8 +94,9 @@ func (m *logMachine) rot(t *rapid.T) {
 	}
 }
 
-// goOn uses a log again that has failed: in the same process, perhaps while the disk fails still, or in a new one.
-func (m *logMachine) goOn(t *rapid.T) {
+// resume continues a failed log, either in the same process, perhaps while the disk is still
+// failing, or in a new one.
+func (m *logMachine) resume(t *rapid.T) {
 	if rapid.Bool().Draw(t, "healed") {
 		m.disk.SetFaults(disksim.Faults{})
 	}
@@ -125,17 +127,18 @@ func (m *logMachine) goOn(t *rapid.T) {
 	m.reopen(t)
 }
 
-// lost begins anew after damage, which there must not be unless the disk has broken its promises.
+// lost starts over after damage, which is allowed only if the disk has lost synced data.
 func (m *logMachine) lost(t *rapid.T, err error) {
 	if _, ok := err.(*storage.DamageError); !ok || m.promised {
 		t.Fatalf("opening: %v", err)
 	}
 	m.disk.Wipe()
-	m.story, m.promised = story{}, true
+	m.workload, m.promised = workload{}, true
 	m.reopen(t)
 }
 
-// reopen heals the disk and opens the log, as a new process does, and compares it with the model.
+// reopen ends the disk's faults, opens the log as a new process would, and compares it with the
+// model.
 func (m *logMachine) reopen(t *rapid.T) {
 	m.disk.SetFaults(disksim.Faults{})
 	log, records, err := openRecording(m.disk, machineOptions())
@@ -146,7 +149,7 @@ func (m *logMachine) reopen(t *rapid.T) {
 	m.compare(t, log, records)
 }
 
-// compare compares an open log with the model, which goes on with what it has.
+// compare compares an open log with the model, which then adopts the log's records.
 func (m *logMachine) compare(t *rapid.T, log *storage.Log, records []string) {
 	first, last := log.First(), log.Last()
 	if last > uint64(len(m.appended)) {

@@ -6,34 +6,37 @@ import (
 	"slices"
 )
 
-// A recovery reads a log from its first segment on until it finds no valid frame where one belongs, decides whether the
-// log was torn or damaged there, and leaves it ready for appending. See the package's documentation for the rule.
+// A recovery reads a log up to the first missing or invalid frame, decides whether that is a torn
+// tail or damage, and prepares the log for appending. The package documentation explains the rule.
 type recovery struct {
 	directory Directory
 	options   LogOptions
-	// from is the number of the segment to begin with: those before it are known. 0: with all.
+	// from is the number of the first segment to read, or 0 for all. Earlier ones are known to be
+	// intact.
 	from uint64
-	// numbers are those of the segments that there are, without a gap unless the log is damaged.
+	// numbers holds the numbers of the existing segments. They are consecutive unless the log is
+	// damaged.
 	numbers []uint64
-	// former are those that have the names of format 1 still.
-	former former
-	// unfinished are files that a crash has kept from being finished.
+	// legacy describes the files that still have format 1 names.
+	legacy legacyFiles
+	// unfinished holds the names of leftover temporary files.
 	unfinished []string
-	// bound is what is known of the log's end from beside it.
+	// bound is the content of the end file.
 	bound lowerBound
 
-	// last is the position of the last record read, content the checksum of all records up to it.
+	// last is the position of the last record read, and content the checksum of all records up to
+	// it.
 	last    uint64
 	content uint32
-	// durable is the highest position that a frame read so far says to be durable.
+	// durable is the highest durable position in the frames read so far.
 	durable uint64
-	// segments are those read so far; the log ends in the last of them, at its size.
+	// segments are the segments read so far. The log ends at the size of the last one.
 	segments []*segment
-	// end says why nothing more was read, and where that is to be seen.
+	// end says where reading stopped and why.
 	end DamageError
-	// clean is whether there was just nothing, no bytes or zeros, where the next frame belongs.
+	// clean is set if the next frame's bytes are absent or all zero.
 	clean bool
-	// torn is how many bytes there are behind the end, without the zeros at the end of a file.
+	// torn is the number of bytes after the end of the log, excluding trailing zeros.
 	torn int64
 }
 
@@ -41,14 +44,15 @@ func (r *recovery) damage(number uint64, offset int64, reason string) error {
 	return &DamageError{File: r.name(number), Offset: offset, Reason: reason}
 }
 
-// run recovers the log. It returns the last segment's file, open for appending, or none if the log has no segment.
+// run recovers the log. It returns the last segment's file, open for appending, or nil if there is
+// no segment.
 func (r *recovery) run() (File, error) {
-	// What is listed may have been created or removed by a process that died before it synced the directory.
+	// A process may have died after creating or removing files but before syncing the directory.
 	if err := r.directory.Sync(); err != nil {
 		return nil, err
 	}
-	if err := findRoom(r.directory, r.options.Name, r.options.Room); err != nil {
-		return nil, err // before all is read in vain
+	if err := checkFreeSpace(r.directory, r.options.Name, r.options.Room); err != nil {
+		return nil, err // fail before reading the whole log
 	}
 	if err := r.read(); err != nil {
 		if _, damaged := errors.AsType[*DamageError](err); !damaged || !r.options.CutDamage || r.last == 0 {
@@ -60,13 +64,14 @@ func (r *recovery) run() (File, error) {
 			return nil, err
 		}
 	}
-	if err := r.leaveFormer(); err != nil {
+	if err := r.upgradeLegacy(); err != nil {
 		return nil, err
 	}
-	return r.cut()
+	return r.truncateTail()
 }
 
-// read finds the log's end and changes nothing. A damaged log is a *DamageError: what was read up to there is whole.
+// read finds the end of the log without modifying anything. If it returns a *DamageError, the
+// records read before it are intact.
 func (r *recovery) read() error {
 	if err := r.list(); err != nil {
 		return err
@@ -77,7 +82,7 @@ func (r *recovery) read() error {
 	if err := r.readSegments(); err != nil {
 		return err
 	}
-	damaged, err := r.knowsMore()
+	damaged, err := r.tailWasDurable()
 	if err != nil {
 		return err
 	}
@@ -109,20 +114,20 @@ func (r *recovery) list() error {
 	if err != nil {
 		return err
 	}
-	var former []uint64
+	var legacy []uint64
 	for _, name := range names {
 		if number, ok := parseNumberedName(r.options.Name, name, segmentSuffix); ok && number >= r.from {
 			r.numbers = append(r.numbers, number)
 		}
-		if number, ok := parseNumberedName(r.options.Name, name, formerSuffix); ok {
-			former = append(former, number)
+		if number, ok := parseNumberedName(r.options.Name, name, legacySuffix); ok {
+			legacy = append(legacy, number)
 		}
 		if isUnfinished(r.options.Name, name) {
 			r.unfinished = append(r.unfinished, name)
 		}
 	}
 	slices.Sort(r.numbers)
-	return r.findFormer(former)
+	return r.findLegacy(legacy)
 }
 
 // withFile calls f with a reader of a file.
@@ -139,14 +144,15 @@ func (r *recovery) withFile(name string, f func(*segmentReader) error) error {
 	return f(reader)
 }
 
-// with calls f with a reader of the segment's file.
-func (r *recovery) with(number uint64, f func(*segmentReader) error) error {
+// withSegment calls f with a reader of a segment's file.
+func (r *recovery) withSegment(number uint64, f func(*segmentReader) error) error {
 	return r.withFile(r.name(number), f)
 }
 
-// readSegment reads a segment's records. It reports false if the segment does not go on from what was read before.
+// readSegment reads a segment's records. It returns false if the segment does not continue the
+// previous one.
 func (r *recovery) readSegment(number uint64) (connected bool, err error) {
-	err = r.with(number, func(reader *segmentReader) error {
+	err = r.withSegment(number, func(reader *segmentReader) error {
 		s, err := r.readHeader(reader, number)
 		if err != nil || s == nil {
 			return err
@@ -164,7 +170,7 @@ func (r *recovery) readSegment(number uint64) (connected bool, err error) {
 	return connected, err
 }
 
-// readHeader reads a segment's header. It returns no segment if the header was never finished.
+// readHeader reads a segment's header. It returns nil if the header was never completely written.
 func (r *recovery) readHeader(reader *segmentReader, number uint64) (*segment, error) {
 	head, err := reader.bytes(0, segmentHeaderSize)
 	if err != nil {
@@ -178,8 +184,9 @@ func (r *recovery) readHeader(reader *segmentReader, number uint64) (*segment, e
 	if err != nil {
 		return nil, err
 	}
-	// A segment has its header from the beginning. In format 1 it got its name first, so a crash could leave the newest one without.
-	if empty && len(r.segments) > 0 && number == r.numbers[len(r.numbers)-1] && slices.Contains(r.former.segments, number) {
+	// A segment gets its name only after its header is durable. In format 1 the name came first, so
+	// a crash could leave the newest segment without a header.
+	if empty && len(r.segments) > 0 && number == r.numbers[len(r.numbers)-1] && slices.Contains(r.legacy.segments, number) {
 		return nil, nil
 	}
 	switch {
@@ -191,7 +198,8 @@ func (r *recovery) readHeader(reader *segmentReader, number uint64) (*segment, e
 	return nil, r.damage(number, 0, reason)
 }
 
-// readStart reads a segment's start frame. It reports false if the segment does not go on from what was read before.
+// readStart reads a segment's start frame. It returns false if the segment does not continue the
+// previous one.
 func (r *recovery) readStart(reader *segmentReader, s *segment) (connected bool, err error) {
 	first, follows := len(r.segments) == 0, r.clean
 	f, reason, err := r.frameAt(reader, s)
@@ -208,7 +216,7 @@ func (r *recovery) readStart(reader *segmentReader, s *segment) (connected bool,
 		reason = "the segment follows other records than these"
 	}
 	if reason != "" {
-		return r.refuseStart(s, reason, follows)
+		return r.handleBadStart(s, reason, follows)
 	}
 	if f.position != r.last {
 		return false, nil
@@ -217,25 +225,25 @@ func (r *recovery) readStart(reader *segmentReader, s *segment) (connected bool,
 	s.size += frameSize
 	s.started = true
 	if first && s.number > 1 {
-		s.settled = s.size // nothing else knows the position that the log goes on from
+		s.essentialSize = s.size // the start frame is the only record of the log's first position
 	}
 	return true, nil
 }
 
-// refuseStart decides about a segment that has no start it could go on from. Follows says that the segment before it
-// has just nothing where it ends, so that what is wrong is to be seen here.
-func (r *recovery) refuseStart(s *segment, reason string, follows bool) (connected bool, err error) {
+// handleBadStart handles a segment without a usable start frame. follows is set if the previous
+// segment ended cleanly, in which case the error is attributed to this one.
+func (r *recovery) handleBadStart(s *segment, reason string, follows bool) (connected bool, err error) {
 	first := len(r.segments) == 0
-	if first && s.number > 1 { // its start was durable before the segments below it were released
+	if first && s.number > 1 { // its start was durable before the earlier segments were released
 		return false, r.damage(s.number, s.size, reason)
 	}
 	if first || follows {
 		r.end = DamageError{r.name(s.number), s.size, reason}
 	}
-	return first, nil // a crash can have come before the first frame of a new log
+	return first, nil // a new log may have crashed before its first frame
 }
 
-// frameAt returns the frame where the segment ends so far, or the reason why there is none.
+// frameAt returns the frame at the segment's current size, or the reason why there is none.
 func (r *recovery) frameAt(reader *segmentReader, s *segment) (f frame, reason string, err error) {
 	data, err := reader.bytes(s.size, frameSize)
 	if err != nil {
@@ -255,7 +263,7 @@ func (r *recovery) frameAt(reader *segmentReader, s *segment) (f frame, reason s
 	return f, "", nil
 }
 
-// readFrames reads the frames behind a segment's start up to the first place that has no valid one.
+// readFrames reads the frames after a segment's start, up to the first invalid one.
 func (r *recovery) readFrames(reader *segmentReader, s *segment) error {
 	for {
 		f, reason, err := r.frameAt(reader, s)
@@ -272,12 +280,12 @@ func (r *recovery) readFrames(reader *segmentReader, s *segment) error {
 		r.durable = max(r.durable, f.durable)
 		s.size += frameSize + int64(f.length)
 		if f.kind == frameRecord {
-			s.settled = s.size
+			s.essentialSize = s.size
 		}
 	}
 }
 
-// accept takes a frame that is at the end of what was read, or says why it does not belong there.
+// accept processes the next frame, or returns the reason why it does not continue the log.
 func (r *recovery) accept(reader *segmentReader, s *segment, f frame) (reason string, err error) {
 	switch {
 	case f.kind == frameMark && f.position == r.last && f.content == r.content:

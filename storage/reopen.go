@@ -5,12 +5,13 @@ import (
 	"slices"
 )
 
-// Reopen goes on with a log that has failed, or fails with an error that says why it can't yet. There must be room for the given number of
-// bytes (see LogOptions.Room). The log then ends at Last, which is not before what was durable, and everything in it is durable. A log that
-// has lost some of that is refused with a *DamageError, one that has not failed is left as it is.
+// Reopen recovers a failed log in the same process, or returns an error that says why it cannot
+// yet. It requires room bytes of free space (see LogOptions.Room). Afterwards the whole log is
+// durable, and Last is at least the previous durable position. If durable records were lost, Reopen
+// returns a *DamageError. A log that has not failed is left as it is.
 //
-// It does what OpenLog would, but reads only those segments that may hold what was not durable: the size of the log does not matter. Nothing
-// may be appended meanwhile.
+// Reopen is equivalent to OpenLog but reads only the segments that may hold unsynced data, so its
+// cost does not depend on the log's size. The caller must not append while it runs.
 func (l *Log) Reopen(room int64) error {
 	l.syncing.Lock()
 	defer l.syncing.Unlock()
@@ -23,7 +24,7 @@ func (l *Log) Reopen(room int64) error {
 	if err != nil {
 		return err
 	}
-	// A Release may have come as far as this before it failed.
+	// A failed Release may have removed some segments.
 	for len(l.segments) > 1 && !slices.Contains(names, segmentName(l.options.Name, l.segments[0].number)) {
 		l.segments = l.segments[1:]
 	}
@@ -33,16 +34,16 @@ func (l *Log) Reopen(room int64) error {
 	if err := l.removeUnfinished(names); err != nil {
 		return err
 	}
-	if err := findRoom(l.directory, l.options.Name, room); err != nil {
+	if err := checkFreeSpace(l.directory, l.options.Name, room); err != nil {
 		return err
 	}
 	if err := l.resume(); err != nil {
 		return err
 	}
-	l.durable, l.failure, l.doubtful = l.last, nil, false
+	l.durable, l.failure, l.syncFailed = l.last, nil, false
 	err = l.begin()
 	if err == nil && l.last > 0 {
-		err = l.beginEnd(l.durable, l.content)
+		err = l.replaceEnd(l.durable, l.content)
 	}
 	if err != nil {
 		return l.fail(err)
@@ -50,7 +51,7 @@ func (l *Log) Reopen(room int64) error {
 	return nil
 }
 
-// removeUnfinished removes files that a failure has kept from being finished.
+// removeUnfinished removes the temporary files that a failure left.
 func (l *Log) removeUnfinished(names []string) error {
 	for _, name := range names {
 		if !isUnfinished(l.options.Name, name) {
@@ -63,23 +64,24 @@ func (l *Log) removeUnfinished(names []string) error {
 	return nil
 }
 
-// resume makes all that the log has durable. The last segment ends with its last record then, or has not been begun.
+// resume makes the log's contents durable. Afterwards the last segment ends with its last record or
+// has no start frame yet.
 func (l *Log) resume() error {
 	s := l.segments[len(l.segments)-1]
-	if !l.doubtful {
-		// Only an append has failed, of which something may lie behind the end.
+	if !l.syncFailed {
+		// Only an append failed, so at most a partial frame follows the end.
 		if err := l.file.Truncate(s.size); err != nil {
 			return err
 		}
 		err := l.file.Sync()
-		l.doubtful = err != nil
+		l.syncFailed = err != nil
 		return err
 	}
-	known := l.known()
+	known := l.durableSegments()
 	r := recovery{directory: l.directory, options: l.options, from: l.segments[known].number}
 	r.options.Recover, r.options.Room, r.options.CutDamage = nil, 0, false
-	if l.file != nil { // it is closed if this is not the first attempt
-		_ = l.file.Close() // what it has of errors is found out now
+	if l.file != nil { // nil after an earlier attempt
+		_ = l.file.Close() // the recovery below detects any errors
 		l.file = nil
 	}
 	file, err := r.run()
@@ -99,9 +101,9 @@ func (l *Log) resume() error {
 	return nil
 }
 
-// known returns how many of the segments are durable for certain, and need not be read. The start of the last one may not be, if the log has
-// failed when that was begun.
-func (l *Log) known() int {
+// durableSegments returns how many leading segments are certainly durable and need not be read. The
+// last segment's start frame may not be durable if the log failed during a rotation.
+func (l *Log) durableSegments() int {
 	known := max(0, len(l.segments)-2)
 	for known > 0 && l.segments[known].before > l.durable {
 		known--

@@ -11,7 +11,7 @@ import (
 	"github.com/ember-cluster/ember/storage/disksim"
 )
 
-// openings counts how often files are opened.
+// openings counts how often each file is opened.
 type openings struct {
 	storage.Directory
 	of map[string]int
@@ -22,8 +22,8 @@ func (o openings) Open(name string) (storage.File, error) {
 	return o.Directory.Open(name)
 }
 
-// A log of many segments is open again without those being read that are durable.
-func TestReopenReadsOnlyWhatIsInDoubt(t *testing.T) {
+// Reopen does not read the segments that are known to be durable.
+func TestReopenSkipsDurableSegments(t *testing.T) {
 	disk := newDisk(1)
 	directory := openings{disk, map[string]int{}}
 	log, _ := mustOpen(t, directory, small())
@@ -35,10 +35,10 @@ func TestReopenReadsOnlyWhatIsInDoubt(t *testing.T) {
 	mustAppend(t, log, "in doubt")
 	disk.SetFaults(disksim.Faults{SyncErrors: random.Million})
 	if _, err := log.Sync(); err == nil {
-		t.Fatal("the sync does not fail")
+		t.Fatal("the sync did not fail")
 	}
 	if err := log.Reopen(0); err == nil {
-		t.Fatal("the log is open again on a disk that fails")
+		t.Fatal("the log was reopened on a failing disk")
 	}
 	disk.SetFaults(disksim.Faults{})
 	if err := log.Reopen(0); err != nil || log.Last() < 20 || log.Durable() != log.Last() {
@@ -60,32 +60,32 @@ func TestReopenReadsOnlyWhatIsInDoubt(t *testing.T) {
 	}
 }
 
-// meantimes does something while a file is synced, or created, once.
-type meantimes struct {
+// interleaving runs a callback once, during a file's sync or creation.
+type interleaving struct {
 	storage.Directory
 	synced, created func()
 }
 
-func (m *meantimes) Create(name string) (storage.File, error) {
+func (m *interleaving) Create(name string) (storage.File, error) {
 	if f := m.created; f != nil && strings.HasSuffix(name, ".wal.new") {
 		m.created = nil
 		f()
 	}
 	file, err := m.Directory.Create(name)
-	return meantimeFile{file, m}, err
+	return interleavingFile{file, m}, err
 }
 
-func (m *meantimes) Open(name string) (storage.File, error) {
+func (m *interleaving) Open(name string) (storage.File, error) {
 	file, err := m.Directory.Open(name)
-	return meantimeFile{file, m}, err
+	return interleavingFile{file, m}, err
 }
 
-type meantimeFile struct {
+type interleavingFile struct {
 	storage.File
-	of *meantimes
+	of *interleaving
 }
 
-func (f meantimeFile) Sync() error {
+func (f interleavingFile) Sync() error {
 	if during := f.of.synced; during != nil {
 		f.of.synced = nil
 		during()
@@ -93,13 +93,13 @@ func (f meantimeFile) Sync() error {
 	return f.File.Sync()
 }
 
-// An append that fails while a sync is under way may leave any part of its record. Nothing is written behind that, so the log is whole when it is
-// open again.
+// An append that fails during a sync may leave any part of its record. Nothing is written after it,
+// so the log is intact when it is reopened.
 func TestAnAppendFailsDuringASync(t *testing.T) {
 	for seed := range uint64(300) {
 		for _, segment := range []int64{1 << 20, 1} {
 			disk := newDisk(seed)
-			directory := &meantimes{Directory: disk}
+			directory := &interleaving{Directory: disk}
 			options := storage.LogOptions{Name: "test", SegmentSize: segment}
 			log, _ := mustOpen(t, directory, options)
 			mustAppend(t, log, "a")
@@ -108,16 +108,16 @@ func TestAnAppendFailsDuringASync(t *testing.T) {
 				failed = true
 				disk.SetFaults(disksim.Faults{WriteErrors: random.Million})
 				if _, err := log.Append([]byte("lost")); err == nil {
-					t.Fatal("the append does not fail")
+					t.Fatal("the append did not fail")
 				}
 				disk.SetFaults(disksim.Faults{})
 			}
 			if segment > 1 || seed%2 == 0 {
 				directory.synced = fail
 			} else {
-				directory.created = fail // while the next segment is made
+				directory.created = fail // while the next segment is created
 			}
-			_, _ = log.Sync() // which may know of it already
+			_, _ = log.Sync() // may already report the failure
 			if !failed {
 				t.Fatal("nothing was appended meanwhile")
 			}
@@ -138,7 +138,7 @@ func TestAnAppendFailsDuringASync(t *testing.T) {
 	}
 }
 
-// A log that has filled the disk needs no more room than it is asked for to go on.
+// On a full disk, Reopen needs no more free space than it is asked for.
 func TestReopenOnAFullDisk(t *testing.T) {
 	disk := newDisk(1)
 	options := storage.LogOptions{Name: "test", SegmentSize: 1 << 20}
@@ -181,6 +181,6 @@ func TestTornBytesAreCounted(t *testing.T) {
 		t.Fatal(err)
 	}
 	if log, _ = mustOpen(t, disk, storage.LogOptions{Name: "test"}); log.Torn() != 10 || log.Last() != 1 {
-		t.Errorf("%d bytes were torn behind record %d", log.Torn(), log.Last())
+		t.Errorf("%d bytes were torn after record %d", log.Torn(), log.Last())
 	}
 }

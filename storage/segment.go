@@ -8,10 +8,10 @@ import (
 	"io"
 )
 
-// segmentMagic begins every segment. Its last character is the version of what the segment holds.
+// segmentMagic starts every segment. Its last character is the version of the segment's contents.
 const segmentMagic = "EMBERLG1"
 
-// segmentHeaderSize is the size in bytes of what a segment has before its first frame.
+// segmentHeaderSize is the size of the header before a segment's first frame.
 const segmentHeaderSize = 32
 
 // A segment is one file of a log.
@@ -22,18 +22,18 @@ type segment struct {
 	seed uint32
 	// before is the position of the last record before this segment.
 	before uint64
-	// size is the size in bytes, where the next frame goes if this is the last segment.
+	// size is the size in bytes. In the last segment it is the offset of the next frame.
 	size int64
-	// settled is the size without what is at the end, holds no record and can be written again.
-	settled int64
-	// started is whether the segment has its start frame.
+	// essentialSize is size minus the trailing frames that hold no record and can be recreated.
+	essentialSize int64
+	// started is set if the segment has its start frame.
 	started bool
 }
 
 func newSegment(number, salt, before uint64) *segment {
 	return &segment{
 		number: number, salt: salt, seed: frameSeed(number, salt), before: before,
-		size: segmentHeaderSize, settled: segmentHeaderSize,
+		size: segmentHeaderSize, essentialSize: segmentHeaderSize,
 	}
 }
 
@@ -47,7 +47,8 @@ func appendSegmentHeader(dst []byte, number, salt uint64) []byte {
 	return binary.LittleEndian.AppendUint32(dst, crc32.Checksum(dst[at:], castagnoli))
 }
 
-// decodeSegmentHeader returns the salt of the segment that begins with data, or what is wrong with it.
+// decodeSegmentHeader returns the salt from a segment header, or the reason why the header is
+// invalid.
 func decodeSegmentHeader(data []byte, number uint64) (salt uint64, reason string) {
 	if len(data) < segmentHeaderSize {
 		return 0, "segment header cut short"
@@ -69,16 +70,16 @@ func decodeSegmentHeader(data []byte, number uint64) (salt uint64, reason string
 	return binary.LittleEndian.Uint64(data[16:]), ""
 }
 
-// A segmentReader reads a segment's file through a window, so that recovery takes little memory.
+// A segmentReader reads a segment through a sliding window, so that recovery needs little memory.
 type segmentReader struct {
 	file File
 	size int64
-	// window holds the bytes of the file from offset at.
+	// window holds the file's bytes starting at offset at.
 	window []byte
 	at     int64
 }
 
-// readAhead is the size in bytes of a reader's window, unless a record needs more.
+// readAhead is the size of a reader's window, unless a record needs more.
 const readAhead = 256 << 10
 
 func newSegmentReader(file File) (*segmentReader, error) {
@@ -89,7 +90,8 @@ func newSegmentReader(file File) (*segmentReader, error) {
 	return &segmentReader{file: file, size: size}, nil
 }
 
-// bytes returns n bytes at the offset, fewer where the file ends. They are valid until the next call.
+// bytes returns n bytes at an offset, or fewer at the end of the file. They are valid until the
+// next call.
 func (r *segmentReader) bytes(offset, n int64) ([]byte, error) {
 	n = min(n, r.size-offset)
 	if n <= 0 {
@@ -119,7 +121,7 @@ func (r *segmentReader) move(offset, n int64) error {
 	return nil
 }
 
-// zeroFrom reports whether the file has nothing but zero bytes from the offset on.
+// zeroFrom reports whether all bytes from offset to the end of the file are zero.
 func (r *segmentReader) zeroFrom(offset int64) (bool, error) {
 	for offset < r.size {
 		data, err := r.bytes(offset, readAhead)

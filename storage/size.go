@@ -1,7 +1,7 @@
 package storage
 
-// LogSize returns how many bytes the segments of a log have, beyond what they begin with: 0 if it holds nothing, or if there is none. It reads
-// no more than the sizes of files, so a torn tail counts as well.
+// LogSize returns the total size of a log's segments without their headers and start frames, or 0
+// if the log is empty or does not exist. It reads only the file sizes, so a torn tail is included.
 func LogSize(directory Directory, name string) (int64, error) {
 	names, err := directory.List()
 	if err != nil {
@@ -26,6 +26,6 @@ func fileSize(directory Directory, name string) (int64, error) {
 	if err != nil {
 		return 0, err
 	}
-	defer func() { _ = file.Close() }() // opened for its size only
+	defer func() { _ = file.Close() }() // opened only for its size
 	return file.Size()
 }

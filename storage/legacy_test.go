@@ -12,11 +12,13 @@ import (
 	"github.com/ember-cluster/ember/storage/disksim"
 )
 
-// toFormat1 gives a log the names that its files have in format 1. The bytes of its segments are the same.
+// toFormat1 renames a log's files to their format 1 names. The segments' contents are the same in
+// both formats.
 func toFormat1(t testing.TB, d storage.Directory) {
 	t.Helper()
 	for _, name := range segments(t, d) {
-		if err := d.Rename(name, strings.TrimSuffix(name, ".wal")+".log"); err != nil { // takes the guard's place
+		// replaces the guard
+		if err := d.Rename(name, strings.TrimSuffix(name, ".wal")+".log"); err != nil {
 			t.Fatal(err)
 		}
 	}
@@ -34,17 +36,18 @@ func toFormat1(t testing.TB, d storage.Directory) {
 	}
 }
 
-// A log in format 1, of one segment or of several, is opened by a process that dies after every operation in turn, and the power fails in
-// every way. At no time is anything lost, nor is there a moment in which a program that knows format 1 only would find a log.
+// A format 1 log of one or several segments is upgraded by a process that dies after each operation
+// in turn, followed by every possible crash. Nothing is ever lost, and a program that knows only
+// format 1 never sees a partial log.
 func TestEveryCrashPointOfAnUpgradeRecovers(t *testing.T) {
 	for _, releases := range []bool{false, true} {
 		d, left := newDisk(1), 60
 		if releases {
 			left = -1
 		}
-		var s story
-		if err := s.tell(dying{d, &left}); (err == nil) != releases {
-			t.Fatalf("the story ended with %v", err)
+		var s workload
+		if err := s.run(dying{d, &left}); (err == nil) != releases {
+			t.Fatalf("the workload ended with %v", err)
 		}
 		d.CrashAt(0)
 		toFormat1(t, d)
@@ -67,7 +70,8 @@ func TestEveryCrashPointOfAnUpgradeRecovers(t *testing.T) {
 	}
 }
 
-// checkHiddenFromFormat1 reads a directory as a program does that knows format 1 only: the whole log is there, or it is refused.
+// checkHiddenFromFormat1 verifies that a program that knows only format 1 would either see the
+// whole log or reject it.
 func checkHiddenFromFormat1(t *testing.T, d *disksim.Disk, steps int) {
 	t.Helper()
 	names, err := d.List()
@@ -82,7 +86,7 @@ func checkHiddenFromFormat1(t *testing.T, d *disksim.Disk, steps int) {
 		}
 	}
 	if renamed && readable {
-		t.Errorf("dead after %d operations, an earlier version would go on with a part of the log: %q", steps, names)
+		t.Errorf("dead after %d operations, an earlier version would continue with a partial log: %q", steps, names)
 	}
 }
 
@@ -101,12 +105,12 @@ func TestLogsOfFormat1AreContinued(t *testing.T) {
 	if want := []string{"test-000001.wal", "test-000002.wal", "test-000003.wal", "test-000004.log", "test.end"}; !slices.Equal(names, want) {
 		t.Errorf("files %q, want %q", names, want)
 	}
-	if err := goOn(d, log, records); err != nil {
+	if err := continueLog(d, log, records); err != nil {
 		t.Error(err)
 	}
 }
 
-// The guard is there again after whatever was done to it, and nothing that is done to it keeps the log from opening.
+// A modified or removed guard is restored and never keeps the log from opening.
 func TestTheGuardIsKept(t *testing.T) {
 	whole := string(fileBytes(t, writeLog(t, 0), "test-000001.log"))
 	if !strings.HasPrefix(whole, "EMBERLG2") || strings.Trim(whole[storage.SegmentHeaderSize:], "\x00") == "" {
@@ -137,7 +141,7 @@ func TestTheGuardIsKept(t *testing.T) {
 	}
 }
 
-// An earlier version was started where the guard had been taken away.
+// An earlier version ran in a directory whose guard had been removed.
 func TestASecondLogOfFormat1IsRefused(t *testing.T) {
 	d, other := writeLog(t, 0), newDisk(1)
 	mustOpen(t, other, small())
@@ -148,21 +152,21 @@ func TestASecondLogOfFormat1IsRefused(t *testing.T) {
 	}
 }
 
-// A log of which nothing is left is not taken for a new one, whatever is left of its files.
-func TestALogThatIsGoneIsNotBegunAnew(t *testing.T) {
-	write := func(former bool) *disksim.Disk {
+// A log whose segments are gone is not mistaken for a new one, whichever of its other files remain.
+func TestMissingLogIsNotRecreated(t *testing.T) {
+	write := func(legacy bool) *disksim.Disk {
 		d := newDisk(1)
 		log, _ := mustOpen(t, d, small())
 		mustAppend(t, log, "one")
 		mustSync(t, log)
-		if former {
+		if legacy {
 			toFormat1(t, d)
 		}
 		return d
 	}
 	for _, test := range []struct {
 		name   string
-		former bool
+		legacy bool
 		change func(d *disksim.Disk)
 		want   string
 	}{
@@ -176,7 +180,7 @@ func TestALogThatIsGoneIsNotBegunAnew(t *testing.T) {
 		{"cut to its header", false, func(d *disksim.Disk) { shorten(t, d, "test-000001.wal", 32) },
 			"test-000001.wal: offset 32: record 1 is missing, and the log was durable up to record 1"},
 	} {
-		d := write(test.former)
+		d := write(test.legacy)
 		test.change(d)
 		before, _ := d.List()
 		for _, cutDamage := range []bool{false, true} {
@@ -193,8 +197,9 @@ func TestALogThatIsGoneIsNotBegunAnew(t *testing.T) {
 	}
 }
 
-// What is left of a damaged log can be read without changing it, and be gone on with.
-func TestADamagedLogIsCutOnPurpose(t *testing.T) {
+// The intact part of a damaged log can be read without modifying it, and can be continued with
+// CutDamage.
+func TestCutDamage(t *testing.T) {
 	for _, damage := range []func(d *disksim.Disk){
 		func(d *disksim.Disk) { shorten(t, d, "test-000003.wal", 40) },
 		func(d *disksim.Disk) { d.Flip("test-000002.wal", 100, 1) },
@@ -227,14 +232,15 @@ func TestADamagedLogIsCutOnPurpose(t *testing.T) {
 		if !slices.Equal(records, left) {
 			t.Errorf("opened with %q, read were %q", records, left)
 		}
-		if err := goOn(d, log, records); err != nil {
+		if err := continueLog(d, log, records); err != nil {
 			t.Error(err)
 		}
 	}
 }
 
-// The process dies after every operation of that, and the power fails: what was left is left still.
-func TestEveryCrashPointOfACutOnPurposeRecovers(t *testing.T) {
+// The process dies after each operation of CutDamage, followed by a crash. The intact part always
+// survives.
+func TestEveryCrashPointOfCutDamageRecovers(t *testing.T) {
 	damaged := writeLog(t, 0)
 	damaged.Flip("test-000002.wal", 100, 1)
 	options := small()
@@ -249,7 +255,7 @@ func TestEveryCrashPointOfACutOnPurposeRecovers(t *testing.T) {
 				err = fmt.Errorf("recovered %q, want %q", records, left)
 			}
 			if err == nil {
-				err = goOn(d, log, records)
+				err = continueLog(d, log, records)
 			}
 			if err != nil {
 				t.Errorf("dead after %d operations, %s: %v", steps, crash, err)
@@ -261,7 +267,7 @@ func TestEveryCrashPointOfACutOnPurposeRecovers(t *testing.T) {
 	}
 }
 
-// The file that says how far the log was durable is begun anew before it grows large, and never says too much.
+// The end file is replaced before it grows large and never overstates the durable position.
 func TestTheEndIsKnownAfterManySyncs(t *testing.T) {
 	d := newDisk(1)
 	log, _ := mustOpen(t, d, storage.LogOptions{Name: "test"})

@@ -6,20 +6,21 @@ import (
 	"slices"
 )
 
-// cut removes all that is behind the end of the log, makes durable what is left, and returns its last file.
+// truncateTail removes everything after the end of the log, makes the rest durable, and returns the
+// last segment's file.
 //
-// What was read from a file need not be on the disk. To sync the file would do if its bytes were merely not synced
-// yet. But a sync of them may have failed, in this process or in one before: then the operating system shows them
-// still, does not mean to write them again, and its next sync succeeds. So whatever no later frame knows to be
-// durable is written anew: segments with such records as a whole, frames and segments without records by leaving
-// them out here.
-func (r *recovery) cut() (File, error) {
+// Bytes that can be read are not necessarily on disk, and syncing them may not help. If an earlier
+// sync failed, in this process or a previous one, the operating system still returns the bytes but
+// will not write them, and the next sync succeeds. So everything that no later frame proves durable
+// is written again: a segment with such records is rewritten whole, and trailing frames and
+// segments without records are dropped here and recreated later.
+func (r *recovery) truncateTail() (File, error) {
 	kept := len(r.segments)
-	for kept > 0 && r.segments[kept-1].settled == segmentHeaderSize {
+	for kept > 0 && r.segments[kept-1].essentialSize == segmentHeaderSize {
 		kept--
 	}
 	r.segments = r.segments[:kept]
-	// The last one first, and each for good before the next: at no time is there a gap.
+	// Remove from the end, syncing each removal, so that a crash never leaves a gap.
 	for _, number := range slices.Backward(r.numbers[kept:]) {
 		if err := r.directory.Remove(r.name(number)); err != nil {
 			return nil, err
@@ -42,14 +43,14 @@ func (r *recovery) cut() (File, error) {
 	return r.openLast(r.segments[kept-1])
 }
 
-// rewrite replaces a segment's file by a copy, cut to its valid frames, that is durable.
+// rewrite replaces a segment's file with a durable copy of its valid frames.
 func (r *recovery) rewrite(s *segment) error {
 	fresh := r.name(s.number) + unfinishedSuffix
 	file, err := r.directory.Create(fresh)
 	if err != nil {
 		return err
 	}
-	err = r.with(s.number, func(reader *segmentReader) error {
+	err = r.withSegment(s.number, func(reader *segmentReader) error {
 		for offset := int64(0); offset < s.size; {
 			data, err := reader.bytes(offset, min(readAhead, s.size-offset))
 			if err == nil && len(data) == 0 {
@@ -66,7 +67,7 @@ func (r *recovery) rewrite(s *segment) error {
 		return file.Sync()
 	})
 	if err = cmp.Or(err, file.Close()); err != nil {
-		_ = r.directory.Remove(fresh) // on a full disk it would hold the room that the next attempt needs
+		_ = r.directory.Remove(fresh) // on a full disk the next attempt needs the space
 		return err
 	}
 	if err := r.directory.Rename(fresh, r.name(s.number)); err != nil {
@@ -75,14 +76,14 @@ func (r *recovery) rewrite(s *segment) error {
 	return r.directory.Sync()
 }
 
-// openLast opens the last segment for appending, cut to its last record. A mark behind it that is not on the disk
-// would leave a hole before the records that will follow.
+// openLast opens the last segment for appending, truncated after its last record. A trailing mark
+// might not be on disk, and would then leave a hole before the next records.
 func (r *recovery) openLast(s *segment) (File, error) {
 	file, err := r.directory.Open(r.name(s.number))
 	if err != nil {
 		return nil, err
 	}
-	s.size = s.settled
+	s.size = s.essentialSize
 	if err := cmp.Or(file.Truncate(s.size), file.Sync()); err != nil {
 		_ = file.Close()
 		return nil, err
