@@ -21,7 +21,7 @@ func CopyLog(from, to Directory, options LogOptions, pause func()) (last uint64,
 		return 0, err
 	}
 	r := recovery{directory: from, options: options}
-	// read first, so that the segments contain everything it refers to
+	// Read the end file first, so that the segments contain everything it refers to.
 	if err := r.readEnd(); err != nil {
 		return 0, err
 	}

@@ -23,12 +23,6 @@ type legacyFiles struct {
 	guardWhole bool
 }
 
-// guardText explains the guard file to an operator.
-const guardText = `
-This file holds no data. Beside it lies a log whose files end in ".wal". Programs that look for ".log" only, as earlier
-versions did, would take the directory for an empty one and begin anew: this file makes them stop.
-`
-
 // guardContent is a segment header with version 2, followed by guardText. Programs that know only
 // format 1 reject it because of the version.
 var guardContent = func() []byte {

@@ -116,7 +116,7 @@ func (l *Log) rotate() (upTo syncPoint, err error) {
 	s := newSegment(number, l.options.Salt, 0)
 	file, err := l.createSegment(s)
 	if errors.Is(err, ErrFull) {
-		// the existing files are intact, and the new one will be recreated
+		// The existing files are intact, and the new one will be recreated.
 		return syncPoint{}, l.failSync(err)
 	}
 	if err != nil {
@@ -164,7 +164,7 @@ func (l *Log) switchTo(s *segment, file File) (older File, target syncPoint, err
 	l.mutex.Lock()
 	defer l.mutex.Unlock()
 	target = l.currentPoint()
-	// a concurrent append may have failed after writing a whole frame to the older segment
+	// A concurrent append may have failed after writing a whole frame to the older segment.
 	err = l.failure
 	if err == nil {
 		err = l.startSegment(file, s)

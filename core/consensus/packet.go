@@ -15,7 +15,7 @@ const (
 	packetRaft       packetKind = iota + 1 // a raft message
 	packetChunk                            // a chunk of a snapshot
 	packetChunkAck                         // requests the next chunk
-	packetLeaving                          // asks whether the receiver knows that the sender was removed
+	packetLeaving                          // asks for confirmation of the sender's removal
 	packetGone                             // the receiver's raft ID has been removed
 	packetPropose                          // forwards a proposal to the leader
 	packetResult                           // the result of a proposal

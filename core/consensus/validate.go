@@ -44,7 +44,7 @@ func (m *Machine) validateRaft(p *packet) (ErrorKind, bool) {
 	case message.GetTerm() == 0 || message.GetTerm() >= MaxIndex:
 		return BadTerm, false
 	}
-	// otherwise the node adopts a new raft ID with an empty log
+	// Unless own is set, the node will adopt a new raft ID with an empty log.
 	own := p.to == m.durable.id && m.raft != nil
 	switch message.GetType() {
 	case pb.MsgApp:
@@ -55,7 +55,7 @@ func (m *Machine) validateRaft(p *packet) (ErrorKind, bool) {
 			last = m.durable.log.last()
 		}
 		if message.GetCommit() > last && message.GetTerm() >= m.term {
-			// a leader sends no commit index beyond what this node has acknowledged
+			// A leader sends no commit index beyond what this node has acknowledged.
 			return BadIndex, false
 		}
 		return BadContext, len(message.GetContext()) == 0 || len(message.GetContext()) == readContextSize

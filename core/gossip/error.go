@@ -9,7 +9,8 @@ const (
 	NotMember   ErrorKind = iota // the sender is not a member of the group
 	FromSelf                     // the sender has this node's ID
 	UnknownKind                  // this version does not know the message kind
-	// a state exchange arrived in a datagram, where a forged sender could trigger a large reply
+	// NeedsStream: a state exchange arrived in a datagram, where a forged sender could trigger a
+	// large reply.
 	NeedsStream
 	BadHealth      // a claim has an invalid health value
 	BadIncarnation // an incarnation is above MaxIncarnation or too high to refute

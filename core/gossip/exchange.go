@@ -62,7 +62,7 @@ func (m *Machine) handleState(sender slot, msg *message) {
 		m.sendState(sender, stateReply)
 		return
 	}
-	// first reply: the join is complete
+	// The first reply completes the join.
 	if interval := m.exchangeInterval(); m.exchangeWait < interval {
 		m.exchangeWait = interval
 		m.exchangeAt = m.now + m.source.Duration(interval/2, interval)

@@ -46,7 +46,7 @@ type group struct {
 
 	latency time.Duration
 	loss    int                             // datagrams lost, in parts per million
-	double  int                             // datagrams duplicated and reordered, in parts per million
+	double  int                             // duplicated and reordered, parts per million
 	cut     func(from, to int) bool         // a cut link loses both datagrams and streams
 	drop    func(from, to int, s Send) bool // selects messages to drop
 

@@ -99,7 +99,7 @@ func (m *Machine) probeIndirectly() {
 	p.stage = indirect
 	m.marks.Hit(marks.IndirectProbe)
 	if m.config.ForgivePauses {
-		// give the helpers their full time even if this node was paused
+		// Give the helpers their full time even if this node was paused.
 		p.end = max(p.end, m.now+(p.end-p.timeout))
 	}
 	request := message{kind: pingReq, sequence: p.sequence, target: m.members.slots[p.target].id}

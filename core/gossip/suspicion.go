@@ -135,7 +135,7 @@ func (m *Machine) expireSuspicions(deadline time.Duration) {
 		if m.now < p.graceUntil {
 			return
 		}
-		// the machine's deadline may be far in the past
+		// The machine's deadline may be far in the past.
 		deadline, p.graceUntil = max(deadline, p.graceUntil), 0
 	}
 	switch late := m.config.ForgivePauses && m.now-deadline > m.config.ProbeTimeout; {

@@ -26,7 +26,7 @@ const (
 // InSyncReplica returns a member's entry in the in-sync set, or false if it has none. Boot is 0 in
 // a shard without a revision.
 func (shard *Shard) InSyncReplica(id NodeID) (InSyncReplica, bool) {
-	// the set is small, and this runs for every replication message
+	// Search linearly: the set is small, and this runs for every replication message.
 	i := slices.Index(shard.InSync, id)
 	switch {
 	case i < 0:

@@ -13,7 +13,7 @@ type Profile struct {
 	Jitter       time.Duration // mean of the exponentially distributed extra latency
 	Loss         int           // rate of lost packets
 	Duplicate    int           // rate of duplicated datagrams
-	Reorder      int           // rate of datagrams that later ones may overtake; the rest stay in order
+	Reorder      int           // rate of datagrams that may be overtaken; others stay in order
 	ReorderDelay time.Duration // maximum extra delay of a reordered or duplicate datagram
 	Corrupt      int           // rate of packets with flipped bits
 	Bandwidth    int64         // bytes per second; 0 means unlimited

@@ -118,8 +118,8 @@ func (n *Network) bytesArrive(d Delivery, o *event) bool {
 	case o.ticket != f.ticket:
 		n.Discard(d)
 		return false
-	// the reply to the SYN is late; established rearms the flow
 	case c.ends[side].state == endOpening:
+		// The reply to the SYN is late. established will rearm the flow.
 		f.armed = false
 		n.Discard(d)
 		return false
@@ -256,7 +256,7 @@ func (n *Network) resetArrives(d Delivery, o *event, lost bool) bool {
 func (n *Network) timeoutArrives(d Delivery, o *event) bool {
 	me := &n.connections[o.connection].ends[o.side]
 	if me.state == endClosing && !me.announced {
-		// closed during a handshake that then failed; the process still needs StreamClosed
+		// Closed during a handshake that then failed. The process still needs StreamClosed.
 		return true
 	}
 	if n.markBroken(o.connection, int(o.side)) {

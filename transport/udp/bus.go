@@ -212,7 +212,7 @@ func (b *Bus) Close() error {
 	b.mutex.Unlock()
 	var err error
 	if first {
-		// cannot fail while the socket is open
+		// This cannot fail while the socket is open.
 		_ = b.packets.SetWriteDeadline(time.Now().Add(flushTimeout))
 		<-b.written
 		err = cmp.Or(b.packets.Close(), b.listener.Close())
