@@ -37,10 +37,9 @@ type LogOptions struct {
 	// a full disk, set it to the amount about to be written, so that the log does not fail again
 	// immediately. The default is 0.
 	Room int64
-	// Recover is called for every record that the log holds, in order, while it is opened. The
-	// record's bytes are valid during the call only. An error stops OpenLog, which returns it. If
-	// OpenLog fails in another way, what was recovered so far must not be used. Default: nothing is
-	// called.
+	// Recover is called for every record that the log holds, in order, while it is opened. The record's bytes are
+	// valid during the call only. An error stops OpenLog, which returns it. If OpenLog fails in another way, what
+	// was recovered so far must not be used. Default: nothing is called.
 	Recover func(position uint64, record []byte) error
 	// CutDamage opens a damaged log by truncating it at the damage, which permanently discards
 	// everything after it. A log without any readable record is still rejected. Use ReadLog first
@@ -245,8 +244,8 @@ func (l *Log) Append(record []byte) (position uint64, err error) {
 // maxKeptBuffer is the size in bytes of the largest buffer that is kept for the next record.
 const maxKeptBuffer = 1 << 20
 
-// appendFrame writes a frame at the end of the last segment. Called with the mutex held, or before
-// anyone else knows the log. An error ends the log.
+// appendFrame writes a frame at the end of the last segment. Called with the mutex held, or before anyone
+// else knows the log. An error ends the log.
 func (l *Log) appendFrame(f frame, record []byte) error {
 	s := l.segments[len(l.segments)-1]
 	l.buffer = f.append(l.buffer[:0], s.seed, s.size)
