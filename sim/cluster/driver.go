@@ -40,7 +40,11 @@ const (
 	tokenDataBegin // the node is to have a log of its data again
 	tokenSeeds     // the names of the seed peers are looked up
 	tokenCalled    // servers outside of the cluster are not found
+	tokenDiscarded // the data that a full sync will erase are saved
 )
+
+// saveTime is how long a node takes to save the data that a full sync will erase. No file is written.
+const saveTime = 50 * time.Millisecond
 
 // driver is the simulator's host of one node: what embernode's loop is in production.
 type driver struct {
@@ -161,6 +165,7 @@ func (d *driver) open() error {
 	options.Random = random.New(d.host.Moments("node").At(d.cluster.World.Now()).Uint64())
 	options.News = true
 	options.Reconfigure = d.configureData
+	options.SaveDiscarded = func() { d.host.After(saveTime, tokenDiscarded) }
 	options.MaxDatagram = min(options.MaxDatagram, d.bus.MaxDatagram())
 	if !d.cluster.Config.Unchecked {
 		options.Observer = d
@@ -236,6 +241,8 @@ func (d *driver) timer(token uint64) {
 		d.reopenLog()
 	case tokenSeeds:
 		d.lookUpSeeds()
+	case tokenDiscarded:
+		d.step(&core.DiscardedSaved{Failed: d.data.failure != nil})
 	case tokenRepeated:
 		d.repeat()
 	case tokenCalled:
