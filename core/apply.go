@@ -20,7 +20,11 @@ func (n *Node) Apply(effect *keyspace.Effect) {
 	if n.observed {
 		n.observe(effect)
 	}
-	n.space.ApplyLent(effect)
+	if len(effect.Value) >= largeArgument && n.mayKeepValue(effect) {
+		n.space.ApplyOwned(effect)
+	} else {
+		n.space.ApplyLent(effect)
+	}
 	n.counters.Changes++
 	if n.blocked > 0 || n.sessions.Followed() {
 		n.noticeChange(effect)

@@ -73,6 +73,8 @@ func (h clusterHost) Receive(message *wire.Envelope, reliable bool) (known bool,
 		return true, nil
 	case message.Kind == wire.KindReplication && reliable:
 		return true, h.node.receiveFromMember(message)
+	case message.Kind == wire.KindReplication:
+		return true, h.node.receiveBusy(message)
 	}
 	return false, nil
 }

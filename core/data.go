@@ -100,8 +100,12 @@ func (n *Node) loadData(e *DataRecords) {
 	if n.replay == nil {
 		panic("core: records of the data come when they are all there")
 	}
+	read := n.replay.Read
+	if e.Kept {
+		read = n.replay.ReadOwned
+	}
 	for i, record := range e.Records {
-		if err := n.replay.Read(e.First+uint64(i), record); err != nil {
+		if err := read(e.First+uint64(i), record); err != nil {
 			n.at.Emit(Effect{Kind: Stop, Err: err})
 			return
 		}

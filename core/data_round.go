@@ -32,6 +32,10 @@ func (n *Node) beginRound(gap bool) {
 	n.writePlace()
 }
 
+// maxRewrittenTail is how many bytes of unapplied entries postpone a rewrite on a replica, because
+// the rewrite begins with another copy of them. They are applied within a round trip.
+const maxRewrittenTail = 16 << 20
+
 // stepRound goes on with the round, behind the record of the Step, or begins one if the log has grown too long.
 func (n *Node) stepRound() {
 	if n.copies != nil && n.copies.Void() {
@@ -39,6 +43,9 @@ func (n *Node) stepRound() {
 	}
 	if n.copies == nil && n.past.Place.Epoch > 0 && !n.cluster.Recalled() {
 		return // the beginning of the log says what this node has of its shard's history, and nobody has taken that over yet
+	}
+	if n.copies != nil && !n.round.Running() && n.copies.Unapplied() > maxRewrittenTail {
+		return
 	}
 	if n.roundAsked || n.round.Due(n.settings.RewritePercentage, n.settings.RewriteMinSize) || n.options.Points.Take(points.EarlyRewrite) && n.round.Due(1, 0) {
 		n.beginRound(false)

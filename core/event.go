@@ -101,6 +101,9 @@ type DataRecords struct {
 	// Records are lent for the Step, and First is the position of the first one.
 	Records [][]byte
 	First   uint64
+	// Kept says that the driver does not reuse the records' memory, so that the node may keep large
+	// records instead of copying them.
+	Kept bool
 	// Read is how many bytes of the log have been read with these, Size how many there are: for INFO.
 	Read, Size int64
 	// End says that the log holds no more. It is open and goes on behind Last, which is 0 if it has never held a record.

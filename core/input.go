@@ -1,6 +1,9 @@
 package core
 
-import "github.com/ember-cluster/ember/core/marks"
+import (
+	"github.com/ember-cluster/ember/core/internal/preempt"
+	"github.com/ember-cluster/ember/core/marks"
+)
 
 // keep stores input that cannot be executed yet, unless that passes a bound: then the client is closed without a word, as
 // Redis does it. It reports whether the client is still there.
@@ -33,13 +36,12 @@ func (n *Node) overrun(c *client) {
 func (n *Node) reserve(c *client, more int) {
 	needs := c.parser.Needs()
 	if needs >= largeArgument && more > cap(c.pending)-len(c.pending) {
-		room := max(more, needs)
+		// The spare room is for pipelined commands that arrive with the end of the argument.
+		room, spare := max(more, needs), min(needs/16, 1<<20)
 		if n.unexecuted+n.promised+room > n.options.Limits.QueryBuffers {
-			room = max(more, min(needs, len(c.pending)+more))
+			room, spare = max(more, min(needs, len(c.pending)+more)), 0
 		}
-		grown := make([]byte, len(c.pending), len(c.pending)+room)
-		copy(grown, c.pending)
-		c.pending = grown
+		c.pending = preempt.Append(make([]byte, 0, len(c.pending)+room+spare), c.pending)
 		n.promise(c, room)
 	}
 	n.promise(c, max(0, c.promised-more))
@@ -65,11 +67,17 @@ func (n *Node) setPending(c *client, rest []byte) {
 		// Nothing of it was executed: a value of 512 MiB that comes in pieces must not be moved at each of them.
 		c.pending = rest
 		return
+	case cap(c.pending) >= largeInput:
+		c.pending = preempt.Append(nil, rest)
 	default:
 		c.pending = append(c.pending[:0], rest...)
 	}
 	n.promise(c, 0)
 }
+
+// largeInput is the size from which an input buffer is not reused, so that the keyspace may keep a
+// value that lies in it.
+const largeInput = 4 << 20
 
 // maxKeptPending bounds the input buffer that an idle client keeps.
 const maxKeptPending = 16 << 10

@@ -58,13 +58,7 @@ type replicating struct {
 	wallAhead time.Duration
 	// restless says that there is something to do that has come up at the end of a Step.
 	restless bool
-	// partial are the beginnings of long messages of other members.
-	partial []partialMessage
-	// dialed are the members that were heard, or sent anything.
-	dialed []dialed
-	// parted counts the messages that went in parts, and letter is memory for one that goes in a frame.
-	parted uint64
-	letter []byte
+	memberLinks
 	// pageEffects is memory for those of a page of a copy, entryWindow for those of an entry.
 	pageEffects []keyspace.Effect
 	entryWindow shard.Window
@@ -191,6 +185,7 @@ func (n *Node) beginCopies() {
 	if err != nil {
 		panic("core: options that were found to be usable are not: " + err.Error())
 	}
+	copies.Points = n.options.Points
 	n.copies, n.copiesOf = copies, n.ID()
 }
 
@@ -242,8 +237,11 @@ func (n *Node) share() {
 	if !n.journal.Shares() || n.standsStill() {
 		return
 	}
-	if effects, count := n.journal.Shared(); count > 0 {
-		n.journal.Gave(n.copies.Append(n.at.Now, effects, count).Number)
+	switch pieces, count, owned := n.journal.SharedPieces(); {
+	case owned:
+		n.journal.Gave(n.copies.AppendOwned(n.at.Now, pieces, count).Number)
+	case count > 0:
+		n.journal.Gave(n.copies.Append(n.at.Now, pieces[0], count).Number)
 	}
 }
 
@@ -294,6 +292,7 @@ func (n *Node) lacksKeys() bool { return n.Loading() || n.recovering }
 // lookAtCopies begins a Step of a node whose shard has several members: it may have become another one's by time alone, or by what the last Step has found out.
 func (n *Node) lookAtCopies() {
 	n.watchClock()
+	n.dropStalledMessage()
 	n.noteWritten()
 	n.followCount()
 	n.followCommit()

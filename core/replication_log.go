@@ -38,11 +38,8 @@ func (h copiesHost) Keep(after replication.Position, e replication.Entry) {
 
 func (n *Node) writeEntry(after replication.Position, e replication.Entry) {
 	entry := shard.Entry{Epoch: e.Epoch, Number: e.Number, After: after.Number, Data: e.Data}
-	n.journal.Add(shard.KindEntry, len(e.Data)+maxEntryHeader, entry.Append)
+	n.journal.AddEntry(&entry, n.joined)
 }
-
-// maxEntryHeader is the most that an entry takes beside its data.
-const maxEntryHeader = 3 * 10
 
 // Apply implements replication.Node.
 func (h copiesHost) Apply(e replication.Entry) {
@@ -105,6 +102,7 @@ func (n *Node) applyPage(page []byte) {
 		n.follow(&n.pageEffects[i])
 	}
 	clear(n.pageEffects)
+	n.pageEffects = n.pageEffects[:0]
 }
 
 func (n *Node) applyEntry(effects []byte) {

@@ -1,85 +1,129 @@
 package core
 
 import (
+	"math"
 	"slices"
 	"time"
 
+	"github.com/ember-cluster/ember/core/shard"
 	"github.com/ember-cluster/ember/core/wire"
 )
 
-// A message of package replication can be longer than a frame of the bus, for an entry has all that a Step has done. Then it goes in parts, one behind the
-// other. If one of them is lost, so is the message, which its sender repeats.
+// The members of a shard exchange the messages of package replication. A message that is longer
+// than a frame of the bus goes in parts. If a part is lost, so is the message, and its sender
+// repeats it.
 //
 //	whole   0 (1), message
+//	size    1 (1), 3 (1), number of the message, its size in bytes
+//	part    1 (1), 2 (1) if it is the last one, else 1, number of the message, index from 0, bytes
 //	wish    2 (1): the sender wants to take the primary's place
-//	part    1 (1), 2 (1) if it is the last one, else 1, number of the message, number of the part from 0, bytes
+//	busy    3 (1), in a datagram: see BusySignal
 //
-// Numbers are uvarints unless a width is given.
+// Numbers are uvarints unless a width is given. The size precedes the parts, so that the receiver
+// allocates once. Earlier releases send no size, and ignore it as a part that is out of sequence.
 const (
 	wholeMessage byte = iota
 	messagePart
 	successionWish
+	memberBusy
 )
 
 const (
 	partFollows byte = iota + 1
 	lastPart
+	messageSize
 )
 
-// memberRoom is how many bytes of a message fit into a frame.
-const memberRoom = wire.MaxFrame - wire.Overhead - 2 - 2*10
+// memberLinks is the state of the node's exchange with the other members of its shard.
+type memberLinks struct {
+	links []memberLink
+	// parted counts the messages that the node has sent in parts.
+	parted uint64
+	// frame is reused for the payload of each frame.
+	frame []byte
+	// partial is the message that the primary is sending in parts.
+	partial partialMessage
+	// joined is the buffer of such a message while the replication machine handles it.
+	joined []byte
+	busy   busyCache
+}
 
-// partialMessage is the beginning of a message of a member.
+// memberLink is the state of the exchange with one member.
+type memberLink struct {
+	member wire.NodeID
+	// heardAt is when the member was last heard or dialed again.
+	heardAt time.Duration
+	// number is that of the message being sent in parts, and next the index of its next part.
+	number, next uint64
+	// stream carries the parts.
+	stream StreamID
+}
+
+// partialMessage is the beginning of a message that arrives in parts.
 type partialMessage struct {
 	from         wire.NodeID
 	boot         uint64
 	number, next uint64
-	bytes        []byte
+	// buffer holds shard.EntryRoom spare bytes and then the parts. It is nil between messages.
+	buffer []byte
+	// heardAt is when the last part arrived.
+	heardAt time.Duration
 }
 
-// dialed is when a member was heard last, or a stream to it was opened anew since.
-type dialed struct {
-	member wire.NodeID
-	at     time.Duration
-}
-
-// dialedAt returns when that was, to be changed.
-func (n *Node) dialedAt(member wire.NodeID) *time.Duration {
-	for i := range n.dialed {
-		if n.dialed[i].member == member {
-			return &n.dialed[i].at
+// linkTo returns the link to a member, valid until the next call.
+func (n *Node) linkTo(member wire.NodeID) *memberLink {
+	for i := range n.links {
+		if n.links[i].member == member {
+			return &n.links[i]
 		}
 	}
-	n.dialed = append(n.dialed, dialed{member, n.at.Now})
-	return &n.dialed[len(n.dialed)-1].at
+	n.links = append(n.links, memberLink{member: member, heardAt: n.at.Now})
+	return &n.links[len(n.links)-1]
 }
 
-// sendToMember sends a message to another member of the shard. A stream that the network has cut takes long to find its way again, so a primary that is not
-// answered opens another one.
+// sendToMember sends a message to another member of the shard. A primary that gets no answer opens
+// another stream, because one that the network has cut takes long to recover.
 func (n *Node) sendToMember(to wire.NodeID, message []byte) {
+	n.frame = append(append(n.frame[:0], wholeMessage), message...)
 	if !n.office {
-		n.cluster.SendBack(to, wire.KindReplication, append([]byte{wholeMessage}, message...))
+		n.cluster.SendBack(to, wire.KindReplication, n.frame)
 		return
 	}
-	if at := n.dialedAt(to); n.at.Now >= *at+n.options.Replication.Lease {
-		*at = n.at.Now
+	if link := n.linkTo(to); n.at.Now >= link.heardAt+n.options.Replication.Lease {
+		link.heardAt = n.at.Now
 		n.cluster.Redial(to)
 	}
-	if len(message) <= memberRoom {
-		n.letter = append(append(n.letter[:0], wholeMessage), message...)
-		n.cluster.Send(to, wire.KindReplication, n.letter)
-		return
-	}
+	n.cluster.Send(to, wire.KindReplication, n.frame)
+}
+
+// BeginParts implements replication.PartSender.
+func (h copiesHost) BeginParts(to wire.NodeID, size int) {
+	n := h.node
 	n.parted++
-	for part := uint64(0); len(message) > 0; part++ {
-		size, kind := min(len(message), memberRoom), partFollows
-		if size == len(message) {
-			kind = lastPart
-		}
-		frame := wire.AppendUvarint(wire.AppendUvarint([]byte{messagePart, kind}, n.parted), part)
-		n.cluster.Send(to, wire.KindReplication, append(frame, message[:size]...))
-		message = message[size:]
+	n.sendPart(to, messageSize, n.parted, uint64(size), nil)
+	link := n.linkTo(to)
+	link.number, link.next, link.stream = n.parted, 0, n.cluster.StreamTo(to)
+}
+
+// SendPart implements replication.PartSender. Parts keep their order only within one stream.
+func (h copiesHost) SendPart(to wire.NodeID, part []byte, last bool) bool {
+	n, kind := h.node, partFollows
+	link := n.linkTo(to)
+	if link.stream != n.cluster.StreamTo(to) {
+		return false
 	}
+	if last {
+		kind = lastPart
+	}
+	n.sendPart(to, kind, link.number, link.next, part)
+	link.next++
+	return true
+}
+
+func (n *Node) sendPart(to wire.NodeID, kind byte, number, index uint64, part []byte) {
+	n.frame = wire.AppendUvarint(wire.AppendUvarint(append(n.frame[:0], messagePart, kind), number), index)
+	n.frame = append(n.frame, part...)
+	n.cluster.Send(to, wire.KindReplication, n.frame)
 }
 
 // receiveFromMember handles a message of another member of the shard. The error is a *wire.Error.
@@ -89,18 +133,25 @@ func (n *Node) receiveFromMember(envelope *wire.Envelope) error {
 		return nil // it knows of another configuration
 	}
 	if len(envelope.Payload) == 1 && envelope.Payload[0] == successionWish {
-		_ = n.copies.HandOver(envelope.Sender) // whoever has asked for it sees whether it comes about
+		// whoever has asked for it sees whether it comes about
+		_ = n.copies.HandOver(envelope.Sender)
 		return nil
 	}
-	if at := n.dialedAt(envelope.Sender); n.at.Now >= *at+n.options.Replication.Lease {
+	link := n.linkTo(envelope.Sender)
+	if n.at.Now >= link.heardAt+n.options.Replication.Lease {
 		n.cluster.KeepHeard(envelope.Sender)
 	}
-	*n.dialedAt(envelope.Sender) = n.at.Now
-	message, err := n.takePart(envelope)
-	if err != nil || message == nil {
-		return err
+	link.heardAt = n.at.Now
+	var err error
+	if payload := envelope.Payload; len(payload) > 0 && payload[0] == wholeMessage {
+		err = n.copies.Receive(n.at.Now, envelope.Sender, envelope.Boot, payload[1:])
+	} else {
+		if n.joined, err = n.partial.add(n.at.Now, envelope, own.Primary); n.joined == nil {
+			return err
+		}
+		err = n.copies.ReceiveOwned(n.at.Now, envelope.Sender, envelope.Boot, n.joined[shard.EntryRoom:])
+		n.joined = nil
 	}
-	err = n.copies.Receive(n.at.Now, envelope.Sender, envelope.Boot, message)
 	if envelope.Sender == own.Primary {
 		n.replicaReads.onPrimaryMessage(envelope.Stamp, n.copies)
 	}
@@ -112,35 +163,42 @@ func (n *Node) receiveFromMember(envelope *wire.Envelope) error {
 	return err
 }
 
-// takePart returns the message that an envelope ends, nil if more is to come or something was lost.
-func (n *Node) takePart(envelope *wire.Envelope) ([]byte, error) {
+// add takes a part or a size, and returns the buffer if that completes a message. It ignores
+// senders other than the primary. The error is a *wire.Error.
+func (p *partialMessage) add(now time.Duration, envelope *wire.Envelope, primary wire.NodeID) ([]byte, error) {
 	reader := wire.NewReader(envelope.Payload)
-	if reader.Uint8() == wholeMessage {
-		return reader.Bytes(reader.Len()), reader.Err()
-	}
-	kind, number, part := reader.Uint8(), reader.Uvarint(), reader.Uvarint()
-	bytes := reader.Bytes(reader.Len())
-	if err := reader.Err(); err != nil {
+	reader.Uint8()
+	kind, number, index := reader.Uint8(), reader.Uvarint(), reader.Uvarint()
+	part := reader.Bytes(reader.Len())
+	if err := reader.Err(); err != nil || envelope.Sender != primary {
 		return nil, err
 	}
-	i := slices.IndexFunc(n.partial, func(p partialMessage) bool { return p.from == envelope.Sender })
-	if i < 0 {
-		i = len(n.partial)
-		n.partial = append(n.partial, partialMessage{from: envelope.Sender})
-	}
-	p := &n.partial[i]
-	if part == 0 {
-		p.boot, p.number, p.next, p.bytes = envelope.Boot, number, 0, nil
-	}
-	if p.boot != envelope.Boot || p.number != number || p.next != part {
+	newer := p.buffer == nil || p.from != primary || p.boot != envelope.Boot || p.number < number
+	if newer && (kind == messageSize || index == 0) {
+		*p = partialMessage{from: primary, boot: envelope.Boot, number: number, buffer: p.buffer, heardAt: now}
+		// A message that starts again reuses its buffer. Beyond 2 GiB the buffer grows as needed.
+		if size := int(min(index, math.MaxInt32-shard.EntryRoom)) + shard.EntryRoom; cap(p.buffer) != size {
+			p.buffer = make([]byte, 0, size)
+		}
+		p.buffer = p.buffer[:shard.EntryRoom]
+	} else if newer {
 		return nil, nil
 	}
-	p.next++
-	p.bytes = append(p.bytes, bytes...)
+	if kind == messageSize || p.number != number || p.next != index {
+		return nil, nil
+	}
+	p.next, p.buffer, p.heardAt = index+1, append(p.buffer, part...), now
 	if kind != lastPart {
 		return nil, nil
 	}
-	whole := p.bytes
-	n.partial = slices.Delete(n.partial, i, i+1)
+	whole := p.buffer
+	p.buffer = nil
 	return whole, nil
+}
+
+// dropStalledMessage frees a partial message whose sender has died or given up.
+func (n *Node) dropStalledMessage() {
+	if n.partial.buffer != nil && n.at.Now-n.partial.heardAt > 2*n.patience() {
+		n.partial.buffer = nil
+	}
 }

@@ -4,6 +4,7 @@ import (
 	"slices"
 
 	"github.com/ember-cluster/ember/core/command"
+	"github.com/ember-cluster/ember/core/internal/preempt"
 	"github.com/ember-cluster/ember/core/marks"
 	"github.com/ember-cluster/ember/core/redirect"
 	"github.com/ember-cluster/ember/core/slots"
@@ -53,7 +54,7 @@ func (n *Node) enqueue(c *client, p *parsed) {
 	bytes, args := make([]byte, 0, size), make([][]byte, len(p.args))
 	for i, arg := range p.args {
 		start := len(bytes)
-		bytes = append(bytes, arg...)
+		bytes = preempt.Append(bytes, arg)
 		args[i] = bytes[start:len(bytes):len(bytes)]
 	}
 	c.queue = append(c.queue, queuedCommand{row: p.row, args: args, slot: p.slot})

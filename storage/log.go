@@ -38,8 +38,8 @@ type LogOptions struct {
 	// immediately. The default is 0.
 	Room int64
 	// Recover is called for every record that the log holds, in order, while it is opened. The record's bytes are
-	// valid during the call only. An error stops OpenLog, which returns it. If OpenLog fails in another way, what
-	// was recovered so far must not be used. Default: nothing is called.
+	// valid during the call only, unless they are more than LargeRecord. An error stops OpenLog, which returns it.
+	// If OpenLog fails in another way, what was recovered so far must not be used. Default: nothing is called.
 	Recover func(position uint64, record []byte) error
 	// CutDamage opens a damaged log by truncating it at the damage, which permanently discards
 	// everything after it. A log without any readable record is still rejected. Use ReadLog first
@@ -241,22 +241,26 @@ func (l *Log) Append(record []byte) (position uint64, err error) {
 	return l.last, nil
 }
 
-// maxKeptBuffer is the size in bytes of the largest buffer that is kept for the next record.
-const maxKeptBuffer = 1 << 20
+// LargeRecord is the size in bytes above which the log does not copy a record: Append writes it from
+// the caller's memory, and LogOptions.Recover gets it in memory that the log does not use again.
+const LargeRecord = 1 << 20
 
 // appendFrame writes a frame at the end of the last segment. Called with the mutex held, or before anyone
 // else knows the log. An error ends the log.
 func (l *Log) appendFrame(f frame, record []byte) error {
 	s := l.segments[len(l.segments)-1]
 	l.buffer = f.append(l.buffer[:0], s.seed, s.size)
-	l.buffer = append(l.buffer, record...)
-	if err := l.file.Append(l.buffer); err != nil {
+	if len(record) <= LargeRecord {
+		l.buffer, record = append(l.buffer, record...), nil
+	}
+	err := l.file.Append(l.buffer)
+	if err == nil && len(record) > 0 {
+		err = l.file.Append(record)
+	}
+	if err != nil {
 		return l.fail(err)
 	}
-	s.size += int64(len(l.buffer))
-	if cap(l.buffer) > maxKeptBuffer {
-		l.buffer = nil
-	}
+	s.size += int64(len(l.buffer) + len(record))
 	return nil
 }
 

@@ -108,7 +108,7 @@ func (r *segmentReader) bytes(offset, n int64) ([]byte, error) {
 
 // move reads n bytes at the offset into the window.
 func (r *segmentReader) move(offset, n int64) error {
-	if int64(cap(r.window)) < n {
+	if int64(cap(r.window)) < n || cap(r.window) > LargeRecord { // Recover may have kept a large record
 		r.window = make([]byte, n)
 	}
 	r.window, r.at = r.window[:n], offset

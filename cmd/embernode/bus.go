@@ -76,6 +76,7 @@ func (b *bus) maxDatagram() int {
 	return most
 }
 
+// sendDatagram may be called from any goroutine, because the ports do not change once they are open.
 func (b *bus) sendDatagram(to netip.AddrPort, data []byte) {
 	b.ports[b.portTo(to.Addr())].SendDatagram(to, data)
 }

@@ -126,7 +126,7 @@ func (g *loading) end() {
 // readLog opens the log and has the loop told of all that it holds.
 func (g *loading) readLog() {
 	journal := g.loop.logs[core.DataLog].journal
-	err := journal.open(g.take)
+	err := journal.open(g.takeFromLog)
 	if err != nil {
 		if err != errStopped {
 			g.loop.mail.post(func() { g.fail(err) })
@@ -153,6 +153,26 @@ func (g *loading) take(position uint64, record []byte) error {
 	if len(b.bytes) < batchSize {
 		return nil
 	}
+	return g.nextBatch()
+}
+
+// takeFromLog is take for a record of the data log. A large one is not copied: it goes to the node
+// as a batch of its own.
+func (g *loading) takeFromLog(position uint64, record []byte) error {
+	if len(record) <= storage.LargeRecord {
+		return g.take(position, record)
+	}
+	if err := g.nextBatch(); err != nil {
+		return err
+	}
+	b := g.filling
+	b.event.First, b.event.Kept, b.bytes, b.ends = position, true, record, append(b.ends, len(record))
+	g.read += int64(len(record)) + recordOverhead
+	return g.nextBatch()
+}
+
+// nextBatch gives the loop the batch that is being read, and waits for a free one.
+func (g *loading) nextBatch() error {
 	g.handOver()
 	select {
 	case g.filling = <-g.free:
@@ -192,11 +212,8 @@ func (g *loading) handOver() {
 
 // keysSoFar returns how many keys the node has when it has been given all that was read.
 func (g *loading) keysSoFar() (keys int, err error) {
-	g.handOver()
-	select {
-	case g.filling = <-g.free:
-	case <-g.stop:
-		return 0, errStopped
+	if err := g.nextBatch(); err != nil {
+		return 0, err
 	}
 	answer := make(chan int, 1)
 	g.loop.mail.post(func() { answer <- g.loop.node.Space().Len() })
@@ -221,6 +238,9 @@ func (g *loading) apply(b *recordBatch) {
 	if b.event.End && !g.loop.stopping {
 		g.log.Info("keys loaded", "keys", g.loop.node.Space().Len(), "bytes", g.size, "seconds", roundSeconds(time.Since(g.began)))
 		return
+	}
+	if b.event.Kept {
+		*b = recordBatch{}
 	}
 	b.bytes, b.ends = b.bytes[:0], b.ends[:0]
 	g.free <- b

@@ -22,6 +22,8 @@ type loop struct {
 	logs [2]nodeLog
 	// loading brings back the keys.
 	loading *loading
+	// busy tells the other members of the shard that the node is alive during a long step.
+	busy busySender
 	// clock is the node's monotonic one.
 	clock nodeClock
 	// stopping is set when the loop has to end, asked when it has been asked to, as soon as it may.
@@ -101,6 +103,7 @@ func (l *loop) end() error {
 		l.mail.openAll() // the one log notes how far the other has come
 	}
 	l.mail.close()
+	l.busy.stop()
 	if l.gate != nil {
 		l.gate.closeListeners()
 	}
@@ -133,11 +136,13 @@ func (l *loop) take(r *round) {
 // step gives the node one event and carries out what it wants done. The clock is read now, after the event's input was taken.
 func (l *loop) step(event core.Event) {
 	now := time.Now()
+	l.busy.beginStep(now)
 	effects := l.node.Step(core.Clock{Now: l.clock.at(now), Wall: now.UnixMilli()}, event)
 	for i := range effects {
 		l.carryOut(&effects[i])
 	}
 	l.clients.flush()
+	l.busy.endStep(l.node.BusySignal(), l.bus)
 	for id := range l.logs {
 		if err := l.logs[id].refused; err != nil { // the node must not take the record for written in its next step
 			l.endLog(core.LogID(id), err)

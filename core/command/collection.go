@@ -134,11 +134,18 @@ func (c *Context) insertElements(key []byte, number int, elements [][]byte) {
 func (c *Context) applyElements(kind keyspace.EffectKind, key, value []byte, number int) {
 	if cap(value) <= 2*maxEffectBytes {
 		c.elements = value[:0]
+	} else {
+		c.dropsValue = true
 	}
 	c.effect = keyspace.Effect{}
 	c.effect.Kind, c.effect.Slot, c.effect.Key, c.effect.Value, c.effect.Offset = kind, c.Slot, key, value, uint32(number)
 	c.applyEffect()
+	c.dropsValue = false
 }
+
+// DropsValue reports whether the mutation being applied has a Value that the command built for it
+// and will not use again, so that the keyspace may keep it.
+func (c *Context) DropsValue(m *keyspace.Mutation) bool { return c.dropsValue && m == &c.effect }
 
 // removeAll removes elements from a hash, set or sorted set.
 func (c *Context) removeAll(key []byte, elements [][]byte) {

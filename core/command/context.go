@@ -64,6 +64,8 @@ type Context struct {
 	event Event
 	// scratch holds the digits of integers, so that replies do not allocate.
 	scratch [keyspace.MaxIntegerLength]byte
+	// dropsValue is described at DropsValue.
+	dropsValue bool
 	// request is reused for ACL checks.
 	request acl.Request
 	// keys collects the keys that SCAN and CLUSTER GETKEYSINSLOT find. It is empty between

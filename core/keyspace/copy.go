@@ -57,6 +57,10 @@ type CopyCursor struct {
 	// value is the Value of the mutation being built, and kind the type of its rows.
 	value []byte
 	kind  Type
+	// tail is a long element that follows value. It goes straight into the page, to save a copy.
+	tail []byte
+	// scratch holds the digits of an integer element.
+	scratch [MaxIntegerLength]byte
 	// times collects the expiry times of the fields in value.
 	times Mutation
 }

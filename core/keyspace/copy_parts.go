@@ -5,6 +5,9 @@ import (
 	"cmp"
 	"iter"
 	"slices"
+
+	"github.com/ember-cluster/ember/core/internal/preempt"
+	"github.com/ember-cluster/ember/core/wire"
 )
 
 // partialKey is a key that a CopyCursor copies in parts because its value is too large for one
@@ -94,7 +97,7 @@ func (c *CopyCursor) nextRows(p *page, value Value) (finished bool) {
 	var hash uint64
 	var last Row
 	for h, row := range q.rest(value) {
-		if copied > 0 && p.left <= len(c.value) {
+		if copied > 0 && p.left <= len(c.value) || c.tail != nil {
 			break
 		}
 		c.addRow(p, value, row)
@@ -103,7 +106,9 @@ func (c *CopyCursor) nextRows(p *page, value Value) (finished bool) {
 	}
 	if copied > 0 {
 		q.count += copied
-		q.begun, q.hash, q.element = true, hash, last.Element().Append(q.element[:0])
+		if q.begun, q.hash = true, hash; q.kind != List {
+			q.element = last.Element().Append(q.element[:0])
+		}
 		if q.kind == SortedSet {
 			q.score = last.Score()
 		}
@@ -228,9 +233,10 @@ func (c *CopyCursor) addRow(p *page, value Value, row Row) {
 	if c.kind == SortedSet {
 		c.value = AppendScore(c.value, row.Score())
 	}
-	c.value = AppendElement(c.value, row.Text(&scratch))
+	last := row.Text(&c.scratch)
 	if c.kind == Hash {
-		c.value = AppendElement(c.value, row.ValueText(&scratch))
+		c.value = AppendElement(c.value, last)
+		last = row.ValueText(&c.scratch)
 		if value.HasFieldTimes() {
 			field := row.Element()
 			if at := value.timeOf(&field.cell); at != 0 {
@@ -239,6 +245,21 @@ func (c *CopyCursor) addRow(p *page, value Value, row Row) {
 			}
 		}
 	}
+	if len(last) > preempt.Piece { // only in a value that is copied in parts
+		c.value, c.tail = wire.AppendUvarint(c.value, uint64(len(last))), last
+	} else {
+		c.value = AppendElement(c.value, last)
+	}
+}
+
+// addWithTail is add for a mutation of kind Add or Insert whose Value continues in tail.
+func (p *page) addWithTail(m *Mutation, tail []byte) {
+	data := wire.AppendPrefixed(append(p.data, byte(m.Kind)), m.Key)
+	data = append(wire.AppendUvarint(data, uint64(len(m.Value)+len(tail))), m.Value...)
+	if data = preempt.Append(data, tail); m.Kind == Insert {
+		data = wire.AppendUvarint(data, uint64(m.Offset))
+	}
+	p.data, p.left = data, p.left-(len(data)-len(p.data))
 }
 
 // endRows adds the mutation to the page, followed by the expiry times of its fields. List rows are
@@ -248,7 +269,12 @@ func (c *CopyCursor) endRows(p *page, key []byte, offset int) {
 	if c.kind == List {
 		e.Kind, e.Offset = Insert, uint32(offset)
 	}
-	p.add(&e)
+	if c.tail != nil {
+		p.addWithTail(&e, c.tail)
+		c.tail = nil
+	} else {
+		p.add(&e)
+	}
 	if len(c.times.Value) > 0 {
 		c.times.Kind, c.times.Slot, c.times.Key = ExpireFields, c.slot, key
 		p.add(&c.times)

@@ -1,5 +1,7 @@
 package keyspace
 
+import "github.com/ember-cluster/ember/core/internal/preempt"
+
 // externalData holds a key or value that is stored outside the arena, because it would waste arena
 // space and take too long to move during compaction.
 type externalData struct {
@@ -14,6 +16,18 @@ type externalTable struct {
 	free pages[uint32]
 	// bytes is the total capacity of all keys and values.
 	bytes int64
+	// keepFrom is the length from which setValue keeps a value instead of copying it, during
+	// ApplyOwned. Otherwise it is 0.
+	keepFrom int
+}
+
+// ApplyOwned applies a mutation of kind Set, Add or Insert whose Value the Space may keep. It does
+// so, instead of making a copy, for a string or element that is most of Value. The caller must not
+// change that memory afterwards. Later mutations may change a string in place, but no element.
+func (s *Space) ApplyOwned(m *Mutation) {
+	s.store.outside.keepFrom = len(m.Value) - len(m.Value)/8
+	s.ApplyLent(m)
+	s.store.outside.keepFrom = 0
 }
 
 func (o *externalTable) at(index uint32) *externalData { return o.entries.at(int(index)) }
@@ -58,10 +72,14 @@ func (o *externalTable) setKey(index uint32, key []byte) {
 func (o *externalTable) setValue(index uint32, value []byte) {
 	p := o.at(index)
 	o.bytes -= p.memory()
-	if n := len(value); cap(p.value) < n || cap(p.value) > 2*n {
-		p.value = make([]byte, 0, n)
+	switch n := len(value); {
+	case o.keepFrom > 0 && n >= o.keepFrom:
+		p.value, o.keepFrom = value[:n:n], 0
+	case cap(p.value) < n || cap(p.value) > 2*n:
+		p.value = preempt.Append(make([]byte, 0, n), value)
+	default:
+		p.value = preempt.Append(p.value[:0], value)
 	}
-	p.value = append(p.value[:0], value...)
 	o.bytes += p.memory()
 }
 
@@ -82,7 +100,7 @@ func (o *externalTable) appendValue(index uint32, first, second []byte, zeros in
 		copy(p.value[copy(p.value, first):], second)
 	} else {
 		// The compiler extends the slice in place, without allocating the zeros.
-		p.value = append(append(append(p.value, first...), second...), make([]byte, zeros)...)
+		p.value = append(preempt.Append(append(p.value, first...), second), make([]byte, zeros)...)
 	}
 	o.bytes += p.memory()
 }

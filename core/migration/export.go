@@ -198,7 +198,7 @@ func (m *Machine) bound(e *export) {
 	switch waiting := len(e.out.bytes); {
 	case waiting <= maxBacklog/2:
 		e.overrun = false
-	case waiting > maxBacklog && e.probing:
+	case waiting > maxBacklog && e.probing && m.at.Now-e.heard >= lastWait: // one late answer must not fail a large value
 		m.restart(e, "The target takes too little")
 	case waiting > maxBacklog:
 		m.marks.HitIf(!e.overrun, marks.MigrationOverrun)

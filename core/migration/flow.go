@@ -2,6 +2,8 @@ package migration
 
 import (
 	"encoding/binary"
+	"math"
+	"slices"
 	"time"
 
 	"github.com/ember-cluster/ember/core/wire"
@@ -148,8 +150,23 @@ func (in *inbound) take(offset uint64, data []byte, item func(kind byte, body []
 		fresh := data[in.received-offset:]
 		in.received += uint64(len(fresh))
 		in.partial, err = eachItem(append(in.partial, fresh...), item)
+		in.fit()
 	}
 	return err
+}
+
+// fit allocates the memory for a large item at once, because growing by steps leaves several times
+// its size as garbage, and frees it when the item is complete.
+func (in *inbound) fit() {
+	switch {
+	case cap(in.partial) > maxKept && len(in.partial) <= window:
+		in.partial = slices.Clone(in.partial)
+	case len(in.partial) > window:
+		size := min(uint64(binary.BigEndian.Uint32(in.partial[1:]))+itemHeader+frameBytes, math.MaxInt32)
+		if int(size) > cap(in.partial) {
+			in.partial = append(make([]byte, 0, size), in.partial...)
+		}
+	}
 }
 
 // eachItem gives the items that are whole to a function, and returns the rest.
@@ -164,6 +181,9 @@ func eachItem(stream []byte, take func(kind byte, body []byte) error) ([]byte, e
 			return nil, err
 		}
 		rest = rest[itemHeader+size:]
+	}
+	if len(rest) == len(stream) { // a large item must not be moved at each of its frames
+		return stream, nil
 	}
 	return append(stream[:0], rest...), nil
 }

@@ -22,6 +22,7 @@ const (
 	EarlyRewrite                  // the data log is rewritten although it is short
 	SmallPage                     // keys move to another node one at a time
 	ImpatientPull                 // a newer configuration is asked for again almost at once
+	MessageInParts                // a primary sends a replica a small message in parts, like a large one
 
 	// Count is the number of points.
 	Count
@@ -29,6 +30,7 @@ const (
 
 var names = [Count]string{
 	ShortWindow: "short-window", ShortScriptSlice: "short-script-slice", EarlyRewrite: "early-rewrite", SmallPage: "small-page", ImpatientPull: "impatient-pull",
+	MessageInParts: "message-in-parts",
 }
 
 // String returns the name.

@@ -60,10 +60,18 @@ func (f *follower) stopCopy() {
 // it never falls behind for the pages' sake, and while many pages are under way.
 func (m *Machine) pageDue(f *follower) time.Duration {
 	c := f.out
-	if c == nil || c.done || f.pages < c.first+uint64(len(c.pages)) || len(c.pages) >= maxPages || f.sent < m.log.last().Number || m.log.since(f.has) > uint64(m.options.Window) {
+	if c == nil || c.done || f.pages < c.first+uint64(len(c.pages)) || c.full(m.options.Window/2) || f.sent < m.log.last().Number || m.log.since(f.has) > uint64(m.options.Window) {
 		return Never
 	}
 	return c.pace.Due(m.commands)
+}
+
+// full reports whether maxPages pages, or so many bytes of them, are unacknowledged.
+func (c *outgoing) full(bytes int) bool {
+	for i := range c.pages {
+		bytes -= len(c.pages[i].data)
+	}
+	return len(c.pages) >= maxPages || bytes < 0
 }
 
 // sendPage sends the next page if it is its turn, and reports whether it has.
@@ -91,9 +99,13 @@ func (m *Machine) sendPage(f *follower) bool {
 	}
 	m.sendCovered(f)
 	last := c.done && f.pages == c.first+uint64(len(c.pages))-1
-	m.send(f.id, &message{
-		kind: messagePage, stamp: m.office.stamp, committed: m.committed, copy: f.copy, pages: f.pages, after: page.after, last: last, data: page.data,
-	})
+	frame := message{kind: messagePage, stamp: m.office.stamp, committed: m.committed, copy: f.copy, pages: f.pages, after: page.after, last: last}
+	if len(page.data) > largeBytes {
+		m.sendData(f, &frame, [][]byte{page.data})
+	} else {
+		frame.data = page.data
+		m.sendData(f, &frame, nil)
+	}
 	f.pages++
 	return true
 }
@@ -121,7 +133,9 @@ func (f *follower) received(pages uint64) {
 		return
 	}
 	for c.first < pages && len(c.pages) > 0 {
-		c.spare = append(c.spare, c.pages[0].data[:0])
+		if data := c.pages[0].data; cap(data) <= largeBytes {
+			c.spare = append(c.spare, data[:0])
+		}
 		c.pages[0] = outgoingPage{}
 		c.pages, c.first = c.pages[1:], c.first+1
 	}

@@ -34,6 +34,10 @@ type follower struct {
 	// sent is up to where entries are under way. If it does not answer, they are sent again at resendAt.
 	sent     uint64
 	resendAt time.Duration
+	// parted is the message that is being sent in parts, if any. Only beacons pass it.
+	parted *partedMessage
+	// bursts are the stamps of the beacons that followed the last two bursts of parts, or 0.
+	bursts [2]time.Duration
 	// lost says that the log does not have what it needs, or not the same: it must get a copy of all data.
 	lost bool
 	// out is that copy while it is under way. Copy and pages name it, and how many pages were sent.
@@ -54,7 +58,7 @@ func (f *follower) waits() bool {
 
 // followerDeadline returns when there is something to do for a member.
 func (m *Machine) followerDeadline(f *follower) time.Duration {
-	if f.silent() {
+	if f.silent() || f.parted != nil { // the next answer makes room for more parts
 		return Never
 	}
 	deadline := m.pageDue(f)
@@ -127,9 +131,10 @@ func (m *Machine) locate(f *follower, answer *message) {
 func (m *Machine) feed(f *follower) {
 	if _, known := m.log.at(f.has); f.located && !known || f.out != nil && f.silent() { // it was away for too long
 		f.stopCopy()
-		f.located, f.lost = false, true
+		f.located, f.lost, f.parted = false, true, nil
 	}
 	if f.silent() {
+		f.parted = nil
 		return
 	}
 	if f.lost {
@@ -137,6 +142,9 @@ func (m *Machine) feed(f *follower) {
 	}
 	if !f.located {
 		return
+	}
+	if m.now >= f.resendAt && f.awaitsParts() {
+		f.resendAt = m.now + m.options.beat()
 	}
 	if f.waits() && m.now >= f.resendAt {
 		f.sent, f.resendAt = f.has, m.now+m.options.beat()
@@ -151,6 +159,9 @@ func (m *Machine) feed(f *follower) {
 
 // sendNext sends a replica the next message with something that it lacks, and reports whether it has.
 func (m *Machine) sendNext(f *follower) bool {
+	if f.parted != nil {
+		return m.sendParts(f)
+	}
 	if !f.waits() {
 		f.resendAt = m.now + m.options.beat()
 	}
@@ -171,6 +182,15 @@ func (m *Machine) sendEntries(f *follower, end uint64) {
 	frame := message{kind: messageEntries, stamp: m.office.stamp, committed: m.committed, copy: f.copy, pages: f.pages, after: after, data: m.entries[:0]}
 	for i := m.log.behind(f.sent); i < len(m.log.entries) && m.log.entries[i].Number <= end; i++ {
 		e := &m.log.entries[i].Entry
+		if large := m.log.largeAt(e.Number); large != nil {
+			if len(frame.data) > 0 {
+				break
+			}
+			frame.data = appendEntryHeader(frame.data, after, e.Position, large.size)
+			f.sent, f.announced = e.Number, m.committed
+			m.sendData(f, &frame, large.pieces)
+			return
+		}
 		if len(frame.data) > 0 && len(frame.data)+len(e.Data) > m.options.Frame {
 			break
 		}
@@ -178,7 +198,7 @@ func (m *Machine) sendEntries(f *follower, end uint64) {
 		after, f.sent = e.Position, e.Number
 	}
 	m.entries, f.announced = frame.data, m.committed
-	m.send(f.id, &frame)
+	m.sendData(f, &frame, nil)
 }
 
 // keepsUp reports whether a replica lacks little, in a log that is this one's: what it had said in another epoch does not count. (R7)

@@ -2,6 +2,7 @@ package replication
 
 import (
 	"fmt"
+	"slices"
 	"sort"
 )
 
@@ -35,6 +36,20 @@ type history struct {
 	baseEnd uint64
 	// block has room for the data of entries to come.
 	block []byte
+	// large lists the entries of more than largeBytes, in order.
+	large []largeEntry
+	// owns is set while append may keep the data of a large entry instead of copying them.
+	owns bool
+	// pieces, if not nil, are the data of the entry that append is about to be given.
+	pieces [][]byte
+}
+
+// largeEntry holds the data of an entry of more than largeBytes. If this node made the entry as the
+// primary, they are here only and Entry.Data is nil: the node has applied them already.
+type largeEntry struct {
+	number uint64
+	pieces [][]byte
+	size   uint64
 }
 
 type kept struct {
@@ -71,13 +86,16 @@ func (h *history) bytes() uint64 { return h.end() - h.baseEnd }
 // reset forgets all entries. The history goes on behind a position.
 func (h *history) reset(base Position) {
 	h.baseEnd = h.end()
-	h.base, h.entries, h.block = base, nil, nil
+	h.base, h.entries, h.block, h.large = base, nil, nil, nil
 }
 
 // append adds a copy of an entry.
 func (h *history) append(e Entry) Entry {
 	if e.Number <= h.last().Number {
 		panic(fmt.Sprintf("replication: entry %v comes behind %v", e.Position, h.last()))
+	}
+	if h.pieces != nil || len(e.Data) > largeBytes {
+		return h.appendLarge(e)
 	}
 	if cap(h.block)-len(h.block) < len(e.Data) {
 		h.block = make([]byte, 0, max(blockBytes, len(e.Data)))
@@ -87,6 +105,50 @@ func (h *history) append(e Entry) Entry {
 	e.Data = h.block[start:len(h.block):len(h.block)]
 	h.entries = append(h.entries, kept{e, h.end() + uint64(len(e.Data)) + entryCost})
 	return e
+}
+
+func (h *history) appendLarge(e Entry) Entry {
+	large := largeEntry{number: e.Number, pieces: h.pieces}
+	if large.pieces == nil {
+		if !h.owns {
+			e.Data = slices.Clone(e.Data)
+		}
+		large.pieces = [][]byte{e.Data}
+	}
+	large.size = uint64(totalBytes(large.pieces))
+	h.large = append(h.large, large)
+	h.entries = append(h.entries, kept{e, h.end() + large.size + entryCost})
+	return e
+}
+
+// largeAt returns the large entry with a number, or nil if that entry is not large.
+func (h *history) largeAt(number uint64) *largeEntry {
+	for i := range h.large {
+		if h.large[i].number == number {
+			return &h.large[i]
+		}
+	}
+	return nil
+}
+
+// lag returns by how many bytes a replica lags that has the entries up to a number. A large entry
+// counts as largeBytes, because even a replica that keeps up lacks all of it for a while.
+func (h *history) lag(number uint64) uint64 {
+	lag := h.since(number)
+	for _, large := range h.large {
+		if large.number > number {
+			lag -= large.size - largeBytes
+		}
+	}
+	return lag
+}
+
+// largest returns the size of the largest large entry, or 0 if there is none.
+func (h *history) largest() (size uint64) {
+	for _, large := range h.large {
+		size = max(size, large.size)
+	}
+	return size
 }
 
 // behind returns the index of the first entry behind a number.
@@ -112,7 +174,10 @@ func (h *history) has(p Position) bool {
 }
 
 // cut takes off the entries behind a number.
-func (h *history) cut(number uint64) { h.entries = h.entries[:h.behind(number)] }
+func (h *history) cut(number uint64) {
+	h.entries = slices.Delete(h.entries, h.behind(number), len(h.entries))
+	h.large = slices.DeleteFunc(h.large, func(large largeEntry) bool { return large.number > number })
+}
 
 // since returns how many bytes there are behind a number.
 func (h *history) since(number uint64) uint64 {
@@ -131,12 +196,19 @@ func (h *history) trim(number, bytes uint64) {
 		first++
 	}
 	h.entries = h.entries[first:]
+	for len(h.large) > 0 && h.large[0].number <= h.base.Number {
+		h.large = slices.Delete(h.large, 0, 1)
+	}
 }
 
 func (h *history) check() error {
 	before, end := h.base, h.baseEnd
 	for _, e := range h.entries {
-		if e.Number <= before.Number || e.end != end+uint64(len(e.Data))+entryCost {
+		size := uint64(len(e.Data))
+		if large := h.largeAt(e.Number); large != nil {
+			size = large.size
+		}
+		if e.Number <= before.Number || e.end != end+size+entryCost {
 			return fmt.Errorf("replication: entry %v comes behind %v", e.Position, before)
 		}
 		before, end = e.Position, e.end

@@ -4,6 +4,7 @@ import (
 	"math"
 	"time"
 
+	"github.com/ember-cluster/ember/core/points"
 	"github.com/ember-cluster/ember/core/topology"
 	"github.com/ember-cluster/ember/core/wire"
 )
@@ -63,7 +64,7 @@ type Start struct {
 	Applied Position
 	Void    bool
 	// Log is the end of the node's log, behind the position Base, as much of it as there is memory for. Entries behind Applied are not in the data. Without any,
-	// Base does not count.
+	// Base does not count. The machine keeps the data of large entries without copying them.
 	Base Position
 	Log  []Entry
 	// Healths reports which members have failed. If it is nil, none has.
@@ -75,6 +76,9 @@ type Start struct {
 
 // Machine has a node's part in the replication of its shard. See the package's documentation.
 type Machine struct {
+	// Points lets a simulation force rare branches. It is nil in production.
+	Points points.Turns
+
 	node    Node
 	options Options
 	now     time.Duration
@@ -137,9 +141,11 @@ func New(node Node, options Options, start Start) (*Machine, error) {
 	} else {
 		m.log.reset(start.Base)
 	}
+	m.log.owns = true
 	for _, e := range start.Log {
 		m.log.append(e)
 	}
+	m.log.owns = false
 	m.start.Log = nil
 	m.durable, m.written = m.log.last().Number, NoDisk
 	return m, nil
@@ -406,7 +412,7 @@ func (m *Machine) trim() {
 		}
 	}
 	m.log.trim(needed, m.options.Backlog)
-	m.log.trim(committed, max(m.options.Backlog, m.options.Lag))
+	m.log.trim(committed, max(m.options.Backlog, m.options.Lag)+m.log.largest())
 }
 
 // send sends a message that the machine has put together in out.

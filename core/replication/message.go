@@ -135,8 +135,13 @@ func decodeMessage(payload []byte) (message, error) {
 
 // appendEntry appends an entry that comes behind a position.
 func appendEntry(dst []byte, after Position, e *Entry) []byte {
-	dst = wire.AppendUvarint(wire.AppendUvarint(dst, e.Epoch), e.Number-after.Number)
-	return wire.AppendPrefixed(dst, e.Data)
+	return append(appendEntryHeader(dst, after, e.Position, uint64(len(e.Data))), e.Data...)
+}
+
+// appendEntryHeader appends what precedes the data of an entry.
+func appendEntryHeader(dst []byte, after, entry Position, size uint64) []byte {
+	dst = wire.AppendUvarint(wire.AppendUvarint(dst, entry.Epoch), entry.Number-after.Number)
+	return wire.AppendUvarint(dst, size)
 }
 
 // eachEntry calls do with the entries that come behind a position. The error is a *wire.Error.

@@ -60,7 +60,7 @@ func (m *Machine) wanted() (next, joining []topology.Copy) {
 				next = append(next, copied)
 			}
 		case f.lost || f.boot > 0 && copied.Boot < f.since: // R8: it has not what it should have
-		case f.silent() || m.log.since(f.has) > m.options.Lag && f.agrees:
+		case f.silent() || m.log.lag(f.has) > m.options.Lag && f.agrees:
 			lagging = append(lagging, copied)
 		default:
 			next = append(next, copied)

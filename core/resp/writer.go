@@ -3,6 +3,8 @@ package resp
 import (
 	"fmt"
 	"strconv"
+
+	"github.com/ember-cluster/ember/core/internal/preempt"
 )
 
 // Writer appends replies to Buf in the connection's protocol version. Where RESP2 lacks a type, it
@@ -65,6 +67,9 @@ func (w *Writer) Bulk(value []byte) {
 		buf = append(w.Buf, '$', byte('0'+length/10), byte('0'+length%10), '\r', '\n')
 	} else {
 		buf = appendNumber(w.Buf, '$', int64(length))
+		if length > preempt.Piece {
+			buf, value = preempt.Append(buf, value), nil
+		}
 	}
 	buf = append(buf, value...)
 	w.Buf = append(buf, '\r', '\n')

@@ -127,17 +127,22 @@ func (l *Log) begin(continues bool) {
 // Add appends a record of another kind than Effects, behind the effects of the present Step so far: there must not be more of them, so it has to wait for the
 // end of a record that is held. The function appends its body, of about so many bytes.
 func (l *Log) Add(kind Kind, size int, body func(dst []byte) []byte) (position uint64) {
+	l.endEffects(kind)
+	l.reserve(size + maxHeader)
+	header := Record{Kind: kind, Epoch: l.epoch, First: l.next}
+	l.chunk = body(header.Append(l.chunk))
+	l.seal(false)
+	return l.appended
+}
+
+// endEffects seals the open record of effects, if there is one, before a record of another kind.
+func (l *Log) endEffects(kind Kind) {
 	if len(l.chunk) > l.start {
 		if l.held {
 			panic(fmt.Sprintf("shard: a record of kind %d would cut one in two that is held", kind))
 		}
 		l.seal(false)
 	}
-	l.reserve(size + maxHeader)
-	header := Record{Kind: kind, Epoch: l.epoch, First: l.next}
-	l.chunk = body(header.Append(l.chunk))
-	l.seal(false)
-	return l.appended
 }
 
 // Hold has the record that is open go on over several Steps, until it is called with false.
@@ -161,6 +166,15 @@ func (l *Log) seal(more bool) {
 	if more {
 		bytes[partsAt] |= goesOn
 	}
+	l.appendRecord(bytes, more)
+	if cap(l.chunk) > maxChunk {
+		// A later record that outgrew this chunk would move all of it, and keep it alive.
+		l.chunk, l.start, l.room = nil, 0, 0
+	}
+}
+
+// appendRecord gives a complete record the next position.
+func (l *Log) appendRecord(bytes []byte, more bool) {
 	l.appended++
 	l.total += uint64(len(bytes))
 	l.keep(l.appended, bytes, more)

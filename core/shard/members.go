@@ -1,6 +1,9 @@
 package shard
 
-import "slices"
+import (
+	"bytes"
+	"slices"
+)
 
 // members is what the Log has to do with the other members of the shard (package replication): they get the effects of each Step, and may have to have them
 // before those are committed. It goes on without a disk: then a record is kept until they were given its effects.
@@ -11,7 +14,9 @@ type members struct {
 	sharedUntil, sharedNext uint64
 	// withheld are the first of the effects that they were not given, in their binary form: of records that are not kept any more. What a suspended script
 	// has done, and its Step before it, waits for the script's end, and the disk may have it long before.
-	withheld []byte
+	withheld [][]byte
+	// one is memory for the result of SharedPieces.
+	one [1][]byte
 	// lacking are the Steps that they may not have yet, in order.
 	lacking []sharedStep
 }
@@ -51,19 +56,39 @@ func (l *Log) Withholds() bool { return l.shared && l.next > l.sharedNext }
 // Shared returns the effects that were written since it was called last, in their binary form, and how many they are. They are lent until the next one is
 // written.
 func (l *Log) Shared() (effects []byte, count uint64) {
+	pieces, count, _ := l.SharedPieces()
+	if len(pieces) == 1 {
+		return pieces[0], count
+	}
+	return slices.Concat(pieces...), count
+}
+
+// SharedPieces is Shared without the copy that joins the effects of several records. If owned is
+// set, the pieces never change, so that the caller may keep them. Otherwise there is at most one
+// piece, which is borrowed until the next effect is written.
+func (l *Log) SharedPieces() (pieces [][]byte, count uint64, owned bool) {
 	if count = l.next - l.sharedNext; count == 0 {
-		return nil, 0
+		return nil, 0, false
 	}
 	l.Seal()
-	effects = slices.Clip(l.withheld)
-	l.eachUnshared(l.appended, func(body []byte) {
-		if len(effects) == 0 {
-			effects = slices.Clip(body)
-		} else {
-			effects = append(effects, body...)
-		}
-	})
-	return effects, count
+	pieces = append(l.one[:0], l.withheld...)
+	l.eachUnshared(l.appended, func(body []byte) { pieces = append(pieces, slices.Clip(body)) })
+	if len(pieces) == 1 && len(pieces[0]) <= maxChunk {
+		return pieces, count, false
+	}
+	for i := len(l.withheld); i < len(pieces); i++ {
+		pieces[i] = detach(pieces[i])
+	}
+	return pieces, count, true
+}
+
+// detach returns the body of a record in memory that never changes. A large body is not copied,
+// because the log never reuses a chunk larger than maxChunk.
+func detach(body []byte) []byte {
+	if len(body) > maxChunk {
+		return body
+	}
+	return bytes.Clone(body)
 }
 
 // eachUnshared calls do with the effects of each record up to a position that members were not given, if the record is kept.
@@ -82,7 +107,7 @@ func (l *Log) eachUnshared(until uint64, do func(effects []byte)) {
 // withhold keeps for the members what they were not given of the records up to a position, which are about to go.
 func (l *Log) withhold(until uint64) {
 	if l.Withholds() {
-		l.eachUnshared(until, func(effects []byte) { l.withheld = append(l.withheld, effects...) })
+		l.eachUnshared(until, func(effects []byte) { l.withheld = append(l.withheld, detach(effects)) })
 	}
 }
 
@@ -101,7 +126,7 @@ func (l *Log) withholdAll() (count uint64) {
 // Gave notes the number under which other members were given what Shared has returned.
 func (l *Log) Gave(number uint64) {
 	l.lacking = append(l.lacking, sharedStep{l.sharedUntil + 1, number})
-	l.sharedUntil, l.sharedNext, l.withheld = l.appended, l.next, nil
+	l.sharedUntil, l.sharedNext, l.withheld, l.one[0] = l.appended, l.next, nil, nil
 	l.forgetUnwritten()
 }
 

@@ -50,7 +50,7 @@ func (l *Log) makeRoom(size int) {
 	}
 	if open := len(l.chunk) - l.start; open > 0 && open+size > l.partSize {
 		l.seal(true)
-		l.reserve(size)
+		l.reserve(max(size, l.partSize)) // at once, because growing by doubling leaves as much garbage
 		l.begin(true)
 		return
 	}
@@ -119,13 +119,8 @@ func (m *memory) release(persisted uint64) (whole uint64) {
 	return whole
 }
 
-// rewind uses the present chunk from its start again, unless it was made for a large record.
-func (m *memory) rewind() {
-	m.chunk, m.start, m.room = m.chunk[:0], 0, 0
-	if cap(m.chunk) > maxChunk {
-		m.chunk = nil
-	}
-}
+// rewind uses the present chunk from its start again.
+func (m *memory) rewind() { m.chunk, m.start, m.room = m.chunk[:0], 0, 0 }
 
 func (m *memory) reset() { *m = memory{} }
 

@@ -3,6 +3,7 @@ package shard
 import (
 	"slices"
 
+	"github.com/ember-cluster/ember/core/internal/preempt"
 	"github.com/ember-cluster/ember/core/wire"
 )
 
@@ -55,7 +56,7 @@ type Entry struct {
 // Append appends the binary form: three uvarints, and the data.
 func (e *Entry) Append(dst []byte) []byte {
 	dst = wire.AppendUvarint(wire.AppendUvarint(wire.AppendUvarint(dst, e.Epoch), e.Number), e.After)
-	return append(dst, e.Data...)
+	return preempt.Append(dst, e.Data)
 }
 
 // DecodeEntry reads the body of a record. The data alias it, and are not looked at. The error is a *wire.Error.
@@ -82,13 +83,16 @@ const maxRecent = 1 << 20
 
 // takeEntry notes an entry, which replaces those that do not come before it.
 func (r *Replay) takeEntry(record *Record) error {
-	e, err := DecodeEntry(record.Body)
+	body, err := r.joinEntry(record)
+	if err != nil || record.GoesOn {
+		return err
+	}
+	e, err := DecodeEntry(body)
 	if err != nil {
 		return err
 	}
 	past := &r.numbers.Past
 	past.Tail = slices.DeleteFunc(past.Tail, func(old Entry) bool { return old.Number > e.After })
-	e.Data = slices.Clone(e.Data)
 	past.Tail = append(past.Tail, e)
 	return nil
 }
@@ -111,6 +115,7 @@ func (r *Replay) takePlace(record *Record) error {
 			return err
 		}
 		past.remember(past.Tail[0])
+		past.Tail[0].Data = nil
 		past.Tail = past.Tail[1:]
 	}
 	past.Place = place
@@ -121,8 +126,17 @@ func (r *Replay) takePlace(record *Record) error {
 func (p *Past) advance(bodies [][]byte, count uint64) {
 	switch place := &p.Place; {
 	case place.Next > 0:
-		e := Entry{Epoch: place.Next, Number: place.Number + count, After: place.Number, Data: slices.Concat(bodies...)}
+		e := Entry{Epoch: place.Next, Number: place.Number + count, After: place.Number}
 		place.Epoch, place.Number = e.Epoch, e.Number
+		size := 0
+		for _, body := range bodies {
+			size += len(body)
+		}
+		if size > maxRecent { // it would displace all entries, and itself
+			p.Recent, p.recentBytes = nil, 0
+			return
+		}
+		e.Data = slices.Concat(bodies...)
 		p.remember(e)
 	case place.Epoch > 0:
 		*p = Past{} // they are nobody else's

@@ -41,6 +41,8 @@ type Replay struct {
 	// size is how many bytes of records have been read since ended, start how many that were when begun was read, and base when that round had ended.
 	size, start, base int64
 	window            Window
+	// owned is set while the replay reads a record that it may keep.
+	owned bool
 }
 
 // replayState says what the data are at some place of the log.
@@ -146,7 +148,7 @@ func (r *Replay) takeEffects(record *Record) error {
 	}
 	if record.GoesOn {
 		count, err := EachEffect(record.Body, func(*keyspace.Effect) {})
-		r.parts, r.partEffects = append(r.parts, append([]byte{}, record.Body...)), r.partEffects+count
+		r.parts, r.partEffects = append(r.parts, r.own(record.Body)), r.partEffects+count
 		return err
 	}
 	bodies, before := append(r.parts, record.Body), r.numbers.Next

@@ -112,10 +112,14 @@ func (r *Round) Step(now time.Duration, commands uint64) {
 		}
 		return
 	}
-	r.page = r.cursor.Page(r.page[:0], r.pageBytes)
-	if len(r.page) > 0 {
-		r.lastPage = r.log.add(Page, r.page)
-		r.ahead += len(r.page)
+	r.page = r.cursor.Page(append(r.page[:0], make([]byte, maxHeader)...), r.pageBytes)
+	body := r.page[maxHeader:]
+	r.ahead += len(body)
+	switch {
+	case len(body) > maxChunk: // a large element, which is not copied again
+		r.lastPage, r.page = r.log.addInPlace(Page, nil, r.page, maxHeader), nil
+	case len(body) > 0:
+		r.lastPage = r.log.add(Page, body)
 	}
 	r.pace.note(now, due, commands, r.log.total)
 	r.end()

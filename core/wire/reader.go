@@ -4,6 +4,8 @@ import (
 	"encoding/binary"
 	"math"
 	"math/bits"
+
+	"github.com/ember-cluster/ember/core/internal/preempt"
 )
 
 // Reader decodes bytes from the network without reading past their end. The first failed read sets
@@ -209,5 +211,8 @@ func AppendBool(dst []byte, value bool) []byte {
 // AppendPrefixed appends what Reader.Prefixed reads.
 func AppendPrefixed(dst, value []byte) []byte {
 	dst = AppendUvarint(dst, uint64(len(value)))
+	if len(value) > preempt.Piece {
+		return preempt.Append(dst, value)
+	}
 	return append(dst, value...)
 }

@@ -17,8 +17,9 @@ type row struct {
 var dependencies = []row{
 	// Basic types.
 	{packages: "core/slots", others: []string{"github.com/sigurn/crc16"}},
-	{packages: "core/wire"},
-	{packages: "core/resp"},
+	{packages: "core/internal/preempt"},
+	{packages: "core/wire", ours: []string{"core/internal/preempt"}},
+	{packages: "core/resp", ours: []string{"core/internal/preempt"}},
 	{packages: "core/redirect"},
 	{packages: "core/random"},
 	{packages: "core/marks"},
@@ -28,7 +29,7 @@ var dependencies = []row{
 
 	// State.
 	{packages: "core/topology", ours: []string{"core/slots", "core/wire", "core/resp"}},
-	{packages: "core/keyspace", ours: []string{"core/slots", "core/wire", "core/random", "core/marks"}},
+	{packages: "core/keyspace", ours: []string{"core/internal/preempt", "core/slots", "core/wire", "core/random", "core/marks"}},
 	{packages: "core/rdb", ours: []string{"core/keyspace", "core/slots"}},
 	{packages: "core/acl"},
 	{packages: "core/session", ours: []string{"core/resp", "core/acl"}},
@@ -42,9 +43,9 @@ var dependencies = []row{
 	{packages: "core/gossip", ours: []string{"core/wire", "core/random", "core/marks"}},
 	{packages: "core/consensus", ours: []string{"core/wire", "core/random"}, others: []string{raft, "google.golang.org/protobuf"}},
 	{packages: "core/membership", ours: []string{"core/consensus", "core/gossip", "core/command", "core/settings", "core/topology", "core/step", "core/slots", "core/wire", "core/random", "core/marks", "core/points"}},
-	{packages: "core/replication", ours: []string{"core/topology", "core/step", "core/wire"}},
+	{packages: "core/replication", ours: []string{"core/points", "core/topology", "core/step", "core/wire"}},
 	{packages: "core/migration", ours: []string{"core/keyspace", "core/topology", "core/step", "core/slots", "core/wire", "core/marks", "core/points"}},
-	{packages: "core/shard", ours: []string{"core/keyspace", "core/step", "core/slots", "core/wire"}},
+	{packages: "core/shard", ours: []string{"core/internal/preempt", "core/keyspace", "core/step", "core/slots", "core/wire"}},
 	{packages: "core/script", ours: []string{"core/lua", "core/resp"}},
 	{packages: "core/replies", ours: []string{"core/resp", "core/session", "core/step", "core/marks"}},
 	{packages: "core", ours: []string{"core/**"}},

@@ -1,0 +1,116 @@
+package main
+
+import (
+	"fmt"
+	"strings"
+	"syscall"
+	"testing"
+	"time"
+
+	"github.com/ember-cluster/ember/core/topology"
+)
+
+// replicatedShard is the shard with the lower half of the slots, in a cluster of two shards with
+// one replica each.
+type replicatedShard struct {
+	t *testing.T
+	// other is the primary of the other shard.
+	primary, replica, other *process
+	epoch                   string
+}
+
+// startReplicatedShard starts the cluster and waits until the replicas are in sync.
+func startReplicatedShard(t *testing.T, args ...string) *replicatedShard {
+	t.Helper()
+	ports := freePorts(t, 4)
+	nodes, dirs := make([]topology.Node, len(ports)), make([]string, len(ports))
+	for i, port := range ports {
+		nodes[i] = topology.Node{Host: "127.0.0.1", ClientPort: uint16(port), BusPort: uint16(port + busPortDistance)}
+		dirs[i] = t.TempDir()
+	}
+	if err := layOut(nodes, dirs, 1); err != nil {
+		t.Fatal(err)
+	}
+	var all []*process
+	for i, port := range ports {
+		all = append(all, start(t, dirs[i], append([]string{"--port", fmt.Sprint(port)}, args...)...))
+	}
+	s := &replicatedShard{t: t, primary: all[0], other: all[1], replica: all[2]}
+	for _, p := range all[:2] {
+		await(t, "the replica is in sync", func() bool { return p.replicationField("ember_in_sync_replicas") == "1" })
+	}
+	s.epoch = s.primary.replicationField("ember_shard_epoch")
+	return s
+}
+
+// replicationField returns a field of INFO replication.
+func (p *process) replicationField(name string) string {
+	p.t.Helper()
+	c := dial(p.t, p.address())
+	defer c.close()
+	_, rest, _ := strings.Cut(c.call("INFO", "replication"), "\n"+name+":")
+	value, _, _ := strings.Cut(rest, "\r")
+	return value
+}
+
+// expectUnchanged checks that the replica has neither taken over nor left the in-sync set.
+func (s *replicatedShard) expectUnchanged() {
+	s.t.Helper()
+	epoch, inSync := s.primary.replicationField("ember_shard_epoch"), s.primary.replicationField("ember_in_sync_replicas")
+	if epoch != s.epoch || inSync != "1" {
+		s.t.Fatalf("epoch %s has become %s, with %s replicas in sync:\n%s", s.epoch, epoch, inSync, s.primary.log)
+	}
+}
+
+func TestBusyPrimaryKeepsItsWrite(t *testing.T) {
+	t.Parallel()
+	for name, args := range map[string][]string{"plain": nil, "sealed": {"--cluster-secret", strings.Repeat("secret-", 8)}} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			s := startReplicatedShard(t, append(args, "--enable-debug-command", "yes")...)
+			c := dial(t, s.primary.address())
+			c.expect("OK", "MULTI")
+			c.expect("QUEUED", "INCR", "b")
+			c.expect("QUEUED", "DEBUG", "SLEEP", "3")
+			c.call("EXEC")
+			c.expect("2", "INCR", "b")
+			s.expectUnchanged()
+		})
+	}
+}
+
+func TestBusyReplicaStaysInSync(t *testing.T) {
+	t.Parallel()
+	s := startReplicatedShard(t, "--enable-debug-command", "yes")
+	replica := dial(t, s.replica.address())
+	replica.command("DEBUG", "SLEEP", "3")
+	replica.text()
+	s.expectUnchanged()
+}
+
+// A primary that is stopped in a long step signals nothing, and one that hangs stops signalling at
+// cluster-node-timeout.
+func TestBusyPrimaryIsReplacedInTheEnd(t *testing.T) {
+	t.Parallel()
+	for _, c := range []struct {
+		name, timeout string
+		stopped       bool
+	}{{"stopped", "30000", true}, {"hanging", "1000", false}} {
+		t.Run(c.name, func(t *testing.T) {
+			t.Parallel()
+			s := startReplicatedShard(t, "--enable-debug-command", "yes", "--cluster-node-timeout", c.timeout)
+			primary, began := dial(t, s.primary.address()), time.Now()
+			primary.command("DEBUG", "SLEEP", "30")
+			if c.stopped {
+				await(t, "the step is long", func() bool { return time.Since(began) > 500*time.Millisecond })
+				if err := s.primary.command.Process.Signal(syscall.SIGSTOP); err != nil {
+					t.Fatal(err)
+				}
+			}
+			await(t, "the replica takes over", func() bool { return s.replica.replicationField("role") == "master" })
+			if took := time.Since(began); took > 15*time.Second {
+				t.Errorf("the failover has taken %v", took)
+			}
+		})
+	}
+}

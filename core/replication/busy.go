@@ -1,0 +1,34 @@
+package replication
+
+import (
+	"time"
+
+	"github.com/ember-cluster/ember/core/wire"
+)
+
+// Busy records that a boot of another member is alive but in the middle of a long step, so that it
+// can neither send nor answer beacons. A replica then postpones its takeover, and a primary keeps
+// the replica in the in-sync set. Busy promises nothing and extends no lease, so a late or
+// duplicated signal can only delay a failover. It reports whether the signal was accepted.
+func (m *Machine) Busy(now time.Duration, from wire.NodeID, boot uint64) bool {
+	m.now = now
+	if m.office == nil {
+		primary, _ := m.shard.CopyOf(m.shard.Primary)
+		if from != m.shard.Primary || boot != primary.Boot {
+			return false
+		}
+		m.replica.quiet = 0
+		return true
+	}
+	f := m.office.follower(from)
+	if f == nil || boot != f.boot {
+		return false
+	}
+	// The replica has yet to read what it was sent, so sending that again would only fill the
+	// stream's queue. If it is not in sync, commits stop waiting for it at the next beat.
+	f.missed, f.steady, f.resendAt = 0, 0, now+m.options.beat()
+	return true
+}
+
+// BusyInterval returns how often a member in a long step signals that it is alive.
+func (m *Machine) BusyInterval() time.Duration { return m.options.beat() / 2 }

@@ -1,0 +1,93 @@
+package shard
+
+import (
+	"bytes"
+	"cmp"
+	"errors"
+	"slices"
+)
+
+// EntryRoom is the most that a record of kind KindEntry takes beside the entry's data.
+const EntryRoom = maxHeader + 3*10
+
+// maxEntryParts is how many times the part size an entry may have and still be one record. With the
+// default part size that is just below what the storage takes in one record, 1 GiB.
+const maxEntryParts = 63
+
+// AddEntry appends a record of kind KindEntry, as Add does. An entry that is too large for one
+// record is cut into parts, which count once the last one is there.
+//
+// If buffer ends with the entry's data and has EntryRoom bytes before them, the log builds the
+// record in place instead of copying the data. It overwrites those bytes and keeps the buffer,
+// which must not change afterwards.
+func (l *Log) AddEntry(e *Entry, buffer []byte) {
+	partSize, start := cmp.Or(l.partSize, defaultPartSize), len(buffer)-len(e.Data)
+	switch {
+	case len(e.Data)/maxEntryParts >= partSize:
+		l.addEntryParts(e, partSize)
+	case len(e.Data) > 0 && start >= EntryRoom && &buffer[start] == &e.Data[0]:
+		l.addInPlace(KindEntry, e.header(), buffer, start)
+	default:
+		l.Add(KindEntry, len(e.Data)+EntryRoom, e.Append)
+	}
+}
+
+// addInPlace appends a record whose body is head and then buffer[start:], and returns its position.
+// It builds the record in the buffer, which must have room before start.
+func (l *Log) addInPlace(kind Kind, head, buffer []byte, start int) (position uint64) {
+	l.endEffects(kind)
+	header := Record{Kind: kind, Epoch: l.epoch, First: l.next, Body: head}
+	prefix := header.Append(nil)
+	record := buffer[start-len(prefix):]
+	copy(record, prefix)
+	l.appendRecord(record, false)
+	return l.appended
+}
+
+// header returns the binary form of the entry without its data.
+func (e *Entry) header() []byte {
+	return (&Entry{Epoch: e.Epoch, Number: e.Number, After: e.After}).Append(nil)
+}
+
+func (l *Log) addEntryParts(e *Entry, partSize int) {
+	l.endEffects(KindEntry)
+	record := Record{Kind: KindEntry, Epoch: l.epoch, First: l.next, Body: e.header()}
+	for rest := e.Data; len(rest) > 0; record.Continues, record.Body = true, nil {
+		size := min(len(rest), partSize)
+		l.reserve(size + EntryRoom)
+		l.chunk, rest = append(record.Append(l.chunk), rest[:size]...), rest[size:]
+		l.seal(len(rest) > 0)
+	}
+}
+
+// joinEntry returns the whole body of an entry, which the replay may keep, or nil if parts are
+// still to come.
+func (r *Replay) joinEntry(record *Record) ([]byte, error) {
+	switch {
+	case record.Continues && r.parts == nil:
+		return nil, errors.New("it continues an entry that has not begun")
+	case record.GoesOn:
+		r.parts = append(r.parts, r.own(record.Body))
+		return nil, nil
+	case record.Continues:
+		body := slices.Concat(append(r.parts, record.Body)...)
+		r.parts = nil
+		return body, nil
+	}
+	return r.own(record.Body), nil
+}
+
+// own returns the body of the current record in memory that the replay may keep.
+func (r *Replay) own(body []byte) []byte {
+	if r.owned {
+		return body
+	}
+	return bytes.Clone(body)
+}
+
+// ReadOwned is Read for a record that the replay may keep, so that it need not copy a large one.
+func (r *Replay) ReadOwned(position uint64, data []byte) error {
+	r.owned = true
+	defer func() { r.owned = false }()
+	return r.Read(position, data)
+}
