@@ -57,6 +57,10 @@ const (
 	// ppm of the calls.
 	FaultPoint
 
+	// FaultBusy is one slow step of the process on each of Hosts, which lasts until the fault ends.
+	// It is a FaultPause, except that a [BusyProcess] can still send.
+	FaultBusy
+
 	faultKinds = iota + 1
 )
 
@@ -94,6 +98,7 @@ var faultTraits = [faultKinds]struct {
 	FaultThrottle:        {name: "throttle", unit: unitSpeed, network: true},
 	FaultReset:           {name: "reset", network: true, instant: true},
 	FaultPause:           {name: "pause"},
+	FaultBusy:            {name: "busy"},
 	FaultCrash:           {name: "crash", down: true},
 	FaultKill:            {name: "kill", down: true},
 	FaultWipe:            {name: "wipe", down: true},

@@ -272,7 +272,7 @@ func without(hosts []*Host, h *Host) []*Host {
 // applyFaults recomputes the host's state from the active faults.
 func (h *Host) applyFaults() {
 	w := h.world
-	paused, slow := 0, time.Duration(0)
+	paused, busy, slow := 0, 0, time.Duration(0)
 	drift, ahead := h.options.ClockDrift, int64(h.options.WallOffset)
 	var disk disksim.Faults
 	for _, number := range w.active {
@@ -283,6 +283,8 @@ func (h *Host) applyFaults() {
 		switch f.Kind {
 		case FaultPause:
 			paused++
+		case FaultBusy:
+			busy++
 		case FaultSlow:
 			slow += time.Duration(f.Amount)
 		case FaultDrift:
@@ -296,7 +298,8 @@ func (h *Host) applyFaults() {
 	h.slow, h.slowDisk, h.wallAhead = slow, disk.Slow > 0, ahead
 	h.disk.SetFaults(disk)
 	h.setDrift(min(max(drift, -driftLimit), driftLimit))
-	h.setPaused(paused)
+	h.setBusy(busy)
+	h.setPaused(paused + busy)
 }
 
 func (h *Host) setDrift(drift int64) {

@@ -67,6 +67,7 @@ type Host struct {
 	wakes  uint64
 	waking bool
 
+	longStep longStep
 	deadline deadline
 	timers   timers
 }

@@ -18,6 +18,7 @@ const (
 	itemFaultBegin                 // the fault with index token begins
 	itemFaultEnd                   // the fault with index token ends
 	itemWake                       // host handles the next item in its backlog
+	itemBusy                       // the second thread of a busy host runs
 )
 
 // item is one entry of the queue. It is a value the size of half a cache line, so pushing allocates

@@ -351,6 +351,8 @@ func (w *World) step(it item) {
 		w.beginFault(int(it.token))
 	case itemFaultEnd:
 		w.endFault(int(it.token))
+	case itemBusy:
+		w.hosts[it.host].runBusy(it.token)
 	case itemWake:
 		w.hosts[it.host].woken(it.token)
 	}

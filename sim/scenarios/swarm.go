@@ -91,7 +91,12 @@ func (s *builder) drawRewriting(source *random.Stream) {
 }
 
 // swarmFaults are the kinds of faults that every cluster must bear, and the unlikely turns that its nodes may take.
-var swarmFaults = append(sim.DefaultFaultMix(), moves, sim.PointClass(points.Names()...))
+var swarmFaults = append(sim.DefaultFaultMix(), moves, slowSteps, sim.PointClass(points.Names()...))
+
+// slowSteps are steps that outlast the lease, the grace, and sometimes the node timeout.
+var slowSteps = sim.FaultClass{
+	Kind: sim.FaultBusy, On: 400_000, Every: 10 * time.Second, Shortest: 100 * time.Millisecond, Longest: 8 * time.Second,
+}
 
 // drawSettings draws the settings that all nodes and links share.
 func (s *builder) drawSettings() {
