@@ -41,6 +41,5 @@ var pending = []string{
 	"core/step",
 	"core/wire",
 	"sim/cluster",
-	"sim/scenarios",
 	"storage",
 }

@@ -30,7 +30,7 @@ func TestSlowStepsChangeNoShard(t *testing.T) {
 		}
 		return outcome.Result.Cluster.HighestVersion()
 	}
-	if calm, busy, paused := version(0), version(sim.FaultBusy), version(sim.FaultPause); busy != calm || paused <= calm {
-		t.Errorf("the configuration ends at version %d without faults, %d with slow steps, %d with pauses", calm, busy, paused)
+	if baseline, busy, paused := version(0), version(sim.FaultBusy), version(sim.FaultPause); busy != baseline || paused <= baseline {
+		t.Errorf("the configuration ends at version %d without faults, %d with slow steps, %d with pauses", baseline, busy, paused)
 	}
 }

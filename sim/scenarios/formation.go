@@ -42,7 +42,7 @@ var formation = clusterScenario("formation", "new nodes start in any order and f
 		}
 		faults := configurationFaults
 		if slices.ContainsFunc(s.config.Nodes, func(n cluster.NodeConfig) bool { return n.SeedNames }) {
-			frequent := moves // names still resolve after a move
+			frequent := addressChanges // names still resolve after a move
 			frequent.On, frequent.Every = 700_000, 5*time.Second
 			faults = append(slices.Clone(faults), frequent)
 			s.moveWhileOthersJoin(founder, starts)

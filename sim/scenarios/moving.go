@@ -9,9 +9,9 @@ import (
 	"github.com/ember-cluster/ember/sim/cluster"
 )
 
-// moves is the class of faults that restart a node at another IP address: either a fresh
+// addressChanges is the class of faults that restart a node at another IP address: either a fresh
 // one or one from a small pool that other nodes may have used.
-var moves = sim.FaultClass{
+var addressChanges = sim.FaultClass{
 	Kind: sim.FaultMove, On: 250_000, Every: 10 * time.Second, Shortest: 10 * time.Millisecond, Longest: 3 * time.Second, Least: 0, Most: 6,
 }
 

@@ -90,8 +90,8 @@ func (s *builder) drawRewriting(source *random.Stream) {
 	}
 }
 
-// swarmFaults are the kinds of faults that every cluster must bear, and the unlikely turns that its nodes may take.
-var swarmFaults = append(sim.DefaultFaultMix(), moves, slowSteps, sim.PointClass(points.Names()...))
+// swarmFaults holds the faults that every cluster must tolerate, and the nodes' buggify points.
+var swarmFaults = append(sim.DefaultFaultMix(), addressChanges, slowSteps, sim.PointClass(points.Names()...))
 
 // slowSteps are steps that outlast the lease, the grace, and sometimes the node timeout.
 var slowSteps = sim.FaultClass{
