@@ -23,6 +23,8 @@
 //     in the node and answered by a later Step.
 //   - Effects and the bytes that they lend are valid until the next Step.
 //   - A driver calls Step with DeadlineReached no earlier than NextDeadline; late is always safe.
+//   - While a Step or its effects take long, a driver should send the node's BusySignal. Otherwise
+//     the rest of the shard takes the node for dead.
 //
 // # Reading order
 //

@@ -56,6 +56,10 @@
 // for a while. If it cannot leave, writes are Held until it has caught up. Memory is bounded by that and by Backlog: committed entries that are kept for members that
 // were away. Who needs older ones gets a copy of all data, page by page, with the entries between them (copying.go).
 //
+// An entry or page of more than about 1 MiB goes in parts, with beacons between them (parts.go).
+// Such an entry counts as 1 MiB of lag, whatever its size. A member that signals that it is in a
+// long step is neither replaced nor removed from the in-sync set, but gains no lease (busy.go).
+//
 // # Reading order
 //
 // testdata/failover.txt, machine.go (the interface to the node, what is common), replica.go, office.go (the primary: commit point, lease), follower.go (what it sends
