@@ -41,5 +41,7 @@ var pending = []string{
 	"core/step",
 	"core/wire",
 	"sim/cluster",
+	"sim/cluster/internal/model",
+	"sim/cluster/internal/workload",
 	"storage",
 }

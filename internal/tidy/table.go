@@ -74,7 +74,10 @@ var dependencies = []row{
 	{packages: "sim/sweep", ours: []string{"core/random"}},
 	{packages: "sim/parallel"},
 	{packages: "sim/simtest", ours: []string{"sim", "sim/parallel", "sim/shrink", "sim/sweep", "sim/view"}},
+	{packages: "sim/cluster/internal/model", ours: []string{"core/keyspace", "core/slots", "core/wire", "linearizability"}},
+	{packages: "sim/cluster/internal/workload", ours: []string{"sim", "core/random", "core/settings", "core/slots", "linearizability"}},
 	{packages: "sim/cluster", ours: []string{
+		"sim/cluster/internal/**",
 		"sim", "sim/shrink", "sim/view", "core/**", "storage", "storage/disksim", "transport", "transport/netsim", "transport/seal",
 		"linearizability"}},
 	{packages: "sim/scenarios", ours: []string{"sim", "sim/cluster", "core/gossip", "core/marks", "core/points", "core/random", "core/slots", "core/wire", "transport"}},

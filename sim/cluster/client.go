@@ -15,6 +15,7 @@ import (
 	"github.com/ember-cluster/ember/core/slots"
 	"github.com/ember-cluster/ember/linearizability"
 	"github.com/ember-cluster/ember/sim"
+	"github.com/ember-cluster/ember/sim/cluster/internal/workload"
 	"github.com/ember-cluster/ember/transport"
 )
 
@@ -102,7 +103,7 @@ func (c *client) Handle(e sim.Event) {
 
 // told takes an input: an instruction, or an operation.
 func (c *client) told(args []string) {
-	if args[0] == halfCommand {
+	if args[0] == workload.InputHalfCommand {
 		size, _ := strconv.Atoi(args[1]) // as validatePlan has found
 		c.sendHalf(size)
 		return

@@ -2,6 +2,7 @@ package cluster
 
 import (
 	"net/netip"
+	"slices"
 	"time"
 
 	"github.com/ember-cluster/ember/core/marks"
@@ -50,15 +51,15 @@ type Cluster struct {
 	// left are those of nodes that have moved, in the order in which they did.
 	left []formerly
 	// members are the client ports of those that are not new, whom clients know from the start.
-	members []transport.Address
-	history *History
-	marks   marks.Set // of all nodes
-	claims  []claim
-	handovers
-	agreements
-	losses
-	dataLosses
-	forfeits
+	members    []transport.Address
+	history    *History
+	marks      marks.Set // of all nodes
+	claims     []claim
+	handovers  handovers
+	agreements agreements
+	restarts   losses
+	data       dataLosses
+	allowed    forfeits
 	// syncsEnd is when all syncs are over that have begun: one on a slow disk outlasts the fault.
 	syncsEnd     time.Duration
 	reigns       reigns
@@ -132,7 +133,7 @@ func New(config Config, plan sim.Plan) (*Cluster, error) {
 	}
 	c := &Cluster{Config: config, plan: plan, history: newHistory(len(plan.Inputs)), agreements: newAgreements(), decisions: map[groupName]*decisions{},
 		acknowledged: map[topology.ShardID]replication.Position{},
-		losses:       newLosses(len(config.Nodes)), dataLosses: newDataLosses(len(config.Nodes)), forfeits: newForfeits(len(config.Nodes))}
+		restarts:     newLosses(len(config.Nodes)), data: newDataLosses(len(config.Nodes)), allowed: newForfeits(len(config.Nodes))}
 	c.World = sim.New(sim.Config{
 		Seed: config.Seed, Network: config.Network, Window: -1,
 		Trace: config.Trace, Observe: config.Observe, Journal: config.Journal, Until: config.Until,
@@ -194,3 +195,75 @@ func New(config Config, plan sim.Plan) (*Cluster, error) {
 
 // Plan returns what was decided about the run before it began.
 func (c *Cluster) Plan() sim.Plan { return c.plan }
+
+// replicated reports whether shards have several nodes.
+func (c *Cluster) replicated() bool {
+	return slices.ContainsFunc(c.Config.Nodes, func(n NodeConfig) bool { return n.Follows > 0 })
+}
+
+// reconfigures reports whether somebody changes the configuration in this run.
+func (c *Cluster) reconfigures() bool { return len(c.operators) > 0 || c.replicated() }
+
+// reference returns the configuration by which it is judged what the nodes should come to: that of the start, where nobody changes it,
+// else the newest of the cluster that outweighs the others.
+func (c *Cluster) reference() *topology.State {
+	if !c.reconfigures() {
+		return c.state
+	}
+	best := c.state
+	for i, d := range c.nodes {
+		if d == nil || d.node == nil || !d.host.Up() || !c.healed(i) || c.apart[i] {
+			continue
+		}
+		state := d.node.State()
+		switch {
+		case best == nil:
+			best = state
+		case state.Cluster == best.Cluster && state.Stamp().Newer(best.Stamp()):
+			best = state
+		case state.Cluster != best.Cluster && outweighs(state, best):
+			best = state
+		}
+	}
+	return best
+}
+
+// outweighs reports whether a cluster has slots while another one has none, or else is larger.
+func outweighs(a, b *topology.State) bool {
+	if has := a.AssignedSlots() > 0; has != (b.AssignedSlots() > 0) {
+		return has
+	}
+	return len(a.Nodes()) > len(b.Nodes())
+}
+
+// newest returns the latest configuration that has been decided, also if all who know of it are down.
+func (c *Cluster) newest() *topology.State {
+	state := c.reference()
+	if decided := c.decisionsOf(state).state; decided != nil && decided.Version > state.Version {
+		return decided
+	}
+	return state
+}
+
+// driverOf returns the node with an identity if it is up.
+func (c *Cluster) driverOf(id topology.NodeID) *driver {
+	for i, d := range c.nodes {
+		if c.ids[i] == id && d != nil && d.node != nil && d.host.Up() {
+			return d
+		}
+	}
+	return nil
+}
+
+// primaryOf returns the latest life of a shard's primary, nil if there is none.
+func (c *Cluster) primaryOf(shard topology.ShardID) *driver {
+	state := c.reference()
+	if state == nil {
+		return nil
+	}
+	owner, _ := state.Shard(shard)
+	if index := slices.Index(c.ids, owner.Primary); index >= 0 && c.nodes[index] != nil && c.nodes[index].node != nil {
+		return c.nodes[index]
+	}
+	return nil
+}

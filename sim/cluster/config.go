@@ -10,12 +10,11 @@ import (
 	"strings"
 	"time"
 
-	"github.com/ember-cluster/ember/core"
 	"github.com/ember-cluster/ember/core/gossip"
 	"github.com/ember-cluster/ember/core/keyspace"
-	"github.com/ember-cluster/ember/core/points"
 	"github.com/ember-cluster/ember/core/random"
 	"github.com/ember-cluster/ember/sim"
+	"github.com/ember-cluster/ember/sim/cluster/internal/workload"
 	"github.com/ember-cluster/ember/transport/netsim"
 )
 
@@ -155,8 +154,9 @@ type ClientConfig struct {
 }
 
 // Names of the hosts, by number.
-func nodeName(number int) string   { return "node-" + strconv.Itoa(number) }
-func clientName(number int) string { return "client-" + strconv.Itoa(number) }
+func nodeName(number int) string { return "node-" + strconv.Itoa(number) }
+
+func clientName(number int) string { return workload.ClientName(number) }
 
 // cutNumber takes the name of a host apart: "node-3" is of the kind "node" and has the number 3. Of other names the kind
 // is empty.
@@ -349,48 +349,4 @@ func ascending[T any](hosts []T, number func(T) int) bool {
 		last = number(host)
 	}
 	return true
-}
-
-// nodeOptions are the options of one node, without its source of randomness.
-func (c *Cluster) nodeOptions(index int) core.Options {
-	options := core.DefaultOptions()
-	options.Announce = core.Announce{
-		Host: c.hosts[index].Address().String(), ClientPort: ClientPort, BusPort: BusPort,
-	}
-	options.Marks = &c.marks
-	host := c.hosts[index]
-	options.Points = func(p points.Point) bool { return host.Point(p.String()) }
-	config := c.configOf(c.hosts[index])
-	options.Settings = config.nodeSettings()
-	options.DataLog, options.RecordBytes = config.AppendFsync != "", config.RecordBytes
-	options.System = uint64(c.hosts[index].PowerLosses()) + 1
-	if c.Config.Lease > 0 {
-		options.Replication.Lease, options.Replication.Grace = c.Config.Lease, c.Config.Lease*3/2
-	}
-	options.SeedPeers = c.seedAddresses(index)
-	options.TableHomes, options.ChunkUnits, options.SmallCollections = c.Config.TableHomes, c.Config.ChunkUnits, c.Config.SmallCollections
-	if c.Config.Zones > 0 {
-		options.Announce.Zone = "zone-" + strconv.Itoa(1+index%c.Config.Zones)
-	}
-	options.Gossip = config.Gossip
-	options.RequireFullCoverage = config.FullCoverage
-	options.AllowReadsWhenDown = config.AllowReadsWhenDown
-	if c.Config.VoterReplacement > 0 {
-		options.VoterReplacement = c.Config.VoterReplacement
-	}
-	options.ScriptSlice = scriptSlice
-	options.ScriptPause = cmp.Or(c.Config.ScriptPause, time.Millisecond) // a script that took no time would stop the world's
-	if c.Config.ExpiryInterval > 0 {
-		options.ExpiryInterval = c.Config.ExpiryInterval
-	}
-	if config.ReplyBurst > 0 {
-		options.Limits.ReplyBurst = config.ReplyBurst
-	}
-	if config.QueryBuffer > 0 {
-		options.Limits.QueryBuffer, options.Limits.QueryBuffers = config.QueryBuffer, 2*config.QueryBuffer
-	}
-	if config.StreamIdle > 0 {
-		options.Limits.StreamIdle = config.StreamIdle
-	}
-	return options
 }

@@ -1,24 +1,88 @@
-// Package cluster runs Ember in the simulator: real nodes, real client connections that speak RESP bytes, a workload whose
-// history is checked for linearizability, and invariants that are checked while it runs.
+// Package cluster runs Ember in the simulator: real nodes, clients that speak RESP, a workload
+// whose history is checked for linearizability, and invariants that are checked during the run. It
+// is an implementation package: its exported names keep working, but new programs should not use
+// them.
 //
 //	┌─ sim.World ──────────────────────────────────────────────────────────────────────────┐
-//	│  client host            network            node host                                 │
+//	│  client host       network      node host                                            │
 //	│  ┌────────────┐   RESP bytes   ┌──────────────────────────────────────────────────┐  │
-//	│  │ Client     │ ◄────────────► │ driver: bytes → events → core.Node → effects     │  │
+//	│  │ client     │ ◄────────────► │ driver: bytes → events → core.Node → effects     │  │
 //	│  │ slot cache │                │         storage.Log on the host's simulated disk │  │
 //	│  └────────────┘                └───────────▲──────────────────────────────────────┘  │
 //	│        │ operations                        │ datagrams and streams of the bus        │
 //	│        ▼                                   ▼ other nodes                             │
-//	│  history ──────► linearizability     effects ──────► ledger                          │
+//	│  history ──────► linearizability     mutations ──────► ledger ──────► model          │
 //	└──────────────────────────────────────────────────────────────────────────────────────┘
 //
-// Beside operations, clients go over all keys of a node by SCAN, whose guarantee is checked against the effects that the node has
-// had, and begin commands that they never end.
+// A run has two phases. In the chaos phase the plan's faults occur while clients work, and only
+// safety is checked. Then the world is healed and liveness is checked too: within Config.Settle
+// every operation must finish, every node must consider the others alive, and every slot must be
+// served.
 //
-// A run has two phases. In the first the faults of its plan strike while clients work: only safety is judged. Then the
-// world heals, and liveness is judged too: within a stated virtual time every operation must be answered, every node must
-// believe every other alive, and every slot must be served.
+// If some nodes stay unhealed (NodeConfig.Unhealed), the same is required of the healed nodes and
+// their slots. A node may refuse to start if a fault destroyed synced data on its disk. Any other
+// failure to converge is a stall.
 //
-// The world may heal in part only (NodeConfig.Unhealed): then the same is demanded of the healed core, of its nodes and its slots. A
-// node whose disk a fault has made to lose what was durable may refuse to start; any other failure to come to rest is a stall.
+// # Files
+//
+//	cluster.go, layout.go   the Cluster, and its initial configuration
+//	config*.go, script*.go  the settings of a run, and their form in a saved run
+//	run.go                  the phases of a run, and its Result
+//	fault_*.go              which faults Ember tolerates, and queries about the plan's faults
+//	node_*.go               the simulated node: its driver, logs, disk and ledger of mutations
+//	client*.go              the simulated client, with a file for each kind of input
+//	operator*.go            the simulated operator, which sends CLUSTER commands
+//	history*.go             what clients sent and received, and what nodes executed
+//	check*.go               the checks; each file begins with its invariant
+//	loss_*.go               data losses that are allowed, such as evictions and unsynced writes
+//	report_*.go             timelines, traces, state dumps and the HTML view
+//	shrink*.go              shrinking of a failing run
+//	internal/workload       generates the clients' inputs
+//	internal/model          the reference model of a node's data
+//
+// # Checks
+//
+// A failing run reports the name of its check in Result.Check. These files define them:
+//
+//	check.go                  node state, ledger, complete log
+//	check_accuracy.go         accuracy, accusation
+//	check_acknowledged.go     acknowledged write
+//	check_address.go          whereabouts
+//	check_agreement.go        agreement, configuration versions, consensus
+//	check_attempts.go         harmless refusal, idle transaction, cross slot, one effect
+//	check_blocking.go         waiting
+//	check_boot.go             boot record, boot number
+//	check_borrowed.go         (makes other checks fail if a borrowed buffer is kept)
+//	check_config_applied.go   acknowledged change
+//	check_config_change.go    expected epoch, open slot, forgotten voter, late change,
+//	                          added keys, joined keys
+//	check_config_durable.go   durable promise, durable configuration
+//	check_convergence.go      convergence
+//	check_crash_points.go     crash points
+//	check_decoding.go         understanding
+//	check_deletion.go         deletion
+//	check_granted_slots.go    granted slots
+//	check_in_sync.go          copies in sync
+//	check_incarnation.go      incarnations
+//	check_lease.go            one primary
+//	check_linearizability.go  linearizability
+//	check_migration.go        moved keys, staging
+//	check_operator_reply.go   unanswered command, unknown outcome
+//	check_pause.go            pause
+//	check_probes.go           probes
+//	check_pubsub.go           messages
+//	check_quiescence.go       rest, expiry
+//	check_quit.go             quit
+//	check_recovery.go         durable data, loaded data, refused data
+//	check_restart.go          durable log, restart
+//	check_scan.go             scan
+//	check_slot_map.go         cluster slots
+//	check_slot_owner.go       one server per slot, import, slot written
+//	check_tracking.go         tracking
+//
+// A few checks are single assertions in the code that handles the event:
+//
+//	client*.go                reply, redirect, redirects, scan reply, transaction reply
+//	node_*.go                 data log, lent record, log records, held client, seal
+//	run.go                    unanswered operations, final reads
 package cluster

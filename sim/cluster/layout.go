@@ -110,3 +110,24 @@ func (c *Cluster) format(index int, host *sim.Host) error {
 	}
 	return log.Close()
 }
+
+// addReplicas makes nodes the replicas of others.
+func (c *Cluster) addReplicas(state *topology.State) (*topology.State, error) {
+	for i, node := range c.Config.Nodes {
+		if node.Follows == 0 {
+			continue
+		}
+		of := slices.IndexFunc(c.Config.Nodes, func(other NodeConfig) bool { return other.Number == node.Follows })
+		if of < 0 || node.Share > 0 || node.Empty {
+			return nil, fmt.Errorf("cluster: node %d cannot follow node %d", node.Number, node.Follows)
+		}
+		shard, _ := state.ShardOf(c.ids[of])
+		own, _ := state.ShardOf(c.ids[i])
+		next, result := state.Apply(topology.AddMember{Shard: shard.ID, Epoch: shard.Epoch, Node: c.ids[i], NodeEpoch: own.Epoch})
+		if result.Err != nil {
+			return nil, result.Err
+		}
+		state = next
+	}
+	return state, nil
+}

@@ -1,7 +1,6 @@
 package cluster
 
 import (
-	"cmp"
 	"fmt"
 	"net/netip"
 	"slices"
@@ -296,31 +295,6 @@ func (o *operator) judge(reply *resp.Value) {
 	}
 }
 
-// checkAnswered checks that a node answers what it is asked, whatever comes of it, where nothing keeps it from that.
-func (o *operator) checkAnswered() {
-	if c := o.cluster; o.asked && c.faultless() {
-		next := o.queue[0]
-		c.World.Fail(sim.Violation, "unanswered command", fmt.Sprintf("%s has not answered %q for %v, and nothing has disturbed it",
-			c.hosts[next.node].Name(), strings.Join(next.args, " "), operatorTimeout))
-	}
-}
-
-// checkCertain checks that a change is carried through, or refused for a reason, where nothing disturbs that. A node that is to leave the cluster
-// may not learn what became of its own wish.
-func (o *operator) checkCertain(text string) {
-	c, next := o.cluster, o.queue[0]
-	if strings.Contains(text, "outcome is unknown") && c.faultless() && !c.apart[next.node] {
-		c.World.Fail(sim.Violation, "unknown outcome", fmt.Sprintf("%s answers %q to %q, and nothing has disturbed it",
-			c.hosts[next.node].Name(), text, strings.Join(next.args, " ")))
-	}
-}
-
-// faultless reports whether the plan has no fault, and the network is a good one.
-func (c *Cluster) faultless() bool {
-	network := &c.Config.Network
-	return len(c.plan.Faults) == 0 && network.Loss == 0 && network.Reorder == 0 && network.Corrupt == 0 && network.Bandwidth == 0
-}
-
 // meets reports whether a command leads to another node, of which more than an answer is to come.
 func meets(args []string) bool {
 	return strings.EqualFold(args[0], "CLUSTER") && strings.EqualFold(args[1], "MEET")
@@ -376,9 +350,6 @@ func (c *Cluster) namesNobody(o *order) bool {
 	})
 }
 
-// reconfigures reports whether somebody changes the configuration in this run.
-func (c *Cluster) reconfigures() bool { return len(c.operators) > 0 || c.replicated() }
-
 // abandon notes that an order is given up.
 func (c *Cluster) abandon(o *order) {
 	c.abandoned[o.node] = true
@@ -387,69 +358,6 @@ func (c *Cluster) abandon(o *order) {
 			c.abandoned[i] = true
 		}
 	}
-}
-
-// invited reports whether the commands of the plan lead a new node to the others: to the members or, where all are new, to the most who
-// meet. What is left of a plan that was made smaller may lead a node to nobody, or to some who cannot join others any more.
-func (c *Cluster) invited(index int) bool {
-	if led := c.seeded(); led != nil {
-		return led[index]
-	}
-	groups := c.meetings()
-	sizes := make([]int, len(groups))
-	for _, group := range groups {
-		sizes[group]++
-	}
-	most := slices.Index(sizes, slices.Max(sizes))
-	if member := slices.IndexFunc(c.Config.Nodes, func(n NodeConfig) bool { return !n.Empty }); member >= 0 {
-		most = groups[member]
-	}
-	return groups[index] == most && sizes[most] > 1
-}
-
-// meetings returns which nodes become one cluster by the commands of the plan, by a number that they have in common. Of two clusters that
-// become one, one is a node that is alone.
-func (c *Cluster) meetings() []int {
-	groups, first := make([]int, len(c.Config.Nodes)), -1
-	for i := range groups {
-		groups[i] = i
-		if !c.Config.Nodes[i].Empty {
-			if first < 0 {
-				first = i
-			}
-			groups[i] = first
-		}
-	}
-	size := func(group int) (size int) {
-		for _, other := range groups {
-			if other == group {
-				size++
-			}
-		}
-		return size
-	}
-	inputs := slices.Clone(c.plan.Inputs)
-	inputs = slices.DeleteFunc(inputs, func(in sim.Input) bool {
-		return len(in.Args) < 4 || !strings.EqualFold(in.Args[2], "MEET") || !c.isOperator(in.Host)
-	})
-	slices.SortStableFunc(inputs, func(a, b sim.Input) int { return cmp.Compare(a.At, b.At) })
-	for _, in := range inputs {
-		told, met := c.indexOf(in.Args[0]), c.indexOf(strings.TrimLeft(in.Args[3], "@#"))
-		if told < 0 || met < 0 || groups[told] == groups[met] || size(groups[told]) > 1 && size(groups[met]) > 1 {
-			continue
-		}
-		from, to := groups[told], groups[met]
-		for i := range groups {
-			if groups[i] == from {
-				groups[i] = to
-			}
-		}
-	}
-	return groups
-}
-
-func (c *Cluster) isOperator(host string) bool {
-	return slices.Contains(c.Config.OperatorNames(), host)
 }
 
 // beyond reports whether an order is about a node that is gone for good, or that can change nothing until it starts
@@ -485,33 +393,6 @@ func (c *Cluster) ordered(o *order, words [][]byte) {
 	}
 }
 
-// planned returns the slots that commands of the plan name whose own name begins so. They are told to a node, or, if that is -1, to anybody: also to whoever owns a slot then.
-func (c *Cluster) planned(command string, node int) (set slots.Set) {
-	for _, in := range c.plan.Inputs {
-		if len(in.Args) < 3 || len(in.Args[2]) < len(command) || !strings.EqualFold(in.Args[2][:len(command)], command) || node >= 0 && c.indexOf(in.Args[0]) != node {
-			continue
-		}
-		words := make([][]byte, 0, len(in.Args))
-		for _, arg := range in.Args[1:] {
-			words = append(words, []byte(arg))
-		}
-		set = set.Union(slotsNamed(words))
-	}
-	return set
-}
-
-// fulfilled notes what a command has led to: slots that were given to a node stay its own, until somebody takes them away.
-func (c *Cluster) fulfilled(o *order) {
-	words := make([][]byte, len(o.args))
-	for i, arg := range o.args {
-		words[i] = []byte(arg)
-	}
-	switch strings.ToUpper(o.args[0] + " " + o.args[min(1, len(o.args)-1)]) {
-	case "CLUSTER ADDSLOTS", "CLUSTER ADDSLOTSRANGE":
-		c.granted[o.node] = c.granted[o.node].Union(slotsNamed(words))
-	}
-}
-
 // slotsNamed returns the slots that a command about slots names.
 func slotsNamed(words [][]byte) (set slots.Set) {
 	ranges := strings.HasSuffix(strings.ToUpper(string(words[1])), "RANGE")
@@ -532,35 +413,4 @@ func slotsNamed(words [][]byte) (set slots.Set) {
 		}
 	}
 	return set
-}
-
-// kept returns the slots that each node has, and that it was to be given. Of two that were given the same, while they were in clusters of
-// their own, one keeps it.
-func (c *Cluster) kept() (all slots.Set) {
-	for i, d := range c.nodes {
-		if d != nil && d.node != nil {
-			shard, _ := d.node.State().ShardOf(c.ids[i])
-			all = all.Union(c.planned("ADDSLOTS", i).Intersect(d.node.State().SlotsOf(shard.ID)))
-		}
-	}
-	return all
-}
-
-// checkGranted checks that no slot was lost: what was given to a node, and acknowledged, is the node's own in the end, or that of
-// another to whom it was given too, unless the plan has somebody take it away.
-func (c *Cluster) checkGranted() error {
-	e := c.expect()
-	accounted := c.kept().Union(c.planned("DELSLOTS", -1))
-	for i, granted := range c.granted {
-		if !e.nodes[i] || granted.Empty() || c.apart[i] {
-			continue
-		}
-		state := c.nodes[i].node.State()
-		shard, _ := state.ShardOf(c.ids[i])
-		owned := state.SlotsOf(shard.ID)
-		if lost := granted.Subtract(owned).Subtract(accounted); !lost.Empty() {
-			return fmt.Errorf("the slots %v were given to %s, which owns %v", lost, c.hosts[i].Name(), owned)
-		}
-	}
-	return nil
 }

@@ -7,6 +7,7 @@ import (
 
 	"github.com/ember-cluster/ember/linearizability"
 	"github.com/ember-cluster/ember/sim"
+	"github.com/ember-cluster/ember/sim/cluster/internal/workload"
 )
 
 // Result is what a run came to.
@@ -179,7 +180,7 @@ func (c *Cluster) finalReads() sim.Plan {
 		plan.Inputs = append(plan.Inputs, sim.Input{
 			At:   c.World.Now() + time.Duration(i)*time.Microsecond%finalReadTime,
 			Host: clientName(c.Config.Clients[i%len(c.clients)].Number),
-			Args: readOf(key),
+			Args: workload.ReadAll(key),
 		})
 	}
 	return plan

@@ -1,0 +1,76 @@
+package cluster
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"strconv"
+	"time"
+
+	"github.com/ember-cluster/ember/linearizability"
+)
+
+// Invariant: during CLIENT PAUSE a node executes none of the commands that the pause covers.
+
+// A clientPause is a time in which a node executes no writes, or nothing.
+type clientPause struct {
+	from, to time.Duration
+	writes   bool // only these wait
+	by       *aside
+}
+
+// pauses returns the pauses of each life of a node. Of two the later end counts, and UNPAUSE ends
+// all. A node's clock may run ahead of the world's by as much as clocks may drift.
+func (h *History) pauses() map[*driver][]clientPause {
+	all := map[*driver][]clientPause{}
+	said := slices.Clone(h.asides())
+	slices.SortStableFunc(said, func(a, b *aside) int {
+		first, _ := a.executed()
+		second, _ := b.executed()
+		return cmp.Compare(first, second)
+	})
+	for _, a := range said {
+		at, executed := a.executed()
+		if !executed || a.args[0] != "CLIENT" {
+			continue
+		}
+		node := a.log.by
+		if a.args[1] == "UNPAUSE" {
+			for i := range all[node] {
+				all[node][i].to = min(all[node][i].to, at)
+			}
+			continue
+		}
+		span, _ := strconv.Atoi(a.args[2])
+		length := time.Duration(span) * time.Millisecond
+		length -= length * 2 * maxDrift / 1_000_000
+		all[node] = append(all[node], clientPause{from: at, to: at + length, writes: a.args[3] == "WRITE", by: a})
+	}
+	return all
+}
+
+// checkPauses checks that no node has executed what it had been told to hold.
+func (c *Cluster) checkPauses() error {
+	pauses := c.history.pauses()
+	if len(pauses) == 0 {
+		return nil
+	}
+	for _, op := range c.history.Operations {
+		for i := range op.Attempts {
+			attempt := &op.Attempts[i]
+			did := attempt.command()
+			at := did.executed
+			if at == 0 || op.waits && !did.effective { // who waits may wait for long enough then
+				continue
+			}
+			// EXEC need not wait to do nothing
+			writes := did.effective || !op.readOnly && !attempt.Ahead && !linearizability.IsTransaction(op.Args)
+			for _, p := range pauses[attempt.log.by] {
+				if p.from < at && at < p.to && (!p.writes || writes) {
+					return fmt.Errorf("%v executed %q at %v, in spite of %q at %v", attempt.To(), op.Args, at, p.by.args, p.from)
+				}
+			}
+		}
+	}
+	return nil
+}

@@ -1,0 +1,101 @@
+package cluster
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"strconv"
+	"strings"
+
+	"github.com/ember-cluster/ember/core/resp"
+	"github.com/ember-cluster/ember/core/slots"
+	"github.com/ember-cluster/ember/sim"
+	"github.com/ember-cluster/ember/sim/cluster/internal/workload"
+	"github.com/ember-cluster/ember/transport"
+)
+
+type purge struct {
+	client     int
+	order, key string
+	keys       int // that were listed
+	left       int // that may be listed yet
+	// owner is the node that serves the slot, once it has answered for a key there: any node lists keys, and others have none.
+	owner transport.Address
+}
+
+const (
+	maxPurged = 100_000
+	// purgedPage is how many keys are listed at once, if they are deleted page by page.
+	purgedPage = 10
+)
+
+func parsePurge(args []string) (errand, error) {
+	if len(args) != 4 || !slices.Contains(workload.PurgeOrders, args[2]) {
+		return nil, fmt.Errorf("%s takes a number of keys, an order (%s) and a key", workload.InputPurge, strings.Join(workload.PurgeOrders, ", "))
+	}
+	most, err := parseCount(args[1], maxPurged)
+	return &purge{left: most, order: args[2], key: args[3]}, err
+}
+
+func (p *purge) near() string { return p.key }
+
+// next asks who serves the slot, and then for its keys.
+func (p *purge) next(c *client, t *task) {
+	p.client = c.number
+	if !p.owner.IsValid() {
+		t.target = c.target(t)
+		c.connectionTo(t.target).write(c, c.encode("EXISTS", p.key), t)
+		return
+	}
+	count := p.left
+	if p.order == "page" {
+		count = min(count, purgedPage)
+	}
+	slot := strconv.Itoa(int(slots.Of([]byte(p.key))))
+	c.connectionTo(p.owner).write(c, c.encode("CLUSTER", "GETKEYSINSLOT", slot, strconv.Itoa(count)), t)
+}
+
+// answered has the client delete the keys, as operations of its own.
+func (p *purge) answered(c *client, t *task, reply *resp.Value) {
+	asks := !p.owner.IsValid()
+	if asks && reply.Kind == resp.KindInteger {
+		p.owner = t.target
+	}
+	if asks && (p.owner.IsValid() || c.elsewhere(t.target, t, reply)) {
+		p.next(c, t)
+		return
+	}
+	if reply.Kind != resp.KindArray {
+		if !isRefusal(reply.Str) {
+			c.cluster.World.Fail(sim.Violation, "reply", fmt.Sprintf("a node lists the keys of a slot as %v", reply))
+		}
+		c.endErrand(t, nil)
+		return
+	}
+	keys := make([]string, len(reply.Array))
+	for i := range reply.Array {
+		keys[i] = string(reply.Array[i].Str)
+	}
+	p.keys = len(keys)
+	switch p.order {
+	case "reverse":
+		slices.Reverse(keys)
+	case "number":
+		slices.SortFunc(keys, func(a, b string) int { return cmp.Or(cmp.Compare(len(a), len(b)), cmp.Compare(a, b)) })
+	}
+	if p.order == "page" && len(keys) > 0 && p.left > len(keys) { // the next page, once this one is gone
+		rest := *p
+		rest.left -= len(keys)
+		c.queue.pushFirst(c.newErrand(&rest))
+	}
+	for _, key := range slices.Backward(keys) { // the first one comes to stand in front
+		c.queue.pushFirst(c.newTask([]string{"DEL", key}))
+	}
+	c.endErrand(t, nil)
+}
+
+func (p *purge) lost(c *client, t *task) { c.endErrand(t, nil) }
+
+func (p *purge) describe() string {
+	return fmt.Sprintf("%s deletes %d keys of slot %d, order %s", clientName(p.client), p.keys, slots.Of([]byte(p.key)), p.order)
+}

@@ -1,0 +1,31 @@
+package cluster
+
+import (
+	"errors"
+	"slices"
+	"strings"
+)
+
+const maxSized = 8 << 20
+
+func validateSized(words []string) error {
+	if len(words) < 3 || words[len(words)-1] == "" {
+		return errors.New("sized takes a number of bytes and a command with a value at its end")
+	}
+	if _, err := parseCount(words[0], maxSized); err != nil {
+		return err
+	}
+	return validateInstruction(words[1:])
+}
+
+// sized returns the arguments of the operation.
+func sized(words []string) []string {
+	size, err := parseCount(words[0], maxSized)
+	if err != nil {
+		panic("cluster: an input that validatePlan lets pass: " + err.Error())
+	}
+	args := slices.Clone(words[1:])
+	value := &args[len(args)-1]
+	*value = strings.Repeat(*value, size/len(*value)+1)[:size]
+	return args
+}

@@ -1,0 +1,88 @@
+package workload
+
+import (
+	"strconv"
+	"strings"
+)
+
+// keyNames are the names of the keys of a workload. Each is put together once: there are few keys, and many operations.
+type keyNames struct {
+	strings, counters, bits, crowd, large numbered
+	channels, shardChannels               numbered
+	tags                                  []*tag
+}
+
+func newKeyNames() *keyNames {
+	return &keyNames{
+		strings: numbered{prefix: "s"}, counters: numbered{prefix: "n"}, bits: numbered{prefix: "b"}, crowd: numbered{prefix: "{crowd}"},
+		large: numbered{prefix: "l"}, channels: numbered{prefix: "news"}, shardChannels: numbered{prefix: "shard-news"},
+	}
+}
+
+// numbered are names that differ in a number.
+type numbered struct {
+	prefix string
+	names  []string // by number
+}
+
+func (n *numbered) name(number int) string {
+	for len(n.names) <= number {
+		n.names = append(n.names, n.prefix+strconv.Itoa(len(n.names)))
+	}
+	return n.names[number]
+}
+
+// tag is a hash tag, of which there are three keys, in the order of their suffixes, and a lock, which is a key that is there for a short time
+// only.
+type tag struct {
+	keys [3]string
+	lock string
+	// collections are keys of the types of collections, in the order of collectionSuffixes.
+	collections [4]string
+	// queue is another list and pool another set, stream and log are streams.
+	queue, pool, stream, log string
+}
+
+// collectionSuffixes are how the names of collections end, in which nothing else is kept.
+var collectionSuffixes = [4]string{":hash", ":set", ":list", ":zset"}
+
+// IsCollection reports whether a key is one of a collection.
+func IsCollection(key string) bool { return ReadAll(key)[0] != "GET" }
+
+// ReadAll returns the command that reads all of a key.
+func ReadAll(key string) []string {
+	_, suffix, _ := strings.Cut(key, ":")
+	switch suffix {
+	case "hash":
+		return []string{"HGETALL", key}
+	case "set", "pool":
+		return []string{"SMEMBERS", key}
+	case "stream", "log":
+		return []string{"XRANGE", key, "-", "+"}
+	case "list", "queue":
+		return []string{"LRANGE", key, "0", "-1"}
+	case "zset":
+		return []string{"ZRANGE", key, "0", "-1"}
+	}
+	return []string{"GET", key}
+}
+
+var tagSuffixes = []string{"a", "b", "c"}
+
+func (k *keyNames) tag(number int) *tag {
+	for len(k.tags) <= number {
+		prefix := "{t" + strconv.Itoa(len(k.tags)) + "}"
+		t := &tag{lock: prefix + "lock", queue: prefix + ":queue", pool: prefix + ":pool", stream: prefix + ":stream", log: prefix + ":log"}
+		for i, suffix := range tagSuffixes {
+			t.keys[i] = prefix + suffix
+		}
+		for i, suffix := range collectionSuffixes {
+			t.collections[i] = prefix + suffix
+		}
+		k.tags = append(k.tags, t)
+	}
+	return k.tags[number]
+}
+
+// key returns the key with a suffix.
+func (t *tag) key(suffix string) string { return t.keys[suffix[0]-tagSuffixes[0][0]] }

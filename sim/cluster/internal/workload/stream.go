@@ -1,0 +1,134 @@
+package workload
+
+import (
+	"strconv"
+	"time"
+
+	"github.com/ember-cluster/ember/core/random"
+)
+
+// waitingOperation draws a command that waits for something in a key of a tag. Most often another client puts something there at about that time.
+func (d *drawer) waitingOperation(t *tag) []string {
+	list, queue, set := t.collections[2], t.queue, t.collections[3]
+	if d.source.Chance(random.Million / 12) {
+		return d.args("CLIENT", "UNBLOCK", Choose(d.source, []string{"TIMEOUT", "ERROR"}))
+	}
+	seconds := Choose(d.source, []string{"0.05", "0.4", "1", "2.5", "0"})
+	if d.source.Chance(random.Million * 2 / 3) {
+		d.beside = Choose(d.source, [][]string{
+			{"RPUSH", queue, d.value()}, {"RPUSH", list, d.value(), d.value()}, {"LMOVE", list, queue, "LEFT", "RIGHT"}, {"ZADD", set, "1", d.element()},
+			{"MULTI", ";", "RPUSH", queue, d.value(), ";", "LPOP", queue, ";", "LPUSH", list, d.value(), ";", "EXEC"},
+		})
+	}
+	switch name := Choose(d.source, []string{"BLPOP", "BRPOP", "BLMOVE", "BRPOPLPUSH", "BLMPOP", "BZPOPMIN", "BZPOPMAX", "BZMPOP"}); name {
+	case "BLMOVE":
+		return d.args(name, queue, list, "LEFT", Choose(d.source, []string{"LEFT", "RIGHT"}), seconds)
+	case "BRPOPLPUSH":
+		return d.args(name, queue, Choose(d.source, []string{list, queue}), seconds)
+	case "BLMPOP":
+		return d.args(name, seconds, "2", queue, list, "RIGHT", "COUNT", "2")
+	case "BZPOPMIN", "BZPOPMAX":
+		return d.args(name, set, seconds)
+	case "BZMPOP":
+		return d.args(name, seconds, "1", set, "MAX")
+	default:
+		return d.args(name, list, queue, seconds)
+	}
+}
+
+// drawnID draws the first part of an ID in a log, near which others add entries at that time.
+func (d *drawer) drawnID() int { return 1 + int(d.at/(200*time.Millisecond)) }
+
+// recentIDs draws some IDs that a log may have.
+func (d *drawer) recentIDs(args ...string) []string {
+	for range 1 + d.source.IntN(3) {
+		args = append(args, strconv.Itoa(max(d.drawnID()-d.source.IntN(10), 1))+"-"+strconv.Itoa(d.source.IntN(3)))
+	}
+	return d.args(args...)
+}
+
+// streamOperation draws a command on a stream of a tag: one in which the node chooses the IDs, or a log, in which clients do.
+func (d *drawer) streamOperation(t *tag) []string {
+	key, id := t.stream, "*"
+	if d.source.Chance(random.Million / 2) {
+		key, id = t.log, strconv.Itoa(d.drawnID())+"-*"
+	}
+	most := strconv.Itoa(5 + d.source.IntN(60))
+	switch name := Choose(d.source, []string{"XADD", "XADD", "XADD", "XADD MAXLEN", "XREAD", "group", "group", "group", "XLEN", "XRANGE", "XDEL", "XTRIM", "DEL"}); name {
+	case "XADD":
+		return d.args(name, key, id, "f", d.value())
+	case "XADD MAXLEN":
+		return d.args("XADD", key, "MAXLEN", most, id, "f", d.value(), "g"+d.element(), d.value())
+	case "XREAD":
+		return d.streamRead(key)
+	case "XLEN":
+		return d.args(name, key)
+	case "XRANGE":
+		if d.source.Chance(random.Million / 2) {
+			return d.args("XREVRANGE", key, "+", "-", "COUNT", "5")
+		}
+		return d.args(name, key, "-", "+")
+	case "XDEL":
+		return d.recentIDs(name, t.log)
+	case "XTRIM":
+		if key == t.log && d.source.Chance(random.Million/2) {
+			return d.args(name, key, "MINID", strconv.Itoa(max(d.drawnID()-10, 0)))
+		}
+		return d.args(name, key, "MAXLEN", most)
+	case "DEL":
+		if d.source.Chance(random.Million * 3 / 4) {
+			return d.args("XLEN", key)
+		}
+		return d.args(name, key)
+	default:
+		return d.groupOperation(t, key)
+	}
+}
+
+// streamRead draws an XREAD, which most often waits for what comes.
+func (d *drawer) streamRead(key string) []string {
+	if d.source.Chance(random.Million / 4) {
+		return d.args("XREAD", "COUNT", "3", "STREAMS", key, "0")
+	}
+	return d.args("XREAD", "BLOCK", strconv.Itoa(1+d.source.IntN(2000)), "STREAMS", key, "$")
+}
+
+// groupOperation draws what one of three consumers does, or somebody who looks after the group.
+func (d *drawer) groupOperation(t *tag, key string) []string {
+	const group = "g"
+	consumer := "c" + strconv.Itoa(d.source.IntN(3))
+	names := []string{
+		"XREADGROUP", "XREADGROUP", "XREADGROUP BLOCK", "XREADGROUP BLOCK", "XREADGROUP 0", "XACK", "XPENDING", "XPENDING RANGE", "XPENDING RANGE", "XCLAIM",
+		"XAUTOCLAIM", "XAUTOCLAIM", "CREATE", "CREATE", "rare",
+	}
+	switch name := Choose(d.source, names); name {
+	case "XREADGROUP":
+		return d.args(name, "GROUP", group, consumer, "COUNT", "2", "STREAMS", key, ">")
+	case "XREADGROUP BLOCK":
+		return d.args("XREADGROUP", "GROUP", group, consumer, "BLOCK", strconv.Itoa(1+d.source.IntN(2000)), "STREAMS", key, ">")
+	case "XREADGROUP 0":
+		return d.args("XREADGROUP", "GROUP", group, consumer, "STREAMS", key, "0")
+	case "XACK":
+		return d.recentIDs(name, t.log, group)
+	case "XPENDING":
+		if d.source.Chance(random.Million / 2) {
+			return d.args(name, key, group, "-", "+", "10", consumer)
+		}
+		return d.args(name, key, group)
+	case "XPENDING RANGE":
+		return d.args("XPENDING", key, group, "-", "+", "10")
+	case "XCLAIM":
+		return d.recentIDs(name, t.log, group, consumer, "0")
+	case "XAUTOCLAIM":
+		return d.args(name, key, group, consumer, "0", "-", "COUNT", "3")
+	case "CREATE":
+		return d.args("XGROUP", name, key, group, "0", "MKSTREAM")
+	}
+	switch Choose(d.source, []string{"DESTROY", "SETID", "DELCONSUMER"}) {
+	case "DESTROY":
+		return d.args("XGROUP", "DESTROY", key, group)
+	case "SETID": // not back: as in Redis, who waits is not told that there is something to read again
+		return d.args("XGROUP", "SETID", key, group, "$")
+	}
+	return d.args("XGROUP", "DELCONSUMER", key, group, consumer)
+}

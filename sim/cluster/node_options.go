@@ -1,0 +1,89 @@
+package cluster
+
+import (
+	"cmp"
+	"strconv"
+	"time"
+
+	"github.com/ember-cluster/ember/core"
+	"github.com/ember-cluster/ember/core/keyspace"
+	"github.com/ember-cluster/ember/core/points"
+	"github.com/ember-cluster/ember/core/settings"
+)
+
+// nodeOptions are the options of one node, without its source of randomness.
+func (c *Cluster) nodeOptions(index int) core.Options {
+	options := core.DefaultOptions()
+	options.Announce = core.Announce{
+		Host: c.hosts[index].Address().String(), ClientPort: ClientPort, BusPort: BusPort,
+	}
+	options.Marks = &c.marks
+	host := c.hosts[index]
+	options.Points = func(p points.Point) bool { return host.Point(p.String()) }
+	config := c.configOf(c.hosts[index])
+	options.Settings = config.nodeSettings()
+	options.DataLog, options.RecordBytes = config.AppendFsync != "", config.RecordBytes
+	options.System = uint64(c.hosts[index].PowerLosses()) + 1
+	if c.Config.Lease > 0 {
+		options.Replication.Lease, options.Replication.Grace = c.Config.Lease, c.Config.Lease*3/2
+	}
+	options.SeedPeers = c.seedAddresses(index)
+	options.TableHomes, options.ChunkUnits, options.SmallCollections = c.Config.TableHomes, c.Config.ChunkUnits, c.Config.SmallCollections
+	if c.Config.Zones > 0 {
+		options.Announce.Zone = "zone-" + strconv.Itoa(1+index%c.Config.Zones)
+	}
+	options.Gossip = config.Gossip
+	options.RequireFullCoverage = config.FullCoverage
+	options.AllowReadsWhenDown = config.AllowReadsWhenDown
+	if c.Config.VoterReplacement > 0 {
+		options.VoterReplacement = c.Config.VoterReplacement
+	}
+	options.ScriptSlice = scriptSlice
+	options.ScriptPause = cmp.Or(c.Config.ScriptPause, time.Millisecond) // a script that took no time would stop the world's
+	if c.Config.ExpiryInterval > 0 {
+		options.ExpiryInterval = c.Config.ExpiryInterval
+	}
+	if config.ReplyBurst > 0 {
+		options.Limits.ReplyBurst = config.ReplyBurst
+	}
+	if config.QueryBuffer > 0 {
+		options.Limits.QueryBuffer, options.Limits.QueryBuffers = config.QueryBuffer, 2*config.QueryBuffer
+	}
+	if config.StreamIdle > 0 {
+		options.Limits.StreamIdle = config.StreamIdle
+	}
+	return options
+}
+
+// evictionPolicies returns the words of maxmemory-policy, the first of which is that nothing is said.
+func evictionPolicies() []string {
+	words := []string{""}
+	for policy := keyspace.EvictionPolicy(0); policy <= keyspace.VolatileTTL; policy++ {
+		settings := settings.Settings{Eviction: keyspace.Eviction{Policy: policy}}
+		words = append(words, settings.PolicyName())
+	}
+	return words
+}
+
+// nodeSettings returns the settings of a node that CONFIG SET could change, nil if they are the defaults.
+func (c *Config) nodeSettings() *settings.Settings {
+	if c.MaxMemory == 0 && c.TrackedKeys == 0 && c.AppendFsync == "" && !c.QuorumReads {
+		return nil
+	}
+	settings := settings.Default()
+	settings.MaxMemory, settings.TrackedKeys = c.MaxMemory, cmp.Or(c.TrackedKeys, settings.TrackedKeys)
+	if c.QuorumReads {
+		settings.ReadConsistency = "quorum"
+	}
+	for i, word := range evictionPolicies()[1:] {
+		if word == c.Eviction {
+			settings.Eviction.Policy = keyspace.EvictionPolicy(i)
+		}
+	}
+	if keepsData(c.AppendFsync) {
+		settings.AppendOnly, settings.AppendFsync = true, c.AppendFsync
+		settings.RewriteMinSize = cmp.Or(c.RewriteMinSize, settings.RewriteMinSize)
+		settings.RewritePercentage = cmp.Or(c.RewritePercentage, settings.RewritePercentage)
+	}
+	return &settings
+}
