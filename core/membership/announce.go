@@ -6,7 +6,7 @@ import (
 	"github.com/ember-cluster/ember/core/settings"
 )
 
-// Announce holds the addresses under which a node is known to others.
+// Announce holds the addresses that a node advertises to clients and peers.
 type Announce struct {
 	// Host is an IP address, or empty while the node doesn't know its own.
 	Host string
@@ -20,7 +20,7 @@ type Announce struct {
 	TLSPort uint16
 }
 
-// Override returns the addresses with those in place that the settings have.
+// Override returns a with the cluster-announce-* settings applied.
 func (a Announce) Override(s *settings.Settings) Announce {
 	a.Host, a.Hostname = cmp.Or(s.AnnounceIP, a.Host), cmp.Or(s.AnnounceHostname, a.Hostname)
 	a.ClientPort = cmp.Or(uint16(s.AnnouncePort), a.ClientPort)

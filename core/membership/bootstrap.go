@@ -33,7 +33,7 @@ type ClusterInit struct {
 type bootstrap struct {
 	// pending is set until the cluster has slots or the node is reset.
 	pending bool
-	// proposing is set while the node's request for the slots is undecided.
+	// proposing is set while the node's proposal to take the slots is pending.
 	proposing bool
 	// stayed is set if the configuration had the node at its present address when it started.
 	stayed bool
@@ -67,7 +67,7 @@ func (n *Node) Bootstrapping() bool { return n.bootstrap.pending && n.conflict.f
 // Ready reports whether the node has finished starting: the configuration has this boot, and the
 // node is neither fenced nor waiting to take the slots.
 func (n *Node) Ready() bool {
-	return n.maySpeak && n.Recalled() && n.Fenced() == nil && !n.bootstrap.pending
+	return n.canSend && n.BootRegistered() && n.Fenced() == nil && !n.bootstrap.pending
 }
 
 // FailReason returns why the node serves no keys if ClusterInit is the cause, and otherwise "".
@@ -103,11 +103,11 @@ func (n *Node) beginBootstrap() {
 func (n *Node) onBootstrapStateChanged() {
 	b, c := &n.bootstrap, &n.conflict
 	if b.pending && n.state.AssignedSlots() > 0 {
-		// A node that has the slots from an earlier boot is watched only at its old address. At a new
-		// one it would be fenced by the cluster of whichever node was there before.
-		b.pending, c.watching = false, b.stayed || n.maySpeak
+		// A node that has the slots from an earlier boot is watched only at its old address. At a
+		// new one it would be fenced by the cluster of whichever node was there before.
+		b.pending, c.watching = false, b.stayed || n.canSend
 	}
-	if n.resetting != nil || c.watching && n.settledIn() {
+	if n.resetting != nil || c.watching && n.inEstablishedCluster() {
 		b.pending, c.watching = false, false
 	}
 }
@@ -195,7 +195,7 @@ func (n *Node) takeAllSlots() {
 		if err != nil && b.pending {
 			n.reportObstacle(strings.TrimPrefix(err.Error(), "ERR "))
 		} else if result.Changed {
-			n.at.Tell(step.News{Event: step.ClusterFounded})
+			n.at.Log(step.LogEvent{Event: step.ClusterFounded})
 		}
 	}
 	b.proposing = true
@@ -212,6 +212,6 @@ func (n *Node) takeAllSlots() {
 func (n *Node) reportObstacle(obstacle string) {
 	if obstacle != n.bootstrap.obstacle {
 		n.bootstrap.obstacle = obstacle
-		n.at.Tell(step.News{Event: step.ClusterInitWaits, Details: []step.NewsDetail{{Name: "reason", Value: obstacle}}})
+		n.at.Log(step.LogEvent{Event: step.ClusterInitWaits, Details: []step.LogField{{Name: "reason", Value: obstacle}}})
 	}
 }

@@ -84,9 +84,9 @@ func (n *Node) Conflict() error {
 // checkConflict examines a message from another cluster.
 func (n *Node) checkConflict(envelope *wire.Envelope, from netip.AddrPort, reliable bool) {
 	c, now := &n.conflict, n.at.Now
-	// Greetings also go to addresses that are no member's, and a stream's source port is not the
+	// Discovery messages also go to addresses of non-members, and a stream's source port is not the
 	// sender's bus port. A cluster that this node has left may have members that do not know yet.
-	if !c.watching || c.fence != nil || n.attempt != nil || envelope.Kind == wire.KindWhereabouts || reliable || n.hasLeft(envelope.Cluster) {
+	if !c.watching || c.fence != nil || n.attempt != nil || envelope.Kind == wire.KindDiscovery || reliable || n.hasLeft(envelope.Cluster) {
 		return
 	}
 	s := &c.suspect
@@ -123,7 +123,7 @@ func (n *Node) suspectAnswered(m *meetMessage) bool {
 
 func (n *Node) logFence() {
 	if f := n.conflict.fence; f != nil {
-		n.at.Tell(step.News{Event: step.AddressConflict, Details: []step.NewsDetail{{Name: "reason", Value: f.reason()}}})
+		n.at.Log(step.LogEvent{Event: step.AddressConflict, Details: []step.LogField{{Name: "reason", Value: f.reason()}}})
 	}
 }
 

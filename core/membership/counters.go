@@ -4,27 +4,28 @@ import "github.com/ember-cluster/ember/core/wire"
 
 // Counters count messages between nodes, and why any were dropped.
 type Counters struct {
-	// Datagrams and frames (messages on a stream) that were sent and that arrived.
+	// These count the datagrams and frames (messages on a stream) sent and received.
 	DatagramsSent, DatagramsReceived, FramesSent, FramesReceived uint64
-	// Sent and Received count the messages of members by MessageType.
+	// Sent and Received count messages by MessageType.
 	Sent, Received [messageTypes]uint64
 	// Damaged counts envelopes that could not be opened, by wire.ErrorKind.
 	Damaged [wire.Kinds]uint64
-	// ForeignCluster counts messages of another cluster, Strangers those of nodes that the configuration doesn't have,
-	// Unreadable those whose payload did not decode, UnknownKind those that this version has no handler for.
+	// ForeignCluster counts messages from another cluster, Strangers those from nodes that are not
+	// in the configuration, Unreadable those whose payload did not decode, and UnknownKind those
+	// that this version has no handler for.
 	ForeignCluster, Strangers, Unreadable, UnknownKind uint64
-	// Misdirected counts messages for another node, whose address this one has now, and answers of one that has the address of the node
-	// which was asked.
+	// Misdirected counts messages meant for a node that had this node's address before, and replies
+	// from a node that now has the address of the intended peer.
 	Misdirected uint64
-	// ConsensusRefused counts messages of the consensus group that did not fit what this node knew of the group, or not any more.
+	// ConsensusRefused counts raft messages that were stale or inconsistent with this node's state.
 	ConsensusRefused uint64
-	// PublishesTooLarge counts published messages that do not fit into a frame and were dropped for a
-	// peer, because it did not acknowledge their parts.
+	// PublishesTooLarge counts published messages that do not fit into a frame and were dropped for
+	// a peer, because it did not acknowledge their parts.
 	PublishesTooLarge uint64
 	// PublishesHeldUp counts published messages that were dropped because too many were waiting,
 	// for the disk or for a peer.
 	PublishesHeldUp uint64
-	// StreamsRefused counts streams beyond the bound.
+	// StreamsRefused counts streams that would have exceeded Options.Streams.
 	StreamsRefused uint64
 }
 

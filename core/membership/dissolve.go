@@ -9,24 +9,27 @@ import (
 	"github.com/ember-cluster/ember/core/wire"
 )
 
-// A cluster of several nodes that has no slots dissolves into another one: each of its nodes leaves by itself, and joins the other. So nodes
-// that have found each other in the wrong order become one cluster all the same.
+// A cluster of several nodes that has no slots can dissolve into another cluster: each node leaves
+// on its own and joins the other. Nodes that met in the wrong order thus still end up in one
+// cluster.
 //
 //	a, b: slots          c, d: none
 //	      ◄── join ──────── c, which has met a
 //	      ◄── join ──────── d, which has met c there
 //
-// Nobody decides that. A node that has left is silent in the group for good, as one that has failed. It does not leave while something lies
-// before it that gives slots to somebody: so if the group does decide that, a majority has it in its logs, and stays.
+// Leaving is not committed by raft. To its old group, a node that has left looks like one that has
+// failed. A node does not leave while it has a pending proposal or an unapplied entry that assigns
+// slots. If the group does commit such an entry, a majority therefore has it and stays.
 
-// abandon makes the node a cluster of its own that is about to join another one. That is one record: it does either both or neither.
-func (n *Node) abandon() {
+// leaveToJoin makes the node a single-node cluster that is joining another one. Both changes are in
+// one record, so that a crash cannot separate them.
+func (n *Node) leaveToJoin() {
 	n.options.Marks.Hit(marks.ClusterLeft)
 	n.becomeSolo()
 	n.attempt.recordAt = n.adoptAt
 }
 
-// mayLeave reports whether the node can leave its cluster for another one: nothing is lost by that.
+// mayLeave reports whether the node can leave its cluster for another without losing anything.
 func (n *Node) mayLeave() bool {
 	if n.state.AssignedSlots() > 0 || n.resetting != nil || n.machine.Restoring() {
 		return false
@@ -34,21 +37,21 @@ func (n *Node) mayLeave() bool {
 	if held, _ := n.host.Held(); !held.Empty() {
 		return false
 	}
-	for _, p := range n.undecided {
-		if givesSlots(p.change) {
+	for _, p := range n.pending {
+		if assignsSlots(p.change) {
 			return false
 		}
 	}
 	for entry := range n.machine.Unapplied() {
-		if change, err := topology.DecodeCommand(entry); err == nil && givesSlots(change) {
+		if change, err := topology.DecodeCommand(entry); err == nil && assignsSlots(change) {
 			return false
 		}
 	}
 	return true
 }
 
-// givesSlots reports whether a cluster without slots may have some after a change.
-func givesSlots(change topology.Command) bool {
+// assignsSlots reports whether a change can give slots to a cluster that has none.
+func assignsSlots(change topology.Command) bool {
 	switch c := change.(type) {
 	case topology.AddSlots:
 		return true
@@ -56,7 +59,7 @@ func givesSlots(change topology.Command) bool {
 		return !c.Claims.Empty()
 	case topology.Batch:
 		for _, one := range c.Commands {
-			if givesSlots(one) {
+			if assignsSlots(one) {
 				return true
 			}
 		}
@@ -64,9 +67,10 @@ func givesSlots(change topology.Command) bool {
 	return false
 }
 
-// comesBack has a member forgotten that wants to join as a newcomer: it has left, and the configuration does not know it. It reports whether
-// that is so. Who asks asks again.
-func (n *Node) comesBack(from wire.NodeID) bool {
+// forgetRejoining reports whether a node that asks to join is still a member, which means that it
+// left without the configuration knowing. The old entry is then forgotten, so that a later request
+// can succeed.
+func (n *Node) forgetRejoining(from wire.NodeID) bool {
 	if _, member := n.state.Node(from); !member {
 		return false
 	}
@@ -76,28 +80,31 @@ func (n *Node) comesBack(from wire.NodeID) bool {
 		}
 	}
 	if n.Health(from) != topology.Failed {
-		return true // it is missed soon
+		return true // the failure detector will declare it failed soon
 	}
 	n.ForgetNode(from, func(topology.Result, error) {})
 	return true
 }
 
-// patientAsks is how often a node asks to join before it takes the host's cluster for one that cannot decide.
-const patientAsks = 3
+// requestsBeforeSeeds is how many join requests a node sends before it suspects that the host's
+// cluster has no quorum.
+const requestsBeforeSeeds = 3
 
-// tellSeeds tells the host of this node's seed peers. Its majority may have moved, or have left for a cluster with slots, and only they may lead there. This
-// node cannot go there by itself while the attempt is open.
-func (n *Node) tellSeeds() {
+// sendSeedsToHost sends this node's seed peers to the host. The host's majority may have moved, or
+// left for a cluster with slots, and the seed peers may be the only way to find it. This node
+// cannot go there itself while its attempt is open.
+func (n *Node) sendSeedsToHost() {
 	if seeds := n.seedPeers(); len(seeds) > 0 {
-		first := n.attempt.asked % len(seeds) // in turns, if they are too many
+		first := n.attempt.joinRequests % len(seeds) // rotate, in case they do not all fit
 		seeds = slices.Concat(seeds[first:], seeds[:first])
 		n.sendMeet(n.attempt.at, &meetMessage{kind: meetOthers, others: seeds[:min(len(seeds), maxOthers)]})
 	}
 }
 
-// trySeedsOf tries the seed peers of a node whose join is undecided. A node that is alone needs nobody for the decision.
+// trySeedsOf tries the seed peers of a node whose join is pending. A single-node cluster skips this
+// because it needs no other voter.
 func (n *Node) trySeedsOf(joiner wire.NodeID, seeds []netip.AddrPort) {
-	for _, p := range n.undecided {
+	for _, p := range n.pending {
 		if join, ok := p.change.(topology.Join); ok && join.Node.ID == joiner && len(n.state.Nodes()) > 1 {
 			n.trySeeds(seeds)
 			return
@@ -105,9 +112,9 @@ func (n *Node) trySeedsOf(joiner wire.NodeID, seeds []netip.AddrPort) {
 	}
 }
 
-// companions returns where those may be found with whom the node is in a cluster that has no slots, beside its seed peers: who has left
-// knows a better one.
-func (n *Node) companions() []netip.AddrPort {
+// peerAddresses returns the other members' bus addresses. A cluster without slots uses them as
+// extra seed peers, because a member that has left is now in a cluster worth joining.
+func (n *Node) peerAddresses() []netip.AddrPort {
 	var at []netip.AddrPort
 	for _, id := range n.MemberIDs() {
 		if first, _ := n.busAddresses(id); first.IsValid() && id != n.self {

@@ -1,22 +1,30 @@
-// Package membership is the cluster's configuration and this node's place in it: who the members are, who of them lives, who owns which slots, and
-// how that changes.
+// Package membership maintains a node's view of its cluster: the members, their health and the
+// owner of each slot. Changes to this configuration are committed by raft. It is an implementation
+// package: its exported names keep working, but new programs should not use them.
 //
-//	clients, operators ─► Propose ─► group.go: a majority of the voters decides ─► install.go: in force ─► Host.Installed
-//	peers ─► message.go ─┬► dissemination.go: a newer configuration ───────────────────┘
-//	                     ├► health.go: who lives ─► Host.ServingChanged
+//	Propose ─► raft.go: a majority of the voters commits ─► install.go: applied ─► Host.Installed
+//	peers ─► message.go ─┬► dissemination.go: a newer configuration ───┘
+//	                     ├► health.go: failure detection ─► Host.ServingChanged
 //	                     └► Host.Receive: messages about data
 //
-// A Node composes two machines that know nothing of each other, packages gossip (who lives) and consensus (what is decided), and what lies between them:
+// A Node connects two independent state machines, the failure detector (package gossip) and raft
+// (package consensus), and adds the protocols around them:
 //
-//   - To decide: proposals.go, entrust.go (by another node), voters.go (who has a voice), request.go (whose consent a change needs).
-//   - To learn: dissemination.go (from a peer that has more), spread.go (that all have it before a client is told OK).
-//   - To come and go: meet.go, join.go, hosting.go (a newcomer's host), lost_host.go and ring.go (hosts that vanish, or wait for each other),
-//     forget.go, dissolve.go, spent.go (voices that are never used again).
-//   - To begin a cluster: bootstrap.go (cluster-init), conflict.go (another cluster at this address).
-//   - To be found: description.go (what the configuration says of the node), whereabouts.go, greeting.go, tenure.go (that an identity has one node),
-//     addressed.go (that a message reaches whom it is for), stream.go.
-//   - To remember: log.go and record.go.
+//   - Changing the configuration: proposals.go, forward.go (through a peer), voters.go (choosing
+//     the raft voters), request.go (asking a peer to act or consent).
+//   - Distributing it: dissemination.go (pulling), peer_versions.go (pushing), propagation.go
+//     (waiting for all members before a client gets OK).
+//   - Joining: meet.go, join.go, join_host.go (the member that admits the node), join_search.go (a
+//     host that has moved), join_cycle.go (nodes that join each other), dissolve.go.
+//   - Leaving: forget.go, retired.go (raft IDs that must not be reused).
+//   - Starting a cluster: bootstrap.go (cluster-init), conflict.go (another cluster at this
+//     address).
+//   - Addresses: registration.go (this node's entry), observed_addr.go and discovery.go (members
+//     that have moved), identity_check.go (copied node IDs), raft_addressing.go.
+//   - The cluster bus: message.go, stream.go.
+//   - The node log: log.go, record.go.
+//   - Log messages for operators: monitor.go.
 //
-// It is a pure machine like the others: it reads the time from a step.Current, writes what it wants done there, and asks the node around it eight
-// things, which are in Host.
+// A Node is deterministic and does no I/O. It reads the time from a step.Current, emits its effects
+// there, and calls the rest of the server through Host.
 package membership

@@ -13,49 +13,52 @@ import (
 	"github.com/ember-cluster/ember/core/wire"
 )
 
-// leaving is how nodes leave the cluster. Whoever votes is first replaced as a voter, and leaves once the group goes on without it:
+// leaving is the state of CLUSTER FORGET and CLUSTER RESET. A voter is first removed from the
+// voters, and is forgotten once raft has completed that membership change:
 //
-//	forget ──votes?──► other voters ──► (the group changes its members) ──► Forget, again and again until it is not refused for that
+//	ForgetNode ──voter?──► SetVoters ──► (raft changes its members) ──► Forget, retried until accepted
 //
-// A node that learns that it was forgotten is a cluster of its own from then on, with no slot. It learns it from any member that it
-// speaks to: to that it is a stranger, but one that was known.
+// A node that learns that it was forgotten becomes a single-node cluster without slots. It learns
+// this from any member that it sends to, because the configuration lists the forgotten nodes.
 type leaving struct {
-	// removals are the nodes that this one has been asked to forget.
+	// removals are the pending ForgetNode calls.
 	removals []*removal
-	// resetting is what CLUSTER RESET has begun, nil if there is nothing.
+	// resetting is the CLUSTER RESET in progress, or nil.
 	resetting *resetting
 }
 
-// removal is a node that is to be forgotten.
+// removal is a pending ForgetNode call.
 type removal struct {
 	node wire.NodeID
-	// member says that the node was there when it was asked for, in version since. Once it has gone that is done: it may join again.
-	member   bool
+	// member is set if the node was a member at the time of the call. The removal is then complete
+	// as soon as the node has gone, even if it has joined again.
+	member bool
+	// since is the configuration's version at the time of the call.
 	since    uint64
-	settle   func(topology.Result, error)
-	tryAt    time.Duration // Never while a change is under way
+	done     func(topology.Result, error)
+	tryAt    time.Duration // step.Never while a proposal is pending
 	deadline time.Duration
 }
 
-// resetting is a CLUSTER RESET of a node that is a member of a larger cluster: it is over when the node is alone.
+// resetting is a CLUSTER RESET in progress. It ends when the node is a new single-node cluster.
 type resetting struct {
 	hard     bool
 	deadline time.Duration
 	answer   func(error)
 }
 
-// removalInterval is the time between two attempts.
+// removalInterval is the time between two proposals of a removal.
 const removalInterval = 200 * time.Millisecond
 
-// forget has a node forgotten.
-func (n *Node) ForgetNode(node wire.NodeID, settle func(topology.Result, error)) {
+// ForgetNode removes a node from the cluster and calls done with the outcome.
+func (n *Node) ForgetNode(node wire.NodeID, done func(topology.Result, error)) {
 	_, member := n.state.Node(node)
 	n.removals = append(n.removals, &removal{
-		node: node, member: member, since: n.state.Version, settle: settle, tryAt: n.at.Now, deadline: n.at.Now + n.options.Consensus.ProposalTimeout,
+		node: node, member: member, since: n.state.Version, done: done, tryAt: n.at.Now, deadline: n.at.Now + n.options.Consensus.ProposalTimeout,
 	})
 }
 
-// advanceRemovals does what is due for the nodes that are to be forgotten.
+// advanceRemovals ends the removals that are complete and retries those that are due.
 func (n *Node) advanceRemovals() {
 	for i := 0; i < len(n.removals); i++ {
 		r := n.removals[i]
@@ -68,11 +71,12 @@ func (n *Node) advanceRemovals() {
 	}
 }
 
-// passing are the reasons of refusals behind which a removal goes on: the node votes, or this one did not know the newest configuration.
-var passing = []topology.Reason{topology.NodeVotes, topology.StaleVoters, topology.StaleEpoch, topology.UnknownShard, topology.NotMember}
+// retryableRefusals are the refusals after which a removal is retried: the node is still a voter,
+// or the proposal was based on an outdated configuration.
+var retryableRefusals = []topology.Reason{topology.NodeVotes, topology.StaleVoters, topology.StaleEpoch, topology.UnknownShard, topology.NotMember}
 
 func (n *Node) advanceRemoval(r *removal) {
-	change, err := n.removalOf(r.node)
+	change, err := n.nextRemovalChange(r.node)
 	if err != nil {
 		n.endRemoval(r, topology.Result{Err: err}, nil)
 		return
@@ -80,12 +84,12 @@ func (n *Node) advanceRemoval(r *removal) {
 	_, last := change.(topology.Forget)
 	err = n.Propose(change, func(result topology.Result, err error) {
 		var refusal *topology.Refusal
-		again := errors.As(result.Err, &refusal) && slices.Contains(passing, refusal.Reason)
-		if err == nil && n.at.Now < r.deadline && (again || !last) {
+		retry := errors.As(result.Err, &refusal) && slices.Contains(retryableRefusals, refusal.Reason)
+		if err == nil && n.at.Now < r.deadline && (retry || !last) {
 			r.tryAt = n.at.Now + removalInterval
 			return
 		}
-		if err == nil && !last { // other voters are chosen, and nobody is forgotten
+		if err == nil && !last { // the voters have changed, but the node is not forgotten
 			err = errUnknownOutcome
 		}
 		n.endRemoval(r, result, err)
@@ -95,11 +99,12 @@ func (n *Node) advanceRemoval(r *removal) {
 	}
 }
 
-// removalOf returns the next change on a node's way out: other voters, if it votes. The error says why it must stay.
-func (n *Node) removalOf(node wire.NodeID) (topology.Command, error) {
+// nextRemovalChange returns the next change needed to remove a node: closing its imports, replacing
+// it as a voter, or forgetting it. The error says why the node cannot be removed.
+func (n *Node) nextRemovalChange(node wire.NodeID) (topology.Command, error) {
 	shard, _ := n.state.ShardOf(node)
 	forget := topology.Forget{Node: node, Shard: shard.ID, Epoch: shard.Epoch}
-	if change := n.givenUp(node); change != nil {
+	if change := n.abandonedImports(node); change != nil {
 		closed, _ := n.state.Apply(change)
 		var refusal *topology.Refusal
 		if _, result := closed.Apply(forget); errors.As(result.Err, &refusal) && refusal.Reason == topology.NodeServes {
@@ -118,15 +123,15 @@ func (n *Node) removalOf(node wire.NodeID) (topology.Command, error) {
 	}
 	replaced, result := n.state.Apply(topology.SetVoters{Epoch: n.state.VotersEpoch(), Voters: voters})
 	if result.Err != nil {
-		return forget, nil // there is nobody else, as it will be told
+		return forget, nil // it is the only node, and Forget will be refused for that
 	}
 	after, result := replaced.Apply(forget)
 	if result.Err != nil {
 		return nil, result.Err
 	}
 	n.options.Marks.Hit(marks.VoterForgotten)
-	// The others go on without it, if they can, until the leader has found a better choice. To put another node in its place at once
-	// could be to put one back that somebody else is about to have forgotten.
+	// The remaining voters continue alone if they can, until the leader makes a better choice.
+	// Adding a replacement now could restore a voter that another node is about to forget.
 	stay := slices.DeleteFunc(voters, func(id wire.NodeID) bool { return n.fitness(id) != topology.Fit })
 	if len(stay) < 2 {
 		stay = topology.ChooseVoters(after, n.fitness)
@@ -134,14 +139,14 @@ func (n *Node) removalOf(node wire.NodeID) (topology.Command, error) {
 	return topology.SetVoters{Epoch: n.state.VotersEpoch(), Voters: stay}, nil
 }
 
-// givenUp returns the change that ends the ways of slots to a node which has failed: whoever has it forgotten gives up what it holds of them.
-// Nil if there are none.
-func (n *Node) givenUp(node wire.NodeID) topology.Command {
+// abandonedImports returns the change that closes the slot imports of a failed primary, or nil if
+// there are none. Forgetting that primary gives up the keys that it has imported so far.
+func (n *Node) abandonedImports(node wire.NodeID) topology.Command {
 	var imported slots.Set
 	shard, _ := n.state.ShardOf(node)
-	for _, mark := range n.state.Marks() {
-		if mark.Target == shard.ID {
-			imported.Add(mark.Slot)
+	for _, open := range n.state.OpenSlots() {
+		if open.Target == shard.ID {
+			imported.Add(open.Slot)
 		}
 	}
 	if imported.Empty() || n.Health(node) != topology.Failed || shard.Primary != node {
@@ -168,11 +173,11 @@ func (n *Node) endRemoval(r *removal, result topology.Result, err error) {
 			break
 		}
 	}
-	n.answered = true
-	r.settle(result, err)
+	n.repliesReady = true
+	r.done(result, err)
 }
 
-// MayReset returns why the node cannot leave its cluster now, if that is so.
+// MayReset returns the reason why the node cannot be reset now, or nil.
 func (n *Node) MayReset() error {
 	switch {
 	case n.Joining():
@@ -180,24 +185,25 @@ func (n *Node) MayReset() error {
 	case n.logError != nil:
 		return n.logError
 	case n.resetting != nil:
-		return errTooManyUndecided
+		return errTooManyPending
 	}
 	return nil
 }
 
-// Reset has the node leave its cluster, without its slots, and be one of its own; hard: under another identity.
+// Reset makes the node give up its slots, leave its cluster and become a single-node cluster. A
+// hard reset also gives it a new node ID.
 func (n *Node) Reset(hard bool, answer func(error)) {
 	n.resetting = &resetting{hard: hard, deadline: n.at.Now + n.options.Consensus.ProposalTimeout, answer: answer}
 	if len(n.state.Nodes()) > 1 {
-		n.askToLeave()
+		n.proposeLeaving()
 	}
 }
 
-// Resetting reports whether a Reset is under way.
+// Resetting reports whether a Reset is in progress.
 func (n *Node) Resetting() bool { return n.resetting != nil }
 
-// askToLeave has the node's slots and then the node itself taken out of the configuration.
-func (n *Node) askToLeave() {
+// proposeLeaving removes first the node's slots and then the node from the configuration.
+func (n *Node) proposeLeaving() {
 	shard, _ := n.state.ShardOf(n.self)
 	forget := func() {
 		n.ForgetNode(n.self, func(result topology.Result, err error) {
@@ -213,7 +219,7 @@ func (n *Node) askToLeave() {
 	}
 	err := n.Propose(topology.DeleteSlots{Shard: shard.ID, Epoch: shard.Epoch, Slots: owned}, func(result topology.Result, err error) {
 		switch {
-		case err != nil: // the deadline tells
+		case err != nil: // the outcome is unknown, so wait for the reset's deadline
 		case n.resetting == nil: // it has timed out, and the node may have accepted writes since
 		case result.Err != nil:
 			n.endReset(result.Err)
@@ -233,33 +239,34 @@ func (n *Node) endReset(err error) {
 	}
 }
 
-// advanceReset goes on with a reset: once the node is alone, it takes up another identity.
+// advanceReset founds the new cluster once the node is alone, or ends a reset that has timed out.
 func (n *Node) advanceReset() {
 	r := n.resetting
 	switch {
 	case r == nil || n.adopting != nil:
-	case len(n.state.Nodes()) == 1 && len(n.undecided) == 0:
+	case len(n.state.Nodes()) == 1 && len(n.pending) == 0:
 		n.becomeSolo()
 	case n.at.Now >= r.deadline:
 		n.endReset(errUnknownOutcome)
 	}
 }
 
-// becomeSolo makes the node a cluster of its own, with no slot, once that is durable.
+// becomeSolo makes the node a single-node cluster without slots, as soon as that is durable.
 func (n *Node) becomeSolo() {
 	n.options.Marks.Hit(marks.BecameSolo)
 	n.founding, n.foundingAs = true, n.self
 	if n.resetting != nil && n.resetting.hard {
 		n.options.Random.Fill(n.foundingAs[:])
 	}
-	if spent := n.machine.Spent(); spent > 0 && len(n.state.Nodes()) > 1 {
-		n.spend(spentID{cluster: n.state.Cluster, generation: n.state.Generation, id: spent})
+	if raftID := n.machine.HighestID(); raftID > 0 && len(n.state.Nodes()) > 1 {
+		n.retire(retiredID{cluster: n.state.Cluster, generation: n.state.Generation, id: raftID})
 	}
 	n.adopt(n.soloState(n.foundingAs, n.boot))
 }
 
-// tellForgotten lets a node know that it was a member and is none: it can ask for the configuration in which it is missing.
-func (n *Node) tellForgotten(envelope *wire.Envelope, from netip.AddrPort, reliable bool) bool {
+// notifyForgotten answers a forgotten node, so that it pulls the configuration and learns that it
+// is no longer a member. It reports whether the sender's stream may stay open.
+func (n *Node) notifyForgotten(envelope *wire.Envelope, from netip.AddrPort, reliable bool) bool {
 	if !n.state.Forgotten(envelope.Sender) || envelope.Kind == wire.KindPublish {
 		return false
 	}

@@ -14,7 +14,7 @@ import (
 	"github.com/ember-cluster/ember/core/wire"
 )
 
-// member is a node's membership without the node: one of two members of a cluster, whose other one is silent.
+// member is a Node under test: one of the two members of a cluster. The other never answers.
 type member struct {
 	*Node
 	t        testing.TB
@@ -23,17 +23,17 @@ type member struct {
 	counters Counters
 }
 
-// indifferent is a host without keys, which does nothing.
-type indifferent struct{}
+// nopHost is a Host that has no keys and does nothing.
+type nopHost struct{}
 
-func (indifferent) Installed(*topology.State)                  {}
-func (indifferent) ServingChanged()                            {}
-func (indifferent) Release()                                   {}
-func (indifferent) Receive(*wire.Envelope, bool) (bool, error) { return false, nil }
-func (indifferent) Heard(wire.NodeID, topology.Stamp)          {}
-func (indifferent) Held() (held slots.Set, loaded bool)        { return held, true }
-func (indifferent) EndWay(_ SlotRequest, done Outcome)         { done(0, nil) }
-func (indifferent) Objection(topology.Command) error           { return nil }
+func (nopHost) Installed(*topology.State)                  {}
+func (nopHost) ServingChanged()                            {}
+func (nopHost) Release()                                   {}
+func (nopHost) Receive(*wire.Envelope, bool) (bool, error) { return false, nil }
+func (nopHost) Heard(wire.NodeID, topology.Stamp)          {}
+func (nopHost) Held() (held slots.Set, loaded bool)        { return held, true }
+func (nopHost) EndWay(_ SlotRequest, done Outcome)         { done(0, nil) }
+func (nopHost) Objection(topology.Command) error           { return nil }
 
 var (
 	self, peer  = wire.NodeID{1}, wire.NodeID{2}
@@ -49,15 +49,15 @@ func testOptions() Options {
 
 func newMember(t testing.TB, options Options) *member {
 	t.Helper()
-	m := newMemberBeside(t, options, peerAddress.Port())
-	if !m.MaySpeak() {
-		t.Fatal("the node does not speak")
+	m := newMemberWithPeerAt(t, options, peerAddress.Port())
+	if !m.BootDurable() {
+		t.Fatal("the boot is not durable")
 	}
 	return m
 }
 
-// newMemberBeside returns a member of a cluster in whose configuration the other one listens at a port of the same machine.
-func newMemberBeside(t testing.TB, options Options, peerPort uint16) *member {
+// newMemberWithPeerAt returns a member whose peer is configured at the given loopback port.
+func newMemberWithPeerAt(t testing.TB, options Options, peerPort uint16) *member {
 	t.Helper()
 	specs := make([]topology.ShardSpec, 2)
 	for i := range specs {
@@ -73,7 +73,7 @@ func newMemberBeside(t testing.TB, options Options, peerPort uint16) *member {
 	}
 	m := &member{t: t, clock: step.Clock{Now: time.Second, Wall: 1_767_225_600_000}, settings: settings.Default()}
 	records := FoundingLog(self, 0, state)
-	m.Node, err = New(options, &m.settings, &step.Current{}, &m.counters, indifferent{}, Recovered{Position: uint64(len(records)), Records: records})
+	m.Node, err = New(options, &m.settings, &step.Current{}, &m.counters, nopHost{}, Recovered{Position: uint64(len(records)), Records: records})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -82,11 +82,11 @@ func newMemberBeside(t testing.TB, options Options, peerPort uint16) *member {
 	return m
 }
 
-// do makes a step in which something happens, and returns its effects.
-func (m *member) do(what func()) []step.Effect {
+// do runs f and then Advance in one step, checks the invariants and returns the effects.
+func (m *member) do(f func()) []step.Effect {
 	m.t.Helper()
 	m.at.Begin(m.clock)
-	what()
+	f()
 	m.Advance()
 	if err := m.Check(); err != nil {
 		m.t.Error(err)
@@ -94,16 +94,16 @@ func (m *member) do(what func()) []step.Effect {
 	return m.at.Effects
 }
 
-// alone does something without what is due besides, and returns its effects.
-func (m *member) alone(what func()) []step.Effect {
+// doOnly runs f in a step without Advance and returns the effects.
+func (m *member) doOnly(f func()) []step.Effect {
 	m.at.Begin(m.clock)
-	what()
+	f()
 	return m.at.Effects
 }
 
-// envelope returns a harmless message of a node.
+// envelope returns a harmless message from sender.
 func envelope(sender wire.NodeID) []byte {
-	e := wire.Envelope{Kind: wire.KindSlot, Cluster: wire.ClusterID{9}, Sender: sender, Boot: 1, Payload: []byte{0, byte(noticing)}}
+	e := wire.Envelope{Kind: wire.KindSlot, Cluster: wire.ClusterID{9}, Sender: sender, Boot: 1, Payload: []byte{0, byte(actionNotice)}}
 	return e.Append(nil)
 }
 

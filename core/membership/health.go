@@ -9,7 +9,7 @@ import (
 	"github.com/ember-cluster/ember/core/wire"
 )
 
-// Health translates failure detection's belief into the flags of the cluster's views.
+// Health returns the failure detector's view of a member.
 func (n *Node) Health(id wire.NodeID) topology.Health {
 	if n.gossip == nil || id == n.self {
 		return topology.Alive
@@ -23,15 +23,15 @@ func (n *Node) Health(id wire.NodeID) topology.Health {
 	return topology.Alive
 }
 
-// PingSent returns when a member was asked last for a sign of life, in Unix milliseconds; 0 if never.
+// PingSent returns when a member was last pinged, in Unix milliseconds, or 0 if never.
 func (n *Node) PingSent(id wire.NodeID) int64 { return n.wallOf(id, (*gossip.Machine).PingSent) }
 
-// PongReceived returns when a member gave its last sign of life, in Unix milliseconds; 0 if never.
+// PongReceived returns when a member last answered, in Unix milliseconds, or 0 if never.
 func (n *Node) PongReceived(id wire.NodeID) int64 {
 	return n.wallOf(id, (*gossip.Machine).PongReceived)
 }
 
-// wallOf translates an instant of failure detection into Unix milliseconds, 0 if there is none.
+// wallOf converts a failure detector timestamp to Unix milliseconds. It returns 0 if there is none.
 func (n *Node) wallOf(id wire.NodeID, instant func(*gossip.Machine, wire.NodeID) (time.Duration, bool)) int64 {
 	if n.gossip == nil {
 		return 0
@@ -51,22 +51,23 @@ func (n *Node) FailureReports(id wire.NodeID) int {
 	return n.gossip.Accusers(id)
 }
 
-// Links lists the two ways between this node and each member that it hears of, as CLUSTER LINKS shows them. Redis has a stream for each;
-// here most messages are datagrams, and streams come and go.
+// Links returns an inbound and an outbound link for each reachable member, for CLUSTER LINKS. Redis
+// has a connection for each link. Here most messages are datagrams, and streams are opened on
+// demand.
 func (n *Node) Links() []topology.Link {
 	var links []topology.Link
 	for _, id := range n.MemberIDs() {
-		if created := n.watch.linkedAt[id]; id != n.self && created != 0 {
+		if created := n.monitor.linkedAt[id]; id != n.self && created != 0 {
 			links = append(links, topology.Link{Node: id, CreatedWall: created}, topology.Link{Node: id, Inbound: true, CreatedWall: created})
 		}
 	}
 	return links
 }
 
-// streamMemory is about what a stream takes that nothing comes on, and memberMemory what a member takes in the tables for it.
+// These estimate the bytes used by an idle stream and by a member's table entries.
 const streamMemory, memberMemory = 128, 256
 
-// LinkMemory returns the bytes that are kept for the other nodes.
+// LinkMemory estimates the memory used for the other nodes, in bytes.
 func (n *Node) LinkMemory() int64 {
 	bytes := memberMemory * int64(len(n.state.Nodes())-1)
 	for _, s := range n.streams.open {
@@ -75,7 +76,7 @@ func (n *Node) LinkMemory() int64 {
 	return bytes
 }
 
-// Incarnation returns the highest incarnation that this node has heard of a member, 0 if none; of itself it is its own.
+// Incarnation returns the highest known incarnation of a member or of this node, or 0 if none.
 func (n *Node) Incarnation(id wire.NodeID) uint64 {
 	if n.gossip == nil {
 		return 0
@@ -83,11 +84,11 @@ func (n *Node) Incarnation(id wire.NodeID) uint64 {
 	return n.gossip.Incarnation(id)
 }
 
-// Accuses reports whether failure detection suspects a member since this node itself has not reached it.
+// Accuses reports whether a member is suspected because this node's own probe failed.
 func (n *Node) Accuses(id wire.NodeID) bool { return n.gossip != nil && n.gossip.Accuses(id) }
 
-// AppendIncarnations appends the incarnations of all members, in an order that stays the same as long as the configuration does. It
-// shows at little cost whether Incarnation would say anything new.
+// AppendIncarnations appends the incarnations of all members, in an order that is stable for one
+// configuration. It is a cheap way to detect a change in any result of Incarnation.
 func (n *Node) AppendIncarnations(dst []uint64) []uint64 {
 	if n.gossip == nil {
 		return dst
@@ -95,45 +96,48 @@ func (n *Node) AppendIncarnations(dst []uint64) []uint64 {
 	return n.gossip.AppendIncarnations(dst)
 }
 
-// Quiet reports whether failure detection has nothing to tell that the peers may not know; see gossip.Machine.Quiet.
+// Quiet reports whether the failure detector has no updates left to spread; see
+// gossip.Machine.Quiet.
 func (n *Node) Quiet() bool { return n.gossip == nil || n.gossip.Quiet() }
 
-// bootBits is by how much the boot number of a node is shifted in its incarnations.
+// bootBits is the position of the boot number within an incarnation.
 const bootBits = 32
 
-// startGossip begins failure detection, once the boot number is durable.
+// startGossip starts the failure detector. The boot number must be durable.
 func (n *Node) startGossip() {
-	// An incarnation of a later boot beats every one of an earlier boot, so a restarted node overrides rumours of
-	// its death without waiting to hear them. Fewer than 2^32 refutations fit into one life.
+	// Every incarnation of a later boot is higher than those of earlier boots, so a restarted node
+	// overrides reports of its failure without having to hear them first. This leaves room for
+	// fewer than 2^32 refutations per boot.
 	n.gossip = gossip.New(n.gossipConfig(), n.self, n.boot<<bootBits, n.options.Random)
 	n.gossip.SetMarks(n.options.Marks)
 	n.gossip.SetVersion(n.state.Version)
 	n.gossip.SetMembers(n.at.Now, n.MemberIDs())
 }
 
-// Leave tells the peers that this node goes by its own will, so that nobody has to suspect it first.
+// Leave announces a clean shutdown, so that the peers need not suspect the node first.
 func (n *Node) Leave() {
-	if n.gossip != nil && !n.original.IsValid() { // a copy says nothing in the name of the true one
+	if n.gossip != nil && !n.original.IsValid() { // a copy must not speak for the original
 		n.gossip.Leave(n.at.Now)
 	}
 }
 
-// Suspects reports whether failure detection suspects anybody.
+// Suspects reports whether the failure detector suspects any member.
 func (n *Node) Suspects() bool { return n.gossip != nil && n.gossip.Suspects() }
 
-// Woken tells it, while it does, when the node wanted the Step that is about to begin: see gossip.Machine.Woken.
+// Woken reports when the coming step was due and when it actually runs; see gossip.Machine.Woken.
+// Call it only while Suspects is true.
 func (n *Node) Woken(now, wanted time.Duration) { n.gossip.Woken(now, wanted) }
 
-// gossipConfig is how failure detection is to go on.
+// gossipConfig returns the failure detector's settings, scaled to the node timeout.
 func (n *Node) gossipConfig() gossip.Config {
 	config := n.options.Gossip.Scaled(n.settings.NodeTimeout, settings.DefaultNodeTimeout)
 	config.MaxPayload = min(config.MaxPayload, n.datagramRoom())
 	return config
 }
 
-// Reconfigure follows a change of the settings.
+// Reconfigure applies changed settings.
 func (n *Node) Reconfigure() {
-	n.trueIn = nil // what is announced may have changed
+	n.accurateIn = nil // the announced addresses may have changed
 	if n.gossip != nil {
 		n.gossip.Reconfigure(n.gossipConfig())
 	}

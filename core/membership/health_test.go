@@ -5,7 +5,7 @@ import (
 	"time"
 )
 
-// Any node timeout gives failure detection a usable configuration, of the same proportions.
+// Every node timeout yields valid failure detector settings with the same proportions.
 func TestNodeTimeoutScalesFailureDetection(t *testing.T) {
 	m := newMember(t, testOptions())
 	for _, timeout := range []int64{60, 300, 6000, 15000, 3_600_000} {

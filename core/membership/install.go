@@ -8,14 +8,15 @@ import (
 	"github.com/ember-cluster/ember/core/wire"
 )
 
-// newCluster draws an identity and returns a solo cluster's configuration. The draw becomes durable with the opening record.
+// newCluster draws a node ID and returns the configuration of a single-node cluster. Both become
+// durable with the boot's first record.
 func (n *Node) newCluster() *topology.State {
 	n.options.Random.Fill(n.self[:])
 	return n.soloState(n.self, 1)
 }
 
-// soloState returns the configuration of a cluster that has this node only, under some id and at some boot. The identity of the cluster
-// is drawn, and the node votes.
+// soloState returns the configuration of a new cluster, with a random ID, whose only member and
+// voter is this node under the given node ID and boot number.
 func (n *Node) soloState(self wire.NodeID, boot uint64) *topology.State {
 	var cluster wire.ClusterID
 	var shard topology.ShardID
@@ -33,19 +34,20 @@ func (n *Node) soloState(self wire.NodeID, boot uint64) *topology.State {
 	return state
 }
 
-// install puts a configuration into force: a newer one of the cluster, or one of another cluster.
+// install makes state the current configuration. It is a newer version, or belongs to another
+// cluster.
 func (n *Node) install(state *topology.State) {
 	if state == n.state {
 		return
 	}
 	before := n.state
 	n.state = state
-	n.forgetSightings()
-	n.followMoves(before)
-	n.noteState()
-	n.forgetStandings()
-	n.forgetAwaited()
-	n.lookAt = n.at.Now
+	n.pruneObserved()
+	n.closeMoved(before)
+	n.archiveState()
+	n.prunePeerVersions()
+	n.pruneAwaited()
+	n.reviewAt = n.at.Now
 	n.onBootstrapStateChanged()
 	n.host.Installed(before)
 	if n.gossip != nil {
@@ -53,60 +55,60 @@ func (n *Node) install(state *topology.State) {
 		n.gossip.SetMembers(n.at.Now, n.MemberIDs())
 		n.scheduleNotices()
 	}
-	n.consultGroup()
+	n.syncVoters()
 }
 
-// noteState keeps what is told of the configuration in force.
-func (n *Node) noteState() {
+// archiveState records the current configuration's stamp, and keeps it as a base for deltas.
+func (n *Node) archiveState() {
 	n.stamp = n.state.Stamp()
 	n.archive.Add(n.state)
 }
 
-// advanceConfiguration does what is due about the configuration: decide, settle what is decided, look after what should be proposed.
+// advanceConfiguration runs raft and the protocols around it until none of them has work left.
 func (n *Node) advanceConfiguration() {
 	n.advancePull()
-	n.advanceGroup()
-	n.askForNewer()
+	n.advanceRaft()
+	n.pullNewer()
 	for {
 		n.advanceRequests()
-		n.settleDecided()
-		n.advanceSpreading()
-		n.advanceTenure()
-		n.describe()
-		n.open()
-		if n.maySpeak {
+		n.completeProposals()
+		n.advancePropagation()
+		n.advanceIdentityCheck()
+		n.register()
+		n.maybeStartSending()
+		if n.canSend {
 			n.chooseVoters()
 			n.advanceJoin()
 			n.advanceBootstrap()
-			n.advanceGreetings()
+			n.advanceDiscovery()
 			n.advanceNotices()
 			n.advanceRemovals()
 			n.advanceReset()
 		}
-		if !n.touched && !n.answered {
+		if !n.raftDirty && !n.repliesReady {
 			return
 		}
-		n.advanceGroup()
+		n.advanceRaft()
 	}
 }
 
-// configurationDeadline returns when advanceConfiguration has something to do next.
+// configurationDeadline returns when advanceConfiguration must run next.
 func (n *Node) configurationDeadline() time.Duration {
 	switch {
 	case !n.started:
 		return step.Never
-	case n.touched: // something was proposed behind the last look at the group, and clients may be waiting for its outcome
+	case n.raftDirty: // a proposal was made after raft last ran, and clients may be waiting for it
 		return n.at.Now
 	}
-	deadline := min(n.machine.NextDeadline(), n.pullEnd, n.proposalDeadline(), n.spreadDeadline(), n.requestDeadline(), n.describeDeadline(), n.tenureDeadline())
-	if n.maySpeak {
-		deadline = min(deadline, n.voterDeadline(), n.joinDeadline(), n.leavingDeadline(), n.greetingDeadline(),
+	deadline := min(n.machine.NextDeadline(), n.pullEnd, n.proposalDeadline(), n.propagationDeadline(), n.requestDeadline(), n.registerDeadline(), n.identityCheckDeadline())
+	if n.canSend {
+		deadline = min(deadline, n.voterDeadline(), n.joinDeadline(), n.leavingDeadline(), n.discoveryDeadline(),
 			n.bootstrapDeadline(), n.noticeDeadline())
 	}
 	return deadline
 }
 
-// MemberIDs lists the nodes of the configuration, sorted.
+// MemberIDs returns the sorted IDs of the nodes in the configuration.
 func (n *Node) MemberIDs() []wire.NodeID {
 	nodes := n.state.Nodes()
 	ids := make([]wire.NodeID, len(nodes))

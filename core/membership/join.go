@@ -11,53 +11,62 @@ import (
 	"github.com/ember-cluster/ember/core/wire"
 )
 
-// joining is the node's way from a cluster of its own into another. It takes its slots and keys along.
+// joining is the state of a single node's move into another cluster. The node keeps its slots and
+// keys. The member that it talks to is called the host.
 //
-//	alone ──► fenced, attempt on disk ── join ──► host: decides, or refuses
-//	  ▲            │        ▲  └──────── every joinInterval, until it is decided
-//	  │            │ joined └─ refused, or a ring of attempts: ask for the abort instead
+//	alone ──► fenced, attempt on disk ── join ──► host: commits or refuses
+//	  ▲            │        ▲  └──────── every joinInterval, until an outcome is committed
+//	  │            │ joined └─ refused, or a cycle of attempts: request the abort instead
 //	  │ aborted    ▼
-//	  └──────── configuration of the host's cluster on disk ──► in force, a member
+//	  └──────── configuration of the host's cluster on disk ──► applied: a member
 //
-// From its first request on the node never goes back by itself: what it claims may be its own in the other cluster already. So it asks
-// until the host's cluster has decided for the join or for its abort, whichever comes first, and that decision stays.
+// After its first request the node never gives up on its own, because the other cluster may already
+// have granted it the slots that it claims. It repeats the request until that cluster has committed
+// either the join or its abort. The first of the two is final.
 type joining struct {
-	// attempt is the one that is under way, nil if there is none. While there is one the node serves nothing, and changes nothing.
+	// attempt is the join in progress, or nil. While there is one, the node serves no keys and
+	// changes no configuration.
 	attempt *attempt
-	// endAt is the position of the record that ends an aborted attempt, 0 if there is none.
-	endAt uint64
-	// informer is who has said last where other members of its cluster are, and informed what it said.
-	informer wire.NodeID
-	informed []netip.AddrPort
-	// hosting are the attempts of others that this node has brought to a decision which is still out.
+	// abortPosition is the position of the record that ends an aborted attempt, or 0.
+	abortPosition uint64
+	// hintsFrom is the node that most recently sent addresses of its cluster's members.
+	hintsFrom wire.NodeID
+	// hints are those addresses.
+	hints []netip.AddrPort
+	// hosting lists other nodes' attempts for which this node has a pending proposal.
 	hosting []topology.JoinToken
 }
 
-// attempt is a join that is under way.
+// attempt is a join in progress.
 type attempt struct {
 	token topology.JoinToken
-	// host is the node that is asked, and at is where it listens.
+	// host is the member that receives the requests.
 	host wire.NodeID
-	at   netip.AddrPort
-	search
+	// at is the host's bus address.
+	at     netip.AddrPort
+	search hostSearch
 
-	// What follows is not on disk: a restart begins with it anew.
+	// The remaining fields are not stored in the log.
 
-	// recordAt is the position of the record of the attempt, before which nobody is asked. AskAt is when the host is asked next.
+	// recordAt is the position of the attempt's record. No request is sent before it is durable.
 	recordAt uint64
-	askAt    time.Duration
-	// asked counts how often the join was asked for.
-	asked int
-	// aborting says that the abort is asked for, since refusal is why it cannot be otherwise; nil if it is a ring that is broken.
+	// requestAt is when the next request is due.
+	requestAt time.Duration
+	// joinRequests counts the join requests sent.
+	joinRequests int
+	// aborting is set once the node requests the abort instead of the join.
 	aborting bool
-	refusal  error
-	// joined says that the node is a member of cluster, whose configuration it lacks; pulls counts how often it has asked for that.
-	joined  bool
+	// refusal is the host's reason for refusing the join. It is nil if the abort breaks a cycle.
+	refusal error
+	// joined is set once the join is committed, while the node still lacks the new configuration.
+	joined bool
+	// cluster is the cluster that the node has joined.
 	cluster wire.ClusterID
-	pulls   int
-	// Outcome says that the attempt is decided, and that the record which says so is on its way to the disk.
-	Outcome bool
-	ring    ring
+	// pulls counts the attempts to pull that cluster's configuration.
+	pulls int
+	// ended is set once the outcome is final and a record without the attempt is being written.
+	ended bool
+	cycle cycleCheck
 }
 
 const (
@@ -66,34 +75,36 @@ const (
 	errJoining   command.Error = "ERR This node is about to join another cluster"
 )
 
-// append appends the binary form: token (16), host (20), its address, its cluster (16), other members' addresses behind their number.
+// append appends the binary form: token (16), host (20), the host's address, its cluster (16), and
+// the count and addresses of other members.
 func (a *attempt) append(dst []byte) []byte {
 	dst = append(dst, a.token[:]...)
 	dst = append(dst, a.host[:]...)
 	dst = appendAddress(dst, a.at)
 	dst = append(dst, a.search.cluster[:]...)
-	return appendAddresses(dst, a.others)
+	return appendAddresses(dst, a.search.others)
 }
 
-// readAttempt reads what append wrote, or the first three of it, which is what earlier versions wrote.
-func readAttempt(r *wire.Reader, three bool) *attempt {
+// readAttempt is the inverse of append. The short form, which earlier versions wrote, has only the
+// first three fields.
+func readAttempt(r *wire.Reader, short bool) *attempt {
 	a := &attempt{}
 	copy(a.token[:], r.Bytes(len(a.token)))
 	a.host = r.NodeID()
 	a.at = readAddress(r)
-	if !three {
-		a.search.cluster, a.others = r.ClusterID(), readAddresses(r)
+	if !short {
+		a.search.cluster, a.search.others = r.ClusterID(), readAddresses(r)
 	}
 	return a
 }
 
-// appendAddress appends an address: its bytes behind their number, and the port (2).
+// appendAddress appends the length of the IP address, its bytes and the port (2).
 func appendAddress(dst []byte, address netip.AddrPort) []byte {
 	dst = wire.AppendPrefixed(dst, address.Addr().AsSlice())
 	return wire.AppendUint16(dst, address.Port())
 }
 
-// readAddress reads an address that somebody listens at.
+// readAddress is the inverse of appendAddress. It rejects port 0.
 func readAddress(r *wire.Reader) netip.AddrPort {
 	address, ok := netip.AddrFromSlice(r.Prefixed(16))
 	port := r.Uint16()
@@ -119,7 +130,7 @@ func readAddresses(r *wire.Reader) []netip.AddrPort {
 	return all
 }
 
-// Fenced returns why the node can change nothing and serves nothing, if that is so.
+// Fenced returns the reason why the node serves no keys and changes no configuration, or nil.
 func (n *Node) Fenced() error {
 	if n.attempt != nil {
 		return errJoining
@@ -127,55 +138,60 @@ func (n *Node) Fenced() error {
 	return n.Conflict()
 }
 
-// Joining reports whether the node is about to join another cluster. Until that is decided it serves nothing.
+// Joining reports whether the node is joining another cluster. It serves no keys meanwhile.
 func (n *Node) Joining() bool { return n.attempt != nil }
 
-// beginAttempt begins to join the cluster of a host, unless something is under way that must end first: who has asked asks again.
+// beginAttempt starts to join the host's cluster. It does nothing if other work must finish first,
+// which is safe because the meeting retries.
 func (n *Node) beginAttempt(host *party, at netip.AddrPort) {
 	alone := len(n.state.Nodes()) == 1
-	if n.attempt != nil || n.adopting != nil || n.logError != nil || host.Node == n.self || alone && len(n.undecided) > 0 || !alone && !n.mayLeave() {
+	if n.attempt != nil || n.adopting != nil || n.logError != nil || host.Node == n.self || alone && len(n.pending) > 0 || !alone && !n.mayLeave() {
 		return
 	}
 	n.options.Marks.Hit(marks.JoinBegun)
-	n.attempt = &attempt{host: host.Node, at: at, search: search{cluster: host.Cluster, heardAt: n.at.Now}}
-	if n.informer == host.Node {
-		n.attempt.others = n.informed
+	n.attempt = &attempt{host: host.Node, at: at, search: hostSearch{cluster: host.Cluster, heardAt: n.at.Now}}
+	if n.hintsFrom == host.Node {
+		n.attempt.search.others = n.hints
 	}
 	n.options.Random.Fill(n.attempt.token[:])
 	if alone {
 		n.attempt.recordAt = n.WriteRecord()
 	} else {
-		n.abandon()
+		n.leaveToJoin()
 	}
 	n.host.ServingChanged()
 }
 
-// advanceJoin asks for what is to be decided, again and again.
+// advanceJoin advances the meetings and repeats the attempt's current request when it is due.
 func (n *Node) advanceJoin() {
 	n.advanceMeetings()
 	a := n.attempt
-	if a == nil || a.recordAt > n.persisted || n.endAt > 0 || n.adopting != nil || n.at.Now < a.askAt || n.logError != nil && !a.joined || !n.hasLoaded() {
-		return // without a log nothing can be promised, but what is decided can be learnt; what it brings along must be known
+	if a == nil || a.recordAt > n.persisted || n.abortPosition > 0 || n.adopting != nil || n.at.Now < a.requestAt || n.logError != nil && !a.joined || !n.hasLoaded() {
+		// A node whose log has failed can promise nothing, but can still pull the configuration
+		// after a committed join. A request must also wait until the node knows which keys it has.
+		return
 	}
-	a.askAt = n.at.Now + joinInterval
-	n.seekHost()
+	a.requestAt = n.at.Now + joinInterval
+	n.searchHost()
 	switch {
 	case a.joined && a.pulls == maxPulls && n.state.AssignedSlots() == 0:
-		a.joined, a.askAt = false, n.at.Now // the host may have left that cluster for another one, which has to take the node in too
+		// The host may have moved on to another cluster, which must admit this node too.
+		a.joined, a.requestAt = false, n.at.Now
 	case a.joined:
 		a.pulls++
-		n.pullWhole()
+		n.pullFromHost()
 	case a.aborting:
 		n.sendMeet(a.at, &meetMessage{kind: meetAbort, token: a.token})
 	default:
 		n.sendMeet(a.at, &meetMessage{kind: meetJoin, join: topology.AppendCommand(nil, n.joinCommand())})
-		if a.asked++; a.asked > patientAsks {
-			n.tellSeeds()
+		if a.joinRequests++; a.joinRequests > requestsBeforeSeeds {
+			n.sendSeedsToHost()
 		}
 	}
 }
 
-// joinCommand is what the host's cluster is asked to decide. What the node claims does not change while it is fenced.
+// joinCommand returns the command for the host to propose. The claimed slots do not change between
+// requests, because the node is fenced.
 func (n *Node) joinCommand() topology.Join {
 	known, _ := n.state.Node(n.self)
 	shard, _ := n.state.Shard(known.Shard)
@@ -188,42 +204,42 @@ func (n *Node) joinCommand() topology.Join {
 	return join
 }
 
-// attemptDecided takes the host's word for the attempt.
-func (n *Node) attemptDecided(envelope *wire.Envelope, m *meetMessage) {
+// handleJoinOutcome handles the host's reply to a join or abort request.
+func (n *Node) handleJoinOutcome(envelope *wire.Envelope, m *meetMessage) {
 	a := n.attempt
-	if a == nil || m.token != a.token || envelope.Sender != a.host || a.joined || n.endAt > 0 {
-		return // late
+	if a == nil || m.token != a.token || envelope.Sender != a.host || a.joined || n.abortPosition > 0 {
+		return // a late reply
 	}
 	switch m.outcome {
 	case outcomeJoined:
 		n.options.Marks.Hit(marks.Joined)
-		a.joined, a.cluster, a.pulls, a.askAt = true, envelope.Cluster, 0, n.at.Now
+		a.joined, a.cluster, a.pulls, a.requestAt = true, envelope.Cluster, 0, n.at.Now
 	case outcomeAborted:
 		n.options.Marks.Hit(marks.JoinAborted)
 		n.endAttempt()
 	case outcomeRefused:
-		a.aborting, a.refusal, a.askAt = true, command.Error(m.text), n.at.Now
+		a.aborting, a.refusal, a.requestAt = true, command.Error(m.text), n.at.Now
 	case outcomeBusy:
-		n.followRing(m.party.Host, m.party.hostAt)
-	case outcomeElsewhere: // any member of a cluster can have it decided
+		n.beginCycleCheck(m.party.Host, m.party.hostAt)
+	case outcomeRedirect: // any member of the cluster can be the host
 		n.options.Marks.Hit(marks.HostReplaced)
-		a.host, a.at, a.askAt = m.party.Host, m.party.hostAt, n.at.Now+joinInterval
+		a.host, a.at, a.requestAt = m.party.Host, m.party.hostAt, n.at.Now+joinInterval
 	}
 }
 
-// endAttempt makes the abort durable, after which the node is what it was.
+// endAttempt records the abort. Once that is durable, the node is a single-node cluster again.
 func (n *Node) endAttempt() {
-	n.attempt.Outcome = true
-	n.endAt = n.WriteRecord()
+	n.attempt.ended = true
+	n.abortPosition = n.WriteRecord()
 }
 
-// joinDurable does what waited for the record that ends an attempt.
-func (n *Node) joinDurable() {
-	if n.endAt == 0 || n.endAt > n.persisted {
+// finishAbortIfDurable lifts the fence once the record of the abort is durable.
+func (n *Node) finishAbortIfDurable() {
+	if n.abortPosition == 0 || n.abortPosition > n.persisted {
 		return
 	}
 	a := n.attempt
-	n.attempt, n.endAt = nil, 0
+	n.attempt, n.abortPosition = nil, 0
 	n.host.ServingChanged()
 	if a.refusal != nil {
 		n.endMeetingsWith(a.host, a.refusal)
@@ -239,8 +255,8 @@ func (n *Node) joinedCluster() {
 
 func (n *Node) joinDeadline() time.Duration {
 	deadline := n.meetingDeadline()
-	if a := n.attempt; a != nil && a.recordAt <= n.persisted && n.endAt == 0 && n.adopting == nil && (n.logError == nil || a.joined) && n.hasLoaded() {
-		deadline = min(deadline, a.askAt)
+	if a := n.attempt; a != nil && a.recordAt <= n.persisted && n.abortPosition == 0 && n.adopting == nil && (n.logError == nil || a.joined) && n.hasLoaded() {
+		deadline = min(deadline, a.requestAt)
 	}
 	return deadline
 }
@@ -248,14 +264,14 @@ func (n *Node) joinDeadline() time.Duration {
 func (n *Node) checkJoining() error {
 	switch {
 	case n.attempt != nil && len(n.state.Nodes()) > 1 && !n.founding:
-		return fmt.Errorf("membership: a node of a cluster of %d is about to join another one", len(n.state.Nodes()))
-	case n.attempt == nil && n.endAt > 0:
-		return fmt.Errorf("membership: record %d ends no attempt", n.endAt)
+		return fmt.Errorf("membership: a member of a cluster of %d nodes is joining another cluster", len(n.state.Nodes()))
+	case n.attempt == nil && n.abortPosition > 0:
+		return fmt.Errorf("membership: record %d aborts a join, but there is no attempt", n.abortPosition)
 	}
 	return nil
 }
 
-// hasLoaded reports whether the node knows which keys it has, and would bring along.
+// hasLoaded reports whether the node has loaded its keys, and so knows which it would bring along.
 func (n *Node) hasLoaded() bool {
 	_, loaded := n.host.Held()
 	return loaded

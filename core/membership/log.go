@@ -9,87 +9,96 @@ import (
 	"github.com/ember-cluster/ember/core/topology"
 )
 
-// persistence is where the node's log stands. What of it is still needed begins with the last record about the node or with the last
-// record that a consensus group can begin with, whichever comes first:
+// nodeLog tracks the node log, which holds node records and raft records (see record.go). The log
+// is needed from the last node record or the last raft restart record, whichever is earlier:
 //
 //	     released          node           restart
 //	┌───┬───┬───┬───┬───┬────────┬───┬───┬────────┬───┬───┐
 //	│   │   │   │   │   │  kept  │   │   │  kept  │   │   │
 //	└───┴───┴───┴───┴───┴────────┴───┴───┴────────┴───┴───┘
-type persistence struct {
-	// appended is the position of the last record given to the driver, persisted of the last one known to be durable.
-	// Invariant: persisted <= appended.
+type nodeLog struct {
+	// appended is the position of the last record given to the driver, and persisted that of the
+	// last one known to be durable. Invariant: persisted <= appended.
 	appended, persisted uint64
-	// openingPosition is the record that announces this boot. Nothing leaves the node before it is durable.
-	openingPosition uint64
-	// maySpeak says that the node speaks: see MaySpeak.
-	maySpeak bool
-	// nodeRecord is the position of the last record about the node, restart of the last one that makes those of the consensus group
-	// before it void, 0 if there is none. Released is where the log begins, as far as the driver was told.
+	// bootPosition is the last record appended by Resume. Nothing is sent before it is durable.
+	bootPosition uint64
+	// canSend is set once the node may send to clients and peers; see BootDurable.
+	canSend bool
+	// nodeRecord is the position of the last node record. restart is the position of the last raft
+	// record that supersedes all earlier ones, or 0. released is the last position passed to the
+	// driver in a Release effect.
 	nodeRecord, restart, released uint64
-	// written are the consensus group's records that are not durable. Invariant: both numbers rise.
-	written []writtenRecord
-	// sinceRestart is how many records about the node there are behind restart, each of which holds it up.
+	// unsynced lists the raft records that are not durable yet. Both of their numbers increase.
+	unsynced []raftRecordPosition
+	// sinceRestart counts the node records after restart, none of which can be released.
 	sinceRestart int
-	// logError is what is answered to whoever needs the log while it has failed.
+	// logError is the error for operations that need the log while it has failed, and otherwise
+	// nil.
 	logError error
-	// DataLog is what the records about the node say of the log of its data. Who changes it has a record written.
+	// DataLog identifies the node's data log in each node record. Call WriteRecord after changing
+	// it.
 	DataLog DataLogID
 	// SkipToBoot, if not 0, is logged as the boot number, so that the next boot has a higher one.
 	SkipToBoot uint64
 }
 
-// writtenRecord says at which position of the node's log a record of the consensus group is.
-type writtenRecord struct{ position, number uint64 }
+// raftRecordPosition maps a raft record's own number to its position in the node log.
+type raftRecordPosition struct{ position, number uint64 }
 
-// maxHeldUp is how many records about the node may lie behind a record that the consensus group needs, before that is written anew.
-const maxHeldUp = 64
+// maxSinceRestart is how many node records may follow a restart record before raft is compacted.
+const maxSinceRestart = 64
 
-// Resume makes the new boot number durable. Until it is, replies are parked and nothing is said to peers: whatever a node
-// reveals under an identity must be under one that it will still have after a crash.
+// Resume starts the node by logging its new boot number. Replies are held and nothing is sent to
+// peers until the record is durable, because the node must not reveal a node ID or boot number that
+// a crash could take back.
 func (n *Node) Resume() {
 	n.started, n.nextStreamSweep = true, step.Never
 	n.WriteRecord()
-	n.resumeGroup()
-	n.openingPosition = n.appended
+	n.resumeRaft()
+	n.bootPosition = n.appended
 }
 
-// MaySpeak reports whether this start of the node is durable, so that others may hear of it. One who is alone, and so can say at once what
-// the configuration has to say of it, has it say that first: its first client finds it at its present address.
-func (n *Node) MaySpeak() bool { return n.maySpeak }
+// BootDurable reports whether this boot's record is on disk and the identity check has passed.
+// Until then the node sends nothing else to peers or clients. A single-node cluster first commits
+// its current address, so that its first client sees that address.
+func (n *Node) BootDurable() bool { return n.canSend }
 
-// open begins to speak if that may be.
-func (n *Node) open() {
-	if n.maySpeak || !n.started || n.persisted < n.openingPosition {
+// maybeStartSending sets canSend and starts the failure detector once the conditions of BootDurable
+// hold.
+func (n *Node) maybeStartSending() {
+	if n.canSend || !n.started || n.persisted < n.bootPosition {
 		return
 	}
-	if !n.tenured() {
+	if !n.identityVerified() {
 		return
 	}
-	if len(n.state.Nodes()) == 1 && !n.Joining() && len(n.misdescribed()) > 0 && n.describeAt == 0 {
+	if len(n.state.Nodes()) == 1 && !n.Joining() && len(n.registrationChanges()) > 0 && n.registerAt == 0 {
 		return
 	}
-	n.maySpeak, n.touched = true, true
+	n.canSend, n.raftDirty = true, true
 	n.startGossip()
 	n.logFence()
-	if _, moved := n.recorded(); !moved { // else it may be a copy, and must not have its address decided before others have said where they have it
-		n.machine.Appear(n.at.Now)
+	// A node at a new address may be a copy. It must not get its address committed before the peers
+	// have reported where they see this node ID.
+	if _, moved := n.recordedAddr(); !moved {
+		n.machine.DiscoverLeader(n.at.Now)
 	}
 	n.host.Release()
 }
 
-// appendRecord gives the driver a record, which append writes, and returns its position.
+// appendRecord emits the record that write encodes and returns its position.
 func (n *Node) appendRecord(write func(dst []byte) []byte) uint64 {
 	n.appended++
-	n.at.Emit(step.Effect{Kind: step.Append, Position: n.appended, Bytes: n.at.LendFrom(write)})
+	n.at.Emit(step.Effect{Kind: step.Append, Position: n.appended, Bytes: n.at.AppendToArena(write)})
 	return n.appended
 }
 
-// WriteRecord writes what the node has to know of itself at its next start, and returns the record's position.
+// WriteRecord appends a node record with all that the node needs at its next boot, and returns the
+// record's position.
 func (n *Node) WriteRecord() uint64 {
-	record := Record{Node: n.self, Boot: max(n.boot, n.SkipToBoot), raftIDs: n.raftIDs, dataLog: n.DataLog, State: n.newest()}
+	record := Record{Node: n.self, Boot: max(n.boot, n.SkipToBoot), retired: n.retired, dataLog: n.DataLog, State: n.newest()}
 	record.fence = n.fenceIn(record.State)
-	if n.attempt != nil && !n.attempt.Outcome {
+	if n.attempt != nil && !n.attempt.ended {
 		record.attempt = n.attempt
 	}
 	if n.founding {
@@ -97,51 +106,52 @@ func (n *Node) WriteRecord() uint64 {
 	}
 	n.nodeRecord = n.appendRecord(record.Append)
 	if n.restart > 0 {
-		if n.sinceRestart++; n.sinceRestart >= maxHeldUp {
+		if n.sinceRestart++; n.sinceRestart >= maxSinceRestart {
 			n.sinceRestart = 0
-			n.compactGroup()
+			n.compactRaft()
 		}
 	}
 	return n.nodeRecord
 }
 
-// Persisted does what waited for the log, and reports whether it has more than before.
+// Persisted continues the work that waited for the log to be durable up to position. It reports
+// whether the durable position has advanced.
 func (n *Node) Persisted(position uint64) bool {
 	if position > n.appended {
-		panic("membership: a record is durable that was never appended")
+		panic("membership: Persisted beyond the last appended record")
 	}
 	if position <= n.persisted || n.logError != nil {
 		return false
 	}
 	n.persisted = position
 	n.releaseLog()
-	n.groupPersisted()
-	n.adoptDurable()
-	n.joinDurable()
+	n.raftPersisted()
+	n.adoptIfDurable()
+	n.finishAbortIfDurable()
 	return true
 }
 
-// LogFailure returns what is answered to whoever needs the log while it has failed, and nil while it works.
+// LogFailure returns the error for operations that need the log while it has failed, or nil.
 func (n *Node) LogFailure() error { return n.logError }
 
-// Recorded reports whether the last record about the node is durable.
-func (n *Node) Recorded() bool { return n.nodeRecord <= n.persisted }
+// RecordDurable reports whether the last node record is durable.
+func (n *Node) RecordDurable() bool { return n.nodeRecord <= n.persisted }
 
-// groupPersisted tells the machine which of its records are durable.
-func (n *Node) groupPersisted() {
+// raftPersisted notifies the raft machine of its records that have become durable.
+func (n *Node) raftPersisted() {
 	durable := 0
-	for durable < len(n.written) && n.written[durable].position <= n.persisted {
+	for durable < len(n.unsynced) && n.unsynced[durable].position <= n.persisted {
 		durable++
 	}
 	if durable == 0 {
 		return
 	}
-	n.machine.Persisted(n.at.Now, n.written[durable-1].number)
-	n.written = append(n.written[:0], n.written[durable:]...)
-	n.touched = true
+	n.machine.Persisted(n.at.Now, n.unsynced[durable-1].number)
+	n.unsynced = append(n.unsynced[:0], n.unsynced[durable:]...)
+	n.raftDirty = true
 }
 
-// releaseLog tells the driver which records are history.
+// releaseLog lets the driver delete the records that are no longer needed.
 func (n *Node) releaseLog() {
 	needed := n.nodeRecord
 	if n.restart > 0 {
@@ -153,48 +163,49 @@ func (n *Node) releaseLog() {
 	}
 }
 
-// LogFailed refuses what waits for the log, and says that it may happen all the same: whether the records of these changes are on the disk
-// is not known, and others may have them. The node goes on with the configuration that is in force.
+// LogFailed handles a failure of the node log. Pending proposals fail with an error that says that
+// they may still commit, because their records may be on this disk or on other nodes. The node
+// continues with its current configuration, or stops if its boot is not durable yet.
 func (n *Node) LogFailed(reason string) {
 	if n.logError != nil {
-		panic("membership: the log fails twice: " + reason)
+		panic("membership: LogFailed on a log that has already failed: " + reason)
 	}
 	n.options.Marks.Hit(marks.LogFailed)
 	n.logError = command.LogFailed(reason)
-	if !n.maySpeak {
+	if !n.canSend {
 		n.at.Emit(step.Effect{Kind: step.Stop})
 		return
 	}
 	n.failProposals(command.Error(n.logError.Error() + ". The change may still be made"))
-	n.adoptDurable()
+	n.adoptIfDurable()
 	n.host.Release()
 }
 
-// LogReopened goes on with a log that was opened again. What it holds is a state that the node was in, and what the node has done since is
-// in none of its records. So all that it has to know at its next start is written anew, and whatever waited for an earlier record waits for
-// that one.
+// LogReopened resumes after a failure with a log that ends at position. That log holds an earlier
+// state of the node and lacks everything since. The node therefore rewrites all that it needs at
+// its next boot, and work that waited for an earlier record now waits for the new one.
 func (n *Node) LogReopened(position uint64) {
 	if n.logError == nil {
-		panic("membership: a log is open again that has not failed")
+		panic("membership: LogReopened on a log that has not failed")
 	}
-	if !n.maySpeak {
-		return // it is about to stop
+	if !n.canSend {
+		return // the node is about to stop
 	}
 	n.options.Marks.Hit(marks.LogReopened)
 	n.logError = nil
 	n.appended, n.persisted, n.released = position, position, min(n.released, position)
-	n.written, n.restart, n.sinceRestart = nil, 0, 0
+	n.unsynced, n.restart, n.sinceRestart = nil, 0, 0
 	record := n.WriteRecord()
 	if n.attempt != nil {
 		n.attempt.recordAt = record
 	}
-	if n.endAt > 0 {
-		n.endAt = record
+	if n.abortPosition > 0 {
+		n.abortPosition = record
 	}
-	n.compactGroup()
+	n.compactRaft()
 }
 
-// newest returns the newest configuration that the node knows: the one in force, or the one that waits for the log.
+// newest returns the configuration that is waiting for the log, or else the current one.
 func (n *Node) newest() *topology.State {
 	if n.adopting != nil {
 		return n.adopting
@@ -210,10 +221,10 @@ func (n *Node) checkLog() error {
 		return fmt.Errorf("membership: records %d and %d are needed of a log that was released up to %d, is durable to %d and ends at %d",
 			n.nodeRecord, n.restart, n.released, n.persisted, n.appended)
 	}
-	var last writtenRecord
-	for _, w := range n.written {
+	var last raftRecordPosition
+	for _, w := range n.unsynced {
 		if w.position <= max(last.position, n.persisted) && n.logError == nil || w.number <= last.number {
-			return fmt.Errorf("membership: consensus record %d at position %d, behind %d at %d", w.number, w.position, last.number, last.position)
+			return fmt.Errorf("membership: raft record %d at position %d follows record %d at %d", w.number, w.position, last.number, last.position)
 		}
 		last = w
 	}

@@ -13,89 +13,95 @@ import (
 	"github.com/ember-cluster/ember/core/wire"
 )
 
-// meetings are what came of CLUSTER MEET and has not ended. A node goes into another cluster if it is one of its own, or if its own has no
-// slots (dissolve.go): topology.Meet says which of two nodes that is.
+// meetings holds the CLUSTER MEET handshakes in progress. A node can join another cluster if it is
+// alone, or if its own cluster has no slots (see dissolve.go). topology.Meet decides which of the
+// two nodes joins.
 //
 //	receiver of CLUSTER MEET            target
 //	   ├─── hello: who I am ────────────►│
 //	   ◄─── party: who I am, whom I join ┤
 //	   │ receiver joins: attempt         │
 //	   │ target joins: ── invite ───────►│ attempt
-//	   │ target redirects: hello to whom the target joins
-//	   │ together: the end
+//	   │ target redirects: hello to the target's host
+//	   │ same cluster: done
 //
-// A meeting goes on until the two are together, or for meetingTime. Its client is answered then, with the reason if the meeting cannot
-// succeed, and after answerTime at the latest. Members of one cluster may meet too: one that has moved is found so, and it is together
-// with the other one when the configuration has its new address.
+// A meeting lasts until both nodes are in one cluster, or for meetingTime. The client gets its
+// reply when the meeting succeeds or is refused, and after replyTime at the latest. Two members of
+// one cluster can meet too, which finds a member that has moved. That meeting succeeds when the
+// configuration has the new address.
 type meetings struct {
 	meetings []*meeting
-	// seedAt is when the node tries its next seed peer, seed which one that is.
+	// seedAt is when the node tries its next seed peer.
 	seedAt time.Duration
-	seed   int
-	// missed are the seed peers of which was told that meeting them came to nothing.
-	missed []netip.AddrPort
+	// seed counts the seed peers tried, and so selects the next one.
+	seed int
+	// failedSeeds are the seed peers for which a failed meeting has already been logged.
+	failedSeeds []netip.AddrPort
 }
 
-// meeting is one wish to be of one cluster with another node.
+// meeting is one handshake with another node.
 type meeting struct {
-	// number is told with each hello and comes back with its answer.
+	// number is sent in each hello and echoed in the answer.
 	number uint64
-	// at is whom the node was told to meet, to whom it speaks now; redirects counts how that came to be another.
-	at, to    netip.AddrPort
+	// at is the address that the meeting began with, and to the one that hellos go to now.
+	at, to netip.AddrPort
+	// redirects counts the changes of to.
 	redirects int
-	// peer is who has answered.
+	// peer is the node that answered, or zero.
 	peer wire.NodeID
-	// helloAt is when the next hello is due, answerAt when the client is answered whatever has come of it, end when the node gives up.
-	helloAt, answerAt, end time.Duration
-	// answer tells the client, nil if nobody waits.
+	// helloAt is when the next hello is due, replyAt when the client gets a reply regardless of
+	// progress, and end when the node gives up.
+	helloAt, replyAt, end time.Duration
+	// answer replies to the client. It is nil if no client is waiting.
 	answer func(err error)
-	// seeded says that it is with a seed peer, of whose failure is told once.
+	// seeded is set for a meeting with a seed peer, whose failure is logged only once.
 	seeded bool
 }
 
 const (
-	maxMeetings    = 64
-	maxRedirects   = 16
-	helloInterval  = 500 * time.Millisecond
-	answerTime     = 5 * time.Second
-	meetingTime    = 15 * time.Second
-	seedInterval   = 3 * helloInterval
-	errTooManyMeet = command.Error("ERR Too many meetings are under way")
-	errNobodyMet   = command.Error("ERR No node has answered in time at that address and port for other nodes. One still may: the outcome is unknown")
-	errTwoClusters = command.Error("ERR The node is in another cluster of several nodes, and so is this one: they cannot be made one")
+	maxMeetings        = 64
+	maxRedirects       = 16
+	helloInterval      = 500 * time.Millisecond
+	replyTime          = 5 * time.Second
+	meetingTime        = 15 * time.Second
+	seedInterval       = 3 * helloInterval
+	errTooManyMeetings = command.Error("ERR Too many meetings are under way")
+	errMeetUnanswered  = command.Error("ERR No node has answered in time at that address and port for other nodes. One still may: the outcome is unknown")
+	errTwoClusters     = command.Error("ERR The node is in another cluster of several nodes, and so is this one: they cannot be made one")
 )
 
-// MayMeet returns why no other meeting can begin, if that is so.
+// MayMeet returns the reason why no further meeting can begin, or nil.
 func (n *Node) MayMeet() error {
 	if len(n.meetings.meetings) >= maxMeetings {
-		return errTooManyMeet
+		return errTooManyMeetings
 	}
 	return nil
 }
 
-// Meet has the node become one cluster with whoever listens at an address. Whoever waits for that is answered once all members have the outcome in
-// force, or in vain; nil if nobody does.
+// Meet forms one cluster with the node at a bus address. If answer is not nil, it is called with
+// the outcome once the live members have applied the configuration, or that wait has timed out.
 func (n *Node) Meet(at netip.AddrPort, answer func(error)) {
 	m := n.beginMeeting(at)
 	if answer != nil {
-		m.answer = func(err error) { n.OnceSpread(func() { answer(err) }) }
+		m.answer = func(err error) { n.AfterPropagation(func() { answer(err) }) }
 	}
 }
 
-// beginMeeting begins a meeting.
+// beginMeeting adds a meeting whose first hello is due at once.
 func (n *Node) beginMeeting(at netip.AddrPort) *meeting {
 	m := &meeting{
 		number: n.options.Random.Uint64(), at: at, to: at,
-		helloAt: n.at.Now, answerAt: n.at.Now + answerTime, end: n.at.Now + meetingTime,
+		helloAt: n.at.Now, replyAt: n.at.Now + replyTime, end: n.at.Now + meetingTime,
 	}
 	n.meetings.meetings = append(n.meetings.meetings, m)
 	return m
 }
 
-// meetSeeds begins to meet one of the seed peers as long as the node is alone: the first of them, and the others if that is in vain, so that
-// nodes which start together find the same one. One that waits with others for somebody who has slots meets all, and its companions too.
+// meetSeeds starts the meetings with seed peers that are due. A single node tries them one at a
+// time and in order, so that nodes that start together choose the same one. A member of a cluster
+// without slots tries all of them, and also the other members.
 func (n *Node) meetSeeds() {
-	if !n.seeksCompany() || n.at.Now < n.seedAt {
+	if !n.seeksCluster() || n.at.Now < n.seedAt {
 		return
 	}
 	n.seedAt = n.at.Now + seedInterval
@@ -103,7 +109,7 @@ func (n *Node) meetSeeds() {
 		for _, peer := range n.options.SeedPeers {
 			n.meetSeed(peer)
 		}
-		for _, peer := range n.companions() {
+		for _, peer := range n.peerAddresses() {
 			n.meetSeed(peer)
 		}
 		return
@@ -112,7 +118,7 @@ func (n *Node) meetSeeds() {
 	n.seed++
 }
 
-// meetSeed begins to meet a node that may know others.
+// meetSeed begins a short meeting with a seed peer, unless there are too many meetings.
 func (n *Node) meetSeed(at netip.AddrPort) {
 	if len(n.meetings.meetings) < maxMeetings {
 		m := n.beginMeeting(at)
@@ -120,45 +126,46 @@ func (n *Node) meetSeed(at netip.AddrPort) {
 	}
 }
 
-// seeksCompany reports whether the node has to meet its seed peers.
-func (n *Node) seeksCompany() bool {
-	return (len(n.options.SeedPeers) > 0 || len(n.state.Nodes()) > 1) && n.attempt == nil && !n.settledIn()
+// seeksCluster reports whether the node should keep meeting its seed peers.
+func (n *Node) seeksCluster() bool {
+	return (len(n.options.SeedPeers) > 0 || len(n.state.Nodes()) > 1) && n.attempt == nil && !n.inEstablishedCluster()
 }
 
-// TakeSeeds notes where members of the cluster, or nodes to begin one with, may be found now.
-func (n *Node) TakeSeeds(at []netip.AddrPort) {
+// SetSeeds records the addresses that the seed peers' names resolve to now, and tries them.
+func (n *Node) SetSeeds(at []netip.AddrPort) {
 	n.seeds = slices.Clone(at)
-	if n.astray() {
-		n.greetAt = n.at.Now
+	if n.needsDiscovery() {
+		n.discoverAt = n.at.Now
 	}
 	n.trySeeds(at)
 }
 
-// trySeeds meets whoever is at these addresses if the node looks for a cluster with slots, or greets them if its own lacks somebody.
+// trySeeds meets the nodes at these addresses if this node is looking for a cluster with slots.
+// Otherwise it sends them discovery requests if a member has failed.
 func (n *Node) trySeeds(at []netip.AddrPort) {
 	if n.attempt != nil {
 		return
 	}
-	meets, greets := !n.settledIn(), n.missesMember()
+	meets, discovers := !n.inEstablishedCluster(), n.hasFailedMember()
 	for _, peer := range at {
 		if meets {
 			n.meetSeed(peer)
-		} else if greets {
-			n.greet(peer)
+		} else if discovers {
+			n.sendDiscoveryRequest(peer)
 		}
 	}
 }
 
-// advanceMeetings does what is due in the meetings.
+// advanceMeetings sends the hellos and replies that are due, and ends the meetings that time out.
 func (n *Node) advanceMeetings() {
 	n.meetSeeds()
 	for i := 0; i < len(n.meetings.meetings); {
 		m := n.meetings.meetings[i]
-		if n.at.Now >= m.answerAt {
-			m.tell(m.outcome())
+		if n.at.Now >= m.replyAt {
+			m.reply(m.timeoutError())
 		}
 		if n.at.Now >= m.end {
-			n.endMeeting(m, m.outcome())
+			n.endMeeting(m, m.timeoutError())
 			continue
 		}
 		if n.at.Now >= m.helloAt {
@@ -169,29 +176,29 @@ func (n *Node) advanceMeetings() {
 	}
 }
 
-// outcome is what the client is told of a meeting that has not come to its end in time.
-func (m *meeting) outcome() error {
+// timeoutError returns the result of a meeting that has timed out: nil if the peer has answered.
+func (m *meeting) timeoutError() error {
 	if m.peer.IsZero() {
-		return errNobodyMet
+		return errMeetUnanswered
 	}
 	return nil
 }
 
-// tell answers the client, once.
-func (m *meeting) tell(err error) {
+// reply answers the client, at most once.
+func (m *meeting) reply(err error) {
 	if m.answer != nil {
 		m.answer(err)
-		m.answer, m.answerAt = nil, step.Never
+		m.answer, m.replyAt = nil, step.Never
 	}
 }
 
 func (n *Node) endMeeting(m *meeting, err error) {
-	m.tell(err)
-	if err != nil && (!m.seeded || !slices.Contains(n.missed, m.at)) {
-		if m.seeded && len(n.missed) < maxMeetings {
-			n.missed = append(n.missed, m.at)
+	m.reply(err)
+	if err != nil && (!m.seeded || !slices.Contains(n.failedSeeds, m.at)) {
+		if m.seeded && len(n.failedSeeds) < maxMeetings {
+			n.failedSeeds = append(n.failedSeeds, m.at)
 		}
-		n.at.Tell(step.News{Event: step.MeetFailed, Details: []step.NewsDetail{{Name: "address", Value: m.at.String()}, {Name: "reason", Value: strings.TrimPrefix(err.Error(), "ERR ")}}})
+		n.at.Log(step.LogEvent{Event: step.MeetFailed, Details: []step.LogField{{Name: "address", Value: m.at.String()}, {Name: "reason", Value: strings.TrimPrefix(err.Error(), "ERR ")}}})
 	}
 	for i, other := range n.meetings.meetings {
 		if other == m {
@@ -201,7 +208,7 @@ func (n *Node) endMeeting(m *meeting, err error) {
 	}
 }
 
-// endMeetingsWith ends the meetings with a node that have led to nothing, or to what was wanted.
+// endMeetingsWith ends all meetings with a node. err is nil if they have succeeded.
 func (n *Node) endMeetingsWith(node wire.NodeID, err error) {
 	for i := 0; i < len(n.meetings.meetings); {
 		if m := n.meetings.meetings[i]; m.peer == node {
@@ -212,7 +219,7 @@ func (n *Node) endMeetingsWith(node wire.NodeID, err error) {
 	}
 }
 
-// party is what this node tells of itself.
+// party returns this node's description for meet messages.
 func (n *Node) party() party {
 	p := party{Party: topology.PartyOf(n.state, n.self)}
 	if n.attempt != nil {
@@ -221,15 +228,16 @@ func (n *Node) party() party {
 	return p
 }
 
-// met goes on with a meeting whose target has answered.
-func (n *Node) met(m *meeting, target party, answer *wire.Envelope, from netip.AddrPort) {
+// advanceMeeting takes a meeting's next step after its target has answered.
+func (n *Node) advanceMeeting(m *meeting, target party, answer *wire.Envelope, from netip.AddrPort) {
 	m.peer = target.Node
 	switch meeting := topology.Meet(n.party().Party, target.Party); meeting {
 	case topology.Together:
 		if m.seeded && target.Node == n.self && len(n.state.Nodes()) == 1 && len(n.options.SeedPeers) > 0 && n.seed%len(n.options.SeedPeers) != 0 {
-			n.seedAt = n.at.Now // it is on the list itself: on to the next
+			n.seedAt = n.at.Now // this node is on its own seed list: try the next one now
 		}
-		// Else the target's address is not decided yet, or this node may have been forgotten without knowing it.
+		// Keep waiting if the target's new address is not committed yet, or if this node may have
+		// been forgotten without knowing it.
 		if member, _ := n.state.Node(target.Node); member.Boot >= answer.Boot && !answer.Stamp.Newer(n.stamp) {
 			n.endMeeting(m, nil)
 		}
@@ -238,23 +246,23 @@ func (n *Node) met(m *meeting, target party, answer *wire.Envelope, from netip.A
 	case topology.ReceiverJoins:
 		n.beginAttempt(&target, from)
 	case topology.TargetJoins:
-		n.tellOthers(from, &target)
+		n.sendOthers(from, &target)
 		n.sendMeet(from, &meetMessage{kind: meetInvite, party: n.party()})
 	case topology.TargetRedirects:
 		if m.redirects++; m.redirects <= maxRedirects {
 			n.options.Marks.Hit(marks.MeetingRedirected)
 			m.to, m.helloAt = target.hostAt, n.at.Now
 		}
-	case topology.ReceiverWaits: // until its attempt is decided
+	case topology.ReceiverWaits: // until this node's own attempt has ended
 	}
 }
 
 func (n *Node) meetingDeadline() time.Duration {
 	deadline := step.Never
 	for _, m := range n.meetings.meetings {
-		deadline = min(deadline, m.helloAt, m.answerAt, m.end)
+		deadline = min(deadline, m.helloAt, m.replyAt, m.end)
 	}
-	if n.seeksCompany() {
+	if n.seeksCluster() {
 		deadline = min(deadline, n.seedAt)
 	}
 	return deadline

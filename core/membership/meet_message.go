@@ -9,21 +9,22 @@ import (
 	"github.com/ember-cluster/ember/core/wire"
 )
 
-// A meetMessage is between nodes that need not be of one cluster. Each begins with its kind (1) and the port of the sender's bus (2), at
-// which it takes what it does not get on a stream. Numbers are uvarints.
+// A meetMessage passes between nodes that need not be in the same cluster. It begins with its kind
+// (1) and the sender's bus port (2), which the receiver needs to answer a message that came on a
+// stream. Numbers are uvarints.
 //
 //	hello     seen (16 or 4 bytes, with length), number (8), party
 //	party     seen, number, party: the answer to a hello
 //	invite    seen, party: the receiver should join the sender
 //	join      seen, a topology.Join (the rest)
 //	abort     token (16)
-//	others    addresses of members of the sender's cluster, behind their number
-//	decided   token (16), outcome (1), node (20) and address of whom the sender joins itself if the outcome is busy, and of another
-//	          member if it is elsewhere, a text (the rest)
+//	others    count and addresses of members of the sender's cluster
+//	outcome   token (16), outcome (1), a node (20) and its address (if busy: the sender's own
+//	          host; if redirect: another member), a text (the rest)
 //
-//	party     nodes of the cluster, flags (1), and if it is joining: whom (20), its address
+//	party     number of nodes in the cluster, flags (1), and if joining: host (20), its address
 //
-// Seen is the address at which the sender finds the receiver, who may not know its own.
+// seen is the IP address at which the sender sees the receiver, which may not know its own.
 type meetMessage struct {
 	kind    meetKind
 	port    uint16
@@ -45,34 +46,35 @@ const (
 	meetInvite
 	meetJoin
 	meetAbort
-	meetDecided
+	meetOutcome
 	meetOthers
 )
 
-// outcome is what a host says of an attempt to join.
+// outcome is a host's reply to a join or abort request.
 type outcome uint8
 
 const (
-	outcomeJoined    outcome = iota + 1 // decided: the node is a member
-	outcomeAborted                      // decided: it is not, and will not be by this attempt
-	outcomeRefused                      // not decided: as things stand it cannot join
-	outcomeBusy                         // not decided: the host is about to join another cluster itself
-	outcomeElsewhere                    // not decided: the host cannot have it decided, and names another member of its cluster
+	outcomeJoined   outcome = iota + 1 // committed: the node is a member
+	outcomeAborted                     // committed: this attempt can never succeed
+	outcomeRefused                     // not committed: the node cannot join at present
+	outcomeBusy                        // not committed: the host is itself joining a cluster
+	outcomeRedirect                    // not committed: the host names another member to ask
 )
 
-// party is a node in a meeting. HostAt is where the node is found that it joins.
+// party describes a node in a meeting. hostAt is the address of the host that it is joining.
 type party struct {
 	topology.Party
 	hostAt netip.AddrPort
 }
 
-// The flags of a party. Unusual are a cluster of several nodes without slots, and a node that is alone and has some.
+// The flags of a party. partyUnusual marks a cluster of several nodes without slots, or a single
+// node with slots.
 const (
 	partyJoining byte = 1 << iota
 	partyUnusual
 )
 
-// maxMeetText bounds the reason that a host gives, in bytes.
+// maxMeetText bounds the length of a refusal's text, in bytes.
 const maxMeetText = 512
 
 func (m *meetMessage) append(dst []byte) []byte {
@@ -92,7 +94,7 @@ func (m *meetMessage) append(dst []byte) []byte {
 		dst = m.party.append(dst)
 	case meetJoin:
 		dst = append(dst, m.join...)
-	case meetDecided:
+	case meetOutcome:
 		dst = append(dst, byte(m.outcome))
 		if m.outcome >= outcomeBusy {
 			dst = append(dst, m.party.Host[:]...)
@@ -118,7 +120,8 @@ func (p *party) append(dst []byte) []byte {
 	return dst
 }
 
-// decodeMeet reads what append wrote. The sender's identity is in the envelope. The error is a *wire.Error.
+// decodeMeet is the inverse of append. The sender's IDs are in the envelope. The error is a
+// *wire.Error.
 func decodeMeet(payload []byte) (*meetMessage, error) {
 	r := wire.NewReader(payload)
 	m := &meetMessage{kind: meetKind(r.Uint8()), port: r.Uint16()}
@@ -145,7 +148,7 @@ func decodeMeet(payload []byte) (*meetMessage, error) {
 		m.party = readParty(&r)
 	case meetJoin:
 		m.join = r.Bytes(r.Len())
-	case meetDecided:
+	case meetOutcome:
 		m.readOutcome(&r)
 	}
 	return m, r.Finish()
@@ -153,7 +156,7 @@ func decodeMeet(payload []byte) (*meetMessage, error) {
 
 func (m *meetMessage) readOutcome(r *wire.Reader) {
 	m.outcome = outcome(r.Uint8())
-	if m.outcome == 0 || m.outcome > outcomeElsewhere || r.Len() > maxMeetText+64 {
+	if m.outcome == 0 || m.outcome > outcomeRedirect || r.Len() > maxMeetText+64 {
 		r.Fail(wire.Malformed)
 	}
 	if m.outcome >= outcomeBusy {
@@ -177,7 +180,7 @@ func readParty(r *wire.Reader) party {
 	return p
 }
 
-// sendMeet sends a message to an address: in a datagram, or on a stream of its own if it is too large.
+// sendMeet sends a message to an address, as a datagram if it fits and otherwise on a new stream.
 func (n *Node) sendMeet(to netip.AddrPort, m *meetMessage) {
 	m.port, m.seen = n.announced().BusPort, to.Addr()
 	payload := m.append(nil)
@@ -192,69 +195,69 @@ func (n *Node) sendMeet(to netip.AddrPort, m *meetMessage) {
 	}
 }
 
-// receiveMeet handles a message of a node of whatever cluster. The error is a *wire.Error.
+// receiveMeet handles a meet message from a node of any cluster. The error is a *wire.Error.
 func (n *Node) receiveMeet(envelope *wire.Envelope, from netip.AddrPort, reliable bool) error {
 	m, err := decodeMeet(envelope.Payload)
 	if err != nil {
 		return err
 	}
-	if reliable { // the peer's end of a stream is not where it listens
+	if reliable { // a stream's source port is not the peer's bus port
 		from = netip.AddrPortFrom(from.Addr(), m.port)
 	}
 	m.party.Node, m.party.Cluster = envelope.Sender, envelope.Cluster
 	if envelope.Sender == n.self && m.kind != meetHello && m.kind != meetParty {
-		n.misdirected() // the node is where its host was before
+		n.countMisdirected() // this node now has its host's former address
 		return nil
 	}
 	n.heardHost(envelope, from, reliable)
-	n.foundBy(envelope.Sender, m.seen)
+	n.recordObservedHost(envelope.Sender, m.seen)
 	if member, ok := n.state.Node(envelope.Sender); ok && envelope.Cluster == n.state.Cluster && envelope.Sender != n.self && !reliable {
-		n.sight(&member, envelope.Boot, from)
+		n.observeAddr(&member, envelope.Boot, from)
 	}
 	switch m.kind {
 	case meetHello:
-		n.tellOthers(from, &m.party)
+		n.sendOthers(from, &m.party)
 		n.sendMeet(from, &meetMessage{kind: meetParty, number: m.number, party: n.party()})
 	case meetParty:
 		n.meetAnswered(m, envelope, from)
 	case meetInvite:
-		n.invited(&m.party, from)
+		n.handleInvite(&m.party, from)
 	case meetOthers:
-		n.informer, n.informed = envelope.Sender, m.others
+		n.hintsFrom, n.hints = envelope.Sender, m.others
 		n.trySeedsOf(envelope.Sender, m.others)
 	case meetJoin:
-		return n.joinAsked(envelope.Sender, m.join, from)
+		return n.handleJoin(envelope.Sender, m.join, from)
 	case meetAbort:
-		n.abortAsked(envelope.Sender, m.token, from)
-	case meetDecided:
-		n.attemptDecided(envelope, m)
+		n.handleAbort(envelope.Sender, m.token, from)
+	case meetOutcome:
+		n.handleJoinOutcome(envelope, m)
 	}
 	return nil
 }
 
-// meetAnswered finds what an answer to a hello is about.
+// meetAnswered passes the answer to a hello to the protocol that sent the hello.
 func (n *Node) meetAnswered(m *meetMessage, envelope *wire.Envelope, from netip.AddrPort) {
 	if n.seedAnswered(m) || n.suspectAnswered(m) {
 		return
 	}
-	if n.attempt != nil && m.number == n.attempt.ring.number {
-		n.ringAnswered(m.party)
+	if n.attempt != nil && m.number == n.attempt.cycle.number {
+		n.cycleAnswered(m.party)
 		return
 	}
 	if n.attempt != nil && m.number == n.attempt.search.number {
-		n.hostSought(&m.party, from)
+		n.searchAnswered(&m.party, from)
 		return
 	}
 	for _, meeting := range n.meetings.meetings {
 		if meeting.number == m.number {
-			n.met(meeting, m.party, envelope, from)
+			n.advanceMeeting(meeting, m.party, envelope, from)
 			return
 		}
 	}
 }
 
-// invited considers the wish of another node that this one should join its cluster.
-func (n *Node) invited(host *party, from netip.AddrPort) {
+// handleInvite starts to join the sender's cluster if topology.Meet agrees with the invitation.
+func (n *Node) handleInvite(host *party, from netip.AddrPort) {
 	if topology.Meet(host.Party, n.party().Party) == topology.TargetJoins {
 		n.options.Marks.Hit(marks.Invited)
 		n.beginAttempt(host, from)

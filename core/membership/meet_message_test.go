@@ -10,10 +10,10 @@ import (
 	"github.com/ember-cluster/ember/core/wire"
 )
 
-func TestMeetMessagesComeBack(t *testing.T) {
+func TestMeetMessageRoundTrip(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		address := netip.AddrFrom4([4]byte{1, 2, 3, byte(rapid.IntRange(0, 255).Draw(t, "address"))})
-		m := meetMessage{kind: meetKind(rapid.IntRange(1, int(meetDecided)).Draw(t, "kind")), port: 7}
+		m := meetMessage{kind: meetKind(rapid.IntRange(1, int(meetOutcome)).Draw(t, "kind")), port: 7}
 		joining := party{Party: topology.Party{Nodes: 3, Joining: true, Host: wire.NodeID{4}}, hostAt: netip.AddrPortFrom(address, 9)}
 		parties := []party{joining, {Party: topology.Party{Nodes: 1}}, {Party: topology.Party{Nodes: 1, Slots: true}}, {Party: topology.Party{Nodes: 9, Slots: true}}}
 		switch m.kind {
@@ -25,8 +25,8 @@ func TestMeetMessagesComeBack(t *testing.T) {
 			m.seen, m.join = address, []byte("join")
 		case meetAbort:
 			m.token[3] = 8
-		case meetDecided:
-			m.token[3], m.outcome = 8, outcome(rapid.IntRange(1, int(outcomeElsewhere)).Draw(t, "outcome"))
+		case meetOutcome:
+			m.token[3], m.outcome = 8, outcome(rapid.IntRange(1, int(outcomeRedirect)).Draw(t, "outcome"))
 			if m.outcome >= outcomeBusy {
 				m.party.Host, m.party.hostAt = wire.NodeID{4}, netip.AddrPortFrom(address, 9)
 			} else {

@@ -8,17 +8,18 @@ import (
 	"github.com/ember-cluster/ember/core/wire"
 )
 
-// Memory is what the records of a node's log say, as they become durable: what a node that starts on them would know. It is for
-// checkers, who hold a node to what its disk has and not to what it says of that.
+// Memory replays the durable records of a node log and shows what a node restarted from them would
+// know. Checkers use it to compare a node's promises with its disk.
 type Memory struct {
-	// node is the last record about the node, record what it says, once somebody has asked.
-	node   []byte
+	// node is the last node record.
+	node []byte
+	// record is its decoded form, or nil until State is called.
 	record *Record
-	// groups are what the others say, by the cluster that they are about.
+	// groups holds the raft records by cluster.
 	groups map[wire.ClusterID]*consensus.Memory
 }
 
-// Add adds the next record, which is copied where it is kept. The error names one that no node writes.
+// Add adds the next record and copies what it keeps. It returns an error for an invalid record.
 func (m *Memory) Add(record []byte) error {
 	kind, err := recordKind(record)
 	if err != nil {
@@ -42,7 +43,7 @@ func (m *Memory) Add(record []byte) error {
 	return m.groups[cluster].Add(reader.Bytes(reader.Len()))
 }
 
-// State returns the configuration that the last record about the node names, nil if there is none.
+// State returns the configuration in the last node record, or nil if there is none.
 func (m *Memory) State() (*topology.State, error) {
 	if m.node == nil {
 		return nil, nil
@@ -57,5 +58,5 @@ func (m *Memory) State() (*topology.State, error) {
 	return m.record.State, nil
 }
 
-// Group returns what is known of the group that decides on a cluster, nil if nothing is.
+// Group returns the raft state recorded for a cluster, or nil if there is none.
 func (m *Memory) Group(cluster wire.ClusterID) *consensus.Memory { return m.groups[cluster] }

@@ -11,15 +11,15 @@ import (
 	"github.com/ember-cluster/ember/core/wire"
 )
 
-// bus is the node's side of its conversation with other nodes. A message is an envelope (package wire), alone in a datagram
-// or one behind the other on a stream.
+// bus is the node's end of the cluster bus. Each message is an envelope (package wire), sent as a
+// datagram or as a frame on a stream.
 type bus struct {
 	streams streamTable
-	// nextStreamSweep is when some stream may have been silent for too long.
+	// nextStreamSweep is the earliest time at which a stream can reach its idle timeout.
 	nextStreamSweep time.Duration
 }
 
-// Datagram takes a datagram of the bus.
+// Datagram handles a datagram from the cluster bus.
 func (n *Node) Datagram(from netip.AddrPort, bytes []byte) {
 	n.counters.DatagramsReceived++
 	envelope, err := wire.OpenDatagram(bytes)
@@ -28,55 +28,56 @@ func (n *Node) Datagram(from netip.AddrPort, bytes []byte) {
 		n.countDamage(err)
 		return
 	}
-	n.message(&envelope, from, false)
+	n.dispatch(&envelope, from, false)
 }
 
 func (n *Node) countDamage(err error) {
 	var damage *wire.Error
 	if !errors.As(err, &damage) {
-		panic("membership: wire reports an error that is not its own: " + err.Error())
+		panic("membership: not a *wire.Error: " + err.Error())
 	}
 	n.counters.Damaged[damage.Kind]++
 }
 
-// message handles one opened envelope and reports whether its sender may go on: what is not of this cluster, or not of a
-// member, is dropped and counted.
-func (n *Node) message(envelope *wire.Envelope, from netip.AddrPort, reliable bool) bool {
+// dispatch handles one envelope and reports whether the sender's stream may stay open. Messages
+// from other clusters and from non-members are counted and dropped.
+func (n *Node) dispatch(envelope *wire.Envelope, from netip.AddrPort, reliable bool) bool {
 	counters := n.counters
-	if envelope.Kind == wire.KindWhereabouts && envelope.Sender == n.self && !reliable && n.persisted >= n.openingPosition {
-		return n.understood(n.receiveOwn(envelope.Payload, from))
+	if envelope.Kind == wire.KindDiscovery && envelope.Sender == n.self && !reliable && n.persisted >= n.bootPosition {
+		return n.countUnreadable(n.receiveOwn(envelope.Payload, from))
 	}
-	if !n.maySpeak {
+	if !n.canSend {
 		n.options.Marks.Hit(marks.MessageBeforeBoot)
-		return true // nothing may be answered yet; the sender repeats itself
+		return true // the node cannot answer yet, and the sender will retry
 	}
 	counters.Received[messageTypeOf(envelope.Kind, envelope.Payload)]++
 	if envelope.Kind == wire.KindMeet {
-		return n.understood(n.receiveMeet(envelope, from, reliable))
+		return n.countUnreadable(n.receiveMeet(envelope, from, reliable))
 	}
 	if n.fromNewCluster(envelope, reliable) {
-		return n.understood(n.receiveConfiguration(envelope.Sender, envelope.Payload))
+		return n.countUnreadable(n.receiveConfiguration(envelope.Sender, envelope.Payload))
 	}
 	if envelope.Cluster != n.state.Cluster {
 		n.heardHost(envelope, from, reliable)
 		n.checkConflict(envelope, from, reliable)
 		counters.ForeignCluster++
-		return n.isAwaited(envelope.Cluster)
+		return n.awaitsCluster(envelope.Cluster)
 	}
 	sender, member := n.state.Node(envelope.Sender)
 	if envelope.Sender == n.self && envelope.Boot <= n.boot && (reliable || from.Port() == n.announced().BusPort) {
-		// What it has sent, perhaps before it started anew, to a member whose address it has now.
-		n.misdirected()
+		// This node sent the message, perhaps in an earlier boot, to a member whose address it now
+		// has.
+		n.countMisdirected()
 		return false
 	}
 	if !member || envelope.Sender == n.self {
 		counters.Strangers++
-		return n.tellForgotten(envelope, from, reliable)
+		return n.notifyForgotten(envelope, from, reliable)
 	}
-	if !reliable { // on a stream the peer sends from any port
-		n.sight(&sender, envelope.Boot, from)
+	if !reliable { // a stream's source port is not the peer's bus port
+		n.observeAddr(&sender, envelope.Boot, from)
 	}
-	n.heardStamp(envelope.Sender, envelope.Boot, envelope.Stamp)
+	n.recordStamp(envelope.Sender, envelope.Boot, envelope.Stamp)
 	var err error
 	switch {
 	case envelope.Kind == wire.KindGossip:
@@ -88,9 +89,9 @@ func (n *Node) message(envelope *wire.Envelope, from netip.AddrPort, reliable bo
 	case envelope.Kind == wire.KindConfiguration:
 		err = n.receiveConfiguration(envelope.Sender, envelope.Payload)
 	case envelope.Kind == wire.KindSlot && reliable:
-		err = n.receiveSlot(envelope.Sender, envelope.Payload)
-	case envelope.Kind == wire.KindWhereabouts && !reliable:
-		err = n.receiveWhereabouts(&sender, envelope.Payload, from)
+		err = n.receiveRequest(envelope.Sender, envelope.Payload)
+	case envelope.Kind == wire.KindDiscovery && !reliable:
+		err = n.receiveDiscovery(&sender, envelope.Payload, from)
 	default:
 		var known bool
 		if known, err = n.host.Receive(envelope, reliable); !known {
@@ -99,33 +100,33 @@ func (n *Node) message(envelope *wire.Envelope, from netip.AddrPort, reliable bo
 		}
 	}
 	if err == errMisdirected {
-		n.misdirected()
-		return false // so that a stream ends, and its sender looks for the other node elsewhere
+		n.countMisdirected()
+		return false // close the stream, so that the sender looks for its peer elsewhere
 	}
-	return n.understood(err)
+	return n.countUnreadable(err)
 }
 
-// understood counts a message that could not be read, and reports whether its sender may go on.
-func (n *Node) understood(err error) bool {
+// countUnreadable counts a message that failed to decode, and reports whether err is nil.
+func (n *Node) countUnreadable(err error) bool {
 	if err != nil {
 		n.counters.Unreadable++
 	}
 	return err == nil
 }
 
-// fromNewCluster reports whether a message brings the configuration of the cluster that this node has joined and does not have yet.
+// fromNewCluster reports whether a message carries the configuration that a joining node waits for.
 func (n *Node) fromNewCluster(envelope *wire.Envelope, reliable bool) bool {
-	return n.isAwaited(envelope.Cluster) && envelope.Sender == n.attempt.host && envelope.Kind == wire.KindConfiguration && reliable
+	return n.awaitsCluster(envelope.Cluster) && envelope.Sender == n.attempt.host && envelope.Kind == wire.KindConfiguration && reliable
 }
 
-// isAwaited reports whether this node has joined a cluster, and does not have its configuration yet. Members who know of that speak to it already, and the
-// configuration may come on any of their streams.
-func (n *Node) isAwaited(cluster wire.ClusterID) bool {
+// awaitsCluster reports whether this node has joined a cluster but lacks its configuration. That
+// cluster's members already send to it, and the configuration may arrive on any of their streams.
+func (n *Node) awaitsCluster(cluster wire.ClusterID) bool {
 	return n.attempt != nil && n.attempt.joined && n.attempt.cluster == cluster
 }
 
-// takeGossip carries out what failure detection wants done and puts its news into force.
-func (n *Node) takeGossip() {
+// drainGossip sends the failure detector's messages and handles its health changes.
+func (n *Node) drainGossip() {
 	sends, changes := n.gossip.Take()
 	for i := range sends {
 		send := &sends[i]
@@ -140,15 +141,15 @@ func (n *Node) takeGossip() {
 			n.watchHealth(&changes[i])
 			n.host.ServingChanged()
 			n.scheduleNotices()
-			n.lookAt = n.at.Now
+			n.reviewAt = n.at.Now
 		}
 	}
 }
 
-// sendDatagram wraps a payload and sends it to a member wherever that may be, or drops it if that is not known.
+// sendDatagram sends a payload to each known address of a member.
 func (n *Node) sendDatagram(to wire.NodeID, kind wire.Kind, payload []byte) {
 	first, second := n.busAddresses(to)
-	if !first.IsValid() || !n.maySpeak {
+	if !first.IsValid() || !n.canSend {
 		return
 	}
 	sealed := n.Seal(kind, payload)
@@ -160,15 +161,15 @@ func (n *Node) sendDatagram(to wire.NodeID, kind wire.Kind, payload []byte) {
 	}
 }
 
-// datagramRoom is how many bytes of payload a datagram may carry.
+// datagramRoom returns the largest payload that fits into a datagram.
 func (n *Node) datagramRoom() int { return n.options.MaxDatagram - wire.Overhead }
 
-// Seal wraps a payload in an envelope of this node.
+// Seal wraps a payload in an envelope from this node. The result is valid until the next step.
 func (n *Node) Seal(kind wire.Kind, payload []byte) []byte {
 	cluster := n.state.Cluster
 	if n.attempt != nil && n.attempt.joined && kind == wire.KindConfiguration {
 		cluster = n.attempt.cluster
 	}
 	envelope := wire.Envelope{Kind: kind, Cluster: cluster, Sender: n.self, Boot: n.boot, Stamp: n.stamp, Payload: payload}
-	return n.at.LendFrom(envelope.Append)
+	return n.at.AppendToArena(envelope.Append)
 }

@@ -7,7 +7,7 @@ import (
 	"github.com/ember-cluster/ember/core/wire"
 )
 
-// MessageType is a type of message between nodes, as CLUSTER INFO tells them apart.
+// MessageType classifies bus messages for CLUSTER INFO.
 type MessageType uint8
 
 const (
@@ -17,22 +17,24 @@ const (
 	MeetMessage
 	PublishMessage
 	PublishShardMessage
-	// UpdateMessage brings a configuration, ConsensusMessage is about what it should be, SlotMessage about a slot on its way.
+	// UpdateMessage carries or requests a configuration.
 	UpdateMessage
+	// ConsensusMessage is a raft message.
 	ConsensusMessage
+	// SlotMessage is a request between nodes, or part of a slot migration.
 	SlotMessage
 	OtherMessage
 
 	messageTypes
 )
 
-// messageTypeNames are Redis's where it has such messages.
+// messageTypeNames uses Redis's names for the types that Redis has.
 var messageTypeNames = [messageTypes]string{
 	PingMessage: "ping", PongMessage: "pong", GossipMessage: "gossip", MeetMessage: "meet", PublishMessage: "publish",
 	PublishShardMessage: "publishshard", UpdateMessage: "update", ConsensusMessage: "consensus", SlotMessage: "slot", OtherMessage: "other",
 }
 
-// String returns the word by which CLUSTER INFO calls the type.
+// String returns the type's name in CLUSTER INFO.
 func (t MessageType) String() string { return messageTypeNames[t] }
 
 func messageTypeOf(kind wire.Kind, payload []byte) MessageType {
@@ -62,8 +64,8 @@ func messageTypeOf(kind wire.Kind, payload []byte) MessageType {
 	return OtherMessage
 }
 
-// CountSent counts the messages that the Step sends to other nodes. It looks at them here, where all have come together, and not at each
-// place that makes one.
+// CountSent counts the bus messages among the step's effects. Counting them here spares every
+// sender from doing so.
 func (n *Node) CountSent() {
 	for i := range n.at.Effects {
 		e := &n.at.Effects[i]
@@ -73,7 +75,7 @@ func (n *Node) CountSent() {
 	}
 }
 
-// MessageCounts is what CLUSTER INFO says of the bus: messages by what they are, and again by the way that they take.
+// MessageCounts returns the bus statistics of CLUSTER INFO: by message type, and then by transport.
 func (n *Node) MessageCounts() []topology.MessageCount {
 	bus := n.counters
 	counts := make([]topology.MessageCount, 0, messageTypes+2)

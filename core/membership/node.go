@@ -19,29 +19,31 @@ import (
 	"github.com/ember-cluster/ember/core/wire"
 )
 
-// Host is the node around its membership. None of these is called for a command on keys.
+// Host is the rest of the server, as seen by a Node. No command on keys calls its methods.
 type Host interface {
-	// Installed follows a change of the configuration in force, which was another one before.
+	// Installed is called after a new configuration is applied. before is the previous one.
 	Installed(before *topology.State)
-	// ServingChanged finds out anew whether the cluster is up: somebody's health has changed, or whether this node is joining another cluster, or
-	// whether it has Recalled the configuration.
+	// ServingChanged is called when the cluster may have gone up or down, because a member's
+	// health, Fenced or BootRegistered has changed.
 	ServingChanged()
-	// Release sends the replies that have waited and may leave now.
+	// Release sends the held replies that may now leave.
 	Release()
-	// Receive handles a message of another member that is not about the cluster itself, and reports whether it knows the kind. The error is a
-	// *wire.Error.
+	// Receive handles a member's message of a kind that this package does not handle, and reports
+	// whether it knows the kind. The error is a *wire.Error.
 	Receive(message *wire.Envelope, reliable bool) (known bool, err error)
-	// Heard notes which configuration another member has.
+	// Heard reports the configuration stamp on a member's message.
 	Heard(peer wire.NodeID, stamp topology.Stamp)
-	// Held returns the slots in which the node holds keys. There may be others as long as they are not all loaded.
+	// Held returns the slots in which the node has keys. The set may be incomplete until loaded is
+	// true.
 	Held() (held slots.Set, loaded bool)
-	// EndWay ends a slot's way from one shard to another for another node, which has asked for that.
+	// EndWay ends a slot's migration at another node's request.
 	EndWay(request SlotRequest, done Outcome)
-	// Objection returns what this node has against a change that another one means to propose, or nil.
+	// Objection returns the reason why this node objects to a change that a peer wants to propose,
+	// or nil.
 	Objection(change topology.Command) error
 }
 
-// Options are what core.Options says of the cluster, by the same names.
+// Options configures a Node. See the fields of the same names in core.Options.
 type Options struct {
 	Announce         Announce
 	Gossip           gossip.Config
@@ -51,12 +53,13 @@ type Options struct {
 	SeedPeers        []netip.AddrPort
 	Random           *random.Stream
 	Marks            *marks.Set
-	Points           points.Turns
+	Points           points.Buggify
 	News             bool
-	// Streams bounds the streams of the bus, StreamIdle how long one may be silent.
-	Streams    int
+	// Streams is the most bus streams that may be open.
+	Streams int
+	// StreamIdle is how long a stream may be idle before it is closed.
 	StreamIdle time.Duration
-	// Observer is told of what is decided. Optional.
+	// Observer is notified of each committed change. Optional.
 	Observer Observer
 	// ClusterInit makes the node take all slots if its cluster has none. Optional.
 	ClusterInit *ClusterInit
@@ -65,15 +68,15 @@ type Options struct {
 	Consult func(change topology.Command, done func(error))
 }
 
-// Observer learns what was decided about the configuration; see core.Observer.
+// Observer is notified of each committed configuration change; see core.Observer.
 type Observer interface {
 	Decided(change topology.Command, before, after *topology.State)
 }
 
-// Node is a node as a member of its cluster.
+// Node is one node's membership in its cluster.
 type Node struct {
 	options Options
-	// settings are the node's own: how it is announced, and after which silence a member is taken for dead.
+	// settings provides the announced addresses and the node timeout.
 	settings *settings.Settings
 	at       *step.Current
 	host     Host
@@ -82,38 +85,38 @@ type Node struct {
 	self    wire.NodeID
 	boot    uint64
 	started bool
-	// state is the configuration in force. It changes by install only.
+	// state is the current configuration. After New, only install changes it.
 	state *topology.State
-	// checked is the configuration that Check has walked over already; it is immutable.
+	// checked is the last configuration that Check verified. Configurations are immutable.
 	checked *topology.State
-	// gossip is nil until the node may speak.
+	// gossip is the failure detector. It is nil until canSend is set.
 	gossip *gossip.Machine
 
-	persistence
+	nodeLog
 	raftGroup
 	proposals
-	spreading
+	propagation
 	dissemination
-	standings
-	description
+	peerVersions
+	registration
 	voting
 	joining
 	meetings
 	leaving
-	asked
+	requestTable
 	bus
-	watch watch
-	whereabouts
-	places
-	greetings
-	tenure
+	monitor monitor
+	observedAddrs
+	raftPeers
+	discovery
+	identityCheck
 	bootstrap bootstrap
 	conflict  conflict
 }
 
-// New returns the membership of a node that has yet to Resume. Without a record in its log the node is a new one, in a cluster of its own that
-// owns no slot. The error names an unusable record. The settings, the step and the counters are the node's, and the host is asked for
-// nothing before Resume.
+// New restores a Node from its log, or returns an error for an unusable record. If the log is new,
+// so is the node, in a single-node cluster without slots. The caller shares settings, at and
+// counters with the Node. Call Resume next; host is not called before then.
 func New(options Options, settings *settings.Settings, at *step.Current, counters *Counters, host Host, log Recovered) (*Node, error) {
 	n := &Node{options: options, settings: settings, at: at, counters: counters, host: host}
 	last, records, err := log.load()
@@ -125,36 +128,37 @@ func New(options Options, settings *settings.Settings, at *step.Current, counter
 	} else {
 		options.Marks.Hit(marks.RebootFromRecord)
 		n.self, n.boot = last.Node, last.Boot
-		n.state, n.attempt, n.raftIDs = last.State, last.attempt, last.raftIDs
+		n.state, n.attempt, n.retired = last.State, last.attempt, last.retired
 		n.DataLog, n.conflict.fence = last.dataLog, last.fence
 	}
 	n.boot++
 	n.appended, n.persisted = log.Position, log.Position
-	n.pullEnd, n.archive = step.Never, topology.NewArchive(archived)
-	if err := n.recoverGroup(records); err != nil {
+	n.pullEnd, n.archive = step.Never, topology.NewArchive(archiveSize)
+	if err := n.recoverRaft(records); err != nil {
 		return nil, err
 	}
-	n.noteState()
+	n.archiveState()
 	n.beginBootstrap()
 	return n, nil
 }
 
-// ID returns the node's identity.
+// ID returns the node ID.
 func (n *Node) ID() wire.NodeID { return n.self }
 
-// Boot returns the number of this start of the node, from 1.
+// Boot returns the boot number, which starts at 1 and rises with each restart.
 func (n *Node) Boot() uint64 { return n.boot }
 
-// State returns the configuration in force.
+// State returns the current configuration.
 func (n *Node) State() *topology.State { return n.state }
 
-// Advance does what is due about the other members: tell them what is new, hear who lives, decide on the configuration.
+// Advance does the work that is due: failure detection, raft, the protocols around them, and
+// closing idle streams.
 func (n *Node) Advance() {
 	if n.gossip != nil {
 		if n.gossip.NextDeadline() <= n.at.Now {
 			n.gossip.Advance(n.at.Now)
 		}
-		n.takeGossip()
+		n.drainGossip()
 	}
 	n.advanceConfiguration()
 	if n.nextStreamSweep <= n.at.Now {
@@ -162,18 +166,18 @@ func (n *Node) Advance() {
 	}
 }
 
-// NextDeadline returns when Advance or Watch has something to do next.
+// NextDeadline returns when Advance or Watch must be called next.
 func (n *Node) NextDeadline() time.Duration {
-	deadline := min(n.nextStreamSweep, n.configurationDeadline(), n.newsDeadline())
+	deadline := min(n.nextStreamSweep, n.configurationDeadline(), n.monitorDeadline())
 	if n.gossip != nil {
 		deadline = min(deadline, n.gossip.NextDeadline())
 	}
 	return deadline
 }
 
-// Check verifies the invariants. It walks over everything, and is meant for tests and simulations.
+// Check verifies the invariants. It is slow, and meant for tests and simulations.
 func (n *Node) Check() error {
-	if err := errors.Join(n.checkLog(), n.checkGroup(), n.checkProposals(), n.checkSpreading(), n.checkDissemination(), n.checkJoining(), n.checkWhereabouts()); err != nil {
+	if err := errors.Join(n.checkLog(), n.checkRaft(), n.checkProposals(), n.checkPropagation(), n.checkDissemination(), n.checkJoining(), n.checkObserved()); err != nil {
 		return err
 	}
 	if n.checked != n.state {
@@ -188,10 +192,10 @@ func (n *Node) Check() error {
 	return nil
 }
 
-// String writes the node's part in the cluster over several lines.
+// String returns a multi-line description for debugging.
 func (n *Node) String() string {
 	var b strings.Builder
-	fmt.Fprintf(&b, "log: %d records appended, %d durable, %d proposals undecided\n", n.appended, n.persisted, len(n.undecided))
+	fmt.Fprintf(&b, "log: %d records appended, %d durable, %d proposals pending\n", n.appended, n.persisted, len(n.pending))
 	fmt.Fprintf(&b, "%v\n", n.machine)
 	b.WriteString(n.state.String())
 	if n.gossip != nil {

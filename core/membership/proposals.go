@@ -14,93 +14,95 @@ import (
 	"github.com/ember-cluster/ember/core/wire"
 )
 
-// proposals are the changes of the configuration that this node has asked for and that are not settled. A change is settled when it is
-// decided and its outcome is in force here too, so that whoever is told OK finds it so.
+// proposals holds this node's pending configuration changes. A proposal completes only when it is
+// committed and also applied here, so that a client that gets OK sees its change on this node.
 //
-//	propose ─► undecided ──Answer──► decided, in version v ──v in force here──► settled
-//	               │                 └── not in force here in time ──────────► settled: decided, and not OK
-//	               └───── no answer in time, or another group by now ─────────► settled: the outcome is unknown
+//	Propose ─► pending ──answer──► committed in version v ──v applied here──► the result
+//	              │                   └── not applied here in time ─────────► errNotApplied
+//	              └───── no answer in time, or the raft group has changed ──► errUnknownOutcome
 type proposals struct {
-	// undecided are in the order in which they were asked for.
-	undecided []*proposal
-	// answered is set when a proposal gets its outcome; settleDecided then has the replies sent that waited for it.
-	answered bool
+	// pending is in the order of the Propose calls.
+	pending []*proposal
+	// repliesReady is set when replies may have become sendable. completeProposals then calls
+	// Host.Release.
+	repliesReady bool
 }
 
-// proposal is one change that is not settled.
+// proposal is one pending change.
 type proposal struct {
 	id     consensus.ProposalID
 	change topology.Command
-	// decided says that result and version are known; deadline is when the node stops waiting for the version to come into force.
-	decided  bool
-	result   topology.Result
-	version  uint64
+	// committed is set once result and version are known.
+	committed bool
+	result    topology.Result
+	version   uint64
+	// deadline is when the node stops waiting for that version to be applied.
 	deadline time.Duration
-	// settle is told of the outcome, once: the result, or why that is not known.
-	settle func(result topology.Result, err error)
+	// done is called once, with the result or with the reason why there is none.
+	done func(result topology.Result, err error)
 }
 
 const (
-	errUnknownOutcome   command.Error = "ERR The change of the configuration was not decided in time, and may still be: its outcome is unknown"
-	errNotInForce       command.Error = "ERR The change of the configuration is decided, and this node does not have it in force yet"
-	errTooManyUndecided command.Error = "ERR Too many changes of the configuration are under way"
-	errChangeTooLarge   command.Error = "ERR The change of the configuration is too large"
+	errUnknownOutcome command.Error = "ERR The change of the configuration was not decided in time, and may still be: its outcome is unknown"
+	errNotApplied     command.Error = "ERR The change of the configuration is decided, and this node does not have it in force yet"
+	errTooManyPending command.Error = "ERR Too many changes of the configuration are under way"
+	errChangeTooLarge command.Error = "ERR The change of the configuration is too large"
 )
 
-// Propose has the group decide on a change. The error says why it was not even asked; otherwise settle is called, once, when the
-// outcome is in force here or will not be known. To change nothing is to wait for what was proposed before: if there is nothing to wait
-// for, settle is called at once.
-func (n *Node) Propose(change topology.Command, settle func(topology.Result, error)) error {
+// Propose submits a change to raft. If it returns an error, the change was not submitted. Otherwise
+// done is called once, when the outcome is applied here or can no longer be learned. An empty batch
+// is a barrier: it waits for the earlier proposals, and completes at once if there are none.
+func (n *Node) Propose(change topology.Command, done func(topology.Result, error)) error {
 	if n.logError != nil {
 		return n.logError
 	}
-	p := &proposal{change: change, settle: settle, deadline: step.Never}
+	p := &proposal{change: change, done: done, deadline: step.Never}
 	if CommandCount(change) > 0 {
-		if err := n.ask(p); err != nil {
+		if err := n.submit(p); err != nil {
 			return err
 		}
-	} else if p.decided = true; len(n.undecided) == 0 {
-		settle(topology.Result{}, nil)
+	} else if p.committed = true; len(n.pending) == 0 {
+		done(topology.Result{}, nil)
 		return nil
 	}
-	n.undecided = append(n.undecided, p)
+	n.pending = append(n.pending, p)
 	return nil
 }
 
-// ask brings a change to the group.
-func (n *Node) ask(p *proposal) error {
+// submit passes a proposal to the raft machine.
+func (n *Node) submit(p *proposal) error {
 	n.options.Random.Fill(p.id[:])
-	n.touched = true
+	n.raftDirty = true
 	switch err := n.machine.Propose(n.at.Now, p.id, topology.AppendCommand(nil, p.change)); {
 	case errors.Is(err, consensus.ErrTooLarge):
 		return errChangeTooLarge
 	case err != nil:
-		return errTooManyUndecided
+		return errTooManyPending
 	}
 	return nil
 }
 
-// proposalAnswered takes the group's word for a change.
+// proposalAnswered handles raft's answer to a proposal.
 func (n *Node) proposalAnswered(answer *consensus.Answer) {
-	i := slices.IndexFunc(n.undecided, func(p *proposal) bool { return p.id == answer.ID })
+	i := slices.IndexFunc(n.pending, func(p *proposal) bool { return p.id == answer.ID })
 	if i < 0 {
 		return
 	}
-	p := n.undecided[i]
+	p := n.pending[i]
 	var err error
 	if p.version, p.result, err = readOutcome(answer); err != nil {
 		n.options.Marks.Hit(marks.ProposalUnknown)
-		n.settle(i, topology.Result{}, errUnknownOutcome)
+		n.complete(i, topology.Result{}, errUnknownOutcome)
 		return
 	}
-	p.decided, p.deadline = true, n.at.Now+n.options.Consensus.ProposalTimeout
+	p.committed, p.deadline = true, n.at.Now+n.options.Consensus.ProposalTimeout
 	if n.state.Version < p.version {
 		n.options.Marks.Hit(marks.DecidedElsewhere)
 		n.pullFrom(n.machine.Leader(), p.version)
 	}
 }
 
-// readOutcome reads what the state machine said of a change, on whichever node.
+// readOutcome decodes the output of stateMachine.Apply, which may have run on another node.
 func readOutcome(answer *consensus.Answer) (version uint64, result topology.Result, err error) {
 	if !answer.Applied {
 		return 0, result, errUnknownOutcome
@@ -114,69 +116,69 @@ func readOutcome(answer *consensus.Answer) (version uint64, result topology.Resu
 	return version, result, err
 }
 
-// settleDecided settles what is in force by now, in the order in which it was asked for. What does not come into force in time is settled
-// too, and its client is not told OK: it would not find here what it was told.
-func (n *Node) settleDecided() {
-	for i := 0; i < len(n.undecided); {
-		p := n.undecided[i]
+// completeProposals completes, in order, the proposals whose version is applied. One whose version
+// is not applied in time fails, because its client would not see the change on this node.
+func (n *Node) completeProposals() {
+	for i := 0; i < len(n.pending); {
+		p := n.pending[i]
 		barrier := CommandCount(p.change) == 0
-		if !p.decided || barrier && i > 0 || n.state.Version < p.version && n.at.Now < p.deadline {
+		if !p.committed || barrier && i > 0 || n.state.Version < p.version && n.at.Now < p.deadline {
 			i++
 			continue
 		}
 		if n.state.Version < p.version && p.result.Err == nil {
-			n.settle(i, topology.Result{}, errNotInForce)
+			n.complete(i, topology.Result{}, errNotApplied)
 		} else {
-			n.settle(i, p.result, nil)
+			n.complete(i, p.result, nil)
 		}
 		i = 0
 	}
-	if n.answered {
-		n.answered = false
+	if n.repliesReady {
+		n.repliesReady = false
 		n.host.Release()
 	}
 }
 
-// settle ends the i-th of what is undecided.
-func (n *Node) settle(i int, result topology.Result, err error) {
-	p := n.undecided[i]
-	n.undecided = slices.Delete(n.undecided, i, i+1)
-	n.answered = true
-	p.settle(result, err)
+// complete removes the i-th pending proposal and reports its outcome.
+func (n *Node) complete(i int, result topology.Result, err error) {
+	p := n.pending[i]
+	n.pending = slices.Delete(n.pending, i, i+1)
+	n.repliesReady = true
+	p.done(result, err)
 }
 
-// failProposals settles everything that waits: nobody will answer it.
+// failProposals fails all pending proposals.
 func (n *Node) failProposals(err error) {
-	for len(n.undecided) > 0 {
-		n.settle(0, topology.Result{}, err)
+	for len(n.pending) > 0 {
+		n.complete(0, topology.Result{}, err)
 	}
 }
 
-// proposalDeadline returns when some change has waited long enough for its version.
+// proposalDeadline returns when the first committed proposal stops waiting for its version.
 func (n *Node) proposalDeadline() time.Duration {
 	deadline := step.Never
-	for _, p := range n.undecided {
+	for _, p := range n.pending {
 		deadline = min(deadline, p.deadline)
 	}
 	return deadline
 }
 
 func (n *Node) checkProposals() error {
-	if n.logError != nil && len(n.undecided) > 0 {
-		return fmt.Errorf("membership: %d changes wait for a log that has failed", len(n.undecided))
+	if n.logError != nil && len(n.pending) > 0 {
+		return fmt.Errorf("membership: %d changes wait for a log that has failed", len(n.pending))
 	}
-	for i, p := range n.undecided {
-		if p.decided && p.version <= n.state.Version && i == 0 {
-			return fmt.Errorf("membership: a change is in force with version %d and not settled", p.version)
+	for i, p := range n.pending {
+		if p.committed && p.version <= n.state.Version && i == 0 {
+			return fmt.Errorf("membership: version %d is applied, but its proposal is still pending", p.version)
 		}
 	}
 	return nil
 }
 
-// RepliesReady says that clients have been answered whose replies waited: they are sent once nothing else is to be settled.
-func (n *Node) RepliesReady() { n.answered = true }
+// RepliesReady requests a call of Host.Release once the proposals that are due have completed.
+func (n *Node) RepliesReady() { n.repliesReady = true }
 
-// CommandCount returns how many commands a change has in a batch.
+// CommandCount returns the number of commands in a batch, or 1 for any other change.
 func CommandCount(change topology.Command) int {
 	if batch, ok := change.(topology.Batch); ok {
 		return len(batch.Commands)
@@ -184,11 +186,12 @@ func CommandCount(change topology.Command) int {
 	return 1
 }
 
-// Outcome is told how it ended: under which version of the configuration, or why not.
+// Outcome receives the result of an operation: the configuration version that contains it, or an
+// error.
 type Outcome func(version uint64, err error)
 
-// ProposeEnd proposes a change for somebody who wants one outcome.
-func (n *Node) ProposeEnd(change topology.Command, done Outcome) {
+// ProposeWithOutcome is Propose with all failures, including refusals, reported to done.
+func (n *Node) ProposeWithOutcome(change topology.Command, done Outcome) {
 	err := n.Propose(change, func(result topology.Result, err error) {
 		if err == nil {
 			err = result.Err

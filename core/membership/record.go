@@ -9,21 +9,22 @@ import (
 	"github.com/ember-cluster/ember/core/wire"
 )
 
-// A node's log has records of two kinds. Those about the node itself are whole, so that the last one wins:
+// The node log has two kinds of records. A node record is self-contained, so the last one wins:
 //
-//	┌──────┬─────────┬─────────┬──────┬────────────────────┬─────────────────┬───────────────┬───────────────────┐
-//	│ kind │ version │ node id │ boot │ attempt to join    │ spent raft ids  │ configuration │ log of the data   │
-//	│ 1 B  │ 1 B     │ 20 B    │ 8 B  │ 0, or 2 and itself │ count, 32 B each│ length + data │ nothing if none   │
-//	└──────┴─────────┴─────────┴──────┴────────────────────┴─────────────────┴───────────────┴───────────────────┘
+//	┌──────┬─────────┬─────────┬──────┬──────────────┬──────────────────┬───────────────┬──────────┐
+//	│ kind │ version │ node ID │ boot │ join attempt │ retired raft IDs │ configuration │ data log │
+//	│ 1 B  │ 1 B     │ 20 B    │ 8 B  │ 0, or 2 + it │ count, 32 B each │ length + data │ optional │
+//	└──────┴─────────┴─────────┴──────┴──────────────┴──────────────────┴───────────────┴──────────┘
 //
-// The record of a fenced node (conflict.go) has a 3, the other cluster's id and an address before
-// the attempt to join. Earlier versions refuse such a record instead of serving.
+// The record of a fenced node (conflict.go) has a 3, the other cluster's ID and an address before
+// the join attempt. Earlier versions refuse such a record instead of serving.
 //
-// The others are those of package consensus, which have an order of their own. They count if they are of the cluster that the last
-// record about the node names: whoever joins another cluster leaves its own log behind.
+// A raft record wraps a record of package consensus, which numbers them itself. Only those of the
+// cluster in the last node record count, because a node that joins another cluster abandons its
+// raft log.
 //
 //	┌──────┬─────────┬────────────┬─────────────────────────────┐
-//	│ kind │ version │ cluster id │ record of package consensus │
+//	│ kind │ version │ cluster ID │ record of package consensus │
 //	│ 1 B  │ 1 B     │ 16 B       │ to the end                  │
 //	└──────┴─────────┴────────────┴─────────────────────────────┘
 const (
@@ -32,59 +33,62 @@ const (
 	recordVersion       = 3
 )
 
-// What a record about a node says of an attempt to join.
+// The tags that follow the boot number in a node record.
 const (
 	noAttempt           = 0
-	shortAttemptFollows = 1 // as earlier versions wrote it
+	shortAttemptFollows = 1 // written by earlier versions
 	attemptFollows      = 2
-	fenceFollows        = 3 // and then one of the others
+	fenceFollows        = 3 // one of the other tags follows the fence
 )
 
-// Record is what a node keeps on disk about itself.
+// Record is a node record: what a node stores about itself.
 type Record struct {
-	// Node is the identity, drawn once and kept for the life of the disk.
+	// Node is the node ID. It is drawn at the first boot, and again only by a hard reset.
 	Node wire.NodeID
-	// Boot counts the starts of this node. It rises before anything is said under the new number, so that what a peer
-	// heard from an earlier life can be told from what it hears from this one.
+	// Boot counts the node's starts. It is durable before the node sends anything under it, so that
+	// peers can order messages from different boots.
 	Boot uint64
-	// attempt is the join that is under way, nil if there is none.
+	// attempt is the join in progress, or nil.
 	attempt *attempt
 	// fence is nil unless another cluster has a member at the node's address.
 	fence *fence
-	// raftIDs are those that the node has had in clusters which it has left: it never speaks under them again.
-	raftIDs []spentID
-	// dataLog is the log of the data that belongs to the node, zero if there is none.
+	// retired holds the raft IDs that the node must never use again.
+	retired []retiredID
+	// dataLog identifies the node's data log. It is zero if there is none.
 	dataLog DataLogID
-	// State is a configuration that the node had in force, or was to put into force.
+	// State is the configuration that the node had applied or was about to apply.
 	State *topology.State
 }
 
-// Recovered is what a node's log held at its start.
+// Recovered is the content of the node log at startup.
 type Recovered struct {
-	// Position is that of the last record which the log has ever had, 0 if it is new. It says how the records to come are numbered.
+	// Position is that of the last record ever appended, or 0 for a new log. New records are
+	// numbered after it.
 	Position uint64
-	// Records are those that the log still has, in order.
+	// Records are the records that the log still holds, in order.
 	Records [][]byte
 }
 
-// ErrIdentityLost is the cause of New's refusal of a log that has had records and has lost them, and with them who its node is. Such a node
-// must not begin as a new one: what it was is still known to others. Test with errors.Is.
+// ErrIdentityLost is returned by New for a log that once had records but has no node record left.
+// The node must not start as a new one, because its peers still know its old identity. Test for it
+// with errors.Is.
 var ErrIdentityLost = errors.New("the records that say who the node is are gone")
 
-// FoundingLog returns the records of a node that was always in a cluster with this configuration, whose voters have decided nothing
-// since: what a log is to hold so that the node's next start is not that of a new node. So many starts of it went before.
+// FoundingLog returns the log of a founding member of a cluster that has this configuration and has
+// committed nothing since. A node that starts from it is a member at once. boot is the number of
+// earlier boots.
 func FoundingLog(node wire.NodeID, boot uint64, state *topology.State) [][]byte {
 	record := Record{Node: node, Boot: boot, State: state}
 	records := [][]byte{record.Append(nil)}
 	config := DefaultConsensus()
 	config.Generation = state.Generation
-	if founding := consensus.FoundingRecord(config, state.Voters(), node, &agreement{state: state}); founding != nil {
+	if founding := consensus.FoundingRecord(config, state.Voters(), node, &stateMachine{state: state}); founding != nil {
 		records = append(records, appendConsensusRecord(nil, state.Cluster, founding))
 	}
 	return records
 }
 
-// load decodes the last record about the node, nil if there is none, and the records of its consensus group.
+// load returns the last node record, or nil for a new log, and the raft records of its cluster.
 func (r Recovered) load() (last *Record, group [][]byte, err error) {
 	newest := -1
 	for i, data := range r.Records {
@@ -119,7 +123,7 @@ func (r Recovered) load() (last *Record, group [][]byte, err error) {
 	return &record, group, nil
 }
 
-// recordKind returns what a record is about. The error names one that was written by another version.
+// recordKind returns a record's kind, or an error if this version cannot read the record.
 func recordKind(data []byte) (kind byte, err error) {
 	reader := wire.NewReader(data)
 	kind, version := reader.Uint8(), reader.Uint8()
@@ -146,7 +150,7 @@ func (r *Record) Append(dst []byte) []byte {
 	} else {
 		dst = append(dst, noAttempt)
 	}
-	dst = appendSpent(dst, r.raftIDs)
+	dst = appendRetired(dst, r.retired)
 	dst = wire.AppendPrefixed(dst, r.State.Append(nil))
 	if r.dataLog.ID != [16]byte{} {
 		dst = r.dataLog.append(dst)
@@ -154,15 +158,15 @@ func (r *Record) Append(dst []byte) []byte {
 	return dst
 }
 
-// appendConsensusRecord appends the binary form of a record of a cluster's consensus group.
+// appendConsensusRecord appends the binary form of a cluster's raft record.
 func appendConsensusRecord(dst []byte, cluster wire.ClusterID, record []byte) []byte {
 	dst = append(dst, recordKindConsensus, recordVersion)
 	dst = append(dst, cluster[:]...)
 	return append(dst, record...)
 }
 
-// DecodeRecord reads one record about a node. Its errors name what is wrong: a record that the log's checksum has let pass was written
-// by another version, or is not a node's.
+// DecodeRecord decodes a node record. The log's checksums catch corruption, so an error usually
+// means that the record is of another version or kind.
 func DecodeRecord(data []byte) (Record, error) {
 	kind, err := recordKind(data)
 	if err != nil {
@@ -185,7 +189,7 @@ func DecodeRecord(data []byte) (Record, error) {
 	default:
 		reader.Fail(wire.Malformed)
 	}
-	record.raftIDs = readSpent(&reader)
+	record.retired = readRetired(&reader)
 	encoded := reader.Prefixed(topology.MaxStateBytes)
 	if reader.Len() > 0 {
 		record.dataLog = readDataLogID(&reader)
@@ -204,17 +208,18 @@ func DecodeRecord(data []byte) (Record, error) {
 	return record, nil
 }
 
-// DataLogID is what the records about a node say of the log of its data.
+// DataLogID is what a node record stores about the node's data log.
 type DataLogID struct {
-	// Id is zero if the node has none, or does not rely on it (appendonly no).
+	// ID is zero if the node has no data log or does not rely on it (appendonly no).
 	ID [16]byte
-	// Position is that of a record which was on the disk.
+	// Position is that of a record known to have been durable.
 	Position uint64
-	// Cut says that the log may lack the end of what the node has told others to have: its disk has taken no records for a while.
+	// Cut is set if the log may have lost its tail: its disk failed for a while, so it may lack
+	// entries that the node has acknowledged.
 	Cut bool
 }
 
-// append appends the binary form: identity (16), position as a uvarint, and a 1 if the log is cut.
+// append appends the binary form: ID (16), position as a uvarint, and a 1 if Cut is set.
 func (d *DataLogID) append(dst []byte) []byte {
 	dst = wire.AppendUvarint(append(dst, d.ID[:]...), d.Position)
 	if d.Cut {

@@ -7,8 +7,8 @@ import (
 	"github.com/ember-cluster/ember/core/wire"
 )
 
-// A record of an earlier version, which knows less of an attempt, is read.
-func TestAnAttemptOfAnEarlierVersionIsRead(t *testing.T) {
+// Earlier versions stored fewer fields of a join attempt.
+func TestShortAttemptRecordDecodes(t *testing.T) {
 	record := Record{Node: wire.NodeID{1}, Boot: 2, State: topology.Solo(wire.ClusterID{3}, topology.Node{ID: wire.NodeID{1}, Boot: 2, ClientPort: 1, BusPort: 2}, topology.ShardID{4})}
 	plain := record.Append(nil)
 	at := 2 + len(record.Node) + 8
@@ -24,15 +24,15 @@ func TestAnAttemptOfAnEarlierVersionIsRead(t *testing.T) {
 	}
 }
 
-// A record says that the log of the data is cut, by a byte that is not there otherwise: what earlier versions have written is read.
-func TestACutDataLogIsRemembered(t *testing.T) {
+// Cut adds a byte that is otherwise absent, so the records of earlier versions remain readable.
+func TestRecordKeepsLostTailFlag(t *testing.T) {
 	record := Record{Node: wire.NodeID{1}, Boot: 2, State: topology.Solo(wire.ClusterID{3}, topology.Node{ID: wire.NodeID{1}, Boot: 2, ClientPort: 1, BusPort: 2}, topology.ShardID{4})}
 	record.dataLog = DataLogID{ID: [16]byte{5}, Position: 300}
 	whole := record.Append(nil)
 	record.dataLog.Cut = true
 	cut := record.Append(nil)
 	if string(cut) != string(whole)+"\x01" {
-		t.Errorf("%x behind %x", cut, whole)
+		t.Errorf("with Cut: %x, without: %x", cut, whole)
 	}
 	for _, test := range []struct {
 		data []byte
@@ -43,6 +43,6 @@ func TestACutDataLogIsRemembered(t *testing.T) {
 		}
 	}
 	if _, err := DecodeRecord(append(whole, 2)); err == nil {
-		t.Error("a record with an unknown end is read")
+		t.Error("a record with an unknown last byte was accepted")
 	}
 }

@@ -11,34 +11,33 @@ import (
 	"github.com/ember-cluster/ember/core/wire"
 )
 
-// streamTable holds the open streams of the bus, few compared with the messages on them.
+// streamTable holds the open bus streams. There are few, so a sorted slice is enough.
 type streamTable struct {
-	// open is sorted by id, so that whatever walks over it has one order.
+	// open is sorted by ID, which makes iteration deterministic.
 	open []*busStream
-	// lastOpened is the number of the newest stream that this node has opened.
+	// lastOpened is the ID of the newest outbound stream.
 	lastOpened step.StreamID
 }
 
 // busStream is one stream between this node and a peer.
 type busStream struct {
 	id step.StreamID
-	// peer is who is at the other end: known at once for a stream that this node opens, and from the first message on
-	// for one that came in.
+	// peer is the node at the other end. For an inbound stream it is zero until the first message.
 	peer wire.NodeID
-	// partial is the beginning of a message whose end has not arrived. Invariant: shorter than a largest message.
+	// partial holds the start of an incomplete frame. It is shorter than the largest frame.
 	partial []byte
-	// remote is the other end: where this node has opened it to, or the port that the peer has opened it from.
+	// remote is the address dialed, or the source address of an inbound stream.
 	remote netip.AddrPort
-	// boot is the start of the peer that has spoken on it, 0 if it has not.
+	// boot is the boot number in the peer's messages on this stream, or 0 before the first.
 	boot uint64
-	// active is when the last message came or went.
+	// active is when the last message was sent or received.
 	active time.Duration
-	// sent is the number of the last message that went on it, among all that this node has sent on streams; 0 if none has.
+	// sent is the value of Counters.FramesSent after the last frame sent here, or 0.
 	sent uint64
-	// heard is the number of the last message that came on it, among all that have come on streams; 0 if none has.
+	// heard is the value of Counters.FramesReceived after the last frame received here, or 0.
 	heard uint64
-	// doubted says that the peer has not answered for long, so that the next message goes on another stream. What the peer says here still counts.
-	doubted bool
+	// stale is set by Redial. A stale stream is still read, but Send no longer uses it.
+	stale bool
 	// createdWall is when it was opened, in Unix milliseconds.
 	createdWall int64
 }
@@ -68,21 +67,21 @@ func (t *streamTable) remove(id step.StreamID) {
 	}
 }
 
-// toPeer returns a stream to the peer, whoever opened it, that something has come or gone on since a time, or nil. Of several it is the one on
-// which the last message went, so that the next one does not overtake it.
+// toPeer returns an inbound or outbound stream to the peer that has been active since the given
+// time, or nil. It prefers the one that was sent on last, so that messages stay in order.
 func (t *streamTable) toPeer(peer wire.NodeID, since time.Duration) (last *busStream) {
 	for _, s := range t.open {
-		if s.peer == peer && !s.doubted && s.active >= since && (last == nil || s.sent > last.sent) {
+		if s.peer == peer && !s.stale && s.active >= since && (last == nil || s.sent > last.sent) {
 			last = s
 		}
 	}
 	return last
 }
 
-// StreamOpened takes a stream that a peer has opened.
+// StreamOpened handles a new inbound stream.
 func (n *Node) StreamOpened(id step.StreamID, peer netip.AddrPort) {
 	if id&step.InboundStream == 0 {
-		panic("membership: an incoming stream lacks the mark of one")
+		panic("membership: an inbound stream's ID lacks step.InboundStream")
 	}
 	if len(n.streams.open) >= n.options.Streams {
 		n.counters.StreamsRefused++
@@ -93,7 +92,7 @@ func (n *Node) StreamOpened(id step.StreamID, peer netip.AddrPort) {
 	n.scheduleSweep()
 }
 
-// StreamClosed follows the end of a stream.
+// StreamClosed handles a stream that the peer or the network has closed.
 func (n *Node) StreamClosed(id step.StreamID) {
 	if s := n.streams.get(id); s != nil {
 		n.streams.remove(id)
@@ -101,19 +100,19 @@ func (n *Node) StreamClosed(id step.StreamID) {
 	}
 }
 
-// closeStream ends a stream from this side.
+// closeStream closes a stream from this end.
 func (n *Node) closeStream(s *busStream) {
 	n.streams.remove(s.id)
 	n.at.Emit(step.Effect{Kind: step.CloseStream, Stream: s.id})
 }
 
-// StreamData takes whole messages off a stream. A stream with a bad message cannot be trusted to find the next one, and
-// a peer that sends what is not for this node is not a peer, so either ends the stream.
+// StreamData handles bytes received on a stream. A damaged frame closes the stream because the next
+// frame boundary is unknown. So does a message that is not meant for this node.
 func (n *Node) StreamData(id step.StreamID, bytes []byte) {
 	s := n.streams.get(id)
 	if s == nil {
 		n.options.Marks.Hit(marks.StreamClosedMeanwhile)
-		return // closed by this node while the bytes were on their way
+		return // this node closed the stream while the bytes were in flight
 	}
 	buffer := bytes
 	if len(s.partial) > 0 {
@@ -132,7 +131,7 @@ func (n *Node) StreamData(id step.StreamID, bytes []byte) {
 			break
 		}
 		n.counters.FramesReceived++
-		if !n.frame(s, &envelope) {
+		if !n.receiveFrame(s, &envelope) {
 			n.closeStream(s)
 			return
 		}
@@ -141,12 +140,12 @@ func (n *Node) StreamData(id step.StreamID, bytes []byte) {
 	s.partial = append(s.partial[:0], buffer...)
 }
 
-// frame handles one message of a stream and reports whether the stream may stay.
-func (n *Node) frame(s *busStream, envelope *wire.Envelope) bool {
+// receiveFrame handles one message from a stream and reports whether the stream may stay open.
+func (n *Node) receiveFrame(s *busStream, envelope *wire.Envelope) bool {
 	switch {
 	case s.peer.IsZero() || s.peer == envelope.Sender:
-	case s.id&step.InboundStream == 0: // whoever has the address now at which this node has looked for the peer
-		n.misdirected()
+	case s.id&step.InboundStream == 0: // another node now has the address that was dialed
+		n.countMisdirected()
 		return false
 	default:
 		n.counters.Strangers++
@@ -154,12 +153,12 @@ func (n *Node) frame(s *busStream, envelope *wire.Envelope) bool {
 	}
 	// The answer goes back on this stream, so the peer must be known before the message is handled.
 	s.peer, s.boot = envelope.Sender, envelope.Boot
-	s.active, s.heard, s.doubted = n.at.Now, n.counters.FramesReceived, false
-	if !n.message(envelope, s.remote, true) {
+	s.active, s.heard, s.stale = n.at.Now, n.counters.FramesReceived, false
+	if !n.dispatch(envelope, s.remote, true) {
 		return false
 	}
 	if n.gossip != nil {
-		n.takeGossip()
+		n.drainGossip()
 	}
 	return true
 }
@@ -169,23 +168,25 @@ func (n *Node) Send(to wire.NodeID, kind wire.Kind, payload []byte) {
 	n.SendSealed(to, n.Seal(kind, payload))
 }
 
-// SendSealed is sendReliably for a message in its envelope, which may be sent to several members. A node that is not open says nothing.
+// SendSealed is Send for the result of Seal, which can be sent to several members. It sends nothing
+// until BootDurable is true.
 func (n *Node) SendSealed(to wire.NodeID, sealed []byte) {
-	if !n.maySpeak {
+	if !n.canSend {
 		return
 	}
-	// The peer may be closing a stream that has long been silent, and what is sent on it then is lost.
+	// Avoid a stream that has long been idle: the peer may be closing it, which would lose the
+	// message.
 	s := n.streams.toPeer(to, n.at.Now-n.options.StreamIdle/2)
 	if s == nil {
 		if s = n.openStream(to); s == nil {
 			return
 		}
 	}
-	n.sendAhead(to, s)
+	n.pushUpdate(to, s)
 	n.sendOn(s, sealed)
 }
 
-// StreamTo returns the stream on which the next message to a member goes, 0 if one has to be opened.
+// StreamTo returns the stream that Send would use for a member, or 0 if it would open one.
 func (n *Node) StreamTo(to wire.NodeID) step.StreamID {
 	if s := n.streams.toPeer(to, n.at.Now-n.options.StreamIdle/2); s != nil {
 		return s.id
@@ -200,8 +201,8 @@ func (n *Node) sendOn(s *busStream, sealed []byte) {
 	s.active, s.sent = n.at.Now, n.counters.FramesSent
 }
 
-// SendBack is Send for an answer to a member that repeats what it says: it goes where the member was heard last. Another stream may be one that the network has cut,
-// which nobody has noticed yet.
+// SendBack is Send for a reply to a member that keeps retrying. It uses the stream on which that
+// member's last message arrived, because the others may have been cut without either end noticing.
 func (n *Node) SendBack(to wire.NodeID, kind wire.Kind, payload []byte) {
 	var last *busStream
 	for _, s := range n.streams.open {
@@ -209,29 +210,31 @@ func (n *Node) SendBack(to wire.NodeID, kind wire.Kind, payload []byte) {
 			last = s
 		}
 	}
-	if last == nil || !n.maySpeak {
+	if last == nil || !n.canSend {
 		n.Send(to, kind, payload)
 		return
 	}
 	n.sendOn(last, n.Seal(kind, payload))
 }
 
-// Redial has the next message to a member that has not answered for long open another stream. The present ones are closed the next time, unless it has been heard on
-// them: it may say something of its own, again and again, and lose it each time if they closed just then.
+// Redial makes the next message to an unresponsive member open a new stream. The existing streams
+// are closed only by the next Redial, and only if nothing has arrived on them. Closing them at once
+// could drop the member's own periodic message every time.
 func (n *Node) Redial(to wire.NodeID) {
 	for _, s := range slices.Clone(n.streams.open) {
 		switch {
 		case s.peer != to:
-		case s.doubted:
+		case s.stale:
 			n.closeStream(s)
 		default:
-			s.doubted = true
+			s.stale = true
 		}
 	}
 }
 
-// KeepHeard closes the streams to a member but for the one on which it was heard last: it has not been heard for long, and has opened that one since.
-func (n *Node) KeepHeard(peer wire.NodeID) {
+// CloseOtherStreams closes all streams to a member except the one on which its last message
+// arrived. Call it when the member has opened that stream after a long silence.
+func (n *Node) CloseOtherStreams(peer wire.NodeID) {
 	var last *busStream
 	for _, s := range n.streams.open {
 		if s.peer == peer && (last == nil || s.heard > last.heard) {
@@ -245,7 +248,8 @@ func (n *Node) KeepHeard(peer wire.NodeID) {
 	}
 }
 
-// openStream begins a stream to a member, or returns nil if its address is unknown or there are too many streams.
+// openStream opens a stream to a member. It returns nil if the member's address is unknown or there
+// are too many streams.
 func (n *Node) openStream(to wire.NodeID) *busStream {
 	if address, ok := n.busAddress(to); ok {
 		return n.openStreamTo(to, address)
@@ -253,7 +257,8 @@ func (n *Node) openStream(to wire.NodeID) *busStream {
 	return nil
 }
 
-// openStreamTo is openStream to an address; the peer is zero if it is not known who is there.
+// openStreamTo opens a stream to an address, or returns nil if there are too many. to is zero if
+// the node at that address is unknown.
 func (n *Node) openStreamTo(to wire.NodeID, address netip.AddrPort) *busStream {
 	if len(n.streams.open) >= n.options.Streams {
 		n.counters.StreamsRefused++
@@ -271,8 +276,8 @@ func (n *Node) scheduleSweep() {
 	n.nextStreamSweep = min(n.nextStreamSweep, n.at.Now+n.options.StreamIdle)
 }
 
-// sweepStreams closes the streams that have been silent for too long: also those whose peer never said who it is, and
-// those that never opened.
+// sweepStreams closes the streams that have been idle for too long, including those that never
+// connected or whose peer never identified itself.
 func (n *Node) sweepStreams() {
 	idle := n.options.StreamIdle
 	n.nextStreamSweep = step.Never

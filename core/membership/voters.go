@@ -11,54 +11,59 @@ import (
 	"github.com/ember-cluster/ember/core/wire"
 )
 
-// voting is how the leader of the group looks after who votes. A choice is proposed when it has stood for a while, so that many nodes
-// which come at once are one change, and one who is taken out of the voters in order to be forgotten is not put back meanwhile.
+// voting is the state with which the raft leader chooses the voters. The leader proposes a choice
+// only after it has been stable for a while. Many nodes that join at once thus cause one change,
+// and a voter that was removed in order to be forgotten is not put back in the meantime.
 type voting struct {
-	// choice is who should vote by the leader's latest look, chosenAt since when, lookAt when it looks next: late if it takes
-	// a change of the configuration or of somebody's health to see something else, or a voter that falls silent.
-	choice   []wire.NodeID
+	// choice is the result of the last review.
+	choice []wire.NodeID
+	// chosenAt is when choice last changed.
 	chosenAt time.Duration
-	lookAt   time.Duration
-	// chosenFor is the epoch of the voters that the choice was made for.
+	// reviewAt is the time of the next review. While the voters are fine, it is when one of them
+	// could first count as silent. A new configuration or a change of health brings it forward.
+	reviewAt time.Duration
+	// chosenFor is the voters' epoch for which choice was made.
 	chosenFor uint64
-	// proposing says that a change of the voters is under way.
+	// proposing is set while a change of the voters is pending.
 	proposing bool
-	// silent are those that were to be replaced because the group did not hear them, though they live. Nobody hears either whether they could vote
-	// again, so for a while they are chosen only if there is nobody else.
+	// silent lists live nodes that stopped answering in raft while they were voters. Nothing shows
+	// when they could vote again, so for a while they are chosen only as a last resort.
 	silent []silentVoter
 }
 
-// silentVoter is one that the group did not hear, until when that counts against it.
+// silentVoter is an entry of voting.silent with its expiry time.
 type silentVoter struct {
 	node  wire.NodeID
 	until time.Duration
 }
 
 const (
-	// voterLookInterval is the time between two looks of the leader.
-	voterLookInterval = time.Second
-	// voterSettleTime is how long a choice must stand.
+	// voterReviewInterval is the time between two reviews.
+	voterReviewInterval = time.Second
+	// voterSettleTime is how long a choice must be stable before it is proposed.
 	voterSettleTime = 2 * time.Second
-	// soleVoterSettleTime is the same while there is one voter, whose death nobody outlives: a cluster that has just been made.
+	// soleVoterSettleTime replaces it while there is only one voter, as in a new cluster, because
+	// the cluster cannot survive that voter's loss.
 	soleVoterSettleTime = 500 * time.Millisecond
-	// silenceCounts is for how long it counts that a voter was silent, in times of VoterReplacement: all others that could vote are tried meanwhile.
-	silenceCounts = 20
+	// silencePenalty is how long a node stays in voting.silent, in multiples of VoterReplacement.
+	// It is long enough to try all other candidates.
+	silencePenalty = 20
 )
 
-// chooseVoters has the leader propose other voters than there are, if others would be better.
+// chooseVoters makes the leader propose new voters if there is a better choice.
 func (n *Node) chooseVoters() {
-	if n.machine.Role() != consensus.Leader || n.at.Now < n.lookAt || n.gossip == nil || n.Joining() {
+	if n.machine.Role() != consensus.Leader || n.at.Now < n.reviewAt || n.gossip == nil || n.Joining() {
 		return
 	}
-	n.lookAt = n.at.Now + voterLookInterval
-	n.noteSilence()
+	n.reviewAt = n.at.Now + voterReviewInterval
+	n.recordSilent()
 	choice := topology.ChooseVoters(n.state, n.fitness)
 	if !slices.Equal(choice, n.choice) || n.chosenFor != n.state.VotersEpoch() {
 		n.choice, n.chosenAt, n.chosenFor = choice, n.at.Now, n.state.VotersEpoch()
 	}
 	settled := slices.Equal(choice, n.state.Voters())
 	if settled && !slices.ContainsFunc(choice, func(id wire.NodeID) bool { return n.fitness(id) != topology.Fit }) {
-		n.lookAt = n.silenceDeadline(choice) // or until something changes
+		n.reviewAt = n.silenceDeadline(choice) // or earlier, if something changes
 	}
 	settleTime := voterSettleTime
 	if len(n.state.Voters()) == 1 {
@@ -68,7 +73,7 @@ func (n *Node) chooseVoters() {
 		return
 	}
 	if due := n.chosenAt + settleTime; n.at.Now < due {
-		n.lookAt = min(n.lookAt, due)
+		n.reviewAt = min(n.reviewAt, due)
 		return
 	}
 	n.options.Marks.Hit(marks.VotersReplaced)
@@ -76,8 +81,8 @@ func (n *Node) chooseVoters() {
 	n.proposing = n.Propose(change, func(topology.Result, error) { n.proposing = false }) == nil
 }
 
-// fitness says how well a node can vote: by failure detection, which has told for some time, and by what the group hears of it. A node
-// whose log has failed serves on, and has no vote.
+// fitness rates a node as a voter, by its health over time and by whether it answers in raft. The
+// second matters because a node whose log has failed stays alive but cannot vote.
 func (n *Node) fitness(id wire.NodeID) topology.Fitness {
 	if n.Health(id) == topology.Alive {
 		if n.isSilent(id) {
@@ -94,25 +99,25 @@ func (n *Node) fitness(id wire.NodeID) topology.Fitness {
 	return topology.Doubtful
 }
 
-// isSilent reports whether the group, which this node leads, has not heard one of its members for long.
+// isSilent reports whether a raft member has not answered this leader for VoterReplacement.
 func (n *Node) isSilent(id wire.NodeID) bool {
 	at, member := n.machine.AnsweredAt(id)
 	return member && at+n.options.VoterReplacement <= n.at.Now
 }
 
-// noteSilence notes which voters live and are silent.
-func (n *Node) noteSilence() {
+// recordSilent updates the list of live but silent voters.
+func (n *Node) recordSilent() {
 	n.silent = slices.DeleteFunc(n.silent, func(s silentVoter) bool { return s.until <= n.at.Now })
 	for _, id := range n.state.Voters() {
 		if !n.isSilent(id) || n.Health(id) != topology.Alive {
 			continue
 		}
 		n.silent = slices.DeleteFunc(n.silent, func(s silentVoter) bool { return s.node == id })
-		n.silent = append(n.silent, silentVoter{id, n.at.Now + silenceCounts*n.options.VoterReplacement})
+		n.silent = append(n.silent, silentVoter{id, n.at.Now + silencePenalty*n.options.VoterReplacement})
 	}
 }
 
-// silenceDeadline returns when one of the voters will have been silent for too long, if nothing is heard of it from now on.
+// silenceDeadline returns when the first of the voters counts as silent if none answers again.
 func (n *Node) silenceDeadline(voters []wire.NodeID) time.Duration {
 	deadline := step.Never
 	for _, id := range voters {
@@ -120,17 +125,17 @@ func (n *Node) silenceDeadline(voters []wire.NodeID) time.Duration {
 		switch {
 		case member:
 			deadline = min(deadline, at+n.options.VoterReplacement)
-		case id != n.self: // it is about to become one
+		case id != n.self: // it is about to become a raft member
 			deadline = min(deadline, n.at.Now+n.options.VoterReplacement)
 		}
 	}
 	return deadline
 }
 
-// voterDeadline returns when the leader has to look again: while there is something to see.
+// voterDeadline returns the time of the leader's next review.
 func (n *Node) voterDeadline() time.Duration {
 	if n.machine.Role() != consensus.Leader || n.gossip == nil || n.Joining() {
 		return step.Never
 	}
-	return n.lookAt
+	return n.reviewAt
 }

@@ -10,36 +10,38 @@ import (
 	"github.com/ember-cluster/ember/core/wire"
 )
 
-// A host may move to another address while a node joins by it. The node never gives its attempt up by itself, so it looks for the host, or
-// for another member of the host's cluster, who can have it decided as well: at its seed peers, where the host has said that others are, and among the members of which
-// any of these tells, since the host may be in their cluster by now.
+// hostSearch finds a host that has moved during a join. The joining node never gives up on its own,
+// so it looks for the host or any other member of the host's cluster. It tries its seed peers, the
+// addresses that the host reported, and the addresses that any of those nodes report, because the
+// host may have joined their cluster.
 //
 //	node                              host, until it moved      another member
 //	  ├─── hello ─────────────────────►│
 //	  ◄─── others, party ──────────────┤
-//	  ├─── join, join, join … ────────► (nobody)
+//	  ├─── join, join, join … ────────► (no answer)
 //	  ├─── hello ──────────────────────────────────────────────►│
 //	  ◄─── party, of the same cluster ──────────────────────────┤
 //	  ├─── join ───────────────────────────────────────────────►│
-type search struct {
-	// cluster is that of the host, as it has said last.
+type hostSearch struct {
+	// cluster is the cluster ID in the host's last message.
 	cluster wire.ClusterID
-	// others are where members of that cluster were, sorted.
+	// others are the sorted addresses of other members of that cluster.
 	others []netip.AddrPort
-	// heardAt is when the host has spoken last in this start, number what is told with each hello of the search.
+	// heardAt is when the host's last message arrived during this boot.
 	heardAt time.Duration
-	number  uint64
+	// number identifies the search's hellos.
+	number uint64
 }
 
 const (
-	// hostSilence is how long a host may be silent before it is looked for.
+	// hostSilence is how long the host may be silent before the search starts.
 	hostSilence = 3 * joinInterval
-	// maxOthers is of how many members a host tells.
+	// maxOthers is the most member addresses that one message carries.
 	maxOthers = 8
 )
 
-// tellOthers tells a node that may be about to join where members of the cluster are, beside this one.
-func (n *Node) tellOthers(to netip.AddrPort, asker *party) {
+// sendOthers sends the addresses of other live members to a node that may be about to join.
+func (n *Node) sendOthers(to netip.AddrPort, asker *party) {
 	if asker.Cluster == n.state.Cluster || n.attempt != nil {
 		return
 	}
@@ -55,34 +57,34 @@ func (n *Node) tellOthers(to netip.AddrPort, asker *party) {
 	}
 }
 
-// heardHost notes that the host of the attempt has spoken, and from where.
+// heardHost records the time and source of a message if it is from the attempt's host.
 func (n *Node) heardHost(envelope *wire.Envelope, from netip.AddrPort, reliable bool) {
 	a := n.attempt
 	if a == nil || a.host != envelope.Sender {
 		return
 	}
-	a.heardAt, a.search.cluster = n.at.Now, envelope.Cluster
+	a.search.heardAt, a.search.cluster = n.at.Now, envelope.Cluster
 	if !reliable {
-		a.at = from // it may have moved since
+		a.at = from // the host may have moved
 	}
 }
 
-// seekHost looks for a host that has been silent for long.
-func (n *Node) seekHost() {
+// searchHost sends the search's hellos if the host has been silent for too long.
+func (n *Node) searchHost() {
 	a := n.attempt
-	if n.at.Now-a.heardAt < hostSilence {
+	if n.at.Now-a.search.heardAt < hostSilence {
 		return
 	}
 	if a.search.number == 0 {
 		a.search.number = n.options.Random.Uint64() | 1
 	}
-	for _, at := range slices.Concat(n.seedPeers(), a.others, n.informed) {
+	for _, at := range slices.Concat(n.seedPeers(), a.search.others, n.hints) {
 		n.sendMeet(at, &meetMessage{kind: meetHello, number: a.search.number, party: n.party()})
 	}
 }
 
-// hostSought goes on with who has answered: the host, whose address is known by that, or a member of its cluster.
-func (n *Node) hostSought(found *party, from netip.AddrPort) {
+// searchAnswered resumes the attempt if the answer is from the host or a member of its cluster.
+func (n *Node) searchAnswered(found *party, from netip.AddrPort) {
 	a := n.attempt
 	if found.Node != a.host && (found.Cluster != a.search.cluster || found.Joining) {
 		return
@@ -91,5 +93,5 @@ func (n *Node) hostSought(found *party, from netip.AddrPort) {
 		n.options.Marks.Hit(marks.HostReplaced)
 		a.host, a.at = found.Node, from
 	}
-	a.heardAt, a.askAt = n.at.Now, n.at.Now
+	a.search.heardAt, a.requestAt = n.at.Now, n.at.Now
 }

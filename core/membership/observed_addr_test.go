@@ -2,13 +2,14 @@ package membership
 
 import "testing"
 
-// A node that has come back elsewhere reaches the member that has its old address by now, before its new one is decided.
+// A node that has moved can dial the member that now has its old address, before its own new
+// address is committed.
 func TestAnotherMemberHasTheOldAddress(t *testing.T) {
 	options := testOptions()
 	old := options.Announce.BusPort
 	options.Announce.BusPort += 10
-	m := newMemberBeside(t, options, old)
+	m := newMemberWithPeerAt(t, options, old)
 	if at, ok := m.busAddress(peer); !ok || at.Port() != old {
-		t.Errorf("it looks for the other member at %v, %t", at, ok)
+		t.Errorf("busAddress(peer) = %v, %t", at, ok)
 	}
 }

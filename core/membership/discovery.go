@@ -1,0 +1,258 @@
+package membership
+
+import (
+	"net/netip"
+	"slices"
+	"time"
+
+	"github.com/ember-cluster/ember/core/consensus"
+	"github.com/ember-cluster/ember/core/marks"
+	"github.com/ember-cluster/ember/core/step"
+	"github.com/ember-cluster/ember/core/topology"
+	"github.com/ember-cluster/ember/core/wire"
+)
+
+// Discovery reconnects a node and its cluster when the addresses in the configuration are out of
+// date. The node sends requests to every address where a member may be: the configured ones, the
+// observed ones and the seed peers. The receiver learns the sender's address from the request, and
+// replies with the addresses at which it has observed other members, which the node tries next.
+// Nodes that have all moved thus find each other as soon as one of them learns of another.
+//
+//	n1, moved            n2, not moved            n3, moved
+//	 ├──── request ──────►│◄──── request ───────┤
+//	 ◄── n3 is at … ──────┤                     │
+//	 ├──────────── request ─────────────────────►
+//
+// The messages are datagrams. Numbers are uvarints.
+//
+//	request    1, seen, observed
+//	reply      2, seen, observed
+//	claim      3, nonce (8): see identity_check.go
+//	objection  4, nonce (8) of the claim
+//
+//	seen       the IP address at which the sender sees the receiver (length, bytes)
+//	observed   count, and for each: node (20), boot, address (length, bytes, port (2))
+type discoveryKind uint8
+
+const (
+	discoveryRequest discoveryKind = iota + 1
+	discoveryReply
+	identityClaim
+	identityObjection
+)
+
+// discovery is the state of a node's search for its cluster.
+type discovery struct {
+	// discoverAt is when the next requests are due.
+	discoverAt time.Duration
+	// memberCursor is the index of the last member that had its turn.
+	memberCursor int
+	// seeds are the addresses last given to SetSeeds. They add to Options.SeedPeers.
+	seeds []netip.AddrPort
+	// observedCursor rotates through the observed addresses when they do not fit into one datagram.
+	observedCursor int
+	// established caches the result of inEstablishedCluster for the configuration establishedIn.
+	establishedIn *topology.State
+	established   bool
+}
+
+const (
+	discoveryInterval = time.Second
+	// discoveryFanout is how many members are tried at a time, in addition to the voters.
+	discoveryFanout = 8
+	// maxObservedBytes bounds the encoded size of one observed address.
+	maxObservedBytes = 20 + 10 + 1 + 16 + 2
+	// maxObserved bounds the number of observed addresses in a message.
+	maxObserved = wire.MaxDatagram / (20 + 1 + 1 + 4 + 2)
+)
+
+// needsDiscovery reports whether the node and its cluster may be unable to reach each other: the
+// node is a voter and knows no leader, or its entry in the configuration is not accurate for this
+// boot, or it is still waiting for a peer to report its IP address.
+func (n *Node) needsDiscovery() bool {
+	if len(n.state.Nodes()) == 1 || n.attempt != nil || !n.canSend {
+		return false
+	}
+	return n.accurateIn != n.state || n.hostUnknown || n.machine.Role() != consensus.Observer && n.machine.Leader().IsZero()
+}
+
+// advanceDiscovery sends discovery requests periodically while they are needed.
+func (n *Node) advanceDiscovery() {
+	if n.at.Now < n.discoverAt || !n.needsDiscovery() {
+		return
+	}
+	n.discoverAt = n.at.Now + discoveryInterval
+	for _, voter := range n.state.Voters() {
+		n.discoverMember(voter)
+	}
+	nodes := n.state.Nodes()
+	for range min(discoveryFanout, len(nodes)) {
+		n.memberCursor = (n.memberCursor + 1) % len(nodes)
+		if id := nodes[n.memberCursor].ID; !slices.Contains(n.state.Voters(), id) {
+			n.discoverMember(id)
+		}
+	}
+	for _, seed := range n.seedPeers() {
+		n.sendDiscoveryRequest(seed)
+	}
+	// another member may have the address now
+	if at, left := n.recordedAddr(); left && !n.loopsBack {
+		n.sendDiscoveryRequest(at)
+	}
+}
+
+func (n *Node) discoveryDeadline() time.Duration {
+	if !n.needsDiscovery() {
+		return step.Never
+	}
+	return n.discoverAt
+}
+
+// discoverMember sends a discovery request to each known address of a member.
+func (n *Node) discoverMember(id wire.NodeID) {
+	if id == n.self {
+		return
+	}
+	first, second := n.busAddresses(id)
+	for _, at := range [...]netip.AddrPort{first, second} {
+		if at.IsValid() {
+			n.sendDiscoveryRequest(at)
+		}
+	}
+}
+
+// sendDiscoveryRequest sends a discovery request to an address.
+func (n *Node) sendDiscoveryRequest(at netip.AddrPort) {
+	payload := wire.AppendPrefixed([]byte{byte(discoveryRequest)}, at.Addr().AsSlice())
+	n.sendDiscovery(at, n.appendObserved(payload, nil))
+}
+
+// sendDiscoveryReply sends a member the observed addresses of other members, and its own configured
+// address if it has sent from another.
+func (n *Node) sendDiscoveryReply(member *topology.Node, from netip.AddrPort) {
+	payload := wire.AppendPrefixed([]byte{byte(discoveryReply)}, from.Addr().AsSlice())
+	var known []observedAddr
+	if at, ok := listensAt(member); ok && at != from {
+		known = append(known, observedAddr{node: member.ID, boot: member.Boot, at: at})
+	}
+	n.sendDiscovery(from, n.appendObserved(payload, known))
+}
+
+func (n *Node) sendDiscovery(at netip.AddrPort, payload []byte) {
+	n.counters.DatagramsSent++
+	n.at.Emit(step.Effect{Kind: step.SendDatagram, To: at, Bytes: n.Seal(wire.KindDiscovery, payload)})
+}
+
+// appendObserved appends known, followed by as many observed addresses as fit into a datagram.
+// Voters come first, because nothing can be committed until they find each other. The other members
+// take turns.
+func (n *Node) appendObserved(dst []byte, known []observedAddr) []byte {
+	room := (n.datagramRoom() - len(dst) - 2) / maxObservedBytes
+	chosen := make([]*observedAddr, 0, min(room, len(n.observed)+len(known)))
+	for i := range known {
+		chosen = append(chosen, &known[i])
+	}
+	choose := func(i int, voters bool) {
+		if s := &n.observed[i]; len(chosen) < room && slices.Contains(n.state.Voters(), s.node) == voters {
+			chosen = append(chosen, s)
+		}
+	}
+	for i := range n.observed {
+		choose(i, true)
+	}
+	for i := range n.observed {
+		choose((n.observedCursor+i)%len(n.observed), false)
+	}
+	n.observedCursor += len(chosen)
+	dst = wire.AppendUvarint(dst, uint64(len(chosen)))
+	for _, s := range chosen {
+		dst = wire.AppendUvarint(append(dst, s.node[:]...), s.boot)
+		dst = appendAddress(dst, s.at)
+	}
+	return dst
+}
+
+// receiveDiscovery handles a discovery message from another member. The error is a *wire.Error.
+func (n *Node) receiveDiscovery(sender *topology.Node, payload []byte, from netip.AddrPort) error {
+	r := wire.NewReader(payload)
+	kind := discoveryKind(r.Uint8())
+	if kind == identityClaim || kind == identityObjection {
+		// The claimed address now belongs to another node. The message has already revealed this
+		// node's address to it, so nothing is left to do.
+		r.Uint64()
+		return r.Finish()
+	}
+	if kind != discoveryRequest && kind != discoveryReply {
+		r.Fail(wire.Malformed)
+	}
+	seen, ok := netip.AddrFromSlice(r.Prefixed(16))
+	if !ok {
+		r.Fail(wire.Malformed)
+	}
+	reported := make([]observedAddr, r.Count(maxObserved, 20+1+1+4+2))
+	for i := range reported {
+		reported[i] = observedAddr{node: r.NodeID(), boot: r.Uvarint(), at: readAddress(&r)}
+	}
+	if err := r.Finish(); err != nil {
+		return err
+	}
+	n.recordObservedHost(sender.ID, seen)
+	if kind == discoveryRequest {
+		n.sendDiscoveryReply(sender, from)
+	}
+	for i := range reported {
+		n.tryReportedAddr(&reported[i])
+	}
+	return nil
+}
+
+// tryReportedAddr sends a discovery request to an address that a peer has reported for a member,
+// unless this node has information that is at least as recent.
+func (n *Node) tryReportedAddr(reported *observedAddr) {
+	member, ok := n.state.Node(reported.node)
+	if !ok || reported.boot < member.Boot {
+		return
+	}
+	if reported.node == n.self {
+		n.checkReportedAddr(reported.at)
+		return
+	}
+	if i, seen := n.observedAddrs.find(reported.node); seen && n.observed[i].boot >= reported.boot {
+		return
+	}
+	if configured, _ := listensAt(&member); configured == reported.at {
+		return
+	}
+	n.options.Marks.Hit(marks.MemberFound)
+	n.sendDiscoveryRequest(reported.at)
+}
+
+// seedPeers returns the configured and the resolved seed peers.
+func (n *Node) seedPeers() []netip.AddrPort {
+	if len(n.seeds) == 0 {
+		return n.options.SeedPeers
+	}
+	return slices.Concat(n.options.SeedPeers, n.seeds)
+}
+
+// inEstablishedCluster reports whether the node's cluster has both slots and other members, so that
+// the node need not look for another. A cluster without slots keeps looking for the node that has
+// them.
+func (n *Node) inEstablishedCluster() bool {
+	if n.establishedIn != n.state {
+		n.establishedIn, n.established = n.state, len(n.state.Nodes()) > 1 && n.state.AssignedSlots() > 0
+	}
+	return n.established
+}
+
+// Seeking reports whether the node has a use for a Seeds event, because it is looking for a cluster
+// to join, for its own cluster, or for a failed member.
+func (n *Node) Seeking() bool {
+	return !n.inEstablishedCluster() || n.needsDiscovery() || n.hasFailedMember()
+}
+
+// hasFailedMember reports whether a member has failed. That member may only have moved and know no
+// valid address, in which case a seed peer's name may resolve to it.
+func (n *Node) hasFailedMember() bool {
+	return n.canSend && slices.ContainsFunc(n.state.Nodes(), func(member topology.Node) bool { return n.Health(member.ID) == topology.Failed })
+}

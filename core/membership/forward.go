@@ -1,0 +1,39 @@
+package membership
+
+import (
+	"slices"
+
+	"github.com/ember-cluster/ember/core/command"
+	"github.com/ember-cluster/ember/core/topology"
+	"github.com/ember-cluster/ember/core/wire"
+)
+
+const errNoPeerToForwardTo command.Error = "ERR No other node is there that could propose the change"
+
+// ProposeOwn is Propose for a change that only this node can know to be right, such as its address,
+// its boot number or the imports that it has closed. A node whose log has failed cannot take part
+// in raft, so it forwards the change to a live peer.
+func (n *Node) ProposeOwn(change topology.Command, done func(topology.Result, error)) error {
+	if n.logError == nil {
+		return n.Propose(change, done)
+	}
+	peers := slices.DeleteFunc(n.MemberIDs(), func(id wire.NodeID) bool { return id == n.self || n.Health(id) != topology.Alive })
+	if len(peers) == 0 {
+		return errNoPeerToForwardTo
+	}
+	n.forwardCursor++
+	n.SendRequest(peers[n.forwardCursor%len(peers)], actionForward, topology.AppendCommand(nil, change), func(_ uint64, err error) {
+		done(topology.Result{}, err)
+	})
+	return nil
+}
+
+// proposeForwarded proposes a change that another node has forwarded.
+func (n *Node) proposeForwarded(from wire.NodeID, number uint64, data []byte) error {
+	change, err := topology.DecodeCommand(data)
+	if err != nil {
+		return err
+	}
+	n.ProposeWithOutcome(change, func(version uint64, err error) { n.answer(from, number, version, err) })
+	return nil
+}

@@ -1,0 +1,109 @@
+package membership
+
+import (
+	"net/netip"
+	"slices"
+
+	"github.com/ember-cluster/ember/core/marks"
+	"github.com/ember-cluster/ember/core/topology"
+	"github.com/ember-cluster/ember/core/wire"
+)
+
+// This file is the host's side of a join. The host is the member that a joining node talks to, and
+// any member can be one. It proposes the join and reports the outcome.
+
+const errHostFenced = "ERR That node accepts no members, because another cluster has a member at its address"
+
+// handleJoin handles a request to join. The error is a *wire.Error.
+func (n *Node) handleJoin(from wire.NodeID, encoded []byte, at netip.AddrPort) error {
+	change, err := topology.DecodeCommand(encoded)
+	if err != nil {
+		return err
+	}
+	join, ok := change.(topology.Join)
+	switch {
+	case !ok || join.Node.ID != from:
+		return &wire.Error{Kind: wire.Malformed}
+	case n.sendJoinOutcome(join.Token, at):
+	case n.redirectJoiner(join.Token, at):
+	case n.forgetRejoining(from):
+	case n.attempt != nil:
+		n.options.Marks.Hit(marks.HostBusy)
+		n.sendMeet(at, &meetMessage{kind: meetOutcome, token: join.Token, outcome: outcomeBusy, party: n.party()})
+	case n.conflict.fence != nil: // two clusters of several nodes could not be merged later
+		n.sendMeet(at, &meetMessage{kind: meetOutcome, token: join.Token, outcome: outcomeRefused, text: errHostFenced})
+	default:
+		n.proposeJoinOutcome(join.Token, join, func(result topology.Result) {
+			if result.Err != nil {
+				n.endMeetingsWith(from, result.Err)
+				n.sendMeet(at, &meetMessage{kind: meetOutcome, token: join.Token, outcome: outcomeRefused, text: result.Err.Error()})
+			}
+			n.sendJoinOutcome(join.Token, at)
+		})
+	}
+	return nil
+}
+
+// handleAbort proposes to abort a join attempt, unless its outcome is already committed. A host
+// that is itself joining another cluster does this too, because an abort does not change the slots
+// that the host has claimed there.
+func (n *Node) handleAbort(from wire.NodeID, token topology.JoinToken, at netip.AddrPort) {
+	if n.sendJoinOutcome(token, at) || n.redirectJoiner(token, at) {
+		return
+	}
+	n.proposeJoinOutcome(token, topology.AbortJoin{Token: token, Node: from}, func(topology.Result) { n.sendJoinOutcome(token, at) })
+}
+
+// proposeJoinOutcome proposes a join or its abort, unless a proposal for that attempt is pending.
+func (n *Node) proposeJoinOutcome(token topology.JoinToken, change topology.Command, committed func(topology.Result)) {
+	if slices.Contains(n.hosting, token) {
+		return
+	}
+	err := n.Propose(change, func(result topology.Result, err error) {
+		n.hosting = slices.DeleteFunc(n.hosting, func(other topology.JoinToken) bool { return other == token })
+		if err == nil {
+			committed(result)
+		}
+	})
+	if err == nil {
+		n.hosting = append(n.hosting, token)
+	}
+}
+
+// redirectJoiner reports whether this node cannot propose because its log has failed. If so, it
+// refers the joining node to another live member.
+func (n *Node) redirectJoiner(token topology.JoinToken, at netip.AddrPort) bool {
+	if n.logError == nil {
+		return false
+	}
+	var others []wire.NodeID
+	for _, id := range n.MemberIDs() {
+		if id != n.self && n.Health(id) == topology.Alive {
+			others = append(others, id)
+		}
+	}
+	if len(others) > 0 {
+		other := others[n.options.Random.IntN(len(others))]
+		if address, ok := n.busAddress(other); ok {
+			n.sendMeet(at, &meetMessage{
+				kind: meetOutcome, token: token, outcome: outcomeRedirect, party: party{Party: topology.Party{Host: other}, hostAt: address},
+			})
+		}
+	}
+	return true
+}
+
+// sendJoinOutcome reports whether an attempt's outcome is committed, and if so sends it to the
+// joining node.
+func (n *Node) sendJoinOutcome(token topology.JoinToken, at netip.AddrPort) bool {
+	record, committed := n.state.JoinOf(token)
+	if !committed {
+		return false
+	}
+	outcome := outcomeJoined
+	if record.Aborted {
+		outcome = outcomeAborted
+	}
+	n.sendMeet(at, &meetMessage{kind: meetOutcome, token: token, outcome: outcome})
+	return true
+}

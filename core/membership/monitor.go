@@ -1,0 +1,323 @@
+package membership
+
+import (
+	"fmt"
+	"net/netip"
+	"strconv"
+	"strings"
+	"time"
+
+	"github.com/ember-cluster/ember/core/command"
+	"github.com/ember-cluster/ember/core/consensus"
+	"github.com/ember-cluster/ember/core/gossip"
+	"github.com/ember-cluster/ember/core/slots"
+	"github.com/ember-cluster/ember/core/step"
+	"github.com/ember-cluster/ember/core/topology"
+	"github.com/ember-cluster/ember/core/wire"
+)
+
+// monitor logs changes in the cluster for operators. After a step it compares the node's state with
+// what it saw last.
+type monitor struct {
+	// state is the configuration at the last call of Watch, or nil before the first.
+	state *topology.State
+	// unhealthy holds the last logged health of members that are not alive. It is never iterated.
+	unhealthy map[wire.NodeID]gossip.Health
+	// linkedAt holds when each member last became reachable, in Unix milliseconds. It is never
+	// iterated.
+	linkedAt map[wire.NodeID]int64
+	// served is set while the cluster is up, and wasUp once it has been up.
+	served, wasUp bool
+	// downSince is when the cluster last went down. It is valid only if wasUp is set.
+	downSince time.Duration
+	// leader is the last known raft leader.
+	leader wire.NodeID
+	// ledAt is the last time at which there was a leader.
+	ledAt time.Duration
+	// leaderless is set once the lack of a leader has been logged.
+	leaderless bool
+	disk       diskMonitor
+}
+
+// diskMonitor detects a slow or failed node log.
+type diskMonitor struct {
+	// position is the record being timed, or 0.
+	position uint64
+	// since is when the timing began.
+	since time.Duration
+	// slow and failed are set while the last logged event says so.
+	slow, failed bool
+}
+
+const (
+	// slowDisk is how long a record may take to become durable before the disk is logged as slow.
+	slowDisk = time.Second
+	// leaderlessTime is how long the lack of a leader goes unlogged. An election takes much less.
+	leaderlessTime = 10 * time.Second
+)
+
+// Watch logs what has changed since the last call. If serving is false, reason can give a cause
+// that this package does not know.
+func (n *Node) Watch(serving bool, reason string) {
+	n.watchMembers()
+	if !n.options.News {
+		return
+	}
+	n.watchDisk()
+	n.watchLeader()
+	n.watchServing(serving, reason)
+	n.at.FlushLog()
+}
+
+// monitorDeadline returns when an event must be logged even if nothing else happens.
+func (n *Node) monitorDeadline() time.Duration {
+	deadline := n.at.LogDeadline()
+	if d := &n.monitor.disk; d.position > 0 && !d.slow {
+		deadline = min(deadline, d.since+slowDisk)
+	}
+	return deadline
+}
+
+func (n *Node) watchDisk() {
+	d := &n.monitor.disk
+	if failed := n.logError != nil; failed != d.failed {
+		d.failed, d.position, d.slow = failed, 0, false
+		if failed {
+			n.at.Log(step.LogEvent{Event: step.DiskFailed, Details: []step.LogField{{Name: "error", Value: strings.TrimPrefix(n.logError.Error(), command.LogFailed("").Error())}}})
+		} else {
+			n.at.Log(step.LogEvent{Event: step.DiskBack})
+		}
+	}
+	if d.position > 0 && n.persisted >= d.position {
+		if d.slow {
+			n.at.Log(step.LogEvent{Event: step.DiskCaughtUp, Details: []step.LogField{{Name: "took", Value: roughly(n.at.Now - d.since)}}})
+		}
+		d.position, d.slow = 0, false
+	}
+	switch {
+	case d.failed:
+	case d.position == 0 && n.persisted < n.appended:
+		d.position, d.since = n.appended, n.at.Now
+	case d.position > 0 && !d.slow && n.at.Now-d.since >= slowDisk:
+		d.slow = true
+		n.at.Log(step.LogEvent{Event: step.DiskSlow, Details: []step.LogField{{Name: "waiting", Value: roughly(n.at.Now - d.since)}}})
+	}
+}
+
+// roughly formats a duration to the nearest 10 ms.
+func roughly(d time.Duration) string { return d.Round(10 * time.Millisecond).String() }
+
+// watchMembers logs how the members differ from those of the previous configuration.
+func (n *Node) watchMembers() {
+	before := n.monitor.state
+	if before == n.state {
+		return
+	}
+	n.monitor.state = n.state
+	if before == nil || before.Cluster != n.state.Cluster {
+		n.monitor.linkedAt = map[wire.NodeID]int64{}
+		n.monitor.unhealthy = map[wire.NodeID]gossip.Health{}
+	}
+	for i := range n.state.Nodes() {
+		if id := n.state.Nodes()[i].ID; n.monitor.linkedAt[id] == 0 && n.Health(id) != topology.Failed {
+			n.monitor.linkedAt[id] = n.at.Wall
+		}
+	}
+	switch {
+	case before == nil:
+		n.monitor.ledAt = n.at.Now // the clock need not have started at 0
+	case before.Cluster != n.state.Cluster && len(n.state.Nodes()) > 1:
+		n.at.Log(step.LogEvent{Event: step.ClusterJoined, Details: []step.LogField{
+			{Name: "cluster", Value: n.state.Cluster.String()}, {Name: "nodes", Value: strconv.Itoa(len(n.state.Nodes()))},
+		}})
+	case before.Cluster != n.state.Cluster:
+		if len(before.Nodes()) > 1 {
+			n.at.Log(step.LogEvent{Event: step.ClusterLeft, Details: []step.LogField{{Name: "cluster", Value: before.Cluster.String()}}})
+		}
+	default:
+		n.compareMembers(before.Nodes(), n.state.Nodes())
+	}
+}
+
+// compareMembers logs the nodes that have joined, left or moved. Both lists are sorted by ID.
+func (n *Node) compareMembers(before, after []topology.Node) {
+	for len(before)+len(after) > 0 {
+		switch {
+		case len(after) == 0 || len(before) > 0 && before[0].ID.Compare(after[0].ID) < 0:
+			delete(n.monitor.unhealthy, before[0].ID)
+			delete(n.monitor.linkedAt, before[0].ID)
+			n.at.Log(step.LogEvent{Event: step.MemberForgotten, Node: before[0].ID, Details: []step.LogField{{Name: "address", Value: addressOf(&before[0])}}})
+			before = before[1:]
+		case len(before) == 0 || before[0].ID.Compare(after[0].ID) > 0:
+			n.at.Log(step.LogEvent{Event: step.MemberJoined, Node: after[0].ID, Details: []step.LogField{{Name: "address", Value: addressOf(&after[0])}}})
+			after = after[1:]
+		default:
+			if after[0].ID != n.self && moved(&before[0], &after[0]) {
+				n.at.Log(step.LogEvent{Event: step.MemberMoved, Node: after[0].ID, Details: []step.LogField{
+					{Name: "from", Value: addressOf(&before[0])}, {Name: "to", Value: addressOf(&after[0])},
+				}})
+			}
+			before, after = before[1:], after[1:]
+		}
+	}
+}
+
+// moved reports whether addressOf differs for two entries of a node.
+func moved(from, to *topology.Node) bool {
+	return from.Host != to.Host || from.Hostname != to.Hostname || from.ClientPort != to.ClientPort || from.BusPort != to.BusPort
+}
+
+// addressOf formats a node's address as CLUSTER NODES does: host:port@busport[,hostname].
+func addressOf(node *topology.Node) string {
+	host := node.Host
+	if ip, err := netip.ParseAddr(host); err == nil && ip.Is6() {
+		host = "[" + host + "]"
+	}
+	address := fmt.Sprintf("%s:%d@%d", host, node.ClientPort, node.BusPort)
+	if node.Hostname != "" {
+		address += "," + node.Hostname
+	}
+	return address
+}
+
+// healthEvents maps a member's new health to its log event.
+var healthEvents = map[gossip.Health]step.LogEventKind{
+	gossip.Suspect: step.MemberSuspected, gossip.Dead: step.MemberFailed, gossip.Left: step.MemberStopped, gossip.Alive: step.MemberBack,
+}
+
+// watchHealth logs a change in a member's health.
+func (n *Node) watchHealth(change *gossip.Change) {
+	node, member := n.state.Node(change.Node)
+	before := n.monitor.unhealthy[change.Node]
+	if !member || before == change.Health || before == gossip.Unknown && change.Health == gossip.Alive {
+		return
+	}
+	event := step.LogEvent{Event: healthEvents[change.Health], Node: change.Node, Details: []step.LogField{{Name: "address", Value: addressOf(&node)}}}
+	if change.Health == gossip.Alive {
+		if before == gossip.Suspect {
+			event.Event = step.MemberAnswers
+		}
+		delete(n.monitor.unhealthy, change.Node)
+		if n.monitor.linkedAt[change.Node] == 0 {
+			n.monitor.linkedAt[change.Node] = n.at.Wall
+		}
+		n.at.Log(event)
+		return
+	}
+	if change.Health > gossip.Suspect {
+		delete(n.monitor.linkedAt, change.Node)
+	}
+	n.monitor.unhealthy[change.Node] = change.Health
+	if shard, _ := n.state.ShardOf(change.Node); shard.Primary == change.Node {
+		if owned := n.state.SlotsOf(shard.ID); !owned.Empty() {
+			event.Details = append(event.Details, step.LogField{Name: "slots", Value: formatSlots(owned)})
+		}
+	}
+	if change.By != n.self && change.By != change.Node {
+		event.Details = append(event.Details, step.LogField{Name: "heard_from", Value: change.By.String()})
+	}
+	n.at.Log(event)
+}
+
+// These bound the slot ranges and the nodes shown in one log line.
+const (
+	maxShownRanges = 16
+	maxShownNodes  = 3
+)
+
+// formatSlots formats a set of slots, abbreviated if it has too many ranges.
+func formatSlots(set slots.Set) string {
+	ranges := set.Ranges()
+	if len(ranges) <= maxShownRanges {
+		return set.String()
+	}
+	var shown slots.Set
+	for _, r := range ranges[:maxShownRanges] {
+		shown.AddRange(r)
+	}
+	return fmt.Sprintf("%s and %d more slots", shown, set.Len()-shown.Len())
+}
+
+// watchLeader logs a new or missing raft leader, unless this node is an observer or alone.
+func (n *Node) watchLeader() {
+	w := &n.monitor
+	leader := n.machine.Leader()
+	if len(n.state.Nodes()) == 1 || n.machine.Role() == consensus.Observer {
+		w.leader, w.ledAt, w.leaderless = leader, n.at.Now, false
+		return
+	}
+	switch {
+	case !leader.IsZero():
+		if leader != w.leader || w.leaderless {
+			n.at.Log(step.LogEvent{Event: step.LeaderChanged, Node: leader, Details: []step.LogField{{Name: "term", Value: strconv.FormatUint(n.machine.Status().Term, 10)}}})
+		}
+		w.leader, w.ledAt, w.leaderless = leader, n.at.Now, false
+	case !w.leaderless && n.at.Now-w.ledAt >= leaderlessTime:
+		w.leaderless = true
+		n.at.Log(step.LogEvent{Event: step.LeaderMissing, Details: []step.LogField{{Name: "voters", Value: n.liveVoters()}}})
+	}
+}
+
+// liveVoters formats how many of the voters have not failed.
+func (n *Node) liveVoters() string {
+	alive := 0
+	for _, id := range n.state.Voters() {
+		if n.Health(id) != topology.Failed {
+			alive++
+		}
+	}
+	return fmt.Sprintf("%d of %d", alive, len(n.state.Voters()))
+}
+
+// watchServing logs when the cluster goes down, with the cause, and when it comes up.
+func (n *Node) watchServing(serving bool, reason string) {
+	w := &n.monitor
+	if serving == w.served {
+		return
+	}
+	w.served = serving
+	if !serving {
+		w.downSince = n.at.Now
+		n.at.Log(step.LogEvent{Event: step.ClusterDown, Details: n.whyDown(reason)})
+		return
+	}
+	event := step.LogEvent{Event: step.ClusterUp}
+	if w.wasUp {
+		event.Details = []step.LogField{{Name: "after", Value: roughly(n.at.Now - w.downSince)}}
+	}
+	w.wasUp = true
+	n.at.Log(event)
+}
+
+// whyDown returns the log fields that explain why the cluster is down: a reason local to this node,
+// or the slots that have no owner or a failed one.
+func (n *Node) whyDown(reason string) []step.LogField {
+	if n.attempt != nil {
+		reason = "this node is joining another cluster"
+	} else if n.conflict.fence != nil {
+		reason = "another cluster has a member at this node's address"
+	}
+	if reason != "" {
+		return []step.LogField{{Name: "reason", Value: reason}}
+	}
+	var unowned, lost slots.Set
+	unowned.AddRange(slots.Range{First: 0, Last: slots.Count - 1})
+	var failed []string
+	for _, shard := range n.state.Shards() {
+		owned := n.state.SlotsOf(shard.ID)
+		unowned = unowned.Subtract(owned)
+		if !owned.Empty() && n.Health(shard.Primary) == topology.Failed {
+			lost = lost.Union(owned)
+			failed = append(failed, shard.Primary.String())
+		}
+	}
+	var details []step.LogField
+	if !unowned.Empty() {
+		details = append(details, step.LogField{Name: "slots_without_owner", Value: formatSlots(unowned)})
+	}
+	if len(failed) > 0 {
+		details = append(details, step.LogField{Name: "slots_of_failed_nodes", Value: formatSlots(lost)},
+			step.LogField{Name: "failed_nodes", Value: strconv.Itoa(len(failed))}, step.LogField{Name: "such_as", Value: strings.Join(failed[:min(len(failed), maxShownNodes)], ",")})
+	}
+	return details
+}

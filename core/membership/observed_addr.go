@@ -1,0 +1,196 @@
+package membership
+
+import (
+	"fmt"
+	"net/netip"
+	"slices"
+
+	"github.com/ember-cluster/ember/core/marks"
+	"github.com/ember-cluster/ember/core/step"
+	"github.com/ember-cluster/ember/core/topology"
+	"github.com/ember-cluster/ember/core/wire"
+)
+
+// observedAddrs holds the source addresses of members that send from somewhere other than their
+// configured address: they have restarted elsewhere, announce a wrong address, or are behind a
+// proxy. Datagrams to such a member go to both addresses, so that it can get its new address
+// committed.
+//
+// Only a member's own datagram sets its address. An address reported by a third node (see
+// discovery.go) is tried but not trusted.
+type observedAddrs struct {
+	// observed is sorted by node and never contains this node.
+	observed []observedAddr
+}
+
+// observedAddr is the source address of a member's last datagram.
+type observedAddr struct {
+	node wire.NodeID
+	// boot is the boot number in that datagram.
+	boot uint64
+	at   netip.AddrPort
+	// useOther is set if the next stream should try the less likely of the member's two addresses,
+	// because the last one got no answer.
+	useOther bool
+}
+
+func (w *observedAddrs) find(id wire.NodeID) (int, bool) {
+	return slices.BinarySearchFunc(w.observed, id, func(s observedAddr, id wire.NodeID) int { return s.node.Compare(id) })
+}
+
+// listensAt returns a node's configured bus address, or false if it has none.
+func listensAt(node *topology.Node) (netip.AddrPort, bool) {
+	host, err := netip.ParseAddr(node.Host)
+	return netip.AddrPortFrom(host, node.BusPort), err == nil
+}
+
+// observeAddr records the source of a member's datagram, unless that is from an earlier boot.
+func (n *Node) observeAddr(member *topology.Node, boot uint64, from netip.AddrPort) {
+	i, seen := n.observedAddrs.find(member.ID)
+	if boot < member.Boot || seen && boot < n.observed[i].boot || boot < n.Incarnation(member.ID)>>bootBits {
+		return
+	}
+	if configured, ok := listensAt(member); ok && configured == from {
+		if seen {
+			n.observed = slices.Delete(n.observed, i, i+1)
+		}
+		return
+	}
+	if seen && n.observed[i].at == from {
+		n.observed[i].boot = boot
+		return
+	}
+	n.options.Marks.Hit(marks.MemberMoved)
+	if !seen {
+		n.observed = slices.Insert(n.observed, i, observedAddr{})
+	}
+	n.observed[i] = observedAddr{node: member.ID, boot: boot, at: from}
+	n.closeStale(member.ID, boot, from)
+	if n.canSend {
+		n.sendDiscoveryReply(member, from)
+	}
+}
+
+// closeStale closes the streams of a member's earlier boots, whose end may have gone unnoticed. It
+// also closes streams dialed for other members at this member's new address, because they reach the
+// wrong node.
+func (n *Node) closeStale(id wire.NodeID, boot uint64, at netip.AddrPort) {
+	for _, s := range slices.Clone(n.streams.open) {
+		if s.peer == id && s.boot < boot && s.remote != at || s.peer != id && s.remote == at && s.id&step.InboundStream == 0 {
+			n.closeStream(s)
+		}
+	}
+}
+
+// pruneObserved drops the addresses that the current configuration has made obsolete.
+func (n *Node) pruneObserved() {
+	n.observed = slices.DeleteFunc(n.observed, func(s observedAddr) bool {
+		member, ok := n.state.Node(s.node)
+		configured, _ := listensAt(&member)
+		return !ok || s.node == n.self || s.boot < member.Boot || s.at == configured
+	})
+}
+
+// closeMoved closes the stale streams of members whose address has changed since before.
+func (n *Node) closeMoved(before *topology.State) {
+	nodes := n.state.Nodes()
+	for i := range nodes {
+		at, ok := listensAt(&nodes[i])
+		if member, known := before.Node(nodes[i].ID); known && ok && nodes[i].ID != n.self {
+			if was, _ := listensAt(&member); was != at {
+				n.closeStale(member.ID, nodes[i].Boot, at)
+			}
+		}
+	}
+}
+
+// busAddresses returns a member's bus addresses, the more likely one first. second is invalid if
+// there is only one.
+func (n *Node) busAddresses(id wire.NodeID) (first, second netip.AddrPort) {
+	if n.attempt != nil && n.attempt.host == id {
+		return n.attempt.at, netip.AddrPort{}
+	}
+	member, ok := n.state.Node(id)
+	if !ok {
+		return first, second
+	}
+	first, ok = listensAt(&member)
+	if !ok {
+		first = netip.AddrPort{}
+	}
+	i, seen := n.observedAddrs.find(id)
+	if !seen {
+		return first, second
+	}
+	s := &n.observed[i]
+	// Prefer the observed address if the member has not registered its current boot. Otherwise the
+	// configured address is the one that the member itself announces.
+	if moved := s.boot > member.Boot; moved != s.useOther || !first.IsValid() {
+		return s.at, first
+	}
+	return first, s.at
+}
+
+// busAddress returns the address to dial for a member. It returns false if there is none, or if
+// another live member has that address now.
+func (n *Node) busAddress(id wire.NodeID) (netip.AddrPort, bool) {
+	first, _ := n.busAddresses(id)
+	if !first.IsValid() || n.addrTaken(first, id) {
+		return netip.AddrPort{}, false
+	}
+	return first, true
+}
+
+// addrTaken reports whether an address belongs to a member other than by.
+func (n *Node) addrTaken(at netip.AddrPort, by wire.NodeID) bool {
+	// a joining node dials only its host, which may have this node's old address
+	if n.attempt != nil {
+		return false
+	}
+	if i, seen := n.observedAddrs.find(by); seen && n.observed[i].at == at {
+		return false
+	}
+	if slices.ContainsFunc(n.observed, func(s observedAddr) bool { return s.at == at && s.node != by }) {
+		return true
+	}
+	_, left := n.recordedAddr() // this node may have moved, and the member may have its old address
+	nodes := n.state.Nodes()
+	for i := range nodes {
+		if nodes[i].BusPort != at.Port() || nodes[i].ID == by || left && nodes[i].ID == n.self {
+			continue
+		}
+		if _, elsewhere := n.observedAddrs.find(nodes[i].ID); elsewhere || n.Health(nodes[i].ID) != topology.Alive {
+			continue
+		}
+		if configured, ok := listensAt(&nodes[i]); ok && configured == at {
+			return true
+		}
+	}
+	return false
+}
+
+// streamFailed switches to a member's other address if an outbound stream closed without an answer.
+func (n *Node) streamFailed(s *busStream) {
+	if i, seen := n.observedAddrs.find(s.peer); seen && s.id&step.InboundStream == 0 && s.boot == 0 {
+		n.observed[i].useOther = !n.observed[i].useOther
+	}
+}
+
+// HeardAt returns the source address and boot number of a member's last datagram. It returns false
+// unless that address differs from the configured one.
+func (n *Node) HeardAt(id wire.NodeID) (at netip.AddrPort, boot uint64, elsewhere bool) {
+	i, seen := n.observedAddrs.find(id)
+	if !seen {
+		return at, 0, false
+	}
+	return n.observed[i].at, n.observed[i].boot, true
+}
+
+func (n *Node) checkObserved() error {
+	for i, s := range n.observed {
+		if s.node == n.self || i > 0 && n.observed[i-1].node.Compare(s.node) >= 0 || !s.at.IsValid() {
+			return fmt.Errorf("membership: invalid observed address of node %v: %v at index %d", s.node, s.at, i)
+		}
+	}
+	return nil
+}

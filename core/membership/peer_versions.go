@@ -1,0 +1,102 @@
+package membership
+
+import (
+	"slices"
+
+	"github.com/ember-cluster/ember/core/marks"
+	"github.com/ember-cluster/ember/core/topology"
+	"github.com/ember-cluster/ember/core/wire"
+)
+
+// Before a node sends a stream message to a member with an older configuration, it pushes the
+// update on the same stream. The change then arrives after one message delay instead of three (the
+// message, the pull that its stamp causes, and the reply).
+
+// peerVersions tracks which configuration each member is known to have.
+type peerVersions struct {
+	// members has an entry for each current member that has sent a message, sorted by node.
+	members []peerVersion
+	// newer is the newest stamp seen in this step and its sender, if it is newer than the node's
+	// own.
+	newer peerVersion
+}
+
+type peerVersion struct {
+	node wire.NodeID
+	// boot is the boot in which the member reported has.
+	boot uint64
+	// has is the newest stamp that the member has sent.
+	has topology.Stamp
+	// sent is the newest configuration that the member has or was sent.
+	sent topology.Stamp
+}
+
+// maxPushBytes is the size of the largest update that is pushed without a request.
+const maxPushBytes = 16 << 10
+
+func (s *peerVersions) find(node wire.NodeID) (int, bool) {
+	return slices.BinarySearchFunc(s.members, node, func(m peerVersion, node wire.NodeID) int { return m.node.Compare(node) })
+}
+
+// recordStamp records the stamp on a member's message. If it is newer, the node pulls the
+// configuration at the end of the step, unless it has arrived by then.
+func (n *Node) recordStamp(from wire.NodeID, boot uint64, stamp topology.Stamp) {
+	n.host.Heard(from, stamp)
+	n.memberApplied(from, stamp)
+	i, known := n.peerVersions.find(from)
+	if !known {
+		n.peerVersions.members = slices.Insert(n.peerVersions.members, i, peerVersion{node: from})
+	}
+	if m := &n.peerVersions.members[i]; boot > m.boot || boot == m.boot && stamp.Newer(m.has) {
+		m.boot, m.has = boot, stamp
+		if stamp.Newer(m.sent) {
+			m.sent = stamp
+		}
+	}
+	if stamp.Newer(n.stamp) && stamp.Newer(n.peerVersions.newer.has) {
+		n.peerVersions.newer = peerVersion{node: from, has: stamp}
+	}
+}
+
+// pullNewer pulls the newest configuration seen in this step, if the node still lacks it.
+func (n *Node) pullNewer() {
+	newer := n.peerVersions.newer
+	n.peerVersions.newer = peerVersion{}
+	if newer.has.Newer(n.stamp) && n.pulling.IsZero() {
+		n.pullFrom(newer.node, newer.has.Version)
+	}
+}
+
+// hasApplied reports whether a member is known to have the current configuration or a newer one.
+func (n *Node) hasApplied(member wire.NodeID) bool {
+	i, known := n.peerVersions.find(member)
+	return known && !n.stamp.Newer(n.peerVersions.members[i].has)
+}
+
+// pushUpdate sends a member the update that it lacks, if that is small. Voters are skipped because
+// they get it through raft.
+func (n *Node) pushUpdate(to wire.NodeID, s *busStream) {
+	i, known := n.peerVersions.find(to)
+	if !known || !n.stamp.Newer(n.peerVersions.members[i].sent) || n.attempt != nil {
+		return
+	}
+	m := &n.peerVersions.members[i]
+	has := m.sent
+	m.sent = n.stamp
+	if !n.archive.Has(has) || slices.Contains(n.state.Voters(), to) {
+		return
+	}
+	if update := n.updateFrom(has); len(update) <= maxPushBytes {
+		n.options.Marks.Hit(marks.ConfigurationSent)
+		chunk := topology.CutChunk(n.stamp, update, 0, maxPushBytes)
+		n.sendOn(s, n.Seal(wire.KindConfiguration, chunk.Append([]byte{configurationPart})))
+	}
+}
+
+// prunePeerVersions drops the nodes that are no longer members.
+func (n *Node) prunePeerVersions() {
+	n.peerVersions.members = slices.DeleteFunc(n.peerVersions.members, func(m peerVersion) bool {
+		_, member := n.state.Node(m.node)
+		return !member
+	})
+}

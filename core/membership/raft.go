@@ -1,0 +1,349 @@
+package membership
+
+import (
+	"errors"
+	"fmt"
+	"time"
+
+	"github.com/ember-cluster/ember/core/consensus"
+	"github.com/ember-cluster/ember/core/marks"
+	"github.com/ember-cluster/ember/core/topology"
+	"github.com/ember-cluster/ember/core/wire"
+)
+
+// raftGroup is the node's part in the raft group that commits configuration changes. A node is
+// either a member of the group or an observer, which proposes through the voters. A single node is
+// the only voter of its group.
+//
+//	Propose ──► machine ──records──► log ──Persisted──► machine ──► committed
+//	               │  ▲                                    │            │
+//	               ▼  │                                    ▼            ▼
+//	          raft messages                        proposal outcomes  install
+type raftGroup struct {
+	machine   *consensus.Machine
+	committed *stateMachine
+	// raftDirty is set when the machine may have work to do or output to collect.
+	raftDirty bool
+}
+
+// stateMachine is the raft state machine: the configuration after the committed entries that this
+// node has applied. An observer applies no entries and gets its configuration from its peers.
+type stateMachine struct {
+	state *topology.State
+	// machine provides the current members of the raft group.
+	machine *consensus.Machine
+	// observer is notified of each committed change. It may be nil.
+	observer Observer
+}
+
+// These fail to compile if topology's limits exceed those of consensus.
+const (
+	_ = uint(consensus.MaxResult - maxVersionBytes - topology.MaxResultBytes)
+	_ = uint(consensus.MaxVoters - topology.MaxVoters)
+)
+
+// maxVersionBytes bounds the encoded version that precedes a result. That is the version against
+// which the command was refused, or the one that it produced.
+const maxVersionBytes = 10
+
+// Apply implements consensus.StateMachine. Every node skips an entry that does not decode.
+//
+// A member of the raft group cannot be forgotten, even if it is no longer among the configured
+// voters, because the group may need its vote to remove it. The members are a function of the
+// preceding entries, so all nodes reach the same result.
+func (a *stateMachine) Apply(_ uint64, data []byte) []byte {
+	change, err := topology.DecodeCommand(data)
+	if err != nil {
+		return nil
+	}
+	before, result := a.state, topology.Result{}
+	if node, forgets := a.forgetsMember(change); forgets {
+		result.Err = &topology.Refusal{Reason: topology.NodeVotes, Node: node}
+	} else {
+		a.state, result = a.state.Apply(change)
+	}
+	if a.observer != nil {
+		a.observer.Decided(change, before, a.state)
+	}
+	return topology.AppendResult(wire.AppendUvarint(nil, a.state.Version), result)
+}
+
+// forgetsMember reports whether a command would forget a member of the raft group.
+func (a *stateMachine) forgetsMember(change topology.Command) (wire.NodeID, bool) {
+	switch c := change.(type) {
+	case topology.Forget:
+		for _, member := range a.machine.Members() {
+			if member.Node == c.Node {
+				return c.Node, true
+			}
+		}
+	case topology.Batch:
+		for _, one := range c.Commands {
+			if node, forgets := a.forgetsMember(one); forgets {
+				return node, true
+			}
+		}
+	}
+	return wire.NodeID{}, false
+}
+
+// AppendState implements consensus.StateMachine.
+func (a *stateMachine) AppendState(dst []byte) []byte { return a.state.Append(dst) }
+
+// CheckState implements consensus.StateMachine.
+func (a *stateMachine) CheckState(data []byte) error {
+	state, err := topology.Decode(data)
+	if err == nil && state.Cluster != a.state.Cluster {
+		return errors.New("membership: the configuration is of another cluster")
+	}
+	return err
+}
+
+// Restore implements consensus.StateMachine.
+func (a *stateMachine) Restore(data []byte) {
+	state, err := topology.Decode(data)
+	if err != nil {
+		panic("membership: a configuration that was checked does not decode: " + err.Error())
+	}
+	a.state = state
+}
+
+// raftConfig returns the raft settings for a generation of the cluster.
+func (n *Node) raftConfig(generation uint64) consensus.Config {
+	config := n.options.Consensus
+	config.Generation = generation
+	config.MaxState = topology.MaxStateBytes
+	return config
+}
+
+// newStateMachine returns a state machine that starts at the given configuration.
+func (n *Node) newStateMachine(state *topology.State) *stateMachine {
+	return &stateMachine{state: state, observer: n.options.Observer}
+}
+
+// recoverRaft restores the raft machine from its records. The machine does not run until Resume. A
+// single node without raft records founds a new group.
+func (n *Node) recoverRaft(records [][]byte) error {
+	n.committed = n.newStateMachine(n.state)
+	config := n.raftConfig(n.state.Generation)
+	if len(records) == 0 && len(n.state.Nodes()) == 1 {
+		n.machine = consensus.Bootstrap(config, 0, n.self, n.committed, n.options.Random)
+	} else {
+		machine, err := consensus.New(config, 0, n.self, n.committed, n.options.Random, records)
+		if err != nil {
+			return err
+		}
+		n.machine = machine
+	}
+	n.committed.machine = n.machine
+	if len(records) > 0 {
+		n.machine.Compact() // the records' positions in the log are no longer known
+	}
+	if newer(n.committed.state, n.state) {
+		n.state = n.committed.state
+	}
+	return nil
+}
+
+// newer reports whether a configuration is newer than another of the same cluster.
+func newer(a, b *topology.State) bool {
+	return topology.Stamp{Generation: a.Generation, Version: a.Version}.Newer(topology.Stamp{Generation: b.Generation, Version: b.Version})
+}
+
+// enterGroup makes the node an observer of the raft group of another cluster or generation.
+func (n *Node) enterGroup(state *topology.State) {
+	n.failProposals(errUnknownOutcome)
+	n.committed = n.newStateMachine(state)
+	var records [][]byte
+	if raftID := n.retiredIn(state.Cluster, state.Generation); raftID > 0 {
+		records = append(records, consensus.ObserverRecord(state.Generation, raftID))
+	}
+	machine, err := consensus.New(n.raftConfig(state.Generation), n.at.Now, n.self, n.committed, n.options.Random, records)
+	if err != nil {
+		panic("membership: raft refuses an observer record: " + err.Error())
+	}
+	n.replaceMachine(machine)
+	if len(records) > 0 {
+		machine.Compact() // the log may hold records from an earlier membership in this group
+	}
+}
+
+// foundGroup makes the node the only voter of a new raft group.
+func (n *Node) foundGroup(state *topology.State) {
+	n.failProposals(errUnknownOutcome)
+	n.committed = n.newStateMachine(state)
+	n.replaceMachine(consensus.Bootstrap(n.raftConfig(state.Generation), n.at.Now, n.self, n.committed, n.options.Random))
+}
+
+// replaceMachine switches to a new raft machine. The old one's records are no longer needed.
+func (n *Node) replaceMachine(machine *consensus.Machine) {
+	n.machine, n.committed.machine = machine, machine
+	n.unsynced, n.restart, n.sinceRestart = nil, 0, 0
+	n.raftDirty = true
+}
+
+// resumeRaft starts the machine's clock and appends the records that must be durable before the
+// node sends anything.
+func (n *Node) resumeRaft() {
+	n.machine.Resume(n.at.Now)
+	n.syncVoters()
+	n.drainRaft()
+}
+
+// syncVoters passes the configured voters to the raft machine.
+func (n *Node) syncVoters() {
+	n.machine.SetVoters(n.state.Voters())
+	n.machine.SetPeers(n.state.Voters())
+	n.raftDirty = true
+}
+
+// maxRaftIterations detects an endless loop in advanceRaft. It is far above any legitimate count.
+const maxRaftIterations = 10_000
+
+// advanceRaft runs the raft machine until it has nothing left to do at the current time.
+func (n *Node) advanceRaft() {
+	for iterations := 0; n.raftDirty || n.machine.NextDeadline() <= n.at.Now; iterations++ {
+		if iterations == maxRaftIterations {
+			panic(fmt.Sprintf("membership: raft is in an endless loop at %v: %v", n.at.Now, n.machine))
+		}
+		n.machine.Advance(n.at.Now)
+		n.drainRaft()
+	}
+}
+
+// drainRaft carries out the machine's output. Records come first, as package consensus requires.
+func (n *Node) drainRaft() {
+	n.raftDirty = false
+	out := n.machine.Take()
+	for i := range out.Records {
+		n.appendRaftRecord(&out.Records[i])
+	}
+	n.sendRaftMessages(out.Sends, false)
+	n.installCommitted()
+	n.sendRaftMessages(out.Sends, true)
+	for i := range out.Answers {
+		n.proposalAnswered(&out.Answers[i])
+	}
+}
+
+// installCommitted applies the configuration that raft has committed, if it is newer.
+func (n *Node) installCommitted() {
+	if !newer(n.committed.state, n.state) {
+		return
+	}
+	if _, member := n.committed.state.Node(n.self); member {
+		n.install(n.committed.state)
+	} else if !n.founding {
+		n.becomeSolo()
+	}
+}
+
+// appendRaftRecord appends a raft record. A restart record supersedes all earlier raft records, so
+// the node record is rewritten just before it, which lets the whole earlier log be released.
+func (n *Node) appendRaftRecord(record *consensus.Record) {
+	if n.logError != nil {
+		return
+	}
+	if record.Restart && n.started && n.nodeRecord != n.appended {
+		n.restart = 0
+		n.WriteRecord()
+	}
+	position := n.appendRecord(func(dst []byte) []byte {
+		return appendConsensusRecord(dst, n.committed.state.Cluster, record.Bytes)
+	})
+	if record.Restart {
+		n.restart, n.sinceRestart = position, 0
+	}
+	n.unsynced = append(n.unsynced, raftRecordPosition{position: position, number: record.Position})
+}
+
+// compactRaft makes the raft machine rewrite all that it needs from the log.
+func (n *Node) compactRaft() {
+	n.machine.Compact()
+	n.raftDirty = true
+}
+
+// sendRaftMessages sends either the messages that carry a proposal's outcome or all the others.
+// Outcomes are sent after the install, so that they follow the configuration that contains them.
+func (n *Node) sendRaftMessages(sends []consensus.Send, outcomes bool) {
+	for i := range sends {
+		if n.canSend && sends[i].Outcome == outcomes {
+			n.sendRaftMessage(&sends[i])
+		}
+	}
+}
+
+// sendRaftMessage sends a raft message, as a datagram if it fits and may be lost.
+func (n *Node) sendRaftMessage(send *consensus.Send) {
+	kind, payload := n.addressTo(send.To, send.Payload)
+	if send.Reliable || len(payload) > n.datagramRoom() {
+		n.Send(send.To, kind, payload)
+	} else {
+		n.sendDatagram(send.To, kind, payload)
+	}
+}
+
+// receiveRaft handles a raft message. One that the machine refuses is counted but is no error,
+// because it may just be late.
+//
+// A node whose log has failed ignores raft messages, as if it were down: it can promise nothing,
+// and its backlog of records would only grow. So does a node that is founding a new cluster,
+// because its record already lists the raft IDs under which it has made promises.
+func (n *Node) receiveRaft(from wire.NodeID, payload []byte) error {
+	if n.logError != nil || n.founding {
+		return nil
+	}
+	err := n.machine.Receive(n.at.Now, from, payload)
+	var refusal *consensus.Error
+	if errors.As(err, &refusal) {
+		n.options.Marks.Hit(marks.ConsensusRefused)
+		n.counters.ConsensusRefused++
+		return nil
+	}
+	n.raftDirty = true
+	return err
+}
+
+// Consensus returns the node's raft machine. The caller must not modify it.
+func (n *Node) Consensus() *consensus.Machine { return n.machine }
+
+// AppliedFromLog reports whether the node produced the current configuration by applying entries of
+// its own raft log. Otherwise the configuration is stored in a node record.
+func (n *Node) AppliedFromLog() bool {
+	return n.machine.Role() != consensus.Observer && n.committed.state == n.state
+}
+
+// Idle reports whether the node has no configuration change to propose, wait for or apply. A node
+// whose log has failed has nothing to propose.
+func (n *Node) Idle() bool {
+	return len(n.pending) == 0 && n.adopting == nil && n.attempt == nil && (n.logError != nil || len(n.registrationChanges()) == 0)
+}
+
+func (n *Node) checkRaft() error {
+	if n.committed.state.Cluster != n.state.Cluster {
+		return fmt.Errorf("membership: raft has the state of cluster %v, but the node is in %v", n.committed.state.Cluster, n.state.Cluster)
+	}
+	if newer(n.committed.state, n.state) && !n.founding {
+		return fmt.Errorf("membership: version %d is committed, but %d is current", n.committed.state.Version, n.state.Version)
+	}
+	return n.machine.Check()
+}
+
+// BootRegistered reports whether the current configuration has this boot's number. It then includes
+// everything that the node knew before the restart, and everything committed while the node was
+// down, when its slots may have been reassigned without its consent.
+func (n *Node) BootRegistered() bool {
+	known, _ := n.state.Node(n.self)
+	return known.Boot >= n.boot
+}
+
+// DefaultConsensus returns the default raft settings. The leader may also be a shard's primary. The
+// timeouts are short enough to elect a new leader before that shard's grace period ends, because
+// promoting a replica needs a commit.
+func DefaultConsensus() consensus.Config {
+	config := consensus.DefaultConfig()
+	config.HeartbeatInterval = 250 * time.Millisecond
+	config.ElectionTimeout = time.Second
+	config.MaxState = topology.MaxStateBytes
+	return config
+}

@@ -1,0 +1,148 @@
+package membership
+
+import (
+	"net/netip"
+	"time"
+
+	"github.com/ember-cluster/ember/core/step"
+	"github.com/ember-cluster/ember/core/topology"
+	"github.com/ember-cluster/ember/core/wire"
+)
+
+// registration keeps this node's entry in the configuration accurate. The node proposes its
+// addresses and boot number until the entry matches them.
+type registration struct {
+	// registering is set while such a proposal is pending.
+	registering bool
+	// registerAt is the earliest time for the next proposal. It is 0 until the first one has ended.
+	registerAt time.Duration
+	// accurateIn is the last configuration whose entry was found accurate. The result is cached
+	// because every step needs it and it rarely changes.
+	accurateIn *topology.State
+	// accurateFor is the value that observedHost had at that time.
+	accurateFor string
+	// hostUnknown is set if the entry is accurate except perhaps for the host, which the node can
+	// only learn from a peer.
+	hostUnknown bool
+	// observedHost is the IP address at which peers see this node. It is used if the node does not
+	// know its own.
+	observedHost string
+	// observedBy is the peer that reported observedHost.
+	observedBy wire.NodeID
+}
+
+// registerInterval is the delay after a proposal that failed or changed nothing.
+const registerInterval = time.Second
+
+// register proposes corrections to this node's entry in the configuration, if it needs any.
+func (n *Node) register() {
+	if n.accurateIn == n.state && n.accurateFor == n.observedHost {
+		return
+	}
+	if !n.started || n.persisted < n.bootPosition || n.registering || n.at.Now < n.registerAt || n.Joining() {
+		return
+	}
+	if !n.identityVerified() {
+		return // the node at the recorded address may be the original
+	}
+	changes := n.registrationChanges()
+	if len(changes) == 0 {
+		n.accurateIn, n.accurateFor = n.state, n.observedHost
+		known, _ := n.state.Node(n.self)
+		n.hostUnknown = n.observedHost == "" && n.announced().Host == "" && !n.reachableAt(known.Host)
+		return
+	}
+	n.registering = true
+	done := func(result topology.Result, err error) {
+		n.registering, n.registerAt = false, n.at.Now
+		if err != nil || !result.Changed {
+			n.registerAt += registerInterval
+		}
+	}
+	if err := n.ProposeOwn(topology.Batch{Commands: changes}, done); err != nil {
+		done(topology.Result{}, err)
+	}
+}
+
+// registrationChanges returns the commands that would make this node's entry accurate.
+func (n *Node) registrationChanges() []topology.Command {
+	known, ok := n.state.Node(n.self)
+	if !ok {
+		return nil
+	}
+	shard, _ := n.state.Shard(known.Shard)
+	var changes []topology.Command
+	address := n.address(known.Host)
+	address.Node, address.Epoch = n.self, shard.Epoch
+	if address != (topology.SetAddress{
+		Node: n.self, Epoch: shard.Epoch, Host: known.Host, Hostname: known.Hostname, Zone: known.Zone,
+		ClientPort: known.ClientPort, BusPort: known.BusPort, TLSPort: known.TLSPort,
+	}) {
+		changes = append(changes, address)
+	}
+	if known.Boot < n.boot {
+		changes = append(changes, topology.SetBoot{Node: n.self, Epoch: shard.Epoch, Boot: n.boot})
+	}
+	return changes
+}
+
+// announced returns the addresses that the options and settings give this node.
+func (n *Node) announced() Announce { return n.options.Announce.Override(n.settings) }
+
+// address returns the addresses to register. known is the host in the current entry.
+func (n *Node) address(known string) topology.SetAddress {
+	announce := n.announced()
+	host := announce.Host
+	if host == "" {
+		host = n.chooseHost(known)
+	}
+	return topology.SetAddress{
+		Host: host, Hostname: announce.Hostname, Zone: announce.Zone, ClientPort: announce.ClientPort, BusPort: announce.BusPort, TLSPort: announce.TLSPort,
+	}
+}
+
+// chooseHost returns the host for a node that does not know its own: the registered one while the
+// node is reachable there, and otherwise the one that peers observe.
+func (n *Node) chooseHost(known string) string {
+	if n.observedHost == "" || n.reachableAt(known) {
+		return known
+	}
+	return n.observedHost
+}
+
+// reachableAt reports whether peers reach this node at its registered host, as far as it can tell.
+func (n *Node) reachableAt(known string) bool {
+	at, _ := n.recordedAddr()
+	seen, _ := netip.ParseAddr(n.observedHost)
+	switch {
+	case known == "", n.vacant == at && !n.loopsBack:
+		return false
+	case at.Addr().IsLoopback(): // a loopback address works only for peers on this machine
+		return seen.IsLoopback()
+	}
+	return true
+}
+
+// recordObservedHost records the IP address at which a peer sees this node. Peers may see different
+// addresses, so a report is replaced only by one from the same peer, or if it was a loopback
+// address and the new one is not.
+func (n *Node) recordObservedHost(peer wire.NodeID, seen netip.Addr) {
+	before, err := netip.ParseAddr(n.observedHost)
+	reported := seen.String()
+	if !seen.IsValid() || seen.IsUnspecified() || reported == n.observedHost || err == nil && peer != n.observedBy && (!before.IsLoopback() || seen.IsLoopback()) {
+		return
+	}
+	n.observedHost, n.observedBy = reported, peer
+	if n.announced().Host == "" {
+		n.vacant = netip.AddrPort{} // check again whether the recorded address reaches this node
+	}
+	n.register()
+}
+
+// registerDeadline returns the time of the next retry.
+func (n *Node) registerDeadline() time.Duration {
+	if n.registering || n.registerAt <= n.at.Now {
+		return step.Never
+	}
+	return n.registerAt
+}
