@@ -37,9 +37,10 @@ type LogOptions struct {
 	// a full disk, set it to the amount about to be written, so that the log does not fail again
 	// immediately. The default is 0.
 	Room int64
-	// Recover is called for every record that the log holds, in order, while it is opened. The record's bytes are
-	// valid during the call only, unless they are more than LargeRecord. An error stops OpenLog, which returns it.
-	// If OpenLog fails in another way, what was recovered so far must not be used. Default: nothing is called.
+	// Recover, if not nil, is called for every record in order while the log is opened. record is
+	// valid only during the call, unless it is longer than LargeRecord. An error stops OpenLog,
+	// which returns it. If OpenLog fails for another reason, the records recovered so far must not
+	// be used.
 	Recover func(position uint64, record []byte) error
 	// CutDamage opens a damaged log by truncating it at the damage, which permanently discards
 	// everything after it. A log without any readable record is still rejected. Use ReadLog first
@@ -241,12 +242,12 @@ func (l *Log) Append(record []byte) (position uint64, err error) {
 	return l.last, nil
 }
 
-// LargeRecord is the size in bytes above which the log does not copy a record: Append writes it from
-// the caller's memory, and LogOptions.Recover gets it in memory that the log does not use again.
+// LargeRecord is the size in bytes above which the log does not copy a record: Append writes it
+// from the caller's memory, and LogOptions.Recover gets it in memory that the log never reuses.
 const LargeRecord = 1 << 20
 
-// appendFrame writes a frame at the end of the last segment. Called with the mutex held, or before anyone
-// else knows the log. An error ends the log.
+// appendFrame writes a frame at the end of the last segment. An error fails the log. The caller
+// must hold the mutex or have the only reference to the log.
 func (l *Log) appendFrame(f frame, record []byte) error {
 	s := l.segments[len(l.segments)-1]
 	l.buffer = f.append(l.buffer[:0], s.seed, s.size)

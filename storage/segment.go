@@ -108,7 +108,8 @@ func (r *segmentReader) bytes(offset, n int64) ([]byte, error) {
 
 // move reads n bytes at the offset into the window.
 func (r *segmentReader) move(offset, n int64) error {
-	if int64(cap(r.window)) < n || cap(r.window) > LargeRecord { // Recover may have kept a large record
+	// Recover may have kept a large record, so an oversized window is never reused.
+	if int64(cap(r.window)) < n || cap(r.window) > LargeRecord {
 		r.window = make([]byte, n)
 	}
 	r.window, r.at = r.window[:n], offset
