@@ -157,8 +157,8 @@ func isResponse(kind pb.MessageType) bool {
 }
 
 // lostMatchedEntries reports whether a message shows that a member lacks entries that it has
-// acknowledged: it runs on an older copy of its log. Raft never lowers a match index, so this leader
-// can never repair it. A new leader probes the member's log from scratch.
+// acknowledged: it runs on an older copy of its log. Raft never lowers a match index, so this
+// leader can never repair it. A new leader probes the member's log from scratch.
 func (m *Machine) lostMatchedEntries(message *pb.Message) (lost bool) {
 	rejects := message.GetType() == pb.MsgAppResp && message.GetReject() && message.GetTerm() == m.term
 	if m.role != Leader || !rejects && message.GetType() != pb.MsgPreVote {

@@ -22,7 +22,7 @@ const (
 	EarlyRewrite                  // the data log is rewritten although it is short
 	SmallPage                     // keys move to another node one at a time
 	ImpatientPull                 // a newer configuration is asked for again almost at once
-	MessageInParts                // a primary sends a replica a small message in parts, like a large one
+	MessageInParts                // a primary sends a small message in parts, like a large one
 
 	// Count is the number of points.
 	Count

@@ -110,15 +110,15 @@ func TestOpeningRespectsLimits(t *testing.T) {
 	if !ok {
 		t.Fatalf("%q has no opening", request)
 	}
-	stranger, failed, waiting := Parser{}, Parser{}, Parser{}
-	stranger.SetAuthenticated(false)
+	unauthenticated, failed, waiting := Parser{}, Parser{}, Parser{}
+	unauthenticated.SetAuthenticated(false)
 	if _, _, err := failed.AppendNext(nil, []byte("*x\r\n")); err == nil {
 		t.Fatal("no error")
 	}
 	if _, n, err := waiting.AppendNext(nil, []byte("*2\r\n$3\r\n")); n != 0 || err != nil {
 		t.Fatal(n, err)
 	}
-	for name, p := range map[string]*Parser{"stranger": &stranger, "failed": &failed, "waiting": &waiting, "few arguments": {Limits: Limits{MaxArguments: 1}}} {
+	for name, p := range map[string]*Parser{"unauthenticated": &unauthenticated, "failed": &failed, "waiting": &waiting, "few arguments": {Limits: Limits{MaxArguments: 1}}} {
 		if args, n := appendAlike(p, &opening, request); n != 0 {
 			t.Errorf("%s: read %q", name, args)
 		}

@@ -241,7 +241,7 @@ func TestUnauthenticatedClientsGetTighterLimits(t *testing.T) {
 		var p Parser
 		p.SetAuthenticated(false)
 		if got := chunkedHistory(&p, []byte(stream), func(left int) int { return left }).failure; got != want {
-			t.Errorf("stranger, %.30q: %q, want %q", stream, got, want)
+			t.Errorf("unauthenticated, %.30q: %q, want %q", stream, got, want)
 		}
 		p = Parser{}
 		p.SetAuthenticated(false)

@@ -6,16 +6,24 @@ import "strconv"
 type ProtocolErrorKind uint8
 
 const (
-	// no end of line within Limits.MaxInline
-	TooBigInline                   ProtocolErrorKind = iota
-	UnbalancedQuotes                                 // or a closing quote not followed by a space
-	TooBigMultibulkCount                             // "*", and no end of line within Limits.MaxInline
-	InvalidMultibulkLength                           // "*" and no integer, or one above Limits.MaxArguments
-	UnauthenticatedMultibulkLength                   // above the limit before AUTH
-	TooBigBulkCount                                  // "$", and no end of line within Limits.MaxInline
-	ExpectedDollar                                   // something else where an argument's length should be
-	InvalidBulkLength                                // "$" and no integer, a negative one, or one above Limits.MaxBulk
-	UnauthenticatedBulkLength                        // above the limit before AUTH
+	// TooBigInline: no end of line within Limits.MaxInline.
+	TooBigInline ProtocolErrorKind = iota
+	// UnbalancedQuotes: a quote that is not closed, or a closing quote not followed by a space.
+	UnbalancedQuotes
+	// TooBigMultibulkCount: "*", and no end of line within Limits.MaxInline.
+	TooBigMultibulkCount
+	// InvalidMultibulkLength: "*" and no integer, or one above Limits.MaxArguments.
+	InvalidMultibulkLength
+	// UnauthenticatedMultibulkLength: above the limit before AUTH.
+	UnauthenticatedMultibulkLength
+	// TooBigBulkCount: "$", and no end of line within Limits.MaxInline.
+	TooBigBulkCount
+	// ExpectedDollar: something else where an argument's length should be.
+	ExpectedDollar
+	// InvalidBulkLength: "$" and no integer, a negative one, or one above Limits.MaxBulk.
+	InvalidBulkLength
+	// UnauthenticatedBulkLength: above the limit before AUTH.
+	UnauthenticatedBulkLength
 
 	// ProtocolErrorKinds is the number of kinds, for arrays of counters indexed by kind.
 	ProtocolErrorKinds = int(UnauthenticatedBulkLength) + 1

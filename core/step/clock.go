@@ -33,6 +33,6 @@ const (
 	// NodeLog holds the node's identity, the cluster configuration and the raft state. Every node
 	// has one.
 	NodeLog LogID = iota
-	// DataLog is the write-ahead log of the data. A node has one if Options.DataLog is set.
+	// DataLog is the write-ahead log of the keyspace. A node has one if Options.DataLog is set.
 	DataLog
 )
