@@ -95,6 +95,20 @@ linters:
               desc: use log/slog in commands, an effect or a trace elsewhere
             - pkg: golang.org/x/exp
               desc: use slices, maps and cmp of the standard library
+        no-process-state-in-the-server:
+          files:
+            - "${config-path}/*.go"
+            - "**/internal/server/**"
+            - "!$test"
+          deny:
+            - pkg: flag
+              desc: options come from the command
+            - pkg: os/signal
+              desc: signals belong to internal/daemon
+            - pkg: runtime/debug
+              desc: the garbage collector's settings belong to internal/daemon
+            - pkg: net/http/pprof
+              desc: profiling belongs to internal/daemon
         no-process-state-in-libraries:
           files:
             - "!**/cmd/**"
@@ -102,6 +116,7 @@ linters:
             - "!**/examples/**"
             - "!**/internal/**"
             - "!$test"
+            - "!${config-path}/*.go" # package ember takes a slog.Logger
           deny:
             - pkg: flag
               desc: options come from the command
@@ -124,7 +139,7 @@ linters:
     generated: strict
     rules:
       # A test checks the results that it is about and may ignore the others.
-      - path: _test\.go
+      - path: _test\.go|^internal/server/servertest/
         linters: [errcheck]
       # These tests check that deprecated names still work.
       - path: deprecated_test\.go

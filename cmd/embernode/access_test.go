@@ -8,6 +8,8 @@ import (
 	"testing"
 
 	"github.com/redis/go-redis/v9"
+
+	"github.com/ember-cluster/ember/internal/server/servertest"
 )
 
 const secretHash = "#2bb80d537b1da3e38bd30361aa855686bde0eacd7162fef6a25fe97bf527a25b" // of "secret"
@@ -19,10 +21,10 @@ func TestUsersOfAFile(t *testing.T) {
 		t.Fatal(err)
 	}
 	p := start(t, dir, "--aclfile", "users.acl", "--cluster-init")
-	alice := dial(t, p.address())
-	alice.expect("OK", "AUTH", "alice", "secret")
-	alice.expect("OK", "ACL", "SETUSER", "bob", "on", ">secret", "~b*", "+get")
-	alice.expect("OK", "ACL", "SAVE")
+	alice := servertest.Dial(t, p.address())
+	alice.Expect("OK", "AUTH", "alice", "secret")
+	alice.Expect("OK", "ACL", "SETUSER", "bob", "on", ">secret", "~b*", "+get")
+	alice.Expect("OK", "ACL", "SAVE")
 	text, err := os.ReadFile(filepath.Join(dir, "users.acl"))
 	const saved = "user alice on sanitize-payload " + secretHash + " ~* resetchannels +@all\nuser bob on sanitize-payload " + secretHash +
 		" ~b* resetchannels -@all +get\nuser default on nopass sanitize-payload ~* &* +@all\n"
@@ -32,72 +34,42 @@ func TestUsersOfAFile(t *testing.T) {
 	if err := os.WriteFile(filepath.Join(dir, "users.acl"), []byte(saved+"user carol +nothing\n"), 0o600); err != nil {
 		t.Fatal(err)
 	}
-	alice.expect("ERR users.acl:4: Error in applying operation '+nothing': Unknown command or category name in ACL. "+
+	alice.Expect("ERR users.acl:4: Error in applying operation '+nothing': Unknown command or category name in ACL. "+
 		"WARNING: ACL errors detected, no change to the previously active ACL rules was performed", "ACL", "LOAD")
 	if err := os.WriteFile(filepath.Join(dir, "users.acl"), text, 0o600); err != nil {
 		t.Fatal(err)
 	}
-	alice.expect("OK", "ACL", "LOAD") // which makes her another user
-	alice.expectEnd()
+	alice.Expect("OK", "ACL", "LOAD") // which makes her another user
+	alice.ExpectEOF()
 	p.stop(syscall.SIGTERM)
 
-	bob := dial(t, start(t, dir, "--aclfile", "users.acl").address())
-	bob.expect("OK", "AUTH", "bob", "secret")
-	bob.expect("(nil)", "GET", "b")
-	bob.expect("NOPERM No permissions to access a key", "GET", "a")
+	bob := servertest.Dial(t, start(t, dir, "--aclfile", "users.acl").address())
+	bob.Expect("OK", "AUTH", "bob", "secret")
+	bob.Expect("(nil)", "GET", "b")
+	bob.Expect("NOPERM No permissions to access a key", "GET", "a")
 }
 
 // TestUsersOfTheConfiguration are written by CONFIG REWRITE, and read again.
 func TestUsersOfTheConfiguration(t *testing.T) {
-	path := writeConfig(t, "port 0", "user alice on "+secretHash+" ~a +@all", "requirepass secret")
+	path := servertest.WriteConfig(t, "port 0", "user alice on "+secretHash+" ~a +@all", "requirepass secret")
 	p := start(t, t.TempDir(), path)
-	c := dial(t, p.address())
-	c.expect("OK", "AUTH", "secret")
-	c.expect("OK", "ACL", "SETUSER", "alice", "(~c", "+get)", `~"quoted"`)
-	c.expect("OK", "CONFIG", "REWRITE")
+	c := servertest.Dial(t, p.address())
+	c.Expect("OK", "AUTH", "secret")
+	c.Expect("OK", "ACL", "SETUSER", "alice", "(~c", "+get)", `~"quoted"`)
+	c.Expect("OK", "CONFIG", "REWRITE")
 	text, err := os.ReadFile(path)
 	const line = `user alice on sanitize-payload ` + secretHash + ` ~a "~\"quoted\"" resetchannels +@all (~c resetchannels -@all +get)`
 	if !strings.Contains(string(text), "\n"+line+"\n") || strings.Contains(string(text), "user default") || err != nil {
 		t.Fatalf("%v: the file is\n%s\nwithout\n%s", err, text, line)
 	}
 	const alice = `user alice on sanitize-payload ` + secretHash + ` ~a ~"quoted" resetchannels +@all (~c resetchannels -@all +get)`
-	if got := parse(t, path).users.Find("alice").Describe(); got != alice {
+	if got := parse(t, path).Users.Find("alice").Describe(); got != alice {
 		t.Errorf("it is read as %s", got)
 	}
-	c.expect("OK", "ACL", "SETUSER", "default", "nopass", "-flushall")
-	c.expect("OK", "CONFIG", "REWRITE")
-	if again := parse(t, path); again.users.Default().Describe() != "user default on nopass sanitize-payload ~* &* +@all -flushall" {
-		t.Errorf("the default user is read as %s", again.users.Default().Describe())
-	}
-}
-
-// TestWhoNeedsNoPassword decides on whether clients of other hosts may come (protected-mode).
-func TestWhoNeedsNoPassword(t *testing.T) {
-	for _, test := range []struct {
-		lines []string
-		open  bool
-		warns string
-	}{
-		{nil, true, ""},
-		{[]string{"requirepass secret"}, false, ""},
-		{[]string{"user default on " + secretHash + " ~* &* +@all"}, false, ""},
-		{[]string{"user default on " + secretHash + " ~* &* +@all", "requirepass secret"}, false, ""},
-		{[]string{"user default on " + secretHash + " ~* &* +@all", "requirepass other"}, false, "rules of its own, and not this password"},
-		{[]string{"user default on nopass ~* &* +@all", "requirepass other"}, false, "has the password of requirepass"},
-		{[]string{"user default on nopass ~* &* +@all"}, true, ""},
-		{[]string{"user alice nopass"}, true, "nobody can log in as alice"},
-	} {
-		c := parse(t, writeConfig(t, test.lines...))
-		warned := ""
-		for _, w := range c.warnings {
-			warned += w.text
-		}
-		if c.driver.localOnly != test.open || !strings.Contains(warned, test.warns) || (warned == "") != (test.warns == "") {
-			t.Errorf("%q: open %t, warnings %q", test.lines, c.driver.localOnly, warned)
-		}
-	}
-	if _, err := parseCommandLine([]string{"--user", "foo", "--user", "foo"}, nil); err == nil || !strings.Contains(err.Error(), "Duplicate user") {
-		t.Errorf("a user who is defined twice: %v", err)
+	c.Expect("OK", "ACL", "SETUSER", "default", "nopass", "-flushall")
+	c.Expect("OK", "CONFIG", "REWRITE")
+	if again := parse(t, path); again.Users.Default().Describe() != "user default on nopass sanitize-payload ~* &* +@all -flushall" {
+		t.Errorf("the default user is read as %s", again.Users.Default().Describe())
 	}
 }
 

@@ -10,6 +10,8 @@ import (
 	"testing"
 
 	"github.com/ember-cluster/ember/core/topology"
+	"github.com/ember-cluster/ember/internal/server/config"
+	"github.com/ember-cluster/ember/internal/server/servertest"
 )
 
 const (
@@ -74,7 +76,7 @@ func clusterInNamespace(t *testing.T) {
 	const port = 7000
 	nodes := make([]topology.Node, count)
 	for i := range nodes {
-		nodes[i] = topology.Node{Host: fmt.Sprintf("fd09::%d", i+1), ClientPort: port, BusPort: port + busPortDistance}
+		nodes[i] = topology.Node{Host: fmt.Sprintf("fd09::%d", i+1), ClientPort: port, BusPort: port + config.BusPortOffset}
 	}
 	var processes []*process
 	for i, dir := range formatNodes(t, nodes) {
@@ -83,21 +85,21 @@ func clusterInNamespace(t *testing.T) {
 	}
 	for i, p := range processes {
 		for _, host := range []string{nodes[i].Host, fmt.Sprintf("10.9.0.%d", i+1)} {
-			c := dial(t, net.JoinHostPort(host, fmt.Sprint(port)))
-			c.awaitEveryone()
+			c := servertest.Dial(t, net.JoinHostPort(host, fmt.Sprint(port)))
+			awaitEveryone(c)
 			if i == 0 {
-				c.expect(fmt.Sprintf("MOVED 12182 fd09::3:%d", port), "GET", "foo")
+				c.Expect(fmt.Sprintf("MOVED 12182 fd09::3:%d", port), "GET", "foo")
 			}
 		}
 		if log := p.log.String(); strings.Contains(log, "NOTHING PROTECTS") || strings.Contains(log, "another address") {
 			t.Errorf("node %d warns:\n%s", i, log)
 		}
 	}
-	c := dial(t, fmt.Sprintf("10.9.0.1:%d", port)) // by IPv4, as the other family is interfered with
+	c := servertest.Dial(t, fmt.Sprintf("10.9.0.1:%d", port)) // by IPv4, as the other family is interfered with
 	network(t, "addr del fd09::3/64 dev lo")
-	await(t, "the node without its address is declared dead", func() bool { return flags(c, 2) == "master,fail" })
+	servertest.Await(t, "the node without its address is declared dead", func() bool { return flags(c, 2) == "master,fail" })
 	network(t, "addr add fd09::3/64 dev lo nodad")
-	await(t, "it is back with its address", func() bool { return flags(c, 2) == "master" })
+	servertest.Await(t, "it is back with its address", func() bool { return flags(c, 2) == "master" })
 	if got := busCount(t, c, "refused_forged") + busCount(t, c, "refused_unknown_secret"); got != 0 {
 		t.Errorf("%d messages were refused", got)
 	}

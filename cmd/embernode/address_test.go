@@ -12,6 +12,8 @@ import (
 	"github.com/redis/go-redis/v9"
 
 	"github.com/ember-cluster/ember/core/topology"
+	"github.com/ember-cluster/ember/internal/server/config"
+	"github.com/ember-cluster/ember/internal/server/servertest"
 )
 
 // forward passes on what arrives at an address to another one, on TCP and, if asked to, on UDP, as a container's host does. Who is
@@ -101,45 +103,45 @@ func TestNodesBehindForwarders(t *testing.T) {
 	t.Parallel()
 	for _, secret := range []string{"", oldSecret} {
 		t.Run(fmt.Sprintf("sealed=%v", secret != ""), func(t *testing.T) {
-			ports := freePorts(t, 4)
+			ports := servertest.FreePorts(t, 4)
 			bound, outside := ports[:2], ports[2:]
 			nodes := make([]topology.Node, len(bound))
 			for i, port := range outside {
 				nodes[i] = topology.Node{
-					Host: "127.0.0.2", ClientPort: uint16(port), BusPort: uint16(port + busPortDistance), Hostname: fmt.Sprintf("node-%d.example", i),
+					Host: "127.0.0.2", ClientPort: uint16(port), BusPort: uint16(port + config.BusPortOffset), Hostname: fmt.Sprintf("node-%d.example", i),
 				}
 				forward(t, fmt.Sprintf("127.0.0.2:%d", port), fmt.Sprintf("127.0.0.1:%d", bound[i]), false)
-				forward(t, fmt.Sprintf("127.0.0.2:%d", port+busPortDistance), fmt.Sprintf("127.0.0.1:%d", bound[i]+busPortDistance), true)
+				forward(t, fmt.Sprintf("127.0.0.2:%d", port+config.BusPortOffset), fmt.Sprintf("127.0.0.1:%d", bound[i]+config.BusPortOffset), true)
 			}
 			dirs := formatNodes(t, nodes)
-			var clients []*client
+			var clients []*servertest.Client
 			for i, dir := range dirs {
 				p := start(t, dir, "--port", fmt.Sprint(bound[i]), "--cluster-node-timeout", "600", "--cluster-secret", secret,
 					"--cluster-announce-ip", "127.0.0.2", "--cluster-announce-port", fmt.Sprint(outside[i]),
-					"--cluster-announce-bus-port", fmt.Sprint(outside[i]+busPortDistance), "--cluster-announce-hostname", nodes[i].Hostname)
+					"--cluster-announce-bus-port", fmt.Sprint(outside[i]+config.BusPortOffset), "--cluster-announce-hostname", nodes[i].Hostname)
 				if strings.Contains(p.log.String(), "another address") {
 					t.Errorf("it announces what the cluster does not know:\n%s", p.log)
 				}
-				clients = append(clients, dial(t, p.address()))
+				clients = append(clients, servertest.Dial(t, p.address()))
 			}
 			for _, c := range clients {
-				c.awaitEveryone()
+				awaitEveryone(c)
 			}
 			slot := fmt.Sprint("MOVED 12182 127.0.0.2:", outside[1])
-			clients[0].expect(slot, "GET", "foo")
-			c := redis.NewClusterClient(&redis.ClusterOptions{Addrs: []string{clients[0].socket.RemoteAddr().String()}})
+			clients[0].Expect(slot, "GET", "foo")
+			c := redis.NewClusterClient(&redis.ClusterOptions{Addrs: []string{clients[0].Conn.RemoteAddr().String()}})
 			defer c.Close()
 			if err := c.Set(t.Context(), "foo", "bar", 0).Err(); err != nil {
 				t.Error(err)
 			}
-			clients[1].expect("bar", "GET", "foo")
+			clients[1].Expect("bar", "GET", "foo")
 
-			clients[0].expect("OK", "CONFIG", "SET", "cluster-preferred-endpoint-type", "hostname")
-			clients[0].expect(fmt.Sprint("MOVED 12182 node-1.example:", outside[1]), "GET", "foo")
-			clients[0].expect("OK", "CONFIG", "SET", "cluster-preferred-endpoint-type", "unknown-endpoint")
-			clients[0].expect(fmt.Sprint("MOVED 12182 :", outside[1]), "GET", "foo")
-			clients[0].expect("OK", "CONFIG", "SET", "cluster-preferred-endpoint-type", "ip")
-			clients[0].expect(slot, "GET", "foo")
+			clients[0].Expect("OK", "CONFIG", "SET", "cluster-preferred-endpoint-type", "hostname")
+			clients[0].Expect(fmt.Sprint("MOVED 12182 node-1.example:", outside[1]), "GET", "foo")
+			clients[0].Expect("OK", "CONFIG", "SET", "cluster-preferred-endpoint-type", "unknown-endpoint")
+			clients[0].Expect(fmt.Sprint("MOVED 12182 :", outside[1]), "GET", "foo")
+			clients[0].Expect("OK", "CONFIG", "SET", "cluster-preferred-endpoint-type", "ip")
+			clients[0].Expect(slot, "GET", "foo")
 		})
 	}
 }
@@ -147,36 +149,36 @@ func TestNodesBehindForwarders(t *testing.T) {
 // TestJoinBehindForwarders has nodes find each other that are only reached at other addresses than they listen on.
 func TestJoinBehindForwarders(t *testing.T) {
 	t.Parallel()
-	ports := freePorts(t, 6)
+	ports := servertest.FreePorts(t, 6)
 	bound, outside := ports[:3], ports[3:]
-	var clients []*client
+	var clients []*servertest.Client
 	for i, port := range outside {
 		forward(t, fmt.Sprintf("127.0.0.2:%d", port), fmt.Sprintf("127.0.0.1:%d", bound[i]), false)
-		forward(t, fmt.Sprintf("127.0.0.2:%d", port+busPortDistance), fmt.Sprintf("127.0.0.1:%d", bound[i]+busPortDistance), true)
+		forward(t, fmt.Sprintf("127.0.0.2:%d", port+config.BusPortOffset), fmt.Sprintf("127.0.0.1:%d", bound[i]+config.BusPortOffset), true)
 		args := []string{"--port", fmt.Sprint(bound[i]), "--cluster-node-timeout", "600", "--cluster-secret", oldSecret,
 			"--cluster-announce-ip", "127.0.0.2", "--cluster-announce-port", fmt.Sprint(port),
-			"--cluster-announce-bus-port", fmt.Sprint(port + busPortDistance)}
+			"--cluster-announce-bus-port", fmt.Sprint(port + config.BusPortOffset)}
 		if i == 0 {
 			args = append(args, "--cluster-init")
 		} else {
 			args = append(args, "--seed-peers", fmt.Sprintf("127.0.0.2:%d", outside[i-1]))
 		}
-		clients = append(clients, dial(t, start(t, t.TempDir(), args...).address()))
+		clients = append(clients, servertest.Dial(t, start(t, t.TempDir(), args...).address()))
 	}
 	for i, c := range clients {
-		await(t, fmt.Sprintf("node %d is in the cluster", i), func() bool {
-			info := c.call("CLUSTER", "INFO")
+		servertest.Await(t, fmt.Sprintf("node %d is in the cluster", i), func() bool {
+			info := c.Call("CLUSTER", "INFO")
 			return strings.Contains(info, "cluster_known_nodes:3\r") && strings.Contains(info, "cluster_state:ok")
 		})
-		c.awaitEveryone()
-		nodes := c.call("CLUSTER", "NODES")
+		awaitEveryone(c)
+		nodes := c.Call("CLUSTER", "NODES")
 		for _, port := range outside {
-			if !strings.Contains(nodes, fmt.Sprintf(" 127.0.0.2:%d@%d ", port, port+busPortDistance)) {
+			if !strings.Contains(nodes, fmt.Sprintf(" 127.0.0.2:%d@%d ", port, port+config.BusPortOffset)) {
 				t.Errorf("node %d knows nobody at port %d:\n%s", i, port, nodes)
 			}
 		}
 	}
-	clients[2].expect(fmt.Sprintf("MOVED 12182 127.0.0.2:%d", outside[0]), "GET", "foo")
+	clients[2].Expect(fmt.Sprintf("MOVED 12182 127.0.0.2:%d", outside[0]), "GET", "foo")
 }
 
 // hasIPv6 reports whether the loopback interface has its IPv6 address, and says in the log if it has not.
@@ -196,30 +198,30 @@ func TestClusterOverIPv6(t *testing.T) {
 	if !hasIPv6(t) {
 		return
 	}
-	ports := freePorts(t, 2)
+	ports := servertest.FreePorts(t, 2)
 	nodes := make([]topology.Node, len(ports))
 	for i, port := range ports {
-		nodes[i] = topology.Node{Host: "::1", ClientPort: uint16(port), BusPort: uint16(port + busPortDistance)}
+		nodes[i] = topology.Node{Host: "::1", ClientPort: uint16(port), BusPort: uint16(port + config.BusPortOffset)}
 	}
 	for _, bind := range []string{"::1 127.0.0.1", "127.0.0.1 -::1 -192.0.2.1", "* -::*"} {
 		t.Run(bind, func(t *testing.T) {
-			var clients []*client
+			var clients []*servertest.Client
 			for i, dir := range formatNodes(t, nodes) {
 				args := append([]string{"--bind"}, strings.Fields(bind)...)
 				p := start(t, dir, append(args, "--port", fmt.Sprint(ports[i]), "--cluster-node-timeout", "600",
 					"--cluster-announce-ip", "::1", "--cluster-secret", oldSecret)...)
-				clients = append(clients, dial(t, netip.AddrPortFrom(netip.IPv6Loopback(), uint16(ports[i])).String()), dial(t, p.address()))
+				clients = append(clients, servertest.Dial(t, netip.AddrPortFrom(netip.IPv6Loopback(), uint16(ports[i])).String()), servertest.Dial(t, p.address()))
 			}
 			for _, c := range clients {
-				c.awaitEveryone()
+				awaitEveryone(c)
 			}
-			clients[0].expect(fmt.Sprint("MOVED 12182 ::1:", ports[1]), "GET", "foo")
-			c := redis.NewClusterClient(&redis.ClusterOptions{Addrs: []string{clients[0].socket.RemoteAddr().String()}})
+			clients[0].Expect(fmt.Sprint("MOVED 12182 ::1:", ports[1]), "GET", "foo")
+			c := redis.NewClusterClient(&redis.ClusterOptions{Addrs: []string{clients[0].Conn.RemoteAddr().String()}})
 			defer c.Close()
 			if err := c.Set(t.Context(), "foo", "bar", 0).Err(); err != nil {
 				t.Error(err)
 			}
-			clients[2].expect("bar", "GET", "foo")
+			clients[2].Expect("bar", "GET", "foo")
 		})
 	}
 }
@@ -229,25 +231,25 @@ func TestJoinOverIPv6(t *testing.T) {
 	if !hasIPv6(t) {
 		return
 	}
-	ports := freePorts(t, 2)
+	ports := servertest.FreePorts(t, 2)
 	first := start(t, t.TempDir(), "--port", fmt.Sprint(ports[0]), "--bind", "::1", "127.0.0.1", "--cluster-init", "--cluster-secret", oldSecret)
 	second := start(t, t.TempDir(), "--port", fmt.Sprint(ports[1]), "--bind", "*", "-::*", "--seed-peers", fmt.Sprintf("[::1]:%d", ports[0]),
 		"--cluster-secret", oldSecret)
 	for _, p := range []*process{first, second} {
-		c := dial(t, p.address())
-		await(t, "both nodes are known by IPv6", func() bool {
-			nodes := c.call("CLUSTER", "NODES")
+		c := servertest.Dial(t, p.address())
+		servertest.Await(t, "both nodes are known by IPv6", func() bool {
+			nodes := c.Call("CLUSTER", "NODES")
 			return strings.Contains(nodes, fmt.Sprintf(" ::1:%d@", ports[0])) && strings.Contains(nodes, fmt.Sprintf(" ::1:%d@", ports[1]))
 		})
-		c.awaitEveryone()
+		awaitEveryone(c)
 	}
 	second.awaitLog("msg=serving")
-	dial(t, second.address()).expect(fmt.Sprintf("MOVED 12182 ::1:%d", ports[0]), "GET", "foo")
+	servertest.Dial(t, second.address()).Expect(fmt.Sprintf("MOVED 12182 ::1:%d", ports[0]), "GET", "foo")
 }
 
 // TestMissingAddresses: an address that the host lacks ends the start, unless it may be missing and another one is there.
 func TestMissingAddresses(t *testing.T) {
 	oneLine(t, fail(t, t.TempDir(), "--bind", "127.0.0.1", "192.0.2.1"), "port 0 for clients", "192.0.2.1")
 	oneLine(t, fail(t, t.TempDir(), "--bind", "-192.0.2.1", "-2001:db8::1"), "this host has none of the addresses -192.0.2.1 -2001:db8::1")
-	dial(t, start(t, t.TempDir(), "--bind", "127.0.0.1", "-192.0.2.1", "-2001:db8::1").address()).expect("PONG", "PING")
+	servertest.Dial(t, start(t, t.TempDir(), "--bind", "127.0.0.1", "-192.0.2.1", "-2001:db8::1").address()).Expect("PONG", "PING")
 }

@@ -9,23 +9,13 @@ import (
 	"syscall"
 	"testing"
 	"time"
-)
 
-func TestWhoGoesToTheBackground(t *testing.T) {
-	t.Setenv("NOTIFY_SOCKET", "")
-	c := parse(t, "--daemonize", "yes", "--supervised", "systemd")
-	if !c.goesToBackground(nil) || c.goesToBackground(os.Stderr) || parse(t).goesToBackground(nil) {
-		t.Error("not the first process goes to the background, or not only that")
-	}
-	t.Setenv("NOTIFY_SOCKET", "/run/systemd/notify")
-	if c.goesToBackground(nil) {
-		t.Error("a node leaves the service manager that waits for it")
-	}
-}
+	"github.com/ember-cluster/ember/internal/server/servertest"
+)
 
 // TestDaemonize has the command end when the node serves, or when it cannot.
 func TestDaemonize(t *testing.T) {
-	dir, port := t.TempDir(), strconv.Itoa(freePorts(t, 1)[0])
+	dir, port := t.TempDir(), strconv.Itoa(servertest.FreePorts(t, 1)[0])
 	pidFile := filepath.Join(dir, "pid")
 	launch := func() (string, error) {
 		node := exec.Command(os.Args[0], "--daemonize", "yes", "--port", port, "--bind", "127.0.0.1", "--dir", dir, "--pidfile", pidFile)
@@ -45,9 +35,9 @@ func TestDaemonize(t *testing.T) {
 		t.Fatalf("the pidfile has %q", text)
 	}
 	t.Cleanup(func() { _ = syscall.Kill(pid, syscall.SIGKILL) }) // in case that the test has failed
-	c := dial(t, "127.0.0.1:"+port)
-	c.expect("PONG", "PING")
-	c.expect("daemonize yes", "CONFIG", "GET", "daemonize")
+	c := servertest.Dial(t, "127.0.0.1:"+port)
+	c.Expect("PONG", "PING")
+	c.Expect("daemonize yes", "CONFIG", "GET", "daemonize")
 	said, err := launch()
 	if err == nil {
 		t.Error("a second node on the same port is a success")

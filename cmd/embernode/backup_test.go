@@ -1,14 +1,10 @@
 package main
 
 import (
-	"errors"
 	"os"
 	"path/filepath"
 	"strings"
-	"syscall"
 	"testing"
-
-	"github.com/ember-cluster/ember/storage/disk"
 )
 
 // TestBackupOfARunningNode copies a node under load, which writes its log anew meanwhile. The copy takes the node's place and has all that was
@@ -17,11 +13,11 @@ func TestBackupOfARunningNode(t *testing.T) {
 	t.Parallel()
 	dir := t.TempDir()
 	p, c := loaded(t, dir, "--cluster-init")
-	id := c.call("CLUSTER", "MYID")
+	id := c.Call("CLUSTER", "MYID")
 	for round := range 3 {
 		w := writeTo(t, p, round)
 		w.await(20)
-		c.call("BGREWRITEAOF")
+		c.Call("BGREWRITEAOF")
 		before := w.sofar()
 		target := filepath.Join(t.TempDir(), "copy")
 		stdout, stderr, status := runOnce(t, "backup", "--dir", dir, target)
@@ -32,7 +28,7 @@ func TestBackupOfARunningNode(t *testing.T) {
 		w.end()
 		dir = target
 		p, c = loaded(t, dir)
-		c.expect(id, "CLUSTER", "MYID")
+		c.Expect(id, "CLUSTER", "MYID")
 		w.check(c, before)
 	}
 	if !strings.Contains(p.log.String(), "boot=300") {
@@ -60,7 +56,7 @@ func TestBackupOfAStoppedNode(t *testing.T) {
 		t.Error("the node's directory was changed")
 	}
 	_, c := loaded(t, target)
-	c.expect("value", "GET", "key")
+	c.Expect("value", "GET", "key")
 
 	if err := os.Truncate(filepath.Join(dir, "data-000001.wal"), 0); err != nil {
 		t.Fatal(err)
@@ -70,21 +66,5 @@ func TestBackupOfAStoppedNode(t *testing.T) {
 	oneLine(t, stderr, "data-000001.wal: offset 0")
 	if left, err := os.ReadDir(target); len(left) > 0 || err != nil {
 		t.Errorf("of a copy that has failed there is %v (%v)", left, err)
-	}
-}
-
-// TestBackupToAFullDisk does not blame the node for the disk of the copy.
-func TestBackupToAFullDisk(t *testing.T) {
-	dir := keyLeftIn(t)
-	source, err := disk.OpenView(dir)
-	if err != nil {
-		t.Fatal(err)
-	}
-	target := openFaultyDisk(t, t.TempDir())
-	defer target.Close()
-	target.fail(dataLogName, syscall.ENOSPC)
-	_, err = copyDataLog(source, target, dir)
-	if !errors.Is(err, syscall.ENOSPC) || !strings.HasPrefix(err.Error(), dir+" cannot be copied: ") {
-		t.Errorf("the error is %v", err)
 	}
 }

@@ -8,6 +8,9 @@ import (
 	"time"
 
 	"github.com/ember-cluster/ember/core/topology"
+	"github.com/ember-cluster/ember/internal/server/config"
+	"github.com/ember-cluster/ember/internal/server/servertest"
+	"github.com/ember-cluster/ember/internal/tools"
 )
 
 // replicatedShard is the shard with the lower half of the slots, in a cluster of two shards with
@@ -22,13 +25,13 @@ type replicatedShard struct {
 // startReplicatedShard starts the cluster and waits until the replicas are in sync.
 func startReplicatedShard(t *testing.T, args ...string) *replicatedShard {
 	t.Helper()
-	ports := freePorts(t, 4)
+	ports := servertest.FreePorts(t, 4)
 	nodes, dirs := make([]topology.Node, len(ports)), make([]string, len(ports))
 	for i, port := range ports {
-		nodes[i] = topology.Node{Host: "127.0.0.1", ClientPort: uint16(port), BusPort: uint16(port + busPortDistance)}
+		nodes[i] = topology.Node{Host: "127.0.0.1", ClientPort: uint16(port), BusPort: uint16(port + config.BusPortOffset)}
 		dirs[i] = t.TempDir()
 	}
-	if err := layOut(nodes, dirs, 1); err != nil {
+	if err := tools.CreateCluster(nodes, dirs, 1); err != nil {
 		t.Fatal(err)
 	}
 	var all []*process
@@ -37,7 +40,7 @@ func startReplicatedShard(t *testing.T, args ...string) *replicatedShard {
 	}
 	s := &replicatedShard{t: t, primary: all[0], other: all[1], replica: all[2]}
 	for _, p := range all[:2] {
-		await(t, "the replica is in sync", func() bool { return p.replicationField("ember_in_sync_replicas") == "1" })
+		servertest.Await(t, "the replica is in sync", func() bool { return p.replicationField("ember_in_sync_replicas") == "1" })
 	}
 	s.epoch = s.primary.replicationField("ember_shard_epoch")
 	return s
@@ -46,9 +49,9 @@ func startReplicatedShard(t *testing.T, args ...string) *replicatedShard {
 // replicationField returns a field of INFO replication.
 func (p *process) replicationField(name string) string {
 	p.t.Helper()
-	c := dial(p.t, p.address())
-	defer c.close()
-	_, rest, _ := strings.Cut(c.call("INFO", "replication"), "\n"+name+":")
+	c := servertest.Dial(p.t, p.address())
+	defer c.Close()
+	_, rest, _ := strings.Cut(c.Call("INFO", "replication"), "\n"+name+":")
 	value, _, _ := strings.Cut(rest, "\r")
 	return value
 }
@@ -68,12 +71,12 @@ func TestBusyPrimaryKeepsItsWrite(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			s := startReplicatedShard(t, append(args, "--enable-debug-command", "yes")...)
-			c := dial(t, s.primary.address())
-			c.expect("OK", "MULTI")
-			c.expect("QUEUED", "INCR", "b")
-			c.expect("QUEUED", "DEBUG", "SLEEP", "3")
-			c.call("EXEC")
-			c.expect("2", "INCR", "b")
+			c := servertest.Dial(t, s.primary.address())
+			c.Expect("OK", "MULTI")
+			c.Expect("QUEUED", "INCR", "b")
+			c.Expect("QUEUED", "DEBUG", "SLEEP", "3")
+			c.Call("EXEC")
+			c.Expect("2", "INCR", "b")
 			s.expectUnchanged()
 		})
 	}
@@ -82,9 +85,9 @@ func TestBusyPrimaryKeepsItsWrite(t *testing.T) {
 func TestBusyReplicaStaysInSync(t *testing.T) {
 	t.Parallel()
 	s := startReplicatedShard(t, "--enable-debug-command", "yes")
-	replica := dial(t, s.replica.address())
-	replica.command("DEBUG", "SLEEP", "3")
-	replica.text()
+	replica := servertest.Dial(t, s.replica.address())
+	replica.Command("DEBUG", "SLEEP", "3")
+	replica.Text()
 	s.expectUnchanged()
 }
 
@@ -99,15 +102,15 @@ func TestBusyPrimaryIsReplacedInTheEnd(t *testing.T) {
 		t.Run(c.name, func(t *testing.T) {
 			t.Parallel()
 			s := startReplicatedShard(t, "--enable-debug-command", "yes", "--cluster-node-timeout", c.timeout)
-			primary, began := dial(t, s.primary.address()), time.Now()
-			primary.command("DEBUG", "SLEEP", "30")
+			primary, began := servertest.Dial(t, s.primary.address()), time.Now()
+			primary.Command("DEBUG", "SLEEP", "30")
 			if c.stopped {
-				await(t, "the step is long", func() bool { return time.Since(began) > 500*time.Millisecond })
+				servertest.Await(t, "the step is long", func() bool { return time.Since(began) > 500*time.Millisecond })
 				if err := s.primary.command.Process.Signal(syscall.SIGSTOP); err != nil {
 					t.Fatal(err)
 				}
 			}
-			await(t, "the replica takes over", func() bool { return s.replica.replicationField("role") == "master" })
+			servertest.Await(t, "the replica takes over", func() bool { return s.replica.replicationField("role") == "master" })
 			if took := time.Since(began); took > 15*time.Second {
 				t.Errorf("the failover has taken %v", took)
 			}

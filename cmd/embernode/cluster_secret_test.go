@@ -16,7 +16,8 @@ import (
 	"github.com/ember-cluster/ember/core/random"
 	"github.com/ember-cluster/ember/core/topology"
 	"github.com/ember-cluster/ember/core/wire"
-	"github.com/ember-cluster/ember/transport/seal"
+	"github.com/ember-cluster/ember/internal/server/config"
+	"github.com/ember-cluster/ember/internal/server/servertest"
 )
 
 const (
@@ -34,9 +35,9 @@ func secretFile(t *testing.T, path, secrets string) string {
 }
 
 // busCount returns a field of INFO about the bus.
-func busCount(t *testing.T, c *client, name string) int {
+func busCount(t *testing.T, c *servertest.Client, name string) int {
 	t.Helper()
-	match := regexp.MustCompile("cluster_bus_" + name + `:(\d+)\r`).FindStringSubmatch(c.call("INFO", "stats"))
+	match := regexp.MustCompile("cluster_bus_" + name + `:(\d+)\r`).FindStringSubmatch(c.Call("INFO", "stats"))
 	if match == nil {
 		t.Fatalf("INFO has no cluster_bus_%s", name)
 	}
@@ -49,14 +50,14 @@ func busCount(t *testing.T, c *client, name string) int {
 func TestSecretIsRotated(t *testing.T) {
 	file := secretFile(t, filepath.Join(t.TempDir(), "secret"), oldSecret+"\n")
 	nodes := startCluster(t, 3, "--cluster-secret-file", file)
-	var clients []*client
+	var clients []*servertest.Client
 	for _, p := range nodes {
-		clients = append(clients, dial(t, p.address()))
+		clients = append(clients, servertest.Dial(t, p.address()))
 	}
 	for _, secrets := range []string{oldSecret + "\n" + newSecret + "\n", newSecret + "\n" + oldSecret + "\n", newSecret + "\n"} {
 		secretFile(t, file, secrets)
 		for _, c := range clients {
-			c.expect("OK", "CONFIG", "SET", "cluster-secret-file", file)
+			c.Expect("OK", "CONFIG", "SET", "cluster-secret-file", file)
 			awaitHeardAnew(clients)
 		}
 	}
@@ -66,13 +67,13 @@ func TestSecretIsRotated(t *testing.T) {
 		}
 	}
 	// One that has slept through the change is not heard, until it is told the new secret.
-	clients[2].expect("OK", "CONFIG", "SET", "cluster-secret-file", "", "cluster-secret", oldSecret)
-	await(t, "the node with the old secret is not heard", func() bool { return flags(clients[0], 2) == "master,fail" })
+	clients[2].Expect("OK", "CONFIG", "SET", "cluster-secret-file", "", "cluster-secret", oldSecret)
+	servertest.Await(t, "the node with the old secret is not heard", func() bool { return flags(clients[0], 2) == "master,fail" })
 	if busCount(t, clients[0], "refused_unknown_secret") == 0 {
 		t.Error("its messages are not counted")
 	}
-	clients[2].expect("OK", "CONFIG", "SET", "cluster-secret", newSecret+" "+oldSecret)
-	await(t, "the node is back", func() bool { return flags(clients[0], 2) == "master" })
+	clients[2].Expect("OK", "CONFIG", "SET", "cluster-secret", newSecret+" "+oldSecret)
+	servertest.Await(t, "the node is back", func() bool { return flags(clients[0], 2) == "master" })
 }
 
 // TestSecretIsBroughtIn brings a secret into a cluster that has none: its nodes are started anew one by one, and then require the secret
@@ -84,16 +85,16 @@ func TestSecretIsBroughtIn(t *testing.T) {
 		nodes[i] = start(t, p.dir, "--port", fmt.Sprint(p.port), "--cluster-node-timeout", "600",
 			"--cluster-secret", oldSecret, "--cluster-secret-mode", "accept")
 		for _, other := range nodes {
-			dial(t, other.address()).awaitEveryone()
+			awaitEveryone(servertest.Dial(t, other.address()))
 		}
 	}
-	var clients []*client
+	var clients []*servertest.Client
 	for _, p := range nodes {
-		clients = append(clients, dial(t, p.address()))
+		clients = append(clients, servertest.Dial(t, p.address()))
 	}
 	for _, mode := range []string{"prefer", "require"} {
 		for _, c := range clients {
-			c.expect("OK", "CONFIG", "SET", "cluster-secret-mode", mode)
+			c.Expect("OK", "CONFIG", "SET", "cluster-secret-mode", mode)
 			awaitHeardAnew(clients)
 		}
 		for _, c := range clients {
@@ -107,22 +108,22 @@ func TestSecretIsBroughtIn(t *testing.T) {
 	}
 	nodes[2].stop(syscall.SIGTERM)
 	start(t, nodes[2].dir, "--port", fmt.Sprint(nodes[2].port), "--cluster-node-timeout", "600") // it has no secret
-	await(t, "who has no secret is a stranger now", func() bool { return busCount(t, clients[0], "refused_not_sealed") > 0 })
+	servertest.Await(t, "who has no secret is a stranger now", func() bool { return busCount(t, clients[0], "refused_not_sealed") > 0 })
 }
 
 // awaitHeardAnew waits until the node of each client has heard all others once more.
-func awaitHeardAnew(clients []*client) {
+func awaitHeardAnew(clients []*servertest.Client) {
 	now := time.Now().UnixMilli()
 	for _, c := range clients {
-		c.awaitEveryoneSince(now)
+		awaitEveryoneSince(c, now)
 	}
 }
 
 // awaitTheLastUnsealed waits until what was sent without a seal before the last change has arrived.
-func awaitTheLastUnsealed(t *testing.T, c *client) {
+func awaitTheLastUnsealed(t *testing.T, c *servertest.Client) {
 	t.Helper()
 	taken, since := busCount(t, c, "taken_unsealed"), time.Now()
-	await(t, "all messages are sealed", func() bool {
+	servertest.Await(t, "all messages are sealed", func() bool {
 		if now := busCount(t, c, "taken_unsealed"); now != taken {
 			taken, since = now, time.Now()
 		}
@@ -142,15 +143,15 @@ func TestSecretIsRefused(t *testing.T) {
 	} {
 		oneLine(t, fail(t, t.TempDir(), strings.Fields(args)...), want)
 	}
-	plain := dial(t, start(t, t.TempDir()).address())
-	plain.expect("ERR CONFIG SET failed (possibly related to argument 'cluster-secret') - "+
+	plain := servertest.Dial(t, start(t, t.TempDir()).address())
+	plain.Expect("ERR CONFIG SET failed (possibly related to argument 'cluster-secret') - "+
 		"whether there is a secret at all is decided at the start of a node", "CONFIG", "SET", "cluster-secret", oldSecret)
-	sealed := dial(t, start(t, t.TempDir(), "--cluster-secret", oldSecret).address())
-	sealed.expect("ERR CONFIG SET failed (possibly related to argument 'cluster-secret') - "+
+	sealed := servertest.Dial(t, start(t, t.TempDir(), "--cluster-secret", oldSecret).address())
+	sealed.Expect("ERR CONFIG SET failed (possibly related to argument 'cluster-secret') - "+
 		"whether there is a secret at all is decided at the start of a node", "CONFIG", "SET", "cluster-secret", "")
-	sealed.expect("ERR CONFIG SET failed (possibly related to argument 'cluster-secret') - cluster-secret: a secret has 16 to 512 characters, not 1",
+	sealed.Expect("ERR CONFIG SET failed (possibly related to argument 'cluster-secret') - cluster-secret: a secret has 16 to 512 characters, not 1",
 		"CONFIG", "SET", "cluster-secret", "x")
-	sealed.expect("cluster-secret "+oldSecret, "CONFIG", "GET", "cluster-secret")
+	sealed.Expect("cluster-secret "+oldSecret, "CONFIG", "GET", "cluster-secret")
 }
 
 // TestOpenPortIsTold: a node that strangers can reach says so, unless it has a secret.
@@ -166,7 +167,7 @@ func TestOpenPortIsTold(t *testing.T) {
 		{"--bind 0.0.0.0 --cluster-secret " + oldSecret, false},
 	} {
 		p := start(t, t.TempDir(), strings.Fields(test.args)...)
-		dial(t, p.address()).expect("PONG", "PING")
+		servertest.Dial(t, p.address()).Expect("PONG", "PING")
 		p.kill()
 		if told := strings.Contains(p.log.String(), warning); told != test.told {
 			t.Errorf("%s: warned %v", test.args, told)
@@ -177,7 +178,7 @@ func TestOpenPortIsTold(t *testing.T) {
 		t.Fatal(err)
 	}
 	p := start(t, t.TempDir(), "--cluster-secret-file", file)
-	dial(t, p.address()).expect("PONG", "PING")
+	servertest.Dial(t, p.address()).Expect("PONG", "PING")
 	p.kill()
 	if !strings.Contains(p.log.String(), "others than its owner can use the file") {
 		t.Errorf("nothing is said of a file that others can read:\n%s", p.log)
@@ -211,9 +212,9 @@ func TestHostilePeersOfASealedBus(t *testing.T) {
 			stream.Close()
 		}
 	}
-	c := dial(t, p.address())
+	c := servertest.Dial(t, p.address())
 	for _, kind := range []string{"not_sealed", "truncated", "unknown_secret"} {
-		await(t, kind+" is counted", func() bool { return busCount(t, c, "refused_"+kind) > 0 })
+		servertest.Await(t, kind+" is counted", func() bool { return busCount(t, c, "refused_"+kind) > 0 })
 	}
 	if got := busCount(t, c, "dropped"); got != 0 {
 		t.Errorf("%d messages got as far as the node", got)
@@ -221,20 +222,20 @@ func TestHostilePeersOfASealedBus(t *testing.T) {
 	if got := busCount(t, c, "sealed"); got != 1 {
 		t.Errorf("INFO says of the seal %d", got)
 	}
-	c.expect("OK", "SET", "key", "value")
+	c.Expect("OK", "SET", "key", "value")
 }
 
 // TestMistreatedDatagrams has somebody between two nodes who repeats every datagram, now and much later, and changes and cuts it. The
 // nodes refuse all of that and hear each other as if nothing had been.
 func TestMistreatedDatagrams(t *testing.T) {
-	ports := freePorts(t, 4)
+	ports := servertest.FreePorts(t, 4)
 	bound, outside := ports[:2], ports[2:]
 	nodes := make([]topology.Node, len(bound))
 	for i, port := range outside {
-		nodes[i] = topology.Node{Host: "127.0.0.2", ClientPort: uint16(port), BusPort: uint16(port + busPortDistance)}
-		forward(t, fmt.Sprintf("127.0.0.2:%d", port+busPortDistance), fmt.Sprintf("127.0.0.1:%d", bound[i]+busPortDistance), false)
+		nodes[i] = topology.Node{Host: "127.0.0.2", ClientPort: uint16(port), BusPort: uint16(port + config.BusPortOffset)}
+		forward(t, fmt.Sprintf("127.0.0.2:%d", port+config.BusPortOffset), fmt.Sprintf("127.0.0.1:%d", bound[i]+config.BusPortOffset), false)
 		var recorded [][]byte
-		forwardDatagrams(t, fmt.Sprintf("127.0.0.2:%d", port+busPortDistance), fmt.Sprintf("127.0.0.1:%d", bound[i]+busPortDistance),
+		forwardDatagrams(t, fmt.Sprintf("127.0.0.2:%d", port+config.BusPortOffset), fmt.Sprintf("127.0.0.1:%d", bound[i]+config.BusPortOffset),
 			func(data []byte) [][]byte {
 				changed := bytes.Clone(data)
 				changed[len(changed)/2] ^= 1
@@ -242,34 +243,21 @@ func TestMistreatedDatagrams(t *testing.T) {
 				return [][]byte{changed, data, data[:len(data)-1], data, recorded[len(recorded)/2], recorded[0]}
 			})
 	}
-	var clients []*client
+	var clients []*servertest.Client
 	for i, dir := range formatNodes(t, nodes) {
-		clients = append(clients, dial(t, start(t, dir, "--port", fmt.Sprint(bound[i]), "--cluster-node-timeout", "600",
+		clients = append(clients, servertest.Dial(t, start(t, dir, "--port", fmt.Sprint(bound[i]), "--cluster-node-timeout", "600",
 			"--cluster-secret", oldSecret, "--cluster-announce-ip", "127.0.0.2", "--cluster-announce-port", fmt.Sprint(outside[i]),
-			"--cluster-announce-bus-port", fmt.Sprint(outside[i]+busPortDistance)).address()))
+			"--cluster-announce-bus-port", fmt.Sprint(outside[i]+config.BusPortOffset)).address()))
 	}
 	for i, c := range clients {
-		c.awaitEveryone()
+		awaitEveryone(c)
 		for _, kind := range []string{"replayed", "forged"} {
-			await(t, "what is "+kind+" is refused", func() bool { return busCount(t, c, "refused_"+kind) > 20 })
+			servertest.Await(t, "what is "+kind+" is refused", func() bool { return busCount(t, c, "refused_"+kind) > 20 })
 		}
 		if got := busCount(t, c, "dropped"); got != 0 {
 			t.Errorf("%d messages that should have been refused got as far as node %d", got, i)
 		}
 		// Where the processor is busy elsewhere a node may be late for a moment.
-		await(t, "the other node is held for well", func() bool { return flags(c, 1-i) == "master" })
-	}
-}
-
-func TestRefusalsAreReported(t *testing.T) {
-	var before, now seal.Counters
-	before[seal.Forged], now[seal.Forged] = 3, 3
-	now[seal.StaleSession], now[seal.Truncated] = 5, 1
-	if report := reportRefusals(&before, &now); report != nil {
-		t.Errorf("of a restarted peer is told %v", report)
-	}
-	now[seal.Forged], now[seal.UnknownSecret] = 4, 7
-	if report := fmt.Sprint(reportRefusals(&before, &now)); report != "[unknown_secret 7 forged 1]" {
-		t.Errorf("told %s", report)
+		servertest.Await(t, "the other node is held for well", func() bool { return flags(c, 1-i) == "master" })
 	}
 }

@@ -12,6 +12,9 @@ import (
 	"github.com/ember-cluster/ember/core/slots"
 	"github.com/ember-cluster/ember/core/topology"
 	"github.com/ember-cluster/ember/core/wire"
+	"github.com/ember-cluster/ember/internal/server/config"
+	"github.com/ember-cluster/ember/internal/server/servertest"
+	"github.com/ember-cluster/ember/internal/tools"
 )
 
 // format lays out a cluster in new directories: each node has an equal share of the slots. It returns the directories.
@@ -19,7 +22,7 @@ func format(t *testing.T, ports []int) []string {
 	t.Helper()
 	nodes := make([]topology.Node, len(ports))
 	for i, port := range ports {
-		nodes[i] = topology.Node{Host: "127.0.0.1", ClientPort: uint16(port), BusPort: uint16(port + busPortDistance)}
+		nodes[i] = topology.Node{Host: "127.0.0.1", ClientPort: uint16(port), BusPort: uint16(port + config.BusPortOffset)}
 	}
 	return formatNodes(t, nodes)
 }
@@ -31,7 +34,7 @@ func formatNodes(t *testing.T, nodes []topology.Node) []string {
 	for i := range nodes {
 		nodes[i].ID, dirs[i] = nodeID(i), t.TempDir()
 	}
-	if err := layOut(nodes, dirs, 0); err != nil {
+	if err := tools.CreateCluster(nodes, dirs, 0); err != nil {
 		t.Fatal(err)
 	}
 	return dirs
@@ -42,32 +45,32 @@ func nodeID(i int) wire.NodeID { return wire.NodeID{0xa0 + byte(i)} }
 // startCluster starts a formatted cluster and waits until all nodes have heard of each other.
 func startCluster(t *testing.T, n int, args ...string) []*process {
 	t.Helper()
-	ports := freePorts(t, n)
+	ports := servertest.FreePorts(t, n)
 	dirs := format(t, ports)
 	nodes := make([]*process, n)
 	for i := range nodes {
 		nodes[i] = start(t, dirs[i], append([]string{"--port", fmt.Sprint(ports[i]), "--cluster-node-timeout", "600"}, args...)...)
 	}
 	for _, p := range nodes {
-		c := dial(t, p.address())
-		c.awaitEveryone()
-		c.close()
+		c := servertest.Dial(t, p.address())
+		awaitEveryone(c)
+		c.Close()
 	}
 	return nodes
 }
 
 // awaitEveryone waits until the node has heard of every other.
-func (c *client) awaitEveryone() {
-	c.t.Helper()
-	c.awaitEveryoneSince(0)
+func awaitEveryone(c *servertest.Client) {
+	c.T.Helper()
+	awaitEveryoneSince(c, 0)
 }
 
 // awaitEveryoneSince waits until the node has heard every other one behind a time, in Unix milliseconds, and suspects none.
-func (c *client) awaitEveryoneSince(since int64) {
-	c.t.Helper()
-	await(c.t, "every node has heard of every other", func() bool {
+func awaitEveryoneSince(c *servertest.Client, since int64) {
+	c.T.Helper()
+	servertest.Await(c.T, "every node has heard of every other", func() bool {
 		heard := true
-		for _, line := range strings.Split(strings.TrimSpace(c.call("CLUSTER", "NODES")), "\n") {
+		for _, line := range strings.Split(strings.TrimSpace(c.Call("CLUSTER", "NODES")), "\n") {
 			fields := strings.Fields(line)
 			pong, _ := strconv.ParseInt(fields[5], 10, 64)
 			heard = heard && (strings.Contains(fields[2], "myself") || pong > since && fields[7] == "connected" && !strings.Contains(fields[2], "fail"))
@@ -77,11 +80,11 @@ func (c *client) awaitEveryoneSince(since int64) {
 }
 
 func TestClientsFollowRedirects(t *testing.T) {
-	onEveryLoop(t, func(t *testing.T, loop string) {
+	servertest.ForEachDriver(t, func(t *testing.T, loop string) {
 		nodes := startCluster(t, 2, "--loop", loop)
 		owner := func(key string) int { return int(slots.Of([]byte(key))) * 2 / slots.Count }
-		raw := dial(t, nodes[1-owner("foo")].address())
-		raw.expect(fmt.Sprintf("MOVED 12182 %s", nodes[owner("foo")].address()), "SET", "foo", "bar")
+		raw := servertest.Dial(t, nodes[1-owner("foo")].address())
+		raw.Expect(fmt.Sprintf("MOVED 12182 %s", nodes[owner("foo")].address()), "SET", "foo", "bar")
 
 		ctx := t.Context()
 		c := redis.NewClusterClient(&redis.ClusterOptions{Addrs: []string{nodes[0].address()}})
@@ -99,7 +102,7 @@ func TestClientsFollowRedirects(t *testing.T) {
 			}
 		}
 		for i, p := range nodes {
-			size := dial(t, p.address()).call("DBSIZE")
+			size := servertest.Dial(t, p.address()).Call("DBSIZE")
 			want := 0
 			for k := range 200 {
 				if owner(fmt.Sprint("key:", k)) == i {
@@ -117,22 +120,22 @@ func TestClientsFollowRedirects(t *testing.T) {
 // is back, under its own address and number.
 func TestDeathAndReturn(t *testing.T) {
 	t.Parallel()
-	onEveryLoop(t, func(t *testing.T, loop string) {
+	servertest.ForEachDriver(t, func(t *testing.T, loop string) {
 		nodes := startCluster(t, 3, "--loop", loop)
-		c := dial(t, nodes[0].address())
+		c := servertest.Dial(t, nodes[0].address())
 		key := keyOf(t, 0, 3)
-		c.expect("OK", "SET", key, "x")
+		c.Expect("OK", "SET", key, "x")
 		for _, end := range []func(p *process){(*process).kill, func(p *process) { p.stop(syscall.SIGTERM) }} {
 			last := nodes[2]
 			end(last)
-			await(t, "the death is noticed", func() bool { return flags(c, 2) == "master,fail" })
-			c.expect("CLUSTERDOWN The cluster is down", "GET", key)
-			if info := c.call("CLUSTER", "INFO"); !strings.Contains(info, "cluster_state:fail") {
+			servertest.Await(t, "the death is noticed", func() bool { return flags(c, 2) == "master,fail" })
+			c.Expect("CLUSTERDOWN The cluster is down", "GET", key)
+			if info := c.Call("CLUSTER", "INFO"); !strings.Contains(info, "cluster_state:fail") {
 				t.Errorf("CLUSTER INFO: %s", info)
 			}
 			nodes[2] = start(t, last.dir, "--loop", loop, "--port", fmt.Sprint(last.port), "--cluster-node-timeout", "600")
-			await(t, "the return is noticed", func() bool { return flags(c, 2) == "master" })
-			c.expect("x", "GET", key)
+			servertest.Await(t, "the return is noticed", func() bool { return flags(c, 2) == "master" })
+			c.Expect("x", "GET", key)
 		}
 	})
 }
@@ -143,19 +146,19 @@ func TestChangesAreDecidedByTheCluster(t *testing.T) {
 	nodes := startCluster(t, 4)
 	for i := range nodes {
 		slot := fmt.Sprint(i*slots.Count/4 + 1) // node i has it
-		owner, next := dial(t, nodes[i].address()), dial(t, nodes[(i+1)%4].address())
-		await(t, "the slot is free", func() bool { return owner.call("CLUSTER", "DELSLOTS", slot) == "OK" })
-		next.expect("ERR Slot "+slot+" is already unassigned", "CLUSTER", "DELSLOTS", slot)
-		next.expect("OK", "CLUSTER", "ADDSLOTS", slot)
-		owner.expect("ERR Slot "+slot+" is already busy", "CLUSTER", "ADDSLOTS", slot)
-		owner.close()
-		next.close()
+		owner, next := servertest.Dial(t, nodes[i].address()), servertest.Dial(t, nodes[(i+1)%4].address())
+		servertest.Await(t, "the slot is free", func() bool { return owner.Call("CLUSTER", "DELSLOTS", slot) == "OK" })
+		next.Expect("ERR Slot "+slot+" is already unassigned", "CLUSTER", "DELSLOTS", slot)
+		next.Expect("OK", "CLUSTER", "ADDSLOTS", slot)
+		owner.Expect("ERR Slot "+slot+" is already busy", "CLUSTER", "ADDSLOTS", slot)
+		owner.Close()
+		next.Close()
 		last := nodes[i]
 		last.kill()
 		nodes[i] = start(t, last.dir, "--port", fmt.Sprint(last.port), "--cluster-node-timeout", "600")
-		c := dial(t, nodes[i].address())
-		await(t, "the return is decided", func() bool { return strings.Contains(c.call("CLUSTER", "INFO"), "cluster_state:ok") })
-		c.close()
+		c := servertest.Dial(t, nodes[i].address())
+		servertest.Await(t, "the return is decided", func() bool { return strings.Contains(c.Call("CLUSTER", "INFO"), "cluster_state:ok") })
+		c.Close()
 	}
 }
 
@@ -173,33 +176,33 @@ func keyOf(t *testing.T, node, nodes int) string {
 }
 
 // flags returns the flags that CLUSTER NODES has for a node.
-func flags(c *client, node int) string {
-	c.t.Helper()
-	for _, line := range strings.Split(c.call("CLUSTER", "NODES"), "\n") {
+func flags(c *servertest.Client, node int) string {
+	c.T.Helper()
+	for _, line := range strings.Split(c.Call("CLUSTER", "NODES"), "\n") {
 		if fields := strings.Fields(line); len(fields) > 2 && fields[0] == nodeID(node).String() {
 			return fields[2]
 		}
 	}
-	c.t.Fatalf("node %d is not in CLUSTER NODES", node)
+	c.T.Fatalf("node %d is not in CLUSTER NODES", node)
 	return ""
 }
 
 // TestLeavingIsTold stops a node in order. Failure detection is so slow here that only the node itself can have told.
 func TestLeavingIsTold(t *testing.T) {
-	onEveryLoop(t, func(t *testing.T, loop string) {
-		ports := freePorts(t, 2)
+	servertest.ForEachDriver(t, func(t *testing.T, loop string) {
+		ports := servertest.FreePorts(t, 2)
 		dirs := format(t, ports)
 		var nodes []*process
 		for i, dir := range dirs {
 			nodes = append(nodes, start(t, dir, "--loop", loop, "--port", fmt.Sprint(ports[i]), "--cluster-node-timeout", "3600000"))
 		}
-		c := dial(t, nodes[0].address())
+		c := servertest.Dial(t, nodes[0].address())
 		if got := flags(c, 1); got != "master" {
 			t.Fatalf("before it leaves it is %s", got)
 		}
 		if code := nodes[1].stop(syscall.SIGTERM); code != 0 {
 			t.Errorf("exit status %d", code)
 		}
-		await(t, "the leave is heard of", func() bool { return flags(c, 1) == "master,fail" })
+		servertest.Await(t, "the leave is heard of", func() bool { return flags(c, 1) == "master,fail" })
 	})
 }

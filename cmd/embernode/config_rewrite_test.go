@@ -6,19 +6,19 @@ import (
 	"strings"
 	"testing"
 
-	"pgregory.net/rapid"
+	"github.com/ember-cluster/ember/internal/server/servertest"
 )
 
 func TestConfigRewrite(t *testing.T) {
-	path := writeConfig(t, "# my node", "port 0", "", "maxclients 100   ", "client-output-buffer-limit pubsub 1mb 0 0", "save 900 1",
+	path := servertest.WriteConfig(t, "# my node", "port 0", "", "maxclients 100   ", "client-output-buffer-limit pubsub 1mb 0 0", "save 900 1",
 		"# the end", "timeout 5", "timeout 6")
 	dir := t.TempDir()
 	p := start(t, dir, path, "--slowlog-max-len", "64")
-	c := dial(t, p.address())
-	c.expect("OK", "CONFIG", "SET", "maxclients", "10000", "requirepass", `a "b"`, "client-output-buffer-limit", "normal 1 0 0",
+	c := servertest.Dial(t, p.address())
+	c.Expect("OK", "CONFIG", "SET", "maxclients", "10000", "requirepass", `a "b"`, "client-output-buffer-limit", "normal 1 0 0",
 		"appendonly", "no")
-	c.expect("OK", "AUTH", `a "b"`)
-	c.expect("OK", "CONFIG", "REWRITE")
+	c.Expect("OK", "AUTH", `a "b"`)
+	c.Expect("OK", "CONFIG", "REWRITE")
 	content, err := os.ReadFile(path)
 	if err != nil {
 		t.Fatal(err)
@@ -32,13 +32,13 @@ func TestConfigRewrite(t *testing.T) {
 	if string(content) != want {
 		t.Errorf("the file is\n%s\nwant\n%s", content, want)
 	}
-	c.expect("OK", "CONFIG", "REWRITE")
+	c.Expect("OK", "CONFIG", "REWRITE")
 	if again, err := os.ReadFile(path); string(again) != want || err != nil {
 		t.Errorf("a second time (%v):\n%s", err, again)
 	}
 	before := parse(t, path)
-	if before.changeable.RequirePass != `a "b"` || before.changeable.SlowlogMaxLength != 64 || before.changeable.OutputLimits[0].Hard != 1 {
-		t.Errorf("the file is read as %+v", before.changeable)
+	if before.Settings.RequirePass != `a "b"` || before.Settings.SlowlogMaxLength != 64 || before.Settings.OutputLimits[0].Hard != 1 {
+		t.Errorf("the file is read as %+v", before.Settings)
 	}
 	if entries, err := os.ReadDir(filepath.Dir(path)); len(entries) != 1 || err != nil {
 		t.Errorf("files are left over: %v, %v", entries, err)
@@ -46,30 +46,7 @@ func TestConfigRewrite(t *testing.T) {
 	if err := os.Remove(path); err != nil {
 		t.Fatal(err)
 	}
-	c.expect("ERR Rewriting config file: No such file or directory", "CONFIG", "REWRITE")
-	other := dial(t, serving(t).address())
-	other.expect("ERR The server is running without a config file", "CONFIG", "REWRITE")
-}
-
-// TestRewritingChangesNothingByItself has nothing to write for a node that is as its file has it.
-func TestRewritingChangesNothingByItself(t *testing.T) {
-	path := writeConfig(t, "port 7000", "maxmemory 1gb", "")
-	c := parse(t, path)
-	if err := c.rewriteFile(c.changeable.Parameters()); err != nil {
-		t.Fatal(err)
-	}
-	if content, err := os.ReadFile(path); string(content) != "port 7000\nmaxmemory 1073741824\n" || err != nil {
-		t.Errorf("%v:\n%s", err, content)
-	}
-}
-
-// TestQuotedWords checks that what is written is read back.
-func TestQuotedWords(t *testing.T) {
-	rapid.Check(t, func(t *rapid.T) {
-		value := string(rapid.SliceOf(rapid.Byte()).Draw(t, "value"))
-		words, err := splitWords([]byte("requirepass " + quoteWord(value)))
-		if err != nil || len(words) != 2 || words[1] != value {
-			t.Fatalf("%q is written as %s and read as %q, %v", value, quoteWord(value), words, err)
-		}
-	})
+	c.Expect("ERR Rewriting config file: No such file or directory", "CONFIG", "REWRITE")
+	other := servertest.Dial(t, serving(t).address())
+	other.Expect("ERR The server is running without a config file", "CONFIG", "REWRITE")
 }

@@ -5,6 +5,8 @@ import (
 	"os"
 	"strconv"
 	"testing"
+
+	"github.com/ember-cluster/ember/internal/server/servertest"
 )
 
 // TestDevLeavesNobodyBehind kills the parent, who can say nothing to its nodes then.
@@ -16,7 +18,7 @@ func TestDevLeavesNobodyBehind(t *testing.T) {
 	if err := d.command.Process.Kill(); err != nil {
 		t.Fatal(err)
 	}
-	await(t, "the nodes end too", func() bool { return processIsGone(first) && processIsGone(second) })
+	servertest.Await(t, "the nodes end too", func() bool { return processIsGone(first) && processIsGone(second) })
 }
 
 // processIsGone reports whether a process is gone, or only waits for somebody to take note of that.

@@ -15,6 +15,9 @@ import (
 	"time"
 
 	"github.com/redis/go-redis/v9"
+
+	"github.com/ember-cluster/ember/internal/server/config"
+	"github.com/ember-cluster/ember/internal/server/servertest"
 )
 
 // dev is a running `embernode dev`.
@@ -70,10 +73,10 @@ func closedPort(port int) bool {
 // neighbours returns the first of so many free ports in a row.
 func neighbours(t *testing.T, n int) int {
 	t.Helper()
-	for port := 18000 + os.Getpid()%3000; port <= lastTestPort; port += n {
+	for port := 18000 + os.Getpid()%3000; port <= servertest.LastPort; port += n {
 		all := true
 		for i := range n {
-			all = all && free(port+i) && free(port+i+busPortDistance)
+			all = all && servertest.IsFree(port+i) && servertest.IsFree(port+i+config.BusPortOffset)
 		}
 		if all {
 			return port
@@ -98,7 +101,7 @@ func TestDev(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	dial(t, fmt.Sprintf("127.0.0.1:%d", port+1)).expect("maxmemory 104857600", "CONFIG", "GET", "maxmemory")
+	servertest.Dial(t, fmt.Sprintf("127.0.0.1:%d", port+1)).Expect("maxmemory 104857600", "CONFIG", "GET", "maxmemory")
 
 	if err := syscall.Kill(pid, syscall.SIGKILL); err != nil {
 		t.Fatal(err)
@@ -111,7 +114,7 @@ func TestDev(t *testing.T) {
 	if err := command.Start(); err != nil {
 		t.Fatal(err)
 	}
-	await(t, "the node is back by the command that was shown", func() bool { return !closedPort(port + 2) })
+	servertest.Await(t, "the node is back by the command that was shown", func() bool { return !closedPort(port + 2) })
 	_ = command.Process.Kill()
 	_ = command.Wait()
 
@@ -136,16 +139,16 @@ func TestDevKeepsItsDirectory(t *testing.T) {
 		d := startDev(t, args...)
 		d.read(`\(kept\):$`)
 		d.read("^Stop everything")
-		c := dial(t, fmt.Sprintf("127.0.0.1:%d", port))
-		got := c.call("CLUSTER", "MYID")
+		c := servertest.Dial(t, fmt.Sprintf("127.0.0.1:%d", port))
+		got := c.Call("CLUSTER", "MYID")
 		if id != "" && got != id {
 			t.Errorf("node %s was %s before", got, id)
 		}
 		id = got
 		if round == 0 {
-			c.expect("OK", "SET", "bar", "value") // in a slot of the first node
+			c.Expect("OK", "SET", "bar", "value") // in a slot of the first node
 		}
-		c.expect("value", "GET", "bar")
+		c.Expect("value", "GET", "bar")
 		if err := d.command.Process.Signal(syscall.SIGTERM); err != nil {
 			t.Fatal(err)
 		}

@@ -11,6 +11,8 @@ import (
 	"github.com/ember-cluster/ember/core/keyspace"
 	"github.com/ember-cluster/ember/core/rdb"
 	"github.com/ember-cluster/ember/core/slots"
+	"github.com/ember-cluster/ember/internal/server/servertest"
+	"github.com/ember-cluster/ember/internal/server/wal"
 )
 
 // writeDump writes a dump with the keys key:0, key:1 and so on into a directory.
@@ -34,9 +36,9 @@ func writeDump(t *testing.T, dir string, keys int) (path string) {
 	return path
 }
 
-func awaitServed(t *testing.T, c *client) {
+func awaitServed(t *testing.T, c *servertest.Client) {
 	t.Helper()
-	await(t, "all slots are served", func() bool { return strings.Contains(c.call("CLUSTER", "INFO"), "cluster_state:ok") })
+	servertest.Await(t, "all slots are served", func() bool { return strings.Contains(c.Call("CLUSTER", "INFO"), "cluster_state:ok") })
 }
 
 // TestANewNodeBeginsWithADump loads one once: later starts have the log.
@@ -44,24 +46,24 @@ func TestANewNodeBeginsWithADump(t *testing.T) {
 	dir := t.TempDir()
 	path := writeDump(t, dir, 5000)
 	p := start(t, dir, "--cluster-init")
-	c := dial(t, p.address())
+	c := servertest.Dial(t, p.address())
 	awaitServed(t, c)
-	c.expect("value 4999", "GET", "key:4999")
-	c.expect("5000", "DBSIZE")
-	c.expect("1", "DEL", "key:1")
+	c.Expect("value 4999", "GET", "key:4999")
+	c.Expect("5000", "DBSIZE")
+	c.Expect("1", "DEL", "key:1")
 	if said := p.log.String(); !strings.Contains(said, `msg="the dump is read"`) || !strings.Contains(said, "keys=5000") {
 		t.Errorf("the log does not tell of the dump:\n%s", said)
 	}
 	p.stop(syscall.SIGTERM)
 	p = start(t, dir)
-	c = dial(t, p.address())
-	c.expect("4999", "DBSIZE")
+	c = servertest.Dial(t, p.address())
+	c.Expect("4999", "DBSIZE")
 	p.stop(syscall.SIGTERM)
 	if err := os.Remove(path); err != nil {
 		t.Fatal(err)
 	}
 	p = start(t, dir)
-	dial(t, p.address()).expect("4999", "DBSIZE")
+	servertest.Dial(t, p.address()).Expect("4999", "DBSIZE")
 }
 
 // Without a log of keys every start has those of the dump, as in Redis.
@@ -69,24 +71,24 @@ func TestADumpIsLoadedWithoutALog(t *testing.T) {
 	t.Parallel()
 	dir := t.TempDir()
 	writeDump(t, dir, 100)
-	var c *client
+	var c *servertest.Client
 	for range 2 {
 		p := start(t, dir, "--appendonly", "no", "--cluster-init")
-		c = dial(t, p.address())
+		c = servertest.Dial(t, p.address())
 		awaitServed(t, c)
-		c.expect("100", "DBSIZE")
-		c.expect("OK", "SET", "another", "key")
+		c.Expect("100", "DBSIZE")
+		c.Expect("OK", "SET", "another", "key")
 		p.stop(syscall.SIGTERM)
 	}
 	p := start(t, dir, "--appendonly", "no")
-	c = dial(t, p.address())
-	c.expect("OK", "CONFIG", "SET", "appendonly", "yes")
+	c = servertest.Dial(t, p.address())
+	c.Expect("OK", "CONFIG", "SET", "appendonly", "yes")
 	p.stop(syscall.SIGTERM) // which waits until the log has all keys
 	if err := os.Remove(filepath.Join(dir, "dump.rdb")); err != nil {
 		t.Fatal(err)
 	}
 	p = start(t, dir)
-	dial(t, p.address()).expect("100", "DBSIZE")
+	servertest.Dial(t, p.address()).Expect("100", "DBSIZE")
 }
 
 // TestADamagedDumpStopsTheStart names the file and the place, and leaves nothing behind.
@@ -119,13 +121,13 @@ func TestADamagedDumpStopsTheStart(t *testing.T) {
 		t.Fatal(err)
 	}
 	p := start(t, dir)
-	dial(t, p.address()).expect("0", "DBSIZE")
+	servertest.Dial(t, p.address()).Expect("0", "DBSIZE")
 }
 
 // A crash while a dump is loaded leaves a part of a log, which the next start does not take for the keys.
 func TestALoadingThatWasCutOffBeginsAnew(t *testing.T) {
 	dir := keyLeftIn(t)
-	if err := os.WriteFile(filepath.Join(dir, unfinishedDump), nil, 0o666); err != nil {
+	if err := os.WriteFile(filepath.Join(dir, wal.DumpMarker), nil, 0o666); err != nil {
 		t.Fatal(err)
 	}
 	own, err := filepath.Glob(filepath.Join(dir, "ember*")) // the node does not know of keys before they are loaded
@@ -139,8 +141,8 @@ func TestALoadingThatWasCutOffBeginsAnew(t *testing.T) {
 	}
 	writeDump(t, dir, 10)
 	p := start(t, dir)
-	dial(t, p.address()).expect("10", "DBSIZE")
-	if _, err := os.Stat(filepath.Join(dir, unfinishedDump)); err == nil {
+	servertest.Dial(t, p.address()).Expect("10", "DBSIZE")
+	if _, err := os.Stat(filepath.Join(dir, wal.DumpMarker)); err == nil {
 		t.Error("the mark is left over")
 	}
 }
@@ -155,7 +157,7 @@ func TestNodesShareADump(t *testing.T) {
 	sum := 0
 	for i := range 3 {
 		var keys int
-		size := dial(t, fmt.Sprintf("127.0.0.1:%d", port+i)).call("DBSIZE")
+		size := servertest.Dial(t, fmt.Sprintf("127.0.0.1:%d", port+i)).Call("DBSIZE")
 		if _, err := fmt.Sscan(size, &keys); err != nil || keys < 50 || keys > 150 {
 			t.Errorf("node %d has %s keys", i, size)
 		}
@@ -167,9 +169,9 @@ func TestNodesShareADump(t *testing.T) {
 	newcomer := t.TempDir()
 	writeDump(t, newcomer, 300)
 	p := start(t, newcomer, "--seed-peers", fmt.Sprintf("127.0.0.1:%d", port))
-	c := dial(t, p.address())
+	c := servertest.Dial(t, p.address())
 	awaitServed(t, c)
-	c.expect("0", "DBSIZE")
+	c.Expect("0", "DBSIZE")
 	_ = d.command.Process.Signal(os.Interrupt)
 	d.read("^Stopping.$")
 	_ = d.command.Wait()

@@ -9,12 +9,14 @@ import (
 	"strings"
 	"syscall"
 	"testing"
+
+	"github.com/ember-cluster/ember/internal/server/servertest"
 )
 
 // redisIn starts a server on the dump of a directory, which ends with the test.
-func redisIn(t *testing.T, dir string) (*client, *exec.Cmd) {
+func redisIn(t *testing.T, dir string) (*servertest.Client, *exec.Cmd) {
 	t.Helper()
-	address := fmt.Sprintf("127.0.0.1:%d", freePorts(t, 1)[0])
+	address := fmt.Sprintf("127.0.0.1:%d", servertest.FreePorts(t, 1)[0])
 	server := exec.Command("redis-server", "--port", address[strings.Index(address, ":")+1:], "--bind", "127.0.0.1", "--dir", dir, "--save", "",
 		"--enable-debug-command", "yes", "--logfile", filepath.Join(dir, "redis.log"))
 	if err := server.Start(); err != nil {
@@ -24,20 +26,20 @@ func redisIn(t *testing.T, dir string) (*client, *exec.Cmd) {
 		_ = server.Process.Kill() // it may have ended
 		_ = server.Wait()
 	})
-	await(t, "redis-server listens", func() bool {
+	servertest.Await(t, "redis-server listens", func() bool {
 		socket, err := net.Dial("tcp", address)
 		if err == nil {
 			socket.Close()
 		}
 		return err == nil
 	})
-	c := dial(t, address)
-	await(t, "redis-server has loaded", func() bool { return !strings.HasPrefix(c.call("DBSIZE"), "LOADING") })
+	c := servertest.Dial(t, address)
+	servertest.Await(t, "redis-server has loaded", func() bool { return !strings.HasPrefix(c.Call("DBSIZE"), "LOADING") })
 	return c, server
 }
 
 // fillAllTypes makes keys of all types and encodings, small and large, with texts that compress and such that do not, and some that end.
-func fillAllTypes(c *client) (keys []string) {
+func fillAllTypes(c *servertest.Client) (keys []string) {
 	texts := map[string]func(i int) string{
 		"texts": func(i int) string { return fmt.Sprintf("element %d", i) }, "numbers": func(i int) string { return fmt.Sprint(i * i * i * (i%3 - 1)) },
 		"long": func(i int) string { return fmt.Sprint(i, strings.Repeat("xyz", i%90)) },
@@ -54,20 +56,20 @@ func fillAllTypes(c *client) (keys []string) {
 			}
 			for _, command := range fill {
 				command[1] += fmt.Sprintf(":%s:%d", name, size)
-				c.call(command...)
+				c.Call(command...)
 				keys = append(keys, command[1])
 			}
 		}
 	}
 	for i := range 1000 {
-		c.call("XADD", "stream", fmt.Sprintf("%d-%d", i/3+1, i%3+1), "field", fmt.Sprint(i), "other", strings.Repeat("v", i%50))
+		c.Call("XADD", "stream", fmt.Sprintf("%d-%d", i/3+1, i%3+1), "field", fmt.Sprint(i), "other", strings.Repeat("v", i%50))
 	}
-	c.call("XGROUP", "CREATE", "stream", "group", "0")
-	c.call("XREADGROUP", "GROUP", "group", "consumer", "COUNT", "150", "STREAMS", "stream", ">")
-	c.call("XACK", "stream", "group", "1-1", "1-2")
-	c.call("XDEL", "stream", "5-1", "5-2", "5-3")
-	c.call("EXPIRE", "list:texts:20", "1000")
-	c.call("SET", "ends", "soon", "EX", "1000")
+	c.Call("XGROUP", "CREATE", "stream", "group", "0")
+	c.Call("XREADGROUP", "GROUP", "group", "consumer", "COUNT", "150", "STREAMS", "stream", ">")
+	c.Call("XACK", "stream", "group", "1-1", "1-2")
+	c.Call("XDEL", "stream", "5-1", "5-2", "5-3")
+	c.Call("EXPIRE", "list:texts:20", "1000")
+	c.Call("SET", "ends", "soon", "EX", "1000")
 	return append(keys, "stream", "ends")
 }
 
@@ -82,25 +84,25 @@ func TestDumpsAreExchangedWithRedis(t *testing.T) {
 	r, server := redisIn(t, dir)
 	keys := fillAllTypes(r)
 	for _, name := range []string{"one", "two"} {
-		r.expect(name, "FUNCTION", "LOAD", "#!lua name="+name+"\nredis.register_function('"+name+"', function(keys) return redis.call('STRLEN', keys[1]) end)")
+		r.Expect(name, "FUNCTION", "LOAD", "#!lua name="+name+"\nredis.register_function('"+name+"', function(keys) return redis.call('STRLEN', keys[1]) end)")
 	}
-	r.expect("OK", "SAVE")
-	digest := r.call("DEBUG", "DIGEST")
+	r.Expect("OK", "SAVE")
+	digest := r.Call("DEBUG", "DIGEST")
 	p := start(t, dir, "--cluster-init")
-	c := dial(t, p.address())
+	c := servertest.Dial(t, p.address())
 	awaitServed(t, c)
-	c.expect(fmt.Sprint(len(keys)), "DBSIZE")
+	c.Expect(fmt.Sprint(len(keys)), "DBSIZE")
 	for _, key := range keys {
-		if got, want := c.call("DEBUG", "DIGEST-VALUE", key), r.call("DEBUG", "DIGEST-VALUE", key); got != want {
+		if got, want := c.Call("DEBUG", "DIGEST-VALUE", key), r.Call("DEBUG", "DIGEST-VALUE", key); got != want {
 			t.Errorf("%s has come as another value: %s, want %s", key, got, want)
 		}
 	}
-	c.expect("4", "FCALL", "one", "1", "ends")
+	c.Expect("4", "FCALL", "one", "1", "ends")
 	_ = server.Process.Kill()
 	if err := os.Remove(filepath.Join(dir, "dump.rdb")); err != nil {
 		t.Fatal(err)
 	}
-	c.expect("OK", "SAVE")
+	c.Expect("OK", "SAVE")
 	sent := t.TempDir()
 	port := fmt.Sprint(p.port)
 	if out, err := exec.Command("redis-cli", "-p", port, "--rdb", filepath.Join(sent, "dump.rdb")).CombinedOutput(); err != nil {
@@ -112,26 +114,26 @@ func TestDumpsAreExchangedWithRedis(t *testing.T) {
 			t.Errorf("redis-check-rdb: %v\n%s", err, out)
 		}
 		back, _ := redisIn(t, dir)
-		back.expect(digest, "DEBUG", "DIGEST")
-		back.expect("4", "FCALL", "two", "1", "ends")
+		back.Expect(digest, "DEBUG", "DIGEST")
+		back.Expect("4", "FCALL", "two", "1", "ends")
 	}
 }
 
 // TestSavesThatFailAreTold has SAVE and the log say why there is no file.
 func TestSavesThatFailAreTold(t *testing.T) {
 	p := start(t, t.TempDir(), "--dbfilename", "data-000001.wal")
-	c := dial(t, p.address())
-	if got := c.call("SAVE"); !strings.Contains(got, "dbfilename has to be another") {
+	c := servertest.Dial(t, p.address())
+	if got := c.Call("SAVE"); !strings.Contains(got, "dbfilename has to be another") {
 		t.Errorf("SAVE over the node's own log: %q", got)
 	}
-	c.expect("OK", "CONFIG", "SET", "dbfilename", "other.rdb")
-	c.expect("OK", "SAVE")
+	c.Expect("OK", "CONFIG", "SET", "dbfilename", "other.rdb")
+	c.Expect("OK", "SAVE")
 	if _, err := os.Stat(filepath.Join(p.dir, "other.rdb")); err != nil {
 		t.Error(err)
 	}
-	if got := c.call("CONFIG", "SET", "dbfilename", "../dump.rdb"); !strings.Contains(got, "can't be a path") {
+	if got := c.Call("CONFIG", "SET", "dbfilename", "../dump.rdb"); !strings.Contains(got, "can't be a path") {
 		t.Errorf("a path: %q", got)
 	}
-	c.expect("OK", "CONFIG", "SET", "dbfilename", "")
-	c.expect("OK", "SAVE") // which waits for the log alone
+	c.Expect("OK", "CONFIG", "SET", "dbfilename", "")
+	c.Expect("OK", "SAVE") // which waits for the log alone
 }

@@ -5,6 +5,8 @@ import (
 	"strings"
 	"syscall"
 	"testing"
+
+	"github.com/ember-cluster/ember/internal/server/servertest"
 )
 
 // The dump is written through a connection inside the process. No limit on clients may apply to it.
@@ -14,7 +16,7 @@ func TestSaveIgnoresClientLimits(t *testing.T) {
 		"output limit": {"CONFIG", "SET", "client-output-buffer-limit", "normal 1kb 0 0"},
 		"pause":        {"CLIENT", "PAUSE", "3600000", "ALL"},
 	}
-	onEveryLoop(t, func(t *testing.T, loop string) {
+	servertest.ForEachDriver(t, func(t *testing.T, loop string) {
 		for name, limit := range limits {
 			t.Run(name, func(t *testing.T) {
 				t.Parallel()
@@ -22,20 +24,20 @@ func TestSaveIgnoresClientLimits(t *testing.T) {
 				args := []string{"--cluster-init", "--loop", loop, "--appendonly", "no", "--save", "3600", "1"}
 				p, c := loaded(t, dir, args...)
 				for i := range 8 {
-					c.expect("OK", "SET", fmt.Sprint(i), strings.Repeat("x", 1<<20))
+					c.Expect("OK", "SET", fmt.Sprint(i), strings.Repeat("x", 1<<20))
 				}
-				c.expect("OK", limit...)
+				c.Expect("OK", limit...)
 				if name != "pause" {
-					c.expect("OK", "SAVE")
-					c.expect("OK", "SET", "0", "changed after SAVE")
+					c.Expect("OK", "SAVE")
+					c.Expect("OK", "SET", "0", "changed after SAVE")
 				}
 				if code := p.stop(syscall.SIGTERM); code != 0 {
 					t.Fatalf("exit status %d:\n%s", code, p.log)
 				}
 				_, c = loaded(t, dir, args...)
-				c.expect("8", "DBSIZE")
+				c.Expect("8", "DBSIZE")
 				if name != "pause" {
-					c.expect("changed after SAVE", "GET", "0")
+					c.Expect("changed after SAVE", "GET", "0")
 				}
 			})
 		}

@@ -15,6 +15,9 @@ import (
 	"testing"
 
 	"github.com/redis/go-redis/v9"
+
+	"github.com/ember-cluster/ember/internal/server/servertest"
+	"github.com/ember-cluster/ember/internal/server/wal"
 )
 
 // kills is how often a process is killed in all: go test ./cmd/embernode -run Killed -kills 200
@@ -60,7 +63,7 @@ func writeTo(t *testing.T, p *process, round int) *writers {
 // await waits until each writer has had so many answers.
 func (w *writers) await(answers int) {
 	w.t.Helper()
-	await(w.t, "all write", func() bool { return slices.Min(w.sofar()) >= answers })
+	servertest.Await(w.t, "all write", func() bool { return slices.Min(w.sofar()) >= answers })
 }
 
 func (w *writers) key(writer, n int) string { return fmt.Sprintf("%d:%d:%d", w.round, writer, n) }
@@ -82,16 +85,16 @@ func (w *writers) sofar() []int {
 }
 
 // check looks for the first keys of each writer, and returns how many they are.
-func (w *writers) check(c *client, counts []int) (all int) {
+func (w *writers) check(c *servertest.Client, counts []int) (all int) {
 	w.t.Helper()
 	for writer, count := range counts {
 		var gets strings.Builder
 		for n := range count {
-			gets.WriteString(encode("GET", w.key(writer, n)))
+			gets.WriteString(servertest.Encode("GET", w.key(writer, n)))
 		}
-		c.send(gets.String())
+		c.Send(gets.String())
 		for n := range count {
-			if got := c.text(); got != strconv.Itoa(n) {
+			if got := c.Text(); got != strconv.Itoa(n) {
 				w.t.Errorf("%s is %q; writer %d had %d answers", w.key(writer, n), got, writer, count)
 			}
 		}
@@ -101,11 +104,11 @@ func (w *writers) check(c *client, counts []int) (all int) {
 }
 
 // loaded starts a node again and returns a client of it.
-func loaded(t *testing.T, dir string, args ...string) (*process, *client) {
+func loaded(t *testing.T, dir string, args ...string) (*process, *servertest.Client) {
 	t.Helper()
 	p := start(t, dir, args...)
-	c := dial(t, p.address())
-	await(t, "the slots are served", func() bool { return strings.Contains(c.call("CLUSTER", "INFO"), "cluster_state:ok") })
+	c := servertest.Dial(t, p.address())
+	servertest.Await(t, "the slots are served", func() bool { return strings.Contains(c.Call("CLUSTER", "INFO"), "cluster_state:ok") })
 	return p, c
 }
 
@@ -114,7 +117,7 @@ func keyLeftIn(t *testing.T, args ...string) (dir string) {
 	t.Helper()
 	dir = t.TempDir()
 	p, c := loaded(t, dir, append(args, "--cluster-init")...)
-	c.expect("OK", "SET", "key", "value")
+	c.Expect("OK", "SET", "key", "value")
 	p.stop(syscall.SIGTERM)
 	return dir
 }
@@ -123,21 +126,21 @@ func keyLeftIn(t *testing.T, args ...string) (dir string) {
 // means that the system has the write: only a failure of the machine could cost some of them.
 func TestKilledNodesKeepWhatWasAcknowledged(t *testing.T) {
 	t.Parallel()
-	for policy := range syncPolicies {
+	for policy := range wal.SyncPolicies {
 		t.Run(policy, func(t *testing.T) {
 			dir := t.TempDir()
 			args := []string{"--cluster-init", "--appendfsync", policy}
 			p, _ := loaded(t, dir, args...)
 			acked := 0
-			for round := range max(1, *kills/len(syncPolicies)) {
+			for round := range max(1, *kills/len(wal.SyncPolicies)) {
 				w := writeTo(t, p, round)
 				w.await(5 + round%10)
 				p.kill()
 				w.end()
-				var c *client
+				var c *servertest.Client
 				p, c = loaded(t, dir, args...)
 				acked += w.check(c, w.sofar())
-				c.close()
+				c.Close()
 			}
 			t.Logf("%d writes were acknowledged", acked)
 			p.stop(syscall.SIGTERM)
@@ -152,8 +155,8 @@ func TestOrderlyEndsLoseNothing(t *testing.T) {
 	p, _ := loaded(t, dir, args...)
 	for round, end := range []func(){
 		func() { p.stop(syscall.SIGTERM) },
-		func() { dial(t, p.address()).command("SHUTDOWN"); <-p.ended },
-		func() { dial(t, p.address()).command("SHUTDOWN", "NOSAVE"); <-p.ended },
+		func() { servertest.Dial(t, p.address()).Command("SHUTDOWN"); <-p.ended },
+		func() { servertest.Dial(t, p.address()).Command("SHUTDOWN", "NOSAVE"); <-p.ended },
 	} {
 		w := writeTo(t, p, round)
 		w.await(10)
@@ -162,7 +165,7 @@ func TestOrderlyEndsLoseNothing(t *testing.T) {
 		if code := p.command.ProcessState.ExitCode(); code != 0 {
 			t.Errorf("exit status %d:\n%s", code, p.log)
 		}
-		var c *client
+		var c *servertest.Client
 		p, c = loaded(t, dir, args...)
 		w.check(c, w.sofar())
 		if strings.Contains(p.log.String(), "cut off") {
@@ -178,13 +181,13 @@ func TestKeysInMemoryOnly(t *testing.T) {
 	if !strings.Contains(p.log.String(), keysNotLoaded) {
 		t.Errorf("no warning:\n%s", p.log)
 	}
-	c.expect("0", "DBSIZE")
-	c.expect("OK", "SET", "lost", "value")
+	c.Expect("0", "DBSIZE")
+	c.Expect("OK", "SET", "lost", "value")
 	p.stop(syscall.SIGTERM)
 
 	_, c = loaded(t, dir)
-	c.expect("value", "GET", "key")
-	c.expect("1", "DBSIZE")
+	c.Expect("value", "GET", "key")
+	c.Expect("1", "DBSIZE")
 }
 
 const keysNotLoaded = "there are keys in the directory, which are not loaded, as appendonly is no"
@@ -193,9 +196,9 @@ const keysNotLoaded = "there are keys in the directory, which are not loaded, as
 func TestNoKeysAreMissed(t *testing.T) {
 	dir := t.TempDir()
 	p, _ := loaded(t, dir, "--cluster-init", "--appendfsync", "always")
-	await(t, "room is reserved", func() bool {
+	servertest.Await(t, "room is reserved", func() bool {
 		info, err := os.Stat(filepath.Join(dir, "data-000001.wal"))
-		return err == nil && info.Size() >= dataReserve
+		return err == nil && info.Size() >= wal.DataReserve
 	})
 	p.kill()
 	if p, _ = loaded(t, dir, "--appendonly", "no"); strings.Contains(p.log.String(), keysNotLoaded) {
@@ -207,22 +210,22 @@ func TestNoKeysAreMissed(t *testing.T) {
 func TestAppendOnlyIsTurnedOnAndOff(t *testing.T) {
 	dir := t.TempDir()
 	p, c := loaded(t, dir, "--cluster-init", "--appendonly", "no")
-	c.expect("OK", "SET", "early", "value")
+	c.Expect("OK", "SET", "early", "value")
 	for i := range 3 {
-		c.expect("OK", "CONFIG", "SET", "appendonly", "yes")
-		await(t, "the log holds all keys", func() bool {
-			return c.infoField("persistence", "aof_enabled") == "1" && c.infoField("persistence", "aof_rewrite_in_progress") == "0"
+		c.Expect("OK", "CONFIG", "SET", "appendonly", "yes")
+		servertest.Await(t, "the log holds all keys", func() bool {
+			return c.InfoField("persistence", "aof_enabled") == "1" && c.InfoField("persistence", "aof_rewrite_in_progress") == "0"
 		})
-		c.expect("OK", "SET", fmt.Sprint("on ", i), "value")
+		c.Expect("OK", "SET", fmt.Sprint("on ", i), "value")
 		if i < 2 {
-			c.expect("OK", "CONFIG", "SET", "appendonly", "no")
-			c.expect("OK", "SET", fmt.Sprint("off ", i), "value")
+			c.Expect("OK", "CONFIG", "SET", "appendonly", "no")
+			c.Expect("OK", "SET", fmt.Sprint("off ", i), "value")
 		}
 	}
 	p.stop(syscall.SIGTERM)
 	_, c = loaded(t, dir)
 	for _, key := range []string{"early", "on 0", "off 0", "on 1", "off 1", "on 2"} {
-		c.expect("value", "GET", key)
+		c.Expect("value", "GET", key)
 	}
 }
 
@@ -230,31 +233,31 @@ func TestAppendOnlyIsTurnedOnAndOff(t *testing.T) {
 func TestAnEndWaitsForTheFirstKeys(t *testing.T) {
 	dir := t.TempDir()
 	p, c := loaded(t, dir, "--cluster-init")
-	c.expect("OK", "SET", "key", "old")
-	c.expect("OK", "CONFIG", "SET", "appendonly", "no")
-	c.expect("OK", "SET", "key", "new")
+	c.Expect("OK", "SET", "key", "old")
+	c.Expect("OK", "CONFIG", "SET", "appendonly", "no")
+	c.Expect("OK", "SET", "key", "new")
 	for i := range 100 {
-		c.expect("OK", "SET", fmt.Sprint(i), strings.Repeat("v", 100_000))
+		c.Expect("OK", "SET", fmt.Sprint(i), strings.Repeat("v", 100_000))
 	}
-	c.expect("OK", "CONFIG", "SET", "appendonly", "yes")
+	c.Expect("OK", "CONFIG", "SET", "appendonly", "yes")
 	if code := p.stop(syscall.SIGTERM); code != 0 {
 		t.Errorf("exit status %d:\n%s", code, p.log)
 	}
 	_, c = loaded(t, dir)
-	c.expect("new", "GET", "key")
-	c.expect("101", "DBSIZE")
+	c.Expect("new", "GET", "key")
+	c.Expect("101", "DBSIZE")
 }
 
 // TestSavingWithoutAPolicy has SAVE and WAITAOF sync the log that is left to the operating system otherwise.
 func TestSavingWithoutAPolicy(t *testing.T) {
 	_, c := loaded(t, t.TempDir(), "--cluster-init", "--appendfsync", "no")
 	for _, words := range [][]string{{"OK", "SAVE"}, {"1 0", "WAITAOF", "1", "0", "0"}} {
-		c.expect("OK", "SET", "key", words[1])
-		if got := c.infoField("persistence", "aof_unsynced_bytes"); got == "0" {
+		c.Expect("OK", "SET", "key", words[1])
+		if got := c.InfoField("persistence", "aof_unsynced_bytes"); got == "0" {
 			t.Error("a write is synced that the system was to write when it likes")
 		}
-		c.expect(words[0], words[1:]...)
-		if got := c.infoField("persistence", "aof_unsynced_bytes"); got != "0" {
+		c.Expect(words[0], words[1:]...)
+		if got := c.InfoField("persistence", "aof_unsynced_bytes"); got != "0" {
 			t.Errorf("%s bytes are not synced behind %s", got, words[1])
 		}
 	}
@@ -266,17 +269,17 @@ func TestKeysInMemoryAreSaved(t *testing.T) {
 	dir := t.TempDir()
 	args := []string{"--cluster-init", "--appendonly", "no", "--save", "1", "1", "--save", "3600", "5"}
 	p, c := loaded(t, dir, args...)
-	c.expect("save 1 1 3600 5", "CONFIG", "GET", "save")
-	c.expect("OK", "SET", "a", "1")
-	await(t, "the keys are saved", func() bool { return c.infoField("persistence", "rdb_saves") == "1" })
+	c.Expect("save 1 1 3600 5", "CONFIG", "GET", "save")
+	c.Expect("OK", "SET", "a", "1")
+	servertest.Await(t, "the keys are saved", func() bool { return c.InfoField("persistence", "rdb_saves") == "1" })
 	p.kill()
 
 	p, c = loaded(t, dir, args...)
-	c.expect("1", "GET", "a")
-	c.expect("OK", "CONFIG", "SET", "save", "3600 1")
-	c.expect("OK", "SET", "b", "2")
+	c.Expect("1", "GET", "a")
+	c.Expect("OK", "CONFIG", "SET", "save", "3600 1")
+	c.Expect("OK", "SET", "b", "2")
 	p.stop(syscall.SIGTERM)
 
 	_, c = loaded(t, dir, args...)
-	c.expect("2", "GET", "b")
+	c.Expect("2", "GET", "b")
 }

@@ -4,13 +4,15 @@ import (
 	"regexp"
 	"strconv"
 	"testing"
+
+	"github.com/ember-cluster/ember/internal/server/servertest"
 )
 
 // Clients may keep any integer that the node tells of itself in a floating-point number: from 2^53 on that would be another one.
 func TestNumbersAreExactInFloatingPoint(t *testing.T) {
-	c := dial(t, serving(t).address())
+	c := servertest.Dial(t, serving(t).address())
 	for i := range 100 {
-		c.expect("OK", "SET", strconv.Itoa(i), "v", "EX", "1000")
+		c.Expect("OK", "SET", strconv.Itoa(i), "v", "EX", "1000")
 	}
 	integer := regexp.MustCompile(`(?:^|[^0-9a-f.])([0-9]+)(?:$|[^0-9a-f.])`)
 	for _, command := range [][]string{
@@ -18,7 +20,7 @@ func TestNumbersAreExactInFloatingPoint(t *testing.T) {
 		{"MEMORY", "STATS"}, {"MEMORY", "USAGE", "1"}, {"OBJECT", "IDLETIME", "1"}, {"TIME"},
 		{"LASTSAVE"}, {"ROLE"}, {"SCAN", "0"}, {"HELLO"}, {"PEXPIRETIME", "1"}, {"CONFIG", "GET", "*"},
 	} {
-		reply := c.call(command...)
+		reply := c.Call(command...)
 		found := integer.FindAllStringSubmatch(reply, -1)
 		if len(found) == 0 {
 			t.Errorf("%v has no number: %.200s", command, reply)

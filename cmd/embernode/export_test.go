@@ -6,17 +6,19 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+
+	"github.com/ember-cluster/ember/internal/server/servertest"
 )
 
 // TestExportOfARunningNode has another node begin with what the command has written.
 func TestExportOfARunningNode(t *testing.T) {
 	p := start(t, t.TempDir(), "--cluster-init")
-	c := dial(t, p.address())
+	c := servertest.Dial(t, p.address())
 	awaitServed(t, c)
 	for i := range 500 {
-		c.expect("OK", "SET", fmt.Sprint("key:", i), "value")
+		c.Expect("OK", "SET", fmt.Sprint("key:", i), "value")
 	}
-	c.expect("1", "DEL", "key:7")
+	c.Expect("1", "DEL", "key:7")
 	dir := t.TempDir()
 	file := filepath.Join(dir, "dump.rdb")
 	stdout, stderr, status := runOnce(t, "export-rdb", "--dir", p.dir, file)
@@ -24,7 +26,7 @@ func TestExportOfARunningNode(t *testing.T) {
 		t.Fatalf("status %d:\n%s%s", status, stdout, stderr)
 	}
 	other := start(t, dir, "--cluster-init")
-	dial(t, other.address()).expect("499", "DBSIZE")
+	servertest.Dial(t, other.address()).Expect("499", "DBSIZE")
 	_, stderr, _ = runOnce(t, "export-rdb", "--dir", p.dir, file)
 	oneLine(t, stderr, file, "exists")
 	_, stderr, _ = runOnce(t, "export-rdb", "--dir", filepath.Join(dir, "none"), filepath.Join(dir, "new"))

@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/ember-cluster/ember/core/resp"
+	"github.com/ember-cluster/ember/internal/server/servertest"
 )
 
 // redisOnly are the fields that are 0 or missing here under the same load, and why. Each is a pattern for whole names.
@@ -39,7 +40,7 @@ func TestNoFieldIsLostToWhoComesFromRedis(t *testing.T) {
 	if !hasTool(t, "redis-server") {
 		return
 	}
-	ports := freePorts(t, 4)
+	ports := servertest.FreePorts(t, 4)
 	for _, port := range ports[:2] {
 		startRedis(t, port)
 	}
@@ -94,7 +95,7 @@ func startRedis(t *testing.T, port int, args ...string) {
 		_ = server.Process.Kill() // it may have ended
 		_ = server.Wait()
 	})
-	await(t, "redis-server listens", func() bool {
+	servertest.Await(t, "redis-server listens", func() bool {
 		socket, err := net.Dial("tcp", fmt.Sprintf("127.0.0.1:%d", port))
 		if err == nil {
 			socket.Close()
@@ -108,13 +109,13 @@ func startRedis(t *testing.T, port int, args ...string) {
 func fieldsUnderLoad(t *testing.T, port, other int) map[string]string {
 	t.Helper()
 	address := fmt.Sprintf("127.0.0.1:%d", port)
-	c := dial(t, address)
-	c.expect("OK", "CLUSTER", "ADDSLOTSRANGE", "0", "16383")
-	c.expect("OK", "CLUSTER", "MEET", "127.0.0.1", fmt.Sprint(other))
-	await(t, "the two are one cluster", func() bool {
-		info := c.call("CLUSTER", "INFO")
+	c := servertest.Dial(t, address)
+	c.Expect("OK", "CLUSTER", "ADDSLOTSRANGE", "0", "16383")
+	c.Expect("OK", "CLUSTER", "MEET", "127.0.0.1", fmt.Sprint(other))
+	servertest.Await(t, "the two are one cluster", func() bool {
+		info := c.Call("CLUSTER", "INFO")
 		return strings.Contains(info, "cluster_state:ok") && strings.Contains(info, "cluster_known_nodes:2") &&
-			strings.Contains(c.call("CLUSTER", "LINKS"), "from")
+			strings.Contains(c.Call("CLUSTER", "LINKS"), "from")
 	})
 	fields := map[string]string{}
 	put := func(group, separator string, text string) {
@@ -125,29 +126,29 @@ func fieldsUnderLoad(t *testing.T, port, other int) map[string]string {
 		}
 	}
 	for name, commands := range clientsOfLoad {
-		client := dial(t, address)
-		client.expect("OK", "CLIENT", "SETNAME", name)
+		client := servertest.Dial(t, address)
+		client.Expect("OK", "CLIENT", "SETNAME", name)
 		for _, command := range commands {
-			client.command(strings.Fields(command)...)
+			client.Command(strings.Fields(command)...)
 			if !strings.HasPrefix(command, "GET large") {
-				client.text()
+				client.Text()
 			}
 		}
 	}
 	for began := time.Now(); time.Since(began) < 2*time.Second; {
-		c.send(strings.Repeat(encode("INCR", "counter")+encode("GET", "none")+encode("SET", "session", "value", "EX", "1000"), 20))
+		c.Send(strings.Repeat(servertest.Encode("INCR", "counter")+servertest.Encode("GET", "none")+servertest.Encode("SET", "session", "value", "EX", "1000"), 20))
 		for range 60 {
-			c.text()
+			c.Text()
 		}
 	}
-	c.call("NOSUCHCOMMAND")
-	put("info.", "\r\n", c.call("INFO", "everything"))
+	c.Call("NOSUCHCOMMAND")
+	put("info.", "\r\n", c.Call("INFO", "everything"))
 	for part := range strings.SplitSeq(fields["info.db0"], ",") {
 		name, value, _ := strings.Cut(part, "=")
 		fields["info."+name] = value
 	}
-	put("cluster.", "\r\n", c.call("CLUSTER", "INFO"))
-	for line := range strings.Lines(c.call("CLIENT", "LIST")) {
+	put("cluster.", "\r\n", c.Call("CLUSTER", "INFO"))
+	for line := range strings.Lines(c.Call("CLIENT", "LIST")) {
 		_, name, _ := strings.Cut(line, " name=")
 		name, _, _ = strings.Cut(name, " ")
 		if name == "" {
@@ -155,12 +156,12 @@ func fieldsUnderLoad(t *testing.T, port, other int) map[string]string {
 		}
 		put("clients."+name+".", " ", line)
 	}
-	c.command("MEMORY", "STATS")
+	c.Command("MEMORY", "STATS")
 	flatten(t, c, "memory.", fields)
-	c.command("CLUSTER", "LINKS")
-	links, _ := c.reply()
+	c.Command("CLUSTER", "LINKS")
+	links, _ := c.Reply()
 	for _, link := range links.Array {
-		collect("links."+show(link.Array[1])+".", link, fields)
+		collect("links."+servertest.FormatReply(link.Array[1])+".", link, fields)
 	}
 	return fields
 }
@@ -174,9 +175,9 @@ var clientsOfLoad = map[string][]string{
 	"watching": {"WATCH key", "CLIENT TRACKING OFF"},
 }
 
-func flatten(t *testing.T, c *client, group string, fields map[string]string) {
+func flatten(t *testing.T, c *servertest.Client, group string, fields map[string]string) {
 	t.Helper()
-	value, err := c.reply()
+	value, err := c.Reply()
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -186,10 +187,10 @@ func flatten(t *testing.T, c *client, group string, fields map[string]string) {
 // collect takes the names and values that an array has in turns.
 func collect(group string, value resp.Value, fields map[string]string) {
 	for i := 0; i+1 < len(value.Array); i += 2 {
-		if name := show(value.Array[i]); value.Array[i+1].Array != nil {
+		if name := servertest.FormatReply(value.Array[i]); value.Array[i+1].Array != nil {
 			collect(group+name+".", value.Array[i+1], fields)
 		} else {
-			fields[group+name] = show(value.Array[i+1])
+			fields[group+name] = servertest.FormatReply(value.Array[i+1])
 		}
 	}
 }

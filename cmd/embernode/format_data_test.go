@@ -5,13 +5,15 @@ import (
 	"testing"
 
 	"github.com/redis/go-redis/v9"
+
+	"github.com/ember-cluster/ember/internal/server/servertest"
 )
 
 // TestDataOfEarlierReleasesOpen starts a node on a log of keys of all types, which the program of commit 2ccc692 has left: before ranges of sorted sets had
 // an effect of their own. The digest is the one that DEBUG DIGEST gave there. A second start reads what the first has left.
 func TestDataOfEarlierReleasesOpen(t *testing.T) {
 	const digest, keys = "83284fb8f42a2fc62815de529c43b3803b97aeda", 9
-	dir := copyDirectory(t, "format-1/data")
+	dir := servertest.CopyDirectory(t, "format-1/data")
 	for range 2 {
 		p := start(t, dir, "--appendonly", "yes")
 		client := redis.NewClient(&redis.Options{Addr: p.address()})

@@ -7,6 +7,8 @@ import (
 	"strings"
 	"syscall"
 	"testing"
+
+	"github.com/ember-cluster/ember/internal/server/servertest"
 )
 
 func TestSeedPeers(t *testing.T) {
@@ -22,10 +24,10 @@ func TestSeedPeers(t *testing.T) {
 	for _, text := range []string{"host", "host:", ":7000", "host:0", "host:60000", "host:7000@0", "host:7000@x", "::1:7000"} {
 		oneLine(t, fail(t, t.TempDir(), "--seed-peers", text), "seed-peers")
 	}
-	if got := parse(t, "--seed-peers", "127.0.0.1:7000").announce(1, 2).Host; got != "127.0.0.1" {
+	if got := parse(t, "--seed-peers", "127.0.0.1:7000").Announce(1, 2).Host; got != "127.0.0.1" {
 		t.Errorf("the address announced to a seed peer on this host is %q", got)
 	}
-	if got := parse(t, writeConfig(t, "cluster-init yes", `seed-peers ""`)).SeedPeers; len(got) > 0 {
+	if got := parse(t, servertest.WriteConfig(t, "cluster-init yes", `seed-peers ""`)).SeedPeers; len(got) > 0 {
 		t.Errorf("peers %v", got)
 	}
 }
@@ -34,17 +36,17 @@ func TestSeedPeers(t *testing.T) {
 func TestClusterInit(t *testing.T) {
 	dir := t.TempDir()
 	p := start(t, dir, "--cluster-init", "--requirepass", "secret")
-	c := dial(t, p.address())
-	c.expect("OK", "AUTH", "secret")
-	await(t, "all slots are served", func() bool { return strings.Contains(c.call("CLUSTER", "INFO"), "cluster_state:ok") })
-	c.expect("OK", "SET", "key", "value")
-	await(t, "nobody else is left", func() bool { return strings.Count(c.call("CLIENT", "LIST"), "\n") == 1 })
-	c.expect("OK", "CLUSTER", "DELSLOTS", "12182")
+	c := servertest.Dial(t, p.address())
+	c.Expect("OK", "AUTH", "secret")
+	servertest.Await(t, "all slots are served", func() bool { return strings.Contains(c.Call("CLUSTER", "INFO"), "cluster_state:ok") })
+	c.Expect("OK", "SET", "key", "value")
+	servertest.Await(t, "nobody else is left", func() bool { return strings.Count(c.Call("CLIENT", "LIST"), "\n") == 1 })
+	c.Expect("OK", "CLUSTER", "DELSLOTS", "12182")
 	p.kill()
 	p = start(t, dir, "--cluster-init")
-	c = dial(t, p.address())
+	c = servertest.Dial(t, p.address())
 	for range 20 {
-		c.expect("CLUSTERDOWN Hash slot not served", "GET", "foo")
+		c.Expect("CLUSTERDOWN Hash slot not served", "GET", "foo")
 	}
 	if code := p.stop(syscall.SIGTERM); code != 0 {
 		t.Errorf("exit status %d", code)
@@ -54,7 +56,7 @@ func TestClusterInit(t *testing.T) {
 // TestClusterBySeedPeers has a cluster begin with one flag and others come with another one, by address and by name, sealed. The same
 // start of each again changes nothing.
 func TestClusterBySeedPeers(t *testing.T) {
-	ports := freePorts(t, 3)
+	ports := servertest.FreePorts(t, 3)
 	seeds := fmt.Sprintf("127.0.0.1:%d,127.0.0.1:%d", ports[0], ports[1])
 	if addresses, err := net.LookupHost("localhost"); err == nil && slices.Contains(addresses, "127.0.0.1") {
 		seeds = fmt.Sprintf("no.such.name.invalid:1,localhost:%d", ports[0])
@@ -68,13 +70,13 @@ func TestClusterBySeedPeers(t *testing.T) {
 				"--cluster-secret", oldSecret)...))
 		}
 		for _, p := range nodes {
-			c := dial(t, p.address())
-			await(t, "all nodes are of one cluster, and serve", func() bool {
-				info := c.call("CLUSTER", "INFO")
+			c := servertest.Dial(t, p.address())
+			servertest.Await(t, "all nodes are of one cluster, and serve", func() bool {
+				info := c.Call("CLUSTER", "INFO")
 				return strings.Contains(info, "cluster_known_nodes:3\r") && strings.Contains(info, "cluster_state:ok\r") &&
 					strings.Contains(info, "cluster_slots_assigned:16384\r")
 			})
-			c.awaitEveryone()
+			awaitEveryone(c)
 		}
 		for _, p := range nodes {
 			p.kill()
@@ -85,23 +87,23 @@ func TestClusterBySeedPeers(t *testing.T) {
 // TestTwoPairsBecomeOneCluster has nodes find each other in pairs, each a cluster without slots, before the one starts that brings the slots.
 func TestTwoPairsBecomeOneCluster(t *testing.T) {
 	t.Parallel()
-	ports := freePorts(t, 5)
+	ports := servertest.FreePorts(t, 5)
 	peers := [][]int{{}, {2, 0}, {1, 0}, {4, 0}, {3, 0}}
 	var nodes []*process
 	begin := func(i int, args ...string) {
 		nodes = append(nodes, start(t, t.TempDir(), append(args, "--port", fmt.Sprint(ports[i]), "--cluster-node-timeout", "600")...))
 	}
 	known := func(p *process, count int, more ...string) bool {
-		info := dial(t, p.address()).call("CLUSTER", "INFO")
+		info := servertest.Dial(t, p.address()).Call("CLUSTER", "INFO")
 		return strings.Contains(info, fmt.Sprintf("cluster_known_nodes:%d\r", count)) &&
 			!slices.ContainsFunc(more, func(line string) bool { return !strings.Contains(info, line) })
 	}
 	for i := 1; i < 5; i++ {
 		begin(i, "--seed-peers", fmt.Sprintf("127.0.0.1:%d,127.0.0.1:%d", ports[peers[i][0]], ports[peers[i][1]]))
 	}
-	await(t, "there are two pairs", func() bool { return !slices.ContainsFunc(nodes, func(p *process) bool { return !known(p, 2) }) })
+	servertest.Await(t, "there are two pairs", func() bool { return !slices.ContainsFunc(nodes, func(p *process) bool { return !known(p, 2) }) })
 	begin(0, "--cluster-init")
-	await(t, "all nodes are of one cluster, and serve", func() bool {
+	servertest.Await(t, "all nodes are of one cluster, and serve", func() bool {
 		return !slices.ContainsFunc(nodes, func(p *process) bool { return !known(p, 5, "cluster_state:ok\r", "cluster_slots_assigned:16384\r") })
 	})
 }
@@ -109,13 +111,13 @@ func TestTwoPairsBecomeOneCluster(t *testing.T) {
 // awaitLog waits until the process has logged a text.
 func (p *process) awaitLog(text string) {
 	p.t.Helper()
-	await(p.t, "the log has "+text, func() bool { return strings.Contains(p.log.String(), text) })
+	servertest.Await(p.t, "the log has "+text, func() bool { return strings.Contains(p.log.String(), text) })
 }
 
 // The founder loses its disk and comes back with the same flags, as a pod does.
 func TestFounderWithoutItsDiskIsFenced(t *testing.T) {
 	t.Parallel()
-	ports := freePorts(t, 3)
+	ports := servertest.FreePorts(t, 3)
 	founder := []string{"--port", fmt.Sprint(ports[0]), "--cluster-init"}
 	nodes := []*process{start(t, t.TempDir(), founder...)}
 	for _, port := range ports[1:] {
@@ -123,26 +125,26 @@ func TestFounderWithoutItsDiskIsFenced(t *testing.T) {
 	}
 	for _, p := range nodes {
 		p.awaitLog("msg=serving")
-		c := dial(t, p.address())
-		await(t, "three nodes vote", func() bool { return c.infoField("cluster", "cluster_voters") == "3" })
+		c := servertest.Dial(t, p.address())
+		servertest.Await(t, "three nodes vote", func() bool { return c.InfoField("cluster", "cluster_voters") == "3" })
 	}
 	p, dir := nodes[0], t.TempDir()
 	for range 2 {
 		p.kill()
 		p = start(t, dir, founder...)
-		c := dial(t, p.address())
-		if got := c.call("SET", "foo", "bar"); !strings.HasPrefix(got, "CLUSTERDOWN") {
+		c := servertest.Dial(t, p.address())
+		if got := c.Call("SET", "foo", "bar"); !strings.HasPrefix(got, "CLUSTERDOWN") {
 			t.Fatalf("SET: %q", got)
 		}
 		p.awaitLog("another cluster has a member at its address")
-		if got := c.call("GET", "foo"); !strings.Contains(got, "CLUSTER MEET") || strings.Contains(p.log.String(), "msg=serving") {
+		if got := c.Call("GET", "foo"); !strings.Contains(got, "CLUSTER MEET") || strings.Contains(p.log.String(), "msg=serving") {
 			t.Fatalf("GET: %q after\n%s", got, p.log)
 		}
 	}
 	p.kill()
 	p = start(t, dir, append(founder, "--seed-peers", nodes[1].address())...)
 	p.awaitLog("msg=serving")
-	if info := dial(t, p.address()).call("CLUSTER", "INFO"); !strings.Contains(info, "cluster_known_nodes:4\r") {
+	if info := servertest.Dial(t, p.address()).Call("CLUSTER", "INFO"); !strings.Contains(info, "cluster_known_nodes:4\r") {
 		t.Errorf("the node has not joined:\n%s", info)
 	}
 }
@@ -150,7 +152,7 @@ func TestFounderWithoutItsDiskIsFenced(t *testing.T) {
 // All nodes have cluster-init and the same seed peers, on every start.
 func TestOneCommandLineForEveryStart(t *testing.T) {
 	t.Parallel()
-	ports := freePorts(t, 3)
+	ports := servertest.FreePorts(t, 3)
 	seeds := fmt.Sprintf("127.0.0.1:%d,localhost:%d,127.0.0.1:%d", ports[0], ports[1], ports[2])
 	nodes := make([]*process, 3)
 	begin := func(i int, dir string) {
@@ -160,12 +162,12 @@ func TestOneCommandLineForEveryStart(t *testing.T) {
 		t.Helper()
 		for _, p := range nodes {
 			p.awaitLog("msg=serving")
-			c := dial(t, p.address())
-			await(t, "the nodes are one cluster", func() bool {
-				info := c.call("CLUSTER", "INFO")
+			c := servertest.Dial(t, p.address())
+			servertest.Await(t, "the nodes are one cluster", func() bool {
+				info := c.Call("CLUSTER", "INFO")
 				return strings.Contains(info, fmt.Sprintf("cluster_known_nodes:%d\r", size)) && strings.Contains(info, "cluster_size:1\r")
 			})
-			await(t, "three nodes vote", func() bool { return c.infoField("cluster", "cluster_voters") == "3" })
+			servertest.Await(t, "three nodes vote", func() bool { return c.InfoField("cluster", "cluster_voters") == "3" })
 		}
 	}
 	begin(0, t.TempDir())
@@ -187,11 +189,11 @@ func TestOneCommandLineForEveryStart(t *testing.T) {
 // A node reports that it serves only when the first SET succeeds.
 func TestServingIsReportedWithTheSlots(t *testing.T) {
 	t.Parallel()
-	p := start(t, t.TempDir(), "--port", fmt.Sprint(freePorts(t, 1)[0]), "--cluster-init")
-	c := dial(t, p.address())
+	p := start(t, t.TempDir(), "--port", fmt.Sprint(servertest.FreePorts(t, 1)[0]), "--cluster-init")
+	c := servertest.Dial(t, p.address())
 	p.awaitLog("msg=serving")
-	if info := c.call("CLUSTER", "INFO"); !strings.Contains(info, "cluster_state:ok") {
+	if info := c.Call("CLUSTER", "INFO"); !strings.Contains(info, "cluster_state:ok") {
 		t.Errorf("after the report:\n%s", info)
 	}
-	c.expect("OK", "SET", "foo", "bar")
+	c.Expect("OK", "SET", "foo", "bar")
 }

@@ -8,10 +8,12 @@ import (
 	"testing"
 
 	"github.com/redis/go-redis/v9"
+
+	"github.com/ember-cluster/ember/internal/server/servertest"
 )
 
 func TestGoRedisPubSub(t *testing.T) {
-	onEveryLoop(t, func(t *testing.T, loop string) {
+	servertest.ForEachDriver(t, func(t *testing.T, loop string) {
 		p := serving(t, "--loop", loop)
 		for _, protocol := range []int{2, 3} {
 			c := redis.NewClusterClient(&redis.ClusterOptions{Addrs: []string{p.address()}, Protocol: protocol})
@@ -53,7 +55,7 @@ func hearAll(t *testing.T, c *redis.ClusterClient) {
 
 // TestGoRedisTransactions raises a counter from many clients by WATCH, MULTI and EXEC in one pipeline each: no raise is lost.
 func TestGoRedisTransactions(t *testing.T) {
-	onEveryLoop(t, func(t *testing.T, loop string) {
+	servertest.ForEachDriver(t, func(t *testing.T, loop string) {
 		ctx := t.Context()
 		p := serving(t, "--loop", loop)
 		c := redis.NewClusterClient(&redis.ClusterOptions{Addrs: []string{p.address()}})

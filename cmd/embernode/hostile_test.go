@@ -11,6 +11,7 @@ import (
 
 	"github.com/ember-cluster/ember/core/random"
 	"github.com/ember-cluster/ember/core/wire"
+	"github.com/ember-cluster/ember/internal/server/servertest"
 )
 
 // garbage draws bytes that look like nothing in particular.
@@ -21,7 +22,7 @@ func garbage(source *random.Stream, size int) []byte {
 }
 
 func TestHostileClients(t *testing.T) {
-	onEveryLoop(t, func(t *testing.T, loop string) {
+	servertest.ForEachDriver(t, func(t *testing.T, loop string) {
 		p := serving(t, "--loop", loop)
 		for text, want := range map[string]string{
 			"*1\r\nPING\r\n":                 "ERR Protocol error: expected '$', got 'P'",
@@ -32,13 +33,13 @@ func TestHostileClients(t *testing.T) {
 			"set \"unbalanced\r\n":           "ERR Protocol error: unbalanced quotes in request",
 			"*" + strings.Repeat("1", 1<<17): "ERR Protocol error: too big mbulk count string",
 		} {
-			c := dial(t, p.address())
+			c := servertest.Dial(t, p.address())
 			// It may be cut off before all of it is taken, and must learn the reason all the same.
-			_, _ = io.WriteString(c.socket, text)
-			if got := c.text(); got != want {
+			_, _ = io.WriteString(c.Conn, text)
+			if got := c.Text(); got != want {
 				t.Errorf("%.20q is answered by %q, want %q", text, got, want)
 			}
-			c.expectEnd()
+			c.ExpectEOF()
 		}
 		source := random.New(1)
 		for range 200 {
@@ -49,13 +50,13 @@ func TestHostileClients(t *testing.T) {
 			_, _ = socket.Write(garbage(source, source.IntN(1000))) // whether it is taken is the server's business
 			socket.Close()
 		}
-		dial(t, p.address()).expect("PONG", "PING")
+		servertest.Dial(t, p.address()).Expect("PONG", "PING")
 	})
 }
 
 // TestHostilePeers sends garbage, and what begins as a message does, to the bus.
 func TestHostilePeers(t *testing.T) {
-	onEveryLoop(t, func(t *testing.T, loop string) {
+	servertest.ForEachDriver(t, func(t *testing.T, loop string) {
 		p := serving(t, "--loop", loop)
 		bus := fmt.Sprintf("127.0.0.1:%d", p.busPort)
 		datagrams, err := net.Dial("udp", bus)
@@ -85,33 +86,33 @@ func TestHostilePeers(t *testing.T) {
 		if n, err := stream.Read(make([]byte, 1)); err == nil {
 			t.Errorf("a stranger is answered with %d bytes", n)
 		}
-		c := dial(t, p.address())
-		await(t, "the dropped messages are counted", func() bool { return !strings.Contains(c.call("INFO", "stats"), "cluster_bus_dropped:0\r") })
-		c.expect("OK", "SET", "key", "value")
+		c := servertest.Dial(t, p.address())
+		servertest.Await(t, "the dropped messages are counted", func() bool { return !strings.Contains(c.Call("INFO", "stats"), "cluster_bus_dropped:0\r") })
+		c.Expect("OK", "SET", "key", "value")
 	})
 }
 
 // TestHalfSentCommands keeps many connections in the middle of a command while another one works, and then completes them.
 func TestHalfSentCommands(t *testing.T) {
-	onEveryLoop(t, func(t *testing.T, loop string) {
+	servertest.ForEachDriver(t, func(t *testing.T, loop string) {
 		p := serving(t, "--loop", loop)
 		const clients = 300
-		var all []*client
-		command := encode("SET", "key", strings.Repeat("v", 100))
+		var all []*servertest.Client
+		command := servertest.Encode("SET", "key", strings.Repeat("v", 100))
 		for i := range clients {
-			c := dial(t, p.address())
-			c.send(command[:1+i%(len(command)-1)])
+			c := servertest.Dial(t, p.address())
+			c.Send(command[:1+i%(len(command)-1)])
 			all = append(all, c)
 		}
-		busy := dial(t, p.address())
+		busy := servertest.Dial(t, p.address())
 		for range 100 {
-			busy.expect("PONG", "PING")
+			busy.Expect("PONG", "PING")
 		}
 		for i, c := range all {
-			c.send(command[1+i%(len(command)-1):])
+			c.Send(command[1+i%(len(command)-1):])
 		}
 		for _, c := range all {
-			if got := c.text(); got != "OK" {
+			if got := c.Text(); got != "OK" {
 				t.Fatalf("a completed command is answered by %q", got)
 			}
 		}
@@ -120,21 +121,21 @@ func TestHalfSentCommands(t *testing.T) {
 
 // TestHalfClose sends commands and the end of the input at once, as a script with netcat does.
 func TestHalfClose(t *testing.T) {
-	onEveryLoop(t, func(t *testing.T, loop string) {
+	servertest.ForEachDriver(t, func(t *testing.T, loop string) {
 		p := serving(t, "--loop", loop)
 		for i := range 50 {
-			c := dial(t, p.address())
-			c.send("PING\r\n")
+			c := servertest.Dial(t, p.address())
+			c.Send("PING\r\n")
 			if i%2 == 0 {
-				c.send("PING\r\n")
+				c.Send("PING\r\n")
 			}
-			if err := c.socket.CloseWrite(); err != nil {
+			if err := c.Conn.CloseWrite(); err != nil {
 				t.Fatal(err)
 			}
-			if got := c.text(); got != "PONG" {
+			if got := c.Text(); got != "PONG" {
 				t.Fatalf("got %q", got)
 			}
-			c.expectEnd()
+			c.ExpectEOF()
 		}
 	})
 }
@@ -142,19 +143,19 @@ func TestHalfClose(t *testing.T) {
 // TestClientThatDoesNotRead asks for far more than it ever reads: the server gathers no more replies than client-output-buffer-limit allows, and
 // serves the others meanwhile.
 func TestClientThatDoesNotRead(t *testing.T) {
-	onEveryLoop(t, func(t *testing.T, loop string) {
+	servertest.ForEachDriver(t, func(t *testing.T, loop string) {
 		p := serving(t, "--loop", loop)
-		c := dial(t, p.address())
+		c := servertest.Dial(t, p.address())
 		value := strings.Repeat("v", 256<<10)
-		c.expect("OK", "SET", "key", value)
-		c.expect("OK", "CONFIG", "SET", "client-output-buffer-limit", "normal 32mb 0 0")
-		batch := []byte(strings.Repeat(encode("GET", "key"), 1000))
+		c.Expect("OK", "SET", "key", value)
+		c.Expect("OK", "CONFIG", "SET", "client-output-buffer-limit", "normal 32mb 0 0")
+		batch := []byte(strings.Repeat(servertest.Encode("GET", "key"), 1000))
 		sent := 0
 		for {
-			if err := c.socket.SetWriteDeadline(time.Now().Add(300 * time.Millisecond)); err != nil {
+			if err := c.Conn.SetWriteDeadline(time.Now().Add(300 * time.Millisecond)); err != nil {
 				t.Fatal(err)
 			}
-			n, err := c.socket.Write(batch[sent%len(batch):])
+			n, err := c.Conn.Write(batch[sent%len(batch):])
 			sent += n
 			if err != nil {
 				break // nobody takes it any more, or the client is closed
@@ -163,9 +164,9 @@ func TestClientThatDoesNotRead(t *testing.T) {
 				t.Fatalf("the server has taken %d MiB of commands without sending the replies", sent>>20)
 			}
 		}
-		other := dial(t, p.address())
-		other.expect("PONG", "PING")
-		for _, line := range strings.Split(other.call("INFO", "memory"), "\r\n") {
+		other := servertest.Dial(t, p.address())
+		other.Expect("PONG", "PING")
+		for _, line := range strings.Split(other.Call("INFO", "memory"), "\r\n") {
 			if text, ok := strings.CutPrefix(line, "used_memory_rss:"); ok {
 				if used, err := strconv.Atoi(text); err != nil || used > 200<<20 {
 					t.Errorf("the server uses %s bytes for a client that does not read", text)

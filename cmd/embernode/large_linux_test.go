@@ -7,6 +7,8 @@ import (
 	"os"
 	"strings"
 	"testing"
+
+	"github.com/ember-cluster/ember/internal/server/servertest"
 )
 
 // peakResident returns the most bytes that a process has had in memory.
@@ -32,20 +34,20 @@ func TestLargeWrites(t *testing.T) {
 	for _, write := range []struct {
 		name   string
 		length int
-		do     func(c *client)
+		do     func(c *servertest.Client)
 	}{
-		{"value", megabytes << 20, func(c *client) { c.expect("OK", "SET", key, strings.Repeat(megabyte, megabytes)) }},
-		{"transaction", 1 << 20, func(c *client) {
-			c.expect("OK", "MULTI")
+		{"value", megabytes << 20, func(c *servertest.Client) { c.Expect("OK", "SET", key, strings.Repeat(megabyte, megabytes)) }},
+		{"transaction", 1 << 20, func(c *servertest.Client) {
+			c.Expect("OK", "MULTI")
 			for i := range megabytes {
-				c.expect("QUEUED", "SET", fmt.Sprint("{b}", i), megabyte)
+				c.Expect("QUEUED", "SET", fmt.Sprint("{b}", i), megabyte)
 			}
-			if got := c.call("EXEC"); strings.Count(got, "OK") != megabytes {
-				c.t.Fatalf("EXEC: %s", got)
+			if got := c.Call("EXEC"); strings.Count(got, "OK") != megabytes {
+				c.T.Fatalf("EXEC: %s", got)
 			}
 		}},
-		{"script", 1 << 20, func(c *client) {
-			c.expect("1", "EVAL", "for i = 0, ARGV[2] - 1 do redis.call('set', KEYS[1] .. i, ARGV[1]) end return 1", "1", "{b}", megabyte, fmt.Sprint(megabytes))
+		{"script", 1 << 20, func(c *servertest.Client) {
+			c.Expect("1", "EVAL", "for i = 0, ARGV[2] - 1 do redis.call('set', KEYS[1] .. i, ARGV[1]) end return 1", "1", "{b}", megabyte, fmt.Sprint(megabytes))
 		}},
 	} {
 		t.Run(write.name, func(t *testing.T) {
@@ -54,9 +56,9 @@ func TestLargeWrites(t *testing.T) {
 			has := func(what string, nodes ...*process) {
 				t.Helper()
 				for _, p := range nodes {
-					c := dial(t, p.address())
-					c.expect("OK", "READONLY")
-					await(t, what, func() bool { return c.call("STRLEN", key) == fmt.Sprint(write.length) })
+					c := servertest.Dial(t, p.address())
+					c.Expect("OK", "READONLY")
+					servertest.Await(t, what, func() bool { return c.Call("STRLEN", key) == fmt.Sprint(write.length) })
 					peak := p.peakResident() - idle
 					t.Logf("%s: %d MB", what, peak>>20)
 					if peak > 3*megabytes<<20 {
@@ -64,7 +66,7 @@ func TestLargeWrites(t *testing.T) {
 					}
 				}
 			}
-			primary, other := dial(t, s.primary.address()), dial(t, s.other.address())
+			primary, other := servertest.Dial(t, s.primary.address()), servertest.Dial(t, s.other.address())
 			write.do(primary)
 			has("replication", s.primary, s.replica)
 			s.expectUnchanged()
@@ -73,18 +75,18 @@ func TestLargeWrites(t *testing.T) {
 			s.replica = start(t, s.replica.dir, "--port", fmt.Sprint(s.replica.port))
 			has("restart", s.replica)
 
-			primaryID, otherID := primary.call("CLUSTER", "MYID"), other.call("CLUSTER", "MYID")
-			primary.expect("OK", "CLUSTER", "MIGRATESLOTS", "SLOTSRANGE", slot, slot, "NODE", otherID)
+			primaryID, otherID := primary.Call("CLUSTER", "MYID"), other.Call("CLUSTER", "MYID")
+			primary.Expect("OK", "CLUSTER", "MIGRATESLOTS", "SLOTSRANGE", slot, slot, "NODE", otherID)
 			has("atomic migration", s.other)
 
-			await(t, "the slot is opened", func() bool { return primary.call("CLUSTER", "SETSLOT", slot, "IMPORTING", otherID) == "OK" })
-			await(t, "the slot is migrating", func() bool { return other.call("CLUSTER", "SETSLOT", slot, "MIGRATING", primaryID) == "OK" })
+			servertest.Await(t, "the slot is opened", func() bool { return primary.Call("CLUSTER", "SETSLOT", slot, "IMPORTING", otherID) == "OK" })
+			servertest.Await(t, "the slot is migrating", func() bool { return other.Call("CLUSTER", "SETSLOT", slot, "MIGRATING", primaryID) == "OK" })
 			migrate := []string{"MIGRATE", "127.0.0.1", fmt.Sprint(s.primary.port), "", "0", "60000", "KEYS"}
 			for i := range megabytes {
 				migrate = append(migrate, fmt.Sprint("{b}", i))
 			}
-			other.expect("OK", migrate...)
-			primary.expect("OK", "CLUSTER", "SETSLOT", slot, "NODE", primaryID)
+			other.Expect("OK", migrate...)
+			primary.Expect("OK", "CLUSTER", "SETSLOT", slot, "NODE", primaryID)
 			has("key-by-key migration", s.primary)
 			if role := s.primary.replicationField("role") + s.other.replicationField("role"); role != "mastermaster" {
 				t.Errorf("a primary was replaced: %s", role)

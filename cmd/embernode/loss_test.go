@@ -9,6 +9,8 @@ import (
 	"syscall"
 	"testing"
 
+	"github.com/ember-cluster/ember/internal/server/servertest"
+	"github.com/ember-cluster/ember/internal/server/wal"
 	"github.com/ember-cluster/ember/storage"
 	"github.com/ember-cluster/ember/storage/disk"
 )
@@ -18,11 +20,11 @@ func livedIn(t *testing.T) (dir, id string) {
 	t.Helper()
 	dir = t.TempDir()
 	p := start(t, dir)
-	c := dial(t, p.address())
+	c := servertest.Dial(t, p.address())
 	for _, slot := range []string{"1", "2", "3"} {
-		c.expect("OK", "CLUSTER", "ADDSLOTS", slot)
+		c.Expect("OK", "CLUSTER", "ADDSLOTS", slot)
 	}
-	id = c.call("CLUSTER", "MYID")
+	id = c.Call("CLUSTER", "MYID")
 	if code := p.stop(syscall.SIGTERM); code != 0 {
 		t.Fatalf("exit status %d", code)
 	}
@@ -71,7 +73,7 @@ func TestAReleasedLogThatLostItsLastRecordsIsNoNewNodes(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	log, err := storage.OpenLog(d, storage.LogOptions{Name: logName, SegmentSize: 1})
+	log, err := storage.OpenLog(d, storage.LogOptions{Name: wal.NodeLogName, SegmentSize: 1})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -101,7 +103,7 @@ func TestAnEmptiedDirectoryIsANewNodes(t *testing.T) {
 		}
 	}
 	p := start(t, dir)
-	if got := dial(t, p.address()).call("CLUSTER", "MYID"); got == id || !strings.Contains(p.log.String(), "its directory was used before") {
+	if got := servertest.Dial(t, p.address()).Call("CLUSTER", "MYID"); got == id || !strings.Contains(p.log.String(), "its directory was used before") {
 		t.Errorf("node %s after %s:\n%s", got, id, p.log)
 	}
 }
@@ -124,15 +126,15 @@ func TestAShortenedLogIsRecovered(t *testing.T) {
 	if stdout, stderr, status = recoverCluster(t, "--damaged", "--yes", dir); status != 0 {
 		t.Fatalf("status %d:\n%s%s", status, stdout, stderr)
 	}
-	c := dial(t, start(t, dir).address())
-	c.expect(id, "CLUSTER", "MYID")
-	if nodes := c.call("CLUSTER", "NODES"); !strings.Contains(nodes, "connected 1") {
+	c := servertest.Dial(t, start(t, dir).address())
+	c.Expect(id, "CLUSTER", "MYID")
+	if nodes := c.Call("CLUSTER", "NODES"); !strings.Contains(nodes, "connected 1") {
 		t.Errorf("after the recovery:\n%s", nodes)
 	}
-	await(t, "slots are added again", func() bool {
-		c.call("CLUSTER", "ADDSLOTS", "2")
-		c.call("CLUSTER", "ADDSLOTS", "3")
-		return strings.Contains(c.call("CLUSTER", "NODES"), "connected 1-3")
+	servertest.Await(t, "slots are added again", func() bool {
+		c.Call("CLUSTER", "ADDSLOTS", "2")
+		c.Call("CLUSTER", "ADDSLOTS", "3")
+		return strings.Contains(c.Call("CLUSTER", "NODES"), "connected 1-3")
 	})
 }
 

@@ -7,23 +7,25 @@ import (
 	"strings"
 	"syscall"
 	"testing"
+
+	"github.com/ember-cluster/ember/internal/server/servertest"
 )
 
 // awaitPlaces waits until every one of the nodes knows all of them where they are, and the cluster serves.
 func awaitPlaces(t *testing.T, nodes []*process) {
 	t.Helper()
 	for i, p := range nodes {
-		c := dial(t, p.address())
-		await(t, fmt.Sprintf("node %d knows where all are", i), func() bool {
-			known := c.call("CLUSTER", "NODES")
+		c := servertest.Dial(t, p.address())
+		servertest.Await(t, fmt.Sprintf("node %d knows where all are", i), func() bool {
+			known := c.Call("CLUSTER", "NODES")
 			return strings.Count(known, "\n") == len(nodes) && !slices.ContainsFunc(nodes, func(other *process) bool {
 				return !strings.Contains(known, fmt.Sprintf(" %s@%d ", other.address(), other.busPort))
 			})
 		})
-		await(t, fmt.Sprintf("node %d serves", i), func() bool {
-			return strings.Contains(c.call("CLUSTER", "INFO"), "cluster_state:ok")
+		servertest.Await(t, fmt.Sprintf("node %d serves", i), func() bool {
+			return strings.Contains(c.Call("CLUSTER", "INFO"), "cluster_state:ok")
 		})
-		c.close()
+		c.Close()
 	}
 }
 
@@ -41,13 +43,13 @@ func TestMovedNodes(t *testing.T) {
 		nodes[i].stop(syscall.SIGTERM)
 		nodes[i] = restartAt(t, nodes[i])
 		awaitPlaces(t, nodes)
-		c := dial(t, nodes[(i+1)%3].address())
-		if got := c.call("CLUSTER", "SLOTS"); !strings.Contains(got, fmt.Sprint(nodes[i].port)) {
+		c := servertest.Dial(t, nodes[(i+1)%3].address())
+		if got := c.Call("CLUSTER", "SLOTS"); !strings.Contains(got, fmt.Sprint(nodes[i].port)) {
 			t.Errorf("CLUSTER SLOTS does not know port %d: %s", nodes[i].port, got)
 		}
 	}
 	// "foo" is the last node's.
-	dial(t, nodes[0].address()).expect("MOVED 12182 "+nodes[2].address(), "GET", "foo")
+	servertest.Dial(t, nodes[0].address()).Expect("MOVED 12182 "+nodes[2].address(), "GET", "foo")
 }
 
 // TestAllNodesMoveAtOnce leads them together by one address that they remember, by CLUSTER MEET, and by their seed peers.
@@ -66,11 +68,11 @@ func TestAllNodesMoveAtOnce(t *testing.T) {
 
 	stop()
 	nodes = []*process{restartAt(t, nodes[0]), restartAt(t, nodes[1]), restartAt(t, nodes[2])}
-	c := dial(t, nodes[0].address())
+	c := servertest.Dial(t, nodes[0].address())
 	for _, p := range nodes[1:] {
-		c.expect("OK", "CLUSTER", "MEET", "127.0.0.1", fmt.Sprint(p.port), fmt.Sprint(p.busPort))
+		c.Expect("OK", "CLUSTER", "MEET", "127.0.0.1", fmt.Sprint(p.port), fmt.Sprint(p.busPort))
 	}
-	c.close()
+	c.Close()
 	awaitPlaces(t, nodes)
 
 	stop()
@@ -83,18 +85,18 @@ func TestAllNodesMoveAtOnce(t *testing.T) {
 // TestWrongBusPortIsCorrected has a node announce a port at which nobody finds it, and then the right one.
 func TestWrongBusPortIsCorrected(t *testing.T) {
 	nodes := startCluster(t, 3)
-	c := dial(t, nodes[1].address())
-	c.expect("OK", "CONFIG", "SET", "cluster-announce-bus-port", "1")
-	other := dial(t, nodes[0].address())
-	await(t, "the wrong port is known", func() bool { return strings.Contains(other.call("CLUSTER", "NODES"), "@1 ") })
-	c.expect("OK", "CONFIG", "SET", "cluster-announce-bus-port", "0")
+	c := servertest.Dial(t, nodes[1].address())
+	c.Expect("OK", "CONFIG", "SET", "cluster-announce-bus-port", "1")
+	other := servertest.Dial(t, nodes[0].address())
+	servertest.Await(t, "the wrong port is known", func() bool { return strings.Contains(other.Call("CLUSTER", "NODES"), "@1 ") })
+	c.Expect("OK", "CONFIG", "SET", "cluster-announce-bus-port", "0")
 	awaitPlaces(t, nodes)
 }
 
 // TestStartsInAnyOrder has the node that begins the cluster start first, in between and last: the others wait for it together.
 func TestStartsInAnyOrder(t *testing.T) {
 	orders := [][]int{{0, 1, 2}, {0, 2, 1}, {1, 0, 2}, {2, 0, 1}, {1, 2, 0}, {2, 1, 0}}
-	free := freePorts(t, 3*len(orders))
+	free := servertest.FreePorts(t, 3*len(orders))
 	for number, order := range orders {
 		t.Run(fmt.Sprint(order), func(t *testing.T) {
 			t.Parallel()
@@ -109,8 +111,8 @@ func TestStartsInAnyOrder(t *testing.T) {
 					args = append(args, "--seed-peers", seeds)
 				}
 				if i == 0 && order[2] == 0 { // the others are a cluster before it comes
-					c := dial(t, nodes[2].address())
-					await(t, "the others have met", func() bool { return strings.Contains(c.call("CLUSTER", "INFO"), "cluster_known_nodes:2\r") })
+					c := servertest.Dial(t, nodes[2].address())
+					servertest.Await(t, "the others have met", func() bool { return strings.Contains(c.Call("CLUSTER", "INFO"), "cluster_known_nodes:2\r") })
 				}
 				nodes[i] = start(t, t.TempDir(), args...)
 			}
@@ -136,7 +138,7 @@ func TestACopiedDirectoryIsRefused(t *testing.T) {
 		t.Errorf("the copy has served:\n%s", said)
 	}
 	awaitPlaces(t, nodes)
-	dial(t, nodes[1].address()).expect("PONG", "PING")
+	servertest.Dial(t, nodes[1].address()).Expect("PONG", "PING")
 
 	// Once the first one is gone, the copy is the node.
 	nodes[1].kill()

@@ -4,7 +4,6 @@ import (
 	"bufio"
 	"bytes"
 	"flag"
-	"fmt"
 	"net"
 	"os"
 	"os/exec"
@@ -15,6 +14,8 @@ import (
 	"syscall"
 	"testing"
 	"time"
+
+	"github.com/ember-cluster/ember/internal/server/servertest"
 )
 
 // asCommand makes the test binary be the command, so that tests run real processes without building another binary.
@@ -158,74 +159,10 @@ func (p *process) address() string { return net.JoinHostPort("127.0.0.1", strcon
 func serving(t *testing.T, args ...string) *process {
 	t.Helper()
 	p := start(t, t.TempDir(), args...)
-	c := dial(t, p.address())
-	defer c.close()
-	c.expect("OK", "CLUSTER", "ADDSLOTSRANGE", "0", "16383")
+	c := servertest.Dial(t, p.address())
+	defer c.Close()
+	c.Expect("OK", "CLUSTER", "ADDSLOTSRANGE", "0", "16383")
 	return p
-}
-
-// onEveryLoop runs a test with each kind of loop that this system has.
-func onEveryLoop(t *testing.T, test func(t *testing.T, loop string)) {
-	t.Helper()
-	t.Run(loopNet, func(t *testing.T) { test(t, loopNet) })
-	if defaultLoop != loopNet {
-		t.Run(defaultLoop, func(t *testing.T) { test(t, defaultLoop) })
-	}
-}
-
-// await polls until the condition holds.
-func await(t *testing.T, what string, condition func() bool) {
-	t.Helper()
-	poll := time.NewTicker(5 * time.Millisecond)
-	defer poll.Stop()
-	for give := time.After(time.Minute); !condition(); {
-		select {
-		case <-poll.C:
-		case <-give:
-			t.Fatalf("%s: this has not come about", what)
-		}
-	}
-}
-
-// freePorts returns ports that nobody listens on now, each with the one above it by the distance of the bus.
-func freePorts(t *testing.T, n int) []int {
-	t.Helper()
-	given.Lock()
-	defer given.Unlock()
-	var ports []int
-	for port := max(given.last+1, 12000+os.Getpid()%5000); len(ports) < n; port++ {
-		if port > lastTestPort {
-			t.Fatal("no free ports")
-		}
-		if free(port) && free(port+busPortDistance) {
-			ports, given.last = append(ports, port), port
-		}
-	}
-	return ports
-}
-
-// lastTestPort keeps the port of the bus below those that Linux gives to whoever connects: any client could take one of these while its node is down.
-const lastTestPort = 32767 - busPortDistance
-
-// given are the ports that freePorts has returned: each once, since a node that a test has ended may come back to its own.
-var given struct {
-	sync.Mutex
-	last int
-}
-
-func free(port int) bool {
-	address := fmt.Sprintf("127.0.0.1:%d", port)
-	stream, err := net.Listen("tcp", address)
-	if err != nil {
-		return false
-	}
-	defer stream.Close()
-	datagrams, err := net.ListenPacket("udp", address)
-	if err != nil {
-		return false
-	}
-	datagrams.Close()
-	return true
 }
 
 // oneLine fails the test unless the text is one line that begins with the command's name and contains all the parts.

@@ -6,6 +6,8 @@ import (
 	"regexp"
 	"strings"
 	"testing"
+
+	"github.com/ember-cluster/ember/internal/server/servertest"
 )
 
 var profilesLine = regexp.MustCompile(`msg="profiles are served" address=(\S+)`)
@@ -36,17 +38,9 @@ func TestProfiles(t *testing.T) {
 			t.Errorf("%q: %v, %.100q", path, err, body)
 		}
 	}
-	dial(t, p.address()).expect("PONG", "PING")
+	servertest.Dial(t, p.address()).Expect("PONG", "PING")
 	oneLine(t, fail(t, t.TempDir(), "--pprof", match[1]), "pprof", "address already in use")
 	for _, address := range []string{"0.0.0.0:6060", "10.0.0.1:6060", "6060", "localhost:6060"} {
 		oneLine(t, fail(t, t.TempDir(), "--pprof", address), "address of the loopback interface")
-	}
-}
-
-func TestProfilesShowNoSecrets(t *testing.T) {
-	args := []string{"embernode", "--port", "7000", "--requirepass", "s3cret", "--Cluster-Secret=s3cret", "--masterauth", "two", "s3cret", "--dir", "d"}
-	want := "embernode --port 7000 --requirepass (redacted) --Cluster-Secret=(redacted) --masterauth (redacted) (redacted) --dir d"
-	if got := strings.Join(withoutSecrets(args), " "); got != want {
-		t.Errorf("got %s", got)
 	}
 }

@@ -9,6 +9,8 @@ import (
 	"strings"
 	"syscall"
 	"testing"
+
+	"github.com/ember-cluster/ember/internal/server/servertest"
 )
 
 // subcommandSays runs a subcommand that must end well, and returns what it says.
@@ -34,25 +36,25 @@ func subcommandFails(t *testing.T, because string, args ...string) {
 func TestDrainAndRebalance(t *testing.T) {
 	nodes := startCluster(t, 3)
 	t.Setenv("REDISCLI_AUTH", "secret")
-	clients := make([]*client, len(nodes))
+	clients := make([]*servertest.Client, len(nodes))
 	for i, p := range nodes {
-		clients[i] = dial(t, p.address())
-		clients[i].expect("OK", "CONFIG", "SET", "requirepass", "secret")
-		clients[i].expect("OK", "SET", keyOf(t, i, 3), fmt.Sprint(i))
+		clients[i] = servertest.Dial(t, p.address())
+		clients[i].Expect("OK", "CONFIG", "SET", "requirepass", "secret")
+		clients[i].Expect("OK", "SET", keyOf(t, i, 3), fmt.Sprint(i))
 	}
 	port := fmt.Sprint(nodes[0].port)
 	plan := subcommandSays(t, "drain", nodes[1].address(), "--dry-run")
 	if !strings.HasPrefix(plan, "5461 slots are to move.\n") || strings.Contains(plan, "no slots any more") {
 		t.Errorf("a dry run: %s", plan)
 	}
-	clients[1].expect("1", "GET", keyOf(t, 1, 3))
+	clients[1].Expect("1", "GET", keyOf(t, 1, 3))
 
 	said := subcommandSays(t, "drain", nodeID(1).String()[:2], "--port", port, "--weight", nodes[2].address()+"=0")
 	if !strings.Contains(said, "5461 slots have moved") || !strings.Contains(said, "del-node "+nodes[0].address()+" "+nodeID(1).String()) {
 		t.Errorf("drain: %s", said)
 	}
-	clients[0].expect("1", "GET", keyOf(t, 1, 3))
-	clients[0].expect("OK", "CLUSTER", "FORGET", nodeID(1).String())
+	clients[0].Expect("1", "GET", keyOf(t, 1, 3))
+	clients[0].Expect("OK", "CLUSTER", "FORGET", nodeID(1).String())
 
 	if said = subcommandSays(t, "rebalance", "-p", port); !strings.Contains(said, "2730 slots have moved") {
 		t.Errorf("rebalance: %s", said)
@@ -64,26 +66,26 @@ func TestDrainAndRebalance(t *testing.T) {
 	subcommandFails(t, `there is no primary "a1"`, "drain", "a1", "-p", port)
 	subcommandFails(t, "--weight: a0 must have 0, or a number", "rebalance", "--weight", "a0=-1", "-p", port)
 	subcommandFails(t, "refuses the password: WRONGPASS", "rebalance", "-a", "wrong", "-p", port)
-	subcommandFails(t, "cannot be reached: ", "rebalance", "-p", fmt.Sprint(freePorts(t, 1)[0]))
+	subcommandFails(t, "cannot be reached: ", "rebalance", "-p", fmt.Sprint(servertest.FreePorts(t, 1)[0]))
 }
 
 // A rebalance that is killed leaves moves under way. The next one finds them, and cancels them when it is told to stop; the one after that does the rest.
 func TestRebalanceGoesOn(t *testing.T) {
 	nodes := startCluster(t, 3)
-	last := dial(t, nodes[2].address())
+	last := servertest.Dial(t, nodes[2].address())
 	for i := range 200 {
-		last.call("SET", fmt.Sprint("key:", i), strings.Repeat("x", 20_000)) // or it redirects
+		last.Call("SET", fmt.Sprint("key:", i), strings.Repeat("x", 20_000)) // or it redirects
 	}
 	subcommandSays(t, "drain", nodes[2].address())
-	source := dial(t, nodes[0].address())
+	source := servertest.Dial(t, nodes[0].address())
 	limit := func(bandwidth string) {
-		source.expect("OK", "CONFIG", "SET", "cluster-slot-migration-max-bandwidth", bandwidth)
-		dial(t, nodes[1].address()).expect("OK", "CONFIG", "SET", "cluster-slot-migration-max-bandwidth", bandwidth)
+		source.Expect("OK", "CONFIG", "SET", "cluster-slot-migration-max-bandwidth", bandwidth)
+		servertest.Dial(t, nodes[1].address()).Expect("OK", "CONFIG", "SET", "cluster-slot-migration-max-bandwidth", bandwidth)
 	}
 	limit("10kb")
 	first, _ := startRebalance(t, nodes[0], "slots are to move.")
-	await(t, "slots are on their way", func() bool {
-		return strings.Contains(source.call("CLUSTER", "GETSLOTMIGRATIONS"), "state snapshotting")
+	servertest.Await(t, "slots are on their way", func() bool {
+		return strings.Contains(source.Call("CLUSTER", "GETSLOTMIGRATIONS"), "state snapshotting")
 	})
 	_ = first.Process.Kill()
 	_ = first.Wait() // it was killed
@@ -96,7 +98,7 @@ func TestRebalanceGoesOn(t *testing.T) {
 	if said := second.Stderr.(*bytes.Buffer).String(); err == nil || said != "embernode: interrupted; 0 slots have moved, and the same command goes on from there\n" {
 		t.Errorf("after Ctrl-C: %v\n%s", err, said)
 	}
-	if jobs := source.call("CLUSTER", "GETSLOTMIGRATIONS"); !strings.Contains(jobs, "state cancelled") {
+	if jobs := source.Call("CLUSTER", "GETSLOTMIGRATIONS"); !strings.Contains(jobs, "state cancelled") {
 		t.Errorf("after Ctrl-C: %s", jobs)
 	}
 	limit("0")

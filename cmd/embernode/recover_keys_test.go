@@ -2,18 +2,13 @@ package main
 
 import (
 	"fmt"
-	"log/slog"
 	"os"
 	"path/filepath"
 	"strings"
 	"syscall"
 	"testing"
 
-	"github.com/ember-cluster/ember/core/keyspace"
-	"github.com/ember-cluster/ember/core/shard"
-	"github.com/ember-cluster/ember/core/slots"
-	"github.com/ember-cluster/ember/storage"
-	"github.com/ember-cluster/ember/storage/disk"
+	"github.com/ember-cluster/ember/internal/server/servertest"
 )
 
 // damagedKeys returns the directory of a node that has written 1000 keys, of which the log is damaged at a place from the start, or from the
@@ -23,26 +18,13 @@ func damagedKeys(t *testing.T, at int64) string {
 	dir := t.TempDir()
 	p, c := loaded(t, dir, "--cluster-init")
 	for i := range 1000 {
-		c.expect("OK", "SET", fmt.Sprint("key ", i), strings.Repeat("v", 100))
+		c.Expect("OK", "SET", fmt.Sprint("key ", i), strings.Repeat("v", 100))
 	}
 	p.stop(syscall.SIGTERM)
-	if err := damage(filepath.Join(dir, "data-000001.wal"), at); err != nil {
+	if err := servertest.Damage(filepath.Join(dir, "data-000001.wal"), at); err != nil {
 		t.Fatal(err)
 	}
 	return dir
-}
-
-// damage changes some bytes of a file.
-func damage(path string, at int64) error {
-	content, err := os.ReadFile(path)
-	if err != nil {
-		return err
-	}
-	if at < 0 {
-		at += int64(len(content))
-	}
-	copy(content[at:], "damage")
-	return os.WriteFile(path, content, 0o600)
 }
 
 // lastLine returns the last line of what a process has said, which is why it has ended.
@@ -71,21 +53,9 @@ func TestDamagedKeysAreRecovered(t *testing.T) {
 		t.Fatalf("%d keys are left (%v):\n%s", left, err, stdout)
 	}
 	_, c := loaded(t, dir)
-	c.expect(fmt.Sprint(left), "DBSIZE")
-	c.expect("100", "STRLEN", fmt.Sprint("key ", left-1))
-	c.expect("0", "EXISTS", fmt.Sprint("key ", left))
-}
-
-// TestADiskThatRefusesIsNoDamage does not send those to `recover --damaged` whose keys may be as they should.
-func TestADiskThatRefusesIsNoDamage(t *testing.T) {
-	c := parse(t, "--port", "0", "--bind", "127.0.0.1", "--dir", t.TempDir())
-	d := openFaultyDisk(t, c.Dir)
-	defer d.Close()
-	d.fail(dataLogName, syscall.EACCES)
-	_, err := openNode(c, slog.New(slog.DiscardHandler), d)
-	if err == nil || !strings.HasPrefix(err.Error(), "the keys in "+c.Dir+" cannot be loaded: ") || strings.Contains(err.Error(), "recover") {
-		t.Errorf("the error is %v", err)
-	}
+	c.Expect(fmt.Sprint(left), "DBSIZE")
+	c.Expect("100", "STRLEN", fmt.Sprint("key ", left-1))
+	c.Expect("0", "EXISTS", fmt.Sprint("key ", left))
 }
 
 // TestKeysOfWhichNothingIsLeft begins without keys, if that is what the operator wants.
@@ -97,8 +67,8 @@ func TestKeysOfWhichNothingIsLeft(t *testing.T) {
 		t.Fatalf("status %d:\n%s%s", status, stdout, stderr)
 	}
 	_, c := loaded(t, dir)
-	c.expect("0", "DBSIZE")
-	c.expect("OK", "SET", "key", "value")
+	c.Expect("0", "DBSIZE")
+	c.Expect("OK", "SET", "key", "value")
 }
 
 // TestKeysThatWereDeletedAreMissed takes the log of the keys away. The node does not take that for a beginning, until an operator says so.
@@ -119,55 +89,5 @@ func TestKeysThatWereDeletedAreMissed(t *testing.T) {
 		t.Fatalf("status %d:\n%s%s", status, stdout, stderr)
 	}
 	_, c := loaded(t, dir)
-	c.expect("0", "DBSIZE")
-}
-
-// TestKeysWithAHoleAreRecovered damages the only copy of all keys in a log whose beginning was released. What is left is a part of them, and a
-// log on which a node starts.
-func TestKeysWithAHoleAreRecovered(t *testing.T) {
-	dir := t.TempDir()
-	directory, err := disk.Open(dir)
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer directory.Close()
-	space := keyspace.New(1)
-	for i := range 5000 {
-		key := fmt.Appendf(nil, "key %d", i)
-		space.Apply(keyspace.Effect{Kind: keyspace.Set, Slot: slots.Of(key), Key: key, Value: make([]byte, 100)})
-	}
-	options := dataLogOptions()
-	options.SegmentSize = 1 // each sync begins another file
-	log, err := storage.OpenLog(directory, options)
-	if err != nil {
-		t.Fatal(err)
-	}
-	write := func(_ uint64, record []byte) error {
-		_, err := log.Append(record)
-		return err
-	}
-	for _, step := range []func() error{
-		func() error { return write(0, []byte("released")) },
-		func() error { _, err := log.Sync(); return err },
-		func() error { return shard.WriteRound(space, write) },
-		func() error { _, err := log.Sync(); return err },
-		func() error { return log.Release(2) },
-		log.Close,
-		func() error { return damage(filepath.Join(dir, "data-000002.wal"), 300_000) },
-	} {
-		if err := step(); err != nil {
-			t.Fatal(err)
-		}
-	}
-	left, err := readKeys(directory)
-	if err != nil || left.loss == nil || left.whole || left.space.Len() < 1000 || left.space.Len() > 4000 {
-		t.Fatalf("%d keys are left (%v): %v, %v", left.space.Len(), left.whole, left.loss, err)
-	}
-	if err := left.write(directory); err != nil {
-		t.Fatal(err)
-	}
-	again, err := readKeys(directory)
-	if err != nil || again.loss != nil || again.space.Len() != left.space.Len() {
-		t.Errorf("%d keys after the recovery, want %d: %v, %v", again.space.Len(), left.space.Len(), again.loss, err)
-	}
+	c.Expect("0", "DBSIZE")
 }

@@ -7,6 +7,8 @@ import (
 	"strings"
 	"syscall"
 	"testing"
+
+	"github.com/ember-cluster/ember/internal/server/servertest"
 )
 
 // recoverCluster runs `embernode recover` and returns what it says and its exit status.
@@ -26,23 +28,11 @@ func runOnce(t *testing.T, args ...string) (stdout, stderr string, status int) {
 	return out.String(), err.String(), command.ProcessState.ExitCode()
 }
 
-// infoField returns a field of INFO.
-func (c *client) infoField(section, name string) string {
-	c.t.Helper()
-	for line := range strings.SplitSeq(c.call("INFO", section), "\r\n") {
-		if value, ok := strings.CutPrefix(line, name+":"); ok {
-			return value
-		}
-	}
-	c.t.Fatalf("INFO %s has no %s", section, name)
-	return ""
-}
-
 // TestRecover loses two of three voters for good. The third cannot change anything, until an operator says that it decides alone.
 // Then all goes on, in a new generation: a lost voter that comes back follows, and one that was forgotten meanwhile does not come back.
 func TestRecover(t *testing.T) {
 	t.Parallel()
-	ports := freePorts(t, 3)
+	ports := servertest.FreePorts(t, 3)
 	dirs := []string{t.TempDir(), t.TempDir(), t.TempDir()}
 	args := func(i int) []string {
 		all := []string{"--port", fmt.Sprint(ports[i]), "--cluster-node-timeout", "600"}
@@ -55,18 +45,18 @@ func TestRecover(t *testing.T) {
 	for i := range ports {
 		nodes = append(nodes, start(t, dirs[i], args(i)...))
 	}
-	c := dial(t, nodes[0].address())
-	await(t, "three nodes vote", func() bool {
-		return c.infoField("cluster", "cluster_voters") == "3" && c.infoField("cluster", "cluster_voter") == "1"
+	c := servertest.Dial(t, nodes[0].address())
+	servertest.Await(t, "three nodes vote", func() bool {
+		return c.InfoField("cluster", "cluster_voters") == "3" && c.InfoField("cluster", "cluster_voter") == "1"
 	})
 	var ids []string
 	for _, p := range nodes {
-		other := dial(t, p.address())
-		await(t, "all nodes know of the voters", func() bool { return other.infoField("cluster", "cluster_voters") == "3" })
-		ids = append(ids, other.call("CLUSTER", "MYID"))
+		other := servertest.Dial(t, p.address())
+		servertest.Await(t, "all nodes know of the voters", func() bool { return other.InfoField("cluster", "cluster_voters") == "3" })
+		ids = append(ids, other.Call("CLUSTER", "MYID"))
 	}
-	await(t, "all slots are there", func() bool { return strings.Contains(c.call("CLUSTER", "INFO"), "cluster_state:ok") })
-	before := c.call("CLUSTER", "NODES")
+	servertest.Await(t, "all slots are there", func() bool { return strings.Contains(c.Call("CLUSTER", "INFO"), "cluster_state:ok") })
+	before := c.Call("CLUSTER", "NODES")
 
 	_, stderr, status := recoverCluster(t, "--yes", dirs[0])
 	oneLine(t, stderr, "in use by another process")
@@ -75,7 +65,7 @@ func TestRecover(t *testing.T) {
 	}
 	nodes[1].kill()
 	nodes[2].kill()
-	if got := c.call("CLUSTER", "DELSLOTS", "7"); !strings.HasPrefix(got, "ERR The change of the configuration was not decided") {
+	if got := c.Call("CLUSTER", "DELSLOTS", "7"); !strings.HasPrefix(got, "ERR The change of the configuration was not decided") {
 		t.Errorf("without a quorum a change is answered by %q", got)
 	}
 	if code := nodes[0].stop(syscall.SIGTERM); code != 0 {
@@ -89,30 +79,30 @@ func TestRecover(t *testing.T) {
 	}
 
 	nodes[0] = start(t, dirs[0], args(0)...)
-	c = dial(t, nodes[0].address())
-	c.expect("OK", "CLUSTER", "DELSLOTS", "7")
-	if got := c.infoField("cluster", "cluster_config_generation"); got != "2" {
+	c = servertest.Dial(t, nodes[0].address())
+	c.Expect("OK", "CLUSTER", "DELSLOTS", "7")
+	if got := c.InfoField("cluster", "cluster_config_generation"); got != "2" {
 		t.Errorf("generation %s", got)
 	}
-	if after := c.call("CLUSTER", "NODES"); epochOf(t, after, ids[0]) <= epochOf(t, before, ids[0]) {
+	if after := c.Call("CLUSTER", "NODES"); epochOf(t, after, ids[0]) <= epochOf(t, before, ids[0]) {
 		t.Errorf("epochs were not raised:\n%s%s", before, after)
 	}
-	await(t, "a lost node can be forgotten", func() bool { return c.call("CLUSTER", "FORGET", ids[2]) == "OK" })
+	servertest.Await(t, "a lost node can be forgotten", func() bool { return c.Call("CLUSTER", "FORGET", ids[2]) == "OK" })
 
 	// One that is still a member follows. One that is none is told so: it is a cluster of its own then, and may come again.
 	nodes[1] = start(t, dirs[1], args(1)...)
-	follower := dial(t, nodes[1].address())
-	await(t, "it follows", func() bool { return follower.infoField("cluster", "cluster_config_generation") == "2" })
-	follower.expect("OK", "CLUSTER", "ADDSLOTS", "7")
+	follower := servertest.Dial(t, nodes[1].address())
+	servertest.Await(t, "it follows", func() bool { return follower.InfoField("cluster", "cluster_config_generation") == "2" })
+	follower.Expect("OK", "CLUSTER", "ADDSLOTS", "7")
 	nodes[2] = start(t, dirs[2], args(2)[:4]...)
-	stranger := dial(t, nodes[2].address())
-	await(t, "the forgotten node is alone", func() bool { return strings.Contains(stranger.call("CLUSTER", "INFO"), "cluster_known_nodes:1\r") })
-	if got := c.call("CLUSTER", "NODES"); strings.Contains(got, ids[2]) {
+	stranger := servertest.Dial(t, nodes[2].address())
+	servertest.Await(t, "the forgotten node is alone", func() bool { return strings.Contains(stranger.Call("CLUSTER", "INFO"), "cluster_known_nodes:1\r") })
+	if got := c.Call("CLUSTER", "NODES"); strings.Contains(got, ids[2]) {
 		t.Errorf("the forgotten node is back:\n%s", got)
 	}
-	stranger.expect("OK", "CLUSTER", "MEET", "127.0.0.1", fmt.Sprint(ports[0]))
-	await(t, "it may come again", func() bool { return strings.Contains(c.call("CLUSTER", "NODES"), ids[2]) })
-	if got := stranger.infoField("cluster", "cluster_config_generation"); got != "2" {
+	stranger.Expect("OK", "CLUSTER", "MEET", "127.0.0.1", fmt.Sprint(ports[0]))
+	servertest.Await(t, "it may come again", func() bool { return strings.Contains(c.Call("CLUSTER", "NODES"), ids[2]) })
+	if got := stranger.InfoField("cluster", "cluster_config_generation"); got != "2" {
 		t.Errorf("it came into generation %s", got)
 	}
 }

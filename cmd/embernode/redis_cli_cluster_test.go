@@ -6,6 +6,8 @@ import (
 	"os/exec"
 	"strings"
 	"testing"
+
+	"github.com/ember-cluster/ember/internal/server/servertest"
 )
 
 // managed is a cluster that redis-cli --cluster manages.
@@ -13,7 +15,7 @@ type managed struct {
 	t         *testing.T
 	cli       string
 	processes []*process
-	nodes     []*client
+	nodes     []*servertest.Client
 }
 
 // manage starts nodes and makes a cluster of them, unless there is no redis-cli: then it returns nil.
@@ -29,9 +31,9 @@ func manage(t *testing.T, size int) *managed {
 	}
 	m := &managed{t: t, cli: path}
 	create := []string{"create"}
-	for _, port := range freePorts(t, size) {
-		p := start(t, t.TempDir(), writeConfig(t), "--port", fmt.Sprint(port))
-		m.processes, m.nodes = append(m.processes, p), append(m.nodes, dial(t, p.address()))
+	for _, port := range servertest.FreePorts(t, size) {
+		p := start(t, t.TempDir(), servertest.WriteConfig(t), "--port", fmt.Sprint(port))
+		m.processes, m.nodes = append(m.processes, p), append(m.nodes, servertest.Dial(t, p.address()))
 		create = append(create, p.address())
 	}
 	m.run("[OK] All 16384 slots covered.", append(create, "--cluster-yes")...)
@@ -54,10 +56,10 @@ func (m *managed) run(want string, args ...string) string {
 // agree waits until all nodes say the same of the slots, which redis-cli takes for granted.
 func (m *managed) agree() {
 	m.t.Helper()
-	await(m.t, "all nodes agree", func() bool {
-		first := m.nodes[0].call("CLUSTER", "SLOTS")
+	servertest.Await(m.t, "all nodes agree", func() bool {
+		first := m.nodes[0].Call("CLUSTER", "SLOTS")
 		for _, c := range m.nodes[1:] {
-			if c.call("CLUSTER", "SLOTS") != first {
+			if c.Call("CLUSTER", "SLOTS") != first {
 				return false
 			}
 		}
@@ -81,7 +83,7 @@ func (m *managed) slotsOf(node int) int {
 	return 0
 }
 
-func (m *managed) id(node int) string { return m.nodes[node].call("CLUSTER", "MYID") }
+func (m *managed) id(node int) string { return m.nodes[node].Call("CLUSTER", "MYID") }
 
 func TestRedisCLIReshards(t *testing.T) {
 	t.Parallel()
@@ -90,7 +92,7 @@ func TestRedisCLIReshards(t *testing.T) {
 		return
 	}
 	seed := m.processes[0].address()
-	m.nodes[0].expect("", "CLUSTER", "GETKEYSINSLOT", "0", "10")
+	m.nodes[0].Expect("", "CLUSTER", "GETKEYSINSLOT", "0", "10")
 	before := m.slotsOf(1)
 	m.run("Moving slot", "reshard", seed, "--cluster-from", m.id(0), "--cluster-to", m.id(1), "--cluster-slots", "150", "--cluster-yes")
 	m.agree()
@@ -110,7 +112,7 @@ func TestRedisCLIReshards(t *testing.T) {
 	}
 	m.run("New node timeout set. 3 OK, 0 ERR.", "set-timeout", seed, "7000")
 	for _, c := range m.nodes {
-		c.expect("cluster-node-timeout 7000", "CONFIG", "GET", "cluster-node-timeout")
+		c.Expect("cluster-node-timeout 7000", "CONFIG", "GET", "cluster-node-timeout")
 	}
 }
 
@@ -122,14 +124,14 @@ func TestRedisCLIFixes(t *testing.T) {
 	}
 	seed := m.processes[0].address()
 	for name, open := range map[string]func(){
-		"uncovered": func() { m.nodes[1].expect("OK", "CLUSTER", "DELSLOTS", "6000", "6001") },
-		"migrating": func() { m.nodes[0].expect("OK", "CLUSTER", "SETSLOT", "7", "MIGRATING", m.id(1)) },
-		"importing": func() { m.nodes[1].expect("OK", "CLUSTER", "SETSLOT", "8", "IMPORTING", m.id(0)) },
+		"uncovered": func() { m.nodes[1].Expect("OK", "CLUSTER", "DELSLOTS", "6000", "6001") },
+		"migrating": func() { m.nodes[0].Expect("OK", "CLUSTER", "SETSLOT", "7", "MIGRATING", m.id(1)) },
+		"importing": func() { m.nodes[1].Expect("OK", "CLUSTER", "SETSLOT", "8", "IMPORTING", m.id(0)) },
 		"both": func() {
-			m.nodes[1].expect("OK", "CLUSTER", "SETSLOT", "9", "IMPORTING", m.id(0))
-			m.nodes[0].expect("OK", "CLUSTER", "SETSLOT", "9", "MIGRATING", m.id(1))
+			m.nodes[1].Expect("OK", "CLUSTER", "SETSLOT", "9", "IMPORTING", m.id(0))
+			m.nodes[0].Expect("OK", "CLUSTER", "SETSLOT", "9", "MIGRATING", m.id(1))
 		},
-		"unassigned": func() { m.nodes[2].expect("OK", "CLUSTER", "DELSLOTSRANGE", "16000", "16010") },
+		"unassigned": func() { m.nodes[2].Expect("OK", "CLUSTER", "DELSLOTSRANGE", "16000", "16010") },
 	} {
 		open()
 		m.agree()
@@ -149,13 +151,13 @@ func TestRedisCLIGoesOnAtOnce(t *testing.T) {
 	if m == nil {
 		return
 	}
-	added := start(t, t.TempDir(), writeConfig(t), "--port", fmt.Sprint(freePorts(t, 1)[0]))
-	c := dial(t, added.address())
-	id := c.call("CLUSTER", "MYID")
-	seed := dial(t, m.processes[3].address())
-	seed.expect("l", "FUNCTION", "LOAD", "#!lua name=l\nredis.register_function('hello', function() return 'hello' end)")
+	added := start(t, t.TempDir(), servertest.WriteConfig(t), "--port", fmt.Sprint(servertest.FreePorts(t, 1)[0]))
+	c := servertest.Dial(t, added.address())
+	id := c.Call("CLUSTER", "MYID")
+	seed := servertest.Dial(t, m.processes[3].address())
+	seed.Expect("l", "FUNCTION", "LOAD", "#!lua name=l\nredis.register_function('hello', function() return 'hello' end)")
 	m.run("[OK] New node added correctly.", "add-node", added.address(), m.processes[3].address())
-	c.expect("hello", "FCALL", "hello", "0")
+	c.Expect("hello", "FCALL", "hello", "0")
 	m.run("Moving ", "rebalance", m.processes[1].address(), "--cluster-use-empty-masters", "--cluster-weight", id+"=0.01")
 	m.run("[OK] All 16384 slots covered.", "check", m.processes[2].address())
 	m.run("Moving slot", "reshard", m.processes[4].address(), "--cluster-from", id, "--cluster-to", m.id(0), "--cluster-slots", "16384", "--cluster-yes")
@@ -175,19 +177,19 @@ func TestRedisCLIReplacesALostNode(t *testing.T) {
 	processes := startCluster(t, 3)
 	m := &managed{t: t, cli: "redis-cli", processes: processes}
 	for _, p := range processes {
-		m.nodes = append(m.nodes, dial(t, p.address()))
+		m.nodes = append(m.nodes, servertest.Dial(t, p.address()))
 	}
-	m.nodes[2].expect("OK", "CLUSTER", "DELSLOTSRANGE", "10922", "16379") // so that few are left
-	m.nodes[0].expect("OK", "CLUSTER", "ADDSLOTSRANGE", "10922", "16379")
-	m.nodes[0].expect("OK", "CLUSTER", "DELSLOTS", "16380")
-	m.nodes[0].expect("ERR Slot 16380 is already busy", "CLUSTER", "ADDSLOTS", "16380")
+	m.nodes[2].Expect("OK", "CLUSTER", "DELSLOTSRANGE", "10922", "16379") // so that few are left
+	m.nodes[0].Expect("OK", "CLUSTER", "ADDSLOTSRANGE", "10922", "16379")
+	m.nodes[0].Expect("OK", "CLUSTER", "DELSLOTS", "16380")
+	m.nodes[0].Expect("ERR Slot 16380 is already busy", "CLUSTER", "ADDSLOTS", "16380")
 	processes[2].kill()
-	await(t, "the death is noticed", func() bool {
-		return strings.Contains(m.nodes[0].call("CLUSTER", "INFO"), "cluster_slots_fail:4") && strings.Contains(m.nodes[1].call("CLUSTER", "INFO"), "cluster_slots_fail:4")
+	servertest.Await(t, "the death is noticed", func() bool {
+		return strings.Contains(m.nodes[0].Call("CLUSTER", "INFO"), "cluster_slots_fail:4") && strings.Contains(m.nodes[1].Call("CLUSTER", "INFO"), "cluster_slots_fail:4")
 	})
 	m.run("Covering slot 16380", "fix", processes[0].address(), "--cluster-fix-with-unreachable-masters", "--cluster-yes")
 	for _, c := range m.nodes[:2] {
-		if info := c.call("CLUSTER", "INFO"); !strings.Contains(info, "cluster_state:ok") {
+		if info := c.Call("CLUSTER", "INFO"); !strings.Contains(info, "cluster_state:ok") {
 			t.Errorf("CLUSTER INFO: %s", info)
 		}
 	}

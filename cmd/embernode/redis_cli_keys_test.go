@@ -9,6 +9,8 @@ import (
 	"testing"
 
 	"github.com/redis/go-redis/v9"
+
+	"github.com/ember-cluster/ember/internal/server/servertest"
 )
 
 // raisers raise counters from several clients until they are stopped, and know how far each of them must have come.
@@ -77,9 +79,9 @@ func TestRedisCLIMovesKeysUnderLoad(t *testing.T) {
 		if strings.Contains(out, "WARNING") || strings.Contains(out, "[ERR]") {
 			t.Errorf("%s", out)
 		}
-		m.nodes[most].expect("7", "CLUSTER", "COUNTKEYSINSLOT", slot)
-		m.nodes[most].expect("6", "GET", tag+"6")
-		m.nodes[1-most].expect("0", "CLUSTER", "COUNTKEYSINSLOT", slot)
+		m.nodes[most].Expect("7", "CLUSTER", "COUNTKEYSINSLOT", slot)
+		m.nodes[most].Expect("6", "GET", tag+"6")
+		m.nodes[1-most].Expect("0", "CLUSTER", "COUNTKEYSINSLOT", slot)
 	}
 }
 
@@ -88,18 +90,18 @@ func (m *managed) split(most int) (slot, tag string) {
 	m.t.Helper()
 	for i := 0; ; i++ {
 		tag = fmt.Sprintf("{%d-%d}", most, i)
-		slot = m.nodes[0].call("CLUSTER", "KEYSLOT", tag)
-		if m.nodes[0].call("SET", tag+"0", "0") == "OK" && m.nodes[0].call("CLUSTER", "COUNTKEYSINSLOT", slot) == "1" {
+		slot = m.nodes[0].Call("CLUSTER", "KEYSLOT", tag)
+		if m.nodes[0].Call("SET", tag+"0", "0") == "OK" && m.nodes[0].Call("CLUSTER", "COUNTKEYSINSLOT", slot) == "1" {
 			break
 		}
 	}
 	for i := range 7 {
-		m.nodes[0].expect("OK", "SET", tag+fmt.Sprint(i), fmt.Sprint(i))
+		m.nodes[0].Expect("OK", "SET", tag+fmt.Sprint(i), fmt.Sprint(i))
 	}
-	m.nodes[1].expect("OK", "CLUSTER", "SETSLOT", slot, "IMPORTING", m.id(0))
-	m.nodes[0].expect("OK", "CLUSTER", "SETSLOT", slot, "MIGRATING", m.id(1))
+	m.nodes[1].Expect("OK", "CLUSTER", "SETSLOT", slot, "IMPORTING", m.id(0))
+	m.nodes[0].Expect("OK", "CLUSTER", "SETSLOT", slot, "MIGRATING", m.id(1))
 	for i := range 2 + 3*most {
-		m.nodes[0].expect("OK", "MIGRATE", "127.0.0.1", fmt.Sprint(m.processes[1].port), tag+fmt.Sprint(i), "0", "5000")
+		m.nodes[0].Expect("OK", "MIGRATE", "127.0.0.1", fmt.Sprint(m.processes[1].port), tag+fmt.Sprint(i), "0", "5000")
 	}
 	return slot, tag
 }
@@ -110,28 +112,28 @@ func TestKeysComeFromRedisAndGoBack(t *testing.T) {
 	if m == nil || !hasTool(t, "redis-server") {
 		return
 	}
-	port := freePorts(t, 1)[0]
+	port := servertest.FreePorts(t, 1)[0]
 	startRedis(t, port, "--cluster-enabled", "no")
-	source := dial(t, fmt.Sprintf("127.0.0.1:%d", port))
+	source := servertest.Dial(t, fmt.Sprintf("127.0.0.1:%d", port))
 	for i := range 50 {
-		source.expect("OK", "SET", fmt.Sprint("text:", i), strings.Repeat("x", i))
+		source.Expect("OK", "SET", fmt.Sprint("text:", i), strings.Repeat("x", i))
 	}
-	source.expect("3", "ZADD", "z", "1.5", "a", "-2", "b", "0", "c")
-	source.expect("OK", "SET", "end", "1", "PXAT", "4102444800000")
+	source.Expect("3", "ZADD", "z", "1.5", "a", "-2", "b", "0", "c")
+	source.Expect("OK", "SET", "end", "1", "PXAT", "4102444800000")
 	m.run("Migrating z to", "import", m.processes[0].address(), "--cluster-from", fmt.Sprintf("127.0.0.1:%d", port))
-	source.expect("0", "DBSIZE")
+	source.Expect("0", "DBSIZE")
 	end := "" // Redis sends the time that is left, so it may be later by what the way took
 	for _, c := range m.nodes {
-		keys := strings.Fields(c.call("KEYS", "*"))
+		keys := strings.Fields(c.Call("KEYS", "*"))
 		for _, key := range keys {
 			if key == "end" {
-				end = c.call("PEXPIRETIME", key)
+				end = c.Call("PEXPIRETIME", key)
 			}
-			c.expect("OK", "MIGRATE", "127.0.0.1", fmt.Sprint(port), key, "0", "5000")
+			c.Expect("OK", "MIGRATE", "127.0.0.1", fmt.Sprint(port), key, "0", "5000")
 		}
-		c.expect("0", "DBSIZE")
+		c.Expect("0", "DBSIZE")
 	}
-	source.expect("52", "DBSIZE")
-	source.expect("b -2 c 0 a 1.5", "ZRANGE", "z", "0", "-1", "WITHSCORES")
-	source.expect(end, "PEXPIRETIME", "end")
+	source.Expect("52", "DBSIZE")
+	source.Expect("b -2 c 0 a 1.5", "ZRANGE", "z", "0", "-1", "WITHSCORES")
+	source.Expect(end, "PEXPIRETIME", "end")
 }

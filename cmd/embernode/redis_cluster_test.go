@@ -6,6 +6,8 @@ import (
 	"os/exec"
 	"strings"
 	"testing"
+
+	"github.com/ember-cluster/ember/internal/server/servertest"
 )
 
 // hasTool reports whether this host has one of Redis's programs. The lack of it is a failure where that is required.
@@ -40,7 +42,7 @@ func mustClusterTool(t *testing.T, want string, args ...string) {
 // awaitCheck waits until redis-cli finds a cluster of so many nodes in order, by way of one of them.
 func awaitCheck(t *testing.T, by *process, nodes int) {
 	t.Helper()
-	await(t, "redis-cli --cluster check finds the cluster in order", func() bool {
+	servertest.Await(t, "redis-cli --cluster check finds the cluster in order", func() bool {
 		out, ok := clusterTool(t, "check", by.address())
 		return ok && strings.Contains(out, "[OK] All nodes agree about slots configuration.") &&
 			strings.Contains(out, "[OK] All 16384 slots covered.") && strings.Count(out, "\nM: ")+strings.Count(out, "mM: ") == nodes
@@ -59,7 +61,7 @@ func TestRedisCLIRunsACluster(t *testing.T) {
 	if !hasTool(t, "redis-cli") {
 		return
 	}
-	ports := freePorts(t, 4)
+	ports := servertest.FreePorts(t, 4)
 	nodes := make([]*process, 4)
 	for i := range nodes {
 		nodes[i] = start(t, t.TempDir(), "--port", fmt.Sprint(ports[i]), "--cluster-node-timeout", "600")
@@ -78,21 +80,21 @@ func TestRedisCLIRunsACluster(t *testing.T) {
 	nodes[3] = again(t, nodes[3])
 	awaitCheck(t, nodes[3], 4)
 
-	c := dial(t, nodes[3].address())
-	id := c.call("CLUSTER", "MYID")
+	c := servertest.Dial(t, nodes[3].address())
+	id := c.Call("CLUSTER", "MYID")
 	mustClusterTool(t, "Sending CLUSTER RESET SOFT to the deleted node.", "del-node", nodes[0].address(), id)
-	await(t, "the deleted node is alone", func() bool {
-		return strings.Contains(c.call("CLUSTER", "INFO"), "cluster_known_nodes:1\r\n")
+	servertest.Await(t, "the deleted node is alone", func() bool {
+		return strings.Contains(c.Call("CLUSTER", "INFO"), "cluster_known_nodes:1\r\n")
 	})
-	c.close()
+	c.Close()
 	awaitCheck(t, nodes[0], 3)
 
 	// A slot that nobody owns any more is given to somebody, in a transaction.
-	c = dial(t, nodes[0].address())
+	c = servertest.Dial(t, nodes[0].address())
 	slot := "5"
-	await(t, "the slot is free", func() bool { return c.call("CLUSTER", "DELSLOTS", slot) == "OK" })
-	c.close()
-	await(t, "all know that", func() bool {
+	servertest.Await(t, "the slot is free", func() bool { return c.Call("CLUSTER", "DELSLOTS", slot) == "OK" })
+	c.Close()
+	servertest.Await(t, "all know that", func() bool {
 		out, _ := clusterTool(t, "check", nodes[2].address())
 		return strings.Contains(out, "[OK] All nodes agree about slots configuration.") && strings.Contains(out, "Not all 16384 slots are covered")
 	})
@@ -104,7 +106,7 @@ func TestRedisCLIRunsACluster(t *testing.T) {
 }
 
 func nodeOf(t *testing.T, p *process) string {
-	c := dial(t, p.address())
-	defer c.close()
-	return c.call("CLUSTER", "MYID")
+	c := servertest.Dial(t, p.address())
+	defer c.Close()
+	return c.Call("CLUSTER", "MYID")
 }

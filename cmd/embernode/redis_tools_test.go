@@ -6,6 +6,8 @@ import (
 	"os/exec"
 	"strings"
 	"testing"
+
+	"github.com/ember-cluster/ember/internal/server/servertest"
 )
 
 // requireRedis makes the lack of Redis's own programs a failure.
@@ -30,7 +32,7 @@ func tool(t *testing.T, name string, p *process, args ...string) (output string,
 }
 
 func TestRedisCLI(t *testing.T) {
-	onEveryLoop(t, func(t *testing.T, loop string) {
+	servertest.ForEachDriver(t, func(t *testing.T, loop string) {
 		nodes := startCluster(t, 2, "--loop", loop)
 		for _, test := range []struct {
 			args []string
@@ -57,7 +59,7 @@ func TestRedisCLI(t *testing.T) {
 }
 
 func TestRedisBenchmark(t *testing.T) {
-	onEveryLoop(t, func(t *testing.T, loop string) {
+	servertest.ForEachDriver(t, func(t *testing.T, loop string) {
 		alone, nodes := serving(t, "--loop", loop), startCluster(t, 2, "--loop", loop)
 		for _, test := range []struct {
 			node *process

@@ -8,6 +8,9 @@ import (
 	"strings"
 	"syscall"
 	"testing"
+
+	"github.com/ember-cluster/ember/internal/server/config"
+	"github.com/ember-cluster/ember/internal/server/servertest"
 )
 
 func TestBadDirectories(t *testing.T) {
@@ -49,8 +52,8 @@ func TestDamagedLog(t *testing.T) {
 }
 
 func TestUsedPorts(t *testing.T) {
-	port := freePorts(t, 1)[0]
-	for what, taken := range map[string]int{"clients": port, "other nodes": port + busPortDistance} {
+	port := servertest.FreePorts(t, 1)[0]
+	for what, taken := range map[string]int{"clients": port, "other nodes": port + config.BusPortOffset} {
 		listener, err := net.Listen("tcp", fmt.Sprintf("127.0.0.1:%d", taken))
 		if err != nil {
 			t.Fatal(err)
@@ -58,22 +61,12 @@ func TestUsedPorts(t *testing.T) {
 		oneLine(t, fail(t, t.TempDir(), "--port", fmt.Sprint(port)), what, fmt.Sprint(taken), "address already in use")
 		listener.Close()
 	}
-	datagrams, err := net.ListenPacket("udp", fmt.Sprintf("127.0.0.1:%d", port+busPortDistance))
+	datagrams, err := net.ListenPacket("udp", fmt.Sprintf("127.0.0.1:%d", port+config.BusPortOffset))
 	if err != nil {
 		t.Fatal(err)
 	}
 	defer datagrams.Close()
-	oneLine(t, fail(t, t.TempDir(), "--port", fmt.Sprint(port)), "other nodes", fmt.Sprint(port+busPortDistance), "address already in use")
-}
-
-// writeConfig writes a configuration file and returns its path.
-func writeConfig(t *testing.T, lines ...string) string {
-	t.Helper()
-	path := filepath.Join(t.TempDir(), "ember.conf")
-	if err := os.WriteFile(path, []byte(strings.Join(lines, "\n")), 0o600); err != nil {
-		t.Fatal(err)
-	}
-	return path
+	oneLine(t, fail(t, t.TempDir(), "--port", fmt.Sprint(port)), "other nodes", fmt.Sprint(port+config.BusPortOffset), "address already in use")
 }
 
 func TestRefusedCommandLines(t *testing.T) {
@@ -144,7 +137,7 @@ func TestRefusedConfigFiles(t *testing.T) {
 		"bind 127.0.0.1 not-an-address":   "bind: argument must be IP addresses",
 		"cluster-announce-ip example.com": "cluster-announce-ip: argument must be an IP address",
 	} {
-		path := writeConfig(t, "# a comment", "", line)
+		path := servertest.WriteConfig(t, "# a comment", "", line)
 		var complaint strings.Builder
 		if code := run([]string{path}, &complaint, &complaint); code != 1 {
 			t.Errorf("%s: exit status %d, want 1", line, code)

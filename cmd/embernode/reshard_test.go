@@ -5,28 +5,30 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"github.com/ember-cluster/ember/internal/server/servertest"
 )
 
 // setSlot moves a slot from one node to another, as redis-cli --cluster reshard does it, once it is empty.
-func setSlot(t *testing.T, nodes []*client, slot, from, to int) {
+func setSlot(t *testing.T, nodes []*servertest.Client, slot, from, to int) {
 	t.Helper()
-	number, source, target := fmt.Sprint(slot), nodes[from].call("CLUSTER", "MYID"), nodes[to].call("CLUSTER", "MYID")
-	nodes[to].expect("OK", "CLUSTER", "SETSLOT", number, "IMPORTING", source)
-	nodes[from].expect("OK", "CLUSTER", "SETSLOT", number, "MIGRATING", target)
-	await(t, "the slot is empty", func() bool { return nodes[from].call("CLUSTER", "GETKEYSINSLOT", number, "10") == "" })
-	nodes[to].expect("OK", "CLUSTER", "SETSLOT", number, "NODE", target)
+	number, source, target := fmt.Sprint(slot), nodes[from].Call("CLUSTER", "MYID"), nodes[to].Call("CLUSTER", "MYID")
+	nodes[to].Expect("OK", "CLUSTER", "SETSLOT", number, "IMPORTING", source)
+	nodes[from].Expect("OK", "CLUSTER", "SETSLOT", number, "MIGRATING", target)
+	servertest.Await(t, "the slot is empty", func() bool { return nodes[from].Call("CLUSTER", "GETKEYSINSLOT", number, "10") == "" })
+	nodes[to].Expect("OK", "CLUSTER", "SETSLOT", number, "NODE", target)
 	for i, c := range nodes {
 		if i != to {
-			c.expect("OK", "CLUSTER", "SETSLOT", number, "NODE", target)
+			c.Expect("OK", "CLUSTER", "SETSLOT", number, "NODE", target)
 		}
 	}
 }
 
 func TestSlotsChangeHands(t *testing.T) {
 	processes := startCluster(t, 3)
-	var nodes []*client
+	var nodes []*servertest.Client
 	for _, p := range processes {
-		nodes = append(nodes, dial(t, p.address()))
+		nodes = append(nodes, servertest.Dial(t, p.address()))
 	}
 	began := time.Now()
 	for slot := range 20 {
@@ -34,7 +36,7 @@ func TestSlotsChangeHands(t *testing.T) {
 	}
 	t.Logf("20 slots in %v", time.Since(began))
 	for _, c := range nodes {
-		await(t, "every node knows", func() bool { return strings.Contains(c.call("CLUSTER", "NODES"), " 20-5460") })
+		servertest.Await(t, "every node knows", func() bool { return strings.Contains(c.Call("CLUSTER", "NODES"), " 20-5460") })
 	}
 	out, ok := tool(t, "redis-cli", processes[0], "--cluster", "check", processes[0].address())
 	if ok && !strings.Contains(out, "[OK] All 16384 slots covered.") {

@@ -7,6 +7,8 @@ import (
 	"time"
 
 	"github.com/redis/rueidis"
+
+	"github.com/ember-cluster/ember/internal/server/servertest"
 )
 
 // rueidisClient connects to a node.
@@ -22,7 +24,7 @@ func rueidisClient(t *testing.T, p *process) rueidis.Client {
 
 // TestRueidis uses the client as its documentation does: pipelines of its own making, transactions on a dedicated connection.
 func TestRueidis(t *testing.T) {
-	onEveryLoop(t, func(t *testing.T, loop string) {
+	servertest.ForEachDriver(t, func(t *testing.T, loop string) {
 		ctx := t.Context()
 		client := rueidisClient(t, serving(t, "--loop", loop))
 		var commands []rueidis.Completed
@@ -65,11 +67,11 @@ func swap(ctx context.Context, c rueidis.DedicatedClient) error {
 // TestRueidisClientSideCaching reads through the client's cache, which the node has to keep true: a cached value is answered
 // without a request, and never once another client has been told of a newer one and the node has said so.
 func TestRueidisClientSideCaching(t *testing.T) {
-	onEveryLoop(t, func(t *testing.T, loop string) {
+	servertest.ForEachDriver(t, func(t *testing.T, loop string) {
 		ctx := t.Context()
 		p := serving(t, "--loop", loop)
 		client := rueidisClient(t, p)
-		writer := dial(t, p.address())
+		writer := servertest.Dial(t, p.address())
 		read := func() (string, bool) {
 			result := client.DoCache(ctx, client.B().Get().Key("key").Cache(), time.Minute)
 			value, err := result.ToString()
@@ -80,8 +82,8 @@ func TestRueidisClientSideCaching(t *testing.T) {
 		}
 		for i := range 20 {
 			want := fmt.Sprint("value:", i)
-			writer.expect("OK", "SET", "key", want)
-			await(t, "the new value is read", func() bool { value, _ := read(); return value == want })
+			writer.Expect("OK", "SET", "key", want)
+			servertest.Await(t, "the new value is read", func() bool { value, _ := read(); return value == want })
 			if value, hit := read(); value != want || !hit {
 				t.Fatalf("a second time: %q, from the cache: %v", value, hit)
 			}
@@ -91,11 +93,11 @@ func TestRueidisClientSideCaching(t *testing.T) {
 
 // TestRueidisPubSub has a message delivered to a listener of a channel, of a pattern, and of a sharded channel.
 func TestRueidisPubSub(t *testing.T) {
-	onEveryLoop(t, func(t *testing.T, loop string) {
+	servertest.ForEachDriver(t, func(t *testing.T, loop string) {
 		ctx := t.Context()
 		p := serving(t, "--loop", loop)
 		client := rueidisClient(t, p)
-		writer := dial(t, p.address())
+		writer := servertest.Dial(t, p.address())
 		for _, test := range []struct {
 			subscribe, unsubscribe rueidis.Completed
 			publish                []string
@@ -117,7 +119,7 @@ func TestRueidisPubSub(t *testing.T) {
 			go func() {
 				ended <- client.Receive(ctx, test.subscribe, func(m rueidis.PubSubMessage) { heard <- m })
 			}()
-			await(t, "somebody listens", func() bool { return writer.call(test.publish...) == "1" })
+			servertest.Await(t, "somebody listens", func() bool { return writer.Call(test.publish...) == "1" })
 			if m := <-heard; m.Message != "hello" || m.Channel != test.publish[1] {
 				t.Errorf("%v: %+v", test.publish, m)
 			}
@@ -127,7 +129,7 @@ func TestRueidisPubSub(t *testing.T) {
 			if err := <-ended; err != nil {
 				t.Errorf("the listener ended with %v", err)
 			}
-			writer.expect("0", test.publish...)
+			writer.Expect("0", test.publish...)
 		}
 	})
 }

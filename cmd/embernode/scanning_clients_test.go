@@ -13,6 +13,8 @@ import (
 	"time"
 
 	"github.com/redis/go-redis/v9"
+
+	"github.com/ember-cluster/ember/internal/server/servertest"
 )
 
 // requireScanners says that the clients which keep SCAN's cursor in a floating-point or signed number are installed: node with the
@@ -108,8 +110,8 @@ func fillCluster(t *testing.T, nodes []*process) []string {
 // countByExporter has redis_exporter look for keys on a node, and compares their number with the node's own.
 func countByExporter(t *testing.T, p *process) {
 	t.Helper()
-	keys := dial(t, p.address()).call("DBSIZE")
-	address := fmt.Sprint("127.0.0.1:", freePorts(t, 1)[0])
+	keys := servertest.Dial(t, p.address()).Call("DBSIZE")
+	address := fmt.Sprint("127.0.0.1:", servertest.FreePorts(t, 1)[0])
 	exporter := exec.CommandContext(t.Context(), "redis_exporter", "-redis.addr", "redis://"+p.address(), "-web.listen-address", address,
 		"-count-keys", "db0=*", "-check-keys", "db0=key1*", "-check-keys-batch-size", "7")
 	if err := exporter.Start(); err != nil {
@@ -122,7 +124,7 @@ func countByExporter(t *testing.T, p *process) {
 	}()
 	client := http.Client{Timeout: 30 * time.Second}
 	var metrics string
-	await(t, "redis_exporter", func() bool {
+	servertest.Await(t, "redis_exporter", func() bool {
 		response, err := client.Get("http://" + address + "/metrics")
 		if err != nil {
 			return false

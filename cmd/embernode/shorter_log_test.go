@@ -8,6 +8,8 @@ import (
 	"strings"
 	"syscall"
 	"testing"
+
+	"github.com/ember-cluster/ember/internal/server/servertest"
 )
 
 // replicaPair is a primary with one replica, and three nodes without slots that keep a majority of
@@ -20,7 +22,7 @@ type replicaPair struct {
 
 func newReplicaPair(t *testing.T, args ...string) *replicaPair {
 	t.Helper()
-	ports := freePorts(t, 5)
+	ports := servertest.FreePorts(t, 5)
 	p := &replicaPair{t: t, args: args}
 	p.primary = p.start(t.TempDir(), ports[0], "--cluster-init")
 	seed := []string{"--seed-peers", p.primary.address()}
@@ -29,6 +31,7 @@ func newReplicaPair(t *testing.T, args ...string) *replicaPair {
 		p.start(t.TempDir(), port, seed...)
 	}
 	p.await(p.primary, "cluster_voters:5", "INFO")
+	p.await(p.primary, "cluster_state:ok", "CLUSTER", "INFO") // cluster-init takes the slots after a delay
 	p.await(p.replica, "OK", "CLUSTER", "REPLICATE", p.call(p.primary, "CLUSTER", "MYID"))
 	p.await(p.primary, "ember_in_sync_replicas:1", "INFO", "replication")
 	return p
@@ -43,27 +46,27 @@ func (p *replicaPair) restart(old *process) *process { return p.start(old.dir, o
 
 func (p *replicaPair) call(node *process, args ...string) string {
 	p.t.Helper()
-	c := dial(p.t, node.address())
-	defer c.close()
-	return c.call(args...)
+	c := servertest.Dial(p.t, node.address())
+	defer c.Close()
+	return c.Call(args...)
 }
 
 // await repeats a command until its reply contains want.
 func (p *replicaPair) await(node *process, want string, args ...string) {
 	p.t.Helper()
-	c := dial(p.t, node.address())
-	defer c.close()
-	await(p.t, fmt.Sprint(args, " returns ", want), func() bool { return strings.Contains(c.call(args...), want) })
+	c := servertest.Dial(p.t, node.address())
+	defer c.Close()
+	servertest.Await(p.t, fmt.Sprint(args, " returns ", want), func() bool { return strings.Contains(c.Call(args...), want) })
 }
 
 // fill writes 300 keys and waits until the replica has them.
 func (p *replicaPair) fill() {
 	p.t.Helper()
 	p.await(p.primary, "OK", "SET", "key 0", "v")
-	c := dial(p.t, p.primary.address())
-	defer c.close()
+	c := servertest.Dial(p.t, p.primary.address())
+	defer c.Close()
 	for i := range 300 {
-		c.expect("OK", "SET", fmt.Sprint("key ", i), strings.Repeat("v", 100))
+		c.Expect("OK", "SET", fmt.Sprint("key ", i), strings.Repeat("v", 100))
 	}
 	p.await(p.replica, "300", "DBSIZE")
 }
@@ -77,7 +80,7 @@ func (p *replicaPair) stopReplica() {
 // expectKeys waits until the former primary follows the former replica, and counts their keys.
 func (p *replicaPair) expectKeys() {
 	p.t.Helper()
-	await(p.t, "the pair is in sync", func() bool {
+	servertest.Await(p.t, "the pair is in sync", func() bool {
 		first, second := p.call(p.primary, "INFO", "replication"), p.call(p.replica, "INFO", "replication")
 		return strings.Contains(first+second, "master_link_status:up") && strings.Contains(first+second, "state=online") &&
 			strings.Contains(first, "ember_in_sync_replicas:1")
@@ -93,12 +96,12 @@ func TestReplicaShowsWhatWaitHasCounted(t *testing.T) {
 	t.Parallel()
 	p := newReplicaPair(t)
 	p.fill()
-	primary, replica := dial(t, p.primary.address()), dial(t, p.replica.address())
-	replica.expect("OK", "READONLY")
+	primary, replica := servertest.Dial(t, p.primary.address()), servertest.Dial(t, p.replica.address())
+	replica.Expect("OK", "READONLY")
 	for i := 0; i < 300 && !t.Failed(); i++ {
-		primary.expect("OK", "SET", "k", strconv.Itoa(i))
-		primary.expect("1", "WAIT", "1", "0")
-		replica.expect(strconv.Itoa(i), "GET", "k")
+		primary.Expect("OK", "SET", "k", strconv.Itoa(i))
+		primary.Expect("1", "WAIT", "1", "0")
+		replica.Expect(strconv.Itoa(i), "GET", "k")
 	}
 }
 
@@ -108,7 +111,7 @@ func TestRecoveredPrimaryDoesNotEraseItsReplica(t *testing.T) {
 	p.fill()
 	p.primary.kill()
 	p.replica.kill()
-	if err := damage(filepath.Join(p.primary.dir, "data-000001.wal"), 5000); err != nil {
+	if err := servertest.Damage(filepath.Join(p.primary.dir, "data-000001.wal"), 5000); err != nil {
 		t.Fatal(err)
 	}
 	if stdout, stderr, status := recoverCluster(t, "--damaged", "--yes", p.primary.dir); status != 0 {
@@ -156,6 +159,7 @@ func TestDiscardedKeysAreSavedAndCanBeLoaded(t *testing.T) {
 	p.primary = p.start(p.primary.dir, p.primary.port, "--appendonly", "no")
 	p.await(p.primary, "OK", "CLUSTER", "FAILOVER", "TAKEOVER")
 	p.await(p.primary, "OK", "SET", "new", "1")
+	const maxDiscarded = 3
 	for i := range maxDiscarded {
 		if err := os.WriteFile(filepath.Join(p.replica.dir, fmt.Sprintf("discarded-2000010%dT000000Z.rdb", i+1)), nil, 0o600); err != nil {
 			t.Fatal(err)
@@ -175,5 +179,5 @@ func TestDiscardedKeysAreSavedAndCanBeLoaded(t *testing.T) {
 		t.Fatal(err)
 	}
 	_, c := loaded(t, dir, "--cluster-init")
-	c.expect("300", "DBSIZE")
+	c.Expect("300", "DBSIZE")
 }

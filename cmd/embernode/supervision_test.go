@@ -8,6 +8,8 @@ import (
 	"strings"
 	"syscall"
 	"testing"
+
+	"github.com/ember-cluster/ember/internal/server/servertest"
 )
 
 // TestSupervision plays the service manager.
@@ -29,7 +31,7 @@ func TestSupervision(t *testing.T) {
 		return string(message[:n])
 	}
 	p := start(t, t.TempDir(), "--supervised", "systemd", "--pidfile", pidFile,
-		"--cluster-init", "--port", fmt.Sprint(freePorts(t, 1)[0]))
+		"--cluster-init", "--port", fmt.Sprint(servertest.FreePorts(t, 1)[0]))
 	got := heard()
 	for strings.Contains(got, "EXTEND_TIMEOUT_USEC") {
 		got = heard()
@@ -37,7 +39,7 @@ func TestSupervision(t *testing.T) {
 	if !strings.HasPrefix(got, "READY=1\n") {
 		t.Errorf("told %q", got)
 	}
-	if info := dial(t, p.address()).call("CLUSTER", "INFO"); !strings.Contains(info, "cluster_state:ok") {
+	if info := servertest.Dial(t, p.address()).Call("CLUSTER", "INFO"); !strings.Contains(info, "cluster_state:ok") {
 		t.Errorf("the node is reported ready and does not serve:\n%s", info)
 	}
 	if content, err := os.ReadFile(pidFile); string(content) != fmt.Sprintf("%d\n", p.command.Process.Pid) || err != nil {

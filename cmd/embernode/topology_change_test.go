@@ -9,6 +9,7 @@ import (
 	"github.com/redis/go-redis/v9"
 
 	"github.com/ember-cluster/ember/core/slots"
+	"github.com/ember-cluster/ember/internal/server/servertest"
 )
 
 // TestClientsDoNotNoticeChanges has cluster clients write, read and delete keys while the slots of those keys go to a node that has
@@ -17,9 +18,9 @@ func TestClientsDoNotNoticeChanges(t *testing.T) {
 	const moved = 6
 	processes := startCluster(t, 3)
 	joining := start(t, t.TempDir(), "--cluster-node-timeout", "600")
-	var nodes []*client
+	var nodes []*servertest.Client
 	for _, p := range append(processes, joining) {
-		nodes = append(nodes, dial(t, p.address()))
+		nodes = append(nodes, servertest.Dial(t, p.address()))
 	}
 	var tags []string
 	for slot := range moved {
@@ -35,9 +36,9 @@ func TestClientsDoNotNoticeChanges(t *testing.T) {
 		go func() { w.ended <- w.work(ctx) }()
 	}
 
-	nodes[3].expect("OK", "CLUSTER", "MEET", "127.0.0.1", fmt.Sprint(processes[0].port), fmt.Sprint(processes[0].busPort))
+	nodes[3].Expect("OK", "CLUSTER", "MEET", "127.0.0.1", fmt.Sprint(processes[0].port), fmt.Sprint(processes[0].busPort))
 	for _, c := range nodes {
-		await(t, "every node knows the new one", func() bool { return strings.Contains(c.call("CLUSTER", "INFO"), "cluster_known_nodes:4") })
+		servertest.Await(t, "every node knows the new one", func() bool { return strings.Contains(c.Call("CLUSTER", "INFO"), "cluster_known_nodes:4") })
 	}
 	for slot := range moved {
 		setSlot(t, nodes, slot, 0, 3)
@@ -55,11 +56,11 @@ func TestClientsDoNotNoticeChanges(t *testing.T) {
 			t.Errorf("%s has done %d rounds: it shows nothing", w.name, w.rounds)
 		}
 	}
-	leaving := nodes[3].call("CLUSTER", "MYID")
+	leaving := nodes[3].Call("CLUSTER", "MYID")
 	for _, c := range nodes[:3] {
-		await(t, "the node is forgotten", func() bool { return c.call("CLUSTER", "FORGET", leaving) == "OK" })
+		servertest.Await(t, "the node is forgotten", func() bool { return c.Call("CLUSTER", "FORGET", leaving) == "OK" })
 	}
-	nodes[3].expect("OK", "CLUSTER", "RESET", "SOFT")
+	nodes[3].Expect("OK", "CLUSTER", "RESET", "SOFT")
 }
 
 // worker is a client that goes on until it is stopped.

@@ -1,26 +1,18 @@
 package step
 
-import "time"
+import (
+	"time"
 
-// rateLimiter limits log events, separately for each kind. It allows a burst of logBurst events,
-// and then one per logInterval.
-//
-//	!!!!!!!!!!!!!!!!!!!!····························!···········!
-//	└─── logBurst ─────┘    suppressed              └ the latest one, with their count
+	"github.com/ember-cluster/ember/internal/ratelimit"
+)
+
+// rateLimiter limits log events to logRate, separately for each kind.
 type rateLimiter struct {
 	// enabled is set if the driver accepts Log effects.
 	enabled bool
-	limits  [logEventKinds]eventLimit
+	limits  [logEventKinds]ratelimit.Limiter[LogEvent]
 	// nextFlush is the earliest time at which a suppressed event may be logged, or Never.
 	nextFlush time.Duration
-}
-
-// eventLimit is the rate limiter's state for one kind of event.
-type eventLimit struct {
-	// usedUntil is the time up to which the budget is spent. Each logged event costs logInterval.
-	usedUntil time.Duration
-	// suppressed is the latest event that exceeded the limit, or nil.
-	suppressed *LogEvent
 }
 
 const (
@@ -28,8 +20,7 @@ const (
 	logInterval = 10 * time.Second
 )
 
-// nextAllowed returns the earliest time at which the next event may be logged.
-func (f *eventLimit) nextAllowed() time.Duration { return f.usedUntil - (logBurst-1)*logInterval }
+func logRate() ratelimit.Rate { return ratelimit.Rate{Burst: logBurst, Interval: logInterval} }
 
 // EnableLog sets whether the driver accepts Log effects. It must be called before the first step.
 // If logging is disabled, Log does nothing.
@@ -41,21 +32,13 @@ func (c *Current) Log(event LogEvent) {
 	if !c.enabled {
 		return
 	}
-	f := &c.limits[event.Event]
-	if f.suppressed != nil {
-		event.LeftOut = f.suppressed.LeftOut + 1
-	}
-	if f.suppressed != nil || f.nextAllowed() > c.Now {
-		f.suppressed = &event
-		c.nextFlush = min(c.nextFlush, f.nextAllowed())
+	limit := &c.limits[event.Event]
+	if limit.Allow(logRate(), c.Now, &event) {
+		c.Emit(Effect{Kind: Log, News: &event})
 		return
 	}
-	c.emitLog(f, &event)
-}
-
-func (c *Current) emitLog(f *eventLimit, event *LogEvent) {
-	f.suppressed, f.usedUntil = nil, max(f.usedUntil, c.Now)+logInterval
-	c.Emit(Effect{Kind: Log, News: event})
+	due, _ := limit.Due(logRate())
+	c.nextFlush = min(c.nextFlush, due)
 }
 
 // FlushLog logs the suppressed events that the rate limit now allows.
@@ -65,12 +48,13 @@ func (c *Current) FlushLog() {
 	}
 	c.nextFlush = Never
 	for i := range c.limits {
-		f := &c.limits[i]
-		if f.suppressed != nil && f.nextAllowed() <= c.Now {
-			c.emitLog(f, f.suppressed)
+		limit := &c.limits[i]
+		if event, dropped := limit.Release(logRate(), c.Now); event != nil {
+			event.LeftOut += dropped
+			c.Emit(Effect{Kind: Log, News: event})
 		}
-		if f.suppressed != nil {
-			c.nextFlush = min(c.nextFlush, f.nextAllowed())
+		if due, waiting := limit.Due(logRate()); waiting {
+			c.nextFlush = min(c.nextFlush, due)
 		}
 	}
 }

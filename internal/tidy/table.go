@@ -24,7 +24,8 @@ var dependencies = []row{
 	{packages: "core/random"},
 	{packages: "core/marks"},
 	{packages: "core/points"},
-	{packages: "core/step", ours: []string{"core/wire"}},
+	{packages: "internal/ratelimit"},
+	{packages: "core/step", ours: []string{"core/wire", "internal/ratelimit"}},
 	{packages: "core/lua"},
 
 	// State.
@@ -98,11 +99,31 @@ var dependencies = []row{
 	// Builds and runs the simulator with planted bugs, so it does not import it.
 	{packages: "sim/mutants", ours: []string{"sim/sweep"}, others: []string{"github.com/alecthomas/kong"}},
 
+	// A real node. internal/server changes no process-wide state; internal/daemon does.
+	{packages: "internal/oserror", ours: []string{"storage"}},
+	{packages: "internal/respclient", ours: []string{"core/resp"}},
+	{packages: "internal/server/servertest", ours: []string{"core/resp", "storage", "storage/disk"}},
+	{packages: "internal/server/config", ours: []string{"core/**", "internal/oserror", "internal/textfile"},
+		others: []string{"github.com/alecthomas/kong"}},
+	{packages: "internal/server/logging", ours: []string{"core", "internal/ratelimit"}},
+	{packages: "internal/server/wal", ours: []string{"core/**", "storage", "internal/oserror"}},
+	{packages: "internal/server/clientio", ours: []string{"core", "core/settings", "internal/server/config"},
+		others: []string{"golang.org/x/sys"}},
+	{packages: "internal/server", ours: []string{
+		"core/**", "storage", "storage/disk", "transport", "transport/seal", "transport/udp", "internal/oserror", "internal/respclient",
+		"internal/server/clientio", "internal/server/config", "internal/server/logging", "internal/server/wal"},
+		others: []string{"golang.org/x/sys"}},
+	{packages: ".", ours: []string{"core/settings", "internal/server", "internal/server/config"}},
+	{packages: "internal/daemon", ours: []string{
+		"core", "core/settings", "internal/server", "internal/server/config", "internal/server/logging", "internal/version"},
+		others: []string{"golang.org/x/sys"}},
+	{packages: "internal/tools", ours: []string{
+		"core/**", "storage", "storage/disk", "internal/respclient", "internal/server/config", "internal/server/logging", "internal/server/wal"},
+		others: []string{"github.com/alecthomas/kong", "github.com/schollz/progressbar", "golang.org/x/term"}},
+
 	// Commands and tools.
 	{packages: "cmd/embersim", ours: []string{"sim", "sim/cluster", "sim/scenarios", "sim/shrink", "core", "core/marks", "internal/simulator"}},
-	{packages: "cmd/embernode", ours: []string{
-		"core/**", "storage", "storage/disk", "transport", "transport/seal", "transport/udp", "internal/textfile", "internal/version"},
-		others: []string{"github.com/alecthomas/kong", "github.com/schollz/progressbar", "golang.org/x/sys", "golang.org/x/term"}},
+	{packages: "cmd/embernode", ours: []string{"internal/daemon", "internal/tools"}},
 	{packages: "cmd/embernode/e2e"}, // tests
 	{packages: "bench/server", ours: []string{"core/resp"}},
 	{packages: "bench/load", ours: []string{"bench/server", "core/resp", "core/slots"}, others: []string{"golang.org/x/sys"}},
@@ -140,6 +161,7 @@ type scope struct {
 // deterministic lists the packages that take part in a simulated run.
 var deterministic = []scope{
 	{packages: "core/**"},
+	{packages: "internal/ratelimit"},
 	{packages: "sim/**"},
 	{packages: "storage", also: []string{"sync"}}, // a real node syncs the log in another goroutine
 	{packages: "storage/disksim"},

@@ -1,3 +1,0 @@
-package main
-
-func (d *epollDriver) openSockets() int { return d.connected }

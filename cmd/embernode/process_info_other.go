@@ -1,6 +1,0 @@
-//go:build !linux
-
-package main
-
-// usageOfThread is no number that getrusage knows: only Linux tells of one thread.
-const usageOfThread = -1 << 30

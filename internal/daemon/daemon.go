@@ -1,0 +1,124 @@
+package daemon
+
+import (
+	"context"
+	"fmt"
+	"io"
+	"os"
+	"os/signal"
+	"runtime"
+	"syscall"
+
+	"github.com/ember-cluster/ember/core"
+	"github.com/ember-cluster/ember/internal/server"
+	"github.com/ember-cluster/ember/internal/server/config"
+	"github.com/ember-cluster/ember/internal/server/logging"
+	"github.com/ember-cluster/ember/internal/version"
+)
+
+// IgnoreSignals makes the process ignore SIGPIPE, because a closed peer or output is an error of
+// one write only, and SIGHUP, because a closed terminal does not concern a server, as in Redis.
+func IgnoreSignals() { signal.Ignore(syscall.SIGPIPE, syscall.SIGHUP) }
+
+// Run runs a node as the only task of this process. It takes the arguments without the program's
+// name, and returns the exit status.
+func Run(args []string, stdout, stderr io.Writer) int {
+	report := openReport()
+	if report != nil {
+		stderr = report
+	}
+	c, err := config.Parse(args, stdout)
+	switch {
+	case err != nil:
+		return logging.PrintFatal(stderr, err)
+	case c.HelpPrinted:
+		return 0
+	case c.Version:
+		fmt.Fprintln(stdout, version.Describe("embernode", core.Version))
+		return 0
+	case goesToBackground(c, report):
+		return startInBackground(c, args, stderr)
+	}
+	standardLog := stderr
+	if report != nil {
+		standardLog = io.Discard
+	}
+	output, err := logging.Open(c.Settings.LogFile, standardLog)
+	if err != nil {
+		return logging.PrintFatal(stderr, err)
+	}
+	defer output.Close()
+	output.Configure(c.Settings.LogLevel, c.Settings.LogFormat)
+	if err := serve(c, output, report); err != nil {
+		return logging.PrintFatal(stderr, err)
+	}
+	return 0
+}
+
+// serve sets up the process for the node and runs it until it stops.
+func serve(c *config.Config, output *logging.Output, report *os.File) error {
+	log := output.Logger()
+	c.LogWarnings(log)
+	if os.Getenv("GOMAXPROCS") == "" {
+		runtime.GOMAXPROCS(threads(c))
+	}
+	// Signals are caught before the ports open, because from then on the node may be sent one.
+	signals := make(chan os.Signal, 1)
+	signal.Notify(signals, syscall.SIGTERM, syscall.SIGINT)
+	room := findMemoryRoom()
+	notifier := &notifier{config: c, log: log, parent: report}
+	s, err := server.Open(c, server.Options{Log: log, Output: output, Host: newHost(c, room), Hooks: notifier.hooks()})
+	if err != nil {
+		return err
+	}
+	if c.Pprof != "" {
+		address, err := serveProfiles(c.Pprof)
+		if err != nil {
+			return err
+		}
+		log.Info("profiles are served", "address", address)
+	}
+	reopenLogOn(output, syscall.SIGHUP)
+	room.keepTo(log)
+
+	ctx, stop := context.WithCancel(context.Background())
+	defer stop()
+	go func() {
+		select {
+		case received := <-signals:
+			signal.Stop(signals) // a second signal ends the process at once
+			log.Info("stopping", "signal", received.String())
+			stop()
+		case <-ctx.Done():
+		}
+	}()
+	if err := s.Run(ctx); err != nil {
+		return err
+	}
+	log.Info("stopped")
+	return nil
+}
+
+// newHost lets the node use the memory of the whole process.
+func newHost(c *config.Config, room memoryRoom) server.Host {
+	keeper := newMemoryKeeper()
+	host := server.Host{
+		SystemMemory: room.total(), MemoryLimit: room.forData(), Supervisor: serviceManager(c.Supervised),
+		PurgeMemory: keeper.purge, WatchMemory: keeper.run,
+	}
+	if c.DisableTHP == "no" {
+		host.Allocated = newHugePages().advise
+	}
+	return host
+}
+
+// reopenLogOn reopens the log file at each such signal, until the process ends.
+func reopenLogOn(output *logging.Output, s os.Signal) {
+	received := make(chan os.Signal, 1)
+	signal.Notify(received, s)
+	go func() {
+		for range received {
+			output.Reopen()
+		}
+	}()
+}

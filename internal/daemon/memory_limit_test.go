@@ -1,0 +1,52 @@
+package daemon
+
+import (
+	"testing"
+	"testing/fstest"
+)
+
+// The limit of a container is found by both versions of control groups, whether the process sees its group's path from within or from
+// outside, and the tightest group around it counts.
+func TestContainerLimitIsFound(t *testing.T) {
+	const machine = "MemTotal:       16384000 kB\nMemFree:         1 kB\n"
+	for name, test := range map[string]struct {
+		files map[string]string
+		want  uint64
+	}{
+		"no control groups": {nil, 0},
+		"version 2, unlimited": {map[string]string{
+			"proc/self/cgroup": "0::/\n", "sys/fs/cgroup/memory.max": "max\n",
+		}, 0},
+		"version 2 in a container": {map[string]string{
+			"proc/self/cgroup": "0::/\n", "sys/fs/cgroup/memory.max": "536870912\n",
+		}, 512 << 20},
+		"version 2, a service of a limited slice": {map[string]string{
+			"proc/self/cgroup":                                    "0::/system.slice/ember.service\n",
+			"sys/fs/cgroup/system.slice/memory.max":               "268435456\n",
+			"sys/fs/cgroup/system.slice/ember.service/memory.max": "536870912\n",
+		}, 256 << 20},
+		"version 1 in a container": {map[string]string{
+			"proc/self/cgroup":                           "5:cpu,cpuacct:/docker/ab12\n4:memory:/docker/ab12\n0::/\n",
+			"sys/fs/cgroup/memory/memory.limit_in_bytes": "536870912\n",
+		}, 512 << 20},
+		"version 1, unlimited": {map[string]string{
+			"proc/self/cgroup": "4:memory:/\n", "sys/fs/cgroup/memory/memory.limit_in_bytes": "9223372036854771712\n",
+		}, 0},
+		"more than the machine has": {map[string]string{
+			"proc/self/cgroup": "0::/\n", "sys/fs/cgroup/memory.max": "99999999999999\n",
+		}, 0},
+		"nonsense": {map[string]string{"proc/self/cgroup": "\n::\nmemory\n0::../..\n", "sys/fs/cgroup/memory.max": "-1\nx"}, 0},
+	} {
+		root := fstest.MapFS{"proc/meminfo": {Data: []byte(machine)}}
+		for path, content := range test.files {
+			root[path] = &fstest.MapFile{Data: []byte(content)}
+		}
+		r := readMemoryRoom(root)
+		if r.container != test.want || r.system != 16384000<<10 {
+			t.Errorf("%s: %+v, want a limit of %d", name, r, test.want)
+		}
+		if want := r.container; want > 0 && (r.total() != want || r.forData() < int64(want/4) || r.forData() > int64(want/4*3)) {
+			t.Errorf("%s: %d bytes are for data", name, r.forData())
+		}
+	}
+}

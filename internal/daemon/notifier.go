@@ -1,0 +1,98 @@
+package daemon
+
+import (
+	"fmt"
+	"log/slog"
+	"os"
+	"sync"
+	"time"
+
+	"github.com/ember-cluster/ember/internal/server"
+	"github.com/ember-cluster/ember/internal/server/config"
+)
+
+// startTimeout is how long the service manager is asked to wait for the next sign of life from a
+// node that is starting.
+const startTimeout = 20 * server.ProgressInterval
+
+// notifier reports the stages of the node's life outside the process: to the service manager, in
+// the pidfile, and to the parent process of a node in the background.
+type notifier struct {
+	config *config.Config
+	log    *slog.Logger
+	// parent is the pipe whose closing lets the parent process exit, or nil.
+	parent *os.File
+	// ready and ended are closed when the node serves and when it has stopped. They are nil until
+	// it listens.
+	ready, ended chan struct{}
+	waiting      sync.WaitGroup
+}
+
+func (n *notifier) hooks() server.Hooks {
+	return server.Hooks{Loading: n.loading, Listening: n.listening, Serving: func(server.Status) { close(n.ready) }, Stopped: n.stopped}
+}
+
+func (n *notifier) loading(read, size int64) {
+	n.extendStart(fmt.Sprintf("loading the keys: %d%%", 100*read/max(size, 1)))
+}
+
+func (n *notifier) listening(status server.Status) {
+	if err := writePidFile(n.config.PidFile); err != nil {
+		n.log.Warn("no pidfile", "error", err)
+	}
+	// A script that starts the nodes one after the other with daemonize must not wait for the first
+	// one, if that one needs the others.
+	if status.HasPeers {
+		n.releaseParent()
+	}
+	n.ready, n.ended = make(chan struct{}), make(chan struct{})
+	n.waiting.Go(n.notifyWhenReady)
+}
+
+// notifyWhenReady keeps the service manager waiting until the node serves.
+func (n *notifier) notifyWhenReady() {
+	tick := time.NewTicker(server.ProgressInterval)
+	defer tick.Stop()
+	for {
+		select {
+		case <-n.ready:
+			n.notify("READY=1\nSTATUS=serving\n")
+			n.releaseParent()
+			return
+		case <-tick.C:
+			n.extendStart("waiting for the cluster")
+			n.releaseParent() // the node is fenced, or waits for others
+		case <-n.ended:
+			return
+		}
+	}
+}
+
+// stopped removes the pidfile and tells the service manager that the node stops.
+func (n *notifier) stopped() {
+	if n.ended != nil {
+		close(n.ended)
+		n.waiting.Wait()
+		n.ready, n.ended = nil, nil
+	}
+	if n.config.PidFile != "" {
+		_ = os.Remove(n.config.PidFile) // it may be gone already
+	}
+	n.notify("STOPPING=1\n")
+}
+
+func (n *notifier) releaseParent() {
+	if n.parent != nil {
+		_ = n.parent.Close() // it may be closed already
+	}
+}
+
+func (n *notifier) extendStart(status string) {
+	n.notify(fmt.Sprintf("STATUS=%s\nEXTEND_TIMEOUT_USEC=%d\n", status, startTimeout.Microseconds()))
+}
+
+func (n *notifier) notify(state string) {
+	if err := notify(n.config.Supervised, state); err != nil {
+		n.log.Warn("the service manager cannot be told", "error", err)
+	}
+}

@@ -1,0 +1,21 @@
+package server
+
+import (
+	"fmt"
+	"testing"
+
+	"github.com/ember-cluster/ember/transport/seal"
+)
+
+func TestRefusalsAreReported(t *testing.T) {
+	var before, now seal.Counters
+	before[seal.Forged], now[seal.Forged] = 3, 3
+	now[seal.StaleSession], now[seal.Truncated] = 5, 1
+	if report := reportRefusals(&before, &now); report != nil {
+		t.Errorf("of a restarted peer is told %v", report)
+	}
+	now[seal.Forged], now[seal.UnknownSecret] = 4, 7
+	if report := fmt.Sprint(reportRefusals(&before, &now)); report != "[unknown_secret 7 forged 1]" {
+		t.Errorf("told %s", report)
+	}
+}

@@ -1,0 +1,8 @@
+// Package clientio moves bytes between client sockets and the server's event loop. It knows nothing
+// of commands.
+//
+// Driver has two implementations. The epoll driver, on Linux, reads and writes on the loop's own
+// thread. The net driver runs everywhere and has a goroutine for each connection. Both enforce
+// maxclients, the idle timeout, protected mode and the output buffer limits. Both apply
+// backpressure: they stop reading from a client that does not read its replies.
+package clientio

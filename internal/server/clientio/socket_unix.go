@@ -1,0 +1,82 @@
+//go:build unix
+
+package clientio
+
+import (
+	"net"
+	"os"
+	"syscall"
+)
+
+// socketState is how an attempt to read or write has ended.
+type socketState uint8
+
+const (
+	socketReady socketState = iota // it may go on
+	socketBusy                     // it would have to wait
+	socketEnded                    // the end of the input, or an error
+)
+
+// readSocket reads what is there, without waiting.
+func readSocket(fd uintptr, p []byte) (int, socketState) {
+	for {
+		n, err := syscall.Read(int(fd), p)
+		switch {
+		case err == syscall.EINTR:
+		case err == syscall.EAGAIN:
+			return 0, socketBusy
+		case err != nil || n == 0:
+			return 0, socketEnded
+		default:
+			return n, socketReady
+		}
+	}
+}
+
+// hasInput reports whether there is something to be read.
+func hasInput(fd uintptr) bool {
+	var first [1]byte
+	n, _, err := syscall.Recvfrom(int(fd), first[:], syscall.MSG_PEEK|syscall.MSG_DONTWAIT)
+	return err == nil && n > 0
+}
+
+// writeSocket writes as much as the socket takes, without waiting.
+func writeSocket(fd uintptr, p []byte) (int, socketState) {
+	for {
+		n, err := syscall.Write(int(fd), p)
+		switch {
+		case err == syscall.EINTR:
+		case err == syscall.EAGAIN:
+			return 0, socketBusy
+		case err != nil:
+			return 0, socketEnded
+		default:
+			return n, socketReady
+		}
+	}
+}
+
+// SocketPair returns two connected sockets: one for goroutines, one for a Driver.
+func SocketPair() (inner *net.UnixConn, outer int, err error) {
+	syscall.ForkLock.RLock()
+	pair, err := syscall.Socketpair(syscall.AF_UNIX, syscall.SOCK_STREAM, 0)
+	if err == nil {
+		syscall.CloseOnExec(pair[0])
+		syscall.CloseOnExec(pair[1])
+	}
+	syscall.ForkLock.RUnlock()
+	if err != nil {
+		return nil, 0, err
+	}
+	file := os.NewFile(uintptr(pair[0]), "")
+	defer file.Close() // the connection has a duplicate of the socket
+	connection, err := net.FileConn(file)
+	if err == nil {
+		err = syscall.SetNonblock(pair[1], true)
+	}
+	if err != nil {
+		_ = syscall.Close(pair[1]) // nothing can be lost
+		return nil, 0, err
+	}
+	return connection.(*net.UnixConn), pair[1], nil
+}

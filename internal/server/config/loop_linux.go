@@ -1,0 +1,4 @@
+package config
+
+// defaultLoop is how clients are served unless the configuration says otherwise.
+const defaultLoop = LoopEpoll

@@ -1,0 +1,40 @@
+package config
+
+// nearestName returns the name that a misspelt one was probably meant to be, or nothing if none is near.
+func nearestName(word string, names []string) string {
+	nearest, least := "", len(word)/4+2
+	for _, name := range names {
+		if distance := editDistance(word, name); distance < least {
+			nearest, least = name, distance
+		}
+	}
+	return nearest
+}
+
+// editDistance counts the bytes that have to be inserted, deleted, replaced, or swapped with the next one, to make one text of another.
+// It is the optimal string alignment distance.
+func editDistance(a, b string) int {
+	// rows are those of the last two prefixes of a, and of the present one, by the length of the prefix of b.
+	var rows [3][]int
+	for i := range rows {
+		rows[i] = make([]int, len(b)+1)
+	}
+	for j := range rows[0] {
+		rows[0][j] = j
+	}
+	for i := 1; i <= len(a); i++ {
+		row, last, beforeLast := rows[i%3], rows[(i+2)%3], rows[(i+1)%3]
+		row[0] = i
+		for j := 1; j <= len(b); j++ {
+			replaced := last[j-1]
+			if a[i-1] != b[j-1] {
+				replaced++
+			}
+			row[j] = min(replaced, last[j]+1, row[j-1]+1)
+			if i > 1 && j > 1 && a[i-1] == b[j-2] && a[i-2] == b[j-1] {
+				row[j] = min(row[j], beforeLast[j-2]+1)
+			}
+		}
+	}
+	return rows[len(a)%3][len(b)]
+}

@@ -1,0 +1,55 @@
+package server
+
+import (
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/ember-cluster/ember/core"
+)
+
+// Before a full sync erases committed keys that the new primary may lack, the node saves them in its
+// directory as discarded-TIME.rdb.
+const (
+	discardedPrefix = "discarded-"
+	// maxDiscarded is how many of these files the node keeps. It removes the oldest.
+	maxDiscarded = 3
+)
+
+// saveDiscarded implements core.Options.SaveDiscarded.
+func (s *Server) saveDiscarded() {
+	name := discardedPrefix + time.Now().UTC().Format("20060102T150405.000Z") + ".rdb"
+	path := filepath.Join(s.config.Dir, name)
+	s.saving.Go(func() {
+		size, err := s.writeDump(path)
+		if err != nil {
+			s.log.Error("the primary may lack committed keys of this replica, and they cannot be saved: "+
+				"the replica keeps them and does not sync until they are", "file", path, "error", err)
+		} else {
+			s.log.Warn("the primary may lack committed keys of this replica, so they were saved before the full sync: "+
+				"to read them, copy the file to dump.rdb in an empty directory and start embernode --cluster-init there",
+				"file", path, "bytes", size)
+			s.pruneDiscarded(name)
+		}
+		s.loop.mail.post(func() { s.loop.step(&core.DiscardedSaved{Failed: err != nil}) })
+	})
+}
+
+// pruneDiscarded removes the oldest files beyond maxDiscarded. It spares the one just written by
+// name, because the clock may have been set back.
+func (s *Server) pruneDiscarded(written string) {
+	entries, _ := os.ReadDir(s.config.Dir) // sorted by name, and so by time
+	entries = slices.DeleteFunc(entries, func(e os.DirEntry) bool {
+		return !strings.HasPrefix(e.Name(), discardedPrefix) || !strings.HasSuffix(e.Name(), ".rdb") || e.Name() == written
+	})
+	for _, entry := range entries[:max(len(entries)-(maxDiscarded-1), 0)] {
+		path := filepath.Join(s.config.Dir, entry.Name())
+		if err := os.Remove(path); err != nil {
+			s.log.Warn("cannot remove the oldest file of discarded keys", "file", path, "error", err)
+		} else {
+			s.log.Warn("removed the oldest file of discarded keys", "file", path, "files_kept", maxDiscarded)
+		}
+	}
+}

@@ -1,0 +1,77 @@
+package server
+
+import (
+	"context"
+	"fmt"
+	"log/slog"
+	"net/netip"
+	"strings"
+	"syscall"
+	"testing"
+	"time"
+
+	"github.com/ember-cluster/ember/core"
+	"github.com/ember-cluster/ember/internal/server/servertest"
+	"github.com/ember-cluster/ember/internal/server/wal"
+)
+
+// TestWritesWaitForRoom fills the disk below a server that serves: reads go on, writes are refused, and are taken again as soon as there is
+// room, without a restart. All that was acknowledged is there after it.
+func TestWritesWaitForRoom(t *testing.T) {
+	for _, policy := range []string{"always", "everysec", "no"} {
+		t.Run(policy, func(t *testing.T) {
+			s, disk := openOnFaultyDisk(t, "--cluster-init", "--appendfsync", policy)
+			s.loop.logs[core.DataLog].RetryDelay = 10 * time.Millisecond
+			ended := make(chan error)
+			go func() { ended <- s.Run(context.Background()) }()
+			address := netip.AddrPortFrom(netip.AddrFrom4([4]byte{127, 0, 0, 1}), s.clientPort).String()
+			c := servertest.Dial(t, address)
+			servertest.Await(t, "the slots are served", func() bool { return c.Call("SET", "key", "value") == "OK" })
+			for round, tries := 0, 0; round < 3; tries++ {
+				disk.Fail(wal.DataLogName, syscall.ENOSPC)
+				writer := servertest.Dial(t, address)
+				writer.Command("SET", fmt.Sprint("full ", round), "value") // with always it is answered when there is room
+				servertest.Await(t, "the failure is noticed", func() bool {
+					connected(s) // the loop has taken its letters
+					_, works := s.loop.logs[core.DataLog].End()
+					return !works
+				})
+				connected(s)
+				c.Expect(servertest.DiskFull, "SET", "refused", "value")
+				c.Expect("value", "GET", "key")
+				disk.Fail(wal.DataLogName, nil)
+				got := writer.Text()
+				servertest.Await(t, "writes are taken", func() bool { return c.Call("SET", fmt.Sprint("room ", round), "value") == "OK" })
+				switch {
+				case got == "OK":
+					round++
+				case got != servertest.DiskFull || tries > 20: // else the node itself had met the full disk just before, and refused the write
+					t.Fatalf("a write that met the full disk is answered by %q", got)
+				}
+			}
+			s.loop.stop()
+			if err := <-ended; err != nil {
+				t.Errorf("the server ended with %v", err)
+			}
+			_, address = serveInProcess(t, nil, "--dir", s.config.Dir)
+			c = servertest.Dial(t, address)
+			servertest.Await(t, "the keys are served", func() bool { return c.Call("GET", "key") == "value" })
+			for round := range 3 {
+				c.Expect("value", "GET", fmt.Sprint("full ", round))
+				c.Expect("value", "GET", fmt.Sprint("room ", round))
+			}
+		})
+	}
+}
+
+// TestADiskThatRefusesIsNoDamage does not send those to `recover --damaged` whose keys may be as they should.
+func TestADiskThatRefusesIsNoDamage(t *testing.T) {
+	c := parse(t, "--port", "0", "--bind", "127.0.0.1", "--dir", t.TempDir())
+	d := servertest.OpenFaultyDisk(t, c.Dir)
+	defer d.Close()
+	d.Fail(wal.DataLogName, syscall.EACCES)
+	err := newServer(c, Options{Log: slog.New(slog.DiscardHandler)}).openNode(d)
+	if err == nil || !strings.HasPrefix(err.Error(), "the keys in "+c.Dir+" cannot be loaded: ") || strings.Contains(err.Error(), "recover") {
+		t.Errorf("the error is %v", err)
+	}
+}

@@ -1,0 +1,89 @@
+package server
+
+import (
+	"path/filepath"
+	"testing"
+
+	"github.com/ember-cluster/ember/core"
+	"github.com/ember-cluster/ember/core/random"
+	"github.com/ember-cluster/ember/core/wire"
+	"github.com/ember-cluster/ember/internal/server/servertest"
+	"github.com/ember-cluster/ember/internal/server/wal"
+	"github.com/ember-cluster/ember/storage/disk"
+)
+
+// formerNode is a node whose data directory lies in testdata/format-1, as the program of commit 967e382 has left it: one of three nodes of
+// a cluster with scattered slots, of which one has none (9000) and one is on its way (12000).
+type formerNode struct {
+	dir, id string
+	// boot is the number of its last start.
+	boot  uint64
+	slots string
+}
+
+var formerNodes = []formerNode{
+	{"node-1", "f3e1ccc0a3d722e72bdca92b66f1fc6cd23b91b7", 2, "3-5462"},
+	{"node-2", "040cbec62e45dabc36446d48961eb066f62f298b", 3, "5463-8999 9001-10922"},
+	{"node-3", "a9c15377942b4cc36985c5a72d5c29939b455959", 4, "0-2 10923-16383"},
+}
+
+// recoverNode starts a node on what a directory holds, and gives the directory back. Nobody hears of the node.
+func recoverNode(t *testing.T, dir string) *core.Node {
+	t.Helper()
+	directory, err := disk.Open(dir)
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer directory.Close()
+	journal, recovered, err := wal.OpenNodeLog(directory, dir)
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer journal.Close()
+	options := core.DefaultOptions()
+	options.Announce = core.Announce{ClientPort: 1, BusPort: 1}
+	options.Random = random.New(1)
+	node, err := core.New(options, recovered)
+	if err != nil {
+		t.Fatal(err)
+	}
+	node.Step(core.Clock{}, &core.Start{})
+	return node
+}
+
+// TestDirectoriesOfFormat1Open opens what users of the first format have stored, twice: as it was written, and as the first opening has
+// left it.
+func TestDirectoriesOfFormat1Open(t *testing.T) {
+	for _, former := range formerNodes {
+		dir := servertest.CopyDirectory(t, filepath.Join("format-1", former.dir))
+		for range 2 {
+			former.check(t, recoverNode(t, dir))
+		}
+	}
+}
+
+// check compares a node with what it was.
+func (f *formerNode) check(t *testing.T, node *core.Node) {
+	t.Helper()
+	if node.ID().String() != f.id || node.Boot() != f.boot+1 {
+		t.Errorf("%s: node %v in start %d, want %s in start %d", f.dir, node.ID(), node.Boot(), f.id, f.boot+1)
+	}
+	state := node.State()
+	if state.Version != 26 || state.Generation != 1 || len(state.Nodes()) != 3 || len(state.Voters()) != 3 {
+		t.Errorf("%s: version %d of generation %d has %d nodes and %d voters", f.dir, state.Version, state.Generation, len(state.Nodes()), len(state.Voters()))
+	}
+	for _, other := range formerNodes {
+		id, err := wire.ParseNodeID(other.id)
+		if err != nil {
+			t.Fatal(err)
+		}
+		shard, _ := state.ShardOf(id)
+		if slots := state.SlotsOf(shard.ID).String(); slots != other.slots {
+			t.Errorf("%s: %s has slots %s, want %s", f.dir, other.dir, slots, other.slots)
+		}
+	}
+	mark, marked := state.MarkOf(12000)
+	if target, _ := state.Shard(mark.Target); !marked || target.Primary.String() != formerNodes[1].id {
+		t.Errorf("%s: slot 12000 is on its way to %v (%v), want node-2", f.dir, target.Primary, marked)
+	}
+}

@@ -1,0 +1,135 @@
+package server
+
+import (
+	"context"
+	"net"
+	"net/netip"
+	"slices"
+	"time"
+
+	"github.com/ember-cluster/ember/core"
+	"github.com/ember-cluster/ember/internal/server/config"
+)
+
+// clusterInitDelay is how long a node with cluster-init listens for an existing cluster before it
+// takes the slots. A cluster sends to a member that it cannot reach twice a second.
+const clusterInitDelay = 1500 * time.Millisecond
+
+// clusterInit returns the node's option for cluster-init, or nil if that is off.
+func clusterInit(c *config.Config) *core.ClusterInit {
+	if !c.ClusterInit {
+		return nil
+	}
+	option := &core.ClusterInit{Delay: clusterInitDelay}
+	if c.ClusterPort == 0 {
+		option.Delay = 0 // the system chooses the port, so no cluster expects a member there
+	}
+	for _, peer := range c.SeedPeers.Hostnames() {
+		option.SeedNames = append(option.SeedNames, peer.String())
+	}
+	return option
+}
+
+// seedResolver looks up the seed peers that are given by name and passes their addresses to the
+// node. It repeats that for as long as the node looks for peers, because the addresses change, and
+// after all nodes have moved the names may be the only way back to the cluster.
+type seedResolver struct {
+	server *Server
+	// announce is the address that the node gives to others.
+	announce core.Announce
+	// bound are the addresses on which the bus listens.
+	bound []netip.Addr
+	// lastError is the last error logged, so that it is not logged on every round.
+	lastError string
+}
+
+// seedPause is the time between two rounds over the seed peers.
+const seedPause = 3 * time.Second
+
+// newSeedResolver must be called by the loop, which owns the changeable settings and the bus.
+func (s *Server) newSeedResolver() *seedResolver {
+	r := &seedResolver{server: s, announce: s.config.Announce(s.clientPort, s.busPort).Override(&s.settings)}
+	for _, port := range s.loop.bus.ports {
+		r.bound = append(r.bound, port.LocalAddress().Addr().Unmap())
+	}
+	return r
+}
+
+// run runs beside the loop until the context ends.
+func (r *seedResolver) run(ctx context.Context) {
+	peers := r.server.config.SeedPeers.Hostnames()
+	for len(peers) > 0 {
+		if r.seeking(ctx) {
+			seeds := &core.Seeds{}
+			for _, peer := range peers {
+				found := r.lookUp(ctx, peer)
+				if len(found) == 0 {
+					seeds.Unresolved = append(seeds.Unresolved, peer.String())
+				}
+				seeds.At = append(seeds.At, slices.DeleteFunc(found, r.isSelf)...)
+			}
+			r.server.loop.mail.post(func() { r.server.loop.step(seeds) })
+		}
+		select {
+		case <-ctx.Done():
+			return
+		case <-time.After(seedPause):
+		}
+	}
+}
+
+// seeking asks the node whether it looks for peers.
+func (r *seedResolver) seeking(ctx context.Context) bool {
+	answer := make(chan bool, 1)
+	r.server.loop.mail.post(func() { answer <- r.server.loop.node.Seeking() })
+	select {
+	case seeking := <-answer:
+		return seeking
+	case <-ctx.Done():
+		return false
+	}
+}
+
+// lookUp returns the addresses of a peer to which the bus can send.
+func (r *seedResolver) lookUp(ctx context.Context, peer config.SeedPeer) (found []netip.AddrPort) {
+	addresses, err := net.DefaultResolver.LookupNetIP(ctx, "ip", peer.Host)
+	if err != nil {
+		if text := err.Error(); text != r.lastError {
+			r.lastError = text
+			r.server.log.Warn("a seed peer cannot be found", "peer", peer.String(), "error", err)
+		}
+		return nil
+	}
+	for _, address := range addresses {
+		address = address.Unmap()
+		if slices.ContainsFunc(r.bound, func(own netip.Addr) bool { return sameFamily(own, address) }) {
+			found = append(found, netip.AddrPortFrom(address, peer.BusPort))
+		}
+	}
+	slices.SortFunc(found, netip.AddrPort.Compare) // all nodes begin with the same one
+	return found
+}
+
+// sameFamily reports whether a socket bound to own handles the IP version of other.
+func sameFamily(own, other netip.Addr) bool {
+	return own.Is4() == other.Is4() || own == netip.IPv6Unspecified()
+}
+
+// isSelf reports whether an address is this node's, as one is if all nodes have the same list.
+func (r *seedResolver) isSelf(at netip.AddrPort) bool {
+	if at.Port() == r.announce.BusPort && at.Addr().String() == r.announce.Host {
+		return true
+	}
+	return at.Port() == r.server.busPort && slices.ContainsFunc(r.bound, func(own netip.Addr) bool {
+		return own == at.Addr() || own.IsUnspecified() && sameFamily(own, at.Addr()) && isLocal(at.Addr())
+	})
+}
+
+// isLocal reports whether an address belongs to this host.
+func isLocal(address netip.Addr) bool {
+	all, _ := net.InterfaceAddrs() // without them the node meets itself, which does no harm
+	return address.IsLoopback() || slices.ContainsFunc(all, func(a net.Addr) bool {
+		prefix, ok := a.(*net.IPNet)
+		return ok && prefix.IP.Equal(address.AsSlice())
+	})
+}

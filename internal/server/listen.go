@@ -1,0 +1,115 @@
+package server
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"net"
+	"net/netip"
+	"os"
+	"os/user"
+	"strconv"
+	"syscall"
+
+	"github.com/ember-cluster/ember/internal/server/clientio"
+	"github.com/ember-cluster/ember/internal/server/config"
+)
+
+// listenForClients opens the port for clients, if there is one without TLS, and the Unix socket.
+func listenForClients(s *config.Flags) (listeners []net.Listener, port uint16, err error) {
+	if s.Port != 0 || s.TLSPort == 0 {
+		if listeners, err = listenOn(uint16(s.Port), s); err != nil {
+			return nil, 0, fmt.Errorf("port %d for clients: %w", s.Port, err)
+		}
+		port = clientio.AddrPort(listeners[0].Addr()).Port()
+	}
+	if s.UnixSocket != "" {
+		local, err := listenLocally(s)
+		if err != nil {
+			clientio.CloseListeners(listeners)
+			return nil, 0, err
+		}
+		listeners = append(listeners, local)
+	}
+	return listeners, port, nil
+}
+
+// listenOn opens a port on every address that the node is bound to. With port 0 the first address chooses, and the others
+// follow.
+func listenOn(port uint16, s *config.Flags) (listeners []net.Listener, err error) {
+	for _, bind := range s.Bind {
+		listener, err := listen(netip.AddrPortFrom(bind.Address, port), s)
+		if err != nil && bind.Optional && unavailable(err) {
+			continue
+		}
+		if err != nil {
+			clientio.CloseListeners(listeners)
+			return nil, err
+		}
+		listeners = append(listeners, listener)
+		port = clientio.AddrPort(listener.Addr()).Port()
+	}
+	if len(listeners) == 0 {
+		return nil, fmt.Errorf("this host has none of the addresses %s", s.Bind)
+	}
+	return listeners, nil
+}
+
+// listenLocally opens the Unix socket. The file of an earlier process is replaced, as Redis does it.
+func listenLocally(s *config.Flags) (net.Listener, error) {
+	if info, err := os.Lstat(s.UnixSocket); err == nil && info.Mode().Type() == os.ModeSocket {
+		_ = os.Remove(s.UnixSocket) // an error shows when listening
+	}
+	listener, err := net.Listen("unix", s.UnixSocket)
+	if err != nil {
+		return nil, fmt.Errorf("unixsocket: %w", err)
+	}
+	if s.UnixSocketPerm != 0 {
+		if err := os.Chmod(s.UnixSocket, os.FileMode(s.UnixSocketPerm)); err != nil {
+			listener.Close() // nothing can be lost
+			return nil, fmt.Errorf("unixsocketperm: %w", err)
+		}
+	}
+	if s.UnixSocketGroup != "" {
+		if err := giveToGroup(s.UnixSocket, s.UnixSocketGroup); err != nil {
+			listener.Close() // nothing can be lost
+			return nil, fmt.Errorf("unixsocketgroup: %w", err)
+		}
+	}
+	setBacklog(listener, int(s.TCPBacklog))
+	return listener, nil
+}
+
+// giveToGroup lets a file belong to a group, by its name or number.
+func giveToGroup(path, name string) error {
+	number, err := strconv.Atoi(name)
+	if err != nil {
+		group, err := user.LookupGroup(name)
+		if err != nil {
+			return err
+		}
+		if number, err = strconv.Atoi(group.Gid); err != nil {
+			return err
+		}
+	}
+	return os.Chown(path, -1, number)
+}
+
+// unavailable reports whether an error says that the host does not have an address, or its family.
+func unavailable(err error) bool {
+	return errors.Is(err, syscall.EADDRNOTAVAIL) || errors.Is(err, syscall.EAFNOSUPPORT) || errors.Is(err, syscall.EPROTONOSUPPORT)
+}
+
+func listen(address netip.AddrPort, s *config.Flags) (net.Listener, error) {
+	config := net.ListenConfig{KeepAlive: -1} // each connection is told so when it is accepted
+	network := "tcp6"                         // which does not take IPv4 too, so that both can be bound
+	if address.Addr().Is4() {
+		network = "tcp4"
+	}
+	listener, err := config.Listen(context.Background(), network, address.String())
+	if err != nil {
+		return nil, err
+	}
+	setBacklog(listener, int(s.TCPBacklog))
+	return listener, nil
+}

@@ -1,0 +1,67 @@
+package server
+
+import (
+	"crypto/rand"
+	"encoding/binary"
+	"math"
+	"os"
+	"runtime"
+	"runtime/metrics"
+	"time"
+
+	"github.com/ember-cluster/ember/core"
+	"github.com/ember-cluster/ember/core/random"
+	"github.com/ember-cluster/ember/internal/server/config"
+)
+
+// nodeOptions are the options of the node. The ports that it listens on are known by now.
+func (s *Server) nodeOptions(clientPort, busPort uint16) core.Options {
+	c, host := s.config, &s.options.Host
+	options := core.DefaultOptions()
+	options.Announce = c.Announce(clientPort, busPort)
+	options.SeedPeers, options.ClusterInit = c.SeedPeers.Addresses(), clusterInit(c)
+	options.Settings = &s.settings
+	if c.Names.Any() {
+		options.Names = &c.Names
+	}
+	options.RequireFullCoverage = s.settings.FullCoverage
+	options.AllowReadsWhenDown = s.settings.ReadsWhenDown
+	options.Limits.QueryBuffer = int(min(s.settings.QueryBuffer, math.MaxInt))
+	options.Limits.QueryBuffers = max(options.Limits.QueryBuffers, options.Limits.QueryBuffer)
+	options.Replication = c.Replication()
+	options.Random = random.New(entropy())
+	options.Users = c.Users
+	options.Secret = func(secret []byte) { rand.Read(secret) } // never fails
+	options.Parameters = c.Parameters(clientPort, busPort)
+	options.Process = processOptions(c)
+	options.Process.SystemMemory, options.MemoryLimit = host.SystemMemory, host.MemoryLimit
+	options.News = true
+	options.System = systemStart()
+	options.Allocated, options.PurgeMemory = host.Allocated, host.PurgeMemory
+	began := time.Now()
+	options.Elapsed = func() time.Duration { return time.Since(began) }
+	return options
+}
+
+// processOptions is what INFO says of the process.
+func processOptions(c *config.Config) core.ProcessInfo {
+	executable, _ := os.Executable() // shown to people only
+	return core.ProcessInfo{
+		ID: os.Getpid(), Version: core.Version, Executable: executable, ConfigFile: c.ConfigFile,
+		OS: systemName(), Architecture: runtime.GOARCH, MemoryUsed: memoryUsed,
+	}
+}
+
+// memoryUsed is what Go's runtime has of the system's memory and has not given back.
+func memoryUsed() uint64 {
+	samples := []metrics.Sample{{Name: "/memory/classes/total:bytes"}, {Name: "/memory/classes/heap/released:bytes"}}
+	metrics.Read(samples)
+	return samples[0].Value.Uint64() - samples[1].Value.Uint64()
+}
+
+// entropy draws 64 bits from the operating system.
+func entropy() uint64 {
+	var seed [8]byte
+	rand.Read(seed[:]) // never fails
+	return binary.LittleEndian.Uint64(seed[:])
+}

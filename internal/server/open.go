@@ -1,0 +1,132 @@
+package server
+
+import (
+	"cmp"
+	"errors"
+	"slices"
+	"time"
+
+	"github.com/ember-cluster/ember/core"
+	"github.com/ember-cluster/ember/core/command"
+	"github.com/ember-cluster/ember/internal/server/clientio"
+	"github.com/ember-cluster/ember/internal/server/wal"
+	"github.com/ember-cluster/ember/storage"
+	"github.com/ember-cluster/ember/storage/disk"
+)
+
+// open locks the node's directory and opens the node in it.
+func (s *Server) open() error {
+	directory, err := disk.Open(s.config.Dir)
+	if err != nil {
+		return err
+	}
+	if err := s.openNode(directory); err != nil {
+		_ = directory.Close() // nothing was written
+		return err
+	}
+	return nil
+}
+
+// nodeDirectory is what a node keeps its logs in, locked. It is a disk.Directory, but for tests.
+type nodeDirectory interface {
+	storage.Directory
+	UsedBefore() bool
+	Close() error
+}
+
+func (s *Server) openNode(directory nodeDirectory) error {
+	c, log := s.config, s.log
+	journal, recovered, err := wal.OpenNodeLog(directory, c.Dir)
+	if err != nil {
+		return err
+	}
+	if recovered.Position == 0 && directory.UsedBefore() {
+		log.Warn("this node is a new one, though its directory was used before: if a node has lived there, its state is gone", "dir", c.Dir)
+	}
+	data, err := s.openDataLog(directory)
+	if err != nil {
+		_ = journal.Close()
+		return err
+	}
+	if err := s.openPorts(recovered, journal, data); err != nil {
+		_ = errors.Join(journal.Close(), data.Close()) // nothing was appended
+		return err
+	}
+	s.directory = directory
+	return nil
+}
+
+func (s *Server) openPorts(recovered core.Recovered, journal, data *wal.Log) (err error) {
+	c, log := s.config, s.log
+	var undo []func()
+	defer func() {
+		for _, step := range slices.Backward(undo) {
+			if err != nil {
+				step()
+			}
+		}
+	}()
+	listeners, clientPort, err := listenForClients(&c.Flags)
+	if err != nil {
+		return err
+	}
+	undo = append(undo, func() { clientio.CloseListeners(listeners) })
+	l := &loop{log: log, eventLog: s.options.Log, clock: newNodeClock(), bus: newBus(), mail: newMailbox()}
+	l.logs[core.NodeLog].Log, l.logs[core.DataLog].Log = journal, data
+	l.loading = newLoading(l, c.Dir, s.settings.AppendOnly)
+	l.loading.dump, l.loading.joins = s.dumpToLoad(), len(c.SeedPeers) > 0 && !bool(c.ClusterInit)
+	if c.TLSPort != 0 {
+		if l.gate, err = openTLSGate(c, &s.settings, log); err != nil {
+			return err
+		}
+		undo = append(undo, l.gate.closeListeners)
+	}
+	secrets, err := clusterSecrets(&s.settings)
+	if err != nil {
+		return err
+	}
+	busPort, err := l.openBus(&c.Flags, secrets, sealModes[s.settings.ClusterSecretMode])
+	if err != nil {
+		return err
+	}
+	undo = append(undo, func() {
+		l.mail.close()
+		_ = l.bus.close() // nothing was sent
+	})
+	options := s.nodeOptions(cmp.Or(clientPort, uint16(c.TLSPort)), busPort)
+	s.loop, s.clientPort, s.busPort = l, clientPort, busPort
+	options.MaxDatagram, options.DataLog = l.bus.maxDatagram(), true
+	s.connect(&options)
+	if l.node, err = core.New(options, recovered); err != nil {
+		return wal.ExplainNodeLogError(c.Dir, len(recovered.Records), err)
+	}
+	driver := s.driverOptions()
+	driver.Clock, driver.Class = l.clock.now, l.node.OutputClass
+	if l.clients, err = clientio.New(c.Loop, listeners, driver, log); err != nil {
+		return err
+	}
+	l.mail.begin(l.clients.Wake)
+	if l.gate != nil {
+		l.gate.start(l.clients)
+	}
+	return nil
+}
+
+// connect lets the node reach what is around it. The loop calls all of these, through the node.
+func (s *Server) connect(options *core.Options) {
+	options.Reconfigure = s.reconfigure
+	options.UsersChanged = s.usersChanged
+	if file := s.config.UserFile(s.log); file != nil {
+		options.UserFile = file
+	}
+	options.Sleep = time.Sleep //nolint:forbidigo // DEBUG SLEEP asks for just that
+	options.SaveDump, options.SaveDiscarded = s.saveDump, s.saveDiscarded
+	options.Queued = func(client core.ClientID) int { return s.loop.clients.Queued(client) }
+	options.Unread = func() int { return s.loop.clients.TotalQueued() }
+	options.Process.Refused = func() uint64 { return s.loop.clients.Rejected() }
+	options.Process.Info = s.processInfo
+	options.Process.Stats = func() []command.Field { return s.loop.bus.stats() }
+	if s.config.ConfigFile != "" {
+		options.Rewrite = s.config.Rewrite
+	}
+}

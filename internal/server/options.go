@@ -1,0 +1,62 @@
+package server
+
+import (
+	"context"
+	"log/slog"
+	"net/netip"
+
+	"github.com/ember-cluster/ember/internal/server/logging"
+)
+
+// Options connect a server to the program that runs it. Only Log is required.
+type Options struct {
+	// Log receives the server's messages. The server limits their rate.
+	Log *slog.Logger
+	// Output is the destination of Log, if CONFIG SET may change its file, level and format.
+	Output *logging.Output
+	// StopIfSaveFails makes Run return the error if the save at shutdown fails. By default the
+	// server keeps running then, as Redis does.
+	StopIfSaveFails bool
+	Host            Host
+	Hooks           Hooks
+}
+
+// Host gives the server what only the owner of the process may know or do.
+type Host struct {
+	// SystemMemory is the memory available to the process in bytes, for INFO. 0 is unknown.
+	SystemMemory uint64
+	// MemoryLimit bounds the node's data in bytes, in addition to maxmemory. 0 is no limit.
+	MemoryLimit int64
+	// Supervisor names the service manager for INFO. It is empty if there is none.
+	Supervisor string
+	// Allocated is called with each large block of memory that the keyspace allocates.
+	Allocated func([]byte)
+	// PurgeMemory implements MEMORY PURGE. It must not block.
+	PurgeMemory func()
+	// WatchMemory runs in its own goroutine until ctx ends. held returns how many bytes the node
+	// holds, or false if its context ends first.
+	WatchMemory func(ctx context.Context, held func(context.Context) (uint64, bool))
+}
+
+// Hooks report the stages of a server's life. Each may be nil. If Run restarts the node, the stages
+// are reported again. Listening and Serving run on the event loop, so they must be quick.
+type Hooks struct {
+	// Loading is called every ProgressInterval while the keys are loaded.
+	Loading func(read, size int64)
+	// Listening is called when the keys are loaded and the node answers commands.
+	Listening func(Status)
+	// Serving is called when the node no longer refuses commands because of its own start.
+	Serving func(Status)
+	// Stopped is called when the event loop has ended, before the directory is unlocked.
+	Stopped func()
+}
+
+// Status describes a server that has started.
+type Status struct {
+	// ClientAddr is where clients connect. It has the TLS port if there is no other.
+	ClientAddr netip.AddrPort
+	// BusAddr is where other nodes connect.
+	BusAddr netip.AddrPort
+	// HasPeers is set if the node has seed peers or is in a cluster with other nodes.
+	HasPeers bool
+}

@@ -1,0 +1,6 @@
+package server
+
+import "golang.org/x/sys/unix"
+
+// usageOfThread asks getrusage for the calling thread.
+const usageOfThread = unix.RUSAGE_THREAD

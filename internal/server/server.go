@@ -1,0 +1,127 @@
+package server
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"log/slog"
+	"runtime"
+	"sync"
+
+	"github.com/ember-cluster/ember/core"
+	"github.com/ember-cluster/ember/core/settings"
+	"github.com/ember-cluster/ember/internal/server/config"
+	"github.com/ember-cluster/ember/internal/server/logging"
+)
+
+// Server is a node with its disk and its ports.
+type Server struct {
+	// config is the configuration at the start.
+	config  *config.Config
+	options Options
+	// settings are the current values of what CONFIG SET can change. They belong to the loop.
+	settings settings.Settings
+	// passwordless is set while the default user needs no password. It belongs to the loop.
+	passwordless bool
+
+	loop *loop
+	// log writes to options.Log through limiter.
+	log     *slog.Logger
+	limiter *logging.Limiter
+	// clientPort and BusPort are the ports that the server listens on.
+	clientPort, busPort uint16
+	directory           nodeDirectory
+	// saving waits for the goroutines that write dumps.
+	saving sync.WaitGroup
+}
+
+// Open recovers the node from its directory and opens its ports. After an error, which is one
+// line, nothing is left open. Otherwise the caller must call Run.
+func Open(c *config.Config, options Options) (*Server, error) {
+	s := newServer(c, options)
+	if err := s.open(); err != nil {
+		return nil, err
+	}
+	return s, nil
+}
+
+func newServer(c *config.Config, options Options) *Server {
+	limiter := logging.NewLimiter(options.Log.Handler())
+	return &Server{
+		config: c, options: options, settings: c.Settings, passwordless: c.Users.Default().AnyPassword(),
+		log: slog.New(limiter), limiter: limiter,
+	}
+}
+
+// Run serves until ctx ends, a client sends SHUTDOWN or a fatal error occurs. It then closes
+// everything that Open has opened. If the directory turns out to be an older copy, Run starts the
+// node once more, with a new boot number.
+func (s *Server) Run(ctx context.Context) error {
+	err := s.serve(ctx)
+	if !errors.Is(err, core.ErrBootReused) {
+		return err
+	}
+	s.log.Warn("restarting with a new boot number: the other members of the shard may have newer data", "reason", err)
+	next := newServer(s.config, s.options)
+	next.settings, next.passwordless = s.settings, s.passwordless
+	if err := next.open(); err != nil {
+		return err
+	}
+	return next.serve(ctx)
+}
+
+// serve runs one boot of the node. It stops in good order when stop ends.
+func (s *Server) serve(stop context.Context) error {
+	// The loop keeps its thread, and with it the processor's caches.
+	runtime.LockOSThread()
+	defer runtime.UnlockOSThread()
+	defer s.limiter.Close()
+	defer context.AfterFunc(stop, s.loop.stop)()
+
+	// The goroutines beside the loop work until the loop has ended, which may be long after stop.
+	ctx, cancel := context.WithCancel(context.WithoutCancel(stop))
+	var beside sync.WaitGroup
+	s.loop.onOpened = func() {
+		beside.Go(func() { s.watchBus(ctx) })
+		if watch := s.options.Host.WatchMemory; watch != nil {
+			beside.Go(func() { watch(ctx, s.loop.heldMemory) })
+		}
+	}
+	s.loop.call = func(call *core.Call) {
+		beside.Go(func() {
+			callServer(ctx, call, func(answer *core.ServerAnswered) { s.loop.mail.post(func() { s.loop.step(answer) }) })
+		})
+	}
+	listening := sync.OnceFunc(func() {
+		s.announceListening()
+		resolver := s.newSeedResolver()
+		beside.Go(func() { resolver.run(ctx) })
+	})
+	s.loop.checkStart = func() bool {
+		listening()
+		if !s.ready() {
+			return false
+		}
+		s.announceServing()
+		return true
+	}
+	if hook := s.options.Hooks.Loading; hook != nil {
+		s.loop.loading.progress = hook
+	}
+	err := s.loop.run()
+	if err == nil {
+		err = s.copied()
+	}
+	cancel()
+	beside.Wait()
+	s.saving.Wait()
+	if hook := s.options.Hooks.Stopped; hook != nil {
+		hook()
+	}
+	return cmp.Or(err, s.close())
+}
+
+// close gives the logs and their directory back.
+func (s *Server) close() error {
+	return errors.Join(s.loop.logs[core.NodeLog].Close(), s.loop.logs[core.DataLog].Close(), s.directory.Close())
+}

@@ -1,0 +1,241 @@
+package server
+
+import (
+	"context"
+	"fmt"
+	"io"
+	"log/slog"
+	"net/netip"
+	"strings"
+	"syscall"
+	"testing"
+	"time"
+
+	"github.com/ember-cluster/ember/core"
+	"github.com/ember-cluster/ember/internal/server/clientio"
+	"github.com/ember-cluster/ember/internal/server/servertest"
+	"github.com/ember-cluster/ember/internal/server/wal"
+)
+
+// openTestServer opens a server inside of the test, with options of the client driver that no flag gives.
+func openTestServer(t *testing.T, change func(*clientio.Options), args ...string) *Server {
+	t.Helper()
+	c := parse(t, append([]string{"--port", "0", "--bind", "127.0.0.1", "--dir", t.TempDir()}, args...)...)
+	s, err := Open(c, Options{Log: slog.New(slog.DiscardHandler)})
+	if err != nil {
+		t.Fatal(err)
+	}
+	if change != nil {
+		options := s.driverOptions()
+		change(&options)
+		s.loop.clients.Configure(options)
+	}
+	return s
+}
+
+// openOnFaultyDisk opens a server whose disk can be made to fail.
+func openOnFaultyDisk(t *testing.T, args ...string) (*Server, *servertest.FaultyDisk) {
+	t.Helper()
+	c := parse(t, append([]string{"--port", "0", "--bind", "127.0.0.1", "--dir", t.TempDir()}, args...)...)
+	d := servertest.OpenFaultyDisk(t, c.Dir)
+	s := newServer(c, Options{Log: slog.New(slog.DiscardHandler)})
+	if err := s.openNode(d); err != nil {
+		t.Fatal(err)
+	}
+	return s, d
+}
+
+// serveInProcess serves until the test ends, and checks that the end is as it should be.
+func serveInProcess(t *testing.T, change func(*clientio.Options), args ...string) (s *Server, address string) {
+	t.Helper()
+	s = openTestServer(t, change, args...)
+	ended := make(chan error)
+	go func() { ended <- s.Run(context.Background()) }()
+	t.Cleanup(func() {
+		s.loop.stop()
+		if err := <-ended; err != nil {
+			t.Errorf("the server ended with %v", err)
+		}
+	})
+	return s, netip.AddrPortFrom(netip.AddrFrom4([4]byte{127, 0, 0, 1}), s.clientPort).String()
+}
+
+func TestMaxClients(t *testing.T) {
+	servertest.ForEachDriver(t, func(t *testing.T, loop string) {
+		_, address := serveInProcess(t, nil, "--loop", loop, "--maxclients", "2")
+		first, second := servertest.Dial(t, address), servertest.Dial(t, address)
+		first.Expect("PONG", "PING")
+		second.Expect("PONG", "PING")
+		third := servertest.Dial(t, address)
+		if got := third.Text(); got != "ERR max number of clients reached" {
+			t.Errorf("one too many is told %q", got)
+		}
+		third.ExpectEOF()
+		first.Close()
+		servertest.Await(t, "there is room again", func() bool {
+			c := servertest.Dial(t, address)
+			defer c.Close()
+			c.Command("PING")
+			return c.Text() == "PONG"
+		})
+	})
+}
+
+func TestProtectedMode(t *testing.T) {
+	servertest.ForEachDriver(t, func(t *testing.T, loop string) {
+		_, address := serveInProcess(t, func(o *clientio.Options) { o.LocalOnly = true }, "--loop", loop)
+		servertest.Dial(t, address).Expect("PONG", "PING")
+	})
+}
+
+func TestIdleClientsAreClosed(t *testing.T) {
+	servertest.ForEachDriver(t, func(t *testing.T, loop string) {
+		_, address := serveInProcess(t, func(o *clientio.Options) { o.IdleTimeout = 50 * time.Millisecond }, "--loop", loop)
+		c := servertest.Dial(t, address)
+		for range 10 {
+			c.Expect("PONG", "PING")
+		}
+		c.ExpectEOF()
+	})
+}
+
+// TestOutputBound closes a client for which too much is queued, and nobody else.
+func TestOutputBound(t *testing.T) {
+	servertest.ForEachDriver(t, func(t *testing.T, loop string) {
+		s, address := serveInProcess(t, nil, "--loop", loop, "--client-output-buffer-limit", "normal", "20mb", "0", "0")
+		other := servertest.Dial(t, address)
+		other.Expect("OK", "CLUSTER", "ADDSLOTSRANGE", "0", "16383")
+		other.Expect("OK", "SET", "key", strings.Repeat("v", 40<<20))
+		c := servertest.Dial(t, address)
+		servertest.Await(t, "both are connected", func() bool { return connected(s) == 2 })
+		c.Command("GET", "key")
+		servertest.Await(t, "one is closed", func() bool { return connected(s) == 1 })
+		read, err := io.Copy(io.Discard, c.Conn)
+		if read > 20<<20 {
+			t.Errorf("%d bytes were sent (%v)", read, err)
+		}
+		other.Expect(fmt.Sprint(40<<20), "STRLEN", "key")
+	})
+}
+
+// connected returns how many sockets of clients are open.
+func connected(s *Server) int {
+	answer := make(chan int)
+	s.loop.mail.post(func() { answer <- s.loop.clients.OpenSockets() })
+	return <-answer
+}
+
+// TestClosingLosesNoReply closes connections from the server's side while the client still sends.
+func TestClosingLosesNoReply(t *testing.T) {
+	servertest.ForEachDriver(t, func(t *testing.T, loop string) {
+		_, address := serveInProcess(t, nil, "--loop", loop)
+		for range 20 {
+			c := servertest.Dial(t, address)
+			c.Send(servertest.Encode("QUIT") + strings.Repeat(servertest.Encode("PING"), 50_000))
+			if got := c.Text(); got != "OK" {
+				t.Fatalf("QUIT is answered by %q", got)
+			}
+			c.ExpectEOF()
+		}
+	})
+}
+
+// TestConnectionsComeAndGo reuses the numbers of clients under load.
+func TestConnectionsComeAndGo(t *testing.T) {
+	servertest.ForEachDriver(t, func(t *testing.T, loop string) {
+		s, address := serveInProcess(t, nil, "--loop", loop)
+		done := make(chan struct{})
+		for range 8 {
+			go func() {
+				defer func() { done <- struct{}{} }()
+				for i := range 100 {
+					c := servertest.Dial(t, address)
+					c.Command("ECHO", address)
+					if i%3 == 0 {
+						c.Close() // without waiting for the reply
+						continue
+					}
+					if got, err := c.Reply(); err != nil || string(got.Str) != address {
+						t.Errorf("%q, %v", got.Str, err)
+					}
+					c.Close()
+				}
+			}()
+		}
+		for range 8 {
+			<-done
+		}
+		servertest.Await(t, "all sockets are closed", func() bool { return connected(s) == 0 })
+		servertest.Dial(t, address).Expect("PONG", "PING")
+	})
+}
+
+// TestLogFailure breaks the log of a server that serves: the data stays, and the end is not called a success.
+func TestLogFailure(t *testing.T) {
+	servertest.ForEachDriver(t, func(t *testing.T, loop string) {
+		s, disk := openOnFaultyDisk(t, "--loop", loop, "--cluster-require-full-coverage", "no")
+		s.loop.logs[core.NodeLog].RetryDelay = time.Hour // until it is opened again
+		ended := make(chan error)
+		go func() { ended <- s.Run(context.Background()) }()
+		address := netip.AddrPortFrom(netip.AddrFrom4([4]byte{127, 0, 0, 1}), s.clientPort).String()
+		c := servertest.Dial(t, address)
+		c.Expect("OK", "CLUSTER", "ADDSLOTSRANGE", "0", "16000")
+		c.Expect("OK", "SET", "key", "value")
+		disk.Fail(wal.NodeLogName, syscall.EIO)
+		refusal := "MISCONF Errors writing to the AOF file: Input/output error"
+		servertest.Dial(t, address).Expect(refusal+". The change may still be made", "CLUSTER", "ADDSLOTS", "16383") // waits when the failure is found
+		c.Expect(refusal, "CLUSTER", "ADDSLOTS", "16383")
+		c.Expect("1", "EXISTS", "key")
+		c.Expect("OK", "SET", "key", "again")
+		if info := c.Call("INFO", "persistence"); !strings.Contains(info, "aof_last_write_status:err") {
+			t.Errorf("INFO: %s", info)
+		}
+		s.loop.stop()
+		if err := <-ended; err == nil || !strings.HasPrefix(err.Error(), "log: ") {
+			t.Errorf("the server ended with %v", err)
+		}
+	})
+}
+
+// TestLogIsOpenedAgain breaks the log of a server that serves: after a while all is as before, and stays so over a restart.
+func TestLogIsOpenedAgain(t *testing.T) {
+	s, disk := openOnFaultyDisk(t, "--cluster-require-full-coverage", "no")
+	s.loop.logs[core.NodeLog].RetryDelay = 10 * time.Millisecond
+	ended := make(chan error)
+	go func() { ended <- s.Run(context.Background()) }()
+	c := servertest.Dial(t, netip.AddrPortFrom(netip.AddrFrom4([4]byte{127, 0, 0, 1}), s.clientPort).String())
+	c.Expect("PONG", "PING")
+	for i := range 3 {
+		slot := fmt.Sprint(i)
+		disk.Fail(wal.NodeLogName, syscall.EIO)
+		if got := c.Call("CLUSTER", "ADDSLOTS", slot); !strings.HasPrefix(got, "MISCONF ") {
+			t.Errorf("a change that waits for the log is answered by %q", got)
+		}
+		disk.Fail(wal.NodeLogName, nil)
+		servertest.Await(t, "changes are made again", func() bool {
+			c.Call("CLUSTER", "ADDSLOTS", slot) // it may have been made already
+			return strings.Contains(c.Call("CLUSTER", "INFO"), fmt.Sprintf("cluster_slots_assigned:%d\r", i+1))
+		})
+		if info := c.Call("INFO", "persistence"); !strings.Contains(info, "aof_last_write_status:ok") {
+			t.Errorf("INFO: %s", info)
+		}
+	}
+	s.loop.stop()
+	if err := <-ended; err != nil {
+		t.Errorf("the server ended with %v", err)
+	}
+	if state := recoverNode(t, s.config.Dir).State(); state.SlotsOf(state.Shards()[0].ID).String() != "0-2" {
+		t.Errorf("the next start has\n%v", state)
+	}
+}
+
+// TestLogFailsAtStart breaks the log before the start is durable: nothing may be served then.
+func TestLogFailsAtStart(t *testing.T) {
+	servertest.ForEachDriver(t, func(t *testing.T, loop string) {
+		s, disk := openOnFaultyDisk(t, "--loop", loop)
+		disk.Fail(wal.NodeLogName, syscall.EIO)
+		if err := s.Run(context.Background()); err == nil || !strings.HasPrefix(err.Error(), "log: ") {
+			t.Errorf("the server ended with %v", err)
+		}
+	})
+}

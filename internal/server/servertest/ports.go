@@ -1,0 +1,58 @@
+package servertest
+
+import (
+	"fmt"
+	"net"
+	"os"
+	"sync"
+	"testing"
+)
+
+// FreePorts returns ports that nobody listens on now, each with the one above it by the distance of
+// the bus.
+func FreePorts(t *testing.T, n int) []int {
+	t.Helper()
+	given.Lock()
+	defer given.Unlock()
+	var ports []int
+	for port := max(given.last+1, 12000+os.Getpid()%13*400); len(ports) < n; port++ {
+		if port > LastPort {
+			t.Fatal("no free ports")
+		}
+		if IsFree(port) && IsFree(port+busOffset) {
+			ports, given.last = append(ports, port), port
+		}
+	}
+	return ports
+}
+
+// LastPort keeps the port of the bus below those that Linux gives to whoever connects: any client
+// could take one of these while its node is down.
+const LastPort = 32767 - busOffset
+
+// given are the ports that FreePorts has returned: each once, since a node that a test has ended
+// may come back to its own.
+var given struct {
+	sync.Mutex
+	last int
+}
+
+// IsFree reports whether a port of 127.0.0.1 is free for both TCP and UDP.
+func IsFree(port int) bool {
+	address := fmt.Sprintf("127.0.0.1:%d", port)
+	stream, err := net.Listen("tcp", address)
+	if err != nil {
+		return false
+	}
+	defer stream.Close()
+	datagrams, err := net.ListenPacket("udp", address)
+	if err != nil {
+		return false
+	}
+	datagrams.Close()
+	return true
+}
+
+// busOffset is config.BusPortOffset, which this package cannot import because config's tests use
+// it.
+const busOffset = 10000

@@ -1,0 +1,30 @@
+package servertest
+
+import (
+	"runtime"
+	"testing"
+	"time"
+)
+
+// ForEachDriver runs a test with each kind of loop that this system has.
+func ForEachDriver(t *testing.T, test func(t *testing.T, loop string)) {
+	t.Helper()
+	t.Run("net", func(t *testing.T) { test(t, "net") })
+	if runtime.GOOS == "linux" {
+		t.Run("epoll", func(t *testing.T) { test(t, "epoll") })
+	}
+}
+
+// Await polls until the condition holds.
+func Await(t *testing.T, what string, condition func() bool) {
+	t.Helper()
+	poll := time.NewTicker(5 * time.Millisecond)
+	defer poll.Stop()
+	for give := time.After(time.Minute); !condition(); {
+		select {
+		case <-poll.C:
+		case <-give:
+			t.Fatalf("%s: this has not come about", what)
+		}
+	}
+}

@@ -1,0 +1,103 @@
+package server
+
+import (
+	"crypto/tls"
+	"fmt"
+	"io"
+	"strings"
+	"testing"
+
+	"github.com/ember-cluster/ember/internal/server/servertest"
+)
+
+func TestTLS(t *testing.T) {
+	servertest.ForEachDriver(t, func(t *testing.T, loop string) {
+		a, ports := servertest.NewAuthority(t), servertest.FreePorts(t, 2)
+		port := ports[0]
+		s, address := serveInProcess(t, nil, append(a.Flags(port), "--port", fmt.Sprint(ports[1]), "--loop", loop)...)
+		plain, c := servertest.Dial(t, address), a.Dial(port, true)
+		c.Expect("OK", "CLUSTER", "ADDSLOTSRANGE", "0", "16383")
+		value := strings.Repeat("0123456789abcdef", 1<<18)
+		for _, size := range []int{0, 1, minRelay, 16 << 10, maxRelay + 1, len(value)} {
+			c.Expect("OK", "SET", "key", value[:size])
+			c.Expect(value[:size], "GET", "key")
+		}
+		const commands = 20_000
+		go func() {
+			_, _ = io.WriteString(c.Conn, strings.Repeat(servertest.Encode("INCR", "counter"), commands)) // what is missing shows in the replies
+		}()
+		for i := range commands {
+			if got := c.Text(); got != fmt.Sprint(i+1) {
+				t.Fatalf("INCR number %d is answered by %q", i+1, got)
+			}
+		}
+		if list := plain.Call("CLIENT", "LIST"); !strings.Contains(list, "addr="+c.Conn.LocalAddr().String()) ||
+			!strings.Contains(list, fmt.Sprintf("laddr=127.0.0.1:%d", port)) {
+			t.Errorf("CLIENT LIST: %s", list)
+		}
+		if !a.Refused(port) {
+			t.Error("a client without a certificate is served")
+		}
+		plain.Expect("OK", "CONFIG", "SET", "tls-auth-clients", "optional")
+		b := a.Dial(port, false)
+		b.Expect("PONG", "PING")
+		b.Send(servertest.Encode("QUIT") + strings.Repeat(servertest.Encode("PING"), 10_000))
+		if got := b.Text(); got != "OK" {
+			t.Errorf("QUIT is answered by %q", got)
+		}
+		b.ExpectEOF()
+		half := a.Dial(port, true)
+		half.Command("ECHO", "the last words")
+		if err := half.Conn.CloseWrite(); err != nil {
+			t.Fatal(err)
+		}
+		if got := half.Text(); got != "the last words" {
+			t.Errorf("a client that will send no more is answered by %q", got)
+		}
+		half.ExpectEOF()
+		c.Close()
+		servertest.Await(t, "the sockets are closed", func() bool { return connected(s) == 1 })
+	})
+}
+
+// TestTLSBounds checks that clients by TLS are bounded as all others are.
+func TestTLSBounds(t *testing.T) {
+	servertest.ForEachDriver(t, func(t *testing.T, loop string) {
+		a, ports := servertest.NewAuthority(t), servertest.FreePorts(t, 2)
+		port := ports[0]
+		s, address := serveInProcess(t, nil, append(a.Flags(port), "--port", fmt.Sprint(ports[1]), "--loop", loop, "--maxclients", "2")...)
+		plain, slow := servertest.Dial(t, address), a.Dial(port, true)
+		slow.Expect("subscribe news 1", "SUBSCRIBE", "news")
+		if got := a.Dial(port, true).Text(); got != "ERR max number of clients reached" {
+			t.Errorf("one too many is told %q", got)
+		}
+		plain.Expect("OK", "CONFIG", "SET", "client-output-buffer-limit", "pubsub 20mb 0 0")
+		for range 4 {
+			plain.Call("PUBLISH", "news", strings.Repeat("m", 10<<20))
+		}
+		servertest.Await(t, "the client that does not read is closed", func() bool { return connected(s) == 1 })
+		// Whoever says nothing, or nonsense, is not served, and does not keep others from it.
+		for _, words := range []string{"", "PING\r\n", servertest.Encode("PING")} {
+			c := servertest.Dial(t, fmt.Sprintf("127.0.0.1:%d", port))
+			c.Send(words)
+		}
+		a.Dial(port, true).Expect("PONG", "PING")
+	})
+}
+
+func TestTLSVersions(t *testing.T) {
+	for list, want := range map[string][2]uint16{
+		"": {tls.VersionTLS12, tls.VersionTLS13}, "TLSv1.2 TLSv1.3": {tls.VersionTLS12, tls.VersionTLS13},
+		"tlsv1.3": {tls.VersionTLS13, tls.VersionTLS13}, "TLSv1 TLSv1.1 TLSv1.2": {tls.VersionTLS10, tls.VersionTLS12},
+	} {
+		least, most, err := tlsVersions(list)
+		if err != nil || least != want[0] || most != want[1] {
+			t.Errorf("%q: %x to %x, %v", list, least, most, err)
+		}
+	}
+	for _, list := range []string{" ", "TLSv1 TLSv1.3", "SSLv3 TLSv1.3"} {
+		if _, _, err := tlsVersions(list); err == nil {
+			t.Errorf("%q is taken", list)
+		}
+	}
+}

@@ -1,0 +1,8 @@
+// Package wal keeps a node's two write-ahead logs on disk. The node log holds its identity and the
+// cluster configuration, and the data log holds its keys.
+//
+// The event loop appends to a Log, which writes to the page cache. Each Log has a goroutine that
+// syncs it as appendfsync asks, removes released records, and reopens it after a disk error. The
+// package also names the files in a node's directory, and explains to the operator why a log cannot
+// be read. The file format belongs to package storage.
+package wal

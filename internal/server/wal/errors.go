@@ -1,0 +1,53 @@
+package wal
+
+import (
+	"errors"
+	"fmt"
+	"path/filepath"
+
+	"github.com/ember-cluster/ember/core"
+	"github.com/ember-cluster/ember/internal/oserror"
+	"github.com/ember-cluster/ember/storage"
+)
+
+// ExplainNodeLogError says in one line why a node does not start on what its directory holds, and what to do about it. Left is how many records of the
+// log can be read.
+func ExplainNodeLogError(dir string, left int, err error) error {
+	_, damaged := errors.AsType[*storage.DamageError](err)
+	lost := damaged && left == 0 || errors.Is(err, core.ErrIdentityLost)
+	err = DescribeError(dir, err)
+	switch {
+	case lost:
+	case damaged:
+		return fmt.Errorf("%w. What is left of it, and how to go on: embernode recover --damaged %s", err, dir)
+	default:
+		return err
+	}
+	return fmt.Errorf("%w. The node has lost its identity: if its files have been moved, bring them back; "+
+		"if not, start a new node in an empty directory and have the others forget this one (CLUSTER FORGET)", err)
+}
+
+// ExplainDataLogError says in one line why a node does not start on the keys that its directory holds, and what to do about it.
+func ExplainDataLogError(dir string, err error) error {
+	if errors.Is(err, core.ErrBootReused) {
+		return fmt.Errorf("%s: %w", dir, err)
+	}
+	if damage, damaged := errors.AsType[*storage.DamageError](err); damaged {
+		err = fmt.Errorf("%s: offset %d: %s", filepath.Join(dir, damage.File), damage.Offset, damage.Reason)
+	}
+	if _, refused := oserror.Errno(err); refused { // the keys may be as they should
+		return fmt.Errorf("the keys in %s cannot be loaded: %w", dir, err)
+	}
+	if errors.Is(err, core.ErrDataLost) {
+		return fmt.Errorf("the keys in %s cannot be loaded: %w. If files have been moved, bring them back; to go on without: embernode recover --damaged %[1]s", dir, err)
+	}
+	return fmt.Errorf("the keys in %s cannot be loaded: %w. What is left of them, and how to go on: embernode recover --damaged %[1]s", dir, err)
+}
+
+// DescribeError says what is wrong with the log in a directory, and where.
+func DescribeError(dir string, err error) error {
+	if damage, damaged := errors.AsType[*storage.DamageError](err); damaged {
+		return fmt.Errorf("the log is damaged: %s: offset %d: %s", filepath.Join(dir, damage.File), damage.Offset, damage.Reason)
+	}
+	return fmt.Errorf("log in %s: %w", dir, err)
+}

@@ -1,0 +1,228 @@
+package wal
+
+import (
+	"errors"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"syscall"
+	"testing"
+	"time"
+
+	"github.com/ember-cluster/ember/core/command"
+	"github.com/ember-cluster/ember/internal/server/servertest"
+	"github.com/ember-cluster/ember/storage"
+)
+
+// journalProbe is a journal whose events a test waits for.
+type journalProbe struct {
+	*Log
+	t                   *testing.T
+	disk                *servertest.FaultyDisk
+	last                uint64
+	persisted, reopened chan uint64
+	failed, lost        chan error
+	slow                chan int64
+}
+
+func startJournal(t *testing.T, dir string, options storage.LogOptions, policy SyncPolicy) *journalProbe {
+	t.Helper()
+	options.Name = "test"
+	disk := servertest.OpenFaultyDisk(t, dir)
+	p := &journalProbe{
+		Log: New(disk, options, policy), t: t, disk: disk,
+		persisted: make(chan uint64, 1000), reopened: make(chan uint64, 10), failed: make(chan error, 10), lost: make(chan error, 10),
+		slow: make(chan int64, 10),
+	}
+	p.RetryDelay = time.Millisecond
+	if err := p.Open(nil); err != nil {
+		t.Fatal(err)
+	}
+	p.last = p.Storage.Last()
+	p.Start(Events{
+		Persisted: func(position uint64) { p.persisted <- position }, Written: func(position uint64) { p.persisted <- position }, Failed: func(err error) { p.failed <- err },
+		Reopened: func(position uint64) { p.reopened <- position }, Damaged: func(err error) { p.lost <- err }, Slow: func(waiting int64) { p.slow <- waiting },
+	})
+	t.Cleanup(func() {
+		p.Finish()
+		if err := errors.Join(p.Close(), disk.Close()); err != nil {
+			t.Error(err)
+		}
+	})
+	return p
+}
+
+func (p *journalProbe) write(record string) {
+	p.last++
+	_ = p.Append(p.last, []byte(record)) // a failure is told too
+}
+
+// awaitPersisted waits until all that was written is persisted.
+func (p *journalProbe) awaitPersisted() {
+	p.t.Helper()
+	for position := range p.persisted {
+		if position > p.last {
+			p.t.Fatalf("record %d is persisted, %d is the last one", position, p.last)
+		}
+		if position == p.last {
+			return
+		}
+	}
+}
+
+func (p *journalProbe) releasedUpTo() uint64 {
+	p.mutex.Lock()
+	defer p.mutex.Unlock()
+	return p.released
+}
+
+// TestJournalSyncsAndReleases follows records until they are durable, and until their files are gone, whatever the policy.
+func TestJournalSyncsAndReleases(t *testing.T) {
+	for name, policy := range SyncPolicies {
+		t.Run(name, func(t *testing.T) {
+			p := startJournal(t, t.TempDir(), storage.LogOptions{SegmentSize: 4096}, policy)
+			for range 3 {
+				p.write(strings.Repeat(name, 1500)) // two of them are more than a segment
+				p.awaitPersisted()
+				p.ReleaseBefore(p.last)
+				servertest.Await(t, "it is released", func() bool { return p.releasedUpTo() == p.last })
+			}
+			names, err := p.disk.List()
+			if err != nil || len(names) == 0 || slices.Contains(names, "test-000001.wal") {
+				t.Errorf("after record %d the files are %v (%v)", p.last, names, err)
+			}
+		})
+	}
+}
+
+// TestJournalFollowsItsPolicy shows what is durable when a record is called persisted.
+func TestJournalFollowsItsPolicy(t *testing.T) {
+	p := startJournal(t, t.TempDir(), storage.LogOptions{SegmentSize: 1 << 20}, syncNever)
+	p.write("a")
+	if p.awaitPersisted(); p.Storage.Durable() != 0 {
+		t.Error("a record is synced that the system was to write when it likes")
+	}
+	p.SetPolicy(syncEverySecond)
+	servertest.Await(t, "a change of the policy syncs what there is", func() bool { return p.Storage.Durable() == 1 })
+	began := time.Now()
+	p.write("b")
+	if p.awaitPersisted(); p.Storage.Durable() != 2 || time.Since(began) < syncInterval/2 {
+		t.Errorf("after %v up to record %d is durable", time.Since(began), p.Storage.Durable())
+	}
+	p.write("c")
+	p.SetPolicy(syncAlways)
+	p.awaitPersisted()
+	began = time.Now()
+	p.write("d")
+	if p.awaitPersisted(); p.Storage.Durable() != 4 || time.Since(began) > syncInterval/2 {
+		t.Errorf("after %v up to record %d is durable", time.Since(began), p.Storage.Durable())
+	}
+}
+
+// TestJournalSyncsEarlyWhatIsMuch bounds what waits in memory for the next second.
+func TestJournalSyncsEarlyWhatIsMuch(t *testing.T) {
+	p := startJournal(t, t.TempDir(), storage.LogOptions{}, syncEverySecond)
+	p.write(strings.Repeat("x", mostUnsynced/2))
+	p.mutex.Lock()
+	p.firstWaiting = time.Now().Add(time.Hour)
+	p.mutex.Unlock()
+	p.write(strings.Repeat("x", mostUnsynced/2))
+	p.awaitPersisted()
+}
+
+// TestASlowDiskIsTold has a sync take long. Somebody is told while it does, and records are written meanwhile.
+func TestASlowDiskIsTold(t *testing.T) {
+	p := startJournal(t, t.TempDir(), storage.LogOptions{}, syncAlways)
+	p.disk.Slow.Store(int64(SlowSync * 5 / 4))
+	p.write("first")
+	servertest.Await(t, "it is synced", func() bool {
+		return slices.Contains(p.Info(), command.Field{Name: "aof_pending_bio_fsync", Value: "1"})
+	})
+	p.disk.Slow.Store(0)
+	began := time.Now()
+	p.write("second")
+	if took := time.Since(began); took > SlowSync/2 {
+		t.Errorf("a record is held up for %v", took)
+	}
+	if waiting := <-p.slow; waiting == 0 || len(p.persisted) > 0 {
+		t.Errorf("%d bytes wait for a sync that is under way", waiting)
+	}
+	p.awaitPersisted()
+	if info := p.Info(); !slices.Contains(info, command.Field{Name: "aof_delayed_fsync", Value: "1"}) {
+		t.Errorf("INFO: %v", info)
+	}
+}
+
+// TestNothingIsReleasedForLostRecords has the disk lose records that were called persisted, as syncNever allows. The older ones, which they made
+// needless, are all that there is then.
+func TestNothingIsReleasedForLostRecords(t *testing.T) {
+	dir := t.TempDir()
+	p := startJournal(t, dir, storage.LogOptions{SegmentSize: 4096}, syncNever)
+	for full := range uint64(2) {
+		p.write(strings.Repeat("x", 5000))
+		servertest.Await(t, "a file is full", func() bool { return p.Storage.Durable() == full+1 })
+		p.awaitPersisted()
+	}
+	third := filepath.Join(dir, "test-000003.wal")
+	before, err := os.Stat(third)
+	if err != nil {
+		t.Fatal(err)
+	}
+	p.write("all anew")
+	p.awaitPersisted()
+	p.disk.FailSyncs("test", syscall.EIO)
+	p.ReleaseBefore(p.last)
+	<-p.failed
+	if err := os.Truncate(third, before.Size()); err != nil {
+		t.Fatal(err)
+	}
+	p.disk.Fail("test", nil)
+	p.Retry()
+	if p.last = <-p.reopened; p.last != 2 {
+		t.Fatalf("the log is open again at %d", p.last)
+	}
+	p.SetPolicy(syncAlways)
+	p.write("more")
+	p.awaitPersisted()
+	if _, err := os.Stat(filepath.Join(dir, "test-000001.wal")); err != nil {
+		t.Error(err)
+	}
+	p.ReleaseBefore(p.last)
+	servertest.Await(t, "what is durable lets go of it", func() bool { return p.releasedUpTo() == p.last })
+}
+
+// TestJournalOpensAgain follows a log that fails until it is open again, with the numbers of its records going on, and one that cannot be.
+func TestJournalOpensAgain(t *testing.T) {
+	dir := t.TempDir()
+	p := startJournal(t, dir, storage.LogOptions{SegmentSize: 1 << 20}, syncAlways)
+	for want := uint64(1); want <= 3; want++ {
+		p.write("record")
+		p.awaitPersisted()
+		p.disk.Fail("test", syscall.ENOSPC)
+		p.write("lost")
+		if err := <-p.failed; !errors.Is(err, syscall.ENOSPC) {
+			t.Errorf("the log has failed with %v", err)
+		}
+		p.write("in vain") // the node does not know yet
+		p.disk.Fail("test", nil)
+		p.Retry()
+		if p.last = <-p.reopened; p.last != want {
+			t.Errorf("the log is open again at %d, want %d", p.last, want)
+		}
+	}
+	p.disk.FailSyncs("test", syscall.EIO)
+	p.write("lost")
+	<-p.failed
+	if err := os.Truncate(filepath.Join(dir, "test-000001.wal"), 100); err != nil {
+		t.Fatal(err)
+	}
+	p.disk.Fail("test", nil)
+	p.Retry()
+	if err := <-p.lost; !strings.Contains(err.Error(), "the log was durable up to record 3") {
+		t.Errorf("what is lost: %v", err)
+	}
+	if len(p.failed)+len(p.reopened) > 0 {
+		t.Errorf("%d more failures, opened %d times more", len(p.failed), len(p.reopened))
+	}
+}

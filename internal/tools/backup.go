@@ -1,0 +1,184 @@
+package tools
+
+import (
+	"bytes"
+	"cmp"
+	"errors"
+	"fmt"
+	"io"
+	"io/fs"
+	"os"
+	"path/filepath"
+	"time"
+
+	"github.com/ember-cluster/ember/core"
+	"github.com/ember-cluster/ember/core/shard"
+	"github.com/ember-cluster/ember/internal/server/wal"
+	"github.com/ember-cluster/ember/storage"
+	"github.com/ember-cluster/ember/storage/disk"
+)
+
+// backupCommand is `embernode backup`: a copy of a node's directory, as it is at some moment.
+type backupCommand struct {
+	Target string `arg:"" name:"target" help:"Directory for the copy, which is new or empty. A node can be started in it."`
+	Dir    string `name:"dir" default:"./" placeholder:"PATH" help:"Directory of the node, which may be running. Default: the current one."`
+}
+
+// Backup runs `embernode backup` and returns the exit status.
+func Backup(args []string, stdout, stderr io.Writer) int {
+	var c backupCommand
+	return runSubcommand("backup", &c, args, stdout, stderr,
+		"Copy what a node keeps on disk, while it runs or not. The copy has all that was written before this command was started.")
+}
+
+func (c *backupCommand) run(out io.Writer) (err error) {
+	source, err := viewNode(c.Dir)
+	if err != nil {
+		return err
+	}
+	if err := checkEmpty(c.Target); err != nil {
+		return err
+	}
+	target, err := disk.Open(c.Target)
+	if err != nil {
+		return err
+	}
+	defer func() {
+		if err = cmp.Or(err, target.Close()); err != nil {
+			clearDirectory(c.Target) // a node must not be started on a part
+		}
+	}()
+	began := time.Now()
+	if err := copyNodeLog(source, target, c.Dir); err != nil {
+		return err
+	}
+	survey, err := copyDataLog(source, target, c.Dir)
+	if err != nil {
+		return err
+	}
+	fmt.Fprintf(out, "The node in %s is copied to %s: %d bytes of keys, in %.1f s.\n", c.Dir, c.Target, survey.bytes, time.Since(began).Seconds())
+	if survey.records == 0 {
+		fmt.Fprintln(out, "It has no keys on disk. Those of a node with appendonly no are in memory only.")
+	}
+	return nil
+}
+
+// viewNode opens the directory of a node, which may be running, to read it.
+func viewNode(path string) (storage.Directory, error) {
+	directory, err := disk.OpenView(path)
+	if errors.Is(err, fs.ErrNotExist) {
+		return nil, fmt.Errorf("there is no node in %s", path)
+	}
+	return directory, err
+}
+
+// checkEmpty returns an error if there is something in a directory.
+func checkEmpty(path string) error {
+	entries, err := os.ReadDir(path)
+	switch {
+	case errors.Is(err, fs.ErrNotExist):
+		return nil
+	case err != nil:
+		return err
+	case len(entries) > 0:
+		return fmt.Errorf("%s is not empty: it has %s", path, filepath.Join(path, entries[0].Name()))
+	}
+	return nil
+}
+
+// clearDirectory removes what this command has put into a directory that was empty.
+func clearDirectory(path string) {
+	entries, _ := os.ReadDir(path) // the first error counts
+	for _, entry := range entries {
+		_ = os.Remove(filepath.Join(path, entry.Name()))
+	}
+}
+
+// copyPause lets a running node finish the record that it is writing.
+func copyPause() { <-time.After(20 * time.Millisecond) }
+
+// copyNodeLog copies who the node is. The node may be started any number of times between this and the day on which the copy is used; what it
+// has said to its peers by then must not be taken for what the copy says. So the copy counts many more starts.
+func copyNodeLog(source, target storage.Directory, dir string) (err error) {
+	var newest []byte
+	options := wal.NodeLogOptions()
+	options.Recover = func(_ uint64, record []byte) error {
+		if _, err := core.DecodeRecord(record); err == nil {
+			newest = bytes.Clone(record)
+		}
+		return nil
+	}
+	last, err := storage.CopyLog(source, target, options, copyPause)
+	switch {
+	case wal.IsDamage(err):
+		return wal.DescribeError(dir, err)
+	case err != nil:
+		return copyRefused(dir, err)
+	case last == 0:
+		return fmt.Errorf("there is no node in %s", dir)
+	case newest == nil:
+		return wal.DescribeError(dir, core.ErrIdentityLost)
+	}
+	record, err := core.DecodeRecord(newest)
+	if err != nil {
+		panic("embernode: a record that was read before cannot be read: " + err.Error())
+	}
+	record.Boot += lostStarts
+	log, err := storage.OpenLog(target, wal.NodeLogOptions())
+	if err != nil {
+		return err
+	}
+	defer func() { err = cmp.Or(err, log.Close()) }()
+	if _, err := log.Append(record.Append(nil)); err != nil {
+		return err
+	}
+	_, err = log.Sync()
+	return err
+}
+
+// dataSurvey is what a log of keys has, seen from outside.
+type dataSurvey struct {
+	records, bytes int64
+	// inGap says that the log ends while the node writes all keys into it, having been without it for a while.
+	inGap bool
+}
+
+// see takes notice of a record.
+func (s *dataSurvey) see(_ uint64, data []byte) error {
+	s.records, s.bytes = s.records+1, s.bytes+int64(len(data))
+	record, err := shard.DecodeRecord(data)
+	if err != nil {
+		return err
+	}
+	switch record.Kind {
+	case shard.RoundBegins:
+		s.inGap = s.inGap || len(record.Body) > 0 && record.Body[0] != 0
+	case shard.RoundEnds, shard.RoundVoid:
+		s.inGap = false
+	}
+	return nil
+}
+
+// errKeysIncomplete says that a log of keys does not have them yet.
+var errKeysIncomplete = errors.New("the node has begun to keep its keys on disk just now, and has not written all of them: " +
+	"try again when INFO has aof_rewrite_in_progress:0")
+
+// copyRefused says in one line that a directory cannot be copied, though it is whole: the disk that refuses may be that of the copy.
+func copyRefused(dir string, err error) error { return fmt.Errorf("%s cannot be copied: %w", dir, err) }
+
+func copyDataLog(source, target storage.Directory, dir string) (dataSurvey, error) {
+	var survey dataSurvey
+	options := wal.DataLogOptions()
+	options.Recover = survey.see
+	_, err := storage.CopyLog(source, target, options, copyPause)
+	if wal.IsDamage(err) {
+		return survey, wal.ExplainDataLogError(dir, err)
+	}
+	if err != nil {
+		return survey, copyRefused(dir, err)
+	}
+	if survey.inGap {
+		return survey, errKeysIncomplete
+	}
+	return survey, nil
+}

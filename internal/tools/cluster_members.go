@@ -1,0 +1,84 @@
+package tools
+
+import (
+	"errors"
+	"fmt"
+	"net"
+	"slices"
+	"strings"
+
+	"github.com/ember-cluster/ember/core/slots"
+)
+
+// member is a primary of a running cluster, as an operator sees it.
+type member struct {
+	id      string
+	address string
+	failed  bool
+	slots   slots.Set
+	// weight is its part of the slots, in thousandths. leaving says that it is to have none.
+	weight  int
+	leaving bool
+}
+
+// String names the node for people.
+func (m *member) String() string { return m.address }
+
+// parseMembers returns the primaries of CLUSTER NODES. A node that does not know its own address is where it was asked.
+func parseMembers(text, asked string) (members []*member, err error) {
+	for line := range strings.Lines(text) {
+		fields := strings.Fields(line)
+		if len(fields) < 8 {
+			return nil, fmt.Errorf("this is no line of CLUSTER NODES: %q", line)
+		}
+		flags := strings.Split(fields[2], ",")
+		if !slices.Contains(flags, "master") {
+			continue
+		}
+		m := &member{id: fields[0], weight: weightUnit, failed: slices.Contains(flags, "fail") || slices.Contains(flags, "noaddr")}
+		m.address, _, _ = strings.Cut(fields[1], "@")
+		if host, port, err := splitLast(m.address); err != nil {
+			return nil, err
+		} else if m.address = net.JoinHostPort(host, port); host == "" {
+			m.address = asked
+		}
+		owned := slices.DeleteFunc(fields[8:], func(word string) bool { return strings.HasPrefix(word, "[") }) // on their way key by key
+		if m.slots, err = slots.ParseSet(strings.Join(owned, " ")); err != nil {
+			return nil, err
+		}
+		members = append(members, m)
+	}
+	return members, nil
+}
+
+// splitLast cuts an address at its last colon: CLUSTER NODES has IPv6 addresses without brackets.
+func splitLast(address string) (host, port string, err error) {
+	at := strings.LastIndexByte(address, ':')
+	if at < 0 {
+		return "", "", fmt.Errorf("%q is no address", address)
+	}
+	return strings.Trim(address[:at], "[]"), address[at+1:], nil
+}
+
+// findMember returns the node that somebody means: by its id, the beginning of it, or its address.
+func findMember(members []*member, name string) (*member, error) {
+	if name == "" {
+		return nil, errors.New("a node must have a name")
+	}
+	var found []*member
+	for _, m := range members {
+		switch {
+		case m.id == strings.ToLower(name) || m.address == name:
+			return m, nil
+		case strings.HasPrefix(m.id, strings.ToLower(name)):
+			found = append(found, m)
+		}
+	}
+	switch len(found) {
+	case 0:
+		return nil, fmt.Errorf("there is no primary %q: name it by its id, the beginning of its id, or host:port as CLUSTER NODES has them", name)
+	case 1:
+		return found[0], nil
+	}
+	return nil, fmt.Errorf("%q may be %s or %s", name, found[0].id, found[1].id)
+}

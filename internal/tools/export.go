@@ -1,0 +1,95 @@
+package tools
+
+import (
+	"cmp"
+	"fmt"
+	"io"
+	"math/rand/v2"
+	"os"
+	"time"
+
+	"github.com/ember-cluster/ember/core/command"
+	"github.com/ember-cluster/ember/core/keyspace"
+	"github.com/ember-cluster/ember/core/rdb"
+	"github.com/ember-cluster/ember/core/shard"
+	"github.com/ember-cluster/ember/core/slots"
+	"github.com/ember-cluster/ember/internal/server/wal"
+	"github.com/ember-cluster/ember/storage"
+)
+
+// exportCommand is `embernode export-rdb`: the keys that a node has on disk, as a file for Redis. The node may be running, and is not asked.
+type exportCommand struct {
+	File string `arg:"" name:"file" help:"File to write, such as dump.rdb. There must be none of the name."`
+	Dir  string `name:"dir" default:"./" placeholder:"PATH" help:"Directory of the node, which may be running. Default: the current one."`
+}
+
+// ExportRDB runs `embernode export-rdb` and returns the exit status.
+func ExportRDB(args []string, stdout, stderr io.Writer) int {
+	var c exportCommand
+	return runSubcommand("export-rdb", &c, args, stdout, stderr,
+		"Write the keys that a node has on disk into an RDB file, which Redis loads. It needs as much memory as the keys do.")
+}
+
+func (c *exportCommand) run(out io.Writer) (err error) {
+	directory, err := viewNode(c.Dir)
+	if err != nil {
+		return err
+	}
+	began := time.Now()
+	space, wanted, err := c.readKeys(directory)
+	if err != nil {
+		return err
+	}
+	file, err := os.OpenFile(c.File, os.O_WRONLY|os.O_CREATE|os.O_EXCL, 0o666)
+	if err != nil {
+		return err
+	}
+	defer func() {
+		if err = cmp.Or(err, file.Close()); err != nil {
+			_ = os.Remove(c.File) // nobody must load a part
+		}
+	}()
+	size := 0
+	var piece []byte
+	for s := rdb.NewSnapshot(space, wanted, time.Now().UnixMilli(), command.Version); !s.Done(); {
+		piece = s.Next(piece[:0], exportChunk)
+		if _, err := file.Write(piece); err != nil {
+			return err
+		}
+		size += len(piece)
+	}
+	if err := file.Sync(); err != nil {
+		return err
+	}
+	fmt.Fprintf(out, "%d keys of the node in %s are written to %s: %d bytes, in %.1f s.\n", space.Len(), c.Dir, c.File, size, time.Since(began).Seconds())
+	return nil
+}
+
+// readKeys returns what the log of the keys has, and the slots of which that is the truth.
+func (c *exportCommand) readKeys(directory storage.Directory) (*keyspace.Space, slots.Set, error) {
+	space := keyspace.New(rand.Uint64())
+	replay := shard.NewReplay(space)
+	options := wal.DataLogOptions()
+	options.Recover = replay.Read
+	last, err := storage.ReadLiveLog(directory, options, copyPause)
+	if err == nil && last == 0 {
+		return nil, slots.Set{}, fmt.Errorf("the node in %s has no keys on disk. Those of a running one: redis-cli --rdb", c.Dir)
+	}
+	var numbers shard.Numbers
+	if err == nil {
+		numbers, err = replay.End(last)
+	}
+	if err != nil {
+		return nil, slots.Set{}, wal.ExplainDataLogError(c.Dir, err)
+	}
+	if numbers.Void {
+		return nil, slots.Set{}, errKeysIncomplete
+	}
+	if numbers.Tie.Cluster.IsZero() {
+		return space, space.Occupied(), nil
+	}
+	return space, numbers.Tie.Owned.Union(numbers.Tie.Imported), nil
+}
+
+// exportChunk is how many bytes are written at once.
+const exportChunk = 256 << 10

@@ -1,0 +1,102 @@
+package tools
+
+import (
+	"errors"
+	"fmt"
+	"io"
+	"maps"
+	"math"
+	"net"
+	"slices"
+	"strings"
+)
+
+// rebalanceCommand is `embernode rebalance`: slots move until each node has as many as its weight says.
+type rebalanceCommand struct {
+	reshaping `embed:""`
+}
+
+// drainCommand is `embernode drain`: the slots of some nodes go to the others.
+type drainCommand struct {
+	Nodes     []string `arg:"" name:"node" help:"Nodes that are to have no slots: by id, by the beginning of one, or by host:port."`
+	reshaping `embed:""`
+}
+
+// Rebalance runs `embernode rebalance` and returns the exit status.
+func Rebalance(args []string, stdout, stderr io.Writer) int {
+	var c rebalanceCommand
+	return runSubcommand("rebalance", &c, args, stdout, stderr,
+		"Give each node of a running cluster its share of the slots, with their keys, while clients use them. As few slots move as will do. "+
+			"Ctrl-C cancels what is on its way; the same command goes on from there.")
+}
+
+// Drain runs `embernode drain` and returns the exit status.
+func Drain(args []string, stdout, stderr io.Writer) int {
+	var c drainCommand
+	return runSubcommand("drain", &c, args, stdout, stderr,
+		"Move all slots of a node of a running cluster to the others, with their keys, while clients use them, so that the node can be taken out. "+
+			"Ctrl-C cancels what is on its way; the same command goes on from there.")
+}
+
+func (c *rebalanceCommand) run(out io.Writer) error {
+	return c.reshape(out, func(members []*member) ([]int, error) {
+		if !slices.ContainsFunc(members, func(m *member) bool { return m.weight > 0 }) {
+			return nil, errors.New("all nodes have the weight 0: nobody is left to take the slots")
+		}
+		return balance(members), nil
+	})
+}
+
+func (c *drainCommand) run(out io.Writer) error {
+	if c.Host == "" && c.Port == 0 { // the node itself will do
+		if host, port, err := net.SplitHostPort(c.Nodes[0]); err == nil && c.Port.UnmarshalText([]byte(port)) == nil {
+			c.Host = host
+		}
+	}
+	var drained []*member
+	var left string
+	err := c.reshape(out, func(members []*member) ([]int, error) {
+		drained = nil
+		for _, name := range c.Nodes {
+			m, err := findMember(slices.Concat(members, c.failed), name)
+			switch {
+			case err != nil:
+				return nil, err
+			case m.failed:
+				return nil, fmt.Errorf("%s has failed: its slots can go to others only without their keys, by redis-cli --cluster fix --cluster-fix-with-unreachable-masters", m)
+			}
+			m.leaving = true
+			drained = append(drained, m)
+		}
+		taker := slices.IndexFunc(members, func(m *member) bool { return !m.leaving && m.weight > 0 })
+		if taker < 0 {
+			return nil, errors.New("nobody is left to take the slots")
+		}
+		left = members[taker].address
+		return spread(members), nil
+	})
+	if err != nil || c.DryRun {
+		return err
+	}
+	for _, m := range drained {
+		fmt.Fprintf(out, "%s has no slots any more. To take it out of the cluster:\n  redis-cli --cluster del-node %s %s\n", m, left, m.id)
+	}
+	return nil
+}
+
+// weigh gives the nodes the weights that were asked for.
+func (c *reshaping) weigh(members []*member) error {
+	for _, name := range slices.Sorted(maps.Keys(c.Weights)) {
+		m, err := findMember(slices.Concat(members, c.failed), name)
+		if err != nil {
+			return fmt.Errorf("--weight: %w", err)
+		}
+		const most = 1e6
+		weight := c.Weights[name] * weightUnit
+		if !(weight >= 0 && weight <= most*weightUnit) || weight > 0 && weight < 1 {
+			return fmt.Errorf("--weight: %s must have 0, or a number from 0.001 to %g", strings.TrimSpace(name), most)
+		}
+		m.weight = int(math.Round(weight))
+	}
+	return nil
+}

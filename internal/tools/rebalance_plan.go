@@ -1,0 +1,122 @@
+package tools
+
+import (
+	"cmp"
+	"slices"
+
+	"github.com/ember-cluster/ember/core/slots"
+)
+
+// transfer is a set of slots that goes from one node to another.
+type transfer struct {
+	from, to *member
+	slots    slots.Set
+}
+
+// weightUnit is the weight of a node for which none is given. Weights are counted in thousandths, so that shares are exact.
+const weightUnit = 1000
+
+// balance returns how many slots each node has when all have as many as their weights say. Of the ways to round it takes one that moves the fewest.
+func balance(members []*member) []int {
+	total, weights := 0, 0
+	for _, m := range members {
+		total, weights = total+m.slots.Len(), weights+m.weight
+	}
+	want, left := make([]int, len(members)), total
+	var rounded []int
+	for i, m := range members {
+		want[i] = total * m.weight / weights
+		left -= want[i]
+		if total*m.weight%weights != 0 {
+			rounded = append(rounded, i)
+		}
+	}
+	// Who has more than the lower number keeps one more, then it goes by what was cut off.
+	slices.SortStableFunc(rounded, func(a, b int) int {
+		return cmp.Or(
+			-compareBools(members[a].slots.Len() > want[a], members[b].slots.Len() > want[b]),
+			-cmp.Compare(total*members[a].weight%weights, total*members[b].weight%weights))
+	})
+	for _, i := range rounded[:left] {
+		want[i]++
+	}
+	return want
+}
+
+func compareBools(a, b bool) int {
+	switch {
+	case a == b:
+		return 0
+	case a:
+		return 1
+	}
+	return -1
+}
+
+// spread returns how many slots each node has when those of the leaving ones have gone to the others. Only these slots move: each goes to the node that has
+// the fewest by its weight.
+func spread(members []*member) []int {
+	want, left := make([]int, len(members)), 0
+	for i, m := range members {
+		if m.leaving {
+			left += m.slots.Len()
+		} else {
+			want[i] = m.slots.Len()
+		}
+	}
+	for range left {
+		least := -1
+		for i, m := range members {
+			if !m.leaving && m.weight > 0 && (least < 0 || (want[i]+1)*members[least].weight < (want[least]+1)*m.weight) {
+				least = i
+			}
+		}
+		want[least]++
+	}
+	return want
+}
+
+// transfers returns what has to move for each node to have as many slots as it should: nothing else does. Each node gives its last slots.
+func transfers(members []*member, want []int) []transfer {
+	var all []transfer
+	to, missing := -1, 0
+	for from, m := range members {
+		ranges := m.slots.Ranges()
+		for spare := m.slots.Len() - want[from]; spare > 0; {
+			for missing == 0 {
+				to++
+				missing = max(want[to]-members[to].slots.Len(), 0)
+			}
+			count := min(spare, missing)
+			all = append(all, transfer{from: m, to: members[to], slots: takeLast(&ranges, count)})
+			spare, missing = spare-count, missing-count
+		}
+	}
+	return all
+}
+
+// takeLast removes so many slots from the end of ascending ranges, and returns them.
+func takeLast(ranges *[]slots.Range, count int) (taken slots.Set) {
+	for count > 0 {
+		last := &(*ranges)[len(*ranges)-1]
+		part := slots.Range{First: last.Last - slots.Slot(min(count, last.Len())-1), Last: last.Last}
+		taken.AddRange(part)
+		count -= part.Len()
+		if part.First == last.First {
+			*ranges = (*ranges)[:len(*ranges)-1]
+		} else {
+			last.Last = part.First - 1
+		}
+	}
+	return taken
+}
+
+// split cuts a transfer into parts of at most so many slots.
+func (t transfer) split(most int) []transfer {
+	var parts []transfer
+	ranges := t.slots.Ranges()
+	for left := t.slots.Len(); left > 0; left -= most {
+		parts = append(parts, transfer{from: t.from, to: t.to, slots: takeLast(&ranges, min(most, left))})
+	}
+	return parts
+}

@@ -1,0 +1,128 @@
+package tools
+
+import (
+	"cmp"
+	"crypto/tls"
+	"crypto/x509"
+	"errors"
+	"fmt"
+	"net"
+	"os"
+	"strconv"
+	"time"
+
+	"github.com/ember-cluster/ember/core/resp"
+	"github.com/ember-cluster/ember/internal/respclient"
+	"github.com/ember-cluster/ember/internal/server/config"
+)
+
+// remote is how a subcommand reaches the nodes of a running cluster. The flags are those of redis-cli.
+type remote struct {
+	Host     string            `name:"host" placeholder:"HOST" help:"Host of any node of the cluster. Default: 127.0.0.1."`
+	Port     config.PortNumber `name:"port" short:"p" placeholder:"PORT" help:"Its port for clients. Default: 6379."`
+	User     string            `name:"user" placeholder:"NAME" help:"User of the nodes. Needs --pass."`
+	Password string            `name:"pass" short:"a" env:"REDISCLI_AUTH" placeholder:"PASSWORD" help:"Password of the nodes. Better given by the environment, where others on this host do not see it."`
+	TLS      bool              `name:"tls" help:"Speak TLS with the nodes."`
+	CACert   string            `name:"cacert" placeholder:"FILE" help:"Certificates of those who vouch for the nodes. Default: those of the system."`
+	Cert     string            `name:"cert" placeholder:"FILE" help:"Certificate to show to the nodes."`
+	Key      string            `name:"key" placeholder:"FILE" help:"Its private key."`
+	SNI      string            `name:"sni" placeholder:"NAME" help:"Name that the certificates of the nodes must have. Default: any."`
+	Insecure bool              `name:"insecure" help:"Take any certificate."`
+}
+
+const (
+	// dialPatience is how long a node may take to answer a connection, callPatience how long a command may take: a change of the configuration
+	// waits for the group.
+	dialPatience = 5 * time.Second
+	callPatience = 20 * time.Second
+)
+
+// address is the node that is asked first.
+func (r *remote) address() string {
+	return net.JoinHostPort(cmp.Or(r.Host, "127.0.0.1"), strconv.Itoa(int(cmp.Or(r.Port, 6379))))
+}
+
+// dial connects to a node and logs in. The error names the node.
+func (r *remote) dial(address string) (*respclient.Client, error) {
+	connection, err := r.connect(address)
+	if err != nil {
+		return nil, fmt.Errorf("%s cannot be reached: %w", address, withoutAddress(err))
+	}
+	o := &respclient.Client{Conn: connection, Timeout: callPatience}
+	if r.Password != "" {
+		login := []string{"AUTH", r.Password}
+		if r.User != "" {
+			login = []string{"AUTH", r.User, r.Password}
+		}
+		if _, err := o.Do(login...); err != nil {
+			o.Close()
+			return nil, fmt.Errorf("%s refuses the password: %w", address, err)
+		}
+	}
+	return o, nil
+}
+
+func (r *remote) connect(address string) (net.Conn, error) {
+	dialer := &net.Dialer{Timeout: dialPatience}
+	if !r.TLS {
+		return dialer.Dial("tcp", address)
+	}
+	config, err := r.tlsConfig()
+	if err != nil {
+		return nil, err
+	}
+	return tls.DialWithDialer(dialer, "tcp", address, config)
+}
+
+// tlsConfig is redis-cli's: whoever vouches for a node vouches for it at any address, unless a name is asked for.
+func (r *remote) tlsConfig() (*tls.Config, error) {
+	config := &tls.Config{ServerName: r.SNI, InsecureSkipVerify: r.Insecure || r.SNI == ""}
+	if r.CACert != "" {
+		content, err := os.ReadFile(r.CACert)
+		if err != nil {
+			return nil, fmt.Errorf("--cacert: %w", err)
+		}
+		if config.RootCAs = x509.NewCertPool(); !config.RootCAs.AppendCertsFromPEM(content) {
+			return nil, fmt.Errorf("--cacert: there is no certificate in %s", r.CACert)
+		}
+	}
+	if r.Cert != "" || r.Key != "" {
+		certificate, err := tls.LoadX509KeyPair(r.Cert, r.Key)
+		if err != nil {
+			return nil, fmt.Errorf("--cert, --key: %w", err)
+		}
+		config.Certificates = []tls.Certificate{certificate}
+	}
+	if !r.Insecure && r.SNI == "" {
+		config.VerifyConnection = func(state tls.ConnectionState) error { return verifyChain(state, config.RootCAs) }
+	}
+	return config, nil
+}
+
+// verifyChain checks who vouches for a node, and not what it is called.
+func verifyChain(state tls.ConnectionState, roots *x509.CertPool) error {
+	between := x509.NewCertPool()
+	for _, certificate := range state.PeerCertificates[1:] {
+		between.AddCert(certificate)
+	}
+	_, err := state.PeerCertificates[0].Verify(x509.VerifyOptions{Roots: roots, Intermediates: between})
+	return err
+}
+
+// withoutAddress leaves the address out of an error, where it stands already.
+func withoutAddress(err error) error {
+	if operation, ok := errors.AsType[*net.OpError](err); ok {
+		return cmp.Or(operation.Err, err)
+	}
+	return err
+}
+
+// fieldOf returns a field of a reply that is a map, as RESP2 has it: keys and values in turns.
+func fieldOf(reply *resp.Value, field string) string {
+	for i := 0; i+1 < len(reply.Array); i += 2 {
+		if string(reply.Array[i].Str) == field {
+			return string(reply.Array[i+1].Str)
+		}
+	}
+	return ""
+}

@@ -1,0 +1,161 @@
+package tools
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"os/signal"
+	"slices"
+	"syscall"
+	"text/tabwriter"
+	"time"
+)
+
+// reshaping is what the subcommands have in common that give nodes other numbers of slots.
+type reshaping struct {
+	remote  `embed:""`
+	Weights map[string]float64 `name:"weight" placeholder:"NODE=NUMBER" help:"How many slots a node is to have, as a multiple of what others have. 0 is none. Default: 1 for each."`
+	DryRun  bool               `name:"dry-run" help:"Only tell what would move."`
+	// failed are the nodes that have failed. They take no part.
+	failed []*member
+}
+
+// maxPlans bounds how often slots are moved that did not stay where the last plan had brought them.
+const maxPlans = 5
+
+// reshape moves slots until each node has as many as the function says. It starts from what is there each time, also from what moves already.
+func (c *reshaping) reshape(out io.Writer, share func([]*member) ([]int, error)) error {
+	ctx, release := signal.NotifyContext(context.Background(), syscall.SIGINT, syscall.SIGTERM)
+	defer release()
+	context.AfterFunc(ctx, release) // a second signal ends the process
+	m := newMover(&c.remote)
+	defer m.close()
+	began := time.Now()
+	for range maxPlans {
+		members, err := c.survey(m)
+		if err != nil {
+			return err
+		}
+		plan, err := c.plan(out, members, m.underway, share)
+		switch {
+		case err != nil || c.DryRun:
+			return err
+		case len(plan)+len(m.underway) == 0 && m.moved == 0:
+			fmt.Fprintln(out, "No slot has to move.")
+			return nil
+		case len(plan)+len(m.underway) == 0:
+			fmt.Fprintf(out, "%d slots have moved, in %.1f s.\n", m.moved, time.Since(began).Seconds())
+			return nil
+		case len(m.underway) > 0:
+			plan = nil // they may have to move on
+		}
+		if err := c.carryOut(ctx, out, m, plan); err != nil {
+			return errors.Join(fmt.Errorf("%w; %d slots have moved, and the same command goes on from there", err, m.moved), m.cancel())
+		}
+	}
+	return errors.New("the slots do not stay where they are moved: does somebody else move them?")
+}
+
+// readMembers asks the given node who is in its cluster.
+func (c *reshaping) readMembers(m *mover) ([]*member, error) {
+	reply, err := m.ask(c.address(), "CLUSTER", "NODES")
+	if err != nil {
+		return nil, err
+	}
+	return parseMembers(string(reply.Str), c.address())
+}
+
+// survey finds out who is there, and what moves already. Nodes that have failed stay as they are.
+func (c *reshaping) survey(m *mover) ([]*member, error) {
+	members, err := c.readMembers(m)
+	if err != nil {
+		return nil, err
+	}
+	c.failed = nil
+	members = slices.DeleteFunc(members, func(m *member) bool {
+		if m.failed {
+			c.failed = append(c.failed, m)
+		}
+		return m.failed
+	})
+	if err := c.weigh(members); err != nil {
+		return nil, err
+	}
+	return members, m.find(members)
+}
+
+// plan returns what has to move, and tells it. What is under way counts as having arrived.
+func (c *reshaping) plan(out io.Writer, members []*member, underway []transfer, share func([]*member) ([]int, error)) ([]transfer, error) {
+	for _, move := range underway {
+		move.from.slots, move.to.slots = move.from.slots.Subtract(move.slots), move.to.slots.Union(move.slots)
+	}
+	want, err := share(members)
+	if err != nil {
+		return nil, err
+	}
+	if len(underway) > 0 {
+		fmt.Fprintf(out, "%s on their way already.\n", countSlots(underway))
+	}
+	for _, m := range c.failed {
+		if !m.slots.Empty() {
+			fmt.Fprintf(out, "%s has failed: its %d slots stay where they are.\n", m, m.slots.Len())
+		}
+	}
+	plan := transfers(members, want)
+	if len(plan) == 0 || len(underway) > 0 && !c.DryRun {
+		return plan, nil
+	}
+	table := tabwriter.NewWriter(out, 0, 0, 2, ' ', 0)
+	fmt.Fprintf(table, "%s to move.\n\nnode\tid\tslots now\tthen\n", countSlots(plan))
+	for i, m := range members {
+		fmt.Fprintf(table, "%s\t%.8s\t%d\t%d\n", m, m.id, m.slots.Len(), want[i])
+	}
+	fmt.Fprintln(table)
+	return plan, table.Flush()
+}
+
+func countSlots(moves []transfer) string {
+	count := 0
+	for _, move := range moves {
+		count += move.slots.Len()
+	}
+	if count == 1 {
+		return "1 slot is"
+	}
+	return fmt.Sprintf("%d slots are", count)
+}
+
+// carryOut has slots moved, in parts of a size that can be begun again, and shows how far that is. At the end the node that is asked knows of it too.
+func (c *reshaping) carryOut(ctx context.Context, out io.Writer, m *mover, plan []transfer) error {
+	var parts []transfer
+	for _, move := range plan {
+		most, err := m.partSize(move.from)
+		if err != nil {
+			return err
+		}
+		parts = append(parts, move.split(most)...)
+	}
+	var moved []transfer
+	shown := newMoveProgress(out, slices.Concat(m.underway, parts))
+	m.finished = func(move transfer) {
+		moved = append(moved, move)
+		shown.add(move)
+	}
+	err := m.run(ctx, parts)
+	shown.end()
+	for began := time.Now(); err == nil && time.Since(began) < outagePatience; <-time.After(lookPause) {
+		var members []*member
+		if members, err = c.readMembers(m); err == nil && allArrived(members, moved) {
+			return nil
+		}
+	}
+	return err
+}
+
+// allArrived reports whether slots belong to those to whom they have moved.
+func allArrived(members []*member, moved []transfer) bool {
+	return !slices.ContainsFunc(moved, func(move transfer) bool {
+		return !slices.ContainsFunc(members, func(m *member) bool { return m.id == move.to.id && move.slots.Subtract(m.slots).Empty() })
+	})
+}
