@@ -1,27 +1,33 @@
-// Package shard keeps the log of a shard's data: every change of the keys, in order, in the form in which it goes to the disk.
+// Package shard implements the data log, the write-ahead log of a shard's keys. It plays the role
+// of Redis's append-only file. It is an implementation package: its exported names keep working,
+// but new programs should not use them.
 //
-// A command changes the data by effects, each of which does the same wherever it is applied to the same data. The effects of one Step of the
-// node are one record of the Log. So what a Step has done is there after a crash as a whole, or not at all:
+// A command changes the data through mutations, which are deterministic: applied to the same data,
+// a mutation has the same result on every node. The mutations of one step of the node form one
+// record of the [Log], so a step survives a crash entirely or not at all:
 //
-//	effects of a Step ──Write──► open record ──Seal──► kept ──Next──► driver ──► disk
-//	                                                     └──── until Persisted ◄──┘
+//	mutations ──Write──► open record ──Seal──► buffered ──Next──► driver ──► disk
+//	                                              └──── until Persisted ◄─────┘
 //
-// # Commit
+// # Commit point
 //
-// A write is committed when all who count have it. Under the policy Always that is the disk, and replies wait for it: a reply must not show
-// what a crash could still take back, so it waits for the last write of each key that it shows, whoever wrote it. LastWrite tells which that
-// is. Under the other policies a record is committed as soon as it is appended, nobody waits, and nothing is looked up.
+// A record is committed when the disk has synced it (only under appendfsync always) and every
+// in-sync replica has acknowledged it (only if [Log.NeedsAcks]). A reply must not show a write that
+// a crash or a failover could still undo, so it waits for the last write of each key that it shows,
+// even if another client made that write. [Log.LastWrite] returns that position. If neither
+// condition applies, a record is committed as soon as it is appended, and no lookup is needed.
 //
-// # Failure
+// # Disk failure
 //
-// The Log keeps the bytes of every record until it is persisted. When the disk has failed and is there again, the records that it lacks are
-// given out once more, at their old positions, so a failure costs no record.
+// The Log buffers every record until it is persisted. When a failed disk recovers, the Log hands
+// out the missing records again at their old positions, so a failure loses no record.
 //
-// # Rewriting
+// # Rewrite
 //
-// A Round copies all keys into the log while it goes on, so that what was before can be released.
+// A [Rewrite] compacts the log: it copies all keys into the log while clients keep writing, after
+// which the older records can be released. Its documentation says when that happens.
 //
-// # Reading
+// # Recovery
 //
-// Replay brings the data back from the records of a log, at the node's next start.
+// [Replay] rebuilds the data from the records when the node starts.
 package shard

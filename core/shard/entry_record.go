@@ -7,7 +7,7 @@ import (
 	"slices"
 )
 
-// EntryRoom is the most that a record of kind KindEntry takes beside the entry's data.
+// EntryRoom is the maximum size of a KindEntry record without the entry's data.
 const EntryRoom = maxHeader + 3*10
 
 // maxEntryParts is how many times the part size an entry may have and still be one record. With the
@@ -15,7 +15,7 @@ const EntryRoom = maxHeader + 3*10
 const maxEntryParts = 63
 
 // AddEntry appends a record of kind KindEntry, as Add does. An entry that is too large for one
-// record is cut into parts, which count once the last one is there.
+// record is split into parts, which recovery ignores unless it finds the last one.
 //
 // If buffer ends with the entry's data and has EntryRoom bytes before them, the log builds the
 // record in place instead of copying the data. It overwrites those bytes and keeps the buffer,
@@ -35,7 +35,7 @@ func (l *Log) AddEntry(e *Entry, buffer []byte) {
 // addInPlace appends a record whose body is head and then buffer[start:], and returns its position.
 // It builds the record in the buffer, which must have room before start.
 func (l *Log) addInPlace(kind Kind, head, buffer []byte, start int) (position uint64) {
-	l.endEffects(kind)
+	l.endMutations(kind)
 	header := Record{Kind: kind, Epoch: l.epoch, First: l.next, Body: head}
 	prefix := header.Append(nil)
 	record := buffer[start-len(prefix):]
@@ -50,7 +50,7 @@ func (e *Entry) header() []byte {
 }
 
 func (l *Log) addEntryParts(e *Entry, partSize int) {
-	l.endEffects(KindEntry)
+	l.endMutations(KindEntry)
 	record := Record{Kind: KindEntry, Epoch: l.epoch, First: l.next, Body: e.header()}
 	for rest := e.Data; len(rest) > 0; record.Continues, record.Body = true, nil {
 		size := min(len(rest), partSize)

@@ -7,7 +7,7 @@ import (
 	"github.com/ember-cluster/ember/core/keyspace"
 )
 
-// An entry comes back from the log however it was written, and not at all if a part is missing.
+// An entry is recovered however it was written, and not at all if a part is missing.
 func TestEntryRecords(t *testing.T) {
 	data := bytes.Repeat([]byte("0123456789abc"), 1000)
 	buffer := append(make([]byte, EntryRoom), data...)
@@ -35,7 +35,7 @@ func TestEntryRecords(t *testing.T) {
 				}
 			}
 			if tail := replay.numbers.Past.Tail; len(tail) != 1 || tail[0].Number != 9 || !bytes.Equal(tail[0].Data, data) {
-				t.Errorf("%d entries come back, or other bytes", len(tail))
+				t.Errorf("%d entries recovered, or wrong data", len(tail))
 			}
 			if err := log.Check(); err != nil {
 				t.Error(err)

@@ -12,16 +12,16 @@ import (
 	"github.com/ember-cluster/ember/core/slots"
 )
 
-// The golden scripts drive one log, its disk, and those who wait for it:
+// The golden scripts drive one log and its disk:
 //
-//	log [always] [part=n]   makes an empty log
-//	step                    a Step that changes data: a line for each effect, as "set key value", "delete key", "rename key name" or "flush";
-//	                        shows the records that the disk is given
+//	log [always] [part=n]   creates an empty log
+//	step                    writes one mutation per line ("set key value", "delete key",
+//	                        "rename key name" or "flush") and prints the records for the disk
 //	persisted to=n | fail | reopen last=n
-//	waits key=k             up to which record who reads the key has to wait
-//	crash after=n           what the next start finds if the disk has so many records
+//	waits key=k             prints the record for which a read of the key must wait
+//	crash after=n           prints what recovery finds if the disk has n records
 //
-// All but the last two show where the log stands.
+// All but the last two print the log's state.
 func TestGolden(t *testing.T) {
 	datadriven.Walk(t, "testdata", func(t *testing.T, path string) {
 		s := &script{}
@@ -51,8 +51,8 @@ func (s *script) run(t *testing.T, d *datadriven.TestData) string {
 		s.log.Open(0, Numbers{})
 	case "step":
 		for _, line := range strings.Split(d.Input, "\n") {
-			effect := readEffect(t, strings.Fields(line))
-			s.log.Write(&effect)
+			mutation := readEffect(t, strings.Fields(line))
+			s.log.Write(&mutation)
 		}
 		s.log.Seal()
 		s.give(&shown)
@@ -62,7 +62,7 @@ func (s *script) run(t *testing.T, d *datadriven.TestData) string {
 		s.log.Fail("broken")
 	case "reopen":
 		last := number("last")
-		s.disk.lent, s.disk.written = s.disk.lent[:last], s.disk.written[:last]
+		s.disk.borrowed, s.disk.written = s.disk.borrowed[:last], s.disk.written[:last]
 		s.log.Reopen(uint64(last))
 		s.give(&shown)
 	case "waits":
@@ -89,7 +89,7 @@ func (s *script) run(t *testing.T, d *datadriven.TestData) string {
 	return shown.String() + s.log.String() + "\n"
 }
 
-// give hands the disk what the log has for it, and shows it.
+// give writes the log's pending records to the disk and prints them.
 func (s *script) give(shown *strings.Builder) {
 	before := len(s.disk.written)
 	s.disk.take()
@@ -106,17 +106,17 @@ func (s *script) give(shown *strings.Builder) {
 			shown.WriteString(", and more in the next")
 		}
 		shown.WriteString("\n")
-		if _, err := EachEffect(record.Body, func(e *keyspace.Effect) { fmt.Fprintf(shown, "  %.60v\n", *e) }); err != nil {
+		if _, err := EachMutation(record.Body, func(e *keyspace.Mutation) { fmt.Fprintf(shown, "  %.60v\n", *e) }); err != nil {
 			s.disk.t.Fatalf("%v", err)
 		}
 	}
 }
 
-func readEffect(t *testing.T, words []string) keyspace.Effect {
-	kinds := map[string]keyspace.EffectKind{"set": keyspace.Set, "delete": keyspace.Delete, "rename": keyspace.Rename, "flush": keyspace.FlushAll}
-	e := keyspace.Effect{Kind: kinds[words[0]]}
+func readEffect(t *testing.T, words []string) keyspace.Mutation {
+	kinds := map[string]keyspace.MutationKind{"set": keyspace.Set, "delete": keyspace.Delete, "rename": keyspace.Rename, "flush": keyspace.FlushAll}
+	e := keyspace.Mutation{Kind: kinds[words[0]]}
 	if e.Kind == 0 {
-		t.Fatalf("unknown effect %q", words)
+		t.Fatalf("unknown mutation %q", words)
 	}
 	if len(words) > 1 {
 		e.Key = []byte(words[1])

@@ -7,46 +7,48 @@ import (
 	"github.com/ember-cluster/ember/core/slots"
 )
 
-// Log is the log of a shard's data, as the node that writes it sees it. The zero value is one that is not written.
+// Log is the writer's side of a data log. The zero value is a closed log.
 type Log struct {
 	cursors
-	// open says that effects are to be written.
+	// open is set while mutations are written to disk.
 	open bool
-	// always says that a record is committed when it is persisted, and not before.
+	// always is set under appendfsync always: a record commits only once it is persisted.
 	always bool
-	// failure is why the disk takes no records for the time being, empty if it does.
+	// failure is the reason why the disk currently rejects records, or empty.
 	failure string
-	// held says that the record of the present Step goes on in the next one: see Hold.
+	// held keeps the open record open across steps. See Hold.
 	held bool
-	// epoch is that of the shard, next the number of its next effect.
+	// epoch is the shard's epoch, and next the number of its next mutation.
 	epoch, next uint64
-	// partSize is about how large a record gets before the effects of a Step are cut into parts.
+	// partSize is the approximate size at which a step's mutations are split into several records.
 	partSize int
-	// total is the sum of the bytes of all records that were appended in the life of the node.
+	// total counts the bytes of all records appended since the process started.
 	total uint64
 	memory
 	writes lastWrites
-	members
+	replicaState
 }
 
-// cursors are how far the log has come, as positions of records.
+// cursors are the positions of the last record in each stage.
 //
 //	1 … committed … persisted … given … appended
 //
-// Invariant: committed <= persisted <= given <= appended, but for given while the log has failed: then it means nothing.
+// Invariant: committed <= persisted <= given <= appended. While the disk has failed, given is
+// meaningless.
 type cursors struct {
-	// appended is the last record that was sealed, given the last one that the driver has been given, persisted the last one that it has
-	// reported as persisted. Committed is persisted, or where the last whole Step before it ends.
+	// appended is the last sealed record, given the last one handed to the driver, and persisted
+	// the last one that the driver reported as persisted. committed is the end of the last complete
+	// step at or before persisted.
 	appended, given, persisted, committed uint64
 }
 
-// defaultPartSize is far above what a Step of small commands writes.
+// defaultPartSize is far more than a step of small commands writes.
 const defaultPartSize = 16 << 20
 
-// SetPartSize has the effects of a Step cut into records of about so many bytes.
+// SetPartSize sets the approximate size at which a step's mutations are split into several records.
 func (l *Log) SetPartSize(bytes int) { l.partSize = bytes }
 
-// Open begins to take effects: behind the record at this position, 0 for a log that is empty, and with these numbers.
+// Open starts accepting mutations after the record at position last, which is 0 for an empty log.
 func (l *Log) Open(last uint64, numbers Numbers) {
 	withheld := l.withholdAll()
 	l.cursors = cursors{last, last, last, last}
@@ -56,15 +58,17 @@ func (l *Log) Open(last uint64, numbers Numbers) {
 	l.rebase(withheld)
 	l.forgetWrites()
 	if numbers.Void {
-		l.add(RoundVoid, nil)
+		l.add(KindRewriteAbort, nil)
 	}
 }
 
-// Begin begins to take effects behind the record at this position, in a log that lacks what was done before. A Round with a gap has to follow at
-// once. The numbers of effects leap, so that a reader would see it if there were none.
+// Begin opens a log that is missing earlier mutations, after the record at position last. A Rewrite
+// with a gap must follow at once. Begin skips mutation numbers, so that recovery notices if none
+// does.
 func (l *Log) Begin(last uint64) { l.Open(last, Numbers{Epoch: l.epoch, Next: l.next + 2}) }
 
-// Close ends the taking of effects. What has been appended counts as committed: nobody promises any more that it survives.
+// Close stops accepting mutations. All appended records count as committed, because a closed log
+// promises no durability.
 func (l *Log) Close() {
 	l.withholdAll()
 	l.cursors = cursors{l.appended, l.appended, l.appended, l.appended}
@@ -73,25 +77,28 @@ func (l *Log) Close() {
 	l.forgetWrites()
 }
 
-// Numbers say how a log goes on.
+// Numbers is the state recovered from a log, with which the writer continues it.
 type Numbers struct {
-	// Epoch is the highest that was seen, Next the number of the next effect.
+	// Epoch is the highest epoch seen, and Next the number of the next mutation.
 	Epoch, Next uint64
-	// Void says that the log ends in a round with a gap, which counts for nothing now.
+	// Void is set if the log ends in an unfinished rewrite with a gap, which recovery discarded.
 	Void bool
-	// Tie and Life are the last ones, and Past is what there is of the shard's history.
-	Tie  Tie
-	Life Life
-	Past Past
+	// Tie is the last ownership record.
+	Tie Ownership
+	// Life is the last boot record.
+	Life BootRecord
+	// Past is the shard's replication history, as far as the log has it.
+	Past RecoveredEntries
 }
 
-// IsOpen reports whether effects are to be written.
+// IsOpen reports whether mutations are written to disk.
 func (l *Log) IsOpen() bool { return l.open }
 
-// SetEpoch says in which epoch of the shard the records to come are written.
+// SetEpoch sets the shard epoch of the records that follow.
 func (l *Log) SetEpoch(epoch uint64) { l.epoch = epoch }
 
-// SetAlways says whether a record is committed only when it is persisted. What was written before is committed in either case, as far as the disk counts.
+// SetAlways sets whether a record commits only once it is persisted. After a change, reads no
+// longer wait for the disk on account of earlier writes.
 func (l *Log) SetAlways(always bool) {
 	if always != l.always {
 		l.always = always
@@ -99,9 +106,10 @@ func (l *Log) SetAlways(always bool) {
 	}
 }
 
-// Write adds an effect to the record of the present Step. It reports whether somebody may have to wait for it.
-func (l *Log) Write(e *keyspace.Effect) (waits bool) {
-	if size := len(e.Key) + len(e.Value) + maxEffectOverhead; len(l.chunk)+size > l.room {
+// Write adds a mutation to the current step's record. It reports whether replies may have to wait
+// for it to commit.
+func (l *Log) Write(e *keyspace.Mutation) (waits bool) {
+	if size := len(e.Key) + len(e.Value) + maxMutationOverhead; len(l.chunk)+size > l.room {
 		l.makeRoom(size)
 	}
 	if len(l.chunk) == l.start {
@@ -115,19 +123,21 @@ func (l *Log) Write(e *keyspace.Effect) (waits bool) {
 	return waits
 }
 
-// maxEffectOverhead is the most bytes that an effect takes beside its key and value, with the header of a record that it begins.
-const maxEffectOverhead = maxHeader + 1 + 2*5 + 10 + 2*5
+// maxMutationOverhead is the maximum size of a mutation without its key and value, plus the header
+// of a record that it may begin.
+const maxMutationOverhead = maxHeader + 1 + 2*5 + 10 + 2*5
 
-// begin writes the header of a record.
+// begin writes the header of a mutation record.
 func (l *Log) begin(continues bool) {
-	header := Record{Kind: Effects, Continues: continues, Epoch: l.epoch, First: l.next}
+	header := Record{Kind: KindMutations, Continues: continues, Epoch: l.epoch, First: l.next}
 	l.chunk = header.Append(l.chunk)
 }
 
-// Add appends a record of another kind than Effects, behind the effects of the present Step so far: there must not be more of them, so it has to wait for the
-// end of a record that is held. The function appends its body, of about so many bytes.
+// Add appends a record of a kind other than KindMutations, after the current step's mutations. It
+// seals those, so the step must write no more, and Add panics if their record is held. The body
+// function appends the body, which is about size bytes long.
 func (l *Log) Add(kind Kind, size int, body func(dst []byte) []byte) (position uint64) {
-	l.endEffects(kind)
+	l.endMutations(kind)
 	l.reserve(size + maxHeader)
 	header := Record{Kind: kind, Epoch: l.epoch, First: l.next}
 	l.chunk = body(header.Append(l.chunk))
@@ -135,28 +145,29 @@ func (l *Log) Add(kind Kind, size int, body func(dst []byte) []byte) (position u
 	return l.appended
 }
 
-// endEffects seals the open record of effects, if there is one, before a record of another kind.
-func (l *Log) endEffects(kind Kind) {
+// endMutations seals the open mutation record, if any, before a record of another kind.
+func (l *Log) endMutations(kind Kind) {
 	if len(l.chunk) > l.start {
 		if l.held {
-			panic(fmt.Sprintf("shard: a record of kind %d would cut one in two that is held", kind))
+			panic(fmt.Sprintf("shard: a record of kind %d would split a held record", kind))
 		}
 		l.seal(false)
 	}
 }
 
-// Hold has the record that is open go on over several Steps, until it is called with false.
+// Hold keeps the open record open across steps until it is called with false, so that a suspended
+// script's mutations stay atomic.
 func (l *Log) Hold(held bool) { l.held = held }
 
-// Seal ends the record of the present Step, if it has one.
+// Seal ends the current step's record, if there is one.
 func (l *Log) Seal() {
 	if len(l.chunk) > l.start && !l.held {
 		l.seal(false)
 	}
 }
 
-// Whole returns the position behind which the present record begins, and all before it is of whole Steps. It reports false if there is no such record, or if it
-// is another part of the one before.
+// Whole returns the position before the open record, up to which the log holds only complete steps.
+// It reports false if no record is open, or if the open record continues the previous one.
 func (l *Log) Whole() (position uint64, ok bool) {
 	return l.appended, len(l.chunk) > l.start && l.chunk[l.start+partsAt]&continues == 0
 }
@@ -180,7 +191,8 @@ func (l *Log) appendRecord(bytes []byte, more bool) {
 	l.keep(l.appended, bytes, more)
 }
 
-// Next returns the next record for the driver to append. Its bytes stay valid until it is persisted.
+// Next returns the next record for the driver to append. Its bytes stay valid until it is
+// persisted.
 func (l *Log) Next() (position uint64, bytes []byte, ok bool) {
 	if l.given == l.appended || l.failure != "" {
 		return 0, nil, false
@@ -189,10 +201,10 @@ func (l *Log) Next() (position uint64, bytes []byte, ok bool) {
 	return l.given, l.at(l.given), true
 }
 
-// Persisted notes that the disk has all records up to a position.
+// Persisted records that the disk has all records up to a position.
 func (l *Log) Persisted(position uint64) {
 	if position > l.given {
-		panic(fmt.Sprintf("shard: record %d is persisted, and %d was the last one given out", position, l.given))
+		panic(fmt.Sprintf("shard: record %d is persisted, but the driver was only given up to %d", position, l.given))
 	}
 	if position <= l.persisted || l.failure != "" {
 		return
@@ -204,44 +216,46 @@ func (l *Log) Persisted(position uint64) {
 	}
 }
 
-// Fail notes that the disk takes no records for the time being. All that are not persisted are kept.
+// Fail records that the disk currently rejects records. The unpersisted ones stay buffered.
 func (l *Log) Fail(reason string) { l.failure = reason }
 
-// Failure returns why the disk takes no records, empty if it does.
+// Failure returns the reason why the disk rejects records, or "" if it accepts them.
 func (l *Log) Failure() string { return l.failure }
 
-// Reopen notes that the disk takes records again, and has those up to a position. The others are given out anew.
+// Reopen records that the disk accepts records again and has those up to last. Next hands out the
+// later ones again.
 func (l *Log) Reopen(last uint64) {
 	if last < l.persisted || last > l.appended {
-		panic(fmt.Sprintf("shard: a log is open again that ends at %d, and %d to %d are kept", last, l.persisted+1, l.appended))
+		panic(fmt.Sprintf("shard: the reopened log ends at %d, but records %d to %d are buffered", last, l.persisted+1, l.appended))
 	}
 	l.failure, l.given = "", last
 }
 
-// LastPersisted returns the position up to which the disk has the records.
+// LastPersisted returns the position of the last persisted record.
 func (l *Log) LastPersisted() uint64 { return l.persisted }
 
-// Committed returns the position up to which records are committed.
+// Committed returns the commit point: the position of the last committed record.
 func (l *Log) Committed() uint64 {
 	committed := l.appended
 	if l.always {
 		committed = l.committed
 	}
-	if first := l.firstLacking(); first > 0 {
+	if first := l.firstUnacked(); first > 0 {
 		committed = min(committed, first-1)
 	}
 	return committed
 }
 
-// Waits reports whether a record may be appended and not committed, so that somebody may have to wait.
-func (l *Log) Waits() bool { return l.always && l.open || l.counted }
+// Waits reports whether an appended record can be uncommitted, so that replies may have to wait.
+func (l *Log) Waits() bool { return l.always && l.open || l.needsAcks }
 
-// Awaits reports whether the record at a position is not committed yet. It may be the one that the present Step is writing.
+// Awaits reports whether the record at a position, which may be the open one, is uncommitted.
 func (l *Log) Awaits(position uint64) bool {
-	return l.always && l.open && position > l.committed || l.counted && l.lackedBy(position)
+	return l.always && l.open && position > l.committed || l.needsAcks && l.awaitsAcks(position)
 }
 
-// LastWrite returns the position of the last write of a key that is not committed, or 0. It may name a later one.
+// LastWrite returns the position of a key's last write if that is uncommitted, and otherwise 0. It
+// may return a later position than necessary.
 func (l *Log) LastWrite(key []byte) uint64 {
 	if position := l.writes.of(slots.Of(key), key); l.Awaits(position) {
 		return position
@@ -249,7 +263,8 @@ func (l *Log) LastWrite(key []byte) uint64 {
 	return 0
 }
 
-// Written returns the position of the last write of any key that is not committed, or 0. It may be the one of the present Step.
+// Written returns the position of the last write of any key if that is uncommitted, and otherwise
+// 0. It may be the position of the open record.
 func (l *Log) Written() uint64 {
 	if last := l.Last(); l.Awaits(last) {
 		return last
@@ -257,7 +272,7 @@ func (l *Log) Written() uint64 {
 	return 0
 }
 
-// Last returns the position of the last record, or that of the present Step if it has written any effect.
+// Last returns the position of the last record, including the open one.
 func (l *Log) Last() uint64 {
 	if len(l.chunk) > l.start {
 		return l.appended + 1
@@ -277,8 +292,8 @@ func (l *Log) Check() error {
 	return l.memory.check(l.persisted, l.appended)
 }
 
-// String returns where the log stands.
+// String describes the log's state.
 func (l *Log) String() string {
-	return fmt.Sprintf("data log: open %v, epoch %d, next effect %d, record %d appended, %d persisted, %d committed, %d bytes kept, failure %q",
+	return fmt.Sprintf("data log: open %v, epoch %d, next mutation %d, record %d appended, %d persisted, %d committed, %d bytes buffered, failure %q",
 		l.open, l.epoch, l.next, l.appended, l.persisted, l.Committed(), l.kept, l.failure)
 }

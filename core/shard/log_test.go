@@ -12,16 +12,16 @@ import (
 	"github.com/ember-cluster/ember/core/slots"
 )
 
-// device is a disk as the driver of a Log sees it: what it was given, and what of it would survive.
+// device is a fake disk that tracks the written records and which of them would survive a crash.
 type device struct {
-	t       rapid.TB
-	log     *Log
-	lent    [][]byte // by position, from 1: what the log has lent
-	written [][]byte // copies of that, from when it was lent
-	durable int
+	t        rapid.TB
+	log      *Log
+	borrowed [][]byte // the log's own slices, by position from 1
+	written  [][]byte // copies made when they were handed out
+	durable  int
 }
 
-// take appends what the log has for the disk.
+// take appends the log's pending records.
 func (d *device) take() {
 	for {
 		position, record, ok := d.log.Next()
@@ -29,13 +29,13 @@ func (d *device) take() {
 			break
 		}
 		if position != uint64(len(d.written))+1 {
-			d.t.Fatalf("record %d behind %d", position, len(d.written))
+			d.t.Fatalf("record %d after %d", position, len(d.written))
 		}
-		d.lent = append(d.lent, record)
+		d.borrowed = append(d.borrowed, record)
 		d.written = append(d.written, bytes.Clone(record))
 	}
-	for i := d.durable; i < len(d.lent); i++ {
-		if !bytes.Equal(d.lent[i], d.written[i]) {
+	for i := d.durable; i < len(d.borrowed); i++ {
+		if !bytes.Equal(d.borrowed[i], d.written[i]) {
 			d.t.Fatalf("record %d has changed, and is not persisted", i+1)
 		}
 	}
@@ -63,24 +63,24 @@ func (d *device) load(records int) (*keyspace.Space, Numbers) {
 	return space, numbers
 }
 
-func drawEffect(t *rapid.T) keyspace.Effect {
+func drawMutation(t *rapid.T) keyspace.Mutation {
 	key := []byte(rapid.SampledFrom([]string{"a", "b", "{a}c", "d"}).Draw(t, "key"))
 	value := bytes.Repeat([]byte{'v'}, rapid.SampledFrom([]int{0, 1, 30, 200, 5000}).Draw(t, "size"))
-	e := keyspace.Effect{Kind: keyspace.Set, Slot: slots.Of(key), Key: key, Value: value}
+	e := keyspace.Mutation{Kind: keyspace.Set, Slot: slots.Of(key), Key: key, Value: value}
 	switch rapid.IntRange(0, 5).Draw(t, "kind") {
 	case 0:
 		e.Kind = keyspace.Append
 	case 1:
 		e.Kind, e.Value = keyspace.Delete, nil
 	case 2:
-		e = keyspace.Effect{Kind: keyspace.FlushAll}
+		e = keyspace.Mutation{Kind: keyspace.FlushAll}
 	}
 	return e
 }
 
-// TestAnyCutIsAState has a log written in Steps, on a disk that fails and comes back, and cut behind any record: what is read then are the data
-// as of the end of a Step, and those of the last one whose every record is there.
-func TestAnyCutIsAState(t *testing.T) {
+// TestRecoveryYieldsWholeSteps writes a log to a disk that fails and recovers, and truncates it
+// after any record. Recovery must yield the data as of the last step whose records are all present.
+func TestRecoveryYieldsWholeSteps(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		log := &Log{}
 		log.SetPartSize(rapid.SampledFrom([]int{1, 64, 300, 10_000, 0}).Draw(t, "part size"))
@@ -88,8 +88,8 @@ func TestAnyCutIsAState(t *testing.T) {
 		log.Open(0, Numbers{})
 		disk := &device{t: t, log: log}
 		space := keyspace.New(1)
-		states := map[uint64]uint64{0: space.Digest()} // by the last record of each Step
-		steps := map[uint64]uint64{0: 1}               // the number of the next effect
+		states := map[uint64]uint64{0: space.Digest()} // by the last record of each step
+		steps := map[uint64]uint64{0: 1}               // the number of the next mutation
 		next := uint64(1)
 		t.Repeat(map[string]func(*rapid.T){
 			"": func(t *rapid.T) {
@@ -99,7 +99,7 @@ func TestAnyCutIsAState(t *testing.T) {
 			},
 			"step": func(t *rapid.T) {
 				for range rapid.IntRange(0, 4).Draw(t, "effects") {
-					e := drawEffect(t)
+					e := drawMutation(t)
 					log.Write(&e)
 					space.Apply(e)
 					next++
@@ -117,7 +117,7 @@ func TestAnyCutIsAState(t *testing.T) {
 			"reopen": func(t *rapid.T) {
 				if log.Failure() != "" {
 					last := rapid.IntRange(disk.durable, len(disk.written)).Draw(t, "last")
-					disk.lent, disk.written = disk.lent[:last], disk.written[:last]
+					disk.borrowed, disk.written = disk.borrowed[:last], disk.written[:last]
 					log.Reopen(uint64(last))
 					disk.take()
 				}
@@ -130,9 +130,10 @@ func TestAnyCutIsAState(t *testing.T) {
 				}
 				loaded, numbers := disk.load(cut)
 				if loaded.Digest() != states[whole] || numbers.Next != steps[whole] {
-					t.Fatalf("%d records are not the data as of record %d, or the next effect is %d, not %d", cut, whole, numbers.Next, steps[whole])
+					t.Fatalf("%d records are not the data as of record %d, or the next mutation is %d, not %d", cut, whole, numbers.Next, steps[whole])
 				}
-				if cut == len(disk.written) && rapid.Bool().Draw(t, "go on") { // behind the first parts of a Step, maybe
+				// Possibly after the first parts of a step.
+				if cut == len(disk.written) && rapid.Bool().Draw(t, "go on") {
 					*log = Log{partSize: log.partSize, always: log.always}
 					log.Open(uint64(cut), numbers)
 					space, next, disk.durable = loaded, numbers.Next, cut
@@ -152,7 +153,7 @@ func TestStepsAreCommittedAsAWhole(t *testing.T) {
 	disk := &device{t: t, log: log}
 	for i := range 4 {
 		key := fmt.Appendf(nil, "key%d", i)
-		log.Write(&keyspace.Effect{Kind: keyspace.Set, Slot: slots.Of(key), Key: key, Value: make([]byte, 80)})
+		log.Write(&keyspace.Mutation{Kind: keyspace.Set, Slot: slots.Of(key), Key: key, Value: make([]byte, 80)})
 		if !log.Awaits(log.LastWrite(key)) {
 			t.Errorf("%s is committed before its step is over", key)
 		}
@@ -172,10 +173,10 @@ func TestStepsAreCommittedAsAWhole(t *testing.T) {
 	}
 }
 
-func TestLastWriteOfEveryEffect(t *testing.T) {
+func TestLastWriteOfEveryMutation(t *testing.T) {
 	key, other := []byte("{a}1"), []byte("{a}2")
 	slot := slots.Of(key)
-	for name, effect := range map[string]keyspace.Effect{
+	for name, mutation := range map[string]keyspace.Mutation{
 		"set":        {Kind: keyspace.Set, Slot: slot, Key: key},
 		"rename":     {Kind: keyspace.Rename, Slot: slot, Key: other, Value: key},
 		"flush slot": {Kind: keyspace.FlushSlot, Slot: slot},
@@ -187,20 +188,20 @@ func TestLastWriteOfEveryEffect(t *testing.T) {
 		if log.LastWrite(key) != 0 {
 			t.Errorf("%s: there is a write before the first", name)
 		}
-		log.Write(&effect)
+		log.Write(&mutation)
 		if got := log.LastWrite(key); got != 8 {
 			t.Errorf("%s: the key's last write is at %d, want 8", name, got)
 		}
 	}
 }
 
-func TestChunksAreUsedAgain(t *testing.T) {
+func TestChunksAreReused(t *testing.T) {
 	log := &Log{}
 	log.Open(0, Numbers{})
-	effect := keyspace.Effect{Kind: keyspace.Set, Key: []byte("a"), Slot: slots.Of([]byte("a")), Value: make([]byte, 1000)}
+	mutation := keyspace.Mutation{Kind: keyspace.Set, Key: []byte("a"), Slot: slots.Of([]byte("a")), Value: make([]byte, 1000)}
 	second := func() {
 		for range 5000 {
-			log.Write(&effect)
+			log.Write(&mutation)
 			log.Seal()
 			log.Next()
 		}

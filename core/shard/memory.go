@@ -2,24 +2,29 @@ package shard
 
 import "fmt"
 
-// memory is where the records lie until they are persisted. They are written one behind the other into chunks, which are used again when
-// the last record in them is persisted. So nobody copies a record, and a busy log allocates nothing.
+// memory buffers records until they are persisted. Records are written back to back into chunks,
+// and a chunk is reused once its last record is persisted. So records are not copied, and a busy
+// log does not allocate.
 //
 //	chunk  ┌──────────┬──────┬────────────┬─────────┐
 //	       │ record 7 │  8   │  9, open   │  room   │
 //	       └──────────┴──────┴────────────┴─────────┘
 //	                          ↑ start      ↑ len(chunk)
 type memory struct {
-	// chunk is what is being written to. The open record begins at start, and is empty between two Steps.
+	// chunk is the chunk being written.
 	chunk []byte
+	// start is the offset of the open record, which is empty between steps unless it is held.
 	start int
-	// room is up to where the open record may grow before makeRoom is asked. Invariant: room <= cap(chunk).
+	// room is the offset up to which the open record may grow without a call of makeRoom.
+	// Invariant: room <= cap(chunk).
 	room int
-	// records are those that are not persisted, in order, and kept the sum of their bytes.
+	// records are the unpersisted records, in order.
 	records []keptRecord
-	kept    int
-	// full are earlier chunks that hold records which are not persisted, free those that hold none.
+	// kept is their total size in bytes.
+	kept int
+	// full holds earlier chunks that still contain unpersisted records.
 	full []fullChunk
+	// free holds chunks that can be reused.
 	free [][]byte
 }
 
@@ -29,35 +34,36 @@ type keptRecord struct {
 	goesOn   bool
 }
 
-// fullChunk is a chunk and the last record in it.
+// fullChunk is a chunk and the position of its last record.
 type fullChunk struct {
 	bytes []byte
 	last  uint64
 }
 
 const (
-	// firstChunk is the size of the first chunk, maxChunk the largest that is used again. Each is twice as large as the one before.
+	// Chunk sizes double from firstChunk to maxChunk. A larger chunk is never reused.
 	firstChunk = 4 << 10
 	maxChunk   = 1 << 20
-	// maxFree bounds the chunks that are free.
+	// maxFree bounds the number of free chunks.
 	maxFree = 64
 )
 
-// makeRoom sees to room for an effect of so many bytes: in another chunk, if this one is full, and in another record, if this one is large.
+// makeRoom makes room for a mutation of size bytes. It moves to a new chunk if the current one is
+// full, and starts a new part if the record is large.
 func (l *Log) makeRoom(size int) {
 	if l.partSize == 0 {
 		l.partSize = defaultPartSize
 	}
 	if open := len(l.chunk) - l.start; open > 0 && open+size > l.partSize {
 		l.seal(true)
-		l.reserve(max(size, l.partSize)) // at once, because growing by doubling leaves as much garbage
+		l.reserve(max(size, l.partSize)) // all at once, because doubling leaves as much garbage
 		l.begin(true)
 		return
 	}
 	l.reserve(size)
 }
 
-// reserve moves the open record to another chunk if this one has no room for so many bytes more.
+// reserve moves the open record to another chunk unless the current one has size bytes to spare.
 func (l *Log) reserve(size int) {
 	if cap(l.chunk)-len(l.chunk) < size {
 		open := l.chunk[l.start:]
@@ -71,7 +77,8 @@ func (l *Log) reserve(size int) {
 	l.room = min(cap(l.chunk), l.start+max(l.partSize, len(l.chunk)-l.start+size))
 }
 
-// take returns an empty chunk for a record that has so many bytes already, and gets so many more. One that has grown may go on to.
+// take returns an empty chunk for a record of open bytes that is about to grow by more. It leaves
+// slack, because a record that has grown is likely to grow again.
 func (m *memory) take(open, more int) []byte {
 	if last := len(m.free) - 1; last >= 0 && cap(m.free[last]) >= open+more {
 		chunk := m.free[last]
@@ -83,17 +90,18 @@ func (m *memory) take(open, more int) []byte {
 	return make([]byte, 0, max(usual, 2*open+more))
 }
 
-// keep takes the open record over, which is sealed.
+// keep buffers a sealed record.
 func (m *memory) keep(position uint64, bytes []byte, goesOn bool) {
 	m.records = append(m.records, keptRecord{position, bytes, goesOn})
 	m.kept += len(bytes)
 	m.start = len(m.chunk)
 }
 
-// at returns the bytes of a record that is kept.
+// at returns the bytes of a buffered record.
 func (m *memory) at(position uint64) []byte { return m.records[position-m.records[0].position].bytes }
 
-// release lets go of the records up to a position, and returns where the last whole Step among them ends, 0 if none does.
+// release drops the records up to a position. It returns the position at which the last complete
+// step among them ends, or 0.
 func (m *memory) release(persisted uint64) (whole uint64) {
 	gone := 0
 	for gone < len(m.records) && m.records[gone].position <= persisted {
@@ -119,12 +127,12 @@ func (m *memory) release(persisted uint64) (whole uint64) {
 	return whole
 }
 
-// rewind uses the present chunk from its start again.
+// rewind reuses the current chunk from its start.
 func (m *memory) rewind() { m.chunk, m.start, m.room = m.chunk[:0], 0, 0 }
 
 func (m *memory) reset() { *m = memory{} }
 
-// Kept returns how many bytes of records are not persisted.
+// Kept returns the size of the unpersisted records in bytes.
 func (m *memory) Kept() int { return m.kept }
 
 func (m *memory) check(persisted, appended uint64) error {
@@ -132,12 +140,12 @@ func (m *memory) check(persisted, appended uint64) error {
 	for i := range m.records {
 		position++
 		if m.records[i].position != position {
-			return fmt.Errorf("shard: record %d is kept where %d is expected", m.records[i].position, position)
+			return fmt.Errorf("shard: record %d is buffered where %d is expected", m.records[i].position, position)
 		}
 		kept += len(m.records[i].bytes)
 	}
 	if position != appended || kept != m.kept {
-		return fmt.Errorf("shard: records %d to %d of %d bytes are kept, expected up to %d of %d", persisted+1, position, kept, appended, m.kept)
+		return fmt.Errorf("shard: records %d to %d of %d bytes are buffered, expected up to %d of %d", persisted+1, position, kept, appended, m.kept)
 	}
 	return nil
 }

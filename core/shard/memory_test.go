@@ -7,10 +7,10 @@ import (
 	"github.com/ember-cluster/ember/core/slots"
 )
 
-// A node that has once been given a large value does not keep that much memory for it.
+// The log does not keep the memory of a large value once that is persisted.
 func TestLargeValuesLeaveNoMemoryBehind(t *testing.T) {
 	key := []byte("a")
-	large := keyspace.Effect{Kind: keyspace.Insert, Slot: slots.Of(key), Key: key, Value: keyspace.AppendElement(nil, make([]byte, 8*maxChunk))}
+	large := keyspace.Mutation{Kind: keyspace.Insert, Slot: slots.Of(key), Key: key, Value: keyspace.AppendElement(nil, make([]byte, 8*maxChunk))}
 	space := keyspace.New(1)
 	space.Apply(large)
 	log := &Log{}
@@ -20,15 +20,15 @@ func TestLargeValuesLeaveNoMemoryBehind(t *testing.T) {
 	if size := cap(log.chunk); size > 9*maxChunk {
 		t.Errorf("%d bytes are taken for a value of %d", size, len(large.Value))
 	}
-	round := NewRound(log, space)
-	round.Begin(false)
-	for round.cursor != nil {
-		round.Step(round.Deadline(0), 0)
+	rewrite := NewRewrite(log, space)
+	rewrite.Begin(false)
+	for rewrite.cursor != nil {
+		rewrite.Step(rewrite.Deadline(0), 0)
 		for _, _, ok := log.Next(); ok; _, _, ok = log.Next() {
 		}
 		log.Persisted(log.Last())
 	}
-	held := cap(log.chunk) + cap(round.page)
+	held := cap(log.chunk) + cap(rewrite.page)
 	for _, chunk := range log.free {
 		held += cap(chunk)
 	}

@@ -6,18 +6,21 @@ import (
 	"github.com/ember-cluster/ember/core/step"
 )
 
-// pace decides when a Round writes its next page: as step.Pace does, but what clients write makes the log longer, and a round must end. So there is a
-// page at least for each bytesPerPage that they have written, which takes the node less than a tenth of the time that their commands do.
+// pace decides when a Rewrite writes its next page. It follows step.Pace, but also writes at least
+// one page for every bytesPerPage that clients write, because a rewrite must finish however fast
+// the log grows. That page costs less than a tenth of the time of those clients' commands.
 type pace struct {
 	step.Pace
-	// last is when the last page was written, and written how many bytes of the log had been written then.
-	last    time.Duration
+	// last is the time of the last page.
+	last time.Duration
+	// written is the log's total size at that time.
 	written uint64
 }
 
 const (
-	// roundPause is the shortest pause between pages. Nobody waits for the end of a round.
-	roundPause   = 3 * time.Millisecond
+	// rewritePause is the minimum pause between pages. It can be long, because no client waits for
+	// a rewrite.
+	rewritePause = 3 * time.Millisecond
 	bytesPerPage = 4 * pageBytes
 )
 
@@ -29,7 +32,7 @@ func (p *pace) due(commands, written uint64) time.Duration {
 	return p.Due(commands)
 }
 
-// note takes into account that a page is written now, which has been due since then.
+// note records that a page, due at the given time, is written now.
 func (p *pace) note(now, due time.Duration, commands, written uint64) {
 	p.Made(now, due, commands)
 	p.last, p.written = now, written

@@ -7,13 +7,13 @@ import (
 	"github.com/ember-cluster/ember/core/step"
 )
 
-// TestRoundKeepsUpWithWriters has clients write so much that the pages of a round must not wait for a pause.
-func TestRoundKeepsUpWithWriters(t *testing.T) {
+// TestRewriteKeepsUpWithWriters checks that heavy writes override the pause between pages.
+func TestRewriteKeepsUpWithWriters(t *testing.T) {
 	for name, c := range map[string]struct{ bytes, least, most int }{
 		"nothing is written": {0, 300, 334},
 		"76 MB/s":            {76_000, 500, 620},
 	} {
-		p := pace{Pace: step.Pace{Pause: roundPause}}
+		p := pace{Pace: step.Pace{Pause: rewritePause}}
 		count, executed, written := 0, uint64(0), uint64(0)
 		for now := time.Second; now < 2*time.Second; now += time.Millisecond {
 			executed += 800

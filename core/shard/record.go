@@ -7,46 +7,49 @@ import (
 	"github.com/ember-cluster/ember/core/wire"
 )
 
-// Kind says what a record holds.
+// Kind is the type of a record.
 type Kind uint8
 
-// Effects is the kind of a record that holds the effects of one Step, or a part of them.
-const Effects Kind = 1
+// KindMutations is the kind of a record that holds the mutations of one step, or a part of them.
+const KindMutations Kind = 1
 
-// recordVersion is the version of all kinds. A record of another one is refused.
+// recordVersion is the format version of all kinds. Any other version is rejected.
 const recordVersion = 1
 
-// Record is one record of a shard's log:
+// Record is one record of a data log:
 //
 //	┌──────┬─────────┬───────┬─────────┬─────────┬──────┐
 //	│ kind │ version │ parts │ epoch   │ first   │ body │
 //	│ 1 B  │ 1 B     │ 1 B   │ uvarint │ uvarint │      │
 //	└──────┴─────────┴───────┴─────────┴─────────┴──────┘
 //
-// The effects of a Step that are too large for one record are cut into several, between two effects. They count once the last part is there:
-// a crash may have left the first parts of a Step, and they are void if another record than the next part follows.
+// A step that is too large for one record is split into parts, between two mutations. Recovery
+// applies them only when it reads the last part. If any other record follows an earlier part, a
+// crash interrupted the step, and its parts are discarded.
 type Record struct {
 	Kind Kind
-	// Continues and GoesOn say that the part before, and the part behind, are records of their own (bits 0 and 1 of parts).
+	// Continues is set if the previous record is an earlier part of the same step, and GoesOn if a
+	// later part follows. They are bits 0 and 1 of the parts byte.
 	Continues, GoesOn bool
-	// Epoch is that of the shard when the record was written.
+	// Epoch is the shard's epoch when the record was written.
 	Epoch uint64
-	// First is the number of the first effect of the body. The effects of a shard are counted from 1.
+	// First is the number of the body's first mutation. A shard's mutations are numbered from 1.
 	First uint64
-	// Body holds effects in their binary form, one behind the other (see keyspace.Effect.Append).
+	// Body holds mutations in binary form, back to back (see keyspace.Mutation.Append).
 	Body []byte
 }
 
 const (
 	continues = 1 << iota
 	goesOn
-	// partsAt is where the header says which parts there are.
+	// partsAt is the offset of the parts byte in the header.
 	partsAt = 2
-	// maxHeader is the most bytes that a header takes.
+	// maxHeader is the maximum size of a header.
 	maxHeader = 3 + 2*10
 )
 
-// Ends reports whether a record in its binary form is the last part of what a Step, or a script, has done. A start that finds no such part leaves out the others.
+// Ends reports whether an encoded record is the last part of a step or script. Recovery discards
+// earlier parts if it does not find that one.
 func Ends(record []byte) bool { return len(record) <= partsAt || record[partsAt]&goesOn == 0 }
 
 // Append appends the binary form of the record to dst.
@@ -64,8 +67,8 @@ func (r *Record) Append(dst []byte) []byte {
 	return append(dst, r.Body...)
 }
 
-// DecodeRecord reads a record. The body aliases data and is not looked at. The error names a version that this one cannot read, or is a
-// *wire.Error.
+// DecodeRecord decodes a record. Body aliases data and is not validated. The error names an
+// unsupported version or is a *wire.Error.
 func DecodeRecord(data []byte) (Record, error) {
 	reader := wire.NewReader(data)
 	r := Record{Kind: Kind(reader.Uint8())}
@@ -85,15 +88,16 @@ func DecodeRecord(data []byte) (Record, error) {
 	return r, nil
 }
 
-// EachEffect calls apply with the effects of a body, in order. They are lent for the call. It returns their number; the error is a *wire.Error.
-func EachEffect(body []byte, apply func(*keyspace.Effect)) (count uint64, err error) {
-	var effect keyspace.Effect
+// EachMutation calls apply with each mutation of a body, in order, and returns their number. The
+// mutation is borrowed for the call. The error is a *wire.Error.
+func EachMutation(body []byte, apply func(*keyspace.Mutation)) (count uint64, err error) {
+	var mutation keyspace.Mutation
 	for len(body) > 0 {
 		var size int
-		if effect, size, err = keyspace.DecodeEffect(body); err != nil {
+		if mutation, size, err = keyspace.DecodeMutation(body); err != nil {
 			return count, err
 		}
-		apply(&effect)
+		apply(&mutation)
 		body = body[size:]
 		count++
 	}

@@ -8,52 +8,57 @@ import (
 	"github.com/ember-cluster/ember/core/wire"
 )
 
-// Replay brings the data back from the records of a log, in order.
+// Replay rebuilds the data from the records of a log, read in order.
 //
-// A log that begins with its first record has everything. Of any other the beginning was released, when a round had ended (see Round): so
-// there is a whole round in it, which makes every key anew, and with its end the data are whole.
+// A log that starts at position 1 is complete. Any other log had its beginning released after a
+// [Rewrite], so it contains a finished rewrite, at whose end the data are complete:
 //
-//	records   … │ round begins │ page │ effects │ page │ … │ page │ round ends │ effects │ …
-//	lacking     │ copying                                         │ whole
-//	            │                                                 │
-//	effects     │ applied                                         │ applied
-//	pages       │ applied                                         │ passed over: what is whole has their keys
+//	records     … │ rewrite begins │ page │ mutations │ page │ rewrite ends │ mutations │ …
+//	state         │ copying                                  │ complete
+//	mutations     │ applied                                  │ applied
+//	pages         │ applied                                  │ skipped: the keys are there
 //
-// While it is copying, it applies effects to keys that no page has brought yet, too. That does no harm: see keyspace.CopyCursor.
+// While copying, Replay also applies mutations to keys whose page has not come yet. That is
+// harmless: see keyspace.CopyCursor.
 //
-// A round may begin with a gap: effects before it are missing, since the log was not written for a while. What there was before is kept aside
-// until the round has ended, and is the answer if it never does.
+// A rewrite may begin with a gap, which means that earlier mutations are missing because the log
+// was not written for a while. Replay sets the data from before the gap aside, and restores them if
+// that rewrite never ends.
 type Replay struct {
 	space *keyspace.Space
 	state replayState
-	// aside is what the log had before a gap, asideNumbers how that goes on. It is nil if there was no gap.
-	aside        *keyspace.Space
+	// aside holds the data from before a gap, or is nil if there was none.
+	aside *keyspace.Space
+	// asideNumbers is the state that goes with aside.
 	asideNumbers Numbers
-	// parts are the bodies of the first records of a Step whose last one is still to come, partEffects how many effects they hold.
-	parts       [][]byte
-	partEffects uint64
-	// numbers are as the last whole Step leaves them.
+	// parts holds the bodies of a step whose last part has not been read yet.
+	parts [][]byte
+	// partMutations counts the mutations in parts.
+	partMutations uint64
+	// numbers is the state after the last complete step.
 	numbers Numbers
-	// last is the position of the record that was read last, 0 before the first.
+	// last is the position of the last record read, or 0.
 	last uint64
-	// begun is where the round that is being read began, 0 outside of one; ended is where the last whole one began.
+	// begun is where the rewrite being read began, or 0 outside a rewrite. ended is where the last
+	// finished rewrite began.
 	begun, ended uint64
-	// size is how many bytes of records have been read since ended, start how many that were when begun was read, and base when that round had ended.
+	// size counts the bytes read since position ended. start is its value at position begun, and
+	// base its value when the last rewrite finished.
 	size, start, base int64
 	window            Window
 	// owned is set while the replay reads a record that it may keep.
 	owned bool
 }
 
-// replayState says what the data are at some place of the log.
+// replayState describes the data at some point of the replay.
 type replayState uint8
 
 const (
-	// whole data are all that there were.
-	whole replayState = iota
-	// lacking data are void: the beginning of the log is gone, and no round has begun.
-	lacking
-	// copying data are those of the keys that the round has come to, and of others perhaps a part.
+	// complete means that the data reflect every mutation so far.
+	complete replayState = iota
+	// truncated means that the log's beginning was released and no rewrite has begun yet.
+	truncated
+	// copying means that only the keys that the rewrite has reached are certain to be complete.
 	copying
 )
 
@@ -62,12 +67,12 @@ func NewReplay(space *keyspace.Space) *Replay {
 	return &Replay{space: space, numbers: Numbers{Next: 1}}
 }
 
-// Read takes the next record, which is lent for the call. The error says what is wrong with it: the log's checksum has let it pass, so
-// another version has written it, or records are missing.
+// Read applies the next record, which is borrowed for the call. The record has passed the storage's
+// checksum, so an error means that another version wrote it or that records are missing.
 func (r *Replay) Read(position uint64, data []byte) error {
 	switch {
 	case r.last == 0 && position > 1:
-		r.state = lacking
+		r.state = truncated
 	case position != r.last+1:
 		return fmt.Errorf("shard: record %d where %d is expected", position, r.last+1)
 	}
@@ -75,7 +80,7 @@ func (r *Replay) Read(position uint64, data []byte) error {
 	r.size += int64(len(data))
 	record, err := DecodeRecord(data)
 	if err == nil {
-		err = r.take(&record)
+		err = r.readRecord(&record)
 	}
 	if err != nil {
 		return fmt.Errorf("shard: record %d: %w", position, err)
@@ -83,72 +88,72 @@ func (r *Replay) Read(position uint64, data []byte) error {
 	return nil
 }
 
-func (r *Replay) take(record *Record) error {
-	if record.Kind != RoundBegins && r.state == lacking {
+func (r *Replay) readRecord(record *Record) error {
+	if record.Kind != KindRewriteBegin && r.state == truncated {
 		return nil
 	}
 	if !record.Continues {
-		r.parts, r.partEffects = nil, 0 // if there are any, a crash has left them
+		r.parts, r.partMutations = nil, 0 // any parts are from a step that a crash interrupted
 	}
-	if expected := r.numbers.Next + r.partEffects; record.First != expected && !record.Kind.unnumbered() {
-		return fmt.Errorf("it begins with effect %d, and %d is expected", record.First, expected)
+	if expected := r.numbers.Next + r.partMutations; record.First != expected && !record.Kind.unnumbered() {
+		return fmt.Errorf("it begins with mutation %d, expected %d", record.First, expected)
 	}
 	r.numbers.Epoch = max(r.numbers.Epoch, record.Epoch)
 	switch record.Kind {
-	case Effects:
-		return r.takeEffects(record)
+	case KindMutations:
+		return r.readMutations(record)
 	case Page:
-		if r.state == whole {
+		if r.state == complete {
 			return nil
 		}
 		_, err := r.apply(record.Body)
 		return err
-	case RoundBegins:
-		return r.beginRound(record)
-	case RoundEnds:
-		return r.endRound(record)
-	case RoundVoid:
-		return r.voidRound()
+	case KindRewriteBegin:
+		return r.beginRewrite(record)
+	case KindRewriteEnd:
+		return r.endRewrite(record)
+	case KindRewriteAbort:
+		return r.abortRewrite()
 	case KindLibraries:
-		r.space.Apply(keyspace.Effect{Kind: keyspace.SetLibraries, Value: record.Body})
+		r.space.Apply(keyspace.Mutation{Kind: keyspace.SetLibraries, Value: record.Body})
 		return nil
-	case KindTie:
-		tie, err := DecodeTie(record.Body)
+	case KindOwnership:
+		ownership, err := DecodeOwnership(record.Body)
 		if err == nil {
-			r.numbers.Tie = tie
+			r.numbers.Tie = ownership
 		}
 		return err
-	case KindLife:
-		life, err := DecodeLife(record.Body)
+	case KindBoot:
+		boot, err := DecodeBootRecord(record.Body)
 		if err == nil {
-			r.numbers.Life = life
+			r.numbers.Life = boot
 		}
 		return err
 	case KindEntry:
-		return r.takeEntry(record)
-	case KindPlace:
-		return r.takePlace(record)
+		return r.readEntry(record)
+	case KindApplied:
+		return r.readApplied(record)
 	}
-	return fmt.Errorf("it is of kind %d, which this program does not know", record.Kind)
+	return fmt.Errorf("unknown record kind %d", record.Kind)
 }
 
-// unnumbered reports whether records of a kind say nothing of how many effects there were before.
+// unnumbered reports whether records of this kind are exempt from the check of Record.First.
 func (k Kind) unnumbered() bool {
 	switch k {
-	case RoundBegins, RoundVoid, KindTie, KindLibraries, KindLife, KindEntry, KindPlace:
+	case KindRewriteBegin, KindRewriteAbort, KindOwnership, KindLibraries, KindBoot, KindEntry, KindApplied:
 		return true
 	}
 	return false
 }
 
-// takeEffects applies the effects of a Step when its last part is there.
-func (r *Replay) takeEffects(record *Record) error {
+// readMutations applies a step's mutations once its last part is read.
+func (r *Replay) readMutations(record *Record) error {
 	if record.Continues && r.parts == nil {
-		return errors.New("it goes on with a step that has not begun")
+		return errors.New("it continues a step that has not begun")
 	}
 	if record.GoesOn {
-		count, err := EachEffect(record.Body, func(*keyspace.Effect) {})
-		r.parts, r.partEffects = append(r.parts, r.own(record.Body)), r.partEffects+count
+		count, err := EachMutation(record.Body, func(*keyspace.Mutation) {})
+		r.parts, r.partMutations = append(r.parts, r.own(record.Body)), r.partMutations+count
 		return err
 	}
 	bodies, before := append(r.parts, record.Body), r.numbers.Next
@@ -160,91 +165,93 @@ func (r *Replay) takeEffects(record *Record) error {
 		r.numbers.Next += count
 	}
 	r.numbers.Past.advance(bodies, r.numbers.Next-before)
-	r.parts, r.partEffects, r.numbers.Life.Ended = nil, 0, false
+	r.parts, r.partMutations, r.numbers.Life.Ended = nil, 0, false
 	return nil
 }
 
-// apply applies the effects of a body, and returns how many there are.
+// apply applies the mutations of a body and returns their number.
 func (r *Replay) apply(body []byte) (count uint64, err error) {
-	return r.window.Apply(r.space, body, r.space.ApplyLent)
+	return r.window.Apply(r.space, body, r.space.ApplyBorrowed)
 }
 
-func (r *Replay) beginRound(record *Record) error {
+func (r *Replay) beginRewrite(record *Record) error {
 	reader := wire.NewReader(record.Body)
 	gap := reader.Bool()
 	if err := reader.Err(); err != nil {
 		return err
 	}
 	r.begun, r.start = r.last, r.size
-	if r.state == whole && !gap {
+	if r.state == complete && !gap {
 		if record.First != r.numbers.Next {
-			return fmt.Errorf("a round begins behind effect %d, and %d is the last one", record.First-1, r.numbers.Next-1)
+			return fmt.Errorf("a rewrite begins after mutation %d, but the last one is %d", record.First-1, r.numbers.Next-1)
 		}
 		return nil
 	}
-	if r.state == whole {
+	if r.state == complete {
 		r.aside, r.asideNumbers = r.space.Detach(), r.numbers
 	}
-	r.space.Apply(keyspace.Effect{Kind: keyspace.FlushAll}) // what an earlier round has left that never ended
+	r.space.Apply(keyspace.Mutation{Kind: keyspace.FlushAll}) // an unfinished rewrite's keys
 	r.state, r.numbers.Next = copying, record.First
 	return nil
 }
 
-func (r *Replay) endRound(record *Record) error {
+func (r *Replay) endRewrite(record *Record) error {
 	reader := wire.NewReader(record.Body)
 	keys := reader.Uvarint()
 	if err := reader.Err(); err != nil {
 		return err
 	}
 	if r.begun == 0 {
-		return errors.New("a round ends that has not begun")
+		return errors.New("a rewrite ends that has not begun")
 	}
 	if keys != uint64(r.space.Len()) {
-		return fmt.Errorf("there were %d keys at the end of a round, and there are %d", keys, r.space.Len())
+		return fmt.Errorf("there were %d keys at the end of a rewrite, but the replay has %d", keys, r.space.Len())
 	}
 	r.ended, r.begun = r.begun, 0
 	r.size -= r.start
 	r.base = r.size
-	r.state, r.aside = whole, nil
+	r.state, r.aside = complete, nil
 	return nil
 }
 
-// voidRound goes back to what there was before a gap.
-func (r *Replay) voidRound() error {
+// abortRewrite restores the data from before a gap.
+func (r *Replay) abortRewrite() error {
 	switch {
 	case r.aside != nil:
-	case r.state == copying: // what there was is lacking: it has been released, since a later round is whole
-		r.state, r.begun = lacking, 0
+	case r.state == copying: // those data were released, because a later rewrite finished
+		r.state, r.begun = truncated, 0
 		return nil
 	default:
-		return errors.New("a round with a gap is void, and there is none")
+		return errors.New("it aborts a rewrite with a gap, but there is none")
 	}
 	r.space.Attach(r.aside)
 	r.numbers.Next, r.numbers.Tie, r.numbers.Life, r.numbers.Past = r.asideNumbers.Next, r.asideNumbers.Tie, r.asideNumbers.Life, r.asideNumbers.Past
-	r.state, r.aside, r.begun = whole, nil, 0
+	r.state, r.aside, r.begun = complete, nil, 0
 	return nil
 }
 
-// RoundBegan returns the position at which the last whole round began, 0 if there is none. What is before it is not needed any more.
-func (r *Replay) RoundBegan() uint64 { return r.ended }
+// RewriteBegan returns the position at which the last finished rewrite began, or 0. Earlier records
+// can be released.
+func (r *Replay) RewriteBegan() uint64 { return r.ended }
 
-// Size returns how many bytes of records there are from the last whole round on.
+// Size returns the size of the records in bytes, from the start of the last finished rewrite.
 func (r *Replay) Size() int64 { return r.size }
 
-// End returns how the effects to come are numbered. The log ends behind the record at this position: if that is within a round with a gap, the data
-// are those from before it. The error says what is missing.
+// End finishes the replay of a log whose last record is at position last, and returns the state
+// with which to continue it. If the log ends inside a rewrite with a gap, End restores the data
+// from before the gap. The error says what is missing.
 func (r *Replay) End(last uint64) (Numbers, error) {
 	if last != r.last {
-		return Numbers{}, fmt.Errorf("shard: the log ends at record %d, and %d was the last one read", last, r.last)
+		return Numbers{}, fmt.Errorf("shard: the log ends at record %d, but %d was the last one read", last, r.last)
 	}
 	if r.aside != nil {
-		if err := r.voidRound(); err != nil {
+		if err := r.abortRewrite(); err != nil {
 			return Numbers{}, err
 		}
 		r.numbers.Void = true
 	}
-	if r.state != whole {
-		return Numbers{}, errors.New("shard: the log's first records are gone, and behind them there is no round that begins and ends, with all keys in it")
+	if r.state != complete {
+		return Numbers{}, errors.New("shard: the log's first records are missing, and the rest contains no finished rewrite")
 	}
 	return r.numbers, nil
 }

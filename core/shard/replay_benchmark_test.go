@@ -8,8 +8,8 @@ import (
 	"github.com/ember-cluster/ember/core/slots"
 )
 
-// BenchmarkReplay brings back a million keys with values of 64 bytes: from a log with a record for each SET, from one in which 16 came with each
-// Step, and from a whole round.
+// BenchmarkReplay recovers a million keys with 64-byte values from three logs: one SET per record,
+// 16 SETs per record, and a finished rewrite.
 func BenchmarkReplay(b *testing.B) {
 	const keys = 1_000_000
 	log, space := &Log{}, keyspace.New(1)
@@ -18,7 +18,7 @@ func BenchmarkReplay(b *testing.B) {
 	collect := func(together int) (records [][]byte) {
 		for i := range keys {
 			key := fmt.Appendf(nil, "key:%012d", i*611953%keys)
-			e := keyspace.Effect{Kind: keyspace.Set, Slot: slots.Of(key), Key: key, Value: value}
+			e := keyspace.Mutation{Kind: keyspace.Set, Slot: slots.Of(key), Key: key, Value: value}
 			log.Write(&e)
 			if space.Len() < keys {
 				space.Apply(e)
@@ -39,15 +39,15 @@ func BenchmarkReplay(b *testing.B) {
 	log = &Log{}
 	log.Open(0, Numbers{})
 	logs["16 SET a record"] = collect(16)
-	var round [][]byte
-	if err := WriteRound(space, func(_ uint64, record []byte) error {
-		round = append(round, append([]byte(nil), record...))
+	var rewrite [][]byte
+	if err := WriteSnapshot(space, func(_ uint64, record []byte) error {
+		rewrite = append(rewrite, append([]byte(nil), record...))
 		return nil
 	}); err != nil {
 		b.Fatal(err)
 	}
-	logs["a round"] = round
-	for _, name := range []string{"a SET a record", "16 SET a record", "a round"} {
+	logs["a rewrite"] = rewrite
+	for _, name := range []string{"a SET a record", "16 SET a record", "a rewrite"} {
 		b.Run(name, func(b *testing.B) {
 			for range b.N {
 				loaded := keyspace.New(2)

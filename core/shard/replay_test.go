@@ -9,22 +9,23 @@ import (
 	"github.com/ember-cluster/ember/core/wire"
 )
 
-// written returns the records of a log with three Steps, a round between the second and the third, and the data.
+// written returns the records and the data of a log with three steps and a rewrite before the
+// third.
 func written(t *testing.T) (records [][]byte, space *keyspace.Space) {
 	t.Helper()
 	log, space := &Log{}, keyspace.New(1)
 	log.Open(0, Numbers{})
-	round := NewRound(log, space)
+	rewrite := NewRewrite(log, space)
 	step := func(value string) {
-		e := keyspace.Effect{Kind: keyspace.Append, Slot: slots.Of([]byte("a")), Key: []byte("a"), Value: []byte(value)}
+		e := keyspace.Mutation{Kind: keyspace.Append, Slot: slots.Of([]byte("a")), Key: []byte("a"), Value: []byte(value)}
 		log.Write(&e)
 		space.Apply(e)
 		log.Seal()
 	}
 	step("1")
 	step("2")
-	round.Begin(false)
-	round.Step(0, 0)
+	rewrite.Begin(false)
+	rewrite.Step(0, 0)
 	step("3")
 	for {
 		_, record, ok := log.Next()
@@ -35,7 +36,7 @@ func written(t *testing.T) (records [][]byte, space *keyspace.Space) {
 	}
 }
 
-// read hands a Replay records, the first of which has this position.
+// read replays records, the first of which has the given position.
 func read(first uint64, records ...[]byte) (*keyspace.Space, error) {
 	space := keyspace.New(2)
 	replay := NewReplay(space)
@@ -48,9 +49,9 @@ func read(first uint64, records ...[]byte) (*keyspace.Space, error) {
 	return space, err
 }
 
-func TestReplayRefusesWhatIsNotWhole(t *testing.T) {
+func TestReplayRejectsIncompleteLogs(t *testing.T) {
 	records, space := written(t)
-	if len(records) != 6 { // two steps, the three records of the round, a step
+	if len(records) != 6 { // two steps, the rewrite's three records, a step
 		t.Fatalf("%d records", len(records))
 	}
 	for first := range 3 {
@@ -60,20 +61,20 @@ func TestReplayRefusesWhatIsNotWhole(t *testing.T) {
 		}
 	}
 	unknown := (&Record{Kind: 99, First: 3}).Append(nil)
-	fewer := (&Record{Kind: RoundEnds, First: 3, Body: wire.AppendUvarint(nil, 7)}).Append(nil)
+	fewer := (&Record{Kind: KindRewriteEnd, First: 3, Body: wire.AppendUvarint(nil, 7)}).Append(nil)
 	for name, c := range map[string]struct {
 		first   uint64
 		records [][]byte
 		want    string
 	}{
-		"a tail twice":             {1, append(records[:2:2], records[1]), "record 3: it begins with effect 2, and 3 is expected"},
-		"a record lost":            {1, [][]byte{records[0], records[5]}, "record 2: it begins with effect 3, and 2 is expected"},
-		"a round's beginning lost": {4, records[3:], "there is no round that begins and ends"},
-		"a round's end lost":       {3, records[2:4], "there is no round that begins and ends"},
-		"a page lost":              {3, [][]byte{records[2], records[4]}, "there were 1 keys at the end of a round, and there are 0"},
-		"keys lost":                {1, [][]byte{records[0], records[1], records[2], fewer}, "there were 7 keys at the end of a round, and there are 1"},
-		"a later version's kind":   {1, [][]byte{records[0], records[1], unknown}, "kind 99"},
-		"a round void without one": {1, [][]byte{(&Record{Kind: RoundVoid}).Append(nil)}, "there is none"},
+		"a tail twice":               {1, append(records[:2:2], records[1]), "record 3: it begins with mutation 2, expected 3"},
+		"a record lost":              {1, [][]byte{records[0], records[5]}, "record 2: it begins with mutation 3, expected 2"},
+		"a rewrite's beginning lost": {4, records[3:], "contains no finished rewrite"},
+		"a rewrite's end lost":       {3, records[2:4], "contains no finished rewrite"},
+		"a page lost":                {3, [][]byte{records[2], records[4]}, "there were 1 keys at the end of a rewrite, but the replay has 0"},
+		"keys lost":                  {1, [][]byte{records[0], records[1], records[2], fewer}, "there were 7 keys at the end of a rewrite, but the replay has 1"},
+		"a later version's kind":     {1, [][]byte{records[0], records[1], unknown}, "kind 99"},
+		"an abort without a rewrite": {1, [][]byte{(&Record{Kind: KindRewriteAbort}).Append(nil)}, "there is none"},
 	} {
 		if _, err := read(c.first, c.records...); err == nil || !strings.Contains(err.Error(), c.want) {
 			t.Errorf("%s: %v, want %q", name, err, c.want)

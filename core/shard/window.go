@@ -2,21 +2,23 @@ package shard
 
 import "github.com/ember-cluster/ember/core/keyspace"
 
-// effectsAtOnce is how many effects are read before the first of them is applied.
-const effectsAtOnce = 32
+// mutationsAtOnce is the number of mutations that are decoded before the first is applied.
+const mutationsAtOnce = 32
 
-// Window applies the effects of a log as a primary executes commands: some at a time, so that the memory which they need is on its way.
+// Window applies logged mutations in batches and prefetches their keys, as a primary does with
+// pipelined commands.
 type Window struct {
-	effects [effectsAtOnce]keyspace.Effect
+	mutations [mutationsAtOnce]keyspace.Mutation
 }
 
-// Apply is EachEffect for a function that applies them to a space, which forgets what it has expected before.
-func (w *Window) Apply(space *keyspace.Space, body []byte, apply func(*keyspace.Effect)) (count uint64, err error) {
+// Apply is EachMutation with prefetching, for a function that applies the mutations to space. It
+// ends any prefetch window that space has open.
+func (w *Window) Apply(space *keyspace.Space, body []byte, apply func(*keyspace.Mutation)) (count uint64, err error) {
 	space.EndWindow()
 	for len(body) > 0 {
-		together := w.effects[:0]
-		for len(body) > 0 && len(together) < effectsAtOnce {
-			e, size, err := keyspace.DecodeEffect(body)
+		together := w.mutations[:0]
+		for len(body) > 0 && len(together) < mutationsAtOnce {
+			e, size, err := keyspace.DecodeMutation(body)
 			if err != nil {
 				space.EndWindow()
 				return count, err
@@ -29,7 +31,7 @@ func (w *Window) Apply(space *keyspace.Space, body []byte, apply func(*keyspace.
 			apply(&together[i])
 		}
 		space.EndWindow()
-		clear(together) // they would keep the body in memory
+		clear(together) // they would keep the body alive
 		count += uint64(len(together))
 	}
 	return count, nil

@@ -28,7 +28,6 @@ var pending = []string{
 	"core/migration",
 	"core/replication",
 	"core/settings",
-	"core/shard",
 	"sim/cluster",
 	"sim/cluster/internal/model",
 	"sim/cluster/internal/workload",

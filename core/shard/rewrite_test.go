@@ -12,37 +12,38 @@ import (
 	"pgregory.net/rapid"
 )
 
-// journalMachine is a node's data with their log, and a disk. Its crashes leave the records up to any position behind the last one persisted.
-type journalMachine struct {
-	seed  uint64
-	space *keyspace.Space
-	log   *Log
-	round *Round
-	now   time.Duration
-	// commands are those that were executed.
+// logMachine is a node's data, log and disk. A crash truncates the log at any position from the
+// last persisted one on.
+type logMachine struct {
+	seed    uint64
+	space   *keyspace.Space
+	log     *Log
+	rewrite *Rewrite
+	now     time.Duration
+	// commands counts the executed commands.
 	commands uint64
 	// disk has the records by position, from first to last.
 	disk        map[uint64][]byte
 	first, last uint64
-	// answers are what the data have to be if the log ends at a position, as digests.
+	// answers holds the digest that recovery must yield for each end position.
 	answers map[uint64]uint64
-	// beforeGap is the answer as long as a round with a gap has not ended, if gap is set.
+	// beforeGap is the expected digest while a rewrite with a gap is unfinished, if gap is set.
 	gap       bool
 	beforeGap uint64
 }
 
-func newJournalMachine(seed uint64) *journalMachine {
-	m := &journalMachine{seed: seed, log: &Log{}, disk: map[uint64][]byte{}, first: 1, answers: map[uint64]uint64{0: 0}}
+func newJournalMachine(seed uint64) *logMachine {
+	m := &logMachine{seed: seed, log: &Log{}, disk: map[uint64][]byte{}, first: 1, answers: map[uint64]uint64{0: 0}}
 	m.space = keyspace.New(seed)
-	m.round = NewRound(m.log, m.space)
-	m.round.pageBytes = 100
+	m.rewrite = NewRewrite(m.log, m.space)
+	m.rewrite.pageBytes = 100
 	m.log.SetPartSize(200)
 	m.log.Open(0, Numbers{})
 	return m
 }
 
-// change has the node execute a command, in the present Step.
-func (m *journalMachine) change(e keyspace.Effect) {
+// change executes a command in the current step.
+func (m *logMachine) change(e keyspace.Mutation) {
 	if e.Kind != keyspace.FlushAll {
 		e.Slot = slots.Of(e.Key)
 	}
@@ -53,19 +54,19 @@ func (m *journalMachine) change(e keyspace.Effect) {
 	m.commands++
 }
 
-// endStep ends the present Step. It was a long one.
-func (m *journalMachine) endStep() {
+// endStep ends the current step and advances the clock.
+func (m *logMachine) endStep() {
 	m.now += 100 * time.Millisecond // a page is always due
 	if !m.log.IsOpen() {
 		return
 	}
 	m.log.Seal()
-	m.round.Step(m.now, m.commands)
+	m.rewrite.Step(m.now, m.commands)
 	m.write()
 }
 
-// write gives the disk what was appended.
-func (m *journalMachine) write() {
+// write writes the appended records to the disk.
+func (m *logMachine) write() {
 	for {
 		position, data, ok := m.log.Next()
 		if !ok {
@@ -73,7 +74,7 @@ func (m *journalMachine) write() {
 		}
 		record, _ := DecodeRecord(data)
 		m.disk[position], m.last = bytes.Clone(data), position
-		if record.Kind == RoundEnds {
+		if record.Kind == KindRewriteEnd {
 			m.gap = false
 		}
 		switch {
@@ -81,27 +82,28 @@ func (m *journalMachine) write() {
 			m.answers[position] = m.beforeGap
 		case record.GoesOn:
 			m.answers[position] = m.answers[position-1]
-		default: // the other records of a Step come behind all of its effects
+		default: // a step's other records follow all its mutations
 			m.answers[position] = m.space.Digest()
 		}
 	}
 }
 
-// persist makes the records up to a position durable, and releases what the round allows, but for some: a disk lets go of whole files.
-func (m *journalMachine) persist(position, stays uint64) {
+// persist makes the records up to a position durable. It releases only some of those that the
+// rewrite allows, because storage deletes whole files.
+func (m *logMachine) persist(position, stays uint64) {
 	if position <= m.log.LastPersisted() {
 		return
 	}
 	m.log.Persisted(position)
-	if release, ok := m.round.Persisted(); ok {
+	if release, ok := m.rewrite.Persisted(); ok {
 		for ; m.first+stays < release; m.first++ {
 			delete(m.disk, m.first)
 		}
 	}
 }
 
-// restart crashes the node, so that its log ends at a position, and brings the data back.
-func (m *journalMachine) restart(t rapid.TB, last uint64) {
+// restart crashes the node so that its log ends at a position, and recovers the data.
+func (m *logMachine) restart(t rapid.TB, last uint64) {
 	m.seed++
 	m.space, m.last = keyspace.New(m.seed), last
 	maps.DeleteFunc(m.disk, func(position uint64, _ []byte) bool { return position > last })
@@ -125,9 +127,9 @@ func (m *journalMachine) restart(t rapid.TB, last uint64) {
 	m.log = &Log{}
 	m.log.SetPartSize(200)
 	m.log.Open(last, numbers)
-	m.round = NewRound(m.log, m.space)
-	m.round.pageBytes = 100
-	m.round.Resume(replay)
+	m.rewrite = NewRewrite(m.log, m.space)
+	m.rewrite.pageBytes = 100
+	m.rewrite.Resume(replay)
 	m.write()
 }
 
@@ -135,9 +137,9 @@ var journalKeys = rapid.Custom(func(t *rapid.T) []byte {
 	return fmt.Appendf(nil, "{%c}%d", 'a'+rapid.IntRange(0, 2).Draw(t, "slot"), rapid.IntRange(0, 9).Draw(t, "name"))
 })
 
-// drawEffect makes an effect of a kind that cannot be repeated, or of one that a restart could get wrong otherwise.
-func (m *journalMachine) drawEffect(t *rapid.T) keyspace.Effect {
-	e := keyspace.Effect{Key: journalKeys.Draw(t, "key")}
+// drawMutation draws a mutation that is not idempotent or that recovery could otherwise get wrong.
+func (m *logMachine) drawMutation(t *rapid.T) keyspace.Mutation {
+	e := keyspace.Mutation{Key: journalKeys.Draw(t, "key")}
 	value, found := m.space.Peek(slots.Of(e.Key), e.Key)
 	element := fmt.Appendf(nil, "%d", rapid.IntRange(0, 1000).Draw(t, "element"))
 	switch rapid.IntRange(0, 8).Draw(t, "effect") {
@@ -146,7 +148,7 @@ func (m *journalMachine) drawEffect(t *rapid.T) keyspace.Effect {
 	case 1:
 		e.Kind = keyspace.Delete
 		if rapid.IntRange(0, 9).Draw(t, "all") == 0 {
-			return keyspace.Effect{Kind: keyspace.FlushAll}
+			return keyspace.Mutation{Kind: keyspace.FlushAll}
 		}
 	case 2:
 		e.Kind, e.ExpireAt = keyspace.ExpireAt, rapid.Int64Range(1, 1<<40).Draw(t, "expiry")
@@ -164,24 +166,24 @@ func (m *journalMachine) drawEffect(t *rapid.T) keyspace.Effect {
 	return e
 }
 
-// TestRestartsAgree has a node crash at any position behind the last one that was persisted, within rounds too, and compares what the next start
-// finds with what there was at that position.
+// TestRestartsAgree crashes a node at any position from the last persisted one on, also during
+// rewrites, and compares the recovered data with the data at that position.
 func TestRestartsAgree(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		m := newJournalMachine(rapid.Uint64Range(0, 1<<32).Draw(t, "seed"))
 		step := func(t *rapid.T) {
 			for range rapid.IntRange(1, 5).Draw(t, "steps") {
 				for range rapid.IntRange(0, 6).Draw(t, "effects") {
-					m.change(m.drawEffect(t))
+					m.change(m.drawMutation(t))
 				}
 				m.endStep()
 			}
 		}
 		t.Repeat(map[string]func(*rapid.T){
 			"step": step, "step 2": step, "step 3": step,
-			"round": func(*rapid.T) {
+			"rewrite": func(*rapid.T) {
 				if m.log.IsOpen() {
-					m.round.Begin(m.gap)
+					m.rewrite.Begin(m.gap)
 					m.write()
 				}
 			},
@@ -199,7 +201,7 @@ func TestRestartsAgree(t *testing.T) {
 				if !m.log.IsOpen() {
 					return
 				}
-				m.round.Abandon()
+				m.rewrite.Abandon()
 				m.log.Close()
 				if !m.gap {
 					m.gap, m.beforeGap = true, m.answers[m.last]
@@ -208,7 +210,7 @@ func TestRestartsAgree(t *testing.T) {
 			"on": func(*rapid.T) {
 				if !m.log.IsOpen() {
 					m.log.Begin(m.last)
-					m.round.Begin(true)
+					m.rewrite.Begin(true)
 					m.write()
 				}
 			},
@@ -216,62 +218,63 @@ func TestRestartsAgree(t *testing.T) {
 	})
 }
 
-func TestNothingIsReleasedBeforeARoundIsWhole(t *testing.T) {
+func TestNothingIsReleasedBeforeARewriteIsPersisted(t *testing.T) {
 	m := newJournalMachine(1)
 	for i := range 20 {
-		m.change(keyspace.Effect{Kind: keyspace.Set, Key: fmt.Appendf(nil, "%d", i), Value: make([]byte, 50)})
+		m.change(keyspace.Mutation{Kind: keyspace.Set, Key: fmt.Appendf(nil, "%d", i), Value: make([]byte, 50)})
 	}
 	m.endStep()
-	m.round.Begin(false)
+	m.rewrite.Begin(false)
 	begun := m.log.Last()
-	for m.round.cursor != nil {
+	for m.rewrite.cursor != nil {
 		m.endStep()
 	}
 	if m.last < begun+5 {
-		t.Fatalf("the round has %d records", m.last-begun+1)
+		t.Fatalf("the rewrite has %d records", m.last-begun+1)
 	}
 	for position := uint64(1); position <= m.last; position++ {
 		m.persist(position, 0)
 		if released := m.first > 1; released != (position == m.last) || released && m.first != begun {
-			t.Errorf("with records up to %d of %d on the disk, the log begins at %d; the round begins at %d", position, m.last, m.first, begun)
+			t.Errorf("with records up to %d of %d on the disk, the log begins at %d; the rewrite begins at %d", position, m.last, m.first, begun)
 		}
 	}
 }
 
-// A space of many pages is written at once, and read back as it was.
-func TestASpaceIsWrittenAsOneRound(t *testing.T) {
+// A keyspace of many pages is written as one rewrite and recovered unchanged.
+func TestWriteSnapshot(t *testing.T) {
 	space, again := keyspace.New(1), keyspace.New(2)
 	for i := range 5000 {
 		key := fmt.Appendf(nil, "key %d", i)
-		space.Apply(keyspace.Effect{Kind: keyspace.Set, Slot: slots.Of(key), Key: key, Value: make([]byte, 100)})
+		space.Apply(keyspace.Mutation{Kind: keyspace.Set, Slot: slots.Of(key), Key: key, Value: make([]byte, 100)})
 	}
 	replay, last := NewReplay(again), uint64(0)
-	if err := WriteRound(space, func(position uint64, record []byte) error {
+	if err := WriteSnapshot(space, func(position uint64, record []byte) error {
 		last = position
 		return replay.Read(position, record)
 	}); err != nil {
 		t.Fatal(err)
 	}
 	if _, err := replay.End(last); err != nil || again.Digest() != space.Digest() || last < 10 {
-		t.Errorf("%d records bring back %d keys: %v", last, again.Len(), err)
+		t.Errorf("%d records recover %d keys: %v", last, again.Len(), err)
 	}
 }
 
-// A disk lets go of whole files, so a log may begin anywhere before its last whole round: within one with a gap that a crash has cut off, too.
-func TestALogMayBeginAnywhereBeforeAWholeRound(t *testing.T) {
+// Storage deletes whole files, so a log may begin anywhere before its last finished rewrite, even
+// inside an aborted rewrite with a gap.
+func TestALogMayBeginAnywhereBeforeAFinishedRewrite(t *testing.T) {
 	m := newJournalMachine(1)
 	for i := range 5 {
-		m.change(keyspace.Effect{Kind: keyspace.Set, Key: fmt.Appendf(nil, "%d", i), Value: make([]byte, 80)})
+		m.change(keyspace.Mutation{Kind: keyspace.Set, Key: fmt.Appendf(nil, "%d", i), Value: make([]byte, 80)})
 	}
 	m.endStep()
 	m.gap, m.beforeGap = true, m.answers[m.last]
 	m.log.Begin(m.last)
-	m.round.Begin(true)
+	m.rewrite.Begin(true)
 	m.endStep()
 	m.restart(t, m.last)
-	m.round.Begin(false)
+	m.rewrite.Begin(false)
 	begun := m.log.Last()
-	for m.round.cursor != nil {
+	for m.rewrite.cursor != nil {
 		m.endStep()
 	}
 	for m.first = 1; m.first <= begun; m.first++ {
@@ -282,7 +285,7 @@ func TestALogMayBeginAnywhereBeforeAWholeRound(t *testing.T) {
 			}
 		}
 		if _, err := replay.End(m.last); err != nil || replay.space.Digest() != m.space.Digest() {
-			t.Errorf("records %d to %d bring back %d keys: %v", m.first, m.last, replay.space.Len(), err)
+			t.Errorf("records %d to %d recover %d keys: %v", m.first, m.last, replay.space.Len(), err)
 		}
 	}
 }
