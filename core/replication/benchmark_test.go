@@ -8,31 +8,32 @@ import (
 	"github.com/ember-cluster/ember/core/wire"
 )
 
-// wired is a node that does nothing with what it is told but pass messages on.
+// wired is a node that only delivers messages.
 type wired struct {
 	machine *Machine
 	index   int
-	letters [][]byte // to each member, one behind the other
+	packets [][]byte // the outbox; to holds the receivers
 	to      []int
 	state   **topology.State
 }
 
-func (w *wired) Propose(change topology.Command, settled func(topology.Result, error)) error {
+func (w *wired) Propose(change topology.Command, done func(topology.Result, error)) error {
 	next, result := (*w.state).Apply(change)
 	*w.state = next
-	settled(result, nil)
+	done(result, nil)
 	return nil
 }
 
 func (w *wired) Send(to wire.NodeID, payload []byte) {
-	w.letters, w.to = append(w.letters, append([]byte(nil), payload...)), append(w.to, int(to[0]-0xa0))
+	w.packets, w.to = append(w.packets, append([]byte(nil), payload...)), append(w.to, int(to[0]-0xa0))
 }
 func (w *wired) Keep(Position, Entry) {}
 func (w *wired) Apply(Entry)          {}
 func (w *wired) Copy() Cursor         { return &listCursor{of: &actor{}} }
 func (w *wired) Load(Page)            {}
 
-// wiredGroup returns three nodes, the last two of which are to be replicas of the first, and what lets 50 µs pass for all of them, in which each message arrives.
+// wiredGroup returns the primary of three nodes, and a function that advances all of them by 50 µs
+// and delivers every message.
 func wiredGroup(t testing.TB) (primary *Machine, step func()) {
 	t.Helper()
 	state := foundingState(3)
@@ -63,10 +64,10 @@ func wiredGroup(t testing.TB) (primary *Machine, step func()) {
 			w.machine.Advance(now)
 		}
 		for _, w := range nodes {
-			letters, to := w.letters, w.to
-			w.letters, w.to = w.letters[:0], w.to[:0]
-			for i, letter := range letters {
-				if err := nodes[to[i]].machine.Receive(now, memberID(w.index), 1, letter); err != nil {
+			packets, to := w.packets, w.to
+			w.packets, w.to = w.packets[:0], w.to[:0]
+			for i, packet := range packets {
+				if err := nodes[to[i]].machine.Receive(now, memberID(w.index), 1, packet); err != nil {
 					t.Fatal(err)
 				}
 			}
@@ -76,7 +77,8 @@ func wiredGroup(t testing.TB) (primary *Machine, step func()) {
 
 const wiredStep = 50 * time.Microsecond
 
-// TestReplicasJoinWhileClientsWrite has each Step write something, so that there is always an entry of which the primary does not know yet whether the replicas have it.
+// TestReplicasJoinWhileClientsWrite writes in every step, so that some entry is always
+// unacknowledged.
 func TestReplicasJoinWhileClientsWrite(t *testing.T) {
 	primary, step := wiredGroup(t)
 	for range 2 * time.Second / wiredStep {
@@ -91,7 +93,7 @@ func TestReplicasJoinWhileClientsWrite(t *testing.T) {
 	t.Errorf("the replicas are not in sync: %v", primary)
 }
 
-// A Step of the primary with a record of 1 KiB, on its way to two replicas and back until it is committed.
+// BenchmarkCommit measures a 1 KiB entry from Append until two replicas have acknowledged it.
 func BenchmarkCommit(b *testing.B) {
 	primary, step := wiredGroup(b)
 	for len(primary.shard.InSync) < 3 {

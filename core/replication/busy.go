@@ -12,20 +12,20 @@ import (
 // duplicated signal can only delay a failover. It reports whether the signal was accepted.
 func (m *Machine) Busy(now time.Duration, from wire.NodeID, boot uint64) bool {
 	m.now = now
-	if m.office == nil {
-		primary, _ := m.shard.CopyOf(m.shard.Primary)
+	if m.primary == nil {
+		primary, _ := m.shard.InSyncReplica(m.shard.Primary)
 		if from != m.shard.Primary || boot != primary.Boot {
 			return false
 		}
 		m.replica.quiet = 0
 		return true
 	}
-	f := m.office.follower(from)
+	f := m.primary.follower(from)
 	if f == nil || boot != f.boot {
 		return false
 	}
-	// The replica has yet to read what it was sent, so sending that again would only fill the
-	// stream's queue. If it is not in sync, commits stop waiting for it at the next beat.
+	// The replica has yet to read what it was sent, so resending would only fill the stream's
+	// queue. If it is not in sync, commits stop waiting for it at the next beat.
 	f.missed, f.steady, f.resendAt = 0, 0, now+m.options.beat()
 	return true
 }

@@ -14,72 +14,77 @@ func (m *Machine) Check() error {
 	}
 	last := m.log.last()
 	if at, ok := m.log.at(m.applied.Number); !ok || at != m.applied {
-		return fmt.Errorf("replication: the data are at %v, which the log does not have: %v", m.applied, m)
+		return fmt.Errorf("replication: the applied position %v is not in the log: %v", m.applied, m)
 	}
 	if m.committed > last.Number || m.durable > last.Number {
 		return fmt.Errorf("replication: the log ends at %v, %d is committed and %d durable", last, m.committed, m.durable)
 	}
-	o := m.office
-	if o == nil {
+	p := m.primary
+	if p == nil {
 		return nil
 	}
 	switch {
 	case m.shard.Primary != m.start.Self:
 		return fmt.Errorf("replication: %v serves, the primary is %v", m.start.Self, m.shard.Primary)
-	case m.applied != last || m.void && m.entitled():
-		return fmt.Errorf("replication: the primary has applied %v of %v, void %t", m.applied, last, m.void)
+	case m.applied != last || m.incomplete && m.entitled():
+		return fmt.Errorf("replication: the primary has applied %v of %v, incomplete %t", m.applied, last, m.incomplete)
 	}
-	for _, f := range o.others {
-		if f.agrees && (f.kept > f.has || f.has > f.sent || f.sent > last.Number) {
-			return fmt.Errorf("replication: member %v keeps %d and has %d, it was sent %d of %v", f.id, f.kept, f.has, f.sent, last)
+	for _, f := range p.others {
+		if f.matched && (f.durable > f.match || f.match > f.sent || f.sent > last.Number) {
+			return fmt.Errorf("replication: member %v has durable %d, match %d, sent %d of %v", f.id, f.durable, f.match, f.sent, last)
 		}
 	}
 	return nil
 }
 
-// CommittedAt returns the position up to which all effects survive any failover, as far as the node knows. Its epoch is 0 if only this node has been there.
+// CommittedAt returns the commit point as a position. Its epoch is 0 if the entry was not
+// replicated.
 func (m *Machine) CommittedAt() Position {
 	at, _ := m.log.at(m.committed)
 	return at
 }
 
-// Passed reports whether the node has all effects up to a position, and has them from there. Of a position from before the log begins only the number is known.
+// Passed reports whether the node's history includes a position. For a position before the start of
+// the in-memory log, it can compare only the number.
 func (m *Machine) Passed(p Position) bool {
 	base := m.log.base
-	return !m.void && (p.Number < base.Number || p.Number == base.Number && base.Epoch == 0 || m.log.has(p))
+	return !m.incomplete && (p.Number < base.Number || p.Number == base.Number && base.Epoch == 0 || m.log.has(p))
 }
 
-// Vouches reports whether this start of the node has what a copy of an earlier one had. (R8)
-func (m *Machine) Vouches(copied topology.Copy) bool { return copied.Boot >= m.start.Since }
+// IntactSince reports whether this boot still has everything that the node acknowledged in the boot
+// with which it is listed as in sync. (R8)
+func (m *Machine) IntactSince(listed topology.InSyncReplica) bool {
+	return listed.Boot >= m.start.Since
+}
 
-// String returns the state on one page.
+// String describes the machine's state in a few lines.
 func (m *Machine) String() string {
 	var b strings.Builder
 	last := m.log.last()
-	fmt.Fprintf(&b, "member %s boot %d, whole since %d: epoch %d revision %d, log %v to %v, applied %v, committed %d, kept %d, void %t\n", short(m.start.Self), m.start.Boot,
-		m.start.Since, m.shard.Epoch, m.shard.Revision, m.log.base, last, m.applied, m.committed, m.kept(last.Number), m.void)
-	o := m.office
-	if o == nil {
+	fmt.Fprintf(&b, "member %s boot %d, intact since %d: epoch %d revision %d, log %v to %v, applied %v, committed %d, durable %d, incomplete %t\n", short(m.start.Self), m.start.Boot,
+		m.start.Since, m.shard.Epoch, m.shard.Revision, m.log.base, last, m.applied, m.committed, m.stored(last.Number), m.incomplete)
+	p := m.primary
+	if p == nil {
 		r := &m.replica
-		fmt.Fprintf(&b, "  replica of %s: aligned %t up to %d, copy %d page %d, quiet for %d beats, yielded %t, proposing itself %t\n", short(m.shard.Primary), r.aligned, r.agreed,
-			r.copy, r.pages, r.quiet, r.yielded, r.proposing)
+		fmt.Fprintf(&b, "  replica of %s: matched %t up to %d, full sync %d page %d, quiet for %d beats, yielded %t, proposing itself %t\n", short(m.shard.Primary), r.matched, r.match,
+			r.syncID, r.pages, r.quiet, r.yielded, r.proposing)
 		return b.String()
 	}
-	fmt.Fprintf(&b, "  primary: serves %t, owns its epoch %t, in sync %s, joining %s, proposing %t, held %t\n", m.Serves(), o.owned, copyNames(m.copies()), copyNames(o.adding),
-		o.proposing, m.Held())
-	for _, f := range o.others {
-		fmt.Fprintf(&b, "  member %s boot %d: located %t, agrees %t, has %d, keeps %d, sent %d, copying %t, lost %t, missed %d\n", short(f.id), f.boot, f.located, f.agrees,
-			f.has, f.kept, f.sent, f.out != nil, f.lost, f.missed)
+	fmt.Fprintf(&b, "  primary: serves %t, owns its epoch %t, in sync %s, joining %s, proposing %t, writes paused %t\n", m.Serves(), p.owned, inSyncNames(m.inSyncSet()), inSyncNames(p.adding),
+		p.proposing, m.WritesPaused())
+	for _, f := range p.others {
+		fmt.Fprintf(&b, "  member %s boot %d: probed %t, matched %t, match %d, durable %d, sent %d, in full sync %t, needs full sync %t, missed %d\n", short(f.id), f.boot, f.probed, f.matched,
+			f.match, f.durable, f.sent, f.fullSync != nil, f.needsFullSync, f.missed)
 	}
 	return b.String()
 }
 
 func short(id topology.NodeID) string { return id.String()[:8] }
 
-func copyNames(all []topology.Copy) string {
+func inSyncNames(all []topology.InSyncReplica) string {
 	words := make([]string, len(all))
-	for i, copied := range all {
-		words[i] = fmt.Sprintf("%s/%d", short(copied.Node), copied.Boot)
+	for i, listed := range all {
+		words[i] = fmt.Sprintf("%s/%d", short(listed.Node), listed.Boot)
 	}
 	return "[" + strings.Join(words, " ") + "]"
 }

@@ -9,7 +9,8 @@ import (
 	"github.com/ember-cluster/ember/transport"
 )
 
-// client reads and writes keys, one at a time, and remembers what it was told. Every other one reads most of the time, from anybody who lets it.
+// client runs one read or write at a time and records the replies. Odd-numbered clients mostly
+// read, from a random member.
 type client struct {
 	index  int
 	world  *simulation
@@ -18,7 +19,7 @@ type client struct {
 	server int
 
 	numbers uint64
-	// operation is the index in the history of the one under way, -1 if there is none.
+	// operation is the history index of the pending operation, or -1.
 	operation int
 	request   []byte
 	deadline  time.Duration
@@ -52,7 +53,7 @@ func (c *client) Handle(e sim.Event) {
 		c.world.answered++
 		c.think()
 	case e.Kind != sim.EventDeadline:
-	case c.operation >= 0 && c.resend: // it was refused, so it has not happened
+	case c.operation >= 0 && c.resend: // it was refused, so it had no effect
 		c.send()
 	case c.operation >= 0:
 		o := &c.world.history[c.operation]
@@ -87,12 +88,13 @@ func (c *client) begin(now time.Duration) {
 		args = []string{"SET", key, fmt.Sprintf("%s.%d", c.host.Name(), c.numbers)}
 	}
 	c.operation = len(c.world.history)
-	// Who does not know what has become of an operation begins the next one as somebody else.
+	// Each operation has its own client ID, because the previous one's outcome may be unknown.
 	c.world.history = append(c.world.history, linearizability.Operation{
 		ID: uint64(len(c.world.history) + 1), Client: len(c.world.history), Args: args, Call: now, Return: linearizability.Never, Outcome: linearizability.Unknown,
 	})
 	if c.index%2 == 1 {
-		c.server = c.host.Random("server").IntN(len(c.world.addresses)) // it may still believe in an old primary
+		// It may pick a deposed primary.
+		c.server = c.host.Random("server").IntN(len(c.world.addresses))
 	}
 	c.request = append([]byte{kind}, args[1]...)
 	if kind == 'w' {

@@ -10,12 +10,12 @@ import (
 	"github.com/ember-cluster/ember/sim"
 )
 
-// Without any one of the rules, clients see what they must not, and the judge finds it within so many seeds.
+// Breaking any one rule yields a history that the linearizability checker rejects.
 func TestEachRuleIsNeeded(t *testing.T) {
 	for _, c := range []struct {
 		name string
 		bugs bugs
-		// within is several times what it took when this was written.
+		// within bounds the seeds. It is several times the number that was needed.
 		within uint64
 	}{
 		{"clocks drift beyond the bound", bugs{drift: 450_000, way: cutFromAll}, 100},
@@ -41,7 +41,7 @@ func TestEachRuleIsNeeded(t *testing.T) {
 	}
 }
 
-// Who has reads confirmed by the others need not trust clocks.
+// Reads that the replicas confirm stay linearizable under excessive clock drift.
 func TestConfirmedReadsTrustNoClock(t *testing.T) {
 	for seed := uint64(1); seed <= 40; seed++ {
 		if _, _, failure := run(seed, bugs{strict: true, drift: 450_000}, sim.Config{}); failure != "" {

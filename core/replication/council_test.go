@@ -12,14 +12,14 @@ import (
 	"github.com/ember-cluster/ember/transport"
 )
 
-// What the hosts of the simulation say to each other: a kind, and what it needs.
+// The messages between the simulated hosts: a kind, then its fields.
 const (
 	sayReplication byte = iota + 1 // boot (8), a message of a Machine
 	sayPropose                     // boot (8), number (8), a command
-	sayOutcome                     // number (8), version in which it is in force (8), a result
+	sayOutcome                     // number (8), version that applied it (8), a result
 	sayState                       // a configuration
 	sayAsk                         // version that is known (8)
-	sayRequest                     // number (8), what for: r or w, key (1), value
+	sayRequest                     // number (8), r or w, key (1), value
 	sayReply                       // number (8), outcome (1), value
 )
 
@@ -35,7 +35,7 @@ func number(data []byte, i int) uint64 { return binary.BigEndian.Uint64(data[1+8
 
 const port = 1
 
-// council decides on the configuration, as the cluster's group does: it is one process that never fails, and it can be out of reach.
+// council stands in for the raft group. It is one process that never fails but may be unreachable.
 type council struct {
 	world    *simulation
 	host     *sim.Host
@@ -50,7 +50,7 @@ func memberID(i int) wire.NodeID { return wire.NodeID{0: byte(0xa0 + i)} }
 
 var shardID = topology.ShardID{1}
 
-// foundingState has a shard for each member. All slots are the first one's.
+// foundingState has a shard for each member. The first one owns all slots.
 func foundingState(members int) *topology.State {
 	var specs []topology.ShardSpec
 	for i := range members {
@@ -105,7 +105,7 @@ func (c *council) Handle(e sim.Event) {
 	}
 }
 
-// change does what an operator wants of a member.
+// change performs an operator's command on a member.
 func (c *council) change(what string, id wire.NodeID) {
 	shard, _ := c.state.Shard(shardID)
 	own, _ := c.state.ShardOf(id)

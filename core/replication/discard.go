@@ -1,8 +1,9 @@
 package replication
 
 // A full sync erases the replica's data. That is harmless if the primary has every committed entry
-// that the replica has. It may not after an unclean takeover or the loss of a log, so the replica
-// first lets its node save the data (Start.MayDiscard), unless the primary says that it has them.
+// that the replica has, which may be untrue after an unclean takeover or the loss of a log. So the
+// replica first lets its node save the data (Start.MayDiscard), unless the primary says that it has
+// those entries.
 
 // coverage is what a member knows about the committed entries in its own history.
 type coverage struct {
@@ -31,12 +32,12 @@ func (m *Machine) updateCoverage() {
 // sendCovered precedes the first page of a full sync if the primary covers the replica's data.
 func (m *Machine) sendCovered(f *follower) {
 	if f.pages == 0 && m.coverage.covers(f.reported) {
-		m.send(f.id, &message{kind: messageSync, stamp: m.office.stamp, copy: f.copy, synced: m.office.syncWanted})
+		m.send(f.id, &message{kind: messageSync, stamp: m.primary.stamp, syncID: f.syncID, synced: m.primary.syncWanted})
 	}
 }
 
 // mayDiscard reports whether the replica may erase its data for the full sync with this number.
-func (m *Machine) mayDiscard(fullSync uint64) bool {
-	return m.void || m.applied.Epoch == m.shard.Epoch || m.replica.covered == fullSync ||
+func (m *Machine) mayDiscard(syncID uint64) bool {
+	return m.incomplete || m.applied.Epoch == m.shard.Epoch || m.replica.covered == syncID ||
 		m.start.MayDiscard == nil || m.start.MayDiscard()
 }

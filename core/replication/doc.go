@@ -1,91 +1,143 @@
-// Package replication keeps the copies of a shard's data the same, so that no acknowledged write is lost and no read is stale, whoever fails.
+// Package replication keeps the members of a shard identical, so that a failover loses no
+// acknowledged write and the primary serves no stale read. It is an implementation package: its
+// exported names keep working, but new programs should not use them.
 //
-// One member of a shard is its primary. It executes commands, and sends what they have changed to the others, its replicas, as entries of one log. A write is
-// committed, and may be acknowledged, when all members have it that are in sync. Who that is stands in the configuration, which the cluster's group decides. So
-// whoever takes the primary's place has every acknowledged write, for only members in sync can:
+// One member of a shard is its primary. It executes commands and sends their mutations to the other
+// members, its replicas, as the entries of one log. An entry is committed, and its client gets a
+// reply, when every member of the in-sync set has it. The in-sync set is part of the cluster
+// configuration, which the cluster's raft group commits. Only an in-sync member can take over, so a
+// new primary has every acknowledged write:
 //
-//	┌─────────┐  in sync, no beacon for a whole grace:    ┌─────────┐  all in sync have the tail,   ┌────────┐
-//	│ replica ├──────────────────────────────────────────►│ primary ├──────────────────────────────►│ serves │
-//	└─────────┘  it proposes itself, and that is decided  └────┬────┘  and its grace is over        └───┬────┘
-//	     ▲                                                     │                                        │
-//	     └─────────────────────────────────────────────────────┴──────── another epoch is in force ─────┘
+//	┌─────────┐ in sync, no beacon for a grace ┌─────────┐ in-sync set has its tail ┌─────────┐
+//	│ replica ├───────────────────────────────►│ primary ├─────────────────────────►│ serving │
+//	└─────────┘ period: proposes a new epoch   └────┬────┘ and the grace has passed └────┬────┘
+//	     ▲                                          │                                    │
+//	     └──────────────────────────────────────────┴───── another primary's epoch ──────┘
 //
-// The protocol is PacificA (Lin, Yang, Zhang and Zhou, "PacificA: Replication in Log-Based Distributed Storage Systems", 2008), with the cluster's
-// group as its configuration manager. How entries are matched when histories differ is Raft's.
+// The protocol is PacificA (Lin, Yang, Zhang and Zhou, "PacificA: Replication in Log-Based
+// Distributed Storage Systems", 2008), with the raft group as its configuration manager. Diverged
+// logs are reconciled as in Raft. A beacon is the primary's heartbeat, sent once per beat (a fifth
+// of the lease). A boot is one run of a node's process.
+//
+// # The path of a write
+//
+// The primary applies a write at once, appends it ([Machine.Append]) and sends it. A replica logs
+// the entry and acknowledges it, but does not apply it yet. The primary advances the commit point
+// to the lowest acknowledgement in the in-sync set, and sends the commit point with the next
+// entries or in a beacon. The replica applies the entry when it learns that the commit point has
+// passed it (commitTo in replica.go). There are two exceptions: a replica applies entries at once
+// during a full sync, and it applies its whole log when it becomes the primary.
 //
 // # Rules
 //
-// The code names the rule where it keeps it. controls_test.go breaks them, one at a time, and shows that clients notice.
+// The code cites these rules by number. controls_test.go breaks them one at a time and shows that
+// clients notice.
 //
-//   - R1. A replica takes entries of the present epoch only, and none behind a gap.
-//   - R2. A write is committed when every member has it that is in sync, or may be by now: who was proposed counts from the proposal on, who is to leave until that
-//     is in force. If there were fewer than the minimum without the silent ones, they stay in the set, and nothing is committed: so they are fit to take over.
-//   - R3. A reply waits until the last writes of the keys that it shows are committed. That is the node's part: see below.
-//   - R4. A replica applies what is committed, and keeps the tail beside it, so that a tail is cut off for free. Only a former primary has executed what may be void.
-//     It gets a copy of all data, if the new one does not have it.
-//   - R5. A primary goes on without a member that is silent for the lease. A replica proposes itself only after the grace, which is longer. So if only the two don't
-//     hear each other, the primary stays. If all replicas are silent, it first sees whether decisions come back to it: if not, it is the one that hears nobody, leaves
-//     the set as it is, and falls silent itself, so that a replica can take over.
-//   - R6. Who proposes itself answers the old primary no more while the outcome is open. It serves when all in sync have its tail and nothing
-//     else, which an entry of its own epoch behind that makes sure of, and a whole grace has passed since it last answered a beacon: no other primary has a lease then.
-//   - R7. A member is taken into the set by the primary alone, once it has all that is committed, found to be the same in this epoch. So that it gets there while
-//     clients write without a pause, nothing is committed without it from when it has kept up for a while. What it said in an earlier start or epoch does not count. Before it gets a copy of all data it leaves the set, for what it had is void,
-//     and it joins only when that copy is on its disk.
-//   - R8. A copy belongs to a start of its node. If a later start has lost the end of the log, the node is not in sync, whatever the configuration says: a primary
-//     says so at once, and another takes over. A node that has started waits a whole grace.
-//   - R9. If all who have everything are gone, nobody serves. Only an operator can decide to go on with less (TakeOver). If they are all back, and each may have lost the
-//     end of its log, the one whose log goes on for the longest becomes the primary: if any of them has lost nothing after all, nothing is lost.
-//     Members that are not in sync compete too, and a restarted primary always asks first (restart.go).
+//   - R1. Epoch fencing: a replica accepts entries only from the current epoch, and none after a
+//     gap.
+//   - R2. An entry is committed when every member that is or may be in sync has it. A joining
+//     member counts from the moment it is proposed, and a leaving member until its removal is
+//     applied. If removing silent members would leave fewer than Options.Minimum, they stay in the
+//     set and nothing commits, so they remain eligible to take over.
+//   - R3. A reply waits until the last writes of the keys that it shows are committed. The node
+//     enforces this rule (see below).
+//   - R4. A replica applies only committed entries, so truncating its uncommitted tail is free.
+//     Only a former primary has applied entries that may never commit. If the new primary lacks
+//     them, the former one needs a full sync.
+//   - R5. A primary removes a replica that has been silent for a lease. A replica proposes itself
+//     only after the grace period, which is longer, so the primary stays if only the link between
+//     the two fails. If all replicas are silent, the primary first checks that it still receives
+//     raft's commits. If not, it is the one that is cut off: it leaves the set unchanged and stops
+//     sending beacons, so that a replica can take over.
+//   - R6. A replica that proposes itself ignores the old primary until it knows the outcome. It
+//     serves once two conditions hold. First, the in-sync members have exactly its log, which it
+//     ensures by committing an empty entry of its own epoch. Second, a grace period has passed
+//     since it last answered a beacon, so no other primary holds a lease.
+//   - R7. Only the primary adds a member to the set, once that member's log has matched in this
+//     epoch and has every committed entry. Acknowledgements from an earlier boot or epoch do not
+//     count. When the member has kept up for a while, commits start to wait for it, because it
+//     could otherwise never catch up under constant writes. A member leaves the set before a full
+//     sync erases its data, and rejoins only when the full sync is on its disk.
+//   - R8. Membership in the set belongs to one boot. A later boot that may have lost the tail of
+//     its log is not in sync, whatever the configuration says. A primary in that state says so at
+//     once, and a replica takes over. Every node waits a grace period after it starts.
+//   - R9. If every in-sync member is gone, the shard does not serve, and only an operator can
+//     accept the loss ([Machine.TakeOver]). If they are all back but each may have lost its tail,
+//     the member with the longest log becomes the primary, so nothing is lost if any log is in fact
+//     intact. Members outside the set compete too, and a restarted primary always asks the others
+//     first (restart.go).
 //
-// # Time
+// # Clocks
 //
-// Writes need no clock: a replica that has taken over refuses the old epoch, so the old primary never again has all acknowledgements. Reads do. The primary counts
-// the lease from when it sent a beacon that all others in sync have answered, and a replica counts the grace from when it came. So with clocks that drift by at most
-// ρ the grace must be at least lease·(1+ρ)/(1-ρ), which New checks. Delays and pauses do no harm, if the clock is read after the request: that is the contract of
-// core's Step. The clock must go on while the machine is suspended (Linux: CLOCK_BOOTTIME). Who trusts no clock waits with a read until Confirms is true of it, for the time of a message to the others and back.
+// Writes do not depend on clocks: a replica that has taken over rejects the old epoch, so the old
+// primary can never collect all acknowledgements again. Reads rely on the lease. The primary counts
+// the lease from when it sent a beacon that all in-sync replicas answered, and a replica counts the
+// grace period from when it received the beacon. If clocks drift by at most ρ, the grace must be at
+// least lease·(1+ρ)/(1-ρ), which New checks. Delays and pauses are harmless provided that the clock
+// is read after the request, as core's Step requires. The clock must keep running while the machine
+// is suspended (CLOCK_BOOTTIME on Linux). A read that must not trust clocks waits for
+// [Machine.Confirms], which costs a round trip to the replicas.
 //
-// # A history has no two meanings
+// # Log matching
 //
-// A Position is an epoch and a number. An epoch belongs to one start of one node, so two logs that have been at the same position are the same up to there. A node
-// that starts again asks for a new epoch before it tells anybody anything. If it has lost something, or has written while nobody knew, its next epoch begins a new
-// history (beginHistory), and everybody else gets a copy.
+// A [Position] is an epoch and a number. An epoch belongs to one boot of one node, so two logs that
+// contain the same position are identical up to it. A restarted primary therefore obtains a new
+// epoch before it sends any entry. If it has lost entries, or made writes that were not replicated,
+// that epoch begins a new history (beginHistory), and every replica needs a full sync.
 //
-// # Flow
+// # Backpressure
 //
-// Entries go out as they come, up to Window bytes ahead of the answers. A replica that lacks more than Lag bytes leaves the set, and comes back when it has kept up
-// for a while. If it cannot leave, writes are Held until it has caught up. Memory is bounded by that and by Backlog: committed entries that are kept for members that
-// were away. Who needs older ones gets a copy of all data, page by page, with the entries between them (copying.go).
+// The primary streams entries up to Options.Window bytes ahead of a replica's acknowledgements. A
+// replica that lags by more than Options.Lag leaves the set, and rejoins when it has kept up for a
+// while. If it cannot leave, the primary pauses writes until it catches up
+// ([Machine.WritesPaused]). Memory is bounded by that limit and by Options.Backlog, the committed
+// entries kept for replicas that reconnect. A replica that needs older entries gets a full sync.
 //
-// An entry or page of more than about 1 MiB goes in parts, with beacons between them (parts.go).
-// Such an entry counts as 1 MiB of lag, whatever its size. A member that signals that it is in a
-// long step is neither replaced nor removed from the in-sync set, but gains no lease (busy.go).
+// An entry or page of more than about 1 MiB is sent in parts, with beacons between them. Such an
+// entry counts as 1 MiB of lag, whatever its size. A member that signals that it is in a long step
+// is neither replaced nor removed from the in-sync set, but gains no lease.
 //
-// # Reading order
+// # Files
 //
-// testdata/failover.txt, machine.go (the interface to the node, what is common), replica.go, office.go (the primary: commit point, lease), follower.go (what it sends
-// to one member), copying.go, reform.go (who is in sync, coordinated failover), history.go (the log), receipts.go (WAIT, WAITAOF). simulation_test.go puts it all to the test.
+// Start with testdata/failover.txt, a commented trace of a failover.
 //
-// # What a node has to do
+//	machine.go            the interface to the node, and the state common to both roles
+//	replica.go            a replica: append, apply, take over
+//	primary.go            the primary: commit point, lease, beacons
+//	follower.go           the primary's progress of each replica, and what it sends
+//	in_sync.go            changes to the in-sync set; manual failover
+//	full_sync.go          sending the whole dataset
+//	discard.go            when a full sync may erase a replica's data
+//	restart.go            choosing a primary after a restart
+//	parts.go, busy.go     large messages; members that are in a long step
+//	history.go            the in-memory log
+//	acks.go               WAIT and WAITAOF; announcing the commit point
+//	replica_migration.go  moving a spare replica to an orphaned primary
+//	simulation_test.go    the protocol under faults, checked for linearizability
 //
-// A Machine is driven as package migration's is: Follow when another configuration is in force, Receive for each message, Advance at the end of each Step, at the latest at
-// NextDeadline. The node implements Node. What it has to see to:
+// # The node's duties
 //
-//   - Numbers. An entry holds the effects of one Step, and its number is that of its last effect: shard.Record counts them already (First). Append is called where
-//     the log of the data is sealed, with the body of the record, and Keep writes a record of its own for a replica. An entry without data takes a number too.
-//   - Commit point. What shard.Log calls committed becomes the least of what it says today and Committed, translated from numbers to positions of records. LastWrite,
-//     Awaits and with them all that waits for the commit point stay as they are, and must be asked as under appendfsync always as soon as the shard has another member.
-//   - Tenure. When it changes, whatever waits for the commit point is given up, and its clients' connections are closed: nobody knows the outcome, and clients repeat
-//     by themselves what is answered by a redirect or by an error that asks for it.
-//   - Commands are executed while Serves; writes wait while Held, and are refused with NOREPLICAS unless Enough. A reply to a read is sent if Leased, asked behind the
-//     command with the clock of the Step; or else it waits for what Confirm has returned, until Confirms is true of that.
-//   - Disk. Follow is called with a configuration that changes the node's shard when the disk has it, for a restart must not believe that the node is alone. Persisted is
-//     called for what the disk has, as long as the node syncs always. At a start all records are applied up to the last one that is known to be applied; those behind it
-//     are the tail in Start.Log (shard.Place).
-//   - Start. Boot is what the configuration calls the node's boot. Since is Boot, unless nothing was lost: the node syncs always, or was shut down in order, or the
-//     operating system has not started since (Linux: /proc/sys/kernel/random/boot_id). It is kept beside the boot number.
-//   - Only the primary expires and evicts keys, and deletes those of slots that have left: its successor takes what it finds in the shard's slots for the truth.
-//     A replica whose data are ahead of Committed has been a primary, and must not show them before it has caught up.
-//   - CLUSTER REPLICATE is topology.AddMember, for a node without slots and keys, and answers when that is in force. It is refused as long as not every node has said that
-//     it knows topology.Reconfigure, as moves of slots are: a voter that cannot read a decision would miss it. CLUSTER FAILOVER asks the primary to HandOver; FORCE
-//     waits for the grace by itself; TAKEOVER is TakeOver. WAIT goes by Receipts. A move of slots (package migration) ends with the epoch of either side.
+// The node implements [Node]. It calls Follow for each new configuration, Receive for each message,
+// and Advance at the end of each step, at the latest at NextDeadline. In addition:
+//
+//   - An entry holds the mutations of one step and has the number of the last one. An empty entry
+//     takes a number too. The primary calls Append when it seals the step's record in the data log.
+//   - The data log's commit point must not pass [Machine.Committed] (see shard.Log.Acked).
+//   - When [Machine.PrimaryTerm] changes, the node closes the connections whose replies wait for
+//     the commit point. It sends no redirect or error, because the outcome is unknown and clients
+//     would retry those automatically.
+//   - Commands execute only while Serves is true. Writes wait while WritesPaused is true, and fail
+//     with NOREPLICAS unless Enough is. A read is answered if Leased is true after it executed, or
+//     else once Confirms accepts the value that Confirm returned.
+//   - A configuration that changes the node's shard must be on disk before Follow is called. Under
+//     appendfsync always, the node reports its syncs with Persisted.
+//   - Recovery applies the entries up to the last shard.AppliedPosition and passes the rest in
+//     Start.Log. It derives Start.Since from the last shard.BootRecord.
+//   - Only the primary expires keys, evicts keys and purges the slots that the shard has lost. Its
+//     successor treats the keys in the shard's slots as authoritative. A replica serves reads only
+//     while Readable is true.
+//   - CLUSTER REPLICATE proposes topology.AddMember. It is refused until every node has announced
+//     support for topology.Reconfigure, because a voter that cannot decode a command would miss it.
+//     CLUSTER FAILOVER calls HandOver on the primary, FORCE waits out the grace period, and
+//     TAKEOVER calls TakeOver. A new epoch on either side ends an attempt at slot migration.
 package replication

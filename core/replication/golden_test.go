@@ -14,15 +14,22 @@ import (
 	"github.com/ember-cluster/ember/core/wire"
 )
 
-// TestGolden runs the scripts in testdata. Members are called a, b and c. Their data are the list of what was written to them.
+// TestGolden runs the scripts in testdata. The members are a, b and c, and a member's data are the
+// list of the values written.
 //
-//	begin     a is a shard, and b and c become members of it  [minimum=2] [lag=200] [backlog=0]
-//	run 1s    lets time pass, and prints what happens: changes of the configuration, and messages but for beacons and answers
-//	write     a x y: a executes two commands, and is told when they are committed
-//	cut, heal a: nobody hears a member, or everybody does again; deafen: it hears beacons only; isolate: it hears nobody, and is heard
-//	stop, start  a [lost=2]: a member stops; it starts again, without the last entries of its log; with lost=0 it has them all, and doesn't know that
-//	hand-over a to=b, take-over b: what an operator wants, with everything and whatever is lost
-//	state     how everybody sees things
+//	begin [minimum=2] [lag=200] [backlog=0]   b and c become replicas of a
+//	run 1s             advances time; prints configuration changes, entries, pages and yields
+//	write a x y        a executes two writes; prints when they commit
+//	cut a              partitions a from all others
+//	deafen a           drops the entries and pages sent to a
+//	isolate a          drops everything sent to a, but not what it sends
+//	heal a             undoes the last three
+//	stop a             crashes a
+//	start a [lost=2]   restarts a without its last entries; with lost=0 it cannot tell
+//	                   that its log is intact
+//	hand-over a to=b   coordinated failover
+//	take-over b        forced takeover, which may lose writes
+//	state              prints each member's state
 func TestGolden(t *testing.T) {
 	datadriven.Walk(t, "testdata", func(t *testing.T, path string) {
 		s := &stage{}
@@ -34,17 +41,17 @@ func TestGolden(t *testing.T) {
 	})
 }
 
-// stage is a shard whose messages and decisions take no time.
+// stage is a shard whose messages and proposals take no time.
 type stage struct {
 	now     time.Duration
 	options Options
 	state   *topology.State
 	actors  []*actor
-	letters []letter
+	packets []packet
 	out     strings.Builder
 }
 
-type letter struct {
+type packet struct {
 	from, to *actor
 	boot     uint64
 	data     []byte
@@ -59,7 +66,7 @@ type actor struct {
 	boot    uint64
 	cut     bool
 	deaf    bool
-	// isolated says that nothing reaches it, nor what has become of its proposals.
+	// isolated drops all its incoming messages, including the outcomes of its proposals.
 	isolated bool
 	data     []string
 	log      []Entry
@@ -68,8 +75,8 @@ type actor struct {
 }
 
 type asked struct {
-	change  topology.Command
-	settled func(topology.Result, error)
+	change topology.Command
+	done   func(topology.Result, error)
 }
 
 func (s *stage) actor(id wire.NodeID) *actor {
@@ -83,7 +90,7 @@ func (s *stage) direct(t *testing.T, d *datadriven.TestData) {
 	}
 	switch d.Cmd {
 	case "begin":
-		s.now, s.actors, s.letters, s.options = 0, nil, nil, DefaultOptions()
+		s.now, s.actors, s.packets, s.options = 0, nil, nil, DefaultOptions()
 		for name, value := range map[string]*uint64{"lag": &s.options.Lag, "backlog": &s.options.Backlog} {
 			d.MaybeScanArgs(t, name, value)
 		}
@@ -96,7 +103,7 @@ func (s *stage) direct(t *testing.T, d *datadriven.TestData) {
 		}
 		s.run(s.now + duration)
 	case "write":
-		if who.machine.Held() {
+		if who.machine.WritesPaused() {
 			fmt.Fprintln(&s.out, "it waits for its replicas")
 			return
 		}
@@ -157,7 +164,8 @@ func (s *stage) begin() {
 	}
 }
 
-// start begins another start of a member, without the last entries of its log. If lost is negative, it knows that it has them all.
+// start boots a member without the last lost entries of its log. If lost is negative, the member
+// knows that its log is intact.
 func (a *actor) start(lost int) {
 	a.boot++
 	a.log = a.log[:len(a.log)-max(lost, 0)]
@@ -177,7 +185,7 @@ func (a *actor) start(lost int) {
 	a.machine.Follow(a.stage.now, a.stage.state)
 }
 
-// run lets time pass: the earliest deadline comes first.
+// run advances time from deadline to deadline.
 func (s *stage) run(until time.Duration) {
 	for {
 		s.settle()
@@ -200,18 +208,18 @@ func (s *stage) run(until time.Duration) {
 	}
 }
 
-// settle delivers messages and decides proposals until there are none.
+// settle delivers messages and commits proposals until there are none.
 func (s *stage) settle() {
 	for {
 		for _, a := range s.actors {
 			a.step()
 		}
-		if len(s.letters) == 0 && !slices.ContainsFunc(s.actors, func(a *actor) bool { return len(a.asked) > 0 }) {
+		if len(s.packets) == 0 && !slices.ContainsFunc(s.actors, func(a *actor) bool { return len(a.asked) > 0 }) {
 			return
 		}
-		letters := s.letters
-		s.letters = nil
-		for _, l := range letters {
+		packets := s.packets
+		s.packets = nil
+		for _, l := range packets {
 			if l.from.cut || l.to.cut || l.to.isolated || l.to.machine == nil || l.to.deaf && (l.data[0] == messageEntries || l.data[0] == messagePage) {
 				continue
 			}
@@ -223,7 +231,7 @@ func (s *stage) settle() {
 	}
 }
 
-// step ends a Step of a member, and has decided what it has proposed.
+// step ends a member's step and commits its proposals.
 func (a *actor) step() {
 	if a.machine == nil {
 		return
@@ -233,7 +241,7 @@ func (a *actor) step() {
 		panic(err)
 	}
 	for _, name := range a.data {
-		if at, ok := a.waiting[name]; ok && at <= a.machine.Committed() && a.machine.Tenure() > 0 {
+		if at, ok := a.waiting[name]; ok && at <= a.machine.Committed() && a.machine.PrimaryTerm() > 0 {
 			fmt.Fprintf(&a.stage.out, "%v %s: %s is committed\n", a.stage.now, a.name, name)
 			delete(a.waiting, name)
 		}
@@ -242,14 +250,14 @@ func (a *actor) step() {
 	a.asked = nil
 	for _, one := range all {
 		if a.isolated {
-			a.stage.decide(one.change) // and nobody tells it
+			a.stage.decide(one.change) // it never learns the outcome
 			continue
 		}
 		if a.cut {
-			one.settled(topology.Result{}, errors.New("nobody answers"))
+			one.done(topology.Result{}, errors.New("unreachable"))
 			continue
 		}
-		one.settled(a.stage.decide(one.change), nil)
+		one.done(a.stage.decide(one.change), nil)
 	}
 }
 
@@ -265,7 +273,7 @@ func (s *stage) decide(change topology.Command) topology.Result {
 	return result
 }
 
-// follow tells everybody who can hear it what the configuration is.
+// follow gives the configuration to every reachable member.
 func (s *stage) follow() {
 	for _, a := range s.actors {
 		if a.machine != nil && !a.cut && !a.isolated {
@@ -274,27 +282,27 @@ func (s *stage) follow() {
 	}
 }
 
-func (s *stage) show(l letter) {
+func (s *stage) show(l packet) {
 	m, _ := decodeMessage(l.data)
 	switch m.kind {
 	case messageEntries:
-		fmt.Fprintf(&s.out, "%v %s to %s: entries behind %v:", s.now, l.from.name, l.to.name, m.after)
+		fmt.Fprintf(&s.out, "%v %s to %s: entries after %v:", s.now, l.from.name, l.to.name, m.after)
 		_ = eachEntry(m.after, m.data, func(e Entry) { fmt.Fprintf(&s.out, " %v=%s", e.Position, e.Data) })
 		fmt.Fprintf(&s.out, ", committed %d\n", m.committed)
 	case messagePage:
-		fmt.Fprintf(&s.out, "%v %s to %s: page %d of copy %d, behind %v: %s\n", s.now, l.from.name, l.to.name, m.pages, m.copy, m.after, m.data)
+		fmt.Fprintf(&s.out, "%v %s to %s: page %d of full sync %d, after %v: %s\n", s.now, l.from.name, l.to.name, m.pages, m.syncID, m.after, m.data)
 	case messageYield:
 		fmt.Fprintf(&s.out, "%v %s to %s: take over\n", s.now, l.from.name, l.to.name)
 	}
 }
 
-func (a *actor) Propose(change topology.Command, settled func(topology.Result, error)) error {
-	a.asked = append(a.asked, asked{change, settled})
+func (a *actor) Propose(change topology.Command, done func(topology.Result, error)) error {
+	a.asked = append(a.asked, asked{change, done})
 	return nil
 }
 
 func (a *actor) Send(to wire.NodeID, payload []byte) {
-	a.stage.letters = append(a.stage.letters, letter{a, a.stage.actor(to), a.boot, slices.Clone(payload)})
+	a.stage.packets = append(a.stage.packets, packet{a, a.stage.actor(to), a.boot, slices.Clone(payload)})
 }
 
 func (a *actor) Keep(after Position, e Entry) {
@@ -317,7 +325,7 @@ func (a *actor) Load(p Page) {
 	a.data = append(a.data, strings.Fields(string(p.Data))...)
 }
 
-// listCursor copies a list at once.
+// listCursor copies a list in one page.
 type listCursor struct {
 	of   *actor
 	done bool

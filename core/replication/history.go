@@ -6,35 +6,37 @@ import (
 	"sort"
 )
 
-// Position is a place in the history of a shard: Number is that of the last effect before it, Epoch the one in which that effect was made. An epoch belongs
-// to one start of one node, so whoever has been at the same position has the same data. Epoch 0 is that of effects of which nobody else knows: such a
-// position is no one else's.
+// Position is a point in a shard's history, like raft's term and index. Number is that of the last
+// mutation before it, and Epoch the epoch in which that mutation was made. An epoch belongs to one
+// boot of one node, so members at the same position have the same data. Epoch 0 marks mutations
+// that were not replicated, and such a position matches no other member's.
 type Position struct{ Epoch, Number uint64 }
 
 // String returns the position as epoch/number.
 func (p Position) String() string { return fmt.Sprintf("%d/%d", p.Epoch, p.Number) }
 
-// before reports whether a log that ends at the position lacks something that one has which ends at another, if both were in sync: a later epoch began with all that was
-// committed in the earlier ones.
+// before reports whether a log that ends at p is less up to date than one that ends at other.
+// Epochs are compared first, because each epoch begins with everything committed in earlier ones.
 func (p Position) before(other Position) bool {
 	return p.Epoch < other.Epoch || p.Epoch == other.Epoch && p.Number < other.Number
 }
 
-// Entry holds the effects of one Step of the primary, as bytes that mean nothing to a Machine.
+// Entry holds the mutations of one step of the primary. A Machine treats them as opaque bytes.
 type Entry struct {
-	// Position is the one behind the entry.
+	// Position is the position after the entry.
 	Position
 	Data []byte
 }
 
-// history is the end of a shard's log, as far as somebody may need it. Invariant: the numbers of base and entries ascend.
+// history is the suffix of the shard's log that is held in memory. Invariant: the numbers of base
+// and entries ascend.
 type history struct {
 	// base is the position before the first entry.
 	base    Position
-	entries []kept
-	// baseEnd is how many bytes there ever were up to base.
+	entries []logEntry
+	// baseEnd is the cumulative size of all entries up to base.
 	baseEnd uint64
-	// block has room for the data of entries to come.
+	// block is the buffer into which the data of new entries are copied.
 	block []byte
 	// large lists the entries of more than largeBytes, in order.
 	large []largeEntry
@@ -52,19 +54,19 @@ type largeEntry struct {
 	size   uint64
 }
 
-type kept struct {
+type logEntry struct {
 	Entry
-	// end is how many bytes there ever were up to the end of the entry.
+	// end is the cumulative size of all entries up to and including this one.
 	end uint64
 }
 
-// entryCost is what an entry takes beside its data.
+// entryCost is the memory that an entry takes besides its data.
 const entryCost = 64
 
-// blockBytes is the size of the blocks that hold the data. One goes when all entries in it have gone.
+// blockBytes is the size of a data block. A block is freed when all its entries are dropped.
 const blockBytes = 64 << 10
 
-// last returns the position at the end.
+// last returns the position at the end of the log.
 func (h *history) last() Position {
 	if len(h.entries) == 0 {
 		return h.base
@@ -72,7 +74,7 @@ func (h *history) last() Position {
 	return h.entries[len(h.entries)-1].Position
 }
 
-// end returns how many bytes there ever were.
+// end returns the cumulative size of all entries ever appended.
 func (h *history) end() uint64 {
 	if len(h.entries) == 0 {
 		return h.baseEnd
@@ -80,10 +82,10 @@ func (h *history) end() uint64 {
 	return h.entries[len(h.entries)-1].end
 }
 
-// bytes returns how many bytes are kept.
+// bytes returns the size of the entries in memory.
 func (h *history) bytes() uint64 { return h.end() - h.baseEnd }
 
-// reset forgets all entries. The history goes on behind a position.
+// reset drops all entries and continues the history after base.
 func (h *history) reset(base Position) {
 	h.baseEnd = h.end()
 	h.base, h.entries, h.block, h.large = base, nil, nil, nil
@@ -92,7 +94,7 @@ func (h *history) reset(base Position) {
 // append adds a copy of an entry.
 func (h *history) append(e Entry) Entry {
 	if e.Number <= h.last().Number {
-		panic(fmt.Sprintf("replication: entry %v comes behind %v", e.Position, h.last()))
+		panic(fmt.Sprintf("replication: entry %v cannot follow %v", e.Position, h.last()))
 	}
 	if h.pieces != nil || len(e.Data) > largeBytes {
 		return h.appendLarge(e)
@@ -103,7 +105,7 @@ func (h *history) append(e Entry) Entry {
 	start := len(h.block)
 	h.block = append(h.block, e.Data...)
 	e.Data = h.block[start:len(h.block):len(h.block)]
-	h.entries = append(h.entries, kept{e, h.end() + uint64(len(e.Data)) + entryCost})
+	h.entries = append(h.entries, logEntry{e, h.end() + uint64(len(e.Data)) + entryCost})
 	return e
 }
 
@@ -117,7 +119,7 @@ func (h *history) appendLarge(e Entry) Entry {
 	}
 	large.size = uint64(totalBytes(large.pieces))
 	h.large = append(h.large, large)
-	h.entries = append(h.entries, kept{e, h.end() + large.size + entryCost})
+	h.entries = append(h.entries, logEntry{e, h.end() + large.size + entryCost})
 	return e
 }
 
@@ -131,7 +133,7 @@ func (h *history) largeAt(number uint64) *largeEntry {
 	return nil
 }
 
-// lag returns by how many bytes a replica lags that has the entries up to a number. A large entry
+// lag returns the lag in bytes of a replica that has the entries up to a number. A large entry
 // counts as largeBytes, because even a replica that keeps up lacks all of it for a while.
 func (h *history) lag(number uint64) uint64 {
 	lag := h.since(number)
@@ -151,48 +153,50 @@ func (h *history) largest() (size uint64) {
 	return size
 }
 
-// behind returns the index of the first entry behind a number.
-func (h *history) behind(number uint64) int {
+// indexAfter returns the index of the first entry after a number.
+func (h *history) indexAfter(number uint64) int {
 	return sort.Search(len(h.entries), func(i int) bool { return h.entries[i].Number > number })
 }
 
-// at returns the position with a number; false if the number is inside an entry, or not known any more, or not yet.
+// at returns the position with this number. It reports false if the number is inside an entry or
+// outside the log.
 func (h *history) at(number uint64) (Position, bool) {
 	if number == h.base.Number {
 		return h.base, true
 	}
-	if i := h.behind(number); i > 0 && h.entries[i-1].Number == number {
+	if i := h.indexAfter(number); i > 0 && h.entries[i-1].Number == number {
 		return h.entries[i-1].Position, true
 	}
 	return Position{}, false
 }
 
-// has reports whether the history has been at a position. If so, all before it is the same on both sides.
+// has reports whether the history contains a position. If so, it is identical up to there with
+// every other history that does.
 func (h *history) has(p Position) bool {
 	known, ok := h.at(p.Number)
 	return ok && known == p && p.Epoch != 0
 }
 
-// cut takes off the entries behind a number.
-func (h *history) cut(number uint64) {
-	h.entries = slices.Delete(h.entries, h.behind(number), len(h.entries))
+// truncate removes the entries after a number.
+func (h *history) truncate(number uint64) {
+	h.entries = slices.Delete(h.entries, h.indexAfter(number), len(h.entries))
 	h.large = slices.DeleteFunc(h.large, func(large largeEntry) bool { return large.number > number })
 }
 
-// since returns how many bytes there are behind a number.
+// since returns the size of the entries after a number.
 func (h *history) since(number uint64) uint64 {
-	if i := h.behind(number); i > 0 {
+	if i := h.indexAfter(number); i > 0 {
 		return h.end() - h.entries[i-1].end
 	}
 	return h.end() - h.baseEnd
 }
 
-// trim forgets the oldest entries up to a number, as long as more than so many bytes are kept.
+// trim drops the oldest entries, up to a number, while the log is larger than bytes.
 func (h *history) trim(number, bytes uint64) {
 	first := 0
 	for first < len(h.entries) && h.entries[first].Number <= number && h.end()-h.baseEnd > bytes {
 		h.base, h.baseEnd = h.entries[first].Position, h.entries[first].end
-		h.entries[first] = kept{}
+		h.entries[first] = logEntry{}
 		first++
 	}
 	h.entries = h.entries[first:]
@@ -209,7 +213,7 @@ func (h *history) check() error {
 			size = large.size
 		}
 		if e.Number <= before.Number || e.end != end+size+entryCost {
-			return fmt.Errorf("replication: entry %v comes behind %v", e.Position, before)
+			return fmt.Errorf("replication: entry %v cannot follow %v", e.Position, before)
 		}
 		before, end = e.Position, e.end
 	}

@@ -6,12 +6,12 @@ import (
 	"pgregory.net/rapid"
 )
 
-// A history does what a plain list of all positions would, whatever is added, cut off and forgotten.
+// A history behaves like a plain list of positions under append, truncate and trim.
 func TestAHistoryIsAList(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		h := history{}
 		h.reset(Position{1, 10})
-		all := []Position{{1, 10}} // of which the first is the base
+		all := []Position{{1, 10}} // the first is the base
 		sizes := []uint64{0}
 		sum := func(from int) (bytes uint64) {
 			for _, size := range sizes[from:] {
@@ -23,9 +23,9 @@ func TestAHistoryIsAList(t *testing.T) {
 			last := all[len(all)-1]
 			switch rapid.IntRange(0, 5).Draw(t, "step") {
 			case 0:
-				i := rapid.IntRange(0, len(all)-1).Draw(t, "cut behind")
+				i := rapid.IntRange(0, len(all)-1).Draw(t, "truncate after")
 				all, sizes = all[:i+1], sizes[:i+1]
-				h.cut(all[i].Number)
+				h.truncate(all[i].Number)
 			case 1:
 				number, bytes := rapid.Uint64Range(0, last.Number+1).Draw(t, "trim to"), rapid.Uint64Range(0, 600).Draw(t, "bytes")
 				h.trim(number, bytes)

@@ -8,36 +8,38 @@ import (
 	"github.com/ember-cluster/ember/core/wire"
 )
 
-// reform proposes another in-sync set if it should be another one. It is asked at each beat.
-func (m *Machine) reform() {
-	o := m.office
-	if o.proposing || o.yielded || len(o.others) == 0 && m.entitled() {
+// reviewInSync proposes a new in-sync set if one is needed. It runs at each beat.
+func (m *Machine) reviewInSync() {
+	p := m.primary
+	if p.proposing || p.yielded || len(p.others) == 0 && m.entitled() {
 		return
 	}
-	if !o.owned {
+	if !p.owned {
 		m.choosePrimary()
 		return
 	}
 	next, joining := m.wanted()
 	switch {
-	case m.deserted() && !o.assured:
-		m.assure()
-	case !slices.Equal(next, m.copies()) || len(o.adding) > 0: // the same set again voids what was proposed and is not known to be decided
-		o.assured = false
-		m.ask(next, joining)
+	case m.allSilent() && !p.quorumSeen:
+		m.checkQuorum()
+	// Proposing the same set fences off earlier proposals whose outcome is unknown.
+	case !slices.Equal(next, m.inSyncSet()) || len(p.adding) > 0:
+		p.quorumSeen = false
+		m.proposeInSync(next, joining)
 	}
 }
 
-// assure proposes the set as it is, to see whether the decision comes back. If the primary is the one who hears nobody, it must not go on without the others: that would be
-// decided, since it is heard, and nobody could take its place.
-func (m *Machine) assure() {
-	o := m.office
-	o.proposing = m.propose(m.self(), m.copies(), false, func(bool) { o.proposing = false })
+// checkQuorum proposes the unchanged set to test whether the primary still receives raft's commits.
+// A primary that can send but not receive must not remove its replicas: the removal would commit,
+// and no member could take over.
+func (m *Machine) checkQuorum() {
+	p := m.primary
+	p.proposing = m.propose(m.self(), m.inSyncSet(), false, func(bool) { p.proposing = false })
 }
 
-// renewed returns the set as it is, with this start of the node.
-func (m *Machine) renewed() []topology.Copy {
-	next := m.copies()
+// renewed returns the current set with this node's entry updated to this boot.
+func (m *Machine) renewed() []topology.InSyncReplica {
+	next := m.inSyncSet()
 	for i := range next {
 		if next[i].Node == m.start.Self {
 			next[i] = m.self()
@@ -46,108 +48,114 @@ func (m *Machine) renewed() []topology.Copy {
 	return next
 }
 
-// wanted returns who should be in sync: who is and keeps up, and who has caught up.
-func (m *Machine) wanted() (next, joining []topology.Copy) {
-	next = []topology.Copy{m.self()}
-	var lagging []topology.Copy
-	for _, f := range m.office.others {
-		copied, ok := m.shard.CopyOf(f.id)
+// wanted returns the desired in-sync set: the members that keep up, plus those that have caught up,
+// which it also returns as joining.
+func (m *Machine) wanted() (next, joining []topology.InSyncReplica) {
+	next = []topology.InSyncReplica{m.self()}
+	var lagging []topology.InSyncReplica
+	for _, f := range m.primary.others {
+		listed, ok := m.shard.InSyncReplica(f.id)
 		switch {
 		case !ok:
-			if m.joins(f) && len(joining)+len(m.shard.InSync) < topology.MaxInSync {
-				copied = topology.Copy{Node: f.id, Boot: f.boot}
-				joining = append(joining, copied)
-				next = append(next, copied)
+			if m.canJoin(f) && len(joining)+len(m.shard.InSync) < topology.MaxInSync {
+				listed = topology.InSyncReplica{Node: f.id, Boot: f.boot}
+				joining = append(joining, listed)
+				next = append(next, listed)
 			}
-		case f.lost || f.boot > 0 && copied.Boot < f.since: // R8: it has not what it should have
-		case f.silent() || m.log.lag(f.has) > m.options.Lag && f.agrees:
-			lagging = append(lagging, copied)
+		// R8: it lacks entries that it should have
+		case f.needsFullSync || f.boot > 0 && listed.Boot < f.since:
+		case f.silent() || m.log.lag(f.match) > m.options.Lag && f.matched:
+			lagging = append(lagging, listed)
 		default:
-			next = append(next, copied)
+			next = append(next, listed)
 		}
 	}
 	if len(next) < m.options.Minimum {
-		// R2: without them there would be too few to commit anything. So nothing is gained by leaving them out, and they stay fit to take over.
+		// R2: without them too few would remain to commit anything. Removing them gains nothing,
+		// and in the set they stay eligible to take over.
 		next = append(next, lagging...)
 	}
-	slices.SortFunc(next, func(a, b topology.Copy) int { return a.Node.Compare(b.Node) })
+	slices.SortFunc(next, func(a, b topology.InSyncReplica) int { return a.Node.Compare(b.Node) })
 	return next, joining
 }
 
-// ask proposes a set. Who joins it counts from now on, for the proposal may come true at any moment; who leaves it counts until that is in force. (R2)
-func (m *Machine) ask(next, joining []topology.Copy) {
-	o := m.office
-	before := o.adding
-	for _, copied := range joining {
-		o.adding = slices.DeleteFunc(slices.Clone(o.adding), func(c topology.Copy) bool { return c.Node == copied.Node })
-		o.adding = append(o.adding, copied)
+// proposeInSync proposes a set. Joining members count from now on, because the proposal may commit
+// at any moment. Leaving members count until it is applied. (R2)
+func (m *Machine) proposeInSync(next, joining []topology.InSyncReplica) {
+	p := m.primary
+	before := p.adding
+	for _, listed := range joining {
+		p.adding = slices.DeleteFunc(slices.Clone(p.adding), func(c topology.InSyncReplica) bool { return c.Node == listed.Node })
+		p.adding = append(p.adding, listed)
 	}
-	o.proposing = true
-	if !m.propose(m.self(), next, false, func(bool) { o.proposing = false }) {
-		o.proposing, o.adding = false, before
+	p.proposing = true
+	if !m.propose(m.self(), next, false, func(bool) { p.proposing = false }) {
+		p.proposing, p.adding = false, before
 	}
 }
 
-// The reasons why a failover cannot begin.
+// Errors that prevent a manual failover.
 var (
 	ErrNotPrimary   = errors.New("replication: this node is not the primary, or does not serve yet")
 	ErrNotInSync    = errors.New("replication: that member is not in sync")
-	ErrBusy         = errors.New("replication: another failover is under way")
-	ErrIncomplete   = errors.New("replication: this node has got only a part of the data")
+	ErrBusy         = errors.New("replication: another failover is in progress")
+	ErrIncomplete   = errors.New("replication: this node has not finished its full sync")
 	ErrIsPrimary    = errors.New("replication: this node is the primary")
 	ErrNotDecidable = errors.New("replication: the configuration cannot be changed now")
 )
 
-// HandOver begins a coordinated failover: writes wait until the successor has everything, then it is told to take over, and need not wait for the grace. It
-// comes to nothing if that takes too long; then this node goes on.
+// HandOver begins a coordinated failover (CLUSTER FAILOVER). The primary pauses writes until the
+// successor has every entry, then tells it to take over without waiting for the grace period. After
+// a timeout the primary resumes.
 func (m *Machine) HandOver(successor wire.NodeID) error {
-	if !m.Serves() || !m.office.owned {
+	if !m.Serves() || !m.primary.owned {
 		return ErrNotPrimary
 	}
-	f := m.office.follower(successor)
-	copied, ok := m.shard.CopyOf(successor)
+	f := m.primary.follower(successor)
+	listed, ok := m.shard.InSyncReplica(successor)
 	switch {
-	case !m.office.successor.IsZero():
+	case !m.primary.successor.IsZero():
 		return ErrBusy
-	case f == nil || !ok || !f.agrees || copied.Boot < f.since:
+	case f == nil || !ok || !f.matched || listed.Boot < f.since:
 		return ErrNotInSync
 	}
-	m.office.successor, m.office.giveUpAt = successor, m.now+handoverBeats*m.options.beat()
+	m.primary.successor, m.primary.giveUpAt = successor, m.now+handoverBeats*m.options.beat()
 	return nil
 }
 
-// handOver goes on with a coordinated failover.
-func (m *Machine) handOver() {
-	o := m.office
-	if o.successor.IsZero() {
+// advanceHandOver drives a coordinated failover.
+func (m *Machine) advanceHandOver() {
+	p := m.primary
+	if p.successor.IsZero() {
 		return
 	}
-	if m.now >= o.giveUpAt {
-		o.successor, o.yielded = wire.NodeID{}, false // beacons that are answered from now on count again
+	if m.now >= p.giveUpAt {
+		p.successor, p.yielded = wire.NodeID{}, false // answers to new beacons renew the lease
 		return
 	}
-	f := o.follower(o.successor)
-	if f == nil || f.has < m.log.last().Number || m.committed < m.log.last().Number {
+	f := p.follower(p.successor)
+	if f == nil || f.match < m.log.last().Number || m.committed < m.log.last().Number {
 		return
 	}
-	if !o.yielded {
-		o.yielded, o.returned = true, o.stamp
+	if !p.yielded {
+		p.yielded, p.leaseFloor = true, p.stamp
 	}
-	m.send(f.id, &message{kind: messageYield, stamp: m.office.stamp, since: m.start.Since})
+	m.send(f.id, &message{kind: messageYield, stamp: m.primary.stamp, since: m.start.Since})
 }
 
-// TakeOver makes this node the primary whatever it lacks. Acknowledged writes may be lost by it: only an operator can want that, when everybody who has them
-// is gone for good. A restarted primary stops waiting for the members that it has not heard. (R9)
+// TakeOver makes this node the primary whatever it lacks (CLUSTER FAILOVER TAKEOVER). That may lose
+// acknowledged writes, so only an operator may ask for it, when the members that have them are gone
+// for good. A restarted primary stops waiting for the members that it has not heard. (R9)
 func (m *Machine) TakeOver() error {
 	switch {
-	case m.office != nil:
+	case m.primary != nil:
 		return m.stopWaiting()
-	case m.void:
+	case m.incomplete:
 		return ErrIncomplete
 	}
 	m.replica.proposing = true
-	m.risk()
-	if !m.propose(m.self(), []topology.Copy{m.self()}, true, func(bool) { m.replica.proposing = false }) {
+	m.estimateLoss()
+	if !m.propose(m.self(), []topology.InSyncReplica{m.self()}, true, func(bool) { m.replica.proposing = false }) {
 		m.replica.proposing = false
 		return ErrNotDecidable
 	}

@@ -2,39 +2,45 @@ package replication
 
 import "time"
 
-// Loss is what a node that was not in sync may have lacked when it took over at an operator's word (R9). Nobody can tell it exactly: the primary is gone.
+// Loss estimates the writes lost when an operator made an out-of-sync node take over (R9). The
+// exact loss is unknown, because the primary is gone.
 type Loss struct {
-	// Effects is how many it lacked of those that it knew to be committed: the least that is lost.
+	// Effects counts the mutations that the node knew to be committed but lacked. It is a lower
+	// bound.
 	Effects uint64
-	// Unheard is for how long it had not heard the primary, or had run without hearing it. Whatever that has acknowledged meanwhile is lost too.
+	// Unheard is the time since the node last heard the primary, or since it started. Writes
+	// acknowledged in that time are lost too.
 	Unheard time.Duration
 }
 
-// losses are the takeovers of this start of the node.
+// losses tracks the unclean takeovers of this boot.
 type losses struct {
-	// announced is what the primary has said last to be committed, and announcedAt when.
-	announced   uint64
+	// announced is the last commit point that the primary sent.
+	announced uint64
+	// announcedAt is when it arrived.
 	announcedAt time.Duration
-	// risked is the loss by a takeover that is proposed, nil if there is none.
+	// risked is the loss that a proposed takeover would cause, or nil.
 	risked *Loss
-	// takeovers counts those that have come about, and lastLoss is that of the last one.
+	// takeovers counts the unclean takeovers that were committed.
 	takeovers uint64
-	lastLoss  Loss
+	// lastLoss is the loss of the latest one.
+	lastLoss Loss
 }
 
-// Takeovers returns how often the node has taken over without being in sync, and what it may have lost the last time.
+// Takeovers returns how often the node has taken over without being in sync, and the estimated loss
+// of the last time.
 func (m *Machine) Takeovers() (count uint64, last Loss) { return m.takeovers, m.lastLoss }
 
-// risk notes what is lost if this node takes over now.
-func (m *Machine) risk() {
+// estimateLoss records what would be lost if this node took over now.
+func (m *Machine) estimateLoss() {
 	m.risked = nil
 	if !m.complete() {
 		m.risked = &Loss{Effects: m.announced - min(m.announced, m.log.last().Number), Unheard: m.now - max(m.announcedAt, m.start.Now)}
 	}
 }
 
-// settleRisk follows the beginning of another epoch.
-func (m *Machine) settleRisk() {
+// recordLoss counts the estimated loss if the new epoch makes this node the primary.
+func (m *Machine) recordLoss() {
 	if m.risked != nil && m.shard.Primary == m.start.Self {
 		m.takeovers, m.lastLoss = m.takeovers+1, *m.risked
 	}

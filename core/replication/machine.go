@@ -9,106 +9,119 @@ import (
 	"github.com/ember-cluster/ember/core/wire"
 )
 
-// Node is what a Machine needs of the node around it.
+// Node is what a Machine needs from the node that runs it.
 type Node interface {
-	// Propose has a change of the configuration decided. Settled is told of the outcome, once, when it is in force here or will not be known. With an error
-	// nobody was asked.
-	Propose(change topology.Command, settled func(topology.Result, error)) error
-	// Send sends a message to a member. It may be lost, come twice, or late.
+	// Propose proposes a configuration change. It calls done once, when the outcome has been
+	// applied on this node or cannot be learned. If it returns an error, nothing was proposed.
+	Propose(change topology.Command, done func(topology.Result, error)) error
+	// Send sends a message to a member. The message may be lost, duplicated or delayed.
 	Send(to wire.NodeID, payload []byte)
-	// Keep has the disk take an entry that is not applied yet, and comes behind a position. It is lent for the call.
+	// Keep writes an entry that follows the position after to the data log, without applying it.
+	// The entry is borrowed for the call.
 	Keep(after Position, e Entry)
-	// Apply changes the data by an entry. It is lent for the call.
+	// Apply applies an entry to the data. The entry is borrowed for the call.
 	Apply(e Entry)
-	// Copy begins to copy all data.
+	// Copy returns a cursor over the whole dataset, for a full sync.
 	Copy() Cursor
-	// Load changes the data by a page of a copy. It is lent for the call.
+	// Load applies a page of a full sync. The page is borrowed for the call.
 	Load(p Page)
 }
 
-// Page is a part of a copy of all data.
+// Page is a part of a full sync.
 type Page struct {
-	// After is the position of the data, before the page and behind it.
+	// After is the position of the data, which the page does not change.
 	After Position
-	// Data are what a Cursor of the primary has written.
+	// Data is the output of the primary's Cursor.
 	Data []byte
-	// First says that all that the node had before is void, its log too, and Last that the data are complete again. Until then a restart has no data.
+	// First tells the node to discard its data and its log. Last means that the data are complete
+	// again. A restart between the two recovers no usable data.
 	First, Last bool
 }
 
-// Cursor copies all data, a page at a time, while they go on changing. Who applies the pages, and between them the entries that come between them, has the
-// same data in the end. It is how keyspace.CopyCursor works.
+// Cursor copies the dataset a page at a time while it keeps changing, as keyspace.CopyCursor does.
+// A receiver that applies the pages and the entries in their original order ends up with the same
+// data.
 type Cursor interface {
-	// Page appends about so many bytes to dst.
+	// Page appends a page of about the given size to dst.
 	Page(dst []byte, bytes int) []byte
 	Done() bool
 	Close()
 }
 
-// Never is the deadline of one who waits for nothing.
+// Never is the deadline of a Machine that is not waiting for a time.
 const Never = time.Duration(1<<63 - 1)
 
-// longAgo is before any instant of any clock, and far enough from the end of time to count with.
+// longAgo precedes every clock reading, and is far enough from overflow for arithmetic.
 const longAgo = -time.Duration(1 << 61)
 
-// Start is what a node begins with.
+// Start is the state with which a Machine starts.
 type Start struct {
 	Now time.Duration
-	// Self and Boot are the node and the number of this start.
+	// Self is the node's ID.
 	Self wire.NodeID
+	// Boot is its boot number, as the configuration will record it.
 	Boot uint64
-	// Since is the earliest start from which on the node's log has lost nothing that the node had said to have: Boot, unless it syncs always or was shut
-	// down in order.
+	// Since is the earliest boot since which the node's log has lost no acknowledged entry. It
+	// equals Boot unless the node synced every entry, shut down cleanly, or kept its page cache.
 	Since uint64
-	// Applied is the position of the node's data. Void says that they are incomplete: the last page of a copy has not come.
+	// Applied is the position of the node's data.
 	Applied Position
-	Void    bool
-	// Log is the end of the node's log, behind the position Base, as much of it as there is memory for. Entries behind Applied are not in the data. Without any,
-	// Base does not count. The machine keeps the data of large entries without copying them.
+	// Void is set if the data are incomplete, because a full sync did not finish.
+	Void bool
+	// Base is the position before Log. It is ignored if Log is empty.
 	Base Position
-	Log  []Entry
+	// Log is as much of the end of the node's log as fits in memory. Entries after Applied are not
+	// in the data yet. The machine keeps the data of large entries without copying them.
+	Log []Entry
 	// Healths reports which members have failed. If it is nil, none has.
 	Healths Healths
 	// MayDiscard is called before a full sync erases committed data that the primary may lack. The
-	// full sync waits, and calls it again, until it returns true. If it is nil, the data are erased.
+	// full sync waits, and calls it again, until it returns true. If it is nil, the data are
+	// erased.
 	MayDiscard func() bool
 }
 
-// Machine has a node's part in the replication of its shard. See the package's documentation.
+// Machine is one node's replication state machine, as primary or as replica.
 type Machine struct {
 	// Points lets a simulation force rare branches. It is nil in production.
-	Points points.Turns
+	Points points.Buggify
 
 	node    Node
 	options Options
 	now     time.Duration
 	start   Start
-	// shard is the node's in the configuration in force. Its ID is zero until there is one.
+	// shard is the node's shard in the current configuration. Its ID is zero until there is one.
 	shard topology.Shard
-	// log has the entries that others may need. Those behind applied are the tail: they are not in the data yet.
+	// log holds the entries that other members may need, and the tail that is not applied yet.
 	log history
-	// applied is where the data are. Invariant: the log has it; a replica's is behind committed only if it has been a primary, or has just been copied.
+	// applied is the position of the data. Invariant: the log contains it. On a replica it is past
+	// committed only after a term as primary or just after a full sync.
 	applied Position
-	// committed is the number up to which all effects are known to survive any failover. It never falls while the data are whole.
+	// committed is the commit point: all mutations up to it survive any failover. It never
+	// decreases, except when the data are discarded.
 	committed uint64
-	// durable is the number up to which the disk has the log, as far as the node has said.
+	// durable is the last entry that the node has reported as persisted.
 	durable uint64
-	// promised is when the node last answered a beacon: it serves nothing until a whole grace has passed since. (R6)
+	// promised is when the node last answered a beacon. It must not serve until a grace period
+	// after that. (R6)
 	promised time.Duration
-	// void says that the data are incomplete: a copy has begun and has not ended.
-	void bool
-	// written is the number up to which the disk has taken the log, or NoDisk.
+	// incomplete is set while the data are unusable, until a full sync finishes.
+	incomplete bool
+	// written is the last entry written to the data log, synced or not, or NoDisk.
 	written uint64
-	// silenced says that the node does not know what it would have after a restart: until it does, others are told nothing that they could count on.
-	silenced bool
-	// congested says that much of a copy waits for the node's disk.
+	// acksSuspended is set while a restart might wrongly assume that no entry was lost. The node
+	// then acknowledges nothing. See SetCanAck.
+	acksSuspended bool
+	// congested is set while much of a full sync waits for the node's disk.
 	congested bool
-	// moves counts how often the node has come into another shard since its start: its data are others then, and the primary must not think that it has them.
+	// moves counts this boot's changes of shard. Each discards the data, so the primary must forget
+	// its progress for this node.
 	moves uint64
-	// office is what the node does as the primary, nil if it is none. replica is the rest.
-	office  *office
-	replica replica
-	relief  relief
+	// primary is the primary's state, or nil if the node is a replica.
+	primary *primaryState
+	// replica is meaningful only while primary is nil.
+	replica   replica
+	migration replicaMigration
 	// coverage says which committed entries the history is known to have.
 	coverage coverage
 	// spoke is set once this boot has proposed a change or answered a primary.
@@ -116,26 +129,28 @@ type Machine struct {
 	// bootReused is set once the configuration has shown an earlier run with this boot number.
 	bootReused bool
 	losses
-	// patience is for how many more beats than others the node waits before it takes over. A passive one never does by itself.
-	patience int
-	passive  bool
-	// tenure numbers the times in which this node has been the primary without a break.
-	tenure uint64
-	// proposal numbers the changes that were proposed, so that the outcome of an old one is told from that of the last.
+	// takeoverDelay is the number of extra beats that the node waits before an automatic takeover.
+	takeoverDelay int
+	// passive disables automatic takeover.
+	passive bool
+	// term numbers this node's uninterrupted spells as primary.
+	term uint64
+	// proposal numbers the proposals, so that the outcome of a superseded one is ignored.
 	proposal uint64
-	// commands counts those that the node has executed: while there are some, copying leaves them room.
+	// commands counts the commands that the node has executed. A full sync slows down while it
+	// rises.
 	commands uint64
-	// entries and out are memory for messages.
+	// entries and out are reusable message buffers.
 	entries, out []byte
 }
 
-// New returns the machine of a node in one of its starts. The error says why its options are none.
+// New returns the machine for one boot of a node. It fails if the options are invalid.
 func New(node Node, options Options, start Start) (*Machine, error) {
 	if err := options.Check(); err != nil {
 		return nil, err
 	}
-	m := &Machine{node: node, options: options, now: start.Now, start: start, applied: start.Applied, void: start.Void}
-	m.promised = start.Now // what it answered before the start is not known (R8)
+	m := &Machine{node: node, options: options, now: start.Now, start: start, applied: start.Applied, incomplete: start.Void}
+	m.promised = start.Now // it may have answered a beacon just before the restart (R8)
 	if len(start.Log) == 0 {
 		m.log.reset(start.Applied)
 	} else {
@@ -151,12 +166,12 @@ func New(node Node, options Options, start Start) (*Machine, error) {
 	return m, nil
 }
 
-// Follow takes a configuration that is in force now. The disk must have it if it changes the node's shard: after a restart the node must not believe in an older one,
-// in which it was alone.
+// Follow applies a new configuration. If that changes the node's shard, it must be on disk first,
+// because after a restart the node must not act on an older one in which it was alone.
 func (m *Machine) Follow(now time.Duration, state *topology.State) {
 	m.now = now
 	if m.checkBoot(state); m.bootReused {
-		m.leaveOffice()
+		m.stepDown()
 		m.shard = topology.Shard{}
 		return
 	}
@@ -166,27 +181,28 @@ func (m *Machine) Follow(now time.Duration, state *topology.State) {
 	m.shard = shard
 	switch {
 	case shard.ID != before.ID && !before.ID.IsZero():
-		m.moved()
+		m.onShardChanged()
 	case shard.Revision == 0 && before.ID.IsZero():
-		m.promised = longAgo // the shard never had a replica, and so this node never was one
+		m.promised = longAgo // the shard never had a replica, so this node answered no beacon
 	}
 	if shard.ID == before.ID && shard.Epoch == before.Epoch {
-		m.revised(before.Revision)
+		m.onRevised(before.Revision)
 		return
 	}
 	m.proposal++
-	m.settleRisk()
+	m.recordLoss()
 	if shard.Primary == m.start.Self {
-		m.takeOffice(&before)
+		m.becomePrimary(&before)
 		return
 	}
-	m.leaveOffice()
+	m.stepDown()
 	m.replica = replica{beatAt: now + m.options.beat()}
 }
 
-// moved follows the node into another shard: there its data are worth nothing, unless it is alone.
-func (m *Machine) moved() {
-	m.leaveOffice()
+// onShardChanged handles a move to another shard. The node discards its data, unless it is that
+// shard's primary.
+func (m *Machine) onShardChanged() {
+	m.stepDown()
 	m.moves++
 	m.coverage = coverage{}
 	if m.shard.Primary != m.start.Self {
@@ -194,109 +210,114 @@ func (m *Machine) moved() {
 	}
 }
 
-// forget makes the data void.
+// forget drops the log and marks the data as incomplete.
 func (m *Machine) forget() {
-	m.void, m.applied, m.committed, m.durable = true, Position{}, 0, 0
+	m.incomplete, m.applied, m.committed, m.durable = true, Position{}, 0, 0
 	m.log.reset(Position{})
 }
 
-// revised follows a change of who is in sync, or a member, in the same epoch.
-func (m *Machine) revised(before uint64) {
+// onRevised handles a change of the members or the in-sync set within an epoch.
+func (m *Machine) onRevised(before uint64) {
 	if m.shard.Revision != before {
-		m.proposal++ // what was proposed for another revision cannot come true any more
+		m.proposal++ // a proposal for another revision can no longer succeed
 		m.replica.proposing = false
-		if m.office != nil {
-			m.office.proposing, m.office.assured, m.office.adding = false, true, nil
+		if m.primary != nil {
+			m.primary.proposing, m.primary.quorumSeen, m.primary.adding = false, true, nil
 		}
 	}
-	if m.office != nil {
-		m.meet()
+	if m.primary != nil {
+		m.updateFollowers()
 		m.commit()
 	}
 }
 
-// Advance does what is due, and sends what has gathered. The node calls it at the end of each Step.
+// Advance runs the timers that are due and sends pending messages. The node calls it at the end of
+// each step.
 func (m *Machine) Advance(now time.Duration) {
 	m.now = now
 	switch {
 	case m.shard.ID.IsZero():
-	case m.office != nil:
-		m.serve()
+	case m.primary != nil:
+		m.advancePrimary()
 	default:
-		m.watch()
+		m.advanceReplica()
 	}
 }
 
-// Executed notes how many commands the node has executed in all, before it calls Advance.
+// Executed reports the total number of commands that the node has executed. The node calls it
+// before Advance.
 func (m *Machine) Executed(commands uint64) { m.commands = commands }
 
-// NextDeadline returns when Advance has something to do.
+// NextDeadline returns when Advance must be called next.
 func (m *Machine) NextDeadline() time.Duration {
 	switch {
 	case m.shard.ID.IsZero():
 		return Never
-	case m.office != nil:
-		return m.office.deadline(m)
-	case m.replica.unwritten && !m.silenced:
+	case m.primary != nil:
+		return m.primary.deadline(m)
+	case m.replica.unwritten && !m.acksSuspended:
 		return m.now
 	}
 	return m.replica.beatAt
 }
 
-// Receive takes a message of another member, which is at some start. The error is a *wire.Error.
+// Receive processes a message from the given boot of another member. The error is a *wire.Error.
 func (m *Machine) Receive(now time.Duration, from wire.NodeID, boot uint64, payload []byte) error {
 	m.now = now
 	message, err := decodeMessage(payload)
 	switch {
 	case err != nil:
 		return err
-	case message.epoch != m.shard.Epoch: // R1: nothing that was said in another epoch counts
+	case message.epoch != m.shard.Epoch: // R1: messages from other epochs are fenced off
 	case message.kind == messageState:
-		if m.office != nil {
-			m.answered(from, boot, &message)
+		if m.primary != nil {
+			m.handleState(from, boot, &message)
 		}
 	case message.kind == messageSynced:
-		if m.office != nil {
-			m.office.heardSynced(from, boot, &message)
+		if m.primary != nil {
+			m.primary.handleSynced(from, boot, &message)
 		}
-	case m.office == nil && from == m.shard.Primary:
-		m.heed(boot, &message)
+	case m.primary == nil && from == m.shard.Primary:
+		m.handlePrimary(boot, &message)
 	}
 	return nil
 }
 
-// Persisted notes that the disk has the log up to a position: the end of an entry, or where the data were after a page.
+// Persisted records that the disk has synced the log up to a position, which is the end of an entry
+// or the position of a page.
 func (m *Machine) Persisted(now time.Duration, p Position) {
 	m.now = now
 	known, ok := m.log.at(p.Number)
 	if p.Number <= m.durable || p.Number > m.log.last().Number || p.Epoch > 0 && (!ok || known != p) {
-		return // it was cut off since
+		return // already known, or truncated since
 	}
 	m.durable = p.Number
-	m.replica.owes = true
-	if m.office != nil {
+	m.replica.ackDue = true
+	if m.primary != nil {
 		m.commit()
 	}
 }
 
-// kept returns the number up to which the node has the effects, in the sense of its options.
-func (m *Machine) kept(number uint64) uint64 {
+// stored caps an entry number at what the node has stored as its appendfsync policy requires.
+func (m *Machine) stored(number uint64) uint64 {
 	if m.options.Always {
 		return min(number, m.durable)
 	}
 	return number
 }
 
-// Committed returns the number up to which all effects survive any failover. What shows a later one must wait. (R3)
+// Committed returns the commit point: all mutations up to this number survive any failover. A reply
+// that shows a later one must wait. (R3)
 func (m *Machine) Committed() uint64 { return m.committed }
 
-// Tenure returns a number that stays the same as long as this node is the primary without a break, 0 while it is not. What waits for a position to be
-// committed must be given up when it changes: another primary may have made other effects with the same numbers, and the outcome is unknown.
-func (m *Machine) Tenure() uint64 {
-	if m.office == nil {
+// PrimaryTerm identifies the node's current uninterrupted spell as primary, and is 0 on a replica.
+// When it changes, replies that wait for the commit point must be dropped: their outcome is
+// unknown, because another primary may have reused their numbers.
+func (m *Machine) PrimaryTerm() uint64 {
+	if m.primary == nil {
 		return 0
 	}
-	return m.tenure
+	return m.term
 }
 
 // Applied returns the position of the data.
@@ -305,109 +326,120 @@ func (m *Machine) Applied() Position { return m.applied }
 // End returns the position at the end of the log.
 func (m *Machine) End() Position { return m.log.last() }
 
-// Origin returns the position from which the node went on as the primary, in the epoch that there is. It is zero if nobody knows.
+// Origin returns the position at which the node became the primary of the current epoch. It is zero
+// if that is unknown or the node is a replica.
 func (m *Machine) Origin() Position {
-	if m.office == nil {
+	if m.primary == nil {
 		return Position{}
 	}
-	return m.office.origin
+	return m.primary.origin
 }
 
-// Epoch returns the epoch of what Append is given, 0 if that is nobody else's.
+// Epoch returns the epoch that Append gives to entries, or 0 if they are not replicated.
 func (m *Machine) Epoch() uint64 {
-	if m.office == nil || !m.office.owned {
+	if m.primary == nil || !m.primary.owned {
 		return 0
 	}
 	return m.shard.Epoch
 }
 
-// EachPending calls do with the entries that are not applied yet, and the position before each. They are lent for the call.
+// EachPending calls do with each unapplied entry and the position before it. The entry is borrowed
+// for the call.
 func (m *Machine) EachPending(do func(after Position, e Entry)) {
 	after := m.applied
-	for i := m.log.behind(m.applied.Number); i < len(m.log.entries); i++ {
+	for i := m.log.indexAfter(m.applied.Number); i < len(m.log.entries); i++ {
 		do(after, m.log.entries[i].Entry)
 		after = m.log.entries[i].Position
 	}
 }
 
-// SetMinimum says how many members must have a write before it is committed.
+// SetMinimum sets how many members must have a write before it commits.
 func (m *Machine) SetMinimum(members int) { m.options.Minimum = min(max(members, 1), maxMinimum) }
 
-// SetPatience says for how many more beats than others this node waits before it takes over by itself, or that it never does.
-func (m *Machine) SetPatience(beats int, takesOver bool) { m.patience, m.passive = beats, !takesOver }
+// SetTakeover sets how many extra beats the node waits before an automatic takeover, and whether it
+// takes over automatically at all.
+func (m *Machine) SetTakeover(beats int, takesOver bool) {
+	m.takeoverDelay, m.passive = beats, !takesOver
+}
 
-// SetAlways says whether a member has an entry only when its disk has it.
+// SetAlways sets whether a member acknowledges an entry only after syncing it (appendfsync always).
 func (m *Machine) SetAlways(always bool) { m.options.Always = always }
 
-// NoDisk is what Written is told by a node without a log on a disk, and what counts until it is told anything.
+// NoDisk is the argument of Written for a node without a data log. It is also the initial value.
 const NoDisk = math.MaxUint64
 
-// Written notes that the disk has taken the log up to a number, durable or not. A replica says that it keeps an entry only behind that.
+// Written records that the entries up to a number were written to the data log, synced or not. A
+// replica reports an entry as durable only after that.
 func (m *Machine) Written(number uint64) { m.written = number }
 
-// Congest says whether so much waits for the disk that pages of a copy must not go on coming. They are not confirmed until it has caught up, and the primary makes no
-// more than maxPages ahead of that.
+// Congest applies backpressure to a full sync while the disk lags. A congested replica stops
+// acknowledging pages, and the primary sends at most maxPages beyond the acknowledged ones.
 func (m *Machine) Congest(congested bool) {
-	m.replica.owes = m.replica.owes || m.congested && !congested && m.replica.told < m.replica.pages
+	m.replica.ackDue = m.replica.ackDue || m.congested && !congested && m.replica.ackedPages < m.replica.pages
 	m.congested = congested
 }
 
-// Vouch says whether a restart of the node will have, or know that it lacks, what others count on.
-func (m *Machine) Vouch(vouches bool) { m.silenced = !vouches }
+// SetCanAck sets whether the node may acknowledge entries. It may if a restart would either recover
+// them or know that they may be lost.
+func (m *Machine) SetCanAck(canAck bool) { m.acksSuspended = !canAck }
 
-// Shows reports whether the data are what the shard has acknowledged at some time, so that a replica may let clients read them.
-func (m *Machine) Shows() bool { return !m.void && m.applied.Number <= m.committed }
+// Readable reports whether the data are a committed state of the shard, so that a replica may serve
+// reads.
+func (m *Machine) Readable() bool { return !m.incomplete && m.applied.Number <= m.committed }
 
-// Void reports whether the data are incomplete: they are being copied, or are to be.
-func (m *Machine) Void() bool { return m.void }
+// Incomplete reports whether the data are unusable, because a full sync is running or needed.
+func (m *Machine) Incomplete() bool { return m.incomplete }
 
-// Hears reports whether the node is a replica that has heard its primary lately.
+// Hears reports whether the node is a replica that has recently heard from its primary.
 func (m *Machine) Hears() bool {
-	return m.office == nil && !m.shard.ID.IsZero() && m.replica.quiet <= beats && m.replica.stamp > 0
+	return m.primary == nil && !m.shard.ID.IsZero() && m.replica.quiet <= beats && m.replica.stamp > 0
 }
 
 // Redundant reports whether the node is a replica whose primary has all its data, or whose data are
 // incomplete anyway.
-func (m *Machine) Redundant() bool { return m.office == nil && (m.void || m.replica.aligned) }
+func (m *Machine) Redundant() bool { return m.primary == nil && (m.incomplete || m.replica.matched) }
 
 // KnownEnd returns how far the shard's log is known to reach, by a replica's own log and by the
 // commit point that its primary last announced.
 func (m *Machine) KnownEnd() uint64 { return max(m.announced, m.log.last().Number) }
 
-// TakesOver reports whether the node has been told to be the primary, or has proposed itself, and the outcome is open.
+// TakesOver reports whether a takeover is pending: the primary has yielded to this node, or the
+// node has proposed itself.
 func (m *Machine) TakesOver() bool {
-	return m.office == nil && (m.replica.yielded || m.replica.proposing)
+	return m.primary == nil && (m.replica.yielded || m.replica.proposing)
 }
 
-// Follower is another member of the shard, as its primary knows it.
+// Follower is the primary's view of another member.
 type Follower struct {
 	Node wire.NodeID
-	// Has is the number of the last effect that it is known to have, and Follows says that it gets the entries as they come.
-	Has     uint64
+	// Has is the match index: the last mutation that the member is known to have.
+	Has uint64
+	// Follows is set if the member's log has matched and it is not in a full sync.
 	Follows bool
 }
 
-// Followers returns the members that the primary hears.
+// Followers returns the members that currently answer the primary.
 func (m *Machine) Followers() (followers []Follower) {
-	if m.office == nil {
+	if m.primary == nil {
 		return nil
 	}
-	for _, f := range m.office.others {
+	for _, f := range m.primary.others {
 		if f.boot > 0 && !f.silent() {
-			followers = append(followers, Follower{f.id, f.has, f.agrees && f.out == nil})
+			followers = append(followers, Follower{f.id, f.match, f.matched && f.fullSync == nil})
 		}
 	}
 	return followers
 }
 
-// trim forgets committed entries, but for the backlog and what members need that are being brought up to date. One that needs too much begins anew.
+// trim drops committed entries, except for the backlog and those that a catching-up replica needs.
+// A replica that needs too many gets a full sync instead.
 func (m *Machine) trim() {
 	committed := min(m.committed, m.applied.Number)
 	needed := committed
-	if m.office != nil {
-		for _, f := range m.office.others {
-			if f.located && !f.silent() {
-				needed = min(needed, f.has)
+	if m.primary != nil {
+		for _, f := range m.primary.others {
+			if f.probed && !f.silent() {
+				needed = min(needed, f.match)
 			}
 		}
 	}
@@ -415,7 +447,7 @@ func (m *Machine) trim() {
 	m.log.trim(committed, max(m.options.Backlog, m.options.Lag)+m.log.largest())
 }
 
-// send sends a message that the machine has put together in out.
+// send encodes a message with the current epoch and sends it.
 func (m *Machine) send(to wire.NodeID, message *message) {
 	message.epoch = m.shard.Epoch
 	m.out = message.append(m.out[:0])
@@ -425,11 +457,12 @@ func (m *Machine) send(to wire.NodeID, message *message) {
 	}
 }
 
-// maxKept bounds the memory for messages that is kept for the next ones: one large value must not be held for ever.
+// maxKept bounds the message buffers that are reused, so that one large value does not pin memory.
 const maxKept = 1 << 20
 
-// propose has a change of the in-sync set decided. Settled is called if nothing else has made the outcome void.
-func (m *Machine) propose(primary topology.Copy, inSync []topology.Copy, unclean bool, settled func(decided bool)) bool {
+// propose proposes a primary and an in-sync set, and reports whether it could. It calls done with
+// the outcome unless a later proposal or configuration has superseded it.
+func (m *Machine) propose(primary topology.InSyncReplica, inSync []topology.InSyncReplica, unclean bool, done func(committed bool)) bool {
 	m.proposal++
 	m.spoke = true
 	number := m.proposal
@@ -438,26 +471,28 @@ func (m *Machine) propose(primary topology.Copy, inSync []topology.Copy, unclean
 	}
 	return m.node.Propose(change, func(result topology.Result, err error) {
 		if number == m.proposal {
-			settled(err == nil)
+			done(err == nil)
 		}
 	}) == nil
 }
 
-// copies returns the in-sync set of the configuration.
-func (m *Machine) copies() []topology.Copy {
-	all := make([]topology.Copy, len(m.shard.InSync))
+// inSyncSet returns the in-sync set of the current configuration.
+func (m *Machine) inSyncSet() []topology.InSyncReplica {
+	all := make([]topology.InSyncReplica, len(m.shard.InSync))
 	for i, id := range m.shard.InSync {
-		all[i], _ = m.shard.CopyOf(id)
+		all[i], _ = m.shard.InSyncReplica(id)
 	}
 	return all
 }
 
-// self returns this node's copy, as of this start.
-func (m *Machine) self() topology.Copy { return topology.Copy{Node: m.start.Self, Boot: m.start.Boot} }
+// self returns this boot's entry for an in-sync set.
+func (m *Machine) self() topology.InSyncReplica {
+	return topology.InSyncReplica{Node: m.start.Self, Boot: m.start.Boot}
+}
 
 // complete reports whether the data have all acknowledged writes: the node is in sync and has lost
 // nothing since it joined the set, or no other member has ever had any data. (R8)
 func (m *Machine) complete() bool {
-	own, ok := m.shard.CopyOf(m.start.Self)
-	return ok && !m.void && (own.Boot >= m.start.Since || len(m.shard.InSync) == 1 && m.shard.Revision == 0)
+	own, ok := m.shard.InSyncReplica(m.start.Self)
+	return ok && !m.incomplete && (own.Boot >= m.start.Since || len(m.shard.InSync) == 1 && m.shard.Revision == 0)
 }

@@ -23,7 +23,7 @@ type member struct {
 	index   int
 	machine *Machine
 	space   *keyspace.Space
-	// state is the configuration that it knows.
+	// state is the member's current configuration.
 	state     *topology.State
 	askAt     time.Duration
 	proposals []*proposal
@@ -31,19 +31,21 @@ type member struct {
 
 	start diskStart
 	disk  *storage.Log
-	// written is the position up to which the disk was given entries, syncing says that a sync is under way. marked is the number that the disk knows as applied.
+	// written is the last position written to the disk.
 	written Position
 	dirty   bool
+	// syncing is set while a sync is pending.
 	syncing bool
-	marked  uint64
+	// marked is the last entry that the disk records as applied.
+	marked uint64
 
-	// lastWrite has the number of the last write of each key since the start.
+	// lastWrite holds the number of each key's last write in this boot.
 	lastWrite map[byte]uint64
 	waiting   []*request
-	// heard has the latest request of each client: the network may bring one twice, which a stream would not.
+	// heard holds each client's latest request, because datagrams may be duplicated.
 	heard  map[transport.Address]uint64
 	timers uint64
-	// batch are the reads that were looked for after the clock had shown this.
+	// batch holds the reads that arrived after the clock was read.
 	batch  []func()
 	clock  time.Duration
 	slices map[uint64]func()
@@ -53,20 +55,21 @@ type member struct {
 type proposal struct {
 	number  uint64
 	command []byte
-	settled func(topology.Result, error)
+	done    func(topology.Result, error)
 	giveUp  time.Duration
 	result  *topology.Result
 	version uint64
 }
 
-// request is one of a client that was executed and waits to be answered.
+// request is a client's executed command that waits for its reply.
 type request struct {
 	client transport.Address
 	number uint64
 	value  []byte
-	// until is the number that must be committed, confirmed the instant until which nobody else may have served. Tenure is that in which it was executed.
-	until, tenure uint64
-	confirmed     time.Duration
+	// until is the entry that must be committed, and term the PrimaryTerm in which it executed.
+	until, term uint64
+	// confirmed is the time up to which no other member may have served.
+	confirmed time.Duration
 }
 
 const (
@@ -81,7 +84,7 @@ const (
 	firstSlice = uint64(1)
 )
 
-// The disk has a log of records: a kind, and what it needs.
+// The records on the disk: a kind, then its fields.
 const (
 	diskBoot    = 'B' // boot (8), since (8), losses of power before it (8)
 	diskEntry   = 'K' // epoch (8), number (8), data
@@ -90,11 +93,11 @@ const (
 	diskApplied = 'A' // number (8)
 )
 
-// diskStart is what is found on the disk.
+// diskStart is the state recovered from the disk.
 type diskStart struct {
 	boot, since, losses uint64
 	applied             Position
-	void                bool
+	incomplete          bool
 	base                Position
 	log                 []Entry
 }
@@ -107,7 +110,8 @@ func bootMember(world *simulation, index int, h *sim.Host) sim.Process {
 	}
 	s := &p.start
 	s.boot++
-	// Who was only killed has lost nothing: the operating system has what was written. It tells by a number of its own start.
+	// A killed process loses nothing, because the page cache survives. The count of power losses
+	// stands in for the OS boot ID.
 	if losses := uint64(h.PowerLosses()); s.boot == 1 || losses != s.losses && !world.options.Always && !world.bugs.keepsInSync {
 		s.since = s.boot
 	}
@@ -116,7 +120,7 @@ func bootMember(world *simulation, index int, h *sim.Host) sim.Process {
 	p.sync()
 	p.state = foundingState(world.members)
 	p.machine, err = New(p, world.options, Start{
-		Now: h.Now(), Self: memberID(index), Boot: s.boot, Since: s.since, Applied: s.applied, Void: s.void, Base: s.base, Log: s.log,
+		Now: h.Now(), Self: memberID(index), Boot: s.boot, Since: s.since, Applied: s.applied, Void: s.incomplete, Base: s.base, Log: s.log,
 	})
 	if err != nil {
 		panic(err)
@@ -131,7 +135,8 @@ func bootMember(world *simulation, index int, h *sim.Host) sim.Process {
 	return p
 }
 
-// recover reads a record of the disk: entries are applied as far as the disk knows that they were committed, the rest is the tail.
+// recover replays a record. It applies the entries recorded as applied, and keeps the rest as the
+// tail.
 func (p *member) recover(_ uint64, record []byte) error {
 	s := &p.start
 	switch record[0] {
@@ -139,7 +144,7 @@ func (p *member) recover(_ uint64, record []byte) error {
 		s.boot, s.since, s.losses = number(record, 0), number(record, 1), number(record, 2)
 	case diskEntry:
 		s.log = append(s.log, Entry{Position{number(record, 0), number(record, 1)}, append([]byte(nil), record[17:]...)})
-		if s.void {
+		if s.incomplete {
 			p.recoverTo(number(record, 1))
 		}
 	case diskCut:
@@ -155,7 +160,7 @@ func (p *member) recover(_ uint64, record []byte) error {
 			s.log, s.base, s.applied = nil, after, after
 		}
 		p.change(record[19:])
-		s.void = !last
+		s.incomplete = !last
 	}
 	return nil
 }
@@ -173,14 +178,14 @@ func (p *member) recoverTo(number uint64) {
 	}
 }
 
-// change applies effects to the keys.
+// change applies mutations to the keys.
 func (p *member) change(data []byte) {
 	for len(data) > 0 {
-		effect, size, err := keyspace.DecodeEffect(data)
+		mutation, size, err := keyspace.DecodeMutation(data)
 		if err != nil {
 			panic(err)
 		}
-		p.space.Apply(effect)
+		p.space.Apply(mutation)
 		data = data[size:]
 	}
 }
@@ -200,17 +205,17 @@ func (p *member) sync() {
 }
 
 // Propose implements Node.
-func (p *member) Propose(change topology.Command, settled func(topology.Result, error)) error {
+func (p *member) Propose(change topology.Command, done func(topology.Result, error)) error {
 	p.proposed++
-	next := &proposal{number: p.proposed, command: topology.AppendCommand(nil, change), settled: settled, giveUp: p.host.Now() + giveUp}
+	next := &proposal{number: p.proposed, command: topology.AppendCommand(nil, change), done: done, giveUp: p.host.Now() + giveUp}
 	p.proposals = append(p.proposals, next)
 	p.propose(next)
 	if p.world.bugs.removesEarly {
 		if c, ok := change.(topology.Reconfigure); ok && len(c.InSync) < len(p.machine.shard.InSync) && c.Primary == p.machine.shard.Primary {
 			p.machine.shard.InSync, p.machine.shard.Starts = nil, nil
-			for _, copied := range c.InSync {
-				p.machine.shard.InSync = append(p.machine.shard.InSync, copied.Node)
-				p.machine.shard.Starts = append(p.machine.shard.Starts, copied.Boot)
+			for _, listed := range c.InSync {
+				p.machine.shard.InSync = append(p.machine.shard.InSync, listed.Node)
+				p.machine.shard.Starts = append(p.machine.shard.Starts, listed.Boot)
 			}
 		}
 	}
@@ -282,7 +287,7 @@ func (p *member) Handle(e sim.Event) {
 		p.look()
 	}
 	p.machine.Advance(p.host.Now())
-	if committed := min(p.machine.Committed(), p.machine.Applied().Number); committed > p.marked && !p.machine.void {
+	if committed := min(p.machine.Committed(), p.machine.Applied().Number); committed > p.marked && !p.machine.incomplete {
 		p.marked = committed
 		p.write(say(diskApplied, committed))
 	}
@@ -345,7 +350,7 @@ func (p *member) hear(from transport.Address, data []byte) {
 
 func (p *member) receive(from wire.NodeID, boot uint64, payload []byte) {
 	if p.world.bugs.staleEpoch {
-		// What an old primary says is taken for the word of the present one.
+		// Treat a deposed primary as the current one.
 		if m, err := decodeMessage(payload); err == nil && m.kind != messageState && m.epoch < p.machine.shard.Epoch && m.epoch > 0 && m.kind != messageYield {
 			p.obeyStale(from, m)
 			return
@@ -356,7 +361,7 @@ func (p *member) receive(from wire.NodeID, boot uint64, payload []byte) {
 	}
 }
 
-// follow takes a configuration.
+// follow applies a configuration.
 func (p *member) follow(state *topology.State) {
 	if p.world.bugs.oneShort {
 		state = p.world.oneShort(state, memberID(p.index))
@@ -373,15 +378,15 @@ func (p *member) settle() {
 		if known := waiting.result != nil && waiting.version <= p.state.Version; !known && !late {
 			continue
 		} else if p.proposals = append(p.proposals[:i:i], p.proposals[i+1:]...); known {
-			waiting.settled(*waiting.result, nil)
+			waiting.done(*waiting.result, nil)
 		} else {
-			waiting.settled(topology.Result{}, errors.New("nobody knows"))
+			waiting.done(topology.Result{}, errors.New("outcome unknown"))
 		}
 		i--
 	}
 }
 
-// look asks for what it does not know: newer configurations, outcomes, and that the configuration knows of this start.
+// look polls for new configurations and outcomes, and registers this boot.
 func (p *member) look() {
 	p.askAt = p.host.Now() + pollPause
 	known := p.state.Version
@@ -399,7 +404,7 @@ func (p *member) look() {
 	}
 }
 
-// later calls do in a slice of its own: the host may be paused before it.
+// later calls do in a separate event, before which the host may be paused.
 func (p *member) later(do func()) {
 	p.timers++
 	p.slices[p.timers] = do
@@ -417,19 +422,19 @@ func (p *member) request(from transport.Address, data []byte) {
 		p.reply(r, refused)
 		return
 	}
-	r.tenure = p.machine.Tenure()
+	r.term = p.machine.PrimaryTerm()
 	key := data[10]
 	if data[9] == 'w' {
-		if p.machine.Held() || !p.machine.Enough(1) {
+		if p.machine.WritesPaused() || !p.machine.Enough(1) {
 			p.reply(r, refused)
 			return
 		}
 		name := []byte{key}
-		effects := (&keyspace.Effect{Kind: keyspace.Delete, Slot: slots.Of(name), Key: name}).Append(nil)
-		effects = (&keyspace.Effect{Kind: keyspace.Set, Slot: slots.Of(name), Key: name, Value: data[11:]}).Append(effects)
-		p.change(effects)
-		at := p.machine.Append(p.host.Now(), effects, 2)
-		p.write(append(say(diskEntry, at.Epoch, at.Number), effects...))
+		mutations := (&keyspace.Mutation{Kind: keyspace.Delete, Slot: slots.Of(name), Key: name}).Append(nil)
+		mutations = (&keyspace.Mutation{Kind: keyspace.Set, Slot: slots.Of(name), Key: name, Value: data[11:]}).Append(mutations)
+		p.change(mutations)
+		at := p.machine.Append(p.host.Now(), mutations, 2)
+		p.write(append(say(diskEntry, at.Epoch, at.Number), mutations...))
 		p.written = at
 		p.lastWrite[key], r.until = at.Number, at.Number
 		p.waiting = append(p.waiting, r)
@@ -453,7 +458,8 @@ func (p *member) request(from transport.Address, data []byte) {
 		})
 		if len(p.batch) == 1 {
 			p.clock = p.host.Now()
-			p.host.After(100*time.Millisecond, clockToken) // a pause is the likelier to come now
+			// Makes a pause at this point more likely.
+			p.host.After(100*time.Millisecond, clockToken)
 		}
 	case p.world.strict:
 		read()
@@ -463,7 +469,7 @@ func (p *member) request(from transport.Address, data []byte) {
 	default:
 		read()
 		p.later(func() {
-			if p.machine.Tenure() != r.tenure || !p.machine.Leased(p.host.Now()) {
+			if p.machine.PrimaryTerm() != r.term || !p.machine.Leased(p.host.Now()) {
 				p.reply(r, refused)
 				return
 			}
@@ -483,12 +489,13 @@ func (p *member) reply(r *request, outcome byte) {
 	p.bus.SendDatagram(r.client, append(append(say(sayReply, r.number), outcome), r.value...))
 }
 
-// release answers the clients whose commands nobody can undo any more. Of others the outcome is unknown once this node is no longer the primary.
+// release answers the commands that are committed. It drops those of an earlier term, whose outcome
+// is unknown.
 func (p *member) release() {
 	left := p.waiting[:0]
 	for _, r := range p.waiting {
 		switch {
-		case r.tenure != p.machine.Tenure():
+		case r.term != p.machine.PrimaryTerm():
 		case r.until <= p.machine.Committed() && (r.confirmed == longAgo || p.machine.Confirmed() >= r.confirmed):
 			p.reply(r, answered)
 		default:
@@ -502,12 +509,12 @@ func (p *member) String() string {
 	return fmt.Sprintf("%v%d keys, %x", p.machine, p.space.Len(), binary.BigEndian.AppendUint64(nil, p.space.Digest()))
 }
 
-// obeyStale answers a primary of an old epoch as if it still were one.
+// obeyStale acknowledges a message from the primary of an old epoch.
 func (p *member) obeyStale(from wire.NodeID, m message) {
-	answer := message{kind: messageState, epoch: m.epoch, stamp: m.stamp, since: p.start.since, moves: p.machine.moves, aligned: true, copy: m.copy, pages: m.pages, agreed: m.after.Number}
+	answer := message{kind: messageState, epoch: m.epoch, stamp: m.stamp, since: p.start.since, moves: p.machine.moves, matched: true, syncID: m.syncID, pages: m.pages, match: m.after.Number}
 	if m.kind == messageEntries {
-		_ = eachEntry(m.after, m.data, func(e Entry) { answer.agreed = e.Number })
+		_ = eachEntry(m.after, m.data, func(e Entry) { answer.match = e.Number })
 	}
-	answer.kept, answer.applied, answer.end = answer.agreed, m.after, m.after
+	answer.durable, answer.applied, answer.end = answer.match, m.after, m.after
 	p.Send(from, answer.append(nil))
 }

@@ -6,18 +6,22 @@ import (
 	"github.com/ember-cluster/ember/core/wire"
 )
 
-// What the members of a shard say to each other. Any message may be lost, come twice or be overtaken.
+// The messages between the members of a shard. Any of them may be lost, duplicated or reordered.
 //
 //	beacon   1, epoch, stamp, committed
-//	entries  2, epoch, stamp, committed, copy, pages, after, then entries: epoch, numbers (how many effects), data
-//	page     3, epoch, stamp, committed, copy, pages, after, last (1), data
+//	entries  2, epoch, stamp, committed, syncID, pages, after,
+//	            then for each entry: epoch, number of mutations, data
+//	page     3, epoch, stamp, committed, syncID, pages, after, last (1), data
 //	yield    4, epoch, stamp, since
-//	state    5, epoch, stamp, since, moves, aligned (1), copy, pages, agreed, kept, applied, last
-//	sync     6, epoch, stamp, copy, synced
-//	synced   7, epoch, stamp, copy, synced
+//	state    5, epoch, stamp, since, moves, matched (1), syncID, pages, match, durable,
+//	            applied, end
+//	sync     6, epoch, stamp, syncID, synced
+//	synced   7, epoch, stamp, syncID, synced
 //
-// Numbers are uvarints unless a width is given, a position is its epoch and its number, data are their length and bytes. The primary sends the first four, and
-// a replica answers with its state; receipts.go has the last two. A stamp is the time by the primary's clock at which it sent something; the answer gives it back.
+// Numbers are uvarints unless a width is given. A position is an epoch and a number. An entry's
+// data have a length prefix, and a page's data fill the rest of the message. The primary sends the
+// first four kinds, and a replica answers with its state. For the last two, see acks.go. A stamp is
+// the send time on the primary's clock, which the answer echoes.
 //
 // A beacon with stamp 0 only announces the commit point and needs no answer. A sync that names a
 // full sync says that the primary has the data which that full sync erases (see discard.go). Both
@@ -39,31 +43,32 @@ type message struct {
 	kind  byte
 	epoch uint64
 	stamp time.Duration
-	// committed is the number up to which the primary knows effects to be committed.
+	// committed is the primary's commit point.
 	committed uint64
-	// copy names a copy of all data, 0 for none, and pages how many of its pages come before what the message has.
-	copy, pages uint64
-	// after is the position that the replica must have reached.
+	// syncID identifies a full sync, or is 0. pages counts its pages that precede this message.
+	syncID, pages uint64
+	// after is the position that the replica's log must contain, like raft's prevLogIndex and term.
 	after Position
-	// last says that no pages follow.
+	// last marks the final page.
 	last bool
-	// since is the sender's earliest start from which on its log has lost nothing.
+	// since is the sender's Start.Since.
 	since uint64
-	// moves counts the shards that the replica has been in since its start.
+	// moves counts the replica's changes of shard in this boot.
 	moves uint64
-	// aligned says that the replica's log has been found to agree with the primary's, up to the number agreed. Up to kept it will survive a crash, as far as
-	// the replica's policy says.
-	aligned      bool
-	agreed, kept uint64
-	// synced is the number up to which the replica's disk is to have the log, or has it.
+	// matched is set if the replica's log matches the primary's.
+	matched bool
+	// match is the last matching entry, and durable the last one stored as the replica's
+	// appendfsync policy requires.
+	match, durable uint64
+	// synced is the last entry that the replica is asked to sync, or has synced.
 	synced uint64
-	// applied and end are where the replica's data and its log are.
+	// applied is the position of the replica's data, and end the end of its log.
 	applied, end Position
-	// data are entries in their binary form, or a page.
+	// data holds encoded entries or a page.
 	data []byte
 }
 
-// maxHeader is the most that a message takes beside its data.
+// maxHeader is the maximum size of a message without its data.
 const maxHeader = 2 + 10*10
 
 func (m *message) append(dst []byte) []byte {
@@ -75,14 +80,14 @@ func (m *message) append(dst []byte) []byte {
 	case messageYield:
 		return wire.AppendUvarint(dst, m.since)
 	case messageSync, messageSynced:
-		return wire.AppendUvarint(wire.AppendUvarint(dst, m.copy), m.synced)
+		return wire.AppendUvarint(wire.AppendUvarint(dst, m.syncID), m.synced)
 	case messageState:
-		dst = wire.AppendBool(wire.AppendUvarint(wire.AppendUvarint(dst, m.since), m.moves), m.aligned)
-		dst = wire.AppendUvarint(wire.AppendUvarint(dst, m.copy), m.pages)
-		dst = wire.AppendUvarint(wire.AppendUvarint(dst, m.agreed), m.kept)
+		dst = wire.AppendBool(wire.AppendUvarint(wire.AppendUvarint(dst, m.since), m.moves), m.matched)
+		dst = wire.AppendUvarint(wire.AppendUvarint(dst, m.syncID), m.pages)
+		dst = wire.AppendUvarint(wire.AppendUvarint(dst, m.match), m.durable)
 		return appendPosition(appendPosition(dst, m.applied), m.end)
 	}
-	dst = wire.AppendUvarint(wire.AppendUvarint(wire.AppendUvarint(dst, m.committed), m.copy), m.pages)
+	dst = wire.AppendUvarint(wire.AppendUvarint(wire.AppendUvarint(dst, m.committed), m.syncID), m.pages)
 	dst = appendPosition(dst, m.after)
 	if m.kind == messagePage {
 		dst = wire.AppendBool(dst, m.last)
@@ -96,7 +101,8 @@ func appendPosition(dst []byte, p Position) []byte {
 
 func readPosition(r *wire.Reader) Position { return Position{Epoch: r.Uvarint(), Number: r.Uvarint()} }
 
-// decodeMessage reads a message. Its data alias the payload, and those of entries are well-formed. The error is a *wire.Error.
+// decodeMessage decodes a message and validates the framing of its entries. The data alias the
+// payload. The error is a *wire.Error.
 func decodeMessage(payload []byte) (message, error) {
 	r := wire.NewReader(payload)
 	m := message{kind: r.Uint8(), epoch: r.Uvarint(), stamp: time.Duration(r.Uvarint())}
@@ -106,14 +112,14 @@ func decodeMessage(payload []byte) (message, error) {
 	case messageYield:
 		m.since = r.Uvarint()
 	case messageSync, messageSynced:
-		m.copy, m.synced = r.Uvarint(), r.Uvarint()
+		m.syncID, m.synced = r.Uvarint(), r.Uvarint()
 	case messageState:
-		m.since, m.moves, m.aligned = r.Uvarint(), r.Uvarint(), r.Bool()
-		m.copy, m.pages = r.Uvarint(), r.Uvarint()
-		m.agreed, m.kept = r.Uvarint(), r.Uvarint()
+		m.since, m.moves, m.matched = r.Uvarint(), r.Uvarint(), r.Bool()
+		m.syncID, m.pages = r.Uvarint(), r.Uvarint()
+		m.match, m.durable = r.Uvarint(), r.Uvarint()
 		m.applied, m.end = readPosition(&r), readPosition(&r)
 	case messageEntries, messagePage:
-		m.committed, m.copy, m.pages = r.Uvarint(), r.Uvarint(), r.Uvarint()
+		m.committed, m.syncID, m.pages = r.Uvarint(), r.Uvarint(), r.Uvarint()
 		m.after = readPosition(&r)
 		if m.kind == messagePage {
 			m.last = r.Bool()
@@ -133,7 +139,7 @@ func decodeMessage(payload []byte) (message, error) {
 	return m, nil
 }
 
-// appendEntry appends an entry that comes behind a position.
+// appendEntry encodes an entry that follows the position after.
 func appendEntry(dst []byte, after Position, e *Entry) []byte {
 	return append(appendEntryHeader(dst, after, e.Position, uint64(len(e.Data))), e.Data...)
 }
@@ -144,7 +150,8 @@ func appendEntryHeader(dst []byte, after, entry Position, size uint64) []byte {
 	return wire.AppendUvarint(dst, size)
 }
 
-// eachEntry calls do with the entries that come behind a position. The error is a *wire.Error.
+// eachEntry calls do with each encoded entry. The first follows the position after. The error is a
+// *wire.Error.
 func eachEntry(after Position, data []byte, do func(Entry)) error {
 	r := wire.NewReader(data)
 	for r.Len() > 0 {

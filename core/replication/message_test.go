@@ -11,19 +11,19 @@ import (
 	"github.com/ember-cluster/ember/core/wire"
 )
 
-// What a message says is read again, and nothing else is taken for one.
+// Messages survive a round trip, and no other bytes decode.
 func FuzzMessages(f *testing.F) {
 	after := Position{3, 300}
 	entries := appendEntry(nil, after, &Entry{Position{3, 302}, []byte("abc")})
 	entries = appendEntry(entries, Position{3, 302}, &Entry{Position{4, 303}, nil})
 	for _, m := range []message{
 		{kind: messageBeacon, epoch: 4, stamp: time.Second, committed: 7},
-		{kind: messageEntries, epoch: 4, stamp: -1, committed: 7, copy: 1, pages: 2, after: after, data: entries},
-		{kind: messagePage, epoch: 4, stamp: 1, copy: 1, pages: 2, after: after, last: true, data: []byte("page")},
+		{kind: messageEntries, epoch: 4, stamp: -1, committed: 7, syncID: 1, pages: 2, after: after, data: entries},
+		{kind: messagePage, epoch: 4, stamp: 1, syncID: 1, pages: 2, after: after, last: true, data: []byte("page")},
 		{kind: messageYield, epoch: 4, stamp: 1, since: 3},
 		{kind: messageSync, epoch: 4, stamp: 1, synced: 7},
-		{kind: messageSynced, epoch: 4, stamp: 1, copy: 5, synced: 7},
-		{kind: messageState, epoch: 4, stamp: 1, since: 3, moves: 1, aligned: true, copy: 5, pages: 6, agreed: 7, kept: 8, applied: after, end: Position{9, 10}},
+		{kind: messageSynced, epoch: 4, stamp: 1, syncID: 5, synced: 7},
+		{kind: messageState, epoch: 4, stamp: 1, since: 3, moves: 1, matched: true, syncID: 5, pages: 6, match: 7, durable: 8, applied: after, end: Position{9, 10}},
 	} {
 		encoded := m.append(nil)
 		if len(encoded) > maxHeader+len(m.data) {
@@ -43,8 +43,8 @@ func FuzzMessages(f *testing.F) {
 	})
 }
 
-// A grace that is too short for the clocks is refused when the machine is made.
-func TestTheGraceFitsTheClocks(t *testing.T) {
+// New rejects a grace period that is too short for the clock drift.
+func TestGraceMustCoverClockDrift(t *testing.T) {
 	for _, c := range []struct {
 		lease, grace time.Duration
 		drift        int64
@@ -66,8 +66,8 @@ func TestTheGraceFitsTheClocks(t *testing.T) {
 	}
 }
 
-// Whatever a member says, nobody panics and the invariants hold.
-func TestNobodyTripsOverAMessage(t *testing.T) {
+// Arbitrary messages cause no panic and break no invariant.
+func TestArbitraryMessagesKeepInvariants(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		s := &stage{options: DefaultOptions()}
 		s.begin()
@@ -76,12 +76,12 @@ func TestNobodyTripsOverAMessage(t *testing.T) {
 		place := func(name string) Position { return Position{small(name + "'s epoch"), small(name)} }
 		for range rapid.IntRange(1, 20).Draw(t, "messages") {
 			from, to := s.actors[rapid.IntRange(0, 2).Draw(t, "from")], s.actors[rapid.IntRange(0, 2).Draw(t, "to")]
-			if to.machine.Tenure() > 0 && rapid.Bool().Draw(t, "write") {
+			if to.machine.PrimaryTerm() > 0 && rapid.Bool().Draw(t, "write") {
 				to.machine.Append(s.now, []byte("x"), 1+small("effects"))
 			}
 			m := message{
-				kind: byte(rapid.IntRange(1, 5).Draw(t, "kind")), epoch: 4, stamp: s.now, committed: small("committed"), copy: small("copy"), pages: small("pages"), after: place("after"),
-				last: rapid.Bool().Draw(t, "last"), since: small("since"), moves: 1, aligned: rapid.Bool().Draw(t, "aligned"), agreed: small("agreed"), kept: small("kept"),
+				kind: byte(rapid.IntRange(1, 5).Draw(t, "kind")), epoch: 4, stamp: s.now, committed: small("committed"), syncID: small("copy"), pages: small("pages"), after: place("after"),
+				last: rapid.Bool().Draw(t, "last"), since: small("since"), moves: 1, matched: rapid.Bool().Draw(t, "aligned"), match: small("agreed"), durable: small("kept"),
 				applied: place("applied"), end: place("end"),
 			}
 			if m.kind == messageEntries {

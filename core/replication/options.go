@@ -5,28 +5,31 @@ import (
 	"time"
 )
 
-// Options are what a member of a shard is set to. All members must have the same Lease, Grace and Drift.
+// Options configure a member of a shard. All members must have the same Lease, Grace and Drift.
 type Options struct {
-	// Lease is how long a primary may answer reads by itself once all others who might take its place have answered a beacon, counted from when it sent
-	// that beacon. It is also how long a replica may be silent before the primary goes on without it.
+	// Lease is how long a primary may answer reads locally after sending a beacon that all in-sync
+	// replicas answer. It is also how long a replica may be silent before the primary removes it
+	// from the set.
 	Lease time.Duration
-	// Grace is how long a replica takes no other's place once it has answered a beacon, counted from when the beacon came.
+	// Grace is how long a replica refrains from taking over after it receives a beacon.
 	Grace time.Duration
-	// Drift bounds how much faster or slower than time itself any member's clock may run, in parts per million.
+	// Drift bounds the rate error of every member's clock, in parts per million.
 	Drift int64
-	// Minimum is how many members must have a write before it is committed, the primary among them.
+	// Minimum is how many members, including the primary, must have a write before it commits.
 	Minimum int
-	// Always says that a member has an entry only when its disk has it.
+	// Always makes a member acknowledge an entry only after syncing it (appendfsync always).
 	Always bool
-	// Backlog is how many bytes of committed entries are kept, for replicas that were away for a while.
+	// Backlog is how many bytes of committed entries are kept for replicas that reconnect.
 	Backlog uint64
-	// Lag is how many bytes an in-sync replica may lack. Beyond it the primary goes on without it, or waits if there are too few others.
+	// Lag is how many bytes an in-sync replica may lag. Beyond that the primary removes it from the
+	// set, or pauses writes if too few members would remain.
 	Lag uint64
-	// Window is how many bytes may be under way to a replica, and Frame about how many a message has.
+	// Window bounds the unacknowledged bytes sent to a replica. Frame is the approximate size of a
+	// message.
 	Window, Frame int
 }
 
-// DefaultOptions are those of a node that is not told otherwise.
+// DefaultOptions returns the default options.
 func DefaultOptions() Options {
 	return Options{
 		Lease: time.Second, Grace: 1500 * time.Millisecond, Drift: 100_000, Minimum: 1,
@@ -36,7 +39,7 @@ func DefaultOptions() Options {
 
 const million = 1_000_000
 
-// Check returns why a member cannot be set to this, nil if it can.
+// Check returns an error if the options are invalid.
 func (o Options) Check() error {
 	switch {
 	case o.Lease < 10*time.Millisecond || o.Lease > time.Hour || o.Grace > 10*time.Hour:
@@ -46,9 +49,10 @@ func (o Options) Check() error {
 	case o.Minimum < 1 || o.Minimum > maxMinimum:
 		return fmt.Errorf("replication: a minimum of %d members: it must be from 1 to %d", o.Minimum, maxMinimum)
 	case o.Lag == 0 || o.Window < 1 || o.Frame < 1:
-		return fmt.Errorf("replication: without any room for what is under way no replica can follow")
+		return fmt.Errorf("replication: Lag, Window and Frame must be positive")
 	}
-	// A primary's clock may be as slow as 1-ρ while the lease lasts, a replica's as fast as 1+ρ while the grace does: Grace/(1+ρ) >= Lease/(1-ρ).
+	// The primary's clock may run as slow as 1-ρ during the lease, and a replica's as fast as 1+ρ
+	// during the grace period, so Grace/(1+ρ) >= Lease/(1-ρ) must hold.
 	if least := o.leastGrace(); o.Grace < least {
 		return fmt.Errorf("replication: with a lease of %v and clocks that drift by %d parts per million the grace must be at least %v, not %v", o.Lease, o.Drift, least, o.Grace)
 	}
@@ -65,11 +69,12 @@ func (o Options) leastGrace() time.Duration {
 
 const maxMinimum = 16
 
-// A lease has so many beats: at each the primary sends a beacon, and a replica looks whether it has heard one.
+// beats is the number of beats in a lease. At each beat the primary sends a beacon, and a replica
+// checks whether it has received one.
 const beats = 5
 
 func (o Options) beat() time.Duration { return o.Lease / beats }
 
-// quietBeats is how many beats without a beacon there must be for a replica to take over. Only beats that it has lived through count: one that was paused
-// has heard nothing either, and what came meanwhile is still to be read.
+// quietBeats is the number of beats without a beacon after which a replica takes over. Only beats
+// that it has run count, because after a pause the beacons may be waiting unread.
 func (o Options) quietBeats() int { return int(o.Grace/o.beat()) + 1 }

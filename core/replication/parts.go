@@ -21,7 +21,7 @@ import (
 // release. If a part is lost, so is the message, and the primary sends it again like any other.
 
 // PartSender is a Node that can send a message in parts. The receiver joins them and passes the
-// message to ReceiveOwned. A Node that is no PartSender is given every message whole.
+// message to ReceiveOwned. Any other Node is given every message whole.
 type PartSender interface {
 	// BeginParts starts a message of size bytes to a member, and abandons an unfinished one.
 	BeginParts(to wire.NodeID, size int)
@@ -82,9 +82,9 @@ func (m *Machine) sendParts(f *follower) (complete bool) {
 				break
 			}
 		}
-		m.office.stamp++ // so that no earlier message has this stamp
-		f.bursts = [2]time.Duration{f.bursts[1], m.office.stamp}
-		m.send(f.id, &message{kind: messageBeacon, stamp: m.office.stamp, committed: m.committed})
+		m.primary.stamp++ // so that no earlier message has this stamp
+		f.bursts = [2]time.Duration{f.bursts[1], m.primary.stamp}
+		m.send(f.id, &message{kind: messageBeacon, stamp: m.primary.stamp, committed: m.committed})
 	}
 	if p.sent < p.size {
 		return false
@@ -118,18 +118,18 @@ func (m *Machine) ReceiveOwned(now time.Duration, from wire.NodeID, boot uint64,
 	return m.Receive(now, from, boot, payload)
 }
 
-// AppendOwned is Append for data in several pieces, which the machine may keep. Nobody may change
-// them afterwards.
-func (m *Machine) AppendOwned(now time.Duration, pieces [][]byte, effects uint64) Position {
+// AppendOwned is Append for data in several pieces, which the machine may keep. The caller must not
+// change them afterwards.
+func (m *Machine) AppendOwned(now time.Duration, pieces [][]byte, mutations uint64) Position {
 	if totalBytes(pieces) <= largeBytes {
-		return m.Append(now, bytes.Join(pieces, nil), effects)
+		return m.Append(now, bytes.Join(pieces, nil), mutations)
 	}
 	m.log.pieces = slices.Clone(pieces)
 	defer func() { m.log.pieces = nil }()
-	return m.Append(now, nil, effects)
+	return m.Append(now, nil, mutations)
 }
 
-// Unapplied returns how many bytes of large entries the log has that are not applied yet.
+// Unapplied returns the total size of the large entries that are not applied yet.
 func (m *Machine) Unapplied() (size uint64) {
 	for _, large := range m.log.large {
 		if large.number > m.applied.Number {

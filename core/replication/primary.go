@@ -8,100 +8,114 @@ import (
 	"github.com/ember-cluster/ember/core/wire"
 )
 
-// office is what a node does as the primary, in one epoch.
-type office struct {
-	// owned says that the epoch was given to this start of the node. If it wasn't, others may have entries of it that this node has lost: then nobody is told
-	// anything before there is a new epoch.
+// primaryState is the state of a primary in one epoch.
+type primaryState struct {
+	// owned is set if the epoch was assigned to this boot. Otherwise replicas may have entries of
+	// the epoch that this node has lost, so it sends no entries until it has a new epoch.
 	owned bool
-	// from is when it may begin to serve, and tail the number of the last effect that it took over: it serves once that is committed. (R6)
+	// from is the earliest time at which the node may serve. (R6)
 	from time.Duration
+	// tail is the last entry that the node inherited. It serves once that is committed. (R6)
 	tail uint64
-	// origin is the position behind which the history of the epoch begins.
+	// origin is the position after which this epoch's entries begin.
 	origin Position
 	// others are the other members, sorted.
 	others []*follower
-	// adding are the copies whose addition was proposed under the present revision: they count until another one is in force. (R2)
-	adding []topology.Copy
+	// adding lists the members proposed for the set in the current revision. Commits wait for them
+	// until the next revision is applied. (R2)
+	adding []topology.InSyncReplica
 	// forced is set when an operator has told a restarted primary not to wait for other members.
 	forced bool
 	// applyWanted is set while a client waits for replicas to apply entries.
 	applyWanted bool
-	// proposing says that a change is under way.
+	// proposing is set while a proposal is pending.
 	proposing bool
-	// beatAt is when the next beacon is due. Asked says that somebody waits for an answer to one sooner.
+	// beatAt is when the next beacon is due.
 	beatAt time.Duration
-	asked  bool
-	// unheard counts the beats in which it has heard nobody, neither those who count nor the group, which would have let it go on without them.
+	// beaconWanted requests a beacon at the end of this step.
+	beaconWanted bool
+	// unheard counts the beats in which the primary has heard neither an in-sync replica nor the
+	// raft commit that would let it continue without them.
 	unheard int
-	// assured says that a decision on the set has come since everybody who counts fell silent.
-	assured bool
-	// stamp is the latest that a message had. Whoever asks for an answer gets one to a later stamp, whatever the clock does meanwhile.
+	// quorumSeen is set if a change of the set has committed since all in-sync replicas fell
+	// silent. It also makes Advance review the set without waiting for the next beat.
+	quorumSeen bool
+	// stamp is the latest stamp sent. A requested beacon gets a higher one, even if the clock has
+	// not advanced.
 	stamp time.Duration
-	// syncWanted is up to where somebody wants to know that the replicas' disks have the log, 0 if nobody does.
+	// syncWanted is the entry that WAITAOF needs the replicas to sync, or 0.
 	syncWanted uint64
-	// copies counts the copies that were begun.
-	copies uint64
-	// held says that so much is not committed that writes must wait.
-	held bool
-	// successor is who is to take over at the wish of an operator, if there is such a wish, which is given up at giveUpAt. Yielded says that the successor was
-	// told to. What members have promised on beacons up to returned is void since.
+	// fullSyncs counts the full syncs begun.
+	fullSyncs uint64
+	// paused is set while writes wait because too many bytes are uncommitted.
+	paused bool
+	// successor is the target of a manual failover, or zero.
 	successor wire.NodeID
-	giveUpAt  time.Duration
-	yielded   bool
-	returned  time.Duration
+	// giveUpAt is the deadline of that failover.
+	giveUpAt time.Duration
+	// yielded is set once the successor has been told to take over.
+	yielded bool
+	// leaseFloor revokes the lease: answers to stamps up to it no longer extend it.
+	leaseFloor time.Duration
 }
 
 const (
-	// steadyBeats is for how many beats a replica must keep up before it is taken into the set, so that one which is slow now and then does not come and go.
+	// steadyBeats is the number of beats for which a replica must keep up before it joins the set,
+	// so that an intermittently slow replica does not flap.
 	steadyBeats = 2
-	// handoverBeats is how long a coordinated failover may take before it is given up, in beats.
+	// handoverBeats is the timeout of a manual failover.
 	handoverBeats = 5 * beats
-	// A primary that hears nobody speaks for speakingBeats, and is silent for the rest of callingBeats.
+	// A primary that hears no other node sends beacons only in the first speakingBeats of every
+	// callingBeats.
 	speakingBeats = beats
 	callingBeats  = 10 * beats
 )
 
-// takeOffice makes this node the primary of a new epoch. Before is its shard in the configuration that it knew last.
-func (m *Machine) takeOffice(before *topology.Shard) {
-	own, _ := m.shard.CopyOf(m.start.Self)
-	m.void = m.void && m.shard.Revision > 0 // a node that is on its own starts afresh
-	o := &office{owned: m.shard.Revision > 0 && own.Boot == m.start.Boot && !m.void, from: m.promised + m.options.Grace, beatAt: m.now, returned: longAgo}
-	m.apply(m.log.last().Number) // commands need the whole
+// becomePrimary makes this node the primary of a new epoch. The argument is its shard in the
+// previous configuration.
+func (m *Machine) becomePrimary(before *topology.Shard) {
+	own, _ := m.shard.InSyncReplica(m.start.Self)
+	// A node in a new shard of its own starts afresh.
+	m.incomplete = m.incomplete && m.shard.Revision > 0
+	p := &primaryState{owned: m.shard.Revision > 0 && own.Boot == m.start.Boot && !m.incomplete, from: m.promised + m.options.Grace, beatAt: m.now, leaseFloor: longAgo}
+	m.apply(m.log.last().Number) // commands must see the whole log
 	first := m.shard.Revision == 0 || before.Revision == 0 && before.Primary == m.start.Self
 	if first {
 		m.committed = m.log.last().Number // there has never been a replica that could lack it
 	}
-	// Another epoch of the same start: nobody else has served, so nothing has to be made sure of anew.
-	serving := m.office != nil
+	// If this boot was already serving, no other member has served in between, so it need not wait
+	// again.
+	serving := m.primary != nil
 	continues := serving && m.Serves()
-	m.leaveOffice()
-	m.office, o.origin = o, m.log.last()
-	copied, ok := before.CopyOf(m.start.Self)
+	m.stepDown()
+	m.primary, p.origin = p, m.log.last()
+	listed, ok := before.InSyncReplica(m.start.Self)
 	switch {
-	case !o.owned:
-	case !ok || copied.Boot < m.start.Since || m.log.last().Epoch == 0:
+	case !p.owned:
+	case !ok || listed.Boot < m.start.Since || m.log.last().Epoch == 0:
 		m.beginHistory()
 	case !continues:
 		m.beginEpoch()
 	}
 	switch {
 	case continues:
-		o.from, o.tail = longAgo, m.committed
+		p.from, p.tail = longAgo, m.committed
 	case first:
-		o.tail = m.committed
-		if !serving { // else it has been the only one, and goes on
-			m.tenure++
+		p.tail = m.committed
+		if !serving { // otherwise it was the only member, and its term continues
+			m.term++
 		}
 	default:
-		o.tail = m.log.last().Number
-		m.tenure++
+		p.tail = m.log.last().Number
+		m.term++
 	}
-	m.meet()
+	m.updateFollowers()
 	m.commit()
 }
 
-// beginEpoch adds an entry without effects. Who has it has cut off what this node lacks: else that could come back with a later primary, behind reads that this one
-// has answered without it. (R6)
+// beginEpoch appends an empty entry, as a new raft leader does. A replica that accepts it has
+// truncated the entries that this node lacks. Otherwise a later primary could revive them after
+// this one had answered reads without them. (R6)
 func (m *Machine) beginEpoch() {
 	e := Entry{Position: Position{Epoch: m.shard.Epoch, Number: m.log.last().Number + 1}}
 	m.node.Keep(m.log.last(), e)
@@ -109,50 +123,50 @@ func (m *Machine) beginEpoch() {
 	m.applied = e.Position
 }
 
-// beginHistory does so too, and forgets what was before. Others may have been at positions with the same numbers, and with other data, so nothing of that can be sent
-// to anybody.
+// beginHistory is beginEpoch that also drops the earlier entries. They must not be sent, because
+// other members may hold different data under the same numbers.
 func (m *Machine) beginHistory() {
 	m.coverage = coverage{sinceEpoch: m.shard.Epoch, fork: m.log.last()}
 	m.beginEpoch()
 	m.log.reset(m.applied)
 }
 
-// leaveOffice ends what the node does as the primary. Its data have all that it has executed, also what was not committed. (R4)
-func (m *Machine) leaveOffice() {
-	if m.office == nil {
+// stepDown ends the node's role as primary. Its data still include its uncommitted writes. (R4)
+func (m *Machine) stepDown() {
+	if m.primary == nil {
 		return
 	}
-	for _, f := range m.office.others {
-		f.stopCopy()
+	for _, f := range m.primary.others {
+		f.stopFullSync()
 	}
-	m.office = nil
+	m.primary = nil
 }
 
-// meet takes over who the other members are.
-func (m *Machine) meet() {
-	o := m.office
+// updateFollowers matches the followers to the shard's members.
+func (m *Machine) updateFollowers() {
+	p := m.primary
 	var others []*follower
 	for _, id := range m.shard.Members {
 		if id == m.start.Self {
 			continue
 		}
-		if f := o.follower(id); f != nil {
+		if f := p.follower(id); f != nil {
 			others = append(others, f)
 		} else {
 			others = append(others, &follower{id: id, confirmed: longAgo})
-			o.beatAt = m.now
+			p.beatAt = m.now
 		}
 	}
-	for _, f := range o.others {
+	for _, f := range p.others {
 		if !slices.Contains(m.shard.Members, f.id) {
-			f.stopCopy()
+			f.stopFullSync()
 		}
 	}
-	o.others = others
+	p.others = others
 }
 
-func (o *office) follower(id wire.NodeID) *follower {
-	for _, f := range o.others {
+func (p *primaryState) follower(id wire.NodeID) *follower {
+	for _, f := range p.others {
 		if f.id == id {
 			return f
 		}
@@ -160,37 +174,41 @@ func (o *office) follower(id wire.NodeID) *follower {
 	return nil
 }
 
-// counted returns the copy that a member has, if the primary must reckon with it: it may be in the set, or come into it at any moment.
-func (m *Machine) counted(id wire.NodeID) (topology.Copy, bool) {
-	if copied, ok := m.shard.CopyOf(id); ok {
-		return copied, true
+// counted returns a member's in-sync entry if commits must wait for it, because it is in the set or
+// may enter it at any moment.
+func (m *Machine) counted(id wire.NodeID) (topology.InSyncReplica, bool) {
+	if listed, ok := m.shard.InSyncReplica(id); ok {
+		return listed, true
 	}
-	for _, copied := range m.office.adding {
-		if copied.Node == id {
-			return copied, true
+	for _, listed := range m.primary.adding {
+		if listed.Node == id {
+			return listed, true
 		}
 	}
-	return topology.Copy{}, false
+	return topology.InSyncReplica{}, false
 }
 
-// Counts reports whether others must have an effect before it is committed.
-func (m *Machine) Counts() bool {
-	return m.office != nil && (!m.alone() || slices.ContainsFunc(m.office.others, func(f *follower) bool { return f.awaited }))
+// NeedsAcks reports whether an entry commits only after other members acknowledge it.
+func (m *Machine) NeedsAcks() bool {
+	return m.primary != nil && (!m.alone() || slices.ContainsFunc(m.primary.others, func(f *follower) bool { return f.awaited }))
 }
 
-// alone reports whether nobody else can become the primary, so that neither a lease nor anybody's acknowledgement is needed.
-func (m *Machine) alone() bool { return len(m.shard.InSync) == 1 && len(m.office.adding) == 0 }
+// alone reports whether no other member can become the primary, so that neither a lease nor
+// acknowledgements are needed.
+func (m *Machine) alone() bool { return len(m.shard.InSync) == 1 && len(m.primary.adding) == 0 }
 
-// entitled reports whether this start of the node may act as the primary at all. In an epoch of an earlier start it may not, also if it seems to be alone: what it
-// proposed then may still be decided, and put somebody into the set. A shard that was never replicated has nobody.
-func (m *Machine) entitled() bool { return m.office.owned || m.shard.Revision == 0 }
+// entitled reports whether this boot may act as the primary. In an earlier boot's epoch it may not,
+// even if it seems to be alone, because that boot's proposal to add a member may still commit. A
+// shard that was never replicated has no such proposals.
+func (m *Machine) entitled() bool { return m.primary.owned || m.shard.Revision == 0 }
 
-// Append adds the effects of a Step, which this node has executed as the primary and applied to its data: so many effects, as these bytes, which are copied.
-// It returns the position behind them. What shows them must wait until that is committed.
-func (m *Machine) Append(now time.Duration, data []byte, effects uint64) Position {
+// Append adds an entry with the mutations of one step, which the primary has already applied. It
+// copies data and returns the position after the entry. Replies that show these mutations must wait
+// until that position is committed.
+func (m *Machine) Append(now time.Duration, data []byte, mutations uint64) Position {
 	m.now = now
-	p := Position{Number: m.log.last().Number + effects}
-	if m.office.owned {
+	p := Position{Number: m.log.last().Number + mutations}
+	if m.primary.owned {
 		p.Epoch = m.shard.Epoch
 		m.log.append(Entry{p, data})
 	} else {
@@ -203,20 +221,22 @@ func (m *Machine) Append(now time.Duration, data []byte, effects uint64) Positio
 	return p
 }
 
-// commit finds out what is committed: what all have who count, if they are enough. (R2)
+// commit advances the commit point to the last entry that all counted members have stored, provided
+// that the set has its minimum size. (R2)
 func (m *Machine) commit() {
-	o := m.office
-	if m.now < o.from || len(m.shard.InSync) < m.options.Minimum || !m.entitled() || m.silenced && !m.alone() {
+	p := m.primary
+	if m.now < p.from || len(m.shard.InSync) < m.options.Minimum || !m.entitled() || m.acksSuspended && !m.alone() {
 		return
 	}
-	to := m.kept(m.log.last().Number)
-	for _, f := range o.others {
-		copied, counts := m.counted(f.id)
-		if counts && (!f.agrees || copied.Boot < f.since) { // R8: it has lost what it had said to have, so its word does not count until it is out of the set
+	to := m.stored(m.log.last().Number)
+	for _, f := range p.others {
+		listed, counts := m.counted(f.id)
+		// R8: it may have lost acknowledged entries, so wait until it is out of the set.
+		if counts && (!f.matched || listed.Boot < f.since) {
 			return
 		}
 		if counts || f.awaited {
-			to = min(to, f.kept)
+			to = min(to, f.durable)
 		}
 	}
 	if to > m.committed {
@@ -225,82 +245,88 @@ func (m *Machine) commit() {
 	}
 }
 
-// Serves reports whether the node may execute commands. Reads must be confirmed beside that: see Leased.
+// Serves reports whether the node may execute commands. Reads also need the lease: see Leased.
 func (m *Machine) Serves() bool {
-	o := m.office
-	return o != nil && m.now >= o.from && m.committed >= o.tail && m.entitled()
+	p := m.primary
+	return p != nil && m.now >= p.from && m.committed >= p.tail && m.entitled()
 }
 
-// Leased reports whether no other member can have served until now. A read may be answered if that is so after it was executed, or at the time of the same
-// Step.
+// Leased reports whether the primary holds its lease, so that no other member can have served until
+// now. A read may be answered if this is true after it executed, or in the same step.
 func (m *Machine) Leased(now time.Duration) bool {
 	m.now = now
 	return m.Serves() && (m.alone() || now < m.Confirmed()+m.options.Lease)
 }
 
-// Confirmed returns an instant up to which surely no other member has served, whatever the clocks do. A read that was executed before it may be answered:
-// this is what a reader waits for who does not trust clocks. Confirm makes it come sooner.
+// Confirmed returns a time up to which no other member has served, regardless of clock drift. A
+// read executed before it may be answered without trusting the lease. Confirm makes it advance
+// sooner.
 func (m *Machine) Confirmed() time.Duration {
-	o := m.office
-	if o == nil {
+	p := m.primary
+	if p == nil {
 		return longAgo
 	}
-	confirmed := max(m.now, o.stamp)
-	for _, f := range o.others {
+	confirmed := max(m.now, p.stamp)
+	for _, f := range p.others {
 		if f.confirmed < confirmed {
 			if _, counts := m.counted(f.id); counts {
 				confirmed = f.confirmed
 			}
 		}
 	}
-	if confirmed <= o.returned {
+	if confirmed <= p.leaseFloor {
 		return longAgo
 	}
 	return confirmed
 }
 
-// Doubt gives up the lease: the clock may have stood still, and others may have served meanwhile. It is back with the next answers.
-func (m *Machine) Doubt(now time.Duration) {
-	if m.office != nil {
-		m.office.returned, m.office.asked = max(now, m.office.stamp), true
+// ExpireLease gives up the lease until the replicas answer again. The node calls it if the clock
+// may have stopped, because another member may have served in the meantime.
+func (m *Machine) ExpireLease(now time.Duration) {
+	if m.primary != nil {
+		m.primary.leaseFloor, m.primary.beaconWanted = max(now, m.primary.stamp), true
 	}
 }
 
-// Confirm has a beacon sent at the end of this Step. What was read until then may be answered once Confirms is true of what it returns.
+// Confirm requests a beacon at the end of this step, like raft's ReadIndex. Reads executed until
+// then may be answered once Confirms is true of the returned value.
 func (m *Machine) Confirm() (read time.Duration) {
-	if m.office == nil {
+	if m.primary == nil {
 		return 1
 	}
-	m.office.asked = true
-	return max(m.office.stamp, 1)
+	m.primary.beaconWanted = true
+	return max(m.primary.stamp, 1)
 }
 
-// Confirms reports whether surely no other member had served when something was read, whatever the clocks do.
+// Confirms reports whether no other member had served at the time of a read, regardless of clock
+// drift.
 func (m *Machine) Confirms(read time.Duration) bool {
-	return m.office != nil && (m.alone() || m.Confirmed() > read)
+	return m.primary != nil && (m.alone() || m.Confirmed() > read)
 }
 
-// Held reports whether writes must wait: for replicas that lag, or for a successor.
-func (m *Machine) Held() bool {
-	o := m.office
-	if o == nil {
+// WritesPaused reports whether writes must wait, as backpressure from lagging replicas or during a
+// manual failover.
+func (m *Machine) WritesPaused() bool {
+	p := m.primary
+	if p == nil {
 		return false
 	}
 	switch uncommitted := m.log.since(m.committed); {
 	case uncommitted > 2*m.options.Lag:
-		o.held = true
+		p.paused = true
 	case uncommitted <= m.options.Lag:
-		o.held = false
+		p.paused = false
 	}
-	return o.held || !o.successor.IsZero()
+	return p.paused || !p.successor.IsZero()
 }
 
-// Enough reports whether as many members are in sync, and heard, as must have a write, and as the caller wants. Without them it might never be committed.
+// Enough reports whether the responsive in-sync members number at least wanted and at least
+// Options.Minimum. Otherwise a write might never commit.
 func (m *Machine) Enough(wanted int) bool {
 	heard := len(m.shard.InSync)
-	if o := m.office; o != nil && max(wanted, m.options.Minimum) > 1 {
-		for _, f := range o.others {
-			if _, inSync := m.shard.CopyOf(f.id); inSync && f.silent() {
+	if p := m.primary; p != nil && max(wanted, m.options.Minimum) > 1 {
+		for _, f := range p.others {
+			if _, inSync := m.shard.InSyncReplica(f.id); inSync && f.silent() {
 				heard--
 			}
 		}
@@ -308,40 +334,40 @@ func (m *Machine) Enough(wanted int) bool {
 	return heard >= max(wanted, m.options.Minimum)
 }
 
-// serve does what is due for the primary.
-func (m *Machine) serve() {
-	o := m.office
-	if o.asked {
-		o.stamp++
+// advancePrimary is Advance for the primary.
+func (m *Machine) advancePrimary() {
+	p := m.primary
+	if p.beaconWanted {
+		p.stamp++
 	}
-	o.stamp = max(o.stamp, m.now, noAnswer+1)
-	if m.now >= o.beatAt {
-		o.beatAt = m.now + m.options.beat()
+	p.stamp = max(p.stamp, m.now, noAnswer+1)
+	if m.now >= p.beatAt {
+		p.beatAt = m.now + m.options.beat()
 		m.beat()
 		m.sendBeacons()
-		m.reform()
+		m.reviewInSync()
 	} else {
-		if o.asked {
+		if p.beaconWanted {
 			m.sendBeacons()
 		}
-		if o.assured {
-			m.reform()
+		if p.quorumSeen {
+			m.reviewInSync()
 		}
 	}
-	if o.owned {
-		for _, f := range o.others {
-			m.feed(f)
+	if p.owned {
+		for _, f := range p.others {
+			m.replicateTo(f)
 		}
 	}
 	m.commit()
 	m.announceCommit()
-	m.handOver()
+	m.advanceHandOver()
 }
 
-// beat looks who has answered since the last beat. Who has not for several of them is silent: time alone says nothing, for it may have been this node that was
-// paused.
+// beat updates each follower's liveness. Silence is counted in beats rather than in time, because
+// this node may have been the one that was paused.
 func (m *Machine) beat() {
-	for _, f := range m.office.others {
+	for _, f := range m.primary.others {
 		f.missed++
 		if m.keepsUp(f) {
 			f.steady++
@@ -350,41 +376,42 @@ func (m *Machine) beat() {
 		}
 		m.await(f)
 	}
-	if m.deserted() {
-		m.office.unheard++
+	if m.allSilent() {
+		m.primary.unheard++
 	} else {
-		m.office.unheard, m.office.assured = 0, false
+		m.primary.unheard, m.primary.quorumSeen = 0, false
 	}
 }
 
-// deserted reports whether everybody who counts is silent, and the primary could go on without them.
-func (m *Machine) deserted() bool {
-	if m.alone() || !m.office.owned {
+// allSilent reports whether all counted replicas are silent and the primary could remove some.
+func (m *Machine) allSilent() bool {
+	if m.alone() || !m.primary.owned {
 		return false
 	}
-	for _, f := range m.office.others {
+	for _, f := range m.primary.others {
 		if _, counts := m.counted(f.id); counts && !f.silent() {
 			return false
 		}
 	}
 	next, _ := m.wanted()
-	return !slices.Equal(next, m.copies())
+	return !slices.Equal(next, m.inSyncSet())
 }
 
-// hushed reports whether the primary hears nobody, though it may be heard. It answers nothing then, and only its beacons keep others from taking its place. It
-// speaks now and then, for they may be unable to.
-func (o *office) hushed() bool { return o.unheard%callingBeats >= speakingBeats }
+// muted reports whether the primary withholds beacons because it hears no other node. It cannot
+// serve then, and its beacons, which may still arrive, would block a takeover. It resumes them
+// periodically, because the replicas may be unable to take over.
+func (p *primaryState) muted() bool { return p.unheard%callingBeats >= speakingBeats }
 
-// sendBeacons sends each member a beacon, or asks for a successor.
+// sendBeacons sends each member a beacon, or a query if the primary has restarted.
 func (m *Machine) sendBeacons() {
-	o := m.office
-	o.asked = false
-	for _, f := range o.others {
+	p := m.primary
+	p.beaconWanted = false
+	for _, f := range p.others {
 		switch {
-		case o.yielded, o.hushed():
-		case o.owned:
+		case p.yielded, p.muted():
+		case p.owned:
 			f.announced = m.committed
-			m.send(f.id, &message{kind: messageBeacon, stamp: m.office.stamp, committed: m.committed})
+			m.send(f.id, &message{kind: messageBeacon, stamp: m.primary.stamp, committed: m.committed})
 			m.askForSync(f)
 		default:
 			m.queryMember(f)
@@ -392,16 +419,16 @@ func (m *Machine) sendBeacons() {
 	}
 }
 
-func (o *office) deadline(m *Machine) time.Duration {
-	deadline := o.beatAt
-	if len(o.others) == 0 && m.entitled() {
+func (p *primaryState) deadline(m *Machine) time.Duration {
+	deadline := p.beatAt
+	if len(p.others) == 0 && m.entitled() {
 		deadline = Never
 	}
-	for _, f := range o.others {
+	for _, f := range p.others {
 		deadline = min(deadline, m.followerDeadline(f))
 	}
-	if o.from > m.now {
-		deadline = min(deadline, o.from)
+	if p.from > m.now {
+		deadline = min(deadline, p.from)
 	}
 	return deadline
 }

@@ -6,82 +6,89 @@ import (
 	"github.com/ember-cluster/ember/core/topology"
 )
 
-// replica is what a node that is not the primary knows of its primary. It begins anew with each epoch.
+// replica is a replica's state. It is reset in each epoch.
 type replica struct {
-	// stamp is that of the latest message that it has answered, or will. Owes says that an answer is due.
+	// stamp is the stamp of the primary's latest message, which the next answer echoes.
 	stamp time.Duration
-	owes  bool
-	// unwritten says that the answer has to wait for the next Step, which will know whether the disk has taken the latest entries.
+	// ackDue is set if an answer is due.
+	ackDue bool
+	// unwritten delays the answer until the next step, which knows whether the latest entries were
+	// written to the data log.
 	unwritten bool
-	// aligned says that the log has been found to agree with the primary's, up to the number agreed.
-	aligned bool
-	agreed  uint64
-	// copy names the copy of all data that it has got or is getting in this epoch, 0 for none, pages counts its pages so far. The primary knows of those up to told.
-	copy, pages, told uint64
-	// syncWanted is up to where the primary wants to know that the disk has the log, 0 if it was told.
+	// matched is set once the log is known to match the primary's.
+	matched bool
+	// match is the last entry known to match.
+	match uint64
+	// syncID identifies this epoch's latest full sync, or is 0. pages counts the pages received,
+	// and ackedPages those acknowledged.
+	syncID, pages, ackedPages uint64
+	// syncWanted is the entry that the primary has asked the replica to sync, or 0 once that is
+	// done.
 	syncWanted uint64
 	// covered names the full sync for which the primary has said that it has the replica's data.
 	covered uint64
-	// quiet counts the beats since the last beacon. The next beat is at beatAt.
-	quiet  int
+	// quiet counts the beats since the last beacon.
+	quiet int
+	// beatAt is the time of the next beat.
 	beatAt time.Duration
-	// yielded says that the primary has given up its place, and returned all promises. With lost its copy is void.
-	yielded, lost bool
-	// proposing says that it has proposed itself, and the outcome is open.
+	// yielded is set if the primary has given up its role and its lease. primaryLostLog is set if
+	// it did so because it may have lost entries.
+	yielded, primaryLostLog bool
+	// proposing is set while the node's proposal to take over is pending.
 	proposing bool
 }
 
-// heed takes a message of the primary.
-func (m *Machine) heed(boot uint64, message *message) {
+// handlePrimary processes a message from the primary.
+func (m *Machine) handlePrimary(boot uint64, message *message) {
 	r := &m.replica
 	if r.proposing {
-		return // R6: who is about to take over answers the old primary no more. Once the outcome is known, or will not be, it may
+		return // R6: ignore the old primary until the outcome is known or cannot be learned
 	}
 	if message.kind == messageYield {
-		m.yielded(boot, message)
+		m.handleYield(boot, message)
 		return
 	}
-	if serving, _ := m.shard.CopyOf(m.shard.Primary); serving.Boot != boot {
-		r.owes = r.owes || boot > serving.Boot // a restarted primary asks where the log ends
+	if serving, _ := m.shard.InSyncReplica(m.shard.Primary); serving.Boot != boot {
+		r.ackDue = r.ackDue || boot > serving.Boot // a restarted primary asks where the log ends
 		return
 	}
 	if message.kind == messageSync {
-		r.syncWanted, r.covered = message.synced, max(r.covered, message.copy)
+		r.syncWanted, r.covered = message.synced, max(r.covered, message.syncID)
 		return
 	}
 	if message.kind == messageBeacon && message.stamp == noAnswer {
-		m.learn(min(message.committed, r.agreed))
+		m.commitTo(min(message.committed, r.match))
 		return
 	}
-	r.stamp, r.owes, r.quiet, r.yielded = max(r.stamp, message.stamp), true, 0, false
+	r.stamp, r.ackDue, r.quiet, r.yielded = max(r.stamp, message.stamp), true, 0, false
 	m.promised, m.announced, m.announcedAt = m.now, message.committed, m.now
 	switch message.kind {
 	case messageEntries:
-		m.take(message)
+		m.appendEntries(message)
 	case messagePage:
-		m.load(message)
+		m.loadPage(message)
 	}
-	if r.aligned {
-		m.learn(min(message.committed, r.agreed))
+	if r.matched {
+		m.commitTo(min(message.committed, r.match))
 	}
 }
 
-// take adds the entries of a message to the log. They are not applied before they are committed, so a tail that the primary does not have is cut off and
-// nothing else. (R1, R4)
-func (m *Machine) take(message *message) {
+// appendEntries adds a message's entries to the log. It does not apply them (commitTo does), so a
+// tail that the primary lacks can simply be truncated. (R1, R4)
+func (m *Machine) appendEntries(message *message) {
 	r := &m.replica
-	if message.copy != r.copy || message.pages != r.pages {
-		return // there is a page between them and what it has
+	if message.syncID != r.syncID || message.pages != r.pages {
+		return // the entries belong before or after another page
 	}
 	matched, at := m.log.has(message.after), message.after
-	// The error was found when the message was read.
+	// decodeMessage has already validated the entries.
 	_ = eachEntry(message.after, message.data, func(e Entry) {
 		switch {
 		case m.log.has(e.Position):
 			matched = true
 		case !matched:
-			return // there is a gap, or the histories differ here
-		case at.Number < m.log.last().Number && !m.cut(at):
+			return // a gap, or the histories differ here
+		case at.Number < m.log.last().Number && !m.truncate(at):
 			matched = false
 			return
 		default:
@@ -93,18 +100,19 @@ func (m *Machine) take(message *message) {
 	if !matched {
 		return
 	}
-	r.aligned, r.agreed = true, max(r.agreed, at.Number)
-	if m.void { // what is copied is no one's data yet, so it need not wait
+	r.matched, r.match = true, max(r.match, at.Number)
+	if m.incomplete { // no client reads the data during a full sync, so apply at once
 		m.apply(at.Number)
 	}
 }
 
-// cut takes off the log what is behind a position. That fails if the data have it: only a former primary's do, which must be copied anew.
-func (m *Machine) cut(after Position) bool {
+// truncate removes the entries after a position. It fails if any is already applied, which happens
+// only on a former primary. That node needs a full sync.
+func (m *Machine) truncate(after Position) bool {
 	if after.Number < m.applied.Number {
 		return false
 	}
-	m.log.cut(after.Number)
+	m.log.truncate(after.Number)
 	m.durable = min(m.durable, after.Number)
 	if m.written != NoDisk {
 		m.written = min(m.written, after.Number)
@@ -112,38 +120,39 @@ func (m *Machine) cut(after Position) bool {
 	return true
 }
 
-// load takes a page of a copy. The first one makes void what the node had.
-func (m *Machine) load(message *message) {
+// loadPage applies a page of a full sync. The first page discards the node's data.
+func (m *Machine) loadPage(message *message) {
 	r := &m.replica
 	first := message.pages == 0
 	switch {
-	case first && r.copy < message.copy && !m.inSync():
-		if !m.mayDiscard(message.copy) {
+	case first && r.syncID < message.syncID && !m.inSync():
+		if !m.mayDiscard(message.syncID) {
 			return // the primary resends the page
 		}
 		m.forget()
 		m.applied = message.after
 		m.log.reset(message.after)
-		r.copy, r.pages, r.told, r.aligned, r.agreed = message.copy, 0, 0, true, message.after.Number
-	case r.copy != message.copy || r.pages != message.pages || m.log.last() != message.after:
+		r.syncID, r.pages, r.ackedPages, r.matched, r.match = message.syncID, 0, 0, true, message.after.Number
+	case r.syncID != message.syncID || r.pages != message.pages || m.log.last() != message.after:
 		return
 	}
 	m.node.Load(Page{After: message.after, Data: message.data, First: first, Last: message.last})
 	r.pages++
 	if message.last {
-		m.void = false
+		m.incomplete = false
 	}
 }
 
-// inSync reports whether the configuration that this node knows counts on its data.
+// inSync reports whether the node is in the in-sync set of its current configuration.
 func (m *Machine) inSync() bool {
-	_, ok := m.shard.CopyOf(m.start.Self)
+	_, ok := m.shard.InSyncReplica(m.start.Self)
 	return ok
 }
 
-// learn notes what is committed, and applies it. (R4)
-func (m *Machine) learn(committed uint64) {
-	if committed <= m.committed || m.void {
+// commitTo advances a replica's commit point and applies the entries up to it. This is where a
+// replica applies writes, outside of a full sync or a promotion. (R4)
+func (m *Machine) commitTo(committed uint64) {
+	if committed <= m.committed || m.incomplete {
 		return
 	}
 	m.committed = committed
@@ -153,19 +162,21 @@ func (m *Machine) learn(committed uint64) {
 
 // apply applies the entries up to a number.
 func (m *Machine) apply(number uint64) {
-	for i := m.log.behind(m.applied.Number); i < len(m.log.entries) && m.log.entries[i].Number <= number; i++ {
+	for i := m.log.indexAfter(m.applied.Number); i < len(m.log.entries) && m.log.entries[i].Number <= number; i++ {
 		m.node.Apply(m.log.entries[i].Entry)
 		m.applied = m.log.entries[i].Position
 	}
 }
 
-// watch answers the primary, and looks at each beat whether there is one.
-func (m *Machine) watch() {
+// advanceReplica is Advance for a replica. It answers the primary, and checks at each beat whether
+// to take over.
+func (m *Machine) advanceReplica() {
 	r := &m.replica
-	if r.owes && !m.silenced {
+	if r.ackDue && !m.acksSuspended {
 		waited := r.unwritten
-		if r.unwritten = m.written < r.agreed; !r.unwritten || waited { // a steady stream of entries does not hold up the answer for ever
-			r.owes = r.unwritten
+		// Wait one step at most, so that a steady stream of entries cannot starve the answer.
+		if r.unwritten = m.written < r.match; !r.unwritten || waited {
+			r.ackDue = r.unwritten
 			m.answer()
 		}
 	}
@@ -174,9 +185,10 @@ func (m *Machine) watch() {
 	}
 	r.beatAt = m.now + m.options.beat()
 	r.quiet++
-	// R5: the grace is longer than the lease, so a primary that only this node cannot hear has put it out of the set by now.
-	patient := m.passive || r.quiet < m.options.quietBeats()+m.patience || m.now < m.promised+m.options.Grace
-	if !r.proposing && m.complete() && (r.yielded || !patient) {
+	// R5: the grace is longer than the lease, so a primary that only this node cannot hear has
+	// removed it from the set by now.
+	waiting := m.passive || r.quiet < m.options.quietBeats()+m.takeoverDelay || m.now < m.promised+m.options.Grace
+	if !r.proposing && m.complete() && (r.yielded || !waiting) {
 		m.takeOver()
 	}
 }
@@ -185,40 +197,42 @@ func (m *Machine) answer() {
 	r := &m.replica
 	m.spoke = true
 	if !m.congested {
-		r.told = r.pages
+		r.ackedPages = r.pages
 	}
 	answer := message{
-		kind: messageState, stamp: r.stamp, since: m.start.Since, moves: m.moves, aligned: r.aligned, copy: r.copy, pages: r.told, agreed: r.agreed, kept: min(m.kept(r.agreed), m.written),
+		kind: messageState, stamp: r.stamp, since: m.start.Since, moves: m.moves, matched: r.matched, syncID: r.syncID, pages: r.ackedPages, match: r.match, durable: min(m.stored(r.match), m.written),
 	}
-	if !m.void {
+	if !m.incomplete {
 		answer.applied, answer.end = m.applied, m.log.last()
 	}
 	m.send(m.shard.Primary, &answer)
 }
 
-// yielded follows a primary that gives up its place. It has returned the promises that this node has made up to then, so there is no grace to wait for.
-func (m *Machine) yielded(boot uint64, message *message) {
+// handleYield processes a primary's offer to step down. The primary has given up the lease that
+// this node's answers granted, so there is no grace period to wait for.
+func (m *Machine) handleYield(boot uint64, message *message) {
 	r := &m.replica
-	serving, _ := m.shard.CopyOf(m.shard.Primary)
+	serving, _ := m.shard.InSyncReplica(m.shard.Primary)
 	if boot < serving.Boot || boot == serving.Boot && message.stamp < r.stamp {
-		return // it has promised something since
+		return // stale: this node has answered a later beacon
 	}
 	if !m.complete() {
-		r.owes = true // the primary compares the logs of all members
+		r.ackDue = true // the primary compares the logs of all members
 		if !m.inSync() {
-			m.risk() // this one may be the longest
+			m.estimateLoss() // this one may be the longest
 		}
 		return
 	}
-	m.promised, r.yielded, r.lost, r.beatAt = longAgo, true, message.since > serving.Boot, m.now
+	m.promised, r.yielded, r.primaryLostLog, r.beatAt = longAgo, true, message.since > serving.Boot, m.now
 }
 
-// takeOver proposes this node as the primary. The old one stays in the set only if the rest is too small: then it is not served by it, but what it has still
-// counts, so nothing can be committed without it. (R2, R6)
+// takeOver proposes this node as the primary. The old primary stays in the set if it yielded with
+// its log intact, or if too few members would remain. Commits then wait for it as for any in-sync
+// replica. (R2, R6)
 func (m *Machine) takeOver() {
 	r := &m.replica
-	var rest []topology.Copy
-	all := m.copies()
+	var rest []topology.InSyncReplica
+	all := m.inSyncSet()
 	for i := range all {
 		if all[i].Node == m.start.Self {
 			all[i] = m.self()
@@ -227,18 +241,19 @@ func (m *Machine) takeOver() {
 			rest = append(rest, all[i])
 		}
 	}
-	if r.lost || !r.yielded && len(rest) >= m.options.Minimum {
+	if r.primaryLostLog || !r.yielded && len(rest) >= m.options.Minimum {
 		all = rest
 	}
 	r.quiet, r.proposing = 0, true
-	m.risk()
-	asked := m.propose(m.self(), all, false, func(decided bool) {
+	m.estimateLoss()
+	proposed := m.propose(m.self(), all, false, func(committed bool) {
 		r.proposing = false
-		if !decided {
-			r.quiet = m.options.quietBeats() + m.patience - 2 // it asks again soon, unless the primary is heard, for which there is one whole beat
+		if !committed {
+			// Retry soon, but leave a whole beat to hear the primary.
+			r.quiet = m.options.quietBeats() + m.takeoverDelay - 2
 		}
 	})
-	if !asked {
+	if !proposed {
 		r.proposing = false
 	}
 }

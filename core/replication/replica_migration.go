@@ -7,44 +7,51 @@ import (
 	"github.com/ember-cluster/ember/core/wire"
 )
 
-// A shard whose replicas have all failed is an orphan: the next failure takes its slots away. So a replica of a shard that can spare one joins it. Every replica looks for
-// itself whether it is the one to go, by the same rule:
+// Replica migration, as in Redis Cluster: when all replicas of a shard have failed, one more
+// failure would take its slots offline, so a spare replica of another shard moves there. Every
+// replica evaluates the same rule to see whether it should move:
 //
-//	orphan   has slots and a primary that lives, has had a replica, and none that lives: the one with the smallest id, if there are several
-//	goes     of the shards with most replicas that are in sync and live, the replica with the smallest id, if enough stay behind
+//	orphan   a shard with slots and a live primary that has had a replica and has no live one;
+//	         of several, the one with the smallest ID
+//	spare    the replica with the smallest ID in the shards with the most live in-sync replicas,
+//	         provided that enough remain
 //
-// Those who believe different things of somebody's health may both go. That leaves the orphan with one replica more than it needs. But no shard gives too many: whoever has the
-// largest id of those who go has seen that enough stay, who have larger ids than all that go.
+// Replicas that disagree about a node's health may both move, which gives the orphan an extra
+// replica. But no shard gives up too many: the mover with the largest ID has seen that enough
+// replicas remain, and their IDs are larger than those of all movers.
 
-// orphanAge is for how long a shard must have been an orphan before a replica goes there: its own may only be starting again.
+// orphanAge is how long a shard must be an orphan before a replica moves there, because its own
+// replicas may only be restarting.
 const orphanAge = 5 * time.Second
 
-// reliefPause is the time between two looks.
-const reliefPause = time.Second
+// orphanCheckInterval is the time between two searches for an orphan.
+const orphanCheckInterval = time.Second
 
-// relief is what a replica knows of the shard that needs another one.
-type relief struct {
-	// orphan is that shard, zero if there is none, and since is when this node first saw it so.
+// replicaMigration is a replica's state in replica migration.
+type replicaMigration struct {
+	// orphan is the shard that needs a replica, or zero.
 	orphan topology.ShardID
+	// since is when this node first saw it orphaned.
 	since  time.Duration
 	nextAt time.Duration
-	// asking says that this node has proposed to go there, and the outcome is open.
-	asking bool
+	// proposing is set while this node's proposal to move is pending.
+	proposing bool
 }
 
-// Healths tells what the node believes of the members of the cluster.
+// Healths reports the node's view of the health of the cluster's members.
 type Healths interface {
 	Health(id wire.NodeID) topology.Health
 }
 
-// Relieve has the node propose to become a replica of a shard that has lost all its own, if it is the one to go and so many replicas stay with its primary. It reports whether
-// it has. The node calls it again and again while it may leave its shard; it looks at the configuration once a second.
-func (m *Machine) Relieve(now time.Duration, state *topology.State, healths Healths, keep int) bool {
-	r := &m.relief
-	if now < r.nextAt || r.asking {
+// MaybeMigrateReplica proposes moving this replica to an orphaned shard, if it is the spare and at
+// least keep replicas stay with its primary. It reports whether it proposed. The node calls it
+// repeatedly while it is free to leave its shard, and it examines the configuration once a second.
+func (m *Machine) MaybeMigrateReplica(now time.Duration, state *topology.State, healths Healths, keep int) bool {
+	r := &m.migration
+	if now < r.nextAt || r.proposing {
 		return false
 	}
-	r.nextAt = now + reliefPause
+	r.nextAt = now + orphanCheckInterval
 	orphan := orphanOf(state, healths)
 	if orphan.ID != r.orphan {
 		r.orphan, r.since = orphan.ID, now
@@ -53,18 +60,18 @@ func (m *Machine) Relieve(now time.Duration, state *topology.State, healths Heal
 		return false
 	}
 	own, _ := state.ShardOf(m.start.Self)
-	r.asking = m.node.Propose(
+	r.proposing = m.node.Propose(
 		topology.AddMember{Shard: orphan.ID, Epoch: orphan.Epoch, Node: m.start.Self, NodeEpoch: own.Epoch},
-		func(topology.Result, error) { r.asking = false },
+		func(topology.Result, error) { r.proposing = false },
 	) == nil
-	return r.asking
+	return r.proposing
 }
 
-// orphanOf returns the shard that needs a replica of another one. Its ID is zero if there is none.
+// orphanOf returns the shard that needs a replica. Its ID is zero if there is none.
 func orphanOf(state *topology.State, healths Healths) topology.Shard {
 	for _, shard := range state.Shards() {
 		if shard.Revision == 0 && len(shard.Members) == 1 || healths.Health(shard.Primary) == topology.Failed {
-			continue // it never had one, or there is nobody to copy from
+			continue // it never had a replica, or has no primary to sync from
 		}
 		alone := true
 		for _, id := range shard.Members {
@@ -77,15 +84,16 @@ func orphanOf(state *topology.State, healths Healths) topology.Shard {
 	return topology.Shard{}
 }
 
-// spareReplica returns the replica that goes to an orphan, zero if too few would stay where most are.
+// spareReplica returns the replica that should move to an orphan, or zero if no shard has more than
+// keep.
 func spareReplica(state *topology.State, healths Healths, keep int) (spare wire.NodeID) {
 	most := keep
 	for _, shard := range state.Shards() {
 		if healths.Health(shard.Primary) == topology.Failed {
-			continue // they are needed to take its place
+			continue // its replicas are needed for the failover
 		}
 		count, first := 0, wire.NodeID{}
-		for _, id := range shard.InSync { // which are sorted
+		for _, id := range shard.InSync { // sorted by ID
 			if id != shard.Primary && healths.Health(id) == topology.Alive {
 				if count++; count == 1 {
 					first = id

@@ -24,9 +24,9 @@ const intactWait = 10
 func (m *Machine) queryMember(f *follower) {
 	switch {
 	case !m.complete():
-		m.send(f.id, &message{kind: messageYield, stamp: m.office.stamp, since: m.start.Since})
+		m.send(f.id, &message{kind: messageYield, stamp: m.primary.stamp, since: m.start.Since})
 	case m.shard.Revision > 0:
-		m.send(f.id, &message{kind: messageBeacon, stamp: m.office.stamp})
+		m.send(f.id, &message{kind: messageBeacon, stamp: m.primary.stamp})
 	}
 }
 
@@ -37,35 +37,35 @@ func (m *Machine) recordMemberLog(f *follower, boot uint64, answer *message) {
 		m.start.Since = m.start.Boot
 	}
 	if _, waiting := m.AwaitedMember(); !waiting {
-		m.office.assured = true // reform now, not at the next beat
+		m.primary.quorumSeen = true // review the set now, not at the next beat
 	}
 }
 
 // choosePrimary proposes the next epoch once enough members have answered.
 func (m *Machine) choosePrimary() {
-	o := m.office
-	o.assured = false
+	p := m.primary
+	p.quorumSeen = false
 	if _, waiting := m.AwaitedMember(); waiting {
 		return
 	}
 	if m.complete() {
-		m.ask(m.renewed(), nil)
+		m.proposeInSync(m.renewed(), nil)
 		return
 	}
-	if longest, _ := m.longestLog(); !m.hasIntactReplica() && !(m.void && longest.Node == m.start.Self) {
-		o.proposing = m.propose(longest, []topology.Copy{longest}, true, func(bool) { o.proposing = false })
+	if longest, _ := m.longestLog(); !m.hasIntactReplica() && !(m.incomplete && longest.Node == m.start.Self) {
+		p.proposing = m.propose(longest, []topology.InSyncReplica{longest}, true, func(bool) { p.proposing = false })
 	}
 }
 
 // AwaitedMember returns a member that a restarted primary must hear before the shard can serve.
 func (m *Machine) AwaitedMember() (id wire.NodeID, ok bool) {
-	o := m.office
-	if o == nil || m.entitled() || o.forced {
+	p := m.primary
+	if p == nil || m.entitled() || p.forced {
 		return id, false
 	}
 	_, end := m.longestLog()
-	for _, f := range o.others {
-		_, inSync := m.shard.CopyOf(f.id)
+	for _, f := range p.others {
+		_, inSync := m.shard.InSyncReplica(f.id)
 		live := m.start.Healths == nil || m.start.Healths.Health(f.id) != topology.Failed
 		switch {
 		case f.boot > 0:
@@ -83,8 +83,8 @@ func (m *Machine) AwaitedMember() (id wire.NodeID, ok bool) {
 // hasIntactReplica reports whether an in-sync replica has answered that it lost nothing. That
 // replica takes over by itself.
 func (m *Machine) hasIntactReplica() bool {
-	for _, f := range m.office.others {
-		if copied, ok := m.shard.CopyOf(f.id); ok && f.boot > 0 && copied.Boot >= f.since {
+	for _, f := range m.primary.others {
+		if listed, ok := m.shard.InSyncReplica(f.id); ok && f.boot > 0 && listed.Boot >= f.since {
 			return true
 		}
 	}
@@ -93,30 +93,30 @@ func (m *Machine) hasIntactReplica() bool {
 
 // longestLog returns the member with the longest log among those heard, and where that log ends. A
 // log loses only a suffix, so if any member still has every acknowledged write, this one does.
-func (m *Machine) longestLog() (longest topology.Copy, end Position) {
-	if longest = m.self(); !m.void {
+func (m *Machine) longestLog() (longest topology.InSyncReplica, end Position) {
+	if longest = m.self(); !m.incomplete {
 		end = m.log.last()
 	}
-	for _, f := range m.office.others {
+	for _, f := range m.primary.others {
 		if f.end.Epoch > 0 && end.before(f.end) {
-			longest, end = topology.Copy{Node: f.id, Boot: f.boot}, f.end
+			longest, end = topology.InSyncReplica{Node: f.id, Boot: f.boot}, f.end
 		}
 	}
 	return longest, end
 }
 
-// stopWaiting makes a restarted primary go on without the members that it has not heard.
+// stopWaiting makes a restarted primary proceed without the members that it has not heard.
 func (m *Machine) stopWaiting() error {
 	if m.entitled() {
 		return ErrIsPrimary
 	}
-	m.office.forced, m.office.beatAt = true, m.now
-	m.risk()
-	if m.void { // the operator accepts an incomplete dataset, which has no position
+	m.primary.forced, m.primary.beatAt = true, m.now
+	m.estimateLoss()
+	if m.incomplete { // the operator accepts an incomplete dataset, which has no position
 		m.forget()
-		m.void, m.start.Since = false, m.start.Boot
-		if own, _ := m.shard.CopyOf(m.start.Self); own.Boot == m.start.Boot {
-			m.takeOffice(&topology.Shard{})
+		m.incomplete, m.start.Since = false, m.start.Boot
+		if own, _ := m.shard.InSyncReplica(m.start.Self); own.Boot == m.start.Boot {
+			m.becomePrimary(&topology.Shard{})
 		}
 	}
 	return nil
@@ -127,7 +127,7 @@ func (m *Machine) stopWaiting() error {
 func (m *Machine) checkBoot(state *topology.State) {
 	node, _ := state.Node(m.start.Self)
 	shard, _ := state.ShardOf(m.start.Self)
-	own, _ := shard.CopyOf(m.start.Self)
+	own, _ := shard.InSyncReplica(m.start.Self)
 	m.bootReused = m.bootReused || node.Boot > m.start.Boot ||
 		!m.spoke && m.start.Boot > 1 && own.Boot >= m.start.Boot
 }

@@ -18,12 +18,13 @@ import (
 	"github.com/ember-cluster/ember/transport"
 )
 
-// simulation is a shard in the simulator: members, who decides on their configuration, and clients whose history is judged in the end.
+// simulation is a simulated shard: its members, the council, and clients whose history is checked
+// at the end.
 type simulation struct {
 	members   int
 	options   Options
-	strict    bool // reads are confirmed by the other members, and trust no clock
-	slow      bool // members learn of another configuration when they ask, and not before
+	strict    bool // the replicas confirm reads, so no clock is trusted
+	slow      bool // members learn of a new configuration only by polling
 	bugs      bugs
 	council   transport.Address
 	addresses []transport.Address
@@ -33,7 +34,7 @@ type simulation struct {
 	tally
 }
 
-// tally counts what has happened.
+// tally counts events.
 type tally struct{ answered, promotions, copies, handovers, rejoined int }
 
 func (t *tally) add(other *tally) {
@@ -50,18 +51,19 @@ var (
 	trace     = flag.String("trace", "", "a file to write all events to")
 )
 
-// bugs are what the rules are there to prevent. Each is planted around the machine, or into its state: it has no switch for them.
+// bugs are the faults that the rules prevent. Each is planted around the machine or in its state,
+// because the machine has no switches for them.
 type bugs struct {
-	strict       bool          // none, but a help against clocks
-	drift        int64         // clocks are faster or slower than the members know
-	grace        time.Duration // how long the members wait in fact
-	checksFirst  bool          // a member looks at the clock before it reads what has come
+	strict       bool          // not a bug: confirm reads instead of using the lease
+	drift        int64         // clocks drift more than configured
+	grace        time.Duration // the grace period actually used
+	checksFirst  bool          // a member reads the clock before the requests
 	dirty        bool          // a read does not wait for the write that it shows
-	oneShort     bool          // the primary waits for one member less than it should
-	removesEarly bool          // who is to leave the set does not count from the proposal on
-	keepsInSync  bool          // a member that has lost the end of its log says that it has not
-	staleEpoch   bool          // a replica goes on to answer an old primary
-	way          isolation     // what shows the bug soonest
+	oneShort     bool          // the primary waits for one member too few
+	removesEarly bool          // a leaving member stops counting when proposed
+	keepsInSync  bool          // a member that lost its tail claims to be intact
+	staleEpoch   bool          // a replica keeps answering a deposed primary
+	way          isolation     // the isolation that exposes the bug soonest
 }
 
 const (
@@ -69,7 +71,8 @@ const (
 	settle = 40 * time.Second
 )
 
-// checkCopies verifies that at most one member may answer reads, and that everybody has what is committed who might take over.
+// checkCopies verifies that at most one member holds a lease, and that every member that could take
+// over has all committed entries.
 func (s *simulation) checkCopies(state *topology.State, hosts []*sim.Host) error {
 	shard, _ := state.Shard(shardID)
 	leased, committed := 0, uint64(0)
@@ -85,28 +88,28 @@ func (s *simulation) checkCopies(state *topology.State, hosts []*sim.Host) error
 		return fmt.Errorf("%d members have a lease", leased)
 	}
 	for i, h := range hosts {
-		copied, inSync := shard.CopyOf(memberID(i))
+		listed, inSync := shard.InSyncReplica(memberID(i))
 		p, ok := h.Process().(*member)
-		if !ok || !inSync || copied.Boot < p.start.since || p.machine.shard.ID != shardID {
+		if !ok || !inSync || listed.Boot < p.start.since || p.machine.shard.ID != shardID {
 			continue
 		}
-		if last := p.machine.log.last().Number; p.machine.void || last < committed {
-			return fmt.Errorf("%d is committed, and member %d is in sync and has %d, void %t", committed, i, last, p.machine.void)
+		if last := p.machine.log.last().Number; p.machine.incomplete || last < committed {
+			return fmt.Errorf("%d is committed, and member %d is in sync and has %d, incomplete %t", committed, i, last, p.machine.incomplete)
 		}
 	}
 	return nil
 }
 
-// oneShort returns a configuration as a primary must not see it: without the last of the other in-sync members.
+// oneShort returns the configuration without the last in-sync replica, to mislead a primary.
 func (s *simulation) oneShort(state *topology.State, self wire.NodeID) *topology.State {
 	shard, _ := state.Shard(shardID)
 	if shard.Primary != self || len(shard.InSync) < 2 {
 		return state
 	}
-	copies := []topology.Copy{}
+	copies := []topology.InSyncReplica{}
 	for _, id := range shard.InSync {
-		copied, _ := shard.CopyOf(id)
-		copies = append(copies, copied)
+		listed, _ := shard.InSyncReplica(id)
+		copies = append(copies, listed)
 	}
 	last := len(copies) - 1
 	if copies[last].Node == self {
@@ -119,7 +122,7 @@ func (s *simulation) oneShort(state *topology.State, self wire.NodeID) *topology
 	return next
 }
 
-// draw decides by the seed what a run is like.
+// draw derives a run's settings and faults from the seed.
 func draw(seed uint64, b bugs) (*simulation, sim.Plan) {
 	source := random.Derive(seed, "story")
 	s := &simulation{members: 2 + source.IntN(3), options: DefaultOptions(), bugs: b, strict: source.IntN(4) == 0 && b == bugs{} || b.strict, slow: source.IntN(2) == 0}
@@ -135,7 +138,7 @@ func draw(seed uint64, b bugs) (*simulation, sim.Plan) {
 		o.Always = false
 	}
 	if !o.Always {
-		o.Minimum = 2 // what a single member has may be lost with its power
+		o.Minimum = 2 // a power loss may erase what only one member has
 	}
 	hosts := []string{"council"}
 	var members []string
@@ -158,12 +161,12 @@ func draw(seed uint64, b bugs) (*simulation, sim.Plan) {
 		{Kind: sim.FaultKill, On: 300_000, Every: 6 * sec, Shortest: 10 * ms, Longest: 3 * sec},
 		{Kind: sim.FaultCrash, On: 700_000, Every: 3 * sec, Shortest: 10 * ms, Longest: sec},
 	}
-	if source.IntN(2) == 0 { // what follows comes undisturbed
+	if source.IntN(2) == 0 { // leave the following faults undisturbed
 		mix, machines = nil, machines[2:]
 	}
 	plan := sim.Plan{Faults: mix.Draw(seed, sim.FaultTargets{Hosts: hosts, From: sec, Until: chaos})}
 	for i := range plan.Faults {
-		if f := &plan.Faults[i]; len(f.Peers) == 0 { // clients reach whom others don't
+		if f := &plan.Faults[i]; len(f.Peers) == 0 { // clients can still reach it
 			f.Peers = without(hosts, f.Hosts...)
 		}
 	}
@@ -172,8 +175,8 @@ func draw(seed uint64, b bugs) (*simulation, sim.Plan) {
 		plan.Faults = append(plan.Faults, isolate(source, at, b.way, members, member)...)
 		member = members[source.IntN(len(members))]
 	}
-	worst := source.IntN(2) == 0   // the first primary is slow and the others are fast, all of the time
-	for i, host := range members { // or else clocks run at the bound, one way or the other, and change their minds
+	worst := source.IntN(2) == 0   // the first primary's clock is always slow, the others fast
+	for i, host := range members { // otherwise each clock's drift changes at random
 		for at := time.Duration(0); at < chaos; {
 			f := sim.Fault{At: at, Kind: sim.FaultDrift, Hosts: []string{host}, For: source.Duration(2*sec, 10*sec), Amount: drift * int64(source.IntN(3)-1)}
 			if worst {
@@ -185,7 +188,7 @@ func draw(seed uint64, b bugs) (*simulation, sim.Plan) {
 	}
 	fragile := members[source.IntN(len(members))]
 	plan.Faults = append(plan.Faults, machines.Draw(seed, sim.FaultTargets{Hosts: members, From: sec, Until: chaos, Allow: func(f sim.Fault, _ []sim.Fault) bool {
-		// A write that no disk has yet survives one loss of power, not that of all members.
+		// An unsynced write survives one member's power loss, but not that of all members.
 		return f.Kind != sim.FaultCrash || o.Always || f.Hosts[0] == fragile
 	}})...)
 	for at := sec + source.Exponential(4*sec); at < chaos && source.IntN(2) == 0; at += source.Exponential(4 * sec) {
@@ -193,7 +196,8 @@ func draw(seed uint64, b bugs) (*simulation, sim.Plan) {
 			plan.Inputs = append(plan.Inputs, sim.Input{At: at, Host: host, Args: []string{fmt.Sprint(source.IntN(s.members))}})
 		}
 	}
-	for at := sec + source.Exponential(3*sec); at < chaos-2*sec && source.IntN(3) == 0; at += source.Exponential(3 * sec) { // members leave the shard, and come back
+	// Members leave the shard and rejoin.
+	for at := sec + source.Exponential(3*sec); at < chaos-2*sec && source.IntN(3) == 0; at += source.Exponential(3 * sec) {
 		member := fmt.Sprint(source.IntN(s.members))
 		plan.Inputs = append(plan.Inputs,
 			sim.Input{At: at, Host: "council", Args: []string{[]string{"detach", "bump-epoch"}[source.IntN(2)], member}},
@@ -202,7 +206,7 @@ func draw(seed uint64, b bugs) (*simulation, sim.Plan) {
 	return s, plan
 }
 
-// isolation is a way to keep a member from the others.
+// isolation is a way to cut a member off.
 type isolation int
 
 const (
@@ -213,8 +217,9 @@ const (
 	pausedUnaware
 )
 
-// isolate keeps a member from the others for longer than a grace, in one of the ways in which a primary can come to be one that nobody needs: by each cut
-// between it, the other members and who decides, and by a pause after which it does not learn at once what has happened.
+// isolate cuts a member off for longer than a grace period, in one of the ways that can depose a
+// primary: a partition from the other members, the council or both, or a pause after which it
+// cannot reach the council.
 func isolate(source *random.Stream, at time.Duration, way isolation, members []string, member string) []sim.Fault {
 	cut := sim.Fault{At: at, Kind: sim.FaultPartition, Hosts: []string{member}, For: source.Duration(2*time.Second, 4*time.Second)}
 	pause := sim.Fault{At: at, Kind: sim.FaultPause, Hosts: []string{member}, For: cut.For - source.Duration(0, 2*time.Second)}
@@ -239,7 +244,7 @@ func without(names []string, others ...string) []string {
 	return slices.DeleteFunc(slices.Clone(names), func(name string) bool { return slices.Contains(others, name) })
 }
 
-// run runs a seed, and returns what went wrong.
+// run runs a seed and returns the failure, if any.
 func run(seed uint64, b bugs, config sim.Config) (*simulation, *sim.World, string) {
 	s, plan := draw(seed, b)
 	config.Seed = seed
@@ -288,7 +293,7 @@ func run(seed uint64, b bugs, config sim.Config) (*simulation, *sim.World, strin
 		return s, w, report.String()
 	}
 	if !converged && b == (bugs{}) {
-		text := "the members do not come together again:\n"
+		text := "the members do not converge:\n"
 		for _, h := range members {
 			text += fmt.Sprintln(h.Process())
 		}
@@ -297,8 +302,9 @@ func run(seed uint64, b bugs, config sim.Config) (*simulation, *sim.World, strin
 	return s, w, ""
 }
 
-// resolved tells what became of the writes whose outcome is unknown. Each has a value of its own. One that nobody has read may as well never have taken effect,
-// and one that was read had done so when that read returned.
+// resolved settles the writes whose outcome is unknown, using their unique values. A write that no
+// client read may as well have had no effect. One that was read took effect before that read
+// returned.
 func resolved(history []linearizability.Operation) []linearizability.Operation {
 	seen := map[string]time.Duration{}
 	for _, o := range history {
@@ -320,7 +326,7 @@ func resolved(history []linearizability.Operation) []linearizability.Operation {
 	return all
 }
 
-// inSync reports whether each member knows that all are in sync.
+// inSync reports whether every member sees all members as in sync.
 func (s *simulation) inSync(hosts []*sim.Host) bool {
 	return !slices.ContainsFunc(hosts, func(h *sim.Host) bool {
 		p, ok := h.Process().(*member)
@@ -334,7 +340,7 @@ func (s *simulation) same(hosts []*sim.Host) bool {
 	return !slices.ContainsFunc(hosts, func(h *sim.Host) bool { return h.Process().(*member).space.Digest() != first })
 }
 
-// No seed gives a history that no order explains, whatever happens, and in the end all members are in sync.
+// Every seed yields a linearizable history and ends with all members in sync.
 func TestEveryHistoryIsLinearizable(t *testing.T) {
 	var total tally
 	var config sim.Config

@@ -26,7 +26,6 @@ var pending = []string{
 	"core",
 	"core/membership",
 	"core/migration",
-	"core/replication",
 	"core/settings",
 	"sim/cluster",
 	"sim/cluster/internal/model",
