@@ -8,47 +8,51 @@ import (
 	"github.com/ember-cluster/ember/core/wire"
 )
 
-// arrival is a transfer of which this node is the receiver.
+// arrival is the receiver's state of a transfer.
 type arrival struct {
-	way  way
-	mark topology.Mark
-	// from, boot and number name the transfer.
+	kind     transferKind
+	openSlot topology.OpenSlot
+	// from, boot and number identify the transfer.
 	from         wire.NodeID
 	boot, number uint64
 	inbound
-	// keys are those that it has brought so far. holding says that commands on them wait: until all are here, or if they are on their way back, until the mark is
-	// closed.
-	keys    []string
+	// keys are the keys received so far.
+	keys []string
+	// holding is set while commands on those keys wait: until the transfer ends or, for returned
+	// keys, until the slot is closed.
 	holding bool
-	// ended says that all has come, end up to where the log has it.
+	// ended is set once the whole transfer has arrived.
 	ended bool
-	end   uint64
-	// broken says that one of the keys has gone while others were to come.
+	// end is the data log's position at that time.
+	end uint64
+	// broken is set if one of the keys was deleted before the transfer ended.
 	broken bool
-	// deletedAt is, if keys were disowned, the number of the newest transfer that this node had begun when it deleted them.
+	// deletedAt is, for a purge, the number of this node's newest transfer when it deleted the
+	// keys.
 	deletedAt uint64
-	// said is what the sender was told last.
+	// said is the last outcome sent to the sender.
 	said outcome
 }
 
-// declined is a transfer that this node has refused, or lost, and what it has said: the sender goes on with the keys when it hears that. So they are not taken if
-// they are sent again before.
+// declined is a transfer that this node has refused or lost, with its answer. The sender serves the
+// keys again when it receives that answer, so a retransmission must get the same one.
 type declined struct {
 	from   wire.NodeID
 	answer keysAnswer
 }
 
-// earlyKeys is a message that waits for a configuration, with the node that has sent it and the start of that.
+// earlyKeys is a message that waits for a newer configuration, with its sender and the sender's
+// boot.
 type earlyKeys struct {
 	keysMessage
 	from wire.NodeID
 	boot uint64
 }
 
-// maxEarly bounds them. What is left out is sent again.
+// maxEarly bounds the waiting messages. The sender retransmits those that are dropped.
 const maxEarly = 64
 
-// receiveKeys takes some of a transfer.
+// receiveKeys processes a message of a transfer.
 func (m *Machine) receiveKeys(from wire.NodeID, boot uint64, keys *keysMessage) error {
 	switch {
 	case keys.boot == m.boot && keys.version > m.state.Version:
@@ -57,8 +61,8 @@ func (m *Machine) receiveKeys(from wire.NodeID, boot uint64, keys *keysMessage) 
 			m.early[len(m.early)-1].data = slices.Clone(keys.data)
 		}
 		return nil
-	case keys.boot != m.boot || !m.counts(from, boot, keys) || m.isOutdated(from, boot, keys):
-		return nil // it is for an earlier start, or too late
+	case keys.boot != m.boot || !m.isCurrent(from, boot, keys) || m.isOutdated(from, boot, keys):
+		return nil // for an earlier boot, or stale
 	}
 	if i := slices.IndexFunc(m.declined, func(d declined) bool { return d.from == from && d.answer.number == keys.number }); i >= 0 {
 		m.sendAnswer(from, &m.declined[i].answer)
@@ -66,7 +70,7 @@ func (m *Machine) receiveKeys(from wire.NodeID, boot uint64, keys *keysMessage) 
 	}
 	i := slices.IndexFunc(m.arrivals, func(a *arrival) bool { return a.from == from && a.number == keys.number })
 	if i < 0 {
-		reason, wait := m.objection(from, keys)
+		reason, wait := m.admitKeys(from, keys)
 		switch {
 		case wait:
 			return nil
@@ -76,19 +80,19 @@ func (m *Machine) receiveKeys(from wire.NodeID, boot uint64, keys *keysMessage) 
 		case keys.offset > 0:
 			m.decline(from, keysAnswer{number: keys.number, outcome: lost})
 			return nil
-		case len(keys.data) == 0: // the sender asks whether it may begin, and may not
+		case len(keys.data) == 0: // a probe: the sender waits for an answer before it sends keys
 			m.sendAnswer(from, &keysAnswer{number: keys.number})
 			return nil
 		}
-		mark, _ := m.state.MarkOf(keys.slot)
+		openSlot, _ := m.state.OpenSlotOf(keys.slot)
 		i = len(m.arrivals)
-		m.arrivals = append(m.arrivals, &arrival{way: keys.way, mark: mark, from: from, boot: boot, number: keys.number})
+		m.arrivals = append(m.arrivals, &arrival{kind: keys.kind, openSlot: openSlot, from: from, boot: boot, number: keys.number})
 	}
 	a := m.arrivals[i]
 	var err error
 	if !a.ended && !a.broken {
-		err = a.take(keys.offset, keys.data, func(kind byte, body []byte) error { return m.takeKeys(a, kind, body) })
-		if err == nil && a.way == bringing && m.overflows(a) {
+		err = a.take(keys.offset, keys.data, func(kind byte, body []byte) error { return m.applyKeys(a, kind, body) })
+		if err == nil && a.kind == migrating && m.overflows(a) {
 			return nil
 		}
 	}
@@ -102,14 +106,15 @@ func (m *Machine) receiveKeys(from wire.NodeID, boot uint64, keys *keysMessage) 
 	return nil
 }
 
-// decline says that a transfer has come to nothing, now and whenever it is sent again.
+// decline rejects a transfer, now and on every retransmission.
 func (m *Machine) decline(from wire.NodeID, answer keysAnswer) {
 	m.declined = append(m.declined, declined{from, answer})
 	m.sendAnswer(from, &answer)
 }
 
-// counts reports whether a transfer is one that its sender still speaks of, and forgets those that are none any more.
-func (m *Machine) counts(from wire.NodeID, boot uint64, keys *keysMessage) bool {
+// isCurrent reports whether a transfer is at or above its sender's floor. It also raises the floor
+// and forgets the transfers below it.
+func (m *Machine) isCurrent(from wire.NodeID, boot uint64, keys *keysMessage) bool {
 	i := slices.IndexFunc(m.floors, func(f floor) bool { return f.node == from })
 	if i < 0 {
 		i = len(m.floors)
@@ -129,40 +134,40 @@ func (m *Machine) counts(from wire.NodeID, boot uint64, keys *keysMessage) bool 
 		case a.from != from || a.boot == boot && a.number >= keys.floor:
 		case a.boot < boot || !a.ended:
 			m.drop(a)
-		case a.way != returning: // of which the keys wait for the end of the mark
+		case a.kind != returning: // returned keys stay held until the slot is closed
 			m.forget(a)
 		}
 	}
 	return true
 }
 
-// isOutdated reports whether keys that come back were sent before some of them were deleted, which this node has asked for: who has deleted them here since would see
-// them again.
+// isOutdated reports whether returned keys were sent before a purge that this node requested.
+// Accepting them could revive keys that clients have deleted here since.
 func (m *Machine) isOutdated(from wire.NodeID, boot uint64, keys *keysMessage) bool {
-	return keys.way == returning && slices.ContainsFunc(m.outdated, func(o outdated) bool {
-		return o.mark.Slot == keys.slot && o.mark.Version == keys.mark && o.node == from && o.boot == boot && keys.number < o.number
+	return keys.kind == returning && slices.ContainsFunc(m.outdated, func(o outdated) bool {
+		return o.openSlot.Slot == keys.slot && o.openSlot.Version == keys.openVersion && o.node == from && o.boot == boot && keys.number < o.number
 	})
 }
 
-// objection returns why keys are refused, or that it has to be seen later whether they are.
-func (m *Machine) objection(from wire.NodeID, keys *keysMessage) (reason string, wait bool) {
-	mark, marked := m.state.MarkOf(keys.slot)
-	sender := mark.Source
-	if keys.way == returning {
-		sender = mark.Target
+// admitKeys returns a reason to refuse a transfer, or reports that the decision must wait.
+func (m *Machine) admitKeys(from wire.NodeID, keys *keysMessage) (reason string, wait bool) {
+	openSlot, open := m.state.OpenSlotOf(keys.slot)
+	sender := openSlot.Source
+	if keys.kind == returning {
+		sender = openSlot.Target
 	}
 	shard, _ := m.state.Shard(sender)
 	self, _ := m.state.Node(m.self)
 	switch {
-	case !marked || mark.Version != keys.mark || shard.Primary != from || !m.isMarked(mark, keys.way == returning):
+	case !open || openSlot.Version != keys.openVersion || shard.Primary != from || !m.isOpen(openSlot, keys.kind == returning):
 		return "ERR The slot is not on its way any more", false
-	case self.Boot != m.boot || m.node.Loading() || keys.way == returning && (m.sends(keys.slot) || m.node.Assigns(keys.slot)):
+	case self.Boot != m.boot || m.node.Loading() || keys.kind == returning && (m.sends(keys.slot) || m.node.Assigns(keys.slot)):
 		return "", true
-	case keys.way == returning && !m.isRevoked(mark):
+	case keys.kind == returning && !m.ensureFenced(openSlot):
 		return "", true
-	case keys.way == disowning:
+	case keys.kind == purging:
 		return "", false
-	case keys.way == bringing && !m.node.Imports(keys.slot):
+	case keys.kind == migrating && !m.node.Imports(keys.slot):
 		return "ERR The slot takes no more keys, since its way is about to end", false
 	}
 	if err := m.node.Room(); err != nil {
@@ -171,56 +176,57 @@ func (m *Machine) objection(from wire.NodeID, keys *keysMessage) (reason string,
 	return "", false
 }
 
-// takeKeys takes an item of a transfer.
-func (m *Machine) takeKeys(a *arrival, kind byte, body []byte) error {
+// applyKeys applies an item of a transfer.
+func (m *Machine) applyKeys(a *arrival, kind byte, body []byte) error {
 	switch {
 	case kind == itemPagesEnd && len(body) == 0 && !a.ended:
 		a.ended, a.end = true, m.node.Secure()
-		if a.way == disowning {
+		if a.kind == purging {
 			a.deletedAt = m.lastTransfer
-			m.returnAnew(a.mark.Slot)
+			m.restartReturn(a.openSlot.Slot)
 		}
 		return nil
-	case kind != itemEffects || a.ended:
+	case kind != itemMutations || a.ended:
 		return &wire.Error{Kind: wire.Malformed}
 	}
-	effects, err := m.decodeEffects(body, func(e *keyspace.Effect) bool {
-		return e.Slot == a.mark.Slot && e.Kind != keyspace.FlushAll && e.Kind != keyspace.FlushSlot && e.Kind != keyspace.Rename &&
-			e.Kind != keyspace.Copy && (a.way != disowning || e.Kind == keyspace.Delete)
+	mutations, err := m.decodeMutations(body, func(e *keyspace.Mutation) bool {
+		return e.Slot == a.openSlot.Slot && e.Kind != keyspace.FlushAll && e.Kind != keyspace.FlushSlot && e.Kind != keyspace.Rename &&
+			e.Kind != keyspace.Copy && (a.kind != purging || e.Kind == keyspace.Delete)
 	})
-	defer func() { clear(effects) }()
+	defer func() { clear(mutations) }()
 	if err != nil {
 		return err
 	}
 	m.Applying = true
 	defer func() { m.Applying = false }()
-	for i := range effects {
-		if effect := &effects[i]; a.way == disowning || m.isWanted(a, effect) {
-			m.node.Apply(effect)
+	for i := range mutations {
+		if mutation := &mutations[i]; a.kind == purging || m.isWanted(a, mutation) {
+			m.node.Apply(mutation)
 		}
 	}
 	return nil
 }
 
-// isWanted reports whether an effect is to be applied, and notes its key: what the source of a slot has is not replaced by what comes back.
-func (m *Machine) isWanted(a *arrival, effect *keyspace.Effect) bool {
-	if len(a.keys) > 0 && a.keys[len(a.keys)-1] == string(effect.Key) {
+// isWanted reports whether to apply a mutation, and records its key. A returned key never replaces
+// one that the source already has.
+func (m *Machine) isWanted(a *arrival, mutation *keyspace.Mutation) bool {
+	if len(a.keys) > 0 && a.keys[len(a.keys)-1] == string(mutation.Key) {
 		return true
 	}
-	if a.way == returning && !m.held[string(effect.Key)] {
-		if _, here := m.space.Peek(effect.Slot, effect.Key); here {
+	if a.kind == returning && !m.held[string(mutation.Key)] {
+		if _, here := m.space.Peek(mutation.Slot, mutation.Key); here {
 			return false
 		}
-		m.hold(string(effect.Key)) // at once, so that it counts as brought
+		m.hold(string(mutation.Key)) // at once, so that the key's further mutations are accepted
 	}
-	a.keys = append(a.keys, string(effect.Key))
+	a.keys = append(a.keys, string(mutation.Key))
 	return true
 }
 
-// holdArrived has commands wait on what has come, or lets them go on.
+// holdArrived blocks or unblocks commands on the keys that have arrived.
 func (m *Machine) holdArrived(a *arrival) {
-	switch hold := a.way == returning || !a.ended; {
-	case hold && a.way != disowning:
+	switch hold := a.kind == returning || !a.ended; {
+	case hold && a.kind != purging:
 		for _, key := range a.keys {
 			m.hold(key)
 		}
@@ -229,34 +235,36 @@ func (m *Machine) holdArrived(a *arrival) {
 		m.release(a.keys)
 		a.holding = false
 	}
-	if a.ended && a.way != returning {
+	if a.ended && a.kind != returning {
 		a.keys = nil
 	}
 }
 
-// senderOf returns who leads the shard from which an arrival comes.
+// senderOf returns the current primary of the shard that sends an arrival.
 func (m *Machine) senderOf(a *arrival) topology.Node {
-	from := a.mark.Source
-	if a.way == returning {
-		from = a.mark.Target
+	from := a.openSlot.Source
+	if a.kind == returning {
+		from = a.openSlot.Target
 	}
-	return m.leaderOf(from)
+	return m.primaryOf(from)
 }
 
-// drop forgets an arrival, and deletes what is not to stay of it: its sender has all of that.
+// drop forgets an arrival and deletes the keys that this node does not own yet. The sender still
+// has them.
 func (m *Machine) drop(a *arrival) {
 	keys := a.keys
 	m.forget(a)
-	if a.ended && a.way != returning {
+	if a.ended && a.kind != returning {
 		return
 	}
-	m.delete(a.mark.Slot, keys)
-	if m.leaving.Contains(a.mark.Slot) { // they would count as the truth if a crash brought them back
-		m.noteRemoval(a.mark.Slot)
+	m.delete(a.openSlot.Slot, keys)
+	// If a crash brought them back, they would count as authoritative.
+	if m.leaving.Contains(a.openSlot.Slot) {
+		m.recordRemoval(a.openSlot.Slot)
 	}
 }
 
-// forget forgets an arrival, of which everything stays.
+// forget forgets an arrival and keeps its keys.
 func (m *Machine) forget(a *arrival) {
 	m.arrivals = slices.DeleteFunc(m.arrivals, func(other *arrival) bool { return other == a })
 	m.released = true
@@ -265,19 +273,20 @@ func (m *Machine) forget(a *arrival) {
 	}
 }
 
-// outcomeOf returns what the sender may be told. The disk has the keys before it lets go of them: they may be old, and no crash may cost more than what is
-// new.
+// outcomeOf returns the outcome to report. The keys must be durable here before the sender deletes
+// them, whatever appendfsync says, because a crash may lose only recent writes and these may be
+// old.
 func (m *Machine) outcomeOf(a *arrival) outcome {
 	if a.ended && m.node.Logged().Durable >= a.end {
 		return taken
 	}
-	return underWay
+	return inProgress
 }
 
 func (m *Machine) answer(a *arrival) {
 	a.said = m.outcomeOf(a)
 	answer := keysAnswer{number: a.number, outcome: a.said, received: a.received}
-	if a.way == disowning && a.said == taken {
+	if a.kind == purging && a.said == taken {
 		answer.received = a.deletedAt
 	}
 	m.sendAnswer(a.from, &answer)

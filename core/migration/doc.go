@@ -1,25 +1,39 @@
-// Package migration moves slots from one shard to another with all their keys, while clients go on using them:
+// Package migration moves slots and their keys from one shard to another while clients keep using
+// them. It is an implementation package: its exported names keep working, but new programs should
+// not use them.
 //
-//	source                                                          target
-//	BeginMigration is in force ── pages of keys, and between them ──► staging: in the slots' own places, where no client looks
-//	copying                       the effects that follow                │
-//	following ◄────────────────── all pages are in my log ───────────────┤
-//	frozen: commands on ───────── that was all, with this digest ───────►│
-//	the slots wait      ◄──────── I have the same, and it is in my log ──┘ commands on the slots wait here too, for a moment
-//	CommitMigration: the slots are the target's; who has waited is redirected
+// # Atomic migration
 //
-// At every instant at most one of the two executes commands on a slot, whatever gets lost and whoever crashes:
+// CLUSTER MIGRATESLOTS moves whole slots at once (export.go for the source, import.go for the
+// target):
 //
-//   - The source alone proposes the commit, and executes no command on the slots from before that on until the configuration says what has come of the
-//     attempt: committed, ended, or taken over by the next attempt. Time alone ends nothing.
-//   - An attempt is committed only under the epochs and in the starts of both primaries in which it was made. So a source that has started again
-//     goes on with the slots once the configuration knows of that start: from then on nothing old can be committed.
-//   - The target serves the slots only by the configuration, which gives them to it only when it has said that it has all of them.
+//	source                                            target
+//	BeginMigration is applied
+//	copying ───── pages of keys, and mutations ─────► stages the keys, invisible to clients
+//	following ◄── all pages are durable ─────────────
+//	sealed: ───── end of stream, digest ────────────► compares the digest
+//	slots frozen ◄ everything matches and is durable  commands on the slots wait briefly
+//	CommitMigration: the target owns the slots, and waiting clients are redirected
 //
-// Before the commit anything may fail. Another attempt begins then, up to maxAttempts, which keeps the staged keys that are still right and copies
-// the others: see resume.go.
+// At most one of the two executes commands on a slot at any time, whichever messages are lost and
+// whichever nodes crash:
 //
-// Slots that move key by key (CLUSTER SETSLOT, MIGRATE) are described at keyed.
+//   - Only the source proposes the commit. It freezes the slots before that, until the
+//     configuration shows that the attempt was committed, ended, or replaced by the next one. A
+//     timeout never unfreezes them.
+//   - An attempt can commit only under the epochs and boots of both primaries that made it. So a
+//     restarted source serves the slots again once the configuration records its new boot, which
+//     fences off the old attempt.
+//   - The target serves the slots only when the configuration assigns them to it, which happens
+//     only after it has confirmed that it has all their keys.
 //
-// A Machine is driven by the Steps of the node around it, which it reaches through Node.
+// Any failure before the commit starts another attempt, up to maxAttempts. It keeps the staged keys
+// that are still current and copies the rest (resume.go).
+//
+// # Key-by-key migration
+//
+// CLUSTER SETSLOT and MIGRATE move a slot one batch of keys at a time, as in Redis. The protocol is
+// described in key_by_key.go. Its sender is in transfer.go and its receiver in arrival.go.
+//
+// A [Machine] is driven by the steps of its node, which it reaches through [Node].
 package migration

@@ -12,42 +12,46 @@ import (
 	"github.com/ember-cluster/ember/core/wire"
 )
 
-// export is a move of which this node is the source.
+// export is the source's state of an atomic migration.
 type export struct {
 	job *Job
-	// record is the attempt that is in force.
+	// record is the current attempt.
 	record topology.Migration
 	phase  phase
-	// frozen says that commands on the slots wait. Only another configuration lets them go on.
+	// frozen is set while commands on the slots wait. Only a new configuration clears it.
 	frozen bool
-	// target is the node that takes the slots over, targetBoot the start in which it has answered, 0 if it has not.
-	target     wire.NodeID
+	// target is the target's primary.
+	target wire.NodeID
+	// targetBoot is the boot in which it has answered, or 0.
 	targetBoot uint64
-	// cursor copies the keys, and knows which effects the target needs. It is nil while there is nothing to copy.
+	// cursor copies the keys and decides which mutations to forward. It is nil outside an attempt.
 	cursor *keyspace.CopyCursor
 	flow
-	// manifest is how far the target has told what it has, while an attempt that resumes is copying. afresh says that the next attempt is not to resume.
-	manifest *hearing
-	afresh   bool
-	// flags are what the target has said last.
+	// manifest receives the list of the target's staged keys while a resumed attempt is copying.
+	manifest *manifestReceiver
+	// afresh prevents the next attempt from resuming.
+	afresh bool
+	// flags are the flags of the target's last answer.
 	flags byte
-	// pace says when the next page leaves the commands enough, payable when the bandwidth allows it.
-	pace    step.Pace
-	payable time.Duration
-	// sealAt is when to see again whether ended keys are gone.
+	// pace leaves time for commands between pages.
+	pace step.Pace
+	// bandwidthAt is when the bandwidth limit allows the next page.
+	bandwidthAt time.Duration
+	// sealAt is when to check again whether the expired keys have been deleted.
 	sealAt time.Duration
-	// began is when the attempt has, frozenAt when the slots were frozen.
+	// began is when the attempt began, and frozenAt when the slots were frozen.
 	began, frozenAt time.Duration
-	// overrun says that so much is to be sent that commands wait until the target has caught up.
+	// overrun is backpressure: commands wait until the target has caught up with the backlog.
 	overrun bool
-	// ending says that the move is to come to nothing, again that the next attempt is to begin.
+	// ending is set if the migration is to be aborted, and again if a new attempt is to begin.
 	ending, again bool
-	// proposing says that a change of the configuration is under way, proposeAt when the next one may be proposed.
+	// proposing is set while a proposal is pending.
 	proposing bool
+	// proposeAt is the earliest time for the next one.
 	proposeAt time.Duration
 }
 
-// phase is how far an attempt has come.
+// phase is the progress of an attempt.
 type phase uint8
 
 const (
@@ -59,30 +63,33 @@ const (
 )
 
 const (
-	// maxAttempts is how many attempts a move has.
+	// maxAttempts bounds the attempts of one migration.
 	maxAttempts = 16
-	// pageBytes is about how much is copied in one Step: some 100 µs of work. pagePause is the time between two pages while there are commands.
+	// pageBytes is the approximate amount copied in one step: about 100 µs of work.
 	pageBytes = 64 << 10
+	// pagePause is the time left to clients between two pages.
 	pagePause = time.Millisecond
-	// shortTail is how little the target may lack for the slots to be frozen: a few milliseconds' worth.
+	// shortTail is the largest backlog at which the slots may be frozen: a few milliseconds' worth.
 	shortTail = 128 << 10
-	// maxBacklog bounds what waits for a target that takes less than is written. Commands wait until it has caught up.
+	// maxBacklog bounds the bytes queued for a slow target. Above it, commands wait.
 	maxBacklog = 32 << 20
-	// patience is how long a target may be silent before the attempt is given up.
-	patience = 5 * time.Second
-	// proposePause is the time between two proposals for one move, restartPause that before another attempt if nobody waits for it.
+	// targetTimeout is how long a target may be silent before the attempt is aborted.
+	targetTimeout = 5 * time.Second
+	// proposePause is the time between two proposals for one migration.
 	proposePause = 200 * time.Millisecond
+	// restartPause is the delay before another attempt if no command waits for it.
 	restartPause = time.Second
 )
 
-// uncertain reports whether an attempt of an earlier start of this node may still be committed: the configuration does not know of this start.
+// uncertain reports whether an attempt of an earlier boot may still commit, because the
+// configuration does not record this boot yet.
 func (m *Machine) uncertain(record *topology.Migration) bool {
 	self, _ := m.state.Node(m.self)
 	return record.SourceBoot != m.boot && self.Boot != m.boot
 }
 
-// followExports takes the attempts that are in force.
-func (m *Machine) followExports(records []topology.Migration) {
+// updateExports matches the exports to the configuration's migrations.
+func (m *Machine) updateExports(records []topology.Migration) {
 	for _, e := range slices.Clone(m.exports) {
 		if !slices.ContainsFunc(records, func(r topology.Migration) bool { return r.Name == e.record.Name }) {
 			m.exportEnded(e)
@@ -92,27 +99,30 @@ func (m *Machine) followExports(records []topology.Migration) {
 		e := m.exportNamed(record.Name)
 		if e == nil {
 			e = &export{job: m.jobOf(&record, false)}
-			e.ending = e.job.State == stateCancelled || e.job.State == stateFailed // and what had been proposed before has come about since
+			// An earlier proposal may have committed since the job ended.
+			e.ending = e.job.State == stateCancelled || e.job.State == stateFailed
 			at, _ := slices.BinarySearchFunc(m.exports, record.Name, func(e *export, name topology.MigrationName) int { return compareNames(e.record.Name, name) })
 			m.exports = slices.Insert(m.exports, at, e)
 		}
 		if e.record.Attempt != record.Attempt {
 			m.beginAttempt(e, record)
 		}
-		if e.phase != waiting && m.leaderOf(record.Target).ID != e.target {
-			m.restart(e, "Another node has taken over at the target")
+		if e.phase != waiting && m.primaryOf(record.Target).ID != e.target {
+			m.restart(e, "The target has failed over")
 		}
 	}
 }
 
-// beginAttempt follows the beginning of an attempt: whatever the slots were frozen for is void by that.
+// beginAttempt starts a new attempt. That unfreezes the slots, because the previous attempt can no
+// longer commit.
 func (m *Machine) beginAttempt(e *export, record topology.Migration) {
 	m.stop(e)
 	target, _ := m.state.Shard(record.Target)
 	resumes := record.Attempt > 1 && !e.afresh
 	*e = export{job: e.job, record: record, target: target.Primary, ending: e.ending, proposing: e.proposing, flow: flow{heard: m.at.Now}, pace: step.Pace{Pause: pagePause}}
 	e.job.Retries = int64(record.Attempt - 1)
-	if source, _ := m.state.Shard(record.Source); record.SourceBoot != m.boot || record.SourceEpoch != source.Epoch { // an earlier start began it, or an earlier primary
+	// An earlier boot or primary began it.
+	if source, _ := m.state.Shard(record.Source); record.SourceBoot != m.boot || record.SourceEpoch != source.Epoch {
 		e.again = true
 		return
 	}
@@ -129,7 +139,7 @@ func (m *Machine) beginAttempt(e *export, record topology.Migration) {
 	m.update(e.job, "snapshotting", e.job.Message)
 }
 
-// stop ends the copying of an attempt.
+// stop stops copying.
 func (m *Machine) stop(e *export) {
 	if e.cursor != nil {
 		e.cursor.Close()
@@ -137,7 +147,7 @@ func (m *Machine) stop(e *export) {
 	e.cursor, e.manifest, e.out, e.phase = nil, nil, outbound{}, waiting
 }
 
-// exportEnded follows the end of a move in the configuration.
+// exportEnded handles a migration that the configuration has committed or removed.
 func (m *Machine) exportEnded(e *export) {
 	m.stop(e)
 	if e.frozen {
@@ -152,14 +162,14 @@ func (m *Machine) exportEnded(e *export) {
 		m.update(e.job, stateSuccess, "")
 	case e.job.State == stateCancelled || e.job.State == stateFailed:
 	case owner.ID == e.record.Source:
-		m.update(e.job, stateCancelled, "The target has cancelled it")
+		m.update(e.job, stateCancelled, "Cancelled by the target")
 	default:
-		m.update(e.job, stateFailed, "The slots have changed hands in another way")
+		m.update(e.job, stateFailed, "The slots were reassigned by another operation")
 	}
 	m.exports = slices.DeleteFunc(m.exports, func(other *export) bool { return other == e })
 }
 
-// advanceExport does what is due for a move.
+// advanceExport is Advance for one export.
 func (m *Machine) advanceExport(e *export) {
 	switch {
 	case e.ending:
@@ -174,7 +184,7 @@ func (m *Machine) advanceExport(e *export) {
 		m.acknowledgeManifest(e)
 	}
 	if e.maySeal() && m.at.Now >= e.sealAt {
-		if m.node.ExpireHidden() { // a target whose wall clock is behind would show them again
+		if m.node.ExpireHidden() { // a target whose wall clock lags would revive them
 			m.seal(e)
 		} else {
 			e.sealAt = m.at.Now + pagePause
@@ -190,23 +200,25 @@ func (m *Machine) advanceExport(e *export) {
 	}
 	e.out.end()
 	m.send(e)
-	m.bound(e)
+	m.limitBacklog(e)
 }
 
-// bound has commands wait while the target takes less than they write. One that takes nothing is given up instead.
-func (m *Machine) bound(e *export) {
+// limitBacklog applies backpressure while clients write faster than the target receives. If the
+// target is silent, it aborts the attempt instead.
+func (m *Machine) limitBacklog(e *export) {
 	switch waiting := len(e.out.bytes); {
 	case waiting <= maxBacklog/2:
 		e.overrun = false
-	case waiting > maxBacklog && e.probing && m.at.Now-e.heard >= lastWait: // one late answer must not fail a large value
-		m.restart(e, "The target takes too little")
+	// One late answer must not fail a large value.
+	case waiting > maxBacklog && e.probing && m.at.Now-e.heard >= lastWait:
+		m.restart(e, "The target is too slow")
 	case waiting > maxBacklog:
 		m.marks.HitIf(!e.overrun, marks.MigrationOverrun)
 		e.overrun = true
 	}
 }
 
-// copy adds a page to the stream if its time has come.
+// copy adds a page to the stream if one is due.
 func (m *Machine) copy(e *export) {
 	due := m.pageDeadline(e)
 	switch {
@@ -219,11 +231,11 @@ func (m *Machine) copy(e *export) {
 		return
 	}
 	e.pace.Made(m.at.Now, due, m.at.Commands)
-	e.out.begin(itemEffects)
+	e.out.begin(itemMutations)
 	before := len(e.out.bytes)
 	e.out.bytes = e.cursor.Page(e.out.bytes, m.pageSize())
-	if m.Bandwidth > 0 { // which all moves share
-		e.payable = m.at.Now + time.Duration(int64(len(e.out.bytes)-before)*int64(len(m.exports))*int64(time.Second)/m.Bandwidth)
+	if m.Bandwidth > 0 { // shared by all exports
+		e.bandwidthAt = m.at.Now + time.Duration(int64(len(e.out.bytes)-before)*int64(len(m.exports))*int64(time.Second)/m.Bandwidth)
 	}
 	if e.cursor.Done() {
 		e.out.begin(itemPagesEnd)
@@ -238,28 +250,28 @@ func (m *Machine) pageDeadline(e *export) time.Duration {
 	if e.phase != copying || len(e.out.bytes) >= window || e.cursor.Starved() {
 		return Never
 	}
-	return max(e.pace.Due(m.at.Commands), e.payable)
+	return max(e.pace.Due(m.at.Commands), e.bandwidthAt)
 }
 
-// maySeal reports whether the target lacks so little that the slots can be frozen.
+// maySeal reports whether the backlog is short enough to freeze the slots.
 func (e *export) maySeal() bool {
 	return e.phase == following && e.flags&flagDurable != 0 && len(e.out.bytes) <= shortTail
 }
 
-// seal freezes the slots, and sends what the target needs to know that it has all of them. From then on the attempt may be committed whatever becomes of this
-// node.
+// seal freezes the slots and sends the digest. From then on the attempt may commit, even if this
+// node crashes.
 func (m *Machine) seal(e *export) {
 	m.marks.Hit(marks.MigrationFrozen)
 	e.phase, e.frozen, e.frozenAt = sealed, true, m.at.Now
 	e.out.begin(itemSeal)
-	e.out.bytes = m.census(e.record.Slots).append(e.out.bytes)
+	e.out.bytes = m.digest(e.record.Slots).append(e.out.bytes)
 	m.update(e.job, "failover-paused", "")
 }
 
-// send sends what the window has room for, or the same again if the target is silent.
+// send sends what fits into the window, and retransmits if the answer is overdue.
 func (m *Machine) send(e *export) {
 	if e.isLate(m.at.Now) {
-		if m.at.Now-e.heard >= patience {
+		if m.at.Now-e.heard >= targetTimeout {
 			m.restart(e, "The target does not answer")
 			return
 		}
@@ -276,37 +288,38 @@ func (m *Machine) send(e *export) {
 
 func (m *Machine) sendFrame(e *export, offset uint64, bytes []byte) {
 	data := message{kind: messageData, name: e.record.Name, attempt: e.record.Attempt, offset: offset, data: bytes}
-	m.letter = data.append(m.letter[:0])
-	m.node.Send(e.target, m.letter)
+	m.sendBuffer = data.append(m.sendBuffer[:0])
+	m.node.Send(e.target, m.sendBuffer)
 	e.sent(m.at.Now)
 }
 
-// answered takes what the target says of the stream.
+// answered processes the target's acknowledgement.
 func (m *Machine) answered(e *export, boot uint64, answer *message) {
 	switch {
 	case !m.isOfAttempt(e, boot):
 		return
 	case answer.flags&flagFailed != 0:
-		m.restartAfresh(e, "The target could not take the keys over")
+		m.restartAfresh(e, "The target could not import the keys")
 		return
 	case !e.answered(m.at.Now, answer.offset):
-		return // an answer that is late
+		return // a stale answer
 	}
 	e.flags = answer.flags
 	e.job.Acknowledged = m.at.Wall
 }
 
-// isOfAttempt reports whether a start of the target is the first one that was heard in the attempt. If not, the attempt is given up.
+// isOfAttempt reports whether boot is the target's boot that first answered in this attempt. If
+// not, it aborts the attempt.
 func (m *Machine) isOfAttempt(e *export, boot uint64) bool {
 	if e.targetBoot != 0 && e.targetBoot != boot {
-		m.restart(e, "The target has started again")
+		m.restart(e, "The target has restarted")
 		return false
 	}
 	e.targetBoot = boot
 	return true
 }
 
-// exportDeadline returns when a move has something to do.
+// exportDeadline returns when advanceExport must be called next.
 func (m *Machine) exportDeadline(e *export) time.Duration {
 	if e.ending || e.again || e.phase == committing {
 		if self, _ := m.state.Node(m.self); e.proposing || e.again && self.Boot != m.boot {
@@ -327,7 +340,7 @@ func (m *Machine) exportDeadline(e *export) time.Duration {
 	return deadline
 }
 
-// restart gives an attempt up. The next one begins at once if commands wait for it.
+// restart aborts an attempt. The next one begins at once if commands are waiting.
 func (m *Machine) restart(e *export, reason string) {
 	m.marks.Hit(marks.MigrationRestarted)
 	m.stop(e)
@@ -341,7 +354,7 @@ func (m *Machine) restart(e *export, reason string) {
 	}
 }
 
-// fail gives a move up.
+// fail aborts the migration.
 func (m *Machine) fail(e *export, reason string) {
 	m.stop(e)
 	e.ending, e.again = true, false
@@ -352,12 +365,12 @@ func (m *Machine) fail(e *export, reason string) {
 func (m *Machine) proposeNext(e *export) {
 	self, _ := m.state.Node(m.self)
 	if self.Boot != m.boot {
-		return // soon the configuration knows of this start
+		return // wait until the configuration records this boot
 	}
 	source, _ := m.state.Shard(e.record.Source)
 	target, _ := m.state.Shard(e.record.Target)
 	if e.record.Attempt >= maxAttempts {
-		m.fail(e, "There were too many attempts")
+		m.fail(e, "Too many attempts")
 		return
 	}
 	m.propose(e, topology.BeginMigration{
@@ -366,7 +379,7 @@ func (m *Machine) proposeNext(e *export) {
 	})
 }
 
-// propose has a change for a move decided, unless one is under way.
+// propose proposes a change for a migration, unless one is pending or was proposed too recently.
 func (m *Machine) propose(e *export, change topology.Command) {
 	if e.proposing || m.at.Now < e.proposeAt {
 		return
@@ -384,13 +397,14 @@ func (m *Machine) propose(e *export, change topology.Command) {
 	}
 }
 
-// refused follows the refusal of a change.
+// refused handles a proposal that the configuration rejected.
 func (m *Machine) refused(e *export, change topology.Command, refusal *topology.Refusal) {
 	switch change.(type) {
 	case topology.CommitMigration:
 		m.restart(e, refusal.Error())
 	case topology.BeginMigration:
-		if refusal.Reason != topology.StaleEpoch && refusal.Reason != topology.StaleBoot { // else the next proposal has what is right by now
+		// Otherwise retry with the current epochs and boot.
+		if refusal.Reason != topology.StaleEpoch && refusal.Reason != topology.StaleBoot {
 			m.fail(e, refusal.Error())
 		}
 	}

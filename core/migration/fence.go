@@ -7,43 +7,47 @@ import (
 	"github.com/ember-cluster/ember/core/topology"
 )
 
-// revocation is the end of what earlier starts of this node may have proposed: that a slot is its target's (SETSLOT NODE). That may be decided long behind the crash. If the
-// target brought its keys back meanwhile, both nodes would take their copies for void. Such a proposal names the epochs of both shards, so one of them gets another.
-type revocation struct {
-	mark topology.Mark
-	// done says that the configuration has another epoch by now.
+// fence invalidates what an earlier boot of this node may have proposed: assigning an open slot to
+// its target (SETSLOT NODE). Such a proposal can commit long after the crash. If the target had
+// returned its keys in the meantime, both nodes would consider their copies stale. The proposal
+// names the epochs of both shards, so the fence bumps one of them.
+type fence struct {
+	openSlot topology.OpenSlot
+	// done is set once the epoch has changed.
 	done bool
 }
 
-// isRevoked reports whether no earlier start can give a slot away any more, which leaves this node by a mark, and else sees to it.
-func (m *Machine) isRevoked(mark topology.Mark) bool {
-	if mark.Version > m.known { // no earlier start has known of the mark
+// ensureFenced reports whether an outgoing open slot is safe from proposals of earlier boots. If it
+// is not, it proposes the fence.
+func (m *Machine) ensureFenced(openSlot topology.OpenSlot) bool {
+	if openSlot.Version > m.known { // no earlier boot knew that the slot is open
 		return true
 	}
-	if i := slices.IndexFunc(m.revocations, func(r revocation) bool { return r.mark == mark }); i >= 0 {
-		return m.revocations[i].done
+	if i := slices.IndexFunc(m.fences, func(r fence) bool { return r.openSlot == openSlot }); i >= 0 {
+		return m.fences[i].done
 	}
-	shard, _ := m.state.Shard(mark.Source)
-	if target, _ := m.state.Shard(mark.Target); target.Epoch < shard.Epoch {
-		shard = target // the highest epoch of all would stay as it is
+	shard, _ := m.state.Shard(openSlot.Source)
+	if target, _ := m.state.Shard(openSlot.Target); target.Epoch < shard.Epoch {
+		shard = target // a bump leaves the cluster's highest epoch unchanged
 	}
-	m.revocations = append(m.revocations, revocation{mark: mark})
-	err := m.node.Propose(topology.BumpEpoch{Shard: shard.ID, Epoch: shard.Epoch}, func(_ topology.Result, err error) { m.revoked(mark, err) })
+	m.fences = append(m.fences, fence{openSlot: openSlot})
+	err := m.node.Propose(topology.BumpEpoch{Shard: shard.ID, Epoch: shard.Epoch}, func(_ topology.Result, err error) { m.onFenceDone(openSlot, err) })
 	if err != nil {
-		m.revoked(mark, err)
+		m.onFenceDone(openSlot, err)
 	}
 	return false
 }
 
-// revoked takes the outcome. A refusal says that the epoch is another one already. If the outcome is not known, the next message of the target has it tried again.
-func (m *Machine) revoked(mark topology.Mark, err error) {
-	i := slices.IndexFunc(m.revocations, func(r revocation) bool { return r.mark == mark })
+// onFenceDone records the outcome. A rejection also fences, because it means that the epoch has
+// already changed. If the outcome is unknown, the target's next message triggers a retry.
+func (m *Machine) onFenceDone(openSlot topology.OpenSlot, err error) {
+	i := slices.IndexFunc(m.fences, func(r fence) bool { return r.openSlot == openSlot })
 	switch {
-	case i < 0: // the slot is not on its way any more
+	case i < 0: // the slot is no longer open
 	case err != nil:
-		m.revocations = slices.Delete(m.revocations, i, i+1)
+		m.fences = slices.Delete(m.fences, i, i+1)
 	default:
 		m.marks.Hit(marks.AssignmentRevoked)
-		m.revocations[i].done = true
+		m.fences[i].done = true
 	}
 }

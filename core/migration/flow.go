@@ -9,36 +9,39 @@ import (
 	"github.com/ember-cluster/ember/core/wire"
 )
 
-// flow is a sender's part in a stream: what the other node is not known to have, and when it is sent that again.
+// flow is the sender's side of a reliable stream: the unacknowledged bytes and the retransmission
+// timer.
 type flow struct {
 	out outbound
-	// resendAt is when the other node has to have answered, wait for how long it is given. heard is when it did last.
+	// resendAt is when the answer is overdue, and wait the current timeout. heard is the time of
+	// the last answer.
 	resendAt, wait, heard time.Duration
-	// probing says that the other node is silent, so that it is sent no more than one message at a time.
+	// probing is set while the receiver is silent. Only one message is in flight then.
 	probing bool
 }
 
 const (
-	// window bounds the bytes that are under way, frameBytes those of one message.
+	// window bounds the bytes in flight, and frameBytes those in one message.
 	window     = 1 << 20
 	frameBytes = 64 << 10
 	_          = uint(wire.MaxFrame - wire.Overhead - maxMessageHeader - frameBytes)
 	_          = uint(wire.MaxFrame - wire.Overhead - maxKeysHeader - frameBytes)
-	// firstWait and lastWait bound the time after which a silent node is sent the same again.
+	// firstWait and lastWait are the minimum and maximum retransmission timeout.
 	firstWait, lastWait = 50 * time.Millisecond, time.Second
 )
 
 // isLate reports whether the answer is overdue.
 func (f *flow) isLate(now time.Duration) bool { return now >= f.resendAt && f.resendAt > 0 }
 
-// rewind has everything sent again that is not known to have arrived.
+// rewind schedules all unacknowledged bytes for retransmission and backs off.
 func (f *flow) rewind() {
 	f.out.sent, f.probing = 0, true
 	f.wait = min(2*f.wait, lastWait)
 	f.resendAt = 0
 }
 
-// frames yields what there is room for in the window, a message at a time, with its offset.
+// frames yields the unsent bytes that fit into the window, one message at a time, with their
+// offset.
 func (f *flow) frames(yield func(offset uint64, data []byte) bool) {
 	room := window
 	if f.probing {
@@ -53,14 +56,14 @@ func (f *flow) frames(yield func(offset uint64, data []byte) bool) {
 	}
 }
 
-// sent notes that a message has left.
+// sent starts the retransmission timer if it is not running.
 func (f *flow) sent(now time.Duration) {
 	if f.resendAt == 0 {
 		f.resendAt = now + f.wait
 	}
 }
 
-// answered notes how much has arrived. It reports false if that was known before, and more.
+// answered records an acknowledgement. It reports false if that is stale or impossible.
 func (f *flow) answered(now time.Duration, offset uint64) bool {
 	if !f.out.received(offset) {
 		return false
@@ -70,22 +73,24 @@ func (f *flow) answered(now time.Duration, offset uint64) bool {
 	return true
 }
 
-// outbound is the source's end of the stream.
+// outbound is the send buffer of a stream.
 type outbound struct {
-	// bytes are those that the target is not known to have. The first one is at offset acknowledged. They lie in memory, behind so many bytes that the target
-	// has, unless they have grown out of it.
-	bytes        []byte
+	// bytes are the unacknowledged bytes.
+	bytes []byte
+	// acknowledged is the stream offset of bytes[0].
 	acknowledged uint64
-	memory       []byte
-	behind       int
-	// sent is how many of the bytes are under way.
+	// memory is the backing array of bytes, unless append has outgrown it.
+	memory []byte
+	// skipped is the offset of bytes in memory.
+	skipped int
+	// sent is how many of the bytes are in flight.
 	sent int
-	// item is where the item begins that is being written, if writing is set.
+	// item is the offset in bytes of the open item, if writing is set.
 	item    int
 	writing bool
 }
 
-// begin begins an item, unless one of that kind is being written.
+// begin opens an item, unless one of that kind is already open.
 func (o *outbound) begin(kind byte) {
 	if o.writing && o.bytes[o.item] == kind {
 		return
@@ -95,7 +100,7 @@ func (o *outbound) begin(kind byte) {
 	o.bytes = append(o.bytes, kind, 0, 0, 0, 0)
 }
 
-// end ends the item that is being written.
+// end closes the open item.
 func (o *outbound) end() {
 	if o.writing {
 		binary.BigEndian.PutUint32(o.bytes[o.item+1:], uint32(len(o.bytes)-o.item-itemHeader))
@@ -103,40 +108,42 @@ func (o *outbound) end() {
 	}
 }
 
-// received notes how much the target has. It reports false if the target has less than it had.
+// received drops the bytes before offset. It reports false if offset is outside the buffer.
 func (o *outbound) received(offset uint64) bool {
 	if offset < o.acknowledged || offset-o.acknowledged > uint64(len(o.bytes)) {
 		return false
 	}
 	count := int(offset - o.acknowledged)
-	if cap(o.bytes) != cap(o.memory)-o.behind { // append has moved them
-		o.memory, o.behind = o.bytes, 0
+	if cap(o.bytes) != cap(o.memory)-o.skipped { // append has moved them
+		o.memory, o.skipped = o.bytes, 0
 	}
 	o.bytes, o.acknowledged, o.sent = o.bytes[count:], offset, max(o.sent-count, 0)
 	o.item -= count
-	o.behind += count
+	o.skipped += count
 	o.reuse()
 	return true
 }
 
-// reuse moves the bytes to the beginning of their memory once that costs no more than what the target has taken since the last time, so that the stream goes on there.
+// reuse moves the bytes to the front of their memory, once the copy is no larger than what has been
+// acknowledged since the last move.
 func (o *outbound) reuse() {
 	switch {
 	case len(o.bytes) == 0 && cap(o.memory) > maxKept:
-		o.bytes, o.memory, o.behind = nil, nil, 0
-	case o.behind >= len(o.bytes):
-		o.bytes, o.behind = append(o.memory[:0], o.bytes...), 0
+		o.bytes, o.memory, o.skipped = nil, nil, 0
+	case o.skipped >= len(o.bytes):
+		o.bytes, o.skipped = append(o.memory[:0], o.bytes...), 0
 	}
 }
 
-// maxKept bounds the memory that an empty stream keeps for what comes next.
+// maxKept bounds the memory that an empty stream keeps for reuse.
 const maxKept = 4 * window
 
-// inbound is the receiver's end of a stream.
+// inbound is the receiver's side of a stream.
 type inbound struct {
-	// received is how much of it has come, partial the item of which the end is missing.
+	// received counts the bytes received.
 	received uint64
-	partial  []byte
+	// partial holds an incomplete item.
+	partial []byte
 }
 
 // isNew reports whether a message has the next bytes of the stream.
@@ -144,7 +151,7 @@ func (in *inbound) isNew(offset uint64, data []byte) bool {
 	return offset <= in.received && in.received-offset < uint64(len(data))
 }
 
-// take takes what is new in a message, and gives the items that are whole by that to a function.
+// take appends the new bytes of a message, and calls item for each item that they complete.
 func (in *inbound) take(offset uint64, data []byte, item func(kind byte, body []byte) error) (err error) {
 	if in.isNew(offset, data) {
 		fresh := data[in.received-offset:]
@@ -169,7 +176,7 @@ func (in *inbound) fit() {
 	}
 }
 
-// eachItem gives the items that are whole to a function, and returns the rest.
+// eachItem calls take for each complete item, and returns the rest.
 func eachItem(stream []byte, take func(kind byte, body []byte) error) ([]byte, error) {
 	rest := stream
 	for len(rest) >= itemHeader {
@@ -182,7 +189,7 @@ func eachItem(stream []byte, take func(kind byte, body []byte) error) ([]byte, e
 		}
 		rest = rest[itemHeader+size:]
 	}
-	if len(rest) == len(stream) { // a large item must not be moved at each of its frames
+	if len(rest) == len(stream) { // do not move a large item at each of its frames
 		return stream, nil
 	}
 	return append(stream[:0], rest...), nil

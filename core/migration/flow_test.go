@@ -6,7 +6,8 @@ import (
 	"testing"
 )
 
-// TestOutboundKeepsItsBytes has a stream go on while its target takes some of it now and then, and compares what the stream has with what was written.
+// TestOutboundKeepsItsBytes writes to a stream that is acknowledged at intervals, and compares the
+// buffer with what was written.
 func TestOutboundKeepsItsBytes(t *testing.T) {
 	source := rand.New(rand.NewPCG(1, 2))
 	var o outbound
@@ -20,13 +21,13 @@ func TestOutboundKeepsItsBytes(t *testing.T) {
 		before := cap(o.memory)
 		o.bytes, written = append(o.bytes, chunk...), append(written, chunk...)
 		if !o.received(o.acknowledged + uint64(source.IntN(len(o.bytes)+1))) {
-			t.Fatal("the target has less than it had")
+			t.Fatal("an acknowledgement was rejected")
 		}
 		if cap(o.memory) != before {
 			grown++
 		}
 		if want := written[o.acknowledged:]; !bytes.Equal(o.bytes, want) {
-			t.Fatalf("%d bytes behind %d are not what was written: want %d", len(o.bytes), o.acknowledged, len(want))
+			t.Fatalf("%d bytes after %d are not what was written: want %d", len(o.bytes), o.acknowledged, len(want))
 		}
 	}
 	if grown > 20 {

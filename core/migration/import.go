@@ -12,38 +12,43 @@ import (
 	"github.com/ember-cluster/ember/core/wire"
 )
 
-// incoming is a move of which this node is the target. The keys go to the places where they will be served, in slots that are not this node's yet. When the
-// attempt has come to nothing, the node deletes them as it does with all keys of slots that others have.
+// incoming is the target's state of an atomic migration. Keys are staged directly in the keyspace,
+// in slots that the node does not own yet. If the migration fails, the node purges them like any
+// other keys of slots that it does not own.
 type incoming struct {
 	job    *Job
 	record topology.Migration
 	source wire.NodeID
 	inbound
-	// told is how much of the stream the source knows to have come.
-	told uint64
-	// begun says that the first item has come. manifest lists what was staged before, if that one has asked for it, until all pages have come.
-	begun    bool
-	manifest *listing
-	// flags are what the source was told last. failed says that the attempt cannot go on here.
-	flags  byte
+	// acked is the stream offset acknowledged to the source.
+	acked uint64
+	// begun is set once the first item has arrived.
+	begun bool
+	// manifest lists the previously staged keys in a resumed attempt, until all pages have arrived.
+	manifest *manifestSender
+	// flags are the flags last sent to the source.
+	flags byte
+	// failed is set if the attempt cannot continue here.
 	failed bool
 	// full is set if the attempt has failed because the keys do not fit into memory.
 	full bool
-	// pages and seal are where in the log all pages were written, and everything, if hasPages and hasSeal are set.
+	// pages and seal are the data log's positions after the last page and after the seal. They are
+	// valid if hasPages and hasSeal are set.
 	pages, seal       uint64
 	hasPages, hasSeal bool
 	// ready is set once everything up to the seal is on disk and with every in-sync replica.
 	ready bool
-	// arrived is where in the log it says that the slots are this node's, if hasArrived is set.
+	// arrived is the position of the log record that makes this node the owner, if hasArrived is
+	// set.
 	arrived    uint64
 	hasArrived bool
-	// proposing and proposeAt are those of an export.
+	// proposing and proposeAt are as in export.
 	proposing bool
 	proposeAt time.Duration
 }
 
-// followImports takes the attempts that are in force.
-func (m *Machine) followImports(records []topology.Migration) {
+// updateImports matches the imports to the configuration's migrations.
+func (m *Machine) updateImports(records []topology.Migration) {
 	for _, i := range slices.Clone(m.imports) {
 		if !slices.ContainsFunc(records, func(r topology.Migration) bool { return r.Name == i.record.Name }) {
 			m.importEnded(i)
@@ -75,12 +80,12 @@ func (m *Machine) importEnded(i *incoming) {
 	case i.full:
 		m.update(i.job, stateFailed, reasonOutOfMemory)
 	case i.job.State != stateCancelled:
-		m.update(i.job, stateFailed, "The source has given the move up")
+		m.update(i.job, stateFailed, "The source has aborted the migration")
 	}
 	m.imports = slices.DeleteFunc(m.imports, func(other *incoming) bool { return other == i })
 }
 
-// take takes some of the stream.
+// take processes a message of the stream.
 func (m *Machine) take(i *incoming, data *message) error {
 	if i.record.Committed {
 		return nil
@@ -89,48 +94,48 @@ func (m *Machine) take(i *incoming, data *message) error {
 		sealed := i.hasSeal
 		if err := i.take(data.offset, data.data, func(kind byte, body []byte) error { return m.takeItem(i, kind, body) }); err != nil {
 			i.failed = true
-			m.tell(i)
+			m.sendState(i)
 			return err
 		}
 		if !sealed { // otherwise the source may be committing already
 			m.checkMemory(i)
 		}
 	}
-	m.tell(i)
+	m.sendState(i)
 	return nil
 }
 
-// clear deletes what is staged.
+// clear deletes the staged keys.
 func (m *Machine) clear(i *incoming) {
 	left := i.record.Slots.Intersect(m.space.Occupied())
 	for slot, ok := left.Next(0); ok; slot, ok = left.Next(slot + 1) {
-		m.node.Apply(&keyspace.Effect{Kind: keyspace.FlushSlot, Slot: slot})
+		m.node.Apply(&keyspace.Mutation{Kind: keyspace.FlushSlot, Slot: slot})
 	}
 }
 
 func (m *Machine) takeItem(i *incoming, kind byte, body []byte) error {
 	if !i.begun {
 		if i.begun = true; kind == itemResume {
-			i.manifest = &listing{cursor: m.space.Manifest(i.record.Slots), pace: step.Pace{Pause: pagePause}}
+			i.manifest = &manifestSender{cursor: m.space.Manifest(i.record.Slots), pace: step.Pace{Pause: pagePause}}
 			return nil
 		}
 		m.clear(i)
 	}
 	switch kind {
-	case itemEffects:
-		return m.takeEffects(i, body)
+	case itemMutations:
+		return m.applyMutations(i, body)
 	case itemPagesEnd:
 		i.manifest = nil
 		i.pages, i.hasPages = m.node.Secure(), true
 		m.update(i.job, "waiting-for-paused", "")
 		return nil
 	case itemSeal:
-		said, err := decodeCensus(body)
+		said, err := decodeDigest(body)
 		if err != nil {
 			return err
 		}
 		i.seal, i.hasSeal = m.node.Secure(), true
-		i.failed = said != m.censusBefore(i.record.Slots, said.past)
+		i.failed = said != m.digestBefore(i.record.Slots, said.past)
 		m.marks.HitIf(i.failed, marks.MigrationDiffers)
 		m.update(i.job, "failover-requested", "")
 		return nil
@@ -138,48 +143,51 @@ func (m *Machine) takeItem(i *incoming, kind byte, body []byte) error {
 	return &wire.Error{Kind: wire.Malformed}
 }
 
-// takeEffects applies the effects of an item, or none of them if one cannot be read or is on another slot.
-func (m *Machine) takeEffects(i *incoming, body []byte) error {
-	effects, err := m.decodeEffects(body, func(e *keyspace.Effect) bool { return e.Kind == keyspace.FlushAll || i.record.Slots.Contains(e.Slot) })
-	defer func() { clear(effects) }()
+// applyMutations applies the mutations of an item, or none of them if one is malformed or for
+// another slot.
+func (m *Machine) applyMutations(i *incoming, body []byte) error {
+	mutations, err := m.decodeMutations(body, func(e *keyspace.Mutation) bool { return e.Kind == keyspace.FlushAll || i.record.Slots.Contains(e.Slot) })
+	defer func() { clear(mutations) }()
 	if err != nil {
 		return err
 	}
-	for at := range effects {
-		if effects[at].Kind == keyspace.FlushAll {
+	for at := range mutations {
+		if mutations[at].Kind == keyspace.FlushAll {
 			m.clear(i)
 			continue
 		}
-		m.space.ExpectRun(effects, at)
-		m.node.Apply(&effects[at])
+		m.space.ExpectRun(mutations, at)
+		m.node.Apply(&mutations[at])
 	}
 	return nil
 }
 
-// decodeEffects reads the effects of an item, all of which must be expected. The caller clears them.
-func (m *Machine) decodeEffects(body []byte, expected func(*keyspace.Effect) bool) ([]keyspace.Effect, error) {
-	effects := m.decoded[:0]
+// decodeMutations decodes the mutations of an item, all of which must satisfy expected. The caller
+// clears the result.
+func (m *Machine) decodeMutations(body []byte, expected func(*keyspace.Mutation) bool) ([]keyspace.Mutation, error) {
+	mutations := m.decoded[:0]
 	for len(body) > 0 {
-		effect, size, err := keyspace.DecodeEffect(body)
+		mutation, size, err := keyspace.DecodeMutation(body)
 		if err != nil {
-			return effects, err
+			return mutations, err
 		}
-		if effects = append(effects, effect); !expected(&effects[len(effects)-1]) { // asked where it lies, or each would be allocated
-			return effects, &wire.Error{Kind: wire.Malformed}
+		// Checked in place, because a pointer to the variable would allocate.
+		if mutations = append(mutations, mutation); !expected(&mutations[len(mutations)-1]) {
+			return mutations, &wire.Error{Kind: wire.Malformed}
 		}
 		body = body[size:]
 	}
-	m.decoded = effects
-	return effects, nil
+	m.decoded = mutations
+	return mutations, nil
 }
 
-// tell tells the source how far this node is.
-func (m *Machine) tell(i *incoming) {
+// sendState reports this node's progress to the source.
+func (m *Machine) sendState(i *incoming) {
 	i.flags = m.flagsOf(i)
 	if !m.Congested {
-		i.told = i.received
+		i.acked = i.received
 	}
-	state := message{kind: messageState, name: i.record.Name, attempt: i.record.Attempt, offset: i.told, flags: i.flags}
+	state := message{kind: messageState, name: i.record.Name, attempt: i.record.Attempt, offset: i.acked, flags: i.flags}
 	if i.full {
 		state.offset = outOfMemory
 	}
@@ -201,15 +209,15 @@ func (m *Machine) flagsOf(i *incoming) (flags byte) {
 	return flags
 }
 
-// advanceImport tells the source what the disk has done meanwhile. Once the log says that the slots are this node's, the configuration need not
-// say how they have come to it.
+// advanceImport reports newly durable data to the source. After the commit, it removes the
+// migration from the configuration once the data log durably records the new ownership.
 func (m *Machine) advanceImport(i *incoming) {
 	if i.manifest != nil {
-		m.list(i)
+		m.sendManifest(i)
 	}
 	if !i.record.Committed {
-		if m.flagsOf(i) != i.flags || !m.Congested && i.told < i.received {
-			m.tell(i)
+		if m.flagsOf(i) != i.flags || !m.Congested && i.acked < i.received {
+			m.sendState(i)
 		}
 		return
 	}
@@ -226,7 +234,8 @@ func (m *Machine) advanceImport(i *incoming) {
 	}
 }
 
-// Evicting notes that a key which has come here makes room for others. While the slot's changes still come, the attempt is spoilt by that.
+// Evicting is called before a key of a slot is evicted. If the slot is being imported and is not
+// sealed yet, the import fails.
 func (m *Machine) Evicting(slot slots.Slot) {
 	for _, i := range m.imports {
 		if i.record.Slots.Contains(slot) && !i.hasSeal {
@@ -235,7 +244,8 @@ func (m *Machine) Evicting(slot slots.Slot) {
 	}
 }
 
-// hasArrived reports whether the configuration may forget a migration: the disk has the record that gives this node the slots.
+// hasArrived reports whether the configuration may forget a migration, because the record that
+// gives this node the slots is durable.
 func (m *Machine) hasArrived(i *incoming) bool {
 	return i.record.Committed && i.hasArrived && !i.proposing && m.node.Logged().Durable >= i.arrived
 }

@@ -11,19 +11,21 @@ import (
 	"github.com/ember-cluster/ember/core/wire"
 )
 
-// Job is what operators are shown of a move, in Valkey's words.
+// Job is the status of an atomic migration that operators see, in Valkey's terms.
 type Job struct {
 	Name           topology.MigrationName
 	Import         bool
 	Slots          slots.Set
 	Source, Target wire.NodeID
-	// Created, Updated and Acknowledged are in Unix milliseconds: when the move began here, when its state changed last, and when the target answered
-	// last. Ended is -1 until it has ended.
+	// Created, Updated and Acknowledged are when the migration began on this node, last changed
+	// state, and was last acknowledged by the target. Ended is -1 until it ends. All are in Unix
+	// milliseconds.
 	Created, Updated, Acknowledged, Ended int64
-	// Message is why the last attempt has come to nothing, Retries how many have.
+	// Message is why the last attempt failed.
 	State, Message string
-	Retries        int64
-	// Paused is how long commands on the slots had to wait for the configuration to say whose they are.
+	// Retries counts the failed attempts.
+	Retries int64
+	// Paused is how long commands on the slots waited for the commit.
 	Paused time.Duration
 }
 
@@ -33,14 +35,14 @@ const (
 	stateCancelled = "cancelled"
 )
 
-// maxJobs bounds those that are remembered beside those that are under way.
+// maxJobs bounds the finished jobs that are remembered.
 const maxJobs = 1000
 
-// Jobs returns the moves of which this node is the source or the target, the newest first.
+// Jobs returns the migrations from and to this node, newest first.
 func (m *Machine) Jobs() []*Job { return m.jobs }
 
-// Cancel stops all moves that have begun here, and returns the changes that end them. Only the configuration can say which of them have come to nothing: one may
-// be committed already.
+// Cancel stops all exports and returns the changes that end them. Only the configuration can tell
+// which were really cancelled, because one may already be committed.
 func (m *Machine) Cancel(at Clock) (ends []topology.Command) {
 	m.at = at
 	for _, e := range m.exports {
@@ -49,7 +51,7 @@ func (m *Machine) Cancel(at Clock) (ends []topology.Command) {
 	return ends
 }
 
-// CancelTasks is Cancel for the moves from here and to here, or only for the one with a name.
+// CancelTasks is Cancel for exports and imports, or only for the named one if name is not empty.
 func (m *Machine) CancelTasks(at Clock, name string) (ends []topology.Command) {
 	m.at = at
 	for _, e := range m.exports {
@@ -66,17 +68,17 @@ func (m *Machine) CancelTasks(at Clock, name string) (ends []topology.Command) {
 	return ends
 }
 
-// cancel stops a move from here, and returns the change that ends it.
+// cancel stops an export and returns the change that ends it.
 func (m *Machine) cancel(e *export) topology.Command {
 	if !e.ending {
 		m.fail(e, "")
 		m.update(e.job, stateCancelled, "")
-		e.proposeAt = m.at.Now + proposePause // in case that whoever cancels it does not propose it
+		e.proposeAt = m.at.Now + proposePause // in case the caller does not propose it
 	}
 	return topology.EndMigration{Name: e.record.Name, Attempt: e.record.Attempt}
 }
 
-// Describe tells how far a move from this node is, for people: nothing while that is not known.
+// Describe returns the progress of an export as text, or "" if it is not copying.
 func (m *Machine) Describe(job *Job) string {
 	e := m.exportNamed(job.Name)
 	if e == nil || job.Import || e.cursor == nil {
@@ -99,7 +101,7 @@ func (m *Machine) Describe(job *Job) string {
 	return text
 }
 
-// Remaining returns how much of a move from this node is copied and has not arrived, in bytes.
+// Remaining returns the bytes of an export that are queued and not acknowledged.
 func (m *Machine) Remaining(job *Job) int64 {
 	if e := m.exportNamed(job.Name); e != nil && !job.Import {
 		return int64(len(e.out.bytes))
@@ -107,7 +109,7 @@ func (m *Machine) Remaining(job *Job) int64 {
 	return 0
 }
 
-// jobOf returns the job of a move, which may have been forgotten and have come back.
+// jobOf returns a migration's job, and creates it if there is none.
 func (m *Machine) jobOf(record *topology.Migration, isImport bool) *Job {
 	for _, job := range m.jobs {
 		if job.Name == record.Name && job.Import == isImport {

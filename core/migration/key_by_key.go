@@ -11,125 +11,140 @@ import (
 	"github.com/ember-cluster/ember/core/wire"
 )
 
-// keyed is a node's part in slots that move key by key (CLUSTER SETSLOT, MIGRATE). In a marked slot the source serves the keys that it has, the target
-// all others:
+// keyByKey is a node's state in key-by-key migration (CLUSTER SETSLOT and MIGRATE). In an open
+// slot, one that is MIGRATING or IMPORTING, the source serves the keys that it has and the target
+// serves all others:
 //
-//	source                                                     target
-//	MIGRATE: commands on the keys wait ──── their copies ────► in the place of whatever it has of them
-//	they go from here: ASK for them ◄────── taken ──────────── they are committed
+//	source                                         target
+//	MIGRATE: blocks the keys ────── keys ────────► replaces any copies that it has
+//	deletes them, replies ASK ◄──── taken ──────── once they are durable
 //
 //	SETSLOT STABLE
-//	the keys that come back wait ◄───────── its keys ───────── takes no more keys
-//	they are committed ──────────────────── taken ───────────► has the mark closed: the source serves all keys, those of the target are void
+//	blocks the returned keys ◄───── its keys ───── stops accepting keys
+//	once they are durable ───────── taken ───────► closes the slot; its copies are now stale
 //
-// A key is served by one node at any time, whatever gets lost and whoever crashes:
+// Exactly one node is responsible for a key at any time, whichever messages are lost and whichever
+// nodes crash:
 //
-//   - Commands on a key that is under way wait until the other node has answered. What has become of it is never guessed, so no time is long enough.
-//   - A transfer has a number, under which the receiver takes it once. One whose receiver has started again, or does not lead its shard any more, begins anew, under another
-//     number. If it is refused then, there may be copies from before: the target has to delete them.
-//   - What the source has is the truth. If it has started again it does not know which of its keys the target may have a copy of: before it sends
-//     anybody there, it has these deleted. Until then they stay as they are: one that was deleted here would come back with the copy.
-//   - A client that comes to the target may be late, or have been sent for another key. It is served once the source has said that it does not have this one: see
-//     whereabouts.
-//   - Keys on their way back are served again once the mark is closed, which is only if the target has not started again since it took no more keys.
-type keyed struct {
+//   - Commands on a key in transit wait until the receiver answers. There is no timeout, because
+//     the sender never guesses the outcome.
+//   - Each transfer has a number, under which the receiver accepts it once. If the receiver
+//     restarts or stops being the primary, the transfer starts over with a new number. If it is
+//     then refused, the target may still have copies from before and must purge them.
+//   - The source's keys are authoritative. A restarted source does not know which of them the
+//     target has copies of, so it makes the target purge them before it redirects any client. Until
+//     then it blocks writes, because the copy would revive a key deleted here.
+//   - A client may reach the target late, or after a redirect for another key. The target serves it
+//     only once the source has confirmed that it lacks the key (see keyLookups).
+//   - The source serves returned keys once the slot is closed. That succeeds only if the target has
+//     not restarted since it stopped accepting keys.
+type keyByKey struct {
 	transfers []*transfer
 	arrivals  []*arrival
 	declined  []declined
-	// early are messages that have come before the configuration of which they speak.
+	// early holds messages that arrived before the configuration that they refer to.
 	early []earlyKeys
 	// lastTransfer is the number of the newest transfer.
 	lastTransfer uint64
-	// acquainted are the nodes that have answered to a transfer in this start of the node.
-	acquainted []wire.NodeID
-	// floors are the first numbers of other nodes that still count, outdated those for keys that come back to this node.
-	floors   []floor
+	// responders are the nodes that have answered a transfer in this boot.
+	responders []wire.NodeID
+	// floors hold each sender's lowest live transfer number.
+	floors []floor
+	// outdated holds further floors for returned keys.
 	outdated []outdated
-	// held are the keys on which commands wait, holds those that wait for a reason of the node's own.
-	held  map[string]bool
+	// held is the set of keys on which commands wait.
+	held map[string]bool
+	// holds are the calls of Hold that are not released yet.
 	holds []*Hold
-	// HeldKeys are the slots with keys on which commands wait, Doubtful those in which commands wait that do not find their keys here.
+	// HeldKeys are the slots that have held keys. Doubtful are the slots in which a command waits
+	// if its key is not here.
 	HeldKeys, Doubtful slotset.Set
-	// Copied are the slots of which the target may have old copies of keys that are here. Nobody may change these until it has deleted its own: if this node started again after
-	// a key was deleted, it would not know that there is a copy, and send clients to that.
+	// Copied are the slots in which the target may have stale copies of local keys. Writes wait
+	// until the target has purged them, because after a delete and a restart this node would not
+	// know of the copy and would redirect clients to it.
 	Copied slotset.Set
-	// released says that there may be keys on which commands need not wait any more.
+	// released is set if some waiting commands may be able to proceed.
 	released bool
-	// known is the version with which this node has learned that the configuration knows of its start, or that it leads its shard, 0 if it has not. Older marks may be
-	// from an earlier start, or another primary.
+	// known is the configuration version at which this node saw its boot recorded or became the
+	// primary, or 0. Slots opened at or before it may date from an earlier boot or another primary.
 	known uint64
-	// leads says that the node is the primary of its shard.
-	leads bool
-	// settled are the marks of slots that leave this node of which it knows that the target has no copy of a key that is here.
-	settled []topology.Mark
-	// revocations are for marks that are as old as an earlier start of this node.
-	revocations []revocation
-	// leaving are the slots that this node gives away key by key. Who does not find a key there is sent to the target, and may make it anew: so the disk must
-	// have that it is gone. removals are the slots of which it may not have that yet.
-	leaving  slotset.Set
+	// isPrimary is set while the node is the primary of its shard.
+	isPrimary bool
+	// checked are the outgoing open slots for which a purge has been started or found unnecessary.
+	checked []topology.OpenSlot
+	// fences are for slots that an earlier boot may have known to be open.
+	fences []fence
+	// leaving are the slots that this node is migrating away key by key. A client that misses a key
+	// there is redirected and may create the key at the target, so the key's removal must be
+	// durable first.
+	leaving slotset.Set
+	// removals lists the slots with removals that may not be durable yet.
 	removals []removal
-	// Applying says that what is being applied to the data is a part of a key's way between two nodes.
+	// Applying is set while the mutations being applied belong to a transfer.
 	Applying bool
 }
 
-// removal says up to where the log must be on the disk before anybody is sent away from a slot.
+// removal is a log position that must be durable before clients are redirected from a slot.
 type removal struct {
 	slot     slotset.Slot
 	position uint64
 }
 
-// floor says that transfers of a node's start count from a number on.
+// floor is the lowest transfer number that is still valid for one boot of a node.
 type floor struct {
 	node         wire.NodeID
 	boot, number uint64
 }
 
-// outdated says from which number on the target of a slot gives its keys back without those that this node has had it delete.
+// outdated is the floor for keys that a slot's target returns: lower numbers predate the purge.
 type outdated struct {
-	mark topology.Mark
+	openSlot topology.OpenSlot
 	floor
 }
 
-// Errors that a transfer can end with. Others are the words of the other node.
+// Errors with which a transfer can end, besides a *RefusedError.
 var (
-	// ErrSilent says that the other node does not answer. What has been sent to it may still be taken.
+	// ErrSilent means that the receiver does not answer. It may still accept the keys.
 	ErrSilent = errors.New("migration: the other node does not answer")
-	// ErrClosed says that the slot is not on its way any more.
-	ErrClosed = errors.New("migration: the slot is not on its way any more")
+	// ErrClosed means that the slot is no longer open.
+	ErrClosed = errors.New("migration: the slot is no longer being migrated")
 )
 
-// RefusedError is what the other node has against the keys.
+// RefusedError carries the receiver's reason for refusing a transfer.
 type RefusedError struct{ Reason string }
 
 func (e *RefusedError) Error() string { return "migration: " + e.Reason }
 
-// Waits reports whether a command on a key has to wait, which is here or not, and which the command may write.
+// Waits reports whether a command on a key must wait, given whether the key is on this node and
+// whether the command writes.
 func (m *Machine) Waits(slot slotset.Slot, key []byte, here, writes bool) bool {
 	return m.held[string(key)] || !here && m.Doubtful.Contains(slot) || writes && m.Copied.Contains(slot)
 }
 
-// Unresolved reports whether keys of a slot are on their way to another node that may not have them yet, or to this one.
+// Unresolved reports whether a slot has incoming keys, or outgoing keys that the receiver may not
+// have yet.
 func (m *Machine) Unresolved(slot slotset.Slot) bool {
-	return m.receives(slot) || slices.ContainsFunc(m.transfers, func(t *transfer) bool { return t.mark.Slot == slot && !t.deleted })
+	return m.receives(slot) || slices.ContainsFunc(m.transfers, func(t *transfer) bool { return t.openSlot.Slot == slot && !t.deleted })
 }
 
-// sends reports whether keys of a slot are on their way to another node.
+// sends reports whether a slot has an outgoing transfer.
 func (m *Machine) sends(slot slotset.Slot) bool {
-	return slices.ContainsFunc(m.transfers, func(t *transfer) bool { return t.mark.Slot == slot })
+	return slices.ContainsFunc(m.transfers, func(t *transfer) bool { return t.openSlot.Slot == slot })
 }
 
-// receives reports whether keys of a slot are on their way to this node: those that come back are until the mark is closed.
+// receives reports whether a slot has an unfinished incoming transfer. Returned keys count until
+// the slot is closed.
 func (m *Machine) receives(slot slotset.Slot) bool {
-	return slices.ContainsFunc(m.arrivals, func(a *arrival) bool { return a.mark.Slot == slot && (!a.ended || a.way == returning) })
+	return slices.ContainsFunc(m.arrivals, func(a *arrival) bool { return a.openSlot.Slot == slot && (!a.ended || a.kind == returning) })
 }
 
-// Hold is some keys of a slot on which commands wait.
+// Hold is a set of keys of one slot on which commands wait.
 type Hold struct {
 	slot slotset.Slot
 	keys []string
 }
 
-// Hold has commands on some keys wait until it is released.
+// Hold blocks commands on the keys until Release is called.
 func (m *Machine) Hold(slot slotset.Slot, keys [][]byte) *Hold {
 	h := &Hold{slot: slot}
 	for _, key := range keys {
@@ -137,17 +152,17 @@ func (m *Machine) Hold(slot slotset.Slot, keys [][]byte) *Hold {
 		h.keys = append(h.keys, string(key))
 	}
 	m.holds = append(m.holds, h)
-	m.regateKeys()
+	m.updateKeyGates()
 	return h
 }
 
-// Release ends that. The next Advance tells that commands may go on.
+// Release ends a hold. The next Advance reports that commands may proceed.
 func (m *Machine) Release(h *Hold) {
 	m.holds = slices.DeleteFunc(m.holds, func(other *Hold) bool { return other == h })
 	m.release(h.keys)
 }
 
-// hold has commands on a key wait.
+// hold blocks commands on a key.
 func (m *Machine) hold(key string) {
 	if m.held == nil {
 		m.held = map[string]bool{}
@@ -155,7 +170,7 @@ func (m *Machine) hold(key string) {
 	m.held[key] = true
 }
 
-// release ends that.
+// release unblocks commands on the keys.
 func (m *Machine) release(keys []string) {
 	for _, key := range keys {
 		delete(m.held, key)
@@ -163,8 +178,8 @@ func (m *Machine) release(keys []string) {
 	m.released = m.released || len(keys) > 0
 }
 
-// mayRemove reports whether an effect may take away a key, be it with its last element.
-func mayRemove(kind keyspace.EffectKind) bool {
+// mayRemove reports whether a mutation may delete a key, for example by removing its last element.
+func mayRemove(kind keyspace.MutationKind) bool {
 	switch kind {
 	case keyspace.Set, keyspace.Append, keyspace.Overwrite, keyspace.Add, keyspace.Insert, keyspace.Replace, keyspace.ExpireAt, keyspace.Persist, keyspace.ChangeStream:
 		return false
@@ -172,11 +187,11 @@ func mayRemove(kind keyspace.EffectKind) bool {
 	return true
 }
 
-// noteRemoval notes that a key may go from a slot that leaves this node.
-func (m *Machine) noteRemoval(slot slotset.Slot) {
+// recordRemoval records that a key of a leaving slot may be deleted, and requests a sync.
+func (m *Machine) recordRemoval(slot slotset.Slot) {
 	i := slices.IndexFunc(m.removals, func(r removal) bool { return r.slot == slot })
 	if i >= 0 && m.removals[i].position == m.node.Logged().Newest {
-		return // another key in the same Step
+		return // another key in the same step
 	}
 	position := m.node.Secure()
 	if position <= m.node.Logged().Durable {
@@ -190,8 +205,8 @@ func (m *Machine) noteRemoval(slot slotset.Slot) {
 	m.Doubtful.Add(slot)
 }
 
-// noteEarlierRemovals notes that keys may have gone from slots that leave this node from now on.
-func (m *Machine) noteEarlierRemovals(leaving slotset.Set) {
+// recordEarlierRemovals covers the deletions in newly opened slots that are not durable yet.
+func (m *Machine) recordEarlierRemovals(leaving slotset.Set) {
 	if logged := m.node.Logged(); leaving.Empty() || logged.Durable >= logged.Newest {
 		return
 	}
@@ -201,29 +216,29 @@ func (m *Machine) noteEarlierRemovals(leaving slotset.Set) {
 	}
 }
 
-// delete removes keys that are another node's.
+// delete deletes keys that belong to another node.
 func (m *Machine) delete(slot slotset.Slot, keys []string) {
 	m.Applying = true
 	for _, key := range keys {
 		if _, here := m.space.Peek(slot, []byte(key)); here {
-			m.node.Apply(&keyspace.Effect{Kind: keyspace.Delete, Slot: slot, Key: []byte(key)})
+			m.node.Apply(&keyspace.Mutation{Kind: keyspace.Delete, Slot: slot, Key: []byte(key)})
 		}
 	}
 	m.Applying = false
 }
 
-// regateKeys finds out anew in which slots commands wait for keys.
-func (m *Machine) regateKeys() {
+// updateKeyGates recomputes the slots in which commands on keys may wait.
+func (m *Machine) updateKeyGates() {
 	m.HeldKeys, m.Doubtful, m.Copied = slotset.Set{}, slotset.Set{}, slotset.Set{}
 	for _, t := range m.transfers {
-		switch t.way {
-		case bringing:
-			m.HeldKeys.Add(t.mark.Slot)
-		case disowning:
-			m.Doubtful.Add(t.mark.Slot)
-			m.Copied.Add(t.mark.Slot)
+		switch t.kind {
+		case migrating:
+			m.HeldKeys.Add(t.openSlot.Slot)
+		case purging:
+			m.Doubtful.Add(t.openSlot.Slot)
+			m.Copied.Add(t.openSlot.Slot)
 		default:
-			m.Doubtful.Add(t.mark.Slot)
+			m.Doubtful.Add(t.openSlot.Slot)
 		}
 	}
 	for _, h := range m.holds {
@@ -234,19 +249,19 @@ func (m *Machine) regateKeys() {
 	}
 	for _, a := range m.arrivals {
 		if a.holding {
-			m.HeldKeys.Add(a.mark.Slot)
+			m.HeldKeys.Add(a.openSlot.Slot)
 		}
-		if a.way == returning {
-			m.Doubtful.Add(a.mark.Slot)
+		if a.kind == returning {
+			m.Doubtful.Add(a.openSlot.Slot)
 		}
 	}
 }
 
-// followMarks follows a change of the configuration, or the end of loading.
-func (m *Machine) followMarks() {
+// updateOpenSlots reacts to a new configuration or to the end of loading.
+func (m *Machine) updateOpenSlots() {
 	for _, t := range slices.Clone(m.transfers) {
 		switch receiver := m.receiverOf(t); {
-		case !m.isMarked(t.mark, t.way != returning):
+		case !m.isOpen(t.openSlot, t.kind != returning):
 			m.end(t, ErrClosed)
 		case (receiver.ID != t.to || receiver.Boot != t.boot) && !t.deleted && !t.returned:
 			m.open(t)
@@ -254,113 +269,116 @@ func (m *Machine) followMarks() {
 	}
 	for _, a := range slices.Clone(m.arrivals) {
 		switch sender := m.senderOf(a); {
-		case !m.isMarked(a.mark, a.way == returning):
-			m.marks.HitIf(a.way == returning && a.ended, marks.KeysReturned)
-			m.forget(a) // whoever has the slot now, what is here of it is whole or void
-		case sender.ID != a.from || sender.Boot > a.boot: // now, before the keys come from there once more
+		case !m.isOpen(a.openSlot, a.kind == returning):
+			m.marks.HitIf(a.kind == returning && a.ended, marks.KeysReturned)
+			m.forget(a) // the keys are complete if this node owns the slot now, and stale otherwise
+		case sender.ID != a.from || sender.Boot > a.boot: // drop it before the sender starts over
 			m.drop(a)
 		}
 	}
-	m.followOrigins()
-	m.settled = slices.DeleteFunc(m.settled, func(mark topology.Mark) bool { return !m.isMarked(mark, true) })
-	m.outdated = slices.DeleteFunc(m.outdated, func(o outdated) bool { return !m.isMarked(o.mark, true) })
-	m.revocations = slices.DeleteFunc(m.revocations, func(r revocation) bool { return !m.isMarked(r.mark, true) })
+	m.updateOrigins()
+	m.checked = slices.DeleteFunc(m.checked, func(openSlot topology.OpenSlot) bool { return !m.isOpen(openSlot, true) })
+	m.outdated = slices.DeleteFunc(m.outdated, func(o outdated) bool { return !m.isOpen(o.openSlot, true) })
+	m.fences = slices.DeleteFunc(m.fences, func(r fence) bool { return !m.isOpen(r.openSlot, true) })
 	own, _ := m.state.ShardOf(m.self)
-	led := m.leads
-	m.leads = own.Primary == m.self
-	if self, _ := m.state.Node(m.self); self.Boot == m.boot && (m.known == 0 || m.leads && !led) {
+	wasPrimary := m.isPrimary
+	m.isPrimary = own.Primary == m.self
+	if self, _ := m.state.Node(m.self); self.Boot == m.boot && (m.known == 0 || m.isPrimary && !wasPrimary) {
 		m.known = m.state.Version
 	}
 	before := m.leaving
 	m.leaving = slotset.Set{}
-	for _, mark := range m.state.Marks() {
-		if m.isMarked(mark, true) {
-			m.leaving.Add(mark.Slot)
+	for _, openSlot := range m.state.OpenSlots() {
+		if m.isOpen(openSlot, true) {
+			m.leaving.Add(openSlot.Slot)
 		}
 	}
 	m.removals = slices.DeleteFunc(m.removals, func(r removal) bool { return !m.leaving.Contains(r.slot) })
-	m.noteEarlierRemovals(m.leaving.Subtract(before))
+	m.recordEarlierRemovals(m.leaving.Subtract(before))
 	if m.node.Loading() {
 		return
 	}
-	for _, mark := range m.state.Marks() {
-		if m.isMarked(mark, true) && !slices.Contains(m.settled, mark) {
-			m.settleMark(mark)
+	for _, openSlot := range m.state.OpenSlots() {
+		if m.isOpen(openSlot, true) && !slices.Contains(m.checked, openSlot) {
+			m.checkOpenSlot(openSlot)
 		}
 	}
 }
 
-// isMarked reports whether a mark is in force, and this node leads its source, or its target.
-func (m *Machine) isMarked(mark topology.Mark, source bool) bool {
+// isOpen reports whether the configuration still has this open slot, and this node is the primary
+// of its source (if source is set) or of its target.
+func (m *Machine) isOpen(openSlot topology.OpenSlot, source bool) bool {
 	own, _ := m.state.ShardOf(m.self)
-	now, marked := m.state.MarkOf(mark.Slot)
-	side := mark.Target
+	now, open := m.state.OpenSlotOf(openSlot.Slot)
+	side := openSlot.Target
 	if source {
-		side = mark.Source
+		side = openSlot.Source
 	}
-	return marked && now == mark && side == own.ID && own.Primary == m.self
+	return open && now == openSlot && side == own.ID && own.Primary == m.self
 }
 
-// settleMark sees to it that the target has no copy of a key that is here, if it may have one.
-func (m *Machine) settleMark(mark topology.Mark) {
-	m.settled = append(m.settled, mark)
-	if m.known > 0 && mark.Version > m.known || m.space.Count(mark.Slot) == 0 {
+// checkOpenSlot makes the target purge its copies of local keys, if an earlier boot or primary may
+// have sent some.
+func (m *Machine) checkOpenSlot(openSlot topology.OpenSlot) {
+	m.checked = append(m.checked, openSlot)
+	if m.known > 0 && openSlot.Version > m.known || m.space.Count(openSlot.Slot) == 0 {
 		return
 	}
-	m.disown(mark, m.space.Keys(mark.Slot, m.space.Count(mark.Slot)))
+	m.purge(openSlot, m.space.Keys(openSlot.Slot, m.space.Count(openSlot.Slot)))
 }
 
-// advanceKeys does what is due for single keys.
+// advanceKeys is Advance for key-by-key migration.
 func (m *Machine) advanceKeys() {
-	for len(m.early) > 0 && m.early[0].version <= m.state.Version { // most come in that order
+	for len(m.early) > 0 && m.early[0].version <= m.state.Version { // most arrive in that order
 		next := m.early[0]
 		m.early = m.early[1:]
-		_ = m.receiveKeys(next.from, next.boot, &next.keysMessage) // its stream may be another one by now
+		// The error has no stream to close any more.
+		_ = m.receiveKeys(next.from, next.boot, &next.keysMessage)
 	}
 	if pending := len(m.removals); pending > 0 {
 		durable := m.node.Logged().Durable
 		m.removals = slices.DeleteFunc(m.removals, func(r removal) bool { return r.position <= durable })
 		m.released = m.released || len(m.removals) < pending
 	}
-	m.giveOwed()
+	m.sendOwed()
 	for _, t := range slices.Clone(m.transfers) {
 		m.advanceTransfer(t)
 	}
 	for _, a := range m.arrivals {
-		if a.said == underWay && m.outcomeOf(a) == taken {
+		if a.said == inProgress && m.outcomeOf(a) == taken {
 			m.answer(a)
 		}
 	}
 }
 
-// flushes reports whether an effect deletes all keys of a slot.
-func flushes(effect *keyspace.Effect, slot slotset.Slot) bool {
-	return effect.Kind == keyspace.FlushAll || effect.Kind == keyspace.FlushSlot && effect.Slot == slot
+// flushes reports whether a mutation deletes all keys of a slot.
+func flushes(mutation *keyspace.Mutation, slot slotset.Slot) bool {
+	return mutation.Kind == keyspace.FlushAll || mutation.Kind == keyspace.FlushSlot && mutation.Slot == slot
 }
 
-// wroteKeys follows an effect that is about to be applied. A key that is under way may still be evicted, or end.
-func (m *Machine) wroteKeys(effect *keyspace.Effect) (forwarded bool) {
+// wroteKeys is Wrote for key-by-key migration. A key in transit can still be evicted or expire.
+func (m *Machine) wroteKeys(mutation *keyspace.Mutation) (forwarded bool) {
 	for _, t := range m.transfers {
-		if t.way == returning && !t.returned && flushes(effect, t.mark.Slot) {
-			m.open(t) // the source has to forget what it has got, and no other key
+		if t.kind == returning && !t.returned && flushes(mutation, t.openSlot.Slot) {
+			m.open(t) // start over, so that the source drops what it has received and nothing else
 			continue
 		}
-		forwarded = t.wrote(effect) || forwarded
+		forwarded = t.wrote(mutation) || forwarded
 	}
 	if m.Applying {
 		return forwarded
 	}
 	switch {
-	case effect.Kind == keyspace.FlushAll:
+	case mutation.Kind == keyspace.FlushAll:
 		for slot, ok := m.leaving.Next(0); ok; slot, ok = m.leaving.Next(slot + 1) {
-			m.noteRemoval(slot)
+			m.recordRemoval(slot)
 		}
-	case m.leaving.Contains(effect.Slot) && mayRemove(effect.Kind):
-		m.noteRemoval(effect.Slot)
+	case m.leaving.Contains(mutation.Slot) && mayRemove(mutation.Kind):
+		m.recordRemoval(mutation.Slot)
 	}
-	if effect.Kind == keyspace.Delete && m.held[string(effect.Key)] {
+	if mutation.Kind == keyspace.Delete && m.held[string(mutation.Key)] {
 		for _, a := range m.arrivals {
-			a.broken = a.broken || !a.ended && slices.Contains(a.keys, string(effect.Key))
+			a.broken = a.broken || !a.ended && slices.Contains(a.keys, string(mutation.Key))
 		}
 	}
 	return forwarded

@@ -11,198 +11,209 @@ import (
 	"github.com/ember-cluster/ember/core/wire"
 )
 
-// whereabouts is what the two nodes of a marked slot say to each other about keys that clients look for at the target. A client that comes there behind ASKING may
-// have been sent under an earlier mark, or for another key, and the source may have this one: still, though it has arrived, or again, if it has crashed before its disk
-// had the departure. So the target asks, whether it has the key or not, and the command waits:
+// keyLookups lets the target of an open slot ask the source whether it has a key. A client that
+// arrives with ASKING may have been redirected during an earlier migration, or for another key. The
+// source may then still have this key, even if it has also arrived here, or have it again after a
+// crash that lost its deletion. So the target always asks, and the command waits:
 //
-//	source                                                        target
-//	has the key ─────────────────── here ───────────────────────► sends the client back (MOVED)
-//	does not, and so has its disk ─ absent ─────────────────────► executes the command
-//	has no key of the slot at all ─ vacant ─────────────────────► executes this and all others, and asks no more
+//	source                                         target
+//	has the key ───────────────────── here ──────► redirects the client back (MOVED)
+//	durably lacks the key ─────────── absent ────► executes the command
+//	has no keys in the slot ───────── slotEmpty ─► executes all commands and stops asking
 //
-// Since the source gets no key of a marked slot, the last two stay true until the mark ends, or the source starts again. Nothing else is concluded from silence:
-// whoever waits has the question repeated. A source of an earlier release does not know it, so there the commands wait for the end of the mark.
-type whereabouts struct {
-	// Unsure are the slots that come to this node key by key, of which the source may have keys.
+// The source gains no keys in an open slot, so the last two answers hold until the slot is closed
+// or the source restarts. The target concludes nothing from silence and repeats the request while a
+// command waits. A source of an earlier release does not answer, so commands then wait until the
+// slot is closed.
+type keyLookups struct {
+	// Unsure are the IMPORTING slots in which the source may have keys.
 	Unsure slotset.Set
-	// inquiries are what the sources were asked, the oldest first. vacancies are what they have said of whole slots. Invariant: the marks of both are in force,
-	// and this node leads their target.
-	inquiries []inquiry
-	vacancies []origin
-	// lastInquiry is the number of the newest inquiry of this start of the node.
-	lastInquiry uint64
-	// owed are answers of this node, as a source, that wait for its disk.
-	owed []owedFinding
+	// lookups are the requests sent to sources, oldest first. Invariant: their slots are open, and
+	// this node is the primary of their target.
+	lookups []lookup
+	// emptySources are the sources that have answered slotEmpty. The same invariant holds.
+	emptySources []origin
+	// lastLookup is the number of this boot's newest lookup.
+	lastLookup uint64
+	// owed are this node's replies, as a source, that wait for the disk.
+	owed []owedReply
 }
 
-// origin is the source of a marked slot, in one of its starts.
+// origin is one boot of the source of an open slot.
 type origin struct {
-	mark topology.Mark
-	node wire.NodeID
-	boot uint64
+	openSlot topology.OpenSlot
+	node     wire.NodeID
+	boot     uint64
 }
 
-type inquiry struct {
+type lookup struct {
 	origin
-	subject
+	keyPrefix
 	number uint64
-	// finding is what the source has said, unknown until then, and foundAt when.
-	finding finding
+	// result is the source's answer, or unknown.
+	result lookupResult
+	// foundAt is when the answer arrived.
 	foundAt time.Duration
-	// repeatAt is when the source is asked again if somebody still wants to know, wait the time from then to the next repetition.
+	// repeatAt is when to ask again if a command still waits, and wait the interval after that.
 	repeatAt, wait time.Duration
 }
 
-type owedFinding struct {
+type owedReply struct {
 	to wire.NodeID
-	findingMessage
-	// position is up to where the disk must have the log.
+	lookupReply
+	// position must be durable before the reply is sent.
 	position uint64
 }
 
-// maxInquiries bounds what a target remembers, maxOwed what a source has to answer later. What finds no place is asked again.
-const maxInquiries, maxOwed = 1024, 1024
+// maxLookups bounds a target's lookups, and maxOwed a source's delayed replies. A request that does
+// not fit is retried.
+const maxLookups, maxOwed = 1024, 1024
 
-// Locate finds out whether the source of a slot that comes here has a key. Until it has said so a command on the key waits, and calls again at
-// a certain time.
+// Locate asks the source of an IMPORTING slot whether it has a key. While waits is true, the
+// command must wait and call Locate again at the returned time.
 func (m *Machine) Locate(at Clock, slot slotset.Slot, key []byte) (until time.Duration, waits bool) {
 	m.at = at
 	if !m.Unsure.Contains(slot) {
 		return 0, false
 	}
-	wanted := subjectOf(key)
-	i := slices.IndexFunc(m.inquiries, func(q inquiry) bool { return q.mark.Slot == slot && q.subject == wanted })
-	if i >= 0 && m.inquiries[i].finding == here && m.inquiries[i].foundAt < at.Now { // it may have gone from there since
-		m.inquiries = slices.Delete(m.inquiries, i, i+1)
+	wanted := prefixOf(key)
+	i := slices.IndexFunc(m.lookups, func(q lookup) bool { return q.openSlot.Slot == slot && q.keyPrefix == wanted })
+	// The key may have left the source since.
+	if i >= 0 && m.lookups[i].result == here && m.lookups[i].foundAt < at.Now {
+		m.lookups = slices.Delete(m.lookups, i, i+1)
 		i = -1
 	}
 	if i < 0 {
-		if len(m.inquiries) >= maxInquiries && !m.forgetInquiry() {
+		if len(m.lookups) >= maxLookups && !m.evictLookup() {
 			return at.Now + firstWait, true
 		}
-		mark, _ := m.state.MarkOf(slot)
-		m.lastInquiry++
-		i = len(m.inquiries)
-		m.inquiries = append(m.inquiries, inquiry{origin: m.originOf(mark), subject: wanted, number: m.lastInquiry, repeatAt: at.Now, wait: firstWait})
+		openSlot, _ := m.state.OpenSlotOf(slot)
+		m.lastLookup++
+		i = len(m.lookups)
+		m.lookups = append(m.lookups, lookup{origin: m.originOf(openSlot), keyPrefix: wanted, number: m.lastLookup, repeatAt: at.Now, wait: firstWait})
 	}
-	q := &m.inquiries[i]
-	if q.finding != unknown {
+	q := &m.lookups[i]
+	if q.result != unknown {
 		return 0, false
 	}
 	if q.repeatAt <= at.Now {
-		question := inquiryMessage{number: q.number, boot: q.boot, mark: q.mark.Version, slot: slot, subject: q.subject}
-		m.node.Send(q.node, question.append(nil))
+		request := lookupRequest{number: q.number, boot: q.boot, openVersion: q.openSlot.Version, slot: slot, keyPrefix: q.keyPrefix}
+		m.node.Send(q.node, request.append(nil))
 		q.repeatAt, q.wait = at.Now+q.wait, min(2*q.wait, lastWait)
 	}
 	return q.repeatAt, true
 }
 
-// Elsewhere reports whether the source of a slot that comes here may have a key.
+// Elsewhere reports whether the source of an IMPORTING slot may have a key.
 func (m *Machine) Elsewhere(slot slotset.Slot, key []byte) bool {
-	wanted := subjectOf(key)
-	return m.Unsure.Contains(slot) && !slices.ContainsFunc(m.inquiries, func(q inquiry) bool {
-		return q.mark.Slot == slot && q.subject == wanted && q.finding == absent
+	wanted := prefixOf(key)
+	return m.Unsure.Contains(slot) && !slices.ContainsFunc(m.lookups, func(q lookup) bool {
+		return q.openSlot.Slot == slot && q.keyPrefix == wanted && q.result == absent
 	})
 }
 
-// forgetInquiry makes room for another inquiry, if there is one for which nobody waits any more.
-func (m *Machine) forgetInquiry() bool {
-	i := slices.IndexFunc(m.inquiries, func(q inquiry) bool {
-		return q.finding != unknown && q.foundAt < m.at.Now || q.finding == unknown && q.repeatAt+lastWait < m.at.Now
+// evictLookup drops a lookup for which no command waits any more, and reports whether there was
+// one.
+func (m *Machine) evictLookup() bool {
+	i := slices.IndexFunc(m.lookups, func(q lookup) bool {
+		return q.result != unknown && q.foundAt < m.at.Now || q.result == unknown && q.repeatAt+lastWait < m.at.Now
 	})
 	if i >= 0 {
-		m.inquiries = slices.Delete(m.inquiries, i, i+1)
+		m.lookups = slices.Delete(m.lookups, i, i+1)
 	}
 	return i >= 0
 }
 
-// originOf returns the source of a marked slot, as the configuration has it.
-func (m *Machine) originOf(mark topology.Mark) origin {
-	shard, _ := m.state.Shard(mark.Source)
+// originOf returns the source of an open slot according to the configuration.
+func (m *Machine) originOf(openSlot topology.OpenSlot) origin {
+	shard, _ := m.state.Shard(openSlot.Source)
 	node, _ := m.state.Node(shard.Primary)
-	return origin{mark: mark, node: node.ID, boot: node.Boot}
+	return origin{openSlot: openSlot, node: node.ID, boot: node.Boot}
 }
 
-// followOrigins follows a change of the configuration.
-func (m *Machine) followOrigins() {
-	over := func(o origin) bool { return !m.isMarked(o.mark, false) || m.originOf(o.mark) != o }
-	m.inquiries = slices.DeleteFunc(m.inquiries, func(q inquiry) bool { return over(q.origin) })
-	m.vacancies = slices.DeleteFunc(m.vacancies, over)
+// updateOrigins drops the lookups that a new configuration has invalidated.
+func (m *Machine) updateOrigins() {
+	over := func(o origin) bool { return !m.isOpen(o.openSlot, false) || m.originOf(o.openSlot) != o }
+	m.lookups = slices.DeleteFunc(m.lookups, func(q lookup) bool { return over(q.origin) })
+	m.emptySources = slices.DeleteFunc(m.emptySources, over)
 	m.Unsure = slotset.Set{}
-	for _, mark := range m.state.Marks() {
-		if m.isMarked(mark, false) {
-			m.Unsure.Add(mark.Slot)
+	for _, openSlot := range m.state.OpenSlots() {
+		if m.isOpen(openSlot, false) {
+			m.Unsure.Add(openSlot.Slot)
 		}
 	}
-	for _, o := range m.vacancies {
-		m.Unsure.Remove(o.mark.Slot)
+	for _, o := range m.emptySources {
+		m.Unsure.Remove(o.openSlot.Slot)
 	}
 }
 
-// found takes what a source has said, which is at some start.
-func (m *Machine) found(from wire.NodeID, boot uint64, answer *findingMessage) {
-	i := slices.IndexFunc(m.inquiries, func(q inquiry) bool { return q.number == answer.number && q.node == from && q.boot == boot })
-	if i < 0 || answer.boot != m.boot || m.inquiries[i].finding != unknown {
+// handleLookupReply processes a reply from the given boot of a source.
+func (m *Machine) handleLookupReply(from wire.NodeID, boot uint64, answer *lookupReply) {
+	i := slices.IndexFunc(m.lookups, func(q lookup) bool { return q.number == answer.number && q.node == from && q.boot == boot })
+	if i < 0 || answer.boot != m.boot || m.lookups[i].result != unknown {
 		return
 	}
 	m.released = true
-	if answer.finding != vacant {
-		m.inquiries[i].finding, m.inquiries[i].foundAt = answer.finding, m.at.Now
-		m.marks.HitIf(answer.finding == here, marks.KeyElsewhere)
+	if answer.result != slotEmpty {
+		m.lookups[i].result, m.lookups[i].foundAt = answer.result, m.at.Now
+		m.marks.HitIf(answer.result == here, marks.KeyElsewhere)
 		return
 	}
-	vacancy := m.inquiries[i].origin
-	m.vacancies = append(m.vacancies, vacancy)
-	m.Unsure.Remove(vacancy.mark.Slot)
-	m.inquiries = slices.DeleteFunc(m.inquiries, func(q inquiry) bool { return q.origin == vacancy })
+	source := m.lookups[i].origin
+	m.emptySources = append(m.emptySources, source)
+	m.Unsure.Remove(source.openSlot.Slot)
+	m.lookups = slices.DeleteFunc(m.lookups, func(q lookup) bool { return q.origin == source })
 }
 
-// receiveInquiry answers the target of a slot that leaves this node. One that knows another configuration, or is yet to delete copies, is not answered, and asks again.
-func (m *Machine) receiveInquiry(from wire.NodeID, boot uint64, question *inquiryMessage) {
-	mark, _ := m.state.MarkOf(question.slot)
-	target, _ := m.state.Shard(mark.Target)
+// handleLookup answers the target of a MIGRATING slot. It stays silent if the target has a
+// different configuration or a purge is pending, and the target asks again.
+func (m *Machine) handleLookup(from wire.NodeID, boot uint64, request *lookupRequest) {
+	openSlot, _ := m.state.OpenSlotOf(request.slot)
+	target, _ := m.state.Shard(openSlot.Target)
 	self, _ := m.state.Node(m.self)
-	if question.boot != m.boot || self.Boot != m.boot || mark.Version != question.mark || !m.isMarked(mark, true) || target.Primary != from {
+	if request.boot != m.boot || self.Boot != m.boot || openSlot.Version != request.openVersion || !m.isOpen(openSlot, true) || target.Primary != from {
 		return
 	}
-	answer := owedFinding{to: from, findingMessage: findingMessage{number: question.number, boot: boot, finding: m.find(question)}}
-	if answer.finding != here {
-		if m.disowns(question.slot) { // the target may have an old copy
+	answer := owedReply{to: from, lookupReply: lookupReply{number: request.number, boot: boot, result: m.find(request)}}
+	if answer.result != here {
+		if m.purges(request.slot) { // the target may have a stale copy
 			return
 		}
-		answer.position = m.lastRemoval(question.slot) // a key that comes back by a crash is not absent
+		// A key that a crash could revive is not absent.
+		answer.position = m.lastRemoval(request.slot)
 	}
-	if !m.give(&answer) && len(m.owed) < maxOwed {
+	if !m.trySendReply(&answer) && len(m.owed) < maxOwed {
 		m.owed = append(m.owed, answer)
 	}
 }
 
-// find looks for the key of a question. One that is past its time counts: whoever is sent back for it has it deleted.
-func (m *Machine) find(question *inquiryMessage) finding {
-	count := m.space.Count(question.slot)
+// find looks for the requested key. An expired key counts as present, because the redirected
+// client's command deletes it.
+func (m *Machine) find(request *lookupRequest) lookupResult {
+	count := m.space.Count(request.slot)
 	switch {
 	case count == 0:
-		return vacant
-	case question.size == uint64(len(question.beginning)):
-		if _, found := m.space.Peek(question.slot, []byte(question.beginning)); found {
+		return slotEmpty
+	case request.size == uint64(len(request.prefix)):
+		if _, found := m.space.Peek(request.slot, []byte(request.prefix)); found {
 			return here
 		}
 		return absent
 	}
-	for key := range m.space.Keys(question.slot, count) {
-		if uint64(len(key)) == question.size && bytes.HasPrefix(key, []byte(question.beginning)) {
+	for key := range m.space.Keys(request.slot, count) {
+		if uint64(len(key)) == request.size && bytes.HasPrefix(key, []byte(request.prefix)) {
 			return here
 		}
 	}
 	return absent
 }
 
-// Departed reports whether the keys that have gone from a slot which leaves this node stay gone if the node crashes.
+// Departed reports whether all removals of keys from a MIGRATING slot are durable.
 func (m *Machine) Departed(slot slotset.Slot) bool {
 	return m.node.Logged().Durable >= m.lastRemoval(slot)
 }
 
-// lastRemoval returns up to where the disk must have the log, so that no key that has gone from a slot comes back.
+// lastRemoval returns the position that must be durable so that a crash revives no key of a slot.
 func (m *Machine) lastRemoval(slot slotset.Slot) (position uint64) {
 	for _, r := range m.removals {
 		if r.slot == slot {
@@ -210,23 +221,24 @@ func (m *Machine) lastRemoval(slot slotset.Slot) (position uint64) {
 		}
 	}
 	for _, t := range m.transfers {
-		if t.mark.Slot == slot {
+		if t.openSlot.Slot == slot {
 			position = max(position, t.deletion)
 		}
 	}
 	return position
 }
 
-// give sends an answer if the disk has what it says: that keys are gone, and that the target makes them from now on.
-func (m *Machine) give(answer *owedFinding) bool {
-	if answer.finding != here && m.node.Logged().Durable < answer.position {
+// trySendReply sends a reply, unless it reports an absence that is not durable yet. The target may
+// create the key as soon as it has the reply.
+func (m *Machine) trySendReply(answer *owedReply) bool {
+	if answer.result != here && m.node.Logged().Durable < answer.position {
 		return false
 	}
 	m.node.Send(answer.to, answer.append(nil))
 	return true
 }
 
-// giveOwed sends the answers for which the disk was waited.
-func (m *Machine) giveOwed() {
-	m.owed = slices.DeleteFunc(m.owed, func(answer owedFinding) bool { return m.give(&answer) })
+// sendOwed sends the replies that no longer wait for the disk.
+func (m *Machine) sendOwed() {
+	m.owed = slices.DeleteFunc(m.owed, func(answer owedReply) bool { return m.trySendReply(&answer) })
 }

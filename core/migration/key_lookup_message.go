@@ -5,81 +5,82 @@ import (
 	"github.com/ember-cluster/ember/core/wire"
 )
 
-// Where a key is takes one message each way:
+// A key lookup takes one message each way:
 //
-//	inquiry  5, number, start of the receiver, version of the mark, slot (2), length of the key, its beginning (the rest)
-//	finding  6, number, start of the receiver, finding (1)
+//	request  5, number, receiver's boot, open slot's version, slot (2), key length,
+//	            key prefix (the rest)
+//	reply    6, number, receiver's boot, result (1)
 const (
-	messageInquiry byte = iota + messageKeysAnswer + 1
-	messageFinding
+	messageLookup byte = iota + messageKeysAnswer + 1
+	messageLookupReply
 )
 
-// finding is what the source of a slot says of a key.
-type finding uint8
+// lookupResult is the source's answer about a key.
+type lookupResult uint8
 
 const (
-	unknown finding = iota
-	// here: the source has it.
+	unknown lookupResult = iota
+	// here means that the source has the key.
 	here
-	// absent: it does not, and will not get it under this mark.
+	// absent means that the source lacks the key and will not get it while the slot is open.
 	absent
-	// vacant: nor any other key of the slot.
-	vacant
-	findings
+	// slotEmpty means that the source has no keys in the slot.
+	slotEmpty
+	lookupResults
 )
 
-// subject names a key, or those few that are as long and begin alike: keys may be longer than a message. If one of these is at the source, all count as
-// being there.
-type subject struct {
-	size      uint64
-	beginning string
+// keyPrefix identifies a key by its length and prefix, because a key may be longer than a message.
+// If the source has any matching key, all of them count as present.
+type keyPrefix struct {
+	size   uint64
+	prefix string
 }
 
-func subjectOf(key []byte) subject {
-	return subject{size: uint64(len(key)), beginning: string(key[:min(len(key), frameBytes)])}
+func prefixOf(key []byte) keyPrefix {
+	return keyPrefix{size: uint64(len(key)), prefix: string(key[:min(len(key), frameBytes)])}
 }
 
-type inquiryMessage struct {
-	number, boot, mark uint64
-	slot               slots.Slot
-	subject
+type lookupRequest struct {
+	number, boot, openVersion uint64
+	slot                      slots.Slot
+	keyPrefix
 }
 
-func (m *inquiryMessage) append(dst []byte) []byte {
-	dst = append(dst, messageInquiry)
-	for _, number := range [...]uint64{m.number, m.boot, m.mark} {
+func (m *lookupRequest) append(dst []byte) []byte {
+	dst = append(dst, messageLookup)
+	for _, number := range [...]uint64{m.number, m.boot, m.openVersion} {
 		dst = wire.AppendUvarint(dst, number)
 	}
-	return append(wire.AppendUvarint(wire.AppendUint16(dst, uint16(m.slot)), m.size), m.beginning...)
+	return append(wire.AppendUvarint(wire.AppendUint16(dst, uint16(m.slot)), m.size), m.prefix...)
 }
 
-// decodeInquiry reads an inquiry behind its kind.
-func decodeInquiry(reader *wire.Reader) (m inquiryMessage, err error) {
-	for _, number := range [...]*uint64{&m.number, &m.boot, &m.mark} {
+// decodeLookupRequest decodes the rest of a request after its kind.
+func decodeLookupRequest(reader *wire.Reader) (m lookupRequest, err error) {
+	for _, number := range [...]*uint64{&m.number, &m.boot, &m.openVersion} {
 		*number = reader.Uvarint()
 	}
 	m.slot, m.size = slots.Slot(reader.Uint16()), reader.Uvarint()
 	if !m.slot.Valid() || uint64(reader.Len()) != min(m.size, frameBytes) {
 		reader.Fail(wire.Malformed)
 	}
-	m.beginning = string(reader.Bytes(reader.Len()))
+	m.prefix = string(reader.Bytes(reader.Len()))
 	return m, reader.Finish()
 }
 
-type findingMessage struct {
+type lookupReply struct {
 	number, boot uint64
-	finding      finding
+	result       lookupResult
 }
 
-func (m *findingMessage) append(dst []byte) []byte {
-	dst = wire.AppendUvarint(wire.AppendUvarint(append(dst, messageFinding), m.number), m.boot)
-	return append(dst, byte(m.finding))
+func (m *lookupReply) append(dst []byte) []byte {
+	dst = wire.AppendUvarint(wire.AppendUvarint(append(dst, messageLookupReply), m.number), m.boot)
+	return append(dst, byte(m.result))
 }
 
-// decodeFinding reads a finding behind its kind.
-func decodeFinding(reader *wire.Reader) (m findingMessage, err error) {
-	m.number, m.boot, m.finding = reader.Uvarint(), reader.Uvarint(), finding(reader.Uint8())
-	if m.finding == unknown || m.finding >= findings {
+// decodeLookupReply decodes the rest of a reply after its kind.
+func decodeLookupReply(reader *wire.Reader) (m lookupReply, err error) {
+	m.number, m.boot, m.result = reader.Uvarint(), reader.Uvarint(), lookupResult(reader.Uint8())
+	if m.result == unknown || m.result >= lookupResults {
 		reader.Fail(wire.Malformed)
 	}
 	return m, reader.Finish()

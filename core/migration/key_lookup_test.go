@@ -16,20 +16,20 @@ import (
 	"github.com/ember-cluster/ember/core/wire"
 )
 
-// The slot on its way, that of the keys which begin with {k}, and the shards between which it goes.
+// The migrating slot, which holds the keys that begin with {k}, and its two shards.
 var (
 	testSlot       = slots.Of([]byte("k"))
 	source, target = topology.ShardID{1}, topology.ShardID{2}
 )
 
-// world is the source and the target of a slot, with what is under way between them.
+// world is a slot's source and target, and the messages in flight between them.
 type world struct {
 	t     *rapid.T
 	state *topology.State
 	nodes map[wire.NodeID]*end
-	mail  []letter
+	mail  []packet
 	now   time.Duration
-	// made are the keys that the target has made under the mark of the moment.
+	// made are the keys that the target has created since the slot was opened.
 	made map[string]bool
 }
 
@@ -39,12 +39,12 @@ type end struct {
 	id    wire.NodeID
 	boot  uint64
 	*Machine
-	// deletions are those that the disk may not have yet. A crash undoes them.
-	deletions []keyspace.Effect
+	// deletions are not durable yet, so a crash undoes them.
+	deletions []keyspace.Mutation
 	logged    Positions
 }
 
-type letter struct {
+type packet struct {
 	from, to wire.NodeID
 	boot     uint64
 	payload  []byte
@@ -52,7 +52,7 @@ type letter struct {
 
 func (e *end) Propose(topology.Command, func(topology.Result, error)) error { return nil }
 func (e *end) Send(to wire.NodeID, payload []byte) {
-	e.world.mail = append(e.world.mail, letter{e.id, to, e.boot, bytes.Clone(payload)})
+	e.world.mail = append(e.world.mail, packet{e.id, to, e.boot, bytes.Clone(payload)})
 }
 func (e *end) Logged() Positions         { return e.logged }
 func (e *end) Secure() uint64            { return e.logged.Newest }
@@ -61,13 +61,13 @@ func (e *end) Imports(s slots.Slot) bool { return true }
 func (e *end) Assigns(s slots.Slot) bool { return false }
 func (e *end) Room() error               { return nil }
 func (e *end) ExpireHidden() bool        { return true }
-func (e *end) Apply(effect *keyspace.Effect) {
+func (e *end) Apply(mutation *keyspace.Mutation) {
 	e.logged.Newest++
-	e.Wrote(effect)
-	if effect.Kind == keyspace.Delete {
-		e.deletions = append(e.deletions, keyspace.Effect{Kind: keyspace.Set, Slot: effect.Slot, Key: bytes.Clone(effect.Key), Value: []byte("1")})
+	e.Wrote(mutation)
+	if mutation.Kind == keyspace.Delete {
+		e.deletions = append(e.deletions, keyspace.Mutation{Kind: keyspace.Set, Slot: mutation.Slot, Key: bytes.Clone(mutation.Key), Value: []byte("1")})
 	}
-	e.space.Apply(*effect)
+	e.space.Apply(*mutation)
 }
 
 func (e *end) has(key string) bool {
@@ -75,7 +75,7 @@ func (e *end) has(key string) bool {
 	return found
 }
 
-// sync has the disk catch up.
+// sync makes everything durable.
 func (e *end) sync() { e.deletions, e.logged.Durable = nil, e.logged.Newest }
 
 func newWorld(t *rapid.T) *world {
@@ -99,7 +99,7 @@ func newWorld(t *rapid.T) *world {
 	return w
 }
 
-// start starts a node with what it has.
+// start restarts a node with its durable keys.
 func (w *world) start(id topology.ShardID, space *keyspace.Space) {
 	e := w.nodes[wire.NodeID(id)]
 	e.boot++
@@ -107,7 +107,7 @@ func (w *world) start(id topology.ShardID, space *keyspace.Space) {
 	w.change(topology.SetBoot{Node: e.id, Epoch: uint64(id[0]), Boot: e.boot})
 }
 
-// change has a change of the configuration in force.
+// change applies a configuration change.
 func (w *world) change(command topology.Command) {
 	next, result := w.state.Apply(command)
 	if result.Err != nil {
@@ -121,26 +121,26 @@ func (w *world) change(command topology.Command) {
 	}
 }
 
-func (w *world) marked() bool {
-	_, marked := w.state.MarkOf(testSlot)
-	return marked
+func (w *world) open() bool {
+	_, open := w.state.OpenSlotOf(testSlot)
+	return open
 }
 
-// toggle marks the slot, or closes its import: what the target has is void then.
+// toggle opens the slot, or closes it, which makes the target's keys stale.
 func (w *world) toggle() {
 	var set slots.Set
 	set.Add(testSlot)
 	to := w.nodes[wire.NodeID(target)]
-	if !w.marked() {
+	if !w.open() {
 		w.change(topology.MarkMigrating{Source: source, Target: target, Epoch: 1, Slots: set})
 		return
 	}
 	w.change(topology.CloseImports{Target: target, Epoch: 2, Boot: to.boot, Version: w.state.Version, Slots: set})
-	to.space.Apply(keyspace.Effect{Kind: keyspace.FlushSlot, Slot: testSlot})
+	to.space.Apply(keyspace.Mutation{Kind: keyspace.FlushSlot, Slot: testSlot})
 	clear(w.made)
 }
 
-// deliver gives a message to whom it is for, or loses it, or gives it and keeps it for later too.
+// deliver delivers, drops or duplicates a message.
 func (w *world) deliver() {
 	i := rapid.IntRange(0, len(w.mail)-1).Draw(w.t, "letter")
 	m, fate := w.mail[i], rapid.IntRange(0, 5).Draw(w.t, "fate")
@@ -155,21 +155,22 @@ func (w *world) deliver() {
 	}
 }
 
-// ask has a client come to the target behind ASKING, to make a key, whoever has sent it when.
+// ask sends a client with ASKING to the target to create a key, however stale its redirect is.
 func (w *world) ask(key string) {
 	to := w.nodes[wire.NodeID(target)]
-	if !w.marked() || to.has(key) {
+	if !w.open() || to.has(key) {
 		return
 	}
 	if _, waits := to.Locate(Clock{Now: w.now}, testSlot, []byte(key)); waits || to.Elsewhere(testSlot, []byte(key)) {
 		return
 	}
-	to.Apply(&keyspace.Effect{Kind: keyspace.Set, Slot: testSlot, Key: []byte(key), Value: []byte("2")})
+	to.Apply(&keyspace.Mutation{Kind: keyspace.Set, Slot: testSlot, Key: []byte(key), Value: []byte("2")})
 	w.made[key] = true
 }
 
-// TestNoKeyIsMadeTwice has clients come to the target of a slot at any time, under any mark. They make no key that the source has, or has again
-// behind a crash, whatever becomes of the messages and whichever of the two starts again.
+// TestNoKeyIsMadeTwice sends clients to a slot's target at arbitrary times. They never create a key
+// that the source has, or recovers after a crash, whichever messages are lost and whichever node
+// restarts.
 func TestNoKeyIsMadeTwice(test *testing.T) {
 	keys, asked := []string{"{k}a", "{k}b", "{k}" + strings.Repeat("c", frameBytes)}, 0
 	rapid.Check(test, func(t *rapid.T) {
@@ -180,11 +181,11 @@ func TestNoKeyIsMadeTwice(test *testing.T) {
 			switch what := rapid.IntRange(0, 14).Draw(t, "what"); {
 			case what == 0:
 				w.toggle()
-			case what == 1 && !w.marked():
-				from.Apply(&keyspace.Effect{Kind: keyspace.Set, Slot: testSlot, Key: []byte(key), Value: []byte("1")})
-				from.deletions = nil // what is written here is written behind them
+			case what == 1 && !w.open():
+				from.Apply(&keyspace.Mutation{Kind: keyspace.Set, Slot: testSlot, Key: []byte(key), Value: []byte("1")})
+				from.deletions = nil // this write makes them durable
 			case what == 2 && from.has(key):
-				from.Apply(&keyspace.Effect{Kind: keyspace.Delete, Slot: testSlot, Key: []byte(key)})
+				from.Apply(&keyspace.Mutation{Kind: keyspace.Delete, Slot: testSlot, Key: []byte(key)})
 			case what == 3:
 				from.sync()
 			case what == 4 && rapid.Bool().Draw(t, "crash"):
@@ -218,37 +219,37 @@ func TestNoKeyIsMadeTwice(test *testing.T) {
 	}
 }
 
-// A target remembers no more than it has to, and whoever it has no place for asks again.
-func TestInquiriesAreBounded(test *testing.T) {
+// A target keeps a bounded number of lookups, and a command that finds no room retries.
+func TestLookupsAreBounded(test *testing.T) {
 	rapid.Check(test, func(t *rapid.T) {
 		w := newWorld(t)
 		w.toggle()
 		to := w.nodes[wire.NodeID(target)]
-		for i := range maxInquiries + 10 {
+		for i := range maxLookups + 10 {
 			if until, waits := to.Locate(Clock{Now: w.now}, testSlot, fmt.Appendf(nil, "{k}%d", i)); !waits || until <= w.now {
-				t.Fatalf("inquiry %d: waits %t until %v", i, waits, until)
+				t.Fatalf("lookup %d: waits %t until %v", i, waits, until)
 			}
 		}
-		if len(to.inquiries) != maxInquiries || len(w.mail) != maxInquiries {
-			t.Fatalf("%d inquiries, %d messages", len(to.inquiries), len(w.mail))
+		if len(to.lookups) != maxLookups || len(w.mail) != maxLookups {
+			t.Fatalf("%d lookups, %d messages", len(to.lookups), len(w.mail))
 		}
-		w.now += 3 * lastWait // nobody waits for them any more
-		if to.Locate(Clock{Now: w.now}, testSlot, []byte("{k}new")); len(w.mail) != maxInquiries+1 {
-			t.Fatal("there is no place for another one")
+		w.now += 3 * lastWait // no command waits for them any more
+		if to.Locate(Clock{Now: w.now}, testSlot, []byte("{k}new")); len(w.mail) != maxLookups+1 {
+			t.Fatal("there is no room for another lookup")
 		}
 	})
 }
 
-// TestKeysDroppedAtTheSourceAreGone has a target start again while its keys go back: the source deletes what it has of them, and sends nobody there before its disk
-// knows that.
+// TestKeysDroppedAtTheSourceAreGone restarts a target while it returns its keys. The source deletes
+// those that it received, and redirects no client before that is durable.
 func TestKeysDroppedAtTheSourceAreGone(test *testing.T) {
 	rapid.Check(test, func(t *rapid.T) {
 		w := newWorld(t)
 		w.toggle()
 		from, to, key := w.nodes[wire.NodeID(source)], w.nodes[wire.NodeID(target)], []byte("{k}a")
-		to.Apply(&keyspace.Effect{Kind: keyspace.Set, Slot: testSlot, Key: key, Value: []byte("1")})
-		mark, _ := w.state.MarkOf(testSlot)
-		to.Return(Clock{Now: w.now}, mark, func(error) {})
+		to.Apply(&keyspace.Mutation{Kind: keyspace.Set, Slot: testSlot, Key: key, Value: []byte("1")})
+		openSlot, _ := w.state.OpenSlotOf(testSlot)
+		to.Return(Clock{Now: w.now}, openSlot, func(error) {})
 		for range 10 {
 			for _, e := range []*end{from, to} {
 				e.Advance(Clock{Now: w.now})

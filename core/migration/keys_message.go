@@ -5,72 +5,75 @@ import (
 	"github.com/ember-cluster/ember/core/wire"
 )
 
-// Keys that move one by one go in streams too, one for each transfer: the same items, of which itemPagesEnd is the last.
+// Each transfer has its own stream. It holds the same items as that of an atomic migration, and
+// ends with itemPagesEnd.
 //
-//	keys     3, number, first number that still counts, start of the receiver, version of the configuration and of the mark, how (1), slot (2),
-//	         offset in the stream, some of its bytes (the rest)
-//	answer   4, number, outcome (1), how many bytes have been received, why if they are refused (the rest); once keys are disowned, the number of the newest
-//	         transfer that was begun before takes the place of the bytes
+//	keys    3, number, floor, receiver's boot, configuration version, open slot's version,
+//	           kind (1), slot (2), stream offset, stream bytes (the rest)
+//	answer  4, number, outcome (1), bytes received, reason for a refusal (the rest)
+//
+// In the final answer to a purge, the number of the receiver's newest transfer replaces the bytes
+// received.
 const (
 	messageKeys byte = iota + messageState + 1
 	messageKeysAnswer
 )
 
-// way says what becomes of keys at the receiver.
-type way uint8
+// transferKind says what the receiver does with the keys.
+type transferKind uint8
 
 const (
-	// bringing gives them to the target, whose copies they replace.
-	bringing way = iota + 1
-	// disowning deletes the target's copies: what the source has is the truth.
-	disowning
-	// returning gives them back to the source, where those stay that are there.
+	// migrating moves keys to the target, replacing its copies.
+	migrating transferKind = iota + 1
+	// purging deletes the target's copies, because the source's keys are authoritative.
+	purging
+	// returning moves keys back to the source, which keeps those that it already has.
 	returning
-	ways
+	transferKinds
 )
 
-// outcome is what the receiver says of a transfer.
+// outcome is the receiver's verdict on a transfer.
 type outcome uint8
 
 const (
-	// underWay: there is more to come, or to be committed.
-	underWay outcome = iota
-	// taken: it is here to stay.
+	// inProgress means that the keys are incomplete or not durable yet.
+	inProgress outcome = iota
+	// taken means that the receiver has the keys durably.
 	taken
-	// lost: it has to begin anew, of which nothing is left here.
+	// lost means that the receiver has dropped the transfer, which must start over.
 	lost
-	// refused: nothing is left of it here, and it would be refused again.
+	// refused means that the receiver has dropped the transfer and would refuse it again.
 	refused
 	outcomes
 )
 
 type keysMessage struct {
-	number, floor, boot, version, mark uint64
-	way                                way
-	slot                               slots.Slot
-	offset                             uint64
-	data                               []byte
+	number, floor, boot, version, openVersion uint64
+	kind                                      transferKind
+	slot                                      slots.Slot
+	offset                                    uint64
+	data                                      []byte
 }
 
-// maxKeysHeader is the most that a message takes beside the bytes of the stream.
+// maxKeysHeader is the maximum size of a message without its stream bytes.
 const maxKeysHeader = 1 + 6*10 + 1 + 2
 
 func (m *keysMessage) append(dst []byte) []byte {
 	dst = append(dst, messageKeys)
-	for _, number := range [...]uint64{m.number, m.floor, m.boot, m.version, m.mark} {
+	for _, number := range [...]uint64{m.number, m.floor, m.boot, m.version, m.openVersion} {
 		dst = wire.AppendUvarint(dst, number)
 	}
-	dst = wire.AppendUint16(append(dst, byte(m.way)), uint16(m.slot))
+	dst = wire.AppendUint16(append(dst, byte(m.kind)), uint16(m.slot))
 	return append(wire.AppendUvarint(dst, m.offset), m.data...)
 }
 
-// decodeKeys reads a message behind its kind.
+// decodeKeys decodes the rest of a message after its kind.
 func decodeKeys(reader *wire.Reader) (m keysMessage, err error) {
-	for _, number := range [...]*uint64{&m.number, &m.floor, &m.boot, &m.version, &m.mark} {
+	for _, number := range [...]*uint64{&m.number, &m.floor, &m.boot, &m.version, &m.openVersion} {
 		*number = reader.Uvarint()
 	}
-	m.way, m.slot, m.offset = way(reader.Uint8()), slots.Slot(reader.Uint16()), reader.Uvarint()
-	if m.way < bringing || m.way >= ways || !m.slot.Valid() || m.floor > m.number {
+	m.kind, m.slot, m.offset = transferKind(reader.Uint8()), slots.Slot(reader.Uint16()), reader.Uvarint()
+	if m.kind < migrating || m.kind >= transferKinds || !m.slot.Valid() || m.floor > m.number {
 		reader.Fail(wire.Malformed)
 	}
 	m.data = reader.Bytes(reader.Len())
@@ -84,7 +87,7 @@ type keysAnswer struct {
 	reason   string
 }
 
-// maxReason bounds why keys are refused, in bytes.
+// maxReason bounds the bytes of a refusal's reason.
 const maxReason = 512
 
 func (a *keysAnswer) append(dst []byte) []byte {
@@ -92,7 +95,7 @@ func (a *keysAnswer) append(dst []byte) []byte {
 	return append(wire.AppendUvarint(dst, a.received), a.reason[:min(len(a.reason), maxReason)]...)
 }
 
-// decodeKeysAnswer reads an answer behind its kind.
+// decodeKeysAnswer decodes the rest of an answer after its kind.
 func decodeKeysAnswer(reader *wire.Reader) (a keysAnswer, err error) {
 	a.number, a.outcome, a.received = reader.Uvarint(), outcome(reader.Uint8()), reader.Uvarint()
 	if a.outcome >= outcomes || reader.Len() > maxReason || reader.Len() > 0 && a.outcome != refused {

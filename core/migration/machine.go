@@ -12,99 +12,106 @@ import (
 	"github.com/ember-cluster/ember/core/wire"
 )
 
-// Node is what a Machine needs of the node around it.
+// Node is what a Machine needs from the node that runs it.
 type Node interface {
-	// Propose has a change of the configuration decided. Settled is told of the outcome, once, when it is in force here or will not be known. With
-	// an error nobody was asked.
-	Propose(change topology.Command, settled func(topology.Result, error)) error
-	// Send sends a message to a member on a stream, with which it may be lost. The payload is lent for the call.
+	// Propose proposes a configuration change. It calls done once, when the outcome has been
+	// applied on this node or cannot be learned. If it returns an error, nothing was proposed.
+	Propose(change topology.Command, done func(topology.Result, error)) error
+	// Send sends a message on a stream, and loses it if the stream breaks. The payload is borrowed
+	// for the call.
 	Send(to wire.NodeID, payload []byte)
-	// Apply changes the data of a slot that comes here.
-	Apply(effect *keyspace.Effect)
-	// Logged returns how far the log of the data has come. All are 0 if there is none, and Durable is 0 while the log lacks what was done before it began.
+	// Apply applies a mutation on behalf of a migration.
+	Apply(mutation *keyspace.Mutation)
+	// Logged returns the data log's positions. All are 0 if there is no log, and Durable is 0 while
+	// the log has a gap (see shard.Rewrite).
 	Logged() Positions
-	// Secure has all that is in the log of the data so far put on the disk at once, whatever the settings say of when, and returns the position that is
-	// Durable then.
+	// Secure starts an fsync of the data log now, whatever appendfsync says. It returns the
+	// position that Durable will reach.
 	Secure() (position uint64)
 	// Loading reports whether the node is still loading its data.
 	Loading() bool
-	// Imports reports whether the node takes keys of a slot that comes to it key by key.
+	// Imports reports whether the node still accepts keys for an IMPORTING slot.
 	Imports(slot slotset.Slot) bool
-	// Assigns reports whether a slot that leaves the node key by key may be its target's already, so that no keys may come back.
+	// Assigns reports whether a MIGRATING slot may already be assigned to its target, in which case
+	// its keys must not be returned.
 	Assigns(slot slotset.Slot) bool
-	// Room returns why the node cannot take more keys at present, or nil.
+	// Room returns the reason why the node cannot accept more keys now, or nil.
 	Room() error
-	// ExpireHidden removes some of the keys that clients may have been told have ended while the node could not remove them, and reports whether none
-	// is left.
+	// ExpireHidden deletes some of the keys that were reported as expired while the node could not
+	// delete them. It reports whether none are left.
 	ExpireHidden() (done bool)
 }
 
-// Positions are how far a log of data has come: the newest record, the last one that neither a crash nor a failover takes back, since the disk and all members in sync
-// have it, and the last one that is committed.
+// Positions are positions in the data log: the newest record, the last one that is on disk and on
+// all in-sync replicas (so it survives a crash or a failover), and the last committed one.
 type Positions struct{ Newest, Durable, Committed uint64 }
 
-// Clock is the time of a Step.
+// Clock is the time of a step.
 type Clock struct {
 	Now time.Duration
-	// Wall is in Unix milliseconds. It is for people to read.
+	// Wall is in Unix milliseconds. It is only used for display.
 	Wall int64
-	// Commands counts those that the node has executed: while there are some, copying leaves them room.
+	// Commands counts the commands that the node has executed. Copying slows down while it rises.
 	Commands uint64
 }
 
-// Never is the deadline of one who waits for nothing.
+// Never is the deadline of a Machine that is not waiting for a time.
 const Never = time.Duration(1<<63 - 1)
 
-// Machine has a node's part in moves of slots.
+// Machine is one node's state machine for slot migration, as source and as target.
 type Machine struct {
 	node  Node
 	space *keyspace.Space
 	marks *marks.Set
-	// Points says where unlikely turns are taken. Optional.
-	Points points.Turns
+	// Points lets a simulation force rare branches. It is nil in production.
+	Points points.Buggify
 	// MakeRoom evicts keys if the node is over its memory limit, and reports false if that does not
 	// help. Optional: without it an atomic migration is accepted whatever its size.
 	MakeRoom func() bool
 	at       Clock
-	// self and boot are the node's identity and start, state the configuration in force.
+	// self and boot identify the node and its boot, and state is the current configuration.
 	self  wire.NodeID
 	boot  uint64
 	state *topology.State
-	// exports are the moves of which this node is the source, imports those of which it is the target. Invariant: both are sorted by name; the
-	// configuration has each of them, but for exports that it has just ended.
+	// exports and imports are the atomic migrations from and to this node. Invariant: both are
+	// sorted by name, and the configuration lists each, except for exports that it has just ended.
 	exports []*export
 	imports []*incoming
-	// jobs are what operators are shown, the newest first.
+	// jobs are the statuses shown to operators, newest first.
 	jobs []*Job
-	// Frozen are the slots on which commands wait until the configuration says whose they are, Awaited those that will probably be this node's at once.
+	// Frozen are the outgoing slots on which commands wait. Awaited are the incoming slots that
+	// this node will probably own in a moment.
 	Frozen, Awaited slotset.Set
-	// Bandwidth bounds how fast keys are copied from here, in bytes a second, 0 for no bound. What clients write meanwhile comes on top.
+	// Bandwidth limits the copying of keys in bytes per second. Zero means no limit. Forwarded
+	// client writes do not count.
 	Bandwidth int64
-	// Congested says that so much waits for the disk that keys must not go on coming: what comes is not confirmed until the disk has caught up.
+	// Congested applies backpressure while the disk lags: the node stops acknowledging imported
+	// bytes until it is cleared.
 	Congested bool
-	// decoded has room for the effects of an item, letter for a message with a part of a stream.
-	decoded []keyspace.Effect
-	letter  []byte
-	keyed
-	whereabouts
+	// decoded and sendBuffer are reusable buffers for an item's mutations and for a message.
+	decoded    []keyspace.Mutation
+	sendBuffer []byte
+	keyByKey
+	keyLookups
 }
 
-// New returns the machine of a node in one of its starts.
+// New returns the machine for one boot of a node.
 func New(node Node, space *keyspace.Space, set *marks.Set) *Machine {
 	return &Machine{node: node, space: space, marks: set}
 }
 
-// Busy reports whether slots or keys are on their way from this node, or keys to it, so that it wants to know of effects.
+// Busy reports whether a migration is active, so that the node must call Wrote for each mutation.
 func (m *Machine) Busy() bool {
 	return len(m.exports)+len(m.transfers) > 0 || !m.leaving.Empty() || slices.ContainsFunc(m.arrivals, func(a *arrival) bool { return !a.ended })
 }
 
-// Follow takes a configuration that is in force now, and who the node is. It is told too when all data are loaded.
+// Follow applies a new configuration and the node's identity. The node also calls it when it has
+// finished loading.
 func (m *Machine) Follow(at Clock, state *topology.State, self wire.NodeID, boot uint64) {
 	m.at, m.state, m.self, m.boot = at, state, self, boot
-	m.followMarks()
+	m.updateOpenSlots()
 	if len(state.Migrations())+len(m.exports)+len(m.imports) == 0 {
-		m.regate()
+		m.updateGates()
 		return
 	}
 	own, _ := state.ShardOf(self)
@@ -118,13 +125,13 @@ func (m *Machine) Follow(at Clock, state *topology.State, self wire.NodeID, boot
 			leaving = append(leaving, record)
 		}
 	}
-	m.followExports(leaving)
-	m.followImports(coming)
-	m.regate()
+	m.updateExports(leaving)
+	m.updateImports(coming)
+	m.updateGates()
 }
 
-// regate finds out anew on which slots commands wait.
-func (m *Machine) regate() {
+// updateGates recomputes the slots on which commands wait.
+func (m *Machine) updateGates() {
 	m.Frozen, m.Awaited = slotset.Set{}, slotset.Set{}
 	for _, e := range m.exports {
 		if e.frozen || e.overrun || m.uncertain(&e.record) {
@@ -136,11 +143,12 @@ func (m *Machine) regate() {
 			m.Awaited = m.Awaited.Union(i.record.Slots)
 		}
 	}
-	m.regateKeys()
+	m.updateKeyGates()
 }
 
-// LogEndsAt follows a log of the data that goes on behind an earlier record than it had come to, or is not written any more: then that is 0. Nobody waits for a
-// position that it may take long to come to again. What was written there is in the log, too, once its Durable is more than 0.
+// LogEndsAt tells the machine that the data log now continues from an earlier position, or is
+// closed (0). It lowers the positions that the machine waits for, because the log may take long to
+// reach them again. That is safe: once Durable is above 0, the log contains all earlier data.
 func (m *Machine) LogEndsAt(last uint64) {
 	for _, i := range m.imports {
 		i.pages, i.seal, i.arrived = min(i.pages, last), min(i.seal, last), min(i.arrived, last)
@@ -159,7 +167,7 @@ func (m *Machine) LogEndsAt(last uint64) {
 	}
 }
 
-// Staged returns the slots whose keys have come here and are not this node's yet.
+// Staged returns the slots whose keys are being imported and that this node does not own yet.
 func (m *Machine) Staged() (staged slotset.Set) {
 	for _, i := range m.imports {
 		if !i.record.Committed {
@@ -169,7 +177,8 @@ func (m *Machine) Staged() (staged slotset.Set) {
 	return staged
 }
 
-// Advance does what is due. It reports whether the slots on which commands wait have changed.
+// Advance runs the timers that are due and sends pending messages. It reports whether waiting
+// commands must be checked again.
 func (m *Machine) Advance(at Clock) (gated bool) {
 	if len(m.exports)+len(m.imports)+len(m.transfers)+len(m.arrivals)+len(m.early)+len(m.removals)+len(m.owed) == 0 && !m.released {
 		return false
@@ -183,13 +192,13 @@ func (m *Machine) Advance(at Clock) (gated bool) {
 	for _, i := range slices.Clone(m.imports) {
 		m.advanceImport(i)
 	}
-	m.regate()
+	m.updateGates()
 	released := m.released
 	m.released = false
 	return released || frozen != m.Frozen || awaited != m.Awaited || held != m.HeldKeys || doubtful != m.Doubtful || copied != m.Copied
 }
 
-// NextDeadline returns when Advance has something to do.
+// NextDeadline returns when Advance must be called next.
 func (m *Machine) NextDeadline() time.Duration {
 	deadline := Never
 	for _, e := range m.exports {
@@ -199,7 +208,7 @@ func (m *Machine) NextDeadline() time.Duration {
 		if m.hasArrived(i) {
 			deadline = min(deadline, i.proposeAt)
 		}
-		deadline = min(deadline, m.listDeadline(i))
+		deadline = min(deadline, m.manifestDeadline(i))
 	}
 	for _, t := range m.transfers {
 		deadline = min(deadline, m.transferDeadline(t))
@@ -207,17 +216,18 @@ func (m *Machine) NextDeadline() time.Duration {
 	return deadline
 }
 
-// Wrote forwards an effect that is about to be applied to the data, if the new owner of its slot needs it.
-func (m *Machine) Wrote(effect *keyspace.Effect) (forwarded bool) {
+// Wrote is called before a mutation is applied. It forwards the mutation if the slot's target needs
+// it.
+func (m *Machine) Wrote(mutation *keyspace.Mutation) (forwarded bool) {
 	if len(m.transfers)+len(m.arrivals) > 0 || !m.leaving.Empty() {
-		forwarded = m.wroteKeys(effect)
+		forwarded = m.wroteKeys(mutation)
 	}
 	for _, e := range m.exports {
 		if e.cursor == nil {
 			continue
 		}
-		if needed, ok := e.cursor.Needed(effect); ok {
-			e.out.begin(itemEffects)
+		if needed, ok := e.cursor.Needed(mutation); ok {
+			e.out.begin(itemMutations)
 			e.out.bytes = needed.Append(e.out.bytes)
 			forwarded = true
 		}
@@ -225,22 +235,22 @@ func (m *Machine) Wrote(effect *keyspace.Effect) (forwarded bool) {
 	return forwarded
 }
 
-// Receive takes a message of another node, which is at some start. The error is a *wire.Error.
+// Receive processes a message from the given boot of another node. The error is a *wire.Error.
 func (m *Machine) Receive(at Clock, from wire.NodeID, boot uint64, payload []byte) error {
 	m.at = at
-	if len(payload) > 0 && payload[0] >= messageKeys && payload[0] <= messageFinding {
-		return m.receiveKeyed(from, boot, payload)
+	if len(payload) > 0 && payload[0] >= messageKeys && payload[0] <= messageLookupReply {
+		return m.receiveKeyByKey(from, boot, payload)
 	}
 	message, err := decodeMessage(payload)
 	if err != nil {
 		return err
 	}
-	// Of any other attempt the configuration does not know yet, or any more.
+	// Messages of any attempt but the current one are ignored.
 	if i := m.importNamed(message.name); i != nil && i.record.Attempt == message.attempt && i.source == from {
 		switch {
 		case message.kind == messageData:
 			return m.take(i, &message)
-		case message.kind == messageReceipt && i.manifest != nil:
+		case message.kind == messageManifestAck && i.manifest != nil:
 			i.manifest.arrived(&message)
 		}
 	}
@@ -257,8 +267,8 @@ func (m *Machine) Receive(at Clock, from wire.NodeID, boot uint64, payload []byt
 	return nil
 }
 
-// receiveKeyed takes a message about single keys.
-func (m *Machine) receiveKeyed(from wire.NodeID, boot uint64, payload []byte) error {
+// receiveKeyByKey processes a message of key-by-key migration.
+func (m *Machine) receiveKeyByKey(from wire.NodeID, boot uint64, payload []byte) error {
 	reader := wire.NewReader(payload)
 	switch reader.Uint8() {
 	case messageKeys:
@@ -274,16 +284,16 @@ func (m *Machine) receiveKeyed(from wire.NodeID, boot uint64, payload []byte) er
 		}
 		m.transferAnswered(from, boot, &answer)
 		return nil
-	case messageInquiry:
-		question, err := decodeInquiry(&reader)
+	case messageLookup:
+		request, err := decodeLookupRequest(&reader)
 		if err == nil {
-			m.receiveInquiry(from, boot, &question)
+			m.handleLookup(from, boot, &request)
 		}
 		return err
-	case messageFinding:
-		answer, err := decodeFinding(&reader)
+	case messageLookupReply:
+		answer, err := decodeLookupReply(&reader)
 		if err == nil {
-			m.found(from, boot, &answer)
+			m.handleLookupReply(from, boot, &answer)
 		}
 		return err
 	}

@@ -45,7 +45,7 @@ func (m *Machine) overflows(a *arrival) bool {
 		err = errors.New(reasonOutOfMemory)
 	}
 	if err != nil {
-		a.ended = false // nobody has seen the keys yet, so drop may delete them
+		a.ended = false // no client has seen the keys yet, so drop may delete them
 		m.drop(a)
 		m.decline(a.from, keysAnswer{number: a.number, outcome: refused, reason: err.Error()})
 	}

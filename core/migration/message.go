@@ -5,57 +5,60 @@ import (
 	"github.com/ember-cluster/ember/core/wire"
 )
 
-// Between the two nodes goes one stream of bytes for each attempt. It outlives the streams of the bus: what was lost with one of these is sent again.
+// Each attempt has one byte stream from source to target. It outlives the streams of the bus,
+// because the source retransmits what was lost with them.
 //
-//	data   1, name (20), attempt, offset in the stream, some of its bytes (the rest)
-//	state  2, name (20), attempt, how many bytes have been received, flags (1)
+//	data   1, name (20), attempt, stream offset, stream bytes (the rest)
+//	state  2, name (20), attempt, bytes received, flags (1)
 //
-// The manifest of an attempt that resumes comes in a stream the other way:
+// In a resumed attempt, the target sends its manifest in a second stream:
 //
-//	manifest  7, as data
-//	receipt   8, as state
+//	manifest      7, like data
+//	manifest ack  8, like state
 //
-// A stream is cut into items. Those with effects are applied as a whole, as the source has done it.
+// A stream is a sequence of items. The target applies an item of mutations atomically, as the
+// source did.
 //
 //	item   kind (1), length (4), that many bytes
 const (
 	messageData byte = iota + 1
 	messageState
-	messageManifest = messageFinding + 1
-	messageReceipt  = messageFinding + 2
+	messageManifest    = messageLookupReply + 1
+	messageManifestAck = messageLookupReply + 2
 )
 
 const (
-	// itemEffects holds effects in their binary form.
-	itemEffects byte = iota + 1
-	// itemPagesEnd says that no more pages follow: only effects.
+	// itemMutations holds mutations in binary form.
+	itemMutations byte = iota + 1
+	// itemPagesEnd follows the last page. Only forwarded mutations come after it.
 	itemPagesEnd
-	// itemSeal ends the stream with the digest of all keys.
+	// itemSeal ends the stream with the digest.
 	itemSeal
-	// itemResume, as the first one, has the target keep what it has staged and list it.
+	// itemResume, as the first item, makes the target keep its staged keys and list them.
 	itemResume
-	// itemManifest holds entries of a manifest, which itemPagesEnd ends.
+	// itemManifest holds entries of a manifest, which ends with itemPagesEnd.
 	itemManifest
 )
 
 const itemHeader = 1 + 4
 
 const (
-	// flagDurable says that the target's disk has all pages, flagReady that the target has everything and it is committed there, flagFailed
-	// that the attempt must begin anew.
+	// flagDurable means that all pages are durable at the target.
 	flagDurable = 1 << iota
+	// flagReady means that everything up to the seal is durable and matches the digest.
 	flagReady
+	// flagFailed means that the attempt must start over.
 	flagFailed
 )
 
-// flagAgain, in a receipt, asks for all that is not known to have arrived.
+// flagAgain, in a manifest ack, requests retransmission of all unacknowledged bytes.
 const flagAgain = 1
 
 type message struct {
 	kind    byte
 	name    topology.MigrationName
 	attempt uint64
-	// offset is where the data belong, or how many bytes have been received.
+	// offset is the stream offset of data, or the number of bytes received.
 	offset uint64
 	flags  byte
 	data   []byte
@@ -64,13 +67,13 @@ type message struct {
 func (m *message) append(dst []byte) []byte {
 	dst = append(append(dst, m.kind), m.name[:]...)
 	dst = wire.AppendUvarint(wire.AppendUvarint(dst, m.attempt), m.offset)
-	if m.kind == messageState || m.kind == messageReceipt {
+	if m.kind == messageState || m.kind == messageManifestAck {
 		return append(dst, m.flags)
 	}
 	return append(dst, m.data...)
 }
 
-// maxMessageHeader is the most that a message with data takes beside them.
+// maxMessageHeader is the maximum size of a message without its data.
 const maxMessageHeader = 1 + 20 + 10 + 10
 
 func decodeMessage(payload []byte) (message, error) {
@@ -85,7 +88,7 @@ func decodeMessage(payload []byte) (message, error) {
 		if m.flags = reader.Uint8(); m.flags >= flagFailed<<1 {
 			reader.Fail(wire.Malformed)
 		}
-	case messageReceipt:
+	case messageManifestAck:
 		if m.flags = reader.Uint8(); m.flags > flagAgain {
 			reader.Fail(wire.Malformed)
 		}

@@ -8,13 +8,13 @@ import (
 	"github.com/ember-cluster/ember/core/wire"
 )
 
-// What a message says is read again, and nothing else is taken for one.
+// Messages survive a round trip, and no other bytes decode.
 func FuzzMessages(f *testing.F) {
 	for _, m := range []message{
 		{kind: messageData, name: topology.MigrationName{1}, attempt: 2, offset: 300, data: []byte("abc")},
 		{kind: messageState, name: topology.MigrationName{1}, attempt: 2, offset: 300, flags: flagReady},
 		{kind: messageManifest, name: topology.MigrationName{1}, attempt: 2, offset: 300, data: []byte("abc")},
-		{kind: messageReceipt, name: topology.MigrationName{1}, attempt: 2, offset: 300, flags: flagAgain},
+		{kind: messageManifestAck, name: topology.MigrationName{1}, attempt: 2, offset: 300, flags: flagAgain},
 	} {
 		f.Add(m.append(nil))
 	}
@@ -26,22 +26,22 @@ func FuzzMessages(f *testing.F) {
 	})
 }
 
-// So is what two nodes say of where a key is.
-func FuzzWhereabouts(f *testing.F) {
-	f.Add((&inquiryMessage{number: 1, boot: 300, mark: 7, slot: 5, subject: subjectOf([]byte("key"))}).append(nil))
-	f.Add((&findingMessage{number: 1, boot: 300, finding: vacant}).append(nil))
+// The same holds for the messages of a key lookup.
+func FuzzKeyLookups(f *testing.F) {
+	f.Add((&lookupRequest{number: 1, boot: 300, openVersion: 7, slot: 5, keyPrefix: prefixOf([]byte("key"))}).append(nil))
+	f.Add((&lookupReply{number: 1, boot: 300, result: slotEmpty}).append(nil))
 	f.Fuzz(func(t *testing.T, payload []byte) {
 		reader := wire.NewReader(payload)
 		var again []byte
 		var err error
 		switch reader.Uint8() {
-		case messageInquiry:
-			var m inquiryMessage
-			m, err = decodeInquiry(&reader)
+		case messageLookup:
+			var m lookupRequest
+			m, err = decodeLookupRequest(&reader)
 			again = m.append(nil)
-		case messageFinding:
-			var m findingMessage
-			m, err = decodeFinding(&reader)
+		case messageLookupReply:
+			var m lookupReply
+			m, err = decodeLookupReply(&reader)
 			again = m.append(nil)
 		default:
 			return
@@ -52,13 +52,13 @@ func FuzzWhereabouts(f *testing.F) {
 	})
 }
 
-// Whatever the target has is not sent again, and the rest stays as it is.
-func TestAStreamGoesOnWhereItWasHeard(t *testing.T) {
+// Acknowledged bytes are not sent again, and the rest are unchanged.
+func TestAStreamResumesAtTheAcknowledgedOffset(t *testing.T) {
 	var o outbound
-	o.begin(itemEffects)
+	o.begin(itemMutations)
 	o.bytes = append(o.bytes, "first"...)
 	o.begin(itemPagesEnd)
-	o.begin(itemEffects)
+	o.begin(itemMutations)
 	whole := bytes.Clone(o.bytes)
 	o.sent = 8
 	if !o.received(7) || o.acknowledged != 7 || o.sent != 1 {
@@ -72,6 +72,6 @@ func TestAStreamGoesOnWhereItWasHeard(t *testing.T) {
 		t.Errorf("%q, want %q", o.bytes, whole[7:])
 	}
 	if o.received(6) || o.received(1000) {
-		t.Error("it takes what cannot be")
+		t.Error("an impossible acknowledgement was accepted")
 	}
 }

@@ -9,44 +9,47 @@ import (
 	"github.com/ember-cluster/ember/core/wire"
 )
 
-// An attempt goes on with what earlier ones have staged, which the target has in its log, and its replicas have too:
+// An attempt reuses the keys that earlier ones staged, which are in the target's data log and on
+// its replicas:
 //
-//	source                                                  target
-//	itemResume ───────────────────────────────────────────► keeps its staging
-//	compares ◄─────────── its keys, each with a digest ──── lists its staging
-//	deletions of the keys that differ, then the pages ────► the staging is that of this attempt
+//	source                                             target
+//	itemResume ──────────────────────────────────────► keeps its staged keys
+//	compares ◄────── manifest: keys and digests ────── lists them
+//	deletes the keys that differ, then sends pages ──► has this attempt's keys
 //
-// Neither side has to remember how far the last attempt came, so this is the same whichever of them has started again or was replaced, and whatever it has
-// lost by that. See keyspace.ManifestCursor. The manifest is that of one start of the target: another one ends the attempt, as it ends any.
+// Neither side has to remember how far the last attempt got, so this works whichever node restarted
+// or failed over, and whatever it lost. See keyspace.ManifestCursor. A manifest is valid for one
+// boot of the target, because a restart of the target ends any attempt.
 
-// listing is the target's end of the stream with its manifest.
-type listing struct {
-	// cursor is nil once all of the manifest is in the stream.
+// manifestSender is the target's side of the manifest stream.
+type manifestSender struct {
+	// cursor is nil once the whole manifest is in the stream.
 	cursor *keyspace.ManifestCursor
 	flow
 	pace step.Pace
 }
 
-// hearing is the source's end.
-type hearing struct {
+// manifestReceiver is the source's side of the manifest stream.
+type manifestReceiver struct {
 	inbound
-	// told is how much of the stream the target knows to have come.
-	told uint64
-	// askAt is when to ask for the rest again if the cursor is starved until then, wait for how long the target is given.
+	// acked is the stream offset acknowledged to the target.
+	acked uint64
+	// askAt is when to request retransmission if the cursor is still starved, and wait is the
+	// current timeout.
 	askAt, wait time.Duration
 }
 
-// resume begins the stream of an attempt that goes on with what the target has.
+// resume begins an attempt that reuses the target's staged keys.
 func (m *Machine) resume(e *export) {
 	e.cursor = m.space.Resume(e.record.Slots)
-	e.manifest = &hearing{askAt: m.at.Now + firstWait, wait: firstWait}
+	e.manifest = &manifestReceiver{askAt: m.at.Now + firstWait, wait: firstWait}
 	e.out.begin(itemResume)
 }
 
-// list adds a page to the manifest if its time has come, and sends what the window has room for.
-func (m *Machine) list(i *incoming) {
+// sendManifest adds a page to the manifest if one is due, and sends what fits into the window.
+func (m *Machine) sendManifest(i *incoming) {
 	l := i.manifest
-	switch due := m.listDeadline(i); {
+	switch due := m.manifestDeadline(i); {
 	case due == Never:
 		l.pace.Hold()
 	case due <= m.at.Now:
@@ -61,13 +64,13 @@ func (m *Machine) list(i *incoming) {
 	}
 	for offset, data := range l.frames {
 		frame := message{kind: messageManifest, name: i.record.Name, attempt: i.record.Attempt, offset: offset, data: data}
-		m.letter = frame.append(m.letter[:0])
-		m.node.Send(i.source, m.letter)
+		m.sendBuffer = frame.append(m.sendBuffer[:0])
+		m.node.Send(i.source, m.sendBuffer)
 	}
 }
 
-// listDeadline returns when the next page of a manifest may be written.
-func (m *Machine) listDeadline(i *incoming) time.Duration {
+// manifestDeadline returns when the next page of a manifest may be written.
+func (m *Machine) manifestDeadline(i *incoming) time.Duration {
 	l := i.manifest
 	if l == nil || l.cursor == nil || len(l.out.bytes) >= window {
 		return Never
@@ -75,14 +78,14 @@ func (m *Machine) listDeadline(i *incoming) time.Duration {
 	return l.pace.Due(m.at.Commands)
 }
 
-// arrived takes what the source says of the manifest.
-func (l *listing) arrived(receipt *message) {
-	if l.out.received(receipt.offset) && receipt.flags&flagAgain != 0 {
+// arrived processes the source's acknowledgement.
+func (l *manifestSender) arrived(ack *message) {
+	if l.out.received(ack.offset) && ack.flags&flagAgain != 0 {
 		l.out.sent = 0
 	}
 }
 
-// takeManifest takes some of the manifest, from some start of the target.
+// takeManifest processes a part of the manifest from the given boot of the target.
 func (m *Machine) takeManifest(e *export, boot uint64, frame *message) error {
 	h := e.manifest
 	if h == nil || !m.isOfAttempt(e, boot) || !h.isNew(frame.offset, frame.data) {
@@ -100,27 +103,29 @@ func (m *Machine) takeManifest(e *export, boot uint64, frame *message) error {
 		return &wire.Error{Kind: wire.Malformed}
 	})
 	if err != nil {
-		m.restartAfresh(e, "What the target has cannot be read")
+		m.restartAfresh(e, "The target's list of keys is malformed")
 	}
 	return err
 }
 
-// acknowledgeManifest makes room for more of the manifest unless enough waits for the cursor, and asks for what is overdue.
+// acknowledgeManifest acknowledges the manifest unless the cursor has enough left to compare, and
+// requests retransmission of what is overdue.
 func (m *Machine) acknowledgeManifest(e *export) {
 	h := e.manifest
-	receipt := message{kind: messageReceipt, name: e.record.Name, attempt: e.record.Attempt, offset: h.received}
+	ack := message{kind: messageManifestAck, name: e.record.Name, attempt: e.record.Attempt, offset: h.received}
 	switch {
 	case e.cursor.Starved() && m.at.Now >= h.askAt:
 		m.marks.Hit(marks.MigrationResent)
-		receipt.flags, h.wait = flagAgain, min(2*h.wait, lastWait)
-	case h.told == h.received || e.cursor.Uncompared() >= window:
+		ack.flags, h.wait = flagAgain, min(2*h.wait, lastWait)
+	case h.acked == h.received || e.cursor.Uncompared() >= window:
 		return
 	}
-	h.told, h.askAt = h.received, m.at.Now+h.wait
-	m.node.Send(e.target, receipt.append(nil))
+	h.acked, h.askAt = h.received, m.at.Now+h.wait
+	m.node.Send(e.target, ack.append(nil))
 }
 
-// restartAfresh gives an attempt up whose staging the next one is not to rely on. A target of a release that knows no manifests gets its keys by that, too.
+// restartAfresh aborts an attempt and makes the next one copy everything. That also covers a target
+// of a release that does not support manifests.
 func (m *Machine) restartAfresh(e *export, reason string) {
 	e.afresh = true
 	m.restart(e, reason)

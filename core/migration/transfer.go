@@ -13,46 +13,56 @@ import (
 	"github.com/ember-cluster/ember/core/wire"
 )
 
-// transfer is some keys on their way from this node.
+// transfer is the sender's state of a batch of keys.
 type transfer struct {
-	way  way
-	mark topology.Mark
-	// number names the transfer, among all that this node has begun: an answer that was meant for an earlier start of it may still be on its way.
+	kind     transferKind
+	openSlot topology.OpenSlot
+	// number identifies the transfer across all boots of this node, because an answer to an earlier
+	// boot may still be in flight.
 	number uint64
-	// to is the receiver, boot the start of it that has what is known to have arrived.
+	// to is the receiver, and boot the receiver's boot that has the acknowledged bytes.
 	to   wire.NodeID
 	boot uint64
-	// keys are those that are brought. deletions are the effects by which others are disowned.
-	keys      []string
+	// keys are the keys of a migrating transfer.
+	keys []string
+	// deletions are the encoded mutations of a purge.
 	deletions []byte
-	// cursor copies the keys. ended says that all are in the stream.
+	// cursor copies the keys.
 	cursor *keyspace.CopyCursor
-	ended  bool
+	// ended is set once all keys are in the stream.
+	ended bool
 	flow
-	// pageAt and commands are those of an export.
+	// pageAt and commands are the time and the node's command count at the last page.
 	pageAt   time.Duration
 	commands uint64
-	// settled is told of the end, or of ErrSilent if that has not come in time, once; nil then. patience is how long the receiver may be silent until
-	// then, 0 for ever.
-	settled  func(error)
-	patience time.Duration
-	// returned says that the source of the slot has all keys. Until the mark is closed nobody may flush those that are here, of which it would not hear.
+	// done is called once, with the result or with ErrSilent after the timeout. It is then set to
+	// nil.
+	done func(error)
+	// timeout is how long the receiver may be silent. Zero means forever.
+	timeout time.Duration
+	// returned is set once the source has all returned keys. Until the slot is closed they must not
+	// be flushed here, because the source would not learn of it.
 	returned bool
-	// deleted says that the receiver has the keys, and that they are gone from here. Commands on them wait until the disk has that too, deletion in the log:
-	// others may change them then, and they must not come back as they were.
-	deleted  bool
+	// deleted is set once the receiver has the keys and they are deleted here. Commands on them
+	// wait until that deletion is durable, because clients may then change them at the target and a
+	// crash must not revive the old values.
+	deleted bool
+	// deletion is the log position of that deletion.
 	deletion uint64
-	// welcome says that the receiver knows what a transfer is, which nodes of earlier releases don't. No key is sent to it before.
-	welcome bool
-	// copied says that some of the keys have been sent. Whoever leads the target may have them, even if it has started again since, or has the place of another.
+	// supported is set once the receiver is known to understand transfers, which earlier releases
+	// do not. No key is sent before then.
+	supported bool
+	// copied is set once any key has been sent. The target's primary may have it from then on, even
+	// after a restart or a failover.
 	copied bool
 }
 
-// Bring gives keys of a marked slot, which are here, to its target. Settled is told what has become of them, at once if the slot is not on its way, or of ErrSilent if the
-// target has been silent for some time: they may still go then. Until they have, or have not, commands on them wait.
-func (m *Machine) Bring(at Clock, mark topology.Mark, keys [][]byte, patience time.Duration, settled func(error)) {
+// MigrateKeys moves local keys of an open slot to its target, as MIGRATE does. Commands on the keys
+// wait until the outcome is known. It calls done with the outcome, at once if the slot is not open,
+// or with ErrSilent after the timeout, in which case the keys may still move.
+func (m *Machine) MigrateKeys(at Clock, openSlot topology.OpenSlot, keys [][]byte, timeout time.Duration, done func(error)) {
 	m.at = at
-	t := &transfer{way: bringing, mark: mark, patience: patience, settled: settled}
+	t := &transfer{kind: migrating, openSlot: openSlot, timeout: timeout, done: done}
 	for _, key := range keys {
 		if name := string(key); !m.held[name] {
 			m.hold(name)
@@ -60,19 +70,20 @@ func (m *Machine) Bring(at Clock, mark topology.Mark, keys [][]byte, patience ti
 		}
 	}
 	m.begin(t)
-	m.regateKeys()
+	m.updateKeyGates()
 }
 
-// Return gives all keys of a marked slot back to its source, if this node is the target and takes no more keys. Settled is told when the source has them, and waits with
-// them for the end of the mark.
-func (m *Machine) Return(at Clock, mark topology.Mark, settled func(error)) {
+// Return sends all keys of an open slot back to its source. This node must be the target and must
+// have stopped accepting keys. It calls done when the source has the keys, which it blocks until
+// the slot is closed.
+func (m *Machine) Return(at Clock, openSlot topology.OpenSlot, done func(error)) {
 	m.at = at
-	m.begin(&transfer{way: returning, mark: mark, settled: settled})
+	m.begin(&transfer{kind: returning, openSlot: openSlot, done: done})
 }
 
-// Returns reports whether the keys of a slot are on their way back.
+// Returns reports whether the keys of a slot are being returned.
 func (m *Machine) Returns(slot slotset.Slot) bool {
-	return slices.ContainsFunc(m.transfers, func(t *transfer) bool { return t.way == returning && t.mark.Slot == slot })
+	return slices.ContainsFunc(m.transfers, func(t *transfer) bool { return t.kind == returning && t.openSlot.Slot == slot })
 }
 
 func (m *Machine) begin(t *transfer) {
@@ -81,96 +92,96 @@ func (m *Machine) begin(t *transfer) {
 	m.open(t)
 }
 
-// receiverOf returns who leads the shard to which a transfer goes.
+// receiverOf returns the current primary of the shard that receives a transfer.
 func (m *Machine) receiverOf(t *transfer) topology.Node {
-	to := t.mark.Target
-	if t.way == returning {
-		to = t.mark.Source
+	to := t.openSlot.Target
+	if t.kind == returning {
+		to = t.openSlot.Source
 	}
-	return m.leaderOf(to)
+	return m.primaryOf(to)
 }
 
-// leaderOf returns the primary of a shard.
-func (m *Machine) leaderOf(id topology.ShardID) topology.Node {
+// primaryOf returns the primary of a shard.
+func (m *Machine) primaryOf(id topology.ShardID) topology.Node {
 	shard, _ := m.state.Shard(id)
 	node, _ := m.state.Node(shard.Primary)
 	return node
 }
 
-// open begins a transfer, or begins it anew: the receiver knows nothing of it.
+// open starts a transfer, or starts it over, under a number that the receiver has not seen.
 func (m *Machine) open(t *transfer) {
 	m.stopCopy(t)
 	receiver := m.receiverOf(t)
-	t.welcome = t.welcome && t.to == receiver.ID || slices.Contains(m.acquainted, receiver.ID)
-	m.lastTransfer = max(m.lastTransfer, wire.NumbersOf(m.boot)) + 1
+	t.supported = t.supported && t.to == receiver.ID || slices.Contains(m.responders, receiver.ID)
+	m.lastTransfer = max(m.lastTransfer, wire.RequestIDBase(m.boot)) + 1
 	t.to, t.boot, t.number, t.ended = receiver.ID, receiver.Boot, m.lastTransfer, false
 	t.flow = flow{heard: t.heard, wait: firstWait}
-	switch t.way {
-	case bringing:
-		t.cursor = m.space.CopyKeys(t.mark.Slot, t.keys)
+	switch t.kind {
+	case migrating:
+		t.cursor = m.space.CopyKeys(t.openSlot.Slot, t.keys)
 	case returning:
 		var slot slotset.Set
-		slot.Add(t.mark.Slot)
+		slot.Add(t.openSlot.Slot)
 		t.cursor = m.space.Copy(slot)
 	}
 }
 
 func (m *Machine) stopCopy(t *transfer) {
-	if t.cursor != nil && t.way == returning {
+	if t.cursor != nil && t.kind == returning {
 		t.cursor.Close()
 	}
 	t.cursor = nil
 }
 
-// end ends a transfer: with an error nothing has come of it.
+// end finishes a transfer. With an error, no keys have moved.
 func (m *Machine) end(t *transfer, err error) {
 	m.stopCopy(t)
 	m.transfers = slices.DeleteFunc(m.transfers, func(other *transfer) bool { return other == t })
 	m.release(t.keys)
 	m.released = true
-	m.marks.HitIf(t.way == disowning && err == nil, marks.KeysDisowned)
-	t.settle(err)
+	m.marks.HitIf(t.kind == purging && err == nil, marks.KeysDisowned)
+	t.complete(err)
 }
 
-// settle tells what has become of the keys, once.
-func (t *transfer) settle(err error) {
-	if settled := t.settled; settled != nil {
-		t.settled = nil
-		settled(err)
+// complete calls done, at most once.
+func (t *transfer) complete(err error) {
+	if done := t.done; done != nil {
+		t.done = nil
+		done(err)
 	}
 }
 
-// returnAnew begins anew to give the keys of a slot back: some that were to go were deleted.
-func (m *Machine) returnAnew(slot slotset.Slot) {
+// restartReturn starts over the return of a slot's keys, because some of them were purged.
+func (m *Machine) restartReturn(slot slotset.Slot) {
 	for _, t := range m.transfers {
-		if t.way == returning && t.mark.Slot == slot && !t.returned {
+		if t.kind == returning && t.openSlot.Slot == slot && !t.returned {
 			m.open(t)
 		}
 	}
 }
 
-// taken goes on when the receiver has everything.
+// taken handles the receiver's confirmation that it has the whole transfer.
 func (m *Machine) taken(t *transfer, answer *keysAnswer) {
-	switch t.way {
-	case disowning:
-		m.outdated = slices.DeleteFunc(m.outdated, func(o outdated) bool { return o.mark == t.mark })
-		m.outdated = append(m.outdated, outdated{t.mark, floor{t.to, t.boot, answer.received + 1}})
+	switch t.kind {
+	case purging:
+		m.outdated = slices.DeleteFunc(m.outdated, func(o outdated) bool { return o.openSlot == t.openSlot })
+		m.outdated = append(m.outdated, outdated{t.openSlot, floor{t.to, t.boot, answer.received + 1}})
 		m.end(t, nil)
 		return
 	case returning:
 		m.stopCopy(t)
 		t.returned = true
-		t.settle(nil)
+		t.complete(nil)
 		return
 	}
 	m.marks.Hit(marks.KeysMoved)
-	t.deleted = true // so that the effects are not forwarded
-	m.delete(t.mark.Slot, t.keys)
+	t.deleted = true // first, so that the deletions are not forwarded
+	m.delete(t.openSlot.Slot, t.keys)
 	t.deletion = m.node.Secure()
-	t.settle(nil)
+	t.complete(nil)
 }
 
-// advanceTransfer does what is due for a transfer.
+// advanceTransfer is Advance for one transfer.
 func (m *Machine) advanceTransfer(t *transfer) {
 	if t.returned {
 		return
@@ -181,19 +192,19 @@ func (m *Machine) advanceTransfer(t *transfer) {
 		}
 		return
 	}
-	if t.patience > 0 && t.settled != nil && m.at.Now-t.heard >= t.patience {
+	if t.timeout > 0 && t.done != nil && m.at.Now-t.heard >= t.timeout {
 		m.marks.Hit(marks.KeysInDoubt)
-		if !t.welcome && !t.copied {
+		if !t.supported && !t.copied {
 			m.end(t, ErrSilent)
 			return
 		}
-		t.settle(ErrSilent)
+		t.complete(ErrSilent)
 	}
 	if t.isLate(m.at.Now) {
 		m.marks.Hit(marks.MigrationResent)
 		t.rewind()
 	}
-	if t.welcome {
+	if t.supported {
 		m.fill(t)
 	}
 	if !t.isWriting() {
@@ -201,12 +212,12 @@ func (m *Machine) advanceTransfer(t *transfer) {
 			m.sendKeys(t, offset, data)
 		}
 	}
-	if t.resendAt == 0 { // there is nothing to send, but something to hear
+	if t.resendAt == 0 { // nothing to send, but an answer is needed
 		m.sendKeys(t, t.out.acknowledged, nil)
 	}
 }
 
-// pageSize returns about how many bytes of keys to copy in this Step.
+// pageSize returns the approximate bytes of keys to copy in this step.
 func (m *Machine) pageSize() int {
 	if m.Points.Take(points.SmallPage) {
 		return 1
@@ -214,14 +225,15 @@ func (m *Machine) pageSize() int {
 	return pageBytes
 }
 
-// fill adds to the stream what may be copied now. An item with keys that go back has whole keys, so that the source never has a part of one.
+// fill adds a page to the stream if one is due. An item of returned keys holds only whole keys, so
+// that the source never has part of one.
 func (m *Machine) fill(t *transfer) {
 	if m.keysDeadline(t) > m.at.Now {
 		return
 	}
 	t.copied = true
-	t.out.begin(itemEffects)
-	if t.way == disowning {
+	t.out.begin(itemMutations)
+	if t.kind == purging {
 		t.out.bytes = append(t.out.bytes, t.deletions...)
 	} else {
 		t.out.bytes = t.cursor.Page(t.out.bytes, m.pageSize())
@@ -236,23 +248,24 @@ func (m *Machine) fill(t *transfer) {
 	t.out.end()
 }
 
-// isWriting reports whether the last item in the stream waits for the rest of a key.
-func (t *transfer) isWriting() bool { return t.way == returning && t.out.writing && !t.cursor.Whole() }
+// isWriting reports whether the stream's last item is waiting for the rest of a key.
+func (t *transfer) isWriting() bool { return t.kind == returning && t.out.writing && !t.cursor.Whole() }
 
-// wrote forwards what the receiver has to know of an effect on the data. Before it has said that it knows of transfers, that is nothing: no key is copied yet.
-func (t *transfer) wrote(effect *keyspace.Effect) bool {
-	if t.ended || t.cursor == nil || t.deleted || !t.welcome {
+// wrote forwards a mutation if the receiver needs it. It needs none before it is known to support
+// transfers, because no key has been copied yet.
+func (t *transfer) wrote(mutation *keyspace.Mutation) bool {
+	if t.ended || t.cursor == nil || t.deleted || !t.supported {
 		return false
 	}
-	needed, ok := *effect, effect.Kind == keyspace.Delete && t.way == bringing && slices.Contains(t.keys, string(effect.Key))
-	if t.way == returning {
-		needed, ok = t.cursor.Needed(effect)
+	needed, ok := *mutation, mutation.Kind == keyspace.Delete && t.kind == migrating && slices.Contains(t.keys, string(mutation.Key))
+	if t.kind == returning {
+		needed, ok = t.cursor.Needed(mutation)
 	}
 	if !ok {
 		return false
 	}
 	whole := !t.out.writing
-	t.out.begin(itemEffects)
+	t.out.begin(itemMutations)
 	t.out.bytes = needed.Append(t.out.bytes)
 	if whole {
 		t.out.end()
@@ -268,17 +281,18 @@ func (m *Machine) sendKeys(t *transfer, offset uint64, data []byte) {
 		}
 	}
 	keys := keysMessage{
-		number: t.number, floor: floor, boot: t.boot, version: m.state.Version, mark: t.mark.Version, way: t.way, slot: t.mark.Slot, offset: offset, data: data,
+		number: t.number, floor: floor, boot: t.boot, version: m.state.Version, openVersion: t.openSlot.Version, kind: t.kind, slot: t.openSlot.Slot, offset: offset, data: data,
 	}
-	m.letter = keys.append(m.letter[:0])
-	m.node.Send(t.to, m.letter)
+	m.sendBuffer = keys.append(m.sendBuffer[:0])
+	m.node.Send(t.to, m.sendBuffer)
 	t.sent(m.at.Now)
 }
 
-// transferAnswered takes what the receiver says, which is at some start.
+// transferAnswered processes an answer from the given boot of the receiver.
 func (m *Machine) transferAnswered(from wire.NodeID, boot uint64, answer *keysAnswer) {
-	if !slices.Contains(m.acquainted, from) { // even if the transfer was given up meanwhile, so that the next one is not
-		m.acquainted = append(m.acquainted, from)
+	// Even if this transfer has timed out, so that the next one does not.
+	if !slices.Contains(m.responders, from) {
+		m.responders = append(m.responders, from)
 	}
 	i := slices.IndexFunc(m.transfers, func(t *transfer) bool { return t.number == answer.number && t.to == from && t.boot == boot })
 	if i < 0 {
@@ -288,7 +302,7 @@ func (m *Machine) transferAnswered(from wire.NodeID, boot uint64, answer *keysAn
 	if t.deleted || t.returned {
 		return
 	}
-	t.heard, t.welcome = m.at.Now, true
+	t.heard, t.supported = m.at.Now, true
 	switch answer.outcome {
 	case taken:
 		m.taken(t, answer)
@@ -296,49 +310,50 @@ func (m *Machine) transferAnswered(from wire.NodeID, boot uint64, answer *keysAn
 		m.keysRefused(t, answer.reason)
 	case lost:
 		m.reopen(t)
-	case underWay:
+	case inProgress:
 		t.answered(m.at.Now, answer.received)
 	}
 }
 
-// reopen begins a transfer anew, after a pause in which what has stood in its way may pass.
+// reopen starts a transfer over, after a pause in which the obstacle may clear.
 func (m *Machine) reopen(t *transfer) {
 	m.marks.Hit(marks.MigrationRestarted)
 	m.open(t)
 	t.pageAt, t.commands = m.at.Now+restartPause, 0
 }
 
-// keysRefused goes on when the receiver takes nothing. It may have keys all the same, from an earlier start or from the one that led its shard before: it is to delete them
-// before anybody is sent there. If it refuses that, too, another node leads the shard, as this one is about to hear.
+// keysRefused handles a refusal. The receiver may still have copies from an earlier boot or
+// primary, and must purge them before any client is redirected. If it refuses the purge too, it is
+// no longer the primary, as this node will soon learn.
 func (m *Machine) keysRefused(t *transfer, reason string) {
-	if t.way == disowning {
+	if t.kind == purging {
 		m.reopen(t)
 		t.resendAt = t.pageAt
 		return
 	}
-	if t.way == bringing && t.copied {
-		m.disown(t.mark, m.keysHere(t))
+	if t.kind == migrating && t.copied {
+		m.purge(t.openSlot, m.keysHere(t))
 	}
 	m.end(t, &RefusedError{reason})
 }
 
-// keysHere yields those keys of a transfer that have not been evicted meanwhile, or ended.
+// keysHere yields the keys of a transfer that have not been evicted or expired.
 func (m *Machine) keysHere(t *transfer) iter.Seq[[]byte] {
 	return func(yield func([]byte) bool) {
 		for _, name := range t.keys {
 			key := []byte(name)
-			if _, here := m.space.Peek(t.mark.Slot, key); here && !yield(key) {
+			if _, here := m.space.Peek(t.openSlot.Slot, key); here && !yield(key) {
 				return
 			}
 		}
 	}
 }
 
-// disown has the target of a slot delete its copies of keys that are here.
-func (m *Machine) disown(mark topology.Mark, keys iter.Seq[[]byte]) {
-	t := &transfer{way: disowning, mark: mark}
+// purge makes a slot's target delete its copies of local keys.
+func (m *Machine) purge(openSlot topology.OpenSlot, keys iter.Seq[[]byte]) {
+	t := &transfer{kind: purging, openSlot: openSlot}
 	for key := range keys {
-		deletion := keyspace.Effect{Kind: keyspace.Delete, Slot: mark.Slot, Key: key}
+		deletion := keyspace.Mutation{Kind: keyspace.Delete, Slot: openSlot.Slot, Key: key}
 		t.deletions = deletion.Append(t.deletions)
 	}
 	if len(t.deletions) > 0 {
@@ -346,15 +361,16 @@ func (m *Machine) disown(mark topology.Mark, keys iter.Seq[[]byte]) {
 	}
 }
 
-// disowns reports whether the target of a slot is yet to delete its copies of keys that are here. It must not get one of them before: it would delete that.
-func (m *Machine) disowns(slot slotset.Slot) bool {
-	return slices.ContainsFunc(m.transfers, func(t *transfer) bool { return t.way == disowning && t.mark.Slot == slot })
+// purges reports whether a purge of the slot is pending. No key may be migrated until it ends,
+// because the purge could delete it.
+func (m *Machine) purges(slot slotset.Slot) bool {
+	return slices.ContainsFunc(m.transfers, func(t *transfer) bool { return t.kind == purging && t.openSlot.Slot == slot })
 }
 
 // keysDeadline returns when the next page may be copied.
 func (m *Machine) keysDeadline(t *transfer) time.Duration {
 	switch {
-	case t.ended || !t.welcome || len(t.out.bytes) >= window && !t.isWriting() || t.way == returning && m.receives(t.mark.Slot) || t.way == bringing && m.disowns(t.mark.Slot):
+	case t.ended || !t.supported || len(t.out.bytes) >= window && !t.isWriting() || t.kind == returning && m.receives(t.openSlot.Slot) || t.kind == migrating && m.purges(t.openSlot.Slot):
 		return Never
 	case t.commands != m.at.Commands:
 		return t.pageAt + pagePause
@@ -362,14 +378,14 @@ func (m *Machine) keysDeadline(t *transfer) time.Duration {
 	return t.pageAt
 }
 
-// transferDeadline returns when a transfer has something to do.
+// transferDeadline returns when advanceTransfer must be called next.
 func (m *Machine) transferDeadline(t *transfer) time.Duration {
 	if t.deleted || t.returned {
 		return Never
 	}
 	deadline := min(m.keysDeadline(t), t.resendAt)
-	if t.patience > 0 && t.settled != nil {
-		deadline = min(deadline, t.heard+t.patience)
+	if t.timeout > 0 && t.done != nil {
+		deadline = min(deadline, t.heard+t.timeout)
 	}
 	return deadline
 }

@@ -25,7 +25,6 @@ var pending = []string{
 	"internal/tools",
 	"core",
 	"core/membership",
-	"core/migration",
 	"core/settings",
 	"sim/cluster",
 	"sim/cluster/internal/model",
