@@ -107,13 +107,13 @@ func (n *Node) onBootstrapStateChanged() {
 		// new one it would be fenced by the cluster of whichever node was there before.
 		b.pending, c.watching = false, b.stayed || n.canSend
 	}
-	if n.resetting != nil || c.watching && n.inEstablishedCluster() {
+	if n.leaving.resetting != nil || c.watching && n.discovery.inEstablishedCluster(n.state) {
 		b.pending, c.watching = false, false
 	}
 }
 
 func (n *Node) mayTakeSlots() bool {
-	return n.Bootstrapping() && n.attempt == nil && n.adopting == nil && n.hasLoaded()
+	return n.Bootstrapping() && n.join.attempt == nil && n.adoption.state == nil && n.hasLoaded()
 }
 
 func (n *Node) bootstrapDeadline() time.Duration {
@@ -134,7 +134,7 @@ func (n *Node) advanceBootstrap() {
 	}
 	b.nextAt = n.at.Now + helloInterval
 	if len(b.unresolved) > 0 {
-		n.reportObstacle("these seed peers have no address: " + strings.Join(b.unresolved, ","))
+		n.bootstrap.reportObstacle(n.at, "these seed peers have no address: "+strings.Join(b.unresolved, ","))
 	} else if n.pollSeeds() {
 		n.takeAllSlots()
 	}
@@ -142,7 +142,7 @@ func (n *Node) advanceBootstrap() {
 
 // pollSeeds asks the seed peers that have not confirmed yet, and reports whether all have.
 func (n *Node) pollSeeds() bool {
-	p, peers := &n.bootstrap.poll, n.seedPeers()
+	p, peers := &n.bootstrap.poll, n.discovery.seedPeers(n.options.SeedPeers)
 	begins := p.cluster != n.state.Cluster || n.at.Now >= p.end || !slices.Equal(p.peers, peers)
 	if begins {
 		*p = seedPoll{
@@ -156,18 +156,18 @@ func (n *Node) pollSeeds() bool {
 	for i, at := range peers {
 		if p.confirmed[i] = p.confirmed[i] || at == own; !p.confirmed[i] {
 			missing = append(missing, at.String())
-			n.sendMeet(at, &meetMessage{kind: meetHello, number: p.number + uint64(i), party: n.party()})
+			n.sendMeet(at, &meetMessage{kind: meetHello, number: p.number + uint64(i), party: n.join.party(n.view())})
 		}
 	}
 	if len(missing) > 0 && !begins {
-		n.reportObstacle("these seed peers may have a cluster and have not said otherwise: " + strings.Join(missing, ","))
+		n.bootstrap.reportObstacle(n.at, "these seed peers may have a cluster and have not said otherwise: "+strings.Join(missing, ","))
 	}
 	return len(missing) == 0
 }
 
 // seedAnswered handles the answer to a hello of pollSeeds, and reports whether it was one.
-func (n *Node) seedAnswered(m *meetMessage) bool {
-	p := &n.bootstrap.poll
+func (b *bootstrap) seedAnswered(now time.Duration, m *meetMessage) bool {
+	p := &b.poll
 	i := m.number - p.number
 	if i >= uint64(len(p.confirmed)) {
 		return false
@@ -175,7 +175,7 @@ func (n *Node) seedAnswered(m *meetMessage) bool {
 	if !p.confirmed[i] && m.party.Cluster == p.cluster && !m.party.Slots && !m.party.Joining {
 		p.confirmed[i] = true
 		if !slices.Contains(p.confirmed, false) {
-			n.bootstrap.nextAt = n.at.Now
+			b.nextAt = now
 		}
 	}
 	return true
@@ -193,7 +193,7 @@ func (n *Node) takeAllSlots() {
 			err = result.Err
 		}
 		if err != nil && b.pending {
-			n.reportObstacle(strings.TrimPrefix(err.Error(), "ERR "))
+			n.bootstrap.reportObstacle(n.at, strings.TrimPrefix(err.Error(), "ERR "))
 		} else if result.Changed {
 			n.at.Log(step.LogEvent{Event: step.ClusterFounded})
 		}
@@ -209,9 +209,9 @@ func (n *Node) takeAllSlots() {
 	})
 }
 
-func (n *Node) reportObstacle(obstacle string) {
-	if obstacle != n.bootstrap.obstacle {
-		n.bootstrap.obstacle = obstacle
-		n.at.Log(step.LogEvent{Event: step.ClusterInitWaits, Details: []step.LogField{{Name: "reason", Value: obstacle}}})
+func (b *bootstrap) reportObstacle(at *step.Current, obstacle string) {
+	if obstacle != b.obstacle {
+		b.obstacle = obstacle
+		at.Log(step.LogEvent{Event: step.ClusterInitWaits, Details: []step.LogField{{Name: "reason", Value: obstacle}}})
 	}
 }

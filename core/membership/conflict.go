@@ -86,77 +86,77 @@ func (n *Node) checkConflict(envelope *wire.Envelope, from netip.AddrPort, relia
 	c, now := &n.conflict, n.at.Now
 	// Discovery messages also go to addresses of non-members, and a stream's source port is not the
 	// sender's bus port. A cluster that this node has left may have members that do not know yet.
-	if !c.watching || c.fence != nil || n.attempt != nil || envelope.Kind == wire.KindDiscovery || reliable || n.hasLeft(envelope.Cluster) {
+	if !c.watching || c.fence != nil || n.join.attempt != nil || envelope.Kind == wire.KindDiscovery || reliable || n.retired.hasCluster(envelope.Cluster) {
 		return
 	}
 	s := &c.suspect
 	switch confirmed := s.hasSlots && now < s.until; {
 	case confirmed && s.cluster == envelope.Cluster:
 		c.fence = &fence{cluster: envelope.Cluster, peer: from}
-		if n.logError == nil {
+		if n.log.err == nil {
 			n.WriteRecord()
 		}
-		n.logFence()
+		n.conflict.logFence(n.at)
 		n.host.ServingChanged()
 	case !confirmed && now >= s.askAt:
 		if s.cluster != envelope.Cluster || now >= s.until {
 			*s = suspect{cluster: envelope.Cluster, number: n.options.Random.Uint64() | 1}
 		}
 		s.askAt, s.until = now+helloInterval/2, now+4*helloInterval
-		n.sendMeet(from, &meetMessage{kind: meetHello, number: s.number, party: n.party()})
+		n.sendMeet(from, &meetMessage{kind: meetHello, number: s.number, party: n.join.party(n.view())})
 	}
 }
 
 // suspectAnswered handles the answer to the hello of checkConflict, and reports whether it was one.
-func (n *Node) suspectAnswered(m *meetMessage) bool {
-	s := &n.conflict.suspect
+func (c *conflict) suspectAnswered(now time.Duration, options *Options, m *meetMessage) bool {
+	s := &c.suspect
 	if s.number == 0 || m.number != s.number {
 		return false
 	}
 	s.number, s.until = 0, 0
 	if s.hasSlots = m.party.Cluster == s.cluster && m.party.Slots; s.hasSlots {
 		// Nodes of earlier versions send no notices, only gossip's attempts to reconnect.
-		s.until = n.at.Now + 2*n.options.Gossip.ReconnectInterval
+		s.until = now + 2*options.Gossip.ReconnectInterval
 	}
 	return true
 }
 
-func (n *Node) logFence() {
-	if f := n.conflict.fence; f != nil {
-		n.at.Log(step.LogEvent{Event: step.AddressConflict, Details: []step.LogField{{Name: "reason", Value: f.reason()}}})
+func (c *conflict) logFence(at *step.Current) {
+	if f := c.fence; f != nil {
+		at.Log(step.LogEvent{Event: step.AddressConflict, Details: []step.LogField{{Name: "reason", Value: f.reason()}}})
 	}
 }
 
-// fenceIn returns the fence that holds once the node has adopted a configuration.
-func (n *Node) fenceIn(state *topology.State) *fence {
-	if state.Cluster != n.state.Cluster && (state.AssignedSlots() > 0 || n.resetting != nil) {
+// fenceIn returns the fence that holds once the node has adopted next.
+func (c *conflict) fenceIn(current, next *topology.State, resetting bool) *fence {
+	if next.Cluster != current.Cluster && (next.AssignedSlots() > 0 || resetting) {
 		return nil
 	}
-	return n.conflict.fence
+	return c.fence
 }
 
 // scheduleNotices is called when the members or their health have changed.
-func (n *Node) scheduleNotices() {
-	if n.conflict.noticeAt == 0 && n.sendsNotices() && n.hasUnreachable() {
-		n.conflict.noticeAt = n.at.Now + noticeInterval
+func (c *conflict) scheduleNotices(now time.Duration, view clusterView) {
+	if c.noticeAt == 0 && view.sendsNotices() && view.hasUnreachable() {
+		c.noticeAt = now + noticeInterval
 	}
 }
 
 // sendsNotices reports whether this node is among the first noticeSenders live members.
-func (n *Node) sendsNotices() bool {
-	nodes, ahead := n.state.Nodes(), 0
-	for i := 0; i < len(nodes) && nodes[i].ID != n.self && ahead < noticeSenders; i++ {
-		if n.Health(nodes[i].ID) == topology.Alive {
+func (v clusterView) sendsNotices() bool {
+	nodes, ahead := v.state.Nodes(), 0
+	for i := 0; i < len(nodes) && nodes[i].ID != v.self && ahead < noticeSenders; i++ {
+		if v.health(nodes[i].ID) == topology.Alive {
 			ahead++
 		}
 	}
 	return ahead < noticeSenders
 }
 
-func (n *Node) hasUnreachable() bool {
-	nodes := n.state.Nodes()
+func (v clusterView) hasUnreachable() bool {
+	nodes := v.state.Nodes()
 	for i := range nodes {
-		if n.Health(nodes[i].ID) != topology.Alive {
+		if v.health(nodes[i].ID) != topology.Alive {
 			return true
 		}
 	}
@@ -166,7 +166,7 @@ func (n *Node) hasUnreachable() bool {
 // advanceNotices sends an empty message to each unreachable member, so that a new node at its
 // address hears of this cluster before it takes the slots.
 func (n *Node) advanceNotices() {
-	if n.at.Now < n.noticeDeadline() {
+	if n.at.Now < n.conflict.noticeDeadline() {
 		return
 	}
 	for _, id := range n.MemberIDs() {
@@ -175,12 +175,12 @@ func (n *Node) advanceNotices() {
 		}
 	}
 	n.conflict.noticeAt = 0
-	n.scheduleNotices()
+	n.conflict.scheduleNotices(n.at.Now, n.view())
 }
 
-func (n *Node) noticeDeadline() time.Duration {
-	if n.conflict.noticeAt == 0 {
+func (c *conflict) noticeDeadline() time.Duration {
+	if c.noticeAt == 0 {
 		return step.Never
 	}
-	return n.conflict.noticeAt
+	return c.noticeAt
 }

@@ -10,10 +10,14 @@ type Counters struct {
 	Sent, Received [messageTypes]uint64
 	// Damaged counts envelopes that could not be opened, by wire.ErrorKind.
 	Damaged [wire.Kinds]uint64
-	// ForeignCluster counts messages from another cluster, Strangers those from nodes that are not
-	// in the configuration, Unreadable those whose payload did not decode, and UnknownKind those
-	// that this version has no handler for.
-	ForeignCluster, Strangers, Unreadable, UnknownKind uint64
+	// ForeignCluster counts messages from another cluster.
+	ForeignCluster uint64
+	// Strangers counts messages from nodes that are not in the configuration.
+	Strangers uint64
+	// Unreadable counts messages whose payload did not decode.
+	Unreadable uint64
+	// UnknownKind counts messages that this version has no handler for.
+	UnknownKind uint64
 	// Misdirected counts messages meant for a node that had this node's address before, and replies
 	// from a node that now has the address of the intended peer.
 	Misdirected uint64

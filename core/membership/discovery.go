@@ -43,14 +43,12 @@ const (
 
 // discovery is the state of a node's search for its cluster.
 type discovery struct {
-	// discoverAt is when the next requests are due.
-	discoverAt time.Duration
+	// nextAt is when the next requests are due.
+	nextAt time.Duration
 	// memberCursor is the index of the last member that had its turn.
 	memberCursor int
 	// seeds are the addresses last given to SetSeeds. They add to Options.SeedPeers.
 	seeds []netip.AddrPort
-	// observedCursor rotates through the observed addresses when they do not fit into one datagram.
-	observedCursor int
 	// established caches the result of inEstablishedCluster for the configuration establishedIn.
 	establishedIn *topology.State
 	established   bool
@@ -70,33 +68,33 @@ const (
 // node is a voter and knows no leader, or its entry in the configuration is not accurate for this
 // boot, or it is still waiting for a peer to report its IP address.
 func (n *Node) needsDiscovery() bool {
-	if len(n.state.Nodes()) == 1 || n.attempt != nil || !n.canSend {
+	if len(n.state.Nodes()) == 1 || n.join.attempt != nil || !n.canSend {
 		return false
 	}
-	return n.accurateIn != n.state || n.hostUnknown || n.machine.Role() != consensus.Observer && n.machine.Leader().IsZero()
+	return n.registration.accurateIn != n.state || n.registration.hostUnknown || n.raft.machine.Role() != consensus.Observer && n.raft.machine.Leader().IsZero()
 }
 
 // advanceDiscovery sends discovery requests periodically while they are needed.
 func (n *Node) advanceDiscovery() {
-	if n.at.Now < n.discoverAt || !n.needsDiscovery() {
+	if n.at.Now < n.discovery.nextAt || !n.needsDiscovery() {
 		return
 	}
-	n.discoverAt = n.at.Now + discoveryInterval
+	n.discovery.nextAt = n.at.Now + discoveryInterval
 	for _, voter := range n.state.Voters() {
 		n.discoverMember(voter)
 	}
 	nodes := n.state.Nodes()
 	for range min(discoveryFanout, len(nodes)) {
-		n.memberCursor = (n.memberCursor + 1) % len(nodes)
-		if id := nodes[n.memberCursor].ID; !slices.Contains(n.state.Voters(), id) {
+		n.discovery.memberCursor = (n.discovery.memberCursor + 1) % len(nodes)
+		if id := nodes[n.discovery.memberCursor].ID; !slices.Contains(n.state.Voters(), id) {
 			n.discoverMember(id)
 		}
 	}
-	for _, seed := range n.seedPeers() {
+	for _, seed := range n.discovery.seedPeers(n.options.SeedPeers) {
 		n.sendDiscoveryRequest(seed)
 	}
 	// another member may have the address now
-	if at, left := n.recordedAddr(); left && !n.loopsBack {
+	if at, left := n.recordedAddr(); left && !n.identity.loopsBack {
 		n.sendDiscoveryRequest(at)
 	}
 }
@@ -105,7 +103,7 @@ func (n *Node) discoveryDeadline() time.Duration {
 	if !n.needsDiscovery() {
 		return step.Never
 	}
-	return n.discoverAt
+	return n.discovery.nextAt
 }
 
 // discoverMember sends a discovery request to each known address of a member.
@@ -124,7 +122,7 @@ func (n *Node) discoverMember(id wire.NodeID) {
 // sendDiscoveryRequest sends a discovery request to an address.
 func (n *Node) sendDiscoveryRequest(at netip.AddrPort) {
 	payload := wire.AppendPrefixed([]byte{byte(discoveryRequest)}, at.Addr().AsSlice())
-	n.sendDiscovery(at, n.appendObserved(payload, nil))
+	n.sendDiscovery(at, n.observed.appendTo(payload, n.options.datagramRoom(), n.state, nil))
 }
 
 // sendDiscoveryReply sends a member the observed addresses of other members, and its own configured
@@ -135,7 +133,7 @@ func (n *Node) sendDiscoveryReply(member *topology.Node, from netip.AddrPort) {
 	if at, ok := listensAt(member); ok && at != from {
 		known = append(known, observedAddr{node: member.ID, boot: member.Boot, at: at})
 	}
-	n.sendDiscovery(from, n.appendObserved(payload, known))
+	n.sendDiscovery(from, n.observed.appendTo(payload, n.options.datagramRoom(), n.state, known))
 }
 
 func (n *Node) sendDiscovery(at netip.AddrPort, payload []byte) {
@@ -143,27 +141,27 @@ func (n *Node) sendDiscovery(at netip.AddrPort, payload []byte) {
 	n.at.Emit(step.Effect{Kind: step.SendDatagram, To: at, Bytes: n.Seal(wire.KindDiscovery, payload)})
 }
 
-// appendObserved appends known, followed by as many observed addresses as fit into a datagram.
+// appendTo appends known, followed by as many observed addresses as fit into a datagram.
 // Voters come first, because nothing can be committed until they find each other. The other members
 // take turns.
-func (n *Node) appendObserved(dst []byte, known []observedAddr) []byte {
-	room := (n.datagramRoom() - len(dst) - 2) / maxObservedBytes
-	chosen := make([]*observedAddr, 0, min(room, len(n.observed)+len(known)))
+func (o *observedAddrs) appendTo(dst []byte, maxBytes int, state *topology.State, known []observedAddr) []byte {
+	room := (maxBytes - len(dst) - 2) / maxObservedBytes
+	chosen := make([]*observedAddr, 0, min(room, len(o.addrs)+len(known)))
 	for i := range known {
 		chosen = append(chosen, &known[i])
 	}
 	choose := func(i int, voters bool) {
-		if s := &n.observed[i]; len(chosen) < room && slices.Contains(n.state.Voters(), s.node) == voters {
+		if s := &o.addrs[i]; len(chosen) < room && slices.Contains(state.Voters(), s.node) == voters {
 			chosen = append(chosen, s)
 		}
 	}
-	for i := range n.observed {
+	for i := range o.addrs {
 		choose(i, true)
 	}
-	for i := range n.observed {
-		choose((n.observedCursor+i)%len(n.observed), false)
+	for i := range o.addrs {
+		choose((o.cursor+i)%len(o.addrs), false)
 	}
-	n.observedCursor += len(chosen)
+	o.cursor += len(chosen)
 	dst = wire.AppendUvarint(dst, uint64(len(chosen)))
 	for _, s := range chosen {
 		dst = wire.AppendUvarint(append(dst, s.node[:]...), s.boot)
@@ -217,7 +215,7 @@ func (n *Node) tryReportedAddr(reported *observedAddr) {
 		n.checkReportedAddr(reported.at)
 		return
 	}
-	if i, seen := n.observedAddrs.find(reported.node); seen && n.observed[i].boot >= reported.boot {
+	if i, seen := n.observed.find(reported.node); seen && n.observed.addrs[i].boot >= reported.boot {
 		return
 	}
 	if configured, _ := listensAt(&member); configured == reported.at {
@@ -228,27 +226,31 @@ func (n *Node) tryReportedAddr(reported *observedAddr) {
 }
 
 // seedPeers returns the configured and the resolved seed peers.
-func (n *Node) seedPeers() []netip.AddrPort {
-	if len(n.seeds) == 0 {
-		return n.options.SeedPeers
+func (d *discovery) seedPeers(configured []netip.AddrPort) []netip.AddrPort {
+	if len(d.seeds) == 0 {
+		return configured
 	}
-	return slices.Concat(n.options.SeedPeers, n.seeds)
+	return slices.Concat(configured, d.seeds)
 }
 
 // inEstablishedCluster reports whether the node's cluster has both slots and other members, so that
 // the node need not look for another. A cluster without slots keeps looking for the node that has
 // them.
-func (n *Node) inEstablishedCluster() bool {
-	if n.establishedIn != n.state {
-		n.establishedIn, n.established = n.state, len(n.state.Nodes()) > 1 && n.state.AssignedSlots() > 0
+func (d *discovery) inEstablishedCluster(state *topology.State) bool {
+	if d.establishedIn != state {
+		d.establishedIn, d.established = state, isEstablished(state)
 	}
-	return n.established
+	return d.established
+}
+
+func isEstablished(state *topology.State) bool {
+	return len(state.Nodes()) > 1 && state.AssignedSlots() > 0
 }
 
 // Seeking reports whether the node has a use for a Seeds event, because it is looking for a cluster
 // to join, for its own cluster, or for a failed member.
 func (n *Node) Seeking() bool {
-	return !n.inEstablishedCluster() || n.needsDiscovery() || n.hasFailedMember()
+	return !n.discovery.inEstablishedCluster(n.state) || n.needsDiscovery() || n.hasFailedMember()
 }
 
 // hasFailedMember reports whether a member has failed. That member may only have moved and know no

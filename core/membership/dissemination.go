@@ -49,77 +49,70 @@ const (
 	archiveSize = 32
 )
 
-// dissemination is the state for pulling configurations from peers and serving their pulls.
-type dissemination struct {
-	// stamp is the stamp of the current configuration.
-	stamp   topology.Stamp
-	archive *topology.Archive
-	// pulling is the peer that the node is pulling from, or zero.
-	pulling wire.NodeID
-	// pullEnd is when the node stops waiting for the next part.
-	pullEnd time.Duration
+// pull is the transfer of an update from a peer.
+type pull struct {
+	// peer is the node that sends the update. It is zero if no pull is in progress.
+	peer wire.NodeID
+	// deadline is when the node stops waiting for the next part, or step.Never.
+	deadline time.Duration
 	// assembly holds the parts received so far.
 	assembly topology.Assembly
-	// adopting is a configuration that will be applied once the record at adoptAt is durable, or
-	// nil. It belongs to another cluster, or to another generation of this one.
-	adopting *topology.State
-	adoptAt  uint64
-	// founding is set if that configuration is a new cluster with only this node.
-	founding bool
-	// foundingAs is the node's ID in that cluster.
-	foundingAs wire.NodeID
-	// retired holds the raft IDs that the node had in clusters that it has left.
-	retired []retiredID
-	// cachedUpdate is the update that was requested last. It leads from cachedFrom to cachedTo.
-	cachedUpdate         []byte
-	cachedTo, cachedFrom topology.Stamp
+}
+
+// updateSource produces the updates that peers need.
+type updateSource struct {
+	// archive holds recent configurations as bases for deltas.
+	archive *topology.Archive
+	// cached is the update that was requested last. It leads from cachedFrom to cachedTo.
+	cached               []byte
+	cachedFrom, cachedTo topology.Stamp
 }
 
 // pullFrom starts to pull from a peer, unless a pull is in progress or a configuration of at least
 // that version is already waiting for the log.
 func (n *Node) pullFrom(peer wire.NodeID, version uint64) {
-	newest := n.newest()
-	if peer.IsZero() || peer == n.self || !n.pulling.IsZero() || newest != n.state && newest.Version >= version {
+	newest := n.adoption.newest(n.state)
+	if peer.IsZero() || peer == n.self || !n.pull.peer.IsZero() || newest != n.state && newest.Version >= version {
 		return
 	}
 	n.options.Marks.Hit(marks.ConfigurationPulled)
-	n.pulling, n.assembly = peer, topology.Assembly{}
+	n.pull.peer, n.pull.assembly = peer, topology.Assembly{}
 	n.requestPart()
 }
 
 // pullFromHost pulls the full configuration of the cluster that the node has just joined.
 func (n *Node) pullFromHost() {
-	if n.pulling.IsZero() {
-		n.pulling, n.assembly = n.attempt.host, topology.Assembly{}
+	if n.pull.peer.IsZero() {
+		n.pull.peer, n.pull.assembly = n.join.attempt.host, topology.Assembly{}
 		n.requestPart()
 	}
 }
 
 // updateBase returns the configuration that a delta can start from. A joining node has none.
 func (n *Node) updateBase() (*topology.State, topology.Stamp) {
-	if n.attempt != nil {
+	if n.join.attempt != nil {
 		return nil, topology.Stamp{}
 	}
-	newest := n.newest()
+	newest := n.adoption.newest(n.state)
 	return newest, newest.Stamp()
 }
 
 // requestPart requests the next part of the update.
 func (n *Node) requestPart() {
-	n.pullEnd = n.at.Now + pullTimeout
+	n.pull.deadline = n.at.Now + pullTimeout
 	if n.options.Points.Take(points.ImpatientPull) {
-		n.pullEnd = n.at.Now + pullTimeout/200
+		n.pull.deadline = n.at.Now + pullTimeout/200
 	}
-	want, offset, _ := n.assembly.Want()
+	want, offset, _ := n.pull.assembly.Want()
 	_, has := n.updateBase()
 	request := has.Append([]byte{configurationRequest})
 	request = wire.AppendUvarint(want.Append(request), uint64(offset))
-	n.Send(n.pulling, wire.KindConfiguration, request)
+	n.Send(n.pull.peer, wire.KindConfiguration, request)
 }
 
-// endPull ends the pull and discards its parts.
-func (n *Node) endPull() {
-	n.pulling, n.pullEnd, n.assembly = wire.NodeID{}, step.Never, topology.Assembly{}
+// end stops the pull and discards its parts.
+func (p *pull) end() {
+	p.peer, p.deadline, p.assembly = wire.NodeID{}, step.Never, topology.Assembly{}
 }
 
 // receiveConfiguration handles a request, part or notice. The error is a *wire.Error.
@@ -152,7 +145,7 @@ func (n *Node) sendPart(to wire.NodeID, has, want topology.Stamp, offset uint64)
 	if !n.stamp.Newer(has) {
 		return
 	}
-	update := n.updateFrom(has)
+	update := n.updates.from(n.state, n.stamp, has)
 	if want != n.stamp || offset >= uint64(len(update)) {
 		offset = 0
 	}
@@ -163,29 +156,29 @@ func (n *Node) sendPart(to wire.NodeID, has, want topology.Stamp, offset uint64)
 	n.Send(to, wire.KindConfiguration, chunk.Append([]byte{configurationPart}))
 }
 
-// updateFrom returns the update from the given configuration to the current one.
-func (n *Node) updateFrom(has topology.Stamp) []byte {
-	if n.cachedUpdate == nil || n.cachedTo != n.stamp || n.cachedFrom != has {
-		n.cachedUpdate, n.cachedTo, n.cachedFrom = n.archive.AppendUpdate(nil, has, n.state), n.stamp, has
+// from returns the update from has to state, whose stamp is current.
+func (u *updateSource) from(state *topology.State, current, has topology.Stamp) []byte {
+	if u.cached == nil || u.cachedTo != current || u.cachedFrom != has {
+		u.cached, u.cachedTo, u.cachedFrom = u.archive.AppendUpdate(nil, has, state), current, has
 	}
-	return n.cachedUpdate
+	return u.cached
 }
 
 // receivePart adds a part to the pull in progress. An unrequested part is ignored because it may be
 // late, unless it is a complete update.
 func (n *Node) receivePart(from wire.NodeID, chunk topology.Chunk) error {
-	if from != n.pulling {
-		if n.attempt != nil || len(chunk.Data) < chunk.Total {
+	if from != n.pull.peer {
+		if n.join.attempt != nil || len(chunk.Data) < chunk.Total {
 			return nil
 		}
 		return n.receiveUpdate(slices.Clone(chunk.Data))
 	}
-	update, whole := n.assembly.Add(chunk)
+	update, whole := n.pull.assembly.Add(chunk)
 	if !whole {
 		n.requestPart()
 		return nil
 	}
-	n.endPull()
+	n.pull.end()
 	return n.receiveUpdate(update)
 }
 
@@ -201,101 +194,24 @@ func (n *Node) receiveUpdate(update []byte) error {
 	}
 	switch {
 	case base != nil && (state.Cluster != base.Cluster || !newer(state, base)):
-	case base == nil && state.Cluster != n.attempt.cluster:
+	case base == nil && state.Cluster != n.join.attempt.cluster:
 	default:
 		n.adoptFromPeer(state)
 	}
 	return nil
 }
 
-// adoptFromPeer adopts a configuration received from a peer. If that configuration no longer
-// contains this node, the node becomes a single-node cluster instead.
-func (n *Node) adoptFromPeer(state *topology.State) {
-	if n.attempt != nil {
-		n.attempt.ended = true
-	}
-	if _, member := state.Node(n.self); member {
-		n.adopt(state)
-	} else {
-		n.becomeSolo()
+// advance abandons a pull that has timed out.
+func (p *pull) advance(now time.Duration, hits *marks.Set) {
+	if now >= p.deadline {
+		hits.Hit(marks.PullTimedOut)
+		p.end()
 	}
 }
 
-// adopt appends a configuration to the log and applies it: at once if it belongs to the same raft
-// group, and otherwise when it is durable. If the log has failed, the configuration is applied
-// anyway, and the node learns it again after a restart.
-func (n *Node) adopt(state *topology.State) {
-	n.adopting = state
-	if n.logError == nil {
-		n.adoptAt = n.WriteRecord()
-	}
-	if n.logError != nil || !n.founding && sameGroup(state, n.state) {
-		n.finishAdoption()
-	}
-}
-
-// sameGroup reports whether the same raft group committed both configurations.
-func sameGroup(a, b *topology.State) bool {
-	return a.Cluster == b.Cluster && a.Generation == b.Generation
-}
-
-// adoptIfDurable applies the adopted configuration if it is durable or the log has failed.
-func (n *Node) adoptIfDurable() {
-	if n.adopting != nil && (n.adoptAt <= n.persisted || n.logError != nil) {
-		n.finishAdoption()
-	}
-}
-
-// finishAdoption applies the adopted configuration.
-func (n *Node) finishAdoption() {
-	state := n.adopting
-	n.adopting, n.conflict.fence = nil, n.fenceIn(state)
-	switch {
-	case n.founding:
-		n.foundCluster(state)
-	case !sameGroup(state, n.state):
-		n.enterGroup(state)
-		n.install(state)
-		if n.attempt != nil {
-			n.joinedCluster()
-		}
-		n.host.ServingChanged()
-	default:
-		n.install(state)
-	}
-}
-
-// foundCluster makes the node the only member of a new cluster.
-func (n *Node) foundCluster(state *topology.State) {
-	newID := n.self != n.foundingAs
-	n.founding, n.self = false, n.foundingAs
-	if n.attempt != nil && n.attempt.ended {
-		n.attempt = nil
-	}
-	n.foundGroup(state)
-	n.install(state)
-	if newID {
-		n.startGossip()
-	}
-	n.endReset(nil)
-}
-
-// advancePull abandons a pull that has timed out.
-func (n *Node) advancePull() {
-	if n.at.Now >= n.pullEnd {
-		n.options.Marks.Hit(marks.PullTimedOut)
-		n.endPull()
-	}
-}
-
-func (n *Node) checkDissemination() error {
-	switch {
-	case n.stamp != n.state.Stamp():
-		return fmt.Errorf("membership: the cached stamp is %v, but the configuration has %v", n.stamp, n.state.Stamp())
-	case n.pulling.IsZero() != (n.pullEnd == step.Never):
-		return fmt.Errorf("membership: the pull from %v has the deadline %v", n.pulling, n.pullEnd)
-	case n.adopting != nil && !n.founding && sameGroup(n.adopting, n.state):
-		return fmt.Errorf("membership: version %d waits for the log, though version %d is of the same raft group", n.adopting.Version, n.state.Version)
+func (p *pull) check() error {
+	if p.peer.IsZero() != (p.deadline == step.Never) {
+		return fmt.Errorf("membership: the pull from %v has the deadline %v", p.peer, p.deadline)
 	}
 	return nil
 }

@@ -26,23 +26,23 @@ import (
 func (n *Node) leaveToJoin() {
 	n.options.Marks.Hit(marks.ClusterLeft)
 	n.becomeSolo()
-	n.attempt.recordAt = n.adoptAt
+	n.join.attempt.recordAt = n.adoption.position
 }
 
 // mayLeave reports whether the node can leave its cluster for another without losing anything.
 func (n *Node) mayLeave() bool {
-	if n.state.AssignedSlots() > 0 || n.resetting != nil || n.machine.Restoring() {
+	if n.state.AssignedSlots() > 0 || n.leaving.resetting != nil || n.raft.machine.Restoring() {
 		return false
 	}
 	if held, _ := n.host.Held(); !held.Empty() {
 		return false
 	}
-	for _, p := range n.pending {
+	for _, p := range n.proposals.pending {
 		if assignsSlots(p.change) {
 			return false
 		}
 	}
-	for entry := range n.machine.Unapplied() {
+	for entry := range n.raft.machine.Unapplied() {
 		if change, err := topology.DecodeCommand(entry); err == nil && assignsSlots(change) {
 			return false
 		}
@@ -74,7 +74,7 @@ func (n *Node) forgetRejoining(from wire.NodeID) bool {
 	if _, member := n.state.Node(from); !member {
 		return false
 	}
-	for _, r := range n.removals {
+	for _, r := range n.leaving.removals {
 		if r.node == from {
 			return true
 		}
@@ -94,17 +94,17 @@ const requestsBeforeSeeds = 3
 // left for a cluster with slots, and the seed peers may be the only way to find it. This node
 // cannot go there itself while its attempt is open.
 func (n *Node) sendSeedsToHost() {
-	if seeds := n.seedPeers(); len(seeds) > 0 {
-		first := n.attempt.joinRequests % len(seeds) // rotate, in case they do not all fit
+	if seeds := n.discovery.seedPeers(n.options.SeedPeers); len(seeds) > 0 {
+		first := n.join.attempt.joinRequests % len(seeds) // rotate, in case they do not all fit
 		seeds = slices.Concat(seeds[first:], seeds[:first])
-		n.sendMeet(n.attempt.at, &meetMessage{kind: meetOthers, others: seeds[:min(len(seeds), maxOthers)]})
+		n.sendMeet(n.join.attempt.at, &meetMessage{kind: meetOthers, others: seeds[:min(len(seeds), maxOthers)]})
 	}
 }
 
 // trySeedsOf tries the seed peers of a node whose join is pending. A single-node cluster skips this
 // because it needs no other voter.
 func (n *Node) trySeedsOf(joiner wire.NodeID, seeds []netip.AddrPort) {
-	for _, p := range n.pending {
+	for _, p := range n.proposals.pending {
 		if join, ok := p.change.(topology.Join); ok && join.Node.ID == joiner && len(n.state.Nodes()) > 1 {
 			n.trySeeds(seeds)
 			return

@@ -53,15 +53,15 @@ const removalInterval = 200 * time.Millisecond
 // ForgetNode removes a node from the cluster and calls done with the outcome.
 func (n *Node) ForgetNode(node wire.NodeID, done func(topology.Result, error)) {
 	_, member := n.state.Node(node)
-	n.removals = append(n.removals, &removal{
+	n.leaving.removals = append(n.leaving.removals, &removal{
 		node: node, member: member, since: n.state.Version, done: done, tryAt: n.at.Now, deadline: n.at.Now + n.options.Consensus.ProposalTimeout,
 	})
 }
 
 // advanceRemovals ends the removals that are complete and retries those that are due.
 func (n *Node) advanceRemovals() {
-	for i := 0; i < len(n.removals); i++ {
-		r := n.removals[i]
+	for i := 0; i < len(n.leaving.removals); i++ {
+		r := n.leaving.removals[i]
 		if _, stays := n.state.Node(r.node); r.member && (!stays || n.state.JoinedSince(r.node, r.since)) && r.tryAt != step.Never {
 			n.endRemoval(r, topology.Result{}, nil)
 		} else if r.tryAt <= n.at.Now {
@@ -104,7 +104,7 @@ func (n *Node) advanceRemoval(r *removal) {
 func (n *Node) nextRemovalChange(node wire.NodeID) (topology.Command, error) {
 	shard, _ := n.state.ShardOf(node)
 	forget := topology.Forget{Node: node, Shard: shard.ID, Epoch: shard.Epoch}
-	if change := n.abandonedImports(node); change != nil {
+	if change := n.view().abandonedImports(node); change != nil {
 		closed, _ := n.state.Apply(change)
 		var refusal *topology.Refusal
 		if _, result := closed.Apply(forget); errors.As(result.Err, &refusal) && refusal.Reason == topology.NodeServes {
@@ -141,19 +141,19 @@ func (n *Node) nextRemovalChange(node wire.NodeID) (topology.Command, error) {
 
 // abandonedImports returns the change that closes the slot imports of a failed primary, or nil if
 // there are none. Forgetting that primary gives up the keys that it has imported so far.
-func (n *Node) abandonedImports(node wire.NodeID) topology.Command {
+func (v clusterView) abandonedImports(node wire.NodeID) topology.Command {
 	var imported slots.Set
-	shard, _ := n.state.ShardOf(node)
-	for _, open := range n.state.OpenSlots() {
+	shard, _ := v.state.ShardOf(node)
+	for _, open := range v.state.OpenSlots() {
 		if open.Target == shard.ID {
 			imported.Add(open.Slot)
 		}
 	}
-	if imported.Empty() || n.Health(node) != topology.Failed || shard.Primary != node {
+	if imported.Empty() || v.health(node) != topology.Failed || shard.Primary != node {
 		return nil
 	}
-	known, _ := n.state.Node(node)
-	return topology.CloseImports{Target: shard.ID, Epoch: shard.Epoch, Boot: known.Boot, Version: n.state.Version, Slots: imported}
+	known, _ := v.state.Node(node)
+	return topology.CloseImports{Target: shard.ID, Epoch: shard.Epoch, Boot: known.Boot, Version: v.state.Version, Slots: imported}
 }
 
 func without(ids []wire.NodeID, id wire.NodeID) []wire.NodeID {
@@ -167,13 +167,13 @@ func without(ids []wire.NodeID, id wire.NodeID) []wire.NodeID {
 }
 
 func (n *Node) endRemoval(r *removal, result topology.Result, err error) {
-	for i, other := range n.removals {
+	for i, other := range n.leaving.removals {
 		if other == r {
-			n.removals = append(n.removals[:i], n.removals[i+1:]...)
+			n.leaving.removals = append(n.leaving.removals[:i], n.leaving.removals[i+1:]...)
 			break
 		}
 	}
-	n.repliesReady = true
+	n.proposals.repliesReady = true
 	r.done(result, err)
 }
 
@@ -182,9 +182,9 @@ func (n *Node) MayReset() error {
 	switch {
 	case n.Joining():
 		return errJoining
-	case n.logError != nil:
-		return n.logError
-	case n.resetting != nil:
+	case n.log.err != nil:
+		return n.log.err
+	case n.leaving.resetting != nil:
 		return errTooManyPending
 	}
 	return nil
@@ -193,14 +193,14 @@ func (n *Node) MayReset() error {
 // Reset makes the node give up its slots, leave its cluster and become a single-node cluster. A
 // hard reset also gives it a new node ID.
 func (n *Node) Reset(hard bool, answer func(error)) {
-	n.resetting = &resetting{hard: hard, deadline: n.at.Now + n.options.Consensus.ProposalTimeout, answer: answer}
+	n.leaving.resetting = &resetting{hard: hard, deadline: n.at.Now + n.options.Consensus.ProposalTimeout, answer: answer}
 	if len(n.state.Nodes()) > 1 {
 		n.proposeLeaving()
 	}
 }
 
 // Resetting reports whether a Reset is in progress.
-func (n *Node) Resetting() bool { return n.resetting != nil }
+func (n *Node) Resetting() bool { return n.leaving.resetting != nil }
 
 // proposeLeaving removes first the node's slots and then the node from the configuration.
 func (n *Node) proposeLeaving() {
@@ -208,7 +208,7 @@ func (n *Node) proposeLeaving() {
 	forget := func() {
 		n.ForgetNode(n.self, func(result topology.Result, err error) {
 			if err == nil && result.Err != nil {
-				n.endReset(result.Err)
+				n.leaving.endReset(result.Err)
 			}
 		})
 	}
@@ -220,48 +220,49 @@ func (n *Node) proposeLeaving() {
 	err := n.Propose(topology.DeleteSlots{Shard: shard.ID, Epoch: shard.Epoch, Slots: owned}, func(result topology.Result, err error) {
 		switch {
 		case err != nil: // the outcome is unknown, so wait for the reset's deadline
-		case n.resetting == nil: // it has timed out, and the node may have accepted writes since
+		// it has timed out, and the node may have accepted writes since
+		case n.leaving.resetting == nil:
 		case result.Err != nil:
-			n.endReset(result.Err)
+			n.leaving.endReset(result.Err)
 		default:
 			forget()
 		}
 	})
 	if err != nil {
-		n.endReset(err)
+		n.leaving.endReset(err)
 	}
 }
 
-func (n *Node) endReset(err error) {
-	if r := n.resetting; r != nil {
-		n.resetting = nil
+func (l *leaving) endReset(err error) {
+	if r := l.resetting; r != nil {
+		l.resetting = nil
 		r.answer(err)
 	}
 }
 
 // advanceReset founds the new cluster once the node is alone, or ends a reset that has timed out.
 func (n *Node) advanceReset() {
-	r := n.resetting
+	r := n.leaving.resetting
 	switch {
-	case r == nil || n.adopting != nil:
-	case len(n.state.Nodes()) == 1 && len(n.pending) == 0:
+	case r == nil || n.adoption.state != nil:
+	case len(n.state.Nodes()) == 1 && len(n.proposals.pending) == 0:
 		n.becomeSolo()
 	case n.at.Now >= r.deadline:
-		n.endReset(errUnknownOutcome)
+		n.leaving.endReset(errUnknownOutcome)
 	}
 }
 
 // becomeSolo makes the node a single-node cluster without slots, as soon as that is durable.
 func (n *Node) becomeSolo() {
 	n.options.Marks.Hit(marks.BecameSolo)
-	n.founding, n.foundingAs = true, n.self
-	if n.resetting != nil && n.resetting.hard {
-		n.options.Random.Fill(n.foundingAs[:])
+	n.adoption.founding, n.adoption.foundingAs = true, n.self
+	if n.leaving.resetting != nil && n.leaving.resetting.hard {
+		n.options.Random.Fill(n.adoption.foundingAs[:])
 	}
-	if raftID := n.machine.HighestID(); raftID > 0 && len(n.state.Nodes()) > 1 {
-		n.retire(retiredID{cluster: n.state.Cluster, generation: n.state.Generation, id: raftID})
+	if raftID := n.raft.machine.HighestID(); raftID > 0 && len(n.state.Nodes()) > 1 {
+		n.retired = n.retired.with(retiredID{cluster: n.state.Cluster, generation: n.state.Generation, id: raftID})
 	}
-	n.adopt(n.soloState(n.foundingAs, n.boot))
+	n.adopt(n.options.soloState(n.announced(), n.adoption.foundingAs, n.boot))
 }
 
 // notifyForgotten answers a forgotten node, so that it pulls the configuration and learns that it
@@ -280,13 +281,13 @@ func (n *Node) notifyForgotten(envelope *wire.Envelope, from netip.AddrPort, rel
 	return true
 }
 
-func (n *Node) leavingDeadline() time.Duration {
+func (l *leaving) deadline() time.Duration {
 	deadline := step.Never
-	for _, r := range n.removals {
+	for _, r := range l.removals {
 		deadline = min(deadline, r.tryAt)
 	}
-	if n.resetting != nil {
-		deadline = min(deadline, n.resetting.deadline)
+	if l.resetting != nil {
+		deadline = min(deadline, l.resetting.deadline)
 	}
 	return deadline
 }

@@ -1,8 +1,6 @@
 package membership
 
 import (
-	"slices"
-
 	"github.com/ember-cluster/ember/core/command"
 	"github.com/ember-cluster/ember/core/topology"
 	"github.com/ember-cluster/ember/core/wire"
@@ -14,15 +12,15 @@ const errNoPeerToForwardTo command.Error = "ERR No other node is there that coul
 // its boot number or the imports that it has closed. A node whose log has failed cannot take part
 // in raft, so it forwards the change to a live peer.
 func (n *Node) ProposeOwn(change topology.Command, done func(topology.Result, error)) error {
-	if n.logError == nil {
+	if n.log.err == nil {
 		return n.Propose(change, done)
 	}
-	peers := slices.DeleteFunc(n.MemberIDs(), func(id wire.NodeID) bool { return id == n.self || n.Health(id) != topology.Alive })
+	peers := n.view().livePeers()
 	if len(peers) == 0 {
 		return errNoPeerToForwardTo
 	}
-	n.forwardCursor++
-	n.SendRequest(peers[n.forwardCursor%len(peers)], actionForward, topology.AppendCommand(nil, change), func(_ uint64, err error) {
+	n.requests.forwardCursor++
+	n.SendRequest(peers[n.requests.forwardCursor%len(peers)], actionForward, topology.AppendCommand(nil, change), func(_ uint64, err error) {
 		done(topology.Result{}, err)
 	})
 	return nil

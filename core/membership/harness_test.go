@@ -78,7 +78,7 @@ func newMemberWithPeerAt(t testing.TB, options Options, peerPort uint16) *member
 		t.Fatal(err)
 	}
 	m.do(m.Resume)
-	m.do(func() { m.Persisted(m.appended) })
+	m.do(func() { m.Persisted(m.log.appended) })
 	return m
 }
 

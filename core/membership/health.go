@@ -5,42 +5,34 @@ import (
 
 	"github.com/ember-cluster/ember/core/gossip"
 	"github.com/ember-cluster/ember/core/settings"
+	"github.com/ember-cluster/ember/core/step"
 	"github.com/ember-cluster/ember/core/topology"
 	"github.com/ember-cluster/ember/core/wire"
 )
 
 // Health returns the failure detector's view of a member.
-func (n *Node) Health(id wire.NodeID) topology.Health {
-	if n.gossip == nil || id == n.self {
-		return topology.Alive
-	}
-	switch n.gossip.Health(id) {
-	case gossip.Suspect:
-		return topology.Suspected
-	case gossip.Dead, gossip.Left:
-		return topology.Failed
-	}
-	return topology.Alive
-}
+func (n *Node) Health(id wire.NodeID) topology.Health { return n.view().health(id) }
 
 // PingSent returns when a member was last pinged, in Unix milliseconds, or 0 if never.
-func (n *Node) PingSent(id wire.NodeID) int64 { return n.wallOf(id, (*gossip.Machine).PingSent) }
+func (n *Node) PingSent(id wire.NodeID) int64 {
+	return n.view().wallOf(n.at, id, (*gossip.Machine).PingSent)
+}
 
 // PongReceived returns when a member last answered, in Unix milliseconds, or 0 if never.
 func (n *Node) PongReceived(id wire.NodeID) int64 {
-	return n.wallOf(id, (*gossip.Machine).PongReceived)
+	return n.view().wallOf(n.at, id, (*gossip.Machine).PongReceived)
 }
 
 // wallOf converts a failure detector timestamp to Unix milliseconds. It returns 0 if there is none.
-func (n *Node) wallOf(id wire.NodeID, instant func(*gossip.Machine, wire.NodeID) (time.Duration, bool)) int64 {
-	if n.gossip == nil {
+func (v clusterView) wallOf(clock *step.Current, id wire.NodeID, instant func(*gossip.Machine, wire.NodeID) (time.Duration, bool)) int64 {
+	if v.gossip == nil {
 		return 0
 	}
-	at, ok := instant(n.gossip, id)
+	at, ok := instant(v.gossip, id)
 	if !ok {
 		return 0
 	}
-	return n.at.Wall - int64((n.at.Now-at)/time.Millisecond)
+	return clock.Wall - int64((clock.Now-at)/time.Millisecond)
 }
 
 // FailureReports returns how many other nodes are known to suspect a node.
@@ -108,7 +100,7 @@ func (n *Node) startGossip() {
 	// Every incarnation of a later boot is higher than those of earlier boots, so a restarted node
 	// overrides reports of its failure without having to hear them first. This leaves room for
 	// fewer than 2^32 refutations per boot.
-	n.gossip = gossip.New(n.gossipConfig(), n.self, n.boot<<bootBits, n.options.Random)
+	n.gossip = gossip.New(n.options.gossipConfig(n.settings), n.self, n.boot<<bootBits, n.options.Random)
 	n.gossip.SetMarks(n.options.Marks)
 	n.gossip.SetVersion(n.state.Version)
 	n.gossip.SetMembers(n.at.Now, n.MemberIDs())
@@ -116,7 +108,7 @@ func (n *Node) startGossip() {
 
 // Leave announces a clean shutdown, so that the peers need not suspect the node first.
 func (n *Node) Leave() {
-	if n.gossip != nil && !n.original.IsValid() { // a copy must not speak for the original
+	if n.gossip != nil && !n.identity.original.IsValid() { // a copy must not speak for the original
 		n.gossip.Leave(n.at.Now)
 	}
 }
@@ -129,16 +121,16 @@ func (n *Node) Suspects() bool { return n.gossip != nil && n.gossip.Suspects() }
 func (n *Node) Woken(now, wanted time.Duration) { n.gossip.Woken(now, wanted) }
 
 // gossipConfig returns the failure detector's settings, scaled to the node timeout.
-func (n *Node) gossipConfig() gossip.Config {
-	config := n.options.Gossip.Scaled(n.settings.NodeTimeout, settings.DefaultNodeTimeout)
-	config.MaxPayload = min(config.MaxPayload, n.datagramRoom())
+func (o *Options) gossipConfig(s *settings.Settings) gossip.Config {
+	config := o.Gossip.Scaled(s.NodeTimeout, settings.DefaultNodeTimeout)
+	config.MaxPayload = min(config.MaxPayload, o.datagramRoom())
 	return config
 }
 
 // Reconfigure applies changed settings.
 func (n *Node) Reconfigure() {
-	n.accurateIn = nil // the announced addresses may have changed
+	n.registration.accurateIn = nil // the announced addresses may have changed
 	if n.gossip != nil {
-		n.gossip.Reconfigure(n.gossipConfig())
+		n.gossip.Reconfigure(n.options.gossipConfig(n.settings))
 	}
 }

@@ -11,7 +11,7 @@ func TestNodeTimeoutScalesFailureDetection(t *testing.T) {
 	for _, timeout := range []int64{60, 300, 6000, 15000, 3_600_000} {
 		m.settings.NodeTimeout = timeout
 		m.do(m.Reconfigure)
-		config := m.gossipConfig()
+		config := m.options.gossipConfig(&m.settings)
 		if want := time.Duration(timeout) * time.Millisecond / 6; config.Validate() != nil || config.ProbeInterval != want || config.ProbeTimeout != want/2 {
 			t.Errorf("%d ms: %+v", timeout, config)
 		}

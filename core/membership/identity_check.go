@@ -28,15 +28,18 @@ type identityCheck struct {
 	nonce uint64
 	// claimed is the address being checked. It is invalid if there is none.
 	claimed netip.AddrPort
-	// claimAt is when the next claim is due, and claimEnd when the address counts as vacant.
-	claimAt, claimEnd time.Duration
+	// claimAt is when the next claim is due.
+	claimAt time.Duration
+	// claimEnd is when the address counts as vacant if nothing has objected.
+	claimEnd time.Duration
 	// vacant is the recorded address once no other node was found there.
 	vacant netip.AddrPort
 	// loopsBack is set if vacant turned out to reach this node itself.
 	loopsBack bool
 	// reported is an unchecked address that a peer has for this node, other than the recorded one.
+	reported netip.AddrPort
 	// cleared is the last such address at which no other node was found.
-	reported, cleared netip.AddrPort
+	cleared netip.AddrPort
 	// original is the address of the node that this one is a copy of. It is invalid otherwise.
 	original netip.AddrPort
 }
@@ -49,14 +52,16 @@ const (
 
 // CopyOf reports whether this node was started from a copy of another running node's log, and if so
 // returns the original's bus address. A copy stops.
-func (n *Node) CopyOf() (first netip.AddrPort, copied bool) { return n.original, n.original.IsValid() }
+func (n *Node) CopyOf() (first netip.AddrPort, copied bool) {
+	return n.identity.original, n.identity.original.IsValid()
+}
 
 // recordedAddr returns this node's bus address in the configuration, and whether another node could
 // be there. That is false if there is no address, or if the node knows it to be its own.
 func (n *Node) recordedAddr() (netip.AddrPort, bool) {
 	known, ok := n.state.Node(n.self)
 	at, says := listensAt(&known)
-	if !ok || !says || n.attempt != nil {
+	if !ok || !says || n.join.attempt != nil {
 		return at, false
 	}
 	own := n.options.Announce
@@ -68,62 +73,62 @@ func (n *Node) recordedAddr() (netip.AddrPort, bool) {
 // identityVerified reports whether no address remains to be checked.
 func (n *Node) identityVerified() bool {
 	at, mustCheck := n.recordedAddr()
-	return !n.reported.IsValid() && (!mustCheck || n.vacant == at)
+	return !n.identity.reported.IsValid() && (!mustCheck || n.identity.vacant == at)
 }
 
 // checkReportedAddr schedules a check of an address that a peer has for this node. This catches a
 // copy whose original has moved since the copy was made.
 func (n *Node) checkReportedAddr(at netip.AddrPort) {
-	if known, _ := n.recordedAddr(); at != known && at != n.vacant && at != n.cleared {
-		n.reported = at
+	if known, _ := n.recordedAddr(); at != known && at != n.identity.vacant && at != n.identity.cleared {
+		n.identity.reported = at
 	}
 }
 
 // advanceIdentityCheck sends claims while an address remains to be checked.
 func (n *Node) advanceIdentityCheck() {
-	if !n.started || n.persisted < n.bootPosition || n.original.IsValid() {
+	if !n.started || n.log.persisted < n.log.bootPosition || n.identity.original.IsValid() {
 		return
 	}
 	at, mustCheck := n.recordedAddr()
-	if n.reported.IsValid() {
-		at = n.reported
-	} else if !mustCheck || n.vacant == at {
-		n.claimed = netip.AddrPort{}
+	if n.identity.reported.IsValid() {
+		at = n.identity.reported
+	} else if !mustCheck || n.identity.vacant == at {
+		n.identity.claimed = netip.AddrPort{}
 		return
 	}
-	if n.claimed != at {
-		n.claimed, n.claimAt, n.claimEnd = at, n.at.Now, n.at.Now+claimTime
-		if n.nonce == 0 {
-			n.nonce = n.options.Random.Uint64() | 1<<8
+	if n.identity.claimed != at {
+		n.identity.claimed, n.identity.claimAt, n.identity.claimEnd = at, n.at.Now, n.at.Now+claimTime
+		if n.identity.nonce == 0 {
+			n.identity.nonce = n.options.Random.Uint64() | 1<<8
 		}
-		n.nonce = n.nonce&^0xff | uint64(byte(n.nonce)+1)
+		n.identity.nonce = n.identity.nonce&^0xff | uint64(byte(n.identity.nonce)+1)
 	}
-	if n.at.Now >= n.claimEnd {
+	if n.at.Now >= n.identity.claimEnd {
 		n.endClaim(false)
 		return
 	}
-	if n.at.Now >= n.claimAt {
+	if n.at.Now >= n.identity.claimAt {
 		n.options.Marks.Hit(marks.IdentityClaimed)
-		n.claimAt = n.at.Now + claimInterval
-		n.sendDiscovery(at, wire.AppendUint64([]byte{byte(identityClaim)}, n.nonce))
+		n.identity.claimAt = n.at.Now + claimInterval
+		n.sendDiscovery(at, wire.AppendUint64([]byte{byte(identityClaim)}, n.identity.nonce))
 	}
 }
 
 // endClaim ends a check that found no other node.
 func (n *Node) endClaim(loopsBack bool) {
-	if n.claimed == n.reported {
-		n.cleared, n.reported = n.reported, netip.AddrPort{}
+	if n.identity.claimed == n.identity.reported {
+		n.identity.cleared, n.identity.reported = n.identity.reported, netip.AddrPort{}
 	} else {
-		n.vacant, n.loopsBack = n.claimed, loopsBack
+		n.identity.vacant, n.identity.loopsBack = n.identity.claimed, loopsBack
 	}
-	n.claimed, n.accurateIn = netip.AddrPort{}, nil
+	n.identity.claimed, n.registration.accurateIn = netip.AddrPort{}, nil
 }
 
-func (n *Node) identityCheckDeadline() time.Duration {
-	if !n.claimed.IsValid() {
+func (c *identityCheck) deadline() time.Duration {
+	if !c.claimed.IsValid() {
 		return step.Never
 	}
-	return min(n.claimAt, n.claimEnd)
+	return min(c.claimAt, c.claimEnd)
 }
 
 // receiveOwn handles a discovery message with this node's own ID, which is either its own message
@@ -141,18 +146,18 @@ func (n *Node) receiveOwn(payload []byte, from netip.AddrPort) error {
 	if err := r.Finish(); err != nil {
 		return err
 	}
-	mine, present := nonce>>8 == n.nonce>>8 && nonce != 0, nonce == n.nonce
+	mine, present := nonce>>8 == n.identity.nonce>>8 && nonce != 0, nonce == n.identity.nonce
 	switch {
-	case kind == identityClaim && mine && present && n.claimed.IsValid():
+	case kind == identityClaim && mine && present && n.identity.claimed.IsValid():
 		n.endClaim(true)
 	case kind == identityClaim && !mine && n.canSend:
 		n.options.Marks.Hit(marks.IdentityTaken)
 		n.sendDiscovery(from, wire.AppendUint64([]byte{byte(identityObjection)}, nonce))
 		n.logCopiedIdentity("copy", from)
-	case kind == identityObjection && mine && present && n.claimed.IsValid():
-		n.original = n.claimed
-		n.claimed = netip.AddrPort{}
-		n.logCopiedIdentity("first", n.original)
+	case kind == identityObjection && mine && present && n.identity.claimed.IsValid():
+		n.identity.original = n.identity.claimed
+		n.identity.claimed = netip.AddrPort{}
+		n.logCopiedIdentity("first", n.identity.original)
 		n.at.Emit(step.Effect{Kind: step.Stop})
 	}
 	return nil
@@ -162,7 +167,7 @@ func (n *Node) receiveOwn(payload []byte, from netip.AddrPort) error {
 // the other node's address.
 func (n *Node) logCopiedIdentity(other string, at netip.AddrPort) {
 	own := n.announced()
-	host, err := netip.ParseAddr(cmp.Or(own.Host, n.observedHost))
+	host, err := netip.ParseAddr(cmp.Or(own.Host, n.registration.observedHost))
 	if err != nil {
 		host = netip.IPv4Unspecified()
 	}

@@ -12,17 +12,16 @@ import (
 // durable with the boot's first record.
 func (n *Node) newCluster() *topology.State {
 	n.options.Random.Fill(n.self[:])
-	return n.soloState(n.self, 1)
+	return n.options.soloState(n.announced(), n.self, 1)
 }
 
 // soloState returns the configuration of a new cluster, with a random ID, whose only member and
 // voter is this node under the given node ID and boot number.
-func (n *Node) soloState(self wire.NodeID, boot uint64) *topology.State {
+func (o *Options) soloState(announce Announce, self wire.NodeID, boot uint64) *topology.State {
 	var cluster wire.ClusterID
 	var shard topology.ShardID
-	n.options.Random.Fill(cluster[:])
-	n.options.Random.Fill(shard[:])
-	announce := n.announced()
+	o.Random.Fill(cluster[:])
+	o.Random.Fill(shard[:])
 	state := topology.Solo(cluster, topology.Node{
 		ID: self, Host: announce.Host, Hostname: announce.Hostname, Zone: announce.Zone,
 		ClientPort: announce.ClientPort, BusPort: announce.BusPort, TLSPort: announce.TLSPort, Boot: boot,
@@ -42,37 +41,37 @@ func (n *Node) install(state *topology.State) {
 	}
 	before := n.state
 	n.state = state
-	n.pruneObserved()
-	n.closeMoved(before)
+	n.observed.prune(n.view())
+	n.streams.closeMoved(n.view(), before)
 	n.archiveState()
-	n.prunePeerVersions()
-	n.pruneAwaited()
-	n.reviewAt = n.at.Now
+	n.peerVersions.prune(n.state)
+	n.propagation.prune(n.state)
+	n.voting.reviewAt = n.at.Now
 	n.onBootstrapStateChanged()
 	n.host.Installed(before)
 	if n.gossip != nil {
 		n.gossip.SetVersion(state.Version)
 		n.gossip.SetMembers(n.at.Now, n.MemberIDs())
-		n.scheduleNotices()
+		n.conflict.scheduleNotices(n.at.Now, n.view())
 	}
-	n.syncVoters()
+	n.raft.syncVoters(n.state)
 }
 
 // archiveState records the current configuration's stamp, and keeps it as a base for deltas.
 func (n *Node) archiveState() {
 	n.stamp = n.state.Stamp()
-	n.archive.Add(n.state)
+	n.updates.archive.Add(n.state)
 }
 
 // advanceConfiguration runs raft and the protocols around it until none of them has work left.
 func (n *Node) advanceConfiguration() {
-	n.advancePull()
+	n.pull.advance(n.at.Now, n.options.Marks)
 	n.advanceRaft()
 	n.pullNewer()
 	for {
 		n.advanceRequests()
 		n.completeProposals()
-		n.advancePropagation()
+		n.propagation.advance(n.at.Now)
 		n.advanceIdentityCheck()
 		n.register()
 		n.maybeStartSending()
@@ -85,7 +84,7 @@ func (n *Node) advanceConfiguration() {
 			n.advanceRemovals()
 			n.advanceReset()
 		}
-		if !n.raftDirty && !n.repliesReady {
+		if !n.raft.dirty && !n.proposals.repliesReady {
 			return
 		}
 		n.advanceRaft()
@@ -97,13 +96,13 @@ func (n *Node) configurationDeadline() time.Duration {
 	switch {
 	case !n.started:
 		return step.Never
-	case n.raftDirty: // a proposal was made after raft last ran, and clients may be waiting for it
+	case n.raft.dirty: // a proposal was made after raft last ran, and clients may be waiting for it
 		return n.at.Now
 	}
-	deadline := min(n.machine.NextDeadline(), n.pullEnd, n.proposalDeadline(), n.propagationDeadline(), n.requestDeadline(), n.registerDeadline(), n.identityCheckDeadline())
+	deadline := min(n.raft.machine.NextDeadline(), n.pull.deadline, n.proposals.deadline(), n.propagation.deadline(), n.requests.deadline(), n.registration.deadline(n.at.Now), n.identity.deadline())
 	if n.canSend {
-		deadline = min(deadline, n.voterDeadline(), n.joinDeadline(), n.leavingDeadline(), n.discoveryDeadline(),
-			n.bootstrapDeadline(), n.noticeDeadline())
+		deadline = min(deadline, n.voterDeadline(), n.joinDeadline(), n.leaving.deadline(), n.discoveryDeadline(),
+			n.bootstrapDeadline(), n.conflict.noticeDeadline())
 	}
 	return deadline
 }

@@ -132,30 +132,30 @@ func readAddresses(r *wire.Reader) []netip.AddrPort {
 
 // Fenced returns the reason why the node serves no keys and changes no configuration, or nil.
 func (n *Node) Fenced() error {
-	if n.attempt != nil {
+	if n.join.attempt != nil {
 		return errJoining
 	}
 	return n.Conflict()
 }
 
 // Joining reports whether the node is joining another cluster. It serves no keys meanwhile.
-func (n *Node) Joining() bool { return n.attempt != nil }
+func (n *Node) Joining() bool { return n.join.attempt != nil }
 
 // beginAttempt starts to join the host's cluster. It does nothing if other work must finish first,
 // which is safe because the meeting retries.
 func (n *Node) beginAttempt(host *party, at netip.AddrPort) {
 	alone := len(n.state.Nodes()) == 1
-	if n.attempt != nil || n.adopting != nil || n.logError != nil || host.Node == n.self || alone && len(n.pending) > 0 || !alone && !n.mayLeave() {
+	if n.join.attempt != nil || n.adoption.state != nil || n.log.err != nil || host.Node == n.self || alone && len(n.proposals.pending) > 0 || !alone && !n.mayLeave() {
 		return
 	}
 	n.options.Marks.Hit(marks.JoinBegun)
-	n.attempt = &attempt{host: host.Node, at: at, search: hostSearch{cluster: host.Cluster, heardAt: n.at.Now}}
-	if n.hintsFrom == host.Node {
-		n.attempt.search.others = n.hints
+	n.join.attempt = &attempt{host: host.Node, at: at, search: hostSearch{cluster: host.Cluster, heardAt: n.at.Now}}
+	if n.join.hintsFrom == host.Node {
+		n.join.attempt.search.others = n.join.hints
 	}
-	n.options.Random.Fill(n.attempt.token[:])
+	n.options.Random.Fill(n.join.attempt.token[:])
 	if alone {
-		n.attempt.recordAt = n.WriteRecord()
+		n.join.attempt.recordAt = n.WriteRecord()
 	} else {
 		n.leaveToJoin()
 	}
@@ -165,8 +165,8 @@ func (n *Node) beginAttempt(host *party, at netip.AddrPort) {
 // advanceJoin advances the meetings and repeats the attempt's current request when it is due.
 func (n *Node) advanceJoin() {
 	n.advanceMeetings()
-	a := n.attempt
-	if a == nil || a.recordAt > n.persisted || n.abortPosition > 0 || n.adopting != nil || n.at.Now < a.requestAt || n.logError != nil && !a.joined || !n.hasLoaded() {
+	a := n.join.attempt
+	if a == nil || a.recordAt > n.log.persisted || n.join.abortPosition > 0 || n.adoption.state != nil || n.at.Now < a.requestAt || n.log.err != nil && !a.joined || !n.hasLoaded() {
 		// A node whose log has failed can promise nothing, but can still pull the configuration
 		// after a committed join. A request must also wait until the node knows which keys it has.
 		return
@@ -196,7 +196,7 @@ func (n *Node) joinCommand() topology.Join {
 	known, _ := n.state.Node(n.self)
 	shard, _ := n.state.Shard(known.Shard)
 	join := topology.Join{
-		Token: n.attempt.token, Node: n.address(known.Host).Describe(known), Shard: shard.ID, Epoch: shard.Epoch, Claims: n.state.SlotsOf(shard.ID),
+		Token: n.join.attempt.token, Node: n.address(known.Host).Describe(known), Shard: shard.ID, Epoch: shard.Epoch, Claims: n.state.SlotsOf(shard.ID),
 	}
 	join.Node.Boot = n.boot
 	held, _ := n.host.Held()
@@ -206,8 +206,8 @@ func (n *Node) joinCommand() topology.Join {
 
 // handleJoinOutcome handles the host's reply to a join or abort request.
 func (n *Node) handleJoinOutcome(envelope *wire.Envelope, m *meetMessage) {
-	a := n.attempt
-	if a == nil || m.token != a.token || envelope.Sender != a.host || a.joined || n.abortPosition > 0 {
+	a := n.join.attempt
+	if a == nil || m.token != a.token || envelope.Sender != a.host || a.joined || n.join.abortPosition > 0 {
 		return // a late reply
 	}
 	switch m.outcome {
@@ -229,44 +229,44 @@ func (n *Node) handleJoinOutcome(envelope *wire.Envelope, m *meetMessage) {
 
 // endAttempt records the abort. Once that is durable, the node is a single-node cluster again.
 func (n *Node) endAttempt() {
-	n.attempt.ended = true
-	n.abortPosition = n.WriteRecord()
+	n.join.attempt.ended = true
+	n.join.abortPosition = n.WriteRecord()
 }
 
 // finishAbortIfDurable lifts the fence once the record of the abort is durable.
 func (n *Node) finishAbortIfDurable() {
-	if n.abortPosition == 0 || n.abortPosition > n.persisted {
+	if n.join.abortPosition == 0 || n.join.abortPosition > n.log.persisted {
 		return
 	}
-	a := n.attempt
-	n.attempt, n.abortPosition = nil, 0
+	a := n.join.attempt
+	n.join.attempt, n.join.abortPosition = nil, 0
 	n.host.ServingChanged()
 	if a.refusal != nil {
-		n.endMeetingsWith(a.host, a.refusal)
+		n.meetings.endWith(a.host, a.refusal)
 	}
 }
 
 // joinedCluster ends an attempt that has succeeded.
 func (n *Node) joinedCluster() {
-	host := n.attempt.host
-	n.attempt = nil
-	n.endMeetingsWith(host, nil)
+	host := n.join.attempt.host
+	n.join.attempt = nil
+	n.meetings.endWith(host, nil)
 }
 
 func (n *Node) joinDeadline() time.Duration {
 	deadline := n.meetingDeadline()
-	if a := n.attempt; a != nil && a.recordAt <= n.persisted && n.abortPosition == 0 && n.adopting == nil && (n.logError == nil || a.joined) && n.hasLoaded() {
+	if a := n.join.attempt; a != nil && a.recordAt <= n.log.persisted && n.join.abortPosition == 0 && n.adoption.state == nil && (n.log.err == nil || a.joined) && n.hasLoaded() {
 		deadline = min(deadline, a.requestAt)
 	}
 	return deadline
 }
 
-func (n *Node) checkJoining() error {
+func (j *joining) check(state *topology.State, founding bool) error {
 	switch {
-	case n.attempt != nil && len(n.state.Nodes()) > 1 && !n.founding:
-		return fmt.Errorf("membership: a member of a cluster of %d nodes is joining another cluster", len(n.state.Nodes()))
-	case n.attempt == nil && n.abortPosition > 0:
-		return fmt.Errorf("membership: record %d aborts a join, but there is no attempt", n.abortPosition)
+	case j.attempt != nil && len(state.Nodes()) > 1 && !founding:
+		return fmt.Errorf("membership: a member of a cluster of %d nodes is joining another cluster", len(state.Nodes()))
+	case j.attempt == nil && j.abortPosition > 0:
+		return fmt.Errorf("membership: record %d aborts a join, but there is no attempt", j.abortPosition)
 	}
 	return nil
 }

@@ -29,14 +29,14 @@ const maxCycle = 256
 
 // beginCycleCheck starts a new chain. next is the host's own host.
 func (n *Node) beginCycleCheck(next wire.NodeID, at netip.AddrPort) {
-	a := n.attempt
+	a := n.join.attempt
 	a.cycle = cycleCheck{number: n.options.Random.Uint64() | 1, nodes: []wire.NodeID{n.self, a.host}}
 	n.followHost(next, at)
 }
 
 // cycleAnswered extends the chain if its last node has answered that it is joining too.
 func (n *Node) cycleAnswered(p party) {
-	a := n.attempt
+	a := n.join.attempt
 	if p.Joining && len(a.cycle.nodes) > 0 && a.cycle.nodes[len(a.cycle.nodes)-1] == p.Node {
 		n.followHost(p.Host, p.hostAt)
 	}
@@ -44,7 +44,7 @@ func (n *Node) cycleAnswered(p party) {
 
 // followHost asks the next node in the chain for its host, or breaks the cycle if it has closed.
 func (n *Node) followHost(next wire.NodeID, at netip.AddrPort) {
-	a := n.attempt
+	a := n.join.attempt
 	if next == n.self {
 		if !a.aborting && topology.StaysHost(a.cycle.nodes) == n.self {
 			n.options.Marks.Hit(marks.RingBroken)
@@ -56,5 +56,5 @@ func (n *Node) followHost(next wire.NodeID, at netip.AddrPort) {
 		return // a cycle without this node, which its own members will break
 	}
 	a.cycle.nodes = append(a.cycle.nodes, next)
-	n.sendMeet(at, &meetMessage{kind: meetHello, number: a.cycle.number, party: n.party()})
+	n.sendMeet(at, &meetMessage{kind: meetHello, number: a.cycle.number, party: n.join.party(n.view())})
 }

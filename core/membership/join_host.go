@@ -27,15 +27,15 @@ func (n *Node) handleJoin(from wire.NodeID, encoded []byte, at netip.AddrPort) e
 	case n.sendJoinOutcome(join.Token, at):
 	case n.redirectJoiner(join.Token, at):
 	case n.forgetRejoining(from):
-	case n.attempt != nil:
+	case n.join.attempt != nil:
 		n.options.Marks.Hit(marks.HostBusy)
-		n.sendMeet(at, &meetMessage{kind: meetOutcome, token: join.Token, outcome: outcomeBusy, party: n.party()})
+		n.sendMeet(at, &meetMessage{kind: meetOutcome, token: join.Token, outcome: outcomeBusy, party: n.join.party(n.view())})
 	case n.conflict.fence != nil: // two clusters of several nodes could not be merged later
 		n.sendMeet(at, &meetMessage{kind: meetOutcome, token: join.Token, outcome: outcomeRefused, text: errHostFenced})
 	default:
 		n.proposeJoinOutcome(join.Token, join, func(result topology.Result) {
 			if result.Err != nil {
-				n.endMeetingsWith(from, result.Err)
+				n.meetings.endWith(from, result.Err)
 				n.sendMeet(at, &meetMessage{kind: meetOutcome, token: join.Token, outcome: outcomeRefused, text: result.Err.Error()})
 			}
 			n.sendJoinOutcome(join.Token, at)
@@ -56,33 +56,27 @@ func (n *Node) handleAbort(from wire.NodeID, token topology.JoinToken, at netip.
 
 // proposeJoinOutcome proposes a join or its abort, unless a proposal for that attempt is pending.
 func (n *Node) proposeJoinOutcome(token topology.JoinToken, change topology.Command, committed func(topology.Result)) {
-	if slices.Contains(n.hosting, token) {
+	if slices.Contains(n.join.hosting, token) {
 		return
 	}
 	err := n.Propose(change, func(result topology.Result, err error) {
-		n.hosting = slices.DeleteFunc(n.hosting, func(other topology.JoinToken) bool { return other == token })
+		n.join.hosting = slices.DeleteFunc(n.join.hosting, func(other topology.JoinToken) bool { return other == token })
 		if err == nil {
 			committed(result)
 		}
 	})
 	if err == nil {
-		n.hosting = append(n.hosting, token)
+		n.join.hosting = append(n.join.hosting, token)
 	}
 }
 
 // redirectJoiner reports whether this node cannot propose because its log has failed. If so, it
 // refers the joining node to another live member.
 func (n *Node) redirectJoiner(token topology.JoinToken, at netip.AddrPort) bool {
-	if n.logError == nil {
+	if n.log.err == nil {
 		return false
 	}
-	var others []wire.NodeID
-	for _, id := range n.MemberIDs() {
-		if id != n.self && n.Health(id) == topology.Alive {
-			others = append(others, id)
-		}
-	}
-	if len(others) > 0 {
+	if others := n.view().livePeers(); len(others) > 0 {
 		other := others[n.options.Random.IntN(len(others))]
 		if address, ok := n.busAddress(other); ok {
 			n.sendMeet(at, &meetMessage{

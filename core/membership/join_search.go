@@ -6,7 +6,6 @@ import (
 	"time"
 
 	"github.com/ember-cluster/ember/core/marks"
-	"github.com/ember-cluster/ember/core/topology"
 	"github.com/ember-cluster/ember/core/wire"
 )
 
@@ -42,12 +41,12 @@ const (
 
 // sendOthers sends the addresses of other live members to a node that may be about to join.
 func (n *Node) sendOthers(to netip.AddrPort, asker *party) {
-	if asker.Cluster == n.state.Cluster || n.attempt != nil {
+	if asker.Cluster == n.state.Cluster || n.join.attempt != nil {
 		return
 	}
 	var others []netip.AddrPort
-	for _, id := range n.MemberIDs() {
-		if at, known := n.busAddress(id); known && id != n.self && len(others) < maxOthers && n.Health(id) == topology.Alive {
+	for _, id := range n.view().livePeers() {
+		if at, known := n.busAddress(id); known && len(others) < maxOthers {
 			others = append(others, at)
 		}
 	}
@@ -58,12 +57,12 @@ func (n *Node) sendOthers(to netip.AddrPort, asker *party) {
 }
 
 // heardHost records the time and source of a message if it is from the attempt's host.
-func (n *Node) heardHost(envelope *wire.Envelope, from netip.AddrPort, reliable bool) {
-	a := n.attempt
+func (j *joining) heardHost(now time.Duration, envelope *wire.Envelope, from netip.AddrPort, reliable bool) {
+	a := j.attempt
 	if a == nil || a.host != envelope.Sender {
 		return
 	}
-	a.search.heardAt, a.search.cluster = n.at.Now, envelope.Cluster
+	a.search.heardAt, a.search.cluster = now, envelope.Cluster
 	if !reliable {
 		a.at = from // the host may have moved
 	}
@@ -71,27 +70,27 @@ func (n *Node) heardHost(envelope *wire.Envelope, from netip.AddrPort, reliable 
 
 // searchHost sends the search's hellos if the host has been silent for too long.
 func (n *Node) searchHost() {
-	a := n.attempt
+	a := n.join.attempt
 	if n.at.Now-a.search.heardAt < hostSilence {
 		return
 	}
 	if a.search.number == 0 {
 		a.search.number = n.options.Random.Uint64() | 1
 	}
-	for _, at := range slices.Concat(n.seedPeers(), a.search.others, n.hints) {
-		n.sendMeet(at, &meetMessage{kind: meetHello, number: a.search.number, party: n.party()})
+	for _, at := range slices.Concat(n.discovery.seedPeers(n.options.SeedPeers), a.search.others, n.join.hints) {
+		n.sendMeet(at, &meetMessage{kind: meetHello, number: a.search.number, party: n.join.party(n.view())})
 	}
 }
 
 // searchAnswered resumes the attempt if the answer is from the host or a member of its cluster.
-func (n *Node) searchAnswered(found *party, from netip.AddrPort) {
-	a := n.attempt
+func (j *joining) searchAnswered(now time.Duration, hits *marks.Set, found *party, from netip.AddrPort) {
+	a := j.attempt
 	if found.Node != a.host && (found.Cluster != a.search.cluster || found.Joining) {
 		return
 	}
 	if found.Node != a.host {
-		n.options.Marks.Hit(marks.HostReplaced)
+		hits.Hit(marks.HostReplaced)
 		a.host, a.at = found.Node, from
 	}
-	a.search.heardAt, a.requestAt = n.at.Now, n.at.Now
+	a.search.heardAt, a.requestAt = now, now
 }

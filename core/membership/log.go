@@ -6,7 +6,6 @@ import (
 	"github.com/ember-cluster/ember/core/command"
 	"github.com/ember-cluster/ember/core/marks"
 	"github.com/ember-cluster/ember/core/step"
-	"github.com/ember-cluster/ember/core/topology"
 )
 
 // nodeLog tracks the node log, which holds node records and raft records (see record.go). The log
@@ -17,29 +16,27 @@ import (
 //	│   │   │   │   │   │  kept  │   │   │  kept  │   │   │
 //	└───┴───┴───┴───┴───┴────────┴───┴───┴────────┴───┴───┘
 type nodeLog struct {
-	// appended is the position of the last record given to the driver, and persisted that of the
-	// last one known to be durable. Invariant: persisted <= appended.
-	appended, persisted uint64
+	at *step.Current
+
+	// appended is the position of the last record given to the driver.
+	appended uint64
+	// persisted is the position of the last record known to be durable. It is at most appended.
+	persisted uint64
 	// bootPosition is the last record appended by Resume. Nothing is sent before it is durable.
 	bootPosition uint64
-	// canSend is set once the node may send to clients and peers; see BootDurable.
-	canSend bool
-	// nodeRecord is the position of the last node record. restart is the position of the last raft
-	// record that supersedes all earlier ones, or 0. released is the last position passed to the
-	// driver in a Release effect.
-	nodeRecord, restart, released uint64
+	// nodeRecord is the position of the last node record.
+	nodeRecord uint64
+	// restart is the position of the last raft record that supersedes all earlier ones, or 0.
+	restart uint64
+	// released is the last position passed to the driver in a Release effect.
+	released uint64
 	// unsynced lists the raft records that are not durable yet. Both of their numbers increase.
 	unsynced []raftRecordPosition
 	// sinceRestart counts the node records after restart, none of which can be released.
 	sinceRestart int
-	// logError is the error for operations that need the log while it has failed, and otherwise
+	// err is the error for operations that need the log while it has failed, and otherwise
 	// nil.
-	logError error
-	// DataLog identifies the node's data log in each node record. Call WriteRecord after changing
-	// it.
-	DataLog DataLogID
-	// SkipToBoot, if not 0, is logged as the boot number, so that the next boot has a higher one.
-	SkipToBoot uint64
+	err error
 }
 
 // raftRecordPosition maps a raft record's own number to its position in the node log.
@@ -52,10 +49,10 @@ const maxSinceRestart = 64
 // peers until the record is durable, because the node must not reveal a node ID or boot number that
 // a crash could take back.
 func (n *Node) Resume() {
-	n.started, n.nextStreamSweep = true, step.Never
+	n.started, n.streams.nextSweep = true, step.Never
 	n.WriteRecord()
 	n.resumeRaft()
-	n.bootPosition = n.appended
+	n.log.bootPosition = n.log.appended
 }
 
 // BootDurable reports whether this boot's record is on disk and the identity check has passed.
@@ -66,100 +63,100 @@ func (n *Node) BootDurable() bool { return n.canSend }
 // maybeStartSending sets canSend and starts the failure detector once the conditions of BootDurable
 // hold.
 func (n *Node) maybeStartSending() {
-	if n.canSend || !n.started || n.persisted < n.bootPosition {
+	if n.canSend || !n.started || n.log.persisted < n.log.bootPosition {
 		return
 	}
 	if !n.identityVerified() {
 		return
 	}
-	if len(n.state.Nodes()) == 1 && !n.Joining() && len(n.registrationChanges()) > 0 && n.registerAt == 0 {
+	if len(n.state.Nodes()) == 1 && !n.Joining() && len(n.registrationChanges()) > 0 && n.registration.nextAt == 0 {
 		return
 	}
-	n.canSend, n.raftDirty = true, true
+	n.canSend, n.raft.dirty = true, true
 	n.startGossip()
-	n.logFence()
+	n.conflict.logFence(n.at)
 	// A node at a new address may be a copy. It must not get its address committed before the peers
 	// have reported where they see this node ID.
 	if _, moved := n.recordedAddr(); !moved {
-		n.machine.DiscoverLeader(n.at.Now)
+		n.raft.machine.DiscoverLeader(n.at.Now)
 	}
 	n.host.Release()
 }
 
-// appendRecord emits the record that write encodes and returns its position.
-func (n *Node) appendRecord(write func(dst []byte) []byte) uint64 {
-	n.appended++
-	n.at.Emit(step.Effect{Kind: step.Append, Position: n.appended, Bytes: n.at.AppendToArena(write)})
-	return n.appended
+// append emits the record that write encodes and returns its position.
+func (l *nodeLog) append(write func(dst []byte) []byte) uint64 {
+	l.appended++
+	l.at.Emit(step.Effect{Kind: step.Append, Position: l.appended, Bytes: l.at.AppendToArena(write)})
+	return l.appended
 }
 
 // WriteRecord appends a node record with all that the node needs at its next boot, and returns the
 // record's position.
 func (n *Node) WriteRecord() uint64 {
-	record := Record{Node: n.self, Boot: max(n.boot, n.SkipToBoot), retired: n.retired, dataLog: n.DataLog, State: n.newest()}
-	record.fence = n.fenceIn(record.State)
-	if n.attempt != nil && !n.attempt.ended {
-		record.attempt = n.attempt
+	record := Record{Node: n.self, Boot: max(n.boot, n.SkipToBoot), retired: n.retired, dataLog: n.DataLog, State: n.adoption.newest(n.state)}
+	record.fence = n.conflict.fenceIn(n.state, record.State, n.Resetting())
+	if n.join.attempt != nil && !n.join.attempt.ended {
+		record.attempt = n.join.attempt
 	}
-	if n.founding {
-		record.Node = n.foundingAs
+	if n.adoption.founding {
+		record.Node = n.adoption.foundingAs
 	}
-	n.nodeRecord = n.appendRecord(record.Append)
-	if n.restart > 0 {
-		if n.sinceRestart++; n.sinceRestart >= maxSinceRestart {
-			n.sinceRestart = 0
-			n.compactRaft()
+	n.log.nodeRecord = n.log.append(record.Append)
+	if n.log.restart > 0 {
+		if n.log.sinceRestart++; n.log.sinceRestart >= maxSinceRestart {
+			n.log.sinceRestart = 0
+			n.raft.compact()
 		}
 	}
-	return n.nodeRecord
+	return n.log.nodeRecord
 }
 
 // Persisted continues the work that waited for the log to be durable up to position. It reports
 // whether the durable position has advanced.
 func (n *Node) Persisted(position uint64) bool {
-	if position > n.appended {
+	if position > n.log.appended {
 		panic("membership: Persisted beyond the last appended record")
 	}
-	if position <= n.persisted || n.logError != nil {
+	if position <= n.log.persisted || n.log.err != nil {
 		return false
 	}
-	n.persisted = position
-	n.releaseLog()
-	n.raftPersisted()
+	n.log.persisted = position
+	n.log.release()
+	n.log.notifyRaft(&n.raft)
 	n.adoptIfDurable()
 	n.finishAbortIfDurable()
 	return true
 }
 
 // LogFailure returns the error for operations that need the log while it has failed, or nil.
-func (n *Node) LogFailure() error { return n.logError }
+func (n *Node) LogFailure() error { return n.log.err }
 
 // RecordDurable reports whether the last node record is durable.
-func (n *Node) RecordDurable() bool { return n.nodeRecord <= n.persisted }
+func (n *Node) RecordDurable() bool { return n.log.nodeRecord <= n.log.persisted }
 
-// raftPersisted notifies the raft machine of its records that have become durable.
-func (n *Node) raftPersisted() {
+// notifyRaft notifies the raft machine of its records that have become durable.
+func (l *nodeLog) notifyRaft(raft *raftGroup) {
 	durable := 0
-	for durable < len(n.unsynced) && n.unsynced[durable].position <= n.persisted {
+	for durable < len(l.unsynced) && l.unsynced[durable].position <= l.persisted {
 		durable++
 	}
 	if durable == 0 {
 		return
 	}
-	n.machine.Persisted(n.at.Now, n.unsynced[durable-1].number)
-	n.unsynced = append(n.unsynced[:0], n.unsynced[durable:]...)
-	n.raftDirty = true
+	raft.machine.Persisted(l.at.Now, l.unsynced[durable-1].number)
+	l.unsynced = append(l.unsynced[:0], l.unsynced[durable:]...)
+	raft.dirty = true
 }
 
-// releaseLog lets the driver delete the records that are no longer needed.
-func (n *Node) releaseLog() {
-	needed := n.nodeRecord
-	if n.restart > 0 {
-		needed = min(needed, n.restart)
+// release lets the driver delete the records that are no longer needed.
+func (l *nodeLog) release() {
+	needed := l.nodeRecord
+	if l.restart > 0 {
+		needed = min(needed, l.restart)
 	}
-	if max(n.nodeRecord, n.restart) <= n.persisted && needed > n.released {
-		n.released = needed
-		n.at.Emit(step.Effect{Kind: step.Release, Position: needed})
+	if max(l.nodeRecord, l.restart) <= l.persisted && needed > l.released {
+		l.released = needed
+		l.at.Emit(step.Effect{Kind: step.Release, Position: needed})
 	}
 }
 
@@ -167,16 +164,16 @@ func (n *Node) releaseLog() {
 // they may still commit, because their records may be on this disk or on other nodes. The node
 // continues with its current configuration, or stops if its boot is not durable yet.
 func (n *Node) LogFailed(reason string) {
-	if n.logError != nil {
+	if n.log.err != nil {
 		panic("membership: LogFailed on a log that has already failed: " + reason)
 	}
 	n.options.Marks.Hit(marks.LogFailed)
-	n.logError = command.LogFailed(reason)
+	n.log.err = command.LogFailed(reason)
 	if !n.canSend {
 		n.at.Emit(step.Effect{Kind: step.Stop})
 		return
 	}
-	n.failProposals(command.Error(n.logError.Error() + ". The change may still be made"))
+	n.proposals.failAll(command.Error(n.log.err.Error() + ". The change may still be made"))
 	n.adoptIfDurable()
 	n.host.Release()
 }
@@ -185,45 +182,37 @@ func (n *Node) LogFailed(reason string) {
 // state of the node and lacks everything since. The node therefore rewrites all that it needs at
 // its next boot, and work that waited for an earlier record now waits for the new one.
 func (n *Node) LogReopened(position uint64) {
-	if n.logError == nil {
+	if n.log.err == nil {
 		panic("membership: LogReopened on a log that has not failed")
 	}
 	if !n.canSend {
 		return // the node is about to stop
 	}
 	n.options.Marks.Hit(marks.LogReopened)
-	n.logError = nil
-	n.appended, n.persisted, n.released = position, position, min(n.released, position)
-	n.unsynced, n.restart, n.sinceRestart = nil, 0, 0
+	n.log.err = nil
+	n.log.appended, n.log.persisted, n.log.released = position, position, min(n.log.released, position)
+	n.log.unsynced, n.log.restart, n.log.sinceRestart = nil, 0, 0
 	record := n.WriteRecord()
-	if n.attempt != nil {
-		n.attempt.recordAt = record
+	if n.join.attempt != nil {
+		n.join.attempt.recordAt = record
 	}
-	if n.abortPosition > 0 {
-		n.abortPosition = record
+	if n.join.abortPosition > 0 {
+		n.join.abortPosition = record
 	}
-	n.compactRaft()
+	n.raft.compact()
 }
 
-// newest returns the configuration that is waiting for the log, or else the current one.
-func (n *Node) newest() *topology.State {
-	if n.adopting != nil {
-		return n.adopting
+func (l *nodeLog) check() error {
+	if l.persisted > l.appended {
+		return fmt.Errorf("membership: record %d is durable, %d is the last one appended", l.persisted, l.appended)
 	}
-	return n.state
-}
-
-func (n *Node) checkLog() error {
-	if n.persisted > n.appended {
-		return fmt.Errorf("membership: record %d is durable, %d is the last one appended", n.persisted, n.appended)
-	}
-	if n.nodeRecord > n.appended || n.restart > n.appended || n.released > n.persisted {
+	if l.nodeRecord > l.appended || l.restart > l.appended || l.released > l.persisted {
 		return fmt.Errorf("membership: records %d and %d are needed of a log that was released up to %d, is durable to %d and ends at %d",
-			n.nodeRecord, n.restart, n.released, n.persisted, n.appended)
+			l.nodeRecord, l.restart, l.released, l.persisted, l.appended)
 	}
 	var last raftRecordPosition
-	for _, w := range n.unsynced {
-		if w.position <= max(last.position, n.persisted) && n.logError == nil || w.number <= last.number {
+	for _, w := range l.unsynced {
+		if w.position <= max(last.position, l.persisted) && l.err == nil || w.number <= last.number {
 			return fmt.Errorf("membership: raft record %d at position %d follows record %d at %d", w.number, w.position, last.number, last.position)
 		}
 		last = w

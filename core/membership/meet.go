@@ -30,7 +30,10 @@ import (
 // one cluster can meet too, which finds a member that has moved. That meeting succeeds when the
 // configuration has the new address.
 type meetings struct {
-	meetings []*meeting
+	at      *step.Current
+	options *Options
+
+	active []*meeting
 	// seedAt is when the node tries its next seed peer.
 	seedAt time.Duration
 	// seed counts the seed peers tried, and so selects the next one.
@@ -43,15 +46,20 @@ type meetings struct {
 type meeting struct {
 	// number is sent in each hello and echoed in the answer.
 	number uint64
-	// at is the address that the meeting began with, and to the one that hellos go to now.
-	at, to netip.AddrPort
+	// at is the address that the meeting began with.
+	at netip.AddrPort
+	// to is the address that hellos go to now.
+	to netip.AddrPort
 	// redirects counts the changes of to.
 	redirects int
 	// peer is the node that answered, or zero.
 	peer wire.NodeID
-	// helloAt is when the next hello is due, replyAt when the client gets a reply regardless of
-	// progress, and end when the node gives up.
-	helloAt, replyAt, end time.Duration
+	// helloAt is when the next hello is due.
+	helloAt time.Duration
+	// replyAt is when the client gets a reply regardless of progress.
+	replyAt time.Duration
+	// end is when the node gives up.
+	end time.Duration
 	// answer replies to the client. It is nil if no client is waiting.
 	answer func(err error)
 	// seeded is set for a meeting with a seed peer, whose failure is logged only once.
@@ -72,7 +80,7 @@ const (
 
 // MayMeet returns the reason why no further meeting can begin, or nil.
 func (n *Node) MayMeet() error {
-	if len(n.meetings.meetings) >= maxMeetings {
+	if len(n.meetings.active) >= maxMeetings {
 		return errTooManyMeetings
 	}
 	return nil
@@ -81,19 +89,19 @@ func (n *Node) MayMeet() error {
 // Meet forms one cluster with the node at a bus address. If answer is not nil, it is called with
 // the outcome once the live members have applied the configuration, or that wait has timed out.
 func (n *Node) Meet(at netip.AddrPort, answer func(error)) {
-	m := n.beginMeeting(at)
+	m := n.meetings.begin(at)
 	if answer != nil {
 		m.answer = func(err error) { n.AfterPropagation(func() { answer(err) }) }
 	}
 }
 
-// beginMeeting adds a meeting whose first hello is due at once.
-func (n *Node) beginMeeting(at netip.AddrPort) *meeting {
+// begin adds a meeting whose first hello is due at once.
+func (ms *meetings) begin(at netip.AddrPort) *meeting {
 	m := &meeting{
-		number: n.options.Random.Uint64(), at: at, to: at,
-		helloAt: n.at.Now, replyAt: n.at.Now + replyTime, end: n.at.Now + meetingTime,
+		number: ms.options.Random.Uint64(), at: at, to: at,
+		helloAt: ms.at.Now, replyAt: ms.at.Now + replyTime, end: ms.at.Now + meetingTime,
 	}
-	n.meetings.meetings = append(n.meetings.meetings, m)
+	ms.active = append(ms.active, m)
 	return m
 }
 
@@ -101,41 +109,41 @@ func (n *Node) beginMeeting(at netip.AddrPort) *meeting {
 // time and in order, so that nodes that start together choose the same one. A member of a cluster
 // without slots tries all of them, and also the other members.
 func (n *Node) meetSeeds() {
-	if !n.seeksCluster() || n.at.Now < n.seedAt {
+	if !n.seeksCluster() || n.at.Now < n.meetings.seedAt {
 		return
 	}
-	n.seedAt = n.at.Now + seedInterval
+	n.meetings.seedAt = n.at.Now + seedInterval
 	if len(n.state.Nodes()) > 1 {
 		for _, peer := range n.options.SeedPeers {
-			n.meetSeed(peer)
+			n.meetings.meetSeed(peer)
 		}
 		for _, peer := range n.peerAddresses() {
-			n.meetSeed(peer)
+			n.meetings.meetSeed(peer)
 		}
 		return
 	}
-	n.meetSeed(n.options.SeedPeers[n.seed%len(n.options.SeedPeers)])
-	n.seed++
+	n.meetings.meetSeed(n.options.SeedPeers[n.meetings.seed%len(n.options.SeedPeers)])
+	n.meetings.seed++
 }
 
 // meetSeed begins a short meeting with a seed peer, unless there are too many meetings.
-func (n *Node) meetSeed(at netip.AddrPort) {
-	if len(n.meetings.meetings) < maxMeetings {
-		m := n.beginMeeting(at)
-		m.end, m.seeded = n.at.Now+seedInterval, true
+func (ms *meetings) meetSeed(at netip.AddrPort) {
+	if len(ms.active) < maxMeetings {
+		m := ms.begin(at)
+		m.end, m.seeded = ms.at.Now+seedInterval, true
 	}
 }
 
 // seeksCluster reports whether the node should keep meeting its seed peers.
 func (n *Node) seeksCluster() bool {
-	return (len(n.options.SeedPeers) > 0 || len(n.state.Nodes()) > 1) && n.attempt == nil && !n.inEstablishedCluster()
+	return (len(n.options.SeedPeers) > 0 || len(n.state.Nodes()) > 1) && n.join.attempt == nil && !n.discovery.inEstablishedCluster(n.state)
 }
 
 // SetSeeds records the addresses that the seed peers' names resolve to now, and tries them.
 func (n *Node) SetSeeds(at []netip.AddrPort) {
-	n.seeds = slices.Clone(at)
+	n.discovery.seeds = slices.Clone(at)
 	if n.needsDiscovery() {
-		n.discoverAt = n.at.Now
+		n.discovery.nextAt = n.at.Now
 	}
 	n.trySeeds(at)
 }
@@ -143,13 +151,13 @@ func (n *Node) SetSeeds(at []netip.AddrPort) {
 // trySeeds meets the nodes at these addresses if this node is looking for a cluster with slots.
 // Otherwise it sends them discovery requests if a member has failed.
 func (n *Node) trySeeds(at []netip.AddrPort) {
-	if n.attempt != nil {
+	if n.join.attempt != nil {
 		return
 	}
-	meets, discovers := !n.inEstablishedCluster(), n.hasFailedMember()
+	meets, discovers := !n.discovery.inEstablishedCluster(n.state), n.hasFailedMember()
 	for _, peer := range at {
 		if meets {
-			n.meetSeed(peer)
+			n.meetings.meetSeed(peer)
 		} else if discovers {
 			n.sendDiscoveryRequest(peer)
 		}
@@ -159,18 +167,18 @@ func (n *Node) trySeeds(at []netip.AddrPort) {
 // advanceMeetings sends the hellos and replies that are due, and ends the meetings that time out.
 func (n *Node) advanceMeetings() {
 	n.meetSeeds()
-	for i := 0; i < len(n.meetings.meetings); {
-		m := n.meetings.meetings[i]
+	for i := 0; i < len(n.meetings.active); {
+		m := n.meetings.active[i]
 		if n.at.Now >= m.replyAt {
 			m.reply(m.timeoutError())
 		}
 		if n.at.Now >= m.end {
-			n.endMeeting(m, m.timeoutError())
+			n.meetings.end(m, m.timeoutError())
 			continue
 		}
 		if n.at.Now >= m.helloAt {
 			m.helloAt = n.at.Now + helloInterval
-			n.sendMeet(m.to, &meetMessage{kind: meetHello, number: m.number, party: n.party()})
+			n.sendMeet(m.to, &meetMessage{kind: meetHello, number: m.number, party: n.join.party(n.view())})
 		}
 		i++
 	}
@@ -192,27 +200,27 @@ func (m *meeting) reply(err error) {
 	}
 }
 
-func (n *Node) endMeeting(m *meeting, err error) {
+func (ms *meetings) end(m *meeting, err error) {
 	m.reply(err)
-	if err != nil && (!m.seeded || !slices.Contains(n.failedSeeds, m.at)) {
-		if m.seeded && len(n.failedSeeds) < maxMeetings {
-			n.failedSeeds = append(n.failedSeeds, m.at)
+	if err != nil && (!m.seeded || !slices.Contains(ms.failedSeeds, m.at)) {
+		if m.seeded && len(ms.failedSeeds) < maxMeetings {
+			ms.failedSeeds = append(ms.failedSeeds, m.at)
 		}
-		n.at.Log(step.LogEvent{Event: step.MeetFailed, Details: []step.LogField{{Name: "address", Value: m.at.String()}, {Name: "reason", Value: strings.TrimPrefix(err.Error(), "ERR ")}}})
+		ms.at.Log(step.LogEvent{Event: step.MeetFailed, Details: []step.LogField{{Name: "address", Value: m.at.String()}, {Name: "reason", Value: strings.TrimPrefix(err.Error(), "ERR ")}}})
 	}
-	for i, other := range n.meetings.meetings {
+	for i, other := range ms.active {
 		if other == m {
-			n.meetings.meetings = append(n.meetings.meetings[:i], n.meetings.meetings[i+1:]...)
+			ms.active = append(ms.active[:i], ms.active[i+1:]...)
 			return
 		}
 	}
 }
 
-// endMeetingsWith ends all meetings with a node. err is nil if they have succeeded.
-func (n *Node) endMeetingsWith(node wire.NodeID, err error) {
-	for i := 0; i < len(n.meetings.meetings); {
-		if m := n.meetings.meetings[i]; m.peer == node {
-			n.endMeeting(m, err)
+// endWith ends all meetings with a node. err is nil if they have succeeded.
+func (ms *meetings) endWith(node wire.NodeID, err error) {
+	for i := 0; i < len(ms.active); {
+		if m := ms.active[i]; m.peer == node {
+			ms.end(m, err)
 		} else {
 			i++
 		}
@@ -220,10 +228,10 @@ func (n *Node) endMeetingsWith(node wire.NodeID, err error) {
 }
 
 // party returns this node's description for meet messages.
-func (n *Node) party() party {
-	p := party{Party: topology.PartyOf(n.state, n.self)}
-	if n.attempt != nil {
-		p.Joining, p.Host, p.hostAt = true, n.attempt.host, n.attempt.at
+func (j *joining) party(view clusterView) party {
+	p := party{Party: topology.PartyOf(view.state, view.self)}
+	if j.attempt != nil {
+		p.Joining, p.Host, p.hostAt = true, j.attempt.host, j.attempt.at
 	}
 	return p
 }
@@ -231,23 +239,23 @@ func (n *Node) party() party {
 // advanceMeeting takes a meeting's next step after its target has answered.
 func (n *Node) advanceMeeting(m *meeting, target party, answer *wire.Envelope, from netip.AddrPort) {
 	m.peer = target.Node
-	switch meeting := topology.Meet(n.party().Party, target.Party); meeting {
+	switch meeting := topology.Meet(n.join.party(n.view()).Party, target.Party); meeting {
 	case topology.Together:
-		if m.seeded && target.Node == n.self && len(n.state.Nodes()) == 1 && len(n.options.SeedPeers) > 0 && n.seed%len(n.options.SeedPeers) != 0 {
-			n.seedAt = n.at.Now // this node is on its own seed list: try the next one now
+		if m.seeded && target.Node == n.self && len(n.state.Nodes()) == 1 && len(n.options.SeedPeers) > 0 && n.meetings.seed%len(n.options.SeedPeers) != 0 {
+			n.meetings.seedAt = n.at.Now // this node is on its own seed list: try the next one now
 		}
 		// Keep waiting if the target's new address is not committed yet, or if this node may have
 		// been forgotten without knowing it.
 		if member, _ := n.state.Node(target.Node); member.Boot >= answer.Boot && !answer.Stamp.Newer(n.stamp) {
-			n.endMeeting(m, nil)
+			n.meetings.end(m, nil)
 		}
 	case topology.Refused:
-		n.endMeeting(m, errTwoClusters)
+		n.meetings.end(m, errTwoClusters)
 	case topology.ReceiverJoins:
 		n.beginAttempt(&target, from)
 	case topology.TargetJoins:
 		n.sendOthers(from, &target)
-		n.sendMeet(from, &meetMessage{kind: meetInvite, party: n.party()})
+		n.sendMeet(from, &meetMessage{kind: meetInvite, party: n.join.party(n.view())})
 	case topology.TargetRedirects:
 		if m.redirects++; m.redirects <= maxRedirects {
 			n.options.Marks.Hit(marks.MeetingRedirected)
@@ -259,11 +267,11 @@ func (n *Node) advanceMeeting(m *meeting, target party, answer *wire.Envelope, f
 
 func (n *Node) meetingDeadline() time.Duration {
 	deadline := step.Never
-	for _, m := range n.meetings.meetings {
+	for _, m := range n.meetings.active {
 		deadline = min(deadline, m.helloAt, m.replyAt, m.end)
 	}
 	if n.seeksCluster() {
-		deadline = min(deadline, n.seedAt)
+		deadline = min(deadline, n.meetings.seedAt)
 	}
 	return deadline
 }

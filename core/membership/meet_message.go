@@ -184,12 +184,12 @@ func readParty(r *wire.Reader) party {
 func (n *Node) sendMeet(to netip.AddrPort, m *meetMessage) {
 	m.port, m.seen = n.announced().BusPort, to.Addr()
 	payload := m.append(nil)
-	if len(payload) <= n.datagramRoom() {
+	if len(payload) <= n.options.datagramRoom() {
 		n.counters.DatagramsSent++
 		n.at.Emit(step.Effect{Kind: step.SendDatagram, To: to, Bytes: n.Seal(wire.KindMeet, payload)})
 		return
 	}
-	if s := n.openStreamTo(wire.NodeID{}, to); s != nil {
+	if s := n.streams.dial(wire.NodeID{}, to); s != nil {
 		n.counters.FramesSent++
 		n.at.Emit(step.Effect{Kind: step.SendStream, Stream: s.id, Bytes: n.Seal(wire.KindMeet, payload)})
 	}
@@ -209,7 +209,7 @@ func (n *Node) receiveMeet(envelope *wire.Envelope, from netip.AddrPort, reliabl
 		n.countMisdirected() // this node now has its host's former address
 		return nil
 	}
-	n.heardHost(envelope, from, reliable)
+	n.join.heardHost(n.at.Now, envelope, from, reliable)
 	n.recordObservedHost(envelope.Sender, m.seen)
 	if member, ok := n.state.Node(envelope.Sender); ok && envelope.Cluster == n.state.Cluster && envelope.Sender != n.self && !reliable {
 		n.observeAddr(&member, envelope.Boot, from)
@@ -217,13 +217,13 @@ func (n *Node) receiveMeet(envelope *wire.Envelope, from netip.AddrPort, reliabl
 	switch m.kind {
 	case meetHello:
 		n.sendOthers(from, &m.party)
-		n.sendMeet(from, &meetMessage{kind: meetParty, number: m.number, party: n.party()})
+		n.sendMeet(from, &meetMessage{kind: meetParty, number: m.number, party: n.join.party(n.view())})
 	case meetParty:
 		n.meetAnswered(m, envelope, from)
 	case meetInvite:
 		n.handleInvite(&m.party, from)
 	case meetOthers:
-		n.hintsFrom, n.hints = envelope.Sender, m.others
+		n.join.hintsFrom, n.join.hints = envelope.Sender, m.others
 		n.trySeedsOf(envelope.Sender, m.others)
 	case meetJoin:
 		return n.handleJoin(envelope.Sender, m.join, from)
@@ -237,18 +237,18 @@ func (n *Node) receiveMeet(envelope *wire.Envelope, from netip.AddrPort, reliabl
 
 // meetAnswered passes the answer to a hello to the protocol that sent the hello.
 func (n *Node) meetAnswered(m *meetMessage, envelope *wire.Envelope, from netip.AddrPort) {
-	if n.seedAnswered(m) || n.suspectAnswered(m) {
+	if n.bootstrap.seedAnswered(n.at.Now, m) || n.conflict.suspectAnswered(n.at.Now, &n.options, m) {
 		return
 	}
-	if n.attempt != nil && m.number == n.attempt.cycle.number {
+	if n.join.attempt != nil && m.number == n.join.attempt.cycle.number {
 		n.cycleAnswered(m.party)
 		return
 	}
-	if n.attempt != nil && m.number == n.attempt.search.number {
-		n.searchAnswered(&m.party, from)
+	if n.join.attempt != nil && m.number == n.join.attempt.search.number {
+		n.join.searchAnswered(n.at.Now, n.options.Marks, &m.party, from)
 		return
 	}
-	for _, meeting := range n.meetings.meetings {
+	for _, meeting := range n.meetings.active {
 		if meeting.number == m.number {
 			n.advanceMeeting(meeting, m.party, envelope, from)
 			return
@@ -258,7 +258,7 @@ func (n *Node) meetAnswered(m *meetMessage, envelope *wire.Envelope, from netip.
 
 // handleInvite starts to join the sender's cluster if topology.Meet agrees with the invitation.
 func (n *Node) handleInvite(host *party, from netip.AddrPort) {
-	if topology.Meet(host.Party, n.party().Party) == topology.TargetJoins {
+	if topology.Meet(host.Party, n.join.party(n.view()).Party) == topology.TargetJoins {
 		n.options.Marks.Hit(marks.Invited)
 		n.beginAttempt(host, from)
 	}

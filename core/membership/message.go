@@ -3,7 +3,6 @@ package membership
 import (
 	"errors"
 	"net/netip"
-	"time"
 
 	"github.com/ember-cluster/ember/core/gossip"
 	"github.com/ember-cluster/ember/core/marks"
@@ -11,13 +10,8 @@ import (
 	"github.com/ember-cluster/ember/core/wire"
 )
 
-// bus is the node's end of the cluster bus. Each message is an envelope (package wire), sent as a
-// datagram or as a frame on a stream.
-type bus struct {
-	streams streamTable
-	// nextStreamSweep is the earliest time at which a stream can reach its idle timeout.
-	nextStreamSweep time.Duration
-}
+// This file receives and sends the messages of the cluster bus. Each message is an envelope
+// (package wire), sent as a datagram or as a frame on a stream (see stream.go).
 
 // Datagram handles a datagram from the cluster bus.
 func (n *Node) Datagram(from netip.AddrPort, bytes []byte) {
@@ -25,26 +19,26 @@ func (n *Node) Datagram(from netip.AddrPort, bytes []byte) {
 	envelope, err := wire.OpenDatagram(bytes)
 	if err != nil {
 		n.options.Marks.Hit(marks.DatagramDamaged)
-		n.countDamage(err)
+		n.counters.countDamage(err)
 		return
 	}
 	n.dispatch(&envelope, from, false)
 }
 
-func (n *Node) countDamage(err error) {
+func (c *Counters) countDamage(err error) {
 	var damage *wire.Error
 	if !errors.As(err, &damage) {
 		panic("membership: not a *wire.Error: " + err.Error())
 	}
-	n.counters.Damaged[damage.Kind]++
+	c.Damaged[damage.Kind]++
 }
 
 // dispatch handles one envelope and reports whether the sender's stream may stay open. Messages
 // from other clusters and from non-members are counted and dropped.
 func (n *Node) dispatch(envelope *wire.Envelope, from netip.AddrPort, reliable bool) bool {
 	counters := n.counters
-	if envelope.Kind == wire.KindDiscovery && envelope.Sender == n.self && !reliable && n.persisted >= n.bootPosition {
-		return n.countUnreadable(n.receiveOwn(envelope.Payload, from))
+	if envelope.Kind == wire.KindDiscovery && envelope.Sender == n.self && !reliable && n.log.persisted >= n.log.bootPosition {
+		return n.counters.countUnreadable(n.receiveOwn(envelope.Payload, from))
 	}
 	if !n.canSend {
 		n.options.Marks.Hit(marks.MessageBeforeBoot)
@@ -52,16 +46,16 @@ func (n *Node) dispatch(envelope *wire.Envelope, from netip.AddrPort, reliable b
 	}
 	counters.Received[messageTypeOf(envelope.Kind, envelope.Payload)]++
 	if envelope.Kind == wire.KindMeet {
-		return n.countUnreadable(n.receiveMeet(envelope, from, reliable))
+		return n.counters.countUnreadable(n.receiveMeet(envelope, from, reliable))
 	}
-	if n.fromNewCluster(envelope, reliable) {
-		return n.countUnreadable(n.receiveConfiguration(envelope.Sender, envelope.Payload))
+	if n.join.fromNewCluster(envelope, reliable) {
+		return n.counters.countUnreadable(n.receiveConfiguration(envelope.Sender, envelope.Payload))
 	}
 	if envelope.Cluster != n.state.Cluster {
-		n.heardHost(envelope, from, reliable)
+		n.join.heardHost(n.at.Now, envelope, from, reliable)
 		n.checkConflict(envelope, from, reliable)
 		counters.ForeignCluster++
-		return n.awaitsCluster(envelope.Cluster)
+		return n.join.awaitsCluster(envelope.Cluster)
 	}
 	sender, member := n.state.Node(envelope.Sender)
 	if envelope.Sender == n.self && envelope.Boot <= n.boot && (reliable || from.Port() == n.announced().BusPort) {
@@ -103,26 +97,26 @@ func (n *Node) dispatch(envelope *wire.Envelope, from netip.AddrPort, reliable b
 		n.countMisdirected()
 		return false // close the stream, so that the sender looks for its peer elsewhere
 	}
-	return n.countUnreadable(err)
+	return n.counters.countUnreadable(err)
 }
 
 // countUnreadable counts a message that failed to decode, and reports whether err is nil.
-func (n *Node) countUnreadable(err error) bool {
+func (c *Counters) countUnreadable(err error) bool {
 	if err != nil {
-		n.counters.Unreadable++
+		c.Unreadable++
 	}
 	return err == nil
 }
 
 // fromNewCluster reports whether a message carries the configuration that a joining node waits for.
-func (n *Node) fromNewCluster(envelope *wire.Envelope, reliable bool) bool {
-	return n.awaitsCluster(envelope.Cluster) && envelope.Sender == n.attempt.host && envelope.Kind == wire.KindConfiguration && reliable
+func (j *joining) fromNewCluster(envelope *wire.Envelope, reliable bool) bool {
+	return j.awaitsCluster(envelope.Cluster) && envelope.Sender == j.attempt.host && envelope.Kind == wire.KindConfiguration && reliable
 }
 
 // awaitsCluster reports whether this node has joined a cluster but lacks its configuration. That
 // cluster's members already send to it, and the configuration may arrive on any of their streams.
-func (n *Node) awaitsCluster(cluster wire.ClusterID) bool {
-	return n.attempt != nil && n.attempt.joined && n.attempt.cluster == cluster
+func (j *joining) awaitsCluster(cluster wire.ClusterID) bool {
+	return j.attempt != nil && j.attempt.joined && j.attempt.cluster == cluster
 }
 
 // drainGossip sends the failure detector's messages and handles its health changes.
@@ -138,10 +132,10 @@ func (n *Node) drainGossip() {
 	}
 	for i := range changes {
 		if changes[i].Kind == gossip.HealthChanged {
-			n.watchHealth(&changes[i])
+			n.monitor.watchHealth(n.view(), &changes[i])
 			n.host.ServingChanged()
-			n.scheduleNotices()
-			n.reviewAt = n.at.Now
+			n.conflict.scheduleNotices(n.at.Now, n.view())
+			n.voting.reviewAt = n.at.Now
 		}
 	}
 }
@@ -162,13 +156,13 @@ func (n *Node) sendDatagram(to wire.NodeID, kind wire.Kind, payload []byte) {
 }
 
 // datagramRoom returns the largest payload that fits into a datagram.
-func (n *Node) datagramRoom() int { return n.options.MaxDatagram - wire.Overhead }
+func (o *Options) datagramRoom() int { return o.MaxDatagram - wire.Overhead }
 
 // Seal wraps a payload in an envelope from this node. The result is valid until the next step.
 func (n *Node) Seal(kind wire.Kind, payload []byte) []byte {
 	cluster := n.state.Cluster
-	if n.attempt != nil && n.attempt.joined && kind == wire.KindConfiguration {
-		cluster = n.attempt.cluster
+	if n.join.attempt != nil && n.join.attempt.joined && kind == wire.KindConfiguration {
+		cluster = n.join.attempt.cluster
 	}
 	envelope := wire.Envelope{Kind: kind, Cluster: cluster, Sender: n.self, Boot: n.boot, Stamp: n.stamp, Payload: payload}
 	return n.at.AppendToArena(envelope.Append)

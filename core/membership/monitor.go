@@ -19,6 +19,8 @@ import (
 // monitor logs changes in the cluster for operators. After a step it compares the node's state with
 // what it saw last.
 type monitor struct {
+	at *step.Current
+
 	// state is the configuration at the last call of Watch, or nil before the first.
 	state *topology.State
 	// unhealthy holds the last logged health of members that are not alive. It is never iterated.
@@ -26,8 +28,10 @@ type monitor struct {
 	// linkedAt holds when each member last became reachable, in Unix milliseconds. It is never
 	// iterated.
 	linkedAt map[wire.NodeID]int64
-	// served is set while the cluster is up, and wasUp once it has been up.
-	served, wasUp bool
+	// served is set while the cluster is up.
+	served bool
+	// wasUp is set once it has been up.
+	wasUp bool
 	// downSince is when the cluster last went down. It is valid only if wasUp is set.
 	downSince time.Duration
 	// leader is the last known raft leader.
@@ -59,48 +63,53 @@ const (
 // Watch logs what has changed since the last call. If serving is false, reason can give a cause
 // that this package does not know.
 func (n *Node) Watch(serving bool, reason string) {
-	n.watchMembers()
+	n.monitor.watchMembers(n.view())
 	if !n.options.News {
 		return
 	}
-	n.watchDisk()
-	n.watchLeader()
-	n.watchServing(serving, reason)
+	n.monitor.watchDisk(&n.log)
+	n.monitor.watchLeader(n.view(), n.raft.machine)
+	if n.join.attempt != nil {
+		reason = "this node is joining another cluster"
+	} else if n.conflict.fence != nil {
+		reason = "another cluster has a member at this node's address"
+	}
+	n.monitor.watchServing(n.view(), serving, reason)
 	n.at.FlushLog()
 }
 
-// monitorDeadline returns when an event must be logged even if nothing else happens.
-func (n *Node) monitorDeadline() time.Duration {
-	deadline := n.at.LogDeadline()
-	if d := &n.monitor.disk; d.position > 0 && !d.slow {
+// deadline returns when an event must be logged even if nothing else happens.
+func (m *monitor) deadline() time.Duration {
+	deadline := m.at.LogDeadline()
+	if d := &m.disk; d.position > 0 && !d.slow {
 		deadline = min(deadline, d.since+slowDisk)
 	}
 	return deadline
 }
 
-func (n *Node) watchDisk() {
-	d := &n.monitor.disk
-	if failed := n.logError != nil; failed != d.failed {
+func (m *monitor) watchDisk(log *nodeLog) {
+	d := &m.disk
+	if failed := log.err != nil; failed != d.failed {
 		d.failed, d.position, d.slow = failed, 0, false
 		if failed {
-			n.at.Log(step.LogEvent{Event: step.DiskFailed, Details: []step.LogField{{Name: "error", Value: strings.TrimPrefix(n.logError.Error(), command.LogFailed("").Error())}}})
+			m.at.Log(step.LogEvent{Event: step.DiskFailed, Details: []step.LogField{{Name: "error", Value: strings.TrimPrefix(log.err.Error(), command.LogFailed("").Error())}}})
 		} else {
-			n.at.Log(step.LogEvent{Event: step.DiskBack})
+			m.at.Log(step.LogEvent{Event: step.DiskBack})
 		}
 	}
-	if d.position > 0 && n.persisted >= d.position {
+	if d.position > 0 && log.persisted >= d.position {
 		if d.slow {
-			n.at.Log(step.LogEvent{Event: step.DiskCaughtUp, Details: []step.LogField{{Name: "took", Value: roughly(n.at.Now - d.since)}}})
+			m.at.Log(step.LogEvent{Event: step.DiskCaughtUp, Details: []step.LogField{{Name: "took", Value: roughly(m.at.Now - d.since)}}})
 		}
 		d.position, d.slow = 0, false
 	}
 	switch {
 	case d.failed:
-	case d.position == 0 && n.persisted < n.appended:
-		d.position, d.since = n.appended, n.at.Now
-	case d.position > 0 && !d.slow && n.at.Now-d.since >= slowDisk:
+	case d.position == 0 && log.persisted < log.appended:
+		d.position, d.since = log.appended, m.at.Now
+	case d.position > 0 && !d.slow && m.at.Now-d.since >= slowDisk:
 		d.slow = true
-		n.at.Log(step.LogEvent{Event: step.DiskSlow, Details: []step.LogField{{Name: "waiting", Value: roughly(n.at.Now - d.since)}}})
+		m.at.Log(step.LogEvent{Event: step.DiskSlow, Details: []step.LogField{{Name: "waiting", Value: roughly(m.at.Now - d.since)}}})
 	}
 }
 
@@ -108,52 +117,52 @@ func (n *Node) watchDisk() {
 func roughly(d time.Duration) string { return d.Round(10 * time.Millisecond).String() }
 
 // watchMembers logs how the members differ from those of the previous configuration.
-func (n *Node) watchMembers() {
-	before := n.monitor.state
-	if before == n.state {
+func (m *monitor) watchMembers(view clusterView) {
+	before := m.state
+	if before == view.state {
 		return
 	}
-	n.monitor.state = n.state
-	if before == nil || before.Cluster != n.state.Cluster {
-		n.monitor.linkedAt = map[wire.NodeID]int64{}
-		n.monitor.unhealthy = map[wire.NodeID]gossip.Health{}
+	m.state = view.state
+	if before == nil || before.Cluster != view.state.Cluster {
+		m.linkedAt = map[wire.NodeID]int64{}
+		m.unhealthy = map[wire.NodeID]gossip.Health{}
 	}
-	for i := range n.state.Nodes() {
-		if id := n.state.Nodes()[i].ID; n.monitor.linkedAt[id] == 0 && n.Health(id) != topology.Failed {
-			n.monitor.linkedAt[id] = n.at.Wall
+	for i := range view.state.Nodes() {
+		if id := view.state.Nodes()[i].ID; m.linkedAt[id] == 0 && view.health(id) != topology.Failed {
+			m.linkedAt[id] = m.at.Wall
 		}
 	}
 	switch {
 	case before == nil:
-		n.monitor.ledAt = n.at.Now // the clock need not have started at 0
-	case before.Cluster != n.state.Cluster && len(n.state.Nodes()) > 1:
-		n.at.Log(step.LogEvent{Event: step.ClusterJoined, Details: []step.LogField{
-			{Name: "cluster", Value: n.state.Cluster.String()}, {Name: "nodes", Value: strconv.Itoa(len(n.state.Nodes()))},
+		m.ledAt = m.at.Now // the clock need not have started at 0
+	case before.Cluster != view.state.Cluster && len(view.state.Nodes()) > 1:
+		m.at.Log(step.LogEvent{Event: step.ClusterJoined, Details: []step.LogField{
+			{Name: "cluster", Value: view.state.Cluster.String()}, {Name: "nodes", Value: strconv.Itoa(len(view.state.Nodes()))},
 		}})
-	case before.Cluster != n.state.Cluster:
+	case before.Cluster != view.state.Cluster:
 		if len(before.Nodes()) > 1 {
-			n.at.Log(step.LogEvent{Event: step.ClusterLeft, Details: []step.LogField{{Name: "cluster", Value: before.Cluster.String()}}})
+			m.at.Log(step.LogEvent{Event: step.ClusterLeft, Details: []step.LogField{{Name: "cluster", Value: before.Cluster.String()}}})
 		}
 	default:
-		n.compareMembers(before.Nodes(), n.state.Nodes())
+		m.compareMembers(view.self, before.Nodes(), view.state.Nodes())
 	}
 }
 
 // compareMembers logs the nodes that have joined, left or moved. Both lists are sorted by ID.
-func (n *Node) compareMembers(before, after []topology.Node) {
+func (m *monitor) compareMembers(self wire.NodeID, before, after []topology.Node) {
 	for len(before)+len(after) > 0 {
 		switch {
 		case len(after) == 0 || len(before) > 0 && before[0].ID.Compare(after[0].ID) < 0:
-			delete(n.monitor.unhealthy, before[0].ID)
-			delete(n.monitor.linkedAt, before[0].ID)
-			n.at.Log(step.LogEvent{Event: step.MemberForgotten, Node: before[0].ID, Details: []step.LogField{{Name: "address", Value: addressOf(&before[0])}}})
+			delete(m.unhealthy, before[0].ID)
+			delete(m.linkedAt, before[0].ID)
+			m.at.Log(step.LogEvent{Event: step.MemberForgotten, Node: before[0].ID, Details: []step.LogField{{Name: "address", Value: addressOf(&before[0])}}})
 			before = before[1:]
 		case len(before) == 0 || before[0].ID.Compare(after[0].ID) > 0:
-			n.at.Log(step.LogEvent{Event: step.MemberJoined, Node: after[0].ID, Details: []step.LogField{{Name: "address", Value: addressOf(&after[0])}}})
+			m.at.Log(step.LogEvent{Event: step.MemberJoined, Node: after[0].ID, Details: []step.LogField{{Name: "address", Value: addressOf(&after[0])}}})
 			after = after[1:]
 		default:
-			if after[0].ID != n.self && moved(&before[0], &after[0]) {
-				n.at.Log(step.LogEvent{Event: step.MemberMoved, Node: after[0].ID, Details: []step.LogField{
+			if after[0].ID != self && moved(&before[0], &after[0]) {
+				m.at.Log(step.LogEvent{Event: step.MemberMoved, Node: after[0].ID, Details: []step.LogField{
 					{Name: "from", Value: addressOf(&before[0])}, {Name: "to", Value: addressOf(&after[0])},
 				}})
 			}
@@ -186,9 +195,9 @@ var healthEvents = map[gossip.Health]step.LogEventKind{
 }
 
 // watchHealth logs a change in a member's health.
-func (n *Node) watchHealth(change *gossip.Change) {
-	node, member := n.state.Node(change.Node)
-	before := n.monitor.unhealthy[change.Node]
+func (m *monitor) watchHealth(view clusterView, change *gossip.Change) {
+	node, member := view.state.Node(change.Node)
+	before := m.unhealthy[change.Node]
 	if !member || before == change.Health || before == gossip.Unknown && change.Health == gossip.Alive {
 		return
 	}
@@ -197,26 +206,26 @@ func (n *Node) watchHealth(change *gossip.Change) {
 		if before == gossip.Suspect {
 			event.Event = step.MemberAnswers
 		}
-		delete(n.monitor.unhealthy, change.Node)
-		if n.monitor.linkedAt[change.Node] == 0 {
-			n.monitor.linkedAt[change.Node] = n.at.Wall
+		delete(m.unhealthy, change.Node)
+		if m.linkedAt[change.Node] == 0 {
+			m.linkedAt[change.Node] = m.at.Wall
 		}
-		n.at.Log(event)
+		m.at.Log(event)
 		return
 	}
 	if change.Health > gossip.Suspect {
-		delete(n.monitor.linkedAt, change.Node)
+		delete(m.linkedAt, change.Node)
 	}
-	n.monitor.unhealthy[change.Node] = change.Health
-	if shard, _ := n.state.ShardOf(change.Node); shard.Primary == change.Node {
-		if owned := n.state.SlotsOf(shard.ID); !owned.Empty() {
+	m.unhealthy[change.Node] = change.Health
+	if shard, _ := view.state.ShardOf(change.Node); shard.Primary == change.Node {
+		if owned := view.state.SlotsOf(shard.ID); !owned.Empty() {
 			event.Details = append(event.Details, step.LogField{Name: "slots", Value: formatSlots(owned)})
 		}
 	}
-	if change.By != n.self && change.By != change.Node {
+	if change.By != view.self && change.By != change.Node {
 		event.Details = append(event.Details, step.LogField{Name: "heard_from", Value: change.By.String()})
 	}
-	n.at.Log(event)
+	m.at.Log(event)
 }
 
 // These bound the slot ranges and the nodes shown in one log line.
@@ -239,74 +248,67 @@ func formatSlots(set slots.Set) string {
 }
 
 // watchLeader logs a new or missing raft leader, unless this node is an observer or alone.
-func (n *Node) watchLeader() {
-	w := &n.monitor
-	leader := n.machine.Leader()
-	if len(n.state.Nodes()) == 1 || n.machine.Role() == consensus.Observer {
-		w.leader, w.ledAt, w.leaderless = leader, n.at.Now, false
+func (m *monitor) watchLeader(view clusterView, machine *consensus.Machine) {
+	leader := machine.Leader()
+	if len(view.state.Nodes()) == 1 || machine.Role() == consensus.Observer {
+		m.leader, m.ledAt, m.leaderless = leader, m.at.Now, false
 		return
 	}
 	switch {
 	case !leader.IsZero():
-		if leader != w.leader || w.leaderless {
-			n.at.Log(step.LogEvent{Event: step.LeaderChanged, Node: leader, Details: []step.LogField{{Name: "term", Value: strconv.FormatUint(n.machine.Status().Term, 10)}}})
+		if leader != m.leader || m.leaderless {
+			m.at.Log(step.LogEvent{Event: step.LeaderChanged, Node: leader, Details: []step.LogField{{Name: "term", Value: strconv.FormatUint(machine.Status().Term, 10)}}})
 		}
-		w.leader, w.ledAt, w.leaderless = leader, n.at.Now, false
-	case !w.leaderless && n.at.Now-w.ledAt >= leaderlessTime:
-		w.leaderless = true
-		n.at.Log(step.LogEvent{Event: step.LeaderMissing, Details: []step.LogField{{Name: "voters", Value: n.liveVoters()}}})
+		m.leader, m.ledAt, m.leaderless = leader, m.at.Now, false
+	case !m.leaderless && m.at.Now-m.ledAt >= leaderlessTime:
+		m.leaderless = true
+		m.at.Log(step.LogEvent{Event: step.LeaderMissing, Details: []step.LogField{{Name: "voters", Value: view.liveVoters()}}})
 	}
 }
 
 // liveVoters formats how many of the voters have not failed.
-func (n *Node) liveVoters() string {
+func (v clusterView) liveVoters() string {
 	alive := 0
-	for _, id := range n.state.Voters() {
-		if n.Health(id) != topology.Failed {
+	for _, id := range v.state.Voters() {
+		if v.health(id) != topology.Failed {
 			alive++
 		}
 	}
-	return fmt.Sprintf("%d of %d", alive, len(n.state.Voters()))
+	return fmt.Sprintf("%d of %d", alive, len(v.state.Voters()))
 }
 
 // watchServing logs when the cluster goes down, with the cause, and when it comes up.
-func (n *Node) watchServing(serving bool, reason string) {
-	w := &n.monitor
-	if serving == w.served {
+func (m *monitor) watchServing(view clusterView, serving bool, reason string) {
+	if serving == m.served {
 		return
 	}
-	w.served = serving
+	m.served = serving
 	if !serving {
-		w.downSince = n.at.Now
-		n.at.Log(step.LogEvent{Event: step.ClusterDown, Details: n.whyDown(reason)})
+		m.downSince = m.at.Now
+		m.at.Log(step.LogEvent{Event: step.ClusterDown, Details: view.whyDown(reason)})
 		return
 	}
 	event := step.LogEvent{Event: step.ClusterUp}
-	if w.wasUp {
-		event.Details = []step.LogField{{Name: "after", Value: roughly(n.at.Now - w.downSince)}}
+	if m.wasUp {
+		event.Details = []step.LogField{{Name: "after", Value: roughly(m.at.Now - m.downSince)}}
 	}
-	w.wasUp = true
-	n.at.Log(event)
+	m.wasUp = true
+	m.at.Log(event)
 }
 
 // whyDown returns the log fields that explain why the cluster is down: a reason local to this node,
 // or the slots that have no owner or a failed one.
-func (n *Node) whyDown(reason string) []step.LogField {
-	if n.attempt != nil {
-		reason = "this node is joining another cluster"
-	} else if n.conflict.fence != nil {
-		reason = "another cluster has a member at this node's address"
-	}
+func (v clusterView) whyDown(reason string) []step.LogField {
 	if reason != "" {
 		return []step.LogField{{Name: "reason", Value: reason}}
 	}
 	var unowned, lost slots.Set
 	unowned.AddRange(slots.Range{First: 0, Last: slots.Count - 1})
 	var failed []string
-	for _, shard := range n.state.Shards() {
-		owned := n.state.SlotsOf(shard.ID)
+	for _, shard := range v.state.Shards() {
+		owned := v.state.SlotsOf(shard.ID)
 		unowned = unowned.Subtract(owned)
-		if !owned.Empty() && n.Health(shard.Primary) == topology.Failed {
+		if !owned.Empty() && v.health(shard.Primary) == topology.Failed {
 			lost = lost.Union(owned)
 			failed = append(failed, shard.Primary.String())
 		}

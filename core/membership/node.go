@@ -74,7 +74,17 @@ type Observer interface {
 }
 
 // Node is one node's membership in its cluster.
+//
+// Each protocol keeps its state in a named part, which has the methods that need only that state.
+// No part refers back to the Node. The Node's own methods are its API and the steps that involve
+// several parts, which includes all that send messages.
 type Node struct {
+	// DataLog identifies the node's data log in each node record. Call WriteRecord after changing
+	// it.
+	DataLog DataLogID
+	// SkipToBoot, if not 0, is logged as the boot number, so that the next boot has a higher one.
+	SkipToBoot uint64
+
 	options Options
 	// settings provides the announced addresses and the node timeout.
 	settings *settings.Settings
@@ -82,36 +92,52 @@ type Node struct {
 	host     Host
 	counters *Counters
 
-	self    wire.NodeID
-	boot    uint64
+	self wire.NodeID
+	boot uint64
+	// started is set by Resume.
 	started bool
+	// canSend is set once the node may send to clients and peers; see BootDurable.
+	canSend bool
 	// state is the current configuration. After New, only install changes it.
 	state *topology.State
+	// stamp caches state.Stamp().
+	stamp topology.Stamp
 	// checked is the last configuration that Check verified. Configurations are immutable.
 	checked *topology.State
 	// gossip is the failure detector. It is nil until canSend is set.
 	gossip *gossip.Machine
 
-	nodeLog
-	raftGroup
-	proposals
-	propagation
-	dissemination
-	peerVersions
-	registration
-	voting
-	joining
-	meetings
-	leaving
-	requestTable
-	bus
+	log     nodeLog
+	streams streamTable
 	monitor monitor
-	observedAddrs
-	raftPeers
-	discovery
-	identityCheck
+
+	// Changing the configuration.
+	raft      raftGroup
+	raftPeers raftPeers
+	proposals proposals
+	voting    voting
+	requests  requestTable
+
+	// Distributing it.
+	pull         pull
+	updates      updateSource
+	adoption     adoption
+	peerVersions peerVersions
+	propagation  propagation
+
+	// Starting, joining and leaving a cluster.
 	bootstrap bootstrap
 	conflict  conflict
+	meetings  meetings
+	join      joining
+	leaving   leaving
+	retired   retiredIDs
+
+	// Addresses.
+	registration registration
+	observed     observedAddrs
+	discovery    discovery
+	identity     identityCheck
 }
 
 // New restores a Node from its log, or returns an error for an unusable record. If the log is new,
@@ -119,6 +145,14 @@ type Node struct {
 // counters with the Node. Call Resume next; host is not called before then.
 func New(options Options, settings *settings.Settings, at *step.Current, counters *Counters, host Host, log Recovered) (*Node, error) {
 	n := &Node{options: options, settings: settings, at: at, counters: counters, host: host}
+	n.log = nodeLog{at: at, appended: log.Position, persisted: log.Position}
+	n.streams = streamTable{at: at, options: &n.options, counters: counters}
+	n.monitor = monitor{at: at}
+	n.raft = raftGroup{at: at, options: &n.options}
+	n.pull = pull{deadline: step.Never}
+	n.updates = updateSource{archive: topology.NewArchive(archiveSize)}
+	n.meetings = meetings{at: at, options: &n.options}
+
 	last, records, err := log.load()
 	if err != nil {
 		return nil, err
@@ -128,14 +162,15 @@ func New(options Options, settings *settings.Settings, at *step.Current, counter
 	} else {
 		options.Marks.Hit(marks.RebootFromRecord)
 		n.self, n.boot = last.Node, last.Boot
-		n.state, n.attempt, n.retired = last.State, last.attempt, last.retired
+		n.state, n.join.attempt, n.retired = last.State, last.attempt, last.retired
 		n.DataLog, n.conflict.fence = last.dataLog, last.fence
 	}
 	n.boot++
-	n.appended, n.persisted = log.Position, log.Position
-	n.pullEnd, n.archive = step.Never, topology.NewArchive(archiveSize)
-	if err := n.recoverRaft(records); err != nil {
+	if err := n.raft.restore(n.view(), records); err != nil {
 		return nil, err
+	}
+	if newer(n.raft.committed.state, n.state) {
+		n.state = n.raft.committed.state
 	}
 	n.archiveState()
 	n.beginBootstrap()
@@ -161,14 +196,14 @@ func (n *Node) Advance() {
 		n.drainGossip()
 	}
 	n.advanceConfiguration()
-	if n.nextStreamSweep <= n.at.Now {
-		n.sweepStreams()
+	if n.streams.nextSweep <= n.at.Now {
+		n.streams.sweep()
 	}
 }
 
 // NextDeadline returns when Advance or Watch must be called next.
 func (n *Node) NextDeadline() time.Duration {
-	deadline := min(n.nextStreamSweep, n.configurationDeadline(), n.monitorDeadline())
+	deadline := min(n.streams.nextSweep, n.configurationDeadline(), n.monitor.deadline())
 	if n.gossip != nil {
 		deadline = min(deadline, n.gossip.NextDeadline())
 	}
@@ -177,7 +212,12 @@ func (n *Node) NextDeadline() time.Duration {
 
 // Check verifies the invariants. It is slow, and meant for tests and simulations.
 func (n *Node) Check() error {
-	if err := errors.Join(n.checkLog(), n.checkRaft(), n.checkProposals(), n.checkPropagation(), n.checkDissemination(), n.checkJoining(), n.checkObserved()); err != nil {
+	founding := n.adoption.founding
+	if err := errors.Join(
+		n.log.check(), n.raft.check(n.state, founding), n.proposals.check(n.state, n.log.err),
+		n.propagation.check(), n.pull.check(), n.adoption.check(n.state), n.join.check(n.state, founding),
+		n.observed.check(n.self), n.streams.check(), n.checkCached(),
+	); err != nil {
 		return err
 	}
 	if n.checked != n.state {
@@ -192,11 +232,29 @@ func (n *Node) Check() error {
 	return nil
 }
 
+// checkCached recomputes the cached values, so that a missing invalidation is found.
+func (n *Node) checkCached() error {
+	r, d := &n.registration, &n.discovery
+	switch {
+	case n.stamp != n.state.Stamp():
+		return fmt.Errorf("membership: the cached stamp is %v, but the configuration has %v", n.stamp, n.state.Stamp())
+	case n.canSend != (n.gossip != nil):
+		return fmt.Errorf("membership: canSend is %t, but the failure detector does not match it", n.canSend)
+	case d.establishedIn == n.state && d.established != isEstablished(n.state):
+		return fmt.Errorf("membership: established is cached as %t for version %d", d.established, n.state.Version)
+	case r.accurateIn == n.state && r.accurateFor == r.observedHost:
+		if changes := n.registrationChanges(); len(changes) > 0 {
+			return fmt.Errorf("membership: this node's entry is cached as accurate, but needs %v", changes)
+		}
+	}
+	return nil
+}
+
 // String returns a multi-line description for debugging.
 func (n *Node) String() string {
 	var b strings.Builder
-	fmt.Fprintf(&b, "log: %d records appended, %d durable, %d proposals pending\n", n.appended, n.persisted, len(n.pending))
-	fmt.Fprintf(&b, "%v\n", n.machine)
+	fmt.Fprintf(&b, "log: %d records appended, %d durable, %d proposals pending\n", n.log.appended, n.log.persisted, len(n.proposals.pending))
+	fmt.Fprintf(&b, "%v\n", n.raft.machine)
 	b.WriteString(n.state.String())
 	if n.gossip != nil {
 		b.WriteString(n.gossip.String())

@@ -19,8 +19,10 @@ import (
 // Only a member's own datagram sets its address. An address reported by a third node (see
 // discovery.go) is tried but not trusted.
 type observedAddrs struct {
-	// observed is sorted by node and never contains this node.
-	observed []observedAddr
+	// addrs is sorted by node and never contains this node.
+	addrs []observedAddr
+	// cursor rotates through addrs when they do not fit into one datagram.
+	cursor int
 }
 
 // observedAddr is the source address of a member's last datagram.
@@ -34,8 +36,8 @@ type observedAddr struct {
 	useOther bool
 }
 
-func (w *observedAddrs) find(id wire.NodeID) (int, bool) {
-	return slices.BinarySearchFunc(w.observed, id, func(s observedAddr, id wire.NodeID) int { return s.node.Compare(id) })
+func (o *observedAddrs) find(id wire.NodeID) (int, bool) {
+	return slices.BinarySearchFunc(o.addrs, id, func(s observedAddr, id wire.NodeID) int { return s.node.Compare(id) })
 }
 
 // listensAt returns a node's configured bus address, or false if it has none.
@@ -46,26 +48,26 @@ func listensAt(node *topology.Node) (netip.AddrPort, bool) {
 
 // observeAddr records the source of a member's datagram, unless that is from an earlier boot.
 func (n *Node) observeAddr(member *topology.Node, boot uint64, from netip.AddrPort) {
-	i, seen := n.observedAddrs.find(member.ID)
-	if boot < member.Boot || seen && boot < n.observed[i].boot || boot < n.Incarnation(member.ID)>>bootBits {
+	i, seen := n.observed.find(member.ID)
+	if boot < member.Boot || seen && boot < n.observed.addrs[i].boot || boot < n.Incarnation(member.ID)>>bootBits {
 		return
 	}
 	if configured, ok := listensAt(member); ok && configured == from {
 		if seen {
-			n.observed = slices.Delete(n.observed, i, i+1)
+			n.observed.addrs = slices.Delete(n.observed.addrs, i, i+1)
 		}
 		return
 	}
-	if seen && n.observed[i].at == from {
-		n.observed[i].boot = boot
+	if seen && n.observed.addrs[i].at == from {
+		n.observed.addrs[i].boot = boot
 		return
 	}
 	n.options.Marks.Hit(marks.MemberMoved)
 	if !seen {
-		n.observed = slices.Insert(n.observed, i, observedAddr{})
+		n.observed.addrs = slices.Insert(n.observed.addrs, i, observedAddr{})
 	}
-	n.observed[i] = observedAddr{node: member.ID, boot: boot, at: from}
-	n.closeStale(member.ID, boot, from)
+	n.observed.addrs[i] = observedAddr{node: member.ID, boot: boot, at: from}
+	n.streams.closeStale(member.ID, boot, from)
 	if n.canSend {
 		n.sendDiscoveryReply(member, from)
 	}
@@ -74,31 +76,31 @@ func (n *Node) observeAddr(member *topology.Node, boot uint64, from netip.AddrPo
 // closeStale closes the streams of a member's earlier boots, whose end may have gone unnoticed. It
 // also closes streams dialed for other members at this member's new address, because they reach the
 // wrong node.
-func (n *Node) closeStale(id wire.NodeID, boot uint64, at netip.AddrPort) {
-	for _, s := range slices.Clone(n.streams.open) {
+func (t *streamTable) closeStale(id wire.NodeID, boot uint64, at netip.AddrPort) {
+	for _, s := range slices.Clone(t.open) {
 		if s.peer == id && s.boot < boot && s.remote != at || s.peer != id && s.remote == at && s.id&step.InboundStream == 0 {
-			n.closeStream(s)
+			t.close(s)
 		}
 	}
 }
 
-// pruneObserved drops the addresses that the current configuration has made obsolete.
-func (n *Node) pruneObserved() {
-	n.observed = slices.DeleteFunc(n.observed, func(s observedAddr) bool {
-		member, ok := n.state.Node(s.node)
+// prune drops the addresses that the current configuration has made obsolete.
+func (o *observedAddrs) prune(view clusterView) {
+	o.addrs = slices.DeleteFunc(o.addrs, func(s observedAddr) bool {
+		member, ok := view.state.Node(s.node)
 		configured, _ := listensAt(&member)
-		return !ok || s.node == n.self || s.boot < member.Boot || s.at == configured
+		return !ok || s.node == view.self || s.boot < member.Boot || s.at == configured
 	})
 }
 
 // closeMoved closes the stale streams of members whose address has changed since before.
-func (n *Node) closeMoved(before *topology.State) {
-	nodes := n.state.Nodes()
+func (t *streamTable) closeMoved(view clusterView, before *topology.State) {
+	nodes := view.state.Nodes()
 	for i := range nodes {
 		at, ok := listensAt(&nodes[i])
-		if member, known := before.Node(nodes[i].ID); known && ok && nodes[i].ID != n.self {
+		if member, known := before.Node(nodes[i].ID); known && ok && nodes[i].ID != view.self {
 			if was, _ := listensAt(&member); was != at {
-				n.closeStale(member.ID, nodes[i].Boot, at)
+				t.closeStale(member.ID, nodes[i].Boot, at)
 			}
 		}
 	}
@@ -107,8 +109,8 @@ func (n *Node) closeMoved(before *topology.State) {
 // busAddresses returns a member's bus addresses, the more likely one first. second is invalid if
 // there is only one.
 func (n *Node) busAddresses(id wire.NodeID) (first, second netip.AddrPort) {
-	if n.attempt != nil && n.attempt.host == id {
-		return n.attempt.at, netip.AddrPort{}
+	if n.join.attempt != nil && n.join.attempt.host == id {
+		return n.join.attempt.at, netip.AddrPort{}
 	}
 	member, ok := n.state.Node(id)
 	if !ok {
@@ -118,11 +120,11 @@ func (n *Node) busAddresses(id wire.NodeID) (first, second netip.AddrPort) {
 	if !ok {
 		first = netip.AddrPort{}
 	}
-	i, seen := n.observedAddrs.find(id)
+	i, seen := n.observed.find(id)
 	if !seen {
 		return first, second
 	}
-	s := &n.observed[i]
+	s := &n.observed.addrs[i]
 	// Prefer the observed address if the member has not registered its current boot. Otherwise the
 	// configured address is the one that the member itself announces.
 	if moved := s.boot > member.Boot; moved != s.useOther || !first.IsValid() {
@@ -144,13 +146,13 @@ func (n *Node) busAddress(id wire.NodeID) (netip.AddrPort, bool) {
 // addrTaken reports whether an address belongs to a member other than by.
 func (n *Node) addrTaken(at netip.AddrPort, by wire.NodeID) bool {
 	// a joining node dials only its host, which may have this node's old address
-	if n.attempt != nil {
+	if n.join.attempt != nil {
 		return false
 	}
-	if i, seen := n.observedAddrs.find(by); seen && n.observed[i].at == at {
+	if i, seen := n.observed.find(by); seen && n.observed.addrs[i].at == at {
 		return false
 	}
-	if slices.ContainsFunc(n.observed, func(s observedAddr) bool { return s.at == at && s.node != by }) {
+	if slices.ContainsFunc(n.observed.addrs, func(s observedAddr) bool { return s.at == at && s.node != by }) {
 		return true
 	}
 	_, left := n.recordedAddr() // this node may have moved, and the member may have its old address
@@ -159,7 +161,7 @@ func (n *Node) addrTaken(at netip.AddrPort, by wire.NodeID) bool {
 		if nodes[i].BusPort != at.Port() || nodes[i].ID == by || left && nodes[i].ID == n.self {
 			continue
 		}
-		if _, elsewhere := n.observedAddrs.find(nodes[i].ID); elsewhere || n.Health(nodes[i].ID) != topology.Alive {
+		if _, elsewhere := n.observed.find(nodes[i].ID); elsewhere || n.Health(nodes[i].ID) != topology.Alive {
 			continue
 		}
 		if configured, ok := listensAt(&nodes[i]); ok && configured == at {
@@ -170,25 +172,25 @@ func (n *Node) addrTaken(at netip.AddrPort, by wire.NodeID) bool {
 }
 
 // streamFailed switches to a member's other address if an outbound stream closed without an answer.
-func (n *Node) streamFailed(s *busStream) {
-	if i, seen := n.observedAddrs.find(s.peer); seen && s.id&step.InboundStream == 0 && s.boot == 0 {
-		n.observed[i].useOther = !n.observed[i].useOther
+func (o *observedAddrs) streamFailed(s *busStream) {
+	if i, seen := o.find(s.peer); seen && s.id&step.InboundStream == 0 && s.boot == 0 {
+		o.addrs[i].useOther = !o.addrs[i].useOther
 	}
 }
 
 // HeardAt returns the source address and boot number of a member's last datagram. It returns false
 // unless that address differs from the configured one.
 func (n *Node) HeardAt(id wire.NodeID) (at netip.AddrPort, boot uint64, elsewhere bool) {
-	i, seen := n.observedAddrs.find(id)
+	i, seen := n.observed.find(id)
 	if !seen {
 		return at, 0, false
 	}
-	return n.observed[i].at, n.observed[i].boot, true
+	return n.observed.addrs[i].at, n.observed.addrs[i].boot, true
 }
 
-func (n *Node) checkObserved() error {
-	for i, s := range n.observed {
-		if s.node == n.self || i > 0 && n.observed[i-1].node.Compare(s.node) >= 0 || !s.at.IsValid() {
+func (o *observedAddrs) check(self wire.NodeID) error {
+	for i, s := range o.addrs {
+		if s.node == self || i > 0 && o.addrs[i-1].node.Compare(s.node) >= 0 || !s.at.IsValid() {
 			return fmt.Errorf("membership: invalid observed address of node %v: %v at index %d", s.node, s.at, i)
 		}
 	}

@@ -42,7 +42,7 @@ func (s *peerVersions) find(node wire.NodeID) (int, bool) {
 // configuration at the end of the step, unless it has arrived by then.
 func (n *Node) recordStamp(from wire.NodeID, boot uint64, stamp topology.Stamp) {
 	n.host.Heard(from, stamp)
-	n.memberApplied(from, stamp)
+	n.propagation.memberApplied(from, stamp)
 	i, known := n.peerVersions.find(from)
 	if !known {
 		n.peerVersions.members = slices.Insert(n.peerVersions.members, i, peerVersion{node: from})
@@ -62,41 +62,41 @@ func (n *Node) recordStamp(from wire.NodeID, boot uint64, stamp topology.Stamp) 
 func (n *Node) pullNewer() {
 	newer := n.peerVersions.newer
 	n.peerVersions.newer = peerVersion{}
-	if newer.has.Newer(n.stamp) && n.pulling.IsZero() {
+	if newer.has.Newer(n.stamp) && n.pull.peer.IsZero() {
 		n.pullFrom(newer.node, newer.has.Version)
 	}
 }
 
 // hasApplied reports whether a member is known to have the current configuration or a newer one.
-func (n *Node) hasApplied(member wire.NodeID) bool {
-	i, known := n.peerVersions.find(member)
-	return known && !n.stamp.Newer(n.peerVersions.members[i].has)
+func (s *peerVersions) hasApplied(current topology.Stamp, member wire.NodeID) bool {
+	i, known := s.find(member)
+	return known && !current.Newer(s.members[i].has)
 }
 
 // pushUpdate sends a member the update that it lacks, if that is small. Voters are skipped because
 // they get it through raft.
 func (n *Node) pushUpdate(to wire.NodeID, s *busStream) {
 	i, known := n.peerVersions.find(to)
-	if !known || !n.stamp.Newer(n.peerVersions.members[i].sent) || n.attempt != nil {
+	if !known || !n.stamp.Newer(n.peerVersions.members[i].sent) || n.join.attempt != nil {
 		return
 	}
 	m := &n.peerVersions.members[i]
 	has := m.sent
 	m.sent = n.stamp
-	if !n.archive.Has(has) || slices.Contains(n.state.Voters(), to) {
+	if !n.updates.archive.Has(has) || slices.Contains(n.state.Voters(), to) {
 		return
 	}
-	if update := n.updateFrom(has); len(update) <= maxPushBytes {
+	if update := n.updates.from(n.state, n.stamp, has); len(update) <= maxPushBytes {
 		n.options.Marks.Hit(marks.ConfigurationSent)
 		chunk := topology.CutChunk(n.stamp, update, 0, maxPushBytes)
-		n.sendOn(s, n.Seal(wire.KindConfiguration, chunk.Append([]byte{configurationPart})))
+		n.streams.send(s, n.Seal(wire.KindConfiguration, chunk.Append([]byte{configurationPart})))
 	}
 }
 
-// prunePeerVersions drops the nodes that are no longer members.
-func (n *Node) prunePeerVersions() {
-	n.peerVersions.members = slices.DeleteFunc(n.peerVersions.members, func(m peerVersion) bool {
-		_, member := n.state.Node(m.node)
+// prune drops the nodes that are no longer members.
+func (s *peerVersions) prune(state *topology.State) {
+	s.members = slices.DeleteFunc(s.members, func(m peerVersion) bool {
+		_, member := state.Node(m.node)
 		return !member
 	})
 }

@@ -67,8 +67,8 @@ func allMembers() (all memberRange) {
 // AfterPropagation calls done when the live members have applied the current configuration, or
 // after one second.
 func (n *Node) AfterPropagation(done func()) {
-	if last := len(n.waits) - 1; last >= 0 && n.waits[last].version == n.state.Version && n.waits[last].end == n.at.Now+propagationTimeout {
-		n.waits[last].done = append(n.waits[last].done, done)
+	if last := len(n.propagation.waits) - 1; last >= 0 && n.propagation.waits[last].version == n.state.Version && n.propagation.waits[last].end == n.at.Now+propagationTimeout {
+		n.propagation.waits[last].done = append(n.propagation.waits[last].done, done)
 		return
 	}
 	n.propagate(allMembers(), propagationTimeout, done)
@@ -78,12 +78,12 @@ func (n *Node) AfterPropagation(done func()) {
 // after the timeout.
 func (n *Node) propagate(members memberRange, timeout time.Duration, done func()) {
 	s := &propagationWait{version: n.state.Version, end: n.at.Now + timeout, done: []func(){done}}
-	rest := n.membersToAwait(members)
+	rest := n.propagation.membersToAwait(n.view(), n.stamp, &n.peerVersions, members)
 	if len(rest) == 0 || !n.canSend {
 		done()
 		return
 	}
-	n.waits = append(n.waits, s)
+	n.propagation.waits = append(n.propagation.waits, s)
 	parts := propagationFanout
 	if len(rest) <= maxDirect {
 		parts, s.direct = len(rest), true
@@ -98,12 +98,10 @@ func (n *Node) propagate(members memberRange, timeout time.Duration, done func()
 
 // membersToAwait returns the sorted members of a range that are alive, are not late, and may lack
 // the current configuration.
-func (n *Node) membersToAwait(members memberRange) (ids []wire.NodeID) {
-	nodes := n.state.Nodes()
-	for i := range nodes {
-		id := nodes[i].ID
-		late := slices.ContainsFunc(n.late, func(l lateMember) bool { return l.node == id })
-		if id != n.self && !late && !n.hasApplied(id) && id.Compare(members.first) >= 0 && id.Compare(members.last) <= 0 && n.Health(id) == topology.Alive {
+func (p *propagation) membersToAwait(view clusterView, current topology.Stamp, versions *peerVersions, members memberRange) (ids []wire.NodeID) {
+	for _, id := range view.livePeers() {
+		late := slices.ContainsFunc(p.late, func(l lateMember) bool { return l.node == id })
+		if !late && !versions.hasApplied(current, id) && id.Compare(members.first) >= 0 && id.Compare(members.last) <= 0 {
 			ids = append(ids, id)
 		}
 	}
@@ -121,7 +119,7 @@ func (n *Node) requestPropagation(s *propagationWait, part []wire.NodeID, timeou
 	}
 	if len(part) == 1 {
 		shard, _ := n.state.ShardOf(first)
-		n.SendRequest(first, Assignment, n.encodeRequest(SlotRequest{Target: shard.ID}), answered)
+		n.SendRequest(first, Assignment, SlotRequest{Target: shard.ID}.encode(n.state.Version), answered)
 		return
 	}
 	body := wire.AppendUvarint(nil, s.version)
@@ -129,18 +127,18 @@ func (n *Node) requestPropagation(s *propagationWait, part []wire.NodeID, timeou
 	n.SendRequest(first, actionPropagate, wire.AppendUvarint(body, uint64(timeout/time.Millisecond)), answered)
 }
 
-// advancePropagation ends the waits that are complete or have timed out.
-func (n *Node) advancePropagation() {
-	for i := 0; i < len(n.waits); {
-		s := n.waits[i]
-		if len(s.missing) > 0 && n.at.Now < s.end {
+// advance ends the waits that are complete or have timed out.
+func (p *propagation) advance(now time.Duration) {
+	for i := 0; i < len(p.waits); {
+		s := p.waits[i]
+		if len(s.missing) > 0 && now < s.end {
 			i++
 			continue
 		}
 		for _, id := range s.missing {
-			n.late = append(n.late, lateMember{id, s.version})
+			p.late = append(p.late, lateMember{id, s.version})
 		}
-		n.waits = slices.Delete(n.waits, i, i+1)
+		p.waits = slices.Delete(p.waits, i, i+1)
 		for _, done := range s.done {
 			done()
 		}
@@ -150,41 +148,41 @@ func (n *Node) advancePropagation() {
 // memberApplied handles the stamp on a member's message. The stamp counts as an answer, because a
 // member that does not know this node yet sends none. A late member that has caught up is waited
 // for again in future.
-func (n *Node) memberApplied(node wire.NodeID, stamp topology.Stamp) {
-	for _, s := range n.waits {
+func (p *propagation) memberApplied(node wire.NodeID, stamp topology.Stamp) {
+	for _, s := range p.waits {
 		if s.direct && s.version <= stamp.Version {
 			s.missing = slices.DeleteFunc(s.missing, func(id wire.NodeID) bool { return id == node })
 		}
 	}
-	if len(n.late) > 0 {
-		n.late = slices.DeleteFunc(n.late, func(l lateMember) bool { return l.node == node && l.version <= stamp.Version })
+	if len(p.late) > 0 {
+		p.late = slices.DeleteFunc(p.late, func(l lateMember) bool { return l.node == node && l.version <= stamp.Version })
 	}
 }
 
-// pruneAwaited drops the nodes that are no longer members, so that they are neither waited for nor
+// prune drops the nodes that are no longer members, so that they are neither waited for nor
 // considered late if they rejoin.
-func (n *Node) pruneAwaited() {
+func (p *propagation) prune(state *topology.State) {
 	gone := func(id wire.NodeID) bool {
-		_, member := n.state.Node(id)
+		_, member := state.Node(id)
 		return !member
 	}
-	for _, s := range n.waits {
+	for _, s := range p.waits {
 		s.missing = slices.DeleteFunc(s.missing, gone)
 	}
-	n.late = slices.DeleteFunc(n.late, func(l lateMember) bool { return gone(l.node) })
+	p.late = slices.DeleteFunc(p.late, func(l lateMember) bool { return gone(l.node) })
 }
 
-// propagationDeadline returns when the first wait times out.
-func (n *Node) propagationDeadline() time.Duration {
+// deadline returns when the first wait times out.
+func (p *propagation) deadline() time.Duration {
 	deadline := step.Never
-	for _, s := range n.waits {
+	for _, s := range p.waits {
 		deadline = min(deadline, s.end)
 	}
 	return deadline
 }
 
-func (n *Node) checkPropagation() error {
-	for _, s := range n.waits {
+func (p *propagation) check() error {
+	for _, s := range p.waits {
 		if len(s.done) == 0 || len(s.missing) > maxDirect {
 			return fmt.Errorf("membership: the wait for version %d has %d callbacks and %d missing members", s.version, len(s.done), len(s.missing))
 		}

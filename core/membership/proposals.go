@@ -53,27 +53,27 @@ const (
 // done is called once, when the outcome is applied here or can no longer be learned. An empty batch
 // is a barrier: it waits for the earlier proposals, and completes at once if there are none.
 func (n *Node) Propose(change topology.Command, done func(topology.Result, error)) error {
-	if n.logError != nil {
-		return n.logError
+	if n.log.err != nil {
+		return n.log.err
 	}
 	p := &proposal{change: change, done: done, deadline: step.Never}
 	if CommandCount(change) > 0 {
-		if err := n.submit(p); err != nil {
+		if err := n.raft.submit(p); err != nil {
 			return err
 		}
-	} else if p.committed = true; len(n.pending) == 0 {
+	} else if p.committed = true; len(n.proposals.pending) == 0 {
 		done(topology.Result{}, nil)
 		return nil
 	}
-	n.pending = append(n.pending, p)
+	n.proposals.pending = append(n.proposals.pending, p)
 	return nil
 }
 
 // submit passes a proposal to the raft machine.
-func (n *Node) submit(p *proposal) error {
-	n.options.Random.Fill(p.id[:])
-	n.raftDirty = true
-	switch err := n.machine.Propose(n.at.Now, p.id, topology.AppendCommand(nil, p.change)); {
+func (g *raftGroup) submit(p *proposal) error {
+	g.options.Random.Fill(p.id[:])
+	g.dirty = true
+	switch err := g.machine.Propose(g.at.Now, p.id, topology.AppendCommand(nil, p.change)); {
 	case errors.Is(err, consensus.ErrTooLarge):
 		return errChangeTooLarge
 	case err != nil:
@@ -84,21 +84,21 @@ func (n *Node) submit(p *proposal) error {
 
 // proposalAnswered handles raft's answer to a proposal.
 func (n *Node) proposalAnswered(answer *consensus.Answer) {
-	i := slices.IndexFunc(n.pending, func(p *proposal) bool { return p.id == answer.ID })
+	i := slices.IndexFunc(n.proposals.pending, func(p *proposal) bool { return p.id == answer.ID })
 	if i < 0 {
 		return
 	}
-	p := n.pending[i]
+	p := n.proposals.pending[i]
 	var err error
 	if p.version, p.result, err = readOutcome(answer); err != nil {
 		n.options.Marks.Hit(marks.ProposalUnknown)
-		n.complete(i, topology.Result{}, errUnknownOutcome)
+		n.proposals.complete(i, topology.Result{}, errUnknownOutcome)
 		return
 	}
 	p.committed, p.deadline = true, n.at.Now+n.options.Consensus.ProposalTimeout
 	if n.state.Version < p.version {
 		n.options.Marks.Hit(marks.DecidedElsewhere)
-		n.pullFrom(n.machine.Leader(), p.version)
+		n.pullFrom(n.raft.machine.Leader(), p.version)
 	}
 }
 
@@ -119,56 +119,56 @@ func readOutcome(answer *consensus.Answer) (version uint64, result topology.Resu
 // completeProposals completes, in order, the proposals whose version is applied. One whose version
 // is not applied in time fails, because its client would not see the change on this node.
 func (n *Node) completeProposals() {
-	for i := 0; i < len(n.pending); {
-		p := n.pending[i]
+	for i := 0; i < len(n.proposals.pending); {
+		p := n.proposals.pending[i]
 		barrier := CommandCount(p.change) == 0
 		if !p.committed || barrier && i > 0 || n.state.Version < p.version && n.at.Now < p.deadline {
 			i++
 			continue
 		}
 		if n.state.Version < p.version && p.result.Err == nil {
-			n.complete(i, topology.Result{}, errNotApplied)
+			n.proposals.complete(i, topology.Result{}, errNotApplied)
 		} else {
-			n.complete(i, p.result, nil)
+			n.proposals.complete(i, p.result, nil)
 		}
 		i = 0
 	}
-	if n.repliesReady {
-		n.repliesReady = false
+	if n.proposals.repliesReady {
+		n.proposals.repliesReady = false
 		n.host.Release()
 	}
 }
 
 // complete removes the i-th pending proposal and reports its outcome.
-func (n *Node) complete(i int, result topology.Result, err error) {
-	p := n.pending[i]
-	n.pending = slices.Delete(n.pending, i, i+1)
-	n.repliesReady = true
+func (ps *proposals) complete(i int, result topology.Result, err error) {
+	p := ps.pending[i]
+	ps.pending = slices.Delete(ps.pending, i, i+1)
+	ps.repliesReady = true
 	p.done(result, err)
 }
 
-// failProposals fails all pending proposals.
-func (n *Node) failProposals(err error) {
-	for len(n.pending) > 0 {
-		n.complete(0, topology.Result{}, err)
+// failAll fails all pending proposals.
+func (ps *proposals) failAll(err error) {
+	for len(ps.pending) > 0 {
+		ps.complete(0, topology.Result{}, err)
 	}
 }
 
-// proposalDeadline returns when the first committed proposal stops waiting for its version.
-func (n *Node) proposalDeadline() time.Duration {
+// deadline returns when the first committed proposal stops waiting for its version.
+func (ps *proposals) deadline() time.Duration {
 	deadline := step.Never
-	for _, p := range n.pending {
+	for _, p := range ps.pending {
 		deadline = min(deadline, p.deadline)
 	}
 	return deadline
 }
 
-func (n *Node) checkProposals() error {
-	if n.logError != nil && len(n.pending) > 0 {
-		return fmt.Errorf("membership: %d changes wait for a log that has failed", len(n.pending))
+func (ps *proposals) check(state *topology.State, logErr error) error {
+	if logErr != nil && len(ps.pending) > 0 {
+		return fmt.Errorf("membership: %d changes wait for a log that has failed", len(ps.pending))
 	}
-	for i, p := range n.pending {
-		if p.committed && p.version <= n.state.Version && i == 0 {
+	for i, p := range ps.pending {
+		if p.committed && p.version <= state.Version && i == 0 {
 			return fmt.Errorf("membership: version %d is applied, but its proposal is still pending", p.version)
 		}
 	}
@@ -176,7 +176,7 @@ func (n *Node) checkProposals() error {
 }
 
 // RepliesReady requests a call of Host.Release once the proposals that are due have completed.
-func (n *Node) RepliesReady() { n.repliesReady = true }
+func (n *Node) RepliesReady() { n.proposals.repliesReady = true }
 
 // CommandCount returns the number of commands in a batch, or 1 for any other change.
 func CommandCount(change topology.Command) int {

@@ -7,6 +7,7 @@ import (
 
 	"github.com/ember-cluster/ember/core/consensus"
 	"github.com/ember-cluster/ember/core/marks"
+	"github.com/ember-cluster/ember/core/step"
 	"github.com/ember-cluster/ember/core/topology"
 	"github.com/ember-cluster/ember/core/wire"
 )
@@ -20,10 +21,13 @@ import (
 //	               ▼  │                                    ▼            ▼
 //	          raft messages                        proposal outcomes  install
 type raftGroup struct {
+	at      *step.Current
+	options *Options
+
 	machine   *consensus.Machine
 	committed *stateMachine
-	// raftDirty is set when the machine may have work to do or output to collect.
-	raftDirty bool
+	// dirty is set when the machine may have work to do or output to collect.
+	dirty bool
 }
 
 // stateMachine is the raft state machine: the configuration after the committed entries that this
@@ -109,38 +113,35 @@ func (a *stateMachine) Restore(data []byte) {
 }
 
 // raftConfig returns the raft settings for a generation of the cluster.
-func (n *Node) raftConfig(generation uint64) consensus.Config {
-	config := n.options.Consensus
+func (o *Options) raftConfig(generation uint64) consensus.Config {
+	config := o.Consensus
 	config.Generation = generation
 	config.MaxState = topology.MaxStateBytes
 	return config
 }
 
 // newStateMachine returns a state machine that starts at the given configuration.
-func (n *Node) newStateMachine(state *topology.State) *stateMachine {
-	return &stateMachine{state: state, observer: n.options.Observer}
+func (o *Options) newStateMachine(state *topology.State) *stateMachine {
+	return &stateMachine{state: state, observer: o.Observer}
 }
 
-// recoverRaft restores the raft machine from its records. The machine does not run until Resume. A
+// restore restores the raft machine from its records. The machine does not run until Resume. A
 // single node without raft records founds a new group.
-func (n *Node) recoverRaft(records [][]byte) error {
-	n.committed = n.newStateMachine(n.state)
-	config := n.raftConfig(n.state.Generation)
-	if len(records) == 0 && len(n.state.Nodes()) == 1 {
-		n.machine = consensus.Bootstrap(config, 0, n.self, n.committed, n.options.Random)
+func (g *raftGroup) restore(view clusterView, records [][]byte) error {
+	g.committed = g.options.newStateMachine(view.state)
+	config := g.options.raftConfig(view.state.Generation)
+	if len(records) == 0 && len(view.state.Nodes()) == 1 {
+		g.machine = consensus.Bootstrap(config, 0, view.self, g.committed, g.options.Random)
 	} else {
-		machine, err := consensus.New(config, 0, n.self, n.committed, n.options.Random, records)
+		machine, err := consensus.New(config, 0, view.self, g.committed, g.options.Random, records)
 		if err != nil {
 			return err
 		}
-		n.machine = machine
+		g.machine = machine
 	}
-	n.committed.machine = n.machine
+	g.committed.machine = g.machine
 	if len(records) > 0 {
-		n.machine.Compact() // the records' positions in the log are no longer known
-	}
-	if newer(n.committed.state, n.state) {
-		n.state = n.committed.state
+		g.machine.Compact() // the records' positions in the log are no longer known
 	}
 	return nil
 }
@@ -152,13 +153,13 @@ func newer(a, b *topology.State) bool {
 
 // enterGroup makes the node an observer of the raft group of another cluster or generation.
 func (n *Node) enterGroup(state *topology.State) {
-	n.failProposals(errUnknownOutcome)
-	n.committed = n.newStateMachine(state)
+	n.proposals.failAll(errUnknownOutcome)
+	n.raft.committed = n.options.newStateMachine(state)
 	var records [][]byte
-	if raftID := n.retiredIn(state.Cluster, state.Generation); raftID > 0 {
+	if raftID := n.retired.highest(state.Cluster, state.Generation); raftID > 0 {
 		records = append(records, consensus.ObserverRecord(state.Generation, raftID))
 	}
-	machine, err := consensus.New(n.raftConfig(state.Generation), n.at.Now, n.self, n.committed, n.options.Random, records)
+	machine, err := consensus.New(n.options.raftConfig(state.Generation), n.at.Now, n.self, n.raft.committed, n.options.Random, records)
 	if err != nil {
 		panic("membership: raft refuses an observer record: " + err.Error())
 	}
@@ -170,31 +171,31 @@ func (n *Node) enterGroup(state *topology.State) {
 
 // foundGroup makes the node the only voter of a new raft group.
 func (n *Node) foundGroup(state *topology.State) {
-	n.failProposals(errUnknownOutcome)
-	n.committed = n.newStateMachine(state)
-	n.replaceMachine(consensus.Bootstrap(n.raftConfig(state.Generation), n.at.Now, n.self, n.committed, n.options.Random))
+	n.proposals.failAll(errUnknownOutcome)
+	n.raft.committed = n.options.newStateMachine(state)
+	n.replaceMachine(consensus.Bootstrap(n.options.raftConfig(state.Generation), n.at.Now, n.self, n.raft.committed, n.options.Random))
 }
 
 // replaceMachine switches to a new raft machine. The old one's records are no longer needed.
 func (n *Node) replaceMachine(machine *consensus.Machine) {
-	n.machine, n.committed.machine = machine, machine
-	n.unsynced, n.restart, n.sinceRestart = nil, 0, 0
-	n.raftDirty = true
+	n.raft.machine, n.raft.committed.machine = machine, machine
+	n.log.unsynced, n.log.restart, n.log.sinceRestart = nil, 0, 0
+	n.raft.dirty = true
 }
 
 // resumeRaft starts the machine's clock and appends the records that must be durable before the
 // node sends anything.
 func (n *Node) resumeRaft() {
-	n.machine.Resume(n.at.Now)
-	n.syncVoters()
+	n.raft.machine.Resume(n.at.Now)
+	n.raft.syncVoters(n.state)
 	n.drainRaft()
 }
 
 // syncVoters passes the configured voters to the raft machine.
-func (n *Node) syncVoters() {
-	n.machine.SetVoters(n.state.Voters())
-	n.machine.SetPeers(n.state.Voters())
-	n.raftDirty = true
+func (g *raftGroup) syncVoters(state *topology.State) {
+	g.machine.SetVoters(state.Voters())
+	g.machine.SetPeers(state.Voters())
+	g.dirty = true
 }
 
 // maxRaftIterations detects an endless loop in advanceRaft. It is far above any legitimate count.
@@ -202,19 +203,19 @@ const maxRaftIterations = 10_000
 
 // advanceRaft runs the raft machine until it has nothing left to do at the current time.
 func (n *Node) advanceRaft() {
-	for iterations := 0; n.raftDirty || n.machine.NextDeadline() <= n.at.Now; iterations++ {
+	for iterations := 0; n.raft.dirty || n.raft.machine.NextDeadline() <= n.at.Now; iterations++ {
 		if iterations == maxRaftIterations {
-			panic(fmt.Sprintf("membership: raft is in an endless loop at %v: %v", n.at.Now, n.machine))
+			panic(fmt.Sprintf("membership: raft is in an endless loop at %v: %v", n.at.Now, n.raft.machine))
 		}
-		n.machine.Advance(n.at.Now)
+		n.raft.machine.Advance(n.at.Now)
 		n.drainRaft()
 	}
 }
 
 // drainRaft carries out the machine's output. Records come first, as package consensus requires.
 func (n *Node) drainRaft() {
-	n.raftDirty = false
-	out := n.machine.Take()
+	n.raft.dirty = false
+	out := n.raft.machine.Take()
 	for i := range out.Records {
 		n.appendRaftRecord(&out.Records[i])
 	}
@@ -228,12 +229,12 @@ func (n *Node) drainRaft() {
 
 // installCommitted applies the configuration that raft has committed, if it is newer.
 func (n *Node) installCommitted() {
-	if !newer(n.committed.state, n.state) {
+	if !newer(n.raft.committed.state, n.state) {
 		return
 	}
-	if _, member := n.committed.state.Node(n.self); member {
-		n.install(n.committed.state)
-	} else if !n.founding {
+	if _, member := n.raft.committed.state.Node(n.self); member {
+		n.install(n.raft.committed.state)
+	} else if !n.adoption.founding {
 		n.becomeSolo()
 	}
 }
@@ -241,26 +242,26 @@ func (n *Node) installCommitted() {
 // appendRaftRecord appends a raft record. A restart record supersedes all earlier raft records, so
 // the node record is rewritten just before it, which lets the whole earlier log be released.
 func (n *Node) appendRaftRecord(record *consensus.Record) {
-	if n.logError != nil {
+	if n.log.err != nil {
 		return
 	}
-	if record.Restart && n.started && n.nodeRecord != n.appended {
-		n.restart = 0
+	if record.Restart && n.started && n.log.nodeRecord != n.log.appended {
+		n.log.restart = 0
 		n.WriteRecord()
 	}
-	position := n.appendRecord(func(dst []byte) []byte {
-		return appendConsensusRecord(dst, n.committed.state.Cluster, record.Bytes)
+	position := n.log.append(func(dst []byte) []byte {
+		return appendConsensusRecord(dst, n.raft.committed.state.Cluster, record.Bytes)
 	})
 	if record.Restart {
-		n.restart, n.sinceRestart = position, 0
+		n.log.restart, n.log.sinceRestart = position, 0
 	}
-	n.unsynced = append(n.unsynced, raftRecordPosition{position: position, number: record.Position})
+	n.log.unsynced = append(n.log.unsynced, raftRecordPosition{position: position, number: record.Position})
 }
 
-// compactRaft makes the raft machine rewrite all that it needs from the log.
-func (n *Node) compactRaft() {
-	n.machine.Compact()
-	n.raftDirty = true
+// compact makes the raft machine rewrite all that it needs from the log.
+func (g *raftGroup) compact() {
+	g.machine.Compact()
+	g.dirty = true
 }
 
 // sendRaftMessages sends either the messages that carry a proposal's outcome or all the others.
@@ -275,8 +276,8 @@ func (n *Node) sendRaftMessages(sends []consensus.Send, outcomes bool) {
 
 // sendRaftMessage sends a raft message, as a datagram if it fits and may be lost.
 func (n *Node) sendRaftMessage(send *consensus.Send) {
-	kind, payload := n.addressTo(send.To, send.Payload)
-	if send.Reliable || len(payload) > n.datagramRoom() {
+	kind, payload := n.raftPeers.addressTo(send.To, send.Payload)
+	if send.Reliable || len(payload) > n.options.datagramRoom() {
 		n.Send(send.To, kind, payload)
 	} else {
 		n.sendDatagram(send.To, kind, payload)
@@ -290,43 +291,44 @@ func (n *Node) sendRaftMessage(send *consensus.Send) {
 // and its backlog of records would only grow. So does a node that is founding a new cluster,
 // because its record already lists the raft IDs under which it has made promises.
 func (n *Node) receiveRaft(from wire.NodeID, payload []byte) error {
-	if n.logError != nil || n.founding {
+	n.raftPeers.record(from, payload)
+	if n.log.err != nil || n.adoption.founding {
 		return nil
 	}
-	err := n.machine.Receive(n.at.Now, from, payload)
+	err := n.raft.machine.Receive(n.at.Now, from, payload)
 	var refusal *consensus.Error
 	if errors.As(err, &refusal) {
 		n.options.Marks.Hit(marks.ConsensusRefused)
 		n.counters.ConsensusRefused++
 		return nil
 	}
-	n.raftDirty = true
+	n.raft.dirty = true
 	return err
 }
 
 // Consensus returns the node's raft machine. The caller must not modify it.
-func (n *Node) Consensus() *consensus.Machine { return n.machine }
+func (n *Node) Consensus() *consensus.Machine { return n.raft.machine }
 
 // AppliedFromLog reports whether the node produced the current configuration by applying entries of
 // its own raft log. Otherwise the configuration is stored in a node record.
 func (n *Node) AppliedFromLog() bool {
-	return n.machine.Role() != consensus.Observer && n.committed.state == n.state
+	return n.raft.machine.Role() != consensus.Observer && n.raft.committed.state == n.state
 }
 
 // Idle reports whether the node has no configuration change to propose, wait for or apply. A node
 // whose log has failed has nothing to propose.
 func (n *Node) Idle() bool {
-	return len(n.pending) == 0 && n.adopting == nil && n.attempt == nil && (n.logError != nil || len(n.registrationChanges()) == 0)
+	return len(n.proposals.pending) == 0 && n.adoption.state == nil && n.join.attempt == nil && (n.log.err != nil || len(n.registrationChanges()) == 0)
 }
 
-func (n *Node) checkRaft() error {
-	if n.committed.state.Cluster != n.state.Cluster {
-		return fmt.Errorf("membership: raft has the state of cluster %v, but the node is in %v", n.committed.state.Cluster, n.state.Cluster)
+func (g *raftGroup) check(state *topology.State, founding bool) error {
+	if g.committed.state.Cluster != state.Cluster {
+		return fmt.Errorf("membership: raft has the state of cluster %v, but the node is in %v", g.committed.state.Cluster, state.Cluster)
 	}
-	if newer(n.committed.state, n.state) && !n.founding {
-		return fmt.Errorf("membership: version %d is committed, but %d is current", n.committed.state.Version, n.state.Version)
+	if newer(g.committed.state, state) && !founding {
+		return fmt.Errorf("membership: version %d is committed, but %d is current", g.committed.state.Version, state.Version)
 	}
-	return n.machine.Check()
+	return g.machine.Check()
 }
 
 // BootRegistered reports whether the current configuration has this boot's number. It then includes

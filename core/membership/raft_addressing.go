@@ -34,10 +34,10 @@ func (p *raftPeers) find(node wire.NodeID) (int, bool) {
 
 // addressTo returns the kind and payload for a raft message, prefixed with the receiver's node ID
 // unless the receiver is known to have its raft ID.
-func (n *Node) addressTo(to wire.NodeID, payload []byte) (wire.Kind, []byte) {
+func (p *raftPeers) addressTo(to wire.NodeID, payload []byte) (wire.Kind, []byte) {
 	_, id, hasIDs := consensus.RaftIDsOf(payload)
-	i, known := n.raftPeers.find(to)
-	if !hasIDs || known && n.senders[i].id == id || len(payload) > wire.MaxFrame-wire.Overhead-receiverSize {
+	i, known := p.find(to)
+	if !hasIDs || known && p.senders[i].id == id || len(payload) > wire.MaxFrame-wire.Overhead-receiverSize {
 		return wire.KindConsensus, payload
 	}
 	return wire.KindAddressed, append(append(make([]byte, 0, receiverSize+len(payload)), to[:]...), payload...)
@@ -65,27 +65,26 @@ func (n *Node) receiveAddressed(from wire.NodeID, payload []byte) error {
 	case to != n.self:
 		return errMisdirected
 	}
-	return n.receiveFromRaftPeer(from, r.Bytes(r.Len()))
+	return n.receiveRaft(from, r.Bytes(r.Len()))
 }
 
 // receiveUnaddressed handles a raft message that names only its receiver's raft ID.
 func (n *Node) receiveUnaddressed(from wire.NodeID, payload []byte) error {
-	if _, to, hasIDs := consensus.RaftIDsOf(payload); hasIDs && to != n.machine.ID() {
+	if _, to, hasIDs := consensus.RaftIDsOf(payload); hasIDs && to != n.raft.machine.ID() {
 		return errMisdirected
 	}
-	return n.receiveFromRaftPeer(from, payload)
+	return n.receiveRaft(from, payload)
 }
 
-// receiveFromRaftPeer records the sender's raft ID and handles a raft message meant for this node.
-func (n *Node) receiveFromRaftPeer(from wire.NodeID, payload []byte) error {
+// record remembers the raft ID under which a member has sent a raft message.
+func (p *raftPeers) record(from wire.NodeID, payload []byte) {
 	if id, _, hasIDs := consensus.RaftIDsOf(payload); hasIDs {
-		i, known := n.raftPeers.find(from)
+		i, known := p.find(from)
 		if !known {
-			n.senders = slices.Insert(n.senders, i, raftPeer{node: from})
+			p.senders = slices.Insert(p.senders, i, raftPeer{node: from})
 		}
-		n.senders[i].id = id
+		p.senders[i].id = id
 	}
-	return n.receiveRaft(from, payload)
 }
 
 // errMisdirected reports a message meant for the node that had this address before.

@@ -53,7 +53,7 @@ type Record struct {
 	// fence is nil unless another cluster has a member at the node's address.
 	fence *fence
 	// retired holds the raft IDs that the node must never use again.
-	retired []retiredID
+	retired retiredIDs
 	// dataLog identifies the node's data log. It is zero if there is none.
 	dataLog DataLogID
 	// State is the configuration that the node had applied or was about to apply.

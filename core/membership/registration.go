@@ -12,10 +12,10 @@ import (
 // registration keeps this node's entry in the configuration accurate. The node proposes its
 // addresses and boot number until the entry matches them.
 type registration struct {
-	// registering is set while such a proposal is pending.
-	registering bool
-	// registerAt is the earliest time for the next proposal. It is 0 until the first one has ended.
-	registerAt time.Duration
+	// proposing is set while such a proposal is pending.
+	proposing bool
+	// nextAt is the earliest time for the next proposal. It is 0 until the first one has ended.
+	nextAt time.Duration
 	// accurateIn is the last configuration whose entry was found accurate. The result is cached
 	// because every step needs it and it rarely changes.
 	accurateIn *topology.State
@@ -36,10 +36,10 @@ const registerInterval = time.Second
 
 // register proposes corrections to this node's entry in the configuration, if it needs any.
 func (n *Node) register() {
-	if n.accurateIn == n.state && n.accurateFor == n.observedHost {
+	if n.registration.accurateIn == n.state && n.registration.accurateFor == n.registration.observedHost {
 		return
 	}
-	if !n.started || n.persisted < n.bootPosition || n.registering || n.at.Now < n.registerAt || n.Joining() {
+	if !n.started || n.log.persisted < n.log.bootPosition || n.registration.proposing || n.at.Now < n.registration.nextAt || n.Joining() {
 		return
 	}
 	if !n.identityVerified() {
@@ -47,16 +47,16 @@ func (n *Node) register() {
 	}
 	changes := n.registrationChanges()
 	if len(changes) == 0 {
-		n.accurateIn, n.accurateFor = n.state, n.observedHost
+		n.registration.accurateIn, n.registration.accurateFor = n.state, n.registration.observedHost
 		known, _ := n.state.Node(n.self)
-		n.hostUnknown = n.observedHost == "" && n.announced().Host == "" && !n.reachableAt(known.Host)
+		n.registration.hostUnknown = n.registration.observedHost == "" && n.announced().Host == "" && !n.reachableAt(known.Host)
 		return
 	}
-	n.registering = true
+	n.registration.proposing = true
 	done := func(result topology.Result, err error) {
-		n.registering, n.registerAt = false, n.at.Now
+		n.registration.proposing, n.registration.nextAt = false, n.at.Now
 		if err != nil || !result.Changed {
-			n.registerAt += registerInterval
+			n.registration.nextAt += registerInterval
 		}
 	}
 	if err := n.ProposeOwn(topology.Batch{Commands: changes}, done); err != nil {
@@ -104,18 +104,18 @@ func (n *Node) address(known string) topology.SetAddress {
 // chooseHost returns the host for a node that does not know its own: the registered one while the
 // node is reachable there, and otherwise the one that peers observe.
 func (n *Node) chooseHost(known string) string {
-	if n.observedHost == "" || n.reachableAt(known) {
+	if n.registration.observedHost == "" || n.reachableAt(known) {
 		return known
 	}
-	return n.observedHost
+	return n.registration.observedHost
 }
 
 // reachableAt reports whether peers reach this node at its registered host, as far as it can tell.
 func (n *Node) reachableAt(known string) bool {
 	at, _ := n.recordedAddr()
-	seen, _ := netip.ParseAddr(n.observedHost)
+	seen, _ := netip.ParseAddr(n.registration.observedHost)
 	switch {
-	case known == "", n.vacant == at && !n.loopsBack:
+	case known == "", n.identity.vacant == at && !n.identity.loopsBack:
 		return false
 	case at.Addr().IsLoopback(): // a loopback address works only for peers on this machine
 		return seen.IsLoopback()
@@ -127,22 +127,23 @@ func (n *Node) reachableAt(known string) bool {
 // addresses, so a report is replaced only by one from the same peer, or if it was a loopback
 // address and the new one is not.
 func (n *Node) recordObservedHost(peer wire.NodeID, seen netip.Addr) {
-	before, err := netip.ParseAddr(n.observedHost)
+	before, err := netip.ParseAddr(n.registration.observedHost)
 	reported := seen.String()
-	if !seen.IsValid() || seen.IsUnspecified() || reported == n.observedHost || err == nil && peer != n.observedBy && (!before.IsLoopback() || seen.IsLoopback()) {
+	if !seen.IsValid() || seen.IsUnspecified() || reported == n.registration.observedHost || err == nil && peer != n.registration.observedBy && (!before.IsLoopback() || seen.IsLoopback()) {
 		return
 	}
-	n.observedHost, n.observedBy = reported, peer
+	n.registration.observedHost, n.registration.observedBy = reported, peer
 	if n.announced().Host == "" {
-		n.vacant = netip.AddrPort{} // check again whether the recorded address reaches this node
+		// check again whether the recorded address reaches this node
+		n.identity.vacant = netip.AddrPort{}
 	}
 	n.register()
 }
 
-// registerDeadline returns the time of the next retry.
-func (n *Node) registerDeadline() time.Duration {
-	if n.registering || n.registerAt <= n.at.Now {
+// deadline returns the time of the next retry.
+func (r *registration) deadline(now time.Duration) time.Duration {
+	if r.proposing || r.nextAt <= now {
 		return step.Never
 	}
-	return n.registerAt
+	return r.nextAt
 }

@@ -53,8 +53,8 @@ const (
 
 // requestTable holds the requests in progress, in both directions.
 type requestTable struct {
-	// lastRequest is the number of the newest outgoing request.
-	lastRequest uint64
+	// last is the number of the newest outgoing request.
+	last uint64
 	// outgoing is sorted by number, and therefore by deadline.
 	outgoing []outgoingRequest
 	// incoming holds the peers' requests that wait for their sender's version to be applied here.
@@ -113,34 +113,34 @@ const ErrUnanswered command.Error = "ERR The node that has to agree has not answ
 
 // Request sends a slot request to a member.
 func (n *Node) Request(to wire.NodeID, r SlotRequest, done Outcome) {
-	n.SendRequest(to, r.Action, n.encodeRequest(r), done)
-	n.outgoing[len(n.outgoing)-1].SlotRequest = r
+	n.SendRequest(to, r.Action, r.encode(n.state.Version), done)
+	n.requests.outgoing[len(n.requests.outgoing)-1].SlotRequest = r
 }
 
 // RequestPurgeCheck asks a member whether it is ready to import a slot. The request changes
 // nothing, so it is resent until it is answered.
 func (n *Node) RequestPurgeCheck(to wire.NodeID, slot slots.Slot, done Outcome) {
-	body := n.encodeRequest(SlotRequest{Slot: slot})
+	body := SlotRequest{Slot: slot}.encode(n.state.Version)
 	n.SendRequest(to, Stabilization, body, done)
-	r := &n.outgoing[len(n.outgoing)-1]
+	r := &n.requests.outgoing[len(n.requests.outgoing)-1]
 	r.message, r.resendAt = requestMessage(r.number, Stabilization, body), n.at.Now+resendInterval
 }
 
-// encodeRequest returns the body of a slot request under the current configuration.
-func (n *Node) encodeRequest(r SlotRequest) []byte {
+// encode returns the body of a request made under the given configuration version.
+func (r SlotRequest) encode(version uint64) []byte {
 	body := append(wire.AppendUint16(make([]byte, 0, maxRequestBytes), uint16(r.Slot)), r.Target[:]...)
-	return wire.AppendUvarint(body, n.state.Version)
+	return wire.AppendUvarint(body, version)
 }
 
 // SendRequest sends an encoded request. It calls done when the outcome is applied here, or when the
 // request fails or times out.
 func (n *Node) SendRequest(to wire.NodeID, action Action, body []byte, done Outcome) {
 	// Numbers differ between boots, because an answer to an earlier boot may still arrive.
-	n.lastRequest = max(n.lastRequest, wire.RequestIDBase(n.boot)) + 1
-	n.outgoing = append(n.outgoing, outgoingRequest{
-		number: n.lastRequest, to: to, end: n.at.Now + n.options.Consensus.ProposalTimeout, done: done,
+	n.requests.last = max(n.requests.last, wire.RequestIDBase(n.boot)) + 1
+	n.requests.outgoing = append(n.requests.outgoing, outgoingRequest{
+		number: n.requests.last, to: to, end: n.at.Now + n.options.Consensus.ProposalTimeout, done: done,
 	})
-	n.Send(to, wire.KindSlot, requestMessage(n.lastRequest, action, body))
+	n.Send(to, wire.KindSlot, requestMessage(n.requests.last, action, body))
 }
 
 func requestMessage(number uint64, action Action, body []byte) []byte {
@@ -162,7 +162,7 @@ func (n *Node) receiveRequest(from wire.NodeID, payload []byte) error {
 		if err := reader.Finish(); err != nil {
 			return err
 		}
-		n.requestAnswered(from, number, version, text)
+		n.requests.answered(n.state, from, number, version, text)
 		return nil
 	}
 	if action == actionNotice {
@@ -196,8 +196,8 @@ func (n *Node) receiveRequest(from wire.NodeID, payload []byte) error {
 	if err := reader.Finish(); err != nil {
 		return err
 	}
-	if r.version > n.state.Version && len(n.incoming) < maxIncoming {
-		n.incoming = append(n.incoming, r)
+	if r.version > n.state.Version && len(n.requests.incoming) < maxIncoming {
+		n.requests.incoming = append(n.requests.incoming, r)
 	} else {
 		n.handleRequest(&r)
 	}
@@ -232,37 +232,37 @@ func (n *Node) answer(to wire.NodeID, number, version uint64, err error) {
 	n.Send(to, wire.KindSlot, wire.AppendPrefixed(payload, []byte(text[:min(len(text), maxErrorText)])))
 }
 
-// requestAnswered handles an answer. An error ends the request at once.
-func (n *Node) requestAnswered(from wire.NodeID, number, version uint64, text string) {
-	i := slices.IndexFunc(n.outgoing, func(r outgoingRequest) bool { return r.number == number && r.to == from })
+// answered handles an answer. An error ends the request at once.
+func (t *requestTable) answered(state *topology.State, from wire.NodeID, number, version uint64, text string) {
+	i := slices.IndexFunc(t.outgoing, func(r outgoingRequest) bool { return r.number == number && r.to == from })
 	switch {
 	case i < 0: // the request has already ended
 	case text != "":
-		n.endRequest(i, command.Error(text))
+		t.end(state, i, command.Error(text))
 	default:
-		n.outgoing[i].version, n.outgoing[i].message = max(version, 1), nil
+		t.outgoing[i].version, t.outgoing[i].message = max(version, 1), nil
 	}
 }
 
 // advanceRequests handles the incoming requests that no longer wait. It then completes, fails or
 // resends the outgoing ones.
 func (n *Node) advanceRequests() {
-	for i := 0; i < len(n.incoming); {
-		r := n.incoming[i]
+	for i := 0; i < len(n.requests.incoming); {
+		r := n.requests.incoming[i]
 		if r.version > n.state.Version && r.end > n.at.Now {
 			n.pullFrom(r.from, r.version)
 			i++
 			continue
 		}
-		n.incoming = slices.Delete(n.incoming, i, i+1)
+		n.requests.incoming = slices.Delete(n.requests.incoming, i, i+1)
 		n.handleRequest(&r)
 	}
-	for i := 0; i < len(n.outgoing); {
-		switch r := &n.outgoing[i]; {
-		case r.version > 0 && r.version <= n.state.Version, r.Action == Assignment && n.owns(r.Target, r.Slot):
-			n.endRequest(i, nil)
+	for i := 0; i < len(n.requests.outgoing); {
+		switch r := &n.requests.outgoing[i]; {
+		case r.version > 0 && r.version <= n.state.Version, r.Action == Assignment && n.view().owns(r.Target, r.Slot):
+			n.requests.end(n.state, i, nil)
 		case r.end <= n.at.Now:
-			n.endRequest(i, ErrUnanswered)
+			n.requests.end(n.state, i, ErrUnanswered)
 		case r.message != nil && r.resendAt <= n.at.Now:
 			r.resendAt = n.at.Now + resendInterval
 			n.Send(r.to, wire.KindSlot, r.message)
@@ -273,28 +273,28 @@ func (n *Node) advanceRequests() {
 }
 
 // owns reports whether a shard owns a slot. This completes an Assignment even without an answer.
-func (n *Node) owns(shard topology.ShardID, slot slots.Slot) bool {
-	owner, _ := n.state.Owner(slot)
+func (v clusterView) owns(shard topology.ShardID, slot slots.Slot) bool {
+	owner, _ := v.state.Owner(slot)
 	return owner.ID == shard
 }
 
-func (n *Node) endRequest(i int, err error) {
-	done := n.outgoing[i].done
-	n.outgoing = slices.Delete(n.outgoing, i, i+1)
-	done(n.state.Version, err)
+func (t *requestTable) end(state *topology.State, i int, err error) {
+	done := t.outgoing[i].done
+	t.outgoing = slices.Delete(t.outgoing, i, i+1)
+	done(state.Version, err)
 }
 
-// requestDeadline returns the time of the next timeout or retransmission.
-func (n *Node) requestDeadline() time.Duration {
+// deadline returns the time of the next timeout or retransmission.
+func (t *requestTable) deadline() time.Duration {
 	deadline := step.Never
-	for i := range n.outgoing {
-		r := &n.outgoing[i]
+	for i := range t.outgoing {
+		r := &t.outgoing[i]
 		if deadline = min(deadline, r.end); r.message != nil {
 			deadline = min(deadline, r.resendAt)
 		}
 	}
-	if len(n.incoming) > 0 {
-		deadline = min(deadline, n.incoming[0].end)
+	if len(t.incoming) > 0 {
+		deadline = min(deadline, t.incoming[0].end)
 	}
 	return deadline
 }

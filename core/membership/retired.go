@@ -18,16 +18,19 @@ type retiredID struct {
 // maxRetired bounds the number of retired IDs. The oldest is dropped first.
 const maxRetired = 16
 
-// retire records a raft ID, replacing any earlier one for the same cluster.
-func (n *Node) retire(s retiredID) {
-	n.retired = slices.DeleteFunc(slices.Clone(n.retired), func(other retiredID) bool { return other.cluster == s.cluster })
-	n.retired = append(n.retired, s)
-	n.retired = n.retired[max(0, len(n.retired)-maxRetired):]
+// retiredIDs holds the raft IDs that the node had in clusters that it has left, oldest first.
+type retiredIDs []retiredID
+
+// with returns a copy that has s in place of any earlier ID for the same cluster.
+func (r retiredIDs) with(s retiredID) retiredIDs {
+	r = slices.DeleteFunc(slices.Clone(r), func(other retiredID) bool { return other.cluster == s.cluster })
+	r = append(r, s)
+	return r[max(0, len(r)-maxRetired):]
 }
 
-// retiredIn returns the highest raft ID that the node had in a generation of a cluster, or 0.
-func (n *Node) retiredIn(cluster wire.ClusterID, generation uint64) uint64 {
-	for _, s := range n.retired {
+// highest returns the highest raft ID that the node had in a generation of a cluster, or 0.
+func (r retiredIDs) highest(cluster wire.ClusterID, generation uint64) uint64 {
+	for _, s := range r {
 		if s.cluster == cluster && s.generation == generation {
 			return s.id
 		}
@@ -36,7 +39,7 @@ func (n *Node) retiredIn(cluster wire.ClusterID, generation uint64) uint64 {
 }
 
 // appendRetired appends a count, and for each ID: cluster (16), generation (8), raft ID (8).
-func appendRetired(dst []byte, all []retiredID) []byte {
+func appendRetired(dst []byte, all retiredIDs) []byte {
 	dst = wire.AppendUvarint(dst, uint64(len(all)))
 	for _, s := range all {
 		dst = append(dst, s.cluster[:]...)
@@ -45,15 +48,15 @@ func appendRetired(dst []byte, all []retiredID) []byte {
 	return dst
 }
 
-func readRetired(r *wire.Reader) []retiredID {
-	var all []retiredID
+func readRetired(r *wire.Reader) retiredIDs {
+	var all retiredIDs
 	for range r.Count(maxRetired, 32) {
 		all = append(all, retiredID{cluster: r.ClusterID(), generation: r.Uint64(), id: r.Uint64()})
 	}
 	return all
 }
 
-// hasLeft reports whether the node remembers having voted in a cluster that it has since left.
-func (n *Node) hasLeft(cluster wire.ClusterID) bool {
-	return slices.ContainsFunc(n.retired, func(s retiredID) bool { return s.cluster == cluster })
+// hasCluster reports whether the node remembers having voted in a cluster that it has since left.
+func (r retiredIDs) hasCluster(cluster wire.ClusterID) bool {
+	return slices.ContainsFunc(r, func(s retiredID) bool { return s.cluster == cluster })
 }

@@ -2,6 +2,7 @@ package membership
 
 import (
 	"cmp"
+	"fmt"
 	"net/netip"
 	"slices"
 	"time"
@@ -13,10 +14,16 @@ import (
 
 // streamTable holds the open bus streams. There are few, so a sorted slice is enough.
 type streamTable struct {
+	at       *step.Current
+	options  *Options
+	counters *Counters
+
 	// open is sorted by ID, which makes iteration deterministic.
 	open []*busStream
 	// lastOpened is the ID of the newest outbound stream.
 	lastOpened step.StreamID
+	// nextSweep is the earliest time at which a stream can reach its idle timeout.
+	nextSweep time.Duration
 }
 
 // busStream is one stream between this node and a peer.
@@ -89,21 +96,21 @@ func (n *Node) StreamOpened(id step.StreamID, peer netip.AddrPort) {
 		return
 	}
 	n.streams.add(&busStream{id: id, remote: peer, active: n.at.Now, createdWall: n.at.Wall})
-	n.scheduleSweep()
+	n.streams.scheduleSweep()
 }
 
 // StreamClosed handles a stream that the peer or the network has closed.
 func (n *Node) StreamClosed(id step.StreamID) {
 	if s := n.streams.get(id); s != nil {
 		n.streams.remove(id)
-		n.streamFailed(s)
+		n.observed.streamFailed(s)
 	}
 }
 
-// closeStream closes a stream from this end.
-func (n *Node) closeStream(s *busStream) {
-	n.streams.remove(s.id)
-	n.at.Emit(step.Effect{Kind: step.CloseStream, Stream: s.id})
+// close closes a stream from this end.
+func (t *streamTable) close(s *busStream) {
+	t.remove(s.id)
+	t.at.Emit(step.Effect{Kind: step.CloseStream, Stream: s.id})
 }
 
 // StreamData handles bytes received on a stream. A damaged frame closes the stream because the next
@@ -123,8 +130,8 @@ func (n *Node) StreamData(id step.StreamID, bytes []byte) {
 	for {
 		envelope, size, err := wire.Open(buffer, wire.MaxFrame-wire.Overhead)
 		if err != nil {
-			n.countDamage(err)
-			n.closeStream(s)
+			n.counters.countDamage(err)
+			n.streams.close(s)
 			return
 		}
 		if size == 0 {
@@ -132,7 +139,7 @@ func (n *Node) StreamData(id step.StreamID, bytes []byte) {
 		}
 		n.counters.FramesReceived++
 		if !n.receiveFrame(s, &envelope) {
-			n.closeStream(s)
+			n.streams.close(s)
 			return
 		}
 		buffer = buffer[size:]
@@ -183,7 +190,7 @@ func (n *Node) SendSealed(to wire.NodeID, sealed []byte) {
 		}
 	}
 	n.pushUpdate(to, s)
-	n.sendOn(s, sealed)
+	n.streams.send(s, sealed)
 }
 
 // StreamTo returns the stream that Send would use for a member, or 0 if it would open one.
@@ -194,11 +201,11 @@ func (n *Node) StreamTo(to wire.NodeID) step.StreamID {
 	return 0
 }
 
-func (n *Node) sendOn(s *busStream, sealed []byte) {
-	n.options.Marks.HitIf(s.id&step.InboundStream != 0, marks.StreamShared)
-	n.at.Emit(step.Effect{Kind: step.SendStream, Stream: s.id, Bytes: sealed})
-	n.counters.FramesSent++
-	s.active, s.sent = n.at.Now, n.counters.FramesSent
+func (t *streamTable) send(s *busStream, sealed []byte) {
+	t.options.Marks.HitIf(s.id&step.InboundStream != 0, marks.StreamShared)
+	t.at.Emit(step.Effect{Kind: step.SendStream, Stream: s.id, Bytes: sealed})
+	t.counters.FramesSent++
+	s.active, s.sent = t.at.Now, t.counters.FramesSent
 }
 
 // SendBack is Send for a reply to a member that keeps retrying. It uses the stream on which that
@@ -214,7 +221,7 @@ func (n *Node) SendBack(to wire.NodeID, kind wire.Kind, payload []byte) {
 		n.Send(to, kind, payload)
 		return
 	}
-	n.sendOn(last, n.Seal(kind, payload))
+	n.streams.send(last, n.Seal(kind, payload))
 }
 
 // Redial makes the next message to an unresponsive member open a new stream. The existing streams
@@ -225,7 +232,7 @@ func (n *Node) Redial(to wire.NodeID) {
 		switch {
 		case s.peer != to:
 		case s.stale:
-			n.closeStream(s)
+			n.streams.close(s)
 		default:
 			s.stale = true
 		}
@@ -243,7 +250,7 @@ func (n *Node) CloseOtherStreams(peer wire.NodeID) {
 	}
 	for _, s := range slices.Clone(n.streams.open) {
 		if s.peer == peer && s != last {
-			n.closeStream(s)
+			n.streams.close(s)
 		}
 	}
 }
@@ -252,41 +259,50 @@ func (n *Node) CloseOtherStreams(peer wire.NodeID) {
 // are too many streams.
 func (n *Node) openStream(to wire.NodeID) *busStream {
 	if address, ok := n.busAddress(to); ok {
-		return n.openStreamTo(to, address)
+		return n.streams.dial(to, address)
 	}
 	return nil
 }
 
-// openStreamTo opens a stream to an address, or returns nil if there are too many. to is zero if
+// dial opens a stream to an address, or returns nil if there are too many. to is zero if
 // the node at that address is unknown.
-func (n *Node) openStreamTo(to wire.NodeID, address netip.AddrPort) *busStream {
-	if len(n.streams.open) >= n.options.Streams {
-		n.counters.StreamsRefused++
+func (t *streamTable) dial(to wire.NodeID, address netip.AddrPort) *busStream {
+	if len(t.open) >= t.options.Streams {
+		t.counters.StreamsRefused++
 		return nil
 	}
-	n.streams.lastOpened++
-	s := &busStream{id: n.streams.lastOpened, peer: to, remote: address, active: n.at.Now, createdWall: n.at.Wall}
-	n.streams.add(s)
-	n.at.Emit(step.Effect{Kind: step.OpenStream, Stream: s.id, To: address})
-	n.scheduleSweep()
+	t.lastOpened++
+	s := &busStream{id: t.lastOpened, peer: to, remote: address, active: t.at.Now, createdWall: t.at.Wall}
+	t.add(s)
+	t.at.Emit(step.Effect{Kind: step.OpenStream, Stream: s.id, To: address})
+	t.scheduleSweep()
 	return s
 }
 
-func (n *Node) scheduleSweep() {
-	n.nextStreamSweep = min(n.nextStreamSweep, n.at.Now+n.options.StreamIdle)
+func (t *streamTable) scheduleSweep() {
+	t.nextSweep = min(t.nextSweep, t.at.Now+t.options.StreamIdle)
 }
 
-// sweepStreams closes the streams that have been idle for too long, including those that never
+// sweep closes the streams that have been idle for too long, including those that never
 // connected or whose peer never identified itself.
-func (n *Node) sweepStreams() {
-	idle := n.options.StreamIdle
-	n.nextStreamSweep = step.Never
-	for _, s := range slices.Clone(n.streams.open) {
-		if end := s.active + idle; end <= n.at.Now {
-			n.options.Marks.Hit(marks.StreamIdle)
-			n.closeStream(s)
+func (t *streamTable) sweep() {
+	idle := t.options.StreamIdle
+	t.nextSweep = step.Never
+	for _, s := range slices.Clone(t.open) {
+		if end := s.active + idle; end <= t.at.Now {
+			t.options.Marks.Hit(marks.StreamIdle)
+			t.close(s)
 		} else {
-			n.nextStreamSweep = min(n.nextStreamSweep, end)
+			t.nextSweep = min(t.nextSweep, end)
 		}
 	}
+}
+
+func (t *streamTable) check() error {
+	for _, s := range t.open {
+		if end := s.active + t.options.StreamIdle; end < t.nextSweep {
+			return fmt.Errorf("membership: stream %d times out at %v, before the next sweep at %v", s.id, end, t.nextSweep)
+		}
+	}
+	return nil
 }

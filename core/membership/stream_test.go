@@ -33,7 +33,7 @@ func TestBadMessageClosesStream(t *testing.T) {
 func TestAnotherNodeAnswersOnAStream(t *testing.T) {
 	m := newMember(t, testOptions())
 	unknown := wire.NodeID{7}
-	m.do(func() { m.openStreamTo(unknown, peerAddress) })
+	m.do(func() { m.streams.dial(unknown, peerAddress) })
 	m.do(func() { m.StreamData(m.streams.lastOpened, envelope(peer)) })
 	if m.counters.Misdirected != 1 || m.counters.Dropped() != 0 || len(m.streams.open) != 0 {
 		t.Errorf("%d streams are still open, %+v", len(m.streams.open), m.counters)
@@ -57,7 +57,7 @@ func TestStreamLimitAndIdleTimeout(t *testing.T) {
 		}
 	}
 	m.clock.Now += options.StreamIdle
-	m.doOnly(m.sweepStreams)
+	m.doOnly(m.streams.sweep)
 	if len(m.streams.open) != 0 {
 		t.Errorf("%d idle streams are still open", len(m.streams.open))
 	}

@@ -52,43 +52,44 @@ const (
 
 // chooseVoters makes the leader propose new voters if there is a better choice.
 func (n *Node) chooseVoters() {
-	if n.machine.Role() != consensus.Leader || n.at.Now < n.reviewAt || n.gossip == nil || n.Joining() {
+	if n.raft.machine.Role() != consensus.Leader || n.at.Now < n.voting.reviewAt || n.gossip == nil || n.Joining() {
 		return
 	}
-	n.reviewAt = n.at.Now + voterReviewInterval
-	n.recordSilent()
+	n.voting.reviewAt = n.at.Now + voterReviewInterval
+	n.voting.recordSilent(n.at.Now, &n.options, n.view(), &n.raft)
 	choice := topology.ChooseVoters(n.state, n.fitness)
-	if !slices.Equal(choice, n.choice) || n.chosenFor != n.state.VotersEpoch() {
-		n.choice, n.chosenAt, n.chosenFor = choice, n.at.Now, n.state.VotersEpoch()
+	if !slices.Equal(choice, n.voting.choice) || n.voting.chosenFor != n.state.VotersEpoch() {
+		n.voting.choice, n.voting.chosenAt, n.voting.chosenFor = choice, n.at.Now, n.state.VotersEpoch()
 	}
 	settled := slices.Equal(choice, n.state.Voters())
 	if settled && !slices.ContainsFunc(choice, func(id wire.NodeID) bool { return n.fitness(id) != topology.Fit }) {
-		n.reviewAt = n.silenceDeadline(choice) // or earlier, if something changes
+		// or earlier, if something changes
+		n.voting.reviewAt = n.raft.silenceDeadline(n.self, choice)
 	}
 	settleTime := voterSettleTime
 	if len(n.state.Voters()) == 1 {
 		settleTime = soleVoterSettleTime
 	}
-	if settled || n.proposing {
+	if settled || n.voting.proposing {
 		return
 	}
-	if due := n.chosenAt + settleTime; n.at.Now < due {
-		n.reviewAt = min(n.reviewAt, due)
+	if due := n.voting.chosenAt + settleTime; n.at.Now < due {
+		n.voting.reviewAt = min(n.voting.reviewAt, due)
 		return
 	}
 	n.options.Marks.Hit(marks.VotersReplaced)
 	change := topology.SetVoters{Epoch: n.state.VotersEpoch(), Voters: choice}
-	n.proposing = n.Propose(change, func(topology.Result, error) { n.proposing = false }) == nil
+	n.voting.proposing = n.Propose(change, func(topology.Result, error) { n.voting.proposing = false }) == nil
 }
 
 // fitness rates a node as a voter, by its health over time and by whether it answers in raft. The
 // second matters because a node whose log has failed stays alive but cannot vote.
 func (n *Node) fitness(id wire.NodeID) topology.Fitness {
 	if n.Health(id) == topology.Alive {
-		if n.isSilent(id) {
+		if n.raft.isSilent(id) {
 			return topology.Unfit
 		}
-		if !slices.Contains(n.state.Voters(), id) && slices.ContainsFunc(n.silent, func(s silentVoter) bool { return s.node == id }) {
+		if !slices.Contains(n.state.Voters(), id) && slices.ContainsFunc(n.voting.silent, func(s silentVoter) bool { return s.node == id }) {
 			return topology.Doubtful
 		}
 		return topology.Fit
@@ -100,33 +101,33 @@ func (n *Node) fitness(id wire.NodeID) topology.Fitness {
 }
 
 // isSilent reports whether a raft member has not answered this leader for VoterReplacement.
-func (n *Node) isSilent(id wire.NodeID) bool {
-	at, member := n.machine.AnsweredAt(id)
-	return member && at+n.options.VoterReplacement <= n.at.Now
+func (g *raftGroup) isSilent(id wire.NodeID) bool {
+	at, member := g.machine.AnsweredAt(id)
+	return member && at+g.options.VoterReplacement <= g.at.Now
 }
 
 // recordSilent updates the list of live but silent voters.
-func (n *Node) recordSilent() {
-	n.silent = slices.DeleteFunc(n.silent, func(s silentVoter) bool { return s.until <= n.at.Now })
-	for _, id := range n.state.Voters() {
-		if !n.isSilent(id) || n.Health(id) != topology.Alive {
+func (v *voting) recordSilent(now time.Duration, options *Options, view clusterView, raft *raftGroup) {
+	v.silent = slices.DeleteFunc(v.silent, func(s silentVoter) bool { return s.until <= now })
+	for _, id := range view.state.Voters() {
+		if !raft.isSilent(id) || view.health(id) != topology.Alive {
 			continue
 		}
-		n.silent = slices.DeleteFunc(n.silent, func(s silentVoter) bool { return s.node == id })
-		n.silent = append(n.silent, silentVoter{id, n.at.Now + silencePenalty*n.options.VoterReplacement})
+		v.silent = slices.DeleteFunc(v.silent, func(s silentVoter) bool { return s.node == id })
+		v.silent = append(v.silent, silentVoter{id, now + silencePenalty*options.VoterReplacement})
 	}
 }
 
 // silenceDeadline returns when the first of the voters counts as silent if none answers again.
-func (n *Node) silenceDeadline(voters []wire.NodeID) time.Duration {
+func (g *raftGroup) silenceDeadline(self wire.NodeID, voters []wire.NodeID) time.Duration {
 	deadline := step.Never
 	for _, id := range voters {
-		at, member := n.machine.AnsweredAt(id)
+		at, member := g.machine.AnsweredAt(id)
 		switch {
 		case member:
-			deadline = min(deadline, at+n.options.VoterReplacement)
-		case id != n.self: // it is about to become a raft member
-			deadline = min(deadline, n.at.Now+n.options.VoterReplacement)
+			deadline = min(deadline, at+g.options.VoterReplacement)
+		case id != self: // it is about to become a raft member
+			deadline = min(deadline, g.at.Now+g.options.VoterReplacement)
 		}
 	}
 	return deadline
@@ -134,8 +135,8 @@ func (n *Node) silenceDeadline(voters []wire.NodeID) time.Duration {
 
 // voterDeadline returns the time of the leader's next review.
 func (n *Node) voterDeadline() time.Duration {
-	if n.machine.Role() != consensus.Leader || n.gossip == nil || n.Joining() {
+	if n.raft.machine.Role() != consensus.Leader || n.gossip == nil || n.Joining() {
 		return step.Never
 	}
-	return n.reviewAt
+	return n.voting.reviewAt
 }
