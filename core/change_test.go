@@ -179,7 +179,7 @@ func TestWhatIsNotInForceIsNotOK(t *testing.T) {
 	}
 	g.mute[asked] = true
 	g.advance(testOptions().Consensus.ProposalTimeout)
-	if got := h.take(0); got != "-"+"ERR The change of the configuration is decided, and this node does not have it in force yet"+"\r\n" {
+	if got := h.take(0); got != "-"+"ERR The configuration change is committed, but this node has not applied it yet"+"\r\n" {
 		t.Errorf("got %q", got)
 	}
 }

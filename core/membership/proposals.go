@@ -44,7 +44,7 @@ type proposal struct {
 
 const (
 	errUnknownOutcome command.Error = "ERR The change of the configuration was not decided in time, and may still be: its outcome is unknown"
-	errNotApplied     command.Error = "ERR The change of the configuration is decided, and this node does not have it in force yet"
+	errNotApplied     command.Error = "ERR The configuration change is committed, but this node has not applied it yet"
 	errTooManyPending command.Error = "ERR Too many changes of the configuration are under way"
 	errChangeTooLarge command.Error = "ERR The change of the configuration is too large"
 )

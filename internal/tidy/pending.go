@@ -24,7 +24,6 @@ var pending = []string{
 	"internal/server/wal",
 	"internal/tools",
 	"core",
-	"core/membership",
 	"core/settings",
 	"sim/cluster",
 	"sim/cluster/internal/model",

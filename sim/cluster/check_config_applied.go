@@ -20,7 +20,7 @@ import (
 
 // notInForce is how the answer begins that a change was decided, and did not come into force in
 // time.
-const notInForce = "-ERR The change of the configuration is decided, and this node does not have it in force"
+const notInForce = "-ERR The configuration change is committed, but this node has not applied it"
 
 // orderReceived is a connection of an operator, as a node sees it. There is one command on it at a
 // time.
