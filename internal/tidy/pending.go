@@ -28,5 +28,4 @@ var pending = []string{
 	"sim/cluster",
 	"sim/cluster/internal/model",
 	"sim/cluster/internal/workload",
-	"storage",
 }
