@@ -9,8 +9,9 @@ import (
 	"github.com/ember-cluster/ember/core/session"
 )
 
-// admit checks what Redis checks before it runs a command, in the same order: the command itself, then that its keys
-// are in one slot which somebody serves, then who does. See getNodeByQuery in Redis and the cluster specification,
+// admit returns the error with which a command is refused, or nil. It makes Redis's checks in
+// Redis's order: the command itself, that its keys are in one served slot, and that this node
+// serves that slot. See getNodeByQuery in Redis and the cluster specification,
 // https://redis.io/docs/latest/operate/oss_and_stack/reference/cluster-spec/.
 func (n *Node) admit(c *client, p *parsed) error {
 	if p.keys == malformed {
@@ -30,7 +31,7 @@ func (n *Node) admit(c *client, p *parsed) error {
 			return command.NotInTransaction()
 		}
 		if p.row == execRow {
-			p.slot, p.keys = c.queueSlot, c.queueKeys // it goes where all that it will run goes
+			p.slot, p.keys = c.queueSlot, c.queueKeys // EXEC is routed by the queued commands
 		}
 	}
 	if p.keys != keyless && !(p.keys == oneSlot && n.settled.Contains(p.slot) && n.serving) {
@@ -49,19 +50,20 @@ func (n *Node) admit(c *client, p *parsed) error {
 	return nil
 }
 
-// admitUser refuses a command of a client that has to log in first, or whose user may not execute it.
+// admitUser refuses a command if the client must authenticate first or its user lacks permission.
 func (n *Node) admitUser(s *session.Session, p *parsed) error {
 	switch {
 	case !s.Admitted(n.users) && !p.row.Flags.Has(command.NoAuth):
 		return command.AuthenticationRequired()
 	case s.Transaction.Open && p.row.Flags.Has(command.NoMulti):
-		return nil // which is refused for that
+		return nil // admit refuses it for being inside MULTI
 	}
 	return n.context.Permit(p.row, p.args)
 }
 
-// admitChoosy refuses a command for which there is no lease or no memory, which the log cannot take, or whose data are not there yet. Of the others it
-// notes what their replies will wait for.
+// admitSlow makes the checks that are needed only while gates.slowAdmit is set: lease, maxmemory, a
+// failed data log, the replica role and loading. For an admitted command it records what the reply
+// must wait for.
 func (n *Node) admitChoosy(c *client, p *parsed) error {
 	if n.lapsed && n.usesData(c, p) {
 		return redirect.ClusterDown
@@ -75,7 +77,8 @@ func (n *Node) admitChoosy(c *client, p *parsed) error {
 		return err
 	}
 	if n.commitsNothing() && !n.hiding && n.usesData(c, p) && n.findsEnded(c, p) {
-		return command.LogFailed(n.journal.Failure()) // else the reply, and all behind it, would wait for the disk to come back
+		// Otherwise this reply and all later ones would wait until the disk recovers.
+		return command.LogFailed(n.journal.Failure())
 	}
 	if (n.scarce || n.follows()) && n.changesData(c, p.row) {
 		if n.scarce {
@@ -100,10 +103,11 @@ func (n *Node) admitChoosy(c *client, p *parsed) error {
 	return nil
 }
 
-// keepsNoWrites returns why writes are refused if they would not be kept on the disk as the settings promise it.
+// writesRefused returns why writes are refused because they would not be as durable as the settings
+// promise, or nil.
 func (n *Node) keepsNoWrites() error {
 	if n.cluster.Resetting() {
-		return redirect.ClusterDown // the keys would leave the cluster with the node
+		return redirect.ClusterDown // CLUSTER RESET would take the keys out of the cluster
 	}
 	if reason := n.journal.Failure(); reason != "" {
 		return command.LogFailed(reason)
@@ -114,12 +118,14 @@ func (n *Node) keepsNoWrites() error {
 	return nil
 }
 
-// commitsNothing reports whether the log has failed, and no change is committed until it is back: not even by the other members of the shard.
+// commitsStalled reports whether the data log has failed and nothing can commit until it recovers,
+// not even through replicas.
 func (n *Node) commitsNothing() bool {
 	return n.journal.Failure() != "" && (n.syncsAlways() || n.journal.Counts() && !n.vouches())
 }
 
-// findsEnded reports whether a command, or one of those that EXEC would run, names a key that is past its time, or has such a field.
+// touchesExpired reports whether a command, or a command that EXEC would run, names an expired key
+// or a hash with an expired field.
 func (n *Node) findsEnded(c *client, p *parsed) bool {
 	for key := range c.keysOf(p) {
 		if value, _ := n.space.Peek(p.slot, key); value.Due(n.at.Wall) {
@@ -129,7 +135,7 @@ func (n *Node) findsEnded(c *client, p *parsed) bool {
 	return false
 }
 
-// changesData reports whether a command, or one of those that EXEC would run, writes.
+// changesData reports whether a command, or a command that EXEC would run, is a write.
 func (n *Node) changesData(c *client, row *command.Row) bool {
 	if row == execRow {
 		return slices.ContainsFunc(c.queue, func(q queuedCommand) bool { return q.row.Flags.Has(command.Write) })
@@ -137,13 +143,14 @@ func (n *Node) changesData(c *client, row *command.Row) bool {
 	return row.Flags.Has(command.Write)
 }
 
-// servedLoading reports whether a command is served while the data are loaded: what Redis serves then, and what is about the cluster. A node that is
-// to meet another one may have to bring its keys along.
+// allowedWhileLoading reports whether a command runs while the data are loading: those that Redis
+// allows, and the CLUSTER commands that do not depend on keys. CLUSTER MEET does, because the node
+// may have to bring its keys into the other cluster.
 func servedLoading(row *command.Row) bool {
 	return row.Flags.Has(command.Loading) || strings.HasPrefix(row.Name, "cluster|") && !asksForKeys(row) && row.Name != "cluster|meet"
 }
 
-// asksForKeys reports whether a command of the cluster looks at which keys there are.
+// inspectsKeys reports whether a CLUSTER command depends on which keys exist.
 func asksForKeys(row *command.Row) bool {
 	switch row.Name {
 	case "cluster|countkeysinslot", "cluster|getkeysinslot", "cluster|flushslot", "cluster|flushslots", "cluster|addslots", "cluster|addslotsrange",
@@ -153,8 +160,9 @@ func asksForKeys(row *command.Row) bool {
 	return false
 }
 
-// awaits returns up to where the journal must be committed before a client may see the reply to a command: the last write of each of its keys.
-// A command that names no key and reads data sees all of them.
+// lastWriteSeenBy returns the data log position that must be committed before the client may see
+// the reply to a command: the last write to any of its keys. A command that uses data but names no
+// key depends on every write.
 func (n *Node) awaits(c *client, row *command.Row, args [][]byte) (position uint64) {
 	if row == nil {
 		return 0

@@ -6,14 +6,15 @@ import (
 	"github.com/ember-cluster/ember/core/slots"
 )
 
-// Apply implements command.Server. It is the only door by which data change while the node runs: what is changed here is in the log of the
-// data, and whoever watches or tracks the keys is told.
+// Apply implements command.Server. Every change to the data of a running node goes through Apply,
+// which logs it and notifies the clients that block on, watch or track the key.
 func (n *Node) Apply(effect *keyspace.Effect) {
 	if n.follows() && !n.obeying {
-		return // only the primary changes data, and says how
+		return // a replica changes data only by its primary's entries
 	}
 	if n.journal.Takes() && !n.logged {
-		if n.journal.Write(effect) { // first, since its bytes may be lent by the space
+		// Log first, because the mutation may borrow memory that applying it frees.
+		if n.journal.Write(effect) {
 			n.noteWrite()
 		}
 	}
@@ -29,7 +30,7 @@ func (n *Node) Apply(effect *keyspace.Effect) {
 	if n.blocked > 0 || n.sessions.Followed() {
 		n.noticeChange(effect)
 	}
-	if effect.ExpireAt != 0 { // this key may be the next
+	if effect.ExpireAt != 0 { // this key may be the next to expire
 		if n.expiryBehind > 0 {
 			n.mortals++
 		}
@@ -37,7 +38,8 @@ func (n *Node) Apply(effect *keyspace.Effect) {
 	}
 }
 
-// interruptCommand has the changes from now on be the node's own, also to those who track keys. It returns the client whose command is under way, or nil.
+// interruptCommand attributes the following changes to the node instead of the current client,
+// which matters for tracking. It returns that client, or nil.
 func (n *Node) interruptCommand() *client {
 	c := n.current
 	if c != nil {
@@ -47,7 +49,7 @@ func (n *Node) interruptCommand() *client {
 	return c
 }
 
-// resumeCommand ends that.
+// resumeCommand undoes interruptCommand.
 func (n *Node) resumeCommand(c *client) {
 	if c != nil {
 		n.current = c
@@ -55,7 +57,7 @@ func (n *Node) resumeCommand(c *client) {
 	}
 }
 
-// applyAs applies a change that is no command's, and tells those who listen to keyspace events what it is called.
+// applyAs applies a change that no command made, and publishes it as the given keyspace event.
 func (n *Node) applyAs(event command.Event, effect *keyspace.Effect) {
 	events := n.context.Events
 	if events == nil {
@@ -69,19 +71,19 @@ func (n *Node) applyAs(event command.Event, effect *keyspace.Effect) {
 	events.Tell()
 }
 
-// observe tells those who follow the data of an effect that is about to be applied: the new owner of its slot, files that are being written, and the observer, who learns whose
-// command it was.
+// observe is called before a mutation is applied. It passes the mutation to running exports, slot
+// migrations, keyspace notifications and the Observer.
 func (n *Node) observe(effect *keyspace.Effect) {
 	if effect.Kind == keyspace.SetLibraries {
-		return // nobody who follows keys
+		return // all of them are interested only in keys
 	}
 	for _, e := range n.exports {
 		e.snapshot.Before(effect)
 	}
 	if n.migration.Wrote(effect) {
-		n.stirred = true // it is sent at the end of the Step
+		n.stirred = true // the migration forwards it at the end of the step
 	}
-	if !n.halting && n.gatesKeys() { // a key has gone from a slot on its way
+	if !n.halting && n.gatesKeys() { // a key was deleted from a migrating slot
 		n.halting, n.stirred = true, true
 	}
 	if n.current != nil && n.context.Events != nil {
@@ -96,7 +98,7 @@ func (n *Node) observe(effect *keyspace.Effect) {
 	}
 }
 
-// noticeChange tells those who wait for, watch or track keys what an effect has changed.
+// notifyChange reports a mutation to the clients that block on, watch or track its keys.
 func (n *Node) noticeChange(effect *keyspace.Effect) {
 	if n.blocked > 0 {
 		n.noticeArrival(effect)

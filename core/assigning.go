@@ -6,28 +6,32 @@ import (
 	"github.com/ember-cluster/ember/core/topology"
 )
 
-// An operator tells this node, a slot's source, that the slot is its target's (SETSLOT NODE). The target may be told meanwhile that its import ends
-// (SETSLOT STABLE), and bring the keys back. Only one of the two may come true: a target that has brought its keys back takes its own copies for void, even if it
-// hears at once that the slot was its own and is nobody's any more. So the source takes no keys of a slot that may be the target's already:
+// This file finishes a key-by-key migration at its source (CLUSTER SETSLOT NODE).
 //
-//	no key is here ─► assigned ── propose ──► decided: the slot is the target's, or stays, and keys may come back
-//	                     ▲  └── outcome unknown: once more after endInterval
-//	                     └───────────┘
+// Meanwhile an operator may abort the import at the target (SETSLOT STABLE), which then returns its
+// keys. Only one of the two may succeed, because a target that has returned its keys treats its own
+// copies as stale, even if it learns in a single update that the slot became its own and then lost
+// its owner. The source therefore accepts no keys of a slot that may already be the target's:
+//
+//	no key left ─► assigning ── propose ──► committed: the target owns the slot
+//	                 ▲  │           └─────► refused: the slot stays, and keys may come back
+//	                 └──┘ outcome unknown: propose again after finishRetry
 
-// departure is a wish to assign a slot that mayAssign is against yet.
+// deferredAssign is a SETSLOT NODE that waits for mayAssign.
 type departure struct {
 	slot   slots.Slot
 	target topology.ShardID
 	done   membership.Outcome
 }
 
-// mayAssign reports whether an empty slot stays empty, so that its target can have it. A crash must not bring its last keys back: the node would have the target's copies
-// deleted as void. Nor may a script still make keys. And the node says nothing of its slots before the configuration knows of this start.
+// mayAssign reports whether an empty slot will stay empty, so that the target can have it. A crash
+// must not bring its last keys back, because the node would then have the target's copies deleted
+// as stale. No suspended script may still create keys, and the configuration must have this boot.
 func (n *Node) mayAssign(slot slots.Slot) bool {
 	return n.migration.Departed(slot) && !n.standsStill() && n.cluster.Recalled()
 }
 
-// assignDeparted goes on with those that may be assigned by now.
+// assignDeferred retries the assignments that waited for mayAssign.
 func (n *Node) assignDeparted() {
 	departures := n.departures
 	n.departures = nil
@@ -36,10 +40,10 @@ func (n *Node) assignDeparted() {
 	}
 }
 
-// Assigns reports whether a slot that leaves this node may be its target's already.
+// Assigns reports whether a slot that migrates from this node may already belong to its target.
 func (n *Node) Assigns(slot slots.Slot) bool { return n.markEnds.indexOf(slot) >= 0 }
 
-// assignMarked has it decided that a slot is its target's. This node holds no key of it.
+// proposeTransfer proposes that the target owns an open slot, of which this node has no keys.
 func (n *Node) assignMarked(mark topology.Mark, done membership.Outcome) {
 	source, _ := n.State().Shard(mark.Source)
 	target, _ := n.State().Shard(mark.Target)
@@ -48,7 +52,7 @@ func (n *Node) assignMarked(mark topology.Mark, done membership.Outcome) {
 		Source: source.ID, SourceEpoch: source.Epoch, Target: target.ID, TargetEpoch: target.Epoch, Version: n.State().Version, Slots: onlySlot(mark.Slot),
 	}
 	err := n.cluster.ProposeOwn(change, func(result topology.Result, err error) {
-		if err == nil { // if it is refused, so will be whatever was proposed before
+		if err == nil { // if this proposal was refused, earlier ones will be too
 			n.dropEnd(mark)
 			err = result.Err
 		} else {
@@ -61,7 +65,7 @@ func (n *Node) assignMarked(mark topology.Mark, done membership.Outcome) {
 		return
 	case again:
 		n.endLater(mark)
-	default: // nobody has heard of it
+	default: // the proposal never left this node
 		n.dropEnd(mark)
 	}
 	done(0, err)

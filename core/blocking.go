@@ -45,37 +45,38 @@ type blocking struct {
 	again *waiter
 }
 
-// awaitedKey is a key that clients wait for.
+// awaitedKey is a key on which clients are blocked.
 type awaitedKey struct {
 	key  string
 	slot slots.Slot
-	// waiters are in the order in which they came: *waiter.
+	// waiters holds the *waiter of each client, in order of arrival.
 	waiters list.List
-	// gone is how many of them want to know when the key is gone.
+	// gone counts the waiters that also wake when the key is deleted.
 	gone  int
 	ready bool
 }
 
-// waiter is a client that waits.
+// waiter is a blocked client.
 type waiter struct {
 	client *client
 	row    *command.Row
 	wait   command.Wait
 	slot   slots.Slot
-	// size is that of the arguments, in bytes, as if they were queued.
+	// size is the size of the arguments in bytes, counted like a queued command.
 	size int
-	// muted says that nobody wants the reply (CLIENT REPLY), asking that ASKING was said ahead of the command.
+	// muted is set if the reply is suppressed (CLIENT REPLY), and asking if ASKING preceded the
+	// command.
 	muted, asking bool
-	// places are where the client is in the lists of its keys.
+	// entries are the client's elements in the lists of its keys.
 	places []placeInLine
-	// deadline is when it has waited for long enough, or Never. Of two with the same, the one that came first ends first.
+	// deadline is when the command times out, or Never. Ties are broken by arrival.
 	deadline time.Duration
 	arrival  uint64
-	// spent is how long the command was executed so far.
+	// spent is the command's execution time so far.
 	spent time.Duration
-	// index is the place among the timeouts, -1 if there is none.
+	// index is the position in the timeout heap, or -1.
 	index int
-	// ended says that the client is among those whose waiting is ended by another one, failed that it is told an error.
+	// unblocked is set by CLIENT UNBLOCK, and failed if that asked for an error reply.
 	ended, failed bool
 }
 
@@ -84,7 +85,7 @@ type placeInLine struct {
 	element *list.Element
 }
 
-// timeouts is a heap.
+// timeouts is a heap of waiters, ordered by deadline.
 type timeouts []*waiter
 
 func (t timeouts) Len() int { return len(t) }
@@ -109,7 +110,8 @@ func (t *timeouts) Pop() any {
 	return w
 }
 
-// Block implements command.Blocker. Who is executed again and still finds nothing comes behind the others, but waits no longer for that.
+// Block implements command.Blocker. A retried command that blocks again moves to the end of the
+// line but keeps its deadline.
 func (n *Node) Block(wait command.Wait) {
 	ctx := &n.context
 	w := &waiter{client: n.current, row: ctx.Row, wait: wait, slot: ctx.Slot, muted: ctx.Reply == &n.muted, asking: ctx.Session.Asking, deadline: Never, index: -1}
@@ -131,7 +133,7 @@ func (n *Node) Block(wait command.Wait) {
 	for _, key := range wait.Keys {
 		n.await(w, string(key))
 	}
-	w.wait.Keys = nil // whose memory is lent
+	w.wait.Keys = nil // the keys are borrowed
 	if w.deadline != Never {
 		heap.Push(&n.timeouts, w)
 		n.scheduleTimeout()
@@ -150,7 +152,7 @@ func cloneArguments(args [][]byte) [][]byte {
 	return cloned
 }
 
-// await puts a client behind the others that wait for a key, unless it is there already.
+// enqueue adds a waiter to the end of a key's list, unless it is already in it.
 func (n *Node) await(w *waiter, name string) {
 	for _, p := range w.places {
 		if p.key.key == name {
@@ -173,7 +175,7 @@ func (n *Node) await(w *waiter, name string) {
 	w.places = append(w.places, placeInLine{key, key.waiters.PushBack(w)})
 }
 
-// unblock ends the waiting of a client. Its next commands are executed at the end of the Step.
+// remove unblocks a client. Its next commands run at the end of the step.
 func (n *Node) unblock(w *waiter) {
 	for _, p := range w.places {
 		p.key.waiters.Remove(p.element)
@@ -203,7 +205,7 @@ func (n *Node) scheduleTimeout() {
 	}
 }
 
-// noticeArrival notes an awaited key that an effect may have given something, or taken away.
+// onMutation marks an awaited key as ready if the mutation may have filled or deleted it.
 func (n *Node) noticeArrival(effect *keyspace.Effect) {
 	switch effect.Kind {
 	case keyspace.FlushAll, keyspace.FlushSlot:
@@ -224,7 +226,8 @@ func (n *Node) noticeArrival(effect *keyspace.Effect) {
 	}
 }
 
-// noticeLoss notes that an awaited key is gone, or has become a string. If its slot leaves this node, it will be made elsewhere.
+// onDelete handles an awaited key that was deleted or became a string. If its slot is migrating
+// away, the key will be created on the target, so its waiters must be redirected.
 func (n *Node) noticeLoss(effect *keyspace.Effect) {
 	if n.migrating.Contains(effect.Slot) && n.waitedFor[string(effect.Key)] != nil {
 		n.redirecting = true
@@ -234,7 +237,8 @@ func (n *Node) noticeLoss(effect *keyspace.Effect) {
 	}
 }
 
-// noticeFlush does that for all keys of a slot, or of all slots, in the order in which clients began to wait for them.
+// onFlush is onDelete for all keys of a slot, or of all slots, in the order in which clients
+// blocked.
 func (n *Node) noticeFlush(effect *keyspace.Effect) {
 	n.redirecting = n.redirecting || !n.migrating.Empty()
 	if n.gone == 0 {
@@ -259,10 +263,11 @@ func (n *Node) makeReady(name []byte, gone bool) {
 	n.aftermath = true
 }
 
-// followUp does what a command has left to do: it serves those who wait for what is in their keys now, and closes the clients that are to be.
+// runPendingWork does what a command left for afterwards: it serves the clients whose keys are
+// ready, and closes the clients passed to closeLater.
 func (n *Node) followUp() {
 	if n.following || n.standsStill() {
-		return // whoever serves goes on itself, and nobody is served while a script is suspended
+		return // the outer call, or the end of the script, will do it
 	}
 	n.following = true
 	for len(n.ended) > 0 {
@@ -287,10 +292,10 @@ func (n *Node) followUp() {
 	n.closeDoomed()
 }
 
-// serveWaiters executes the commands again that wait for a key, as long as there is something for them. Who waits again by then is not asked
-// twice.
+// serveWaiters retries the commands blocked on a key for as long as the key can satisfy them. A
+// command that blocks again is not retried twice.
 func (n *Node) serveWaiters(key *awaitedKey) {
-	n.endStretch() // what was timed before is not theirs
+	n.endStretch() // earlier time must not be charged to them
 	element := key.waiters.Front()
 	for left := key.waiters.Len(); left > 0 && element != nil; left-- {
 		w := element.Value.(*waiter)
@@ -305,7 +310,7 @@ func (n *Node) serveWaiters(key *awaitedKey) {
 	}
 }
 
-// executeAgain executes the command of a client that waits. It may wait again afterwards.
+// retryWaiter executes a blocked command again. It may block again.
 func (n *Node) executeAgain(w *waiter) {
 	c, p := w.client, parsed{args: w.wait.Args, row: w.row, slot: w.slot, keys: oneSlot}
 	n.unblock(w)
@@ -335,7 +340,8 @@ func (n *Node) executeAgain(w *waiter) {
 	})
 }
 
-// answerWaiter has write give a client the reply that it has waited for, and lets it go on unless it waits again.
+// answerWaiter calls write to produce a blocked client's reply, and lets the client continue unless
+// it has blocked again.
 func (n *Node) answerWaiter(w *waiter, write func()) {
 	c := w.client
 	n.out.To(&c.out)
@@ -359,7 +365,7 @@ func (n *Node) answerWaiter(w *waiter, write func()) {
 	n.afterCommand(c)
 }
 
-// endWaiting answers a client that has waited in vain.
+// finishWaiter unblocks a client without data. It replies with err, or with a null array.
 func (n *Node) endWaiting(w *waiter, err error) {
 	n.unblock(w)
 	if n.journal.Waits() {
@@ -370,7 +376,7 @@ func (n *Node) endWaiting(w *waiter, err error) {
 		if err != nil {
 			n.context.Reply.Error(err.Error())
 		} else {
-			if n.options.Observer != nil { // it has looked for the last time
+			if n.options.Observer != nil { // a timeout counts as a last read of the keys
 				n.options.Observer.Executed(w.client.id, w.client.ordinal)
 			}
 			n.context.Reply.NullArray()
@@ -380,14 +386,14 @@ func (n *Node) endWaiting(w *waiter, err error) {
 	})
 }
 
-// endTimeouts answers those who have waited for long enough.
+// timeOutWaiters answers the blocked clients whose deadline has passed.
 func (n *Node) endTimeouts() {
 	for n.nextTimeout <= n.at.Now {
 		n.endWaiting(n.timeouts[0], nil)
 	}
 }
 
-// Unblock implements command.Blocker. The client is answered behind the command that says so.
+// Unblock implements command.Blocker. The client is answered after the current command.
 func (n *Node) Unblock(s *session.Session, failed bool) bool {
 	w := n.byID[s.Connection].waiter
 	if w == nil || w.ended {
@@ -399,7 +405,7 @@ func (n *Node) Unblock(s *session.Session, failed bool) bool {
 	return true
 }
 
-// waitersInOrder returns those who wait, in the order in which they began to.
+// waitersInOrder returns the blocked clients in the order in which they blocked.
 func (n *Node) waitersInOrder() []*waiter {
 	var waiters []*waiter
 	for _, c := range n.byID {
@@ -411,12 +417,13 @@ func (n *Node) waitersInOrder() []*waiter {
 	return waiters
 }
 
-// redirectWaiters answers those whose keys are not served here any more, or will be made elsewhere.
+// redirectWaiters answers the blocked clients whose keys this node no longer serves, or will be
+// created on another node.
 func (n *Node) redirectWaiters() {
 	n.redirecting = false
 	for _, w := range n.waitersInOrder() {
 		if w.client.waiter != w || n.serving && (n.settled.Contains(w.slot) || n.Imports(w.slot)) {
-			continue // the former has been told behind another one: its key had gone with the slot
+			continue // already answered while handling an earlier waiter, or still served here
 		}
 		p := parsed{args: w.wait.Args, row: w.row, slot: w.slot, keys: oneSlot}
 		if err := n.redirect(w.client, &p); err != nil {
@@ -427,7 +434,7 @@ func (n *Node) redirectWaiters() {
 
 func (n *Node) checkBlocking() error {
 	places := 0
-	for name, key := range n.waitedFor { //unordered: an error, whichever it is
+	for name, key := range n.waitedFor { //unordered: any one of the errors will do
 		if key.waiters.Len() == 0 || key.key != name {
 			return fmt.Errorf("core: nobody waits for %q", name)
 		}

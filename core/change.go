@@ -10,45 +10,46 @@ import (
 	"github.com/ember-cluster/ember/core/topology"
 )
 
-// What clients want to be changed of the configuration goes its way in parts, each of which has its own reply:
+// This file proposes the configuration changes that clients ask for. Each command contributes one
+// part with its own reply, and the parts of a transaction are proposed together:
 //
-//	CLUSTER command ─► part ─────────────────────┐                  ┌─► the reply of each part
-//	EXEC with several of them ─► a part of each ─┴─► propose ─► settled
+//	CLUSTER command ─► one part ─────┐
+//	EXEC ─► one part per command ────┴─► propose ─► committed or refused ─► a reply per part
 
-// part is what one client command wants to be changed, and its reply.
+// proposalPart is the change that one client command asks for, and its reply.
 type part struct {
 	change topology.Command
 	reply  *replies.Reply
 }
 
-// draft is what the commands of the transaction that is being executed want to be changed. It is proposed as one at the end, so
-// that nothing comes between them. Empty between commands.
+// draft collects the changes of the running transaction. They are proposed as one batch at its end,
+// so that no other change comes between them. It is empty between commands.
 type draft struct {
 	parts []part
-	// ahead is the configuration with all parts, which the transaction's later commands see.
+	// ahead is the configuration with all parts applied. The transaction's later commands see it.
 	ahead *topology.State
-	// commands and bytes are the size of the parts, which one topology.Batch must have room for.
+	// commands and bytes are the size of the parts, which must fit into one topology.Batch.
 	commands, bytes int
 }
 
-// unsettled is what a client has proposed and has not been answered.
+// proposals holds a client's configuration changes whose outcome is still open.
 type unsettled struct {
 	// changes are in the order in which they were proposed.
 	changes []*topology.Command
-	// ahead is the configuration with all of them, made from the one that it is based on. Nil if there are none.
+	// ahead is basis with all changes applied, or nil if it has not been computed.
 	ahead, basis *topology.State
-	// owed counts the replies that are on their way from elsewhere.
+	// repliesOwed counts the replies that depend on another node or server.
 	repliesOwed int
-	// asking counts the changes that are not proposed before others have agreed: what comes behind them has to wait.
+	// asking counts the changes that wait for other nodes' consent. Later commands must wait.
 	asking int
 }
 
-// maxUnsettled bounds the changes that a client may propose before the first of them is settled.
+// maxProposals limits how many changes one client may have in flight.
 const maxUnsettled = 64
 
 const errTransactionTooLarge command.Error = "ERR A transaction cannot change so much of the configuration"
 
-// Propose implements command.Server: it parks the client's reply until the change is settled.
+// Propose implements command.Server. The client's reply waits for the outcome of the change.
 func (n *Node) Propose(ctx *command.Context, change topology.Command) {
 	if !ctx.InTransaction {
 		n.proposeParts([]part{{change, n.answerLater()}})
@@ -66,11 +67,11 @@ func (n *Node) Propose(ctx *command.Context, change topology.Command) {
 	n.draft = draft{append(n.draft.parts, part{change, n.answerLater()}), ahead, commands, bytes}
 }
 
-// maxLengthBytes is what a command has in front of it in a batch.
+// maxLengthBytes is the size of the length prefix of a command in a batch.
 const maxLengthBytes = 4
 
-// proposeDraft proposes what a transaction wants to be changed. A node is forgotten in several changes if it votes, so that is none of
-// those which are one.
+// proposeDraft proposes a transaction's changes. A Forget is proposed separately, because removing
+// a voter takes several changes.
 func (n *Node) proposeDraft() {
 	var parts []part
 	for _, p := range n.draft.parts {
@@ -95,7 +96,7 @@ func (n *Node) proposeParts(parts []part) {
 		if err != nil {
 			result = topology.Result{Err: err}
 		}
-		made := n.State() // others may have changed it again by the time that all members have it
+		made := n.State() // it may change again before all members have this version
 		if result.Changed && concernsAll(change) {
 			n.cluster.OnceSpread(func() { n.answerParts(parts, result, made) })
 		} else {
@@ -115,10 +116,11 @@ func (n *Node) proposeParts(parts []part) {
 			n.proposeUnless(err, change, settle)
 		})
 	}
-	n.releaseTo(c) // it may be settled
+	n.releaseTo(c) // the outcome may be known already
 }
 
-// consult asks those who have to agree to a change before it is proposed. If there are none, done is called at once.
+// consult asks the nodes that must consent to a change before it is proposed. If there are none, it
+// calls done at once.
 func (n *Node) consult(change topology.Command, done func(error)) {
 	n.askTargets(change, func(err error) {
 		switch novel, silent := firstNovel(change); {
@@ -134,7 +136,7 @@ func (n *Node) consult(change topology.Command, done func(error)) {
 	})
 }
 
-// proposeUnless proposes a change, unless there is a reason not to.
+// proposeUnless proposes a change if err is nil. It passes any error to done.
 func (n *Node) proposeUnless(err error, change topology.Command, settle func(topology.Result, error)) {
 	if err == nil {
 		err = n.cluster.Propose(change, settle)
@@ -144,14 +146,14 @@ func (n *Node) proposeUnless(err error, change topology.Command, settle func(top
 	}
 }
 
-// concernsAll reports whether a change concerns others than those who bring it about together: that a slot is on its way matters to its
-// source and its target, who tell each other.
+// concernsAll reports whether the reply to a change waits until all members have it. Opening a slot
+// matters only to its source and target, which notify each other.
 func concernsAll(change topology.Command) bool {
 	_, marks := change.(topology.MarkMigrating)
 	return !marks
 }
 
-// answerParts gives each part its reply. The configuration is that with which the change came into force here.
+// answerParts gives each part its reply. made is the configuration that the change produced.
 func (n *Node) answerParts(parts []part, result topology.Result, made *topology.State) {
 	n.cluster.RepliesReady()
 	for i, result := range resultsOf(parts, result) {
@@ -159,8 +161,7 @@ func (n *Node) answerParts(parts []part, result topology.Result, made *topology.
 	}
 }
 
-// seenBy returns the configuration that the current client sees: whoever has proposed a change goes on from there, as if it were in
-// force.
+// seenBy returns the configuration as a client sees it: with its own pending changes applied.
 func (n *Node) seenBy(c *client) *topology.State {
 	switch {
 	case n.draft.ahead != nil:
@@ -176,8 +177,8 @@ func (n *Node) seenBy(c *client) *topology.State {
 	return c.ahead
 }
 
-// awaitsSettlement makes a client wait whose next command may depend on what it has proposed. Commands that propose too need not
-// wait, so that many of them can be decided together.
+// holdForProposals holds a client whose next command may depend on its pending changes. Commands
+// that are proposals themselves do not wait, so that many can be committed together.
 func (n *Node) awaitsSettlement(c *client, p *parsed) bool {
 	switch {
 	case len(c.changes) == 0 && c.repliesOwed == 0, len(c.changes) < maxUnsettled && c.repliesOwed+c.asking == 0 && p.row != nil && p.row.Proposes:
@@ -187,7 +188,7 @@ func (n *Node) awaitsSettlement(c *client, p *parsed) bool {
 	return true
 }
 
-// letGo lets a client go on once everything that it has proposed is settled.
+// releaseIfDone lets the client continue once all its proposals have an outcome.
 func (n *Node) letGo(c *client) {
 	if len(c.changes) == 0 && c.repliesOwed == 0 {
 		c.held &^= heldByProposal
@@ -210,7 +211,7 @@ func changeOf(parts []part) topology.Command {
 	return batch
 }
 
-// resultsOf returns the result of each part, from that of changeOf.
+// resultsOf splits the result of changeOf(parts) into one result per part.
 func resultsOf(parts []part, result topology.Result) []topology.Result {
 	if len(parts) == 1 {
 		return []topology.Result{result}
@@ -231,7 +232,7 @@ func resultsOf(parts []part, result topology.Result) []topology.Result {
 	return results
 }
 
-// Meet implements command.Server: the node at an address and this one are to be of one cluster.
+// Meet implements command.Server. It merges this node and the node at an address into one cluster.
 func (n *Node) Meet(ctx *command.Context, host netip.Addr, _, busPort uint16) {
 	if err := n.cluster.MayMeet(); err != nil {
 		ctx.Reply.Error(err.Error())
@@ -255,7 +256,7 @@ func (n *Node) ResetCluster(ctx *command.Context, hard bool) {
 	n.refreshDuties()
 }
 
-// answer gives a promised reply its bytes: OK, or an error.
+// answer completes a promised reply with OK or an error.
 func (n *Node) answer(reply *replies.Reply, err error) {
 	n.cluster.RepliesReady()
 	reply.Answer(command.ProposalReply(topology.Batch{}, topology.Result{Err: err}, n.State()), 0)

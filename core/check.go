@@ -11,7 +11,8 @@ import (
 // Owned returns the slots that this node serves.
 func (n *Node) Owned() slots.Set { return n.owned }
 
-// Check verifies the node's invariants and those of its parts. It walks over everything, and is meant for tests and simulations.
+// Check verifies the invariants of the node and its parts, and that every cached value is current.
+// It visits all state, so it is meant for tests and simulations.
 func (n *Node) Check() error {
 	if err := errors.Join(n.cluster.Check(), n.checkHandover(), n.checkEnding(), n.checkData(), n.checkTie(), n.checkMigration(), n.checkBlocking(), n.checkWaits(), n.checkExports()); err != nil {
 		return err
@@ -34,8 +35,8 @@ func (n *Node) Check() error {
 	return n.space.Check()
 }
 
-// checkSessions checks that the tables know the open clients, that no client is left over between Steps, and that whoever
-// waits is known to wait.
+// checkSessions checks that the session registry matches the open clients, that no client is
+// current between steps, and that every held client has a reason to be.
 func (n *Node) checkSessions() error {
 	if n.current != nil || len(n.deferred)+len(n.doomed) != 0 {
 		return fmt.Errorf("core: client %v is left over, with %d messages, and %d to be closed", n.current, len(n.deferred), len(n.doomed))

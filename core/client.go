@@ -34,23 +34,24 @@ type client struct {
 	id      ClientID
 	session session.Session
 	parser  resp.Parser
-	// pending is input that has not been executed: an incomplete command, or whatever arrived while held.
+	// pending is unexecuted input: an incomplete command, or what arrived while the client was
+	// held.
 	pending []byte
-	// promised is how much of the room in pending waits for a large argument, in bytes.
+	// reserved is how many bytes of pending's capacity are set aside for a large argument.
 	promised int
 	// ordinal counts the commands executed on this connection.
 	ordinal uint64
 	held    hold
 	closed  bool
-	// hasWaited says that its next command need not wait for a mark any more.
+	// hasWaited is set if the next command has used up its wait for a configuration update.
 	hasWaited bool
-	// out is what the client is told.
+	// out holds the replies and pushes that cannot be sent yet.
 	out replies.Queue
-	// input is the index of the client's input in execution.inputs while a batch is executed, or -1.
+	// input is the client's index in batch.inputs while a batch runs, or -1.
 	input int
-	// waiter is what its command waits for, nil if it does not wait.
+	// waiter is set while the client is blocked on keys.
 	waiter *waiter
-	// doomed says that the client is among those to be closed at the end of the command.
+	// closing is set once the client has been passed to closeLater.
 	doomed bool
 	transaction
 	unsettled
@@ -101,7 +102,8 @@ func (n *Node) clientClosed(e *ClientClosed) {
 	}
 }
 
-// client returns an open client, or nil: a driver may have read input before it carried out a CloseClient.
+// get returns an open client, or nil, because a driver may read input before it carries out a
+// CloseClient.
 func (n *Node) client(id ClientID) *client {
 	if int(id) >= len(n.byID) || n.byID[id] == nil {
 		n.options.Marks.Hit(marks.UnknownClient)
@@ -110,7 +112,7 @@ func (n *Node) client(id ClientID) *client {
 	return n.byID[id]
 }
 
-// forget drops all that the node holds for a client. A proposal that it made goes on without it.
+// removeClient frees all state of a client. Its proposals continue without it.
 func (n *Node) forget(c *client) {
 	c.closed = true
 	if c.waiter != nil {
@@ -126,7 +128,7 @@ func (n *Node) forget(c *client) {
 	n.connected--
 }
 
-// close ends a connection after the replies that it has been sent.
+// closeClient closes a connection after the replies already sent to it.
 func (n *Node) close(c *client) {
 	n.out.Flush()
 	n.at.Emit(Effect{Kind: CloseClient, Client: c.id})
@@ -155,7 +157,7 @@ func (n *Node) clientDrained(e *ClientDrained) {
 	}
 }
 
-// resume executes what arrived while the client was held.
+// resume executes the input that arrived while the client was held.
 func (n *Node) resume(c *client) {
 	if c.waits() || c.closed || len(c.pending) == 0 {
 		return
@@ -165,8 +167,9 @@ func (n *Node) resume(c *client) {
 	n.finishInputs()
 }
 
-// expel closes a client that speaks HTTP, once what it was replied has left. A page on the web can make the browsers of those who look
-// at it send a request to any address that they reach, with commands in its body; none of them may be executed.
+// rejectHTTP closes a client that speaks HTTP, after its earlier replies. A web page can make a
+// browser send a request with commands in its body to any address that the browser can reach, so
+// none of them may run.
 func (n *Node) expel(c *client) {
 	n.at.Tell(News{Event: HTTPRefused, Details: []NewsDetail{{Name: "client", Value: c.session.Address}}})
 	c.session.CloseAfterReply = true

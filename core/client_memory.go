@@ -1,22 +1,22 @@
 package core
 
-// What is kept for clients: input that waits to be executed, transactions, what they watch and listen to, and replies that they do not
-// read. It counts against maxmemory, and maxmemory-clients bounds it by itself: beyond that the client for whom the most is kept is
-// closed first.
+// This file accounts for client memory: unexecuted input, transactions, watched keys, subscriptions
+// and unread replies. It counts toward maxmemory. maxmemory-clients limits it separately, by
+// closing the largest client first.
 
-// clientMemory returns the bytes that are kept for clients.
+// memory returns the bytes held for all clients.
 func (n *Node) clientMemory() int {
 	return n.unexecuted + n.queued + n.sessions.Retained() + n.unreadOutput
 }
 
-// noteUnread asks the driver what it has for clients, if anything depends on it.
+// pollUnread asks the driver for the size of its output queues, if a limit depends on it.
 func (n *Node) noteUnread() {
 	if n.options.Unread != nil && (n.memoryBound > 0 || n.settings.ClientMemory != 0) {
 		n.unreadOutput = n.options.Unread()
 	}
 }
 
-// clientMemoryBound returns the bound on clientMemory, 0 if there is none.
+// clientLimit returns maxmemory-clients in bytes, or 0 if there is no limit.
 func (n *Node) clientMemoryBound() int64 {
 	if part := -n.settings.ClientMemory; part > 0 {
 		return n.memoryBound / 100 * part
@@ -24,7 +24,8 @@ func (n *Node) clientMemoryBound() int64 {
 	return n.settings.ClientMemory
 }
 
-// evictClients closes clients until what is kept for the others is within its bound, or nobody is left whom it may close.
+// evictClients closes clients until client memory is within its limit or no evictable client is
+// left.
 func (n *Node) evictClients() {
 	bound := n.clientMemoryBound()
 	for bound > 0 && int64(n.clientMemory()) > bound {
@@ -47,12 +48,12 @@ func (n *Node) evictClients() {
 	}
 }
 
-// keptFor returns the bytes that are kept for one client.
+// memoryOf returns the bytes held for one client.
 func (n *Node) keptFor(c *client) int {
 	return len(c.pending) + c.queueBytes + c.out.Size() + c.session.Retained() + n.unreadBy(c)
 }
 
-// unreadBy returns how much the driver has for a client.
+// unreadBy returns the size of the driver's output queue for a client.
 func (n *Node) unreadBy(c *client) int {
 	if n.options.Queued == nil {
 		return 0

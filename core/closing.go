@@ -5,15 +5,19 @@ import (
 	"github.com/ember-cluster/ember/core/topology"
 )
 
-// An operator calls an import off (SETSLOT STABLE). This node, the target, stops taking keys of the slot and proposes that the mark goes. It takes keys again only
-// when it knows the outcome, and proposes the end anew until there is one: a target that takes no keys while others send clients to it would serve nobody.
+// This file aborts a key-by-key migration at its target (CLUSTER SETSLOT STABLE).
 //
-//	STABLE ─► closing ── propose ──► ended: the mark has gone
-//	 │           ▲  │ └── refused ─► takes keys again, unless the source has those that were here
-//	 │           └──┘ outcome unknown: once more after endInterval, through another node if there is no log to propose with
-//	 └─ has keys: the source takes them back first
+// The target stops accepting keys of the slot and proposes to close it. It accepts keys again only
+// once it knows the outcome. It repeats the proposal until then, because the slot's new keys are
+// unavailable while the source sends clients to a target that refuses them.
+//
+//	STABLE ─► aborting ── propose ──► committed: the slot is stable
+//	 │           ▲  │ └── refused ─► accepts keys again, unless it has returned its keys
+//	 │           └──┘ outcome unknown: propose again after finishRetry, through another
+//	 │                node if the node log has failed
+//	 └─ if it has keys, it first returns them to the source
 
-// closeImport has the end of an import decided.
+// abortImport returns the slot's keys to the source, and then proposes to close the slot.
 func (n *Node) closeImport(mark topology.Mark, done membership.Outcome) {
 	end, _ := n.beginEnd(mark)
 	if !end.returned && (n.space.Count(mark.Slot) > 0 || n.migration.Unresolved(mark.Slot)) {
@@ -27,7 +31,7 @@ func (n *Node) closeImport(mark topology.Mark, done membership.Outcome) {
 	own, _ := n.State().ShardOf(n.ID())
 	change := topology.CloseImports{Target: own.ID, Epoch: own.Epoch, Boot: n.Boot(), Version: n.State().Version, Slots: onlySlot(mark.Slot)}
 	err := n.cluster.ProposeOwn(change, func(result topology.Result, err error) {
-		if err == nil && result.Err != nil { // and so will be whatever was proposed before
+		if err == nil && result.Err != nil { // refused, and earlier proposals will be too
 			if i := n.markEnds.indexOf(mark.Slot); i >= 0 && !n.ends[i].returned {
 				n.dropEnd(mark)
 			}
@@ -42,7 +46,7 @@ func (n *Node) closeImport(mark topology.Mark, done membership.Outcome) {
 	}
 }
 
-// keysReturned goes on with the end of an import when the source has its keys, or refuses them.
+// keysReturned continues abortImport once the source has accepted or refused the keys.
 func (n *Node) keysReturned(mark topology.Mark, err error) {
 	i := n.markEnds.indexOf(mark.Slot)
 	if i < 0 || n.ends[i].Mark != mark {

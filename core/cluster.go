@@ -10,7 +10,7 @@ import (
 	"github.com/ember-cluster/ember/core/wire"
 )
 
-// beginCluster makes the node the member of a cluster that its log says it is.
+// initCluster restores the node's cluster membership from its node log.
 func (n *Node) beginCluster(log Recovered) (err error) {
 	o := &n.options
 	options := membership.Options{
@@ -26,7 +26,7 @@ func (n *Node) beginCluster(log Recovered) (err error) {
 	return err
 }
 
-// clusterHost is the node as package membership sees it.
+// clusterHost adapts Node to membership.Host.
 type clusterHost struct{ node *Node }
 
 // Installed implements membership.Host.
@@ -40,7 +40,8 @@ func (h clusterHost) Installed(before *topology.State) {
 		n.sessions.Disowned(func(key string) bool { return left.Contains(slots.Of([]byte(key))) })
 	}
 	if n.sessions.CachesKeys() && !n.hearsOfNewKeys(before).Subtract(n.hearsOfNewKeys(n.State())).Empty() {
-		n.sessions.ForgetCaches() // who has read that a key is missing would not be told once another shard makes it
+		// A client that cached a missing key would not be notified when another shard creates it.
+		n.sessions.ForgetCaches()
 	}
 	n.followMigrations()
 	if n.started && before.Cluster == n.State().Cluster {
@@ -54,7 +55,7 @@ func (h clusterHost) Installed(before *topology.State) {
 func (h clusterHost) ServingChanged() {
 	h.node.refreshServing()
 	if h.node.replicated && h.node.copies == nil {
-		h.node.followCopies() // the node may know enough of the configuration now
+		h.node.followCopies() // the configuration may have this boot now
 	}
 }
 
@@ -98,89 +99,93 @@ func (h clusterHost) Objection(change topology.Command) error { return h.node.ob
 // ID returns the node's identity.
 func (n *Node) ID() wire.NodeID { return n.cluster.ID() }
 
-// Boot returns the number of this start of the node, from 1.
+// Boot returns the node's boot number, which counts its starts from 1.
 func (n *Node) Boot() uint64 { return n.cluster.Boot() }
 
-// State returns the configuration in force.
+// State returns the configuration that this node has applied.
 func (n *Node) State() *topology.State { return n.cluster.State() }
 
-// Recalled reports whether the configuration in force has this start of the node. Until it does, others may have taken the node's slots over, and it serves
-// nothing.
+// BootRegistered reports whether the applied configuration has this boot. Until then the node
+// serves no keys, because its slots may have been reassigned while it was down.
 func (n *Node) Recalled() bool { return n.cluster.Recalled() }
 
-// Health returns what this node believes of a member.
+// Health returns this node's view of a member's health.
 func (n *Node) Health(id wire.NodeID) topology.Health { return n.cluster.Health(id) }
 
-// Open reports whether this start of the node is durable, so that others may hear of it. One who is alone, and so can say at once what
-// the configuration has to say of it, has it say that first: its first client finds it at its present address.
+// BootDurable reports whether this boot's record is on disk. Until then the node sends nothing. A
+// single-node cluster first commits its current address, so that its first client is given that.
 func (n *Node) Open() bool { return n.cluster.MaySpeak() }
 
-// Joining reports whether the node is about to join another cluster. Until that is decided it serves nothing.
+// Joining reports whether the node is about to join another cluster. It serves nothing until the
+// outcome is known.
 func (n *Node) Joining() bool { return n.cluster.Joining() }
 
 // Ready reports whether the node has finished starting: its keys are loaded, the configuration has
 // this boot, and it is neither fenced nor waiting to take the slots (Options.ClusterInit).
 func (n *Node) Ready() bool { return n.cluster.Ready() && !n.Loading() }
 
-// Settled reports whether the node has nothing to change about the configuration, and nothing that is to come into force. Without a
-// log it can change nothing.
+// Idle reports whether the node has no configuration change to propose or to apply. A node whose
+// node log has failed cannot propose any.
 func (n *Node) Settled() bool { return n.cluster.Settled() }
 
-// Decided reports whether the configuration in force is one that the node has applied itself, as a member of the group: its entries are
-// in the node's own log. Any other one is in a record about the node.
+// Decided reports whether the node applied its configuration from its own raft log. Otherwise it
+// received the configuration from a peer and keeps it in a node record.
 func (n *Node) Decided() bool { return n.cluster.Decided() }
 
-// Consensus returns the node's part in the group that decides on the configuration, for reading only.
+// Consensus returns the node's raft state machine. The caller must not modify it.
 func (n *Node) Consensus() *consensus.Machine { return n.cluster.Consensus() }
 
-// CopyOf returns the bus address of the node that was there first, if this one was found to be a copy of it: to have its identity by a
-// copied log. Such a node stops.
+// DuplicateOf reports whether this node was started from a copy of another node's log, and returns
+// the bus address of the original. A duplicate stops.
 func (n *Node) CopyOf() (first netip.AddrPort, copied bool) { return n.cluster.CopyOf() }
 
-// HeardAt returns where a member was heard that was not heard where the configuration has it, and in which of its starts; false if there is
-// no such place.
+// ObservedAddr returns the address and boot number with which a member was last heard, if that
+// address differs from the one in the configuration.
 func (n *Node) HeardAt(id wire.NodeID) (at netip.AddrPort, boot uint64, elsewhere bool) {
 	return n.cluster.HeardAt(id)
 }
 
-// Seeking reports whether the node would use a Seeds event: it looks for nodes to be one cluster with, for its own cluster, or for a member.
+// Seeking reports whether a Seeds event would help: the node is looking for a cluster to join, for
+// its own cluster, or for a member.
 func (n *Node) Seeking() bool { return n.cluster.Seeking() }
 
-// Incarnation returns the highest incarnation that this node has heard of a member, 0 if none; of itself it is its own.
+// Incarnation returns the highest incarnation that this node knows of a member or itself, or 0.
 func (n *Node) Incarnation(id wire.NodeID) uint64 { return n.cluster.Incarnation(id) }
 
-// Accuses reports whether failure detection suspects a member since this node itself has not reached it.
+// Accuses reports whether this node suspects a member because its own probes failed.
 func (n *Node) Accuses(id wire.NodeID) bool { return n.cluster.Accuses(id) }
 
-// AppendIncarnations appends the incarnations of all members, in an order that stays the same as long as the configuration does. It
-// shows at little cost whether Incarnation would say anything new.
+// AppendIncarnations appends the incarnations of all members, in an order that depends only on the
+// configuration. It is a cheap way to detect that Incarnation has changed for any of them.
 func (n *Node) AppendIncarnations(dst []uint64) []uint64 { return n.cluster.AppendIncarnations(dst) }
 
-// Quiet reports whether failure detection has nothing to tell that the peers may not know; see gossip.Machine.Quiet.
+// Quiet reports whether the failure detector has nothing left to gossip; see gossip.Machine.Quiet.
 func (n *Node) Quiet() bool { return n.cluster.Quiet() }
 
-// What a log holds about a node is package membership's.
+// The contents of the node log, defined in package membership.
 type (
 	Record    = membership.Record
 	Recovered = membership.Recovered
 	Memory    = membership.Memory
 )
 
-// ErrIdentityLost is the cause of New's refusal of a log that has had records and has lost them; see membership.ErrIdentityLost.
+// ErrIdentityLost is returned by New for a node log that has lost its records; see
+// membership.ErrIdentityLost.
 var ErrIdentityLost = membership.ErrIdentityLost
 
-// DecodeRecord reads one record about a node; see membership.DecodeRecord.
+// DecodeRecord decodes one node record; see membership.DecodeRecord.
 func DecodeRecord(data []byte) (Record, error) { return membership.DecodeRecord(data) }
 
-// FoundingLog returns the records of a node that was always in a cluster with this configuration; see membership.FoundingLog.
+// FoundingLog returns the node log of a founding member of a cluster with the given configuration;
+// see membership.FoundingLog.
 func FoundingLog(node wire.NodeID, boot uint64, state *topology.State) [][]byte {
 	return membership.FoundingLog(node, boot, state)
 }
 
-// GroupMessage returns the message of the consensus group that an envelope carries; see membership.GroupMessage.
+// GroupMessage returns the raft message in an envelope; see membership.GroupMessage.
 func GroupMessage(envelope []byte) ([]byte, bool) { return membership.GroupMessage(envelope) }
 
-// MessageType is a type of message between nodes, as CLUSTER INFO tells them apart.
+// MessageType classifies bus messages as CLUSTER INFO does.
 type MessageType = membership.MessageType
 
 // The types of messages between nodes.

@@ -7,13 +7,13 @@ import (
 	"github.com/ember-cluster/ember/core/replies"
 )
 
-// continued is a command that takes long. It is executed a piece at a time, at the end of Steps, while the commands of others go
-// on; its client waits.
+// continued is a long-running command. It runs one piece at the end of each step while other
+// clients are served. Its own client is held.
 type continued struct {
 	client *client
 	reply  *replies.Reply
 	next   command.Continuation
-	// execution is what the slow log will be told, with the time that the command has taken so far.
+	// execution is the command's slow log entry, with its duration so far.
 	execution command.Execution
 }
 
@@ -23,8 +23,8 @@ func (n *Node) Continue(next command.Continuation) {
 	n.current.held |= heldByCommand
 }
 
-// continueCommands executes a piece of the command that began first. A script that is suspended, which began last, comes before all others, and goes on without
-// its client too.
+// continueCommands runs one piece of the oldest long-running command. A suspended script, which is
+// always the newest, goes first, and continues even if its client has disconnected.
 func (n *Node) continueCommands() {
 	at, script := 0, n.standsStill()
 	if script {

@@ -5,14 +5,14 @@ import (
 	"github.com/ember-cluster/ember/core/replies"
 )
 
-// Counters count what a node has seen. All rise only.
+// Counters are a node's statistics. They never decrease.
 type Counters struct {
-	// Connections counts accepted clients; Commands the commands executed, with or without success.
+	// Connections counts accepted clients, and Commands executed commands, including failed ones.
 	Connections, Commands uint64
-	// Inputs counts the pieces in which clients' input has come, InputBytes their bytes.
+	// Inputs counts reads from clients, and InputBytes their bytes.
 	Inputs, InputBytes uint64
 	replies.Counters
-	// Changes counts the changes of keys.
+	// Changes counts mutations.
 	Changes uint64
 	// ProtocolErrors counts clients closed for bad framing; QueryBufferOverruns those closed for too much unexecuted input.
 	ProtocolErrors, QueryBufferOverruns uint64
@@ -20,11 +20,11 @@ type Counters struct {
 	OutputOverruns uint64
 	// Redirects counts MOVED and ASK replies; Unserved counts CLUSTERDOWN replies.
 	Redirects, Unserved uint64
-	// EvictedClients counts clients closed since too much was kept for clients.
+	// EvictedClients counts clients closed because of maxmemory-clients.
 	EvictedClients uint64
-	// EvictedKeys counts the keys that made room when memory was short.
+	// EvictedKeys counts keys evicted because of maxmemory.
 	EvictedKeys uint64
-	// ExpiredKeys counts the keys that active expiry deleted, ExpiredFields the fields of hashes.
+	// ExpiredKeys and ExpiredFields count the keys and hash fields that active expiry deleted.
 	ExpiredKeys, ExpiredFields uint64
 	Bus                        BusCounters
 }

@@ -11,13 +11,14 @@ import (
 	"github.com/ember-cluster/ember/core/shard"
 )
 
-// The data of a node that has a DataLog survive it:
+// This file drives the data log, which makes a node's keys survive a restart:
 //
-//	Start ──► loading: DataRecords bring the data back ──► End ──► each Step's changes are one record ──► Persisted: committed
-//	          the cluster's protocols run, commands on                                   └── LogFailed: no writes ──► LogReopened
-//	          data are told to come later
+//	Start ─► loading ─► open: one record per step ─► Persisted
+//	                     └─► LogFailed: writes are refused ─► LogReopened
 //
-// What a client is told waits until all that it shows is committed (see replies.Queue.Until). That costs something under appendfsync always only.
+// While DataRecords are loaded, the cluster protocols run and data commands get LOADING. A reply
+// waits until every write that it reveals is committed (replies.go). It waits for the disk only
+// under appendfsync always.
 
 // persisting is what the node adds to its journal.
 type persisting struct {
@@ -51,7 +52,7 @@ type persisting struct {
 	tying
 }
 
-// refreshDuties follows a change of what choosy, still, hiding and halting depend on.
+// updateGates recomputes the gates. Call it after changing anything that computeGates reads.
 func (n *Node) refreshDuties() {
 	failed := n.journal.Failure() != ""
 	n.choosy = n.memoryBound > 0 || n.replay != nil || failed || n.lapsed || n.scarce || n.follows() || n.confirming || n.journal.Waits() || n.savesInVain() ||
@@ -61,7 +62,8 @@ func (n *Node) refreshDuties() {
 	n.halting = n.paused != notPaused || n.backlog == fullBacklog || n.suspended || n.crowded || n.gated() || len(n.exports) > 0 || n.standsStill() || n.starting() || n.assumes
 }
 
-// noteWrite has what is said from now on, to the client of the moment and because of it, wait for the effect that was just written.
+// waitForWrite makes the current client's next replies, and the pushes that its command causes,
+// wait until the mutation just logged is committed.
 func (n *Node) noteWrite() {
 	n.cause = n.journal.Written()
 	if n.current != nil {
@@ -69,14 +71,15 @@ func (n *Node) noteWrite() {
 	}
 }
 
-// show notes that what is said next, to a client and because of it, shows what the last writes of a command's keys have made of them.
+// waitForKeys makes the client's next replies, and the pushes that its command causes, wait until
+// the last writes to the command's keys are committed.
 func (n *Node) show(c *client, p *parsed) {
 	c.out.Until = max(c.out.Until, n.awaits(c, p.row, p.args))
 	n.cause = c.out.Until
 }
 
-// appendData gives the driver the records that it lacks, ahead of all that the Step says: an orderly driver has written them before
-// anybody is answered.
+// appendData emits the step's data log records. They go first among the effects, so that a driver
+// writes them before it sends any reply.
 func (n *Node) appendData() {
 	n.journal.Seal()
 	if !n.standsStill() {
@@ -94,8 +97,8 @@ func (n *Node) appendData() {
 	}
 }
 
-// loadData takes the next records of the log. A log that cannot be read ends the node: it must not serve a part of its data as if that
-// were all.
+// loadData replays the next records of the data log. An unreadable log stops the node, because it
+// must not serve part of its data as if that were all.
 func (n *Node) loadData(e *DataRecords) {
 	if n.replay == nil {
 		panic("core: records of the data come when they are all there")
@@ -133,18 +136,19 @@ func (n *Node) loadData(e *DataRecords) {
 	}
 	n.replay, n.loaded.keys = nil, n.space.Len()
 	if numbers.Tie.Log == [16]byte{} && n.cluster.DataLog.Position > 0 && n.journal.IsOpen() && n.cluster.LogFailure() == nil {
-		n.cluster.DataLog.Position = 0 // it is another log than the one that the node has known
+		n.cluster.DataLog.Position = 0 // this is a different log from the one that the node knew
 		n.cluster.WriteRecord()
 	}
-	if n.HasHadDataLog() && !n.cluster.DataLog.Cut && n.settings.AppendOnly { // else the log has been given up since, or has failed, and may lack anything
+	// The boot record is valid only if the log has not been turned off or failed since.
+	if n.HasHadDataLog() && !n.cluster.DataLog.Cut && n.settings.AppendOnly {
 		n.found = numbers.Life
 	}
-	n.cluster.DataLog.Cut = false // what this start has is all there is
+	n.cluster.DataLog.Cut = false // what was loaded is all that this boot has
 	n.found.Void, n.past = numbers.Life.Void, numbers.Past
 	if numbers.Void {
-		n.found.Whole = false // the log was without its end for a while, and still is
+		n.found.Whole = false // the log lost records earlier and never got them back
 	}
-	n.followRole() // a replica has the keys that its primary has
+	n.followRole() // a replica keeps whatever keys its primary has
 	n.settleSlots(numbers.Tie)
 	n.nameDataLog()
 	n.refreshDuties()
@@ -153,10 +157,10 @@ func (n *Node) loadData(e *DataRecords) {
 	n.scheduleExpiry()
 }
 
-// dataPersisted lets those go on who have waited for the disk.
+// dataPersisted releases everything that waited for the data log to reach a position.
 func (n *Node) dataPersisted(position uint64, written bool) {
 	if !n.journal.IsOpen() {
-		return // it was given up meanwhile
+		return // appendonly was turned off meanwhile
 	}
 	if !written {
 		n.synced = max(n.synced, position)
@@ -176,7 +180,8 @@ func (n *Node) dataPersisted(position uint64, written bool) {
 	}
 }
 
-// dataFailed refuses writes from now on. What was written and is not on the disk stays in the journal, and whoever waits for it waits on.
+// dataFailed starts refusing writes. Records that are not on disk stay in memory, and the replies
+// that depend on them keep waiting.
 func (n *Node) dataFailed(reason string) {
 	if n.journal.IsOpen() {
 		n.options.Marks.Hit(marks.DataLogFailed)
@@ -187,23 +192,24 @@ func (n *Node) dataFailed(reason string) {
 		n.failSaves(command.LogFailed(reason))
 		n.refreshDuties()
 		n.at.Tell(News{Event: DataFailed, Details: []NewsDetail{{Name: "error", Value: reason}}})
-		n.followBacklog() // who waits is refused now
+		n.followBacklog() // writers held by the backlog are refused now
 	}
 }
 
-// dataReopened goes on with a log that has failed, or begins with one that CONFIG SET has asked for.
+// dataReopened continues a data log that had failed, or starts one after CONFIG SET appendonly yes.
 func (n *Node) dataReopened(last uint64) {
 	switch {
 	case !n.settings.AppendOnly, n.journal.IsOpen() && n.journal.Failure() == "":
-		return // it was given up meanwhile, or the node goes on in it already
+		return // appendonly was turned off meanwhile, or the log is already in use
 	case n.journal.IsOpen() && last >= n.journal.LastPersisted():
 		n.options.Marks.Hit(marks.DataLogReopened)
 		n.journal.Reopen(last)
 		n.at.Tell(News{Event: DataBack})
 		n.refreshDuties()
-		n.dataPersisted(last, false) // the disk may have had more than it could say, and nobody says it again
+		// The disk may hold more than was reported, and no Persisted event will follow for it.
+		n.dataPersisted(last, false)
 		n.sync()
-	default: // CONFIG SET has asked for a log, or what was written and not synced is lost
+	default: // appendonly was turned on, or records that were written but not synced are lost
 		n.round.Abandon()
 		n.share()
 		n.keepWaiting()
@@ -221,7 +227,8 @@ func (n *Node) dataReopened(last uint64) {
 	n.scheduleExpiry()
 }
 
-// keepWaiting has those wait for whatever the log comes to who wait for other members of the shard: its positions are about to be others. waitAnew gives them theirs.
+// parkUntilRenumbered is called before the data log is renumbered. It parks the replies that await
+// replica acks at the maximum position, until clampPositions gives them a new one.
 func (n *Node) keepWaiting() {
 	if !n.journal.Shares() {
 		return
@@ -234,8 +241,9 @@ func (n *Node) keepWaiting() {
 	})
 }
 
-// waitAnew lets nobody wait for a position that the log may take long to come to: it goes on behind an earlier record than it had once. The round
-// that has begun brings what was written there.
+// clampPositions is called when the data log continues from an earlier position. It lowers every
+// awaited position to the log's end, because the log may take long to reach the old ones. The
+// rewrite that has just begun restores what was written there.
 func (n *Node) waitAnew() {
 	last := n.journal.Last()
 	n.renumber(func(until uint64) uint64 { return min(until, last) })
@@ -249,7 +257,7 @@ func (n *Node) waitAnew() {
 	n.migration.LogEndsAt(last)
 }
 
-// renumber gives what clients and subscribers are yet to be told other positions to wait for.
+// renumber maps the positions that parked replies and published messages wait for.
 func (n *Node) renumber(position func(old uint64) uint64) {
 	for _, c := range n.byID {
 		if c != nil {
@@ -261,7 +269,8 @@ func (n *Node) renumber(position func(old uint64) uint64) {
 	}
 }
 
-// dataSettings follows a change of appendonly and appendfsync. To begin with a log is the driver's part: see dataReopened.
+// onDataSettingsChanged applies appendonly and appendfsync. Opening a log is up to the driver; see
+// dataReopened.
 func (n *Node) dataSettings() {
 	n.settings.AppendOnly = n.settings.AppendOnly && n.options.DataLog
 	n.journal.SetAlways(n.settings.AppendFsync == settings.FsyncAlways)
@@ -274,7 +283,7 @@ func (n *Node) dataSettings() {
 		n.migration.LogEndsAt(0)
 		for _, c := range n.byID {
 			if c != nil && !n.journal.Awaits(c.out.Until) {
-				c.out.Until = 0 // the next log may be shorter: see dataReopened
+				c.out.Until = 0 // the next log may be shorter; see dataReopened
 			}
 		}
 	}

@@ -5,15 +5,15 @@ import (
 	"strconv"
 )
 
-// The node keeps what the disk does not have yet. A disk that is too slow for its clients' writes must not fill the memory, so in the end they
-// wait for it, as in a pause of writes. Those who run the node are told long before:
+// This file applies backpressure when the disk is slower than the writes. Records stay in memory
+// until they are persisted, so writers must eventually wait. The node logs a warning well before:
 //
-//	bytes not persisted  0 ─────────── ¼ ──────────────────── Limits.Unpersisted
-//	                       as it should    the disk is slow   clients that write wait, until half of it is persisted
+//	unpersisted bytes  0 ───────── ¼ ──────────────── Limits.Unpersisted
+//	                     normal       slow: warning    full: writes wait until half is persisted
 //
-// Nodes that send many keys wait as soon as the disk is slow: see congested.
+// Full syncs and migrations to this node are throttled as soon as the disk is slow; see congested.
 
-// backlog says how far it has come.
+// backlog classifies the amount of unpersisted data.
 type backlog uint8
 
 const (
@@ -22,10 +22,11 @@ const (
 	fullBacklog
 )
 
-// defaultUnpersisted is Limits.Unpersisted if that is 0.
+// defaultUnpersisted applies if Limits.Unpersisted is 0.
 const defaultUnpersisted = 256 << 20
 
-// followBacklog follows what waits for the disk: when more does than what is known of, and when some of it is persisted.
+// updateBacklog reclassifies the backlog. It is called when the backlog passes its threshold and
+// when records are persisted.
 func (n *Node) followBacklog() {
 	limit, kept := cmp.Or(n.options.Limits.Unpersisted, defaultUnpersisted), n.journal.Kept()
 	before := n.backlog
@@ -59,5 +60,6 @@ func (n *Node) followBacklog() {
 	}
 }
 
-// congested reports whether others must not send keys faster than the disk takes them. While it takes none at all they may: the node has them in its memory at least.
+// congested reports whether other nodes must not send keys faster than the disk takes them. A
+// failed log is not congested, because the keys are then at least kept in memory.
 func (n *Node) congested() bool { return n.backlog != noBacklog && n.journal.Failure() == "" }

@@ -8,22 +8,22 @@ import (
 	"github.com/ember-cluster/ember/core/shard"
 )
 
-// A node that has its keys on disk must not begin without them, as if it had never had any, nor with those of another node. So its two logs know
-// each other: that of the data has an identity, which its ties name, and the records about the node name it too, with a position that it has
-// reached:
+// This file makes sure that a node with keys on disk never starts without them, or with another
+// node's. The data log has a random ID, which its ownership records carry. The node log stores the
+// same ID and a position that the data log has reached:
 //
-// The position is written once in each life of the node and after each round of the log, and whenever there is something else to write.
+//	node log   ID 7f3a… ─persisted─►                              ID, position 2 … position 812
+//	data log                         ownership, ID 7f3a… ─persisted─►
 //
-//	log of the node   node, 7f3a… ──persisted──►                          node, 7f3a…, record 2 …   node, 7f3a…, record 812
-//	log of the data                              tie 7f3a… ──persisted──►
-//
-// Whoever puts a log together on purpose, as to save what is left of a damaged one, ends it with shard.Untied.
+// The position is saved once per boot, after each rewrite, and with any other node record. A tool
+// that assembles a data log on purpose, for example to salvage a damaged one, ends it with an
+// ownership record that has no ID.
 
-// ErrDataLost is the cause of a Stop: the log of the data is not the one that the node has written, or lacks records that were on the disk. Test
-// with errors.Is.
+// ErrDataLost is the cause of a Stop: the data log is not the one that the node wrote, or lacks
+// records that were on disk. Test with errors.Is.
 var ErrDataLost = errors.New("the node's keys are not there")
 
-// recognize compares the log that was loaded, and ends at a position, with the one that the node knows.
+// verifyLogID compares the loaded data log, which ends at last, with what the node log says of it.
 func recognize(d *membership.DataLogID, tie *shard.Tie, last uint64) error {
 	switch unnamed := tie.Log == [16]byte{}; {
 	case d.ID == [16]byte{}, unnamed && (last > 0 || d.Position == 0):
@@ -39,11 +39,13 @@ func recognize(d *membership.DataLogID, tie *shard.Tie, last uint64) error {
 	return nil
 }
 
-// HasHadDataLog reports whether the node has kept its keys on disk when it last ran. It must not begin with others then.
+// HasHadDataLog reports whether the node kept a data log when it last ran. If so, it must not start
+// with keys from another source.
 func (n *Node) HasHadDataLog() bool { return n.cluster.DataLog.ID != [16]byte{} }
 
-// nameDataLog sees to it that the two logs know each other. The log of the node comes first, so that a crash in between leaves one that may be
-// empty or name nobody.
+// linkLogs takes the next step in recording the data log's ID and position. The node log gets the
+// ID first, so a crash in between leaves a data log that is empty or has no ID, which verifyLogID
+// accepts.
 func (n *Node) nameDataLog() {
 	if n.replay != nil || !n.options.DataLog || n.cluster.LogFailure() != nil || n.standsStill() {
 		return
@@ -74,7 +76,7 @@ func (n *Node) nameDataLog() {
 	}
 }
 
-// nodePersisted follows the log of the node, which has more records on the disk.
+// nodePersisted handles the progress of the node log.
 func (n *Node) nodePersisted(position uint64) {
 	if n.cluster.Persisted(position) {
 		n.nameDataLog()

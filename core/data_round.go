@@ -19,8 +19,8 @@ type rewriting struct {
 	roundBegun time.Duration
 }
 
-// beginRound begins to write the log anew. A gap says that it lacks changes until that has ended. What it says of the slots is
-// not to be lost with its beginning.
+// beginRewrite starts a rewrite. gap says that the log lacks changes until the rewrite ends. All
+// records that are not keys are written again first, because the start of the log will be released.
 func (n *Node) beginRound(gap bool) {
 	n.roundAsked, n.roundBegun = false, n.at.Now
 	n.round.Begin(gap)
@@ -36,13 +36,14 @@ func (n *Node) beginRound(gap bool) {
 // the rewrite begins with another copy of them. They are applied within a round trip.
 const maxRewrittenTail = 16 << 20
 
-// stepRound goes on with the round, behind the record of the Step, or begins one if the log has grown too long.
+// advanceRewrite runs after the step's record is sealed. It starts a rewrite if one is due, and
+// writes the next pages of a running one.
 func (n *Node) stepRound() {
 	if n.copies != nil && n.copies.Void() {
-		return // what is being copied here makes the log anew
+		return // the running full sync replaces the log's contents anyway
 	}
 	if n.copies == nil && n.past.Place.Epoch > 0 && !n.cluster.Recalled() {
-		return // the beginning of the log says what this node has of its shard's history, and nobody has taken that over yet
+		return // replication has not yet read its position and entries from the old records
 	}
 	if n.copies != nil && !n.round.Running() && n.copies.Unapplied() > maxRewrittenTail {
 		return
@@ -53,7 +54,8 @@ func (n *Node) stepRound() {
 	n.round.Step(n.at.Now, n.counters.Commands)
 }
 
-// resumeRounds goes on from what the log was found to hold. A crash may have come before what a round has made needless was released.
+// resumeRewrite restores the rewrite state from the loaded log. It repeats the last Release, which
+// a crash may have prevented.
 func (n *Node) resumeRounds() {
 	n.round.Resume(n.replay)
 	n.saveAll()
@@ -62,7 +64,7 @@ func (n *Node) resumeRounds() {
 	}
 }
 
-// releaseData lets go of the records that nobody needs any more, once a round is on the disk.
+// finishRewrite releases the old records once a rewrite is persisted.
 func (n *Node) releaseData() {
 	gap := n.round.Gap()
 	if before, ended := n.round.Persisted(); ended {

@@ -10,20 +10,23 @@ import (
 	"github.com/ember-cluster/ember/core/wire"
 )
 
-// A node's keys of a slot are the truth while its shard has the slot, or takes it over. Once another shard has it they are void, and go. So they
-// cannot come back when the node has the slot again, which others have changed meanwhile.
+// This file decides which of a node's keys are authoritative. A slot's keys are authoritative while
+// the shard owns or imports the slot. Once another shard owns it they are stale and are purged, so
+// that they cannot reappear if the slot returns after others have changed it.
 //
-//	the slot is                    keys that were the truth    void keys
-//	the shard's own                are                         go
-//	on its way to the shard        are, if it was before       go
-//	without an owner               are: nobody else gets it    go
-//	another shard's                go                          go
+//	the slot is                    authoritative keys               stale keys
+//	owned by the shard             stay                             are purged
+//	migrating to the shard         stay, if it was so before        are purged
+//	unassigned                     stay: no other shard can get it  are purged
+//	owned by another shard         are purged                       are purged
 //
-// Keys that a migration brings are staged: they are the truth only if the configuration says that it was committed. A slot that comes to the shard in another
-// way has others.
+// Keys that an atomic migration brings are staged. They become authoritative only if the
+// configuration shows that this migration was committed, not if the slot arrives in another way.
 //
-// After a crash either log may lack its end: that of the data, so that keys come back which had gone, or that of the node, so that it begins with a
-// configuration from before it had a slot. So the log of the data tells for which slots its keys are the truth, and in which configuration.
+// After a crash either log may lack its tail. The data log may bring back purged keys, or the node
+// log may hold a configuration from before the node had a slot. The data log therefore has
+// ownership records, which say for which slots its keys are authoritative, and as of which
+// configuration.
 
 // tying is what ties the node's data to its configuration.
 type tying struct {
@@ -44,7 +47,7 @@ type tying struct {
 	placed bool
 }
 
-// beginTie takes the configuration of the node's start.
+// init takes the configuration with which the node starts.
 func (n *Node) beginTie() {
 	if n.replay != nil {
 		n.unfollowed = []*topology.State{n.State()}
@@ -53,7 +56,7 @@ func (n *Node) beginTie() {
 	followTie(&n.tie, n.State(), n.ID())
 }
 
-// followSlots deletes the keys that have become void by the configuration that comes into force.
+// purgeStaleKeys deletes the keys that a newly applied configuration makes stale.
 func (n *Node) followSlots(state *topology.State) {
 	n.unfollowed = append(n.unfollowed, state)
 	if n.replay == nil && n.followUnfollowed() {
@@ -61,8 +64,9 @@ func (n *Node) followSlots(state *topology.State) {
 	}
 }
 
-// followUnfollowed follows the configurations that the data are yet to follow, and reports whether the tie has changed. The replicas of a primary are to delete what it does.
-// Until it has an epoch of its own it cannot tell them, and what it did would be in nobody else's history.
+// applyPendingConfigs purges keys for each pending configuration, and reports whether the ownership
+// record changed. A primary waits until it has its own epoch, because before that it cannot
+// replicate the deletions.
 func (n *Node) followUnfollowed() (changed bool) {
 	own, _ := n.State().ShardOf(n.ID())
 	n.journal.SetEpoch(own.Epoch)
@@ -97,8 +101,9 @@ func (n *Node) followUnfollowed() (changed bool) {
 	return changed
 }
 
-// givenBack returns the slots without an owner whose keys the source has taken back from this node. Their way has ended, and then somebody has taken them from the source: the
-// node may hear of both at once. Its own copies are not the truth, unless the source was forgotten, and they are all there is.
+// returnedSlots returns the unassigned slots whose keys this node has returned to the source. The
+// node may learn in one update that the migration was aborted and that the source then lost the
+// slot. Its own copies are stale, unless the source was forgotten and they are the only ones.
 func (n *Node) givenBack(state *topology.State) (slots slots.Set) {
 	for _, i := range n.ends {
 		_, assigned := state.Owner(i.Slot)
@@ -109,12 +114,13 @@ func (n *Node) givenBack(state *topology.State) (slots slots.Set) {
 	return slots
 }
 
-// followTie takes a tie from one configuration to a later one, and returns the slots of which the keys that there are remain the truth. An older
-// configuration changes nothing.
+// advanceOwnership moves an ownership record to a later configuration, and returns the slots whose
+// existing keys remain authoritative. An older configuration changes nothing.
 //
-// Keys that a slot's earlier way to this shard has brought are void once it is on its way again. Whether it is follows from the tie, which the log has with the
-// keys: a node that has crashed may begin with a configuration from before either way. Staged keys may stay: each attempt of a migration deletes what it does
-// not find the same at its source.
+// Keys from an earlier import of a slot are stale once the slot is opened again. The record detects
+// this, because it is logged with the keys, whereas a crashed node may restart with a configuration
+// older than both imports. Staged keys may stay, because each attempt of an atomic migration
+// deletes what differs from its source.
 func followTie(t *shard.Tie, state *topology.State, self wire.NodeID) (truth slots.Set, changed bool) {
 	known := wire.Stamp{Generation: t.Generation, Version: t.Version}
 	if t.Cluster == state.Cluster && !(wire.Stamp{Generation: state.Generation, Version: state.Version}).Newer(known) {
@@ -162,7 +168,7 @@ func followTie(t *shard.Tie, state *topology.State, self wire.NodeID) (truth slo
 	return truth, changed
 }
 
-// flushOthers deletes the keys of all slots but some.
+// flushOthers deletes the keys of all slots that are not in the given set.
 func (n *Node) flushOthers(truth slots.Set) {
 	void := n.space.Occupied().Subtract(truth)
 	for slot, ok := void.Next(0); ok; slot, ok = void.Next(slot + 1) {
@@ -170,20 +176,23 @@ func (n *Node) flushOthers(truth slots.Set) {
 	}
 }
 
-// settleSlots does what the node has missed while it was loading: the log tells for which slots its keys are the truth. A log without a tie is a
-// new one, or has come with its keys from elsewhere: they count where nobody else has the slot.
+// restoreOwnership takes the loaded ownership record and applies the configurations that arrived
+// during loading. A log without such a record is new or was imported, so its keys count wherever no
+// other shard owns the slot.
 func (n *Node) settleSlots(tie shard.Tie) {
 	if tie.Cluster.IsZero() {
 		tie.Cluster = n.unfollowed[0].Cluster
 		tie.Owned = n.space.Occupied()
 	}
 	place := n.past.Place
-	n.tie, n.inherited = tie, place.Epoch != 0 && place.Epoch != place.Next // the log ends with nothing that the node has done as a primary
+	// The keys are inherited if the log does not end with this node's own writes as a primary.
+	n.tie, n.inherited = tie, place.Epoch != 0 && place.Epoch != place.Next
 	n.followUnfollowed()
 	n.writeTie()
 }
 
-// writeTie notes in the journal for which slots its keys are the truth from here on. While a script is suspended, that waits for its end.
+// write appends the ownership record to the data log. While a script is suspended, the write is
+// deferred until the script ends.
 func (n *Node) writeTie() {
 	if n.standsStill() {
 		if n.loggedTie == nil {
@@ -199,7 +208,8 @@ func (n *Node) writeTie() {
 	n.tieAt = n.journal.Add(shard.KindTie, 0, n.tie.Append)
 }
 
-// tieCopied takes what a replica is copied of slots without an owner for the truth, as its primary does, which had them last: the configuration does not say whose it is.
+// adoptUnassigned makes the keys that a full sync brings for unassigned slots authoritative, as
+// they are on the primary. The configuration does not say which shard owned those slots last.
 func (n *Node) tieCopied() {
 	if n.State().AssignedSlots() == slots.Count {
 		return
@@ -218,7 +228,7 @@ func (n *Node) tieCopied() {
 }
 
 func (n *Node) checkTie() error {
-	if len(n.unfollowed) > 0 || n.follows() { // a replica has what its primary has
+	if len(n.unfollowed) > 0 || n.follows() { // a replica has whatever its primary has
 		return nil
 	}
 	if strange := n.space.Occupied().Subtract(n.tie.Slots()); !strange.Empty() {

@@ -15,15 +15,15 @@ type deliveries struct {
 	fanOut int
 }
 
-// maxFanOut bounds the messages that clients can make one Step send: who passes it goes on in the next. A Step may pass it by
-// what its last command sends, at most one message to each client.
+// maxFanOut limits the pushes that clients can cause in one step. Further commands wait for the
+// next step. The last command may exceed the limit by one message per client.
 const maxFanOut = 10_000
 
 // Lend implements session.Outbox.
 func (n *Node) Lend(message []byte) []byte { return n.at.Lend(message) }
 
-// Push implements session.Outbox. A client that does not read what it is pushed is closed, by the driver, since it cannot be
-// made to wait.
+// Push implements session.Outbox. The driver closes a client that does not read its pushes, because
+// holding the client would not stop them.
 func (n *Node) Push(to *session.Session, lent []byte) {
 	c := n.byID[to.Connection]
 	if c == n.current {
@@ -41,7 +41,7 @@ func (n *Node) push(c *client, lent []byte) {
 	}
 }
 
-// sendDeferred sends a client what its own command has made others know, or itself.
+// sendDeferred sends a client the pushes that its own command caused.
 func (n *Node) sendDeferred(c *client) {
 	for _, lent := range n.deferred {
 		n.push(c, lent)
@@ -50,7 +50,8 @@ func (n *Node) sendDeferred(c *client) {
 	n.deferred = n.deferred[:0]
 }
 
-// doom lets a client be closed when the command is over: until then somebody may be walking over the tables that it is in.
+// closeLater closes a client after the current command, which may be iterating over tables that
+// contain the client.
 func (n *Node) doom(c *client) {
 	if !c.doomed {
 		c.doomed = true
@@ -70,10 +71,10 @@ func (n *Node) closeDoomed() {
 	n.doomed = nil
 }
 
-// yield lets a client's next commands wait for the next Step.
+// yield holds a client's next commands until the next step.
 func (n *Node) yield(c *client) { n.holdFor(heldByTurn, c, n.at.Now) }
 
-// giveTurns lets those go on who have waited for this Step.
+// resumeYielded resumes the clients that yielded, if this step may still send pushes.
 func (n *Node) giveTurns() {
 	if len(n.waits) > 0 && n.fanOut < maxFanOut {
 		n.release(heldByTurn, func(*wait) bool { return true })

@@ -2,47 +2,49 @@ package core
 
 import "net/netip"
 
-// Event is one input of Node.Step. The events are pointers, so that a driver can reuse them; the node keeps neither the
-// event nor the bytes in it beyond the Step.
+// Event is one input of Node.Step. Events are pointers so that a driver can reuse them. The node
+// keeps neither an event nor its bytes after the step.
 type Event interface{ event() }
 
 // Start is the first event of every node.
 type Start struct{}
 
-// ClientOpened says that a client has connected.
+// ClientOpened reports a new client connection.
 type ClientOpened struct {
 	Client ClientID
 	// Remote and Local are the two ends of the connection; zero if it has none.
 	Remote, Local netip.AddrPort
-	// Path is that of the Unix socket by which the client has come, empty if it has come by another way.
+	// Path is the Unix socket to which the client connected, or empty.
 	Path string
-	// TLS says that the client has come by TLS.
+	// TLS is set if the connection uses TLS.
 	TLS bool
-	// Trusted says that the client is the process around the node itself, which may do everything and need not log in.
+	// Trusted is set for the driver's own connections, which have all permissions without AUTH.
 	Trusted bool
 }
 
-// ClientBatch holds what one wake-up of the driver found on all of its ready connections. Where a stream of commands is
-// cut into batches never changes a reply.
+// ClientBatch holds what the driver read from all ready connections in one iteration. How the input
+// is divided into batches never changes a reply.
 type ClientBatch struct {
 	Inputs []ClientInput
 }
 
-// ClientInput is some bytes of one connection, in the order of their arrival.
+// ClientInput is the next bytes of one connection.
 type ClientInput struct {
 	Client ClientID
 	Bytes  []byte
 }
 
-// ClientDrained says that the replies up to a ReplyAndDrain have left for the client, which may go on.
+// ClientDrained reports that all replies up to a ReplyAndDrain were sent, so the client may
+// continue.
 type ClientDrained struct {
 	Client ClientID
 }
 
-// ClientClosed says that a connection has ended, by the client or by the driver's own doing. Nothing more may be sent on it.
+// ClientClosed reports that the client or the driver closed a connection. Nothing more may be sent
+// on it.
 type ClientClosed struct {
 	Client ClientID
-	// Overrun says that the driver has closed it because too much was waiting to be read by it.
+	// Overrun is set if the driver closed it for exceeding its output buffer limit.
 	Overrun bool
 }
 
@@ -52,88 +54,96 @@ type Datagram struct {
 	Bytes []byte
 }
 
-// StreamOpened says that a peer has opened a stream, whose number has InboundStream set.
+// StreamOpened reports that a peer opened a stream. Its ID has InboundStream set.
 type StreamOpened struct {
 	Stream StreamID
 	Peer   netip.AddrPort
 }
 
-// StreamData is some bytes of a stream, in order.
+// StreamData is the next bytes of a stream.
 type StreamData struct {
 	Stream StreamID
 	Bytes  []byte
 }
 
-// StreamClosed says that a stream has ended, or that an opening has failed. What was in flight is lost.
+// StreamClosed reports that a stream ended or could not be opened. Bytes in flight are lost.
 type StreamClosed struct {
 	Stream StreamID
 }
 
-// Persisted says that every record of a log up to and including Position is durable, or as durable as the node's settings ask for.
+// Persisted reports that a log's records up to and including Position are as durable as the
+// settings require.
 type Persisted struct {
 	Log      LogID
 	Position uint64
-	// Written says that the records behind an earlier position may be no more than written, which is all that appendfsync no asks for.
+	// Written is set if the latest records may be written but not synced, as appendfsync no allows.
 	Written bool
 }
 
-// LogFailed says that the log has ended: no record that has not been reported as durable will be,
-// though it may be found when the log is opened again. If it has refused a record of a Step, this comes as the
-// next event, for the next Step takes what was appended for written. A Persisted behind it is ignored, and what is appended then is lost. The node goes on
-// with what needs no log, and refuses the rest, until a LogReopened. Before that it does not come again.
+// LogFailed reports that a log has failed. No further record will be reported as durable, although
+// some may be found when the log is reopened.
+//
+// If the log rejected a record of a step, LogFailed must be the next event, because the next step
+// assumes that all appended records were written. Until LogReopened, the node ignores Persisted,
+// appended records are lost, and LogFailed is not repeated. The node keeps doing what needs no log
+// and refuses the rest.
 type LogFailed struct {
 	Log LogID
-	// Reason is what the operating system calls the error, such as "No space left on device". Clients are shown it.
+	// Reason is the operating system's error text, such as "No space left on device". Clients see
+	// it.
 	Reason string
 }
 
-// LogReopened says that the log which has failed is open again and ends at Position, with all that was reported as durable, and perhaps with
-// more. The records that follow are numbered from there. The node writes anew what it has to keep, and then refuses nothing any more. A
-// driver need not do this: the node's next start comes to the same.
+// LogReopened reports that a failed log is open again and ends at Position. It holds every record
+// that was reported as durable, and perhaps more. New records are numbered from there. The node
+// writes again what it must keep, and stops refusing commands. Reopening is optional: a restart has
+// the same result.
 type LogReopened struct {
 	Log      LogID
 	Position uint64
 }
 
-// DataRecords are the next records of the DataLog, which a node that has one is handed behind its Start, before any other record of that log is
-// appended. Until the last of them is in place, clients are told that the node is loading.
+// DataRecords carries the next records of the DataLog. A driver that keeps one delivers them after
+// Start and before it appends to that log. Clients get LOADING until the last one.
 type DataRecords struct {
-	// Records are lent for the Step, and First is the position of the first one.
+	// Records are valid only during the step. First is the position of the first one.
 	Records [][]byte
 	First   uint64
 	// Kept says that the driver does not reuse the records' memory, so that the node may keep large
 	// records instead of copying them.
 	Kept bool
-	// Read is how many bytes of the log have been read with these, Size how many there are: for INFO.
+	// Read is how many bytes of the log have been read so far, and Size the total, for INFO.
 	Read, Size int64
-	// End says that the log holds no more. It is open and goes on behind Last, which is 0 if it has never held a record.
+	// End is set if there are no more records. The log is then open, and Last is its last position,
+	// or 0 if it never held a record.
 	End  bool
 	Last uint64
 }
 
-// DeadlineReached says that NextDeadline has come.
+// DeadlineReached reports that the time returned by NextDeadline has come.
 type DeadlineReached struct{}
 
-// Meet asks the node to become one cluster with the node whose bus listens at an address, as CLUSTER MEET does. Nobody is answered.
+// Meet is CLUSTER MEET without a reply. At is the other node's bus address.
 type Meet struct {
 	At netip.AddrPort
 }
 
-// Seeds tells the node where nodes of its cluster may be found now, in the place of what was told before, beside Options.SeedPeers: what
-// the names of seed peers have come to mean. Node.Seeking says when that would help.
+// Seeds reports the addresses to which the seed peers' names resolve now. They replace those of the
+// previous Seeds event and add to Options.SeedPeers. Node.Seeking says when they would help.
 type Seeds struct {
 	At []netip.AddrPort
 	// Unresolved are those of ClusterInit.SeedNames that have no address at present.
 	Unresolved []string
 }
 
-// Shutdown asks the node to tell its peers that it leaves. The driver carries out the effects and then stops.
+// Shutdown makes the node announce to its peers that it is stopping. The driver carries out the
+// effects and then stops.
 type Shutdown struct{}
 
-// ServerAnswered ends a CallServer.
+// ServerAnswered reports the outcome of a CallServer effect.
 type ServerAnswered struct {
 	Number uint64
-	// Replies are lines without their ends, in the order of the commands: all that have come.
+	// Replies are the reply lines received, in command order and without line endings.
 	Replies [][]byte
 	Failure CallFailure
 }

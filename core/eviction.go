@@ -6,9 +6,9 @@ import (
 	"github.com/ember-cluster/ember/core/slots"
 )
 
-// Keys make room when the node uses more memory than it may (maxmemory). Which, is the keyspace's choice; when, is decided
-// here: ahead of every command, so that the one that would use more finds the room. Keys whose time has passed go first. The work for one command is bounded.
-// What it leaves over is done between the Steps, and the node is above its bound until then.
+// This file enforces maxmemory. The keyspace chooses which key to evict; this file decides when.
+// Eviction runs before each command, and removes expired keys first. The work per command is
+// limited. The rest is done at the end of later steps, and until then the node exceeds its limit.
 
 // evicting is the node's side of the bound on memory.
 type evicting struct {
@@ -21,21 +21,21 @@ type evicting struct {
 }
 
 const (
-	// evictionsPerTenacity is how many keys make room for a command, for each point of maxmemory-eviction-tenacity: 160 by
-	// default, some hundred microseconds. At 100 there is no bound but all keys.
+	// evictionsPerTenacity is how many keys one command may evict per point of
+	// maxmemory-eviction-tenacity. The default of 160 keys takes a few hundred microseconds.
 	evictionsPerTenacity = 16
 	unboundedTenacity    = 100
 )
 
-// usedMemory returns the bytes that count against maxmemory: the data, and what is kept for clients. It is a function of what
-// the node was told, like everything else that decides, and not of what the process takes.
+// used returns the bytes that count toward maxmemory: data and client memory. It is computed from
+// the node's state and not measured, because decisions must be deterministic.
 func (n *Node) usedMemory() int64 {
 	used := n.space.Memory().Used() + int64(n.clientMemory())
 	n.peakMemory = max(n.peakMemory, used)
 	return used
 }
 
-// HeldMemory returns the bytes that the node holds: what usedMemory counts, and the free room between the keys.
+// HeldMemory returns the bytes that count toward maxmemory, plus the free space between keys.
 func (n *Node) HeldMemory() int64 { return n.space.Memory().Total() + int64(n.clientMemory()) }
 
 // PurgeMemory implements command.Purger.
@@ -45,7 +45,7 @@ func (n *Node) PurgeMemory() {
 	}
 }
 
-// boundMemory takes on a change of maxmemory.
+// updateMemoryLimit applies a change of maxmemory.
 func (n *Node) boundMemory() {
 	n.memoryBound = n.settings.MaxMemory
 	if limit := n.options.MemoryLimit; limit > 0 && (n.memoryBound == 0 || limit < n.memoryBound) {
@@ -55,16 +55,17 @@ func (n *Node) boundMemory() {
 	n.refreshDuties()
 }
 
-// emptyNode is less than what a node without keys and clients takes. Who sets a bound below it wants no key to be written, as maxmemory 1 has it in Redis.
+// emptyNode is less than an empty node uses. A lower limit refuses every write, as maxmemory 1 does
+// in Redis.
 const emptyNode = 64
 
-// overMemory reports whether the node uses more than it may.
+// exceeded reports whether the node uses more memory than its limit.
 func (n *Node) overMemory() bool {
 	return n.memoryBound > 0 && (n.memoryBound < emptyNode || n.usedMemory() > n.memoryBound)
 }
 
-// makeRoom evicts keys until the node uses no more than it may, or has done its share for one command. It reports false if
-// there is no key to evict. While the data stay as they are, that is nothing.
+// makeRoom evicts keys until the node is within its limit or has done one command's share. It
+// returns false if there is no key to evict. It does nothing while gates.noActiveExpiry is set.
 func (n *Node) makeRoom() bool {
 	if !n.overMemory() || n.still {
 		return true
@@ -104,11 +105,11 @@ func (n *Node) evictDown() bool {
 		if !n.overMemory() {
 			return true
 		}
-		if n.space.Working() { // what is gone already comes before what is not
+		if n.space.Working() { // free the memory of deleted keys before evicting live ones
 			n.space.Work()
 			continue
 		}
-		if n.hasDead() { // nobody misses them
+		if n.hasDead() { // then expired keys
 			n.expire(1)
 			continue
 		}
@@ -122,7 +123,7 @@ func (n *Node) evictDown() bool {
 	return true
 }
 
-// evict applies a deletion. Its key is the space's own, and whoever is told of it gets a copy.
+// evict applies a deletion. It copies the key first, because the deletion frees the key's memory.
 func (n *Node) evict(effect keyspace.Effect) {
 	effect.Key = n.at.Lend(effect.Key)
 	if n.space.Hides(effect.Slot) {
@@ -132,7 +133,8 @@ func (n *Node) evict(effect keyspace.Effect) {
 	n.counters.EvictedKeys++
 }
 
-// admitMemory makes room and refuses what would need memory if there is none. What is queued needs some, whatever it is.
+// admitMemory makes room, and if there is none refuses a command that needs memory. Queuing any
+// command needs memory.
 func (n *Node) admitMemory(c *client, row *command.Row) error {
 	if n.makeRoom() {
 		return nil
@@ -143,7 +145,7 @@ func (n *Node) admitMemory(c *client, row *command.Row) error {
 	return nil
 }
 
-// endsTransaction reports whether a command is executed behind MULTI and needs no memory by itself.
+// endsTransaction reports whether a command ends MULTI instead of being queued.
 func endsTransaction(row *command.Row) bool {
 	return row == execRow || row == discardRow || row == resetRow || row == quitRow
 }
@@ -153,7 +155,7 @@ var (
 	quitRow    = command.Lookup([]byte("quit"))
 )
 
-// mayGrow reports whether a command, or one of those that EXEC would run, may need more memory.
+// mayGrow reports whether a command, or a command that EXEC would run, may need more memory.
 func (n *Node) mayGrow(c *client, row *command.Row) bool {
 	if row != execRow {
 		return row.Flags.Has(command.DenyOOM)
@@ -166,7 +168,7 @@ func (n *Node) mayGrow(c *client, row *command.Row) bool {
 	return false
 }
 
-// tidy does a piece of what large changes, evictions and commands have left to be done.
+// doBackgroundWork does one piece each of lazy freeing, eviction and long-running commands.
 func (n *Node) tidy() {
 	if n.space.Working() {
 		n.space.Work()
@@ -178,7 +180,7 @@ func (n *Node) tidy() {
 	n.continueCommands()
 }
 
-// untidy reports whether tidy has something to do.
+// hasBackgroundWork reports whether doBackgroundWork has something to do.
 func (n *Node) untidy() bool {
 	return n.space.Working() || n.evictionPending && !n.still || len(n.continued) > 0 && !n.standsStill()
 }

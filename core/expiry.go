@@ -9,19 +9,21 @@ import (
 	"github.com/ember-cluster/ember/core/marks"
 )
 
-// Active expiry removes keys whose time has passed even if nobody asks for them again, in rounds that are short enough not to delay
-// a client. Only the node that owns a key expires it; a copy elsewhere follows the effect.
+// This file implements active expiry, which deletes expired keys that no client asks for. It runs
+// in cycles that are too short to delay clients. Only a primary expires keys; replicas apply its
+// deletions.
 //
-// How much a round removes follows from what there is to do, not from a clock: it doubles while rounds leave something over, and it is
-// never less than what has come since the last one, and a half. So dead keys do not pile up, however fast keys come.
+// The size of a cycle depends on the work, not on a clock. It doubles while cycles leave expired
+// keys over, and is at least 1.5 times the number of TTLs set since the last cycle. Expired keys
+// therefore cannot pile up, however fast they are created.
 const (
-	// expiryBatch is how many keys a round looks at if it is the first, maxExpiryBatch how many if nothing new comes: at most some
-	// hundred microseconds.
+	// expiryBatch is how many keys a first cycle examines, and maxExpiryBatch the most that a cycle
+	// examines unless new TTLs are being set. That takes a few hundred microseconds.
 	expiryBatch    = 64
 	maxExpiryBatch = 256
-	// expiryPause is the time between two rounds while there are keys left to remove.
+	// expiryPause is the time between two cycles while expired keys remain.
 	expiryPause = time.Millisecond
-	// busyExpiry is how many keys a round removes at least if the next one is to follow as soon.
+	// busyExpiry is how many keys a cycle must delete for the next to follow after expiryPause.
 	busyExpiry = expiryBatch / 2
 )
 
@@ -42,7 +44,7 @@ type expiring struct {
 	hiddenUntil int64
 }
 
-// expireDue is a round.
+// expiryCycle runs one cycle and schedules the next.
 func (n *Node) expireDue() {
 	removed := n.expire(max(expiryBatch, n.expiryBehind, n.mortals+n.mortals/2))
 	n.options.Marks.HitIf(removed == 0, marks.ExpiryEarly)
@@ -54,7 +56,8 @@ func (n *Node) expireDue() {
 	n.scheduleExpiry()
 }
 
-// expire looks at so many of the keys and fields whose time seems to have passed, removes those for which it has, and returns their number.
+// expire examines up to limit keys and fields that seem to have expired, deletes those that have,
+// and returns how many it deleted.
 func (n *Node) expire(limit int) (removed int) {
 	fields := 0
 	for effect := range n.space.Due(n.at.Wall, limit) {
@@ -70,21 +73,22 @@ func (n *Node) expire(limit int) (removed int) {
 	return removed + fields
 }
 
-// hasDead reports whether there is a key whose time seems to have passed, and that may be removed now.
+// mayExpireNow reports whether a key seems to have expired and may be deleted now.
 func (n *Node) hasDead() bool {
 	wall, any := n.space.NextExpiry()
 	return any && wall <= n.at.Wall && !n.expiryOff && !n.space.Working()
 }
 
-// hidesDead reports whether there is a key whose time seems to have passed, and that is still there. Clients may have been told that it is gone while the
-// node could not remove it, as in a pause. A wall clock that is set back must not bring it back, so the node stays at the time that it has shown until
-// such keys are removed.
+// hasExpiredKeys reports whether a key seems to have expired but is still stored. Clients may have
+// seen it as expired while the node could not delete it, for example during a pause. Step therefore
+// does not let the wall clock go back until such keys are deleted, because they would reappear.
 func (n *Node) hidesDead() bool {
 	wall, any := n.space.NextExpiry()
 	return any && wall <= n.at.Wall && !n.expiryOff
 }
 
-// hides reports whether the command that begins leaves keys that are past their time, and notes that.
+// hidesExpired reports whether the next command must hide expired keys instead of deleting them,
+// and records the time if so.
 func (n *Node) hides() bool {
 	if n.hiding {
 		n.hiddenUntil = n.at.Wall
@@ -92,7 +96,8 @@ func (n *Node) hides() bool {
 	return n.hiding
 }
 
-// expireHidden makes a round if there are keys that commands have left, even in a pause or without a log, and reports whether all of them are gone.
+// expireHidden runs a cycle if commands have hidden expired keys, even during a pause or with a
+// failed log. It reports whether all hidden keys are deleted.
 func (n *Node) expireHidden() (done bool) {
 	if wall, any := n.space.NextExpiry(); any && wall <= min(n.hiddenUntil, n.at.Wall) {
 		n.expire(maxExpiryBatch)
@@ -102,7 +107,7 @@ func (n *Node) expireHidden() (done bool) {
 	return true
 }
 
-// scheduleExpiry sets the next round.
+// schedule sets the time of the next cycle.
 func (n *Node) scheduleExpiry() {
 	wall, any := n.space.NextExpiry()
 	if !any || wall > n.hiddenUntil {
@@ -120,8 +125,9 @@ func (n *Node) scheduleExpiry() {
 	}
 }
 
-// expiryRound returns when to look for a key that lives through a wall time (Unix milliseconds). The wall clock may jump, so the time
-// until the key is due is only a guess at how long to sleep; a key that is late for it is hidden all the same.
+// cycleAfter returns when to run a cycle for a key that is valid through a wall time, in Unix
+// milliseconds. It is only an estimate, because the wall clock may jump. Commands never see an
+// expired key, even if the cycle is late.
 func (n *Node) expiryRound(last int64) time.Duration {
 	wait := time.Duration(min(max(last-n.at.Wall, 0), int64(time.Hour/time.Millisecond))+1) * time.Millisecond
 	return n.at.Now + max(wait, cmp.Or(n.expiryRest, n.options.ExpiryInterval))

@@ -35,10 +35,11 @@ type givenSlot struct {
 	version uint64
 }
 
-// newsPatience is how long a client waits for the mark of a slot. Its target gets that within a few round trips.
+// configTimeout is how long a client waits for a configuration update that is about to arrive. An
+// update normally takes a few round trips.
 const newsPatience = time.Second
 
-// giveAway follows a change of the configuration: it notes which slots that were on their way have gone to another owner.
+// onConfig records which of the slots that were migrating now belong to another shard.
 func (n *Node) giveAway(migrated slots.Set) {
 	n.hasNews = true
 	if len(n.since) == 0 && migrated.Empty() {
@@ -59,7 +60,7 @@ func (n *Node) giveAway(migrated slots.Set) {
 	n.regiven()
 }
 
-// ownerKnows forgets the slots whose new owner has told of a configuration in which they are its own.
+// onPeerVersion ends the handover of the slots whose new owner has the configuration that says so.
 func (n *Node) ownerKnows(peer wire.NodeID, stamp topology.Stamp) {
 	if len(n.since) == 0 {
 		return
@@ -71,7 +72,7 @@ func (n *Node) ownerKnows(peer wire.NodeID, stamp topology.Stamp) {
 	n.regiven()
 }
 
-// regiven makes the set of what is listed.
+// rebuildSet recomputes given from since.
 func (n *Node) regiven() {
 	n.given = slots.Set{}
 	for _, g := range n.since {
@@ -79,7 +80,8 @@ func (n *Node) regiven() {
 	}
 }
 
-// awaitsMark makes a client wait that was sent here by ASK for a slot which this node means to import, and may import soon.
+// holdForOpenSlot holds a client that ASK sent here for a slot that this node intends to import but
+// does not import yet.
 func (n *Node) awaitsMark(c *client, p *parsed) bool {
 	if len(n.intents) == 0 || p.keys != oneSlot || !asks(c, p.row) || n.importing.Contains(p.slot) {
 		return false
@@ -93,13 +95,14 @@ func (n *Node) awaitsMark(c *client, p *parsed) bool {
 	return true
 }
 
-// startPatience is how long clients wait behind a start for the configuration to know of it. Where a majority of the voters is up, there is a leader by then.
+// bootTimeout is how long after a start clients wait for the configuration to have this boot. If a
+// majority of the voters is up, they have elected a leader by then.
 const startPatience = 2 * time.Second
 
-// starting reports whether the node is about to learn which slots it has.
+// starting reports whether the node has yet to learn which slots it owns.
 func (n *Node) starting() bool { return !n.cluster.Recalled() || n.cluster.Bootstrapping() }
 
-// awaitsStart makes a client wait whose command is on keys, while this node does not know yet whose they are.
+// holdForBoot holds a client whose command has keys while the node is starting.
 func (n *Node) awaitsStart(c *client, p *parsed) bool {
 	end := n.loaded.begun + startPatience
 	if !n.starting() || p.err != nil || p.row == nil || p.keys != oneSlot || n.at.Now >= end || !c.session.Admitted(n.users) {
@@ -110,8 +113,9 @@ func (n *Node) awaitsStart(c *client, p *parsed) bool {
 	return true
 }
 
-// awaitsOffice makes a client wait whose command is on a slot of the shard, while this node is about to become the primary. The old one may know already that it is, and
-// would send the client back here.
+// holdForPromotion holds a client whose command is for this shard while this node is about to
+// become its primary. The old primary may already know that, and would redirect the client back
+// here.
 func (n *Node) awaitsOffice(c *client, p *parsed) bool {
 	if !n.assumes || p.err != nil || p.row == nil || p.keys != oneSlot || !n.inShardOf(p.slot) || n.shows(c, p) || !c.session.Admitted(n.users) {
 		return false
@@ -125,8 +129,8 @@ func (n *Node) awaitsOffice(c *client, p *parsed) bool {
 	return true
 }
 
-// endUncertainty lets the clients go on that waited for news of the configuration: all of them if the configuration has changed, else those that have
-// waited long enough.
+// resumeAfterConfig resumes the clients that wait for a configuration update: all of them if one
+// has arrived, otherwise those that have timed out.
 func (n *Node) endUncertainty() {
 	changed := n.hasNews
 	n.hasNews = false

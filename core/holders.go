@@ -10,14 +10,16 @@ import (
 	"github.com/ember-cluster/ember/core/wire"
 )
 
-// A slot that was taken from its owner (CLUSTER DELSLOTS) leaves its keys where they are. They count for nothing elsewhere, so whoever wants
-// the slot asks the other members first, and does not get it where somebody holds keys:
+// This file protects the keys of unassigned slots. CLUSTER DELSLOTS leaves a slot's keys where they
+// are, and they would be lost if another shard got the slot. A node therefore asks all members
+// before it proposes ADDSLOTS:
 //
-//	ADDSLOTS ──► who holds keys? ──► nobody ──► proposed
-//	                  └── somebody: refused, with the slot and the node
+//	ADDSLOTS ──► does any node hold keys? ──no──► propose
+//	                       └──yes──► refuse, naming the slot and the node
 //
-// A member that has failed cannot be asked. What it holds of a slot that another gets is void, and goes when the member hears of that
-// (data_slots.go). Who takes most voters for dead is cut off itself, and knows nothing of others: its change would be decided once they are back.
+// A failed member cannot be asked. Its keys become stale, and it purges them when it learns of the
+// new owner (data_ownership.go). A node that sees most voters as failed refuses, because it is
+// itself cut off, and its change would be committed when they return.
 
 const errHoldersSilent command.Error = "ERR Not every node has said whether it holds keys of the slots: nothing was changed"
 
@@ -34,7 +36,7 @@ func errScriptMakesKeys(node wire.NodeID) error {
 	return command.Error(fmt.Sprintf("ERR Node %v executes a script that may still make keys of the slots", node))
 }
 
-// wantedSlots returns the slots without an owner that a change assigns, but for those that a certain shard gets.
+// wantedSlots returns the unassigned slots that a change gives to shards other than but.
 func wantedSlots(change topology.Command, but topology.ShardID) (wanted slots.Set) {
 	switch c := change.(type) {
 	case topology.AddSlots:
@@ -49,8 +51,9 @@ func wantedSlots(change topology.Command, but topology.ShardID) (wanted slots.Se
 	return wanted
 }
 
-// askHolders finds out whether somebody holds keys of slots that a change gives to another: this node, which knows, or the other members, which are
-// asked. The error names one that does, or says that somebody has not answered.
+// askHolders checks that no node holds keys of the slots that a change gives to another shard. It
+// checks this node and asks the others. The error names a holder, or says that a node did not
+// answer.
 func (n *Node) askHolders(change topology.Command, done func(error)) {
 	own, _ := n.State().ShardOf(n.ID())
 	if err := n.holdsNone(wantedSlots(change, own.ID)); err != nil {
@@ -61,8 +64,9 @@ func (n *Node) askHolders(change topology.Command, done func(error)) {
 	n.askMembers(topology.AddSlots{Slots: wanted}, errHoldersSilent, done)
 }
 
-// askMembers asks all members that have not failed what they have against a change of the configuration: a member that is only suspected may
-// well live, and have an objection. The first one is the answer, and that of a member which is silent is given.
+// askMembers asks every member that has not failed whether it objects to a change. That includes
+// suspected members, which may well be alive. It calls done with the first objection, with silent
+// if a member does not answer, or with nil.
 func (n *Node) askMembers(change topology.Command, silent error, done func(error)) {
 	var members []wire.NodeID
 	for _, node := range n.State().Nodes() {
@@ -94,7 +98,7 @@ func (n *Node) askMembers(change topology.Command, silent error, done func(error
 	}
 }
 
-// isCutOff reports whether those that are alive, as far as this node knows, are too few to decide anything.
+// isCutOff reports whether this node sees no majority of the voters as alive.
 func (n *Node) isCutOff() bool {
 	voters, alive := n.State().Voters(), 0
 	for _, id := range voters {
@@ -105,7 +109,7 @@ func (n *Node) isCutOff() bool {
 	return 2*alive <= len(voters)
 }
 
-// holdsNone returns an error that names the first of some slots of which this node holds keys, or may hold some soon.
+// holdsNone returns an error if this node holds keys of the given slots, or may soon.
 func (n *Node) holdsNone(wanted slots.Set) error {
 	if n.lacksKeys() {
 		return errStillLoading(n.ID())

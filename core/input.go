@@ -5,8 +5,8 @@ import (
 	"github.com/ember-cluster/ember/core/marks"
 )
 
-// keep stores input that cannot be executed yet, unless that passes a bound: then the client is closed without a word, as
-// Redis does it. It reports whether the client is still there.
+// bufferInput stores input that cannot be executed yet. If that exceeds a limit, it closes the
+// client without a reply, as Redis does. It reports whether the client is still open.
 func (n *Node) keep(c *client, input []byte) bool {
 	if n.overruns(c, len(c.pending)+len(input)) {
 		n.overrun(c)
@@ -18,21 +18,22 @@ func (n *Node) keep(c *client, input []byte) bool {
 	return true
 }
 
-// overruns reports whether so much unexecuted input of one client is more than the node may hold, for it or for all.
+// exceedsQueryBuffer reports whether pending bytes of input from one client would exceed the limit
+// for that client or the limit for all clients.
 func (n *Node) overruns(c *client, pending int) bool {
 	return pending > n.queryBuffer() || n.unexecuted-len(c.pending)+pending > n.options.Limits.QueryBuffers
 }
 
-// overrun closes a client that makes the node hold too much.
+// closeOverrun closes a client that exceeded a query buffer limit.
 func (n *Node) overrun(c *client) {
 	n.options.Marks.Hit(marks.QueryBufferOverrun)
 	n.counters.QueryBufferOverruns++
 	n.close(c)
 }
 
-// reserve prepares for more input. A large argument is given its room at once as long as all that is promised to clients, and
-// has not arrived, fits into what they may make the node hold. Beyond that a buffer doubles until it fits: it is never larger than
-// twice what has arrived, whatever length was announced.
+// reserve grows a client's buffer for more input. A large argument gets its full size at once, as
+// long as all reservations fit into Limits.QueryBuffers. Beyond that the buffer doubles, so it is
+// never more than twice what has arrived, whatever length the client announced.
 func (n *Node) reserve(c *client, more int) {
 	needs := c.parser.Needs()
 	if needs >= largeArgument && more > cap(c.pending)-len(c.pending) {
@@ -47,16 +48,16 @@ func (n *Node) reserve(c *client, more int) {
 	n.promise(c, max(0, c.promised-more))
 }
 
-// promise notes how much room a client has been given for input that has not arrived.
+// setReserved records how much room a client has for input that has not arrived.
 func (n *Node) promise(c *client, room int) {
 	n.promised += room - c.promised
 	c.promised = room
 }
 
-// largeArgument is an argument for which the room is measured out.
+// largeArgument is the size from which reserve allocates an argument's room in advance.
 const largeArgument = 64 << 10
 
-// setPending replaces a client's unexecuted input by rest, which may be the end of the same memory.
+// setPending replaces a client's unexecuted input by rest, which may be a suffix of it.
 func (n *Node) setPending(c *client, rest []byte) {
 	n.unexecuted += len(rest) - len(c.pending)
 	switch {
@@ -64,7 +65,7 @@ func (n *Node) setPending(c *client, rest []byte) {
 		c.pending = nil
 	case len(rest) > 0 && len(c.pending) > 0 && &rest[0] == &c.pending[0]:
 		n.options.Marks.Hit(marks.IncompleteInputKept)
-		// Nothing of it was executed: a value of 512 MiB that comes in pieces must not be moved at each of them.
+		// Nothing was executed. Avoid copying a value of up to 512 MiB again for each piece.
 		c.pending = rest
 		return
 	case cap(c.pending) >= largeInput:
@@ -82,8 +83,8 @@ const largeInput = 4 << 20
 // maxKeptPending bounds the input buffer that an idle client keeps.
 const maxKeptPending = 16 << 10
 
-// overRetained reports whether a client makes the node remember more than it may: what it queues, watches and listens to
-// counts as input that has not been executed.
+// retainsTooMuch reports whether a client exceeds a query buffer limit when its queued commands,
+// watched keys and subscriptions are counted as input.
 func (n *Node) overRetained(c *client) bool {
 	retained := c.session.Retained()
 	return retained > 0 && (len(c.pending)+retained > n.queryBuffer() ||

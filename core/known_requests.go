@@ -5,18 +5,18 @@ import (
 	"github.com/ember-cluster/ember/core/resp"
 )
 
-// knownRequests are the beginnings of requests on keys that came lately, by their digests. What a request begins like is what decides
-// on its command and on which of its arguments are keys, so a request with a known opening need not be asked for either.
+// knownRequests caches the prefixes of recent requests with keys, indexed by digest. A request's
+// prefix determines its command and key positions, so a hit saves both lookups.
 type knownRequests [1 << resp.DigestBits]knownRequest
 
-// knownRequest is an opening and what follows from it.
+// knownRequest is a request prefix with its command and key positions.
 type knownRequest struct {
 	resp.Opening
 	row  *command.Row
 	keys command.KeyRange
 }
 
-// find returns the opening that some bytes begin with, or nil if it is not known.
+// find returns the cached prefix with which input begins, or nil.
 func (o *knownRequests) find(input []byte) *knownRequest {
 	digest, ok := resp.Digest(input)
 	if !ok {
@@ -28,8 +28,8 @@ func (o *knownRequests) find(input []byte) *knownRequest {
 	return nil
 }
 
-// learn remembers the opening of a request, if its first argument is a key: then it is not the name of a subcommand. Where the other keys
-// are must not depend on what is behind the opening.
+// learn caches a request's prefix if its first argument is a key, and therefore not a subcommand.
+// The positions of the other keys must not depend on the bytes after the prefix.
 func (o *knownRequests) learn(request []byte, row *command.Row, keys command.KeyRange) {
 	if keys.Count == 0 || keys.First != 1 || keys.Gap != 0 || row.OptionKeys != nil {
 		return

@@ -19,7 +19,7 @@ type lapse struct {
 	lapsed bool
 }
 
-// followSuspension notes that commands begin to wait for a lease, or need not any more.
+// restartLeaseTimeout is called when the primary loses or regains its lease.
 func (n *Node) followSuspension() {
 	n.suspendedAt = n.at.Now
 	if n.lapsed {
@@ -27,12 +27,13 @@ func (n *Node) followSuspension() {
 	}
 }
 
-// patience returns how long clients wait for a decision of the cluster. A node timeout that is shorter than a failover does not make them fail by one.
+// decisionTimeout returns how long clients wait for a decision of the cluster. It is the node
+// timeout, but long enough for a failover.
 func (n *Node) patience() time.Duration {
 	return max(time.Duration(n.settings.NodeTimeout)*time.Millisecond, 2*n.options.Replication.Grace)
 }
 
-// lapseDeadline returns when clients have waited long enough.
+// leaseTimeoutAt returns when clients stop waiting for the lease, or Never.
 func (n *Node) lapseDeadline() time.Duration {
 	if !n.suspended || n.lapsed || n.Loading() || n.standsStill() {
 		return Never
@@ -40,7 +41,8 @@ func (n *Node) lapseDeadline() time.Duration {
 	return n.suspendedAt + n.patience()
 }
 
-// lookAtLapse lets the clients go when that time has come. It is called between commands.
+// checkLeaseTimeout stops waiting for the lease once the timeout has passed. It runs between
+// commands.
 func (n *Node) lookAtLapse() {
 	if n.Loading() {
 		n.suspendedAt = n.at.Now
@@ -58,7 +60,7 @@ func (n *Node) setLapsed(lapsed bool) {
 	n.refreshServing()
 }
 
-// whyDown returns what keeps this node from serving though the cluster may be well, or nothing.
+// whyDown returns why this node does not serve although the cluster may be healthy, or "".
 func (n *Node) whyDown() string {
 	if !n.lapsed {
 		return ""

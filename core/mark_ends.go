@@ -21,22 +21,22 @@ type markEnds struct {
 
 type markEnd struct {
 	topology.Mark
-	// retryAt is when the end is proposed next, Never while that is under way.
+	// retryAt is when to propose again, or Never while a proposal is in flight.
 	retryAt time.Duration
-	// returned says that the source has all keys of a slot whose import is called off.
+	// returned is set once the source has all keys of an aborted import.
 	returned bool
-	// waiting are told of the end of an import, which is not proposed before the keys are back.
+	// waiting are the callbacks of an abort, which is not proposed until the keys are returned.
 	waiting []membership.Outcome
 }
 
-// endInterval is the time between an end whose outcome is unknown and the next try.
+// finishRetry is the delay before a proposal with an unknown outcome is repeated.
 const endInterval = time.Second
 
 func (e *markEnds) indexOf(slot slots.Slot) int {
 	return slices.IndexFunc(e.ends, func(end markEnd) bool { return end.Slot == slot })
 }
 
-// beginEnd notes that the end of a mark is being proposed, and whether it was before.
+// begin records that a proposal to close a slot is in flight, and reports whether it is a retry.
 func (e *markEnds) beginEnd(mark topology.Mark) (end *markEnd, again bool) {
 	i := e.indexOf(mark.Slot)
 	if again = i >= 0; !again {
@@ -47,22 +47,24 @@ func (e *markEnds) beginEnd(mark topology.Mark) (end *markEnd, again bool) {
 	return &e.ends[i], again
 }
 
-// dropEnd forgets an end: it is refused, or nobody has heard of it.
+// drop forgets an attempt whose proposal was refused or never sent.
 func (e *markEnds) dropEnd(mark topology.Mark) {
 	e.ends = slices.DeleteFunc(e.ends, func(end markEnd) bool { return end.Mark == mark })
 }
 
-// endLater has an end proposed once more, unless it is decided by then.
+// retryLater schedules another proposal, in case the slot is still open by then.
 func (n *Node) endLater(mark topology.Mark) {
 	if i := n.markEnds.indexOf(mark.Slot); i >= 0 && n.ends[i].Mark == mark {
 		n.ends[i].retryAt = n.at.Now + endInterval
 	}
 }
 
-// errDeposed is the answer to who waits for the end of a slot's way at a node that has lost its shard's lead. It may have proposed that end before.
+// errDeposed answers an abort at a node that is no longer the primary. It may have proposed the
+// abort already.
 const errDeposed command.Error = "ERR Another node has taken over the shard that imports the slot: the outcome is unknown"
 
-// refreshEnding follows a change of the configuration: a mark that has gone needs no end, and a node that is no primary any more makes none.
+// onConfig drops the attempts whose slot is no longer open, and all attempts if the node is no
+// longer the primary.
 func (n *Node) refreshEnding() {
 	var over []markEnd
 	n.ends = slices.DeleteFunc(n.ends, func(end markEnd) bool {
@@ -73,7 +75,7 @@ func (n *Node) refreshEnding() {
 		return !has
 	})
 	for _, end := range over {
-		var err error // without one it has come about in another way
+		var err error // nil if another proposal closed the slot
 		if mark, _ := n.State().MarkOf(end.Slot); mark == end.Mark {
 			err = errDeposed
 		}
@@ -83,13 +85,14 @@ func (n *Node) refreshEnding() {
 	}
 }
 
-// hasMark reports whether a slot is on that way, from this node or to it.
+// isOpenHere reports whether that migration is still running, with this node as source or target.
 func (n *Node) hasMark(mark topology.Mark) bool {
 	now, marked := n.State().MarkOf(mark.Slot)
 	return marked && now == mark && (n.importing.Contains(mark.Slot) || n.migrating.Contains(mark.Slot))
 }
 
-// advanceEnding has ends proposed once more whose outcome is not known.
+// advanceOpenSlots retries deferred assignments, purge checks, and proposals with an unknown
+// outcome.
 func (n *Node) advanceEnding() {
 	if len(n.departures) > 0 {
 		n.assignDeparted()
@@ -111,7 +114,7 @@ func (n *Node) advanceEnding() {
 	}
 }
 
-// endingDeadline returns when an end is to be proposed once more.
+// deadline returns the time of the next retry, or Never.
 func (n *Node) endingDeadline() time.Duration {
 	deadline := Never
 	for i := range n.ends {

@@ -12,8 +12,9 @@ import (
 	"github.com/ember-cluster/ember/core/topology"
 )
 
-// MIGRATE names a server by the address at which it serves clients. To a member of the cluster the keys go between the nodes themselves, under rules by which no
-// key is served twice or lost (package migration). To any other server they go as a client would bring them (migrate_abroad.go).
+// This file implements MIGRATE, which names its target by client address. Keys for a member of the
+// cluster travel over the bus, with a protocol that never loses a key or serves it twice (package
+// migration). For any other server, see migrate_external.go.
 
 var migrateRow = command.Lookup([]byte("migrate"))
 
@@ -41,7 +42,8 @@ func (n *Node) MigrateKeys(ctx *command.Context, m *command.KeyMigration) {
 		ctx.Reply.Error(errMigrateSelect.Error())
 	case n.importing.Contains(ctx.Slot):
 		ctx.Reply.Error(errMigrateBack.Error())
-	case !n.migrating.Contains(ctx.Slot) || target.Primary != member.ID: // as the member would say
+	// the reply that the member would give
+	case !n.migrating.Contains(ctx.Slot) || target.Primary != member.ID:
 		moved := redirect.Moved{Slot: uint16(ctx.Slot), Endpoint: n.view.EndpointOf(&owner), Port: n.portFor(n.current, &owner)}
 		ctx.Reply.Error(targetReplied + moved.Error())
 	case m.Copy:
@@ -51,8 +53,9 @@ func (n *Node) MigrateKeys(ctx *command.Context, m *command.KeyMigration) {
 	}
 }
 
-// concernsMigrated reports whether a command may be about keys that a MIGRATE before it, in the same transaction, is moving. Nobody knows yet where they will be, and the
-// transaction does not wait for that: only its reply does.
+// touchesMigrated reports whether a command may use keys that an earlier MIGRATE of the same
+// transaction is moving. Their location is unknown, because only the reply waits for the transfer,
+// not the transaction.
 func (n *Node) concernsMigrated(q *queuedCommand) bool {
 	keys, _ := q.row.KeyPositions(q.args)
 	for i := range keys.Count {
@@ -63,7 +66,7 @@ func (n *Node) concernsMigrated(q *queuedCommand) bool {
 	return keys.Count == 0 && n.mayWrite(n.current, q.row)
 }
 
-// memberAt returns the member that serves clients at an address, as the configuration has it.
+// memberAt returns the member whose client address in the configuration is host and port.
 func (n *Node) memberAt(host, port string) (topology.Node, bool) {
 	number, ok := keyspace.ParseInteger([]byte(port))
 	address, _ := netip.ParseAddr(host)
@@ -77,7 +80,8 @@ func (n *Node) memberAt(host, port string) (topology.Node, bool) {
 	return topology.Node{}, false
 }
 
-// bring gives keys to the target of their slot, and answers the client when it has them.
+// transferKeys sends keys to the target of their slot, and answers the client once the target has
+// them.
 func (n *Node) bring(mark topology.Mark, m *command.KeyMigration) {
 	answer := n.promiseAnswer()
 	n.migration.Bring(n.migrationClock(), mark, m.Keys, time.Duration(m.Timeout)*time.Millisecond, func(err error) {
@@ -96,7 +100,7 @@ func (n *Node) bring(mark topology.Mark, m *command.KeyMigration) {
 	n.stirred = true
 }
 
-// promiseAnswer promises the current client a reply, whose next commands wait for it, and returns what gives it.
+// promiseAnswer holds the current client until the returned function is called with its reply.
 func (n *Node) promiseAnswer() (answer func(reply []byte)) {
 	c, reply := n.current, n.answerLater()
 	c.repliesOwed++

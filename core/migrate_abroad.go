@@ -11,8 +11,10 @@ import (
 	"github.com/ember-cluster/ember/core/slots"
 )
 
-// MIGRATE to a server outside of the cluster does what Redis does: it sends RESTORE-ASKING for each key, and deletes here what was answered OK.
-// Commands on the keys wait meanwhile. If the answer does not come, a key may be at both servers: a client is told so by IOERR, and the key stays.
+// This file implements MIGRATE to a server outside the cluster. Like Redis, it sends RESTORE-ASKING
+// for each key and deletes the keys that were answered with OK. Commands on those keys wait
+// meanwhile. If no answer comes, the client gets IOERR and the key stays, so it may exist on both
+// servers.
 
 // calling are the calls to other servers that are under way.
 type calling struct {
@@ -25,11 +27,11 @@ type keyCall struct {
 	slot   slots.Slot
 	keys   [][]byte
 	hold   *migration.Hold
-	// copies says that the keys stay here, leading how many replies are not about a key.
+	// keepsKeys is set for MIGRATE COPY. leading counts the replies that precede those for keys.
 	copies  bool
 	leading int
 	answer  func(reply []byte)
-	// ended is how the call has ended, nil until it has.
+	// ended is the outcome, or nil while the call runs.
 	ended *ServerAnswered
 }
 
@@ -38,7 +40,7 @@ const (
 	errMigrateWriting    command.Error = "IOERR error or timeout writing to target instance"
 )
 
-// callWithKeys sends keys to another server.
+// migrateExternal sends keys to a server outside the cluster.
 func (n *Node) callWithKeys(ctx *command.Context, m *command.KeyMigration) {
 	request, leading := ctx.Restoring(m)
 	n.lastCall++
@@ -62,7 +64,8 @@ func (n *Node) serverAnswered(e *ServerAnswered) {
 	}
 }
 
-// endCalls answers those whose calls have ended. While a slot changes hands nobody touches its keys.
+// finishExternalCalls answers the clients whose calls have ended. It skips frozen slots, whose keys
+// must not change.
 func (n *Node) endCalls() {
 	for _, c := range slices.Clone(n.calls) {
 		if c.ended == nil || n.migration.Frozen.Contains(c.slot) {
@@ -77,12 +80,12 @@ func (n *Node) endCalls() {
 	}
 }
 
-// takeReplies deletes the keys that the other server has, and returns the first thing that went wrong.
+// deleteRestored deletes the keys that the other server accepted, and returns the first error.
 func (n *Node) takeReplies(c *keyCall) (failure error) {
 	for i, reply := range c.ended.Replies {
 		if len(reply) > 0 && reply[0] == '-' {
 			if failure = cmp.Or(failure, error(command.Error(targetReplied+string(reply[1:])))); i < c.leading {
-				return failure // and so were all that follow
+				return failure // AUTH or SELECT failed, so every RESTORE did too
 			}
 			continue
 		}

@@ -29,7 +29,7 @@ type stalling struct {
 	frozenAt time.Duration
 }
 
-// migrationHost is the node as package migration sees it.
+// migrationHost adapts Node to migration.Node.
 type migrationHost struct{ node *Node }
 
 // Propose implements migration.Node.
@@ -105,16 +105,17 @@ func (h migrationHost) Room() error {
 // ExpireHidden implements migration.Node.
 func (h migrationHost) ExpireHidden() bool { return h.node.expireHidden() }
 
-// errMoversSilent is what becomes of a move in a cluster in which not all members are of a release that knows of moves: such a member takes no notice of the
-// question, and would of the decision.
+// errMigrationUnsupported refuses an atomic migration unless every member confirms that it supports
+// them. An older release ignores the question, and would also ignore the committed change.
 const errMoversSilent command.Error = "ERR Not every node has said that it knows how slots move with their keys: nothing was changed. Are all of this release?"
 
-// firstNovel returns the first command of a client's change that not every release knows, or that leads to such commands: then it is the first of these. The error
-// is for when not every member knows it. Without any it is nil.
+// firstNovel finds the first command of a change that older releases do not support, or that leads
+// to such a command. It returns a sample of the unsupported command to ask the members about, and
+// the error to report if one does not answer. Otherwise it returns nil.
 func firstNovel(change topology.Command) (novel topology.Command, silent error) {
 	switch c := change.(type) {
 	case topology.BeginMigration:
-		c.Slots = onlySlot(0) // which does not matter
+		c.Slots = onlySlot(0) // any slot will do
 		return c, errMoversSilent
 	case topology.AddMember:
 		return topology.Reconfigure{Shard: c.Shard, Epoch: c.Epoch, Primary: c.Node}, errReplicasSilent
@@ -132,31 +133,37 @@ func (n *Node) migrationClock() migration.Clock {
 	return migration.Clock{Now: n.at.Now, Wall: n.at.Wall, Commands: n.counters.Commands}
 }
 
-// followMigrations follows a change of the configuration.
+// updateMigrations passes the current configuration to the migration machine.
 func (n *Node) followMigrations() {
 	n.migration.Follow(n.migrationClock(), n.State(), n.ID(), n.Boot())
 	n.regate()
 	n.followAwaited()
 }
 
-// Undecided returns the slots of which this node has keys, and waits to hear from the configuration whether it serves them.
+// Undecided returns the slots of which this node has keys while it waits for the configuration to
+// say whether it owns them.
 func (n *Node) Undecided() slots.Set { return n.migration.Frozen.Union(n.migration.Staged()) }
 
-// Sends reports whether a key is on its way to another node, which is its owner if it has arrived.
+// Sends reports whether a key is being transferred to another node, which owns it if it has
+// arrived.
 func (n *Node) Sends(slot slots.Slot, key []byte) bool {
 	return n.migration.Waits(slot, key, true, false)
 }
 
-// Doubts reports whether commands wait that do not find their key of a slot here: the node to which the slot's keys go may be about to drop a copy.
+// Doubts reports whether commands on missing keys of a slot must wait, because the slot's target
+// may be about to drop a copy.
 func (n *Node) Doubts(slot slots.Slot) bool { return n.migration.Doubtful.Contains(slot) }
 
-// GivesBack reports whether all keys of a slot go back from here to the source of its way, or are there already, which ends by that.
+// ReturnsKeys reports whether this node is returning a slot's keys to their source, or has returned
+// them, to abort the import.
 func (n *Node) GivesBack(slot slots.Slot) bool { return n.migration.Returns(slot) }
 
-// MovesKeys reports whether the effect that an Observer is told of is a part of a key's way between two nodes, and nobody's command.
+// MovesKeys reports whether the mutation being reported to the Observer belongs to a key transfer
+// and not to a command.
 func (n *Node) MovesKeys() bool { return n.migration.Applying }
 
-// regate follows a change of the slots on which commands wait, and of whether effects are to be forwarded.
+// onMigrationChanged is called when the slots on which commands wait may have changed, or whether
+// mutations must be forwarded.
 func (n *Node) regate() {
 	n.space.Hide(n.migration.Staged())
 	n.refreshObserved()
@@ -164,7 +171,8 @@ func (n *Node) regate() {
 	n.regated = true
 }
 
-// noteFreeze returns until when commands wait for the slots that are frozen.
+// freezeDeadline returns until when commands wait for the frozen slots. The timeout restarts
+// whenever the set changes.
 func (n *Node) noteFreeze() (end time.Duration) {
 	if n.frozen != n.migration.Frozen {
 		n.frozen, n.frozenAt = n.migration.Frozen, n.at.Now
@@ -172,13 +180,14 @@ func (n *Node) noteFreeze() (end time.Duration) {
 	return n.frozenAt + n.patience()
 }
 
-// refreshObserved follows a change of who is told of effects.
+// updateObserved recomputes observed and the gates.
 func (n *Node) refreshObserved() {
 	n.observed = n.options.Observer != nil || n.migration.Busy() || len(n.exports) > 0 || n.context.Events != nil
 	n.refreshDuties()
 }
 
-// advanceMigrations does what is due for the moves of slots. What is being loaded may have come by one.
+// advanceMigrations runs the migration machine. It waits for loading, because the loaded keys may
+// have come from a migration.
 func (n *Node) advanceMigrations() {
 	n.migration.Bandwidth, n.migration.Congested = n.settings.MoveBandwidth, n.congested()
 	if n.Open() && !n.lacksKeys() && !n.standsStill() && n.migration.Advance(n.migrationClock()) {
@@ -194,7 +203,8 @@ func (n *Node) migrationDeadline() time.Duration {
 	return n.migration.NextDeadline()
 }
 
-// receiveMigration handles a message about a move of slots. The error is a *wire.Error. What comes while the data must stay as they are is sent again.
+// receiveMigration handles a migration message. The error is a *wire.Error. It drops messages while
+// the data must not change; the sender repeats them.
 func (n *Node) receiveMigration(envelope *wire.Envelope) error {
 	if n.lacksKeys() || n.standsStill() {
 		return nil
@@ -202,18 +212,18 @@ func (n *Node) receiveMigration(envelope *wire.Envelope) error {
 	return n.migration.Receive(n.migrationClock(), envelope.Sender, envelope.Boot, envelope.Payload)
 }
 
-// gated reports whether there are slots on which commands wait.
+// any reports whether a migration makes commands wait on some slot.
 func (n *Node) gated() bool {
 	return !n.migration.Frozen.Empty() || !n.migration.Awaited.Empty() || n.gatesKeys() || !n.migration.Unsure.Empty()
 }
 
-// gatesKeys reports whether there are slots in which commands on some keys wait.
+// anyKeys reports whether a migration makes commands wait on individual keys.
 func (n *Node) gatesKeys() bool {
 	return !n.migration.HeldKeys.Empty() || !n.migration.Doubtful.Empty()
 }
 
-// stalls makes a client wait whose next command is on a slot that changes hands. A command that is only queued waits at EXEC, unless
-// it would be sent elsewhere at once.
+// holdForMigration holds a client whose next command is on a slot or key that is changing owner. A
+// command inside MULTI waits at EXEC, unless it would be redirected when queued.
 func (n *Node) stalls(c *client, p *parsed) bool {
 	if !n.gated() || p.err != nil || p.row == nil || p.row.Flags.Has(command.PubSub) || !c.session.Admitted(n.users) {
 		return false
@@ -237,7 +247,8 @@ func (n *Node) stalls(c *client, p *parsed) bool {
 	case keys == oneSlot && n.gatesKeys() && n.awaitsKeys(c, p, slot, queued):
 	case seeks:
 		end = until
-	case keys == keyless && !queued && n.gatesKeys() && n.mayWrite(c, p.row): // it may be on any slot
+	// it may write to any slot
+	case keys == keyless && !queued && n.gatesKeys() && n.mayWrite(c, p.row):
 	case keys == oneSlot && n.migration.Awaited.Contains(slot) && !c.hasWaited:
 		end = n.at.Now + newsPatience
 	default:
@@ -249,7 +260,7 @@ func (n *Node) stalls(c *client, p *parsed) bool {
 	return true
 }
 
-// meetsFreeze reports whether a command may be on a slot that is frozen.
+// touchesFrozen reports whether a command may use a frozen slot.
 func (n *Node) meetsFreeze(c *client, row *command.Row, keys keyState, slot slots.Slot) bool {
 	frozen := &n.migration.Frozen
 	switch {
@@ -258,12 +269,12 @@ func (n *Node) meetsFreeze(c *client, row *command.Row, keys keyState, slot slot
 	case keys == oneSlot && frozen.Contains(slot), keys == keyless && n.mayWrite(c, row):
 		return true
 	}
-	// The target may have the slot already, and change what this client watches.
+	// The target may already own the slot and change keys that this client watches.
 	return row == execRow && c.session.Watches(func(key string, _ bool) bool { return frozen.Contains(slots.Of([]byte(key))) })
 }
 
-// endStalls lets clients go on: all of them if the slots on which commands wait have changed, else those that have waited long enough. Those that have
-// to wait on will.
+// resumeAfterMigration resumes the clients held for a migration: all of them if the blocked slots
+// have changed, otherwise those that have timed out. A client that still has to wait is held again.
 func (n *Node) endStalls() {
 	changed := n.regated
 	n.regated = false
@@ -285,10 +296,11 @@ func (n *Node) SlotMigrations() []command.SlotMigration {
 	return all
 }
 
-// errMovedBefore is the answer to a client that cancels moves of which one is committed.
+// errMovedBefore answers a cancellation that came too late for one of the migrations.
 const errMovedBefore command.Error = "ERR Some of the slots had moved before that could be cancelled"
 
-// CancelSlotMigrations implements command.Migrator. Only the configuration can say whether a move has come to nothing, so the client is answered then.
+// CancelSlotMigrations implements command.Migrator. The reply waits for raft, because only the
+// configuration can say whether a migration was aborted.
 func (n *Node) CancelSlotMigrations() bool {
 	ends := n.migration.Cancel(n.migrationClock())
 	if len(ends) == 0 {
@@ -318,7 +330,7 @@ func (n *Node) CancelTasks(name string) bool {
 	return true
 }
 
-// endMigrations has moves come to nothing, and tells how many have.
+// abortMigrations proposes the given aborts and reports how many succeeded.
 func (n *Node) endMigrations(ends []topology.Command, done func(ended int, err error)) {
 	missing, ended := (len(ends)+topology.MaxBatch-1)/topology.MaxBatch, 0
 	var failure error

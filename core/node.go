@@ -68,8 +68,8 @@ type Node struct {
 	dueAt   time.Duration
 }
 
-// New returns a node that has yet to be started by a Start event. Without a record in its log it is a new node, which forms
-// a cluster of its own that owns no slot. The error names an unusable option or record.
+// New returns a node, whose first event must be Start. With an empty log it is a new node, which
+// forms a single-node cluster without slots. The error names an invalid option or record.
 func New(options Options, log Recovered) (*Node, error) {
 	if err := options.validate(); err != nil {
 		return nil, err
@@ -120,8 +120,8 @@ func New(options Options, log Recovered) (*Node, error) {
 	return n, nil
 }
 
-// Step handles one event and returns what the driver has to do, in order. The result, and the bytes that it lends, are
-// valid until the next Step.
+// Step handles one event and returns the effects that the driver must carry out, in order. The
+// effects and their bytes are valid until the next Step.
 func (n *Node) Step(at Clock, event Event) []Effect {
 	if at.Now < n.at.Now {
 		panic(fmt.Sprintf("core: the monotonic clock fell from %v to %v", n.at.Now, at.Now))
@@ -215,7 +215,7 @@ func (n *Node) logReopened(e *LogReopened) {
 	}
 }
 
-// endStep sends what the Step has to say: to clients, to the disk, to the other members of the shard.
+// endStep emits the step's replies, data log records and replication messages.
 func (n *Node) endStep() {
 	n.out.Flush()
 	n.share()
@@ -230,7 +230,7 @@ func (n *Node) endStep() {
 	n.cluster.CountSent()
 }
 
-// start begins the node's life.
+// start handles the Start event.
 func (n *Node) start() {
 	n.started = true
 	n.context.LastSave, n.loaded.begun, n.saveBegun = n.at.Wall, n.at.Now, n.at.Now
@@ -240,7 +240,7 @@ func (n *Node) start() {
 	n.cluster.Resume()
 }
 
-// advance does what is due at the node's clock, whatever event brought it here.
+// advance does the work that is due, whichever event caused the step.
 func (n *Node) advance() {
 	look := n.stirred || n.dueAt <= n.at.Now
 	if look {
@@ -284,13 +284,13 @@ func (n *Node) advance() {
 		n.continueExports()
 	}
 	n.giveTurns()
-	n.relax() // clients that have gone on meanwhile may have changed what others wait for
+	n.relax() // resumed clients may have changed what others wait for
 	if look || n.stirred {
 		n.dueAt = n.clusterDeadline()
 	}
 }
 
-// advanceCluster does what is due about the other members: tell them what is new, hear who lives, decide on the configuration.
+// advanceCluster runs gossip, raft and slot migration.
 func (n *Node) advanceCluster() {
 	n.advanceEnding()
 	n.cluster.Advance()
@@ -300,7 +300,7 @@ func (n *Node) advanceCluster() {
 	n.relax()
 }
 
-// relax lets go what needs to wait for the log no longer.
+// releaseCommitted sends the replies and published messages that no longer have to wait.
 func (n *Node) relax() {
 	for n.relaxed {
 		n.relaxed = false
@@ -316,7 +316,8 @@ func (n *Node) clusterDeadline() time.Duration {
 	return min(n.cluster.NextDeadline(), n.migrationDeadline(), n.endingDeadline(), n.receiptsDeadline())
 }
 
-// NextDeadline returns when the node wants a DeadlineReached, or Never. It may be in the past.
+// NextDeadline returns when the node needs a DeadlineReached event, or Never. It may be in the
+// past.
 func (n *Node) NextDeadline() time.Duration {
 	if n.restless || n.untidy() || len(n.exports) > 0 && n.exportsUrgent() {
 		return n.at.Now
@@ -337,25 +338,27 @@ func (n *Node) NextDeadline() time.Duration {
 	return deadline
 }
 
-// Wall returns the wall time by which the node goes, in Unix milliseconds: that of the latest Step, or a later one (see hidesDead).
+// Wall returns the node's wall time in Unix milliseconds. It is that of the latest Step, unless the
+// clock went back while expired keys were still stored.
 func (n *Node) Wall() int64 { return n.at.Wall }
 
-// Space returns the node's data, for reading only.
+// Space returns the node's data. The caller must not modify them.
 func (n *Node) Space() *keyspace.Space { return n.space }
 
-// Loading reports whether the node's data are still being loaded. That ends in the Step of the last DataRecords.
+// Loading reports whether the node is still loading its data. Loading ends with the last
+// DataRecords.
 func (n *Node) Loading() bool { return n.replay != nil }
 
-// Journal returns the log of the node's data, for reading only.
+// DataLog returns the node's data log. The caller must not modify it.
 func (n *Node) Journal() *shard.Log { return &n.journal }
 
 // Counters returns what the node has counted so far.
 func (n *Node) Counters() *Counters { return &n.counters }
 
-// Serving reports whether cluster_state is ok: keyed commands for the node's own slots are executed.
+// Serving reports whether cluster_state is ok, so that the node executes commands on its own slots.
 func (n *Node) Serving() bool { return n.serving }
 
-// beginStep begins a step, and takes back what the last one has lent.
+// beginStep sets the clock and reclaims the memory of the previous step's effects.
 func (n *Node) beginStep(at Clock) {
 	if n.cluster.Suspects() {
 		n.cluster.Woken(at.Now, max(n.NextDeadline(), n.at.Now))

@@ -41,7 +41,7 @@ type openSlots struct {
 	vacating
 }
 
-// refreshOpenSlots follows a change of the configuration.
+// updateOpenSlots recomputes the migrating and importing slots from the configuration.
 func (n *Node) refreshOpenSlots() {
 	n.migrating, n.importing = slots.Set{}, slots.Set{}
 	shard, ok := n.State().ShardOf(n.ID())
@@ -65,8 +65,8 @@ func (n *Node) refreshOpenSlots() {
 	}
 }
 
-// tellPartners makes those aware of a change at once who share a slot's way with this node, or have a slot from it. Voters hear of
-// every change at once anyway.
+// notifyPartners sends a new configuration at once to the other end of each open slot that changed,
+// and to the new owners of this node's slots. Voters get every change at once anyway.
 func (n *Node) tellPartners(before *topology.State, migrating, importing, owned slots.Set) {
 	var partners []wire.NodeID
 	add := func(id topology.ShardID) {
@@ -96,14 +96,16 @@ func (n *Node) tellPartners(before *topology.State, migrating, importing, owned 
 	}
 }
 
-// Imports reports whether this node takes keys of a slot behind ASKING. Until the configuration knows of this start of the node it
-// does not: what the node said of the slot in an earlier start may still be on its way to a decision.
+// Imports reports whether this node accepts keys of a slot after ASKING. It does not until the
+// configuration has this boot, because an abort that an earlier boot proposed may still be
+// committed.
 func (n *Node) Imports(slot slots.Slot) bool {
 	self, _ := n.State().Node(n.ID())
 	return n.importing.Contains(slot) && n.markEnds.indexOf(slot) < 0 && self.Boot == n.Boot()
 }
 
-// serveMigrating decides what becomes of a command on a slot that leaves this node: nil if it is served here.
+// routeMigrating routes a command on a slot that migrates from this node. It returns nil to serve
+// it here.
 func (n *Node) serveMigrating(c *client, p *parsed) error {
 	present, absent, _ := n.countKeys(c, p)
 	switch {
@@ -121,7 +123,8 @@ func (n *Node) serveMigrating(c *client, p *parsed) error {
 	return redirect.Ask{Slot: uint16(p.slot), Endpoint: n.view.EndpointOf(&target), Port: n.portFor(c, &target)}
 }
 
-// serveImporting decides what becomes of a command, behind ASKING, on a slot that comes to this node: nil if it is served here.
+// routeImporting routes a command after ASKING on a slot that this node imports. It returns nil to
+// serve it here.
 func (n *Node) serveImporting(c *client, p *parsed) error {
 	_, absent, several := n.countKeys(c, p)
 	elsewhere := false
@@ -144,7 +147,8 @@ func (n *Node) serveImporting(c *client, p *parsed) error {
 	return nil
 }
 
-// countKeys counts the keys of a command, or of all that EXEC would run, by whether they are here, and says whether they differ.
+// countKeys counts the present and absent keys of a command, or of all commands that EXEC would
+// run. several is set if they are not all the same key.
 func (n *Node) countKeys(c *client, p *parsed) (present, absent int, several bool) {
 	var first []byte
 	for key := range c.keysOf(p) {
@@ -161,7 +165,7 @@ func (n *Node) countKeys(c *client, p *parsed) (present, absent int, several boo
 	return present, absent, several
 }
 
-// keysOf yields the keys of a command, or of all that EXEC would run.
+// keysOf yields the keys of a command, or of all commands that EXEC would run.
 func (c *client) keysOf(p *parsed) iter.Seq[[]byte] {
 	return func(yield func([]byte) bool) {
 		all := c.queue
@@ -179,7 +183,7 @@ func (c *client) keysOf(p *parsed) iter.Seq[[]byte] {
 	}
 }
 
-// firstKeyOf returns the first of them.
+// firstKeyOf returns the first key of keysOf, or nil.
 func (c *client) firstKeyOf(p *parsed) []byte {
 	for key := range c.keysOf(p) {
 		return key
@@ -187,12 +191,13 @@ func (c *client) firstKeyOf(p *parsed) []byte {
 	return nil
 }
 
-// maxSought bounds the keys of one command for which a source is asked.
+// maxKeyLookups limits how many keys of one command the target asks the source about.
 const maxSought = 100
 
-// seeksKeys reports whether a command behind ASKING has to wait until the source of its slot has said whether it has the keys, and for how long. That goes for keys that are
-// here, too: they may have come just now, and count for nothing if the source crashes before it has let go of them. Of several keys those that are not here have the client
-// try again, wherever they are, and so does one that the source has.
+// awaitsKeyLookup reports whether, and until when, a command after ASKING must wait for the source
+// to say whether it has the keys. That includes keys that are present here, because a key that has
+// just arrived is void if the source crashes before deleting it. A command on several keys does not
+// wait if one is absent or the source has one; it gets TRYAGAIN.
 func (n *Node) seeksKeys(c *client, p *parsed, slot slots.Slot) (until time.Duration, seeks bool) {
 	if !n.Imports(slot) || n.Loading() || !n.serving || !asks(c, p.row) || p.row == migrateRow {
 		return 0, false
@@ -222,7 +227,8 @@ func (n *Node) seeksKeys(c *client, p *parsed, slot slots.Slot) (until time.Dura
 	return until, seeks
 }
 
-// awaitsKeys reports whether a command has to wait until it is known which node has one of its keys. One that is only queued waits for those that are not here.
+// awaitsKeys reports whether a command must wait until it is known which node has one of its keys.
+// A command inside MULTI waits only for absent keys.
 func (n *Node) awaitsKeys(c *client, p *parsed, slot slots.Slot, queued bool) bool {
 	if !n.migration.HeldKeys.Contains(slot) && !n.migration.Doubtful.Contains(slot) || !n.owned.Contains(slot) && !asks(c, p.row) && p.row != migrateRow {
 		return false
@@ -237,8 +243,8 @@ func (n *Node) awaitsKeys(c *client, p *parsed, slot slots.Slot, queued bool) bo
 	return false
 }
 
-// holds reports whether a key is here. One that is past its time goes for good, whatever becomes of the clock: it may be made anew
-// elsewhere from now on.
+// hasKey reports whether a key is present. It deletes an expired key, so that a clock change cannot
+// revive it after the other node has created it again.
 func (n *Node) holds(slot slots.Slot, key []byte) bool {
 	value, found := n.space.Peek(slot, key)
 	if !value.Expired(n.at.Wall) {

@@ -21,112 +21,125 @@ import (
 	"github.com/ember-cluster/ember/core/wire"
 )
 
-// Options are what a node is told at its start. They do not change while it runs.
+// Options configure a node at its start. They do not change while it runs.
 type Options struct {
-	// Announce is how clients and peers reach this node, unless the Settings say otherwise.
+	// Announce is how clients and peers reach this node, unless Settings override it.
 	Announce Announce
 	// RequireFullCoverage makes every keyed command fail while some slot is not served (cluster-require-full-coverage).
 	RequireFullCoverage bool
 	// AllowReadsWhenDown lets reads pass while the cluster is down (cluster-allow-reads-when-down).
 	AllowReadsWhenDown bool
-	// Gossip tunes failure detection. Its times scale with the setting NodeTimeout.
+	// Gossip tunes failure detection. Its intervals scale with the NodeTimeout setting.
 	Gossip gossip.Config
-	// MaxDatagram is how many bytes a datagram of the bus may have, with its envelope. What is longer goes over a stream. At most
-	// wire.MaxDatagram; a bus that seals what it sends carries less.
+	// MaxDatagram is the maximum size of a bus datagram, including its envelope. Longer messages go
+	// over a stream. It is at most wire.MaxDatagram, and less on an encrypted bus.
 	MaxDatagram int
-	// Consensus tunes how the configuration is decided. Its Generation and MaxState are the node's own affair.
+	// Consensus tunes raft. The node sets Generation and MaxState itself.
 	Consensus consensus.Config
-	// VoterReplacement is for how long a voter must have failed before another votes in its place.
+	// VoterReplacement is how long a voter must have been failed before another node replaces it.
 	VoterReplacement time.Duration
-	// ExpiryInterval is the least time between two looks for keys whose time has passed, so that keys which end one by one share a look.
+	// ExpiryInterval is the minimum time between two cycles of active expiry when few keys expire,
+	// so that one cycle handles several.
 	ExpiryInterval time.Duration
-	// ScriptPause is the time between two slices of a script that takes long. 0: none. Where time passes only between Steps, it must be more.
+	// ScriptPause is the time between two slices of a long script. It must be positive if time
+	// passes only between steps, as in a simulation.
 	ScriptPause time.Duration
-	// ScriptSlice is how much a script does in one Step, in units of work such as an instruction, so that a simulation meets suspended scripts
-	// without that work. 0: the usual, some milliseconds.
+	// ScriptSlice is how many units of work, roughly instructions, a script does in one step.
+	// Simulations lower it to suspend scripts cheaply. 0 selects a few milliseconds' worth.
 	ScriptSlice int
-	// SeedPeers are the buses of nodes that a node which is alone tries to become one cluster with, the first one above all. The same list
-	// may be given to all. Optional.
+	// SeedPeers are the bus addresses of the nodes that a single node tries to join, preferring the
+	// first. All nodes may be given the same list. Optional.
 	SeedPeers []netip.AddrPort
 	// ClusterInit makes the node take all slots if its cluster has none and it finds no existing
 	// cluster at its address or at its seed peers. Optional.
 	ClusterInit *ClusterInit
 	// Limits bound what clients and peers can make the node hold.
 	Limits Limits
-	// Replication is how the copies of a shard's data are kept the same. All members of a shard must have the same times.
+	// Replication tunes replication. All members of a shard must use the same durations.
 	Replication replication.Options
-	// System is a number of the start of the operating system, which has all that was written to a log since. 0: not known.
+	// System identifies the operating system's boot, or is 0 if that is unknown. If it is unchanged
+	// after a restart, unsynced writes survived in the page cache.
 	System uint64
 	// Random is the node's only source of randomness. It must differ from node to node and from boot to boot.
 	Random *random.Stream
-	// Parameters are what CONFIG GET shows beside the Settings, sorted by name. They cannot be changed.
+	// Parameters are read-only values that CONFIG GET shows besides Settings, sorted by name.
 	Parameters []settings.Parameter
-	// Settings are what CONFIG SET can change, but for those that other options give at the start: RequireFullCoverage,
-	// AllowReadsWhenDown, Limits.QueryBuffer. Optional: Redis's defaults.
+	// Settings are the initial values of what CONFIG SET can change. RequireFullCoverage,
+	// AllowReadsWhenDown and Limits.QueryBuffer override theirs. Optional: Redis's defaults.
 	Settings *settings.Settings
-	// Users are those who may log in, as command.NewUsers makes them; the node changes them. Optional: the default user, with the settings' RequirePass.
+	// Users is the access control list, made by command.NewUsers. The node modifies it. Optional:
+	// only the default user, with the RequirePass setting.
 	Users *acl.List
-	// UserFile is where ACL LOAD and ACL SAVE have the users from and to. Optional.
+	// UserFile backs ACL LOAD and ACL SAVE. Optional.
 	UserFile UserFile
-	// UsersChanged is told that users have changed, and whether every password is right for the default one. Optional.
+	// UsersChanged is called when users change. open says that the default user accepts any
+	// password. Optional.
 	UsersChanged func(open bool)
-	// Secret fills a slice with bytes that nobody can guess, for passwords (ACL GENPASS). Optional: Random, which one can.
+	// Secret fills a slice with unpredictable bytes, for ACL GENPASS. Optional: Random, which is
+	// predictable.
 	Secret func([]byte)
-	// Names are the names of commands, where they are not their own (rename-command). Optional.
+	// Names holds renamed commands (rename-command). Optional.
 	Names *command.Names
-	// Reconfigure makes the driver take on settings that a client changes, before they are in force; those that it refuses
-	// with a command.SettingRefused are not changed. It must not depend on the node. Optional: there is nothing to take on.
+	// Reconfigure lets the driver apply changed settings before the node does. It rejects them by
+	// returning a command.SettingRefused. It must not call the node. Optional.
 	Reconfigure func(*settings.Settings) error
-	// Queued returns how much has been sent to a client and has not left yet, in bytes, for CLIENT LIST. Optional.
+	// Queued returns the bytes in the driver's output queue for a client, for CLIENT LIST.
+	// Optional.
 	Queued func(ClientID) int
-	// Unread returns the sum of that for all clients, which counts against maxmemory and maxmemory-clients. Optional.
+	// Unread returns the sum of Queued over all clients, which counts toward maxmemory and
+	// maxmemory-clients. Optional.
 	Unread func() int
-	// Rewrite writes the settings to the configuration file, from which the next start takes them (CONFIG REWRITE). Behind them come the
-	// foreign parameters that were given a value. Optional: there is no file.
+	// Rewrite writes the configuration file (CONFIG REWRITE). It gets the settings, followed by the
+	// foreign parameters that have a value. Optional: there is no file.
 	Rewrite func([]settings.Parameter) error
-	// News asks for Tell effects, by which the node lets those who run it know of what happens to the cluster and to the disk.
+	// News enables Log effects, which report cluster and disk events to operators.
 	News bool
-	// Elapsed reads a stopwatch that runs while the node works, for the durations that the slow log, LATENCY and INFO show; no
-	// other thing depends on it. Optional: every duration is 0. A simulation has none.
+	// Elapsed reads a clock that advances during a step. It is used only for the durations in the
+	// slow log, LATENCY and INFO. Optional: all durations are 0, as in a simulation.
 	Elapsed func() time.Duration
-	// DataLog says that the driver keeps a DataLog, from which the keys come back at the next start: it hands the node DataRecords behind Start,
-	// and carries out effects on that log. Whether changes are written there is a matter of the settings (appendonly).
+	// DataLog says that the driver keeps a data log: it delivers DataRecords after Start and
+	// carries out effects on that log. The appendonly setting decides whether changes are written
+	// to it.
 	DataLog bool
-	// RecordBytes is about how large a record of the DataLog gets before the changes of a Step are cut into several, in bytes; 0: 16 MiB. The
-	// pages by which the log is written anew are no larger. It changes no result.
+	// RecordBytes is the approximate size at which a step's changes are split into several data log
+	// records. It also limits the pages of a rewrite, and changes no result. 0 selects 16 MiB.
 	RecordBytes int
-	// MemoryLimit bounds what the data and what is kept for clients take, in bytes, also if maxmemory is 0 or more: a driver gives what
-	// the limit of its container leaves. 0: only maxmemory does.
+	// MemoryLimit caps maxmemory, in bytes, even if maxmemory is 0. A driver derives it from its
+	// container's limit. 0 means no cap.
 	MemoryLimit int64
-	// PurgeMemory has the driver give memory that is free back to the system (MEMORY PURGE). It must not wait for that. Optional.
+	// PurgeMemory makes the driver return free memory to the system (MEMORY PURGE). It must not
+	// block. Optional.
 	PurgeMemory func()
-	// Sleep has the driver stand still, and with it the node (DEBUG SLEEP). Optional: then the node refuses to.
+	// Sleep blocks the driver, and with it the node (DEBUG SLEEP). Optional: the command is
+	// refused.
 	Sleep func(time.Duration)
-	// SaveDump has the driver write all keys into a file, which it gets by SYNC, and report that by a DumpSaved (SAVE, BGSAVE). It must not wait for
-	// that. Optional: then to save means that the DataLog has all changes.
+	// SaveDump makes the driver fetch all keys with SYNC, write them to a file and report the
+	// outcome with DumpSaved (SAVE, BGSAVE). It must not block. Optional: a save then only waits
+	// until the data log is synced.
 	SaveDump func()
 	// SaveDiscarded makes the driver write all keys into a new file, like SaveDump, and report the
 	// outcome with DiscardedSaved. A replica calls it before a full sync erases committed data that
 	// its primary may lack. If it is nil, the data are erased.
 	SaveDiscarded func()
-	// TableHomes makes the tables of keys divide with fewer keys than is usual, so that a simulation meets what many keys do: from 10 to
-	// 700 keys of one slot on for 1 to 64. 0: the usual.
+	// TableHomes makes hash tables split early, so that simulations exercise splitting. Values from
+	// 1 to 64 split at about 10 to 700 keys per slot. 0 selects the default.
 	TableHomes int
-	// ChunkUnits makes the pieces of memory in which keys lie smaller than usual, so that a simulation meets the closing of gaps between
-	// keys: from 256 to 65536 units of 16 bytes. 0: the usual.
+	// ChunkUnits shrinks the chunks of memory that hold keys, so that simulations exercise
+	// compaction. It ranges from 256 to 65536 units of 16 bytes. 0 selects the default.
 	ChunkUnits int
-	// SmallCollections makes collections trees with a few elements, so that a simulation meets what those with many do.
+	// SmallCollections makes collections become trees after a few elements, for simulations.
 	SmallCollections bool
-	// Allocated is told of each large piece of memory that data will lie in, before it is used: a driver may advise the
-	// operating system about it. It must not look into it. Optional.
+	// Allocated is called with each large chunk of memory before data are stored in it, so that a
+	// driver can advise the operating system. It must not read the chunk. Optional.
 	Allocated func(chunk []byte)
-	// Process describes the process around the node to INFO. Optional.
+	// Process describes the host process for INFO. Optional.
 	Process ProcessInfo
 	// Marks counts the rare paths that the node takes. Optional; the simulator's sweeps use it.
 	Marks *marks.Set
-	// Points says where the node takes unlikely turns. Optional; only simulations do.
+	// Points forces rare branches (buggify points). Optional; only simulations set it.
 	Points points.Turns
-	// Observer is told of every change to the data and of every decision on the configuration. Optional; the simulator's checkers use it.
+	// Observer sees every mutation and every committed configuration change. Optional; the
+	// simulator's checkers use it.
 	Observer Observer
 }
 
@@ -136,7 +149,7 @@ type Announce = membership.Announce
 // ClusterInit says how a node begins a cluster; see membership.ClusterInit.
 type ClusterInit = membership.ClusterInit
 
-// ProcessInfo is what INFO says of the process that the core cannot know.
+// ProcessInfo holds the facts about the process that INFO shows and only the driver knows.
 type ProcessInfo struct {
 	ID           int
 	Version      string
@@ -144,29 +157,29 @@ type ProcessInfo struct {
 	ConfigFile   string
 	OS           string
 	Architecture string
-	// MemoryUsed returns the bytes that the process has of the system's memory. Optional.
+	// MemoryUsed returns the process's resident memory in bytes. Optional.
 	MemoryUsed func() uint64
-	// SystemMemory is how many bytes the system has in all, 0 if that is not known.
+	// SystemMemory is the system's total memory in bytes, or 0 if unknown.
 	SystemMemory uint64
-	// Refused returns how many connections were not let in, since there were too many. Optional.
+	// Refused returns how many connections were rejected because of maxclients. Optional.
 	Refused func() uint64
-	// Info returns what else INFO shows in a section, such as "cpu". Optional.
+	// Info returns additional fields for an INFO section, such as "cpu". Optional.
 	Info func(section string) []command.Field
-	// Stats returns what else INFO shows in its section stats. Optional.
+	// Stats returns additional fields for INFO stats. Optional.
 	Stats func() []command.Field
 }
 
-// Observer learns which commands were executed and what they did to the data, and what was decided about the configuration, at the
-// moment at which it happens.
+// Observer is notified of executed commands, their mutations and committed configuration changes,
+// at the moment when they happen.
 type Observer interface {
-	// Executed reports that the command with this ordinal (counting from 1) on the client's connection is being executed:
-	// it was not redirected or refused. One that waits is reported each time that it looks whether there is something for it.
+	// Executed reports that the command with this ordinal, counted from 1 per connection, is being
+	// executed and was not redirected or refused. A blocking command is reported on each attempt.
 	Executed(client ClientID, ordinal uint64)
-	// Applied reports an effect of the command with this ordinal.
-	// An effect with ordinal 0 is the node's own: a key that expired.
+	// Applied reports a mutation by the command with this ordinal. Ordinal 0 means the node itself,
+	// for example when a key expires.
 	Applied(client ClientID, ordinal uint64, effect *keyspace.Effect)
-	// Decided reports a change of the configuration that the node's group has decided on, at the moment at which the node applies it
-	// to the configuration before. If it was refused or changes nothing, after is before.
+	// Decided reports a committed configuration change when the node applies it. If the change was
+	// refused or had no effect, after equals before.
 	Decided(change topology.Command, before, after *topology.State)
 }
 
@@ -174,18 +187,21 @@ type Observer interface {
 type Limits struct {
 	// QueryBuffer bounds the unexecuted input of one client (client-query-buffer-limit). Beyond it the client is closed.
 	QueryBuffer int
-	// QueryBuffers bounds the unexecuted input of all clients together. Who passes it is closed.
+	// QueryBuffers bounds the unexecuted input of all clients together. The client that exceeds it
+	// is closed.
 	QueryBuffers int
-	// ReplyBurst is how much one client may be sent before its next commands wait for what was sent to leave.
+	// ReplyBurst is how much one client may be sent before its next commands wait for the output to
+	// drain.
 	ReplyBurst int
-	// ParkedPushes is how much one client may be pushed, of channels and the like, while its replies wait. Beyond it the client
-	// is closed. What has been sent is bounded by the driver.
+	// ParkedPushes bounds the pushes queued for one client while its replies wait. Beyond it the
+	// client is closed. The driver bounds output that has been sent.
 	ParkedPushes int
 	// ParkedReplies is how much one client's waiting replies may hold before its next commands wait.
 	ParkedReplies int
-	// Unpersisted bounds the changes of keys that the disk does not have yet. Beyond it clients that write wait. 0: 256 MiB.
+	// Unpersisted bounds the changes that are not on disk yet. Beyond it writes wait. 0 selects 256
+	// MiB.
 	Unpersisted int
-	// Streams bounds the streams of the bus, in and out. Count.
+	// Streams bounds the number of bus streams, inbound and outbound.
 	Streams int
 	// StreamIdle is how long a stream may be silent before the node closes it.
 	StreamIdle time.Duration
@@ -218,10 +234,10 @@ func DefaultOptions() Options {
 	}
 }
 
-// DefaultConsensus suits a group that decides on a configuration; see membership.DefaultConsensus.
+// DefaultConsensus returns the default raft settings; see membership.DefaultConsensus.
 func DefaultConsensus() consensus.Config { return membership.DefaultConsensus() }
 
-// minDatagram is what every bus carries: room for the envelope and for the least that gossip works with.
+// minDatagram has room for the envelope and the smallest useful gossip message.
 const minDatagram = 512
 
 // validate reports a caller's mistake.

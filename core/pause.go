@@ -23,7 +23,8 @@ const (
 	allPaused
 )
 
-// Pause implements command.Server. Of two pauses the stricter mode and the later end count.
+// Pause implements command.Server. Overlapping pauses combine into the stricter mode and the later
+// end.
 func (n *Node) Pause(all bool, duration time.Duration) {
 	mode := writesPaused
 	if all {
@@ -40,8 +41,8 @@ func (n *Node) Pause(all bool, duration time.Duration) {
 	n.refreshDuties()
 }
 
-// Unpause implements command.Server: those who wait go on at the end of the Step, or in the next one, due at once, if whoever ends the pause has itself
-// just gone on behind an earlier one.
+// Unpause implements command.Server. Held clients resume at the end of the step. If the caller was
+// itself just resumed from a pause, they resume in the next step, which is due at once.
 func (n *Node) Unpause() {
 	if n.paused != notPaused {
 		n.pauseEnd = n.at.Now
@@ -50,15 +51,13 @@ func (n *Node) Unpause() {
 	}
 }
 
-// mayPostpone reports whether there is anything for which a client's next command may have to wait.
+// mayPostpone reports whether postpone could hold the client's next command.
 func (n *Node) mayPostpone(c *client) bool {
 	return len(c.changes)+c.repliesOwed+len(n.intents) > 0 || n.fanOut >= maxFanOut || n.halting
 }
 
-// postpone makes a client wait if its next command must: for the end of the pause, for a disk that is too slow, for what it has proposed, for the configuration to know of this start, or
-// that this node is the primary, for a mark, or for the
-// next Step, since this one has sent its share of messages. A pause holds only what would be executed or queued: whatever is refused
-// is refused at once, as in Redis.
+// postpone holds a client if its next command must wait, and reports whether it did. A pause holds
+// only commands that would be executed or queued; others are refused at once, as in Redis.
 func (n *Node) postpone(c *client, p *parsed) bool {
 	if n.standsStill() {
 		return n.waitsForScript(c, p)
@@ -93,12 +92,12 @@ func (n *Node) postpone(c *client, p *parsed) bool {
 	if p.refusal = n.admit(c, p); p.refusal != nil {
 		return false
 	}
-	c.out.Until, c.out.Read = until, read // nothing is shown yet, and it may be refused in the end
+	c.out.Until, c.out.Read = until, read // nothing is revealed yet, and it may still be refused
 	n.holdFor(heldByPause, c, Never)
 	return true
 }
 
-// usesData reports whether a command would show or change data of this node, as its primary.
+// usesData reports whether a command would read or write data for which this node is the primary.
 func (n *Node) usesData(c *client, p *parsed) bool {
 	row, slot, keys := p.row, p.slot, p.keys
 	switch {
@@ -131,7 +130,7 @@ func mayReadData(row *command.Row, leaseTimedOut bool) bool {
 	return row.Flags&(command.ReadOnly|command.Write) != 0 || asksForKeys(row)
 }
 
-// mayWrite reports whether a command may change data, or send something that others see.
+// mayWrite reports whether a command may change data or publish a message.
 func (n *Node) mayWrite(c *client, row *command.Row) bool {
 	if row == nil {
 		return false
@@ -147,12 +146,13 @@ func (n *Node) mayWrite(c *client, row *command.Row) bool {
 	return false
 }
 
-// endPause lets those go on who wait.
+// endPause ends CLIENT PAUSE.
 func (n *Node) endPause() {
 	n.paused, n.pauseEnd = notPaused, Never
 	n.refreshDuties()
 	n.resumePostponed()
 }
 
-// resumePostponed lets those go on who wait for the end of a pause or for the disk. If there is another reason, they wait on.
+// resumePostponed resumes the clients held by heldByPause. Those that still have to wait are held
+// again.
 func (n *Node) resumePostponed() { n.release(heldByPause, func(*wait) bool { return true }) }

@@ -9,9 +9,9 @@ import (
 	"github.com/ember-cluster/ember/core/wire"
 )
 
-// A message of PUBLISH goes to the subscribers of every node, one of SPUBLISH to those of the nodes of the shard. The node that
-// a client has told sends it to the others, on the streams of the bus, so that each hears the messages of one node in
-// their order. As in Redis a message is delivered at most once: a stream that breaks loses what is in flight.
+// This file forwards published messages to other nodes: PUBLISH to every node, SPUBLISH to the
+// members of the shard. They travel on bus streams, so each node receives another's messages in
+// order. As in Redis, delivery is at most once: a broken stream loses the messages in flight.
 //
 //	┌───────┬──────────────┬─────────────┐
 //	│ shard │ channel      │ message     │
@@ -21,7 +21,7 @@ import (
 // maxPublish is the largest payload that fits into a frame. A larger one goes in parts.
 const maxPublish = wire.MaxFrame - wire.Overhead
 
-// published is a message on its way to the subscribers of other nodes.
+// published is a message for the subscribers of other nodes.
 type published struct {
 	shard            bool
 	channel, message []byte
@@ -45,7 +45,7 @@ func decodePublished(payload []byte) (p published, err error) {
 	return p, reader.Finish()
 }
 
-// Broadcast implements command.Server. Nobody is told by a node that may not speak yet, nor is who is known to be down.
+// Broadcast implements command.Server. It sends nothing until this boot is durable.
 func (n *Node) Broadcast(shard bool, channel, message []byte) {
 	if len(n.State().Nodes()) == 1 || !n.Open() {
 		return
@@ -59,7 +59,7 @@ func (n *Node) Broadcast(shard bool, channel, message []byte) {
 	n.spread(shard, channel, payload)
 }
 
-// spread sends a message to the nodes whose clients may listen.
+// forward sends a message to the nodes that may have subscribers, except failed ones.
 func (n *Node) spread(shard bool, channel, payload []byte) {
 	listeners := slices.DeleteFunc(n.listeners(shard, channel), func(member wire.NodeID) bool {
 		return member == n.ID() || n.Health(member) == topology.Failed
@@ -67,7 +67,8 @@ func (n *Node) spread(shard bool, channel, payload []byte) {
 	n.publisher.send(listeners, payload)
 }
 
-// heldMessage is a message that may tell of what the journal has up to a position, and waits until that is committed, as replies do.
+// heldMessage is a published message that may reveal writes up to a data log position. Like a
+// reply, it waits until they are committed.
 type heldMessage struct {
 	until   uint64
 	shard   bool
@@ -75,7 +76,7 @@ type heldMessage struct {
 	payload []byte
 }
 
-// holdMessage keeps a message, if there is room: delivery is at most once.
+// add holds a message, or drops it if the limit is reached: delivery is at most once.
 func (n *Node) holdMessage(m heldMessage) {
 	if n.heldBytes >= n.options.Limits.ParkedPushes {
 		n.counters.Bus.PublishesHeldUp++
@@ -84,7 +85,7 @@ func (n *Node) holdMessage(m heldMessage) {
 	n.heldMessages, n.heldBytes = append(n.heldMessages, m), n.heldBytes+len(m.payload)
 }
 
-// releaseMessages sends those whose time has come, in their order.
+// release sends the messages whose writes are committed, in order.
 func (n *Node) releaseMessages() {
 	for len(n.heldMessages) > 0 && !n.journal.Awaits(n.heldMessages[0].until) {
 		m := n.heldMessages[0]
@@ -105,7 +106,7 @@ func (n *Node) listeners(shard bool, channel []byte) []wire.NodeID {
 	return slices.Clone(owner.Members)
 }
 
-// receivePublished tells the subscribers of this node of a message that another node was given.
+// receivePublished delivers a message from another node to the local subscribers.
 func (n *Node) receivePublished(envelope *wire.Envelope) error {
 	p, err := decodePublished(envelope.Payload)
 	if err == nil && p.isControl() {

@@ -15,13 +15,14 @@ type receipts struct {
 	syncing markedPosition
 }
 
-// receiptWait is one of these clients.
+// ackWait is a client in WAIT or WAITAOF.
 type receiptWait struct {
 	command.Receipts
 	client *client
 	reply  *replies.Reply
-	// position is where the log of the data had come to, number the same in the history of the shard. That is known if numbered is set, at the end of the Step
-	// at the latest.
+	// position is the end of the data log when the command ran, and number the corresponding
+	// replication entry. number is valid once numbered is set, by the end of the step at the
+	// latest.
 	position, number uint64
 	numbered         bool
 	deadline         time.Duration
@@ -45,14 +46,15 @@ func (n *Node) AwaitReceipts(ctx *command.Context, wanted command.Receipts) {
 	}
 }
 
-// number finds out what a client waits for in the history of the shard, as soon as that has all that was written.
+// number sets the entry that a client waits for, once all earlier writes have an entry.
 func (n *Node) number(w *receiptWait) {
 	if !w.numbered && n.copies != nil && !n.journal.Withholds() {
 		w.number, w.numbered = n.copies.End().Number, true
 	}
 }
 
-// receiptsOf returns what a client would be told now, and whether it has nothing to wait for. Nobody waits for replicas that are not in sync.
+// replyFor returns the reply that a client would get now, and whether it can stop waiting. A client
+// does not wait for replicas that are out of sync.
 func (n *Node) receiptsOf(w *receiptWait) (reply []byte, complete bool) {
 	local := n.journal.IsOpen() && !n.lacksData() && w.position <= n.synced
 	replicas, coming := 0, n.copies != nil && n.office && !n.lapsed
@@ -66,7 +68,7 @@ func (n *Node) receiptsOf(w *receiptWait) (reply []byte, complete bool) {
 	return w.Reply(local, replicas), (local || !w.Local) && (int64(replicas) >= w.Replicas || !coming)
 }
 
-// answerReceipts answers those who have what they want, or have waited for long enough.
+// answer replies to the clients that have enough acks or have timed out.
 func (n *Node) answerReceipts() {
 	n.receiptWaits = slices.DeleteFunc(n.receiptWaits, func(w receiptWait) bool {
 		reply, complete := n.receiptsOf(&w)
@@ -84,7 +86,7 @@ func (n *Node) answerReceipts() {
 	})
 }
 
-// abandonReceipts ends the waiting for replicas: another primary may give the same numbers to other effects.
+// abandon stops waiting for replicas, because the next primary may reuse the entry numbers.
 func (n *Node) abandonReceipts() {
 	for i := range n.receiptWaits {
 		w := &n.receiptWaits[i]
@@ -92,7 +94,7 @@ func (n *Node) abandonReceipts() {
 	}
 }
 
-// receiptsDeadline returns when somebody does not want to wait any longer.
+// deadline returns when the first client times out, or Never.
 func (n *Node) receiptsDeadline() time.Duration {
 	deadline := Never
 	for i := range n.receiptWaits {
@@ -101,14 +103,15 @@ func (n *Node) receiptsDeadline() time.Duration {
 	return deadline
 }
 
-// askForReceipts tells the replicas what clients wait for, when they have been given what the Step has written.
+// request asks the replicas for the acks that clients wait for. It runs after the step's writes
+// were replicated.
 func (n *Node) askForReceipts() {
 	wanted, applied := uint64(0), false
 	for i := range n.receiptWaits {
 		w := &n.receiptWaits[i]
 		if !w.numbered {
 			n.number(w)
-			n.restless = n.restless || w.numbered // it may have nobody to wait for
+			n.restless = n.restless || w.numbered // the wait may be complete already
 		}
 		if w.numbered && w.Disks && w.Replicas > 0 {
 			wanted = max(wanted, w.number)
@@ -119,7 +122,8 @@ func (n *Node) askForReceipts() {
 	n.copies.WantApplied(applied)
 }
 
-// giveReceipt has a replica tell its primary when the disk has what that asks for.
+// reportSynced runs on a replica. It syncs the data log if the primary asks, and reports when that
+// is done.
 func (n *Node) giveReceipt() {
 	if !n.journal.IsOpen() || n.lacksData() {
 		return

@@ -64,7 +64,7 @@ type replicating struct {
 	entryWindow shard.Window
 }
 
-// copiesHost is the node as package replication sees it.
+// replicationHost adapts Node to replication.Node.
 type copiesHost struct{ node *Node }
 
 // Propose implements replication.Node.
@@ -76,7 +76,7 @@ func (h copiesHost) Propose(change topology.Command, settled func(topology.Resul
 // Send implements replication.Node.
 func (h copiesHost) Send(to wire.NodeID, payload []byte) { h.node.sendToMember(to, payload) }
 
-// follow applies an effect of the shard's log.
+// applyReplicated applies a mutation that came from the primary.
 func (n *Node) follow(effect *keyspace.Effect) {
 	n.obeying = true
 	n.Apply(effect)
@@ -86,11 +86,12 @@ func (n *Node) follow(effect *keyspace.Effect) {
 	}
 }
 
-// errReplicasSilent is what becomes of a replica in a cluster in which not all members are of a release that knows of replicas: such a member would take no
-// notice of who is in sync.
+// errReplicationUnsupported refuses a new replica unless every member confirms that it supports
+// replication. An older release would ignore the in-sync set.
 const errReplicasSilent command.Error = "ERR Not every node has said that it knows how replicas are kept in sync: nothing was changed. Are all of this release?"
 
-// FailOver implements command.Replicator. The primary is asked to hand over also if that is not needed, for it costs clients less.
+// FailOver implements command.Replicator. Even FORCE asks the primary to hand over, because that
+// disturbs clients least.
 func (n *Node) FailOver(way command.Failover) error {
 	own, _ := n.State().ShardOf(n.ID())
 	_, inSync := own.CopyOf(n.ID())
@@ -106,11 +107,12 @@ func (n *Node) FailOver(way command.Failover) error {
 	return nil
 }
 
-// followCopies follows a change of the configuration. As long as the node does not know as much of it as it can have known before its start, it may believe
-// to be alone and is not.
+// updateReplication passes the current configuration to the replication machine, and handles a
+// change of role. The machine starts only once the configuration has this boot, because an older
+// one may wrongly show the node as the shard's only member.
 func (n *Node) followCopies() {
 	if n.followsLate = n.standsStill(); n.followsLate {
-		return // what a script has done so far is nobody's yet
+		return // the script's writes are not replicated yet; advance calls again when it ends
 	}
 	redundant := n.follows() && (n.cluster.Resetting() || n.copies != nil && n.copies.Redundant())
 	if n.followRole(); redundant && !n.replicated {
@@ -120,7 +122,7 @@ func (n *Node) followCopies() {
 		n.followOffice()
 		return
 	}
-	alone := n.copies == nil // until now, so who waits does so for this node's disk
+	alone := n.copies == nil // if so, parked replies wait only for the local disk
 	begins := alone || n.copiesOf != n.ID()
 	if begins {
 		n.beginCopies()
@@ -134,7 +136,7 @@ func (n *Node) followCopies() {
 	}
 	n.tellLoss(takeovers)
 	if begins && n.journal.IsOpen() {
-		n.writePlace() // with the entries that only the log's beginning has, which may go
+		n.writePlace() // with the unapplied entries, whose old records may be released
 	} else {
 		n.notePlace()
 	}
@@ -154,7 +156,7 @@ func (n *Node) followCopies() {
 	n.refreshDuties()
 }
 
-// setCopies follows the settings.
+// applySettings passes the settings to the machine.
 func (n *Node) setCopies() {
 	if n.copies != nil {
 		n.copies.SetAlways(n.syncsAlways())
@@ -163,18 +165,18 @@ func (n *Node) setCopies() {
 	}
 }
 
-// counts reports whether a write is answered only when others have it.
+// needsAcks reports whether a write commits only after the in-sync replicas acknowledge it.
 func (n *Node) counts() bool {
 	return n.copies.Counts() && n.settings.ReplicationAck == settings.AckInSync
 }
 
-// followRole takes over which part the node has in its shard.
+// updateRole reads the node's role from the configuration.
 func (n *Node) followRole() {
 	own, _ := n.State().ShardOf(n.ID())
 	n.replicated, n.office = own.Revision > 0 || len(own.Members) > 1, own.Primary == n.ID()
 }
 
-// beginCopies goes on from where the log of the data has ended.
+// startReplication creates the replication machine at the position where the data log ended.
 func (n *Node) beginCopies() {
 	options := n.options.Replication
 	n.life.Since = n.found.SinceAt(n.Boot(), n.options.System)
@@ -189,18 +191,20 @@ func (n *Node) beginCopies() {
 	n.copies, n.copiesOf = copies, n.ID()
 }
 
-// Reigns reports whether the node may answer for a shard that has other members, by its clock.
+// HoldsLease reports whether the node is the primary of a replicated shard and relies on a lease
+// that is valid at now.
 func (n *Node) Reigns(now time.Duration) bool {
 	return n.replicated && n.office && n.copies != nil && !n.confirming && n.copies.Leased(max(now, n.at.Now))
 }
 
-// follows reports whether the node is a replica: its data change by what its primary says, and in no other way.
+// isReplica reports whether the node is a replica, whose data only its primary changes.
 func (n *Node) follows() bool { return n.replicated && !n.office }
 
-// noteLife notes in the log of the data what they would be worth if the node ended now.
+// recordBoot appends a boot record if it has changed. After a restart, that record shows whether
+// acknowledged entries may have been lost.
 func (n *Node) noteLife() {
 	if n.copies == nil || !n.journal.IsOpen() || n.standsStill() {
-		return // or it would stand between the effects of a script: endScript notes it
+		return // a record must not split a script's mutations; endScript calls again
 	}
 	life := shard.Life{
 		Boot: n.Boot(), Since: n.life.Since, System: n.options.System, Whole: true, Synced: n.settings.AppendFsync == settings.FsyncAlways,
@@ -218,21 +222,21 @@ func (n *Node) noteLife() {
 	}
 }
 
-// endLife notes that the node ends in good order, with all that it has.
+// recordShutdown records a clean shutdown, after which the data log has every entry.
 func (n *Node) endLife() {
 	n.leaving = true
 	n.share()
 	n.noteLife()
 }
 
-// writeLife notes it again, as for a log whose beginning goes.
+// write appends the current boot record, for example at the start of a rewrite.
 func (n *Node) writeLife() {
 	if n.copies != nil {
 		n.journal.Add(shard.KindLife, 0, n.life.Append)
 	}
 }
 
-// share gives the other members what has been written in this Step.
+// replicate turns the step's writes into a replication entry.
 func (n *Node) share() {
 	if !n.journal.Shares() || n.standsStill() {
 		return
@@ -245,14 +249,14 @@ func (n *Node) share() {
 	}
 }
 
-// followCommit lets those go on who have waited for other members.
+// checkCommit advances the data log's commit position to what the replicas have acknowledged.
 func (n *Node) followCommit() {
 	if n.copies != nil && n.journal.Agreed(n.copies.Committed()) {
 		n.relaxed, n.stirred = true, true
 	}
 }
 
-// followOffice finds out what the node may do for clients now.
+// updatePrimaryStatus recomputes whether the node may serve reads and writes.
 func (n *Node) followOffice() {
 	if confirming := n.replicated && n.office && n.copies != nil && n.settings.ReadConsistency == settings.ReadQuorum; confirming != n.confirming {
 		n.confirming, n.relaxed, n.stirred = confirming, true, true
@@ -277,7 +281,8 @@ func (n *Node) followOffice() {
 	}
 }
 
-// followRecovery finds out whether the node has all keys of its shard. What it may say of keys on their way waits for that, as it does while they are loaded.
+// updateRecovering recomputes whether the primary may lack keys of its shard. Migrations wait for
+// that as they wait for loading.
 func (n *Node) followRecovery() {
 	was := n.recovering
 	n.recovering = n.replicated && n.office && (n.copies == nil || !n.copies.Serves())
@@ -286,10 +291,12 @@ func (n *Node) followRecovery() {
 	}
 }
 
-// lacksKeys reports whether keys may be missing here that are this node's.
+// lacksKeys reports whether keys of the node's slots may be missing, because it is loading or
+// recovering.
 func (n *Node) lacksKeys() bool { return n.Loading() || n.recovering }
 
-// lookAtCopies begins a Step of a node whose shard has several members: it may have become another one's by time alone, or by what the last Step has found out.
+// checkReplication runs at the start of each step of a replicated node, because the lease may have
+// expired since the last one, or that step may have left something to handle.
 func (n *Node) lookAtCopies() {
 	n.watchClock()
 	n.dropStalledMessage()
@@ -314,7 +321,8 @@ func (n *Node) followCount() {
 	}
 }
 
-// watchClock gives up the lease when the wall clock has gone ahead of the node's own since the last Step: that stands still while the machine is suspended.
+// watchClock drops the lease if the wall clock has jumped ahead of the monotonic clock since the
+// last step, because the monotonic clock stops while the host is suspended.
 func (n *Node) watchClock() {
 	ahead := time.Duration(n.at.Wall)*time.Millisecond - n.at.Now
 	if n.copies != nil && ahead-n.wallAhead > suspicion {
@@ -323,18 +331,20 @@ func (n *Node) watchClock() {
 	n.wallAhead = ahead
 }
 
-// suspicion is by how much the wall clock may go ahead at once: a small part of a grace that is longer than its lease by the drift of clocks alone.
+// maxClockJump is the largest jump that keeps the lease. It is a small part of the margin between
+// lease and grace period, which exists for clock drift.
 const suspicion = 100 * time.Millisecond
 
-// endTenure gives up what waits for other members: this node is the primary no longer, or anew, and nobody will know what has become of it.
+// endPrimaryTerm is called when the node is deposed or starts a new term as primary. It abandons
+// everything that waits for replicas, because it cannot learn whether those writes survive.
 func (n *Node) endTenure() {
 	n.closeUndecided()
 	n.abandonReceipts()
 	n.heldMessages, n.heldBytes = nil, 0
 }
 
-// closeUndecided closes the connections whose replies wait for other members. Their commands were executed, and clients repeat by themselves what is answered by
-// an error that asks for it.
+// closeUncommitted closes the connections whose replies wait for replicas. It sends no error,
+// because the commands were executed, and clients retry automatically after errors such as MOVED.
 func (n *Node) closeUndecided() {
 	n.out.Flush()
 	for _, q := range n.out.Waiting() {
@@ -344,7 +354,8 @@ func (n *Node) closeUndecided() {
 	}
 }
 
-// advanceCopies does what is due, and sends the other members what they lack, behind all else that the Step has done.
+// advanceReplication runs the replication machine at the end of a step, so that it sends all of the
+// step's writes.
 func (n *Node) advanceCopies() {
 	n.restless = false
 	if !n.Open() {
@@ -358,8 +369,9 @@ func (n *Node) advanceCopies() {
 	n.relieve()
 	if n.journal.IsOpen() && n.copies.Void() != n.life.Void {
 		n.notePlace()
-		n.noteLife()                                              // a copy is complete
-		n.restless = n.restless || n.copies.Void() == n.life.Void // else a script is suspended, and it is noted behind that
+		n.noteLife() // a full sync has completed
+		// If the two still differ, a script is suspended, and endScript writes the record.
+		n.restless = n.restless || n.copies.Void() == n.life.Void
 	}
 	n.giveReceipt()
 	switch {
@@ -368,14 +380,14 @@ func (n *Node) advanceCopies() {
 			n.refreshDuties()
 		}
 	case n.journal.Counts():
-		n.restless = true // see followCount
+		n.restless = true // see checkAckMode
 	case n.journal.Agreed(n.copies.Committed()) && n.copies.Counts() && n.migration.Busy():
 		n.restless = true // a migration waits for replicas even if clients do not
 	}
 	n.restless = n.restless || n.journal.Agrees(n.copies.Committed()) || n.suspended && n.copies.Leased(n.at.Now)
 }
 
-// relieve has a replica see whether it is to go to a primary that has lost all its own.
+// maybeMigrateReplica proposes moving this replica to a primary that has no replicas left.
 func (n *Node) relieve() {
 	if !n.settings.ReplicaMigration || !n.follows() || !n.serving {
 		return
@@ -389,8 +401,10 @@ func allSlots() (all slots.Set) {
 	return all
 }
 
-// Replication returns what keeps the copies of the shard's data the same, for reading only. It is nil as long as the shard has had no other member.
+// Replication returns the replication machine, or nil if the shard has never had another member.
+// The caller must not modify it.
 func (n *Node) Replication() *replication.Machine { return n.copies }
 
-// Withholds reports whether the other members are yet to be told of what was done to the data: a script is suspended, and they hear of all of it at its end.
+// Withholds reports whether some writes have not been replicated yet, because they belong to a
+// suspended script.
 func (n *Node) Withholds() bool { return n.journal.Withholds() }

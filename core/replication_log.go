@@ -23,13 +23,14 @@ type placing struct {
 	cutNoted bool
 }
 
-// markedPosition is the position of the history that the node's log has with a record.
+// logPosition pairs a data log record with the replication position that it contains.
 type markedPosition struct {
 	record uint64
 	at     replication.Position
 }
 
-// Keep implements replication.Node. The log has an entry from here on, and is told later when it is applied. What comes while the data are incomplete is applied at once.
+// Keep implements replication.Node. It logs an entry now; a later record says when it was applied.
+// During a full sync entries are applied at once, and logged as ordinary mutations.
 func (h copiesHost) Keep(after replication.Position, e replication.Entry) {
 	if n := h.node; n.journal.IsOpen() && !n.copies.Void() {
 		n.writeEntry(after, e)
@@ -53,7 +54,7 @@ func (h copiesHost) Copy() replication.Cursor {
 	return &copyOfAll{h.node.space.Copy(allSlots()), h.node.space, false}
 }
 
-// copyOfAll copies the libraries of functions ahead of the keys.
+// fullSyncCursor reads the data for a full sync: first the function libraries, then the keys.
 type copyOfAll struct {
 	*keyspace.CopyCursor
 	space *keyspace.Space
@@ -87,7 +88,8 @@ func (h copiesHost) Load(p replication.Page) {
 	h.node.tieCopied()
 }
 
-// applyPage applies the effects of a page. They are read ahead, so that the data can make room for them.
+// applyPage applies a page of a full sync. It decodes all mutations first, so that the keyspace can
+// size its tables.
 func (n *Node) applyPage(page []byte) {
 	n.pageEffects = n.pageEffects[:0]
 	for rest := page; len(rest) > 0; {
@@ -111,7 +113,7 @@ func (n *Node) applyEntry(effects []byte) {
 	}
 }
 
-// notePlace has the log say where the data are, if it does not follow from what it has.
+// recordApplied logs the applied position, unless it follows from the records already logged.
 func (n *Node) notePlace() {
 	if n.copies == nil || !n.journal.IsOpen() || n.standsStill() {
 		return
@@ -134,8 +136,8 @@ func (n *Node) placeNow() shard.Place {
 	return shard.Place{Shard: own.ID, Epoch: at.Epoch, Number: at.Number, Next: n.copies.Epoch()}
 }
 
-// writePlace notes it again, for a log whose beginning goes, with the entries that are not applied. What a script has done so far is nobody's yet: then the place is noted when it
-// has ended.
+// rewriteApplied logs the applied position and the unapplied entries again, because older records
+// are about to be released. While a script is suspended, the position is logged when it ends.
 func (n *Node) writePlace() {
 	n.place = shard.Place{}
 	if n.copies == nil || n.standsStill() {
@@ -147,7 +149,8 @@ func (n *Node) writePlace() {
 	}
 }
 
-// recallPlace has the node begin where its log has ended, if that is in the history of the shard that it is in.
+// restore sets the starting position and entries from the loaded log, if that log belongs to the
+// node's current shard.
 func (n *Node) recallPlace(start *replication.Start) {
 	own, _ := n.State().ShardOf(n.ID())
 	past := n.past
@@ -167,12 +170,13 @@ func (n *Node) recallPlace(start *replication.Start) {
 	}
 }
 
-// syncsAlways reports whether the node has nothing before its disk has it.
+// syncsAlways reports whether a write counts only once it is synced (appendfsync always).
 func (n *Node) syncsAlways() bool {
 	return n.journal.IsOpen() && n.settings.AppendFsync == settings.FsyncAlways
 }
 
-// markPlace notes with which record the log has what the node has of the shard's history. As long as the log lacks what came before, that is none.
+// trackEnd remembers which record contains the last entry, under appendfsync always. While the log
+// has a gap, no record makes an entry durable.
 func (n *Node) markPlace() {
 	if end := n.copies.End(); end != n.mark && n.syncsAlways() && !n.round.Gap() {
 		n.mark = end
@@ -181,7 +185,7 @@ func (n *Node) markPlace() {
 	}
 }
 
-// placePersisted tells the other members what the disk has.
+// reportPersisted tells the replication machine which entries are durable.
 func (n *Node) placePersisted() {
 	had := 0
 	for had < len(n.marked) && n.marked[had].record <= n.journal.LastPersisted() {
@@ -193,9 +197,9 @@ func (n *Node) placePersisted() {
 	}
 }
 
-// noteCut records in the node log that the data log may lack acknowledged entries until it is
-// synced up to a position: it has failed, or its fsync policy has become weaker. The node
-// acknowledges no entry until one of the two logs says so (see vouches).
+// begin records in the node log that the data log may lack acknowledged entries until it is synced
+// up to a position: it has failed, or its fsync policy has become weaker. The node acknowledges no
+// entry until one of the two logs says so (see canAck).
 func (n *Node) noteCut(until uint64) {
 	if n.copies == nil {
 		return
@@ -208,7 +212,7 @@ func (n *Node) noteCut(until uint64) {
 	n.writeCut()
 }
 
-// endCut notes that the log of the data has everything again.
+// endIfSynced clears the flag once the data log is complete again.
 func (n *Node) endCut() {
 	if n.cluster.DataLog.Cut && n.journal.Failure() == "" && n.synced >= n.cutUntil {
 		n.cluster.DataLog.Cut = false
@@ -216,20 +220,23 @@ func (n *Node) endCut() {
 	}
 }
 
-// writeCut has the node's own log say whether that of the data is cut. If it has failed too, it says so when it is open again.
+// write saves the flag in the node log. If that log has failed too, it gets the flag when it is
+// reopened.
 func (n *Node) writeCut() {
 	if n.cluster.LogFailure() == nil {
 		n.cluster.WriteRecord()
 	}
 }
 
-// vouches reports whether others may count on what the node has: a restart finds it, or knows that it may not.
+// canAck is false from a data log failure until the node log has recorded it, because a restart in
+// between would wrongly assume that nothing was lost.
 func (n *Node) vouches() bool {
 	n.cutNoted = n.cutNoted || n.cluster.LogFailure() == nil && n.cluster.Recorded()
 	return !n.cluster.DataLog.Cut || n.cutNoted
 }
 
-// noteWritten notes, at the beginning of a Step, that the disk has taken what the last one has written: else this one is told of a failure.
+// reportWritten runs at the start of a step. The previous step's records have been written, because
+// otherwise this step's event would be LogFailed.
 func (n *Node) noteWritten() {
 	switch {
 	case n.copies == nil:
@@ -240,7 +247,8 @@ func (n *Node) noteWritten() {
 	}
 }
 
-// markAnew follows a log that goes on in another way.
+// onDataLogChanged discards the positions that refer to the data log, after it was reopened or its
+// settings changed.
 func (n *Node) markAnew() {
 	n.fullSync.end = 0
 	n.marked, n.mark, n.syncing = nil, replication.Position{}, markedPosition{}

@@ -130,10 +130,10 @@ func (n *Node) sendPart(to wire.NodeID, kind byte, number, index uint64, part []
 func (n *Node) receiveFromMember(envelope *wire.Envelope) error {
 	own, _ := n.State().ShardOf(n.ID())
 	if n.copies == nil || n.followsLate || !n.office && n.standsStill() || !slices.Contains(own.Members, envelope.Sender) {
-		return nil // it knows of another configuration
+		return nil // the sender has another configuration, or the data must not change now
 	}
 	if len(envelope.Payload) == 1 && envelope.Payload[0] == successionWish {
-		// whoever has asked for it sees whether it comes about
+		// The replica sees from the configuration whether the handover happened.
 		_ = n.copies.HandOver(envelope.Sender)
 		return nil
 	}

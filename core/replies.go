@@ -6,10 +6,11 @@ import (
 	"github.com/ember-cluster/ember/core/replies"
 )
 
-// replyGate is what the replies ask of the node.
+// replyGate adapts Node to replies.Gate.
 type replyGate struct{ node *Node }
 
-// Withholds implements replies.Gate: others may hear of this start of the node once it is durable, and of a write once that is committed.
+// Withholds implements replies.Gate. A reply waits until this boot is durable and its writes are
+// committed.
 func (g replyGate) Withholds(until uint64) bool {
 	return !g.node.Open() || g.node.journal.Awaits(until)
 }
@@ -27,10 +28,10 @@ func (g replyGate) Reading() time.Duration {
 	return g.node.copies.Confirm()
 }
 
-// answerLater promises the current client a reply that is not known yet.
+// answerLater reserves the current client's next reply, to be filled in later.
 func (n *Node) answerLater() *replies.Reply { return n.out.Promise(&n.current.out) }
 
-// releaseReplies sends the replies that need to wait no longer, and lets their clients go on.
+// releaseReplies sends the replies that no longer have to wait, and resumes their clients.
 func (n *Node) releaseReplies() {
 	waiting := n.out.TakeWaiting()
 	for _, q := range waiting {
@@ -39,7 +40,7 @@ func (n *Node) releaseReplies() {
 			n.out.List(q)
 		}
 	}
-	// Executing may have replies wait again, so it comes after the list is whole.
+	// Resume only after the list is rebuilt, because new commands may add to it.
 	for _, q := range waiting {
 		if c := n.clientOf(q); c != nil {
 			n.resume(c)
@@ -47,7 +48,7 @@ func (n *Node) releaseReplies() {
 	}
 }
 
-// clientOf returns the client of a queue, or nil if it has gone.
+// ofQueue returns the client that owns a queue, or nil if it has disconnected.
 func (n *Node) clientOf(q *replies.Queue) *client {
 	if c := n.byID[q.Client()]; c != nil && &c.out == q {
 		return c
@@ -55,7 +56,7 @@ func (n *Node) clientOf(q *replies.Queue) *client {
 	return nil
 }
 
-// releaseTo sends a client what need not wait, and ends the connection behind the last reply.
+// releaseTo sends a client its ready replies, and closes it if the last one asks for that.
 func (n *Node) releaseTo(c *client) {
 	if n.Open() && !c.doomed && n.out.Release(&c.out) && c.session.CloseAfterReply {
 		n.close(c)

@@ -11,13 +11,15 @@ import (
 	"github.com/ember-cluster/ember/core/wire"
 )
 
-// A slot's way from one shard to another ends at the word of whoever could lose keys by the end:
+// This file implements CLUSTER SETSLOT. A key-by-key migration is ended by the node whose keys are
+// at stake:
 //
-//	SETSLOT NODE      the source proposes it once it holds no key of the slot, and gets none any more since the slot is migrating
-//	SETSLOT STABLE    the target proposes it once it takes no key of the slot any more, and the source has those that it holds
+//	SETSLOT NODE     the source, once it has no key of the slot and can get no more
+//	SETSLOT STABLE   the target, once it accepts no more keys and has returned those it had
 //
-// Any other node that is told to end it asks them (package membership, request.go). If they have failed, an operator has to say that what they hold is
-// lost: by DELSLOTS of the source's slot, or by FORGET of the target.
+// Any other node forwards the command to that one (membership.SlotRequest). If that node has
+// failed, an operator must give up its keys explicitly: with DELSLOTS for a source, or FORGET for a
+// target.
 
 const (
 	errNotAlone command.Error = "ERR The end of a slot's way concerns another node and cannot be part of a transaction"
@@ -43,12 +45,13 @@ func errDeadImporter(node wire.NodeID, slot slots.Slot) error {
 	return command.Error(fmt.Sprintf("ERR Node %v, which imports slot %d, has failed: CLUSTER FORGET gives up what it holds", node, slot))
 }
 
-// Import implements command.Server: it is no more than an intent until the source agrees, so nobody else needs to know.
+// Import implements command.Server. IMPORTING is only a local intent until the source opens the
+// slot.
 func (n *Node) Import(slot slots.Slot, source topology.ShardID) {
 	own, _ := n.State().ShardOf(n.ID())
 	n.dropIntent(slot)
 	if mark, marked := n.State().MarkOf(slot); source.IsZero() || marked && mark.Target == own.ID {
-		return // the source has agreed already, and shows
+		return // the configuration already shows the import
 	}
 	at, _ := slices.BinarySearchFunc(n.intents, slot, func(m topology.Mark, slot slots.Slot) int { return int(m.Slot) - int(slot) })
 	n.intents = slices.Insert(n.intents, at, topology.Mark{Slot: slot, Source: source, Target: own.ID})
@@ -77,7 +80,7 @@ func (n *Node) Assign(ctx *command.Context, slot slots.Slot, target topology.Sha
 	}
 }
 
-// Stabilize implements command.Server. A node that has no part in the slot's way has nothing to end.
+// Stabilize implements command.Server. It does nothing on a node that is neither source nor target.
 func (n *Node) Stabilize(ctx *command.Context, slot slots.Slot) {
 	n.dropIntent(slot)
 	own, _ := n.State().ShardOf(n.ID())
@@ -99,10 +102,10 @@ func (n *Node) Stabilize(ctx *command.Context, slot slots.Slot) {
 	}
 }
 
-// promiseReply promises the current client a reply, whose next commands wait for it, and returns what gives it.
+// promiseReply holds the current client until the returned function is called with the outcome.
 func (n *Node) promiseReply() membership.Outcome { return n.promiseReplyAs(command.OutcomeReply) }
 
-// promiseReplyAs is promiseReply for a reply in another form.
+// promiseReplyAs is promiseReply with a custom reply format.
 func (n *Node) promiseReplyAs(form func(error) []byte) membership.Outcome {
 	c, reply := n.current, n.answerLater()
 	c.repliesOwed++
@@ -121,8 +124,8 @@ func (n *Node) promiseReplyAs(form func(error) []byte) membership.Outcome {
 	}
 }
 
-// assign ends a slot's way at its source: the target is the owner from then on. A slot that is not on its way there yet is marked
-// first, so that no key can come meanwhile.
+// assign gives a slot to the target. It runs on the source. A slot that is not open toward that
+// target is opened first, so that no key is created meanwhile; opened says that this was just done.
 func (n *Node) assign(slot slots.Slot, target topology.ShardID, marked bool, done membership.Outcome) {
 	own, _ := n.State().ShardOf(n.ID())
 	owner, _ := n.State().Owner(slot)
@@ -153,7 +156,7 @@ func (n *Node) assign(slot slots.Slot, target topology.ShardID, marked bool, don
 	case onItsWay && mark.Target == target:
 		n.assignMarked(mark, done)
 		return
-	case onItsWay && !marked: // elsewhere: that way ends first, if it has not begun
+	case onItsWay && !marked: // open toward another target: abort that first
 		former, _ := n.State().Shard(mark.Target)
 		n.cluster.Request(former.Primary, membership.SlotRequest{Action: membership.Stabilization, Slot: slot, Target: mark.Target}, func(_ uint64, err error) {
 			if err != nil {
@@ -173,7 +176,8 @@ func (n *Node) assign(slot slots.Slot, target topology.ShardID, marked bool, don
 			done(0, err)
 			return
 		}
-		// The target has to know who owns the slot now. It could take an earlier owner for that, which takes the target for the owner as soon as it is.
+		// Wait until the target knows the current owner. Otherwise it could redirect to an earlier
+		// owner, which would redirect back once the target owns the slot.
 		n.cluster.OnceSpread(func() { n.assign(slot, target, true, done) })
 	}
 	n.askTargets(change, func(err error) {
@@ -185,7 +189,7 @@ func (n *Node) assign(slot slots.Slot, target topology.ShardID, marked bool, don
 	})
 }
 
-// stabilize ends a slot's way at its target: the source keeps it.
+// stabilize aborts a migration, so that the source keeps the slot. It runs on the target.
 func (n *Node) stabilize(slot slots.Slot, done membership.Outcome) {
 	own, _ := n.State().ShardOf(n.ID())
 	self, _ := n.State().Node(n.ID())
@@ -200,7 +204,7 @@ func (n *Node) stabilize(slot slots.Slot, done membership.Outcome) {
 	case n.lacksKeys():
 		done(0, command.ErrLoading)
 		return
-	case self.Boot != n.Boot(): // it takes no keys anyway, until that is known
+	case self.Boot != n.Boot(): // it accepts no keys until then anyway
 		done(0, &topology.Refusal{Reason: topology.StaleBoot, Node: n.ID(), Expected: n.Boot(), Actual: self.Boot})
 		return
 	}
@@ -212,21 +216,21 @@ func onlySlot(slot slots.Slot) (set slots.Set) {
 	return set
 }
 
-// endWay does what another node has asked for.
+// handleSlotRequest handles a SETSLOT that another node forwarded, or a purge check.
 func (n *Node) endWay(r membership.SlotRequest, done membership.Outcome) {
 	switch {
 	case r.Action == membership.Assignment:
 		n.assign(r.Slot, r.Target, false, done)
 	case r.Target.IsZero():
 		n.inquire(done)
-	case n.standsStill(): // the script may have come behind ASKING
+	case n.standsStill(): // the script may have been admitted after ASKING
 		n.script.calledOff = append(n.script.calledOff, func() { n.stabilize(r.Slot, done) })
 	default:
 		n.stabilize(r.Slot, done)
 	}
 }
 
-// objection returns what this node has against a change of the configuration that another one means to propose.
+// objection returns why this node objects to a change that another node wants to propose, or nil.
 func (n *Node) objection(change topology.Command) error {
 	return n.holdsNone(wantedSlots(change, topology.ShardID{}))
 }

@@ -7,7 +7,7 @@ import (
 	"github.com/ember-cluster/ember/core/topology"
 )
 
-// redirect finds why a keyed command cannot be executed here, or nil if it can.
+// redirect returns the redirect or error for a command with keys, or nil if it can run here.
 func (n *Node) redirect(c *client, p *parsed) error {
 	if err := n.cluster.Conflict(); err != nil {
 		n.counters.Unserved++
@@ -29,7 +29,8 @@ func (n *Node) redirect(c *client, p *parsed) error {
 	if !n.serving {
 		switch {
 		case shardChannel && n.settings.ShardChannelsWhenDown:
-		case shardChannel || !n.settings.ReadsWhenDown || n.view.Outdated: // the slot may be another's by now
+		// Refuse reads too if the view is outdated, because another shard may own the slot by now.
+		case shardChannel || !n.settings.ReadsWhenDown || n.view.Outdated:
 			n.counters.Unserved++
 			return redirect.ClusterDown
 		case p.row.Flags.Has(command.Write):
@@ -40,15 +41,15 @@ func (n *Node) redirect(c *client, p *parsed) error {
 	return n.redirectOwned(c, p, &owner)
 }
 
-// redirectOwned is redirect for a command on a slot that has an owner, while the cluster serves.
+// redirectOwned is the rest of redirect, for an assigned slot in a serving cluster.
 func (n *Node) redirectOwned(c *client, p *parsed, owner *topology.Node) error {
 	shardChannel := p.row.Flags.Has(command.PubSub)
 	switch {
 	case shardChannel:
 	case n.lacksKeys() && (n.migrating.Contains(p.slot) || n.importing.Contains(p.slot) && asks(c, p.row)):
-		return nil // which keys are here is not known yet: see admitChoosy
+		return nil // which keys are present is not known yet; see admitSlow
 	case p.row == migrateRow && (n.migrating.Contains(p.slot) || n.importing.Contains(p.slot)):
-		return nil // it is for the keys that are here, as in Redis
+		return nil // MIGRATE applies to the keys that are present, as in Redis
 	case n.migrating.Contains(p.slot):
 		return n.serveMigrating(c, p)
 	case n.Imports(p.slot) && asks(c, p.row):
@@ -60,7 +61,8 @@ func (n *Node) redirectOwned(c *client, p *parsed, owner *topology.Node) error {
 	return n.elsewhere(c, p, owner)
 }
 
-// shows reports whether this node is a replica that answers a command which reads, for a client that has asked for that (READONLY).
+// servesReplicaRead reports whether this node is a replica that may answer a read from a READONLY
+// client.
 func (n *Node) shows(c *client, p *parsed) bool {
 	if !c.session.ReadOnly || !n.follows() || n.copies == nil || !n.copies.Shows() || !n.replicaReads.serves(p.slot) {
 		return false
@@ -75,7 +77,8 @@ func (n *Node) shows(c *client, p *parsed) bool {
 	return p.row.Flags.Has(command.ReadOnly) || p.row == execRow && !n.changesData(c, p.row)
 }
 
-// elsewhere returns the redirect of a command to the owner of its slot. There is no ASK for sharded channels.
+// redirectTo redirects a command to its slot's owner: with ASK during a handover, except for shard
+// channels, and otherwise with MOVED.
 func (n *Node) elsewhere(c *client, p *parsed, owner *topology.Node) error {
 	n.counters.Redirects++
 	endpoint, port := n.view.EndpointOf(owner), n.portFor(c, owner)
@@ -85,7 +88,7 @@ func (n *Node) elsewhere(c *client, p *parsed, owner *topology.Node) error {
 	return redirect.Moved{Slot: uint16(p.slot), Endpoint: endpoint, Port: port}
 }
 
-// portFor returns the port at which a client is to look for a node.
+// portFor returns the port on which the client should connect to a node.
 func (n *Node) portFor(c *client, node *topology.Node) uint16 {
 	if c.session.TLS {
 		return node.TLSPort
@@ -93,7 +96,7 @@ func (n *Node) portFor(c *client, node *topology.Node) uint16 {
 	return node.ClientPort
 }
 
-// inShardOf reports whether this node is of the shard that serves a slot.
+// inShardOf reports whether this node is a member of the shard that owns a slot.
 func (n *Node) inShardOf(slot slots.Slot) bool {
 	owner, assigned := n.State().Owner(slot)
 	own, member := n.State().ShardOf(n.ID())

@@ -60,11 +60,11 @@ func (n *Node) beginCommand(c *client, p *parsed) {
 	}
 }
 
-// endCommand ends what counts for one command only, and sends what had to wait for its end.
+// endCommand resets the state that lasts for one command, and sends the deferred pushes.
 func (n *Node) endCommand(c *client, p *parsed) {
 	s := &c.session
 	if !s.Transaction.Open {
-		// What is said ahead of MULTI counts until EXEC.
+		// ASKING and CLIENT CACHING before MULTI last until EXEC.
 		s.Asking = s.Asking && p.row == askingRow
 		s.Tracking.Caching = s.Tracking.Caching && p.row != nil && strings.HasPrefix(p.row.Name, "client|")
 		if len(c.queue) > 0 {
@@ -75,7 +75,7 @@ func (n *Node) endCommand(c *client, p *parsed) {
 		s.NextReply()
 	}
 	if p.row == resetRow && !s.Admitted(n.users) {
-		n.yield(c) // what was parsed ahead was not parsed as a stranger's
+		n.yield(c) // parse the following commands again, under the limits that apply before AUTH
 	}
 	n.current = nil
 	if len(n.deferred) > 0 {
@@ -84,13 +84,14 @@ func (n *Node) endCommand(c *client, p *parsed) {
 	n.sessions.End()
 }
 
-// The commands that this file treats in ways of their own: the mark of ASKING outlives it, RESET can make a client a stranger.
+// Commands that endCommand treats specially: the ASKING flag outlives its command, and RESET can
+// log a client out.
 var (
 	askingRow = command.Lookup([]byte("asking"))
 	resetRow  = command.Lookup([]byte("reset"))
 )
 
-// afterCommand does what a reply entails: close, or wait until what was sent has left.
+// afterCommand runs pending work, closes the client if necessary, and flushes a full reply buffer.
 func (n *Node) afterCommand(c *client) {
 	if n.aftermath {
 		n.followUp()
@@ -115,7 +116,7 @@ func (n *Node) afterCommand(c *client) {
 	}
 }
 
-// run executes one command: the client's own, or one that EXEC has taken from its queue.
+// run executes an admitted command, which came from a client, a transaction or a script.
 func (n *Node) run(row *command.Row, args [][]byte, slot slots.Slot) {
 	ctx := &n.context
 	ctx.Args, ctx.Row, ctx.Slot = args, row, slot
@@ -138,7 +139,8 @@ func (n *Node) run(row *command.Row, args [][]byte, slot slots.Slot) {
 	}
 }
 
-// remember notes the keys that a command has read, for a client that tracks what it reads. Of a script, what it has executed is asked for itself.
+// trackKeys records the keys that a command read, for CLIENT TRACKING. A script's own keys are
+// skipped, because its commands are tracked one by one.
 func (n *Node) remember(row *command.Row, args [][]byte) {
 	s := n.context.Session
 	if !s.Tracking.Remembers() || row.Flags&(command.PubSub|command.NoMandatoryKeys) != 0 {
@@ -150,7 +152,8 @@ func (n *Node) remember(row *command.Row, args [][]byte) {
 	}
 }
 
-// count counts an execution. Its reply begins at start of the writer, if that has not been taken away meanwhile.
+// countCall updates the command statistics. start is the offset of the reply in the buffer, unless
+// the buffer was flushed meanwhile.
 func (n *Node) count(row *command.Row, start int) {
 	reply, statistics := n.context.Reply.Buf, n.context.Statistics
 	failed := len(reply) > start && reply[start] == '-'

@@ -2,20 +2,21 @@ package core
 
 import "github.com/ember-cluster/ember/core/session"
 
-// Nearly all commands read or write keys that are here, for clients that have asked for nothing special, on a node to which nothing special happens.
-// Such a command changes nothing of what admit, beginCommand and endCommand look at. So for those that a client sends in a row it is looked at once, ahead of the first.
+// This file is the fast path. Nearly all commands read or write local keys, for an ordinary client,
+// on a node in its ordinary state. Such a command changes nothing that admit, beginCommand and
+// endCommand check, so the checks run once for a run of them from one client.
 
-// isPlain reports whether a command is one of those, as far as it says itself.
+// allowsFastPath reports whether the command itself is eligible for the fast path.
 func (p *parsed) isPlain() bool { return p.keys == oneSlot && p.row.Plain() }
 
-// servesPlainly reports whether the plain commands of a client need nothing but to be executed and counted.
+// allowsFastPath reports whether the node and the client are eligible for the fast path.
 func (n *Node) servesPlainly(c *client) bool {
 	s := &c.session
 	return !n.choosy && !n.still && n.serving && n.context.Events == nil && !n.mayPostpone(c) && n.sessions.Calm() && s.Calm() && s.Unrestricted &&
 		s.Replies == session.ReplyOn && len(c.queue) == 0 && !n.timesClosely()
 }
 
-// executePlainly executes the plain commands of a client that is served plainly, from one of the window's on, and returns how many there were in a row.
+// executeFast executes a client's eligible commands from window[first] on, and returns how many.
 func (n *Node) executePlainly(r *batchInput, first int) (executed int) {
 	c, ctx := r.client, &n.context
 	s, index := &c.session, n.window[first].input
@@ -41,7 +42,8 @@ func (n *Node) executePlainly(r *batchInput, first int) (executed int) {
 	return executed
 }
 
-// nextSeries returns the plain commands of an input at the start of a part of the window that are the same command, and brief. One that is not is alone.
+// nextSeries returns the leading commands of window that are eligible, brief, of the same kind and
+// from the same input. A command that is not brief forms a series of its own.
 func (n *Node) nextSeries(r *batchInput, index int, window []parsed) (series []parsed, brief bool) {
 	if len(window) == 0 || !window[0].isPlain() {
 		return nil, false
@@ -60,7 +62,8 @@ func (n *Node) nextSeries(r *batchInput, index int, window []parsed) (series []p
 	return window, true
 }
 
-// executeSeries executes commands that nextSeries has returned, and returns how many before something else has to come first.
+// executeSeries executes a series until it ends or is interrupted, and returns how many commands
+// ran.
 func (n *Node) executeSeries(r *batchInput, series []parsed, brief bool) (executed int) {
 	if len(series) == 0 {
 		return 0
@@ -82,7 +85,7 @@ func (n *Node) executeSeries(r *batchInput, series []parsed, brief bool) (execut
 		}
 		if reply := n.out.Writer.Buf; start < len(reply) && reply[start] == '-' {
 			n.count(p.row, start)
-			n.context.Statistics.Postponed(p.row) // which is counted below
+			n.context.Statistics.Postponed(p.row) // undo the call count, which is added below
 		}
 		executed++
 	}
@@ -94,7 +97,7 @@ func (n *Node) executeSeries(r *batchInput, series []parsed, brief bool) (execut
 	return executed
 }
 
-// interrupts reports whether something has to be done before the next command of a client that is served plainly.
+// interrupts reports whether the fast path must stop before the client's next command.
 func (n *Node) interrupts(c *client) bool {
 	return n.aftermath || n.halting || c.waits() || n.out.Full()
 }

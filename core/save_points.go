@@ -21,13 +21,13 @@ type pointSaving struct {
 }
 
 const (
-	// lookInterval is the time between two looks at the save points.
+	// savePointInterval is the time between two checks of the save points.
 	lookInterval = time.Second
-	// saveRetry is the time from the beginning of a save that fails to the next one.
+	// saveRetry is the time from the start of a failed save to the next attempt.
 	saveRetry = 5 * time.Second
 )
 
-// followSavePoints follows a change of the settings.
+// onSavePointsChanged applies the save setting.
 func (n *Node) followSavePoints() {
 	n.points, n.nextLook = n.settings.SavePoints(), Never
 	if len(n.points) > 0 && !n.settings.AppendOnly && n.dumps() {
@@ -36,15 +36,15 @@ func (n *Node) followSavePoints() {
 	n.refreshDuties()
 }
 
-// savesInVain reports whether writes are refused since the last save has failed, so that nobody believes that they are kept.
+// refusesWrites reports whether the last save failed and stop-writes-on-bgsave-error applies.
 func (n *Node) savesInVain() bool {
 	return n.saveFailed && n.nextLook != Never && n.settings.StopWrites
 }
 
-// unsaved returns how many changes of the data no save has.
+// unsaved returns the number of changes since the last save.
 func (n *Node) unsaved() uint64 { return n.counters.Changes - n.savedChanges }
 
-// lookAtSavePoints begins a save if one of the points asks for it.
+// checkPoints starts a save if a save point is due.
 func (n *Node) lookAtSavePoints() {
 	n.nextLook = n.at.Now + lookInterval
 	since := n.at.Now - n.saveBegun
@@ -52,13 +52,13 @@ func (n *Node) lookAtSavePoints() {
 	for _, point := range n.points {
 		due := (again || since >= time.Duration(point.Seconds)*time.Second) && n.unsaved() >= max(uint64(point.Changes), 1)
 		if (due || again && n.savesInVain()) && !n.dumpRuns && n.replay == nil {
-			_ = n.beginDump() // whoever has one under way is tried again
+			_ = n.beginDump() // if a save is running, the next check tries again
 			return
 		}
 	}
 }
 
-// savePointsDeadline returns when there may be something to save, or Never.
+// pointsDeadline returns when a save point may be due, or Never.
 func (n *Node) savePointsDeadline() time.Duration {
 	if n.nextLook == Never || n.dumpRuns || n.unsaved() == 0 && !n.savesInVain() {
 		return Never
@@ -66,7 +66,8 @@ func (n *Node) savePointsDeadline() time.Duration {
 	return n.nextLook
 }
 
-// SavesAtEnd reports whether the keys have to be saved before the node ends. Whoever ends it gives it an End event then.
+// SavesAtEnd reports whether the keys must be saved before the node stops. If so, the driver stops
+// it with an End event.
 func (n *Node) SavesAtEnd() bool { return n.savesFor(&step.StopOptions{}) }
 
 func (n *Node) savesFor(options *step.StopOptions) bool {
@@ -74,12 +75,13 @@ func (n *Node) savesFor(options *step.StopOptions) bool {
 	return wanted && !n.settings.AppendOnly && n.dumps() && n.replay == nil && n.unsaved() > 0
 }
 
-// End asks for the end of the process in good order, as SHUTDOWN does. A Stop effect follows once all keys are saved, or none if they cannot be.
+// End asks for a clean stop, like SHUTDOWN. A Stop effect follows once all keys are saved. None
+// follows if the save fails.
 type End struct{}
 
 func (*End) event() {}
 
-// endSaved ends the process once all keys are saved. Until then no client changes any.
+// saveAndStop pauses writes and stops the node once all keys are saved.
 func (n *Node) endSaved(options step.StopOptions, reply *replies.Reply) {
 	if n.ending != nil {
 		return
@@ -89,7 +91,8 @@ func (n *Node) endSaved(options step.StopOptions, reply *replies.Reply) {
 	n.goOnEnding()
 }
 
-// goOnEnding follows the end of a save: another one may have been under way.
+// continueStop stops the node if everything is saved. Otherwise it starts a save, because the one
+// that just ended may have begun before the pause.
 func (n *Node) goOnEnding() {
 	switch {
 	case n.ending == nil || n.dumpRuns:
@@ -102,7 +105,7 @@ func (n *Node) goOnEnding() {
 	}
 }
 
-// giveUpEnding has the node go on, since its keys cannot be saved.
+// cancelStop resumes service because the keys cannot be saved.
 func (n *Node) giveUpEnding() {
 	if n.endReply != nil {
 		n.endReply.Answer(command.OutcomeReply(command.ErrShutdown), 0)

@@ -31,23 +31,23 @@ type scripting struct {
 	scriptsDebug bool
 }
 
-// scriptRun is a script between its first instruction and its reply.
+// scriptRun is the state of a script from its first instruction to its reply.
 type scriptRun struct {
 	engine *script.Engine
-	// function says that it is one of a library.
+	// function is set for a library function.
 	function bool
 	flags    script.Flags
-	// readOnly says that it may not write, wrote that it has tried to.
+	// readOnly is set if the script may not write, and wrote once it has tried to.
 	readOnly, wrote bool
-	// short says that there was no memory left when the script began.
+	// outOfMemory is set if maxmemory was exceeded when the script began.
 	short bool
-	// slot is that of the keys which it has used, if keyed is set.
+	// slot is the slot of the keys used so far. It is valid if keyed is set.
 	slot  slots.Slot
 	keyed bool
 	suspendedScript
 }
 
-// What Redis tells scripts that do what they may not.
+// Redis's errors for scripts.
 const (
 	errUnknownInScript     command.Error = "ERR Unknown Redis command called from script"
 	errArityInScript       command.Error = "ERR Wrong number of args calling Redis command from script"
@@ -62,7 +62,7 @@ const (
 	errDownForWritesScript command.Error = "ERR Script attempted to execute a write command while the cluster is down and readonly"
 )
 
-// scripts returns the engine.
+// evalEngine returns the engine for EVAL, creating it on first use.
 func (n *Node) scripts() *script.Engine {
 	if n.engine == nil {
 		n.engine = script.New(scriptHost{n}, command.Version, uint32(n.options.Random.Uint64()))
@@ -108,7 +108,7 @@ func (n *Node) RunScript(ctx *command.Context, call *command.ScriptCall) {
 	n.beginScript(ctx, run)
 }
 
-// findScript returns the run of a script or a function, and what prepares it.
+// find looks up a script or function. It returns its run and a function that starts it.
 func (n *Node) findScript(call *command.ScriptCall) (run *scriptRun, start func() error, err error) {
 	if call.Function {
 		found := n.functions().Function(string(call.Script))
@@ -132,7 +132,7 @@ func (n *Node) findScript(call *command.ScriptCall) (run *scriptRun, start func(
 	return &scriptRun{engine: n.engine, flags: found.Flags}, func() error { return n.engine.Start(found, call.Keys, call.Args) }, nil
 }
 
-// admit checks what the first line of a script says of it.
+// admit checks the flags that the script declares in its shebang line.
 func (r *scriptRun) admit(call *command.ScriptCall) error {
 	switch declared := r.flags.Has(script.Declared); {
 	case !declared:
@@ -146,7 +146,7 @@ func (r *scriptRun) admit(call *command.ScriptCall) error {
 	return nil
 }
 
-// scriptHost is the node as scripts see it.
+// scriptHost adapts Node to script.Host.
 type scriptHost struct{ node *Node }
 
 // Log implements script.Host.
@@ -185,7 +185,7 @@ func (h scriptHost) Call(args [][]byte, reply *resp.Writer) {
 	}
 }
 
-// admitCall finds the keys of a command of the script, and checks what Redis checks, in the same order.
+// admitCall finds the keys of a script's command and makes Redis's checks in Redis's order.
 func (n *Node) admitCall(p *parsed) error {
 	switch {
 	case p.row == nil:
@@ -214,7 +214,8 @@ func (n *Node) admitCall(p *parsed) error {
 		if n.follows() && p.keys == keyless {
 			return command.WritesReplica()
 		}
-		if err := n.admitScriptWrites(); err != nil && !run.wrote { // what has begun to write may finish, or half of it would stay
+		// A script that has written may finish, because it cannot be rolled back.
+		if err := n.admitScriptWrites(); err != nil && !run.wrote {
 			return err
 		}
 	}
@@ -230,7 +231,8 @@ func (n *Node) admitCall(p *parsed) error {
 	return nil
 }
 
-// admitScriptWrites returns why no script may write now: to those that say what they do it is told before they begin.
+// admitScriptWrites returns why no script may write now, or nil. A script that declares its flags
+// is refused before it starts.
 func (n *Node) admitScriptWrites() error {
 	if n.scarce {
 		return command.TooFewReplicas()
@@ -238,7 +240,7 @@ func (n *Node) admitScriptWrites() error {
 	return n.keepsNoWrites()
 }
 
-// Sleep implements command.Debugger. What the node does next in this Step it does when it has woken up.
+// Sleep implements command.Debugger. The rest of the step runs at the later time.
 func (n *Node) Sleep(milliseconds int64) bool {
 	if n.options.Sleep == nil {
 		return false
@@ -252,19 +254,21 @@ func (n *Node) Sleep(milliseconds int64) bool {
 // LetScriptsDebug implements command.Debugger.
 func (n *Node) LetScriptsDebug(allowed bool) { n.scriptsDebug = allowed }
 
-// debugsScripts reports whether a command is of use to those who test scripts.
+// debugsScripts reports whether a command is one that script tests need.
 func debugsScripts(p *parsed) bool {
 	return p.row.Name == "client|list" || p.row.Name == "debug" && len(p.args) == 3 &&
 		(strings.EqualFold(string(p.args[1]), "protocol") || strings.EqualFold(string(p.args[1]), "sleep"))
 }
 
-// decidesLater reports whether a command is answered only when others have agreed: a script cannot wait for that.
+// needsConsensus reports whether a command's reply may wait for other nodes, which a script cannot
+// do.
 func decidesLater(row *command.Row) bool {
 	return row.Flags.Has(command.Admin) && strings.HasPrefix(row.Name, "cluster|")
 }
 
-// redirectScript finds why a command of a script cannot be executed here. A script that has begun to write may finish, though the cluster is down meanwhile, or a slot has no
-// owner any more that was this node's when the script began: nobody else gets that slot before the end of the script.
+// redirectScript is redirect for a script's command. A script that has written may finish even if
+// the cluster went down, or if one of its slots became unassigned, because no other shard can get
+// that slot before the script ends.
 func (n *Node) redirectScript(p *parsed) error {
 	if run := n.script; run.wrote && !n.Joining() {
 		owner, assigned := n.State().PrimaryOf(p.slot)
@@ -278,7 +282,7 @@ func (n *Node) redirectScript(p *parsed) error {
 	return n.redirect(n.current, p)
 }
 
-// isUnderWay reports whether one of a command's keys is on its way to another node.
+// isInTransfer reports whether one of a command's keys is being transferred to another node.
 func (n *Node) isUnderWay(p *parsed) bool {
 	for key := range n.current.keysOf(p) {
 		if n.migration.Waits(p.slot, key, true, n.mayWrite(n.current, p.row)) {
@@ -288,14 +292,17 @@ func (n *Node) isUnderWay(p *parsed) bool {
 	return false
 }
 
-// admitScriptKeys checks that the keys of a script's command are here. Those that the script has declared were, when it began.
+// admitScriptKeys checks that this node serves the keys of a script's command. The declared keys
+// were checked when the script began.
 func (n *Node) admitScriptKeys(p *parsed) error {
 	run := n.script
 	switch {
 	case p.keys == keyless:
 		return nil
 	case p.keys == crossSlot, n.loggedTie != nil && !n.loggedTie.Owned.Contains(p.slot) && !n.loggedTie.Imported.Contains(p.slot):
-		return errKeyElsewhere // the latter came while the script was suspended: a start after a crash would take its keys for void
+		// A slot that arrived while the script was suspended is not in the logged ownership record,
+		// so a restart would purge its keys.
+		return errKeyElsewhere
 	case n.settled.Contains(p.slot) && n.serving && !(n.halting && n.gated()):
 	case run.suspended && run.settled.Contains(p.slot) && n.migrating.Contains(p.slot):
 		if n.isUnderWay(p) {

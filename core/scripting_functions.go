@@ -11,10 +11,11 @@ import (
 	"github.com/ember-cluster/ember/core/wire"
 )
 
-// Libraries of functions are data of the shard: an effect says which there are whenever one has changed, so that the log, the replicas and RDB files have them. The engine
-// is made of them when it is asked for the first time.
+// This file manages function libraries. They are data of the shard: each change is a mutation that
+// lists all libraries, so the data log, replicas and RDB files have them. The engine is built from
+// those data on first use.
 
-// functions returns the engine with the libraries.
+// functionEngine returns the engine with the libraries, building it if necessary.
 func (n *Node) functions() *script.Functions {
 	if n.userFunctions == nil {
 		if err := n.loadLibraries(); err != nil {
@@ -24,7 +25,7 @@ func (n *Node) functions() *script.Functions {
 	return n.userFunctions
 }
 
-// loadLibraries makes an engine with the libraries that the data have.
+// loadLibraries builds the function engine from the libraries in the keyspace.
 func (n *Node) loadLibraries() error {
 	functions := script.NewFunctions(scriptHost{n}, command.Version, uint32(n.options.Random.Uint64()))
 	codes, _ := rdb.Libraries(n.space.Libraries())
@@ -35,7 +36,7 @@ func (n *Node) loadLibraries() error {
 	return err
 }
 
-// noteLibraries tells the log and the other members which libraries there are.
+// storeLibraries writes the engine's libraries to the keyspace, which logs and replicates them.
 func (n *Node) noteLibraries() {
 	body := []byte{}
 	for _, library := range n.userFunctions.Libraries() {
@@ -45,8 +46,9 @@ func (n *Node) noteLibraries() {
 	n.Apply(&keyspace.Effect{Kind: keyspace.SetLibraries, Value: body})
 }
 
-// sendLibraries gives the libraries to a node with which slots move, ahead of all else that it is told of the move: so it has them before it serves the slots. They go
-// once on each stream, since what went on an earlier one may be lost.
+// send sends the libraries to the other end of a migration before any other migration message, so
+// that it has them before it serves the slots. It sends them once per stream, because data on an
+// earlier stream may have been lost.
 func (n *Node) sendLibraries(to wire.NodeID) {
 	if n.librariesSent[n.cluster.StreamTo(to)] {
 		return
@@ -63,7 +65,8 @@ func (n *Node) sendLibraries(to wire.NodeID) {
 	n.librariesSent[n.cluster.StreamTo(to)] = true
 }
 
-// offerLibraries gives the libraries to those to whom slots of this node go, or have gone: no key may have to move for that.
+// offer sends the libraries to the targets and new owners of this node's slots, because an empty
+// slot moves without any migration message.
 func (n *Node) offerLibraries(owned slots.Set) {
 	if len(n.space.Libraries()) == 0 || n.follows() {
 		return
@@ -84,11 +87,11 @@ func (n *Node) offerLibraries(owned slots.Set) {
 	}
 }
 
-// maxStreamsNoted bounds the streams of which is known that the libraries have gone on them.
+// maxStreamsNoted limits the size of librarySender.sent.
 const maxStreamsNoted = 1000
 
-// receiveLibrary takes a library of a node with which slots move, if there is none of that name and with functions of these names here: what an operator has given
-// this shard stays.
+// receiveLibrary loads a library from the other end of a migration, unless its name or one of its
+// functions' names is taken: what an operator loaded into this shard wins.
 func (n *Node) receiveLibrary(code []byte) {
 	switch {
 	case n.Loading() || n.follows():
@@ -122,7 +125,7 @@ func (n *Node) DeleteLibrary(name []byte) bool {
 func (n *Node) FlushLibraries() {
 	if len(n.functions().Libraries()) > 0 {
 		n.Apply(&keyspace.Effect{Kind: keyspace.SetLibraries})
-		n.userFunctions = nil // with all that its functions have kept
+		n.userFunctions = nil // this also frees the functions' Lua state
 	}
 }
 

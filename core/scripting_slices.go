@@ -10,45 +10,47 @@ import (
 	"github.com/ember-cluster/ember/core/slots"
 )
 
-// A script that takes longer than a Step may goes on in the next ones, a slice in each:
+// This file runs long scripts in slices, one per step:
 //
-//	EVAL ──► first slice ──► it has ended: the reply, as with any other command
-//	                └──────► suspended: the data stand still ──► slice ──► slice ──► the reply, and everybody goes on
+//	EVAL ─► first slice ─► done: reply, like any other command
+//	             └───────► suspended ─► slice ─► slice ─► reply, and other clients resume
 //
-// While a script is suspended, the node takes its part in the cluster: it answers others, votes, and hears who lives. But no command of another client is
-// executed, no key expires or is evicted, and the effects of the script so far are in a record of the log that is not sealed, whatever becomes of the
-// configuration meanwhile. So what the script does is one unit for everybody. A slot may begin to move, but no other node is told what there is of its keys, or gets some, before the
-// script has ended. Clients wait for busy-reply-threshold; then they are told that the node is busy, and may end the script if it has not written.
+// While a script is suspended the node keeps up gossip and raft. To keep the script atomic, no
+// other client's command runs, no key expires or is evicted, and the script's mutations stay in one
+// unsealed record, whatever happens to the configuration. A slot may begin to migrate, but no other
+// node gets its keys or learns about them until the script ends. Clients wait for
+// busy-reply-threshold. After that they get BUSY, and may kill the script if it has not written.
 
-// suspendedScript is what a script needs to go on in another Step.
+// suspendedScript is what a script needs to continue in a later step.
 type suspendedScript struct {
 	suspended bool
 	client    *client
-	// wall is the time at which it has begun, and by which it goes to its end; began is the same on the node's clock.
+	// wall is the wall time at the script's start, which it sees throughout. began is the same
+	// instant on the monotonic clock.
 	wall  int64
 	began time.Duration
 	// next is when the next slice is due.
 	next time.Duration
-	// command is the one that has called it.
+	// command is the command that started the script.
 	command [][]byte
 	// rest are the commands that follow the script in its transaction.
 	rest []queuedCommand
-	// asking says that the client has sent ASKING ahead of it, which counts to its end.
+	// asking is set if ASKING preceded the script. It lasts until the script ends.
 	asking bool
-	// hides says that it leaves keys that are past their time.
+	// hidesExpired is set if the script hides expired keys instead of deleting them.
 	hides bool
-	// muted says that nobody wants their replies.
+	// muted is set if the replies are suppressed (CLIENT REPLY).
 	muted bool
-	// killed says that a client has ended it.
+	// killed is set by SCRIPT KILL and FUNCTION KILL.
 	killed bool
-	// settled are the slots that were this node's, and not on their way, when the script began. It makes keys of them to its end, also where they have begun to move.
-	// Nil until it is suspended: a set is large.
+	// stable are the node's stable slots at the script's start. It may create keys in them even
+	// after they begin to migrate. It is nil until the script is suspended, because a set is large.
 	settled *slots.Set
-	// calledOff are the imports that other nodes have called off meanwhile, which end behind the script.
+	// deferredAborts are the aborts of imports that other nodes requested meanwhile.
 	calledOff []func()
 }
 
-// sliceWork is how much a script does in one Step, unless Options.ScriptSlice says otherwise: some milliseconds.
+// sliceWork is the default of Options.ScriptSlice. It takes a few milliseconds.
 const sliceWork = 300_000
 
 const (
@@ -59,7 +61,7 @@ const (
 	errKilled = "ERR Script killed by user with SCRIPT KILL..."
 )
 
-// scriptWork returns how much a script may do in this Step.
+// sliceSize returns how much work a script may do in this step.
 func (n *Node) scriptWork() int {
 	work := cmp.Or(n.options.ScriptSlice, sliceWork)
 	if n.options.Points.Take(points.ShortScriptSlice) {
@@ -68,7 +70,7 @@ func (n *Node) scriptWork() int {
 	return work
 }
 
-// beginScript runs the first slice of a script, which is all of most.
+// beginScript runs a script's first slice, which is enough for most scripts.
 func (n *Node) beginScript(ctx *command.Context, run *scriptRun) {
 	if !ctx.InTransaction {
 		n.endRecord()
@@ -88,17 +90,18 @@ func (n *Node) beginScript(ctx *command.Context, run *scriptRun) {
 	n.refreshDuties()
 }
 
-// endRecord gives what the Step has done so far a record of its own. It is called ahead of a script, and of a transaction with one: their record may be held for
-// long, and who has written before is answered in this Step.
+// endRecord seals and replicates the step's writes so far. It is called before a script, or a
+// transaction with one, because their record may stay open for long and earlier writers must not
+// wait for it.
 func (n *Node) endRecord() {
 	n.share()
 	n.journal.Seal()
 }
 
-// standsStill reports whether a script is suspended, so that the data must stay as they are.
+// suspended reports whether a script is suspended. The data must not change until it ends.
 func (n *Node) standsStill() bool { return n.script != nil && n.script.suspended }
 
-// FinishesScript reports whether a script is executed, or waits to be, that began in an earlier Step.
+// ScriptSuspended reports whether a script that began in an earlier step has yet to finish.
 func (n *Node) FinishesScript() bool { return n.standsStill() }
 
 // continueScript runs another slice, and returns the reply if it was the last one.
@@ -111,7 +114,7 @@ func (n *Node) continueScript(int64) (parts [][]byte, done bool) {
 		return [][]byte{reply.Buf}, true
 	}
 	if c.closed {
-		c.session.Tracking.On = false // it hears of nothing any more
+		c.session.Tracking.On = false // it can no longer receive invalidations
 	}
 	n.current = c
 	n.sessions.Begin(&c.session)
@@ -124,19 +127,20 @@ func (n *Node) continueScript(int64) (parts [][]byte, done bool) {
 	}
 	n.current = nil
 	if len(n.deferred) > 0 {
-		n.sendDeferred(c) // behind the reply that is still to come
+		n.sendDeferred(c) // queued after the script's promised reply
 	}
 	n.sessions.End()
 	run.next = n.at.Now + n.options.ScriptPause
 	return [][]byte{reply.Buf}, done
 }
 
-// endScript lets everybody go on, the commands first that follow the script in its transaction.
+// endScript does what was deferred during a script, runs the rest of its transaction, and resumes
+// the other clients.
 func (n *Node) endScript() {
 	run := n.script
 	n.script = nil
 	n.journal.Hold(false)
-	n.sync() // a sync that was asked for since the script began had nothing of what it has done
+	n.sync() // a sync requested meanwhile did not cover the script's record
 	n.refreshDuties()
 	n.stirred, n.relaxed = true, true
 	for _, code := range n.offered {
@@ -174,7 +178,8 @@ func (n *Node) executeRest(run *scriptRun) {
 	n.sessions.End()
 }
 
-// waitsForScript makes a client wait while a script is suspended, or has it told that the node is busy. What would be refused anyway is refused at once.
+// holdForScript holds a client while a script is suspended, or sets its refusal to BUSY. A command
+// that would be refused anyway is refused at once.
 func (n *Node) waitsForScript(c *client, p *parsed) bool {
 	if p.err != nil || p.row != nil && p.row.Flags.Has(command.AllowBusy) {
 		return false
@@ -191,12 +196,12 @@ func (n *Node) waitsForScript(c *client, p *parsed) bool {
 	return true
 }
 
-// endPatience has those go on who have waited for long enough, to be told that the node is busy.
+// resumeBusy resumes the clients that have waited for busy-reply-threshold, so that they get BUSY.
 func (n *Node) endPatience() {
 	n.release(heldByScript, func(w *wait) bool { return w.end <= n.at.Now })
 }
 
-// busy is what those are told who have waited for the script.
+// busy returns the BUSY error for this script.
 func (r *scriptRun) busy() error {
 	if r.function {
 		return errBusyFunction
@@ -218,7 +223,7 @@ func (n *Node) KillScript(function bool) error {
 	return nil
 }
 
-// scriptDeadline returns when a suspended script goes on, or Never.
+// deadline returns when the suspended script's next slice is due, or Never.
 func (n *Node) scriptDeadline() time.Duration {
 	if !n.standsStill() {
 		return Never

@@ -25,7 +25,7 @@ func (n *Node) Parameters() []settings.Parameter { return n.options.Parameters }
 // Random implements command.Server.
 func (n *Node) Random() *random.Stream { return n.options.Random }
 
-// ClientName returns the name that a client gave to its connection, or nothing.
+// ClientName returns a connection's CLIENT SETNAME, or "".
 func (n *Node) ClientName(id ClientID) string {
 	if c := n.client(id); c != nil {
 		return c.session.Name

@@ -36,11 +36,11 @@ func (n *Node) Describe(s *session.Session) command.Buffers {
 	return b
 }
 
-// connectionMemory is about what a client takes that does nothing, here and in a driver.
+// connectionMemory is roughly what an idle client uses in the node and the driver together.
 const connectionMemory = 1 << 10
 
-// OutputClass returns which of the limits of client-output-buffer-limit counts for a client. Whoever can be pushed any amount
-// without asking for it is like a subscriber.
+// OutputClass returns the client-output-buffer-limit class of a client. Every client that can
+// receive unlimited pushes counts as a subscriber.
 func (n *Node) OutputClass(id ClientID) settings.OutputClass {
 	c := n.client(id)
 	if c != nil && (c.session.Subscribed() || c.session.Monitor || c.session.Tracking.Broadcast) {

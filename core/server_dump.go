@@ -18,18 +18,18 @@ type dumping struct {
 	dumpWaits []diskWait
 }
 
-// DumpSaved says that the driver has written the file that SaveDump has asked for, or why not.
+// DumpSaved reports the outcome of Options.SaveDump.
 type DumpSaved struct {
-	// Reason is empty if the file is there, and durable.
+	// Reason is the error, or empty if the file is durable.
 	Reason string
 }
 
 func (*DumpSaved) event() {}
 
-// dumps reports whether a save writes a file.
+// writesDump reports whether a save writes an RDB file.
 func (n *Node) dumps() bool { return n.options.SaveDump != nil && n.settings.DumpFile != "" }
 
-// beginDump has the driver write the file, or says why not.
+// beginDump asks the driver to write the RDB file.
 func (n *Node) beginDump() error {
 	if n.dumpRuns || n.saveUntil > 0 {
 		return command.ErrSaving
@@ -45,7 +45,8 @@ func (n *Node) beginDump() error {
 	return nil
 }
 
-// dumpSaved ends a save, or has it wait for the log, from which the next start has the keys.
+// dumpSaved ends a save, or makes it wait for the data log, because a restart loads the keys from
+// there.
 func (n *Node) dumpSaved(e *DumpSaved) {
 	if !n.dumpRuns {
 		return
@@ -75,7 +76,7 @@ func (n *Node) dumpSaved(e *DumpSaved) {
 	}
 }
 
-// awaitDump has the current client wait for the file.
+// awaitDump makes the current client's reply wait for the file.
 func (n *Node) awaitDump() {
 	n.dumpWaits = append(n.dumpWaits, diskWait{n.answerLater(), n.journal.Last()})
 }

@@ -23,11 +23,11 @@ type exporting struct {
 type export struct {
 	client   *client
 	snapshot *rdb.Snapshot
-	// mark is what the client knows the end of the file by.
+	// delimiter is the random string that ends the file.
 	mark string
 }
 
-// exportPiece is about how long a piece of a file is: some 200 µs of work.
+// exportPiece is the approximate size of a piece, about 200 µs of work.
 const exportPiece = 64 << 10
 
 // Export implements command.Server.
@@ -48,7 +48,7 @@ func (n *Node) Export(ctx *command.Context) {
 	n.refreshObserved()
 }
 
-// continueExports goes on with all files.
+// continueExports advances all exports.
 func (n *Node) continueExports() {
 	n.exports = slices.DeleteFunc(n.exports, n.continueExport)
 	if len(n.exports) == 0 {
@@ -59,7 +59,8 @@ func (n *Node) continueExports() {
 	}
 }
 
-// continueExport sends the next piece of a file, if the last one has left. It reports whether that was the end.
+// continueExport sends the next piece once the previous one has drained. It reports whether the
+// export has ended.
 func (n *Node) continueExport(e *export) (ended bool) {
 	c := e.client
 	if c.closed {
@@ -87,12 +88,13 @@ func (n *Node) continueExport(e *export) (ended bool) {
 	return true
 }
 
-// exportsUrgent reports whether somebody waits for a file to have a value.
+// urgent reports whether a client waits for an export to write a large value.
 func (n *Node) exportsUrgent() bool {
 	return slices.ContainsFunc(n.exports, func(e *export) bool { return e.snapshot.Awaited() })
 }
 
-// detains makes a client wait whose next command would change a large value that a file needs as it is. A command that is only queued waits at EXEC.
+// holdForExport holds a client whose next command would change a large value that an export has yet
+// to write. A command inside MULTI waits at EXEC.
 func (n *Node) detains(c *client, p *parsed) bool {
 	if len(n.exports) == 0 || p.err != nil || !n.mayWrite(c, p.row) || !c.session.Admitted(n.users) || c.session.Transaction.Open && p.row != execRow {
 		return false
@@ -111,7 +113,7 @@ func (n *Node) detains(c *client, p *parsed) bool {
 	return needed
 }
 
-// exportNeeds reports whether a file needs a large value, as it is, that one of a command's keys has.
+// needs reports whether an export has yet to write a large value under one of a command's keys.
 func (n *Node) exportNeeds(row *command.Row, args [][]byte) (needed bool) {
 	keys, _ := row.KeyPositions(args)
 	for i := range keys.Count {

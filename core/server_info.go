@@ -10,7 +10,7 @@ import (
 	"github.com/ember-cluster/ember/core/session"
 )
 
-// Info implements command.Server. The fields are in the order in which Redis 7.2 has them; those of Ember alone come last.
+// Info implements command.Server. Fields are in the order of Redis 7.2, followed by Ember's own.
 func (n *Node) Info(section string) []command.Field {
 	fields := n.ownInfo(section)
 	if process := n.options.Process.Info; process != nil {
@@ -19,7 +19,7 @@ func (n *Node) Info(section string) []command.Field {
 	return fields
 }
 
-// ownInfo is what the node knows without the process around it.
+// ownInfo returns the fields that do not come from the driver.
 func (n *Node) ownInfo(section string) []command.Field {
 	switch section {
 	case "server":
@@ -62,10 +62,10 @@ func (n *Node) infoServer() []command.Field {
 	}
 }
 
-// lruClockMask has the bits of Redis's clock for the use of keys, which counts seconds.
+// lruClockMask has the bits of Redis's LRU clock, which counts seconds.
 const lruClockMask = 1<<24 - 1
 
-// infoCluster shows where the node is in the history of the configuration, and how many decide on it.
+// infoCluster shows the configuration's version and its voters.
 func (n *Node) infoCluster() []command.Field {
 	votes := uint64(0)
 	if slices.Contains(n.State().Voters(), n.ID()) {
@@ -80,8 +80,9 @@ func (n *Node) infoCluster() []command.Field {
 	}
 }
 
-// countVoters returns how many decide on the configuration. Those who are chosen do so only when the group has taken them in, which its members know: until
-// then the cluster does not outlive the voters that it had.
+// countVoters returns the effective number of voters. A chosen voter counts only once raft has
+// added it, because until then the cluster still depends on the old voters. Only raft's members
+// know that.
 func (n *Node) countVoters() int {
 	count, group := len(n.State().Voters()), n.Consensus().Status()
 	for _, voters := range [...]int{len(group.Voters), len(group.Outgoing)} {
@@ -121,7 +122,7 @@ func (n *Node) Memory() command.MemoryReport {
 	for s := range n.sessions.All() {
 		report.Clients += int64(n.Describe(s).Total)
 	}
-	// Nobody asks often, so each client is looked at, where maxmemory goes by what is known at less cost.
+	// This is rare, so it can afford to measure each client, where maxmemory uses running totals.
 	report.Used = n.usedMemory() - int64(n.clientMemory()) + report.Clients + report.Links
 	n.peakMemory = max(n.peakMemory, report.Used)
 	report.Peak = n.peakMemory

@@ -8,7 +8,7 @@ import (
 	"github.com/ember-cluster/ember/core/command"
 )
 
-// infoPersistence shows what the disk has. As there, a save is whatever has all data on the disk, and a rewrite is a round (see shard.Round).
+// infoPersistence returns INFO persistence. A save is any moment at which all data were on disk.
 func (n *Node) infoPersistence() []command.Field {
 	processed, total := n.round.Keys()
 	fields := []command.Field{
@@ -42,7 +42,7 @@ func (n *Node) infoPersistence() []command.Field {
 	return fields
 }
 
-// loading is how far the data have come back from the disk.
+// loadProgress is the progress of loading the data log, for INFO.
 type loading struct {
 	// read and size are in bytes of the log.
 	read, size int64
@@ -83,7 +83,7 @@ func status(name string, failed bool) command.Field {
 	return command.Field{Name: name, Value: "ok"}
 }
 
-// seconds shows how long something has taken, or -1 if there is nothing.
+// seconds formats a duration, or -1 if there is none.
 func seconds(name string, took time.Duration, any bool) command.Field {
 	if !any {
 		return command.Field{Name: name, Value: "-1"}

@@ -23,7 +23,7 @@ func (n *Node) Copies() command.Copies {
 	return copies
 }
 
-// tellLoss tells what may be lost if the node has taken over without being in sync, which it had done so often before.
+// logTakeover logs the possible data loss if the count of unclean takeovers has risen above before.
 func (n *Node) tellLoss(before uint64) {
 	if takeovers, loss := n.copies.Takeovers(); takeovers > before {
 		n.at.Tell(News{Event: TakenOver, Details: []NewsDetail{
@@ -33,7 +33,7 @@ func (n *Node) tellLoss(before uint64) {
 	}
 }
 
-// infoReplication shows what the node knows of the other members of its shard.
+// infoReplication returns INFO replication.
 func (n *Node) infoReplication() []command.Field {
 	if !n.replicated {
 		return nil

@@ -36,13 +36,13 @@ type savePoint struct {
 	wall              int64
 }
 
-// diskWait is a client that waits for the disk.
+// diskWait is a client whose SAVE waits for the data log to reach a position.
 type diskWait struct {
 	reply    *replies.Reply
 	position uint64
 }
 
-// noteSaved follows the disk, which has more of the log.
+// updateSaved advances LASTSAVE and answers the saves that the synced data log now covers.
 func (n *Node) noteSaved() {
 	switch {
 	case n.lacksData():
@@ -59,21 +59,22 @@ func (n *Node) noteSaved() {
 	n.answerWaits(n.synced, nil)
 }
 
-// lacksData reports whether the log on the disk lacks what was done before it began: a start would bring back older data.
+// hasGap reports whether the log on disk lacks earlier changes, so that a restart would load older
+// data.
 func (n *Node) lacksData() bool { return n.round.Gap() || n.synced < n.gapEnd }
 
-// isSaved reports whether the disk has all that has been written so far.
+// allSynced reports whether every change so far is synced.
 func (n *Node) isSaved() bool {
 	return n.journal.IsOpen() && !n.round.Gap() && n.journal.Last() <= n.synced
 }
 
-// Outdated reports whether a start would bring back old data instead of those that there are: CONFIG SET has turned appendonly on, and not all keys
-// have been written since. Whoever ends the node in good order waits until that is over.
+// Outdated reports whether a restart would load old data, because CONFIG SET turned appendonly on
+// and not all keys are written yet. A clean shutdown waits until it is false.
 func (n *Node) Outdated() bool {
 	return n.settings.AppendOnly && n.replay == nil && (!n.journal.IsOpen() || n.round.Gap())
 }
 
-// saveAll notes that the disk has all data.
+// markAllSaved records that all data are on disk.
 func (n *Node) saveAll() {
 	n.nextSave = n.savePoint()
 	n.context.LastSave, n.savedChanges = n.nextSave.wall, n.nextSave.changes
@@ -91,7 +92,7 @@ func (n *Node) endSave(failed bool) {
 	n.refreshDuties()
 }
 
-// answerWaits answers those who wait for the disk to have the log up to a position, or less.
+// answerWaits answers the clients that wait for position or an earlier one.
 func (n *Node) answerWaits(position uint64, outcome error) {
 	n.diskWaits = slices.DeleteFunc(n.diskWaits, func(w diskWait) bool {
 		if w.position > position {
@@ -103,16 +104,16 @@ func (n *Node) answerWaits(position uint64, outcome error) {
 	})
 }
 
-// failSaves tells those who wait for the disk that it will not have what they wait for, or not soon.
+// failSaves fails the saves that wait for the data log.
 func (n *Node) failSaves(reason error) {
 	if n.saveUntil > 0 {
 		n.endSave(true)
 	}
 	n.answerWaits(math.MaxUint64, reason)
-	n.stirred = true // see answerReceipts
+	n.stirred = true // see ackWaits.answer
 }
 
-// canSave returns why nothing can be saved now, if that is so.
+// unusable returns why the data log cannot be written, or nil.
 func (n *Node) canSave() error {
 	if !n.journal.IsOpen() {
 		return command.ErrNoLog
@@ -167,7 +168,7 @@ func (n *Node) Saved(ctx *command.Context) {
 	}
 }
 
-// sync has the log synced for somebody who waits for that, if it is not done anyway.
+// syncSoon requests an fsync, unless the fsync policy will cause one anyway.
 func (n *Node) sync() {
 	if n.journal.IsOpen() && n.settings.AppendFsync == settings.FsyncNever {
 		n.at.Emit(Effect{Kind: Sync, Log: DataLog})

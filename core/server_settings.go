@@ -8,7 +8,7 @@ import (
 	"github.com/ember-cluster/ember/core/settings"
 )
 
-// settings returns what CONFIG SET can change, as the options have it at the start.
+// settings returns the initial settings.
 func (o *Options) settings() settings.Settings {
 	s := settings.Default()
 	if o.Settings != nil {
@@ -54,7 +54,7 @@ func (n *Node) SettingsChanged() {
 // maxBulk bounds one argument, and what a string may grow to.
 func (n *Node) maxBulk() int { return int(min(n.settings.MaxBulk, math.MaxInt32)) }
 
-// queryBuffer bounds what one client makes the node hold.
+// queryBufferLimit returns the limit on one client's unexecuted input.
 func (n *Node) queryBuffer() int {
 	return int(min(n.settings.QueryBuffer, int64(n.options.Limits.QueryBuffers)))
 }
@@ -66,7 +66,7 @@ func (n *Node) RewriteParameters() error {
 	}
 	current := n.settings
 	if n.users.Default().AnyPassword() {
-		current.RequirePass = "" // which ACL SETUSER has taken back
+		current.RequirePass = "" // ACL SETUSER has removed the password
 	}
 	if err := n.options.Rewrite(slices.Concat(current.Parameters(), n.settings.Foreign.Given(), n.userLines())); err != nil {
 		return command.RewriteFailed(err)
@@ -74,13 +74,14 @@ func (n *Node) RewriteParameters() error {
 	return nil
 }
 
-// ResetCounters implements command.Server. The counters themselves go on, for those who watch the process.
+// ResetCounters implements command.Server. It resets only what INFO shows; Counters keep rising.
 func (n *Node) ResetCounters() { n.baseline = n.counters }
 
 // SetActiveExpiry implements command.Server.
 func (n *Node) SetActiveExpiry(on bool) { n.expiryOff = !on }
 
-// Stop implements command.Server. While the log of the data has failed or is outdated, what it lacks is only here.
+// Stop implements command.Server. It refuses while the data log has failed or is outdated, because
+// some data then exist only in memory.
 func (n *Node) Stop(options command.StopOptions) error {
 	switch {
 	case options.Force, options.NoSave:

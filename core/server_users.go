@@ -8,11 +8,12 @@ import (
 	"github.com/ember-cluster/ember/core/settings"
 )
 
-// UserFile keeps the access control list outside of the node (aclfile).
+// UserFile stores the access control list outside the node (aclfile).
 type UserFile interface {
-	// Load replaces the users by those of the file. After an error, which the client is shown, they are as they were.
+	// Load replaces the users by those in the file. On error it leaves them unchanged, and the
+	// client sees the error.
 	Load(users *acl.List) error
-	// Save writes the users to the file. Why it fails is for the log.
+	// Save writes the users to the file. The client does not see the error, so Save should log it.
 	Save(users *acl.List) error
 }
 
@@ -31,7 +32,8 @@ func newAccess(options *Options, settings *settings.Settings) access {
 	return access{users: users, password: settings.RequirePass}
 }
 
-// followAccessSettings takes on what has changed of the settings about users. A password that ACL SETUSER has given stays until requirepass changes.
+// onAccessSettingsChanged applies the ACL settings. A password set by ACL SETUSER stays until
+// requirepass changes.
 func (n *Node) followAccessSettings() {
 	n.users.EveryChannel = n.settings.NewUserChannels == settings.AllChannels
 	if n.password != n.settings.RequirePass {
@@ -71,7 +73,7 @@ func (n *Node) SaveUsers() error {
 	return nil
 }
 
-// Secret implements command.AccessKeeper. In a simulation the node's own randomness has to do.
+// Secret implements command.AccessKeeper. Without Options.Secret it uses the node's random stream.
 func (n *Node) Secret(bytes []byte) {
 	if n.options.Secret != nil {
 		n.options.Secret(bytes)
@@ -84,7 +86,8 @@ func (n *Node) Secret(bytes []byte) {
 	}
 }
 
-// userLines are the users as the configuration file has them: nothing if they have a file of their own, nor of a default user who is as requirepass makes it.
+// userLines returns the user directives for the configuration file. It omits a default user that
+// requirepass fully describes, and all users if there is an ACL file.
 func (n *Node) userLines() (lines []settings.Parameter) {
 	if n.options.UserFile != nil {
 		return nil

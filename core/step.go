@@ -2,7 +2,7 @@ package core
 
 import "github.com/ember-cluster/ember/core/step"
 
-// These are package step's, where they are described: the clock, the names and the effects that a driver and a node share.
+// Types that a driver and a node share. Package step documents them.
 type (
 	Clock       = step.Clock
 	Call        = step.Call
@@ -18,10 +18,10 @@ type (
 	NewsEvent   = step.NewsEvent
 )
 
-// Never is the deadline of one who waits for nothing.
+// Never is the deadline that is never reached.
 const Never = step.Never
 
-// InboundStream is the bit that tells the numbers of incoming streams from those of outgoing ones.
+// InboundStream is the bit that is set in the IDs of streams that peers opened.
 const InboundStream = step.InboundStream
 
 // The logs that a driver keeps for a node.
@@ -30,7 +30,7 @@ const (
 	DataLog = step.DataLog
 )
 
-// The kinds of effects. The comments in package step name the fields of Effect that count for each.
+// The kinds of effects. Package step says which fields of Effect each one uses.
 const (
 	Reply         = step.Reply
 	ReplyAndDrain = step.ReplyAndDrain
@@ -47,7 +47,7 @@ const (
 	CallServer    = step.CallServer
 )
 
-// How a Call has ended.
+// The outcomes of a Call.
 const (
 	NoFailure      = step.NoFailure
 	HostUnknown    = step.HostUnknown
@@ -55,7 +55,7 @@ const (
 	RepliesMissing = step.RepliesMissing
 )
 
-// The levels and the events of News.
+// The levels and kinds of log events.
 const (
 	DebugNews       = step.DebugNews
 	VerboseNews     = step.VerboseNews
@@ -91,5 +91,5 @@ const (
 	TakenOver       = step.TakenOver
 )
 
-// AppendQuoted appends a text so that it is one word of a line, whoever has written it; see step.AppendQuoted.
+// AppendQuoted appends untrusted text as a single word of a log line; see step.AppendQuoted.
 func AppendQuoted(dst []byte, text string) []byte { return step.AppendQuoted(dst, text) }

@@ -25,14 +25,15 @@ type stopwatch struct {
 }
 
 const (
-	// maxStretchBytes is how many bytes an argument of a command in a stretch has at most: a copy takes its time.
+	// maxGroupedBytes is the largest argument of a command that is timed in a group, because
+	// copying takes time.
 	maxStretchBytes = 4 << 10
-	// closeLook is the threshold of the slow log, in microseconds, below which every command is timed alone: who wants to
-	// see durations as small as a stretch's wants to know whose they are.
+	// exactTimingBelow is the slow log threshold, in microseconds, below which every command is
+	// timed alone, because a whole group could exceed it.
 	closeLook = 1000
 )
 
-// joinsStretch reports whether a command is timed together with others.
+// groups reports whether a command is timed as part of a group.
 func (n *Node) joinsStretch(row *command.Row, args [][]byte) bool {
 	if !row.Brief(len(args)) {
 		return false
@@ -45,12 +46,12 @@ func (n *Node) joinsStretch(row *command.Row, args [][]byte) bool {
 	return !n.timesClosely()
 }
 
-// timesClosely reports whether every command is timed alone.
+// timesEach reports whether every command is timed alone.
 func (n *Node) timesClosely() bool {
 	return n.settings.SlowlogSlowerThan >= 0 && n.settings.SlowlogSlowerThan < closeLook
 }
 
-// joinStretch notes that a command has just run so many times, the first of them with these arguments, and is timed together with others.
+// addToGroup records that a command has run several times, the first time with these arguments.
 func (n *Node) joinStretch(row *command.Row, args [][]byte, times int) {
 	if len(n.stretch) == 0 {
 		n.first = command.Execution{Row: row, Args: args, Session: n.context.Session, Wall: n.at.Wall}
@@ -60,7 +61,7 @@ func (n *Node) joinStretch(row *command.Row, args [][]byte, times int) {
 	}
 }
 
-// timed runs a command and sees to its time.
+// runTimed runs a command and accounts for its time.
 func (n *Node) timed(row *command.Row, args [][]byte) {
 	ctx := &n.context
 	if n.joinsStretch(row, args) {
@@ -71,26 +72,27 @@ func (n *Node) timed(row *command.Row, args [][]byte) {
 	if len(n.stretch) > 0 {
 		n.endStretch()
 	}
-	began, continued := n.last, len(n.continued) // what was done to admit the command belongs to it
+	// The time spent admitting the command is charged to it.
+	began, continued := n.last, len(n.continued)
 	row.Run(ctx)
-	n.endStretch() // of what the command itself has run
+	n.endStretch() // the commands that it ran itself
 	execution := command.Execution{Row: row, Args: args, Session: ctx.Session, Wall: n.at.Wall, Duration: n.last - began}
 	if len(n.continued) > continued {
 		execution.Keep()
-		n.continued[continued].execution = execution // whose time goes on
+		n.continued[continued].execution = execution // its later pieces add to the duration
 		return
 	}
 	if n.again != nil {
 		execution.Duration += n.again.spent
 	}
 	if w := n.current.waiter; w != nil {
-		w.spent = execution.Duration // it is over once the client is answered
+		w.spent = execution.Duration // reported when the client is answered
 		return
 	}
 	ctx.Statistics.Took(&execution, &n.settings)
 }
 
-// timedPiece runs a piece of a command that is executed in pieces.
+// timePiece runs and times one piece of a long-running command.
 func (n *Node) timedPiece(c *continued) (parts [][]byte, done bool) {
 	if n.options.Elapsed == nil {
 		return c.next(n.at.Wall)
@@ -101,13 +103,13 @@ func (n *Node) timedPiece(c *continued) (parts [][]byte, done bool) {
 	return parts, done
 }
 
-// tookInPieces counts the time of a command whose last piece was executed, or whose client has gone.
+// endPieces reports the time of a long-running command that has finished or lost its client.
 func (n *Node) tookInPieces(c *continued) {
 	c.execution.Wall = n.at.Wall
 	n.context.Statistics.Took(&c.execution, &n.settings)
 }
 
-// endStretch reads the stopwatch and gives each command of the stretch its share of the time.
+// endGroup reads the clock and divides the elapsed time among the group's commands.
 func (n *Node) endStretch() {
 	if n.options.Elapsed == nil {
 		n.stretch = n.stretch[:0]

@@ -10,7 +10,8 @@ import (
 // shownKeys is how many keys String writes out.
 const shownKeys = 32
 
-// String returns the node's whole state on one page, for traces and debugging. Ids and long values are cut short.
+// String summarizes the node's state on one page, for traces and debugging. It shortens IDs and
+// long values.
 func (n *Node) String() string {
 	var b strings.Builder
 	fmt.Fprintf(&b, "node %v boot %d at %v, wall %d\n", n.ID(), n.Boot(), n.at.Now, n.at.Wall)

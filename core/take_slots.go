@@ -11,10 +11,11 @@ import (
 	"github.com/ember-cluster/ember/core/topology"
 )
 
-// A transaction of DELSLOTS and ADDSLOTS at a node that has not got the slot is how redis-cli --cluster fix makes that node the owner. In Redis the node takes it, and the
-// keys of the former owner are moved behind it. Here the slot comes with its keys, at once:
+// This file supports redis-cli --cluster fix, which makes a node the owner of a slot by sending it
+// DELSLOTS and ADDSLOTS in one transaction. Redis takes the slot at once and leaves the keys to be
+// moved afterwards. Ember runs an atomic migration instead:
 //
-//	DELSLOTS slot ─► ADDSLOTS slot ─► BeginMigration from its owner ─► … ─► the slot is this node's: OK
+//	DELSLOTS ─► ADDSLOTS ─► BeginMigration from the owner ─► … ─► the node owns the slot: OK
 
 // taking is what this node has of that.
 type taking struct {
@@ -26,7 +27,7 @@ type taking struct {
 
 type awaitedMove struct {
 	name topology.MigrationName
-	// begun says that the configuration has had it.
+	// begun is set once the migration has appeared in the configuration.
 	begun bool
 	slots slots.Set
 	done  membership.Outcome
@@ -40,7 +41,8 @@ func (n *Node) Disclaim(set slots.Set) { n.disclaimed = n.disclaimed.Union(set) 
 // Disclaimed implements command.SlotTaker.
 func (n *Node) Disclaimed() slots.Set { return n.disclaimed }
 
-// TakeSlots implements command.SlotTaker: the client is answered when the slots are here, or stay where they are.
+// TakeSlots implements command.SlotTaker. The client is answered when the migrations succeed or
+// fail.
 func (n *Node) TakeSlots(set slots.Set) {
 	done := n.promiseReply()
 	var moves []awaitedMove
@@ -71,10 +73,10 @@ func (n *Node) TakeSlots(set slots.Set) {
 	}
 }
 
-// maxTries is how often a move is proposed that comes too late for the epochs and starts of its shards.
+// maxTries is how often a migration is proposed again after its epochs or boot numbers were stale.
 const maxTries = 5
 
-// take has a move begin, under the epochs of now.
+// begin proposes a migration with the current epochs.
 func (n *Node) take(move *awaitedMove, tries int) {
 	first, _ := move.slots.Next(0)
 	owner, _ := n.State().Owner(first)
@@ -96,7 +98,7 @@ func (n *Node) take(move *awaitedMove, tries int) {
 	})
 }
 
-// endAwaited answers those who wait for a move.
+// finish reports the outcome of a migration to its client.
 func (n *Node) endAwaited(name topology.MigrationName, err error) {
 	if i := slices.IndexFunc(n.incoming, func(a awaitedMove) bool { return a.name == name }); i >= 0 {
 		done := n.incoming[i].done
@@ -105,7 +107,7 @@ func (n *Node) endAwaited(name topology.MigrationName, err error) {
 	}
 }
 
-// followAwaited follows a change of the configuration.
+// onConfig finishes the migrations that the configuration shows to have ended.
 func (n *Node) followAwaited() {
 	own, _ := n.State().ShardOf(n.ID())
 	for _, a := range slices.Clone(n.incoming) {

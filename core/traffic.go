@@ -19,7 +19,7 @@ type rates struct {
 	nextSample time.Duration
 }
 
-// rateSample is what had been counted at an instant.
+// rateSample holds the counters at one instant.
 type rateSample struct {
 	at                      time.Duration
 	commands, input, output uint64
@@ -28,11 +28,11 @@ type rateSample struct {
 const (
 	rateInterval = 100 * time.Millisecond
 	rateSamples  = 17
-	// rateWindow is the time over which a rate is the mean, as in Redis.
+	// rateWindow is the period over which a rate is averaged, as in Redis.
 	rateWindow = (rateSamples - 1) * rateInterval
 )
 
-// takeSample adds a sample of now.
+// sample records the current counters.
 func (n *Node) takeSample() {
 	n.latest = (n.latest + 1) % rateSamples
 	n.samples[n.latest] = n.presentSample()
@@ -48,10 +48,10 @@ func (n *Node) presentSample() rateSample {
 func (n *Node) sinceWindow() rateSample {
 	begin, now := n.at.Now-rateWindow, n.presentSample()
 	then := now
-	for back := range rateSamples { // from new to old
+	for back := range rateSamples { // newest first
 		s := &n.samples[(n.latest+rateSamples-back)%rateSamples]
 		if s.at < begin-rateInterval {
-			break // what was counted behind it has the next sample, since the Steps behind it would have made another
+			break // later steps sample again, so the next sample has the counts at begin
 		}
 		then = *s
 		if s.at <= begin {
@@ -61,16 +61,16 @@ func (n *Node) sinceWindow() rateSample {
 	return rateSample{commands: now.commands - then.commands, input: now.input - then.input, output: now.output - then.output}
 }
 
-// perSecond is a rate of something that was counted within rateWindow.
+// perSecond converts a count over rateWindow into a rate.
 func perSecond(count uint64) uint64 { return count * 1000 / uint64(rateWindow/time.Millisecond) }
 
-// kilobytes writes a rate of bytes as Redis does: in KiB, with two digits behind the point.
+// kilobytes formats a byte rate as Redis does: in KiB with two decimals.
 func kilobytes(bytes uint64) string {
 	hundredths := perSecond(bytes) * 100 / 1024
 	return fmt.Sprintf("%d.%02d", hundredths/100, hundredths%100)
 }
 
-// received counts an input of a client.
+// countInput counts one read from a client.
 func (n *Node) received(c *client, bytes int) {
 	n.counters.Inputs++
 	n.counters.InputBytes += uint64(bytes)

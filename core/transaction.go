@@ -10,13 +10,14 @@ import (
 	"github.com/ember-cluster/ember/core/slots"
 )
 
-// transaction is what a client has queued since MULTI:
+// transaction holds the commands that a client has queued since MULTI:
 //
-//	MULTI ──► each command: admitted? ──yes──► queue, +QUEUED ──► EXEC: watched keys as they were, and all of it routed
-//	                             └────no────► its error; EXEC will refuse                    └──► run all, in one Step
+//	MULTI ─► command admitted? ─yes─► +QUEUED ─► EXEC: check WATCH, route ─► run all in one step
+//	                 └─no─► error, and EXEC will abort
 //
-// A transaction is atomic by construction, since a Step executes it and nothing else. Changes of the configuration are decided
-// later, all of a transaction's together. Each parks its part of the reply: the parts behind it wait, and leave in their order.
+// A transaction is atomic because nothing else runs until it ends. Its configuration changes are
+// committed later, as one batch. Each parks its element of the reply, and later elements wait for
+// it.
 type transaction struct {
 	queue []queuedCommand
 	// queueSlot and queueKeys say where the keys of all queued commands are.
@@ -26,22 +27,22 @@ type transaction struct {
 	queueBytes int
 }
 
-// queuedCommand is a command that has been admitted. Its arguments are the transaction's own.
+// queuedCommand is an admitted command with its own copy of the arguments.
 type queuedCommand struct {
 	row  *command.Row
 	args [][]byte
 	slot slots.Slot
 }
 
-// mayTakeLong reports whether the command may be a script, which can take longer than a Step.
+// mayTakeLong reports whether the command may be a script, which can span several steps.
 func (q queuedCommand) mayTakeLong() bool { return q.row.Categories&command.ScriptingCategory != 0 }
 
-// queuedOverhead is what a queued command and each of its arguments count beyond the arguments' bytes.
+// queuedOverhead is the memory charged per queued command and per argument, besides the bytes.
 const queuedOverhead = 64
 
 var execRow = command.Lookup([]byte("exec"))
 
-// enqueue keeps a command for EXEC, unless it is known already that nothing will be executed.
+// enqueue queues a command for EXEC, unless the transaction is already certain to abort.
 func (n *Node) enqueue(c *client, p *parsed) {
 	n.context.Reply.Simple("QUEUED")
 	if t := &c.session.Transaction; t.Failed || t.Changed {
@@ -83,7 +84,7 @@ func (n *Node) Execute(ctx *command.Context) {
 	ctx.Row, ctx.Args = own, ownArgs
 }
 
-// executeQueue executes commands of a transaction. What follows a script that is suspended has to wait for its end.
+// executeQueue executes queued commands. If a script is suspended, endScript runs the rest.
 func (n *Node) executeQueue(queue []queuedCommand) {
 	ctx := &n.context
 	ctx.InTransaction = true
@@ -119,12 +120,14 @@ func (n *Node) dropQueue(c *client) {
 	c.transaction = transaction{}
 }
 
-// refuse answers a command that is not admitted. A transaction fails by it: one that is being queued at EXEC, one whose EXEC
-// is refused at once.
+// refuse answers a command that was not admitted. Inside MULTI it makes the later EXEC abort; a
+// refused EXEC aborts at once.
 func (n *Node) refuse(c *client, p *parsed, err error) {
 	n.options.Marks.Hit(marks.CommandRefused)
-	if n.journal.Written() > 0 && !n.lapsed { // or the refusal would wait for what is not committed
-		n.show(c, p) // also a refusal tells something of the keys
+	// A refusal reveals something about the keys too. After a lease timeout it must not wait,
+	// because nothing commits.
+	if n.journal.Written() > 0 && !n.lapsed {
+		n.show(c, p)
 	}
 	n.context.Statistics.Rejected(p.row)
 	switch {

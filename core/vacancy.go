@@ -10,15 +10,20 @@ import (
 	"github.com/ember-cluster/ember/core/topology"
 )
 
-// A shard may have void keys of a slot: it has moved the slot away, or has staged keys of a move that was given up. Its primary deletes them when it hears of that
-// (data_slots.go). If the slot came to the shard before, they would pass for the truth: with a primary that hears of both at once, with a disk or a replica that lacks the
-// deletion. A move at once compares what is there. A slot that moves key by key is marked only when its target has said that it is vacant:
+// This file makes sure that the target of a key-by-key migration has purged its stale keys.
 //
-//	source                                target
-//	SETSLOT MIGRATING, or NODE ── asks ──► has the source's configuration in force, and has deleted what is void by that
-//	proposes the mark ◄─────────────────── the deletion is on the disk, and with the replicas
+// A shard has stale keys after it gave a slot away or an atomic migration to it was aborted. Its
+// primary purges them when it learns of that (data_ownership.go). If the slot came back first, they
+// would pass as authoritative: on a primary that learns of both changes at once, or on a disk or
+// replica that lacks the deletion. An atomic migration compares the keys anyway. A key-by-key
+// migration opens the slot only after a purge check:
 //
-// The question is a membership.Stabilization without a target. An earlier release, which has no such keys, finds no way to end and agrees.
+//	source                                 target
+//	SETSLOT MIGRATING or NODE ── asks ───► applies the source's configuration and purges
+//	proposes to open the slot ◄─────────── the deletions are on disk and on the replicas
+//
+// The request is a membership.Stabilization without a target. An older release, which has no stale
+// keys, finds nothing to abort and agrees.
 
 // vacating is what the node has of that as a target.
 type vacating struct {
@@ -29,12 +34,12 @@ type vacating struct {
 }
 
 type inquiry struct {
-	// end is when nobody waits for the answer any more.
+	// end is when the source stops waiting.
 	end  time.Duration
 	done membership.Outcome
 }
 
-// askTargets asks the targets of the marks that a change makes, and tells the first reason against it.
+// askTargets runs a purge check for each slot that a change opens, and reports the first failure.
 func (n *Node) askTargets(change topology.Command, done func(error)) {
 	fresh := n.freshMarks(nil, change)
 	missing, failure := len(fresh), error(nil)
@@ -51,7 +56,7 @@ func (n *Node) askTargets(change topology.Command, done func(error)) {
 	}
 }
 
-// freshMarks appends the marks that a change makes and the configuration lacks.
+// newlyOpened appends the slots that a change opens and that are not migrating yet.
 func (n *Node) freshMarks(fresh []topology.Mark, change topology.Command) []topology.Mark {
 	switch c := change.(type) {
 	case topology.MarkMigrating:
@@ -68,7 +73,8 @@ func (n *Node) freshMarks(fresh []topology.Mark, change topology.Command) []topo
 	return fresh
 }
 
-// askTarget asks one of them. A target that has failed and has no replica is not waited for: it gets no slot until it is back, and finds the mark then.
+// askTarget runs one purge check. A failed target without replicas is not waited for, because it
+// cannot get the slot before it returns, and it sees the open slot then.
 func (n *Node) askTarget(mark topology.Mark, done func(error)) {
 	target, _ := n.State().Shard(mark.Target)
 	failed := func() bool { return n.Health(target.Primary) == topology.Failed }
@@ -91,7 +97,7 @@ func (n *Node) askTarget(mark topology.Mark, done func(error)) {
 	n.cluster.Inquire(target.Primary, mark.Slot, answered)
 }
 
-// inquire answers a source once nothing void can come back here.
+// add answers a source's purge check once no stale key can reappear on this shard.
 func (n *Node) inquire(done membership.Outcome) {
 	n.inquiries = append(n.inquiries, inquiry{n.at.Now + n.options.Consensus.ProposalTimeout, done})
 	if n.answerInquiries(); len(n.inquiries) > 0 {
@@ -100,11 +106,11 @@ func (n *Node) inquire(done membership.Outcome) {
 	}
 }
 
-// answerInquiries answers those that need wait no longer.
+// answer answers the purge checks if the last purge is durable.
 func (n *Node) answerInquiries() {
 	n.inquiries = slices.DeleteFunc(n.inquiries, func(i inquiry) bool { return i.end <= n.at.Now })
 	logged := migrationHost{n}.Logged()
-	n.vacatedAt = min(n.vacatedAt, logged.Newest) // the log may have been given up since, or begun anew
+	n.vacatedAt = min(n.vacatedAt, logged.Newest) // the log may have been turned off or restarted
 	var err error
 	if own, _ := n.State().ShardOf(n.ID()); own.Primary != n.ID() {
 		err = &topology.Refusal{Reason: topology.NotMember, Node: n.ID(), Shard: own.ID}
@@ -118,7 +124,8 @@ func (n *Node) answerInquiries() {
 	}
 }
 
-// noteVacated notes that slots have left the tie, or keys were found that it does not cover. What is asked from now on waits for the log to have that.
+// onPurge records that keys were purged or slots left the ownership record. Purge checks wait until
+// that is durable.
 func (n *Node) noteVacated() {
 	host := migrationHost{n}
 	if n.vacatedAt = host.Logged().Newest; len(n.inquiries) > 0 {

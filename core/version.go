@@ -1,4 +1,4 @@
 package core
 
-// Version is Ember's own; the version of Redis whose behaviour it has is command.Version.
+// Version is Ember's version. command.Version is the version of Redis that it emulates.
 const Version = "0.1.0"

@@ -7,7 +7,7 @@ import (
 	"github.com/ember-cluster/ember/core/wire"
 )
 
-// connectView gives the view what only this node knows of its peers.
+// connectView gives the view access to this node's local knowledge of its peers.
 func (n *Node) connectView() {
 	n.view.Health = n.Health
 	n.view.Connected = func(id wire.NodeID) bool { return id == n.ID() || n.Health(id) == topology.Alive }
@@ -17,7 +17,7 @@ func (n *Node) connectView() {
 	n.view.PongReceived = n.cluster.PongReceived
 }
 
-// refreshView follows a change of the configuration.
+// updateView recomputes everything that routing derives from the configuration.
 func (n *Node) refreshView() {
 	n.view.State, n.view.Self = n.State(), n.ID()
 	n.owned = slots.Set{}
@@ -32,10 +32,11 @@ func (n *Node) refreshView() {
 	n.refreshServing()
 }
 
-// makesKeysOf returns the slots in which this node makes the keys that do not exist yet.
+// creatable returns the slots in which new keys are created on this node.
 func (n *Node) makesKeysOf() slots.Set { return n.settled.Union(n.importing) }
 
-// hearsOfNewKeys returns the slots in which this node's shard makes the keys that do not exist yet, by some configuration. A replica is told of them.
+// creatableInShard returns the slots in which new keys are created in this node's shard under some
+// configuration. A replica sees those keys through replication.
 func (n *Node) hearsOfNewKeys(state *topology.State) slots.Set {
 	shard, _ := state.ShardOf(n.ID())
 	made := state.SlotsOf(shard.ID)
@@ -50,8 +51,9 @@ func (n *Node) hearsOfNewKeys(state *topology.State) slots.Set {
 	return made
 }
 
-// refreshServing follows a change of the configuration or of somebody's health. Behind a start, a node serves nothing before it has a
-// configuration of this start: its slots may have been given away.
+// updateServing recomputes serving after a change of the configuration or of a member's health. A
+// restarted node does not serve until the configuration has this boot, because its slots may have
+// been reassigned.
 func (n *Node) refreshServing() {
 	before := n.serving
 	n.view.Outdated = !n.cluster.Recalled() || n.lapsed || n.cluster.Conflict() != nil

@@ -6,32 +6,32 @@ import (
 	"time"
 )
 
-// A client whose next command has to wait is held. What has come from it stays where it is, and is executed when nothing holds it any more:
+// This file holds and resumes clients. A held client's input stays buffered, and is executed once
+// no reason to hold it is left. Several reasons may apply at once.
 //
-//	command ──► postpone: must it wait? ──► hold ──► what it waits for is there, or its time is over ──► release ──► resume
-//
-// Several reasons may hold a client at once.
+//	command ─► postpone ─► held ─► the reason ends or times out ─► release ─► resume
 
 // hold is a set of reasons for which a client's next commands must wait.
 type hold uint16
 
 const (
-	heldByProposal hold = 1 << iota // its configuration change is undecided
-	heldByPause                     // CLIENT PAUSE, or a disk that is too slow
-	heldByCommand                   // its command is executed in pieces
-	heldByTurn                      // it has published so much that others come first
-	heldByNews                      // the configuration lacks this start of the node, or the mark of the slot for which it was sent here
-	heldByKeys                      // its command waits for something to be in a key
-	heldByMove                      // its slot changes hands
-	heldByFile                      // it is sent all keys
-	heldByValue                     // it would change a value that somebody else is being sent
+	heldByProposal hold = 1 << iota // its configuration change has no outcome yet
+	heldByPause                     // CLIENT PAUSE, a lost lease, or backpressure
+	heldByCommand                   // its command runs in pieces
+	heldByTurn                      // it yielded until the next step
+	heldByNews                      // a configuration update is about to arrive
+	heldByKeys                      // it is blocked on keys, as by BLPOP
+	heldByMove                      // its slot or key is changing owner
+	heldByFile                      // it is receiving an RDB file
+	heldByValue                     // it would change a value that an export needs
 	heldByScript                    // a script is suspended
 )
 
-// waits reports whether a client's next commands must wait: for a reason here, or until it has read more (see replies.Queue).
+// waits reports whether the client's next commands must wait, because it is held or has too much
+// unread output (see replies.Queue).
 func (c *client) waits() bool { return c.held != 0 || c.out.Holds() }
 
-// listed are the reasons that end for many clients at once. For the others, whoever ends them knows the client.
+// listed are the reasons that waitList tracks, because they end for many clients at once.
 const listed = heldByPause | heldByTurn | heldByNews | heldByMove | heldByValue | heldByScript
 
 // waiting has the clients that wait for a listed reason.
@@ -43,11 +43,11 @@ type waiting struct {
 type wait struct {
 	client *client
 	reason hold
-	// end is when the client goes on whatever has come of the reason, or Never.
+	// end is when the wait times out, or Never.
 	end time.Duration
 }
 
-// holdFor makes a client wait for a listed reason, until a time at most.
+// add holds a client for a listed reason, until end at the latest.
 func (n *Node) holdFor(reason hold, c *client, end time.Duration) {
 	if c.held&reason == 0 {
 		c.held |= reason
@@ -55,7 +55,8 @@ func (n *Node) holdFor(reason hold, c *client, end time.Duration) {
 	}
 }
 
-// release lets the clients go on that a reason holds no longer, in the order in which they began to wait.
+// release ends the waits for a reason that over selects, and resumes their clients in order of
+// arrival.
 func (n *Node) release(reason hold, over func(*wait) bool) {
 	var released []*client
 	n.waits = slices.DeleteFunc(n.waits, func(w wait) bool {
@@ -71,7 +72,8 @@ func (n *Node) release(reason hold, over func(*wait) bool) {
 	}
 }
 
-// releaseTimely lets the clients go on that wait for news: all of them if there are any, else those that have waited long enough.
+// releaseOrTimeOut resumes all clients held for a reason if changed is set, and otherwise those
+// that have timed out.
 func (n *Node) releaseTimely(reason hold, news bool) {
 	n.release(reason, func(w *wait) bool {
 		if !news && w.end > n.at.Now {
@@ -82,7 +84,7 @@ func (n *Node) releaseTimely(reason hold, news bool) {
 	})
 }
 
-// heldFor returns how many clients wait for a listed reason.
+// count returns how many clients are held for a listed reason.
 func (n *Node) heldFor(reason hold) (count int) {
 	for i := range n.waits {
 		if n.waits[i].reason == reason {
@@ -92,7 +94,7 @@ func (n *Node) heldFor(reason hold) (count int) {
 	return count
 }
 
-// waitDeadline returns when the first client has waited long enough.
+// deadline returns when the first wait times out, or Never.
 func (n *Node) waitDeadline() time.Duration {
 	deadline := Never
 	for i := range n.waits {
@@ -101,7 +103,7 @@ func (n *Node) waitDeadline() time.Duration {
 	return deadline
 }
 
-// checkWaits checks that the list and what holds the clients say the same.
+// checkWaits checks that the wait list agrees with the clients' hold bits.
 func (n *Node) checkWaits() error {
 	held := map[*client]hold{}
 	for _, w := range n.waits {

@@ -9,8 +9,8 @@ import (
 	"github.com/ember-cluster/ember/core/slots"
 )
 
-// windowSize is how many commands are parsed before the first of them is executed. All that can be known of a command
-// before it runs is computed for the whole window at once, so that the memory that they will need is on its way.
+// windowSize is how many commands are parsed before the first is executed. Their keys are hashed
+// and prefetched together, so that the cache misses overlap.
 const windowSize = 64
 
 // execution is the way from a batch's bytes to its replies:
@@ -42,31 +42,31 @@ type execution struct {
 	owned, settled slots.Set
 }
 
-// batchInput is the input of one client, part of it executed, part of it parsed, the rest to come.
+// batchInput is one client's input in a batch.
 type batchInput struct {
 	client *client
 	buf    []byte
 	// Invariant: executed <= parsed <= len(buf), both at the start of a command.
 	executed, parsed int
-	// stopped is set when the client has to wait, or is gone, though more of its commands may be parsed.
+	// stopped is set once the client is held or closed, even if more of its commands are parsed.
 	stopped bool
 }
 
 // parsed is one command, or the error in its framing.
 type parsed struct {
 	input int
-	end   int // offset behind the command in the input's buf
+	end   int // offset just past the command in the input's buf
 	args  [][]byte
 	err   error
 	row   *command.Row
 	slot  slots.Slot
 	// keys says what the command's keys are.
 	keys keyState
-	// refusal is why the command is not admitted, if that was found while it might have had to wait.
+	// refusal is set if postpone has already found that the command is refused.
 	refusal error
 }
 
-// keyState says what was found in looking for a command's keys.
+// keyState classifies a command's keys.
 type keyState uint8
 
 const (
@@ -79,7 +79,7 @@ const (
 // receive executes a client's input as far as it goes and keeps the rest.
 func (n *Node) receive(c *client, input []byte) {
 	if c.input >= 0 {
-		n.finishInputs() // its input before this one
+		n.finishInputs() // finish its earlier input in this batch first
 		if c.closed {
 			return
 		}
@@ -100,7 +100,8 @@ func (n *Node) receive(c *client, input []byte) {
 	n.parse(c.input)
 }
 
-// parse fills the window with the commands of a client's input, executing it whenever it, or that of their keys, is full.
+// parse adds a client's commands to the window, and executes the window whenever it or the
+// keyspace's prefetch window is full.
 func (n *Node) parse(index int) {
 	c := n.inputs[index].client
 	known, most := n.authenticated(c), windowSize
@@ -115,7 +116,7 @@ func (n *Node) parse(index int) {
 				return
 			}
 		}
-		// How much a stranger may send depends on whether this command lets it in.
+		// Before AUTH each command runs at once, because it may raise the parser's limits.
 		full := len(n.window) == windowSize || n.space.WindowFull()
 		if full {
 			n.options.Marks.Hit(marks.WindowFull)
@@ -130,7 +131,8 @@ func (n *Node) parse(index int) {
 	}
 }
 
-// parseNext takes the next request of a client's input into the window, or the error in its framing. It reports false if there is none.
+// parseNext adds the next request, or its protocol error, to the window. It returns false if there
+// is no complete request.
 func (n *Node) parseNext(index int) (taken bool, err error) {
 	r := &n.inputs[index]
 	for {
@@ -158,7 +160,8 @@ func (n *Node) parseNext(index int) (taken bool, err error) {
 	}
 }
 
-// parseAlike takes requests of a client's input into the window, one or more, if they begin like one that is known. It reports whether they do.
+// parseAlike adds one or more requests that begin with the same known prefix to the window. It
+// returns false if there is none.
 func (n *Node) parseAlike(index, most int) bool {
 	r := &n.inputs[index]
 	input := r.buf[r.parsed:]
@@ -198,8 +201,8 @@ func (n *Node) parseAlike(index, most int) bool {
 	return true
 }
 
-// fill makes the commands of a part of the window like one that ends where the first of them begins. The ends count from there, and each command has as
-// many of the arguments as the others.
+// fill initializes window from the template like. The offsets in ends are relative to like.end, and
+// all commands have the same number of arguments.
 func fill(window []parsed, like parsed, ends []int, arguments [][]byte) {
 	size := len(arguments) / len(window)
 	if size < 1 {
@@ -213,14 +216,14 @@ func fill(window []parsed, like parsed, ends []int, arguments [][]byte) {
 	}
 }
 
-// authenticated reports whether a client has authenticated, and has its input parsed accordingly.
+// authenticated reports whether a client has authenticated, and sets its parser's limits to match.
 func (n *Node) authenticated(c *client) bool {
 	known := c.session.Admitted(n.users)
 	c.parser.SetAuthenticated(known)
 	return known
 }
 
-// finishInputs executes what is parsed and keeps what is left over of every input for its client.
+// finishInputs executes the parsed commands and buffers the rest of each input.
 func (n *Node) finishInputs() {
 	n.executeWindow()
 	for i := range n.inputs {
@@ -245,14 +248,14 @@ func (n *Node) finishInputs() {
 	n.inputs = n.inputs[:0]
 }
 
-// executeWindow executes the parsed commands in order, leaving out those of clients that have to wait.
+// executeWindow executes the parsed commands in order, skipping those of held clients.
 func (n *Node) executeWindow() {
-	n.endStretch() // what comes from here on is timed
+	n.endStretch() // start timing here
 	n.space.Prefetch()
 	for i := 0; i < len(n.window); i++ {
 		p := &n.window[i]
 		r := &n.inputs[p.input]
-		// A command of another client may have closed this one, or made it wait.
+		// Another client's command may have closed or held this client.
 		r.stopped = r.stopped || r.client.waits() || r.client.closed
 		if r.stopped || n.mayPostpone(r.client) && n.postpone(r.client, p) {
 			r.stopped = true
@@ -282,7 +285,7 @@ func (n *Node) executeWindow() {
 // maxKeptArguments bounds the room for arguments that is kept for the next window.
 const maxKeptArguments = 16 << 10
 
-// prepare finds a request's row and keys.
+// prepare finds a request's command and keys.
 func (n *Node) prepare(p *parsed, request []byte) {
 	p.row = n.resolve(p.args)
 	if p.row == nil || !p.row.ArityFits(len(p.args)) {
@@ -298,7 +301,7 @@ func (n *Node) prepare(p *parsed, request []byte) {
 	n.prepareKeys(p, keys)
 }
 
-// resolve finds the row of a command, which may have another name here.
+// resolve finds a command's spec, taking rename-command into account.
 func (n *Node) resolve(args [][]byte) *command.Row {
 	if names := n.options.Names; names != nil {
 		return names.Resolve(args)
@@ -320,7 +323,7 @@ func (p *parsed) findSlot(keys command.KeyRange) {
 	}
 }
 
-// prepareKeys finds the slot of a command's keys, and announces them to the keyspace if they may be there.
+// prepareKeys finds the slot of a command's keys, and prefetches them if this node owns it.
 func (n *Node) prepareKeys(p *parsed, keys command.KeyRange) {
 	p.findSlot(keys)
 	if p.keys == oneSlot && n.owned.Contains(p.slot) {
@@ -331,7 +334,7 @@ func (n *Node) prepareKeys(p *parsed, keys command.KeyRange) {
 	}
 }
 
-// prepareElements is prepareKeys for commands on one key, of which an argument is a field or member.
+// prepareElements is prepareKeys for single-key commands that also name a field or member.
 func (n *Node) prepareElements(window []parsed, element int) {
 	for i := range window {
 		p := &window[i]
