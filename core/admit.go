@@ -128,7 +128,7 @@ func (n *Node) commitsNothing() bool {
 // or a hash with an expired field.
 func (n *Node) findsEnded(c *client, p *parsed) bool {
 	for key := range c.keysOf(p) {
-		if value, _ := n.space.Peek(p.slot, key); value.Due(n.at.Wall) {
+		if value, _ := n.space.Peek(p.slot, key); value.AnyExpired(n.at.Wall) {
 			return true
 		}
 	}
@@ -136,7 +136,7 @@ func (n *Node) findsEnded(c *client, p *parsed) bool {
 }
 
 // changesData reports whether a command, or a command that EXEC would run, is a write.
-func (n *Node) changesData(c *client, row *command.Row) bool {
+func (n *Node) changesData(c *client, row *command.Spec) bool {
 	if row == execRow {
 		return slices.ContainsFunc(c.queue, func(q queuedCommand) bool { return q.row.Flags.Has(command.Write) })
 	}
@@ -146,12 +146,12 @@ func (n *Node) changesData(c *client, row *command.Row) bool {
 // allowedWhileLoading reports whether a command runs while the data are loading: those that Redis
 // allows, and the CLUSTER commands that do not depend on keys. CLUSTER MEET does, because the node
 // may have to bring its keys into the other cluster.
-func servedLoading(row *command.Row) bool {
+func servedLoading(row *command.Spec) bool {
 	return row.Flags.Has(command.Loading) || strings.HasPrefix(row.Name, "cluster|") && !asksForKeys(row) && row.Name != "cluster|meet"
 }
 
 // inspectsKeys reports whether a CLUSTER command depends on which keys exist.
-func asksForKeys(row *command.Row) bool {
+func asksForKeys(row *command.Spec) bool {
 	switch row.Name {
 	case "cluster|countkeysinslot", "cluster|getkeysinslot", "cluster|flushslot", "cluster|flushslots", "cluster|addslots", "cluster|addslotsrange",
 		"cluster|setslot", "cluster|reset":
@@ -163,7 +163,7 @@ func asksForKeys(row *command.Row) bool {
 // lastWriteSeenBy returns the data log position that must be committed before the client may see
 // the reply to a command: the last write to any of its keys. A command that uses data but names no
 // key depends on every write.
-func (n *Node) awaits(c *client, row *command.Row, args [][]byte) (position uint64) {
+func (n *Node) awaits(c *client, row *command.Spec, args [][]byte) (position uint64) {
 	if row == nil {
 		return 0
 	}

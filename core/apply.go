@@ -8,7 +8,7 @@ import (
 
 // Apply implements command.Server. Every change to the data of a running node goes through Apply,
 // which logs it and notifies the clients that block on, watch or track the key.
-func (n *Node) Apply(effect *keyspace.Effect) {
+func (n *Node) Apply(effect *keyspace.Mutation) {
 	if n.follows() && !n.obeying {
 		return // a replica changes data only by its primary's entries
 	}
@@ -24,10 +24,10 @@ func (n *Node) Apply(effect *keyspace.Effect) {
 	if len(effect.Value) >= largeArgument && n.mayKeepValue(effect) {
 		n.space.ApplyOwned(effect)
 	} else {
-		n.space.ApplyLent(effect)
+		n.space.ApplyBorrowed(effect)
 	}
 	n.counters.Changes++
-	if n.blocked > 0 || n.sessions.Followed() {
+	if n.blocked > 0 || n.sessions.KeysObserved() {
 		n.noticeChange(effect)
 	}
 	if effect.ExpireAt != 0 { // this key may be the next to expire
@@ -58,22 +58,22 @@ func (n *Node) resumeCommand(c *client) {
 }
 
 // applyAs applies a change that no command made, and publishes it as the given keyspace event.
-func (n *Node) applyAs(event command.Event, effect *keyspace.Effect) {
+func (n *Node) applyAs(event command.Event, effect *keyspace.Mutation) {
 	events := n.context.Events
 	if events == nil {
 		n.Apply(effect)
 		return
 	}
 	n.context.Wall = n.at.Wall
-	n.context.Calls(event)
-	events.Note(effect)
+	n.context.SetEvent(event)
+	events.Record(effect)
 	n.Apply(effect)
-	events.Tell()
+	events.Publish()
 }
 
 // observe is called before a mutation is applied. It passes the mutation to running exports, slot
 // migrations, keyspace notifications and the Observer.
-func (n *Node) observe(effect *keyspace.Effect) {
+func (n *Node) observe(effect *keyspace.Mutation) {
 	if effect.Kind == keyspace.SetLibraries {
 		return // all of them are interested only in keys
 	}
@@ -87,7 +87,7 @@ func (n *Node) observe(effect *keyspace.Effect) {
 		n.halting, n.stirred = true, true
 	}
 	if n.current != nil && n.context.Events != nil {
-		n.context.Events.Note(effect)
+		n.context.Events.Record(effect)
 	}
 	switch {
 	case n.options.Observer == nil:
@@ -99,7 +99,7 @@ func (n *Node) observe(effect *keyspace.Effect) {
 }
 
 // notifyChange reports a mutation to the clients that block on, watch or track its keys.
-func (n *Node) noticeChange(effect *keyspace.Effect) {
+func (n *Node) noticeChange(effect *keyspace.Mutation) {
 	if n.blocked > 0 {
 		n.noticeArrival(effect)
 	}

@@ -28,7 +28,7 @@ type departure struct {
 // must not bring its last keys back, because the node would then have the target's copies deleted
 // as stale. No suspended script may still create keys, and the configuration must have this boot.
 func (n *Node) mayAssign(slot slots.Slot) bool {
-	return n.migration.Departed(slot) && !n.standsStill() && n.cluster.Recalled()
+	return n.migration.Departed(slot) && !n.standsStill() && n.cluster.BootRegistered()
 }
 
 // assignDeferred retries the assignments that waited for mayAssign.
@@ -44,7 +44,7 @@ func (n *Node) assignDeparted() {
 func (n *Node) Assigns(slot slots.Slot) bool { return n.markEnds.indexOf(slot) >= 0 }
 
 // proposeTransfer proposes that the target owns an open slot, of which this node has no keys.
-func (n *Node) assignMarked(mark topology.Mark, done membership.Outcome) {
+func (n *Node) assignMarked(mark topology.OpenSlot, done membership.Outcome) {
 	source, _ := n.State().Shard(mark.Source)
 	target, _ := n.State().Shard(mark.Target)
 	_, again := n.beginEnd(mark)

@@ -59,7 +59,7 @@ type awaitedKey struct {
 // waiter is a blocked client.
 type waiter struct {
 	client *client
-	row    *command.Row
+	row    *command.Spec
 	wait   command.Wait
 	slot   slots.Slot
 	// size is the size of the arguments in bytes, counted like a queued command.
@@ -206,7 +206,7 @@ func (n *Node) scheduleTimeout() {
 }
 
 // onMutation marks an awaited key as ready if the mutation may have filled or deleted it.
-func (n *Node) noticeArrival(effect *keyspace.Effect) {
+func (n *Node) noticeArrival(effect *keyspace.Mutation) {
 	switch effect.Kind {
 	case keyspace.FlushAll, keyspace.FlushSlot:
 		n.noticeFlush(effect)
@@ -228,7 +228,7 @@ func (n *Node) noticeArrival(effect *keyspace.Effect) {
 
 // onDelete handles an awaited key that was deleted or became a string. If its slot is migrating
 // away, the key will be created on the target, so its waiters must be redirected.
-func (n *Node) noticeLoss(effect *keyspace.Effect) {
+func (n *Node) noticeLoss(effect *keyspace.Mutation) {
 	if n.migrating.Contains(effect.Slot) && n.waitedFor[string(effect.Key)] != nil {
 		n.redirecting = true
 	}
@@ -239,7 +239,7 @@ func (n *Node) noticeLoss(effect *keyspace.Effect) {
 
 // onFlush is onDelete for all keys of a slot, or of all slots, in the order in which clients
 // blocked.
-func (n *Node) noticeFlush(effect *keyspace.Effect) {
+func (n *Node) noticeFlush(effect *keyspace.Mutation) {
 	n.redirecting = n.redirecting || !n.migrating.Empty()
 	if n.gone == 0 {
 		return
@@ -329,7 +329,7 @@ func (n *Node) executeAgain(w *waiter) {
 			start := len(ctx.Reply.Buf)
 			n.timed(p.row, p.args)
 			if ctx.Events != nil {
-				ctx.Events.Tell()
+				ctx.Events.Publish()
 			}
 			n.count(p.row, start)
 			if ctx.Session.Tracking.On && p.row.Flags.Has(command.ReadOnly) {

@@ -98,7 +98,8 @@ func (n *Node) proposeParts(parts []part) {
 		}
 		made := n.State() // it may change again before all members have this version
 		if result.Changed && concernsAll(change) {
-			n.cluster.OnceSpread(func() { n.answerParts(parts, result, made) })
+			var done func() = func() { n.answerParts(parts, result, made) }
+			n.cluster.AfterPropagation(done)
 		} else {
 			n.answerParts(parts, result, made)
 		}

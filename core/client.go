@@ -7,6 +7,7 @@ import (
 	"github.com/ember-cluster/ember/core/replies"
 	"github.com/ember-cluster/ember/core/resp"
 	"github.com/ember-cluster/ember/core/session"
+	"github.com/ember-cluster/ember/core/step"
 )
 
 // clients is the node's side of its connections.
@@ -171,6 +172,7 @@ func (n *Node) resume(c *client) {
 // browser send a request with commands in its body to any address that the browser can reach, so
 // none of them may run.
 func (n *Node) expel(c *client) {
-	n.at.Tell(News{Event: HTTPRefused, Details: []NewsDetail{{Name: "client", Value: c.session.Address}}})
+	var event step.LogEvent = News{Event: HTTPRefused, Details: []NewsDetail{{Name: "client", Value: c.session.Address}}}
+	n.at.Log(event)
 	c.session.CloseAfterReply = true
 }

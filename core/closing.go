@@ -18,7 +18,7 @@ import (
 //	 └─ if it has keys, it first returns them to the source
 
 // abortImport returns the slot's keys to the source, and then proposes to close the slot.
-func (n *Node) closeImport(mark topology.Mark, done membership.Outcome) {
+func (n *Node) closeImport(mark topology.OpenSlot, done membership.Outcome) {
 	end, _ := n.beginEnd(mark)
 	if !end.returned && (n.space.Count(mark.Slot) > 0 || n.migration.Unresolved(mark.Slot)) {
 		end.waiting = append(end.waiting, done)
@@ -47,7 +47,7 @@ func (n *Node) closeImport(mark topology.Mark, done membership.Outcome) {
 }
 
 // keysReturned continues abortImport once the source has accepted or refused the keys.
-func (n *Node) keysReturned(mark topology.Mark, err error) {
+func (n *Node) keysReturned(mark topology.OpenSlot, err error) {
 	i := n.markEnds.indexOf(mark.Slot)
 	if i < 0 || n.ends[i].Mark != mark {
 		return

@@ -35,7 +35,7 @@ func TestAnImportOfUnknownEndIsClosed(t *testing.T) {
 			g.advance(100 * time.Millisecond)
 		}
 		for i := range g.nodes {
-			if mark, marked := g.nodes[i].node.State().MarkOf(5); marked {
+			if mark, marked := g.nodes[i].node.State().OpenSlotOf(5); marked {
 				t.Errorf("without a log %t: node %d has the mark %v", broken, i, mark)
 			}
 		}
@@ -53,7 +53,7 @@ func TestASlotIsTakenBackFromATargetWithoutALog(t *testing.T) {
 			g.advance(100 * time.Millisecond)
 		}
 		g.expect(told, "CLUSTER SETSLOT 5 STABLE", replyOK)
-		if mark, marked := g.nodes[told].node.State().MarkOf(5); marked {
+		if mark, marked := g.nodes[told].node.State().OpenSlotOf(5); marked {
 			t.Errorf("node %d told: the mark is %v", told, mark)
 		}
 	}
@@ -86,7 +86,7 @@ func TestAnotherHelpsIfOneCannot(t *testing.T) {
 	for range 100 {
 		g.advance(100 * time.Millisecond)
 	}
-	if mark, marked := g.nodes[4].node.State().MarkOf(5); marked {
+	if mark, marked := g.nodes[4].node.State().OpenSlotOf(5); marked {
 		t.Errorf("the mark is %v", mark)
 	}
 }

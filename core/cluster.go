@@ -107,14 +107,14 @@ func (n *Node) State() *topology.State { return n.cluster.State() }
 
 // BootRegistered reports whether the applied configuration has this boot. Until then the node
 // serves no keys, because its slots may have been reassigned while it was down.
-func (n *Node) Recalled() bool { return n.cluster.Recalled() }
+func (n *Node) Recalled() bool { return n.cluster.BootRegistered() }
 
 // Health returns this node's view of a member's health.
 func (n *Node) Health(id wire.NodeID) topology.Health { return n.cluster.Health(id) }
 
 // BootDurable reports whether this boot's record is on disk. Until then the node sends nothing. A
 // single-node cluster first commits its current address, so that its first client is given that.
-func (n *Node) Open() bool { return n.cluster.MaySpeak() }
+func (n *Node) Open() bool { return n.cluster.BootDurable() }
 
 // Joining reports whether the node is about to join another cluster. It serves nothing until the
 // outcome is known.
@@ -126,11 +126,11 @@ func (n *Node) Ready() bool { return n.cluster.Ready() && !n.Loading() }
 
 // Idle reports whether the node has no configuration change to propose or to apply. A node whose
 // node log has failed cannot propose any.
-func (n *Node) Settled() bool { return n.cluster.Settled() }
+func (n *Node) Settled() bool { return n.cluster.Idle() }
 
 // Decided reports whether the node applied its configuration from its own raft log. Otherwise it
 // received the configuration from a peer and keeps it in a node record.
-func (n *Node) Decided() bool { return n.cluster.Decided() }
+func (n *Node) Decided() bool { return n.cluster.AppliedFromLog() }
 
 // Consensus returns the node's raft state machine. The caller must not modify it.
 func (n *Node) Consensus() *consensus.Machine { return n.cluster.Consensus() }

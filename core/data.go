@@ -191,7 +191,7 @@ func (n *Node) dataFailed(reason string) {
 		}
 		n.failSaves(command.LogFailed(reason))
 		n.refreshDuties()
-		n.at.Tell(News{Event: DataFailed, Details: []NewsDetail{{Name: "error", Value: reason}}})
+		n.at.Log(News{Event: DataFailed, Details: []NewsDetail{{Name: "error", Value: reason}}})
 		n.followBacklog() // writers held by the backlog are refused now
 	}
 }
@@ -204,7 +204,7 @@ func (n *Node) dataReopened(last uint64) {
 	case n.journal.IsOpen() && last >= n.journal.LastPersisted():
 		n.options.Marks.Hit(marks.DataLogReopened)
 		n.journal.Reopen(last)
-		n.at.Tell(News{Event: DataBack})
+		n.at.Log(News{Event: DataBack})
 		n.refreshDuties()
 		// The disk may hold more than was reported, and no Persisted event will follow for it.
 		n.dataPersisted(last, false)

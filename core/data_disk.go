@@ -50,13 +50,13 @@ func (n *Node) followBacklog() {
 	waiting := []NewsDetail{{Name: "bytes", Value: strconv.Itoa(kept)}}
 	switch {
 	case n.backlog == fullBacklog:
-		n.at.Tell(News{Event: DataHeld, Details: waiting})
+		n.at.Log(News{Event: DataHeld, Details: waiting})
 	case before == fullBacklog:
 		n.resumePostponed()
 	case n.backlog == slowBacklog:
-		n.at.Tell(News{Event: DataSlow, Details: waiting})
+		n.at.Log(News{Event: DataSlow, Details: waiting})
 	default:
-		n.at.Tell(News{Event: DataCaughtUp})
+		n.at.Log(News{Event: DataCaughtUp})
 	}
 }
 

@@ -63,7 +63,7 @@ func (n *Node) nameDataLog() {
 		}
 		n.cluster.WriteRecord()
 	case n.tie.Log != d.ID:
-		if n.cluster.Recorded() {
+		if n.cluster.RecordDurable() {
 			n.tie.Log = d.ID
 			n.writeTie()
 		}

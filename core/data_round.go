@@ -42,7 +42,7 @@ func (n *Node) stepRound() {
 	if n.copies != nil && n.copies.Void() {
 		return // the running full sync replaces the log's contents anyway
 	}
-	if n.copies == nil && n.past.Place.Epoch > 0 && !n.cluster.Recalled() {
+	if n.copies == nil && n.past.Place.Epoch > 0 && !n.cluster.BootRegistered() {
 		return // replication has not yet read its position and entries from the old records
 	}
 	if n.copies != nil && !n.round.Running() && n.copies.Unapplied() > maxRewrittenTail {

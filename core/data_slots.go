@@ -70,7 +70,7 @@ func (n *Node) followSlots(state *topology.State) {
 func (n *Node) followUnfollowed() (changed bool) {
 	own, _ := n.State().ShardOf(n.ID())
 	n.journal.SetEpoch(own.Epoch)
-	if copied, _ := own.CopyOf(n.ID()); own.Revision > 0 && own.Primary == n.ID() && copied.Boot != n.Boot() {
+	if copied, _ := own.InSyncReplica(n.ID()); own.Revision > 0 && own.Primary == n.ID() && copied.Boot != n.Boot() {
 		return false
 	}
 	logged := n.loggedTie
@@ -146,7 +146,7 @@ func followTie(t *shard.Tie, state *topology.State, self wire.NodeID) (truth slo
 		}
 	}
 	var again slots.Set
-	for _, mark := range state.Marks() {
+	for _, mark := range state.OpenSlots() {
 		if mark.Target != own.ID {
 			continue
 		}
@@ -172,7 +172,7 @@ func followTie(t *shard.Tie, state *topology.State, self wire.NodeID) (truth slo
 func (n *Node) flushOthers(truth slots.Set) {
 	void := n.space.Occupied().Subtract(truth)
 	for slot, ok := void.Next(0); ok; slot, ok = void.Next(slot + 1) {
-		n.Apply(&keyspace.Effect{Kind: keyspace.FlushSlot, Slot: slot})
+		n.Apply(&keyspace.Mutation{Kind: keyspace.FlushSlot, Slot: slot})
 	}
 }
 

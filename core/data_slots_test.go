@@ -161,7 +161,7 @@ func TestKeysGivenBackAreNotTheTruth(t *testing.T) {
 		g.expect(0, "CLUSTER SETSLOT 5 MIGRATING "+nodeName(2), replyOK)
 		g.expect(2, "ASKING", replyOK)
 		g.expect(2, "SET "+key+" value", replyOK)
-		mark, _ := n.State().MarkOf(5)
+		mark, _ := n.State().OpenSlotOf(5)
 		n.ends = []markEnd{{Mark: mark, retryAt: Never, returned: test.returned}}
 		source, _ := n.State().Shard(mark.Source)
 		target, _ := n.State().Shard(mark.Target)

@@ -20,7 +20,7 @@ type deliveries struct {
 const maxFanOut = 10_000
 
 // Lend implements session.Outbox.
-func (n *Node) Lend(message []byte) []byte { return n.at.Lend(message) }
+func (n *Node) Lend(message []byte) []byte { return n.at.CopyToArena(message) }
 
 // Push implements session.Outbox. The driver closes a client that does not read its pushes, because
 // holding the client would not stop them.

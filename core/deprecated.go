@@ -7,7 +7,7 @@ import "github.com/ember-cluster/ember/core/keyspace"
 // nor logs the change, so the change is not replicated and does not survive a restart.
 //
 // Deprecated: Use [Node.Apply], which also makes the change and logs it.
-func (n *Node) Emit(effect *keyspace.Effect) {
+func (n *Node) Emit(effect *keyspace.Mutation) {
 	if n.observed {
 		n.observe(effect)
 	}

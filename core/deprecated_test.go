@@ -14,7 +14,7 @@ type changeCounter struct {
 	changes int
 }
 
-func (c *changeCounter) Applied(core.ClientID, uint64, *keyspace.Effect) { c.changes++ }
+func (c *changeCounter) Applied(core.ClientID, uint64, *keyspace.Mutation) { c.changes++ }
 
 func TestEmitNotifiesTheObserver(t *testing.T) {
 	observer := &changeCounter{}
@@ -25,7 +25,7 @@ func TestEmitNotifiesTheObserver(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	node.Emit(&keyspace.Effect{Kind: keyspace.Delete, Key: []byte("k")})
+	node.Emit(&keyspace.Mutation{Kind: keyspace.Delete, Key: []byte("k")})
 	if observer.changes != 1 {
 		t.Errorf("the observer saw %d changes, want 1", observer.changes)
 	}

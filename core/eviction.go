@@ -117,15 +117,15 @@ func (n *Node) evictDown() bool {
 		if !ok {
 			return false
 		}
-		n.evict(keyspace.Effect{Kind: keyspace.Delete, Slot: slot, Key: key})
+		n.evict(keyspace.Mutation{Kind: keyspace.Delete, Slot: slot, Key: key})
 	}
 	n.evictionPending = true
 	return true
 }
 
 // evict applies a deletion. It copies the key first, because the deletion frees the key's memory.
-func (n *Node) evict(effect keyspace.Effect) {
-	effect.Key = n.at.Lend(effect.Key)
+func (n *Node) evict(effect keyspace.Mutation) {
+	effect.Key = n.at.CopyToArena(effect.Key)
 	if n.space.Hides(effect.Slot) {
 		n.migration.Evicting(effect.Slot)
 	}
@@ -135,7 +135,7 @@ func (n *Node) evict(effect keyspace.Effect) {
 
 // admitMemory makes room, and if there is none refuses a command that needs memory. Queuing any
 // command needs memory.
-func (n *Node) admitMemory(c *client, row *command.Row) error {
+func (n *Node) admitMemory(c *client, row *command.Spec) error {
 	if n.makeRoom() {
 		return nil
 	}
@@ -146,7 +146,7 @@ func (n *Node) admitMemory(c *client, row *command.Row) error {
 }
 
 // endsTransaction reports whether a command ends MULTI instead of being queued.
-func endsTransaction(row *command.Row) bool {
+func endsTransaction(row *command.Spec) bool {
 	return row == execRow || row == discardRow || row == resetRow || row == quitRow
 }
 
@@ -156,7 +156,7 @@ var (
 )
 
 // mayGrow reports whether a command, or a command that EXEC would run, may need more memory.
-func (n *Node) mayGrow(c *client, row *command.Row) bool {
+func (n *Node) mayGrow(c *client, row *command.Spec) bool {
 	if row != execRow {
 		return row.Flags.Has(command.DenyOOM)
 	}

@@ -20,7 +20,7 @@ func (l *effectLog) Executed(ClientID, uint64) {}
 
 func (l *effectLog) Decided(topology.Command, *topology.State, *topology.State) {}
 
-func (l *effectLog) Applied(client ClientID, ordinal uint64, effect *keyspace.Effect) {
+func (l *effectLog) Applied(client ClientID, ordinal uint64, effect *keyspace.Mutation) {
 	l.bytes = effect.Append(l.bytes)
 	if ordinal == 0 && client == 0 {
 		l.own++
@@ -32,7 +32,7 @@ func (l *effectLog) follow(t *testing.T) *keyspace.Space {
 	t.Helper()
 	space := keyspace.New(99)
 	for rest := l.bytes; len(rest) > 0; {
-		effect, size, err := keyspace.DecodeEffect(rest)
+		effect, size, err := keyspace.DecodeMutation(rest)
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -242,7 +242,7 @@ func TestEvictingNodesAgreeWithAMap(t *testing.T) {
 // follow applies effects to a model.
 func follow(t *rapid.T, model map[string]string, log []byte) {
 	for len(log) > 0 {
-		effect, size, err := keyspace.DecodeEffect(log)
+		effect, size, err := keyspace.DecodeMutation(log)
 		if err != nil {
 			t.Fatal(err)
 		}

@@ -60,7 +60,7 @@ func (n *Node) expireDue() {
 // and returns how many it deleted.
 func (n *Node) expire(limit int) (removed int) {
 	fields := 0
-	for effect := range n.space.Due(n.at.Wall, limit) {
+	for effect := range n.space.Expirations(n.at.Wall, limit) {
 		if effect.Kind == keyspace.Remove {
 			fields += effect.Elements()
 		} else {

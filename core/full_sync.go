@@ -93,7 +93,7 @@ func (h copiesHost) awaitsDisk() bool {
 // They would otherwise be served again in its next cluster.
 func (h copiesHost) dropData() {
 	n := h.node
-	n.follow(&keyspace.Effect{Kind: keyspace.FlushAll})
-	n.follow(&keyspace.Effect{Kind: keyspace.SetLibraries})
+	n.follow(&keyspace.Mutation{Kind: keyspace.FlushAll})
+	n.follow(&keyspace.Mutation{Kind: keyspace.SetLibraries})
 	migrationHost{n}.Secure()
 }

@@ -86,7 +86,7 @@ func (n *Node) awaitsMark(c *client, p *parsed) bool {
 	if len(n.intents) == 0 || p.keys != oneSlot || !asks(c, p.row) || n.importing.Contains(p.slot) {
 		return false
 	}
-	_, means := slices.BinarySearchFunc(n.intents, p.slot, func(m topology.Mark, slot slots.Slot) int { return int(m.Slot) - int(slot) })
+	_, means := slices.BinarySearchFunc(n.intents, p.slot, func(m topology.OpenSlot, slot slots.Slot) int { return int(m.Slot) - int(slot) })
 	if !means || c.hasWaited {
 		c.hasWaited = false
 		return false
@@ -100,7 +100,7 @@ func (n *Node) awaitsMark(c *client, p *parsed) bool {
 const startPatience = 2 * time.Second
 
 // starting reports whether the node has yet to learn which slots it owns.
-func (n *Node) starting() bool { return !n.cluster.Recalled() || n.cluster.Bootstrapping() }
+func (n *Node) starting() bool { return !n.cluster.BootRegistered() || n.cluster.Bootstrapping() }
 
 // holdForBoot holds a client whose command has keys while the node is starting.
 func (n *Node) awaitsStart(c *client, p *parsed) bool {

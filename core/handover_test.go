@@ -20,7 +20,7 @@ func (g *testGroup) until(what string, so func() bool) {
 }
 
 func (g *testGroup) marked(node int) bool {
-	_, marked := g.nodes[node].node.State().MarkOf(5)
+	_, marked := g.nodes[node].node.State().OpenSlotOf(5)
 	return marked
 }
 

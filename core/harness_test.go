@@ -152,7 +152,7 @@ func (h *harness) step(event Event) {
 				h.t.Errorf("a datagram of %d bytes, at most %d are carried", len(effect.Bytes), most)
 			}
 			effect.Bytes = append([]byte(nil), effect.Bytes...)
-			if !h.apart && wire.KindOf(effect.Bytes) == wire.KindWhereabouts && effect.Bytes[wire.Overhead] == identityClaim {
+			if !h.apart && wire.KindOf(effect.Bytes) == wire.KindDiscovery && effect.Bytes[wire.Overhead] == identityClaim {
 				back = append(back, effect.Bytes)
 				continue
 			}

@@ -82,7 +82,7 @@ func (n *Node) askMembers(change topology.Command, silent error, done func(error
 	}
 	missing, failed := len(members), false
 	for _, id := range members {
-		n.cluster.SendRequest(id, membership.Holding, question, func(_ uint64, err error) {
+		n.cluster.SendRequest(id, membership.ObjectionCheck, question, func(_ uint64, err error) {
 			if err == membership.ErrUnanswered {
 				err = silent
 			}

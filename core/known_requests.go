@@ -12,7 +12,7 @@ type knownRequests [1 << resp.DigestBits]knownRequest
 // knownRequest is a request prefix with its command and key positions.
 type knownRequest struct {
 	resp.Opening
-	row  *command.Row
+	row  *command.Spec
 	keys command.KeyRange
 }
 
@@ -30,7 +30,7 @@ func (o *knownRequests) find(input []byte) *knownRequest {
 
 // learn caches a request's prefix if its first argument is a key, and therefore not a subcommand.
 // The positions of the other keys must not depend on the bytes after the prefix.
-func (o *knownRequests) learn(request []byte, row *command.Row, keys command.KeyRange) {
+func (o *knownRequests) learn(request []byte, row *command.Spec, keys command.KeyRange) {
 	if keys.Count == 0 || keys.First != 1 || keys.Gap != 0 || row.OptionKeys != nil {
 		return
 	}

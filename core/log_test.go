@@ -100,7 +100,7 @@ func TestAMarkThatIsNotInTheLog(t *testing.T) {
 	h.step(&LogFailed{Reason: "the disk is gone"})
 	h.take(0)
 	g.until("the mark is in force", func() bool {
-		_, marked := h.node.State().MarkOf(slot)
+		_, marked := h.node.State().OpenSlotOf(slot)
 		return marked
 	})
 	ask := "-ASK " + strconv.Itoa(int(slot)) + " 127.0.0.1:7001\r\n"
@@ -108,7 +108,7 @@ func TestAMarkThatIsNotInTheLog(t *testing.T) {
 	h.records = h.records[:h.durable-h.base]
 	g.mute[source] = true
 	h = g.restart(source)
-	if _, marked := h.node.State().MarkOf(slot); marked {
+	if _, marked := h.node.State().OpenSlotOf(slot); marked {
 		t.Fatal("the log has the mark")
 	}
 	g.expect(source, "GET "+key+"2", "")

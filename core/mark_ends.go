@@ -20,7 +20,7 @@ type markEnds struct {
 }
 
 type markEnd struct {
-	topology.Mark
+	topology.OpenSlot
 	// retryAt is when to propose again, or Never while a proposal is in flight.
 	retryAt time.Duration
 	// returned is set once the source has all keys of an aborted import.
@@ -37,7 +37,7 @@ func (e *markEnds) indexOf(slot slots.Slot) int {
 }
 
 // begin records that a proposal to close a slot is in flight, and reports whether it is a retry.
-func (e *markEnds) beginEnd(mark topology.Mark) (end *markEnd, again bool) {
+func (e *markEnds) beginEnd(mark topology.OpenSlot) (end *markEnd, again bool) {
 	i := e.indexOf(mark.Slot)
 	if again = i >= 0; !again {
 		i = len(e.ends)
@@ -48,12 +48,12 @@ func (e *markEnds) beginEnd(mark topology.Mark) (end *markEnd, again bool) {
 }
 
 // drop forgets an attempt whose proposal was refused or never sent.
-func (e *markEnds) dropEnd(mark topology.Mark) {
+func (e *markEnds) dropEnd(mark topology.OpenSlot) {
 	e.ends = slices.DeleteFunc(e.ends, func(end markEnd) bool { return end.Mark == mark })
 }
 
 // retryLater schedules another proposal, in case the slot is still open by then.
-func (n *Node) endLater(mark topology.Mark) {
+func (n *Node) endLater(mark topology.OpenSlot) {
 	if i := n.markEnds.indexOf(mark.Slot); i >= 0 && n.ends[i].Mark == mark {
 		n.ends[i].retryAt = n.at.Now + endInterval
 	}
@@ -76,7 +76,7 @@ func (n *Node) refreshEnding() {
 	})
 	for _, end := range over {
 		var err error // nil if another proposal closed the slot
-		if mark, _ := n.State().MarkOf(end.Slot); mark == end.Mark {
+		if mark, _ := n.State().OpenSlotOf(end.Slot); mark == end.Mark {
 			err = errDeposed
 		}
 		for _, done := range end.waiting {
@@ -86,8 +86,8 @@ func (n *Node) refreshEnding() {
 }
 
 // isOpenHere reports whether that migration is still running, with this node as source or target.
-func (n *Node) hasMark(mark topology.Mark) bool {
-	now, marked := n.State().MarkOf(mark.Slot)
+func (n *Node) hasMark(mark topology.OpenSlot) bool {
+	now, marked := n.State().OpenSlotOf(mark.Slot)
 	return marked && now == mark && (n.importing.Contains(mark.Slot) || n.migrating.Contains(mark.Slot))
 }
 

@@ -34,7 +34,7 @@ func (n *Node) MigrateKeys(ctx *command.Context, m *command.KeyMigration) {
 		n.callWithKeys(ctx, m)
 		return
 	}
-	mark, _ := n.State().MarkOf(ctx.Slot)
+	mark, _ := n.State().OpenSlotOf(ctx.Slot)
 	target, _ := n.State().Shard(mark.Target)
 	owner, _ := n.State().PrimaryOf(ctx.Slot)
 	switch {
@@ -82,7 +82,7 @@ func (n *Node) memberAt(host, port string) (topology.Node, bool) {
 
 // transferKeys sends keys to the target of their slot, and answers the client once the target has
 // them.
-func (n *Node) bring(mark topology.Mark, m *command.KeyMigration) {
+func (n *Node) bring(mark topology.OpenSlot, m *command.KeyMigration) {
 	answer := n.promiseAnswer()
 	n.migration.Bring(n.migrationClock(), mark, m.Keys, time.Duration(m.Timeout)*time.Millisecond, func(err error) {
 		refusal, isRefusal := errors.AsType[*migration.RefusedError](err)

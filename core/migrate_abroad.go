@@ -42,7 +42,7 @@ const (
 
 // migrateExternal sends keys to a server outside the cluster.
 func (n *Node) callWithKeys(ctx *command.Context, m *command.KeyMigration) {
-	request, leading := ctx.Restoring(m)
+	request, leading := ctx.RestoreRequest(m)
 	n.lastCall++
 	n.calls = append(n.calls, &keyCall{
 		number: n.lastCall, slot: ctx.Slot, keys: cloneArguments(m.Keys), hold: n.migration.Hold(ctx.Slot, m.Keys), copies: m.Copy, leading: leading,
@@ -92,7 +92,7 @@ func (n *Node) takeReplies(c *keyCall) (failure error) {
 		if i < c.leading || c.copies {
 			continue
 		}
-		effect := keyspace.Effect{Kind: keyspace.Delete, Slot: c.slot, Key: c.keys[i-c.leading]}
+		effect := keyspace.Mutation{Kind: keyspace.Delete, Slot: c.slot, Key: c.keys[i-c.leading]}
 		if _, here := n.space.Peek(c.slot, effect.Key); here {
 			n.applyAs(command.EventDeleted, &effect)
 		}

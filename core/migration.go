@@ -46,7 +46,7 @@ func (h migrationHost) Send(to wire.NodeID, payload []byte) {
 }
 
 // Apply implements migration.Node.
-func (h migrationHost) Apply(effect *keyspace.Effect) { h.node.Apply(effect) }
+func (h migrationHost) Apply(effect *keyspace.Mutation) { h.node.Apply(effect) }
 
 // Logged implements migration.Node. Durable ignores appendfsync and replication-ack, because those
 // may cost recent writes, but the keys of a migration can be old.
@@ -261,7 +261,7 @@ func (n *Node) stalls(c *client, p *parsed) bool {
 }
 
 // touchesFrozen reports whether a command may use a frozen slot.
-func (n *Node) meetsFreeze(c *client, row *command.Row, keys keyState, slot slots.Slot) bool {
+func (n *Node) meetsFreeze(c *client, row *command.Spec, keys keyState, slot slots.Slot) bool {
 	frozen := &n.migration.Frozen
 	switch {
 	case frozen.Empty():

@@ -72,7 +72,7 @@ func TestAMoveThatHasGoneWrongBeginsFromNothing(t *testing.T) {
 	g.expect(0, "CONFIG SET cluster-slot-migration-max-bandwidth 100kb", replyOK)
 	g.expect(0, "CLUSTER MIGRATESLOTS SLOTSRANGE 5 5 NODE "+nodeName(1), replyOK)
 	g.pass(1)
-	g.nodes[1].node.Apply(&keyspace.Effect{Kind: keyspace.FlushSlot, Slot: 5})
+	g.nodes[1].node.Apply(&keyspace.Mutation{Kind: keyspace.FlushSlot, Slot: 5})
 	g.pass(14)
 	if job := g.nodes[0].node.SlotMigrations()[0]; job.Retries != 1 || job.State != "snapshotting" || strings.Contains(job.Message, "kept") {
 		t.Errorf("after 15 s: %+v", job)

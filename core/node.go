@@ -115,7 +115,7 @@ func New(options Options, log Recovered) (*Node, error) {
 		Marks: options.Marks, Reply: &n.out.Writer, Unmuted: &n.out.Writer, Space: n.space, Server: n,
 		Sessions: n.sessions, Users: n.users, Settings: &n.settings, Statistics: command.NewStatistics(),
 	}
-	n.at.OpenNews(options.News)
+	n.at.EnableLog(options.News)
 	n.SettingsChanged()
 	return n, nil
 }
@@ -181,7 +181,7 @@ func (n *Node) Step(at Clock, event Event) []Effect {
 		n.serverAnswered(e)
 	case *Seeds:
 		n.cluster.SetUnresolvedSeeds(e.Unresolved)
-		n.cluster.TakeSeeds(e.At)
+		n.cluster.SetSeeds(e.At)
 	case *DumpSaved:
 		n.dumpSaved(e)
 	case *DiscardedSaved:

@@ -30,7 +30,7 @@ type openSlots struct {
 	// migrating are the slots that leave this node's shard, importing those that come to it. Both are empty on a replica.
 	migrating, importing slots.Set
 	// intents are the slots that this node's shard means to take. Invariant: sorted by slot, unique.
-	intents []topology.Mark
+	intents []topology.OpenSlot
 
 	markEnds
 	// departures are the slots that are to be given away once the disk has that their keys are gone.
@@ -45,9 +45,9 @@ type openSlots struct {
 func (n *Node) refreshOpenSlots() {
 	n.migrating, n.importing = slots.Set{}, slots.Set{}
 	shard, ok := n.State().ShardOf(n.ID())
-	n.intents = slices.DeleteFunc(n.intents, func(intent topology.Mark) bool {
+	n.intents = slices.DeleteFunc(n.intents, func(intent topology.OpenSlot) bool {
 		owner, _ := n.State().Owner(intent.Slot)
-		mark, marked := n.State().MarkOf(intent.Slot)
+		mark, marked := n.State().OpenSlotOf(intent.Slot)
 		return owner.ID == shard.ID || intent.Target != shard.ID || marked && mark.Target == shard.ID
 	})
 	n.view.Intents = n.intents
@@ -55,7 +55,7 @@ func (n *Node) refreshOpenSlots() {
 	if !ok || shard.Primary != n.ID() {
 		return
 	}
-	for _, mark := range n.State().Marks() {
+	for _, mark := range n.State().OpenSlots() {
 		switch {
 		case mark.Source == shard.ID:
 			n.migrating.Add(mark.Slot)
@@ -76,7 +76,7 @@ func (n *Node) tellPartners(before *topology.State, migrating, importing, owned 
 		}
 	}
 	for _, state := range []*topology.State{before, n.State()} {
-		for _, mark := range state.Marks() {
+		for _, mark := range state.OpenSlots() {
 			if migrating.Contains(mark.Slot) != n.migrating.Contains(mark.Slot) {
 				add(mark.Target)
 			}
@@ -115,7 +115,7 @@ func (n *Node) serveMigrating(c *client, p *parsed) error {
 		n.options.Marks.Hit(marks.SplitCommand)
 		return redirect.TryAgain
 	}
-	mark, _ := n.State().MarkOf(p.slot)
+	mark, _ := n.State().OpenSlotOf(p.slot)
 	n.options.Marks.Hit(marks.Asked)
 	n.counters.Redirects++
 	shard, _ := n.State().Shard(mark.Target)
@@ -251,13 +251,13 @@ func (n *Node) holds(slot slots.Slot, key []byte) bool {
 		return found
 	}
 	defer n.resumeCommand(n.interruptCommand())
-	effect := keyspace.Effect{Kind: keyspace.Delete, Slot: slot, Key: key}
+	effect := keyspace.Mutation{Kind: keyspace.Delete, Slot: slot, Key: key}
 	n.applyAs(command.EventExpired, &effect)
 	n.counters.ExpiredKeys++
 	return false
 }
 
 // asks reports whether a command may use a slot that is being imported.
-func asks(c *client, row *command.Row) bool {
+func asks(c *client, row *command.Spec) bool {
 	return c.session.Asking || row.Flags.Has(command.Asking)
 }

@@ -137,7 +137,7 @@ type Options struct {
 	// Marks counts the rare paths that the node takes. Optional; the simulator's sweeps use it.
 	Marks *marks.Set
 	// Points forces rare branches (buggify points). Optional; only simulations set it.
-	Points points.Turns
+	Points points.Buggify
 	// Observer sees every mutation and every committed configuration change. Optional; the
 	// simulator's checkers use it.
 	Observer Observer
@@ -177,7 +177,7 @@ type Observer interface {
 	Executed(client ClientID, ordinal uint64)
 	// Applied reports a mutation by the command with this ordinal. Ordinal 0 means the node itself,
 	// for example when a key expires.
-	Applied(client ClientID, ordinal uint64, effect *keyspace.Effect)
+	Applied(client ClientID, ordinal uint64, effect *keyspace.Mutation)
 	// Decided reports a committed configuration change when the node applies it. If the change was
 	// refused or had no effect, after equals before.
 	Decided(change topology.Command, before, after *topology.State)

@@ -120,7 +120,7 @@ func (n *Node) usesData(c *client, p *parsed) bool {
 // mayReadData reports whether a command that names no key may read or change data. A script may,
 // so it waits for the lease. Once the lease has timed out, a script runs instead, and admitCall
 // refuses those of its commands that really use data.
-func mayReadData(row *command.Row, leaseTimedOut bool) bool {
+func mayReadData(row *command.Spec, leaseTimedOut bool) bool {
 	switch row.Name {
 	case "function|list", "function|dump", "fcall", "fcall_ro": // libraries are replicated data
 		return true
@@ -131,7 +131,7 @@ func mayReadData(row *command.Row, leaseTimedOut bool) bool {
 }
 
 // mayWrite reports whether a command may change data or publish a message.
-func (n *Node) mayWrite(c *client, row *command.Row) bool {
+func (n *Node) mayWrite(c *client, row *command.Spec) bool {
 	if row == nil {
 		return false
 	}

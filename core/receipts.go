@@ -17,7 +17,7 @@ type receipts struct {
 
 // ackWait is a client in WAIT or WAITAOF.
 type receiptWait struct {
-	command.Receipts
+	command.Acks
 	client *client
 	reply  *replies.Reply
 	// position is the end of the data log when the command ran, and number the corresponding
@@ -29,7 +29,7 @@ type receiptWait struct {
 }
 
 // AwaitReceipts implements command.Server.
-func (n *Node) AwaitReceipts(ctx *command.Context, wanted command.Receipts) {
+func (n *Node) AwaitReceipts(ctx *command.Context, wanted command.Acks) {
 	w := receiptWait{Receipts: wanted, client: n.current, position: n.journal.Last(), deadline: Never}
 	n.number(&w)
 	if reply, complete := n.receiptsOf(&w); complete || ctx.InTransaction {

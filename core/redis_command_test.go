@@ -21,8 +21,8 @@ func TestCommandInfoIsThatOfRedis(t *testing.T) {
 	if r == nil {
 		return
 	}
-	for _, container := range command.Rows() {
-		for _, row := range append([]*command.Row{container}, container.Subcommands...) {
+	for _, container := range command.Specs() {
+		for _, row := range append([]*command.Spec{container}, container.Subcommands...) {
 			if len(row.Subcommands) > 0 {
 				continue // the description of a container has those of its subcommands
 			}

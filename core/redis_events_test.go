@@ -27,7 +27,7 @@ func TestKeyspaceEventsAreThoseOfRedis(t *testing.T) {
 	r.both(speaker, "DEBUG", "SET-ACTIVE-EXPIRE", "0")
 	r.both(speaker, "CONFIG", "SET", "notify-keyspace-events", "KEAmn")
 	r.both(listener, "PSUBSCRIBE", "__key*__:*")
-	seen := map[*command.Row]bool{}
+	seen := map[*command.Spec]bool{}
 	for i, line := range strings.Split(string(content), "\n") {
 		switch {
 		case line == "" || line[0] == '#':
@@ -51,8 +51,8 @@ func TestKeyspaceEventsAreThoseOfRedis(t *testing.T) {
 			t.Errorf("line %d: %s\n node %q\nredis %q", i+1, line, eventsIn(node), eventsIn(redis))
 		}
 	}
-	for _, container := range command.Rows() {
-		for _, row := range append([]*command.Row{container}, container.Subcommands...) {
+	for _, container := range command.Specs() {
+		for _, row := range append([]*command.Spec{container}, container.Subcommands...) {
 			if row.Flags.Has(command.Write) && !seen[row] && !slices.Contains(eventless, row.Name) && !sinceRedis74(row) {
 				t.Errorf("%s is not tried", row.Name)
 			}
@@ -60,7 +60,7 @@ func TestKeyspaceEventsAreThoseOfRedis(t *testing.T) {
 	}
 }
 
-func sinceRedis74(row *command.Row) bool { return row.Since >= "7.4" }
+func sinceRedis74(row *command.Spec) bool { return row.Since >= "7.4" }
 
 func bytesOf(words []string) (args [][]byte) {
 	for _, word := range words {

@@ -11,12 +11,12 @@ import (
 
 // drawnRows are the commands whose replies depend on nothing but what was sent before, or on the time in a way that can be
 // compared.
-func drawnRows() (rows []*command.Row) {
+func drawnRows() (rows []*command.Spec) {
 	unfit := []string{
 		"dump", "keys", "migrate", "object", "randomkey", "restore-asking", "role", "scan", "wait", "waitaof", // chance, history, and what cannot fail
 	}
 	groups := []string{"string", "bitmap", "generic", "transactions"}
-	for _, row := range command.Rows() {
+	for _, row := range command.Specs() {
 		if slices.Contains(groups, row.Group) && !slices.Contains(unfit, row.Name) {
 			rows = append(rows, row)
 		}
@@ -44,7 +44,7 @@ var (
 )
 
 // drawAnyCommand draws a command as its documentation has it, and then perhaps spoils it.
-func drawAnyCommand(t *rapid.T, rows []*command.Row) []string {
+func drawAnyCommand(t *rapid.T, rows []*command.Spec) []string {
 	row := rapid.SampledFrom(rows).Draw(t, "row")
 	if len(row.Subcommands) > 0 {
 		row = rapid.SampledFrom(row.Subcommands).Draw(t, "subcommand")

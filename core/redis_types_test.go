@@ -15,9 +15,9 @@ import (
 var collectionGroups = []string{"hash", "set", "list", "sorted-set"}
 
 // drawnCollectionRows are the commands on collections, and some that treat all types alike.
-func drawnCollectionRows() (rows []*command.Row) {
+func drawnCollectionRows() (rows []*command.Spec) {
 	byChance := []string{"hrandfield", "spop", "srandmember", "zrandmember"}
-	for _, row := range command.Rows() {
+	for _, row := range command.Specs() {
 		waits, newer := row.Flags.Has(command.Blocking), row.Since >= "7.4"
 		if slices.Contains(collectionGroups, row.Group) && !slices.Contains(byChance, row.Name) && !waits && !newer {
 			rows = append(rows, row)

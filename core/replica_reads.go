@@ -37,7 +37,7 @@ func (r *replicaReads) onConfig(state *topology.State, self wire.NodeID) {
 		*r = replicaReads{stable: r.stable}
 	}
 	stable := state.SlotsOf(own.ID)
-	for _, mark := range state.Marks() {
+	for _, mark := range state.OpenSlots() {
 		stable.Remove(mark.Slot)
 	}
 	if added := stable.Subtract(r.stable); !added.Empty() && own.Primary != self {

@@ -60,7 +60,7 @@ type replicating struct {
 	restless bool
 	memberLinks
 	// pageEffects is memory for those of a page of a copy, entryWindow for those of an entry.
-	pageEffects []keyspace.Effect
+	pageEffects []keyspace.Mutation
 	entryWindow shard.Window
 }
 
@@ -77,7 +77,7 @@ func (h copiesHost) Propose(change topology.Command, settled func(topology.Resul
 func (h copiesHost) Send(to wire.NodeID, payload []byte) { h.node.sendToMember(to, payload) }
 
 // applyReplicated applies a mutation that came from the primary.
-func (n *Node) follow(effect *keyspace.Effect) {
+func (n *Node) follow(effect *keyspace.Mutation) {
 	n.obeying = true
 	n.Apply(effect)
 	n.obeying = false
@@ -94,7 +94,7 @@ const errReplicasSilent command.Error = "ERR Not every node has said that it kno
 // disturbs clients least.
 func (n *Node) FailOver(way command.Failover) error {
 	own, _ := n.State().ShardOf(n.ID())
-	_, inSync := own.CopyOf(n.ID())
+	_, inSync := own.InSyncReplica(n.ID())
 	switch {
 	case n.copies == nil:
 		return replication.ErrNotDecidable
@@ -118,7 +118,7 @@ func (n *Node) followCopies() {
 	if n.followRole(); redundant && !n.replicated {
 		copiesHost{n}.dropData()
 	}
-	if !n.replicated && n.copies == nil || n.Loading() || !n.cluster.Recalled() {
+	if !n.replicated && n.copies == nil || n.Loading() || !n.cluster.BootRegistered() {
 		n.followOffice()
 		return
 	}

@@ -65,7 +65,7 @@ type copyOfAll struct {
 func (c *copyOfAll) Page(dst []byte, bytes int) []byte {
 	if !c.begun {
 		c.begun = true
-		libraries := keyspace.Effect{Kind: keyspace.SetLibraries, Value: c.space.Libraries()}
+		libraries := keyspace.Mutation{Kind: keyspace.SetLibraries, Value: c.space.Libraries()}
 		dst = libraries.Append(dst)
 	}
 	return c.CopyCursor.Page(dst, bytes)
@@ -79,7 +79,7 @@ func (h copiesHost) Load(p replication.Page) {
 		h.node.round.Abandon()
 		h.node.notePlace()
 		h.node.noteLife()
-		h.node.follow(&keyspace.Effect{Kind: keyspace.FlushAll})
+		h.node.follow(&keyspace.Mutation{Kind: keyspace.FlushAll})
 		if gap { // a restart ignores everything after a gap that no rewrite has closed
 			h.node.beginRound(true)
 		}
@@ -93,7 +93,7 @@ func (h copiesHost) Load(p replication.Page) {
 func (n *Node) applyPage(page []byte) {
 	n.pageEffects = n.pageEffects[:0]
 	for rest := page; len(rest) > 0; {
-		effect, size, err := keyspace.DecodeEffect(rest)
+		effect, size, err := keyspace.DecodeMutation(rest)
 		if err != nil {
 			panic("core: another member of the shard has sent effects that are none: " + err.Error())
 		}
@@ -231,7 +231,7 @@ func (n *Node) writeCut() {
 // canAck is false from a data log failure until the node log has recorded it, because a restart in
 // between would wrongly assume that nothing was lost.
 func (n *Node) vouches() bool {
-	n.cutNoted = n.cutNoted || n.cluster.LogFailure() == nil && n.cluster.Recorded()
+	n.cutNoted = n.cutNoted || n.cluster.LogFailure() == nil && n.cluster.RecordDurable()
 	return !n.cluster.DataLog.Cut || n.cutNoted
 }
 

@@ -139,7 +139,7 @@ func (n *Node) receiveFromMember(envelope *wire.Envelope) error {
 	}
 	link := n.linkTo(envelope.Sender)
 	if n.at.Now >= link.heardAt+n.options.Replication.Lease {
-		n.cluster.KeepHeard(envelope.Sender)
+		n.cluster.CloseOtherStreams(envelope.Sender)
 	}
 	link.heardAt = n.at.Now
 	var err error

@@ -50,16 +50,16 @@ func errDeadImporter(node wire.NodeID, slot slots.Slot) error {
 func (n *Node) Import(slot slots.Slot, source topology.ShardID) {
 	own, _ := n.State().ShardOf(n.ID())
 	n.dropIntent(slot)
-	if mark, marked := n.State().MarkOf(slot); source.IsZero() || marked && mark.Target == own.ID {
+	if mark, marked := n.State().OpenSlotOf(slot); source.IsZero() || marked && mark.Target == own.ID {
 		return // the configuration already shows the import
 	}
-	at, _ := slices.BinarySearchFunc(n.intents, slot, func(m topology.Mark, slot slots.Slot) int { return int(m.Slot) - int(slot) })
-	n.intents = slices.Insert(n.intents, at, topology.Mark{Slot: slot, Source: source, Target: own.ID})
+	at, _ := slices.BinarySearchFunc(n.intents, slot, func(m topology.OpenSlot, slot slots.Slot) int { return int(m.Slot) - int(slot) })
+	n.intents = slices.Insert(n.intents, at, topology.OpenSlot{Slot: slot, Source: source, Target: own.ID})
 	n.view.Intents = n.intents
 }
 
 func (n *Node) dropIntent(slot slots.Slot) {
-	n.intents = slices.DeleteFunc(n.intents, func(m topology.Mark) bool { return m.Slot == slot })
+	n.intents = slices.DeleteFunc(n.intents, func(m topology.OpenSlot) bool { return m.Slot == slot })
 	n.view.Intents = n.intents
 }
 
@@ -84,7 +84,7 @@ func (n *Node) Assign(ctx *command.Context, slot slots.Slot, target topology.Sha
 func (n *Node) Stabilize(ctx *command.Context, slot slots.Slot) {
 	n.dropIntent(slot)
 	own, _ := n.State().ShardOf(n.ID())
-	mark, marked := n.seenBy(n.current).MarkOf(slot)
+	mark, marked := n.seenBy(n.current).OpenSlotOf(slot)
 	target, _ := n.State().Shard(mark.Target)
 	switch err := n.cluster.Fenced(); {
 	case err != nil:
@@ -120,7 +120,7 @@ func (n *Node) promiseReplyAs(form func(error) []byte) membership.Outcome {
 			answer()
 			return
 		}
-		n.cluster.OnceSpread(answer)
+		n.cluster.AfterPropagation(answer)
 	}
 }
 
@@ -130,7 +130,7 @@ func (n *Node) assign(slot slots.Slot, target topology.ShardID, marked bool, don
 	own, _ := n.State().ShardOf(n.ID())
 	owner, _ := n.State().Owner(slot)
 	to, known := n.State().Shard(target)
-	mark, onItsWay := n.State().MarkOf(slot)
+	mark, onItsWay := n.State().OpenSlotOf(slot)
 	switch {
 	case owner.ID == target:
 		done(n.State().Version, nil)
@@ -178,14 +178,15 @@ func (n *Node) assign(slot slots.Slot, target topology.ShardID, marked bool, don
 		}
 		// Wait until the target knows the current owner. Otherwise it could redirect to an earlier
 		// owner, which would redirect back once the target owns the slot.
-		n.cluster.OnceSpread(func() { n.assign(slot, target, true, done) })
+		var done func() = func() { n.assign(slot, target, true, done) }
+		n.cluster.AfterPropagation(done)
 	}
 	n.askTargets(change, func(err error) {
 		if err != nil {
 			done(0, err)
 			return
 		}
-		n.cluster.ProposeEnd(change, decided)
+		n.cluster.ProposeWithOutcome(change, decided)
 	})
 }
 
@@ -193,7 +194,7 @@ func (n *Node) assign(slot slots.Slot, target topology.ShardID, marked bool, don
 func (n *Node) stabilize(slot slots.Slot, done membership.Outcome) {
 	own, _ := n.State().ShardOf(n.ID())
 	self, _ := n.State().Node(n.ID())
-	mark, marked := n.State().MarkOf(slot)
+	mark, marked := n.State().OpenSlotOf(slot)
 	switch {
 	case !marked || mark.Target != own.ID:
 		done(n.State().Version, nil)

@@ -117,14 +117,14 @@ func TestAMigrationIsCalledOff(t *testing.T) {
 		g.expect(2, "SET "+key+" 1", replyOK)
 		if node == 1 { // it has no part in this
 			g.expect(1, "CLUSTER SETSLOT 5 STABLE", replyOK)
-			if _, marked := g.nodes[0].node.State().MarkOf(5); !marked {
+			if _, marked := g.nodes[0].node.State().OpenSlotOf(5); !marked {
 				t.Error("a node without a part has ended it")
 			}
 			continue
 		}
 		for range 2 {
 			g.expect(node, "CLUSTER SETSLOT 5 STABLE", replyOK)
-			if _, marked := g.nodes[node].node.State().MarkOf(5); marked {
+			if _, marked := g.nodes[node].node.State().OpenSlotOf(5); marked {
 				t.Error("it is not ended")
 			}
 			g.expect(0, "GET "+key, "$1\r\n1\r\n")
@@ -189,7 +189,7 @@ func TestThoseWhoDoNotVoteHearAtOnce(t *testing.T) {
 		g.round()
 	}
 	g.expect(observer, back+"STABLE", replyOK)
-	if _, marked := h.node.State().MarkOf(slots.Slot(slot)); marked {
+	if _, marked := h.node.State().OpenSlotOf(slots.Slot(slot)); marked {
 		t.Error("it is not ended")
 	}
 }
@@ -248,7 +248,7 @@ func TestASlotsWayInATransaction(t *testing.T) {
 	}
 	const refusal = "-" + string(errNotAlone) + "\r\n"
 	g.expect(0, "EXEC", "*4\r\n"+replyOK+refusal+replyOK+refusal)
-	if mark, marked := g.nodes[1].node.State().MarkOf(5); !marked || mark.Target != (topology.ShardID{3}) {
+	if mark, marked := g.nodes[1].node.State().OpenSlotOf(5); !marked || mark.Target != (topology.ShardID{3}) {
 		t.Errorf("the mark is %v", mark)
 	}
 }

@@ -117,13 +117,13 @@ func (n *Node) afterCommand(c *client) {
 }
 
 // run executes an admitted command, which came from a client, a transaction or a script.
-func (n *Node) run(row *command.Row, args [][]byte, slot slots.Slot) {
+func (n *Node) run(row *command.Spec, args [][]byte, slot slots.Slot) {
 	ctx := &n.context
 	ctx.Args, ctx.Row, ctx.Slot = args, row, slot
 	start := len(ctx.Reply.Buf)
 	n.timed(row, args)
 	if ctx.Events != nil {
-		ctx.Events.Tell()
+		ctx.Events.Publish()
 	}
 	n.stirred = n.stirred || !row.OnlyKeys()
 	n.count(row, start)
@@ -141,7 +141,7 @@ func (n *Node) run(row *command.Row, args [][]byte, slot slots.Slot) {
 
 // trackKeys records the keys that a command read, for CLIENT TRACKING. A script's own keys are
 // skipped, because its commands are tracked one by one.
-func (n *Node) remember(row *command.Row, args [][]byte) {
+func (n *Node) remember(row *command.Spec, args [][]byte) {
 	s := n.context.Session
 	if !s.Tracking.Remembers() || row.Flags&(command.PubSub|command.NoMandatoryKeys) != 0 {
 		return
@@ -154,7 +154,7 @@ func (n *Node) remember(row *command.Row, args [][]byte) {
 
 // countCall updates the command statistics. start is the offset of the reply in the buffer, unless
 // the buffer was flushed meanwhile.
-func (n *Node) count(row *command.Row, start int) {
+func (n *Node) count(row *command.Spec, start int) {
 	reply, statistics := n.context.Reply.Buf, n.context.Statistics
 	failed := len(reply) > start && reply[start] == '-'
 	statistics.Executed(row, failed)

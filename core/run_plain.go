@@ -7,12 +7,12 @@ import "github.com/ember-cluster/ember/core/session"
 // endCommand check, so the checks run once for a run of them from one client.
 
 // allowsFastPath reports whether the command itself is eligible for the fast path.
-func (p *parsed) isPlain() bool { return p.keys == oneSlot && p.row.Plain() }
+func (p *parsed) isPlain() bool { return p.keys == oneSlot && p.row.AllowsFastPath() }
 
 // allowsFastPath reports whether the node and the client are eligible for the fast path.
 func (n *Node) servesPlainly(c *client) bool {
 	s := &c.session
-	return !n.choosy && !n.still && n.serving && n.context.Events == nil && !n.mayPostpone(c) && n.sessions.Calm() && s.Calm() && s.Unrestricted &&
+	return !n.choosy && !n.still && n.serving && n.context.Events == nil && !n.mayPostpone(c) && n.sessions.AllowsFastPath() && s.AllowsFastPath() && s.Unrestricted &&
 		s.Replies == session.ReplyOn && len(c.queue) == 0 && !n.timesClosely()
 }
 

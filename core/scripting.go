@@ -152,7 +152,7 @@ type scriptHost struct{ node *Node }
 // Log implements script.Host.
 func (h scriptHost) Log(level int, line string) {
 	event := [...]NewsEvent{step.ScriptDebug, step.ScriptVerbose, step.ScriptNotice, step.ScriptWarning}[level]
-	h.node.at.Tell(News{Event: event, Details: []NewsDetail{{Name: "text", Value: line}}})
+	h.node.at.Log(News{Event: event, Details: []NewsDetail{{Name: "text", Value: line}}})
 }
 
 // Allowed implements script.Host.
@@ -262,7 +262,7 @@ func debugsScripts(p *parsed) bool {
 
 // needsConsensus reports whether a command's reply may wait for other nodes, which a script cannot
 // do.
-func decidesLater(row *command.Row) bool {
+func decidesLater(row *command.Spec) bool {
 	return row.Flags.Has(command.Admin) && strings.HasPrefix(row.Name, "cluster|")
 }
 

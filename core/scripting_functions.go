@@ -43,7 +43,7 @@ func (n *Node) noteLibraries() {
 		body = rdb.AppendLibrary(body, library.Code)
 	}
 	n.librariesSent = nil
-	n.Apply(&keyspace.Effect{Kind: keyspace.SetLibraries, Value: body})
+	n.Apply(&keyspace.Mutation{Kind: keyspace.SetLibraries, Value: body})
 }
 
 // send sends the libraries to the other end of a migration before any other migration message, so
@@ -76,7 +76,7 @@ func (n *Node) offerLibraries(owned slots.Set) {
 			n.sendLibraries(shard.Primary)
 		}
 	}
-	for _, mark := range n.State().Marks() {
+	for _, mark := range n.State().OpenSlots() {
 		if n.migrating.Contains(mark.Slot) {
 			offer(n.State().Shard(mark.Target))
 		}
@@ -124,7 +124,7 @@ func (n *Node) DeleteLibrary(name []byte) bool {
 // FlushLibraries implements command.Functions.
 func (n *Node) FlushLibraries() {
 	if len(n.functions().Libraries()) > 0 {
-		n.Apply(&keyspace.Effect{Kind: keyspace.SetLibraries})
+		n.Apply(&keyspace.Mutation{Kind: keyspace.SetLibraries})
 		n.userFunctions = nil // this also frees the functions' Lua state
 	}
 }

@@ -66,7 +66,7 @@ func (n *Node) continueExport(e *export) (ended bool) {
 	if c.closed {
 		return true
 	}
-	if e.snapshot.Void() {
+	if e.snapshot.Aborted() {
 		n.out.Flush()
 		n.at.Emit(Effect{Kind: CloseClient, Client: c.id, Abort: true})
 		n.forget(c)
@@ -114,12 +114,12 @@ func (n *Node) detains(c *client, p *parsed) bool {
 }
 
 // needs reports whether an export has yet to write a large value under one of a command's keys.
-func (n *Node) exportNeeds(row *command.Row, args [][]byte) (needed bool) {
+func (n *Node) exportNeeds(row *command.Spec, args [][]byte) (needed bool) {
 	keys, _ := row.KeyPositions(args)
 	for i := range keys.Count {
 		key := args[keys.At(i)]
 		for _, e := range n.exports {
-			needed = e.snapshot.Holds(slots.Of(key), key) || needed
+			needed = e.snapshot.ShouldWait(slots.Of(key), key) || needed
 		}
 	}
 	return needed

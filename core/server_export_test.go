@@ -35,7 +35,7 @@ func (h *harness) takeFile(client ClientID) *keyspace.Space {
 	space := keyspace.New(1)
 	r := rdb.NewFileReader(strings.NewReader(file), int64(len(file)))
 	r.Wanted.AddRange(slots.Range{First: 0, Last: slots.Count - 1})
-	err := r.Read(func(e *keyspace.Effect) error {
+	err := r.Read(func(e *keyspace.Mutation) error {
 		space.Apply(*e)
 		return nil
 	})

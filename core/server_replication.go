@@ -9,12 +9,12 @@ import (
 )
 
 // Copies implements command.Replicator.
-func (n *Node) Copies() command.Copies {
+func (n *Node) Copies() command.ReplicationStatus {
 	if n.copies == nil {
-		return command.Copies{Whole: !n.replicated, Linked: false}
+		return command.ReplicationStatus{Whole: !n.replicated, Linked: false}
 	}
 	own, _ := n.State().ShardOf(n.ID())
-	copies := command.Copies{Offset: n.copies.Applied().Number, Linked: n.copies.Hears(), Whole: !n.copies.Void(), InSync: len(own.InSync) - 1}
+	copies := command.ReplicationStatus{Offset: n.copies.Applied().Number, Linked: n.copies.Hears(), Whole: !n.copies.Void(), InSync: len(own.InSync) - 1}
 	for _, follower := range n.copies.Followers() {
 		if node, ok := n.State().Node(follower.Node); ok {
 			copies.Replicas = append(copies.Replicas, command.Replica{Node: node, Offset: follower.Has, Online: follower.Follows})
@@ -26,10 +26,7 @@ func (n *Node) Copies() command.Copies {
 // logTakeover logs the possible data loss if the count of unclean takeovers has risen above before.
 func (n *Node) tellLoss(before uint64) {
 	if takeovers, loss := n.copies.Takeovers(); takeovers > before {
-		n.at.Tell(News{Event: TakenOver, Details: []NewsDetail{
-			{Name: "changes_lost_at_least", Value: strconv.FormatUint(loss.Effects, 10)},
-			{Name: "primary_unheard_for", Value: loss.Unheard.Round(time.Millisecond).String()},
-		}})
+		n.at.Log(News{Event: TakenOver, Details: []NewsDetail{{Name: "changes_lost_at_least", Value: strconv.FormatUint(loss.Effects, 10)}, {Name: "primary_unheard_for", Value: loss.Unheard.Round(time.Millisecond).String()}}})
 	}
 }
 

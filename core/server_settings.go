@@ -88,7 +88,7 @@ func (n *Node) Stop(options command.StopOptions) error {
 	case n.journal.Failure() != "" && n.journal.Kept() > 0:
 		return command.ErrShutdown
 	case n.Outdated():
-		n.at.Tell(News{Event: DataOutdated})
+		n.at.Log(News{Event: DataOutdated})
 		return command.ErrShutdown
 	}
 	if n.savesFor(&options) {

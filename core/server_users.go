@@ -45,7 +45,7 @@ func (n *Node) followAccessSettings() {
 
 // UsersChanged implements command.AccessKeeper.
 func (n *Node) UsersChanged() {
-	n.sessions.FollowUsers(n.users)
+	n.sessions.RefreshPermissions(n.users)
 	if n.options.UsersChanged != nil {
 		n.options.UsersChanged(n.users.Default().AnyPassword())
 	}

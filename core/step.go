@@ -12,10 +12,10 @@ type (
 	LogID       = step.LogID
 	EffectKind  = step.EffectKind
 	Effect      = step.Effect
-	News        = step.News
-	NewsDetail  = step.NewsDetail
-	NewsLevel   = step.NewsLevel
-	NewsEvent   = step.NewsEvent
+	News        = step.LogEvent
+	NewsDetail  = step.LogField
+	NewsLevel   = step.LogLevel
+	NewsEvent   = step.LogEventKind
 )
 
 // Never is the deadline that is never reached.
@@ -42,7 +42,7 @@ const (
 	Append        = step.Append
 	Release       = step.Release
 	Stop          = step.Stop
-	Tell          = step.Tell
+	Tell          = step.Log
 	Sync          = step.Sync
 	CallServer    = step.CallServer
 )
@@ -57,10 +57,10 @@ const (
 
 // The levels and kinds of log events.
 const (
-	DebugNews       = step.DebugNews
-	VerboseNews     = step.VerboseNews
-	NoticeNews      = step.NoticeNews
-	WarningNews     = step.WarningNews
+	DebugNews       = step.LogDebug
+	VerboseNews     = step.LogVerbose
+	NoticeNews      = step.LogNotice
+	WarningNews     = step.LogWarning
 	MemberSuspected = step.MemberSuspected
 	MemberAnswers   = step.MemberAnswers
 	MemberFailed    = step.MemberFailed

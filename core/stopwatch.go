@@ -19,7 +19,7 @@ type stopwatch struct {
 	// last is the latest reading.
 	last time.Duration
 	// stretch are the commands since then, whose time is not known yet. Invariant: empty between windows.
-	stretch []*command.Row
+	stretch []*command.Spec
 	// first is the first of them.
 	first command.Execution
 }
@@ -34,7 +34,7 @@ const (
 )
 
 // groups reports whether a command is timed as part of a group.
-func (n *Node) joinsStretch(row *command.Row, args [][]byte) bool {
+func (n *Node) joinsStretch(row *command.Spec, args [][]byte) bool {
 	if !row.Brief(len(args)) {
 		return false
 	}
@@ -52,7 +52,7 @@ func (n *Node) timesClosely() bool {
 }
 
 // addToGroup records that a command has run several times, the first time with these arguments.
-func (n *Node) joinStretch(row *command.Row, args [][]byte, times int) {
+func (n *Node) joinStretch(row *command.Spec, args [][]byte, times int) {
 	if len(n.stretch) == 0 {
 		n.first = command.Execution{Row: row, Args: args, Session: n.context.Session, Wall: n.at.Wall}
 	}
@@ -62,7 +62,7 @@ func (n *Node) joinStretch(row *command.Row, args [][]byte, times int) {
 }
 
 // runTimed runs a command and accounts for its time.
-func (n *Node) timed(row *command.Row, args [][]byte) {
+func (n *Node) timed(row *command.Spec, args [][]byte) {
 	ctx := &n.context
 	if n.joinsStretch(row, args) {
 		row.Run(ctx)

@@ -57,7 +57,7 @@ func TestCommandsInPiecesAreTimedWhole(t *testing.T) {
 type slowToAdmit struct{ stopwatch *time.Duration }
 
 func (s slowToAdmit) Executed(ClientID, uint64)                                { *s.stopwatch += time.Second }
-func (slowToAdmit) Applied(ClientID, uint64, *keyspace.Effect)                 {}
+func (slowToAdmit) Applied(ClientID, uint64, *keyspace.Mutation)               {}
 func (slowToAdmit) Decided(topology.Command, *topology.State, *topology.State) {}
 
 // What is done for a command before it runs, such as making room for it, is a part of the time that it takes.

@@ -29,7 +29,7 @@ type transaction struct {
 
 // queuedCommand is an admitted command with its own copy of the arguments.
 type queuedCommand struct {
-	row  *command.Row
+	row  *command.Spec
 	args [][]byte
 	slot slots.Slot
 }

@@ -57,12 +57,12 @@ func (n *Node) askTargets(change topology.Command, done func(error)) {
 }
 
 // newlyOpened appends the slots that a change opens and that are not migrating yet.
-func (n *Node) freshMarks(fresh []topology.Mark, change topology.Command) []topology.Mark {
+func (n *Node) freshMarks(fresh []topology.OpenSlot, change topology.Command) []topology.OpenSlot {
 	switch c := change.(type) {
 	case topology.MarkMigrating:
 		for slot, ok := c.Slots.Next(0); ok && c.Target != c.Source; slot, ok = c.Slots.Next(slot + 1) {
-			if _, marked := n.State().MarkOf(slot); !marked && n.State().MigrationOf(slot) == nil {
-				fresh = append(fresh, topology.Mark{Slot: slot, Source: c.Source, Target: c.Target})
+			if _, marked := n.State().OpenSlotOf(slot); !marked && n.State().MigrationOf(slot) == nil {
+				fresh = append(fresh, topology.OpenSlot{Slot: slot, Source: c.Source, Target: c.Target})
 			}
 		}
 	case topology.Batch:
@@ -75,7 +75,7 @@ func (n *Node) freshMarks(fresh []topology.Mark, change topology.Command) []topo
 
 // askTarget runs one purge check. A failed target without replicas is not waited for, because it
 // cannot get the slot before it returns, and it sees the open slot then.
-func (n *Node) askTarget(mark topology.Mark, done func(error)) {
+func (n *Node) askTarget(mark topology.OpenSlot, done func(error)) {
 	target, _ := n.State().Shard(mark.Target)
 	failed := func() bool { return n.Health(target.Primary) == topology.Failed }
 	answered := func(_ uint64, err error) {
@@ -94,7 +94,7 @@ func (n *Node) askTarget(mark topology.Mark, done func(error)) {
 		answered(0, membership.ErrUnanswered)
 		return
 	}
-	n.cluster.Inquire(target.Primary, mark.Slot, answered)
+	n.cluster.RequestPurgeCheck(target.Primary, mark.Slot, answered)
 }
 
 // add answers a source's purge check once no stale key can reappear on this shard.

@@ -126,7 +126,7 @@ func TestASlotIsNotMarkedForASilentTarget(t *testing.T) {
 	if got := g.nodes[2].take(0); got != "-ERR Node "+nodeName(0)+" has failed and cannot take slot 15495\r\n" {
 		t.Errorf("got %q", got)
 	}
-	if _, marked := g.nodes[2].node.State().MarkOf(slotOfA); marked {
+	if _, marked := g.nodes[2].node.State().OpenSlotOf(slotOfA); marked {
 		t.Error("the slot is marked")
 	}
 }

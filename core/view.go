@@ -40,7 +40,7 @@ func (n *Node) makesKeysOf() slots.Set { return n.settled.Union(n.importing) }
 func (n *Node) hearsOfNewKeys(state *topology.State) slots.Set {
 	shard, _ := state.ShardOf(n.ID())
 	made := state.SlotsOf(shard.ID)
-	for _, mark := range state.Marks() {
+	for _, mark := range state.OpenSlots() {
 		switch shard.ID {
 		case mark.Source:
 			made.Remove(mark.Slot)
@@ -56,9 +56,9 @@ func (n *Node) hearsOfNewKeys(state *topology.State) slots.Set {
 // been reassigned.
 func (n *Node) refreshServing() {
 	before := n.serving
-	n.view.Outdated = !n.cluster.Recalled() || n.lapsed || n.cluster.Conflict() != nil
+	n.view.Outdated = !n.cluster.BootRegistered() || n.lapsed || n.cluster.Conflict() != nil
 	n.serving = n.view.Serving() && !n.Joining()
 	n.redirecting = n.blocked > 0
 	n.options.Marks.HitIf(before && !n.serving, marks.ServingLost)
-	n.options.Marks.HitIf(!before && n.serving && n.cluster.MaySpeak(), marks.ServingRegained)
+	n.options.Marks.HitIf(!before && n.serving && n.cluster.BootDurable(), marks.ServingRegained)
 }

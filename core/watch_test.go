@@ -133,7 +133,7 @@ func TestNewsAreOptional(t *testing.T) {
 	options.News = false
 	h := openHarness(t, options)
 	h.step(&LogFailed{Reason: "No space left on device"})
-	if len(h.news) > 0 || h.node.at.NewsDeadline() != Never {
+	if len(h.news) > 0 || h.node.at.LogDeadline() != Never {
 		t.Errorf("%q", h.news)
 	}
 }

@@ -183,7 +183,7 @@ func TestHearsayIsTried(t *testing.T) {
 	victim := n.nodes[2].node.ID()
 	payload = wire.AppendPrefixed(wire.AppendUvarint(append(payload, victim[:]...), 9), busOf(50).Addr().AsSlice())
 	payload = wire.AppendUint16(payload, busOf(50).Port())
-	envelope := wire.Envelope{Kind: wire.KindWhereabouts, Cluster: h.node.State().Cluster, Sender: liar.ID(), Boot: 1, Payload: payload}
+	envelope := wire.Envelope{Kind: wire.KindDiscovery, Cluster: h.node.State().Cluster, Sender: liar.ID(), Boot: 1, Payload: payload}
 	h.step(&Datagram{From: busOf(1), Bytes: envelope.Append(nil)})
 	if !slices.ContainsFunc(h.datagrams, func(e Effect) bool { return e.To == busOf(50) }) {
 		t.Error("the address that was told is not tried")
@@ -206,7 +206,7 @@ func FuzzWhereabouts(f *testing.F) {
 		h := bootHarness(t, networkOptions(0), Recovered{Position: 1, Records: FoundingLog(wire.NodeID{1}, 0, state)})
 		h.persist()
 		for sender := byte(1); sender <= 3; sender++ {
-			envelope := wire.Envelope{Kind: wire.KindWhereabouts, Cluster: state.Cluster, Sender: wire.NodeID{sender}, Boot: 1, Payload: payload}
+			envelope := wire.Envelope{Kind: wire.KindDiscovery, Cluster: state.Cluster, Sender: wire.NodeID{sender}, Boot: 1, Payload: payload}
 			h.step(&Datagram{From: busOf(int(sender)), Bytes: envelope.Append(nil)})
 		}
 	})

@@ -58,7 +58,7 @@ type parsed struct {
 	end   int // offset just past the command in the input's buf
 	args  [][]byte
 	err   error
-	row   *command.Row
+	row   *command.Spec
 	slot  slots.Slot
 	// keys says what the command's keys are.
 	keys keyState
@@ -302,7 +302,7 @@ func (n *Node) prepare(p *parsed, request []byte) {
 }
 
 // resolve finds a command's spec, taking rename-command into account.
-func (n *Node) resolve(args [][]byte) *command.Row {
+func (n *Node) resolve(args [][]byte) *command.Spec {
 	if names := n.options.Names; names != nil {
 		return names.Resolve(args)
 	}
