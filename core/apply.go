@@ -8,33 +8,33 @@ import (
 
 // Apply implements command.Server. Every change to the data of a running node goes through Apply,
 // which logs it and notifies the clients that block on, watch or track the key.
-func (n *Node) Apply(effect *keyspace.Mutation) {
-	if n.follows() && !n.obeying {
+func (n *Node) Apply(mutation *keyspace.Mutation) {
+	if n.repl.isReplica() && !n.repl.applyingEntry {
 		return // a replica changes data only by its primary's entries
 	}
-	if n.journal.Takes() && !n.logged {
+	if n.data.log.Takes() && !n.entries.alreadyLogged {
 		// Log first, because the mutation may borrow memory that applying it frees.
-		if n.journal.Write(effect) {
-			n.noteWrite()
+		if n.data.log.Write(mutation) {
+			n.waitForWrite()
 		}
 	}
 	if n.observed {
-		n.observe(effect)
+		n.observe(mutation)
 	}
-	if len(effect.Value) >= largeArgument && n.mayKeepValue(effect) {
-		n.space.ApplyOwned(effect)
+	if len(mutation.Value) >= largeArgument && n.mayKeepValue(mutation) {
+		n.space.ApplyOwned(mutation)
 	} else {
-		n.space.ApplyBorrowed(effect)
+		n.space.ApplyBorrowed(mutation)
 	}
 	n.counters.Changes++
-	if n.blocked > 0 || n.sessions.KeysObserved() {
-		n.noticeChange(effect)
+	if n.blocking.count > 0 || n.sessions.KeysObserved() {
+		n.notifyChange(mutation)
 	}
-	if effect.ExpireAt != 0 { // this key may be the next to expire
-		if n.expiryBehind > 0 {
-			n.mortals++
+	if mutation.ExpireAt != 0 { // this key may be the next to expire
+		if n.expiry.cycleSize > 0 {
+			n.expiry.newTTLs++
 		}
-		n.nextExpiry = min(n.nextExpiry, n.expiryRound(effect.ExpireAt))
+		n.expiry.next = min(n.expiry.next, n.expiry.cycleAfter(mutation.ExpireAt))
 	}
 }
 
@@ -58,64 +58,64 @@ func (n *Node) resumeCommand(c *client) {
 }
 
 // applyAs applies a change that no command made, and publishes it as the given keyspace event.
-func (n *Node) applyAs(event command.Event, effect *keyspace.Mutation) {
+func (n *Node) applyAs(event command.Event, mutation *keyspace.Mutation) {
 	events := n.context.Events
 	if events == nil {
-		n.Apply(effect)
+		n.Apply(mutation)
 		return
 	}
 	n.context.Wall = n.at.Wall
 	n.context.SetEvent(event)
-	events.Record(effect)
-	n.Apply(effect)
+	events.Record(mutation)
+	n.Apply(mutation)
 	events.Publish()
 }
 
 // observe is called before a mutation is applied. It passes the mutation to running exports, slot
 // migrations, keyspace notifications and the Observer.
-func (n *Node) observe(effect *keyspace.Mutation) {
-	if effect.Kind == keyspace.SetLibraries {
+func (n *Node) observe(mutation *keyspace.Mutation) {
+	if mutation.Kind == keyspace.SetLibraries {
 		return // all of them are interested only in keys
 	}
-	for _, e := range n.exports {
-		e.snapshot.Before(effect)
+	for _, e := range n.exports.list {
+		e.snapshot.Before(mutation)
 	}
-	if n.migration.Wrote(effect) {
-		n.stirred = true // the migration forwards it at the end of the step
+	if n.migration.Wrote(mutation) {
+		n.dirty.cluster = true // the migration forwards it at the end of the step
 	}
-	if !n.halting && n.gatesKeys() { // a key was deleted from a migrating slot
-		n.halting, n.stirred = true, true
+	if !n.gates.mayBlock && n.blockedSlots.anyKeys() { // a key was deleted from a migrating slot
+		n.gates.mayBlock, n.dirty.cluster = true, true
 	}
 	if n.current != nil && n.context.Events != nil {
-		n.context.Events.Record(effect)
+		n.context.Events.Record(mutation)
 	}
 	switch {
 	case n.options.Observer == nil:
 	case n.current == nil:
-		n.options.Observer.Applied(0, 0, effect)
+		n.options.Observer.Applied(0, 0, mutation)
 	default:
-		n.options.Observer.Applied(n.current.id, n.current.ordinal, effect)
+		n.options.Observer.Applied(n.current.id, n.current.ordinal, mutation)
 	}
 }
 
 // notifyChange reports a mutation to the clients that block on, watch or track its keys.
-func (n *Node) noticeChange(effect *keyspace.Mutation) {
-	if n.blocked > 0 {
-		n.noticeArrival(effect)
+func (n *Node) notifyChange(mutation *keyspace.Mutation) {
+	if n.blocking.count > 0 {
+		n.blocking.onMutation(mutation)
 	}
-	switch effect.Kind {
+	switch mutation.Kind {
 	case keyspace.SetLibraries:
 	case keyspace.FlushAll:
 		n.sessions.Flushed(func(string) bool { return true })
 	case keyspace.FlushSlot:
-		slot := effect.Slot
+		slot := mutation.Slot
 		n.sessions.Flushed(func(key string) bool { return slots.Of([]byte(key)) == slot })
 	case keyspace.Copy:
-		n.sessions.Changed(effect.Value, false)
+		n.sessions.Changed(mutation.Value, false)
 	case keyspace.Rename:
-		n.sessions.Changed(effect.Key, true)
-		n.sessions.Changed(effect.Value, false)
+		n.sessions.Changed(mutation.Key, true)
+		n.sessions.Changed(mutation.Value, false)
 	default:
-		n.sessions.Changed(effect.Key, effect.Kind == keyspace.Delete)
+		n.sessions.Changed(mutation.Key, mutation.Kind == keyspace.Delete)
 	}
 }

@@ -10,7 +10,7 @@ func (n *Node) mayKeepValue(m *keyspace.Mutation) bool {
 		return fills(m.Value, n.argumentBuffer(m.Value))
 	case keyspace.Add, keyspace.Insert:
 		// The second case is a page of a full sync that arrived in parts.
-		return n.context.DropsValue(m) || n.obeying && len(n.pageEffects) > 0 && fills(m.Value, len(n.joined))
+		return n.context.DropsValue(m) || n.repl.applyingEntry && len(n.repl.page) > 0 && fills(m.Value, len(n.links.joined))
 	}
 	return false
 }
@@ -25,7 +25,7 @@ func fills(value []byte, buffer int) bool {
 // MULTI. Otherwise it returns 0.
 func (n *Node) argumentBuffer(value []byte) (size int) {
 	c, isArgument := n.current, false
-	if c == nil || n.script != nil {
+	if c == nil || n.scripts.running != nil {
 		return 0
 	}
 	for _, arg := range n.context.Args {
@@ -35,7 +35,7 @@ func (n *Node) argumentBuffer(value []byte) (size int) {
 	switch {
 	case isArgument && n.context.InTransaction:
 		return size
-	case isArgument && cap(c.pending) >= largeInput && c.input >= 0 && len(c.pending) > 0 && &n.inputs[c.input].buf[0] == &c.pending[0]:
+	case isArgument && cap(c.pending) >= largeInput && c.input >= 0 && len(c.pending) > 0 && &n.batch.inputs[c.input].buf[0] == &c.pending[0]:
 		return cap(c.pending)
 	}
 	return 0

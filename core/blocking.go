@@ -14,35 +14,41 @@ import (
 	"github.com/ember-cluster/ember/core/slots"
 )
 
-// A command such as BLPOP that finds nothing leaves its client waiting. It is executed again when one of its keys has got something, behind the
-// command that has put it there, and before any other:
+// blocking owns the clients that are blocked by commands such as BLPOP. When one of its keys gets
+// data, a blocked command is retried after the command that added them, and before any other:
 //
-//	BLPOP a b 0 ──► nothing there ──► waits at a and at b ◄── still nothing: somebody else was faster ──┐
-//	                                    │                                                               │
-//	RPUSH b x ──► b is ready ───────────┴──► executed again, those who have waited longest first ───────┴──► reply
+//	BLPOP a b 0 ─► no data ─► blocked on a and b ◄─ still no data ─┐
+//	                               │                               │
+//	RPUSH b x ─► b is ready ───────┴─► retry, oldest first ────────┴─► reply
 //
-// It can also end by a timeout, by CLIENT UNBLOCK, and when the slot of the keys is not served here any more.
+// A client is also unblocked by its timeout, by CLIENT UNBLOCK, and when this node stops serving
+// the slot.
 type blocking struct {
-	// waitedFor are the keys that clients wait for.
-	waitedFor map[string]*awaitedKey
-	// gone counts the keys of which somebody wants to know when they are gone.
+	keys map[string]*awaitedKey
+	// gone counts the keys with a waiter that also wakes when the key is deleted.
 	gone int
-	// ready are the awaited keys that may have got something, in the order in which they did.
+	// ready are the keys that may have data now, in the order in which they got them.
 	ready []*awaitedKey
-	// ended are those who wait no longer since another client has said so (CLIENT UNBLOCK).
-	ended []*waiter
-	// following says that followUp is at work.
-	following bool
-	// timeouts are those who do not wait for ever, the next to end first; nextTimeout is when that is, or Never.
-	timeouts    timeouts
+	// unblocked are the waiters that CLIENT UNBLOCK has named and that await their reply.
+	unblocked []*waiter
+	// serving is set while runPendingWork runs.
+	serving bool
+	// timeouts holds the waiters that have a deadline.
+	timeouts timeouts
+	// nextTimeout caches the earliest deadline, or Never.
 	nextTimeout time.Duration
-	// blocked counts those who wait, arrivals all who ever did.
-	blocked  int
+	// count is the number of blocked clients.
+	count int
+	// arrivals counts all clients that ever blocked, to order them.
 	arrivals uint64
-	// redirecting says that the slots that are served may have changed since they began to wait.
-	redirecting bool
-	// again is the client whose command is being executed again.
-	again *waiter
+	// recheck is set when blocked clients may have to be redirected.
+	recheck bool
+	// retrying is the waiter whose command is being retried, or nil.
+	retrying *waiter
+
+	clients *clientTable
+	dirty   *dirtyFlags
+	slots   *slotRoles
 }
 
 // awaitedKey is a key on which clients are blocked.
@@ -59,7 +65,7 @@ type awaitedKey struct {
 // waiter is a blocked client.
 type waiter struct {
 	client *client
-	row    *command.Spec
+	spec   *command.Spec
 	wait   command.Wait
 	slot   slots.Slot
 	// size is the size of the arguments in bytes, counted like a queued command.
@@ -68,7 +74,7 @@ type waiter struct {
 	// command.
 	muted, asking bool
 	// entries are the client's elements in the lists of its keys.
-	places []placeInLine
+	entries []waiterEntry
 	// deadline is when the command times out, or Never. Ties are broken by arrival.
 	deadline time.Duration
 	arrival  uint64
@@ -77,10 +83,10 @@ type waiter struct {
 	// index is the position in the timeout heap, or -1.
 	index int
 	// unblocked is set by CLIENT UNBLOCK, and failed if that asked for an error reply.
-	ended, failed bool
+	unblocked, failed bool
 }
 
-type placeInLine struct {
+type waiterEntry struct {
 	key     *awaitedKey
 	element *list.Element
 }
@@ -114,9 +120,9 @@ func (t *timeouts) Pop() any {
 // line but keeps its deadline.
 func (n *Node) Block(wait command.Wait) {
 	ctx := &n.context
-	w := &waiter{client: n.current, row: ctx.Row, wait: wait, slot: ctx.Slot, muted: ctx.Reply == &n.muted, asking: ctx.Session.Asking, deadline: Never, index: -1}
-	if n.again != nil {
-		w.wait.Args, w.size, w.deadline, w.arrival = n.again.wait.Args, n.again.size, n.again.deadline, n.again.arrival
+	w := &waiter{client: n.current, spec: ctx.Row, wait: wait, slot: ctx.Slot, muted: ctx.Reply == &n.muted, asking: ctx.Session.Asking, deadline: Never, index: -1}
+	if n.blocking.retrying != nil {
+		w.wait.Args, w.size, w.deadline, w.arrival = n.blocking.retrying.wait.Args, n.blocking.retrying.size, n.blocking.retrying.deadline, n.blocking.retrying.arrival
 	} else {
 		w.wait.Args = cloneArguments(wait.Args)
 		w.size = queuedOverhead * (1 + len(wait.Args))
@@ -126,22 +132,22 @@ func (n *Node) Block(wait command.Wait) {
 		if limit := time.Duration(wait.Timeout) * time.Millisecond; wait.Timeout > 0 && wait.Timeout <= int64((Never-n.at.Now)/time.Millisecond) {
 			w.deadline = n.at.Now + limit
 		}
-		n.arrivals++
-		w.arrival = n.arrivals
+		n.blocking.arrivals++
+		w.arrival = n.blocking.arrivals
 	}
 	ctx.Statistics.Postponed(ctx.Row)
 	for _, key := range wait.Keys {
-		n.await(w, string(key))
+		n.blocking.enqueue(w, string(key))
 	}
 	w.wait.Keys = nil // the keys are borrowed
 	if w.deadline != Never {
-		heap.Push(&n.timeouts, w)
-		n.scheduleTimeout()
+		heap.Push(&n.blocking.timeouts, w)
+		n.blocking.scheduleTimeout()
 	}
-	n.blocked++
+	n.blocking.count++
 	w.client.held |= heldByKeys
 	w.client.waiter, w.client.session.Waiting = w, w.size
-	n.queued += w.size
+	n.clients.queued += w.size
 }
 
 func cloneArguments(args [][]byte) [][]byte {
@@ -153,149 +159,149 @@ func cloneArguments(args [][]byte) [][]byte {
 }
 
 // enqueue adds a waiter to the end of a key's list, unless it is already in it.
-func (n *Node) await(w *waiter, name string) {
-	for _, p := range w.places {
+func (b *blocking) enqueue(w *waiter, name string) {
+	for _, p := range w.entries {
 		if p.key.key == name {
 			return
 		}
 	}
-	key := n.waitedFor[name]
+	key := b.keys[name]
 	if key == nil {
-		if n.waitedFor == nil {
-			n.waitedFor = map[string]*awaitedKey{}
+		if b.keys == nil {
+			b.keys = map[string]*awaitedKey{}
 		}
 		key = &awaitedKey{key: name, slot: w.slot}
-		n.waitedFor[name] = key
+		b.keys[name] = key
 	}
 	if w.wait.OrGone {
 		if key.gone++; key.gone == 1 {
-			n.gone++
+			b.gone++
 		}
 	}
-	w.places = append(w.places, placeInLine{key, key.waiters.PushBack(w)})
+	w.entries = append(w.entries, waiterEntry{key, key.waiters.PushBack(w)})
 }
 
 // remove unblocks a client. Its next commands run at the end of the step.
-func (n *Node) unblock(w *waiter) {
-	for _, p := range w.places {
+func (b *blocking) remove(w *waiter) {
+	for _, p := range w.entries {
 		p.key.waiters.Remove(p.element)
 		if w.wait.OrGone {
 			if p.key.gone--; p.key.gone == 0 {
-				n.gone--
+				b.gone--
 			}
 		}
 		if p.key.waiters.Len() == 0 {
-			delete(n.waitedFor, p.key.key)
+			delete(b.keys, p.key.key)
 		}
 	}
 	if w.index >= 0 {
-		heap.Remove(&n.timeouts, w.index)
-		n.scheduleTimeout()
+		heap.Remove(&b.timeouts, w.index)
+		b.scheduleTimeout()
 	}
-	n.blocked--
+	b.count--
 	w.client.held &^= heldByKeys
 	w.client.waiter, w.client.session.Waiting = nil, 0
-	n.queued -= w.size
+	b.clients.queued -= w.size
 }
 
-func (n *Node) scheduleTimeout() {
-	n.nextTimeout = Never
-	if len(n.timeouts) > 0 {
-		n.nextTimeout = n.timeouts[0].deadline
+func (b *blocking) scheduleTimeout() {
+	b.nextTimeout = Never
+	if len(b.timeouts) > 0 {
+		b.nextTimeout = b.timeouts[0].deadline
 	}
 }
 
 // onMutation marks an awaited key as ready if the mutation may have filled or deleted it.
-func (n *Node) noticeArrival(effect *keyspace.Mutation) {
-	switch effect.Kind {
+func (b *blocking) onMutation(mutation *keyspace.Mutation) {
+	switch mutation.Kind {
 	case keyspace.FlushAll, keyspace.FlushSlot:
-		n.noticeFlush(effect)
+		b.onFlush(mutation)
 	case keyspace.Insert, keyspace.Add:
-		n.makeReady(effect.Key, false)
+		b.makeReady(mutation.Key, false)
 	case keyspace.ChangeStream:
-		if n.waitedFor[string(effect.Key)] != nil && keyspace.StreamChange(effect.Value).Wakes() {
-			n.makeReady(effect.Key, false)
+		if b.keys[string(mutation.Key)] != nil && keyspace.StreamChange(mutation.Value).Wakes() {
+			b.makeReady(mutation.Key, false)
 		}
 	case keyspace.Copy:
-		n.makeReady(effect.Value, false)
+		b.makeReady(mutation.Value, false)
 	case keyspace.Rename:
-		n.noticeLoss(effect)
-		n.makeReady(effect.Value, false)
+		b.onDelete(mutation)
+		b.makeReady(mutation.Value, false)
 	case keyspace.Delete, keyspace.Set:
-		n.noticeLoss(effect)
+		b.onDelete(mutation)
 	}
 }
 
 // onDelete handles an awaited key that was deleted or became a string. If its slot is migrating
 // away, the key will be created on the target, so its waiters must be redirected.
-func (n *Node) noticeLoss(effect *keyspace.Mutation) {
-	if n.migrating.Contains(effect.Slot) && n.waitedFor[string(effect.Key)] != nil {
-		n.redirecting = true
+func (b *blocking) onDelete(mutation *keyspace.Mutation) {
+	if b.slots.migrating.Contains(mutation.Slot) && b.keys[string(mutation.Key)] != nil {
+		b.recheck = true
 	}
-	if n.gone > 0 {
-		n.makeReady(effect.Key, true)
+	if b.gone > 0 {
+		b.makeReady(mutation.Key, true)
 	}
 }
 
 // onFlush is onDelete for all keys of a slot, or of all slots, in the order in which clients
 // blocked.
-func (n *Node) noticeFlush(effect *keyspace.Mutation) {
-	n.redirecting = n.redirecting || !n.migrating.Empty()
-	if n.gone == 0 {
+func (b *blocking) onFlush(mutation *keyspace.Mutation) {
+	b.recheck = b.recheck || !b.slots.migrating.Empty()
+	if b.gone == 0 {
 		return
 	}
-	for _, w := range n.waitersInOrder() {
-		for _, p := range w.places {
-			if effect.Kind == keyspace.FlushAll || p.key.slot == effect.Slot {
-				n.makeReady([]byte(p.key.key), true)
+	for _, w := range b.clients.waitersInOrder() {
+		for _, p := range w.entries {
+			if mutation.Kind == keyspace.FlushAll || p.key.slot == mutation.Slot {
+				b.makeReady([]byte(p.key.key), true)
 			}
 		}
 	}
 }
 
-func (n *Node) makeReady(name []byte, gone bool) {
-	key := n.waitedFor[string(name)]
+func (b *blocking) makeReady(name []byte, gone bool) {
+	key := b.keys[string(name)]
 	if key == nil || key.ready || gone && key.gone == 0 {
 		return
 	}
 	key.ready = true
-	n.ready = append(n.ready, key)
-	n.aftermath = true
+	b.ready = append(b.ready, key)
+	b.dirty.pendingWork = true
 }
 
 // runPendingWork does what a command left for afterwards: it serves the clients whose keys are
 // ready, and closes the clients passed to closeLater.
-func (n *Node) followUp() {
-	if n.following || n.standsStill() {
+func (n *Node) runPendingWork() {
+	if n.blocking.serving || n.scripts.suspended() {
 		return // the outer call, or the end of the script, will do it
 	}
-	n.following = true
-	for len(n.ended) > 0 {
-		w := n.ended[0]
-		n.ended = n.ended[1:]
+	n.blocking.serving = true
+	for len(n.blocking.unblocked) > 0 {
+		w := n.blocking.unblocked[0]
+		n.blocking.unblocked = n.blocking.unblocked[1:]
 		if w.client.waiter != w {
 			continue
 		}
 		if w.failed {
-			n.endWaiting(w, command.ErrUnblocked)
+			n.finishWaiter(w, command.ErrUnblocked)
 		} else {
-			n.endWaiting(w, nil)
+			n.finishWaiter(w, nil)
 		}
 	}
-	for len(n.ready) > 0 {
-		key := n.ready[0]
-		n.ready = n.ready[1:]
+	for len(n.blocking.ready) > 0 {
+		key := n.blocking.ready[0]
+		n.blocking.ready = n.blocking.ready[1:]
 		key.ready = false
 		n.serveWaiters(key)
 	}
-	n.ended, n.ready, n.following, n.aftermath = nil, nil, false, false
-	n.closeDoomed()
+	n.blocking.unblocked, n.blocking.ready, n.blocking.serving, n.dirty.pendingWork = nil, nil, false, false
+	n.closePending()
 }
 
 // serveWaiters retries the commands blocked on a key for as long as the key can satisfy them. A
 // command that blocks again is not retried twice.
 func (n *Node) serveWaiters(key *awaitedKey) {
-	n.endStretch() // earlier time must not be charged to them
+	n.stopwatch.endGroup() // earlier time must not be charged to them
 	element := key.waiters.Front()
 	for left := key.waiters.Len(); left > 0 && element != nil; left-- {
 		w := element.Value.(*waiter)
@@ -305,17 +311,17 @@ func (n *Node) serveWaiters(key *awaitedKey) {
 			return
 		}
 		if found && value.Type() == w.wait.Type || w.wait.OrGone {
-			n.executeAgain(w)
+			n.retryWaiter(w)
 		}
 	}
 }
 
 // retryWaiter executes a blocked command again. It may block again.
-func (n *Node) executeAgain(w *waiter) {
-	c, p := w.client, parsed{args: w.wait.Args, row: w.row, slot: w.slot, keys: oneSlot}
-	n.unblock(w)
+func (n *Node) retryWaiter(w *waiter) {
+	c, p := w.client, parsed{args: w.wait.Args, spec: w.spec, slot: w.slot, keys: oneSlot}
+	n.blocking.remove(w)
 	n.answerWaiter(w, func() {
-		n.again = w
+		n.blocking.retrying = w
 		c.session.Asking = w.asking
 		err := n.admit(c, &p)
 		if err != nil {
@@ -325,18 +331,18 @@ func (n *Node) executeAgain(w *waiter) {
 				n.options.Observer.Executed(c.id, c.ordinal)
 			}
 			ctx := &n.context
-			ctx.Args, ctx.Row, ctx.Slot = p.args, p.row, p.slot
+			ctx.Args, ctx.Row, ctx.Slot = p.args, p.spec, p.slot
 			start := len(ctx.Reply.Buf)
-			n.timed(p.row, p.args)
+			n.runTimed(p.spec, p.args)
 			if ctx.Events != nil {
 				ctx.Events.Publish()
 			}
-			n.count(p.row, start)
-			if ctx.Session.Tracking.On && p.row.Flags.Has(command.ReadOnly) {
-				n.remember(p.row, p.args)
+			n.countCall(p.spec, start)
+			if ctx.Session.Tracking.On && p.spec.Flags.Has(command.ReadOnly) {
+				n.trackKeys(p.spec, p.args)
 			}
 		}
-		n.again, c.session.Asking = nil, false
+		n.blocking.retrying, c.session.Asking = nil, false
 	})
 }
 
@@ -348,15 +354,15 @@ func (n *Node) answerWaiter(w *waiter, write func()) {
 	n.current = c
 	n.sessions.Begin(&c.session)
 	ctx := &n.context
-	ctx.Session, ctx.Wall, ctx.Reply, ctx.Replica = &c.session, n.at.Wall, &n.out.Writer, n.hides()
+	ctx.Session, ctx.Wall, ctx.Reply, ctx.Replica = &c.session, n.at.Wall, &n.out.Writer, n.hidesExpired()
 	if w.muted {
 		n.muted.Buf, n.muted.Protocol = n.muted.Buf[:0], c.session.Protocol
 		ctx.Reply = &n.muted
 	}
 	write()
 	n.current = nil
-	if len(n.deferred) > 0 {
-		n.sendDeferred(c)
+	if len(n.pushes.deferred) > 0 {
+		n.pushes.sendDeferred(c)
 	}
 	n.sessions.End()
 	if c.waiter == nil {
@@ -366,10 +372,10 @@ func (n *Node) answerWaiter(w *waiter, write func()) {
 }
 
 // finishWaiter unblocks a client without data. It replies with err, or with a null array.
-func (n *Node) endWaiting(w *waiter, err error) {
-	n.unblock(w)
-	if n.journal.Waits() {
-		n.show(w.client, &parsed{args: w.wait.Args, row: w.row})
+func (n *Node) finishWaiter(w *waiter, err error) {
+	n.blocking.remove(w)
+	if n.data.log.Waits() {
+		n.waitForKeys(w.client, &parsed{args: w.wait.Args, spec: w.spec})
 	}
 	n.answerWaiter(w, func() {
 		start := len(n.context.Reply.Buf)
@@ -381,34 +387,34 @@ func (n *Node) endWaiting(w *waiter, err error) {
 			}
 			n.context.Reply.NullArray()
 		}
-		n.context.Statistics.Took(&command.Execution{Row: w.row, Args: w.wait.Args, Session: &w.client.session, Wall: n.at.Wall, Duration: w.spent}, &n.settings)
-		n.count(w.row, start)
+		n.context.Statistics.Took(&command.Execution{Row: w.spec, Args: w.wait.Args, Session: &w.client.session, Wall: n.at.Wall, Duration: w.spent}, &n.settings)
+		n.countCall(w.spec, start)
 	})
 }
 
 // timeOutWaiters answers the blocked clients whose deadline has passed.
-func (n *Node) endTimeouts() {
-	for n.nextTimeout <= n.at.Now {
-		n.endWaiting(n.timeouts[0], nil)
+func (n *Node) timeOutWaiters() {
+	for n.blocking.nextTimeout <= n.at.Now {
+		n.finishWaiter(n.blocking.timeouts[0], nil)
 	}
 }
 
 // Unblock implements command.Blocker. The client is answered after the current command.
 func (n *Node) Unblock(s *session.Session, failed bool) bool {
-	w := n.byID[s.Connection].waiter
-	if w == nil || w.ended {
+	w := n.clients.byID[s.Connection].waiter
+	if w == nil || w.unblocked {
 		return false
 	}
-	w.ended, w.failed = true, failed
-	n.ended = append(n.ended, w)
-	n.aftermath = true
+	w.unblocked, w.failed = true, failed
+	n.blocking.unblocked = append(n.blocking.unblocked, w)
+	n.dirty.pendingWork = true
 	return true
 }
 
 // waitersInOrder returns the blocked clients in the order in which they blocked.
-func (n *Node) waitersInOrder() []*waiter {
+func (ct *clientTable) waitersInOrder() []*waiter {
 	var waiters []*waiter
-	for _, c := range n.byID {
+	for _, c := range ct.byID {
 		if c != nil && c.waiter != nil {
 			waiters = append(waiters, c.waiter)
 		}
@@ -420,36 +426,36 @@ func (n *Node) waitersInOrder() []*waiter {
 // redirectWaiters answers the blocked clients whose keys this node no longer serves, or will be
 // created on another node.
 func (n *Node) redirectWaiters() {
-	n.redirecting = false
-	for _, w := range n.waitersInOrder() {
-		if w.client.waiter != w || n.serving && (n.settled.Contains(w.slot) || n.Imports(w.slot)) {
+	n.blocking.recheck = false
+	for _, w := range n.clients.waitersInOrder() {
+		if w.client.waiter != w || n.serving && (n.slots.stable.Contains(w.slot) || n.Imports(w.slot)) {
 			continue // already answered while handling an earlier waiter, or still served here
 		}
-		p := parsed{args: w.wait.Args, row: w.row, slot: w.slot, keys: oneSlot}
+		p := parsed{args: w.wait.Args, spec: w.spec, slot: w.slot, keys: oneSlot}
 		if err := n.redirect(w.client, &p); err != nil {
-			n.endWaiting(w, err)
+			n.finishWaiter(w, err)
 		}
 	}
 }
 
 func (n *Node) checkBlocking() error {
-	places := 0
-	for name, key := range n.waitedFor { //unordered: any one of the errors will do
+	entries := 0
+	for name, key := range n.blocking.keys { //unordered: any one of the errors will do
 		if key.waiters.Len() == 0 || key.key != name {
-			return fmt.Errorf("core: nobody waits for %q", name)
+			return fmt.Errorf("core: key %q is listed without waiters", name)
 		}
-		places += key.waiters.Len()
+		entries += key.waiters.Len()
 	}
 	blocked := 0
-	for _, c := range n.byID {
+	for _, c := range n.clients.byID {
 		if c == nil || c.waiter == nil {
 			continue
 		}
 		blocked++
-		places -= len(c.waiter.places)
+		entries -= len(c.waiter.entries)
 	}
-	if blocked != n.blocked || places != 0 || len(n.ready) > 0 && !n.standsStill() {
-		return fmt.Errorf("core: %d clients wait, counted as %d, with %d places too many and %d ready keys", blocked, n.blocked, places, len(n.ready))
+	if blocked != n.blocking.count || entries != 0 || len(n.blocking.ready) > 0 && !n.scripts.suspended() {
+		return fmt.Errorf("core: %d clients are blocked, counted as %d, with %d surplus list entries and %d ready keys", blocked, n.blocking.count, entries, len(n.blocking.ready))
 	}
 	return nil
 }

@@ -9,22 +9,22 @@ import (
 )
 
 // Owned returns the slots that this node serves.
-func (n *Node) Owned() slots.Set { return n.owned }
+func (n *Node) Owned() slots.Set { return n.slots.owned }
 
 // Check verifies the invariants of the node and its parts, and that every cached value is current.
 // It visits all state, so it is meant for tests and simulations.
 func (n *Node) Check() error {
-	if err := errors.Join(n.cluster.Check(), n.checkHandover(), n.checkEnding(), n.checkData(), n.checkTie(), n.checkMigration(), n.checkBlocking(), n.checkWaits(), n.checkExports()); err != nil {
+	if err := errors.Join(n.cluster.Check(), n.handover.check(), n.finisher.check(), n.data.check(), n.checkOwnership(), n.checkMigration(), n.checkBlocking(), n.checkWaits(), n.checkExports()); err != nil {
 		return err
 	}
-	if len(n.inputs) != 0 || len(n.window) != 0 {
-		return fmt.Errorf("core: %d inputs and %d commands are left over between steps", len(n.inputs), len(n.window))
+	if len(n.batch.inputs) != 0 || len(n.batch.window) != 0 {
+		return fmt.Errorf("core: %d inputs and %d commands are left over between steps", len(n.batch.inputs), len(n.batch.window))
 	}
 	if n.Joining() && n.serving {
 		return errors.New("core: the node serves while it joins another cluster")
 	}
-	if n.draft.ahead != nil {
-		return fmt.Errorf("core: %d changes are drafted and not proposed", len(n.draft.parts))
+	if n.proposer.draft.ahead != nil {
+		return fmt.Errorf("core: %d changes are drafted and not proposed", len(n.proposer.draft.parts))
 	}
 	if err := n.checkClients(); err != nil {
 		return err
@@ -38,11 +38,11 @@ func (n *Node) Check() error {
 // checkSessions checks that the session registry matches the open clients, that no client is
 // current between steps, and that every held client has a reason to be.
 func (n *Node) checkSessions() error {
-	if n.current != nil || len(n.deferred)+len(n.doomed) != 0 {
-		return fmt.Errorf("core: client %v is left over, with %d messages, and %d to be closed", n.current, len(n.deferred), len(n.doomed))
+	if n.current != nil || len(n.pushes.deferred)+len(n.pushes.closing) != 0 {
+		return fmt.Errorf("core: client %v is current between steps, with %d deferred pushes and %d clients to close", n.current, len(n.pushes.deferred), len(n.pushes.closing))
 	}
 	queued := 0
-	for _, c := range n.byID {
+	for _, c := range n.clients.byID {
 		if c == nil {
 			continue
 		}
@@ -51,8 +51,8 @@ func (n *Node) checkSessions() error {
 			return err
 		}
 	}
-	if queued != n.queued || n.sessions.Len() != n.connected {
-		return fmt.Errorf("core: %d bytes are queued, counted %d; %d sessions of %d clients", queued, n.queued, n.sessions.Len(), n.connected)
+	if queued != n.clients.queued || n.sessions.Len() != n.clients.connected {
+		return fmt.Errorf("core: %d bytes are queued, counted %d; %d sessions of %d clients", queued, n.clients.queued, n.sessions.Len(), n.clients.connected)
 	}
 	return n.sessions.Check()
 }
@@ -61,46 +61,46 @@ func (n *Node) checkSession(c *client) error {
 	s := &c.session
 	t := &s.Transaction
 	switch {
-	case n.sessions.Find(s.ID) != s || n.byID[s.Connection] != c:
+	case n.sessions.Find(s.ID) != s || n.clients.byID[s.Connection] != c:
 		return fmt.Errorf("core: the session of client %d is not its own", c.id)
 	case len(c.queue) != t.Commands || c.queueBytes != t.Bytes || len(c.queue) > 0 && !t.Open:
 		return fmt.Errorf("core: client %d has queued %d commands of %d bytes, its session %+v", c.id, len(c.queue), c.queueBytes, *t)
 	case (c.held&heldByCommand != 0) != slices.ContainsFunc(n.continued, func(rest continued) bool { return rest.client == c }):
-		return fmt.Errorf("core: client %d waits for %b, and which commands go on does not say so", c.id, c.held)
+		return fmt.Errorf("core: client %d is held for %b, which disagrees with the long-running commands", c.id, c.held)
 	case c.held&heldByProposal != 0 && len(c.changes)+c.repliesOwed == 0:
-		return fmt.Errorf("core: client %d waits for the settlement of nothing", c.id)
+		return fmt.Errorf("core: client %d waits for a proposal but has none", c.id)
 	case len(c.changes)+c.repliesOwed > c.out.Len():
 		return fmt.Errorf("core: client %d has proposed %d changes, and %d replies are parked", c.id, len(c.changes), c.out.Len())
-	case c.held&heldByPause != 0 && !n.halting && n.pauseEnd > n.at.Now:
+	case c.held&heldByPause != 0 && !n.gates.mayBlock && n.pause.end > n.at.Now:
 		return fmt.Errorf("core: client %d waits for the end of a pause that is over", c.id)
 	}
 	return nil
 }
 
 func (n *Node) checkClients() error {
-	connected, unexecuted, promised := 0, 0, 0
-	for id, c := range n.byID {
+	connected, unexecuted, reserved := 0, 0, 0
+	for id, c := range n.clients.byID {
 		if c == nil {
 			continue
 		}
 		connected++
 		unexecuted += len(c.pending)
-		promised += c.promised
+		reserved += c.reserved
 		if int(c.id) != id || c.input != -1 {
-			return fmt.Errorf("core: client %d is kept as %d, with run %d", c.id, id, c.input)
+			return fmt.Errorf("core: client %d is stored as %d, with input %d", c.id, id, c.input)
 		}
 		if err := n.out.Check(&c.out); err != nil {
 			return err
 		}
 	}
-	if promised != n.promised || promised > n.options.Limits.QueryBuffers {
-		return fmt.Errorf("core: clients were promised room for %d bytes, counted %d", promised, n.promised)
+	if reserved != n.clients.reserved || reserved > n.options.Limits.QueryBuffers {
+		return fmt.Errorf("core: clients have reserved %d bytes, counted %d", reserved, n.clients.reserved)
 	}
 	if unexecuted > n.options.Limits.QueryBuffers {
 		return fmt.Errorf("core: clients have %d bytes of input that waits, more than %d", unexecuted, n.options.Limits.QueryBuffers)
 	}
-	if connected != n.connected || unexecuted != n.unexecuted {
-		return fmt.Errorf("core: %d clients with %d bytes of input, counted %d with %d", connected, unexecuted, n.connected, n.unexecuted)
+	if connected != n.clients.connected || unexecuted != n.clients.unexecuted {
+		return fmt.Errorf("core: %d clients with %d bytes of input, counted %d with %d", connected, unexecuted, n.clients.connected, n.clients.unexecuted)
 	}
 	return nil
 }

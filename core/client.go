@@ -7,27 +7,30 @@ import (
 	"github.com/ember-cluster/ember/core/replies"
 	"github.com/ember-cluster/ember/core/resp"
 	"github.com/ember-cluster/ember/core/session"
+	"github.com/ember-cluster/ember/core/settings"
 	"github.com/ember-cluster/ember/core/step"
 )
 
-// clients is the node's side of its connections.
-type clients struct {
-	// byID is indexed by ClientID; nil where there is no client.
+// clientTable owns the connections and the totals of the memory that they use.
+type clientTable struct {
+	// byID is indexed by ClientID. Unused entries are nil.
 	byID []*client
-	// connected counts the entries of byID that are not nil.
+	// connected counts the open clients.
 	connected int
-	// lastSession is the number of the newest client in CLIENT ID, which is never reused.
+	// lastSession is the last CLIENT ID given out. IDs are never reused.
 	lastSession int64
-	// unexecuted is the sum of all clients' pending input, in bytes; promised is what of it there is room for beyond that.
-	unexecuted, promised int
-	// current is the client whose command is being executed.
-	current *client
-	// sessions are the clients' sessions and the tables between them.
+	// unexecuted is the size of all clients' pending input.
+	unexecuted int
+	// reserved is the room set aside for large arguments that have not arrived yet.
+	reserved int
+	// queued is the size of all queued transactions and blocked commands.
+	queued int
+	// unread is the size of the driver's output queues at the last pollUnread.
+	unread int
+
+	options  *Options
 	sessions *session.Registry
-	// queued is the sum of all clients' queues, in bytes; unreadOutput is what the driver had for all clients when it was last asked.
-	queued, unreadOutput int
-	deliveries
-	pause
+	settings *settings.Settings
 }
 
 // client is one connection.
@@ -39,7 +42,7 @@ type client struct {
 	// held.
 	pending []byte
 	// reserved is how many bytes of pending's capacity are set aside for a large argument.
-	promised int
+	reserved int
 	// ordinal counts the commands executed on this connection.
 	ordinal uint64
 	held    hold
@@ -53,34 +56,34 @@ type client struct {
 	// waiter is set while the client is blocked on keys.
 	waiter *waiter
 	// closing is set once the client has been passed to closeLater.
-	doomed bool
+	closing bool
 	transaction
-	unsettled
+	proposals
 }
 
 func (n *Node) clientOpened(e *ClientOpened) {
-	for int(e.Client) >= len(n.byID) {
-		n.byID = append(n.byID, nil)
+	for int(e.Client) >= len(n.clients.byID) {
+		n.clients.byID = append(n.clients.byID, nil)
 	}
-	if n.byID[e.Client] != nil {
+	if n.clients.byID[e.Client] != nil {
 		panic(fmt.Sprintf("core: client %d is open already", e.Client))
 	}
-	n.lastSession++
-	n.connected++
+	n.clients.lastSession++
+	n.clients.connected++
 	n.counters.Connections++
 	c := &client{id: e.Client, input: -1}
 	c.session = session.Session{
-		ID: n.lastSession, Connection: uint32(e.Client), Protocol: 2, CreatedWall: n.at.Wall, UsedWall: n.at.Wall,
+		ID: n.clients.lastSession, Connection: uint32(e.Client), Protocol: 2, CreatedWall: n.at.Wall, UsedWall: n.at.Wall,
 		TLS: e.TLS,
 	}
 	if e.Trusted {
 		c.session.LogIn(nil)
 		c.session.NoEvict = true
 	} else {
-		c.session.LogOut(n.users)
+		c.session.LogOut(n.access.users)
 	}
 	c.out = replies.NewQueue(e.Client, &c.session)
-	c.parser.Limits.MaxBulk = n.maxBulk()
+	c.parser.Limits.MaxBulk = n.clients.maxBulk()
 	if e.Path != "" {
 		c.session.Address, c.session.LocalAddress, c.session.Unix = e.Path+":0", e.Path+":0", true
 	}
@@ -90,61 +93,61 @@ func (n *Node) clientOpened(e *ClientOpened) {
 	if e.Local.IsValid() {
 		c.session.LocalAddress = e.Local.String()
 	}
-	n.byID[e.Client] = c
+	n.clients.byID[e.Client] = c
 	n.sessions.Open(&c.session)
 }
 
 func (n *Node) clientClosed(e *ClientClosed) {
-	if c := n.client(e.Client); c != nil {
+	if c := n.clients.get(e.Client); c != nil {
 		if e.Overrun {
 			n.counters.OutputOverruns++
 		}
-		n.forget(c)
+		n.removeClient(c)
 	}
 }
 
 // get returns an open client, or nil, because a driver may read input before it carries out a
 // CloseClient.
-func (n *Node) client(id ClientID) *client {
-	if int(id) >= len(n.byID) || n.byID[id] == nil {
-		n.options.Marks.Hit(marks.UnknownClient)
+func (ct *clientTable) get(id ClientID) *client {
+	if int(id) >= len(ct.byID) || ct.byID[id] == nil {
+		ct.options.Marks.Hit(marks.UnknownClient)
 		return nil
 	}
-	return n.byID[id]
+	return ct.byID[id]
 }
 
 // removeClient frees all state of a client. Its proposals continue without it.
-func (n *Node) forget(c *client) {
+func (n *Node) removeClient(c *client) {
 	c.closed = true
 	if c.waiter != nil {
-		n.unblock(c.waiter)
+		n.blocking.remove(c.waiter)
 	}
-	n.unexecuted -= len(c.pending)
-	n.promise(c, 0)
+	n.clients.unexecuted -= len(c.pending)
+	n.clients.setReserved(c, 0)
 	c.pending = nil
 	c.out.Drop()
 	n.sessions.Close(&c.session)
-	n.dropQueue(c)
-	n.byID[c.id] = nil
-	n.connected--
+	n.clients.dropQueue(c)
+	n.clients.byID[c.id] = nil
+	n.clients.connected--
 }
 
 // closeClient closes a connection after the replies already sent to it.
-func (n *Node) close(c *client) {
+func (n *Node) closeClient(c *client) {
 	n.out.Flush()
 	n.at.Emit(Effect{Kind: CloseClient, Client: c.id})
-	n.forget(c)
+	n.removeClient(c)
 }
 
 func (n *Node) clientBatch(batch *ClientBatch) {
-	n.noteUnread()
+	n.memory.pollUnread()
 	if n.settings.ClientMemory != 0 {
 		n.evictClients()
 	}
 	for i := range batch.Inputs {
 		input := &batch.Inputs[i]
-		if c := n.client(input.Client); c != nil {
-			n.received(c, len(input.Bytes))
+		if c := n.clients.get(input.Client); c != nil {
+			n.counters.countInput(c, len(input.Bytes))
 			n.receive(c, input.Bytes)
 		}
 	}
@@ -152,7 +155,7 @@ func (n *Node) clientBatch(batch *ClientBatch) {
 }
 
 func (n *Node) clientDrained(e *ClientDrained) {
-	if c := n.client(e.Client); c != nil {
+	if c := n.clients.get(e.Client); c != nil {
 		c.out.Drained()
 		n.resume(c)
 	}
@@ -171,8 +174,8 @@ func (n *Node) resume(c *client) {
 // rejectHTTP closes a client that speaks HTTP, after its earlier replies. A web page can make a
 // browser send a request with commands in its body to any address that the browser can reach, so
 // none of them may run.
-func (n *Node) expel(c *client) {
-	var event step.LogEvent = News{Event: HTTPRefused, Details: []NewsDetail{{Name: "client", Value: c.session.Address}}}
+func (n *Node) rejectHTTP(c *client) {
+	var event step.LogEvent = LogEvent{Event: HTTPRefused, Details: []LogField{{Name: "client", Value: c.session.Address}}}
 	n.at.Log(event)
 	c.session.CloseAfterReply = true
 }

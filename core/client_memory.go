@@ -5,34 +5,34 @@ package core
 // closing the largest client first.
 
 // memory returns the bytes held for all clients.
-func (n *Node) clientMemory() int {
-	return n.unexecuted + n.queued + n.sessions.Retained() + n.unreadOutput
+func (ct *clientTable) memory() int {
+	return ct.unexecuted + ct.queued + ct.sessions.Retained() + ct.unread
 }
 
 // pollUnread asks the driver for the size of its output queues, if a limit depends on it.
-func (n *Node) noteUnread() {
-	if n.options.Unread != nil && (n.memoryBound > 0 || n.settings.ClientMemory != 0) {
-		n.unreadOutput = n.options.Unread()
+func (m *memoryLimit) pollUnread() {
+	if m.options.Unread != nil && (m.limit > 0 || m.settings.ClientMemory != 0) {
+		m.clients.unread = m.options.Unread()
 	}
 }
 
 // clientLimit returns maxmemory-clients in bytes, or 0 if there is no limit.
-func (n *Node) clientMemoryBound() int64 {
-	if part := -n.settings.ClientMemory; part > 0 {
-		return n.memoryBound / 100 * part
+func (m *memoryLimit) clientLimit() int64 {
+	if part := -m.settings.ClientMemory; part > 0 {
+		return m.limit / 100 * part
 	}
-	return n.settings.ClientMemory
+	return m.settings.ClientMemory
 }
 
 // evictClients closes clients until client memory is within its limit or no evictable client is
 // left.
 func (n *Node) evictClients() {
-	bound := n.clientMemoryBound()
-	for bound > 0 && int64(n.clientMemory()) > bound {
+	bound := n.memory.clientLimit()
+	for bound > 0 && int64(n.clients.memory()) > bound {
 		largest, most := (*client)(nil), 0
-		for _, c := range n.byID {
+		for _, c := range n.clients.byID {
 			if c != nil && !c.session.NoEvict {
-				if kept := n.keptFor(c); kept > most {
+				if kept := n.clients.memoryOf(c); kept > most {
 					largest, most = c, kept
 				}
 			}
@@ -40,23 +40,23 @@ func (n *Node) evictClients() {
 		if largest == nil {
 			return
 		}
-		n.unreadOutput -= min(n.unreadOutput, n.unreadBy(largest))
+		n.clients.unread -= min(n.clients.unread, n.clients.unreadBy(largest))
 		n.counters.EvictedClients++
 		n.out.Flush()
 		n.at.Emit(Effect{Kind: CloseClient, Client: largest.id, Abort: true})
-		n.forget(largest)
+		n.removeClient(largest)
 	}
 }
 
 // memoryOf returns the bytes held for one client.
-func (n *Node) keptFor(c *client) int {
-	return len(c.pending) + c.queueBytes + c.out.Size() + c.session.Retained() + n.unreadBy(c)
+func (ct *clientTable) memoryOf(c *client) int {
+	return len(c.pending) + c.queueBytes + c.out.Size() + c.session.Retained() + ct.unreadBy(c)
 }
 
 // unreadBy returns the size of the driver's output queue for a client.
-func (n *Node) unreadBy(c *client) int {
-	if n.options.Queued == nil {
+func (ct *clientTable) unreadBy(c *client) int {
+	if ct.options.Queued == nil {
 		return 0
 	}
-	return n.options.Queued(c.id)
+	return ct.options.Queued(c.id)
 }

@@ -148,11 +148,11 @@ func TestAClientThatDoesNotReadIsHeld(t *testing.T) {
 func TestAskingCountsForOneCommand(t *testing.T) {
 	h := openHarness(t, testOptions())
 	h.expect(0, "ASKING", "+OK\r\n")
-	if !h.node.byID[0].session.Asking {
+	if !h.node.clients.byID[0].session.Asking {
 		t.Fatal("ASKING left no mark")
 	}
 	h.expect(0, "GET k", "$-1\r\n")
-	if h.node.byID[0].session.Asking {
+	if h.node.clients.byID[0].session.Asking {
 		t.Fatal("the mark outlived the next command")
 	}
 }

@@ -10,8 +10,10 @@ import (
 	"github.com/ember-cluster/ember/core/wire"
 )
 
+// This file connects Node to package membership, which maintains the configuration.
+
 // initCluster restores the node's cluster membership from its node log.
-func (n *Node) beginCluster(log Recovered) (err error) {
+func (n *Node) initCluster(log Recovered) (err error) {
 	o := &n.options
 	options := membership.Options{
 		Announce: o.Announce, Gossip: o.Gossip, MaxDatagram: o.MaxDatagram, Consensus: o.Consensus, VoterReplacement: o.VoterReplacement,
@@ -32,30 +34,30 @@ type clusterHost struct{ node *Node }
 // Installed implements membership.Host.
 func (h clusterHost) Installed(before *topology.State) {
 	n := h.node
-	migrating, importing, owned, makes := n.migrating, n.importing, n.owned, n.makesKeysOf()
-	n.followCopies()
-	n.followSlots(n.State())
-	n.refreshView()
-	if left := makes.Subtract(n.makesKeysOf()); !left.Empty() {
+	migrating, importing, owned, makes := n.slots.migrating, n.slots.importing, n.slots.owned, n.slots.creatable()
+	n.updateReplication()
+	n.purgeStaleKeys(n.State())
+	n.updateView()
+	if left := makes.Subtract(n.slots.creatable()); !left.Empty() {
 		n.sessions.Disowned(func(key string) bool { return left.Contains(slots.Of([]byte(key))) })
 	}
-	if n.sessions.CachesKeys() && !n.hearsOfNewKeys(before).Subtract(n.hearsOfNewKeys(n.State())).Empty() {
+	if n.sessions.CachesKeys() && !n.slots.creatableInShard(before).Subtract(n.slots.creatableInShard(n.State())).Empty() {
 		// A client that cached a missing key would not be notified when another shard creates it.
 		n.sessions.ForgetCaches()
 	}
-	n.followMigrations()
+	n.updateMigrations()
 	if n.started && before.Cluster == n.State().Cluster {
-		n.tellPartners(before, migrating, importing, owned)
-		n.offerLibraries(owned)
+		n.slots.notifyPartners(before, migrating, importing, owned)
+		n.libraries.offer(owned)
 	}
-	n.sessions.DropShardChannels(func(name string) bool { return n.inShardOf(slots.Of([]byte(name))) })
+	n.sessions.DropShardChannels(func(name string) bool { return n.slots.inShardOf(slots.Of([]byte(name))) })
 }
 
 // ServingChanged implements membership.Host.
 func (h clusterHost) ServingChanged() {
-	h.node.refreshServing()
-	if h.node.replicated && h.node.copies == nil {
-		h.node.followCopies() // the configuration may have this boot now
+	h.node.updateServing()
+	if h.node.repl.replicated && h.node.repl.machine == nil {
+		h.node.updateReplication() // the configuration may have this boot now
 	}
 }
 
@@ -81,16 +83,18 @@ func (h clusterHost) Receive(message *wire.Envelope, reliable bool) (known bool,
 }
 
 // Heard implements membership.Host.
-func (h clusterHost) Heard(peer wire.NodeID, stamp topology.Stamp) { h.node.ownerKnows(peer, stamp) }
+func (h clusterHost) Heard(peer wire.NodeID, stamp topology.Stamp) {
+	h.node.handover.onPeerVersion(peer, stamp)
+}
 
 // Held implements membership.Host.
 func (h clusterHost) Held() (held slots.Set, loaded bool) {
-	return h.node.space.Occupied(), !h.node.lacksKeys()
+	return h.node.space.Occupied(), !h.node.repl.lacksKeys()
 }
 
 // EndWay implements membership.Host.
 func (h clusterHost) EndWay(request membership.SlotRequest, done membership.Outcome) {
-	h.node.endWay(request, done)
+	h.node.handleSlotRequest(request, done)
 }
 
 // Objection implements membership.Host.
@@ -107,14 +111,14 @@ func (n *Node) State() *topology.State { return n.cluster.State() }
 
 // BootRegistered reports whether the applied configuration has this boot. Until then the node
 // serves no keys, because its slots may have been reassigned while it was down.
-func (n *Node) Recalled() bool { return n.cluster.BootRegistered() }
+func (n *Node) BootRegistered() bool { return n.cluster.BootRegistered() }
 
 // Health returns this node's view of a member's health.
 func (n *Node) Health(id wire.NodeID) topology.Health { return n.cluster.Health(id) }
 
 // BootDurable reports whether this boot's record is on disk. Until then the node sends nothing. A
 // single-node cluster first commits its current address, so that its first client is given that.
-func (n *Node) Open() bool { return n.cluster.BootDurable() }
+func (n *Node) BootDurable() bool { return n.cluster.BootDurable() }
 
 // Joining reports whether the node is about to join another cluster. It serves nothing until the
 // outcome is known.
@@ -126,7 +130,7 @@ func (n *Node) Ready() bool { return n.cluster.Ready() && !n.Loading() }
 
 // Idle reports whether the node has no configuration change to propose or to apply. A node whose
 // node log has failed cannot propose any.
-func (n *Node) Settled() bool { return n.cluster.Idle() }
+func (n *Node) Idle() bool { return n.cluster.Idle() }
 
 // Decided reports whether the node applied its configuration from its own raft log. Otherwise it
 // received the configuration from a peer and keeps it in a node record.
@@ -137,11 +141,11 @@ func (n *Node) Consensus() *consensus.Machine { return n.cluster.Consensus() }
 
 // DuplicateOf reports whether this node was started from a copy of another node's log, and returns
 // the bus address of the original. A duplicate stops.
-func (n *Node) CopyOf() (first netip.AddrPort, copied bool) { return n.cluster.CopyOf() }
+func (n *Node) DuplicateOf() (first netip.AddrPort, copied bool) { return n.cluster.CopyOf() }
 
 // ObservedAddr returns the address and boot number with which a member was last heard, if that
 // address differs from the one in the configuration.
-func (n *Node) HeardAt(id wire.NodeID) (at netip.AddrPort, boot uint64, elsewhere bool) {
+func (n *Node) ObservedAddr(id wire.NodeID) (at netip.AddrPort, boot uint64, elsewhere bool) {
 	return n.cluster.HeardAt(id)
 }
 

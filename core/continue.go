@@ -26,26 +26,26 @@ func (n *Node) Continue(next command.Continuation) {
 // continueCommands runs one piece of the oldest long-running command. A suspended script, which is
 // always the newest, goes first, and continues even if its client has disconnected.
 func (n *Node) continueCommands() {
-	at, script := 0, n.standsStill()
+	at, script := 0, n.scripts.suspended()
 	if script {
 		at = len(n.continued) - 1
 	}
-	if len(n.continued) == 0 || script && n.script.next > n.at.Now {
+	if len(n.continued) == 0 || script && n.scripts.running.next > n.at.Now {
 		return
 	}
 	var parts [][]byte
 	if !n.continued[at].client.closed || script {
 		var done bool
-		if parts, done = n.timedPiece(&n.continued[at]); !done {
+		if parts, done = n.stopwatch.timePiece(&n.continued[at]); !done {
 			return
 		}
 	}
 	ended := n.continued[at]
-	n.tookInPieces(&ended)
+	n.stopwatch.endPieces(&ended)
 	n.continued = slices.Delete(n.continued, at, at+1)
 	if !ended.client.closed {
 		ended.client.held &^= heldByCommand
-		ended.client.out.AnswerInParts(ended.reply, n.journal.Written(), parts)
+		ended.client.out.AnswerInParts(ended.reply, n.data.log.Written(), parts)
 	}
 	if script {
 		n.endScript()

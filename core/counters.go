@@ -14,7 +14,8 @@ type Counters struct {
 	replies.Counters
 	// Changes counts mutations.
 	Changes uint64
-	// ProtocolErrors counts clients closed for bad framing; QueryBufferOverruns those closed for too much unexecuted input.
+	// ProtocolErrors counts clients closed for bad framing; QueryBufferOverruns those closed for
+	// too much unexecuted input.
 	ProtocolErrors, QueryBufferOverruns uint64
 	// OutputOverruns counts clients closed because they did not read what they were sent.
 	OutputOverruns uint64

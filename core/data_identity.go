@@ -24,16 +24,16 @@ import (
 var ErrDataLost = errors.New("the node's keys are not there")
 
 // verifyLogID compares the loaded data log, which ends at last, with what the node log says of it.
-func recognize(d *membership.DataLogID, tie *shard.Tie, last uint64) error {
-	switch unnamed := tie.Log == [16]byte{}; {
+func verifyLogID(d *membership.DataLogID, record *shard.Tie, last uint64) error {
+	switch unnamed := record.Log == [16]byte{}; {
 	case d.ID == [16]byte{}, unnamed && (last > 0 || d.Position == 0):
 		return nil
 	case last == 0:
-		return fmt.Errorf("%w: their log is empty, and record %d was on the disk: its files were deleted, or are in another place", ErrDataLost, d.Position)
-	case tie.Log != d.ID:
-		return fmt.Errorf("%w: their log is that of another node", ErrDataLost)
+		return fmt.Errorf("%w: the data log is empty, but record %d was on disk: its files were deleted or moved", ErrDataLost, d.Position)
+	case record.Log != d.ID:
+		return fmt.Errorf("%w: the data log belongs to another node", ErrDataLost)
 	case last < d.Position:
-		return fmt.Errorf("%w: their log ends at record %d, and record %d was on the disk: its last files were deleted, or it is an older copy",
+		return fmt.Errorf("%w: the data log ends at record %d, but record %d was on disk: its last files were deleted, or it is an older copy",
 			ErrDataLost, last, d.Position)
 	}
 	return nil
@@ -46,31 +46,31 @@ func (n *Node) HasHadDataLog() bool { return n.cluster.DataLog.ID != [16]byte{} 
 // linkLogs takes the next step in recording the data log's ID and position. The node log gets the
 // ID first, so a crash in between leaves a data log that is empty or has no ID, which verifyLogID
 // accepts.
-func (n *Node) nameDataLog() {
-	if n.replay != nil || !n.options.DataLog || n.cluster.LogFailure() != nil || n.standsStill() {
+func (n *Node) linkLogs() {
+	if n.Loading() || !n.options.DataLog || n.cluster.LogFailure() != nil || n.scripts.suspended() {
 		return
 	}
 	none := [16]byte{}
 	switch d := &n.cluster.DataLog; {
-	case !n.journal.IsOpen():
+	case !n.data.log.IsOpen():
 		if d.ID != none {
 			*d = membership.DataLogID{Cut: d.Cut}
 			n.cluster.WriteRecord()
 		}
 	case d.ID == none:
-		if d.ID = n.tie.Log; d.ID == none {
+		if d.ID = n.ownership.record.Log; d.ID == none {
 			n.options.Random.Fill(d.ID[:])
 		}
 		n.cluster.WriteRecord()
-	case n.tie.Log != d.ID:
+	case n.ownership.record.Log != d.ID:
 		if n.cluster.RecordDurable() {
-			n.tie.Log = d.ID
-			n.writeTie()
+			n.ownership.record.Log = d.ID
+			n.ownership.write()
 		}
-	case n.tieAt > n.synced:
+	case n.ownership.position > n.data.synced:
 	default:
-		if d.Position = n.synced; !n.placed {
-			n.placed = true
+		if d.Position = n.data.synced; !n.data.positionSaved {
+			n.data.positionSaved = true
 			n.cluster.WriteRecord()
 		}
 	}
@@ -79,7 +79,7 @@ func (n *Node) nameDataLog() {
 // nodePersisted handles the progress of the node log.
 func (n *Node) nodePersisted(position uint64) {
 	if n.cluster.Persisted(position) {
-		n.nameDataLog()
+		n.linkLogs()
 		n.releaseReplies()
 	}
 }

@@ -77,7 +77,7 @@ func TestAnyCutOfAnyCommandsIsAState(t *testing.T) {
 	rapid.Check(t, func(r *rapid.T) {
 		options := dataOptions(rapid.SampledFrom([]string{settings.FsyncEverySecond, settings.FsyncAlways, settings.FsyncNever}).Draw(r, "fsync"))
 		h := dataHarnessOf(t, options)
-		h.node.journal.SetPartSize(rapid.SampledFrom([]int{0, 1, 100, 2000}).Draw(r, "record"))
+		h.node.data.log.SetPartSize(rapid.SampledFrom([]int{0, 1, 100, 2000}).Draw(r, "record"))
 		states := map[int]uint64{len(h.data): h.node.Space().Digest()}
 		first := len(h.data)
 		for range rapid.IntRange(1, 30).Draw(r, "steps") {
@@ -109,7 +109,7 @@ func TestAnyCutOfAnyCommandsIsAState(t *testing.T) {
 		again := h.restart(options)
 		again.clock = h.clock
 		again.persist()
-		again.node.expiryOff = true
+		again.node.expiry.off = true
 		again.load(h.data[:cut:cut])
 		if again.refusal != nil {
 			r.Fatalf("refused: %v", again.refusal)

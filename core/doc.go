@@ -1,59 +1,74 @@
-// Package core is an Ember node as a pure step function: events in, effects out.
+// Package core is an Ember node as a deterministic state machine: events in, effects out. Programs
+// drive a node with [New], [Node.Step] and [Node.NextDeadline]. It is part of Ember's supported
+// API. That covers these three with their events and effects; the other methods of [Node] serve
+// commands and the simulator.
 //
-// A Node has no goroutine, lock, clock, socket, file or global randomness. A driver owns it, feeds it one event
-// at a time and carries out the effects that come back, in their order:
+// A Node has no goroutine, lock, clock, socket, file or global randomness. A driver owns it, passes
+// it one event at a time, and carries out the returned effects in order:
 //
-//	   in                         driver                    core                     driver            out
-//	client bytes, a batch ┐                      ┌─────────────────────────┐                      ┌ replies
-//	bus datagrams         │   the simulator's    │  Node.Step(at, event)   │                      │ datagrams
-//	bus streams           ├─► host, or  ────────►│    command → keyspace   │──► []Effect ────────►├ stream bytes
-//	log records durable   │   embernode's loop   │    gossip → health      │    in order          │ log records
-//	deadline reached      ┘                      │    topology → redirects │                      └ next deadline
-//	                                             └─────────────────────────┘
+//	client input      ┐    ┌───────────────────────┐                  ┌ replies
+//	bus datagrams     │    │ Node.Step(at, event)  │                  │ bus datagrams
+//	bus streams       ├───►│  command → keyspace   │──► []Effect ────►├ bus streams
+//	persisted records │    │  gossip → health      │                  │ log records
+//	deadline reached  ┘    │  topology → redirects │                  └ log events
+//	                       └───────────────────────┘
 //
-// The same sequence of events gives the same sequence of effects, on every machine: a simulation of many nodes is a
+// The same events produce the same effects on every machine, so a simulation of many nodes is a
 // function of its seed.
 //
 // # The step contract
 //
-//   - A driver reads the clock after it has read the input, and passes it with the event. An older reading would make
-//     every comparison with a lease unsafe.
-//   - Step is total. Hostile bytes give a counted, typed error and leave the state untouched. An impossible state panics.
-//   - Step never blocks. What must wait (a log record becoming durable, a configuration change being decided) is parked
-//     in the node and answered by a later Step.
-//   - Effects and the bytes that they lend are valid until the next Step.
-//   - A driver calls Step with DeadlineReached no earlier than NextDeadline; late is always safe.
+//   - A driver reads the clock after it has read the input, and passes it with the event. An older
+//     reading would make lease checks unsafe.
+//   - Step accepts any input. Hostile bytes cause a counted, typed error and change nothing else.
+//     An impossible state panics.
+//   - Step never blocks. Whatever must wait, for the disk, for replicas or for raft, is parked in
+//     the node and answered by a later Step.
+//   - Effects and their bytes are valid until the next Step.
+//   - A driver sends DeadlineReached no earlier than NextDeadline. Later is always safe.
 //   - While a Step or its effects take long, a driver should send the node's BusySignal. Otherwise
-//     the rest of the shard takes the node for dead.
+//     the rest of the shard considers the node dead.
 //
-// # Reading order
+// # Where to look
 //
-// event.go and step.go are the border, node.go is what happens in a Step. A command takes this way, a file a station:
+//	What happens in a step?                        node.go, event.go
+//	When is a reply sent?                          replies.go
+//	What happens to it if the primary is deposed?  replies.go
+//	What does a primary without a lease do?        lease.go
+//	When is the data log rewritten?                data_rewrite.go
+//	When are the keys of a lost slot deleted?      data_ownership.go
+//	Why does a command wait?                       postpone.go
+//	When do keys expire, when are they evicted?    expiry.go, eviction.go
 //
-//	input.go    what has come and is not executed, and its bounds
-//	window.go   bytes to commands, several at once, so that the memory which they need is on its way
-//	admit.go    what Redis checks before it runs a command, in its order
-//	route.go    whether its keys are here, or where else: ASK, MOVED, TRYAGAIN
-//	run.go      the row's function (package command); transaction.go for MULTI and EXEC
-//	apply.go    the only door by which data change
-//	replies.go  what a client is told, in the order of its commands, and not before it may be (package replies)
+// # The path of a command
 //
-// A client may have to wait (waiting.go): for data (blocking.go), the end of a pause (pause.go), a change of the configuration (change.go), the rest of
-// its own command (continue.go), a slot that changes hands. deliveries.go is what clients are told beside their replies, publish.go messages for the
-// clients of other nodes.
-// The server*.go files have the methods by which commands ask of the node what they need (command.Server).
+//	input.go     buffers input that cannot be executed yet
+//	window.go    parses several commands at once and prefetches their keys
+//	postpone.go  holds a command that must wait (waiting.go)
+//	admit.go     makes Redis's checks, in Redis's order
+//	route.go     redirects a command whose keys are elsewhere
+//	run.go       calls the command's function in package command
+//	apply.go     logs and applies each mutation
+//	replies.go   sends the reply once the writes that it reveals are committed
+//
+// run_fast.go skips most of these steps for ordinary commands, guided by the flags in gates.go.
 //
 // # The parts
 //
-// Each has a package of its own, a small interface of what it needs of the node around it, and a file here that binds it:
+// node.go lists the parts of a Node, and parts.go connects them. The protocols live in their own
+// packages, and the files here bind them to the node:
 //
-//   - membership: the configuration, and the node's place in it (cluster.go; view.go is how commands see it).
-//   - migration: slots and keys that move (migration.go, migrate.go, migrate_abroad.go). open_slots.go, reshard.go, closing.go, handover.go, holders.go and
-//     take_slots.go are about slots whose way an operator leads.
-//   - replication: the copies of the shard's data on its other members (replication.go, replication_message.go); lapse.go is about a primary that hears none of them,
-//     receipts.go about clients that ask how far their writes have come.
-//   - shard: the log of the data. data.go (loading, writing, what waits for the disk), data_slots.go (for which slots the keys are the truth),
-//     data_identity.go (that a log is the node's own), data_disk.go (slow disks), data_round.go (writing the log anew).
+//   - Clients: client*.go, transaction.go, blocking.go, pause.go, continue.go, push.go,
+//     publish*.go, scripting*.go and access.go. server*.go implements the rest of command.Server.
+//   - The configuration (package membership): cluster.go, view.go, propose.go and key_holders.go.
+//   - Persistence (package shard): data_*.go for the data log, save*.go and export.go for SAVE and
+//     RDB files.
+//   - Replication (package replication): replication*.go, lease.go, full_sync.go, replica_reads.go,
+//     acks.go, boot_record.go and tail_loss.go.
+//   - Slot migration (package migration): migration*.go and take_slots.go. Key-by-key migration is
+//     in setslot.go, open_slot*.go, migrate*.go, purge_check.go and handover.go.
 //
-// expiry.go and eviction.go decide when keys go, stopwatch.go and traffic.go measure how long commands take and how much clients send.
+// A node has two logs. The node log holds its identity and its raft state, and the data log its
+// keys. The configuration is the cluster's membership and slot map, which raft replicates. An open
+// slot is one that migrates key by key.
 package core

@@ -3,6 +3,7 @@ package core
 import (
 	"github.com/ember-cluster/ember/core/command"
 	"github.com/ember-cluster/ember/core/keyspace"
+	"github.com/ember-cluster/ember/core/settings"
 	"github.com/ember-cluster/ember/core/slots"
 )
 
@@ -10,14 +11,19 @@ import (
 // Eviction runs before each command, and removes expired keys first. The work per command is
 // limited. The rest is done at the end of later steps, and until then the node exceeds its limit.
 
-// evicting is the node's side of the bound on memory.
-type evicting struct {
-	// evictionPending says that the bound is passed and nobody's command is there to make room.
+// memoryLimit owns the memory limit and the accounting against it.
+type memoryLimit struct {
+	// limit is the smaller of maxmemory and Options.MemoryLimit, or 0 if neither is set.
+	limit int64
+	// peak is the highest usage that has been computed.
+	peak int64
+	// evictionPending is set when eviction must continue without a command that triggers it.
 	evictionPending bool
-	// memoryBound is how much the node may use in bytes, 0 if there is no bound: maxmemory, or Options.MemoryLimit if that is less.
-	memoryBound int64
-	// peakMemory is the most memory that was in use when somebody asked or the bound was looked at.
-	peakMemory int64
+
+	options  *Options
+	settings *settings.Settings
+	space    *keyspace.Space
+	clients  *clientTable
 }
 
 const (
@@ -29,14 +35,14 @@ const (
 
 // used returns the bytes that count toward maxmemory: data and client memory. It is computed from
 // the node's state and not measured, because decisions must be deterministic.
-func (n *Node) usedMemory() int64 {
-	used := n.space.Memory().Used() + int64(n.clientMemory())
-	n.peakMemory = max(n.peakMemory, used)
+func (m *memoryLimit) used() int64 {
+	used := m.space.Memory().Used() + int64(m.clients.memory())
+	m.peak = max(m.peak, used)
 	return used
 }
 
 // HeldMemory returns the bytes that count toward maxmemory, plus the free space between keys.
-func (n *Node) HeldMemory() int64 { return n.space.Memory().Total() + int64(n.clientMemory()) }
+func (n *Node) HeldMemory() int64 { return n.space.Memory().Total() + int64(n.clients.memory()) }
 
 // PurgeMemory implements command.Purger.
 func (n *Node) PurgeMemory() {
@@ -46,13 +52,13 @@ func (n *Node) PurgeMemory() {
 }
 
 // updateMemoryLimit applies a change of maxmemory.
-func (n *Node) boundMemory() {
-	n.memoryBound = n.settings.MaxMemory
-	if limit := n.options.MemoryLimit; limit > 0 && (n.memoryBound == 0 || limit < n.memoryBound) {
-		n.memoryBound = limit
+func (n *Node) updateMemoryLimit() {
+	n.memory.limit = n.settings.MaxMemory
+	if limit := n.options.MemoryLimit; limit > 0 && (n.memory.limit == 0 || limit < n.memory.limit) {
+		n.memory.limit = limit
 	}
-	n.evictionPending = n.memoryBound > 0
-	n.refreshDuties()
+	n.memory.evictionPending = n.memory.limit > 0
+	n.updateGates()
 }
 
 // emptyNode is less than an empty node uses. A lower limit refuses every write, as maxmemory 1 does
@@ -60,14 +66,14 @@ func (n *Node) boundMemory() {
 const emptyNode = 64
 
 // exceeded reports whether the node uses more memory than its limit.
-func (n *Node) overMemory() bool {
-	return n.memoryBound > 0 && (n.memoryBound < emptyNode || n.usedMemory() > n.memoryBound)
+func (m *memoryLimit) exceeded() bool {
+	return m.limit > 0 && (m.limit < emptyNode || m.used() > m.limit)
 }
 
 // makeRoom evicts keys until the node is within its limit or has done one command's share. It
 // returns false if there is no key to evict. It does nothing while gates.noActiveExpiry is set.
 func (n *Node) makeRoom() bool {
-	if !n.overMemory() || n.still {
+	if !n.memory.exceeded() || n.gates.noActiveExpiry {
 		return true
 	}
 	defer n.resumeCommand(n.interruptCommand())
@@ -77,7 +83,7 @@ func (n *Node) makeRoom() bool {
 // makeRoomForImport is makeRoom for keys that arrive from another node. They also arrive while the
 // node may not evict, so then only a policy that can evict later lets them pass the limit.
 func (n *Node) makeRoomForImport() bool {
-	if n.still && n.overMemory() && !n.space.Working() {
+	if n.gates.noActiveExpiry && n.memory.exceeded() && !n.space.Working() {
 		_, _, found := n.space.Victim()
 		return found
 	}
@@ -102,14 +108,14 @@ func (n *Node) victim() (slot slots.Slot, key []byte, found bool) {
 func (n *Node) evictDown() bool {
 	tenacity := n.settings.EvictionTenacity
 	for done := int64(0); done <= tenacity*evictionsPerTenacity || tenacity == unboundedTenacity; done++ {
-		if !n.overMemory() {
+		if !n.memory.exceeded() {
 			return true
 		}
 		if n.space.Working() { // free the memory of deleted keys before evicting live ones
 			n.space.Work()
 			continue
 		}
-		if n.hasDead() { // then expired keys
+		if n.expiry.mayExpireNow() { // then expired keys
 			n.expire(1)
 			continue
 		}
@@ -119,68 +125,51 @@ func (n *Node) evictDown() bool {
 		}
 		n.evict(keyspace.Mutation{Kind: keyspace.Delete, Slot: slot, Key: key})
 	}
-	n.evictionPending = true
+	n.memory.evictionPending = true
 	return true
 }
 
 // evict applies a deletion. It copies the key first, because the deletion frees the key's memory.
-func (n *Node) evict(effect keyspace.Mutation) {
-	effect.Key = n.at.CopyToArena(effect.Key)
-	if n.space.Hides(effect.Slot) {
-		n.migration.Evicting(effect.Slot)
+func (n *Node) evict(mutation keyspace.Mutation) {
+	mutation.Key = n.at.CopyToArena(mutation.Key)
+	if n.space.Hides(mutation.Slot) {
+		n.migration.Evicting(mutation.Slot)
 	}
-	n.applyAs(command.EventEvicted, &effect)
+	n.applyAs(command.EventEvicted, &mutation)
 	n.counters.EvictedKeys++
 }
 
 // admitMemory makes room, and if there is none refuses a command that needs memory. Queuing any
 // command needs memory.
-func (n *Node) admitMemory(c *client, row *command.Spec) error {
+func (n *Node) admitMemory(c *client, spec *command.Spec) error {
 	if n.makeRoom() {
 		return nil
 	}
-	if c.session.Transaction.Open && !endsTransaction(row) || n.mayGrow(c, row) {
+	if c.session.Transaction.Open && !endsTransaction(spec) || c.mayGrow(spec) {
 		return command.OutOfMemory()
 	}
 	return nil
 }
 
 // endsTransaction reports whether a command ends MULTI instead of being queued.
-func endsTransaction(row *command.Spec) bool {
-	return row == execRow || row == discardRow || row == resetRow || row == quitRow
+func endsTransaction(spec *command.Spec) bool {
+	return spec == execSpec || spec == discardSpec || spec == resetSpec || spec == quitSpec
 }
 
 var (
-	discardRow = command.Lookup([]byte("discard"))
-	quitRow    = command.Lookup([]byte("quit"))
+	discardSpec = command.Lookup([]byte("discard"))
+	quitSpec    = command.Lookup([]byte("quit"))
 )
 
 // mayGrow reports whether a command, or a command that EXEC would run, may need more memory.
-func (n *Node) mayGrow(c *client, row *command.Spec) bool {
-	if row != execRow {
-		return row.Flags.Has(command.DenyOOM)
+func (c *client) mayGrow(spec *command.Spec) bool {
+	if spec != execSpec {
+		return spec.Flags.Has(command.DenyOOM)
 	}
 	for i := range c.queue {
-		if c.queue[i].row.Flags.Has(command.DenyOOM) {
+		if c.queue[i].spec.Flags.Has(command.DenyOOM) {
 			return true
 		}
 	}
 	return false
-}
-
-// doBackgroundWork does one piece each of lazy freeing, eviction and long-running commands.
-func (n *Node) tidy() {
-	if n.space.Working() {
-		n.space.Work()
-	}
-	if n.evictionPending && !n.still {
-		n.evictionPending = false
-		n.makeRoom()
-	}
-	n.continueCommands()
-}
-
-// hasBackgroundWork reports whether doBackgroundWork has something to do.
-func (n *Node) untidy() bool {
-	return n.space.Working() || n.evictionPending && !n.still || len(n.continued) > 0 && !n.standsStill()
 }

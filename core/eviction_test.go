@@ -49,7 +49,7 @@ func boundedHarness(t *testing.T, policy string, more int64) (*harness, *effectL
 	options := testOptions()
 	options.Observer = log
 	h := openHarness(t, options)
-	h.expect(0, fmt.Sprintf("CONFIG SET maxmemory %d maxmemory-policy %s", h.node.usedMemory()+more, policy), "+OK\r\n")
+	h.expect(0, fmt.Sprintf("CONFIG SET maxmemory %d maxmemory-policy %s", h.node.memory.used()+more, policy), "+OK\r\n")
 	return h, log
 }
 
@@ -61,7 +61,7 @@ func TestKeysMakeRoom(t *testing.T) {
 		const keys = 1000
 		for i := range keys {
 			h.expect(0, fmt.Sprintf("SET key%d %s PX %d", i, strings.Repeat("v", 100), 100_000+i), "+OK\r\n")
-			if used := h.node.usedMemory(); used > h.node.settings.MaxMemory+1000 {
+			if used := h.node.memory.used(); used > h.node.settings.MaxMemory+1000 {
 				t.Fatalf("%s: %d bytes are in use, the bound is %d", policy, used, h.node.settings.MaxMemory)
 			}
 		}
@@ -272,7 +272,7 @@ func TestMemoryLimitBounds(t *testing.T) {
 		return 2000
 	}
 	most := fill()
-	if used := h.node.usedMemory(); most < 300 || used < 90_000 || used > 110_000 {
+	if used := h.node.memory.used(); most < 300 || used < 90_000 || used > 110_000 {
 		t.Errorf("%d keys fit in, %d bytes", most, used)
 	}
 	h.expect(0, "CONFIG SET maxmemory 1gb", "+OK\r\n")

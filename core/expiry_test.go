@@ -31,7 +31,7 @@ func TestKeysExpireWithoutBeingAskedFor(t *testing.T) {
 	if got := h.node.Counters().ExpiredKeys; got != keys {
 		t.Errorf("counted %d", got)
 	}
-	if h.node.nextExpiry != Never {
+	if h.node.expiry.next != Never {
 		t.Error("waits for an expiry that will not come")
 	}
 }

@@ -28,7 +28,7 @@ func TestFieldsEndWithoutBeingAskedFor(t *testing.T) {
 	h = h.reload(settings.FsyncEverySecond)
 	h.load(data)
 	steps := 0
-	for ; h.node.nextExpiry != Never; steps++ {
+	for ; h.node.expiry.next != Never; steps++ {
 		if steps > 1000 {
 			t.Fatalf("%d keys are left", h.node.Space().Len())
 		}

@@ -119,7 +119,7 @@ func (g *testGroup) round() (happened bool) {
 			happened = true
 			h.persist()
 		}
-		if h.hurried && !g.slow || g.prompt && h.node.journal.LastPersisted() < uint64(len(h.data)) {
+		if h.hurried && !g.slow || g.prompt && h.node.data.log.LastPersisted() < uint64(len(h.data)) {
 			h.hurried, happened = false, true
 			h.persistData()
 		}

@@ -12,7 +12,7 @@ type knownRequests [1 << resp.DigestBits]knownRequest
 // knownRequest is a request prefix with its command and key positions.
 type knownRequest struct {
 	resp.Opening
-	row  *command.Spec
+	spec *command.Spec
 	keys command.KeyRange
 }
 
@@ -30,12 +30,12 @@ func (o *knownRequests) find(input []byte) *knownRequest {
 
 // learn caches a request's prefix if its first argument is a key, and therefore not a subcommand.
 // The positions of the other keys must not depend on the bytes after the prefix.
-func (o *knownRequests) learn(request []byte, row *command.Spec, keys command.KeyRange) {
-	if keys.Count == 0 || keys.First != 1 || keys.Gap != 0 || row.OptionKeys != nil {
+func (o *knownRequests) learn(request []byte, spec *command.Spec, keys command.KeyRange) {
+	if keys.Count == 0 || keys.First != 1 || keys.Gap != 0 || spec.OptionKeys != nil {
 		return
 	}
 	if opening, ok := resp.NewOpening(request); ok {
 		digest, _ := resp.Digest(request)
-		o[digest] = knownRequest{opening, row, keys}
+		o[digest] = knownRequest{opening, spec, keys}
 	}
 }

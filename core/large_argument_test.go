@@ -24,7 +24,7 @@ func TestALargeArgumentIsGatheredWithFewCopies(t *testing.T) {
 			h.send(client, fmt.Sprintf("*3\r\n$3\r\nSET\r\n$1\r\nk\r\n$%d\r\n", size))
 			h.send(client, strings.Repeat("v", 100))
 		}
-		c := h.node.client(1)
+		c := h.node.clients.get(1)
 		moves, before := 0, &c.pending[0]
 		value := strings.Repeat("v", piece)
 		for sent := 100; sent < size; sent += piece {
@@ -36,8 +36,8 @@ func TestALargeArgumentIsGatheredWithFewCopies(t *testing.T) {
 				t.Fatalf("%d bytes are reserved for %d", cap(c.pending), len(c.pending))
 			}
 		}
-		if moves > most || h.node.promised == 0 {
-			t.Errorf("the argument was moved %d times, %d bytes are promised", moves, h.node.promised)
+		if moves > most || h.node.clients.reserved == 0 {
+			t.Errorf("the argument was moved %d times, %d bytes are promised", moves, h.node.clients.reserved)
 		}
 		h.send(1, "\r\n")
 		if got := h.take(1); got != "+OK\r\n" || c.pending != nil {
@@ -45,8 +45,8 @@ func TestALargeArgumentIsGatheredWithFewCopies(t *testing.T) {
 		}
 		h.expect(1, "STRLEN k", fmt.Sprintf(":%d\r\n", size))
 		h.step(&ClientClosed{Client: 0})
-		if h.node.promised != 0 {
-			t.Errorf("%d bytes are promised to nobody", h.node.promised)
+		if h.node.clients.reserved != 0 {
+			t.Errorf("%d bytes are promised to nobody", h.node.clients.reserved)
 		}
 	}
 }

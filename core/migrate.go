@@ -16,13 +16,13 @@ import (
 // cluster travel over the bus, with a protocol that never loses a key or serves it twice (package
 // migration). For any other server, see migrate_external.go.
 
-var migrateRow = command.Lookup([]byte("migrate"))
+var migrateSpec = command.Lookup([]byte("migrate"))
 
 const (
-	errMigrateCopy    command.Error = "ERR MIGRATE COPY would leave the key at two nodes of one cluster, which could then differ: leave COPY out to move the key, or copy it to another name by COPY"
+	errMigrateCopy    command.Error = "ERR MIGRATE COPY would leave the key at two nodes of one cluster, which could then differ: omit COPY to move the key, or use the COPY command with another name"
 	errMigrateSelect  command.Error = "ERR Target instance replied with error: ERR SELECT is not allowed in cluster mode"
-	errMigrateBack    command.Error = "ERR The keys of a slot that comes here go back together, by CLUSTER SETSLOT STABLE"
-	errMigrateFollows command.Error = "ERR A MIGRATE of this transaction is moving the key: send the command behind EXEC"
+	errMigrateBack    command.Error = "ERR The keys of an importing slot can only be returned together, with CLUSTER SETSLOT STABLE"
+	errMigrateFollows command.Error = "ERR A MIGRATE of this transaction is moving the key: send the command after EXEC"
 	errMigrateReading command.Error = "IOERR error or timeout reading to target instance"
 	targetReplied                   = "ERR Target instance replied with error: "
 )
@@ -31,39 +31,39 @@ const (
 func (n *Node) MigrateKeys(ctx *command.Context, m *command.KeyMigration) {
 	member, known := n.memberAt(string(m.Host), string(m.Port))
 	if !known {
-		n.callWithKeys(ctx, m)
+		n.migrateExternal(ctx, m)
 		return
 	}
-	mark, _ := n.State().OpenSlotOf(ctx.Slot)
-	target, _ := n.State().Shard(mark.Target)
+	open, _ := n.State().OpenSlotOf(ctx.Slot)
+	target, _ := n.State().Shard(open.Target)
 	owner, _ := n.State().PrimaryOf(ctx.Slot)
 	switch {
 	case m.Database != 0:
 		ctx.Reply.Error(errMigrateSelect.Error())
-	case n.importing.Contains(ctx.Slot):
+	case n.slots.importing.Contains(ctx.Slot):
 		ctx.Reply.Error(errMigrateBack.Error())
 	// the reply that the member would give
-	case !n.migrating.Contains(ctx.Slot) || target.Primary != member.ID:
-		moved := redirect.Moved{Slot: uint16(ctx.Slot), Endpoint: n.view.EndpointOf(&owner), Port: n.portFor(n.current, &owner)}
+	case !n.slots.migrating.Contains(ctx.Slot) || target.Primary != member.ID:
+		moved := redirect.Moved{Slot: uint16(ctx.Slot), Endpoint: n.view.EndpointOf(&owner), Port: n.current.portFor(&owner)}
 		ctx.Reply.Error(targetReplied + moved.Error())
 	case m.Copy:
 		ctx.Reply.Error(errMigrateCopy.Error())
 	default:
-		n.bring(mark, m)
+		n.transferKeys(open, m)
 	}
 }
 
 // touchesMigrated reports whether a command may use keys that an earlier MIGRATE of the same
 // transaction is moving. Their location is unknown, because only the reply waits for the transfer,
 // not the transaction.
-func (n *Node) concernsMigrated(q *queuedCommand) bool {
-	keys, _ := q.row.KeyPositions(q.args)
+func (n *Node) touchesMigrated(q *queuedCommand) bool {
+	keys, _ := q.spec.KeyPositions(q.args)
 	for i := range keys.Count {
 		if n.Sends(q.slot, q.args[keys.At(i)]) {
 			return true
 		}
 	}
-	return keys.Count == 0 && n.mayWrite(n.current, q.row)
+	return keys.Count == 0 && n.current.mayWrite(q.spec)
 }
 
 // memberAt returns the member whose client address in the configuration is host and port.
@@ -82,9 +82,9 @@ func (n *Node) memberAt(host, port string) (topology.Node, bool) {
 
 // transferKeys sends keys to the target of their slot, and answers the client once the target has
 // them.
-func (n *Node) bring(mark topology.OpenSlot, m *command.KeyMigration) {
+func (n *Node) transferKeys(open topology.OpenSlot, m *command.KeyMigration) {
 	answer := n.promiseAnswer()
-	n.migration.Bring(n.migrationClock(), mark, m.Keys, time.Duration(m.Timeout)*time.Millisecond, func(err error) {
+	n.migration.Bring(n.migrationClock(), open, m.Keys, time.Duration(m.Timeout)*time.Millisecond, func(err error) {
 		refusal, isRefusal := errors.AsType[*migration.RefusedError](err)
 		switch {
 		case isRefusal:
@@ -92,22 +92,10 @@ func (n *Node) bring(mark topology.OpenSlot, m *command.KeyMigration) {
 		case err == migration.ErrSilent:
 			err = errMigrateReading
 		case err != nil:
-			err = &topology.Refusal{Reason: topology.SlotNotMigrating, Slot: mark.Slot}
+			err = &topology.Refusal{Reason: topology.SlotNotMigrating, Slot: open.Slot}
 		}
 		answer(command.OutcomeReply(err))
 	})
-	n.regate()
-	n.stirred = true
-}
-
-// promiseAnswer holds the current client until the returned function is called with its reply.
-func (n *Node) promiseAnswer() (answer func(reply []byte)) {
-	c, reply := n.current, n.answerLater()
-	c.repliesOwed++
-	return func(bytes []byte) {
-		c.repliesOwed--
-		n.letGo(c)
-		reply.Answer(bytes, n.journal.Written())
-		n.relaxed = true
-	}
+	n.onMigrationChanged()
+	n.dirty.cluster = true
 }

@@ -8,76 +8,45 @@ import (
 
 	"github.com/ember-cluster/ember/core/command"
 	"github.com/ember-cluster/ember/core/keyspace"
-	"github.com/ember-cluster/ember/core/marks"
 	"github.com/ember-cluster/ember/core/migration"
 	"github.com/ember-cluster/ember/core/redirect"
-	"github.com/ember-cluster/ember/core/settings"
 	"github.com/ember-cluster/ember/core/slots"
 	"github.com/ember-cluster/ember/core/topology"
 	"github.com/ember-cluster/ember/core/wire"
 )
 
-// stalling is what clients notice of moves of slots: for a few milliseconds the next command on a slot that changes hands waits.
-//
-//	at the source    until the configuration says whose the slot is: then it is executed, or redirected. If nothing is decided it is refused, after the node timeout
-//	at the target    too, but for no longer than newsPatience: the source may keep the slot
-type stalling struct {
-	// regated says that the slots on which commands wait have changed since the clients were looked at last.
-	regated bool
-	// frozen are the slots that were frozen at the last look, and frozenAt is since when it has been just these.
-	frozen   slots.Set
-	frozenAt time.Duration
-}
+// This file connects Node to package migration, which moves keys between nodes.
 
 // migrationHost adapts Node to migration.Node.
 type migrationHost struct{ node *Node }
 
 // Propose implements migration.Node.
-func (h migrationHost) Propose(change topology.Command, settled func(topology.Result, error)) error {
-	return h.node.cluster.ProposeOwn(change, settled)
+func (h migrationHost) Propose(change topology.Command, done func(topology.Result, error)) error {
+	return h.node.cluster.ProposeOwn(change, done)
 }
 
 // Send implements migration.Node.
 func (h migrationHost) Send(to wire.NodeID, payload []byte) {
 	if len(h.node.space.Libraries()) > 0 {
-		h.node.sendLibraries(to)
+		h.node.libraries.send(to)
 	}
 	h.node.cluster.Send(to, wire.KindMigration, payload)
 }
 
 // Apply implements migration.Node.
-func (h migrationHost) Apply(effect *keyspace.Mutation) { h.node.Apply(effect) }
+func (h migrationHost) Apply(mutation *keyspace.Mutation) { h.node.Apply(mutation) }
 
-// Logged implements migration.Node. Durable ignores appendfsync and replication-ack, because those
-// may cost recent writes, but the keys of a migration can be old.
-func (h migrationHost) Logged() migration.Positions {
-	n, log := h.node, &h.node.journal
-	if !log.Takes() {
-		return migration.Positions{}
-	}
-	positions := migration.Positions{Newest: log.Last(), Durable: log.Committed(), Committed: log.Committed()}
-	if n.copies != nil && n.copies.Counts() {
-		positions.Durable = log.Replicated()
-	}
-	if log.IsOpen() {
-		positions.Durable = min(positions.Durable, n.synced)
-		if n.lacksData() {
-			positions.Durable = 0
-		}
-	}
-	return positions
-}
+// Logged implements migration.Node.
+func (h migrationHost) Logged() migration.Positions { return h.node.repl.positions() }
 
 // Secure implements migration.Node.
 func (h migrationHost) Secure() (position uint64) {
-	if log := &h.node.journal; log.IsOpen() && h.node.settings.AppendFsync != settings.FsyncAlways {
-		h.node.at.Emit(Effect{Kind: Sync, Log: DataLog})
-	}
-	return h.Logged().Newest
+	h.node.data.syncNow()
+	return h.node.repl.positions().Newest
 }
 
 // Loading implements migration.Node.
-func (h migrationHost) Loading() bool { return h.node.lacksKeys() }
+func (h migrationHost) Loading() bool { return h.node.repl.lacksKeys() }
 
 // Imports implements migration.Node.
 func (h migrationHost) Imports(slot slots.Slot) bool { return h.node.Imports(slot) }
@@ -90,10 +59,10 @@ func (h migrationHost) Room() error {
 	switch {
 	case h.node.cluster.Resetting():
 		return redirect.ClusterDown
-	case h.node.scarce:
+	case h.node.repl.belowMinInSync:
 		return command.TooFewReplicas()
 	}
-	if reason := h.node.journal.Failure(); reason != "" {
+	if reason := h.node.data.log.Failure(); reason != "" {
 		return command.LogFailed(reason)
 	}
 	if !h.node.makeRoom() {
@@ -105,39 +74,15 @@ func (h migrationHost) Room() error {
 // ExpireHidden implements migration.Node.
 func (h migrationHost) ExpireHidden() bool { return h.node.expireHidden() }
 
-// errMigrationUnsupported refuses an atomic migration unless every member confirms that it supports
-// them. An older release ignores the question, and would also ignore the committed change.
-const errMoversSilent command.Error = "ERR Not every node has said that it knows how slots move with their keys: nothing was changed. Are all of this release?"
-
-// firstNovel finds the first command of a change that older releases do not support, or that leads
-// to such a command. It returns a sample of the unsupported command to ask the members about, and
-// the error to report if one does not answer. Otherwise it returns nil.
-func firstNovel(change topology.Command) (novel topology.Command, silent error) {
-	switch c := change.(type) {
-	case topology.BeginMigration:
-		c.Slots = onlySlot(0) // any slot will do
-		return c, errMoversSilent
-	case topology.AddMember:
-		return topology.Reconfigure{Shard: c.Shard, Epoch: c.Epoch, Primary: c.Node}, errReplicasSilent
-	case topology.Batch:
-		for _, one := range c.Commands {
-			if novel, silent = firstNovel(one); novel != nil {
-				return novel, silent
-			}
-		}
-	}
-	return nil, nil
-}
-
 func (n *Node) migrationClock() migration.Clock {
 	return migration.Clock{Now: n.at.Now, Wall: n.at.Wall, Commands: n.counters.Commands}
 }
 
 // updateMigrations passes the current configuration to the migration machine.
-func (n *Node) followMigrations() {
+func (n *Node) updateMigrations() {
 	n.migration.Follow(n.migrationClock(), n.State(), n.ID(), n.Boot())
-	n.regate()
-	n.followAwaited()
+	n.onMigrationChanged()
+	n.takeovers.onConfig()
 }
 
 // Undecided returns the slots of which this node has keys while it waits for the configuration to
@@ -156,7 +101,7 @@ func (n *Node) Doubts(slot slots.Slot) bool { return n.migration.Doubtful.Contai
 
 // ReturnsKeys reports whether this node is returning a slot's keys to their source, or has returned
 // them, to abort the import.
-func (n *Node) GivesBack(slot slots.Slot) bool { return n.migration.Returns(slot) }
+func (n *Node) ReturnsKeys(slot slots.Slot) bool { return n.migration.Returns(slot) }
 
 // MovesKeys reports whether the mutation being reported to the Observer belongs to a key transfer
 // and not to a command.
@@ -164,40 +109,25 @@ func (n *Node) MovesKeys() bool { return n.migration.Applying }
 
 // onMigrationChanged is called when the slots on which commands wait may have changed, or whether
 // mutations must be forwarded.
-func (n *Node) regate() {
+func (n *Node) onMigrationChanged() {
 	n.space.Hide(n.migration.Staged())
-	n.refreshObserved()
-	n.noteFreeze()
-	n.regated = true
-}
-
-// freezeDeadline returns until when commands wait for the frozen slots. The timeout restarts
-// whenever the set changes.
-func (n *Node) noteFreeze() (end time.Duration) {
-	if n.frozen != n.migration.Frozen {
-		n.frozen, n.frozenAt = n.migration.Frozen, n.at.Now
-	}
-	return n.frozenAt + n.patience()
-}
-
-// updateObserved recomputes observed and the gates.
-func (n *Node) refreshObserved() {
-	n.observed = n.options.Observer != nil || n.migration.Busy() || len(n.exports) > 0 || n.context.Events != nil
-	n.refreshDuties()
+	n.updateObserved()
+	n.blockedSlots.freezeDeadline()
+	n.blockedSlots.changed = true
 }
 
 // advanceMigrations runs the migration machine. It waits for loading, because the loaded keys may
 // have come from a migration.
 func (n *Node) advanceMigrations() {
-	n.migration.Bandwidth, n.migration.Congested = n.settings.MoveBandwidth, n.congested()
-	if n.Open() && !n.lacksKeys() && !n.standsStill() && n.migration.Advance(n.migrationClock()) {
-		n.regate()
+	n.migration.Bandwidth, n.migration.Congested = n.settings.MoveBandwidth, n.data.congested()
+	if n.BootDurable() && !n.repl.lacksKeys() && !n.scripts.suspended() && n.migration.Advance(n.migrationClock()) {
+		n.onMigrationChanged()
 	}
-	n.endCalls()
+	n.finishExternalCalls()
 }
 
 func (n *Node) migrationDeadline() time.Duration {
-	if !n.Open() || n.lacksKeys() || n.standsStill() {
+	if !n.BootDurable() || n.repl.lacksKeys() || n.scripts.suspended() {
 		return Never
 	}
 	return n.migration.NextDeadline()
@@ -206,79 +136,10 @@ func (n *Node) migrationDeadline() time.Duration {
 // receiveMigration handles a migration message. The error is a *wire.Error. It drops messages while
 // the data must not change; the sender repeats them.
 func (n *Node) receiveMigration(envelope *wire.Envelope) error {
-	if n.lacksKeys() || n.standsStill() {
+	if n.repl.lacksKeys() || n.scripts.suspended() {
 		return nil
 	}
 	return n.migration.Receive(n.migrationClock(), envelope.Sender, envelope.Boot, envelope.Payload)
-}
-
-// any reports whether a migration makes commands wait on some slot.
-func (n *Node) gated() bool {
-	return !n.migration.Frozen.Empty() || !n.migration.Awaited.Empty() || n.gatesKeys() || !n.migration.Unsure.Empty()
-}
-
-// anyKeys reports whether a migration makes commands wait on individual keys.
-func (n *Node) gatesKeys() bool {
-	return !n.migration.HeldKeys.Empty() || !n.migration.Doubtful.Empty()
-}
-
-// holdForMigration holds a client whose next command is on a slot or key that is changing owner. A
-// command inside MULTI waits at EXEC, unless it would be redirected when queued.
-func (n *Node) stalls(c *client, p *parsed) bool {
-	if !n.gated() || p.err != nil || p.row == nil || p.row.Flags.Has(command.PubSub) || !c.session.Admitted(n.users) {
-		return false
-	}
-	slot, keys := p.slot, p.keys
-	queued := c.session.Transaction.Open && p.row != execRow
-	if p.row == execRow {
-		slot, keys = c.queueSlot, c.queueKeys
-	}
-	end := Never
-	until, seeks := time.Duration(0), false
-	if keys == oneSlot && n.migration.Unsure.Contains(slot) {
-		until, seeks = n.seeksKeys(c, p, slot)
-	}
-	switch {
-	case !queued && n.meetsFreeze(c, p.row, keys, slot):
-		if end = n.noteFreeze(); end <= n.at.Now {
-			p.refusal, c.hasWaited = redirect.ClusterDown, false // the slots stay frozen
-			return false
-		}
-	case keys == oneSlot && n.gatesKeys() && n.awaitsKeys(c, p, slot, queued):
-	case seeks:
-		end = until
-	// it may write to any slot
-	case keys == keyless && !queued && n.gatesKeys() && n.mayWrite(c, p.row):
-	case keys == oneSlot && n.migration.Awaited.Contains(slot) && !c.hasWaited:
-		end = n.at.Now + newsPatience
-	default:
-		c.hasWaited = false
-		return false
-	}
-	n.options.Marks.Hit(marks.CommandStalled)
-	n.holdFor(heldByMove, c, end)
-	return true
-}
-
-// touchesFrozen reports whether a command may use a frozen slot.
-func (n *Node) meetsFreeze(c *client, row *command.Spec, keys keyState, slot slots.Slot) bool {
-	frozen := &n.migration.Frozen
-	switch {
-	case frozen.Empty():
-		return false
-	case keys == oneSlot && frozen.Contains(slot), keys == keyless && n.mayWrite(c, row):
-		return true
-	}
-	// The target may already own the slot and change keys that this client watches.
-	return row == execRow && c.session.Watches(func(key string, _ bool) bool { return frozen.Contains(slots.Of([]byte(key))) })
-}
-
-// resumeAfterMigration resumes the clients held for a migration: all of them if the blocked slots
-// have changed, otherwise those that have timed out. A client that still has to wait is held again.
-func (n *Node) endStalls() {
-	changed := n.regated
-	n.regated = false
-	n.releaseTimely(heldByMove, changed)
 }
 
 // SlotMigrations implements command.Migrator.
@@ -297,7 +158,7 @@ func (n *Node) SlotMigrations() []command.SlotMigration {
 }
 
 // errMovedBefore answers a cancellation that came too late for one of the migrations.
-const errMovedBefore command.Error = "ERR Some of the slots had moved before that could be cancelled"
+const errMovedBefore command.Error = "ERR Some of the slots had already migrated"
 
 // CancelSlotMigrations implements command.Migrator. The reply waits for raft, because only the
 // configuration can say whether a migration was aborted.
@@ -307,7 +168,7 @@ func (n *Node) CancelSlotMigrations() bool {
 		return false
 	}
 	done := n.promiseReply()
-	n.endMigrations(ends, func(ended int, err error) {
+	n.proposer.abortMigrations(ends, func(ended int, err error) {
 		if err == nil && ended < len(ends) {
 			err = errMovedBefore
 		}
@@ -323,7 +184,7 @@ func (n *Node) CancelTasks(name string) bool {
 		return false
 	}
 	done := n.promiseReplyAs(func(err error) []byte { return command.CountReply(cancelled, err) })
-	n.endMigrations(ends, func(ended int, err error) {
+	n.proposer.abortMigrations(ends, func(ended int, err error) {
 		cancelled = ended
 		done(0, err)
 	})
@@ -331,10 +192,10 @@ func (n *Node) CancelTasks(name string) bool {
 }
 
 // abortMigrations proposes the given aborts and reports how many succeeded.
-func (n *Node) endMigrations(ends []topology.Command, done func(ended int, err error)) {
+func (p *proposer) abortMigrations(ends []topology.Command, done func(ended int, err error)) {
 	missing, ended := (len(ends)+topology.MaxBatch-1)/topology.MaxBatch, 0
 	var failure error
-	settle := func(result topology.Result, err error) {
+	finish := func(result topology.Result, err error) {
 		for _, one := range result.Each {
 			if one.Err == nil {
 				ended++
@@ -346,13 +207,13 @@ func (n *Node) endMigrations(ends []topology.Command, done func(ended int, err e
 		}
 	}
 	for batch := range slices.Chunk(ends, topology.MaxBatch) {
-		n.proposeUnless(nil, topology.Batch{Commands: batch}, settle)
+		p.proposeUnless(nil, topology.Batch{Commands: batch}, finish)
 	}
 }
 
 func (n *Node) checkMigration() error {
-	if !n.migration.Staged().Intersect(n.owned).Empty() {
-		return fmt.Errorf("core: slots %v are staged and served", n.migration.Staged().Intersect(n.owned))
+	if !n.migration.Staged().Intersect(n.slots.owned).Empty() {
+		return fmt.Errorf("core: slots %v are staged and served", n.migration.Staged().Intersect(n.slots.owned))
 	}
 	return nil
 }

@@ -31,7 +31,7 @@ func TestAMoveOutlivesTheLossOfASlot(t *testing.T) {
 				target.persistData()
 				return source.node.SlotMigrations()[0].State == "failover-granted"
 			})
-			durable := slices.Clone(target.data[:target.node.journal.LastPersisted()])
+			durable := slices.Clone(target.data[:target.node.data.log.LastPersisted()])
 			taker := 1
 			if test.cutOff {
 				g.mute[1], taker = true, 2

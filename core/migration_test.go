@@ -141,7 +141,7 @@ func TestKeysWaitForTheDiskOfTheirTarget(t *testing.T) {
 	for range 100 {
 		g.advance(10 * time.Millisecond)
 	}
-	if waiting := g.nodes[1].node.journal.Kept(); waiting > 2<<20 || g.stateOf(0) != "snapshotting" {
+	if waiting := g.nodes[1].node.data.log.Kept(); waiting > 2<<20 || g.stateOf(0) != "snapshotting" {
 		t.Errorf("%d bytes wait for the disk, and the move is called %s", waiting, g.stateOf(0))
 	}
 	g.prompt, g.slow = true, false

@@ -9,6 +9,7 @@ import (
 	"github.com/ember-cluster/ember/core/membership"
 	"github.com/ember-cluster/ember/core/migration"
 	"github.com/ember-cluster/ember/core/replies"
+	"github.com/ember-cluster/ember/core/resp"
 	"github.com/ember-cluster/ember/core/session"
 	"github.com/ember-cluster/ember/core/settings"
 	"github.com/ember-cluster/ember/core/shard"
@@ -16,56 +17,97 @@ import (
 	"github.com/ember-cluster/ember/core/topology"
 )
 
-// Node is one member of a cluster. It composes the protocols; see the package documentation for how it is driven.
+// Node is one member of a cluster. The package documentation says how to drive it.
+//
+// Its state is divided into named parts, each defined in the file that maintains it. A method that
+// needs only one part belongs to that part. Node's own methods coordinate several parts or
+// implement an interface.
 type Node struct {
 	options Options
-	// at is the step that is under way: its time, and its effects.
-	at      step.Current
-	started bool
-
-	// cluster has the configuration, and this node's place in it.
-	cluster *membership.Node
-	// view is the configuration together with health, as commands see it.
-	view topology.View
-	// proposedView is view with what the client of the moment has proposed.
-	proposedView topology.View
-	// serving caches view.Serving, which every keyed command asks.
-	serving bool
-	// publisher sends published messages to the other nodes.
-	publisher publisher
-	// migration moves slots with their keys.
-	migration *migration.Machine
-	space     *keyspace.Space
-	counters  Counters
-	// baseline is what counters were at the last CONFIG RESETSTAT: INFO shows the difference.
-	baseline Counters
-	// settings are what CONFIG SET changes.
+	// settings are the values that CONFIG SET changes.
 	settings settings.Settings
+	// at is the current step: its time and its effects.
+	at       step.Current
+	started  bool
+	counters Counters
+	// baseline is the counters at the last CONFIG RESETSTAT. INFO shows the difference.
+	baseline Counters
+	gates    gates
+	dirty    dirtyFlags
 
-	access
-	persisting
-	replicating
-	rewriting
-	saving
-	receipts
-	exporting
-	dumping
-	pointSaving
-	clients
-	waiting
-	execution
-	scripting
-	openSlots
-	stalling
-	evicting
-	expiring
-	blocking
-	rates
+	// Clients and commands.
 
-	// stirred is set by every event that may have changed more than keys. Only then, or once dueAt has passed, does advance run the cluster's
-	// protocols. Nearly all commands of clients leave both as they are.
-	stirred bool
-	dueAt   time.Duration
+	clients  clientTable
+	sessions *session.Registry
+	access   access
+	batch    batch
+	// current is the client whose command is running, or nil.
+	current *client
+	context command.Context
+	// out collects the replies of a step.
+	out replies.Out
+	// muted receives the replies that CLIENT REPLY suppresses.
+	muted resp.Writer
+	// continued are the long-running commands, oldest first.
+	continued []continued
+	pushes    pushes
+	waits     waitList
+	pause     pause
+	blocking  blocking
+	scripts   scriptRunner
+	stopwatch stopwatch
+	rates     rates
+
+	// Keys and persistence.
+
+	space *keyspace.Space
+	// observed caches computeObserved, so that Apply can skip observe.
+	observed  bool
+	expiry    activeExpiry
+	memory    memoryLimit
+	data      dataLog
+	rewrite   logRewrite
+	ownership ownership
+	saves     saves
+	exports   exportList
+
+	// Replication.
+
+	repl         replicationState
+	entries      entryLog
+	boot         bootRecords
+	tailLoss     tailLoss
+	links        memberLinks
+	fullSync     fullSync
+	replicaReads replicaReads
+	acks         ackWaits
+
+	// The cluster.
+
+	cluster *membership.Node
+	// clusterDue is when advanceCluster must run even if dirty.cluster is not set.
+	clusterDue time.Duration
+	// view is the configuration combined with the members' health, as commands see it.
+	view topology.View
+	// proposedView is view with the current client's pending changes applied.
+	proposedView topology.View
+	// serving caches whether cluster_state is ok, because every command with keys needs it.
+	serving      bool
+	slots        slotRoles
+	proposer     proposer
+	publisher    publisher
+	heldMessages heldMessages
+
+	// Slot migration.
+
+	migration    *migration.Machine
+	blockedSlots blockedSlots
+	finisher     slotFinisher
+	handover     handover
+	purgeChecks  purgeChecks
+	takeovers    slotTakeovers
+	external     externalCalls
+	libraries    librarySender
 }
 
 // New returns a node, whose first event must be Start. With an empty log it is a new node, which
@@ -87,33 +129,33 @@ func New(options Options, log Recovered) (*Node, error) {
 		n.space.SetSmallCollections()
 	}
 	n.settings = options.settings()
-	n.access = newAccess(&options, &n.settings)
-	n.round = shard.NewRound(&n.journal, n.space)
-	n.journal.SetPartSize(options.RecordBytes)
+	n.rewrite.machine = shard.NewRound(&n.data.log, n.space)
+	n.data.log.SetPartSize(options.RecordBytes)
 	if options.RecordBytes > 0 {
-		n.round.SetPageBytes(options.RecordBytes)
+		n.rewrite.machine.SetPageBytes(options.RecordBytes)
 	}
 	n.migration = migration.New(migrationHost{n}, n.space, options.Marks)
 	n.migration.Points, n.migration.MakeRoom = options.Points, n.makeRoomForImport
 	n.observed = options.Observer != nil
 	if options.DataLog {
-		n.replay = shard.NewReplay(n.space)
+		n.data.replay = shard.NewReplay(n.space)
 	}
-	n.window = make([]parsed, 0, windowSize)
+	n.batch.window = make([]parsed, 0, windowSize)
 	n.out = replies.New(&n.at, replyGate{n}, replies.Limits{
 		Burst: options.Limits.ReplyBurst, Waiting: options.Limits.ParkedReplies, Pushes: options.Limits.ParkedPushes,
 	}, &n.counters.Counters, options.Marks)
-	if err := n.beginCluster(log); err != nil {
+	if err := n.initCluster(log); err != nil {
 		return nil, err
 	}
-	n.beginTie()
 	n.sessions = session.NewRegistry(n)
+	n.connectParts()
+	n.ownership.init()
 	n.view = topology.View{Self: n.ID()}
 	n.connectView()
-	n.refreshView()
+	n.updateView()
 	n.context = command.Context{
 		Marks: options.Marks, Reply: &n.out.Writer, Unmuted: &n.out.Writer, Space: n.space, Server: n,
-		Sessions: n.sessions, Users: n.users, Settings: &n.settings, Statistics: command.NewStatistics(),
+		Sessions: n.sessions, Users: n.access.users, Settings: &n.settings, Statistics: command.NewStatistics(),
 	}
 	n.at.EnableLog(options.News)
 	n.SettingsChanged()
@@ -129,19 +171,19 @@ func (n *Node) Step(at Clock, event Event) []Effect {
 	if _, start := event.(*Start); start == n.started {
 		panic(fmt.Sprintf("core: %T out of place: Start comes first, and once", event))
 	}
-	if at.Wall < n.at.Wall && n.hidesDead() {
+	if at.Wall < n.at.Wall && n.expiry.hasExpiredKeys() {
 		at.Wall = n.at.Wall
 	}
 	n.beginStep(at)
 	n.space.SetTime(at.Wall)
-	if n.replicated {
-		n.lookAtCopies()
+	if n.repl.replicated {
+		n.checkReplication()
 	}
-	if n.nextSample <= at.Now {
-		n.takeSample()
+	if n.rates.next <= at.Now {
+		n.rates.sample()
 	}
 	if _, commands := event.(*ClientBatch); !commands {
-		n.stirred = true
+		n.dirty.cluster = true
 	}
 	switch e := event.(type) {
 	case *Start:
@@ -178,7 +220,7 @@ func (n *Node) Step(at Clock, event Event) []Effect {
 	case *Meet:
 		n.cluster.Meet(e.At, nil)
 	case *ServerAnswered:
-		n.serverAnswered(e)
+		n.external.onAnswer(e)
 	case *Seeds:
 		n.cluster.SetUnresolvedSeeds(e.Unresolved)
 		n.cluster.SetSeeds(e.At)
@@ -187,10 +229,10 @@ func (n *Node) Step(at Clock, event Event) []Effect {
 	case *DiscardedSaved:
 		n.fullSync.discard.onSaved(at.Now, e)
 	case *End:
-		n.endSaved(step.StopOptions{}, nil)
+		n.saveAndStop(step.StopOptions{}, nil)
 	case *Shutdown:
 		n.cluster.Leave()
-		n.endLife()
+		n.recordShutdown()
 	default:
 		panic(fmt.Sprintf("core: unknown event %T", event))
 	}
@@ -218,14 +260,14 @@ func (n *Node) logReopened(e *LogReopened) {
 // endStep emits the step's replies, data log records and replication messages.
 func (n *Node) endStep() {
 	n.out.Flush()
-	n.share()
-	if n.journal.IsOpen() {
-		n.notePlace()
+	n.repl.replicate()
+	if n.data.log.IsOpen() {
+		n.entries.recordApplied()
 		n.appendData()
 	}
-	if n.copies != nil {
-		n.markPlace()
-		n.advanceCopies()
+	if n.repl.machine != nil {
+		n.entries.trackEnd()
+		n.advanceReplication()
 	}
 	n.cluster.CountSent()
 }
@@ -233,107 +275,96 @@ func (n *Node) endStep() {
 // start handles the Start event.
 func (n *Node) start() {
 	n.started = true
-	n.context.LastSave, n.loaded.begun, n.saveBegun = n.at.Wall, n.at.Now, n.at.Now
-	n.nextExpiry, n.pauseEnd, n.nextTimeout = Never, Never, Never
-	n.followCopies()
-	n.followMigrations()
+	n.context.LastSave, n.data.loaded.begun, n.saves.began = n.at.Wall, n.at.Now, n.at.Now
+	n.expiry.next, n.pause.end, n.blocking.nextTimeout = Never, Never, Never
+	n.updateReplication()
+	n.updateMigrations()
 	n.cluster.Resume()
 }
 
 // advance does the work that is due, whichever event caused the step.
 func (n *Node) advance() {
-	look := n.stirred || n.dueAt <= n.at.Now
-	if look {
-		n.stirred = false
+	due := n.dirty.cluster || n.clusterDue <= n.at.Now
+	if due {
+		n.dirty.cluster = false
 		n.advanceCluster()
 	}
 	n.publisher.advance()
-	n.endUncertainty()
-	if n.standsStill() {
-		n.endPatience()
+	n.resumeAfterConfig()
+	if n.scripts.suspended() {
+		n.resumeBusy()
 	}
-	if n.followsLate && !n.standsStill() {
-		n.followCopies()
+	if n.repl.configDeferred && !n.scripts.suspended() {
+		n.updateReplication()
 	}
-	if n.regranted {
-		n.regranted = false
+	if n.dirty.admission {
+		n.dirty.admission = false
 		n.resumePostponed()
 	}
-	if n.heldFor(heldByMove) > 0 {
-		n.endStalls()
+	if n.waits.count(heldByMigration) > 0 {
+		n.resumeAfterMigration()
 	}
-	if n.pauseEnd <= n.at.Now {
+	if n.pause.end <= n.at.Now {
 		n.endPause()
 	}
-	if n.nextExpiry <= n.at.Now && !n.expiryOff && !n.still {
-		n.expireDue()
+	if n.expiry.next <= n.at.Now && !n.expiry.off && !n.gates.noActiveExpiry {
+		n.expiryCycle()
 	}
-	n.tidy()
-	if n.redirecting {
+	n.doBackgroundWork()
+	if n.blocking.recheck {
 		n.redirectWaiters()
 	}
-	if n.nextTimeout <= n.at.Now {
-		n.endTimeouts()
+	if n.blocking.nextTimeout <= n.at.Now {
+		n.timeOutWaiters()
 	}
-	if n.nextLook <= n.at.Now {
-		n.lookAtSavePoints()
+	if n.saves.nextCheck <= n.at.Now {
+		n.saves.checkPoints()
 	}
 	n.sessions.End()
-	n.followUp()
-	if len(n.exports) > 0 {
+	n.runPendingWork()
+	if len(n.exports.list) > 0 {
 		n.continueExports()
 	}
-	n.giveTurns()
-	n.relax() // resumed clients may have changed what others wait for
-	if look || n.stirred {
-		n.dueAt = n.clusterDeadline()
+	n.resumeYielded()
+	n.releaseCommitted() // resumed clients may have changed what others wait for
+	if due || n.dirty.cluster {
+		n.clusterDue = n.clusterDeadline()
 	}
 }
 
 // advanceCluster runs gossip, raft and slot migration.
 func (n *Node) advanceCluster() {
-	n.advanceEnding()
+	n.advanceOpenSlots()
 	n.cluster.Advance()
 	n.advanceMigrations()
-	n.cluster.Watch(n.serving, n.whyDown())
-	n.answerReceipts()
-	n.relax()
-}
-
-// releaseCommitted sends the replies and published messages that no longer have to wait.
-func (n *Node) relax() {
-	for n.relaxed {
-		n.relaxed = false
-		n.releaseReplies()
-		n.releaseMessages()
-		n.followBacklog()
-		n.nameDataLog()
-	}
+	n.cluster.Watch(n.serving, n.repl.whyDown())
+	n.acks.answer()
+	n.releaseCommitted()
 }
 
 // clusterDeadline returns when advanceCluster has something to do next.
 func (n *Node) clusterDeadline() time.Duration {
-	return min(n.cluster.NextDeadline(), n.migrationDeadline(), n.endingDeadline(), n.receiptsDeadline())
+	return min(n.cluster.NextDeadline(), n.migrationDeadline(), n.finisher.deadline(), n.acks.deadline())
 }
 
 // NextDeadline returns when the node needs a DeadlineReached event, or Never. It may be in the
 // past.
 func (n *Node) NextDeadline() time.Duration {
-	if n.restless || n.untidy() || len(n.exports) > 0 && n.exportsUrgent() {
+	if n.dirty.wakeNow || n.hasBackgroundWork() || len(n.exports.list) > 0 && n.exports.urgent() {
 		return n.at.Now
 	}
-	deadline := min(n.dueAt, n.publisher.deadline, n.pauseEnd, n.nextTimeout, n.waitDeadline(), n.scriptDeadline(), n.lapseDeadline())
-	if n.nextLook != Never {
-		deadline = min(deadline, n.savePointsDeadline())
+	deadline := min(n.clusterDue, n.publisher.deadline, n.pause.end, n.blocking.nextTimeout, n.waits.deadline(), n.scripts.deadline(), n.repl.leaseTimeoutAt())
+	if n.saves.nextCheck != Never {
+		deadline = min(deadline, n.saves.pointsDeadline())
 	}
-	if !n.standsStill() {
-		deadline = min(deadline, n.round.Deadline(n.counters.Commands))
+	if !n.scripts.suspended() {
+		deadline = min(deadline, n.rewrite.machine.Deadline(n.counters.Commands))
 	}
-	if !n.expiryOff && !n.still {
-		deadline = min(deadline, n.nextExpiry)
+	if !n.expiry.off && !n.gates.noActiveExpiry {
+		deadline = min(deadline, n.expiry.next)
 	}
-	if n.copies != nil && n.Open() {
-		deadline = min(deadline, n.copies.NextDeadline())
+	if n.repl.machine != nil && n.BootDurable() {
+		deadline = min(deadline, n.repl.machine.NextDeadline())
 	}
 	return deadline
 }
@@ -347,10 +378,10 @@ func (n *Node) Space() *keyspace.Space { return n.space }
 
 // Loading reports whether the node is still loading its data. Loading ends with the last
 // DataRecords.
-func (n *Node) Loading() bool { return n.replay != nil }
+func (n *Node) Loading() bool { return n.data.loading() }
 
 // DataLog returns the node's data log. The caller must not modify it.
-func (n *Node) Journal() *shard.Log { return &n.journal }
+func (n *Node) DataLog() *shard.Log { return &n.data.log }
 
 // Counters returns what the node has counted so far.
 func (n *Node) Counters() *Counters { return &n.counters }
@@ -364,6 +395,23 @@ func (n *Node) beginStep(at Clock) {
 		n.cluster.Woken(at.Now, max(n.NextDeadline(), n.at.Now))
 	}
 	n.at.Begin(at)
-	n.fanOut, n.cause = 0, 0
+	n.pushes.fanOut, n.pushes.waitPosition = 0, 0
 	n.out.Begin()
+}
+
+// doBackgroundWork does one piece each of lazy freeing, eviction and long-running commands.
+func (n *Node) doBackgroundWork() {
+	if n.space.Working() {
+		n.space.Work()
+	}
+	if n.memory.evictionPending && !n.gates.noActiveExpiry {
+		n.memory.evictionPending = false
+		n.makeRoom()
+	}
+	n.continueCommands()
+}
+
+// hasBackgroundWork reports whether doBackgroundWork has something to do.
+func (n *Node) hasBackgroundWork() bool {
+	return n.space.Working() || n.memory.evictionPending && !n.gates.noActiveExpiry || len(n.continued) > 0 && !n.scripts.suspended()
 }

@@ -2,97 +2,100 @@ package core
 
 import (
 	"bytes"
-	"iter"
 	"slices"
-	"time"
 
 	"github.com/ember-cluster/ember/core/command"
 	"github.com/ember-cluster/ember/core/keyspace"
 	"github.com/ember-cluster/ember/core/marks"
+	"github.com/ember-cluster/ember/core/membership"
 	"github.com/ember-cluster/ember/core/redirect"
 	"github.com/ember-cluster/ember/core/slots"
 	"github.com/ember-cluster/ember/core/topology"
 	"github.com/ember-cluster/ember/core/wire"
 )
 
-// openSlots are the slots that are on their way, key by key, from this node's shard or to it (CLUSTER SETSLOT). A key is served by
-// one node at any time:
+// slotRoles owns this node's role for each slot, as derived from the configuration. All sets are
+// empty on a replica.
 //
-//	keys of the command     source                    target, behind ASKING       target otherwise
-//	all are here            serves                    serves                      MOVED to the source
-//	none is here            ASK the target            TRYAGAIN, but for one key   MOVED to the source
-//	some are here           TRYAGAIN                  TRYAGAIN                    MOVED to the source
+// An open slot is one that migrates key by key (CLUSTER SETSLOT). Each of its keys is served by one
+// node at a time:
 //
-// The target serves a key once the source has said that it does not have it, else it answers MOVED to the source, or TRYAGAIN if there are several keys.
+//	the command's keys   source      target, after ASKING       target otherwise
+//	all present          serves      serves                     MOVED to the source
+//	all absent           ASK         TRYAGAIN, unless one key   MOVED to the source
+//	some present         TRYAGAIN    TRYAGAIN                   MOVED to the source
 //
-// So the source never gets another key of such a slot: once it holds none it stays like that.
-type openSlots struct {
-	// migrating are the slots that leave this node's shard, importing those that come to it. Both are empty on a replica.
-	migrating, importing slots.Set
-	// intents are the slots that this node's shard means to take. Invariant: sorted by slot, unique.
+// The target serves a key only after the source has said that it does not have it. Otherwise it
+// replies MOVED, or TRYAGAIN for several keys. The source never creates a key in an open slot, so
+// once the slot is empty there, it stays empty.
+type slotRoles struct {
+	// owned are the slots that this node serves.
+	owned slots.Set
+	// stable is owned without migrating.
+	stable slots.Set
+	// migrating are the open slots of which this node is the source.
+	migrating slots.Set
+	// importing are the open slots of which this node is the target.
+	importing slots.Set
+	// intents are the slots set to IMPORTING that the source has not opened yet, sorted by slot.
 	intents []topology.OpenSlot
 
-	markEnds
-	// departures are the slots that are to be given away once the disk has that their keys are gone.
-	departures []departure
-	handover
-	calling
-	taking
-	vacating
+	cluster *membership.Node
+	view    *topology.View
 }
 
 // updateOpenSlots recomputes the migrating and importing slots from the configuration.
-func (n *Node) refreshOpenSlots() {
-	n.migrating, n.importing = slots.Set{}, slots.Set{}
+func (n *Node) updateOpenSlots() {
+	n.slots.migrating, n.slots.importing = slots.Set{}, slots.Set{}
 	shard, ok := n.State().ShardOf(n.ID())
-	n.intents = slices.DeleteFunc(n.intents, func(intent topology.OpenSlot) bool {
+	n.slots.intents = slices.DeleteFunc(n.slots.intents, func(intent topology.OpenSlot) bool {
 		owner, _ := n.State().Owner(intent.Slot)
-		mark, marked := n.State().OpenSlotOf(intent.Slot)
-		return owner.ID == shard.ID || intent.Target != shard.ID || marked && mark.Target == shard.ID
+		open, opened := n.State().OpenSlotOf(intent.Slot)
+		return owner.ID == shard.ID || intent.Target != shard.ID || opened && open.Target == shard.ID
 	})
-	n.view.Intents = n.intents
-	defer n.refreshEnding()
+	n.view.Intents = n.slots.intents
+	defer n.finisher.onConfig()
 	if !ok || shard.Primary != n.ID() {
 		return
 	}
-	for _, mark := range n.State().OpenSlots() {
+	for _, open := range n.State().OpenSlots() {
 		switch {
-		case mark.Source == shard.ID:
-			n.migrating.Add(mark.Slot)
-		case mark.Target == shard.ID:
-			n.importing.Add(mark.Slot)
+		case open.Source == shard.ID:
+			n.slots.migrating.Add(open.Slot)
+		case open.Target == shard.ID:
+			n.slots.importing.Add(open.Slot)
 		}
 	}
 }
 
 // notifyPartners sends a new configuration at once to the other end of each open slot that changed,
 // and to the new owners of this node's slots. Voters get every change at once anyway.
-func (n *Node) tellPartners(before *topology.State, migrating, importing, owned slots.Set) {
+func (r *slotRoles) notifyPartners(before *topology.State, migrating, importing, owned slots.Set) {
 	var partners []wire.NodeID
 	add := func(id topology.ShardID) {
-		shard, ok := n.State().Shard(id)
-		if ok && shard.Primary != n.ID() && !slices.Contains(partners, shard.Primary) && !slices.Contains(n.State().Voters(), shard.Primary) {
+		shard, ok := r.cluster.State().Shard(id)
+		if ok && shard.Primary != r.cluster.ID() && !slices.Contains(partners, shard.Primary) && !slices.Contains(r.cluster.State().Voters(), shard.Primary) {
 			partners = append(partners, shard.Primary)
 		}
 	}
-	for _, state := range []*topology.State{before, n.State()} {
-		for _, mark := range state.OpenSlots() {
-			if migrating.Contains(mark.Slot) != n.migrating.Contains(mark.Slot) {
-				add(mark.Target)
+	for _, state := range []*topology.State{before, r.cluster.State()} {
+		for _, open := range state.OpenSlots() {
+			if migrating.Contains(open.Slot) != r.migrating.Contains(open.Slot) {
+				add(open.Target)
 			}
-			if importing.Contains(mark.Slot) != n.importing.Contains(mark.Slot) {
-				add(mark.Source)
+			if importing.Contains(open.Slot) != r.importing.Contains(open.Slot) {
+				add(open.Source)
 			}
 		}
 	}
-	given := owned.Subtract(n.owned)
+	given := owned.Subtract(r.owned)
 	for slot, ok := given.Next(0); ok; slot, ok = given.Next(slot + 1) {
-		if owner, assigned := n.State().Owner(slot); assigned {
+		if owner, assigned := r.cluster.State().Owner(slot); assigned {
 			add(owner.ID)
 		}
 	}
 	for _, id := range partners {
-		n.cluster.Notice(id)
+		r.cluster.Notice(id)
 	}
 }
 
@@ -101,12 +104,12 @@ func (n *Node) tellPartners(before *topology.State, migrating, importing, owned 
 // committed.
 func (n *Node) Imports(slot slots.Slot) bool {
 	self, _ := n.State().Node(n.ID())
-	return n.importing.Contains(slot) && n.markEnds.indexOf(slot) < 0 && self.Boot == n.Boot()
+	return n.slots.importing.Contains(slot) && n.finisher.indexOf(slot) < 0 && self.Boot == n.Boot()
 }
 
 // routeMigrating routes a command on a slot that migrates from this node. It returns nil to serve
 // it here.
-func (n *Node) serveMigrating(c *client, p *parsed) error {
+func (n *Node) routeMigrating(c *client, p *parsed) error {
 	present, absent, _ := n.countKeys(c, p)
 	switch {
 	case absent == 0:
@@ -115,17 +118,17 @@ func (n *Node) serveMigrating(c *client, p *parsed) error {
 		n.options.Marks.Hit(marks.SplitCommand)
 		return redirect.TryAgain
 	}
-	mark, _ := n.State().OpenSlotOf(p.slot)
+	open, _ := n.State().OpenSlotOf(p.slot)
 	n.options.Marks.Hit(marks.Asked)
 	n.counters.Redirects++
-	shard, _ := n.State().Shard(mark.Target)
+	shard, _ := n.State().Shard(open.Target)
 	target, _ := n.State().Node(shard.Primary)
-	return redirect.Ask{Slot: uint16(p.slot), Endpoint: n.view.EndpointOf(&target), Port: n.portFor(c, &target)}
+	return redirect.Ask{Slot: uint16(p.slot), Endpoint: n.view.EndpointOf(&target), Port: c.portFor(&target)}
 }
 
 // routeImporting routes a command after ASKING on a slot that this node imports. It returns nil to
 // serve it here.
-func (n *Node) serveImporting(c *client, p *parsed) error {
+func (n *Node) routeImporting(c *client, p *parsed) error {
 	_, absent, several := n.countKeys(c, p)
 	elsewhere := false
 	if !several {
@@ -141,7 +144,7 @@ func (n *Node) serveImporting(c *client, p *parsed) error {
 		return redirect.TryAgain
 	case elsewhere:
 		owner, _ := n.State().PrimaryOf(p.slot)
-		return n.elsewhere(c, p, &owner)
+		return n.redirectTo(c, p, &owner)
 	}
 	n.options.Marks.Hit(marks.ServedAsking)
 	return nil
@@ -156,7 +159,7 @@ func (n *Node) countKeys(c *client, p *parsed) (present, absent int, several boo
 			first = key
 		}
 		several = several || !bytes.Equal(first, key)
-		if n.holds(p.slot, key) {
+		if n.hasKey(p.slot, key) {
 			present++
 		} else {
 			absent++
@@ -165,99 +168,58 @@ func (n *Node) countKeys(c *client, p *parsed) (present, absent int, several boo
 	return present, absent, several
 }
 
-// keysOf yields the keys of a command, or of all commands that EXEC would run.
-func (c *client) keysOf(p *parsed) iter.Seq[[]byte] {
-	return func(yield func([]byte) bool) {
-		all := c.queue
-		if p.row != execRow {
-			all = []queuedCommand{{row: p.row, args: p.args}}
-		}
-		for i := range all {
-			keys, _ := all[i].row.KeyPositions(all[i].args)
-			for at := range keys.Count {
-				if !yield(all[i].args[keys.At(at)]) {
-					return
-				}
-			}
-		}
-	}
-}
-
-// firstKeyOf returns the first key of keysOf, or nil.
-func (c *client) firstKeyOf(p *parsed) []byte {
-	for key := range c.keysOf(p) {
-		return key
-	}
-	return nil
-}
-
-// maxKeyLookups limits how many keys of one command the target asks the source about.
-const maxSought = 100
-
-// awaitsKeyLookup reports whether, and until when, a command after ASKING must wait for the source
-// to say whether it has the keys. That includes keys that are present here, because a key that has
-// just arrived is void if the source crashes before deleting it. A command on several keys does not
-// wait if one is absent or the source has one; it gets TRYAGAIN.
-func (n *Node) seeksKeys(c *client, p *parsed, slot slots.Slot) (until time.Duration, seeks bool) {
-	if !n.Imports(slot) || n.Loading() || !n.serving || !asks(c, p.row) || p.row == migrateRow {
-		return 0, false
-	}
-	first, number, several, absent := c.firstKeyOf(p), 0, false, false
-	for key := range c.keysOf(p) {
-		value, found := n.space.Peek(slot, key)
-		number++
-		several, absent = several || !bytes.Equal(key, first), absent || !found || value.Expired(n.at.Wall)
-	}
-	if several && (absent || number > maxSought) {
-		return 0, false
-	}
-	until = Never
-	for key := range c.keysOf(p) {
-		end, waits := n.migration.Locate(n.migrationClock(), slot, key)
-		switch {
-		case waits:
-			until, seeks = min(until, end), true
-		case n.migration.Elsewhere(slot, key):
-			return 0, false
-		}
-		if !several {
-			break
-		}
-	}
-	return until, seeks
-}
-
-// awaitsKeys reports whether a command must wait until it is known which node has one of its keys.
-// A command inside MULTI waits only for absent keys.
-func (n *Node) awaitsKeys(c *client, p *parsed, slot slots.Slot, queued bool) bool {
-	if !n.migration.HeldKeys.Contains(slot) && !n.migration.Doubtful.Contains(slot) || !n.owned.Contains(slot) && !asks(c, p.row) && p.row != migrateRow {
-		return false
-	}
-	writes := n.mayWrite(c, p.row)
-	for key := range c.keysOf(p) {
-		value, found := n.space.Peek(slot, key)
-		if here := found && !value.Expired(n.at.Wall); !(here && queued) && n.migration.Waits(slot, key, here, writes) {
-			return true
-		}
-	}
-	return false
-}
-
 // hasKey reports whether a key is present. It deletes an expired key, so that a clock change cannot
 // revive it after the other node has created it again.
-func (n *Node) holds(slot slots.Slot, key []byte) bool {
+func (n *Node) hasKey(slot slots.Slot, key []byte) bool {
 	value, found := n.space.Peek(slot, key)
 	if !value.Expired(n.at.Wall) {
 		return found
 	}
 	defer n.resumeCommand(n.interruptCommand())
-	effect := keyspace.Mutation{Kind: keyspace.Delete, Slot: slot, Key: key}
-	n.applyAs(command.EventExpired, &effect)
+	mutation := keyspace.Mutation{Kind: keyspace.Delete, Slot: slot, Key: key}
+	n.applyAs(command.EventExpired, &mutation)
 	n.counters.ExpiredKeys++
 	return false
 }
 
 // asks reports whether a command may use a slot that is being imported.
-func asks(c *client, row *command.Spec) bool {
-	return c.session.Asking || row.Flags.Has(command.Asking)
+func asks(c *client, spec *command.Spec) bool {
+	return c.session.Asking || spec.Flags.Has(command.Asking)
+}
+
+// creatable returns the slots in which new keys are created on this node.
+func (r *slotRoles) creatable() slots.Set { return r.stable.Union(r.importing) }
+
+// creatableInShard returns the slots in which new keys are created in this node's shard under some
+// configuration. A replica sees those keys through replication.
+func (r *slotRoles) creatableInShard(state *topology.State) slots.Set {
+	shard, _ := state.ShardOf(r.cluster.ID())
+	made := state.SlotsOf(shard.ID)
+	for _, open := range state.OpenSlots() {
+		switch shard.ID {
+		case open.Source:
+			made.Remove(open.Slot)
+		case open.Target:
+			made.Add(open.Slot)
+		}
+	}
+	return made
+}
+
+// inShardOf reports whether this node is a member of the shard that owns a slot.
+func (r *slotRoles) inShardOf(slot slots.Slot) bool {
+	owner, assigned := r.cluster.State().Owner(slot)
+	own, member := r.cluster.State().ShardOf(r.cluster.ID())
+	return assigned && member && owner.ID == own.ID
+}
+
+// isOpenHere reports whether that migration is still running, with this node as source or target.
+func (r *slotRoles) isOpenHere(open topology.OpenSlot) bool {
+	now, opened := r.cluster.State().OpenSlotOf(open.Slot)
+	return opened && now == open && (r.importing.Contains(open.Slot) || r.migrating.Contains(open.Slot))
+}
+
+func (r *slotRoles) dropIntent(slot slots.Slot) {
+	r.intents = slices.DeleteFunc(r.intents, func(m topology.OpenSlot) bool { return m.Slot == slot })
+	r.view.Intents = r.intents
 }

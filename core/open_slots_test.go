@@ -203,7 +203,7 @@ func TestASlotThatIsNotOpenYet(t *testing.T) {
 	target.expect(0, "CLUSTER SETSLOT 12182 IMPORTING 0200000000000000000000000000000000000000", "+OK\r\n")
 	target.expect(0, "ASKING", "+OK\r\n")
 	target.expect(0, "SET foo 1", "") // whoever has sent the client here may know more
-	target.clock.Now += newsPatience
+	target.clock.Now += configTimeout
 	target.step(&DeadlineReached{})
 	if got := target.take(0); got != moved2 {
 		t.Errorf("got %q", got)
@@ -221,7 +221,7 @@ func TestASlotThatIsNotOpenYet(t *testing.T) {
 	again := openSlot(t, 1, true, 0)
 	again.expect(0, "ASKING", "+OK\r\n")
 	again.expect(0, "SET foo 1", "")
-	again.clock.Now += startPatience
+	again.clock.Now += bootTimeout
 	again.step(&DeadlineReached{})
 	if got := again.take(0); got != "-CLUSTERDOWN The cluster is down\r\n" {
 		t.Errorf("got %q", got)
@@ -238,7 +238,7 @@ func followRedirects(nodes map[string]*harness, first string, words string) stri
 		}
 		reply := h.do(1, words)
 		if reply == "" { // it waits for a mark
-			h.clock.Now += newsPatience
+			h.clock.Now += configTimeout
 			h.step(&DeadlineReached{})
 			reply = h.take(1)
 		}

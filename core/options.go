@@ -25,7 +25,8 @@ import (
 type Options struct {
 	// Announce is how clients and peers reach this node, unless Settings override it.
 	Announce Announce
-	// RequireFullCoverage makes every keyed command fail while some slot is not served (cluster-require-full-coverage).
+	// RequireFullCoverage makes every keyed command fail while some slot is not served
+	// (cluster-require-full-coverage).
 	RequireFullCoverage bool
 	// AllowReadsWhenDown lets reads pass while the cluster is down (cluster-allow-reads-when-down).
 	AllowReadsWhenDown bool
@@ -60,7 +61,8 @@ type Options struct {
 	// System identifies the operating system's boot, or is 0 if that is unknown. If it is unchanged
 	// after a restart, unsynced writes survived in the page cache.
 	System uint64
-	// Random is the node's only source of randomness. It must differ from node to node and from boot to boot.
+	// Random is the node's only source of randomness. It must differ from node to node and from
+	// boot to boot.
 	Random *random.Stream
 	// Parameters are read-only values that CONFIG GET shows besides Settings, sorted by name.
 	Parameters []settings.Parameter
@@ -177,15 +179,17 @@ type Observer interface {
 	Executed(client ClientID, ordinal uint64)
 	// Applied reports a mutation by the command with this ordinal. Ordinal 0 means the node itself,
 	// for example when a key expires.
-	Applied(client ClientID, ordinal uint64, effect *keyspace.Mutation)
+	Applied(client ClientID, ordinal uint64, mutation *keyspace.Mutation)
 	// Decided reports a committed configuration change when the node applies it. If the change was
 	// refused or had no effect, after equals before.
 	Decided(change topology.Command, before, after *topology.State)
 }
 
-// Limits bound the memory that others can make a node hold. All are in bytes unless they say otherwise.
+// Limits bound the memory that others can make a node hold. All are in bytes unless they say
+// otherwise.
 type Limits struct {
-	// QueryBuffer bounds the unexecuted input of one client (client-query-buffer-limit). Beyond it the client is closed.
+	// QueryBuffer bounds the unexecuted input of one client (client-query-buffer-limit). Beyond it
+	// the client is closed.
 	QueryBuffer int
 	// QueryBuffers bounds the unexecuted input of all clients together. The client that exceeds it
 	// is closed.
@@ -196,7 +200,8 @@ type Limits struct {
 	// ParkedPushes bounds the pushes queued for one client while its replies wait. Beyond it the
 	// client is closed. The driver bounds output that has been sent.
 	ParkedPushes int
-	// ParkedReplies is how much one client's waiting replies may hold before its next commands wait.
+	// ParkedReplies is how much one client's waiting replies may hold before its next commands
+	// wait.
 	ParkedReplies int
 	// Unpersisted bounds the changes that are not on disk yet. Beyond it writes wait. 0 selects 256
 	// MiB.
@@ -220,7 +225,8 @@ func DefaultLimits() Limits {
 	}
 }
 
-// DefaultOptions returns the options of a production node, which still needs its Announce and Random.
+// DefaultOptions returns the options of a production node, which still needs its Announce and
+// Random.
 func DefaultOptions() Options {
 	return Options{
 		RequireFullCoverage: true,
@@ -248,31 +254,31 @@ func (o *Options) validate() error {
 	case o.Announce.ClientPort == 0 || o.Announce.BusPort == 0:
 		return errors.New("core: options lack the announced ports")
 	case o.Limits.QueryBuffer <= 0 || o.Limits.QueryBuffers < o.Limits.QueryBuffer:
-		return fmt.Errorf("core: query buffer limits %d and %d are not usable", o.Limits.QueryBuffer, o.Limits.QueryBuffers)
+		return fmt.Errorf("core: query buffer limits %d and %d must be positive and ascending", o.Limits.QueryBuffer, o.Limits.QueryBuffers)
 	case o.Limits.ReplyBurst <= 0 || o.Limits.ParkedPushes <= 0 || o.Limits.ParkedReplies <= 0:
 		return errors.New("core: reply limits must be positive")
 	case o.Limits.Unpersisted < 0:
-		return errors.New("core: a negative number of bytes that are not persisted is not usable")
+		return errors.New("core: Limits.Unpersisted must not be negative")
 	case o.Limits.Streams <= 0 || o.Limits.StreamIdle <= 0:
 		return errors.New("core: stream limits must be positive")
 	}
 	if o.MaxDatagram < minDatagram || o.MaxDatagram > wire.MaxDatagram {
-		return fmt.Errorf("core: datagrams of at most %d bytes are not usable", o.MaxDatagram)
+		return fmt.Errorf("core: MaxDatagram %d is out of range", o.MaxDatagram)
 	}
 	if o.TableHomes < 0 || o.TableHomes > keyspace.MaxTableHomes || o.MemoryLimit < 0 {
-		return fmt.Errorf("core: tables of %d homes in a memory of %d bytes are not usable", o.TableHomes, o.MemoryLimit)
+		return fmt.Errorf("core: TableHomes %d or MemoryLimit %d is out of range", o.TableHomes, o.MemoryLimit)
 	}
 	if o.ChunkUnits != 0 && (o.ChunkUnits < keyspace.MinChunkUnits || o.ChunkUnits > keyspace.MaxChunkUnits) {
-		return fmt.Errorf("core: pieces of memory of %d units are not usable", o.ChunkUnits)
+		return fmt.Errorf("core: ChunkUnits %d is out of range", o.ChunkUnits)
 	}
 	if o.RecordBytes < 0 {
-		return fmt.Errorf("core: data records of %d bytes are not usable", o.RecordBytes)
+		return fmt.Errorf("core: RecordBytes %d is negative", o.RecordBytes)
 	}
 	if o.ExpiryInterval <= 0 {
-		return errors.New("core: the time between two looks for ended keys must be positive")
+		return errors.New("core: ExpiryInterval must be positive")
 	}
 	if o.VoterReplacement <= 0 {
-		return errors.New("core: the time after which a voter is replaced must be positive")
+		return errors.New("core: VoterReplacement must be positive")
 	}
 	if err := o.Consensus.Validate(); err != nil {
 		return err

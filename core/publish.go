@@ -47,24 +47,36 @@ func decodePublished(payload []byte) (p published, err error) {
 
 // Broadcast implements command.Server. It sends nothing until this boot is durable.
 func (n *Node) Broadcast(shard bool, channel, message []byte) {
-	if len(n.State().Nodes()) == 1 || !n.Open() {
+	if len(n.State().Nodes()) == 1 || !n.BootDurable() {
 		return
 	}
 	p := published{shard: shard, channel: channel, message: message}
 	payload := p.append(nil)
-	if len(n.heldMessages) > 0 || n.journal.Awaits(n.cause) {
-		n.holdMessage(heldMessage{until: n.cause, shard: shard, channel: string(channel), payload: payload})
+	if len(n.heldMessages.list) > 0 || n.data.log.Awaits(n.pushes.waitPosition) {
+		n.heldMessages.add(heldMessage{until: n.pushes.waitPosition, shard: shard, channel: string(channel), payload: payload})
 		return
 	}
-	n.spread(shard, channel, payload)
+	n.publisher.forward(shard, channel, payload)
 }
 
 // forward sends a message to the nodes that may have subscribers, except failed ones.
-func (n *Node) spread(shard bool, channel, payload []byte) {
-	listeners := slices.DeleteFunc(n.listeners(shard, channel), func(member wire.NodeID) bool {
-		return member == n.ID() || n.Health(member) == topology.Failed
+func (p *publisher) forward(shard bool, channel, payload []byte) {
+	listeners := slices.DeleteFunc(p.listeners(shard, channel), func(member wire.NodeID) bool {
+		return member == p.cluster.ID() || p.cluster.Health(member) == topology.Failed
 	})
-	n.publisher.send(listeners, payload)
+	p.send(listeners, payload)
+}
+
+// heldMessages owns the published messages that wait for a commit before they go to other nodes.
+type heldMessages struct {
+	list []heldMessage
+	// bytes is the size of their payloads.
+	bytes int
+
+	counters  *Counters
+	options   *Options
+	data      *dataLog
+	publisher *publisher
 }
 
 // heldMessage is a published message that may reveal writes up to a data log position. Like a
@@ -77,32 +89,32 @@ type heldMessage struct {
 }
 
 // add holds a message, or drops it if the limit is reached: delivery is at most once.
-func (n *Node) holdMessage(m heldMessage) {
-	if n.heldBytes >= n.options.Limits.ParkedPushes {
-		n.counters.Bus.PublishesHeldUp++
+func (h *heldMessages) add(m heldMessage) {
+	if h.bytes >= h.options.Limits.ParkedPushes {
+		h.counters.Bus.PublishesHeldUp++
 		return
 	}
-	n.heldMessages, n.heldBytes = append(n.heldMessages, m), n.heldBytes+len(m.payload)
+	h.list, h.bytes = append(h.list, m), h.bytes+len(m.payload)
 }
 
 // release sends the messages whose writes are committed, in order.
-func (n *Node) releaseMessages() {
-	for len(n.heldMessages) > 0 && !n.journal.Awaits(n.heldMessages[0].until) {
-		m := n.heldMessages[0]
-		n.heldMessages, n.heldBytes = n.heldMessages[1:], n.heldBytes-len(m.payload)
-		n.spread(m.shard, []byte(m.channel), m.payload)
+func (h *heldMessages) release() {
+	for len(h.list) > 0 && !h.data.log.Awaits(h.list[0].until) {
+		m := h.list[0]
+		h.list, h.bytes = h.list[1:], h.bytes-len(m.payload)
+		h.publisher.forward(m.shard, []byte(m.channel), m.payload)
 	}
-	if len(n.heldMessages) == 0 {
-		n.heldMessages = nil
+	if len(h.list) == 0 {
+		h.list = nil
 	}
 }
 
 // listeners returns a new, sorted list of the nodes whose clients may listen to a channel.
-func (n *Node) listeners(shard bool, channel []byte) []wire.NodeID {
+func (p *publisher) listeners(shard bool, channel []byte) []wire.NodeID {
 	if !shard {
-		return n.cluster.MemberIDs()
+		return p.cluster.MemberIDs()
 	}
-	owner, _ := n.State().Owner(slots.Of(channel))
+	owner, _ := p.cluster.State().Owner(slots.Of(channel))
 	return slices.Clone(owner.Members)
 }
 

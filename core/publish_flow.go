@@ -14,8 +14,9 @@ import (
 // into a frame goes in parts. Each peer has one queue, so no message overtakes another.
 //
 // Parts and acknowledgements are shard messages on controlChannel, which nodes of earlier versions
-// deliver to nobody. Those nodes never acknowledge, so they get only messages that fit into a frame.
-// Numbers are uvarints. A position counts the bytes of all messages sent to that peer in this boot.
+// deliver to nobody. Those nodes never acknowledge, so they get only messages that fit into a
+// frame. Numbers are uvarints. A position counts the bytes of all messages sent to that peer in
+// this boot.
 //
 //	part   1, position after the part, size of the message, offset in the message, data (the rest)
 //	probe  2, position

@@ -42,9 +42,9 @@ func TestARestartServesNothingThatWasGivenAway(t *testing.T) {
 		g.restart(0)
 		g.expect(0, "CONFIG SET cluster-allow-reads-when-down yes", replyOK)
 		g.expect(0, "GET "+slotKey(t, 5), "")
-		g.advance(startPatience)
+		g.advance(bootTimeout)
 		if got := g.nodes[0].take(0); got != clusterDown {
-			t.Errorf("after %v: %q", startPatience, got)
+			t.Errorf("after %v: %q", bootTimeout, got)
 		}
 		g.expect(0, "GET "+slotKey(t, 6), clusterDown)
 		g.unmute(0)

@@ -37,8 +37,8 @@ func (r *replicaReads) onConfig(state *topology.State, self wire.NodeID) {
 		*r = replicaReads{stable: r.stable}
 	}
 	stable := state.SlotsOf(own.ID)
-	for _, mark := range state.OpenSlots() {
-		stable.Remove(mark.Slot)
+	for _, open := range state.OpenSlots() {
+		stable.Remove(open.Slot)
 	}
 	if added := stable.Subtract(r.stable); !added.Empty() && own.Primary != self {
 		r.arriving, r.arrivedIn, r.arrivedBy = r.arriving.Union(added), state.Stamp(), 0

@@ -1,399 +1,316 @@
 package core
 
 import (
+	"strconv"
 	"time"
 
 	"github.com/ember-cluster/ember/core/command"
 	"github.com/ember-cluster/ember/core/keyspace"
 	"github.com/ember-cluster/ember/core/marks"
+	"github.com/ember-cluster/ember/core/membership"
+	"github.com/ember-cluster/ember/core/migration"
 	"github.com/ember-cluster/ember/core/replication"
 	"github.com/ember-cluster/ember/core/settings"
 	"github.com/ember-cluster/ember/core/shard"
 	"github.com/ember-cluster/ember/core/slots"
+	"github.com/ember-cluster/ember/core/step"
 	"github.com/ember-cluster/ember/core/topology"
 	"github.com/ember-cluster/ember/core/wire"
 )
 
-// replicating is the node's part in keeping the copies of its shard's data the same: see package replication.
+// replicationState owns the node's role in its shard and the replication machine (package
+// replication). A shard that never had a second member uses none of it.
 //
-//	primary   commands ─► journal ─► at the end of the Step: an entry for the others ─► they have it: committed, replies leave
-//	replica   an entry that is committed ─► Apply ─► journal
-//
-// A shard that never had more than one member has none of this.
-type replicating struct {
-	// copies is nil as long as the shard has had no other member since the node's start.
-	copies *replication.Machine
-	// copiesOf is the identity under which the node has it.
-	copiesOf wire.NodeID
-	// replicated says that the shard has, or has had, other members, and office that this node is its primary in the configuration in force.
-	replicated, office bool
-	// tenure is that of copies as of the last look.
-	tenure uint64
-	// suspended says that commands on data wait until it is sure that no other node is the primary. crowded says that those wait that write, and scarce
-	// that they are refused, since too few members are in sync.
-	suspended, crowded, scarce bool
-	// recovering says that the node is the primary, and may lack keys that its shard has: it has started without them, or is yet to find out that it has all.
-	recovering bool
-	// assumes says that this node is about to become the primary: see awaitsOffice.
-	assumes bool
-	// confirming says that the other members have to confirm each read (read-consistency quorum): the node is the primary, and does not trust clocks.
-	confirming bool
-	// followsLate says that the configuration in force is followed when a script has ended.
-	followsLate bool
-	// leaving says that the node is ending in good order.
-	leaving bool
-	// obeying says that the effect which is being applied is one of the shard's log. No other one changes a replica's data.
-	obeying bool
-	// regranted says that one of these has changed since those who wait were looked at last.
-	regranted bool
-	placing
-	// fullSync is the full sync that the node receives.
-	fullSync fullSync
-	// replicaReads decides what READONLY clients may read.
-	replicaReads replicaReads
-	lapse
-	// life is what the log of the data says last of their worth, found what it said at the start.
-	life, found shard.Life
-	// wallAhead is by how much the wall clock was ahead of the node's own at the last Step.
+//	primary   commands ─► data log ─► one entry per step ─► replicas ack ─► committed: reply
+//	replica   committed entry ─► Apply ─► data log
+type replicationState struct {
+	// machine is nil if the shard has had no other member since this boot.
+	machine *replication.Machine
+	// machineID is the node ID for which machine was created. A hard reset changes the node's.
+	machineID wire.NodeID
+	// replicated is set if the shard has, or has had, other members.
+	replicated bool
+	// isPrimary is set if the applied configuration names this node as its shard's primary.
+	isPrimary bool
+	// primaryTerm is the machine's primary term at the last updateReplication.
+	primaryTerm uint64
+	// configDeferred is set while a suspended script delays updateReplication.
+	configDeferred bool
+
+	// leaseLost is set on a primary without a valid lease. Data commands wait (lease.go).
+	leaseLost bool
+	// leaseLostAt is when they began to wait, not counting the time spent loading.
+	leaseLostAt time.Duration
+	// leaseTimedOut is set once they are refused instead. It implies leaseLost.
+	leaseTimedOut bool
+	// wallAhead is the wall clock minus the monotonic clock at the last step.
 	wallAhead time.Duration
-	// restless says that there is something to do that has come up at the end of a Step.
-	restless bool
-	memberLinks
-	// pageEffects is memory for those of a page of a copy, entryWindow for those of an entry.
-	pageEffects []keyspace.Mutation
+	// writesPaused is set while writes wait for a lagging replica or for a handover.
+	writesPaused bool
+	// belowMinInSync is set while writes are refused because too few replicas are in sync.
+	belowMinInSync bool
+	// recovering is set on a restarted primary that may lack keys that its replicas have.
+	recovering bool
+	// promoting is set while the node is about to become the primary; see holdForPromotion.
+	promoting bool
+	// quorumReads is set on a primary whose replicas must confirm each read, because it does not
+	// trust clocks (read-consistency quorum).
+	quorumReads bool
+
+	// applyingEntry is set while a mutation from the primary is applied. Apply ignores all others
+	// on a replica.
+	applyingEntry bool
+	// page is scratch space for the mutations of a full sync page.
+	page []keyspace.Mutation
+	// entryWindow is scratch space for the mutations of an entry.
 	entryWindow shard.Window
+
+	at       *step.Current
+	cluster  *membership.Node
+	options  *Options
+	settings *settings.Settings
+	data     *dataLog
+	dirty    *dirtyFlags
+	scripts  *scriptRunner
 }
 
 // replicationHost adapts Node to replication.Node.
-type copiesHost struct{ node *Node }
+type replicationHost struct{ node *Node }
 
 // Propose implements replication.Node.
-func (h copiesHost) Propose(change topology.Command, settled func(topology.Result, error)) error {
-	h.node.restless = true
-	return h.node.cluster.ProposeOwn(change, settled)
+func (h replicationHost) Propose(change topology.Command, done func(topology.Result, error)) error {
+	h.node.dirty.wakeNow = true
+	return h.node.cluster.ProposeOwn(change, done)
 }
 
 // Send implements replication.Node.
-func (h copiesHost) Send(to wire.NodeID, payload []byte) { h.node.sendToMember(to, payload) }
+func (h replicationHost) Send(to wire.NodeID, payload []byte) { h.node.links.send(to, payload) }
 
 // applyReplicated applies a mutation that came from the primary.
-func (n *Node) follow(effect *keyspace.Mutation) {
-	n.obeying = true
-	n.Apply(effect)
-	n.obeying = false
-	if effect.Kind == keyspace.SetLibraries {
-		n.userFunctions = nil
+func (n *Node) applyReplicated(mutation *keyspace.Mutation) {
+	n.repl.applyingEntry = true
+	n.Apply(mutation)
+	n.repl.applyingEntry = false
+	if mutation.Kind == keyspace.SetLibraries {
+		n.scripts.functions = nil
 	}
 }
 
-// errReplicationUnsupported refuses a new replica unless every member confirms that it supports
-// replication. An older release would ignore the in-sync set.
-const errReplicasSilent command.Error = "ERR Not every node has said that it knows how replicas are kept in sync: nothing was changed. Are all of this release?"
-
 // FailOver implements command.Replicator. Even FORCE asks the primary to hand over, because that
 // disturbs clients least.
-func (n *Node) FailOver(way command.Failover) error {
+func (n *Node) FailOver(mode command.Failover) error {
 	own, _ := n.State().ShardOf(n.ID())
 	_, inSync := own.InSyncReplica(n.ID())
 	switch {
-	case n.copies == nil:
+	case n.repl.machine == nil:
 		return replication.ErrNotDecidable
-	case way == command.Takeover:
-		return n.copies.TakeOver()
+	case mode == command.Takeover:
+		return n.repl.machine.TakeOver()
 	case !inSync:
 		return replication.ErrNotInSync
 	}
-	n.cluster.Send(own.Primary, wire.KindReplication, []byte{successionWish})
+	n.cluster.Send(own.Primary, wire.KindReplication, []byte{handoverRequest})
 	return nil
 }
 
 // updateReplication passes the current configuration to the replication machine, and handles a
 // change of role. The machine starts only once the configuration has this boot, because an older
 // one may wrongly show the node as the shard's only member.
-func (n *Node) followCopies() {
-	if n.followsLate = n.standsStill(); n.followsLate {
+func (n *Node) updateReplication() {
+	if n.repl.configDeferred = n.scripts.suspended(); n.repl.configDeferred {
 		return // the script's writes are not replicated yet; advance calls again when it ends
 	}
-	redundant := n.follows() && (n.cluster.Resetting() || n.copies != nil && n.copies.Redundant())
-	if n.followRole(); redundant && !n.replicated {
-		copiesHost{n}.dropData()
+	redundant := n.repl.isReplica() && (n.cluster.Resetting() || n.repl.machine != nil && n.repl.machine.Redundant())
+	if n.repl.updateRole(); redundant && !n.repl.replicated {
+		n.dropData()
 	}
-	if !n.replicated && n.copies == nil || n.Loading() || !n.cluster.BootRegistered() {
-		n.followOffice()
+	if !n.repl.replicated && n.repl.machine == nil || n.Loading() || !n.cluster.BootRegistered() {
+		n.updatePrimaryStatus()
 		return
 	}
-	alone := n.copies == nil // if so, parked replies wait only for the local disk
-	begins := alone || n.copiesOf != n.ID()
+	alone := n.repl.machine == nil // if so, parked replies wait only for the local disk
+	begins := alone || n.repl.machineID != n.ID()
 	if begins {
-		n.beginCopies()
+		n.startReplication()
 	}
-	n.share()
-	n.setCopies()
-	takeovers, _ := n.copies.Takeovers()
-	n.copies.Follow(n.at.Now, n.State())
-	if n.copies.BootReused() {
-		copiesHost{n}.stopForNewBoot()
+	n.repl.replicate()
+	n.repl.applySettings()
+	takeovers, _ := n.repl.machine.Takeovers()
+	n.repl.machine.Follow(n.at.Now, n.State())
+	if n.repl.machine.BootReused() {
+		n.repl.stopForNewBoot()
 	}
-	n.tellLoss(takeovers)
-	if begins && n.journal.IsOpen() {
-		n.writePlace() // with the unapplied entries, whose old records may be released
+	n.repl.logTakeover(takeovers)
+	if begins && n.data.log.IsOpen() {
+		n.entries.rewriteApplied() // with the unapplied entries, whose old records may be released
 	} else {
-		n.notePlace()
+		n.entries.recordApplied()
 	}
-	if tenure := n.copies.Tenure(); tenure != n.tenure {
+	if term := n.repl.machine.Tenure(); term != n.repl.primaryTerm {
 		if !alone {
-			n.endTenure()
+			n.endPrimaryTerm()
 		}
-		n.tenure = tenure
-		n.journal.Share(tenure > 0)
+		n.repl.primaryTerm = term
+		n.data.log.Share(term > 0)
 	}
-	n.followCount()
-	n.journal.Count(n.counts())
-	n.noteLife()
-	n.followCommit()
-	n.followOffice()
-	n.relaxed, n.regranted, n.restless = true, true, true
-	n.refreshDuties()
+	n.checkAckMode()
+	n.data.log.Count(n.repl.needsAcks())
+	n.recordBoot()
+	n.repl.checkCommit()
+	n.updatePrimaryStatus()
+	n.dirty.replies, n.dirty.admission, n.dirty.wakeNow = true, true, true
+	n.updateGates()
 }
 
 // applySettings passes the settings to the machine.
-func (n *Node) setCopies() {
-	if n.copies != nil {
-		n.copies.SetAlways(n.syncsAlways())
-		n.copies.SetMinimum(max(int(n.settings.MinInSync), n.options.Replication.Minimum))
-		n.copies.SetPatience(n.settings.Patience())
+func (r *replicationState) applySettings() {
+	if r.machine != nil {
+		r.machine.SetAlways(r.data.syncsAlways())
+		r.machine.SetMinimum(max(int(r.settings.MinInSync), r.options.Replication.Minimum))
+		r.machine.SetPatience(r.settings.Patience())
 	}
 }
 
 // needsAcks reports whether a write commits only after the in-sync replicas acknowledge it.
-func (n *Node) counts() bool {
-	return n.copies.Counts() && n.settings.ReplicationAck == settings.AckInSync
+func (r *replicationState) needsAcks() bool {
+	return r.machine.Counts() && r.settings.ReplicationAck == settings.AckInSync
 }
 
 // updateRole reads the node's role from the configuration.
-func (n *Node) followRole() {
-	own, _ := n.State().ShardOf(n.ID())
-	n.replicated, n.office = own.Revision > 0 || len(own.Members) > 1, own.Primary == n.ID()
+func (r *replicationState) updateRole() {
+	own, _ := r.cluster.State().ShardOf(r.cluster.ID())
+	r.replicated, r.isPrimary = own.Revision > 0 || len(own.Members) > 1, own.Primary == r.cluster.ID()
 }
 
 // startReplication creates the replication machine at the position where the data log ended.
-func (n *Node) beginCopies() {
+func (n *Node) startReplication() {
 	options := n.options.Replication
-	n.life.Since = n.found.SinceAt(n.Boot(), n.options.System)
-	start := replication.Start{Now: n.at.Now, Self: n.ID(), Boot: n.Boot(), Since: n.life.Since, Void: n.found.Void}
-	start.Healths, start.MayDiscard = n, copiesHost{n}.mayDiscard
-	n.recallPlace(&start)
-	copies, err := replication.New(copiesHost{n}, options, start)
+	n.boot.logged.Since = n.boot.found.SinceAt(n.Boot(), n.options.System)
+	start := replication.Start{Now: n.at.Now, Self: n.ID(), Boot: n.Boot(), Since: n.boot.logged.Since, Void: n.boot.found.Void}
+	start.Healths, start.MayDiscard = n, n.fullSync.mayDiscard
+	n.entries.restore(&start)
+	machine, err := replication.New(replicationHost{n}, options, start)
 	if err != nil {
-		panic("core: options that were found to be usable are not: " + err.Error())
+		panic("core: validated replication options were rejected: " + err.Error())
 	}
-	copies.Points = n.options.Points
-	n.copies, n.copiesOf = copies, n.ID()
-}
-
-// HoldsLease reports whether the node is the primary of a replicated shard and relies on a lease
-// that is valid at now.
-func (n *Node) Reigns(now time.Duration) bool {
-	return n.replicated && n.office && n.copies != nil && !n.confirming && n.copies.Leased(max(now, n.at.Now))
+	machine.Points = n.options.Points
+	n.repl.machine, n.repl.machineID = machine, n.ID()
 }
 
 // isReplica reports whether the node is a replica, whose data only its primary changes.
-func (n *Node) follows() bool { return n.replicated && !n.office }
-
-// recordBoot appends a boot record if it has changed. After a restart, that record shows whether
-// acknowledged entries may have been lost.
-func (n *Node) noteLife() {
-	if n.copies == nil || !n.journal.IsOpen() || n.standsStill() {
-		return // a record must not split a script's mutations; endScript calls again
-	}
-	life := shard.Life{
-		Boot: n.Boot(), Since: n.life.Since, System: n.options.System, Whole: true, Synced: n.settings.AppendFsync == settings.FsyncAlways,
-		Ended: n.leaving, Void: n.copies.Void(),
-	}
-	if life == n.life {
-		return
-	}
-	weaker := n.life.Synced && !life.Synced
-	n.life = life
-	n.writeLife()
-	if weaker { // until that record is on disk, a restart would trust the log too much
-		n.at.Emit(Effect{Kind: Sync, Log: DataLog})
-		n.noteCut(n.journal.Last())
-	}
-}
-
-// recordShutdown records a clean shutdown, after which the data log has every entry.
-func (n *Node) endLife() {
-	n.leaving = true
-	n.share()
-	n.noteLife()
-}
-
-// write appends the current boot record, for example at the start of a rewrite.
-func (n *Node) writeLife() {
-	if n.copies != nil {
-		n.journal.Add(shard.KindLife, 0, n.life.Append)
-	}
-}
+func (r *replicationState) isReplica() bool { return r.replicated && !r.isPrimary }
 
 // replicate turns the step's writes into a replication entry.
-func (n *Node) share() {
-	if !n.journal.Shares() || n.standsStill() {
+func (r *replicationState) replicate() {
+	if !r.data.log.Shares() || r.scripts.suspended() {
 		return
 	}
-	switch pieces, count, owned := n.journal.SharedPieces(); {
+	switch pieces, count, owned := r.data.log.SharedPieces(); {
 	case owned:
-		n.journal.Gave(n.copies.AppendOwned(n.at.Now, pieces, count).Number)
+		r.data.log.Gave(r.machine.AppendOwned(r.at.Now, pieces, count).Number)
 	case count > 0:
-		n.journal.Gave(n.copies.Append(n.at.Now, pieces[0], count).Number)
+		r.data.log.Gave(r.machine.Append(r.at.Now, pieces[0], count).Number)
 	}
 }
 
 // checkCommit advances the data log's commit position to what the replicas have acknowledged.
-func (n *Node) followCommit() {
-	if n.copies != nil && n.journal.Agreed(n.copies.Committed()) {
-		n.relaxed, n.stirred = true, true
+func (r *replicationState) checkCommit() {
+	if r.machine != nil && r.data.log.Agreed(r.machine.Committed()) {
+		r.dirty.replies, r.dirty.cluster = true, true
 	}
 }
 
 // updatePrimaryStatus recomputes whether the node may serve reads and writes.
-func (n *Node) followOffice() {
-	if confirming := n.replicated && n.office && n.copies != nil && n.settings.ReadConsistency == settings.ReadQuorum; confirming != n.confirming {
-		n.confirming, n.relaxed, n.stirred = confirming, true, true
-		n.refreshDuties()
+func (n *Node) updatePrimaryStatus() {
+	if quorumReads := n.repl.replicated && n.repl.isPrimary && n.repl.machine != nil && n.settings.ReadConsistency == settings.ReadQuorum; quorumReads != n.repl.quorumReads {
+		n.repl.quorumReads, n.dirty.replies, n.dirty.cluster = quorumReads, true, true
+		n.updateGates()
 	}
-	n.followRecovery()
-	suspended, crowded, scarce := n.replicated && n.office, false, false
-	assumes := n.copies != nil && n.copies.TakesOver()
+	n.updateRecovering()
+	leaseLost, writesPaused, belowMinInSync := n.repl.replicated && n.repl.isPrimary, false, false
+	promoting := n.repl.machine != nil && n.repl.machine.TakesOver()
 	switch {
-	case n.copies == nil:
-		scarce = n.office && max(n.settings.MinInSync, n.settings.MinReplicas+1) > 1
-	case suspended:
-		suspended, crowded, scarce = !n.copies.Leased(n.at.Now), n.copies.Held(), !n.copies.Enough(int(n.settings.MinReplicas)+1)
+	case n.repl.machine == nil:
+		belowMinInSync = n.repl.isPrimary && max(n.settings.MinInSync, n.settings.MinReplicas+1) > 1
+	case leaseLost:
+		leaseLost, writesPaused, belowMinInSync = !n.repl.machine.Leased(n.at.Now), n.repl.machine.Held(), !n.repl.machine.Enough(int(n.settings.MinReplicas)+1)
 	}
-	if suspended != n.suspended {
-		n.followSuspension()
+	if leaseLost != n.repl.leaseLost {
+		n.restartLeaseTimeout()
 	}
-	if suspended != n.suspended || crowded != n.crowded || scarce != n.scarce || assumes != n.assumes {
-		n.suspended, n.crowded, n.scarce, n.assumes = suspended, crowded, scarce, assumes
-		n.regranted = true
-		n.refreshDuties()
+	if leaseLost != n.repl.leaseLost || writesPaused != n.repl.writesPaused || belowMinInSync != n.repl.belowMinInSync || promoting != n.repl.promoting {
+		n.repl.leaseLost, n.repl.writesPaused, n.repl.belowMinInSync, n.repl.promoting = leaseLost, writesPaused, belowMinInSync, promoting
+		n.dirty.admission = true
+		n.updateGates()
 	}
 }
 
 // updateRecovering recomputes whether the primary may lack keys of its shard. Migrations wait for
 // that as they wait for loading.
-func (n *Node) followRecovery() {
-	was := n.recovering
-	n.recovering = n.replicated && n.office && (n.copies == nil || !n.copies.Serves())
-	if was && !n.recovering {
-		n.followMigrations()
+func (n *Node) updateRecovering() {
+	was := n.repl.recovering
+	n.repl.recovering = n.repl.replicated && n.repl.isPrimary && (n.repl.machine == nil || !n.repl.machine.Serves())
+	if was && !n.repl.recovering {
+		n.updateMigrations()
 	}
 }
 
 // lacksKeys reports whether keys of the node's slots may be missing, because it is loading or
 // recovering.
-func (n *Node) lacksKeys() bool { return n.Loading() || n.recovering }
+func (r *replicationState) lacksKeys() bool { return r.data.loading() || r.recovering }
 
 // checkReplication runs at the start of each step of a replicated node, because the lease may have
 // expired since the last one, or that step may have left something to handle.
-func (n *Node) lookAtCopies() {
-	n.watchClock()
-	n.dropStalledMessage()
-	n.noteWritten()
-	n.followCount()
-	n.followCommit()
-	n.followOffice()
-	n.lookAtLapse()
-}
-
-// followCount releases the replies that wait for replicas once none is in sync. If that leaves
-// fewer copies than min-in-sync, it closes their connections instead, because the writes were
-// executed and must not be acknowledged.
-func (n *Node) followCount() {
-	if n.copies != nil && n.journal.Counts() && !n.counts() {
-		if n.office && n.settings.ReplicationAck == settings.AckInSync && !n.copies.Enough(1) {
-			n.closeUndecided()
-		}
-		n.journal.Count(false)
-		n.relaxed, n.stirred = true, true
-		n.refreshDuties()
-	}
-}
-
-// watchClock drops the lease if the wall clock has jumped ahead of the monotonic clock since the
-// last step, because the monotonic clock stops while the host is suspended.
-func (n *Node) watchClock() {
-	ahead := time.Duration(n.at.Wall)*time.Millisecond - n.at.Now
-	if n.copies != nil && ahead-n.wallAhead > suspicion {
-		n.copies.Doubt(n.at.Now)
-	}
-	n.wallAhead = ahead
-}
-
-// maxClockJump is the largest jump that keeps the lease. It is a small part of the margin between
-// lease and grace period, which exists for clock drift.
-const suspicion = 100 * time.Millisecond
-
-// endPrimaryTerm is called when the node is deposed or starts a new term as primary. It abandons
-// everything that waits for replicas, because it cannot learn whether those writes survive.
-func (n *Node) endTenure() {
-	n.closeUndecided()
-	n.abandonReceipts()
-	n.heldMessages, n.heldBytes = nil, 0
-}
-
-// closeUncommitted closes the connections whose replies wait for replicas. It sends no error,
-// because the commands were executed, and clients retry automatically after errors such as MOVED.
-func (n *Node) closeUndecided() {
-	n.out.Flush()
-	for _, q := range n.out.Waiting() {
-		if c := n.clientOf(q); c != nil && (q.AwaitsAny(n.journal.Awaits) || q.Shows()) {
-			n.doom(c)
-		}
-	}
+func (n *Node) checkReplication() {
+	n.repl.watchClock()
+	n.links.dropStalledMessage()
+	n.repl.reportWritten()
+	n.checkAckMode()
+	n.repl.checkCommit()
+	n.updatePrimaryStatus()
+	n.checkLeaseTimeout()
 }
 
 // advanceReplication runs the replication machine at the end of a step, so that it sends all of the
 // step's writes.
-func (n *Node) advanceCopies() {
-	n.restless = false
-	if !n.Open() {
+func (n *Node) advanceReplication() {
+	n.dirty.wakeNow = false
+	if !n.BootDurable() {
 		return
 	}
-	n.copies.Vouch(n.vouches())
-	n.copies.Executed(n.counters.Commands)
-	n.copies.Congest(copiesHost{n}.awaitsDisk() || n.congested())
-	n.askForReceipts()
-	n.copies.Advance(n.at.Now)
-	n.relieve()
-	if n.journal.IsOpen() && n.copies.Void() != n.life.Void {
-		n.notePlace()
-		n.noteLife() // a full sync has completed
+	n.repl.machine.Vouch(n.tailLoss.canAck())
+	n.repl.machine.Executed(n.counters.Commands)
+	n.repl.machine.Congest(n.fullSync.awaitsDisk() || n.data.congested())
+	n.acks.request()
+	n.repl.machine.Advance(n.at.Now)
+	n.maybeMigrateReplica()
+	if n.data.log.IsOpen() && n.repl.machine.Void() != n.boot.logged.Void {
+		n.entries.recordApplied()
+		n.recordBoot() // a full sync has completed
 		// If the two still differ, a script is suspended, and endScript writes the record.
-		n.restless = n.restless || n.copies.Void() == n.life.Void
+		n.dirty.wakeNow = n.dirty.wakeNow || n.repl.machine.Void() == n.boot.logged.Void
 	}
-	n.giveReceipt()
+	n.acks.reportSynced()
 	switch {
-	case n.counts():
-		if n.journal.Count(true) {
-			n.refreshDuties()
+	case n.repl.needsAcks():
+		if n.data.log.Count(true) {
+			n.updateGates()
 		}
-	case n.journal.Counts():
-		n.restless = true // see checkAckMode
-	case n.journal.Agreed(n.copies.Committed()) && n.copies.Counts() && n.migration.Busy():
-		n.restless = true // a migration waits for replicas even if clients do not
+	case n.data.log.Counts():
+		n.dirty.wakeNow = true // see checkAckMode
+	case n.data.log.Agreed(n.repl.machine.Committed()) && n.repl.machine.Counts() && n.migration.Busy():
+		n.dirty.wakeNow = true // a migration waits for replicas even if clients do not
 	}
-	n.restless = n.restless || n.journal.Agrees(n.copies.Committed()) || n.suspended && n.copies.Leased(n.at.Now)
+	n.dirty.wakeNow = n.dirty.wakeNow || n.data.log.Agrees(n.repl.machine.Committed()) || n.repl.leaseLost && n.repl.machine.Leased(n.at.Now)
 }
 
 // maybeMigrateReplica proposes moving this replica to a primary that has no replicas left.
-func (n *Node) relieve() {
-	if !n.settings.ReplicaMigration || !n.follows() || !n.serving {
+func (n *Node) maybeMigrateReplica() {
+	if !n.settings.ReplicaMigration || !n.repl.isReplica() || !n.serving {
 		return
 	}
 	stay := max(n.settings.Stay(), n.options.Replication.Minimum-1)
-	n.options.Marks.HitIf(n.copies.Relieve(n.at.Now, n.State(), n, stay), marks.OrphanRelieved)
+	n.options.Marks.HitIf(n.repl.machine.Relieve(n.at.Now, n.State(), n, stay), marks.OrphanRelieved)
 }
 
 func allSlots() (all slots.Set) {
@@ -403,8 +320,47 @@ func allSlots() (all slots.Set) {
 
 // Replication returns the replication machine, or nil if the shard has never had another member.
 // The caller must not modify it.
-func (n *Node) Replication() *replication.Machine { return n.copies }
+func (n *Node) Replication() *replication.Machine { return n.repl.machine }
 
 // Withholds reports whether some writes have not been replicated yet, because they belong to a
 // suspended script.
-func (n *Node) Withholds() bool { return n.journal.Withholds() }
+func (n *Node) Withholds() bool { return n.data.log.Withholds() }
+
+// positions returns the progress of the data log. Durable ignores appendfsync and replication-ack,
+// because those may lose recent writes, but the keys of a migration can be old.
+func (r *replicationState) positions() migration.Positions {
+	log := &r.data.log
+	if !log.Takes() {
+		return migration.Positions{}
+	}
+	positions := migration.Positions{Newest: log.Last(), Durable: log.Committed(), Committed: log.Committed()}
+	if r.machine != nil && r.machine.Counts() {
+		positions.Durable = log.Replicated()
+	}
+	if log.IsOpen() {
+		positions.Durable = min(positions.Durable, r.data.synced)
+		if r.data.hasGap() {
+			positions.Durable = 0
+		}
+	}
+	return positions
+}
+
+// reportWritten runs at the start of a step. The previous step's records have been written, because
+// otherwise this step's event would be LogFailed.
+func (r *replicationState) reportWritten() {
+	switch {
+	case r.machine == nil:
+	case r.data.log.IsOpen():
+		r.machine.Written(r.machine.End().Number)
+	default:
+		r.machine.Written(replication.NoDisk)
+	}
+}
+
+// logTakeover logs the possible data loss if the count of unclean takeovers has risen above before.
+func (r *replicationState) logTakeover(before uint64) {
+	if takeovers, loss := r.machine.Takeovers(); takeovers > before {
+		r.at.Log(LogEvent{Event: TakenOver, Details: []LogField{{Name: "changes_lost_at_least", Value: strconv.FormatUint(loss.Effects, 10)}, {Name: "primary_unheard_for", Value: loss.Unheard.Round(time.Millisecond).String()}}})
+	}
+}

@@ -35,10 +35,10 @@ type busyCache struct {
 // BusySignal returns what the driver sends if the next Step takes long, or nil if the shard has no
 // other member. It returns the same pointer until the signal may have changed.
 func (n *Node) BusySignal() *BusySignal {
-	if n.copies == nil || !n.Open() {
+	if n.repl.machine == nil || !n.BootDurable() {
 		return nil
 	}
-	c, limit := &n.busy, time.Duration(n.settings.NodeTimeout)*time.Millisecond
+	c, limit := &n.links.busy, time.Duration(n.settings.NodeTimeout)*time.Millisecond
 	if c.state == n.State() && n.at.Now < c.expires && (c.signal == nil || c.signal.Limit == limit) {
 		return c.signal
 	}
@@ -51,7 +51,7 @@ func (n *Node) BusySignal() *BusySignal {
 		}
 	}
 	if len(datagrams) > 0 {
-		c.signal = &BusySignal{Datagrams: datagrams, Interval: n.copies.BusyInterval(), Limit: limit}
+		c.signal = &BusySignal{Datagrams: datagrams, Interval: n.repl.machine.BusyInterval(), Limit: limit}
 	}
 	return c.signal
 }
@@ -61,11 +61,11 @@ func (n *Node) receiveBusy(envelope *wire.Envelope) error {
 	if !slices.Equal(envelope.Payload, []byte{memberBusy}) {
 		return &wire.Error{Kind: wire.Malformed}
 	}
-	if n.copies == nil || !n.copies.Busy(n.at.Now, envelope.Sender, envelope.Boot) {
+	if n.repl.machine == nil || !n.repl.machine.Busy(n.at.Now, envelope.Sender, envelope.Boot) {
 		return nil
 	}
 	// The member's silence says nothing about the stream to it, or about a partition: the node
 	// neither dials again nor counts the time toward CLUSTERDOWN.
-	n.linkTo(envelope.Sender).heardAt, n.suspendedAt = n.at.Now, n.at.Now
+	n.links.to(envelope.Sender).heardAt, n.repl.leaseLostAt = n.at.Now, n.at.Now
 	return nil
 }

@@ -35,7 +35,7 @@ func (g *testGroup) crawl(done func() bool) {
 		}
 		g.round()
 	}
-	g.t.Fatalf("no end:\n%v\n%v", g.nodes[0].node.copies, g.nodes[1].node.copies)
+	g.t.Fatalf("no end:\n%v\n%v", g.nodes[0].node.repl.machine, g.nodes[1].node.repl.machine)
 }
 
 // crawlToReply crawls until the first node's replies end with a text.
@@ -137,7 +137,7 @@ func TestLargeValuesInFullSync(t *testing.T) {
 	h.take(0)
 	g.nodes[1].send(0, request("CLUSTER", "REPLICATE", h.node.ID().String()))
 	g.crawl(func() bool {
-		return g.nodes[1].node.copies != nil && strings.Contains(g.nodes[1].node.copies.String(), "copy 1 ")
+		return g.nodes[1].node.repl.machine != nil && strings.Contains(g.nodes[1].node.repl.machine.String(), "copy 1 ")
 	})
 	h.send(0, request("SET", "k", largeText(12<<20)))
 	g.crawl(func() bool {
@@ -145,7 +145,7 @@ func TestLargeValuesInFullSync(t *testing.T) {
 		return len(own.InSync) == 2
 	})
 	g.expectSameData()
-	if got := g.nodes[1].node.copies.String(); !strings.Contains(got, "copy 1 ") {
+	if got := g.nodes[1].node.repl.machine.String(); !strings.Contains(got, "copy 1 ") {
 		t.Errorf("the full sync has started again:\n%s", got)
 	}
 }
@@ -182,7 +182,7 @@ func TestLargeValueKeepsItsInputBuffer(t *testing.T) {
 			input += next[:500]
 			h.send(0, input[:1000])
 			h.send(0, input[1000:len(input)/2])
-			buffer := h.node.client(0).pending
+			buffer := h.node.clients.get(0).pending
 			h.send(0, input[len(input)/2:])
 			h.send(0, next[500:])
 			h.take(0)

@@ -48,7 +48,7 @@ func TestReplicaRewritesItsLogBeforeItKnowsOfItsShard(t *testing.T) {
 	g.nodes[0].send(0, "SET a 1\r\n")
 	g.stepUntil("the replica has the entry on disk", func() bool {
 		h := g.nodes[1]
-		return h.node.copies.End() == g.nodes[0].node.copies.End() && h.node.copies.End() != h.node.copies.Applied() && h.node.isSaved()
+		return h.node.repl.machine.End() == g.nodes[0].node.repl.machine.End() && h.node.repl.machine.End() != h.node.repl.machine.Applied() && h.node.data.allSynced()
 	})
 	if value, applied := g.nodes[1].node.Space().Peek(slots.Of([]byte("a")), []byte("a")); applied {
 		t.Fatalf("the replica has applied %v, before it can know that it is committed", value)
@@ -165,7 +165,7 @@ func TestReplicaGetsAllOfAScript(t *testing.T) {
 			h := g.nodes[0]
 			h.open(1)
 			h.send(1, eval("redis.call('set', KEYS[1], 1) redis.call('set', KEYS[2], 1) "+counting+"redis.call('set', KEYS[3], 1)", "3", "{k}a", "{k}b", "{k}c"))
-			if !h.node.standsStill() {
+			if !h.node.scripts.suspended() {
 				t.Fatal("the script is not suspended")
 			}
 			test.meanwhile(h)
@@ -196,8 +196,8 @@ func TestCopyWaitsForTheReplicasDisk(t *testing.T) {
 	for range 100 {
 		g.advance(10 * time.Millisecond)
 	}
-	if replica := g.nodes[1].node; replica.journal.Kept() > 3<<20 || !replica.copies.Void() {
-		t.Errorf("%d bytes wait for the disk: %v", replica.journal.Kept(), replica.copies)
+	if replica := g.nodes[1].node; replica.data.log.Kept() > 3<<20 || !replica.repl.machine.Void() {
+		t.Errorf("%d bytes wait for the disk: %v", replica.data.log.Kept(), replica.repl.machine)
 	}
 	g.prompt, g.slow = true, false
 	g.awaitInSync(2)

@@ -5,7 +5,9 @@ import (
 	"slices"
 	"time"
 
+	"github.com/ember-cluster/ember/core/membership"
 	"github.com/ember-cluster/ember/core/shard"
+	"github.com/ember-cluster/ember/core/step"
 	"github.com/ember-cluster/ember/core/wire"
 )
 
@@ -24,7 +26,7 @@ import (
 const (
 	wholeMessage byte = iota
 	messagePart
-	successionWish
+	handoverRequest
 	memberBusy
 )
 
@@ -34,9 +36,9 @@ const (
 	messageSize
 )
 
-// memberLinks is the state of the node's exchange with the other members of its shard.
+// memberLinks owns the framing of the messages between the members of a shard.
 type memberLinks struct {
-	links []memberLink
+	members []memberLink
 	// parted counts the messages that the node has sent in parts.
 	parted uint64
 	// frame is reused for the payload of each frame.
@@ -46,6 +48,11 @@ type memberLinks struct {
 	// joined is the buffer of such a message while the replication machine handles it.
 	joined []byte
 	busy   busyCache
+
+	at      *step.Current
+	cluster *membership.Node
+	options *Options
+	repl    *replicationState
 }
 
 // memberLink is the state of the exchange with one member.
@@ -70,96 +77,96 @@ type partialMessage struct {
 	heardAt time.Duration
 }
 
-// linkTo returns the link to a member, valid until the next call.
-func (n *Node) linkTo(member wire.NodeID) *memberLink {
-	for i := range n.links {
-		if n.links[i].member == member {
-			return &n.links[i]
+// to returns the link to a member, valid until the next call.
+func (l *memberLinks) to(member wire.NodeID) *memberLink {
+	for i := range l.members {
+		if l.members[i].member == member {
+			return &l.members[i]
 		}
 	}
-	n.links = append(n.links, memberLink{member: member, heardAt: n.at.Now})
-	return &n.links[len(n.links)-1]
+	l.members = append(l.members, memberLink{member: member, heardAt: l.at.Now})
+	return &l.members[len(l.members)-1]
 }
 
-// sendToMember sends a message to another member of the shard. A primary that gets no answer opens
+// send sends a message to another member of the shard. A primary that gets no answer opens
 // another stream, because one that the network has cut takes long to recover.
-func (n *Node) sendToMember(to wire.NodeID, message []byte) {
-	n.frame = append(append(n.frame[:0], wholeMessage), message...)
-	if !n.office {
-		n.cluster.SendBack(to, wire.KindReplication, n.frame)
+func (l *memberLinks) send(to wire.NodeID, message []byte) {
+	l.frame = append(append(l.frame[:0], wholeMessage), message...)
+	if !l.repl.isPrimary {
+		l.cluster.SendBack(to, wire.KindReplication, l.frame)
 		return
 	}
-	if link := n.linkTo(to); n.at.Now >= link.heardAt+n.options.Replication.Lease {
-		link.heardAt = n.at.Now
-		n.cluster.Redial(to)
+	if link := l.to(to); l.at.Now >= link.heardAt+l.options.Replication.Lease {
+		link.heardAt = l.at.Now
+		l.cluster.Redial(to)
 	}
-	n.cluster.Send(to, wire.KindReplication, n.frame)
+	l.cluster.Send(to, wire.KindReplication, l.frame)
 }
 
 // BeginParts implements replication.PartSender.
-func (h copiesHost) BeginParts(to wire.NodeID, size int) {
+func (h replicationHost) BeginParts(to wire.NodeID, size int) {
 	n := h.node
-	n.parted++
-	n.sendPart(to, messageSize, n.parted, uint64(size), nil)
-	link := n.linkTo(to)
-	link.number, link.next, link.stream = n.parted, 0, n.cluster.StreamTo(to)
+	n.links.parted++
+	n.links.sendPart(to, messageSize, n.links.parted, uint64(size), nil)
+	link := n.links.to(to)
+	link.number, link.next, link.stream = n.links.parted, 0, n.cluster.StreamTo(to)
 }
 
 // SendPart implements replication.PartSender. Parts keep their order only within one stream.
-func (h copiesHost) SendPart(to wire.NodeID, part []byte, last bool) bool {
+func (h replicationHost) SendPart(to wire.NodeID, part []byte, last bool) bool {
 	n, kind := h.node, partFollows
-	link := n.linkTo(to)
+	link := n.links.to(to)
 	if link.stream != n.cluster.StreamTo(to) {
 		return false
 	}
 	if last {
 		kind = lastPart
 	}
-	n.sendPart(to, kind, link.number, link.next, part)
+	n.links.sendPart(to, kind, link.number, link.next, part)
 	link.next++
 	return true
 }
 
-func (n *Node) sendPart(to wire.NodeID, kind byte, number, index uint64, part []byte) {
-	n.frame = wire.AppendUvarint(wire.AppendUvarint(append(n.frame[:0], messagePart, kind), number), index)
-	n.frame = append(n.frame, part...)
-	n.cluster.Send(to, wire.KindReplication, n.frame)
+func (l *memberLinks) sendPart(to wire.NodeID, kind byte, number, index uint64, part []byte) {
+	l.frame = wire.AppendUvarint(wire.AppendUvarint(append(l.frame[:0], messagePart, kind), number), index)
+	l.frame = append(l.frame, part...)
+	l.cluster.Send(to, wire.KindReplication, l.frame)
 }
 
 // receiveFromMember handles a message of another member of the shard. The error is a *wire.Error.
 func (n *Node) receiveFromMember(envelope *wire.Envelope) error {
 	own, _ := n.State().ShardOf(n.ID())
-	if n.copies == nil || n.followsLate || !n.office && n.standsStill() || !slices.Contains(own.Members, envelope.Sender) {
+	if n.repl.machine == nil || n.repl.configDeferred || !n.repl.isPrimary && n.scripts.suspended() || !slices.Contains(own.Members, envelope.Sender) {
 		return nil // the sender has another configuration, or the data must not change now
 	}
-	if len(envelope.Payload) == 1 && envelope.Payload[0] == successionWish {
+	if len(envelope.Payload) == 1 && envelope.Payload[0] == handoverRequest {
 		// The replica sees from the configuration whether the handover happened.
-		_ = n.copies.HandOver(envelope.Sender)
+		_ = n.repl.machine.HandOver(envelope.Sender)
 		return nil
 	}
-	link := n.linkTo(envelope.Sender)
+	link := n.links.to(envelope.Sender)
 	if n.at.Now >= link.heardAt+n.options.Replication.Lease {
 		n.cluster.CloseOtherStreams(envelope.Sender)
 	}
 	link.heardAt = n.at.Now
 	var err error
 	if payload := envelope.Payload; len(payload) > 0 && payload[0] == wholeMessage {
-		err = n.copies.Receive(n.at.Now, envelope.Sender, envelope.Boot, payload[1:])
+		err = n.repl.machine.Receive(n.at.Now, envelope.Sender, envelope.Boot, payload[1:])
 	} else {
-		if n.joined, err = n.partial.add(n.at.Now, envelope, own.Primary); n.joined == nil {
+		if n.links.joined, err = n.links.partial.add(n.at.Now, envelope, own.Primary); n.links.joined == nil {
 			return err
 		}
-		err = n.copies.ReceiveOwned(n.at.Now, envelope.Sender, envelope.Boot, n.joined[shard.EntryRoom:])
-		n.joined = nil
+		err = n.repl.machine.ReceiveOwned(n.at.Now, envelope.Sender, envelope.Boot, n.links.joined[shard.EntryRoom:])
+		n.links.joined = nil
 	}
 	if envelope.Sender == own.Primary {
-		n.replicaReads.onPrimaryMessage(envelope.Stamp, n.copies)
+		n.replicaReads.onPrimaryMessage(envelope.Stamp, n.repl.machine)
 	}
-	if n.confirming && len(n.out.Waiting()) > 0 {
-		n.relaxed, n.stirred = true, true
+	if n.repl.quorumReads && len(n.out.Waiting()) > 0 {
+		n.dirty.replies, n.dirty.cluster = true, true
 	}
-	n.followCommit()
-	n.followOffice()
+	n.repl.checkCommit()
+	n.updatePrimaryStatus()
 	return err
 }
 
@@ -197,8 +204,8 @@ func (p *partialMessage) add(now time.Duration, envelope *wire.Envelope, primary
 }
 
 // dropStalledMessage frees a partial message whose sender has died or given up.
-func (n *Node) dropStalledMessage() {
-	if n.partial.buffer != nil && n.at.Now-n.partial.heardAt > 2*n.patience() {
-		n.partial.buffer = nil
+func (l *memberLinks) dropStalledMessage() {
+	if l.partial.buffer != nil && l.at.Now-l.partial.heardAt > 2*l.repl.decisionTimeout() {
+		l.partial.buffer = nil
 	}
 }

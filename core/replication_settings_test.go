@@ -87,7 +87,7 @@ func TestReadsGoOnDuringFirstCopy(t *testing.T) {
 	g.expect(0, "CONFIG SET min-in-sync 2", replyOK)
 	g.expect(0, "GET before", "$1\r\n1\r\n")
 	g.nodes[1].do(0, "CLUSTER REPLICATE "+g.nodes[0].node.ID().String())
-	for !g.nodes[0].node.replicated {
+	for !g.nodes[0].node.repl.replicated {
 		if !g.round() {
 			t.Fatal("the first node has no replica")
 		}
@@ -109,7 +109,7 @@ func TestNobodyWaitsForAReplicaThatIsGivenUp(t *testing.T) {
 	g.mute[1] = true
 	g.awaitInSync(1)
 	h := g.nodes[0]
-	h.node.journal.Count(true) // as it was while a replica that comes had to have each write
+	h.node.data.log.Count(true) // as it was while a replica that comes had to have each write
 	h.send(0, request("SET", "a", "1"))
 	g.settle()
 	if got := h.take(0); got != replyOK {

@@ -51,7 +51,7 @@ func (g *testGroup) awaitInSync(members int) {
 		}
 		g.advance(50 * time.Millisecond)
 	}
-	g.t.Fatalf("not in sync: %v\n%v", g.nodes[0].node.copies, g.nodes[1].node.copies)
+	g.t.Fatalf("not in sync: %v\n%v", g.nodes[0].node.repl.machine, g.nodes[1].node.repl.machine)
 }
 
 // awaitReply lets time pass until a command has a reply with some text. An INCR that is executed must have it: repeated, it would count up to any number.
@@ -72,7 +72,7 @@ func (g *testGroup) awaitReply(node int, words, part string) {
 		}
 		g.advance(50 * time.Millisecond)
 	}
-	g.t.Fatalf("node %d: %s: got %q, want %q in it\n%v", node, words, got, part, g.nodes[node].node.copies)
+	g.t.Fatalf("node %d: %s: got %q, want %q in it\n%v", node, words, got, part, g.nodes[node].node.repl.machine)
 }
 
 // eachLog runs a test with nodes that have no log of their data, and with those that have one.
@@ -117,7 +117,7 @@ func TestReplicaOfLeaderTakesOver(t *testing.T) {
 	took := time.Duration(0)
 	for ; !strings.Contains(g.do(replica, "SET a 1"), "+OK"); took += 10 * time.Millisecond {
 		if took > 10*time.Second {
-			t.Fatalf("no write is taken\n%v", g.nodes[replica].node.copies)
+			t.Fatalf("no write is taken\n%v", g.nodes[replica].node.repl.machine)
 		}
 		g.advance(10 * time.Millisecond)
 	}
@@ -229,7 +229,7 @@ func coordinatedFailover(t *testing.T, g *testGroup) {
 func TestClientsWaitForTheSuccessor(t *testing.T) {
 	g := newReplicatedGroup(t, testOptions)
 	g.nodes[1].send(0, "CLUSTER FAILOVER\r\n")
-	for !g.nodes[1].node.copies.TakesOver() {
+	for !g.nodes[1].node.repl.machine.TakesOver() {
 		if !g.round() {
 			t.Fatal("nobody takes over")
 		}

@@ -3,9 +3,11 @@ package core
 import (
 	"github.com/ember-cluster/ember/core/command"
 	"github.com/ember-cluster/ember/core/redirect"
-	"github.com/ember-cluster/ember/core/slots"
 	"github.com/ember-cluster/ember/core/topology"
 )
+
+// This file decides whether this node serves a command's keys, and otherwise produces MOVED, ASK,
+// CROSSSLOT or CLUSTERDOWN. For open slots, see open_slots.go.
 
 // redirect returns the redirect or error for a command with keys, or nil if it can run here.
 func (n *Node) redirect(c *client, p *parsed) error {
@@ -21,7 +23,7 @@ func (n *Node) redirect(c *client, p *parsed) error {
 	if p.keys == crossSlot {
 		return redirect.CrossSlot
 	}
-	shardChannel := p.row.Flags.Has(command.PubSub)
+	shardChannel := p.spec.Flags.Has(command.PubSub)
 	if n.Joining() {
 		n.counters.Unserved++
 		return redirect.ClusterDown
@@ -33,7 +35,7 @@ func (n *Node) redirect(c *client, p *parsed) error {
 		case shardChannel || !n.settings.ReadsWhenDown || n.view.Outdated:
 			n.counters.Unserved++
 			return redirect.ClusterDown
-		case p.row.Flags.Has(command.Write):
+		case p.spec.Flags.Has(command.Write):
 			n.counters.Unserved++
 			return redirect.ClusterDownReadOnly
 		}
@@ -43,28 +45,28 @@ func (n *Node) redirect(c *client, p *parsed) error {
 
 // redirectOwned is the rest of redirect, for an assigned slot in a serving cluster.
 func (n *Node) redirectOwned(c *client, p *parsed, owner *topology.Node) error {
-	shardChannel := p.row.Flags.Has(command.PubSub)
+	shardChannel := p.spec.Flags.Has(command.PubSub)
 	switch {
 	case shardChannel:
-	case n.lacksKeys() && (n.migrating.Contains(p.slot) || n.importing.Contains(p.slot) && asks(c, p.row)):
+	case n.repl.lacksKeys() && (n.slots.migrating.Contains(p.slot) || n.slots.importing.Contains(p.slot) && asks(c, p.spec)):
 		return nil // which keys are present is not known yet; see admitSlow
-	case p.row == migrateRow && (n.migrating.Contains(p.slot) || n.importing.Contains(p.slot)):
+	case p.spec == migrateSpec && (n.slots.migrating.Contains(p.slot) || n.slots.importing.Contains(p.slot)):
 		return nil // MIGRATE applies to the keys that are present, as in Redis
-	case n.migrating.Contains(p.slot):
-		return n.serveMigrating(c, p)
-	case n.Imports(p.slot) && asks(c, p.row):
-		return n.serveImporting(c, p)
+	case n.slots.migrating.Contains(p.slot):
+		return n.routeMigrating(c, p)
+	case n.Imports(p.slot) && asks(c, p.spec):
+		return n.routeImporting(c, p)
 	}
-	if owner.ID == n.ID() || shardChannel && n.inShardOf(p.slot) || n.shows(c, p) {
+	if owner.ID == n.ID() || shardChannel && n.slots.inShardOf(p.slot) || n.servesReplicaRead(c, p) {
 		return nil
 	}
-	return n.elsewhere(c, p, owner)
+	return n.redirectTo(c, p, owner)
 }
 
 // servesReplicaRead reports whether this node is a replica that may answer a read from a READONLY
 // client.
-func (n *Node) shows(c *client, p *parsed) bool {
-	if !c.session.ReadOnly || !n.follows() || n.copies == nil || !n.copies.Shows() || !n.replicaReads.serves(p.slot) {
+func (n *Node) servesReplicaRead(c *client, p *parsed) bool {
+	if !c.session.ReadOnly || !n.repl.isReplica() || n.repl.machine == nil || !n.repl.machine.Shows() || !n.replicaReads.serves(p.slot) {
 		return false
 	}
 	if !n.replicaReads.trustsMisses(n.State()) {
@@ -74,33 +76,26 @@ func (n *Node) shows(c *client, p *parsed) bool {
 			}
 		}
 	}
-	return p.row.Flags.Has(command.ReadOnly) || p.row == execRow && !n.changesData(c, p.row)
+	return p.spec.Flags.Has(command.ReadOnly) || p.spec == execSpec && !c.changesData(p.spec)
 }
 
 // redirectTo redirects a command to its slot's owner: with ASK during a handover, except for shard
 // channels, and otherwise with MOVED.
-func (n *Node) elsewhere(c *client, p *parsed, owner *topology.Node) error {
+func (n *Node) redirectTo(c *client, p *parsed, owner *topology.Node) error {
 	n.counters.Redirects++
-	endpoint, port := n.view.EndpointOf(owner), n.portFor(c, owner)
-	if n.given.Contains(p.slot) && !p.row.Flags.Has(command.PubSub) {
+	endpoint, port := n.view.EndpointOf(owner), c.portFor(owner)
+	if n.handover.given.Contains(p.slot) && !p.spec.Flags.Has(command.PubSub) {
 		return redirect.Ask{Slot: uint16(p.slot), Endpoint: endpoint, Port: port}
 	}
 	return redirect.Moved{Slot: uint16(p.slot), Endpoint: endpoint, Port: port}
 }
 
 // portFor returns the port on which the client should connect to a node.
-func (n *Node) portFor(c *client, node *topology.Node) uint16 {
+func (c *client) portFor(node *topology.Node) uint16 {
 	if c.session.TLS {
 		return node.TLSPort
 	}
 	return node.ClientPort
-}
-
-// inShardOf reports whether this node is a member of the shard that owns a slot.
-func (n *Node) inShardOf(slot slots.Slot) bool {
-	owner, assigned := n.State().Owner(slot)
-	own, member := n.State().ShardOf(n.ID())
-	return assigned && member && owner.ID == own.ID
 }
 
 func isRedirect(err error) bool {

@@ -2,9 +2,9 @@ package core
 
 import (
 	"strings"
-	"time"
 
 	"github.com/ember-cluster/ember/core/command"
+	"github.com/ember-cluster/ember/core/keyspace"
 	"github.com/ember-cluster/ember/core/redirect"
 	"github.com/ember-cluster/ember/core/resp"
 	"github.com/ember-cluster/ember/core/script"
@@ -12,23 +12,26 @@ import (
 	"github.com/ember-cluster/ember/core/step"
 )
 
-// A script's commands are executed as those of a transaction are: by run, with their effects in the record of one Step.
+// scriptRunner owns the Lua engines and the running script. A script's commands run like those of a
+// transaction, and their mutations go into one record. For scripts that take longer than a step,
+// see scripting_slices.go.
 //
-//	EVAL ──► engine ──► redis.call ──► admitCall: may the script do that? ──► run ──► apply ──► reply, as a value of Lua
-//
-// scripting_slices.go is about scripts that take longer than a Step may.
-type scripting struct {
-	// engine is made when the first script comes, userFunctions when the first library of functions does.
-	engine        *script.Engine
-	userFunctions *script.Functions
-	// librariesSent says on which streams the libraries that there are have gone: see sendLibraries. offered are those that have come while a script was
-	// suspended.
-	librariesSent map[step.StreamID]bool
-	offered       []string
-	// script is the one that runs, nil if there is none.
-	script *scriptRun
-	// scriptsDebug lets scripts call what debugsScripts says.
-	scriptsDebug bool
+//	EVAL ─► engine ─► redis.call ─► admitCall ─► run ─► Apply ─► reply as a Lua value
+type scriptRunner struct {
+	// eval is the engine for EVAL, or nil before its first use.
+	eval *script.Engine
+	// functions is the engine for FCALL, or nil if it must be built from the keyspace.
+	functions *script.Functions
+	// running is the current script, or nil.
+	running *scriptRun
+	// deferredLibraries arrived from other nodes while a script was suspended.
+	deferredLibraries []string
+	// debug lets scripts call the commands that debugsScripts lists.
+	debug bool
+	host  script.Host
+
+	options *Options
+	space   *keyspace.Space
 }
 
 // scriptRun is the state of a script from its first instruction to its reply.
@@ -40,7 +43,7 @@ type scriptRun struct {
 	// readOnly is set if the script may not write, and wrote once it has tried to.
 	readOnly, wrote bool
 	// outOfMemory is set if maxmemory was exceeded when the script began.
-	short bool
+	outOfMemory bool
 	// slot is the slot of the keys used so far. It is valid if keyed is set.
 	slot  slots.Slot
 	keyed bool
@@ -63,16 +66,16 @@ const (
 )
 
 // evalEngine returns the engine for EVAL, creating it on first use.
-func (n *Node) scripts() *script.Engine {
-	if n.engine == nil {
-		n.engine = script.New(scriptHost{n}, command.Version, uint32(n.options.Random.Uint64()))
+func (sr *scriptRunner) evalEngine() *script.Engine {
+	if sr.eval == nil {
+		sr.eval = script.New(sr.host, command.Version, uint32(sr.options.Random.Uint64()))
 	}
-	return n.engine
+	return sr.eval
 }
 
 // LoadScript implements command.Scripts.
 func (n *Node) LoadScript(source []byte) (digest string, err error) {
-	s, err := n.scripts().Add(string(source), true)
+	s, err := n.scripts.evalEngine().Add(string(source), true)
 	if err != nil {
 		return "", err
 	}
@@ -80,19 +83,19 @@ func (n *Node) LoadScript(source []byte) (digest string, err error) {
 }
 
 // HasScript implements command.Scripts.
-func (n *Node) HasScript(digest []byte) bool { return n.scripts().Has(string(digest)) }
+func (n *Node) HasScript(digest []byte) bool { return n.scripts.evalEngine().Has(string(digest)) }
 
 // FlushScripts implements command.Scripts.
-func (n *Node) FlushScripts() { n.scripts().Flush() }
+func (n *Node) FlushScripts() { n.scripts.evalEngine().Flush() }
 
 // RunScript implements command.Scripts.
 func (n *Node) RunScript(ctx *command.Context, call *command.ScriptCall) {
 	if n.sessions.Monitors() > 0 {
 		n.sessions.Show(command.DescribeCommand(n.at.Wall, ctx.Session, ctx.Row, ctx.Args))
 	}
-	run, start, err := n.findScript(call)
+	run, start, err := n.scripts.find(call)
 	if err == nil {
-		run.readOnly, run.short = call.ReadOnly || run.flags.Has(script.NoWrites), n.overMemory()
+		run.readOnly, run.outOfMemory = call.ReadOnly || run.flags.Has(script.NoWrites), n.memory.exceeded()
 		run.slot, run.keyed = ctx.Slot, len(call.Keys) > 0
 		if err = run.admit(call); err == nil && run.flags&(script.Declared|script.NoWrites) == script.Declared {
 			err = n.admitScriptWrites()
@@ -109,27 +112,27 @@ func (n *Node) RunScript(ctx *command.Context, call *command.ScriptCall) {
 }
 
 // find looks up a script or function. It returns its run and a function that starts it.
-func (n *Node) findScript(call *command.ScriptCall) (run *scriptRun, start func() error, err error) {
+func (sr *scriptRunner) find(call *command.ScriptCall) (run *scriptRun, start func() error, err error) {
 	if call.Function {
-		found := n.functions().Function(string(call.Script))
+		found := sr.functionEngine().Function(string(call.Script))
 		if found == nil {
 			return nil, nil, command.ErrNoFunction
 		}
-		return &scriptRun{engine: n.userFunctions.Engine, function: true, flags: found.Flags | script.Declared}, func() error {
-			n.userFunctions.StartFunction(found, call.Keys, call.Args)
+		return &scriptRun{engine: sr.functions.Engine, function: true, flags: found.Flags | script.Declared}, func() error {
+			sr.functions.StartFunction(found, call.Keys, call.Args)
 			return nil
 		}, nil
 	}
 	var found *script.Script
 	if !call.Kept {
-		found, err = n.scripts().Add(string(call.Script), false)
-	} else if found = n.scripts().Find(string(call.Script)); found == nil {
+		found, err = sr.evalEngine().Add(string(call.Script), false)
+	} else if found = sr.evalEngine().Find(string(call.Script)); found == nil {
 		err = command.ErrNoScript
 	}
 	if err != nil {
 		return nil, nil, err
 	}
-	return &scriptRun{engine: n.engine, flags: found.Flags}, func() error { return n.engine.Start(found, call.Keys, call.Args) }, nil
+	return &scriptRun{engine: sr.eval, flags: found.Flags}, func() error { return sr.eval.Start(found, call.Keys, call.Args) }, nil
 }
 
 // admit checks the flags that the script declares in its shebang line.
@@ -140,7 +143,7 @@ func (r *scriptRun) admit(call *command.ScriptCall) error {
 		return errNoClusterScript
 	case call.ReadOnly && !r.flags.Has(script.NoWrites):
 		return errWriteFlagOfScript
-	case r.short && r.flags&(script.AllowOOM|script.NoWrites) == 0:
+	case r.outOfMemory && r.flags&(script.AllowOOM|script.NoWrites) == 0:
 		return errScriptMemory
 	}
 	return nil
@@ -151,34 +154,34 @@ type scriptHost struct{ node *Node }
 
 // Log implements script.Host.
 func (h scriptHost) Log(level int, line string) {
-	event := [...]NewsEvent{step.ScriptDebug, step.ScriptVerbose, step.ScriptNotice, step.ScriptWarning}[level]
-	h.node.at.Log(News{Event: event, Details: []NewsDetail{{Name: "text", Value: line}}})
+	event := [...]LogEventKind{step.ScriptDebug, step.ScriptVerbose, step.ScriptNotice, step.ScriptWarning}[level]
+	h.node.at.Log(LogEvent{Event: event, Details: []LogField{{Name: "text", Value: line}}})
 }
 
 // Allowed implements script.Host.
 func (h scriptHost) Allowed(args [][]byte) (allowed, known bool) {
-	row := h.node.resolve(args)
-	known = row != nil && row.ArityFits(len(args))
-	return known && h.node.context.Permits(row, args), known
+	spec := h.node.options.resolve(args)
+	known = spec != nil && spec.ArityFits(len(args))
+	return known && h.node.context.Permits(spec, args), known
 }
 
 // Call implements script.Host.
 func (h scriptHost) Call(args [][]byte, reply *resp.Writer) {
 	n, ctx := h.node, &h.node.context
-	p := parsed{args: args, row: n.resolve(args)}
+	p := parsed{args: args, spec: n.options.resolve(args)}
 	if err := n.admitCall(&p); err != nil {
 		reply.Error(err.Error())
 		return
 	}
-	row, own, slot, to, inTransaction := ctx.Row, ctx.Args, ctx.Slot, ctx.Reply, ctx.InTransaction
+	spec, own, slot, to, inTransaction := ctx.Row, ctx.Args, ctx.Slot, ctx.Reply, ctx.InTransaction
 	ctx.Reply, ctx.InTransaction, ctx.InScript = reply, true, true
-	n.script.wrote = n.script.wrote || p.row.Flags.Has(command.Write)
+	n.scripts.running.wrote = n.scripts.running.wrote || p.spec.Flags.Has(command.Write)
 	work := ctx.Work
-	n.run(p.row, args, p.slot)
-	n.script.engine.Charge(ctx.Work - work)
-	ctx.Row, ctx.Args, ctx.Slot, ctx.Reply, ctx.InTransaction, ctx.InScript = row, own, slot, to, inTransaction, false
-	if len(n.stretch) >= windowSize {
-		n.endStretch()
+	n.run(p.spec, args, p.slot)
+	n.scripts.running.engine.Charge(ctx.Work - work)
+	ctx.Row, ctx.Args, ctx.Slot, ctx.Reply, ctx.InTransaction, ctx.InScript = spec, own, slot, to, inTransaction, false
+	if len(n.stopwatch.group) >= windowSize {
+		n.stopwatch.endGroup()
 	}
 	if len(reply.Buf) == 0 {
 		reply.Error(errNotInScript.Error())
@@ -188,30 +191,30 @@ func (h scriptHost) Call(args [][]byte, reply *resp.Writer) {
 // admitCall finds the keys of a script's command and makes Redis's checks in Redis's order.
 func (n *Node) admitCall(p *parsed) error {
 	switch {
-	case p.row == nil:
+	case p.spec == nil:
 		return errUnknownInScript
-	case !p.row.ArityFits(len(p.args)):
+	case !p.spec.ArityFits(len(p.args)):
 		return errArityInScript
-	case p.row.Flags.Has(command.NoScript) && !(n.scriptsDebug && debugsScripts(p)) || decidesLater(p.row):
+	case p.spec.Flags.Has(command.NoScript) && !(n.scripts.debug && debugsScripts(p)) || needsConsensus(p.spec):
 		return errNotInScript
 	}
-	keys, ok := p.row.KeyPositions(p.args)
+	keys, ok := p.spec.KeyPositions(p.args)
 	if !ok {
 		return errArityInScript
 	}
 	p.findSlot(keys)
-	if err := n.context.PermitInScript(p.row, p.args); err != nil {
+	if err := n.context.PermitInScript(p.spec, p.args); err != nil {
 		return err
 	}
-	if n.lapsed && p.keys == keyless && mayReadData(p.row, true) {
+	if n.repl.leaseTimedOut && p.keys == keyless && mayReadData(p.spec, true) {
 		return errDownInScript // admitScriptKeys does the same for commands with keys
 	}
-	run := n.script
-	if p.row.Flags.Has(command.Write) {
+	run := n.scripts.running
+	if p.spec.Flags.Has(command.Write) {
 		if run.readOnly {
 			return errReadOnlyScript
 		}
-		if n.follows() && p.keys == keyless {
+		if n.repl.isReplica() && p.keys == keyless {
 			return command.WritesReplica()
 		}
 		// A script that has written may finish, because it cannot be rolled back.
@@ -219,14 +222,14 @@ func (n *Node) admitCall(p *parsed) error {
 			return err
 		}
 	}
-	if run.short && !run.wrote && !run.flags.Has(script.AllowOOM) && p.row.Flags.Has(command.DenyOOM) {
+	if run.outOfMemory && !run.wrote && !run.flags.Has(script.AllowOOM) && p.spec.Flags.Has(command.DenyOOM) {
 		return command.OutOfMemory()
 	}
 	if err := n.admitScriptKeys(p); err != nil {
 		return err
 	}
-	if n.journal.Written() > 0 {
-		n.show(n.current, p)
+	if n.data.log.Written() > 0 {
+		n.waitForKeys(n.current, p)
 	}
 	return nil
 }
@@ -234,48 +237,37 @@ func (n *Node) admitCall(p *parsed) error {
 // admitScriptWrites returns why no script may write now, or nil. A script that declares its flags
 // is refused before it starts.
 func (n *Node) admitScriptWrites() error {
-	if n.scarce {
+	if n.repl.belowMinInSync {
 		return command.TooFewReplicas()
 	}
-	return n.keepsNoWrites()
-}
-
-// Sleep implements command.Debugger. The rest of the step runs at the later time.
-func (n *Node) Sleep(milliseconds int64) bool {
-	if n.options.Sleep == nil {
-		return false
-	}
-	n.options.Sleep(time.Duration(milliseconds) * time.Millisecond)
-	n.at.Now += time.Duration(milliseconds) * time.Millisecond
-	n.at.Wall += milliseconds
-	return true
+	return n.writesRefused()
 }
 
 // LetScriptsDebug implements command.Debugger.
-func (n *Node) LetScriptsDebug(allowed bool) { n.scriptsDebug = allowed }
+func (n *Node) LetScriptsDebug(allowed bool) { n.scripts.debug = allowed }
 
 // debugsScripts reports whether a command is one that script tests need.
 func debugsScripts(p *parsed) bool {
-	return p.row.Name == "client|list" || p.row.Name == "debug" && len(p.args) == 3 &&
+	return p.spec.Name == "client|list" || p.spec.Name == "debug" && len(p.args) == 3 &&
 		(strings.EqualFold(string(p.args[1]), "protocol") || strings.EqualFold(string(p.args[1]), "sleep"))
 }
 
 // needsConsensus reports whether a command's reply may wait for other nodes, which a script cannot
 // do.
-func decidesLater(row *command.Spec) bool {
-	return row.Flags.Has(command.Admin) && strings.HasPrefix(row.Name, "cluster|")
+func needsConsensus(spec *command.Spec) bool {
+	return spec.Flags.Has(command.Admin) && strings.HasPrefix(spec.Name, "cluster|")
 }
 
 // redirectScript is redirect for a script's command. A script that has written may finish even if
 // the cluster went down, or if one of its slots became unassigned, because no other shard can get
 // that slot before the script ends.
 func (n *Node) redirectScript(p *parsed) error {
-	if run := n.script; run.wrote && !n.Joining() {
+	if run := n.scripts.running; run.wrote && !n.Joining() {
 		owner, assigned := n.State().PrimaryOf(p.slot)
 		switch {
 		case assigned:
 			return n.redirectOwned(n.current, p, &owner)
-		case run.suspended && run.settled.Contains(p.slot):
+		case run.suspended && run.stable.Contains(p.slot):
 			return nil
 		}
 	}
@@ -283,9 +275,9 @@ func (n *Node) redirectScript(p *parsed) error {
 }
 
 // isInTransfer reports whether one of a command's keys is being transferred to another node.
-func (n *Node) isUnderWay(p *parsed) bool {
+func (n *Node) isInTransfer(p *parsed) bool {
 	for key := range n.current.keysOf(p) {
-		if n.migration.Waits(p.slot, key, true, n.mayWrite(n.current, p.row)) {
+		if n.migration.Waits(p.slot, key, true, n.current.mayWrite(p.spec)) {
 			return true
 		}
 	}
@@ -295,20 +287,20 @@ func (n *Node) isUnderWay(p *parsed) bool {
 // admitScriptKeys checks that this node serves the keys of a script's command. The declared keys
 // were checked when the script began.
 func (n *Node) admitScriptKeys(p *parsed) error {
-	run := n.script
+	run := n.scripts.running
 	switch {
 	case p.keys == keyless:
 		return nil
-	case p.keys == crossSlot, n.loggedTie != nil && !n.loggedTie.Owned.Contains(p.slot) && !n.loggedTie.Imported.Contains(p.slot):
+	case p.keys == crossSlot, n.ownership.logged != nil && !n.ownership.logged.Owned.Contains(p.slot) && !n.ownership.logged.Imported.Contains(p.slot):
 		// A slot that arrived while the script was suspended is not in the logged ownership record,
 		// so a restart would purge its keys.
 		return errKeyElsewhere
-	case n.settled.Contains(p.slot) && n.serving && !(n.halting && n.gated()):
-	case run.suspended && run.settled.Contains(p.slot) && n.migrating.Contains(p.slot):
-		if n.isUnderWay(p) {
+	case n.slots.stable.Contains(p.slot) && n.serving && !(n.gates.mayBlock && n.blockedSlots.any()):
+	case run.suspended && run.stable.Contains(p.slot) && n.slots.migrating.Contains(p.slot):
+		if n.isInTransfer(p) {
 			return errKeyElsewhere
 		}
-	case n.migration.Frozen.Contains(p.slot), n.gatesKeys() && n.awaitsKeys(n.current, p, p.slot, false):
+	case n.migration.Frozen.Contains(p.slot), n.blockedSlots.anyKeys() && n.awaitsKeys(n.current, p, p.slot, false):
 		return errKeyElsewhere
 	default:
 		switch err := n.redirectScript(p); err {

@@ -3,6 +3,7 @@ package core
 import (
 	"github.com/ember-cluster/ember/core/command"
 	"github.com/ember-cluster/ember/core/keyspace"
+	"github.com/ember-cluster/ember/core/membership"
 	"github.com/ember-cluster/ember/core/rdb"
 	"github.com/ember-cluster/ember/core/script"
 	"github.com/ember-cluster/ember/core/slots"
@@ -16,74 +17,85 @@ import (
 // those data on first use.
 
 // functionEngine returns the engine with the libraries, building it if necessary.
-func (n *Node) functions() *script.Functions {
-	if n.userFunctions == nil {
-		if err := n.loadLibraries(); err != nil {
-			panic("core: libraries that were taken before are refused: " + err.Error())
+func (sr *scriptRunner) functionEngine() *script.Functions {
+	if sr.functions == nil {
+		if err := sr.loadLibraries(); err != nil {
+			panic("core: stored libraries were rejected: " + err.Error())
 		}
 	}
-	return n.userFunctions
+	return sr.functions
 }
 
 // loadLibraries builds the function engine from the libraries in the keyspace.
-func (n *Node) loadLibraries() error {
-	functions := script.NewFunctions(scriptHost{n}, command.Version, uint32(n.options.Random.Uint64()))
-	codes, _ := rdb.Libraries(n.space.Libraries())
+func (sr *scriptRunner) loadLibraries() error {
+	functions := script.NewFunctions(sr.host, command.Version, uint32(sr.options.Random.Uint64()))
+	codes, _ := rdb.Libraries(sr.space.Libraries())
 	err := functions.Restore(codes, true, true)
 	if err == nil {
-		n.userFunctions = functions
+		sr.functions = functions
 	}
 	return err
 }
 
 // storeLibraries writes the engine's libraries to the keyspace, which logs and replicates them.
-func (n *Node) noteLibraries() {
+func (n *Node) storeLibraries() {
 	body := []byte{}
-	for _, library := range n.userFunctions.Libraries() {
+	for _, library := range n.scripts.functions.Libraries() {
 		body = rdb.AppendLibrary(body, library.Code)
 	}
-	n.librariesSent = nil
+	n.libraries.sent = nil
 	n.Apply(&keyspace.Mutation{Kind: keyspace.SetLibraries, Value: body})
+}
+
+// librarySender sends the function libraries to the shards that get slots from this one.
+type librarySender struct {
+	// sent holds the streams on which the current libraries have been sent.
+	sent map[step.StreamID]bool
+
+	cluster *membership.Node
+	space   *keyspace.Space
+	repl    *replicationState
+	slots   *slotRoles
 }
 
 // send sends the libraries to the other end of a migration before any other migration message, so
 // that it has them before it serves the slots. It sends them once per stream, because data on an
 // earlier stream may have been lost.
-func (n *Node) sendLibraries(to wire.NodeID) {
-	if n.librariesSent[n.cluster.StreamTo(to)] {
+func (l *librarySender) send(to wire.NodeID) {
+	if l.sent[l.cluster.StreamTo(to)] {
 		return
 	}
-	codes, _ := rdb.Libraries(n.space.Libraries())
+	codes, _ := rdb.Libraries(l.space.Libraries())
 	for _, code := range codes {
 		if len(code) <= wire.MaxFrame-wire.Overhead {
-			n.cluster.Send(to, wire.KindLibrary, []byte(code))
+			l.cluster.Send(to, wire.KindLibrary, []byte(code))
 		}
 	}
-	if n.librariesSent == nil || len(n.librariesSent) > maxStreamsNoted {
-		n.librariesSent = map[step.StreamID]bool{}
+	if l.sent == nil || len(l.sent) > maxStreamsNoted {
+		l.sent = map[step.StreamID]bool{}
 	}
-	n.librariesSent[n.cluster.StreamTo(to)] = true
+	l.sent[l.cluster.StreamTo(to)] = true
 }
 
 // offer sends the libraries to the targets and new owners of this node's slots, because an empty
 // slot moves without any migration message.
-func (n *Node) offerLibraries(owned slots.Set) {
-	if len(n.space.Libraries()) == 0 || n.follows() {
+func (l *librarySender) offer(owned slots.Set) {
+	if len(l.space.Libraries()) == 0 || l.repl.isReplica() {
 		return
 	}
 	offer := func(shard topology.Shard, known bool) {
-		if known && shard.Primary != n.ID() {
-			n.sendLibraries(shard.Primary)
+		if known && shard.Primary != l.cluster.ID() {
+			l.send(shard.Primary)
 		}
 	}
-	for _, mark := range n.State().OpenSlots() {
-		if n.migrating.Contains(mark.Slot) {
-			offer(n.State().Shard(mark.Target))
+	for _, open := range l.cluster.State().OpenSlots() {
+		if l.slots.migrating.Contains(open.Slot) {
+			offer(l.cluster.State().Shard(open.Target))
 		}
 	}
-	given := owned.Subtract(n.owned)
+	given := owned.Subtract(l.slots.owned)
 	for slot, ok := given.Next(0); ok; slot, ok = given.Next(slot + 1) {
-		offer(n.State().Owner(slot))
+		offer(l.cluster.State().Owner(slot))
 	}
 }
 
@@ -94,53 +106,53 @@ const maxStreamsNoted = 1000
 // functions' names is taken: what an operator loaded into this shard wins.
 func (n *Node) receiveLibrary(code []byte) {
 	switch {
-	case n.Loading() || n.follows():
-	case n.standsStill():
-		n.offered = append(n.offered, string(code))
+	case n.Loading() || n.repl.isReplica():
+	case n.scripts.suspended():
+		n.scripts.deferredLibraries = append(n.scripts.deferredLibraries, string(code))
 	default:
-		if _, err := n.functions().Load(string(code), false); err == nil {
-			n.noteLibraries()
+		if _, err := n.scripts.functionEngine().Load(string(code), false); err == nil {
+			n.storeLibraries()
 		}
 	}
 }
 
 // LoadLibrary implements command.Functions.
 func (n *Node) LoadLibrary(code []byte, replace bool) (name string, err error) {
-	if name, err = n.functions().Load(string(code), replace); err == nil {
-		n.noteLibraries()
+	if name, err = n.scripts.functionEngine().Load(string(code), replace); err == nil {
+		n.storeLibraries()
 	}
 	return name, err
 }
 
 // DeleteLibrary implements command.Functions.
 func (n *Node) DeleteLibrary(name []byte) bool {
-	deleted := n.functions().Delete(string(name))
+	deleted := n.scripts.functionEngine().Delete(string(name))
 	if deleted {
-		n.noteLibraries()
+		n.storeLibraries()
 	}
 	return deleted
 }
 
 // FlushLibraries implements command.Functions.
 func (n *Node) FlushLibraries() {
-	if len(n.functions().Libraries()) > 0 {
+	if len(n.scripts.functionEngine().Libraries()) > 0 {
 		n.Apply(&keyspace.Mutation{Kind: keyspace.SetLibraries})
-		n.userFunctions = nil // this also frees the functions' Lua state
+		n.scripts.functions = nil // this also frees the functions' Lua state
 	}
 }
 
 // RestoreLibraries implements command.Functions.
 func (n *Node) RestoreLibraries(codes []string, flush, replace bool) error {
-	err := n.functions().Restore(codes, flush, replace)
+	err := n.scripts.functionEngine().Restore(codes, flush, replace)
 	if err == nil {
-		n.noteLibraries()
+		n.storeLibraries()
 	}
 	return err
 }
 
 // Libraries implements command.Functions.
 func (n *Node) Libraries() (all []command.Library) {
-	for _, library := range n.functions().Libraries() {
+	for _, library := range n.scripts.functionEngine().Libraries() {
 		described := command.Library{Name: library.Name, Code: library.Code}
 		for _, function := range library.Functions {
 			described.Functions = append(described.Functions, command.LibraryFunction{
@@ -154,10 +166,10 @@ func (n *Node) Libraries() (all []command.Library) {
 
 // RunningFunction implements command.Functions.
 func (n *Node) RunningFunction() (running command.RunningFunction, ok bool) {
-	if !n.standsStill() {
+	if !n.scripts.suspended() {
 		return running, false
 	}
 	return command.RunningFunction{
-		Name: n.script.engine.Running(), Command: n.script.command, Milliseconds: (n.at.Now - n.script.began).Milliseconds(),
+		Name: n.scripts.running.engine.Running(), Command: n.scripts.running.command, Milliseconds: (n.at.Now - n.scripts.running.began).Milliseconds(),
 	}, true
 }

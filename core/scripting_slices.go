@@ -38,16 +38,16 @@ type suspendedScript struct {
 	// asking is set if ASKING preceded the script. It lasts until the script ends.
 	asking bool
 	// hidesExpired is set if the script hides expired keys instead of deleting them.
-	hides bool
+	hidesExpired bool
 	// muted is set if the replies are suppressed (CLIENT REPLY).
 	muted bool
 	// killed is set by SCRIPT KILL and FUNCTION KILL.
 	killed bool
 	// stable are the node's stable slots at the script's start. It may create keys in them even
 	// after they begin to migrate. It is nil until the script is suspended, because a set is large.
-	settled *slots.Set
+	stable *slots.Set
 	// deferredAborts are the aborts of imports that other nodes requested meanwhile.
-	calledOff []func()
+	deferredAborts []func()
 }
 
 // sliceWork is the default of Options.ScriptSlice. It takes a few milliseconds.
@@ -62,9 +62,9 @@ const (
 )
 
 // sliceSize returns how much work a script may do in this step.
-func (n *Node) scriptWork() int {
-	work := cmp.Or(n.options.ScriptSlice, sliceWork)
-	if n.options.Points.Take(points.ShortScriptSlice) {
+func (sr *scriptRunner) sliceSize() int {
+	work := cmp.Or(sr.options.ScriptSlice, sliceWork)
+	if sr.options.Points.Take(points.ShortScriptSlice) {
 		return min(work, sliceWork/10_000)
 	}
 	return work
@@ -75,38 +75,38 @@ func (n *Node) beginScript(ctx *command.Context, run *scriptRun) {
 	if !ctx.InTransaction {
 		n.endRecord()
 	}
-	n.script = run
+	n.scripts.running = run
 	run.client, run.muted, run.wall, run.began = n.current, ctx.Reply == &n.muted, ctx.Wall, n.at.Now
-	if run.engine.Run(n.scriptWork()) {
+	if run.engine.Run(n.scripts.sliceSize()) {
 		run.engine.Reply(ctx.Reply)
-		n.script = nil
+		n.scripts.running = nil
 		return
 	}
 	n.Continue(n.continueScript)
-	settled := n.settled
-	run.asking, run.hides, run.settled = ctx.Session.Asking, ctx.Replica, &settled
+	stable := n.slots.stable
+	run.asking, run.hidesExpired, run.stable = ctx.Session.Asking, ctx.Replica, &stable
 	run.suspended, run.next, run.command = true, n.at.Now+n.options.ScriptPause, cloneArguments(ctx.Args)
-	n.journal.Hold(true)
-	n.refreshDuties()
+	n.data.log.Hold(true)
+	n.updateGates()
 }
 
 // endRecord seals and replicates the step's writes so far. It is called before a script, or a
 // transaction with one, because their record may stay open for long and earlier writers must not
 // wait for it.
 func (n *Node) endRecord() {
-	n.share()
-	n.journal.Seal()
+	n.repl.replicate()
+	n.data.log.Seal()
 }
 
 // suspended reports whether a script is suspended. The data must not change until it ends.
-func (n *Node) standsStill() bool { return n.script != nil && n.script.suspended }
+func (sr *scriptRunner) suspended() bool { return sr.running != nil && sr.running.suspended }
 
 // ScriptSuspended reports whether a script that began in an earlier step has yet to finish.
-func (n *Node) FinishesScript() bool { return n.standsStill() }
+func (n *Node) ScriptSuspended() bool { return n.scripts.suspended() }
 
 // continueScript runs another slice, and returns the reply if it was the last one.
 func (n *Node) continueScript(int64) (parts [][]byte, done bool) {
-	run, ctx, c := n.script, &n.context, n.script.client
+	run, ctx, c := n.scripts.running, &n.context, n.scripts.running.client
 	reply := resp.Writer{Protocol: c.session.Protocol}
 	if run.killed {
 		reply.Error(errKilled + run.engine.Position())
@@ -118,16 +118,16 @@ func (n *Node) continueScript(int64) (parts [][]byte, done bool) {
 	}
 	n.current = c
 	n.sessions.Begin(&c.session)
-	ctx.Session, ctx.Wall, ctx.Reply, ctx.Replica = &c.session, run.wall, &reply, run.hides
+	ctx.Session, ctx.Wall, ctx.Reply, ctx.Replica = &c.session, run.wall, &reply, run.hidesExpired
 	c.session.Asking = run.asking
-	done = run.engine.Run(n.scriptWork())
+	done = run.engine.Run(n.scripts.sliceSize())
 	c.session.Asking = false
 	if done {
 		run.engine.Reply(&reply)
 	}
 	n.current = nil
-	if len(n.deferred) > 0 {
-		n.sendDeferred(c) // queued after the script's promised reply
+	if len(n.pushes.deferred) > 0 {
+		n.pushes.sendDeferred(c) // queued after the script's promised reply
 	}
 	n.sessions.End()
 	run.next = n.at.Now + n.options.ScriptPause
@@ -137,27 +137,27 @@ func (n *Node) continueScript(int64) (parts [][]byte, done bool) {
 // endScript does what was deferred during a script, runs the rest of its transaction, and resumes
 // the other clients.
 func (n *Node) endScript() {
-	run := n.script
-	n.script = nil
-	n.journal.Hold(false)
-	n.sync() // a sync requested meanwhile did not cover the script's record
-	n.refreshDuties()
-	n.stirred, n.relaxed = true, true
-	for _, code := range n.offered {
+	run := n.scripts.running
+	n.scripts.running = nil
+	n.data.log.Hold(false)
+	n.data.syncSoon() // a sync requested meanwhile did not cover the script's record
+	n.updateGates()
+	n.dirty.cluster, n.dirty.replies = true, true
+	for _, code := range n.scripts.deferredLibraries {
 		n.receiveLibrary([]byte(code))
 	}
-	n.offered = nil
-	for _, stabilize := range run.calledOff {
+	n.scripts.deferredLibraries = nil
+	for _, stabilize := range run.deferredAborts {
 		stabilize()
 	}
 	if len(run.rest) > 0 && !run.client.closed {
 		n.executeRest(run)
 	}
-	if n.script == nil {
-		if n.loggedTie != nil {
-			n.writeTie()
+	if n.scripts.running == nil {
+		if n.ownership.logged != nil {
+			n.ownership.write()
 		}
-		n.noteLife()
+		n.recordBoot()
 		n.release(heldByScript, func(*wait) bool { return true })
 	}
 }
@@ -166,38 +166,38 @@ func (n *Node) endScript() {
 func (n *Node) executeRest(run *scriptRun) {
 	c := run.client
 	n.out.To(&c.out)
-	n.beginCommand(c, &parsed{row: execRow})
+	n.beginCommand(c, &parsed{spec: execSpec})
 	if run.muted {
 		n.context.Reply = &n.muted
 	}
 	n.executeQueue(run.rest)
 	n.current = nil
-	if len(n.deferred) > 0 {
-		n.sendDeferred(c)
+	if len(n.pushes.deferred) > 0 {
+		n.pushes.sendDeferred(c)
 	}
 	n.sessions.End()
 }
 
 // holdForScript holds a client while a script is suspended, or sets its refusal to BUSY. A command
 // that would be refused anyway is refused at once.
-func (n *Node) waitsForScript(c *client, p *parsed) bool {
-	if p.err != nil || p.row != nil && p.row.Flags.Has(command.AllowBusy) {
+func (n *Node) holdForScript(c *client, p *parsed) bool {
+	if p.err != nil || p.spec != nil && p.spec.Flags.Has(command.AllowBusy) {
 		return false
 	}
 	if p.refusal = n.admit(c, p); p.refusal != nil {
 		return false
 	}
-	end := n.script.began + time.Duration(n.settings.BusyReplyThreshold)*time.Millisecond
+	end := n.scripts.running.began + time.Duration(n.settings.BusyReplyThreshold)*time.Millisecond
 	if end <= n.at.Now {
-		p.refusal = n.script.busy()
+		p.refusal = n.scripts.running.busy()
 		return false
 	}
-	n.holdFor(heldByScript, c, end)
+	n.waits.add(heldByScript, c, end)
 	return true
 }
 
 // resumeBusy resumes the clients that have waited for busy-reply-threshold, so that they get BUSY.
-func (n *Node) endPatience() {
+func (n *Node) resumeBusy() {
 	n.release(heldByScript, func(w *wait) bool { return w.end <= n.at.Now })
 }
 
@@ -212,21 +212,21 @@ func (r *scriptRun) busy() error {
 // KillScript implements command.Scripts.
 func (n *Node) KillScript(function bool) error {
 	switch {
-	case !n.standsStill():
+	case !n.scripts.suspended():
 		return command.ErrNotBusy
-	case n.script.function != function:
-		return n.script.busy()
-	case n.script.wrote:
+	case n.scripts.running.function != function:
+		return n.scripts.running.busy()
+	case n.scripts.running.wrote:
 		return errUnkillable
 	}
-	n.script.killed, n.script.next = true, n.at.Now
+	n.scripts.running.killed, n.scripts.running.next = true, n.at.Now
 	return nil
 }
 
 // deadline returns when the suspended script's next slice is due, or Never.
-func (n *Node) scriptDeadline() time.Duration {
-	if !n.standsStill() {
+func (sr *scriptRunner) deadline() time.Duration {
+	if !sr.suspended() {
 		return Never
 	}
-	return n.script.next
+	return sr.running.next
 }

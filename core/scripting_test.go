@@ -34,7 +34,7 @@ func (h *harness) runScript(client ClientID) string {
 		h.clock.Wall++
 		h.step(&DeadlineReached{})
 		h.persist()
-		if h.node.journal.IsOpen() {
+		if h.node.data.log.IsOpen() {
 			h.persistData()
 		}
 	}
@@ -53,7 +53,7 @@ func TestNobodySeesHalfOfAScript(t *testing.T) {
 	h.send(1, eval("redis.call('set', KEYS[1], 1) "+counting+"local old = redis.call('get', KEYS[2]) redis.call('set', KEYS[1], 2) return old", "2", "{k}", "{k}old"))
 	h.persistData()
 	crashed := slices.Clone(h.data)
-	if got := h.take(1); got != "" || !h.node.standsStill() {
+	if got := h.take(1); got != "" || !h.node.scripts.suspended() {
 		t.Fatalf("the script is not suspended: %q", got)
 	}
 	h.send(2, request("GET", "{k}")+request("SET", "{k}", "3")+request("GET", "{k}"))
@@ -90,7 +90,7 @@ func TestWhoWritesBeforeAScriptIsWrittenDown(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			h := dataHarness(t, settings.FsyncEverySecond)
 			h.send(0, request("SET", "{k}before", "1")+script)
-			if got := h.take(0); !strings.HasPrefix(got, "+OK\r\n") || !h.node.standsStill() {
+			if got := h.take(0); !strings.HasPrefix(got, "+OK\r\n") || !h.node.scripts.suspended() {
 				t.Fatalf("the script is not suspended behind another command: %q", got)
 			}
 			next := h.reload(settings.FsyncEverySecond)
@@ -106,7 +106,7 @@ func TestAScriptThatWroteFinishesWithoutALog(t *testing.T) {
 	h := dataHarness(t, settings.FsyncEverySecond)
 	h.open(1)
 	h.send(1, eval("redis.call('set', KEYS[1], 1) "+counting+"redis.call('set', KEYS[1], 2) return 'whole'", "1", "{k}"))
-	if !h.node.standsStill() {
+	if !h.node.scripts.suspended() {
 		t.Fatal("the script is not suspended")
 	}
 	h.step(&LogFailed{Log: DataLog, Reason: "Input/output error"})
@@ -129,7 +129,7 @@ func TestAScriptThatWroteFinishesWithoutALog(t *testing.T) {
 func TestAScriptIsSyncedAtItsEnd(t *testing.T) {
 	h := dataHarness(t, settings.FsyncNever)
 	h.send(0, eval("redis.call('set', KEYS[1], 1) "+counting+"return 'whole'", "1", "{k}"))
-	if !h.node.standsStill() {
+	if !h.node.scripts.suspended() {
 		t.Fatal("the script is not suspended")
 	}
 	syncs := h.syncs
@@ -294,7 +294,7 @@ func TestAScriptStaysWholeWhileSlotsMove(t *testing.T) {
 			h.open(1)
 			h.send(1, eval("redis.call('set', KEYS[1], 'half') "+busyScript, "1", key))
 			meanwhile.does(g)
-			if !h.node.standsStill() {
+			if !h.node.scripts.suspended() {
 				t.Fatal("the script is not suspended")
 			}
 			data := slices.Clone(h.data)
@@ -329,7 +329,7 @@ func TestAScriptThatWroteFinishesWhileTheClusterIsDown(t *testing.T) {
 		g.nodes[c.owner].send(0, request("CLUSTER", "DELSLOTS", c.slot))
 		h.send(1, eval("redis.call('set', KEYS[1], 'half') redis.call('del', KEYS[1]) "+counting+"redis.call('set', KEYS[1], 'whole') return 'done'", "1", key))
 		g.settle()
-		if !h.node.standsStill() || h.node.serving {
+		if !h.node.scripts.suspended() || h.node.serving {
 			t.Fatalf("slot %s, gated %t: the script is not suspended, or the cluster is not down", c.slot, c.gated)
 		}
 		if c.owner == 0 {
@@ -525,7 +525,7 @@ func TestAScriptUsesItsSlotsToItsEnd(t *testing.T) {
 			h.open(1)
 			h.send(0, request(strings.Fields(way)...))
 			h.send(1, eval(script, "2", first, second))
-			if !h.node.standsStill() || !h.node.settled.Contains(5) {
+			if !h.node.scripts.suspended() || !h.node.slots.stable.Contains(5) {
 				t.Fatalf("%s: the script is not suspended before the slot moves", way)
 			}
 			got := ""

@@ -1,8 +1,12 @@
 package core
 
 import (
+	"time"
+
+	"github.com/ember-cluster/ember/core/command"
 	"github.com/ember-cluster/ember/core/random"
 	"github.com/ember-cluster/ember/core/settings"
+	"github.com/ember-cluster/ember/core/shard"
 	"github.com/ember-cluster/ember/core/topology"
 )
 
@@ -11,7 +15,7 @@ func (n *Node) View() *topology.View {
 	n.view.Wall, n.view.FailReason = n.at.Wall, n.cluster.FailReason()
 	n.view.Messages = n.cluster.MessageCounts()
 	n.view.TLS = n.current != nil && n.current.session.TLS
-	if seen := n.seenBy(n.current); seen != n.State() {
+	if seen := n.proposer.seenBy(n.current); seen != n.State() {
 		n.proposedView = n.view
 		n.proposedView.State = seen
 		return &n.proposedView
@@ -27,8 +31,41 @@ func (n *Node) Random() *random.Stream { return n.options.Random }
 
 // ClientName returns a connection's CLIENT SETNAME, or "".
 func (n *Node) ClientName(id ClientID) string {
-	if c := n.client(id); c != nil {
+	if c := n.clients.get(id); c != nil {
 		return c.session.Name
 	}
 	return ""
+}
+
+// Reload implements command.Server.
+func (n *Node) Reload() error {
+	if n.Loading() {
+		return command.ErrLoading
+	}
+	old := n.space.Detach()
+	loaded, last := n.space.Detach(), uint64(0)
+	replay := shard.NewReplay(loaded)
+	err := shard.WriteRound(old, func(position uint64, record []byte) error {
+		last = position
+		return replay.Read(position, record)
+	})
+	if err == nil {
+		_, err = replay.End(last)
+	}
+	if err != nil {
+		loaded = old
+	}
+	n.space.Attach(loaded)
+	return err
+}
+
+// Sleep implements command.Debugger. The rest of the step runs at the later time.
+func (n *Node) Sleep(milliseconds int64) bool {
+	if n.options.Sleep == nil {
+		return false
+	}
+	n.options.Sleep(time.Duration(milliseconds) * time.Millisecond)
+	n.at.Now += time.Duration(milliseconds) * time.Millisecond
+	n.at.Wall += milliseconds
+	return true
 }

@@ -7,17 +7,17 @@ import (
 )
 
 // Disconnect implements command.Server.
-func (n *Node) Disconnect(s *session.Session) { n.doom(n.byID[s.Connection]) }
+func (n *Node) Disconnect(s *session.Session) { n.pushes.closeLater(n.clients.byID[s.Connection]) }
 
 // Describe implements command.Server.
 func (n *Node) Describe(s *session.Session) command.Buffers {
-	c := n.byID[s.Connection]
+	c := n.clients.byID[s.Connection]
 	b := command.Buffers{
 		Input: len(c.pending), InputRoom: cap(c.pending) - len(c.pending), Reply: cap(n.out.Writer.Buf), Output: c.out.Size(), OutputParts: c.out.Len(),
 		Commands: c.ordinal,
 	}
 	if c.input >= 0 { // its input is being executed
-		r := &n.inputs[c.input]
+		r := &n.batch.inputs[c.input]
 		b.Input, b.InputRoom = len(r.buf)-r.executed, cap(c.pending)
 	}
 	if c == n.current {
@@ -42,7 +42,7 @@ const connectionMemory = 1 << 10
 // OutputClass returns the client-output-buffer-limit class of a client. Every client that can
 // receive unlimited pushes counts as a subscriber.
 func (n *Node) OutputClass(id ClientID) settings.OutputClass {
-	c := n.client(id)
+	c := n.clients.get(id)
 	if c != nil && (c.session.Subscribed() || c.session.Monitor || c.session.Tracking.Broadcast) {
 		return settings.PubSubOutput
 	}

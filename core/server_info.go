@@ -101,16 +101,16 @@ func (n *Node) infoClients() []command.Field {
 		input, output = max(input, buffers.Input+buffers.InputRoom), max(output, buffers.Output, s.LargestSent)
 	}
 	return []command.Field{
-		number("connected_clients", uint64(n.connected)),
+		number("connected_clients", uint64(n.clients.connected)),
 		number("cluster_connections", uint64(len(n.cluster.Links()))),
 		number("maxclients", uint64(n.settings.MaxClients)),
 		number("client_recent_max_input_buffer", uint64(input)),
 		number("client_recent_max_output_buffer", uint64(output)),
-		number("blocked_clients", uint64(n.heldFor(heldByPause)+n.blocked)),
+		number("blocked_clients", uint64(n.waits.count(heldByPause)+n.blocking.count)),
 		number("tracking_clients", uint64(tracking)),
-		number("clients_in_timeout_table", uint64(len(n.timeouts))),
-		number("total_blocking_keys", uint64(len(n.waitedFor))),
-		number("total_blocking_keys_on_nokey", uint64(n.gone)),
+		number("clients_in_timeout_table", uint64(len(n.blocking.timeouts))),
+		number("total_blocking_keys", uint64(len(n.blocking.keys))),
+		number("total_blocking_keys_on_nokey", uint64(n.blocking.gone)),
 	}
 }
 
@@ -123,15 +123,15 @@ func (n *Node) Memory() command.MemoryReport {
 		report.Clients += int64(n.Describe(s).Total)
 	}
 	// This is rare, so it can afford to measure each client, where maxmemory uses running totals.
-	report.Used = n.usedMemory() - int64(n.clientMemory()) + report.Clients + report.Links
-	n.peakMemory = max(n.peakMemory, report.Used)
-	report.Peak = n.peakMemory
+	report.Used = n.memory.used() - int64(n.clients.memory()) + report.Clients + report.Links
+	n.memory.peak = max(n.memory.peak, report.Used)
+	report.Peak = n.memory.peak
 	if read := n.options.Process.MemoryUsed; read != nil {
 		report.Resident = int64(read())
 	}
-	if n.engine != nil {
-		count, bytes := n.engine.Scripts()
-		report.Scripts, report.ScriptBytes, report.LuaBytes = int64(count), int64(bytes), int64(n.engine.Memory())
+	if n.scripts.eval != nil {
+		count, bytes := n.scripts.eval.Scripts()
+		report.Scripts, report.ScriptBytes, report.LuaBytes = int64(count), int64(bytes), int64(n.scripts.eval.Memory())
 	}
 	return report
 }
@@ -139,7 +139,7 @@ func (n *Node) Memory() command.MemoryReport {
 // infoStats shows what was counted since the last CONFIG RESETSTAT.
 func (n *Node) infoStats() []command.Field {
 	c, since, counts := &n.counters, &n.baseline, &n.context.Counts
-	recent := n.sinceWindow()
+	recent := n.rates.recent()
 	_, keys, items, prefixes := n.sessions.TrackingCounts()
 	fields := []command.Field{
 		number("total_connections_received", c.Connections-since.Connections),
@@ -149,7 +149,7 @@ func (n *Node) infoStats() []command.Field {
 		number("total_net_output_bytes", c.OutputBytes-since.OutputBytes),
 		{Name: "instantaneous_input_kbps", Value: kilobytes(recent.input)},
 		{Name: "instantaneous_output_kbps", Value: kilobytes(recent.output)},
-		number("rejected_connections", n.refused()),
+		number("rejected_connections", n.options.rejectedConnections()),
 		number("expired_keys", c.ExpiredKeys-since.ExpiredKeys+counts.Expired),
 		number("expired_subkeys", c.ExpiredFields-since.ExpiredFields+counts.ExpiredFields),
 		number("evicted_keys", c.EvictedKeys-since.EvictedKeys),
@@ -165,10 +165,10 @@ func (n *Node) infoStats() []command.Field {
 		number("total_error_replies", n.context.Statistics.TotalErrors()),
 		number("total_reads_processed", c.Inputs-since.Inputs),
 		number("total_writes_processed", c.Outputs-since.Outputs),
-		number("acl_access_denied_auth", n.users.Denials(acl.DeniedLogin)),
-		number("acl_access_denied_cmd", n.users.Denials(acl.DeniedCommand)),
-		number("acl_access_denied_key", n.users.Denials(acl.DeniedKey)),
-		number("acl_access_denied_channel", n.users.Denials(acl.DeniedChannel)),
+		number("acl_access_denied_auth", n.access.users.Denials(acl.DeniedLogin)),
+		number("acl_access_denied_cmd", n.access.users.Denials(acl.DeniedCommand)),
+		number("acl_access_denied_key", n.access.users.Denials(acl.DeniedKey)),
+		number("acl_access_denied_channel", n.access.users.Denials(acl.DeniedChannel)),
 		number("client_query_buffer_limit_disconnections", c.QueryBufferOverruns-since.QueryBufferOverruns),
 		number("client_output_buffer_limit_disconnections", c.OutputOverruns-since.OutputOverruns),
 		number("client_protocol_errors", c.ProtocolErrors-since.ProtocolErrors),
@@ -181,9 +181,9 @@ func (n *Node) infoStats() []command.Field {
 	return fields
 }
 
-func (n *Node) refused() uint64 {
-	if n.options.Process.Refused == nil {
+func (o *Options) rejectedConnections() uint64 {
+	if o.Process.Refused == nil {
 		return 0
 	}
-	return n.options.Process.Refused()
+	return o.Process.Refused()
 }

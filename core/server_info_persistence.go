@@ -10,48 +10,40 @@ import (
 
 // infoPersistence returns INFO persistence. A save is any moment at which all data were on disk.
 func (n *Node) infoPersistence() []command.Field {
-	processed, total := n.round.Keys()
+	processed, total := n.rewrite.machine.Keys()
 	fields := []command.Field{
-		oneIf("loading", n.replay != nil),
+		oneIf("loading", n.Loading()),
 		number("current_save_keys_processed", uint64(processed)),
 		number("current_save_keys_total", uint64(total)),
-		number("rdb_changes_since_last_save", n.counters.Changes-n.savedChanges),
-		oneIf("rdb_bgsave_in_progress", n.saveUntil > 0 || n.dumpRuns),
+		number("rdb_changes_since_last_save", n.counters.Changes-n.saves.savedChanges),
+		oneIf("rdb_bgsave_in_progress", n.saves.until > 0 || n.saves.dumping),
 		number("rdb_last_save_time", uint64(n.context.LastSave/1000)),
-		status("rdb_last_bgsave_status", n.saveFailed),
-		seconds("rdb_last_bgsave_time_sec", n.saveTook, n.saves > 0 || n.saveFailed),
-		seconds("rdb_current_bgsave_time_sec", n.at.Now-n.saveBegun, n.saveUntil > 0 || n.dumpRuns),
-		number("rdb_saves", n.saves),
-		number("rdb_last_load_keys_loaded", uint64(n.loaded.keys)),
+		status("rdb_last_bgsave_status", n.saves.failed),
+		seconds("rdb_last_bgsave_time_sec", n.saves.took, n.saves.count > 0 || n.saves.failed),
+		seconds("rdb_current_bgsave_time_sec", n.at.Now-n.saves.began, n.saves.until > 0 || n.saves.dumping),
+		number("rdb_saves", n.saves.count),
+		number("rdb_last_load_keys_loaded", uint64(n.data.loaded.keys)),
 		oneIf("aof_enabled", n.settings.AppendOnly),
-		oneIf("aof_rewrite_in_progress", n.round.Running()),
-		oneIf("aof_rewrite_scheduled", n.roundAsked),
-		seconds("aof_last_rewrite_time_sec", n.roundTook, n.rounds > 0),
-		seconds("aof_current_rewrite_time_sec", n.at.Now-n.roundBegun, n.round.Running()),
-		number("aof_rewrites", n.rounds),
-		status("aof_last_write_status", n.cluster.LogFailure() != nil || n.journal.Failure() != ""),
+		oneIf("aof_rewrite_in_progress", n.rewrite.machine.Running()),
+		oneIf("aof_rewrite_scheduled", n.rewrite.requested),
+		seconds("aof_last_rewrite_time_sec", n.rewrite.took, n.rewrite.count > 0),
+		seconds("aof_current_rewrite_time_sec", n.at.Now-n.rewrite.began, n.rewrite.machine.Running()),
+		number("aof_rewrites", n.rewrite.count),
+		status("aof_last_write_status", n.cluster.LogFailure() != nil || n.data.log.Failure() != ""),
 	}
-	if n.replay != nil {
+	if n.Loading() {
 		fields = append(fields, n.infoLoading()...)
 	}
 	if n.settings.AppendOnly {
-		size, base := n.round.Size()
+		size, base := n.rewrite.machine.Size()
 		fields = append(fields, number("aof_current_size", uint64(size)), number("aof_base_size", uint64(base)), number("aof_pending_rewrite", 0),
-			number("aof_buffer_length", uint64(n.journal.Kept())))
+			number("aof_buffer_length", uint64(n.data.log.Kept())))
 	}
 	return fields
 }
 
-// loadProgress is the progress of loading the data log, for INFO.
-type loading struct {
-	// read and size are in bytes of the log.
-	read, size int64
-	begun      time.Duration
-	keys       int
-}
-
 func (n *Node) infoLoading() []command.Field {
-	l := &n.loaded
+	l := &n.data.loaded
 	percent, left := int64(0), time.Duration(0)
 	if l.size > 0 {
 		percent = l.read * 100_00 / l.size
@@ -84,8 +76,8 @@ func status(name string, failed bool) command.Field {
 }
 
 // seconds formats a duration, or -1 if there is none.
-func seconds(name string, took time.Duration, any bool) command.Field {
-	if !any {
+func seconds(name string, took time.Duration, valid bool) command.Field {
+	if !valid {
 		return command.Field{Name: name, Value: "-1"}
 	}
 	return command.Field{Name: name, Value: strconv.FormatInt(int64(took/time.Second), 10)}

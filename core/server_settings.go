@@ -1,7 +1,6 @@
 package core
 
 import (
-	"math"
 	"slices"
 
 	"github.com/ember-cluster/ember/core/command"
@@ -29,34 +28,26 @@ func (n *Node) Reconfigure(changed *settings.Settings) error {
 
 // SettingsChanged implements command.Server.
 func (n *Node) SettingsChanged() {
-	for _, c := range n.byID {
+	for _, c := range n.clients.byID {
 		if c != nil {
-			c.parser.Limits.MaxBulk = n.maxBulk()
+			c.parser.Limits.MaxBulk = n.clients.maxBulk()
 		}
 	}
 	n.view.FullCoverage = n.settings.FullCoverage
 	n.view.Endpoint = n.settings.EndpointType()
-	n.context.MaxStringLength = n.maxBulk()
+	n.context.MaxStringLength = n.clients.maxBulk()
 	n.sessions.SetMaxTrackedKeys(int(min(n.settings.TrackedKeys, 1<<30)))
 	eviction := n.settings.Eviction
 	eviction.Samples = min(eviction.Samples, settings.MaxSamples)
 	n.space.SetEviction(eviction)
 	n.context.Listen(n.settings.KeyspaceEvents)
-	n.refreshObserved()
-	n.boundMemory()
-	n.dataSettings()
-	n.followAccessSettings()
-	n.followSavePoints()
+	n.updateObserved()
+	n.updateMemoryLimit()
+	n.onDataSettingsChanged()
+	n.onAccessSettingsChanged()
+	n.onSavePointsChanged()
 	n.cluster.Reconfigure()
-	n.refreshServing()
-}
-
-// maxBulk bounds one argument, and what a string may grow to.
-func (n *Node) maxBulk() int { return int(min(n.settings.MaxBulk, math.MaxInt32)) }
-
-// queryBufferLimit returns the limit on one client's unexecuted input.
-func (n *Node) queryBuffer() int {
-	return int(min(n.settings.QueryBuffer, int64(n.options.Limits.QueryBuffers)))
+	n.updateServing()
 }
 
 // RewriteParameters implements command.Server.
@@ -65,10 +56,10 @@ func (n *Node) RewriteParameters() error {
 		return command.NoConfigFile()
 	}
 	current := n.settings
-	if n.users.Default().AnyPassword() {
+	if n.access.users.Default().AnyPassword() {
 		current.RequirePass = "" // ACL SETUSER has removed the password
 	}
-	if err := n.options.Rewrite(slices.Concat(current.Parameters(), n.settings.Foreign.Given(), n.userLines())); err != nil {
+	if err := n.options.Rewrite(slices.Concat(current.Parameters(), n.settings.Foreign.Given(), n.access.userLines())); err != nil {
 		return command.RewriteFailed(err)
 	}
 	return nil
@@ -78,21 +69,21 @@ func (n *Node) RewriteParameters() error {
 func (n *Node) ResetCounters() { n.baseline = n.counters }
 
 // SetActiveExpiry implements command.Server.
-func (n *Node) SetActiveExpiry(on bool) { n.expiryOff = !on }
+func (n *Node) SetActiveExpiry(on bool) { n.expiry.off = !on }
 
 // Stop implements command.Server. It refuses while the data log has failed or is outdated, because
 // some data then exist only in memory.
 func (n *Node) Stop(options command.StopOptions) error {
 	switch {
 	case options.Force, options.NoSave:
-	case n.journal.Failure() != "" && n.journal.Kept() > 0:
+	case n.data.log.Failure() != "" && n.data.log.Kept() > 0:
 		return command.ErrShutdown
 	case n.Outdated():
-		n.at.Log(News{Event: DataOutdated})
+		n.at.Log(LogEvent{Event: DataOutdated})
 		return command.ErrShutdown
 	}
-	if n.savesFor(&options) {
-		n.endSaved(options, n.answerLater())
+	if n.saves.neededBeforeStop(&options) {
+		n.saveAndStop(options, n.answerLater())
 		return nil
 	}
 	n.at.Emit(Effect{Kind: Stop, Stop: options})

@@ -4,18 +4,18 @@ import "github.com/ember-cluster/ember/core/step"
 
 // Types that a driver and a node share. Package step documents them.
 type (
-	Clock       = step.Clock
-	Call        = step.Call
-	CallFailure = step.CallFailure
-	ClientID    = step.ClientID
-	StreamID    = step.StreamID
-	LogID       = step.LogID
-	EffectKind  = step.EffectKind
-	Effect      = step.Effect
-	News        = step.LogEvent
-	NewsDetail  = step.LogField
-	NewsLevel   = step.LogLevel
-	NewsEvent   = step.LogEventKind
+	Clock        = step.Clock
+	Call         = step.Call
+	CallFailure  = step.CallFailure
+	ClientID     = step.ClientID
+	StreamID     = step.StreamID
+	LogID        = step.LogID
+	EffectKind   = step.EffectKind
+	Effect       = step.Effect
+	LogEvent     = step.LogEvent
+	LogField     = step.LogField
+	LogLevel     = step.LogLevel
+	LogEventKind = step.LogEventKind
 )
 
 // Never is the deadline that is never reached.
@@ -42,7 +42,7 @@ const (
 	Append        = step.Append
 	Release       = step.Release
 	Stop          = step.Stop
-	Tell          = step.Log
+	Log           = step.Log
 	Sync          = step.Sync
 	CallServer    = step.CallServer
 )
@@ -57,10 +57,10 @@ const (
 
 // The levels and kinds of log events.
 const (
-	DebugNews       = step.LogDebug
-	VerboseNews     = step.LogVerbose
-	NoticeNews      = step.LogNotice
-	WarningNews     = step.LogWarning
+	LogDebug        = step.LogDebug
+	LogVerbose      = step.LogVerbose
+	LogNotice       = step.LogNotice
+	LogWarning      = step.LogWarning
 	MemberSuspected = step.MemberSuspected
 	MemberAnswers   = step.MemberAnswers
 	MemberFailed    = step.MemberFailed

@@ -17,15 +17,19 @@ import (
 //
 //	DELSLOTS ─► ADDSLOTS ─► BeginMigration from the owner ─► … ─► the node owns the slot: OK
 
-// taking is what this node has of that.
-type taking struct {
-	// disclaimed are the slots of others that the transaction which is being executed has called nobody's. Empty between commands.
+// slotTakeovers owns the migrations that such transactions have started.
+type slotTakeovers struct {
+	// disclaimed are other shards' slots that the running transaction has passed to DELSLOTS. It is
+	// empty between commands.
 	disclaimed slots.Set
-	// incoming are the moves to this node of which clients wait for the end.
-	incoming []awaitedMove
+	// incoming are the migrations to this node whose end a client waits for.
+	incoming []takeover
+
+	cluster  *membership.Node
+	proposer *proposer
 }
 
-type awaitedMove struct {
+type takeover struct {
 	name topology.MigrationName
 	// begun is set once the migration has appeared in the configuration.
 	begun bool
@@ -36,20 +40,20 @@ type awaitedMove struct {
 const errNotTaken command.Error = "ERR The owner of the slots has kept them"
 
 // Disclaim implements command.SlotTaker.
-func (n *Node) Disclaim(set slots.Set) { n.disclaimed = n.disclaimed.Union(set) }
+func (n *Node) Disclaim(set slots.Set) { n.takeovers.disclaimed = n.takeovers.disclaimed.Union(set) }
 
 // Disclaimed implements command.SlotTaker.
-func (n *Node) Disclaimed() slots.Set { return n.disclaimed }
+func (n *Node) Disclaimed() slots.Set { return n.takeovers.disclaimed }
 
 // TakeSlots implements command.SlotTaker. The client is answered when the migrations succeed or
 // fail.
 func (n *Node) TakeSlots(set slots.Set) {
 	done := n.promiseReply()
-	var moves []awaitedMove
+	var moves []takeover
 	for rest := set; !rest.Empty(); {
 		first, _ := rest.Next(0)
 		owner, _ := n.State().Owner(first)
-		move := awaitedMove{slots: rest.Intersect(n.State().SlotsOf(owner.ID))}
+		move := takeover{slots: rest.Intersect(n.State().SlotsOf(owner.ID))}
 		n.options.Random.Fill(move.name[:])
 		moves, rest = append(moves, move), rest.Subtract(move.slots)
 	}
@@ -61,14 +65,14 @@ func (n *Node) TakeSlots(set slots.Set) {
 				done(n.State().Version, failure)
 			}
 		}
-		n.incoming = append(n.incoming, move)
+		n.takeovers.incoming = append(n.takeovers.incoming, move)
 		novel, silent := firstNovel(topology.BeginMigration{})
-		n.askMembers(novel, silent, func(err error) {
+		n.proposer.askMembers(novel, silent, func(err error) {
 			if err != nil {
-				n.endAwaited(move.name, err)
+				n.takeovers.finish(move.name, err)
 				return
 			}
-			n.take(&move, maxTries)
+			n.takeovers.begin(&move, maxTries)
 		})
 	}
 }
@@ -77,48 +81,48 @@ func (n *Node) TakeSlots(set slots.Set) {
 const maxTries = 5
 
 // begin proposes a migration with the current epochs.
-func (n *Node) take(move *awaitedMove, tries int) {
+func (t *slotTakeovers) begin(move *takeover, tries int) {
 	first, _ := move.slots.Next(0)
-	owner, _ := n.State().Owner(first)
-	own, _ := n.State().ShardOf(n.ID())
-	source, _ := n.State().Node(owner.Primary)
+	owner, _ := t.cluster.State().Owner(first)
+	own, _ := t.cluster.State().ShardOf(t.cluster.ID())
+	source, _ := t.cluster.State().Node(owner.Primary)
 	change := topology.BeginMigration{
 		Name: move.name, Attempt: 1, Source: owner.ID, SourceEpoch: owner.Epoch, SourceBoot: source.Boot, Target: own.ID, TargetEpoch: own.Epoch, Slots: move.slots,
 	}
-	n.proposeUnless(nil, change, func(result topology.Result, err error) {
+	t.proposer.proposeUnless(nil, change, func(result topology.Result, err error) {
 		refusal, refused := errors.AsType[*topology.Refusal](result.Err)
 		switch {
 		case err != nil:
-			n.endAwaited(move.name, err)
+			t.finish(move.name, err)
 		case refused && tries > 0 && (refusal.Reason == topology.StaleEpoch || refusal.Reason == topology.StaleBoot):
-			n.take(move, tries-1)
+			t.begin(move, tries-1)
 		case refused:
-			n.endAwaited(move.name, refusal)
+			t.finish(move.name, refusal)
 		}
 	})
 }
 
 // finish reports the outcome of a migration to its client.
-func (n *Node) endAwaited(name topology.MigrationName, err error) {
-	if i := slices.IndexFunc(n.incoming, func(a awaitedMove) bool { return a.name == name }); i >= 0 {
-		done := n.incoming[i].done
-		n.incoming = slices.Delete(n.incoming, i, i+1)
-		done(n.State().Version, err)
+func (t *slotTakeovers) finish(name topology.MigrationName, err error) {
+	if i := slices.IndexFunc(t.incoming, func(a takeover) bool { return a.name == name }); i >= 0 {
+		done := t.incoming[i].done
+		t.incoming = slices.Delete(t.incoming, i, i+1)
+		done(t.cluster.State().Version, err)
 	}
 }
 
 // onConfig finishes the migrations that the configuration shows to have ended.
-func (n *Node) followAwaited() {
-	own, _ := n.State().ShardOf(n.ID())
-	for _, a := range slices.Clone(n.incoming) {
-		move, underWay := n.State().MigrationNamed(a.name)
+func (t *slotTakeovers) onConfig() {
+	own, _ := t.cluster.State().ShardOf(t.cluster.ID())
+	for _, a := range slices.Clone(t.incoming) {
+		move, underWay := t.cluster.State().MigrationNamed(a.name)
 		switch {
-		case a.slots.Subtract(n.State().SlotsOf(own.ID)).Empty():
-			n.endAwaited(a.name, nil)
+		case a.slots.Subtract(t.cluster.State().SlotsOf(own.ID)).Empty():
+			t.finish(a.name, nil)
 		case underWay && !move.Committed:
-			n.incoming[slices.IndexFunc(n.incoming, func(other awaitedMove) bool { return other.name == a.name })].begun = true
+			t.incoming[slices.IndexFunc(t.incoming, func(other takeover) bool { return other.name == a.name })].begun = true
 		case a.begun:
-			n.endAwaited(a.name, errNotTaken)
+			t.finish(a.name, errNotTaken)
 		}
 	}
 }

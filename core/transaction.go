@@ -1,6 +1,7 @@
 package core
 
 import (
+	"iter"
 	"slices"
 
 	"github.com/ember-cluster/ember/core/command"
@@ -29,18 +30,18 @@ type transaction struct {
 
 // queuedCommand is an admitted command with its own copy of the arguments.
 type queuedCommand struct {
-	row  *command.Spec
+	spec *command.Spec
 	args [][]byte
 	slot slots.Slot
 }
 
 // mayTakeLong reports whether the command may be a script, which can span several steps.
-func (q queuedCommand) mayTakeLong() bool { return q.row.Categories&command.ScriptingCategory != 0 }
+func (q queuedCommand) mayTakeLong() bool { return q.spec.Categories&command.ScriptingCategory != 0 }
 
 // queuedOverhead is the memory charged per queued command and per argument, besides the bytes.
 const queuedOverhead = 64
 
-var execRow = command.Lookup([]byte("exec"))
+var execSpec = command.Lookup([]byte("exec"))
 
 // enqueue queues a command for EXEC, unless the transaction is already certain to abort.
 func (n *Node) enqueue(c *client, p *parsed) {
@@ -58,7 +59,7 @@ func (n *Node) enqueue(c *client, p *parsed) {
 		bytes = preempt.Append(bytes, arg)
 		args[i] = bytes[start:len(bytes):len(bytes)]
 	}
-	c.queue = append(c.queue, queuedCommand{row: p.row, args: args, slot: p.slot})
+	c.queue = append(c.queue, queuedCommand{spec: p.spec, args: args, slot: p.slot})
 	switch {
 	case p.keys == keyless:
 	case c.queueKeys == keyless:
@@ -70,7 +71,7 @@ func (n *Node) enqueue(c *client, p *parsed) {
 	c.session.Transaction.Commands++
 	c.session.Transaction.Bytes += size
 	c.queueBytes += size
-	n.queued += size
+	n.clients.queued += size
 }
 
 // Execute implements command.Server. The queue is dropped when the command is over.
@@ -90,33 +91,33 @@ func (n *Node) executeQueue(queue []queuedCommand) {
 	ctx.InTransaction = true
 	migrates := false
 	for i := range queue {
-		if migrates && n.concernsMigrated(&queue[i]) {
+		if migrates && n.touchesMigrated(&queue[i]) {
 			ctx.Reply.Error(errMigrateFollows.Error())
 			continue
 		}
-		if n.choosy && n.cluster.Resetting() && queue[i].row.Flags.Has(command.Write) {
+		if n.gates.slowAdmit && n.cluster.Resetting() && queue[i].spec.Flags.Has(command.Write) {
 			ctx.Reply.Error(redirect.ClusterDown.Error())
 			continue
 		}
-		migrates = migrates || queue[i].row == migrateRow
+		migrates = migrates || queue[i].spec == migrateSpec
 		if !ctx.Session.Unrestricted {
-			if err := ctx.PermitQueued(queue[i].row, queue[i].args); err != nil {
+			if err := ctx.PermitQueued(queue[i].spec, queue[i].args); err != nil {
 				ctx.Reply.Error(err.Error())
 				continue
 			}
 		}
-		n.run(queue[i].row, queue[i].args, queue[i].slot)
-		if n.standsStill() {
-			n.script.rest = queue[i+1:]
+		n.run(queue[i].spec, queue[i].args, queue[i].slot)
+		if n.scripts.suspended() {
+			n.scripts.running.rest = queue[i+1:]
 			break
 		}
 	}
 	n.proposeDraft()
-	ctx.InTransaction, n.disclaimed = false, slots.Set{}
+	ctx.InTransaction, n.takeovers.disclaimed = false, slots.Set{}
 }
 
-func (n *Node) dropQueue(c *client) {
-	n.queued -= c.queueBytes
+func (ct *clientTable) dropQueue(c *client) {
+	ct.queued -= c.queueBytes
 	c.transaction = transaction{}
 }
 
@@ -126,12 +127,12 @@ func (n *Node) refuse(c *client, p *parsed, err error) {
 	n.options.Marks.Hit(marks.CommandRefused)
 	// A refusal reveals something about the keys too. After a lease timeout it must not wait,
 	// because nothing commits.
-	if n.journal.Written() > 0 && !n.lapsed {
-		n.show(c, p)
+	if n.data.log.Written() > 0 && !n.repl.leaseTimedOut {
+		n.waitForKeys(c, p)
 	}
-	n.context.Statistics.Rejected(p.row)
+	n.context.Statistics.Rejected(p.spec)
 	switch {
-	case p.row != execRow:
+	case p.spec != execSpec:
 		c.session.Transaction.Failed = c.session.Transaction.Open
 	case isRedirect(err):
 		n.options.Marks.Hit(marks.TransactionRedirected)
@@ -143,4 +144,30 @@ func (n *Node) refuse(c *client, p *parsed, err error) {
 	start := len(n.context.Reply.Buf)
 	n.context.Reply.Error(err.Error())
 	n.context.Statistics.Failed(n.context.Reply.Buf[start+1:])
+}
+
+// keysOf yields the keys of a command, or of all commands that EXEC would run.
+func (c *client) keysOf(p *parsed) iter.Seq[[]byte] {
+	return func(yield func([]byte) bool) {
+		all := c.queue
+		if p.spec != execSpec {
+			all = []queuedCommand{{spec: p.spec, args: p.args}}
+		}
+		for i := range all {
+			keys, _ := all[i].spec.KeyPositions(all[i].args)
+			for at := range keys.Count {
+				if !yield(all[i].args[keys.At(at)]) {
+					return
+				}
+			}
+		}
+	}
+}
+
+// firstKeyOf returns the first key of keysOf, or nil.
+func (c *client) firstKeyOf(p *parsed) []byte {
+	for key := range c.keysOf(p) {
+		return key
+	}
+	return nil
 }

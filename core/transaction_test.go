@@ -69,18 +69,18 @@ func TestAskingLastsForATransaction(t *testing.T) {
 	h := openHarness(t, testOptions())
 	for _, words := range []string{"ASKING", "MULTI", "GET k"} {
 		h.do(0, words)
-		if !h.node.byID[0].session.Asking {
+		if !h.node.clients.byID[0].session.Asking {
 			t.Fatalf("%s took the mark away", words)
 		}
 	}
 	h.do(0, "EXEC")
-	if h.node.byID[0].session.Asking {
+	if h.node.clients.byID[0].session.Asking {
 		t.Fatal("the mark outlived the transaction")
 	}
 	for _, words := range []string{"MULTI", "ASKING", "EXEC"} {
 		h.do(0, words)
 	}
-	if h.node.byID[0].session.Asking {
+	if h.node.clients.byID[0].session.Asking {
 		t.Fatal("ASKING within a transaction marks what comes behind it")
 	}
 }
@@ -106,7 +106,7 @@ func TestAQueueBeyondTheBoundCloses(t *testing.T) {
 		if !h.closed[1] || h.node.Counters().QueryBufferOverruns != 1 {
 			t.Errorf("%s without end: nobody was closed", c.repeat)
 		}
-		if h.node.queued != 0 || h.node.sessions.Retained() != 0 {
+		if h.node.clients.queued != 0 || h.node.sessions.Retained() != 0 {
 			t.Errorf("%s: the closed client left something behind", c.repeat)
 		}
 	}

@@ -15,16 +15,16 @@ import (
 type hold uint16
 
 const (
-	heldByProposal hold = 1 << iota // its configuration change has no outcome yet
-	heldByPause                     // CLIENT PAUSE, a lost lease, or backpressure
-	heldByCommand                   // its command runs in pieces
-	heldByTurn                      // it yielded until the next step
-	heldByNews                      // a configuration update is about to arrive
-	heldByKeys                      // it is blocked on keys, as by BLPOP
-	heldByMove                      // its slot or key is changing owner
-	heldByFile                      // it is receiving an RDB file
-	heldByValue                     // it would change a value that an export needs
-	heldByScript                    // a script is suspended
+	heldByProposal  hold = 1 << iota // its configuration change has no outcome yet
+	heldByPause                      // CLIENT PAUSE, a lost lease, or backpressure
+	heldByCommand                    // its command runs in pieces
+	heldByYield                      // it yielded until the next step
+	heldByConfig                     // a configuration update is about to arrive
+	heldByKeys                       // it is blocked on keys, as by BLPOP
+	heldByMigration                  // its slot or key is changing owner
+	heldByExport                     // it is receiving an RDB file
+	heldByValue                      // it would change a value that an export needs
+	heldByScript                     // a script is suspended
 )
 
 // waits reports whether the client's next commands must wait, because it is held or has too much
@@ -32,12 +32,13 @@ const (
 func (c *client) waits() bool { return c.held != 0 || c.out.Holds() }
 
 // listed are the reasons that waitList tracks, because they end for many clients at once.
-const listed = heldByPause | heldByTurn | heldByNews | heldByMove | heldByValue | heldByScript
+const listed = heldByPause | heldByYield | heldByConfig | heldByMigration | heldByValue | heldByScript
 
-// waiting has the clients that wait for a listed reason.
-type waiting struct {
-	// waits are in the order in which they began. Invariant: an open client has one for each listed reason that holds it.
-	waits []wait
+// waitList owns the clients that are held for a listed reason.
+type waitList struct {
+	// list is in order of arrival. An open client has one entry for each listed reason that holds
+	// it.
+	list []wait
 }
 
 type wait struct {
@@ -48,10 +49,10 @@ type wait struct {
 }
 
 // add holds a client for a listed reason, until end at the latest.
-func (n *Node) holdFor(reason hold, c *client, end time.Duration) {
+func (wl *waitList) add(reason hold, c *client, end time.Duration) {
 	if c.held&reason == 0 {
 		c.held |= reason
-		n.waits = append(n.waits, wait{c, reason, end})
+		wl.list = append(wl.list, wait{c, reason, end})
 	}
 }
 
@@ -59,7 +60,7 @@ func (n *Node) holdFor(reason hold, c *client, end time.Duration) {
 // arrival.
 func (n *Node) release(reason hold, over func(*wait) bool) {
 	var released []*client
-	n.waits = slices.DeleteFunc(n.waits, func(w wait) bool {
+	n.waits.list = slices.DeleteFunc(n.waits.list, func(w wait) bool {
 		if w.reason != reason || !over(&w) {
 			return false
 		}
@@ -74,20 +75,20 @@ func (n *Node) release(reason hold, over func(*wait) bool) {
 
 // releaseOrTimeOut resumes all clients held for a reason if changed is set, and otherwise those
 // that have timed out.
-func (n *Node) releaseTimely(reason hold, news bool) {
+func (n *Node) releaseOrTimeOut(reason hold, changed bool) {
 	n.release(reason, func(w *wait) bool {
-		if !news && w.end > n.at.Now {
+		if !changed && w.end > n.at.Now {
 			return false
 		}
-		w.client.hasWaited = !news
+		w.client.hasWaited = !changed
 		return true
 	})
 }
 
 // count returns how many clients are held for a listed reason.
-func (n *Node) heldFor(reason hold) (count int) {
-	for i := range n.waits {
-		if n.waits[i].reason == reason {
+func (wl *waitList) count(reason hold) (count int) {
+	for i := range wl.list {
+		if wl.list[i].reason == reason {
 			count++
 		}
 	}
@@ -95,10 +96,10 @@ func (n *Node) heldFor(reason hold) (count int) {
 }
 
 // deadline returns when the first wait times out, or Never.
-func (n *Node) waitDeadline() time.Duration {
+func (wl *waitList) deadline() time.Duration {
 	deadline := Never
-	for i := range n.waits {
-		deadline = min(deadline, n.waits[i].end)
+	for i := range wl.list {
+		deadline = min(deadline, wl.list[i].end)
 	}
 	return deadline
 }
@@ -106,18 +107,18 @@ func (n *Node) waitDeadline() time.Duration {
 // checkWaits checks that the wait list agrees with the clients' hold bits.
 func (n *Node) checkWaits() error {
 	held := map[*client]hold{}
-	for _, w := range n.waits {
+	for _, w := range n.waits.list {
 		if w.reason&listed != w.reason || held[w.client]&w.reason != 0 {
 			return fmt.Errorf("core: client %d waits for %b, and is listed for %b", w.client.id, held[w.client], w.reason)
 		}
 		held[w.client] |= w.reason
 	}
-	for _, c := range n.byID {
+	for _, c := range n.clients.byID {
 		if c != nil && c.held&listed != held[c] {
 			return fmt.Errorf("core: client %d waits for %b, and is listed for %b", c.id, c.held&listed, held[c])
 		}
-		if c != nil && c.held&heldByMove != 0 && !n.gated() {
-			return fmt.Errorf("core: client %d waits for a slot that does not change hands", c.id)
+		if c != nil && c.held&heldByMigration != 0 && !n.blockedSlots.any() {
+			return fmt.Errorf("core: client %d waits for a migration, but no slot is blocked", c.id)
 		}
 	}
 	return nil

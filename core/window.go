@@ -4,7 +4,6 @@ import (
 	"github.com/ember-cluster/ember/core/command"
 	"github.com/ember-cluster/ember/core/marks"
 	"github.com/ember-cluster/ember/core/points"
-	"github.com/ember-cluster/ember/core/replies"
 	"github.com/ember-cluster/ember/core/resp"
 	"github.com/ember-cluster/ember/core/slots"
 )
@@ -13,33 +12,21 @@ import (
 // and prefetched together, so that the cache misses overlap.
 const windowSize = 64
 
-// execution is the way from a batch's bytes to its replies:
+// batch owns the commands between parsing and execution:
 //
-//	inputs ──parse, prepare──► window (up to windowSize commands, of several clients) ──execute in order──► replies
-type execution struct {
-	// out takes the replies of a Step.
-	out replies.Out
-	// inputs are those of the batch being executed. Invariant: empty between Steps.
+//	inputs ─parse─► window (up to windowSize commands of several clients) ─execute─► replies
+type batch struct {
+	// inputs are the clients' inputs in this batch. It is empty between steps.
 	inputs []batchInput
-	// window has room for windowSize commands. Invariant: whoever fills it executes it, and what is behind its end is zero.
+	// window has a capacity of windowSize. The function that fills it also executes it, and the
+	// elements past its length are zero.
 	window []parsed
-	// arguments holds the argument slices of the window's commands.
+	// arguments backs the args of the window's commands.
 	arguments [][]byte
-	// requestEnds is for parseAlike alone.
-	requestEnds [windowSize]int
-	slotFinder  slots.Finder
-	// knownRequests are the beginnings of requests that came lately.
+	// requestEnds is scratch space for parseAlike.
+	requestEnds   [windowSize]int
+	slotFinder    slots.Finder
 	knownRequests knownRequests
-	context       command.Context
-	// draft is what the transaction of the moment wants to be changed of the configuration.
-	draft draft
-	// muted takes the replies that nobody wants (CLIENT REPLY).
-	muted resp.Writer
-	stopwatch
-	// continued are the commands that are executed in pieces, in the order in which they began.
-	continued []continued
-	// owned are the slots that this node serves, settled those of them which are not on their way elsewhere.
-	owned, settled slots.Set
 }
 
 // batchInput is one client's input in a batch.
@@ -58,7 +45,7 @@ type parsed struct {
 	end   int // offset just past the command in the input's buf
 	args  [][]byte
 	err   error
-	row   *command.Spec
+	spec  *command.Spec
 	slot  slots.Slot
 	// keys says what the command's keys are.
 	keys keyState
@@ -85,30 +72,30 @@ func (n *Node) receive(c *client, input []byte) {
 		}
 	}
 	if c.waits() {
-		n.keep(c, input)
+		n.bufferInput(c, input)
 		return
 	}
 	buf := input
 	if len(c.pending) > 0 {
-		if !n.keep(c, input) {
+		if !n.bufferInput(c, input) {
 			return
 		}
 		buf = c.pending
 	}
-	c.input = len(n.inputs)
-	n.inputs = append(n.inputs, batchInput{client: c, buf: buf})
+	c.input = len(n.batch.inputs)
+	n.batch.inputs = append(n.batch.inputs, batchInput{client: c, buf: buf})
 	n.parse(c.input)
 }
 
 // parse adds a client's commands to the window, and executes the window whenever it or the
 // keyspace's prefetch window is full.
 func (n *Node) parse(index int) {
-	c := n.inputs[index].client
+	c := n.batch.inputs[index].client
 	known, most := n.authenticated(c), windowSize
 	if n.options.Points.Take(points.ShortWindow) {
 		most = 3
 	}
-	for !n.inputs[index].stopped {
+	for !n.batch.inputs[index].stopped {
 		var err error
 		if !n.parseAlike(index, most) {
 			var taken bool
@@ -117,11 +104,11 @@ func (n *Node) parse(index int) {
 			}
 		}
 		// Before AUTH each command runs at once, because it may raise the parser's limits.
-		full := len(n.window) == windowSize || n.space.WindowFull()
+		full := len(n.batch.window) == windowSize || n.space.WindowFull()
 		if full {
 			n.options.Marks.Hit(marks.WindowFull)
 		}
-		if full || !known || len(n.window) >= most {
+		if full || !known || len(n.batch.window) >= most {
 			n.executeWindow()
 			known = n.authenticated(c)
 		}
@@ -134,24 +121,24 @@ func (n *Node) parse(index int) {
 // parseNext adds the next request, or its protocol error, to the window. It returns false if there
 // is no complete request.
 func (n *Node) parseNext(index int) (taken bool, err error) {
-	r := &n.inputs[index]
+	r := &n.batch.inputs[index]
 	for {
-		start := len(n.arguments)
-		arguments, size, err := r.client.parser.AppendNext(n.arguments, r.buf[r.parsed:])
+		start := len(n.batch.arguments)
+		arguments, size, err := r.client.parser.AppendNext(n.batch.arguments, r.buf[r.parsed:])
 		if err == nil && size == 0 {
 			return false, nil
 		}
 		request := r.buf[r.parsed : r.parsed+size]
 		r.parsed += size
 		if err == nil {
-			n.arguments = arguments
+			n.batch.arguments = arguments
 		}
-		args := n.arguments[start:len(n.arguments):len(n.arguments)]
+		args := n.batch.arguments[start:len(n.batch.arguments):len(n.batch.arguments)]
 		if err == nil && len(args) == 0 {
 			continue // a blank line
 		}
-		n.window = n.window[:len(n.window)+1]
-		p := &n.window[len(n.window)-1]
+		n.batch.window = n.batch.window[:len(n.batch.window)+1]
+		p := &n.batch.window[len(n.batch.window)-1]
 		p.input, p.end, p.args, p.err = index, r.parsed, args, err
 		if err == nil {
 			n.prepare(p, request)
@@ -163,38 +150,38 @@ func (n *Node) parseNext(index int) (taken bool, err error) {
 // parseAlike adds one or more requests that begin with the same known prefix to the window. It
 // returns false if there is none.
 func (n *Node) parseAlike(index, most int) bool {
-	r := &n.inputs[index]
+	r := &n.batch.inputs[index]
 	input := r.buf[r.parsed:]
-	k := n.knownRequests.find(input)
+	k := n.batch.knownRequests.find(input)
 	if k == nil {
 		return false
 	}
-	room := min(max(1, most-len(n.window)), n.space.WindowRoom()/k.keys.Count+1)
-	start := len(n.arguments)
-	arguments, count := r.client.parser.AppendAlike(&k.Opening, n.arguments, input, n.requestEnds[:room])
+	room := min(max(1, most-len(n.batch.window)), n.space.WindowRoom()/k.keys.Count+1)
+	start := len(n.batch.arguments)
+	arguments, count := r.client.parser.AppendAlike(&k.Opening, n.batch.arguments, input, n.batch.requestEnds[:room])
 	if count == 0 {
 		return false
 	}
-	n.arguments = arguments
-	first := len(n.window)
-	n.window = n.window[:first+count]
-	window := n.window[first:]
-	fill(window, parsed{input: index, end: r.parsed, row: k.row, keys: oneSlot}, n.requestEnds[:count], arguments[start:])
-	r.parsed += n.requestEnds[count-1]
+	n.batch.arguments = arguments
+	first := len(n.batch.window)
+	n.batch.window = n.batch.window[:first+count]
+	window := n.batch.window[first:]
+	fill(window, parsed{input: index, end: r.parsed, spec: k.spec, keys: oneSlot}, n.batch.requestEnds[:count], arguments[start:])
+	r.parsed += n.batch.requestEnds[count-1]
 	if k.keys.Count > 1 {
 		for i := range window {
 			n.prepareKeys(&window[i], k.keys)
 		}
 		return true
 	}
-	if element := k.row.ElementAmong(len(window[0].args)); element > 0 && n.space.ExpectsElements() {
+	if element := k.spec.ElementAmong(len(window[0].args)); element > 0 && n.space.ExpectsElements() {
 		n.prepareElements(window, element)
 		return true
 	}
 	for i := range window {
 		p := &window[i]
-		p.slot = n.slotFinder.Of(p.args[1]) // the only key
-		if n.owned.Contains(p.slot) {
+		p.slot = n.batch.slotFinder.Of(p.args[1]) // the only key
+		if n.slots.owned.Contains(p.slot) {
 			n.space.Expect(p.slot, p.args[1])
 		}
 	}
@@ -210,7 +197,7 @@ func fill(window []parsed, like parsed, ends []int, arguments [][]byte) {
 	}
 	for i := range window {
 		p := &window[i]
-		p.input, p.row, p.keys = like.input, like.row, like.keys
+		p.input, p.spec, p.keys = like.input, like.spec, like.keys
 		p.end = like.end + ends[i]
 		p.args = arguments[i*size : i*size+size : i*size+size]
 	}
@@ -218,7 +205,7 @@ func fill(window []parsed, like parsed, ends []int, arguments [][]byte) {
 
 // authenticated reports whether a client has authenticated, and sets its parser's limits to match.
 func (n *Node) authenticated(c *client) bool {
-	known := c.session.Admitted(n.users)
+	known := c.session.Admitted(n.access.users)
 	c.parser.SetAuthenticated(known)
 	return known
 }
@@ -226,8 +213,8 @@ func (n *Node) authenticated(c *client) bool {
 // finishInputs executes the parsed commands and buffers the rest of each input.
 func (n *Node) finishInputs() {
 	n.executeWindow()
-	for i := range n.inputs {
-		r := &n.inputs[i]
+	for i := range n.batch.inputs {
+		r := &n.batch.inputs[i]
 		r.client.input = -1
 		if r.client.closed {
 			continue
@@ -238,31 +225,31 @@ func (n *Node) finishInputs() {
 			r.client.parser = resp.Parser{Limits: r.client.parser.Limits}
 			rest = r.buf[r.executed:]
 		}
-		if n.overruns(r.client, len(rest)) {
-			n.overrun(r.client)
+		if n.clients.exceedsQueryBuffer(r.client, len(rest)) {
+			n.closeOverrun(r.client)
 			continue
 		}
-		n.setPending(r.client, rest)
+		n.clients.setPending(r.client, rest)
 	}
-	clear(n.inputs)
-	n.inputs = n.inputs[:0]
+	clear(n.batch.inputs)
+	n.batch.inputs = n.batch.inputs[:0]
 }
 
 // executeWindow executes the parsed commands in order, skipping those of held clients.
 func (n *Node) executeWindow() {
-	n.endStretch() // start timing here
+	n.stopwatch.endGroup() // start timing here
 	n.space.Prefetch()
-	for i := 0; i < len(n.window); i++ {
-		p := &n.window[i]
-		r := &n.inputs[p.input]
+	for i := 0; i < len(n.batch.window); i++ {
+		p := &n.batch.window[i]
+		r := &n.batch.inputs[p.input]
 		// Another client's command may have closed or held this client.
 		r.stopped = r.stopped || r.client.waits() || r.client.closed
 		if r.stopped || n.mayPostpone(r.client) && n.postpone(r.client, p) {
 			r.stopped = true
 			continue
 		}
-		if p.isPlain() && n.servesPlainly(r.client) {
-			if executed := n.executePlainly(r, i); executed > 0 {
+		if p.allowsFastPath() && n.allowsFastPath(r.client) {
+			if executed := n.executeFast(r, i); executed > 0 {
 				i += executed - 1
 				continue
 			}
@@ -271,14 +258,14 @@ func (n *Node) executeWindow() {
 		r.executed = p.end
 		r.stopped = r.client.waits() || r.client.closed
 	}
-	n.endStretch()
+	n.stopwatch.endGroup()
 	n.space.EndWindow()
-	clear(n.window)
-	n.window = n.window[:0]
-	clear(n.arguments)
-	n.arguments = n.arguments[:0]
-	if cap(n.arguments) > maxKeptArguments {
-		n.arguments = nil
+	clear(n.batch.window)
+	n.batch.window = n.batch.window[:0]
+	clear(n.batch.arguments)
+	n.batch.arguments = n.batch.arguments[:0]
+	if cap(n.batch.arguments) > maxKeptArguments {
+		n.batch.arguments = nil
 	}
 }
 
@@ -287,23 +274,23 @@ const maxKeptArguments = 16 << 10
 
 // prepare finds a request's command and keys.
 func (n *Node) prepare(p *parsed, request []byte) {
-	p.row = n.resolve(p.args)
-	if p.row == nil || !p.row.ArityFits(len(p.args)) {
+	p.spec = n.options.resolve(p.args)
+	if p.spec == nil || !p.spec.ArityFits(len(p.args)) {
 		p.keys = malformed
 		return
 	}
-	keys, ok := p.row.KeyPositions(p.args)
+	keys, ok := p.spec.KeyPositions(p.args)
 	if !ok {
 		p.keys = malformed
 		return
 	}
-	n.knownRequests.learn(request, p.row, keys)
+	n.batch.knownRequests.learn(request, p.spec, keys)
 	n.prepareKeys(p, keys)
 }
 
 // resolve finds a command's spec, taking rename-command into account.
-func (n *Node) resolve(args [][]byte) *command.Spec {
-	if names := n.options.Names; names != nil {
+func (o *Options) resolve(args [][]byte) *command.Spec {
+	if names := o.Names; names != nil {
 		return names.Resolve(args)
 	}
 	return command.Resolve(args)
@@ -326,7 +313,7 @@ func (p *parsed) findSlot(keys command.KeyRange) {
 // prepareKeys finds the slot of a command's keys, and prefetches them if this node owns it.
 func (n *Node) prepareKeys(p *parsed, keys command.KeyRange) {
 	p.findSlot(keys)
-	if p.keys == oneSlot && n.owned.Contains(p.slot) {
+	if p.keys == oneSlot && n.slots.owned.Contains(p.slot) {
 		n.space.Expect(p.slot, p.args[keys.First])
 		for i := 1; i < keys.Count; i++ {
 			n.space.Expect(p.slot, p.args[keys.At(i)])
@@ -338,7 +325,7 @@ func (n *Node) prepareKeys(p *parsed, keys command.KeyRange) {
 func (n *Node) prepareElements(window []parsed, element int) {
 	for i := range window {
 		p := &window[i]
-		if p.slot = n.slotFinder.Of(p.args[1]); n.owned.Contains(p.slot) {
+		if p.slot = n.batch.slotFinder.Of(p.args[1]); n.slots.owned.Contains(p.slot) {
 			n.space.ExpectElement(p.slot, p.args[1], p.args[element])
 		}
 	}

@@ -1,0 +1,244 @@
+package core
+
+import (
+	"fmt"
+
+	"github.com/ember-cluster/ember/core/keyspace"
+	"github.com/ember-cluster/ember/core/membership"
+	"github.com/ember-cluster/ember/core/shard"
+	"github.com/ember-cluster/ember/core/slots"
+	"github.com/ember-cluster/ember/core/topology"
+	"github.com/ember-cluster/ember/core/wire"
+)
+
+// This file decides which of a node's keys are authoritative. A slot's keys are authoritative while
+// the shard owns or imports the slot. Once another shard owns it they are stale and are purged, so
+// that they cannot reappear if the slot returns after others have changed it.
+//
+//	the slot is                    authoritative keys               stale keys
+//	owned by the shard             stay                             are purged
+//	migrating to the shard         stay, if it was so before        are purged
+//	unassigned                     stay: no other shard can get it  are purged
+//	owned by another shard         are purged                       are purged
+//
+// Keys that an atomic migration brings are staged. They become authoritative only if the
+// configuration shows that this migration was committed, not if the slot arrives in another way.
+//
+// After a crash either log may lack its tail. The data log may bring back purged keys, or the node
+// log may hold a configuration from before the node had a slot. The data log therefore has
+// ownership records, which say for which slots its keys are authoritative, and as of which
+// configuration.
+
+// ownership owns the record of the slots for which the node's keys are authoritative.
+type ownership struct {
+	// record is the current ownership. Once the data are loaded there are no keys of other slots,
+	// unless the applied configuration is older than the record, as it may be after a start.
+	record shard.Tie
+	// logged is the record that the log still has while a suspended script delays write, or nil.
+	logged *shard.Tie
+	// position is that of the last ownership record in the log.
+	position uint64
+	// pendingConfigs are the configurations for which keys have yet to be purged, in order. They
+	// collect while the node is loading, or is a primary without its own epoch.
+	pendingConfigs []*topology.State
+	// inherited is set when the keys came from another primary. That primary already purged stale
+	// slots, perhaps under configurations that this node never saw, so the keys of every slot that
+	// the shard owns are kept.
+	inherited bool
+
+	cluster *membership.Node
+	space   *keyspace.Space
+	data    *dataLog
+	scripts *scriptRunner
+}
+
+// init takes the configuration with which the node starts.
+func (o *ownership) init() {
+	if o.data.replay != nil {
+		o.pendingConfigs = []*topology.State{o.cluster.State()}
+		return
+	}
+	advanceOwnership(&o.record, o.cluster.State(), o.cluster.ID())
+}
+
+// purgeStaleKeys deletes the keys that a newly applied configuration makes stale.
+func (n *Node) purgeStaleKeys(state *topology.State) {
+	n.ownership.pendingConfigs = append(n.ownership.pendingConfigs, state)
+	if !n.Loading() && n.applyPendingConfigs() {
+		n.ownership.write()
+	}
+}
+
+// applyPendingConfigs purges keys for each pending configuration, and reports whether the ownership
+// record changed. A primary waits until it has its own epoch, because before that it cannot
+// replicate the deletions.
+func (n *Node) applyPendingConfigs() (changed bool) {
+	own, _ := n.State().ShardOf(n.ID())
+	n.data.log.SetEpoch(own.Epoch)
+	if copied, _ := own.InSyncReplica(n.ID()); own.Revision > 0 && own.Primary == n.ID() && copied.Boot != n.Boot() {
+		return false
+	}
+	logged := n.ownership.logged
+	if n.scripts.suspended() && logged == nil {
+		was := n.ownership.record
+		logged = &was
+	}
+	for _, state := range n.ownership.pendingConfigs {
+		had := n.ownership.record.Slots().Union(n.space.Occupied())
+		authoritative, advanced := advanceOwnership(&n.ownership.record, state, n.ID())
+		if n.ownership.inherited {
+			authoritative = n.ownership.record.Slots()
+		}
+		if then, _ := state.ShardOf(n.ID()); state.Version == n.ownership.record.Version {
+			n.ownership.inherited = then.Primary != n.ID()
+		}
+		authoritative = authoritative.Subtract(n.finisher.returnedSlots(state))
+		n.flushOthers(authoritative)
+		if !had.Subtract(authoritative).Empty() {
+			n.purgeChecks.onPurge()
+		}
+		changed = changed || advanced
+	}
+	n.ownership.pendingConfigs = nil
+	if changed {
+		n.ownership.logged = logged
+	}
+	return changed
+}
+
+// returnedSlots returns the unassigned slots whose keys this node has returned to the source. The
+// node may learn in one update that the migration was aborted and that the source then lost the
+// slot. Its own copies are stale, unless the source was forgotten and they are the only ones.
+func (f *slotFinisher) returnedSlots(state *topology.State) (slots slots.Set) {
+	for _, i := range f.attempts {
+		_, assigned := state.Owner(i.Slot)
+		if _, there := state.Shard(i.Source); i.returned && !assigned && there {
+			slots.Add(i.Slot)
+		}
+	}
+	return slots
+}
+
+// advanceOwnership moves an ownership record to a later configuration, and returns the slots whose
+// existing keys remain authoritative. An older configuration changes nothing.
+//
+// Keys from an earlier import of a slot are stale once the slot is opened again. The record detects
+// this, because it is logged with the keys, whereas a crashed node may restart with a configuration
+// older than both imports. Staged keys may stay, because each attempt of an atomic migration
+// deletes what differs from its source.
+func advanceOwnership(t *shard.Tie, state *topology.State, self wire.NodeID) (authoritative slots.Set, changed bool) {
+	known := wire.Stamp{Generation: t.Generation, Version: t.Version}
+	if t.Cluster == state.Cluster && !(wire.Stamp{Generation: state.Generation, Version: state.Version}).Newer(known) {
+		return t.Slots(), false
+	}
+	own, _ := state.ShardOf(self)
+	next := *t
+	next.Cluster, next.Generation, next.Version = state.Cluster, state.Generation, state.Version
+	next.Owned, next.Imported = state.SlotsOf(own.ID), slots.Set{}
+	had := t.Owned.Union(t.Imported)
+	authoritative = had.Intersect(next.Owned)
+	next.Staged = slots.Set{}
+	for _, m := range state.Migrations() {
+		if m.Target != own.ID {
+			continue
+		}
+		arrived := t.Staged.Intersect(m.Slots)
+		authoritative = authoritative.Union(arrived)
+		if m.Committed {
+			had = had.Union(arrived)
+		} else {
+			next.Staged = next.Staged.Union(m.Slots)
+		}
+	}
+	var again slots.Set
+	for _, open := range state.OpenSlots() {
+		if open.Target != own.ID {
+			continue
+		}
+		next.Imported.Add(open.Slot)
+		if t.Imported.Contains(open.Slot) && (t.Cluster != state.Cluster || open.Version > t.Version) {
+			again.Add(open.Slot)
+		}
+	}
+	authoritative = authoritative.Union(t.Imported.Intersect(next.Imported).Subtract(again))
+	left := had.Subtract(next.Owned)
+	for slot, ok := left.Next(0); ok; slot, ok = left.Next(slot + 1) {
+		if _, assigned := state.Owner(slot); !assigned {
+			next.Owned.Add(slot)
+			authoritative.Add(slot)
+		}
+	}
+	changed = next.Owned != t.Owned || next.Imported != t.Imported || next.Staged != t.Staged || next.Cluster != t.Cluster || !again.Empty()
+	*t = next
+	return authoritative, changed
+}
+
+// flushOthers deletes the keys of all slots that are not in the given set.
+func (n *Node) flushOthers(authoritative slots.Set) {
+	stale := n.space.Occupied().Subtract(authoritative)
+	for slot, ok := stale.Next(0); ok; slot, ok = stale.Next(slot + 1) {
+		n.Apply(&keyspace.Mutation{Kind: keyspace.FlushSlot, Slot: slot})
+	}
+}
+
+// restoreOwnership takes the loaded ownership record and applies the configurations that arrived
+// during loading. A log without such a record is new or was imported, so its keys count wherever no
+// other shard owns the slot.
+func (n *Node) restoreOwnership(record shard.Tie) {
+	if record.Cluster.IsZero() {
+		record.Cluster = n.ownership.pendingConfigs[0].Cluster
+		record.Owned = n.space.Occupied()
+	}
+	place := n.entries.recovered.Place
+	// The keys are inherited if the log does not end with this node's own writes as a primary.
+	n.ownership.record, n.ownership.inherited = record, place.Epoch != 0 && place.Epoch != place.Next
+	n.applyPendingConfigs()
+	n.ownership.write()
+}
+
+// write appends the ownership record to the data log. While a script is suspended, the write is
+// deferred until the script ends.
+func (o *ownership) write() {
+	if o.scripts.suspended() {
+		if o.logged == nil {
+			logged := o.record
+			o.logged = &logged
+		}
+		return
+	}
+	o.logged = nil
+	if !o.data.log.IsOpen() {
+		return
+	}
+	o.position = o.data.log.Add(shard.KindTie, 0, o.record.Append)
+}
+
+// adoptUnassigned makes the keys that a full sync brings for unassigned slots authoritative, as
+// they are on the primary. The configuration does not say which shard owned those slots last.
+func (o *ownership) adoptUnassigned() {
+	if o.cluster.State().AssignedSlots() == slots.Count {
+		return
+	}
+	copied := o.space.Occupied().Subtract(o.record.Owned)
+	changed := false
+	for slot, ok := copied.Next(0); ok; slot, ok = copied.Next(slot + 1) {
+		if _, assigned := o.cluster.State().Owner(slot); !assigned {
+			o.record.Owned.Add(slot)
+			changed = true
+		}
+	}
+	if changed {
+		o.write()
+	}
+}
+
+func (n *Node) checkOwnership() error {
+	// a replica has whatever its primary has
+	if len(n.ownership.pendingConfigs) > 0 || n.repl.isReplica() {
+		return nil
+	}
+	if stale := n.space.Occupied().Subtract(n.ownership.record.Slots()); !stale.Empty() {
+		return fmt.Errorf("core: there are stale keys of slots %v", stale)
+	}
+	return nil
+}

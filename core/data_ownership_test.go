@@ -1,0 +1,235 @@
+package core
+
+import (
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/ember-cluster/ember/core/command"
+	"github.com/ember-cluster/ember/core/settings"
+	"github.com/ember-cluster/ember/core/shard"
+	"github.com/ember-cluster/ember/core/slots"
+	"github.com/ember-cluster/ember/core/topology"
+	"github.com/ember-cluster/ember/core/wire"
+)
+
+// aSlot returns a configuration of two shards in which slot 5 has an owner (0: none), and is on its way from there to another.
+func aSlot(t *testing.T, version uint64, owner, target byte) *topology.State {
+	t.Helper()
+	var owned [3]slots.Set
+	owned[owner].Add(5)
+	var specs []topology.ShardSpec
+	for i := byte(1); i <= 2; i++ {
+		owned[i].Add(slots.Slot(i))
+		specs = append(specs, topology.ShardSpec{ID: topology.ShardID{i}, Epoch: 1, Slots: owned[i], Nodes: []topology.Node{
+			{ID: wire.NodeID{i}, Host: "127.0.0.1", ClientPort: 7000 + uint16(i), BusPort: 17000 + uint16(i)},
+		}})
+	}
+	state, err := topology.Build(wire.ClusterID{1}, specs...)
+	if err != nil {
+		t.Fatal(err)
+	}
+	if target > 0 {
+		source, _ := state.Shard(topology.ShardID{owner})
+		marked, result := state.Apply(topology.MarkMigrating{Source: source.ID, Epoch: source.Epoch, Target: topology.ShardID{target}, Slots: onlySlot(5)})
+		if result.Err != nil {
+			t.Fatal(result.Err)
+		}
+		state = marked
+	}
+	copied := *state
+	copied.Version = version
+	return &copied
+}
+
+// Which keys of a slot are the truth follows from who had the slot since.
+func TestWhoseKeysAreTheTruth(t *testing.T) {
+	type step struct{ owner, target byte }
+	const me, other = 1, 2
+	for _, test := range []struct {
+		name  string
+		steps []step
+		truth bool
+	}{
+		{"it stays", []step{{me, 0}, {me, 0}}, true},
+		{"it leaves, and the keys with it", []step{{me, 0}, {me, other}}, true},
+		{"it has gone", []step{{me, 0}, {other, 0}}, false},
+		{"nobody has it", []step{{me, 0}, {0, 0}}, true},
+		{"nobody had it meanwhile", []step{{me, 0}, {0, 0}, {me, 0}}, true},
+		{"somebody had it meanwhile", []step{{me, 0}, {other, 0}, {me, 0}}, false},
+		{"it begins to come", []step{{me, 0}, {other, me}}, false},
+		{"it comes", []step{{other, me}, {other, me}}, true},
+		{"it has come", []step{{other, me}, {me, 0}}, true},
+		{"it has not come after all", []step{{other, me}, {other, 0}}, false},
+	} {
+		var tie shard.Tie
+		truth := true
+		for i, s := range test.steps {
+			state := aSlot(t, uint64(i)+2, s.owner, s.target)
+			kept, _ := advanceOwnership(&tie, state, wire.NodeID{me})
+			truth = i == 0 || truth && kept.Contains(5)
+			if again, changed := advanceOwnership(&tie, aSlot(t, 2, other, 0), wire.NodeID{me}); changed || again != tie.Owned.Union(tie.Imported) {
+				t.Errorf("%s: an older configuration is followed", test.name)
+			}
+		}
+		if truth != test.truth {
+			t.Errorf("%s: the keys are the truth: %v, want %v", test.name, truth, test.truth)
+		}
+	}
+}
+
+// Keys that have come by a mark are void once the slot is marked again, but not for a node that has crashed since and begins with a configuration from before.
+func TestKeysOfAnEarlierMarkAreVoid(t *testing.T) {
+	const me, other = 1, 2
+	first := aSlot(t, 2, other, me)
+	source, _ := first.Shard(topology.ShardID{other})
+	closed, result := first.Apply(topology.CloseImports{Target: topology.ShardID{me}, Epoch: 1, Version: first.Version, Slots: onlySlot(5)})
+	if result.Err != nil {
+		t.Fatal(result.Err)
+	}
+	again, result := closed.Apply(topology.MarkMigrating{Source: source.ID, Epoch: source.Epoch, Target: topology.ShardID{me}, Slots: onlySlot(5)})
+	if result.Err != nil {
+		t.Fatal(result.Err)
+	}
+	var tie shard.Tie
+	advanceOwnership(&tie, first, wire.NodeID{me})
+	if kept, changed := advanceOwnership(&tie, again, wire.NodeID{me}); kept.Contains(5) || !changed {
+		t.Errorf("keys of the earlier mark are the truth: %v; the log is told: %v", kept.Contains(5), changed)
+	}
+	for _, state := range []*topology.State{first, closed, again} { // as a node hears them that has crashed
+		if kept, _ := advanceOwnership(&tie, state, wire.NodeID{me}); !kept.Contains(5) {
+			t.Errorf("keys of this mark are void in version %d", state.Version)
+		}
+	}
+}
+
+// A crash that costs the end of the data's log brings back keys of a slot that has gone to another node since. They are not served, and do not
+// come back with the slot.
+func TestALostTailBringsNoSlotBack(t *testing.T) {
+	g := newTestGroupOf(t, 3, func() Options { return dataOptions(settings.FsyncEverySecond) })
+	key := slotKey(t, 5)
+	g.expect(0, "SET "+key+" old", replyOK)
+	durable := len(g.nodes[0].data)
+	g.slow = true // the slot goes before its last deletion is on the disk
+	g.expect(0, "DEL "+key, ":1\r\n")
+	g.expect(0, "CLUSTER DELSLOTS 5", replyOK)
+	g.expect(2, "CLUSTER ADDSLOTS 5", replyOK)
+	g.advance(0)
+	data := g.nodes[0].data[:durable]
+	again := g.restart(0)
+	for range 40 {
+		g.advance(100 * time.Millisecond)
+	}
+	again.expect(0, "CLUSTER COUNTKEYSINSLOT 5", "-"+command.ErrLoading.Error()+"\r\n")
+	g.slow = false
+	g.expect(2, "CLUSTER SETSLOT 5 NODE "+nodeName(0), "") // it waits for its target
+	again.load(data)
+	if g.settle(); g.nodes[2].take(0) != replyOK {
+		t.Error("the slot is not given back")
+	}
+	again.expect(0, "GET "+key, "$-1\r\n")
+}
+
+// A node may hear at once that a slot's way to one node has ended and that another has begun: the keys stay where they are.
+func TestASlotThatIsSentElsewhereKeepsItsKeys(t *testing.T) {
+	g := newTestGroupOf(t, 3, func() Options { return dataOptions(settings.FsyncEverySecond) })
+	key := slotKey(t, 5)
+	g.expect(0, "SET "+key+" value", replyOK)
+	n := g.nodes[0].node
+	towards := func(target int) *topology.State {
+		source, _ := n.State().ShardOf(n.ID())
+		to, _ := n.State().ShardOf(g.nodes[target].node.ID())
+		state, result := n.State().Apply(topology.MarkMigrating{Source: source.ID, Epoch: source.Epoch, Target: to.ID, Slots: onlySlot(5)})
+		if result.Err != nil {
+			t.Fatal(result.Err)
+		}
+		return state
+	}
+	n.purgeStaleKeys(towards(1))
+	n.purgeStaleKeys(towards(2))
+	if n.space.Count(5) != 1 {
+		t.Error("the source has deleted the keys of a slot that goes to another node than before")
+	}
+}
+
+// A node may hear at once that it takes no more keys of a slot, whose source has them all again, and that nobody has the slot: its copies are void. If it gets the slot all
+// the same they are not.
+func TestKeysGivenBackAreNotTheTruth(t *testing.T) {
+	for _, test := range []struct{ returned, given, void bool }{{false, false, false}, {true, false, true}, {true, true, false}} {
+		g := newTestGroupOf(t, 3, func() Options { return dataOptions(settings.FsyncEverySecond) })
+		key, n := slotKey(t, 5), g.nodes[2].node
+		g.expect(0, "CLUSTER SETSLOT 5 MIGRATING "+nodeName(2), replyOK)
+		g.expect(2, "ASKING", replyOK)
+		g.expect(2, "SET "+key+" value", replyOK)
+		mark, _ := n.State().OpenSlotOf(5)
+		n.finisher.attempts = []finishAttempt{{OpenSlot: mark, retryAt: Never, returned: test.returned}}
+		source, _ := n.State().Shard(mark.Source)
+		target, _ := n.State().Shard(mark.Target)
+		version := n.State().Version
+		var change topology.Command = topology.Batch{Commands: []topology.Command{
+			topology.CloseImports{Target: target.ID, Epoch: target.Epoch, Boot: n.Boot(), Version: version, Slots: onlySlot(5)},
+			topology.DeleteSlots{Shard: source.ID, Epoch: source.Epoch, Slots: onlySlot(5)},
+		}}
+		if test.given {
+			change = topology.TransferSlots{
+				Source: source.ID, SourceEpoch: source.Epoch, Target: target.ID, TargetEpoch: target.Epoch, Version: version, Slots: onlySlot(5),
+			}
+		}
+		state, result := n.State().Apply(change)
+		if owner, assigned := state.Owner(5); assigned != test.given || owner.ID == source.ID {
+			t.Fatal(result)
+		}
+		n.purgeStaleKeys(state)
+		if void := n.space.Count(5) == 0; void != test.void {
+			t.Errorf("%+v: the copies are void: %v", test, void)
+		}
+	}
+}
+
+// A primary starts again, and hears that one of its slots has gone, before it can tell its replica anything. The replica deletes the keys all the same, and needs no copy of all data.
+func TestReplicasDeleteWhatARestartHearsOf(t *testing.T) {
+	g := newUnreplicatedGroupOf(t, 5, func() Options {
+		options := dataOptions(settings.FsyncEverySecond)
+		options.System = 7
+		return options
+	})
+	g.expect(1, "CLUSTER REPLICATE "+nodeName(0), replyOK)
+	g.awaitInSync(2)
+	g.expect(0, "SET "+slotKey(t, 5)+" 1", replyOK)
+	g.advance(300 * time.Millisecond)
+	g.fail(1)
+	g.mute[0] = true // so that another one leads those who decide, and knows of the decision first
+	g.pass(5)
+	g.unmute(0)
+	g.pass(5)
+	g.nodes[0].do(0, "CLUSTER MIGRATESLOTS SLOTSRANGE 5 5 NODE "+nodeName(2))
+	g.until("the slot has gone, and its source does not know", func() bool { return g.owners(5)[0] == '0' && strings.Contains(g.owners(5), "2") })
+	g.mute[0] = true
+	g.reload(0)
+	g.unmute(0)
+	g.awaitReply(0, "GET "+slotKey(t, 5), "-MOVED 5 127.0.0.1:7003")
+	g.unmute(1)
+	g.awaitInSync(2)
+	g.pass(1)
+	g.expectSameData()
+	if got := g.nodes[1].node.Replication().String(); !strings.Contains(got, "copy 0 page 0") {
+		t.Errorf("the replica has got a copy of all data:\n%s", got)
+	}
+}
+
+// The log begins anew while a script is suspended. It says whose the slots are behind the script, or one that has come since the old log would lose its keys at the next start.
+func TestALogThatIsTakenUpUnderAScriptKnowsItsSlots(t *testing.T) {
+	g := newTestGroupOf(t, 3, func() Options { return dataOptions(settings.FsyncEverySecond) })
+	h, key := g.nodes[1], slotKey(t, 5)
+	g.expect(1, "CONFIG SET appendonly no", replyOK)
+	g.expect(0, "CLUSTER SETSLOT 5 NODE "+nodeName(1), replyOK)
+	g.expect(1, "SET "+key+" 1", replyOK)
+	g.expect(1, "CONFIG SET appendonly yes", replyOK)
+	if h.send(0, eval(counting, "0")); !h.node.scripts.suspended() {
+		t.Fatal("the script is not suspended")
+	}
+	h.step(&LogReopened{Log: DataLog, Position: uint64(len(h.data))})
+	h.endRound()
+	g.crash(1, 0)
+	g.awaitReply(1, "INCR "+key, ":2")
+}

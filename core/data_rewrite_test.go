@@ -1,0 +1,133 @@
+package core
+
+import (
+	"fmt"
+	"strings"
+	"testing"
+
+	"github.com/ember-cluster/ember/core/settings"
+)
+
+// loadBehind hands a node the records of its data that are left when those before a position are released.
+func (h *harness) loadBehind(data []string, released uint64) {
+	h.t.Helper()
+	for i, record := range data[max(released, 1)-1:] {
+		h.step(&DataRecords{First: max(released, 1) + uint64(i), Records: [][]byte{[]byte(record)}})
+	}
+	h.data = data
+	h.step(&DataRecords{End: true, Last: uint64(len(data))})
+}
+
+// endRound lets the node do what is due until its disk has a whole round.
+func (h *harness) endRound() {
+	h.t.Helper()
+	for range 10_000 {
+		if h.node.rewrite.machine.Running() {
+			h.clock.Now = max(h.clock.Now, h.node.NextDeadline())
+			h.step(&DeadlineReached{})
+			h.persistData()
+			continue
+		}
+		return
+	}
+	h.t.Fatal("the round does not end")
+}
+
+// The log is written anew when it has grown, and what was before is not needed to bring the keys back.
+func TestTheLogIsWrittenAnew(t *testing.T) {
+	h := dataHarness(t, settings.FsyncEverySecond)
+	h.expect(0, "CONFIG SET auto-aof-rewrite-min-size 100kb", "+OK\r\n")
+	written := 0
+	for i := 0; !h.node.rewrite.machine.Running(); i++ {
+		value := strings.Repeat("v", 100+i%7)
+		h.expect(0, fmt.Sprintf("SET key%d %s", i%500, value), "+OK\r\n")
+		if written += len(value); written > 200<<10 {
+			t.Fatal("the log has 200 KiB of values, and no round begins")
+		}
+	}
+	h.expect(0, "RENAME key1 {key1}2", "+OK\r\n")
+	h.expect(0, "PEXPIREAT key2 1767225700000", ":1\r\n")
+	h.endRound()
+	if h.dataReleased < 500 || h.dataReleased > uint64(len(h.data)) {
+		t.Fatalf("of %d records those before %d are released", len(h.data), h.dataReleased)
+	}
+	h.expect(0, "RPUSH list a b", ":2\r\n")
+	again := h.reload(settings.FsyncEverySecond)
+	again.loadBehind(h.data, h.dataReleased)
+	if got, want := again.node.Space().Digest(), h.node.Space().Digest(); got != want {
+		t.Errorf("the data have digest %x after the restart, %x before", got, want)
+	}
+	again.expect(0, "PEXPIRETIME key2", ":1767225700000\r\n")
+	if again.dataReleased != h.dataReleased {
+		t.Errorf("the next start releases what is before %d, want %d", again.dataReleased, h.dataReleased)
+	}
+}
+
+// With appendonly no nothing is written. When it is yes again, the log has a gap: what was before counts until a round has ended.
+func TestTheLogIsTakenUpAgain(t *testing.T) {
+	h := dataHarness(t, settings.FsyncEverySecond)
+	h.expect(0, "SET a old", "+OK\r\n")
+	h.expect(0, "CONFIG SET appendonly no", "+OK\r\n")
+	h.expect(0, "SET a new", "+OK\r\n")
+	h.expect(0, "CONFIG SET appendonly yes", "+OK\r\n")
+	before := len(h.data)
+	h.step(&LogReopened{Log: DataLog, Position: uint64(before)})
+	h.endRound()
+	h.expect(0, "SET b 1", "+OK\r\n")
+	for last, want := range map[int]string{before: "old", before + 1: "old", len(h.data): "new"} {
+		again := h.reload(settings.FsyncEverySecond)
+		again.load(h.data[:last:last])
+		again.expect(0, "GET a", fmt.Sprintf("$3\r\n%s\r\n", want))
+		again.expect(0, "SET c 1", "+OK\r\n") // which belongs to what was found, at the next start too
+		third := again.reload(settings.FsyncEverySecond)
+		third.load(again.data)
+		third.expect(0, "GET a", fmt.Sprintf("$3\r\n%s\r\n", want))
+		third.expect(0, "GET c", "$1\r\n1\r\n")
+	}
+}
+
+// Under appendfsync no the disk may lose what it has taken already. The node has all data, and writes them anew.
+func TestALogThatLostRecordsIsWrittenAnew(t *testing.T) {
+	h := dataHarness(t, settings.FsyncNever)
+	h.expect(0, "SET a 1", "+OK\r\n")
+	h.expect(0, "SET b 2", "+OK\r\n")
+	h.persistData()
+	h.step(&LogFailed{Log: DataLog, Reason: "Input/output error"})
+	h.data = h.data[:1]
+	h.step(&LogReopened{Log: DataLog, Position: 1})
+	h.endRound()
+	again := h.reload(settings.FsyncNever)
+	again.load(h.data)
+	again.expect(0, "GET b", "$1\r\n2\r\n")
+}
+
+// A log that goes on behind an earlier record than it had come to keeps nobody waiting for the later ones: its new round has all that they held.
+func TestNobodyWaitsForLostRecords(t *testing.T) {
+	for _, fsync := range []string{settings.FsyncAlways, settings.FsyncNever} {
+		h := dataHarness(t, fsync)
+		h.open(1)
+		early := len(h.data)
+		for range 20 {
+			h.send(0, request("SET", "a", "1"))
+		}
+		if fsync == settings.FsyncNever {
+			h.persistData()
+			h.expect(1, "SET b 2", "+OK\r\n")
+			h.expect(1, "WAITAOF 1 0 0", "")
+		}
+		h.step(&LogFailed{Log: DataLog, Reason: "Input/output error"})
+		if fsync == settings.FsyncAlways {
+			h.expect(1, "CONFIG SET appendonly no", "+OK\r\n")
+			h.expect(1, "CONFIG SET appendonly yes", "+OK\r\n")
+		}
+		h.take(0)
+		h.data = h.data[:early]
+		h.step(&LogReopened{Log: DataLog, Position: uint64(early)})
+		h.endRound()
+		h.expect(0, "GET a", "$1\r\n1\r\n")
+		h.expect(0, "WAITAOF 1 0 0", "*2\r\n:1\r\n:0\r\n")
+		if got := h.take(1); fsync == settings.FsyncNever && got != "*2\r\n:1\r\n:0\r\n" {
+			t.Errorf("who has waited for a record that is lost is told %q", got)
+		}
+	}
+}

@@ -1,0 +1,50 @@
+package core
+
+// gates caches conditions that the command path tests for every command, so that an ordinary node
+// pays for one flag instead of a dozen. Code that changes an input of computeGates must call
+// updateGates. Check verifies that it did.
+type gates struct {
+	// slowAdmit is set when admit needs its extra checks: for maxmemory, loading, a failed log, the
+	// replica role, or replies that wait for commit.
+	slowAdmit bool
+	// noActiveExpiry is set when the node must not expire or evict keys on its own, for example
+	// during a pause, while loading, or with a failed data log. Only expireHidden ignores it.
+	noActiveExpiry bool
+	// noLazyExpiry is set when commands must hide expired keys instead of deleting them. During a
+	// pause or with a failed log, a replicated shard still deletes them, because a replica with a
+	// slower wall clock would show them again after a failover.
+	noLazyExpiry bool
+	// mayBlock is set when postpone may have to hold commands.
+	mayBlock bool
+}
+
+// updateGates recomputes the gates.
+func (n *Node) updateGates() { n.gates = n.computeGates() }
+
+func (n *Node) computeGates() gates {
+	logFailed, paused := n.data.log.Failure() != "", n.pause.mode != notPaused
+	cannotWrite := n.Loading() || n.scripts.suspended() || n.repl.leaseLost || n.repl.isReplica()
+	shouldNotWrite := logFailed || paused
+	return gates{
+		slowAdmit: n.memory.limit > 0 || n.Loading() || logFailed || n.repl.leaseTimedOut ||
+			n.repl.belowMinInSync || n.repl.isReplica() || n.repl.quorumReads ||
+			n.data.log.Waits() || n.saves.refusesWrites() || n.cluster.Resetting(),
+		noActiveExpiry: cannotWrite || shouldNotWrite,
+		noLazyExpiry:   cannotWrite || shouldNotWrite && !n.repl.replicated,
+		mayBlock: paused || n.data.backlog == fullBacklog || n.repl.leaseLost ||
+			n.repl.writesPaused || n.repl.promoting || n.blockedSlots.any() ||
+			len(n.exports.list) > 0 || n.scripts.suspended() || n.starting(),
+	}
+}
+
+// updateObserved recomputes observed and the gates.
+func (n *Node) updateObserved() {
+	n.observed = n.computeObserved()
+	n.updateGates()
+}
+
+// computeObserved reports whether anything besides the data log must see each mutation.
+func (n *Node) computeObserved() bool {
+	return n.options.Observer != nil || n.migration.Busy() || len(n.exports.list) > 0 ||
+		n.context.Events != nil
+}

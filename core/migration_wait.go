@@ -1,0 +1,162 @@
+package core
+
+import (
+	"bytes"
+	"time"
+
+	"github.com/ember-cluster/ember/core/command"
+	"github.com/ember-cluster/ember/core/marks"
+	"github.com/ember-cluster/ember/core/migration"
+	"github.com/ember-cluster/ember/core/redirect"
+	"github.com/ember-cluster/ember/core/slots"
+	"github.com/ember-cluster/ember/core/step"
+)
+
+// blockedSlots tracks the slots on which a migration makes commands wait, normally for a few
+// milliseconds while the slot changes owner.
+//
+// On the source a command waits until the configuration says who owns the slot, and is then
+// executed or redirected. If there is no decision within decisionTimeout, it is refused. On the
+// target it waits for configTimeout at most, because the source may keep the slot.
+type blockedSlots struct {
+	// changed is set if the slots may have changed since resumeAfterMigration last ran.
+	changed bool
+	// frozen are the slots that were frozen at the last freezeDeadline.
+	frozen slots.Set
+	// frozenAt is when that set last changed.
+	frozenAt time.Duration
+
+	at        *step.Current
+	migration *migration.Machine
+	repl      *replicationState
+}
+
+// any reports whether a migration makes commands wait on some slot.
+func (b *blockedSlots) any() bool {
+	return !b.migration.Frozen.Empty() || !b.migration.Awaited.Empty() || b.anyKeys() || !b.migration.Unsure.Empty()
+}
+
+// anyKeys reports whether a migration makes commands wait on individual keys.
+func (b *blockedSlots) anyKeys() bool {
+	return !b.migration.HeldKeys.Empty() || !b.migration.Doubtful.Empty()
+}
+
+// freezeDeadline returns until when commands wait for the frozen slots. The timeout restarts
+// whenever the set changes.
+func (b *blockedSlots) freezeDeadline() (end time.Duration) {
+	if b.frozen != b.migration.Frozen {
+		b.frozen, b.frozenAt = b.migration.Frozen, b.at.Now
+	}
+	return b.frozenAt + b.repl.decisionTimeout()
+}
+
+// touchesFrozen reports whether a command may use a frozen slot.
+func (b *blockedSlots) touchesFrozen(c *client, spec *command.Spec, keys keyState, slot slots.Slot) bool {
+	frozen := &b.migration.Frozen
+	switch {
+	case frozen.Empty():
+		return false
+	case keys == oneSlot && frozen.Contains(slot), keys == keyless && c.mayWrite(spec):
+		return true
+	}
+	// The target may already own the slot and change keys that this client watches.
+	return spec == execSpec && c.session.Watches(func(key string, _ bool) bool { return frozen.Contains(slots.Of([]byte(key))) })
+}
+
+// holdForMigration holds a client whose next command is on a slot or key that is changing owner. A
+// command inside MULTI waits at EXEC, unless it would be redirected when queued.
+func (n *Node) holdForMigration(c *client, p *parsed) bool {
+	if !n.blockedSlots.any() || p.err != nil || p.spec == nil || p.spec.Flags.Has(command.PubSub) || !c.session.Admitted(n.access.users) {
+		return false
+	}
+	slot, keys := p.slot, p.keys
+	queued := c.session.Transaction.Open && p.spec != execSpec
+	if p.spec == execSpec {
+		slot, keys = c.queueSlot, c.queueKeys
+	}
+	end := Never
+	until, seeks := time.Duration(0), false
+	if keys == oneSlot && n.migration.Unsure.Contains(slot) {
+		until, seeks = n.awaitsKeyLookup(c, p, slot)
+	}
+	switch {
+	case !queued && n.blockedSlots.touchesFrozen(c, p.spec, keys, slot):
+		if end = n.blockedSlots.freezeDeadline(); end <= n.at.Now {
+			p.refusal, c.hasWaited = redirect.ClusterDown, false // the slots stay frozen
+			return false
+		}
+	case keys == oneSlot && n.blockedSlots.anyKeys() && n.awaitsKeys(c, p, slot, queued):
+	case seeks:
+		end = until
+	// it may write to any slot
+	case keys == keyless && !queued && n.blockedSlots.anyKeys() && c.mayWrite(p.spec):
+	case keys == oneSlot && n.migration.Awaited.Contains(slot) && !c.hasWaited:
+		end = n.at.Now + configTimeout
+	default:
+		c.hasWaited = false
+		return false
+	}
+	n.options.Marks.Hit(marks.CommandStalled)
+	n.waits.add(heldByMigration, c, end)
+	return true
+}
+
+// resumeAfterMigration resumes the clients held for a migration: all of them if the blocked slots
+// have changed, otherwise those that have timed out. A client that still has to wait is held again.
+func (n *Node) resumeAfterMigration() {
+	changed := n.blockedSlots.changed
+	n.blockedSlots.changed = false
+	n.releaseOrTimeOut(heldByMigration, changed)
+}
+
+// maxKeyLookups limits how many keys of one command the target asks the source about.
+const maxKeyLookups = 100
+
+// awaitsKeyLookup reports whether, and until when, a command after ASKING must wait for the source
+// to say whether it has the keys. That includes keys that are present here, because a key that has
+// just arrived is void if the source crashes before deleting it. A command on several keys does not
+// wait if one is absent or the source has one; it gets TRYAGAIN.
+func (n *Node) awaitsKeyLookup(c *client, p *parsed, slot slots.Slot) (until time.Duration, seeks bool) {
+	if !n.Imports(slot) || n.Loading() || !n.serving || !asks(c, p.spec) || p.spec == migrateSpec {
+		return 0, false
+	}
+	first, number, several, absent := c.firstKeyOf(p), 0, false, false
+	for key := range c.keysOf(p) {
+		value, found := n.space.Peek(slot, key)
+		number++
+		several, absent = several || !bytes.Equal(key, first), absent || !found || value.Expired(n.at.Wall)
+	}
+	if several && (absent || number > maxKeyLookups) {
+		return 0, false
+	}
+	until = Never
+	for key := range c.keysOf(p) {
+		end, waits := n.migration.Locate(n.migrationClock(), slot, key)
+		switch {
+		case waits:
+			until, seeks = min(until, end), true
+		case n.migration.Elsewhere(slot, key):
+			return 0, false
+		}
+		if !several {
+			break
+		}
+	}
+	return until, seeks
+}
+
+// awaitsKeys reports whether a command must wait until it is known which node has one of its keys.
+// A command inside MULTI waits only for absent keys.
+func (n *Node) awaitsKeys(c *client, p *parsed, slot slots.Slot, queued bool) bool {
+	if !n.migration.HeldKeys.Contains(slot) && !n.migration.Doubtful.Contains(slot) || !n.slots.owned.Contains(slot) && !asks(c, p.spec) && p.spec != migrateSpec {
+		return false
+	}
+	writes := c.mayWrite(p.spec)
+	for key := range c.keysOf(p) {
+		value, found := n.space.Peek(slot, key)
+		if here := found && !value.Expired(n.at.Wall); !(here && queued) && n.migration.Waits(slot, key, here, writes) {
+			return true
+		}
+	}
+	return false
+}

@@ -1,0 +1,72 @@
+package core
+
+import (
+	"github.com/ember-cluster/ember/core/membership"
+	"github.com/ember-cluster/ember/core/slots"
+	"github.com/ember-cluster/ember/core/topology"
+)
+
+// This file finishes a key-by-key migration at its source (CLUSTER SETSLOT NODE).
+//
+// Meanwhile an operator may abort the import at the target (SETSLOT STABLE), which then returns its
+// keys. Only one of the two may succeed, because a target that has returned its keys treats its own
+// copies as stale, even if it learns in a single update that the slot became its own and then lost
+// its owner. The source therefore accepts no keys of a slot that may already be the target's:
+//
+//	no key left ─► assigning ── propose ──► committed: the target owns the slot
+//	                 ▲  │           └─────► refused: the slot stays, and keys may come back
+//	                 └──┘ outcome unknown: propose again after finishRetry
+
+// deferredAssign is a SETSLOT NODE that waits for mayAssign.
+type deferredAssign struct {
+	slot   slots.Slot
+	target topology.ShardID
+	done   membership.Outcome
+}
+
+// mayAssign reports whether an empty slot will stay empty, so that the target can have it. A crash
+// must not bring its last keys back, because the node would then have the target's copies deleted
+// as stale. No suspended script may still create keys, and the configuration must have this boot.
+func (n *Node) mayAssign(slot slots.Slot) bool {
+	return n.migration.Departed(slot) && !n.scripts.suspended() && n.cluster.BootRegistered()
+}
+
+// assignDeferred retries the assignments that waited for mayAssign.
+func (n *Node) assignDeferred() {
+	deferred := n.finisher.deferred
+	n.finisher.deferred = nil
+	for _, d := range deferred {
+		n.assign(d.slot, d.target, false, d.done)
+	}
+}
+
+// Assigns reports whether a slot that migrates from this node may already belong to its target.
+func (n *Node) Assigns(slot slots.Slot) bool { return n.finisher.indexOf(slot) >= 0 }
+
+// proposeTransfer proposes that the target owns an open slot, of which this node has no keys.
+func (f *slotFinisher) proposeTransfer(open topology.OpenSlot, done membership.Outcome) {
+	source, _ := f.cluster.State().Shard(open.Source)
+	target, _ := f.cluster.State().Shard(open.Target)
+	_, again := f.begin(open)
+	change := topology.TransferSlots{
+		Source: source.ID, SourceEpoch: source.Epoch, Target: target.ID, TargetEpoch: target.Epoch, Version: f.cluster.State().Version, Slots: onlySlot(open.Slot),
+	}
+	err := f.cluster.ProposeOwn(change, func(result topology.Result, err error) {
+		if err == nil { // if this proposal was refused, earlier ones will be too
+			f.drop(open)
+			err = result.Err
+		} else {
+			f.retryLater(open)
+		}
+		done(f.cluster.State().Version, err)
+	})
+	switch {
+	case err == nil:
+		return
+	case again:
+		f.retryLater(open)
+	default: // the proposal never left this node
+		f.drop(open)
+	}
+	done(0, err)
+}

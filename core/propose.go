@@ -1,0 +1,299 @@
+package core
+
+import (
+	"net/netip"
+	"slices"
+
+	"github.com/ember-cluster/ember/core/command"
+	"github.com/ember-cluster/ember/core/membership"
+	"github.com/ember-cluster/ember/core/replies"
+	"github.com/ember-cluster/ember/core/topology"
+)
+
+// This file proposes the configuration changes that clients ask for. Each command contributes one
+// part with its own reply, and the parts of a transaction are proposed together:
+//
+//	CLUSTER command ─► one part ─────┐
+//	EXEC ─► one part per command ────┴─► propose ─► committed or refused ─► a reply per part
+
+// proposer proposes configuration changes for clients, after asking the nodes that must consent.
+type proposer struct {
+	draft draft
+
+	cluster *membership.Node
+}
+
+// proposalPart is the change that one client command asks for, and its reply.
+type proposalPart struct {
+	change topology.Command
+	reply  *replies.Reply
+}
+
+// draft collects the changes of the running transaction. They are proposed as one batch at its end,
+// so that no other change comes between them. It is empty between commands.
+type draft struct {
+	parts []proposalPart
+	// ahead is the configuration with all parts applied. The transaction's later commands see it.
+	ahead *topology.State
+	// commands and bytes are the size of the parts, which must fit into one topology.Batch.
+	commands, bytes int
+}
+
+// proposals holds a client's configuration changes whose outcome is still open.
+type proposals struct {
+	// changes are in the order in which they were proposed.
+	changes []*topology.Command
+	// ahead is basis with all changes applied, or nil if it has not been computed.
+	ahead, basis *topology.State
+	// repliesOwed counts the replies that depend on another node or server.
+	repliesOwed int
+	// asking counts the changes that wait for other nodes' consent. Later commands must wait.
+	asking int
+}
+
+// maxProposals limits how many changes one client may have in flight.
+const maxProposals = 64
+
+const errTransactionTooLarge command.Error = "ERR The transaction makes too many configuration changes"
+
+// Propose implements command.Server. The client's reply waits for the outcome of the change.
+func (n *Node) Propose(ctx *command.Context, change topology.Command) {
+	if !ctx.InTransaction {
+		n.proposeParts([]proposalPart{{change, n.answerLater()}})
+		return
+	}
+	commands, bytes := n.proposer.draft.commands+membership.CommandCount(change), n.proposer.draft.bytes+len(topology.AppendCommand(nil, change))+maxLengthBytes
+	if commands > topology.MaxBatch || bytes > topology.MaxCommandBytes {
+		ctx.Reply.Error(errTransactionTooLarge.Error())
+		return
+	}
+	if n.proposer.draft.ahead == nil {
+		n.proposer.draft.ahead = n.State()
+	}
+	ahead, _ := n.proposer.draft.ahead.Apply(change)
+	n.proposer.draft = draft{append(n.proposer.draft.parts, proposalPart{change, n.answerLater()}), ahead, commands, bytes}
+}
+
+// maxLengthBytes is the size of the length prefix of a command in a batch.
+const maxLengthBytes = 4
+
+// proposeDraft proposes a transaction's changes. A Forget is proposed separately, because removing
+// a voter takes several changes.
+func (n *Node) proposeDraft() {
+	var parts []proposalPart
+	for _, p := range n.proposer.draft.parts {
+		if _, forgets := p.change.(topology.Forget); forgets {
+			defer n.proposeParts([]proposalPart{p})
+		} else {
+			parts = append(parts, p)
+		}
+	}
+	n.proposer.draft = draft{}
+	if len(parts) > 0 {
+		n.proposeParts(parts)
+	}
+}
+
+// proposeParts proposes changes on behalf of the current client.
+func (n *Node) proposeParts(parts []proposalPart) {
+	c := n.current
+	change := changeOf(parts)
+	c.changes, c.ahead = append(c.changes, &change), nil
+	finish := func(result topology.Result, err error) {
+		if err != nil {
+			result = topology.Result{Err: err}
+		}
+		made := n.State() // it may change again before all members have this version
+		if result.Changed && concernsAll(change) {
+			var done func() = func() { n.proposer.answerParts(parts, result, made) }
+			n.cluster.AfterPropagation(done)
+		} else {
+			n.proposer.answerParts(parts, result, made)
+		}
+		c.changes, c.ahead = slices.DeleteFunc(c.changes, func(other *topology.Command) bool { return other == &change }), nil
+		c.releaseIfDone()
+	}
+	if err := n.cluster.Fenced(); err != nil {
+		finish(topology.Result{}, err)
+	} else if forget, ok := change.(topology.Forget); ok {
+		n.cluster.ForgetNode(forget.Node, finish)
+	} else {
+		c.asking++
+		n.consult(change, func(err error) {
+			c.asking--
+			n.proposer.proposeUnless(err, change, finish)
+		})
+	}
+	n.releaseTo(c) // the outcome may be known already
+}
+
+// consult asks the nodes that must consent to a change before it is proposed. If there are none, it
+// calls done at once.
+func (n *Node) consult(change topology.Command, done func(error)) {
+	n.proposer.askTargets(change, func(err error) {
+		switch novel, silent := firstNovel(change); {
+		case err != nil:
+			done(err)
+		case !wantedSlots(change, topology.ShardID{}).Empty():
+			n.askHolders(change, done)
+		case novel != nil:
+			n.proposer.askMembers(novel, silent, done)
+		default:
+			done(nil)
+		}
+	})
+}
+
+// proposeUnless proposes a change if err is nil. It passes any error to done.
+func (p *proposer) proposeUnless(err error, change topology.Command, finish func(topology.Result, error)) {
+	if err == nil {
+		err = p.cluster.Propose(change, finish)
+	}
+	if err != nil {
+		finish(topology.Result{}, err)
+	}
+}
+
+// concernsAll reports whether the reply to a change waits until all members have it. Opening a slot
+// matters only to its source and target, which notify each other.
+func concernsAll(change topology.Command) bool {
+	_, marks := change.(topology.MarkMigrating)
+	return !marks
+}
+
+// answerParts gives each part its reply. made is the configuration that the change produced.
+func (p *proposer) answerParts(parts []proposalPart, result topology.Result, made *topology.State) {
+	p.cluster.RepliesReady()
+	for i, result := range resultsOf(parts, result) {
+		parts[i].reply.Answer(command.ProposalReply(parts[i].change, result, made), 0)
+	}
+}
+
+// seenBy returns the configuration as a client sees it: with its own pending changes applied.
+func (p *proposer) seenBy(c *client) *topology.State {
+	switch {
+	case p.draft.ahead != nil:
+		return p.draft.ahead
+	case c == nil || len(c.changes) == 0:
+		return p.cluster.State()
+	case c.ahead == nil || c.basis != p.cluster.State():
+		c.ahead, c.basis = p.cluster.State(), p.cluster.State()
+		for _, change := range c.changes {
+			c.ahead, _ = c.ahead.Apply(*change)
+		}
+	}
+	return c.ahead
+}
+
+// holdForProposals holds a client whose next command may depend on its pending changes. Commands
+// that are proposals themselves do not wait, so that many can be committed together.
+func (c *client) holdForProposals(p *parsed) bool {
+	switch {
+	case len(c.changes) == 0 && c.repliesOwed == 0, len(c.changes) < maxProposals && c.repliesOwed+c.asking == 0 && p.spec != nil && p.spec.Proposes:
+		return false
+	}
+	c.held |= heldByProposal
+	return true
+}
+
+// releaseIfDone lets the client continue once all its proposals have an outcome.
+func (c *client) releaseIfDone() {
+	if len(c.changes) == 0 && c.repliesOwed == 0 {
+		c.held &^= heldByProposal
+	}
+}
+
+// changeOf returns the parts as one command.
+func changeOf(parts []proposalPart) topology.Command {
+	if len(parts) == 1 {
+		return parts[0].change
+	}
+	var batch topology.Batch
+	for i := range parts {
+		if inner, ok := parts[i].change.(topology.Batch); ok {
+			batch.Commands = append(batch.Commands, inner.Commands...)
+		} else {
+			batch.Commands = append(batch.Commands, parts[i].change)
+		}
+	}
+	return batch
+}
+
+// resultsOf splits the result of changeOf(parts) into one result per part.
+func resultsOf(parts []proposalPart, result topology.Result) []topology.Result {
+	if len(parts) == 1 {
+		return []topology.Result{result}
+	}
+	results := make([]topology.Result, len(parts))
+	each := result.Each
+	for i := range parts {
+		_, batch := parts[i].change.(topology.Batch)
+		switch count := membership.CommandCount(parts[i].change); {
+		case result.Err != nil:
+			results[i] = topology.Result{Err: result.Err}
+		case batch:
+			results[i], each = topology.Result{Each: each[:count]}, each[count:]
+		default:
+			results[i], each = each[0], each[1:]
+		}
+	}
+	return results
+}
+
+// Meet implements command.Server. It merges this node and the node at an address into one cluster.
+func (n *Node) Meet(ctx *command.Context, host netip.Addr, _, busPort uint16) {
+	if err := n.cluster.MayMeet(); err != nil {
+		ctx.Reply.Error(err.Error())
+		return
+	}
+	reply := n.answerLater()
+	n.cluster.Meet(netip.AddrPortFrom(host, busPort), func(err error) { n.proposer.answer(reply, err) })
+}
+
+// ResetCluster implements command.Server.
+func (n *Node) ResetCluster(ctx *command.Context, hard bool) {
+	if err := n.cluster.MayReset(); err != nil {
+		ctx.Reply.Error(err.Error())
+		return
+	}
+	reply := n.answerLater()
+	n.cluster.Reset(hard, func(err error) {
+		n.proposer.answer(reply, err)
+		n.updateGates()
+	})
+	n.updateGates()
+}
+
+// answer completes a promised reply with OK or an error.
+func (p *proposer) answer(reply *replies.Reply, err error) {
+	p.cluster.RepliesReady()
+	reply.Answer(command.ProposalReply(topology.Batch{}, topology.Result{Err: err}, p.cluster.State()), 0)
+}
+
+// errMigrationUnsupported refuses an atomic migration unless every member confirms that it supports
+// them. An older release ignores the question, and would also ignore the committed change.
+const errMigrationUnsupported command.Error = "ERR Not every node confirmed that it supports atomic slot migration: nothing was changed. Do all nodes run this release?"
+
+// errReplicationUnsupported refuses a new replica unless every member confirms that it supports
+// replication. An older release would ignore the in-sync set.
+const errReplicationUnsupported command.Error = "ERR Not every node confirmed that it supports replication: nothing was changed. Do all nodes run this release?"
+
+// firstNovel finds the first command of a change that older releases do not support, or that leads
+// to such a command. It returns a sample of the unsupported command to ask the members about, and
+// the error to report if one does not answer. Otherwise it returns nil.
+func firstNovel(change topology.Command) (novel topology.Command, silent error) {
+	switch c := change.(type) {
+	case topology.BeginMigration:
+		c.Slots = onlySlot(0) // any slot will do
+		return c, errMigrationUnsupported
+	case topology.AddMember:
+		return topology.Reconfigure{Shard: c.Shard, Epoch: c.Epoch, Primary: c.Node}, errReplicationUnsupported
+	case topology.Batch:
+		for _, one := range c.Commands {
+			if novel, silent = firstNovel(one); novel != nil {
+				return novel, silent
+			}
+		}
+	}
+	return nil, nil
+}

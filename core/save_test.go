@@ -1,0 +1,233 @@
+package core
+
+import (
+	"fmt"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/ember-cluster/ember/core/command"
+	"github.com/ember-cluster/ember/core/settings"
+)
+
+// infoField returns a field of INFO persistence.
+func (h *harness) infoField(name string) string {
+	h.t.Helper()
+	for _, line := range strings.Split(h.do(9, "INFO persistence"), "\r\n") {
+		if value, found := strings.CutPrefix(line, name+":"); found {
+			return value
+		}
+	}
+	return "none"
+}
+
+func (h *harness) expectInfo(want ...string) {
+	h.t.Helper()
+	for _, field := range want {
+		name, value, _ := strings.Cut(field, ":")
+		if got := h.infoField(name); got != value {
+			h.t.Errorf("%s is %q, want %q", name, got, value)
+		}
+	}
+}
+
+func TestSavingWaitsForTheDisk(t *testing.T) {
+	h := dataHarness(t, settings.FsyncEverySecond)
+	h.open(1)
+	h.open(2)
+	h.open(9)
+	h.expect(0, "SAVE", "+OK\r\n") // there is nothing to wait for
+	h.expect(0, "WAITAOF 1 0 0", "*2\r\n:1\r\n:0\r\n")
+	h.expect(0, "SET a 1", "+OK\r\n")
+	h.clock.Wall += 5000
+	h.clock.Now += 5 * time.Second
+	h.expect(0, "SAVE", "")
+	h.expect(1, "BGSAVE SCHEDULE", "+Background saving started\r\n")
+	h.expect(1, "BGSAVE", "-ERR Background save already in progress\r\n")
+	h.expect(1, "WAITAOF 0 1 0", "*2\r\n:0\r\n:0\r\n")
+	h.expect(1, "WAITAOF 1 0 0", "")
+	h.expect(2, "WAITAOF 1 0 1000", "")
+	h.expect(2, "GET a", "") // behind the reply that is to come
+	h.expectInfo("rdb_bgsave_in_progress:1", "rdb_changes_since_last_save:1", "rdb_saves:0")
+	if due := h.node.NextDeadline(); due > h.clock.Now+time.Second {
+		t.Errorf("the node is asked again in %v, and a client wants to wait for a second", due-h.clock.Now)
+	}
+	h.clock.Now += time.Second
+	h.step(&DeadlineReached{})
+	if got := h.take(2); got != "*2\r\n:0\r\n:0\r\n$1\r\n1\r\n" {
+		t.Errorf("WAITAOF behind its time: %q", got)
+	}
+	h.persistData()
+	if save, wait := h.take(0), h.take(1); save != "+OK\r\n" || wait != "*2\r\n:1\r\n:0\r\n" {
+		t.Errorf("on the disk, SAVE says %q and WAITAOF %q", save, wait)
+	}
+	h.expect(0, "LASTSAVE", fmt.Sprintf(":%d\r\n", h.clock.Wall/1000))
+	h.expectInfo("rdb_bgsave_in_progress:0", "rdb_changes_since_last_save:0", "rdb_saves:1", "rdb_last_bgsave_time_sec:1")
+}
+
+func TestSavingOnAFailedDisk(t *testing.T) {
+	h := dataHarness(t, settings.FsyncEverySecond)
+	h.open(1)
+	h.open(9)
+	h.expect(0, "SET a 1", "+OK\r\n")
+	h.expect(0, "BGSAVE", "+Background saving started\r\n")
+	h.expect(0, "SAVE", "")
+	h.expect(1, "WAITAOF 1 0 0", "")
+	h.step(&LogFailed{Log: DataLog, Reason: "No space left on device"})
+	failed := "-MISCONF Errors writing to the AOF file: No space left on device\r\n"
+	if save, wait := h.take(0), h.take(1); save != failed || wait != "" {
+		t.Errorf("when the disk fails, SAVE says %q and WAITAOF %q", save, wait)
+	}
+	h.expect(0, "SAVE", failed)
+	h.expect(0, "BGREWRITEAOF", failed)
+	h.expectInfo("rdb_last_bgsave_status:err", "aof_last_write_status:err")
+	h.expect(0, "CONFIG SET appendonly no", "+OK\r\n")
+	if wait := h.take(1); wait != "-"+string(command.ErrWaitNoLog)+"\r\n" {
+		t.Errorf("without a log WAITAOF says %q", wait)
+	}
+	for _, words := range []string{"SAVE", "BGSAVE", "BGREWRITEAOF"} {
+		h.expect(0, words, "-"+string(command.ErrNoLog)+"\r\n")
+	}
+	h.expectInfo("aof_enabled:0", "aof_current_size:none")
+}
+
+// While a log has a gap, nothing that was written is safe before the round has ended.
+func TestNothingIsSavedInAGap(t *testing.T) {
+	h := dataHarness(t, settings.FsyncEverySecond)
+	h.open(1)
+	h.open(9)
+	h.expect(0, "CONFIG SET appendonly no", "+OK\r\n")
+	h.expect(0, "SET a "+strings.Repeat("v", 100_000), "+OK\r\n")
+	h.expect(0, "CONFIG SET appendonly yes", "+OK\r\n")
+	h.expect(1, "SHUTDOWN", "-"+string(command.ErrShutdown)+"\r\n")
+	h.step(&LogReopened{Log: DataLog, Position: uint64(len(h.data))})
+	h.expect(1, "SHUTDOWN", "-"+string(command.ErrShutdown)+"\r\n")
+	h.expect(0, "SAVE", "")
+	h.expect(1, "BGREWRITEAOF", "-ERR Background append only file rewriting already in progress\r\n")
+	h.persistData()
+	if got := h.take(0); got != "" || h.infoField("aof_rewrite_in_progress") != "1" {
+		t.Errorf("SAVE says %q before the data are on the disk", got)
+	}
+	h.endRound()
+	if got := h.take(0); got != "+OK\r\n" {
+		t.Errorf("SAVE says %q", got)
+	}
+	h.expectInfo("aof_rewrite_in_progress:0", "aof_rewrites:1", "aof_last_rewrite_time_sec:0")
+	h.expect(1, "BGREWRITEAOF", "+Background append only file rewriting started\r\n")
+	h.expectInfo("aof_rewrite_in_progress:1")
+	h.endRound()
+	h.expectInfo("aof_rewrites:2")
+	stopped := false
+	h.stopped = func(command.StopOptions) { stopped = true }
+	if h.send(1, request("SHUTDOWN")); !stopped {
+		t.Error("SHUTDOWN is refused when all data are on the disk")
+	}
+}
+
+func TestDebugReload(t *testing.T) {
+	h := dataHarness(t, settings.FsyncEverySecond)
+	for _, words := range []string{"SET a 1 PXAT 1767225700000", "RPUSH l x y", "HSET h f v", "ZADD z 1.5 m", "SADD s 1 b"} {
+		h.do(0, words)
+	}
+	before := h.node.Space().Digest()
+	h.expect(0, "DEBUG RELOAD", "+OK\r\n")
+	if got := h.node.Space().Digest(); got != before {
+		t.Errorf("the data have digest %x after DEBUG RELOAD, %x before", got, before)
+	}
+	h.expect(0, "LRANGE l 0 -1", "*2\r\n$1\r\nx\r\n$1\r\ny\r\n")
+}
+
+// A node without a log has its keys saved when enough has changed for long enough, once more soon if that fails, and before it ends.
+func TestSavePoints(t *testing.T) {
+	options := testOptions()
+	saves := 0
+	options.SaveDump = func() { saves++ }
+	h, stopped := openHarness(t, options), false
+	h.stopped = func(command.StopOptions) { stopped = true }
+	at := func(seconds int, want int) {
+		t.Helper()
+		h.clock.Now, h.clock.Wall = h.clock.Now+time.Duration(seconds)*time.Second, h.clock.Wall+int64(seconds)*1000
+		if h.step(&DeadlineReached{}); saves != want {
+			t.Fatalf("%d saves have begun, want %d", saves, want)
+		}
+	}
+	h.expect(0, "SET early 1", "+OK\r\n")
+	h.send(0, request("CONFIG", "SET", "save", "60 2 10 3"))
+	h.send(0, request("CONFIG", "SET", "save", "60"))
+	h.send(0, request("CONFIG", "GET", "save"))
+	if got, want := h.take(0), "+OK\r\n-ERR CONFIG SET failed (possibly related to argument 'save') - Invalid save parameters\r\n"+
+		"*2\r\n$4\r\nsave\r\n$9\r\n60 2 10 3\r\n"; got != want {
+		t.Errorf("got %q, want %q", got, want)
+	}
+	at(100, 0)
+	h.expect(0, "SET b 1", "+OK\r\n")
+	at(1, 1)
+	h.step(&DumpSaved{Reason: "no room"})
+	refused := "-" + command.SaveFailed().Error() + "\r\n"
+	h.expect(0, "SET refused 1", refused)
+	h.send(0, request("EVAL", "return redis.call('SET', KEYS[1], 1)", "1", "refused"))
+	if got := h.take(0); !strings.HasPrefix(got, refused[:100]) {
+		t.Errorf("a script that writes is told %q", got)
+	}
+	h.expect(0, "CONFIG SET stop-writes-on-bgsave-error no", "+OK\r\n")
+	h.expect(0, "SET b 2", "+OK\r\n")
+	h.expect(0, "CONFIG SET stop-writes-on-bgsave-error yes", "+OK\r\n")
+	h.expect(0, "SET refused 1", refused)
+	at(1, 1)
+	at(4, 2)
+	h.step(&DumpSaved{})
+	h.expect(0, "GET refused", "$-1\r\n")
+	if at(100, 2); h.node.NextDeadline() < h.clock.Now+time.Hour && h.node.saves.pointsDeadline() != Never {
+		t.Error("a node that has nothing to save looks at its save points")
+	}
+	h.expect(0, "MSET {a}1 1 {a}2 1 {a}3 1", "+OK\r\n")
+	at(1, 3)
+	h.expect(0, "SET d 1", "+OK\r\n")
+	h.open(1)
+	h.expect(0, "SHUTDOWN", "")
+	h.expect(1, "SET late 1", "")
+	h.step(&DumpSaved{}) // it lacks d
+	if saves != 4 || stopped {
+		t.Fatalf("%d saves, ended: %v", saves, stopped)
+	}
+	h.step(&DumpSaved{Reason: "no room"})
+	if got := h.take(0) + h.take(1); !strings.HasPrefix(got, "-ERR Errors trying to SHUTDOWN") || !strings.HasSuffix(got, refused) {
+		t.Errorf("a save at the end that fails: %q", got)
+	}
+	h.step(&End{})
+	if h.step(&DumpSaved{}); !stopped {
+		t.Error("all is saved, and the node does not end")
+	}
+}
+
+// Under appendfsync no what is written may never be synced, so whoever wants to know that it is has it done.
+func TestSavingSyncsTheLog(t *testing.T) {
+	h := dataHarness(t, settings.FsyncNever)
+	h.open(1)
+	h.open(9)
+	h.expect(0, "SET a 1", "+OK\r\n")
+	synced := h.syncs
+	h.expect(0, "SAVE", "")
+	h.expect(1, "BGSAVE", "+Background saving started\r\n")
+	h.expect(1, "WAITAOF 1 0 0", "")
+	h.step(&Persisted{Log: DataLog, Position: uint64(len(h.data)), Written: true})
+	if save, wait := h.take(0), h.take(1); save+wait != "" || h.syncs != synced+3 || h.infoField("rdb_bgsave_in_progress") != "1" {
+		t.Errorf("when all is written and nothing synced, SAVE says %q and WAITAOF %q; %d syncs", save, wait, h.syncs-synced)
+	}
+	h.persistData()
+	if save, wait := h.take(0), h.take(1); save != "+OK\r\n" || wait != "*2\r\n:1\r\n:0\r\n" {
+		t.Errorf("when all is synced, SAVE says %q and WAITAOF %q", save, wait)
+	}
+	h.expectInfo("rdb_bgsave_in_progress:0")
+}
+
+// As in Redis, keys that are there cannot be loaded once more, unless they are to be merged.
+func TestReloadOptions(t *testing.T) {
+	h := openHarness(t, testOptions())
+	h.expect(0, "DEBUG RELOAD NOFLUSH", "+OK\r\n")
+	h.expect(0, "SET key value", "+OK\r\n")
+	h.expect(0, "DEBUG RELOAD NOFLUSH", "-ERR Error trying to load the RDB dump, check server logs.\r\n")
+	h.expect(0, "DEBUG RELOAD NOSAVE NOFLUSH MERGE", "+OK\r\n")
+	h.expect(0, "DEBUG RELOAD ALL", "-ERR DEBUG RELOAD only supports the MERGE, NOFLUSH and NOSAVE options.\r\n")
+	h.expect(0, "GET key", "$5\r\nvalue\r\n")
+}

@@ -1,0 +1,63 @@
+package core
+
+import (
+	"fmt"
+	"strconv"
+
+	"github.com/ember-cluster/ember/core/command"
+)
+
+// Copies implements command.Replicator.
+func (n *Node) Copies() command.ReplicationStatus {
+	if n.repl.machine == nil {
+		return command.ReplicationStatus{Whole: !n.repl.replicated, Linked: false}
+	}
+	own, _ := n.State().ShardOf(n.ID())
+	status := command.ReplicationStatus{Offset: n.repl.machine.Applied().Number, Linked: n.repl.machine.Hears(), Whole: !n.repl.machine.Void(), InSync: len(own.InSync) - 1}
+	for _, follower := range n.repl.machine.Followers() {
+		if node, ok := n.State().Node(follower.Node); ok {
+			status.Replicas = append(status.Replicas, command.Replica{Node: node, Offset: follower.Has, Online: follower.Follows})
+		}
+	}
+	return status
+}
+
+// infoReplication returns INFO replication.
+func (n *Node) infoReplication() []command.Field {
+	if !n.repl.replicated {
+		return nil
+	}
+	status := n.Copies()
+	own, _ := n.State().ShardOf(n.ID())
+	fields := []command.Field{number("master_repl_offset", status.Offset), number("ember_in_sync_replicas", uint64(status.InSync)), number("ember_shard_epoch", own.Epoch),
+		{Name: "ember_replication_ack", Value: n.settings.ReplicationAck}}
+	if n.repl.machine != nil {
+		takeovers, loss := n.repl.machine.Takeovers()
+		fields = append(fields, number("ember_unclean_takeovers", takeovers), number("ember_takeover_lost_changes", loss.Effects),
+			number("ember_takeover_unheard_ms", uint64(loss.Unheard.Milliseconds())))
+	}
+	if n.repl.isPrimary {
+		fields = append(fields, number("connected_slaves", uint64(len(status.Replicas))))
+		for i, replica := range status.Replicas {
+			state := "send_bulk"
+			if replica.Online {
+				state = "online"
+			}
+			fields = append(fields, command.Field{Name: "slave" + strconv.Itoa(i), Value: fmt.Sprintf("ip=%s,port=%d,state=%s,offset=%d,lag=0",
+				replica.Node.Host, replica.Node.ClientPort, state, replica.Offset)})
+		}
+		return fields
+	}
+	primary, _ := n.State().Node(own.Primary)
+	link, syncing := "down", uint64(0)
+	if status.Linked {
+		link = "up"
+	}
+	if !status.Whole {
+		syncing = 1
+	}
+	return append(fields,
+		command.Field{Name: "master_host", Value: primary.Host}, number("master_port", uint64(primary.ClientPort)), command.Field{Name: "master_link_status", Value: link},
+		number("master_sync_in_progress", syncing), number("slave_read_repl_offset", status.Offset), number("slave_repl_offset", status.Offset),
+		number("slave_priority", uint64(n.settings.ReplicaPriority)), number("slave_read_only", 1), number("replica_announced", 1))
+}
