@@ -58,7 +58,7 @@ func (n *Node) AwaitReceipts(ctx *command.Context, wanted command.Acks) {
 
 // number sets the entry that a client waits for, once all earlier writes have an entry.
 func (a *ackWaits) number(w *ackWait) {
-	if !w.numbered && a.repl.machine != nil && !a.data.log.Withholds() {
+	if !w.numbered && a.repl.machine != nil && !a.data.log.HasUnsent() {
 		w.number, w.numbered = a.repl.machine.End().Number, true
 	}
 }
@@ -69,7 +69,7 @@ func (a *ackWaits) replyFor(w *ackWait) (reply []byte, complete bool) {
 	local := a.data.log.IsOpen() && !a.data.hasGap() && w.position <= a.data.synced
 	replicas, coming := 0, a.repl.machine != nil && a.repl.isPrimary && !a.repl.leaseTimedOut
 	if w.numbered && a.repl.isPrimary {
-		have, synced := a.repl.machine.Receipts(w.number)
+		have, synced := a.repl.machine.Acks(w.number)
 		if replicas = have; w.Disks {
 			replicas = synced
 		}

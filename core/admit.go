@@ -123,7 +123,7 @@ func (n *Node) writesRefused() error {
 // commitsStalled reports whether the data log has failed and nothing can commit until it recovers,
 // not even through replicas.
 func (n *Node) commitsStalled() bool {
-	return n.data.log.Failure() != "" && (n.data.syncsAlways() || n.data.log.Counts() && !n.tailLoss.canAck())
+	return n.data.log.Failure() != "" && (n.data.syncsAlways() || n.data.log.NeedsAcks() && !n.tailLoss.canAck())
 }
 
 // touchesExpired reports whether a command, or a command that EXEC would run, names an expired key

@@ -12,7 +12,7 @@ func (n *Node) Apply(mutation *keyspace.Mutation) {
 	if n.repl.isReplica() && !n.repl.applyingEntry {
 		return // a replica changes data only by its primary's entries
 	}
-	if n.data.log.Takes() && !n.entries.alreadyLogged {
+	if n.data.log.TakesMutations() && !n.entries.alreadyLogged {
 		// Log first, because the mutation may borrow memory that applying it frees.
 		if n.data.log.Write(mutation) {
 			n.waitForWrite()

@@ -11,9 +11,9 @@ import (
 // replicated shard learns whether it may have lost entries that it had acknowledged.
 type bootRecords struct {
 	// logged is the last record written.
-	logged shard.Life
+	logged shard.BootRecord
 	// found is the record that loading found.
-	found shard.Life
+	found shard.BootRecord
 	// stopping is set during a clean shutdown.
 	stopping bool
 
@@ -27,9 +27,9 @@ func (n *Node) recordBoot() {
 	if n.repl.machine == nil || !n.data.log.IsOpen() || n.scripts.suspended() {
 		return // a record must not split a script's mutations; endScript calls again
 	}
-	record := shard.Life{
+	record := shard.BootRecord{
 		Boot: n.Boot(), Since: n.boot.logged.Since, System: n.options.System, Whole: true, Synced: n.settings.AppendFsync == settings.FsyncAlways,
-		Ended: n.boot.stopping, Void: n.repl.machine.Void(),
+		Ended: n.boot.stopping, Void: n.repl.machine.Incomplete(),
 	}
 	if record == n.boot.logged {
 		return
@@ -53,7 +53,7 @@ func (n *Node) recordShutdown() {
 // write appends the current boot record, for example at the start of a rewrite.
 func (b *bootRecords) write() {
 	if b.repl.machine != nil {
-		b.data.log.Add(shard.KindLife, 0, b.logged.Append)
+		b.data.log.Add(shard.KindBoot, 0, b.logged.Append)
 	}
 }
 

@@ -24,7 +24,7 @@ import (
 var ErrDataLost = errors.New("the node's keys are not there")
 
 // verifyLogID compares the loaded data log, which ends at last, with what the node log says of it.
-func verifyLogID(d *membership.DataLogID, record *shard.Tie, last uint64) error {
+func verifyLogID(d *membership.DataLogID, record *shard.Ownership, last uint64) error {
 	switch unnamed := record.Log == [16]byte{}; {
 	case d.ID == [16]byte{}, unnamed && (last > 0 || d.Position == 0):
 		return nil

@@ -28,7 +28,7 @@ func TestTheKeysOfADirectoryBelongToIt(t *testing.T) {
 	h.expect(0, "SET a 2", "+OK\r\n")
 	h.persistData()
 	h.persist()
-	untied := append(other.data[:len(other.data):len(other.data)], string(shard.Untied()))
+	untied := append(other.data[:len(other.data):len(other.data)], string(shard.BlankOwnership()))
 	for name, test := range map[string]struct {
 		data    []string
 		refusal string

@@ -33,9 +33,9 @@ import (
 type ownership struct {
 	// record is the current ownership. Once the data are loaded there are no keys of other slots,
 	// unless the applied configuration is older than the record, as it may be after a start.
-	record shard.Tie
+	record shard.Ownership
 	// logged is the record that the log still has while a suspended script delays write, or nil.
-	logged *shard.Tie
+	logged *shard.Ownership
 	// position is that of the last ownership record in the log.
 	position uint64
 	// pendingConfigs are the configurations for which keys have yet to be purged, in order. They
@@ -126,7 +126,7 @@ func (f *slotFinisher) returnedSlots(state *topology.State) (slots slots.Set) {
 // this, because it is logged with the keys, whereas a crashed node may restart with a configuration
 // older than both imports. Staged keys may stay, because each attempt of an atomic migration
 // deletes what differs from its source.
-func advanceOwnership(t *shard.Tie, state *topology.State, self wire.NodeID) (authoritative slots.Set, changed bool) {
+func advanceOwnership(t *shard.Ownership, state *topology.State, self wire.NodeID) (authoritative slots.Set, changed bool) {
 	known := wire.Stamp{Generation: t.Generation, Version: t.Version}
 	if t.Cluster == state.Cluster && !(wire.Stamp{Generation: state.Generation, Version: state.Version}).Newer(known) {
 		return t.Slots(), false
@@ -184,7 +184,7 @@ func (n *Node) flushOthers(authoritative slots.Set) {
 // restoreOwnership takes the loaded ownership record and applies the configurations that arrived
 // during loading. A log without such a record is new or was imported, so its keys count wherever no
 // other shard owns the slot.
-func (n *Node) restoreOwnership(record shard.Tie) {
+func (n *Node) restoreOwnership(record shard.Ownership) {
 	if record.Cluster.IsZero() {
 		record.Cluster = n.ownership.pendingConfigs[0].Cluster
 		record.Owned = n.space.Occupied()
@@ -210,7 +210,7 @@ func (o *ownership) write() {
 	if !o.data.log.IsOpen() {
 		return
 	}
-	o.position = o.data.log.Add(shard.KindTie, 0, o.record.Append)
+	o.position = o.data.log.Add(shard.KindOwnership, 0, o.record.Append)
 }
 
 // adoptUnassigned makes the keys that a full sync brings for unassigned slots authoritative, as

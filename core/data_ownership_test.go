@@ -62,7 +62,7 @@ func TestWhoseKeysAreTheTruth(t *testing.T) {
 		{"it has come", []step{{other, me}, {me, 0}}, true},
 		{"it has not come after all", []step{{other, me}, {other, 0}}, false},
 	} {
-		var tie shard.Tie
+		var tie shard.Ownership
 		truth := true
 		for i, s := range test.steps {
 			state := aSlot(t, uint64(i)+2, s.owner, s.target)
@@ -91,7 +91,7 @@ func TestKeysOfAnEarlierMarkAreVoid(t *testing.T) {
 	if result.Err != nil {
 		t.Fatal(result.Err)
 	}
-	var tie shard.Tie
+	var tie shard.Ownership
 	advanceOwnership(&tie, first, wire.NodeID{me})
 	if kept, changed := advanceOwnership(&tie, again, wire.NodeID{me}); kept.Contains(5) || !changed {
 		t.Errorf("keys of the earlier mark are the truth: %v; the log is told: %v", kept.Contains(5), changed)

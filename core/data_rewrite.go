@@ -26,7 +26,7 @@ import (
 // maxRewrittenTail bytes of unapplied entries.
 type logRewrite struct {
 	// machine writes the pages and paces them.
-	machine *shard.Round
+	machine *shard.Rewrite
 	// requested is set from BGREWRITEAOF until the rewrite starts.
 	requested bool
 	// count is the number of completed rewrites.
@@ -57,7 +57,7 @@ const maxRewrittenTail = 16 << 20
 // advanceRewrite runs after the step's record is sealed. It starts a rewrite if one is due, and
 // writes the next pages of a running one.
 func (n *Node) advanceRewrite() {
-	if n.repl.machine != nil && n.repl.machine.Void() {
+	if n.repl.machine != nil && n.repl.machine.Incomplete() {
 		return // the running full sync replaces the log's contents anyway
 	}
 	if n.repl.machine == nil && n.entries.recovered.Place.Epoch > 0 && !n.cluster.BootRegistered() {
@@ -77,7 +77,7 @@ func (n *Node) advanceRewrite() {
 func (n *Node) resumeRewrite() {
 	n.rewrite.machine.Resume(n.data.replay)
 	n.saves.markAllSaved()
-	if began := n.data.replay.RoundBegan(); began > 0 {
+	if began := n.data.replay.RewriteBegan(); began > 0 {
 		n.at.Emit(Effect{Kind: Release, Log: DataLog, Position: began})
 	}
 }

@@ -84,7 +84,7 @@ func (f *fullSync) mayDiscard() bool {
 // the end of each step, and asks for the fsync.
 func (f *fullSync) awaitsDisk() bool {
 	switch {
-	case !f.unsynced || f.repl.machine.Void():
+	case !f.unsynced || f.repl.machine.Incomplete():
 		return false
 	case !f.data.log.IsOpen():
 		f.unsynced = false

@@ -122,7 +122,7 @@ func (h *harness) step(event Event) {
 				continue
 			}
 			h.stopped(effect.Stop)
-		case Tell:
+		case Log:
 			h.news = append(h.news, effect.News.String())
 		case Append:
 			if effect.Log == DataLog {

@@ -354,7 +354,7 @@ func TestAToldConfigurationIsInForceAtOnce(t *testing.T) {
 	}
 	n.slow = nil
 	n.restart(observer)
-	if n.nodes[observer].node.Recalled() {
+	if n.nodes[observer].node.BootRegistered() {
 		t.Error("a node that has just started takes its configuration for the newest")
 	}
 	n.mustAgree(0, 1, 2, 3)

@@ -55,7 +55,7 @@ func TestMessagesForANodeThatHasLeft(t *testing.T) {
 		leaving.step(&StreamOpened{Stream: stream, Peer: from})
 		leaving.step(&StreamData{Stream: stream, Bytes: message})
 		leaving.step(&DeadlineReached{})
-		if leaving.node.State() != state || len(leaving.records) != records || !leaving.node.Settled() {
+		if leaving.node.State() != state || len(leaving.records) != records || !leaving.node.Idle() {
 			t.Fatalf("message %d has changed something: %v", i, leaving.node.State())
 		}
 	}

@@ -66,7 +66,7 @@ func (r *replicationState) whyDown() string {
 		if member, waiting := r.machine.AwaitedMember(); waiting {
 			return "this primary has restarted and waits for replica " + member.String() + ", which may have data that it has lost" + wayOut
 		}
-		if r.machine.Void() {
+		if r.machine.Incomplete() {
 			return "this primary has only a part of a full sync" + wayOut
 		}
 	}
@@ -84,7 +84,7 @@ func (n *Node) HoldsLease(now time.Duration) bool {
 func (r *replicationState) watchClock() {
 	ahead := time.Duration(r.at.Wall)*time.Millisecond - r.at.Now
 	if r.machine != nil && ahead-r.wallAhead > maxClockJump {
-		r.machine.Doubt(r.at.Now)
+		r.machine.ExpireLease(r.at.Now)
 	}
 	r.wallAhead = ahead
 }

@@ -129,17 +129,9 @@ func New(options Options, log Recovered) (*Node, error) {
 		n.space.SetSmallCollections()
 	}
 	n.settings = options.settings()
-	n.rewrite.machine = shard.NewRound(&n.data.log, n.space)
-	n.data.log.SetPartSize(options.RecordBytes)
-	if options.RecordBytes > 0 {
-		n.rewrite.machine.SetPageBytes(options.RecordBytes)
-	}
 	n.migration = migration.New(migrationHost{n}, n.space, options.Marks)
 	n.migration.Points, n.migration.MakeRoom = options.Points, n.makeRoomForImport
 	n.observed = options.Observer != nil
-	if options.DataLog {
-		n.data.replay = shard.NewReplay(n.space)
-	}
 	n.batch.window = make([]parsed, 0, windowSize)
 	n.out = replies.New(&n.at, replyGate{n}, replies.Limits{
 		Burst: options.Limits.ReplyBurst, Waiting: options.Limits.ParkedReplies, Pushes: options.Limits.ParkedPushes,
@@ -149,6 +141,14 @@ func New(options Options, log Recovered) (*Node, error) {
 	}
 	n.sessions = session.NewRegistry(n)
 	n.connectParts()
+	n.rewrite.machine = shard.NewRewrite(&n.data.log, n.space)
+	n.data.log.SetPartSize(options.RecordBytes)
+	if options.RecordBytes > 0 {
+		n.rewrite.machine.SetPageBytes(options.RecordBytes)
+	}
+	if options.DataLog {
+		n.data.replay = shard.NewReplay(n.space)
+	}
 	n.ownership.init()
 	n.view = topology.View{Self: n.ID()}
 	n.connectView()

@@ -20,7 +20,7 @@ type dirtyFlags struct {
 }
 
 // connectParts gives each part the pointers that it needs. No part holds the *Node, so its fields
-// show what its methods depend on.
+// show what its methods depend on. It overwrites the parts, so New calls it before it uses them.
 func (n *Node) connectParts() {
 	n.access = newAccess(&n.options, &n.settings)
 	n.clients = clientTable{options: &n.options, sessions: n.sessions, settings: &n.settings}

@@ -146,15 +146,15 @@ func (n *Node) updateReplication() {
 	} else {
 		n.entries.recordApplied()
 	}
-	if term := n.repl.machine.Tenure(); term != n.repl.primaryTerm {
+	if term := n.repl.machine.PrimaryTerm(); term != n.repl.primaryTerm {
 		if !alone {
 			n.endPrimaryTerm()
 		}
 		n.repl.primaryTerm = term
-		n.data.log.Share(term > 0)
+		n.data.log.Replicate(term > 0)
 	}
 	n.checkAckMode()
-	n.data.log.Count(n.repl.needsAcks())
+	n.data.log.SetNeedsAcks(n.repl.needsAcks())
 	n.recordBoot()
 	n.repl.checkCommit()
 	n.updatePrimaryStatus()
@@ -173,7 +173,7 @@ func (r *replicationState) applySettings() {
 
 // needsAcks reports whether a write commits only after the in-sync replicas acknowledge it.
 func (r *replicationState) needsAcks() bool {
-	return r.machine.Counts() && r.settings.ReplicationAck == settings.AckInSync
+	return r.machine.NeedsAcks() && r.settings.ReplicationAck == settings.AckInSync
 }
 
 // updateRole reads the node's role from the configuration.
@@ -202,20 +202,20 @@ func (r *replicationState) isReplica() bool { return r.replicated && !r.isPrimar
 
 // replicate turns the step's writes into a replication entry.
 func (r *replicationState) replicate() {
-	if !r.data.log.Shares() || r.scripts.suspended() {
+	if !r.data.log.Replicates() || r.scripts.suspended() {
 		return
 	}
-	switch pieces, count, owned := r.data.log.SharedPieces(); {
+	switch pieces, count, owned := r.data.log.UnsentPieces(); {
 	case owned:
-		r.data.log.Gave(r.machine.AppendOwned(r.at.Now, pieces, count).Number)
+		r.data.log.Sent(r.machine.AppendOwned(r.at.Now, pieces, count).Number)
 	case count > 0:
-		r.data.log.Gave(r.machine.Append(r.at.Now, pieces[0], count).Number)
+		r.data.log.Sent(r.machine.Append(r.at.Now, pieces[0], count).Number)
 	}
 }
 
 // checkCommit advances the data log's commit position to what the replicas have acknowledged.
 func (r *replicationState) checkCommit() {
-	if r.machine != nil && r.data.log.Agreed(r.machine.Committed()) {
+	if r.machine != nil && r.data.log.Acked(r.machine.Committed()) {
 		r.dirty.replies, r.dirty.cluster = true, true
 	}
 }
@@ -233,7 +233,7 @@ func (n *Node) updatePrimaryStatus() {
 	case n.repl.machine == nil:
 		belowMinInSync = n.repl.isPrimary && max(n.settings.MinInSync, n.settings.MinReplicas+1) > 1
 	case leaseLost:
-		leaseLost, writesPaused, belowMinInSync = !n.repl.machine.Leased(n.at.Now), n.repl.machine.Held(), !n.repl.machine.Enough(int(n.settings.MinReplicas)+1)
+		leaseLost, writesPaused, belowMinInSync = !n.repl.machine.Leased(n.at.Now), n.repl.machine.WritesPaused(), !n.repl.machine.Enough(int(n.settings.MinReplicas)+1)
 	}
 	if leaseLost != n.repl.leaseLost {
 		n.restartLeaseTimeout()
@@ -278,30 +278,30 @@ func (n *Node) advanceReplication() {
 	if !n.BootDurable() {
 		return
 	}
-	n.repl.machine.Vouch(n.tailLoss.canAck())
+	n.repl.machine.SetCanAck(n.tailLoss.canAck())
 	n.repl.machine.Executed(n.counters.Commands)
 	n.repl.machine.Congest(n.fullSync.awaitsDisk() || n.data.congested())
 	n.acks.request()
 	n.repl.machine.Advance(n.at.Now)
 	n.maybeMigrateReplica()
-	if n.data.log.IsOpen() && n.repl.machine.Void() != n.boot.logged.Void {
+	if n.data.log.IsOpen() && n.repl.machine.Incomplete() != n.boot.logged.Void {
 		n.entries.recordApplied()
 		n.recordBoot() // a full sync has completed
 		// If the two still differ, a script is suspended, and endScript writes the record.
-		n.dirty.wakeNow = n.dirty.wakeNow || n.repl.machine.Void() == n.boot.logged.Void
+		n.dirty.wakeNow = n.dirty.wakeNow || n.repl.machine.Incomplete() == n.boot.logged.Void
 	}
 	n.acks.reportSynced()
 	switch {
 	case n.repl.needsAcks():
-		if n.data.log.Count(true) {
+		if n.data.log.SetNeedsAcks(true) {
 			n.updateGates()
 		}
-	case n.data.log.Counts():
+	case n.data.log.NeedsAcks():
 		n.dirty.wakeNow = true // see checkAckMode
-	case n.data.log.Agreed(n.repl.machine.Committed()) && n.repl.machine.Counts() && n.migration.Busy():
+	case n.data.log.Acked(n.repl.machine.Committed()) && n.repl.machine.NeedsAcks() && n.migration.Busy():
 		n.dirty.wakeNow = true // a migration waits for replicas even if clients do not
 	}
-	n.dirty.wakeNow = n.dirty.wakeNow || n.data.log.Agrees(n.repl.machine.Committed()) || n.repl.leaseLost && n.repl.machine.Leased(n.at.Now)
+	n.dirty.wakeNow = n.dirty.wakeNow || n.data.log.AckAdvances(n.repl.machine.Committed()) || n.repl.leaseLost && n.repl.machine.Leased(n.at.Now)
 }
 
 // maybeMigrateReplica proposes moving this replica to a primary that has no replicas left.
@@ -310,7 +310,7 @@ func (n *Node) maybeMigrateReplica() {
 		return
 	}
 	stay := max(n.settings.Stay(), n.options.Replication.Minimum-1)
-	n.options.Marks.HitIf(n.repl.machine.Relieve(n.at.Now, n.State(), n, stay), marks.OrphanRelieved)
+	n.options.Marks.HitIf(n.repl.machine.MaybeMigrateReplica(n.at.Now, n.State(), n, stay), marks.OrphanRelieved)
 }
 
 func allSlots() (all slots.Set) {
@@ -324,17 +324,17 @@ func (n *Node) Replication() *replication.Machine { return n.repl.machine }
 
 // Withholds reports whether some writes have not been replicated yet, because they belong to a
 // suspended script.
-func (n *Node) Withholds() bool { return n.data.log.Withholds() }
+func (n *Node) Withholds() bool { return n.data.log.HasUnsent() }
 
 // positions returns the progress of the data log. Durable ignores appendfsync and replication-ack,
 // because those may lose recent writes, but the keys of a migration can be old.
 func (r *replicationState) positions() migration.Positions {
 	log := &r.data.log
-	if !log.Takes() {
+	if !log.TakesMutations() {
 		return migration.Positions{}
 	}
 	positions := migration.Positions{Newest: log.Last(), Durable: log.Committed(), Committed: log.Committed()}
-	if r.machine != nil && r.machine.Counts() {
+	if r.machine != nil && r.machine.NeedsAcks() {
 		positions.Durable = log.Replicated()
 	}
 	if log.IsOpen() {

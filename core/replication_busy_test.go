@@ -31,7 +31,7 @@ func TestBusyPrimaryIsNotReplaced(t *testing.T) {
 	unchanged := g.expectSameShard()
 	g.nodes[0].send(0, request("SET", "a", "slow"))
 	g.stall(0, 4*time.Second)
-	if g.nodes[0].node.Reigns(g.nodes[0].clock.Now) {
+	if g.nodes[0].node.HoldsLease(g.nodes[0].clock.Now) {
 		t.Error("the primary still has its lease")
 	}
 	g.crawlToReply("+OK\r\n")

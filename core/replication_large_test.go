@@ -106,7 +106,7 @@ func TestLostPartsAreSentAgain(t *testing.T) {
 			g.crawl(func() bool {
 				for i, effect := range h.streams {
 					if !lost && wire.KindOf(effect.Bytes) == wire.KindReplication && effect.Bytes[wire.Overhead] == messagePart && effect.Bytes[wire.Overhead+1] == lostKind {
-						h.streams[i].Kind, lost = Tell, true // which the network drops
+						h.streams[i].Kind, lost = Log, true // which the network drops
 					}
 				}
 				return h.replies[0] == "+OK\r\n"

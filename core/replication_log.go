@@ -12,11 +12,11 @@ import (
 // replication from them.
 type entryLog struct {
 	// applied is the last applied position that was logged.
-	applied shard.Place
+	applied shard.AppliedPosition
 	// alreadyLogged is set while the mutations being applied belong to a logged entry.
 	alreadyLogged bool
 	// recovered is what loading found, until the replication machine takes it.
-	recovered shard.Past
+	recovered shard.RecoveredEntries
 	// unsynced are the entries whose records are not persisted yet, under appendfsync always.
 	unsynced []logPosition
 	// tracked is the last position added to unsynced.
@@ -40,7 +40,7 @@ type logPosition struct {
 // Keep implements replication.Node. It logs an entry now; a later record says when it was applied.
 // During a full sync entries are applied at once, and logged as ordinary mutations.
 func (h replicationHost) Keep(after replication.Position, e replication.Entry) {
-	if n := h.node; n.data.log.IsOpen() && !n.repl.machine.Void() {
+	if n := h.node; n.data.log.IsOpen() && !n.repl.machine.Incomplete() {
 		n.entries.writeEntry(after, e)
 	}
 }
@@ -52,7 +52,7 @@ func (l *entryLog) writeEntry(after replication.Position, e replication.Entry) {
 
 // Apply implements replication.Node.
 func (h replicationHost) Apply(e replication.Entry) {
-	h.node.entries.alreadyLogged = !h.node.repl.machine.Void()
+	h.node.entries.alreadyLogged = !h.node.repl.machine.Incomplete()
 	h.node.applyEntry(e.Data)
 	h.node.entries.alreadyLogged = false
 }
@@ -70,31 +70,31 @@ func (l *entryLog) recordApplied() {
 	}
 	if place := l.current(); place != l.applied && (place.Next == 0 || place.Next != l.applied.Next || place.Shard != l.applied.Shard) {
 		l.applied = place
-		l.data.log.Add(shard.KindPlace, 0, place.Append)
+		l.data.log.Add(shard.KindApplied, 0, place.Append)
 	}
 }
 
-func (l *entryLog) current() shard.Place {
-	if l.repl.machine.Void() {
-		return shard.Place{}
+func (l *entryLog) current() shard.AppliedPosition {
+	if l.repl.machine.Incomplete() {
+		return shard.AppliedPosition{}
 	}
 	own, _ := l.cluster.State().ShardOf(l.cluster.ID())
 	at := l.repl.machine.Applied()
 	if at.Epoch == 0 {
-		return shard.Place{}
+		return shard.AppliedPosition{}
 	}
-	return shard.Place{Shard: own.ID, Epoch: at.Epoch, Number: at.Number, Next: l.repl.machine.Epoch()}
+	return shard.AppliedPosition{Shard: own.ID, Epoch: at.Epoch, Number: at.Number, Next: l.repl.machine.Epoch()}
 }
 
 // rewriteApplied logs the applied position and the unapplied entries again, because older records
 // are about to be released. While a script is suspended, the position is logged when it ends.
 func (l *entryLog) rewriteApplied() {
-	l.applied = shard.Place{}
+	l.applied = shard.AppliedPosition{}
 	if l.repl.machine == nil || l.scripts.suspended() {
 		return
 	}
 	l.recordApplied()
-	if !l.repl.machine.Void() {
+	if !l.repl.machine.Incomplete() {
 		l.repl.machine.EachPending(l.writeEntry)
 	}
 }
@@ -104,7 +104,7 @@ func (l *entryLog) rewriteApplied() {
 func (l *entryLog) restore(start *replication.Start) {
 	own, _ := l.cluster.State().ShardOf(l.cluster.ID())
 	past := l.recovered
-	l.recovered = shard.Past{}
+	l.recovered = shard.RecoveredEntries{}
 	if past.Place.Epoch == 0 || past.Place.Shard != own.ID || start.Void {
 		return
 	}

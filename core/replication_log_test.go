@@ -196,7 +196,7 @@ func TestCopyWaitsForTheReplicasDisk(t *testing.T) {
 	for range 100 {
 		g.advance(10 * time.Millisecond)
 	}
-	if replica := g.nodes[1].node; replica.data.log.Kept() > 3<<20 || !replica.repl.machine.Void() {
+	if replica := g.nodes[1].node; replica.data.log.Kept() > 3<<20 || !replica.repl.machine.Incomplete() {
 		t.Errorf("%d bytes wait for the disk: %v", replica.data.log.Kept(), replica.repl.machine)
 	}
 	g.prompt, g.slow = true, false

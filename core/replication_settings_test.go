@@ -109,7 +109,7 @@ func TestNobodyWaitsForAReplicaThatIsGivenUp(t *testing.T) {
 	g.mute[1] = true
 	g.awaitInSync(1)
 	h := g.nodes[0]
-	h.node.data.log.Count(true) // as it was while a replica that comes had to have each write
+	h.node.data.log.SetNeedsAcks(true) // as it was while a replica that comes had to have each write
 	h.send(0, request("SET", "a", "1"))
 	g.settle()
 	if got := h.take(0); got != replyOK {

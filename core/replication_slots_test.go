@@ -50,7 +50,7 @@ func TestAReplicaThatMissedAMoveTakesOverWithItsKeys(t *testing.T) {
 					g.prompt, g.slow = false, true
 					g.until("the replica hears of it", func() bool {
 						g.advance(100 * time.Millisecond)
-						return g.nodes[replica].node.office
+						return g.nodes[replica].node.repl.isPrimary
 					})
 					g.restart(replica).load(data)
 					g.prompt, g.slow = true, false

@@ -133,11 +133,11 @@ func (n *Node) releaseCommitted() {
 // fewer copies than min-in-sync, it closes their connections instead, because the writes were
 // executed and must not be acknowledged.
 func (n *Node) checkAckMode() {
-	if n.repl.machine != nil && n.data.log.Counts() && !n.repl.needsAcks() {
+	if n.repl.machine != nil && n.data.log.NeedsAcks() && !n.repl.needsAcks() {
 		if n.repl.isPrimary && n.settings.ReplicationAck == settings.AckInSync && !n.repl.machine.Enough(1) {
 			n.closeUncommitted()
 		}
-		n.data.log.Count(false)
+		n.data.log.SetNeedsAcks(false)
 		n.dirty.replies, n.dirty.cluster = true, true
 		n.updateGates()
 	}
@@ -165,7 +165,7 @@ func (n *Node) closeUncommitted() {
 // parkUntilRenumbered is called before the data log is renumbered. It parks the replies that await
 // replica acks at the maximum position, until clampPositions gives them a new one.
 func (n *Node) parkUntilRenumbered() {
-	if !n.data.log.Shares() {
+	if !n.data.log.Replicates() {
 		return
 	}
 	n.renumber(func(until uint64) uint64 {

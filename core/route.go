@@ -66,7 +66,7 @@ func (n *Node) redirectOwned(c *client, p *parsed, owner *topology.Node) error {
 // servesReplicaRead reports whether this node is a replica that may answer a read from a READONLY
 // client.
 func (n *Node) servesReplicaRead(c *client, p *parsed) bool {
-	if !c.session.ReadOnly || !n.repl.isReplica() || n.repl.machine == nil || !n.repl.machine.Shows() || !n.replicaReads.serves(p.slot) {
+	if !c.session.ReadOnly || !n.repl.isReplica() || n.repl.machine == nil || !n.repl.machine.Readable() || !n.replicaReads.serves(p.slot) {
 		return false
 	}
 	if !n.replicaReads.trustsMisses(n.State()) {

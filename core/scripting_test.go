@@ -365,7 +365,7 @@ func TestATransactionWithAScriptIsWhole(t *testing.T) {
 		}
 		kinds = append(kinds, record.Kind)
 	}
-	if !slices.Equal(kinds, []shard.Kind{shard.Effects, shard.KindTie}) {
+	if !slices.Equal(kinds, []shard.Kind{shard.KindMutations, shard.KindOwnership}) {
 		t.Errorf("records of the kinds %v", kinds)
 	}
 }

@@ -12,7 +12,7 @@ func TestExpensiveCommandsSuspendAScript(t *testing.T) {
 	h := dataHarness(t, settings.FsyncNever)
 	h.expect(0, "SETRANGE {k} 1000000 v", ":1000001\r\n")
 	h.send(0, eval("for i = 1, 20 do redis.call('bitcount', KEYS[1]) end return 1", "1", "{k}"))
-	if !h.node.FinishesScript() {
+	if !h.node.ScriptSuspended() {
 		t.Fatal("the script counted 20 MB of bits in one step")
 	}
 	if got := h.runScript(0); got != ":1\r\n" {

@@ -45,10 +45,7 @@ func (n *Node) Reload() error {
 	old := n.space.Detach()
 	loaded, last := n.space.Detach(), uint64(0)
 	replay := shard.NewReplay(loaded)
-	err := shard.WriteRound(old, func(position uint64, record []byte) error {
-		last = position
-		return replay.Read(position, record)
-	})
+	err := shard.WriteSnapshot(old, func(position uint64, record []byte) error { last = position; return replay.Read(position, record) })
 	if err == nil {
 		_, err = replay.End(last)
 	}

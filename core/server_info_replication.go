@@ -13,7 +13,7 @@ func (n *Node) Copies() command.ReplicationStatus {
 		return command.ReplicationStatus{Whole: !n.repl.replicated, Linked: false}
 	}
 	own, _ := n.State().ShardOf(n.ID())
-	status := command.ReplicationStatus{Offset: n.repl.machine.Applied().Number, Linked: n.repl.machine.Hears(), Whole: !n.repl.machine.Void(), InSync: len(own.InSync) - 1}
+	status := command.ReplicationStatus{Offset: n.repl.machine.Applied().Number, Linked: n.repl.machine.Hears(), Whole: !n.repl.machine.Incomplete(), InSync: len(own.InSync) - 1}
 	for _, follower := range n.repl.machine.Followers() {
 		if node, ok := n.State().Node(follower.Node); ok {
 			status.Replicas = append(status.Replicas, command.Replica{Node: node, Offset: follower.Has, Online: follower.Follows})

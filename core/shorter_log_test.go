@@ -131,7 +131,7 @@ func TestIncompleteFullSyncNeverServes(t *testing.T) {
 	g.slow = false
 	g.awaitInSync(2)
 	g.mute[0] = true
-	g.waitFor("the replica takes over", func() bool { return g.nodes[1].node.office })
+	g.waitFor("the replica takes over", func() bool { return g.nodes[1].node.repl.isPrimary })
 	data := g.nodes[1].data // the disk loses what it had synced
 	g.restart(1).load(slices.Clone(data[:len(data)/2]))
 	g.prompt = true

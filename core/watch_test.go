@@ -66,7 +66,7 @@ func TestNewsAtTheStart(t *testing.T) {
 	}
 	var lines []string
 	for _, effect := range node.Step(Clock{Now: time.Hour, Wall: wallStart}, &Start{}) {
-		if effect.Kind == Tell {
+		if effect.Kind == Log {
 			lines = append(lines, effect.News.String())
 		}
 	}

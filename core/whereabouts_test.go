@@ -160,10 +160,10 @@ func TestACopyIsRefused(t *testing.T) {
 				break
 			}
 		}
-		if at, copied := h.node.CopyOf(); !stopped || !copied || at != n.placeOf(1) {
+		if at, copied := h.node.DuplicateOf(); !stopped || !copied || at != n.placeOf(1) {
 			t.Errorf("moved %v: the copy goes on; it knows of %v", moved, at)
 		}
-		if !moved && h.node.Open() {
+		if !moved && h.node.BootDurable() {
 			t.Error("the copy has opened")
 		}
 		n.nodes = n.nodes[:3]
@@ -188,7 +188,7 @@ func TestHearsayIsTried(t *testing.T) {
 	if !slices.ContainsFunc(h.datagrams, func(e Effect) bool { return e.To == busOf(50) }) {
 		t.Error("the address that was told is not tried")
 	}
-	if at, _, elsewhere := h.node.HeardAt(victim); elsewhere {
+	if at, _, elsewhere := h.node.ObservedAddr(victim); elsewhere {
 		t.Errorf("the member is believed to be at %v", at)
 	}
 }
