@@ -34,9 +34,9 @@ func TestTheKeysOfADirectoryBelongToIt(t *testing.T) {
 		refusal string
 	}{
 		"its own":       {h.data, ""},
-		"none":          {nil, "their log is empty"},
-		"another's":     {other.data, "that of another node"},
-		"an older copy": {h.data[:early:early], "their log ends at record"},
+		"none":          {nil, "the data log is empty"},
+		"another's":     {other.data, "belongs to another node"},
+		"an older copy": {h.data[:early:early], "the data log ends at record"},
 		"put together":  {untied, ""},
 	} {
 		again := h.reload(settings.FsyncEverySecond)

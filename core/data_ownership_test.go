@@ -212,7 +212,7 @@ func TestReplicasDeleteWhatARestartHearsOf(t *testing.T) {
 	g.awaitInSync(2)
 	g.pass(1)
 	g.expectSameData()
-	if got := g.nodes[1].node.Replication().String(); !strings.Contains(got, "copy 0 page 0") {
+	if got := g.nodes[1].node.Replication().String(); !strings.Contains(got, "full sync 0 page 0") {
 		t.Errorf("the replica has got a copy of all data:\n%s", got)
 	}
 }

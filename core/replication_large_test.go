@@ -137,7 +137,7 @@ func TestLargeValuesInFullSync(t *testing.T) {
 	h.take(0)
 	g.nodes[1].send(0, request("CLUSTER", "REPLICATE", h.node.ID().String()))
 	g.crawl(func() bool {
-		return g.nodes[1].node.repl.machine != nil && strings.Contains(g.nodes[1].node.repl.machine.String(), "copy 1 ")
+		return g.nodes[1].node.repl.machine != nil && strings.Contains(g.nodes[1].node.repl.machine.String(), "full sync 1 ")
 	})
 	h.send(0, request("SET", "k", largeText(12<<20)))
 	g.crawl(func() bool {
@@ -145,7 +145,7 @@ func TestLargeValuesInFullSync(t *testing.T) {
 		return len(own.InSync) == 2
 	})
 	g.expectSameData()
-	if got := g.nodes[1].node.repl.machine.String(); !strings.Contains(got, "copy 1 ") {
+	if got := g.nodes[1].node.repl.machine.String(); !strings.Contains(got, "full sync 1 ") {
 		t.Errorf("the full sync has started again:\n%s", got)
 	}
 }

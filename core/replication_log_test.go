@@ -25,7 +25,7 @@ func TestReplicaGoesOnFromItsLog(t *testing.T) {
 			g.restart(1).load(data)
 			g.awaitInSync(2)
 			g.expectSameData()
-			if got := g.nodes[1].node.Replication().String(); !strings.Contains(got, "copy 0 page 0") {
+			if got := g.nodes[1].node.Replication().String(); !strings.Contains(got, "full sync 0 page 0") {
 				t.Errorf("it has got a copy of all data:\n%s", got)
 			}
 		})
