@@ -25,7 +25,4 @@ var pending = []string{
 	"internal/tools",
 	"core",
 	"core/settings",
-	"sim/cluster",
-	"sim/cluster/internal/model",
-	"sim/cluster/internal/workload",
 }

@@ -13,22 +13,21 @@ import (
 // This file calls the checks at the right moments: inspect before a step's effects are carried out,
 // checkOutput for each effect, afterStep after them, and checkEnd when the run is over.
 
-// fullCheckInterval is the number of steps of nodes between two checks that walk over a node's
-// whole state.
+// fullCheckInterval is the number of steps between two checks of a node's entire state.
 const fullCheckInterval = 256
 
-// stepped checks the invariants that a step of a node can break.
-func (c *Cluster) stepped(d *driver) {
+// afterStep checks the invariants that a step can break.
+func (c *Cluster) afterStep(d *driver) {
 	if c.Config.Unchecked {
 		return
 	}
 	c.steps++
-	c.noteIncarnation(d)
+	c.recordIncarnation(d)
 	if d.data.policy != "" && !d.data.loading {
-		d.noteData()
+		d.recordStepEnd()
 	}
 	if !d.data.loading {
-		d.showLosses()
+		d.publishLosses()
 	}
 	if err := d.checkImports(); err != nil {
 		c.World.Fail(sim.Violation, "import", err.Error())
@@ -39,21 +38,19 @@ func (c *Cluster) stepped(d *driver) {
 		return
 	}
 	if c.replicated() {
-		// what a suspended script has done has no position before the script ends
-		if !d.node.Withholds() {
-			d.noteEntry()
+		if !d.node.Withholds() { // a suspended script's writes have no position until it ends
+			d.recordEntry()
 		}
-		if err := c.checkReign(d); err != nil {
+		if err := c.checkLease(d); err != nil {
 			c.World.Fail(sim.Violation, "one primary", err.Error())
 			return
 		}
-		if err := c.checkCopies(d); err != nil {
+		if err := c.checkInSync(d); err != nil {
 			c.World.Fail(sim.Violation, "copies in sync", err.Error())
 			return
 		}
 	}
-	// what a node may do from one step to the next
-	turned := c.claims[d.index].joining != d.node.Joining()
+	fullCheck := c.claims[d.index].joining != d.node.Joining() // rare transitions get a full check
 	if check, err := c.checkClaims(d); err != nil {
 		c.World.Fail(sim.Violation, check, err.Error())
 		return
@@ -62,57 +59,58 @@ func (c *Cluster) stepped(d *driver) {
 		c.World.Fail(sim.Violation, check, err.Error())
 		return
 	}
-	if err := d.checkInForce(); err != nil {
+	if err := d.checkConfigDurable(); err != nil {
 		c.World.Fail(sim.Violation, "durable configuration", err.Error())
 		return
 	}
 	if suspicions := c.marks.Hits(marks.SuspicionStarted) + c.marks.Hits(marks.SuspicionConfirmed); suspicions != c.suspicions {
-		c.suspicions, turned = suspicions, true
+		c.suspicions, fullCheck = suspicions, true
 		if err := d.checkAccusations(); err != nil {
 			c.World.Fail(sim.Violation, "accusation", err.Error())
 			return
 		}
 	}
-	if turned || c.steps%fullCheckInterval == 0 {
+	if fullCheck || c.steps%fullCheckInterval == 0 {
 		if err := d.node.Check(); err != nil {
 			c.World.Fail(sim.Violation, "node state", fmt.Sprintf("%s: %v", d.host.Name(), err))
 		}
 	}
 }
 
-// refuses reports whether one of the effects is an error.
+// refuses reports whether any effect carries an error.
 func refuses(effects []core.Effect) bool {
 	return slices.ContainsFunc(effects, func(e core.Effect) bool { return e.Err != nil })
 }
 
-// inspect looks at what a Step has come to before anybody else sees it.
+// inspect checks the result of a step before its effects are carried out.
 func (d *driver) inspect(event core.Event, effects []core.Effect) {
 	c := d.cluster
 	if c.Config.Unchecked {
 		return
 	}
 	if _, start := event.(*core.Start); start {
-		c.begins(d)
+		c.checkStart(d)
 	}
 	if records, loaded := event.(*core.DataRecords); loaded && records.End && !refuses(effects) {
-		c.loaded(d)
+		c.checkLoaded(d)
 	}
-	if err := d.checkAwake(); err != nil {
+	if err := d.checkAfterPause(); err != nil {
 		c.World.Fail(sim.Violation, "accuracy", err.Error())
 	}
 	if !c.reconfigures() {
 		return
 	}
 	for i := range effects {
-		if err := d.checkInForceByNow(&effects[i]); err != nil {
+		if err := d.checkAppliedOnReply(&effects[i]); err != nil {
 			c.World.Fail(sim.Violation, "acknowledged change", err.Error())
 		}
 	}
 }
 
-// checkSaid checks that the node may say what it is about to say, and names the check that fails.
-func (d *driver) checkSaid(effect *core.Effect) (check string, err error) {
-	if err := d.checkAnnounced(effect.Kind); err != nil {
+// checkOutput checks that the node may emit an effect, and returns the name of the check that
+// fails.
+func (d *driver) checkOutput(effect *core.Effect) (check string, err error) {
+	if err := d.checkBootDurable(effect.Kind); err != nil {
 		return "boot record", err
 	}
 	if effect.Kind != core.SendDatagram && effect.Kind != core.SendStream || d.cluster.Config.Unchecked {
@@ -124,7 +122,7 @@ func (d *driver) checkSaid(effect *core.Effect) (check string, err error) {
 	return "durable promise", d.checkPromise(effect.Bytes)
 }
 
-// checkEnd checks what must hold when everything has come to rest, and names the check that fails.
+// checkEnd runs the checks for the end of a run, and returns the name of the one that fails.
 func (c *Cluster) checkEnd(e evidence) (check string, err error) {
 	if check, err := c.history.checkAttempts(); err != nil {
 		return check, err
@@ -133,11 +131,11 @@ func (c *Cluster) checkEnd(e evidence) (check string, err error) {
 		return c.checkReplicated()
 	}
 	if missing := linearizability.Unlogged(e.operations, e.applied); len(missing) > 0 {
-		return "complete log", fmt.Errorf("acknowledged, and yet no node reports an effect:\n%s", linearizability.List(missing))
+		return "complete log", fmt.Errorf("no node reported a mutation for these acknowledged writes:\n%s", linearizability.List(missing))
 	}
 	for _, d := range c.nodes {
 		if d == nil || d.node == nil {
-			continue // it never came up
+			continue // it never started
 		}
 		if err := d.node.Check(); err != nil {
 			return "node state", fmt.Errorf("%s: %w", d.host.Name(), err)
@@ -149,10 +147,10 @@ func (c *Cluster) checkEnd(e evidence) (check string, err error) {
 	if err := c.checkScans(); err != nil {
 		return "scan", err
 	}
-	if check, err := c.checkErrands(); err != nil {
+	if check, err := c.checkSideTasks(); err != nil {
 		return check, err
 	}
-	if err := c.checkUnderstood(); err != nil {
+	if err := c.checkDecoding(); err != nil {
 		return "understanding", err
 	}
 	if err := c.checkAccuracy(); err != nil {
@@ -164,7 +162,7 @@ func (c *Cluster) checkEnd(e evidence) (check string, err error) {
 	return "agreement", c.checkAgreement()
 }
 
-// checkReplicated checks what must hold when everything has come to rest.
+// checkReplicated is checkEnd for runs with replicas.
 func (c *Cluster) checkReplicated() (check string, err error) {
 	for _, d := range c.nodes {
 		if err := d.node.Check(); err != nil {
@@ -177,8 +175,8 @@ func (c *Cluster) checkReplicated() (check string, err error) {
 	return "agreement", c.checkAgreement()
 }
 
-// checkErrands checks what has come of all errands, and names the check that fails.
-func (c *Cluster) checkErrands() (check string, err error) {
+// checkSideTasks runs the checks on side tasks, and returns the name of the one that fails.
+func (c *Cluster) checkSideTasks() (check string, err error) {
 	if err := c.checkPauses(); err != nil {
 		return "pause", err
 	}
@@ -188,7 +186,7 @@ func (c *Cluster) checkErrands() (check string, err error) {
 	if err := c.checkQuits(); err != nil {
 		return "quit", err
 	}
-	if err := c.checkWaits(); err != nil {
+	if err := c.checkBlocking(); err != nil {
 		return "waiting", err
 	}
 	if err := c.checkCaches(); err != nil {

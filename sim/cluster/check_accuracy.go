@@ -12,88 +12,87 @@ import (
 // Invariant: failure detection suspects or fails a node only with evidence, and never merely
 // because the detecting node was itself paused.
 
-// checkAccuracy checks that failure detection accuses nobody without a reason: as long as every
-// node reaches every other in good time, be it by way of a third, none may be suspected.
+// checkAccuracy checks that no node was suspected in a run in which every node could always reach
+// every other in time, directly or through a third node.
 func (c *Cluster) checkAccuracy() error {
-	if suspicions := c.marks.Hits(marks.SuspicionStarted); suspicions > 0 && c.connected() {
-		return fmt.Errorf("nodes have suspected each other %d times, and could always reach each other in good time", suspicions)
+	if suspicions := c.marks.Hits(marks.SuspicionStarted); suspicions > 0 && c.alwaysConnected() {
+		return fmt.Errorf("%d suspicions were raised although all nodes could always reach each other in time", suspicions)
 	}
 	return nil
 }
 
-// wakefulness is when a node was stopped, by its own clock.
-type wakefulness struct {
-	// wokenAt is when it went on after it had been stopped last. Again says that it had gone on
-	// from an earlier stop just before.
-	wokenAt time.Duration
-	again   bool
+// pauseState records the node's latest pause, by its own clock.
+type pauseState struct {
+	// resumedAt is when the node last resumed.
+	resumedAt time.Duration
+	// repeated is set if that pause began just after an earlier one had ended.
+	repeated bool
 }
 
-// noteStop notes whether the node was stopped until now, and has missed its deadline by that: a
-// node that has nothing to do is not stopped. The deadline is known unless this is a further step
-// of the same moment.
-func (d *driver) noteStop() {
+// recordPause records a pause if the node has missed its deadline by a wide margin. An idle node
+// has no deadline to miss. The deadline is unknown only in further steps at the same instant.
+func (d *driver) recordPause() {
 	late := d.host.Now() - d.due
 	if !d.dueKnown || late <= 0 {
 		return
 	}
 	if gossip := d.cluster.configOf(d.host).Gossip; late > 4*gossip.ProbeInterval {
-		d.pause.again = d.pause.wokenAt > 0 && d.due-d.pause.wokenAt < 2*gossip.ProbeTimeout
-		d.pause.wokenAt = d.host.Now()
+		d.pause.repeated = d.pause.resumedAt > 0 && d.due-d.pause.resumedAt < 2*gossip.ProbeTimeout
+		d.pause.resumedAt = d.host.Now()
 	}
 }
 
-// checkAwake checks that a node which was stopped for a while declares nobody dead as soon as it
-// goes on: those whom it suspected may have answered meanwhile, and it has not looked yet. One that
-// is stopped again before it could look is not held to that.
-func (d *driver) checkAwake() error {
+// checkAfterPause checks that a node declares no peer failed right after a pause, because suspects
+// may have answered and the node has not read their messages yet. A node that was paused again
+// before it could read them is exempt.
+func (d *driver) checkAfterPause() error {
 	c := d.cluster
 	expired := c.marks.Hits(marks.SuspicionExpired)
-	declared := expired > c.declared
-	c.declared = expired
+	declared := expired > c.failuresDeclared
+	c.failuresDeclared = expired
 	if !declared {
 		return nil
 	}
 	gossip := c.configOf(d.host).Gossip
-	if since := d.host.Now() - d.pause.wokenAt; gossip.ForgivePauses && d.pause.wokenAt > 0 && since < gossip.ProbeTimeout && !d.pause.again {
-		return fmt.Errorf("%s was stopped, and declares somebody dead %v after it has gone on", d.host.Name(), since)
+	if since := d.host.Now() - d.pause.resumedAt; gossip.ForgivePauses && d.pause.resumedAt > 0 && since < gossip.ProbeTimeout && !d.pause.repeated {
+		return fmt.Errorf("%s declared a peer failed only %v after resuming from a pause", d.host.Name(), since)
 	}
 	return nil
 }
 
-// checkAccusations checks that a node which suspects a peer itself has pinged it in vain since it
-// knows of its present incarnation. What a peer has refuted is over, and says nothing against its
-// new incarnation. A node that has started again hears from others what it has said in its earlier
-// life, and is not held to this.
+// checkAccusations checks that a node suspects a peer only after a probe of the peer's current
+// incarnation has failed. A refuted suspicion says nothing about the new incarnation. A restarted
+// node is exempt, because peers tell it the suspicions of its earlier boot.
 func (d *driver) checkAccusations() error {
 	c := d.cluster
 	if d.node.Boot() > 1 {
 		return nil
 	}
-	for i, learnt := range d.peers.learnt {
-		if i == d.index || learnt == 0 || !d.node.Accuses(c.ids[i]) {
+	for i, learnedAt := range d.peers.learnedAt {
+		if i == d.index || learnedAt == 0 || !d.node.Accuses(c.ids[i]) {
 			continue
 		}
-		if since := d.host.Now() - learnt; since < c.configOf(d.host).Gossip.ProbeInterval {
-			return fmt.Errorf("%s suspects %s in incarnation %d, of which it has learnt %v ago", d.host.Name(), c.hosts[i].Name(), d.peers.believed[i], since)
+		if since := d.host.Now() - learnedAt; since < c.configOf(d.host).Gossip.ProbeInterval {
+			return fmt.Errorf("%s suspects %s in incarnation %d, which it learned of only %v ago", d.host.Name(), c.hosts[i].Name(), d.peers.known[i], since)
 		}
-		d.peers.learnt[i] = 0 // it is founded
+		d.peers.learnedAt[i] = 0 // the suspicion is justified
 	}
 	return nil
 }
 
-// connected reports whether nothing has kept any node from any other: links and disks are quick,
-// and the only faults are cuts between two nodes, one at a time, around which others lead.
-func (c *Cluster) connected() bool {
-	if slices.Contains(c.apart, true) {
-		return false // others do not know at once that a node has left, nor that it is back
+// alwaysConnected reports whether every node could always reach every other: links and disks are
+// fast, and the only faults are partitions between two nodes, one at a time, which indirect probes
+// bypass.
+func (c *Cluster) alwaysConnected() bool {
+	if slices.Contains(c.leaving, true) {
+		return false // peers learn only later that a node has left or returned
 	}
 	network, quick := c.Config.Network, c.Config.Gossip.ProbeTimeout/8
 	if network.Loss > 0 || network.Corrupt > 0 || network.Reorder > 0 || network.Bandwidth > 0 || network.Latency+network.Jitter > quick {
 		return false
 	}
 	for _, node := range c.Config.Nodes {
-		// a node that starts is silent until its disk has answered
+		// a starting node is silent until its first sync ends
 		if node.DiskLatency > quick || node.Unhealed {
 			return false
 		}

@@ -12,37 +12,38 @@ import (
 	"github.com/ember-cluster/ember/core/topology"
 )
 
-// What a primary has executed can come to nothing: another one takes its place without it. Each
-// entry of a shard's log has a position, an epoch and a number, and each new primary goes on from
-// one. So it is known of every effect whether it has survived, and of every operation without an
-// answer whether it has come about. Not every reign counts: a primary that has never got those in
-// sync to agree has served nobody, and the next one may go on from more than it had:
+// Invariant: a write that was acknowledged to a client survives every failover.
 //
-//	epoch 7   … 98  99  100  101  102        102 was executed, and nobody was told of it
-//	epoch 8             └─ 101               its primary had 7/100, and failed before anybody followed it
-//	epoch 9                  └─ 102  103 …   the next one had 7/101: that has survived
+// Each entry in a shard's log has a position, which is an epoch and a number, and each new primary
+// continues from some position. That determines for every mutation whether it survived, and thus
+// whether an unanswered operation took effect. Not every term counts: a primary that never got the
+// in-sync members to match its log served no client, and its successor may have more entries:
+//
+//	epoch 7   … 98  99  100  101  102      102 was executed, but never acknowledged
+//	epoch 8             └─ 101             its primary had 7/100, and failed with no followers
+//	epoch 9                  └─ 102  103   the next primary had 7/101, so that entry survived
 
-// reigns is how the epochs of the shards follow each other. They ascend by epoch.
-type reigns []reign
+// primaryTerms has the terms of all shards, sorted by epoch.
+type primaryTerms []primaryTerm
 
-// reign is an epoch of a shard, and the position from which its primary went on.
-type reign struct {
+// primaryTerm is an epoch of a shard, with the position from which its primary continued.
+type primaryTerm struct {
 	shard  topology.ShardID
 	epoch  uint64
 	origin replication.Position
 }
 
-// add notes a reign. One that has just ended may come to be known behind the next.
-func (r *reigns) add(begun reign) {
-	at, _ := slices.BinarySearchFunc(*r, begun.epoch, func(known reign, epoch uint64) int { return cmp.Compare(known.epoch, epoch) })
+// add inserts a term. A short term may be reported after its successor.
+func (r *primaryTerms) add(begun primaryTerm) {
+	at, _ := slices.BinarySearchFunc(*r, begun.epoch, func(known primaryTerm, epoch uint64) int { return cmp.Compare(known.epoch, epoch) })
 	*r = slices.Insert(*r, at, begun)
 }
 
-// fate returns what has become of an entry: whether the newest primary of the shard has it, which
-// went on from a position of an earlier one, and so on.
-func (r reigns) fate(shard topology.ShardID, at replication.Position) fate {
+// fate reports whether the shard's newest primary has an entry, by following the chain of origins
+// backward.
+func (r primaryTerms) fate(shard topology.ShardID, at replication.Position) fate {
 	newest := replication.Position{Epoch: math.MaxUint64}
-	kept := newest // the latest position up to which the shard has what was done in that epoch
+	kept := newest // the last position that survives from the epoch reached so far
 	for _, next := range slices.Backward(r) {
 		if next.shard == shard && next.epoch > at.Epoch && (kept == newest || next.epoch == kept.Epoch) {
 			kept = next.origin
@@ -54,62 +55,62 @@ func (r reigns) fate(shard topology.ShardID, at replication.Position) fate {
 	case kept.Epoch == 0 || kept.Epoch > at.Epoch:
 		return 0
 	}
-	return forgotten
+	return discarded
 }
 
-// logged are the positions of what a node has done to its data in one life.
-type logged struct {
+// logPositions maps the mutations of one boot to positions in the shard's log.
+type logPositions struct {
 	entries []loggedEntry
-	// shard and epoch are those in which the node was the primary last.
+	// shard and epoch identify the node's latest term as primary.
 	shard topology.ShardID
 	epoch uint64
-	// end is where the shard's log ended at the last look.
+	// end is the end of the shard's log when it was last recorded.
 	end replication.Position
 }
 
-// loggedEntry is the position of the effects in the node's ledger up to an offset, from that of the
-// entry before.
+// loggedEntry is the log position of the mutations between the previous entry and the ledger offset
+// until.
 type loggedEntry struct {
 	until int
 	shard topology.ShardID
 	at    replication.Position
 }
 
-// noteShared notes, before an effect, the position of those that the other members of the shard
-// were given in the midst of the step.
-func (d *driver) noteShared() {
-	if copies := d.node.Replication(); copies != nil && copies.End() != d.logged.end {
-		d.noteEntry()
+// recordReplicated is called before a mutation. It records the position of earlier mutations that
+// were replicated in the middle of the step.
+func (d *driver) recordReplicated() {
+	if repl := d.node.Replication(); repl != nil && repl.End() != d.logged.end {
+		d.recordEntry()
 	}
 }
 
-// noteEntry notes the position of what a step has done.
-func (d *driver) noteEntry() {
-	copies := d.node.Replication()
-	if copies == nil || copies.Epoch() == 0 {
+// recordEntry records the log position of the mutations since the last call.
+func (d *driver) recordEntry() {
+	repl := d.node.Replication()
+	if repl == nil || repl.Epoch() == 0 {
 		return
 	}
-	d.logged.end = copies.End()
+	d.logged.end = repl.End()
 	own, _ := d.node.State().ShardOf(d.node.ID())
-	if d.logged.shard != own.ID || d.logged.epoch != copies.Epoch() {
-		d.logged.shard, d.logged.epoch = own.ID, copies.Epoch()
-		d.cluster.reigns.add(reign{own.ID, copies.Epoch(), copies.Origin()})
+	if d.logged.shard != own.ID || d.logged.epoch != repl.Epoch() {
+		d.logged.shard, d.logged.epoch = own.ID, repl.Epoch()
+		d.cluster.terms.add(primaryTerm{own.ID, repl.Epoch(), repl.Origin()})
 	}
 	if last, size := len(d.logged.entries)-1, len(d.ledger.bytes); last < 0 && size > 0 || last >= 0 && d.logged.entries[last].until < size {
-		d.logged.entries = append(d.logged.entries, loggedEntry{size, own.ID, copies.End()})
+		d.logged.entries = append(d.logged.entries, loggedEntry{size, own.ID, repl.End()})
 	}
 }
 
-// fate says what has become of an effect. The zero value says that it is not known.
+// fate is what became of a mutation. The zero value means unknown.
 type fate uint8
 
 const (
 	_ fate = iota
 	survived
-	forgotten
+	discarded
 )
 
-// entry returns the one that has an attempt's effect. Its epoch is 0 if that is not known.
+// entry returns the log entry with the attempt's mutation. Its epoch is 0 if it is unknown.
 func (a *Attempt) entry() loggedEntry {
 	if a.log.by == nil {
 		return loggedEntry{}
@@ -122,26 +123,26 @@ func (a *Attempt) entry() loggedEntry {
 	return entries[i]
 }
 
-// fate returns what has become of an attempt's effect in its shard.
+// fate returns what became of an attempt's mutation in its shard.
 func (c *Cluster) fate(a *Attempt) fate {
 	entry := a.entry()
 	if entry.at.Epoch == 0 {
 		return 0
 	}
-	return c.reigns.fate(entry.shard, entry.at)
+	return c.terms.fate(entry.shard, entry.at)
 }
 
-// departure says that the keys of some slots have gone to another shard during a reign. They go as
-// the primary has them, also with writes that its replicas never get.
+// departure records that slots migrated to another shard during a term. They carry the primary's
+// data, including writes that its replicas never received.
 type departure struct {
-	reign
+	primaryTerm
 	slots slots.Set
 	at    time.Duration
 }
 
-// decidedMove notes the slots whose keys a decision has taken from a shard: by a move, or by the
-// end of a mark, for which they have gone on or back.
-func (c *Cluster) decidedMove(change topology.Command, before, after *topology.State) {
+// recordDepartures records the slots whose keys leave a shard by a configuration change: an atomic
+// migration commits, or an open slot closes with its keys at either end.
+func (c *Cluster) recordDepartures(change topology.Command, before, after *topology.State) {
 	if commit, ok := change.(topology.CommitMigration); ok {
 		move, _ := before.MigrationNamed(commit.Name)
 		c.depart(move.Source, move.Slots)
@@ -156,9 +157,9 @@ func (c *Cluster) decidedMove(change topology.Command, before, after *topology.S
 	}
 }
 
-// depart notes slots for the newest reign of a shard.
+// depart records a departure in a shard's newest term.
 func (c *Cluster) depart(shard topology.ShardID, gone slots.Set) {
-	for _, r := range slices.Backward(c.reigns) {
+	for _, r := range slices.Backward(c.terms) {
 		if r.shard == shard {
 			c.departures = append(c.departures, departure{r, gone, c.World.Now()})
 			return
@@ -166,8 +167,8 @@ func (c *Cluster) depart(shard topology.ShardID, gone slots.Set) {
 	}
 }
 
-// mayHaveLeft reports whether an attempt's effect on a slot may have gone to another shard,
-// whatever its own has kept.
+// mayHaveLeft reports whether an attempt's mutation may have migrated to another shard, even if its
+// own shard discarded it.
 func (c *Cluster) mayHaveLeft(a *Attempt, slot slots.Slot) bool {
 	entry := a.entry()
 	return slices.ContainsFunc(c.departures, func(d departure) bool {
@@ -175,21 +176,21 @@ func (c *Cluster) mayHaveLeft(a *Attempt, slot slots.Slot) bool {
 			return false
 		}
 		// a primary keeps its entries from one epoch to the next
-		then := c.reigns[:slices.Index(c.reigns, d.reign)+1]
-		return then.fate(entry.shard, entry.at) != forgotten
+		then := c.terms[:slices.Index(c.terms, d.primaryTerm)+1]
+		return then.fate(entry.shard, entry.at) != discarded
 	})
 }
 
-// checkAcknowledged checks that every write has survived that a client was told of.
+// checkAcknowledged checks that no failover discarded an acknowledged write.
 func (c *Cluster) checkAcknowledged() error {
 	for _, op := range c.history.Operations {
 		attempt := op.applied()
-		if op.Outcome != Answered || op.readOnly || attempt == nil || c.allowed.forfeited.Contains(op.slot) {
+		if op.Outcome != Answered || op.readOnly || attempt == nil || c.allowed.slots.Contains(op.slot) {
 			continue
 		}
-		// The slot may have left its shard before that lost all its copies.
-		if entry := attempt.entry(); c.fate(attempt) == forgotten && entry.at.Epoch > c.allowed.worthless[entry.shard] {
-			return fmt.Errorf("operation %d %q was answered %v, and a failover has forgotten it", op.ID, op.Args, op.Reply)
+		// The slot may have migrated away before its shard lost all in-sync members.
+		if entry := attempt.entry(); c.fate(attempt) == discarded && entry.at.Epoch > c.allowed.lostEpoch[entry.shard] {
+			return fmt.Errorf("operation %d %q was acknowledged with %v, but a failover lost it", op.ID, op.Args, op.Reply)
 		}
 	}
 	return nil

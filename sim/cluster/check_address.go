@@ -5,24 +5,23 @@ import "fmt"
 // Invariant: once a node has observed a peer at a new address, it does not return to the address of
 // one of the peer's earlier boots.
 
-// sightingsHeld are in which of their starts a node has heard its peers elsewhere than the
-// configuration has them, by index: 0 for those it has not.
-type sightingsHeld struct{ boots []uint64 }
+// observedBoots has, for each peer that a node has observed at an address other than the configured
+// one, the peer's boot number at that time. It is 0 for other peers.
+type observedBoots struct{ boots []uint64 }
 
-// checkSightings checks that a node, behind a datagram, does not go back to looking for a peer
-// where an earlier life of it was.
-func (d *driver) checkSightings() error {
+// checkObservedAddresses checks the node's peer addresses after a datagram.
+func (d *driver) checkObservedAddresses() error {
 	c := d.cluster
-	if d.sighted.boots == nil {
-		d.sighted.boots = make([]uint64, len(c.ids))
+	if d.observedBoots.boots == nil {
+		d.observedBoots.boots = make([]uint64, len(c.ids))
 	}
 	for i, id := range c.ids {
 		at, boot, elsewhere := d.node.HeardAt(id)
-		if elsewhere && boot < d.sighted.boots[i] {
-			return fmt.Errorf("%s has heard %s in its start %d, and now looks for it at %v, where start %d was",
-				d.host.Name(), c.hosts[i].Name(), d.sighted.boots[i], at, boot)
+		if elsewhere && boot < d.observedBoots.boots[i] {
+			return fmt.Errorf("%s has heard from %s in boot %d, but now uses %v, the address of boot %d",
+				d.host.Name(), c.hosts[i].Name(), d.observedBoots.boots[i], at, boot)
 		}
-		d.sighted.boots[i] = boot
+		d.observedBoots.boots[i] = boot
 	}
 	return nil
 }

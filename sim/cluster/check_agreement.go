@@ -11,17 +11,15 @@ import (
 // Invariant: the nodes agree on the configuration. Raft's safety properties hold, a version has the
 // same content on every node, and no node's version decreases.
 
-// agreements watches from outside that the nodes agree on the configuration: raft's promises hold,
-// a version has one content wherever it is in force, and at no node does a version fall.
+// agreements holds what the nodes have reported about the configuration.
 type agreements struct {
-	// groups are the consensus groups that there have been.
+	// groups has a safety checker for each raft group seen so far.
 	groups map[groupName]*consensus.Safety
-	// contents are the hashes of the configurations that nodes have had in force, and who had each
-	// first.
-	contents map[versionName]content
+	// versions has the content of each configuration version that a node has applied.
+	versions map[versionName]versionContent
 }
 
-// groupName names a consensus group: that of a generation of a cluster.
+// groupName identifies a raft group. There is one for each generation of a cluster.
 type groupName struct {
 	cluster    topology.ClusterID
 	generation uint64
@@ -32,100 +30,102 @@ type versionName struct {
 	version uint64
 }
 
-type content struct {
+type versionContent struct {
 	hash uint64
-	by   *driver
-	// known says that another node has had it too.
-	known bool
-	// state is the configuration, where somebody changes it.
+	// by is the first node that applied the version.
+	by *driver
+	// shared is set once a second node has applied it.
+	shared bool
+	// state is the configuration itself. It is kept only in runs that reconfigure the cluster.
 	state *topology.State
 }
 
-// forget forgets the configurations that only one node has had, whose disk has lost them: there may
-// be others of their versions.
+// forget drops the versions that only one node has applied, after that node's disk has lost them.
+// The cluster may commit other contents under the same version numbers.
 func (a *agreements) forget(index int) {
-	//unordered: what remains does not depend on the order
-	maps.DeleteFunc(a.contents, func(_ versionName, c content) bool { return c.by.index == index && !c.known })
+	//unordered: the remaining keys do not depend on the order
+	maps.DeleteFunc(a.versions, func(_ versionName, c versionContent) bool { return c.by.index == index && !c.shared })
 }
 
-// watched is what was seen of a node in this life.
-type watched struct {
+// observedConfig is what the checker has seen of a node during one boot.
+type observedConfig struct {
 	state    *topology.State
 	progress consensus.Progress
-	places
-	// installed has the versions that came into force, where somebody changes the configuration.
-	installed []installed
+	raftIDs
+	// applied lists the versions that the node has applied, in runs that reconfigure the cluster.
+	applied []appliedVersion
 }
 
-// places are the raft ids that a node has had in this life: the highest of each group. It is in one
-// of them, and had the id left there before it came to that for the last time.
-type places struct {
+// raftIDs tracks the raft IDs that a node has used during one boot.
+type raftIDs struct {
+	// highest is the node's highest ID in each group.
 	highest map[groupName]uint64
-	in      groupName
-	left    uint64
+	// group is the node's current group.
+	group groupName
+	// floor is the highest ID that the node had in that group before it last entered it.
+	floor uint64
 }
 
-// check checks that a node has a raft id that it never had before: under an earlier one it may have
-// voted, and does not know any more for whom.
-func (p *places) check(group groupName, id uint64) error {
+// check checks that a node does not reuse a raft ID, because it may have voted under that ID and
+// forgotten the vote.
+func (p *raftIDs) check(group groupName, id uint64) error {
 	if p.highest == nil {
 		p.highest = map[groupName]uint64{}
 	}
-	if group != p.in {
-		p.in, p.left = group, p.highest[group]
+	if group != p.group {
+		p.group, p.floor = group, p.highest[group]
 	}
 	if id == 0 {
 		return nil
 	}
-	if id <= p.left || id < p.highest[group] {
-		return fmt.Errorf("it has raft id %d, and has had %d before", id, max(p.left, p.highest[group]))
+	if id <= p.floor || id < p.highest[group] {
+		return fmt.Errorf("the node has raft ID %d after it already used ID %d", id, max(p.floor, p.highest[group]))
 	}
 	p.highest[group] = id
 	return nil
 }
 
 func newAgreements() agreements {
-	return agreements{groups: map[groupName]*consensus.Safety{}, contents: map[versionName]content{}}
+	return agreements{groups: map[groupName]*consensus.Safety{}, versions: map[versionName]versionContent{}}
 }
 
-// check looks at a node after a step, if anything about it has changed.
+// check checks a node after a step that changed its configuration or its raft progress.
 func (a *agreements) check(d *driver, all []*driver) (check string, err error) {
-	if state := d.node.State(); state != d.watched.state {
-		before := d.watched.state
-		d.watched.state = state
+	if state := d.node.State(); state != d.observed.state {
+		before := d.observed.state
+		d.observed.state = state
 		if before != nil && before.Cluster != state.Cluster {
-			d.watched.installed = nil
+			d.observed.applied = nil
 		}
 		if d.cluster.reconfigures() {
-			d.watched.installed = append(d.watched.installed, installed{state.Version, d.cluster.World.Now()})
+			d.observed.applied = append(d.observed.applied, appliedVersion{state.Version, d.cluster.World.Now()})
 		}
 		if err := a.checkVersion(d, before, state); err != nil {
 			return "configuration versions", err
 		}
 	}
-	if progress := d.node.Consensus().Progress(); progress != d.watched.progress {
-		d.watched.progress = progress
+	if progress := d.node.Consensus().Progress(); progress != d.observed.progress {
+		d.observed.progress = progress
 		return "consensus", a.checkGroup(d, all)
 	}
 	return "", nil
 }
 
-// checkVersion checks a configuration that has just come into force, after another one or at the
-// start.
+// checkVersion checks a configuration that the node has just applied. At startup, before is nil.
 func (a *agreements) checkVersion(d *driver, before, state *topology.State) error {
 	stamp := state.Stamp()
-	name := versionName{nameOf(state), state.Version}
-	if first, known := a.contents[name]; !known {
-		first = content{hash: stamp.Hash, by: d}
+	name := versionName{groupOf(state), state.Version}
+	if first, known := a.versions[name]; !known {
+		first = versionContent{hash: stamp.Hash, by: d}
 		if d.cluster.reconfigures() {
 			first.state = state
 		}
-		a.contents[name] = first
+		a.versions[name] = first
 	} else if first.hash != stamp.Hash {
-		return fmt.Errorf("version %d has two contents: that of %s, and another one at %s", state.Version, first.by.host.Name(), d.host.Name())
-	} else if first.by.index != d.index && !first.known {
-		first.known = true
-		a.contents[name] = first
+		return fmt.Errorf("configuration version %d differs between %s and %s", state.Version, first.by.host.Name(), d.host.Name())
+	} else if first.by.index != d.index && !first.shared {
+		first.shared = true
+		a.versions[name] = first
 	}
 	if before == nil || before.Cluster != state.Cluster {
 		return nil
@@ -133,17 +133,17 @@ func (a *agreements) checkVersion(d *driver, before, state *topology.State) erro
 	if err := state.CheckSuccessor(before); err != nil {
 		return fmt.Errorf("at %s: %w", d.host.Name(), err)
 	}
-	d.voidOthers(before, state)
+	d.dropUnaskedKeys(before, state)
 	return nil
 }
 
-// checkGroup checks what raft promises of the group that a node is in.
+// checkGroup checks raft's safety properties for the node's group.
 func (a *agreements) checkGroup(d *driver, all []*driver) error {
-	name := nameOf(d.node.State())
+	name := groupOf(d.node.State())
 	if err := d.node.Consensus().Check(); err != nil {
 		return fmt.Errorf("at %s: %w", d.host.Name(), err)
 	}
-	if err := d.watched.places.check(name, d.node.Consensus().ID()); err != nil {
+	if err := d.observed.raftIDs.check(name, d.node.Consensus().ID()); err != nil {
 		return fmt.Errorf("at %s: %w", d.host.Name(), err)
 	}
 	safety := a.groups[name]
@@ -152,17 +152,17 @@ func (a *agreements) checkGroup(d *driver, all []*driver) error {
 		a.groups[name] = safety
 	}
 	var up []*consensus.Machine
-	for i, other := range all { // a disk that has lost what it had promised to keep proves nothing
-		if other != nil && other.node != nil && other.host.Up() && nameOf(other.node.State()) == name && !other.cluster.struck(i) {
+	for i, other := range all { // a disk that has lost synced data is no evidence
+		if other != nil && other.node != nil && other.host.Up() && groupOf(other.node.State()) == name && !other.cluster.lostSynced(i) {
 			up = append(up, other.node.Consensus())
 		}
 	}
 	return safety.Observe(d.node.Consensus(), up)
 }
 
-func nameOf(state *topology.State) groupName { return groupName{state.Cluster, state.Generation} }
+func groupOf(state *topology.State) groupName { return groupName{state.Cluster, state.Generation} }
 
-// checkAgreement checks that all nodes that have come to rest ended with the same configuration.
+// checkAgreement checks that all converged nodes ended with the same configuration.
 func (c *Cluster) checkAgreement() error {
 	e := c.expect()
 	var first *driver

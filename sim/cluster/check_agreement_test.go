@@ -8,9 +8,9 @@ import (
 	"github.com/ember-cluster/ember/sim"
 )
 
-// An entry that a leader and a disk which lied had is committed, though it is on one disk only once
-// the liar starts anew: nothing has broken a promise but the disk.
-func TestALyingDiskProvesNothing(t *testing.T) {
+// An entry on the leader and on a lying disk is committed, although only one disk has it after the
+// liar restarts. That is the disk's fault, not raft's.
+func TestALyingDiskIsNotARaftViolation(t *testing.T) {
 	config := DefaultConfig(7, 3, 0)
 	config.Operators, config.Chaos = 2, 8*time.Second
 	scout, err := New(config, sim.Plan{})
@@ -37,7 +37,7 @@ func TestALyingDiskProvesNothing(t *testing.T) {
 			{At: 3 * time.Second, Kind: sim.FaultPause, Hosts: absent, For: 4 * time.Second},
 			{At: 4500 * time.Millisecond, Kind: sim.FaultCrash, Hosts: liar, For: 10 * time.Millisecond},
 		},
-		Inputs: []sim.Input{ // the second one has the leader looked at
+		Inputs: []sim.Input{ // the second command makes the checker examine the leader
 			{At: 4 * time.Second, Host: operatorName(1), Args: []string{leader, "CLUSTER", "BUMPEPOCH"}},
 			{At: 4515 * time.Millisecond, Host: operatorName(2), Args: []string{leader, "CLUSTER", "DELSLOTS", "1"}},
 		},

@@ -11,28 +11,27 @@ import (
 // Invariant: a blocking command does not block long past its timeout. The linearizability check
 // verifies that it returns nil only after the full timeout (see Operation.minWait).
 
-// checkWaits checks that nobody has waited for long after his time was over.
-func (c *Cluster) checkWaits() error {
+// checkBlocking checks the blocking commands that clients gave up on.
+func (c *Cluster) checkBlocking() error {
 	for _, op := range c.history.Operations {
 		for i := range op.Attempts {
 			a := &op.Attempts[i]
-			if a.overdue > 0 && a.log.by != nil && c.undisturbed(a.At, a.overdue, clientName(op.Client), a.log.by.host.Name()) && !c.lockedOut(a) {
-				return fmt.Errorf("%v has not answered %q of %s, sent at %v, until %v", a.To(), op.Args, clientName(op.Client), a.At, a.overdue)
+			if a.overdue > 0 && a.log.by != nil && c.undisturbed(a.At, a.overdue, clientName(op.Client), a.log.by.host.Name()) && !c.delayedByMigration(a) {
+				return fmt.Errorf("%v kept %q of %s blocked past its timeout, from %v until %v", a.To(), op.Args, clientName(op.Client), a.At, a.overdue)
 			}
 		}
 	}
 	return nil
 }
 
-// slowSync is how long a disk takes for a sync if the keys that come there may keep a client
-// waiting for longer than it does: there are several, one behind the other.
+// slowSync is the sync duration from which a migration, with its consecutive syncs, may delay a
+// command beyond the client's timeout.
 const slowSync = 100 * time.Millisecond
 
-// lockedOut reports whether the node may have had to leave a command on a key until it hears from
-// another node whose the key is, or until its own disk has that the slot is given away, before the
-// waiting could begin.
-func (c *Cluster) lockedOut(a *Attempt) bool {
-	if c.planned("SETSLOT", -1).Empty() && c.planned("MIGRATESLOTS", -1).Empty() {
+// delayedByMigration reports whether the node may have postponed the command before it could start
+// to block: until another node said where the key is, or until the slot's handover was synced.
+func (c *Cluster) delayedByMigration(a *Attempt) bool {
+	if c.plannedSlots("SETSLOT", -1).Empty() && c.plannedSlots("MIGRATESLOTS", -1).Empty() {
 		return false
 	}
 	node := a.log.by.host

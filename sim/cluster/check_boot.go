@@ -10,43 +10,41 @@ import (
 // Invariant: a node sends nothing before its boot record is durable, and never uses a boot number
 // twice. Otherwise peers would mistake two boots for one.
 
-// announcement is the record of a node's boot, which must be durable before the node says a word
-// under that boot: a crash would otherwise take the number back, and two lives of a node would be
-// taken for one.
-type announcement struct {
-	// opening is the position of the first record of this life, 0 before it is appended; durable is
-	// how far the log is synced.
-	opening, durable uint64
-	// found is the last record that this life began with.
-	found uint64
+// bootRecord tracks whether the record of the current boot is durable.
+type bootRecord struct {
+	// position is that of this boot's first record, or 0 before the node has appended it. The log
+	// is synced up to durable.
+	position, durable uint64
+	// recovered is the position of the last record that the node found at startup.
+	recovered uint64
 }
 
-// checkAnnounced checks that a node which says something has the right to.
-func (d *driver) checkAnnounced(kind core.EffectKind) error {
+// checkBootDurable checks that the boot record is durable if the effect sends anything.
+func (d *driver) checkBootDurable(kind core.EffectKind) error {
 	switch kind {
 	case core.Reply, core.ReplyAndDrain, core.SendDatagram, core.OpenStream, core.SendStream:
 	default:
 		return nil
 	}
-	if d.boot.opening == 0 || d.boot.durable < d.boot.opening {
-		return fmt.Errorf("%s speaks (%v) before the record of its boot is durable", d.host.Name(), kind)
+	if d.boot.position == 0 || d.boot.durable < d.boot.position {
+		return fmt.Errorf("%s sent output (%v) before its boot record was durable", d.host.Name(), kind)
 	}
 	return nil
 }
 
-// speak checks that a node says nothing to others under the number of an earlier life, unless its
-// disk was made to forget that.
-func (d *driver) speak() {
-	if d.spoke {
+// checkBootNumber checks, at a boot's first message, that its number is new, unless the disk has
+// lost synced data.
+func (d *driver) checkBootNumber() {
+	if d.hasSent {
 		return
 	}
-	d.spoke = true
+	d.hasSent = true
 	c := d.cluster
-	if d.node.ID() != c.ids[d.index] || c.struck(d.index) {
+	if d.node.ID() != c.ids[d.index] || c.lostSynced(d.index) {
 		return
 	}
-	if boot := d.node.Boot(); boot <= c.spoken[d.index] {
-		c.World.Fail(sim.Violation, "boot number", fmt.Sprintf("%s speaks as boot %d, and has spoken as %d", d.host.Name(), boot, c.spoken[d.index]))
+	if boot := d.node.Boot(); boot <= c.usedBoots[d.index] {
+		c.World.Fail(sim.Violation, "boot number", fmt.Sprintf("%s sent a message as boot %d after it already used boot %d", d.host.Name(), boot, c.usedBoots[d.index]))
 	}
-	c.spoken[d.index] = d.node.Boot()
+	c.usedBoots[d.index] = d.node.Boot()
 }

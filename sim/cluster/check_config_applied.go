@@ -18,113 +18,111 @@ import (
 // Invariant: when a node replies OK to a configuration change, it has applied the change, and in a
 // run without faults so have the other members.
 
-// notInForce is how the answer begins that a change was decided, and did not come into force in
-// time.
-const notInForce = "-ERR The configuration change is committed, but this node has not applied it"
+// notAppliedError begins the error for a change that was committed but not applied in time.
+const notAppliedError = "-ERR The configuration change is committed, but this node has not applied it"
 
-// orderReceived is a connection of an operator, as a node sees it. There is one command on it at a
-// time.
-type orderReceived struct {
+// receivedCommand is the node's side of an operator's connection, which has one command in flight
+// at a time.
+type receivedCommand struct {
 	parser resp.Parser
 	input  []byte
-	// words are those of the command that has not been answered, nil if there is none.
+	// words is the unanswered command, or nil.
 	words [][]byte
-	// since is the configuration that was in force when the command came, at that time of the
-	// node's clock.
+	// since is the node's configuration when the command arrived.
 	since *topology.State
-	at    time.Duration
-	// executed counts the commands that were executed since, and behind is the configuration that
-	// was in force at the second one, which the operator has sent right behind the command; nil if
-	// it was not executed yet.
+	// at is the time of arrival, by the node's clock.
+	at time.Duration
+	// executed counts the commands executed since then.
 	executed int
-	behind   *topology.State
+	// atNext is the node's configuration when it executed the command pipelined after this one, or
+	// nil.
+	atNext *topology.State
 }
 
-// executes notes that a command of an operator is executed.
-func (o *orderReceived) executes(state *topology.State) {
+// executes records the execution of a command on the connection.
+func (o *receivedCommand) executes(state *topology.State) {
 	if o.executed++; o.executed == 2 && o.words != nil {
-		o.behind = state
+		o.atNext = state
 	}
 }
 
-// receive notes what operators want of the node.
+// receive parses the commands that operators send to the node.
 func (d *driver) receive(event core.Event) {
 	switch e := event.(type) {
 	case *core.ClientOpened:
 		delete(d.received, e.Client)
 		if isOperatorAddress(e.Remote.Addr()) {
 			if d.received == nil {
-				d.received = map[core.ClientID]*orderReceived{}
+				d.received = map[core.ClientID]*receivedCommand{}
 			}
-			d.received[e.Client] = &orderReceived{}
+			d.received[e.Client] = &receivedCommand{}
 		}
 	case *core.ClientBatch:
 		for i := range e.Inputs {
-			// else it is the rest of what was sent right behind the command
+			// otherwise these bytes belong to the pipelined command
 			if o := d.received[e.Inputs[i].Client]; o != nil && o.words == nil {
 				o.input = append(o.input, e.Inputs[i].Bytes...)
 				if words, size, err := o.parser.Next(o.input); err == nil && size > 0 {
-					*o = orderReceived{words: words, since: d.node.State(), at: d.host.Now()}
+					*o = receivedCommand{words: words, since: d.node.State(), at: d.host.Now()}
 				}
 			}
 		}
 	}
 }
 
-// checkInForceByNow checks that a node which says that a change of the configuration is made has it
-// in force: whoever is told OK may ask the node next. Others may have changed it again since, so it
-// must have been so in some version from the command on.
-func (d *driver) checkInForceByNow(effect *core.Effect) error {
+// checkAppliedOnReply checks that a node has applied a change when it replies OK, because the
+// operator may query the node next. A later change may have reverted it, so it need only hold in
+// some version since the command arrived.
+func (d *driver) checkAppliedOnReply(effect *core.Effect) error {
 	o := d.received[effect.Client]
 	if o == nil || o.words == nil || effect.Kind != core.Reply && effect.Kind != core.ReplyAndDrain {
 		return nil
 	}
 	words, since, now := o.words, o.since, d.node.State()
 	o.words = nil
-	if patience := d.host.Now() - o.at; bytes.HasPrefix(effect.Bytes, []byte(notInForce)) && patience < consensus.DefaultConfig().ProposalTimeout {
-		return fmt.Errorf("%s gives up %q after %v: what is decided comes into force in time", d.host.Name(), bytes.Join(words, []byte(" ")), patience)
+	if timeout := d.host.Now() - o.at; bytes.HasPrefix(effect.Bytes, []byte(notAppliedError)) && timeout < consensus.DefaultConfig().ProposalTimeout {
+		return fmt.Errorf("%s gave up on %q after only %v, although the change was committed", d.host.Name(), bytes.Join(words, []byte(" ")), timeout)
 	}
-	made := d.wanted(words, effect.Bytes)
-	if made == nil {
+	satisfied := d.requestedState(words, effect.Bytes)
+	if satisfied == nil {
 		return nil
 	}
-	if err := d.checkInForceAt(now, since, made); err != nil {
-		return fmt.Errorf("%s answers %q to %q, and %w", d.host.Name(), effect.Bytes, bytes.Join(words, []byte(" ")), err)
+	if err := d.checkAppliedBetween(now, since, satisfied); err != nil {
+		return fmt.Errorf("%s replied %q to %q, but %w", d.host.Name(), effect.Bytes, bytes.Join(words, []byte(" ")), err)
 	}
-	// which concerns two nodes only
+	// MIGRATING concerns only two nodes
 	if !strings.EqualFold(string(words[min(3, len(words)-1)]), "MIGRATING") {
-		if err := d.checkSpread(o, made); err != nil {
-			return fmt.Errorf("%s answers %q to %q, and %w", d.host.Name(), effect.Bytes, bytes.Join(words, []byte(" ")), err)
+		if err := d.checkPropagated(o, satisfied); err != nil {
+			return fmt.Errorf("%s replied %q to %q, but %w", d.host.Name(), effect.Bytes, bytes.Join(words, []byte(" ")), err)
 		}
 	}
-	if o.behind == nil {
+	if o.atNext == nil {
 		return nil
 	}
-	if err := d.checkInForceAt(o.behind, since, made); err != nil {
-		return fmt.Errorf("%s has executed the command behind %q too early: it %w", d.host.Name(), bytes.Join(words, []byte(" ")), err)
+	if err := d.checkAppliedBetween(o.atNext, since, satisfied); err != nil {
+		return fmt.Errorf("%s executed the command after %q too early: %w", d.host.Name(), bytes.Join(words, []byte(" ")), err)
 	}
 	return nil
 }
 
-// checkInForceAt checks that what a command asked for was so in some version from the one that was
-// in force when it came up to a given one.
-func (d *driver) checkInForceAt(now, since *topology.State, made func(*topology.State) bool) error {
-	if nameOf(since) != nameOf(now) || made(now) {
+// checkAppliedBetween checks that satisfied is true in some version from since to now.
+func (d *driver) checkAppliedBetween(now, since *topology.State, satisfied func(*topology.State) bool) error {
+	if groupOf(since) != groupOf(now) || satisfied(now) {
 		return nil
 	}
 	for version := since.Version; version < now.Version; version++ {
-		between := d.cluster.agreements.contents[versionName{nameOf(now), version}].state
-		// nobody has had it in force between two Steps, so that it was not seen
-		if between == nil || made(between) {
+		between := d.cluster.agreements.versions[versionName{groupOf(now), version}].state
+		// nil: no node had this version at the end of a step, so it is unknown
+		if between == nil || satisfied(between) {
 			return nil
 		}
 	}
-	return fmt.Errorf("has version %d in force, in which that is not so", now.Version)
+	return fmt.Errorf("its configuration version %d lacks the change", now.Version)
 }
 
-// wanted returns whether a configuration has what a command asks for, nil if the reply does not say
-// that this is so.
-func (d *driver) wanted(words [][]byte, reply []byte) func(*topology.State) bool {
+// requestedState returns a predicate for the state that a command requests, or nil if the reply
+// does not promise it.
+func (d *driver) requestedState(words [][]byte, reply []byte) func(*topology.State) bool {
 	if len(words) < 2 || !strings.EqualFold(string(words[0]), "CLUSTER") {
 		return nil
 	}
@@ -145,7 +143,7 @@ func (d *driver) wanted(words [][]byte, reply []byte) func(*topology.State) bool
 	case "ADDSLOTS", "ADDSLOTSRANGE":
 		named := slotsNamed(words)
 		return func(state *topology.State) bool { return named.Subtract(state.SlotsOf(own(state).ID)).Empty() }
-	case "DELSLOTS", "DELSLOTSRANGE": // a node speaks for its own slots, and a replica has none
+	case "DELSLOTS", "DELSLOTSRANGE": // a node removes only its own slots, and a replica has none
 		named := slotsNamed(words)
 		return func(state *topology.State) bool {
 			shard := own(state)
@@ -156,13 +154,13 @@ func (d *driver) wanted(words [][]byte, reply []byte) func(*topology.State) bool
 			return !slices.ContainsFunc(state.Nodes(), func(n topology.Node) bool { return n.ID.String() == string(words[2]) })
 		}
 	case "SETSLOT":
-		return wantedOfSlot(words[2:], own)
+		return requestedSlotState(words[2:], own)
 	}
 	return nil
 }
 
-// wantedOfSlot does that for SETSLOT.
-func wantedOfSlot(words [][]byte, own func(*topology.State) topology.Shard) func(*topology.State) bool {
+// requestedSlotState is requestedState for SETSLOT.
+func requestedSlotState(words [][]byte, own func(*topology.State) topology.Shard) func(*topology.State) bool {
 	number, _ := strconv.Atoi(string(words[0]))
 	slot := slots.Slot(number)
 	shardOf := func(state *topology.State) topology.ShardID {
@@ -183,7 +181,7 @@ func wantedOfSlot(words [][]byte, own func(*topology.State) topology.Shard) func
 			mark, _ := state.MarkOf(slot)
 			return mark.Target == shardOf(state)
 		}
-	case "STABLE": // a node that has no part in the slot's way has nothing to end
+	case "STABLE": // it has no effect on a node outside the migration
 		return func(state *topology.State) bool {
 			mark, marked := state.MarkOf(slot)
 			return !marked || mark.Source != own(state).ID && mark.Target != own(state).ID
@@ -192,53 +190,51 @@ func wantedOfSlot(words [][]byte, own func(*topology.State) topology.Shard) func
 	return nil
 }
 
-// spreadTime is how long the answer to a change is kept for the other members at least, where one
-// of them does not say that it has it.
-const spreadTime = 700 * time.Millisecond
+// propagationWait is the minimum time for which a node holds its reply to a change while a member
+// has not confirmed it.
+const propagationWait = 700 * time.Millisecond
 
-// checkSpread checks that the members have a change in force when a node says that it is made:
-// whoever is told OK may ask another node next. A node waits for long, but not for ever, and for
-// one that was silent not again, so this holds only as long as nothing disturbs the nodes and each
-// change is answered soon. Nor does it hold for those who were told to leave: they may be on their
-// way back.
-func (d *driver) checkSpread(o *orderReceived, made func(*topology.State) bool) error {
+// checkPropagated checks that all members have applied a change when a node replies OK, because the
+// operator may query another node next. A node's wait is limited, and it does not wait again for a
+// member that timed out. The check therefore applies only without faults, and only while every
+// change has been answered in time. Leaving nodes are exempt, because they may be rejoining.
+func (d *driver) checkPropagated(o *receivedCommand, satisfied func(*topology.State) bool) error {
 	c := d.cluster
 	now := d.node.State()
-	if c.unhurried || !c.faultless() || made(o.since) || nameOf(o.since) != nameOf(now) {
+	if c.propagationTimedOut || !c.faultless() || satisfied(o.since) || groupOf(o.since) != groupOf(now) {
 		return nil
 	}
 	version := o.since.Version + 1
 	for ; version < now.Version; version++ {
-		between := d.cluster.agreements.contents[versionName{nameOf(now), version}].state
-		if between == nil || made(between) {
+		between := d.cluster.agreements.versions[versionName{groupOf(now), version}].state
+		if between == nil || satisfied(between) {
 			break
 		}
 	}
-	if c.World.Now()-d.watched.installedAt(version) >= spreadTime {
-		c.unhurried = true
+	if c.World.Now()-d.observed.appliedAt(version) >= propagationWait {
+		c.propagationTimedOut = true
 		return nil
 	}
 	for i, other := range c.nodes {
-		if other == nil || other.node == nil || c.apart[i] || nameOf(other.node.State()) != nameOf(now) || d.node.Health(c.ids[i]) != topology.Alive {
+		if other == nil || other.node == nil || c.leaving[i] || groupOf(other.node.State()) != groupOf(now) || d.node.Health(c.ids[i]) != topology.Alive {
 			continue
 		}
 		if has := other.node.State().Version; has < version {
-			return fmt.Errorf("%s has version %d in force, in which that is not so before %d", c.hosts[i].Name(), has, version)
+			return fmt.Errorf("%s has configuration version %d, and the change needs version %d", c.hosts[i].Name(), has, version)
 		}
 	}
 	return nil
 }
 
-// installed is when a configuration came into force at a node.
-type installed struct {
+// appliedVersion records when a node applied a configuration.
+type appliedVersion struct {
 	version uint64
 	at      time.Duration
 }
 
-// installedAt returns when a version came into force at the node, or a later one that has brought
-// it along.
-func (w *watched) installedAt(version uint64) time.Duration {
-	for _, i := range w.installed {
+// appliedAt returns when the node applied version, or a later one that includes it.
+func (w *observedConfig) appliedAt(version uint64) time.Duration {
+	for _, i := range w.applied {
 		if i.version >= version {
 			return i.at
 		}

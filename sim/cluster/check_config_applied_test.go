@@ -10,9 +10,9 @@ import (
 	"github.com/ember-cluster/ember/core/topology"
 )
 
-// A node that says OK to a change must have it in force.
+// A node that replies OK to a change must have applied it.
 func TestAChangeThatIsAcknowledgedTooEarlyIsFound(t *testing.T) {
-	config, plan := small(3)
+	config, plan := smallRun(3)
 	c, err := New(config, plan)
 	if err != nil {
 		t.Fatal(err)
@@ -40,22 +40,21 @@ func TestAChangeThatIsAcknowledgedTooEarlyIsFound(t *testing.T) {
 		{"SET k v", "+OK", true},
 	} {
 		words := strings.Fields(example.command)
-		order := &orderReceived{since: d.node.State()}
+		order := &receivedCommand{since: d.node.State()}
 		for _, word := range words {
 			order.words = append(order.words, []byte(word))
 		}
-		d.received = map[core.ClientID]*orderReceived{7: order}
-		err := d.checkInForceByNow(&core.Effect{Kind: core.Reply, Client: 7, Bytes: []byte(example.reply + "\r\n")})
+		d.received = map[core.ClientID]*receivedCommand{7: order}
+		err := d.checkAppliedOnReply(&core.Effect{Kind: core.Reply, Client: 7, Bytes: []byte(example.reply + "\r\n")})
 		if (err == nil) != example.so {
 			t.Errorf("%s, %s: %v", example.command, example.reply, err)
 		}
 	}
 }
 
-// A command that was sent right behind a change, and may come in pieces, must find the change in
-// force.
+// A command pipelined after a change must see the change, even if it arrives in pieces.
 func TestACommandThatOvertakesAChangeIsFound(t *testing.T) {
-	config, plan := small(3)
+	config, plan := smallRun(3)
 	c, err := New(config, plan)
 	if err != nil {
 		t.Fatal(err)
@@ -79,17 +78,17 @@ func TestACommandThatOvertakesAChangeIsFound(t *testing.T) {
 		order.since = without
 		order.executes(without)
 		order.executes(behind)
-		err := d.checkInForceByNow(&core.Effect{Kind: core.Reply, Client: 7, Bytes: []byte("+OK\r\n")})
+		err := d.checkAppliedOnReply(&core.Effect{Kind: core.Reply, Client: 7, Bytes: []byte("+OK\r\n")})
 		if early := behind == without; early != (err != nil) {
-			t.Errorf("the command behind was executed too early: %v, and the check says %v", early, err)
+			t.Errorf("pipelined command executed too early %v, check returned %v", early, err)
 		}
 	}
 }
 
-// Whoever ends a slot's way must have known of that way, and each command of a batch is held to
-// what it was made for.
-func TestCommandsMadeForSomethingElseAreFound(t *testing.T) {
-	config, plan := small(3)
+// A command may close only a migration that its proposer knew of, and each command of a batch must
+// match its epoch.
+func TestStaleProposalsAreFound(t *testing.T) {
+	config, plan := smallRun(3)
 	c, err := New(config, plan)
 	if err != nil {
 		t.Fatal(err)
@@ -109,20 +108,20 @@ func TestCommandsMadeForSomethingElseAreFound(t *testing.T) {
 	if result.Err != nil {
 		t.Fatal(result.Err)
 	}
-	if check, err := checkDecision(transfer, marked, moved, nil); err != nil {
+	if check, err := checkChange(transfer, marked, moved, nil); err != nil {
 		t.Errorf("%s: %v", check, err)
 	}
 	transfer.Version = state.Version
-	if check, err := checkDecision(transfer, marked, moved, nil); check != "expected epoch" || err == nil || !strings.Contains(err.Error(), "ends the way of slot 5") {
-		t.Errorf("an old proposal ends a younger way: %s: %v", check, err)
+	if check, err := checkChange(transfer, marked, moved, nil); check != "expected epoch" || err == nil || !strings.Contains(err.Error(), "ends a migration of slot 5") {
+		t.Errorf("an old proposal ended a newer migration: %s: %v", check, err)
 	}
 	voters := topology.SetVoters{Epoch: state.VotersEpoch() + 1, Voters: state.Voters()}
-	if _, err := checkDecision(voters, state, moved, nil); err == nil {
-		t.Error("voters chosen for another change are not found")
+	if _, err := checkChange(voters, state, moved, nil); err == nil {
+		t.Error("voters proposed for another voter epoch were not reported")
 	}
 	bump := topology.BumpEpoch{Shard: source.ID, Epoch: source.Epoch}
 	batch := topology.Batch{Commands: []topology.Command{bump, topology.AddSlots{Shard: target.ID, Epoch: target.Epoch}}}
-	if _, err := checkDecision(batch, state, moved, nil); err != nil {
+	if _, err := checkChange(batch, state, moved, nil); err != nil {
 		t.Error(err)
 	}
 }

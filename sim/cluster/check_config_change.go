@@ -17,20 +17,20 @@ func (d *driver) Decided(change topology.Command, before, after *topology.State)
 	if d.node == nil || after == before {
 		return
 	}
-	if check, err := checkDecision(change, before, after, d.node.Consensus().Members()); err != nil {
+	if check, err := checkChange(change, before, after, d.node.Consensus().Members()); err != nil {
 		d.cluster.World.Fail(sim.Violation, check, fmt.Sprintf("at %s: %v", d.host.Name(), err))
 	}
-	// the others apply it later, and may find what has come of later changes
-	if latest := d.cluster.decisionsOf(after); latest.isNew(after) {
-		if err := latest.recall(change, after, d.node.Consensus().Members()); err != nil {
+	// other nodes apply it later, and may then see the results of later changes
+	if latest := d.cluster.commitsOf(after); latest.isNew(after) {
+		if err := latest.checkLate(change, after, d.node.Consensus().Members()); err != nil {
 			d.cluster.World.Fail(sim.Violation, "late change", fmt.Sprintf("at %s: %v", d.host.Name(), err))
 		}
 		latest.state = after
-		d.cluster.followOwners(before, after)
-		d.cluster.followStaging(before, after)
-		d.cluster.decidedCopies(change, before)
-		d.cluster.decidedMove(change, before, after)
-		d.cluster.decidedWithout(before, after)
+		d.cluster.trackOwners(before, after)
+		d.cluster.trackCanceledMigrations(before, after)
+		d.cluster.onInSyncChanged(change, before)
+		d.cluster.recordDepartures(change, before, after)
+		d.cluster.recordUnaskedKeys(before, after)
 		if added, ok := change.(topology.AddSlots); ok {
 			if err := d.cluster.checkAdded(added, after, d.host.Name()); err != nil {
 				d.cluster.World.Fail(sim.Violation, "added keys", err.Error())
@@ -44,29 +44,28 @@ func (d *driver) Decided(change topology.Command, before, after *topology.State)
 	}
 }
 
-// decisions are the latest changes of the configuration that a group has decided on, and the
-// highest version that they have led to, with its content.
-type decisions struct {
+// commitHistory has a raft group's latest committed changes and the newest configuration.
+type commitHistory struct {
 	latest  []topology.Command
 	version uint64
 	state   *topology.State
 }
 
-// decisionsKept is how many changes are tried again.
-const decisionsKept = 16
+// commitsKept is the number of changes that checkLate applies again.
+const commitsKept = 16
 
-// decisionsOf returns those of the group that has decided on a configuration.
-func (c *Cluster) decisionsOf(state *topology.State) *decisions {
-	d := c.decisions[nameOf(state)]
+// commitsOf returns the history of the group that committed state.
+func (c *Cluster) commitsOf(state *topology.State) *commitHistory {
+	d := c.commits[groupOf(state)]
 	if d == nil {
-		d = &decisions{}
-		c.decisions[nameOf(state)] = d
+		d = &commitHistory{}
+		c.commits[groupOf(state)] = d
 	}
 	return d
 }
 
-// isNew reports whether a node is the first to apply the change that has led to a configuration.
-func (d *decisions) isNew(state *topology.State) bool {
+// isNew reports whether state is newer than any version that a node has applied before.
+func (d *commitHistory) isNew(state *topology.State) bool {
 	if state.Version <= d.version {
 		return false
 	}
@@ -74,48 +73,46 @@ func (d *decisions) isNew(state *topology.State) bool {
 	return true
 }
 
-// recall checks what would come of each of the latest changes if it had been decided only now: a
-// proposal may take any time, or come twice. It must then find what it was made for, or change
-// nothing.
-func (d *decisions) recall(change topology.Command, state *topology.State, members []consensus.Member) error {
+// checkLate applies each recent change again to the current state, because a proposal can commit
+// arbitrarily late, or twice. It must either change nothing or pass checkChange.
+func (d *commitHistory) checkLate(change topology.Command, state *topology.State, members []consensus.Member) error {
 	for _, earlier := range d.latest {
 		next, result := state.Apply(earlier)
 		if !result.Changed {
 			continue
 		}
-		if check, err := checkDecision(earlier, state, next, members); err != nil {
-			return fmt.Errorf("%s: if it came only now, behind %v: %w", check, change, err)
+		if check, err := checkChange(earlier, state, next, members); err != nil {
+			return fmt.Errorf("%s: if an earlier proposal committed late, after %v: %w", check, change, err)
 		}
 	}
 	d.latest = append(d.latest, change)
-	d.latest = d.latest[max(0, len(d.latest)-decisionsKept):]
+	d.latest = d.latest[max(0, len(d.latest)-commitsKept):]
 	return nil
 }
 
-// checkDecision checks a change of the configuration that a node has just applied and that has made
-// another one of it, and names the check that fails. Members are those of the group at that point
-// of its log.
-func checkDecision(change topology.Command, before, after *topology.State, members []consensus.Member) (check string, err error) {
+// checkChange checks a change that turned before into after, and returns the name of the check that
+// fails. The members are the raft group's at that log index.
+func checkChange(change topology.Command, before, after *topology.State, members []consensus.Member) (check string, err error) {
 	if err := checkExpected(change, before, after); err != nil {
 		return "expected epoch", err
 	}
 	for _, mark := range before.Marks() {
 		if _, assigned := after.Owner(mark.Slot); !assigned {
-			return "open slot", fmt.Errorf("%v takes slot %d from its owner while it is on its way: nobody has all its keys", change, mark.Slot)
+			return "open slot", fmt.Errorf("%v unassigns slot %d during its migration, when no node has all its keys", change, mark.Slot)
 		}
 	}
 	for _, member := range members {
 		_, was := before.Node(member.Node)
 		if _, is := after.Node(member.Node); was && !is {
-			return "forgotten voter", fmt.Errorf("%v forgets a node that the group still counts on, as %d", change, member.ID)
+			return "forgotten voter", fmt.Errorf("%v forgets a node that is still raft member %d", change, member.ID)
 		}
 	}
 	return "", nil
 }
 
-// checkAdded checks that no other member holds keys in slots that a node gets: they were
-// acknowledged, and would be lost. Where a fault has kept nodes apart, nobody could ask all of
-// them.
+// checkAdded checks that no other member has keys in the slots being assigned, because those
+// acknowledged keys would be lost. Runs with faults are exempt, because not every member can be
+// asked.
 func (c *Cluster) checkAdded(added topology.AddSlots, state *topology.State, at string) error {
 	if len(c.plan.Faults) > 0 {
 		return nil
@@ -129,15 +126,15 @@ func (c *Cluster) checkAdded(added topology.AddSlots, state *topology.State, at 
 		}
 		for slot, ok := added.Slots.Next(0); ok; slot, ok = added.Slots.Next(slot + 1) {
 			if keys := d.node.Space().Count(slot); keys > 0 {
-				return fmt.Errorf("%s gives slot %d away, in which %s has %d keys", at, slot, d.host.Name(), keys)
+				return fmt.Errorf("%s assigned slot %d to another shard although %s has %d keys in it", at, slot, d.host.Name(), keys)
 			}
 		}
 	}
 	return nil
 }
 
-// checkJoin checks that a node which has just become a member has no key in a slot that it claimed
-// and did not get: such a key was acknowledged, and would be lost.
+// checkJoin checks that a joining node has no keys in a slot that it claimed but did not get,
+// because those acknowledged keys would be lost.
 func (c *Cluster) checkJoin(join topology.Join, after *topology.State) error {
 	i := slices.Index(c.ids, join.Node.ID)
 	if i < 0 || c.nodes[i] == nil || c.nodes[i].node == nil || !c.nodes[i].node.Joining() {
@@ -146,16 +143,16 @@ func (c *Cluster) checkJoin(join topology.Join, after *topology.State) error {
 	dropped := join.Claims.Subtract(after.SlotsOf(join.Shard))
 	for slot, ok := dropped.Next(0); ok; slot, ok = dropped.Next(slot + 1) {
 		if keys := c.nodes[i].node.Space().Count(slot); keys > 0 {
-			return fmt.Errorf("%s has %d keys in slot %d, which it had and does not bring along", c.hosts[i].Name(), keys, slot)
+			return fmt.Errorf("%s has %d keys in slot %d, which it loses by joining", c.hosts[i].Name(), keys, slot)
 		}
 	}
 	return nil
 }
 
-// checkExpected checks that a command which changes something was made for what it finds.
+// checkExpected checks that a change was proposed for the state that it changed.
 func checkExpected(change topology.Command, state, after *topology.State) error {
 	if batch, ok := change.(topology.Batch); ok {
-		for _, each := range batch.Commands { // which find what those before them have left
+		for _, each := range batch.Commands { // each command sees the result of the previous one
 			next, result := state.Apply(each)
 			if result.Changed {
 				if err := checkExpected(each, state, next); err != nil {
@@ -168,23 +165,23 @@ func checkExpected(change topology.Command, state, after *topology.State) error 
 	}
 	for _, e := range expectedEpochs(change, state) {
 		if shard, ok := state.Shard(e.shard); ok && shard.Epoch != e.epoch {
-			return fmt.Errorf("%v was made for epoch %d of shard %v, and has changed it at epoch %d", change, e.epoch, e.shard, shard.Epoch)
+			return fmt.Errorf("%v was proposed for epoch %d of shard %v, but took effect at epoch %d", change, e.epoch, e.shard, shard.Epoch)
 		}
 	}
 	if join, ok := change.(topology.Join); ok {
 		if shard, _ := after.Shard(join.Shard); shard.Epoch < join.Epoch {
-			return fmt.Errorf("%v takes a shard in at epoch %d, which has had epoch %d", change, shard.Epoch, join.Epoch)
+			return fmt.Errorf("%v admits a shard at epoch %d, although it already had epoch %d", change, shard.Epoch, join.Epoch)
 		}
 	}
 	if voters, ok := change.(topology.SetVoters); ok && voters.Epoch != state.VotersEpoch() {
-		return fmt.Errorf("%v was made for change %d of the voters, and is applied behind change %d", change, voters.Epoch, state.VotersEpoch())
+		return fmt.Errorf("%v was proposed for voter epoch %d, but took effect at voter epoch %d", change, voters.Epoch, state.VotersEpoch())
 	}
 	return checkSeen(change, state, after)
 }
 
-// checkSeen checks that a command about slots on their way was made by somebody who knew of that
-// way. A younger mark is that of another one: meanwhile the slot may have been closed, written to
-// and opened again.
+// checkSeen checks that a command that closes a slot was proposed with knowledge of that migration.
+// A newer open slot belongs to another migration: in between, the slot may have been closed,
+// written to and opened again.
 func checkSeen(change topology.Command, before, after *topology.State) error {
 	var seen uint64
 	switch c := change.(type) {
@@ -194,14 +191,14 @@ func checkSeen(change topology.Command, before, after *topology.State) error {
 		seen = c.Version
 		target, _ := before.Shard(c.Target)
 		if primary, ok := before.Node(target.Primary); ok && primary.Boot != c.Boot {
-			return fmt.Errorf("%v is the word of boot %d, and the node has boot %d", change, c.Boot, primary.Boot)
+			return fmt.Errorf("%v was proposed by boot %d, but the node is in boot %d", change, c.Boot, primary.Boot)
 		}
 	default:
 		return nil
 	}
 	for _, mark := range before.Marks() {
 		if _, marked := after.MarkOf(mark.Slot); !marked && mark.Version > seen {
-			return fmt.Errorf("%v was made under version %d, and ends the way of slot %d that began in version %d", change, seen, mark.Slot, mark.Version)
+			return fmt.Errorf("%v was proposed at version %d, but ends a migration of slot %d that began at version %d", change, seen, mark.Slot, mark.Version)
 		}
 	}
 	return nil
@@ -212,8 +209,8 @@ type expectedEpoch struct {
 	epoch uint64
 }
 
-// expectedEpochs returns what a command says of the epochs of shards: of two that race, made for
-// one epoch, only one may come true.
+// expectedEpochs returns the shard epochs for which a command was proposed. Of two commands for the
+// same epoch, only one may take effect.
 func expectedEpochs(change topology.Command, state *topology.State) []expectedEpoch {
 	of := func(id topology.NodeID, epoch uint64) expectedEpoch {
 		node, _ := state.Node(id)

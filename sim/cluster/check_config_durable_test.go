@@ -13,13 +13,12 @@ import (
 	"github.com/ember-cluster/ember/sim"
 )
 
-// hasty runs a cluster of four, of which three vote, whose epochs are raised, and which the fourth
-// leaves. Some nodes are told that their records are durable before these are: those that vote, or
-// the one that does not.
-func hasty(t *testing.T, voters bool) *Result {
+// withEarlySync runs three voters that bump their epochs, and a fourth node that leaves. It reports
+// records as durable too early, either to the voters or to the fourth node.
+func withEarlySync(t *testing.T, voters bool) *Result {
 	t.Helper()
-	config, _ := small(7)
-	var plan sim.Plan // without keys, which a node would not leave behind
+	config, _ := smallRun(7)
+	var plan sim.Plan // no keys, because a node with keys refuses to reset
 	config.Nodes = append(config.Nodes, defaultNode())
 	config.Operators = 1
 	for i := range 3 {
@@ -52,20 +51,20 @@ func hasty(t *testing.T, voters bool) *Result {
 }
 
 func TestAPromiseThatIsNotDurableIsFound(t *testing.T) {
-	if r := hasty(t, true); r.Check != "durable promise" {
+	if r := withEarlySync(t, true); r.Check != "durable promise" {
 		t.Errorf("got %s: %s: %s", r.Verdict, r.Check, r.Detail)
 	}
 }
 
-// A node begins a cluster of its own when the disk knows of it.
+// A node may start its own cluster only after that is on disk.
 func TestAConfigurationThatIsNotDurableIsFound(t *testing.T) {
-	if r := hasty(t, false); r.Check != "durable configuration" {
+	if r := withEarlySync(t, false); r.Check != "durable configuration" {
 		t.Errorf("got %s: %s: %s", r.Verdict, r.Check, r.Detail)
 	}
 }
 
 func TestAChangeForAnotherEpochIsFound(t *testing.T) {
-	config, plan := small(3)
+	config, plan := smallRun(3)
 	c, err := New(config, plan)
 	if err != nil {
 		t.Fatal(err)
@@ -74,17 +73,17 @@ func TestAChangeForAnotherEpochIsFound(t *testing.T) {
 	shard := before.Shards()[0]
 	bump := topology.BumpEpoch{Shard: shard.ID, Epoch: shard.Epoch}
 	after, _ := before.Apply(topology.SetSetting{Name: "changed", Value: strconv.Itoa(1)})
-	if check, err := checkDecision(bump, before, after, nil); err != nil {
+	if check, err := checkChange(bump, before, after, nil); err != nil {
 		t.Errorf("%s: %v", check, err)
 	}
 	bump.Epoch++
-	if check, err := checkDecision(bump, before, after, nil); check != "expected epoch" || err == nil {
+	if check, err := checkChange(bump, before, after, nil); check != "expected epoch" || err == nil {
 		t.Errorf("%s: %v", check, err)
 	}
 }
 
 func TestAMemberThatIsForgottenIsFound(t *testing.T) {
-	config, plan := small(3)
+	config, plan := smallRun(3)
 	c, err := New(config, plan)
 	if err != nil {
 		t.Fatal(err)
@@ -95,25 +94,25 @@ func TestAMemberThatIsForgottenIsFound(t *testing.T) {
 	if result.Err != nil {
 		t.Fatal(result.Err)
 	}
-	if check, err := checkDecision(forget, before, after, []consensus.Member{{ID: 1, Node: wire.NodeID{1}}}); err != nil {
+	if check, err := checkChange(forget, before, after, []consensus.Member{{ID: 1, Node: wire.NodeID{1}}}); err != nil {
 		t.Errorf("%s: %v", check, err)
 	}
-	if check, err := checkDecision(forget, before, after, []consensus.Member{{ID: 2, Node: last}}); check != "forgotten voter" || err == nil {
+	if check, err := checkChange(forget, before, after, []consensus.Member{{ID: 2, Node: last}}); check != "forgotten voter" || err == nil {
 		t.Errorf("%s: %v", check, err)
 	}
 }
 
-// A node that was forgotten decides on a cluster of its own. Changes of the other one that somebody
-// applies behind that are still old.
-func TestEachGroupHasItsOwnDecisions(t *testing.T) {
-	c, err := New(small(3))
+// A forgotten node commits changes in its own group. Those must not make the old group's changes
+// look new.
+func TestEachGroupHasItsOwnCommitHistory(t *testing.T) {
+	c, err := New(smallRun(3))
 	if err != nil {
 		t.Fatal(err)
 	}
 	one := mustBuild(t, c)
 	other := *one
 	other.Cluster[0]++
-	if !c.decisionsOf(one).isNew(one) || !c.decisionsOf(&other).isNew(&other) || c.decisionsOf(one).isNew(one) {
-		t.Error("what one group decides makes the changes of another one new")
+	if !c.commitsOf(one).isNew(one) || !c.commitsOf(&other).isNew(&other) || c.commitsOf(one).isNew(one) {
+		t.Error("one group's commits made another group's changes look new")
 	}
 }

@@ -16,29 +16,27 @@ import (
 // Invariant (liveness): after the heal, the healed nodes are up, consider each other alive, have
 // the same configuration, and serve every slot that they can serve without the other nodes.
 
-// expectation is what must come about once the world, or a core of it, is healed. Whatever a run
-// lacks is a stall, unless it can be shown here that it is beyond what the healed part can do by
-// itself.
+// expectation is the state that the cluster must reach after the heal. Anything missing is a stall,
+// unless this file shows that the healed nodes cannot achieve it alone.
 type expectation struct {
-	// nodes says by index which of them must come to rest: up, alive to one another, of one
-	// configuration.
+	// nodes is set for each node that must be up.
 	nodes []bool
-	// together says which of these must be one cluster. The others were told to leave it.
+	// together is set for those that must also form one cluster. The others have left it or never
+	// joined.
 	together []bool
-	// state is the configuration that the rest follows from.
+	// state is the configuration from which the other fields are derived.
 	state *topology.State
-	// serving says that the nodes must serve the slots that they own. Without it they must not
-	// serve any.
+	// serving is set if the nodes must serve the slots that they own.
 	serving bool
-	// served are the slots whose owners must come to rest. Operations on others may fail.
+	// served has the slots that must be served. Operations on other slots may fail.
 	served slots.Set
-	// stuck says by index which nodes cannot serve though they are well: they need a node that is
-	// not healed, or a decision that nobody can make.
+	// stuck is set for healthy nodes that cannot serve, because they need an unhealed node or a
+	// configuration change that has no quorum.
 	stuck []bool
 }
 
-// expect returns what must come about now. It is asked often, and changes only when a node is found
-// to be lost.
+// expect returns the current expectation. It is cached, because it is called often and rarely
+// changes.
 func (c *Cluster) expect() *expectation {
 	if c.expected == nil || !c.expected.holds(c) {
 		c.expected = c.newExpectation()
@@ -51,15 +49,15 @@ func (e *expectation) holds(c *Cluster) bool {
 		return false
 	}
 	for i := range c.nodes {
-		if e.together[i] && (c.apart[i] || c.leftOut(i, e.state)) {
+		if e.together[i] && (c.leaving[i] || c.leftOut(i, e.state)) {
 			return false
 		}
 	}
 	for i, expected := range e.nodes {
-		if expected != (c.healed(i) && !c.lost(i)) {
+		if expected != (c.healed(i) && !c.gone(i)) {
 			return false
 		}
-		if c.partial && e.together[i] && e.state != nil {
+		if c.partlyHealed && e.together[i] && e.state != nil {
 			if shard, _ := e.state.ShardOf(c.ids[i]); e.stuck[i] == c.canServe(e, shard) {
 				return false
 			}
@@ -71,8 +69,8 @@ func (e *expectation) holds(c *Cluster) bool {
 func (c *Cluster) newExpectation() *expectation {
 	e := &expectation{nodes: make([]bool, len(c.nodes)), together: make([]bool, len(c.nodes)), stuck: make([]bool, len(c.nodes)), state: c.reference()}
 	for i := range c.nodes {
-		e.nodes[i] = c.healed(i) && !c.lost(i)
-		e.together[i] = e.nodes[i] && !c.apart[i] && !c.leftOut(i, e.state)
+		e.nodes[i] = c.healed(i) && !c.gone(i)
+		e.together[i] = e.nodes[i] && !c.leaving[i] && !c.leftOut(i, e.state)
 	}
 	for i := range c.nodes {
 		if !e.together[i] || e.state == nil {
@@ -90,10 +88,10 @@ func (c *Cluster) newExpectation() *expectation {
 	return e
 }
 
-// canServe reports whether the healed part can serve a shard, of which it has a member. With a
-// majority of the voters one that is in sync will do, unless it has started anew and another one
-// may have more. Without one the shard must be able to go on as the configuration has it: no member
-// is missing, and none has started anew.
+// canServe reports whether the healed nodes can serve a shard of which they include a member. With
+// a raft quorum, one in-sync member suffices, unless it has restarted and another may have more
+// data. Without a quorum the shard must continue as configured, so no member may be missing or have
+// restarted.
 func (c *Cluster) canServe(e *expectation, shard topology.Shard) bool {
 	if !slices.ContainsFunc(c.Config.Nodes, func(n NodeConfig) bool { return n.Unhealed }) {
 		return true
@@ -108,44 +106,44 @@ func (c *Cluster) canServe(e *expectation, shard topology.Shard) bool {
 			return false
 		}
 		known, _ := e.state.Node(id)
-		copied, inSync := shard.CopyOf(id)
-		return known.Boot == d.node.Boot() && (!inSync || shard.Revision == 0 || copied.Boot == known.Boot)
+		replica, inSync := shard.CopyOf(id)
+		return known.Boot == d.node.Boot() && (!inSync || shard.Revision == 0 || replica.Boot == known.Boot)
 	}
-	if c.decisive(e) {
+	if c.hasQuorum(e) {
 		return !slices.ContainsFunc(shard.InSync, missing) || slices.ContainsFunc(shard.InSync, unchanged)
 	}
 	return !slices.ContainsFunc(shard.Members, func(id topology.NodeID) bool { return !unchanged(id) })
 }
 
-// leftOut reports whether a new node could not become a member, since its log has failed, or was
-// never told to.
+// leftOut reports whether a new node is excused from joining, because its log has failed or it was
+// never told to join.
 func (c *Cluster) leftOut(index int, state *topology.State) bool {
 	if !c.Config.Nodes[index].Empty || state == nil {
 		return false
 	}
 	_, member := state.Node(c.ids[index])
-	return !member && (c.broken(index) || c.abandoned[index])
+	return !member && (c.logFailed(index) || c.abandoned[index])
 }
 
-// healed reports whether the end of the chaos heals a node.
+// healed reports whether the heal includes a node.
 func (c *Cluster) healed(index int) bool { return !c.Config.Nodes[index].Unhealed }
 
-// lost reports whether a node is gone for good: its disk was made to lose what it had promised to
-// keep, and now the node refuses it by name, or has begun a new life under another identity.
-func (c *Cluster) lost(index int) bool {
+// gone reports whether a node is permanently lost: a fault destroyed synced data on its disk, and
+// it now refuses to start or has a new identity.
+func (c *Cluster) gone(index int) bool {
 	d := c.nodes[index]
-	refused := c.refusals[index] != nil && isDamage(c.refusals[index])
+	refused := c.startErrors[index] != nil && isDamage(c.startErrors[index])
 	reborn := d != nil && d.node != nil && d.host.Up() && d.node.ID() != c.ids[index]
-	return (refused || reborn) && c.hit(index)
+	return (refused || reborn) && c.diskDamaged(index)
 }
 
 func isDamage(refusal error) bool {
 	var damage *storage.DamageError
-	var data refusedData
+	var data badDataError
 	return errors.As(refusal, &damage) || errors.As(refusal, &data) || errors.Is(refusal, core.ErrIdentityLost)
 }
 
-// heal ends the chaos: for the whole world, or for a core of nodes and all clients.
+// heal ends the chaos phase for all clients and operators, and for all nodes but the unhealed ones.
 func (c *Cluster) heal() {
 	core := append(c.Config.ClientNames(), c.Config.OperatorNames()...)
 	for i, h := range c.hosts {
@@ -158,58 +156,56 @@ func (c *Cluster) heal() {
 		return
 	}
 	c.World.HealAmong(core...)
-	c.partial = true
+	c.partlyHealed = true
 }
 
-// answerable reports whether there is hope for an operation that begins now. Clients do not try
-// what the healed part cannot answer, be it only a core: each such operation would take them many
-// timeouts.
-func (c *Cluster) answerable(t *task) bool {
-	if t.keyed && c.adrift(t.slot) {
+// worthTrying reports whether an operation that starts now can be answered. Clients skip the
+// others, because each would cost many timeouts.
+func (c *Cluster) worthTrying(t *task) bool {
+	if t.keyed && c.stuckOpen(t.slot) {
 		return false
 	}
-	if !c.partial && !c.bereft() {
+	if !c.partlyHealed && !c.hasOrphanedSlots() {
 		return true
 	}
 	e := c.expect()
 	return e.serving && (!t.keyed || e.served.Contains(t.slot))
 }
 
-// givenUp reports whether clients have ceased to go to an address by themselves, as its node was
-// not healed with the others.
-func (c *Cluster) givenUp(address transport.Address) bool {
-	if !c.partial {
+// unhealedAddress reports whether an address belongs to a node that stayed unhealed. Clients go
+// there only when redirected.
+func (c *Cluster) unhealedAddress(address transport.Address) bool {
+	if !c.partlyHealed {
 		return false
 	}
 	i := c.nodeAt(address)
 	return i >= 0 && !c.healed(i)
 }
 
-// bereft reports whether slots are not served for good, in a world that is healed: a node is gone
-// with its own, or operators have taken some away and given them to nobody, such as one whose
-// DELSLOTS was carried out after it had seemed to fail.
-func (c *Cluster) bereft() bool {
+// hasOrphanedSlots reports whether some slots will never be served after the heal. Either their
+// owner is gone, or operators left them unassigned, for example by a DELSLOTS that seemed to fail
+// and committed later.
+func (c *Cluster) hasOrphanedSlots() bool {
 	if c.World.Now() < c.Config.Chaos {
 		return false
 	}
-	if e := c.expect(); c.reconfigures() && c.calm() && e.state != nil && e.state.AssignedSlots() < slots.Count {
+	if e := c.expect(); c.reconfigures() && c.operatorsDone() && e.state != nil && e.state.AssignedSlots() < slots.Count {
 		return true
 	}
 	if c.Config.AppendFsync == "" {
 		return false
 	}
 	for i := range c.nodes {
-		if c.Config.Nodes[i].Share > 0 && c.lost(i) {
+		if c.Config.Nodes[i].Share > 0 && c.gone(i) {
 			return true
 		}
 	}
 	return false
 }
 
-// adrift reports whether the way of a slot stays open for good, with keys that nobody serves: its
-// target takes none, and those who would have to decide on that have no quorum, as their logs have
-// failed.
-func (c *Cluster) adrift(slot slots.Slot) bool {
+// stuckOpen reports whether a slot stays open forever with keys that no node serves: its target has
+// stopped importing, and failed logs leave no quorum to close it.
+func (c *Cluster) stuckOpen(slot slots.Slot) bool {
 	if c.World.Now() < c.Config.Chaos {
 		return false
 	}
@@ -218,7 +214,7 @@ func (c *Cluster) adrift(slot slots.Slot) bool {
 		return false
 	}
 	mark, marked := e.state.MarkOf(slot)
-	if !marked || c.decisive(e) {
+	if !marked || c.hasQuorum(e) {
 		return false
 	}
 	shard, _ := e.state.Shard(mark.Target)
@@ -226,13 +222,13 @@ func (c *Cluster) adrift(slot slots.Slot) bool {
 	return target >= 0 && e.together[target] && c.nodes[target].node != nil && !c.nodes[target].node.Imports(slot)
 }
 
-// calm reports whether the world is healed and no operator has anything to change any more.
-func (c *Cluster) calm() bool {
+// operatorsDone reports whether the world is healed and all operators have finished.
+func (c *Cluster) operatorsDone() bool {
 	return c.World.Now() >= c.Config.Chaos && !slices.ContainsFunc(c.operators, func(o *operator) bool { return o == nil || !o.idle() })
 }
 
-// complaint says what a node lacks of what is expected, or nothing.
-func (c *Cluster) complaint(e *expectation, index int) string {
+// whyNotConverged describes how a node falls short of the expectation, or returns "".
+func (c *Cluster) whyNotConverged(e *expectation, index int) string {
 	d := c.nodes[index]
 	switch {
 	case !e.nodes[index]:
@@ -242,30 +238,30 @@ func (c *Cluster) complaint(e *expectation, index int) string {
 	case d.host.Paused():
 		return "is paused"
 	case c.isForgotten(e, index):
-		return "was forgotten and does not know it"
+		return "has not learned that the cluster forgot it"
 	case !e.together[index]:
 		return ""
 	case e.serving && !e.stuck[index] && !d.node.Serving():
-		return "does not serve"
+		return "is not serving"
 	}
 	for i, id := range c.ids {
 		if _, member := d.node.State().Node(id); e.together[i] && !member {
 			return "is in a cluster without " + c.hosts[i].Name()
 		}
 		if e.together[i] && d.node.Health(id) != topology.Alive {
-			return "believes " + fmt.Sprintf("%s %v", c.hosts[i].Name(), d.node.Health(id))
+			return fmt.Sprintf("sees %s as %v", c.hosts[i].Name(), d.node.Health(id))
 		}
 	}
-	if lacks := c.misplaced(e, d); lacks != "" {
-		return lacks
+	if problem := c.wrongAddress(e, d); problem != "" {
+		return problem
 	}
 	return c.disagreement(e, d)
 }
 
-// isForgotten reports whether a node takes itself for a member of the cluster that has forgotten
-// it: any member that it speaks to tells it.
+// isForgotten reports whether a node still considers itself a member of a cluster that has
+// forgotten it. Any member that it contacts should tell it.
 func (c *Cluster) isForgotten(e *expectation, index int) bool {
-	if e.state == nil || !c.apart[index] || c.broken(index) {
+	if e.state == nil || !c.leaving[index] || c.logFailed(index) {
 		return false
 	}
 	state := c.nodes[index].node.State()
@@ -273,24 +269,23 @@ func (c *Cluster) isForgotten(e *expectation, index int) bool {
 	return !member && state.Cluster == e.state.Cluster && !state.Stamp().Newer(e.state.Stamp())
 }
 
-// disagreement says what the configuration lacks at a node that is well, or nothing. Where those
-// who decide on it are not well, all that can be expected is that the nodes which are well have the
-// same.
+// disagreement describes how a healthy node's configuration has not converged, or returns "".
+// Without a quorum, the healthy nodes need only have the same version.
 func (c *Cluster) disagreement(e *expectation, d *driver) string {
 	for i, other := range c.nodes {
 		if e.together[i] && other != nil && other.node != nil && other.node.State().Stamp() != d.node.State().Stamp() {
-			return fmt.Sprintf("has version %d of the configuration, %s has %d", d.node.State().Version, other.host.Name(), other.node.State().Version)
+			return fmt.Sprintf("has configuration version %d, but %s has %d", d.node.State().Version, other.host.Name(), other.node.State().Version)
 		}
 	}
-	// A voter whose disk has lost what it had acknowledged is not caught up by its leader.
-	if !d.node.Settled() && !c.struck(d.index) && !c.broken(d.index) && c.decisive(e) {
-		return "has something to change about the configuration"
+	// A leader does not catch up a voter whose disk has lost acknowledged entries.
+	if !d.node.Settled() && !c.lostSynced(d.index) && !c.logFailed(d.index) && c.hasQuorum(e) {
+		return "has a pending configuration change"
 	}
 	return ""
 }
 
-// decisive reports whether a quorum of those who decide on the configuration is well.
-func (c *Cluster) decisive(e *expectation) bool {
+// hasQuorum reports whether a quorum of the raft voters is healthy.
+func (c *Cluster) hasQuorum(e *expectation) bool {
 	members := 0
 	for i, d := range c.nodes {
 		if !e.together[i] || d == nil || d.node == nil || d.node.Consensus().Role() == consensus.Observer {
@@ -299,7 +294,7 @@ func (c *Cluster) decisive(e *expectation) bool {
 		members++
 		well := func(voter topology.NodeID) bool {
 			j := slices.Index(c.ids, voter)
-			return j >= 0 && e.nodes[j] && !c.broken(j)
+			return j >= 0 && e.nodes[j] && !c.logFailed(j)
 		}
 		if !d.node.Consensus().Quorum(well) {
 			return false
@@ -308,33 +303,26 @@ func (c *Cluster) decisive(e *expectation) bool {
 	return members > 0
 }
 
-// misplaced says which node the configuration of another one has at an address where it is not, or
-// nothing. Where those who decide on the configuration are not well that can stay so, and a node
-// without a log is described by others.
-func (c *Cluster) misplaced(e *expectation, d *driver) string {
-	if !c.decisive(e) {
+// wrongAddress describes a peer whose address is outdated in a node's configuration, or returns "".
+// That is allowed without a quorum, and for a peer whose log is damaged or has failed.
+func (c *Cluster) wrongAddress(e *expectation, d *driver) string {
+	if !c.hasQuorum(e) {
 		return ""
 	}
 	for i, id := range c.ids {
-		if !e.together[i] || c.struck(i) || c.broken(i) {
+		if !e.together[i] || c.lostSynced(i) || c.logFailed(i) {
 			continue
 		}
 		if node, _ := d.node.State().Node(id); node.Host != c.hosts[i].Address().String() {
-			return fmt.Sprintf("believes that %s is at %s, and it is at %v", c.hosts[i].Name(), node.Host, c.hosts[i].Address())
+			return fmt.Sprintf("has %s at address %s instead of %v", c.hosts[i].Name(), node.Host, c.hosts[i].Address())
 		}
 	}
 	return ""
 }
 
-// Nodes can be replicas from the start (NodeConfig.Follows). Then what a node has executed may come
-// to nothing: another one takes its place without it. So the nodes' word of what they have done is
-// no evidence of what clients can see, and the clients' history is judged by itself: an operation
-// without an answer may have taken effect, or not. Nor does a node that starts anew without its
-// keys excuse anything.
-
-// unlike names a replica that has other data than its primary, as one has that lags behind. One
-// that was not healed with its primary stays so.
-func (c *Cluster) unlike() string {
+// divergedReplica describes a replica whose data differ from its primary's, or returns "". A
+// replica whose primary was not healed is exempt.
+func (c *Cluster) divergedReplica() string {
 	if !c.replicated() {
 		return ""
 	}
@@ -345,7 +333,7 @@ func (c *Cluster) unlike() string {
 		}
 		own, _ := d.node.State().ShardOf(d.node.ID())
 		if at := slices.Index(c.ids, own.Primary); at >= 0 && e.together[at] && c.nodes[at].node.Space().Digest() != d.node.Space().Digest() {
-			return d.host.Name() + " has other data than the primary of its shard"
+			return d.host.Name() + " has different data than its primary"
 		}
 	}
 	return ""

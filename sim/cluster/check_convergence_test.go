@@ -12,19 +12,18 @@ import (
 	"github.com/ember-cluster/ember/sim"
 )
 
-// cut is a run at whose end the last node, which owns a third of the slots, is neither reached nor
-// healed.
-func cut(seed uint64) (Config, sim.Plan) {
-	config, plan := small(seed)
+// partitionedRun returns a run whose last node, which owns a third of the slots, stays partitioned.
+func partitionedRun(seed uint64) (Config, sim.Plan) {
+	config, plan := smallRun(seed)
 	config.FullCoverage = false
 	config.Nodes[2].Unhealed = true
 	plan.Faults = []sim.Fault{{At: 4 * time.Second, Kind: sim.FaultPartition, Hosts: []string{"node-3"}}}
 	return config, plan
 }
 
-func TestACoreGoesOnWithoutTheRest(t *testing.T) {
+func TestHealedNodesServeWithoutTheOthers(t *testing.T) {
 	for _, full := range []bool{false, true} {
-		config, plan := cut(1)
+		config, plan := partitionedRun(1)
 		config.FullCoverage = full
 		r := mustRun(t, config, plan)
 		if r.Verdict != sim.OK {
@@ -32,12 +31,12 @@ func TestACoreGoesOnWithoutTheRest(t *testing.T) {
 		}
 		read := slices.ContainsFunc(r.History.Operations, func(op *Operation) bool { return op.Call > config.Chaos && op.Outcome == Answered })
 		if read == full {
-			t.Errorf("full coverage %v, and the core was read in the end: %v", full, read)
+			t.Errorf("full coverage %v, final reads were served: %v", full, read)
 		}
 	}
 }
 
-// keyOf returns a key whose slot a node has.
+// keyOf returns a key in one of a node's slots.
 func keyOf(d *driver) string {
 	for number, owned := 0, d.node.Owned(); ; number++ {
 		if key := fmt.Sprint("k", number); owned.Contains(slots.Of([]byte(key))) {
@@ -46,13 +45,11 @@ func keyOf(d *driver) string {
 	}
 }
 
-// Whichever node keeps a key beyond its time, that is seen: here one that its node does not know to
-// end.
-func TestNoNodeKeepsAKeyThatHasEnded(t *testing.T) {
-	for restless := range 3 {
-		config, _ := small(5)
-		// with other keys that end a node would look, and find this one
-		c, err := New(config, sim.Plan{})
+// The check finds an expired key on any node. The test adds one without the node's knowledge.
+func TestALingeringExpiredKeyIsFound(t *testing.T) {
+	for index := range 3 {
+		config, _ := smallRun(5)
+		c, err := New(config, sim.Plan{}) // other expiring keys would make the node find this one
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -62,21 +59,20 @@ func TestNoNodeKeepsAKeyThatHasEnded(t *testing.T) {
 		if failure := c.World.Failure(); failure != nil {
 			t.Fatal(failure)
 		}
-		d := c.nodes[restless]
-		e := setting(keyOf(d), "v")
+		d := c.nodes[index]
+		e := setMutation(keyOf(d), "v")
 		e.ExpireAt = d.host.Wall() + 1000
 		d.node.Space().Apply(e)
-		c.rest()
+		c.quiesce()
 		if failure := c.World.Failure(); failure == nil || failure.Check != "expiry" || !strings.Contains(failure.Detail, d.host.Name()) {
-			t.Errorf("%s has a key that stays: %v", d.host.Name(), failure)
+			t.Errorf("the expired key on %s was not reported: %v", d.host.Name(), failure)
 		}
 	}
 }
 
-// Operators take a slot away and give it to nobody, so the cluster is down. Clients that have much
-// to ask do not wait for it.
-func TestNobodyWaitsForASlotThatWasTakenAway(t *testing.T) {
-	config, plan := small(1)
+// After operators unassign a slot the cluster is down, and clients skip their queued operations.
+func TestClientsSkipAnUnassignedSlot(t *testing.T) {
+	config, plan := smallRun(1)
 	config.Operators, config.Settle = 1, 20*time.Second
 	plan.Inputs = []sim.Input{{At: time.Second, Host: operatorName(1), Args: []string{"owner-866", "CLUSTER", "DELSLOTS", "866"}}}
 	for range 100 {
@@ -88,10 +84,10 @@ func TestNobodyWaitsForASlotThatWasTakenAway(t *testing.T) {
 	}
 }
 
-// A new node becomes a member only if somebody has it meet one.
-func TestANewNodeThatNobodyInvitesIsLeftOut(t *testing.T) {
+// A new node is expected to join only if the plan has a MEET for it.
+func TestANewNodeWithoutAMeetIsLeftOut(t *testing.T) {
 	for _, invited := range []bool{false, true} {
-		config, plan := small(1)
+		config, plan := smallRun(1)
 		config.Operators = 1
 		config.Nodes = append(config.Nodes, NodeConfig{Number: 4, Empty: true})
 		if invited {
@@ -104,17 +100,17 @@ func TestANewNodeThatNobodyInvitesIsLeftOut(t *testing.T) {
 			t.Errorf("invited %v: %s: %s", invited, r.Verdict, r.Detail)
 		}
 		if r.Cluster.abandoned[3] == invited {
-			t.Errorf("invited %v, and that it stays out is excused: %v", invited, r.Cluster.abandoned[3])
+			t.Errorf("invited %v, excused: %v", invited, r.Cluster.abandoned[3])
 		}
 		if _, member := r.Cluster.nodes[0].node.State().Node(r.Cluster.ids[3]); member != invited {
-			t.Errorf("invited %v, and it is a member: %v", invited, member)
+			t.Errorf("invited %v, member: %v", invited, member)
 		}
 	}
 }
 
-// A node that should be in the core and is not healed is missed.
-func TestACoreIsNotExcused(t *testing.T) {
-	config, plan := cut(2)
+// A node that should have been healed but is unreachable causes a stall.
+func TestAnUnreachableHealedNodeIsAStall(t *testing.T) {
+	config, plan := partitionedRun(2)
 	plan.Faults = append(plan.Faults, sim.Fault{At: 4 * time.Second, Kind: sim.FaultPartition, Hosts: []string{"node-2"}})
 	c, err := New(config, plan)
 	if err != nil {
@@ -125,13 +121,13 @@ func TestACoreIsNotExcused(t *testing.T) {
 	c.heal()
 	c.Config.Nodes[1].Unhealed = false
 	c.settle()
-	expectVerdict(t, c.result("test"), sim.Stalled, "node-1 believes node-2")
+	expectVerdict(t, c.result("test"), sim.Stalled, "node-1 sees node-2 as")
 }
 
-// rotten is a run in which the disk of a node without slots loses bits, and the node starts anew.
-func rotten(t *testing.T, fault sim.Fault) *Cluster {
+// withDiskFault returns a cluster in which a node without slots suffers a fault and then restarts.
+func withDiskFault(t *testing.T, fault sim.Fault) *Cluster {
 	t.Helper()
-	config, plan := small(3)
+	config, plan := smallRun(3)
 	config.Nodes[2].Share = 0
 	config.Settle = 20 * time.Second
 	fault.At, fault.Hosts = time.Second, []string{"node-3"}
@@ -151,34 +147,34 @@ func finish(c *Cluster) *Result {
 }
 
 func TestANodeWithADamagedLogIsGone(t *testing.T) {
-	c := rotten(t, sim.Fault{Kind: sim.FaultDiskBitRot, Amount: 200})
+	c := withDiskFault(t, sim.Fault{Kind: sim.FaultDiskBitRot, Amount: 200})
 	r := finish(c)
-	if r.Verdict != sim.OK || !c.lost(2) || c.hosts[2].Up() {
-		t.Errorf("%s: %s; lost %v, up %v", r.Verdict, r.Detail, c.lost(2), c.hosts[2].Up())
+	if r.Verdict != sim.OK || !c.gone(2) || c.hosts[2].Up() {
+		t.Errorf("%s: %s; lost %v, up %v", r.Verdict, r.Detail, c.gone(2), c.hosts[2].Up())
 	}
 }
 
-func TestAWipedNodeIsAnotherOne(t *testing.T) {
-	c := rotten(t, sim.Fault{Kind: sim.FaultWipe, For: time.Millisecond})
-	if r := finish(c); r.Verdict != sim.OK || !c.lost(2) || !c.hosts[2].Up() {
-		t.Errorf("%s: %s; lost %v, up %v", r.Verdict, r.Detail, c.lost(2), c.hosts[2].Up())
+func TestAWipedNodeHasANewIdentity(t *testing.T) {
+	c := withDiskFault(t, sim.Fault{Kind: sim.FaultWipe, For: time.Millisecond})
+	if r := finish(c); r.Verdict != sim.OK || !c.gone(2) || !c.hosts[2].Up() {
+		t.Errorf("%s: %s; lost %v, up %v", r.Verdict, r.Detail, c.gone(2), c.hosts[2].Up())
 	}
 }
 
-// Damage that no fault of the plan explains excuses nobody.
+// Damage that no fault in the plan explains is not excused.
 func TestUnexplainedDamageIsFound(t *testing.T) {
-	c := rotten(t, sim.Fault{Kind: sim.FaultDiskSlow, Amount: 2})
+	c := withDiskFault(t, sim.Fault{Kind: sim.FaultDiskSlow, Amount: 2})
 	for range 200 {
 		c.hosts[2].SimulatedDisk().Rot()
 	}
 	expectVerdict(t, finish(c), sim.Stalled, "node-3 is down")
 }
 
-// A voter whose log a fault has ended cannot decide, and with most of them nobody can. A log that
-// has ended without a fault excuses nothing.
-func TestAQuorumThatCannotWriteDecidesNothing(t *testing.T) {
+// There is no quorum if faults have made most voters' logs fail. A log failure without a fault is
+// not excused.
+func TestVotersWithFailedLogsAreNoQuorum(t *testing.T) {
 	for _, explained := range []bool{true, false} {
-		config, plan := small(3)
+		config, plan := smallRun(3)
 		plan.Inputs = nil
 		if explained {
 			plan.Faults = []sim.Fault{{Kind: sim.FaultDiskFull, Hosts: []string{"node-1", "node-2"}, At: 4900 * time.Millisecond}}
@@ -189,21 +185,21 @@ func TestAQuorumThatCannotWriteDecidesNothing(t *testing.T) {
 		}
 		c.chaos()
 		e := c.expect()
-		if !c.decisive(e) {
-			t.Fatal("three nodes that are well decide nothing")
+		if !c.hasQuorum(e) {
+			t.Fatal("three healthy nodes have no quorum")
 		}
 		for _, d := range c.nodes[:2] {
-			d.endLog(errors.New("no space left on device"))
+			d.failLog(errors.New("no space left on device"))
 		}
-		if c.decisive(e) == explained {
-			t.Errorf("a fault explains it: %v, and what is left decides: %v", explained, c.decisive(e))
+		if c.hasQuorum(e) == explained {
+			t.Errorf("explained by a fault %v, quorum %v", explained, c.hasQuorum(e))
 		}
 	}
 }
 
-// A core of as few voters as can decide does so.
-func TestABareQuorumDecides(t *testing.T) {
-	config, plan := small(5)
+// The smallest possible quorum of healed voters can commit changes.
+func TestABareQuorumCommits(t *testing.T) {
+	config, plan := smallRun(5)
 	config.Nodes = append(config.Nodes, defaultNode(), defaultNode())
 	config.FullCoverage = false
 	voters, err := config.Voters()
@@ -215,13 +211,13 @@ func TestABareQuorumDecides(t *testing.T) {
 		plan.Faults = append(plan.Faults, sim.Fault{At: 4 * time.Second, Kind: sim.FaultPartition, Hosts: []string{nodeName(4 + i)}})
 	}
 	r := mustRun(t, config, plan)
-	if c := r.Cluster; r.Verdict != sim.OK || !c.decisive(c.expect()) || !c.nodes[0].node.Settled() {
+	if c := r.Cluster; r.Verdict != sim.OK || !c.hasQuorum(c.expect()) || !c.nodes[0].node.Settled() {
 		t.Errorf("%s: %s", r.Verdict, r.Detail)
 	}
 }
 
 func TestAReusedBootNumberIsFound(t *testing.T) {
-	c := rotten(t, sim.Fault{Kind: sim.FaultDiskSlow, Amount: 2})
-	c.spoken[2] = 2 // as if the node had spoken before under the number that it takes next
-	expectVerdict(t, finish(c), sim.Violation, "node-3 speaks as boot 1, and has spoken as 2")
+	c := withDiskFault(t, sim.Fault{Kind: sim.FaultDiskSlow, Amount: 2})
+	c.usedBoots[2] = 2 // as if the node had already used its next boot numbers
+	expectVerdict(t, finish(c), sim.Violation, "node-3 sent a message as boot 1 after it already used boot 2")
 }

@@ -13,29 +13,29 @@ import (
 // Invariant: wherever the power fails, the node recovers with its identity, its configuration, an
 // unused boot number, and the data as of the last record on disk.
 
-// rehearsal tries, while faults may strike, what would come of a node if it lost power now: on a
-// copy of its disk, after every event that has changed the disk or has made the node speak. So no
-// crash has to come at the right moment. What was tried before is not tried again: each time the
-// crash comes at the new boundaries between operations on the disk, and within the new ones.
-type rehearsal struct {
-	seen   disksim.Counters
-	spoken uint64
-	// units is how much of what is not synced has been tried.
+// crashCheck simulates power losses on copies of a node's disk during the chaos phase, after every
+// event that changed the disk or the used boot number. A bug is thus found without a crash at just
+// the right moment. Each round tries only the new crash points: the boundaries between disk
+// operations, and the middle of each append.
+type crashCheck struct {
+	seen     disksim.Counters
+	usedBoot uint64
+	// units is how much of the unsynced data has been tried.
 	units int
-	// trials counts the crashes.
+	// trials counts the simulated crashes.
 	trials int
 }
 
-// rehearse lets a node lose power wherever that has not been tried yet.
-func (c *Cluster) rehearse(index int) error {
-	r, disk := &c.rehearsals[index], c.hosts[index].SimulatedDisk()
-	if c.World.Now() >= c.Config.Chaos || !c.hosts[index].Up() || c.hit(index) || disk.Counters() == r.seen && c.spoken[index] == r.spoken {
+// checkCrashPoints tries a node's new crash points.
+func (c *Cluster) checkCrashPoints(index int) error {
+	r, disk := &c.crashChecks[index], c.hosts[index].SimulatedDisk()
+	if c.World.Now() >= c.Config.Chaos || !c.hosts[index].Up() || c.diskDamaged(index) || disk.Counters() == r.seen && c.usedBoots[index] == r.usedBoot {
 		return nil
 	}
 	synced := disk.Counters().Syncs != r.seen.Syncs
-	r.seen, r.spoken = disk.Counters(), c.spoken[index]
+	r.seen, r.usedBoot = disk.Counters(), c.usedBoots[index]
 	if synced {
-		r.units = -1 // there are others before them now
+		r.units = -1 // the sync has renumbered the units
 	}
 	boundaries := disk.CrashBoundaries()
 	for i, units := range boundaries {
@@ -50,8 +50,8 @@ func (c *Cluster) rehearse(index int) error {
 			clone := disk.Clone()
 			clone.CrashAt(point)
 			r.trials++
-			if err := c.comesBack(index, clone); err != nil {
-				return fmt.Errorf("a crash now would keep %d of %d units that are not synced: %w", point, boundaries[len(boundaries)-1], err)
+			if err := c.checkRecovers(index, clone); err != nil {
+				return fmt.Errorf("after a crash that keeps %d of %d unsynced units: %w", point, boundaries[len(boundaries)-1], err)
 			}
 		}
 	}
@@ -59,8 +59,8 @@ func (c *Cluster) rehearse(index int) error {
 	return nil
 }
 
-// comesBack starts a node on a disk, as if it were that of a host, and compares.
-func (c *Cluster) comesBack(index int, disk *disksim.Disk) error {
+// checkRecovers starts a second node on disk and compares it with the running one.
+func (c *Cluster) checkRecovers(index int, disk *disksim.Disk) error {
 	recovered, _, err := recoverLog(disk, c.Config.LogSegment, 1)
 	if err != nil {
 		return err
@@ -72,18 +72,18 @@ func (c *Cluster) comesBack(index int, disk *disksim.Disk) error {
 	case err != nil:
 		return err
 	case node.ID() != c.ids[index]:
-		return fmt.Errorf("it is %v, and was %v", node.ID(), c.ids[index])
-	case node.Boot() <= c.spoken[index]:
-		return fmt.Errorf("it starts as boot %d, and has spoken as %d", node.Boot(), c.spoken[index])
-	case node.State().String() != c.state.String() && node.State().Version <= c.state.Version:
-		return fmt.Errorf("its configuration is\n%v, and was\n%v", node.State(), c.state)
+		return fmt.Errorf("the node recovers with ID %v instead of %v", node.ID(), c.ids[index])
+	case node.Boot() <= c.usedBoots[index]:
+		return fmt.Errorf("the node recovers as boot %d after it already used boot %d", node.Boot(), c.usedBoots[index])
+	case node.State().String() != c.initial.String() && node.State().Version <= c.initial.Version:
+		return fmt.Errorf("the node recovers with the configuration\n%v instead of\n%v", node.State(), c.initial)
 	}
-	return c.dataComeBack(index, disk, node, revived)
+	return c.checkDataRecovers(index, disk, node, revived)
 }
 
-// dataComeBack has a node load its data from a disk, and compares them with what the living one has
-// had.
-func (c *Cluster) dataComeBack(index int, disk *disksim.Disk, node *core.Node, revived *ledger) error {
+// checkDataRecovers loads the second node's data from disk and compares them with the running
+// node's ledger.
+func (c *Cluster) checkDataRecovers(index int, disk *disksim.Disk, node *core.Node, revived *ledger) error {
 	d := c.nodes[index]
 	if !keepsData(d.data.policy) || d.data.loading {
 		return nil
@@ -99,7 +99,7 @@ func (c *Cluster) dataComeBack(index int, disk *disksim.Disk, node *core.Node, r
 		return err
 	}
 	event.Last = log.Last()
-	if err := c.checkPromised(d, event.Last); err != nil {
+	if err := c.checkSynced(d, event.Last); err != nil {
 		return err
 	}
 	at := core.Clock{Now: d.host.Now(), Wall: d.host.Wall()}
@@ -110,12 +110,12 @@ func (c *Cluster) dataComeBack(index int, disk *disksim.Disk, node *core.Node, r
 		}
 	}
 	if _, _, _, err := d.ledger.match(event.Last, revived.bytes, node.Space()); err != nil {
-		return fmt.Errorf("with record %d of its data log: %w", event.Last, err)
+		return fmt.Errorf("with its data log ending at record %d: %w", event.Last, err)
 	}
 	return nil
 }
 
-// A ledger can be the observer of a node that nobody speaks to.
+// A ledger can be the observer of a node that has no clients or peers.
 
 // Executed implements core.Observer.
 func (l *ledger) Executed(core.ClientID, uint64) {}

@@ -10,13 +10,13 @@ import (
 	"github.com/ember-cluster/ember/storage/disksim"
 )
 
-// Whenever the power fails, and whatever part of what was not synced survives, torn at every byte,
-// a node comes back as who it was, with the configuration that it had, and under a number that it
-// has not spoken under.
+// After a power loss at any byte of the unsynced data, a node recovers with its identity, its
+// configuration and an unused boot number.
 func TestANodeSurvivesEveryCrashPoint(t *testing.T) {
-	config, plan := small(3)
+	config, plan := smallRun(3)
 	config.Nodes[2].Share = 0
-	config.Nodes[2].DiskLatency = 300 * time.Millisecond // long enough to speak too soon
+	// long enough to catch a message sent too early
+	config.Nodes[2].DiskLatency = 300 * time.Millisecond
 	for at := time.Second; at < 4*time.Second; at += time.Second {
 		plan.Faults = append(plan.Faults, sim.Fault{At: at, Kind: sim.FaultCrash, Hosts: []string{"node-3"}, For: 100 * time.Millisecond})
 	}
@@ -28,15 +28,15 @@ func TestANodeSurvivesEveryCrashPoint(t *testing.T) {
 	seen, spoken := disksim.Counters{}, uint64(0)
 	h.OnEvent("crash points", func() error {
 		disk := h.SimulatedDisk()
-		if disk.Counters() == seen && c.spoken[2] == spoken {
+		if disk.Counters() == seen && c.usedBoots[2] == spoken {
 			return nil // nothing new to lose
 		}
-		seen, spoken = disk.Counters(), c.spoken[2]
+		seen, spoken = disk.Counters(), c.usedBoots[2]
 		for point := range disk.CrashPoints() {
 			clone := disk.Clone()
 			clone.CrashAt(point)
 			points++
-			if err := c.comesBack(2, clone); err != nil {
+			if err := c.checkRecovers(2, clone); err != nil {
 				return fmt.Errorf("crash at point %d: %w", point, err)
 			}
 		}
@@ -44,7 +44,7 @@ func TestANodeSurvivesEveryCrashPoint(t *testing.T) {
 			clone := disk.Clone()
 			clone.Reseed(random.New(seed))
 			clone.Crash()
-			if err := c.comesBack(2, clone); err != nil {
+			if err := c.checkRecovers(2, clone); err != nil {
 				return fmt.Errorf("crash of seed %d: %w", seed, err)
 			}
 		}

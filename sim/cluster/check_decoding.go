@@ -9,31 +9,28 @@ import (
 // Invariant: a node can decode every message and command, unless the network corrupts bytes. Nodes
 // only count what they drop, so a codec bug would otherwise look like packet loss.
 
-// checkUnderstood checks that nodes and clients have understood each other, unless the network has
-// put other words into their mouths. What nodes drop, they count and forget, so a mistake in a
-// codec would otherwise look like a lossy network.
-func (c *Cluster) checkUnderstood() error {
-	if c.plans(sim.FaultCorrupt) || c.Config.Network.Corrupt > 0 {
+// checkDecoding checks the nodes' counters of undecodable input.
+func (c *Cluster) checkDecoding() error {
+	if c.hasFault(sim.FaultCorrupt) || c.Config.Network.Corrupt > 0 {
 		return nil
 	}
-	if c.anyStruck() {
-		return nil // a node that has lost its identity is a stranger
+	if c.anyLostSynced() {
+		return nil // a node that lost its identity is unknown to its peers
 	}
 	for _, d := range c.nodes {
 		if d == nil || d.node == nil {
-			continue // it never came up
+			continue // it never started
 		}
 		counters := d.node.Counters()
 		dropped := counters.Bus.Dropped()
-		// what comes late from a node that has left, or of a cluster that was left
-		if c.reconfigures() {
+		if c.reconfigures() { // late messages from a former member or cluster are expected
 			dropped -= counters.Bus.ForeignCluster + counters.Bus.Strangers
 		}
 		if dropped > 0 {
-			return fmt.Errorf("%s did not understand %d messages of its peers, and nothing has corrupted them: %+v", d.host.Name(), dropped, counters.Bus)
+			return fmt.Errorf("%s could not decode %d peer messages, although none was corrupted: %+v", d.host.Name(), dropped, counters.Bus)
 		}
 		if counters.ProtocolErrors > 0 {
-			return fmt.Errorf("%s did not understand %d commands of clients", d.host.Name(), counters.ProtocolErrors)
+			return fmt.Errorf("%s could not parse %d client commands", d.host.Name(), counters.ProtocolErrors)
 		}
 	}
 	return nil

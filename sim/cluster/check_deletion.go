@@ -13,23 +13,22 @@ import (
 // allows its eviction. During CLIENT PAUSE it deletes nothing, except expired keys that another
 // node may come to serve.
 
-// deletion is a key that a node has deleted by itself.
+// deletion is a key that a node deleted without a command.
 type deletion struct {
 	by *driver
 	at time.Duration
-	// effect is where it stands in the node's ledger, wall what the node's wall clock showed.
-	effect int
-	wall   int64
-	// shared says that another node may come to serve the node's keys, by a wall clock of its own:
-	// slots were on their way, or the shard has replicas.
+	// offset is the deletion's position in the node's ledger.
+	offset int
+	// wall is the node's wall clock at that time.
+	wall int64
+	// shared is set if another node, with its own wall clock, may come to serve the keys: a slot
+	// was migrating, or the shard has replicas.
 	shared bool
-	// paused is the pause in which it was, if any.
-	paused *aside
+	// paused is the CLIENT PAUSE in effect at that time, if any.
+	paused *singleCommand
 }
 
-// checkDeletions checks that nodes delete by themselves only what they may: keys whose time has
-// passed and, for want of memory, those that maxmemory-policy names. In a pause the data stays as
-// it is, but for what has ended where keys are shared.
+// checkDeletions checks all deletions that no command caused.
 func (c *Cluster) checkDeletions() error {
 	pauses := c.history.pauses()
 	byNode := map[*driver][]deletion{}
@@ -40,7 +39,7 @@ func (c *Cluster) checkDeletions() error {
 				gone.paused = p.by
 			}
 		}
-		// what a key's end says is the model's affair
+		// the linearizability check covers plain expiry
 		if gone.paused == nil && c.Config.MaxMemory == 0 {
 			continue
 		}
@@ -57,22 +56,22 @@ func (c *Cluster) checkDeletions() error {
 	return nil
 }
 
-// checkDeletions goes through a node's effects to what it has deleted by itself.
+// checkDeletions replays the ledger and checks each deletion against the key's expiry time.
 func (l *ledger) checkDeletions(policy string, deletions []deletion) error {
 	keys, at := l.base.Keys(), 0
 	for at < len(l.bytes) && len(deletions) > 0 {
 		effect, size, err := keyspace.DecodeEffect(l.bytes[at:])
 		if err != nil {
-			return fmt.Errorf("the ledger does not decode: %w", err)
+			return fmt.Errorf("decoding the ledger: %w", err)
 		}
-		if gone := deletions[0]; gone.effect == at {
+		if gone := deletions[0]; gone.offset == at {
 			end := keys[string(effect.Key)]
 			evictable := strings.HasPrefix(policy, "allkeys-") || strings.HasPrefix(policy, "volatile-") && end != 0
-			switch over := model.Expired(end, gone.wall); {
-			case gone.paused != nil && !(over && gone.shared):
-				return fmt.Errorf("%q was deleted at %v, in spite of %q", effect.Key, gone.at, gone.paused.args)
-			case !over && !evictable:
-				return fmt.Errorf("%q with the end %d was deleted at %v, when the clock showed %d and maxmemory-policy was %q", effect.Key, end, gone.at, gone.wall, policy)
+			switch expired := model.Expired(end, gone.wall); {
+			case gone.paused != nil && !(expired && gone.shared):
+				return fmt.Errorf("%q was deleted at %v despite %q", effect.Key, gone.at, gone.paused.args)
+			case !expired && !evictable:
+				return fmt.Errorf("%q with expiry time %d was deleted at %v, when the wall clock was %d and maxmemory-policy was %q", effect.Key, end, gone.at, gone.wall, policy)
 			}
 			deletions = deletions[1:]
 		}

@@ -11,70 +11,70 @@ import (
 // Invariant: the incarnation that a node knows for a peer never decreases, and never exceeds the
 // highest that the peer has had.
 
-// heard is all that checkIncarnations goes by at a node: as long as it is the same, the check finds
-// what it has found before.
-type heard struct {
+// gossipSnapshot is the input of checkIncarnations at one node. While it is unchanged, the check is
+// skipped.
+type gossipSnapshot struct {
 	state        *topology.State
 	incarnations []uint64
-	// named is the cluster's.
-	named int
-	// fresh is scratch.
+	// identified is a copy of Cluster.identified.
+	identified int
+	// fresh is scratch space.
 	fresh []uint64
 }
 
-// heardMore reports whether a node goes by something else than when this was asked last. In a
-// cluster that is so large that each look is at others it does not say no.
-func (d *driver) heardMore() bool {
+// gossipChanged reports whether the snapshot has changed since the last call. It is always true in
+// a cluster so large that each check covers different peers.
+func (d *driver) gossipChanged() bool {
 	if len(d.cluster.ids) > incarnationsAtOnce {
 		return true
 	}
-	h := &d.heard
+	h := &d.gossipSeen
 	h.fresh = d.node.AppendIncarnations(h.fresh[:0])
-	if h.state == d.node.State() && h.named == d.cluster.named && slices.Equal(h.fresh, h.incarnations) {
+	if h.state == d.node.State() && h.identified == d.cluster.identified && slices.Equal(h.fresh, h.incarnations) {
 		return false
 	}
-	h.state, h.named = d.node.State(), d.cluster.named
+	h.state, h.identified = d.node.State(), d.cluster.identified
 	h.fresh, h.incarnations = h.incarnations, h.fresh
 	return true
 }
 
-// incarnationsAtOnce is how many peers' incarnations are looked at after a message: in a cluster
-// that is not large, all. In a larger one each has its turn, since every message to every node
-// would otherwise cost time in proportion to the cluster.
+// incarnationsAtOnce is the number of peers checked after each message. In a larger cluster the
+// peers take turns, because every message would otherwise cost time proportional to the cluster's
+// size.
 const incarnationsAtOnce = 32
 
-// incarnationsHeld are what a node has believed of its peers.
-type incarnationsHeld struct {
-	// believed are their incarnations, by index; believedIn is the configuration in force then.
-	believed []uint64
-	// learnt are when the node has learnt of these, by its own clock: of a peer's first one it
-	// counts as ever.
-	learnt     []time.Duration
-	believedIn *topology.State
-	// next is the peer whose turn it is.
+// peerIncarnations is what a node last knew of its peers' incarnations.
+type peerIncarnations struct {
+	// known has the incarnations, by node index.
+	known []uint64
+	// learnedAt has when the node learned each, by its own clock. It is 0 for a peer's first
+	// incarnation.
+	learnedAt []time.Duration
+	// config is the node's configuration at the last check.
+	config *topology.State
+	// next is the index of the next peer to check.
 	next int
 }
 
-// checkIncarnations checks what a node has come to believe of the incarnations of its peers. Only a
-// member itself raises its incarnation, so nobody may know a higher one than the member has had,
-// and what is known of it never falls: a lower one would be believed over the refutation that has
-// overtaken it. Of one that was forgotten and has joined anew it begins anew.
+// checkIncarnations checks the incarnations that a node knows. Only a member raises its own
+// incarnation, so no peer can know a higher one. A decrease would let an old suspicion override its
+// refutation. A member that was forgotten and rejoins starts over.
 func (c *Cluster) checkIncarnations(d *driver) error {
 	if d.node == nil {
 		return nil
 	}
-	if d.peers.believed == nil {
-		d.peers.believed, d.peers.learnt = make([]uint64, len(c.ids)), make([]time.Duration, len(c.ids))
+	if d.peers.known == nil {
+		d.peers.known, d.peers.learnedAt = make([]uint64, len(c.ids)), make([]time.Duration, len(c.ids))
 	}
-	if state := d.node.State(); state != d.peers.believedIn {
-		d.peers.believedIn = state
-		for i, apart := range c.apart {
-			if apart { // it may have gone and come back since
-				d.peers.believed[i] = 0
+	if state := d.node.State(); state != d.peers.config {
+		d.peers.config = state
+		for i, apart := range c.leaving {
+			if apart { // it may have left and rejoined
+				d.peers.known[i] = 0
 			}
 		}
 	}
-	c.noteIncarnation(d)
+	c.recordIncarnation(d)
 	for range min(len(c.ids), incarnationsAtOnce) {
 		if err := c.checkIncarnation(d, d.peers.next); err != nil {
 			return err
@@ -84,33 +84,34 @@ func (c *Cluster) checkIncarnations(d *driver) error {
 	return nil
 }
 
-// noteIncarnation notes the node's own, which it may tell before it has heard anybody.
-func (c *Cluster) noteIncarnation(d *driver) {
+// recordIncarnation records the node's own incarnation, which it may send before it receives
+// anything.
+func (c *Cluster) recordIncarnation(d *driver) {
 	c.incarnations[d.index] = max(c.incarnations[d.index], d.node.Incarnation(c.ids[d.index]))
 }
 
-// checkIncarnation checks what a node believes of one peer.
+// checkIncarnation checks the incarnation that a node knows for one peer.
 func (c *Cluster) checkIncarnation(d *driver, peer int) error {
 	id := c.ids[peer]
 	if _, member := d.node.State().Node(id); !member {
-		d.peers.believed[peer] = 0
+		d.peers.known[peer] = 0
 		return nil
 	}
 	incarnation := d.node.Incarnation(id)
 	if incarnation > c.incarnations[peer] {
-		return fmt.Errorf("%s believes in incarnation %d of %s, which has not been beyond %d",
+		return fmt.Errorf("%s knows incarnation %d of %s, whose highest incarnation is %d",
 			d.host.Name(), incarnation, c.hosts[peer].Name(), c.incarnations[peer])
 	}
-	if incarnation < d.peers.believed[peer] {
-		return fmt.Errorf("the incarnation of %s that %s believes in falls from %d to %d",
-			c.hosts[peer].Name(), d.host.Name(), d.peers.believed[peer], incarnation)
+	if incarnation < d.peers.known[peer] {
+		return fmt.Errorf("the incarnation of %s known to %s decreased from %d to %d",
+			c.hosts[peer].Name(), d.host.Name(), d.peers.known[peer], incarnation)
 	}
-	if incarnation > d.peers.believed[peer] {
-		d.peers.learnt[peer] = 0
-		if d.peers.believed[peer] > 0 {
-			d.peers.learnt[peer] = d.host.Now()
+	if incarnation > d.peers.known[peer] {
+		d.peers.learnedAt[peer] = 0
+		if d.peers.known[peer] > 0 {
+			d.peers.learnedAt[peer] = d.host.Now()
 		}
 	}
-	d.peers.believed[peer] = incarnation
+	d.peers.known[peer] = incarnation
 	return nil
 }

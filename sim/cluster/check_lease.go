@@ -4,8 +4,8 @@ import "fmt"
 
 // Invariant: at any instant at most one node of a shard holds the lease, each by its own clock.
 
-// checkReign checks that no two nodes answer for the same shard at one time, each by its own clock.
-func (c *Cluster) checkReign(d *driver) error {
+// checkLease checks that no other node of the shard holds a lease while d does.
+func (c *Cluster) checkLease(d *driver) error {
 	if !d.node.Reigns(d.host.Now()) {
 		return nil
 	}
@@ -15,7 +15,7 @@ func (c *Cluster) checkReign(d *driver) error {
 			continue
 		}
 		if shard, _ := other.node.State().ShardOf(other.node.ID()); shard.ID == own.ID && other.node.Reigns(other.host.Now()) {
-			return fmt.Errorf("%s and %s both answer for a shard, in the epochs %d and %d", d.host.Name(), other.host.Name(), own.Epoch, shard.Epoch)
+			return fmt.Errorf("%s and %s both hold the lease of one shard, in epochs %d and %d", d.host.Name(), other.host.Name(), own.Epoch, shard.Epoch)
 		}
 	}
 	return nil

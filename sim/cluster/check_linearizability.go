@@ -16,8 +16,7 @@ import (
 // Invariant: the clients' history is linearizable. The loss_*.go files add the data losses that the
 // fault model allows to the history, or exclude the affected slots.
 
-// model translates a reply into the terms of the model, which knows no difference between RESP2 and
-// RESP3.
+// model converts a reply to the checker's type, which does not distinguish RESP2 from RESP3.
 func (m *replyMemory) model(v *resp.Value) linearizability.Reply {
 	switch v.Kind {
 	case resp.KindNull:
@@ -41,7 +40,7 @@ func (m *replyMemory) model(v *resp.Value) linearizability.Reply {
 	return linearizability.Reply{Kind: linearizability.Bulk, Text: m.text(v.Str)}
 }
 
-// model returns the history in the terms of the checker.
+// model converts the history to the checker's type.
 func (h *History) model() []linearizability.Operation {
 	operations := make([]linearizability.Operation, len(h.Operations))
 	for i, op := range h.Operations {
@@ -49,30 +48,29 @@ func (h *History) model() []linearizability.Operation {
 			ID: uint64(op.ID), Client: op.Client, Args: op.Args, Call: op.Call, Return: op.Return, Reply: op.Reply,
 		}
 		if op.Outcome == Answered && op.Reply.Kind == linearizability.Nil {
-			operations[i].Call += op.hasWaited()
+			operations[i].Call += op.minWait()
 		}
 		switch {
 		case op.crossSlot || op.Outcome == Refused:
-			// without effect, as checkAttempts verifies
+			// checkAttempts verifies that it had no effect
 			operations[i].Outcome = linearizability.Failed
 		case op.Outcome == Answered:
 			operations[i].Outcome = linearizability.OK
 		default:
 			operations[i].Outcome = linearizability.Unknown
 			operations[i].Return = linearizability.Never
-			op.nameChosen(&operations[i], h.revocable)
+			op.resolveChoice(&operations[i], h.revocable)
 		}
 	}
 	linearizability.Read(operations)
 	return operations
 }
 
-// nameChosen tells of an operation without an answer what the node has chosen, by the effect that
-// it had: the member that SPOP has taken, or the ID that XADD has given. Else each member could be
-// the one that is gone, and several such operations leave thousands of sets to be followed. Where
-// another node may go on without the effect, the operation becomes one that does the same if it
-// does anything.
-func (op *Operation) nameChosen(o *linearizability.Operation, revocable bool) {
+// resolveChoice looks up what the node chose for an unanswered operation: the member that SPOP
+// removed, or the ID that XADD assigned. Otherwise any member could be the missing one, and a few
+// such operations would give the checker thousands of states. If a failover can undo the mutation,
+// the operation is replaced by a deterministic one whose outcome stays unknown.
+func (op *Operation) resolveChoice(o *linearizability.Operation, revocable bool) {
 	at := slices.Index(op.Args, "*")
 	if op.Args[0] != "SPOP" && (op.Args[0] != "XADD" || at < 0) {
 		return
@@ -95,8 +93,8 @@ func (op *Operation) nameChosen(o *linearizability.Operation, revocable bool) {
 	}
 }
 
-// chosen returns the member that an SPOP has taken, or the ID that an XADD has given; false if the
-// set has come to its end by that, and was deleted.
+// chosen returns the member that SPOP removed or the ID that XADD assigned. It returns false if
+// SPOP emptied the set, because the mutation is then a deletion.
 func (a *Attempt) chosen() (text string, named bool) {
 	effect, _, err := keyspace.DecodeEffect(a.log.by.ledger.bytes[a.command().effect:])
 	if err != nil {
@@ -112,18 +110,17 @@ func (a *Attempt) chosen() (text string, named bool) {
 	return string(members.Prefixed(keyspace.MaxStringLength)), true
 }
 
-// judge decides whether the clients' history is linearizable. Unknown outcomes are resolved by what
-// the nodes say that they executed; that this is all they executed is checked by checkEnd.
-//
-// The witness is what the nodes say of when they executed an operation.
-func (c *Cluster) judge(e evidence) *linearizability.Report {
+// checkHistory checks that the history is linearizable. It resolves unknown outcomes by the
+// mutations that the nodes reported, and checkEnd verifies that those reports are complete. The
+// reported execution times serve as the checker's witness.
+func (c *Cluster) checkHistory(e evidence) *linearizability.Report {
 	if e.applied != nil {
 		e.operations = linearizability.Resolve(e.operations, e.applied)
 	}
 	report := linearizability.Check(e.operations, linearizability.Options{
 		StepBudget: c.Config.StepBudget, MaxClockError: c.clockError(),
 		Witness: func(id uint64) (time.Duration, bool) {
-			if at, own := c.history.ownAt(id); own {
+			if at, own := c.history.nodeOperationTime(id); own {
 				return at, true
 			}
 			return c.history.Executed(c.history.Operations[id])
@@ -132,8 +129,7 @@ func (c *Cluster) judge(e evidence) *linearizability.Report {
 	return &report
 }
 
-// evidence is the history in the terms of the checker, and when each operation took effect that
-// did.
+// evidence is the history in the checker's type, with the times at which operations took effect.
 type evidence struct {
 	operations []linearizability.Operation
 	applied    linearizability.Log
@@ -142,19 +138,19 @@ type evidence struct {
 func (c *Cluster) evidence() evidence {
 	h := c.history
 	if c.replicated() {
-		return evidence{operations: c.revocableModel()}
+		return evidence{operations: c.replicatedOperations()}
 	}
-	return evidence{append(h.model(), h.ownModel()...), func(id uint64) (time.Duration, bool) {
-		if at, own := h.ownAt(id); own {
+	return evidence{append(h.model(), h.nodeOperationsModel()...), func(id uint64) (time.Duration, bool) {
+		if at, own := h.nodeOperationTime(id); own {
 			return at, true
 		}
 		return h.Applied(h.Operations[id])
 	}}
 }
 
-// clockError bounds how far a node's wall clock may have been from the world's.
+// clockError returns the largest possible error of a node's wall clock.
 func (c *Cluster) clockError() time.Duration {
-	bound := 2 * time.Millisecond // readings are whole milliseconds
+	bound := 2 * time.Millisecond // readings are truncated to milliseconds
 	for _, node := range c.Config.Nodes {
 		bound = max(bound, node.WallOffset.Abs()+2*time.Millisecond)
 	}
@@ -166,7 +162,7 @@ func (c *Cluster) clockError() time.Duration {
 	return bound
 }
 
-// verdictOf translates the checker's report.
+// verdictOf converts the checker's report to a verdict and its detail.
 func verdictOf(report *linearizability.Report) (sim.Verdict, string) {
 	switch report.Verdict {
 	case linearizability.Legal:
@@ -177,10 +173,10 @@ func verdictOf(report *linearizability.Report) (sim.Verdict, string) {
 	return sim.Unknown, fmt.Sprintf("linearizability is undecided: %v", report)
 }
 
-// revocableModel returns the history in the terms of the checker, but for slots whose data were
-// lost in a way that nobody can help. An operation without an answer has taken effect if what a
-// node has executed of it has survived. If that is not known, it may have.
-func (c *Cluster) revocableModel() []linearizability.Operation {
+// replicatedOperations converts the history of a replicated run to the checker's type, without the
+// slots whose loss is allowed. An unanswered operation took effect if its log entry survived. If
+// that is not known, its outcome stays unknown.
+func (c *Cluster) replicatedOperations() []linearizability.Operation {
 	operations := c.history.model()
 	for i, op := range c.history.Operations {
 		o := &operations[i]
@@ -188,13 +184,13 @@ func (c *Cluster) revocableModel() []linearizability.Operation {
 			continue
 		}
 		switch attempt := op.applied(); {
-		case attempt == nil || c.fate(attempt) == forgotten && !c.mayHaveLeft(attempt, op.slot):
+		case attempt == nil || c.fate(attempt) == discarded && !c.mayHaveLeft(attempt, op.slot):
 			o.Outcome, o.Return = linearizability.Failed, op.Call
 		case c.fate(attempt) == survived:
 			o.Outcome, o.Return = linearizability.Applied, attempt.command().executed
 		}
 	}
 	return slices.DeleteFunc(operations, func(o linearizability.Operation) bool {
-		return c.allowed.forfeited.Contains(c.history.Operations[o.ID].slot)
+		return c.allowed.slots.Contains(c.history.Operations[o.ID].slot)
 	})
 }

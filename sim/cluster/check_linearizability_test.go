@@ -9,8 +9,8 @@ import (
 	"github.com/ember-cluster/ember/linearizability"
 )
 
-// What a node has popped is known, though the client has never heard it.
-func TestALostSPOPIsAnsweredByItsEffect(t *testing.T) {
+// The ledger shows which member a node popped, even if the reply was lost.
+func TestALostSPOPIsResolvedFromTheLedger(t *testing.T) {
 	d := &driver{}
 	remove := func(member string) uint32 {
 		d.ledger.add(&keyspace.Effect{Kind: keyspace.Remove, Key: []byte("s"), Value: wire.AppendPrefixed(nil, []byte(member))})
@@ -26,9 +26,9 @@ func TestALostSPOPIsAnsweredByItsEffect(t *testing.T) {
 	operations := h.model()
 	popped := linearizability.Reply{Kind: linearizability.Bulk, Text: "b"}
 	if o := operations[0]; o.Outcome != linearizability.OK || !o.Reply.Equal(popped) || o.Return != time.Second {
-		t.Errorf("the checker is told %v, %+v until %v", o.Outcome, o.Reply, o.Return)
+		t.Errorf("the checker got %v, %+v until %v", o.Outcome, o.Reply, o.Return)
 	}
 	if o := operations[1]; o.Outcome != linearizability.Unknown {
-		t.Errorf("of one without an effect the checker is told %v, %+v", o.Outcome, o.Reply)
+		t.Errorf("for an SPOP without effect the checker got %v, %+v", o.Outcome, o.Reply)
 	}
 }

@@ -17,36 +17,33 @@ import (
 // Invariant: after an atomic migration, the target starts with exactly the keys, values and expiry
 // times that the source had when it stopped serving the slot.
 
-// handovers are what slots held that change hands with all their keys, when their owner ceased to
-// serve them. The next one must begin with the same: no key is lost or comes back, and none has
-// another value or another end.
+// handovers holds the contents of migrating slots as of when their source stopped serving them.
 type handovers struct {
-	// vacated are the slots that nobody serves for that reason.
+	// vacated has the slots that the source has stopped serving and the target does not serve yet.
 	vacated slots.Set
 	left    map[slots.Slot]handover
 }
 
-// handover is what a slot held.
+// handover is the contents of one such slot.
 type handover struct {
 	by   *driver
 	at   time.Duration
-	keys map[string]keptKey
-	// wall is the time of day that the node went by.
+	keys map[string]keySummary
+	// wall is the source's wall clock at that time.
 	wall int64
 }
 
-// keptKey is what must stay the same of a key: a hash of its value, and when it ends, in Unix
-// milliseconds.
-type keptKey struct {
-	value uint64
-	end   int64
-	// over says that the slot's former owner has deleted the key since, which had ended by that
-	// one's clock.
-	over bool
+// keySummary is what a migration must preserve of a key: the hash of its value, and its expiry time
+// in Unix milliseconds.
+type keySummary struct {
+	value    uint64
+	expireAt int64
+	// expired is set if the source has since deleted the key as expired by its own clock.
+	expired bool
 }
 
-// leave notes what a node has of slots that it does not serve any more, until the configuration
-// says whose they are.
+// leave records the contents of slots that a node has stopped serving until their owner is
+// committed.
 func (h *handovers) leave(d *driver, set slots.Set) {
 	if set.Empty() {
 		return
@@ -56,30 +53,29 @@ func (h *handovers) leave(d *driver, set slots.Set) {
 	}
 	h.vacated = h.vacated.Union(set)
 	for slot, ok := set.Next(0); ok; slot, ok = set.Next(slot + 1) {
-		h.left[slot] = handover{by: d, at: d.cluster.World.Now(), keys: keptKeys(d.node.Space(), slot), wall: d.node.Wall()}
+		h.left[slot] = handover{by: d, at: d.cluster.World.Now(), keys: summarizeKeys(d.node.Space(), slot), wall: d.node.Wall()}
 	}
 }
 
-// deletes notes that a node has deleted a key of a slot that is still on its way from it.
+// deletes records that the source has deleted a key in a vacated slot.
 func (h *handovers) deletes(d *driver, slot slots.Slot, key []byte) {
 	if was := h.left[slot]; was.by == d {
-		if kept, there := was.keys[string(key)]; there && model.Expired(kept.end, d.node.Wall()+1) {
-			kept.over = true
+		if kept, there := was.keys[string(key)]; there && model.Expired(kept.expireAt, d.node.Wall()+1) {
+			kept.expired = true
 			was.keys[string(key)] = kept
 		}
 	}
 }
 
-// flushes notes that a client has deleted a key which was waiting at a node for an owner of its
-// slot.
+// flushes records that a client has flushed a key in a vacated slot.
 func (h *handovers) flushes(d *driver, slot slots.Slot, key string) {
 	if was := h.left[slot]; was.by == d {
 		delete(was.keys, key)
 	}
 }
 
-// restart forgets what the slots held that have become a node's before it started again. It may
-// have lost keys of them, and may hand them on without having served them.
+// restart forgets the vacated slots that a restarted node already owns. It may have lost keys in
+// them, and may migrate them on without having served them.
 func (h *handovers) restart(d *driver) {
 	if h.vacated.Empty() || d.cluster.reference() == nil {
 		return
@@ -94,8 +90,8 @@ func (h *handovers) restart(d *driver) {
 	}
 }
 
-// arrive checks what a node has of slots that it serves from now on. Nothing is known of one that
-// has started since: it may have lost what its disk had not promised to keep.
+// arrive checks the contents of slots that a node starts to serve. A node that has restarted since
+// the handover is exempt, because it may have lost unsynced data.
 func (h *handovers) arrive(d *driver, set slots.Set) error {
 	if !set.Overlaps(h.vacated) {
 		return nil
@@ -108,63 +104,64 @@ func (h *handovers) arrive(d *driver, set slots.Set) error {
 		if was.by.index == d.index || d.began > was.at {
 			continue
 		}
-		are := keptKeys(d.node.Space(), slot)
-		//unordered: each key is judged by itself
-		// it has expired in the Step that froze the slot, behind what was sent last
-		maps.DeleteFunc(are, func(key string, is keptKey) bool {
+		are := summarizeKeys(d.node.Space(), slot)
+		//unordered: each key is tested independently
+		// it expired in the step that froze the slot, after the last data were sent
+		maps.DeleteFunc(are, func(key string, is keySummary) bool {
 			_, known := was.keys[key]
-			return !known && model.Expired(is.end, was.wall+1)
+			return !known && model.Expired(is.expireAt, was.wall+1)
 		})
 		if err := d.compareKeys(was.keys, are); err != nil {
-			return fmt.Errorf("slot %d comes from %s to %s, and %w", slot, was.by.host.Name(), d.host.Name(), err)
+			return fmt.Errorf("slot %d migrated from %s to %s, but %w", slot, was.by.host.Name(), d.host.Name(), err)
 		}
 	}
 	return nil
 }
 
-// compareKeys returns what has changed on the way. What has ended, or finds no room, may be gone.
-func (d *driver) compareKeys(were, are map[string]keptKey) error {
+// compareKeys returns an error if the migration changed a key. Expired or evicted keys may be
+// missing.
+func (d *driver) compareKeys(were, are map[string]keySummary) error {
 	for _, key := range slices.Sorted(maps.Keys(were)) {
 		was := were[key]
 		is, there := are[key]
 		switch {
-		case !there && !was.over && !model.Expired(was.end, d.node.Wall()+1) && d.cluster.Config.MaxMemory == 0:
-			return fmt.Errorf("%q is lost", key)
-		case there && is.end != was.end:
-			return fmt.Errorf("%q, which was to end at %d, ends at %d", key, was.end, is.end)
+		case !there && !was.expired && !model.Expired(was.expireAt, d.node.Wall()+1) && d.cluster.Config.MaxMemory == 0:
+			return fmt.Errorf("key %q was lost", key)
+		case there && is.expireAt != was.expireAt:
+			return fmt.Errorf("the expiry time of key %q changed from %d to %d", key, was.expireAt, is.expireAt)
 		case there && is.value != was.value:
-			return fmt.Errorf("%q has another value", key)
+			return fmt.Errorf("the value of key %q changed", key)
 		}
 	}
 	for _, key := range slices.Sorted(maps.Keys(are)) {
 		if _, known := were[key]; !known {
-			return fmt.Errorf("%q was not there", key)
+			return fmt.Errorf("key %q was not on the source", key)
 		}
 	}
 	return nil
 }
 
-// keptKeys returns the keys of a slot; nil if there are none.
-func keptKeys(space *keyspace.Space, slot slots.Slot) map[string]keptKey {
+// summarizeKeys summarizes the keys in a slot. It returns nil if there are none.
+func summarizeKeys(space *keyspace.Space, slot slots.Slot) map[string]keySummary {
 	if space.Count(slot) == 0 {
 		return nil
 	}
-	keys := make(map[string]keptKey, space.Count(slot))
+	keys := make(map[string]keySummary, space.Count(slot))
 	for key := range space.Keys(slot, math.MaxInt) {
 		value, _ := space.Peek(slot, key)
-		keys[string(key)] = keptKey{value: hashOf(value), end: value.ExpireAt()}
+		keys[string(key)] = keySummary{value: hashOf(value), expireAt: value.ExpireAt()}
 	}
 	return keys
 }
 
-// hashOfText returns the hash of a text (FNV-1a).
+// hashOfText returns the FNV-1a hash of text.
 func hashOfText(text []byte) uint64 {
 	hash := fnv.New64a()
 	hash.Write(text)
 	return hash.Sum64()
 }
 
-// hashOf returns a hash of a value, which does not depend on how the node keeps it.
+// hashOf returns a hash of a value that does not depend on its encoding.
 func hashOf(value keyspace.Value) uint64 {
 	var first, second [keyspace.MaxIntegerLength]byte
 	switch value.Type() {
@@ -174,23 +171,23 @@ func hashOf(value keyspace.Value) uint64 {
 		return hashOfStream(value.Stream())
 	}
 	sum, number := uint64(value.Type()), uint64(0)
-	for row := range value.Rows(0) {
-		one := hashOfText(row.Text(&first))
+	for spec := range value.Rows(0) {
+		one := hashOfText(spec.Text(&first))
 		switch value.Type() {
-		case keyspace.List: // of which alone the order matters
+		case keyspace.List: // order matters only in a list
 			number++
 			one ^= number
 		case keyspace.Hash:
-			one ^= hashOfText(row.ValueText(&second)) << 1
+			one ^= hashOfText(spec.ValueText(&second)) << 1
 		case keyspace.SortedSet:
-			one ^= uint64(row.Score()) << 1
+			one ^= uint64(spec.Score()) << 1
 		}
 		sum += one * (one | 1)
 	}
 	return sum
 }
 
-// hashOfStream returns a hash of all that a stream has and knows.
+// hashOfStream returns a hash of a stream's entries, groups and metadata.
 func hashOfStream(stream keyspace.StreamView) uint64 {
 	hash := fnv.New64a()
 	fmt.Fprint(hash, stream.StreamState)
@@ -212,12 +209,12 @@ func hashOfStream(stream keyspace.StreamView) uint64 {
 	return hash.Sum64()
 }
 
-// checkStaging checks that the target of a move has had what its source has, if it has just
-// compared that. The node would begin anew by itself, and no client would notice; but it looks at
-// the values of only so many keys as the simulator's slots have.
+// checkStaging checks that a migration's target never finds its digest different from the source's.
+// The target would restart the migration and no client would notice, but the digest covers the
+// values only of slots as small as the simulator's.
 func (c *Cluster) checkStaging(d *driver) error {
 	if c.marks.Hits(marks.MigrationDiffers) > 0 {
-		return fmt.Errorf("%s has staged other keys than the source of their slots has", d.host.Name())
+		return fmt.Errorf("the keys that %s staged for a migration differ from the source's", d.host.Name())
 	}
 	return nil
 }

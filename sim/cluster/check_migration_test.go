@@ -8,8 +8,8 @@ import (
 	"github.com/ember-cluster/ember/core/slots"
 )
 
-// Of a slot that comes to another node, any key that is not what it was shows.
-func TestKeysArriveAsTheyHaveLeft(t *testing.T) {
+// The check finds any key that a migration has changed.
+func TestKeysChangedByAMigrationAreFound(t *testing.T) {
 	slot := slots.Of([]byte("{x}a"))
 	var moved slots.Set
 	moved.Add(slot)
@@ -22,14 +22,14 @@ func TestKeysArriveAsTheyHaveLeft(t *testing.T) {
 		arrived    []keyspace.Effect
 	}{
 		{"the same", "", []keyspace.Effect{set("{x}b", "2", later), set("{x}a", "1", 0)}},
-		{"lost", `"{x}b" is lost`, []keyspace.Effect{set("{x}a", "1", 0)}},
-		{"another value", `"{x}a" has another value`, []keyspace.Effect{set("{x}a", "2", 0), set("{x}b", "2", later)}},
-		{"another end", `"{x}b", which was to end at 1125899906842624, ends at 1125899906842625`, []keyspace.Effect{set("{x}a", "1", 0), set("{x}b", "2", later+1)}},
+		{"lost", `"{x}b" was lost`, []keyspace.Effect{set("{x}a", "1", 0)}},
+		{"another value", `"{x}a" changed`, []keyspace.Effect{set("{x}a", "2", 0), set("{x}b", "2", later)}},
+		{"another expiry time", `"{x}b" changed from 1125899906842624 to 1125899906842625`, []keyspace.Effect{set("{x}a", "1", 0), set("{x}b", "2", later+1)}},
 		{"expired at the source alone", "", []keyspace.Effect{set("{x}a", "1", 0), set("{x}b", "2", later), set("{x}c", "3", 1)}},
-		{"back, and yet to end", `"{x}c" was not there`, []keyspace.Effect{set("{x}a", "1", 0), set("{x}b", "2", later), set("{x}c", "3", later)}},
-		{"back again", `"{x}c" was not there`, []keyspace.Effect{set("{x}a", "1", 0), set("{x}b", "2", later), set("{x}c", "3", 0)}},
+		{"resurrected with a TTL", `"{x}c" was not on the source`, []keyspace.Effect{set("{x}a", "1", 0), set("{x}b", "2", later), set("{x}c", "3", later)}},
+		{"resurrected", `"{x}c" was not on the source`, []keyspace.Effect{set("{x}a", "1", 0), set("{x}b", "2", later), set("{x}c", "3", 0)}},
 	} {
-		config, plan := small(3)
+		config, plan := smallRun(3)
 		c, err := New(config, plan)
 		if err != nil {
 			t.Fatal(err)
@@ -52,12 +52,12 @@ func TestKeysArriveAsTheyHaveLeft(t *testing.T) {
 	}
 }
 
-// TestTheFormerOwnerEndsKeysByItsClock has the owner of a slot that is on its way delete a key
-// whose end has come there, and not at the next owner yet. Another key may not go so.
-func TestTheFormerOwnerEndsKeysByItsClock(t *testing.T) {
+// During a migration the source may delete a key that has expired by its own clock but not by the
+// target's. It may delete no other key.
+func TestTheSourceExpiresKeysByItsOwnClock(t *testing.T) {
 	slot := slots.Of([]byte("{x}a"))
-	for name, ahead := range map[string]int64{"ended": 1, "not ended": -1} {
-		config, plan := small(3)
+	for name, ahead := range map[string]int64{"expired": 1, "not expired": -1} {
+		config, plan := smallRun(3)
 		c, err := New(config, plan)
 		if err != nil {
 			t.Fatal(err)
@@ -65,17 +65,17 @@ func TestTheFormerOwnerEndsKeysByItsClock(t *testing.T) {
 		c.World.Run(c.World.Now())
 		source, target := c.nodes[0], c.nodes[1]
 		c.handovers.vacated.Add(slot)
-		kept := map[string]keptKey{"{x}a": {end: source.node.Wall() - ahead}}
+		kept := map[string]keySummary{"{x}a": {expireAt: source.node.Wall() - ahead}}
 		c.handovers.left = map[slots.Slot]handover{slot: {by: source, keys: kept}}
-		c.handovers.deletes(target, slot, []byte("{x}a")) // it is not the owner
-		if kept["{x}a"].over {
-			t.Error("a key has ended since another node says so")
+		c.handovers.deletes(target, slot, []byte("{x}a")) // not the source
+		if kept["{x}a"].expired {
+			t.Error("a deletion on the target marked the key as expired")
 		}
 		source.conns.logs = append(source.conns.logs, c.history.log("client"))
 		// within a command
 		source.Applied(0, 1, &keyspace.Effect{Kind: keyspace.Delete, Slot: slot, Key: []byte("{x}a")})
-		if kept["{x}a"].over != (ahead > 0) {
-			t.Errorf("%s: the key is over: %t", name, kept["{x}a"].over)
+		if kept["{x}a"].expired != (ahead > 0) {
+			t.Errorf("%s: marked as expired: %t", name, kept["{x}a"].expired)
 		}
 	}
 }

@@ -12,19 +12,19 @@ import (
 
 // Invariant: during CLIENT PAUSE a node executes none of the commands that the pause covers.
 
-// A clientPause is a time in which a node executes no writes, or nothing.
+// A clientPause is an interval in which a node must execute no writes, or no commands at all.
 type clientPause struct {
 	from, to time.Duration
-	writes   bool // only these wait
-	by       *aside
+	writes   bool // only writes are paused
+	by       *singleCommand
 }
 
-// pauses returns the pauses of each life of a node. Of two the later end counts, and UNPAUSE ends
-// all. A node's clock may run ahead of the world's by as much as clocks may drift.
+// pauses returns the pauses of each boot of a node. Of two pauses the later end applies, and
+// UNPAUSE ends all. Each pause is shortened by the largest possible clock drift.
 func (h *History) pauses() map[*driver][]clientPause {
 	all := map[*driver][]clientPause{}
-	said := slices.Clone(h.asides())
-	slices.SortStableFunc(said, func(a, b *aside) int {
+	said := slices.Clone(h.singleCommands())
+	slices.SortStableFunc(said, func(a, b *singleCommand) int {
 		first, _ := a.executed()
 		second, _ := b.executed()
 		return cmp.Compare(first, second)
@@ -49,7 +49,7 @@ func (h *History) pauses() map[*driver][]clientPause {
 	return all
 }
 
-// checkPauses checks that no node has executed what it had been told to hold.
+// checkPauses checks that no node executed a command that it should have paused.
 func (c *Cluster) checkPauses() error {
 	pauses := c.history.pauses()
 	if len(pauses) == 0 {
@@ -60,14 +60,15 @@ func (c *Cluster) checkPauses() error {
 			attempt := &op.Attempts[i]
 			did := attempt.command()
 			at := did.executed
-			if at == 0 || op.waits && !did.effective { // who waits may wait for long enough then
+			// a blocking command may time out during the pause
+			if at == 0 || op.blocking && !did.effective {
 				continue
 			}
-			// EXEC need not wait to do nothing
+			// an EXEC that does nothing need not wait
 			writes := did.effective || !op.readOnly && !attempt.Ahead && !linearizability.IsTransaction(op.Args)
 			for _, p := range pauses[attempt.log.by] {
 				if p.from < at && at < p.to && (!p.writes || writes) {
-					return fmt.Errorf("%v executed %q at %v, in spite of %q at %v", attempt.To(), op.Args, at, p.by.args, p.from)
+					return fmt.Errorf("%v executed %q at %v despite %q at %v", attempt.To(), op.Args, at, p.by.args, p.from)
 				}
 			}
 		}

@@ -12,25 +12,25 @@ import (
 // Invariant: a node with m live peers probes each of them within 2m-1 probe periods. This bounds
 // the time to detect a failure.
 
-// probing is which probe of a node's failure detection was the last of each peer, by index. Probes
-// are numbered from the node's start on.
+// probing tracks the probes that a node has sent since it started.
 type probing struct {
-	sequence uint32 // that the latest probe has in its pings
-	probes   int
-	latest   []int
+	sequence uint32 // sequence number of the latest probe
+	// probes counts the probes.
+	probes int
+	// latest has the value of probes when each peer was last probed.
+	latest []int
 }
 
-// checkProbe checks that a node gets round to every peer that may live: with m of them, one that
-// fails is to be probed within 2m-1 periods, which bounds the time until it is found out. Where
-// members come, go or move, there is no such bound.
+// checkProbe checks an outgoing probe. The bound does not hold in runs in which members join, leave
+// or move.
 func (d *driver) checkProbe(effect *core.Effect) error {
 	c := d.cluster
-	if effect.Kind != core.SendDatagram || wire.KindOf(effect.Bytes) != wire.KindGossip || c.reconfigures() || c.moves || len(c.ids) > incarnationsAtOnce {
+	if effect.Kind != core.SendDatagram || wire.KindOf(effect.Bytes) != wire.KindGossip || c.reconfigures() || c.hostsMove || len(c.ids) > incarnationsAtOnce {
 		return nil
 	}
 	sequence, probes := gossip.ProbeOf(effect.Bytes[wire.Overhead:])
 	if !probes || sequence == d.probing.sequence {
-		// a peer may fail and come back between two probes, as where nobody is left to probe
+		// a peer may fail and return between two probes, as when no other peer is left to probe
 		for i := range d.probing.latest {
 			if i != d.index && d.node.Health(c.ids[i]) == topology.Failed {
 				d.probing.latest[i] = d.probing.probes

@@ -16,17 +16,17 @@ import (
 // It receives those from another node unless that node considers the subscriber's node failed or a
 // fault affects the two.
 
-// message is one that was published.
+// message is a published message.
 type message struct {
-	*aside
-	at time.Duration // when a node executed it, 0 if none has
+	*singleCommand
+	at time.Duration // when a node executed the command, or 0
 }
 
-// checkMessages checks what listeners have heard.
+// checkMessages checks the messages that subscribers received.
 func (c *Cluster) checkMessages() error {
 	var published map[string]message
-	for _, e := range c.history.errands {
-		l, ok := e.errand.(*listening)
+	for _, e := range c.history.sideTasks {
+		l, ok := e.sideTask.(*subscription)
 		if !ok || l.log == nil {
 			continue
 		}
@@ -36,17 +36,17 @@ func (c *Cluster) checkMessages() error {
 		if err := c.checkOrder(l, published); err != nil {
 			return fmt.Errorf("%s, connected to %v: %w", l.describe(), l.log.to, err)
 		}
-		if err := c.checkHeard(l, published); err != nil {
+		if err := c.checkDelivered(l, published); err != nil {
 			return fmt.Errorf("%s, connected to %v: %w", l.describe(), l.log.to, err)
 		}
 	}
 	return nil
 }
 
-// messages returns what was published, by text, of which none is like another.
+// messages returns the published messages by their text, which is unique.
 func (h *History) messages() map[string]message {
 	published := map[string]message{}
-	for _, a := range h.asides() {
+	for _, a := range h.singleCommands() {
 		if a.args[0] == "PUBLISH" || a.args[0] == "SPUBLISH" {
 			at, _ := a.executed()
 			published[a.args[2]] = message{a, at}
@@ -55,31 +55,31 @@ func (h *History) messages() map[string]message {
 	return published
 }
 
-// checkOrder checks what was heard. Messages of one connection may overtake each other only where a
-// node had to give up its stream to the other.
-func (c *Cluster) checkOrder(l *listening, published map[string]message) error {
+// checkOrder checks the messages that one subscriber received. Messages from one connection may be
+// reordered only if the stream between the nodes was replaced.
+func (c *Cluster) checkOrder(l *subscription, published map[string]message) error {
 	latest, heard := map[*connectionLog]message{}, map[string]bool{}
-	for _, text := range l.heard {
+	for _, text := range l.received {
 		m, known := published[text]
 		switch {
 		case !known || m.args[1] != l.channel || m.at == 0:
-			return fmt.Errorf("%q was never published there", text)
+			return fmt.Errorf("%q was never published on that channel", text)
 		case heard[text]:
-			return fmt.Errorf("%q came twice", text)
+			return fmt.Errorf("%q arrived twice", text)
 		}
 		if before, ok := latest[m.log]; ok && before.ordinal > m.ordinal && c.keepsOrder(m, before, l) {
-			return fmt.Errorf("%q came behind %q, which was published after it on the same connection", text, before.args[2])
+			return fmt.Errorf("%q arrived after %q, which was published after it on the same connection", text, before.args[2])
 		}
 		latest[m.log], heard[text] = m, true
 	}
 	return nil
 }
 
-// keepsOrder reports whether a message must come before a later one of the same connection: at the
-// node that was told them; and at another one if nothing has broken the stream between the two
-// nodes. A pause breaks none. But a stream that was silent for half of its idle time is not used
-// again, and one who was paused meanwhile finds both when it goes on, and may read either first.
-func (c *Cluster) keepsOrder(first, second message, l *listening) bool {
+// keepsOrder reports whether two messages from one connection must arrive in order. That holds on
+// the publishing node, and on another node if no fault broke the stream to it. A pause breaks no
+// stream. But a stream that was idle for half its timeout is replaced, and a paused receiver may
+// then read the two streams in either order.
+func (c *Cluster) keepsOrder(first, second message, l *subscription) bool {
 	from, to := first.log.by, l.log.by
 	if from == to {
 		return true
@@ -91,54 +91,53 @@ func (c *Cluster) keepsOrder(first, second message, l *listening) bool {
 	return c.undisturbed(first.at, second.at, from.host.Name(), to.host.Name(), harmless...)
 }
 
-// streamIdle returns how long the streams of a node may be silent.
+// streamIdle returns the idle timeout of a node's streams.
 func (c *Cluster) streamIdle(host *sim.Host) time.Duration {
 	return cmp.Or(c.configOf(host).StreamIdle, core.DefaultOptions().Limits.StreamIdle)
 }
 
-// checkHeard checks that no message is missing which must have reached a listener.
-func (c *Cluster) checkHeard(l *listening, published map[string]message) error {
-	if l.began == 0 || l.ended == 0 || l.turnedAway {
+// checkDelivered checks that a subscriber received every message that had to reach it.
+func (c *Cluster) checkDelivered(l *subscription, published map[string]message) error {
+	if l.began == 0 || l.ended == 0 || l.slotMoved {
 		return nil
 	}
 	from, to := l.log.command(l.began).executed, l.log.command(l.ended).executed
-	// who has lost who it was is a cluster of its own
-	among := func(log *connectionLog) bool { return !c.struck(log.by.index) }
-	//unordered: any of the missing ones will do to tell that one is
+	// a node that lost its identity is a separate cluster
+	among := func(log *connectionLog) bool { return !c.lostSynced(log.by.index) }
+	//unordered: any missing message proves the violation
 	for text, m := range published {
-		if m.at <= from || m.at >= to || m.args[1] != l.channel || slices.Contains(l.heard, text) {
+		if m.at <= from || m.at >= to || m.args[1] != l.channel || slices.Contains(l.received, text) {
 			continue
 		}
-		if m.log.by == l.log.by || m.args[0] == "PUBLISH" && among(m.log) && among(l.log) && from+underWay < m.at && m.at < to-underWay &&
-			!slices.Contains(m.deaf, l.log.by.index) && c.undisturbed(m.at, m.at, m.log.by.host.Name(), l.log.by.host.Name()) {
-			return fmt.Errorf("%q, published at %v at %v, never came", text, m.log.to, m.at)
+		if m.log.by == l.log.by || m.args[0] == "PUBLISH" && among(m.log) && among(l.log) && from+maxDeliveryDelay < m.at && m.at < to-maxDeliveryDelay &&
+			!slices.Contains(m.mayMiss, l.log.by.index) && c.undisturbed(m.at, m.at, m.log.by.host.Name(), l.log.by.host.Name()) {
+			return fmt.Errorf("%q, published on %v at %v, never arrived", text, m.log.to, m.at)
 		}
 	}
 	return nil
 }
 
-// underWay is for how long a message may be on its way to another node, where nothing disturbs
-// that.
-const underWay = time.Second
+// maxDeliveryDelay is how long a message may take to reach another node without faults.
+const maxDeliveryDelay = time.Second
 
-// publishes notes which peers a node holds for failed as it is about to publish a message, or may
-// write to on a stream that they have closed. It may be in doubt about one and send the message
-// later, when that is durable of which the message may tell. A node that has just started tells
-// nobody before its disk has the record of that.
-func (d *driver) publishes(a *aside) {
-	a.deaf = nil
+// recordPublish records which peers may miss a message that the node is about to publish: those
+// that it considers failed, and those that may have closed the stream to them. With appendfsync
+// always, the node holds the message until earlier writes are durable, so a suspected peer may have
+// failed by then. A node sends nothing to anyone until its boot record is durable.
+func (d *driver) recordPublish(a *singleCommand) {
+	a.mayMiss = nil
 	for i, id := range d.cluster.ids {
 		health := d.node.Health(id)
-		if !d.node.Open() || health == topology.Failed || health == topology.Suspected && d.data.policy == FsyncAlways || d.outlastsStreamsOf(d.cluster.nodes[i]) {
-			a.deaf = append(a.deaf, i)
+		if !d.node.Open() || health == topology.Failed || health == topology.Suspected && d.data.policy == FsyncAlways || d.mayUseClosedStream(d.cluster.nodes[i]) {
+			a.mayMiss = append(a.mayMiss, i)
 		}
 	}
 }
 
-// outlastsStreamsOf reports whether a node may still write on a stream that a peer has closed since
-// it was silent. A node leaves a stream after half of its own idle time, which is soon enough for a
-// peer of the same release. One of another release may have a shorter one.
-func (d *driver) outlastsStreamsOf(peer *driver) bool {
+// mayUseClosedStream reports whether the node may write to a stream that peer has closed as idle. A
+// node stops using a stream after half of its own idle timeout. That is early enough for a peer of
+// the same release, but another release may have a shorter timeout.
+func (d *driver) mayUseClosedStream(peer *driver) bool {
 	if peer == nil {
 		return false
 	}

@@ -14,30 +14,29 @@ import (
 // Invariant (liveness): converged nodes run out of work. They stop gossiping updates, settle on
 // their voters, and delete expired keys and keys of slots that they do not own.
 
-// overdue is how long a key may outlive its time before active expiry has removed it, beside the
-// time between two looks.
-const overdue = time.Second
+// maxExpiryDelay is how long active expiry may take to delete an expired key, in addition to
+// Config.ExpiryInterval.
+const maxExpiryDelay = time.Second
 
-// restTime is the virtual time within which nodes that have converged must have nothing left to do.
-const restTime = time.Minute
+// quiesceTime is the virtual time within which converged nodes must run out of work.
+const quiesceTime = time.Minute
 
-// silenceCounts is for how many times VoterReplacement a member may stay out of the voters because
-// it was silent as one. Its zone may have no other.
-const silenceCounts = 21
+// voterBackoffFactor is for how many times VoterReplacement an unresponsive former voter may be
+// kept from voting. It may be the only candidate in its zone.
+const voterBackoffFactor = 21
 
-// rest demands that nodes which have converged come to rest. Keys that end by then must have gone.
-func (c *Cluster) rest() {
-	// the index of the node that is asked: one that is restless is asked first the next time, since
-	// it most likely still is
-	at := 0
-	var why unrest
+// quiesce runs until the converged nodes have no work left, and fails the run if they do not. Keys
+// that expire by then must have been deleted.
+func (c *Cluster) quiesce() {
+	at := 0 // start with the node that was busy last time, because it probably still is
+	var why pendingWork
 	from, synced := c.World.Now(), c.syncsEnd
-	limit := from + restTime
+	limit := from + quiesceTime
 	atRest := func() bool {
 		e := c.expect()
 		for range c.nodes {
 			if e.together[at] {
-				if why = c.unrest(e, c.nodes[at], limit-c.World.Now()); why != (unrest{}) {
+				if why = c.pendingWorkOf(e, c.nodes[at], limit-c.World.Now()); why != (pendingWork{}) {
 					return false
 				}
 			}
@@ -45,54 +44,54 @@ func (c *Cluster) rest() {
 		}
 		return true
 	}
-	calm := c.World.RunUntil(limit, atRest)
-	if !calm && synced > from {
-		limit = synced + restTime
-		calm = c.World.RunUntil(limit, atRest)
+	quiet := c.World.RunUntil(limit, atRest)
+	if !quiet && synced > from {
+		limit = synced + quiesceTime
+		quiet = c.World.RunUntil(limit, atRest)
 	}
-	if !calm && c.crowded(c.expect()) != "" {
-		limit += silenceCounts * cmp.Or(c.Config.VoterReplacement, core.DefaultOptions().VoterReplacement)
-		calm = c.World.RunUntil(limit, atRest)
+	if !quiet && c.zoneImbalance(c.expect()) != "" {
+		limit += voterBackoffFactor * cmp.Or(c.Config.VoterReplacement, core.DefaultOptions().VoterReplacement)
+		quiet = c.World.RunUntil(limit, atRest)
 	}
-	if !calm && !c.World.Ended() {
-		c.World.Fail(sim.Stalled, "rest", fmt.Sprintf("%v after all was well: %s %v", limit-from, c.nodes[at].host.Name(), why))
+	if !quiet && !c.World.Ended() {
+		c.World.Fail(sim.Stalled, "rest", fmt.Sprintf("%v after the cluster converged: %s %v", limit-from, c.nodes[at].host.Name(), why))
 	}
 }
 
-// unrest says what a node that serves, in a healed world, has still to do in the time that is left.
-func (c *Cluster) unrest(e *expectation, d *driver, left time.Duration) unrest {
-	// with others that are still unwell, there is always news
-	if !d.node.Quiet() && !slices.Contains(e.nodes, false) {
-		return unrest{rumours: true}
+// pendingWorkOf returns what a converged node still has to do in the remaining time.
+func (c *Cluster) pendingWorkOf(e *expectation, d *driver, left time.Duration) pendingWork {
+	if !d.node.Quiet() && !slices.Contains(e.nodes, false) { // unhealthy nodes cause gossip forever
+		return pendingWork{gossip: true}
 	}
-	// The leader may change who votes once it has seen for long enough that somebody cannot.
-	if lacks := c.disagreement(e, d); lacks != "" {
-		return unrest{lacks: lacks}
+	// The leader may replace a voter that has been unavailable for long enough.
+	if problem := c.disagreement(e, d); problem != "" {
+		return pendingWork{problem: problem}
 	}
-	if lacks := c.crowded(e); lacks != "" {
-		return unrest{lacks: lacks}
+	if problem := c.zoneImbalance(e); problem != "" {
+		return pendingWork{problem: problem}
 	}
-	if lacks := cmp.Or(c.outvoted(e, d), c.leftovers(d)); lacks != "" {
-		return unrest{lacks: lacks}
+	if problem := cmp.Or(c.badVoter(e, d), c.staleKeys(d)); problem != "" {
+		return pendingWork{problem: problem}
 	}
-	// A node that sleeps until a key ends notices a jump of the wall clock only when it wakes up.
-	// keys wait for a primary
-	if end, any := d.node.Space().NextExpiry(); any && !c.plans(sim.FaultWallJump) && !c.replicated() {
-		until, late := time.Duration(end-d.host.Wall())*time.Millisecond, overdue+c.Config.ExpiryInterval
+	// A node that sleeps until a key expires notices a jump of the wall clock only when it wakes
+	// up.
+	// replicas do not expire keys
+	if end, any := d.node.Space().NextExpiry(); any && !c.hasFault(sim.FaultWallJump) && !c.replicated() {
+		until, late := time.Duration(end-d.host.Wall())*time.Millisecond, maxExpiryDelay+c.Config.ExpiryInterval
 		if hidden := d.node.Space().Hidden(); until+late < 0 && hidden.Empty() {
-			c.World.Fail(sim.Violation, "expiry", fmt.Sprintf("%s still has a key whose time was over %v ago", d.host.Name(), -until))
+			c.World.Fail(sim.Violation, "expiry", fmt.Sprintf("%s still has a key that expired %v ago", d.host.Name(), -until))
 		}
 		if until+late < left {
-			return unrest{expiry: true, until: until}
+			return pendingWork{expiry: true, until: until}
 		}
 	}
-	return unrest{}
+	return pendingWork{}
 }
 
-// crowded says which zone has voters that another one lacks, or nothing. Where nodes are unwell,
-// others vote wherever they are.
-func (c *Cluster) crowded(e *expectation) string {
-	if c.Config.Zones < 2 || e.state == nil || slices.Contains(e.together, false) || !c.decisive(e) {
+// zoneImbalance describes a zone that has too many voters, or returns "". While some nodes are
+// unhealthy, any placement is accepted.
+func (c *Cluster) zoneImbalance(e *expectation) string {
+	if c.Config.Zones < 2 || e.state == nil || slices.Contains(e.together, false) || !c.hasQuorum(e) {
 		return ""
 	}
 	voters, others := map[string]int{}, map[string]int{}
@@ -106,18 +105,18 @@ func (c *Cluster) crowded(e *expectation) string {
 	for _, full := range slices.Sorted(maps.Keys(voters)) {
 		for _, empty := range slices.Sorted(maps.Keys(others)) {
 			if voters[full] > voters[empty]+1 {
-				return fmt.Sprintf("sees %d voters in %s and %d in %s, where others could vote", voters[full], full, voters[empty], empty)
+				return fmt.Sprintf("sees %d voters in %s but only %d in %s, which has other candidates", voters[full], full, voters[empty], empty)
 			}
 		}
 	}
 	return ""
 }
 
-// outvoted says which voter cannot vote while a member that could does not, or nothing. The leader
-// is to see that soon only where the run says so; that a voter cannot write shows when there is
-// something to write.
-func (c *Cluster) outvoted(e *expectation, by *driver) string {
-	if c.Config.VoterReplacement == 0 || !c.decisive(e) {
+// badVoter describes a voter that cannot vote although another member could, or returns "". It
+// applies only if the run sets VoterReplacement. A failed log is noticed only when there is an
+// entry to write.
+func (c *Cluster) badVoter(e *expectation, by *driver) string {
+	if c.Config.VoterReplacement == 0 || !c.hasQuorum(e) {
 		return ""
 	}
 	state := by.node.State()
@@ -129,7 +128,7 @@ func (c *Cluster) outvoted(e *expectation, by *driver) string {
 	}
 	var idle, able string
 	for i, id := range c.ids {
-		unable := !c.hosts[i].Up() || c.hosts[i].Paused() || c.broken(i) && c.nodes[i].node.Consensus().Status().Durable < committed
+		unable := !c.hosts[i].Up() || c.hosts[i].Paused() || c.logFailed(i) && c.nodes[i].node.Consensus().Status().Durable < committed
 		switch _, member := state.Node(id); {
 		case !member:
 		case slices.Contains(state.Voters(), id) && unable:
@@ -141,39 +140,39 @@ func (c *Cluster) outvoted(e *expectation, by *driver) string {
 	if idle == "" || able == "" {
 		return ""
 	}
-	return fmt.Sprintf("has %s for a voter, which cannot vote, and not %s, which could", idle, able)
+	return fmt.Sprintf("keeps the unavailable voter %s although %s could replace it", idle, able)
 }
 
-// unrest is why a node has not come to rest. It is put into words only if it stays so.
-type unrest struct {
-	rumours bool
-	// lacks is what is wrong about the configuration, if it is that.
-	lacks string
-	// expiry says that there is a key that ends, and until when that is.
+// pendingWork is why a node is not quiescent. It is formatted only if the run fails.
+type pendingWork struct {
+	gossip bool
+	// problem describes a problem with the configuration or with stale keys.
+	problem string
+	// expiry is set if a key is about to expire, after the time until.
 	expiry bool
 	until  time.Duration
 }
 
-func (u unrest) String() string {
+func (u pendingWork) String() string {
 	switch {
-	case u.rumours:
-		return "still spreads rumours"
-	case u.lacks != "":
-		return u.lacks
+	case u.gossip:
+		return "is still gossiping updates"
+	case u.problem != "":
+		return u.problem
 	}
-	return fmt.Sprintf("still has a key that ends in %v", u.until)
+	return fmt.Sprintf("still has a key that expires in %v", u.until)
 }
 
-// leftovers says which keys a node has that are another one's, or nothing. In a slot that moves key
-// by key both have some.
-func (c *Cluster) leftovers(d *driver) string {
+// staleKeys describes the keys that a node has in another shard's slot, or returns "". In an open
+// slot both nodes may have keys.
+func (c *Cluster) staleKeys(d *driver) string {
 	state := d.node.State()
 	own, _ := state.ShardOf(d.node.ID()) // a replica has the keys of its primary
 	foreign := d.node.Space().Occupied().Subtract(state.SlotsOf(own.ID))
 	for slot, ok := foreign.Next(0); ok; slot, ok = foreign.Next(slot + 1) {
 		_, marked := state.MarkOf(slot)
 		if owner, assigned := state.Owner(slot); assigned && !marked {
-			return fmt.Sprintf("has %d keys of slot %d, which shard %v owns", d.node.Space().Count(slot), slot, owner.ID)
+			return fmt.Sprintf("has %d stale keys in slot %d, which shard %v owns", d.node.Space().Count(slot), slot, owner.ID)
 		}
 	}
 	return ""

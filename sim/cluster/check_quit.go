@@ -4,11 +4,11 @@ import "fmt"
 
 // Invariant: a node closes the connection after it has replied to QUIT.
 
-// checkQuits checks that nodes close the connections on which they were told QUIT.
+// checkQuits checks every QUIT that no fault can have affected.
 func (c *Cluster) checkQuits() error {
-	for _, e := range c.history.errands {
-		if q, ok := e.errand.(*quitting); ok && q.late && c.undisturbed(q.left, q.left+replyTimeout, clientName(q.client), q.conn.log.by.host.Name()) {
-			return fmt.Errorf("%v answered QUIT at %v, and %s had to close the connection", q.conn.address, q.left, clientName(q.client))
+	for _, e := range c.history.sideTasks {
+		if q, ok := e.sideTask.(*quit); ok && q.late && c.undisturbed(q.answeredAt, q.answeredAt+replyTimeout, clientName(q.client), q.conn.log.by.host.Name()) {
+			return fmt.Errorf("%v answered QUIT at %v, but %s had to close the connection", q.conn.address, q.answeredAt, clientName(q.client))
 		}
 	}
 	return nil

@@ -13,127 +13,124 @@ import (
 // Invariant: after a restart, a node's data log contains every synced record, and the node's data
 // are exactly what they were when the log's last record was written.
 
-// dataLosses are what is known of the nodes' data logs over their lives, by index of the node.
+// dataLosses tracks the nodes' data across restarts. The per-node slices are indexed by node.
 type dataLosses struct {
-	// ledgers are those of the latest life that has loaded its data.
+	// ledgers has the ledger of the latest boot that finished loading.
 	ledgers []*ledger
-	// secured is the last record that the node's disk has to keep: by a sync, by showing it when
-	// the log was opened, or since only a process has died.
-	secured []uint64
-	// unseen are the losses that clients cannot see yet. A node that crashes again before they can
-	// still has them.
-	unseen [][]unseenLoss
-	// doubtful are commands that a crash has undone, if the slot stays: it is going to another
-	// node, with all that was there, written down or not.
-	doubtful []doubtfulDeed
-	// unasked are the slots without an owner that somebody was told to assign while it took the
-	// node for dead.
+	// synced has the last record that the disk must keep: it was synced, found on opening the log,
+	// or written before a kill without power loss.
+	synced []uint64
+	// pending has the losses that clients cannot see yet. They outlast further crashes.
+	pending [][]pendingLoss
+	// maybeUndone has the writes that a crash has undone unless their slot's migration commits. The
+	// target received them whether or not they were logged.
+	maybeUndone []undoneWrite
+	// unasked has the unowned slots that a node was told to assign while it considered this node
+	// failed.
 	unasked []slots.Set
-	// voided are the keys that nodes had of such slots when they were assigned, until the new owner
-	// hears of that.
-	voided []string
-	// unstaged are, by shard, the slots whose move to it has been given up, and that it has not got
-	// since: whatever its nodes have or had of them is void.
-	unstaged map[topology.ShardID]slots.Set
+	// staleKeys are the keys that failed nodes had in such slots, until the new owner applies the
+	// assignment.
+	staleKeys []string
+	// canceled has, by shard, the slots whose migration to it was canceled and that it has not
+	// acquired since. Its keys in those slots are stale.
+	canceled map[topology.ShardID]slots.Set
 }
 
 func newDataLosses(nodes int) dataLosses {
-	return dataLosses{ledgers: make([]*ledger, nodes), secured: make([]uint64, nodes), unseen: make([][]unseenLoss, nodes), unasked: make([]slots.Set, nodes),
-		unstaged: map[topology.ShardID]slots.Set{}}
+	return dataLosses{ledgers: make([]*ledger, nodes), synced: make([]uint64, nodes), pending: make([][]pendingLoss, nodes), unasked: make([]slots.Set, nodes),
+		canceled: map[topology.ShardID]slots.Set{}}
 }
 
-// promised notes that a sync has ended, with all up to a record. The word of a disk that may lie by
-// then counts for nothing.
-func (c *Cluster) promised(d *driver, record uint64) {
-	if !c.hit(d.index) {
-		c.data.secured[d.index] = record
+// recordSynced records that the data log is durable up to record, unless the disk may be lying by
+// now.
+func (c *Cluster) recordSynced(d *driver, record uint64) {
+	if !c.diskDamaged(d.index) {
+		c.data.synced[d.index] = record
 	}
 }
 
-// outlived notes what the disk must have if only the process of the node's latest life has died:
-// all that was written.
-func (c *Cluster) outlived(d *driver) {
+// recordKilled records that the disk must have every written record if the previous boot ended
+// without a power loss.
+func (c *Cluster) recordKilled(d *driver) {
 	if old := c.nodes[d.index]; old != nil && old.data.log != nil && old.data.failure == nil && old.data.powerLosses == d.data.powerLosses {
-		c.promised(d, old.data.log.Last())
+		c.recordSynced(d, old.data.log.Last())
 	}
 }
 
-// checkPromised checks that a data log which was opened has all that its disk had promised to keep.
-// Of a disk that lies only what came before is sure, of one that rots or is exchanged nothing.
-func (c *Cluster) checkPromised(d *driver, last uint64) error {
-	if kept := c.data.secured[d.index]; last < kept && !c.ruined(d.index) {
-		return fmt.Errorf("record %d of the data log of %s was durable, and the log ends with %d, though no fault that could take it has hit the disk", kept, d.host.Name(), last)
+// checkSynced checks that a newly opened data log has every synced record. A lying disk must keep
+// only the records synced before the fault, and a wiped or corrupted one need keep none.
+func (c *Cluster) checkSynced(d *driver, last uint64) error {
+	if kept := c.data.synced[d.index]; last < kept && !c.diskDestroyed(d.index) {
+		return fmt.Errorf("data log record %d of %s was durable, but the log now ends at %d and no disk fault explains the loss", kept, d.host.Name(), last)
 	}
 	return nil
 }
 
-// refusedData is why a node does not start on its data.
-type refusedData struct{ error }
+// badDataError is the reason why a node refuses to start on its data.
+type badDataError struct{ error }
 
-// refuse ends a node that cannot read its data. Only a fault that can have destroyed them excuses
-// that.
-func (c *Cluster) refuse(d *driver, reason error) {
-	if !c.hit(d.index) {
-		c.World.Fail(sim.Violation, "refused data", fmt.Sprintf("%s refuses its data, though no fault that could damage them has hit the disk: %v", d.host.Name(), reason))
+// stopOnBadData stops a node that cannot load its data. That is a violation unless a fault may have
+// damaged the disk.
+func (c *Cluster) stopOnBadData(d *driver, reason error) {
+	if !c.diskDamaged(d.index) {
+		c.World.Fail(sim.Violation, "refused data", fmt.Sprintf("%s cannot load its data, and no disk fault explains it: %v", d.host.Name(), reason))
 	}
-	c.refusals[d.index] = refusedData{reason}
+	c.startErrors[d.index] = badDataError{reason}
 	d.host.Crash(reason.Error())
 }
 
-// loaded checks the data that a node has just loaded: they must be those that it had when the last
-// record of its log was written, whichever that is, and it must be one that the disk has promised
-// to keep, or a later one. What clients may have seen of later changes is gone by that, which the
-// checker of their history is told; what nobody can have seen never was.
-func (c *Cluster) loaded(d *driver) {
+// checkLoaded checks the data that a node has just loaded. It adds visible writes that the restart
+// lost to the history as losses, and removes writes that no client can have seen.
+func (c *Cluster) checkLoaded(d *driver) {
 	last := d.data.persisted
-	if err := c.checkPromised(d, last); err != nil {
+	if err := c.checkSynced(d, last); err != nil {
 		c.World.Fail(sim.Violation, "durable data", err.Error())
 		return
 	}
-	c.promised(d, last)
+	c.recordSynced(d, last)
 	before := c.data.ledgers[d.index]
 	if before == nil {
-		before = &ledger{trail: trail{stops: []waypoint{{}}}}
+		before = &ledger{logTrail: logTrail{checkpoints: []checkpoint{{}}}}
 	}
 	c.data.ledgers[d.index] = &d.ledger
-	d.ledger.before, d.ledger.stops = before, []waypoint{{last, 0}}
-	life, kept, base, err := before.match(last, d.ledger.bytes, d.node.Space())
+	d.ledger.before, d.ledger.checkpoints = before, []checkpoint{{last, 0}}
+	boot, kept, base, err := before.match(last, d.ledger.bytes, d.node.Space())
 	d.ledger.base = base
 	switch {
 	case err != nil:
-	case life == before && before.wasOff(kept):
-		err = c.forget(d, before, d.holds(), d.node.Undecided())
-	case life != before || kept < before.committed:
-		err = c.forget(d, before, base, slots.Set{})
+	case boot == before && before.wasOff(kept):
+		err = c.recordLostWrites(d, before, d.currentContents(), d.node.Undecided())
+	case boot != before || kept < before.committed:
+		err = c.recordLostWrites(d, before, base, slots.Set{})
 	default:
 		before.committed = kept
 	}
 	if err != nil {
-		c.World.Fail(sim.Violation, "loaded data", fmt.Sprintf("%s starts with record %d of its data log: %v", d.host.Name(), last, err))
+		c.World.Fail(sim.Violation, "loaded data", fmt.Sprintf("%s restarted with its data log ending at record %d: %v", d.host.Name(), last, err))
 		return
 	}
-	for _, deed := range before.deeds {
-		if deed.effects > before.committed {
-			c.undone(d, deed)
+	for _, deed := range before.unseen {
+		if deed.offset > before.committed {
+			c.recordUndone(d, deed)
 		}
 	}
 }
 
-// match finds out how much of its ledgers a node has found again, whose log ends with a record and
-// which has had some effects since: of which life, how much of that one, and what that comes to.
-// The error says how its data differ.
-func (l *ledger) match(last uint64, since []byte, data *keyspace.Space) (life *ledger, kept int, base model.Contents, err error) {
-	err = fmt.Errorf("there has never been such a record")
-	if life = l.of(last); life == nil {
+// match finds the point in the ledgers at which the data log ended with record last. It returns
+// that boot's ledger, the offset in it, and the data at that offset. It returns an error unless
+// those data and the mutations in since together equal the node's data.
+func (l *ledger) match(last uint64, since []byte, data *keyspace.Space) (boot *ledger, kept int, base model.Contents, err error) {
+	err = fmt.Errorf("that record was never written")
+	if boot = l.of(last); boot == nil {
 		return nil, 0, nil, err
 	}
-	for _, end := range life.found(last) {
-		if base, err = life.replay(end.effects); err != nil {
+	for _, end := range boot.candidates(last) {
+		if base, err = boot.replay(end.offset); err != nil {
 			return nil, 0, nil, err
 		}
 		fresh := ledger{base: base, bytes: since}
 		if err = fresh.check(data); err == nil {
-			return life, end.effects, base, nil
+			return boot, end.offset, base, nil
 		}
 	}
 	return nil, 0, nil, err

@@ -14,104 +14,103 @@ import (
 	"github.com/ember-cluster/ember/sim"
 )
 
-// handmade is a life of a node whose log and data are made by hand.
-type handmade struct {
+// fakeBoot is one boot of a node whose ledger and data the test builds.
+type fakeBoot struct {
 	ledger
 	data *keyspace.Space
 	last uint64
 }
 
-// begin begins a life with what one before had when a record was written.
-func begin(t *testing.T, before *ledger, record uint64) *handmade {
+// begin starts a boot with the data that an earlier one had at record.
+func begin(t *testing.T, before *ledger, record uint64) *fakeBoot {
 	t.Helper()
-	life := before.of(record)
-	base, err := life.replay(life.ends(record)[0].effects)
+	boot := before.of(record)
+	base, err := boot.replay(boot.ends(record)[0].offset)
 	if err != nil {
 		t.Fatal(err)
 	}
-	h := &handmade{ledger: ledger{base: base, trail: trail{stops: []waypoint{{record, 0}}, before: before}}, last: record}
+	h := &fakeBoot{ledger: ledger{base: base, logTrail: logTrail{checkpoints: []checkpoint{{record, 0}}, before: before}}, last: record}
 	h.data = h.at(t, record)
 	return h
 }
 
-func firstLife() *handmade {
-	return &handmade{ledger: ledger{trail: trail{stops: []waypoint{{}}}}, data: keyspace.New(1)}
+func firstBoot() *fakeBoot {
+	return &fakeBoot{ledger: ledger{logTrail: logTrail{checkpoints: []checkpoint{{}}}}, data: keyspace.New(1)}
 }
 
-// set lets a Step set a key and write so many records.
-func (h *handmade) set(key, value string, records uint64) {
-	h.step([]keyspace.Effect{setting(key, value)}, records)
+// set simulates a step that sets a key and writes the given number of records.
+func (h *fakeBoot) set(key, value string, records uint64) {
+	h.step([]keyspace.Effect{setMutation(key, value)}, records)
 }
 
-func (h *handmade) step(effects []keyspace.Effect, records uint64) {
+func (h *fakeBoot) step(effects []keyspace.Effect, records uint64) {
 	for _, e := range effects {
 		h.add(&e)
 		h.data.Apply(e)
 	}
 	h.last += records
-	h.pass(h.last, len(h.bytes))
+	h.addCheckpoint(h.last, len(h.bytes))
 }
 
-func setting(key, value string) keyspace.Effect {
+func setMutation(key, value string) keyspace.Effect {
 	return keyspace.Effect{Kind: keyspace.Set, Slot: slots.Of([]byte(key)), Key: []byte(key), Value: []byte(value)}
 }
 
-// at returns data as they were when a record was written.
-func (h *handmade) at(t *testing.T, record uint64) *keyspace.Space {
+// at returns the data as of a record.
+func (h *fakeBoot) at(t *testing.T, record uint64) *keyspace.Space {
 	t.Helper()
 	data := keyspace.New(1)
-	held, err := h.replay(h.ends(record)[0].effects)
+	held, err := h.replay(h.ends(record)[0].offset)
 	if err != nil {
 		t.Fatal(err)
 	}
 	for _, key := range held.Differences(nil) {
-		e := setting(key, held[key].Text())
+		e := setMutation(key, held[key].Text())
 		e.ExpireAt = held[key].ExpireAt
 		data.Apply(e)
 	}
 	return data
 }
 
-// Whatever a node does and wherever its log ends, it must have the data of that record: not those
-// of the one before or behind, where these differ.
+// Wherever the log ends, only the data of that record match, not those of an adjacent one.
 func TestOnlyTheDataOfTheLastRecordAreRight(t *testing.T) {
-	source, life := random.New(7), firstLife()
+	source, boot := random.New(7), firstBoot()
 	for range 400 {
 		var effects []keyspace.Effect
 		for range source.IntN(3) {
-			effects = append(effects, anyEffect(source))
+			effects = append(effects, randomMutation(source))
 		}
-		life.step(effects, uint64(min(len(effects), 1)))
+		boot.step(effects, uint64(min(len(effects), 1)))
 	}
-	for record := uint64(0); record <= life.last; record++ {
-		found, kept, _, err := life.match(record, nil, life.at(t, record))
-		if err != nil || found != &life.ledger || kept != life.ends(record)[0].effects {
+	for record := uint64(0); record <= boot.last; record++ {
+		found, kept, _, err := boot.match(record, nil, boot.at(t, record))
+		if err != nil || found != &boot.ledger || kept != boot.ends(record)[0].offset {
 			t.Fatalf("record %d: %v", record, err)
 		}
-		for _, other := range []uint64{max(record, 1) - 1, min(record+1, life.last)} {
-			// most often that tells them apart
-			alike := life.at(t, record).Len() == life.at(t, other).Len()
-			if _, _, _, err := life.match(record, nil, life.at(t, other)); err == nil && !alike {
-				t.Fatalf("with record %d the data of %d are taken", record, other)
+		for _, other := range []uint64{max(record, 1) - 1, min(record+1, boot.last)} {
+			// this usually tells them apart
+			sameSize := boot.at(t, record).Len() == boot.at(t, other).Len()
+			if _, _, _, err := boot.match(record, nil, boot.at(t, other)); err == nil && !sameSize {
+				t.Fatalf("record %d matched the data of record %d", record, other)
 			}
 		}
 	}
-	if _, _, _, err := life.match(life.last+1, nil, life.data); err == nil {
-		t.Error("a record that nobody wrote is taken")
+	if _, _, _, err := boot.match(boot.last+1, nil, boot.data); err == nil {
+		t.Error("an unwritten record matched")
 	}
 }
 
-// A Step may write several records, one of them with its effects: which one is not known.
+// If a step writes several records, any of them may hold its mutations.
 func TestALogCanEndWithinAStep(t *testing.T) {
-	life := firstLife()
-	life.set("a", "1", 1)
-	life.set("a", "2", 3)
-	life.set("a", "3", 1)
+	boot := firstBoot()
+	boot.set("a", "1", 1)
+	boot.set("a", "2", 3)
+	boot.set("a", "3", 1)
 	for record, want := range map[uint64]string{1: "1", 2: "12", 3: "12", 4: "2", 5: "3"} {
 		for _, value := range []string{"1", "2", "3"} {
 			data := keyspace.New(1)
-			data.Apply(setting("a", value))
-			_, _, _, err := life.match(record, nil, data)
+			data.Apply(setMutation("a", value))
+			_, _, _, err := boot.match(record, nil, data)
 			if may := strings.Contains(want, value); may != (err == nil) {
 				t.Errorf("record %d with %q: %v", record, value, err)
 			}
@@ -119,52 +118,52 @@ func TestALogCanEndWithinAStep(t *testing.T) {
 	}
 }
 
-// What a script does may take several records. A restart that finds only the first ones has nothing
-// of the script, and clients may see nothing of it before the last.
+// A script may span several records. Until the last one, neither a restart nor a client sees any of
+// it.
 func TestALogCanEndWithinAScript(t *testing.T) {
-	life := firstLife()
-	life.set("a", "1", 1)
-	life.set("a", "2", 1)
-	life.wrote(2, false)
-	life.set("a", "3", 1)
-	life.wrote(3, false)
+	boot := firstBoot()
+	boot.set("a", "1", 1)
+	boot.set("a", "2", 1)
+	boot.wrote(2, false)
+	boot.set("a", "3", 1)
+	boot.wrote(3, false)
 	check := func(wants map[uint64]string) {
 		t.Helper()
 		for record, want := range wants {
 			for _, value := range []string{"1", "2", "3", "4"} {
 				data := keyspace.New(1)
-				data.Apply(setting("a", value))
-				if _, _, _, err := life.match(record, nil, data); (value == want) != (err == nil) {
+				data.Apply(setMutation("a", value))
+				if _, _, _, err := boot.match(record, nil, data); (value == want) != (err == nil) {
 					t.Errorf("record %d with %q: %v", record, value, err)
 				}
 			}
 		}
 	}
 	check(map[uint64]string{1: "1", 2: "1", 3: "1", 4: ""})
-	if life.commit(3); life.committed != life.ends(1)[0].effects {
-		t.Errorf("clients may see %d bytes of effects while a script goes on", life.committed)
+	if boot.commit(3); boot.committed != boot.ends(1)[0].offset {
+		t.Errorf("clients may see %d bytes of mutations during a script", boot.committed)
 	}
-	life.set("a", "4", 1)
-	life.wrote(4, true)
+	boot.set("a", "4", 1)
+	boot.wrote(4, true)
 	check(map[uint64]string{1: "1", 2: "1", 3: "1", 4: "4"})
-	if life.commit(4); life.committed != len(life.bytes) {
-		t.Errorf("clients may see %d bytes of effects behind a script, want %d", life.committed, len(life.bytes))
+	if boot.commit(4); boot.committed != len(boot.bytes) {
+		t.Errorf("clients may see %d bytes of mutations after a script, want %d", boot.committed, len(boot.bytes))
 	}
 }
 
-// While a log has failed, data change without a record. When it is open again all records come at
-// once, and it may end with any of them.
+// While a log has failed, data change without records. On reopening all records are written at
+// once, and the log may end with any of them.
 func TestALogThatWasReopenedCanEndAnywhere(t *testing.T) {
-	life := firstLife()
-	life.set("a", "1", 1)
-	life.set("a", "2", 0)
-	life.set("a", "3", 0)
-	life.step(nil, 2)
+	boot := firstBoot()
+	boot.set("a", "1", 1)
+	boot.set("a", "2", 0)
+	boot.set("a", "3", 0)
+	boot.step(nil, 2)
 	for record, want := range map[uint64]string{1: "1", 2: "123", 3: "3"} {
 		for _, value := range []string{"1", "2", "3"} {
 			data := keyspace.New(1)
-			data.Apply(setting("a", value))
-			_, _, _, err := life.match(record, nil, data)
+			data.Apply(setMutation("a", value))
+			_, _, _, err := boot.match(record, nil, data)
 			if may := strings.Contains(want, value); may != (err == nil) {
 				t.Errorf("record %d with %q: %v", record, value, err)
 			}
@@ -172,9 +171,9 @@ func TestALogThatWasReopenedCanEndAnywhere(t *testing.T) {
 	}
 }
 
-// A disk may lose what an earlier life has written.
-func TestALogCanEndInAnEarlierLife(t *testing.T) {
-	first := firstLife()
+// A disk may lose records of an earlier boot.
+func TestALogCanEndInAnEarlierBoot(t *testing.T) {
+	first := firstBoot()
 	first.set("a", "1", 1)
 	first.set("a", "2", 1)
 	first.set("a", "3", 1)
@@ -184,7 +183,7 @@ func TestALogCanEndInAnEarlierLife(t *testing.T) {
 	for record, want := range []string{"", "1", "2", "4"} {
 		data := keyspace.New(1)
 		if want != "" {
-			data.Apply(setting("a", want))
+			data.Apply(setMutation("a", want))
 		}
 		if _, _, _, err := third.match(uint64(record), nil, data); err != nil {
 			t.Errorf("record %d with %q: %v", record, want, err)
@@ -192,22 +191,22 @@ func TestALogCanEndInAnEarlierLife(t *testing.T) {
 	}
 }
 
-// What nobody can have seen is undone, and what was committed stays.
-func TestOnlyCommittedDeedsStay(t *testing.T) {
-	life := firstLife()
+// A write stays unseen until its record is committed.
+func TestCommittedWritesAreNoLongerUnseen(t *testing.T) {
+	boot := firstBoot()
 	for range 4 {
-		life.set("a", "v", 1)
-		life.deeds = append(life.deeds, deed{effects: len(life.bytes)})
+		boot.set("a", "v", 1)
+		boot.unseen = append(boot.unseen, unseenWrite{offset: len(boot.bytes)})
 	}
 	for _, test := range []struct{ record, left uint64 }{{0, 4}, {2, 2}, {1, 2}, {4, 0}} {
-		if life.commit(test.record); uint64(len(life.deeds)) != test.left {
-			t.Errorf("%d deeds are left behind record %d, want %d", len(life.deeds), test.record, test.left)
+		if boot.commit(test.record); uint64(len(boot.unseen)) != test.left {
+			t.Errorf("%d writes are unseen after record %d, want %d", len(boot.unseen), test.record, test.left)
 		}
 	}
 }
 
-// The checker goes on from what a restart has left, and from nothing else.
-func TestARevertIsWhatIsThere(t *testing.T) {
+// After a revert, the checker accepts only the recovered value.
+func TestARevertSetsTheValue(t *testing.T) {
 	at := func(id uint64, seconds int, reply linearizability.Reply, args ...string) linearizability.Operation {
 		instant := time.Duration(seconds) * time.Second
 		return linearizability.Operation{ID: id, Args: args, Call: instant, Return: instant, Reply: reply}
@@ -221,13 +220,13 @@ func TestARevertIsWhatIsThere(t *testing.T) {
 		reply  linearizability.Reply
 		want   linearizability.Verdict
 	}{
-		"the older value":              {linearizability.Revert("k", "1", 0), value("1"), linearizability.Legal},
-		"the lost value":               {linearizability.Revert("k", "1", 0), value("2"), linearizability.Illegal},
-		"nothing":                      {linearizability.RevertToNothing("k"), gone, linearizability.Legal},
-		"a value that is gone":         {linearizability.RevertToNothing("k"), value("1"), linearizability.Illegal},
-		"a value before its end":       {linearizability.Revert("k", "1", 5*time.Second), value("1"), linearizability.Legal},
-		"a value past its end":         {linearizability.Revert("k", "1", 3*time.Second), value("1"), linearizability.Illegal},
-		"a value that ended before it": {linearizability.Revert("k", "1", time.Second), gone, linearizability.Legal},
+		"the older value":                  {linearizability.Revert("k", "1", 0), value("1"), linearizability.Legal},
+		"the lost value":                   {linearizability.Revert("k", "1", 0), value("2"), linearizability.Illegal},
+		"nothing":                          {linearizability.RevertToNothing("k"), gone, linearizability.Legal},
+		"a value that is gone":             {linearizability.RevertToNothing("k"), value("1"), linearizability.Illegal},
+		"a value before its expiry":        {linearizability.Revert("k", "1", 5*time.Second), value("1"), linearizability.Legal},
+		"a value after its expiry":         {linearizability.Revert("k", "1", 3*time.Second), value("1"), linearizability.Illegal},
+		"a value that had already expired": {linearizability.Revert("k", "1", time.Second), gone, linearizability.Legal},
 	} {
 		restart := at(3, 3, linearizability.Reply{}, test.revert...)
 		restart.Outcome = linearizability.Applied
@@ -240,16 +239,16 @@ func TestARevertIsWhatIsThere(t *testing.T) {
 	}
 }
 
-// An operator takes a slot from its owner, which then fails, and gives it to another node: the keys
-// are gone, as nobody could ask for them.
-func TestKeysOfAFailedNodeGoWithTheirSlot(t *testing.T) {
+// An operator unassigns a slot and, after its owner has failed, assigns it to another node. The
+// keys are lost, because the owner could not be asked.
+func TestKeysOfAFailedNodeAreLostWithTheirSlot(t *testing.T) {
 	slot := slots.Of([]byte("s1"))
 	owner := int(slot) * 3 / slots.Count
 	number, heir := fmt.Sprint(slot), (owner+1)%3+1
 	for _, replicas := range []int{0, 1} {
-		config, _ := small(1)
+		config, _ := smallRun(1)
 		config.Operators, config.Chaos = 1, 30*time.Second
-		for range replicas { // not of the owner, which would take its place
+		for range replicas { // not a replica of the owner, because it would take over
 			config.Nodes = append(config.Nodes, NodeConfig{Follows: heir})
 		}
 		r := mustRun(t, config, sim.Plan{
@@ -260,7 +259,7 @@ func TestKeysOfAFailedNodeGoWithTheirSlot(t *testing.T) {
 				{At: 4 * time.Second, Host: operatorName(1), Args: []string{nodeName(heir), "CLUSTER", "ADDSLOTS", number}},
 			},
 		})
-		gone := r.History.revocable || slices.ContainsFunc(r.History.ownOperations, func(o ownOperation) bool { return slices.Equal(o.args, []string{"DEL", "s1"}) })
+		gone := r.History.revocable || slices.ContainsFunc(r.History.nodeOperations, func(o nodeOperation) bool { return slices.Equal(o.args, []string{"DEL", "s1"}) })
 		if last := r.History.Operations[len(r.History.Operations)-1]; r.Verdict != sim.OK || !gone || last.Args[0] != "GET" || last.Outcome != Answered {
 			t.Errorf("with %d replicas %s: %s; the key is known to be gone: %v; in the end %+v", replicas, r.Verdict, r.Detail, gone, last)
 		}

@@ -17,36 +17,34 @@ import (
 // Invariant: a complete SCAN returns every key that exists from its first call to its last, and no
 // key that does not exist.
 
-// note is where a life of a node was when it executed a command.
-type note struct {
+// commandSnapshot is a node's state when it executed a command.
+type commandSnapshot struct {
 	ordinal uint64
 	by      *driver
-	// effects is the length of the node's ledger at that time, past what it was behind the
-	// command's own effects, and wall what the node's wall clock showed.
-	effects, past int
-	wall          int64
-	// hidden are the slots whose keys no client of the node may see, nil if there are none.
+	// before and after are the ledger's length before and after the command's own mutations.
+	before, after int
+	// wall is the node's wall clock.
+	wall int64
+	// hidden has the slots whose keys clients must not see, or is nil.
 	hidden *slots.Set
 }
 
-func (n *note) hides(key string) bool {
+func (n *commandSnapshot) hides(key string) bool {
 	return n.hidden != nil && n.hidden.Contains(slots.Of([]byte(key)))
 }
 
-// noteOf returns where the node was at a command.
-func (l *connectionLog) noteOf(ordinal uint64) (note, bool) {
-	at, found := slices.BinarySearchFunc(l.notes, ordinal, func(n note, ordinal uint64) int { return cmp.Compare(n.ordinal, ordinal) })
+// snapshotOf returns the snapshot for a command.
+func (l *connectionLog) snapshotOf(ordinal uint64) (commandSnapshot, bool) {
+	at, found := slices.BinarySearchFunc(l.snapshots, ordinal, func(n commandSnapshot, ordinal uint64) int { return cmp.Compare(n.ordinal, ordinal) })
 	if !found {
-		return note{}, false
+		return commandSnapshot{}, false
 	}
-	return l.notes[at], true
+	return l.snapshots[at], true
 }
 
-// checkScans checks what iterations have returned, by Redis's guarantee: each key that is there
-// from the first call to the last is returned, and none that is not there. The node's ledger says
-// which keys there were, so it does not matter whether the clients that wrote them know what came
-// of that. Between the first call and the last a key is there if it is at the calls, since only
-// they look. A scan that met two lives of a node has seen two sets of keys, and promises nothing.
+// checkScans checks the results of all scans. The node's ledger shows which keys existed, so
+// unknown outcomes of writes do not matter. Expiry and hidden slots are evaluated only at the
+// calls, because only the calls can observe them. A scan that spans a restart guarantees nothing.
 func (c *Cluster) checkScans() error {
 	byNode := map[*driver][]*scanCheck{}
 	var drivers []*driver
@@ -55,7 +53,7 @@ func (c *Cluster) checkScans() error {
 		if !ok {
 			continue
 		}
-		d := check.stops[0].by
+		d := check.snapshots[0].by
 		if byNode[d] == nil {
 			drivers = append(drivers, d)
 		}
@@ -69,54 +67,53 @@ func (c *Cluster) checkScans() error {
 	return nil
 }
 
-// scanCheck is one iteration being checked.
+// scanCheck is the state of checking one scan.
 type scanCheck struct {
 	*scan
-	stops []note // by step
-	// lasting are the keys that were there at all steps so far and have not been returned. Of those
-	// that end, none does so before soonest.
-	lasting map[string]bool
+	snapshots []commandSnapshot // one for each call
+	// owed has the keys that existed at every call so far and have not been returned.
+	owed map[string]bool
+	// soonest is a lower bound on their expiry times.
 	soonest int64
 }
 
-// newScanCheck finds out where the node was at each step. It is false if nothing is promised.
+// newScanCheck finds the snapshot for each call. It returns false if the scan guarantees nothing.
 func newScanCheck(s *scan) (*scanCheck, bool) {
 	check := &scanCheck{scan: s}
 	for i := range s.steps {
-		stop, found := s.steps[i].log.noteOf(s.steps[i].ordinal)
-		if !found || i > 0 && stop.by != check.stops[0].by {
+		stop, found := s.steps[i].log.snapshotOf(s.steps[i].ordinal)
+		if !found || i > 0 && stop.by != check.snapshots[0].by {
 			return nil, false
 		}
-		check.stops = append(check.stops, stop)
+		check.snapshots = append(check.snapshots, stop)
 	}
-	return check, len(check.stops) > 0
+	return check, len(check.snapshots) > 0
 }
 
-// stop is a step of a scan.
-type stop struct {
+// scanCall identifies one call of a scan.
+type scanCall struct {
 	check *scanCheck
 	step  int
 }
 
-func (s stop) note() *note { return &s.check.stops[s.step] }
+func (s scanCall) snapshot() *commandSnapshot { return &s.check.snapshots[s.step] }
 
-// checkScansOf goes through the ledger of one life of a node, and looks at the keys wherever a scan
-// did.
+// checkScansOf replays one boot's ledger, and checks each call against the keys at that point.
 func checkScansOf(l *ledger, checks []*scanCheck) error {
-	var stops []stop
+	var stops []scanCall
 	for _, check := range checks {
-		for step := range check.stops {
-			stops = append(stops, stop{check, step})
+		for step := range check.snapshots {
+			stops = append(stops, scanCall{check, step})
 		}
 	}
-	slices.SortStableFunc(stops, func(a, b stop) int { return cmp.Compare(a.note().effects, b.note().effects) })
+	slices.SortStableFunc(stops, func(a, b scanCall) int { return cmp.Compare(a.snapshot().before, b.snapshot().before) })
 	keys, rest := l.base.Keys(), l.bytes
 	var open []*scanCheck
 	for _, s := range stops {
-		for len(l.bytes)-len(rest) < s.note().effects {
+		for len(l.bytes)-len(rest) < s.snapshot().before {
 			effect, size, err := keyspace.DecodeEffect(rest)
 			if err != nil {
-				return fmt.Errorf("the ledger does not decode: %w", err)
+				return fmt.Errorf("decoding the ledger: %w", err)
 			}
 			rest = rest[size:]
 			keys.Apply(&effect)
@@ -128,73 +125,71 @@ func checkScansOf(l *ledger, checks []*scanCheck) error {
 			s.check.begin(keys)
 			open = append(open, s.check)
 		}
-		if err := s.check.take(s.step, keys); err != nil {
+		if err := s.check.checkCall(s.step, keys); err != nil {
 			return err
 		}
-		if s.step == len(s.check.stops)-1 {
+		if s.step == len(s.check.snapshots)-1 {
 			open = slices.DeleteFunc(open, func(check *scanCheck) bool { return check == s.check })
 		}
 	}
 	return nil
 }
 
-// begin notes which keys there are.
+// begin records the keys that exist at the first call.
 func (c *scanCheck) begin(keys model.KeyTable) {
-	c.lasting, c.soonest = map[string]bool{}, 0
-	//unordered: a set comes of it
+	c.owed, c.soonest = map[string]bool{}, 0
+	//unordered: the result is a set
 	for key := range keys {
 		if strings.HasPrefix(key, c.prefix) && !workload.IsCollection(key) {
-			c.lasting[key] = true
+			c.owed[key] = true
 		}
 	}
 }
 
-// changed takes note of a change between two steps.
+// changed handles a mutation between two calls.
 func (c *scanCheck) changed(effect *keyspace.Effect, keys model.KeyTable) {
 	switch effect.Kind {
 	case keyspace.Delete:
-		delete(c.lasting, string(effect.Key))
+		delete(c.owed, string(effect.Key))
 	case keyspace.FlushSlot, keyspace.FlushAll:
-		//unordered: what remains does not depend on the order
-		maps.DeleteFunc(c.lasting, func(key string, _ bool) bool { return !keys.Has(key) })
+		//unordered: the remaining keys do not depend on the order
+		maps.DeleteFunc(c.owed, func(key string, _ bool) bool { return !keys.Has(key) })
 	}
 	if effect.ExpireAt != 0 {
 		c.soonest = min(c.soonest, effect.ExpireAt)
 	}
 }
 
-// take checks what a step has returned, and at the last one what no step has.
-func (c *scanCheck) take(step int, keys model.KeyTable) error {
-	stop := &c.stops[step]
+// checkCall checks the keys that a call returned and, at the last call, that no key is missing.
+func (c *scanCheck) checkCall(step int, keys model.KeyTable) error {
+	stop := &c.snapshots[step]
 	for _, key := range c.steps[step].keys {
-		// of which the table does not know whether there is anything left
-		if workload.IsCollection(key) {
+		if workload.IsCollection(key) { // the table does not know whether a collection is empty
 			continue
 		}
 		if end, there := keys[key]; !there || stop.hides(key) || !strings.HasPrefix(key, c.prefix) || model.Expired(end, stop.wall) {
-			return fmt.Errorf("call %d of %q returned %q, which was not there", step+1, c.describe(), key)
+			return fmt.Errorf("call %d of %q returned %q, which did not exist", step+1, c.describe(), key)
 		}
-		delete(c.lasting, key)
+		delete(c.owed, key)
 	}
 	if stop.hidden != nil {
-		//unordered: what remains does not depend on the order
-		maps.DeleteFunc(c.lasting, func(key string, _ bool) bool { return stop.hides(key) })
+		//unordered: the remaining keys do not depend on the order
+		maps.DeleteFunc(c.owed, func(key string, _ bool) bool { return stop.hides(key) })
 	}
 	if stop.wall > c.soonest {
-		c.dropEnded(stop.wall, keys)
+		c.dropExpired(stop.wall, keys)
 	}
-	if !c.whole || step < len(c.stops)-1 || len(c.lasting) == 0 {
+	if !c.complete || step < len(c.snapshots)-1 || len(c.owed) == 0 {
 		return nil
 	}
-	return fmt.Errorf("%q has not returned %q, which was there all the time", c.describe(), slices.Sorted(maps.Keys(c.lasting))[0])
+	return fmt.Errorf("%q did not return %q, which existed throughout", c.describe(), slices.Sorted(maps.Keys(c.owed))[0])
 }
 
-// dropEnded lets the keys go that have come to their end, which a scan passes over even if they are
-// there still.
-func (c *scanCheck) dropEnded(wall int64, keys model.KeyTable) {
+// dropExpired removes expired keys from owed, because SCAN skips them even before they are deleted.
+func (c *scanCheck) dropExpired(wall int64, keys model.KeyTable) {
 	c.soonest = math.MaxInt64
-	//unordered: neither what remains nor the least end depends on the order
-	maps.DeleteFunc(c.lasting, func(key string, _ bool) bool {
+	//unordered: neither the remaining keys nor the minimum depends on the order
+	maps.DeleteFunc(c.owed, func(key string, _ bool) bool {
 		end := keys[key]
 		if end != 0 && !model.Expired(end, wall) {
 			c.soonest = min(c.soonest, end)

@@ -9,7 +9,7 @@ import (
 	"github.com/ember-cluster/ember/sim/cluster/internal/model"
 )
 
-// scanHistory is what a node did while clients went over its keys.
+// scanHistory builds a node's mutations and a scan's calls.
 type scanHistory struct {
 	node *driver
 	log  *connectionLog
@@ -22,10 +22,10 @@ func newScanHistory(options ...string) *scanHistory {
 	if err != nil {
 		panic(err)
 	}
-	return &scanHistory{node: &driver{}, log: &connectionLog{noting: true}, scan: s, wall: 1000}
+	return &scanHistory{node: &driver{}, log: &connectionLog{snapshotting: true}, scan: s, wall: 1000}
 }
 
-// effect lets the node change a key.
+// effect adds a mutation.
 func (h *scanHistory) effect(kind keyspace.EffectKind, key string, expireAt int64) *scanHistory {
 	e := keyspace.Effect{Kind: kind, Key: []byte(key), ExpireAt: expireAt}
 	if kind != keyspace.FlushAll {
@@ -45,10 +45,10 @@ func (h *scanHistory) set(key string) *scanHistory { return h.effect(keyspace.Se
 
 func (h *scanHistory) delete(key string) *scanHistory { return h.effect(keyspace.Delete, key, 0) }
 
-// returns lets a call of SCAN return keys.
+// returns adds a SCAN call that returns keys.
 func (h *scanHistory) returns(keys ...string) *scanHistory {
-	ordinal := uint64(len(h.log.notes) + 1)
-	h.log.notes = append(h.log.notes, note{ordinal: ordinal, by: h.node, effects: len(h.node.ledger.bytes), wall: h.wall})
+	ordinal := uint64(len(h.log.snapshots) + 1)
+	h.log.snapshots = append(h.log.snapshots, commandSnapshot{ordinal: ordinal, by: h.node, before: len(h.node.ledger.bytes), wall: h.wall})
 	h.scan.steps = append(h.scan.steps, scanStep{log: h.log, ordinal: ordinal, keys: keys})
 	return h
 }
@@ -58,15 +58,15 @@ func (h *scanHistory) at(wall int64) *scanHistory {
 	return h
 }
 
-// reborn lets the node start anew, with nothing.
-func (h *scanHistory) reborn() *scanHistory {
+// restart restarts the node without data.
+func (h *scanHistory) restart() *scanHistory {
 	h.node = &driver{}
 	return h
 }
 
-// end says that the last cursor was 0, or that the client gave up.
+// end sets whether the scan completed or the client gave up.
 func (h *scanHistory) end(whole bool) *scanHistory {
-	h.scan.whole = whole
+	h.scan.complete = whole
 	return h
 }
 
@@ -75,46 +75,46 @@ func (h *scanHistory) check() error {
 	if !ok {
 		return nil
 	}
-	return checkScansOf(&check.stops[0].by.ledger, []*scanCheck{check})
+	return checkScansOf(&check.snapshots[0].by.ledger, []*scanCheck{check})
 }
 
 func TestScansAreChecked(t *testing.T) {
-	const missing, surplus = "has not returned", "which was not there"
+	const missing, surplus = "did not return", "which did not exist"
 	for _, test := range []struct {
 		name    string
 		history *scanHistory
-		want    string // in the error, empty if all is well
+		want    string // part of the error, or empty for success
 	}{
 		{"all keys", newScanHistory().set("a").set("b").returns("a").returns("b").end(true), ""},
 		{"no keys", newScanHistory().returns().end(true), ""},
 		{"a key twice", newScanHistory().set("a").returns("a").returns("a").end(true), ""},
 		{"a key is left out", newScanHistory().set("a").set("b").returns("a").returns().end(true), missing},
 		{"a key is left out of a scan that gives up", newScanHistory().set("a").set("b").returns("a").end(false), ""},
-		{"a key that goes meanwhile", newScanHistory().set("a").set("b").returns("a").delete("b").returns().end(true), ""},
-		{"a key that goes before it is returned", newScanHistory().set("a").set("b").returns("a").delete("b").returns("b").end(true), surplus},
-		{"a key that comes meanwhile, returned", newScanHistory().set("a").returns("a").set("b").returns("b").end(true), ""},
-		{"a key that comes meanwhile, left out", newScanHistory().set("a").returns("a").set("b").returns().end(true), ""},
-		{"a key that comes after it is returned", newScanHistory().set("a").returns("a", "b").set("b").returns().end(true), surplus},
-		{"a key that goes and comes back", newScanHistory().set("a").set("b").returns("a").delete("b").set("b").returns().end(true), ""},
-		{"a key that nobody wrote", newScanHistory().set("a").returns("a", "c").end(true), surplus},
-		{"everything goes", newScanHistory().set("a").set("b").returns("a").effect(keyspace.FlushAll, "", 0).returns().end(true), ""},
-		{"a slot goes", newScanHistory().set("a").set("b").returns("a").effect(keyspace.FlushSlot, "b", 0).returns().end(true), ""},
-		{"another slot goes", newScanHistory().set("a").set("b").returns("a").effect(keyspace.FlushSlot, "c", 0).returns().end(true), missing},
-		{"a key comes to its end", newScanHistory().set("a").effect(keyspace.Set, "b", 1500).returns("a").at(1501).returns().end(true), ""},
-		{"a key is at its end to the millisecond",
+		{"a key deleted during the scan", newScanHistory().set("a").set("b").returns("a").delete("b").returns().end(true), ""},
+		{"a key deleted before it is returned", newScanHistory().set("a").set("b").returns("a").delete("b").returns("b").end(true), surplus},
+		{"a key created during the scan, returned", newScanHistory().set("a").returns("a").set("b").returns("b").end(true), ""},
+		{"a key created during the scan, left out", newScanHistory().set("a").returns("a").set("b").returns().end(true), ""},
+		{"a key created after it is returned", newScanHistory().set("a").returns("a", "b").set("b").returns().end(true), surplus},
+		{"a key deleted and recreated", newScanHistory().set("a").set("b").returns("a").delete("b").set("b").returns().end(true), ""},
+		{"a key that was never written", newScanHistory().set("a").returns("a", "c").end(true), surplus},
+		{"all keys are flushed", newScanHistory().set("a").set("b").returns("a").effect(keyspace.FlushAll, "", 0).returns().end(true), ""},
+		{"the slot is flushed", newScanHistory().set("a").set("b").returns("a").effect(keyspace.FlushSlot, "b", 0).returns().end(true), ""},
+		{"another slot is flushed", newScanHistory().set("a").set("b").returns("a").effect(keyspace.FlushSlot, "c", 0).returns().end(true), missing},
+		{"a key expires", newScanHistory().set("a").effect(keyspace.Set, "b", 1500).returns("a").at(1501).returns().end(true), ""},
+		{"a key is exactly at its expiry time",
 			newScanHistory().set("a").effect(keyspace.Set, "b", 1500).returns("a").at(1500).returns().end(true), missing},
-		{"a key is returned past its end",
+		{"an expired key is returned",
 			newScanHistory().set("a").effect(keyspace.Set, "b", 1500).returns("a").at(1501).returns("b").end(true), surplus},
-		{"an end is put off", newScanHistory().effect(keyspace.Set, "b", 1500).returns().effect(keyspace.ExpireAt, "b", 3000).
+		{"a TTL is extended", newScanHistory().effect(keyspace.Set, "b", 1500).returns().effect(keyspace.ExpireAt, "b", 3000).
 			at(1600).returns().end(true), missing},
-		{"an end is taken away", newScanHistory().effect(keyspace.Set, "b", 1500).returns().effect(keyspace.Persist, "b", 0).
+		{"a TTL is removed", newScanHistory().effect(keyspace.Set, "b", 1500).returns().effect(keyspace.Persist, "b", 0).
 			at(1600).returns().end(true), missing},
-		{"an end is given", newScanHistory().set("b").returns().effect(keyspace.ExpireAt, "b", 1500).at(1600).returns().end(true), ""},
+		{"a TTL is set", newScanHistory().set("b").returns().effect(keyspace.ExpireAt, "b", 1500).at(1600).returns().end(true), ""},
 		{"the clock jumps ahead and back", newScanHistory().effect(keyspace.Set, "b", 1500).returns().at(2000).returns().at(1001).returns().end(true), ""},
-		{"other keys than asked for are left out", newScanHistory("MATCH", "s*").set("s1").set("t1").returns("s1").end(true), ""},
-		{"other keys than asked for are returned", newScanHistory("MATCH", "s*").set("s1").set("t1").returns("s1", "t1").end(true), surplus},
-		{"a key that was asked for is left out", newScanHistory("COUNT", "5", "MATCH", "s*").set("s1").set("t1").returns().end(true), missing},
-		{"two lives of a node", newScanHistory().set("a").returns().reborn().set("b").returns().end(true), ""},
+		{"non-matching keys are left out", newScanHistory("MATCH", "s*").set("s1").set("t1").returns("s1").end(true), ""},
+		{"non-matching keys are returned", newScanHistory("MATCH", "s*").set("s1").set("t1").returns("s1", "t1").end(true), surplus},
+		{"a matching key is left out", newScanHistory("COUNT", "5", "MATCH", "s*").set("s1").set("t1").returns().end(true), missing},
+		{"two boots of a node", newScanHistory().set("a").returns().restart().set("b").returns().end(true), ""},
 	} {
 		err := test.history.check()
 		if test.want == "" && err != nil || test.want != "" && (err == nil || !strings.Contains(err.Error(), test.want)) {
@@ -125,7 +125,7 @@ func TestScansAreChecked(t *testing.T) {
 
 func TestScansThatOverlapAreCheckedTogether(t *testing.T) {
 	first := newScanHistory().set("a").set("b").returns("a")
-	second := &scanHistory{node: first.node, log: &connectionLog{noting: true}, scan: &scan{near: "s1"}, wall: 1000}
+	second := &scanHistory{node: first.node, log: &connectionLog{snapshotting: true}, scan: &scan{near: "s1"}, wall: 1000}
 	second.set("c").returns("a")
 	first.delete("b").returns("c").end(true)
 	second.returns().end(true) // without c
@@ -137,14 +137,14 @@ func TestScansThatOverlapAreCheckedTogether(t *testing.T) {
 		}
 		checks = append(checks, check)
 	}
-	if err := checkScansOf(&first.node.ledger, checks); err == nil || !strings.Contains(err.Error(), `has not returned "c"`) {
+	if err := checkScansOf(&first.node.ledger, checks); err == nil || !strings.Contains(err.Error(), `did not return "c"`) {
 		t.Errorf("got %v", err)
 	}
 }
 
-// The table of keys, which judges the keyspace, agrees with it where the keyspace is right.
-func TestTheKeyTableFollowsTheEffects(t *testing.T) {
-	config, plan := small(5)
+// The model's key table agrees with a correct keyspace.
+func TestTheKeyTableFollowsTheMutations(t *testing.T) {
+	config, plan := smallRun(5)
 	c, err := New(config, plan)
 	if err != nil {
 		t.Fatal(err)
@@ -166,7 +166,7 @@ func TestTheKeyTableFollowsTheEffects(t *testing.T) {
 		}
 		d.node.Space().Scan(0, 1<<20, func(key []byte, value keyspace.Value) {
 			if end, there := keys[string(key)]; !there || end != value.ExpireAt() {
-				t.Errorf("%s: %q is there %v and ends at %d, the node says %d", d.host.Name(), key, there, end, value.ExpireAt())
+				t.Errorf("%s: %q exists %v and expires at %d, the node says %d", d.host.Name(), key, there, end, value.ExpireAt())
 			}
 		})
 	}
@@ -175,14 +175,14 @@ func TestTheKeyTableFollowsTheEffects(t *testing.T) {
 	}
 }
 
-func TestInstructionsThatMeanNothingAreRefused(t *testing.T) {
+func TestInvalidInputsAreRefused(t *testing.T) {
 	for _, args := range [][]string{
 		{"scan"}, {"scan", "a", "COUNT"}, {"scan", "a", "COUNT", "0"}, {"scan", "a", "COUNT", "x"}, {"scan", "a", "MATCH", "a"},
 		{"scan", "a", "MATCH", "[a]*"}, {"scan", "a", "TYPE", "hash"}, {"scan", "a", "LIMIT", "1"},
 		{"half-command"}, {"half-command", "0"}, {"half-command", "x"}, {"half-command", "1", "2"}, {"half-command", "2000000"},
 	} {
 		if validateInstruction(args) == nil {
-			t.Errorf("%q is taken", args)
+			t.Errorf("%q was accepted", args)
 		}
 	}
 	for _, args := range [][]string{{"scan", "a"}, {"scan", "a", "COUNT", "3", "MATCH", "{t*", "TYPE", "string"}, {"half-command", "1"}, {"GET", "a"}} {

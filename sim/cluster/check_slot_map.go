@@ -13,27 +13,27 @@ import (
 
 // Invariant: a node's reply to CLUSTER SLOTS matches the configuration by which it redirects.
 
-// checkView checks that what a client has just learnt of the slots is what the node at source goes
-// by. It does so for a node that has never had another configuration in this life, since the reply
-// was on its way for a while.
-func (c *Cluster) checkView(cache *slotCache, source transport.Address, kind resp.Kind) {
+// checkSlotMap compares a client's newly loaded slot map with that of the node at source. It does
+// so only if the node has had a single slot map in this boot, because the reply may be outdated
+// otherwise.
+func (c *Cluster) checkSlotMap(cache *slotCache, source transport.Address, kind resp.Kind) {
 	index := slices.Index(c.addresses, source)
 	if kind == resp.KindError || index < 0 || index >= len(c.nodes) || c.nodes[index] == nil || c.nodes[index].configurations != 1 {
 		return
 	}
 	if c.hosts[index].Address() != source.Addr() {
-		return // it has moved and is yet to start: another node may have answered there
+		return // the node has moved and not started yet, so another node may have answered
 	}
 	node := c.nodes[index]
 	if slot, differ := cache.difference(node.slots); differ {
 		believed, _ := cache.owner(slot)
 		owner, _ := node.slots.owner(slot)
-		c.World.Fail(sim.Violation, "cluster slots", fmt.Sprintf("CLUSTER SLOTS on %v says that slot %d is served by %v, the node itself redirects to %v",
+		c.World.Fail(sim.Violation, "cluster slots", fmt.Sprintf("CLUSTER SLOTS on %v maps slot %d to %v, but the node's configuration maps it to %v",
 			source, slot, believed, owner))
 	}
 }
 
-// slotsOf returns what a client knows that has understood a configuration.
+// slotsOf returns the slot map of a configuration.
 func slotsOf(state *topology.State) *slotCache {
 	c := &slotCache{}
 	for _, shard := range state.Shards() {
@@ -52,19 +52,19 @@ func slotsOf(state *topology.State) *slotCache {
 	return c
 }
 
-// addressOf returns the address that a host and port of the configuration stand for.
+// addressOf converts a host and port from the configuration to an address.
 func addressOf(host string, port uint16) transport.Address {
 	parsed, err := netip.ParseAddr(host)
 	if err != nil {
-		panic(fmt.Sprintf("cluster: the host %q of a node is no address", host))
+		panic(fmt.Sprintf("cluster: a node's host %q is not an IP address", host))
 	}
 	return netip.AddrPortFrom(parsed, port)
 }
 
-// noteSlots counts how often it has changed who serves which slot, as far as the node knows.
-func (d *driver) noteSlots() {
-	before, now := d.noted, d.node.State()
-	d.noted = now
+// recordSlotMap updates the node's slot map and counts its changes.
+func (d *driver) recordSlotMap() {
+	before, now := d.slotsConfig, d.node.State()
+	d.slotsConfig = now
 	if before == now || before != nil && servedAlike(before, now) {
 		return
 	}
@@ -77,8 +77,7 @@ func (d *driver) noteSlots() {
 	d.slots = fresh
 }
 
-// servedAlike reports whether two configurations agree on all that slotsOf goes by, so that it
-// would find no difference.
+// servedAlike reports whether slotsOf would return the same map for both configurations.
 func servedAlike(a, b *topology.State) bool {
 	return a.SameOwners(b) &&
 		slices.EqualFunc(a.Shards(), b.Shards(), func(a, b topology.Shard) bool { return a.Primary == b.Primary }) &&

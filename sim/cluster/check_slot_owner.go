@@ -11,48 +11,48 @@ import (
 // Invariant: at any instant at most one node serves a slot, whichever version of the configuration
 // each has, and a node accepts writes only for slots that it owns or imports.
 
-// claim is which slots a node says that it has, and by which version of the configuration.
+// claim is the slots that a node has according to its configuration.
 type claim struct {
 	by    *driver
 	state *topology.State
-	// joining and recalled say whether it serves anything for now: not while it joins another
-	// cluster, nor behind a start until the configuration knows of that.
-	joining, recalled bool
-	owned             slots.Set
-	// undecided are slots of which it has keys, and waits to hear whose they are. Serves are those
-	// on which it executes any command that comes: neither these nor such as move key by key.
+	// joining and registered are the node's state. It serves nothing while it joins another
+	// cluster, or until the configuration has its current boot.
+	joining, registered bool
+	owned               slots.Set
+	// undecided has the slots in which the node has keys while it waits to learn their owner.
+	// serves has the slots on which it executes any command: the owned ones that are neither
+	// undecided nor open.
 	undecided, serves slots.Set
 }
 
-// checkClaims checks that at every instant at most one node serves a slot, whichever version of the
-// configuration it goes by, and that the slot's keys come to the next one as they have left the
-// last. It looks only if something about the node's slots has changed.
+// checkClaims checks that no other node serves the node's slots, and that migrated slots arrive
+// intact. It does so only when the node's claim may have changed.
 func (c *Cluster) checkClaims(d *driver) (check string, err error) {
-	if c.replicated() { // who serves is not a matter of the configuration alone: see checkReign
-		d.noteSlots()
+	if c.replicated() { // with replicas the lease decides who serves; see checkLease
+		d.recordSlotMap()
 		return "", nil
 	}
 	mine, state := &c.claims[d.index], d.node.State()
 	moving := len(state.Migrations()) > 0
-	if mine.by == d && mine.state == state && mine.joining == d.node.Joining() && mine.recalled == d.node.Recalled() &&
+	if mine.by == d && mine.state == state && mine.joining == d.node.Joining() && mine.registered == d.node.Recalled() &&
 		(!moving && mine.undecided.Empty() || moving && mine.undecided == d.node.Undecided()) {
 		return "", nil
 	}
-	return c.claimAnew(d)
+	return c.updateClaim(d)
 }
 
-// claimAnew checks what a node serves behind a change.
-func (c *Cluster) claimAnew(d *driver) (check string, err error) {
-	mine, state, joining, recalled := &c.claims[d.index], d.node.State(), d.node.Joining(), d.node.Recalled()
+// updateClaim recomputes and checks a node's claim.
+func (c *Cluster) updateClaim(d *driver) (check string, err error) {
+	mine, state, joining, registered := &c.claims[d.index], d.node.State(), d.node.Joining(), d.node.Recalled()
 	var undecided slots.Set
 	if len(state.Migrations()) > 0 {
 		undecided = d.node.Undecided()
 	}
-	if len(c.data.doubtful) > 0 && mine.state != state {
-		c.settleDoubts(state)
+	if len(c.data.maybeUndone) > 0 && mine.state != state {
+		c.resolveUndone(state)
 	}
 	before := *mine
-	*mine = claim{by: d, state: state, joining: joining, recalled: recalled, undecided: undecided}
+	*mine = claim{by: d, state: state, joining: joining, registered: registered, undecided: undecided}
 	if !joining {
 		mine.owned = d.node.Owned()
 	}
@@ -60,7 +60,7 @@ func (c *Cluster) claimAnew(d *driver) (check string, err error) {
 	for _, mark := range state.Marks() {
 		mine.serves.Remove(mark.Slot)
 	}
-	if !recalled {
+	if !registered {
 		mine.serves = slots.Set{}
 	}
 	for i := range c.claims {
@@ -69,12 +69,12 @@ func (c *Cluster) claimAnew(d *driver) (check string, err error) {
 			continue
 		}
 		if both := other.serves.Intersect(mine.serves); !both.Empty() {
-			return "one server per slot", fmt.Errorf("%s and %s both serve the slots %v, by the versions %d and %d of the configuration",
+			return "one server per slot", fmt.Errorf("%s and %s both serve the slots %v, under configuration versions %d and %d",
 				d.host.Name(), other.by.host.Name(), both, state.Version, other.state.Version)
 		}
 	}
 	if !c.reconfigures() {
-		d.noteSlots()
+		d.recordSlotMap()
 		return "", nil
 	}
 	if before.by != d {
@@ -84,9 +84,9 @@ func (c *Cluster) claimAnew(d *driver) (check string, err error) {
 	return "moved keys", c.handovers.arrive(d, mine.serves.Subtract(before.serves))
 }
 
-// checkImports checks that a node takes keys of a slot only if the configuration knows of its
-// present start: what it has said of the slot in an earlier one may still be decided, and would end
-// the import with the keys that have come since. It looks only if the configuration has changed.
+// checkImports checks that a node imports keys only if the configuration has its current boot.
+// Otherwise a proposal from an earlier boot could still commit and end the import, discarding the
+// keys imported since. It runs only when the configuration has changed.
 func (d *driver) checkImports() error {
 	state := d.node.State()
 	if state == d.importsIn {
@@ -99,16 +99,15 @@ func (d *driver) checkImports() error {
 	}
 	for _, mark := range state.Marks() {
 		if mark.Target == self.Shard && d.node.Imports(mark.Slot) {
-			return fmt.Errorf("%s takes keys of slot %d in its start %d, and the configuration knows of start %d", d.host.Name(), mark.Slot, d.node.Boot(), self.Boot)
+			return fmt.Errorf("%s imports slot %d in boot %d, but the configuration has boot %d", d.host.Name(), mark.Slot, d.node.Boot(), self.Boot)
 		}
 	}
 	return nil
 }
 
-// checkWritten checks that a node which lets a client write in a slot has it, or gets it key by
-// key: what it has been sent of a slot that moves as a whole counts only once the configuration
-// gives it the slot. A script may finish in a slot that has lost its owner meanwhile. A key whose
-// time is over goes wherever SCAN finds it.
+// checkWritten checks that a client's write is in a slot that the node owns or imports key by key.
+// Data staged by an atomic migration do not count until it commits. A script may finish in a slot
+// that has become unassigned, and SCAN may delete an expired key in any slot.
 func (d *driver) checkWritten(effect *keyspace.Effect) error {
 	slot, state := effect.Slot, d.node.State()
 	if effect.Kind == keyspace.Delete {
@@ -122,5 +121,5 @@ func (d *driver) checkWritten(effect *keyspace.Effect) error {
 	if owner.Primary == d.node.ID() || marked && target.Primary == d.node.ID() || !assigned && d.node.FinishesScript() {
 		return nil
 	}
-	return fmt.Errorf("%s lets a client write in slot %d, which it does not have", d.host.Name(), slot)
+	return fmt.Errorf("%s executed a write in slot %d, which it neither owns nor imports", d.host.Name(), slot)
 }

@@ -15,11 +15,10 @@ import (
 	"github.com/ember-cluster/ember/sim"
 )
 
-// tampered runs a cluster, lets a test do harm before the last reads, and returns what the checkers
-// made of it.
+// tampered runs a cluster, calls harm before the final reads, and returns the result.
 func tampered(t *testing.T, harm func(*Cluster)) *Result {
 	t.Helper()
-	config, plan := small(3)
+	config, plan := smallRun(3)
 	c, err := New(config, plan)
 	if err != nil {
 		t.Fatal(err)
@@ -38,7 +37,7 @@ func expectVerdict(t *testing.T, r *Result, verdict sim.Verdict, words string) {
 	}
 }
 
-// dropEverything makes a node forget its data without saying so: acknowledged writes are lost.
+// dropEverything deletes all keys without reporting the mutations.
 func dropEverything(c *Cluster) {
 	for _, d := range c.nodes {
 		d.node.Space().Apply(keyspace.Effect{Kind: keyspace.FlushAll})
@@ -47,13 +46,13 @@ func dropEverything(c *Cluster) {
 
 func TestLostWritesAreNotLinearizable(t *testing.T) {
 	r := tampered(t, dropEverything)
-	if report := r.Cluster.judge(r.Cluster.evidence()); report.Verdict != linearizability.Illegal {
+	if report := r.Cluster.checkHistory(r.Cluster.evidence()); report.Verdict != linearizability.Illegal {
 		t.Errorf("the checker says %v", report.Verdict)
 	}
 }
 
-// goBack makes a key hold what it was first set to, though it has been set again since.
-func goBack(t *testing.T, c *Cluster) {
+// restoreOldValue resets a key that was set twice to its first value.
+func restoreOldValue(t *testing.T, c *Cluster) {
 	first := map[string]string{}
 	for _, op := range c.history.Operations {
 		if op.Outcome != Answered || op.Args[0] != "SET" || len(op.Args) != 3 {
@@ -65,7 +64,7 @@ func goBack(t *testing.T, c *Cluster) {
 			continue
 		}
 		key := []byte(op.Args[1])
-		owner, _ := c.state.PrimaryOf(slots.Of(key))
+		owner, _ := c.initial.PrimaryOf(slots.Of(key))
 		for i, id := range c.ids {
 			if id == owner.ID {
 				c.nodes[i].node.Space().Apply(keyspace.Effect{Kind: keyspace.Set, Slot: slots.Of(key), Key: key, Value: []byte(value)})
@@ -77,17 +76,17 @@ func goBack(t *testing.T, c *Cluster) {
 }
 
 func TestStaleReadsAreNotLinearizable(t *testing.T) {
-	r := tampered(t, func(c *Cluster) { goBack(t, c) })
-	if report := r.Cluster.judge(r.Cluster.evidence()); report.Verdict != linearizability.Illegal {
+	r := tampered(t, func(c *Cluster) { restoreOldValue(t, c) })
+	if report := r.Cluster.checkHistory(r.Cluster.evidence()); report.Verdict != linearizability.Illegal {
 		t.Errorf("the checker says %v", report.Verdict)
 	}
 }
 
-func TestChangesThatBypassTheEffectsAreFound(t *testing.T) {
-	expectVerdict(t, tampered(t, dropEverything), sim.Violation, "replaying the effects gives")
+func TestUnreportedMutationsAreFound(t *testing.T) {
+	expectVerdict(t, tampered(t, dropEverything), sim.Violation, "replaying the mutations gives")
 }
 
-func TestAnIncompleteLogOfEffectsIsFound(t *testing.T) {
+func TestAnAcknowledgedWriteWithoutAMutationIsFound(t *testing.T) {
 	r := tampered(t, func(c *Cluster) {
 		for _, op := range c.history.Operations {
 			if op.Outcome == Answered && op.Args[0] == "SET" && len(op.Args) == 3 {
@@ -97,7 +96,7 @@ func TestAnIncompleteLogOfEffectsIsFound(t *testing.T) {
 			}
 		}
 	})
-	expectVerdict(t, r, sim.Violation, "acknowledged, and yet no node reports an effect")
+	expectVerdict(t, r, sim.Violation, "no node reported a mutation for these acknowledged writes")
 }
 
 func TestARedirectWithAnEffectIsFound(t *testing.T) {
@@ -121,41 +120,41 @@ func TestAnOperationWithTwoEffectsIsFound(t *testing.T) {
 			}
 		}
 	})
-	expectVerdict(t, r, sim.Violation, "had an effect 2 times")
+	expectVerdict(t, r, sim.Violation, "took effect 2 times")
 }
 
 func TestTwoServersOfASlotAreFound(t *testing.T) {
-	config, plan := small(4)
+	config, plan := smallRun(4)
 	c, err := New(config, plan)
 	if err != nil {
 		t.Fatal(err)
 	}
-	// the configurations are of the start that is about to come, so that they are served
-	for _, node := range c.state.Nodes() {
-		shard, _ := c.state.Shard(node.Shard)
-		c.state, _ = c.state.Apply(topology.SetBoot{Node: node.ID, Epoch: shard.Epoch, Boot: 1})
+	// register the coming boots, so that the nodes serve at once
+	for _, node := range c.initial.Nodes() {
+		shard, _ := c.initial.Shard(node.Shard)
+		c.initial, _ = c.initial.Apply(topology.SetBoot{Node: node.ID, Epoch: shard.Epoch, Boot: 1})
 	}
 	for i, host := range c.hosts[:len(c.ids)] {
 		if err := c.format(i, host); err != nil {
 			t.Fatal(err)
 		}
 	}
-	// The disk of the second node gets a configuration in which it has all the slots.
+	// Give the second node a configuration in which it owns all slots.
 	specs := make([]topology.ShardSpec, len(c.ids))
-	for i, node := range c.state.Nodes() {
+	for i, node := range c.initial.Nodes() {
 		specs[i] = topology.ShardSpec{ID: node.Shard, Epoch: 9, Nodes: []topology.Node{node}}
 		if node.ID == c.ids[1] {
 			specs[i].Slots.AddRange(slots.Range{First: 0, Last: slots.Count - 1})
 		}
 	}
-	rival, err := topology.Build(c.state.Cluster, specs...)
+	rival, err := topology.Build(c.initial.Cluster, specs...)
 	if err != nil {
 		t.Fatal(err)
 	}
-	for i := range 5 { // it is newer than that of the others
+	for i := range 5 { // make it newer than the others'
 		rival, _ = rival.Apply(topology.SetSetting{Name: "newer", Value: strconv.Itoa(i)})
 	}
-	c.state = rival
+	c.initial = rival
 	if err := c.format(1, c.hosts[1]); err != nil {
 		t.Fatal(err)
 	}
@@ -166,9 +165,9 @@ func TestTwoServersOfASlotAreFound(t *testing.T) {
 func TestDivergedConfigurationsAreFound(t *testing.T) {
 	r := tampered(t, func(c *Cluster) {
 		d := c.nodes[2]
-		shard, _ := c.state.ShardOf(c.ids[2])
-		record := core.Record{Node: c.ids[2], Boot: d.node.Boot(), State: c.state}
-		// The version that all have by now, and another content.
+		shard, _ := c.initial.ShardOf(c.ids[2])
+		record := core.Record{Node: c.ids[2], Boot: d.node.Boot(), State: c.initial}
+		// Build the current version with different content.
 		for boot := uint64(77); record.State.Version < d.node.State().Version; boot++ {
 			record.State, _ = record.State.Apply(topology.SetBoot{Node: c.ids[2], Epoch: shard.Epoch, Boot: boot})
 		}
@@ -182,11 +181,11 @@ func TestDivergedConfigurationsAreFound(t *testing.T) {
 			t.Fatal(err)
 		}
 	})
-	expectVerdict(t, r, sim.Violation, "has two contents")
+	expectVerdict(t, r, sim.Violation, "differs between")
 }
 
 func TestAStallIsFoundAndExplained(t *testing.T) {
-	config, plan := small(5)
+	config, plan := smallRun(5)
 	config.Settle = 20 * time.Second
 	c, err := New(config, plan)
 	if err != nil {
@@ -205,12 +204,12 @@ func TestAPanicOfANodeIsFound(t *testing.T) {
 	r := tampered(t, func(c *Cluster) { c.nodes[0].conns.streams = nil })
 	expectVerdict(t, r, sim.Crashed, "index out of range")
 	if r.Check != "cluster.(*connectionNames).stream" && r.Check != "cluster.(*connectionNames).open" {
-		t.Errorf("the panic is said to be in %s", r.Check)
+		t.Errorf("the panic is attributed to %s", r.Check)
 	}
 }
 
 func TestASpentBudgetIsUnknown(t *testing.T) {
-	config, plan := small(6)
+	config, plan := smallRun(6)
 	config.StepBudget = 5
 	expectVerdict(t, mustRun(t, config, plan), sim.Unknown, "undecided")
 }
@@ -218,7 +217,7 @@ func TestASpentBudgetIsUnknown(t *testing.T) {
 func TestOneSeedOneHistory(t *testing.T) {
 	hashes := map[string]uint64{}
 	for _, seed := range []uint64{7, 8, 7, 8} {
-		config, plan := small(seed)
+		config, plan := smallRun(seed)
 		r := mustRun(t, config, plan)
 		if other, ok := hashes[r.Hash]; ok && other != seed {
 			t.Errorf("seeds %d and %d have the hash %s", seed, other, r.Hash)
@@ -230,12 +229,12 @@ func TestOneSeedOneHistory(t *testing.T) {
 	}
 }
 
-// loseHalf makes a node forget the last write of a transaction whose other writes it keeps.
+// loseHalf makes a node lose the last write of a transaction and keep the others.
 func loseHalf(t *testing.T, c *Cluster) {
 	args := strings.Fields("MULTI ; SET {t0}a whole ; SET {t0}b whole ; EXEC")
 	c.perform(t, args)
 	slot := slots.Of([]byte("{t0}b"))
-	owner, _ := c.state.PrimaryOf(slot)
+	owner, _ := c.initial.PrimaryOf(slot)
 	for i, id := range c.ids {
 		if id == owner.ID {
 			c.nodes[i].node.Space().Apply(keyspace.Effect{Kind: keyspace.Delete, Slot: slot, Key: []byte("{t0}b")})
@@ -243,7 +242,7 @@ func loseHalf(t *testing.T, c *Cluster) {
 	}
 }
 
-// perform lets a client do one more operation, and waits for its end.
+// perform runs one more operation to its end.
 func (c *Cluster) perform(t *testing.T, args []string) {
 	t.Helper()
 	if err := c.World.Load(sim.Plan{Inputs: []sim.Input{{At: c.World.Now() + time.Second, Host: clientName(1), Args: args}}}); err != nil {
@@ -257,7 +256,7 @@ func (c *Cluster) perform(t *testing.T, args []string) {
 
 func TestHalfATransactionIsNotLinearizable(t *testing.T) {
 	r := tampered(t, func(c *Cluster) { loseHalf(t, c) })
-	if report := r.Cluster.judge(r.Cluster.evidence()); report.Verdict != linearizability.Illegal {
+	if report := r.Cluster.checkHistory(r.Cluster.evidence()); report.Verdict != linearizability.Illegal {
 		t.Errorf("the checker says %v", report.Verdict)
 	}
 }
@@ -271,36 +270,36 @@ func TestATransactionThatDidNotRunAndHadAnEffectIsFound(t *testing.T) {
 	expectVerdict(t, r, sim.Violation, "did not run on")
 }
 
-func TestSpeakingBeforeTheBootIsDurableIsFound(t *testing.T) {
-	r := tampered(t, func(c *Cluster) { c.nodes[1].boot.opening = c.nodes[1].boot.durable + 1 })
-	expectVerdict(t, r, sim.Violation, "node-2 speaks (reply) before the record of its boot is durable")
+func TestSendingBeforeTheBootIsDurableIsFound(t *testing.T) {
+	r := tampered(t, func(c *Cluster) { c.nodes[1].boot.position = c.nodes[1].boot.durable + 1 })
+	expectVerdict(t, r, sim.Violation, "node-2 sent output (reply) before its boot record was durable")
 }
 
-func TestIncarnationsOutOfNowhereAreFound(t *testing.T) {
+func TestImpossibleIncarnationsAreFound(t *testing.T) {
 	r := tampered(t, func(c *Cluster) {
-		c.nodes[1].peers.believed[2]++
-		c.nodes[1].heard = heard{}
+		c.nodes[1].peers.known[2]++
+		c.nodes[1].gossipSeen = gossipSnapshot{}
 		c.World.Run(c.World.Now() + 5*time.Second)
 	})
-	expectVerdict(t, r, sim.Violation, "the incarnation of node-3 that node-2 believes in falls")
+	expectVerdict(t, r, sim.Violation, "the incarnation of node-3 known to node-2 decreased")
 	r = tampered(t, func(c *Cluster) {
 		c.incarnations[2], c.nodes[2].node = 0, nil
-		c.nodes[1].heard = heard{}
+		c.nodes[1].gossipSeen = gossipSnapshot{}
 		c.World.Run(c.World.Now() + 5*time.Second)
 	})
-	expectVerdict(t, r, sim.Violation, "which has not been beyond 0")
+	expectVerdict(t, r, sim.Violation, "whose highest incarnation is 0")
 }
 
-func TestMessagesThatNobodyUnderstandsAreFound(t *testing.T) {
+func TestUndecodableMessagesAreFound(t *testing.T) {
 	r := tampered(t, func(c *Cluster) { c.nodes[0].node.Counters().Bus.Unreadable++ })
-	expectVerdict(t, r, sim.Violation, "node-1 did not understand 1 messages of its peers")
+	expectVerdict(t, r, sim.Violation, "node-1 could not decode 1 peer messages")
 	r = tampered(t, func(c *Cluster) { c.nodes[0].node.Counters().ProtocolErrors++ })
-	expectVerdict(t, r, sim.Violation, "node-1 did not understand 1 commands of clients")
+	expectVerdict(t, r, sim.Violation, "node-1 could not parse 1 client commands")
 }
 
-func TestAHeldClientThatGoesOnIsFound(t *testing.T) {
+func TestIgnoredBackpressureIsFound(t *testing.T) {
 	r := tampered(t, func(c *Cluster) { c.nodes[0].drained = []core.ClientID{0, 1, 2, 3} })
-	expectVerdict(t, r, sim.Violation, "node-1 executes commands of a client that has not been rid of its replies")
+	expectVerdict(t, r, sim.Violation, "node-1 executed a command of a client whose output has not drained")
 }
 
 func TestACrossSlotCommandWithAnEffectIsFound(t *testing.T) {
@@ -312,43 +311,42 @@ func TestACrossSlotCommandWithAnEffectIsFound(t *testing.T) {
 			}
 		}
 	})
-	expectVerdict(t, r, sim.Violation, "has keys in several slots, and was executed")
+	expectVerdict(t, r, sim.Violation, "has keys in several slots, but was executed")
 }
 
-// A node that was stopped must look before it declares anybody dead.
-func TestADeathDeclaredAfterAPauseIsFound(t *testing.T) {
+// After a pause, a node must read its messages before it declares a peer failed.
+func TestAFailureDeclaredAfterAPauseIsFound(t *testing.T) {
 	r := tampered(t, func(c *Cluster) {
 		d := c.nodes[0]
-		d.pause.wokenAt, d.pause.again, c.declared = d.host.Now(), false, 0
+		d.pause.resumedAt, d.pause.repeated, c.failuresDeclared = d.host.Now(), false, 0
 		c.marks.Hit(marks.SuspicionExpired)
-		if err := d.checkAwake(); err == nil {
-			t.Error("a death right after a pause is not found")
+		if err := d.checkAfterPause(); err == nil {
+			t.Error("a failure declared right after a pause was not reported")
 		}
-		if err := d.checkAwake(); err != nil {
+		if err := d.checkAfterPause(); err != nil {
 			t.Error(err)
 		}
 	})
 	expectVerdict(t, r, sim.OK, "")
 }
 
-// A node that suspects a peer must have pinged it in vain since it knows of the peer's incarnation.
+// A suspicion needs a failed probe of the peer's current incarnation.
 func TestAnUnfoundedAccusationIsFound(t *testing.T) {
 	r := tampered(t, func(c *Cluster) {
 		d := c.nodes[0]
 		pause := sim.Fault{Kind: sim.FaultPause, Hosts: []string{c.hosts[1].Name()}, For: time.Minute}
-		// so that the run does not count as one in which all can reach each other
-		c.plan.Faults = append(c.plan.Faults, pause)
+		c.plan.Faults = append(c.plan.Faults, pause) // so that alwaysConnected is false
 		if err := c.World.Apply(pause); err != nil {
 			t.Fatal(err)
 		}
 		for end := c.World.Now() + time.Minute; !d.node.Accuses(c.ids[1]) && c.World.Now() < end; {
 			c.World.Run(c.World.Now() + 10*time.Millisecond)
 		}
-		d.peers.learnt[1] = d.host.Now()
+		d.peers.learnedAt[1] = d.host.Now()
 		if err := d.checkAccusations(); err == nil {
-			t.Error("a suspicion of what was just refuted is not found")
+			t.Error("a suspicion of a new incarnation was not reported")
 		}
-		d.peers.learnt[1] = d.host.Now() - c.Config.Gossip.ProbeInterval
+		d.peers.learnedAt[1] = d.host.Now() - c.Config.Gossip.ProbeInterval
 		if err := d.checkAccusations(); err != nil {
 			t.Error(err)
 		}
@@ -356,9 +354,9 @@ func TestAnUnfoundedAccusationIsFound(t *testing.T) {
 	expectVerdict(t, r, sim.OK, "")
 }
 
-// Keys in slots that are given away were acknowledged.
-func TestSlotsGivenAwayWithKeysAreFound(t *testing.T) {
-	config, _ := small(3)
+// Assigning a slot in which another node has keys would lose acknowledged writes.
+func TestAssigningASlotWithForeignKeysIsFound(t *testing.T) {
+	config, _ := smallRun(3)
 	c, err := New(config, sim.Plan{})
 	if err != nil {
 		t.Fatal(err)
@@ -369,12 +367,12 @@ func TestSlotsGivenAwayWithKeysAreFound(t *testing.T) {
 	c.nodes[1].node.Space().Apply(keyspace.Effect{Kind: keyspace.Set, Slot: slot, Key: []byte("k"), Value: []byte("v")})
 	var set slots.Set
 	set.Add(slot)
-	shard, _ := c.state.ShardOf(c.ids[0])
-	if c.checkAdded(topology.AddSlots{Shard: shard.ID, Slots: set}, c.state, "node-1") == nil {
-		t.Error("a slot with a key is given away, and nobody minds")
+	shard, _ := c.initial.ShardOf(c.ids[0])
+	if c.checkAdded(topology.AddSlots{Shard: shard.ID, Slots: set}, c.initial, "node-1") == nil {
+		t.Error("the assignment of a slot with another node's key was not reported")
 	}
-	shard, _ = c.state.ShardOf(c.ids[1])
-	if err := c.checkAdded(topology.AddSlots{Shard: shard.ID, Slots: set}, c.state, "node-1"); err != nil {
+	shard, _ = c.initial.ShardOf(c.ids[1])
+	if err := c.checkAdded(topology.AddSlots{Shard: shard.ID, Slots: set}, c.initial, "node-1"); err != nil {
 		t.Error(err)
 	}
 }

@@ -11,10 +11,10 @@ import (
 // replies to commands executed before the change, and before the replies to commands executed after
 // it. It receives no invalidation for a key that it does not cache.
 
-// checkCaches checks what clients have cached against what the nodes did.
+// checkCaches checks every caching client against its node's ledger.
 func (c *Cluster) checkCaches() error {
-	for _, e := range c.history.errands {
-		if x, ok := e.errand.(*tracking); ok && x.log != nil {
+	for _, e := range c.history.sideTasks {
+		if x, ok := e.sideTask.(*tracking); ok && x.log != nil {
 			if err := x.check(c.Config.TrackedKeys > 0); err != nil {
 				return err
 			}
@@ -23,34 +23,29 @@ func (c *Cluster) checkCaches() error {
 	return nil
 }
 
-// cacheCheck goes through what a client saw, beside the effects of the node.
-//
-// The rule is this. What a client has read it may use from its cache until it is told that it has
-// changed, or has changed it itself if that is not told. The node tells it so on the same
-// connection, before it answers any command there that it executes after the change, and behind the
-// answers to those that it has executed before. So, when an answer arrives, nothing that the client
-// still caches may have been changed before the command which is answered; and no key is said to
-// have changed that the client does not cache.
+// cacheCheck replays a client's events alongside the node's ledger. When a reply arrives, no key
+// that the client still caches may have changed before that command. A key leaves the cache by an
+// invalidation or, with NOLOOP, by the client's own write.
 type cacheCheck struct {
 	*tracking
-	// crowded says that the node has room for few keys: it may declare a key changed because a read
-	// has pushed it out, and that read may have been of this key too.
-	crowded bool
-	// cached counts for each key how often the client is to be told that it has changed.
-	cached  map[string]int
-	changed map[string]bool
-	at      int    // of the node's ledger
-	notes   []note // of the client's commands whose effects are still to come, or under way
+	// smallTable is set if the node's tracking table is small. The node may then invalidate a key
+	// because a read evicted it from the table, even a read of that same key.
+	smallTable bool
+	// cached counts the invalidations that the client may still receive for each key.
+	cached    map[string]int
+	changed   map[string]bool
+	at        int               // offset in the node's ledger
+	snapshots []commandSnapshot // of the client's commands whose mutations end after at
 }
 
-func (x *tracking) check(crowded bool) error {
-	w := &cacheCheck{tracking: x, crowded: crowded, cached: map[string]int{}, changed: map[string]bool{}, notes: x.log.notes}
+func (x *tracking) check(smallTable bool) error {
+	w := &cacheCheck{tracking: x, smallTable: smallTable, cached: map[string]int{}, changed: map[string]bool{}, snapshots: x.log.snapshots}
 	for _, event := range x.events {
 		var err error
 		if event.ordinal > 0 {
 			err = w.answered(event)
 		} else {
-			err = w.told(event.told)
+			err = w.invalidate(event.invalidated)
 		}
 		if err != nil {
 			return err
@@ -59,27 +54,27 @@ func (x *tracking) check(crowded bool) error {
 	return nil
 }
 
-// answered takes an answer: everything that has changed before it must be known.
+// answered handles a reply. All earlier changes must have been invalidated.
 func (w *cacheCheck) answered(event cacheEvent) error {
-	stop, found := w.log.noteOf(event.ordinal)
+	stop, found := w.log.snapshotOf(event.ordinal)
 	if !found {
-		return fmt.Errorf("%v has answered command %d of %s and not executed it", w.log.to, event.ordinal, w.log.name)
+		return fmt.Errorf("%v answered command %d of %s without executing it", w.log.to, event.ordinal, w.log.name)
 	}
-	if len(w.cached) == 0 { // of what was before it needs no word
-		w.at = stop.effects
+	if len(w.cached) == 0 { // earlier changes need no invalidation
+		w.at = stop.before
 	}
-	if err := w.walk(stop, stop.effects, w.touched); err != nil {
+	if err := w.walk(stop, stop.before, w.touched); err != nil {
 		return err
 	}
 	for _, key := range w.keys {
 		if w.changed[key] {
-			return fmt.Errorf("%s caches %q, which has changed before its command %d, and %v has not said so",
+			return fmt.Errorf("%s caches %q, which changed before its command %d, but %v sent no invalidation",
 				clientName(w.client), key, event.ordinal, w.log.to)
 		}
 	}
-	// A read may find a key at its end and delete it: the client is told of that too, and has read
-	// the key after it.
-	err := w.walk(stop, stop.past, func(effect *keyspace.Effect, _ bool) {
+	// A read may delete an expired key. That causes an invalidation too, and the read counts as
+	// coming after it.
+	err := w.walk(stop, stop.after, func(effect *keyspace.Effect, _ bool) {
 		if !w.noLoop && w.cached[string(effect.Key)] > 0 {
 			w.cached[string(effect.Key)]++
 		}
@@ -90,35 +85,33 @@ func (w *cacheCheck) answered(event cacheEvent) error {
 	return err
 }
 
-// walk goes through the effects up to a place in the ledger, and tells of each whether it is the
-// client's own.
-func (w *cacheCheck) walk(stop note, end int, visit func(effect *keyspace.Effect, own bool)) error {
+// walk visits the mutations up to the offset end, and tells visit which are the client's own.
+func (w *cacheCheck) walk(stop commandSnapshot, end int, visit func(effect *keyspace.Effect, own bool)) error {
 	for w.at < end {
 		effect, size, err := keyspace.DecodeEffect(stop.by.ledger.bytes[w.at:])
 		if err != nil {
-			return fmt.Errorf("the ledger does not decode: %w", err)
+			return fmt.Errorf("decoding the ledger: %w", err)
 		}
-		for len(w.notes) > 0 && w.notes[0].past <= w.at {
-			w.notes = w.notes[1:]
+		for len(w.snapshots) > 0 && w.snapshots[0].after <= w.at {
+			w.snapshots = w.snapshots[1:]
 		}
-		visit(&effect, len(w.notes) > 0 && w.notes[0].effects <= w.at)
+		visit(&effect, len(w.snapshots) > 0 && w.snapshots[0].before <= w.at)
 		w.at += size
 	}
 	return nil
 }
 
-// touched notes that keys have changed which the client caches.
+// touched records the cached keys that a mutation changes.
 func (w *cacheCheck) touched(effect *keyspace.Effect, own bool) {
 	switch {
 	case effect.Kind == keyspace.FlushAll || effect.Kind == keyspace.FlushSlot:
-		//unordered: a set comes of it
+		//unordered: the result is a set
 		for key := range w.cached {
 			if effect.Kind == keyspace.FlushAll || slots.Of([]byte(key)) == effect.Slot {
 				w.changed[key] = true
 			}
 		}
-	// what it has written itself it does not cache, nor is it told when that changes
-	case own && w.noLoop:
+	case own && w.noLoop: // the client neither caches its own write nor gets an invalidation for it
 		delete(w.cached, string(effect.Key))
 		delete(w.changed, string(effect.Key))
 	case w.cached[string(effect.Key)] > 0:
@@ -126,18 +119,18 @@ func (w *cacheCheck) touched(effect *keyspace.Effect, own bool) {
 	}
 }
 
-// told takes keys out of the cache.
-func (w *cacheCheck) told(keys []string) error {
+// invalidate removes keys from the cache.
+func (w *cacheCheck) invalidate(keys []string) error {
 	if keys == nil {
 		clear(w.cached)
 		clear(w.changed)
 	}
 	for _, key := range keys {
 		if w.cached[key] == 0 {
-			if w.crowded {
+			if w.smallTable {
 				continue
 			}
-			return fmt.Errorf("%v tells %s that %q has changed, which it does not cache", w.log.to, clientName(w.client), key)
+			return fmt.Errorf("%v sent %s an invalidation for %q, which it does not cache", w.log.to, clientName(w.client), key)
 		}
 		if w.cached[key]--; w.cached[key] == 0 {
 			delete(w.cached, key)

@@ -17,20 +17,20 @@ import (
 	"github.com/ember-cluster/ember/transport/netsim"
 )
 
-// bug is what is wrong with a naive server.
+// bug is a defect planted in naiveServer.
 type bug int
 
 const (
 	noBug          bug = iota
 	watchIsIgnored     // EXEC runs although a watched key has changed
-	lastIsLost         // EXEC answers for its last command, and forgets it
-	halfIsLate         // EXEC runs its last command only after the next command of somebody
+	lastIsLost         // EXEC acknowledges its last command but drops it
+	halfIsLate         // EXEC runs its last command only after any client's next command
 	discardRuns        // DISCARD runs the queue
 	abortRuns          // EXEC runs what was queued, though a command was refused
 	bugCount
 )
 
-// naiveServer is a server of a few commands as simple as can be, with or without a bug.
+// naiveServer is a minimal server for a few commands, with an optional bug.
 type naiveServer struct {
 	bug      bug
 	bus      transport.Bus
@@ -204,7 +204,7 @@ func naiveHistory(t *testing.T, seed uint64, b bug) *History {
 		}
 	}), sim.HostOptions{})
 	c.addresses = []transport.Address{netip.AddrPortFrom(host.Address(), ClientPort)}
-	c.state = mustBuild(t, c)
+	c.initial = mustBuild(t, c)
 	for i := range clients {
 		c.Config.Clients = append(c.Config.Clients, ClientConfig{Number: i + 1, Depth: 2, Cache: CacheRight})
 		c.World.AddHost(clientName(i+1), c.bootClient(i), sim.HostOptions{})
@@ -219,8 +219,8 @@ func naiveHistory(t *testing.T, seed uint64, b bug) *History {
 	return c.history
 }
 
-// Each way in which a server can break the promises of transactions is found in what real clients
-// see of it, and a server that keeps them is not suspected.
+// The clients' history reveals each way in which a server can break the guarantees of transactions,
+// and a correct server passes.
 func TestBrokenTransactionsAreNotLinearizable(t *testing.T) {
 	const seeds = 3
 	for b := range bugCount {

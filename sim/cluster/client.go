@@ -19,17 +19,19 @@ import (
 	"github.com/ember-cluster/ember/transport"
 )
 
-// How a client behaves, after the defaults of go-redis where those are bounded.
+// Client limits. They follow the defaults of go-redis where those are finite.
 const (
-	maxRedirects = 5               // in a row, before an operation is given up
-	maxRetries   = 8               // of what was surely not executed, before an operation is given up
-	maxSplit     = 2               // of what has keys on both sides of a slot's way, which may take until somebody deletes them
-	replyTimeout = 3 * time.Second // from sending to the reply
-	retryBackoff = 50 * time.Millisecond
+	maxRedirects = 5 // in a row, before the client backs off
+	maxRetries   = 8 // of a command that was certainly not executed
+	// of a command whose keys a migration has split, which may last until they are deleted
+	maxSplitRetries = 2
+	replyTimeout    = 3 * time.Second // from sending a command to its reply
+	retryBackoff    = 50 * time.Millisecond
 )
 
-// client is a cluster-aware client on a host of its own. It speaks RESP bytes on simulated streams,
-// follows MOVED and ASK in its Style, and repeats what surely had no effect. It never repeats a write whose outcome it does not know.
+// client is a cluster-aware client on its own host. It speaks RESP on simulated streams, follows
+// MOVED and ASK according to its Style, and retries commands that certainly had no effect. It never
+// retries a write whose outcome is unknown.
 type client struct {
 	cluster *Cluster
 	number  int
@@ -38,47 +40,49 @@ type client struct {
 	bus     transport.Bus
 	style   Style
 	cache   slotCache
-	// home is where a client without a map sends its commands, not valid if that is yet to be chosen.
+	// home is where a client without a slot map sends commands. It is invalid until chosen.
 	home transport.Address
-	// depth is how many operations it has under way at once; those on one connection are pipelined.
+	// depth limits the operations in flight. Operations on one connection are pipelined.
 	depth       int
-	underWay    int
-	beside      int // errands that go on beside these
+	inFlight    int
+	background  int // tasks in flight that do not count toward depth
 	queue       taskQueue
 	retries     []retry
 	unsent      []unsent
 	connections []*connection
-	opened      int  // connections so far, to name them
-	refreshing  bool // a CLUSTER SLOTS is under way
-	// paused is the node to which it has said CLIENT PAUSE or UNPAUSE last, and most often the one to which it says so next.
+	opened      int  // connections opened so far, for their names
+	refreshing  bool // a CLUSTER SLOTS is in flight
+	// paused is the node that got the latest CLIENT PAUSE or UNPAUSE. The next one usually goes
+	// there too.
 	paused transport.Address
-	// reply is the one that is being handled.
+	// reply is the reply being handled.
 	reply resp.Value
-	// awaited is how many replies are still to come, on all connections. The first of them is overdue at deadline, if that is not stale.
-	awaited  int
+	// awaited counts the outstanding replies on all connections.
+	awaited int
+	// deadline is when the first of them times out. It must be recomputed if stale is set.
 	deadline time.Duration
 	stale    bool
-	// due is scratch of expire.
+	// due is scratch space for expire.
 	due []*task
-	// finished are tasks that are done with, whose memory others may take.
+	// finished is a free list of tasks.
 	finished []*task
-	// encoded is scratch of encode.
+	// encoded is scratch space for encode.
 	encoded []byte
-	// half and zeros are memory of halfOf.
+	// half and zeros are scratch space for halfOf.
 	half, zeros []byte
 }
 
-// bootClient is the program of a client's host.
+// bootClient returns the program of a client's host.
 func (c *Cluster) bootClient(index int) sim.Program {
 	return program{func(h *sim.Host) sim.Process {
 		settings := c.Config.Clients[index]
 		p := &client{
 			cluster: c, number: settings.Number, host: h, random: h.Moments("client"), bus: h.Listen(1), depth: settings.Depth, style: settings.Style,
 		}
-		if c.slots == nil && c.state != nil {
-			c.slots = slotsOf(c.state)
+		if c.initialSlots == nil && c.initial != nil {
+			c.initialSlots = slotsOf(c.initial)
 		}
-		p.cache.fill(settings.Cache, c.slots, c.members)
+		p.cache.fill(settings.Cache, c.initialSlots, c.members)
 		c.clients[index] = p
 		return p
 	}}
@@ -88,7 +92,7 @@ func (c *Cluster) bootClient(index int) sim.Program {
 func (c *client) Handle(e sim.Event) {
 	switch e.Kind {
 	case sim.EventInput:
-		c.told(e.Args)
+		c.handleInput(e.Args)
 	case sim.EventStreamData:
 		c.data(e.Stream, e.Data)
 	case sim.EventStreamClosed:
@@ -101,17 +105,17 @@ func (c *client) Handle(e sim.Event) {
 	c.work()
 }
 
-// told takes an input: an instruction, or an operation.
-func (c *client) told(args []string) {
+// handleInput handles one input of the plan.
+func (c *client) handleInput(args []string) {
 	if args[0] == workload.InputHalfCommand {
-		size, _ := strconv.Atoi(args[1]) // as validatePlan has found
+		size, _ := strconv.Atoi(args[1]) // validatePlan has checked it
 		c.sendHalf(size)
 		return
 	}
 	c.queue.push(c.newTask(args))
 }
 
-// NextDeadline implements sim.Process: the first reply that is overdue, or the first retry.
+// NextDeadline implements sim.Process. It returns the next reply timeout, retry or delayed send.
 func (c *client) NextDeadline() time.Duration {
 	deadline := sim.Never
 	if c.awaited > 0 {
@@ -126,7 +130,7 @@ func (c *client) NextDeadline() time.Duration {
 	return deadline
 }
 
-// replyDeadline returns when the first of the replies that are still to come is overdue.
+// replyDeadline returns when the first outstanding reply times out.
 func (c *client) replyDeadline() time.Duration {
 	if c.stale {
 		c.deadline, c.stale = sim.Never, false
@@ -139,27 +143,27 @@ func (c *client) replyDeadline() time.Duration {
 	return c.deadline
 }
 
-// Idle reports whether the client has nothing left to do.
-func (c *client) idle() bool { return c.underWay == 0 && c.beside == 0 && c.queue.len() == 0 }
+// idle reports whether the client has nothing left to do.
+func (c *client) idle() bool { return c.inFlight == 0 && c.background == 0 && c.queue.len() == 0 }
 
-// work begins queued operations as long as there is room.
+// work starts queued tasks until depth is reached.
 func (c *client) work() {
-	for c.underWay < c.depth && c.queue.len() > 0 {
+	for c.inFlight < c.depth && c.queue.len() > 0 {
 		t := c.queue.pop()
-		if !c.cluster.answerable(t) {
+		if !c.cluster.worthTrying(t) {
 			continue
 		}
-		if t.aside() {
-			c.beside++
+		if t.inBackground() {
+			c.background++
 		} else {
-			c.underWay++
+			c.inFlight++
 		}
 		c.cluster.history.start(t, c.cluster.World.Now())
 		c.send(t)
 	}
 }
 
-// send puts a task on the connection to whom it concerns.
+// send sends a task's next command to the right node.
 func (c *client) send(t *task) {
 	switch {
 	case t.transaction != nil:
@@ -168,8 +172,8 @@ func (c *client) send(t *task) {
 	case t.scan != nil:
 		c.sendScan(t)
 		return
-	case t.errand != nil:
-		t.errand.next(c, t)
+	case t.side != nil:
+		t.side.next(c, t)
 		return
 	}
 	conn := c.connectionFor(t, c.target(t))
@@ -192,16 +196,18 @@ func (c *client) sendOperation(conn *connection, t *task) {
 	})
 }
 
-// operate begins an operation at once, on a connection that an errand has to itself. If it is sent elsewhere it goes on as all others do.
-func (c *client) operate(conn *connection, args []string) {
+// startOn starts an operation at once on a side task's exclusive connection. After a redirect it
+// continues like any other operation.
+func (c *client) startOn(conn *connection, args []string) {
 	t := c.newTask(args)
-	t.waits = false // it has somewhere to wait
-	c.underWay++
+	t.blocking = false // it needs no further connection to block on
+	c.inFlight++
 	c.cluster.history.start(t, c.cluster.World.Now())
 	c.sendOperation(conn, t)
 }
 
-// target is where a task goes next: where a redirect said, else to the owner as cached, else anywhere.
+// target returns the node that gets a task next: the one named by a redirect, else the cached owner
+// of the slot, else any member.
 func (c *client) target(t *task) transport.Address {
 	if t.target.IsValid() {
 		return t.target
@@ -210,30 +216,30 @@ func (c *client) target(t *task) transport.Address {
 		return c.homeNode()
 	}
 	if t.keyed {
-		if heir, early := c.heir(t.slot); early {
-			return heir
+		if importer, early := c.migrationTarget(t.slot); early {
+			return importer
 		}
-		if owner, ok := c.cache.owner(t.slot); ok && !c.cluster.givenUp(owner) {
+		if owner, ok := c.cache.owner(t.slot); ok && !c.cluster.unhealedAddress(owner) {
 			return owner
 		}
 	}
-	return c.anyone()
+	return c.randomMember()
 }
 
-// anyone draws a member.
-func (c *client) anyone() transport.Address {
+// randomMember returns the address of a random member.
+func (c *client) randomMember() transport.Address {
 	members := c.cluster.members
-	if c.cluster.partial {
-		if healed := slices.DeleteFunc(slices.Clone(members), c.cluster.givenUp); len(healed) > 0 {
+	if c.cluster.partlyHealed {
+		if healed := slices.DeleteFunc(slices.Clone(members), c.cluster.unhealedAddress); len(healed) > 0 {
 			members = healed
 		}
 	}
 	return members[c.random.At(c.cluster.World.Now()).IntN(len(members))]
 }
 
-// heir reports whether a client goes to the node that a whole slot is on its way to, before that has it, as somebody does who was told of the move
-// (Config.Heirs), and returns its address.
-func (c *client) heir(slot slots.Slot) (address transport.Address, early bool) {
+// migrationTarget returns the target of the slot's atomic migration, and true, if the client
+// decides to go there before the migration has committed (Config.Heirs).
+func (c *client) migrationTarget(slot slots.Slot) (address transport.Address, early bool) {
 	if c.cluster.Config.Heirs == 0 {
 		return address, false
 	}
@@ -257,94 +263,96 @@ func (c *client) answered(conn *connection, t *task, reply *resp.Value) {
 	case t.scan != nil:
 		c.scanned(t, reply)
 		return
-	case t.errand != nil:
-		t.errand.answered(c, t, reply)
+	case t.side != nil:
+		t.side.answered(c, t, reply)
 		return
 	}
 	if t.op == nil {
 		c.refreshing = false
 		if !c.cache.load(reply, conn.address) && reply.Kind != resp.KindError {
-			c.cluster.World.Fail(sim.Violation, "cluster slots", fmt.Sprintf("CLUSTER SLOTS on %v is not what clients understand: %v", conn.address, reply))
+			c.cluster.World.Fail(sim.Violation, "cluster slots", fmt.Sprintf("%v sent a malformed reply to CLUSTER SLOTS: %v", conn.address, reply))
 			return
 		}
-		c.cluster.checkView(&c.cache, conn.address, reply.Kind)
+		c.cluster.checkSlotMap(&c.cache, conn.address, reply.Kind)
 		return
 	}
 	if t.transaction != nil {
 		c.transactionReply(conn, t, reply)
 		return
 	}
-	if t.waits {
-		conn.held = false
-		t.op.unblocked = c.cluster.unblocks(conn, t.lastAttempt().At)
+	if t.blocking {
+		conn.inUse = false
+		t.op.unblocked = c.cluster.mayHaveUnblocked(conn, t.lastAttempt().At)
 	}
 	if reply.Kind == resp.KindError && bytes.HasPrefix(reply.Str, []byte("UNBLOCKED ")) {
-		t.harmless(reply.Str)
+		t.markRefused(reply.Str)
 		c.finish(t, Refused)
 		return
 	}
 	if reply.Kind == resp.KindError && isRefusal(reply.Str) {
-		t.harmless(reply.Str)
-		c.again(conn, t, reply.Str)
+		t.markRefused(reply.Str)
+		c.handleRefusal(conn, t, reply.Str)
 		return
 	}
 	if t.op.crossSlot {
 		if reply.Kind == resp.KindError && bytes.HasPrefix(reply.Str, []byte("CROSSSLOT ")) {
-			t.harmless(reply.Str)
+			t.markRefused(reply.Str)
 			c.finishWith(t, c.cluster.history.replies.model(reply))
 			return
 		}
-		c.cluster.World.Fail(sim.Violation, "cross slot", fmt.Sprintf("%q has keys in several slots, and %v answers %v", t.op.Args, conn.address, reply))
+		c.cluster.World.Fail(sim.Violation, "cross slot", fmt.Sprintf("%q has keys in several slots, but %v replied %v", t.op.Args, conn.address, reply))
 		return
 	}
 	c.finishWith(t, c.cluster.history.replies.model(reply))
 }
 
-// isRefusal reports whether an error says that nothing was executed, since the command has to go elsewhere or wait.
+// isRefusal reports whether an error means that the command was not executed, and must be sent
+// elsewhere or later.
 func isRefusal(text []byte) bool {
 	if _, ok := redirect.Parse(text); ok {
 		return true
 	}
 	if bytes.HasPrefix(text, []byte("ERR Script attempted to ")) {
-		return true // what the script calls was refused
+		return true // the command that the script called was refused
 	}
 	code, _, _ := bytes.Cut(text, []byte(" "))
 	return slices.Contains([]string{"CLUSTERDOWN", "TRYAGAIN", "LOADING", "OOM", "MISCONF", "BUSY"}, string(code))
 }
 
-// again sends a refused task once more: where a redirect points, or later.
-func (c *client) again(conn *connection, t *task, refusal []byte) {
+// handleRefusal follows a redirect, schedules a retry, or gives the task up.
+func (c *client) handleRefusal(conn *connection, t *task, refusal []byte) {
 	to, redirected := redirect.Parse(refusal)
 	switch {
 	case redirected:
 		c.follow(conn, t, to)
 	case bytes.HasPrefix(refusal, []byte("TRYAGAIN ")):
-		if c.cluster.calm() { // nobody brings the keys together any more
+		if c.cluster.operatorsDone() { // no operator will finish the migration
 			c.finish(t, Refused)
 		} else {
-			c.laterUpTo(t, maxSplit)
+			c.retryUpTo(t, maxSplitRetries)
 		}
-	case bytes.HasPrefix(refusal, []byte("OOM ")): // which may last
+	case bytes.HasPrefix(refusal, []byte("OOM ")): // memory may stay full
 		c.finish(t, Refused)
 	case bytes.HasPrefix(refusal, []byte("CLUSTERDOWN Hash slot not served")):
-		// The node may have left the cluster, or have the address of one that did: others know more. An owner whose cluster is down is the owner still.
+		// The node may have left the cluster, or have the address of one that left, so ask another
+		// node. For any other CLUSTERDOWN the cached owner is still right.
 		c.cache.owners[t.slot] = 0
 		c.leaveHome(conn.address)
-		c.later(t)
+		c.retry(t)
 	default:
-		c.later(t)
+		c.retry(t)
 	}
 }
 
 func (t *task) lastAttempt() *Attempt { return &t.op.Attempts[len(t.op.Attempts)-1] }
 
-// harmless notes that a node has answered the latest attempt with an error instead of executing it.
-func (t *task) harmless(refusal []byte) {
+// markRefused records that the node refused the latest attempt without executing it.
+func (t *task) markRefused(refusal []byte) {
 	attempt := t.lastAttempt()
 	attempt.Harmless, attempt.Refusal = true, string(refusal)
 }
 
-// endpointOf returns the address that a redirect of a node points to; false if it is none.
+// endpointOf returns the address in a redirect from source, or false if it is malformed.
 func endpointOf(to redirect.Redirect, source transport.Address) (transport.Address, bool) {
 	if to.Endpoint == "" {
 		return source, true
@@ -353,40 +361,41 @@ func endpointOf(to redirect.Redirect, source transport.Address) (transport.Addre
 	return netip.AddrPortFrom(host, to.Port), err == nil
 }
 
-// follow goes where a redirect points.
+// follow follows a redirect.
 func (c *client) follow(conn *connection, t *task, to redirect.Redirect) {
 	address, ok := endpointOf(to, conn.address)
 	if !ok {
-		c.cluster.World.Fail(sim.Violation, "redirect", fmt.Sprintf("%v redirects to %q, which is no address", conn.address, to.Endpoint))
+		c.cluster.World.Fail(sim.Violation, "redirect", fmt.Sprintf("%v redirected to the invalid address %q", conn.address, to.Endpoint))
 		return
 	}
 	if to.Kind == redirect.KindMoved && address == conn.address {
-		if c.cluster.plans(sim.FaultMove) && !c.cluster.agreed { // the owner was at this address before
-			c.later(t)
+		// the owner had this address earlier
+		if c.cluster.hasFault(sim.FaultMove) && !c.cluster.stable {
+			c.retry(t)
 			return
 		}
-		c.cluster.World.Fail(sim.Violation, "redirect", fmt.Sprintf("%v redirects %q to itself", address, t.op.Args))
+		c.cluster.World.Fail(sim.Violation, "redirect", fmt.Sprintf("%v redirected %q to itself", address, t.op.Args))
 		return
 	}
-	if t.waits && t.lastAttempt().command().executed > 0 {
-		t.redirects = 0 // it has come to the slot's owner and waited there, until the slot moved on
+	if t.blocking && t.lastAttempt().command().executed > 0 {
+		t.redirects = 0 // it blocked at the owner until the slot migrated
 	}
 	t.redirects++
 	t.asked = t.asked || to.Kind == redirect.KindAsk
 	if most := c.cluster.mostRedirects(); t.redirects > most && (most == 1 || !t.asked) {
-		c.cluster.World.Fail(sim.Violation, "redirects", fmt.Sprintf("%q is redirected %d times, the last time from %v to %v, and nothing keeps them from knowing who serves it",
+		c.cluster.World.Fail(sim.Violation, "redirects", fmt.Sprintf("%q was redirected %d times, last from %v to %v, although the nodes should agree on the slot's owner",
 			t.op.Args, t.redirects, conn.address, address))
 		return
 	}
 	if t.redirects > maxRedirects {
-		c.later(t)
+		c.retry(t)
 		return
 	}
-	c.learn(to, address)
+	c.applyRedirect(to, address)
 	if to.Kind == redirect.KindAsk {
 		c.cluster.history.asked++
 		t.target, t.asking = address, true
-		if c.hesitates(t) {
+		if c.delayAsk(t) {
 			return
 		}
 	} else {
@@ -396,11 +405,12 @@ func (c *client) follow(conn *connection, t *task, to redirect.Redirect) {
 	c.send(t)
 }
 
-// hesitation is how late a client follows an ASK at most, if it is late (Config.Hesitations).
-const hesitation = 3 * time.Second
+// maxAskDelay limits how late a client follows an ASK (Config.Hesitations).
+const maxAskDelay = 3 * time.Second
 
-// hesitates reports whether a client follows an ASK later: the slot may have gone another way by then, and come back to this one.
-func (c *client) hesitates(t *task) bool {
+// delayAsk decides whether to follow an ASK late, and schedules it if so. By then the slot may have
+// migrated elsewhere and be migrating to the same target again.
+func (c *client) delayAsk(t *task) bool {
 	if c.cluster.Config.Hesitations == 0 {
 		return false
 	}
@@ -408,16 +418,17 @@ func (c *client) hesitates(t *task) bool {
 	if !source.Chance(c.cluster.Config.Hesitations) {
 		return false
 	}
-	c.retries = append(c.retries, retry{at: c.host.Now() + source.Duration(0, hesitation), task: t})
+	c.retries = append(c.retries, retry{at: c.host.Now() + source.Duration(0, maxAskDelay), task: t})
 	return true
 }
 
-// mostRedirects returns how often an operation may be redirected. Where nobody changes the configuration, and where everybody has come to
-// the same one, the first redirect leads to whoever serves the slot. Where nothing disturbs the nodes, no two of them take each other for the owner
-// of a slot that changes hands; but one that does not import it any more may still be taken for its target (ASK).
+// mostRedirects returns how often one operation may be redirected. If the configuration never
+// changes or has become stable, the first redirect must reach the owner. Without faults, two nodes
+// never name each other as the owner of a migrating slot, although ASK may still name a node that
+// has stopped importing it.
 func (c *Cluster) mostRedirects() int {
 	switch {
-	case c.agreed || !c.reconfigures() && !c.plans(sim.FaultMove):
+	case c.stable || !c.reconfigures() && !c.hasFault(sim.FaultMove):
 		return 1
 	case c.faultless():
 		return maxRedirects
@@ -425,7 +436,7 @@ func (c *Cluster) mostRedirects() int {
 	return math.MaxInt
 }
 
-// refresh asks a node for all slots, unless such a question is under way.
+// refresh sends CLUSTER SLOTS to a node, unless one is already in flight.
 func (c *client) refresh(address transport.Address) {
 	if c.refreshing {
 		return
@@ -436,69 +447,70 @@ func (c *client) refresh(address transport.Address) {
 
 var slotsCommand = resp.AppendCommand(nil, "CLUSTER", "SLOTS")
 
-// later sends a task again after a while, or gives it up.
-func (c *client) later(t *task) { c.laterUpTo(t, maxRetries) }
+// retry schedules a retry of the task, or gives it up.
+func (c *client) retry(t *task) { c.retryUpTo(t, maxRetries) }
 
-// laterUpTo sends a task again after a while, unless it has been sent that often.
-func (c *client) laterUpTo(t *task, retries int) {
+// retryUpTo is like retry, with the given limit on retries.
+func (c *client) retryUpTo(t *task, retries int) {
 	t.retries++
 	if t.retries > retries {
 		c.finish(t, Refused)
 		return
 	}
-	c.retryLater(t)
+	c.scheduleRetry(t)
 }
 
-// retryLater sends a task again after a while, the longer the more often that was so. It finds its way anew: the cache may have changed.
-func (c *client) retryLater(t *task) {
+// scheduleRetry sends the task again after an exponential backoff. The task is routed again,
+// because the slot cache may have changed.
+func (c *client) scheduleRetry(t *task) {
 	t.redirects, t.asked = 0, false
 	wait := c.random.At(c.cluster.World.Now()).Duration(retryBackoff/2, retryBackoff) << min(t.retries, 5)
 	c.retries = append(c.retries, retry{at: c.host.Now() + wait, task: t})
 }
 
-// lost handles a task whose reply will never come.
-func (c *client) lost(t *task) {
+// replyLost handles a task whose reply will never arrive.
+func (c *client) replyLost(t *task) {
 	switch {
 	case t.scan != nil:
 		c.scanLost(t)
-	case t.errand != nil:
-		t.errand.lost(c, t)
+	case t.side != nil:
+		t.side.lost(c, t)
 	case t.op == nil:
 		c.refreshing = false
 	case t.op.readOnly || t.transaction != nil && t.transaction.isAhead:
-		c.later(t)
+		c.retry(t)
 	default:
 		c.finish(t, Unknown)
 	}
 }
 
-// finishWith ends the task of an operation that was answered.
+// finishWith ends an operation with its reply.
 func (c *client) finishWith(t *task, reply linearizability.Reply) {
 	t.op.Reply = reply
 	c.finish(t, Answered)
 }
 
-// finish ends the task of an operation. Nothing may hold the task afterwards.
+// finish ends an operation. The task is recycled, so the caller must not keep it.
 func (c *client) finish(t *task, outcome Outcome) {
 	if t.op.Outcome != Pending {
-		panic(fmt.Sprintf("cluster: operation %d finishes twice", t.op.ID))
+		panic(fmt.Sprintf("cluster: operation %d finished twice", t.op.ID))
 	}
 	t.op.Outcome, t.op.Return = outcome, c.cluster.World.Now()
-	if t.aside() {
-		c.beside--
+	if t.inBackground() {
+		c.background--
 	} else {
-		c.underWay--
+		c.inFlight--
 	}
 	c.finished = append(c.finished, t)
 }
 
-// expire drops the connections with overdue replies and sends what is due again.
+// expire closes the connections whose replies have timed out, and sends what is due.
 func (c *client) expire() {
 	c.sendUnsent()
 	now := c.host.Now()
 	for _, conn := range slices.Clone(c.connections) {
 		if len(conn.waiting) > 0 && conn.waiting[0].deadline <= now {
-			if t := conn.waiting[0].task; t != nil && t.waits && t.patience > 0 {
+			if t := conn.waiting[0].task; t != nil && t.blocking && t.timeout > 0 {
 				t.lastAttempt().overdue = c.cluster.World.Now()
 			}
 			c.bus.CloseStream(conn.stream)

@@ -14,17 +14,18 @@ import (
 	"github.com/ember-cluster/ember/transport"
 )
 
-// Some commands keep their client waiting until there is something to answer, such as BLPOP. Each has a connection to itself meanwhile, and the client
-// goes on with others. One that has found nothing was answered when its time was over, and found nothing still: by then a node must have served whoever
-// waits.
+// A blocking command such as BLPOP gets an exclusive connection, and the client continues with
+// other operations. A nil reply means that nothing was available when the timeout expired, so the
+// history treats the operation as called at that time.
 
-// patienceOf returns for how long a command may keep its client waiting, 0 if there is no end to it. It reports false if it does not.
-func patienceOf(row *command.Row, args []string) (time.Duration, bool) {
-	if !row.Flags.Has(command.Blocking) {
+// blockTimeout returns a blocking command's timeout, where 0 means forever. It returns false for
+// any other command.
+func blockTimeout(spec *command.Row, args []string) (time.Duration, bool) {
+	if !spec.Flags.Has(command.Blocking) {
 		return 0, false
 	}
 	text := args[len(args)-1] + "s"
-	switch row.Name {
+	switch spec.Name {
 	case "blmpop", "bzmpop":
 		text = args[1] + "s"
 	case "xread", "xreadgroup":
@@ -34,32 +35,32 @@ func patienceOf(row *command.Row, args []string) (time.Duration, bool) {
 		}
 		text = args[at+1] + "ms"
 	}
-	patience, err := time.ParseDuration(text)
-	return patience, err == nil // else the node will say so
+	timeout, err := time.ParseDuration(text)
+	return timeout, err == nil // otherwise the node rejects the command
 }
 
-// connectionFor returns the connection for the next sending of a task.
+// connectionFor returns the connection for a task's next attempt.
 func (c *client) connectionFor(t *task, address transport.Address) *connection {
-	if !t.waits {
+	if !t.blocking {
 		return c.connectionTo(address)
 	}
-	conn := c.connectionOfItsOwn(address)
-	conn.held = true
-	t.op.waits, t.op.patience = true, t.patience
+	conn := c.exclusiveConnection(address)
+	conn.inUse = true
+	t.op.blocking, t.op.timeout = true, t.timeout
 	return conn
 }
 
-// hasWaited returns how long the node has waited at least before it gave the operation the answer that there is nothing.
-func (op *Operation) hasWaited() time.Duration {
-	if !op.waits || op.patience == 0 || op.unblocked {
+// minWait returns the minimum time between the operation's call and a nil reply.
+func (op *Operation) minWait() time.Duration {
+	if !op.blocking || op.timeout == 0 || op.unblocked {
 		return 0
 	}
 	last := op.Attempts[len(op.Attempts)-1].At - op.Call
-	return last + op.patience - op.patience*2*maxDrift/1_000_000
+	return last + op.timeout - op.timeout*2*maxDrift/1_000_000
 }
 
-// idIn returns the number of a connection, of which the reply to HELLO tells.
-func idIn(hello *resp.Value) int64 {
+// clientID returns the connection's ID from the reply to HELLO.
+func clientID(hello *resp.Value) int64 {
 	for i := 0; i+1 < len(hello.Array); i += 2 {
 		if string(hello.Array[i].Str) == "id" {
 			return hello.Array[i+1].Int
@@ -68,59 +69,62 @@ func idIn(hello *resp.Value) int64 {
 	return 0
 }
 
-// unblocking is an errand: the client ends its own waiting, by another connection. It asks for what has waited longest.
+// unblock is a side task that ends one of the client's own blocked commands, from another
+// connection:
 //
 //	1.5s input client-1 CLIENT UNBLOCK TIMEOUT
 //	1.5s input client-1 CLIENT UNBLOCK ERROR
-type unblocking struct {
+type unblock struct {
 	client int
 	how    string
-	// It is for the connection that the node at an address knows by an id. By the time it comes there, something else may wait on that connection, or the id
-	// may be another client's, behind a restart. It may be under way until it is answered at until, for ever if it is not.
+	// address and id identify the connection. When the command arrives, another command may be
+	// blocked there or, after a restart, the ID may belong to another client.
 	address transport.Address
 	id      int64
-	until   time.Duration
-	answer  string
+	// until is the time of the reply. Without one, the command may arrive at any later time.
+	until  time.Duration
+	answer string
 }
 
-func parseUnblocking(args []string) (errand, error) {
+func parseUnblock(args []string) (sideTask, error) {
 	if len(args) != 3 || args[2] != "TIMEOUT" && args[2] != "ERROR" {
-		return nil, errors.New("a client ends its waiting by CLIENT UNBLOCK TIMEOUT or ERROR")
+		return nil, errors.New("CLIENT UNBLOCK takes TIMEOUT or ERROR")
 	}
-	return &unblocking{how: args[2]}, nil
+	return &unblock{how: args[2]}, nil
 }
 
-func (u *unblocking) near() string { return "" }
+func (u *unblock) routingKey() string { return "" }
 
-func (u *unblocking) next(c *client, t *task) {
+func (u *unblock) next(c *client, t *task) {
 	u.client = c.number
 	for _, conn := range c.connections {
-		if conn.id == 0 || len(conn.waiting) != 1 || conn.waiting[0].task == nil || !conn.waiting[0].task.waits {
+		if conn.id == 0 || len(conn.waiting) != 1 || conn.waiting[0].task == nil || !conn.waiting[0].task.blocking {
 			continue
 		}
 		u.address, u.id, u.until = conn.address, conn.id, sim.Never
-		c.cluster.unblockings = append(c.cluster.unblockings, u)
+		c.cluster.unblocks = append(c.cluster.unblocks, u)
 		c.connectionTo(conn.address).write(c, c.encode("CLIENT", "UNBLOCK", strconv.FormatInt(conn.id, 10), u.how), t)
 		return
 	}
-	c.endErrand(t, nil)
+	c.endSideTask(t, nil)
 }
 
-func (u *unblocking) answered(c *client, t *task, reply *resp.Value) {
+func (u *unblock) answered(c *client, t *task, reply *resp.Value) {
 	if u.answer = c.cluster.history.replies.model(reply).String(); reply.Kind != resp.KindInteger {
-		c.cluster.World.Fail(sim.Violation, "reply", fmt.Sprintf("%q is no answer to CLIENT UNBLOCK", u.answer))
+		c.cluster.World.Fail(sim.Violation, "reply", fmt.Sprintf("unexpected reply %q to CLIENT UNBLOCK", u.answer))
 	}
 	u.until = c.cluster.World.Now()
-	c.endErrand(t, nil)
+	c.endSideTask(t, nil)
 }
 
-// unblocks reports whether a CLIENT UNBLOCK may have ended what was sent on a connection at an instant.
-func (c *Cluster) unblocks(conn *connection, sent time.Duration) bool {
-	return slices.ContainsFunc(c.unblockings, func(u *unblocking) bool { return u.address == conn.address && u.id == conn.id && u.until >= sent })
+// mayHaveUnblocked reports whether a CLIENT UNBLOCK may have ended the command sent on conn at the
+// given time.
+func (c *Cluster) mayHaveUnblocked(conn *connection, sent time.Duration) bool {
+	return slices.ContainsFunc(c.unblocks, func(u *unblock) bool { return u.address == conn.address && u.id == conn.id && u.until >= sent })
 }
 
-func (u *unblocking) lost(c *client, t *task) { c.endErrand(t, nil) }
+func (u *unblock) lost(c *client, t *task) { c.endSideTask(t, nil) }
 
-func (u *unblocking) describe() string {
+func (u *unblock) describe() string {
 	return fmt.Sprintf("%s CLIENT UNBLOCK %s → %s", clientName(u.client), u.how, u.answer)
 }

@@ -13,69 +13,71 @@ import (
 
 // connection is a client's stream to one node.
 type connection struct {
-	// name is what the client has called the connection in HELLO, unique in the run, so that what a node did can be
-	// told by connection and ordinal.
+	// name is the name set by HELLO. It is unique in the run, so a name and an ordinal identify a
+	// command.
 	name    string
 	log     *connectionLog
 	address transport.Address
 	stream  transport.StreamID
-	// id is what CLIENT ID says, 0 as long as the node has not answered HELLO.
+	// id is the connection's CLIENT ID, or 0 until the node has answered HELLO.
 	id int64
-	// own is set for a connection that transactions have to themselves, one at a time, held while one has it.
-	own, held bool
-	// dropped says that the client has given it up: what it still hears there counts for nothing.
+	// exclusive is set if only one task at a time may use the connection, and inUse while one does.
+	exclusive, inUse bool
+	// dropped is set once the client has abandoned the connection and ignores further replies.
 	dropped bool
-	// listener is told what nobody has asked for.
+	// listener receives the push messages.
 	listener listener
-	// sent counts the commands on it.
+	// sent counts the commands sent.
 	sent uint64
-	// waiting are those without a reply, oldest first.
+	// waiting has the unanswered commands, oldest first.
 	waiting []waiter
-	// buffer is the beginning of a reply whose end has not arrived, and parser what has been seen of it.
+	// buffer holds an incomplete reply, and parser the progress in parsing it.
 	buffer []byte
 	parser resp.ValueParser
 }
 
-// waiter is a command that waits for its reply. Task is nil for those whose reply nobody needs: HELLO and ASKING.
+// waiter is an unanswered command. Its task is nil if the reply is ignored, as for HELLO and
+// ASKING.
 type waiter struct {
 	task     *task
 	deadline time.Duration
 }
 
-// connectionTo returns the connection to a node that all commands share, a new one if there is none.
+// connectionTo returns the shared connection to a node, and opens it if necessary.
 func (c *client) connectionTo(address transport.Address) *connection {
 	for _, conn := range c.connections {
-		if conn.address == address && !conn.own {
+		if conn.address == address && !conn.exclusive {
 			return conn
 		}
 	}
 	return c.open(address)
 }
 
-// connectionOfItsOwn returns a connection to a node that nobody else uses now.
-func (c *client) connectionOfItsOwn(address transport.Address) *connection {
+// exclusiveConnection returns a connection to a node that no other task is using.
+func (c *client) exclusiveConnection(address transport.Address) *connection {
 	for _, conn := range c.connections {
-		if conn.address == address && conn.own && !conn.held {
+		if conn.address == address && conn.exclusive && !conn.inUse {
 			return conn
 		}
 	}
 	conn := c.open(address)
-	conn.own = true
+	conn.exclusive = true
 	return conn
 }
 
 func (c *client) open(address transport.Address) *connection {
-	return c.openSpeaking(address, "23"[c.number%2:][:1]) // both protocols are spoken
+	// even clients use RESP2, odd ones RESP3
+	return c.openWithProtocol(address, "23"[c.number%2:][:1])
 }
 
-// openFor opens a connection on which a listener is told what nobody has asked for.
+// openFor opens a RESP3 connection whose push messages go to l.
 func (c *client) openFor(l listener, address transport.Address) *connection {
-	conn := c.openSpeaking(address, "3")
-	conn.own, conn.held, conn.listener = true, true, l
+	conn := c.openWithProtocol(address, "3")
+	conn.exclusive, conn.inUse, conn.listener = true, true, l
 	return conn
 }
 
-func (c *client) openSpeaking(address transport.Address, protocol string) *connection {
+func (c *client) openWithProtocol(address transport.Address, protocol string) *connection {
 	c.opened++
 	conn := &connection{
 		name: fmt.Sprintf("%s/%d", c.host.Name(), c.opened), address: address, stream: c.bus.OpenStream(address),
@@ -108,11 +110,11 @@ func (conn *connection) expect(c *client, t *task) {
 	conn.await(c, t)
 }
 
-// await has a task wait for what comes next on the connection, be it its end.
+// await makes a task wait for the next reply on the connection, or for its closing.
 func (conn *connection) await(c *client, t *task) {
 	deadline := c.host.Now() + replyTimeout
 	if t != nil {
-		deadline += t.patience
+		deadline += t.timeout
 	}
 	switch {
 	case c.awaited == 0:
@@ -124,11 +126,11 @@ func (conn *connection) await(c *client, t *task) {
 	conn.waiting = append(conn.waiting, waiter{task: t, deadline: deadline})
 }
 
-// data takes whole replies off a connection.
+// data handles the complete replies in the bytes received so far.
 func (c *client) data(stream transport.StreamID, data []byte) {
 	conn := c.byStream(stream)
 	if conn == nil {
-		return // given up meanwhile
+		return // already dropped
 	}
 	rest := data
 	if len(conn.buffer) > 0 {
@@ -140,13 +142,13 @@ func (c *client) data(stream transport.StreamID, data []byte) {
 		var size int
 		var err error
 		*reply, size, err = conn.parser.Next(rest)
-		if err == nil && size > 0 && reply.Kind == resp.KindPush && conn.listener != nil && (len(conn.waiting) == 0 || !confirms(reply)) {
+		if err == nil && size > 0 && reply.Kind == resp.KindPush && conn.listener != nil && (len(conn.waiting) == 0 || !isSubscribeReply(reply)) {
 			rest = rest[size:]
 			conn.listener.pushed(c, reply)
 			continue
 		}
 		if err != nil || len(conn.waiting) == 0 && (size > 0 || conn.listener == nil) {
-			c.cluster.World.Fail(sim.Violation, "reply", fmt.Sprintf("%v sent what is no reply, or one too many: %q (%v)", conn.address, rest, err))
+			c.cluster.World.Fail(sim.Violation, "reply", fmt.Sprintf("%v sent a malformed or unrequested reply: %q (%v)", conn.address, rest, err))
 			return
 		}
 		if size == 0 {
@@ -154,7 +156,7 @@ func (c *client) data(stream transport.StreamID, data []byte) {
 		}
 		rest = rest[size:]
 		if conn.id == 0 {
-			conn.id = idIn(reply)
+			conn.id = clientID(reply)
 		}
 		next := conn.waiting[0].task
 		c.awaited--
@@ -162,7 +164,8 @@ func (c *client) data(stream transport.StreamID, data []byte) {
 		if len(conn.waiting) == 1 {
 			conn.waiting = conn.waiting[:0]
 		} else {
-			conn.waiting = append(conn.waiting[:0], conn.waiting[1:]...) // few, and no new array
+			// the queue is short, and this does not allocate
+			conn.waiting = append(conn.waiting[:0], conn.waiting[1:]...)
 		}
 		if next != nil {
 			c.answered(conn, next, reply)
@@ -174,29 +177,30 @@ func (c *client) data(stream transport.StreamID, data []byte) {
 	conn.buffer = append(conn.buffer[:0], rest...)
 }
 
-// confirms reports whether a push answers SUBSCRIBE or its kin.
-func confirms(push *resp.Value) bool {
+// isSubscribeReply reports whether a push is the reply to a command of the SUBSCRIBE family.
+func isSubscribeReply(push *resp.Value) bool {
 	return len(push.Array) > 0 && bytes.HasSuffix(push.Array[0].Str, []byte("subscribe"))
 }
 
-// drop forgets a connection, and what was under way on it.
+// drop forgets a connection and tells its tasks that their replies are lost.
 func (c *client) drop(conn *connection) {
 	conn.dropped = true
 	c.connections = slices.DeleteFunc(c.connections, func(other *connection) bool { return other == conn })
 	c.awaited -= len(conn.waiting)
 	c.stale = true
-	if !slices.Contains(c.cluster.addresses, conn.address) { // the node has moved: others know where to
+	if !slices.Contains(c.cluster.addresses, conn.address) { // the node has moved
 		c.cache.forget(conn.address)
 	}
 	c.leaveHome(conn.address)
-	var last *task // the commands of a transaction wait one behind the other
+	var last *task // a transaction has several consecutive waiters
 	for _, w := range conn.waiting {
 		if w.task != nil && w.task != last {
 			last = w.task
-			c.lost(w.task)
+			c.replyLost(w.task)
 		}
 	}
-	if last != nil && last.op != nil && c.keepsMap() && c.cluster.replicated() { // somebody may have taken the node's place
-		c.refresh(c.anyone())
+	// there may have been a failover
+	if last != nil && last.op != nil && c.keepsMap() && c.cluster.replicated() {
+		c.refresh(c.randomMember())
 	}
 }

@@ -9,10 +9,11 @@ import (
 	"github.com/ember-cluster/ember/sim/cluster/internal/workload"
 )
 
-// maxHalfCommand bounds what a client sends of a command that never ends, in bytes.
+// maxHalfCommand limits the size of a half command, in bytes.
 const maxHalfCommand = 1 << 20
 
-// validateInstruction returns what is wrong with an input if it is something that a client can be told beside operations.
+// validateInstruction returns an error if a client's input is malformed. It accepts any plain
+// operation.
 func validateInstruction(args []string) error {
 	switch args[0] {
 	case workload.InputHalfCommand:
@@ -23,7 +24,7 @@ func validateInstruction(args []string) error {
 	if args[0] == workload.InputSized {
 		return validateSized(args[1:])
 	}
-	_, err := parseErrand(args)
+	_, err := parseSideTask(args)
 	return err
 }
 
@@ -37,12 +38,12 @@ func validateHalfCommand(args []string) error {
 	return nil
 }
 
-// sendHalf sends a part of a command to a node of its choice, in pieces that come together or apart.
+// sendHalf sends part of a command to a random node, in pieces of random size.
 func (c *client) sendHalf(size int) {
 	draw := c.random.At(c.cluster.World.Now())
-	conn := c.connectionOfItsOwn(c.cluster.addresses[draw.IntN(len(c.cluster.addresses))])
-	conn.held = true
-	conn.expect(c, nil) // the reply that never comes ends the connection
+	conn := c.exclusiveConnection(c.cluster.addresses[draw.IntN(len(c.cluster.addresses))])
+	conn.inUse = true
+	conn.expect(c, nil) // the reply's timeout closes the connection
 	rest := c.halfOf(size)
 	for len(rest) > 0 {
 		piece := min(1+draw.IntN(size), len(rest))
@@ -51,10 +52,10 @@ func (c *client) sendHalf(size int) {
 	}
 }
 
-// halfOf returns the first bytes of a SET whose value, all zeros, is larger by one than all that is sent. They are valid until the
-// next call.
+// halfOf returns the first size bytes of a SET whose value is size+1 zero bytes. They are valid
+// until the next call.
 func (c *client) halfOf(size int) []byte {
-	const around = 64 // more than what is around the value
+	const around = 64 // more than the command's framing
 	if len(c.zeros) <= size {
 		c.zeros = make([]byte, 2*size)
 		c.half = make([]byte, 0, 2*size+around)

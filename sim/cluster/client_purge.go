@@ -14,22 +14,24 @@ import (
 	"github.com/ember-cluster/ember/transport"
 )
 
+// purge is the side task for workload.InputPurge.
 type purge struct {
 	client     int
 	order, key string
-	keys       int // that were listed
-	left       int // that may be listed yet
-	// owner is the node that serves the slot, once it has answered for a key there: any node lists keys, and others have none.
+	keys       int // keys listed
+	left       int // keys that may still be listed
+	// owner is the node that has answered a command on the slot. It must be found first, because
+	// other nodes answer GETKEYSINSLOT with an empty list.
 	owner transport.Address
 }
 
 const (
 	maxPurged = 100_000
-	// purgedPage is how many keys are listed at once, if they are deleted page by page.
+	// purgedPage is the page size for the order "page".
 	purgedPage = 10
 )
 
-func parsePurge(args []string) (errand, error) {
+func parsePurge(args []string) (sideTask, error) {
 	if len(args) != 4 || !slices.Contains(workload.PurgeOrders, args[2]) {
 		return nil, fmt.Errorf("%s takes a number of keys, an order (%s) and a key", workload.InputPurge, strings.Join(workload.PurgeOrders, ", "))
 	}
@@ -37,9 +39,9 @@ func parsePurge(args []string) (errand, error) {
 	return &purge{left: most, order: args[2], key: args[3]}, err
 }
 
-func (p *purge) near() string { return p.key }
+func (p *purge) routingKey() string { return p.key }
 
-// next asks who serves the slot, and then for its keys.
+// next finds the slot's owner, and then lists its keys.
 func (p *purge) next(c *client, t *task) {
 	p.client = c.number
 	if !p.owner.IsValid() {
@@ -55,21 +57,21 @@ func (p *purge) next(c *client, t *task) {
 	c.connectionTo(p.owner).write(c, c.encode("CLUSTER", "GETKEYSINSLOT", slot, strconv.Itoa(count)), t)
 }
 
-// answered has the client delete the keys, as operations of its own.
+// answered queues a DEL operation for each listed key.
 func (p *purge) answered(c *client, t *task, reply *resp.Value) {
 	asks := !p.owner.IsValid()
 	if asks && reply.Kind == resp.KindInteger {
 		p.owner = t.target
 	}
-	if asks && (p.owner.IsValid() || c.elsewhere(t.target, t, reply)) {
+	if asks && (p.owner.IsValid() || c.followMoved(t.target, t, reply)) {
 		p.next(c, t)
 		return
 	}
 	if reply.Kind != resp.KindArray {
 		if !isRefusal(reply.Str) {
-			c.cluster.World.Fail(sim.Violation, "reply", fmt.Sprintf("a node lists the keys of a slot as %v", reply))
+			c.cluster.World.Fail(sim.Violation, "reply", fmt.Sprintf("a node replied %v to CLUSTER GETKEYSINSLOT", reply))
 		}
-		c.endErrand(t, nil)
+		c.endSideTask(t, nil)
 		return
 	}
 	keys := make([]string, len(reply.Array))
@@ -83,18 +85,19 @@ func (p *purge) answered(c *client, t *task, reply *resp.Value) {
 	case "number":
 		slices.SortFunc(keys, func(a, b string) int { return cmp.Or(cmp.Compare(len(a), len(b)), cmp.Compare(a, b)) })
 	}
-	if p.order == "page" && len(keys) > 0 && p.left > len(keys) { // the next page, once this one is gone
+	// list the next page after this one is deleted
+	if p.order == "page" && len(keys) > 0 && p.left > len(keys) {
 		rest := *p
 		rest.left -= len(keys)
-		c.queue.pushFirst(c.newErrand(&rest))
+		c.queue.pushFirst(c.newSideTask(&rest))
 	}
-	for _, key := range slices.Backward(keys) { // the first one comes to stand in front
+	for _, key := range slices.Backward(keys) { // backward, so that the first key ends up in front
 		c.queue.pushFirst(c.newTask([]string{"DEL", key}))
 	}
-	c.endErrand(t, nil)
+	c.endSideTask(t, nil)
 }
 
-func (p *purge) lost(c *client, t *task) { c.endErrand(t, nil) }
+func (p *purge) lost(c *client, t *task) { c.endSideTask(t, nil) }
 
 func (p *purge) describe() string {
 	return fmt.Sprintf("%s deletes %d keys of slot %d, order %s", clientName(p.client), p.keys, slots.Of([]byte(p.key)), p.order)

@@ -11,54 +11,56 @@ import (
 	"github.com/ember-cluster/ember/sim/cluster/internal/workload"
 )
 
-type quitting struct {
+// quit is the side task for workload.InputQuit.
+type quit struct {
 	client int
 	args   []string
 	conn   *connection
-	// left is when QUIT was answered, 0 if it was not. Late says that the connection was open still long after that.
-	left time.Duration
+	// answeredAt is when QUIT was answered, or 0.
+	answeredAt time.Duration
+	// late is set if the connection was still open long after that.
 	late bool
 }
 
-func parseQuitting(args []string) (errand, error) {
+func parseQuit(args []string) (sideTask, error) {
 	switch {
 	case len(args) < 2:
-		return nil, errors.New("quit takes a command, which comes ahead of it")
+		return nil, errors.New("quit takes a command to send before QUIT")
 	case args[1] == workload.InputScan || args[1] == workload.InputHalfCommand || args[1] == workload.InputQuit || args[1] == workload.InputCache || args[1] == workload.InputListen:
-		return nil, fmt.Errorf("%q is no command that a client can send ahead of QUIT", args[1:])
+		return nil, fmt.Errorf("%q cannot be sent before QUIT", args[1:])
 	}
-	return &quitting{args: args[1:]}, validateInstruction(args[1:])
+	return &quit{args: args[1:]}, validateInstruction(args[1:])
 }
 
-func (q *quitting) near() string { return "" }
+func (q *quit) routingKey() string { return "" }
 
-// next sends both. The connection belongs to nobody then, and whoever needs one to the node opens another.
-func (q *quitting) next(c *client, t *task) {
+// next sends both commands. It then reserves the connection, so that other tasks open a new one.
+func (q *quit) next(c *client, t *task) {
 	first := c.newTask(q.args)
 	first.target = c.target(first)
 	q.client, q.conn = c.number, c.connectionTo(first.target)
-	c.underWay++
+	c.inFlight++
 	c.cluster.history.start(first, c.cluster.World.Now())
 	c.send(first)
 	q.conn.write(c, c.encode("QUIT"), t)
-	q.conn.own, q.conn.held = true, true
+	q.conn.exclusive, q.conn.inUse = true, true
 }
 
-// answered has the client wait until the connection is closed.
-func (q *quitting) answered(c *client, t *task, reply *resp.Value) {
-	if q.left > 0 || string(reply.Str) != "OK" {
-		c.cluster.World.Fail(sim.Violation, "quit", fmt.Sprintf("%v answers %v to QUIT, or behind it", q.conn.address, reply))
+// answered makes the client wait for the connection to close.
+func (q *quit) answered(c *client, t *task, reply *resp.Value) {
+	if q.answeredAt > 0 || string(reply.Str) != "OK" {
+		c.cluster.World.Fail(sim.Violation, "quit", fmt.Sprintf("%v sent the unexpected reply %v to or after QUIT", q.conn.address, reply))
 		return
 	}
-	q.left = c.cluster.World.Now()
+	q.answeredAt = c.cluster.World.Now()
 	q.conn.await(c, t)
 }
 
-func (q *quitting) lost(c *client, t *task) {
-	q.late = q.left > 0 && c.cluster.World.Now() >= q.left+replyTimeout/2
-	c.endErrand(t, nil)
+func (q *quit) lost(c *client, t *task) {
+	q.late = q.answeredAt > 0 && c.cluster.World.Now() >= q.answeredAt+replyTimeout/2
+	c.endSideTask(t, nil)
 }
 
-func (q *quitting) describe() string {
-	return fmt.Sprintf("%s says %s and QUIT", clientName(q.client), strings.Join(q.args, " "))
+func (q *quit) describe() string {
+	return fmt.Sprintf("%s sends %s and QUIT", clientName(q.client), strings.Join(q.args, " "))
 }

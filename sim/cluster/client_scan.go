@@ -19,19 +19,20 @@ import (
 type scan struct {
 	client    int
 	call, end time.Duration
-	// near is the key whose node is asked, options are those of SCAN.
-	near    string
+	// near is the key that selects the node.
+	near string
+	// options are those of SCAN.
 	options []string
-	// prefix is what MATCH asks for. Scans with other patterns there are not.
+	// prefix is the MATCH pattern without its final *. No other patterns are supported.
 	prefix string
-	// cursor is where to go on.
+	// cursor is the cursor for the next call.
 	cursor string
-	// conn is the connection that it has to itself.
+	// conn is the scan's exclusive connection.
 	conn *connection
 	// steps are the calls that were answered.
 	steps []scanStep
-	// whole is set when the cursor is 0 again.
-	whole bool
+	// complete is set when the cursor has returned to 0.
+	complete bool
 }
 
 // scanStep is one call of SCAN that was answered.
@@ -41,7 +42,7 @@ type scanStep struct {
 	keys    []string
 }
 
-// parseScan reads the options of a scan: COUNT, TYPE string, and MATCH with the beginning of a key.
+// parseScan parses a key and the options COUNT, TYPE string, and MATCH with a prefix.
 func parseScan(args []string) (*scan, error) {
 	if len(args)%2 == 0 {
 		return nil, errors.New("scan takes a key and the options of SCAN")
@@ -51,20 +52,20 @@ func parseScan(args []string) (*scan, error) {
 		switch value := s.options[i+1]; s.options[i] {
 		case "COUNT":
 			if count, err := strconv.Atoi(value); err != nil || count < 1 {
-				return nil, fmt.Errorf("%q is no count of a scan", value)
+				return nil, fmt.Errorf("invalid scan COUNT %q", value)
 			}
 		case "TYPE":
 			if value != "string" {
-				return nil, fmt.Errorf("there are no keys of type %q", value)
+				return nil, fmt.Errorf("a scan supports only TYPE string, not %q", value)
 			}
 		case "MATCH":
 			prefix, ok := strings.CutSuffix(value, "*")
 			if !ok || strings.ContainsAny(prefix, `*?[\`) {
-				return nil, fmt.Errorf("the pattern of a scan is the beginning of a key and a *, not %q", value)
+				return nil, fmt.Errorf("a scan's pattern must be a prefix followed by *, not %q", value)
 			}
 			s.prefix = prefix
 		default:
-			return nil, fmt.Errorf("a scan has no option %q", s.options[i])
+			return nil, fmt.Errorf("unsupported scan option %q", s.options[i])
 		}
 	}
 	return s, nil
@@ -75,23 +76,23 @@ func validateScan(args []string) error {
 	return err
 }
 
-// newScan returns the task of an iteration.
+// newScan returns the task for a scan.
 func (c *client) newScan(args []string) *task {
 	s, err := parseScan(args)
 	if err != nil {
-		panic("cluster: a scan that validatePlan lets pass: " + err.Error())
+		panic("cluster: validatePlan accepted an invalid scan: " + err.Error())
 	}
 	s.client = c.number
 	return &task{scan: s, slot: slots.Of([]byte(s.near)), keyed: true}
 }
 
-// sendScan sends the next call of an iteration, to the node that answered the ones before.
+// sendScan sends a scan's next call, to the node that answered the earlier ones.
 func (c *client) sendScan(t *task) {
 	s := t.scan
-	if !slices.Contains(c.connections, s.conn) { // it may have ended while the client did something else
-		s.conn = c.connectionOfItsOwn(c.target(t))
-		s.conn.held = true
-		s.conn.log.noting = true
+	if !slices.Contains(c.connections, s.conn) { // the connection may have closed between calls
+		s.conn = c.exclusiveConnection(c.target(t))
+		s.conn.inUse = true
+		s.conn.log.snapshotting = true
 		t.target = s.conn.address
 	}
 	s.conn.write(c, c.encode(append([]string{"SCAN", s.cursor}, s.options...)...), t)
@@ -101,11 +102,11 @@ func (c *client) sendScan(t *task) {
 func (c *client) scanned(t *task, reply *resp.Value) {
 	s := t.scan
 	if reply.Kind == resp.KindError {
-		c.endScan(t) // it is not let in, or the node is not ready
+		c.endScan(t) // the node refuses the client or is not ready
 		return
 	}
 	if reply.Kind != resp.KindArray || len(reply.Array) != 2 || reply.Array[1].Kind != resp.KindArray {
-		c.cluster.World.Fail(sim.Violation, "scan reply", fmt.Sprintf("%v answers %v to SCAN", s.conn.address, reply))
+		c.cluster.World.Fail(sim.Violation, "scan reply", fmt.Sprintf("%v replied %v to SCAN", s.conn.address, reply))
 		return
 	}
 	step := scanStep{log: s.conn.log, ordinal: s.conn.sent}
@@ -115,15 +116,15 @@ func (c *client) scanned(t *task, reply *resp.Value) {
 	s.steps = append(s.steps, step)
 	s.cursor = string(reply.Array[0].Str)
 	if s.cursor == "0" {
-		s.whole = true
+		s.complete = true
 		c.endScan(t)
 		return
 	}
-	c.goOn(t)
+	c.continueScan(t)
 }
 
-// goOn makes the next call of a scan: at once, or when the client has looked at what it has.
-func (c *client) goOn(t *task) {
+// continueScan sends a scan's next call, at once or after a delay.
+func (c *client) continueScan(t *task) {
 	draw := c.random.At(c.cluster.World.Now())
 	if !draw.Chance(random.Million / 4) {
 		c.sendScan(t)
@@ -132,35 +133,35 @@ func (c *client) goOn(t *task) {
 	c.retries = append(c.retries, retry{at: c.host.Now() + draw.Exponential(50*time.Millisecond), task: t})
 }
 
-// scanLost goes on where the last answer left off: a cursor is good on any connection.
+// scanLost retries with the last cursor, which is valid on any connection.
 func (c *client) scanLost(t *task) {
 	t.scan.conn = nil
 	if t.retries++; t.retries > maxRetries {
 		c.endScan(t)
 		return
 	}
-	c.retryLater(t)
+	c.scheduleRetry(t)
 }
 
 func (c *client) endScan(t *task) {
 	s := t.scan
 	if s.conn != nil {
-		s.conn.held, s.conn = false, nil
+		s.conn.inUse, s.conn = false, nil
 	}
 	s.end = c.cluster.World.Now()
-	c.underWay--
+	c.inFlight--
 }
 
-// describe tells of a scan in one line.
+// describe returns a line for the timeline.
 func (s *scan) describe() string {
 	keys := 0
 	for i := range s.steps {
 		keys += len(s.steps[i].keys)
 	}
 	outcome := "gave up"
-	if s.whole {
-		outcome = fmt.Sprintf("whole, at %v", s.end)
+	if s.complete {
+		outcome = fmt.Sprintf("complete, at %v", s.end)
 	}
-	return fmt.Sprintf("%s %s %s %s → %d keys by %d calls, %s",
+	return fmt.Sprintf("%s %s %s %s → %d keys in %d calls, %s",
 		clientName(s.client), workload.InputScan, s.near, strings.Join(s.options, " "), keys, len(s.steps), outcome)
 }

@@ -9,7 +9,7 @@ import (
 	"github.com/ember-cluster/ember/sim"
 )
 
-// pages answers SCAN with a key a call.
+// pages answers each SCAN call with one key.
 func pages(keys ...string) func(args []string) (string, bool) {
 	return func(args []string) (string, bool) {
 		var at int
@@ -30,12 +30,12 @@ func expectScan(t *testing.T, c *Cluster, whole bool, keys ...string) {
 	for _, step := range c.history.scans[0].steps {
 		got = append(got, step.keys...)
 	}
-	if s := c.history.scans[0]; s.whole != whole || strings.Join(got, " ") != strings.Join(keys, " ") {
+	if s := c.history.scans[0]; s.complete != whole || strings.Join(got, " ") != strings.Join(keys, " ") {
 		t.Errorf("%s: keys %q, want %q, whole %v", s.describe(), got, keys, whole)
 	}
 }
 
-func TestAScanGoesOnUntilTheCursorIsZero(t *testing.T) {
+func TestAScanContinuesUntilTheCursorIsZero(t *testing.T) {
 	c, log := clientWorld(t, [][]string{{"scan", "foo", "COUNT", "7"}}, pages("a", "b", "c"))
 	expectLog(t, log, "1: SCAN 0 COUNT 7", "1: SCAN 1 COUNT 7", "1: SCAN 2 COUNT 7")
 	expectScan(t, c, true, "a", "b", "c")
@@ -47,7 +47,7 @@ func TestAScanGoesOnUntilTheCursorIsZero(t *testing.T) {
 }
 
 // A call whose reply is lost is repeated with the same cursor, at the same node.
-func TestAScanGoesOnAfterALostReply(t *testing.T) {
+func TestAScanContinuesAfterALostReply(t *testing.T) {
 	lost := false
 	answer := pages("a", "b")
 	c, log := clientWorld(t, [][]string{{"scan", "foo"}}, func(args []string) (string, bool) {
@@ -60,7 +60,7 @@ func TestAScanGoesOnAfterALostReply(t *testing.T) {
 	expectLog(t, log, "1: SCAN 0", "1: SCAN 1", "1: SCAN 1")
 	expectScan(t, c, true, "a", "b")
 	if steps := c.history.scans[0].steps; steps[0].log == steps[1].log {
-		t.Error("both calls are said to be of one connection")
+		t.Error("both calls are attributed to one connection")
 	}
 }
 
@@ -77,33 +77,33 @@ func TestAScanOfANodeThatIsGoneEnds(t *testing.T) {
 	}
 }
 
-// A scan runs among other operations of its client, on a connection of its own.
+// A scan runs alongside its client's other operations, on an exclusive connection.
 func TestScansOfARunAreChecked(t *testing.T) {
-	config, plan := small(6)
+	config, plan := smallRun(6)
 	plan.Inputs = append(plan.Inputs, sim.Input{At: 2 * time.Second, Host: clientName(1), Args: []string{"scan", "s1", "COUNT", "1"}})
 	r := mustRun(t, config, plan)
 	scans := 0
 	for _, s := range r.History.scans {
 		check, ok := newScanCheck(s)
-		if ok && s.whole && len(check.stops) > 1 {
+		if ok && s.complete && len(check.snapshots) > 1 {
 			scans++
 		}
 	}
 	if scans == 0 {
 		t.Error("no scan of several calls was checked")
 	}
-	// What a run lets pass does not pass if the history were another.
+	// The same scans fail the check once their keys are removed.
 	for _, s := range r.History.scans {
 		for i := range s.steps {
 			s.steps[i].keys = nil
 		}
 	}
-	if err := r.Cluster.checkScans(); err == nil || !strings.Contains(err.Error(), "has not returned") {
+	if err := r.Cluster.checkScans(); err == nil || !strings.Contains(err.Error(), "did not return") {
 		t.Errorf("scans without keys: %v", err)
 	}
 }
 
-func TestHalfCommandsAreNoCommands(t *testing.T) {
+func TestHalfCommandsAreNotExecuted(t *testing.T) {
 	for _, size := range []int{1, 2, 30, 5000} {
 		c, log := clientWorld(t, [][]string{{"half-command", fmt.Sprint(size)}, {"GET", "foo"}}, func([]string) (string, bool) { return "$-1\r\n", false })
 		expectLog(t, log, "1: GET foo")

@@ -8,10 +8,10 @@ import (
 	"github.com/ember-cluster/ember/sim"
 )
 
-// TestScriptsAreOneOperation has all that can be a script be one, some of them long, under an orderly disk and a crash.
+// TestScriptsAreOneOperation wraps every eligible operation in a script, under appendfsync always.
 func TestScriptsAreOneOperation(t *testing.T) {
 	for seed := range uint64(3) {
-		config, plan := small(seed + 1)
+		config, plan := smallRun(seed + 1)
 		config.Scripts, config.AppendFsync = random.Million, "always"
 		var trace strings.Builder
 		config.Trace = &trace

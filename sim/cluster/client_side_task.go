@@ -12,78 +12,80 @@ import (
 	"github.com/ember-cluster/ember/transport"
 )
 
-// An errand is what a client does beside operations on data. It is not among the operations whose history is judged: what must come of it
-// is checked by rules of its own, at the end of the run.
-type errand interface {
-	// near returns the key whose node it concerns, or nothing if any will do.
-	near() string
-	// next sends the next command of the errand, or the last one again.
+// A sideTask is a client action other than an operation on data. It is not part of the
+// linearizability history: its own check runs at the end.
+type sideTask interface {
+	// routingKey returns the key that selects the node, or "" for any node.
+	routingKey() string
+	// next sends the task's next command, or repeats the last one.
 	next(c *client, t *task)
-	// answered handles the reply to it, lost that none will come.
+	// answered handles the reply to that command.
 	answered(c *client, t *task, reply *resp.Value)
+	// lost is called if the reply will never arrive.
 	lost(c *client, t *task)
-	// describe tells of it in one line.
+	// describe returns a line for the timeline.
 	describe() string
 }
 
-// A listener is an errand whose connection is told what it did not just ask for.
+// A listener is a side task that receives push messages.
 type listener interface {
 	pushed(c *client, push *resp.Value)
 }
 
-// errands are how inputs begin that are errands, with what reads their other words.
-var errands = map[string]func(words []string) (errand, error){
-	"CLIENT":             parseAside,
-	"CLUSTER":            parseAside,
-	"CONFIG":             parseAside,
-	"PUBLISH":            parseAside,
-	"SPUBLISH":           parseAside,
+// sideTaskParsers maps the first word of an input to the parser for that side task.
+var sideTaskParsers = map[string]func(words []string) (sideTask, error){
+	"CLIENT":             parseSingleCommand,
+	"CLUSTER":            parseSingleCommand,
+	"CONFIG":             parseSingleCommand,
+	"PUBLISH":            parseSingleCommand,
+	"SPUBLISH":           parseSingleCommand,
 	workload.InputCache:  parseTracking,
-	workload.InputListen: parseListening,
+	workload.InputListen: parseSubscription,
 	workload.InputPurge:  parsePurge,
-	workload.InputFlush:  parseFlushing,
+	workload.InputFlush:  parseFlush,
 }
 
-func init() { errands[workload.InputQuit] = parseQuitting } // which reads other inputs
+// set here to avoid an initialization cycle
+func init() { sideTaskParsers[workload.InputQuit] = parseQuit }
 
-// parseErrand returns the errand that an input is, nil if it is none.
-func parseErrand(args []string) (errand, error) {
-	parse := errands[args[0]]
+// parseSideTask parses an input. It returns nil if the input is not a side task.
+func parseSideTask(args []string) (sideTask, error) {
+	parse := sideTaskParsers[args[0]]
 	if parse == nil {
 		return nil, nil
 	}
 	return parse(args)
 }
 
-// newErrand returns the task of an errand.
-func (c *client) newErrand(e errand) *task {
-	t := &task{errand: e}
-	if key := e.near(); key != "" {
+// newSideTask wraps a side task in a task.
+func (c *client) newSideTask(e sideTask) *task {
+	t := &task{side: e}
+	if key := e.routingKey(); key != "" {
 		t.slot, t.keyed = slots.Of([]byte(key)), true
 	}
 	return t
 }
 
-// aside reports whether a task goes on beside others, however many of them a client has under way at once.
-func (t *task) aside() bool {
-	_, listens := t.errand.(listener)
-	return listens || t.waits
+// inBackground reports whether a task is exempt from the client's depth limit.
+func (t *task) inBackground() bool {
+	_, listens := t.side.(listener)
+	return listens || t.blocking
 }
 
-// endErrand ends one, and gives up the connection that it has had to itself, if any.
-func (c *client) endErrand(t *task, conn *connection) {
+// endSideTask ends a side task and closes its exclusive connection, if it has one.
+func (c *client) endSideTask(t *task, conn *connection) {
 	if conn != nil {
-		c.leave(conn)
+		c.closeConnection(conn)
 	}
-	if t.aside() {
-		c.beside--
+	if t.inBackground() {
+		c.background--
 	} else {
-		c.underWay--
+		c.inFlight--
 	}
 }
 
-// elsewhere reports whether a node sends an errand on to another one, to which the task goes next.
-func (c *client) elsewhere(from transport.Address, t *task, reply *resp.Value) bool {
+// followMoved reports whether the reply is a MOVED, and if so points the task at the new node.
+func (c *client) followMoved(from transport.Address, t *task, reply *resp.Value) bool {
 	if reply.Kind != resp.KindError || t.redirects == maxRedirects {
 		return false
 	}
@@ -98,22 +100,22 @@ func (c *client) elsewhere(from transport.Address, t *task, reply *resp.Value) b
 	return true
 }
 
-// leave gives up a connection that an errand has had to itself.
-func (c *client) leave(conn *connection) {
+// closeConnection closes a side task's exclusive connection.
+func (c *client) closeConnection(conn *connection) {
 	c.bus.CloseStream(conn.stream)
 	c.drop(conn)
 }
 
-// parseCount reads a number from 1 to most.
+// parseCount parses a number from 1 to most.
 func parseCount(word string, most int) (int, error) {
 	count, err := strconv.Atoi(word)
 	if err != nil || count < 1 || count > most {
-		return 0, fmt.Errorf("%q is no number from 1 to %d", word, most)
+		return 0, fmt.Errorf("%q is not a number from 1 to %d", word, most)
 	}
 	return count, nil
 }
 
-// errorOf returns the error that a reply is, nil if it is none.
+// errorOf returns the reply as an error, or nil if it is not one.
 func errorOf(reply *resp.Value) error {
 	if reply.Kind != resp.KindError {
 		return nil
@@ -121,9 +123,9 @@ func errorOf(reply *resp.Value) error {
 	return errors.New(string(reply.Str))
 }
 
-func parseFlushing(args []string) (errand, error) {
+func parseFlush(args []string) (sideTask, error) {
 	if len(args) != 2 {
 		return nil, fmt.Errorf("%s takes a key", workload.InputFlush)
 	}
-	return &aside{args: []string{"FLUSHALL"}, key: args[1]}, nil
+	return &singleCommand{args: []string{"FLUSHALL"}, key: args[1]}, nil
 }

@@ -11,8 +11,9 @@ import (
 	"github.com/ember-cluster/ember/sim"
 )
 
-// onErrands runs a cluster whose clients do all kinds of errands, has a test alter what they saw, and returns the verdict.
-func onErrands(t *testing.T, alter func(c *Cluster)) *Result {
+// withSideTasks runs a cluster with every kind of side task, calls alter before the final checks,
+// and returns the result.
+func withSideTasks(t *testing.T, alter func(c *Cluster)) *Result {
 	t.Helper()
 	config := DefaultConfig(5, 3, 6)
 	config.Chaos = 10 * time.Second
@@ -50,29 +51,29 @@ func onErrands(t *testing.T, alter func(c *Cluster)) *Result {
 	return c.result("test")
 }
 
-// found returns the first errand of a kind that fits.
-func found[T errand](t *testing.T, c *Cluster, fits func(T) bool) T {
+// findSideTask returns the first side task of type T that fits.
+func findSideTask[T sideTask](t *testing.T, c *Cluster, fits func(T) bool) T {
 	t.Helper()
-	for _, e := range c.history.errands {
-		if x, ok := e.errand.(T); ok && fits(x) {
+	for _, e := range c.history.sideTasks {
+		if x, ok := e.sideTask.(T); ok && fits(x) {
 			return x
 		}
 	}
-	panic("there is no such errand")
+	panic("no matching side task")
 }
 
-func TestErrandsOfASoundClusterEndWell(t *testing.T) {
-	r := onErrands(t, func(c *Cluster) {
-		found(t, c, func(x *tracking) bool { return x.left == 0 && slices.ContainsFunc(x.events, invalidation) })
-		found(t, c, func(l *listening) bool { return l.command == "SUBSCRIBE" && len(l.heard) == 16 })
-		found(t, c, func(l *listening) bool { return l.command == "SSUBSCRIBE" && len(l.heard) == 16 })
-		found(t, c, func(p *purge) bool { return p.keys > 0 })
-		found(t, c, func(q *quitting) bool { return q.left > 0 && !q.late })
-		if len(c.history.ownOperations) == 0 {
-			t.Error("FLUSHALL has deleted nothing")
+func TestSideTasksPassOnACorrectCluster(t *testing.T) {
+	r := withSideTasks(t, func(c *Cluster) {
+		findSideTask(t, c, func(x *tracking) bool { return x.left == 0 && slices.ContainsFunc(x.events, invalidation) })
+		findSideTask(t, c, func(l *subscription) bool { return l.command == "SUBSCRIBE" && len(l.received) == 16 })
+		findSideTask(t, c, func(l *subscription) bool { return l.command == "SSUBSCRIBE" && len(l.received) == 16 })
+		findSideTask(t, c, func(p *purge) bool { return p.keys > 0 })
+		findSideTask(t, c, func(q *quit) bool { return q.answeredAt > 0 && !q.late })
+		if len(c.history.nodeOperations) == 0 {
+			t.Error("FLUSHALL deleted nothing")
 		}
 		if len(c.history.pauses()) == 0 {
-			t.Error("nobody was paused")
+			t.Error("no node was paused")
 		}
 	})
 	expectVerdict(t, r, sim.OK, "")
@@ -80,35 +81,35 @@ func TestErrandsOfASoundClusterEndWell(t *testing.T) {
 
 func invalidation(event cacheEvent) bool { return event.ordinal == 0 }
 
-func TestACacheThatIsNotToldIsFound(t *testing.T) {
-	r := onErrands(t, func(c *Cluster) {
-		x := found(t, c, func(x *tracking) bool { return slices.ContainsFunc(x.events, invalidation) })
+func TestAMissingInvalidationIsFound(t *testing.T) {
+	r := withSideTasks(t, func(c *Cluster) {
+		x := findSideTask(t, c, func(x *tracking) bool { return slices.ContainsFunc(x.events, invalidation) })
 		x.events = slices.DeleteFunc(x.events, invalidation)
 	})
-	expectVerdict(t, r, sim.Violation, "has not said so")
+	expectVerdict(t, r, sim.Violation, "sent no invalidation")
 }
 
-func TestMessagesThatGoWrongAreFound(t *testing.T) {
+func TestMisdeliveredMessagesAreFound(t *testing.T) {
 	for _, example := range []struct {
 		wrong string
 		alter func(heard []string) []string
 	}{
-		{"came twice", func(heard []string) []string { return append(heard, heard[3]) }},
-		{"never came", func(heard []string) []string { return slices.Delete(heard, 5, 6) }},
-		{"was never published there", func(heard []string) []string { return append(heard, "sa") }},
+		{"arrived twice", func(heard []string) []string { return append(heard, heard[3]) }},
+		{"never arrived", func(heard []string) []string { return slices.Delete(heard, 5, 6) }},
+		{"was never published on that channel", func(heard []string) []string { return append(heard, "sa") }},
 		{"which was published after it on the same connection", func(heard []string) []string { slices.Reverse(heard); return heard }},
 	} {
-		r := onErrands(t, func(c *Cluster) {
-			l := found(t, c, func(l *listening) bool { return l.command == "SUBSCRIBE" && len(l.heard) == 16 })
-			l.heard = example.alter(l.heard)
+		r := withSideTasks(t, func(c *Cluster) {
+			l := findSideTask(t, c, func(l *subscription) bool { return l.command == "SUBSCRIBE" && len(l.received) == 16 })
+			l.received = example.alter(l.received)
 		})
 		expectVerdict(t, r, sim.Violation, example.wrong)
 	}
 }
 
 func TestAWriteDuringAPauseIsFound(t *testing.T) {
-	r := onErrands(t, func(c *Cluster) {
-		for _, a := range c.history.asides() {
+	r := withSideTasks(t, func(c *Cluster) {
+		for _, a := range c.history.singleCommands() {
 			if at, executed := a.executed(); executed && a.args[0] == "CLIENT" {
 				for _, op := range c.history.Operations {
 					if last := op.Attempts[len(op.Attempts)-1]; op.Args[0] == "SET" && last.To() == a.log.to && last.command().executed < at {
@@ -118,32 +119,32 @@ func TestAWriteDuringAPauseIsFound(t *testing.T) {
 				}
 			}
 		}
-		t.Fatal("no node was paused that has executed a SET")
+		t.Fatal("no paused node executed a SET")
 	})
-	expectVerdict(t, r, sim.Violation, "in spite of")
+	expectVerdict(t, r, sim.Violation, "despite")
 }
 
 func TestAConnectionThatOutlivesQuitIsFound(t *testing.T) {
-	r := onErrands(t, func(c *Cluster) {
-		found(t, c, func(q *quitting) bool { return q.left > 0 }).late = true
+	r := withSideTasks(t, func(c *Cluster) {
+		findSideTask(t, c, func(q *quit) bool { return q.answeredAt > 0 }).late = true
 	})
 	expectVerdict(t, r, sim.Violation, "had to close the connection")
 }
 
 func TestADeletionDuringAPauseIsFound(t *testing.T) {
-	r := onErrands(t, func(c *Cluster) {
+	r := withSideTasks(t, func(c *Cluster) {
 		for node, pauses := range c.history.pauses() {
 			e := keyspace.Effect{Kind: keyspace.Delete, Slot: slots.Of([]byte("none")), Key: []byte("none")}
 			node.ledger.add(&e)
-			c.history.deletions = append(c.history.deletions, deletion{by: node, at: pauses[0].from + 1, effect: node.ledger.latest})
+			c.history.deletions = append(c.history.deletions, deletion{by: node, at: pauses[0].from + 1, offset: node.ledger.latest})
 			return
 		}
-		t.Fatal("nobody was paused")
+		t.Fatal("no node was paused")
 	})
-	expectVerdict(t, r, sim.Violation, "in spite of")
+	expectVerdict(t, r, sim.Violation, "despite")
 }
 
-func TestInputsThatAreNoErrandsAreRefused(t *testing.T) {
+func TestInvalidSideTasksAreRefused(t *testing.T) {
 	for _, words := range []string{
 		"CLIENT KILL 1", "CLIENT PAUSE 99999 ALL", "CLUSTER RESET", "PUBLISH news", "cache 5", "cache x s1", "cache 5 s1 s2",
 		"listen 5 PSUBSCRIBE n*", "purge 10 sideways s1", "sized 10 SET", "sized 0 SET k v", "sized 99999999999 SET k v",

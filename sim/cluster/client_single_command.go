@@ -13,52 +13,53 @@ import (
 	"github.com/ember-cluster/ember/sim/cluster/internal/workload"
 )
 
-// aside is an errand of one command that is about no data. Others follow it on the same connection, also while its reply is to come:
+// singleCommand is a side task of one command that names no key. It is pipelined with other
+// commands on the shared connection:
 //
 //	1.5s input client-1 CLIENT PAUSE 300 WRITE
 //	1.5s input client-1 CLUSTER BUMPEPOCH
 //	1.5s input client-1 PUBLISH news 1.7,
 //	1.5s input client-1 CONFIG SET appendfsync always
-type aside struct {
+type singleCommand struct {
 	client  int
 	args    []string
-	key     string        // whose node it concerns; empty if any will do
-	end     time.Duration // when it was answered, 0 if it never was
+	key     string        // selects the node; empty for any node
+	end     time.Duration // time of the reply, or 0
 	log     *connectionLog
 	ordinal uint64
 	reply   string
-	// deaf are the nodes, by index, to which the node that was told to publish need not send the message, or may lose it.
-	deaf []int
+	// mayMiss has the indexes of the nodes that need not receive a published message.
+	mayMiss []int
 }
 
-const maxClientPause = 2 * time.Second // less than clients wait for a reply
+const maxClientPause = 2 * time.Second // shorter than replyTimeout
 
-func parseAside(args []string) (errand, error) {
+func parseSingleCommand(args []string) (sideTask, error) {
 	form := strings.Join(args[:min(2, len(args))], " ")
 	switch {
 	case form == "CLIENT PAUSE" && len(args) == 4 && (args[3] == "WRITE" || args[3] == "ALL"):
 		if span, err := strconv.Atoi(args[2]); err != nil || span < 1 || time.Duration(span)*time.Millisecond > maxClientPause {
-			return nil, fmt.Errorf("a client may pause others for 1 to %d ms", maxClientPause/time.Millisecond)
+			return nil, fmt.Errorf("CLIENT PAUSE takes 1 to %d ms", maxClientPause/time.Millisecond)
 		}
 	case form == "CLIENT UNBLOCK":
-		return parseUnblocking(args)
+		return parseUnblock(args)
 	case form == "CLIENT UNPAUSE" && len(args) == 2, form == "CLUSTER BUMPEPOCH" && len(args) == 2:
 	case form == "CONFIG SET" && len(args) == 4 && slices.Contains(workload.DataSettings[args[2]], args[3]):
 	case (args[0] == "PUBLISH" || args[0] == "SPUBLISH") && len(args) == 3:
 	default:
-		return nil, fmt.Errorf("a client cannot be told %q", args)
+		return nil, fmt.Errorf("unsupported client input %q", args)
 	}
-	return &aside{args: args}, nil
+	return &singleCommand{args: args}, nil
 }
 
-func (a *aside) near() string {
+func (a *singleCommand) routingKey() string {
 	if a.args[0] == "SPUBLISH" {
 		return a.args[1]
 	}
 	return a.key
 }
 
-func (a *aside) next(c *client, t *task) {
+func (a *singleCommand) next(c *client, t *task) {
 	if a.args[0] == "CLIENT" && !t.target.IsValid() && c.paused.IsValid() && c.random.At(c.cluster.World.Now()).Chance(random.Million*3/4) {
 		t.target = c.paused
 	}
@@ -77,42 +78,42 @@ func (a *aside) next(c *client, t *task) {
 	}
 }
 
-// publish notes that a command of the connection publishes a message.
-func (l *connectionLog) publish(a *aside) {
+// publish records that a command on the connection publishes a message.
+func (l *connectionLog) publish(a *singleCommand) {
 	if l.messages == nil {
-		l.messages = map[uint64]*aside{}
+		l.messages = map[uint64]*singleCommand{}
 	}
 	l.messages[a.ordinal] = a
 }
 
-func (a *aside) answered(c *client, t *task, reply *resp.Value) {
-	if c.elsewhere(a.log.to, t, reply) {
+func (a *singleCommand) answered(c *client, t *task, reply *resp.Value) {
+	if c.followMoved(a.log.to, t, reply) {
 		a.next(c, t)
 		return
 	}
 	a.end, a.reply = c.cluster.World.Now(), c.cluster.history.replies.model(reply).String()
 	if err := errorOf(reply); err != nil && !a.mayFail(err.Error()) {
-		c.cluster.World.Fail(sim.Violation, "reply", fmt.Sprintf("%v answers %v to %q", a.log.to, err, a.args))
+		c.cluster.World.Fail(sim.Violation, "reply", fmt.Sprintf("%v replied %v to %q", a.log.to, err, a.args))
 	}
-	c.endErrand(t, nil)
+	c.endSideTask(t, nil)
 }
 
-// mayFail reports whether an error is one that the command may give: a change of the configuration may not come about.
-func (a *aside) mayFail(text string) bool {
+// mayFail reports whether the command may return this error. Any configuration change may fail.
+func (a *singleCommand) mayFail(text string) bool {
 	return a.args[0] == "CLUSTER" || isRefusal([]byte(text))
 }
 
-func (a *aside) lost(c *client, t *task) { c.endErrand(t, nil) }
+func (a *singleCommand) lost(c *client, t *task) { c.endSideTask(t, nil) }
 
-func (a *aside) describe() string {
+func (a *singleCommand) describe() string {
 	if a.end == 0 {
-		return fmt.Sprintf("%s %s → no answer", clientName(a.client), strings.Join(a.args, " "))
+		return fmt.Sprintf("%s %s → no reply", clientName(a.client), strings.Join(a.args, " "))
 	}
 	return fmt.Sprintf("%s %s → %s, at %v", clientName(a.client), strings.Join(a.args, " "), a.reply, a.end)
 }
 
-// executed returns when a node executed it, by the clock of the history.
-func (a *aside) executed() (time.Duration, bool) {
+// executed returns when a node executed the command, by the history's clock.
+func (a *singleCommand) executed() (time.Duration, bool) {
 	if a.log == nil || uint64(len(a.log.commands)) < a.ordinal {
 		return 0, false
 	}
@@ -120,11 +121,11 @@ func (a *aside) executed() (time.Duration, bool) {
 	return at, at > 0
 }
 
-// asides returns the errands of one command.
-func (h *History) asides() []*aside {
-	var all []*aside
-	for _, e := range h.errands {
-		if a, ok := e.errand.(*aside); ok {
+// singleCommands returns the side tasks of that type.
+func (h *History) singleCommands() []*singleCommand {
+	var all []*singleCommand
+	for _, e := range h.sideTasks {
+		if a, ok := e.sideTask.(*singleCommand); ok {
 			all = append(all, a)
 		}
 	}

@@ -10,7 +10,7 @@ const maxSized = 8 << 20
 
 func validateSized(words []string) error {
 	if len(words) < 3 || words[len(words)-1] == "" {
-		return errors.New("sized takes a number of bytes and a command with a value at its end")
+		return errors.New("sized takes a number of bytes and a command that ends with a value")
 	}
 	if _, err := parseCount(words[0], maxSized); err != nil {
 		return err
@@ -18,11 +18,11 @@ func validateSized(words []string) error {
 	return validateInstruction(words[1:])
 }
 
-// sized returns the arguments of the operation.
+// sized expands the arguments of workload.InputSized into an operation.
 func sized(words []string) []string {
 	size, err := parseCount(words[0], maxSized)
 	if err != nil {
-		panic("cluster: an input that validatePlan lets pass: " + err.Error())
+		panic("cluster: validatePlan accepted an invalid input: " + err.Error())
 	}
 	args := slices.Clone(words[1:])
 	value := &args[len(args)-1]

@@ -9,18 +9,18 @@ import (
 	"github.com/ember-cluster/ember/transport"
 )
 
-// slotCache is what a client believes of who serves which slot, as go-redis keeps it.
+// slotCache is a client's map from slots to nodes, as in go-redis.
 type slotCache struct {
-	// nodes are the addresses that the client has heard of.
+	// nodes are the addresses that the client knows.
 	nodes []transport.Address
-	// owners holds for each slot one more than an index of nodes; 0 where the client does not know.
+	// owners has, for each slot, an index into nodes plus one, or 0 if the owner is unknown.
 	owners [slots.Count]uint16
 }
 
-// maxCachedNodes is how many nodes a cache can tell apart.
+// maxCachedNodes limits the length of slotCache.nodes.
 const maxCachedNodes = maxHosts
 
-// owner returns who serves the slot, as far as the client knows.
+// owner returns the cached owner of a slot.
 func (c *slotCache) owner(slot slots.Slot) (transport.Address, bool) {
 	if c.owners[slot] == 0 {
 		return transport.Address{}, false
@@ -30,7 +30,7 @@ func (c *slotCache) owner(slot slots.Slot) (transport.Address, bool) {
 
 func (c *slotCache) set(slot slots.Slot, owner transport.Address) { c.owners[slot] = c.number(owner) }
 
-// forget drops what is believed of an address.
+// forget removes all entries for an address.
 func (c *slotCache) forget(address transport.Address) {
 	if gone := uint16(slices.Index(c.nodes, address) + 1); gone > 0 {
 		for slot, owner := range c.owners {
@@ -41,21 +41,21 @@ func (c *slotCache) forget(address transport.Address) {
 	}
 }
 
-// number returns what owners holds for an address.
+// number returns the value in owners for an address.
 func (c *slotCache) number(address transport.Address) uint16 {
 	i := slices.Index(c.nodes, address)
 	if i < 0 {
 		i = len(c.nodes)
 		if i == maxCachedNodes {
-			panic("cluster: a client heard of more nodes than there can be")
+			panic("cluster: a client knows more addresses than there can be nodes")
 		}
 		c.nodes = append(c.nodes, address)
 	}
 	return uint16(i + 1)
 }
 
-// load replaces everything by the reply of CLUSTER SLOTS that the node at source gave. It reports whether the reply has the
-// form that clients rely on; if not, nothing changes.
+// load replaces the map with a CLUSTER SLOTS reply from source. It returns false, and changes
+// nothing, if the reply is malformed.
 func (c *slotCache) load(reply *resp.Value, source transport.Address) bool {
 	if reply.Kind != resp.KindArray {
 		return false
@@ -76,8 +76,8 @@ func (c *slotCache) load(reply *resp.Value, source transport.Address) bool {
 	return true
 }
 
-// slotEntry reads [first, last, [endpoint, port, id, metadata], replicas...]. An endpoint that is null stands for the host
-// that was asked.
+// slotEntry parses [first, last, [endpoint, port, id, metadata], replicas...]. A null endpoint
+// means the host of source.
 func slotEntry(entry *resp.Value, source transport.Address) (first, last int, owner transport.Address, ok bool) {
 	if entry.Kind != resp.KindArray || len(entry.Array) < 3 {
 		return 0, 0, owner, false
@@ -100,24 +100,24 @@ func slotEntry(entry *resp.Value, source transport.Address) (first, last int, ow
 	return int(low.Int), int(high.Int), netip.AddrPortFrom(host, uint16(node.Array[1].Int)), true
 }
 
-// CacheStart says what a client believes at its start.
+// CacheStart is a client's initial slot map.
 type CacheStart string
 
 const (
-	CacheEmpty CacheStart = "empty" // nothing: it asks a node at random
-	CacheRight CacheStart = "right" // the truth
-	CacheWrong CacheStart = "wrong" // every slot at the node after its owner
+	CacheEmpty CacheStart = "empty" // no entries: the client asks a random node
+	CacheRight CacheStart = "right" // the correct owners
+	CacheWrong CacheStart = "wrong" // every slot maps to the node after its owner
 )
 
 var cacheStarts = []CacheStart{CacheEmpty, CacheRight, CacheWrong}
 
-// fill sets the cache up. Truth is how it is, nodes are all addresses in order.
+// fill initializes the cache, given the correct map and all addresses in order.
 func (c *slotCache) fill(start CacheStart, truth *slotCache, nodes []transport.Address) {
 	switch start {
 	case CacheRight:
 		c.nodes, c.owners = slices.Clone(truth.nodes), truth.owners
 	case CacheWrong:
-		var wrong [maxCachedNodes + 1]uint16 // by what truth holds
+		var wrong [maxCachedNodes + 1]uint16 // indexed by the values in truth.owners
 		for i, owner := range truth.nodes {
 			wrong[i+1] = c.number(nodes[(slices.Index(nodes, owner)+1)%len(nodes)])
 		}
@@ -127,9 +127,9 @@ func (c *slotCache) fill(start CacheStart, truth *slotCache, nodes []transport.A
 	}
 }
 
-// difference returns the first slot of which the other cache says something else; false if there is none.
+// difference returns the first slot on which two caches differ, or false.
 func (c *slotCache) difference(other *slotCache) (slots.Slot, bool) {
-	var there [maxCachedNodes + 1]int // by what this one holds: what the other does for the same node, -1 if it does not know it
+	var there [maxCachedNodes + 1]int // maps values in c.owners to those in other.owners, or to -1
 	for i, node := range c.nodes {
 		if there[i+1] = slices.Index(other.nodes, node) + 1; there[i+1] == 0 {
 			there[i+1] = -1

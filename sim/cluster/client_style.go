@@ -6,37 +6,38 @@ import (
 	"github.com/ember-cluster/ember/transport"
 )
 
-// Style is what a client learns from a redirect. All follow it, and send ASKING ahead behind an ASK.
+// Style is what a client learns from a redirect. Every style follows redirects, and sends ASKING
+// after an ASK.
 type Style uint8
 
 const (
-	StyleGoRedis  Style = iota // keeps a map of the slots, which MOVED corrects and has it fetch anew
-	StyleRedisCLI              // as redis-cli -c: has no map, and stays at the node to which it was sent last, also by ASK
-	StyleNaive                 // learns nothing: each command begins at the same node
+	StyleGoRedis  Style = iota // keeps a slot map, which it corrects and reloads on MOVED
+	StyleRedisCLI              // like redis-cli -c: stays at the node of the last MOVED or ASK
+	StyleNaive                 // learns nothing: every command goes to the same node first
 )
 
 var styleNames = []string{StyleGoRedis: "go-redis", StyleRedisCLI: "redis-cli", StyleNaive: "naive"}
 
-// keepsMap reports whether the client goes by a map of the slots.
+// keepsMap reports whether the client routes by a slot map.
 func (c *client) keepsMap() bool { return c.style == StyleGoRedis }
 
-// homeNode returns where a client without a map sends its commands.
+// homeNode returns where a client without a slot map sends commands.
 func (c *client) homeNode() transport.Address {
-	if !c.home.IsValid() || c.cluster.givenUp(c.home) {
-		c.home = c.anyone()
+	if !c.home.IsValid() || c.cluster.unhealedAddress(c.home) {
+		c.home = c.randomMember()
 	}
 	return c.home
 }
 
-// leaveHome has a client without a map try another node next, if this one is its own.
+// leaveHome makes the client choose a new home if address is its current one.
 func (c *client) leaveHome(address transport.Address) {
 	if c.home == address {
 		c.home = transport.Address{}
 	}
 }
 
-// learn takes from a redirect what the client's style does.
-func (c *client) learn(to redirect.Redirect, address transport.Address) {
+// applyRedirect updates the client's routing according to its style.
+func (c *client) applyRedirect(to redirect.Redirect, address transport.Address) {
 	switch {
 	case c.style == StyleRedisCLI:
 		c.home = address

@@ -11,38 +11,39 @@ import (
 	"github.com/ember-cluster/ember/transport"
 )
 
-// task is one thing that a client wants answered: an operation, or a look at the slots if op is nil.
+// task is a unit of a client's work: an operation, a scan, a side task or, if none of those is set,
+// a CLUSTER SLOTS.
 type task struct {
 	op        *Operation
 	slot      slots.Slot
-	keyed     bool // slot counts
+	keyed     bool // slot is valid
 	redirects int
-	asked     bool // one of these was an ASK
+	asked     bool // one of the redirects was an ASK
 	retries   int
-	// target overrides the slot cache for the next sending, asking prefixes it with ASKING.
+	// target overrides the slot cache for the next attempt.
 	target transport.Address
+	// asking makes the next attempt start with ASKING.
 	asking bool
-	// waits says that the node may keep the client waiting for something to answer, for patience, or without end if that is 0.
-	waits    bool
-	patience time.Duration
-	// transaction is set for one, which is sent in parts.
+	// blocking is set for a blocking command.
+	blocking bool
+	// timeout is its timeout. 0 means forever.
+	timeout time.Duration
+	// transaction is set if the operation is a transaction.
 	transaction *transaction
-	// scan is set for an iteration, of which each call is sent anew.
-	scan *scan
-	// errand is set for one.
-	errand errand
+	scan        *scan
+	side        sideTask
 }
 
-// retry is a task that waits for its next sending.
+// retry is a task that is scheduled to be sent.
 type retry struct {
 	at   time.Duration
 	task *task
 }
 
-// taskQueue is what a client has been told and has not begun, first in, first out.
+// taskQueue is a FIFO queue of tasks that have not started.
 type taskQueue struct {
 	tasks []*task
-	begun int // so many of the first ones are gone
+	begun int // number of tasks already popped
 }
 
 func (q *taskQueue) len() int { return len(q.tasks) - q.begun }
@@ -54,7 +55,7 @@ func (q *taskQueue) push(t *task) {
 	q.tasks = append(q.tasks, t)
 }
 
-// pushFirst puts a task before all others.
+// pushFirst puts a task at the front.
 func (q *taskQueue) pushFirst(t *task) {
 	if q.begun == 0 {
 		q.tasks, q.begun = append([]*task{nil}, q.tasks...), 1
@@ -63,7 +64,7 @@ func (q *taskQueue) pushFirst(t *task) {
 	q.tasks[q.begun] = t
 }
 
-// pop takes the first task. The queue must not be empty.
+// pop removes the first task. The queue must not be empty.
 func (q *taskQueue) pop() *task {
 	t := q.tasks[q.begun]
 	q.tasks[q.begun] = nil
@@ -78,24 +79,24 @@ func (c *client) newTask(args []string) *task {
 	if args[0] == workload.InputSized {
 		args = sized(args[1:])
 	}
-	if e, err := parseErrand(args); err != nil {
-		panic("cluster: an errand that validatePlan lets pass: " + err.Error())
+	if e, err := parseSideTask(args); err != nil {
+		panic("cluster: validatePlan accepted an invalid side task: " + err.Error())
 	} else if e != nil {
-		return c.newErrand(e)
+		return c.newSideTask(e)
 	}
 	if linearizability.IsTransaction(args) {
 		if t, err := c.newTransaction(args); err == nil {
 			return t
-		} // else the node and the checker will say what is wrong with it
+		} // otherwise the node and the checker report the error
 	}
 	t := c.taskOf(args)
-	row := rowOf(args)
-	if row == nil {
-		return t // the node will say so
+	spec := specOf(args)
+	if spec == nil {
+		return t // the node will reject it
 	}
-	t.op.readOnly = row.Flags.Has(command.ReadOnly)
-	t.patience, t.waits = patienceOf(row, args)
-	if keys := keysAmong(row, args); keys.Count > 0 {
+	t.op.readOnly = spec.Flags.Has(command.ReadOnly)
+	t.timeout, t.blocking = blockTimeout(spec, args)
+	if keys := keysAmong(spec, args); keys.Count > 0 {
 		var crossSlot bool
 		t.slot, crossSlot = c.cluster.history.touch(args, keys)
 		t.keyed, t.op.crossSlot, t.op.slot = true, crossSlot, t.slot
@@ -103,29 +104,29 @@ func (c *client) newTask(args []string) *task {
 	return t
 }
 
-// rowOf returns the row of a command, nil if there is none.
-func rowOf(args []string) *command.Row {
+// specOf returns a command's spec, or nil.
+func specOf(args []string) *command.Row {
 	if len(args) == 1 {
 		return command.Resolve([][]byte{[]byte(args[0])})
 	}
 	return command.Resolve([][]byte{[]byte(args[0]), []byte(args[1])})
 }
 
-// keysAmong returns where the keys of a command are.
-func keysAmong(row *command.Row, args []string) command.KeyRange {
-	if !row.Keys.Counted && row.FindKeys == nil {
-		keys, _ := row.KeysAmong(len(args)) // which is most often so, and takes no memory
+// keysAmong returns the positions of a command's keys.
+func keysAmong(spec *command.Row, args []string) command.KeyRange {
+	if !spec.Keys.Counted && spec.FindKeys == nil {
+		keys, _ := spec.KeysAmong(len(args)) // the common case, which does not allocate
 		return keys
 	}
 	words := make([][]byte, len(args))
 	for i, arg := range args {
 		words[i] = []byte(arg)
 	}
-	keys, _ := row.KeyPositions(words)
+	keys, _ := spec.KeyPositions(words)
 	return keys
 }
 
-// taskOf returns the task of an operation that has not begun.
+// taskOf returns a task for a new operation.
 func (c *client) taskOf(args []string) *task {
 	op := c.cluster.history.newOperation(c.number, args)
 	last := len(c.finished) - 1
@@ -138,7 +139,7 @@ func (c *client) taskOf(args []string) *task {
 	return t
 }
 
-// encode returns a command as it is sent, valid until the next call.
+// encode encodes a command. The result is valid until the next call.
 func (c *client) encode(args ...string) []byte {
 	c.encoded = resp.AppendCommand(c.encoded[:0], args...)
 	return c.encoded

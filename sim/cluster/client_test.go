@@ -15,7 +15,7 @@ import (
 	"github.com/ember-cluster/ember/transport/netsim"
 )
 
-// scripted is a node that answers by a function instead of running Ember.
+// scripted is a fake node that answers with a function.
 type scripted struct {
 	bus    transport.Bus
 	parser map[transport.StreamID]*resp.Parser
@@ -55,19 +55,22 @@ func (s *scripted) Handle(e sim.Event) {
 	}
 }
 
-// clientWorld is one client among scripted nodes. The log has what the nodes were asked, but for HELLO.
+// clientWorld runs one client against scripted nodes. The log has the commands that the nodes
+// received, except HELLO.
 func clientWorld(t *testing.T, inputs [][]string, answers ...func(args []string) (string, bool)) (c *Cluster, log *[]string) {
 	t.Helper()
 	return styledWorld(t, StyleGoRedis, inputs, answers...)
 }
 
-// styledWorld is clientWorld for a client of some style.
+// styledWorld is clientWorld with the given client style.
 func styledWorld(t *testing.T, style Style, inputs [][]string, answers ...func(args []string) (string, bool)) (c *Cluster, log *[]string) {
 	t.Helper()
 	log = new([]string)
-	c = &Cluster{history: newHistory(0), clients: make([]*client, 1), operators: make([]*operator, 1)} // somebody may move slots
+	// with an operator, slots may move
+	c = &Cluster{history: newHistory(0), clients: make([]*client, 1), operators: make([]*operator, 1)}
 	c.Config.Clients = []ClientConfig{{Depth: 1, Cache: CacheRight, Style: style}}
-	c.plan.Faults = []sim.Fault{{Kind: sim.FaultLoss, Hosts: []string{nodeName(1)}}} // and the nodes may not hear of it at once
+	// with a fault, nodes may disagree on owners
+	c.plan.Faults = []sim.Fault{{Kind: sim.FaultLoss, Hosts: []string{nodeName(1)}}}
 	c.World = sim.New(sim.Config{Seed: 1, Network: netsim.DefaultProfile()})
 	for i, answer := range answers {
 		host := c.World.AddHost(nodeName(i+1), sim.ProgramFunc(func(h *sim.Host) sim.Process {
@@ -85,7 +88,7 @@ func styledWorld(t *testing.T, style Style, inputs [][]string, answers ...func(a
 		c.addresses = append(c.addresses, netip.AddrPortFrom(host.Address(), ClientPort))
 	}
 	c.members = c.addresses
-	c.state = mustBuild(t, c)
+	c.initial = mustBuild(t, c)
 	c.World.AddHost(clientName(1), c.bootClient(0), sim.HostOptions{})
 	var plan sim.Plan
 	for i, args := range inputs {
@@ -149,7 +152,7 @@ func TestClientFollowsMovedAndRemembers(t *testing.T) {
 	}
 }
 
-// The first GET is answered by ASK, wherever it comes to. Where the next one goes is up to the client.
+// Either node answers the first GET with ASK. The client's style decides where the second goes.
 func TestClientsWithoutAMap(t *testing.T) {
 	for style, stays := range map[Style]bool{StyleRedisCLI: true, StyleNaive: false} {
 		asked := false
@@ -200,8 +203,8 @@ func TestClientRepeatsReadsAndRefusals(t *testing.T) {
 	}
 }
 
-// Where a client believes the owner of a slot, there may be a node by now that belongs to no cluster.
-func TestClientAsksOthersWhereNothingIsServed(t *testing.T) {
+// The cached owner's address may now belong to a node outside the cluster.
+func TestClientLeavesANodeThatServesNoSlots(t *testing.T) {
 	c, log := clientWorld(t, [][]string{{"GET", "foo"}, {"GET", "foo"}},
 		func([]string) (string, bool) { return "-CLUSTERDOWN Hash slot not served\r\n", false },
 		func([]string) (string, bool) { return "$3\r\nnew\r\n", false })
@@ -248,7 +251,7 @@ func TestSlotCacheRefusesWhatClientsCannotRead(t *testing.T) {
 		t.Fatal("a good reply is refused")
 	}
 	if owner, ok := cache.owner(5); !ok || owner != source {
-		t.Errorf("an endpoint that is null stands for the host that was asked, got %v", owner)
+		t.Errorf("a null endpoint should mean the queried host, got %v", owner)
 	}
 	for _, bad := range []string{
 		"+OK\r\n", "*1\r\n:1\r\n", "*1\r\n*2\r\n:5\r\n:6\r\n", "*1\r\n*3\r\n:6\r\n:5\r\n*4\r\n$-1\r\n:7000\r\n$2\r\nid\r\n*0\r\n",
@@ -264,8 +267,8 @@ func TestSlotCacheRefusesWhatClientsCannotRead(t *testing.T) {
 	}
 }
 
-// Where nobody moves slots, the node to which a client is redirected serves it.
-func TestRedirectsThatLeadNowhereAreFound(t *testing.T) {
+// If slots never move, the first redirect must reach the owner.
+func TestTooManyRedirectsAreFound(t *testing.T) {
 	r := tampered(t, func(c *Cluster) {
 		client := c.clients[0]
 		task := client.newTask([]string{"GET", "s1"})
@@ -273,12 +276,12 @@ func TestRedirectsThatLeadNowhereAreFound(t *testing.T) {
 			client.follow(client.connectionTo(c.addresses[0]), task, redirect.Redirect{Kind: redirect.KindMoved, Endpoint: to.Addr().String(), Port: to.Port()})
 		}
 	})
-	expectVerdict(t, r, sim.Violation, `"GET" "s1"] is redirected 2 times`)
+	expectVerdict(t, r, sim.Violation, `"GET" "s1"] was redirected 2 times`)
 }
 
-// A command that the checker does not know is the caller's mistake, and no verdict on the run.
-func TestWhatNobodyCanJudgeIsRefused(t *testing.T) {
-	config, plan := small(3)
+// A command that the checker does not model is an error of the caller, not a verdict.
+func TestACommandWithoutAModelIsAnError(t *testing.T) {
+	config, plan := smallRun(3)
 	plan.Inputs = []sim.Input{{At: time.Second, Host: "client-1", Args: []string{"PFADD", "k", "x"}}}
 	if _, err := Run("test", config, plan); err == nil || !strings.Contains(err.Error(), `no model of "PFADD"`) {
 		t.Errorf("the error is %v", err)

@@ -14,35 +14,37 @@ import (
 	"github.com/ember-cluster/ember/transport"
 )
 
-// tracking is a client's cache and the connection by which it is kept true.
+// tracking is the side task for workload.InputCache.
 type tracking struct {
 	client int
 	keys   []string
 	noLoop bool
-	left   int // commands to come
+	left   int // commands still to send
 	conn   *connection
 	log    *connectionLog
-	// asked is the command that is not answered yet, events what the client has seen, in the order in which it came.
-	asked  cacheEvent
+	// asked is the unanswered command.
+	asked cacheEvent
+	// events are the replies and invalidations, in order of arrival.
 	events []cacheEvent
 }
 
-// cacheEvent is something that a caching client sees: an answer, or an invalidation.
+// cacheEvent is a reply or an invalidation.
 type cacheEvent struct {
-	// ordinal is that of the command which is answered, 0 if it is an invalidation. Read are the keys that it has read.
+	// ordinal is that of the answered command, or 0 for an invalidation.
 	ordinal uint64
-	read    []string
-	// told are the keys that are said to have changed, nil if all are.
-	told []string
+	// read has the keys that the command read.
+	read []string
+	// invalidated has the invalidated keys. nil means all keys.
+	invalidated []string
 }
 
 const (
 	maxCacheReads = 10_000
-	// meanCacheUse is the mean time between two commands of a client that caches.
+	// meanCacheUse is the mean time between two commands of a caching client.
 	meanCacheUse = 100 * time.Millisecond
 )
 
-func parseTracking(args []string) (errand, error) {
+func parseTracking(args []string) (sideTask, error) {
 	x := &tracking{}
 	if len(args) > 2 {
 		x.keys = args[2:]
@@ -57,27 +59,28 @@ func parseTracking(args []string) (errand, error) {
 	x.left, err = parseCount(args[1], maxCacheReads)
 	for i, key := range x.keys {
 		if slots.Of([]byte(key)) != slots.Of([]byte(x.keys[0])) || slices.Contains(x.keys[:i], key) {
-			err = fmt.Errorf("the keys that a client caches are different ones in one slot, not %q", x.keys)
+			err = fmt.Errorf("cached keys must be distinct and in one slot, not %q", x.keys)
 		}
 	}
 	return x, err
 }
 
-func (x *tracking) near() string { return x.keys[0] }
+func (x *tracking) routingKey() string { return x.keys[0] }
 
-// next begins the errand; what comes later is sent by goOn.
+// next turns tracking on. Later calls continue with sendNext.
 func (x *tracking) next(c *client, t *task) {
 	if x.conn != nil {
-		if slices.Contains(c.connections, x.conn) { // it may have ended while the client did something else
-			x.goOn(c, t)
+		// the connection may have closed between commands
+		if slices.Contains(c.connections, x.conn) {
+			x.sendNext(c, t)
 		} else {
-			c.endErrand(t, nil)
+			c.endSideTask(t, nil)
 		}
 		return
 	}
 	x.client, x.conn = c.number, c.openFor(x, c.target(t))
 	x.log = x.conn.log
-	x.log.noting = true
+	x.log.snapshotting = true
 	t.target = transport.Address{}
 	args := []string{"CLIENT", "TRACKING", "ON"}
 	if x.noLoop {
@@ -86,17 +89,18 @@ func (x *tracking) next(c *client, t *task) {
 	x.send(c, t, cacheEvent{}, args...)
 }
 
-// send sends a command of the errand.
+// send sends one command of the side task.
 func (x *tracking) send(c *client, t *task, event cacheEvent, args ...string) {
 	event.ordinal = x.conn.sent + 1
 	x.asked = event
 	x.conn.write(c, c.encode(args...), t)
 }
 
-// goOn reads some of the keys, or sees whether there is anything new. Changes of its own may come ahead of that, or right behind.
-func (x *tracking) goOn(c *client, t *task) {
+// sendNext reads some keys or sends PING, sometimes with a write pipelined before or after it.
+func (x *tracking) sendNext(c *client, t *task) {
 	draw := c.random.At(c.cluster.World.Now())
-	changes := len(x.events) > 1 && x.left > 1 // before it has read anything, it may have come to the wrong node
+	// before its first read, the client may be at the wrong node
+	changes := len(x.events) > 1 && x.left > 1
 	if changes && draw.Chance(random.Million/10) {
 		x.change(c, draw)
 	}
@@ -114,46 +118,47 @@ func (x *tracking) goOn(c *client, t *task) {
 	}
 }
 
-// change changes one of the keys.
+// change writes one of the keys.
 func (x *tracking) change(c *client, draw *random.Stream) {
 	key, value := x.keys[draw.IntN(len(x.keys))], fmt.Sprintf("%s.%d,", x.conn.name, x.conn.sent)
-	c.operate(x.conn, workload.Choose(draw, [][]string{{"SET", key, value}, {"SET", key, value}, {"APPEND", key, value}, {"DEL", key}}))
+	c.startOn(x.conn, workload.Choose(draw, [][]string{{"SET", key, value}, {"SET", key, value}, {"APPEND", key, value}, {"DEL", key}}))
 }
 
 func (x *tracking) answered(c *client, t *task, reply *resp.Value) {
-	if len(x.events) == 1 && c.elsewhere(x.log.to, t, reply) { // the first read was sent to somebody else's node
-		c.leave(x.conn)
+	// the first read went to the wrong node
+	if len(x.events) == 1 && c.followMoved(x.log.to, t, reply) {
+		c.closeConnection(x.conn)
 		x.conn, x.events = nil, nil
 		x.next(c, t)
 		return
 	}
 	if err := errorOf(reply); err != nil {
 		if !isRefusal(reply.Str) {
-			c.cluster.World.Fail(sim.Violation, "tracking", fmt.Sprintf("%v answers %v to a client that caches %q", x.log.to, err, x.keys))
+			c.cluster.World.Fail(sim.Violation, "tracking", fmt.Sprintf("%v replied %v to a client that caches %q", x.log.to, err, x.keys))
 		}
-		c.endErrand(t, x.conn)
+		c.endSideTask(t, x.conn)
 		return
 	}
 	x.events = append(x.events, x.asked)
 	if x.left--; x.left <= 0 {
-		c.endErrand(t, x.conn)
+		c.endSideTask(t, x.conn)
 		return
 	}
 	c.retries = append(c.retries, retry{at: c.host.Now() + c.random.At(c.cluster.World.Now()).Exponential(meanCacheUse), task: t})
 }
 
-func (x *tracking) lost(c *client, t *task) { c.endErrand(t, nil) }
+func (x *tracking) lost(c *client, t *task) { c.endSideTask(t, nil) }
 
 func (x *tracking) pushed(c *client, push *resp.Value) {
 	if len(push.Array) != 2 || string(push.Array[0].Str) != "invalidate" {
-		c.cluster.World.Fail(sim.Violation, "tracking", fmt.Sprintf("%v tells a client that caches keys %v", x.log.to, push))
+		c.cluster.World.Fail(sim.Violation, "tracking", fmt.Sprintf("%v sent a caching client the unexpected push %v", x.log.to, push))
 		return
 	}
 	event := cacheEvent{}
 	if push.Array[1].Kind != resp.KindNull {
-		event.told = make([]string, 0, len(push.Array[1].Array))
+		event.invalidated = make([]string, 0, len(push.Array[1].Array))
 		for i := range push.Array[1].Array {
-			event.told = append(event.told, string(push.Array[1].Array[i].Str))
+			event.invalidated = append(event.invalidated, string(push.Array[1].Array[i].Str))
 		}
 	}
 	x.events = append(x.events, event)

@@ -15,36 +15,38 @@ import (
 	"github.com/ember-cluster/ember/transport"
 )
 
-// maxRounds is how often a client tries a transaction whose watched keys have changed.
-const maxRounds = 3
+// maxWatchRetries limits the retries of a transaction whose watched keys have changed.
+const maxWatchRetries = 3
 
-// transaction is a task of several commands. One that watches keys has a connection to itself, since what is watched is the
-// connection's: WATCH and a read, then, when the read has been answered, all from MULTI on.
+// transaction is a task of several commands. A transaction with WATCH has an exclusive connection,
+// because watches belong to the connection. It sends WATCH and a read, waits for the replies, and
+// then sends the rest.
 //
-//	ahead: WATCH, read ──answered──► block: MULTI, commands, EXEC ──► a reply ──► finished; tried anew if a key had changed
-//	  └─────── lost, refused ──► again          └── refused, moved ──► again        lost ──► unknown
+//	ahead: WATCH, read ──reply──► block: MULTI, commands, EXEC ──► reply ──► done, or retry on nil
+//	  └── lost, refused ──► retry   └── refused, moved ──► retry     lost ──► unknown
 type transaction struct {
 	ahead, block pipeline
-	round        int // of tries whose watched keys had changed
-	// isAhead says which of the two has been sent, missing how many of its replies are still to come.
+	round        int // retries so far because a watched key changed
+	// isAhead is set while ahead, not block, is in flight.
 	isAhead bool
+	// missing counts the outstanding replies to that part.
 	missing int
-	// conn is the connection that it has to itself.
+	// conn is the exclusive connection, if any.
 	conn   *connection
 	asking bool
-	// torn says that it watches keys and has several. Where a slot is on its way, ASK says where one command has its keys, and not where
-	// the others have theirs: such a transaction waits until the slot has arrived.
-	torn bool
-	// read is what the client has read ahead.
+	// multiKeyWatch is set if the transaction uses WATCH and has several keys. ASK locates the keys
+	// of only one command, so such a transaction waits for the migration to end.
+	multiKeyWatch bool
+	// read is the reply to the read after WATCH.
 	read linearizability.Reply
-	// refusal is the first error that says that a command was not even queued, for it has to go elsewhere or wait.
+	// refusal is the first error for which isRefusal is true.
 	refusal []byte
 }
 
-// pipeline is some commands that are sent at once.
+// pipeline is a sequence of encoded commands.
 type pipeline struct {
 	encoded []byte
-	ends    []int // of the commands
+	ends    []int // end offset of each command
 }
 
 func (p *pipeline) add(args ...string) {
@@ -52,7 +54,7 @@ func (p *pipeline) add(args ...string) {
 	p.ends = append(p.ends, len(p.encoded))
 }
 
-// newTransaction returns the task of a transaction.
+// newTransaction returns the task for a transaction.
 func (c *client) newTransaction(args []string) (*task, error) {
 	split, err := linearizability.SplitTransaction(args)
 	if err != nil {
@@ -63,11 +65,11 @@ func (c *client) newTransaction(args []string) (*task, error) {
 	t.transaction, t.op.readOnly = x, true
 	runs := !split.Discarded
 	add := func(p *pipeline, args []string) {
-		row := c.note(t, args)
+		spec := c.recordKeys(t, args)
 		switch {
-		case row == nil || !row.ArityFits(len(args)):
+		case spec == nil || !spec.ArityFits(len(args)):
 			runs = false
-		case !row.Flags.Has(command.ReadOnly):
+		case !spec.Flags.Has(command.ReadOnly):
 			t.op.readOnly = false
 		}
 		p.add(args...)
@@ -88,20 +90,20 @@ func (c *client) newTransaction(args []string) (*task, error) {
 	}
 	x.block.add(end)
 	t.op.readOnly = t.op.readOnly || !runs
-	x.torn = split.Watch != nil && severalKeys(split)
+	x.multiKeyWatch = split.Watch != nil && severalKeys(split)
 	return t, nil
 }
 
-// severalKeys reports whether the keys of a transaction that watches some are not all the same.
+// severalKeys reports whether a transaction with WATCH names more than one distinct key.
 func severalKeys(t linearizability.Transaction) bool {
 	first := t.Watch[1]
 	other := func(key string) bool { return key != first }
 	return slices.ContainsFunc(t.Watch[1:], other) || slices.ContainsFunc(t.Commands, func(args []string) bool {
-		row := rowOf(args)
-		if row == nil {
+		spec := specOf(args)
+		if spec == nil {
 			return false
 		}
-		keys := keysAmong(row, args)
+		keys := keysAmong(spec, args)
 		for i := range keys.Count {
 			if other(args[keys.First+i*keys.Step]) {
 				return true
@@ -111,23 +113,24 @@ func severalKeys(t linearizability.Transaction) bool {
 	})
 }
 
-// note notes the keys of a transaction's command, and the slot of the first. It returns the command's row.
-func (c *client) note(t *task, args []string) *command.Row {
-	row := rowOf(args)
-	if row == nil {
+// recordKeys records the keys of one command of a transaction, and the slot of the transaction's
+// first key. It returns the command's spec.
+func (c *client) recordKeys(t *task, args []string) *command.Row {
+	spec := specOf(args)
+	if spec == nil {
 		return nil
 	}
-	if keys := keysAmong(row, args); keys.Count > 0 {
+	if keys := keysAmong(spec, args); keys.Count > 0 {
 		slot, several := c.cluster.history.touch(args, keys)
 		if !t.keyed {
 			t.slot, t.keyed, t.op.slot = slot, true, slot
 		}
 		t.op.crossSlot = t.op.crossSlot || several || slot != t.slot
 	}
-	return row
+	return spec
 }
 
-// sendTransaction begins a transaction, from the start.
+// sendTransaction sends a transaction from its beginning.
 func (c *client) sendTransaction(t *task) {
 	x := t.transaction
 	x.isAhead, x.asking, x.refusal = x.ahead.ends != nil, t.asking, nil
@@ -137,19 +140,19 @@ func (c *client) sendTransaction(t *task) {
 		c.sendPart(c.connectionTo(target), t, &x.block)
 		return
 	}
-	x.conn = c.connectionOfItsOwn(target)
-	x.conn.held = true
+	x.conn = c.exclusiveConnection(target)
+	x.conn.inUse = true
 	c.sendPart(x.conn, t, &x.ahead)
 }
 
-// sendPart sends what comes ahead of MULTI, or all from it on. ASKING counts for one command, and for a transaction as a whole.
-// What is sent is cut somewhere, so that other clients' commands can come in between. Often the client thinks about the last part for a while,
-// on a connection that it has to itself.
+// sendPart sends one of the two parts. ASKING applies to one command, or to a whole MULTI block.
+// The bytes are split at a random command, so that other clients' commands can come in between. On
+// an exclusive connection the client often waits before it sends the last command.
 func (c *client) sendPart(conn *connection, t *task, p *pipeline) {
 	x := t.transaction
 	x.missing = len(p.ends)
 	draw := c.random.At(c.cluster.World.Now())
-	cut, thinks := draw.IntN(len(p.ends)), x.conn != nil && !x.isAhead && draw.Chance(random.Million/4)
+	cut, delays := draw.IntN(len(p.ends)), x.conn != nil && !x.isAhead && draw.Chance(random.Million/4)
 	start := 0
 	for i, end := range p.ends {
 		ask := x.asking && (x.isAhead || i == 0)
@@ -158,7 +161,7 @@ func (c *client) sendPart(conn *connection, t *task, p *pipeline) {
 		}
 		conn.expect(c, t)
 		switch last := i == len(p.ends)-1; {
-		case last && thinks:
+		case last && delays:
 			c.unsent = append(c.unsent, unsent{c.host.Now() + draw.Exponential(200*time.Millisecond), conn, p.encoded[start:end]})
 		case ask || i == cut || last:
 			c.bus.SendStream(conn.stream, p.encoded[start:end])
@@ -170,14 +173,14 @@ func (c *client) sendPart(conn *connection, t *task, p *pipeline) {
 	})
 }
 
-// unsent is what goes out on a connection at a later time, if the connection is there still.
+// unsent holds bytes to send later, if the connection is still open then.
 type unsent struct {
 	at   time.Duration
 	conn *connection
 	data []byte
 }
 
-// sendUnsent sends what is due.
+// sendUnsent sends the delayed bytes that are due.
 func (c *client) sendUnsent() {
 	now := c.host.Now()
 	c.unsent = slices.DeleteFunc(c.unsent, func(u unsent) bool {
@@ -207,22 +210,22 @@ func (c *client) transactionReply(conn *connection, t *task, reply *resp.Value) 
 	case x.isAhead:
 		c.readAhead(conn, t, reply, refused)
 	default:
-		c.ended(conn, t, reply, refused)
+		c.transactionEnded(conn, t, reply, refused)
 	}
 }
 
-// refusalOf returns the reason of a reply that says that a command was not executed, for it has to go elsewhere or wait.
+// refusalOf returns the error text if the reply is a refusal; see isRefusal.
 func refusalOf(reply *resp.Value) (reason []byte, ok bool) {
 	if reply.Kind != resp.KindError {
 		return nil, false
 	}
-	// EXEC that is refused itself says so with the reason behind it.
+	// A refused EXEC gives the reason after this prefix.
 	reason = bytes.TrimPrefix(reply.Str, []byte("EXECABORT Transaction discarded because of: "))
 	return reason, isRefusal(reason)
 }
 
-// checkQueued checks the replies to all but the last command: MULTI and WATCH say OK, and what is queued says so, unless it is an
-// error.
+// checkQueued checks the reply to a command other than the last. Unless it is an error, it must be
+// OK for MULTI and WATCH, and QUEUED for the rest.
 func (c *client) checkQueued(conn *connection, t *task, reply *resp.Value) {
 	x := t.transaction
 	want := "QUEUED"
@@ -231,11 +234,12 @@ func (c *client) checkQueued(conn *connection, t *task, reply *resp.Value) {
 	}
 	if reply.Kind != resp.KindError && !(reply.Kind == resp.KindSimple && string(reply.Str) == want) {
 		c.cluster.World.Fail(sim.Violation, "transaction reply",
-			fmt.Sprintf("%v answers %v to a command of %q, not %s", conn.address, reply, t.op.Args, want))
+			fmt.Sprintf("%v replied %v to a command of %q, want %s", conn.address, reply, t.op.Args, want))
 	}
 }
 
-// readAhead goes on with MULTI, unless a key has to be looked for elsewhere.
+// readAhead handles the reply to the read after WATCH. It continues with MULTI unless the node
+// refused a command.
 func (c *client) readAhead(conn *connection, t *task, reply *resp.Value, refused bool) {
 	x := t.transaction
 	if x.refusal != nil {
@@ -243,7 +247,7 @@ func (c *client) readAhead(conn *connection, t *task, reply *resp.Value, refused
 		attempt.Harmless, attempt.Refusal = refused, string(x.refusal)
 		conn.write(c, c.encode("UNWATCH"), nil)
 		x.release()
-		c.againTransaction(conn, t)
+		c.retryTransaction(conn, t)
 		return
 	}
 	x.read = c.cluster.history.replies.model(reply)
@@ -251,8 +255,8 @@ func (c *client) readAhead(conn *connection, t *task, reply *resp.Value, refused
 	c.sendPart(conn, t, &x.block)
 }
 
-// ended handles the reply to EXEC or DISCARD.
-func (c *client) ended(conn *connection, t *task, reply *resp.Value, refused bool) {
+// transactionEnded handles the reply to EXEC or DISCARD.
+func (c *client) transactionEnded(conn *connection, t *task, reply *resp.Value, refused bool) {
 	x := t.transaction
 	x.release()
 	attempt := t.lastAttempt()
@@ -260,15 +264,15 @@ func (c *client) ended(conn *connection, t *task, reply *resp.Value, refused boo
 	attempt.Idle = !refused && reply.Kind != resp.KindArray
 	attempt.Refusal = string(x.refusal)
 	if t.op.crossSlot {
-		c.endedOverSlots(conn, t, reply)
+		c.crossSlotEnded(conn, t, reply)
 		return
 	}
 	if x.refusal != nil {
 		if reply.Kind == resp.KindArray {
 			c.cluster.World.Fail(sim.Violation, "transaction reply",
-				fmt.Sprintf("%v ran %q, of which it had refused a part", conn.address, t.op.Args))
+				fmt.Sprintf("%v ran %q although it had refused one of its commands", conn.address, t.op.Args))
 		}
-		c.againTransaction(conn, t)
+		c.retryTransaction(conn, t)
 		return
 	}
 	end, args := c.cluster.history.replies.model(reply), t.op.Args
@@ -277,35 +281,36 @@ func (c *client) ended(conn *connection, t *task, reply *resp.Value, refused boo
 		return
 	}
 	c.finishWith(t, linearizability.Reply{Kind: linearizability.Array, Items: []linearizability.Reply{x.read, end}})
-	if end.Kind == linearizability.Nil && x.round < maxRounds {
+	if end.Kind == linearizability.Nil && x.round < maxWatchRetries {
 		next := c.newTask(args)
 		next.transaction.round = x.round + 1
 		c.queue.pushFirst(next)
 	}
 }
 
-// endedOverSlots handles the reply to the end of a transaction that has keys in several slots: it must not run, whoever serves them.
-func (c *client) endedOverSlots(conn *connection, t *task, reply *resp.Value) {
+// crossSlotEnded handles the last reply of a transaction with keys in several slots. It must not
+// have run, even if one node owns all those slots.
+func (c *client) crossSlotEnded(conn *connection, t *task, reply *resp.Value) {
 	if reply.Kind == resp.KindArray {
 		c.cluster.World.Fail(sim.Violation, "cross slot", fmt.Sprintf("%v ran %q, which has keys in several slots", conn.address, t.op.Args))
 	}
 	attempt := t.lastAttempt()
-	attempt.Harmless, attempt.Idle, attempt.Refusal = false, true, "" // it goes nowhere else
+	attempt.Harmless, attempt.Idle, attempt.Refusal = false, true, "" // it is not retried
 	c.finishWith(t, c.cluster.history.replies.model(reply))
 }
 
-// againTransaction sends a refused transaction once more.
-func (c *client) againTransaction(conn *connection, t *task) {
-	if to, ok := redirect.Parse(t.transaction.refusal); ok && to.Kind == redirect.KindAsk && t.transaction.torn {
-		c.laterUpTo(t, maxSplit)
+// retryTransaction handles a refused transaction.
+func (c *client) retryTransaction(conn *connection, t *task) {
+	if to, ok := redirect.Parse(t.transaction.refusal); ok && to.Kind == redirect.KindAsk && t.transaction.multiKeyWatch {
+		c.retryUpTo(t, maxSplitRetries)
 		return
 	}
-	c.again(conn, t, t.transaction.refusal)
+	c.handleRefusal(conn, t, t.transaction.refusal)
 }
 
-// release gives up the connection that the transaction had to itself.
+// release releases the transaction's exclusive connection.
 func (x *transaction) release() {
 	if x.conn != nil {
-		x.conn.held, x.conn = false, nil
+		x.conn.inUse, x.conn = false, nil
 	}
 }

@@ -11,7 +11,8 @@ import (
 	"github.com/ember-cluster/ember/sim"
 )
 
-// scriptOf answers each command in order, and fails on any other. A reply HANGUP closes the connection.
+// scriptOf answers the given commands in order, and fails on any other. The reply HANGUP closes the
+// connection.
 func scriptOf(t *testing.T, lines ...string) func(args []string) (string, bool) {
 	return func(args []string) (string, bool) {
 		if args[0] == "CLUSTER" {
@@ -59,7 +60,7 @@ func TestTransactionIsMovedAsAWhole(t *testing.T) {
 	}
 }
 
-func TestExecItselfIsAsked(t *testing.T) {
+func TestExecIsRedirectedByAsk(t *testing.T) {
 	h := transactionWorld(t, "MULTI ; SET foo 1 ; EXEC",
 		scriptOf(t, "MULTI -> +OK~", "SET foo 1 -> +QUEUED~", "EXEC -> "+fmt.Sprintf("-ASK %d 10.0.0.2:7000~", slotOfFoo)),
 		scriptOf(t, "ASKING -> +OK~", "MULTI -> +OK~", "SET foo 1 -> +QUEUED~", "EXEC -> *1~+OK~"))
@@ -101,8 +102,8 @@ func TestTransactionsWithoutEffectAreRepeated(t *testing.T) {
 	}
 }
 
-// A client that loses what it reads ahead has done no harm, and begins anew. When its key has changed it tries again, as another
-// operation with a read of its own.
+// If the read after WATCH is lost, the client starts over. If the key has changed, it retries as a
+// new operation with a new read.
 func TestWatchingClient(t *testing.T) {
 	h := transactionWorld(t, "WATCH foo ; GET foo ; MULTI ; SET foo 1 ; EXEC", scriptOf(t,
 		"WATCH foo -> +OK~", "GET foo -> HANGUP",
@@ -125,9 +126,9 @@ func TestWatchIsGivenUpForARedirect(t *testing.T) {
 	}
 }
 
-// What is watched belongs to a connection, and EXEC forgets it: so no other command shares that connection meanwhile.
-// ASK for a watched key says nothing of the transaction's other keys, so nothing is sent behind ASKING.
-func TestTornTransactionWaitsForItsSlot(t *testing.T) {
+// ASK for a watched key says nothing about the transaction's other keys, so the client does not
+// follow it.
+func TestMultiKeyWatchWaitsForTheMigration(t *testing.T) {
 	ask := fmt.Sprintf("-ASK %d 10.0.0.2:7000~", slotOfFoo)
 	h := transactionWorld(t, "WATCH foo ; GET foo ; MULTI ; SET {foo}2 1 ; EXEC",
 		scriptOf(t, "WATCH foo -> "+ask, "GET foo -> "+ask, "UNWATCH -> +OK~",
@@ -138,6 +139,7 @@ func TestTornTransactionWaitsForItsSlot(t *testing.T) {
 	}
 }
 
+// Watches belong to a connection and EXEC clears them, so no other command may share it.
 func TestWatchHasAConnectionOfItsOwn(t *testing.T) {
 	c, _ := clientWorld(t, [][]string{strings.Fields("WATCH foo ; GET foo ; MULTI ; SET foo 1 ; EXEC"), {"GET", "foo"}},
 		func(args []string) (string, bool) {
@@ -157,7 +159,7 @@ func TestWatchHasAConnectionOfItsOwn(t *testing.T) {
 	}
 }
 
-// Transactions meet on a few keys, and each of their ends is seen.
+// Transactions conflict on a few keys, so that every kind of ending occurs.
 func TestTransactionsOfManyKinds(t *testing.T) {
 	config := DefaultConfig(5, 3, 6)
 	config.Chaos = 10 * time.Second

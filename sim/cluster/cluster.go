@@ -16,69 +16,74 @@ import (
 
 // Cluster is one simulated cluster with its clients.
 type Cluster struct {
-	Config Config
-	World  *sim.World
-	plan   sim.Plan
-	state  *topology.State // that all nodes start from
-	slots  *slotCache      // what state says of them, once a client has asked
-	ids    []wire.NodeID   // by index of the node
-	hosts  []*sim.Host     // of the nodes
-	nodes  []*driver       // the latest life of each
-	// unblockings are the CLIENT UNBLOCK that clients have sent.
-	unblockings []*unblocking
-	// refusals say why the latest start of each node came to nothing, if it did.
-	refusals []error
-	// spoken are the boot numbers under which nodes have spoken last, by index.
-	spoken []uint64
-	// partial says that a core is healed, and the rest of the world is not.
-	partial bool
-	// agreed says that all nodes have come to the same configuration, nobody changes it any more, and no slot is on its way.
-	agreed bool
-	// expected is what was expected last.
-	expected *expectation
-	clients  []*client
-	// operators give commands about the cluster. Granted are the slots that nodes were given so, apart the nodes that were told to
-	// leave; both by index of the node.
+	Config       Config
+	World        *sim.World
+	plan         sim.Plan
+	initial      *topology.State // the configuration that the nodes start with
+	initialSlots *slotCache      // the slot map of initial, built on first use
+	ids          []wire.NodeID   // by node index, like all per-node slices
+	hosts        []*sim.Host     // the nodes' hosts
+	nodes        []*driver       // the latest boot of each node
+	// startErrors has the reason why each node's latest start failed, or nil.
+	startErrors []error
+	// partlyHealed is set after the heal if some nodes stay unhealed.
+	partlyHealed bool
+	// stable is set once all nodes have the same, final configuration and no slot is migrating.
+	stable bool
+	// expected caches the result of expect.
+	expected  *expectation
+	clients   []*client
 	operators []*operator
-	granted   []slots.Set
-	apart     []bool
-	// abandoned are the nodes about which an operator has given up an order to meet, and new ones that nobody has meet another.
+	// granted has the slots that each node got by an acknowledged ADDSLOTS.
+	granted []slots.Set
+	// leaving is set for nodes that were named in CLUSTER RESET or CLUSTER FORGET.
+	leaving []bool
+	// abandoned is set for nodes about which an operator gave up a command, and for new nodes that
+	// the plan never joins to the cluster.
 	abandoned []bool
 	// addresses are the client ports of all nodes.
 	addresses []transport.Address
-	// moves says that nodes move by the plan.
-	moves bool
-	// left are those of nodes that have moved, in the order in which they did.
-	left []formerly
-	// members are the client ports of those that are not new, whom clients know from the start.
-	members    []transport.Address
-	history    *History
-	marks      marks.Set // of all nodes
+	// hostsMove is set if the plan changes nodes' addresses.
+	hostsMove bool
+	// oldAddresses are the addresses that nodes have left, oldest first.
+	oldAddresses []oldAddress
+	// members are the client ports of the initial members, which clients know from the start.
+	members []transport.Address
+	history *History
+	marks   marks.Set // coverage counters of all nodes
+
+	// The remaining fields belong to the checks.
+
+	// unblocks are the CLIENT UNBLOCK commands sent so far.
+	unblocks []*unblock
+	// usedBoots has the latest boot number under which each node sent a message.
+	usedBoots  []uint64
 	claims     []claim
 	handovers  handovers
 	agreements agreements
-	restarts   losses
+	restarts   restarts
 	data       dataLosses
-	allowed    forfeits
-	// syncsEnd is when all syncs are over that have begun: one on a slow disk outlasts the fault.
+	allowed    allowedLosses
+	// syncsEnd is when all started syncs will have ended. A sync on a slow disk outlasts the fault.
 	syncsEnd     time.Duration
-	reigns       reigns
+	terms        primaryTerms
 	departures   []departure
-	acknowledged map[topology.ShardID]replication.Position // see checkCopies
+	acknowledged map[topology.ShardID]replication.Position // see checkInSync
 	eavesdropper eavesdropper
-	decisions    map[groupName]*decisions
-	rehearsals   []rehearsal // by index of the node
-	// incarnations are the highest that each node has had.
+	commits      map[groupName]*commitHistory
+	crashChecks  []crashCheck // one for each node
+	// incarnations has the highest incarnation of each node so far.
 	incarnations []uint64
-	// named counts the nodes whose ids have become known at their first start.
-	named int
-	// strikes are when a fault first hits each node's disk that can destroy what is durable.
-	strikes []time.Duration
-	steps   uint64
-	// unhurried says that some node may have given up waiting for another one to have a change of the configuration.
-	unhurried bool
-	// declared is how often nodes have declared somebody dead, suspicions how often they have suspected somebody, or confirmed that.
-	declared, suspicions uint64
+	// identified counts the node IDs that became known when an empty node started.
+	identified int
+	// damagedAt has, for each node, the time of the first fault that can destroy synced data.
+	damagedAt []time.Duration
+	steps     uint64
+	// propagationTimedOut is set once a node may have stopped waiting for a peer to apply a
+	// configuration change.
+	propagationTimedOut bool
+	// failuresDeclared counts the expired suspicions, and suspicions the started or confirmed ones.
+	failuresDeclared, suspicions uint64
 }
 
 // nodeAddress returns the address of a node's host.
@@ -89,7 +94,7 @@ func nodeAddress(number int) netip.Addr {
 	return netip.AddrFrom4([4]byte{10, 1, byte(number / 256), byte(number)})
 }
 
-// BusBytes returns how many bytes each node has sent to others and received from them, by index.
+// BusBytes returns how many bytes each node has sent and received on the bus, by node index.
 func (c *Cluster) BusBytes() []int64 {
 	bytes := make([]int64, len(c.nodes))
 	for i, d := range c.nodes {
@@ -100,8 +105,9 @@ func (c *Cluster) BusBytes() []int64 {
 	return bytes
 }
 
-// Outdated returns whether a node has a configuration of a lower version in force, or none. It looks from the node on that it found last,
-// whose index is to be kept between calls about one version: versions only rise.
+// Outdated reports whether some node has applied no configuration, or one older than version. It
+// starts at the node index *from and updates it. Because versions only increase, callers should
+// keep that index between calls for the same version.
 func (c *Cluster) Outdated(version uint64, from *int) bool {
 	for ; *from < len(c.nodes); *from++ {
 		if d := c.nodes[*from]; d == nil || d.node == nil || d.node.State().Version < version {
@@ -111,7 +117,7 @@ func (c *Cluster) Outdated(version uint64, from *int) bool {
 	return false
 }
 
-// HighestVersion returns the highest version of the configuration that a node has in force.
+// HighestVersion returns the highest configuration version that any node has applied.
 func (c *Cluster) HighestVersion() uint64 {
 	highest := uint64(0)
 	for _, d := range c.nodes {
@@ -122,7 +128,8 @@ func (c *Cluster) HighestVersion() uint64 {
 	return highest
 }
 
-// New builds a cluster in a world of its own and schedules the plan. The error is a mistake in the configuration or the plan.
+// New builds a cluster in a new world and schedules the plan. It returns an error if the
+// configuration or the plan is invalid.
 func New(config Config, plan sim.Plan) (*Cluster, error) {
 	config.number()
 	if err := config.validate(); err != nil {
@@ -131,22 +138,22 @@ func New(config Config, plan sim.Plan) (*Cluster, error) {
 	if err := validatePlan(plan); err != nil {
 		return nil, err
 	}
-	c := &Cluster{Config: config, plan: plan, history: newHistory(len(plan.Inputs)), agreements: newAgreements(), decisions: map[groupName]*decisions{},
+	c := &Cluster{Config: config, plan: plan, history: newHistory(len(plan.Inputs)), agreements: newAgreements(), commits: map[groupName]*commitHistory{},
 		acknowledged: map[topology.ShardID]replication.Position{},
-		restarts:     newLosses(len(config.Nodes)), data: newDataLosses(len(config.Nodes)), allowed: newForfeits(len(config.Nodes))}
+		restarts:     newRestarts(len(config.Nodes)), data: newDataLosses(len(config.Nodes)), allowed: newAllowedLosses(len(config.Nodes))}
 	c.World = sim.New(sim.Config{
 		Seed: config.Seed, Network: config.Network, Window: -1,
 		Trace: config.Trace, Observe: config.Observe, Journal: config.Journal, Until: config.Until,
 	})
 	c.nodes = make([]*driver, len(config.Nodes))
 	c.history.revocable = c.replicated()
-	c.refusals = make([]error, len(config.Nodes))
+	c.startErrors = make([]error, len(config.Nodes))
 	c.claims = make([]claim, len(config.Nodes))
-	c.spoken = make([]uint64, len(config.Nodes))
+	c.usedBoots = make([]uint64, len(config.Nodes))
 	c.incarnations = make([]uint64, len(config.Nodes))
 	c.clients = make([]*client, len(config.Clients))
 	c.operators = make([]*operator, config.Operators)
-	c.granted, c.apart = make([]slots.Set, len(config.Nodes)), make([]bool, len(config.Nodes))
+	c.granted, c.leaving = make([]slots.Set, len(config.Nodes)), make([]bool, len(config.Nodes))
 	c.abandoned = make([]bool, len(config.Nodes))
 	for i, node := range config.Nodes {
 		host := c.World.AddHost(nodeName(node.Number), c.bootNode(i), sim.HostOptions{
@@ -160,11 +167,11 @@ func New(config Config, plan sim.Plan) (*Cluster, error) {
 			c.members = append(c.members, c.addresses[i])
 		}
 	}
-	c.strikes, c.moves = c.firstStrikes(), !config.Unchecked && c.plans(sim.FaultMove)
-	c.rehearsals = make([]rehearsal, len(config.Nodes))
+	c.damagedAt, c.hostsMove = c.firstDamage(), !config.Unchecked && c.hasFault(sim.FaultMove)
+	c.crashChecks = make([]crashCheck, len(config.Nodes))
 	for i, host := range c.hosts {
 		if config.Rehearse && !config.Unchecked {
-			host.OnEvent("crash points", func() error { return c.rehearse(i) })
+			host.OnEvent("crash points", func() error { return c.checkCrashPoints(i) })
 		}
 	}
 	for i, client := range config.Clients {
@@ -180,7 +187,7 @@ func New(config Config, plan sim.Plan) (*Cluster, error) {
 	}
 	for i, host := range c.hosts {
 		if config.Nodes[i].Empty {
-			c.abandoned[i] = !c.invited(i)
+			c.abandoned[i] = !c.willJoin(i)
 			continue
 		}
 		if err := c.format(i, host); err != nil {
@@ -193,26 +200,28 @@ func New(config Config, plan sim.Plan) (*Cluster, error) {
 	return c, nil
 }
 
-// Plan returns what was decided about the run before it began.
+// Plan returns the run's faults and inputs.
 func (c *Cluster) Plan() sim.Plan { return c.plan }
 
-// replicated reports whether shards have several nodes.
+// replicated reports whether some shard has replicas (NodeConfig.Follows). A failover can then
+// discard a write that a node has executed, so the ledgers alone do not show what clients can see.
+// And one node's loss of its data excuses nothing.
 func (c *Cluster) replicated() bool {
 	return slices.ContainsFunc(c.Config.Nodes, func(n NodeConfig) bool { return n.Follows > 0 })
 }
 
-// reconfigures reports whether somebody changes the configuration in this run.
+// reconfigures reports whether operators or failovers can change the configuration in this run.
 func (c *Cluster) reconfigures() bool { return len(c.operators) > 0 || c.replicated() }
 
-// reference returns the configuration by which it is judged what the nodes should come to: that of the start, where nobody changes it,
-// else the newest of the cluster that outweighs the others.
+// reference returns the configuration that the nodes should converge to: the initial one if the run
+// never reconfigures, and otherwise the newest one of the dominant cluster.
 func (c *Cluster) reference() *topology.State {
 	if !c.reconfigures() {
-		return c.state
+		return c.initial
 	}
-	best := c.state
+	best := c.initial
 	for i, d := range c.nodes {
-		if d == nil || d.node == nil || !d.host.Up() || !c.healed(i) || c.apart[i] {
+		if d == nil || d.node == nil || !d.host.Up() || !c.healed(i) || c.leaving[i] {
 			continue
 		}
 		state := d.node.State()
@@ -228,7 +237,7 @@ func (c *Cluster) reference() *topology.State {
 	return best
 }
 
-// outweighs reports whether a cluster has slots while another one has none, or else is larger.
+// outweighs reports whether cluster a dominates b: only a has slots or, failing that, a is larger.
 func outweighs(a, b *topology.State) bool {
 	if has := a.AssignedSlots() > 0; has != (b.AssignedSlots() > 0) {
 		return has
@@ -236,16 +245,16 @@ func outweighs(a, b *topology.State) bool {
 	return len(a.Nodes()) > len(b.Nodes())
 }
 
-// newest returns the latest configuration that has been decided, also if all who know of it are down.
+// newest returns the latest committed configuration, even if every node that knows it is down.
 func (c *Cluster) newest() *topology.State {
 	state := c.reference()
-	if decided := c.decisionsOf(state).state; decided != nil && decided.Version > state.Version {
-		return decided
+	if committed := c.commitsOf(state).state; committed != nil && committed.Version > state.Version {
+		return committed
 	}
 	return state
 }
 
-// driverOf returns the node with an identity if it is up.
+// driverOf returns the node with the given ID, or nil if it is down.
 func (c *Cluster) driverOf(id topology.NodeID) *driver {
 	for i, d := range c.nodes {
 		if c.ids[i] == id && d != nil && d.node != nil && d.host.Up() {
@@ -255,7 +264,7 @@ func (c *Cluster) driverOf(id topology.NodeID) *driver {
 	return nil
 }
 
-// primaryOf returns the latest life of a shard's primary, nil if there is none.
+// primaryOf returns the latest boot of a shard's primary, or nil.
 func (c *Cluster) primaryOf(shard topology.ShardID) *driver {
 	state := c.reference()
 	if state == nil {

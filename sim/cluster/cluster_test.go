@@ -10,13 +10,14 @@ import (
 	"github.com/ember-cluster/ember/sim"
 )
 
-// small returns a short run without faults.
-func small(seed uint64) (Config, sim.Plan) {
+// smallRun returns a short run without faults.
+func smallRun(seed uint64) (Config, sim.Plan) {
 	config := DefaultConfig(seed, 3, 3)
 	config.Chaos = 5 * time.Second
 	workload := DefaultWorkload()
 	for family := FamilyLarge; family < FamilyCount; family++ {
-		workload.Weights[family] = 0 // what holds up others would leave them something to do at the end
+		// these block other clients, which would leave work for the end
+		workload.Weights[family] = 0
 	}
 	return config, sim.Plan{Inputs: workload.Draw(random.Derive(seed, "operations"), 3, config.Chaos)}
 }
@@ -31,7 +32,7 @@ func mustRun(t *testing.T, config Config, plan sim.Plan) *Result {
 }
 
 func TestAQuietClusterServesEverything(t *testing.T) {
-	config, plan := small(1)
+	config, plan := smallRun(1)
 	result := mustRun(t, config, plan)
 	if result.Verdict != sim.OK {
 		t.Fatalf("%s: %s", result.Verdict, result.Detail)
@@ -48,13 +49,14 @@ func TestAQuietClusterServesEverything(t *testing.T) {
 	}
 }
 
-// A node whose log fails as it starts gives up, and comes back once the disk works.
+// A node whose log fails at startup exits, and returns once the disk works.
 func TestAFailingLogStopsAStart(t *testing.T) {
-	config, plan := small(3)
+	config, plan := smallRun(3)
 	config.Nodes[2].Share = 0
 	host := config.NodeNames()[2:]
 	config.Chaos = 30 * time.Second
-	for at := time.Second; at < 25*time.Second; at += 4 * time.Second { // some of the syncs fail, as they are at their end
+	// syncs fail just after each restart
+	for at := time.Second; at < 25*time.Second; at += 4 * time.Second {
 		plan.Faults = append(plan.Faults,
 			sim.Fault{At: at, For: time.Second, Kind: sim.FaultKill, Hosts: host},
 			sim.Fault{At: at + time.Second + time.Microsecond, For: time.Second, Kind: sim.FaultDiskSyncError, Amount: 1_000_000, Hosts: host},
@@ -67,6 +69,6 @@ func TestAFailingLogStopsAStart(t *testing.T) {
 		t.Fatalf("%s: %s", result.Verdict, result.Detail)
 	}
 	if !strings.Contains(trace.String(), "stopped") {
-		t.Error("the node did not give up")
+		t.Error("the node did not exit")
 	}
 }

@@ -9,12 +9,12 @@ import (
 	"github.com/ember-cluster/ember/sim"
 )
 
-// On a healthy cluster of five voters a change that the leader is asked for takes one round trip and one sync, and as many changes as
-// come at once take no longer: they share the sync of every voter.
+// With five healthy voters, a change proposed at the leader takes one round trip and one sync.
+// Concurrent changes take no longer, because they share each voter's sync.
 func TestAChangeTakesOneRoundTripAndOneSync(t *testing.T) {
 	const (
 		flight, disk = 20 * time.Millisecond, 10 * time.Millisecond
-		// spread is more than the disks' times vary by, and less than another sync or another way would take.
+		// spread is more than the disks' jitter, and less than another sync or message delay.
 		spread = 5 * time.Millisecond
 	)
 	for _, changes := range []int{1, 20} {
@@ -28,7 +28,7 @@ func TestAChangeTakesOneRoundTripAndOneSync(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		c.World.Run(8 * time.Second) // nothing else happens a second later
+		c.World.Run(8 * time.Second) // the cluster is idle by then
 		leader := c.leader(t)
 		if err := c.World.Load(deletions(c, leader, changes)); err != nil {
 			t.Fatal(err)
@@ -49,7 +49,7 @@ func TestAChangeTakesOneRoundTripAndOneSync(t *testing.T) {
 	}
 }
 
-// leader returns the node that leads five voters.
+// leader returns the raft leader of five voters.
 func (c *Cluster) leader(t *testing.T) *driver {
 	t.Helper()
 	for _, d := range c.nodes {
@@ -57,11 +57,11 @@ func (c *Cluster) leader(t *testing.T) *driver {
 			return d
 		}
 	}
-	t.Fatal("nobody leads five voters")
+	t.Fatal("there is no leader with five voters")
 	return nil
 }
 
-// deletions has operators take a slot from a node each, all at once.
+// deletions returns a plan in which each operator removes one slot from a node, all at once.
 func deletions(c *Cluster, from *driver, count int) (plan sim.Plan) {
 	slot, owned := slots.Slot(0), from.node.Owned()
 	for i := range count {

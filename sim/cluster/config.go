@@ -18,148 +18,159 @@ import (
 	"github.com/ember-cluster/ember/transport/netsim"
 )
 
-// Config is a cluster and how it is run. Together with a plan it decides a run, bit for bit, but for what is in Watch.
+// Config describes a cluster and how to run it. A Config and a plan determine a run, bit for bit.
 type Config struct {
 	Watch
 	Seed uint64
-	// Nodes are the members of the cluster. The slots belong to those that have Share > 0.
+	// Nodes are the cluster's nodes. Those with Share > 0 own the slots.
 	Nodes   []NodeConfig
 	Clients []ClientConfig
 	Gossip  gossip.Config
-	// FullCoverage is cluster-require-full-coverage, AllowReadsWhenDown cluster-allow-reads-when-down, of all nodes.
+	// FullCoverage and AllowReadsWhenDown set cluster-require-full-coverage and
+	// cluster-allow-reads-when-down on all nodes.
 	FullCoverage, AllowReadsWhenDown bool
-	// ReplyBurst is core.Limits.ReplyBurst, in bytes; small values exercise the holding back of clients. 0: the default.
+	// ReplyBurst is core.Limits.ReplyBurst, in bytes. Small values exercise backpressure. Here and
+	// below, 0 means the default.
 	ReplyBurst int
-	// QueryBuffer is core.Limits.QueryBuffer, in bytes, and half of QueryBuffers; small values make clients overrun it. 0: the
-	// defaults.
+	// QueryBuffer is core.Limits.QueryBuffer, in bytes, and half of QueryBuffers. Small values make
+	// clients exceed it.
 	QueryBuffer int
-	// StreamIdle is core.Limits.StreamIdle. 0: the default.
+	// StreamIdle is core.Limits.StreamIdle.
 	StreamIdle time.Duration
-	// LogSegment is the size in bytes at which a node's log begins a new file. 0: the default of package storage.
+	// LogSegment is the size in bytes at which a node's log starts a new file.
 	LogSegment int64
-	// Upgrade is what other releases of a node do in another way.
+	// Upgrade has the settings that differ after a rolling upgrade.
 	Upgrade Upgrade
 	Network netsim.Profile
-	// Operators is how many operators there are: hosts that give nodes commands about the cluster.
+	// Operators is the number of hosts that send administrative commands to nodes.
 	Operators int
-	// VoterReplacement is core.Options.VoterReplacement. 0: the default.
+	// VoterReplacement is core.Options.VoterReplacement.
 	VoterReplacement time.Duration
-	// ExpiryInterval is core.Options.ExpiryInterval: with a long one, keys are there for a while though their time has passed. 0: the
-	// default.
+	// ExpiryInterval is core.Options.ExpiryInterval. With a long interval, expired keys linger.
 	ExpiryInterval time.Duration
-	// Described says that the configuration knows all about its nodes from the start. Otherwise each has its first boot recorded. A
-	// script does not tell it.
+	// Described puts each node's first boot into the initial configuration. Otherwise each node
+	// registers it through raft. Scripts do not save this field.
 	Described bool
-	// Sealed says that the nodes have a secret, by which they seal what they send each other, and that somebody else repeats it.
+	// Sealed gives the nodes a shared secret that seals their bus traffic, and adds an eavesdropper
+	// that replays datagrams.
 	Sealed bool
-	// Repeats is how many datagrams come once more, seconds late, of a million that are not about failure detection.
+	// Repeats is the share of non-gossip datagrams that arrive a second time, seconds later, in
+	// parts per million.
 	Repeats int
-	// Hesitations is how often a client follows an ASK some seconds late, of a million.
+	// Hesitations is the share of ASK redirects that clients follow seconds late, in parts per
+	// million.
 	Hesitations int
-	// Heirs is how often a client asks, of a million, the node that is to get a slot with all its keys and does not have it yet.
+	// Heirs is the share of commands that clients send to the target of an atomic migration before
+	// it owns the slot, in parts per million.
 	Heirs int
-	// Scripts is how often an operation on a string or its key is sent as a script that calls it, of a million. Some of these take several slices.
+	// Scripts is the share of string and key commands that clients wrap in a script, in parts per
+	// million. Some of these scripts run for several slices.
 	Scripts int
-	// ScriptPause is how long each slice of a long script takes. 0: a millisecond.
+	// ScriptPause is the duration of each slice of a long script. The default is a millisecond.
 	ScriptPause time.Duration
-	// Zones is over how many failure domains the nodes are spread, in turn. 0: they name none.
+	// Zones is the number of failure domains, which are assigned round-robin. With 0, nodes have no
+	// zone.
 	Zones int
-	// TableHomes is core.Options.TableHomes: with a few, the tables of keys divide though there are not many. 0: the default.
+	// TableHomes is core.Options.TableHomes. A small value makes hash tables split with few keys.
 	TableHomes int
-	// ChunkUnits is core.Options.ChunkUnits: with small pieces of memory the gaps between keys are closed though there are not many. 0: the
-	// default.
+	// ChunkUnits is core.Options.ChunkUnits. A small value triggers defragmentation with few keys.
 	ChunkUnits int
-	// SmallCollections is core.Options.SmallCollections: they are trees though they have few elements.
+	// SmallCollections is core.Options.SmallCollections: even small collections become trees.
 	SmallCollections bool
-	// MaxMemory is maxmemory of all nodes, in bytes, and Eviction the word of maxmemory-policy. 0 and empty: no bound, and noeviction.
+	// MaxMemory is maxmemory on all nodes, in bytes. 0 means no limit.
 	MaxMemory int64
-	Eviction  string
-	// AppendFsync is when the changes of the data are durable on all nodes: one of the values of appendfsync, or FsyncOff. Empty: nodes keep no log of
-	// their data.
+	// Eviction is maxmemory-policy. Empty means noeviction.
+	Eviction string
+	// AppendFsync is a value of appendfsync, or FsyncOff. If it is empty, nodes have no data log.
 	AppendFsync string
 	// QuorumReads sets read-consistency to quorum on all nodes.
 	QuorumReads bool
-	// Lease is the lease of all nodes, and their grace half as much again. 0: the default.
+	// Lease is the primary's lease. The grace period is 1.5 times as long.
 	Lease time.Duration
-	// RewriteMinSize is auto-aof-rewrite-min-size of all nodes, in bytes, and RewritePercentage auto-aof-rewrite-percentage: with small ones the log
-	// of the data is written anew again and again. 0: the defaults.
+	// RewriteMinSize and RewritePercentage are auto-aof-rewrite-min-size, in bytes, and
+	// auto-aof-rewrite-percentage. Small values cause frequent rewrites.
 	RewriteMinSize, RewritePercentage int64
-	// RecordBytes is core.Options.RecordBytes: with small ones a log is written anew in many pages, between which clients change the keys. 0: the
-	// default.
+	// RecordBytes is core.Options.RecordBytes. A small value splits a rewrite into many records,
+	// between which clients change keys.
 	RecordBytes int
-	// Rehearse tries after every change of a node's disk whether the node would come back if it lost power now. That takes long, and influences
-	// nothing.
+	// Rehearse checks after every change to a node's disk that the node would recover from a power
+	// loss. It is slow, and does not affect the run.
 	Rehearse bool
-	// TrackedKeys is tracking-table-max-keys of all nodes. 0: the default.
+	// TrackedKeys is tracking-table-max-keys on all nodes.
 	TrackedKeys int64
-	// Chaos is the virtual time in which faults strike and operations begin.
+	// Chaos is the virtual time during which faults and operations start.
 	Chaos time.Duration
-	// Settle is the virtual time within which a healed cluster must have answered everything and converged.
+	// Settle is the virtual time within which a healed cluster must answer everything and converge.
 	Settle time.Duration
-	// StepBudget bounds the linearizability check, in steps of the model. 0: its default.
+	// StepBudget limits the linearizability check, in steps of the model.
 	StepBudget int
 }
 
-// Watch is who looks at a run. Nothing of it influences what happens.
+// Watch has the options for observing a run. They do not affect what happens in it.
 type Watch struct {
-	// Trace takes a line per event, Observe is called with each, Journal takes the hash after each; see sim.Config.
-	Trace   io.Writer
+	// Trace receives a line for each event; see sim.Config.
+	Trace io.Writer
+	// Observe is called for each event.
 	Observe func(r *sim.Record)
+	// Journal receives the hash after each event.
 	Journal *sim.Journal
-	// Until is the number of the event after which the run stops without a judgement. 0: at its end.
+	// Until is the number of the event after which the run stops, without the final checks. 0 runs
+	// to the end.
 	Until uint64
-	// Unchecked leaves all checks out, so that it can be measured what they cost. What happens is the same, but for a run that
-	// goes wrong.
+	// Unchecked turns off all checks, to measure their cost. A passing run is otherwise the same.
 	Unchecked bool
 	// Progress is called about once per second of virtual time.
 	Progress func(virtual time.Duration)
 }
 
-// NodeConfig is one node.
+// NodeConfig describes one node.
 type NodeConfig struct {
-	// Number is what the host's name, address and random streams follow from, so that they stay when other nodes are taken
-	// away. From 1 to 200; 0: one more than the node before.
+	// Number determines the host's name, address and random streams, so that these stay the same
+	// when shrinking removes other nodes. It ranges from 1 to 1000; 0 means one more than the
+	// previous node.
 	Number int
-	// Share is the node's part of the slots, relative to the shares of the others. A node with 0 owns none.
+	// Share is the node's share of the slots, relative to the other nodes. With 0 it owns none.
 	Share int
-	// Follows is the number of the node whose replica this one is, with an equal share of 0. 0: it is none.
+	// Follows is the number of this node's primary, or 0 if it is not a replica. A replica's Share
+	// must be 0.
 	Follows int
-	// Empty says that the node starts on an empty disk, as a cluster of its own.
+	// Empty starts the node on an empty disk, as a cluster of its own.
 	Empty bool
-	// Seeds are the numbers of the nodes that this one has for seed peers; SeedNames says that it has them by name, and looks up again and
-	// again where they are, not by the addresses that they had at the start.
-	Seeds     []int
+	// Seeds are the numbers of the node's seed peers.
+	Seeds []int
+	// SeedNames makes the node resolve its seed peers by name, repeatedly, instead of using their
+	// initial addresses.
 	SeedNames bool
-	// ClockOffset, ClockDrift and WallOffset are those of the host's clocks; see sim.HostOptions.
+	// ClockOffset, ClockDrift and WallOffset configure the host's clocks; see sim.HostOptions.
 	ClockOffset time.Duration
 	ClockDrift  int64
 	WallOffset  time.Duration
-	// DiskLatency is the least time of a sync.
+	// DiskLatency is the minimum duration of a sync.
 	DiskLatency time.Duration
-	// Unhealed says that the end of the chaos leaves the node as it is, with the faults that it has and that are still to come.
-	// The rest, a core, and the clients must do what they can without it.
+	// Unhealed excludes the node from the heal: it keeps its current and future faults. The other
+	// nodes and the clients must do what they can without it.
 	Unhealed bool
 }
 
-// ClientConfig is one client.
+// ClientConfig describes one client.
 type ClientConfig struct {
-	// Number is like that of a node.
+	// Number is like NodeConfig.Number.
 	Number int
-	// Depth is how many operations the client has under way at once.
+	// Depth limits the client's operations in flight.
 	Depth int
-	// Cache is what the client believes of the slots at its start.
+	// Cache is the client's initial slot map.
 	Cache CacheStart
-	// Style is what it learns from redirects.
+	// Style is what the client learns from redirects.
 	Style Style
 }
 
-// Names of the hosts, by number.
+// nodeName and clientName return host names.
 func nodeName(number int) string { return "node-" + strconv.Itoa(number) }
 
 func clientName(number int) string { return workload.ClientName(number) }
 
-// cutNumber takes the name of a host apart: "node-3" is of the kind "node" and has the number 3. Of other names the kind
-// is empty.
+// cutNumber splits a host name such as "node-3" into its kind and number. The kind is empty if the
+// name has another form.
 func cutNumber(name string) (kind string, number int) {
 	kind, digits, _ := strings.Cut(name, "-")
 	number, err := strconv.Atoi(digits)
@@ -169,7 +180,7 @@ func cutNumber(name string) (kind string, number int) {
 	return kind, number
 }
 
-// number numbers the hosts that have no number.
+// number assigns numbers to the hosts that have none.
 func (c *Config) number() {
 	c.Nodes, c.Clients = slices.Clone(c.Nodes), slices.Clone(c.Clients)
 	last := 0
@@ -225,7 +236,8 @@ func (c *Config) Spares() []string {
 	return spares
 }
 
-// DefaultConfig returns a cluster of so many nodes that share the slots equally, and so many clients without pipelines.
+// DefaultConfig returns a cluster whose nodes share the slots equally, with clients that do not
+// pipeline.
 func DefaultConfig(seed uint64, nodes, clients int) Config {
 	config := defaultConfig(seed)
 	for range nodes {
@@ -237,7 +249,7 @@ func DefaultConfig(seed uint64, nodes, clients int) Config {
 	return config
 }
 
-// defaultConfig has no hosts yet.
+// defaultConfig returns the default settings, without hosts.
 func defaultConfig(seed uint64) Config {
 	return Config{
 		Seed:         seed,
@@ -251,7 +263,7 @@ func defaultConfig(seed uint64) Config {
 
 func defaultNode() NodeConfig { return NodeConfig{Share: 1, DiskLatency: 200 * time.Microsecond} }
 
-// validate reports a caller's mistake.
+// validate returns an error if the configuration is invalid.
 func (c *Config) validate() error {
 	shares, healed, empty := 0, 0, 0
 	for _, node := range c.Nodes {
@@ -259,7 +271,7 @@ func (c *Config) validate() error {
 			empty++
 		}
 		if node.Empty && node.Share > 0 {
-			return errors.New("cluster: a node on an empty disk has no share of the slots")
+			return errors.New("cluster: a node with an empty disk cannot have a share of the slots")
 		}
 		if !node.Unhealed {
 			healed++
@@ -268,7 +280,7 @@ func (c *Config) validate() error {
 			return errors.New("cluster: a node's share of the slots, disk latency or clock offset cannot be negative")
 		}
 		if node.ClockDrift < -maxDrift || node.ClockDrift > maxDrift {
-			return fmt.Errorf("cluster: a node's clock can drift by up to %d parts per million", maxDrift)
+			return fmt.Errorf("cluster: a node's clock drift must not exceed %d parts per million", maxDrift)
 		}
 		shares += node.Share
 	}
@@ -276,26 +288,26 @@ func (c *Config) validate() error {
 		ascending(c.Clients, func(c ClientConfig) int { return c.Number })
 	switch {
 	case len(c.Nodes) == 0 || !numbered:
-		return fmt.Errorf("cluster: a run has 1 to %d nodes and at most as many clients, in the order of their numbers", maxHosts)
+		return fmt.Errorf("cluster: a run needs at least one node, and node and client numbers must be in ascending order from 1 to %d", maxHosts)
 	case healed == 0:
-		return errors.New("cluster: no node is healed at the end")
+		return errors.New("cluster: at least one node must be healed")
 	case c.Operators < 0 || c.Operators > maxHosts || c.VoterReplacement < 0:
-		return errors.New("cluster: a number of operators or a time that cannot be")
+		return errors.New("cluster: the number of operators or the voter replacement time is out of range")
 	case shares == 0 && empty < len(c.Nodes):
 		return errors.New("cluster: no node has a share of the slots")
 	case c.ReplyBurst < 0 || c.QueryBuffer < 0 || c.StreamIdle < 0 || c.LogSegment < 0 || c.ExpiryInterval < 0 || c.Lease < 0 || c.ScriptPause < 0:
-		return errors.New("cluster: a limit of the nodes cannot be negative")
+		return errors.New("cluster: the nodes' limits and timeouts cannot be negative")
 	case c.Zones < 0 || c.TableHomes < 0 || c.TableHomes > keyspace.MaxTableHomes || c.MaxMemory < 0 || c.TrackedKeys < 0:
-		return errors.New("cluster: a number of zones, or a bound of memory or of tracked keys, that cannot be")
+		return errors.New("cluster: zones, table-homes, maxmemory or tracking-table-max-keys is out of range")
 	case c.ChunkUnits != 0 && (c.ChunkUnits < keyspace.MinChunkUnits || c.ChunkUnits > keyspace.MaxChunkUnits):
-		return errors.New("cluster: a size of pieces of memory that cannot be")
+		return errors.New("cluster: chunk-units is out of range")
 	case c.Repeats < 0 || c.Repeats > maxRepeats || c.Hesitations < 0 || c.Hesitations > random.Million ||
 		c.Heirs < 0 || c.Heirs > random.Million || c.Scripts < 0 || c.Scripts > random.Million:
-		return errors.New("cluster: a rate of repeated datagrams, of late or early clients, or of scripts, that cannot be")
+		return errors.New("cluster: repeats, hesitations, heirs and scripts must be from 0 to 1000000")
 	case !slices.Contains(fsyncPolicies, c.AppendFsync):
-		return fmt.Errorf("cluster: %q is no policy of syncing data, of which there are %q", c.AppendFsync, fsyncPolicies)
+		return fmt.Errorf("cluster: invalid appendfsync %q, want one of %q", c.AppendFsync, fsyncPolicies)
 	case c.Chaos <= 0 || c.Settle <= 0:
-		return errors.New("cluster: both phases of a run need some time")
+		return errors.New("cluster: both phases of a run need a positive duration")
 	}
 	for _, client := range c.Clients {
 		if client.Depth < 1 {
@@ -311,17 +323,17 @@ func (c *Config) validate() error {
 	return c.Network.Check()
 }
 
-// validatePlan reports a caller's mistake in the plan, but for hosts that there are not.
+// validatePlan returns an error if an input is invalid. It does not check that the hosts exist.
 func validatePlan(plan sim.Plan) error {
 	for _, in := range plan.Inputs {
 		if strings.HasPrefix(in.Host, "operator-") && len(in.Args) > 0 {
-			if err := validateOrder(in.Args); err != nil {
+			if err := validateOperatorInput(in.Args); err != nil {
 				return fmt.Errorf("cluster: %q: %w", in, err)
 			}
 			continue
 		}
 		if !strings.HasPrefix(in.Host, "client-") || len(in.Args) == 0 {
-			return fmt.Errorf("cluster: %q is no operation of a client", in)
+			return fmt.Errorf("cluster: %q is not a command for a client or an operator", in)
 		}
 		if err := validateInstruction(in.Args); err != nil {
 			return fmt.Errorf("cluster: %q: %w", in, err)
@@ -331,11 +343,12 @@ func validatePlan(plan sim.Plan) error {
 }
 
 const (
-	// restartDelay is how soon a node starts again that has exited, as a service manager does.
+	// restartDelay is how soon a node that has exited is restarted, as by a service manager.
 	restartDelay = time.Second
 	// maxHosts bounds the numbers of nodes and of clients.
 	maxHosts = 1000
-	// maxDrift bounds the drift of a node's clock, in parts per million. A world bounds it at five times as much.
+	// maxDrift limits a node's clock drift, in parts per million. Package sim allows five times as
+	// much.
 	maxDrift = 100_000
 )
 

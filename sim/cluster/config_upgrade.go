@@ -6,19 +6,19 @@ import (
 	"github.com/ember-cluster/ember/sim"
 )
 
-// Upgrade is what a rolling upgrade changes about the nodes that it has reached (sim.FaultUpgrade): those of an odd release have
-// these settings, those of an even one, such as the first, have the cluster's own. What is 0 stays as it is.
+// Upgrade has the settings of nodes with an odd release number (sim.FaultUpgrade). Even releases,
+// including the first, use the Config's own. Zero fields are unchanged.
 type Upgrade struct {
 	ReplyBurst, QueryBuffer int
 	StreamIdle              time.Duration
 	LogSegment              int64
-	// ProbeInterval is that of the failure detection, whose timeout is half of it then.
+	// ProbeInterval is the failure detector's probe interval. The probe timeout becomes half of it.
 	ProbeInterval time.Duration
-	// MaxPayload is how much a datagram of failure detection may hold, in bytes.
+	// MaxPayload limits a gossip datagram, in bytes.
 	MaxPayload int
 }
 
-// configOf returns the configuration as a node's release has it.
+// configOf returns the Config for a host's release.
 func (c *Cluster) configOf(host *sim.Host) Config { return c.Config.ofRelease(host.Release()) }
 
 func (c *Config) ofRelease(release int) Config {
@@ -36,7 +36,7 @@ func (c *Config) ofRelease(release int) Config {
 	return config
 }
 
-// change sets a value to another one that is not 0.
+// change sets *value to to, unless to is 0.
 func change[T int | int64 | time.Duration](value *T, to T) {
 	if to != 0 {
 		*value = to

@@ -28,7 +28,7 @@ func TestOddReleasesHaveOtherSettings(t *testing.T) {
 	}
 }
 
-// A node that is upgraded starts with the settings of its release, and is the same node.
+// An upgraded node keeps its identity and starts with its release's settings.
 func TestAnUpgradeStartsANodeWithItsSettings(t *testing.T) {
 	config := DefaultConfig(1, 3, 1)
 	config.Nodes[2].Share = 0

@@ -47,7 +47,7 @@
 //	check.go                  node state, ledger, complete log
 //	check_accuracy.go         accuracy, accusation
 //	check_acknowledged.go     acknowledged write
-//	check_address.go          whereabouts
+//	check_address.go          (the check on observed peer addresses)
 //	check_agreement.go        agreement, configuration versions, consensus
 //	check_attempts.go         harmless refusal, idle transaction, cross slot, one effect
 //	check_blocking.go         waiting

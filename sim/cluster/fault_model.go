@@ -6,28 +6,29 @@ import (
 	"github.com/ember-cluster/ember/sim"
 )
 
-// Bears reports whether a fault is among those that a cluster of this configuration promises to bear. Clients must not go down, since what
-// they know of their own operations would be lost; nor nodes that own slots, if they have no log of their data.
-func (c *Config) Bears(f sim.Fault) bool {
-	if f.Kind == sim.FaultThrottle && f.Amount < leastBandwidth {
+// Tolerates reports whether a fault is within the fault model for this configuration. Clients must
+// not go down, because their history would be lost. Nodes that own slots may go down only if they
+// have a data log.
+func (c *Config) Tolerates(f sim.Fault) bool {
+	if f.Kind == sim.FaultThrottle && f.Amount < minBandwidth {
 		return false
 	}
 	if !f.Kind.Down() {
 		return true
 	}
-	mortal := c.Spares()
+	mayGoDown := c.Spares()
 	if c.AppendFsync != "" {
-		mortal = c.NodeNames()
+		mayGoDown = c.NodeNames()
 	}
-	return !slices.ContainsFunc(f.Hosts, func(host string) bool { return !slices.Contains(mortal, host) })
+	return !slices.ContainsFunc(f.Hosts, func(host string) bool { return !slices.Contains(mayGoDown, host) })
 }
 
-// leastBandwidth is what a link must carry, in bytes per second. On a slower one what was sent in the chaos is still on its way long after
-// the world has healed.
-const leastBandwidth = 10_000
+// minBandwidth is the lowest tolerated bandwidth, in bytes per second. A slower link still delivers
+// data from the chaos phase long after the heal.
+const minBandwidth = 10_000
 
-// bearsAll reports whether a cluster promises to bear all faults of a plan.
-func (c *Config) bearsAll(plan sim.Plan) bool {
-	slow := c.Network.Bandwidth > 0 && c.Network.Bandwidth < leastBandwidth
-	return !slow && !slices.ContainsFunc(plan.Faults, func(f sim.Fault) bool { return !c.Bears(f) })
+// toleratesAll reports whether the network and all faults of a plan are within the fault model.
+func (c *Config) toleratesAll(plan sim.Plan) bool {
+	slow := c.Network.Bandwidth > 0 && c.Network.Bandwidth < minBandwidth
+	return !slow && !slices.ContainsFunc(plan.Faults, func(f sim.Fault) bool { return !c.Tolerates(f) })
 }

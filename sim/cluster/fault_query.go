@@ -7,22 +7,22 @@ import (
 	"github.com/ember-cluster/ember/sim"
 )
 
-// plans reports whether the plan has a fault of one of those kinds.
-func (c *Cluster) plans(kinds ...sim.FaultKind) bool {
+// hasFault reports whether the plan has a fault of one of the given kinds.
+func (c *Cluster) hasFault(kinds ...sim.FaultKind) bool {
 	return slices.ContainsFunc(c.plan.Faults, func(f sim.Fault) bool { return slices.Contains(kinds, f.Kind) })
 }
 
-// faultless reports whether the plan has no fault, and the network is a good one.
+// faultless reports whether the plan has no faults and the network is reliable.
 func (c *Cluster) faultless() bool {
 	network := &c.Config.Network
 	return len(c.plan.Faults) == 0 && network.Loss == 0 && network.Reorder == 0 && network.Corrupt == 0 && network.Bandwidth == 0
 }
 
-// hit reports whether a fault has hit a node's disk that can destroy what is durable.
-func (c *Cluster) hit(index int) bool { return c.strikes[index] <= c.World.Now() }
+// diskDamaged reports whether a fault that can destroy synced data has affected a node's disk.
+func (c *Cluster) diskDamaged(index int) bool { return c.damagedAt[index] <= c.World.Now() }
 
-// firstStrikes returns when the plan first has such a fault hit each node's disk, sim.Never where it has none.
-func (c *Cluster) firstStrikes() []time.Duration {
+// firstDamage returns the time of the first such fault for each node, or sim.Never.
+func (c *Cluster) firstDamage() []time.Duration {
 	first := make([]time.Duration, len(c.hosts))
 	for i, h := range c.hosts {
 		first[i] = sim.Never
@@ -35,9 +35,9 @@ func (c *Cluster) firstStrikes() []time.Duration {
 	return first
 }
 
-// broken reports whether a fault of its disk has ended a node's log. Such a node serves on, and makes nothing durable until the log is open
-// again: it has no vote.
-func (c *Cluster) broken(index int) bool {
+// logFailed reports whether a disk fault has made a node's log fail. The node keeps serving, but it
+// cannot persist anything or vote until the log is reopened.
+func (c *Cluster) logFailed(index int) bool {
 	d := c.nodes[index]
 	return d != nil && d.logFailure != nil && slices.ContainsFunc(c.plan.Faults, func(f sim.Fault) bool {
 		return f.At <= c.World.Now() && slices.Contains(f.Hosts, c.hosts[index].Name()) &&
@@ -45,46 +45,51 @@ func (c *Cluster) broken(index int) bool {
 	})
 }
 
-// ruined reports whether a fault has hit a node's disk that can destroy whatever is on it.
-func (c *Cluster) ruined(index int) bool {
+// diskDestroyed reports whether a fault has occurred that can destroy anything on a node's disk.
+func (c *Cluster) diskDestroyed(index int) bool {
 	name := c.hosts[index].Name()
-	return c.hit(index) && slices.ContainsFunc(c.plan.Faults, func(f sim.Fault) bool {
+	return c.diskDamaged(index) && slices.ContainsFunc(c.plan.Faults, func(f sim.Fault) bool {
 		return (f.Kind == sim.FaultWipe || f.Kind == sim.FaultDiskBitRot) && f.At <= c.World.Now() && slices.Contains(f.Hosts, name)
 	})
 }
 
 const (
-	// nearness is how long before it begins, and after it ends, a fault may disturb what two hosts say to each other.
-	nearness = 5 * time.Second
-	// awakening is how long a host needs after a pause until it is as before. Others may suspect it for longer.
-	awakening = 300 * time.Millisecond
-	// resending is how long after a fault of the network a stream may still wait until it sends again what was lost, or is given up.
-	resending = 7 * time.Second
+	// faultMargin is how long before its start and after its end a fault may affect two hosts'
+	// traffic.
+	faultMargin = 5 * time.Second
+	// pauseMargin is how long a host needs to recover from a pause. Peers may suspect it for
+	// longer.
+	pauseMargin = 300 * time.Millisecond
+	// retransmitMargin is how long after a network fault a stream may take to retransmit or time
+	// out.
+	retransmitMargin = 7 * time.Second
 )
 
-// undisturbed reports whether no fault is near that is about one of two hosts, or the link between them, at any time between two. What others
-// have to do with them, and think of them, is no disturbance, nor is a fault of a harmless kind.
+// undisturbed reports whether no fault affects either of two hosts, or the link between them, from
+// from to to, including the margins. It ignores the harmless kinds, and faults that involve only
+// other hosts.
 func (c *Cluster) undisturbed(from, to time.Duration, one, other string, harmless ...sim.FaultKind) bool {
 	return c.Config.Network.Bandwidth == 0 && !slices.ContainsFunc(c.plan.Faults, func(f sim.Fault) bool {
-		if f.Kind == sim.FaultPoint || slices.Contains(harmless, f.Kind) { // unlikely turns are no excuse
+		// buggify points excuse nothing
+		if f.Kind == sim.FaultPoint || slices.Contains(harmless, f.Kind) {
 			return false
 		}
 		ends := f.At + f.For
 		if f.For == 0 && !f.Kind.Instant() {
-			ends = sim.Never - resending
+			ends = sim.Never - retransmitMargin
 		}
-		after := nearness
+		after := faultMargin
 		switch {
 		case f.Kind == sim.FaultPause:
-			after = awakening
+			after = pauseMargin
 		case f.Kind.Network():
-			after = resending
+			after = retransmitMargin
 		}
-		return f.At-nearness < to && from < ends+after && disturbs(&f, one, other)
+		return f.At-faultMargin < to && from < ends+after && disturbs(&f, one, other)
 	})
 }
 
-// disturbs reports whether a fault is about one of two hosts, or the link between them.
+// disturbs reports whether a fault affects either of two hosts, or the link between them.
 func disturbs(f *sim.Fault, one, other string) bool {
 	a, b := slices.Contains(f.Hosts, one), slices.Contains(f.Hosts, other)
 	switch {

@@ -11,135 +11,145 @@ import (
 	"github.com/ember-cluster/ember/transport"
 )
 
-// Outcome is what a client knows of its operation.
+// Outcome is what a client knows about its operation.
 type Outcome uint8
 
 const (
 	Pending  Outcome = iota // not answered yet
 	Answered                // the reply is known
-	Refused                 // surely not executed: redirects or refusals until the client gave up
-	Unknown                 // sent, and no answer came
+	Refused                 // not executed: redirected or refused until the client gave up
+	Unknown                 // sent, but never answered
 )
 
 // Operation is one command of a client, with all its attempts.
 type Operation struct {
 	ID     int
-	Client int // number of its host
+	Client int // the number of the client's host
 	Args   []string
 	// Call and Return are virtual times. Return is meaningless while Pending or Unknown.
 	Call, Return time.Duration
 	Reply        linearizability.Reply
 	Outcome      Outcome
-	// Attempts are the times that it was sent; a redirected or refused one surely had no effect.
+	// Attempts has an entry for each time that the operation was sent.
 	Attempts []Attempt
-	// first is memory of Attempts, most often enough.
+	// first is the initial backing array of Attempts.
 	first [1]Attempt
-	// readOnly says that the command only reads, or that the transaction does or will not run.
+	// readOnly is set if the command only reads, or if the transaction only reads or will not run.
 	readOnly bool
-	// patience is for how long the client wanted to wait for an answer, if for any time. Unblocked says that it has thought better of it.
-	patience  time.Duration
+	// timeout is that of a blocking command. 0 means forever.
+	timeout time.Duration
+	// unblocked is set if a CLIENT UNBLOCK may have ended the command.
 	unblocked bool
-	// waits says that a node may have executed the command and found nothing, before it was sent elsewhere.
-	waits bool
-	// crossSlot says that the keys are in several slots, for which a cluster must refuse the command.
+	// blocking is set for a blocking command. A node may execute it, find nothing, and redirect it
+	// later.
+	blocking bool
+	// crossSlot is set if the keys are in several slots, so that the cluster must refuse the
+	// command.
 	crossSlot bool
-	// slot is that of the first key, if there is any.
+	// slot is the slot of the first key, if there is one.
 	slot slots.Slot
 }
 
-// Attempt is one sending of an operation.
+// Attempt is one transmission of an operation.
 type Attempt struct {
 	// At is when it was sent, in virtual time.
 	At time.Duration
-	// log is what nodes did on the connection.
+	// log records what the node did with the connection's commands.
 	log *connectionLog
-	// Ordinal counts the commands on that connection from 1. That of a transaction is EXEC's.
+	// Ordinal is the command's number on the connection, from 1. For a transaction it is that of
+	// EXEC.
 	Ordinal uint64
-	// Ahead says that this was the read ahead of a transaction, of which EXEC is another attempt.
+	// Ahead is set for the read between WATCH and MULTI. The EXEC is a separate attempt.
 	Ahead bool
-	// Harmless says that the node answered without executing: a redirect, or a refusal.
+	// Harmless is set if the node redirected or refused the command without executing it.
 	Harmless bool
-	// Script says that the operation was sent as a script, which is executed also if what it calls is refused.
+	// Script is set if the operation was wrapped in a script. The script counts as executed even if
+	// the command that it calls is refused.
 	Script bool
-	// Idle says that the node answered that EXEC or DISCARD did nothing: a key had changed, or a command was refused before.
+	// Idle is set if EXEC or DISCARD did nothing, for example because a watched key had changed or
+	// a command was refused.
 	Idle bool
-	// overdue is when the client has given up waiting, though its time was over long before; 0 if it has not.
+	// overdue is when the client gave up on a blocking command long past its timeout, or 0.
 	overdue time.Duration
-	// Refusal is the error that sent the client elsewhere or made it wait.
+	// Refusal is the error that redirected the client or made it retry.
 	Refusal string
 }
 
-// History is all that the clients of a run did and saw, and what the nodes say that they executed.
+// History is everything that a run's clients sent and received, and what the nodes report having
+// executed.
 type History struct {
 	Operations []*Operation
-	// byClient holds the first so many of them, by number of the client, for those who look.
+	// byClient indexes Operations[:sorted] by client number, for the view.
 	byClient [][]*Operation
 	sorted   int
-	// slots holds the keys of all operations, and their slots.
+	// slots maps the keys of all operations to their slots.
 	slots map[string]slots.Slot
-	// memory is that of operations to come, replies that of what they are answered.
+	// memory is preallocated for future operations.
 	memory  []Operation
 	replies replyMemory
-	// logs hold what nodes executed, by connection. They are looked up, never walked over.
+	// logs has the log of each connection, by name. It is never iterated.
 	logs         map[string]*connectionLog
 	moved, asked int
 	scans        []*scan
-	errands      []begunErrand
+	sideTasks    []startedSideTask
 	deletions    []deletion
-	orders       []givenOrder
-	// ownOperations are what nodes did to their data without a client.
-	ownOperations []ownOperation
-	// revocable says that an effect may be taken back by a failover.
+	commands     []sentCommand
+	// nodeOperations are the changes to keys that no client operation names.
+	nodeOperations []nodeOperation
+	// revocable is set if a failover can undo a mutation.
 	revocable bool
-	// latest is the latest instant at which a command was executed.
+	// latest is the last result of instant.
 	latest time.Duration
 }
 
-// begunErrand is an errand, and when it began.
-type begunErrand struct {
-	errand
+// startedSideTask is a side task with its start time.
+type startedSideTask struct {
+	sideTask
 	call time.Duration
 }
 
-// instant returns a time for an execution that is not before now and after that of every earlier execution. The commands
-// of one batch are executed at one virtual time, and their order would be lost otherwise; nanoseconds between them
-// are less than any reply takes.
+// instant returns a timestamp for an execution: at least now, and later than all earlier ones. The
+// commands of a batch execute at the same virtual time, so this preserves their order. The added
+// nanoseconds are less than any reply takes.
 func (h *History) instant(now time.Duration) time.Duration {
 	h.latest = max(now, h.latest+1)
 	return h.latest
 }
 
-// newHistory returns a history that will have about so many operations.
+// newHistory returns a history with room for the expected number of operations.
 func newHistory(expected int) *History {
 	return &History{
 		Operations: make([]*Operation, 0, expected+expected/16), slots: map[string]slots.Slot{}, logs: map[string]*connectionLog{},
 	}
 }
 
-// connectionLog is what nodes did with the commands of one connection, by ordinal from 1.
+// connectionLog records what a node did with the commands of one connection, by ordinal from 1.
 type connectionLog struct {
-	// name is what the client has called the connection, unique in the run, and to the client port of the node that it led to.
-	name     string
+	// name is the connection's name, which is unique in the run.
+	name string
+	// to is the node's client port.
 	to       transport.Address
 	commands []commandLog
-	// by is the life of a node that has executed them, nil if none has.
+	// by is the boot that executed the commands, or nil if none has.
 	by *driver
-	// noting says that the node notes where it was at each command, in notes, by ordinal.
-	noting bool
-	notes  []note
-	// messages are the commands that publish one, by ordinal.
-	messages map[uint64]*aside
+	// snapshotting makes the node add an entry to snapshots for each command.
+	snapshotting bool
+	snapshots    []commandSnapshot
+	// messages has the PUBLISH commands, by ordinal.
+	messages map[uint64]*singleCommand
 }
 
-// commandLog is when a command was executed, 0 if it never was, and whether that had an effect: the latest one begins at effect in the node's
-// ledger.
+// commandLog records the execution of one command.
 type commandLog struct {
-	executed  time.Duration
+	// executed is the time of execution, or 0.
+	executed time.Duration
+	// effective is set if the command changed data.
 	effective bool
-	effect    uint32
+	// effect is the offset of its last mutation in the node's ledger.
+	effect uint32
 }
 
-// command returns the entry of an ordinal.
+// command returns the entry for an ordinal.
 func (l *connectionLog) command(ordinal uint64) *commandLog {
 	if l.commands == nil {
 		l.commands = make([]commandLog, 0, 16)
@@ -150,7 +160,7 @@ func (l *connectionLog) command(ordinal uint64) *commandLog {
 	return &l.commands[ordinal-1]
 }
 
-// log returns the log of a connection, a new one if it is not known.
+// log returns the log of a connection, and creates it if necessary.
 func (h *History) log(connection string) *connectionLog {
 	log := h.logs[connection]
 	if log == nil {
@@ -166,7 +176,7 @@ func (a *Attempt) To() transport.Address { return a.log.to }
 // Connection returns the name that the client gave to its connection, unique in the run.
 func (a *Attempt) Connection() string { return a.log.name }
 
-// command returns what nodes did with the attempt.
+// command returns what the node did with the attempt.
 func (a *Attempt) command() commandLog {
 	if uint64(len(a.log.commands)) < a.Ordinal {
 		return commandLog{}
@@ -174,24 +184,24 @@ func (a *Attempt) command() commandLog {
 	return a.log.commands[a.Ordinal-1]
 }
 
-// start notes that a client begins a task.
+// start records that a client starts a task.
 func (h *History) start(t *task, now time.Duration) {
 	switch {
 	case t.scan != nil:
 		t.scan.call = now
 		h.scans = append(h.scans, t.scan)
 		return
-	case t.errand != nil:
-		h.errands = append(h.errands, begunErrand{t.errand, now})
+	case t.side != nil:
+		h.sideTasks = append(h.sideTasks, startedSideTask{t.side, now})
 		return
 	}
 	h.begin(t.op, now)
 }
 
-// operationsAtOnce is for how many operations memory is taken at once: they all stay to the end.
+// operationsAtOnce is the batch size for allocating operations, which all live until the run ends.
 const operationsAtOnce = 128
 
-// newOperation returns an operation that has not begun.
+// newOperation returns an operation that has not started.
 func (h *History) newOperation(client int, args []string) *Operation {
 	if len(h.memory) == 0 {
 		h.memory = make([]Operation, operationsAtOnce)
@@ -210,13 +220,13 @@ func (op *Operation) attempted(a Attempt) {
 	op.Attempts = append(op.Attempts, a)
 }
 
-// begin adds an operation, which is called now.
+// begin adds an operation with the call time now.
 func (h *History) begin(op *Operation, now time.Duration) {
 	op.ID, op.Call = len(h.Operations), now
 	h.Operations = append(h.Operations, op)
 }
 
-// of returns the operations of a client, in the order in which they began.
+// of returns a client's operations in order of call time.
 func (h *History) of(client int) []*Operation {
 	for _, op := range h.Operations[h.sorted:] {
 		for len(h.byClient) <= op.Client {
@@ -231,8 +241,8 @@ func (h *History) of(client int) []*Operation {
 	return h.byClient[client]
 }
 
-// Applied returns when an operation first had an effect, by any of its attempts. What is read ahead of a transaction can find an
-// expired key, and delete it, which is not the transaction's doing.
+// Applied returns when an attempt of the operation first changed data. It ignores the read before a
+// transaction, which may delete an expired key.
 func (h *History) Applied(op *Operation) (at time.Duration, ok bool) {
 	first := op.applied()
 	if first == nil {
@@ -241,7 +251,7 @@ func (h *History) Applied(op *Operation) (at time.Duration, ok bool) {
 	return first.command().executed, true
 }
 
-// applied returns the attempt that had an effect first, nil if none had.
+// applied returns the first attempt that changed data, or nil.
 func (op *Operation) applied() (first *Attempt) {
 	for i := range op.Attempts {
 		attempt := &op.Attempts[i]
@@ -252,10 +262,10 @@ func (op *Operation) applied() (first *Attempt) {
 	return first
 }
 
-// Executed returns when the attempt was executed that decided an operation: the last one that a node executed. For a
-// transaction that did nothing that is the read ahead of it.
+// Executed returns the time of the operation's last executed attempt. For a transaction that did
+// nothing, that is the read before it.
 func (h *History) Executed(op *Operation) (at time.Duration, ok bool) {
-	idle := true // all so far
+	idle := true // all executed attempts so far were idle
 	for i := range op.Attempts {
 		attempt := &op.Attempts[i]
 		if t := attempt.command().executed; t > 0 && (idle || !attempt.Idle) {
@@ -265,7 +275,8 @@ func (h *History) Executed(op *Operation) (at time.Duration, ok bool) {
 	return at, ok
 }
 
-// touch notes the keys of a command. It returns the slot of the first, and whether another is in another slot.
+// touch records a command's keys. It returns the first key's slot, and whether any key is in
+// another slot.
 func (h *History) touch(args []string, keys command.KeyRange) (slot slots.Slot, crossSlot bool) {
 	slot = h.slot(args[keys.First])
 	for i := 1; i < keys.Count; i++ {
@@ -274,7 +285,7 @@ func (h *History) touch(args []string, keys command.KeyRange) (slot slots.Slot, 
 	return slot, crossSlot
 }
 
-// slot notes a key, and returns its slot.
+// slot records a key and returns its slot.
 func (h *History) slot(key string) slots.Slot {
 	slot, noted := h.slots[key]
 	if !noted {
@@ -284,7 +295,7 @@ func (h *History) slot(key string) slots.Slot {
 	return slot
 }
 
-// count returns how many operations came to each outcome.
+// count returns the number of operations with each outcome.
 func (h *History) count() (answered, refused, unknown int) {
 	for _, op := range h.Operations {
 		switch op.Outcome {
@@ -299,5 +310,5 @@ func (h *History) count() (answered, refused, unknown int) {
 	return answered, refused, unknown
 }
 
-// keys returns the keys of all operations, also of those that never began, sorted.
+// keys returns the sorted keys of all operations, including those that never started.
 func (h *History) keys() []string { return slices.Sorted(maps.Keys(h.slots)) }

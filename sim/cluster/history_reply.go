@@ -2,13 +2,13 @@ package cluster
 
 import "strings"
 
-// replyMemory is that of the texts of replies, of which there are many, and which all stay to the end.
+// replyMemory allocates the strings of replies, which are numerous and live until the run ends.
 type replyMemory struct{ texts strings.Builder }
 
-// textsAtOnce is how much memory for texts is taken at once, in bytes.
+// textsAtOnce is the size of an allocation, in bytes.
 const textsAtOnce = 8 << 10
 
-// text returns bytes as a string. Many lie in one piece of memory, one behind the other.
+// text copies p into the current allocation.
 func (m *replyMemory) text(p []byte) string {
 	if len(p) == 0 {
 		return ""

@@ -11,7 +11,7 @@ import (
 	"github.com/ember-cluster/ember/sim"
 )
 
-// layOut builds the configuration that the cluster starts from: every node a shard of its own, with its share of the slots.
+// layOut builds the initial configuration: a shard for each primary, with its slots and replicas.
 func (c *Cluster) layOut() error {
 	var cluster wire.ClusterID
 	c.World.Random("identity").Fill(cluster[:])
@@ -50,32 +50,32 @@ func (c *Cluster) layOut() error {
 	if result.Err != nil {
 		return result.Err
 	}
-	c.state = state
+	c.initial = state
 	return nil
 }
 
-// Voters returns the names of the nodes that decide on the configuration at the start, in the order of their numbers. The error is
-// a mistake in the configuration.
+// Voters returns the names of the initial raft voters, in order of their numbers. It returns an
+// error if the configuration is invalid.
 func (c *Config) Voters() ([]string, error) {
-	unwatched := *c
-	unwatched.Watch = Watch{}
-	laidOut, err := New(unwatched, sim.Plan{})
+	plain := *c
+	plain.Watch = Watch{}
+	laidOut, err := New(plain, sim.Plan{})
 	if err != nil {
 		return nil, err
 	}
 	var names []string
-	if laidOut.state == nil {
-		return nil, nil // there are new nodes only
+	if laidOut.initial == nil {
+		return nil, nil // all nodes are empty
 	}
 	for i, id := range laidOut.ids {
-		if slices.Contains(laidOut.state.Voters(), id) {
+		if slices.Contains(laidOut.initial.Voters(), id) {
 			names = append(names, laidOut.hosts[i].Name())
 		}
 	}
 	return names, nil
 }
 
-// share returns the row of slots that a node gets, in proportion to its share.
+// share returns a node's range of slots, in proportion to its Share.
 func (c *Cluster) share(index int) (set slots.Set) {
 	total, before := 0, 0
 	for i, node := range c.Config.Nodes {
@@ -94,13 +94,13 @@ func (c *Cluster) share(index int) (set slots.Set) {
 	return set
 }
 
-// format writes the configuration to a node's disk, as if it had been there from an earlier life.
+// format writes the initial configuration to a node's disk, as an earlier boot would have.
 func (c *Cluster) format(index int, host *sim.Host) error {
 	_, log, err := recoverLog(host.Disk(), c.Config.LogSegment, 0)
 	if err != nil {
 		return err
 	}
-	for _, record := range core.FoundingLog(c.ids[index], 0, c.state) {
+	for _, record := range core.FoundingLog(c.ids[index], 0, c.initial) {
 		if _, err := log.Append(record); err != nil {
 			return fmt.Errorf("formatting the disk of %s: %w", host.Name(), err)
 		}
@@ -111,7 +111,7 @@ func (c *Cluster) format(index int, host *sim.Host) error {
 	return log.Close()
 }
 
-// addReplicas makes nodes the replicas of others.
+// addReplicas adds the replicas to their primaries' shards.
 func (c *Cluster) addReplicas(state *topology.State) (*topology.State, error) {
 	for i, node := range c.Config.Nodes {
 		if node.Follows == 0 {
@@ -119,7 +119,7 @@ func (c *Cluster) addReplicas(state *topology.State) (*topology.State, error) {
 		}
 		of := slices.IndexFunc(c.Config.Nodes, func(other NodeConfig) bool { return other.Number == node.Follows })
 		if of < 0 || node.Share > 0 || node.Empty {
-			return nil, fmt.Errorf("cluster: node %d cannot follow node %d", node.Number, node.Follows)
+			return nil, fmt.Errorf("cluster: node %d cannot be a replica of node %d", node.Number, node.Follows)
 		}
 		shard, _ := state.ShardOf(c.ids[of])
 		own, _ := state.ShardOf(c.ids[i])

@@ -9,55 +9,55 @@ import (
 	"github.com/ember-cluster/ember/sim/cluster/internal/model"
 )
 
-// ownEffect notes what a node does to its data without a client, where that may be more than to
-// delete what has come to its end.
-func (d *driver) ownEffect(effect *keyspace.Effect) {
+// recordNodeDeletion records a deletion that no command caused. Expiry is part of the checker's
+// model, but an eviction must be added to the history.
+func (d *driver) recordNodeDeletion(effect *keyspace.Effect) {
 	if effect.Kind != keyspace.Delete {
 		return
 	}
 	if d.node.MovesKeys() {
-		d.lostOnItsWay(effect.Slot, string(effect.Key))
+		d.recordLostInMigration(effect.Slot, string(effect.Key))
 		return
 	}
-	loss := unseenLoss{slot: effect.Slot, key: string(effect.Key), by: d, effects: len(d.ledger.bytes)}
+	loss := pendingLoss{slot: effect.Slot, key: string(effect.Key), by: d, offset: len(d.ledger.bytes)}
 	bounded, undecided := d.cluster.Config.MaxMemory > 0, d.isUndecided(effect.Slot) || d.isInDoubt(&loss)
-	// the node may have forgotten that the slot has left
+	// the node may have forgotten that the slot has migrated
 	if bounded && !undecided && !d.node.Recalled() {
-		given := d.mayHaveGiven()
+		given := d.possiblyMigrated()
 		undecided = given.Contains(effect.Slot)
 	}
-	if bounded && undecided { // if the slot or the key goes to another node, that has the key
-		d.cluster.lose(d.index, loss)
-		// either may come to serve the slot
+	if bounded && undecided { // if the slot or the key migrates, the other node still has the key
+		d.cluster.addPendingLoss(d.index, loss)
+		// either node may end up serving the slot
 		if mark, marked := d.node.State().MarkOf(effect.Slot); marked {
 			if source := d.cluster.primaryOf(mark.Source); source != nil && source != d {
-				d.cluster.lose(source.index, loss)
+				d.cluster.addPendingLoss(source.index, loss)
 			}
 		}
 	}
-	if hidden := d.node.Space().Hidden(); hidden.Contains(effect.Slot) || d.copies(effect.Slot, string(effect.Key)) {
-		return // the copy of a key that another node serves
+	if hidden := d.node.Space().Hidden(); hidden.Contains(effect.Slot) || d.isCopy(effect.Slot, string(effect.Key)) {
+		return // only a copy of a key that another node serves
 	}
 	h := d.cluster.history
 	_, onItsWay := d.node.State().MarkOf(effect.Slot)
-	given := d.gives()
+	given := d.outgoingSlots()
 	h.deletions = append(h.deletions, deletion{
-		by: d, at: h.instant(d.cluster.World.Now()), effect: d.ledger.latest, wall: d.node.Wall(), shared: onItsWay || !given.Empty() || d.node.Replication() != nil,
+		by: d, at: h.instant(d.cluster.World.Now()), offset: d.ledger.latest, wall: d.node.Wall(), shared: onItsWay || !given.Empty() || d.node.Replication() != nil,
 	})
 	if bounded && !undecided {
-		d.did(d.cluster.history.own(d.cluster.World.Now(), []string{"DEL", string(effect.Key)}))
+		d.recordNodeWrite(d.cluster.history.addNodeOperation(d.cluster.World.Now(), []string{"DEL", string(effect.Key)}))
 	}
 }
 
-// flushing is what a node had when its keys, or those of a slot, were deleted last.
-type flushing struct {
+// flushState caches the node's data just before its latest flush.
+type flushState struct {
 	before model.Contents
-	at     int // of the ledger
+	at     int // offset in the ledger
 }
 
-// flushed notes the keys that a client has deleted by no name, of which the effect is the latest in
-// the ledger.
-func (d *driver) flushed(effect *keyspace.Effect) {
+// recordFlush adds a deletion to the history for each key that a flush removed. The flush must be
+// the ledger's latest mutation.
+func (d *driver) recordFlush(effect *keyspace.Effect) {
 	f := &d.flushing
 	if f.before == nil {
 		f.before = d.ledger.base.Clone()
@@ -69,16 +69,16 @@ func (d *driver) flushed(effect *keyspace.Effect) {
 	for _, key := range slices.Sorted(maps.Keys(f.before)) {
 		slot := slots.Of([]byte(key))
 		mine := effect.Kind == keyspace.FlushAll || effect.Slot == slot
-		// else another node serves it
-		if mine && d.mayServe(slot) && !d.node.Sends(slot, []byte(key)) && !d.copies(slot, key) {
-			d.did(d.cluster.history.own(d.cluster.World.Now(), []string{"DEL", key}))
+		// otherwise another node serves the key
+		if mine && d.mayServe(slot) && !d.node.Sends(slot, []byte(key)) && !d.isCopy(slot, key) {
+			d.recordNodeWrite(d.cluster.history.addNodeOperation(d.cluster.World.Now(), []string{"DEL", key}))
 			d.cluster.handovers.flushes(d, slot, key)
 		}
 	}
 }
 
-// partner returns the node with which this one shares the keys of a slot that moves key by key, and
-// whether that is the slot's source. It is nil if there is none.
+// partner returns the other node of a slot's key-by-key migration, or nil, and whether that node is
+// the source.
 func (d *driver) partner(slot slots.Slot) (other *driver, isSource bool) {
 	mark, marked := d.node.State().MarkOf(slot)
 	if !marked {
@@ -96,20 +96,20 @@ func (d *driver) has(slot slots.Slot, key string) bool {
 	return here
 }
 
-// copies reports whether a slot comes to the node key by key, and the key is still its source's:
-// whatever the node has of it is a copy.
-func (d *driver) copies(slot slots.Slot, key string) bool {
+// isCopy reports whether the node is importing the slot and the source still has the key, so that
+// the node has at most a copy.
+func (d *driver) isCopy(slot slots.Slot, key string) bool {
 	source, isSource := d.partner(slot)
 	return source != nil && isSource && source.has(slot, key)
 }
 
-// lostOnItsWay notes a key that goes from the source of its slot, since the target has taken it, if
-// the target's keys were deleted meanwhile.
-func (d *driver) lostOnItsWay(slot slots.Slot, key string) {
+// recordLostInMigration is called when the source deletes a key that the target has accepted. It
+// records a deletion if the target has been flushed in the meantime.
+func (d *driver) recordLostInMigration(slot slots.Slot, key string) {
 	if !d.has(slot, key) {
-		return // the copy of a collection that comes back begins with a deletion
+		return // the transfer of a returning collection begins with a deletion
 	}
 	if target, isSource := d.partner(slot); target != nil && !isSource && !target.has(slot, key) {
-		d.did(d.cluster.history.own(d.cluster.World.Now(), []string{"DEL", key}))
+		d.recordNodeWrite(d.cluster.history.addNodeOperation(d.cluster.World.Now(), []string{"DEL", key}))
 	}
 }

@@ -12,38 +12,38 @@ import (
 	"github.com/ember-cluster/ember/sim/cluster/internal/model"
 )
 
-// forget tells the checker of the clients' history what they may have seen and a node does not have
-// any more. Some keys may have changed again since the node has loaded them, as by an eviction that
-// the checker knows of: clients see what is there now. Slots that have arrived while the log was
-// off are lost whatever the log has of their way: the node voids that, now or when it hears that
-// they are its own.
-func (c *Cluster) forget(d *driver, before *ledger, base model.Contents, arrived slots.Set) error {
+// recordLostWrites records the keys that clients may have seen in a state that the node has lost. A
+// key may change again before the loss is published, for example by an eviction, so clients see the
+// value at that later time. Slots that arrived while the log was off are lost, whatever the log
+// holds of their migration: the node purges those keys, now or when it learns that it owns the
+// slots.
+func (c *Cluster) recordLostWrites(d *driver, before *ledger, base model.Contents, arrived slots.Set) error {
 	seen, err := before.replay(before.committed)
 	if err != nil {
 		return err
 	}
 	for _, key := range base.Differences(seen) {
-		c.lose(d.index, unseenLoss{slot: slots.Of([]byte(key)), key: key})
+		c.addPendingLoss(d.index, pendingLoss{slot: slots.Of([]byte(key)), key: key})
 	}
 	for _, key := range slices.Sorted(maps.Keys(seen)) {
 		if slot := slots.Of([]byte(key)); arrived.Contains(slot) {
-			c.lose(d.index, unseenLoss{slot: slot, key: key, unlogged: true})
+			c.addPendingLoss(d.index, pendingLoss{slot: slot, key: key, unlogged: true})
 		}
 	}
 	return nil
 }
 
-// revert tells the checker that clients see a key from now on as it is in these contents.
+// revert adds an operation to the history that resets key to its value in now.
 func (c *Cluster) revert(key string, now model.Contents) {
 	args := linearizability.RevertToNothing(key)
 	if held := now[key]; held != nil {
 		args = linearizability.Revert(key, held.Text(), c.sinceEpoch(held.ExpireAt))
 	}
-	c.history.own(c.World.Now(), args)
+	c.history.addNodeOperation(c.World.Now(), args)
 }
 
-// holds returns what the node has now.
-func (d *driver) holds() model.Contents {
+// currentContents returns the node's data according to its ledger.
+func (d *driver) currentContents() model.Contents {
 	now, err := d.ledger.replay(len(d.ledger.bytes))
 	if err != nil {
 		panic("cluster: " + err.Error())
@@ -51,67 +51,67 @@ func (d *driver) holds() model.Contents {
 	return now
 }
 
-// unseenLoss is one that clients see only if the node turns out to serve the slot: it is changing
-// hands, or the node has just started and may have given it away before.
-type unseenLoss struct {
+// pendingLoss is a loss that clients see only if the node turns out to serve the slot. Either the
+// slot is migrating, or the node has just started and may have migrated it earlier.
+type pendingLoss struct {
 	slot slots.Slot
 	key  string
-	// by is the life of the node that has deleted the key by itself, up to where effects is in its
-	// ledger. It is nil if a crash has taken something.
-	by      *driver
-	effects int
-	// unlogged says that the node may have got the slot while its log was off. Then it deletes what
-	// the log has of the slot's way, and has the slot nevertheless.
+	// by is the boot that deleted the key without a command, or nil if a crash caused the loss.
+	by *driver
+	// offset is the end of that deletion in the ledger.
+	offset int
+	// unlogged is set if the node may have acquired the slot while its log was off. It then purges
+	// the logged part of the migration, but owns the slot.
 	unlogged bool
 }
 
-// lose notes a loss that clients may see at a node later.
-func (c *Cluster) lose(index int, loss unseenLoss) {
-	c.data.unseen[index] = append(c.data.unseen[index], loss)
+// addPendingLoss records a loss that clients may see at a node later.
+func (c *Cluster) addPendingLoss(index int, loss pendingLoss) {
+	c.data.pending[index] = append(c.data.pending[index], loss)
 }
 
-// showLosses tells the checker of the losses that clients may see from now on, and forgets those
-// that nobody will see, such as what is left of a slot that has gone to another node.
-func (d *driver) showLosses() {
+// publishLosses adds the pending losses that clients can now see to the history. It drops those
+// that no client will see, such as losses in a slot that has migrated away.
+func (d *driver) publishLosses() {
 	c := d.cluster
-	unseen := c.data.unseen[d.index]
-	if len(unseen) == 0 || d.data.loading { // nobody sees a part of the keys
+	unseen := c.data.pending[d.index]
+	if len(unseen) == 0 || d.data.loading { // clients never see partly loaded data
 		return
 	}
-	undecided, given := d.node.Undecided(), d.gives()
-	if !d.node.Recalled() { // behind a start, a node serves nothing until then
-		undecided = undecided.Union(d.mayHaveGiven())
+	undecided, given := d.node.Undecided(), d.outgoingSlots()
+	if !d.node.Recalled() { // a restarted node serves nothing until then
+		undecided = undecided.Union(d.possiblyMigrated())
 	}
-	c.data.unseen[d.index] = nil
+	c.data.pending[d.index] = nil
 	held := map[*driver]model.Contents{}
 	for _, loss := range unseen {
-		leaves := loss.by != d && given.Contains(loss.slot) // as it is now
+		leaves := loss.by != d && given.Contains(loss.slot) // the key migrates in its current state
 		switch {
 		case !leaves && (undecided.Contains(loss.slot) || d.isInDoubt(&loss)):
-			c.lose(d.index, loss)
+			c.addPendingLoss(d.index, loss)
 		case !d.mayServe(loss.slot):
-			// it may have got the slot before it started, and not know that yet
+			// it may not know yet that it acquired the slot before the restart
 			if !d.node.Recalled() {
-				c.lose(d.index, loss)
+				c.addPendingLoss(d.index, loss)
 			}
 		case loss.by != nil:
-			d.showDeletion(&loss)
+			d.publishDeletion(&loss)
 		default:
 			keeper := d
 			if partner, _ := d.partner(loss.slot); partner != nil && !d.has(loss.slot, loss.key) && partner.has(loss.slot, loss.key) {
-				keeper = partner // which has taken the key
+				keeper = partner // the key has migrated there
 			}
 			if held[keeper] == nil {
-				held[keeper] = keeper.holds()
+				held[keeper] = keeper.currentContents()
 			}
 			c.revert(loss.key, held[keeper])
 		}
 	}
 }
 
-// gives returns the slots that leave the node with all their keys, by an attempt of this start: the
-// next owner begins with what the node has, even if the node itself never comes to serve that.
-func (d *driver) gives() (given slots.Set) {
+// outgoingSlots returns the slots in an atomic migration that this boot of the node started. The
+// target starts with the node's current data, even if the node never serves them.
+func (d *driver) outgoingSlots() (given slots.Set) {
 	state := d.node.State()
 	own, _ := state.ShardOf(d.node.ID())
 	for _, move := range state.Migrations() {
@@ -122,10 +122,10 @@ func (d *driver) gives() (given slots.Set) {
 	return given
 }
 
-// mayHaveGiven returns the slots that an earlier start of the node may have given to others with
-// their keys, for all that the newest configuration says. What the node has lost of all others is
-// lost for whoever gets them, even before the node serves anything.
-func (d *driver) mayHaveGiven() (given slots.Set) {
+// possiblyMigrated returns the slots that an earlier boot may have migrated away, according to the
+// newest configuration. A loss in any other slot affects its next owner too, even before this node
+// serves anything.
+func (d *driver) possiblyMigrated() (given slots.Set) {
 	state := d.cluster.newest()
 	own, _ := state.ShardOf(d.node.ID())
 	for _, shard := range state.Shards() {
@@ -142,16 +142,16 @@ func (d *driver) mayHaveGiven() (given slots.Set) {
 	return given
 }
 
-// isInDoubt reports whether it is still open which of two nodes has a key that one of them has lost
-// while it was on its way, by a crash or since it has deleted the key by itself.
-func (d *driver) isInDoubt(loss *unseenLoss) bool {
+// isInDoubt reports whether it is still undecided which of two nodes has a key that one of them
+// lost or deleted during a key-by-key migration.
+func (d *driver) isInDoubt(loss *pendingLoss) bool {
 	if loss.by == nil {
 		switch partner, isSource := d.partner(loss.slot); {
 		case partner == nil:
 			return false
-		case isSource: // from which the key comes again as long as it is there
+		case isSource: // the source sends the key again as long as it has it
 			return partner.data.loading || partner.has(loss.slot, loss.key)
-		default: // which may have a part or a copy of the key, and is to drop that
+		default: // the target may have a part or a copy of the key, which it will drop
 			return !d.has(loss.slot, loss.key) &&
 				(d.node.Doubts(loss.slot) || partner.data.loading || partner.node.Sends(loss.slot, []byte(loss.key)) || partner.node.GivesBack(loss.slot))
 		}
@@ -159,8 +159,7 @@ func (d *driver) isInDoubt(loss *unseenLoss) bool {
 	own, _ := d.node.State().ShardOf(d.node.ID())
 	mark, marked := d.node.State().MarkOf(loss.slot)
 	switch {
-	// it was on its way back, to be served here when the slot's way has ended
-	case loss.by.index != d.index:
+	case loss.by.index != d.index: // the key was returning, and is served here once the slot closes
 		return marked && mark.Source == own.ID
 	case marked && mark.Target == own.ID && !d.node.Imports(loss.slot):
 		return true
@@ -168,52 +167,51 @@ func (d *driver) isInDoubt(loss *unseenLoss) bool {
 	return d.node.Sends(loss.slot, []byte(loss.key))
 }
 
-// showDeletion tells the checker that a key is gone which the node had deleted by itself, unless a
-// crash has undone that, or the key was on its way and the other node has it.
-func (d *driver) showDeletion(loss *unseenLoss) {
+// publishDeletion adds a deletion by the node to the history, unless a crash has undone it or the
+// other node of a migration has the key.
+func (d *driver) publishDeletion(loss *pendingLoss) {
 	partner, _ := d.partner(loss.slot)
 	if d.has(loss.slot, loss.key) || partner != nil && partner.has(loss.slot, loss.key) {
 		return
 	}
-	number := d.cluster.history.own(d.cluster.World.Now(), []string{"DEL", loss.key})
-	if loss.by == d { // what an earlier life has done and is found done is on the disk
-		d.deed(deed{effects: loss.effects, ordinal: number})
+	number := d.cluster.history.addNodeOperation(d.cluster.World.Now(), []string{"DEL", loss.key})
+	if loss.by == d { // a deletion by an earlier boot is already on disk
+		d.recordWrite(unseenWrite{offset: loss.offset, ordinal: number})
 	}
 }
 
-// mayServe reports whether clients may see a node's keys of a slot, now or later: it owns the slot,
-// or gets it, or nobody does and the keys wait for an owner.
+// mayServe reports whether clients may see the node's keys in a slot, now or later: its shard owns
+// or imports the slot, or the slot is unowned and the keys are not stale.
 func (d *driver) mayServe(slot slots.Slot) bool {
 	state := d.node.State()
 	own, _ := state.ShardOf(d.node.ID())
 	owner, assigned := state.Owner(slot)
 	mark, marked := state.MarkOf(slot)
-	void := d.cluster.data.unstaged[own.ID]
-	return !assigned && !void.Contains(slot) || assigned && owner.ID == own.ID || marked && mark.Target == own.ID
+	stale := d.cluster.data.canceled[own.ID]
+	return !assigned && !stale.Contains(slot) || assigned && owner.ID == own.ID || marked && mark.Target == own.ID
 }
 
-// followStaging notes the moves that a decision has given up, and the slots that their targets have
-// got all the same.
-func (c *Cluster) followStaging(before, after *topology.State) {
+// trackCanceledMigrations records the migrations that a configuration change cancels, and the slots
+// that their targets acquire later.
+func (c *Cluster) trackCanceledMigrations(before, after *topology.State) {
 	for _, move := range before.Migrations() {
 		if still, _ := after.MigrationNamed(move.Name); !move.Committed {
-			c.data.unstaged[move.Target] = c.data.unstaged[move.Target].Union(move.Slots.Subtract(still.Slots))
+			c.data.canceled[move.Target] = c.data.canceled[move.Target].Union(move.Slots.Subtract(still.Slots))
 		}
 	}
 	for _, shard := range after.Shards() {
-		if void := c.data.unstaged[shard.ID]; !void.Empty() {
+		if stale := c.data.canceled[shard.ID]; !stale.Empty() {
 			for _, mark := range after.Marks() {
 				if mark.Target == shard.ID {
-					void.Remove(mark.Slot)
+					stale.Remove(mark.Slot)
 				}
 			}
-			c.data.unstaged[shard.ID] = void.Subtract(after.SlotsOf(shard.ID))
+			c.data.canceled[shard.ID] = stale.Subtract(after.SlotsOf(shard.ID))
 		}
 	}
 }
 
-// sinceEpoch returns when a wall clock that is right shows so many Unix milliseconds, in virtual
-// time; 0 for 0.
+// sinceEpoch converts Unix milliseconds to virtual time. It maps 0 to 0.
 func (c *Cluster) sinceEpoch(wall int64) time.Duration {
 	if wall == 0 {
 		return 0
@@ -221,17 +219,16 @@ func (c *Cluster) sinceEpoch(wall int64) time.Duration {
 	return time.Duration(wall-c.World.Epoch()) * time.Millisecond
 }
 
-// isUndecided reports whether a slot is changing hands, so that nobody sees the node's keys of it
-// yet.
+// isUndecided reports whether a slot's owner is changing, so that no client sees the node's keys in
+// it.
 func (d *driver) isUndecided(slot slots.Slot) bool {
 	undecided := d.node.Undecided()
 	return undecided.Contains(slot)
 }
 
-// replaces reports whether an effect shows that nobody will see a loss of the node: the key comes
-// here once more, alone or with its slot, from whoever has it, or the slot goes since it is
-// another's.
-func (d *driver) replaces(effect *keyspace.Effect, ordinal uint64, loss *unseenLoss) bool {
+// replaces reports whether a mutation cancels a pending loss: the key is migrated here again, alone
+// or with its slot, or the node purges the slot because another shard owns it.
+func (d *driver) replaces(effect *keyspace.Effect, ordinal uint64, loss *pendingLoss) bool {
 	switch {
 	case effect.Slot != loss.slot || effect.Kind == keyspace.Delete || loss.by != nil && loss.by.index != d.index:
 		return false

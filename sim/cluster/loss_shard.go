@@ -7,31 +7,31 @@ import (
 	"github.com/ember-cluster/ember/core/topology"
 )
 
-// forfeits are what no cluster could have kept: the data of a shard of which every copy is gone
-// that had all of them. A copy is gone when its node has started without records that it had
-// written, as after a loss of power unless it syncs always. As long as one is left, nothing is
-// excused.
-type forfeits struct {
-	// whole is, by index of the node, the earliest start from which on it has lost nothing.
-	whole []uint64
-	// ownerless are the slots that were taken from each shard and have no owner since: their keys
-	// wait where they are.
+// allowedLosses tracks the data that no cluster could have kept, because every in-sync member of a
+// shard has lost writes. A member loses writes when it restarts without records that it had
+// written, as after a power loss without appendfsync always. While one in-sync member is intact, no
+// loss is allowed.
+type allowedLosses struct {
+	// intactSince has, for each node, the earliest boot since which it has lost nothing.
+	intactSince []uint64
+	// ownerless has the slots that were removed from each shard and are still unassigned. Their
+	// keys stay in that shard.
 	ownerless map[topology.ShardID]slots.Set
-	// worthless is the epoch of each shard up to which nothing that was committed counts any more,
-	// whoever still says so.
-	worthless map[topology.ShardID]uint64
-	// forfeited are the slots whose data are gone so, or were given up by an operator.
-	forfeited slots.Set
+	// lostEpoch has each shard's epoch up to which committed writes may be lost, even if a node
+	// still reports them as committed.
+	lostEpoch map[topology.ShardID]uint64
+	// slots has the slots whose data were lost in this way, or given up by an operator.
+	slots slots.Set
 }
 
-func newForfeits(nodes int) forfeits {
-	return forfeits{whole: make([]uint64, nodes), ownerless: map[topology.ShardID]slots.Set{}, worthless: map[topology.ShardID]uint64{}}
+func newAllowedLosses(nodes int) allowedLosses {
+	return allowedLosses{intactSince: make([]uint64, nodes), ownerless: map[topology.ShardID]slots.Set{}, lostEpoch: map[topology.ShardID]uint64{}}
 }
 
-// followOwners notes which slots a decision has taken from their shards, or given to one. A slot
-// that an operator has taken from its owner, and that another gets while a fault keeps the node
-// apart that has its keys, is given without them: nobody could ask that node (see checkAdded).
-func (c *Cluster) followOwners(before, after *topology.State) {
+// trackOwners records the slots that a configuration change unassigns or assigns. If an unassigned
+// slot goes to another shard while the node with its keys is unreachable, the keys are lost,
+// because that node could not be asked (see checkAdded).
+func (c *Cluster) trackOwners(before, after *topology.State) {
 	if before.AssignedSlots() == slots.Count && after.AssignedSlots() == slots.Count {
 		return
 	}
@@ -42,13 +42,13 @@ func (c *Cluster) followOwners(before, after *topology.State) {
 	}
 	for _, shard := range before.Shards() {
 		waiting := c.allowed.ownerless[shard.ID]
-		c.allowed.forfeited = c.allowed.forfeited.Union(waiting.Subtract(without).Subtract(after.SlotsOf(shard.ID)).Intersect(c.keyed(after, shard.ID)))
+		c.allowed.slots = c.allowed.slots.Union(waiting.Subtract(without).Subtract(after.SlotsOf(shard.ID)).Intersect(c.slotsWithKeys(after, shard.ID)))
 		c.allowed.ownerless[shard.ID] = waiting.Union(before.SlotsOf(shard.ID)).Intersect(without)
 	}
 }
 
-// keyed returns the slots of which nodes of a shard have keys.
-func (c *Cluster) keyed(state *topology.State, shard topology.ShardID) (all slots.Set) {
+// slotsWithKeys returns the slots in which some node of a shard has keys.
+func (c *Cluster) slotsWithKeys(state *topology.State, shard topology.ShardID) (all slots.Set) {
 	for i, d := range c.nodes {
 		if own, _ := state.ShardOf(c.ids[i]); own.ID == shard && d != nil && d.node != nil {
 			all = all.Union(d.node.Space().Occupied())
@@ -57,8 +57,8 @@ func (c *Cluster) keyed(state *topology.State, shard topology.ShardID) (all slot
 	return all
 }
 
-// survived notes what a node has lost between two starts.
-func (c *Cluster) survived(before, d *driver) {
+// recordRestart records whether a node lost writes between two boots.
+func (c *Cluster) recordRestart(before, d *driver) {
 	if !c.replicated() || before == nil || before.node == nil || d.node == nil {
 		return
 	}
@@ -66,44 +66,45 @@ func (c *Cluster) survived(before, d *driver) {
 	if !lost {
 		return
 	}
-	c.allowed.whole[d.index] = d.node.Boot()
+	c.allowed.intactSince[d.index] = d.node.Boot()
 	state := c.newest()
 	if own, _ := state.ShardOf(d.node.ID()); own.Revision == 0 && own.Primary == d.node.ID() {
-		c.forfeit(state, own.ID)
+		c.allowShardLoss(state, own.ID)
 	}
 }
 
-// decidedCopies notes that a shard goes on without any of the copies that had everything.
-func (c *Cluster) decidedCopies(change topology.Command, before *topology.State) {
+// onInSyncChanged allows the loss of a shard's data if it is reconfigured when none of its in-sync
+// members is intact.
+func (c *Cluster) onInSyncChanged(change topology.Command, before *topology.State) {
 	changed, ok := change.(topology.Reconfigure)
 	if !ok {
 		return
 	}
 	shard, _ := before.Shard(changed.Shard)
 	for _, id := range shard.InSync {
-		copied, _ := shard.CopyOf(id)
-		if i := slices.Index(c.ids, id); i < 0 || copied.Boot >= c.allowed.whole[i] {
+		replica, _ := shard.CopyOf(id)
+		if i := slices.Index(c.ids, id); i < 0 || replica.Boot >= c.allowed.intactSince[i] {
 			return
 		}
 	}
-	c.forfeit(before, shard.ID)
+	c.allowShardLoss(before, shard.ID)
 }
 
-// forfeit excuses what becomes of the keys that a shard has, or that are on their way to it or from
-// it, or wait there for an owner of their slot.
-func (c *Cluster) forfeit(state *topology.State, shard topology.ShardID) {
+// allowShardLoss exempts a shard's slots from the checks, including those migrating to or from it
+// and unassigned slots whose keys it holds.
+func (c *Cluster) allowShardLoss(state *topology.State, shard topology.ShardID) {
 	delete(c.acknowledged, shard)
 	given, _ := state.Shard(shard)
-	c.allowed.worthless[shard] = given.Epoch
-	c.allowed.forfeited = c.allowed.forfeited.Union(state.SlotsOf(shard)).Union(c.allowed.ownerless[shard])
+	c.allowed.lostEpoch[shard] = given.Epoch
+	c.allowed.slots = c.allowed.slots.Union(state.SlotsOf(shard)).Union(c.allowed.ownerless[shard])
 	for _, mark := range state.Marks() {
 		if mark.Source == shard || mark.Target == shard {
-			c.allowed.forfeited.Add(mark.Slot)
+			c.allowed.slots.Add(mark.Slot)
 		}
 	}
 	for _, move := range state.Migrations() {
 		if move.Source == shard || move.Target == shard {
-			c.allowed.forfeited = c.allowed.forfeited.Union(move.Slots)
+			c.allowed.slots = c.allowed.slots.Union(move.Slots)
 		}
 	}
 }

@@ -9,10 +9,10 @@ import (
 	"github.com/ember-cluster/ember/core/topology"
 )
 
-// noteUnasked notes whom the node cannot ask for keys as it executes an operator's command that
-// assigns slots without an owner. They may be back by the time that this is decided, and the new
-// owner may never have missed them.
-func (d *driver) noteUnasked(words [][]byte) {
+// recordUnasked is called when the node executes a command that assigns unowned slots. It records
+// the failed peers, which the node cannot ask whether they have keys there. They may be back when
+// the change commits, so the new owner may never see them as failed.
+func (d *driver) recordUnasked(words [][]byte) {
 	var wanted slots.Set
 	switch {
 	case len(words) > 2 && strings.HasPrefix(strings.ToUpper(string(words[1])), "ADDSLOTS"):
@@ -30,7 +30,7 @@ func (d *driver) noteUnasked(words [][]byte) {
 	}
 }
 
-// withoutOwner returns those of some slots that have none in a configuration.
+// withoutOwner returns the given slots that are unassigned in state.
 func withoutOwner(some slots.Set, state *topology.State) slots.Set {
 	for _, shard := range state.Shards() {
 		some = some.Subtract(state.SlotsOf(shard.ID))
@@ -38,14 +38,14 @@ func withoutOwner(some slots.Set, state *topology.State) slots.Set {
 	return some
 }
 
-// keysOfSlots returns the node's keys in some slots, in order.
+// keysOfSlots returns the node's sorted keys in the given slots.
 func (d *driver) keysOfSlots(some slots.Set) []string {
-	return slices.DeleteFunc(slices.Sorted(maps.Keys(d.holds())), func(key string) bool { return !some.Contains(slots.Of([]byte(key))) })
+	return slices.DeleteFunc(slices.Sorted(maps.Keys(d.currentContents())), func(key string) bool { return !some.Contains(slots.Of([]byte(key))) })
 }
 
-// decidedWithout notes the keys that a decision makes void at members that were not asked. These
-// may delete them before the new owner hears of it.
-func (c *Cluster) decidedWithout(before, after *topology.State) {
+// recordUnaskedKeys records the keys that a configuration change makes stale on members that were
+// not asked. Those members may purge them before the new owner applies the change.
+func (c *Cluster) recordUnaskedKeys(before, after *topology.State) {
 	for i, d := range c.nodes {
 		own, member := after.ShardOf(c.ids[i])
 		if c.data.unasked[i].Empty() || d == nil || !member {
@@ -53,16 +53,16 @@ func (c *Cluster) decidedWithout(before, after *topology.State) {
 		}
 		left := withoutOwner(c.data.unasked[i], after)
 		if given := withoutOwner(c.data.unasked[i], before).Subtract(left).Subtract(after.SlotsOf(own.ID)); !given.Empty() {
-			c.data.voided = append(c.data.voided, d.keysOfSlots(given)...)
+			c.data.staleKeys = append(c.data.staleKeys, d.keysOfSlots(given)...)
 		}
 		c.data.unasked[i] = left
 	}
 }
 
-// voidOthers tells the checker which keys go as the node gets slots that had no owner: those of
-// members that have failed, which nobody could ask whether they hold some. Any other member that
-// holds keys has to object, so those that are missing then are missed.
-func (d *driver) voidOthers(before, state *topology.State) {
+// dropUnaskedKeys is called when the node acquires unowned slots. It adds deletions to the history
+// for the keys that failed members had in them. Any other member with keys must veto the
+// assignment, so the loss of its keys remains a violation.
+func (d *driver) dropUnaskedKeys(before, state *topology.State) {
 	if before.AssignedSlots() == slots.Count {
 		return
 	}
@@ -72,20 +72,20 @@ func (d *driver) voidOthers(before, state *topology.State) {
 	if gained.Empty() {
 		return
 	}
-	void := c.data.voided
-	c.data.voided = nil
+	stale := c.data.staleKeys
+	c.data.staleKeys = nil
 	for i, other := range c.nodes {
 		if other != nil && other != d && d.node.Health(c.ids[i]) == topology.Failed {
-			void = append(void, other.keysOfSlots(gained)...)
+			stale = append(stale, other.keysOfSlots(gained)...)
 		}
 	}
-	for _, key := range void {
+	for _, key := range stale {
 		slot := slots.Of([]byte(key))
 		if !gained.Contains(slot) {
-			c.data.voided = append(c.data.voided, key)
-			// else that was a copy, as of a slot on its way
+			c.data.staleKeys = append(c.data.staleKeys, key)
+			// otherwise the failed member had only a copy, as during a migration
 		} else if _, here := d.node.Space().Peek(slot, []byte(key)); !here {
-			c.history.own(c.World.Now(), []string{"DEL", key})
+			c.history.addNodeOperation(c.World.Now(), []string{"DEL", key})
 		}
 	}
 }

@@ -6,22 +6,21 @@ import (
 	"github.com/ember-cluster/ember/core/topology"
 )
 
-// doubtfulDeed is what a command has done before a crash of its node, to a slot that was about to
-// leave with all its keys.
-type doubtfulDeed struct {
-	deed
+// undoneWrite is a write that its node lost in a crash, but that an atomic migration may already
+// have sent to the target.
+type undoneWrite struct {
+	unseenWrite
 	source topology.ShardID
 	move   topology.MigrationName
-	// attempt is the one under which the slot was leaving. In a later one the target gets what the
-	// node has found again.
+	// attempt identifies that attempt of the migration. A later attempt sends the recovered data.
 	attempt uint64
-	// version is that of the configuration which says so. An older one knows nothing of the move.
+	// version is the configuration version at the time. Older versions do not have the migration.
 	version uint64
 }
 
-// undone takes back what a crash has undone before anybody could see it, unless the slot has gone
-// to another node, or goes, or the shard has had another copy since.
-func (c *Cluster) undone(d *driver, done deed) {
+// recordUndone undoes a write that a crash lost before any client could see it, unless its slot has
+// migrated or is migrating, or the shard has had a replica since.
+func (c *Cluster) recordUndone(d *driver, done unseenWrite) {
 	newest := d.node.State()
 	for _, other := range c.nodes {
 		if other != nil && other.node != nil && other.node.State().Cluster == newest.Cluster && other.node.State().Version > newest.Version {
@@ -32,29 +31,29 @@ func (c *Cluster) undone(d *driver, done deed) {
 	if own.Revision > 0 {
 		return
 	}
-	doubt := doubtfulDeed{deed: done, source: own.ID, version: newest.Version}
+	write := undoneWrite{unseenWrite: done, source: own.ID, version: newest.Version}
 	for _, move := range newest.Migrations() {
 		if done.log != nil && move.Source == own.ID && move.Slots.Contains(done.slot) && move.SourceBoot < d.node.Boot() {
-			doubt.move, doubt.attempt = move.Name, move.Attempt
+			write.move, write.attempt = move.Name, move.Attempt
 		}
 	}
-	c.data.doubtful = append(c.data.doubtful, doubt)
-	c.settleDoubts(newest)
+	c.data.maybeUndone = append(c.data.maybeUndone, write)
+	c.resolveUndone(newest)
 }
 
-// settleDoubts looks whether a configuration says where the slots of doubtful commands have gone.
-func (c *Cluster) settleDoubts(state *topology.State) {
-	c.data.doubtful = slices.DeleteFunc(c.data.doubtful, func(doubt doubtfulDeed) bool {
-		move, underWay := state.MigrationNamed(doubt.move)
-		if state.Version < doubt.version || underWay && move.Attempt == doubt.attempt && !move.Committed {
+// resolveUndone undoes or keeps the writes whose migration has ended in state.
+func (c *Cluster) resolveUndone(state *topology.State) {
+	c.data.maybeUndone = slices.DeleteFunc(c.data.maybeUndone, func(write undoneWrite) bool {
+		move, underWay := state.MigrationNamed(write.move)
+		if state.Version < write.version || underWay && move.Attempt == write.attempt && !move.Committed {
 			return false
 		}
-		owner, assigned := state.Owner(doubt.slot)
-		mark, marked := state.MarkOf(doubt.slot)
-		// key by key: it has what the node has found again
-		comes := marked && mark.Target == doubt.source
-		if doubt.log == nil || !assigned || owner.ID == doubt.source || comes {
-			c.history.undo(doubt.deed)
+		owner, assigned := state.Owner(write.slot)
+		mark, marked := state.MarkOf(write.slot)
+		// a key-by-key import keeps the recovered data
+		comes := marked && mark.Target == write.source
+		if write.log == nil || !assigned || owner.ID == write.source || comes {
+			c.history.undo(write.unseenWrite)
 		}
 		return true
 	})

@@ -6,7 +6,8 @@ import (
 	"testing"
 )
 
-// TestMain has garbage collected as rarely as embersim does: what a run allocates lives to its end, so a third of the time would go into looking at it.
+// TestMain collects garbage as rarely as embersim does. A run's allocations live until it ends, so
+// the default setting would spend a third of the time marking them.
 func TestMain(m *testing.M) {
 	if os.Getenv("GOGC") == "" {
 		debug.SetGCPercent(1600)

@@ -8,32 +8,32 @@ import (
 	"github.com/ember-cluster/ember/transport"
 )
 
-// formerly is an address at which clients found a node, until it moved (sim.FaultMove).
-type formerly struct {
+// oldAddress is a client port that a node had before it moved (sim.FaultMove).
+type oldAddress struct {
 	address transport.Address
 	index   int
 }
 
-// relocate has clients and operators know where a node is that has started, as they would find it by its name.
-func (c *Cluster) relocate(index int) {
+// updateAddress tells clients and operators the address of a node that has started, as DNS would.
+func (c *Cluster) updateAddress(index int) {
 	address := netip.AddrPortFrom(c.hosts[index].Address(), ClientPort)
 	before := c.addresses[index]
 	if address == before {
 		return
 	}
-	c.left = append(c.left, formerly{before, index})
+	c.oldAddresses = append(c.oldAddresses, oldAddress{before, index})
 	c.addresses[index] = address
 	if i := slices.Index(c.members, before); i >= 0 && !c.Config.Nodes[index].Empty {
 		c.members[i] = address
 	}
 }
 
-// nodeAt returns the index of the node at a client port, or of the last one that was there, -1 if none ever was.
+// nodeAt returns the index of the node that has or last had a client port, or -1.
 func (c *Cluster) nodeAt(address transport.Address) int {
 	if i := slices.Index(c.addresses, address); i >= 0 {
 		return i
 	}
-	for _, former := range slices.Backward(c.left) {
+	for _, former := range slices.Backward(c.oldAddresses) {
 		if former.address == address {
 			return former.index
 		}
@@ -41,7 +41,8 @@ func (c *Cluster) nodeAt(address transport.Address) int {
 	return -1
 }
 
-// untold reports whether a node has to learn its own address from others: every other one, in runs in which nodes move.
-func (c *Cluster) untold(index int) bool {
-	return c.Config.Nodes[index].Number%2 == 0 && c.plans(sim.FaultMove)
+// mustLearnAddress reports whether a node must learn its own address from peers. That applies to
+// every second node in runs in which nodes move.
+func (c *Cluster) mustLearnAddress(index int) bool {
+	return c.Config.Nodes[index].Number%2 == 0 && c.hasFault(sim.FaultMove)
 }

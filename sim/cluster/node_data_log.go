@@ -14,8 +14,9 @@ import (
 	"github.com/ember-cluster/ember/storage"
 )
 
-// Values of Config.AppendFsync: those of appendfsync, and FsyncOff for nodes that could keep a log of their data and do not (appendonly no).
-// Without a value nodes have no such log at all, and those that own slots do not go down (Config.Bears).
+// Values of Config.AppendFsync. FsyncOff means appendonly no: the node could keep a data log, but
+// does not. With an empty value nodes have no data log at all, and faults must not stop nodes that
+// own slots (Config.Tolerates).
 const (
 	FsyncAlways      = settings.FsyncAlways
 	FsyncEverySecond = settings.FsyncEverySecond
@@ -25,52 +26,56 @@ const (
 
 var fsyncPolicies = []string{"", FsyncAlways, FsyncEverySecond, FsyncNever, FsyncOff}
 
-// keepsData reports whether a node with this policy writes the changes of its data to a log.
+// keepsData reports whether a node with this policy writes a data log.
 func keepsData(policy string) bool { return policy != "" && policy != FsyncOff }
 
-// dataLog is the log of the changes of a node's data, on the host's disk beside the node's own. What is appended is written at once, so that
-// only a loss of power can take it.
+// dataLog is a node's data log, on the same disk as its node log. Appended records are written at
+// once, so only a power loss can lose them.
 type dataLog struct {
-	log *storage.Log // nil where there is none
+	log *storage.Log // nil if there is no data log
 	logSync
 	disk   *slowDisk
 	policy string
-	// powerLosses is how often the host had lost power when the log was opened.
+	// powerLosses is the host's count of power losses when the log was opened.
 	powerLosses int
 	draws       *random.Moments
-	// failure is what has ended the log, if anything has, until it is open again.
+	// failure is the log's first error, until the log is reopened.
 	failure error
-	// due says that a sync or a word about what is written is on its way, wanted that the node wants one whatever the policy says.
+	// due is set while a sync or a report of written records is scheduled. wanted is set if the
+	// node has requested a sync regardless of the policy.
 	due, wanted bool
-	// asked is the last record that the node has wanted written, persisted the last one that it was told of.
+	// asked is the last record that the node appended, and persisted the last one reported to it as
+	// persisted.
 	asked, persisted uint64
-	// unsynced is how many bytes were appended since the last sync began.
+	// unsynced counts the bytes appended since the last sync began.
 	unsynced int64
-	// unloaded are records that the node has still to be handed, of which the first is at the position first; read and size count bytes.
-	unloaded   [][]byte
-	first      uint64
+	// unloaded has the recovered records that the node has not received yet.
+	unloaded [][]byte
+	// first is the position of unloaded[0].
+	first uint64
+	// read and size count the loaded and the recovered bytes.
 	read, size int64
-	// loading is set until the node has them all.
-	loading bool
-	lent    []lentRecord
+	// loading is set until the node has received all recovered records.
+	loading  bool
+	borrowed []borrowedRecord
 }
 
-// lentRecord is a record whose memory the node must leave as it is until it is told that the record is persisted.
-type lentRecord struct {
+// borrowedRecord is a record whose buffer the node must not change until it is persisted.
+type borrowedRecord struct {
 	position uint64
 	bytes    []byte
 	sum      uint32
 }
 
-func (r *lentRecord) changed() bool { return crc32.ChecksumIEEE(r.bytes) != r.sum }
+func (r *borrowedRecord) changed() bool { return crc32.ChecksumIEEE(r.bytes) != r.sum }
 
-// dataTimer does what is due for the data log.
+// dataTimer handles a timer of the data log.
 func (d *driver) dataTimer(token uint64) {
 	switch token {
 	case tokenLoad:
 		d.load()
 	case tokenDataDue:
-		if d.data.due && !d.data.syncing { // else the node has wanted one before
+		if d.data.due && !d.data.syncing { // otherwise the node has requested an earlier sync
 			d.beginDataSync()
 		}
 	case tokenDataWritten:
@@ -88,7 +93,7 @@ func (d *driver) dataTimer(token uint64) {
 	}
 }
 
-// openData opens the log of the data, if the node keeps one, and reads what it holds.
+// openData opens and reads the data log, if the node keeps one.
 func (d *driver) openData() error {
 	l := &d.data
 	*l = dataLog{policy: d.cluster.configOf(d.host).AppendFsync, first: 1, powerLosses: d.host.PowerLosses()}
@@ -111,11 +116,11 @@ func (d *driver) openData() error {
 		return fmt.Errorf("data: %w", err)
 	}
 	l.log, l.asked, l.persisted = log, log.Last(), log.Last()
-	d.cluster.outlived(d)
+	d.cluster.recordKilled(d)
 	return nil
 }
 
-// configureData follows a change of appendonly and appendfsync, which comes into force behind this.
+// configureData handles a change of appendonly or appendfsync, just before the node applies it.
 func (d *driver) configureData(changed *settings.Settings) error {
 	l := &d.data
 	had := keepsData(l.policy)
@@ -134,24 +139,26 @@ func (d *driver) configureData(changed *settings.Settings) error {
 	case l.loading || !keepsData(l.policy):
 	case !had:
 		d.host.After(0, tokenDataBegin)
-	case l.failure == nil: // what waits is synced at once
+	case l.failure == nil: // sync pending records at once
 		l.due = true
 		d.beginDataSync()
 	}
 	return nil
 }
 
-// beginData has the node go on in the log of its data, which it has been without. What that holds is out of date: the node writes all keys anew.
+// beginData resumes the data log after it was off. Its contents are outdated, so the node rewrites
+// it.
 func (d *driver) beginData() {
 	l := &d.data
-	if !keepsData(l.policy) || l.log == nil || l.failure != nil { // if it has failed, the node is told when it is open again
+	// after a failure, reopenData tells the node
+	if !keepsData(l.policy) || l.log == nil || l.failure != nil {
 		return
 	}
-	d.ledger.begin(l.log.Last())
+	d.ledger.beginGap(l.log.Last())
 	d.step(&core.LogReopened{Log: core.DataLog, Position: l.log.Last()})
 }
 
-// openDataLog opens the log of a node's data, and hands over what it holds.
+// openDataLog opens a data log and calls found for each record.
 func openDataLog(disk storage.Directory, segment int64, salt uint64, found func(position uint64, record []byte)) (*storage.Log, error) {
 	return storage.OpenLog(disk, storage.LogOptions{
 		Name: "data", Unguarded: true, Salt: salt, SegmentSize: segment,
@@ -162,7 +169,7 @@ func openDataLog(disk storage.Directory, segment int64, salt uint64, found func(
 	})
 }
 
-// load hands the node some more of the records that its log holds. How many is drawn.
+// load passes a random number of the recovered records to the node.
 func (d *driver) load() {
 	l, draw := &d.data, d.data.draws.At(d.cluster.World.Now())
 	count := len(l.unloaded)
@@ -184,15 +191,15 @@ func (d *driver) load() {
 	}
 }
 
-// loadPause is the mean time between two parts of the data that a node loads.
+// loadPause is the mean time between two batches of loaded records.
 const loadPause = 5 * time.Millisecond
 
-// appendData writes a record of the data log and sees to what the policy asks for.
+// appendData writes a record to the data log, and schedules a sync according to the policy.
 func (d *driver) appendData(effect *core.Effect) {
 	l := &d.data
 	l.asked = max(l.asked, effect.Position)
 	if l.loading || l.log == nil {
-		d.cluster.World.Fail(sim.Violation, "data log", fmt.Sprintf("%s appends record %d to a log that is not there yet", d.host.Name(), effect.Position))
+		d.cluster.World.Fail(sim.Violation, "data log", fmt.Sprintf("%s appended record %d before its data log was ready", d.host.Name(), effect.Position))
 		return
 	}
 	if l.failure != nil {
@@ -204,38 +211,38 @@ func (d *driver) appendData(effect *core.Effect) {
 		return
 	}
 	if position != effect.Position {
-		panic(fmt.Sprintf("cluster: the data log numbers a record %d that the node calls %d", position, effect.Position))
+		panic(fmt.Sprintf("cluster: the data log put a record at position %d, but the node expected %d", position, effect.Position))
 	}
 	d.ledger.wrote(position, shard.Ends(effect.Bytes))
 	l.unsynced += int64(len(effect.Bytes))
 	if !d.cluster.Config.Unchecked {
-		l.lent = append(l.lent, lentRecord{position, effect.Bytes, crc32.ChecksumIEEE(effect.Bytes)})
+		l.borrowed = append(l.borrowed, borrowedRecord{position, effect.Bytes, crc32.ChecksumIEEE(effect.Bytes)})
 	}
 	if !l.due {
-		d.dueData()
+		d.scheduleDataSync()
 	}
 }
 
-// releaseData drops records that the node does not need any more, once those are durable by which they are needless.
+// releaseData drops the records before a position, once the records that replace them are durable.
 func (d *driver) releaseData(before uint64) {
 	l := &d.data
 	if l.release = before; before == 0 || l.failure != nil || l.busy() {
 		return
 	}
 	l.release = 0
-	d.ledger.whole(l.asked)
+	d.ledger.closeGaps(l.asked)
 	if l.policy == FsyncNever {
 		var durable uint64
 		if durable, l.failure = l.log.Sync(); l.failure != nil {
 			return
 		}
-		d.cluster.promised(d, durable)
+		d.cluster.recordSynced(d, durable)
 	}
 	l.failure = l.log.Release(before)
 }
 
-// dueData sees to it that what was appended is persisted as the policy asks.
-func (d *driver) dueData() {
+// scheduleDataSync schedules what the policy requires for the appended records.
+func (d *driver) scheduleDataSync() {
 	l := &d.data
 	l.due = true
 	switch {
@@ -248,12 +255,12 @@ func (d *driver) dueData() {
 	}
 }
 
-// syncData has the log synced behind what is on its way.
+// syncData handles the node's request for a sync, which follows any sync in progress.
 func (d *driver) syncData() {
 	switch l := &d.data; {
 	case !l.due:
 		l.wanted = true
-		d.dueData()
+		d.scheduleDataSync()
 	case l.policy == settings.FsyncEverySecond && !l.syncing:
 		d.beginDataSync()
 	default:
@@ -263,7 +270,7 @@ func (d *driver) syncData() {
 
 func (d *driver) beginDataSync() {
 	if d.data.syncing {
-		return // what comes meanwhile has another one behind it
+		return // dataSynced schedules another sync for later records
 	}
 	d.data.syncing, d.data.wanted = true, false
 	d.host.After(0, tokenDataSyncBegins)
@@ -273,11 +280,11 @@ func (d *driver) beginDataSync() {
 func (d *driver) dataSyncBegins() {
 	if l := &d.data; l.failure == nil {
 		l.unsynced = 0
-		l.begins(l.log, l.disk, l.draws.At(d.cluster.World.Now()))
+		l.begin(l.log, l.disk, l.draws.At(d.cluster.World.Now()))
 	}
 }
 
-// dataWritten tells the node that all is written, which is all that the policy asks for.
+// dataWritten tells the node that all records are written, which suffices for appendfsync no.
 func (d *driver) dataWritten() {
 	d.data.due = false
 	if d.data.failure == nil {
@@ -285,11 +292,11 @@ func (d *driver) dataWritten() {
 	}
 }
 
-// dataSynced tells the node what is durable, and sees to what was appended meanwhile.
+// dataSynced tells the node which records are durable, and schedules a sync for later ones.
 func (d *driver) dataSynced() {
 	l := &d.data
 	l.due = false
-	position, err := l.ends(l.log)
+	position, err := l.end(l.log)
 	if l.failure != nil {
 		return
 	}
@@ -297,23 +304,24 @@ func (d *driver) dataSynced() {
 		d.failData(err)
 		return
 	}
-	d.cluster.promised(d, position)
+	d.cluster.recordSynced(d, position)
 	if d.releaseData(l.release); l.failure != nil {
-		d.tellDataFailed()
+		d.reportDataFailure()
 		return
 	}
 	d.persistedData(position, false)
 }
 
-// persistedData tells the node up to where its records are as durable as it wants them, or at least written.
+// persistedData tells the node that its records up to position are synced or, if written is set,
+// only written.
 func (d *driver) persistedData(position uint64, written bool) {
 	l := &d.data
-	for len(l.lent) > 0 && l.lent[0].position <= position {
-		if l.lent[0].changed() {
-			d.cluster.World.Fail(sim.Violation, "lent record", fmt.Sprintf("%s has changed record %d of its data log before it was persisted", d.host.Name(), l.lent[0].position))
+	for len(l.borrowed) > 0 && l.borrowed[0].position <= position {
+		if l.borrowed[0].changed() {
+			d.cluster.World.Fail(sim.Violation, "lent record", fmt.Sprintf("%s modified the buffer of data log record %d before it was persisted", d.host.Name(), l.borrowed[0].position))
 			return
 		}
-		l.lent = l.lent[1:]
+		l.borrowed = l.borrowed[1:]
 	}
 	l.persisted = max(l.persisted, position)
 	if l.policy == settings.FsyncAlways {
@@ -321,24 +329,25 @@ func (d *driver) persistedData(position uint64, written bool) {
 	}
 	d.step(&core.Persisted{Log: core.DataLog, Position: position, Written: written})
 	if l.failure == nil && !l.due && (l.wanted || l.log.Last() > position) {
-		d.dueData()
+		d.scheduleDataSync()
 	}
 }
 
-// failData tells the node that its data log has ended, and has it opened again later: a file whose sync has failed is not synced again.
+// failData tells the node that its data log has failed, and schedules a reopen, because a file must
+// not be synced again after a failed sync.
 func (d *driver) failData(err error) {
 	d.data.failure = err
-	d.tellDataFailed()
+	d.reportDataFailure()
 }
 
-func (d *driver) tellDataFailed() {
-	d.data.knowsFailure = true
+func (d *driver) reportDataFailure() {
+	d.data.failureReported = true
 	d.step(&core.LogFailed{Log: core.DataLog, Reason: d.data.failure.Error()})
 	d.host.After(reopenAfter, tokenDataReopen)
 }
 
-// reopenData opens the data log again that has failed, as soon as the disk lets it. If the disk has lost what it had promised to keep, it stays
-// as it is.
+// reopenData reopens a failed data log, and retries until the disk works. If the disk has lost
+// synced data, the log stays failed.
 func (d *driver) reopenData() {
 	l := &d.data
 	l.finish()
@@ -350,16 +359,16 @@ func (d *driver) reopenData() {
 		d.host.After(reopenAfter, tokenDataReopen)
 		return
 	}
-	l.failure, l.knowsFailure, l.syncing, l.release, l.due, l.wanted = nil, false, false, 0, false, false
-	l.lent, l.unsynced, l.persisted = nil, 0, l.log.Last()
+	l.failure, l.failureReported, l.syncing, l.release, l.due, l.wanted = nil, false, false, 0, false, false
+	l.borrowed, l.unsynced, l.persisted = nil, 0, l.log.Last()
 	if l.persisted < l.asked {
-		d.ledger.begin(l.persisted)
+		d.ledger.beginGap(l.persisted)
 	}
-	if err := d.cluster.checkPromised(d, l.persisted); err != nil {
+	if err := d.cluster.checkSynced(d, l.persisted); err != nil {
 		d.cluster.World.Fail(sim.Violation, "durable data", err.Error())
 		return
 	}
-	d.cluster.promised(d, l.persisted)
+	d.cluster.recordSynced(d, l.persisted)
 	d.ledger.commit(l.persisted)
 	d.step(&core.LogReopened{Log: core.DataLog, Position: l.persisted})
 }

@@ -8,9 +8,9 @@ import (
 	"github.com/ember-cluster/ember/sim"
 )
 
-// restless is a cluster whose nodes lose power and are killed all the time.
-func restless(seed uint64, appendFsync string) (Config, sim.Plan) {
-	config, plan := small(seed)
+// crashingRun returns a run whose nodes frequently lose power or are killed.
+func crashingRun(seed uint64, appendFsync string) (Config, sim.Plan) {
+	config, plan := smallRun(seed)
 	config.AppendFsync = appendFsync
 	for at := time.Second; at < config.Chaos; at += 700 * time.Millisecond {
 		f := sim.Fault{At: at, Kind: sim.FaultCrash, Hosts: []string{nodeName(1 + int(at/time.Millisecond)%3)}, For: 50 * time.Millisecond}
@@ -22,11 +22,11 @@ func restless(seed uint64, appendFsync string) (Config, sim.Plan) {
 	return config, plan
 }
 
-// Nodes that own slots lose power, and what is there after that is what each policy promises.
+// After a power loss, nodes have the data that their appendfsync policy guarantees.
 func TestKeysSurvive(t *testing.T) {
 	for _, policy := range fsyncPolicies[1:] {
 		for seed := range uint64(5) {
-			config, plan := restless(seed, policy)
+			config, plan := crashingRun(seed, policy)
 			r, err := Run("test", config, plan)
 			if err != nil {
 				t.Fatal(err)
@@ -35,7 +35,7 @@ func TestKeysSurvive(t *testing.T) {
 				t.Errorf("%s, seed %d: %s: %s: %s", policy, seed, r.Verdict, r.Check, r.Detail)
 			}
 			lost := 0
-			for _, o := range r.History.ownOperations {
+			for _, o := range r.History.nodeOperations {
 				if o.args[0] == "REVERT" {
 					lost++
 				}
@@ -45,10 +45,10 @@ func TestKeysSurvive(t *testing.T) {
 	}
 }
 
-// Wherever the power fails, a node comes back with the data of one record.
+// After a power loss at any point, a node recovers the data as of one record.
 func TestDataSurviveEveryCrashPoint(t *testing.T) {
 	for _, policy := range fsyncPolicies[1:4] {
-		config, plan := small(3)
+		config, plan := smallRun(3)
 		config.Nodes, config.Chaos = config.Nodes[:1], 1500*time.Millisecond
 		plan.Inputs = slices.DeleteFunc(plan.Inputs, func(in sim.Input) bool { return in.At >= config.Chaos })
 		config.AppendFsync, config.Rehearse, config.LogSegment = policy, true, 3000
@@ -56,8 +56,8 @@ func TestDataSurviveEveryCrashPoint(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		if r := finish(c); r.Verdict != sim.OK || c.rehearsals[0].trials < 100 {
-			t.Errorf("%s: %d crashes: %s: %s", policy, c.rehearsals[0].trials, r.Verdict, r.Detail)
+		if r := finish(c); r.Verdict != sim.OK || c.crashChecks[0].trials < 100 {
+			t.Errorf("%s: %d crashes: %s: %s", policy, c.crashChecks[0].trials, r.Verdict, r.Detail)
 		}
 	}
 }

@@ -22,99 +22,106 @@ const (
 
 // Tokens of a driver's timers.
 const (
-	tokenWake       = iota + 1 // hand the gathered client input to the node
-	tokenSync                  // the sync of the log is done
-	tokenSyncBegins            // it has begun
-	tokenDrained               // what was sent to some clients has left
-	tokenClose                 // some streams of the bus are closed
-	tokenReopen                // the log that has failed is tried again
+	tokenWake       = iota + 1 // pass the batched client input to the node
+	tokenSync                  // the node log's sync ends
+	tokenSyncBegins            // the node log's sync begins
+	tokenDrained               // some clients' output buffers have drained
+	tokenClose                 // close bus streams
+	tokenReopen                // reopen the failed node log
 
-	// The same of the data log, of which some more is loaded, and which is to be synced or is written.
+	// Timers of the data log; see dataTimer.
 	tokenLoad
 	tokenDataDue
 	tokenDataWritten
 	tokenDataSyncBegins
 	tokenDataSync
 	tokenDataReopen
-	tokenRepeated  // a datagram comes once more
-	tokenDataBegin // the node is to have a log of its data again
-	tokenSeeds     // the names of the seed peers are looked up
-	tokenCalled    // servers outside of the cluster are not found
+
+	tokenDuplicate // deliver duplicated datagrams
+	tokenDataBegin // resume the data log after it was off
+	tokenSeeds     // resolve the seed peers' names
+	tokenCalled    // fail the calls to external servers
 	tokenDiscarded // the data that a full sync will erase are saved
 )
 
-// saveTime is how long a node takes to save the data that a full sync will erase. No file is written.
+// saveTime is how long a node takes to save the data that a full sync will erase. No file is
+// written.
 const saveTime = 50 * time.Millisecond
 
-// driver is the simulator's host of one node: what embernode's loop is in production.
+// driver runs one boot of a node in the simulator, as embernode's event loop does in production.
 type driver struct {
 	cluster *Cluster
-	index   int // of the node in the cluster
+	index   int // the node's index in the cluster
 	host    *sim.Host
 	node    *core.Node
-	began   time.Duration // when this life did
+	began   time.Duration // when this boot began
 	log     *storage.Log
 	clients transport.Bus // the port for clients
 	bus     transport.Bus // the port for other nodes
-	sealed  *sealedPort   // what is sealed there; nil without a secret
+	sealed  *sealedPort   // nil unless Config.Sealed is set
 	streams streamNames
 	conns   connectionNames
-	// latestLog is that of the client whose command has begun last. While a script is suspended it stays that of its client, who may leave, and whose number another one
-	// may get.
+	// latestLog belongs to the client whose command began last. It stays the same while a script is
+	// suspended, because the script's client may disconnect and its ID be reused.
 	latestLog *connectionLog
 
-	// batch is what clients have sent since the node last looked. Its bytes are copies, in arena.
+	// batch is the client input since the last wake-up. Its bytes are copied into arena.
 	batch  core.ClientBatch
 	arena  []byte
-	asleep bool // no wake-up is on its way
-	// due is the node's deadline, if dueKnown is set: only a step changes it.
+	asleep bool // no wake-up is scheduled
+	// due caches the node's deadline if dueKnown is set. Only a step changes it.
 	due      time.Duration
 	dueKnown bool
-	// datagram and streamData are memory of events.
+	// datagram and streamData are reused for events.
 	datagram   core.Datagram
 	streamData core.StreamData
-	// wakes draws how long the node sleeps on arrived input, which decides where batches end.
+	// wakes draws the delay between input and wake-up, which decides where batches end.
 	wakes   *random.Moments
-	drained []core.ClientID // those whose replies are on their way out
-	called  []uint64        // calls to other servers, of which a simulated world has none
+	drained []core.ClientID // clients whose output is still draining
+	called  []uint64        // pending calls to external servers, which do not exist here
 	sync    logSync
-	disk    *slowDisk // that of the log
-	// closing are streams that the node has closed and that are open still: what is read from them meanwhile comes to the node.
+	disk    *slowDisk // the node log's disk
+	// closing has the streams that the node has closed but the driver has not. Their input still
+	// reaches the node.
 	closing []transport.StreamID
-	// spoke is set once the node has said something to others.
-	spoke bool
-	// logFailure is what has ended the log, if anything has, until it is open again.
+	// hasSent is set once the node has sent a message to a peer.
+	hasSent bool
+	// logFailure is the node log's first error, until the log is reopened.
 	logFailure error
 	data       dataLog
-	ledger     ledger
-	logged     logged
-	flushing   flushing
-	recall     recall
-	boot       announcement
-	pause      wakefulness
-	// received are the connections of operators.
-	received map[core.ClientID]*orderReceived
-	watched  watched
-	// busBytes counts what the node has sent to others in this life, and received from them.
-	busBytes int64
-	peers    incarnationsHeld
-	heard    heard
-	probing  probing
-	repeated repeated
-	sighted  sightingsHeld
-	// configurations counts those that the node has had in force in this life.
+
+	// The remaining fields belong to the checks and to the injection of duplicates.
+
+	ledger   ledger
+	logged   logPositions
+	flushing flushState
+	durable  durableState
+	boot     bootRecord
+	pause    pauseState
+	// received has the state of each operator's connection.
+	received map[core.ClientID]*receivedCommand
+	observed observedConfig
+	// busBytes counts the bytes that this boot has sent and received on the bus.
+	busBytes      int64
+	peers         peerIncarnations
+	gossipSeen    gossipSnapshot
+	probing       probing
+	duplicates    duplicates
+	observedBoots observedBoots
+	// configurations counts the distinct slot maps that this boot has had.
 	configurations int
-	// slots is what a client should know of the latest of these, and noted the configuration that it was last compared with.
+	// slots is the latest of those slot maps.
 	slots *slotCache
-	noted *topology.State
-	// importsIn is the configuration by which the node's imports were checked last.
+	// slotsConfig is the configuration that slots was last compared with.
+	slotsConfig *topology.State
+	// importsIn is the configuration for which checkImports last ran.
 	importsIn *topology.State
 }
 
-// bootNode is the program of a node's host.
+// bootNode returns the program of a node's host.
 func (c *Cluster) bootNode(index int) sim.Program {
 	return program{func(h *sim.Host) sim.Process {
-		c.vanish(index)
+		c.abandonSyncs(index)
 		d := &driver{cluster: c, index: index, host: h, began: c.World.Now(), asleep: true, wakes: h.Moments("wakes")}
 		d.clients, d.bus = h.Listen(ClientPort), h.Listen(BusPort)
 		if c.Config.Sealed {
@@ -122,15 +129,15 @@ func (c *Cluster) bootNode(index int) sim.Program {
 		}
 		d.streams.init()
 		d.conns.init()
-		c.refusals[index] = d.open()
-		if err := c.refusals[index]; err != nil {
+		c.startErrors[index] = d.open()
+		if err := c.startErrors[index]; err != nil {
 			h.Crash(err.Error())
 			return d
 		}
-		c.survived(c.nodes[index], d)
+		c.recordRestart(c.nodes[index], d)
 		c.handovers.restart(d)
 		c.nodes[index] = d
-		c.relocate(index)
+		c.updateAddress(index)
 		d.step(&core.Start{})
 		if d.data.loading {
 			d.host.After(0, tokenLoad)
@@ -140,29 +147,29 @@ func (c *Cluster) bootNode(index int) sim.Program {
 	}}
 }
 
-// vanish ends what the latest life of a node has left on its way to the disk.
-func (c *Cluster) vanish(index int) {
+// abandonSyncs ends the syncs that a node's latest boot left unfinished.
+func (c *Cluster) abandonSyncs(index int) {
 	if d := c.nodes[index]; d != nil {
-		d.sync.vanish()
-		d.data.vanish()
+		d.sync.close()
+		d.data.close()
 	}
 }
 
-// open recovers the log and makes the node from it.
+// open recovers the logs and creates the node.
 func (d *driver) open() error {
 	recovered, log, err := d.openLog()
 	if err != nil {
 		return err
 	}
 	d.log = log
-	if err := d.recall.recovered(recovered.Records); err != nil {
+	if err := d.durable.recovered(recovered.Records); err != nil {
 		return err
 	}
 	if err := d.openData(); err != nil {
 		return err
 	}
 	options := d.cluster.nodeOptions(d.index)
-	if d.cluster.untold(d.index) {
+	if d.cluster.mustLearnAddress(d.index) {
 		options.Announce.Host = ""
 	}
 	options.Random = random.New(d.host.Moments("node").At(d.cluster.World.Now()).Uint64())
@@ -176,14 +183,15 @@ func (d *driver) open() error {
 	if d.node, err = core.New(options, recovered); err != nil {
 		return err
 	}
-	if empty := d.cluster.Config.Nodes[d.index].Empty; empty && d.cluster.spoken[d.index] == 0 { // an identity that was drawn and never told counts for nothing
+	// an ID that the node never used in a message may be replaced
+	if empty := d.cluster.Config.Nodes[d.index].Empty; empty && d.cluster.usedBoots[d.index] == 0 {
 		d.cluster.ids[d.index] = d.node.ID()
-		d.cluster.named++
+		d.cluster.identified++
 	}
 	return nil
 }
 
-// recoverLog opens a node's log and reads what it holds.
+// recoverLog opens a node log and reads its records.
 func recoverLog(disk storage.Directory, segment int64, salt uint64) (core.Recovered, *storage.Log, error) {
 	var recovered core.Recovered
 	log, err := storage.OpenLog(disk, storage.LogOptions{
@@ -207,7 +215,8 @@ func (d *driver) NextDeadline() time.Duration {
 		return sim.Never
 	}
 	if !d.dueKnown {
-		d.due, d.dueKnown = max(d.node.NextDeadline(), d.host.Now()), true // a past one is no sign that the node was stopped
+		// a deadline in the past would look like a pause
+		d.due, d.dueKnown = max(d.node.NextDeadline(), d.host.Now()), true
 	}
 	return d.due
 }
@@ -237,7 +246,7 @@ func (d *driver) timer(token uint64) {
 	case tokenSyncBegins:
 		d.syncBegins()
 	case tokenDrained:
-		d.tellDrained()
+		d.reportDrained()
 	case tokenClose:
 		d.closeStreams()
 	case tokenReopen:
@@ -246,8 +255,8 @@ func (d *driver) timer(token uint64) {
 		d.lookUpSeeds()
 	case tokenDiscarded:
 		d.step(&core.DiscardedSaved{Failed: d.data.failure != nil})
-	case tokenRepeated:
-		d.repeat()
+	case tokenDuplicate:
+		d.deliverDuplicates()
 	case tokenCalled:
 		called := d.called
 		d.called = nil
@@ -259,7 +268,8 @@ func (d *driver) timer(token uint64) {
 	}
 }
 
-// clientEvent gathers input; connections that open or close are told to the node behind the input that came before.
+// clientEvent batches client input. It flushes the batch before it reports an opened or closed
+// connection, to keep the order.
 func (d *driver) clientEvent(e *sim.Event) {
 	switch e.Kind {
 	case sim.EventStreamOpened:
@@ -279,7 +289,7 @@ func (d *driver) clientEvent(e *sim.Event) {
 	}
 }
 
-// gather keeps input until the node wakes up. How long that takes is drawn, so that batches end anywhere.
+// gather buffers input until the node wakes up. The delay is random, so that batches end anywhere.
 func (d *driver) gather(client core.ClientID, data []byte) {
 	start := len(d.arena)
 	d.arena = append(d.arena, data...)
@@ -290,7 +300,7 @@ func (d *driver) gather(client core.ClientID, data []byte) {
 	}
 }
 
-// wake hands over the gathered input.
+// wake passes the batched input to the node.
 func (d *driver) wake() {
 	d.asleep = true
 	if len(d.batch.Inputs) == 0 {
@@ -309,12 +319,12 @@ func (d *driver) busEvent(e *sim.Event) {
 	d.fromPeer(e)
 }
 
-// fromPeer hands the node what other nodes send.
+// fromPeer passes a bus event to the node.
 func (d *driver) fromPeer(e *sim.Event) {
 	d.busBytes += int64(len(e.Data))
 	switch e.Kind {
 	case sim.EventDatagram:
-		d.repeatLater(e)
+		d.maybeDuplicate(e)
 		d.datagram = core.Datagram{From: e.From, Bytes: e.Data}
 		d.step(&d.datagram)
 	case sim.EventStreamOpened:
@@ -333,24 +343,25 @@ func (d *driver) fromPeer(e *sim.Event) {
 	}
 }
 
-// step gives the node one event and carries out its effects. If one of them has ended the log, the node is told so next.
+// step gives the node one event and carries out the effects. If one of them makes a log fail, it
+// reports that in a further step.
 func (d *driver) step(event core.Event) {
 	if d.node == nil {
 		return
 	}
-	d.noteStop()
+	d.recordPause()
 	d.dueKnown = false
 	if !d.cluster.Config.Unchecked && d.cluster.reconfigures() {
-		d.receive(event) // before it is executed
+		d.receive(event) // before the node executes it
 	}
 	effects := d.node.Step(core.Clock{Now: d.host.Now(), Wall: d.host.Wall()}, event)
-	if !d.cluster.Config.Unchecked && carriesGossip(event) && d.heardMore() {
+	if !d.cluster.Config.Unchecked && carriesGossip(event) && d.gossipChanged() {
 		if err := d.cluster.checkIncarnations(d); err != nil {
 			d.cluster.World.Fail(sim.Violation, "incarnations", err.Error())
 		}
 	}
-	if _, heard := event.(*core.Datagram); heard && d.cluster.moves {
-		if err := d.checkSightings(); err != nil {
+	if _, heard := event.(*core.Datagram); heard && d.cluster.hostsMove {
+		if err := d.checkObservedAddresses(); err != nil {
 			d.cluster.World.Fail(sim.Violation, "whereabouts", err.Error())
 		}
 	}
@@ -358,27 +369,29 @@ func (d *driver) step(event core.Event) {
 	for i := range effects {
 		d.carryOut(&effects[i])
 	}
-	d.takeBack(event, effects)
-	d.cluster.stepped(d)
-	if d.logFailure != nil && !d.sync.knowsFailure { // by now: what is told is a step of its own, in which the other log may fail
-		d.tellLogFailed()
+	d.reclaimBuffers(event, effects)
+	d.cluster.afterStep(d)
+	// checked separately, because each report is a step in which the other log may fail
+	if d.logFailure != nil && !d.sync.failureReported {
+		d.reportLogFailure()
 	}
-	if d.data.failure != nil && !d.data.knowsFailure {
-		d.tellDataFailed()
+	if d.data.failure != nil && !d.data.failureReported {
+		d.reportDataFailure()
 	}
 }
 
-// carriesGossip reports whether an event may change what a node believes of incarnations.
+// carriesGossip reports whether an event may change the incarnations that a node knows.
 func carriesGossip(event core.Event) bool {
 	switch event.(type) {
-	case *core.Datagram, *core.StreamData, *core.Persisted, *core.DeadlineReached: // by the last two it may begin
+	// the last two can start gossip
+	case *core.Datagram, *core.StreamData, *core.Persisted, *core.DeadlineReached:
 		return true
 	}
 	return false
 }
 
 func (d *driver) carryOut(effect *core.Effect) {
-	if check, err := d.checkSaid(effect); err != nil {
+	if check, err := d.checkOutput(effect); err != nil {
 		d.cluster.World.Fail(sim.Violation, check, err.Error())
 		return
 	}
@@ -395,12 +408,12 @@ func (d *driver) carryOut(effect *core.Effect) {
 		d.forgetDrain(effect.Client)
 		d.clients.CloseStream(stream)
 	case core.SendDatagram:
-		d.speak()
+		d.checkBootNumber()
 		d.busBytes += int64(len(effect.Bytes))
 		d.bus.SendDatagram(effect.To, effect.Bytes)
-		d.answerOld(effect.To, effect.Bytes)
+		d.releaseDuplicates(effect.To, effect.Bytes)
 	case core.OpenStream:
-		d.speak()
+		d.checkBootNumber()
 		d.streams.outbound(effect.Stream, d.bus.OpenStream(effect.To))
 	case core.SendStream:
 		d.busBytes += int64(len(effect.Bytes))
@@ -424,36 +437,37 @@ func (d *driver) carryOut(effect *core.Effect) {
 		}
 	case core.Sync:
 		d.syncData()
-	case core.Stop: // takes hold when Handle returns
+	case core.Stop: // takes effect when Handle returns
 		if effect.Err == nil {
 			d.host.Crash("stopped")
 			return
 		}
-		d.cluster.refuse(d, effect.Err)
-	case core.CallServer: // there are no servers but those of the cluster
+		d.cluster.stopOnBadData(d, effect.Err)
+	case core.CallServer: // the simulation has no external servers
 		d.called = append(d.called, effect.Call.Number)
 		d.host.After(0, tokenCalled)
 	case core.Tell:
-		d.tell(effect.News)
+		d.traceLog(effect.News)
 	default:
 		panic(fmt.Sprintf("cluster: unknown effect %v", effect.Kind))
 	}
 }
 
-// endLog notes the first error of the log.
-func (d *driver) endLog(err error) {
+// failLog records the node log's first error.
+func (d *driver) failLog(err error) {
 	if d.logFailure == nil {
 		d.logFailure = err
 	}
 }
 
-// forgetDrain takes a client that is gone out of those whose replies are on their way: its number may be another's soon.
+// forgetDrain removes a disconnected client from drained, because its ID may be reused.
 func (d *driver) forgetDrain(client core.ClientID) {
 	d.drained = slices.DeleteFunc(d.drained, func(c core.ClientID) bool { return c == client })
 }
 
-// tellDrained lets clients go on whose replies have left. A simulated stream takes any number of bytes at once.
-func (d *driver) tellDrained() {
+// reportDrained tells the node that output has drained. A simulated stream accepts any number of
+// bytes at once.
+func (d *driver) reportDrained() {
 	drained := d.drained
 	d.drained = nil
 	for _, client := range drained {
@@ -461,7 +475,7 @@ func (d *driver) tellDrained() {
 	}
 }
 
-// closeStreams closes the streams of the bus that the node has done with.
+// closeStreams closes the bus streams that the node has closed.
 func (d *driver) closeStreams() {
 	for _, stream := range d.closing {
 		if _, open := d.streams.forget(stream); open {

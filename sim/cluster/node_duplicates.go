@@ -11,59 +11,62 @@ import (
 	"github.com/ember-cluster/ember/transport"
 )
 
-// repeated are datagrams that come to a node once more, late (Config.Repeats). Nearly all datagrams are of failure detection, so a network that doubles
-// any of them hardly ever doubles one that decides something. These are of the other kinds.
-type repeated []repeatedDatagram
+// duplicates are datagrams that a node will receive a second time, late (Config.Repeats). They
+// exclude gossip, because nearly all datagrams are gossip and the network's own duplication
+// therefore rarely hits any other kind.
+type duplicates []duplicate
 
-type repeatedDatagram struct {
+type duplicate struct {
 	at    time.Duration
 	from  transport.Address
 	bytes []byte
-	// waits says that it comes when the node next says something of that kind to the same peer: as an old answer to a new question.
+	// waits delays the datagram until the node next sends the same kind of message to that peer, so
+	// that it arrives as an old reply to a new request.
 	waits bool
 }
 
-// maxRepeated bounds how many wait at a node. An old question brings an answer, which may come once more too: without a bound they could become ever more.
-const maxRepeated = 64
+// maxDuplicates limits the pending duplicates of a node. A duplicated request causes a reply that
+// may be duplicated too, so their number could grow without bound.
+const maxDuplicates = 64
 
-// repeatWithin is how late a datagram may come once more.
-const repeatWithin = 10 * time.Second
+// maxDuplicateDelay limits how late a duplicate arrives.
+const maxDuplicateDelay = 10 * time.Second
 
-// repeatLater decides whether a datagram that has arrived comes once more.
-func (d *driver) repeatLater(e *sim.Event) {
+// maybeDuplicate decides whether a received datagram will arrive again.
+func (d *driver) maybeDuplicate(e *sim.Event) {
 	rate := d.cluster.Config.Repeats
-	if rate == 0 || wire.KindOf(e.Data) == wire.KindGossip || len(d.repeated) == maxRepeated {
+	if rate == 0 || wire.KindOf(e.Data) == wire.KindGossip || len(d.duplicates) == maxDuplicates {
 		return
 	}
 	draw := d.wakes.At(d.cluster.World.Now())
 	if !draw.Chance(rate) {
 		return
 	}
-	again := repeatedDatagram{at: d.host.Now(), from: e.From, bytes: slices.Clone(e.Data), waits: draw.Chance(random.Million / 2)}
+	again := duplicate{at: d.host.Now(), from: e.From, bytes: slices.Clone(e.Data), waits: draw.Chance(random.Million / 2)}
 	if !again.waits {
-		late := draw.Duration(0, repeatWithin)
+		late := draw.Duration(0, maxDuplicateDelay)
 		again.at += late
-		d.host.After(late, tokenRepeated)
+		d.host.After(late, tokenDuplicate)
 	}
-	d.repeated = append(d.repeated, again)
+	d.duplicates = append(d.duplicates, again)
 }
 
-// answerOld lets old answers come that wait for the node to say something like this. Some wait for the next time.
-func (d *driver) answerOld(to transport.Address, bytes []byte) {
-	for i := range d.repeated {
-		r := &d.repeated[i]
+// releaseDuplicates schedules, at random, the duplicates that wait for this outgoing message.
+func (d *driver) releaseDuplicates(to transport.Address, bytes []byte) {
+	for i := range d.duplicates {
+		r := &d.duplicates[i]
 		if r.waits && r.from == to && wire.KindOf(r.bytes) == wire.KindOf(bytes) && d.wakes.At(d.cluster.World.Now()).Chance(random.Million/2) {
 			r.waits = false
-			d.host.After(0, tokenRepeated)
+			d.host.After(0, tokenDuplicate)
 		}
 	}
 }
 
-// repeat hands the node what comes once more now.
-func (d *driver) repeat() {
-	due := func(r repeatedDatagram) bool { return !r.waits && r.at <= d.host.Now() }
-	now := slices.Clone(d.repeated)
-	d.repeated = slices.DeleteFunc(d.repeated, due)
+// deliverDuplicates passes the duplicates that are due to the node.
+func (d *driver) deliverDuplicates() {
+	due := func(r duplicate) bool { return !r.waits && r.at <= d.host.Now() }
+	now := slices.Clone(d.duplicates)
+	d.duplicates = slices.DeleteFunc(d.duplicates, due)
 	for _, r := range now {
 		if due(r) {
 			d.step(&core.Datagram{From: r.from, Bytes: r.bytes})
@@ -71,5 +74,5 @@ func (d *driver) repeat() {
 	}
 }
 
-// maxRepeats bounds Config.Repeats.
+// maxRepeats limits Config.Repeats.
 const maxRepeats = random.Million

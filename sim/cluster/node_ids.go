@@ -7,12 +7,12 @@ import (
 	"github.com/ember-cluster/ember/transport"
 )
 
-// connectionNames translates between the streams of the client port and the small numbers by which a node knows its clients.
+// connectionNames maps between streams on the client port and the node's client IDs.
 type connectionNames struct {
 	clients map[transport.StreamID]core.ClientID
-	streams []transport.StreamID // by client; 0 where the number is free
+	streams []transport.StreamID // by client ID; 0 if the ID is free
 	free    []core.ClientID
-	logs    []*connectionLog // by client; nil until the client has named its connection
+	logs    []*connectionLog // by client ID; nil until the connection has a name
 }
 
 func (n *connectionNames) init() { n.clients = map[transport.StreamID]core.ClientID{} }
@@ -46,12 +46,12 @@ func (n *connectionNames) client(stream transport.StreamID) (core.ClientID, bool
 
 func (n *connectionNames) stream(client core.ClientID) transport.StreamID {
 	if n.streams[client] == 0 {
-		panic(fmt.Sprintf("cluster: the node speaks to client %d, which is gone", client))
+		panic(fmt.Sprintf("cluster: the node wrote to client %d, which has disconnected", client))
 	}
 	return n.streams[client]
 }
 
-// streamNames translates between the bus's streams and the numbers that the node has chosen for them.
+// streamNames maps between the bus's stream IDs and the node's.
 type streamNames struct {
 	toNode map[transport.StreamID]core.StreamID
 	toBus  map[core.StreamID]transport.StreamID
@@ -78,7 +78,7 @@ func (n *streamNames) ofBus(bus transport.StreamID) (core.StreamID, bool) {
 	return node, ok
 }
 
-// ofNode returns the bus's stream, or 0, which no stream has, if the peer has closed it meanwhile.
+// ofNode returns the bus's ID for a stream, or the invalid ID 0 if the peer has closed it.
 func (n *streamNames) ofNode(node core.StreamID) transport.StreamID { return n.toBus[node] }
 
 func (n *streamNames) forget(bus transport.StreamID) (core.StreamID, bool) {

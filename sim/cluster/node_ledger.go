@@ -5,16 +5,16 @@ import (
 	"github.com/ember-cluster/ember/sim/cluster/internal/model"
 )
 
-// ledger records every effect that a node applied to its data, in order, from its boot on. It is what unknown outcomes are
-// resolved with, so its completeness matters: a change that bypassed it would make a checker blind. Replaying it must
+// ledger records, in order, every mutation that a node applied during one boot. Unknown outcomes
+// are resolved from it, so a change that bypassed it would blind the checker. Replaying it must
 // therefore give exactly the node's data.
 type ledger struct {
-	// base is the data that the node has begun with, which its log had. It is not changed.
+	// base is the data that the node loaded at startup. It is never modified.
 	base  model.Contents
 	bytes []byte
-	// latest is where the latest effect begins.
+	// latest is the offset of the last mutation in bytes.
 	latest int
-	trail
+	logTrail
 }
 
 func (l *ledger) add(effect *keyspace.Effect) {
@@ -22,7 +22,7 @@ func (l *ledger) add(effect *keyspace.Effect) {
 	l.bytes = effect.Append(l.bytes)
 }
 
-// check replays the ledger and compares.
+// check replays the ledger and compares the result with data.
 func (l *ledger) check(data *keyspace.Space) error {
 	c, err := l.replay(len(l.bytes))
 	if err != nil {
@@ -31,7 +31,7 @@ func (l *ledger) check(data *keyspace.Space) error {
 	return c.Compare(data)
 }
 
-// replay returns what the first so many bytes of effects come to.
+// replay returns the data after the first size bytes of mutations.
 func (l *ledger) replay(size int) (model.Contents, error) {
 	c := l.base.Clone()
 	return c, c.Replay(l.bytes[:size])

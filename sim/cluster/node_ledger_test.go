@@ -10,8 +10,8 @@ import (
 	"github.com/ember-cluster/ember/core/slots"
 )
 
-// anyEffect draws an effect on few keys.
-func anyEffect(source *random.Stream) keyspace.Effect {
+// randomMutation draws a mutation on one of a few keys.
+func randomMutation(source *random.Stream) keyspace.Effect {
 	key := fmt.Appendf(nil, "k%d", source.IntN(5))
 	e := keyspace.Effect{Kind: keyspace.EffectKind(1 + source.IntN(8)), Slot: slots.Of(key)}
 	switch e.Kind {
@@ -35,8 +35,8 @@ func anyEffect(source *random.Stream) keyspace.Effect {
 	return e
 }
 
-// anyChangeOfACollection draws an effect on one of a few collections, each of its own type.
-func anyChangeOfACollection(source *random.Stream) keyspace.Effect {
+// randomCollectionMutation draws a mutation on one of four collections of different types.
+func randomCollectionMutation(source *random.Stream) keyspace.Effect {
 	kinds := []keyspace.Type{keyspace.Hash, keyspace.PlainSet, keyspace.SortedSet, keyspace.List}
 	kind := kinds[source.IntN(len(kinds))]
 	key := []byte(kind.String())
@@ -66,13 +66,13 @@ func anyChangeOfACollection(source *random.Stream) keyspace.Effect {
 	return e
 }
 
-// A ledger comes to what the same effects have made of the data, and to nothing else.
+// Replaying a ledger gives the same data as applying its mutations to a keyspace.
 func TestLedgerAgreesWithTheData(t *testing.T) {
 	source, data, l := random.New(1), keyspace.New(1), ledger{}
 	for range 5000 {
-		e := anyEffect(source)
+		e := randomMutation(source)
 		if source.IntN(2) == 0 {
-			e = anyChangeOfACollection(source)
+			e = randomCollectionMutation(source)
 		}
 		l.add(&e)
 		data.Apply(e)

@@ -7,57 +7,60 @@ import (
 	"github.com/ember-cluster/ember/core/slots"
 )
 
-// trail is how far a node's data log had come at each change of its data. So the last record that a restart finds tells which changes the
-// node must have, and which none that came later may have left.
+// logTrail maps the records of a node's data log to offsets in its ledger. The last record that a
+// restart finds thus determines which mutations the node must have, and which it must not.
 //
 //	record                       41        42        43
 //	ledger  ├────────────────────┼─────────┼─────────┤
-//	        base                 stops: ends of Steps
-type trail struct {
-	// stops are in order. The first one is where the life began: with that record, and without an effect. None: the node had no life.
-	stops []waypoint
-	// parts are the records, in order, behind which more was to come of what a Step or a script did. A restart leaves them out if the log ends with them.
+//	        base                 checkpoints: ends of steps
+type logTrail struct {
+	// checkpoints are in order. The first has the boot's last recovered record and offset 0. There
+	// are none if the node never loaded its data.
+	checkpoints []checkpoint
+	// parts has, in order, the records that hold an incomplete step or script. A restart ignores
+	// them at the end of the log.
 	parts []uint64
-	// before is the trail's ledger of the life before, for disks that lose what they had kept for that long.
+	// before is the previous boot's ledger, for disks that lose records from that far back.
 	before *ledger
-	// committed is how much of the ledger clients may have seen. Deeds are those that nobody has seen yet, while the node makes
-	// its clients wait for the log.
+	// committed is the offset up to which clients may have seen the mutations.
 	committed int
-	deeds     []deed
-	// gaps are where the log lacks changes: while it was off, or because a disk has lost what was not durable.
+	// unseen has the later writes, whose replies wait for a sync.
+	unseen []unseenWrite
+	// gaps are where the log lacks mutations, because it was off or a failure lost unsynced
+	// records.
 	gaps []gap
-	// offAt is the length of the ledger at which the log was turned off last, if hasBeenOff is set.
+	// offAt is the offset at which the log was last turned off, if hasBeenOff is set.
 	offAt      int
 	hasBeenOff bool
 }
 
-// gap is one behind a record, which the node closes by writing all keys anew. That is done by another record at the latest. If it has not been done, a
-// restart finds the data as they were before the gap.
+// gap starts after the record from, and a rewrite has closed it by the record to. Until then, a
+// restart finds the data as of from.
 type gap struct{ from, to uint64 }
 
-// waypoint is the end of a Step: the last record that the log was given, and the length of the ledger.
-type waypoint struct {
-	record  uint64
-	effects int
+// checkpoint is the last appended record and the ledger's length at the end of a step.
+type checkpoint struct {
+	record uint64
+	offset int
 }
 
-// deed is an effect that nobody may have seen the result of: who has done it, and where it ends in the ledger.
-type deed struct {
-	effects int
-	log     *connectionLog // nil: the node itself
-	ordinal uint64         // the command's, or the number of the node's own operation
-	slot    slots.Slot     // that the command has changed
+// unseenWrite is a mutation that no client can have seen yet. It ends at offset in the ledger.
+type unseenWrite struct {
+	offset  int
+	log     *connectionLog // nil for a node operation
+	ordinal uint64         // of the command, or the node operation's index
+	slot    slots.Slot     // the slot that the command changed
 }
 
-// pass notes the end of a Step.
-func (t *trail) pass(record uint64, effects int) {
-	if at := len(t.stops) - 1; at < 0 || t.stops[at] != (waypoint{record, effects}) {
-		t.stops = append(t.stops, waypoint{record, effects})
+// addCheckpoint records the end of a step.
+func (t *logTrail) addCheckpoint(record uint64, effects int) {
+	if at := len(t.checkpoints) - 1; at < 0 || t.checkpoints[at] != (checkpoint{record, effects}) {
+		t.checkpoints = append(t.checkpoints, checkpoint{record, effects})
 	}
 }
 
-// wrote notes that the log has a record, and no other one behind it, and whether that ends what a Step or a script has done.
-func (t *trail) wrote(record uint64, ends bool) {
+// wrote records that record is now the log's last, and whether it completes a step or script.
+func (t *logTrail) wrote(record uint64, ends bool) {
 	at, _ := slices.BinarySearch(t.parts, record)
 	t.parts = t.parts[:at]
 	if !ends {
@@ -65,8 +68,8 @@ func (t *trail) wrote(record uint64, ends bool) {
 	}
 }
 
-// lastWhole returns the record that a restart goes by which finds a log that ends with this one.
-func (t *trail) lastWhole(record uint64) uint64 {
+// lastWhole returns the last record that a restart applies if the log ends with record.
+func (t *logTrail) lastWhole(record uint64) uint64 {
 	for {
 		if _, isPart := slices.BinarySearch(t.parts, record); !isPart {
 			return record
@@ -75,24 +78,24 @@ func (t *trail) lastWhole(record uint64) uint64 {
 	}
 }
 
-// begin notes that the log goes on behind a record, and that changes are missing there.
-func (t *trail) begin(record uint64) { t.gaps = append(t.gaps, gap{record, math.MaxUint64}) }
+// beginGap records that mutations are missing after record.
+func (t *logTrail) beginGap(record uint64) { t.gaps = append(t.gaps, gap{record, math.MaxUint64}) }
 
-// off notes that nothing is written from now on.
-func (t *trail) off(effects int) { t.offAt, t.hasBeenOff = effects, true }
+// off records that the log is turned off at the given offset.
+func (t *logTrail) off(effects int) { t.offAt, t.hasBeenOff = effects, true }
 
-// wasOff reports whether the log was off at some time since the ledger had this length.
-func (t *trail) wasOff(effects int) bool { return t.hasBeenOff && t.offAt >= effects }
+// wasOff reports whether the log was off at any time since the given offset.
+func (t *logTrail) wasOff(effects int) bool { return t.hasBeenOff && t.offAt >= effects }
 
-// whole notes that the log has all keys by a record.
-func (t *trail) whole(record uint64) {
+// closeGaps records that a rewrite is complete as of record.
+func (t *logTrail) closeGaps(record uint64) {
 	for i := range t.gaps {
 		t.gaps[i].to = min(t.gaps[i].to, record)
 	}
 }
 
-// found returns the lengths that the ledger may have had when the data were what a restart finds in a log that ends with a record.
-func (t *trail) found(record uint64) []waypoint {
+// candidates returns the checkpoints that a restart may recover if the log ends with record.
+func (t *logTrail) candidates(record uint64) []checkpoint {
 	all := slices.Clone(t.ends(record))
 	for _, g := range t.gaps {
 		if g.from <= record && record <= g.to {
@@ -102,22 +105,22 @@ func (t *trail) found(record uint64) []waypoint {
 	return all
 }
 
-// ends returns the lengths that the ledger can have had when a record was the last of the log: one, unless a Step has written several
-// records. None: the log never came to that record.
-func (t *trail) ends(record uint64) []waypoint {
+// ends returns the checkpoints that can match a log that ends with record. There is one, unless a
+// step wrote several records, and none if the log never reached that record.
+func (t *logTrail) ends(record uint64) []checkpoint {
 	record = t.lastWhole(record)
-	first, found := slices.BinarySearchFunc(t.stops, record, compareRecord)
+	first, found := slices.BinarySearchFunc(t.checkpoints, record, compareRecord)
 	switch {
-	case found: // what came later without a record is in a later one, if in any
-		return t.stops[first : first+1]
-	case first == 0 || first == len(t.stops):
+	case found: // later mutations without a record of their own belong to a later record
+		return t.checkpoints[first : first+1]
+	case first == 0 || first == len(t.checkpoints):
 		return nil
 	}
-	from, _ := slices.BinarySearchFunc(t.stops, t.stops[first-1].record, compareRecord)
-	return t.stops[from : first+1]
+	from, _ := slices.BinarySearchFunc(t.checkpoints, t.checkpoints[first-1].record, compareRecord)
+	return t.checkpoints[from : first+1]
 }
 
-func compareRecord(s waypoint, record uint64) int {
+func compareRecord(s checkpoint, record uint64) int {
 	switch {
 	case s.record < record:
 		return -1
@@ -127,59 +130,62 @@ func compareRecord(s waypoint, record uint64) int {
 	return 0
 }
 
-// commit notes that clients may see what the records up to one have changed.
-func (t *trail) commit(record uint64) {
-	after, _ := slices.BinarySearchFunc(t.stops, t.lastWhole(record)+1, compareRecord)
+// commit records that clients may see the mutations up to record.
+func (t *logTrail) commit(record uint64) {
+	after, _ := slices.BinarySearchFunc(t.checkpoints, t.lastWhole(record)+1, compareRecord)
 	if after == 0 {
 		return
 	}
-	first, _ := slices.BinarySearchFunc(t.stops, t.stops[after-1].record, compareRecord)
-	t.commitEffects(t.stops[first].effects)
+	first, _ := slices.BinarySearchFunc(t.checkpoints, t.checkpoints[after-1].record, compareRecord)
+	t.commitOffset(t.checkpoints[first].offset)
 }
 
-// commitEffects notes that clients may see what the first so many bytes of effects have changed.
-func (t *trail) commitEffects(effects int) {
+// commitOffset records that clients may see the mutations up to an offset.
+func (t *logTrail) commitOffset(effects int) {
 	t.committed = max(t.committed, effects)
 	seen := 0
-	for seen < len(t.deeds) && t.deeds[seen].effects <= t.committed {
+	for seen < len(t.unseen) && t.unseen[seen].offset <= t.committed {
 		seen++
 	}
-	t.deeds = t.deeds[seen:]
+	t.unseen = t.unseen[seen:]
 }
 
-// of returns the ledger of the life in which a record was written, or with which that life began.
+// of returns the ledger of the boot that wrote record or started with it.
 func (l *ledger) of(record uint64) *ledger {
-	for l != nil && record < l.stops[0].record {
+	for l != nil && record < l.checkpoints[0].record {
 		l = l.before
 	}
 	return l
 }
 
-// did notes an operation of the node itself that nobody may have seen the result of.
-func (d *driver) did(number uint64) { d.deed(deed{effects: len(d.ledger.bytes), ordinal: number}) }
+// recordNodeWrite records the node operation with the given number as an unseen write.
+func (d *driver) recordNodeWrite(number uint64) {
+	d.recordWrite(unseenWrite{offset: len(d.ledger.bytes), ordinal: number})
+}
 
-// deed notes by whom the effect was that ends there in the ledger, as long as the node has clients wait for the log.
-func (d *driver) deed(done deed) {
+// recordWrite records a write that stays invisible until it is synced, under appendfsync always.
+func (d *driver) recordWrite(done unseenWrite) {
 	if d.data.policy == FsyncAlways {
-		d.ledger.deeds = append(d.ledger.deeds, done)
+		d.ledger.unseen = append(d.ledger.unseen, done)
 	}
 }
 
-// noteData notes how far the node's data log has come with its data.
-func (d *driver) noteData() {
-	d.ledger.pass(d.data.asked, len(d.ledger.bytes))
-	if d.data.policy != FsyncAlways { // nobody waits for the log
-		d.ledger.commitEffects(len(d.ledger.bytes))
+// recordStepEnd adds a checkpoint to the ledger at the end of a step.
+func (d *driver) recordStepEnd() {
+	d.ledger.addCheckpoint(d.data.asked, len(d.ledger.bytes))
+	if d.data.policy != FsyncAlways { // replies do not wait for the log
+		d.ledger.commitOffset(len(d.ledger.bytes))
 	}
 }
 
-// noteRecord notes before an effect if a record has ended in the midst of the Step: a restart may find the data as they are now.
-func (d *driver) noteRecord() {
+// recordMidStep adds a checkpoint before a mutation if a record has ended within the step, because
+// a restart may recover the data as they are now.
+func (d *driver) recordMidStep() {
 	if !keepsData(d.data.policy) || d.data.loading || d.data.failure != nil {
 		return
 	}
 	position, ok := d.node.Journal().Whole()
-	if stops := d.ledger.stops; ok && position > d.data.asked && (len(stops) == 0 || stops[len(stops)-1].record < position) {
-		d.ledger.pass(position, len(d.ledger.bytes))
+	if stops := d.ledger.checkpoints; ok && position > d.data.asked && (len(stops) == 0 || stops[len(stops)-1].record < position) {
+		d.ledger.addCheckpoint(position, len(d.ledger.bytes))
 	}
 }

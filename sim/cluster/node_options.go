@@ -11,7 +11,7 @@ import (
 	"github.com/ember-cluster/ember/core/settings"
 )
 
-// nodeOptions are the options of one node, without its source of randomness.
+// nodeOptions returns a node's options, without its random source.
 func (c *Cluster) nodeOptions(index int) core.Options {
 	options := core.DefaultOptions()
 	options.Announce = core.Announce{
@@ -39,7 +39,8 @@ func (c *Cluster) nodeOptions(index int) core.Options {
 		options.VoterReplacement = c.Config.VoterReplacement
 	}
 	options.ScriptSlice = scriptSlice
-	options.ScriptPause = cmp.Or(c.Config.ScriptPause, time.Millisecond) // a script that took no time would stop the world's
+	// with 0, a script would stop virtual time
+	options.ScriptPause = cmp.Or(c.Config.ScriptPause, time.Millisecond)
 	if c.Config.ExpiryInterval > 0 {
 		options.ExpiryInterval = c.Config.ExpiryInterval
 	}
@@ -55,7 +56,7 @@ func (c *Cluster) nodeOptions(index int) core.Options {
 	return options
 }
 
-// evictionPolicies returns the words of maxmemory-policy, the first of which is that nothing is said.
+// evictionPolicies returns the values of maxmemory-policy, after "" for the default.
 func evictionPolicies() []string {
 	words := []string{""}
 	for policy := keyspace.EvictionPolicy(0); policy <= keyspace.VolatileTTL; policy++ {
@@ -65,7 +66,7 @@ func evictionPolicies() []string {
 	return words
 }
 
-// nodeSettings returns the settings of a node that CONFIG SET could change, nil if they are the defaults.
+// nodeSettings returns a node's runtime settings, or nil if they are the defaults.
 func (c *Config) nodeSettings() *settings.Settings {
 	if c.MaxMemory == 0 && c.TrackedKeys == 0 && c.AppendFsync == "" && !c.QuorumReads {
 		return nil

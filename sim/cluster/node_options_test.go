@@ -9,24 +9,24 @@ import (
 	"github.com/ember-cluster/ember/sim"
 )
 
-// What a node has evicted explains why a key is gone, and nothing else does.
-func TestEvictionsExplainWhatIsGone(t *testing.T) {
-	config, plan := small(3)
+// Missing keys are linearizable only because the evictions are in the history.
+func TestEvictionsExplainMissingKeys(t *testing.T) {
+	config, plan := smallRun(3)
 	config.MaxMemory, config.Eviction = 400, "allkeys-random"
 	r := mustRun(t, config, plan)
 	expectVerdict(t, r, sim.OK, "")
-	if len(r.History.ownOperations) == 0 {
+	if len(r.History.nodeOperations) == 0 {
 		t.Fatal("nothing was evicted")
 	}
-	r.History.ownOperations = nil
-	if report := r.Cluster.judge(r.Cluster.evidence()); report.Verdict != linearizability.Illegal {
+	r.History.nodeOperations = nil
+	if report := r.Cluster.checkHistory(r.Cluster.evidence()); report.Verdict != linearizability.Illegal {
 		t.Errorf("without the evictions the checker says %v", report.Verdict)
 	}
 }
 
-// A write that is refused for want of memory has no effect, and clients do not wait for room.
+// A write refused with OOM has no effect, and the client does not retry it.
 func TestWithoutEvictionWritesAreRefused(t *testing.T) {
-	config, plan := small(3)
+	config, plan := smallRun(3)
 	config.MaxMemory = 1
 	r := mustRun(t, config, plan)
 	expectVerdict(t, r, sim.OK, "")
@@ -47,11 +47,11 @@ func TestVotersThatShareAZoneAreFound(t *testing.T) {
 	c.settle()
 	expectVerdict(t, c.result("test"), sim.OK, "")
 	e := *c.expect()
-	if lacks := c.crowded(&e); lacks != "" {
-		t.Errorf("a sound cluster %s", lacks)
+	if problem := c.zoneImbalance(&e); problem != "" {
+		t.Errorf("a correct cluster %s", problem)
 	}
-	if e.state = c.state; c.crowded(&e) != "" { // nobody had a zone then
-		t.Errorf("nodes without zones: %s", c.crowded(&e))
+	if e.state = c.initial; c.zoneImbalance(&e) != "" { // the initial configuration has no zones
+		t.Errorf("nodes without zones: %s", c.zoneImbalance(&e))
 	}
 	config.Zones = 9
 	moved := c.nodes[0].node.State()
@@ -65,8 +65,8 @@ func TestVotersThatShareAZoneAreFound(t *testing.T) {
 		}
 		moved, _ = moved.Apply(addressIn(node, shard.Epoch, zone))
 	}
-	if e.state = moved; c.crowded(&e) == "" {
-		t.Error("all voters are in one zone, and nobody minds")
+	if e.state = moved; c.zoneImbalance(&e) == "" {
+		t.Error("all voters in one zone were not reported")
 	}
 }
 

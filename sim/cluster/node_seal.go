@@ -9,38 +9,40 @@ import (
 	"github.com/ember-cluster/ember/transport/seal"
 )
 
-// clusterSecret is what the nodes of a sealed cluster know and nobody else does.
+// clusterSecret is the shared secret of a sealed cluster.
 const clusterSecret = "known-to-simulated-nodes-only"
 
-// sealedPort is a node's port for other nodes in a cluster that has a secret (Config.Sealed): package seal on the host's socket.
+// sealedPort is a node's bus port if Config.Sealed is set: package seal on top of the host's
+// socket.
 //
 //	node ◄──► seal.Bus ◄──► eavesdropper ◄──► the host's socket ◄──► network
 //
-// The eavesdropper has heard all that was sent anywhere, and says it once more to whom it likes. What it is to have of that is nothing: a packet is
-// opened by the life of the node that it was sealed for, whatever its address is by now, and once.
+// The eavesdropper records the datagrams of all nodes and replays them to any node. That must have
+// no effect: a datagram is accepted only once, and only by the boot that it was sealed for,
+// whatever that boot's address is by now.
 type sealedPort struct {
 	driver *driver
-	// arriving takes what arrives at the host.
+	// arriving is the sealed bus's receiver for the host's socket.
 	arriving transport.Receiver
-	// opened says that the datagram which arrived last was opened.
+	// opened is set if the latest datagram was accepted.
 	opened bool
-	// session is that of this life of the node, zero until it has said something.
+	// session is this boot's session. It is zero until the node has sent a datagram.
 	session seal.Session
-	// arrived counts the datagrams that have come.
+	// arrived counts the received datagrams.
 	arrived int
-	// said are the tags of what it has sent last.
-	said  []sealTag
+	// sent has the tags of the node's latest datagrams.
+	sent  []sealTag
 	draws *random.Moments
 }
 
-// overheard is a datagram that was sent under a seal.
+// overheard is a recorded sealed datagram.
 type overheard struct {
 	from, to transport.Address
 	bytes    []byte
 	opened   bool
 }
 
-// A sealTag is the end of a sealed datagram, which no two have in common.
+// A sealTag is the unique end of a sealed datagram.
 type sealTag [16]byte
 
 func tagOf(packet []byte) (t sealTag) {
@@ -48,7 +50,7 @@ func tagOf(packet []byte) (t sealTag) {
 	return t
 }
 
-// sessionsOf returns the sessions between which a sealed datagram goes, by their places in its header.
+// sessionsOf returns the sessions in a sealed datagram's header.
 func sessionsOf(packet []byte) (sender, receiver seal.Session) {
 	copy(sender[:], packet[8:])
 	copy(receiver[:], packet[24:])
@@ -59,22 +61,24 @@ func sessionsOf(packet []byte) (sender, receiver seal.Session) {
 type eavesdropper struct {
 	ring  *seal.Ring
 	byTag map[sealTag]*overheard
-	// latest are their tags, of which the one at next is the oldest once there are as many as it remembers.
+	// latest is a ring buffer of their tags. Once it is full, next is the index of the oldest.
 	latest []sealTag
 	next   int
 }
 
-// overheardAtMost is how many datagrams the eavesdropper remembers, repeatRate how many it says again for a million that arrive.
 const (
-	overheardAtMost = 4096
-	repeatRate      = 50_000
-	// newcomerArrivals is for how many datagrams a node that has started is told more: it knows nobody yet, and may believe anything.
+	// maxOverheard is the number of datagrams that the eavesdropper remembers.
+	maxOverheard = 4096
+	// replayRate is the number of replays per million received datagrams.
+	replayRate = 50_000
+	// newcomerArrivals is for how many datagrams after its start a node gets more replays, because
+	// it knows no sessions yet and is most vulnerable.
 	newcomerArrivals = 40
-	// saidAtMost is how many of its own datagrams a node is told again before others have answered.
-	saidAtMost = 4
+	// maxOwnReplays is how many of a node's latest datagrams may be reflected back to it.
+	maxOwnReplays = 4
 )
 
-// sealPort puts a sealed bus on the node's port for others.
+// sealPort wraps the node's bus port in a sealed bus.
 func (d *driver) sealPort() {
 	c := d.cluster
 	if c.eavesdropper.ring == nil {
@@ -109,28 +113,28 @@ func (b tappedBus) SendDatagram(to transport.Address, data []byte) {
 	sender, receiver := sessionsOf(data)
 	b.port.session = sender
 	if sender == receiver {
-		c.World.Fail(sim.Violation, "seal", fmt.Sprintf("%s seals for itself what is for %v", b.port.driver.host.Name(), to))
+		c.World.Fail(sim.Violation, "seal", fmt.Sprintf("%s sealed a datagram to %v for its own session", b.port.driver.host.Name(), to))
 	}
-	if b.port.said = append(b.port.said, t); len(b.port.said) > saidAtMost {
-		b.port.said = b.port.said[1:]
+	if b.port.sent = append(b.port.sent, t); len(b.port.sent) > maxOwnReplays {
+		b.port.sent = b.port.sent[1:]
 	}
-	if len(e.latest) < overheardAtMost {
+	if len(e.latest) < maxOverheard {
 		e.latest = append(e.latest, t)
 	} else {
 		delete(e.byTag, e.latest[e.next])
 		e.latest[e.next] = t
-		e.next = (e.next + 1) % overheardAtMost
+		e.next = (e.next + 1) % maxOverheard
 	}
 	e.byTag[t] = &overheard{from: b.LocalAddress(), to: to, bytes: append([]byte(nil), data...)}
 	b.Bus.SendDatagram(to, data)
 }
 
-// arrives takes what the host's socket has for the sealed bus.
+// arrives passes an event from the host's socket to the sealed bus.
 func (p *sealedPort) arrives(e *sim.Event) {
 	switch e.Kind {
 	case sim.EventDatagram:
 		p.datagram(e.From, e.Data)
-		p.repeat()
+		p.replay()
 	case sim.EventStreamOpened:
 		p.arriving.StreamOpened(e.Stream, e.From, e.Inbound)
 	case sim.EventStreamData:
@@ -140,10 +144,10 @@ func (p *sealedPort) arrives(e *sim.Event) {
 	}
 }
 
-// repeat has the eavesdropper say something again, now and then.
-func (p *sealedPort) repeat() {
+// replay occasionally replays a recorded datagram to the node.
+func (p *sealedPort) replay() {
 	e, draw := &p.driver.cluster.eavesdropper, p.draws.At(p.driver.cluster.World.Now())
-	rate := repeatRate
+	rate := replayRate
 	if p.arrived++; p.arrived <= newcomerArrivals {
 		rate = random.Million / 2
 	}
@@ -151,15 +155,15 @@ func (p *sealedPort) repeat() {
 		return
 	}
 	from := e.latest
-	if len(p.said) > 0 && draw.Chance(random.Million/2) {
-		from = p.said
+	if len(p.sent) > 0 && draw.Chance(random.Million/2) {
+		from = p.sent
 	}
 	if heard := e.byTag[from[draw.IntN(len(from))]]; heard != nil {
 		p.datagram(heard.from, append([]byte(nil), heard.bytes...))
 	}
 }
 
-// datagram hands a datagram to the sealed bus, and checks that it is opened only if it may be.
+// datagram passes a datagram to the sealed bus, and checks that it is accepted only if it is valid.
 func (p *sealedPort) datagram(from transport.Address, packet []byte) {
 	c, t := p.driver.cluster, tagOf(packet)
 	p.opened = false
@@ -170,15 +174,15 @@ func (p *sealedPort) datagram(from transport.Address, packet []byte) {
 	}
 	switch _, receiver := sessionsOf(heard.bytes); {
 	case heard.opened:
-		c.World.Fail(sim.Violation, "seal", fmt.Sprintf("%s takes a datagram of %v that was taken before", p.driver.host.Name(), heard.from))
+		c.World.Fail(sim.Violation, "seal", fmt.Sprintf("%s accepted a replayed datagram from %v", p.driver.host.Name(), heard.from))
 	case p.session != seal.Session{} && receiver != p.session:
-		c.World.Fail(sim.Violation, "seal", fmt.Sprintf("%s takes a datagram that %v has sealed for another life, or another node, at %v",
+		c.World.Fail(sim.Violation, "seal", fmt.Sprintf("%s accepted a datagram that %v sealed for another boot or node at %v",
 			p.driver.host.Name(), heard.from, heard.to))
 	}
 	heard.opened = true
 }
 
-// What the sealed bus has opened goes to the node as if it had just arrived.
+// The methods below pass what the sealed bus accepts to the node.
 
 // Datagram implements transport.Receiver.
 func (p *sealedPort) Datagram(from transport.Address, data []byte) {

@@ -8,10 +8,11 @@ import (
 	"github.com/ember-cluster/ember/core"
 )
 
-// seedPause is the time between two looks at where the seed peers are, as in production.
+// seedPause is the interval between lookups of the seed peers, as in production.
 const seedPause = 3 * time.Second
 
-// seedAddresses returns the seed peers that a node has by address: where they were at the start, whatever has become of them since.
+// seedAddresses returns the initial addresses of a node's seed peers, unless it resolves them by
+// name.
 func (c *Cluster) seedAddresses(index int) []netip.AddrPort {
 	node := &c.Config.Nodes[index]
 	if node.SeedNames {
@@ -24,7 +25,8 @@ func (c *Cluster) seedAddresses(index int) []netip.AddrPort {
 	return at
 }
 
-// lookUpSeeds tells the node where the seed peers are that it has by name, again and again, as long as it would go there.
+// lookUpSeeds periodically resolves the names of the seed peers, while the node is looking for a
+// cluster.
 func (d *driver) lookUpSeeds() {
 	node := &d.cluster.Config.Nodes[d.index]
 	if !node.SeedNames || len(node.Seeds) == 0 {

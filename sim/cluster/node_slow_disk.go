@@ -8,23 +8,24 @@ import (
 	"github.com/ember-cluster/ember/storage"
 )
 
-// slowDisk is a node's disk on which a sync of a log takes time, and the node goes on meanwhile: it appends records, of which the sync may or may
-// not make durable what the disk has got before the end. The simulated disk below does everything at once, so the log's Sync runs as a coroutine,
-// which stops in one of the syncs of files and directories that it consists of:
+// slowDisk makes a log's Sync take virtual time, during which the node keeps appending. The sync
+// may or may not cover those later records. The underlying simulated disk is instantaneous, so Sync
+// runs as a coroutine that suspends in one of its file or directory syncs:
 //
-//	driver   begins ─────► events: the node appends ─────► ends
-//	Sync        └─► file.Sync, stops            goes on ◄───┘ … returns
+//	driver   begin ──────► events: the node appends ──────► end
+//	Sync       └─► file.Sync, suspends          resumes ◄────┘ … returns
 type slowDisk struct {
 	storage.Directory
-	// wait stops the Sync that runs, and reports whether the node's process is still there when it goes on. Nil while none runs.
+	// wait suspends the running Sync, and reports whether the process is still alive when it
+	// resumes. It is nil while no Sync runs.
 	wait func() bool
-	// quick is how many syncs of files and directories are over at once before the one that takes the time. Early says that the disk does that one
-	// when it begins, not at its end.
+	// quick is the number of file and directory syncs that complete at once, before the slow one.
 	quick int
+	// early makes the slow sync take effect when it begins instead of when it ends.
 	early bool
 }
 
-// errGone ends the Sync of a process that has gone meanwhile. Nobody hears of it.
+// errGone ends the Sync of a process that has died. It is never reported.
 var errGone = errors.New("cluster: the process of this log has ended")
 
 // Create implements storage.Directory.
@@ -45,7 +46,7 @@ func (d *slowDisk) opened(file storage.File, err error) (storage.File, error) {
 // Sync implements storage.Directory.
 func (d *slowDisk) Sync() error { return d.take(d.Directory.Sync) }
 
-// take lets a sync of a file or of the directory take its time.
+// take runs a file or directory sync, and suspends if it is the slow one.
 func (d *slowDisk) take(sync func() error) error {
 	d.quick--
 	if d.wait == nil || d.quick != -1 {
@@ -73,28 +74,32 @@ type slowFile struct {
 // Sync implements storage.File.
 func (f slowFile) Sync() error { return f.disk.take(f.File.Sync) }
 
-// logSync is the sync of a log that is under way. All Syncs of a log run in one coroutine, one after the other, whose stack grows once.
+// logSync is the state of a log's syncs. They all run in one coroutine, so that its stack grows
+// only once.
 type logSync struct {
 	syncing bool
-	// resume lets a Sync begin or go on, and reports whether it has stopped on its way; abandon ends the coroutine. Nil before the first one.
-	resume  func() (stopped, alive bool)
+	// resume starts or resumes a Sync, and reports whether it suspended. It is nil before the first
+	// Sync.
+	resume func() (stopped, alive bool)
+	// abandon ends the coroutine.
 	abandon func()
-	// running is the log whose Sync runs, on the disk below, from begins to ends. Nil while none does.
+	// running is the log being synced, or nil, and below is its disk.
 	running *storage.Log
 	below   *slowDisk
 	stopped bool
 
 	position uint64
 	err      error
-	// release is a position before which the records are to be released when the Sync has ended, 0 if there is none: it has the log to itself.
+	// release is the position of a deferred Release, or 0. It must wait because Sync needs
+	// exclusive use of the log.
 	release uint64
-	// knowsFailure is set once the node was told that the log has failed, until it is open again. Each failure is told once: behind that the log is
-	// opened again, once.
-	knowsFailure bool
+	// failureReported is set from when the node is told of a failure until the log is reopened, so
+	// that each failure causes one report and one reopen.
+	failureReported bool
 }
 
-// begins begins the Sync of a log on a disk.
-func (s *logSync) begins(log *storage.Log, disk *slowDisk, source *random.Stream) {
+// begin starts a Sync of log.
+func (s *logSync) begin(log *storage.Log, disk *slowDisk, source *random.Stream) {
 	if s.busy() {
 		return
 	}
@@ -118,19 +123,19 @@ func (s *logSync) run(yield func(stopped bool) bool) {
 	}
 }
 
-// ends has the Sync come to its end, and returns up to where the log is durable.
-func (s *logSync) ends(log *storage.Log) (position uint64, err error) {
+// end completes the Sync and returns the durable position.
+func (s *logSync) end(log *storage.Log) (position uint64, err error) {
 	s.syncing = false
-	if !s.finish() { // another log was synced when this one began
+	if !s.finish() { // another log's Sync was running when this one should have begun
 		return log.Sync()
 	}
 	return s.position, s.err
 }
 
-// busy reports whether a Sync runs.
+// busy reports whether a Sync is running.
 func (s *logSync) busy() bool { return s.running != nil }
 
-// finish lets a Sync that runs come to its end, and reports whether there was one.
+// finish completes a running Sync, and reports whether there was one.
 func (s *logSync) finish() bool {
 	if !s.busy() {
 		return false
@@ -142,8 +147,8 @@ func (s *logSync) finish() bool {
 	return true
 }
 
-// vanish ends what is left of the Syncs of a process that has ended.
-func (s *logSync) vanish() {
+// close ends the coroutine after the process has died.
+func (s *logSync) close() {
 	if s.abandon != nil {
 		s.abandon()
 		*s = logSync{}

@@ -14,44 +14,46 @@ import (
 	"github.com/ember-cluster/ember/transport"
 )
 
-// An operator is a host that gives nodes commands about the cluster, as a person or redis-cli does: an input names the node and the
-// command. Each is carried through before the next one begins: what is not answered, or cannot be done yet, is tried again. In a command
-// "@node-3" stands for the address of a node, "#node-3" for its id. "owner-866" is the node that owns slot 866 when the command's turn
-// comes, as a person would find it by CLUSTER NODES.
+// An operator is a host that sends administrative commands, as a person with redis-cli would. Each
+// input names a node and a command. The operator finishes one command before it starts the next,
+// and retries after a timeout or a transient error.
+//
+// In a command, "@node-3" stands for a node's address and "#node-3" for its ID. "owner-866" names
+// the node that owns slot 866 when the command is sent.
 //
 //	1.5s input operator-1 node-2 CLUSTER MEET @node-1 7000
 //	3s input operator-1 owner-866 CLUSTER SETSLOT 866 MIGRATING #node-2
 //
-// A CLUSTER MEET is carried through when the node that was told to meet knows the other one.
+// A CLUSTER MEET is finished when CLUSTER NODES lists the other node.
 type operator struct {
 	cluster *Cluster
 	host    *sim.Host
 	bus     transport.Bus
-	queue   []*order
+	queue   []*operatorCommand
 	stream  transport.StreamID
-	// due are the answers that are to come on the stream, in order: whether each is only to a PING.
+	// due has an entry for each outstanding reply, which is true for a pipelined PING.
 	due    []bool
 	parser resp.ValueParser
 	buffer []byte
-	// deadline is when the command under way is given up, or the next attempt begins.
-	deadline time.Duration
-	reaching bool // the command is about the node that it is told, and is sent once the stream is open
-	asked    bool // the command was sent, and not answered
-	checking bool // it was answered OK, and what it has led to is looked at
-	// tried says that a command was sent since the world healed. Where nobody decides, one must be seen to get no answer; each more
-	// would only take its timeout.
+	// deadline is when the current command times out, or when the next attempt starts.
+	deadline   time.Duration
+	connecting bool // the command waits until the stream is open; see needsRightNode
+	asked      bool // the command was sent and is unanswered
+	checking   bool // MEET returned OK, and the operator is verifying the result
+	// tried is set once a command was sent after the heal. Without a quorum, one command must be
+	// seen to time out; further ones would only add their timeouts.
 	tried bool
-	// given is the number of the command under way among all that were given.
+	// given is the current command's index in History.commands.
 	given int
 }
 
-// order is one command of an operator.
-type order struct {
+// operatorCommand is one input of an operator.
+type operatorCommand struct {
 	host     string
-	node     int // index of the host that it was sent to last
+	node     int // index of the node that it was last sent to
 	args     []string
 	attempts int
-	// keys are those that are to be sent next, of an order that moves keys.
+	// keys are the keys that MOVEKEYS migrates next.
 	keys []string
 }
 
@@ -61,7 +63,7 @@ const (
 	operatorAttempts = 200
 )
 
-// operatorAddress returns the address of an operator's host, isOperatorAddress whether it is one's.
+// operatorAddress returns the address of an operator's host.
 func operatorAddress(number int) netip.Addr { return netip.AddrFrom4([4]byte{10, 0, 2, byte(number)}) }
 
 func isOperatorAddress(address netip.Addr) bool {
@@ -78,13 +80,13 @@ func (c *Cluster) bootOperator(index int) sim.Program {
 	}}
 }
 
-// validateOrder reports a caller's mistake in an operator's input.
-func validateOrder(args []string) error {
+// validateOperatorInput returns an error if an operator's input is malformed.
+func validateOperatorInput(args []string) error {
 	kind, number := cutNumber(args[0])
 	if kind != "node" && (kind != "owner" || number >= slots.Count) || len(args) < 2 {
-		return fmt.Errorf("an operator's input names a node and a command")
+		return fmt.Errorf("an operator's input must name a node and a command")
 	}
-	if args[1] == moveKeysOrder {
+	if args[1] == moveKeysCommand {
 		return validateMoveKeys(args[1:])
 	}
 	return nil
@@ -94,7 +96,7 @@ func validateOrder(args []string) error {
 func (o *operator) Handle(e sim.Event) {
 	switch e.Kind {
 	case sim.EventInput:
-		o.queue = append(o.queue, &order{host: e.Args[0], args: e.Args[1:]})
+		o.queue = append(o.queue, &operatorCommand{host: e.Args[0], args: e.Args[1:]})
 	case sim.EventStreamOpened:
 		if e.Stream == o.stream {
 			o.reached(e.From.Addr())
@@ -106,14 +108,14 @@ func (o *operator) Handle(e sim.Event) {
 	case sim.EventStreamClosed:
 		if e.Stream == o.stream {
 			o.stream = 0
-			if o.asked || o.reaching {
-				o.again()
+			if o.asked || o.connecting {
+				o.retry()
 			}
 		}
 	case sim.EventDeadline:
 		if o.host.Now() >= o.deadline {
 			o.checkAnswered()
-			o.again()
+			o.retry()
 			o.deadline = sim.Never
 		}
 	}
@@ -125,18 +127,18 @@ func (o *operator) NextDeadline() time.Duration { return o.deadline }
 
 func (o *operator) idle() bool { return len(o.queue) == 0 }
 
-// work sends the command whose turn it is.
+// work sends the next command.
 func (o *operator) work() {
 	if len(o.queue) == 0 || o.asked || o.deadline != sim.Never {
 		return
 	}
 	next := o.queue[0]
-	if next.node = o.cluster.indexOf(next.host); next.node < 0 || o.cluster.namesNobody(next) {
+	if next.node = o.cluster.indexOf(next.host); next.node < 0 || o.cluster.namesUnknownNode(next) {
 		o.done()
 		o.work()
 		return
 	}
-	if o.cluster.partial && !o.cluster.healed(next.node) || o.cluster.beyond(next, o.tried) {
+	if o.cluster.partlyHealed && !o.cluster.healed(next.node) || o.cluster.isFutile(next, o.tried) {
 		o.cluster.abandon(next)
 		o.done()
 		o.work()
@@ -144,12 +146,12 @@ func (o *operator) work() {
 	}
 	if o.stream == 0 {
 		o.stream, o.due, o.buffer, o.parser = o.bus.OpenStream(o.cluster.addresses[next.node]), nil, nil, resp.ValueParser{}
-		if o.isPersonal(next) {
-			o.reaching, o.deadline = true, o.host.Now()+operatorTimeout
+		if o.needsRightNode(next) {
+			o.connecting, o.deadline = true, o.host.Now()+operatorTimeout
 			return
 		}
 	}
-	args := next.wording()
+	args := next.nextArgs()
 	if o.checking {
 		args = []string{"CLUSTER", "NODES"}
 	}
@@ -161,73 +163,75 @@ func (o *operator) work() {
 	if !o.checking {
 		next.attempts++
 		o.tried = o.cluster.World.Now() >= o.cluster.Config.Chaos
-		o.cluster.ordered(next, words)
+		o.cluster.onCommandSent(next, words)
 	}
 	request := resp.AppendCommand(nil, words...)
 	o.due = append(o.due, false)
-	if !o.checking && !meets(args) { // scripts do not wait for an answer before they send the next command
+	if !o.checking && !isMeet(args) { // pipeline a command after it, as scripts do
 		request = resp.AppendCommand(request, "PING")
 		o.due = append(o.due, true)
 	}
 	o.bus.SendStream(o.stream, request)
 	if !o.checking {
-		o.cluster.history.orders = append(o.cluster.history.orders, givenOrder{
-			at: o.cluster.World.Now(), from: o.host.Name(), to: o.cluster.hosts[next.node].Name(), args: args, reply: "no answer",
+		o.cluster.history.commands = append(o.cluster.history.commands, sentCommand{
+			at: o.cluster.World.Now(), from: o.host.Name(), to: o.cluster.hosts[next.node].Name(), args: args, reply: "no reply",
 		})
-		o.given = len(o.cluster.history.orders) - 1
+		o.given = len(o.cluster.history.commands) - 1
 	}
 }
 
-// givenOrder is a command that an operator has given a node, once for each attempt.
-type givenOrder struct {
+// sentCommand records one attempt of an operator's command.
+type sentCommand struct {
 	at       time.Duration
 	from, to string
 	args     []string
 	reply    string
 }
 
-func (g *givenOrder) describe() string {
-	return fmt.Sprintf("%s tells %s %s → %s", g.from, g.to, strings.Join(g.args, " "), g.reply)
+func (g *sentCommand) describe() string {
+	return fmt.Sprintf("%s to %s: %s → %s", g.from, g.to, strings.Join(g.args, " "), g.reply)
 }
 
-// isPersonal reports whether a command is about the node that it is told. Whoever gives it by hand looks first whom he has reached.
-func (o *operator) isPersonal(given *order) bool {
+// needsRightNode reports whether a command would do harm on the wrong node. A person would first
+// verify which node the connection has reached.
+func (o *operator) needsRightNode(given *operatorCommand) bool {
 	if len(given.args) < 2 || !strings.EqualFold(given.args[0], "CLUSTER") {
 		return false
 	}
 	switch strings.ToUpper(given.args[1]) {
 	case "RESET", "FAILOVER":
 		return true
-	case "ADDSLOTS", "ADDSLOTSRANGE": // a node that has met nobody would serve the slots in a cluster of its own
-		return o.cluster.plans(sim.FaultMove)
+	// an unjoined node would serve the slots as a separate cluster
+	case "ADDSLOTS", "ADDSLOTSRANGE":
+		return o.cluster.hasFault(sim.FaultMove)
 	}
 	return false
 }
 
-// reached goes on when somebody has accepted the stream. Another node may have come to the address since it was opened: it may have got the command, but
-// what it answers does not carry the order through.
+// reached handles the opening of the stream. If another node has taken over the address, the
+// operator retries: that node may have received the command, but its reply does not count.
 func (o *operator) reached(at netip.Addr) {
 	switch {
 	case o.cluster.hosts[o.queue[0].node].Address() != at:
-		o.again()
-	case o.reaching:
-		o.reaching, o.deadline = false, sim.Never
+		o.retry()
+	case o.connecting:
+		o.connecting, o.deadline = false, sim.Never
 	}
 }
 
-// again tries the command once more, after a pause.
-func (o *operator) again() {
+// retry sends the command again after a pause.
+func (o *operator) retry() {
 	if o.stream != 0 {
 		o.bus.CloseStream(o.stream)
 		o.stream = 0
 	}
-	o.asked, o.reaching, o.deadline = false, false, o.host.Now()+operatorPause
+	o.asked, o.connecting, o.deadline = false, false, o.host.Now()+operatorPause
 	if len(o.queue) > 0 && o.queue[0].attempts >= operatorAttempts {
 		o.done()
 	}
 }
 
-// done goes on to the next command.
+// done advances to the next command.
 func (o *operator) done() {
 	if o.stream != 0 {
 		o.bus.CloseStream(o.stream)
@@ -242,14 +246,14 @@ func (o *operator) received(data []byte) {
 	for o.stream != 0 {
 		reply, size, err := o.parser.Next(o.buffer)
 		if err != nil {
-			o.cluster.World.Fail(sim.Violation, "reply", fmt.Sprintf("a node answered an operator %q", o.buffer))
+			o.cluster.World.Fail(sim.Violation, "reply", fmt.Sprintf("a node sent an operator the malformed reply %q", o.buffer))
 			return
 		}
 		if size == 0 {
 			return
 		}
 		if len(o.due) == 0 {
-			o.cluster.World.Fail(sim.Violation, "reply", fmt.Sprintf("a node answered an operator %v, who had asked for nothing", &reply))
+			o.cluster.World.Fail(sim.Violation, "reply", fmt.Sprintf("a node sent an operator the unrequested reply %v", &reply))
 			return
 		}
 		ping := o.due[0]
@@ -263,13 +267,13 @@ func (o *operator) received(data []byte) {
 func (o *operator) answered(reply *resp.Value) {
 	o.asked, o.deadline = false, sim.Never
 	if !o.checking {
-		o.cluster.history.orders[o.given].reply = fmt.Sprintf("%v, at %v", o.cluster.history.replies.model(reply), o.cluster.World.Now())
+		o.cluster.history.commands[o.given].reply = fmt.Sprintf("%v, at %v", o.cluster.history.replies.model(reply), o.cluster.World.Now())
 	}
-	o.judge(reply)
+	o.handleReply(reply)
 }
 
-// judge decides whether a command is carried through. Errors about what cannot be done are the end of it too.
-func (o *operator) judge(reply *resp.Value) {
+// handleReply decides whether a command is finished. A permanent error finishes it too.
+func (o *operator) handleReply(reply *resp.Value) {
 	next := o.queue[0]
 	text := string(reply.Str)
 	switch {
@@ -277,40 +281,40 @@ func (o *operator) judge(reply *resp.Value) {
 		o.done()
 	case o.checking:
 		o.checking = false
-		o.again()
+		o.retry()
 	case next.movesKeys():
-		o.judgeKeys(next, reply)
+		o.handleKeysReply(next, reply)
 	case reply.Kind == resp.KindError:
-		o.checkCertain(text)
-		if o.cluster.refused(next, text) {
+		o.checkOutcomeKnown(text)
+		if o.cluster.isFinalError(text) {
 			o.done()
 		} else {
-			o.again()
+			o.retry()
 		}
-	case meets(next.args):
+	case isMeet(next.args):
 		o.checking = true
 	default:
-		o.cluster.fulfilled(next)
+		o.cluster.recordGranted(next)
 		o.done()
 	}
 }
 
-// meets reports whether a command leads to another node, of which more than an answer is to come.
-func meets(args []string) bool {
+// isMeet reports whether a command is CLUSTER MEET, whose work continues after the reply.
+func isMeet(args []string) bool {
 	return strings.EqualFold(args[0], "CLUSTER") && strings.EqualFold(args[1], "MEET")
 }
 
-// refused reports whether an error is the last word about an order.
-func (c *Cluster) refused(_ *order, text string) bool {
-	for _, passing := range []string{"outcome is unknown", "about to join", "too many", "is at epoch", "Unknown node", "Unknown shard", "not every node has said", "LOADING Redis"} {
-		if strings.Contains(strings.ToLower(text), strings.ToLower(passing)) {
+// isFinalError reports whether an error is permanent, so that a retry is pointless.
+func (c *Cluster) isFinalError(text string) bool {
+	for _, transient := range []string{"outcome is unknown", "about to join", "too many", "is at epoch", "Unknown node", "Unknown shard", "not every node has said", "LOADING Redis"} {
+		if strings.Contains(strings.ToLower(text), strings.ToLower(transient)) {
 			return false
 		}
 	}
 	return true
 }
 
-// resolve puts addresses and ids of nodes into a command.
+// resolve replaces an argument such as "@node-1" or "#node-1" with the address or ID.
 func (c *Cluster) resolve(arg string) string {
 	if len(arg) < 2 || arg[0] != '@' && arg[0] != '#' {
 		return arg
@@ -325,7 +329,7 @@ func (c *Cluster) resolve(arg string) string {
 	return c.ids[i].String()
 }
 
-// indexOf returns the index of a node by the name of its host, or by a slot that it owns, -1 if there is none.
+// indexOf returns the index of the node named "node-N" or "owner-SLOT", or -1.
 func (c *Cluster) indexOf(name string) int {
 	if kind, slot := cutNumber(name); kind == "owner" && slot < slots.Count {
 		return c.ownerOf(slots.Slot(slot))
@@ -333,7 +337,7 @@ func (c *Cluster) indexOf(name string) int {
 	return slices.IndexFunc(c.hosts, func(h *sim.Host) bool { return h.Name() == name })
 }
 
-// ownerOf returns the index of the node that owns a slot, -1 if nobody does.
+// ownerOf returns the index of the node that owns a slot, or -1.
 func (c *Cluster) ownerOf(slot slots.Slot) int {
 	state := c.reference()
 	if state == nil {
@@ -343,15 +347,15 @@ func (c *Cluster) ownerOf(slot slots.Slot) int {
 	return slices.Index(c.ids, shard.Primary)
 }
 
-// namesNobody reports whether an order is about a node that the run does not have.
-func (c *Cluster) namesNobody(o *order) bool {
+// namesUnknownNode reports whether a command refers to a node that is not in the run.
+func (c *Cluster) namesUnknownNode(o *operatorCommand) bool {
 	return slices.ContainsFunc(o.args, func(arg string) bool {
 		return len(arg) > 1 && (arg[0] == '@' || arg[0] == '#') && c.indexOf(arg[1:]) < 0
 	})
 }
 
-// abandon notes that an order is given up.
-func (c *Cluster) abandon(o *order) {
+// abandon marks the nodes named by a command that the operator gives up.
+func (c *Cluster) abandon(o *operatorCommand) {
 	c.abandoned[o.node] = true
 	for _, arg := range o.args {
 		if i := c.indexOf(strings.TrimLeft(arg, "@#")); i >= 0 {
@@ -360,40 +364,40 @@ func (c *Cluster) abandon(o *order) {
 	}
 }
 
-// beyond reports whether an order is about a node that is gone for good, or that can change nothing until it starts
-// anew, or cannot be decided, as was tried.
-func (c *Cluster) beyond(o *order, tried bool) bool {
-	if c.lost(o.node) || c.broken(o.node) {
+// isFutile reports whether a command cannot succeed: it involves a node that is gone or whose log
+// has failed, or an earlier attempt found no quorum.
+func (c *Cluster) isFutile(o *operatorCommand, tried bool) bool {
+	if c.gone(o.node) || c.logFailed(o.node) {
 		return true
 	}
-	if tried && !c.decisive(c.expect()) {
-		return true // nobody decides anything any more
+	if tried && !c.hasQuorum(c.expect()) {
+		return true // nothing can commit any more
 	}
-	if o.attempts > 3 && slices.ContainsFunc(c.nodes, func(d *driver) bool { return d != nil && c.broken(d.index) }) {
-		return true // a node that is to vote instead has no log to vote with, and nobody knows that
+	if o.attempts > 3 && slices.ContainsFunc(c.nodes, func(d *driver) bool { return d != nil && c.logFailed(d.index) }) {
+		return true // a replacement voter's log has failed, and no other node knows it
 	}
 	return slices.ContainsFunc(o.args, func(arg string) bool {
 		i := c.indexOf(strings.TrimLeft(arg, "@#"))
-		return i >= 0 && (c.lost(i) || c.broken(i))
+		return i >= 0 && (c.gone(i) || c.logFailed(i))
 	})
 }
 
-// ordered notes that a command is under way that may part a node from the others.
-func (c *Cluster) ordered(o *order, words [][]byte) {
+// onCommandSent records the nodes that a command may remove from the cluster.
+func (c *Cluster) onCommandSent(o *operatorCommand, words [][]byte) {
 	command := strings.ToUpper(string(words[0]) + " " + string(words[min(1, len(words)-1)]))
 	if command == "CLUSTER RESET" {
-		c.apart[o.node] = true
+		c.leaving[o.node] = true
 	}
 	if command == "CLUSTER FORGET" {
 		for i := range c.ids {
 			if c.ids[i].String() == string(words[2]) {
-				c.apart[i] = true
+				c.leaving[i] = true
 			}
 		}
 	}
 }
 
-// slotsNamed returns the slots that a command about slots names.
+// slotsNamed returns the slots in a command's arguments.
 func slotsNamed(words [][]byte) (set slots.Set) {
 	ranges := strings.HasSuffix(strings.ToUpper(string(words[1])), "RANGE")
 	numbers := make([]int, 0, len(words))

@@ -9,25 +9,25 @@ import (
 	"github.com/ember-cluster/ember/core/slots"
 )
 
-// moveKeysOrder is the first word of an order that has a node send keys of a slot to another one, as `redis-cli --cluster reshard` does: so many at a
-// time, each time with so many milliseconds. Behind them ONCE says that the first keys are enough.
+// moveKeysCommand is an operator input that migrates a slot's keys like `redis-cli --cluster
+// reshard`: it alternates CLUSTER GETKEYSINSLOT and MIGRATE until no key is left. Its arguments are
+// the slot, the target, the batch size and the timeout in milliseconds. A final ONCE stops it after
+// one batch.
 //
 //	2s input operator-1 owner-866 MOVEKEYS 866 @node-2 10 1000
-//
-// In turn it asks for keys (CLUSTER GETKEYSINSLOT) and sends those on (MIGRATE), until there is none.
-const moveKeysOrder = "MOVEKEYS"
+const moveKeysCommand = "MOVEKEYS"
 
-// movesKeys reports whether an order is one.
-func (o *order) movesKeys() bool { return o.args[0] == moveKeysOrder }
+// movesKeys reports whether the command is MOVEKEYS.
+func (o *operatorCommand) movesKeys() bool { return o.args[0] == moveKeysCommand }
 
-// validateMoveKeys reports a caller's mistake in the words of one.
+// validateMoveKeys returns an error if the arguments of MOVEKEYS are malformed.
 func validateMoveKeys(args []string) error {
 	if len(args) != 5 && (len(args) != 6 || args[5] != "ONCE") {
-		return fmt.Errorf("%s takes a slot, a node, a number of keys, milliseconds, and perhaps ONCE", moveKeysOrder)
+		return fmt.Errorf("%s takes a slot, a node, a number of keys, a timeout in milliseconds, and optionally ONCE", moveKeysCommand)
 	}
 	slot, err := strconv.Atoi(args[1])
 	if err != nil || slot < 0 || slot >= slots.Count {
-		return fmt.Errorf("%q is no slot", args[1])
+		return fmt.Errorf("%q is not a slot", args[1])
 	}
 	if _, err := parseCount(args[3], 1000); err != nil {
 		return err
@@ -36,8 +36,8 @@ func validateMoveKeys(args []string) error {
 	return err
 }
 
-// wording returns the command that an order comes to next.
-func (o *order) wording() []string {
+// nextArgs returns the Redis command to send next.
+func (o *operatorCommand) nextArgs() []string {
 	switch {
 	case !o.movesKeys():
 		return o.args
@@ -49,12 +49,13 @@ func (o *order) wording() []string {
 	return append([]string{"MIGRATE", o.args[2], strconv.Itoa(ClientPort), "", "0", o.args[4], "KEYS"}, o.keys...)
 }
 
-// judgeKeys decides how an order that moves keys goes on. A node that cannot say whether keys have arrived is asked again, since nobody can use them.
-func (o *operator) judgeKeys(next *order, reply *resp.Value) {
+// handleKeysReply advances a MOVEKEYS. After IOERR it repeats the MIGRATE, because the keys are
+// unavailable until their location is known.
+func (o *operator) handleKeysReply(next *operatorCommand, reply *resp.Value) {
 	sent := len(next.keys) > 0
 	switch {
 	case reply.Kind == resp.KindError && strings.HasPrefix(string(reply.Str), "IOERR "):
-		o.again()
+		o.retry()
 	case reply.Kind == resp.KindError, !sent && len(reply.Array) == 0, sent && len(next.args) == 6:
 		o.done()
 	case sent:

@@ -10,13 +10,14 @@ import (
 	"github.com/ember-cluster/ember/sim"
 )
 
-// invited reports whether the commands of the plan lead a new node to the others: to the members or, where all are new, to the most who
-// meet. What is left of a plan that was made smaller may lead a node to nobody, or to some who cannot join others any more.
-func (c *Cluster) invited(index int) bool {
-	if led := c.seeded(); led != nil {
-		return led[index]
+// willJoin reports whether the plan connects a new node to the initial members or, if all nodes are
+// new, to the largest group that meets. A shrunk plan may leave a node alone, or in a group that
+// can no longer join the others.
+func (c *Cluster) willJoin(index int) bool {
+	if reaches := c.reachableBySeeds(); reaches != nil {
+		return reaches[index]
 	}
-	groups := c.meetings()
+	groups := c.meetGroups()
 	sizes := make([]int, len(groups))
 	for _, group := range groups {
 		sizes[group]++
@@ -28,9 +29,9 @@ func (c *Cluster) invited(index int) bool {
 	return groups[index] == most && sizes[most] > 1
 }
 
-// meetings returns which nodes become one cluster by the commands of the plan, by a number that they have in common. Of two clusters that
-// become one, one is a node that is alone.
-func (c *Cluster) meetings() []int {
+// meetGroups returns a group number for each node, which is equal for nodes that the plan's MEET
+// commands join into one cluster. Two clusters merge only if one is a single node.
+func (c *Cluster) meetGroups() []int {
 	groups, first := make([]int, len(c.Config.Nodes)), -1
 	for i := range groups {
 		groups[i] = i
@@ -73,8 +74,9 @@ func (c *Cluster) isOperator(host string) bool {
 	return slices.Contains(c.Config.OperatorNames(), host)
 }
 
-// planned returns the slots that commands of the plan name whose own name begins so. They are told to a node, or, if that is -1, to anybody: also to whoever owns a slot then.
-func (c *Cluster) planned(command string, node int) (set slots.Set) {
+// plannedSlots returns the slots named by the plan's CLUSTER subcommands that start with command.
+// It counts only commands sent to the given node, or all commands if node is -1.
+func (c *Cluster) plannedSlots(command string, node int) (set slots.Set) {
 	for _, in := range c.plan.Inputs {
 		if len(in.Args) < 3 || len(in.Args[2]) < len(command) || !strings.EqualFold(in.Args[2][:len(command)], command) || node >= 0 && c.indexOf(in.Args[0]) != node {
 			continue
@@ -88,39 +90,41 @@ func (c *Cluster) planned(command string, node int) (set slots.Set) {
 	return set
 }
 
-// seeded returns which nodes their seed peers lead to the cluster: to its members or, where all are new, to the one that a command of the
-// plan gives slots; nil if no node has seed peers. A node whose peers lead elsewhere may join others who have no more to go by than it has,
-// and one for which there is more than one cluster with slots may join any.
-func (c *Cluster) seeded() []bool {
+// reachableBySeeds reports for each node whether its seed peers lead to the cluster: to an initial
+// member or, if all nodes are new, to the one that the plan gives slots. It returns nil if no node
+// has seed peers. Any other node may join nodes as lost as itself, and if several clusters have
+// slots, a node may join any of them.
+func (c *Cluster) reachableBySeeds() []bool {
 	if !slices.ContainsFunc(c.Config.Nodes, func(n NodeConfig) bool { return len(n.Seeds) > 0 }) {
 		return nil
 	}
-	led := make([]bool, len(c.Config.Nodes))
+	reaches := make([]bool, len(c.Config.Nodes))
 	for i, node := range c.Config.Nodes {
-		led[i] = !node.Empty
+		reaches[i] = !node.Empty
 	}
 	begun := slices.IndexFunc(c.plan.Inputs, func(in sim.Input) bool {
 		return len(in.Args) > 2 && strings.HasPrefix(strings.ToUpper(in.Args[2]), "ADDSLOTS") && c.indexOf(in.Args[0]) >= 0
 	})
-	if begins := begun >= 0; begins == slices.Contains(led, true) {
-		return led
+	if begins := begun >= 0; begins == slices.Contains(reaches, true) {
+		return reaches
 	} else if begins {
-		led[c.indexOf(c.plan.Inputs[begun].Args[0])] = true
+		reaches[c.indexOf(c.plan.Inputs[begun].Args[0])] = true
 	}
-	for range led { // no way is longer
+	for range reaches { // no path is longer than the number of nodes
 		for i, node := range c.Config.Nodes {
-			led[i] = led[i] || slices.ContainsFunc(node.Seeds, func(seed int) bool {
+			reaches[i] = reaches[i] || slices.ContainsFunc(node.Seeds, func(seed int) bool {
 				at := c.indexOf(nodeName(seed))
-				return at >= 0 && led[at]
+				return at >= 0 && reaches[at]
 			})
 		}
 	}
-	return led
+	return reaches
 }
 
-// leadsBack reports whether nodes that move find each other by the plan: some member stays where all remember it, or an operator tells
-// of each one that has moved when none moves any more. Otherwise it is nobody's fault that they do not.
-func (c *Config) leadsBack(plan sim.Plan) bool {
+// canRediscover reports whether the plan lets moved nodes find each other: either some member keeps
+// its address, or an operator sends CLUSTER MEET for every node after the last move. Otherwise the
+// cluster is not expected to converge.
+func (c *Config) canRediscover(plan sim.Plan) bool {
 	moved, last := map[string]bool{}, time.Duration(0)
 	for _, f := range plan.Faults {
 		if f.Kind == sim.FaultMove {

@@ -9,8 +9,8 @@ import (
 	"github.com/ember-cluster/ember/sim"
 )
 
-// An order about a slot goes to whoever owns it when its turn comes, and may name that node.
-func TestOrdersGoToTheOwnerOfTheirTime(t *testing.T) {
+// "owner-N" names the node that owns the slot when the command is sent.
+func TestOperatorCommandsGoToTheCurrentOwner(t *testing.T) {
 	config := DefaultConfig(1, 3, 0)
 	config.Operators = 1
 	order := func(args ...string) sim.Input {
@@ -30,14 +30,14 @@ func TestOrdersGoToTheOwnerOfTheirTime(t *testing.T) {
 	mark, marked := c.nodes[0].node.State().MarkOf(slots.Slot(866))
 	to, _ := c.nodes[0].node.State().Shard(mark.Target)
 	if before != 0 || c.ownerOf(866) != 2 || !marked || to.Primary != c.ids[1] {
-		t.Errorf("owned by node %d, then by %d; on its way to %v: %v", before+1, c.ownerOf(866)+1, to.Primary, marked)
+		t.Errorf("owned by node %d, then by %d; migrating to %v: %v", before+1, c.ownerOf(866)+1, to.Primary, marked)
 	}
 	if _, err := New(config, sim.Plan{Inputs: []sim.Input{order("owner-16384", "CLUSTER", "INFO")}}); err == nil {
-		t.Error("an order about a slot that there is not is taken")
+		t.Error("a command for an invalid slot was accepted")
 	}
 }
 
-// A slot that was given to a node is still its own in the end, unless the plan has somebody take it away, or gives it to another too.
+// A granted slot must stay with its node, unless the plan removes it or also gives it to another.
 func TestALostSlotIsFound(t *testing.T) {
 	for words, lost := range map[string]bool{
 		"node-1 CLUSTER INFO": true, "node-1 CLUSTER ADDSLOTS 867": true, "node-1 CLUSTER ADDSLOTS 866": false, "node-1 CLUSTER ADDSLOTSRANGE 800 900": false,
@@ -45,13 +45,14 @@ func TestALostSlotIsFound(t *testing.T) {
 	} {
 		config := DefaultConfig(1, 3, 0)
 		config.Operators = 1
-		c, err := New(config, sim.Plan{Inputs: []sim.Input{{At: time.Hour, Host: operatorName(1), Args: strings.Fields(words)}}}) // node-1 owns slot 866
+		// node-1 owns slot 866
+		c, err := New(config, sim.Plan{Inputs: []sim.Input{{At: time.Hour, Host: operatorName(1), Args: strings.Fields(words)}}})
 		if err != nil {
 			t.Fatal(err)
 		}
 		c.World.Run(5 * time.Second)
 		if err := c.checkGranted(); err != nil {
-			t.Errorf("%s: nothing was given to anybody: %v", words, err)
+			t.Errorf("%s: no slot was granted: %v", words, err)
 		}
 		c.granted[1].Add(866) // as if node-2 had been given it
 		if err := c.checkGranted(); (err != nil) != lost {
@@ -60,8 +61,8 @@ func TestALostSlotIsFound(t *testing.T) {
 	}
 }
 
-// An operator takes for the answer to a command what the node has answered to that one, and to nothing else that it was sent.
-func TestOperatorsHearTheAnswerToTheirCommand(t *testing.T) {
+// An operator does not mistake the reply to a pipelined PING for the reply to its command.
+func TestOperatorsMatchRepliesToCommands(t *testing.T) {
 	config := DefaultConfig(1, 2, 0)
 	config.Operators = 1
 	order := func(args ...string) sim.Input {
@@ -70,14 +71,14 @@ func TestOperatorsHearTheAnswerToTheirCommand(t *testing.T) {
 	c, err := New(config, sim.Plan{Inputs: []sim.Input{
 		order("owner-13006", "SET", "{t0}a", "1"),
 		order("owner-13006", "CLUSTER", "SETSLOT", "13006", "MIGRATING", "#node-1"),
-		order("owner-13006", moveKeysOrder, "13006", "@node-1", "10", "1000"),
+		order("owner-13006", moveKeysCommand, "13006", "@node-1", "10", "1000"),
 	}})
 	if err != nil {
 		t.Fatal(err)
 	}
 	c.World.Run(10 * time.Second)
 	var replies []string
-	for _, given := range c.history.orders {
+	for _, given := range c.history.commands {
 		reply, _, _ := strings.Cut(given.reply, ", at ")
 		replies = append(replies, reply)
 	}

@@ -5,8 +5,8 @@ import (
 	"strings"
 )
 
-// Dump returns the state of a host on one page: of a node all that it knows, of a client what it waits for and what it
-// believes of the slots.
+// Dump returns a host's state as text: everything that a node knows, or a client's outstanding
+// tasks and slot map.
 func (c *Cluster) Dump(host string) (string, error) {
 	var b strings.Builder
 	for i, h := range c.hosts {
@@ -21,7 +21,7 @@ func (c *Cluster) Dump(host string) (string, error) {
 			return b.String(), nil
 		}
 	}
-	return "", fmt.Errorf("cluster: there is no host %q, or it has not started", host)
+	return "", fmt.Errorf("cluster: host %q does not exist or has not started", host)
 }
 
 func (c *Cluster) dumpNode(b *strings.Builder, index int) {
@@ -34,15 +34,15 @@ func (c *Cluster) dumpNode(b *strings.Builder, index int) {
 	}
 	b.WriteString(d.node.String())
 	if err := d.node.Check(); err != nil {
-		fmt.Fprintf(b, "an invariant does not hold: %v\n", err)
+		fmt.Fprintf(b, "invariant violated: %v\n", err)
 	}
 }
 
 func (c *client) dump(b *strings.Builder) {
-	fmt.Fprintf(b, "%s at %v: %d operations under way, %d queued, %d to be repeated, refreshing %v\n",
-		c.host.Name(), c.cluster.World.Now(), c.underWay, c.queue.len(), len(c.retries), c.refreshing)
+	fmt.Fprintf(b, "%s at %v: %d operations in flight, %d queued, %d awaiting a retry, refreshing slot map %v\n",
+		c.host.Name(), c.cluster.World.Now(), c.inFlight, c.queue.len(), len(c.retries), c.refreshing)
 	for _, conn := range c.connections {
-		fmt.Fprintf(b, "connection %s to %v: %d commands sent, %d without a reply\n", conn.name, conn.address, conn.sent, len(conn.waiting))
+		fmt.Fprintf(b, "connection %s to %v: %d commands sent, %d unanswered\n", conn.name, conn.address, conn.sent, len(conn.waiting))
 		for _, w := range conn.waiting {
 			if w.task != nil {
 				fmt.Fprintf(b, "  %s\n", w.task.describe())
@@ -50,32 +50,32 @@ func (c *client) dump(b *strings.Builder) {
 		}
 	}
 	for _, r := range c.retries {
-		fmt.Fprintf(b, "%s, again at %v\n", r.task.describe(), r.at)
+		fmt.Fprintf(b, "%s, retry at %v\n", r.task.describe(), r.at)
 	}
 	c.cache.dump(b)
 }
 
-// describe tells what a client wants to know.
+// describe returns a one-line description of the task.
 func (t *task) describe() string {
 	switch {
 	case t.scan != nil:
 		return t.scan.describe()
-	case t.errand != nil:
-		return t.errand.describe()
+	case t.side != nil:
+		return t.side.describe()
 	case t.op == nil:
-		return "who serves which slots"
+		return "CLUSTER SLOTS"
 	}
 	return fmt.Sprintf("%q since %v", t.op.Args, t.op.Call)
 }
 
-// dump writes who serves which slots, as far as the client knows.
+// dump writes the slot map as ranges.
 func (c *slotCache) dump(b *strings.Builder) {
 	for first := 0; first < len(c.owners); {
 		last := first
 		for last+1 < len(c.owners) && c.owners[last+1] == c.owners[first] {
 			last++
 		}
-		owner := "nobody known"
+		owner := "unknown"
 		if number := c.owners[first]; number > 0 {
 			owner = c.nodes[number-1].String()
 		}

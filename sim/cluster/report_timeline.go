@@ -12,29 +12,29 @@ import (
 	"github.com/ember-cluster/ember/sim/cluster/internal/workload"
 )
 
-// moment is one line of a story.
-type moment struct {
+// timelineLine is one line of a timeline.
+type timelineLine struct {
 	at   time.Duration
 	text string
 }
 
-// Story tells a run in the order in which it happened, for people: who there is, what went wrong when, what each operation was
-// answered, and how it ended. It is meant for short runs: a line per fault and operation.
-func (r *Result) Story() string {
+// Timeline returns the run as text, in order of time: the nodes, the faults, each operation with
+// its reply, and the verdict. It has a line for each fault and operation, so it suits short runs.
+func (r *Result) Timeline() string {
 	c := r.Cluster
-	moments := slices.Concat(c.faultMoments(), c.halfMoments(), r.History.moments())
-	slices.SortStableFunc(moments, func(a, b moment) int { return cmp.Compare(a.at, b.at) })
+	lines := slices.Concat(c.faultLines(), c.halfCommandLines(), r.History.lines())
+	slices.SortStableFunc(lines, func(a, b timelineLine) int { return cmp.Compare(a.at, b.at) })
 	var b strings.Builder
 	for i, node := range c.Config.Nodes {
 		fmt.Fprintf(&b, "%s %s\n", nodeName(node.Number), c.describeStart(i))
 	}
-	for _, m := range moments {
+	for _, m := range lines {
 		fmt.Fprintf(&b, "%12v  %s\n", m.at, m.text)
 	}
 	return b.String() + r.Ending()
 }
 
-// describeStart says what a node is at the start.
+// describeStart describes a node's initial role.
 func (c *Cluster) describeStart(index int) string {
 	switch node := c.Config.Nodes[index]; {
 	case node.Empty:
@@ -42,8 +42,8 @@ func (c *Cluster) describeStart(index int) string {
 	case node.Follows > 0:
 		return "is a replica of " + nodeName(node.Follows)
 	}
-	own, _ := c.state.ShardOf(c.ids[index])
-	return "serves " + describeSlots(c.state.SlotsOf(own.ID))
+	own, _ := c.initial.ShardOf(c.ids[index])
+	return "serves " + describeSlots(c.initial.SlotsOf(own.ID))
 }
 
 func describeSlots(set slots.Set) string {
@@ -53,35 +53,35 @@ func describeSlots(set slots.Set) string {
 	return "slots " + set.String()
 }
 
-// faultMoments are the beginnings and ends of the faults of the plan, and the healing of the world.
-func (c *Cluster) faultMoments() []moment {
+// faultLines returns the lines for the start and end of each fault, and for the heal.
+func (c *Cluster) faultLines() []timelineLine {
 	healed := min(c.Config.Chaos, c.World.Now())
-	moments := []moment{{healed, "the world is healed"}}
+	lines := []timelineLine{{healed, "the world is healed"}}
 	for _, f := range c.plan.Faults {
 		if f.At > healed {
 			continue
 		}
 		_, text, _ := strings.Cut(f.String(), " ")
-		moments = append(moments, moment{f.At, text})
+		lines = append(lines, timelineLine{f.At, text})
 		if end := f.At + f.For; f.For > 0 && end < healed {
-			moments = append(moments, moment{end, fmt.Sprintf("%v of %s ends", f.Kind, strings.Join(f.Hosts, ","))})
+			lines = append(lines, timelineLine{end, fmt.Sprintf("%v of %s ends", f.Kind, strings.Join(f.Hosts, ","))})
 		}
 	}
-	return moments
+	return lines
 }
 
-// halfMoments are the commands that clients began and never ended.
-func (c *Cluster) halfMoments() []moment {
-	var moments []moment
+// halfCommandLines returns the lines for the incomplete commands that clients sent.
+func (c *Cluster) halfCommandLines() []timelineLine {
+	var lines []timelineLine
 	for _, in := range c.plan.Inputs {
 		if in.Args[0] == workload.InputHalfCommand && in.At <= c.World.Now() {
-			moments = append(moments, moment{in.At, in.Host + " sends " + in.Args[1] + " bytes of a command that never ends"})
+			lines = append(lines, timelineLine{in.At, in.Host + " sends " + in.Args[1] + " bytes of an incomplete command"})
 		}
 	}
-	return moments
+	return lines
 }
 
-// brief returns arguments of which the long ones are cut.
+// brief returns args with long arguments abbreviated.
 func brief(args []string) []string {
 	const longest = 60
 	cut := slices.Clone(args)
@@ -93,24 +93,24 @@ func brief(args []string) []string {
 	return cut
 }
 
-// moments are the calls of all operations, scans and errands, and the commands of operators, with what came of them.
-func (h *History) moments() []moment {
-	moments := make([]moment, len(h.Operations))
+// lines returns a line for each operation, scan, side task and operator command.
+func (h *History) lines() []timelineLine {
+	lines := make([]timelineLine, len(h.Operations))
 	for _, s := range h.scans {
-		moments = append(moments, moment{s.call, s.describe()})
+		lines = append(lines, timelineLine{s.call, s.describe()})
 	}
-	for _, e := range h.errands {
-		moments = append(moments, moment{e.call, e.describe()})
+	for _, e := range h.sideTasks {
+		lines = append(lines, timelineLine{e.call, e.describe()})
 	}
-	for i := range h.orders {
-		moments = append(moments, moment{h.orders[i].at, h.orders[i].describe()})
+	for i := range h.commands {
+		lines = append(lines, timelineLine{h.commands[i].at, h.commands[i].describe()})
 	}
 	for i, op := range h.Operations {
 		line := sim.Input{Host: clientName(op.Client), Args: brief(op.Args)}.String()
 		_, line, _ = strings.Cut(line, " input ")
-		moments[i] = moment{op.Call, line + " → " + op.describeOutcome()}
+		lines[i] = timelineLine{op.Call, line + " → " + op.describeOutcome()}
 	}
-	return moments
+	return lines
 }
 
 func (op *Operation) describeOutcome() string {
@@ -120,7 +120,7 @@ func (op *Operation) describeOutcome() string {
 	case Refused:
 		return fmt.Sprintf("refused, at %v", op.Return)
 	case Unknown:
-		return "no answer"
+		return "no reply"
 	}
-	return "waits"
+	return "pending"
 }

@@ -11,7 +11,7 @@ import (
 	"github.com/ember-cluster/ember/sim"
 )
 
-// program is what a host of the cluster runs: how it boots, and how its bytes read in a trace.
+// program is a sim.Program that can also describe its traffic for a trace.
 type program struct {
 	boot func(h *sim.Host) sim.Process
 }
@@ -19,7 +19,8 @@ type program struct {
 // Boot implements sim.Program.
 func (p program) Boot(h *sim.Host) sim.Process { return p.boot(h) }
 
-// Describe implements sim.Describer. It returns nothing for bytes that it cannot read, such as half a command.
+// Describe implements sim.Describer. It returns "" for bytes that it cannot decode, such as half a
+// command.
 func (p program) Describe(kind sim.EventKind, port uint16, data []byte) string {
 	if port == BusPort {
 		return describeBus(data, kind == sim.EventStreamData)
@@ -30,7 +31,7 @@ func (p program) Describe(kind sim.EventKind, port uint16, data []byte) string {
 	return describeReplies(data)
 }
 
-// describeBus puts messages between nodes into words. The bytes of a stream may begin in the middle of one.
+// describeBus formats bus messages. A chunk of a stream may begin in the middle of a message.
 func describeBus(data []byte, stream bool) string {
 	var words []string
 	for len(data) > 0 {
@@ -51,10 +52,10 @@ func describeBus(data []byte, stream bool) string {
 	return strings.Join(words, "; ")
 }
 
-// describeCommands puts requests into words, as a person would type them.
+// describeCommands formats requests as they would be typed in redis-cli.
 func describeCommands(data []byte) string {
 	if data[0] != '*' {
-		return "" // no client here sends inline commands
+		return "" // simulated clients send no inline commands
 	}
 	var parser resp.Parser
 	var commands []string
@@ -73,7 +74,7 @@ func describeCommands(data []byte) string {
 	return fmt.Sprintf("%q", strings.Join(commands, "; "))
 }
 
-// describeReplies puts replies into words.
+// describeReplies formats replies.
 func describeReplies(data []byte) string {
 	var replies []string
 	var memory replyMemory
@@ -93,9 +94,9 @@ func describeReplies(data []byte) string {
 	return "→ " + text
 }
 
-// tell puts what a node tells those who run it into the trace: the line that its log would have in production, with the names of hosts in
-// place of the ids of nodes.
-func (d *driver) tell(news *core.News) {
+// traceLog writes a node's log event to the trace, as in production but with host names instead of
+// node IDs.
+func (d *driver) traceLog(news *core.News) {
 	if !d.host.Tracing() {
 		return
 	}

@@ -32,25 +32,25 @@ func TestDescribe(t *testing.T) {
 		}
 	}
 	if got := (program{}).Describe(sim.EventDatagram, BusPort, []byte("GET / HTTP/1.1")); got != "damaged: wire: bad magic at byte 0" {
-		t.Errorf("a datagram that is no message: %q", got)
+		t.Errorf("an invalid datagram: %q", got)
 	}
 }
 
-func TestTheTraceTellsTheStory(t *testing.T) {
-	config, plan := small(9)
+func TestTheTraceDecodesTraffic(t *testing.T) {
+	config, plan := smallRun(9)
 	var trace bytes.Buffer
 	config.Trace = &trace
 	mustRun(t, config, plan)
 	for _, words := range []string{`"SET s`, "→ OK", "ping", "ack", "consensus", "HELLO 3 SETNAME client-1/1"} {
 		if !strings.Contains(trace.String(), words) {
-			t.Errorf("the trace never says %q", words)
+			t.Errorf("the trace lacks %q", words)
 		}
 	}
 }
 
-// What the nodes tell those who run them stands in the trace, and so on the page, with the names of hosts.
+// The nodes' log events appear in the trace, with host names.
 func TestTheTraceHasTheLogOfTheNodes(t *testing.T) {
-	config, plan := small(11)
+	config, plan := smallRun(11)
 	config.Chaos = 20 * time.Second
 	plan.Faults = []sim.Fault{{At: time.Second, Kind: sim.FaultPause, Hosts: []string{"node-3"}, For: 15 * time.Second}}
 	var trace bytes.Buffer

@@ -9,10 +9,10 @@ import (
 	"github.com/ember-cluster/ember/sim/view"
 )
 
-// Space is what the nodes of a cluster share.
+// Space describes the slot space for the view.
 func Space() view.Space { return view.Space{Name: "slots", Size: slots.Count} }
 
-// Facts implements view.Subject: what a node thinks of itself, of the configuration and of the others.
+// Facts implements view.Subject. It shows the node's role, configuration and unhealthy peers.
 func (d *driver) Facts(f *view.Facts) {
 	if d.node == nil {
 		return
@@ -29,24 +29,24 @@ func (d *driver) Facts(f *view.Facts) {
 	f.Set("configuration", fmt.Sprintf("version %d, epoch %d", state.Version, state.Epoch()), view.Plain)
 	d.consensusFact(f)
 	d.votersFact(f)
-	f.Set("believes", d.doubts(), d.worry())
+	f.Set("believes", d.unhealthyPeers(), d.healthTone())
 	f.Share(d.sharedRanges())
 }
 
-// doubts names the nodes that this one does not believe alive.
-func (d *driver) doubts() string {
-	var doubts []string
+// unhealthyPeers lists the nodes that this one does not consider alive.
+func (d *driver) unhealthyPeers() string {
+	var peers []string
 	for i, id := range d.cluster.ids {
 		if health := d.node.Health(id); health != topology.Alive {
-			doubts = append(doubts, d.cluster.hosts[i].Name()+" "+beliefs[health])
+			peers = append(peers, d.cluster.hosts[i].Name()+" "+healthNames[health])
 		}
 	}
-	return strings.Join(doubts, ", ")
+	return strings.Join(peers, ", ")
 }
 
-var beliefs = map[topology.Health]string{topology.Suspected: "suspect", topology.Failed: "dead"}
+var healthNames = map[topology.Health]string{topology.Suspected: "suspect", topology.Failed: "dead"}
 
-func (d *driver) worry() view.Tone {
+func (d *driver) healthTone() view.Tone {
 	tone := view.Plain
 	for _, id := range d.cluster.ids {
 		switch d.node.Health(id) {
@@ -59,7 +59,7 @@ func (d *driver) worry() view.Tone {
 	return tone
 }
 
-// owned are the slots that the node claims. Where shards have several nodes its claims are not kept.
+// owned returns the node's slots. Claims are not tracked in runs with replicas.
 func (d *driver) owned() slots.Set {
 	if d.cluster.replicated() {
 		return d.node.Owned()
@@ -67,7 +67,7 @@ func (d *driver) owned() slots.Set {
 	return d.cluster.claims[d.index].owned
 }
 
-// sharedRanges are the slots that the node serves, by its own claim.
+// sharedRanges returns the node's slots as pairs of first and last slot.
 func (d *driver) sharedRanges() []int {
 	var ranges []int
 	for _, r := range d.owned().Ranges() {
@@ -98,7 +98,7 @@ var shownOutcomes = [...]view.Outcome{
 	Pending: view.Pending, Answered: view.Answered, Refused: view.Refused, Unknown: view.Unknown,
 }
 
-// ViewMeta returns what a page shows of the outcome. The title and more lines are the caller's.
+// ViewMeta returns the run's outcome for the HTML view. The caller adds the title and other lines.
 func (r *Result) ViewMeta() (view.Meta, error) {
 	meta := view.Meta{Verdict: string(r.Verdict), Detail: r.Detail, Space: Space()}
 	if f := r.Cluster.World.Failure(); f != nil {

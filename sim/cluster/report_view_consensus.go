@@ -9,10 +9,11 @@ import (
 	"github.com/ember-cluster/ember/sim/view"
 )
 
-// consensusFact tells a node's part in the group that decides on the configuration.
+// consensusFact shows the node's raft role.
 func (d *driver) consensusFact(f *view.Facts) {
 	status := d.node.Consensus().Status()
-	if status.Role == consensus.Observer { // who leads it asks when it has to know
+	// an observer looks for the leader only when it needs one
+	if status.Role == consensus.Observer {
 		f.Set("consensus", "observer", view.Plain)
 		return
 	}
@@ -27,8 +28,8 @@ func (d *driver) consensusFact(f *view.Facts) {
 	}
 }
 
-// votersFact tells who votes on the configuration, as far as the node knows: what the group does, of which it is a member, or else
-// what the configuration says.
+// votersFact shows the raft voters: from the node's raft state if it is a member of the group, and
+// otherwise from its configuration.
 func (d *driver) votersFact(f *view.Facts) {
 	status := d.node.Consensus().Status()
 	voters, tone := status.Voters, view.Plain
@@ -37,17 +38,17 @@ func (d *driver) votersFact(f *view.Facts) {
 	}
 	text := d.namesOf(voters)
 	if len(status.Outgoing) > 0 {
-		text, tone = text+", instead of "+d.namesOf(status.Outgoing), view.Worried
+		text, tone = text+", replacing "+d.namesOf(status.Outgoing), view.Worried
 	}
 	if len(status.Learners) > 0 {
-		text += ", learning: " + d.namesOf(status.Learners)
+		text += ", learners: " + d.namesOf(status.Learners)
 	}
 	f.Set("voters", text, tone)
 }
 
 func (d *driver) following(leader wire.NodeID) string {
 	if leader == (wire.NodeID{}) {
-		return ", knows no leader"
+		return ", no leader"
 	}
 	return ", follows " + d.nameOf(leader)
 }

@@ -8,8 +8,8 @@ import (
 )
 
 func TestAViolationIsShownWithItsOperations(t *testing.T) {
-	r := tampered(t, func(c *Cluster) { goBack(t, c) })
-	r.Judgement = r.Cluster.judge(r.Cluster.evidence())
+	r := tampered(t, func(c *Cluster) { restoreOldValue(t, c) })
+	r.Judgement = r.Cluster.checkHistory(r.Cluster.evidence())
 	meta, err := r.ViewMeta()
 	if err != nil {
 		t.Fatal(err)
@@ -19,7 +19,7 @@ func TestAViolationIsShownWithItsOperations(t *testing.T) {
 		t.Errorf("%d of %d operations are shown as unexplained, with a page of %d bytes", len(meta.Unexplained), len(window), len(meta.Explanation))
 	}
 	if meta.Failure == nil || meta.Verdict != "violation" || meta.Space.Size != 16384 {
-		t.Errorf("the page is told %+v", meta.Failure)
+		t.Errorf("the view got %+v", meta.Failure)
 	}
 }
 
@@ -30,12 +30,12 @@ func TestAPanicIsShownWithItsStack(t *testing.T) {
 		t.Fatal(err)
 	}
 	if meta.Failure == nil || meta.Failure.Host != "node-1" || !strings.Contains(meta.Detail, "connectionNames") {
-		t.Errorf("the page is told %+v: %s", meta.Failure, meta.Detail)
+		t.Errorf("the view got %+v: %s", meta.Failure, meta.Detail)
 	}
 }
 
 func TestOperationsAreShownWithTheirRedirects(t *testing.T) {
-	config, plan := small(3)
+	config, plan := smallRun(3)
 	config.Clients[0].Cache = CacheWrong
 	r := mustRun(t, config, plan)
 	moved := 0
@@ -47,7 +47,8 @@ func TestOperationsAreShownWithTheirRedirects(t *testing.T) {
 		for i := range requester.Operations() {
 			op := requester.Operation(i)
 			last := op.Attempts[len(op.Attempts)-1]
-			refused := last.Answer != "" && !strings.HasPrefix(last.Answer, "CROSSSLOT ") // which is an answer
+			// CROSSSLOT is a final reply
+			refused := last.Answer != "" && !strings.HasPrefix(last.Answer, "CROSSSLOT ")
 			if op.Outcome == view.Answered && (op.Reply == "" || refused || op.Return < op.Call) {
 				t.Errorf("an answered operation is shown as %+v", op)
 			}

@@ -10,17 +10,18 @@ import (
 	"github.com/ember-cluster/ember/sim/cluster/internal/workload"
 )
 
-// Result is what a run came to.
+// Result is the outcome of a run.
 type Result struct {
 	sim.Report
 	Operations Operations `json:"operations"`
 	Redirects  Redirects  `json:"redirects"`
-	// Marks is how often the nodes took each of the rare paths that they took at all; see package marks.
+	// Marks has the coverage counters that were hit; see package marks.
 	Marks map[string]uint64 `json:"marks,omitempty"`
-	// History and Judgement are what the verdict rests on. Judgement is nil if the run failed before.
-	History   *History                `json:"-"`
+	// History is the clients' history.
+	History *History `json:"-"`
+	// Judgement is the linearizability report. It is nil if the run failed earlier.
 	Judgement *linearizability.Report `json:"-"`
-	// Cluster is the cluster as it ended.
+	// Cluster is the cluster in its final state.
 	Cluster *Cluster `json:"-"`
 }
 
@@ -37,8 +38,8 @@ type Redirects struct {
 	Ask   int `json:"ask"`
 }
 
-// Run runs a cluster through both of its phases and judges it. The error is a mistake in the configuration or the plan; whatever
-// goes wrong in the run itself is in the result.
+// Run runs a cluster through both phases and checks it. It returns an error if the configuration or
+// the plan is invalid. A failure of the run itself is reported in the result.
 func Run(scenario string, config Config, plan sim.Plan) (*Result, error) {
 	c, err := New(config, plan)
 	if err != nil {
@@ -50,13 +51,14 @@ func Run(scenario string, config Config, plan sim.Plan) (*Result, error) {
 		c.settle()
 	}
 	r := c.result(scenario)
-	if r.Judgement != nil && r.Judgement.Err != nil { // such as a command that the checker does not know
+	// for example a command that the checker does not model
+	if r.Judgement != nil && r.Judgement.Err != nil {
 		return nil, r.Judgement.Err
 	}
 	return r, nil
 }
 
-// chaos lets the first phase pass.
+// chaos runs the first phase.
 func (c *Cluster) chaos() {
 	for c.World.Now() < c.Config.Chaos && !c.World.Ended() {
 		if c.Config.Progress != nil {
@@ -66,11 +68,11 @@ func (c *Cluster) chaos() {
 	}
 }
 
-// settle demands that everything comes to rest in the healed world: first every operation and every node, then a read
-// of every key, so that what the clients saw last is confronted with what is there.
+// settle runs the second phase. It waits for all operations to finish and the nodes to converge.
+// Then it reads every key, so that the history covers the final data.
 func (c *Cluster) settle() {
 	limit := max(c.World.Now(), c.syncsEnd) + c.Config.Settle
-	// Clients that were paused hear now what they were asked meanwhile. Until then they seem to be idle.
+	// Deliver the inputs of paused clients first, because those clients look idle until then.
 	c.World.Run(c.World.Now())
 	if !c.await(limit, c.converged) {
 		return
@@ -79,35 +81,36 @@ func (c *Cluster) settle() {
 		panic("cluster: final reads: " + err.Error())
 	}
 	final := len(c.history.Operations)
-	if e := c.expect(); !c.partial && e.state != nil {
-		c.agreed = len(e.state.Marks()) == 0 && len(e.state.Migrations()) == 0 // a slot may be on its way for longer, or its way open at one end only
+	if e := c.expect(); !c.partlyHealed && e.state != nil {
+		// a migration may last longer, or be open at only one end
+		c.stable = len(e.state.Marks()) == 0 && len(e.state.Migrations()) == 0
 	}
 	c.World.Run(c.World.Now() + finalReadTime)
-	if !c.await(limit, c.idle) || c.replicated() && !c.await(limit, func() bool { return c.unlike() == "" }) {
+	if !c.await(limit, c.idle) || c.replicated() && !c.await(limit, func() bool { return c.divergedReplica() == "" }) {
 		return
 	}
 	for _, op := range c.history.Operations[final:] {
-		if op.Outcome != Answered && !c.partial {
-			c.World.Fail(sim.Stalled, "final reads", fmt.Sprintf("%q is not served though all is well again: %d attempts", op.Args, len(op.Attempts)))
+		if op.Outcome != Answered && !c.partlyHealed {
+			c.World.Fail(sim.Stalled, "final reads", fmt.Sprintf("%q was not served in %d attempts after the cluster converged", op.Args, len(op.Attempts)))
 			return
 		}
 	}
-	c.rest()
+	c.quiesce()
 }
 
-// await runs until the condition holds. If it does not in time, the run has stalled.
+// await runs until the condition holds. If it does not by limit, the run has stalled.
 func (c *Cluster) await(limit time.Duration, condition func() bool) bool {
 	if c.World.RunUntil(limit, condition) {
 		return true
 	}
 	if !c.World.Ended() {
-		check, missing := c.missing()
+		check, missing := c.describeStall()
 		c.World.Fail(sim.Stalled, check, fmt.Sprintf("%v after the world healed: %s", c.Config.Settle, missing))
 	}
 	return false
 }
 
-// idle reports whether every client has all its answers.
+// idle reports whether all clients and operators have finished.
 func (c *Cluster) idle() bool {
 	for _, p := range c.clients {
 		if p == nil || !p.idle() {
@@ -122,42 +125,42 @@ func (c *Cluster) idle() bool {
 	return true
 }
 
-// converged reports whether everything has come to rest.
+// converged reports whether the cluster is idle and meets the expectation.
 func (c *Cluster) converged() bool {
 	if !c.idle() {
 		return false
 	}
 	e := c.expect()
 	for i := range c.nodes {
-		if c.complaint(e, i) != "" {
+		if c.whyNotConverged(e, i) != "" {
 			return false
 		}
 	}
 	return true
 }
 
-// missing describes why the cluster has not come to rest, and names what is most telling of it.
-func (c *Cluster) missing() (check, detail string) {
+// describeStall returns the check and the detail to report for a stall.
+func (c *Cluster) describeStall() (check, detail string) {
 	var all []string
 	check = "unanswered operations"
 	for _, p := range c.clients {
 		if p != nil && !p.idle() {
-			all = append(all, fmt.Sprintf("%s waits for %d of its operations", p.host.Name(), p.underWay+p.beside+p.queue.len()))
+			all = append(all, fmt.Sprintf("%s has %d unfinished operations", p.host.Name(), p.inFlight+p.background+p.queue.len()))
 		}
 	}
 	for _, o := range c.operators {
 		if o != nil && !o.idle() {
-			all = append(all, fmt.Sprintf("%s has %d commands to give, the next is %q", o.host.Name(), len(o.queue), o.queue[0].args))
+			all = append(all, fmt.Sprintf("%s has %d unfinished commands, starting with %q", o.host.Name(), len(o.queue), o.queue[0].args))
 		}
 	}
-	if unlike := c.unlike(); unlike != "" {
-		all = append(all, unlike)
+	if diverged := c.divergedReplica(); diverged != "" {
+		all = append(all, diverged)
 	}
 	e := c.expect()
 	for i := range c.nodes {
-		if complaint := c.complaint(e, i); complaint != "" {
-			check = "convergence" // without which clients wait too
-			all = append(all, c.hosts[i].Name()+" "+complaint)
+		if problem := c.whyNotConverged(e, i); problem != "" {
+			check = "convergence" // the likely cause of any unanswered operations
+			all = append(all, c.hosts[i].Name()+" "+problem)
 		}
 	}
 	return check, strings.Join(all, "; ")
@@ -166,7 +169,8 @@ func (c *Cluster) missing() (check, detail string) {
 // finalReadTime is the virtual time over which the final reads are spread.
 const finalReadTime = 100 * time.Millisecond
 
-// finalReads is a read of every key that the run has touched and that must be served, dealt to the clients in turn.
+// finalReads returns a read of every key that the run has used and that must be served, spread over
+// the clients.
 func (c *Cluster) finalReads() sim.Plan {
 	var plan sim.Plan
 	e := c.expect()
@@ -174,7 +178,7 @@ func (c *Cluster) finalReads() sim.Plan {
 		return plan
 	}
 	for i, key := range c.history.keys() {
-		if slot := c.history.slot(key); !e.served.Contains(slot) || c.adrift(slot) {
+		if slot := c.history.slot(key); !e.served.Contains(slot) || c.stuckOpen(slot) {
 			continue
 		}
 		plan.Inputs = append(plan.Inputs, sim.Input{
@@ -186,32 +190,33 @@ func (c *Cluster) finalReads() sim.Plan {
 	return plan
 }
 
-// judgeEnd judges what is left of a run that came to rest: the nodes, and the clients' history.
-func (c *Cluster) judgeEnd(r *Result) {
+// finalChecks checks the nodes and the history of a run that has converged.
+func (c *Cluster) finalChecks(r *Result) {
 	e := c.evidence()
 	if check, err := c.checkEnd(e); err != nil {
 		c.World.Fail(sim.Violation, check, err.Error())
 		return
 	}
-	r.Judgement = c.judge(e)
+	r.Judgement = c.checkHistory(e)
 	if verdict, detail := verdictOf(r.Judgement); verdict != sim.OK {
 		c.World.Fail(verdict, "linearizability", detail)
 	}
 }
 
-// End says that the cluster will not run any further. Its nodes can be looked at as before.
+// End releases the resources of a cluster that will not run further. Its nodes can still be
+// inspected.
 func (c *Cluster) End() {
 	for i := range c.nodes {
-		c.vanish(i)
+		c.abandonSyncs(i)
 	}
 }
 
-// result judges the run and sums it up.
+// result runs the final checks and summarizes the run.
 func (c *Cluster) result(scenario string) *Result {
 	r := &Result{History: c.history, Cluster: c}
 	defer c.End()
 	if !c.World.Ended() && !c.Config.Unchecked {
-		c.judgeEnd(r)
+		c.finalChecks(r)
 	}
 	r.Report = c.World.Report(scenario)
 	r.Operations.OK, r.Operations.Failed, r.Operations.Unknown = c.history.count()

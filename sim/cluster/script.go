@@ -11,13 +11,14 @@ import (
 	"github.com/ember-cluster/ember/transport/netsim"
 )
 
-// runGroup is the setting of the phases of a run.
+// runGroup is the name of the setting that has the lengths of the phases.
 const runGroup = "run"
 
-// programName is what this package simulates, in scripts.
+// programName identifies this package's scripts.
 const programName = "ember"
 
-// NewScript writes a run down. The error is a mistake in the configuration or the plan.
+// NewScript returns the script of a run. It returns an error if the configuration or the plan is
+// invalid.
 func NewScript(scenario string, config Config, plan sim.Plan) (sim.Script, error) {
 	config.number()
 	if err := errors.Join(config.validate(), validatePlan(plan)); err != nil {
@@ -38,32 +39,33 @@ func NewScript(scenario string, config Config, plan sim.Plan) (sim.Script, error
 	return script, nil
 }
 
-// FromScript reads what NewScript has written. What a script does not set has the value that this version gives it. An error says
-// what does not fit: a setting that there is not, a value that is out of its bounds, a host that is neither node nor client.
+// FromScript is the inverse of NewScript. Values that the script omits get this version's defaults.
+// It returns an error for an unknown setting, a value out of range, or a host that is neither a
+// node nor a client.
 func FromScript(script sim.Script) (Config, sim.Plan, error) {
 	if script.Program != programName {
-		return Config{}, sim.Plan{}, fmt.Errorf("cluster: the script is of %q, and this simulates %s", script.Program, programName)
+		return Config{}, sim.Plan{}, fmt.Errorf("cluster: the script is for program %q, not %s", script.Program, programName)
 	}
 	config := defaultConfig(script.Seed)
 	groups := config.groups()
 	for _, setting := range script.Settings {
 		at := slices.IndexFunc(groups, func(g group) bool { return g.name == setting.Name })
 		if at < 0 {
-			return Config{}, sim.Plan{}, fmt.Errorf("cluster: Ember %s has no setting %q (the script is of version %s)", core.Version, setting.Name, script.Version)
+			return Config{}, sim.Plan{}, fmt.Errorf("cluster: Ember %s has no setting %q (the script is from version %s)", core.Version, setting.Name, script.Version)
 		}
 		if err := groups[at].load(setting); err != nil {
-			return Config{}, sim.Plan{}, fmt.Errorf("%w (the script is of version %s, this is %s)", err, script.Version, core.Version)
+			return Config{}, sim.Plan{}, fmt.Errorf("%w (the script is from version %s, this is %s)", err, script.Version, core.Version)
 		}
 	}
 	for _, host := range script.Hosts {
 		if err := config.addHost(host); err != nil {
-			return Config{}, sim.Plan{}, fmt.Errorf("%w (the script is of version %s, this is %s)", err, script.Version, core.Version)
+			return Config{}, sim.Plan{}, fmt.Errorf("%w (the script is from version %s, this is %s)", err, script.Version, core.Version)
 		}
 	}
 	return config, script.Plan, config.validate()
 }
 
-// addHost adds a host of a script, by its name.
+// addHost adds a node or a client, depending on the host's name.
 func (c *Config) addHost(host sim.Setting) error {
 	switch kind, number := cutNumber(host.Name); kind {
 	case "node":
@@ -78,7 +80,7 @@ func (c *Config) addHost(host sim.Setting) error {
 	return fmt.Errorf("cluster: %q is neither a node nor a client", host.Name)
 }
 
-// groups are the settings that a script has of a run as a whole.
+// groups returns the settings that apply to the whole run.
 func (c *Config) groups() []group {
 	return []group{
 		{runGroup, []field{

@@ -10,20 +10,20 @@ import (
 	"github.com/ember-cluster/ember/sim"
 )
 
-// field is one value of a configuration, as a script has it.
+// field converts one value of a Config to and from its text in a script.
 type field struct {
 	key  string
 	text func() string
 	set  func(text string) error
 }
 
-// group is a setting of a script, in terms of the configuration's fields.
+// group is a named set of fields, which a script has as one setting.
 type group struct {
 	name   string
 	fields []field
 }
 
-// setting writes the group down.
+// setting formats the group.
 func (g group) setting() sim.Setting {
 	s := sim.Setting{Name: g.name}
 	for _, f := range g.fields {
@@ -32,7 +32,7 @@ func (g group) setting() sim.Setting {
 	return s
 }
 
-// load takes values over into the configuration.
+// load parses a setting into the group's fields.
 func (g group) load(s sim.Setting) error {
 	for _, value := range s.Values {
 		at := slices.IndexFunc(g.fields, func(f field) bool { return f.key == value.Key })
@@ -75,25 +75,25 @@ func choice[T ~string](key string, value *T, all []T) field {
 	return field{key, func() string { return string(*value) }, func(text string) error {
 		*value = T(text)
 		if !slices.Contains(all, *value) {
-			return fmt.Errorf("%q is none of %q", text, all)
+			return fmt.Errorf("%q is not one of %q", text, all)
 		}
 		return nil
 	}}
 }
 
-// enumerated is a number that is written as its name.
+// enumerated returns a field for a number that is written as its name.
 func enumerated[T ~uint8](key string, value *T, names []string) field {
 	return field{key, func() string { return names[*value] }, func(text string) error {
 		at := slices.Index(names, text)
 		if at < 0 {
-			return fmt.Errorf("%q is none of %q", text, names)
+			return fmt.Errorf("%q is not one of %q", text, names)
 		}
 		*value = T(at)
 		return nil
 	}}
 }
 
-// numbers is a list, with commas.
+// numbers returns a field for a comma-separated list.
 func numbers(key string, value *[]int) field {
 	return field{key, func() string {
 		words := make([]string, len(*value))

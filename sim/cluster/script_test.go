@@ -53,8 +53,8 @@ func TestScriptsKeepTheConfiguration(t *testing.T) {
 	})
 }
 
-func TestScriptsThatDoNotFitSayWhy(t *testing.T) {
-	config, plan := small(1)
+func TestInvalidScriptsAreExplained(t *testing.T) {
+	config, plan := smallRun(1)
 	script, err := NewScript("test", config, plan)
 	if err != nil {
 		t.Fatal(err)
@@ -63,8 +63,8 @@ func TestScriptsThatDoNotFitSayWhy(t *testing.T) {
 		words string
 		edit  func(s *sim.Script)
 	}{
-		{`the script is of "other"`, func(s *sim.Script) { s.Program = "other" }},
-		{`no setting "raft" (the script is of version 9)`, func(s *sim.Script) {
+		{`the script is for program "other"`, func(s *sim.Script) { s.Program = "other" }},
+		{`no setting "raft" (the script is from version 9)`, func(s *sim.Script) {
 			s.Version, s.Settings = "9", append(s.Settings, sim.Setting{Name: "raft"})
 		}},
 		{`run has no value "later"`, func(s *sim.Script) {
@@ -74,8 +74,8 @@ func TestScriptsThatDoNotFitSayWhy(t *testing.T) {
 		{"both phases", func(s *sim.Script) { s.Settings[0].Values[0].Text = "0s" }},
 		{"neither a node nor a client", func(s *sim.Script) { s.Hosts[0].Name = "node-01" }},
 		{"neither a node nor a client", func(s *sim.Script) { s.Hosts[0].Name = "server-1" }},
-		{"in the order of their numbers", func(s *sim.Script) { s.Hosts[0].Name = "node-9" }},
-		{`"never" is none of`, func(s *sim.Script) { s.Hosts[len(s.Hosts)-1].Values[1].Text = "never" }},
+		{"in ascending order", func(s *sim.Script) { s.Hosts[0].Name = "node-9" }},
+		{`"never" is not one of`, func(s *sim.Script) { s.Hosts[len(s.Hosts)-1].Values[1].Text = "never" }},
 	} {
 		edited := script.Clone()
 		c.edit(&edited)
@@ -85,7 +85,7 @@ func TestScriptsThatDoNotFitSayWhy(t *testing.T) {
 	}
 }
 
-func TestWhatAScriptLeavesOutHasItsDefault(t *testing.T) {
+func TestOmittedSettingsHaveTheirDefaults(t *testing.T) {
 	config, _, err := FromScript(sim.Script{Program: programName, Seed: 5, Hosts: []sim.Setting{{Name: "node-1"}, {Name: "client-2"}}})
 	want := DefaultConfig(5, 1, 1)
 	want.number()
@@ -95,8 +95,8 @@ func TestWhatAScriptLeavesOutHasItsDefault(t *testing.T) {
 	}
 }
 
-func TestARunStopsAtAnEventAndCanBeLookedAt(t *testing.T) {
-	config, plan := small(3)
+func TestARunStopsAtAnEventAndCanBeInspected(t *testing.T) {
+	config, plan := smallRun(3)
 	config.Until = 1000
 	r := mustRun(t, config, plan)
 	if r.Events != 1000 || r.Verdict != sim.OK || r.Judgement != nil {
@@ -108,6 +108,6 @@ func TestARunStopsAtAnEventAndCanBeLookedAt(t *testing.T) {
 		}
 	}
 	if _, err := r.Cluster.Dump("node-77"); err == nil {
-		t.Error("a host that there is not has a state")
+		t.Error("an unknown host has a state")
 	}
 }

@@ -7,23 +7,23 @@ import (
 	"github.com/ember-cluster/ember/sim/shrink"
 )
 
-// errBeyond is why a smaller run does not count.
-var errBeyond = errors.New("cluster: the plan goes beyond what is promised, and the original one does not")
+// errOutsideModel rejects a smaller run.
+var errOutsideModel = errors.New("cluster: the smaller plan is outside the fault model, but the original is not")
 
-// limits are what a script stays within, and what is made of it has to.
-type limits struct{ promised, led bool }
+// limits are the properties of a script that shrinking must preserve.
+type limits struct{ tolerated, rediscoverable bool }
 
 func limitsOf(config *Config, plan sim.Plan) limits {
-	return limits{promised: config.bearsAll(plan), led: config.leadsBack(plan)}
+	return limits{tolerated: config.toleratesAll(plan), rediscoverable: config.canRediscover(plan)}
 }
 
-// passedBy reports whether a smaller script leaves them.
-func (b limits) passedBy(smaller limits) bool {
-	return b.promised && !smaller.promised || b.led && !smaller.led
+// exceededBy reports whether a smaller script has lost one of the properties.
+func (b limits) exceededBy(smaller limits) bool {
+	return b.tolerated && !smaller.tolerated || b.rediscoverable && !smaller.rediscoverable
 }
 
-// Shrink makes a failing run of Ember smaller. Of the options it sets what is Ember's: Run, Same, Reductions and Defaults. If the script
-// asks for nothing that a cluster does not promise to bear, neither does the result.
+// Shrink reduces a failing run. It overrides the options Run, Same, Reductions and Defaults. If the
+// script is within the fault model, so is the result.
 func Shrink(script sim.Script, options shrink.Options) (shrink.Result, error) {
 	config, plan, err := FromScript(script)
 	if err != nil {
@@ -35,12 +35,12 @@ func Shrink(script sim.Script, options shrink.Options) (shrink.Result, error) {
 	return shrink.Shrink(script, options)
 }
 
-// runUntil runs a script, and leaves it unjudged if it has not ended after so many events, unless that is 0. One that leaves
-// the bounds of the original is an error.
+// runUntil runs a script, and stops without the final checks after most events, unless most is 0.
+// It returns an error if the script exceeds the original's limits.
 func runUntil(script sim.Script, most uint64, original limits) (sim.Report, error) {
 	config, plan, err := FromScript(script)
-	if err == nil && original.passedBy(limitsOf(&config, plan)) {
-		err = errBeyond
+	if err == nil && original.exceededBy(limitsOf(&config, plan)) {
+		err = errOutsideModel
 	}
 	if err != nil {
 		return sim.Report{}, err

@@ -10,7 +10,7 @@ import (
 	"github.com/ember-cluster/ember/sim/shrink"
 )
 
-// Reductions are what can be done to a script of Ember beside what can be done to any.
+// Reductions returns the shrinking steps that are specific to Ember's scripts.
 func Reductions() []shrink.Reduction {
 	return []shrink.Reduction{
 		{Name: "length of the run", Edits: shorterRun},
@@ -21,8 +21,8 @@ func Reductions() []shrink.Reduction {
 	}
 }
 
-// Defaults returns the values that a setting or a host of a script has where nothing is set. The length of a run is not among
-// them: it is made shorter, whatever its default is.
+// Defaults returns the default values of a script's setting or host. It omits the length of the
+// run, which shrinking reduces regardless of the default.
 func Defaults(name string) []sim.Value {
 	config := DefaultConfig(0, 1, 1)
 	config.number()
@@ -46,11 +46,11 @@ func keysOf(args []string) []string {
 	for i, arg := range args {
 		words[i] = []byte(arg)
 	}
-	row := command.Resolve(words)
-	if row == nil {
+	spec := command.Resolve(words)
+	if spec == nil {
 		return nil
 	}
-	positions, ok := row.KeyPositions(words)
+	positions, ok := spec.KeyPositions(words)
 	if !ok {
 		return nil
 	}
@@ -61,11 +61,11 @@ func keysOf(args []string) []string {
 	return keys
 }
 
-// leastSettle is how much time to settle a cluster keeps that has stalled: with too little of it a sound one would seem to
-// stall too.
-const leastSettle = time.Minute
+// minSettle is the shortest settle time for shrinking a stall. With less, a correct cluster would
+// seem to stall too.
+const minSettle = time.Minute
 
-// shorterRun lets the phases of a run end earlier.
+// shorterRun returns edits that shorten the phases of a run.
 func shorterRun(script *sim.Script, report *sim.Report) []shrink.Edit {
 	var edits []shrink.Edit
 	last := time.Duration(0)
@@ -82,11 +82,11 @@ func shorterRun(script *sim.Script, report *sim.Report) []shrink.Edit {
 		for number, value := range script.Settings[at].Values {
 			span, err := time.ParseDuration(value.Text)
 			if err != nil {
-				continue // another kind of value
+				continue // not a duration
 			}
 			least := time.Millisecond
 			if value.Key == "settle" && report.Verdict == sim.Stalled {
-				least = leastSettle
+				least = minSettle
 			}
 			shorter := []time.Duration{20 * time.Second, 10 * time.Second, 5 * time.Second, 2 * time.Second, time.Second}
 			for part := span / 2; part >= time.Second; part /= 2 {
@@ -111,15 +111,15 @@ func shorterRun(script *sim.Script, report *sim.Report) []shrink.Edit {
 	return edits
 }
 
-// leastArguments is how many arguments the shortest form of a command has whose other arguments are options or further
-// keys.
-var leastArguments = map[string]int{"SET": 3, "MSET": 3, "MGET": 2, "DEL": 2, "EXISTS": 2}
+// minArguments has the length of the shortest form of commands whose remaining arguments are
+// options or more keys.
+var minArguments = map[string]int{"SET": 3, "MSET": 3, "MGET": 2, "DEL": 2, "EXISTS": 2}
 
-// simplerOperations takes options and further keys away.
+// simplerOperations returns edits that remove options and extra keys.
 func simplerOperations(script *sim.Script, _ *sim.Report) []shrink.Edit {
 	var edits []shrink.Edit
 	for i, in := range script.Plan.Inputs {
-		if least, ok := leastArguments[in.Args[0]]; ok && len(in.Args) > least {
+		if least, ok := minArguments[in.Args[0]]; ok && len(in.Args) > least {
 			edits = append(edits, func(script *sim.Script) {
 				input := &script.Plan.Inputs[i]
 				input.Args = slices.Clone(input.Args[:least])

@@ -7,21 +7,24 @@ import (
 	"github.com/ember-cluster/ember/sim"
 )
 
-// sameFailure reports whether a smaller run fails in the way of the original one: by the same check, and with nothing to say that the
-// original one did not say too. Otherwise a search slides from what is wrong to what any cluster would lack in so small a plan.
+// sameFailure reports whether a smaller run fails like the original: in the same check, and with no
+// message that the original lacks. Otherwise shrinking would drift from the bug to a failure that
+// any cluster has with so small a plan.
 func sameFailure(original, smaller *sim.Report) bool {
 	if original.Signature() != smaller.Signature() {
 		return false
 	}
-	if original.Check == "linearizability" || original.Verdict == sim.Crashed { // the check says it all
+	// the signature is specific enough
+	if original.Check == "linearizability" || original.Verdict == sim.Crashed {
 		return true
 	}
-	known := complaints(original.Detail)
-	return !slices.ContainsFunc(complaints(smaller.Detail), func(c string) bool { return !slices.Contains(known, c) })
+	known := messageShapes(original.Detail)
+	return !slices.ContainsFunc(messageShapes(smaller.Detail), func(c string) bool { return !slices.Contains(known, c) })
 }
 
-// complaints returns what a detail says, without whom it says it of: without names, numbers and what is quoted.
-func complaints(detail string) []string {
+// messageShapes splits a detail at semicolons, and removes names, numbers and quoted text from each
+// part.
+func messageShapes(detail string) []string {
 	var all []string
 	for _, part := range strings.Split(detail, ";") {
 		if _, told, counts := strings.Cut(part, "after the world healed: "); counts {

@@ -8,15 +8,15 @@ import (
 	"github.com/ember-cluster/ember/sim"
 )
 
-func TestAFailureIsTheSameOnlyIfItSaysNothingNew(t *testing.T) {
+func TestAFailureIsTheSameOnlyWithoutNewMessages(t *testing.T) {
 	stall := func(detail string) *sim.Report {
 		return &sim.Report{Verdict: sim.Stalled, Check: "convergence", Detail: "2m0s after the world healed: " + detail}
 	}
-	original := stall(`client-1 waits for 3 of its operations; node-2 believes node-3 dead; node-7 believes node-3 dead`)
+	original := stall(`client-1 has 3 unfinished operations; node-2 sees node-3 as failed; node-7 sees node-3 as failed`)
 	for detail, same := range map[string]bool{
-		"node-1 believes node-2 dead":                                    true,
-		"client-4 waits for 1 of its operations":                         true,
-		"node-1 believes node-2 dead; node-4 is in a cluster without it": false,
+		"node-1 sees node-2 as failed":                                    true,
+		"client-4 has 1 unfinished operations":                            true,
+		"node-1 sees node-2 as failed; node-4 is in a cluster without it": false,
 		"node-4 is down": false,
 	} {
 		if got := sameFailure(original, stall(detail)); got != same {
@@ -24,26 +24,26 @@ func TestAFailureIsTheSameOnlyIfItSaysNothingNew(t *testing.T) {
 		}
 	}
 	if sameFailure(original, &sim.Report{Verdict: sim.Stalled, Check: "rest", Detail: original.Detail}) {
-		t.Error("another check is taken for the same")
+		t.Error("a different check counts as the same failure")
 	}
 	refused := func(words string) *sim.Report {
-		return &sim.Report{Verdict: sim.Violation, Check: "harmless refusal", Detail: `operation 12 ["SET" "a` + words + `" "b c"] was redirected or refused on client-1/2, and executed there`}
+		return &sim.Report{Verdict: sim.Violation, Check: "harmless refusal", Detail: `operation 12 ["SET" "a` + words + `" "b c"] was redirected or refused on client-1/2, but was also executed there`}
 	}
 	if !sameFailure(refused(""), refused(" from elsewhere with other words")) {
-		t.Error("what is quoted tells two failures apart")
+		t.Error("quoted text distinguishes two failures")
 	}
 }
 
-// A plan that was made smaller can lead a new node to nobody: that it stays alone is no failure.
-func TestOnlyNodesThatAreLedToOthersAreExpected(t *testing.T) {
+// A shrunk plan may never join a new node to the cluster, and that is not a failure.
+func TestOnlyNodesThatThePlanJoinsAreExpected(t *testing.T) {
 	for _, example := range []struct {
-		orders   string // node and whom it is to meet
+		orders   string // pairs of a node and the node that it meets
 		expected [3]bool
 	}{
 		{"4-1 5-4 6-1", [3]bool{true, true, true}},
 		{"4-9 5-4", [3]bool{}},
 		{"5-4 6-5", [3]bool{}},
-		{"5-4 6-5 2-6", [3]bool{}}, // those who have met each other are a cluster of their own
+		{"5-4 6-5 2-6", [3]bool{}}, // nodes that have met form a separate cluster
 		{"5-4 2-5 6-3", [3]bool{false, false, true}},
 	} {
 		config := DefaultConfig(1, 3, 0)
@@ -62,28 +62,28 @@ func TestOnlyNodesThatAreLedToOthersAreExpected(t *testing.T) {
 			t.Errorf("%s: %s: %s", example.orders, r.Verdict, r.Detail)
 		}
 		for i, expected := range example.expected {
-			if r.Cluster.invited(3+i) != expected {
+			if r.Cluster.willJoin(3+i) != expected {
 				t.Errorf("%s: node-%d is expected: %v", example.orders, 4+i, !expected)
 			}
 		}
-		if story := r.Story(); !strings.Contains(story, "operator-1 tells node-") || !strings.Contains(story, "CLUSTER MEET @node-") {
-			t.Errorf("the story lacks what the operator has done:\n%s", story)
+		if timeline := r.Timeline(); !strings.Contains(timeline, "operator-1 to node-") || !strings.Contains(timeline, "CLUSTER MEET @node-") {
+			t.Errorf("the timeline lacks the operator's commands:\n%s", timeline)
 		}
 	}
 }
 
-// On a link that carries next to nothing, what was sent in the chaos arrives long after it.
-func TestASlowLinkIsNotPromised(t *testing.T) {
-	config, plan := small(1)
-	plan.Faults = []sim.Fault{{Kind: sim.FaultThrottle, Hosts: []string{"node-1"}, Amount: leastBandwidth}}
-	if !config.bearsAll(plan) {
-		t.Error("a slow link is not borne")
+// On a very slow link, data from the chaos phase arrive long after the heal.
+func TestAVerySlowLinkIsNotTolerated(t *testing.T) {
+	config, plan := smallRun(1)
+	plan.Faults = []sim.Fault{{Kind: sim.FaultThrottle, Hosts: []string{"node-1"}, Amount: minBandwidth}}
+	if !config.toleratesAll(plan) {
+		t.Error("a slow link is not tolerated")
 	}
-	if plan.Faults[0].Amount = 1; config.bearsAll(plan) {
-		t.Error("a link of one byte per second is borne")
+	if plan.Faults[0].Amount = 1; config.toleratesAll(plan) {
+		t.Error("a link of one byte per second is tolerated")
 	}
 	config.Network.Bandwidth = 1
-	if config.bearsAll(sim.Plan{}) {
-		t.Error("links of one byte per second are borne")
+	if config.toleratesAll(sim.Plan{}) {
+		t.Error("links of one byte per second are tolerated")
 	}
 }

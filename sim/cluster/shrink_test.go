@@ -9,10 +9,11 @@ import (
 	"github.com/ember-cluster/ember/sim/shrink"
 )
 
-// forgetful is a run in which keys are lost, since a node that owns slots loses power: more than a cluster promises to bear.
-func forgetful(t *testing.T) sim.Script {
+// lossyScript returns a run outside the fault model: nodes without a data log lose power, and with
+// it their keys.
+func lossyScript(t *testing.T) sim.Script {
 	t.Helper()
-	config, plan := small(2)
+	config, plan := smallRun(2)
 	config.Nodes[1].ClockOffset = time.Hour
 	plan.Faults = []sim.Fault{
 		{At: time.Second, Kind: sim.FaultDelay, Hosts: config.NodeNames(), Amount: int64(3 * time.Millisecond), For: time.Second},
@@ -27,7 +28,7 @@ func forgetful(t *testing.T) sim.Script {
 }
 
 func TestARunOfEmberIsShrunkToItsCause(t *testing.T) {
-	script := forgetful(t)
+	script := lossyScript(t)
 	result, err := Shrink(script, shrink.Options{})
 	if err != nil {
 		t.Fatal(err)
@@ -35,7 +36,7 @@ func TestARunOfEmberIsShrunkToItsCause(t *testing.T) {
 	plan := result.Script.Plan
 	if len(plan.Faults) != 1 || plan.Faults[0].Kind != sim.FaultCrash || len(plan.Faults[0].Hosts) != 1 || len(plan.Inputs) > 2 ||
 		len(result.Script.Hosts) != 2 || !result.Complete {
-		t.Errorf("left are\n%v", result.Script.String())
+		t.Errorf("the result is\n%v", result.Script.String())
 	}
 	config, plan, err := FromScript(result.Script)
 	if err != nil {
@@ -45,37 +46,37 @@ func TestARunOfEmberIsShrunkToItsCause(t *testing.T) {
 	if err != nil || run.Signature() != result.Report.Signature() || run.Hash != result.Report.Hash {
 		t.Fatalf("%v: the result fails as %q, its run as %q", err, result.Report.Signature(), run.Signature())
 	}
-	story := run.Story()
+	timeline := run.Timeline()
 	for _, words := range []string{" serves slots 0-16383\n", "crash hosts=", "the world is healed", " → ", run.Signature()} {
-		if !strings.Contains(story, words) {
-			t.Errorf("the story lacks %q:\n%s", words, story)
+		if !strings.Contains(timeline, words) {
+			t.Errorf("the timeline lacks %q:\n%s", words, timeline)
 		}
 	}
 }
 
-func TestAStorySaysWhoIsAReplica(t *testing.T) {
-	config, plan := small(1)
+func TestTheTimelineShowsReplicas(t *testing.T) {
+	config, plan := smallRun(1)
 	config.Nodes = append(config.Nodes, NodeConfig{Follows: 1})
-	if story := mustRun(t, config, plan).Story(); !strings.Contains(story, "node-4 is a replica of node-1\n") {
-		t.Errorf("the story does not say whose replica node-4 is:\n%s", story[:min(len(story), 1000)])
+	if timeline := mustRun(t, config, plan).Timeline(); !strings.Contains(timeline, "node-4 is a replica of node-1\n") {
+		t.Errorf("the timeline does not say whose replica node-4 is:\n%s", timeline[:min(len(timeline), 1000)])
 	}
 }
 
-// What nobody would wait for is left where it is, and tells nothing.
-func TestARunWithTooManyEventsIsNotJudged(t *testing.T) {
-	whole, err := runUntil(forgetful(t), 0, limits{})
+// A run that reaches the event limit stops without a verdict.
+func TestARunWithTooManyEventsIsNotChecked(t *testing.T) {
+	whole, err := runUntil(lossyScript(t), 0, limits{})
 	if err != nil || whole.Check != "linearizability" {
 		t.Fatalf("%v, %q", err, whole.Signature())
 	}
-	if part, err := runUntil(forgetful(t), whole.Events/2, limits{}); err != nil || part.Events != whole.Events/2 || part.Signature() != "" {
+	if part, err := runUntil(lossyScript(t), whole.Events/2, limits{}); err != nil || part.Events != whole.Events/2 || part.Signature() != "" {
 		t.Errorf("%v, %q after %d events of %d", err, part.Signature(), part.Events, whole.Events)
 	}
 }
 
-// A run within the promises is not shrunk to one beyond: this one fails for want of time, and with a share of the slots for the node
-// that crashes it would lose keys.
-func TestShrinkingStaysWithinThePromises(t *testing.T) {
-	config, plan := small(2)
+// Shrinking does not leave the fault model. This run fails because of its step budget, and it would
+// lose keys if the crashing node were given slots.
+func TestShrinkingStaysWithinTheFaultModel(t *testing.T) {
+	config, plan := smallRun(2)
 	config.Nodes[2].Share = 0
 	config.StepBudget = 5
 	plan.Faults = []sim.Fault{{At: time.Second, Kind: sim.FaultCrash, Hosts: []string{"node-3"}, For: time.Second}}
@@ -88,13 +89,13 @@ func TestShrinkingStaysWithinThePromises(t *testing.T) {
 		t.Fatal(err)
 	}
 	config, plan, err = FromScript(result.Script)
-	if err != nil || !config.bearsAll(plan) || result.Report.Verdict != sim.Unknown {
+	if err != nil || !config.toleratesAll(plan) || result.Report.Verdict != sim.Unknown {
 		t.Errorf("%v, %s:\n%s", err, result.Report.Verdict, result.Script.String())
 	}
 }
 
 func TestDefaultsAreKnownForEverySetting(t *testing.T) {
-	script := forgetful(t)
+	script := lossyScript(t)
 	for _, setting := range append(script.Settings, script.Hosts...) {
 		defaults := Defaults(setting.Name)
 		if setting.Name != runGroup && (len(defaults) != len(setting.Values) || len(defaults) == 0) {
@@ -102,6 +103,6 @@ func TestDefaultsAreKnownForEverySetting(t *testing.T) {
 		}
 	}
 	if Defaults("nothing") != nil || Defaults("node-01") != nil || Defaults(runGroup) != nil {
-		t.Error("there are defaults for settings that there are not")
+		t.Error("unknown settings have defaults")
 	}
 }

@@ -12,21 +12,21 @@ import (
 	"github.com/ember-cluster/ember/linearizability"
 )
 
-// storedElement is an element of a collection: a field with its value, a member with its score if it has one, or an element of a list.
-type storedElement struct {
+// element is a hash field, a member of a set or sorted set, or a list item.
+type element struct {
 	text, value string
 	score       keyspace.Score
-	end         int64 // of a field, in Unix milliseconds, 0 if it does not end
+	expireAt    int64 // of a hash field, in Unix milliseconds, or 0
 }
 
-func (e storedElement) compare(text string) int { return strings.Compare(e.text, text) }
+func (e element) compare(text string) int { return strings.Compare(e.text, text) }
 
-// compareScores compares members of a sorted set.
-func (e storedElement) compareScores(other storedElement) int {
+// compareScores orders the members of a sorted set.
+func (e element) compareScores(other element) int {
 	return cmp.Or(cmp.Compare(e.score, other.score), e.compare(other.text))
 }
 
-// changeElements applies an effect on a collection, of which the elements are sorted by their texts, unless it is a list.
+// changeElements applies a mutation to a collection. Elements are sorted by text, except in a list.
 func (v *Value) changeElements(e *keyspace.Effect) {
 	if e.Kind == keyspace.ChangeStream {
 		v.changeStream(e.Value)
@@ -43,23 +43,23 @@ func (v *Value) changeElements(e *keyspace.Effect) {
 	case keyspace.ExpireFields:
 		for elements.Len() > 0 {
 			end := int64(elements.Uint64())
-			if at, found := slices.BinarySearchFunc(v.elements, next(), storedElement.compare); found {
-				v.elements[at].end = end
+			if at, found := slices.BinarySearchFunc(v.elements, next(), element.compare); found {
+				v.elements[at].expireAt = end
 			}
 		}
 	case keyspace.Remove:
 		for elements.Len() > 0 {
-			if at, found := slices.BinarySearchFunc(v.elements, next(), storedElement.compare); found {
+			if at, found := slices.BinarySearchFunc(v.elements, next(), element.compare); found {
 				v.elements = slices.Delete(v.elements, at, at+1)
 			}
 		}
 	case keyspace.RemoveRange:
 		first, last := v.nextElement(&elements), v.nextElement(&elements)
-		v.elements = slices.DeleteFunc(v.elements, func(e storedElement) bool { return e.compareScores(first) >= 0 && e.compareScores(last) <= 0 })
+		v.elements = slices.DeleteFunc(v.elements, func(e element) bool { return e.compareScores(first) >= 0 && e.compareScores(last) <= 0 })
 	case keyspace.Insert:
 		v.kind = keyspace.List
 		for at := int(e.Offset); elements.Len() > 0; at++ {
-			v.elements = slices.Insert(v.elements, at, storedElement{text: next()})
+			v.elements = slices.Insert(v.elements, at, element{text: next()})
 		}
 	case keyspace.Cut:
 		v.elements = slices.Delete(v.elements, int(e.Offset), int(e.Offset+e.Count))
@@ -68,8 +68,8 @@ func (v *Value) changeElements(e *keyspace.Effect) {
 	}
 }
 
-// nextElement reads an element of an Add.
-func (v *Value) nextElement(r *wire.Reader) (e storedElement) {
+// nextElement decodes one element of an Add or RemoveRange.
+func (v *Value) nextElement(r *wire.Reader) (e element) {
 	if v.kind == keyspace.SortedSet {
 		e.score = keyspace.Score(r.Uint64())
 	}
@@ -80,22 +80,22 @@ func (v *Value) nextElement(r *wire.Reader) (e storedElement) {
 	return e
 }
 
-// put puts an element into its place.
-func (v *Value) put(e storedElement) {
-	at, found := slices.BinarySearchFunc(v.elements, e.text, storedElement.compare)
+// put inserts or replaces an element.
+func (v *Value) put(e element) {
+	at, found := slices.BinarySearchFunc(v.elements, e.text, element.compare)
 	if !found {
 		v.elements = slices.Insert(v.elements, at, e)
 	}
 	v.elements[at] = e
 }
 
-// compareElements returns what a node has otherwise.
+// compareElements returns an error if the node's collection differs from v.
 func (v *Value) compareElements(value keyspace.Value) error {
 	if v.kind == keyspace.Stream {
 		return v.compareStream(value)
 	}
 	if value.Type() != v.kind || value.Count() != len(v.elements) {
-		return fmt.Errorf("a %v of %d elements, and not a %v of %d", v.kind, len(v.elements), value.Type(), value.Count())
+		return fmt.Errorf("the model has a %v of %d elements, the node has a %v of %d", v.kind, len(v.elements), value.Type(), value.Count())
 	}
 	var first, second [keyspace.MaxIntegerLength]byte
 	for number, want := range v.elements {
@@ -109,18 +109,18 @@ func (v *Value) compareElements(value keyspace.Value) error {
 		same := found && string(row.Text(&first)) == want.text
 		switch {
 		case same && v.kind == keyspace.Hash:
-			same = string(row.ValueText(&second)) == want.value && value.FieldExpireAt([]byte(want.text)) == want.end
+			same = string(row.ValueText(&second)) == want.value && value.FieldExpireAt([]byte(want.text)) == want.expireAt
 		case same && v.kind == keyspace.SortedSet:
 			same = row.Score() == want.score
 		}
 		if !same {
-			return fmt.Errorf("a %v with the element %q at %d", v.kind, want.text, number)
+			return fmt.Errorf("the model has a %v whose element %q at index %d is missing or different on the node", v.kind, want.text, number)
 		}
 	}
 	return nil
 }
 
-// Text returns the value in the terms of the checker.
+// Text returns the value in the linearizability checker's representation.
 func (v *Value) Text() string {
 	switch {
 	case v.elements == nil:
@@ -130,19 +130,19 @@ func (v *Value) Text() string {
 	}
 	elements := slices.Clone(v.elements)
 	if v.kind == keyspace.SortedSet {
-		slices.SortStableFunc(elements, func(a, b storedElement) int { return cmp.Compare(a.score.Float(), b.score.Float()) }) //float: scores are whole numbers here
+		slices.SortStableFunc(elements, func(a, b element) int { return cmp.Compare(a.score.Float(), b.score.Float()) }) //float: the workload's scores are integers
 	}
 	var texts []string
 	for _, e := range elements {
 		texts = append(texts, e.text)
 		switch v.kind {
 		case keyspace.Hash:
-			if e.end != 0 {
+			if e.expireAt != 0 {
 				e.value = linearizability.EndingField(e.value)
 			}
 			texts = append(texts, e.value)
 		case keyspace.SortedSet:
-			texts = append(texts, strconv.FormatInt(int64(e.score.Float()), 10)) //float: scores are whole numbers here
+			texts = append(texts, strconv.FormatInt(int64(e.score.Float()), 10)) //float: the workload's scores are integers
 		}
 	}
 	return linearizability.Collection(v.kind.String(), texts)

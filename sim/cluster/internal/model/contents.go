@@ -11,22 +11,22 @@ import (
 	"github.com/ember-cluster/ember/core/slots"
 )
 
-// Contents is what the effects on a node's data come to, by key. It is kept by rules of its own, so that it can judge the keyspace.
+// Contents is the data that results from a sequence of mutations, by key.
 type Contents map[string]*Value
 
 // Value is the value of one key.
 type Value struct {
-	value    []byte // of a string, of which the memory may be the effects'
-	ExpireAt int64  // in Unix milliseconds, 0 if there is none
-	// kind and elements are those of a collection. Invariant: it has some.
+	value    []byte // a string; may alias the encoded mutations
+	ExpireAt int64  // in Unix milliseconds, or 0
+	// kind and elements are set for a collection, which is never empty.
 	kind     keyspace.Type
-	elements []storedElement
+	elements []element
 }
 
-// Clone returns other contents that are the same.
+// Clone returns a copy that can be changed independently.
 func (c Contents) Clone() Contents {
 	clone := make(Contents, len(c))
-	//unordered: a copy comes of it
+	//unordered: the result is a map
 	for key, held := range c {
 		same := *held
 		same.elements = slices.Clone(held.elements)
@@ -35,12 +35,12 @@ func (c Contents) Clone() Contents {
 	return clone
 }
 
-// Replay applies effects in their binary form.
+// Replay applies a sequence of encoded mutations.
 func (c Contents) Replay(effects []byte) error {
 	for len(effects) > 0 {
 		effect, size, err := keyspace.DecodeEffect(effects)
 		if err != nil {
-			return fmt.Errorf("the ledger does not decode: %w", err)
+			return fmt.Errorf("decoding the ledger: %w", err)
 		}
 		c.Apply(&effect)
 		effects = effects[size:]
@@ -52,7 +52,7 @@ func (c Contents) Replay(effects []byte) error {
 func (c Contents) Apply(e *keyspace.Effect) {
 	switch e.Kind {
 	case keyspace.FlushSlot:
-		//unordered: what remains does not depend on the order
+		//unordered: the remaining keys do not depend on the order
 		maps.DeleteFunc(c, func(key string, _ *Value) bool { return slots.Of([]byte(key)) == e.Slot })
 		return
 	case keyspace.FlushAll:
@@ -76,13 +76,15 @@ func (c Contents) Apply(e *keyspace.Effect) {
 	}
 }
 
-// change applies an effect on one key.
+// change applies a mutation to one key.
 func (v *Value) change(e *keyspace.Effect) {
 	switch e.Kind {
 	case keyspace.Set:
-		*v = Value{value: e.Value[:len(e.Value):len(e.Value)], ExpireAt: e.ExpireAt} // what is appended must not overwrite the effects behind
+		// limit the capacity, so that an append cannot overwrite later mutations
+		*v = Value{value: e.Value[:len(e.Value):len(e.Value)], ExpireAt: e.ExpireAt}
 	case keyspace.Append:
-		v.value = append(v.value[:len(v.value):len(v.value)], e.Value...) // a clone may have the same memory
+		// copy, because a clone may share the array
+		v.value = append(v.value[:len(v.value):len(v.value)], e.Value...)
 	case keyspace.Overwrite:
 		longer := make([]byte, max(len(v.value), int(e.Offset)+len(e.Value)))
 		copy(longer, v.value)
@@ -95,10 +97,10 @@ func (v *Value) change(e *keyspace.Effect) {
 	}
 }
 
-// Compare returns what a node's data has otherwise.
+// Compare returns an error if the node's keyspace differs from c.
 func (c Contents) Compare(data *keyspace.Space) error {
 	if data.Len() != len(c) {
-		return fmt.Errorf("replaying the effects gives %d keys, the node has %d", len(c), data.Len())
+		return fmt.Errorf("replaying the mutations gives %d keys, the node has %d", len(c), data.Len())
 	}
 	var scratch [keyspace.MaxIntegerLength]byte
 	occupied := data.Occupied()
@@ -107,23 +109,23 @@ func (c Contents) Compare(data *keyspace.Space) error {
 			value, _ := data.Peek(slot, key)
 			want := c[string(key)]
 			if want == nil {
-				return fmt.Errorf("the node has the key %q, which no effect has left there", key)
+				return fmt.Errorf("the node has key %q, which replaying the mutations does not give", key)
 			}
 			if want.kind != 0 || value.Type() != keyspace.String {
 				if err := want.compareElements(value); err != nil || value.ExpireAt() != want.ExpireAt {
-					return fmt.Errorf("replaying the effects gives %q another collection, or another end, than the node has: %w", key, err)
+					return fmt.Errorf("replaying the mutations gives %q a different collection or expiry time than the node has: %w", key, err)
 				}
 				continue
 			}
 			if got := value.Bytes(&scratch); !bytes.Equal(got, want.value) || value.ExpireAt() != want.ExpireAt {
-				return fmt.Errorf("replaying the effects gives %q the value %q and the end %d, the node has %q and %d", key, want.value, want.ExpireAt, got, value.ExpireAt())
+				return fmt.Errorf("replaying the mutations gives %q the value %q and expiry time %d, the node has %q and %d", key, want.value, want.ExpireAt, got, value.ExpireAt())
 			}
 		}
 	}
 	return nil
 }
 
-// Differences returns the keys that two contents do not have alike, sorted.
+// Differences returns the sorted keys on which c and other differ.
 func (c Contents) Differences(other Contents) []string {
 	var keys []string
 	//unordered: sorted below

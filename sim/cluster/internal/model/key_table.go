@@ -7,14 +7,14 @@ import (
 	"github.com/ember-cluster/ember/core/slots"
 )
 
-// KeyTable is which keys there are by the effects so far, and when each ends, in Unix milliseconds, 0 if it does not. It is kept
-// by rules of its own, so that it can judge the keyspace. A collection stays in it that has lost its last element.
+// KeyTable maps the existing keys to their expiry times, in Unix milliseconds or 0. It is cheaper
+// than Contents, but keeps a collection that has lost its last element.
 type KeyTable map[string]int64
 
-// Keys returns the table of these contents.
+// Keys returns the key table of c.
 func (c Contents) Keys() KeyTable {
 	t := make(KeyTable, len(c))
-	//unordered: a table comes of it
+	//unordered: the result is a map
 	for key, held := range c {
 		t[key] = held.ExpireAt
 	}
@@ -28,7 +28,7 @@ func (t KeyTable) Apply(e *keyspace.Effect) {
 	case keyspace.Set:
 		t[key] = e.ExpireAt
 	case keyspace.Append, keyspace.Overwrite, keyspace.Add, keyspace.Insert, keyspace.ChangeStream:
-		t[key] += 0 // the end stays
+		t[key] += 0 // keep the expiry time
 	case keyspace.Delete:
 		delete(t, key)
 	case keyspace.ExpireAt, keyspace.Persist:
@@ -36,7 +36,7 @@ func (t KeyTable) Apply(e *keyspace.Effect) {
 			t[key] = e.ExpireAt
 		}
 	case keyspace.FlushSlot:
-		//unordered: what remains does not depend on the order
+		//unordered: the remaining keys do not depend on the order
 		maps.DeleteFunc(t, func(key string, _ int64) bool { return slots.Of([]byte(key)) == e.Slot })
 	case keyspace.FlushAll:
 		clear(t)
@@ -49,5 +49,5 @@ func (t KeyTable) Has(key string) bool {
 	return there
 }
 
-// Expired reports whether a key with this end counts as gone, though nothing may have removed it yet.
+// Expired reports whether a key with the expiry time end has expired at the given wall time.
 func Expired(end, wall int64) bool { return end != 0 && end < wall }

@@ -11,15 +11,16 @@ import (
 	"github.com/ember-cluster/ember/linearizability"
 )
 
-// A stored stream is a collection of facts, whose texts tell what each is about:
+// The model stores a stream as a collection of facts. An element's text says what the fact is
+// about, and its value holds the rest:
 //
-//	s                      last ID, greatest ID deleted, entries added
+//	s                      last ID, greatest deleted ID, entries added
 //	e ID                   fields and values
 //	g group                last ID, entries read
-//	c group consumer       when seen, when active
-//	p group ID             consumer, when delivered, how often
+//	c group consumer       seen time, active time
+//	p group ID             consumer, delivery time, delivery count
 //
-// It reads the records of a keyspace.StreamChange by itself.
+// These are the record types of a keyspace.StreamChange, which the model decodes independently.
 const (
 	recordState = iota + 1
 	recordEntry
@@ -33,7 +34,7 @@ const (
 	recordAcknowledged
 )
 
-// fact puts together a text or a value: names and numbers.
+// fact encodes names and numbers as an element's text or value.
 func fact(parts ...any) string {
 	var text []byte
 	for _, part := range parts {
@@ -55,62 +56,62 @@ func readID(r *wire.Reader) keyspace.StreamID {
 	return keyspace.StreamID{Milliseconds: r.Uvarint(), Sequence: r.Uvarint()}
 }
 
-// changeStream applies records on a stream.
+// changeStream applies the records of a stream change.
 func (v *Value) changeStream(change []byte) {
 	v.kind = keyspace.Stream
 	for r := wire.NewReader(change); r.Len() > 0; {
 		kind := r.Uint8()
 		if kind == recordState {
 			state := fact(readID(&r), readID(&r), r.Uvarint())
-			v.put(storedElement{text: "s", value: state})
+			v.put(element{text: "s", value: state})
 			continue
 		}
 		exists := len(v.elements) > 0
 		switch kind {
 		case recordEntry:
 			if id, fields := readID(&r), r.Prefixed(keyspace.MaxStringLength); exists {
-				v.put(storedElement{text: fact("e", id), value: string(fields)})
+				v.put(element{text: fact("e", id), value: string(fields)})
 				if state := v.fact("s"); state[:len(fact(id))] < fact(id) {
-					v.put(storedElement{text: "s", value: fact(id) + state[len(fact(id)):]})
+					v.put(element{text: "s", value: fact(id) + state[len(fact(id)):]})
 				}
 			}
 		case recordRemoval:
 			v.drop(fact("e", readID(&r)))
 		case recordTrim:
 			before := fact("e", readID(&r))
-			v.elements = slices.DeleteFunc(v.elements, func(e storedElement) bool { return e.text[0] == 'e' && e.text < before })
+			v.elements = slices.DeleteFunc(v.elements, func(e element) bool { return e.text[0] == 'e' && e.text < before })
 		default:
 			v.changeGroup(kind, r.Prefixed(keyspace.MaxStringLength), &r, exists)
 		}
 	}
 }
 
-// changeGroup applies a record on a group.
+// changeGroup applies one record about a consumer group.
 func (v *Value) changeGroup(kind uint8, group []byte, r *wire.Reader, exists bool) {
 	known := v.fact(fact("g", group)) != ""
 	switch kind {
 	case recordGroup:
 		if value := fact(readID(r), r.Uvarint()); exists {
-			v.put(storedElement{text: fact("g", group), value: value})
+			v.put(element{text: fact("g", group), value: value})
 		}
 	case recordNoGroup:
-		v.elements = slices.DeleteFunc(v.elements, func(e storedElement) bool {
+		v.elements = slices.DeleteFunc(v.elements, func(e element) bool {
 			return e.text == fact("g", group) || strings.HasPrefix(e.text, fact("c", group)) || strings.HasPrefix(e.text, fact("p", group))
 		})
 	case recordConsumer:
 		if text, value := fact("c", group, r.Prefixed(keyspace.MaxStringLength)), fact(r.Uvarint(), r.Uvarint()); known {
-			v.put(storedElement{text: text, value: value})
+			v.put(element{text: text, value: value})
 		}
 	case recordNoConsumer:
 		name := r.Prefixed(keyspace.MaxStringLength)
-		v.elements = slices.DeleteFunc(v.elements, func(e storedElement) bool {
+		v.elements = slices.DeleteFunc(v.elements, func(e element) bool {
 			return e.text == fact("c", group, name) || strings.HasPrefix(e.text, fact("p", group)) && strings.HasPrefix(e.value, fact(name))
 		})
 	case recordPending:
 		name := r.Prefixed(keyspace.MaxStringLength)
 		for range r.Uvarint() {
 			if text, value := fact("p", group, readID(r)), fact(name, r.Uvarint(), r.Uvarint()); v.fact(fact("c", group, name)) != "" {
-				v.put(storedElement{text: text, value: value})
+				v.put(element{text: text, value: value})
 			}
 		}
 	case recordAcknowledged:
@@ -120,25 +121,25 @@ func (v *Value) changeGroup(kind uint8, group []byte, r *wire.Reader, exists boo
 	}
 }
 
-// fact returns what is known by a text, or nothing.
+// fact returns the value of the element with the given text, or "".
 func (v *Value) fact(text string) string {
-	if at, found := slices.BinarySearchFunc(v.elements, text, storedElement.compare); found {
+	if at, found := slices.BinarySearchFunc(v.elements, text, element.compare); found {
 		return v.elements[at].value
 	}
 	return ""
 }
 
-// drop takes an element out, if it is there.
+// drop removes an element if it exists.
 func (v *Value) drop(text string) {
-	if at, found := slices.BinarySearchFunc(v.elements, text, storedElement.compare); found {
+	if at, found := slices.BinarySearchFunc(v.elements, text, element.compare); found {
 		v.elements = slices.Delete(v.elements, at, at+1)
 	}
 }
 
-// storedStream returns the stream that a node has.
+// storedStream converts a node's stream to the model's form.
 func storedStream(s keyspace.StreamView) *Value {
 	v := &Value{kind: keyspace.Stream}
-	add := func(text, value string) { v.elements = append(v.elements, storedElement{text: text, value: value}) }
+	add := func(text, value string) { v.elements = append(v.elements, element{text: text, value: value}) }
 	add("s", fact(s.LastID, s.MaxDeletedID, s.Added))
 	for entry := range s.Entries(keyspace.StreamID{}, keyspace.MaxStreamID, false) {
 		var fields []byte
@@ -156,25 +157,25 @@ func storedStream(s keyspace.StreamView) *Value {
 			add(fact("p", g.Name, p.ID), fact(p.Consumer, uint64(p.Delivered), p.Deliveries))
 		}
 	}
-	slices.SortFunc(v.elements, func(a, b storedElement) int { return a.compare(b.text) })
+	slices.SortFunc(v.elements, func(a, b element) int { return a.compare(b.text) })
 	return v
 }
 
-// compareStream returns what a node has otherwise.
+// compareStream returns an error if the node's stream differs from v.
 func (v *Value) compareStream(value keyspace.Value) error {
 	if value.Type() != keyspace.Stream {
-		return fmt.Errorf("a stream, and not a %v", value.Type())
+		return fmt.Errorf("the model has a stream, the node has a %v", value.Type())
 	}
 	if has := storedStream(value.Stream()); !slices.Equal(has.elements, v.elements) {
-		return fmt.Errorf("a stream of %v, and not of %v", v.elements, has.elements)
+		return fmt.Errorf("the model has the stream %v, the node has %v", v.elements, has.elements)
 	}
 	return nil
 }
 
-// stream returns the stream in the terms of the checker.
+// stream converts the stream to the linearizability checker's type.
 func (v *Value) stream() *linearizability.Stream {
 	s := &linearizability.Stream{}
-	for _, e := range v.elements { // groups come before what is pending, and both in their order
+	for _, e := range v.elements { // sorted, so groups come before their pending entries
 		text, value := wire.NewReader([]byte(e.text[1:])), wire.NewReader([]byte(e.value))
 		switch e.text[0] {
 		case 's':
@@ -191,7 +192,7 @@ func (v *Value) stream() *linearizability.Stream {
 			name := string(text.Prefixed(keyspace.MaxStringLength))
 			at := slices.IndexFunc(s.Groups, func(g linearizability.StreamGroup) bool { return g.Name == name })
 			delivery := linearizability.StreamDelivery{ID: modelID(&text), Consumer: string(value.Prefixed(keyspace.MaxStringLength))}
-			value.Bytes(8) // when
+			value.Bytes(8) // skip the delivery time
 			delivery.Times = int64(binary.BigEndian.Uint64(value.Bytes(8)))
 			s.Groups[at].Pending = append(s.Groups[at].Pending, delivery)
 		}
@@ -200,12 +201,12 @@ func (v *Value) stream() *linearizability.Stream {
 	return s
 }
 
-// modelID reads an ID of a fact.
+// modelID decodes an ID in a fact.
 func modelID(r *wire.Reader) linearizability.StreamID {
 	return linearizability.StreamID{Milliseconds: binary.BigEndian.Uint64(r.Bytes(8)), Sequence: binary.BigEndian.Uint64(r.Bytes(8))}
 }
 
-// AddedID returns the ID of the entry that a change of a stream adds, if it adds one.
+// AddedID returns the ID of the stream entry that a mutation adds, if it adds one.
 func AddedID(effect *keyspace.Effect) (id keyspace.StreamID, added bool) {
 	if effect.Kind != keyspace.ChangeStream {
 		return id, false
@@ -222,7 +223,8 @@ func AddedID(effect *keyspace.Effect) (id keyspace.StreamID, added bool) {
 	return readID(&r), true
 }
 
-// IsConsumerActivity reports whether an effect says no more than when a consumer of a stream was there. That is no matter of the data for those who ask for them.
+// IsConsumerActivity reports whether a mutation only updates a stream consumer's timestamps. The
+// history does not count that as a write.
 func IsConsumerActivity(effect *keyspace.Effect) bool {
 	if effect.Kind != keyspace.ChangeStream {
 		return false

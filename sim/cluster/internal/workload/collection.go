@@ -6,8 +6,8 @@ import (
 	"github.com/ember-cluster/ember/core/random"
 )
 
-// collectionOperation draws a command on a collection of a tag: most often on a few elements, now and then on so many that the collection is
-// kept in another way from there on.
+// collectionOperation draws a command on one of a tag's collections. It occasionally adds enough
+// elements to change the collection's encoding.
 func (d *drawer) collectionOperation(t *tag) []string {
 	if d.source.Chance(random.Million / 40) {
 		return d.args("DEL", Choose(d.source, t.collections[:]))
@@ -30,7 +30,7 @@ func (d *drawer) collectionOperation(t *tag) []string {
 // element draws the name of a field or member.
 func (d *drawer) element() string { return "e" + strconv.Itoa(d.source.IntN(20)) }
 
-// many returns how many elements a command adds.
+// many draws the number of elements that a command adds.
 func (d *drawer) many() int {
 	if d.source.Chance(random.Million / 30) {
 		return 30 + d.source.IntN(150)
@@ -38,7 +38,7 @@ func (d *drawer) many() int {
 	return 1 + d.source.IntN(2)
 }
 
-// adding draws a command that adds elements, each with what the function puts ahead of it or behind it.
+// adding draws a command that adds elements. The function appends the arguments for each.
 func (d *drawer) adding(name, key string, element func(args []string, name string) []string) []string {
 	args, count := []string{name, key}, d.many()
 	first := d.source.IntN(20)
@@ -60,7 +60,7 @@ func (d *drawer) hashOperation(key string) []string {
 		return d.args(name, key, "n"+strconv.Itoa(d.source.IntN(3)), strconv.Itoa(d.source.IntN(100)-50))
 	case "HGET":
 		return d.args(name, key, d.element())
-	case "HEXPIRE": // at once, or beyond the history
+	case "HEXPIRE": // expire at once, or after the run has ended
 		if d.source.IntN(4) == 0 {
 			return d.args(name, key, "0", "FIELDS", "2", d.element(), d.element())
 		}
@@ -72,7 +72,7 @@ func (d *drawer) hashOperation(key string) []string {
 	}
 }
 
-// someFields returns what names some fields of a hash, so many that most often one of them is there.
+// someFields returns a FIELDS clause with enough fields that one usually exists.
 func (d *drawer) someFields() []string {
 	fields := []string{"FIELDS", "8"}
 	first := d.source.IntN(13)

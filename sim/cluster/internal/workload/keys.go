@@ -5,7 +5,7 @@ import (
 	"strings"
 )
 
-// keyNames are the names of the keys of a workload. Each is put together once: there are few keys, and many operations.
+// keyNames caches a workload's key names, because many operations use few keys.
 type keyNames struct {
 	strings, counters, bits, crowd, large numbered
 	channels, shardChannels               numbered
@@ -19,7 +19,7 @@ func newKeyNames() *keyNames {
 	}
 }
 
-// numbered are names that differ in a number.
+// numbered is a series of names that differ in a numeric suffix.
 type numbered struct {
 	prefix string
 	names  []string // by number
@@ -32,24 +32,26 @@ func (n *numbered) name(number int) string {
 	return n.names[number]
 }
 
-// tag is a hash tag, of which there are three keys, in the order of their suffixes, and a lock, which is a key that is there for a short time
-// only.
+// tag has the keys that share one hash tag.
 type tag struct {
+	// keys are strings, in the order of tagSuffixes.
 	keys [3]string
+	// lock is a string with a short TTL.
 	lock string
-	// collections are keys of the types of collections, in the order of collectionSuffixes.
+	// collections has one key of each type, in the order of collectionSuffixes.
 	collections [4]string
-	// queue is another list and pool another set, stream and log are streams.
+	// queue is a second list, pool is a second set, and stream and log are streams.
 	queue, pool, stream, log string
 }
 
-// collectionSuffixes are how the names of collections end, in which nothing else is kept.
+// collectionSuffixes end the names of collections. A key only ever holds the type that its suffix
+// names.
 var collectionSuffixes = [4]string{":hash", ":set", ":list", ":zset"}
 
-// IsCollection reports whether a key is one of a collection.
+// IsCollection reports whether a key's name is that of a collection.
 func IsCollection(key string) bool { return ReadAll(key)[0] != "GET" }
 
-// ReadAll returns the command that reads all of a key.
+// ReadAll returns the command that reads a key's entire value.
 func ReadAll(key string) []string {
 	_, suffix, _ := strings.Cut(key, ":")
 	switch suffix {
@@ -84,5 +86,5 @@ func (k *keyNames) tag(number int) *tag {
 	return k.tags[number]
 }
 
-// key returns the key with a suffix.
+// key returns the key with the given suffix.
 func (t *tag) key(suffix string) string { return t.keys[suffix[0]-tagSuffixes[0][0]] }

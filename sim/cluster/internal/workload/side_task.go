@@ -7,11 +7,11 @@ import (
 	"github.com/ember-cluster/ember/linearizability"
 )
 
-// bounds are sizes at which a node begins to treat values in another way, in bytes. Values are drawn that are near them.
+// bounds are the value sizes, in bytes, at which a node changes how it handles a value.
 var bounds = []int{2 << 10, 64 << 10, 1 << 20}
 
-// largeOperation draws a command on a value that is as large as a bound of the node, or a byte away from it. There is a key for each bound,
-// and the larger ones are drawn less often, since they cost more than all else.
+// largeOperation draws a command on a value within one byte of a bound. Each bound has its own key.
+// Larger bounds are drawn less often, because they dominate the cost of a run.
 func (d *drawer) largeOperation() []string {
 	which := 0
 	for which < len(bounds)-1 && d.source.Chance(random.Million/12) {
@@ -35,14 +35,14 @@ func (d *drawer) largeOperation() []string {
 	return d.args(InputSized, strconv.Itoa(size), "SET", key, d.value())
 }
 
-// transactionOverSlots draws a transaction whose keys are most likely in different slots, which a cluster refuses whoever serves them.
+// transactionOverSlots draws a transaction whose keys are probably in different slots.
 func (d *drawer) transactionOverSlots() []string {
 	d.words = append(d.words[:0], "MULTI", linearizability.Separator, "SET", d.str(), d.value(), linearizability.Separator)
 	d.words = append(d.words, "APPEND", d.str(), d.value(), linearizability.Separator, "EXEC")
 	return d.args(d.words...)
 }
 
-// joinBits draws a command that joins keys bit by bit.
+// joinBits draws a BITOP.
 func (d *drawer) joinBits(t *tag) []string {
 	operator := Choose(d.source, []string{"AND", "OR", "XOR", "NOT"})
 	if operator == "NOT" {
@@ -51,8 +51,8 @@ func (d *drawer) joinBits(t *tag) []string {
 	return d.args("BITOP", operator, d.anyKey(t), d.anyKey(t), d.anyKey(t))
 }
 
-// cacheErrand draws somebody who caches the keys of a tag.
-func (d *drawer) cacheErrand(t *tag) []string {
+// cacheTask draws a client that caches a tag's keys.
+func (d *drawer) cacheTask(t *tag) []string {
 	reads := strconv.Itoa(2 + d.source.IntN(40))
 	if d.source.Chance(random.Million / 2) {
 		return d.args(InputCache, reads, NoLoop, t.key("a"), t.key("b"), t.key("c"))
@@ -60,8 +60,8 @@ func (d *drawer) cacheErrand(t *tag) []string {
 	return d.args(InputCache, reads, t.key("a"), t.key("b"), t.key("c"))
 }
 
-// channelErrand draws a message, or somebody who listens.
-func (d *drawer) channelErrand() []string {
+// channelTask draws a message or a subscription.
+func (d *drawer) channelTask() []string {
 	channel, command := d.keys.channels.name(d.source.IntN(2)), "PUBLISH"
 	if d.source.Chance(random.Million / 3) {
 		channel, command = d.keys.shardChannels.name(d.source.IntN(2)), "SPUBLISH"
@@ -73,8 +73,8 @@ func (d *drawer) channelErrand() []string {
 	return d.args(InputListen, strconv.Itoa(1+d.source.IntN(20)), listen, channel)
 }
 
-// pauseErrand draws a pause of all clients of a node, or its end. Often the next operation is another one.
-func (d *drawer) pauseErrand() []string {
+// pauseTask draws CLIENT PAUSE or UNPAUSE, often followed by a second one.
+func (d *drawer) pauseTask() []string {
 	if d.source.Chance(random.Million / 2) {
 		d.next = d.pause()
 	}
@@ -88,26 +88,27 @@ func (d *drawer) pause() []string {
 	return d.args("CLIENT", "PAUSE", strconv.Itoa(1+d.source.IntN(800)), Choose(d.source, []string{"WRITE", "WRITE", "ALL"}))
 }
 
-// quitErrand draws a command behind which a client quits. Where somebody changes the configuration it is often one that is answered late.
-func (d *drawer) quitErrand() []string {
+// quitTask draws a command followed by QUIT. If the workload changes the configuration, it is often
+// BUMPEPOCH, whose reply is deferred.
+func (d *drawer) quitTask() []string {
 	if d.workload.Weights[FamilyProposal] > 0 && d.source.Chance(random.Million/2) {
 		return d.args(InputQuit, "CLUSTER", "BUMPEPOCH")
 	}
 	return d.args(InputQuit, "SET", d.str(), d.value())
 }
 
-// flushErrand draws a FLUSHALL, often by another client while this one is in the middle of a transaction.
-func (d *drawer) flushErrand(t *tag) []string {
+// flushTask draws a FLUSHALL, often from another client while this one is in a transaction.
+func (d *drawer) flushTask(t *tag) []string {
 	flush := d.args(InputFlush, t.key("a"))
 	if d.source.Chance(random.Million / 3) {
 		return flush
 	}
-	d.beside = flush
+	d.concurrent = flush
 	return d.watchingTransaction(t)
 }
 
-// settingErrand draws a change of how the log of the data is kept.
-func (d *drawer) settingErrand() []string {
+// settingTask draws a change of the data log's settings.
+func (d *drawer) settingTask() []string {
 	name := Choose(d.source, []string{"appendonly", "appendfsync"})
 	return d.args("CONFIG", "SET", name, Choose(d.source, DataSettings[name]))
 }

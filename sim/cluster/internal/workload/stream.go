@@ -7,7 +7,8 @@ import (
 	"github.com/ember-cluster/ember/core/random"
 )
 
-// waitingOperation draws a command that waits for something in a key of a tag. Most often another client puts something there at about that time.
+// waitingOperation draws a blocking command on a tag's keys. Usually another client adds an element
+// at about the same time.
 func (d *drawer) waitingOperation(t *tag) []string {
 	list, queue, set := t.collections[2], t.queue, t.collections[3]
 	if d.source.Chance(random.Million / 12) {
@@ -15,7 +16,7 @@ func (d *drawer) waitingOperation(t *tag) []string {
 	}
 	seconds := Choose(d.source, []string{"0.05", "0.4", "1", "2.5", "0"})
 	if d.source.Chance(random.Million * 2 / 3) {
-		d.beside = Choose(d.source, [][]string{
+		d.concurrent = Choose(d.source, [][]string{
 			{"RPUSH", queue, d.value()}, {"RPUSH", list, d.value(), d.value()}, {"LMOVE", list, queue, "LEFT", "RIGHT"}, {"ZADD", set, "1", d.element()},
 			{"MULTI", ";", "RPUSH", queue, d.value(), ";", "LPOP", queue, ";", "LPUSH", list, d.value(), ";", "EXEC"},
 		})
@@ -36,10 +37,11 @@ func (d *drawer) waitingOperation(t *tag) []string {
 	}
 }
 
-// drawnID draws the first part of an ID in a log, near which others add entries at that time.
+// drawnID returns the first part of an explicit stream ID. It grows with time, so clients choose
+// similar IDs.
 func (d *drawer) drawnID() int { return 1 + int(d.at/(200*time.Millisecond)) }
 
-// recentIDs draws some IDs that a log may have.
+// recentIDs appends some IDs that the tag's log probably has.
 func (d *drawer) recentIDs(args ...string) []string {
 	for range 1 + d.source.IntN(3) {
 		args = append(args, strconv.Itoa(max(d.drawnID()-d.source.IntN(10), 1))+"-"+strconv.Itoa(d.source.IntN(3)))
@@ -47,7 +49,8 @@ func (d *drawer) recentIDs(args ...string) []string {
 	return d.args(args...)
 }
 
-// streamOperation draws a command on a stream of a tag: one in which the node chooses the IDs, or a log, in which clients do.
+// streamOperation draws a command on a tag's stream, where the node assigns IDs, or on its log,
+// where clients do.
 func (d *drawer) streamOperation(t *tag) []string {
 	key, id := t.stream, "*"
 	if d.source.Chance(random.Million / 2) {
@@ -85,7 +88,7 @@ func (d *drawer) streamOperation(t *tag) []string {
 	}
 }
 
-// streamRead draws an XREAD, which most often waits for what comes.
+// streamRead draws an XREAD, usually a blocking one.
 func (d *drawer) streamRead(key string) []string {
 	if d.source.Chance(random.Million / 4) {
 		return d.args("XREAD", "COUNT", "3", "STREAMS", key, "0")
@@ -93,7 +96,7 @@ func (d *drawer) streamRead(key string) []string {
 	return d.args("XREAD", "BLOCK", strconv.Itoa(1+d.source.IntN(2000)), "STREAMS", key, "$")
 }
 
-// groupOperation draws what one of three consumers does, or somebody who looks after the group.
+// groupOperation draws a command of one of three consumers, or one that administers their group.
 func (d *drawer) groupOperation(t *tag, key string) []string {
 	const group = "g"
 	consumer := "c" + strconv.Itoa(d.source.IntN(3))
@@ -127,7 +130,7 @@ func (d *drawer) groupOperation(t *tag, key string) []string {
 	switch Choose(d.source, []string{"DESTROY", "SETID", "DELCONSUMER"}) {
 	case "DESTROY":
 		return d.args("XGROUP", "DESTROY", key, group)
-	case "SETID": // not back: as in Redis, who waits is not told that there is something to read again
+	case "SETID": // never backward because, as in Redis, that does not wake blocked readers
 		return d.args("XGROUP", "SETID", key, group, "$")
 	}
 	return d.args("XGROUP", "DELCONSUMER", key, group, consumer)

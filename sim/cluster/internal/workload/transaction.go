@@ -12,7 +12,7 @@ func (d *drawer) tag() *tag { return d.keys.tag(d.source.IntN(d.workload.Tags)) 
 // anyKey draws one of a tag's keys.
 func (d *drawer) anyKey(t *tag) string { return t.key(Choose(d.source, tagSuffixes)) }
 
-// renameOperation draws a command that is about two keys of a tag.
+// renameOperation draws a command on two keys of a tag.
 func (d *drawer) renameOperation(t *tag) []string {
 	from, to := d.anyKey(t), d.anyKey(t)
 	switch name := Choose(d.source, []string{"RENAME", "RENAMENX", "COPY", "COPY REPLACE", "MSETNX"}); name {
@@ -32,13 +32,13 @@ func (d *drawer) bitOperation() []string {
 		return d.joinBits(d.tag())
 	}
 	key := d.keys.bits.name(d.source.IntN(d.workload.Counters))
-	if d.source.Chance(random.Million / 4) { // a number is a text too
+	if d.source.Chance(random.Million / 4) { // a counter is a string too
 		key = d.keys.counters.name(d.source.IntN(d.workload.Counters))
 	}
 	number := func(n int) string { return strconv.Itoa(d.source.IntN(n)) }
 	names := []string{"SETBIT", "SETBIT", "SETBIT", "GETBIT", "BITCOUNT", "BITCOUNT RANGE", "BITPOS", "BITPOS", "BITPOS RANGE", "SETRANGE", "GETRANGE", "DEL"}
 	switch name := Choose(d.source, names); name {
-	case "SETBIT": // most bits stay zeros
+	case "SETBIT": // most bits stay zero
 		return d.args(name, key, number(8*bytes), Choose(d.source, []string{"0", "0", "0", "1"}))
 	case "BITPOS RANGE":
 		return d.args("BITPOS", key, number(2), strconv.Itoa(d.source.IntN(2*bytes)-bytes), strconv.Itoa(d.source.IntN(2*bytes)-bytes))
@@ -59,8 +59,8 @@ func (d *drawer) bitOperation() []string {
 	}
 }
 
-// transaction draws commands on the keys of a tag that are to happen at once, behind what comes ahead of them, which may be scratch.
-// Now and then one of them has too many arguments, or the client thinks better of it.
+// transaction appends a MULTI block on a tag's keys to ahead, which may be scratch space. It
+// occasionally includes a command with too many arguments, or ends with DISCARD.
 func (d *drawer) transaction(ahead []string, t *tag) []string {
 	args := append(ahead, "MULTI")
 	for range 1 + d.source.IntN(4) {
@@ -77,7 +77,7 @@ func (d *drawer) transaction(ahead []string, t *tag) []string {
 	return d.args(d.words...)
 }
 
-// watchingTransaction draws a transaction that is to run only if what was read before is still true.
+// watchingTransaction draws WATCH, a read and a transaction.
 func (d *drawer) watchingTransaction(t *tag) []string {
 	key := d.anyKey(t)
 	others := []string{"", "", t.lock, t.key("a"), t.key("b")}
@@ -106,7 +106,7 @@ func (d *drawer) queued(t *tag) []string {
 	case "DEL":
 		return d.args("DEL", key)
 	case "INCR":
-		return d.args("INCR", key) // mostly an error, of which the commands behind it take no notice
+		return d.args("INCR", key) // usually an error, which must not affect the later commands
 	case "PEXPIRE":
 		return d.args("PEXPIRE", key, strconv.Itoa(1+d.source.IntN(Choose(d.source, []int{100, 3000}))))
 	case "rename":
@@ -129,7 +129,7 @@ func (d *drawer) queued(t *tag) []string {
 	}
 }
 
-// inspection draws a look at what a key is.
+// inspection draws a command that reads a key's metadata.
 func (d *drawer) inspection(key string) []string {
 	switch name := Choose(d.source, []string{"EXISTS", "TYPE", "STRLEN", "ENCODING", "REFCOUNT"}); name {
 	case "ENCODING", "REFCOUNT":

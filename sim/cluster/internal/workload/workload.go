@@ -10,30 +10,35 @@ import (
 	"github.com/ember-cluster/ember/sim"
 )
 
-// Workload says what clients ask for. The operations are drawn before the run, as inputs of its plan.
+// Workload describes the operations that clients send.
 type Workload struct {
-	// Strings, Counters and Tags are how many keys of a kind there are: few, so that operations meet. A tag stands for
-	// three keys that share a hash tag, and so a slot. There is a string of bits for each counter.
+	// Strings, Counters and Tags are the numbers of keys of each kind. They are small, so that
+	// operations conflict. A tag has several keys with the same hash tag, and each counter comes
+	// with a bitmap.
 	Strings, Counters, Tags int
-	// Crowd is how many keys share one slot, for FamilyCrowd: many, so that the slot's table grows and shrinks.
+	// Crowd is the number of keys that FamilyCrowd puts in one slot. It is large, so that the
+	// slot's hash table grows and shrinks.
 	Crowd int
-	// Cache says that these are a cache: what is written there has an end, unless it is kept on purpose.
+	// Cache gives those keys a TTL, unless PERSIST removes it.
 	Cache bool
-	// Largest bounds the values of FamilyLarge, in bytes. 0: there is no bound but their own.
+	// Largest limits the values of FamilyLarge, in bytes. 0 means no further limit.
 	Largest int
 	// Pause is the mean time between two operations of one client.
 	Pause time.Duration
-	// Burst is how many operations a client may want at one instant: how many it does is drawn, and Pause is kept on average. 0 and 1: one.
+	// Burst is the most operations that a client starts at one instant. Pause is kept on average. 0
+	// means 1.
 	Burst int
-	// Readers are how many clients only read, the last ones: who writes to a node that has been replaced waits, and hears nothing more from it.
+	// Readers is the number of clients, counted from the last, that only read. They can detect
+	// stale reads from a deposed primary, where a writing client would be blocked.
 	Readers int
-	// Weights are how often each family of commands is drawn, relative to the others, by index of Families.
+	// Weights has the relative frequency of each Family.
 	Weights [FamilyCount]int
 }
 
-// Family is a group of commands that a workload has more or less of.
+// Family is a group of commands with a common weight.
 type Family uint8
 
+// The command families.
 const (
 	FamilyGet Family = iota
 	FamilySet
@@ -64,13 +69,14 @@ const (
 	FamilyCollections
 	FamilyWaiting
 	FamilyStreams
-	// FamilySettings changes how the nodes keep their log of the data. It is for those that keep one from the start, and is not drawn with the others.
+	// FamilySettings changes the data log's settings. It requires nodes that start with a data log,
+	// so Random never enables it.
 	FamilySettings
 	// FamilyCount is the number of families.
 	FamilyCount
 )
 
-// Default returns some of everything.
+// Default returns a mix of nearly all families.
 func Default() Workload {
 	w := Workload{Strings: 8, Counters: 4, Tags: 3, Pause: 40 * time.Millisecond}
 	for family := range w.Weights {
@@ -86,7 +92,7 @@ func Default() Workload {
 	return w
 }
 
-// Random lets the source decide which families there are, and how many keys.
+// Random returns a workload with random families, weights and numbers of keys.
 func Random(source *random.Stream) Workload {
 	w := Workload{
 		Strings:  1 + source.IntN(16),
@@ -97,9 +103,9 @@ func Random(source *random.Stream) Workload {
 	for family := range FamilySettings {
 		most := 30
 		switch {
-		case slices.Contains(weighty, family): // one of these is worth many of the others
+		case slices.Contains(weighty, family): // these cost as much as many other operations
 			most = 2
-		case family >= FamilyRename: // one of these is worth several of the others
+		case family >= FamilyRename: // these cost as much as several other operations
 			most = 8
 		}
 		if source.Chance(random.Million / 2) {
@@ -112,16 +118,16 @@ func Random(source *random.Stream) Workload {
 	} else {
 		w.Weights[FamilyPurge] = 0
 	}
-	// Without reads nothing is learnt, without writes there is nothing to learn.
+	// Every workload needs some reads and writes, or its history checks nothing.
 	w.Weights[FamilyGet] += 10
 	w.Weights[FamilySet] += 5
 	return w
 }
 
-// weighty are the families of which a single draw makes a node or a client do much.
+// weighty lists the families in which one operation causes a lot of work.
 var weighty = []Family{FamilyHalf, FamilyScan}
 
-// Draw returns the operations of so many clients from the start of the run until the given time.
+// Draw returns the inputs of the given number of clients, from the start of the run to until.
 func (w *Workload) Draw(source *random.Stream, clients int, until time.Duration) []sim.Input {
 	expected := clients * int(until/max(w.Pause, time.Millisecond))
 	inputs := make([]sim.Input, 0, expected+expected/16)
@@ -133,8 +139,9 @@ func (w *Workload) Draw(source *random.Stream, clients int, until time.Duration)
 		d := drawer{workload: w, families: families, source: source, keys: keys, text: strconv.AppendInt(nil, int64(client)+1, 10)}
 		d.text = append(d.text, '.')
 		d.named = len(d.text)
-		if w.Weights[FamilyQuit] > 0 { // some programs do no more than that, while the nodes begin
-			d.next = d.quitErrand()
+		// some programs send one command and quit, while the nodes are still starting
+		if w.Weights[FamilyQuit] > 0 {
+			d.next = d.quitTask()
 		}
 		host := ClientName(client + 1)
 		for at := source.Exponential(w.Pause); at < until; {
@@ -145,9 +152,9 @@ func (w *Workload) Draw(source *random.Stream, clients int, until time.Duration)
 			}
 			for range burst {
 				inputs = append(inputs, sim.Input{At: at, Host: host, Args: d.operation()})
-				if d.beside != nil {
-					other := sim.Input{At: at + source.Exponential(10*time.Millisecond), Host: ClientName((client+1)%clients + 1), Args: d.beside}
-					inputs, d.beside = append(inputs, other), nil
+				if d.concurrent != nil {
+					other := sim.Input{At: at + source.Exponential(10*time.Millisecond), Host: ClientName((client+1)%clients + 1), Args: d.concurrent}
+					inputs, d.concurrent = append(inputs, other), nil
 				}
 			}
 			at += source.Exponential(w.Pause * time.Duration(burst))
@@ -156,7 +163,8 @@ func (w *Workload) Draw(source *random.Stream, clients int, until time.Duration)
 	return inputs
 }
 
-// Slots returns the slots that operations may concern: those of strings and counters, and those in which several keys are, by tags.
+// Slots returns the slots that operations may use: those with a single key, and those that a hash
+// tag shares among several.
 func (w *Workload) Slots() (single, shared []slots.Slot) {
 	keys := newKeyNames()
 	for number := range w.Strings {
@@ -176,29 +184,30 @@ func (w *Workload) Slots() (single, shared []slots.Slot) {
 
 // drawer draws the operations of one client.
 type drawer struct {
-	workload *Workload
-	families []Family // each as often as it weighs
-	source   *random.Stream
-	keys     *keyNames
-	values   int    // so many unique values drawn
-	text     []byte // scratch of value, of which the first named bytes stay: the client's number and a dot
-	named    int
-	words    []string // scratch of what is put together of several
-	memory   []string // for arguments to come
-	at       time.Duration
-	due      [FamilyCount]time.Duration // from when on a rare family may come again
-	next     []string                   // the operation that goes with the last one, if any
-	beside   []string                   // what another client does at about the same time, if anything
+	workload   *Workload
+	families   []Family // each family repeated according to its weight
+	source     *random.Stream
+	keys       *keyNames
+	values     int    // counts the unique values drawn
+	text       []byte // scratch space for value; text[:named] is the client's number and a dot
+	named      int
+	words      []string // scratch space for composite commands
+	memory     []string // preallocated for future arguments
+	at         time.Duration
+	due        [FamilyCount]time.Duration // earliest time for the next draw of a rare family
+	next       []string                   // the operation that must follow the last one, if any
+	concurrent []string                   // another client's concurrent operation, if any
 }
 
-// rarities are the mean times between two draws of families, by one client, that hold up others or make much of little: of such the weight
-// alone would leave room for nothing else. Between them the client reads.
+// rarities has the mean time between a client's draws of families that block other clients or are
+// expensive. By weight alone they would crowd out everything else. A draw that comes too early
+// becomes a GET.
 var rarities = [FamilyCount]time.Duration{
 	FamilyLarge: 2 * time.Second, FamilyPurge: 20 * time.Second, FamilyCache: 10 * time.Second, FamilyPause: 5 * time.Second,
 	FamilyProposal: 2 * time.Second, FamilyQuit: 5 * time.Second, FamilyFlush: 20 * time.Second, FamilySettings: 20 * time.Second,
 }
 
-// args returns the arguments of an operation. Those of many lie in one piece of memory.
+// args copies an operation's arguments into a shared allocation.
 func (d *drawer) args(args ...string) []string {
 	if cap(d.memory)-len(d.memory) < len(args) {
 		d.memory = make([]string, 0, argumentsAtOnce)
@@ -208,7 +217,7 @@ func (d *drawer) args(args ...string) []string {
 	return d.memory[start:len(d.memory):len(d.memory)]
 }
 
-// argumentsAtOnce is for how many arguments memory is taken at once: far more than any operation has.
+// argumentsAtOnce is the size of that allocation, which is far more than any operation needs.
 const argumentsAtOnce = 512
 
 func (d *drawer) operation() []string {
@@ -221,7 +230,8 @@ func (d *drawer) operation() []string {
 		if d.at < d.due[family] {
 			return d.args("GET", d.str())
 		}
-		if family == FamilyFlush && d.source.Chance(random.Million/2) { // again, while some of the keys are back
+		// flush again when only some keys are back
+		if family == FamilyFlush && d.source.Chance(random.Million/2) {
 			pause = time.Second
 		}
 		d.due[family] = d.at + d.source.Exponential(pause)
@@ -276,33 +286,33 @@ func (d *drawer) operation() []string {
 	case FamilyStreams:
 		return d.streamOperation(d.tag())
 	}
-	return d.errandOf(family)
+	return d.sideTaskOf(family)
 }
 
-// errandOf draws what is no operation on data.
-func (d *drawer) errandOf(family Family) []string {
+// sideTaskOf draws an input that is not an operation on data.
+func (d *drawer) sideTaskOf(family Family) []string {
 	switch family {
 	case FamilyProposal:
 		return d.args("CLUSTER", "BUMPEPOCH")
 	case FamilyCache:
-		return d.cacheErrand(d.tag())
+		return d.cacheTask(d.tag())
 	case FamilyChannels:
-		return d.channelErrand()
+		return d.channelTask()
 	case FamilyPause:
-		return d.pauseErrand()
+		return d.pauseTask()
 	case FamilyQuit:
-		return d.quitErrand()
+		return d.quitTask()
 	case FamilyFlush:
-		return d.flushErrand(d.tag())
+		return d.flushTask(d.tag())
 	case FamilySettings:
-		return d.settingErrand()
+		return d.settingTask()
 	}
 	return d.args("GET", d.str())
 }
 
 var setOptions = [][]string{{"NX"}, {"XX"}, {"GET"}, {"KEEPTTL"}, {"XX", "GET"}, {"NX", "GET"}}
 
-// families returns the families, each as often as it weighs.
+// families returns each family repeated according to its weight.
 func (w *Workload) families() []Family {
 	var all []Family
 	for family, weight := range w.Weights {
@@ -334,7 +344,8 @@ func (d *drawer) multiOperation() []string {
 		return d.args("MSET", key("a"), d.value(), key("b"), d.value())
 	case "DEL":
 		if d.source.Chance(random.Million / 2) {
-			return d.args("DEL", key("a"), key("b"), key("c")) // the slot has nothing left, for whoever is about to look at it
+			// empty the slot, possibly just before a node examines it
+			return d.args("DEL", key("a"), key("b"), key("c"))
 		}
 		return d.args("DEL", key("a"), key("b"))
 	case "EXISTS":
@@ -352,12 +363,12 @@ func (d *drawer) crowdOperation() []string {
 	if d.workload.Cache {
 		names = []string{"SET PX", "SET PX", "SET PX", "DEL", "GET", "PERSIST"}
 	}
-	if d.values/100%2 == 1 { // a time to write, a time to delete
+	if d.values/100%2 == 1 { // alternate between growing and shrinking
 		names = []string{"DEL", "DEL", "DEL", "DEL", "SET", "GET"}
 	}
 	switch Choose(d.source, names) {
 	case "SET PX":
-		return d.args("SET", key, d.value(), "PX", strconv.FormatInt(d.crowdLife(), 10))
+		return d.args("SET", key, d.value(), "PX", strconv.FormatInt(d.crowdTTL(), 10))
 	case "DEL":
 		return d.args("DEL", key)
 	case "GET":
@@ -368,9 +379,9 @@ func (d *drawer) crowdOperation() []string {
 	return d.args("SET", key, d.value())
 }
 
-// crowdLife draws how long a key of the crowd lives, in milliseconds: as long as it happens, or until all go at once, as what is
-// cached until the full hour does.
-func (d *drawer) crowdLife() int64 {
+// crowdTTL draws a TTL in milliseconds. It is either random or ends at a common instant, as in a
+// cache whose entries expire on the hour.
+func (d *drawer) crowdTTL() int64 {
 	const hour = 20 * time.Second
 	if d.source.Chance(random.Million / 2) {
 		return 1 + int64(d.source.IntN(int(hour/time.Millisecond)))
@@ -378,7 +389,7 @@ func (d *drawer) crowdLife() int64 {
 	return int64((hour-d.at%hour)/time.Millisecond) + 1
 }
 
-// scan draws an iteration over the keys of a node.
+// scan draws a scan of one node.
 func (d *drawer) scan() []string {
 	near := []string{d.str(), d.tag().key("a"), "n0"}
 	if d.workload.Crowd > 0 {
@@ -395,7 +406,7 @@ func (d *drawer) scan() []string {
 	return args
 }
 
-// crossSlotOperation draws a command on keys that are most likely in different slots, which a cluster refuses.
+// crossSlotOperation draws a command whose keys are probably in different slots.
 func (d *drawer) crossSlotOperation() []string {
 	switch Choose(d.source, []string{"MSET", "MGET", "DEL"}) {
 	case "MSET":
@@ -425,7 +436,7 @@ func (d *drawer) expiryOperation() []string {
 
 func (d *drawer) str() string { return d.keys.strings.name(d.source.IntN(d.workload.Strings)) }
 
-// value returns a value that no other operation of the run writes, so that a read tells which write it saw.
+// value returns a value that is unique in the run, so that a read identifies the write that it saw.
 func (d *drawer) value() string {
 	d.values++
 	d.text = strconv.AppendInt(d.text[:d.named], int64(d.values), 10)
