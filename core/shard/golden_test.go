@@ -79,7 +79,7 @@ func (s *script) run(t *testing.T, d *datadriven.TestData) string {
 			keys = append(keys, fmt.Sprintf("%s = %s\n", key, value.Describe()))
 		})
 		slices.Sort(keys)
-		return fmt.Sprintf("%snext effect %d\n", strings.Join(keys, ""), numbers.Next)
+		return fmt.Sprintf("%snext mutation %d\n", strings.Join(keys, ""), numbers.Next)
 	default:
 		t.Fatalf("unknown command %s", d.Cmd)
 	}
