@@ -144,15 +144,15 @@ type departure struct {
 // migration commits, or an open slot closes with its keys at either end.
 func (c *Cluster) recordDepartures(change topology.Command, before, after *topology.State) {
 	if commit, ok := change.(topology.CommitMigration); ok {
-		move, _ := before.MigrationNamed(commit.Name)
-		c.depart(move.Source, move.Slots)
+		migration, _ := before.MigrationNamed(commit.Name)
+		c.depart(migration.Source, migration.Slots)
 	}
-	for _, mark := range before.Marks() {
-		if still, _ := after.MarkOf(mark.Slot); still != mark {
+	for _, open := range before.OpenSlots() {
+		if still, _ := after.OpenSlotOf(open.Slot); still != open {
 			var slot slots.Set
-			slot.Add(mark.Slot)
-			c.depart(mark.Source, slot.Subtract(after.SlotsOf(mark.Source)))
-			c.depart(mark.Target, slot.Subtract(after.SlotsOf(mark.Target)))
+			slot.Add(open.Slot)
+			c.depart(open.Source, slot.Subtract(after.SlotsOf(open.Source)))
+			c.depart(open.Target, slot.Subtract(after.SlotsOf(open.Target)))
 		}
 	}
 }

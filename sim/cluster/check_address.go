@@ -16,7 +16,7 @@ func (d *driver) checkObservedAddresses() error {
 		d.observedBoots.boots = make([]uint64, len(c.ids))
 	}
 	for i, id := range c.ids {
-		at, boot, elsewhere := d.node.HeardAt(id)
+		at, boot, elsewhere := d.node.ObservedAddr(id)
 		if elsewhere && boot < d.observedBoots.boots[i] {
 			return fmt.Errorf("%s has heard from %s in boot %d, but now uses %v, the address of boot %d",
 				d.host.Name(), c.hosts[i].Name(), d.observedBoots.boots[i], at, boot)

@@ -178,13 +178,13 @@ func requestedSlotState(words [][]byte, own func(*topology.State) topology.Shard
 		}
 	case "MIGRATING":
 		return func(state *topology.State) bool {
-			mark, _ := state.MarkOf(slot)
-			return mark.Target == shardOf(state)
+			open, _ := state.OpenSlotOf(slot)
+			return open.Target == shardOf(state)
 		}
 	case "STABLE": // it has no effect on a node outside the migration
 		return func(state *topology.State) bool {
-			mark, marked := state.MarkOf(slot)
-			return !marked || mark.Source != own(state).ID && mark.Target != own(state).ID
+			open, isOpen := state.OpenSlotOf(slot)
+			return !isOpen || open.Source != own(state).ID && open.Target != own(state).ID
 		}
 	}
 	return nil

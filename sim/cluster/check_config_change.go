@@ -96,9 +96,9 @@ func checkChange(change topology.Command, before, after *topology.State, members
 	if err := checkExpected(change, before, after); err != nil {
 		return "expected epoch", err
 	}
-	for _, mark := range before.Marks() {
-		if _, assigned := after.Owner(mark.Slot); !assigned {
-			return "open slot", fmt.Errorf("%v unassigns slot %d during its migration, when no node has all its keys", change, mark.Slot)
+	for _, open := range before.OpenSlots() {
+		if _, assigned := after.Owner(open.Slot); !assigned {
+			return "open slot", fmt.Errorf("%v unassigns slot %d during its migration, when no node has all its keys", change, open.Slot)
 		}
 	}
 	for _, member := range members {
@@ -196,9 +196,9 @@ func checkSeen(change topology.Command, before, after *topology.State) error {
 	default:
 		return nil
 	}
-	for _, mark := range before.Marks() {
-		if _, marked := after.MarkOf(mark.Slot); !marked && mark.Version > seen {
-			return fmt.Errorf("%v was proposed at version %d, but ends a migration of slot %d that began at version %d", change, seen, mark.Slot, mark.Version)
+	for _, open := range before.OpenSlots() {
+		if _, isOpen := after.OpenSlotOf(open.Slot); !isOpen && open.Version > seen {
+			return fmt.Errorf("%v was proposed at version %d, but ends a migration of slot %d that began at version %d", change, seen, open.Slot, open.Version)
 		}
 	}
 	return nil

@@ -109,7 +109,7 @@ func (d *driver) checkPromise(message []byte) error {
 // may forget that an entry is committed, but not the entry itself.
 func (d *driver) checkConfigDurable() error {
 	state := d.node.State()
-	if state == d.durable.checked || !d.node.Open() || d.diskUnreliable() || d.durable.unlogged != nil && sameGroup(d.durable.unlogged, state) {
+	if state == d.durable.checked || !d.node.BootDurable() || d.diskUnreliable() || d.durable.unlogged != nil && sameGroup(d.durable.unlogged, state) {
 		return nil
 	}
 	d.durable.checked = state

@@ -41,7 +41,7 @@ func withEarlySync(t *testing.T, voters bool) *Result {
 	}
 	c.World.RunUntil(config.Chaos, func() bool {
 		for _, d := range c.nodes {
-			if d != nil && d.node.Open() && d.log.Last() > d.boot.durable && slices.Contains(names, d.host.Name()) == voters {
+			if d != nil && d.node.BootDurable() && d.log.Last() > d.boot.durable && slices.Contains(names, d.host.Name()) == voters {
 				d.step(&core.Persisted{Position: d.log.Last()})
 			}
 		}

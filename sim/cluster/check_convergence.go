@@ -106,7 +106,7 @@ func (c *Cluster) canServe(e *expectation, shard topology.Shard) bool {
 			return false
 		}
 		known, _ := e.state.Node(id)
-		replica, inSync := shard.CopyOf(id)
+		replica, inSync := shard.InSyncReplica(id)
 		return known.Boot == d.node.Boot() && (!inSync || shard.Revision == 0 || replica.Boot == known.Boot)
 	}
 	if c.hasQuorum(e) {
@@ -213,11 +213,11 @@ func (c *Cluster) stuckOpen(slot slots.Slot) bool {
 	if e.state == nil {
 		return false
 	}
-	mark, marked := e.state.MarkOf(slot)
-	if !marked || c.hasQuorum(e) {
+	open, isOpen := e.state.OpenSlotOf(slot)
+	if !isOpen || c.hasQuorum(e) {
 		return false
 	}
-	shard, _ := e.state.Shard(mark.Target)
+	shard, _ := e.state.Shard(open.Target)
 	target := slices.Index(c.ids, shard.Primary)
 	return target >= 0 && e.together[target] && c.nodes[target].node != nil && !c.nodes[target].node.Imports(slot)
 }
@@ -278,7 +278,7 @@ func (c *Cluster) disagreement(e *expectation, d *driver) string {
 		}
 	}
 	// A leader does not catch up a voter whose disk has lost acknowledged entries.
-	if !d.node.Settled() && !c.lostSynced(d.index) && !c.logFailed(d.index) && c.hasQuorum(e) {
+	if !d.node.Idle() && !c.lostSynced(d.index) && !c.logFailed(d.index) && c.hasQuorum(e) {
 		return "has a pending configuration change"
 	}
 	return ""

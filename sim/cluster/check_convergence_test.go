@@ -211,7 +211,7 @@ func TestABareQuorumCommits(t *testing.T) {
 		plan.Faults = append(plan.Faults, sim.Fault{At: 4 * time.Second, Kind: sim.FaultPartition, Hosts: []string{nodeName(4 + i)}})
 	}
 	r := mustRun(t, config, plan)
-	if c := r.Cluster; r.Verdict != sim.OK || !c.hasQuorum(c.expect()) || !c.nodes[0].node.Settled() {
+	if c := r.Cluster; r.Verdict != sim.OK || !c.hasQuorum(c.expect()) || !c.nodes[0].node.Idle() {
 		t.Errorf("%s: %s", r.Verdict, r.Detail)
 	}
 }

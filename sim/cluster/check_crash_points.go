@@ -121,7 +121,7 @@ func (c *Cluster) checkDataRecovers(index int, disk *disksim.Disk, node *core.No
 func (l *ledger) Executed(core.ClientID, uint64) {}
 
 // Applied implements core.Observer.
-func (l *ledger) Applied(_ core.ClientID, _ uint64, effect *keyspace.Effect) { l.add(effect) }
+func (l *ledger) Applied(_ core.ClientID, _ uint64, mutation *keyspace.Mutation) { l.add(mutation) }
 
 // Decided implements core.Observer.
 func (l *ledger) Decided(topology.Command, *topology.State, *topology.State) {}

@@ -60,22 +60,22 @@ func (c *Cluster) checkDeletions() error {
 func (l *ledger) checkDeletions(policy string, deletions []deletion) error {
 	keys, at := l.base.Keys(), 0
 	for at < len(l.bytes) && len(deletions) > 0 {
-		effect, size, err := keyspace.DecodeEffect(l.bytes[at:])
+		mutation, size, err := keyspace.DecodeMutation(l.bytes[at:])
 		if err != nil {
 			return fmt.Errorf("decoding the ledger: %w", err)
 		}
 		if gone := deletions[0]; gone.offset == at {
-			end := keys[string(effect.Key)]
+			end := keys[string(mutation.Key)]
 			evictable := strings.HasPrefix(policy, "allkeys-") || strings.HasPrefix(policy, "volatile-") && end != 0
 			switch expired := model.Expired(end, gone.wall); {
 			case gone.paused != nil && !(expired && gone.shared):
-				return fmt.Errorf("%q was deleted at %v despite %q", effect.Key, gone.at, gone.paused.args)
+				return fmt.Errorf("%q was deleted at %v despite %q", mutation.Key, gone.at, gone.paused.args)
 			case !expired && !evictable:
-				return fmt.Errorf("%q with expiry time %d was deleted at %v, when the wall clock was %d and maxmemory-policy was %q", effect.Key, end, gone.at, gone.wall, policy)
+				return fmt.Errorf("%q with expiry time %d was deleted at %v, when the wall clock was %d and maxmemory-policy was %q", mutation.Key, end, gone.at, gone.wall, policy)
 			}
 			deletions = deletions[1:]
 		}
-		keys.Apply(&effect)
+		keys.Apply(&mutation)
 		at += size
 	}
 	return nil

@@ -30,7 +30,7 @@ func TestUnjustifiedDeletionsAreFound(t *testing.T) {
 		set := setMutation("k", "v")
 		set.ExpireAt = test.end
 		l.add(&set)
-		l.add(&keyspace.Effect{Kind: keyspace.Delete, Slot: set.Slot, Key: set.Key})
+		l.add(&keyspace.Mutation{Kind: keyspace.Delete, Slot: set.Slot, Key: set.Key})
 		test.gone.offset = l.latest
 		if err := l.checkDeletions(test.policy, []deletion{test.gone}); (err == nil) != test.may {
 			t.Errorf("%s: %v", name, err)

@@ -17,7 +17,7 @@ import "fmt"
 // It uses the newest committed configuration, even if the nodes do not know it yet.
 func (c *Cluster) checkInSync(d *driver) error {
 	repl := d.node.Replication()
-	if repl == nil || repl.Tenure() == 0 {
+	if repl == nil || repl.PrimaryTerm() == 0 {
 		return c.checkInSyncNode(d)
 	}
 	own, _ := d.node.State().ShardOf(d.node.ID())
@@ -48,15 +48,15 @@ func (c *Cluster) checkInSyncNode(d *driver) error {
 		state = committed
 	}
 	shard, _ := state.ShardOf(d.node.ID())
-	replica, inSync := shard.CopyOf(d.node.ID())
+	replica, inSync := shard.InSyncReplica(d.node.ID())
 	// a sole member that lost writes still has the most data (see allowedLosses)
-	if !inSync || !repl.Vouches(replica) || len(shard.InSync) == 1 && replica.Boot < c.allowed.intactSince[d.index] {
+	if !inSync || !repl.IntactSince(replica) || len(shard.InSync) == 1 && replica.Boot < c.allowed.intactSince[d.index] {
 		return nil
 	}
 	if acknowledged := c.acknowledged[shard.ID]; !repl.Passed(acknowledged) {
 		return fmt.Errorf("%s is in sync in epoch %d, but its log ends at %v and lacks the committed entry %v", d.host.Name(), shard.Epoch, repl.End(), acknowledged)
 	}
-	if primary := c.driverOf(shard.Primary); primary != nil && primary != d && primary.node.Reigns(primary.host.Now()) && !primary.node.Replication().Passed(repl.End()) {
+	if primary := c.driverOf(shard.Primary); primary != nil && primary != d && primary.node.HoldsLease(primary.host.Now()) && !primary.node.Replication().Passed(repl.End()) {
 		return fmt.Errorf("%s is in sync in epoch %d and has entry %v, which the serving primary %s lacks", d.host.Name(), shard.Epoch, repl.End(), primary.host.Name())
 	}
 	return nil

@@ -96,17 +96,17 @@ func (op *Operation) resolveChoice(o *linearizability.Operation, revocable bool)
 // chosen returns the member that SPOP removed or the ID that XADD assigned. It returns false if
 // SPOP emptied the set, because the mutation is then a deletion.
 func (a *Attempt) chosen() (text string, named bool) {
-	effect, _, err := keyspace.DecodeEffect(a.log.by.ledger.bytes[a.command().effect:])
+	mutation, _, err := keyspace.DecodeMutation(a.log.by.ledger.bytes[a.command().effect:])
 	if err != nil {
 		return "", false
 	}
-	if id, added := model.AddedID(&effect); added {
+	if id, added := model.AddedID(&mutation); added {
 		return id.String(), true
 	}
-	if effect.Kind != keyspace.Remove {
+	if mutation.Kind != keyspace.Remove {
 		return "", false
 	}
-	members := wire.NewReader(effect.Value)
+	members := wire.NewReader(mutation.Value)
 	return string(members.Prefixed(keyspace.MaxStringLength)), true
 }
 

@@ -13,7 +13,7 @@ import (
 func TestALostSPOPIsResolvedFromTheLedger(t *testing.T) {
 	d := &driver{}
 	remove := func(member string) uint32 {
-		d.ledger.add(&keyspace.Effect{Kind: keyspace.Remove, Key: []byte("s"), Value: wire.AppendPrefixed(nil, []byte(member))})
+		d.ledger.add(&keyspace.Mutation{Kind: keyspace.Remove, Key: []byte("s"), Value: wire.AppendPrefixed(nil, []byte(member))})
 		return uint32(d.ledger.latest)
 	}
 	remove("a")

@@ -13,21 +13,21 @@ func TestKeysChangedByAMigrationAreFound(t *testing.T) {
 	slot := slots.Of([]byte("{x}a"))
 	var moved slots.Set
 	moved.Add(slot)
-	set := func(key, value string, end int64) keyspace.Effect {
-		return keyspace.Effect{Kind: keyspace.Set, Slot: slot, Key: []byte(key), Value: []byte(value), ExpireAt: end}
+	set := func(key, value string, end int64) keyspace.Mutation {
+		return keyspace.Mutation{Kind: keyspace.Set, Slot: slot, Key: []byte(key), Value: []byte(value), ExpireAt: end}
 	}
 	const later = 1 << 50
 	for _, test := range []struct {
 		name, want string
-		arrived    []keyspace.Effect
+		arrived    []keyspace.Mutation
 	}{
-		{"the same", "", []keyspace.Effect{set("{x}b", "2", later), set("{x}a", "1", 0)}},
-		{"lost", `"{x}b" was lost`, []keyspace.Effect{set("{x}a", "1", 0)}},
-		{"another value", `"{x}a" changed`, []keyspace.Effect{set("{x}a", "2", 0), set("{x}b", "2", later)}},
-		{"another expiry time", `"{x}b" changed from 1125899906842624 to 1125899906842625`, []keyspace.Effect{set("{x}a", "1", 0), set("{x}b", "2", later+1)}},
-		{"expired at the source alone", "", []keyspace.Effect{set("{x}a", "1", 0), set("{x}b", "2", later), set("{x}c", "3", 1)}},
-		{"resurrected with a TTL", `"{x}c" was not on the source`, []keyspace.Effect{set("{x}a", "1", 0), set("{x}b", "2", later), set("{x}c", "3", later)}},
-		{"resurrected", `"{x}c" was not on the source`, []keyspace.Effect{set("{x}a", "1", 0), set("{x}b", "2", later), set("{x}c", "3", 0)}},
+		{"the same", "", []keyspace.Mutation{set("{x}b", "2", later), set("{x}a", "1", 0)}},
+		{"lost", `"{x}b" was lost`, []keyspace.Mutation{set("{x}a", "1", 0)}},
+		{"another value", `"{x}a" changed`, []keyspace.Mutation{set("{x}a", "2", 0), set("{x}b", "2", later)}},
+		{"another expiry time", `"{x}b" changed from 1125899906842624 to 1125899906842625`, []keyspace.Mutation{set("{x}a", "1", 0), set("{x}b", "2", later+1)}},
+		{"expired at the source alone", "", []keyspace.Mutation{set("{x}a", "1", 0), set("{x}b", "2", later), set("{x}c", "3", 1)}},
+		{"resurrected with a TTL", `"{x}c" was not on the source`, []keyspace.Mutation{set("{x}a", "1", 0), set("{x}b", "2", later), set("{x}c", "3", later)}},
+		{"resurrected", `"{x}c" was not on the source`, []keyspace.Mutation{set("{x}a", "1", 0), set("{x}b", "2", later), set("{x}c", "3", 0)}},
 	} {
 		config, plan := smallRun(3)
 		c, err := New(config, plan)
@@ -36,12 +36,12 @@ func TestKeysChangedByAMigrationAreFound(t *testing.T) {
 		}
 		c.World.Run(c.World.Now())
 		source, target := c.nodes[0], c.nodes[1]
-		for _, effect := range []keyspace.Effect{set("{x}a", "1", 0), set("{x}b", "2", later)} {
-			source.node.Space().Apply(effect)
+		for _, mutation := range []keyspace.Mutation{set("{x}a", "1", 0), set("{x}b", "2", later)} {
+			source.node.Space().Apply(mutation)
 		}
 		c.handovers.leave(source, moved)
-		for _, effect := range test.arrived {
-			target.node.Space().Apply(effect)
+		for _, mutation := range test.arrived {
+			target.node.Space().Apply(mutation)
 		}
 		switch err := c.handovers.arrive(target, moved); {
 		case test.want == "" && err != nil:
@@ -73,7 +73,7 @@ func TestTheSourceExpiresKeysByItsOwnClock(t *testing.T) {
 		}
 		source.conns.logs = append(source.conns.logs, c.history.log("client"))
 		// within a command
-		source.Applied(0, 1, &keyspace.Effect{Kind: keyspace.Delete, Slot: slot, Key: []byte("{x}a")})
+		source.Applied(0, 1, &keyspace.Mutation{Kind: keyspace.Delete, Slot: slot, Key: []byte("{x}a")})
 		if kept["{x}a"].expired != (ahead > 0) {
 			t.Errorf("%s: marked as expired: %t", name, kept["{x}a"].expired)
 		}

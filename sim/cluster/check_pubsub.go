@@ -128,7 +128,7 @@ func (d *driver) recordPublish(a *singleCommand) {
 	a.mayMiss = nil
 	for i, id := range d.cluster.ids {
 		health := d.node.Health(id)
-		if !d.node.Open() || health == topology.Failed || health == topology.Suspected && d.data.policy == FsyncAlways || d.mayUseClosedStream(d.cluster.nodes[i]) {
+		if !d.node.BootDurable() || health == topology.Failed || health == topology.Suspected && d.data.policy == FsyncAlways || d.mayUseClosedStream(d.cluster.nodes[i]) {
 			a.mayMiss = append(a.mayMiss, i)
 		}
 	}
@@ -142,6 +142,6 @@ func (d *driver) mayUseClosedStream(peer *driver) bool {
 		return false
 	}
 	c := d.cluster
-	underWay := 2 * (c.Config.Network.Latency + c.Config.Network.Jitter)
-	return c.streamIdle(d.host)/2+underWay > c.streamIdle(peer.host)
+	roundTrip := 2 * (c.Config.Network.Latency + c.Config.Network.Jitter)
+	return c.streamIdle(d.host)/2+roundTrip > c.streamIdle(peer.host)
 }

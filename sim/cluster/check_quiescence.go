@@ -170,8 +170,8 @@ func (c *Cluster) staleKeys(d *driver) string {
 	own, _ := state.ShardOf(d.node.ID()) // a replica has the keys of its primary
 	foreign := d.node.Space().Occupied().Subtract(state.SlotsOf(own.ID))
 	for slot, ok := foreign.Next(0); ok; slot, ok = foreign.Next(slot + 1) {
-		_, marked := state.MarkOf(slot)
-		if owner, assigned := state.Owner(slot); assigned && !marked {
+		_, isOpen := state.OpenSlotOf(slot)
+		if owner, assigned := state.Owner(slot); assigned && !isOpen {
 			return fmt.Sprintf("has %d stale keys in slot %d, which shard %v owns", d.node.Space().Count(slot), slot, owner.ID)
 		}
 	}

@@ -40,11 +40,11 @@ func firstBoot() *fakeBoot {
 
 // set simulates a step that sets a key and writes the given number of records.
 func (h *fakeBoot) set(key, value string, records uint64) {
-	h.step([]keyspace.Effect{setMutation(key, value)}, records)
+	h.step([]keyspace.Mutation{setMutation(key, value)}, records)
 }
 
-func (h *fakeBoot) step(effects []keyspace.Effect, records uint64) {
-	for _, e := range effects {
+func (h *fakeBoot) step(mutations []keyspace.Mutation, records uint64) {
+	for _, e := range mutations {
 		h.add(&e)
 		h.data.Apply(e)
 	}
@@ -52,8 +52,8 @@ func (h *fakeBoot) step(effects []keyspace.Effect, records uint64) {
 	h.addCheckpoint(h.last, len(h.bytes))
 }
 
-func setMutation(key, value string) keyspace.Effect {
-	return keyspace.Effect{Kind: keyspace.Set, Slot: slots.Of([]byte(key)), Key: []byte(key), Value: []byte(value)}
+func setMutation(key, value string) keyspace.Mutation {
+	return keyspace.Mutation{Kind: keyspace.Set, Slot: slots.Of([]byte(key)), Key: []byte(key), Value: []byte(value)}
 }
 
 // at returns the data as of a record.
@@ -76,11 +76,11 @@ func (h *fakeBoot) at(t *testing.T, record uint64) *keyspace.Space {
 func TestOnlyTheDataOfTheLastRecordAreRight(t *testing.T) {
 	source, boot := random.New(7), firstBoot()
 	for range 400 {
-		var effects []keyspace.Effect
+		var mutations []keyspace.Mutation
 		for range source.IntN(3) {
-			effects = append(effects, randomMutation(source))
+			mutations = append(mutations, randomMutation(source))
 		}
-		boot.step(effects, uint64(min(len(effects), 1)))
+		boot.step(mutations, uint64(min(len(mutations), 1)))
 	}
 	for record := uint64(0); record <= boot.last; record++ {
 		found, kept, _, err := boot.match(record, nil, boot.at(t, record))

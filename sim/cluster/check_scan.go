@@ -111,14 +111,14 @@ func checkScansOf(l *ledger, checks []*scanCheck) error {
 	var open []*scanCheck
 	for _, s := range stops {
 		for len(l.bytes)-len(rest) < s.snapshot().before {
-			effect, size, err := keyspace.DecodeEffect(rest)
+			mutation, size, err := keyspace.DecodeMutation(rest)
 			if err != nil {
 				return fmt.Errorf("decoding the ledger: %w", err)
 			}
 			rest = rest[size:]
-			keys.Apply(&effect)
+			keys.Apply(&mutation)
 			for _, check := range open {
-				check.changed(&effect, keys)
+				check.changed(&mutation, keys)
 			}
 		}
 		if s.step == 0 {
@@ -147,16 +147,16 @@ func (c *scanCheck) begin(keys model.KeyTable) {
 }
 
 // changed handles a mutation between two calls.
-func (c *scanCheck) changed(effect *keyspace.Effect, keys model.KeyTable) {
-	switch effect.Kind {
+func (c *scanCheck) changed(mutation *keyspace.Mutation, keys model.KeyTable) {
+	switch mutation.Kind {
 	case keyspace.Delete:
-		delete(c.owed, string(effect.Key))
+		delete(c.owed, string(mutation.Key))
 	case keyspace.FlushSlot, keyspace.FlushAll:
 		//unordered: the remaining keys do not depend on the order
 		maps.DeleteFunc(c.owed, func(key string, _ bool) bool { return !keys.Has(key) })
 	}
-	if effect.ExpireAt != 0 {
-		c.soonest = min(c.soonest, effect.ExpireAt)
+	if mutation.ExpireAt != 0 {
+		c.soonest = min(c.soonest, mutation.ExpireAt)
 	}
 }
 

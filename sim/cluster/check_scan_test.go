@@ -26,8 +26,8 @@ func newScanHistory(options ...string) *scanHistory {
 }
 
 // effect adds a mutation.
-func (h *scanHistory) effect(kind keyspace.EffectKind, key string, expireAt int64) *scanHistory {
-	e := keyspace.Effect{Kind: kind, Key: []byte(key), ExpireAt: expireAt}
+func (h *scanHistory) effect(kind keyspace.MutationKind, key string, expireAt int64) *scanHistory {
+	e := keyspace.Mutation{Kind: kind, Key: []byte(key), ExpireAt: expireAt}
 	if kind != keyspace.FlushAll {
 		e.Slot = slots.Of(e.Key)
 	}
@@ -154,11 +154,11 @@ func TestTheKeyTableFollowsTheMutations(t *testing.T) {
 	for _, d := range c.nodes {
 		keys := model.KeyTable{}
 		for rest := d.ledger.bytes; len(rest) > 0; {
-			effect, size, err := keyspace.DecodeEffect(rest)
+			mutation, size, err := keyspace.DecodeMutation(rest)
 			if err != nil {
 				t.Fatal(err)
 			}
-			keys.Apply(&effect)
+			keys.Apply(&mutation)
 			rest = rest[size:]
 		}
 		if total += len(keys); len(keys) != d.node.Space().Len() {

@@ -34,7 +34,7 @@ func (c *Cluster) checkClaims(d *driver) (check string, err error) {
 	}
 	mine, state := &c.claims[d.index], d.node.State()
 	moving := len(state.Migrations()) > 0
-	if mine.by == d && mine.state == state && mine.joining == d.node.Joining() && mine.registered == d.node.Recalled() &&
+	if mine.by == d && mine.state == state && mine.joining == d.node.Joining() && mine.registered == d.node.BootRegistered() &&
 		(!moving && mine.undecided.Empty() || moving && mine.undecided == d.node.Undecided()) {
 		return "", nil
 	}
@@ -43,7 +43,7 @@ func (c *Cluster) checkClaims(d *driver) (check string, err error) {
 
 // updateClaim recomputes and checks a node's claim.
 func (c *Cluster) updateClaim(d *driver) (check string, err error) {
-	mine, state, joining, registered := &c.claims[d.index], d.node.State(), d.node.Joining(), d.node.Recalled()
+	mine, state, joining, registered := &c.claims[d.index], d.node.State(), d.node.Joining(), d.node.BootRegistered()
 	var undecided slots.Set
 	if len(state.Migrations()) > 0 {
 		undecided = d.node.Undecided()
@@ -57,8 +57,8 @@ func (c *Cluster) updateClaim(d *driver) (check string, err error) {
 		mine.owned = d.node.Owned()
 	}
 	mine.serves = mine.owned.Subtract(undecided)
-	for _, mark := range state.Marks() {
-		mine.serves.Remove(mark.Slot)
+	for _, open := range state.OpenSlots() {
+		mine.serves.Remove(open.Slot)
 	}
 	if !registered {
 		mine.serves = slots.Set{}
@@ -97,9 +97,9 @@ func (d *driver) checkImports() error {
 	if !member || self.Boot == d.node.Boot() {
 		return nil
 	}
-	for _, mark := range state.Marks() {
-		if mark.Target == self.Shard && d.node.Imports(mark.Slot) {
-			return fmt.Errorf("%s imports slot %d in boot %d, but the configuration has boot %d", d.host.Name(), mark.Slot, d.node.Boot(), self.Boot)
+	for _, open := range state.OpenSlots() {
+		if open.Target == self.Shard && d.node.Imports(open.Slot) {
+			return fmt.Errorf("%s imports slot %d in boot %d, but the configuration has boot %d", d.host.Name(), open.Slot, d.node.Boot(), self.Boot)
 		}
 	}
 	return nil
@@ -108,17 +108,17 @@ func (d *driver) checkImports() error {
 // checkWritten checks that a client's write is in a slot that the node owns or imports key by key.
 // Data staged by an atomic migration do not count until it commits. A script may finish in a slot
 // that has become unassigned, and SCAN may delete an expired key in any slot.
-func (d *driver) checkWritten(effect *keyspace.Effect) error {
-	slot, state := effect.Slot, d.node.State()
-	if effect.Kind == keyspace.Delete {
-		if value, _ := d.node.Space().Peek(slot, effect.Key); value.Expired(d.node.Wall()) {
+func (d *driver) checkWritten(mutation *keyspace.Mutation) error {
+	slot, state := mutation.Slot, d.node.State()
+	if mutation.Kind == keyspace.Delete {
+		if value, _ := d.node.Space().Peek(slot, mutation.Key); value.Expired(d.node.Wall()) {
 			return nil
 		}
 	}
 	owner, assigned := state.Owner(slot)
-	mark, marked := state.MarkOf(slot)
-	target, _ := state.Shard(mark.Target)
-	if owner.Primary == d.node.ID() || marked && target.Primary == d.node.ID() || !assigned && d.node.FinishesScript() {
+	open, isOpen := state.OpenSlotOf(slot)
+	target, _ := state.Shard(open.Target)
+	if owner.Primary == d.node.ID() || isOpen && target.Primary == d.node.ID() || !assigned && d.node.ScriptSuspended() {
 		return nil
 	}
 	return fmt.Errorf("%s executed a write in slot %d, which it neither owns nor imports", d.host.Name(), slot)

@@ -40,7 +40,7 @@ func expectVerdict(t *testing.T, r *Result, verdict sim.Verdict, words string) {
 // dropEverything deletes all keys without reporting the mutations.
 func dropEverything(c *Cluster) {
 	for _, d := range c.nodes {
-		d.node.Space().Apply(keyspace.Effect{Kind: keyspace.FlushAll})
+		d.node.Space().Apply(keyspace.Mutation{Kind: keyspace.FlushAll})
 	}
 }
 
@@ -67,7 +67,7 @@ func restoreOldValue(t *testing.T, c *Cluster) {
 		owner, _ := c.initial.PrimaryOf(slots.Of(key))
 		for i, id := range c.ids {
 			if id == owner.ID {
-				c.nodes[i].node.Space().Apply(keyspace.Effect{Kind: keyspace.Set, Slot: slots.Of(key), Key: key, Value: []byte(value)})
+				c.nodes[i].node.Space().Apply(keyspace.Mutation{Kind: keyspace.Set, Slot: slots.Of(key), Key: key, Value: []byte(value)})
 			}
 		}
 		return
@@ -237,7 +237,7 @@ func loseHalf(t *testing.T, c *Cluster) {
 	owner, _ := c.initial.PrimaryOf(slot)
 	for i, id := range c.ids {
 		if id == owner.ID {
-			c.nodes[i].node.Space().Apply(keyspace.Effect{Kind: keyspace.Delete, Slot: slot, Key: []byte("{t0}b")})
+			c.nodes[i].node.Space().Apply(keyspace.Mutation{Kind: keyspace.Delete, Slot: slot, Key: []byte("{t0}b")})
 		}
 	}
 }
@@ -364,7 +364,7 @@ func TestAssigningASlotWithForeignKeysIsFound(t *testing.T) {
 	c.chaos()
 	owned := c.nodes[1].node.Owned()
 	slot, _ := owned.Next(0)
-	c.nodes[1].node.Space().Apply(keyspace.Effect{Kind: keyspace.Set, Slot: slot, Key: []byte("k"), Value: []byte("v")})
+	c.nodes[1].node.Space().Apply(keyspace.Mutation{Kind: keyspace.Set, Slot: slot, Key: []byte("k"), Value: []byte("v")})
 	var set slots.Set
 	set.Add(slot)
 	shard, _ := c.initial.ShardOf(c.ids[0])

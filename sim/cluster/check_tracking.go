@@ -74,9 +74,9 @@ func (w *cacheCheck) answered(event cacheEvent) error {
 	}
 	// A read may delete an expired key. That causes an invalidation too, and the read counts as
 	// coming after it.
-	err := w.walk(stop, stop.after, func(effect *keyspace.Effect, _ bool) {
-		if !w.noLoop && w.cached[string(effect.Key)] > 0 {
-			w.cached[string(effect.Key)]++
+	err := w.walk(stop, stop.after, func(mutation *keyspace.Mutation, _ bool) {
+		if !w.noLoop && w.cached[string(mutation.Key)] > 0 {
+			w.cached[string(mutation.Key)]++
 		}
 	})
 	for _, key := range event.read {
@@ -86,36 +86,36 @@ func (w *cacheCheck) answered(event cacheEvent) error {
 }
 
 // walk visits the mutations up to the offset end, and tells visit which are the client's own.
-func (w *cacheCheck) walk(stop commandSnapshot, end int, visit func(effect *keyspace.Effect, own bool)) error {
+func (w *cacheCheck) walk(stop commandSnapshot, end int, visit func(mutation *keyspace.Mutation, own bool)) error {
 	for w.at < end {
-		effect, size, err := keyspace.DecodeEffect(stop.by.ledger.bytes[w.at:])
+		mutation, size, err := keyspace.DecodeMutation(stop.by.ledger.bytes[w.at:])
 		if err != nil {
 			return fmt.Errorf("decoding the ledger: %w", err)
 		}
 		for len(w.snapshots) > 0 && w.snapshots[0].after <= w.at {
 			w.snapshots = w.snapshots[1:]
 		}
-		visit(&effect, len(w.snapshots) > 0 && w.snapshots[0].before <= w.at)
+		visit(&mutation, len(w.snapshots) > 0 && w.snapshots[0].before <= w.at)
 		w.at += size
 	}
 	return nil
 }
 
 // touched records the cached keys that a mutation changes.
-func (w *cacheCheck) touched(effect *keyspace.Effect, own bool) {
+func (w *cacheCheck) touched(mutation *keyspace.Mutation, own bool) {
 	switch {
-	case effect.Kind == keyspace.FlushAll || effect.Kind == keyspace.FlushSlot:
+	case mutation.Kind == keyspace.FlushAll || mutation.Kind == keyspace.FlushSlot:
 		//unordered: the result is a set
 		for key := range w.cached {
-			if effect.Kind == keyspace.FlushAll || slots.Of([]byte(key)) == effect.Slot {
+			if mutation.Kind == keyspace.FlushAll || slots.Of([]byte(key)) == mutation.Slot {
 				w.changed[key] = true
 			}
 		}
 	case own && w.noLoop: // the client neither caches its own write nor gets an invalidation for it
-		delete(w.cached, string(effect.Key))
-		delete(w.changed, string(effect.Key))
-	case w.cached[string(effect.Key)] > 0:
-		w.changed[string(effect.Key)] = true
+		delete(w.cached, string(mutation.Key))
+		delete(w.changed, string(mutation.Key))
+	case w.cached[string(mutation.Key)] > 0:
+		w.changed[string(mutation.Key)] = true
 	}
 }
 

@@ -247,9 +247,9 @@ func (c *client) migrationTarget(slot slots.Slot) (address transport.Address, ea
 	if state == nil {
 		return address, false
 	}
-	for _, move := range state.Migrations() {
-		if move.Slots.Contains(slot) && !move.Committed && c.random.At(c.cluster.World.Now()).Chance(c.cluster.Config.Heirs) {
-			if target := c.cluster.primaryOf(move.Target); target != nil {
+	for _, migration := range state.Migrations() {
+		if migration.Slots.Contains(slot) && !migration.Committed && c.random.At(c.cluster.World.Now()).Chance(c.cluster.Config.Heirs) {
+			if target := c.cluster.primaryOf(migration.Target); target != nil {
 				return c.cluster.addresses[target.index], true
 			}
 		}

@@ -20,7 +20,7 @@ import (
 
 // blockTimeout returns a blocking command's timeout, where 0 means forever. It returns false for
 // any other command.
-func blockTimeout(spec *command.Row, args []string) (time.Duration, bool) {
+func blockTimeout(spec *command.Spec, args []string) (time.Duration, bool) {
 	if !spec.Flags.Has(command.Blocking) {
 		return 0, false
 	}

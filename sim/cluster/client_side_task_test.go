@@ -134,7 +134,7 @@ func TestAConnectionThatOutlivesQuitIsFound(t *testing.T) {
 func TestADeletionDuringAPauseIsFound(t *testing.T) {
 	r := withSideTasks(t, func(c *Cluster) {
 		for node, pauses := range c.history.pauses() {
-			e := keyspace.Effect{Kind: keyspace.Delete, Slot: slots.Of([]byte("none")), Key: []byte("none")}
+			e := keyspace.Mutation{Kind: keyspace.Delete, Slot: slots.Of([]byte("none")), Key: []byte("none")}
 			node.ledger.add(&e)
 			c.history.deletions = append(c.history.deletions, deletion{by: node, at: pauses[0].from + 1, offset: node.ledger.latest})
 			return

@@ -105,7 +105,7 @@ func (c *client) newTask(args []string) *task {
 }
 
 // specOf returns a command's spec, or nil.
-func specOf(args []string) *command.Row {
+func specOf(args []string) *command.Spec {
 	if len(args) == 1 {
 		return command.Resolve([][]byte{[]byte(args[0])})
 	}
@@ -113,7 +113,7 @@ func specOf(args []string) *command.Row {
 }
 
 // keysAmong returns the positions of a command's keys.
-func keysAmong(spec *command.Row, args []string) command.KeyRange {
+func keysAmong(spec *command.Spec, args []string) command.KeyRange {
 	if !spec.Keys.Counted && spec.FindKeys == nil {
 		keys, _ := spec.KeysAmong(len(args)) // the common case, which does not allocate
 		return keys

@@ -115,7 +115,7 @@ func severalKeys(t linearizability.Transaction) bool {
 
 // recordKeys records the keys of one command of a transaction, and the slot of the transaction's
 // first key. It returns the command's spec.
-func (c *client) recordKeys(t *task, args []string) *command.Row {
+func (c *client) recordKeys(t *task, args []string) *command.Spec {
 	spec := specOf(args)
 	if spec == nil {
 		return nil

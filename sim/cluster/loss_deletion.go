@@ -11,41 +11,41 @@ import (
 
 // recordNodeDeletion records a deletion that no command caused. Expiry is part of the checker's
 // model, but an eviction must be added to the history.
-func (d *driver) recordNodeDeletion(effect *keyspace.Effect) {
-	if effect.Kind != keyspace.Delete {
+func (d *driver) recordNodeDeletion(mutation *keyspace.Mutation) {
+	if mutation.Kind != keyspace.Delete {
 		return
 	}
 	if d.node.MovesKeys() {
-		d.recordLostInMigration(effect.Slot, string(effect.Key))
+		d.recordLostInMigration(mutation.Slot, string(mutation.Key))
 		return
 	}
-	loss := pendingLoss{slot: effect.Slot, key: string(effect.Key), by: d, offset: len(d.ledger.bytes)}
-	bounded, undecided := d.cluster.Config.MaxMemory > 0, d.isUndecided(effect.Slot) || d.isInDoubt(&loss)
+	loss := pendingLoss{slot: mutation.Slot, key: string(mutation.Key), by: d, offset: len(d.ledger.bytes)}
+	bounded, undecided := d.cluster.Config.MaxMemory > 0, d.isUndecided(mutation.Slot) || d.isInDoubt(&loss)
 	// the node may have forgotten that the slot has migrated
-	if bounded && !undecided && !d.node.Recalled() {
+	if bounded && !undecided && !d.node.BootRegistered() {
 		given := d.possiblyMigrated()
-		undecided = given.Contains(effect.Slot)
+		undecided = given.Contains(mutation.Slot)
 	}
 	if bounded && undecided { // if the slot or the key migrates, the other node still has the key
 		d.cluster.addPendingLoss(d.index, loss)
 		// either node may end up serving the slot
-		if mark, marked := d.node.State().MarkOf(effect.Slot); marked {
-			if source := d.cluster.primaryOf(mark.Source); source != nil && source != d {
+		if open, isOpen := d.node.State().OpenSlotOf(mutation.Slot); isOpen {
+			if source := d.cluster.primaryOf(open.Source); source != nil && source != d {
 				d.cluster.addPendingLoss(source.index, loss)
 			}
 		}
 	}
-	if hidden := d.node.Space().Hidden(); hidden.Contains(effect.Slot) || d.isCopy(effect.Slot, string(effect.Key)) {
+	if hidden := d.node.Space().Hidden(); hidden.Contains(mutation.Slot) || d.isCopy(mutation.Slot, string(mutation.Key)) {
 		return // only a copy of a key that another node serves
 	}
 	h := d.cluster.history
-	_, onItsWay := d.node.State().MarkOf(effect.Slot)
+	_, isOpen := d.node.State().OpenSlotOf(mutation.Slot)
 	given := d.outgoingSlots()
 	h.deletions = append(h.deletions, deletion{
-		by: d, at: h.instant(d.cluster.World.Now()), offset: d.ledger.latest, wall: d.node.Wall(), shared: onItsWay || !given.Empty() || d.node.Replication() != nil,
+		by: d, at: h.instant(d.cluster.World.Now()), offset: d.ledger.latest, wall: d.node.Wall(), shared: isOpen || !given.Empty() || d.node.Replication() != nil,
 	})
 	if bounded && !undecided {
-		d.recordNodeWrite(d.cluster.history.addNodeOperation(d.cluster.World.Now(), []string{"DEL", string(effect.Key)}))
+		d.recordNodeWrite(d.cluster.history.addNodeOperation(d.cluster.World.Now(), []string{"DEL", string(mutation.Key)}))
 	}
 }
 
@@ -57,7 +57,7 @@ type flushState struct {
 
 // recordFlush adds a deletion to the history for each key that a flush removed. The flush must be
 // the ledger's latest mutation.
-func (d *driver) recordFlush(effect *keyspace.Effect) {
+func (d *driver) recordFlush(mutation *keyspace.Mutation) {
 	f := &d.flushing
 	if f.before == nil {
 		f.before = d.ledger.base.Clone()
@@ -68,7 +68,7 @@ func (d *driver) recordFlush(effect *keyspace.Effect) {
 	f.at = d.ledger.latest
 	for _, key := range slices.Sorted(maps.Keys(f.before)) {
 		slot := slots.Of([]byte(key))
-		mine := effect.Kind == keyspace.FlushAll || effect.Slot == slot
+		mine := mutation.Kind == keyspace.FlushAll || mutation.Slot == slot
 		// otherwise another node serves the key
 		if mine && d.mayServe(slot) && !d.node.Sends(slot, []byte(key)) && !d.isCopy(slot, key) {
 			d.recordNodeWrite(d.cluster.history.addNodeOperation(d.cluster.World.Now(), []string{"DEL", key}))
@@ -80,14 +80,14 @@ func (d *driver) recordFlush(effect *keyspace.Effect) {
 // partner returns the other node of a slot's key-by-key migration, or nil, and whether that node is
 // the source.
 func (d *driver) partner(slot slots.Slot) (other *driver, isSource bool) {
-	mark, marked := d.node.State().MarkOf(slot)
-	if !marked {
+	open, isOpen := d.node.State().OpenSlotOf(slot)
+	if !isOpen {
 		return nil, false
 	}
-	if own, _ := d.node.State().ShardOf(d.node.ID()); mark.Source == own.ID {
-		return d.cluster.primaryOf(mark.Target), false
+	if own, _ := d.node.State().ShardOf(d.node.ID()); open.Source == own.ID {
+		return d.cluster.primaryOf(open.Target), false
 	}
-	return d.cluster.primaryOf(mark.Source), true
+	return d.cluster.primaryOf(open.Source), true
 }
 
 // has reports whether the node has a key, or a copy of it.

@@ -79,7 +79,7 @@ func (d *driver) publishLosses() {
 		return
 	}
 	undecided, given := d.node.Undecided(), d.outgoingSlots()
-	if !d.node.Recalled() { // a restarted node serves nothing until then
+	if !d.node.BootRegistered() { // a restarted node serves nothing until then
 		undecided = undecided.Union(d.possiblyMigrated())
 	}
 	c.data.pending[d.index] = nil
@@ -91,7 +91,7 @@ func (d *driver) publishLosses() {
 			c.addPendingLoss(d.index, loss)
 		case !d.mayServe(loss.slot):
 			// it may not know yet that it acquired the slot before the restart
-			if !d.node.Recalled() {
+			if !d.node.BootRegistered() {
 				c.addPendingLoss(d.index, loss)
 			}
 		case loss.by != nil:
@@ -114,9 +114,9 @@ func (d *driver) publishLosses() {
 func (d *driver) outgoingSlots() (given slots.Set) {
 	state := d.node.State()
 	own, _ := state.ShardOf(d.node.ID())
-	for _, move := range state.Migrations() {
-		if move.Source == own.ID && move.SourceBoot == d.node.Boot() && !move.Committed {
-			given = given.Union(move.Slots)
+	for _, migration := range state.Migrations() {
+		if migration.Source == own.ID && migration.SourceBoot == d.node.Boot() && !migration.Committed {
+			given = given.Union(migration.Slots)
 		}
 	}
 	return given
@@ -133,11 +133,11 @@ func (d *driver) possiblyMigrated() (given slots.Set) {
 			given = given.Union(state.SlotsOf(shard.ID))
 		}
 	}
-	for _, mark := range state.Marks() {
-		given.Add(mark.Slot)
+	for _, open := range state.OpenSlots() {
+		given.Add(open.Slot)
 	}
-	for _, move := range state.Migrations() {
-		given = given.Union(move.Slots)
+	for _, migration := range state.Migrations() {
+		given = given.Union(migration.Slots)
 	}
 	return given
 }
@@ -153,15 +153,15 @@ func (d *driver) isInDoubt(loss *pendingLoss) bool {
 			return partner.data.loading || partner.has(loss.slot, loss.key)
 		default: // the target may have a part or a copy of the key, which it will drop
 			return !d.has(loss.slot, loss.key) &&
-				(d.node.Doubts(loss.slot) || partner.data.loading || partner.node.Sends(loss.slot, []byte(loss.key)) || partner.node.GivesBack(loss.slot))
+				(d.node.Doubts(loss.slot) || partner.data.loading || partner.node.Sends(loss.slot, []byte(loss.key)) || partner.node.ReturnsKeys(loss.slot))
 		}
 	}
 	own, _ := d.node.State().ShardOf(d.node.ID())
-	mark, marked := d.node.State().MarkOf(loss.slot)
+	open, isOpen := d.node.State().OpenSlotOf(loss.slot)
 	switch {
 	case loss.by.index != d.index: // the key was returning, and is served here once the slot closes
-		return marked && mark.Source == own.ID
-	case marked && mark.Target == own.ID && !d.node.Imports(loss.slot):
+		return isOpen && open.Source == own.ID
+	case isOpen && open.Target == own.ID && !d.node.Imports(loss.slot):
 		return true
 	}
 	return d.node.Sends(loss.slot, []byte(loss.key))
@@ -186,24 +186,24 @@ func (d *driver) mayServe(slot slots.Slot) bool {
 	state := d.node.State()
 	own, _ := state.ShardOf(d.node.ID())
 	owner, assigned := state.Owner(slot)
-	mark, marked := state.MarkOf(slot)
+	open, isOpen := state.OpenSlotOf(slot)
 	stale := d.cluster.data.canceled[own.ID]
-	return !assigned && !stale.Contains(slot) || assigned && owner.ID == own.ID || marked && mark.Target == own.ID
+	return !assigned && !stale.Contains(slot) || assigned && owner.ID == own.ID || isOpen && open.Target == own.ID
 }
 
 // trackCanceledMigrations records the migrations that a configuration change cancels, and the slots
 // that their targets acquire later.
 func (c *Cluster) trackCanceledMigrations(before, after *topology.State) {
-	for _, move := range before.Migrations() {
-		if still, _ := after.MigrationNamed(move.Name); !move.Committed {
-			c.data.canceled[move.Target] = c.data.canceled[move.Target].Union(move.Slots.Subtract(still.Slots))
+	for _, migration := range before.Migrations() {
+		if still, _ := after.MigrationNamed(migration.Name); !migration.Committed {
+			c.data.canceled[migration.Target] = c.data.canceled[migration.Target].Union(migration.Slots.Subtract(still.Slots))
 		}
 	}
 	for _, shard := range after.Shards() {
 		if stale := c.data.canceled[shard.ID]; !stale.Empty() {
-			for _, mark := range after.Marks() {
-				if mark.Target == shard.ID {
-					stale.Remove(mark.Slot)
+			for _, open := range after.OpenSlots() {
+				if open.Target == shard.ID {
+					stale.Remove(open.Slot)
 				}
 			}
 			c.data.canceled[shard.ID] = stale.Subtract(after.SlotsOf(shard.ID))
@@ -228,14 +228,14 @@ func (d *driver) isUndecided(slot slots.Slot) bool {
 
 // replaces reports whether a mutation cancels a pending loss: the key is migrated here again, alone
 // or with its slot, or the node purges the slot because another shard owns it.
-func (d *driver) replaces(effect *keyspace.Effect, ordinal uint64, loss *pendingLoss) bool {
+func (d *driver) replaces(mutation *keyspace.Mutation, ordinal uint64, loss *pendingLoss) bool {
 	switch {
-	case effect.Slot != loss.slot || effect.Kind == keyspace.Delete || loss.by != nil && loss.by.index != d.index:
+	case mutation.Slot != loss.slot || mutation.Kind == keyspace.Delete || loss.by != nil && loss.by.index != d.index:
 		return false
-	case effect.Kind == keyspace.FlushSlot:
-		return ordinal == 0 && !loss.unlogged && d.node.Recalled()
+	case mutation.Kind == keyspace.FlushSlot:
+		return ordinal == 0 && !loss.unlogged && d.node.BootRegistered()
 	case d.node.MovesKeys():
-		return string(effect.Key) == loss.key
+		return string(mutation.Key) == loss.key
 	}
-	return d.isUndecided(effect.Slot)
+	return d.isUndecided(mutation.Slot)
 }

@@ -82,7 +82,7 @@ func (c *Cluster) onInSyncChanged(change topology.Command, before *topology.Stat
 	}
 	shard, _ := before.Shard(changed.Shard)
 	for _, id := range shard.InSync {
-		replica, _ := shard.CopyOf(id)
+		replica, _ := shard.InSyncReplica(id)
 		if i := slices.Index(c.ids, id); i < 0 || replica.Boot >= c.allowed.intactSince[i] {
 			return
 		}
@@ -97,14 +97,14 @@ func (c *Cluster) allowShardLoss(state *topology.State, shard topology.ShardID) 
 	given, _ := state.Shard(shard)
 	c.allowed.lostEpoch[shard] = given.Epoch
 	c.allowed.slots = c.allowed.slots.Union(state.SlotsOf(shard)).Union(c.allowed.ownerless[shard])
-	for _, mark := range state.Marks() {
-		if mark.Source == shard || mark.Target == shard {
-			c.allowed.slots.Add(mark.Slot)
+	for _, open := range state.OpenSlots() {
+		if open.Source == shard || open.Target == shard {
+			c.allowed.slots.Add(open.Slot)
 		}
 	}
-	for _, move := range state.Migrations() {
-		if move.Source == shard || move.Target == shard {
-			c.allowed.slots = c.allowed.slots.Union(move.Slots)
+	for _, migration := range state.Migrations() {
+		if migration.Source == shard || migration.Target == shard {
+			c.allowed.slots = c.allowed.slots.Union(migration.Slots)
 		}
 	}
 }

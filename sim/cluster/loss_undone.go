@@ -32,9 +32,9 @@ func (c *Cluster) recordUndone(d *driver, done unseenWrite) {
 		return
 	}
 	write := undoneWrite{unseenWrite: done, source: own.ID, version: newest.Version}
-	for _, move := range newest.Migrations() {
-		if done.log != nil && move.Source == own.ID && move.Slots.Contains(done.slot) && move.SourceBoot < d.node.Boot() {
-			write.move, write.attempt = move.Name, move.Attempt
+	for _, migration := range newest.Migrations() {
+		if done.log != nil && migration.Source == own.ID && migration.Slots.Contains(done.slot) && migration.SourceBoot < d.node.Boot() {
+			write.move, write.attempt = migration.Name, migration.Attempt
 		}
 	}
 	c.data.maybeUndone = append(c.data.maybeUndone, write)
@@ -44,14 +44,14 @@ func (c *Cluster) recordUndone(d *driver, done unseenWrite) {
 // resolveUndone undoes or keeps the writes whose migration has ended in state.
 func (c *Cluster) resolveUndone(state *topology.State) {
 	c.data.maybeUndone = slices.DeleteFunc(c.data.maybeUndone, func(write undoneWrite) bool {
-		move, underWay := state.MigrationNamed(write.move)
-		if state.Version < write.version || underWay && move.Attempt == write.attempt && !move.Committed {
+		migration, active := state.MigrationNamed(write.move)
+		if state.Version < write.version || active && migration.Attempt == write.attempt && !migration.Committed {
 			return false
 		}
 		owner, assigned := state.Owner(write.slot)
-		mark, marked := state.MarkOf(write.slot)
+		open, isOpen := state.OpenSlotOf(write.slot)
 		// a key-by-key import keeps the recovered data
-		comes := marked && mark.Target == write.source
+		comes := isOpen && open.Target == write.source
 		if write.log == nil || !assigned || owner.ID == write.source || comes {
 			c.history.undo(write.unseenWrite)
 		}

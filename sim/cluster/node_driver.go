@@ -446,7 +446,7 @@ func (d *driver) carryOut(effect *core.Effect) {
 	case core.CallServer: // the simulation has no external servers
 		d.called = append(d.called, effect.Call.Number)
 		d.host.After(0, tokenCalled)
-	case core.Tell:
+	case core.Log:
 		d.traceLog(effect.News)
 	default:
 		panic(fmt.Sprintf("cluster: unknown effect %v", effect.Kind))

@@ -17,9 +17,9 @@ type ledger struct {
 	logTrail
 }
 
-func (l *ledger) add(effect *keyspace.Effect) {
+func (l *ledger) add(mutation *keyspace.Mutation) {
 	l.latest = len(l.bytes)
-	l.bytes = effect.Append(l.bytes)
+	l.bytes = mutation.Append(l.bytes)
 }
 
 // check replays the ledger and compares the result with data.

@@ -11,9 +11,9 @@ import (
 )
 
 // randomMutation draws a mutation on one of a few keys.
-func randomMutation(source *random.Stream) keyspace.Effect {
+func randomMutation(source *random.Stream) keyspace.Mutation {
 	key := fmt.Appendf(nil, "k%d", source.IntN(5))
-	e := keyspace.Effect{Kind: keyspace.EffectKind(1 + source.IntN(8)), Slot: slots.Of(key)}
+	e := keyspace.Mutation{Kind: keyspace.MutationKind(1 + source.IntN(8)), Slot: slots.Of(key)}
 	switch e.Kind {
 	case keyspace.FlushSlot:
 		return e
@@ -36,11 +36,11 @@ func randomMutation(source *random.Stream) keyspace.Effect {
 }
 
 // randomCollectionMutation draws a mutation on one of four collections of different types.
-func randomCollectionMutation(source *random.Stream) keyspace.Effect {
+func randomCollectionMutation(source *random.Stream) keyspace.Mutation {
 	kinds := []keyspace.Type{keyspace.Hash, keyspace.PlainSet, keyspace.SortedSet, keyspace.List}
 	kind := kinds[source.IntN(len(kinds))]
 	key := []byte(kind.String())
-	e := keyspace.Effect{Kind: keyspace.Add, Slot: slots.Of(key), Key: key}
+	e := keyspace.Mutation{Kind: keyspace.Add, Slot: slots.Of(key), Key: key}
 	member := fmt.Append(nil, source.IntN(9))
 	switch {
 	case kind == keyspace.List && source.IntN(3) > 0:
@@ -86,14 +86,14 @@ func TestLedgerAgreesWithTheData(t *testing.T) {
 }
 
 func TestLedgerDisagreesWithTheData(t *testing.T) {
-	for want, hidden := range map[string]keyspace.Effect{
+	for want, hidden := range map[string]keyspace.Mutation{
 		"1 keys, the node has 2": {Kind: keyspace.Set, Slot: slots.Of([]byte("k2")), Key: []byte("k2"), Value: []byte("v")},
 		"1 keys, the node has 0": {Kind: keyspace.Delete, Slot: slots.Of([]byte("k")), Key: []byte("k")},
 		`has "vw" and 5`:         {Kind: keyspace.Append, Slot: slots.Of([]byte("k")), Key: []byte("k"), Value: []byte("w")},
 		`has "v" and 6`:          {Kind: keyspace.ExpireAt, Slot: slots.Of([]byte("k")), Key: []byte("k"), ExpireAt: 6},
 	} {
 		data, l := keyspace.New(1), ledger{}
-		known := keyspace.Effect{Kind: keyspace.Set, Slot: slots.Of([]byte("k")), Key: []byte("k"), Value: []byte("v"), ExpireAt: 5}
+		known := keyspace.Mutation{Kind: keyspace.Set, Slot: slots.Of([]byte("k")), Key: []byte("k"), Value: []byte("v"), ExpireAt: 5}
 		l.add(&known)
 		data.Apply(known)
 		data.Apply(hidden)

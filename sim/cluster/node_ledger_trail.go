@@ -53,9 +53,9 @@ type unseenWrite struct {
 }
 
 // addCheckpoint records the end of a step.
-func (t *logTrail) addCheckpoint(record uint64, effects int) {
-	if at := len(t.checkpoints) - 1; at < 0 || t.checkpoints[at] != (checkpoint{record, effects}) {
-		t.checkpoints = append(t.checkpoints, checkpoint{record, effects})
+func (t *logTrail) addCheckpoint(record uint64, offset int) {
+	if at := len(t.checkpoints) - 1; at < 0 || t.checkpoints[at] != (checkpoint{record, offset}) {
+		t.checkpoints = append(t.checkpoints, checkpoint{record, offset})
 	}
 }
 
@@ -82,10 +82,10 @@ func (t *logTrail) lastWhole(record uint64) uint64 {
 func (t *logTrail) beginGap(record uint64) { t.gaps = append(t.gaps, gap{record, math.MaxUint64}) }
 
 // off records that the log is turned off at the given offset.
-func (t *logTrail) off(effects int) { t.offAt, t.hasBeenOff = effects, true }
+func (t *logTrail) off(offset int) { t.offAt, t.hasBeenOff = offset, true }
 
 // wasOff reports whether the log was off at any time since the given offset.
-func (t *logTrail) wasOff(effects int) bool { return t.hasBeenOff && t.offAt >= effects }
+func (t *logTrail) wasOff(offset int) bool { return t.hasBeenOff && t.offAt >= offset }
 
 // closeGaps records that a rewrite is complete as of record.
 func (t *logTrail) closeGaps(record uint64) {
@@ -141,8 +141,8 @@ func (t *logTrail) commit(record uint64) {
 }
 
 // commitOffset records that clients may see the mutations up to an offset.
-func (t *logTrail) commitOffset(effects int) {
-	t.committed = max(t.committed, effects)
+func (t *logTrail) commitOffset(offset int) {
+	t.committed = max(t.committed, offset)
 	seen := 0
 	for seen < len(t.unseen) && t.unseen[seen].offset <= t.committed {
 		seen++
@@ -184,7 +184,7 @@ func (d *driver) recordMidStep() {
 	if !keepsData(d.data.policy) || d.data.loading || d.data.failure != nil {
 		return
 	}
-	position, ok := d.node.Journal().Whole()
+	position, ok := d.node.DataLog().Whole()
 	if stops := d.ledger.checkpoints; ok && position > d.data.asked && (len(stops) == 0 || stops[len(stops)-1].record < position) {
 		d.ledger.addCheckpoint(position, len(d.ledger.bytes))
 	}

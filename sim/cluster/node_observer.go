@@ -19,7 +19,7 @@ func (d *driver) Executed(client core.ClientID, ordinal uint64) {
 	if log := d.logOf(client); slices.Contains(d.drained, client) && (log == nil || log.command(ordinal).executed == 0) {
 		d.cluster.World.Fail(sim.Violation, "held client", fmt.Sprintf("%s executed a command of a client whose output has not drained", d.host.Name()))
 	}
-	if !d.node.FinishesScript() {
+	if !d.node.ScriptSuspended() {
 		d.latestLog = d.logOf(client)
 	}
 	d.publishLosses()
@@ -51,42 +51,42 @@ func (d *driver) Executed(client core.ClientID, ordinal uint64) {
 }
 
 // Applied implements core.Observer.
-func (d *driver) Applied(client core.ClientID, ordinal uint64, effect *keyspace.Effect) {
+func (d *driver) Applied(client core.ClientID, ordinal uint64, mutation *keyspace.Mutation) {
 	d.recordMidStep()
 	d.recordReplicated()
-	d.ledger.add(effect)
-	if effect.Kind == keyspace.Delete { // a command may expire keys that it does not name
-		d.cluster.handovers.deletes(d, effect.Slot, effect.Key)
+	d.ledger.add(mutation)
+	if mutation.Kind == keyspace.Delete { // a command may expire keys that it does not name
+		d.cluster.handovers.deletes(d, mutation.Slot, mutation.Key)
 	}
 	if d.cluster.history.revocable {
-		if ordinal > 0 && !model.IsConsumerActivity(effect) {
+		if ordinal > 0 && !model.IsConsumerActivity(mutation) {
 			if log := d.logOfEffect(client); log != nil {
 				did := log.command(ordinal)
 				did.effective, did.effect = true, uint32(d.ledger.latest)
 				// otherwise replication decides whether it survives
 				if d.node.Replication() == nil {
-					d.recordWrite(unseenWrite{len(d.ledger.bytes), log, ordinal, effect.Slot})
+					d.recordWrite(unseenWrite{len(d.ledger.bytes), log, ordinal, mutation.Slot})
 				}
 			}
 		}
 		return
 	}
 	if unseen := d.cluster.data.pending[d.index]; len(unseen) > 0 {
-		d.cluster.data.pending[d.index] = slices.DeleteFunc(unseen, func(loss pendingLoss) bool { return d.replaces(effect, ordinal, &loss) })
+		d.cluster.data.pending[d.index] = slices.DeleteFunc(unseen, func(loss pendingLoss) bool { return d.replaces(mutation, ordinal, &loss) })
 	}
 	if ordinal == 0 {
-		d.recordNodeDeletion(effect)
+		d.recordNodeDeletion(mutation)
 		return
 	}
-	if effect.Kind == keyspace.FlushAll || effect.Kind == keyspace.FlushSlot {
-		d.recordFlush(effect)
-	} else if err := d.checkWritten(effect); err != nil {
+	if mutation.Kind == keyspace.FlushAll || mutation.Kind == keyspace.FlushSlot {
+		d.recordFlush(mutation)
+	} else if err := d.checkWritten(mutation); err != nil {
 		d.cluster.World.Fail(sim.Violation, "slot written", err.Error())
 	}
-	if log := d.logOfEffect(client); log != nil && !model.IsConsumerActivity(effect) {
+	if log := d.logOfEffect(client); log != nil && !model.IsConsumerActivity(mutation) {
 		did := log.command(ordinal)
 		did.effective, did.effect = true, uint32(d.ledger.latest)
-		d.recordWrite(unseenWrite{len(d.ledger.bytes), log, ordinal, effect.Slot})
+		d.recordWrite(unseenWrite{len(d.ledger.bytes), log, ordinal, mutation.Slot})
 		if log.snapshotting {
 			log.snapshots[len(log.snapshots)-1].after = len(d.ledger.bytes)
 		}
@@ -95,7 +95,7 @@ func (d *driver) Applied(client core.ClientID, ordinal uint64, effect *keyspace.
 
 // logOfEffect returns the log of the connection whose command causes the current mutation.
 func (d *driver) logOfEffect(client core.ClientID) *connectionLog {
-	if d.node.FinishesScript() {
+	if d.node.ScriptSuspended() {
 		return d.latestLog
 	}
 	return d.logOf(client)

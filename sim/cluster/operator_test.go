@@ -27,10 +27,10 @@ func TestOperatorCommandsGoToTheCurrentOwner(t *testing.T) {
 	}
 	before := c.ownerOf(866)
 	c.World.Run(10 * time.Second)
-	mark, marked := c.nodes[0].node.State().MarkOf(slots.Slot(866))
-	to, _ := c.nodes[0].node.State().Shard(mark.Target)
-	if before != 0 || c.ownerOf(866) != 2 || !marked || to.Primary != c.ids[1] {
-		t.Errorf("owned by node %d, then by %d; migrating to %v: %v", before+1, c.ownerOf(866)+1, to.Primary, marked)
+	open, isOpen := c.nodes[0].node.State().OpenSlotOf(slots.Slot(866))
+	to, _ := c.nodes[0].node.State().Shard(open.Target)
+	if before != 0 || c.ownerOf(866) != 2 || !isOpen || to.Primary != c.ids[1] {
+		t.Errorf("owned by node %d, then by %d; migrating to %v: %v", before+1, c.ownerOf(866)+1, to.Primary, isOpen)
 	}
 	if _, err := New(config, sim.Plan{Inputs: []sim.Input{order("owner-16384", "CLUSTER", "INFO")}}); err == nil {
 		t.Error("a command for an invalid slot was accepted")

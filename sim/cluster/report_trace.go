@@ -96,15 +96,15 @@ func describeReplies(data []byte) string {
 
 // traceLog writes a node's log event to the trace, as in production but with host names instead of
 // node IDs.
-func (d *driver) traceLog(news *core.News) {
+func (d *driver) traceLog(event *core.LogEvent) {
 	if !d.host.Tracing() {
 		return
 	}
-	line := news.String()
+	line := event.String()
 	for i, id := range d.cluster.ids {
 		if !id.IsZero() {
 			line = strings.ReplaceAll(line, id.String(), d.cluster.hosts[i].Name())
 		}
 	}
-	d.host.Tracef("log: %s %s", news.Event.Level(), line)
+	d.host.Tracef("log: %s %s", event.Event.Level(), line)
 }

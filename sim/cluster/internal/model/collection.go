@@ -27,7 +27,7 @@ func (e element) compareScores(other element) int {
 }
 
 // changeElements applies a mutation to a collection. Elements are sorted by text, except in a list.
-func (v *Value) changeElements(e *keyspace.Effect) {
+func (v *Value) changeElements(e *keyspace.Mutation) {
 	if e.Kind == keyspace.ChangeStream {
 		v.changeStream(e.Value)
 		return
@@ -42,9 +42,9 @@ func (v *Value) changeElements(e *keyspace.Effect) {
 		}
 	case keyspace.ExpireFields:
 		for elements.Len() > 0 {
-			end := int64(elements.Uint64())
+			expireAt := int64(elements.Uint64())
 			if at, found := slices.BinarySearchFunc(v.elements, next(), element.compare); found {
-				v.elements[at].expireAt = end
+				v.elements[at].expireAt = expireAt
 			}
 		}
 	case keyspace.Remove:

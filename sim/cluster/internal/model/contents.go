@@ -36,20 +36,20 @@ func (c Contents) Clone() Contents {
 }
 
 // Replay applies a sequence of encoded mutations.
-func (c Contents) Replay(effects []byte) error {
-	for len(effects) > 0 {
-		effect, size, err := keyspace.DecodeEffect(effects)
+func (c Contents) Replay(mutations []byte) error {
+	for len(mutations) > 0 {
+		mutation, size, err := keyspace.DecodeMutation(mutations)
 		if err != nil {
 			return fmt.Errorf("decoding the ledger: %w", err)
 		}
-		c.Apply(&effect)
-		effects = effects[size:]
+		c.Apply(&mutation)
+		mutations = mutations[size:]
 	}
 	return nil
 }
 
 // Apply applies one mutation.
-func (c Contents) Apply(e *keyspace.Effect) {
+func (c Contents) Apply(e *keyspace.Mutation) {
 	switch e.Kind {
 	case keyspace.FlushSlot:
 		//unordered: the remaining keys do not depend on the order
@@ -77,7 +77,7 @@ func (c Contents) Apply(e *keyspace.Effect) {
 }
 
 // change applies a mutation to one key.
-func (v *Value) change(e *keyspace.Effect) {
+func (v *Value) change(e *keyspace.Mutation) {
 	switch e.Kind {
 	case keyspace.Set:
 		// limit the capacity, so that an append cannot overwrite later mutations

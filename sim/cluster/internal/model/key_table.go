@@ -22,7 +22,7 @@ func (c Contents) Keys() KeyTable {
 }
 
 // Apply updates the table for one mutation.
-func (t KeyTable) Apply(e *keyspace.Effect) {
+func (t KeyTable) Apply(e *keyspace.Mutation) {
 	key := string(e.Key)
 	switch e.Kind {
 	case keyspace.Set:
@@ -49,5 +49,5 @@ func (t KeyTable) Has(key string) bool {
 	return there
 }
 
-// Expired reports whether a key with the expiry time end has expired at the given wall time.
-func Expired(end, wall int64) bool { return end != 0 && end < wall }
+// Expired reports whether a key with the given expiry time has expired at the given wall time.
+func Expired(expireAt, wall int64) bool { return expireAt != 0 && expireAt < wall }

@@ -207,11 +207,11 @@ func modelID(r *wire.Reader) linearizability.StreamID {
 }
 
 // AddedID returns the ID of the stream entry that a mutation adds, if it adds one.
-func AddedID(effect *keyspace.Effect) (id keyspace.StreamID, added bool) {
-	if effect.Kind != keyspace.ChangeStream {
+func AddedID(mutation *keyspace.Mutation) (id keyspace.StreamID, added bool) {
+	if mutation.Kind != keyspace.ChangeStream {
 		return id, false
 	}
-	r := wire.NewReader(effect.Value)
+	r := wire.NewReader(mutation.Value)
 	if r.Uint8() == recordState {
 		readID(&r)
 		readID(&r)
@@ -225,11 +225,11 @@ func AddedID(effect *keyspace.Effect) (id keyspace.StreamID, added bool) {
 
 // IsConsumerActivity reports whether a mutation only updates a stream consumer's timestamps. The
 // history does not count that as a write.
-func IsConsumerActivity(effect *keyspace.Effect) bool {
-	if effect.Kind != keyspace.ChangeStream {
+func IsConsumerActivity(mutation *keyspace.Mutation) bool {
+	if mutation.Kind != keyspace.ChangeStream {
 		return false
 	}
-	r := wire.NewReader(effect.Value)
+	r := wire.NewReader(mutation.Value)
 	if r.Uint8() != recordConsumer {
 		return false
 	}
