@@ -286,7 +286,7 @@ func (o *operator) handleReply(reply *resp.Value) {
 		o.handleKeysReply(next, reply)
 	case reply.Kind == resp.KindError:
 		o.checkOutcomeKnown(text)
-		if o.cluster.isFinalError(text) {
+		if isFinalError(text) {
 			o.done()
 		} else {
 			o.retry()
@@ -304,9 +304,15 @@ func isMeet(args []string) bool {
 	return strings.EqualFold(args[0], "CLUSTER") && strings.EqualFold(args[1], "MEET")
 }
 
+// transientErrors are parts of the errors after which an operator retries. Case is ignored.
+var transientErrors = []string{
+	"outcome is unknown", "about to join", "too many", "is at epoch", "Unknown node", "Unknown shard",
+	"Not every node", "LOADING Redis",
+}
+
 // isFinalError reports whether an error is permanent, so that a retry is pointless.
-func (c *Cluster) isFinalError(text string) bool {
-	for _, transient := range []string{"outcome is unknown", "about to join", "too many", "is at epoch", "Unknown node", "Unknown shard", "not every node has said", "LOADING Redis"} {
+func isFinalError(text string) bool {
+	for _, transient := range transientErrors {
 		if strings.Contains(strings.ToLower(text), strings.ToLower(transient)) {
 			return false
 		}

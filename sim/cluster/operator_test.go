@@ -1,6 +1,9 @@
 package cluster
 
 import (
+	"os"
+	"path/filepath"
+	"regexp"
 	"strings"
 	"testing"
 	"time"
@@ -84,5 +87,29 @@ func TestOperatorsMatchRepliesToCommands(t *testing.T) {
 	}
 	if got, want := strings.Join(replies, "; "), `OK; OK; ["{t0}a"]; OK; []`; got != want {
 		t.Errorf("the answers are %s, want %s", got, want)
+	}
+}
+
+// The operator and the checks recognize some errors by their text. If core rewords one, the
+// operator stops retrying it, or a check stops applying, and no run fails.
+func TestRecognizedErrorsExistInCore(t *testing.T) {
+	top, _ := filepath.Glob("../../core/*.go")
+	below, _ := filepath.Glob("../../core/*/*.go")
+	errorText := regexp.MustCompile(`"(ERR|LOADING) [^"\n]*`)
+	var all strings.Builder
+	for _, name := range append(top, below...) {
+		if strings.HasSuffix(name, "_test.go") {
+			continue
+		}
+		source, err := os.ReadFile(name)
+		if err != nil {
+			t.Fatal(err)
+		}
+		all.WriteString(strings.ToLower(strings.Join(errorText.FindAllString(string(source), -1), "\n")))
+	}
+	for _, part := range append([]string{notAppliedError[1:]}, transientErrors...) {
+		if !strings.Contains(all.String(), strings.ToLower(part)) {
+			t.Errorf("no error in core contains %q", part)
+		}
 	}
 }
