@@ -66,7 +66,7 @@ func (m *Machine) String() string {
 	p := m.primary
 	if p == nil {
 		r := &m.replica
-		fmt.Fprintf(&b, "  replica of %s: matched %t up to %d, full sync: copy %d page %d, quiet for %d beats, yielded %t, proposing itself %t\n", short(m.shard.Primary), r.matched, r.match,
+		fmt.Fprintf(&b, "  replica of %s: matched %t up to %d, full sync %d page %d, quiet for %d beats, yielded %t, proposing itself %t\n", short(m.shard.Primary), r.matched, r.match,
 			r.syncID, r.pages, r.quiet, r.yielded, r.proposing)
 		return b.String()
 	}
