@@ -195,13 +195,6 @@ func (l *Log) Withholds() bool { return l.HasUnsent() }
 //go:fix inline
 func (l *Log) Shared() (mutations []byte, count uint64) { return l.Unsent() }
 
-// SharedPieces returns the unsent mutations in pieces.
-//
-// Deprecated: Use UnsentPieces.
-//
-//go:fix inline
-func (l *Log) SharedPieces() (pieces [][]byte, count uint64, owned bool) { return l.UnsentPieces() }
-
 // Gave records that the unsent mutations became an entry.
 //
 // Deprecated: Use Sent.
