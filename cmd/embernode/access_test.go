@@ -63,13 +63,13 @@ func TestUsersOfTheConfiguration(t *testing.T) {
 		t.Fatalf("%v: the file is\n%s\nwithout\n%s", err, text, line)
 	}
 	const alice = `user alice on sanitize-payload ` + secretHash + ` ~a ~"quoted" resetchannels +@all (~c resetchannels -@all +get)`
-	if got := parse(t, path).Users.Find("alice").Describe(); got != alice {
+	if got := parse(t, path).NewUsers().Find("alice").Describe(); got != alice {
 		t.Errorf("it is read as %s", got)
 	}
 	c.Expect("OK", "ACL", "SETUSER", "default", "nopass", "-flushall")
 	c.Expect("OK", "CONFIG", "REWRITE")
-	if again := parse(t, path); again.Users.Default().Describe() != "user default on nopass sanitize-payload ~* &* +@all -flushall" {
-		t.Errorf("the default user is read as %s", again.Users.Default().Describe())
+	if again := parse(t, path); again.NewUsers().Default().Describe() != "user default on nopass sanitize-payload ~* &* +@all -flushall" {
+		t.Errorf("the default user is read as %s", again.NewUsers().Default().Describe())
 	}
 }
 

@@ -9,6 +9,7 @@ import (
 	"sync"
 
 	"github.com/ember-cluster/ember/core"
+	"github.com/ember-cluster/ember/core/acl"
 	"github.com/ember-cluster/ember/core/settings"
 	"github.com/ember-cluster/ember/internal/server/config"
 	"github.com/ember-cluster/ember/internal/server/logging"
@@ -21,6 +22,8 @@ type Server struct {
 	options Options
 	// settings are the current values of what CONFIG SET can change. They belong to the loop.
 	settings settings.Settings
+	// users is the access control list, which the node modifies. It belongs to the loop.
+	users *acl.List
 	// passwordless is set while the default user needs no password. It belongs to the loop.
 	passwordless bool
 
@@ -47,8 +50,9 @@ func Open(c *config.Config, options Options) (*Server, error) {
 
 func newServer(c *config.Config, options Options) *Server {
 	limiter := logging.NewLimiter(options.Log.Handler())
+	users := c.NewUsers()
 	return &Server{
-		config: c, options: options, settings: c.Settings, passwordless: c.Users.Default().AnyPassword(),
+		config: c, options: options, settings: c.Settings, users: users, passwordless: users.Default().AnyPassword(),
 		log: slog.New(limiter), limiter: limiter,
 	}
 }
@@ -63,7 +67,7 @@ func (s *Server) Run(ctx context.Context) error {
 	}
 	s.log.Warn("restarting with a new boot number: the other members of the shard may have newer data", "reason", err)
 	next := newServer(s.config, s.options)
-	next.settings, next.passwordless = s.settings, s.passwordless
+	next.settings, next.users, next.passwordless = s.settings, s.users, s.passwordless
 	if err := next.open(); err != nil {
 		return err
 	}

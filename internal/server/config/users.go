@@ -39,6 +39,9 @@ func (v *otherDirectives) addUser(words []string) error {
 	return nil
 }
 
+// NewUsers returns the initial access control list.
+func (c *Config) NewUsers() *acl.List { return c.Users }
+
 // completeUsers makes the access control list: of requirepass, and then of what the configuration says of users, or a file of their own.
 func (c *Config) completeUsers(defined []userRules) error {
 	password := c.Settings.RequirePass
