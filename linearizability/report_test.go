@@ -44,7 +44,7 @@ func TestReportContainsCallersOperations(t *testing.T) {
 		t.Error(own.String())
 	}
 	byHand := Report{Verdict: Illegal, Keys: []string{"k"}, Operations: history}
-	if text := byHand.String(); !strings.Contains(text, `of keys ["k"]`) || !strings.HasSuffix(text, List(history)) {
+	if text := byHand.String(); !strings.Contains(text, `on keys ["k"]`) || !strings.HasSuffix(text, List(history)) {
 		t.Error(text)
 	}
 }

@@ -30,7 +30,7 @@ func TestDivergeFindsNoDifferenceBetweenProcesses(t *testing.T) {
 			t.Errorf("%q: exit %d, %s\n%s", args, code, errors, out)
 		}
 	}
-	if code, _, errors := execute("diverge", "--seed", "3", "--nodes", "5000"); code != simulator.ExitUsage || !strings.Contains(errors, "1 to 1000 nodes") {
+	if code, _, errors := execute("diverge", "--seed", "3", "--nodes", "5000"); code != simulator.ExitUsage || !strings.Contains(errors, "from 1 to 1000") {
 		t.Errorf("invalid settings: exit %d, %s", code, errors)
 	}
 }

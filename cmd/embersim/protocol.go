@@ -98,7 +98,7 @@ func convertOutcome(o *scenarios.Outcome, err error) (*simulator.Outcome, error)
 				{Name: "redirects", Text: fmt.Sprintf("%d MOVED, %d ASK", o.Redirects.Moved, o.Redirects.Ask)},
 			}
 		}
-		outcome.Meta, outcome.Timeline, outcome.Dump = o.Result.ViewMeta, o.Result.Story, o.Result.Cluster.Dump
+		outcome.Meta, outcome.Timeline, outcome.Dump = o.Result.ViewMeta, o.Result.Timeline, o.Result.Cluster.Dump
 	}
 	return outcome, nil
 }

@@ -87,7 +87,7 @@ func TestSavedRunFailsWithTheBug(t *testing.T) {
 	if err := os.WriteFile(saved, []byte(strings.Replace(string(text), "hasty=false", "hasty=true", 1)), 0o600); err != nil {
 		t.Fatal(err)
 	}
-	if out := execute(t, 2, "replay", saved); !strings.Contains(out, "no order of the operations explains the replies") {
+	if out := execute(t, 2, "replay", saved); !strings.Contains(out, "no sequential order of the operations") {
 		t.Error(out)
 	}
 }

@@ -24,8 +24,8 @@ func Example() {
 	}, checker.Options{})
 	fmt.Print(report.String())
 	// Output:
-	// illegal: no order of the operations explains the replies
+	// illegal: no sequential order of the operations gives these replies
 	//   client 0   #0               0s – 1s           ann → true
-	// then ann, and of 2 operations these have no explanation:
+	// from the state ann, the following cannot be linearized (2 operations in total):
 	//   client 1   #1               2s – 3s           bob → true
 }

@@ -104,7 +104,7 @@ func (f *frontier[V]) describe(keys []string, positions []int, calls []*call) st
 		}
 	}
 	if count > shownConfigs {
-		texts = append(texts, fmt.Sprintf("one of %d others", count-shownConfigs))
+		texts = append(texts, fmt.Sprintf("one of %d other states", count-shownConfigs))
 	}
 	return strings.Join(texts, ", or ")
 }

@@ -47,11 +47,11 @@ func TestModelCheck(t *testing.T) {
 		t.Error(r.String())
 	}
 	r := registers.Check(history, Options{})
-	want := `illegal: no order of the operations explains the replies
+	want := `illegal: no sequential order of the operations gives these replies
   client 0   #0               0s – 1s           write a → done
   client 0   #2               3s – 4s           read → a
   client 0   #3               5s – 6s           read → b
-then b after #1, and of 5 operations these have no explanation:
+from the state b after #1, the following cannot be linearized (5 operations in total):
   client 1   #1               1s – …            write b → unknown
   client 2   #4               7s – 8s           read → a
 `
@@ -94,7 +94,7 @@ func TestModelWithBranchAndEqual(t *testing.T) {
 			t.Error(r.String())
 		}
 		history[4].Output = 8
-		if r := queue.Check(history, Options{}); r.Verdict != Illegal || !strings.Contains(r.String(), "then [7], and of 6 operations") {
+		if r := queue.Check(history, Options{}); r.Verdict != Illegal || !strings.Contains(r.String(), "from the state [7], the following cannot be linearized (6 operations") {
 			t.Error(r.String())
 		}
 	}

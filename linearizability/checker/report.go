@@ -55,13 +55,13 @@ func (r *Report) String() string {
 	case r.Verdict == Legal:
 		return fmt.Sprintf("legal: %d partitions, %d steps\n", r.Partitions, r.Steps)
 	case r.Verdict == Undecided:
-		text := fmt.Sprintf("undecided: the step budget was spent on the %d operations%s\n", len(r.Operations), r.ofKeys())
+		text := fmt.Sprintf("undecided: the step budget ran out on %d operations%s\n", len(r.Operations), r.onKeys())
 		if r.hint == nil {
 			return text
 		}
-		return text + "if they took effect when the witness says, which proves nothing:\n" + r.formatWindow(r.hint)
+		return text + "hint: the witness's order fails as follows, but another order may succeed:\n" + r.formatWindow(r.hint)
 	}
-	text := fmt.Sprintf("illegal: no order of the operations explains the replies%s\n", r.ofKeys())
+	text := fmt.Sprintf("illegal: no sequential order of the operations%s gives these replies\n", r.onKeys())
 	if r.window == nil {
 		return text + List(r.Operations)
 	}
@@ -71,15 +71,15 @@ func (r *Report) String() string {
 // formatWindow formats a window with the operations that precede it.
 func (r *Report) formatWindow(window anyWindow) string {
 	before, earlier, smallest := window.describe()
-	return List(earlier) + fmt.Sprintf("then %s, and of %d operations these have no explanation:\n", before, len(r.Operations)) + List(smallest)
+	return List(earlier) + fmt.Sprintf("from the state %s, the following cannot be linearized (%d operations in total):\n", before, len(r.Operations)) + List(smallest)
 }
 
-// ofKeys formats the report's keys, unless there is only the unnamed key.
-func (r *Report) ofKeys() string {
+// onKeys formats the report's keys, unless there is only the unnamed key.
+func (r *Report) onKeys() string {
 	if len(r.Keys) == 1 && r.Keys[0] == "" {
 		return ""
 	}
-	return fmt.Sprintf(" of keys %q", r.Keys)
+	return fmt.Sprintf(" on keys %q", r.Keys)
 }
 
 // List formats operations, one per line.

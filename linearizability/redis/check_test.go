@@ -342,7 +342,7 @@ func TestUndecidedReportShowsWhereWitnessFails(t *testing.T) {
 	history := parseHistory(t, strings.Join(append(lines, `0 91-92 GET a → "never"`), "\n"))
 	report := Check(history, checker.Options{StepBudget: 200, Witness: logged(hints)})
 	_, _, proved := report.Window()
-	if text := report.String(); report.Verdict != checker.Undecided || proved || !strings.Contains(text, `then a="6543210"`) || !strings.Contains(text, `GET a → "never"`) {
+	if text := report.String(); report.Verdict != checker.Undecided || proved || !strings.Contains(text, `from the state a="6543210"`) || !strings.Contains(text, `GET a → "never"`) {
 		t.Error(text)
 	}
 }

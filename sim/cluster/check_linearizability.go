@@ -170,7 +170,7 @@ func verdictOf(report *linearizability.Report) (sim.Verdict, string) {
 	case linearizability.Illegal:
 		return sim.Violation, fmt.Sprintf("not linearizable: %v", report)
 	}
-	return sim.Unknown, fmt.Sprintf("linearizability is undecided: %v", report)
+	return sim.Unknown, fmt.Sprintf("linearizability %v", report)
 }
 
 // replicatedOperations converts the history of a replicated run to the checker's type, without the

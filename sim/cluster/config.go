@@ -288,7 +288,7 @@ func (c *Config) validate() error {
 		ascending(c.Clients, func(c ClientConfig) int { return c.Number })
 	switch {
 	case len(c.Nodes) == 0 || !numbered:
-		return fmt.Errorf("cluster: a run needs at least one node, and node and client numbers must be in ascending order from 1 to %d", maxHosts)
+		return fmt.Errorf("cluster: a run needs at least one node, and node and client numbers must be in ascending order, from 1 to %d", maxHosts)
 	case healed == 0:
 		return errors.New("cluster: at least one node must be healed")
 	case c.Operators < 0 || c.Operators > maxHosts || c.VoterReplacement < 0:

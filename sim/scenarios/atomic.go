@@ -31,7 +31,7 @@ var atomicCrash = clusterScenario("atomic-crash", "atomic slot migrations with c
 		s.drawMigrations(s.random, 500*time.Millisecond)
 		s.drawFaults(configurationFaults, sim.FaultTargets{
 			Hosts: s.config.NodeNames(), From: time.Second, Until: s.options.Duration,
-			Allow: func(f sim.Fault, _ []sim.Fault) bool { return s.config.Bears(f) },
+			Allow: func(f sim.Fault, _ []sim.Fault) bool { return s.config.Tolerates(f) },
 		})
 		// A migration takes milliseconds, so random faults rarely hit one. Aim some at the target.
 		for _, order := range s.plan.Inputs {

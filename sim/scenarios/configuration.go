@@ -29,7 +29,7 @@ var joinStorm = clusterScenario("join-storm", "many new nodes join at once throu
 		}
 		s.drawFaults(configurationFaults, sim.FaultTargets{
 			Hosts: s.config.NodeNames(), From: time.Second, Until: s.options.Duration,
-			Allow: func(f sim.Fault, _ []sim.Fault) bool { return s.config.Bears(f) },
+			Allow: func(f sim.Fault, _ []sim.Fault) bool { return s.config.Tolerates(f) },
 		})
 	})
 

@@ -94,7 +94,7 @@ var drainNode = clusterScenario("drain-node", "all slots of a node migrate to th
 		}
 		s.drawFaults(configurationFaults, sim.FaultTargets{
 			Hosts: s.config.NodeNames(), From: time.Second, Until: s.options.Duration,
-			Allow: func(f sim.Fault, _ []sim.Fault) bool { return s.config.Bears(f) },
+			Allow: func(f sim.Fault, _ []sim.Fault) bool { return s.config.Tolerates(f) },
 		})
 	}).requiring(marks.MigrationCommitted)
 

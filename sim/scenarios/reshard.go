@@ -34,7 +34,7 @@ var reshard = clusterScenario("reshard", "slots migrate atomically and key by ke
 		s.config.Hesitations = random.Derive(s.options.Seed, "hesitations").IntN(300_000)
 		s.drawFaults(configurationFaults, sim.FaultTargets{
 			Hosts: s.config.NodeNames(), From: time.Second, Until: s.options.Duration,
-			Allow: func(f sim.Fault, _ []sim.Fault) bool { return s.config.Bears(f) },
+			Allow: func(f sim.Fault, _ []sim.Fault) bool { return s.config.Tolerates(f) },
 		})
 	}).requiring(marks.Asked, marks.ServedAsking, marks.SplitCommand, marks.KeysMoved, marks.MigrationCommitted)
 

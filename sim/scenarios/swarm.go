@@ -61,7 +61,7 @@ func drawSwarm(s *builder, clients int) {
 		Allow: func(f sim.Fault, _ []sim.Fault) bool {
 			// node 1 keeps its address, so the others can find each other
 			stays := s.config.NodeNames()[0]
-			return s.config.Bears(f) && (f.Kind != sim.FaultMove || !slices.Contains(f.Hosts, stays))
+			return s.config.Tolerates(f) && (f.Kind != sim.FaultMove || !slices.Contains(f.Hosts, stays))
 		},
 	})
 }
