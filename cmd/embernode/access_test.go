@@ -12,10 +12,12 @@ import (
 	"github.com/ember-cluster/ember/internal/server/servertest"
 )
 
-const secretHash = "#2bb80d537b1da3e38bd30361aa855686bde0eacd7162fef6a25fe97bf527a25b" // of "secret"
+// of "secret"
+const secretHash = "#2bb80d537b1da3e38bd30361aa855686bde0eacd7162fef6a25fe97bf527a25b"
 
-// TestUsersOfAFile are those that ACL SAVE has written, and are there at the next start.
-func TestUsersOfAFile(t *testing.T) {
+// Users written by ACL SAVE are loaded at the next start.
+func TestACLFile(t *testing.T) {
+	t.Parallel()
 	dir := t.TempDir()
 	if err := os.WriteFile(filepath.Join(dir, "users.acl"), []byte("user alice on >secret ~* +@all\n"), 0o600); err != nil {
 		t.Fatal(err)
@@ -39,7 +41,7 @@ func TestUsersOfAFile(t *testing.T) {
 	if err := os.WriteFile(filepath.Join(dir, "users.acl"), text, 0o600); err != nil {
 		t.Fatal(err)
 	}
-	alice.Expect("OK", "ACL", "LOAD") // which makes her another user
+	alice.Expect("OK", "ACL", "LOAD") // replaces the user, which closes its connections
 	alice.ExpectEOF()
 	p.stop(syscall.SIGTERM)
 
@@ -49,8 +51,9 @@ func TestUsersOfAFile(t *testing.T) {
 	bob.Expect("NOPERM No permissions to access a key", "GET", "a")
 }
 
-// TestUsersOfTheConfiguration are written by CONFIG REWRITE, and read again.
-func TestUsersOfTheConfiguration(t *testing.T) {
+// CONFIG REWRITE writes users in a form that the parser reads back.
+func TestUsersInConfigFile(t *testing.T) {
+	t.Parallel()
 	path := servertest.WriteConfig(t, "port 0", "user alice on "+secretHash+" ~a +@all", "requirepass secret")
 	p := start(t, t.TempDir(), path)
 	c := servertest.Dial(t, p.address())
@@ -64,7 +67,7 @@ func TestUsersOfTheConfiguration(t *testing.T) {
 	}
 	const alice = `user alice on sanitize-payload ` + secretHash + ` ~a ~"quoted" resetchannels +@all (~c resetchannels -@all +get)`
 	if got := parse(t, path).NewUsers().Find("alice").Describe(); got != alice {
-		t.Errorf("it is read as %s", got)
+		t.Errorf("parsed as %s", got)
 	}
 	c.Expect("OK", "ACL", "SETUSER", "default", "nopass", "-flushall")
 	c.Expect("OK", "CONFIG", "REWRITE")
@@ -73,9 +76,10 @@ func TestUsersOfTheConfiguration(t *testing.T) {
 	}
 }
 
-// TestGoRedisAsAUser has a client of a cluster log in by name, and be held to its rules.
-func TestGoRedisAsAUser(t *testing.T) {
-	p := serving(t)
+// A cluster client authenticates with a user name and is subject to that user's rules.
+func TestGoRedisWithACLUser(t *testing.T) {
+	t.Parallel()
+	p := startWithAllSlots(t)
 	admin := redis.NewClient(&redis.Options{Addr: p.address()})
 	defer admin.Close()
 	ctx := t.Context()
@@ -91,7 +95,7 @@ func TestGoRedisAsAUser(t *testing.T) {
 		if err := c.Set(ctx, "app:1", "x", 0).Err(); err != nil {
 			t.Error(err)
 		}
-		for name, err := range map[string]error{ //unordered: each is a test of its own
+		for name, err := range map[string]error{ // the cases are independent
 			"another key": c.Set(ctx, "other", "x", 0).Err(), "another channel": c.Publish(ctx, "other", "x").Err(), "a command": c.FlushAll(ctx).Err(),
 		} {
 			if err == nil || !strings.HasPrefix(err.Error(), "NOPERM ") {
@@ -102,9 +106,9 @@ func TestGoRedisAsAUser(t *testing.T) {
 	wrong := redis.NewClusterClient(&redis.ClusterOptions{Addrs: []string{p.address()}, Username: "app", Password: "wrong"})
 	defer wrong.Close()
 	if err := wrong.Get(ctx, "app:1").Err(); err == nil {
-		t.Error("a wrong password was right")
+		t.Error("a wrong password was accepted")
 	}
 	if log, err := admin.ACLLog(ctx, 100).Result(); len(log) == 0 || err != nil {
-		t.Errorf("nothing was logged: %v", err)
+		t.Errorf("ACL LOG is empty: %v", err)
 	}
 }

@@ -1,3 +1,5 @@
+//go:build long
+
 package main
 
 import (
@@ -15,15 +17,16 @@ import (
 )
 
 const (
-	// inNamespace says that a test runs in a network of its own.
+	// inNamespace is set when the test runs in its own network namespace.
 	inNamespace = "EMBERNODE_IN_NAMESPACE"
-	// requireNamespaces makes it a failure that the host does not let a test have one.
+	// requireNamespaces makes the test fail if the host does not allow namespaces.
 	requireNamespaces = "EMBER_REQUIRE_NAMESPACES"
 )
 
-// TestRealAddresses runs nodes at addresses that are none of a loopback interface's, of both families, in a network that it makes for
-// itself: a network namespace of a user namespace, for which Linux asks no privileges. There it can take an address away too.
+// Nodes run on non-loopback IPv4 and IPv6 addresses, and one loses its address for a while. The
+// test creates a network namespace inside a user namespace, which needs no privileges.
 func TestRealAddresses(t *testing.T) {
+	t.Parallel()
 	if os.Getenv(inNamespace) != "" {
 		clusterInNamespace(t)
 		return
@@ -40,7 +43,7 @@ func TestRealAddresses(t *testing.T) {
 		if os.Getenv(requireNamespaces) != "" {
 			t.Errorf("%s is set, but: %v", requireNamespaces, err)
 		}
-		t.Logf("not run, as this host allows no network namespace: %v", err)
+		t.Logf("not run, because this host allows no network namespace: %v", err)
 		return
 	}
 	t.Logf("%s", output)
@@ -79,14 +82,14 @@ func clusterInNamespace(t *testing.T) {
 		nodes[i] = topology.Node{Host: fmt.Sprintf("fd09::%d", i+1), ClientPort: port, BusPort: port + config.BusPortOffset}
 	}
 	var processes []*process
-	for i, dir := range formatNodes(t, nodes) {
+	for i, dir := range createClusterAt(t, nodes) {
 		processes = append(processes, start(t, dir, "--bind", nodes[i].Host, fmt.Sprintf("10.9.0.%d", i+1), "-fd09::99",
 			"--port", fmt.Sprint(port), "--cluster-node-timeout", "600", "--cluster-secret", oldSecret))
 	}
 	for i, p := range processes {
 		for _, host := range []string{nodes[i].Host, fmt.Sprintf("10.9.0.%d", i+1)} {
 			c := servertest.Dial(t, net.JoinHostPort(host, fmt.Sprint(port)))
-			awaitEveryone(c)
+			awaitPeers(c)
 			if i == 0 {
 				c.Expect(fmt.Sprintf("MOVED 12182 fd09::3:%d", port), "GET", "foo")
 			}
@@ -95,11 +98,12 @@ func clusterInNamespace(t *testing.T) {
 			t.Errorf("node %d warns:\n%s", i, log)
 		}
 	}
-	c := servertest.Dial(t, fmt.Sprintf("10.9.0.1:%d", port)) // by IPv4, as the other family is interfered with
+	// IPv4, because the test removes an IPv6 address
+	c := servertest.Dial(t, fmt.Sprintf("10.9.0.1:%d", port))
 	network(t, "addr del fd09::3/64 dev lo")
-	servertest.Await(t, "the node without its address is declared dead", func() bool { return flags(c, 2) == "master,fail" })
+	servertest.Await(t, "the node without an address is marked as failed", func() bool { return flags(c, 2) == "master,fail" })
 	network(t, "addr add fd09::3/64 dev lo nodad")
-	servertest.Await(t, "it is back with its address", func() bool { return flags(c, 2) == "master" })
+	servertest.Await(t, "the node recovers with its address", func() bool { return flags(c, 2) == "master" })
 	if got := busCount(t, c, "refused_forged") + busCount(t, c, "refused_unknown_secret"); got != 0 {
 		t.Errorf("%d messages were refused", got)
 	}

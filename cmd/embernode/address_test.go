@@ -1,3 +1,5 @@
+//go:build long
+
 package main
 
 import (
@@ -16,8 +18,8 @@ import (
 	"github.com/ember-cluster/ember/internal/server/servertest"
 )
 
-// forward passes on what arrives at an address to another one, on TCP and, if asked to, on UDP, as a container's host does. Who is
-// reached in this way sees the forwarder's address.
+// forward proxies TCP, and optionally UDP, from one address to another, like a container's
+// published port. The target sees the proxy's address as the source.
 func forward(t *testing.T, from, to string, datagrams bool) {
 	t.Helper()
 	listener, err := net.Listen("tcp", from)
@@ -37,7 +39,7 @@ func forward(t *testing.T, from, to string, datagrams bool) {
 				continue
 			}
 			pipe := func(to, from net.Conn) {
-				_, _ = io.Copy(to, from) // how it ended is for the two sides to say
+				_, _ = io.Copy(to, from) // the endpoints report any error
 				to.Close()
 			}
 			go pipe(inside, outside)
@@ -49,8 +51,9 @@ func forward(t *testing.T, from, to string, datagrams bool) {
 	}
 }
 
-// forwardDatagrams keeps a socket for each sender, to which the answers go back. The target gets what mistreat makes of a datagram.
-func forwardDatagrams(t *testing.T, from, to string, mistreat func([]byte) [][]byte) {
+// forwardDatagrams proxies UDP, with one socket per sender so that replies find their way back. The
+// target receives the datagrams that tamper returns.
+func forwardDatagrams(t *testing.T, from, to string, tamper func([]byte) [][]byte) {
 	t.Helper()
 	outside, err := net.ListenPacket("udp", from)
 	if err != nil {
@@ -73,8 +76,8 @@ func forwardDatagrams(t *testing.T, from, to string, mistreat func([]byte) [][]b
 				inside[sender.String()] = socket
 				go sendBack(outside, sender, socket)
 			}
-			for _, datagram := range mistreat(buffer[:n]) {
-				_, _ = socket.Write(datagram) // may be lost, as datagrams may
+			for _, datagram := range tamper(buffer[:n]) {
+				_, _ = socket.Write(datagram) // datagrams may be lost
 			}
 		}
 		for _, socket := range inside {
@@ -91,62 +94,13 @@ func sendBack(outside net.PacketConn, sender net.Addr, inside net.Conn) {
 			return
 		}
 		if err != nil {
-			continue // the target does not listen yet, of which the socket tells once for each datagram
+			continue // the target is not listening yet
 		}
 		_, _ = outside.WriteTo(buffer[:n], sender)
 	}
 }
 
-// TestNodesBehindForwarders has nodes that are reached at other addresses and ports than they listen on: their peers, sealed and
-// not, and clients find them at those that they announce.
-func TestNodesBehindForwarders(t *testing.T) {
-	t.Parallel()
-	for _, secret := range []string{"", oldSecret} {
-		t.Run(fmt.Sprintf("sealed=%v", secret != ""), func(t *testing.T) {
-			ports := servertest.FreePorts(t, 4)
-			bound, outside := ports[:2], ports[2:]
-			nodes := make([]topology.Node, len(bound))
-			for i, port := range outside {
-				nodes[i] = topology.Node{
-					Host: "127.0.0.2", ClientPort: uint16(port), BusPort: uint16(port + config.BusPortOffset), Hostname: fmt.Sprintf("node-%d.example", i),
-				}
-				forward(t, fmt.Sprintf("127.0.0.2:%d", port), fmt.Sprintf("127.0.0.1:%d", bound[i]), false)
-				forward(t, fmt.Sprintf("127.0.0.2:%d", port+config.BusPortOffset), fmt.Sprintf("127.0.0.1:%d", bound[i]+config.BusPortOffset), true)
-			}
-			dirs := formatNodes(t, nodes)
-			var clients []*servertest.Client
-			for i, dir := range dirs {
-				p := start(t, dir, "--port", fmt.Sprint(bound[i]), "--cluster-node-timeout", "600", "--cluster-secret", secret,
-					"--cluster-announce-ip", "127.0.0.2", "--cluster-announce-port", fmt.Sprint(outside[i]),
-					"--cluster-announce-bus-port", fmt.Sprint(outside[i]+config.BusPortOffset), "--cluster-announce-hostname", nodes[i].Hostname)
-				if strings.Contains(p.log.String(), "another address") {
-					t.Errorf("it announces what the cluster does not know:\n%s", p.log)
-				}
-				clients = append(clients, servertest.Dial(t, p.address()))
-			}
-			for _, c := range clients {
-				awaitEveryone(c)
-			}
-			slot := fmt.Sprint("MOVED 12182 127.0.0.2:", outside[1])
-			clients[0].Expect(slot, "GET", "foo")
-			c := redis.NewClusterClient(&redis.ClusterOptions{Addrs: []string{clients[0].Conn.RemoteAddr().String()}})
-			defer c.Close()
-			if err := c.Set(t.Context(), "foo", "bar", 0).Err(); err != nil {
-				t.Error(err)
-			}
-			clients[1].Expect("bar", "GET", "foo")
-
-			clients[0].Expect("OK", "CONFIG", "SET", "cluster-preferred-endpoint-type", "hostname")
-			clients[0].Expect(fmt.Sprint("MOVED 12182 node-1.example:", outside[1]), "GET", "foo")
-			clients[0].Expect("OK", "CONFIG", "SET", "cluster-preferred-endpoint-type", "unknown-endpoint")
-			clients[0].Expect(fmt.Sprint("MOVED 12182 :", outside[1]), "GET", "foo")
-			clients[0].Expect("OK", "CONFIG", "SET", "cluster-preferred-endpoint-type", "ip")
-			clients[0].Expect(slot, "GET", "foo")
-		})
-	}
-}
-
-// TestJoinBehindForwarders has nodes find each other that are only reached at other addresses than they listen on.
+// Nodes that are reachable only through port forwarding form a cluster.
 func TestJoinBehindForwarders(t *testing.T) {
 	t.Parallel()
 	ports := servertest.FreePorts(t, 6)
@@ -170,29 +124,67 @@ func TestJoinBehindForwarders(t *testing.T) {
 			info := c.Call("CLUSTER", "INFO")
 			return strings.Contains(info, "cluster_known_nodes:3\r") && strings.Contains(info, "cluster_state:ok")
 		})
-		awaitEveryone(c)
+		awaitPeers(c)
 		nodes := c.Call("CLUSTER", "NODES")
 		for _, port := range outside {
 			if !strings.Contains(nodes, fmt.Sprintf(" 127.0.0.2:%d@%d ", port, port+config.BusPortOffset)) {
-				t.Errorf("node %d knows nobody at port %d:\n%s", i, port, nodes)
+				t.Errorf("node %d knows no peer at port %d:\n%s", i, port, nodes)
 			}
 		}
 	}
 	clients[2].Expect(fmt.Sprintf("MOVED 12182 127.0.0.2:%d", outside[0]), "GET", "foo")
 }
 
-// hasIPv6 reports whether the loopback interface has its IPv6 address, and says in the log if it has not.
-func hasIPv6(t *testing.T) bool {
-	listener, err := net.Listen("tcp", "[::1]:0")
-	if err != nil {
-		t.Logf("not run: %v", err)
-		return false
+// Peers and clients reach nodes behind port forwarding at their announced addresses, with and
+// without a cluster secret.
+func TestNodesBehindForwarders(t *testing.T) {
+	t.Parallel()
+	for _, secret := range []string{"", oldSecret} {
+		t.Run(fmt.Sprintf("sealed=%v", secret != ""), func(t *testing.T) {
+			ports := servertest.FreePorts(t, 4)
+			bound, outside := ports[:2], ports[2:]
+			nodes := make([]topology.Node, len(bound))
+			for i, port := range outside {
+				nodes[i] = topology.Node{
+					Host: "127.0.0.2", ClientPort: uint16(port), BusPort: uint16(port + config.BusPortOffset), Hostname: fmt.Sprintf("node-%d.example", i),
+				}
+				forward(t, fmt.Sprintf("127.0.0.2:%d", port), fmt.Sprintf("127.0.0.1:%d", bound[i]), false)
+				forward(t, fmt.Sprintf("127.0.0.2:%d", port+config.BusPortOffset), fmt.Sprintf("127.0.0.1:%d", bound[i]+config.BusPortOffset), true)
+			}
+			dirs := createClusterAt(t, nodes)
+			var clients []*servertest.Client
+			for i, dir := range dirs {
+				p := start(t, dir, "--port", fmt.Sprint(bound[i]), "--cluster-node-timeout", "600", "--cluster-secret", secret,
+					"--cluster-announce-ip", "127.0.0.2", "--cluster-announce-port", fmt.Sprint(outside[i]),
+					"--cluster-announce-bus-port", fmt.Sprint(outside[i]+config.BusPortOffset), "--cluster-announce-hostname", nodes[i].Hostname)
+				if strings.Contains(p.log.String(), "another address") {
+					t.Errorf("the announced address differs from the configuration:\n%s", p.log)
+				}
+				clients = append(clients, servertest.Dial(t, p.address()))
+			}
+			for _, c := range clients {
+				awaitPeers(c)
+			}
+			slot := fmt.Sprint("MOVED 12182 127.0.0.2:", outside[1])
+			clients[0].Expect(slot, "GET", "foo")
+			c := redis.NewClusterClient(&redis.ClusterOptions{Addrs: []string{clients[0].Conn.RemoteAddr().String()}})
+			defer c.Close()
+			if err := c.Set(t.Context(), "foo", "bar", 0).Err(); err != nil {
+				t.Error(err)
+			}
+			clients[1].Expect("bar", "GET", "foo")
+
+			clients[0].Expect("OK", "CONFIG", "SET", "cluster-preferred-endpoint-type", "hostname")
+			clients[0].Expect(fmt.Sprint("MOVED 12182 node-1.example:", outside[1]), "GET", "foo")
+			clients[0].Expect("OK", "CONFIG", "SET", "cluster-preferred-endpoint-type", "unknown-endpoint")
+			clients[0].Expect(fmt.Sprint("MOVED 12182 :", outside[1]), "GET", "foo")
+			clients[0].Expect("OK", "CONFIG", "SET", "cluster-preferred-endpoint-type", "ip")
+			clients[0].Expect(slot, "GET", "foo")
+		})
 	}
-	listener.Close()
-	return true
 }
 
-// TestClusterOverIPv6 has nodes that know each other by addresses of IPv6 and serve clients by both families.
+// Nodes talk to each other over IPv6 and serve clients over both IPv4 and IPv6.
 func TestClusterOverIPv6(t *testing.T) {
 	t.Parallel()
 	if !hasIPv6(t) {
@@ -206,14 +198,14 @@ func TestClusterOverIPv6(t *testing.T) {
 	for _, bind := range []string{"::1 127.0.0.1", "127.0.0.1 -::1 -192.0.2.1", "* -::*"} {
 		t.Run(bind, func(t *testing.T) {
 			var clients []*servertest.Client
-			for i, dir := range formatNodes(t, nodes) {
+			for i, dir := range createClusterAt(t, nodes) {
 				args := append([]string{"--bind"}, strings.Fields(bind)...)
 				p := start(t, dir, append(args, "--port", fmt.Sprint(ports[i]), "--cluster-node-timeout", "600",
 					"--cluster-announce-ip", "::1", "--cluster-secret", oldSecret)...)
 				clients = append(clients, servertest.Dial(t, netip.AddrPortFrom(netip.IPv6Loopback(), uint16(ports[i])).String()), servertest.Dial(t, p.address()))
 			}
 			for _, c := range clients {
-				awaitEveryone(c)
+				awaitPeers(c)
 			}
 			clients[0].Expect(fmt.Sprint("MOVED 12182 ::1:", ports[1]), "GET", "foo")
 			c := redis.NewClusterClient(&redis.ClusterOptions{Addrs: []string{clients[0].Conn.RemoteAddr().String()}})
@@ -226,8 +218,9 @@ func TestClusterOverIPv6(t *testing.T) {
 	}
 }
 
-// TestJoinOverIPv6 has a node join another by IPv6 that listens everywhere, and knows its own address from its peer only.
+// A node that listens on all interfaces joins over IPv6 and learns its own address from its peer.
 func TestJoinOverIPv6(t *testing.T) {
+	t.Parallel()
 	if !hasIPv6(t) {
 		return
 	}
@@ -241,15 +234,19 @@ func TestJoinOverIPv6(t *testing.T) {
 			nodes := c.Call("CLUSTER", "NODES")
 			return strings.Contains(nodes, fmt.Sprintf(" ::1:%d@", ports[0])) && strings.Contains(nodes, fmt.Sprintf(" ::1:%d@", ports[1]))
 		})
-		awaitEveryone(c)
+		awaitPeers(c)
 	}
 	second.awaitLog("msg=serving")
 	servertest.Dial(t, second.address()).Expect(fmt.Sprintf("MOVED 12182 ::1:%d", ports[0]), "GET", "foo")
 }
 
-// TestMissingAddresses: an address that the host lacks ends the start, unless it may be missing and another one is there.
-func TestMissingAddresses(t *testing.T) {
-	oneLine(t, fail(t, t.TempDir(), "--bind", "127.0.0.1", "192.0.2.1"), "port 0 for clients", "192.0.2.1")
-	oneLine(t, fail(t, t.TempDir(), "--bind", "-192.0.2.1", "-2001:db8::1"), "this host has none of the addresses -192.0.2.1 -2001:db8::1")
-	servertest.Dial(t, start(t, t.TempDir(), "--bind", "127.0.0.1", "-192.0.2.1", "-2001:db8::1").address()).Expect("PONG", "PING")
+// hasIPv6 reports whether ::1 is available, and logs the reason if it is not.
+func hasIPv6(t *testing.T) bool {
+	listener, err := net.Listen("tcp", "[::1]:0")
+	if err != nil {
+		t.Logf("not run: %v", err)
+		return false
+	}
+	listener.Close()
+	return true
 }

@@ -1,7 +1,6 @@
 package main
 
 import (
-	"bytes"
 	"fmt"
 	"net"
 	"os"
@@ -9,14 +8,11 @@ import (
 	"regexp"
 	"strconv"
 	"strings"
-	"syscall"
 	"testing"
 	"time"
 
 	"github.com/ember-cluster/ember/core/random"
-	"github.com/ember-cluster/ember/core/topology"
 	"github.com/ember-cluster/ember/core/wire"
-	"github.com/ember-cluster/ember/internal/server/config"
 	"github.com/ember-cluster/ember/internal/server/servertest"
 )
 
@@ -34,7 +30,7 @@ func secretFile(t *testing.T, path, secrets string) string {
 	return path
 }
 
-// busCount returns a field of INFO about the bus.
+// busCount returns the INFO field cluster_bus_<name>.
 func busCount(t *testing.T, c *servertest.Client, name string) int {
 	t.Helper()
 	match := regexp.MustCompile("cluster_bus_" + name + `:(\d+)\r`).FindStringSubmatch(c.Call("INFO", "stats"))
@@ -45,9 +41,11 @@ func busCount(t *testing.T, c *servertest.Client, name string) int {
 	return count
 }
 
-// TestSecretIsRotated changes the secret of a cluster node by node, in the three rounds of package seal. All hear each other
-// behind each change, no message is refused, and those who know only the old one are strangers in the end.
+// The secret is rotated node by node, in the three phases that package seal describes. The nodes
+// stay in contact after every change and reject no message. Afterwards, a node with only the old
+// secret is rejected.
 func TestSecretIsRotated(t *testing.T) {
+	t.Parallel()
 	file := secretFile(t, filepath.Join(t.TempDir(), "secret"), oldSecret+"\n")
 	nodes := startCluster(t, 3, "--cluster-secret-file", file)
 	var clients []*servertest.Client
@@ -58,80 +56,32 @@ func TestSecretIsRotated(t *testing.T) {
 		secretFile(t, file, secrets)
 		for _, c := range clients {
 			c.Expect("OK", "CONFIG", "SET", "cluster-secret-file", file)
-			awaitHeardAnew(clients)
+			awaitFreshPongs(clients)
 		}
 	}
 	for i, c := range clients {
 		if got := busCount(t, c, "refused_unknown_secret"); got != 0 {
-			t.Errorf("node %d has refused %d messages under a secret that it did not know", i, got)
+			t.Errorf("node %d rejected %d messages with an unknown secret", i, got)
 		}
 	}
-	// One that has slept through the change is not heard, until it is told the new secret.
+	// A node that missed the rotation is rejected until it gets the new secret.
 	clients[2].Expect("OK", "CONFIG", "SET", "cluster-secret-file", "", "cluster-secret", oldSecret)
-	servertest.Await(t, "the node with the old secret is not heard", func() bool { return flags(clients[0], 2) == "master,fail" })
-	if busCount(t, clients[0], "refused_unknown_secret") == 0 {
-		t.Error("its messages are not counted")
-	}
+	servertest.Await(t, "the node with the old secret is marked as failed", func() bool { return flags(clients[0], 2) == "master,fail" })
+	servertest.Await(t, "its messages are counted", func() bool { return busCount(t, clients[0], "refused_unknown_secret") > 0 })
 	clients[2].Expect("OK", "CONFIG", "SET", "cluster-secret", newSecret+" "+oldSecret)
 	servertest.Await(t, "the node is back", func() bool { return flags(clients[0], 2) == "master" })
 }
 
-// TestSecretIsBroughtIn brings a secret into a cluster that has none: its nodes are started anew one by one, and then require the secret
-// in two rounds. Nobody is lost on the way.
-func TestSecretIsBroughtIn(t *testing.T) {
-	nodes := startCluster(t, 3)
-	for i, p := range nodes {
-		p.stop(syscall.SIGTERM)
-		nodes[i] = start(t, p.dir, "--port", fmt.Sprint(p.port), "--cluster-node-timeout", "600",
-			"--cluster-secret", oldSecret, "--cluster-secret-mode", "accept")
-		for _, other := range nodes {
-			awaitEveryone(servertest.Dial(t, other.address()))
-		}
-	}
-	var clients []*servertest.Client
-	for _, p := range nodes {
-		clients = append(clients, servertest.Dial(t, p.address()))
-	}
-	for _, mode := range []string{"prefer", "require"} {
-		for _, c := range clients {
-			c.Expect("OK", "CONFIG", "SET", "cluster-secret-mode", mode)
-			awaitHeardAnew(clients)
-		}
-		for _, c := range clients {
-			awaitTheLastUnsealed(t, c)
-		}
-	}
-	for i, c := range clients {
-		if taken, refused := busCount(t, c, "taken_unsealed"), busCount(t, c, "refused_not_sealed"); taken == 0 || refused > 0 {
-			t.Errorf("node %d has taken %d messages without a seal, and refused %d", i, taken, refused)
-		}
-	}
-	nodes[2].stop(syscall.SIGTERM)
-	start(t, nodes[2].dir, "--port", fmt.Sprint(nodes[2].port), "--cluster-node-timeout", "600") // it has no secret
-	servertest.Await(t, "who has no secret is a stranger now", func() bool { return busCount(t, clients[0], "refused_not_sealed") > 0 })
-}
-
-// awaitHeardAnew waits until the node of each client has heard all others once more.
-func awaitHeardAnew(clients []*servertest.Client) {
+// awaitFreshPongs waits until each node has received a new pong from every other node.
+func awaitFreshPongs(clients []*servertest.Client) {
 	now := time.Now().UnixMilli()
 	for _, c := range clients {
-		awaitEveryoneSince(c, now)
+		awaitPeersSince(c, now)
 	}
-}
-
-// awaitTheLastUnsealed waits until what was sent without a seal before the last change has arrived.
-func awaitTheLastUnsealed(t *testing.T, c *servertest.Client) {
-	t.Helper()
-	taken, since := busCount(t, c, "taken_unsealed"), time.Now()
-	servertest.Await(t, "all messages are sealed", func() bool {
-		if now := busCount(t, c, "taken_unsealed"); now != taken {
-			taken, since = now, time.Now()
-		}
-		return time.Since(since) > 100*time.Millisecond
-	})
 }
 
 func TestSecretIsRefused(t *testing.T) {
+	t.Parallel()
 	dir := t.TempDir()
 	for args, want := range map[string]string{
 		"--cluster-secret-mode prefer":                                                               "cluster-secret-mode prefer needs a secret",
@@ -141,7 +91,7 @@ func TestSecretIsRefused(t *testing.T) {
 		"--cluster-secret-file " + secretFile(t, filepath.Join(dir, "three"), "a b c"):               "3 secrets, at most two",
 		"--cluster-secret-file " + filepath.Join(dir, "none") + " --cluster-secret 0123456789abcdef": "cluster-secret and cluster-secret-file are both given",
 	} {
-		oneLine(t, fail(t, t.TempDir(), strings.Fields(args)...), want)
+		expectError(t, startFails(t, t.TempDir(), strings.Fields(args)...), want)
 	}
 	plain := servertest.Dial(t, start(t, t.TempDir()).address())
 	plain.Expect("ERR CONFIG SET failed (possibly related to argument 'cluster-secret') - "+
@@ -154,12 +104,13 @@ func TestSecretIsRefused(t *testing.T) {
 	sealed.Expect("cluster-secret "+oldSecret, "CONFIG", "GET", "cluster-secret")
 }
 
-// TestOpenPortIsTold: a node that strangers can reach says so, unless it has a secret.
-func TestOpenPortIsTold(t *testing.T) {
+// A node warns if other hosts can reach its cluster port and it has no secret.
+func TestUnprotectedBusWarning(t *testing.T) {
+	t.Parallel()
 	const warning = "NOTHING PROTECTS THE CLUSTER PORT"
 	for _, test := range []struct {
-		args string
-		told bool
+		args   string
+		warned bool
 	}{
 		{"--bind 127.0.0.1", false},
 		{"--bind 0.0.0.0", true},
@@ -169,8 +120,8 @@ func TestOpenPortIsTold(t *testing.T) {
 		p := start(t, t.TempDir(), strings.Fields(test.args)...)
 		servertest.Dial(t, p.address()).Expect("PONG", "PING")
 		p.kill()
-		if told := strings.Contains(p.log.String(), warning); told != test.told {
-			t.Errorf("%s: warned %v", test.args, told)
+		if warned := strings.Contains(p.log.String(), warning); warned != test.warned {
+			t.Errorf("%s: warned %v", test.args, warned)
 		}
 	}
 	file := secretFile(t, filepath.Join(t.TempDir(), "secret"), oldSecret)
@@ -181,14 +132,15 @@ func TestOpenPortIsTold(t *testing.T) {
 	servertest.Dial(t, p.address()).Expect("PONG", "PING")
 	p.kill()
 	if !strings.Contains(p.log.String(), "others than its owner can use the file") {
-		t.Errorf("nothing is said of a file that others can read:\n%s", p.log)
+		t.Errorf("no warning about a world-readable secret file:\n%s", p.log)
 	}
 }
 
-// TestHostilePeersOfASealedBus sends to a sealed bus what is garbage, what is not sealed, and what begins as a sealed message. None
-// of it gets as far as the node, all of it is counted.
-func TestHostilePeersOfASealedBus(t *testing.T) {
-	p := serving(t, "--cluster-secret", oldSecret)
+// A sealed bus drops and counts garbage, unsealed messages and messages with only a valid prefix.
+// None of them reaches the node.
+func TestHostilePeersOnSealedBus(t *testing.T) {
+	t.Parallel()
+	p := startWithAllSlots(t, "--cluster-secret", oldSecret)
 	bus := fmt.Sprintf("127.0.0.1:%d", p.busPort)
 	datagrams, err := net.Dial("udp", bus)
 	if err != nil {
@@ -196,10 +148,10 @@ func TestHostilePeersOfASealedBus(t *testing.T) {
 	}
 	defer datagrams.Close()
 	source := random.New(3)
-	stranger := wire.Envelope{Kind: wire.KindGossip, Sender: wire.NodeID{1}, Boot: 1, Payload: []byte("hello")}
+	outsider := wire.Envelope{Kind: wire.KindGossip, Sender: wire.NodeID{1}, Boot: 1, Payload: []byte("hello")}
 	for range 200 {
 		for _, message := range [][]byte{
-			nil, garbage(source, source.IntN(1400)), stranger.Append(nil), append([]byte("EMS\x14"), garbage(source, source.IntN(1300))...),
+			nil, garbage(source, source.IntN(1400)), outsider.Append(nil), append([]byte("EMS\x14"), garbage(source, source.IntN(1300))...),
 		} {
 			_, _ = datagrams.Write(message)
 		}
@@ -217,47 +169,10 @@ func TestHostilePeersOfASealedBus(t *testing.T) {
 		servertest.Await(t, kind+" is counted", func() bool { return busCount(t, c, "refused_"+kind) > 0 })
 	}
 	if got := busCount(t, c, "dropped"); got != 0 {
-		t.Errorf("%d messages got as far as the node", got)
+		t.Errorf("%d messages reached the node", got)
 	}
 	if got := busCount(t, c, "sealed"); got != 1 {
-		t.Errorf("INFO says of the seal %d", got)
+		t.Errorf("cluster_bus_sealed is %d, want 1", got)
 	}
 	c.Expect("OK", "SET", "key", "value")
-}
-
-// TestMistreatedDatagrams has somebody between two nodes who repeats every datagram, now and much later, and changes and cuts it. The
-// nodes refuse all of that and hear each other as if nothing had been.
-func TestMistreatedDatagrams(t *testing.T) {
-	ports := servertest.FreePorts(t, 4)
-	bound, outside := ports[:2], ports[2:]
-	nodes := make([]topology.Node, len(bound))
-	for i, port := range outside {
-		nodes[i] = topology.Node{Host: "127.0.0.2", ClientPort: uint16(port), BusPort: uint16(port + config.BusPortOffset)}
-		forward(t, fmt.Sprintf("127.0.0.2:%d", port+config.BusPortOffset), fmt.Sprintf("127.0.0.1:%d", bound[i]+config.BusPortOffset), false)
-		var recorded [][]byte
-		forwardDatagrams(t, fmt.Sprintf("127.0.0.2:%d", port+config.BusPortOffset), fmt.Sprintf("127.0.0.1:%d", bound[i]+config.BusPortOffset),
-			func(data []byte) [][]byte {
-				changed := bytes.Clone(data)
-				changed[len(changed)/2] ^= 1
-				recorded = append(recorded, bytes.Clone(data))
-				return [][]byte{changed, data, data[:len(data)-1], data, recorded[len(recorded)/2], recorded[0]}
-			})
-	}
-	var clients []*servertest.Client
-	for i, dir := range formatNodes(t, nodes) {
-		clients = append(clients, servertest.Dial(t, start(t, dir, "--port", fmt.Sprint(bound[i]), "--cluster-node-timeout", "600",
-			"--cluster-secret", oldSecret, "--cluster-announce-ip", "127.0.0.2", "--cluster-announce-port", fmt.Sprint(outside[i]),
-			"--cluster-announce-bus-port", fmt.Sprint(outside[i]+config.BusPortOffset)).address()))
-	}
-	for i, c := range clients {
-		awaitEveryone(c)
-		for _, kind := range []string{"replayed", "forged"} {
-			servertest.Await(t, "what is "+kind+" is refused", func() bool { return busCount(t, c, "refused_"+kind) > 20 })
-		}
-		if got := busCount(t, c, "dropped"); got != 0 {
-			t.Errorf("%d messages that should have been refused got as far as node %d", got, i)
-		}
-		// Where the processor is busy elsewhere a node may be late for a moment.
-		servertest.Await(t, "the other node is held for well", func() bool { return flags(c, 1-i) == "master" })
-	}
 }

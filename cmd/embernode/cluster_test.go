@@ -17,18 +17,19 @@ import (
 	"github.com/ember-cluster/ember/internal/tools"
 )
 
-// format lays out a cluster in new directories: each node has an equal share of the slots. It returns the directories.
-func format(t *testing.T, ports []int) []string {
+// createCluster writes the directories of a new cluster, with the slots divided equally, and
+// returns them.
+func createCluster(t *testing.T, ports []int) []string {
 	t.Helper()
 	nodes := make([]topology.Node, len(ports))
 	for i, port := range ports {
 		nodes[i] = topology.Node{Host: "127.0.0.1", ClientPort: uint16(port), BusPort: uint16(port + config.BusPortOffset)}
 	}
-	return formatNodes(t, nodes)
+	return createClusterAt(t, nodes)
 }
 
-// formatNodes is format for nodes at any addresses. It gives them their ids.
-func formatNodes(t *testing.T, nodes []topology.Node) []string {
+// createClusterAt is like createCluster for nodes at any addresses. It sets their IDs.
+func createClusterAt(t *testing.T, nodes []topology.Node) []string {
 	t.Helper()
 	dirs := make([]string, len(nodes))
 	for i := range nodes {
@@ -42,44 +43,48 @@ func formatNodes(t *testing.T, nodes []topology.Node) []string {
 
 func nodeID(i int) wire.NodeID { return wire.NodeID{0xa0 + byte(i)} }
 
-// startCluster starts a formatted cluster and waits until all nodes have heard of each other.
+// startCluster creates and starts a cluster, and waits until every node serves and is in contact
+// with the others.
 func startCluster(t *testing.T, n int, args ...string) []*process {
 	t.Helper()
 	ports := servertest.FreePorts(t, n)
-	dirs := format(t, ports)
+	dirs := createCluster(t, ports)
 	nodes := make([]*process, n)
 	for i := range nodes {
 		nodes[i] = start(t, dirs[i], append([]string{"--port", fmt.Sprint(ports[i]), "--cluster-node-timeout", "600"}, args...)...)
 	}
 	for _, p := range nodes {
 		c := servertest.Dial(t, p.address())
-		awaitEveryone(c)
+		awaitPeers(c)
+		awaitServed(t, c)
 		c.Close()
 	}
 	return nodes
 }
 
-// awaitEveryone waits until the node has heard of every other.
-func awaitEveryone(c *servertest.Client) {
+// awaitPeers waits until the node has received a pong from every other node.
+func awaitPeers(c *servertest.Client) {
 	c.T.Helper()
-	awaitEveryoneSince(c, 0)
+	awaitPeersSince(c, 0)
 }
 
-// awaitEveryoneSince waits until the node has heard every other one behind a time, in Unix milliseconds, and suspects none.
-func awaitEveryoneSince(c *servertest.Client, since int64) {
+// awaitPeersSince waits until the node suspects no peer and has a pong from each that is newer than
+// since, in Unix milliseconds.
+func awaitPeersSince(c *servertest.Client, since int64) {
 	c.T.Helper()
-	servertest.Await(c.T, "every node has heard of every other", func() bool {
-		heard := true
+	servertest.Await(c.T, "the node is in contact with all peers", func() bool {
+		connected := true
 		for _, line := range strings.Split(strings.TrimSpace(c.Call("CLUSTER", "NODES")), "\n") {
 			fields := strings.Fields(line)
 			pong, _ := strconv.ParseInt(fields[5], 10, 64)
-			heard = heard && (strings.Contains(fields[2], "myself") || pong > since && fields[7] == "connected" && !strings.Contains(fields[2], "fail"))
+			connected = connected && (strings.Contains(fields[2], "myself") || pong > since && fields[7] == "connected" && !strings.Contains(fields[2], "fail"))
 		}
-		return heard
+		return connected
 	})
 }
 
 func TestClientsFollowRedirects(t *testing.T) {
+	t.Parallel()
 	servertest.ForEachDriver(t, func(t *testing.T, loop string) {
 		nodes := startCluster(t, 2, "--loop", loop)
 		owner := func(key string) int { return int(slots.Of([]byte(key))) * 2 / slots.Count }
@@ -116,9 +121,9 @@ func TestClientsFollowRedirects(t *testing.T) {
 	})
 }
 
-// TestDeathAndReturn ends a node: the others notice, refuse everything while its slots are not served, and welcome it when it
-// is back, under its own address and number.
-func TestDeathAndReturn(t *testing.T) {
+// When a node stops, the others detect it and reject commands while its slots are not served. They
+// serve again once it restarts.
+func TestNodeFailsAndReturns(t *testing.T) {
 	t.Parallel()
 	servertest.ForEachDriver(t, func(t *testing.T, loop string) {
 		nodes := startCluster(t, 3, "--loop", loop)
@@ -128,24 +133,26 @@ func TestDeathAndReturn(t *testing.T) {
 		for _, end := range []func(p *process){(*process).kill, func(p *process) { p.stop(syscall.SIGTERM) }} {
 			last := nodes[2]
 			end(last)
-			servertest.Await(t, "the death is noticed", func() bool { return flags(c, 2) == "master,fail" })
+			servertest.Await(t, "the failure is detected", func() bool { return flags(c, 2) == "master,fail" })
 			c.Expect("CLUSTERDOWN The cluster is down", "GET", key)
 			if info := c.Call("CLUSTER", "INFO"); !strings.Contains(info, "cluster_state:fail") {
 				t.Errorf("CLUSTER INFO: %s", info)
 			}
 			nodes[2] = start(t, last.dir, "--loop", loop, "--port", fmt.Sprint(last.port), "--cluster-node-timeout", "600")
-			servertest.Await(t, "the return is noticed", func() bool { return flags(c, 2) == "master" })
+			servertest.Await(t, "the restart is detected", func() bool { return flags(c, 2) == "master" })
+			awaitServed(t, c)
 			c.Expect("x", "GET", key)
 		}
 	})
 }
 
-// TestChangesAreDecidedByTheCluster changes the configuration at every node of a cluster, of which three vote and one does not, while
-// each of them is killed and started again in turn.
-func TestChangesAreDecidedByTheCluster(t *testing.T) {
+// Every node of a cluster with three voters and one non-voter can change the configuration, while
+// the nodes are killed and restarted in turn.
+func TestEveryNodeCanChangeTheConfiguration(t *testing.T) {
+	t.Parallel()
 	nodes := startCluster(t, 4)
 	for i := range nodes {
-		slot := fmt.Sprint(i*slots.Count/4 + 1) // node i has it
+		slot := fmt.Sprint(i*slots.Count/4 + 1) // owned by node i
 		owner, next := servertest.Dial(t, nodes[i].address()), servertest.Dial(t, nodes[(i+1)%4].address())
 		servertest.Await(t, "the slot is free", func() bool { return owner.Call("CLUSTER", "DELSLOTS", slot) == "OK" })
 		next.Expect("ERR Slot "+slot+" is already unassigned", "CLUSTER", "DELSLOTS", slot)
@@ -157,12 +164,12 @@ func TestChangesAreDecidedByTheCluster(t *testing.T) {
 		last.kill()
 		nodes[i] = start(t, last.dir, "--port", fmt.Sprint(last.port), "--cluster-node-timeout", "600")
 		c := servertest.Dial(t, nodes[i].address())
-		servertest.Await(t, "the return is decided", func() bool { return strings.Contains(c.Call("CLUSTER", "INFO"), "cluster_state:ok") })
+		servertest.Await(t, "the restarted node serves", func() bool { return strings.Contains(c.Call("CLUSTER", "INFO"), "cluster_state:ok") })
 		c.Close()
 	}
 }
 
-// keyOf returns a key of a slot that the node of so many owns.
+// keyOf returns a key that the given node owns when the slots are divided equally.
 func keyOf(t *testing.T, node, nodes int) string {
 	t.Helper()
 	for i := range 1000 {
@@ -187,22 +194,25 @@ func flags(c *servertest.Client, node int) string {
 	return ""
 }
 
-// TestLeavingIsTold stops a node in order. Failure detection is so slow here that only the node itself can have told.
-func TestLeavingIsTold(t *testing.T) {
+// A node announces a clean shutdown. The node timeout is an hour, so failure detection cannot be
+// the cause of the fail flag.
+func TestShutdownIsAnnounced(t *testing.T) {
+	t.Parallel()
 	servertest.ForEachDriver(t, func(t *testing.T, loop string) {
 		ports := servertest.FreePorts(t, 2)
-		dirs := format(t, ports)
+		dirs := createCluster(t, ports)
 		var nodes []*process
 		for i, dir := range dirs {
 			nodes = append(nodes, start(t, dir, "--loop", loop, "--port", fmt.Sprint(ports[i]), "--cluster-node-timeout", "3600000"))
 		}
+		nodes[1].awaitLog("msg=serving")
 		c := servertest.Dial(t, nodes[0].address())
 		if got := flags(c, 1); got != "master" {
-			t.Fatalf("before it leaves it is %s", got)
+			t.Fatalf("flags before the shutdown: %s", got)
 		}
 		if code := nodes[1].stop(syscall.SIGTERM); code != 0 {
 			t.Errorf("exit status %d", code)
 		}
-		servertest.Await(t, "the leave is heard of", func() bool { return flags(c, 1) == "master,fail" })
+		servertest.Await(t, "the peer learns of the shutdown", func() bool { return flags(c, 1) == "master,fail" })
 	})
 }

@@ -10,6 +10,7 @@ import (
 )
 
 func TestConfigRewrite(t *testing.T) {
+	t.Parallel()
 	path := servertest.WriteConfig(t, "# my node", "port 0", "", "maxclients 100   ", "client-output-buffer-limit pubsub 1mb 0 0", "save 900 1",
 		"# the end", "timeout 5", "timeout 6")
 	dir := t.TempDir()
@@ -47,6 +48,6 @@ func TestConfigRewrite(t *testing.T) {
 		t.Fatal(err)
 	}
 	c.Expect("ERR Rewriting config file: No such file or directory", "CONFIG", "REWRITE")
-	other := servertest.Dial(t, serving(t).address())
+	other := servertest.Dial(t, startWithAllSlots(t).address())
 	other.Expect("ERR The server is running without a config file", "CONFIG", "REWRITE")
 }

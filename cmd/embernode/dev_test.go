@@ -10,6 +10,7 @@ import (
 	"regexp"
 	"strconv"
 	"strings"
+	"sync"
 	"syscall"
 	"testing"
 	"time"
@@ -25,7 +26,7 @@ type dev struct {
 	t       *testing.T
 	command *exec.Cmd
 	out     *bufio.Scanner
-	said    strings.Builder
+	output  strings.Builder
 }
 
 func startDev(t *testing.T, args ...string) *dev {
@@ -53,12 +54,12 @@ func startDev(t *testing.T, args ...string) *dev {
 func (d *dev) read(pattern string) []string {
 	d.t.Helper()
 	for d.out.Scan() {
-		d.said.WriteString(d.out.Text() + "\n")
+		d.output.WriteString(d.out.Text() + "\n")
 		if match := regexp.MustCompile(pattern).FindStringSubmatch(d.out.Text()); match != nil {
 			return match
 		}
 	}
-	d.t.Fatalf("nothing like %q is said:\n%s", pattern, d.said.String())
+	d.t.Fatalf("no output matches %q:\n%s", pattern, d.output.String())
 	return nil
 }
 
@@ -70,15 +71,25 @@ func closedPort(port int) bool {
 	return err != nil
 }
 
-// neighbours returns the first of so many free ports in a row.
-func neighbours(t *testing.T, n int) int {
+// nextDevPort is the lowest port that consecutivePorts has not returned yet.
+var nextDevPort struct {
+	sync.Mutex
+	port int
+}
+
+// consecutivePorts returns the first of n consecutive free ports. It never returns a port twice,
+// because tests run in parallel.
+func consecutivePorts(t *testing.T, n int) int {
 	t.Helper()
-	for port := 18000 + os.Getpid()%3000; port <= servertest.LastPort; port += n {
+	nextDevPort.Lock()
+	defer nextDevPort.Unlock()
+	for port := max(nextDevPort.port, 18000+os.Getpid()%3000); port <= servertest.LastPort; port += n {
 		all := true
 		for i := range n {
 			all = all && servertest.IsFree(port+i) && servertest.IsFree(port+i+config.BusPortOffset)
 		}
 		if all {
+			nextDevPort.port = port + n
 			return port
 		}
 	}
@@ -86,9 +97,10 @@ func neighbours(t *testing.T, n int) int {
 	return 0
 }
 
-// TestDev has a whole cluster by one command, crashes one of its nodes, and stops the rest.
+// TestDev starts a cluster with one command, kills and restarts a node, and stops the cluster.
 func TestDev(t *testing.T) {
-	port := neighbours(t, 3)
+	t.Parallel()
+	port := consecutivePorts(t, 3)
 	d := startDev(t, "--nodes", "3", "--port", strconv.Itoa(port), "--", "--maxmemory", "100mb")
 	dir := d.read(`^A cluster of 3 nodes, in (.*) \(removed at the end\):$`)[1]
 	pid, _ := strconv.Atoi(d.read(`^Crash a node +kill -9 (\d+)$`)[1])
@@ -114,7 +126,7 @@ func TestDev(t *testing.T) {
 	if err := command.Start(); err != nil {
 		t.Fatal(err)
 	}
-	servertest.Await(t, "the node is back by the command that was shown", func() bool { return !closedPort(port + 2) })
+	servertest.Await(t, "the printed command restarts the node", func() bool { return !closedPort(port + 2) })
 	_ = command.Process.Kill()
 	_ = command.Wait()
 
@@ -126,13 +138,13 @@ func TestDev(t *testing.T) {
 		t.Error(err)
 	}
 	if _, err := os.Stat(dir); !os.IsNotExist(err) || !closedPort(port) || !closedPort(port+1) {
-		t.Errorf("something is left: %v", err)
+		t.Errorf("the directory or a node remains: %v", err)
 	}
 }
 
-// TestDevKeepsItsDirectory stops a cluster and has it again, not another one.
+// With --dir, a second run restarts the same cluster.
 func TestDevKeepsItsDirectory(t *testing.T) {
-	dir, port := t.TempDir(), neighbours(t, 2)
+	dir, port := t.TempDir(), consecutivePorts(t, 2)
 	args := []string{"--nodes", "2", "--port", strconv.Itoa(port), "--dir", dir}
 	id := ""
 	for round := range 2 {
@@ -159,20 +171,20 @@ func TestDevKeepsItsDirectory(t *testing.T) {
 	if logs, _ := filepath.Glob(filepath.Join(dir, "node-*", "log")); len(logs) != 2 {
 		t.Errorf("logs %v", logs)
 	}
-	oneLine(t, devFails(t, "--nodes", "3", "--port", strconv.Itoa(port), "--dir", dir), "has another cluster: 2 nodes")
-	oneLine(t, devFails(t, "--nodes", "0"), "there can be 1 to 100 nodes")
+	expectError(t, devFails(t, "--nodes", "3", "--port", strconv.Itoa(port), "--dir", dir), "has another cluster: 2 nodes")
+	expectError(t, devFails(t, "--nodes", "0"), "there can be 1 to 100 nodes")
 	taken, err := net.Listen("tcp", fmt.Sprintf("127.0.0.1:%d", port+1))
 	if err != nil {
 		t.Fatal(err)
 	}
 	defer taken.Close()
-	oneLine(t, devFails(t, args...), fmt.Sprintf("node 127.0.0.1:%d ended (exit status 1): port %d for clients", port+1, port+1))
+	expectError(t, devFails(t, args...), fmt.Sprintf("node 127.0.0.1:%d ended (exit status 1): port %d for clients", port+1, port+1))
 	if !closedPort(port) {
-		t.Error("a node is left")
+		t.Error("a node is still running")
 	}
 }
 
-// devFails runs a command that must give up by itself, and returns what it says of that.
+// devFails runs `embernode dev`, expects exit status 1, and returns its standard error.
 func devFails(t *testing.T, args ...string) string {
 	t.Helper()
 	command := exec.CommandContext(t.Context(), os.Args[0], append([]string{"dev"}, args...)...)

@@ -1,3 +1,5 @@
+//go:build long
+
 package main
 
 import (
@@ -9,15 +11,16 @@ import (
 	"github.com/ember-cluster/ember/internal/server/servertest"
 )
 
-// TestADiskThatIsFull does the same with a real one, which is small.
-func TestADiskThatIsFull(t *testing.T) {
+// On a real full disk a node rejects writes, serves reads, and resumes when there is space.
+func TestFullDisk(t *testing.T) {
+	t.Parallel()
 	dir := t.TempDir()
 	if err := mountSmallDisk(dir, 24<<20); err != nil {
-		t.Logf("no disk can be mounted here, so that the faulty one of TestWritesWaitForRoom has to do: %v", err)
+		t.Logf("not run, because no disk can be mounted: %v", err)
 		return
 	}
 	t.Cleanup(func() { unmountDisk(t, dir) })
-	p, c := loaded(t, dir, "--cluster-init", "--appendfsync", "everysec")
+	p, c := startAndDial(t, dir, "--cluster-init", "--appendfsync", "everysec")
 	value := strings.Repeat("v", 100_000)
 	written := 0
 	for ; ; written++ {
@@ -30,10 +33,10 @@ func TestADiskThatIsFull(t *testing.T) {
 		}
 	}
 	c.Expect(value, "GET", "key 0")
-	makeRoom(t, dir, 40<<20)
-	servertest.Await(t, "writes are taken", func() bool { return c.Call("SET", "later", "value") == "OK" })
+	resizeDisk(t, dir, 40<<20)
+	servertest.Await(t, "writes are accepted", func() bool { return c.Call("SET", "later", "value") == "OK" })
 	p.stop(syscall.SIGTERM)
-	_, c = loaded(t, dir)
+	_, c = startAndDial(t, dir)
 	c.Expect("value", "GET", "later")
 	for i := range written {
 		if c.Call("STRLEN", fmt.Sprint("key ", i)) != "100000" {

@@ -1,3 +1,5 @@
+//go:build long
+
 package main
 
 import (
@@ -6,13 +8,13 @@ import (
 	"testing"
 )
 
-// mountSmallDisk puts a disk in memory of some bytes at a directory, where the system lets us.
+// mountSmallDisk mounts a tmpfs of the given size. It fails without the privilege to mount.
 func mountSmallDisk(dir string, size int64) error {
 	return syscall.Mount("tmpfs", dir, "tmpfs", 0, fmt.Sprintf("size=%d", size))
 }
 
-// makeRoom gives the disk another size.
-func makeRoom(t *testing.T, dir string, size int64) {
+// resizeDisk changes the size of the tmpfs.
+func resizeDisk(t *testing.T, dir string, size int64) {
 	t.Helper()
 	if err := syscall.Mount("tmpfs", dir, "tmpfs", syscall.MS_REMOUNT, fmt.Sprintf("size=%d", size)); err != nil {
 		t.Fatal(err)

@@ -1,4 +1,4 @@
-//go:build !linux
+//go:build long && !linux
 
 package main
 
@@ -9,6 +9,6 @@ import (
 
 func mountSmallDisk(string, int64) error { return errors.ErrUnsupported }
 
-func makeRoom(*testing.T, string, int64) {}
+func resizeDisk(*testing.T, string, int64) {}
 
 func unmountDisk(*testing.T, string) {}

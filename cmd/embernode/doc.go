@@ -1,15 +1,16 @@
-// Command embernode is a node of an Ember cluster in production: sockets, a disk and a clock around core.Node.
+// Command embernode runs one node of an Ember cluster, and has the tools to operate a cluster.
 //
-//	embernode ember.conf --port 7000 --dir /var/lib/ember
-//	embernode dev --nodes 3                                  a whole cluster on this host
-//	embernode rebalance --port 7000                          each node of a running cluster gets its share of the slots
-//	embernode drain 10.0.0.7:7000                            a node gives its slots to the others, so that it can go
-//	embernode recover /var/lib/ember                         when the voters are lost for good, or the directory is damaged
-//	embernode backup --dir /var/lib/ember /backup/monday     a copy of what a node keeps, while it runs
-//	embernode export-rdb --dir /var/lib/ember dump.rdb       its keys, as a file for Redis
+//	embernode ember.conf --port 7000 --dir /var/lib/ember   run a node
+//	embernode dev --nodes 3                                 run a whole cluster on this host
+//	embernode rebalance --port 7000                         spread the slots over the primaries
+//	embernode drain 10.0.0.7:7000                           move all slots off a node
+//	embernode recover /var/lib/ember                        recover from lost quorum or damage
+//	embernode backup --dir /var/lib/ember /backup/monday    copy the data of a running node
+//	embernode export-rdb --dir /var/lib/ember dump.rdb      write a node's keys as an RDB file
 //
-// The optional file is written as Redis's configuration file is, and every parameter in it is a flag too; the flag wins.
+// The optional configuration file uses the syntax of redis.conf. Every setting is also a flag, and
+// flags override the file.
 //
-// The command only dispatches: internal/daemon runs a node as a process, and internal/tools has the
-// subcommands.
+// This package only dispatches: internal/daemon runs a node as a process, and internal/tools
+// implements the subcommands.
 package main

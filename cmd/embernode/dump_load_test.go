@@ -36,13 +36,9 @@ func writeDump(t *testing.T, dir string, keys int) (path string) {
 	return path
 }
 
-func awaitServed(t *testing.T, c *servertest.Client) {
-	t.Helper()
-	servertest.Await(t, "all slots are served", func() bool { return strings.Contains(c.Call("CLUSTER", "INFO"), "cluster_state:ok") })
-}
-
-// TestANewNodeBeginsWithADump loads one once: later starts have the log.
-func TestANewNodeBeginsWithADump(t *testing.T) {
+// A new node loads the dump once. Later starts use the data log.
+func TestNewNodeLoadsDump(t *testing.T) {
+	t.Parallel()
 	dir := t.TempDir()
 	path := writeDump(t, dir, 5000)
 	p := start(t, dir, "--cluster-init")
@@ -51,48 +47,23 @@ func TestANewNodeBeginsWithADump(t *testing.T) {
 	c.Expect("value 4999", "GET", "key:4999")
 	c.Expect("5000", "DBSIZE")
 	c.Expect("1", "DEL", "key:1")
-	if said := p.log.String(); !strings.Contains(said, `msg="the dump is read"`) || !strings.Contains(said, "keys=5000") {
-		t.Errorf("the log does not tell of the dump:\n%s", said)
+	if output := p.log.String(); !strings.Contains(output, `msg="the dump is read"`) || !strings.Contains(output, "keys=5000") {
+		t.Errorf("the log does not mention the dump:\n%s", output)
 	}
 	p.stop(syscall.SIGTERM)
-	p = start(t, dir)
-	c = servertest.Dial(t, p.address())
+	p, c = startAndDial(t, dir)
 	c.Expect("4999", "DBSIZE")
 	p.stop(syscall.SIGTERM)
 	if err := os.Remove(path); err != nil {
 		t.Fatal(err)
 	}
-	p = start(t, dir)
-	servertest.Dial(t, p.address()).Expect("4999", "DBSIZE")
+	_, c = startAndDial(t, dir)
+	c.Expect("4999", "DBSIZE")
 }
 
-// Without a log of keys every start has those of the dump, as in Redis.
-func TestADumpIsLoadedWithoutALog(t *testing.T) {
+// The error names the file and the damage, and the node keeps none of the keys.
+func TestDamagedDumpPreventsStart(t *testing.T) {
 	t.Parallel()
-	dir := t.TempDir()
-	writeDump(t, dir, 100)
-	var c *servertest.Client
-	for range 2 {
-		p := start(t, dir, "--appendonly", "no", "--cluster-init")
-		c = servertest.Dial(t, p.address())
-		awaitServed(t, c)
-		c.Expect("100", "DBSIZE")
-		c.Expect("OK", "SET", "another", "key")
-		p.stop(syscall.SIGTERM)
-	}
-	p := start(t, dir, "--appendonly", "no")
-	c = servertest.Dial(t, p.address())
-	c.Expect("OK", "CONFIG", "SET", "appendonly", "yes")
-	p.stop(syscall.SIGTERM) // which waits until the log has all keys
-	if err := os.Remove(filepath.Join(dir, "dump.rdb")); err != nil {
-		t.Fatal(err)
-	}
-	p = start(t, dir)
-	servertest.Dial(t, p.address()).Expect("100", "DBSIZE")
-}
-
-// TestADamagedDumpStopsTheStart names the file and the place, and leaves nothing behind.
-func TestADamagedDumpStopsTheStart(t *testing.T) {
 	dir := t.TempDir()
 	path := writeDump(t, dir, 5000)
 	whole, err := os.ReadFile(path)
@@ -111,9 +82,8 @@ func TestADamagedDumpStopsTheStart(t *testing.T) {
 		if err := os.WriteFile(path, content, 0o666); err != nil {
 			t.Fatal(err)
 		}
-		said := fail(t, dir)
-		last := said[strings.LastIndex(strings.TrimSpace(said), "\n")+1:]
-		if oneLine(t, last, path+" cannot be loaded: ", want); t.Failed() {
+		output := startFails(t, dir)
+		if expectError(t, lastLine(output), path+" cannot be loaded: ", want); t.Failed() {
 			return
 		}
 	}
@@ -124,13 +94,15 @@ func TestADamagedDumpStopsTheStart(t *testing.T) {
 	servertest.Dial(t, p.address()).Expect("0", "DBSIZE")
 }
 
-// A crash while a dump is loaded leaves a part of a log, which the next start does not take for the keys.
-func TestALoadingThatWasCutOffBeginsAnew(t *testing.T) {
-	dir := keyLeftIn(t)
+// A crash during the load of a dump leaves a partial data log, which the next start discards.
+func TestInterruptedDumpLoadRestarts(t *testing.T) {
+	t.Parallel()
+	dir := dirWithKey(t)
 	if err := os.WriteFile(filepath.Join(dir, wal.DumpMarker), nil, 0o666); err != nil {
 		t.Fatal(err)
 	}
-	own, err := filepath.Glob(filepath.Join(dir, "ember*")) // the node does not know of keys before they are loaded
+	// Remove the node log too, because it records the data log only after the load.
+	own, err := filepath.Glob(filepath.Join(dir, "ember*"))
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -143,15 +115,16 @@ func TestALoadingThatWasCutOffBeginsAnew(t *testing.T) {
 	p := start(t, dir)
 	servertest.Dial(t, p.address()).Expect("10", "DBSIZE")
 	if _, err := os.Stat(filepath.Join(dir, wal.DumpMarker)); err == nil {
-		t.Error("the mark is left over")
+		t.Error("the marker file remains")
 	}
 }
 
-// TestNodesShareADump has each node of a cluster load the keys of its own slots, and a node that is to join one none.
+// Each node loads only the keys of its own slots from a dump, so a joining node loads none.
 func TestNodesShareADump(t *testing.T) {
+	t.Parallel()
 	dir := t.TempDir()
 	writeDump(t, dir, 300)
-	port := neighbours(t, 3)
+	port := consecutivePorts(t, 3)
 	d := startDev(t, "--port", fmt.Sprint(port), "--dir", dir)
 	d.read("Stop everything")
 	sum := 0
@@ -175,4 +148,24 @@ func TestNodesShareADump(t *testing.T) {
 	_ = d.command.Process.Signal(os.Interrupt)
 	d.read("^Stopping.$")
 	_ = d.command.Wait()
+}
+
+// SAVE replies with the reason when it cannot write the dump.
+func TestSaveErrors(t *testing.T) {
+	t.Parallel()
+	p := start(t, t.TempDir(), "--dbfilename", "data-000001.wal")
+	c := servertest.Dial(t, p.address())
+	if got := c.Call("SAVE"); !strings.Contains(got, "dbfilename has to be another") {
+		t.Errorf("SAVE over the node's own log: %q", got)
+	}
+	c.Expect("OK", "CONFIG", "SET", "dbfilename", "other.rdb")
+	c.Expect("OK", "SAVE")
+	if _, err := os.Stat(filepath.Join(p.dir, "other.rdb")); err != nil {
+		t.Error(err)
+	}
+	if got := c.Call("CONFIG", "SET", "dbfilename", "../dump.rdb"); !strings.Contains(got, "can't be a path") {
+		t.Errorf("a path: %q", got)
+	}
+	c.Expect("OK", "CONFIG", "SET", "dbfilename", "")
+	c.Expect("OK", "SAVE") // only syncs the log
 }

@@ -1,3 +1,5 @@
+//go:build long
+
 package main
 
 import (
@@ -13,8 +15,8 @@ import (
 	"github.com/ember-cluster/ember/internal/server/servertest"
 )
 
-// redisIn starts a server on the dump of a directory, which ends with the test.
-func redisIn(t *testing.T, dir string) (*servertest.Client, *exec.Cmd) {
+// startRedisIn starts redis-server on the dump in dir. The server stops when the test ends.
+func startRedisIn(t *testing.T, dir string) (*servertest.Client, *exec.Cmd) {
 	t.Helper()
 	address := fmt.Sprintf("127.0.0.1:%d", servertest.FreePorts(t, 1)[0])
 	server := exec.Command("redis-server", "--port", address[strings.Index(address, ":")+1:], "--bind", "127.0.0.1", "--dir", dir, "--save", "",
@@ -23,7 +25,7 @@ func redisIn(t *testing.T, dir string) (*servertest.Client, *exec.Cmd) {
 		t.Fatal(err)
 	}
 	t.Cleanup(func() {
-		_ = server.Process.Kill() // it may have ended
+		_ = server.Process.Kill() // it may have exited
 		_ = server.Wait()
 	})
 	servertest.Await(t, "redis-server listens", func() bool {
@@ -38,7 +40,8 @@ func redisIn(t *testing.T, dir string) (*servertest.Client, *exec.Cmd) {
 	return c, server
 }
 
-// fillAllTypes makes keys of all types and encodings, small and large, with texts that compress and such that do not, and some that end.
+// fillAllTypes writes keys of every type and encoding: small and large, compressible or not, and
+// with or without a TTL.
 func fillAllTypes(c *servertest.Client) (keys []string) {
 	texts := map[string]func(i int) string{
 		"texts": func(i int) string { return fmt.Sprintf("element %d", i) }, "numbers": func(i int) string { return fmt.Sprint(i * i * i * (i%3 - 1)) },
@@ -73,15 +76,15 @@ func fillAllTypes(c *servertest.Client) (keys []string) {
 	return append(keys, "stream", "ends")
 }
 
-// TestDumpsAreExchangedWithRedis has a node begin with the dump of a Redis server, and another one of those with the node's: that which SAVE writes, and
-// that which redis-cli --rdb is sent.
+// A node loads a dump from Redis, and Redis loads the node's dumps from both SAVE and redis-cli
+// --rdb.
 func TestDumpsAreExchangedWithRedis(t *testing.T) {
 	t.Parallel()
 	if !hasTool(t, "redis-server") || !hasTool(t, "redis-cli") || !hasTool(t, "redis-check-rdb") {
 		return
 	}
 	dir := t.TempDir()
-	r, server := redisIn(t, dir)
+	r, server := startRedisIn(t, dir)
 	keys := fillAllTypes(r)
 	for _, name := range []string{"one", "two"} {
 		r.Expect(name, "FUNCTION", "LOAD", "#!lua name="+name+"\nredis.register_function('"+name+"', function(keys) return redis.call('STRLEN', keys[1]) end)")
@@ -94,7 +97,7 @@ func TestDumpsAreExchangedWithRedis(t *testing.T) {
 	c.Expect(fmt.Sprint(len(keys)), "DBSIZE")
 	for _, key := range keys {
 		if got, want := c.Call("DEBUG", "DIGEST-VALUE", key), r.Call("DEBUG", "DIGEST-VALUE", key); got != want {
-			t.Errorf("%s has come as another value: %s, want %s", key, got, want)
+			t.Errorf("%s has digest %s, want %s", key, got, want)
 		}
 	}
 	c.Expect("4", "FCALL", "one", "1", "ends")
@@ -113,27 +116,8 @@ func TestDumpsAreExchangedWithRedis(t *testing.T) {
 		if out, err := exec.Command("redis-check-rdb", filepath.Join(dir, "dump.rdb")).CombinedOutput(); err != nil {
 			t.Errorf("redis-check-rdb: %v\n%s", err, out)
 		}
-		back, _ := redisIn(t, dir)
+		back, _ := startRedisIn(t, dir)
 		back.Expect(digest, "DEBUG", "DIGEST")
 		back.Expect("4", "FCALL", "two", "1", "ends")
 	}
-}
-
-// TestSavesThatFailAreTold has SAVE and the log say why there is no file.
-func TestSavesThatFailAreTold(t *testing.T) {
-	p := start(t, t.TempDir(), "--dbfilename", "data-000001.wal")
-	c := servertest.Dial(t, p.address())
-	if got := c.Call("SAVE"); !strings.Contains(got, "dbfilename has to be another") {
-		t.Errorf("SAVE over the node's own log: %q", got)
-	}
-	c.Expect("OK", "CONFIG", "SET", "dbfilename", "other.rdb")
-	c.Expect("OK", "SAVE")
-	if _, err := os.Stat(filepath.Join(p.dir, "other.rdb")); err != nil {
-		t.Error(err)
-	}
-	if got := c.Call("CONFIG", "SET", "dbfilename", "../dump.rdb"); !strings.Contains(got, "can't be a path") {
-		t.Errorf("a path: %q", got)
-	}
-	c.Expect("OK", "CONFIG", "SET", "dbfilename", "")
-	c.Expect("OK", "SAVE") // which waits for the log alone
 }

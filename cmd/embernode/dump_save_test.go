@@ -1,3 +1,5 @@
+//go:build long
+
 package main
 
 import (
@@ -22,7 +24,7 @@ func TestSaveIgnoresClientLimits(t *testing.T) {
 				t.Parallel()
 				dir := t.TempDir()
 				args := []string{"--cluster-init", "--loop", loop, "--appendonly", "no", "--save", "3600", "1"}
-				p, c := loaded(t, dir, args...)
+				p, c := startAndDial(t, dir, args...)
 				for i := range 8 {
 					c.Expect("OK", "SET", fmt.Sprint(i), strings.Repeat("x", 1<<20))
 				}
@@ -34,7 +36,7 @@ func TestSaveIgnoresClientLimits(t *testing.T) {
 				if code := p.stop(syscall.SIGTERM); code != 0 {
 					t.Fatalf("exit status %d:\n%s", code, p.log)
 				}
-				_, c = loaded(t, dir, args...)
+				_, c = startAndDial(t, dir, args...)
 				c.Expect("8", "DBSIZE")
 				if name != "pause" {
 					c.Expect("changed after SAVE", "GET", "0")

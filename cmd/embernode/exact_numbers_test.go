@@ -8,9 +8,11 @@ import (
 	"github.com/ember-cluster/ember/internal/server/servertest"
 )
 
-// Clients may keep any integer that the node tells of itself in a floating-point number: from 2^53 on that would be another one.
+// Every integer that a node reports about itself is below 2^53, because some clients store integers
+// as floats.
 func TestNumbersAreExactInFloatingPoint(t *testing.T) {
-	c := servertest.Dial(t, serving(t).address())
+	t.Parallel()
+	c := servertest.Dial(t, startWithAllSlots(t).address())
 	for i := range 100 {
 		c.Expect("OK", "SET", strconv.Itoa(i), "v", "EX", "1000")
 	}
@@ -27,7 +29,7 @@ func TestNumbersAreExactInFloatingPoint(t *testing.T) {
 		}
 		for _, match := range found {
 			if n, err := strconv.ParseUint(match[1], 10, 64); err != nil || n >= 1<<53 {
-				t.Errorf("%v tells %s", command, match[1])
+				t.Errorf("%v reports %s", command, match[1])
 			}
 		}
 	}

@@ -10,8 +10,9 @@ import (
 	"github.com/ember-cluster/ember/internal/server/servertest"
 )
 
-// TestExportOfARunningNode has another node begin with what the command has written.
+// A new node loads the file that export-rdb wrote from a running node.
 func TestExportOfARunningNode(t *testing.T) {
+	t.Parallel()
 	p := start(t, t.TempDir(), "--cluster-init")
 	c := servertest.Dial(t, p.address())
 	awaitServed(t, c)
@@ -28,12 +29,12 @@ func TestExportOfARunningNode(t *testing.T) {
 	other := start(t, dir, "--cluster-init")
 	servertest.Dial(t, other.address()).Expect("499", "DBSIZE")
 	_, stderr, _ = runOnce(t, "export-rdb", "--dir", p.dir, file)
-	oneLine(t, stderr, file, "exists")
+	expectError(t, stderr, file, "exists")
 	_, stderr, _ = runOnce(t, "export-rdb", "--dir", filepath.Join(dir, "none"), filepath.Join(dir, "new"))
-	oneLine(t, stderr, "there is no node in")
+	expectError(t, stderr, "there is no node in")
 	empty := t.TempDir()
 	_, stderr, _ = runOnce(t, "export-rdb", "--dir", empty, filepath.Join(dir, "new"))
-	oneLine(t, stderr, "the node in "+empty+" has no keys on disk")
+	expectError(t, stderr, "the node in "+empty+" has no keys on disk")
 	if _, err := os.Stat(filepath.Join(dir, "new")); err == nil {
 		t.Error("a file is left over")
 	}

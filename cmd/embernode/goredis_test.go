@@ -13,24 +13,25 @@ import (
 )
 
 func TestGoRedisPubSub(t *testing.T) {
+	t.Parallel()
 	servertest.ForEachDriver(t, func(t *testing.T, loop string) {
-		p := serving(t, "--loop", loop)
+		p := startWithAllSlots(t, "--loop", loop)
 		for _, protocol := range []int{2, 3} {
 			c := redis.NewClusterClient(&redis.ClusterOptions{Addrs: []string{p.address()}, Protocol: protocol})
-			hearAll(t, c)
+			checkDelivery(t, c)
 			c.Close()
 		}
 	})
 }
 
-// hearAll has messages delivered to listeners of a channel, of a pattern, and of a sharded channel.
-func hearAll(t *testing.T, c *redis.ClusterClient) {
+// checkDelivery publishes to subscribers of a channel, a pattern and a sharded channel.
+func checkDelivery(t *testing.T, c *redis.ClusterClient) {
 	t.Helper()
 	ctx := t.Context()
 	all := []*redis.PubSub{c.Subscribe(ctx, "news"), c.PSubscribe(ctx, "n?ws"), c.SSubscribe(ctx, "shard")}
 	for _, s := range all {
 		defer s.Close()
-		if _, err := s.Receive(ctx); err != nil { // that it is subscribed
+		if _, err := s.Receive(ctx); err != nil { // the confirmation
 			t.Fatal(err)
 		}
 	}
@@ -53,30 +54,31 @@ func hearAll(t *testing.T, c *redis.ClusterClient) {
 	}
 }
 
-// TestGoRedisTransactions raises a counter from many clients by WATCH, MULTI and EXEC in one pipeline each: no raise is lost.
+// Concurrent clients increment a counter with WATCH, MULTI and EXEC, and no increment is lost.
 func TestGoRedisTransactions(t *testing.T) {
+	t.Parallel()
 	servertest.ForEachDriver(t, func(t *testing.T, loop string) {
 		ctx := t.Context()
-		p := serving(t, "--loop", loop)
+		p := startWithAllSlots(t, "--loop", loop)
 		c := redis.NewClusterClient(&redis.ClusterOptions{Addrs: []string{p.address()}})
 		defer c.Close()
-		const clients, raises = 8, 25
+		const clients, increments = 8, 25
 		done := make(chan error)
 		for range clients {
-			go func() { done <- raise(ctx, c, raises) }()
+			go func() { done <- increment(ctx, c, increments) }()
 		}
 		for range clients {
 			if err := <-done; err != nil {
 				t.Error(err)
 			}
 		}
-		if got, err := c.Get(ctx, "counter").Int(); got != clients*raises || err != nil {
-			t.Errorf("%d, %v, want %d", got, err, clients*raises)
+		if got, err := c.Get(ctx, "counter").Int(); got != clients*increments || err != nil {
+			t.Errorf("%d, %v, want %d", got, err, clients*increments)
 		}
 		results, err := c.TxPipelined(ctx, func(pipe redis.Pipeliner) error {
 			pipe.Set(ctx, "{t}a", "1", 0)
 			pipe.Incr(ctx, "{t}a")
-			pipe.LPush(ctx, "{t}a", "x") // of a type, or unknown: an error of this one command
+			pipe.LPush(ctx, "{t}a", "x") // fails, but does not abort the transaction
 			return nil
 		})
 		if len(results) != 3 || results[2].Err() == nil || err == nil {
@@ -85,8 +87,8 @@ func TestGoRedisTransactions(t *testing.T) {
 	})
 }
 
-// raise adds 1 to a counter so many times.
-func raise(ctx context.Context, c *redis.ClusterClient, times int) error {
+// increment adds 1 to the counter the given number of times.
+func increment(ctx context.Context, c *redis.ClusterClient, times int) error {
 	for done := 0; done < times; {
 		err := c.Watch(ctx, func(tx *redis.Tx) error {
 			value, err := tx.Get(ctx, "counter").Int()

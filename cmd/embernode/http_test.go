@@ -10,8 +10,9 @@ import (
 	"github.com/ember-cluster/ember/internal/server/servertest"
 )
 
-// TestAPageOnTheWebCannotWrite sends a request as a browser does, by each way to a node.
-func TestAPageOnTheWebCannotWrite(t *testing.T) {
+// Commands in the body of an HTTP request are not executed, on any kind of listener.
+func TestHTTPRequestCannotWrite(t *testing.T) {
+	t.Parallel()
 	servertest.ForEachDriver(t, func(t *testing.T, loop string) {
 		a, ports, path := servertest.NewAuthority(t), servertest.FreePorts(t, 2), filepath.Join(t.TempDir(), "sock")
 		p := start(t, t.TempDir(), append(a.Flags(ports[1]), "--port", fmt.Sprint(ports[0]), "--loop", loop, "--unixsocket", path, "--cluster-init")...)
@@ -29,6 +30,6 @@ func TestAPageOnTheWebCannotWrite(t *testing.T) {
 			c.ExpectEOF()
 			own.Expect("1", "GET", "key")
 		}
-		servertest.Await(t, "the log tells", func() bool { return strings.Contains(p.log.String(), "SECURITY ATTACK") })
+		servertest.Await(t, "the attack is logged", func() bool { return strings.Contains(p.log.String(), "SECURITY ATTACK") })
 	})
 }

@@ -13,7 +13,7 @@ func main() {
 	os.Exit(run(os.Args[1:], os.Stdout, os.Stderr))
 }
 
-// subcommands are the tools, by name. Each returns the exit status.
+// subcommands maps each subcommand to its function, which returns the exit status.
 var subcommands = map[string]func(args []string, stdout, stderr io.Writer) int{
 	"dev":        tools.Dev,
 	"recover":    tools.Recover,
@@ -23,7 +23,7 @@ var subcommands = map[string]func(args []string, stdout, stderr io.Writer) int{
 	"drain":      tools.Drain,
 }
 
-// run runs a tool or a node, and returns the exit status.
+// run runs a subcommand or a node, and returns the exit status.
 func run(args []string, stdout, stderr io.Writer) int {
 	if len(args) > 0 {
 		if subcommand := subcommands[args[0]]; subcommand != nil {

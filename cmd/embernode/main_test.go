@@ -10,23 +10,23 @@ import (
 )
 
 func TestHelpAndVersion(t *testing.T) {
-	var out, complaint strings.Builder
-	if code := run([]string{"--help"}, &out, &complaint); code != 0 || complaint.Len() > 0 {
-		t.Errorf("--help: exit status %d, %s", code, &complaint)
+	var out, stderr strings.Builder
+	if code := run([]string{"--help"}, &out, &stderr); code != 0 || stderr.Len() > 0 {
+		t.Errorf("--help: exit status %d, %s", code, &stderr)
 	}
 	if !strings.Contains(out.String(), "--port") {
 		t.Errorf("--help does not list --port:\n%s", &out)
 	}
 	for _, word := range []string{"--version", "-v", "version"} {
 		out.Reset()
-		if code := run([]string{word}, &out, &complaint); code != 0 || !strings.HasPrefix(out.String(), "embernode "+core.Version+" go") {
+		if code := run([]string{word}, &out, &stderr); code != 0 || !strings.HasPrefix(out.String(), "embernode "+core.Version+" go") {
 			t.Errorf("%s: exit status %d, %s", word, code, &out)
 		}
 	}
 }
 
 func TestHelpNamesTheOtherCommands(t *testing.T) {
-	_, others, _ := strings.Cut(subcommandSays(t, "--help"), "ommands, each")
+	_, others, _ := strings.Cut(subcommandOutput(t, "--help"), "ommands, each")
 	others, _, _ = strings.Cut(others, "\n\n")
 	for name := range subcommands {
 		if !strings.Contains(others, name) {
@@ -37,8 +37,8 @@ func TestHelpNamesTheOtherCommands(t *testing.T) {
 
 var errPlanted = errors.New("planted")
 
-func TestComplaintIsOneLine(t *testing.T) {
+func TestFatalErrorIsOneLine(t *testing.T) {
 	var b strings.Builder
 	logging.PrintFatal(&b, errors.Join(errPlanted, errPlanted))
-	oneLine(t, b.String(), "planted; planted")
+	expectError(t, b.String(), "planted; planted")
 }

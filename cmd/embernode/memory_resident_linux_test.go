@@ -1,4 +1,4 @@
-//go:build !race
+//go:build long && !race
 
 package main
 
@@ -11,8 +11,10 @@ import (
 	"github.com/ember-cluster/ember/internal/server/servertest"
 )
 
-// Whoever deletes much sees it in the process's size soon, as with Redis. What the race detector keeps of each byte stays, so this is not for it.
-func TestMemoryIsGivenBack(t *testing.T) {
+// The process shrinks soon after large keys are deleted, as Redis does. The race detector never
+// releases its shadow memory, so this file is not built with it.
+func TestMemoryIsReleased(t *testing.T) {
+	t.Parallel()
 	p := start(t, t.TempDir(), "--cluster-init")
 	c := servertest.Dial(t, fmt.Sprint("127.0.0.1:", p.port))
 	servertest.Await(t, "the cluster", func() bool { return strings.Contains(c.Call("CLUSTER", "INFO"), "cluster_state:ok") })
@@ -32,7 +34,8 @@ func TestMemoryIsGivenBack(t *testing.T) {
 	megabyte := strings.Repeat("x", 1<<20)
 	for _, clear := range [][]string{{"DEL", "{k}1", "{k}2", "{k}3"}, {"FLUSHALL"}} {
 		for i := range 3 {
-			for offset := 31 << 20; offset >= 0; offset -= 1 << 20 { // zeros alone would take no memory
+			// zero pages would not be resident
+			for offset := 31 << 20; offset >= 0; offset -= 1 << 20 {
 				c.Expect("33554432", "SETRANGE", fmt.Sprint("{k}", i+1), fmt.Sprint(offset), megabyte)
 			}
 		}
@@ -40,6 +43,6 @@ func TestMemoryIsGivenBack(t *testing.T) {
 			t.Fatalf("%d MB for three strings of 32 MB", full)
 		}
 		c.Call(clear...)
-		servertest.Await(t, "what was freed goes back to the system", func() bool { return resident() <= 64 })
+		servertest.Await(t, "freed memory returns to the system", func() bool { return resident() <= 64 })
 	}
 }

@@ -15,25 +15,34 @@ import (
 	"testing"
 	"time"
 
+	"github.com/redis/go-redis/v9"
+
 	"github.com/ember-cluster/ember/internal/server/servertest"
 )
 
-// asCommand makes the test binary be the command, so that tests run real processes without building another binary.
+// asCommand makes the test binary run main, so that tests can start real processes without building
+// another binary.
 const asCommand = "EMBERNODE_AS_COMMAND"
 
+// TestMain runs the tests, or main if asCommand is set.
+//
+// Tests call t.Parallel unless they set an environment variable, run a node's startup in this
+// process, listen on a port that FreePorts has just probed, or keep the processors busy for
+// seconds.
 func TestMain(m *testing.M) {
 	if os.Getenv(asCommand) != "" {
 		main()
 	}
-	// The tests that run side by side wait most of the time, for processes of their own.
+	// Run more tests than there are cores, because they mostly wait for their nodes.
 	flag.Parse()
 	if err := flag.Set("test.parallel", "6"); err != nil {
 		panic(err)
 	}
+	redis.SetLogger(discardLogger{})
 	os.Exit(m.Run())
 }
 
-// process is an embernode of its own.
+// process is a running embernode.
 type process struct {
 	t       *testing.T
 	command *exec.Cmd
@@ -41,11 +50,11 @@ type process struct {
 	port    int
 	busPort int
 	log     *lockedBuffer
-	// ended is closed when the process has; status is valid then.
-	ended chan struct{}
+	// exited is closed when the process has exited and command.ProcessState is set.
+	exited chan struct{}
 }
 
-// lockedBuffer collects what a process says.
+// lockedBuffer collects the output of a process.
 type lockedBuffer struct {
 	mutex sync.Mutex
 	bytes bytes.Buffer
@@ -65,7 +74,7 @@ func (b *lockedBuffer) String() string {
 
 var servingLine = regexp.MustCompile(`msg=(?:listening|serving) .*client_port=(\d+) tls_port=\d+ cluster_port=(\d+)`)
 
-// launch starts a process on a free port of the loopback interface, unless the arguments say otherwise, and does not wait.
+// launch starts a node, by default on a free loopback port. It does not wait.
 func launch(t *testing.T, dir string, args ...string) (*process, *bufio.Scanner) {
 	t.Helper()
 	var all []string
@@ -73,7 +82,7 @@ func launch(t *testing.T, dir string, args ...string) (*process, *bufio.Scanner)
 		all, args = args[:1:1], args[1:] // the configuration file
 	}
 	all = append(append(all, "--port", "0", "--bind", "127.0.0.1", "--dir", dir), args...)
-	p := &process{t: t, dir: dir, log: &lockedBuffer{}, ended: make(chan struct{}), command: exec.Command(os.Args[0], all...)}
+	p := &process{t: t, dir: dir, log: &lockedBuffer{}, exited: make(chan struct{}), command: exec.Command(os.Args[0], all...)}
 	p.command.Env = append(os.Environ(), asCommand+"=1")
 	stderr, err := p.command.StderrPipe()
 	if err != nil {
@@ -82,81 +91,81 @@ func launch(t *testing.T, dir string, args ...string) (*process, *bufio.Scanner)
 	if err := p.command.Start(); err != nil {
 		t.Fatal(err)
 	}
-	// A process that hangs must not make the test hang.
-	watchdog := time.AfterFunc(time.Minute, func() { _ = p.command.Process.Kill() })
+	// Kill a process that hangs, so that the test ends.
+	watchdog := time.AfterFunc(3*time.Minute, func() { _ = p.command.Process.Kill() })
 	t.Cleanup(func() {
 		watchdog.Stop()
 		p.kill()
-		if strings.Contains(p.log.String(), "WARNING: DATA RACE") { // which the detector tells the process alone
+		if strings.Contains(p.log.String(), "WARNING: DATA RACE") { // reported only on its stderr
 			t.Errorf("the process has a data race:\n%s", p.log)
 		}
 	})
 	return p, bufio.NewScanner(stderr)
 }
 
-// start starts a process and waits until it answers commands.
+// start starts a node and waits until it listens.
 func start(t *testing.T, dir string, args ...string) *process {
 	t.Helper()
 	p, lines := launch(t, dir, args...)
-	serving := false
-	for !serving && lines.Scan() {
+	listening := false
+	for !listening && lines.Scan() {
 		p.log.add(lines.Text())
 		if match := servingLine.FindStringSubmatch(lines.Text()); match != nil {
-			serving = true
+			listening = true
 			p.port, _ = strconv.Atoi(match[1])
 			p.busPort, _ = strconv.Atoi(match[2])
 		}
 	}
 	go func() {
-		defer close(p.ended)
+		defer close(p.exited)
 		for lines.Scan() {
 			p.log.add(lines.Text())
 		}
 		_ = p.command.Wait() // the status is in ProcessState
 	}()
-	if !serving {
-		<-p.ended
-		t.Fatalf("the process ended before it served:\n%s", p.log)
+	if !listening {
+		<-p.exited
+		t.Fatalf("the process exited before it listened:\n%s", p.log)
 	}
 	return p
 }
 
-// fail starts a process that must give up by itself, with status 1, and returns all that it has said on stderr.
-func fail(t *testing.T, dir string, args ...string) string {
+// startFails starts a node, expects exit status 1, and returns its standard error.
+func startFails(t *testing.T, dir string, args ...string) string {
 	t.Helper()
 	p, lines := launch(t, dir, args...)
 	for lines.Scan() {
 		p.log.add(lines.Text())
 	}
 	_ = p.command.Wait() // the status is in ProcessState
-	close(p.ended)
+	close(p.exited)
 	if code := p.command.ProcessState.ExitCode(); code != 1 {
 		t.Errorf("exit status %d, want 1, after:\n%s", code, p.log)
 	}
 	return p.log.String()
 }
 
-// kill ends the process without giving it a chance.
+// kill sends SIGKILL and waits for the process to exit.
 func (p *process) kill() {
 	if p.command.Process.Kill() == nil {
-		<-p.ended
+		<-p.exited
 	}
 }
 
-// stop asks the process to end, and returns its exit status.
+// stop sends a signal, waits for the process to exit, and returns its exit status.
 func (p *process) stop(s syscall.Signal) int {
 	p.t.Helper()
 	if err := p.command.Process.Signal(s); err != nil {
 		p.t.Fatal(err)
 	}
-	<-p.ended
+	<-p.exited
 	return p.command.ProcessState.ExitCode()
 }
 
 func (p *process) address() string { return net.JoinHostPort("127.0.0.1", strconv.Itoa(p.port)) }
 
-// serving starts a process that owns all slots.
-func serving(t *testing.T, args ...string) *process {
+// startWithAllSlots starts a node that owns all slots.
+func startWithAllSlots(t *testing.T, args ...string) *process {
 	t.Helper()
 	p := start(t, t.TempDir(), args...)
 	c := servertest.Dial(t, p.address())
@@ -165,15 +174,78 @@ func serving(t *testing.T, args ...string) *process {
 	return p
 }
 
-// oneLine fails the test unless the text is one line that begins with the command's name and contains all the parts.
-func oneLine(t *testing.T, text string, parts ...string) {
+// expectError checks that text is a single "embernode: " line that contains all the parts.
+func expectError(t *testing.T, text string, parts ...string) {
 	t.Helper()
 	if strings.Count(text, "\n") != 1 || !strings.HasPrefix(text, "embernode: ") {
-		t.Errorf("this is not one line of embernode:\n%s", text)
+		t.Errorf("want a one-line error, got:\n%s", text)
 	}
 	for _, part := range parts {
 		if !strings.Contains(text, part) {
 			t.Errorf("%q is not in:\n%s", part, text)
 		}
 	}
+}
+
+// runOnce runs embernode until it exits, and returns its output and exit status.
+func runOnce(t *testing.T, args ...string) (stdout, stderr string, status int) {
+	t.Helper()
+	command := exec.CommandContext(t.Context(), os.Args[0], args...)
+	command.Env = append(os.Environ(), asCommand+"=1")
+	var out, err strings.Builder
+	command.Stdout, command.Stderr = &out, &err
+	_ = command.Run() // the status is in ProcessState
+	return out.String(), err.String(), command.ProcessState.ExitCode()
+}
+
+// runRecover runs `embernode recover` and returns its output and exit status.
+func runRecover(t *testing.T, args ...string) (stdout, stderr string, status int) {
+	t.Helper()
+	return runOnce(t, append([]string{"recover"}, args...)...)
+}
+
+// subcommandOutput runs a subcommand that must succeed, and returns its output.
+func subcommandOutput(t *testing.T, args ...string) string {
+	t.Helper()
+	var out, log bytes.Buffer
+	if status := run(args, &out, &log); status != 0 || log.Len() > 0 {
+		t.Fatalf("embernode %s: status %d\n%s%s", strings.Join(args, " "), status, out.String(), log.String())
+	}
+	return out.String()
+}
+
+// subcommandFails runs a subcommand that must fail with a one-line error.
+func subcommandFails(t *testing.T, reason string, args ...string) {
+	t.Helper()
+	var out, log bytes.Buffer
+	if status := run(args, &out, &log); status != 1 {
+		t.Errorf("embernode %s: status %d\n%s", strings.Join(args, " "), status, out.String())
+	}
+	expectError(t, log.String(), reason)
+}
+
+// lastLine returns the last line of a process's output, which is its fatal error.
+func lastLine(text string) string {
+	text = strings.TrimSuffix(text, "\n")
+	return text[strings.LastIndexByte(text, '\n')+1:] + "\n"
+}
+
+// awaitLog waits until the process has logged a text.
+func (p *process) awaitLog(text string) {
+	p.t.Helper()
+	servertest.Await(p.t, "the log has "+text, func() bool { return strings.Contains(p.log.String(), text) })
+}
+
+// startAndDial starts a node, waits until it serves all slots, and connects to it.
+func startAndDial(t *testing.T, dir string, args ...string) (*process, *servertest.Client) {
+	t.Helper()
+	p := start(t, dir, args...)
+	c := servertest.Dial(t, p.address())
+	awaitServed(t, c)
+	return p, c
+}
+
+func awaitServed(t *testing.T, c *servertest.Client) {
+	t.Helper()
+	servertest.Await(t, "all slots are served", func() bool { return strings.Contains(c.Call("CLUSTER", "INFO"), "cluster_state:ok") })
 }

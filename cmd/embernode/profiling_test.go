@@ -13,6 +13,7 @@ import (
 var profilesLine = regexp.MustCompile(`msg="profiles are served" address=(\S+)`)
 
 func TestProfiles(t *testing.T) {
+	t.Parallel()
 	p := start(t, t.TempDir(), "--pprof", "127.0.0.1:0")
 	match := profilesLine.FindStringSubmatch(p.log.String())
 	if match == nil {
@@ -28,19 +29,19 @@ func TestProfiles(t *testing.T) {
 		"allocs?debug=1":      "heap profile:",
 		"threadcreate?debug=": "\x1f\x8b",
 	} {
-		answer, err := http.Get("http://" + match[1] + "/debug/pprof/" + path)
+		response, err := http.Get("http://" + match[1] + "/debug/pprof/" + path)
 		if err != nil {
 			t.Fatal(err)
 		}
-		body, err := io.ReadAll(answer.Body)
-		answer.Body.Close()
+		body, err := io.ReadAll(response.Body)
+		response.Body.Close()
 		if err != nil || !strings.Contains(string(body), want) {
 			t.Errorf("%q: %v, %.100q", path, err, body)
 		}
 	}
 	servertest.Dial(t, p.address()).Expect("PONG", "PING")
-	oneLine(t, fail(t, t.TempDir(), "--pprof", match[1]), "pprof", "address already in use")
+	expectError(t, startFails(t, t.TempDir(), "--pprof", match[1]), "pprof", "address already in use")
 	for _, address := range []string{"0.0.0.0:6060", "10.0.0.1:6060", "6060", "localhost:6060"} {
-		oneLine(t, fail(t, t.TempDir(), "--pprof", address), "address of the loopback interface")
+		expectError(t, startFails(t, t.TempDir(), "--pprof", address), "address of the loopback interface")
 	}
 }

@@ -1,9 +1,9 @@
+//go:build long
+
 package main
 
 import (
 	"fmt"
-	"os"
-	"os/exec"
 	"strings"
 	"syscall"
 	"testing"
@@ -11,25 +11,9 @@ import (
 	"github.com/ember-cluster/ember/internal/server/servertest"
 )
 
-// recoverCluster runs `embernode recover` and returns what it says and its exit status.
-func recoverCluster(t *testing.T, args ...string) (stdout, stderr string, status int) {
-	t.Helper()
-	return runOnce(t, append([]string{"recover"}, args...)...)
-}
-
-// runOnce runs embernode to its end, and returns what it says and its exit status.
-func runOnce(t *testing.T, args ...string) (stdout, stderr string, status int) {
-	t.Helper()
-	command := exec.CommandContext(t.Context(), os.Args[0], args...)
-	command.Env = append(os.Environ(), asCommand+"=1")
-	var out, err strings.Builder
-	command.Stdout, command.Stderr = &out, &err
-	_ = command.Run() // the status is in ProcessState
-	return out.String(), err.String(), command.ProcessState.ExitCode()
-}
-
-// TestRecover loses two of three voters for good. The third cannot change anything, until an operator says that it decides alone.
-// Then all goes on, in a new generation: a lost voter that comes back follows, and one that was forgotten meanwhile does not come back.
+// After two of three voters are lost, the third cannot change the configuration until recover makes
+// it the only voter of a new generation. A lost voter that returns adopts that generation, unless
+// it was forgotten meanwhile.
 func TestRecover(t *testing.T) {
 	t.Parallel()
 	ports := servertest.FreePorts(t, 3)
@@ -52,28 +36,28 @@ func TestRecover(t *testing.T) {
 	var ids []string
 	for _, p := range nodes {
 		other := servertest.Dial(t, p.address())
-		servertest.Await(t, "all nodes know of the voters", func() bool { return other.InfoField("cluster", "cluster_voters") == "3" })
+		servertest.Await(t, "all nodes know the voters", func() bool { return other.InfoField("cluster", "cluster_voters") == "3" })
 		ids = append(ids, other.Call("CLUSTER", "MYID"))
 	}
-	servertest.Await(t, "all slots are there", func() bool { return strings.Contains(c.Call("CLUSTER", "INFO"), "cluster_state:ok") })
+	servertest.Await(t, "all slots are served", func() bool { return strings.Contains(c.Call("CLUSTER", "INFO"), "cluster_state:ok") })
 	before := c.Call("CLUSTER", "NODES")
 
-	_, stderr, status := recoverCluster(t, "--yes", dirs[0])
-	oneLine(t, stderr, "in use by another process")
+	_, stderr, status := runRecover(t, "--yes", dirs[0])
+	expectError(t, stderr, "in use by another process")
 	if status != 1 {
-		t.Errorf("exit status %d for a node that runs", status)
+		t.Errorf("exit status %d for a running node", status)
 	}
 	nodes[1].kill()
 	nodes[2].kill()
 	if got := c.Call("CLUSTER", "DELSLOTS", "7"); !strings.HasPrefix(got, "ERR The change of the configuration was not decided") {
-		t.Errorf("without a quorum a change is answered by %q", got)
+		t.Errorf("without a quorum a change got %q", got)
 	}
 	if code := nodes[0].stop(syscall.SIGTERM); code != 0 {
 		t.Errorf("exit status %d", code)
 	}
 
-	refuseToRecover(t, dirs)
-	stdout, stderr, status := recoverCluster(t, "--yes", dirs[0])
+	checkRecoverRefusals(t, dirs)
+	stdout, stderr, status := runRecover(t, "--yes", dirs[0])
 	if status != 0 || !strings.Contains(stdout, "DONE. "+ids[0]+" decides alone now, in generation 2.") {
 		t.Fatalf("status %d:\n%s%s", status, stdout, stderr)
 	}
@@ -89,42 +73,43 @@ func TestRecover(t *testing.T) {
 	}
 	servertest.Await(t, "a lost node can be forgotten", func() bool { return c.Call("CLUSTER", "FORGET", ids[2]) == "OK" })
 
-	// One that is still a member follows. One that is none is told so: it is a cluster of its own then, and may come again.
+	// A returning member adopts the new generation. A forgotten node becomes a cluster of its own
+	// and can join again.
 	nodes[1] = start(t, dirs[1], args(1)...)
 	follower := servertest.Dial(t, nodes[1].address())
-	servertest.Await(t, "it follows", func() bool { return follower.InfoField("cluster", "cluster_config_generation") == "2" })
+	servertest.Await(t, "the member adopts the new generation", func() bool { return follower.InfoField("cluster", "cluster_config_generation") == "2" })
 	follower.Expect("OK", "CLUSTER", "ADDSLOTS", "7")
 	nodes[2] = start(t, dirs[2], args(2)[:4]...)
-	stranger := servertest.Dial(t, nodes[2].address())
-	servertest.Await(t, "the forgotten node is alone", func() bool { return strings.Contains(stranger.Call("CLUSTER", "INFO"), "cluster_known_nodes:1\r") })
+	outsider := servertest.Dial(t, nodes[2].address())
+	servertest.Await(t, "the forgotten node is alone", func() bool { return strings.Contains(outsider.Call("CLUSTER", "INFO"), "cluster_known_nodes:1\r") })
 	if got := c.Call("CLUSTER", "NODES"); strings.Contains(got, ids[2]) {
 		t.Errorf("the forgotten node is back:\n%s", got)
 	}
-	stranger.Expect("OK", "CLUSTER", "MEET", "127.0.0.1", fmt.Sprint(ports[0]))
-	servertest.Await(t, "it may come again", func() bool { return strings.Contains(c.Call("CLUSTER", "NODES"), ids[2]) })
-	if got := stranger.InfoField("cluster", "cluster_config_generation"); got != "2" {
-		t.Errorf("it came into generation %s", got)
+	outsider.Expect("OK", "CLUSTER", "MEET", "127.0.0.1", fmt.Sprint(ports[0]))
+	servertest.Await(t, "the forgotten node joins again", func() bool { return strings.Contains(c.Call("CLUSTER", "NODES"), ids[2]) })
+	if got := outsider.InfoField("cluster", "cluster_config_generation"); got != "2" {
+		t.Errorf("it joined generation %s", got)
 	}
 }
 
-// refuseToRecover tries what must not be done.
-func refuseToRecover(t *testing.T, dirs []string) {
+// checkRecoverRefusals checks the cases in which recover must refuse.
+func checkRecoverRefusals(t *testing.T, dirs []string) {
 	t.Helper()
-	stdout, stderr, status := recoverCluster(t, dirs[0])
-	oneLine(t, stderr, "nothing was changed: give --yes to do this")
+	stdout, stderr, status := runRecover(t, dirs[0])
+	expectError(t, stderr, "nothing was changed: give --yes to do this")
 	if status != 1 || !strings.Contains(stdout, "IS BEGUN ANEW") || !strings.Contains(stdout, "FOR GOOD") {
 		t.Errorf("status %d:\n%s", status, stdout)
 	}
-	_, stderr, _ = recoverCluster(t, "--yes", dirs[0], dirs[1])
-	oneLine(t, stderr, "nothing is lost: 2 of 3 voters are here")
-	_, stderr, _ = recoverCluster(t, "--yes", t.TempDir())
-	oneLine(t, stderr, "there is no node in")
+	_, stderr, _ = runRecover(t, "--yes", dirs[0], dirs[1])
+	expectError(t, stderr, "nothing is lost: 2 of 3 voters are here")
+	_, stderr, _ = runRecover(t, "--yes", t.TempDir())
+	expectError(t, stderr, "there is no node in")
 	other := t.TempDir()
 	start(t, other).stop(syscall.SIGTERM)
-	_, stderr, _ = recoverCluster(t, "--yes", dirs[0], other)
-	oneLine(t, stderr, "are of two clusters")
-	_, stderr, _ = recoverCluster(t, "--yes", other)
-	oneLine(t, stderr, "nothing is lost: 1 of 1 voters are here")
+	_, stderr, _ = runRecover(t, "--yes", dirs[0], other)
+	expectError(t, stderr, "are of two clusters")
+	_, stderr, _ = runRecover(t, "--yes", other)
+	expectError(t, stderr, "nothing is lost: 1 of 1 voters are here")
 }
 
 // epochOf returns the epoch that CLUSTER NODES has for a node.

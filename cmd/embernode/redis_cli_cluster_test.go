@@ -1,3 +1,5 @@
+//go:build long
+
 package main
 
 import (
@@ -18,7 +20,7 @@ type managed struct {
 	nodes     []*servertest.Client
 }
 
-// manage starts nodes and makes a cluster of them, unless there is no redis-cli: then it returns nil.
+// manage starts nodes and joins them with redis-cli. It returns nil if redis-cli is missing.
 func manage(t *testing.T, size int) *managed {
 	t.Helper()
 	path, err := exec.LookPath("redis-cli")
@@ -41,7 +43,7 @@ func manage(t *testing.T, size int) *managed {
 	return m
 }
 
-// run runs redis-cli --cluster, which has to say something and must not fail, and returns all that it says.
+// run runs redis-cli --cluster, which must succeed and print want, and returns its output.
 func (m *managed) run(want string, args ...string) string {
 	m.t.Helper()
 	command := exec.CommandContext(m.t.Context(), m.cli, append([]string{"--cluster"}, args...)...)
@@ -53,7 +55,7 @@ func (m *managed) run(want string, args ...string) string {
 	return string(out)
 }
 
-// agree waits until all nodes say the same of the slots, which redis-cli takes for granted.
+// agree waits until all nodes report the same slots, which redis-cli requires.
 func (m *managed) agree() {
 	m.t.Helper()
 	servertest.Await(m.t, "all nodes agree", func() bool {
@@ -79,7 +81,7 @@ func (m *managed) slotsOf(node int) int {
 			}
 		}
 	}
-	m.t.Fatalf("redis-cli --cluster info does not tell the slots of node %d", node)
+	m.t.Fatalf("redis-cli --cluster info does not list the slots of node %d", node)
 	return 0
 }
 
@@ -144,8 +146,9 @@ func TestRedisCLIFixes(t *testing.T) {
 	}
 }
 
-// Each tool runs right behind the one before, at any node: whoever has answered OK has seen to it that all know.
-func TestRedisCLIGoesOnAtOnce(t *testing.T) {
+// Each redis-cli command runs right after the previous one, on a different node. This works because
+// a node replies OK only after all nodes have the change.
+func TestRedisCLICommandsBackToBack(t *testing.T) {
 	t.Parallel()
 	m := manage(t, 5)
 	if m == nil {
@@ -169,8 +172,9 @@ func TestRedisCLIGoesOnAtOnce(t *testing.T) {
 	}
 }
 
-// The slots of a node that is lost for good go to those that are there, if an operator says so.
+// redis-cli --cluster fix reassigns the slots of a node that is permanently lost.
 func TestRedisCLIReplacesALostNode(t *testing.T) {
+	t.Parallel()
 	if !hasTool(t, "redis-cli") {
 		return
 	}
@@ -179,12 +183,13 @@ func TestRedisCLIReplacesALostNode(t *testing.T) {
 	for _, p := range processes {
 		m.nodes = append(m.nodes, servertest.Dial(t, p.address()))
 	}
-	m.nodes[2].Expect("OK", "CLUSTER", "DELSLOTSRANGE", "10922", "16379") // so that few are left
+	// leave it only four slots
+	m.nodes[2].Expect("OK", "CLUSTER", "DELSLOTSRANGE", "10922", "16379")
 	m.nodes[0].Expect("OK", "CLUSTER", "ADDSLOTSRANGE", "10922", "16379")
 	m.nodes[0].Expect("OK", "CLUSTER", "DELSLOTS", "16380")
 	m.nodes[0].Expect("ERR Slot 16380 is already busy", "CLUSTER", "ADDSLOTS", "16380")
 	processes[2].kill()
-	servertest.Await(t, "the death is noticed", func() bool {
+	servertest.Await(t, "the failure is detected", func() bool {
 		return strings.Contains(m.nodes[0].Call("CLUSTER", "INFO"), "cluster_slots_fail:4") && strings.Contains(m.nodes[1].Call("CLUSTER", "INFO"), "cluster_slots_fail:4")
 	})
 	m.run("Covering slot 16380", "fix", processes[0].address(), "--cluster-fix-with-unreachable-masters", "--cluster-yes")

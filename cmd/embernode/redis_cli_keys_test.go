@@ -1,3 +1,5 @@
+//go:build long
+
 package main
 
 import (
@@ -13,53 +15,53 @@ import (
 	"github.com/ember-cluster/ember/internal/server/servertest"
 )
 
-// raisers raise counters from several clients until they are stopped, and know how far each of them must have come.
-type raisers struct {
+// incrementers are clients that increment counters until they are stopped.
+type incrementers struct {
 	t      *testing.T
 	client *redis.ClusterClient
 	stop   atomic.Bool
 	done   sync.WaitGroup
-	// raised are the raises that were answered, by counter.
-	raised [400]atomic.Int64
+	// acked counts the acknowledged increments of each counter.
+	acked  [400]atomic.Int64
 	errors atomic.Int64
 }
 
-func (r *raisers) key(counter int) string { return fmt.Sprintf("counter:%d", counter) }
+func (r *incrementers) key(counter int) string { return fmt.Sprintf("counter:%d", counter) }
 
-func startRaising(t *testing.T, address string) *raisers {
-	r := &raisers{t: t, client: redis.NewClusterClient(&redis.ClusterOptions{Addrs: []string{address}, MaxRedirects: 16, MaxRetries: -1})}
+func startIncrementers(t *testing.T, address string) *incrementers {
+	r := &incrementers{t: t, client: redis.NewClusterClient(&redis.ClusterOptions{Addrs: []string{address}, MaxRedirects: 16, MaxRetries: -1})}
 	for i := range 6 {
 		r.done.Go(func() {
 			draw := rand.New(rand.NewPCG(uint64(i), 1))
 			for !r.stop.Load() {
-				counter := draw.IntN(len(r.raised))
+				counter := draw.IntN(len(r.acked))
 				if err := r.client.Incr(t.Context(), r.key(counter)).Err(); err != nil {
 					r.errors.Add(1)
 					t.Errorf("INCR %s: %v", r.key(counter), err)
 					return
 				}
-				r.raised[counter].Add(1)
+				r.acked[counter].Add(1)
 			}
 		})
 	}
 	return r
 }
 
-// end stops the clients, and checks that each counter is what they have made of it.
-func (r *raisers) end() {
+// end stops the clients and checks the value of each counter.
+func (r *incrementers) end() {
 	r.t.Helper()
 	r.stop.Store(true)
 	r.done.Wait()
 	defer r.client.Close()
-	for counter := range r.raised {
-		want := r.raised[counter].Load()
+	for counter := range r.acked {
+		want := r.acked[counter].Load()
 		if got, err := r.client.Get(r.t.Context(), r.key(counter)).Int64(); want > 0 && (got != want || err != nil) {
 			r.t.Errorf("%s is %d, want %d (%v)", r.key(counter), got, want, err)
 		}
 	}
 }
 
-// redis-cli moves slots with their keys, and mends what was left open, while clients use them: they notice nothing.
+// Clients see no errors while redis-cli migrates slots and fixes open ones.
 func TestRedisCLIMovesKeysUnderLoad(t *testing.T) {
 	t.Parallel()
 	m := manage(t, 3)
@@ -67,11 +69,11 @@ func TestRedisCLIMovesKeysUnderLoad(t *testing.T) {
 		return
 	}
 	seed := m.processes[0].address()
-	load := startRaising(t, seed)
+	load := startIncrementers(t, seed)
 	defer load.end()
 	m.run("Moving slot", "reshard", seed, "--cluster-from", m.id(0), "--cluster-to", m.id(1), "--cluster-slots", "60", "--cluster-yes", "--cluster-pipeline", "3")
 	m.run("Moving slot", "reshard", seed, "--cluster-from", m.id(1), "--cluster-to", m.id(2), "--cluster-slots", "30", "--cluster-yes")
-	for _, most := range []int{0, 1} { // of the two nodes that have keys of the slot, this one has the most
+	for _, most := range []int{0, 1} { // the node that has most of the slot's keys
 		slot, tag := m.split(most)
 		m.run("Fixing open slot "+slot, "fix", seed)
 		m.agree()
@@ -85,7 +87,7 @@ func TestRedisCLIMovesKeysUnderLoad(t *testing.T) {
 	}
 }
 
-// split opens a slot of the first node on its way to the second one, with seven keys of which one of the two has five.
+// split leaves a slot half migrated from node 0 to node 1. Node most has five of its seven keys.
 func (m *managed) split(most int) (slot, tag string) {
 	m.t.Helper()
 	for i := 0; ; i++ {
@@ -106,8 +108,9 @@ func (m *managed) split(most int) (slot, tag string) {
 	return slot, tag
 }
 
-// Keys come from a Redis server by redis-cli --cluster import, and go back there by MIGRATE.
-func TestKeysComeFromRedisAndGoBack(t *testing.T) {
+// redis-cli --cluster import copies keys from Redis, and MIGRATE moves them back.
+func TestImportFromRedisAndMigrateBack(t *testing.T) {
+	t.Parallel()
 	m := manage(t, 3)
 	if m == nil || !hasTool(t, "redis-server") {
 		return
@@ -122,7 +125,7 @@ func TestKeysComeFromRedisAndGoBack(t *testing.T) {
 	source.Expect("OK", "SET", "end", "1", "PXAT", "4102444800000")
 	m.run("Migrating z to", "import", m.processes[0].address(), "--cluster-from", fmt.Sprintf("127.0.0.1:%d", port))
 	source.Expect("0", "DBSIZE")
-	end := "" // Redis sends the time that is left, so it may be later by what the way took
+	end := "" // Redis sends a relative TTL, so the transfer can delay the expiry time.
 	for _, c := range m.nodes {
 		keys := strings.Fields(c.Call("KEYS", "*"))
 		for _, key := range keys {

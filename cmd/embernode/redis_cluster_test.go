@@ -1,3 +1,5 @@
+//go:build long
+
 package main
 
 import (
@@ -10,7 +12,8 @@ import (
 	"github.com/ember-cluster/ember/internal/server/servertest"
 )
 
-// hasTool reports whether this host has one of Redis's programs. The lack of it is a failure where that is required.
+// hasTool reports whether a Redis program is installed. If requireRedis is set, a missing program
+// fails the test.
 func hasTool(t *testing.T, name string) bool {
 	t.Helper()
 	_, err := exec.LookPath(name)
@@ -23,11 +26,11 @@ func hasTool(t *testing.T, name string) bool {
 	return err == nil
 }
 
-// clusterTool runs redis-cli --cluster and returns what it says, and whether it has succeeded.
+// clusterTool runs redis-cli --cluster and returns its output and whether it succeeded.
 func clusterTool(t *testing.T, args ...string) (string, bool) {
 	t.Helper()
 	command := exec.CommandContext(t.Context(), "redis-cli", append([]string{"--cluster"}, args...)...)
-	command.Stdin = strings.NewReader("yes\nyes\n") // to what it asks in spite of --cluster-yes
+	command.Stdin = strings.NewReader("yes\nyes\n") // some prompts ignore --cluster-yes
 	out, err := command.CombinedOutput()
 	return string(out), err == nil
 }
@@ -39,25 +42,27 @@ func mustClusterTool(t *testing.T, want string, args ...string) {
 	}
 }
 
-// awaitCheck waits until redis-cli finds a cluster of so many nodes in order, by way of one of them.
+// awaitCheck waits until redis-cli --cluster check, run against one node, finds a healthy cluster
+// of the given size.
 func awaitCheck(t *testing.T, by *process, nodes int) {
 	t.Helper()
-	servertest.Await(t, "redis-cli --cluster check finds the cluster in order", func() bool {
+	servertest.Await(t, "redis-cli --cluster check finds the cluster healthy", func() bool {
 		out, ok := clusterTool(t, "check", by.address())
 		return ok && strings.Contains(out, "[OK] All nodes agree about slots configuration.") &&
 			strings.Contains(out, "[OK] All 16384 slots covered.") && strings.Count(out, "\nM: ")+strings.Count(out, "mM: ") == nodes
 	})
 }
 
-// again kills a node and starts it again in its place.
-func again(t *testing.T, p *process) *process {
+// killAndRestart kills a node and restarts it on the same ports.
+func killAndRestart(t *testing.T, p *process) *process {
 	t.Helper()
 	p.kill()
 	return start(t, p.dir, "--port", fmt.Sprint(p.port), "--cluster-port", fmt.Sprint(p.busPort), "--cluster-node-timeout", "600")
 }
 
-// TestRedisCLIRunsACluster is the life of a cluster as redis-cli leads it, from empty nodes on, while nodes are killed and started again.
+// redis-cli creates, grows, shrinks, fixes and reshards a cluster while its nodes are restarted.
 func TestRedisCLIRunsACluster(t *testing.T) {
+	t.Parallel()
 	if !hasTool(t, "redis-cli") {
 		return
 	}
@@ -72,12 +77,12 @@ func TestRedisCLIRunsACluster(t *testing.T) {
 	mustClusterTool(t, "PONG", "call", nodes[1].address(), "PING")
 	mustClusterTool(t, "New node timeout set", "set-timeout", nodes[1].address(), "600")
 
-	for i := range 3 { // whoever leads is among them
-		nodes[i] = again(t, nodes[i])
+	for i := range 3 { // one of them is the raft leader
+		nodes[i] = killAndRestart(t, nodes[i])
 		awaitCheck(t, nodes[(i+1)%3], 3)
 	}
 	mustClusterTool(t, "[OK] New node added correctly.", "add-node", nodes[3].address(), nodes[1].address())
-	nodes[3] = again(t, nodes[3])
+	nodes[3] = killAndRestart(t, nodes[3])
 	awaitCheck(t, nodes[3], 4)
 
 	c := servertest.Dial(t, nodes[3].address())
@@ -89,23 +94,23 @@ func TestRedisCLIRunsACluster(t *testing.T) {
 	c.Close()
 	awaitCheck(t, nodes[0], 3)
 
-	// A slot that nobody owns any more is given to somebody, in a transaction.
+	// The fix command assigns an uncovered slot in a transaction.
 	c = servertest.Dial(t, nodes[0].address())
 	slot := "5"
 	servertest.Await(t, "the slot is free", func() bool { return c.Call("CLUSTER", "DELSLOTS", slot) == "OK" })
 	c.Close()
-	servertest.Await(t, "all know that", func() bool {
+	servertest.Await(t, "all nodes see the uncovered slot", func() bool {
 		out, _ := clusterTool(t, "check", nodes[2].address())
 		return strings.Contains(out, "[OK] All nodes agree about slots configuration.") && strings.Contains(out, "Not all 16384 slots are covered")
 	})
 	mustClusterTool(t, "", "fix", nodes[0].address(), "--cluster-yes")
 	awaitCheck(t, nodes[1], 3)
 
-	mustClusterTool(t, "", "reshard", nodes[0].address(), "--cluster-from", "all", "--cluster-to", nodeOf(t, nodes[0]), "--cluster-slots", "20", "--cluster-yes")
+	mustClusterTool(t, "", "reshard", nodes[0].address(), "--cluster-from", "all", "--cluster-to", idOf(t, nodes[0]), "--cluster-slots", "20", "--cluster-yes")
 	awaitCheck(t, nodes[2], 3)
 }
 
-func nodeOf(t *testing.T, p *process) string {
+func idOf(t *testing.T, p *process) string {
 	c := servertest.Dial(t, p.address())
 	defer c.Close()
 	return c.Call("CLUSTER", "MYID")

@@ -1,3 +1,5 @@
+//go:build long
+
 package main
 
 import (
@@ -10,10 +12,11 @@ import (
 	"github.com/ember-cluster/ember/internal/server/servertest"
 )
 
-// requireRedis makes the lack of Redis's own programs a failure.
+// requireRedis makes tests fail if a Redis program is missing.
 const requireRedis = "EMBER_REQUIRE_REDIS"
 
-// tool runs one of Redis's programs against a node and returns what it says, or reports false if the host lacks it.
+// tool runs a Redis program against a node and returns its output. It reports false if the program
+// is not installed.
 func tool(t *testing.T, name string, p *process, args ...string) (output string, ok bool) {
 	t.Helper()
 	path, err := exec.LookPath(name)
@@ -32,6 +35,7 @@ func tool(t *testing.T, name string, p *process, args ...string) (output string,
 }
 
 func TestRedisCLI(t *testing.T) {
+	t.Parallel()
 	servertest.ForEachDriver(t, func(t *testing.T, loop string) {
 		nodes := startCluster(t, 2, "--loop", loop)
 		for _, test := range []struct {
@@ -60,7 +64,7 @@ func TestRedisCLI(t *testing.T) {
 
 func TestRedisBenchmark(t *testing.T) {
 	servertest.ForEachDriver(t, func(t *testing.T, loop string) {
-		alone, nodes := serving(t, "--loop", loop), startCluster(t, 2, "--loop", loop)
+		alone, nodes := startWithAllSlots(t, "--loop", loop), startCluster(t, 2, "--loop", loop)
 		for _, test := range []struct {
 			node *process
 			args []string
@@ -75,4 +79,27 @@ func TestRedisBenchmark(t *testing.T) {
 			}
 		}
 	})
+}
+
+// Redis's own clients are stricter about TLS than the test client is.
+func TestRedisToolsOverTLS(t *testing.T) {
+	t.Parallel()
+	a, port := servertest.NewAuthority(t), servertest.FreePorts(t, 1)[0]
+	start(t, t.TempDir(), a.Flags(port)...)
+	c := a.Dial(port, true)
+	c.Expect("OK", "CLUSTER", "ADDSLOTSRANGE", "0", "16383")
+	a.Issue("server")
+	c.Expect("OK", "CONFIG", "SET", "tls-cert-file", a.Path("server.crt"))
+	if got := c.Call("CONFIG", "SET", "tls-cert-file", a.Path("nosuch.crt")); got == "OK" {
+		t.Error("a missing certificate was accepted")
+	}
+	cli := &process{port: port}
+	tls := []string{"--tls", "--cacert", a.Path("ca.crt"), "--cert", a.Path("client.crt"), "--key", a.Path("client.key")}
+	if got, ok := tool(t, "redis-cli", cli, append(tls, "set", "key", "value")...); ok && got != "OK\n" {
+		t.Errorf("redis-cli: %s", got)
+	}
+	if got, ok := tool(t, "redis-benchmark", cli, append(tls, "-t", "set,get", "-n", "2000", "-P", "4", "--csv")...); ok &&
+		(!strings.Contains(got, `"GET",`) || strings.Contains(got, "Error")) {
+		t.Errorf("redis-benchmark: %s", got)
+	}
 }

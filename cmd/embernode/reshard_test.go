@@ -1,3 +1,5 @@
+//go:build long
+
 package main
 
 import (
@@ -9,7 +11,8 @@ import (
 	"github.com/ember-cluster/ember/internal/server/servertest"
 )
 
-// setSlot moves a slot from one node to another, as redis-cli --cluster reshard does it, once it is empty.
+// setSlot reassigns a slot with the commands of redis-cli --cluster reshard. It waits until the
+// slot is empty instead of migrating keys.
 func setSlot(t *testing.T, nodes []*servertest.Client, slot, from, to int) {
 	t.Helper()
 	number, source, target := fmt.Sprint(slot), nodes[from].Call("CLUSTER", "MYID"), nodes[to].Call("CLUSTER", "MYID")
@@ -24,7 +27,8 @@ func setSlot(t *testing.T, nodes []*servertest.Client, slot, from, to int) {
 	}
 }
 
-func TestSlotsChangeHands(t *testing.T) {
+func TestSetSlot(t *testing.T) {
+	t.Parallel()
 	processes := startCluster(t, 3)
 	var nodes []*servertest.Client
 	for _, p := range processes {
@@ -36,7 +40,7 @@ func TestSlotsChangeHands(t *testing.T) {
 	}
 	t.Logf("20 slots in %v", time.Since(began))
 	for _, c := range nodes {
-		servertest.Await(t, "every node knows", func() bool { return strings.Contains(c.Call("CLUSTER", "NODES"), " 20-5460") })
+		servertest.Await(t, "every node has the new slots", func() bool { return strings.Contains(c.Call("CLUSTER", "NODES"), " 20-5460") })
 	}
 	out, ok := tool(t, "redis-cli", processes[0], "--cluster", "check", processes[0].address())
 	if ok && !strings.Contains(out, "[OK] All 16384 slots covered.") {

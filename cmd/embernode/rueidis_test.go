@@ -1,3 +1,5 @@
+//go:build long
+
 package main
 
 import (
@@ -22,11 +24,13 @@ func rueidisClient(t *testing.T, p *process) rueidis.Client {
 	return client
 }
 
-// TestRueidis uses the client as its documentation does: pipelines of its own making, transactions on a dedicated connection.
+// TestRueidis follows the client's documentation: automatic pipelining, and transactions on a
+// dedicated connection.
 func TestRueidis(t *testing.T) {
+	t.Parallel()
 	servertest.ForEachDriver(t, func(t *testing.T, loop string) {
 		ctx := t.Context()
-		client := rueidisClient(t, serving(t, "--loop", loop))
+		client := rueidisClient(t, startWithAllSlots(t, "--loop", loop))
 		var commands []rueidis.Completed
 		for i := range 200 {
 			commands = append(commands, client.B().Set().Key(fmt.Sprint("key:", i)).Value(fmt.Sprint(i)).Build())
@@ -55,7 +59,7 @@ func TestRueidis(t *testing.T) {
 	})
 }
 
-// swap changes a key that it watches.
+// swap changes a watched key in a transaction.
 func swap(ctx context.Context, c rueidis.DedicatedClient) error {
 	if err := c.Do(ctx, c.B().Watch().Key("{t}a").Build()).Error(); err != nil {
 		return err
@@ -64,12 +68,12 @@ func swap(ctx context.Context, c rueidis.DedicatedClient) error {
 	return results[2].Error()
 }
 
-// TestRueidisClientSideCaching reads through the client's cache, which the node has to keep true: a cached value is answered
-// without a request, and never once another client has been told of a newer one and the node has said so.
+// The node invalidates the client's cache after every write, and the next value is cached again.
 func TestRueidisClientSideCaching(t *testing.T) {
+	t.Parallel()
 	servertest.ForEachDriver(t, func(t *testing.T, loop string) {
 		ctx := t.Context()
-		p := serving(t, "--loop", loop)
+		p := startWithAllSlots(t, "--loop", loop)
 		client := rueidisClient(t, p)
 		writer := servertest.Dial(t, p.address())
 		read := func() (string, bool) {
@@ -91,11 +95,12 @@ func TestRueidisClientSideCaching(t *testing.T) {
 	})
 }
 
-// TestRueidisPubSub has a message delivered to a listener of a channel, of a pattern, and of a sharded channel.
+// Subscribers of a channel, a pattern and a sharded channel each receive a message.
 func TestRueidisPubSub(t *testing.T) {
+	t.Parallel()
 	servertest.ForEachDriver(t, func(t *testing.T, loop string) {
 		ctx := t.Context()
-		p := serving(t, "--loop", loop)
+		p := startWithAllSlots(t, "--loop", loop)
 		client := rueidisClient(t, p)
 		writer := servertest.Dial(t, p.address())
 		for _, test := range []struct {
@@ -115,19 +120,19 @@ func TestRueidisPubSub(t *testing.T) {
 				[]string{"SPUBLISH", "shard", "hello"},
 			},
 		} {
-			heard, ended := make(chan rueidis.PubSubMessage, 1), make(chan error)
+			received, ended := make(chan rueidis.PubSubMessage, 1), make(chan error)
 			go func() {
-				ended <- client.Receive(ctx, test.subscribe, func(m rueidis.PubSubMessage) { heard <- m })
+				ended <- client.Receive(ctx, test.subscribe, func(m rueidis.PubSubMessage) { received <- m })
 			}()
-			servertest.Await(t, "somebody listens", func() bool { return writer.Call(test.publish...) == "1" })
-			if m := <-heard; m.Message != "hello" || m.Channel != test.publish[1] {
+			servertest.Await(t, "the subscription is active", func() bool { return writer.Call(test.publish...) == "1" })
+			if m := <-received; m.Message != "hello" || m.Channel != test.publish[1] {
 				t.Errorf("%v: %+v", test.publish, m)
 			}
 			if err := client.Do(ctx, test.unsubscribe).Error(); err != nil {
 				t.Error(err)
 			}
 			if err := <-ended; err != nil {
-				t.Errorf("the listener ended with %v", err)
+				t.Errorf("the subscriber ended with %v", err)
 			}
 			writer.Expect("0", test.publish...)
 		}

@@ -1,3 +1,5 @@
+//go:build long
+
 package main
 
 import (
@@ -17,11 +19,11 @@ import (
 	"github.com/ember-cluster/ember/internal/server/servertest"
 )
 
-// requireScanners says that the clients which keep SCAN's cursor in a floating-point or signed number are installed: node with the
-// package redis of version 4 (found by NODE_PATH), php with the extension redis, and redis_exporter. The test runs only then.
+// requireScanners enables TestScanningClients. Set it when these are installed: node with version 4
+// of the redis package (in NODE_PATH), php with the redis extension, and redis_exporter.
 const requireScanners = "EMBER_REQUIRE_SCANNERS"
 
-// Each program prints the keys of the nodes whose ports are its arguments, a line each.
+// Each program takes the nodes' ports as arguments and prints one key per line.
 const (
 	nodeScan = `
 const { createClient } = require('redis');
@@ -52,8 +54,10 @@ foreach ($client->_masters() as $master) {
 }`
 )
 
-// Clients whose numbers are not unsigned integers of 64 bits return each key of a cluster once, and come to an end.
+// Clients that store the SCAN cursor in a float or a signed integer return each key once and
+// terminate.
 func TestScanningClients(t *testing.T) {
+	t.Parallel()
 	if os.Getenv(requireScanners) == "" {
 		t.Logf("%s is not set: nothing to do", requireScanners)
 		return
@@ -88,7 +92,7 @@ func TestScanningClients(t *testing.T) {
 	}
 }
 
-// fillCluster sets keys, many of them in one slot, and returns them in order.
+// fillCluster writes keys, half of them in one slot, and returns them sorted.
 func fillCluster(t *testing.T, nodes []*process) []string {
 	t.Helper()
 	c := redis.NewClusterClient(&redis.ClusterOptions{Addrs: []string{nodes[0].address()}})
@@ -107,7 +111,7 @@ func fillCluster(t *testing.T, nodes []*process) []string {
 	return keys
 }
 
-// countByExporter has redis_exporter look for keys on a node, and compares their number with the node's own.
+// countByExporter checks that redis_exporter counts as many keys as DBSIZE reports.
 func countByExporter(t *testing.T, p *process) {
 	t.Helper()
 	keys := servertest.Dial(t, p.address()).Call("DBSIZE")
@@ -135,6 +139,6 @@ func countByExporter(t *testing.T, p *process) {
 		return err == nil
 	})
 	if line := `redis_keys_count{db="db0",key="*"} ` + keys + "\n"; !strings.Contains(metrics, line) || !strings.Contains(metrics, `redis_key_size{db="db0",key="key1`) {
-		t.Errorf("redis_exporter says nothing of the %s keys of a node:\n%.2000s", keys, metrics)
+		t.Errorf("redis_exporter does not report the node's %s keys:\n%.2000s", keys, metrics)
 	}
 }

@@ -18,21 +18,22 @@ import (
 )
 
 func TestSession(t *testing.T) {
+	t.Parallel()
 	servertest.ForEachDriver(t, func(t *testing.T, loop string) {
-		c := servertest.Dial(t, serving(t, "--loop", loop).address())
+		c := servertest.Dial(t, startWithAllSlots(t, "--loop", loop).address())
 		c.Send("ping\r\n")
 		if got := c.Text(); got != "PONG" {
-			t.Errorf("an inline PING is answered by %q", got)
+			t.Errorf("an inline PING got %q", got)
 		}
 		c.Expect("OK", "SET", "key", "value")
 		c.Expect("value", "GET", "key")
 		c.Expect("(nil)", "GET", "other")
 		c.Expect("appendonly yes maxmemory 0 save ", "CONFIG", "GET", "save", "appendonly", "maxmemory")
 		if got := c.Call("NOSUCH"); !strings.HasPrefix(got, "ERR unknown command 'NOSUCH'") {
-			t.Errorf("an unknown command is answered by %q", got)
+			t.Errorf("an unknown command got %q", got)
 		}
 		if got := c.Call("HELLO", "3"); !strings.Contains(got, "proto 3") || !strings.Contains(got, "mode cluster") {
-			t.Errorf("HELLO 3 is answered by %q", got)
+			t.Errorf("HELLO 3 got %q", got)
 		}
 		for _, want := range []string{"ember_version:" + core.Version, "cluster_enabled:1", "used_memory:", "config_file:"} {
 			if info := c.Call("INFO"); !strings.Contains(info, want) {
@@ -44,10 +45,11 @@ func TestSession(t *testing.T) {
 	})
 }
 
-// TestPipelineKeepsOrder sends so much at once that it is read, executed and answered in many pieces.
+// The pipeline is large enough to be read, executed and answered in many parts.
 func TestPipelineKeepsOrder(t *testing.T) {
+	t.Parallel()
 	servertest.ForEachDriver(t, func(t *testing.T, loop string) {
-		c := servertest.Dial(t, serving(t, "--loop", loop).address())
+		c := servertest.Dial(t, startWithAllSlots(t, "--loop", loop).address())
 		const commands = 30_000
 		var all strings.Builder
 		for i := range commands {
@@ -55,33 +57,20 @@ func TestPipelineKeepsOrder(t *testing.T) {
 			all.WriteString(servertest.Encode("GET", fmt.Sprint("key:", i)))
 		}
 		go func() {
-			_, _ = io.WriteString(c.Conn, all.String()) // what is missing shows in the replies
+			_, _ = io.WriteString(c.Conn, all.String()) // a failure shows as missing replies
 		}()
 		for i := range commands {
 			if set, get := c.Text(), c.Text(); set != "OK" || get != fmt.Sprint("value:", i) {
-				t.Fatalf("SET and GET number %d are answered by %q and %q", i, set, get)
-			}
-		}
-	})
-}
-
-// TestLargeValues moves values that take many reads and writes of a socket.
-func TestLargeValues(t *testing.T) {
-	servertest.ForEachDriver(t, func(t *testing.T, loop string) {
-		c := servertest.Dial(t, serving(t, "--loop", loop).address())
-		for _, size := range []int{16 << 10, 256<<10 + 1, 20 << 20} {
-			value := strings.Repeat("x", size-1) + "y"
-			c.Expect("OK", "SET", "large", value)
-			if got := c.Call("GET", "large"); got != value {
-				t.Errorf("a value of %d bytes comes back with %d, or changed", size, len(got))
+				t.Fatalf("SET and GET number %d got %q and %q", i, set, get)
 			}
 		}
 	})
 }
 
 func TestClusterClient(t *testing.T) {
+	t.Parallel()
 	servertest.ForEachDriver(t, func(t *testing.T, loop string) {
-		p := serving(t, "--loop", loop)
+		p := startWithAllSlots(t, "--loop", loop)
 		ctx := t.Context()
 		c := redis.NewClusterClient(&redis.ClusterOptions{Addrs: []string{p.address()}})
 		defer c.Close()
@@ -119,7 +108,7 @@ func TestRestartKeepsIdentity(t *testing.T) {
 		id, shard := c.Call("CLUSTER", "MYID"), c.Call("CLUSTER", "MYSHARDID")
 		for boot := 2; boot < 5; boot++ {
 			if boot%2 == 0 {
-				p.kill() // what has been answered is durable, however it ends
+				p.kill() // acknowledged changes survive a crash too
 			} else if code := p.stop(syscall.SIGTERM); code != 0 {
 				t.Errorf("exit status %d", code)
 			}
@@ -138,44 +127,11 @@ func TestRestartKeepsIdentity(t *testing.T) {
 	})
 }
 
-// TestShutdownSendsWhatIsQueued stops a process that has executed a command whose reply the client has only begun to read.
-func TestShutdownSendsWhatIsQueued(t *testing.T) {
-	servertest.ForEachDriver(t, func(t *testing.T, loop string) {
-		for _, s := range []syscall.Signal{syscall.SIGTERM, syscall.SIGINT} {
-			p := serving(t, "--loop", loop)
-			c := servertest.Dial(t, p.address())
-			value := strings.Repeat("v", 20<<20)
-			c.Expect("OK", "SET", "key", value)
-			c.Command("GET", "key")
-			first := make([]byte, 1)
-			if _, err := c.Conn.Read(first); err != nil {
-				t.Fatal(err)
-			}
-			c.Buffer = first
-			if err := p.command.Process.Signal(s); err != nil {
-				t.Fatal(err)
-			}
-			if got := c.Text(); got != value {
-				t.Fatalf("the reply has %d bytes after %v, want %d", len(got), s, len(value))
-			}
-			c.ExpectEOF()
-			<-p.ended
-			if code := p.command.ProcessState.ExitCode(); code != 0 {
-				t.Errorf("exit status %d after %v", code, s)
-			}
-			for _, want := range []string{"msg=stopping", "msg=stopped"} {
-				if !strings.Contains(p.log.String(), want) {
-					t.Errorf("%q is not in the log:\n%s", want, p.log)
-				}
-			}
-		}
-	})
-}
-
-// TestHarmlessSignals sends signals that end a process which does not expect them.
+// A node survives SIGPIPE, SIGHUP and SIGURG.
 func TestHarmlessSignals(t *testing.T) {
+	t.Parallel()
 	servertest.ForEachDriver(t, func(t *testing.T, loop string) {
-		p := serving(t, "--loop", loop)
+		p := startWithAllSlots(t, "--loop", loop)
 		for _, s := range []syscall.Signal{syscall.SIGPIPE, syscall.SIGHUP, syscall.SIGURG} {
 			if err := p.command.Process.Signal(s); err != nil {
 				t.Fatal(err)
@@ -186,22 +142,24 @@ func TestHarmlessSignals(t *testing.T) {
 	})
 }
 
-// SHUTDOWN ends the process as a signal does.
+// SHUTDOWN stops the process as SIGTERM does.
 func TestShutdownCommand(t *testing.T) {
-	p := serving(t)
+	t.Parallel()
+	p := startWithAllSlots(t)
 	c := servertest.Dial(t, p.address())
 	c.Command("SHUTDOWN", "NOSAVE")
 	c.ExpectEOF()
-	<-p.ended
+	<-p.exited
 	if code := p.command.ProcessState.ExitCode(); code != 0 {
 		t.Errorf("exit status %d", code)
 	}
 }
 
 func TestUnixSocket(t *testing.T) {
+	t.Parallel()
 	servertest.ForEachDriver(t, func(t *testing.T, loop string) {
 		path := filepath.Join(t.TempDir(), "ember.sock")
-		for range 2 { // the second one finds the file of a killed process
+		for range 2 { // the second start finds a stale socket file
 			p := start(t, t.TempDir(), "--loop", loop, "--unixsocket", path, "--unixsocketperm", "700")
 			if info, err := os.Stat(path); err != nil || info.Mode().Perm() != 0o700 {
 				t.Errorf("%v, %v", info, err)

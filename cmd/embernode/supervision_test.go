@@ -12,7 +12,7 @@ import (
 	"github.com/ember-cluster/ember/internal/server/servertest"
 )
 
-// TestSupervision plays the service manager.
+// The test acts as systemd.
 func TestSupervision(t *testing.T) {
 	dir := t.TempDir()
 	path, pidFile := filepath.Join(dir, "notify"), filepath.Join(dir, "ember.pid")
@@ -22,7 +22,7 @@ func TestSupervision(t *testing.T) {
 	}
 	defer manager.Close()
 	t.Setenv("NOTIFY_SOCKET", path)
-	heard := func() string {
+	receive := func() string {
 		message := make([]byte, 100)
 		n, err := manager.Read(message)
 		if err != nil {
@@ -32,12 +32,12 @@ func TestSupervision(t *testing.T) {
 	}
 	p := start(t, t.TempDir(), "--supervised", "systemd", "--pidfile", pidFile,
 		"--cluster-init", "--port", fmt.Sprint(servertest.FreePorts(t, 1)[0]))
-	got := heard()
+	got := receive()
 	for strings.Contains(got, "EXTEND_TIMEOUT_USEC") {
-		got = heard()
+		got = receive()
 	}
 	if !strings.HasPrefix(got, "READY=1\n") {
-		t.Errorf("told %q", got)
+		t.Errorf("unexpected notification %q", got)
 	}
 	if info := servertest.Dial(t, p.address()).Call("CLUSTER", "INFO"); !strings.Contains(info, "cluster_state:ok") {
 		t.Errorf("the node is reported ready and does not serve:\n%s", info)
@@ -48,11 +48,11 @@ func TestSupervision(t *testing.T) {
 	if code := p.stop(syscall.SIGTERM); code != 0 {
 		t.Errorf("exit status %d", code)
 	}
-	if got := heard(); got != "STOPPING=1\n" {
-		t.Errorf("told %q", got)
+	if got := receive(); got != "STOPPING=1\n" {
+		t.Errorf("unexpected notification %q", got)
 	}
 	if _, err := os.Stat(pidFile); !os.IsNotExist(err) {
 		t.Errorf("the pidfile is left over (%v)", err)
 	}
-	oneLine(t, fail(t, t.TempDir(), "--supervised", "upstart"), "must be one of the following: no, auto, systemd")
+	expectError(t, startFails(t, t.TempDir(), "--supervised", "upstart"), "must be one of the following: no, auto, systemd")
 }

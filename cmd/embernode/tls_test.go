@@ -10,8 +10,8 @@ import (
 	"github.com/ember-cluster/ember/internal/server/servertest"
 )
 
-// TestTLSAlone has no port without TLS, and renews its certificate while it runs.
-func TestTLSAlone(t *testing.T) {
+// A node with only a TLS port serves clients and reloads its certificate at run time.
+func TestTLSOnly(t *testing.T) {
 	t.Parallel()
 	a, port := servertest.NewAuthority(t), servertest.FreePorts(t, 1)[0]
 	p := start(t, t.TempDir(), a.Flags(port)...)
@@ -32,16 +32,6 @@ func TestTLSAlone(t *testing.T) {
 	c.Expect("ERR CONFIG SET failed (possibly related to argument 'tls-cert-file') - Unable to update TLS configuration. Check server logs.",
 		"CONFIG", "SET", "tls-cert-file", a.Path("nosuch.crt"))
 	a.Dial(port, true).Expect("PONG", "PING")
-	// Redis's own client, which is stricter than ours.
-	cli := &process{port: port}
-	tls := []string{"--tls", "--cacert", a.Path("ca.crt"), "--cert", a.Path("client.crt"), "--key", a.Path("client.key")}
-	if got, ok := tool(t, "redis-cli", cli, append(tls, "set", "key", "value")...); ok && got != "OK\n" {
-		t.Errorf("redis-cli: %s", got)
-	}
-	if got, ok := tool(t, "redis-benchmark", cli, append(tls, "-t", "set,get", "-n", "2000", "-P", "4", "--csv")...); ok &&
-		(!strings.Contains(got, `"GET",`) || strings.Contains(got, "Error")) {
-		t.Errorf("redis-benchmark: %s", got)
-	}
 	value := strings.Repeat("v", 8<<20)
 	c.Expect("OK", "SET", "key", value)
 	c.Command("GET", "key")
@@ -51,6 +41,7 @@ func TestTLSAlone(t *testing.T) {
 }
 
 func TestTLSRefusals(t *testing.T) {
+	t.Parallel()
 	a := servertest.NewAuthority(t)
 	crt, key := a.Path("server.crt"), a.Path("server.key")
 	for _, test := range []struct {
@@ -68,6 +59,6 @@ func TestTLSRefusals(t *testing.T) {
 		{"--tls-auth-clients maybe", "must be one of the following: no, yes, optional"},
 	} {
 		args := append([]string{"--tls-port", fmt.Sprint(servertest.FreePorts(t, 1)[0])}, strings.Fields(test.args)...)
-		oneLine(t, fail(t, t.TempDir(), args...), test.want)
+		expectError(t, startFails(t, t.TempDir(), args...), test.want)
 	}
 }

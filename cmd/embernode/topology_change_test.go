@@ -1,9 +1,12 @@
+//go:build long
+
 package main
 
 import (
 	"context"
 	"fmt"
 	"strings"
+	"sync/atomic"
 	"testing"
 
 	"github.com/redis/go-redis/v9"
@@ -12,9 +15,10 @@ import (
 	"github.com/ember-cluster/ember/internal/server/servertest"
 )
 
-// TestClientsDoNotNoticeChanges has cluster clients write, read and delete keys while the slots of those keys go to a node that has
-// just joined and back again. No operation may fail, or be answered by what another has not left.
+// Cluster clients write, read and delete keys while their slots move to a new node and back. No
+// command may fail or return a wrong value.
 func TestClientsDoNotNoticeChanges(t *testing.T) {
+	t.Parallel()
 	const moved = 6
 	processes := startCluster(t, 3)
 	joining := start(t, t.TempDir(), "--cluster-node-timeout", "600")
@@ -42,18 +46,18 @@ func TestClientsDoNotNoticeChanges(t *testing.T) {
 	}
 	for slot := range moved {
 		setSlot(t, nodes, slot, 0, 3)
+		awaitRound(t, workers)
 	}
 	for slot := range moved {
 		setSlot(t, nodes, slot, 3, 0)
+		awaitRound(t, workers)
 	}
-	// A client that knows a node which has left may ask it still, and be told that it serves nothing, as with Redis.
+	// Stop the clients before the node leaves, because they could still send it commands and get
+	// CLUSTERDOWN, as with Redis.
 	stop()
 	for _, w := range workers {
 		if err := <-w.ended; err != nil {
 			t.Errorf("%s: %v", w.name, err)
-		}
-		if w.rounds < 2 {
-			t.Errorf("%s has done %d rounds: it shows nothing", w.name, w.rounds)
 		}
 	}
 	leaving := nodes[3].Call("CLUSTER", "MYID")
@@ -63,29 +67,29 @@ func TestClientsDoNotNoticeChanges(t *testing.T) {
 	nodes[3].Expect("OK", "CLUSTER", "RESET", "SOFT")
 }
 
-// worker is a client that goes on until it is stopped.
+// worker is a client that runs cycles until it is stopped.
 type worker struct {
 	name   string
 	tags   []string
 	cycle  cycle
-	rounds int
+	rounds atomic.Int64
 	ended  chan error
 }
 
-// cycle writes a value, reads it and deletes the key. It returns what it has read and how many keys it has deleted.
+// cycle writes, reads and deletes a key. It returns the value read and the number of keys deleted.
 type cycle func(ctx context.Context, key, value string) (read string, deleted int64, err error)
 
 func (w *worker) work(ctx context.Context) error {
 	for ctx.Err() == nil {
 		for _, tag := range w.tags {
-			key, value := fmt.Sprintf("{%s}%s", tag, w.name), fmt.Sprint(w.rounds)
-			// What has begun is ended, so that its end tells of the cluster and not of the stop.
+			key, value := fmt.Sprintf("{%s}%s", tag, w.name), fmt.Sprint(w.rounds.Load())
+			// Finish the cycle even if ctx is canceled, so that any error comes from the cluster.
 			read, deleted, err := w.cycle(context.WithoutCancel(ctx), key, value)
 			if err != nil || read != value || deleted != 1 {
 				return fmt.Errorf("%s: read %q, want %q; deleted %d; %w", key, read, value, deleted, err)
 			}
 		}
-		w.rounds++
+		w.rounds.Add(1)
 	}
 	return nil
 }
@@ -127,6 +131,16 @@ func tagOf(t *testing.T, slot slots.Slot) string {
 			return tag
 		}
 	}
-	t.Fatalf("no tag of slot %d", slot)
+	t.Fatalf("no tag for slot %d", slot)
 	return ""
+}
+
+// awaitRound waits until every worker has finished another round or failed, so that the workers
+// run between all migrations even on a loaded machine.
+func awaitRound(t *testing.T, workers []*worker) {
+	t.Helper()
+	for _, w := range workers {
+		before := w.rounds.Load()
+		servertest.Await(t, w.name+" makes progress", func() bool { return w.rounds.Load() > before || len(w.ended) > 0 })
+	}
 }

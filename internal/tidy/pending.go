@@ -11,8 +11,6 @@ var pending = []string{
 	"docs/operations.md",
 	"docs/performance.md",
 	"docs/simulator.md",
-	"cmd/embernode",
-	"cmd/embernode/e2e",
 	"internal/daemon",
 	"internal/oserror",
 	"internal/respclient",

@@ -22,17 +22,18 @@ import (
 )
 
 const (
-	// writers write and read through go-redis's client of clusters. Besides, each node has a reader that asks it alone: one that was replaced
-	// unknowingly would show that to it.
+	// writers is the number of clients that use go-redis's cluster client. Each node also has a
+	// reader that connects only to it, to detect stale reads from a deposed primary.
 	writers = 6
-	// hotKeys are written and read by all. Every so many of the writes are of keys that nobody writes again.
-	hotKeys  = 12
+	// hotKeys is the number of keys that all clients read and write.
+	hotKeys = 12
+	// One in newEvery commands writes a new key, which is never overwritten.
 	newEvery = 4
-	// thinking is the pause of a client after each command.
-	thinking = 2 * time.Millisecond
+	// thinkTime is a client's pause after each command.
+	thinkTime = 2 * time.Millisecond
 )
 
-// clients are some that use a cluster, and all that they have seen.
+// clients is a workload and its history.
 type clients struct {
 	t       *testing.T
 	began   time.Time
@@ -42,25 +43,26 @@ type clients struct {
 	// acknowledged counts writes to the first half of the slots.
 	acknowledged atomic.Int64
 
-	mutex   sync.Mutex // of what follows
+	mutex   sync.Mutex // guards the fields below
 	history []linearizability.Operation
 	newKeys []string
-	// refusals counts the errors of clients of the whole cluster, by kind.
-	refusals map[string]int
+	// errors counts the errors of the cluster client by kind.
+	errors map[string]int
 }
 
 const (
-	// patience is how long clients wait for an answer, by go-redis's default. They take less while nodes fall silent, to notice more of it.
-	patience       = 3 * time.Second
-	littlePatience = time.Second
+	// defaultTimeout is go-redis's default read timeout.
+	defaultTimeout = 3 * time.Second
+	// shortTimeout lets clients send more commands while nodes are unreachable.
+	shortTimeout = time.Second
 )
 
-// use starts clients.
-func use(c *cluster, patience time.Duration) *clients {
+// startClients starts the workload.
+func startClients(c *cluster, timeout time.Duration) *clients {
 	c.t.Helper()
 	ctx, stop := context.WithCancel(c.t.Context())
-	u := &clients{t: c.t, began: time.Now(), stop: stop, refusals: map[string]int{}}
-	options := &redis.ClusterOptions{DialTimeout: 500 * time.Millisecond, ReadTimeout: patience, NewClient: newClient}
+	u := &clients{t: c.t, began: time.Now(), stop: stop, errors: map[string]int{}}
+	options := &redis.ClusterOptions{DialTimeout: 500 * time.Millisecond, ReadTimeout: timeout, NewClient: newClient}
 	for _, n := range c.nodes {
 		options.Addrs = append(options.Addrs, addressOf(n.host))
 	}
@@ -112,29 +114,29 @@ func (u *clients) write(ctx context.Context, client int) {
 		default:
 			u.do(ctx, u.cluster, client, "SET", u.hotKey(), value)
 		}
-		rest(ctx, thinking)
+		sleep(ctx, thinkTime)
 	}
 }
 
-// readFrom reads from one node, and waits for its answers however long it takes.
+// readFrom reads from one node. Its long timeout lets it get replies from a paused node.
 func (u *clients) readFrom(ctx context.Context, client int, address string) {
 	direct := newClient(&redis.Options{Addr: address, MaxRetries: -1, DialTimeout: 500 * time.Millisecond, ReadTimeout: time.Minute, PoolSize: 1})
 	defer direct.Close()
 	context.AfterFunc(ctx, func() { direct.Close() })
 	for ctx.Err() == nil {
 		u.do(ctx, direct, client, "GET", u.hotKey())
-		rest(ctx, 5*thinking)
+		sleep(ctx, 5*thinkTime)
 	}
 }
 
-func rest(ctx context.Context, pause time.Duration) {
+func sleep(ctx context.Context, pause time.Duration) {
 	select {
 	case <-time.After(pause):
 	case <-ctx.Done():
 	}
 }
 
-// do sends a command and records what comes of it.
+// do sends a command and records the result.
 func (u *clients) do(ctx context.Context, through redis.Cmdable, client int, args ...string) error {
 	words := make([]any, len(args))
 	for i, arg := range args {
@@ -155,13 +157,13 @@ func (u *clients) do(ctx context.Context, through redis.Cmdable, client int, arg
 	case err == nil && args[0] == "SET" && slots.Of([]byte(args[1])) < slots.Count/2:
 		u.acknowledged.Add(1)
 	case operation.Outcome != linearizability.OK && ctx.Err() == nil && through == redis.Cmdable(u.cluster):
-		u.refusals[kind(err)]++
-		u.cluster.ReloadState(ctx) // as go-redis does it before it repeats a command
+		u.errors[kind(err)]++
+		u.cluster.ReloadState(ctx) // as go-redis does before a retry
 	}
 	return err
 }
 
-// outcome tells what a client knows behind an attempt.
+// outcome converts the result of a command for the linearizability checker.
 func outcome(command *redis.Cmd, err error) (linearizability.Outcome, linearizability.Reply) {
 	switch {
 	case errors.Is(err, redis.Nil):
@@ -176,10 +178,10 @@ func outcome(command *redis.Cmd, err error) (linearizability.Outcome, linearizab
 	return linearizability.OK, linearizability.Reply{Kind: linearizability.Bulk, Text: command.Val().(string)}
 }
 
-// kind names an error by what a client can do about it.
+// kind classifies an error.
 func kind(err error) string {
-	if refusal := redis.Error(nil); errors.As(err, &refusal) {
-		word, _, _ := strings.Cut(refusal.Error(), " ")
+	if reply := redis.Error(nil); errors.As(err, &reply) {
+		word, _, _ := strings.Cut(reply.Error(), " ")
 		return word
 	}
 	if errors.As(err, new(noReply)) {
@@ -188,8 +190,9 @@ func kind(err error) string {
 	return "no connection"
 }
 
-// judge ends the clients and returns the verdict on their history, to which it adds a look at every key: what was acknowledged has to be there.
-func (u *clients) judge() linearizability.Report {
+// check stops the clients, reads every key once more so that lost writes show, and checks the
+// history for linearizability.
+func (u *clients) check() linearizability.Report {
 	u.t.Helper()
 	u.stop()
 	u.running.Wait()
@@ -203,38 +206,38 @@ func (u *clients) judge() linearizability.Report {
 			return err == nil || errors.Is(err, redis.Nil)
 		})
 	}
-	u.t.Logf("%d commands; errors: %v", len(u.history), u.refusals)
-	return linearizability.Check(linearizability.Resolve(u.history, shown(u.history)), linearizability.Options{})
+	u.t.Logf("%d commands; errors: %v", len(u.history), u.errors)
+	return linearizability.Check(linearizability.Resolve(u.history, observedWrites(u.history)), linearizability.Options{})
 }
 
-// ofKills are the errors that clients have to expect while nodes end and others take their places. A redirect is one: to a node that is gone, until it has a
-// successor.
-var ofKills = []string{"no reply", "no connection", "CLUSTERDOWN", "LOADING", "MOVED"}
+// failoverErrors are the errors that clients may see during a failover. They include MOVED, because
+// nodes redirect to the failed primary until it is replaced.
+var failoverErrors = []string{"no reply", "no connection", "CLUSTERDOWN", "LOADING", "MOVED"}
 
-// expect fails the test if clients of the cluster have seen other errors than some.
-func (u *clients) expect(kinds ...string) {
+// expectErrors fails the test if the cluster client saw any other kind of error.
+func (u *clients) expectErrors(kinds ...string) {
 	u.t.Helper()
 	u.mutex.Lock()
 	defer u.mutex.Unlock()
-	for kind, count := range u.refusals {
+	for kind, count := range u.errors {
 		if !slices.Contains(kinds, kind) {
 			u.t.Errorf("clients had %d errors of kind %s", count, kind)
 		}
 	}
 }
 
-// accept fails the test unless the history has an explanation, and clients have seen no other errors than some.
-func (u *clients) accept(kinds ...string) {
+// expectLinearizable is like expectErrors, and also checks that the history is linearizable.
+func (u *clients) expectLinearizable(kinds ...string) {
 	u.t.Helper()
-	u.expect(kinds...)
-	if report := u.judge(); report.Verdict != linearizability.Legal {
+	u.expectErrors(kinds...)
+	if report := u.check(); report.Verdict != linearizability.Legal {
 		u.t.Error(report.String())
 	}
 }
 
-// shown tells of writes without a reply which have taken effect, and by when: each value is written once, so whoever reads it shows that. A value that
-// nobody has read may as well never have been written.
-func shown(history []linearizability.Operation) linearizability.Log {
+// observedWrites reports which writes without a reply took effect, and by when. Every value is
+// unique, so a read of it proves the write. A write that no client read can be ignored.
+func observedWrites(history []linearizability.Operation) linearizability.Log {
 	first := map[string]time.Duration{}
 	for i := range history {
 		o := &history[i]
@@ -255,11 +258,11 @@ func shown(history []linearizability.Operation) linearizability.Log {
 	}
 }
 
-// newClient returns a client of one node that never sends a command again of which nobody knows whether it was executed. By itself go-redis does, and then a
-// write may take effect twice.
+// newClient returns a single-node client that never retries a command with an unknown outcome. By
+// default go-redis does, which can apply a write twice.
 func newClient(options *redis.Options) *redis.Client {
 	client := redis.NewClient(options)
-	client.AddHook(once{})
+	client.AddHook(noRetry{})
 	return client
 }
 
@@ -268,21 +271,21 @@ type noReply struct{ cause string }
 
 func (e noReply) Error() string { return "no reply: " + e.cause }
 
-// once is the hook that finds out what may have been executed.
-type once struct{}
+// noRetry is a hook that turns errors with an unknown outcome into noReply.
+type noRetry struct{}
 
-func (once) DialHook(next redis.DialHook) redis.DialHook { return next }
+func (noRetry) DialHook(next redis.DialHook) redis.DialHook { return next }
 
-func (once) ProcessHook(next redis.ProcessHook) redis.ProcessHook {
-	return func(ctx context.Context, command redis.Cmder) error { return ofSent(next(ctx, command)) }
+func (noRetry) ProcessHook(next redis.ProcessHook) redis.ProcessHook {
+	return func(ctx context.Context, command redis.Cmder) error { return classify(next(ctx, command)) }
 }
 
-func (once) ProcessPipelineHook(next redis.ProcessPipelineHook) redis.ProcessPipelineHook {
-	return func(ctx context.Context, commands []redis.Cmder) error { return ofSent(next(ctx, commands)) }
+func (noRetry) ProcessPipelineHook(next redis.ProcessPipelineHook) redis.ProcessPipelineHook {
+	return func(ctx context.Context, commands []redis.Cmder) error { return classify(next(ctx, commands)) }
 }
 
-// ofSent returns an error as it is if it says that the command was refused, or never sent.
-func ofSent(err error) error {
+// classify returns noReply unless err shows that the command was rejected or never sent.
+func classify(err error) error {
 	dialed := (*net.OpError)(nil)
 	switch {
 	case err == nil, errors.As(err, new(redis.Error)), errors.As(err, &dialed) && dialed.Op == "dial":
@@ -291,7 +294,7 @@ func ofSent(err error) error {
 	return noReply{err.Error()}
 }
 
-// silence is a log that go-redis cannot fill with the ends of nodes.
-type silence struct{}
+// discardLogger drops go-redis's messages about nodes that tests kill.
+type discardLogger struct{}
 
-func (silence) Printf(context.Context, string, ...any) {}
+func (discardLogger) Printf(context.Context, string, ...any) {}

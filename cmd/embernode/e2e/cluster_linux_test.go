@@ -20,14 +20,14 @@ import (
 	"github.com/ember-cluster/ember/core/slots"
 )
 
-// node is an embernode on a host of its own.
+// node is an embernode in its own network namespace.
 type node struct {
 	t       *testing.T
 	host    int
 	dir     string
 	args    []string
 	command *exec.Cmd
-	// admin asks the node itself, and repeats nothing.
+	// admin connects directly to the node and never retries.
 	admin *redis.Client
 }
 
@@ -35,7 +35,7 @@ const clientPort = 7000
 
 func addressOf(host int) string { return fmt.Sprintf("%s:%d", hostIP(host), clientPort) }
 
-// newNode starts a node that has nothing yet.
+// newNode starts an empty node.
 func newNode(t *testing.T, args ...string) *node {
 	t.Helper()
 	host := newHost(t)
@@ -54,7 +54,7 @@ func newNode(t *testing.T, args ...string) *node {
 
 func (n *node) logFile() string { return filepath.Join(n.dir, "log") }
 
-// start starts the process, on what an earlier one has left, and waits until it takes clients.
+// start starts the process on the node's directory and waits until it accepts clients.
 func (n *node) start() {
 	n.t.Helper()
 	log, err := os.OpenFile(n.logFile(), os.O_CREATE|os.O_APPEND|os.O_WRONLY, 0o666)
@@ -68,10 +68,10 @@ func (n *node) start() {
 	if err := n.command.Start(); err != nil {
 		n.t.Fatal(err)
 	}
-	await(n.t, "a node takes clients", func() bool { return n.admin.Ping(n.t.Context()).Err() == nil })
+	await(n.t, "the node accepts clients", func() bool { return n.admin.Ping(n.t.Context()).Err() == nil })
 }
 
-// kill ends the process as kill -9 does.
+// kill sends SIGKILL and waits for the process to exit.
 func (n *node) kill() {
 	if n.command.ProcessState == nil {
 		_ = n.command.Process.Kill()
@@ -79,7 +79,7 @@ func (n *node) kill() {
 	}
 }
 
-// signal pauses the process (SIGSTOP), or has it go on (SIGCONT).
+// signal sends a signal, such as SIGSTOP or SIGCONT.
 func (n *node) signal(s syscall.Signal) {
 	n.t.Helper()
 	if err := n.command.Process.Signal(s); err != nil {
@@ -87,13 +87,13 @@ func (n *node) signal(s syscall.Signal) {
 	}
 }
 
-// try sends a command to this very node and returns its reply as text.
+// try sends a command to the node and returns the reply as text.
 func (n *node) try(args ...any) (string, error) {
 	reply, err := n.admin.Do(n.t.Context(), args...).Result()
 	return fmt.Sprint(reply), err
 }
 
-// call is try for what must succeed.
+// call is like try, but fails the test on an error.
 func (n *node) call(args ...any) string {
 	n.t.Helper()
 	reply, err := n.try(args...)
@@ -105,7 +105,7 @@ func (n *node) call(args ...any) string {
 
 func (n *node) id() string { return n.call("CLUSTER", "MYID") }
 
-// info returns a field of INFO, or "" if the node says nothing.
+// info returns an INFO field, or "" if the node does not reply.
 func (n *node) info(field string) string {
 	info, _ := n.try("INFO")
 	for line := range strings.Lines(info) {
@@ -116,10 +116,10 @@ func (n *node) info(field string) string {
 	return ""
 }
 
-// cluster is some primaries with equal shares of the slots, and a replica for each, at first.
+// cluster starts with the slots divided equally among the primaries, and one replica for each.
 type cluster struct {
 	t         *testing.T
-	nodes     []*node // the primaries first, as it begins
+	nodes     []*node // the initial primaries come first
 	primaries int
 }
 
@@ -142,7 +142,7 @@ func newCluster(t *testing.T, primaries int, args ...string) *cluster {
 		primary := c.nodes[i].id()
 		await(t, "a node becomes a replica", func() bool { _, err := n.try("CLUSTER", "REPLICATE", primary); return err == nil })
 	}
-	c.awaitWhole()
+	c.awaitHealthy()
 	return c
 }
 
@@ -154,8 +154,9 @@ func (c *cluster) join(n *node) {
 	await(c.t, "a node is a member", func() bool { return strings.Contains(c.nodes[0].call("CLUSTER", "NODES"), id) })
 }
 
-// awaitWhole waits until all nodes serve, every replica is in sync, and the cluster can decide without any one of them.
-func (c *cluster) awaitWhole() {
+// awaitHealthy waits until all nodes serve, every replica is in sync, and there is more than one
+// voter.
+func (c *cluster) awaitHealthy() {
 	c.t.Helper()
 	await(c.t, "all nodes serve, and all replicas are in sync", func() bool {
 		primaries, inSync := 0, 0
@@ -173,37 +174,37 @@ func (c *cluster) awaitWhole() {
 	})
 }
 
-// cut loses all that one node sends to some others.
+// cut drops all packets from one node to the given nodes.
 func (c *cluster) cut(from *node, to ...*node) {
 	c.t.Helper()
 	var rules strings.Builder
-	fmt.Fprintf(&rules, "add chain bridge cuts %s { type filter hook forward priority 0; }\n", c.cuts())
+	fmt.Fprintf(&rules, "add chain bridge cuts %s { type filter hook forward priority 0; }\n", c.chain())
 	for _, other := range to {
-		fmt.Fprintf(&rules, "add rule bridge cuts %s ip saddr %s ip daddr %s drop\n", c.cuts(), hostIP(from.host), hostIP(other.host))
+		fmt.Fprintf(&rules, "add rule bridge cuts %s ip saddr %s ip daddr %s drop\n", c.chain(), hostIP(from.host), hostIP(other.host))
 	}
-	if err := feed(rules.String(), "nft", "-f", "-"); err != nil {
+	if err := runWithInput(rules.String(), "nft", "-f", "-"); err != nil {
 		c.t.Fatal(err)
 	}
 }
 
-// cuts is the name of the switch's list of what to drop in this cluster.
-func (c *cluster) cuts() string { return hostName(c.nodes[0].host) }
+// chain returns the name of the nftables chain that holds this cluster's drop rules.
+func (c *cluster) chain() string { return hostName(c.nodes[0].host) }
 
 // heal undoes all cuts.
 func (c *cluster) heal() {
 	c.t.Helper()
-	clear := fmt.Sprintf("add chain bridge cuts %[1]s { type filter hook forward priority 0; }\nflush chain bridge cuts %[1]s\n", c.cuts())
-	if err := feed(clear, "nft", "-f", "-"); err != nil {
+	clear := fmt.Sprintf("add chain bridge cuts %[1]s { type filter hook forward priority 0; }\nflush chain bridge cuts %[1]s\n", c.chain())
+	if err := runWithInput(clear, "nft", "-f", "-"); err != nil {
 		c.t.Fatal(err)
 	}
 }
 
-// others are all nodes but one.
+// others returns all nodes except n.
 func (c *cluster) others(n *node) []*node {
 	return slices.DeleteFunc(slices.Clone(c.nodes), func(other *node) bool { return other == n })
 }
 
-// pair returns the primary that has a slot, and its replica, as soon as it is known to be well.
+// pair waits until a slot has a primary and an online replica, and returns them.
 func (c *cluster) pair(slot int) (primary, replica *node) {
 	c.t.Helper()
 	await(c.t, "a shard has a primary and a replica", func() bool {
@@ -232,14 +233,14 @@ func (c *cluster) at(ip string) *node {
 	return c.nodes[i]
 }
 
-// awaitAlone waits until a primary goes on without its replica.
-func awaitAlone(primary *node) {
+// awaitReplicaRemoved waits until a primary has no replica in sync.
+func awaitReplicaRemoved(primary *node) {
 	primary.t.Helper()
-	await(primary.t, "the primary goes on alone", func() bool { return primary.info("ember_in_sync_replicas") == "0" })
+	await(primary.t, "the replica leaves the in-sync set", func() bool { return primary.info("ember_in_sync_replicas") == "0" })
 }
 
-// awaitSuccessor waits until a replica is the primary of its shard, and serves.
-func awaitSuccessor(replica *node) {
+// awaitPromotion waits until a replica has become the primary.
+func awaitPromotion(replica *node) {
 	replica.t.Helper()
 	await(replica.t, "the replica has taken over", func() bool { return replica.info("role") == "master" })
 }
@@ -253,7 +254,7 @@ func await(t *testing.T, what string, condition func() bool) {
 		select {
 		case <-time.After(20 * time.Millisecond):
 		case <-ctx.Done():
-			t.Fatalf("%s: this has not come about", what)
+			t.Fatalf("timed out waiting until %s", what)
 		}
 	}
 }

@@ -1,17 +1,20 @@
-// Package e2e holds real clusters to what Ember promises, while their nodes are killed and stopped, their network is cut, and their slots move:
+// Package e2e tests real clusters while nodes are killed or paused, the network is partitioned, and
+// slots migrate. It is an implementation package: its exported names keep working, but new programs
+// should not use them.
 //
-//	go test -tags long ./cmd/embernode/e2e                          each test once, in under a minute
+//	go test -tags long ./cmd/embernode/e2e                          each test once
 //	go test -tags long ./cmd/embernode/e2e -run Faults -rounds 20   each fault 20 times
 //
-// Each embernode is a process on a host of its own, which is a network namespace, and all hosts are at one switch. The clients are go-redis's; what they
-// were answered, and when, is judged by package linearizability.
+// Each embernode runs in its own network namespace, and a bridge connects them. The clients use
+// go-redis, and package linearizability checks their history.
 //
 //	 clients ─────┐
 //	              │
 //	┌───────┐  ┌──┴─────┐  ┌───────┐
-//	│ host0 ├──┤ switch ├──┤ host1 │ …   the switch drops what a test has cut
+//	│ host0 ├──┤ switch ├──┤ host1 │ …   the switch drops packets to make a partition
 //	└───────┘  └────────┘  └───────┘
 //
-// All that is in namespaces that end with the tests, so nothing is left on the machine, and no privileges are needed where Linux gives users namespaces of
-// their own. Where it doesn't, or ip(8) or nft(8) are missing, the tests say so and do nothing; with EMBER_REQUIRE_NAMESPACES that is a failure.
+// The namespaces disappear when the tests end, and need no privileges if Linux allows user
+// namespaces. If it does not, or if ip(8) or nft(8) is missing, the tests print a message and pass.
+// With EMBER_REQUIRE_NAMESPACES set, they fail instead.
 package e2e

@@ -9,108 +9,109 @@ import (
 	"github.com/ember-cluster/ember/linearizability"
 )
 
-// faults befall a shard, until it serves again in spite of them. What has been cut is healed afterwards.
+// faults lists the faults of one shard. Each inject function returns once the shard has recovered.
+// The test heals partitions afterwards.
 var faults = []struct {
 	name   string
-	befall func(c *cluster, primary, replica *node)
-	// end is nil if there is nothing to do.
-	end func(primary, replica *node)
+	inject func(c *cluster, primary, replica *node)
+	// undo restarts or resumes the node. It may be nil.
+	undo func(primary, replica *node)
 }{
 	{
 		"the primary is killed",
 		func(_ *cluster, primary, replica *node) {
 			primary.kill()
-			awaitSuccessor(replica)
+			awaitPromotion(replica)
 		},
 		func(primary, _ *node) { primary.start() },
 	}, {
 		"the replica is killed",
 		func(_ *cluster, primary, replica *node) {
 			replica.kill()
-			awaitAlone(primary)
+			awaitReplicaRemoved(primary)
 		},
 		func(_, replica *node) { replica.start() },
 	}, {
 		"the primary is paused",
 		func(_ *cluster, primary, replica *node) {
 			primary.signal(syscall.SIGSTOP)
-			awaitSuccessor(replica)
+			awaitPromotion(replica)
 		},
 		func(primary, _ *node) { primary.signal(syscall.SIGCONT) },
 	}, {
-		"the primary is cut off",
+		"the primary is isolated",
 		func(c *cluster, primary, replica *node) {
 			c.cut(primary, c.others(primary)...)
 			for _, other := range c.others(primary) {
 				c.cut(other, primary)
 			}
-			awaitSuccessor(replica)
+			awaitPromotion(replica)
 		},
 		nil,
 	}, {
-		"nobody hears the primary",
+		"the primary cannot send",
 		func(c *cluster, primary, replica *node) {
 			c.cut(primary, c.others(primary)...)
-			awaitSuccessor(replica)
+			awaitPromotion(replica)
 		},
 		nil,
 	}, {
-		"the primary hears nobody",
+		"the primary cannot receive",
 		func(c *cluster, primary, replica *node) {
 			for _, other := range c.others(primary) {
 				c.cut(other, primary)
 			}
-			awaitSuccessor(replica)
+			awaitPromotion(replica)
 		},
 		nil,
 	}, {
-		"the two do not hear each other",
+		"the primary and the replica are partitioned",
 		func(c *cluster, primary, replica *node) {
 			c.cut(primary, replica)
 			c.cut(replica, primary)
-			awaitAlone(primary)
+			awaitReplicaRemoved(primary)
 		},
 		nil,
 	},
 }
 
-// TestFaults has clients find every acknowledged write, and nothing old, whatever befalls the nodes.
+// Under every fault, no acknowledged write is lost and no read is stale.
 func TestFaults(t *testing.T) {
 	t.Parallel()
 	for _, fault := range faults {
 		t.Run(fault.name, func(t *testing.T) {
 			t.Parallel()
 			c := newCluster(t, 2)
-			clients := use(c, littlePatience)
+			clients := startClients(c, shortTimeout)
 			for range *rounds {
 				primary, replica := c.pair(0)
 				clients.awaitWrites()
-				fault.befall(c, primary, replica)
+				fault.inject(c, primary, replica)
 				clients.awaitWrites()
-				if fault.end != nil {
-					fault.end(primary, replica)
+				if fault.undo != nil {
+					fault.undo(primary, replica)
 				}
 				c.heal()
-				c.awaitWhole()
+				c.awaitHealthy()
 			}
-			clients.accept(ofKills...)
+			clients.expectLinearizable(failoverErrors...)
 		})
 	}
 }
 
-// TestLossesAreFound has primaries answer before their replicas have a write, as they do when told to: then a fault costs acknowledged writes, and the same
-// clients notice.
-func TestLossesAreFound(t *testing.T) {
+// With asynchronous replication a partition loses acknowledged writes. The checker must detect
+// that, or TestFaults would prove nothing.
+func TestCheckerDetectsLostWrites(t *testing.T) {
 	t.Parallel()
 	c := newCluster(t, 2, "--replication-ack", "async")
-	clients := use(c, littlePatience)
+	clients := startClients(c, shortTimeout)
 	primary, replica := c.pair(0)
 	clients.awaitWrites()
 	c.cut(primary, c.others(primary)...)
-	awaitSuccessor(replica)
+	awaitPromotion(replica)
 	c.heal()
-	c.awaitWhole()
-	report := clients.judge()
+	c.awaitHealthy()
+	report := clients.check()
 	if report.Verdict != linearizability.Illegal {
 		t.Errorf("no acknowledged write is missing: %s", report.String())
 	}

@@ -18,19 +18,19 @@ import (
 )
 
 const (
-	// nodeProgram is the embernode to test. That it is set says that the tests are in their namespaces.
+	// nodeProgram names the embernode binary. It is set only inside the namespaces.
 	nodeProgram = "EMBER_E2E_NODE"
-	// requireNamespaces makes it a failure that the host does not let a test have them.
+	// requireNamespaces makes the tests fail if the host does not allow namespaces.
 	requireNamespaces = "EMBER_REQUIRE_NAMESPACES"
 )
 
-// rounds is how often each fault is tried.
 var rounds = flag.Int("rounds", 1, "how often each fault happens")
 
-// TestMain builds embernode, and runs the tests in namespaces of their own: with the first process in them all others end.
+// TestMain builds embernode and runs the tests in new namespaces. When the first process of the PID
+// namespace exits, the kernel kills all the others.
 func TestMain(m *testing.M) {
 	flag.Parse()
-	redis.SetLogger(silence{})
+	redis.SetLogger(discardLogger{})
 	var status int
 	var err error
 	if os.Getenv(nodeProgram) == "" {
@@ -39,7 +39,7 @@ func TestMain(m *testing.M) {
 		status = m.Run()
 	}
 	if err != nil {
-		fmt.Fprintln(os.Stderr, "not run, as this machine gives the nodes no network:", err)
+		fmt.Fprintln(os.Stderr, "not run, because the test network cannot be created:", err)
 		if os.Getenv(requireNamespaces) != "" {
 			status = 1
 		}
@@ -47,7 +47,8 @@ func TestMain(m *testing.M) {
 	os.Exit(status)
 }
 
-// buildAndRun builds embernode and runs the tests. It returns their status, or why they cannot run here.
+// buildAndRun builds embernode and returns the exit status of the tests. An error means that they
+// cannot run on this host.
 func buildAndRun() (status int, err error) {
 	dir, err := os.MkdirTemp("", "ember-e2e-")
 	if err != nil {
@@ -62,10 +63,10 @@ func buildAndRun() (status int, err error) {
 	return runInNamespaces(dir, binary)
 }
 
-// runInNamespaces runs this program again, and returns its status.
+// runInNamespaces runs the test binary again in new namespaces, and returns its exit status.
 func runInNamespaces(dir, binary string) (status int, err error) {
-	runtime.LockOSThread() // what it starts ends with the thread
-	// Tests wait for leases most of the time.
+	runtime.LockOSThread() // Pdeathsig fires when this thread exits
+	// Run more tests than there are cores, because they mostly wait for leases.
 	inside := exec.Command(os.Args[0], append([]string{"-test.parallel=6"}, os.Args[1:]...)...)
 	inside.Env = append(os.Environ(), nodeProgram+"="+binary, "TMPDIR="+dir)
 	inside.Stdout, inside.Stderr = os.Stdout, os.Stderr
@@ -82,8 +83,8 @@ func runInNamespaces(dir, binary string) (status int, err error) {
 	return 0, err
 }
 
-// watchSources looks into all directories of the module. The go command repeats a result without a test, as long as nothing has changed that the test looked
-// at, and of the sources of embernode it knows nothing.
+// watchSources reads every directory of the module, so that a change to embernode invalidates the
+// cached test result. The go command does not know that this package depends on it.
 func watchSources(t *testing.T) {
 	t.Helper()
 	err := filepath.WalkDir("../../..", func(path string, entry fs.DirEntry, err error) error {

@@ -12,24 +12,24 @@ import (
 	"testing"
 )
 
-// hosts counts those that there are. A node is named by the number of its host.
+// hosts counts the hosts created so far. A node is identified by its host's number.
 var hosts atomic.Int32
 
 func hostName(host int) string { return fmt.Sprint("host", host) }
 
-// hostIP is where a host is. The clients are at an address below those.
+// hostIP returns the address of a host. The clients use 10.9.0.1.
 func hostIP(host int) string { return fmt.Sprintf("10.9.%d.%d", host/200, 10+host%200) }
 
-// prepareNetwork makes the switch.
+// prepareNetwork creates the switch.
 func prepareNetwork() error {
-	// The names of network namespaces are files in a directory that belongs to the machine.
+	// ip(8) stores namespace names in /run, so use a private one.
 	if err := syscall.Mount("tmpfs", "/run", "tmpfs", 0, ""); err != nil {
 		return fmt.Errorf("mount /run: %w", err)
 	}
-	if err := feed("link set lo up\nlink add switch type bridge\naddr add 10.9.0.1/16 dev switch\nlink set switch up\n", "ip", "-batch", "-"); err != nil {
+	if err := runWithInput("link set lo up\nlink add switch type bridge\naddr add 10.9.0.1/16 dev switch\nlink set switch up\n", "ip", "-batch", "-"); err != nil {
 		return err
 	}
-	return feed("add table bridge cuts\n", "nft", "-f", "-")
+	return runWithInput("add table bridge cuts\n", "nft", "-f", "-")
 }
 
 // newHost connects another host to the switch.
@@ -39,14 +39,14 @@ func newHost(t *testing.T) int {
 	name := hostName(host)
 	outside := fmt.Sprintf("netns add %[1]s\nlink add %[1]s type veth peer name eth0 netns %[1]s\nlink set %[1]s master switch up\n", name)
 	inside := fmt.Sprintf("link set lo up\naddr add %s/16 dev eth0\nlink set eth0 up\n", hostIP(host))
-	if err := cmp.Or(feed(outside, "ip", "-batch", "-"), feed(inside, "ip", "-netns", name, "-batch", "-")); err != nil {
+	if err := cmp.Or(runWithInput(outside, "ip", "-batch", "-"), runWithInput(inside, "ip", "-netns", name, "-batch", "-")); err != nil {
 		t.Fatal(err)
 	}
 	return host
 }
 
-// feed runs a program that reads what to do.
-func feed(input, name string, args ...string) error {
+// runWithInput runs a program with the given standard input.
+func runWithInput(input, name string, args ...string) error {
 	command := exec.Command(name, args...)
 	command.Stdin = strings.NewReader(input)
 	if output, err := command.CombinedOutput(); err != nil {

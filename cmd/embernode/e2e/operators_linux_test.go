@@ -12,10 +12,11 @@ import (
 	"github.com/ember-cluster/ember/core/slots"
 )
 
-// requireRedis makes the lack of Redis's own programs a failure.
+// requireRedis makes tests fail if a Redis program is missing.
 const requireRedis = "EMBER_REQUIRE_REDIS"
 
-// run runs a program against the cluster, which has to say something, and returns all that it says. An end with an error is told by the caller.
+// run runs a program and returns its output. It returns an error if the program fails or does not
+// print want.
 func (c *cluster) run(want, name string, args ...string) (output string, err error) {
 	c.t.Helper()
 	command := exec.CommandContext(c.t.Context(), name, args...)
@@ -27,7 +28,7 @@ func (c *cluster) run(want, name string, args ...string) (output string, err err
 	return string(out), err
 }
 
-// must is run for what has to succeed.
+// must is like run, but fails the test on an error.
 func (c *cluster) must(want, name string, args ...string) {
 	c.t.Helper()
 	if output, err := c.run(want, name, args...); err != nil {
@@ -35,7 +36,7 @@ func (c *cluster) must(want, name string, args ...string) {
 	}
 }
 
-// cli runs redis-cli --cluster, as soon as all nodes say the same of the slots, which it takes for granted.
+// cli runs redis-cli --cluster once all nodes report the same slots, which redis-cli requires.
 func (c *cluster) cli(want string, args ...string) {
 	c.t.Helper()
 	c.agree()
@@ -73,7 +74,7 @@ func (c *cluster) slotsOf(n *node) (count int) {
 	return count
 }
 
-// TestRedisCLI has redis-cli --cluster reshape a cluster that is in use, and a primary is killed while its slots move.
+// redis-cli reshards a cluster under load, and a primary is killed while its slots migrate.
 func TestRedisCLI(t *testing.T) {
 	t.Parallel()
 	if _, err := exec.LookPath("redis-cli"); err != nil {
@@ -84,44 +85,44 @@ func TestRedisCLI(t *testing.T) {
 		return
 	}
 	c := newCluster(t, 2)
-	clients := use(c, patience)
+	clients := startClients(c, defaultTimeout)
 	first, second := c.nodes[0], c.nodes[1]
-	any := addressOf(second.host)
+	seed := addressOf(second.host)
 	reshard := func(from, to *node, count string) []string {
-		return []string{"reshard", any, "--cluster-from", from.id(), "--cluster-to", to.id(), "--cluster-slots", count, "--cluster-yes"}
+		return []string{"reshard", seed, "--cluster-from", from.id(), "--cluster-to", to.id(), "--cluster-slots", count, "--cluster-yes"}
 	}
 	c.cli("Moving slot", reshard(first, second, "20")...)
-	c.cli("Moving 20 slots", "rebalance", any, "--cluster-threshold", "0.1")
+	c.cli("Moving 20 slots", "rebalance", seed, "--cluster-threshold", "0.1")
 
 	third := newNode(t)
-	c.cli("New node added correctly", "add-node", addressOf(third.host), any)
+	c.cli("New node added correctly", "add-node", addressOf(third.host), seed)
 	c.nodes, c.primaries = append(c.nodes, third), 3
 	c.cli("Moving slot", reshard(first, third, "20")...)
 	c.cli("Moving slot", reshard(third, second, "20")...)
-	c.cli("CLUSTER RESET SOFT", "del-node", any, third.id())
+	c.cli("CLUSTER RESET SOFT", "del-node", seed, third.id())
 	c.nodes, c.primaries = c.nodes[:4], 2
-	clients.expect()
+	clients.expectErrors()
 
 	moving := make(chan struct{})
 	before := c.slotsOf(second)
 	args := append([]string{"--cluster"}, reshard(first, second, "1000")...)
 	go func() {
 		defer close(moving)
-		_, _ = c.run("", "redis-cli", args...) // it fails, as a node is killed
+		_, _ = c.run("", "redis-cli", args...) // fails, because a node is killed
 	}()
 	await(t, "slots move", func() bool { return c.slotsOf(second) > before+20 })
 	first.kill()
 	<-moving
-	awaitSuccessor(c.nodes[2])
+	awaitPromotion(c.nodes[2])
 	first.start()
-	c.awaitWhole()
-	c.cli("[OK] All 16384 slots covered.", "fix", any)
-	c.cli("[OK] All 16384 slots covered.", "check", any)
-	clients.accept(ofKills...)
+	c.awaitHealthy()
+	c.cli("[OK] All 16384 slots covered.", "fix", seed)
+	c.cli("[OK] All 16384 slots covered.", "check", seed)
+	clients.expectLinearizable(failoverErrors...)
 }
 
-// TestMovesAtOnce moves many slots of a cluster that is in use at a time, and kills the primary that they leave, and then the one that they go to.
-func TestMovesAtOnce(t *testing.T) {
+// Atomic migrations under load finish although the source or the target primary is killed.
+func TestAtomicMigrations(t *testing.T) {
 	t.Parallel()
 	c := newCluster(t, 2)
 	for i := range 1000 {
@@ -129,67 +130,67 @@ func TestMovesAtOnce(t *testing.T) {
 			c.nodes[0].call("SET", key, strings.Repeat("x", 50_000))
 		}
 	}
-	clients := use(c, patience)
+	clients := startClients(c, defaultTimeout)
 	command := func(name string, args ...string) {
 		c.must("slots have moved", os.Getenv(nodeProgram), append([]string{name, "--host", hostIP(c.nodes[2].host), "-p", "7000"}, args...)...)
 	}
 	command("drain", addressOf(c.nodes[0].host))
 	command("rebalance")
-	clients.expect()
+	clients.expectErrors()
 
 	for _, killed := range []string{"source", "target"} {
 		source, sourceReplica := c.pair(0)
 		target, targetReplica := c.pair(slots.Count - 1)
-		if source == target { // the first slots have moved already: they go back
+		if source == target { // the first slots have moved, so move them back
 			target, targetReplica = c.pair(movedSlots)
 		}
-		c.limitMoves("100kb")
+		c.limitMigrations("100kb")
 		source.call("CLUSTER", "MIGRATESLOTS", "SLOTSRANGE", 0, movedSlots-1, "NODE", target.id())
-		await(t, "keys are on their way", func() bool { return strings.Contains(source.call("CLUSTER", "GETSLOTMIGRATIONS"), "snapshotting") })
+		await(t, "the migration is running", func() bool { return strings.Contains(source.call("CLUSTER", "GETSLOTMIGRATIONS"), "snapshotting") })
 		victim, successor := source, sourceReplica
 		if killed == "target" {
 			victim, successor = target, targetReplica
 		}
 		victim.kill()
-		awaitSuccessor(successor)
+		awaitPromotion(successor)
 		victim.start()
-		c.limitMoves("0")
-		await(t, "the move has gone on to its end", func() bool {
+		c.limitMigrations("0")
+		await(t, "the migration finishes", func() bool {
 			owner, _ := c.pair(0)
 			return owner == target || owner == targetReplica
 		})
-		c.awaitWhole()
+		c.awaitHealthy()
 		clients.awaitWrites()
 	}
-	clients.accept(ofKills...)
+	clients.expectLinearizable(failoverErrors...)
 }
 
 // movedSlots is how many slots move at a time.
 const movedSlots = 1000
 
-// limitMoves says how fast keys may move.
-func (c *cluster) limitMoves(bandwidth string) {
+// limitMigrations sets the bandwidth of slot migrations.
+func (c *cluster) limitMigrations(bandwidth string) {
 	c.t.Helper()
 	for _, n := range c.nodes {
 		n.call("CONFIG", "SET", "cluster-slot-migration-max-bandwidth", bandwidth)
 	}
 }
 
-// TestManualFailovers has replicas take over because they are told to.
+// Every form of CLUSTER FAILOVER keeps the history linearizable.
 func TestManualFailovers(t *testing.T) {
 	t.Parallel()
 	c := newCluster(t, 2)
-	clients := use(c, patience)
+	clients := startClients(c, defaultTimeout)
 	for _, form := range [][]any{{"CLUSTER", "FAILOVER"}, {"CLUSTER", "FAILOVER", "FORCE"}, {"CLUSTER", "FAILOVER", "TAKEOVER"}} {
 		_, replica := c.pair(0)
 		clients.awaitWrites()
 		replica.call(form...)
-		awaitSuccessor(replica)
+		awaitPromotion(replica)
 		clients.awaitWrites()
-		c.awaitWhole()
+		c.awaitHealthy()
 		if len(form) == 2 {
-			clients.expect()
+			clients.expectErrors()
 		}
 	}
-	clients.accept(ofKills...)
+	clients.expectLinearizable(failoverErrors...)
 }

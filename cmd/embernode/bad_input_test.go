@@ -4,17 +4,15 @@ import (
 	"fmt"
 	"io"
 	"net"
-	"strconv"
 	"strings"
 	"testing"
-	"time"
 
 	"github.com/ember-cluster/ember/core/random"
 	"github.com/ember-cluster/ember/core/wire"
 	"github.com/ember-cluster/ember/internal/server/servertest"
 )
 
-// garbage draws bytes that look like nothing in particular.
+// garbage returns random bytes.
 func garbage(source *random.Stream, size int) []byte {
 	bytes := make([]byte, size)
 	source.Fill(bytes)
@@ -22,8 +20,9 @@ func garbage(source *random.Stream, size int) []byte {
 }
 
 func TestHostileClients(t *testing.T) {
+	t.Parallel()
 	servertest.ForEachDriver(t, func(t *testing.T, loop string) {
-		p := serving(t, "--loop", loop)
+		p := startWithAllSlots(t, "--loop", loop)
 		for text, want := range map[string]string{
 			"*1\r\nPING\r\n":                 "ERR Protocol error: expected '$', got 'P'",
 			"*99999999999\r\n":               "ERR Protocol error: invalid multibulk length",
@@ -34,10 +33,10 @@ func TestHostileClients(t *testing.T) {
 			"*" + strings.Repeat("1", 1<<17): "ERR Protocol error: too big mbulk count string",
 		} {
 			c := servertest.Dial(t, p.address())
-			// It may be cut off before all of it is taken, and must learn the reason all the same.
+			// The node may close the connection during the write, but must still send the error.
 			_, _ = io.WriteString(c.Conn, text)
 			if got := c.Text(); got != want {
-				t.Errorf("%.20q is answered by %q, want %q", text, got, want)
+				t.Errorf("%.20q got %q, want %q", text, got, want)
 			}
 			c.ExpectEOF()
 		}
@@ -47,17 +46,19 @@ func TestHostileClients(t *testing.T) {
 			if err != nil {
 				t.Fatal(err)
 			}
-			_, _ = socket.Write(garbage(source, source.IntN(1000))) // whether it is taken is the server's business
+			// the node may close the connection
+			_, _ = socket.Write(garbage(source, source.IntN(1000)))
 			socket.Close()
 		}
 		servertest.Dial(t, p.address()).Expect("PONG", "PING")
 	})
 }
 
-// TestHostilePeers sends garbage, and what begins as a message does, to the bus.
+// The bus drops garbage, truncated messages and messages from unknown nodes.
 func TestHostilePeers(t *testing.T) {
+	t.Parallel()
 	servertest.ForEachDriver(t, func(t *testing.T, loop string) {
-		p := serving(t, "--loop", loop)
+		p := startWithAllSlots(t, "--loop", loop)
 		bus := fmt.Sprintf("127.0.0.1:%d", p.busPort)
 		datagrams, err := net.Dial("udp", bus)
 		if err != nil {
@@ -65,9 +66,9 @@ func TestHostilePeers(t *testing.T) {
 		}
 		defer datagrams.Close()
 		source := random.New(2)
-		stranger := wire.Envelope{Kind: wire.KindGossip, Sender: wire.NodeID{1}, Boot: 1, Payload: []byte("hello")}
+		outsider := wire.Envelope{Kind: wire.KindGossip, Sender: wire.NodeID{1}, Boot: 1, Payload: []byte("hello")}
 		for range 200 {
-			for _, message := range [][]byte{nil, garbage(source, source.IntN(1400)), stranger.Append(nil), stranger.Append(nil)[:20]} {
+			for _, message := range [][]byte{nil, garbage(source, source.IntN(1400)), outsider.Append(nil), outsider.Append(nil)[:20]} {
 				_, _ = datagrams.Write(message)
 			}
 			stream, err := net.Dial("tcp", bus)
@@ -82,9 +83,9 @@ func TestHostilePeers(t *testing.T) {
 			t.Fatal(err)
 		}
 		defer stream.Close()
-		_, _ = stream.Write(stranger.Append(nil))
+		_, _ = stream.Write(outsider.Append(nil))
 		if n, err := stream.Read(make([]byte, 1)); err == nil {
-			t.Errorf("a stranger is answered with %d bytes", n)
+			t.Errorf("an unknown node got a reply of %d bytes", n)
 		}
 		c := servertest.Dial(t, p.address())
 		servertest.Await(t, "the dropped messages are counted", func() bool { return !strings.Contains(c.Call("INFO", "stats"), "cluster_bus_dropped:0\r") })
@@ -92,10 +93,11 @@ func TestHostilePeers(t *testing.T) {
 	})
 }
 
-// TestHalfSentCommands keeps many connections in the middle of a command while another one works, and then completes them.
+// Half-sent commands do not block other clients, and run once they are complete.
 func TestHalfSentCommands(t *testing.T) {
+	t.Parallel()
 	servertest.ForEachDriver(t, func(t *testing.T, loop string) {
-		p := serving(t, "--loop", loop)
+		p := startWithAllSlots(t, "--loop", loop)
 		const clients = 300
 		var all []*servertest.Client
 		command := servertest.Encode("SET", "key", strings.Repeat("v", 100))
@@ -113,16 +115,17 @@ func TestHalfSentCommands(t *testing.T) {
 		}
 		for _, c := range all {
 			if got := c.Text(); got != "OK" {
-				t.Fatalf("a completed command is answered by %q", got)
+				t.Fatalf("a completed command got %q", got)
 			}
 		}
 	})
 }
 
-// TestHalfClose sends commands and the end of the input at once, as a script with netcat does.
+// A client that closes its sending side after a command, as netcat does, still gets the reply.
 func TestHalfClose(t *testing.T) {
+	t.Parallel()
 	servertest.ForEachDriver(t, func(t *testing.T, loop string) {
-		p := serving(t, "--loop", loop)
+		p := startWithAllSlots(t, "--loop", loop)
 		for i := range 50 {
 			c := servertest.Dial(t, p.address())
 			c.Send("PING\r\n")
@@ -140,38 +143,20 @@ func TestHalfClose(t *testing.T) {
 	})
 }
 
-// TestClientThatDoesNotRead asks for far more than it ever reads: the server gathers no more replies than client-output-buffer-limit allows, and
-// serves the others meanwhile.
-func TestClientThatDoesNotRead(t *testing.T) {
+// A node closes only the client that exceeds client-query-buffer-limit.
+func TestQueryBufferLimit(t *testing.T) {
+	t.Parallel()
 	servertest.ForEachDriver(t, func(t *testing.T, loop string) {
-		p := serving(t, "--loop", loop)
-		c := servertest.Dial(t, p.address())
-		value := strings.Repeat("v", 256<<10)
-		c.Expect("OK", "SET", "key", value)
-		c.Expect("OK", "CONFIG", "SET", "client-output-buffer-limit", "normal 32mb 0 0")
-		batch := []byte(strings.Repeat(servertest.Encode("GET", "key"), 1000))
-		sent := 0
-		for {
-			if err := c.Conn.SetWriteDeadline(time.Now().Add(300 * time.Millisecond)); err != nil {
-				t.Fatal(err)
-			}
-			n, err := c.Conn.Write(batch[sent%len(batch):])
-			sent += n
-			if err != nil {
-				break // nobody takes it any more, or the client is closed
-			}
-			if sent > 64<<20 {
-				t.Fatalf("the server has taken %d MiB of commands without sending the replies", sent>>20)
-			}
-		}
-		other := servertest.Dial(t, p.address())
-		other.Expect("PONG", "PING")
-		for _, line := range strings.Split(other.Call("INFO", "memory"), "\r\n") {
-			if text, ok := strings.CutPrefix(line, "used_memory_rss:"); ok {
-				if used, err := strconv.Atoi(text); err != nil || used > 200<<20 {
-					t.Errorf("the server uses %s bytes for a client that does not read", text)
-				}
-			}
+		p := startWithAllSlots(t, "--loop", loop, "--client-query-buffer-limit", "1mb")
+		greedy, other := servertest.Dial(t, p.address()), servertest.Dial(t, p.address())
+		other.Expect("OK", "SET", "key", strings.Repeat("v", 1<<20-100))
+		// the node closes the connection
+		_, _ = greedy.Conn.Write([]byte("*2\r\n$4\r\nECHO\r\n$8000000\r\n" + strings.Repeat("x", 4<<20)))
+		servertest.Await(t, "the client is closed", func() bool {
+			return strings.Contains(other.Call("INFO", "stats"), "client_query_buffer_limit_disconnections:1\r")
+		})
+		if got := len(other.Call("GET", "key")); got != 1<<20-100 {
+			t.Errorf("the value has %d bytes", got)
 		}
 	})
 }

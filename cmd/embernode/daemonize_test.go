@@ -13,18 +13,19 @@ import (
 	"github.com/ember-cluster/ember/internal/server/servertest"
 )
 
-// TestDaemonize has the command end when the node serves, or when it cannot.
+// With daemonize, the command exits once the node serves or has failed to start.
 func TestDaemonize(t *testing.T) {
+	t.Parallel()
 	dir, port := t.TempDir(), strconv.Itoa(servertest.FreePorts(t, 1)[0])
 	pidFile := filepath.Join(dir, "pid")
 	launch := func() (string, error) {
 		node := exec.Command(os.Args[0], "--daemonize", "yes", "--port", port, "--bind", "127.0.0.1", "--dir", dir, "--pidfile", pidFile)
 		node.Env = append(os.Environ(), asCommand+"=1", "NOTIFY_SOCKET=")
-		said, err := node.CombinedOutput()
-		return string(said), err
+		output, err := node.CombinedOutput()
+		return string(output), err
 	}
-	if said, err := launch(); err != nil || said != "" {
-		t.Fatalf("%v, %s", err, said)
+	if output, err := launch(); err != nil || output != "" {
+		t.Fatalf("%v, %s", err, output)
 	}
 	text, err := os.ReadFile(pidFile)
 	if err != nil {
@@ -34,15 +35,15 @@ func TestDaemonize(t *testing.T) {
 	if err != nil || pid == os.Getpid() {
 		t.Fatalf("the pidfile has %q", text)
 	}
-	t.Cleanup(func() { _ = syscall.Kill(pid, syscall.SIGKILL) }) // in case that the test has failed
+	t.Cleanup(func() { _ = syscall.Kill(pid, syscall.SIGKILL) }) // in case the test fails early
 	c := servertest.Dial(t, "127.0.0.1:"+port)
 	c.Expect("PONG", "PING")
 	c.Expect("daemonize yes", "CONFIG", "GET", "daemonize")
-	said, err := launch()
+	output, err := launch()
 	if err == nil {
-		t.Error("a second node on the same port is a success")
+		t.Error("a second node started on the same port")
 	}
-	oneLine(t, said, "in use")
+	expectError(t, output, "in use")
 	if err := syscall.Kill(pid, syscall.SIGTERM); err != nil {
 		t.Fatal(err)
 	}

@@ -1,3 +1,5 @@
+//go:build long
+
 package main
 
 import (
@@ -14,8 +16,8 @@ import (
 // manyConnections may be set to the number of connections that TestManyHalfSentCommands opens.
 const manyConnections = "EMBER_MANY_CONNECTIONS"
 
-// TestManyHalfSentCommands keeps thousands of clients in the middle of a command. They take little memory, keep nobody from being
-// served, and are served themselves once they go on.
+// Thousands of clients with a half-sent command use little memory, block no other client, and are
+// served once they send the rest.
 func TestManyHalfSentCommands(t *testing.T) {
 	servertest.ForEachDriver(t, func(t *testing.T, loop string) {
 		const memoryEach = 32 << 10
@@ -26,7 +28,7 @@ func TestManyHalfSentCommands(t *testing.T) {
 				t.Fatalf("%s: %v", manyConnections, err)
 			}
 		}
-		p := serving(t, "--loop", loop, "--maxclients", fmt.Sprint(clients+10), "--tcp-backlog", "4096")
+		p := startWithAllSlots(t, "--loop", loop, "--maxclients", fmt.Sprint(clients+10), "--tcp-backlog", "4096")
 		busy := servertest.Dial(t, p.address())
 		before := usedMemory(busy)
 		command := servertest.Encode("SET", "key", strings.Repeat("v", 100))
@@ -58,7 +60,7 @@ func TestManyHalfSentCommands(t *testing.T) {
 				continue
 			}
 			if got := c.Text(); got != "OK" {
-				t.Fatalf("a completed command is answered by %q", got)
+				t.Fatalf("a completed command got %q", got)
 			}
 		}
 		servertest.Await(t, "the others are gone", func() bool {
@@ -67,7 +69,7 @@ func TestManyHalfSentCommands(t *testing.T) {
 	})
 }
 
-// usedMemory is what the process has of the system's memory.
+// usedMemory returns the node's resident memory in bytes.
 func usedMemory(c *servertest.Client) int {
 	c.T.Helper()
 	for line := range strings.SplitSeq(c.Call("INFO", "memory"), "\r\n") {
@@ -79,20 +81,4 @@ func usedMemory(c *servertest.Client) int {
 	}
 	c.T.Fatal("INFO has no memory")
 	return 0
-}
-
-// TestInputBound closes a client that sends more than it may without completing a command, and nobody else.
-func TestInputBound(t *testing.T) {
-	servertest.ForEachDriver(t, func(t *testing.T, loop string) {
-		p := serving(t, "--loop", loop, "--client-query-buffer-limit", "1mb")
-		greedy, other := servertest.Dial(t, p.address()), servertest.Dial(t, p.address())
-		other.Expect("OK", "SET", "key", strings.Repeat("v", 1<<20-100))
-		_, _ = greedy.Conn.Write([]byte("*2\r\n$4\r\nECHO\r\n$8000000\r\n" + strings.Repeat("x", 4<<20))) // it is cut off
-		servertest.Await(t, "the client is closed", func() bool {
-			return strings.Contains(other.Call("INFO", "stats"), "client_query_buffer_limit_disconnections:1\r")
-		})
-		if got := len(other.Call("GET", "key")); got != 1<<20-100 {
-			t.Errorf("the value has %d bytes", got)
-		}
-	})
 }

@@ -1,3 +1,5 @@
+//go:build long
+
 package main
 
 import (
@@ -31,7 +33,8 @@ func newReplicaPair(t *testing.T, args ...string) *replicaPair {
 		p.start(t.TempDir(), port, seed...)
 	}
 	p.await(p.primary, "cluster_voters:5", "INFO")
-	p.await(p.primary, "cluster_state:ok", "CLUSTER", "INFO") // cluster-init takes the slots after a delay
+	// cluster-init takes the slots after a delay
+	p.await(p.primary, "cluster_state:ok", "CLUSTER", "INFO")
 	p.await(p.replica, "OK", "CLUSTER", "REPLICATE", p.call(p.primary, "CLUSTER", "MYID"))
 	p.await(p.primary, "ember_in_sync_replicas:1", "INFO", "replication")
 	return p
@@ -92,7 +95,7 @@ func (p *replicaPair) expectKeys() {
 	}
 }
 
-func TestReplicaShowsWhatWaitHasCounted(t *testing.T) {
+func TestWriteIsReadableOnReplicaAfterWait(t *testing.T) {
 	t.Parallel()
 	p := newReplicaPair(t)
 	p.fill()
@@ -114,7 +117,7 @@ func TestRecoveredPrimaryDoesNotEraseItsReplica(t *testing.T) {
 	if err := servertest.Damage(filepath.Join(p.primary.dir, "data-000001.wal"), 5000); err != nil {
 		t.Fatal(err)
 	}
-	if stdout, stderr, status := recoverCluster(t, "--damaged", "--yes", p.primary.dir); status != 0 {
+	if stdout, stderr, status := runRecover(t, "--damaged", "--yes", p.primary.dir); status != 0 {
 		t.Fatalf("status %d:\n%s%s", status, stdout, stderr)
 	}
 	p.primary = p.restart(p.primary)
@@ -172,12 +175,10 @@ func TestDiscardedKeysAreSavedAndCanBeLoaded(t *testing.T) {
 		t.Fatalf("want the newest %d files, got %v", maxDiscarded, files)
 	}
 	saved, dir := files[len(files)-1], t.TempDir()
-	if !strings.Contains(p.replica.log.String(), saved) {
-		t.Errorf("the log does not name %s:\n%s", saved, p.replica.log)
-	}
+	p.replica.awaitLog(saved)
 	if err := os.Rename(saved, filepath.Join(dir, "dump.rdb")); err != nil {
 		t.Fatal(err)
 	}
-	_, c := loaded(t, dir, "--cluster-init")
+	_, c := startAndDial(t, dir, "--cluster-init")
 	c.Expect("300", "DBSIZE")
 }

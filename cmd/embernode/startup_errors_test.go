@@ -14,21 +14,23 @@ import (
 )
 
 func TestBadDirectories(t *testing.T) {
+	t.Parallel()
 	t.Run("locked", func(t *testing.T) {
 		dir := t.TempDir()
 		p := start(t, dir)
-		oneLine(t, fail(t, dir), dir, "in use by another process", fmt.Sprint(p.command.Process.Pid))
+		expectError(t, startFails(t, dir), dir, "in use by another process", fmt.Sprint(p.command.Process.Pid))
 	})
 	t.Run("file", func(t *testing.T) {
 		path := filepath.Join(t.TempDir(), "file")
 		if err := os.WriteFile(path, nil, 0o600); err != nil {
 			t.Fatal(err)
 		}
-		oneLine(t, fail(t, path), path, "not a directory")
+		expectError(t, startFails(t, path), path, "not a directory")
 	})
 }
 
 func TestDamagedLog(t *testing.T) {
+	t.Parallel()
 	dir := t.TempDir()
 	for range 2 {
 		if code := start(t, dir).stop(syscall.SIGTERM); code != 0 {
@@ -40,11 +42,11 @@ func TestDamagedLog(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	content[150] ^= 1 // inside of the first record
+	content[150] ^= 1 // in the first record
 	if err := os.WriteFile(path, content, 0o600); err != nil {
 		t.Fatal(err)
 	}
-	oneLine(t, fail(t, dir), path, "damaged", "offset")
+	expectError(t, startFails(t, dir), path, "damaged", "offset")
 	after, err := os.ReadFile(path)
 	if err != nil || string(after) != string(content) {
 		t.Errorf("the damaged log was changed (%v)", err)
@@ -58,7 +60,7 @@ func TestUsedPorts(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		oneLine(t, fail(t, t.TempDir(), "--port", fmt.Sprint(port)), what, fmt.Sprint(taken), "address already in use")
+		expectError(t, startFails(t, t.TempDir(), "--port", fmt.Sprint(port)), what, fmt.Sprint(taken), "address already in use")
 		listener.Close()
 	}
 	datagrams, err := net.ListenPacket("udp", fmt.Sprintf("127.0.0.1:%d", port+config.BusPortOffset))
@@ -66,7 +68,7 @@ func TestUsedPorts(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer datagrams.Close()
-	oneLine(t, fail(t, t.TempDir(), "--port", fmt.Sprint(port)), "other nodes", fmt.Sprint(port+config.BusPortOffset), "address already in use")
+	expectError(t, startFails(t, t.TempDir(), "--port", fmt.Sprint(port)), "other nodes", fmt.Sprint(port+config.BusPortOffset), "address already in use")
 }
 
 func TestRefusedCommandLines(t *testing.T) {
@@ -96,13 +98,13 @@ func TestRefusedCommandLines(t *testing.T) {
 		{[]string{"a.conf", "b.conf"}, "a.conf"},
 		{[]string{"--port", "7000", "a.conf"}, "the configuration file a.conf must come first"},
 	} {
-		var out, complaint strings.Builder
-		if code := run(test.args, &out, &complaint); code != 1 {
+		var out, stderr strings.Builder
+		if code := run(test.args, &out, &stderr); code != 1 {
 			t.Errorf("%q: exit status %d, want 1", test.args, code)
 		}
-		oneLine(t, complaint.String(), test.want)
+		expectError(t, stderr.String(), test.want)
 		if out.Len() > 0 {
-			t.Errorf("%q: this is on the standard output: %s", test.args, &out)
+			t.Errorf("%q: unexpected standard output: %s", test.args, &out)
 		}
 	}
 }
@@ -138,10 +140,19 @@ func TestRefusedConfigFiles(t *testing.T) {
 		"cluster-announce-ip example.com": "cluster-announce-ip: argument must be an IP address",
 	} {
 		path := servertest.WriteConfig(t, "# a comment", "", line)
-		var complaint strings.Builder
-		if code := run([]string{path}, &complaint, &complaint); code != 1 {
+		var stderr strings.Builder
+		if code := run([]string{path}, &stderr, &stderr); code != 1 {
 			t.Errorf("%s: exit status %d, want 1", line, code)
 		}
-		oneLine(t, complaint.String(), path+":3: "+want)
+		expectError(t, stderr.String(), path+":3: "+want)
 	}
+}
+
+// A bind address that the host lacks is fatal, unless it is optional and another address is
+// available.
+func TestMissingAddresses(t *testing.T) {
+	t.Parallel()
+	expectError(t, startFails(t, t.TempDir(), "--bind", "127.0.0.1", "192.0.2.1"), "port 0 for clients", "192.0.2.1")
+	expectError(t, startFails(t, t.TempDir(), "--bind", "-192.0.2.1", "-2001:db8::1"), "this host has none of the addresses -192.0.2.1 -2001:db8::1")
+	servertest.Dial(t, start(t, t.TempDir(), "--bind", "127.0.0.1", "-192.0.2.1", "-2001:db8::1").address()).Expect("PONG", "PING")
 }

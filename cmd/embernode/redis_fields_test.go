@@ -1,3 +1,5 @@
+//go:build long
+
 package main
 
 import (
@@ -14,28 +16,28 @@ import (
 	"github.com/ember-cluster/ember/internal/server/servertest"
 )
 
-// redisOnly are the fields that are 0 or missing here under the same load, and why. Each is a pattern for whole names.
+// redisOnly lists the fields that may be missing or 0 in Ember. Each pattern matches whole names.
 var redisOnly = []struct{ fields, reason string }{
-	{`info\.(redis_git_sha1|redis_build_id|gcc_version)`, "the build is told by ember_version"},
-	{`clients\.\w+\.fd`, "connections have numbers from 0 on, which are no file descriptors"},
-	{`memory\.db\.0\.overhead\.hashtable\.slot-to-keys`, "each slot has a table of its own, which hashtable.main has counted"},
-	{`info\.used_memory_startup|memory\.startup\.allocated`, "memory is counted by what clients have stored, of which there is none at the start"},
+	{`info\.(redis_git_sha1|redis_build_id|gcc_version)`, "ember_version identifies the build"},
+	{`clients\.\w+\.fd`, "connections are numbered from 0 instead"},
+	{`memory\.db\.0\.overhead\.hashtable\.slot-to-keys`, "hashtable.main includes the per-slot tables"},
+	{`info\.used_memory_startup|memory\.startup\.allocated`, "only stored data counts, and there is none at startup"},
 	{`info\.(used_memory_(lua|vm|scripts|functions).*|number_of_.*)|memory\.(lua|functions)\.caches`, "there are no scripts"},
-	{`info\.rss_overhead_bytes|memory\.rss-overhead\.bytes`, "Go's runtime does not tell its own overhead apart"},
+	{`info\.rss_overhead_bytes|memory\.rss-overhead\.bytes`, "Go's runtime does not report its overhead separately"},
 	{`info\.master_repl.*|info\.repl_backlog.*|info\.second_repl_offset`, "there are no replicas"},
 	{`info\.(lazyfree|lazyfreed)_.*`, "memory is freed by the garbage collector"},
 	{`info\.(mem_fragmentation|allocator_.*)_bytes|memory\.(allocator.*|fragmentation)\.bytes`, "they are differences, which may be 0"},
-	{`info\.reply_buffer_(shrinks|expands)`, "replies are made in one buffer for all clients"},
-	{`info\.expire_cycle_cpu_milliseconds`, "expiry is no cycle: it looks at keys whose time has come"},
-	{`clients\.\w+\.(qbuf-free|obl)`, "input and output have no buffers of their own while all of it is taken at once"},
+	{`info\.reply_buffer_(shrinks|expands)`, "all clients share one reply buffer"},
+	{`info\.expire_cycle_cpu_milliseconds`, "expiry visits only expired keys"},
+	{`clients\.\w+\.(qbuf-free|obl)`, "a client has buffers only while data is pending"},
 	{`info\.io_threads_active|info\.instantaneous_.*_repl_kbps`, "there are no such threads and no replicas"},
-	{`links\.\w+\.send-buffer-.*`, "most messages are datagrams, which wait in no buffer"},
+	{`links\.\w+\.send-buffer-.*`, "most messages are datagrams, which are not buffered"},
 	{`cluster\.cluster_(current|my)_epoch`, "the epochs of the two are not comparable"},
 }
 
-// TestNoFieldIsLostToWhoComesFromRedis puts the same load on a cluster of Redis and on one of Ember, and walks over all that they tell of
-// themselves: no field may be missing here, or be 0, that has something to tell there.
-func TestNoFieldIsLostToWhoComesFromRedis(t *testing.T) {
+// Under the same load, every field that Redis reports about itself exists in Ember, and is not 0
+// unless it is 0 in Redis.
+func TestIntrospectionFieldsMatchRedis(t *testing.T) {
 	t.Parallel()
 	if !hasTool(t, "redis-server") {
 		return
@@ -45,7 +47,7 @@ func TestNoFieldIsLostToWhoComesFromRedis(t *testing.T) {
 		startRedis(t, port)
 	}
 	for _, port := range ports[2:] {
-		start(t, t.TempDir(), "--port", fmt.Sprint(port), "--appendonly", "no") // as Redis by default
+		start(t, t.TempDir(), "--port", fmt.Sprint(port), "--appendonly", "no") // Redis's default
 	}
 	theirs, ours := fieldsUnderLoad(t, ports[0], ports[1]), fieldsUnderLoad(t, ports[2], ports[3])
 	names := make([]string, 0, len(theirs))
@@ -63,8 +65,8 @@ func TestNoFieldIsLostToWhoComesFromRedis(t *testing.T) {
 	}
 	for _, name := range names {
 		value, present := ours[name]
-		if (!present || isNothing(value) && !isNothing(theirs[name])) && !isRedisOnly(name) {
-			t.Errorf("%s is %q in Redis and %q here (there: %v)", name, theirs[name], value, present)
+		if (!present || isZero(value) && !isZero(theirs[name])) && !isRedisOnly(name) {
+			t.Errorf("%s is %q in Redis and %q here (present: %v)", name, theirs[name], value, present)
 		}
 	}
 }
@@ -78,12 +80,12 @@ func isRedisOnly(name string) bool {
 	return false
 }
 
-// isNothing reports whether a value says that there is nothing, in whatever unit.
-func isNothing(value string) bool {
+// isZero reports whether a value is zero, in any unit.
+func isZero(value string) bool {
 	return strings.Trim(value, "0.") == "" || regexp.MustCompile(`^0(\.0+)?[%BKMG]$`).MatchString(value)
 }
 
-// startRedis starts a server in cluster mode, unless the arguments say otherwise, which ends with the test.
+// startRedis starts redis-server, by default in cluster mode. It stops when the test ends.
 func startRedis(t *testing.T, port int, args ...string) {
 	t.Helper()
 	args = append([]string{"--port", fmt.Sprint(port), "--bind", "127.0.0.1", "--cluster-enabled", "yes", "--dir", t.TempDir(), "--save", ""}, args...)
@@ -92,7 +94,7 @@ func startRedis(t *testing.T, port int, args ...string) {
 		t.Fatal(err)
 	}
 	t.Cleanup(func() {
-		_ = server.Process.Kill() // it may have ended
+		_ = server.Process.Kill() // it may have exited
 		_ = server.Wait()
 	})
 	servertest.Await(t, "redis-server listens", func() bool {
@@ -104,8 +106,8 @@ func startRedis(t *testing.T, port int, args ...string) {
 	})
 }
 
-// fieldsUnderLoad makes one cluster of two servers, puts a load on the first, and returns all that it tells, by the command, whom it is
-// about, and the name of the field.
+// fieldsUnderLoad joins two servers into a cluster, puts load on the first, and returns the fields
+// it reports. Keys have the form command.subject.field.
 func fieldsUnderLoad(t *testing.T, port, other int) map[string]string {
 	t.Helper()
 	address := fmt.Sprintf("127.0.0.1:%d", port)
@@ -125,7 +127,7 @@ func fieldsUnderLoad(t *testing.T, port, other int) map[string]string {
 			}
 		}
 	}
-	for name, commands := range clientsOfLoad {
+	for name, commands := range loadClients {
 		client := servertest.Dial(t, address)
 		client.Expect("OK", "CLIENT", "SETNAME", name)
 		for _, command := range commands {
@@ -166,8 +168,8 @@ func fieldsUnderLoad(t *testing.T, port, other int) map[string]string {
 	return fields
 }
 
-// clientsOfLoad are clients by their names, with what they say and do not go on from.
-var clientsOfLoad = map[string][]string{
+// loadClients maps a client's name to the commands that it sends before it goes idle.
+var loadClients = map[string][]string{
 	"idle":     {"PING"},
 	"listens":  {"SUBSCRIBE news"},
 	"queues":   {"MULTI", "SET key value"},
@@ -184,7 +186,7 @@ func flatten(t *testing.T, c *servertest.Client, group string, fields map[string
 	collect(group, value, fields)
 }
 
-// collect takes the names and values that an array has in turns.
+// collect adds the fields of an array of alternating names and values.
 func collect(group string, value resp.Value, fields map[string]string) {
 	for i := 0; i+1 < len(value.Array); i += 2 {
 		if name := servertest.FormatReply(value.Array[i]); value.Array[i+1].Array != nil {

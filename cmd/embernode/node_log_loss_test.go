@@ -15,8 +15,8 @@ import (
 	"github.com/ember-cluster/ember/storage/disk"
 )
 
-// livedIn returns a directory that a node with some slots has left, and the node's id.
-func livedIn(t *testing.T) (dir, id string) {
+// dirWithSlots returns the directory and the ID of a stopped node that owns slots 1 to 3.
+func dirWithSlots(t *testing.T) (dir, id string) {
 	t.Helper()
 	dir = t.TempDir()
 	p := start(t, dir)
@@ -31,7 +31,7 @@ func livedIn(t *testing.T) (dir, id string) {
 	return dir, id
 }
 
-// shorten cuts some bytes off the end of the state in a directory.
+// shorten removes bytes from the end of the node log.
 func shorten(t *testing.T, dir string, bytes int64) {
 	t.Helper()
 	path := filepath.Join(dir, "ember-000001.wal")
@@ -44,9 +44,10 @@ func shorten(t *testing.T, dir string, bytes int64) {
 	}
 }
 
-// TestALostIdentityIsNoNewNode takes a node's state away: it says so and stops, as often as it is started, and whatever was taken.
-func TestALostIdentityIsNoNewNode(t *testing.T) {
-	for name, take := range map[string]func(dir string) error{
+// A node whose node log is lost refuses every start instead of taking a new identity.
+func TestLostNodeLogPreventsStart(t *testing.T) {
+	t.Parallel()
+	for name, damage := range map[string]func(dir string) error{
 		"emptied": func(dir string) error { return os.Truncate(filepath.Join(dir, "ember-000001.wal"), 0) },
 		"removed": func(dir string) error { return os.Remove(filepath.Join(dir, "ember-000001.wal")) },
 		"all zeros": func(dir string) error {
@@ -54,20 +55,21 @@ func TestALostIdentityIsNoNewNode(t *testing.T) {
 		},
 	} {
 		t.Run(name, func(t *testing.T) {
-			dir, _ := livedIn(t)
-			if err := take(dir); err != nil {
+			dir, _ := dirWithSlots(t)
+			if err := damage(dir); err != nil {
 				t.Fatal(err)
 			}
 			for range 2 {
-				oneLine(t, fail(t, dir), filepath.Join(dir, "ember-000001.wal"), "offset 0", "has lost its identity", "CLUSTER FORGET")
+				expectError(t, startFails(t, dir), filepath.Join(dir, "ember-000001.wal"), "offset 0", "has lost its identity", "CLUSTER FORGET")
 			}
 		})
 	}
 }
 
-// TestAReleasedLogThatLostItsLastRecordsIsNoNewNodes starts a node on what a disk has left that had lied: the older segments were released, and the
-// newest one has nothing but its beginning.
-func TestAReleasedLogThatLostItsLastRecordsIsNoNewNodes(t *testing.T) {
+// A disk that ignored fsync can leave the old segments deleted and the newest one without records.
+// The node must not mistake that for a new directory.
+func TestNodeLogWithoutRecordsPreventsStart(t *testing.T) {
+	t.Parallel()
 	dir := t.TempDir()
 	d, err := disk.Open(dir)
 	if err != nil {
@@ -79,7 +81,7 @@ func TestAReleasedLogThatLostItsLastRecordsIsNoNewNodes(t *testing.T) {
 	}
 	for range 3 {
 		_, appending := log.Append([]byte("record"))
-		last, syncing := log.Sync() // begins another segment
+		last, syncing := log.Sync() // starts a new segment
 		if err := errors.Join(appending, syncing, log.Release(last+1)); err != nil {
 			t.Fatal(err)
 		}
@@ -87,12 +89,13 @@ func TestAReleasedLogThatLostItsLastRecordsIsNoNewNodes(t *testing.T) {
 	if err := errors.Join(log.Close(), d.Remove("ember.end"), d.Close()); err != nil {
 		t.Fatal(err)
 	}
-	oneLine(t, fail(t, dir), dir, "the records that say who the node is are gone", "has lost its identity")
+	expectError(t, startFails(t, dir), dir, "the records that say who the node is are gone", "has lost its identity")
 }
 
-// TestAnEmptiedDirectoryIsANewNodes starts a node where an operator has removed all that another one had left.
-func TestAnEmptiedDirectoryIsANewNodes(t *testing.T) {
-	dir, id := livedIn(t)
+// A node gets a new identity after an operator has emptied its directory.
+func TestEmptiedDirectoryStartsNewNode(t *testing.T) {
+	t.Parallel()
+	dir, id := dirWithSlots(t)
 	files, err := filepath.Glob(filepath.Join(dir, "[^.]*"))
 	if err != nil || len(files) == 0 {
 		t.Fatal(files, err)
@@ -108,22 +111,24 @@ func TestAnEmptiedDirectoryIsANewNodes(t *testing.T) {
 	}
 }
 
-// TestAShortenedLogIsRecovered cuts off what was durable. The node does not start with a slot less; an operator has it go on with what is left.
-func TestAShortenedLogIsRecovered(t *testing.T) {
-	dir, id := livedIn(t)
+// A node refuses to start if synced records are missing from its node log. After `recover
+// --damaged` it starts with the remaining records.
+func TestTruncatedNodeLogIsRecovered(t *testing.T) {
+	t.Parallel()
+	dir, id := dirWithSlots(t)
 	shorten(t, dir, 100)
-	oneLine(t, fail(t, dir), filepath.Join(dir, "ember-000001.wal"), "offset", ", and the log was durable up to record", "embernode recover --damaged "+dir)
+	expectError(t, startFails(t, dir), filepath.Join(dir, "ember-000001.wal"), "offset", ", and the log was durable up to record", "embernode recover --damaged "+dir)
 
-	_, stderr, status := recoverCluster(t, "--yes", dir)
-	if oneLine(t, stderr, "the log is damaged"); status != 1 {
+	_, stderr, status := runRecover(t, "--yes", dir)
+	if expectError(t, stderr, "the log is damaged"); status != 1 {
 		t.Errorf("status %d without --damaged", status)
 	}
 	before := directoryContent(t, dir)
-	stdout, _, _ := recoverCluster(t, "--damaged", dir)
+	stdout, _, _ := runRecover(t, "--damaged", dir)
 	if !strings.Contains(stdout, "That is what is left") || !slices.Equal(directoryContent(t, dir), before) {
-		t.Errorf("only asked, the directory was changed, or this is no answer:\n%s", stdout)
+		t.Errorf("a dry run changed the directory or printed no report:\n%s", stdout)
 	}
-	if stdout, stderr, status = recoverCluster(t, "--damaged", "--yes", dir); status != 0 {
+	if stdout, stderr, status = runRecover(t, "--damaged", "--yes", dir); status != 0 {
 		t.Fatalf("status %d:\n%s%s", status, stdout, stderr)
 	}
 	c := servertest.Dial(t, start(t, dir).address())
@@ -138,7 +143,7 @@ func TestAShortenedLogIsRecovered(t *testing.T) {
 	})
 }
 
-// directoryContent returns the files of a directory with what they hold, but for the lock.
+// directoryContent returns the names and contents of the files in dir, except the lock file.
 func directoryContent(t *testing.T, dir string) []string {
 	t.Helper()
 	var all []string

@@ -1,4 +1,4 @@
-//go:build !race
+//go:build long && !race
 
 package main
 
@@ -11,7 +11,7 @@ import (
 	"github.com/ember-cluster/ember/internal/server/servertest"
 )
 
-// peakResident returns the most bytes that a process has had in memory.
+// peakResident returns the peak resident memory of the process in bytes.
 func (p *process) peakResident() int {
 	p.t.Helper()
 	status, err := os.ReadFile(fmt.Sprintf("/proc/%d/status", p.command.Process.Pid))
@@ -62,7 +62,7 @@ func TestLargeWrites(t *testing.T) {
 					peak := p.peakResident() - idle
 					t.Logf("%s: %d MB", what, peak>>20)
 					if peak > 3*megabytes<<20 {
-						t.Errorf("%s: the node at port %d has taken more than three times %d MB", what, p.port, megabytes)
+						t.Errorf("%s: the node at port %d used more than three times %d MB", what, p.port, megabytes)
 					}
 				}
 			}
