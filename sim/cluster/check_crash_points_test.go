@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/ember-cluster/ember/core/random"
+	"github.com/ember-cluster/ember/internal/longtest"
 	"github.com/ember-cluster/ember/sim"
 	"github.com/ember-cluster/ember/storage/disksim"
 )
@@ -40,7 +41,7 @@ func TestANodeSurvivesEveryCrashPoint(t *testing.T) {
 				return fmt.Errorf("crash at point %d: %w", point, err)
 			}
 		}
-		for seed := range uint64(20) {
+		for seed := range uint64(longtest.Pick(3, 20)) {
 			clone := disk.Clone()
 			clone.Reseed(random.New(seed))
 			clone.Crash()

@@ -5,6 +5,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/ember-cluster/ember/internal/longtest"
 	"github.com/ember-cluster/ember/sim"
 )
 
@@ -25,7 +26,7 @@ func crashingRun(seed uint64, appendFsync string) (Config, sim.Plan) {
 // After a power loss, nodes have the data that their appendfsync policy guarantees.
 func TestKeysSurvive(t *testing.T) {
 	for _, policy := range fsyncPolicies[1:] {
-		for seed := range uint64(5) {
+		for seed := range uint64(longtest.Pick(2, 5)) {
 			config, plan := crashingRun(seed, policy)
 			r, err := Run("test", config, plan)
 			if err != nil {
@@ -47,7 +48,7 @@ func TestKeysSurvive(t *testing.T) {
 
 // After a power loss at any point, a node recovers the data as of one record.
 func TestDataSurviveEveryCrashPoint(t *testing.T) {
-	for _, policy := range fsyncPolicies[1:4] {
+	for _, policy := range fsyncPolicies[1:longtest.Pick(2, 4)] {
 		config, plan := smallRun(3)
 		config.Nodes, config.Chaos = config.Nodes[:1], 1500*time.Millisecond
 		plan.Inputs = slices.DeleteFunc(plan.Inputs, func(in sim.Input) bool { return in.At >= config.Chaos })
