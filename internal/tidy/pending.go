@@ -6,11 +6,6 @@ package tidy
 //	go test ./internal/tidy -run TestReadability -only core/shard,README.md
 var pending = []string{
 	"ARCHITECTURE.md",
-	"README.md",
-	"docs/compatibility.md",
-	"docs/operations.md",
-	"docs/performance.md",
-	"docs/simulator.md",
 	"internal/daemon",
 	"internal/oserror",
 	"internal/respclient",

@@ -39,18 +39,18 @@ type reader struct {
 }
 
 const (
-	manual  = "../../docs/simulator.md"
+	manual  = "../../docs/your-protocol.md"
 	example = "../../examples/lease"
 )
 
-// Following the guide in docs/simulator.md produces the output that it shows, and ends with the
+// Following the guide in docs/your-protocol.md produces the output that it shows, and ends with the
 // files of examples/lease.
 func TestTheGuideWorks(t *testing.T) {
 	text, err := os.ReadFile(manual)
 	if err != nil {
 		t.Fatal(err)
 	}
-	const begin, end = "### From nothing to the first bug\n", "### A program like embersim\n"
+	const begin, end = "## Write the protocol\n", "## Reference\n"
 	before, guide, found := strings.Cut(string(text), begin)
 	guide, after, alsoFound := strings.Cut(guide, end)
 	if !found || !alsoFound {
