@@ -85,9 +85,11 @@ func (m *Machine) importEnded(i *incoming) {
 	m.imports = slices.DeleteFunc(m.imports, func(other *incoming) bool { return other == i })
 }
 
-// take processes a message of the stream.
+// take processes a message of the stream. It ignores all messages until the configuration records
+// this boot, because an earlier boot may have reported that it is ready. That attempt can commit
+// until then, so the staged keys must not change. The source repeats the message.
 func (m *Machine) take(i *incoming, data *message) error {
-	if i.record.Committed {
+	if self, _ := m.state.Node(m.self); i.record.Committed || self.Boot != m.boot {
 		return nil
 	}
 	if !i.failed {
