@@ -6,6 +6,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/ember-cluster/ember/core/internal/preempt"
 	"github.com/ember-cluster/ember/core/wire"
 )
 
@@ -162,16 +163,23 @@ func (in *inbound) take(offset uint64, data []byte, item func(kind byte, body []
 	return err
 }
 
-// fit allocates the memory for a large item at once, because growing by steps leaves several times
-// its size as garbage, and frees it when the item is complete.
+// growth is the factor by which the buffer of a large item grows.
+const growth = 8
+
+// fit grows the buffer of a large item, and frees it when the item is complete. The steps are large
+// and the last one ends at the item's size, so that they leave at most a seventh of it as garbage.
+// The buffer is never much more than growth times what has arrived, whatever size was declared.
 func (in *inbound) fit() {
 	switch {
 	case cap(in.partial) > maxKept && len(in.partial) <= window:
 		in.partial = slices.Clone(in.partial)
 	case len(in.partial) > window:
 		size := min(uint64(binary.BigEndian.Uint32(in.partial[1:]))+itemHeader+frameBytes, math.MaxInt32)
+		for size/growth > uint64(len(in.partial)+frameBytes) {
+			size /= growth
+		}
 		if int(size) > cap(in.partial) {
-			in.partial = append(make([]byte, 0, size), in.partial...)
+			in.partial = preempt.Append(make([]byte, 0, size), in.partial)
 		}
 	}
 }
