@@ -20,6 +20,7 @@ type replicaPair struct {
 	t                *testing.T
 	args             []string
 	primary, replica *process
+	voters           []*process // the nodes without slots
 }
 
 func newReplicaPair(t *testing.T, args ...string) *replicaPair {
@@ -30,7 +31,7 @@ func newReplicaPair(t *testing.T, args ...string) *replicaPair {
 	seed := []string{"--seed-peers", p.primary.address()}
 	p.replica = p.start(t.TempDir(), ports[1], seed...)
 	for _, port := range ports[2:] {
-		p.start(t.TempDir(), port, seed...)
+		p.voters = append(p.voters, p.start(t.TempDir(), port, seed...))
 	}
 	p.await(p.primary, "cluster_voters:5", "INFO")
 	// cluster-init takes the slots after a delay
@@ -148,8 +149,14 @@ func TestOlderDirectoryDoesNotEraseItsReplica(t *testing.T) {
 	p.fill()
 	p.stopReplica()
 	p.primary.kill()
-	p.primary = p.start(older, p.primary.port)
+	// The replica returns first, because a primary whose log is not empty does not wait for a
+	// replica that is both out of sync and known to be down.
 	p.replica = p.restart(p.replica)
+	for _, voter := range p.voters {
+		p.await(voter, fmt.Sprintf("@%d slave ", p.replica.busPort), "CLUSTER", "NODES")
+	}
+	p.primary = p.start(older, p.primary.port)
+	p.primary.awaitLog("boot=100") // it skips 1000 boot numbers and drops its connections
 	p.expectKeys()
 }
 
