@@ -12,18 +12,18 @@ import (
 	"github.com/ember-cluster/ember/internal/server/logging"
 )
 
-// A node that goes on in the background (daemonize) is another process, in a session of its own: Go's runtime does not survive a fork.
-// The first one waits until the node serves, or says why it does not, and ends.
+// With daemonize, the node runs as a child process in its own session, because the Go runtime does
+// not survive a fork. The parent exits once the node is serving or has reported an error.
 
-// inBackground is set for that process.
-const inBackground = "EMBERNODE_IN_BACKGROUND"
+// backgroundEnv is the environment variable that marks the child process.
+const backgroundEnv = "EMBERNODE_IN_BACKGROUND"
 
-// reportFile is where it finds the pipe on which it reports.
-const reportFile = 3
+// reportFD is the child's descriptor for the pipe on which it reports start-up errors.
+const reportFD = 3
 
-// goesToBackground reports whether the node is to go on in another process, of one that does not report to another already. A service
-// manager that is told when the node serves wants it to stay, as in Redis.
-func goesToBackground(c *config.Config, report *os.File) bool {
+// shouldDaemonize reports whether this process must start the node as a child. report is non-nil in
+// the child itself. As in Redis, a supervised node stays in the foreground.
+func shouldDaemonize(c *config.Config, report *os.File) bool {
 	supervised := c.Supervised != "no" && os.Getenv("NOTIFY_SOCKET") != ""
 	return report == nil && c.Daemonize == "yes" && !supervised
 }
@@ -40,34 +40,34 @@ func startInBackground(c *config.Config, args []string, stderr io.Writer) int {
 	}
 	defer reading.Close()
 	node := exec.Command(executable, args...)
-	node.Env = append(os.Environ(), inBackground+"=1")
+	node.Env = append(os.Environ(), backgroundEnv+"=1")
 	if c.Stdin != nil {
 		node.Stdin = bytes.NewReader(c.Stdin)
 	}
 	node.ExtraFiles = []*os.File{writing}
 	node.SysProcAttr = &syscall.SysProcAttr{Setsid: true}
 	err = node.Start()
-	_ = writing.Close() // the other process has its own
+	_ = writing.Close() // the child has its own copy
 	if err != nil {
 		return logging.PrintFatal(stderr, err)
 	}
-	complaint, err := io.ReadAll(reading)
+	message, err := io.ReadAll(reading)
 	if err != nil {
 		return logging.PrintFatal(stderr, fmt.Errorf("what the node in the background says cannot be read: %w", err))
 	}
-	if len(complaint) > 0 {
-		_, _ = stderr.Write(complaint)
+	if len(message) > 0 {
+		_, _ = stderr.Write(message)
 		return 1
 	}
 	return 0
 }
 
-// openReport returns where a node in the background reports until it serves, or nil.
+// openReport returns the pipe to the parent if this is the child process, and nil otherwise.
 func openReport() *os.File {
-	if os.Getenv(inBackground) == "" {
+	if os.Getenv(backgroundEnv) == "" {
 		return nil
 	}
-	_ = os.Unsetenv(inBackground) // it is not for those whom this process starts
-	syscall.CloseOnExec(reportFile)
-	return os.NewFile(reportFile, "report")
+	_ = os.Unsetenv(backgroundEnv) // our own children must not inherit it
+	syscall.CloseOnExec(reportFD)
+	return os.NewFile(reportFD, "report")
 }

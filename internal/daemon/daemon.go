@@ -36,7 +36,7 @@ func Run(args []string, stdout, stderr io.Writer) int {
 	case c.Version:
 		fmt.Fprintln(stdout, version.Describe("embernode", core.Version))
 		return 0
-	case goesToBackground(c, report):
+	case shouldDaemonize(c, report):
 		return startInBackground(c, args, stderr)
 	}
 	standardLog := stderr
@@ -62,12 +62,12 @@ func serve(c *config.Config, output *logging.Output, report *os.File) error {
 	if os.Getenv("GOMAXPROCS") == "" {
 		runtime.GOMAXPROCS(threads(c))
 	}
-	// Signals are caught before the ports open, because from then on the node may be sent one.
+	// Catch signals before the ports open, because one may arrive as soon as they do.
 	signals := make(chan os.Signal, 1)
 	signal.Notify(signals, syscall.SIGTERM, syscall.SIGINT)
-	room := findMemoryRoom()
+	limits := findMemoryLimits()
 	notifier := &notifier{config: c, log: log, parent: report}
-	s, err := server.Open(c, server.Options{Log: log, Output: output, Host: newHost(c, room), Hooks: notifier.hooks()})
+	s, err := server.Open(c, server.Options{Log: log, Output: output, Host: newHost(c, limits), Hooks: notifier.hooks()})
 	if err != nil {
 		return err
 	}
@@ -79,7 +79,7 @@ func serve(c *config.Config, output *logging.Output, report *os.File) error {
 		log.Info("profiles are served", "address", address)
 	}
 	reopenLogOn(output, syscall.SIGHUP)
-	room.keepTo(log)
+	limits.apply(log)
 
 	ctx, stop := context.WithCancel(context.Background())
 	defer stop()
@@ -100,11 +100,11 @@ func serve(c *config.Config, output *logging.Output, report *os.File) error {
 }
 
 // newHost lets the node use the memory of the whole process.
-func newHost(c *config.Config, room memoryRoom) server.Host {
-	keeper := newMemoryKeeper()
+func newHost(c *config.Config, limits memoryLimits) server.Host {
+	scavenger := newScavenger()
 	host := server.Host{
-		SystemMemory: room.total(), MemoryLimit: room.forData(), Supervisor: serviceManager(c.Supervised),
-		PurgeMemory: keeper.purge, WatchMemory: keeper.run,
+		SystemMemory: limits.total(), MemoryLimit: limits.forData(), Supervisor: serviceManager(c.Supervised),
+		PurgeMemory: scavenger.purge, WatchMemory: scavenger.run,
 	}
 	if c.DisableTHP == "no" {
 		host.Allocated = newHugePages().advise

@@ -13,18 +13,18 @@ import (
 	"github.com/ember-cluster/ember/internal/server/servertest"
 )
 
-func TestLargePagesCanBeSwitchedOff(t *testing.T) {
+func TestHugePagesCanBeDisabled(t *testing.T) {
 	for word, want := range map[string]bool{"no": true, "yes": false, "YES": false} {
-		if asked := newHost(parse(t, "--disable-thp", word), memoryRoom{}).Allocated != nil; asked != want {
-			t.Errorf("disable-thp %s: large pages are asked for: %v", word, asked)
+		if asked := newHost(parse(t, "--disable-thp", word), memoryLimits{}).Allocated != nil; asked != want {
+			t.Errorf("disable-thp %s: huge pages requested: %v", word, asked)
 		}
 	}
 	if _, err := config.Parse([]string{"--disable-thp", "maybe"}, io.Discard); err == nil {
-		t.Error("maybe is accepted")
+		t.Error("disable-thp accepts maybe")
 	}
 }
 
-// A loop over epoll has a processor of Go's to itself; goroutines share them, and pay for each.
+// The epoll loop needs a processor to itself. The net loop does not, and extra ones slow it down.
 func TestThreads(t *testing.T) {
 	for _, test := range []struct {
 		loop, threads string
@@ -41,15 +41,15 @@ func TestThreads(t *testing.T) {
 	}
 }
 
-func TestWhoGoesToTheBackground(t *testing.T) {
+func TestShouldDaemonize(t *testing.T) {
 	t.Setenv("NOTIFY_SOCKET", "")
 	c := parse(t, "--daemonize", "yes", "--supervised", "systemd")
-	if !goesToBackground(c, nil) || goesToBackground(c, os.Stderr) || goesToBackground(parse(t), nil) {
-		t.Error("not the first process goes to the background, or not only that")
+	if !shouldDaemonize(c, nil) || shouldDaemonize(c, os.Stderr) || shouldDaemonize(parse(t), nil) {
+		t.Error("only the parent process with daemonize yes may daemonize")
 	}
 	t.Setenv("NOTIFY_SOCKET", "/run/systemd/notify")
-	if goesToBackground(c, nil) {
-		t.Error("a node leaves the service manager that waits for it")
+	if shouldDaemonize(c, nil) {
+		t.Error("a supervised node daemonizes")
 	}
 }
 

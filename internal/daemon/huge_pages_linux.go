@@ -10,52 +10,56 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// hugePages asks the system for large pages where data lies. Finding a key takes a few loads from all over the memory; with
-// pages of 4 KiB each of them also misses the processor's table of pages.
+// hugePages requests transparent huge pages for the memory that holds keys. A lookup touches a few
+// scattered addresses, and with 4 KiB pages each of them is also a TLB miss.
 //
-// It is asked twice: for memory that is new, so that it gets large pages as it is touched, and once more a little later. By then
-// the heap has put other things into the gaps, among them the tables that lead to the data, and what was touched in pieces at
-// first has small pages for good.
+// It makes two requests. MADV_HUGEPAGE on new memory gets huge pages as the memory is first
+// touched. MADV_COLLAPSE follows a little later, because by then the heap has filled the gaps with
+// other objects, including the hash tables, and memory that was first touched in pieces would keep
+// its small pages.
 //
-// Nothing is asked for while the system's administrator has switched large pages off: the second way would get them all the same.
+// It requests nothing if the administrator has disabled huge pages, because MADV_COLLAPSE ignores
+// that setting.
 type hugePages struct {
-	// allowed reports whether there may be large pages.
+	// allowed reports whether the system permits huge pages.
 	allowed func() bool
 	mutex   sync.Mutex
-	// regions are those that the system has been asked for as they were new.
+	// regions is the set of regions that advise has seen.
 	regions map[uintptr]bool
-	// arenas are the parts of the heap that regions lie in, by their first address.
+	// arenas holds the heap arenas that contain those regions, by base address.
 	arenas map[uintptr]*heapArena
-	// pieces are the large pages that gather makes next.
-	pieces []uintptr
-	// scheduled says that gather will be called.
+	// pending lists the addresses of the huge pages to collapse next.
+	pending []uintptr
+	// scheduled is set while a call of collapse is scheduled.
 	scheduled bool
 }
 
-// heapArena is a part of Go's heap, which fills it from its beginning: up to reached by now, up to settled when settle was last
-// called. What is before gathered is among the pieces, or has been.
-type heapArena struct{ gathered, settled, reached uintptr }
+// heapArena tracks one arena of the Go heap, which fills from its base upward. It is filled up to
+// reached now, and was filled up to settled at the last call of enqueueSettled. Pages below queued
+// have been added to pending.
+type heapArena struct{ queued, settled, reached uintptr }
 
 const (
-	// hugeRegion is what Go's heap grows by at least, and the alignment of its growth, in bytes (pallocChunkPages in package
-	// runtime). Advice covers only what is mapped by then, and Go maps what it grows by anew, which drops advice given before; so
-	// each growth is asked for when it is first met. Were it another size, some would keep small pages, and nothing else happen.
+	// hugeRegion is the minimum size and the alignment of heap growth (pallocChunkPages in package
+	// runtime). Advice covers only mapped memory and is lost when Go remaps a range to grow the
+	// heap, so each region is advised when it is first seen. If the runtime changes this size, the
+	// only effect is that some memory keeps small pages.
 	hugeRegion = 4 << 20
-	// heapArenaBytes is the alignment of what Go reserves for its heap (of the same name in package runtime).
+	// heapArenaBytes is the alignment of heap reservations, as in package runtime.
 	heapArenaBytes = 64 << 20
-	// gatherPause is how long memory has to be in use before it is gathered, and pieceDelay what lies between two pieces, since
-	// the system stops the process's other changes to its memory for each, some tenths of a millisecond.
-	gatherPause = time.Second
-	pieceDelay  = time.Millisecond
-	// hugePiece is the size of a large page.
-	hugePiece = 2 << 20
+	// collapseAge is how long memory must be in use before it is collapsed. collapseGap separates
+	// two collapses, because each blocks other changes to the address space for some tenths of a
+	// millisecond.
+	collapseAge  = time.Second
+	collapseGap  = time.Millisecond
+	hugePageSize = 2 << 20
 )
 
 func newHugePages() *hugePages {
 	return &hugePages{allowed: hugePagesAllowed, regions: map[uintptr]bool{}, arenas: map[uintptr]*heapArena{}}
 }
 
-// advise asks for large pages in the region that a piece of memory begins in. That is advice: the system need not take it.
+// advise requests huge pages for the region in which memory starts. The kernel may decline.
 func (h *hugePages) advise(memory []byte) {
 	region := uintptr(unsafe.Pointer(unsafe.SliceData(memory))) &^ (hugeRegion - 1)
 	h.mutex.Lock()
@@ -67,90 +71,92 @@ func (h *hugePages) advise(memory []byte) {
 	if !h.allowed() {
 		return
 	}
-	// An error means that the pages stay as they are: no large ones are to be had, or a part of the region is not mapped.
+	// This fails harmlessly if huge pages are unavailable or part of the region is unmapped.
 	_, _, _ = unix.RawSyscall(unix.SYS_MADVISE, region, hugeRegion, unix.MADV_HUGEPAGE)
-	h.note(region)
+	h.recordRegion(region)
 	if !h.scheduled {
 		h.scheduled = true
-		time.AfterFunc(gatherPause, h.gather)
+		time.AfterFunc(collapseAge, h.collapse)
 	}
 }
 
-// note keeps in mind how far an arena is filled. The region that comes last is left out: its other half may never be touched, and would
-// take memory for nothing.
-func (h *hugePages) note(region uintptr) {
+// recordRegion records that the arena is filled up to region. The region itself is excluded,
+// because its second half may never be touched and collapsing it would waste memory.
+func (h *hugePages) recordRegion(region uintptr) {
 	base := region &^ (heapArenaBytes - 1)
 	a := h.arenas[base]
 	if a == nil {
-		a = &heapArena{gathered: base, settled: base}
+		a = &heapArena{queued: base, settled: base}
 		h.arenas[base] = a
 	}
 	a.reached = max(a.reached, region)
 }
 
-// gather has one large page of what has settled made anew, and sees to it that the others follow.
-func (h *hugePages) gather() {
-	if piece, ok := h.nextPiece(); ok && isMostlyThere(piece) && h.allowed() {
-		// An error means that it stays as it is: the system is older than this (Linux 6.1), or nothing is mapped there.
-		_, _, _ = unix.Syscall(unix.SYS_MADVISE, piece, hugePiece, unix.MADV_COLLAPSE)
+// collapse collapses the next pending page and schedules itself again if more will follow.
+func (h *hugePages) collapse() {
+	if page, ok := h.nextPage(); ok && isMostlyResident(page) && h.allowed() {
+		// This fails harmlessly before Linux 6.1, or if the range is unmapped.
+		_, _, _ = unix.Syscall(unix.SYS_MADVISE, page, hugePageSize, unix.MADV_COLLAPSE)
 	}
 	h.mutex.Lock()
 	defer h.mutex.Unlock()
 	switch {
-	case len(h.pieces) > 0:
-		time.AfterFunc(pieceDelay, h.gather)
+	case len(h.pending) > 0:
+		time.AfterFunc(collapseGap, h.collapse)
 	case h.unsettled():
-		time.AfterFunc(gatherPause, h.gather)
+		time.AfterFunc(collapseAge, h.collapse)
 	default:
 		h.scheduled = false
 	}
 }
 
-// hugePagesAllowed reads what the system's administrator allows: "always [madvise] never" with brackets around what is in force.
+// hugePagesAllowed reads the system setting, in which brackets mark the current mode: "always
+// [madvise] never".
 func hugePagesAllowed() bool {
 	modes, err := os.ReadFile("/sys/kernel/mm/transparent_hugepage/enabled")
 	return err == nil && !bytes.Contains(modes, []byte("[never]"))
 }
 
-// isMostlyThere reports whether at least half of a large page has memory: what the heap has given back is not to come again.
-func isMostlyThere(piece uintptr) bool {
-	resident := make([]byte, hugePiece/os.Getpagesize())
-	_, _, failure := unix.Syscall(unix.SYS_MINCORE, piece, hugePiece, uintptr(unsafe.Pointer(&resident[0])))
-	there := 0
-	for _, page := range resident {
-		there += int(page & 1)
+// isMostlyResident reports whether at least half of a huge page is resident. Collapsing any other
+// page would bring back memory that the heap has released.
+func isMostlyResident(page uintptr) bool {
+	resident := make([]byte, hugePageSize/os.Getpagesize())
+	_, _, failure := unix.Syscall(unix.SYS_MINCORE, page, hugePageSize, uintptr(unsafe.Pointer(&resident[0])))
+	count := 0
+	for _, flags := range resident {
+		count += int(flags & 1)
 	}
-	return failure == 0 && 2*there >= len(resident)
+	return failure == 0 && 2*count >= len(resident)
 }
 
-// nextPiece returns the next large page to be made, each once.
-func (h *hugePages) nextPiece() (piece uintptr, ok bool) {
+// nextPage returns the next page to collapse. It returns each page once.
+func (h *hugePages) nextPage() (page uintptr, ok bool) {
 	h.mutex.Lock()
 	defer h.mutex.Unlock()
-	if len(h.pieces) == 0 {
-		h.settle()
+	if len(h.pending) == 0 {
+		h.enqueueSettled()
 	}
-	if len(h.pieces) == 0 {
+	if len(h.pending) == 0 {
 		return 0, false
 	}
-	piece, h.pieces = h.pieces[0], h.pieces[1:]
-	return piece, true
+	page, h.pending = h.pending[0], h.pending[1:]
+	return page, true
 }
 
-// settle adds what the heap had filled when it was last called.
-func (h *hugePages) settle() {
+// enqueueSettled queues the pages that were already filled at its previous call.
+func (h *hugePages) enqueueSettled() {
 	for _, a := range h.arenas {
-		for ; a.gathered < a.settled; a.gathered += hugePiece {
-			h.pieces = append(h.pieces, a.gathered)
+		for ; a.queued < a.settled; a.queued += hugePageSize {
+			h.pending = append(h.pending, a.queued)
 		}
 		a.settled = a.reached
 	}
 }
 
-// unsettled reports whether there is something that settle will add.
+// unsettled reports whether a later enqueueSettled will queue more pages.
 func (h *hugePages) unsettled() bool {
 	for _, a := range h.arenas {
-		if a.gathered < a.reached {
+		if a.queued < a.reached {
 			return true
 		}
 	}

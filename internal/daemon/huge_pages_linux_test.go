@@ -8,8 +8,8 @@ import (
 	"unsafe"
 )
 
-// The system knows of the wish for large pages wherever data lies, also where the heap grew after the first of it.
-func TestHugePagesAreAskedFor(t *testing.T) {
+// Every region that holds data is advised, including those added as the heap grows.
+func TestHugePagesAreAdvised(t *testing.T) {
 	pages := newHugePages()
 	var chunks [][]byte
 	for range 96 {
@@ -18,7 +18,7 @@ func TestHugePagesAreAskedFor(t *testing.T) {
 		chunks = append(chunks, chunk)
 	}
 	if !hugePagesAllowed() {
-		return // a system without them: it was enough that nothing happened
+		return // without huge pages, it is enough that advise did no harm
 	}
 	maps, err := os.ReadFile("/proc/self/smaps")
 	if err != nil {
@@ -26,16 +26,16 @@ func TestHugePagesAreAskedFor(t *testing.T) {
 	}
 	for i, chunk := range chunks {
 		if flags := mappingFlags(string(maps), uint64(uintptr(unsafe.Pointer(&chunk[0])))); !strings.Contains(flags+" ", " hg ") {
-			t.Errorf("chunk %d was not asked for: %q", i, flags)
+			t.Errorf("chunk %d was not advised: %q", i, flags)
 		}
 	}
 }
 
-// What has been in use for a while is gathered once: all of the heap from where the arena begins to the region that is being filled.
-func TestHugePagesAreGatheredOnce(t *testing.T) {
+// Each page from the arena's base up to the region being filled is collapsed exactly once.
+func TestHugePagesAreCollapsedOnce(t *testing.T) {
 	pages := newHugePages()
 	pages.allowed = func() bool { return true }
-	pages.scheduled = true // by the test
+	pages.scheduled = true // the test drives the collapses
 	var chunks [][]byte
 	allocate := func() {
 		for range 20 {
@@ -45,43 +45,42 @@ func TestHugePagesAreGatheredOnce(t *testing.T) {
 		}
 	}
 	allocate()
-	if piece, ok := pages.nextPiece(); ok {
-		t.Errorf("%#x has settled at once", piece)
+	if page, ok := pages.nextPage(); ok {
+		t.Errorf("%#x is collapsed without delay", page)
 	}
 	times := map[uintptr]int{}
-	gather := func() {
-		for piece, ok := pages.nextPiece(); ok; piece, ok = pages.nextPiece() {
-			times[piece]++
+	collapse := func() {
+		for page, ok := pages.nextPage(); ok; page, ok = pages.nextPage() {
+			times[page]++
 		}
 	}
-	gather()
+	collapse()
 	allocate()
-	gather()
-	gather()
+	collapse()
+	collapse()
 	for i, chunk := range chunks {
 		begin := uintptr(unsafe.Pointer(&chunk[0]))
-		for piece := begin &^ (heapArenaBytes - 1); piece < begin&^(hugeRegion-1); piece += hugePiece {
-			if times[piece] != 1 {
-				t.Fatalf("before chunk %d at %#x the piece at %#x was gathered %d times", i, begin, piece, times[piece])
+		for page := begin &^ (heapArenaBytes - 1); page < begin&^(hugeRegion-1); page += hugePageSize {
+			if times[page] != 1 {
+				t.Fatalf("before chunk %d at %#x the page at %#x was collapsed %d times", i, begin, page, times[page])
 			}
 		}
 	}
-	if pages.gather(); pages.scheduled {
-		t.Error("waits for more, and there is none")
+	if pages.collapse(); pages.scheduled {
+		t.Error("a collapse is scheduled although no page is pending")
 	}
 }
 
-// Where the system's administrator has switched large pages off, none is asked for, neither at once nor later.
-func TestForbiddenHugePagesAreLeftAlone(t *testing.T) {
+func TestDisabledHugePagesAreNotRequested(t *testing.T) {
 	pages := newHugePages()
 	pages.allowed = func() bool { return false }
 	pages.advise(make([]byte, 1<<20))
 	if len(pages.arenas) > 0 || pages.scheduled {
-		t.Error("large pages are to be made though there may be none")
+		t.Error("a collapse is planned although huge pages are disabled")
 	}
 }
 
-// mappingFlags returns the line of flags of the mapping that an address is in.
+// mappingFlags returns the VmFlags line of the mapping that contains address.
 func mappingFlags(maps string, address uint64) string {
 	inside := false
 	for line := range strings.Lines(maps) {

@@ -2,7 +2,7 @@
 
 package daemon
 
-// hugePages asks for large pages where the system knows of them.
+// hugePages does nothing on systems other than Linux.
 type hugePages struct{}
 
 func newHugePages() *hugePages { return &hugePages{} }

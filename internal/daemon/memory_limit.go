@@ -13,28 +13,28 @@ import (
 	"strings"
 )
 
-// memoryRoom is how much memory there is for the process, in bytes.
-type memoryRoom struct {
-	// system is what the machine has, 0 if that is not known.
+// memoryLimits is the memory available to the process, in bytes.
+type memoryLimits struct {
+	// system is the machine's memory, or 0 if unknown.
 	system uint64
-	// container is what the process's control group may use, as a container or a service manager has set it, 0 if there is no limit.
+	// container is the cgroup limit set by a container runtime or service manager, or 0 if none.
 	container uint64
 }
 
-// findMemoryRoom asks the operating system.
-func findMemoryRoom() memoryRoom { return readMemoryRoom(os.DirFS("/")) }
+func findMemoryLimits() memoryLimits { return readMemoryLimits(os.DirFS("/")) }
 
-// total is what the process can have at most, 0 if that is not known.
-func (r memoryRoom) total() uint64 {
+// total returns the most that the process can use, or 0 if unknown.
+func (r memoryLimits) total() uint64 {
 	if r.container > 0 {
 		return r.container
 	}
 	return r.system
 }
 
-// forData is how much of a container's limit is for keys, values and clients, 0 without a limit. What remains is for the process itself,
-// for room between the keys, and for memory that is free and not given back yet.
-func (r memoryRoom) forData() int64 {
+// forData returns the part of a container's limit that keys, values and clients may use, or 0
+// without a limit. The rest covers the process itself, fragmentation, and free memory that has not
+// been released yet.
+func (r memoryLimits) forData() int64 {
 	const process = 24 << 20
 	if r.container <= 2*process {
 		return int64(r.container / 4)
@@ -42,9 +42,8 @@ func (r memoryRoom) forData() int64 {
 	return int64((r.container - process) / 4 * 3)
 }
 
-// keepTo has Go's runtime free and give back memory early enough for the process to stay within a container's limit, unless the
-// environment says what it should keep to.
-func (r memoryRoom) keepTo(log *slog.Logger) {
+// apply sets the runtime's soft memory limit just below the container's, unless GOMEMLIMIT is set.
+func (r memoryLimits) apply(log *slog.Logger) {
 	if r.container == 0 {
 		return
 	}
@@ -55,9 +54,9 @@ func (r memoryRoom) keepTo(log *slog.Logger) {
 		"limit", r.container, "for_data", r.forData())
 }
 
-// readMemoryRoom reads what Linux tells in files. Elsewhere there are none, and nothing is known.
-func readMemoryRoom(root fs.FS) memoryRoom {
-	var r memoryRoom
+// readMemoryLimits reads Linux's /proc and /sys. On other systems it returns zeros.
+func readMemoryLimits(root fs.FS) memoryLimits {
+	var r memoryLimits
 	eachLine(root, "proc/meminfo", func(line string) {
 		var kilobytes uint64
 		if n, _ := fmt.Sscanf(line, "MemTotal: %d kB", &kilobytes); n == 1 {
@@ -69,21 +68,21 @@ func readMemoryRoom(root fs.FS) memoryRoom {
 		parts := strings.SplitN(line, ":", 3)
 		switch {
 		case len(parts) < 3:
-		case parts[1] == "": // version 2, also beside version 1
+		case parts[1] == "": // cgroup v2, possibly alongside v1
 			limit = min(limit, groupLimit(root, "sys/fs/cgroup", parts[2], "memory.max"))
 		case strings.Contains(","+parts[1]+",", ",memory,"):
 			limit = min(limit, groupLimit(root, "sys/fs/cgroup/memory", parts[2], "memory.limit_in_bytes"))
 		}
 	})
-	// No limit is a word in version 2, and a number that no machine reaches in version 1.
+	// Without a limit, v2 has "max" and v1 has a huge number.
 	if limit < math.MaxInt64/2 && (r.system == 0 || limit < r.system) {
 		r.container = limit
 	}
 	return r
 }
 
-// groupLimit returns the least limit of a control group and those around it. Within a container the path may be the one outside, and
-// what is mounted is the group itself: what is not there does not limit.
+// groupLimit returns the lowest limit of a cgroup and its ancestors. It ignores missing files,
+// because inside a container the path may be the host's while the mount is the group itself.
 func groupLimit(root fs.FS, mount, group, file string) uint64 {
 	least := uint64(math.MaxUint64)
 	for group = path.Clean("/" + group); ; group = path.Dir(group) {
@@ -98,14 +97,14 @@ func groupLimit(root fs.FS, mount, group, file string) uint64 {
 	}
 }
 
-// eachLine calls take with the lines of a file, none if it cannot be read.
-func eachLine(root fs.FS, name string, take func(line string)) {
+// eachLine calls visit for each line of a file. An unreadable file has no lines.
+func eachLine(root fs.FS, name string, visit func(line string)) {
 	file, err := root.Open(name)
 	if err != nil {
 		return
 	}
 	defer file.Close()
 	for lines := bufio.NewScanner(file); lines.Scan(); {
-		take(lines.Text())
+		visit(lines.Text())
 	}
 }

@@ -5,8 +5,8 @@ import (
 	"testing/fstest"
 )
 
-// The limit of a container is found by both versions of control groups, whether the process sees its group's path from within or from
-// outside, and the tightest group around it counts.
+// The limit is found with cgroup v1 and v2, from inside or outside the group's namespace, and the
+// lowest ancestor's limit applies.
 func TestContainerLimitIsFound(t *testing.T) {
 	const machine = "MemTotal:       16384000 kB\nMemFree:         1 kB\n"
 	for name, test := range map[string]struct {
@@ -41,7 +41,7 @@ func TestContainerLimitIsFound(t *testing.T) {
 		for path, content := range test.files {
 			root[path] = &fstest.MapFile{Data: []byte(content)}
 		}
-		r := readMemoryRoom(root)
+		r := readMemoryLimits(root)
 		if r.container != test.want || r.system != 16384000<<10 {
 			t.Errorf("%s: %+v, want a limit of %d", name, r, test.want)
 		}

@@ -7,14 +7,14 @@ import (
 	"runtime/metrics"
 )
 
-// bucket counts the values of a histogram up to a bound, and above that of the bucket before.
+// bucket counts the values of a histogram above the previous bucket's bound and up to AtMost.
 type bucket struct {
 	AtMost float64 `json:"at_most"`
 	Count  uint64  `json:"count"`
 }
 
-// serveMetrics answers with every metric of Go's runtime as an object of JSON: a number, or the buckets of a histogram that
-// are not empty.
+// serveMetrics responds with a JSON object of all Go runtime metrics. Each is a number or the
+// non-empty buckets of a histogram.
 func serveMetrics(response http.ResponseWriter, _ *http.Request) {
 	response.Header().Set("Content-Type", "application/json")
 	_ = json.NewEncoder(response).Encode(readMetrics()) // fails if the client has gone
@@ -41,7 +41,8 @@ func readMetrics() map[string]any {
 	return values
 }
 
-// buckets gives the last bucket, which has no bound, its lower one: JSON has no infinity.
+// buckets returns the non-empty buckets of h. The unbounded last bucket is given its lower bound,
+// because JSON has no infinity.
 func buckets(h *metrics.Float64Histogram) []bucket {
 	found := []bucket{}
 	for i, count := range h.Counts {

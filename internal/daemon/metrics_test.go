@@ -7,7 +7,7 @@ import (
 	"testing"
 )
 
-// TestMetrics reads what the benchmark reads: the collector's work and its pauses.
+// TestMetrics checks the metrics that the benchmark reads: GC work and pauses.
 func TestMetrics(t *testing.T) {
 	runtime.GC()
 	response := httptest.NewRecorder()

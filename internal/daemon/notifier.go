@@ -11,7 +11,7 @@ import (
 	"github.com/ember-cluster/ember/internal/server/config"
 )
 
-// startTimeout is how long the service manager is asked to wait for the next sign of life from a
+// startTimeout is how long the service manager is asked to wait for the next progress report from a
 // node that is starting.
 const startTimeout = 20 * server.ProgressInterval
 
@@ -68,7 +68,7 @@ func (n *notifier) notifyWhenReady() {
 	}
 }
 
-// stopped removes the pidfile and tells the service manager that the node stops.
+// stopped removes the pidfile and notifies the service manager.
 func (n *notifier) stopped() {
 	if n.ended != nil {
 		close(n.ended)

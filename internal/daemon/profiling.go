@@ -9,7 +9,7 @@ import (
 	"github.com/ember-cluster/ember/internal/server/config"
 )
 
-// serveProfiles offers Go's profiles, and the metrics of its runtime, at an address, by HTTP, for as long as the process lives.
+// serveProfiles serves pprof profiles and runtime metrics over HTTP until the process exits.
 func serveProfiles(address config.LoopbackAddr) (net.Addr, error) {
 	listener, err := net.Listen("tcp", string(address))
 	if err != nil {

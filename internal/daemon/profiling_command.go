@@ -9,14 +9,16 @@ import (
 	"github.com/ember-cluster/ember/core/settings"
 )
 
-// serveCommandLine answers as pprof.Cmdline does, with the arguments of the process between NULs, but for the secrets among them.
+// serveCommandLine is pprof.Cmdline with secrets redacted.
 func serveCommandLine(response http.ResponseWriter, _ *http.Request) {
 	response.Header().Set("X-Content-Type-Options", "nosniff")
 	response.Header().Set("Content-Type", "text/plain; charset=utf-8")
-	_, _ = io.WriteString(response, strings.Join(withoutSecrets(os.Args), "\x00")) // fails if the client has gone
+	// fails if the client has gone
+	_, _ = io.WriteString(response, strings.Join(withoutSecrets(os.Args), "\x00"))
 }
 
-// withoutSecrets hides the values of flags that are secret, which come as words of their own or behind "=".
+// withoutSecrets redacts the values of secret flags, whether they are separate arguments or follow
+// "=".
 func withoutSecrets(args []string) []string {
 	const hidden = "(redacted)"
 	shown := make([]string, len(args))

@@ -8,7 +8,7 @@ import (
 	"github.com/ember-cluster/ember/internal/server/config"
 )
 
-// serviceManager names the service manager that is told of changes, as INFO does, or says no.
+// serviceManager returns INFO's process_supervised: "systemd" or "no".
 func serviceManager(v config.Supervised) string {
 	if v == "no" || os.Getenv("NOTIFY_SOCKET") == "" {
 		return "no"
@@ -16,14 +16,14 @@ func serviceManager(v config.Supervised) string {
 	return "systemd"
 }
 
-// notify tells systemd of a change of state, see sd_notify(3), if it has asked for that and may be told.
+// notify sends a state change to systemd if the node is supervised. See sd_notify(3).
 func notify(v config.Supervised, state string) error {
 	if serviceManager(v) == "no" {
 		return nil
 	}
 	path := os.Getenv("NOTIFY_SOCKET")
 	if path[0] == '@' {
-		path = "\x00" + path[1:] // a name that is no file's
+		path = "\x00" + path[1:] // abstract socket
 	}
 	socket, err := net.DialUnix("unixgram", nil, &net.UnixAddr{Name: path, Net: "unixgram"})
 	if err != nil {
@@ -34,7 +34,7 @@ func notify(v config.Supervised, state string) error {
 	return err
 }
 
-// writePidFile leaves the number of the process in a file, if one is named.
+// writePidFile writes the process ID to path, unless path is empty.
 func writePidFile(path string) error {
 	if path == "" {
 		return nil

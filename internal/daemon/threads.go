@@ -6,7 +6,8 @@ import (
 	"github.com/ember-cluster/ember/internal/server/config"
 )
 
-// threads is how many run at one time. TLS is worked out beside the loop, which must not keep it waiting.
+// threads returns the value for GOMAXPROCS. TLS gets extra threads so that the event loop does not
+// delay it.
 func threads(c *config.Config) int {
 	threads := int(c.IOThreads)
 	if c.Loop == config.LoopEpoll {
@@ -18,9 +19,10 @@ func threads(c *config.Config) int {
 	return threads
 }
 
-// minEpollThreads lets Go's runtime have a processor besides that of the loop. If the loop had the only one, the runtime would take it
-// away whenever the loop waits, so that others could run, and watch closely for that: a tenth of all time, and more without pipelines.
+// minEpollThreads gives the Go runtime one processor in addition to the event loop's. With only
+// one, the runtime would monitor the loop closely and take its processor whenever it waits, which
+// costs a tenth of the CPU time, and more without pipelining.
 const minEpollThreads = 2
 
-// maxTLSThreads is how many threads TLS gets unless io-threads says more.
+// maxTLSThreads is the most threads used for TLS, unless io-threads is higher.
 const maxTLSThreads = 4

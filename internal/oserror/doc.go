@@ -1,3 +1,3 @@
-// Package oserror words errors of the operating system as the C library does, because Redis's
-// replies contain those texts.
+// Package oserror formats operating system errors as the C library does, because Redis's replies
+// contain those texts.
 package oserror

@@ -8,8 +8,8 @@ import (
 	"github.com/ember-cluster/ember/storage"
 )
 
-// Reason is what the C library calls an error of the operating system, as Redis shows it to clients: "No space left on
-// device". Any other error is shown as it is.
+// Reason returns the strerror text of an operating system error, such as "No space left on device".
+// For any other error it returns err.Error().
 func Reason(err error) string {
 	cause, ok := Errno(err)
 	if !ok {
@@ -19,7 +19,7 @@ func Reason(err error) string {
 	return strings.ToUpper(text[:1]) + text[1:]
 }
 
-// Errno returns the error of the operating system behind an error, if there is one.
+// Errno returns the errno that err wraps, if any.
 func Errno(err error) (cause syscall.Errno, ok bool) {
 	if errors.Is(err, storage.ErrFull) {
 		return syscall.ENOSPC, true

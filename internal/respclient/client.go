@@ -9,72 +9,72 @@ import (
 	"github.com/ember-cluster/ember/core/resp"
 )
 
-// Client is a client that gives a node what an administrator would. Its calls wait for the reply.
+// Client sends one command at a time and waits for its reply.
 type Client struct {
-	// Conn leads to the node.
+	// Conn is the connection to the node.
 	Conn   net.Conn
 	parser resp.ValueParser
-	// Prefix stands before the name of each command, so that it is that command also where it was renamed.
+	// Prefix is prepended to each command name, to bypass rename-command.
 	Prefix   string
 	received []byte
-	// Timeout is how long a command may take, 0 for ever.
+	// Timeout limits each command. 0 is no limit.
 	Timeout time.Duration
 }
 
-// ErrorReply is an error that the node has answered with.
+// ErrorReply is an error reply from the node.
 type ErrorReply string
 
 // Error implements error.
 func (e ErrorReply) Error() string { return string(e) }
 
 // Close closes the connection.
-func (o *Client) Close() { o.Conn.Close() }
+func (c *Client) Close() { c.Conn.Close() }
 
-// Do has a command executed and returns the text of its reply. An error reply is an error.
-func (o *Client) Do(args ...string) (string, error) {
-	reply, err := o.Call(args...)
+// Do is like Call but returns the text of the reply.
+func (c *Client) Do(args ...string) (string, error) {
+	reply, err := c.Call(args...)
 	return string(reply.Str), err
 }
 
-// Call has a command executed and returns its reply. An error reply is an error.
-func (o *Client) Call(args ...string) (resp.Value, error) {
+// Call sends a command and returns its reply. It returns an error reply as an ErrorReply.
+func (c *Client) Call(args ...string) (resp.Value, error) {
 	words := make([][]byte, len(args))
 	for i, arg := range args {
 		words[i] = []byte(arg)
 	}
-	words[0] = append([]byte(o.Prefix), words[0]...)
-	if o.Timeout > 0 {
-		if err := o.Conn.SetDeadline(time.Now().Add(o.Timeout)); err != nil {
+	words[0] = append([]byte(c.Prefix), words[0]...)
+	if c.Timeout > 0 {
+		if err := c.Conn.SetDeadline(time.Now().Add(c.Timeout)); err != nil {
 			return resp.Value{}, err
 		}
 	}
-	if _, err := o.Conn.Write(resp.AppendCommand(nil, words...)); err != nil {
+	if _, err := c.Conn.Write(resp.AppendCommand(nil, words...)); err != nil {
 		return resp.Value{}, err
 	}
 	for {
-		reply, n, err := o.parser.Next(o.received)
+		reply, n, err := c.parser.Next(c.received)
 		if err != nil {
 			return resp.Value{}, err
 		}
 		if n > 0 {
-			o.received = o.received[n:]
+			c.received = c.received[n:]
 			if reply.IsError() {
 				return resp.Value{}, ErrorReply(reply.Str)
 			}
 			return reply, nil
 		}
 		buffer := make([]byte, 4096)
-		n, err = o.Conn.Read(buffer)
+		n, err = c.Conn.Read(buffer)
 		if err != nil {
 			return resp.Value{}, err
 		}
-		o.received = append(o.received, buffer[:n]...)
+		c.received = append(c.received, buffer[:n]...)
 	}
 }
 
 // ClusterInfo returns a field of CLUSTER INFO.
-func (o *Client) ClusterInfo(field string) (string, error) {
-	info, err := o.Do("CLUSTER", "INFO")
+func (c *Client) ClusterInfo(field string) (string, error) {
+	info, err := c.Do("CLUSTER", "INFO")
 	if err != nil {
 		return "", err
 	}
@@ -84,7 +84,7 @@ func (o *Client) ClusterInfo(field string) (string, error) {
 	return "", fmt.Errorf("CLUSTER INFO has no %s", field)
 }
 
-// InfoField returns a field of what INFO or CLUSTER INFO says, and nothing if it has none.
+// InfoField returns a field of an INFO or CLUSTER INFO reply, or "" if it is missing.
 func InfoField(info, field string) string {
 	for line := range strings.SplitSeq(info, "\r\n") {
 		if name, value, _ := strings.Cut(line, ":"); name == field {

@@ -1,0 +1,127 @@
+package daemon
+
+import (
+	"context"
+	"os"
+	"runtime/debug"
+	"runtime/metrics"
+	"time"
+)
+
+// scavenger returns unused memory to the operating system. The Go runtime does this too late: it
+// collects only when the heap has doubled, which never happens after a FLUSHALL, and it releases
+// memory slowly. So twice a second the scavenger compares the size of the heap with the memory that
+// the node holds.
+type scavenger struct {
+	// requested is signalled by MEMORY PURGE.
+	requested chan struct{}
+	// held returns how many bytes the node holds. It waits for the event loop, and reports false if
+	// the context ends first.
+	held func(context.Context) (uint64, bool)
+	// overhead is the live heap other than the node's data, as measured without garbage.
+	overhead uint64
+	// idle holds the free heap of the last two samples. Memory that is free only briefly is about
+	// to be reused, so it is not released.
+	idle [2]uint64
+	// percent is the current GC percent, or 0 if GOGC is set and must be left alone.
+	percent int
+}
+
+const (
+	sampleInterval = 500 * time.Millisecond
+	// The scavenger tolerates garbage or free memory up to minSlack, or 1/slackDivisor of the data
+	// if that is more. The runtime is tuned to collect at minGarbage, or at the same fraction.
+	minSlack     = 32 << 20
+	minGarbage   = 8 << 20
+	slackDivisor = 8
+	// defaultPercent is Go's default. It is lowered for large datasets, which are cheap to collect
+	// because they contain few pointers.
+	defaultPercent, minPercent = 100, 10
+)
+
+func newScavenger() *scavenger {
+	s := &scavenger{requested: make(chan struct{}, 1)}
+	if os.Getenv("GOGC") == "" {
+		s.percent = defaultPercent
+	}
+	return s
+}
+
+// purge requests that all free memory be released. It does not block, and any goroutine may call
+// it.
+func (s *scavenger) purge() {
+	select {
+	case s.requested <- struct{}{}:
+	default: // already requested
+	}
+}
+
+// run samples the heap until ctx ends.
+func (s *scavenger) run(ctx context.Context, held func(context.Context) (uint64, bool)) {
+	s.held = held
+	pause := time.NewTicker(sampleInterval)
+	defer pause.Stop()
+	for {
+		select {
+		case <-ctx.Done():
+			return
+		case <-s.requested:
+			s.release(ctx)
+		case <-pause.C:
+			if sample, ok := s.sample(ctx); ok && s.wasteful(sample) {
+				s.release(ctx)
+			}
+		}
+	}
+}
+
+// heapSample is one measurement of the heap, in bytes.
+type heapSample struct {
+	// held is the node's own count, objects is the allocated heap including garbage, and free is
+	// the unused heap that has not been released.
+	held, objects, free uint64
+}
+
+func (s *scavenger) sample(ctx context.Context) (heapSample, bool) {
+	held, ok := s.held(ctx)
+	samples := []metrics.Sample{{Name: "/memory/classes/heap/objects:bytes"}, {Name: "/memory/classes/heap/free:bytes"}}
+	metrics.Read(samples)
+	return heapSample{held: held, objects: samples[0].Value.Uint64(), free: samples[1].Value.Uint64()}, ok
+}
+
+// overhead returns the allocated heap that the node does not hold, including garbage.
+func (l heapSample) overhead() uint64 { return max(l.objects, l.held) - l.held }
+
+func slackFor(held uint64) uint64 { return max(held/slackDivisor, minSlack) }
+
+// wasteful reports whether there is much garbage, or much memory has stayed free.
+func (s *scavenger) wasteful(l heapSample) bool {
+	s.tune(l.held)
+	s.overhead = min(s.overhead, l.overhead())
+	least := min(l.free, s.idle[0], s.idle[1])
+	s.idle[0], s.idle[1] = s.idle[1], l.free
+	return l.overhead() > s.overhead+slackFor(l.held) || least > slackFor(l.held)
+}
+
+// tune adjusts the GC percent if the target has changed by more than a quarter.
+func (s *scavenger) tune(held uint64) {
+	if s.percent == 0 {
+		return
+	}
+	percent := int(min(max(100*max(held/slackDivisor, minGarbage)/max(held, 1), minPercent), defaultPercent))
+	if difference := percent - s.percent; difference > s.percent/4 || -difference > s.percent/4 {
+		s.percent = percent
+		debug.SetGCPercent(percent)
+	}
+}
+
+// release collects garbage and returns all free memory to the operating system.
+func (s *scavenger) release(ctx context.Context) {
+	before, _ := s.held(ctx)
+	debug.FreeOSMemory()
+	s.idle = [2]uint64{}
+	if l, ok := s.sample(ctx); ok {
+		l.held = max(l.held, before) // data deleted during the collection is not overhead
+		s.overhead = l.overhead()
+	}
+}

@@ -1,0 +1,36 @@
+package daemon
+
+import "testing"
+
+// Large amounts of garbage or long-free memory are waste. The process's own overhead is not.
+func TestScavengerDetectsWaste(t *testing.T) {
+	const mega = 1 << 20
+	for _, test := range []struct {
+		name     string
+		overhead uint64
+		samples  []heapSample
+		want     string
+	}{
+		{"empty", 0, []heapSample{{}, {}, {}}, "..."},
+		{"growing data", 0, []heapSample{{100 * mega, 101 * mega, 0}, {900 * mega, 901 * mega, 5 * mega}}, ".."},
+		{"all flushed", 0, []heapSample{{300 * mega, 301 * mega, 0}, {0, 301 * mega, 0}}, ".!"},
+		{"large overhead", 200 * mega, []heapSample{{mega, 210 * mega, 0}, {mega, 220 * mega, 0}}, ".."},
+		{"smaller overhead, then garbage", 200 * mega, []heapSample{{mega, 11 * mega, 0}, {mega, 111 * mega, 0}}, ".!"},
+		{"slack grows with the data", 0, []heapSample{{8000 * mega, 8900 * mega, 900 * mega}, {8000 * mega, 9100 * mega, 0}}, ".!"},
+		{"free for a moment", 0, []heapSample{{mega, mega, 300 * mega}, {mega, mega, 0}, {mega, mega, 300 * mega}}, "..."},
+		{"free for long", 0, []heapSample{{mega, mega, 300 * mega}, {mega, mega, 200 * mega}, {mega, mega, 300 * mega}}, "..!"},
+	} {
+		s := &scavenger{overhead: test.overhead}
+		got := ""
+		for _, sample := range test.samples {
+			if s.wasteful(sample) {
+				got += "!"
+			} else {
+				got += "."
+			}
+		}
+		if got != test.want {
+			t.Errorf("%s: %s, want %s", test.name, got, test.want)
+		}
+	}
+}
