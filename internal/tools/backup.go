@@ -18,7 +18,7 @@ import (
 	"github.com/ember-cluster/ember/storage/disk"
 )
 
-// backupCommand is `embernode backup`: a copy of a node's directory, as it is at some moment.
+// backupCommand is `embernode backup`, which makes a point-in-time copy of a node's directory.
 type backupCommand struct {
 	Target string `arg:"" name:"target" help:"Directory for the copy, which is new or empty. A node can be started in it."`
 	Dir    string `name:"dir" default:"./" placeholder:"PATH" help:"Directory of the node, which may be running. Default: the current one."`
@@ -45,7 +45,7 @@ func (c *backupCommand) run(out io.Writer) (err error) {
 	}
 	defer func() {
 		if err = cmp.Or(err, target.Close()); err != nil {
-			clearDirectory(c.Target) // a node must not be started on a part
+			clearDirectory(c.Target) // no node may start from a partial copy
 		}
 	}()
 	began := time.Now()
@@ -63,7 +63,7 @@ func (c *backupCommand) run(out io.Writer) (err error) {
 	return nil
 }
 
-// viewNode opens the directory of a node, which may be running, to read it.
+// viewNode opens the directory of a possibly running node for reading.
 func viewNode(path string) (storage.Directory, error) {
 	directory, err := disk.OpenView(path)
 	if errors.Is(err, fs.ErrNotExist) {
@@ -72,7 +72,7 @@ func viewNode(path string) (storage.Directory, error) {
 	return directory, err
 }
 
-// checkEmpty returns an error if there is something in a directory.
+// checkEmpty returns an error if a directory exists and is not empty.
 func checkEmpty(path string) error {
 	entries, err := os.ReadDir(path)
 	switch {
@@ -86,9 +86,9 @@ func checkEmpty(path string) error {
 	return nil
 }
 
-// clearDirectory removes what this command has put into a directory that was empty.
+// clearDirectory empties the target directory, which contains only this command's files.
 func clearDirectory(path string) {
-	entries, _ := os.ReadDir(path) // the first error counts
+	entries, _ := os.ReadDir(path) // best effort
 	for _, entry := range entries {
 		_ = os.Remove(filepath.Join(path, entry.Name()))
 	}
@@ -97,8 +97,9 @@ func clearDirectory(path string) {
 // copyPause lets a running node finish the record that it is writing.
 func copyPause() { <-time.After(20 * time.Millisecond) }
 
-// copyNodeLog copies who the node is. The node may be started any number of times between this and the day on which the copy is used; what it
-// has said to its peers by then must not be taken for what the copy says. So the copy counts many more starts.
+// copyNodeLog copies the node log and raises the copy's boot number by bootSkip. The original may
+// restart many times before the backup is used, and peers must not confuse messages from those
+// boots with the restored node's.
 func copyNodeLog(source, target storage.Directory, dir string) (err error) {
 	var newest []byte
 	options := wal.NodeLogOptions()
@@ -113,7 +114,7 @@ func copyNodeLog(source, target storage.Directory, dir string) (err error) {
 	case wal.IsDamage(err):
 		return wal.DescribeError(dir, err)
 	case err != nil:
-		return copyRefused(dir, err)
+		return copyError(dir, err)
 	case last == 0:
 		return fmt.Errorf("there is no node in %s", dir)
 	case newest == nil:
@@ -123,7 +124,7 @@ func copyNodeLog(source, target storage.Directory, dir string) (err error) {
 	if err != nil {
 		panic("embernode: a record that was read before cannot be read: " + err.Error())
 	}
-	record.Boot += lostStarts
+	record.Boot += bootSkip
 	log, err := storage.OpenLog(target, wal.NodeLogOptions())
 	if err != nil {
 		return err
@@ -136,46 +137,47 @@ func copyNodeLog(source, target storage.Directory, dir string) (err error) {
 	return err
 }
 
-// dataSurvey is what a log of keys has, seen from outside.
+// dataSurvey summarizes a data log.
 type dataSurvey struct {
 	records, bytes int64
-	// inGap says that the log ends while the node writes all keys into it, having been without it for a while.
+	// inGap is set if the log ends during the first rewrite after appendonly was turned on.
 	inGap bool
 }
 
-// see takes notice of a record.
-func (s *dataSurvey) see(_ uint64, data []byte) error {
+// visit adds a record to the summary.
+func (s *dataSurvey) visit(_ uint64, data []byte) error {
 	s.records, s.bytes = s.records+1, s.bytes+int64(len(data))
 	record, err := shard.DecodeRecord(data)
 	if err != nil {
 		return err
 	}
 	switch record.Kind {
-	case shard.RoundBegins:
+	case shard.KindRewriteBegin:
 		s.inGap = s.inGap || len(record.Body) > 0 && record.Body[0] != 0
-	case shard.RoundEnds, shard.RoundVoid:
+	case shard.KindRewriteEnd, shard.KindRewriteAbort:
 		s.inGap = false
 	}
 	return nil
 }
 
-// errKeysIncomplete says that a log of keys does not have them yet.
+// errKeysIncomplete means that the data log does not contain all keys yet.
 var errKeysIncomplete = errors.New("the node has begun to keep its keys on disk just now, and has not written all of them: " +
 	"try again when INFO has aof_rewrite_in_progress:0")
 
-// copyRefused says in one line that a directory cannot be copied, though it is whole: the disk that refuses may be that of the copy.
-func copyRefused(dir string, err error) error { return fmt.Errorf("%s cannot be copied: %w", dir, err) }
+// copyError describes an I/O error without blaming the source, because the target's disk may be the
+// cause.
+func copyError(dir string, err error) error { return fmt.Errorf("%s cannot be copied: %w", dir, err) }
 
 func copyDataLog(source, target storage.Directory, dir string) (dataSurvey, error) {
 	var survey dataSurvey
 	options := wal.DataLogOptions()
-	options.Recover = survey.see
+	options.Recover = survey.visit
 	_, err := storage.CopyLog(source, target, options, copyPause)
 	if wal.IsDamage(err) {
 		return survey, wal.ExplainDataLogError(dir, err)
 	}
 	if err != nil {
-		return survey, copyRefused(dir, err)
+		return survey, copyError(dir, err)
 	}
 	if survey.inGap {
 		return survey, errKeysIncomplete

@@ -13,7 +13,7 @@ import (
 	"github.com/ember-cluster/ember/storage/disk"
 )
 
-// TestBackupToAFullDisk does not blame the node for the disk of the copy.
+// A full target disk is not reported as damage to the source.
 func TestBackupToAFullDisk(t *testing.T) {
 	dir := t.TempDir()
 	directory, err := disk.Open(dir)
@@ -24,7 +24,7 @@ func TestBackupToAFullDisk(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	_, appending := log.Append(shard.Untied())
+	_, appending := log.Append(shard.BlankOwnership())
 	_, syncing := log.Sync()
 	if err := errors.Join(appending, syncing, log.Close(), directory.Close()); err != nil {
 		t.Fatal(err)

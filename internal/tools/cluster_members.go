@@ -10,21 +10,23 @@ import (
 	"github.com/ember-cluster/ember/core/slots"
 )
 
-// member is a primary of a running cluster, as an operator sees it.
+// member is a primary of a running cluster, as listed by CLUSTER NODES.
 type member struct {
 	id      string
 	address string
 	failed  bool
 	slots   slots.Set
-	// weight is its part of the slots, in thousandths. leaving says that it is to have none.
-	weight  int
+	// weight is its relative share of the slots, in thousandths.
+	weight int
+	// leaving is set if it is being drained.
 	leaving bool
 }
 
-// String names the node for people.
+// String returns the node's address.
 func (m *member) String() string { return m.address }
 
-// parseMembers returns the primaries of CLUSTER NODES. A node that does not know its own address is where it was asked.
+// parseMembers returns the primaries in a CLUSTER NODES reply. A node that does not know its own
+// address gets asked, the address that the command was sent to.
 func parseMembers(text, asked string) (members []*member, err error) {
 	for line := range strings.Lines(text) {
 		fields := strings.Fields(line)
@@ -42,7 +44,8 @@ func parseMembers(text, asked string) (members []*member, err error) {
 		} else if m.address = net.JoinHostPort(host, port); host == "" {
 			m.address = asked
 		}
-		owned := slices.DeleteFunc(fields[8:], func(word string) bool { return strings.HasPrefix(word, "[") }) // on their way key by key
+		// skip open slots
+		owned := slices.DeleteFunc(fields[8:], func(word string) bool { return strings.HasPrefix(word, "[") })
 		if m.slots, err = slots.ParseSet(strings.Join(owned, " ")); err != nil {
 			return nil, err
 		}
@@ -51,7 +54,8 @@ func parseMembers(text, asked string) (members []*member, err error) {
 	return members, nil
 }
 
-// splitLast cuts an address at its last colon: CLUSTER NODES has IPv6 addresses without brackets.
+// splitLast splits an address at its last colon, because CLUSTER NODES shows IPv6 addresses without
+// brackets.
 func splitLast(address string) (host, port string, err error) {
 	at := strings.LastIndexByte(address, ':')
 	if at < 0 {
@@ -60,7 +64,7 @@ func splitLast(address string) (host, port string, err error) {
 	return strings.Trim(address[:at], "[]"), address[at+1:], nil
 }
 
-// findMember returns the node that somebody means: by its id, the beginning of it, or its address.
+// findMember finds a node by its ID, a prefix of its ID, or its address.
 func findMember(members []*member, name string) (*member, error) {
 	if name == "" {
 		return nil, errors.New("a node must have a name")

@@ -18,8 +18,9 @@ import (
 	"github.com/ember-cluster/ember/storage/disk"
 )
 
-// CreateCluster puts nodes into new directories. The first ones are the primaries of a shard with an equal share of the slots each, the others their replicas, so
-// many of each: when they start they are one cluster, as if they had always been. Nodes without an id are given one.
+// CreateCluster initializes the directories of a new cluster, so that the nodes form it as soon as
+// they start. The first nodes become primaries with equal shares of the slots, and the rest become
+// their replicas, the given number for each. A node without an ID gets a random one.
 func CreateCluster(nodes []topology.Node, dirs []string, replicas int) error {
 	specs, primaries := make([]topology.ShardSpec, len(nodes)), len(nodes)/(replicas+1)
 	for i := range nodes {
@@ -61,36 +62,37 @@ func CreateCluster(nodes []topology.Node, dirs []string, replicas int) error {
 	return nil
 }
 
-// shareOf returns the slots of one of so many equal nodes.
+// shareOf returns the slots of the i'th of nodes equal primaries.
 func shareOf(i, nodes int) slots.Range {
 	return slots.Range{First: slots.Slot(i * slots.Count / nodes), Last: slots.Slot((i+1)*slots.Count/nodes - 1)}
 }
 
-// writeLog makes a node's log of some records durable. There must be none in the directory.
+// writeLog creates a durable node log with the given records. dir must not have one yet.
 func writeLog(dir string, records [][]byte) (err error) {
 	directory, err := disk.Open(dir)
 	if err != nil {
 		return err
 	}
 	defer func() { err = cmp.Or(err, directory.Close()) }()
-	journal, recovered, err := wal.OpenNodeLog(directory, dir)
+	log, recovered, err := wal.OpenNodeLog(directory, dir)
 	if err != nil {
 		return err
 	}
-	defer func() { err = cmp.Or(err, journal.Close()) }()
+	defer func() { err = cmp.Or(err, log.Close()) }()
 	if recovered.Position != 0 {
 		return fmt.Errorf("there is a node in %s already", dir)
 	}
 	for _, record := range records {
-		if _, err := journal.Storage.Append(record); err != nil {
+		if _, err := log.Storage.Append(record); err != nil {
 			return err
 		}
 	}
-	_, err = journal.Storage.Sync()
+	_, err = log.Storage.Sync()
 	return err
 }
 
-// shareDump gives the nodes of a new cluster the dump that a directory has: each loads the keys of its slots.
+// shareDump links dir's dump file, if any, into the directories of a new cluster. Each node loads
+// the keys of its own slots from it.
 func shareDump(dir string, nodes []string) error {
 	name := settings.Default().DumpFile
 	shared, err := filepath.Abs(filepath.Join(dir, name))

@@ -15,16 +15,16 @@ import (
 	"github.com/ember-cluster/ember/internal/server/config"
 )
 
-// devCommand is `embernode dev`: a whole cluster on this host, for those who write programs for one.
+// devCommand is `embernode dev`, which runs a cluster on this host for development.
 type devCommand struct {
 	Nodes    int               `name:"nodes" default:"3" placeholder:"COUNT" help:"Nodes of the cluster."`
 	Replicas int               `name:"replicas" default:"0" placeholder:"COUNT" help:"Replicas of each primary. The primaries have an equal share of the slots each."`
 	Port     config.PortNumber `name:"port" default:"7000" placeholder:"PORT" help:"Port of the first node for clients. The others follow."`
 	Dir      string            `name:"dir" placeholder:"PATH" help:"Directory that the nodes keep. If it has a dump.rdb, a new cluster begins with those keys. Default: a temporary one, removed at the end."`
-	Settings []string          `kong:"-"` // of every node
+	Settings []string          `kong:"-"` // passed to every node
 }
 
-// maxDevNodes is more than any host has the patience for.
+// maxDevNodes is a sanity limit.
 const maxDevNodes = 100
 
 // Dev runs `embernode dev` and returns the exit status.
@@ -37,7 +37,7 @@ func Dev(args []string, stdout, stderr io.Writer) int {
 		"A whole cluster on this host, until Ctrl-C. Settings of every node come behind --, such as: embernode dev -- --maxmemory 100mb")
 }
 
-// run starts the nodes, tells how to talk to them, and stops them at the first signal.
+// run starts the nodes, prints how to connect, and stops them at the first signal.
 func (c *devCommand) run(out io.Writer) (err error) {
 	if c.Nodes < 1 || c.Nodes > maxDevNodes || int(c.Port)+c.Nodes > 65536-config.BusPortOffset || c.Port == 0 {
 		return fmt.Errorf("there can be 1 to %d nodes at ports from 1 to %d", maxDevNodes, 65535-config.BusPortOffset)
@@ -45,7 +45,7 @@ func (c *devCommand) run(out io.Writer) (err error) {
 	if c.Replicas < 0 || c.Nodes%(c.Replicas+1) != 0 {
 		return fmt.Errorf("%d nodes cannot be primaries with %d replicas each", c.Nodes, c.Replicas)
 	}
-	// The thread must live as long as the nodes, which end with it.
+	// The nodes get SIGTERM when the thread that started them exits, so it must stay alive.
 	runtime.LockOSThread()
 	stopping, cancel := signal.NotifyContext(context.Background(), syscall.SIGINT, syscall.SIGTERM)
 	defer cancel()
@@ -70,14 +70,14 @@ func (c *devCommand) run(out io.Writer) (err error) {
 		return err
 	}
 	if stopping.Err() == nil {
-		c.tell(out, nodes, temporary)
+		c.printSummary(out, nodes, temporary)
 		watch(stopping, out, nodes)
 	}
 	fmt.Fprintln(out, "\nStopping.")
 	return nil
 }
 
-// prepare lays out the cluster, unless the directory has it from an earlier time.
+// prepare creates the cluster, unless the directory has it from an earlier run.
 func (c *devCommand) prepare() ([]*devNode, error) {
 	nodes := make([]*devNode, c.Nodes)
 	members := make([]topology.Node, c.Nodes)
@@ -110,8 +110,8 @@ func (c *devCommand) prepare() ([]*devNode, error) {
 	return nodes, CreateCluster(members, dirs, c.Replicas)
 }
 
-// tell says what there is, and what to do with it.
-func (c *devCommand) tell(out io.Writer, nodes []*devNode, temporary bool) {
+// printSummary lists the nodes and some commands to try.
+func (c *devCommand) printSummary(out io.Writer, nodes []*devNode, temporary bool) {
 	kept := "kept"
 	if temporary {
 		kept = "removed at the end"
@@ -128,7 +128,7 @@ Stop everything   Ctrl-C
 `, nodes[0].port, nodes[len(nodes)-1].command.Process.Pid)
 }
 
-// watch tells of nodes that end, until it is time to stop or none is left.
+// watch reports nodes that exit, until stopping ends or no node is left.
 func watch(stopping context.Context, out io.Writer, nodes []*devNode) {
 	ends := make(chan *devNode)
 	for _, n := range nodes {
@@ -145,7 +145,7 @@ func watch(stopping context.Context, out io.Writer, nodes []*devNode) {
 		case <-stopping.Done():
 			return
 		case n := <-ends:
-			fmt.Fprintf(out, "\n%s has ended (%v). Start it again:\n  %s\n", n.address(), n.command.ProcessState, n.line())
+			fmt.Fprintf(out, "\n%s has ended (%v). Start it again:\n  %s\n", n.address(), n.command.ProcessState, n.shellCommand())
 		}
 	}
 }

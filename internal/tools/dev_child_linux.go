@@ -2,7 +2,8 @@ package tools
 
 import "syscall"
 
-// childAttributes are those of a process that is not its parent's terminal's, and ends with its parent, however that ends.
+// childAttributes shields a child from terminal signals and makes it exit when its parent does,
+// even if the parent is killed.
 func childAttributes() *syscall.SysProcAttr {
 	return &syscall.SysProcAttr{Setpgid: true, Pdeathsig: syscall.SIGTERM}
 }

@@ -4,5 +4,5 @@ package tools
 
 import "syscall"
 
-// childAttributes are those of a process that is not its parent's terminal's.
+// childAttributes shields a child from terminal signals.
 func childAttributes() *syscall.SysProcAttr { return &syscall.SysProcAttr{Setpgid: true} }

@@ -24,17 +24,17 @@ type devNode struct {
 	dir      string
 	settings []string
 	command  *exec.Cmd
-	// said is what it has said on its standard error: why it could not start.
-	said bytes.Buffer
-	// ended is closed when the process has.
+	// stderr collects the process's standard error, which explains a failed start.
+	stderr bytes.Buffer
+	// ended is closed when the process has exited.
 	ended chan struct{}
 }
 
 const (
-	// devPoll is how often a node is asked whether it serves, devReply how long whoever is there may take to answer.
+	// devPoll is the interval between readiness checks, and devReply the timeout of each.
 	devPoll  = 20 * time.Millisecond
 	devReply = 500 * time.Millisecond
-	// devGrace is how long a node may take to stop in order.
+	// devGrace is how long the nodes have to shut down cleanly.
 	devGrace = 5 * time.Second
 )
 
@@ -42,13 +42,13 @@ func (n *devNode) address() string { return net.JoinHostPort("127.0.0.1", strcon
 
 func (n *devNode) logFile() string { return filepath.Join(n.dir, "log") }
 
-// arguments are those of a node by itself.
+// arguments returns the node's command-line arguments.
 func (n *devNode) arguments() []string {
 	return append([]string{"--port", strconv.Itoa(int(n.port)), "--bind", "127.0.0.1", "--dir", n.dir, "--logfile", n.logFile()}, n.settings...)
 }
 
-// line is the command to start the node from a shell.
-func (n *devNode) line() string {
+// shellCommand returns a shell command that starts the node.
+func (n *devNode) shellCommand() string {
 	words := []string{n.command.Path}
 	for _, word := range n.arguments() {
 		if word == "" || strings.ContainsAny(word, " \t\n\"'\\$&|;<>()*?[]#~`!{}") {
@@ -59,14 +59,14 @@ func (n *devNode) line() string {
 	return strings.Join(words, " ")
 }
 
-// start starts the process. Signals of the terminal do not reach it: it is stopped by its parent, and ends with it.
+// start starts the process. Its parent stops it, because terminal signals do not reach it.
 func (n *devNode) start() error {
 	executable, err := os.Executable()
 	if err != nil {
 		return err
 	}
 	n.command = exec.Command(executable, n.arguments()...)
-	n.command.Stderr = &n.said
+	n.command.Stderr = &n.stderr
 	n.command.SysProcAttr = childAttributes()
 	if err := n.command.Start(); err != nil {
 		return err
@@ -79,13 +79,14 @@ func (n *devNode) start() error {
 	return nil
 }
 
-// awaitServing waits until all nodes serve, or it is time to stop. The error says why one has ended: the others may wait for it, and would for ever.
+// awaitServing waits until all nodes are serving or stopping ends. It fails if any node exits,
+// because the others might wait for that node forever.
 func awaitServing(stopping context.Context, nodes []*devNode) error {
 	for waiting := nodes; len(waiting) > 0; {
 		for _, n := range nodes {
 			select {
 			case <-n.ended:
-				reason := strings.TrimPrefix(strings.TrimSpace(n.said.String()), "embernode: ")
+				reason := strings.TrimPrefix(strings.TrimSpace(n.stderr.String()), "embernode: ")
 				return fmt.Errorf("node %s ended (%v): %s", n.address(), n.command.ProcessState, reason)
 			default:
 			}
@@ -103,31 +104,32 @@ func awaitServing(stopping context.Context, nodes []*devNode) error {
 	return nil
 }
 
-// serves reports whether the node answers, has its keys, and says that the cluster works.
+// serves reports whether the node has loaded its keys and reports cluster_state:ok.
 func (n *devNode) serves() bool {
 	connection, err := net.Dial("tcp", n.address())
 	if err != nil {
 		return false
 	}
-	o := respclient.Client{Conn: connection}
-	defer o.Close()
+	client := respclient.Client{Conn: connection}
+	defer client.Close()
 	if err := connection.SetDeadline(time.Now().Add(devReply)); err != nil {
 		return false
 	}
-	if _, err := o.Do("DBSIZE"); err != nil && strings.HasPrefix(err.Error(), "LOADING") {
+	if _, err := client.Do("DBSIZE"); err != nil && strings.HasPrefix(err.Error(), "LOADING") {
 		return false
 	}
-	state, err := o.ClusterInfo("cluster_state")
-	_, refused := errors.AsType[respclient.ErrorReply](err) // the settings may ask for a password: then no more can be said
+	state, err := client.ClusterInfo("cluster_state")
+	// with a password set, no more can be checked
+	_, refused := errors.AsType[respclient.ErrorReply](err)
 	return refused || err == nil && state == "ok"
 }
 
-// stopAll stops all nodes in order, and those that take too long at once.
+// stopAll shuts all nodes down, and kills those that take too long.
 func stopAll(nodes []*devNode) {
-	patience := time.After(devGrace)
+	timeout := time.After(devGrace)
 	for _, n := range nodes {
 		if n.ended != nil {
-			_ = n.command.Process.Signal(syscall.SIGTERM) // it may have ended
+			_ = n.command.Process.Signal(syscall.SIGTERM) // it may have exited
 		}
 	}
 	for _, n := range nodes {
@@ -136,7 +138,7 @@ func stopAll(nodes []*devNode) {
 		}
 		select {
 		case <-n.ended:
-		case <-patience:
+		case <-timeout:
 			_ = n.command.Process.Kill()
 			<-n.ended
 		}

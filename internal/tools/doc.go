@@ -1,6 +1,6 @@
 // Package tools implements the subcommands of embernode.
 //
-// Dev runs a cluster of child processes on this host. Backup, ExportRDB and Recover work on a node's
-// directory. Rebalance and Drain are clients of a running cluster and migrate its slots. Each takes
-// its arguments and returns the exit status.
+// Dev runs a cluster of child processes on this host. Backup, ExportRDB and Recover work on a
+// node's directory. Rebalance and Drain are clients of a running cluster and migrate its slots.
+// Each takes its arguments and returns the exit status.
 package tools

@@ -17,7 +17,8 @@ import (
 	"github.com/ember-cluster/ember/storage"
 )
 
-// exportCommand is `embernode export-rdb`: the keys that a node has on disk, as a file for Redis. The node may be running, and is not asked.
+// exportCommand is `embernode export-rdb`, which converts a node's data log to an RDB file. It
+// reads only the disk, and the node may be running.
 type exportCommand struct {
 	File string `arg:"" name:"file" help:"File to write, such as dump.rdb. There must be none of the name."`
 	Dir  string `name:"dir" default:"./" placeholder:"PATH" help:"Directory of the node, which may be running. Default: the current one."`
@@ -46,7 +47,7 @@ func (c *exportCommand) run(out io.Writer) (err error) {
 	}
 	defer func() {
 		if err = cmp.Or(err, file.Close()); err != nil {
-			_ = os.Remove(c.File) // nobody must load a part
+			_ = os.Remove(c.File) // do not leave a partial file
 		}
 	}()
 	size := 0
@@ -65,7 +66,8 @@ func (c *exportCommand) run(out io.Writer) (err error) {
 	return nil
 }
 
-// readKeys returns what the log of the keys has, and the slots of which that is the truth.
+// readKeys replays the data log. It returns the keys and the slots for which they are
+// authoritative.
 func (c *exportCommand) readKeys(directory storage.Directory) (*keyspace.Space, slots.Set, error) {
 	space := keyspace.New(rand.Uint64())
 	replay := shard.NewReplay(space)
@@ -91,5 +93,5 @@ func (c *exportCommand) readKeys(directory storage.Directory) (*keyspace.Space, 
 	return space, numbers.Tie.Owned.Union(numbers.Tie.Imported), nil
 }
 
-// exportChunk is how many bytes are written at once.
+// exportChunk is the size of one write.
 const exportChunk = 256 << 10

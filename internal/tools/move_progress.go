@@ -9,10 +9,10 @@ import (
 	"golang.org/x/term"
 )
 
-// moveProgress shows how many slots have moved: as a bar on a terminal, by a line for each move elsewhere.
+// moveProgress shows a progress bar on a terminal, and one line per migration otherwise.
 type moveProgress struct {
 	out         io.Writer
-	bar         *progressbar.ProgressBar // nil elsewhere
+	bar         *progressbar.ProgressBar // nil if out is not a terminal
 	done, total int
 }
 
@@ -23,14 +23,14 @@ func newMoveProgress(out io.Writer, moves []transfer) *moveProgress {
 	}
 	if file, ok := out.(*os.File); ok && term.IsTerminal(int(file.Fd())) {
 		p.bar = progressbar.NewOptions(p.total, progressbar.OptionSetWriter(out), progressbar.OptionSetDescription("slots"),
-			progressbar.OptionShowCount(), progressbar.OptionSetPredictTime(true), progressbar.OptionThrottle(lookPause),
+			progressbar.OptionShowCount(), progressbar.OptionSetPredictTime(true), progressbar.OptionThrottle(pollInterval),
 			progressbar.OptionSpinnerType(14), progressbar.OptionClearOnFinish())
-		_ = p.bar.RenderBlank() // the errors of a bar concern nobody
+		_ = p.bar.RenderBlank() // the bar is cosmetic
 	}
 	return p
 }
 
-// add shows a move that has ended.
+// add records a finished migration.
 func (p *moveProgress) add(move transfer) {
 	p.done += move.slots.Len()
 	if p.bar != nil {

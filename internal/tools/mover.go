@@ -14,54 +14,58 @@ import (
 	"github.com/ember-cluster/ember/internal/respclient"
 )
 
-// mover has the nodes of a running cluster move slots to each other. The nodes do it by themselves: a mover begins the moves, follows them, and can
-// cancel them. Whatever becomes of it, all that there is to know is in the cluster.
+// mover starts, polls and cancels atomic slot migrations. The nodes do the work and hold all the
+// state, so the mover can be interrupted at any time.
 type mover struct {
-	remote    *remote
-	operators map[string]*respclient.Client // by address
-	// silent says since when a node does not answer.
-	silent map[*member]time.Time
-	// underway are the moves that have begun and are not known to have ended.
+	remote  *remote
+	clients map[string]*respclient.Client // by address
+	// failingSince records when each unresponsive node first failed to answer.
+	failingSince map[*member]time.Time
+	// underway lists the migrations that have started and are not known to have ended.
 	underway []transfer
-	// finished is told of each move that has ended well. moved counts their slots.
+	// finished is called for each successful migration.
 	finished func(transfer)
-	moved    int
+	// moved counts the slots migrated.
+	moved int
 }
 
 const (
-	// movesAtOnce is how many moves a node has under way: while one waits for the disk of its target, the other copies.
+	// movesAtOnce is the number of concurrent migrations per source, so that one can copy while the
+	// other waits for its target's disk.
 	movesAtOnce = 2
-	// moveBytes is about how much data one move has. What is cancelled, or begins again, is no more than that.
-	moveBytes = 256 << 20
-	// lookPause is the time between two looks at the moves, outagePatience how long a node may be away meanwhile: it may be starting again.
-	lookPause      = 100 * time.Millisecond
-	outagePatience = 30 * time.Second
+	// moveBytes is the approximate size of one migration. It limits the work lost when one is
+	// cancelled or restarted.
+	moveBytes    = 256 << 20
+	pollInterval = 100 * time.Millisecond
+	// outageTimeout is how long a node may be unavailable, for example during a restart.
+	outageTimeout = 30 * time.Second
 )
 
 func newMover(r *remote) *mover {
-	return &mover{remote: r, operators: map[string]*respclient.Client{}, silent: map[*member]time.Time{}, finished: func(transfer) {}}
+	return &mover{remote: r, clients: map[string]*respclient.Client{}, failingSince: map[*member]time.Time{}, finished: func(transfer) {}}
 }
 
 func (m *mover) close() {
-	for _, o := range m.operators {
-		o.Close()
+	for _, client := range m.clients {
+		client.Close()
 	}
 }
 
-// ask has a node execute a command. An error that is no ErrorReply is one of the connection. Both name the node.
-func (m *mover) ask(address string, args ...string) (resp.Value, error) {
-	o := m.operators[address]
-	if o == nil {
+// call sends a command to a node. An error names the node, and wraps an ErrorReply unless the
+// connection failed.
+func (m *mover) call(address string, args ...string) (resp.Value, error) {
+	client := m.clients[address]
+	if client == nil {
 		var err error
-		if o, err = m.remote.dial(address); err != nil {
+		if client, err = m.remote.dial(address); err != nil {
 			return resp.Value{}, err
 		}
-		m.operators[address] = o
+		m.clients[address] = client
 	}
-	reply, err := o.Call(args...)
+	reply, err := client.Call(args...)
 	if _, answered := errors.AsType[respclient.ErrorReply](err); err != nil && !answered {
-		o.Close()
-		delete(m.operators, address)
+		client.Close()
+		delete(m.clients, address)
 		return reply, fmt.Errorf("%s does not answer: %w", address, withoutAddress(err))
 	} else if err != nil {
 		return reply, fmt.Errorf("%s refuses: %w", address, err)
@@ -69,31 +73,32 @@ func (m *mover) ask(address string, args ...string) (resp.Value, error) {
 	return reply, nil
 }
 
-// bear returns an error of a node unless that may come back soon.
-func (m *mover) bear(node *member, err error) error {
-	if reply, answered := errors.AsType[respclient.ErrorReply](err); answered && !isPassing(reply) {
+// tolerate returns nil if err is transient and the node has been failing for less than
+// outageTimeout. Otherwise it returns err.
+func (m *mover) tolerate(node *member, err error) error {
+	if reply, answered := errors.AsType[respclient.ErrorReply](err); answered && !isTransient(reply) {
 		return err
 	}
-	since, known := m.silent[node]
+	since, known := m.failingSince[node]
 	switch {
 	case !known:
-		m.silent[node] = time.Now()
-	case time.Since(since) > outagePatience:
+		m.failingSince[node] = time.Now()
+	case time.Since(since) > outageTimeout:
 		return err
 	}
 	return nil
 }
 
-// isPassing reports whether a node will answer otherwise soon: it is starting, slots that have just come have to stay for a moment, or the configuration has
-// changed while the command was on its way.
-func isPassing(reply respclient.ErrorReply) bool {
+// isTransient reports whether a retry may succeed: the node is loading, the slots have only just
+// arrived and cannot move yet, or the configuration changed while the command was in flight.
+func isTransient(reply respclient.ErrorReply) bool {
 	text := string(reply)
 	return strings.HasPrefix(text, "LOADING ") || strings.HasPrefix(text, "ERR I am already migrating slot") || strings.Contains(text, ", the command was made for ")
 }
 
-// partSize returns how many slots of a node have about as much data as one move should.
+// partSize returns how many of a node's slots hold about moveBytes of data.
 func (m *mover) partSize(from *member) (int, error) {
-	reply, err := m.ask(from.address, "INFO", "memory")
+	reply, err := m.call(from.address, "INFO", "memory")
 	if err != nil {
 		return 0, err
 	}
@@ -104,14 +109,14 @@ func (m *mover) partSize(from *member) (int, error) {
 	return max(moveBytes/max(bytes/from.slots.Len(), 1), 1), nil
 }
 
-// find takes notice of the moves that are under way already.
-func (m *mover) find(members []*member) error {
+// findRunning records the migrations that are already running.
+func (m *mover) findRunning(members []*member) error {
 	m.underway = nil
 	for _, from := range members {
 		if from.failed || from.slots.Empty() {
 			continue
 		}
-		reply, err := m.ask(from.address, "CLUSTER", "GETSLOTMIGRATIONS")
+		reply, err := m.call(from.address, "CLUSTER", "GETSLOTMIGRATIONS")
 		if err != nil {
 			return err
 		}
@@ -134,7 +139,8 @@ func hasEnded(state string) bool {
 	return state == "success" || state == "failed" || state == "cancelled"
 }
 
-// run carries out moves, and those that are under way. It ends early with an error, and leaves then what is under way.
+// run performs moves and waits for the running migrations. If it fails, it leaves the running ones
+// alone.
 func (m *mover) run(ctx context.Context, moves []transfer) error {
 	for {
 		var err error
@@ -144,20 +150,20 @@ func (m *mover) run(ctx context.Context, moves []transfer) error {
 		select {
 		case <-ctx.Done():
 			return errInterrupted
-		case <-time.After(lookPause):
+		case <-time.After(pollInterval):
 		}
 		for _, from := range m.sources() {
-			if err := m.look(from); err != nil {
+			if err := m.poll(from); err != nil {
 				return err
 			}
 		}
 	}
 }
 
-// errInterrupted is what ends a command that was told to stop.
+// errInterrupted is returned after SIGINT or SIGTERM.
 var errInterrupted = errors.New("interrupted")
 
-// begin begins the moves for which there is room, and returns the others.
+// begin starts as many moves as movesAtOnce allows, and returns the rest.
 func (m *mover) begin(moves []transfer) (left []transfer, err error) {
 	for _, move := range moves {
 		if m.countFrom(move.from) >= movesAtOnce {
@@ -168,14 +174,14 @@ func (m *mover) begin(moves []transfer) (left []transfer, err error) {
 		for _, r := range move.slots.Ranges() {
 			command = append(command, r.First.String(), r.Last.String())
 		}
-		if _, err := m.ask(move.from.address, append(command, "NODE", move.to.id)...); err != nil {
-			if err := m.bear(move.from, err); err != nil {
+		if _, err := m.call(move.from.address, append(command, "NODE", move.to.id)...); err != nil {
+			if err := m.tolerate(move.from, err); err != nil {
 				return nil, fmt.Errorf("slots %s do not go to %s: %w", brief(move.slots), move.to, err)
 			}
 			left = append(left, move)
 			continue
 		}
-		delete(m.silent, move.from)
+		delete(m.failingSince, move.from)
 		m.underway = append(m.underway, move)
 	}
 	return left, nil
@@ -190,7 +196,7 @@ func (m *mover) countFrom(from *member) (count int) {
 	return count
 }
 
-// sources returns the nodes from which slots are on their way.
+// sources returns the source nodes of the running migrations.
 func (m *mover) sources() (nodes []*member) {
 	for _, move := range m.underway {
 		if !slices.Contains(nodes, move.from) {
@@ -200,13 +206,14 @@ func (m *mover) sources() (nodes []*member) {
 	return nodes
 }
 
-// look finds out what has become of the moves from a node. One of which the node knows nothing is forgotten: who has it made looks at the slots again.
-func (m *mover) look(from *member) (err error) {
-	reply, err := m.ask(from.address, "CLUSTER", "GETSLOTMIGRATIONS")
+// poll updates the state of the migrations from one node. It forgets a migration that the node does
+// not know, because the caller plans again from the actual slot ownership.
+func (m *mover) poll(from *member) (err error) {
+	reply, err := m.call(from.address, "CLUSTER", "GETSLOTMIGRATIONS")
 	if err != nil {
-		return m.bear(from, err)
+		return m.tolerate(from, err)
 	}
-	delete(m.silent, from)
+	delete(m.failingSince, from)
 	m.underway = slices.DeleteFunc(m.underway, func(move transfer) bool {
 		if move.from != from {
 			return false
@@ -226,7 +233,8 @@ func (m *mover) look(from *member) (err error) {
 	return err
 }
 
-// stateOf returns what GETSLOTMIGRATIONS says of the newest move of some slots away from the node, and nothing if there is none.
+// stateOf returns the state of the newest export of the given slots in a GETSLOTMIGRATIONS reply,
+// or "" if there is none.
 func stateOf(jobs *resp.Value, moving slots.Set) (state, message string) {
 	for i := range jobs.Array {
 		job := &jobs.Array[i]
@@ -237,21 +245,23 @@ func stateOf(jobs *resp.Value, moving slots.Set) (state, message string) {
 	return "", ""
 }
 
-// cancel ends what is under way. The error tells of nodes that could not be told: there the moves go on.
+// cancel cancels the running migrations. The error names the unreachable nodes, whose migrations
+// continue.
 func (m *mover) cancel() error {
 	var failures []error
 	for _, from := range m.sources() {
-		_, err := m.ask(from.address, "CLUSTER", "CANCELSLOTMIGRATIONS")
-		if _, answered := errors.AsType[respclient.ErrorReply](err); err != nil && !answered { // an error reply says that moves had ended before
+		_, err := m.call(from.address, "CLUSTER", "CANCELSLOTMIGRATIONS")
+		// an error reply means that the migrations had already ended
+		if _, answered := errors.AsType[respclient.ErrorReply](err); err != nil && !answered {
 			failures = append(failures, fmt.Errorf("%w, so that its moves go on", err))
 			continue
 		}
-		_ = m.look(from) // which counts those that had ended well, and has nothing new to say of the others
+		_ = m.poll(from) // counts those that succeeded; the others are known to be cancelled
 	}
 	return errors.Join(failures...)
 }
 
-// brief shows a few ranges of slots.
+// brief formats a set of slots, abbreviated to a few ranges.
 func brief(set slots.Set) string {
 	const most = 3
 	ranges := set.Ranges()

@@ -11,15 +11,16 @@ import (
 	"strings"
 )
 
-// rebalanceCommand is `embernode rebalance`: slots move until each node has as many as its weight says.
+// rebalanceCommand is `embernode rebalance`, which distributes the slots in proportion to the
+// primaries' weights.
 type rebalanceCommand struct {
-	reshaping `embed:""`
+	resharding `embed:""`
 }
 
-// drainCommand is `embernode drain`: the slots of some nodes go to the others.
+// drainCommand is `embernode drain`, which migrates all slots away from some primaries.
 type drainCommand struct {
-	Nodes     []string `arg:"" name:"node" help:"Nodes that are to have no slots: by id, by the beginning of one, or by host:port."`
-	reshaping `embed:""`
+	Nodes      []string `arg:"" name:"node" help:"Nodes that are to have no slots: by id, by the beginning of one, or by host:port."`
+	resharding `embed:""`
 }
 
 // Rebalance runs `embernode rebalance` and returns the exit status.
@@ -39,7 +40,7 @@ func Drain(args []string, stdout, stderr io.Writer) int {
 }
 
 func (c *rebalanceCommand) run(out io.Writer) error {
-	return c.reshape(out, func(members []*member) ([]int, error) {
+	return c.reshard(out, func(members []*member) ([]int, error) {
 		if !slices.ContainsFunc(members, func(m *member) bool { return m.weight > 0 }) {
 			return nil, errors.New("all nodes have the weight 0: nobody is left to take the slots")
 		}
@@ -48,14 +49,14 @@ func (c *rebalanceCommand) run(out io.Writer) error {
 }
 
 func (c *drainCommand) run(out io.Writer) error {
-	if c.Host == "" && c.Port == 0 { // the node itself will do
+	if c.Host == "" && c.Port == 0 { // connect to the node being drained
 		if host, port, err := net.SplitHostPort(c.Nodes[0]); err == nil && c.Port.UnmarshalText([]byte(port)) == nil {
 			c.Host = host
 		}
 	}
 	var drained []*member
 	var left string
-	err := c.reshape(out, func(members []*member) ([]int, error) {
+	err := c.reshard(out, func(members []*member) ([]int, error) {
 		drained = nil
 		for _, name := range c.Nodes {
 			m, err := findMember(slices.Concat(members, c.failed), name)
@@ -84,8 +85,8 @@ func (c *drainCommand) run(out io.Writer) error {
 	return nil
 }
 
-// weigh gives the nodes the weights that were asked for.
-func (c *reshaping) weigh(members []*member) error {
+// applyWeights applies the --weight flags.
+func (c *resharding) applyWeights(members []*member) error {
 	for _, name := range slices.Sorted(maps.Keys(c.Weights)) {
 		m, err := findMember(slices.Concat(members, c.failed), name)
 		if err != nil {

@@ -7,16 +7,17 @@ import (
 	"github.com/ember-cluster/ember/core/slots"
 )
 
-// transfer is a set of slots that goes from one node to another.
+// transfer is a set of slots to migrate from one node to another.
 type transfer struct {
 	from, to *member
 	slots    slots.Set
 }
 
-// weightUnit is the weight of a node for which none is given. Weights are counted in thousandths, so that shares are exact.
+// weightUnit is the default weight. Weights are integers in thousandths, so that shares are exact.
 const weightUnit = 1000
 
-// balance returns how many slots each node has when all have as many as their weights say. Of the ways to round it takes one that moves the fewest.
+// balance returns each node's number of slots in proportion to the weights. It rounds so that the
+// fewest slots move.
 func balance(members []*member) []int {
 	total, weights := 0, 0
 	for _, m := range members {
@@ -31,7 +32,7 @@ func balance(members []*member) []int {
 			rounded = append(rounded, i)
 		}
 	}
-	// Who has more than the lower number keeps one more, then it goes by what was cut off.
+	// Round up for the nodes that already have the extra slot, then by largest remainder.
 	slices.SortStableFunc(rounded, func(a, b int) int {
 		return cmp.Or(
 			-compareBools(members[a].slots.Len() > want[a], members[b].slots.Len() > want[b]),
@@ -53,8 +54,8 @@ func compareBools(a, b bool) int {
 	return -1
 }
 
-// spread returns how many slots each node has when those of the leaving ones have gone to the others. Only these slots move: each goes to the node that has
-// the fewest by its weight.
+// spread returns each node's number of slots after the leaving nodes are drained. Only their slots
+// move, each to the node that has the fewest for its weight.
 func spread(members []*member) []int {
 	want, left := make([]int, len(members)), 0
 	for i, m := range members {
@@ -76,7 +77,8 @@ func spread(members []*member) []int {
 	return want
 }
 
-// transfers returns what has to move for each node to have as many slots as it should: nothing else does. Each node gives its last slots.
+// transfers returns the minimal migrations that give each node want[i] slots. A node gives up its
+// highest slots.
 func transfers(members []*member, want []int) []transfer {
 	var all []transfer
 	to, missing := -1, 0
@@ -95,7 +97,7 @@ func transfers(members []*member, want []int) []transfer {
 	return all
 }
 
-// takeLast removes so many slots from the end of ascending ranges, and returns them.
+// takeLast removes count slots from the end of ascending ranges, and returns them.
 func takeLast(ranges *[]slots.Range, count int) (taken slots.Set) {
 	for count > 0 {
 		last := &(*ranges)[len(*ranges)-1]
@@ -111,7 +113,7 @@ func takeLast(ranges *[]slots.Range, count int) (taken slots.Set) {
 	return taken
 }
 
-// split cuts a transfer into parts of at most so many slots.
+// split divides a transfer into parts of at most most slots.
 func (t transfer) split(most int) []transfer {
 	var parts []transfer
 	ranges := t.slots.Ranges()

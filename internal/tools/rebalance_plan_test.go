@@ -9,7 +9,7 @@ import (
 	"github.com/ember-cluster/ember/core/slots"
 )
 
-// drawMembers draws nodes that have some of the slots between them, in any order.
+// drawMembers draws nodes with random weights and slots. Some slots may be unassigned.
 func drawMembers(t *rapid.T) []*member {
 	members := make([]*member, rapid.IntRange(2, 4).Draw(t, "nodes"))
 	for i := range members {
@@ -69,8 +69,8 @@ func TestBalanceMovesTheFewestSlots(t *testing.T) {
 	})
 }
 
-// What a plan moves comes from its owner, and leaves each node with what it should have.
-func TestTransfersDoWhatIsWanted(t *testing.T) {
+// A plan moves slots only from their owners, and leaves each node with the wanted number.
+func TestTransfersReachTheTarget(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		members := drawMembers(t)
 		members[0].leaving = rapid.Bool().Draw(t, "one leaves")
@@ -115,7 +115,7 @@ func TestSpreadFillsTheEmptiest(t *testing.T) {
 	}
 }
 
-func TestMembersAreFoundAsPeopleNameThem(t *testing.T) {
+func TestFindMember(t *testing.T) {
 	const text = "aa11 10.0.0.1:7000@17000,host master - 0 1 1 connected 0-5 7 [8->-aa22]\n" +
 		"aa22 ::1:7001@17001 master,fail - 0 1 2 connected\n" +
 		"bb33 :7002@17002 myself,master - 0 1 3 connected\n" +
@@ -134,6 +134,6 @@ func TestMembersAreFoundAsPeopleNameThem(t *testing.T) {
 		}
 	}
 	if _, err := parseMembers("what", "x"); err == nil {
-		t.Error("this is no answer to CLUSTER NODES")
+		t.Error("a malformed CLUSTER NODES reply is accepted")
 	}
 }

@@ -19,33 +19,33 @@ import (
 	"github.com/ember-cluster/ember/storage/disk"
 )
 
-// recoverCommand is `embernode recover`: the way out when the voters who decide on the configuration are lost for good, or what a node keeps is
-// damaged.
+// recoverCommand is `embernode recover`, the last resort after the permanent loss of the raft
+// quorum or damage to a node's directory.
 type recoverCommand struct {
-	Dirs []string `arg:"" name:"dir" help:"Directories of nodes that are left, and are stopped. The first one's node becomes the only voter; the newest configuration of all of them is taken."`
-	Yes  bool     `name:"yes" help:"Do it. Without this the command only tells what it would do."`
-	// Damaged takes what can be read of logs that a node refuses.
-	Damaged bool `name:"damaged" help:"Take what is left of directories that are damaged. If that is the keys, nothing else is changed. Nodes whose own state is damaged do not count as voters that are left."`
+	Dirs    []string `arg:"" name:"dir" help:"Directories of nodes that are left, and are stopped. The first one's node becomes the only voter; the newest configuration of all of them is taken."`
+	Yes     bool     `name:"yes" help:"Do it. Without this the command only tells what it would do."`
+	Damaged bool     `name:"damaged" help:"Take what is left of directories that are damaged. If that is the keys, nothing else is changed. Nodes whose own state is damaged do not count as voters that are left."`
 }
 
-// errUnchanged ends a command that has told what it would do.
+// errUnchanged ends a run without --yes.
 var errUnchanged = errors.New("nothing was changed: give --yes to do this")
 
-// remnant is what a directory has of a node.
-type remnant struct {
+// survivor is the state of a node, as read from its directory.
+type survivor struct {
 	dir       string
 	directory *disk.Directory
-	// damage is why a node would not start on it, nil if it would.
+	// damage is the damage to the node log, or nil if it is intact.
 	damage error
 	node   wire.NodeID
 	boot   uint64
 	state  *topology.State
-	// recovered is what its own log has.
+	// recovered holds the readable records of the node log.
 	recovered core.Recovered
 }
 
-// lostStarts is more starts than a node can have had of which a damaged log knows nothing: it must not speak under their numbers again.
-const lostStarts = 1000
+// bootSkip is added to a boot number that may be out of date, because a node must never reuse one.
+// It is assumed to exceed the number of unrecorded boots.
+const bootSkip = 1000
 
 // Recover runs `embernode recover` and returns the exit status.
 func Recover(args []string, stdout, stderr io.Writer) int {
@@ -56,37 +56,37 @@ func Recover(args []string, stdout, stderr io.Writer) int {
 }
 
 func (c *recoverCommand) run(out io.Writer) (err error) {
-	var remnants []*remnant
+	var survivors []*survivor
 	defer func() {
-		for _, r := range remnants {
+		for _, r := range survivors {
 			if closing := r.directory.Close(); err == nil {
 				err = closing
 			}
 		}
 	}()
 	for _, dir := range c.Dirs {
-		r, err := openRemnant(dir, c.Damaged)
+		r, err := openSurvivor(dir, c.Damaged)
 		if err != nil {
 			return err
 		}
-		remnants = append(remnants, r)
+		survivors = append(survivors, r)
 	}
 	if c.Damaged {
-		damaged, err := c.recoverKeys(out, remnants)
-		if err != nil || damaged && !slices.ContainsFunc(remnants, func(r *remnant) bool { return r.damage != nil }) {
+		damaged, err := c.recoverKeys(out, survivors)
+		if err != nil || damaged && !slices.ContainsFunc(survivors, func(r *survivor) bool { return r.damage != nil }) {
 			return err
 		}
 	}
-	newest, err := newestOf(remnants)
+	newest, err := newestOf(survivors)
 	if err != nil {
 		return err
 	}
-	voter := remnants[0]
+	voter := survivors[0]
 	next := newest.NextGeneration(voter.node)
 	if err := next.Check(); err != nil {
 		panic("embernode: the next generation is broken: " + err.Error())
 	}
-	c.tellPlan(out, remnants, newest, next)
+	c.printPlan(out, survivors, newest, next)
 	if !c.Yes {
 		return errUnchanged
 	}
@@ -102,16 +102,17 @@ forgotten (CLUSTER FORGET). If they come back they follow too; but never start a
 	return nil
 }
 
-// openRemnant reads what a directory has, and changes nothing. A running node has its directory locked.
-func openRemnant(dir string, damaged bool) (*remnant, error) {
+// openSurvivor reads a directory without changing it. It fails if the node is running, because the
+// directory is locked.
+func openSurvivor(dir string, damaged bool) (*survivor, error) {
 	if _, err := os.Stat(dir); errors.Is(err, fs.ErrNotExist) {
-		return nil, fmt.Errorf("there is no node in %s", dir) // which to open it would make
+		return nil, fmt.Errorf("there is no node in %s", dir) // disk.Open would create it
 	}
 	directory, err := disk.Open(dir)
 	if err != nil {
 		return nil, err
 	}
-	r := &remnant{dir: dir, directory: directory}
+	r := &survivor{dir: dir, directory: directory}
 	if err := r.read(damaged); err != nil {
 		_ = directory.Close() // nothing was written
 		return nil, err
@@ -119,8 +120,8 @@ func openRemnant(dir string, damaged bool) (*remnant, error) {
 	return r, nil
 }
 
-// read learns from the log what its node would begin with.
-func (r *remnant) read(damaged bool) error {
+// read recovers the node's identity and configuration from the node log.
+func (r *survivor) read(damaged bool) error {
 	var recovered core.Recovered
 	last, err := storage.ReadLog(r.directory, storage.LogOptions{Name: wal.NodeLogName, Recover: wal.CollectRecords(&recovered)})
 	if err != nil {
@@ -140,13 +141,13 @@ func (r *remnant) read(damaged bool) error {
 	}
 	r.node, r.boot, r.state = node.ID(), node.Boot()-1, node.State()
 	if r.damage != nil {
-		r.boot += lostStarts
+		r.boot += bootSkip
 	}
 	return nil
 }
 
-// start starts the node, which then knows what it has applied. It is heard by nobody: its effects are left.
-func (r *remnant) start(options core.Options) (*core.Node, error) {
+// start starts the node in memory so that it applies its log. Its effects are discarded.
+func (r *survivor) start(options core.Options) (*core.Node, error) {
 	options.Announce = core.Announce{ClientPort: 1, BusPort: 1}
 	options.Random = random.New(rand.Uint64())
 	node, err := core.New(options, r.recovered)
@@ -156,23 +157,24 @@ func (r *remnant) start(options core.Options) (*core.Node, error) {
 	return node, err
 }
 
-// newestOf returns the newest configuration of all, if they are those of one cluster that cannot go on by itself.
-func newestOf(remnants []*remnant) (*topology.State, error) {
-	newest := remnants[0].state
-	for _, r := range remnants[1:] {
+// newestOf returns the newest configuration of the survivors. It fails unless they belong to one
+// cluster that has lost its quorum.
+func newestOf(survivors []*survivor) (*topology.State, error) {
+	newest := survivors[0].state
+	for _, r := range survivors[1:] {
 		if r.state.Cluster != newest.Cluster {
-			return nil, fmt.Errorf("%s and %s are of two clusters", remnants[0].dir, r.dir)
+			return nil, fmt.Errorf("%s and %s are of two clusters", survivors[0].dir, r.dir)
 		}
 		if r.state.Stamp().Newer(newest.Stamp()) {
 			newest = r.state
 		}
 	}
-	if _, member := newest.Node(remnants[0].node); !member {
-		return nil, fmt.Errorf("the node in %s has been forgotten by its cluster", remnants[0].dir)
+	if _, member := newest.Node(survivors[0].node); !member {
+		return nil, fmt.Errorf("the node in %s has been forgotten by its cluster", survivors[0].dir)
 	}
 	left := 0
 	for _, voter := range newest.Voters() {
-		if slices.ContainsFunc(remnants, func(r *remnant) bool { return r.node == voter && r.damage == nil }) {
+		if slices.ContainsFunc(survivors, func(r *survivor) bool { return r.node == voter && r.damage == nil }) {
 			left++
 		}
 	}
@@ -182,8 +184,9 @@ func newestOf(remnants []*remnant) (*topology.State, error) {
 	return newest, nil
 }
 
-// write makes a configuration the one that the node begins with, as the only voter. Of a damaged log it keeps what is whole.
-func (r *remnant) write(state *topology.State) (err error) {
+// write makes state the node's configuration, with the node as the only voter. It truncates a
+// damaged log to its readable part.
+func (r *survivor) write(state *topology.State) (err error) {
 	log, err := storage.OpenLog(r.directory, storage.LogOptions{Name: wal.NodeLogName, Salt: wal.NewSalt(), CutDamage: r.damage != nil})
 	if err != nil {
 		return err
@@ -202,9 +205,9 @@ func (r *remnant) write(state *topology.State) (err error) {
 	return err
 }
 
-func (c *recoverCommand) tellPlan(out io.Writer, remnants []*remnant, newest, next *topology.State) {
+func (c *recoverCommand) printPlan(out io.Writer, survivors []*survivor, newest, next *topology.State) {
 	fmt.Fprintf(out, "THE CONFIGURATION OF CLUSTER %s IS BEGUN ANEW\n\n", newest.Cluster)
-	for _, r := range remnants {
+	for _, r := range survivors {
 		fmt.Fprintf(out, "  %s has version %d of generation %d: node %s\n", r.dir, r.state.Version, r.state.Generation, r.node)
 		if r.damage != nil {
 			fmt.Fprintf(out, `    That is what is left, for %v.
@@ -223,5 +226,5 @@ func (c *recoverCommand) tellPlan(out io.Writer, remnants []*remnant, newest, ne
 
 Only do this if a majority of the voters is lost FOR GOOD. What they had decided beyond version %[6]d is lost; and if they
 live on somewhere, there are two clusters that both believe to be this one.
-`, strings.Join(voters, " "), remnants[0].node, next.Generation, next.Version, newest.Generation, newest.Version)
+`, strings.Join(voters, " "), survivors[0].node, next.Generation, next.Version, newest.Generation, newest.Version)
 }

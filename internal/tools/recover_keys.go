@@ -15,24 +15,26 @@ import (
 	"github.com/ember-cluster/ember/storage"
 )
 
-// keysLeft is what can be read of the keys in a directory.
-type keysLeft struct {
+// salvage is the readable part of a data log.
+type salvage struct {
 	space *keyspace.Space
-	// loss is why a node would not start on them, nil if it would.
+	// loss is why the node would reject the log, or nil if it is intact.
 	loss error
-	// whole says that these are all keys as they were at one moment. Otherwise some are missing.
-	whole bool
-	// last is the position of the last record that can be read, and lost how many bytes there are behind it.
+	// consistent is set if space is a complete snapshot of some moment. Otherwise keys are missing.
+	consistent bool
+	// last is the position of the last readable record.
 	last uint64
+	// lost is the number of bytes after it.
 	lost int64
 }
 
-// recoverKeys has the nodes go on with what is left of their keys, where these are damaged. It reports whether any are.
-func (c *recoverCommand) recoverKeys(out io.Writer, remnants []*remnant) (damaged bool, err error) {
-	for _, r := range remnants {
+// recoverKeys truncates each damaged data log to its readable part, and reports whether it found
+// any.
+func (c *recoverCommand) recoverKeys(out io.Writer, survivors []*survivor) (damaged bool, err error) {
+	for _, r := range survivors {
 		left, err := readKeys(r.directory)
 		if err == nil && left.loss == nil {
-			left.loss, err = r.refusesKeys()
+			left.loss, err = r.checkDataLog()
 		}
 		if err != nil {
 			return damaged, fmt.Errorf("the keys in %s cannot be read: %w", r.dir, err)
@@ -41,7 +43,7 @@ func (c *recoverCommand) recoverKeys(out io.Writer, remnants []*remnant) (damage
 			continue
 		}
 		damaged = true
-		left.tell(out, r.dir)
+		left.print(out, r.dir)
 		if !c.Yes {
 			continue
 		}
@@ -59,10 +61,11 @@ func (c *recoverCommand) recoverKeys(out io.Writer, remnants []*remnant) (damage
 	return damaged, nil
 }
 
-// skipBoot logs a boot that never ran. A node trusts its data log to be complete only if the previous
-// boot wrote it, so from now on it asks the other members of its shard whether they have more. This
-// must be durable before the data log is cut. A damaged node log gets a higher boot number anyway.
-func (r *remnant) skipBoot() (err error) {
+// skipBoot logs a boot that never ran. A node trusts its data log to be complete only if the
+// previous boot wrote it, so from now on it asks the other members of its shard whether they have
+// more. This must be durable before the data log is cut. A damaged node log gets a higher boot
+// number anyway.
+func (r *survivor) skipBoot() (err error) {
 	if r.damage != nil {
 		return nil
 	}
@@ -86,8 +89,8 @@ func (r *remnant) skipBoot() (err error) {
 	return err
 }
 
-// refusesKeys returns why the node does not take a log of keys for its own that is whole, nil if it does.
-func (r *remnant) refusesKeys() (refusal, err error) {
+// checkDataLog returns why the node would reject a readable data log, or nil if it accepts it.
+func (r *survivor) checkDataLog() (refusal, err error) {
 	settings := settings.Default()
 	settings.AppendOnly = true
 	options := core.DefaultOptions()
@@ -118,9 +121,10 @@ func (r *remnant) refusesKeys() (refusal, err error) {
 	return refusal, err
 }
 
-// readKeys reads the log of the keys, and changes nothing. The error is one that is no damage.
-func readKeys(directory storage.Directory) (*keysLeft, error) {
-	left := &keysLeft{space: keyspace.New(rand.Uint64())}
+// readKeys reads the data log without changing it. Damage is reported in the result, not as an
+// error.
+func readKeys(directory storage.Directory) (*salvage, error) {
+	left := &salvage{space: keyspace.New(rand.Uint64())}
 	replay := shard.NewReplay(left.space)
 	size, err := storage.LogSize(directory, wal.DataLogName)
 	if err != nil {
@@ -138,16 +142,16 @@ func readKeys(directory storage.Directory) (*keysLeft, error) {
 	}
 	left.loss, left.lost = err, max(size, 0)
 	if left.last == 0 {
-		left.whole = err == nil
+		left.consistent = err == nil
 		return left, nil
 	}
 	_, err = replay.End(left.last)
-	left.whole, left.loss = err == nil, cmp.Or(left.loss, err)
+	left.consistent, left.loss = err == nil, cmp.Or(left.loss, err)
 	return left, nil
 }
 
-// tell says what is left, and what is lost for good.
-func (l *keysLeft) tell(out io.Writer, dir string) {
+// print reports what can be recovered and what is lost.
+func (l *salvage) print(out io.Writer, dir string) {
 	reason := l.loss.Error()
 	if damage, ok := errors.AsType[*storage.DamageError](l.loss); ok {
 		reason = damage.Error()
@@ -158,19 +162,19 @@ func (l *keysLeft) tell(out io.Writer, dir string) {
 	fmt.Fprint(out, "\nIf there is a backup that is newer than what is left, start the node from that instead.\n")
 }
 
-// state says in words how good the keys are that are left.
-func (l *keysLeft) state() string {
+// state describes how complete the recovered keys are.
+func (l *salvage) state() string {
 	switch {
 	case l.last == 0:
 		return "as nothing can be read"
-	case l.whole:
+	case l.consistent:
 		return fmt.Sprintf("all that there were at record %d of the log", l.last)
 	}
 	return "and others are missing: the damage lies within the only copy of all keys"
 }
 
-// write makes what is left what the node begins with.
-func (l *keysLeft) write(directory storage.Directory) (err error) {
+// write replaces the data log with the recovered keys.
+func (l *salvage) write(directory storage.Directory) (err error) {
 	if l.last == 0 && wal.IsDamage(l.loss) {
 		if err := wal.RemoveDataLog(directory); err != nil {
 			return err
@@ -183,22 +187,22 @@ func (l *keysLeft) write(directory storage.Directory) (err error) {
 		return err
 	}
 	defer func() { err = cmp.Or(err, log.Close()) }()
-	if !l.whole {
+	if !l.consistent {
 		write := func(_ uint64, record []byte) error {
 			_, err := log.Append(record)
 			return err
 		}
-		if err := shard.WriteRound(l.space, write); err != nil {
+		if err := shard.WriteSnapshot(l.space, write); err != nil {
 			return err
 		}
-		// Keys are missing, so the data are at no position of the shard's history.
-		nowhere := shard.Record{Kind: shard.KindPlace, Body: new(shard.Place).Append(nil)}
+		// Keys are missing, so the data matches no position in the shard's history.
+		nowhere := shard.Record{Kind: shard.KindApplied, Body: new(shard.AppliedPosition).Append(nil)}
 		if _, err := log.Append(nowhere.Append(nil)); err != nil {
 			return err
 		}
 	}
-	// The node knows that there was more.
-	if _, err := log.Append(shard.Untied()); err != nil {
+	// Record that data was lost, so that the node accepts the shorter log.
+	if _, err := log.Append(shard.BlankOwnership()); err != nil {
 		return err
 	}
 	_, err = log.Sync()

@@ -14,9 +14,9 @@ import (
 	"github.com/ember-cluster/ember/storage/disk"
 )
 
-// TestKeysWithAHoleAreRecovered damages the only copy of all keys in a log whose beginning was released. What is left is a part of them, and a
-// log on which a node starts.
-func TestKeysWithAHoleAreRecovered(t *testing.T) {
+// The only snapshot in a log is damaged after the earlier records were released. Recovery yields
+// part of the keys, and a log that a node accepts.
+func TestDamagedSnapshotIsPartlyRecovered(t *testing.T) {
 	dir := t.TempDir()
 	directory, err := disk.Open(dir)
 	if err != nil {
@@ -26,10 +26,10 @@ func TestKeysWithAHoleAreRecovered(t *testing.T) {
 	space := keyspace.New(1)
 	for i := range 5000 {
 		key := fmt.Appendf(nil, "key %d", i)
-		space.Apply(keyspace.Effect{Kind: keyspace.Set, Slot: slots.Of(key), Key: key, Value: make([]byte, 100)})
+		space.Apply(keyspace.Mutation{Kind: keyspace.Set, Slot: slots.Of(key), Key: key, Value: make([]byte, 100)})
 	}
 	options := wal.DataLogOptions()
-	options.SegmentSize = 1 // each sync begins another file
+	options.SegmentSize = 1 // each sync starts a new segment
 	log, err := storage.OpenLog(directory, options)
 	if err != nil {
 		t.Fatal(err)
@@ -41,7 +41,7 @@ func TestKeysWithAHoleAreRecovered(t *testing.T) {
 	for _, step := range []func() error{
 		func() error { return write(0, []byte("released")) },
 		func() error { _, err := log.Sync(); return err },
-		func() error { return shard.WriteRound(space, write) },
+		func() error { return shard.WriteSnapshot(space, write) },
 		func() error { _, err := log.Sync(); return err },
 		func() error { return log.Release(2) },
 		log.Close,
@@ -52,8 +52,8 @@ func TestKeysWithAHoleAreRecovered(t *testing.T) {
 		}
 	}
 	left, err := readKeys(directory)
-	if err != nil || left.loss == nil || left.whole || left.space.Len() < 1000 || left.space.Len() > 4000 {
-		t.Fatalf("%d keys are left (%v): %v, %v", left.space.Len(), left.whole, left.loss, err)
+	if err != nil || left.loss == nil || left.consistent || left.space.Len() < 1000 || left.space.Len() > 4000 {
+		t.Fatalf("%d keys are left (%v): %v, %v", left.space.Len(), left.consistent, left.loss, err)
 	}
 	if err := left.write(directory); err != nil {
 		t.Fatal(err)

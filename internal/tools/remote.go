@@ -16,7 +16,7 @@ import (
 	"github.com/ember-cluster/ember/internal/server/config"
 )
 
-// remote is how a subcommand reaches the nodes of a running cluster. The flags are those of redis-cli.
+// remote holds the flags for connecting to a running cluster. They are named after redis-cli's.
 type remote struct {
 	Host     string            `name:"host" placeholder:"HOST" help:"Host of any node of the cluster. Default: 127.0.0.1."`
 	Port     config.PortNumber `name:"port" short:"p" placeholder:"PORT" help:"Its port for clients. Default: 6379."`
@@ -31,39 +31,38 @@ type remote struct {
 }
 
 const (
-	// dialPatience is how long a node may take to answer a connection, callPatience how long a command may take: a change of the configuration
-	// waits for the group.
-	dialPatience = 5 * time.Second
-	callPatience = 20 * time.Second
+	dialTimeout = 5 * time.Second
+	// callTimeout is long because a configuration change waits for raft.
+	callTimeout = 20 * time.Second
 )
 
-// address is the node that is asked first.
+// address returns the address of the first node to contact.
 func (r *remote) address() string {
 	return net.JoinHostPort(cmp.Or(r.Host, "127.0.0.1"), strconv.Itoa(int(cmp.Or(r.Port, 6379))))
 }
 
-// dial connects to a node and logs in. The error names the node.
+// dial connects to a node and authenticates. An error names the node.
 func (r *remote) dial(address string) (*respclient.Client, error) {
 	connection, err := r.connect(address)
 	if err != nil {
 		return nil, fmt.Errorf("%s cannot be reached: %w", address, withoutAddress(err))
 	}
-	o := &respclient.Client{Conn: connection, Timeout: callPatience}
+	client := &respclient.Client{Conn: connection, Timeout: callTimeout}
 	if r.Password != "" {
 		login := []string{"AUTH", r.Password}
 		if r.User != "" {
 			login = []string{"AUTH", r.User, r.Password}
 		}
-		if _, err := o.Do(login...); err != nil {
-			o.Close()
+		if _, err := client.Do(login...); err != nil {
+			client.Close()
 			return nil, fmt.Errorf("%s refuses the password: %w", address, err)
 		}
 	}
-	return o, nil
+	return client, nil
 }
 
 func (r *remote) connect(address string) (net.Conn, error) {
-	dialer := &net.Dialer{Timeout: dialPatience}
+	dialer := &net.Dialer{Timeout: dialTimeout}
 	if !r.TLS {
 		return dialer.Dial("tcp", address)
 	}
@@ -74,7 +73,8 @@ func (r *remote) connect(address string) (net.Conn, error) {
 	return tls.DialWithDialer(dialer, "tcp", address, config)
 }
 
-// tlsConfig is redis-cli's: whoever vouches for a node vouches for it at any address, unless a name is asked for.
+// tlsConfig verifies as redis-cli does: it checks the certificate chain, but checks the host name
+// only with --sni.
 func (r *remote) tlsConfig() (*tls.Config, error) {
 	config := &tls.Config{ServerName: r.SNI, InsecureSkipVerify: r.Insecure || r.SNI == ""}
 	if r.CACert != "" {
@@ -99,17 +99,17 @@ func (r *remote) tlsConfig() (*tls.Config, error) {
 	return config, nil
 }
 
-// verifyChain checks who vouches for a node, and not what it is called.
+// verifyChain verifies a node's certificate chain without checking the host name.
 func verifyChain(state tls.ConnectionState, roots *x509.CertPool) error {
-	between := x509.NewCertPool()
+	intermediates := x509.NewCertPool()
 	for _, certificate := range state.PeerCertificates[1:] {
-		between.AddCert(certificate)
+		intermediates.AddCert(certificate)
 	}
-	_, err := state.PeerCertificates[0].Verify(x509.VerifyOptions{Roots: roots, Intermediates: between})
+	_, err := state.PeerCertificates[0].Verify(x509.VerifyOptions{Roots: roots, Intermediates: intermediates})
 	return err
 }
 
-// withoutAddress leaves the address out of an error, where it stands already.
+// withoutAddress strips the address from a network error, for messages that already have it.
 func withoutAddress(err error) error {
 	if operation, ok := errors.AsType[*net.OpError](err); ok {
 		return cmp.Or(operation.Err, err)
@@ -117,7 +117,7 @@ func withoutAddress(err error) error {
 	return err
 }
 
-// fieldOf returns a field of a reply that is a map, as RESP2 has it: keys and values in turns.
+// fieldOf returns a field of a RESP2 map, which is an array of alternating keys and values.
 func fieldOf(reply *resp.Value, field string) string {
 	for i := 0; i+1 < len(reply.Array); i += 2 {
 		if string(reply.Array[i].Str) == field {

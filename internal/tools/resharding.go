@@ -12,20 +12,21 @@ import (
 	"time"
 )
 
-// reshaping is what the subcommands have in common that give nodes other numbers of slots.
-type reshaping struct {
+// resharding holds the flags and logic that rebalance and drain share.
+type resharding struct {
 	remote  `embed:""`
 	Weights map[string]float64 `name:"weight" placeholder:"NODE=NUMBER" help:"How many slots a node is to have, as a multiple of what others have. 0 is none. Default: 1 for each."`
 	DryRun  bool               `name:"dry-run" help:"Only tell what would move."`
-	// failed are the nodes that have failed. They take no part.
+	// failed lists the failed primaries, which are left alone.
 	failed []*member
 }
 
-// maxPlans bounds how often slots are moved that did not stay where the last plan had brought them.
+// maxPlans limits how often the command plans again because slots did not end up as planned.
 const maxPlans = 5
 
-// reshape moves slots until each node has as many as the function says. It starts from what is there each time, also from what moves already.
-func (c *reshaping) reshape(out io.Writer, share func([]*member) ([]int, error)) error {
+// reshard migrates slots until each node has the number that share returns. Each pass starts from
+// the cluster's current state, including running migrations.
+func (c *resharding) reshard(out io.Writer, share func([]*member) ([]int, error)) error {
 	ctx, release := signal.NotifyContext(context.Background(), syscall.SIGINT, syscall.SIGTERM)
 	defer release()
 	context.AfterFunc(ctx, release) // a second signal ends the process
@@ -48,26 +49,26 @@ func (c *reshaping) reshape(out io.Writer, share func([]*member) ([]int, error))
 			fmt.Fprintf(out, "%d slots have moved, in %.1f s.\n", m.moved, time.Since(began).Seconds())
 			return nil
 		case len(m.underway) > 0:
-			plan = nil // they may have to move on
+			plan = nil // wait for them first, because their slots may have to move again
 		}
-		if err := c.carryOut(ctx, out, m, plan); err != nil {
+		if err := c.execute(ctx, out, m, plan); err != nil {
 			return errors.Join(fmt.Errorf("%w; %d slots have moved, and the same command goes on from there", err, m.moved), m.cancel())
 		}
 	}
 	return errors.New("the slots do not stay where they are moved: does somebody else move them?")
 }
 
-// readMembers asks the given node who is in its cluster.
-func (c *reshaping) readMembers(m *mover) ([]*member, error) {
-	reply, err := m.ask(c.address(), "CLUSTER", "NODES")
+// readMembers returns the primaries known to the first node.
+func (c *resharding) readMembers(m *mover) ([]*member, error) {
+	reply, err := m.call(c.address(), "CLUSTER", "NODES")
 	if err != nil {
 		return nil, err
 	}
 	return parseMembers(string(reply.Str), c.address())
 }
 
-// survey finds out who is there, and what moves already. Nodes that have failed stay as they are.
-func (c *reshaping) survey(m *mover) ([]*member, error) {
+// survey returns the healthy primaries and records the running migrations in m.
+func (c *resharding) survey(m *mover) ([]*member, error) {
 	members, err := c.readMembers(m)
 	if err != nil {
 		return nil, err
@@ -79,14 +80,14 @@ func (c *reshaping) survey(m *mover) ([]*member, error) {
 		}
 		return m.failed
 	})
-	if err := c.weigh(members); err != nil {
+	if err := c.applyWeights(members); err != nil {
 		return nil, err
 	}
-	return members, m.find(members)
+	return members, m.findRunning(members)
 }
 
-// plan returns what has to move, and tells it. What is under way counts as having arrived.
-func (c *reshaping) plan(out io.Writer, members []*member, underway []transfer, share func([]*member) ([]int, error)) ([]transfer, error) {
+// plan prints and returns the necessary migrations. Running migrations count as finished.
+func (c *resharding) plan(out io.Writer, members []*member, underway []transfer, share func([]*member) ([]int, error)) ([]transfer, error) {
 	for _, move := range underway {
 		move.from.slots, move.to.slots = move.from.slots.Subtract(move.slots), move.to.slots.Union(move.slots)
 	}
@@ -126,8 +127,9 @@ func countSlots(moves []transfer) string {
 	return fmt.Sprintf("%d slots are", count)
 }
 
-// carryOut has slots moved, in parts of a size that can be begun again, and shows how far that is. At the end the node that is asked knows of it too.
-func (c *reshaping) carryOut(ctx context.Context, out io.Writer, m *mover, plan []transfer) error {
+// execute performs plan in parts that are cheap to retry, and shows the progress. It then waits
+// until the first node knows the new owners.
+func (c *resharding) execute(ctx context.Context, out io.Writer, m *mover, plan []transfer) error {
 	var parts []transfer
 	for _, move := range plan {
 		most, err := m.partSize(move.from)
@@ -144,7 +146,7 @@ func (c *reshaping) carryOut(ctx context.Context, out io.Writer, m *mover, plan 
 	}
 	err := m.run(ctx, parts)
 	shown.end()
-	for began := time.Now(); err == nil && time.Since(began) < outagePatience; <-time.After(lookPause) {
+	for began := time.Now(); err == nil && time.Since(began) < outageTimeout; <-time.After(pollInterval) {
 		var members []*member
 		if members, err = c.readMembers(m); err == nil && allArrived(members, moved) {
 			return nil
@@ -153,7 +155,7 @@ func (c *reshaping) carryOut(ctx context.Context, out io.Writer, m *mover, plan 
 	return err
 }
 
-// allArrived reports whether slots belong to those to whom they have moved.
+// allArrived reports whether all moved slots belong to their targets.
 func allArrived(members []*member, moved []transfer) bool {
 	return !slices.ContainsFunc(moved, func(move transfer) bool {
 		return !slices.ContainsFunc(members, func(m *member) bool { return m.id == move.to.id && move.slots.Subtract(m.slots).Empty() })

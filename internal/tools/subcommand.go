@@ -8,7 +8,7 @@ import (
 	"github.com/ember-cluster/ember/internal/server/logging"
 )
 
-// subcommand is what embernode does beside being a node. Its fields are its flags.
+// subcommand is a subcommand of embernode. Its fields are its flags.
 type subcommand interface {
 	run(out io.Writer) error
 }
