@@ -12,21 +12,21 @@ import (
 	"github.com/ember-cluster/ember/transport/udp"
 )
 
-// bus is the loop's side of the ports for other nodes, one for each address that the node is bound to. Its methods belong to
-// the loop's goroutine.
+// bus is the event loop's side of the cluster bus. It has one port for each bind address. Only the
+// loop may call its methods, unless a method says otherwise.
 type bus struct {
 	ports []transport.Bus
-	// sockets are the ports below any seal, sealed the ports if they have one.
+	// sockets are the raw ports, and sealed are their wrappers if a cluster secret is set.
 	sockets []*udp.Bus
 	sealed  []*seal.Bus
-	// toNode and toPort translate between the streams of the ports and the numbers by which the node knows them.
+	// toNode and toPort translate between the ports' stream IDs and the node's.
 	toNode map[portStream]core.StreamID
 	toPort map[core.StreamID]portStream
-	// lastInbound is the number of the newest stream that was opened by a peer, without core.InboundStream.
+	// lastInbound is the ID of the newest inbound stream, without the core.InboundStream bit.
 	lastInbound core.StreamID
 }
 
-// portStream is a stream of one of the ports.
+// portStream identifies a stream on one port.
 type portStream struct {
 	port int
 	id   transport.StreamID
@@ -36,12 +36,12 @@ func newBus() *bus {
 	return &bus{toNode: map[portStream]core.StreamID{}, toPort: map[core.StreamID]portStream{}}
 }
 
-// pair makes two names one stream's.
+// pair records that the two IDs refer to the same stream.
 func (b *bus) pair(node core.StreamID, stream portStream) {
 	b.toNode[stream], b.toPort[node] = node, stream
 }
 
-// inbound names a stream that a peer has opened.
+// inbound assigns a node stream ID to a stream that a peer has opened.
 func (b *bus) inbound(stream portStream) core.StreamID {
 	b.lastInbound++
 	node := b.lastInbound | core.InboundStream
@@ -49,7 +49,7 @@ func (b *bus) inbound(stream portStream) core.StreamID {
 	return node
 }
 
-// forget ends a stream's names and returns the node's, if it still had one.
+// forget removes a stream's mapping and returns its node stream ID, if it still had one.
 func (b *bus) forget(stream portStream) (core.StreamID, bool) {
 	node, ok := b.toNode[stream]
 	delete(b.toNode, stream)
@@ -57,7 +57,7 @@ func (b *bus) forget(stream portStream) (core.StreamID, bool) {
 	return node, ok
 }
 
-// portTo returns the index of the port from which an address is reached: the first of the same family.
+// portTo returns the index of the first port in the address family of to.
 func (b *bus) portTo(to netip.Addr) int {
 	for i, port := range b.ports {
 		if port.LocalAddress().Addr().Unmap().Is4() == to.Is4() {
@@ -67,7 +67,7 @@ func (b *bus) portTo(to netip.Addr) int {
 	return 0
 }
 
-// maxDatagram is how many bytes a datagram may have, whichever port sends it.
+// maxDatagram returns the largest datagram that every port can send.
 func (b *bus) maxDatagram() int {
 	most := transport.MaxDatagram
 	for _, port := range b.ports {
@@ -76,7 +76,8 @@ func (b *bus) maxDatagram() int {
 	return most
 }
 
-// sendDatagram may be called from any goroutine, because the ports do not change once they are open.
+// sendDatagram may be called from any goroutine, because the ports do not change once they are
+// open.
 func (b *bus) sendDatagram(to netip.AddrPort, data []byte) {
 	b.ports[b.portTo(to.Addr())].SendDatagram(to, data)
 }
@@ -86,7 +87,7 @@ func (b *bus) openStream(node core.StreamID, to netip.AddrPort) {
 	b.pair(node, portStream{port, b.ports[port].OpenStream(to)})
 }
 
-// sendStream sends bytes, in vain if the peer has closed the stream meanwhile.
+// sendStream sends data, or drops it if the peer has closed the stream.
 func (b *bus) sendStream(node core.StreamID, data []byte) {
 	if stream, ok := b.toPort[node]; ok {
 		b.ports[stream.port].SendStream(stream.id, data)
@@ -108,49 +109,51 @@ func (b *bus) close() error {
 	return errors.Join(failures...)
 }
 
-// busReceiver takes what arrives at one port to the loop. Its methods are called by the port's goroutines.
+// busReceiver forwards one port's input to the loop. The port's goroutines call its methods.
 type busReceiver struct {
 	port int
 	loop *loop
 }
 
-// Datagram implements transport.Receiver. A datagram for which the mailbox has no room is dropped, as networks do.
+// Datagram implements transport.Receiver. It drops the datagram if the mailbox is full.
 func (r busReceiver) Datagram(from transport.Address, data []byte) {
 	data = bytes.Clone(data)
-	r.loop.mail.offer(len(data), func() { r.loop.step(&core.Datagram{From: from, Bytes: data}) })
+	r.loop.mail.tryPost(len(data), func() { r.loop.step(&core.Datagram{From: from, Bytes: data}) })
 }
 
 // StreamOpened implements transport.Receiver.
 func (r busReceiver) StreamOpened(id transport.StreamID, peer transport.Address, inbound bool) {
 	if !inbound {
-		return // the node has its number for it already, and may have sent on it
+		return // the node already has an ID for it, and may have sent on it
 	}
-	r.loop.mail.insist(0, func() {
+	r.loop.mail.postWait(0, func() {
 		r.loop.step(&core.StreamOpened{Stream: r.loop.bus.inbound(portStream{r.port, id}), Peer: peer})
 	})
 }
 
-// StreamData implements transport.Receiver. It waits while the mailbox is full, and with it the peer.
+// StreamData implements transport.Receiver. It blocks while the mailbox is full, which applies
+// backpressure to the peer.
 func (r busReceiver) StreamData(id transport.StreamID, data []byte) {
-	letter, _ := streamLetters.Get().(*[]byte)
-	if letter == nil {
-		letter = new([]byte)
+	buffer, _ := streamBuffers.Get().(*[]byte)
+	if buffer == nil {
+		buffer = new([]byte)
 	}
-	*letter = append((*letter)[:0], data...)
-	r.loop.mail.insist(len(data), func() {
+	*buffer = append((*buffer)[:0], data...)
+	r.loop.mail.postWait(len(data), func() {
 		if node, ok := r.loop.bus.toNode[portStream{r.port, id}]; ok {
-			r.loop.step(&core.StreamData{Stream: node, Bytes: *letter})
+			r.loop.step(&core.StreamData{Stream: node, Bytes: *buffer})
 		}
-		streamLetters.Put(letter)
+		streamBuffers.Put(buffer)
 	})
 }
 
-// streamLetters keeps memory for what has arrived on streams and is on its way to the loop: a copy of all data would leave as much garbage otherwise.
-var streamLetters sync.Pool // of *[]byte
+// streamBuffers recycles the buffers that carry stream data to the loop. Without it, a full sync
+// would create as much garbage as there is data.
+var streamBuffers sync.Pool // of *[]byte
 
 // StreamClosed implements transport.Receiver.
 func (r busReceiver) StreamClosed(id transport.StreamID, _ error) {
-	r.loop.mail.insist(0, func() {
+	r.loop.mail.postWait(0, func() {
 		if node, ok := r.loop.bus.forget(portStream{r.port, id}); ok {
 			r.loop.step(&core.StreamClosed{Stream: node})
 		}

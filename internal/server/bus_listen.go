@@ -13,8 +13,9 @@ import (
 	"github.com/ember-cluster/ember/transport/udp"
 )
 
-// openBus opens the port for other nodes on every address that the node is bound to, and returns its number. With port 0 the
-// first address chooses, and the others follow. With secrets it is sealed.
+// openBus opens the cluster port on every bind address and returns its number. With port 0, the
+// system chooses it for the first address and the others use the same. The ports are sealed if
+// secrets is not nil.
 func (l *loop) openBus(s *config.Flags, secrets *seal.Ring, mode seal.Mode) (port uint16, err error) {
 	port = uint16(s.ClusterPort)
 	for _, bind := range busAddresses(s.Bind) {
@@ -29,7 +30,7 @@ func (l *loop) openBus(s *config.Flags, secrets *seal.Ring, mode seal.Mode) (por
 		}
 		port = opened.LocalAddress().Port()
 		if bind.Address == netip.IPv6Unspecified() {
-			return port, nil // it takes IPv4 as well
+			return port, nil // this socket accepts IPv4 too
 		}
 	}
 	if len(l.bus.ports) == 0 {
@@ -65,13 +66,14 @@ func (b *bus) listen(at transport.Address, receiver transport.Receiver, secrets 
 	return port, nil
 }
 
-// after calls a function when a duration has passed, unless it is cancelled before.
+// after schedules call to run after d.
 func after(d time.Duration, call func()) (cancel func()) {
 	timer := time.AfterFunc(d, call)
 	return func() { timer.Stop() }
 }
 
-// busAddresses puts any IPv6 address first: a bus that listens there takes IPv4 too, and leaves nothing for the others.
+// busAddresses sorts the IPv6 wildcard first, because that socket also accepts IPv4 and makes the
+// other addresses unnecessary.
 func busAddresses(all config.BindList) config.BindList {
 	return slices.SortedStableFunc(slices.Values(all), func(a, b config.BindAddress) int {
 		return rank(a) - rank(b)

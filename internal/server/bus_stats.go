@@ -8,7 +8,7 @@ import (
 	"github.com/ember-cluster/ember/transport/udp"
 )
 
-// stats are INFO's fields about the ports: what was not sent or not taken, and why, summed over all of them.
+// stats returns INFO's counters of dropped and rejected bus traffic, summed over all ports.
 func (b *bus) stats() []command.Field {
 	var sockets udp.Counters
 	for _, port := range b.sockets {
@@ -40,7 +40,7 @@ func (b *bus) stats() []command.Field {
 	return fields
 }
 
-// refusals are those of all sealed ports, by kind. They may be asked for from anywhere.
+// refusals sums the rejection counters of all sealed ports. Any goroutine may call it.
 func (b *bus) refusals() (refused seal.Counters) {
 	for _, port := range b.sealed {
 		for kind, count := range port.Counters() {

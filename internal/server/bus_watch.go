@@ -7,11 +7,11 @@ import (
 	"github.com/ember-cluster/ember/transport/seal"
 )
 
-// refusalInterval is how often the log is told of what was refused on the cluster port.
+// refusalInterval is how often rejected bus messages are logged.
 const refusalInterval = 10 * time.Second
 
-// watchBus tells the log of what a sealed bus has refused, so that a node with another secret, or with none, does not have to be
-// guessed. It runs beside the loop, until the context ends.
+// watchBus logs the messages that a sealed bus rejects, so that an operator can spot a node with a
+// wrong or missing secret. It runs in its own goroutine until ctx ends.
 func (s *Server) watchBus(ctx context.Context) {
 	if len(s.loop.bus.sealed) == 0 {
 		return
@@ -33,8 +33,8 @@ func (s *Server) watchBus(ctx context.Context) {
 	}
 }
 
-// reportRefusals returns what was refused since before, as the log has it, nil if that is nothing. What a restart of a peer brings
-// about by itself does not count.
+// reportRefusals returns log attributes for the rejections between before and now, or nil if there
+// were none. It skips the kinds that an ordinary peer restart causes.
 func reportRefusals(before, now *seal.Counters) (report []any) {
 	for kind := range now {
 		switch seal.Kind(kind) {

@@ -12,10 +12,10 @@ func TestRefusalsAreReported(t *testing.T) {
 	before[seal.Forged], now[seal.Forged] = 3, 3
 	now[seal.StaleSession], now[seal.Truncated] = 5, 1
 	if report := reportRefusals(&before, &now); report != nil {
-		t.Errorf("of a restarted peer is told %v", report)
+		t.Errorf("a peer restart is reported as %v", report)
 	}
 	now[seal.Forged], now[seal.UnknownSecret] = 4, 7
 	if report := fmt.Sprint(reportRefusals(&before, &now)); report != "[unknown_secret 7 forged 1]" {
-		t.Errorf("told %s", report)
+		t.Errorf("reported %s", report)
 	}
 }

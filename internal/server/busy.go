@@ -12,7 +12,7 @@ import (
 // long step. A process that has crashed or was stopped sends nothing, so its failover is not
 // delayed. All methods but run belong to the loop.
 type busySender struct {
-	// signal is what to send, nil if the shard has no other member.
+	// signal is what to send, or nil if the shard has no other member.
 	signal atomic.Pointer[core.BusySignal]
 	// began is when the current step began, in nanoseconds since origin, or 0 between steps.
 	began  atomic.Int64

@@ -12,7 +12,8 @@ import (
 	"github.com/ember-cluster/ember/transport/seal"
 )
 
-// clusterSecrets reads the secrets that the settings name, nil if they name none. An error is one line without any of them.
+// clusterSecrets loads the configured cluster secrets, or returns nil if there are none. An error
+// is one line and never contains a secret.
 func clusterSecrets(s *settings.Settings) (*seal.Ring, error) {
 	name, text := "cluster-secret", s.ClusterSecret
 	switch {
@@ -36,8 +37,9 @@ func clusterSecrets(s *settings.Settings) (*seal.Ring, error) {
 	return secrets, nil
 }
 
-// changedSecrets returns the secrets of settings that a client changes: the file is read again also if it has the same name. If
-// nothing but the file has changed, and it cannot be used, nil: the old ones stay.
+// changedSecrets loads the secrets for CONFIG SET. It rereads the file even if the name is the
+// same. If the secret settings are unchanged and the file is unusable, it returns nil so that the
+// old secrets stay in use.
 func (s *Server) changedSecrets(changed *settings.Settings) (*seal.Ring, error) {
 	before := &s.settings
 	secrets, err := clusterSecrets(changed)
@@ -54,10 +56,10 @@ func (s *Server) changedSecrets(changed *settings.Settings) (*seal.Ring, error) 
 	return secrets, nil
 }
 
-// sealModes are the modes by the words of cluster-secret-mode.
+// sealModes maps the values of cluster-secret-mode to modes.
 var sealModes = map[string]seal.Mode{"require": seal.Require, "prefer": seal.Prefer, "accept": seal.Accept}
 
-// setSecrets changes the secrets of a sealed bus, unless they stay as they were, and its mode.
+// setSecrets sets the mode of a sealed bus, and its secrets unless they are nil.
 func (b *bus) setSecrets(secrets *seal.Ring, mode seal.Mode) {
 	for _, port := range b.sealed {
 		if secrets != nil {
@@ -67,8 +69,8 @@ func (b *bus) setSecrets(secrets *seal.Ring, mode seal.Mode) {
 	}
 }
 
-// tellHowOpenWeAre warns of a cluster port that others than the cluster's nodes can use.
-func (s *Server) tellHowOpenWeAre() {
+// warnIfBusExposed logs a warning if anyone outside the cluster could use the cluster port.
+func (s *Server) warnIfBusExposed() {
 	var open []string
 	for _, port := range s.loop.bus.ports {
 		if address := port.LocalAddress().Addr(); !address.IsLoopback() {

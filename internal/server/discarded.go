@@ -10,8 +10,8 @@ import (
 	"github.com/ember-cluster/ember/core"
 )
 
-// Before a full sync erases committed keys that the new primary may lack, the node saves them in its
-// directory as discarded-TIME.rdb.
+// Before a full sync erases committed keys that the new primary may lack, the node saves them in
+// its directory as discarded-TIME.rdb.
 const (
 	discardedPrefix = "discarded-"
 	// maxDiscarded is how many of these files the node keeps. It removes the oldest.

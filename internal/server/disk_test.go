@@ -15,9 +15,9 @@ import (
 	"github.com/ember-cluster/ember/internal/server/wal"
 )
 
-// TestWritesWaitForRoom fills the disk below a server that serves: reads go on, writes are refused, and are taken again as soon as there is
-// room, without a restart. All that was acknowledged is there after it.
-func TestWritesWaitForRoom(t *testing.T) {
+// While the disk is full, reads succeed and writes are rejected. Writes resume without a restart
+// when there is space again, and every acknowledged write survives a restart.
+func TestWritesResumeAfterFullDisk(t *testing.T) {
 	for _, policy := range []string{"always", "everysec", "no"} {
 		t.Run(policy, func(t *testing.T) {
 			s, disk := openOnFaultyDisk(t, "--cluster-init", "--appendfsync", policy)
@@ -30,9 +30,10 @@ func TestWritesWaitForRoom(t *testing.T) {
 			for round, tries := 0, 0; round < 3; tries++ {
 				disk.Fail(wal.DataLogName, syscall.ENOSPC)
 				writer := servertest.Dial(t, address)
-				writer.Command("SET", fmt.Sprint("full ", round), "value") // with always it is answered when there is room
+				// with always, the reply waits for space
+				writer.Command("SET", fmt.Sprint("full ", round), "value")
 				servertest.Await(t, "the failure is noticed", func() bool {
-					connected(s) // the loop has taken its letters
+					connected(s) // waits until the loop has run its queued tasks
 					_, works := s.loop.logs[core.DataLog].End()
 					return !works
 				})
@@ -41,12 +42,13 @@ func TestWritesWaitForRoom(t *testing.T) {
 				c.Expect("value", "GET", "key")
 				disk.Fail(wal.DataLogName, nil)
 				got := writer.Text()
-				servertest.Await(t, "writes are taken", func() bool { return c.Call("SET", fmt.Sprint("room ", round), "value") == "OK" })
+				servertest.Await(t, "writes are accepted", func() bool { return c.Call("SET", fmt.Sprint("room ", round), "value") == "OK" })
 				switch {
 				case got == "OK":
 					round++
-				case got != servertest.DiskFull || tries > 20: // else the node itself had met the full disk just before, and refused the write
-					t.Fatalf("a write that met the full disk is answered by %q", got)
+				// otherwise the node noticed the full disk first and rejected the write
+				case got != servertest.DiskFull || tries > 20:
+					t.Fatalf("a write on the full disk got %q", got)
 				}
 			}
 			s.loop.stop()
@@ -64,8 +66,8 @@ func TestWritesWaitForRoom(t *testing.T) {
 	}
 }
 
-// TestADiskThatRefusesIsNoDamage does not send those to `recover --damaged` whose keys may be as they should.
-func TestADiskThatRefusesIsNoDamage(t *testing.T) {
+// An I/O error must not suggest `recover --damaged`, because the log may be intact.
+func TestIOErrorIsNotReportedAsDamage(t *testing.T) {
 	c := parse(t, "--port", "0", "--bind", "127.0.0.1", "--dir", t.TempDir())
 	d := servertest.OpenFaultyDisk(t, c.Dir)
 	defer d.Close()

@@ -2,52 +2,57 @@
 // process-wide state, so several servers can share a process. Open recovers the node and opens its
 // ports, and Run serves until its context ends. Packages daemon and ember are its two callers.
 //
-// Its parts are config (the settings at the start), clientio (client connections), wal (the two
-// logs on disk) and logging.
+// Its parts are config (start-up settings), clientio (client connections), wal (the two logs on
+// disk) and logging.
 //
-// # The loop
+// # The event loop
 //
-// One goroutine, the loop, owns the node. Everything else gathers what has happened and hands it over:
+// One goroutine, the loop, owns the node. All other goroutines pass their input to it:
 //
-//	clients by TLS ────► tlsGate ─┐
-//	                              ▼
-//	clients' sockets ──►    Driver    ─┐                       ┌─► one write per client and round
-//	other nodes ───────► bus ──► mailbox ─► loop ─► node.Step ─┼─► datagrams, streams
-//	disk ─────────────► journals ► mailbox ─┘    ◄── effects ──┴─► log records, made durable by a journal for each log
+//	TLS clients ─► tlsProxy ─┐
+//	                         ▼
+//	clients ─────────► clientio.Driver ─┐                      ┌─► one write per client
+//	other nodes ─► bus ─────► mailbox ──┼─► loop ─► node.Step ─┼─► datagrams, streams
+//	disk ────────► syncers ─► mailbox ──┘                      └─► log records
 //
-// A round is one wake-up: the loop takes all that has arrived since it last looked, and gives the bytes of all clients to the
-// node as one batch. So under load rounds get larger instead of more frequent, and what a round costs (waking up, reading
-// the clock, the memory latency that the node hides by working in windows) is shared by more commands.
-// No input waits for a fixed time in order to be batched: an idle loop takes the first command at once.
+// In each iteration the loop takes everything that has arrived and gives the input of all clients
+// to the node as one batch. Under load, iterations become larger rather than more frequent, so more
+// commands share the fixed costs: waking up, reading the clock, and the memory latency that the
+// node hides by prefetching. There is no batching delay: an idle loop handles the first command
+// immediately.
 //
-// The clock is read for each step, after the input of the step was taken. Nothing in the loop waits for a disk, a client
-// or a peer: a journal syncs in a goroutine of its own, a client that does not read gets one for what its socket does
-// not take, and the bus never blocks.
+// The loop reads the clock for each step, after it has received the step's input. It never waits
+// for a disk, a client or a peer: each log syncs in its own goroutine, the driver queues what a
+// client's socket does not accept, and the bus never blocks.
 //
 // # The disk
 //
-// There are two logs in the directory, one of who the node is and how its cluster is configured, and one of the keys. Records are written to the
-// page cache before the replies of their step leave, so that only a failure of the machine can cost any of them; when they are synced follows
-// appendfsync (package wal). At the start the keys are read beside the loop, which takes part in the cluster meanwhile (loading.go).
+// The directory holds two logs: the node log has the node's identity and the cluster configuration,
+// and the data log has the keys. Records reach the page cache before the replies of their step are
+// sent, so only a machine crash can lose them. appendfsync decides when they are synced (package
+// wal). At start-up a goroutine reads the keys while the loop already takes part in the cluster
+// (loading.go).
 //
-// If a log fails, the node is told so, refuses what needs the log, and serves on. The journal opens the log again as soon as the disk lets it.
+// If a log fails, the node rejects the commands that need it and keeps serving the others. The
+// syncer reopens the log as soon as the disk allows.
 //
-// # The bus
+// # The cluster bus
 //
-// There is a port for other nodes on every address that the node is bound to, UDP and TCP. With a cluster-secret each is wrapped by
-// package transport/seal, and the node is told how much less a datagram carries. INFO's section stats has what the ports have refused or
-// not sent (cluster_bus_…), and the log is told of refusals now and then.
+// The cluster port is open for UDP and TCP on every bind address. With a cluster secret, package
+// transport/seal wraps each port, which reduces the datagram size available to the node. INFO stats
+// counts rejected and dropped messages (cluster_bus_*), and rejections are logged periodically.
 //
-// Seed peers that are given by name are looked up beside the loop (formation.go).
+// A goroutine resolves the seed peers that are given by host name (formation.go).
 //
-// # Bounds
+// # Limits
 //
-// What others can make the process hold is bounded: the input of a client by one read ahead of the node and then by the
-// node's own limits, its output by throttling its input and in the end, by client-output-buffer-limit, by closing it, the
-// connections by maxclients, the bus's messages by the mailbox. No client has more than its share of a round.
+// Clients and peers cannot make the process hold unbounded memory. A client's input is limited to
+// one read ahead of the node, and then by the node's own limits. Its output is limited by
+// backpressure and finally by client-output-buffer-limit. maxclients limits connections, and the
+// mailbox limits bus messages. Each client gets a bounded share of an iteration.
 //
 // # Settings
 //
-// Those that CONFIG SET can change are package command's, which reads their values wherever they come from; reconfigure puts
-// them into force. CONFIG REWRITE writes all settings to the file that the node was started with.
+// Package core/settings parses the settings that CONFIG SET can change, and reconfigure applies
+// them. CONFIG REWRITE writes all settings to the file that the node was started with.
 package server

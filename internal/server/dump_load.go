@@ -19,55 +19,58 @@ import (
 	"github.com/ember-cluster/ember/internal/server/wal"
 )
 
-// A node without a log of keys begins with those of a dump.rdb, if its directory has one: from Redis or Valkey, or from a SAVE. What is read becomes
-// the beginning of its log, and goes to the node as if it came from there:
+// A node without a data log loads dump.rdb if its directory has one, whether from Redis, Valkey or
+// SAVE. The dump is converted to records, which become the start of the data log and reach the node
+// as if they had been read from it:
 //
-//	dump.rdb ──► rdb.FileReader ──► effects ──► records ──┬──► log of the keys
-//	                                                      └──► batches ──► loop: node.Step(DataRecords)
+//	dump.rdb ─► rdb.FileReader ─► mutations ─► records ─┬─► data log
+//	                                                    └─► batches ─► node.Step(DataRecords)
 //
-// A file says that this is under way until the log is whole and durable. A start that finds it removes what there is of the log, and begins anew.
+// A marker file exists until the log is complete and durable. A node that finds the marker at
+// start-up removes the partial log and starts over.
 
-// dumpLoad reads a dump into the log of the keys.
+// dumpLoad converts a dump into data log records.
 type dumpLoad struct {
-	loading *loading
-	file    *os.File
-	reader  *rdb.FileReader
-	// written takes the records when they are to be kept, nil otherwise.
+	loader *loader
+	file   *os.File
+	reader *rdb.FileReader
+	// written is the log that receives the records, or nil with appendonly no.
 	written *wal.Log
 	log     shard.Log
-	// pending is about how many bytes of effects have not been given out as a record.
+	// pending is the approximate size of the mutations not yet flushed as a record.
 	pending int
 }
 
-// findDump returns the dump with which the node is to begin, nil if there is none. Its log of keys has so many bytes.
-func (g *loading) findDump(size int64) (*dumpLoad, error) {
-	node := g.loop.node
-	if g.dump == "" || g.keeps && (size > 0 || node.HasHadDataLog()) || !g.keeps && size > 0 && wal.HasKeys(g.loop.logs[core.DataLog].Directory) {
+// findDump opens the dump that the node should load, or returns nil if there is none. size is the
+// size of the data log.
+func (ld *loader) findDump(size int64) (*dumpLoad, error) {
+	node := ld.loop.node
+	if ld.dump == "" || ld.appendOnly && (size > 0 || node.HasHadDataLog()) || !ld.appendOnly && size > 0 && wal.HasKeys(ld.loop.logs[core.DataLog].Directory) {
 		return nil, nil
 	}
-	file, err := os.Open(g.dump)
+	file, err := os.Open(ld.dump)
 	if errors.Is(err, fs.ErrNotExist) {
 		return nil, nil
 	}
 	if err != nil {
 		return nil, err
 	}
-	if g.joins && node.State().SlotsOf(shardOf(node)).Empty() {
-		g.log.Warn("the keys of a dump are not loaded: this node is to join a cluster (seed-peers), which has its own. Load them into the node that begins the cluster",
-			"file", g.dump)
+	if ld.joins && node.State().SlotsOf(shardOf(node)).Empty() {
+		ld.log.Warn("the keys of a dump are not loaded: this node is to join a cluster (seed-peers), which has its own. Load them into the node that begins the cluster",
+			"file", ld.dump)
 		return nil, file.Close()
 	}
 	info, err := file.Stat()
 	if err != nil {
 		return nil, cmp.Or(err, file.Close())
 	}
-	d := &dumpLoad{loading: g, file: file, reader: rdb.NewFileReader(file, info.Size())}
+	d := &dumpLoad{loader: ld, file: file, reader: rdb.NewFileReader(file, info.Size())}
 	d.reader.Wall, d.reader.Wanted = time.Now().UnixMilli(), slotsForKeys(node)
-	if g.unkept = !g.keeps; g.keeps {
-		d.written = g.loop.logs[core.DataLog].Log
+	if ld.unlogged = !ld.appendOnly; ld.appendOnly {
+		d.written = ld.loop.logs[core.DataLog].Log
 	}
-	g.size = info.Size()
-	g.log.Info("loading the keys of a dump", "file", g.dump, "bytes", info.Size(), "written", info.ModTime().Format(time.RFC3339))
+	ld.size = info.Size()
+	ld.log.Info("loading the keys of a dump", "file", ld.dump, "bytes", info.Size(), "written", info.ModTime().Format(time.RFC3339))
 	return d, nil
 }
 
@@ -76,7 +79,7 @@ func shardOf(node *core.Node) topology.ShardID {
 	return own.ID
 }
 
-// slotsForKeys returns the slots of which the node may have keys: its own, and those that nobody has.
+// slotsForKeys returns the slots whose keys the node may load: its own and the unassigned ones.
 func slotsForKeys(node *core.Node) (wanted slots.Set) {
 	own := shardOf(node)
 	for slot := slots.Slot(0); slot.Valid(); slot++ {
@@ -87,27 +90,27 @@ func slotsForKeys(node *core.Node) (wanted slots.Set) {
 	return wanted
 }
 
-// read reads the dump beside the loop, and has that told of all keys.
+// read runs in its own goroutine and passes all keys of the dump to the loop.
 func (d *dumpLoad) read() {
-	g := d.loading
+	ld := d.loader
 	err := d.load()
-	_ = d.file.Close() // it was read only
+	_ = d.file.Close() // opened read-only
 	switch err {
 	case nil:
-		g.loop.mail.post(d.tell)
-		last := g.filling
+		ld.loop.mail.post(d.logSummary)
+		last := ld.filling
 		last.event.End, last.event.Last = true, d.log.Last()
-		g.handOver()
+		ld.submit()
 	case errStopped:
 	default:
-		g.loop.mail.post(func() {
-			g.loop.refusal = fmt.Errorf("%s cannot be loaded: %w. Nothing was changed; to start without its keys, move it away", g.dump, err)
-			g.loop.stopping = true
+		ld.loop.mail.post(func() {
+			ld.loop.fatal = fmt.Errorf("%s cannot be loaded: %w. Nothing was changed; to start without its keys, move it away", ld.dump, err)
+			ld.loop.stopping = true
 		})
 	}
 }
 
-// load does what read does but for the last batch. After an error there is no log.
+// load converts the whole dump but leaves the last batch to read. On error it removes the log.
 func (d *dumpLoad) load() (err error) {
 	if d.written != nil {
 		if err := d.begin(); err != nil {
@@ -121,19 +124,19 @@ func (d *dumpLoad) load() (err error) {
 		}()
 	}
 	d.log.Open(0, shard.Numbers{})
-	d.log.Add(shard.RoundBegins, 1, func(dst []byte) []byte { return wire.AppendBool(dst, false) })
-	if err := d.reader.Read(d.take); err != nil {
+	d.log.Add(shard.KindRewriteBegin, 1, func(dst []byte) []byte { return wire.AppendBool(dst, false) })
+	if err := d.reader.Read(d.add); err != nil {
 		return err
 	}
-	if err := d.giveOut(); err != nil {
+	if err := d.flush(); err != nil {
 		return err
 	}
-	// The log must not be kept if the node would refuse it.
-	if keys, err := d.loading.keysSoFar(); err != nil || keys != d.reader.Survey.Keys {
-		return cmp.Or(err, errKeyTwice)
+	// Do not keep a log that the node would reject at its next start.
+	if keys, err := d.loader.keysSoFar(); err != nil || keys != d.reader.Survey.Keys {
+		return cmp.Or(err, errDuplicateKey)
 	}
-	d.log.Add(shard.RoundEnds, 1, func(dst []byte) []byte { return wire.AppendUvarint(dst, uint64(d.reader.Survey.Keys)) })
-	if err := d.giveOut(); err != nil || d.written == nil {
+	d.log.Add(shard.KindRewriteEnd, 1, func(dst []byte) []byte { return wire.AppendUvarint(dst, uint64(d.reader.Survey.Keys)) })
+	if err := d.flush(); err != nil || d.written == nil {
 		return err
 	}
 	if _, err := d.written.Storage.Sync(); err != nil {
@@ -143,10 +146,10 @@ func (d *dumpLoad) load() (err error) {
 	return cmp.Or(d.written.Directory.Remove(wal.DumpMarker), d.written.Directory.Sync())
 }
 
-// errKeyTwice is what is wrong with a file that no server has written.
-var errKeyTwice = errors.New("it has a key more than once")
+// errDuplicateKey reports a malformed dump. No server writes a key twice.
+var errDuplicateKey = errors.New("it has a key more than once")
 
-// begin opens the log, which is empty, having noted that it is not whole.
+// begin creates the marker file and then opens the empty log.
 func (d *dumpLoad) begin() error {
 	directory := d.written.Directory
 	mark, err := directory.Create(wal.DumpMarker)
@@ -159,17 +162,17 @@ func (d *dumpLoad) begin() error {
 	return d.written.Open(nil)
 }
 
-// take takes an effect, and gives out a record when there is enough for one.
-func (d *dumpLoad) take(e *keyspace.Effect) error {
+// add appends a mutation, and flushes once there is enough for a record.
+func (d *dumpLoad) add(e *keyspace.Mutation) error {
 	d.log.Write(e)
 	if d.pending += len(e.Key) + len(e.Value); d.pending < batchSize {
 		return nil
 	}
-	return d.giveOut()
+	return d.flush()
 }
 
-// giveOut ends the record, and gives it to the log and to the loop.
-func (d *dumpLoad) giveOut() error {
+// flush seals the current record and passes it to the data log and the loop.
+func (d *dumpLoad) flush() error {
 	d.pending = 0
 	d.log.Seal()
 	for {
@@ -182,24 +185,24 @@ func (d *dumpLoad) giveOut() error {
 				return err
 			}
 		}
-		if err := d.loading.take(position, record); err != nil {
+		if err := d.loader.add(position, record); err != nil {
 			return err
 		}
-		d.loading.read = d.reader.Offset()
+		d.loader.read = d.reader.Offset()
 		d.log.Persisted(position)
 	}
 }
 
-// tell says what the dump had that the node does not have.
-func (d *dumpLoad) tell() {
-	survey, log := &d.reader.Survey, d.loading.log
-	log.Info("the dump is read", "file", d.loading.dump, "writer", survey.Writer, "keys", survey.Keys, "expired", survey.Expired, "libraries", survey.Functions)
+// logSummary logs what was loaded and what was skipped.
+func (d *dumpLoad) logSummary() {
+	survey, log := &d.reader.Survey, d.loader.log
+	log.Info("the dump is read", "file", d.loader.dump, "writer", survey.Writer, "keys", survey.Keys, "expired", survey.Expired, "libraries", survey.Functions)
 	if survey.Elsewhere > 0 {
 		log.Warn("keys of a dump are not loaded, as their slots belong to other nodes, which can load them from the same file", "keys", survey.Elsewhere)
 	}
 }
 
-// dumpPath returns where the dump of a node is, empty if it has none.
+// dumpPath returns the path of the dump file, or "" if dbfilename is empty.
 func (s *Server) dumpPath() string {
 	if s.settings.DumpFile == "" {
 		return ""
@@ -207,7 +210,7 @@ func (s *Server) dumpPath() string {
 	return filepath.Join(s.config.Dir, s.settings.DumpFile)
 }
 
-// dumpToLoad returns where the dump is with which the node may begin, empty if there is none.
+// dumpToLoad returns the path of the dump if it exists and may be loaded, and "" otherwise.
 func (s *Server) dumpToLoad() string {
 	path := s.dumpPath()
 	if _, err := os.Stat(path); path == "" || errors.Is(err, fs.ErrNotExist) || wal.IsReservedName(filepath.Base(path)) {

@@ -18,7 +18,8 @@ import (
 	"github.com/ember-cluster/ember/internal/server/wal"
 )
 
-// saveDump writes all keys into the dump, beside the loop, and tells the node when it is there. The loop calls it.
+// saveDump starts a goroutine that writes the dump and reports the result to the node. The loop
+// calls it.
 func (s *Server) saveDump() {
 	path := s.dumpPath()
 	s.saving.Go(func() {
@@ -33,13 +34,13 @@ func (s *Server) saveDump() {
 		s.loop.mail.post(func() {
 			s.loop.step(&core.DumpSaved{Reason: reason})
 			if err != nil && s.loop.finalSave && s.options.StopIfSaveFails {
-				s.loop.refusal, s.loop.stopping = fmt.Errorf("the keys cannot be saved: %w", err), true
+				s.loop.fatal, s.loop.stopping = fmt.Errorf("the keys cannot be saved: %w", err), true
 			}
 		})
 	})
 }
 
-// writeDump writes a file with all keys, durably, in the place of the one that there was.
+// writeDump atomically and durably replaces path with a dump of all keys.
 func (s *Server) writeDump(path string) (size int64, err error) {
 	if wal.IsReservedName(filepath.Base(path)) {
 		return 0, fmt.Errorf("%s is a file of the node itself: dbfilename has to be another", path)
@@ -57,34 +58,34 @@ func (s *Server) writeDump(path string) (size int64, err error) {
 		err = os.Rename(temporary, path)
 	}
 	if err != nil {
-		_ = os.Remove(temporary) // the first error counts
+		_ = os.Remove(temporary) // the first error is the one to report
 		return 0, err
 	}
 	return size, s.directory.Sync()
 }
 
-// errUnsaved says that the node has ended the sending of its keys.
-var errUnsaved = errors.New("all keys were deleted meanwhile, or the node ends")
+// errDumpAborted means that the node closed the connection before the dump was complete.
+var errDumpAborted = errors.New("all keys were deleted meanwhile, or the node ends")
 
-// copyKeys has the node send all keys, as any client may, and writes what it sends but for the mark at the end.
+// copyKeys requests a dump with SYNC, as any client can, and writes it without the EOF mark.
 func (s *Server) copyKeys(to io.Writer) (size int64, err error) {
-	operator, err := s.newOperator()
+	client, err := s.dialSelf()
 	if err != nil {
 		return 0, err
 	}
-	defer operator.Close()
+	defer client.Close()
 	for _, option := range [][]string{{"capa", "eof"}, {"rdb-only", "1"}} {
-		if _, err := operator.Do("REPLCONF", option[0], option[1]); err != nil {
+		if _, err := client.Do("REPLCONF", option[0], option[1]); err != nil {
 			return 0, err
 		}
 	}
-	if _, err := operator.Conn.Write(resp.AppendCommand(nil, []byte(operator.Prefix+"SYNC"))); err != nil {
+	if _, err := client.Conn.Write(resp.AppendCommand(nil, []byte(client.Prefix+"SYNC"))); err != nil {
 		return 0, err
 	}
 	received := make([]byte, 0, dumpBuffer)
 	mark := []byte(nil)
 	for {
-		n, err := operator.Conn.Read(received[len(received):cap(received)])
+		n, err := client.Conn.Read(received[len(received):cap(received)])
 		received = received[:len(received)+n]
 		if mark == nil {
 			header, rest, whole := bytes.Cut(received, []byte("\r\n"))
@@ -99,11 +100,12 @@ func (s *Server) copyKeys(to io.Writer) (size int64, err error) {
 		}
 		if err != nil {
 			if mark == nil || !bytes.Equal(received, mark) {
-				return size, errUnsaved
+				return size, errDumpAborted
 			}
 			return size, nil
 		}
-		if ready := len(received) - len(mark); mark != nil && ready > 0 { // the rest may be the mark
+		// the rest may be the mark
+		if ready := len(received) - len(mark); mark != nil && ready > 0 {
 			written, err := to.Write(received[:ready])
 			size += int64(written)
 			if err != nil {
@@ -114,19 +116,19 @@ func (s *Server) copyKeys(to io.Writer) (size int64, err error) {
 	}
 }
 
-// dumpBuffer is how much is written at once.
+// dumpBuffer is the size of one write to the dump file.
 const dumpBuffer = 256 << 10
 
-// newOperator connects one inside of the process, to which nothing is forbidden.
-func (s *Server) newOperator() (*respclient.Client, error) {
+// dialSelf opens an in-process connection that bypasses authentication and client limits.
+func (s *Server) dialSelf() (*respclient.Client, error) {
 	inner, outer, err := clientio.SocketPair()
 	if err != nil {
 		return nil, err
 	}
 	s.loop.clients.Adopt(outer, clientio.Origin{Path: "embernode", Trusted: true})
-	o := &respclient.Client{Conn: inner}
+	client := &respclient.Client{Conn: inner}
 	if s.config.Names.Any() {
-		o.Prefix = s.config.Names.Own
+		client.Prefix = s.config.Names.Own
 	}
-	return o, nil
+	return client, nil
 }

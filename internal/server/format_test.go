@@ -12,11 +12,11 @@ import (
 	"github.com/ember-cluster/ember/storage/disk"
 )
 
-// formerNode is a node whose data directory lies in testdata/format-1, as the program of commit 967e382 has left it: one of three nodes of
-// a cluster with scattered slots, of which one has none (9000) and one is on its way (12000).
+// formerNode describes a directory in testdata/format-1, written by commit 967e382. The cluster has
+// three nodes with scattered slots. Slot 9000 is unassigned and slot 12000 is migrating.
 type formerNode struct {
 	dir, id string
-	// boot is the number of its last start.
+	// boot is the node's last boot number.
 	boot  uint64
 	slots string
 }
@@ -27,7 +27,7 @@ var formerNodes = []formerNode{
 	{"node-3", "a9c15377942b4cc36985c5a72d5c29939b455959", 4, "0-2 10923-16383"},
 }
 
-// recoverNode starts a node on what a directory holds, and gives the directory back. Nobody hears of the node.
+// recoverNode starts an unconnected node from a directory and closes the directory again.
 func recoverNode(t *testing.T, dir string) *core.Node {
 	t.Helper()
 	directory, err := disk.Open(dir)
@@ -35,11 +35,11 @@ func recoverNode(t *testing.T, dir string) *core.Node {
 		t.Fatal(err)
 	}
 	defer directory.Close()
-	journal, recovered, err := wal.OpenNodeLog(directory, dir)
+	nodeWAL, recovered, err := wal.OpenNodeLog(directory, dir)
 	if err != nil {
 		t.Fatal(err)
 	}
-	defer journal.Close()
+	defer nodeWAL.Close()
 	options := core.DefaultOptions()
 	options.Announce = core.Announce{ClientPort: 1, BusPort: 1}
 	options.Random = random.New(1)
@@ -51,8 +51,7 @@ func recoverNode(t *testing.T, dir string) *core.Node {
 	return node
 }
 
-// TestDirectoriesOfFormat1Open opens what users of the first format have stored, twice: as it was written, and as the first opening has
-// left it.
+// Each directory is opened twice: as format 1 wrote it, and as the first open left it.
 func TestDirectoriesOfFormat1Open(t *testing.T) {
 	for _, former := range formerNodes {
 		dir := servertest.CopyDirectory(t, filepath.Join("format-1", former.dir))
@@ -62,11 +61,11 @@ func TestDirectoriesOfFormat1Open(t *testing.T) {
 	}
 }
 
-// check compares a node with what it was.
+// check compares a recovered node with the expected state.
 func (f *formerNode) check(t *testing.T, node *core.Node) {
 	t.Helper()
 	if node.ID().String() != f.id || node.Boot() != f.boot+1 {
-		t.Errorf("%s: node %v in start %d, want %s in start %d", f.dir, node.ID(), node.Boot(), f.id, f.boot+1)
+		t.Errorf("%s: node %v in boot %d, want %s in boot %d", f.dir, node.ID(), node.Boot(), f.id, f.boot+1)
 	}
 	state := node.State()
 	if state.Version != 26 || state.Generation != 1 || len(state.Nodes()) != 3 || len(state.Voters()) != 3 {
@@ -82,8 +81,8 @@ func (f *formerNode) check(t *testing.T, node *core.Node) {
 			t.Errorf("%s: %s has slots %s, want %s", f.dir, other.dir, slots, other.slots)
 		}
 	}
-	mark, marked := state.MarkOf(12000)
+	mark, marked := state.OpenSlotOf(12000)
 	if target, _ := state.Shard(mark.Target); !marked || target.Primary.String() != formerNodes[1].id {
-		t.Errorf("%s: slot 12000 is on its way to %v (%v), want node-2", f.dir, target.Primary, marked)
+		t.Errorf("%s: slot 12000 is migrating to %v (%v), want node-2", f.dir, target.Primary, marked)
 	}
 }

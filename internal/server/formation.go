@@ -35,15 +35,15 @@ func clusterInit(c *config.Config) *core.ClusterInit {
 // after all nodes have moved the names may be the only way back to the cluster.
 type seedResolver struct {
 	server *Server
-	// announce is the address that the node gives to others.
+	// announce is the address that the node announces to its peers.
 	announce core.Announce
 	// bound are the addresses on which the bus listens.
 	bound []netip.Addr
-	// lastError is the last error logged, so that it is not logged on every round.
+	// lastError is the last error logged, so that it is not logged on every attempt.
 	lastError string
 }
 
-// seedPause is the time between two rounds over the seed peers.
+// seedPause is the time between two attempts to resolve the seed peers.
 const seedPause = 3 * time.Second
 
 // newSeedResolver must be called by the loop, which owns the changeable settings and the bus.
@@ -55,7 +55,7 @@ func (s *Server) newSeedResolver() *seedResolver {
 	return r
 }
 
-// run runs beside the loop until the context ends.
+// run runs in its own goroutine until ctx ends.
 func (r *seedResolver) run(ctx context.Context) {
 	peers := r.server.config.SeedPeers.Hostnames()
 	for len(peers) > 0 {
@@ -78,7 +78,7 @@ func (r *seedResolver) run(ctx context.Context) {
 	}
 }
 
-// seeking asks the node whether it looks for peers.
+// seeking reports whether the node is looking for peers.
 func (r *seedResolver) seeking(ctx context.Context) bool {
 	answer := make(chan bool, 1)
 	r.server.loop.mail.post(func() { answer <- r.server.loop.node.Seeking() })
@@ -106,7 +106,7 @@ func (r *seedResolver) lookUp(ctx context.Context, peer config.SeedPeer) (found 
 			found = append(found, netip.AddrPortFrom(address, peer.BusPort))
 		}
 	}
-	slices.SortFunc(found, netip.AddrPort.Compare) // all nodes begin with the same one
+	slices.SortFunc(found, netip.AddrPort.Compare) // so that all nodes try the same address first
 	return found
 }
 
@@ -115,7 +115,8 @@ func sameFamily(own, other netip.Addr) bool {
 	return own.Is4() == other.Is4() || own == netip.IPv6Unspecified()
 }
 
-// isSelf reports whether an address is this node's, as one is if all nodes have the same list.
+// isSelf reports whether an address is this node's own, which happens when all nodes share one seed
+// list.
 func (r *seedResolver) isSelf(at netip.AddrPort) bool {
 	if at.Port() == r.announce.BusPort && at.Addr().String() == r.announce.Host {
 		return true
@@ -127,7 +128,7 @@ func (r *seedResolver) isSelf(at netip.AddrPort) bool {
 
 // isLocal reports whether an address belongs to this host.
 func isLocal(address netip.Addr) bool {
-	all, _ := net.InterfaceAddrs() // without them the node meets itself, which does no harm
+	all, _ := net.InterfaceAddrs() // on error the node may meet itself, which is harmless
 	return address.IsLoopback() || slices.ContainsFunc(all, func(a net.Addr) bool {
 		prefix, ok := a.(*net.IPNet)
 		return ok && prefix.IP.Equal(address.AsSlice())

@@ -15,7 +15,7 @@ import (
 	"github.com/ember-cluster/ember/internal/server/config"
 )
 
-// listenForClients opens the port for clients, if there is one without TLS, and the Unix socket.
+// listenForClients opens the plain TCP port, unless only TLS is configured, and the Unix socket.
 func listenForClients(s *config.Flags) (listeners []net.Listener, port uint16, err error) {
 	if s.Port != 0 || s.TLSPort == 0 {
 		if listeners, err = listenOn(uint16(s.Port), s); err != nil {
@@ -24,7 +24,7 @@ func listenForClients(s *config.Flags) (listeners []net.Listener, port uint16, e
 		port = clientio.AddrPort(listeners[0].Addr()).Port()
 	}
 	if s.UnixSocket != "" {
-		local, err := listenLocally(s)
+		local, err := listenUnix(s)
 		if err != nil {
 			clientio.CloseListeners(listeners)
 			return nil, 0, err
@@ -34,8 +34,8 @@ func listenForClients(s *config.Flags) (listeners []net.Listener, port uint16, e
 	return listeners, port, nil
 }
 
-// listenOn opens a port on every address that the node is bound to. With port 0 the first address chooses, and the others
-// follow.
+// listenOn opens a port on every bind address. With port 0, the system chooses it for the first
+// address and the others use the same.
 func listenOn(port uint16, s *config.Flags) (listeners []net.Listener, err error) {
 	for _, bind := range s.Bind {
 		listener, err := listen(netip.AddrPortFrom(bind.Address, port), s)
@@ -55,10 +55,10 @@ func listenOn(port uint16, s *config.Flags) (listeners []net.Listener, err error
 	return listeners, nil
 }
 
-// listenLocally opens the Unix socket. The file of an earlier process is replaced, as Redis does it.
-func listenLocally(s *config.Flags) (net.Listener, error) {
+// listenUnix opens the Unix socket. Like Redis, it replaces a stale socket file.
+func listenUnix(s *config.Flags) (net.Listener, error) {
 	if info, err := os.Lstat(s.UnixSocket); err == nil && info.Mode().Type() == os.ModeSocket {
-		_ = os.Remove(s.UnixSocket) // an error shows when listening
+		_ = os.Remove(s.UnixSocket) // Listen reports any problem
 	}
 	listener, err := net.Listen("unix", s.UnixSocket)
 	if err != nil {
@@ -66,13 +66,13 @@ func listenLocally(s *config.Flags) (net.Listener, error) {
 	}
 	if s.UnixSocketPerm != 0 {
 		if err := os.Chmod(s.UnixSocket, os.FileMode(s.UnixSocketPerm)); err != nil {
-			listener.Close() // nothing can be lost
+			listener.Close() // no data is at stake
 			return nil, fmt.Errorf("unixsocketperm: %w", err)
 		}
 	}
 	if s.UnixSocketGroup != "" {
-		if err := giveToGroup(s.UnixSocket, s.UnixSocketGroup); err != nil {
-			listener.Close() // nothing can be lost
+		if err := chgrp(s.UnixSocket, s.UnixSocketGroup); err != nil {
+			listener.Close() // no data is at stake
 			return nil, fmt.Errorf("unixsocketgroup: %w", err)
 		}
 	}
@@ -80,8 +80,8 @@ func listenLocally(s *config.Flags) (net.Listener, error) {
 	return listener, nil
 }
 
-// giveToGroup lets a file belong to a group, by its name or number.
-func giveToGroup(path, name string) error {
+// chgrp changes the group of a file. name is a group name or number.
+func chgrp(path, name string) error {
 	number, err := strconv.Atoi(name)
 	if err != nil {
 		group, err := user.LookupGroup(name)
@@ -95,14 +95,14 @@ func giveToGroup(path, name string) error {
 	return os.Chown(path, -1, number)
 }
 
-// unavailable reports whether an error says that the host does not have an address, or its family.
+// unavailable reports whether err means that the host lacks the address or its family.
 func unavailable(err error) bool {
 	return errors.Is(err, syscall.EADDRNOTAVAIL) || errors.Is(err, syscall.EAFNOSUPPORT) || errors.Is(err, syscall.EPROTONOSUPPORT)
 }
 
 func listen(address netip.AddrPort, s *config.Flags) (net.Listener, error) {
-	config := net.ListenConfig{KeepAlive: -1} // each connection is told so when it is accepted
-	network := "tcp6"                         // which does not take IPv4 too, so that both can be bound
+	config := net.ListenConfig{KeepAlive: -1} // set on each connection when it is accepted
+	network := "tcp6"                         // IPv6 only, so that IPv4 can be bound separately
 	if address.Addr().Is4() {
 		network = "tcp4"
 	}

@@ -7,8 +7,8 @@ import (
 	"syscall"
 )
 
-// setBacklog sets how many connections may wait to be accepted. Package net has listened with the system's maximum, which
-// stays in force if it is lower, or if this fails.
+// setBacklog sets the length of the accept queue. Package net uses the system maximum, which still
+// applies if it is lower or if this call fails.
 func setBacklog(listener net.Listener, backlog int) {
 	socket, ok := listener.(syscall.Conn)
 	if !ok {
@@ -18,6 +18,6 @@ func setBacklog(listener net.Listener, backlog int) {
 	if err != nil {
 		return
 	}
-	// On a socket that listens already, listen changes the backlog.
+	// Calling listen again changes the backlog.
 	_ = raw.Control(func(fd uintptr) { _ = syscall.Listen(int(fd), backlog) })
 }

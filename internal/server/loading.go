@@ -11,252 +11,255 @@ import (
 	"github.com/ember-cluster/ember/storage"
 )
 
-// loading brings the keys back from their log: a goroutine reads it, a few batches ahead of the loop, which gives them to the node between
-// the other things that it does.
+// loader loads the keys at start-up. A goroutine reads the data log a few batches ahead of the
+// loop, which applies the batches between its other work.
 //
-//	disk ──► read: checks, copies ──► batch, batch, batch ──► loop: node.Step(DataRecords)
-//	                   ▲                                                   │
-//	                   └────────────────── free batches ◄──────────────────┘
+//	disk ─► reader: verifies, copies ─► batches ─► loop: node.Step(DataRecords)
+//	              ▲                                  │
+//	              └────────── free batches ◄─────────┘
 //
-// All methods but read are the loop's.
-type loading struct {
+// The loop calls begin, end, apply and fail. The reader goroutine calls readLog and its helpers.
+type loader struct {
 	loop *loop
 	log  *slog.Logger
 	// dir is the node's directory, for messages.
 	dir string
-	// keeps says that the node has its keys on disk (appendonly).
-	keeps bool
-	// dump is the path of the dump with which a node without keys begins, and joins says that it is to join a cluster.
-	dump  string
+	// appendOnly is the current value of the setting appendonly.
+	appendOnly bool
+	// dump is the path of the dump to load if the node has no keys.
+	dump string
+	// joins is set if the node will join an existing cluster.
 	joins bool
-	// unkept says that the keys are those of a dump and go to no log, so that there cannot be one before they are all there.
-	unkept bool
-	// done says that the node has all its keys.
+	// unlogged is set if the keys come from a dump and are not written to a log. appendonly cannot
+	// be turned on until they are loaded.
+	unlogged bool
+	// done is set once all keys are loaded.
 	done bool
-	// opening says that the log is being opened behind the start, since CONFIG SET has asked for it.
+	// opening is set while the log is being opened after CONFIG SET appendonly yes.
 	opening bool
-	// progress is called now and then with the part that has been read.
+	// progress is called every ProgressInterval.
 	progress func(read, size int64)
 
 	free    chan *recordBatch
 	stop    chan struct{}
 	reading sync.WaitGroup
 	began   time.Time
-	// filling is the batch that is being read, read how many bytes have been read and size how many there are. They are the goroutine's.
-	filling    *recordBatch
-	read, size int64
-	told       time.Time
+	// The fields below belong to the reader goroutine. filling is the current batch.
+	filling *recordBatch
+	// read is the number of bytes read so far, out of size.
+	read, size   int64
+	lastProgress time.Time
 }
 
-// recordBatch is what the loop takes at a time.
+// recordBatch holds the records that the loop applies in one step.
 type recordBatch struct {
 	event core.DataRecords
-	// bytes are those of all records, ends where each one ends.
+	// bytes holds the records back to back, and ends the end offset of each.
 	bytes []byte
 	ends  []int
 }
 
 const (
-	// batchSize is how many bytes a batch has at least, unless it is the last: the node applies it within a millisecond or so.
+	// batchSize is the minimum size of any batch but the last. Applying it takes about 1 ms.
 	batchSize = 128 << 10
-	// batchesAhead is how many of them there are.
+	// batchesAhead is the number of batches in circulation.
 	batchesAhead = 4
-	// ProgressInterval is how often the log is told how far the loading has come.
+	// ProgressInterval is how often the progress of loading is reported.
 	ProgressInterval = 3 * time.Second
 )
 
-// errStopped ends the reading of a log that nobody waits for any more.
+// errStopped aborts reading when the node stops.
 var errStopped = errors.New("the node stops")
 
-func newLoading(l *loop, dir string, keeps bool) *loading {
-	return &loading{loop: l, log: l.log, dir: dir, keeps: keeps, stop: make(chan struct{}), progress: func(int64, int64) {}}
+func newLoader(l *loop, dir string, appendOnly bool) *loader {
+	return &loader{loop: l, log: l.log, dir: dir, appendOnly: appendOnly, stop: make(chan struct{}), progress: func(int64, int64) {}}
 }
 
-// begin loads the keys, if the node keeps them on disk.
-func (g *loading) begin() {
-	g.began = time.Now()
-	data := g.loop.logs[core.DataLog]
+// begin starts loading the keys from the dump or the data log, if there is anything to load.
+func (ld *loader) begin() {
+	ld.began = time.Now()
+	data := ld.loop.logs[core.DataLog]
 	size, err := storage.LogSize(data.Directory, wal.DataLogName)
 	if err != nil {
-		g.fail(err)
+		ld.fail(err)
 		return
 	}
-	dump, err := g.findDump(size)
+	dump, err := ld.findDump(size)
 	switch {
 	case err != nil:
-		g.fail(err)
+		ld.fail(err)
 		return
 	case dump != nil:
-		g.startReading(dump.read)
+		ld.startReading(dump.read)
 		return
 	case data.Storage != nil:
-		g.done = true
-		g.loop.startLog(core.DataLog)
-		g.loop.step(&core.DataRecords{First: 1, End: true, Last: data.Storage.Last()})
+		ld.done = true
+		ld.loop.startLog(core.DataLog)
+		ld.loop.step(&core.DataRecords{First: 1, End: true, Last: data.Storage.Last()})
 		return
-	case !g.keeps:
+	case !ld.appendOnly:
 		if size > 0 && wal.HasKeys(data.Directory) {
-			g.log.Warn("there are keys in the directory, which are not loaded, as appendonly is no: with appendonly yes they come back as they were",
-				"dir", g.dir, "bytes", size)
+			ld.log.Warn("there are keys in the directory, which are not loaded, as appendonly is no: with appendonly yes they come back as they were",
+				"dir", ld.dir, "bytes", size)
 		}
-		g.done = true
-		g.loop.step(&core.DataRecords{First: 1, End: true})
+		ld.done = true
+		ld.loop.step(&core.DataRecords{First: 1, End: true})
 		return
 	}
-	g.size = size
-	g.startReading(g.readLog)
+	ld.size = size
+	ld.startReading(ld.readLog)
 }
 
-// startReading has a function read the keys beside the loop.
-func (g *loading) startReading(read func()) {
-	g.told = g.began
-	g.free = make(chan *recordBatch, batchesAhead)
+// startReading runs read in the reader goroutine.
+func (ld *loader) startReading(read func()) {
+	ld.lastProgress = ld.began
+	ld.free = make(chan *recordBatch, batchesAhead)
 	for range batchesAhead - 1 {
-		g.free <- &recordBatch{}
+		ld.free <- &recordBatch{}
 	}
-	g.filling = &recordBatch{}
-	g.reading.Go(read)
+	ld.filling = &recordBatch{}
+	ld.reading.Go(read)
 }
 
-// end stops the reading, if it is under way.
-func (g *loading) end() {
-	close(g.stop)
-	g.reading.Wait()
+// end stops the reader goroutine and waits for it.
+func (ld *loader) end() {
+	close(ld.stop)
+	ld.reading.Wait()
 }
 
-// readLog opens the log and has the loop told of all that it holds.
-func (g *loading) readLog() {
-	journal := g.loop.logs[core.DataLog].Log
-	err := journal.Open(g.takeFromLog)
+// readLog opens the data log and passes all its records to the loop.
+func (ld *loader) readLog() {
+	dataLog := ld.loop.logs[core.DataLog].Log
+	err := dataLog.Open(ld.addFromLog)
 	if err != nil {
 		if err != errStopped {
-			g.loop.mail.post(func() { g.fail(err) })
+			ld.loop.mail.post(func() { ld.fail(err) })
 		}
 		return
 	}
-	if torn := journal.Storage.Torn(); torn > 0 {
-		g.log.Warn("the last writes before the node ended are not whole, and were cut off", "bytes", torn)
+	if torn := dataLog.Storage.Torn(); torn > 0 {
+		ld.log.Warn("the last writes before the node ended are not whole, and were cut off", "bytes", torn)
 	}
-	last := g.filling
-	last.event.End, last.event.Last = true, journal.Storage.Last()
-	g.handOver()
+	last := ld.filling
+	last.event.End, last.event.Last = true, dataLog.Storage.Last()
+	ld.submit()
 }
 
-// take adds a record to the batch that is being read.
-func (g *loading) take(position uint64, record []byte) error {
-	b := g.filling
+// add appends a record to the current batch.
+func (ld *loader) add(position uint64, record []byte) error {
+	b := ld.filling
 	if len(b.ends) == 0 {
 		b.event.First = position
 	}
 	b.bytes = append(b.bytes, record...)
 	b.ends = append(b.ends, len(b.bytes))
-	g.read += int64(len(record)) + wal.RecordOverhead
+	ld.read += int64(len(record)) + wal.RecordOverhead
 	if len(b.bytes) < batchSize {
 		return nil
 	}
-	return g.nextBatch()
+	return ld.nextBatch()
 }
 
-// takeFromLog is take for a record of the data log. A large one is not copied: it goes to the node
-// as a batch of its own.
-func (g *loading) takeFromLog(position uint64, record []byte) error {
+// addFromLog is add for a record of the data log. A large record is not copied, but sent to the
+// node as a batch of its own.
+func (ld *loader) addFromLog(position uint64, record []byte) error {
 	if len(record) <= storage.LargeRecord {
-		return g.take(position, record)
+		return ld.add(position, record)
 	}
-	if err := g.nextBatch(); err != nil {
+	if err := ld.nextBatch(); err != nil {
 		return err
 	}
-	b := g.filling
+	b := ld.filling
 	b.event.First, b.event.Kept, b.bytes, b.ends = position, true, record, append(b.ends, len(record))
-	g.read += int64(len(record)) + wal.RecordOverhead
-	return g.nextBatch()
+	ld.read += int64(len(record)) + wal.RecordOverhead
+	return ld.nextBatch()
 }
 
-// nextBatch gives the loop the batch that is being read, and waits for a free one.
-func (g *loading) nextBatch() error {
-	g.handOver()
+// nextBatch submits the current batch and waits for a free one.
+func (ld *loader) nextBatch() error {
+	ld.submit()
 	select {
-	case g.filling = <-g.free:
-	case <-g.stop:
+	case ld.filling = <-ld.free:
+	case <-ld.stop:
 		return errStopped
 	}
 	return nil
 }
 
-// skip passes over a record that nobody needs.
-func (g *loading) skip(uint64, []byte) error {
+// skip ignores a record, but lets end abort the reading.
+func (ld *loader) skip(uint64, []byte) error {
 	select {
-	case <-g.stop:
+	case <-ld.stop:
 		return errStopped
 	default:
 		return nil
 	}
 }
 
-// handOver gives a batch to the loop.
-func (g *loading) handOver() {
-	b := g.filling
+// submit passes the current batch to the loop.
+func (ld *loader) submit() {
+	b := ld.filling
 	b.event.Records = b.event.Records[:0]
 	start := 0
 	for _, end := range b.ends {
 		b.event.Records = append(b.event.Records, b.bytes[start:end:end])
 		start = end
 	}
-	b.event.Read, b.event.Size = min(g.read, g.size), g.size
-	if now := time.Now(); now.Sub(g.told) >= ProgressInterval {
-		g.told = now
-		g.log.Info("loading the keys", "read_bytes", b.event.Read, "bytes", b.event.Size, "seconds", roundSeconds(now.Sub(g.began)))
-		g.progress(b.event.Read, b.event.Size)
+	b.event.Read, b.event.Size = min(ld.read, ld.size), ld.size
+	if now := time.Now(); now.Sub(ld.lastProgress) >= ProgressInterval {
+		ld.lastProgress = now
+		ld.log.Info("loading the keys", "read_bytes", b.event.Read, "bytes", b.event.Size, "seconds", roundSeconds(now.Sub(ld.began)))
+		ld.progress(b.event.Read, b.event.Size)
 	}
-	g.loop.mail.post(func() { g.apply(b) })
+	ld.loop.mail.post(func() { ld.apply(b) })
 }
 
-// keysSoFar returns how many keys the node has when it has been given all that was read.
-func (g *loading) keysSoFar() (keys int, err error) {
-	if err := g.nextBatch(); err != nil {
+// keysSoFar returns the number of keys after the node has applied everything read so far.
+func (ld *loader) keysSoFar() (keys int, err error) {
+	if err := ld.nextBatch(); err != nil {
 		return 0, err
 	}
 	answer := make(chan int, 1)
-	g.loop.mail.post(func() { answer <- g.loop.node.Space().Len() })
+	ld.loop.mail.post(func() { answer <- ld.loop.node.Space().Len() })
 	select {
 	case keys = <-answer:
 		return keys, nil
-	case <-g.stop:
+	case <-ld.stop:
 		return 0, errStopped
 	}
 }
 
 // apply gives a batch to the node.
-func (g *loading) apply(b *recordBatch) {
-	if g.loop.stopping {
+func (ld *loader) apply(b *recordBatch) {
+	if ld.loop.stopping {
 		return
 	}
-	if b.event.End && !g.unkept {
-		g.loop.startLog(core.DataLog)
+	if b.event.End && !ld.unlogged {
+		ld.loop.startLog(core.DataLog)
 	}
-	g.done = b.event.End
-	g.loop.step(&b.event)
-	if b.event.End && !g.loop.stopping {
-		g.log.Info("keys loaded", "keys", g.loop.node.Space().Len(), "bytes", g.size, "seconds", roundSeconds(time.Since(g.began)))
+	ld.done = b.event.End
+	ld.loop.step(&b.event)
+	if b.event.End && !ld.loop.stopping {
+		ld.log.Info("keys loaded", "keys", ld.loop.node.Space().Len(), "bytes", ld.size, "seconds", roundSeconds(time.Since(ld.began)))
 		return
 	}
 	if b.event.Kept {
 		*b = recordBatch{}
 	}
 	b.bytes, b.ends = b.bytes[:0], b.ends[:0]
-	g.free <- b
+	ld.free <- b
 }
 
-// fail ends the node: it must not serve a part of its keys as if that were all.
-func (g *loading) fail(err error) {
-	g.loop.refusal = g.explain(err)
-	g.loop.stopping = true
+// fail stops the node, because it must not serve an incomplete dataset.
+func (ld *loader) fail(err error) {
+	ld.loop.fatal = ld.explain(err)
+	ld.loop.stopping = true
 }
 
-// explain says in one line what is wrong with the keys in the directory, and what to do about it.
-func (g *loading) explain(err error) error { return wal.ExplainDataLogError(g.dir, err) }
+// explain turns a loading error into one line that tells the operator what to do.
+func (ld *loader) explain(err error) error { return wal.ExplainDataLogError(ld.dir, err) }
 
-// roundSeconds is a duration as a number with as many digits as mean something.
+// roundSeconds returns d in seconds, rounded to two decimals.
 func roundSeconds(d time.Duration) float64 {
 	return float64(d.Round(10*time.Millisecond)) / float64(time.Second)
 }

@@ -14,75 +14,77 @@ import (
 	"github.com/ember-cluster/ember/internal/server/wal"
 )
 
-// loop drives the node. Its fields belong to the goroutine that calls run, except for mail, which anyone may write to.
+// loop is the event loop. Its fields belong to the goroutine that calls run, except mail, to which
+// any goroutine may post.
 type loop struct {
 	node    *core.Node
 	clients clientio.Driver
-	// gate is where clients come in by TLS, nil if there is none.
-	gate *tlsGate
-	bus  *bus
-	mail *mailbox
-	log  *slog.Logger
+	// proxy serves TLS clients. It is nil without tls-port.
+	proxy *tlsProxy
+	bus   *bus
+	mail  *mailbox
+	log   *slog.Logger
 	// eventLog takes the node's log events. It has no rate limit, because the node applies its own.
 	eventLog *slog.Logger
-	// call runs a request to another server beside the loop.
+	// call sends a request to another server from a new goroutine.
 	call func(*core.Call)
-	// logs are the node's, by core.LogID.
-	logs [2]nodeLog
-	// loading brings back the keys.
-	loading *loading
+	// logs is indexed by core.LogID.
+	logs   [2]nodeLog
+	loader *loader
 	// busy tells the other members of the shard that the node is alive during a long step.
 	busy busySender
-	// clock is the node's monotonic one.
+	// clock is the node's monotonic clock.
 	clock nodeClock
-	// stopping is set when the loop has to end, asked when it has been asked to, as soon as it may.
-	stopping, asked bool
+	// stopping makes the loop end after this iteration.
+	// stopRequested makes it end as soon as the data log is no longer stale.
+	stopping, stopRequested bool
 	// finalSave is set once the node has been asked to save its keys and then stop.
 	finalSave bool
-	// opened says that this start of the node is durable, so that others may hear of it; onOpened is called then.
-	opened   bool
-	onOpened func()
-	// serves is set once the node has finished starting. Until then checkStart is called after each
-	// step, and reports whether it has.
-	serves     bool
+	// bootDurable is set once this boot's record is on disk, so that peers may learn of it.
+	// onBootDurable is called at that moment.
+	bootDurable   bool
+	onBootDurable func()
+	// serving is set once the node has finished starting. Until then checkStart is called after
+	// each step, and reports whether it has.
+	serving    bool
 	checkStart func() bool
-	// refusal is why the node does not go on with what its directory holds.
-	refusal error
+	// fatal is the error that made the node stop, if any.
+	fatal error
 }
 
 // nodeLog is one of the node's logs.
 type nodeLog struct {
 	*wal.Log
-	// failure is why nothing is appended to the log, until it is open again.
+	// failure is the error that disabled the log, until it is reopened.
 	failure error
-	// refused is why the log has not taken a record of the present step.
-	refused error
+	// appendErr is the error from an append in the current step.
+	appendErr error
 }
 
-// shutdownGrace is how long the clients have to take their last replies.
+// shutdownGrace is how long clients have to read their last replies.
 const shutdownGrace = time.Second
 
-// run serves until it is stopped. It returns the error that has ended the log, if one has.
+// run serves until the loop is stopped. It returns the fatal error or log failure, if any.
 func (l *loop) run() error {
 	l.startLog(core.NodeLog)
 	l.step(&core.Start{})
-	l.loading.begin()
+	l.loader.begin()
 	for left := false; !l.stopping; {
 		deadline := l.node.NextDeadline()
 		if left {
 			deadline = 0
 		}
-		l.take(l.clients.Wait(deadline))
-		left = l.mail.open()
+		l.handleClients(l.clients.Wait(deadline))
+		left = l.mail.run()
 		if l.node.NextDeadline() <= l.clock.now() {
 			l.step(&core.DeadlineReached{})
 		}
-		l.stopping = l.stopping || l.asked && !l.writesKeys()
+		l.stopping = l.stopping || l.stopRequested && !l.replacingStaleLog()
 	}
 	return l.end()
 }
 
-// stop makes run return, once the log of the keys has all that it is to have. It may be called from anywhere.
+// stop makes run return once the keys that must be saved are on disk. Any goroutine may call it.
 func (l *loop) stop() {
 	l.mail.post(func() {
 		if l.node.SavesAtEnd() {
@@ -91,46 +93,47 @@ func (l *loop) stop() {
 			l.step(&core.End{})
 			return
 		}
-		if l.asked = true; l.writesKeys() {
+		if l.stopRequested = true; l.replacingStaleLog() {
 			l.log.Info("all keys are written first, since appendonly has been turned on")
 		}
 	})
 }
 
-// writesKeys reports whether the log of the keys is on its way to have them all, and would bring back old ones now.
-func (l *loop) writesKeys() bool {
+// replacingStaleLog reports whether the first rewrite after turning appendonly on is still pending.
+// Until it completes, a restart would load stale keys.
+func (l *loop) replacingStaleLog() bool {
 	data := l.logs[core.DataLog]
-	return l.node.Outdated() && data.failure == nil && (l.loading.opening || data.Storage != nil)
+	return l.node.Outdated() && data.failure == nil && (l.loader.opening || data.Storage != nil)
 }
 
-// end leaves the cluster in good order: peers and clients are told what is still to be told, the logs are complete.
+// end shuts the node down cleanly. It sends the last messages and replies and syncs the logs.
 func (l *loop) end() error {
-	l.loading.end()
+	l.loader.end()
 	l.step(&core.Shutdown{})
 	for i := range l.logs {
 		l.logs[i].Finish()
 	}
-	l.mail.openAll() // the journals' last words
+	l.mail.runAll() // the syncers' last events
 	for l.logs[core.NodeLog].Flush() || l.logs[core.DataLog].Flush() {
-		l.mail.openAll() // the one log notes how far the other has come
+		l.mail.runAll() // one log records the position of the other
 	}
 	l.mail.close()
 	l.busy.stop()
-	if l.gate != nil {
-		l.gate.closeListeners()
+	if l.proxy != nil {
+		l.proxy.closeListeners()
 	}
 	l.clients.Shutdown(shutdownGrace)
-	if l.gate != nil {
-		l.gate.close(shutdownGrace)
+	if l.proxy != nil {
+		l.proxy.close(shutdownGrace)
 	}
 	if err := l.bus.close(); err != nil {
 		l.log.Warn("cluster port not closed in order", "error", err)
 	}
-	return cmp.Or(l.refusal, l.logs[core.NodeLog].failure, l.logs[core.DataLog].failure)
+	return cmp.Or(l.fatal, l.logs[core.NodeLog].failure, l.logs[core.DataLog].failure)
 }
 
-// take gives the node what has happened to clients.
-func (l *loop) take(r *clientio.Events) {
+// handleClients passes client events to the node.
+func (l *loop) handleClients(r *clientio.Events) {
 	for i := range r.Opened {
 		l.step(&r.Opened[i])
 	}
@@ -145,31 +148,33 @@ func (l *loop) take(r *clientio.Events) {
 	}
 }
 
-// step gives the node one event and carries out what it wants done. The clock is read now, after the event's input was taken.
+// step passes one event to the node and executes the effects. It reads the clock after the event's
+// input was received.
 func (l *loop) step(event core.Event) {
 	now := time.Now()
 	l.busy.beginStep(now)
 	effects := l.node.Step(core.Clock{Now: l.clock.at(now), Wall: now.UnixMilli()}, event)
 	for i := range effects {
-		l.carryOut(&effects[i])
+		l.execute(&effects[i])
 	}
 	l.clients.Flush()
 	l.busy.endStep(l.node.BusySignal(), l.bus)
 	for id := range l.logs {
-		if err := l.logs[id].refused; err != nil { // the node must not take the record for written in its next step
-			l.endLog(core.LogID(id), err)
+		// the node must learn this before its next step
+		if err := l.logs[id].appendErr; err != nil {
+			l.onLogFailed(core.LogID(id), err)
 		}
 	}
-	if !l.opened && l.node.Open() {
-		l.opened = true
-		l.onOpened()
+	if !l.bootDurable && l.node.Open() {
+		l.bootDurable = true
+		l.onBootDurable()
 	}
-	if !l.serves && l.opened && l.loading.done && !l.stopping {
-		l.serves = l.checkStart()
+	if !l.serving && l.bootDurable && l.loader.done && !l.stopping {
+		l.serving = l.checkStart()
 	}
 }
 
-func (l *loop) carryOut(effect *core.Effect) {
+func (l *loop) execute(effect *core.Effect) {
 	switch effect.Kind {
 	case core.Reply:
 		l.clients.Send(effect.Client, effect.Bytes, effect.Kept)
@@ -191,7 +196,7 @@ func (l *loop) carryOut(effect *core.Effect) {
 	case core.CloseStream:
 		l.bus.closeStream(effect.Stream)
 	case core.Append:
-		l.logs[effect.Log].refused = l.logs[effect.Log].Append(effect.Position, effect.Bytes)
+		l.logs[effect.Log].appendErr = l.logs[effect.Log].Append(effect.Position, effect.Bytes)
 	case core.Release:
 		l.logs[effect.Log].ReleaseBefore(effect.Position)
 	case core.Sync:
@@ -199,7 +204,7 @@ func (l *loop) carryOut(effect *core.Effect) {
 	case core.Stop:
 		l.stopping = true
 		if effect.Err != nil {
-			l.refusal = l.loading.explain(effect.Err)
+			l.fatal = l.loader.explain(effect.Err)
 		}
 	case core.CallServer:
 		l.call(effect.Call)
@@ -210,10 +215,10 @@ func (l *loop) carryOut(effect *core.Effect) {
 	}
 }
 
-// logNames are what the logs are called in messages.
+// logNames are the names of the logs in messages.
 var logNames = [...]string{core.NodeLog: "log", core.DataLog: "log of the keys"}
 
-// startLog has a journal that is open write and sync, and tell the node of it.
+// startLog starts the syncer of an open log and forwards its events to the node.
 func (l *loop) startLog(id core.LogID) {
 	name := logNames[id]
 	l.logs[id].Start(wal.Events{
@@ -221,8 +226,8 @@ func (l *loop) startLog(id core.LogID) {
 		Written: func(position uint64) {
 			l.mail.post(func() { l.step(&core.Persisted{Log: id, Position: position, Written: true}) })
 		},
-		Failed:   func(err error) { l.mail.post(func() { l.endLog(id, err) }) },
-		Reopened: func(position uint64) { l.mail.post(func() { l.reopenedLog(id, position) }) },
+		Failed:   func(err error) { l.mail.post(func() { l.onLogFailed(id, err) }) },
+		Reopened: func(position uint64) { l.mail.post(func() { l.onLogReopened(id, position) }) },
 		Damaged: func(err error) {
 			l.log.Error("the "+name+" cannot be opened again: what needs it is refused until the node is started again", "error", err)
 		},
@@ -232,25 +237,25 @@ func (l *loop) startLog(id core.LogID) {
 	})
 }
 
-// endLog notes that a log has ended. The node serves its data on, in the configuration that is in force, or stops if this
-// start of it is not durable.
-func (l *loop) endLog(id core.LogID, err error) {
-	l.logs[id].refused = nil
+// onLogFailed reports a failed log to the node and schedules a reopen. The node keeps serving under
+// its current configuration, or stops if its boot record is not durable.
+func (l *loop) onLogFailed(id core.LogID, err error) {
+	l.logs[id].appendErr = nil
 	if l.logs[id].failure != nil {
-		return // it has been told already
+		return // already reported
 	}
 	l.logs[id].failure = fmt.Errorf("%s: %w", logNames[id], err)
 	l.step(&core.LogFailed{Log: id, Reason: oserror.Reason(err)})
 	l.logs[id].Retry()
 }
 
-// reopenedLog goes on with a log that had ended.
-func (l *loop) reopenedLog(id core.LogID, position uint64) {
+// onLogReopened reports to the node that a failed log works again.
+func (l *loop) onLogReopened(id core.LogID, position uint64) {
 	l.logs[id].failure = nil
 	l.step(&core.LogReopened{Log: id, Position: position})
 }
 
-// heldMemory asks the loop how much the node holds.
+// heldMemory returns how many bytes the node holds. It must not be called by the loop.
 func (l *loop) heldMemory(ctx context.Context) (uint64, bool) {
 	answer := make(chan uint64, 1)
 	l.mail.post(func() { answer <- uint64(l.node.HeldMemory()) })

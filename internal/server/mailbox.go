@@ -5,33 +5,35 @@ import (
 	"time"
 )
 
-// mailbox holds what other goroutines have for the loop, except for the input of clients: what the bus has received, what
-// the journal has made durable, the wish to stop.
+// mailbox queues tasks that other goroutines have for the loop: bus messages, sync results and stop
+// requests. Client input does not pass through it.
 type mailbox struct {
 	mutex sync.Mutex
-	// wake makes the loop look. Nil until there is a loop; what was left before then is taken by its first look.
+	// wake wakes the loop. It is nil before begin; earlier tasks run in the first iteration.
 	wake func()
-	// room is signalled when the loop has taken everything.
+	// room is signalled when the loop has taken all tasks.
 	room sync.Cond
-	// letters are what the loop is to do, in order.
-	letters []func()
-	// size is how many bytes the letters hold. Invariant: grows beyond maxMailbox by post only, for which nobody can be made
-	// to wait.
+	// tasks are the queued tasks, in order.
+	tasks []func()
+	// size is the number of bytes that tasks hold. Only post, which must not block, lets it keep
+	// growing beyond maxMailbox.
 	size int
-	// closed says that the loop has ended: nothing is taken any more.
+	// closed is set when the loop has ended. Later tasks are dropped.
 	closed bool
-	// taken are the letters that the loop has taken last, of which so many are opened. They are the loop's, and so is their memory, in which later ones gather.
-	taken  []func()
-	opened int
+	// taken is the batch of tasks that the loop is running, of which the first ran are done. Both
+	// belong to the loop. The slice is reused for a later batch.
+	taken []func()
+	ran   int
 }
 
 const (
-	// maxMailbox bounds the bytes of the bus's messages that the loop has not taken yet.
+	// maxMailbox limits the bytes of bus messages that wait for the loop.
 	maxMailbox = 8 << 20
-	// letterSize is what a message costs beyond its bytes, about.
-	letterSize = 128
-	// openTime is for how long the loop carries out letters before it looks after clients: a page of keys takes some tenths of a millisecond, and they may come by the dozen.
-	openTime = time.Millisecond
+	// taskOverhead is the approximate size of a task without its payload.
+	taskOverhead = 128
+	// taskTimeSlice is how long the loop runs tasks before it serves clients again. A page of keys
+	// takes some tenths of a millisecond, and dozens may arrive together.
+	taskTimeSlice = time.Millisecond
 )
 
 func newMailbox() *mailbox {
@@ -40,7 +42,7 @@ func newMailbox() *mailbox {
 	return m
 }
 
-// begin says how the loop is woken from now on.
+// begin sets the function that wakes the loop.
 func (m *mailbox) begin(wake func()) {
 	m.mutex.Lock()
 	defer m.mutex.Unlock()
@@ -48,83 +50,83 @@ func (m *mailbox) begin(wake func()) {
 	wake()
 }
 
-// post leaves a letter.
-func (m *mailbox) post(letter func()) {
+// post queues a task. It never blocks.
+func (m *mailbox) post(task func()) {
 	m.mutex.Lock()
 	defer m.mutex.Unlock()
-	m.add(letter, letterSize)
+	m.add(task, taskOverhead)
 }
 
-// offer leaves a letter with so many bytes if there is room, and reports whether there was.
-func (m *mailbox) offer(size int, letter func()) bool {
+// tryPost queues a task with a payload of size bytes if there is room, and reports whether it did.
+func (m *mailbox) tryPost(size int, task func()) bool {
 	m.mutex.Lock()
 	defer m.mutex.Unlock()
 	if m.size+size > maxMailbox {
 		return false
 	}
-	m.add(letter, size+letterSize)
+	m.add(task, size+taskOverhead)
 	return true
 }
 
-// insist leaves a letter with so many bytes, and waits until there is room. Never called by the loop.
-func (m *mailbox) insist(size int, letter func()) {
+// postWait is like tryPost but waits for room. The loop must not call it.
+func (m *mailbox) postWait(size int, task func()) {
 	m.mutex.Lock()
 	defer m.mutex.Unlock()
 	for m.size+size > maxMailbox && m.size > 0 && !m.closed {
 		m.room.Wait()
 	}
-	m.add(letter, size+letterSize)
+	m.add(task, size+taskOverhead)
 }
 
-// add leaves a letter, and wakes the loop if it is the first one. Called with the mutex held.
-func (m *mailbox) add(letter func(), size int) {
+// add queues a task and wakes the loop if the queue was empty. The mutex must be held.
+func (m *mailbox) add(task func(), size int) {
 	if m.closed {
 		return
 	}
-	m.letters = append(m.letters, letter)
+	m.tasks = append(m.tasks, task)
 	m.size += size
-	if len(m.letters) == 1 && m.wake != nil {
+	if len(m.tasks) == 1 && m.wake != nil {
 		m.wake()
 	}
 }
 
-// open carries out letters, in order, until there are none or clients have waited long enough. It reports whether some may be left, of which nobody wakes the loop again. Only
-// the loop calls it.
-func (m *mailbox) open() (left bool) {
-	if left = m.opened < len(m.taken); !left {
+// run runs tasks in order for up to taskTimeSlice. It reports whether any may remain, in which case
+// the loop must call it again without waiting for a wake-up. Only the loop calls it.
+func (m *mailbox) run() (left bool) {
+	if left = m.ran < len(m.taken); !left {
 		m.take()
 	}
-	for began := time.Now(); m.opened < len(m.taken); {
-		letter := m.taken[m.opened]
-		m.taken[m.opened] = nil
-		m.opened++
-		letter()
-		if time.Since(began) >= openTime {
+	for began := time.Now(); m.ran < len(m.taken); {
+		task := m.taken[m.ran]
+		m.taken[m.ran] = nil
+		m.ran++
+		task()
+		if time.Since(began) >= taskTimeSlice {
 			break
 		}
 	}
-	return left || m.opened < len(m.taken)
+	return left || m.ran < len(m.taken)
 }
 
-// take takes all letters, and leaves the memory of those before them for the next.
+// take swaps the queued tasks with the finished batch.
 func (m *mailbox) take() {
 	m.mutex.Lock()
 	defer m.mutex.Unlock()
-	m.letters, m.taken, m.opened, m.size = m.taken[:0], m.letters, 0, 0
+	m.tasks, m.taken, m.ran, m.size = m.taken[:0], m.tasks, 0, 0
 	m.room.Broadcast()
 }
 
-// openAll carries out all letters that there are.
-func (m *mailbox) openAll() {
-	for m.open() {
+// runAll runs all queued tasks.
+func (m *mailbox) runAll() {
+	for m.run() {
 	}
 }
 
-// close says that nobody will take letters any more.
+// close drops all queued and future tasks, and unblocks postWait.
 func (m *mailbox) close() {
 	m.mutex.Lock()
 	defer m.mutex.Unlock()
 	m.closed = true
-	m.letters = nil
+	m.tasks = nil
 	m.room.Broadcast()
 }

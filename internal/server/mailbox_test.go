@@ -7,9 +7,9 @@ import (
 	"time"
 )
 
-// Letters that take long are not carried out in a row: the loop looks after clients between them. None is lost or comes out of turn, also if the loop is not woken for it since
-// there were others.
-func TestClientsAreServedBetweenLetters(t *testing.T) {
+// The loop serves clients between slow tasks. No task is lost or reordered, even one that causes no
+// wake-up because others were queued.
+func TestClientsAreServedBetweenTasks(t *testing.T) {
 	m := newMailbox()
 	woken := 0
 	m.begin(func() { woken++ })
@@ -17,7 +17,7 @@ func TestClientsAreServedBetweenLetters(t *testing.T) {
 	post := func(number int) {
 		m.post(func() {
 			carried = append(carried, number)
-			for began := time.Now(); time.Since(began) < openTime/2; {
+			for began := time.Now(); time.Since(began) < taskTimeSlice/2; {
 			}
 		})
 	}
@@ -25,19 +25,19 @@ func TestClientsAreServedBetweenLetters(t *testing.T) {
 		post(number)
 	}
 	for round := 1; woken > 0; round++ {
-		if woken = 0; m.open() {
+		if woken = 0; m.run() {
 			woken++
 		}
 		if len(carried) > 2*round {
-			t.Fatalf("%d letters are carried out in %d rounds", len(carried), round)
+			t.Fatalf("%d tasks ran in %d iterations", len(carried), round)
 		}
 		if round == 1 {
 			post(6)
-			woken = 1 // at once, and so the loop has forgotten it when it comes to the letter
+			woken = 1 // the loop consumes the wake-up before it reaches the task
 		}
 	}
 	if want := []int{0, 1, 2, 3, 4, 5, 6}; !slices.Equal(carried, want) {
-		t.Errorf("carried out %v, want %v", carried, want)
+		t.Errorf("ran %v, want %v", carried, want)
 	}
 }
 
@@ -45,39 +45,39 @@ func TestMailboxBoundsTheBus(t *testing.T) {
 	m := newMailbox()
 	var taken, woken atomic.Int32
 	m.begin(func() { woken.Add(1) })
-	letter := func() { taken.Add(1) }
-	for size := 0; size+1000 <= maxMailbox; size += 1000 + letterSize {
-		if !m.offer(1000, letter) {
-			t.Fatalf("no room for another letter behind %d bytes", size)
+	task := func() { taken.Add(1) }
+	for size := 0; size+1000 <= maxMailbox; size += 1000 + taskOverhead {
+		if !m.tryPost(1000, task) {
+			t.Fatalf("no room for another task after %d bytes", size)
 		}
 	}
-	if m.offer(1000, letter) {
-		t.Error("there is room beyond the bound")
+	if m.tryPost(1000, task) {
+		t.Error("tryPost accepts a task beyond the limit")
 	}
 	before := m.size
-	m.post(letter) // what is not the bus's always finds room
-	insisted := make(chan struct{})
+	m.post(task) // post ignores the limit
+	posted := make(chan struct{})
 	go func() {
-		m.insist(1000, letter)
-		close(insisted)
+		m.postWait(1000, task)
+		close(posted)
 	}()
 	if woken.Load() != 2 {
-		t.Errorf("woken %d times, want once at the begin and once by the first letter", woken.Load())
+		t.Errorf("woken %d times, want once by begin and once by the first task", woken.Load())
 	}
-	count := int32(before/(1000+letterSize)) + 1
-	m.open()
+	count := int32(before/(1000+taskOverhead)) + 1
+	m.run()
 	if got := taken.Load(); got < count || got > count+1 {
-		t.Errorf("%d letters were taken, want %d", got, count)
+		t.Errorf("%d tasks ran, want %d", got, count)
 	}
-	<-insisted
-	m.open()
+	<-posted
+	m.run()
 	if got := taken.Load(); got != count+1 {
-		t.Errorf("%d letters were taken, want %d", got, count+1)
+		t.Errorf("%d tasks ran, want %d", got, count+1)
 	}
 	m.close()
-	m.insist(maxMailbox+1, letter) // does not wait for a loop that is gone
-	m.open()
+	m.postWait(maxMailbox+1, task) // must not block after the loop has ended
+	m.run()
 	if got := taken.Load(); got != count+1 {
-		t.Errorf("a closed mailbox gives out letters")
+		t.Errorf("a closed mailbox runs tasks")
 	}
 }

@@ -2,15 +2,18 @@ package server
 
 import "time"
 
-// nodeClock is the node's monotonic clock. Unlike Go's it goes on while the machine is suspended: what a primary was promised for a second is over then, and another node may have
-// taken its place. To ask the system each time would cost more than a command. So it is asked when the wall clock has gone another way than the monotonic one, as it does then.
-// It belongs to the loop.
+// nodeClock is the node's monotonic clock. Unlike Go's, it advances while the machine is suspended,
+// because a primary's lease expires during that time and another node may take over. Asking the
+// kernel on every read would cost more than a command, so it asks only when the wall clock has
+// diverged from the monotonic clock, as it does after a suspend. It belongs to the loop.
 type nodeClock struct {
 	began time.Time
-	// suspended returns for how long the machine has been suspended since it has started, and before is what that was at began.
+	// suspended returns the total time that the machine has been suspended since it booted.
 	suspended func() time.Duration
-	before    time.Duration
-	// slept is how long that was since began, ahead by how much the wall clock was ahead of the monotonic one when the system was asked.
+	// before is the result of suspended at began.
+	before time.Duration
+	// slept is the time suspended since began. ahead is how far the wall clock was ahead of the
+	// monotonic clock when slept was last updated.
 	slept, ahead time.Duration
 }
 
@@ -18,10 +21,11 @@ func newNodeClock() nodeClock {
 	return nodeClock{began: time.Now(), suspended: suspendedFor, before: suspendedFor()}
 }
 
-// clockTolerance is how far the two clocks may part before the system is asked: less than leases allow for, and more than the wall clock is adjusted by between two looks.
+// clockTolerance is how far the two clocks may diverge before the kernel is asked. It is less than
+// the margin of a lease, and more than the wall clock is slewed between two reads.
 const clockTolerance = 10 * time.Millisecond
 
-// at returns what the clock shows at an instant of the present.
+// at converts now, a fresh result of time.Now, to the node's time.
 func (c *nodeClock) at(now time.Time) time.Duration {
 	awake := now.Sub(c.began)
 	if ahead := now.Round(0).Sub(c.began.Round(0)) - awake; (ahead - c.ahead).Abs() > clockTolerance {

@@ -4,5 +4,6 @@ package server
 
 import "time"
 
-// suspendedFor would return for how long the machine has been suspended. Where that is not known, the node gives up its lease when the wall clock runs ahead.
+// suspendedFor returns 0 because the time suspended is unknown on this system. Instead, the node
+// drops its lease when the wall clock jumps ahead.
 func suspendedFor() time.Duration { return 0 }

@@ -5,8 +5,9 @@ import (
 	"time"
 )
 
-// The clock goes on by the time for which the machine was suspended, and by nothing else that the wall clock does. A small error of the system's answers does not turn it back.
-func TestNodeClockGoesOnInSuspension(t *testing.T) {
+// The clock advances by the time suspended and ignores other wall clock jumps. It never goes
+// backward, even if the kernel's readings do.
+func TestNodeClockAdvancesDuringSuspend(t *testing.T) {
 	asked, suspended := 0, time.Minute
 	began := time.Now()
 	c := nodeClock{began: began, before: time.Minute, suspended: func() time.Duration { asked++; return suspended }}
@@ -14,9 +15,9 @@ func TestNodeClockGoesOnInSuspension(t *testing.T) {
 	if got := c.at(later); got != time.Second || asked != 0 {
 		t.Errorf("after a second: %v, and the system was asked %d times", got, asked)
 	}
-	c.ahead = -time.Hour // as if the wall clock had jumped by that since the last look
+	c.ahead = -time.Hour // as if the wall clock had jumped since the last read
 	if got := c.at(later); got != time.Second || asked != 1 {
-		t.Errorf("behind a jump of the wall clock: %v, and the system was asked %d times", got, asked)
+		t.Errorf("after a jump of the wall clock: %v, and the system was asked %d times", got, asked)
 	}
 	suspended, c.ahead = suspended+5*time.Second, -5*time.Second
 	if got := c.at(later); got != 6*time.Second || asked != 2 {

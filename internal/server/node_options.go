@@ -14,7 +14,7 @@ import (
 	"github.com/ember-cluster/ember/internal/server/config"
 )
 
-// nodeOptions are the options of the node. The ports that it listens on are known by now.
+// nodeOptions returns the node's options, given the ports that it listens on.
 func (s *Server) nodeOptions(clientPort, busPort uint16) core.Options {
 	c, host := s.config, &s.options.Host
 	options := core.DefaultOptions()
@@ -36,30 +36,30 @@ func (s *Server) nodeOptions(clientPort, busPort uint16) core.Options {
 	options.Process = processOptions(c)
 	options.Process.SystemMemory, options.MemoryLimit = host.SystemMemory, host.MemoryLimit
 	options.News = true
-	options.System = systemStart()
+	options.System = systemBootID()
 	options.Allocated, options.PurgeMemory = host.Allocated, host.PurgeMemory
 	began := time.Now()
 	options.Elapsed = func() time.Duration { return time.Since(began) }
 	return options
 }
 
-// processOptions is what INFO says of the process.
+// processOptions returns the facts about the process that INFO shows.
 func processOptions(c *config.Config) core.ProcessInfo {
-	executable, _ := os.Executable() // shown to people only
+	executable, _ := os.Executable() // informational only
 	return core.ProcessInfo{
 		ID: os.Getpid(), Version: core.Version, Executable: executable, ConfigFile: c.ConfigFile,
 		OS: systemName(), Architecture: runtime.GOARCH, MemoryUsed: memoryUsed,
 	}
 }
 
-// memoryUsed is what Go's runtime has of the system's memory and has not given back.
+// memoryUsed returns the memory that the Go runtime has mapped and not released.
 func memoryUsed() uint64 {
 	samples := []metrics.Sample{{Name: "/memory/classes/total:bytes"}, {Name: "/memory/classes/heap/released:bytes"}}
 	metrics.Read(samples)
 	return samples[0].Value.Uint64() - samples[1].Value.Uint64()
 }
 
-// entropy draws 64 bits from the operating system.
+// entropy returns 64 random bits from the operating system.
 func entropy() uint64 {
 	var seed [8]byte
 	rand.Read(seed[:]) // never fails

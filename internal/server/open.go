@@ -27,7 +27,7 @@ func (s *Server) open() error {
 	return nil
 }
 
-// nodeDirectory is what a node keeps its logs in, locked. It is a disk.Directory, but for tests.
+// nodeDirectory is the locked directory of the node's logs. Outside tests it is a disk.Directory.
 type nodeDirectory interface {
 	storage.Directory
 	UsedBefore() bool
@@ -36,7 +36,7 @@ type nodeDirectory interface {
 
 func (s *Server) openNode(directory nodeDirectory) error {
 	c, log := s.config, s.log
-	journal, recovered, err := wal.OpenNodeLog(directory, c.Dir)
+	nodeWAL, recovered, err := wal.OpenNodeLog(directory, c.Dir)
 	if err != nil {
 		return err
 	}
@@ -45,18 +45,18 @@ func (s *Server) openNode(directory nodeDirectory) error {
 	}
 	data, err := s.openDataLog(directory)
 	if err != nil {
-		_ = journal.Close()
+		_ = nodeWAL.Close()
 		return err
 	}
-	if err := s.openPorts(recovered, journal, data); err != nil {
-		_ = errors.Join(journal.Close(), data.Close()) // nothing was appended
+	if err := s.openPorts(recovered, nodeWAL, data); err != nil {
+		_ = errors.Join(nodeWAL.Close(), data.Close()) // nothing was appended
 		return err
 	}
 	s.directory = directory
 	return nil
 }
 
-func (s *Server) openPorts(recovered core.Recovered, journal, data *wal.Log) (err error) {
+func (s *Server) openPorts(recovered core.Recovered, nodeWAL, data *wal.Log) (err error) {
 	c, log := s.config, s.log
 	var undo []func()
 	defer func() {
@@ -72,14 +72,14 @@ func (s *Server) openPorts(recovered core.Recovered, journal, data *wal.Log) (er
 	}
 	undo = append(undo, func() { clientio.CloseListeners(listeners) })
 	l := &loop{log: log, eventLog: s.options.Log, clock: newNodeClock(), bus: newBus(), mail: newMailbox()}
-	l.logs[core.NodeLog].Log, l.logs[core.DataLog].Log = journal, data
-	l.loading = newLoading(l, c.Dir, s.settings.AppendOnly)
-	l.loading.dump, l.loading.joins = s.dumpToLoad(), len(c.SeedPeers) > 0 && !bool(c.ClusterInit)
+	l.logs[core.NodeLog].Log, l.logs[core.DataLog].Log = nodeWAL, data
+	l.loader = newLoader(l, c.Dir, s.settings.AppendOnly)
+	l.loader.dump, l.loader.joins = s.dumpToLoad(), len(c.SeedPeers) > 0 && !bool(c.ClusterInit)
 	if c.TLSPort != 0 {
-		if l.gate, err = openTLSGate(c, &s.settings, log); err != nil {
+		if l.proxy, err = openTLSProxy(c, &s.settings, log); err != nil {
 			return err
 		}
-		undo = append(undo, l.gate.closeListeners)
+		undo = append(undo, l.proxy.closeListeners)
 	}
 	secrets, err := clusterSecrets(&s.settings)
 	if err != nil {
@@ -106,20 +106,20 @@ func (s *Server) openPorts(recovered core.Recovered, journal, data *wal.Log) (er
 		return err
 	}
 	l.mail.begin(l.clients.Wake)
-	if l.gate != nil {
-		l.gate.start(l.clients)
+	if l.proxy != nil {
+		l.proxy.start(l.clients)
 	}
 	return nil
 }
 
-// connect lets the node reach what is around it. The loop calls all of these, through the node.
+// connect sets the callbacks through which the node reaches the server. They all run on the loop.
 func (s *Server) connect(options *core.Options) {
 	options.Reconfigure = s.reconfigure
 	options.UsersChanged = s.usersChanged
 	if file := s.config.UserFile(s.log); file != nil {
 		options.UserFile = file
 	}
-	options.Sleep = time.Sleep //nolint:forbidigo // DEBUG SLEEP asks for just that
+	options.Sleep = time.Sleep //nolint:forbidigo // for DEBUG SLEEP
 	options.SaveDump, options.SaveDiscarded = s.saveDump, s.saveDiscarded
 	options.Queued = func(client core.ClientID) int { return s.loop.clients.Queued(client) }
 	options.Unread = func() int { return s.loop.clients.TotalQueued() }

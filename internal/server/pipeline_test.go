@@ -11,8 +11,8 @@ import (
 	"github.com/ember-cluster/ember/internal/server/servertest"
 )
 
-// TestAPipelineIsWrittenWholeBeforeAnythingIsRead is how some clients send theirs: they cannot read before the node has taken all.
-func TestAPipelineIsWrittenWholeBeforeAnythingIsRead(t *testing.T) {
+// Some clients write a whole pipeline before they read, so the node must accept all of it.
+func TestWholePipelineBeforeFirstRead(t *testing.T) {
 	servertest.ForEachDriver(t, func(t *testing.T, loop string) {
 		const commands = 1_000_000
 		s, address := serveInProcess(t, nil, "--loop", loop)
@@ -27,12 +27,12 @@ func TestAPipelineIsWrittenWholeBeforeAnythingIsRead(t *testing.T) {
 		thousand := strings.Repeat(servertest.Encode("GET", "key"), 1000)
 		for range commands / 1000 {
 			if _, err := io.WriteString(c.Conn, thousand); err != nil {
-				t.Fatalf("the node does not take the pipeline: %v", err)
+				t.Fatalf("the node does not accept the pipeline: %v", err)
 			}
 		}
-		other.Expect("PONG", "PING") // the others are served meanwhile
-		if queued := unreadOf(s); queued < commands*len(value)/2 {
-			t.Errorf("%d bytes wait to be read", queued)
+		other.Expect("PONG", "PING") // other clients are still served
+		if queued := totalQueued(s); queued < commands*len(value)/2 {
+			t.Errorf("%d bytes are queued", queued)
 		}
 		reply := fmt.Sprintf("$%d\r\n%s\r\n", len(value), value)
 		reader, buffer := bufio.NewReader(c.Conn), make([]byte, len(reply))
@@ -41,19 +41,19 @@ func TestAPipelineIsWrittenWholeBeforeAnythingIsRead(t *testing.T) {
 				t.Fatalf("reply %d is %q, %v", i, buffer, err)
 			}
 		}
-		servertest.Await(t, "nothing is left", func() bool { return unreadOf(s) == 0 })
+		servertest.Await(t, "nothing is left", func() bool { return totalQueued(s) == 0 })
 	})
 }
 
-// unreadOf returns how much waits to be read by all clients.
-func unreadOf(s *Server) int {
+// totalQueued returns the bytes queued for all clients.
+func totalQueued(s *Server) int {
 	answer := make(chan int)
 	s.loop.mail.post(func() { answer <- s.loop.clients.TotalQueued() })
 	return <-answer
 }
 
-// TestAReaderIsNotAheadOfWhatItReads has a client ask for a lot in few words, and read slowly: the node makes no more than a burst ahead.
-func TestAReaderIsNotAheadOfWhatItReads(t *testing.T) {
+// A slow reader that requests large replies makes the node buffer only one burst.
+func TestSlowReaderIsThrottled(t *testing.T) {
 	servertest.ForEachDriver(t, func(t *testing.T, loop string) {
 		s, address := serveInProcess(t, nil, "--loop", loop)
 		c := servertest.Dial(t, address)
@@ -62,11 +62,11 @@ func TestAReaderIsNotAheadOfWhatItReads(t *testing.T) {
 		c.Expect("OK", "SET", "key", value)
 		c.Send(strings.Repeat(servertest.Encode("GET", "key"), 100))
 		for i := range 100 {
-			if queued := unreadOf(s); queued > 8<<20 {
-				t.Fatalf("%d bytes are made ahead", queued)
+			if queued := totalQueued(s); queued > 8<<20 {
+				t.Fatalf("%d bytes are buffered", queued)
 			}
 			if i < 3 {
-				time.Sleep(100 * time.Millisecond) //nolint:forbidigo // longer than a client that is stuck is waited for
+				time.Sleep(100 * time.Millisecond) //nolint:forbidigo // longer than minStuckTimeout
 			}
 			if got := c.Text(); got != value {
 				t.Fatalf("reply %d has %d bytes", i, len(got))
@@ -75,7 +75,7 @@ func TestAReaderIsNotAheadOfWhatItReads(t *testing.T) {
 	})
 }
 
-// TestTheLargestClientsAreClosedFirst bounds what is kept for all clients together.
+// maxmemory-clients limits the memory of all clients together.
 func TestTheLargestClientsAreClosedFirst(t *testing.T) {
 	servertest.ForEachDriver(t, func(t *testing.T, loop string) {
 		s, address := serveInProcess(t, nil, "--loop", loop)

@@ -13,7 +13,8 @@ import (
 	"github.com/ember-cluster/ember/core/command"
 )
 
-// processInfo is what INFO shows in a section and only the process knows. The loop calls it, in its own thread.
+// processInfo returns the fields of an INFO section that only the process knows. It must run on the
+// loop's thread.
 func (s *Server) processInfo(section string) []command.Field {
 	switch section {
 	case "server":
@@ -29,7 +30,7 @@ func (s *Server) processInfo(section string) []command.Field {
 	return nil
 }
 
-// systemName names the operating system, its release and the machine, as uname does.
+// systemName returns the operating system, release and machine, as uname does.
 func systemName() string {
 	var name unix.Utsname
 	if unix.Uname(&name) != nil {
@@ -40,8 +41,8 @@ func systemName() string {
 	}, " ")
 }
 
-// cpuFields are the seconds of processor time that the process has used, those of its children, of which there are none, and those of the
-// loop's thread, where the system tells them.
+// cpuFields returns the CPU seconds used by the process, by its children (there are none) and,
+// where the system reports it, by the loop's thread.
 func cpuFields() []command.Field {
 	var fields []command.Field
 	for _, who := range []struct {
@@ -50,7 +51,7 @@ func cpuFields() []command.Field {
 	}{{"", syscall.RUSAGE_SELF}, {"_children", syscall.RUSAGE_CHILDREN}, {"_main_thread", usageOfThread}} {
 		var usage syscall.Rusage
 		if syscall.Getrusage(who.who, &usage) != nil {
-			continue // INFO has 0 for it
+			continue // INFO shows 0
 		}
 		fields = append(fields, cpuField("used_cpu_sys"+who.suffix, usage.Stime), cpuField("used_cpu_user"+who.suffix, usage.Utime))
 	}

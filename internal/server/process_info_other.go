@@ -2,5 +2,5 @@
 
 package server
 
-// usageOfThread is no number that getrusage knows: only Linux tells of one thread.
+// usageOfThread is an invalid argument for getrusage, because only Linux reports usage per thread.
 const usageOfThread = -1 << 30

@@ -29,7 +29,7 @@ func (s *Server) logIdentity(stage string) {
 // announceListening reports the first stage.
 func (s *Server) announceListening() {
 	s.logIdentity("listening")
-	s.tellHowOpenWeAre()
+	s.warnIfBusExposed()
 	if hook := s.options.Hooks.Listening; hook != nil {
 		hook(s.status())
 	}

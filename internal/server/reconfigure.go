@@ -13,14 +13,15 @@ import (
 	"github.com/ember-cluster/ember/internal/server/logging"
 )
 
-// reconfigure takes on settings that a client changes. Either all of them are taken, or none and the error says why.
+// reconfigure applies the settings changed by CONFIG SET. It applies all of them, or none and
+// returns an error.
 func (s *Server) reconfigure(changed *settings.Settings) error {
 	if most := config.MaxOpenClients(); changed.MaxClients > s.settings.MaxClients && changed.MaxClients > most {
 		return command.SettingRefused("maxclients",
 			fmt.Sprintf("The operating system is not able to handle the specified number of clients, try with %d", most))
 	}
-	if loading := s.loop.loading; changed.AppendOnly && loading.unkept && !loading.done {
-		return command.SettingRefused("appendonly", "The keys of "+loading.dump+" are being loaded, try again when they are there")
+	if loader := s.loop.loader; changed.AppendOnly && loader.unlogged && !loader.done {
+		return command.SettingRefused("appendonly", "The keys of "+loader.dump+" are being loaded, try again when they are there")
 	}
 	secrets, err := s.changedSecrets(changed)
 	if err != nil {
@@ -44,11 +45,12 @@ func (s *Server) reconfigure(changed *settings.Settings) error {
 	return nil
 }
 
-// reconfigureTLS reads the certificates again, also if they have the same names: that is how they are renewed. If nothing but the
-// files has changed, and they cannot be used, the old ones stay.
+// reconfigureTLS reloads the certificates even if the file names are the same, because that is how
+// they are renewed. If the TLS settings are unchanged and the files are unusable, the old
+// certificates stay in use.
 func (s *Server) reconfigureTLS(changed *settings.Settings) error {
-	gate := s.loop.gate
-	if gate == nil {
+	proxy := s.loop.proxy
+	if proxy == nil {
 		return nil
 	}
 	config, err := tlsConfig(&changed.TLSSettings)
@@ -59,12 +61,12 @@ func (s *Server) reconfigureTLS(changed *settings.Settings) error {
 		}
 		return command.SettingRefused("tls-cert-file", "Unable to update TLS configuration. Check server logs.")
 	}
-	gate.config.Store(config)
-	gate.keepAlive.Store(changed.TCPKeepalive * int64(time.Second))
+	proxy.config.Store(config)
+	proxy.keepAlive.Store(changed.TCPKeepalive * int64(time.Second))
 	return nil
 }
 
-// usersChanged lets clients of other hosts come, or not, by whether one can now use the node without a password (protected-mode).
+// usersChanged updates protected mode. open is true if the default user needs no password.
 func (s *Server) usersChanged(open bool) {
 	if s.passwordless != open {
 		s.passwordless = open
@@ -72,8 +74,9 @@ func (s *Server) usersChanged(open bool) {
 	}
 }
 
-// changedLog opens the file that changed settings name, also if it is the one that the log goes to. If that cannot be opened anew while
-// something else changes, it stays as it is: who has changed that has not asked for the log.
+// changedLog opens the configured log file, even if it is the current one. If reopening the current
+// file fails while other settings change, it keeps the old file, because the client did not ask to
+// change the log.
 func (s *Server) changedLog(changed *settings.Settings) (*logging.File, error) {
 	if s.options.Output == nil {
 		if changed.LogFile != s.settings.LogFile {
@@ -100,7 +103,7 @@ func (s *Server) reconfigureLog(changed *settings.Settings, file *logging.File) 
 	}
 }
 
-// Options returns the client driver's options under the current settings.
+// driverOptions returns the client driver's options under the current settings.
 func (s *Server) driverOptions() clientio.Options {
 	return clientio.Options{
 		MaxClients:   int(min(s.settings.MaxClients, math.MaxInt32)),

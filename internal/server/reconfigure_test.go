@@ -13,7 +13,7 @@ import (
 	"github.com/ember-cluster/ember/internal/server/servertest"
 )
 
-// TestSettingsTakeEffect changes what concerns the process while it runs.
+// CONFIG SET applies the settings that the server, rather than the node, enforces.
 func TestSettingsTakeEffect(t *testing.T) {
 	servertest.ForEachDriver(t, func(t *testing.T, loop string) {
 		_, address := serveInProcess(t, nil, "--loop", loop)
@@ -21,7 +21,7 @@ func TestSettingsTakeEffect(t *testing.T) {
 		c.Expect("OK", "CONFIG", "SET", "maxclients", "1", "loglevel", "debug", "tcp-keepalive", "60")
 		c.Expect("maxclients 1 tcp-keepalive 60", "CONFIG", "GET", "maxclients", "tcp-keepalive")
 		if got := servertest.Dial(t, address).Text(); got != "ERR max number of clients reached" {
-			t.Errorf("one too many is told %q", got)
+			t.Errorf("the client beyond maxclients got %q", got)
 		}
 		if info := c.Call("INFO", "stats"); !strings.Contains(info, "rejected_connections:1\r\n") {
 			t.Errorf("INFO: %s", info)
@@ -34,7 +34,7 @@ func TestSettingsTakeEffect(t *testing.T) {
 		c.Expect("OK", "CONFIG", "SET", "proto-max-bulk-len", "1mb")
 		other.Command("ECHO", strings.Repeat("x", 1<<20+1))
 		if got := other.Text(); got != "ERR Protocol error: invalid bulk length" {
-			t.Errorf("a long argument is answered by %q", got)
+			t.Errorf("a long argument got %q", got)
 		}
 		got := c.Call("CONFIG", "SET", "maxclients", "4000000000")
 		if !strings.HasPrefix(got, "ERR CONFIG SET failed (possibly related to argument 'maxclients') - The operating system is not able") {
@@ -44,7 +44,7 @@ func TestSettingsTakeEffect(t *testing.T) {
 	})
 }
 
-// TestTimeoutTakesEffect sets a timeout while clients are connected: it counts from then on, and not for who listens.
+// A new timeout applies to existing clients, except subscribers.
 func TestTimeoutTakesEffect(t *testing.T) {
 	servertest.ForEachDriver(t, func(t *testing.T, loop string) {
 		_, address := serveInProcess(t, nil, "--loop", loop)
@@ -61,12 +61,13 @@ func TestTimeoutTakesEffect(t *testing.T) {
 	})
 }
 
-// TestSlowSubscribers closes those that are behind: at once beyond the hard limit, after a while beyond the soft one.
+// A slow subscriber is closed immediately at the hard limit, and after a delay at the soft limit.
 func TestSlowSubscribers(t *testing.T) {
 	servertest.ForEachDriver(t, func(t *testing.T, loop string) {
 		s, address := serveInProcess(t, nil, "--loop", loop)
 		c := servertest.Dial(t, address)
-		message := strings.Repeat("m", 9<<20) // so that the loop below ends before 30 MB wait, whatever the system's buffers have taken
+		// keeps the loop below under 30 MB, whatever the socket buffers hold
+		message := strings.Repeat("m", 9<<20)
 		for _, limits := range []string{"pubsub 30mb 0 0", "pubsub 0 15mb 1"} {
 			c.Expect("OK", "CONFIG", "SET", "client-output-buffer-limit", limits)
 			slow := servertest.Dial(t, address)
@@ -76,7 +77,7 @@ func TestSlowSubscribers(t *testing.T) {
 			}
 			if limits == "pubsub 30mb 0 0" {
 				c.Expect("1", "PUBLISH", "news", message)
-				c.Call("PUBLISH", "news", message) // nobody may be left to hear it
+				c.Call("PUBLISH", "news", message) // the subscriber may be closed by now
 			}
 			servertest.Await(t, "the subscriber is closed", func() bool { return connected(s) == 1 })
 			slow.Close()
@@ -100,7 +101,8 @@ func queuedFor(s *Server) int {
 	return <-answer
 }
 
-// CONFIG SET names another file, or the same again; one that cannot be opened is refused, and the log goes on where it was.
+// CONFIG SET logfile switches or reopens the file. If the file cannot be opened, the command fails
+// and the old file stays in use.
 func TestTheLogCanBeChanged(t *testing.T) {
 	dir := t.TempDir()
 	first, second := filepath.Join(dir, "first"), filepath.Join(dir, "second")

@@ -31,7 +31,7 @@ type Server struct {
 	// log writes to options.Log through limiter.
 	log     *slog.Logger
 	limiter *logging.Limiter
-	// clientPort and BusPort are the ports that the server listens on.
+	// clientPort and busPort are the ports that the server listens on.
 	clientPort, busPort uint16
 	directory           nodeDirectory
 	// saving waits for the goroutines that write dumps.
@@ -74,32 +74,32 @@ func (s *Server) Run(ctx context.Context) error {
 	return next.serve(ctx)
 }
 
-// serve runs one boot of the node. It stops in good order when stop ends.
+// serve runs one boot of the node. It shuts down cleanly when stop ends.
 func (s *Server) serve(stop context.Context) error {
-	// The loop keeps its thread, and with it the processor's caches.
+	// Pin the loop to its thread to keep the CPU caches warm.
 	runtime.LockOSThread()
 	defer runtime.UnlockOSThread()
 	defer s.limiter.Close()
 	defer context.AfterFunc(stop, s.loop.stop)()
 
-	// The goroutines beside the loop work until the loop has ended, which may be long after stop.
+	// Background goroutines run until the loop has ended, which may be long after stop.
 	ctx, cancel := context.WithCancel(context.WithoutCancel(stop))
-	var beside sync.WaitGroup
-	s.loop.onOpened = func() {
-		beside.Go(func() { s.watchBus(ctx) })
+	var background sync.WaitGroup
+	s.loop.onBootDurable = func() {
+		background.Go(func() { s.watchBus(ctx) })
 		if watch := s.options.Host.WatchMemory; watch != nil {
-			beside.Go(func() { watch(ctx, s.loop.heldMemory) })
+			background.Go(func() { watch(ctx, s.loop.heldMemory) })
 		}
 	}
 	s.loop.call = func(call *core.Call) {
-		beside.Go(func() {
+		background.Go(func() {
 			callServer(ctx, call, func(answer *core.ServerAnswered) { s.loop.mail.post(func() { s.loop.step(answer) }) })
 		})
 	}
 	listening := sync.OnceFunc(func() {
 		s.announceListening()
 		resolver := s.newSeedResolver()
-		beside.Go(func() { resolver.run(ctx) })
+		background.Go(func() { resolver.run(ctx) })
 	})
 	s.loop.checkStart = func() bool {
 		listening()
@@ -110,14 +110,14 @@ func (s *Server) serve(stop context.Context) error {
 		return true
 	}
 	if hook := s.options.Hooks.Loading; hook != nil {
-		s.loop.loading.progress = hook
+		s.loop.loader.progress = hook
 	}
 	err := s.loop.run()
 	if err == nil {
-		err = s.copied()
+		err = s.checkDuplicate()
 	}
 	cancel()
-	beside.Wait()
+	background.Wait()
 	s.saving.Wait()
 	if hook := s.options.Hooks.Stopped; hook != nil {
 		hook()
@@ -125,7 +125,7 @@ func (s *Server) serve(stop context.Context) error {
 	return cmp.Or(err, s.close())
 }
 
-// close gives the logs and their directory back.
+// close closes the logs and unlocks the directory.
 func (s *Server) close() error {
 	return errors.Join(s.loop.logs[core.NodeLog].Close(), s.loop.logs[core.DataLog].Close(), s.directory.Close())
 }

@@ -11,14 +11,14 @@ import (
 )
 
 const (
-	// callChunk is how much is written at once: a server that takes that much in time is not silent.
+	// callChunk is the size of one write. The timeout applies to each chunk.
 	callChunk = 64 << 10
-	// maxReplyLine bounds a line of an answer, in bytes.
+	// maxReplyLine limits the length of a reply line, in bytes.
 	maxReplyLine = 4 << 10
 )
 
-// callServer sends a request to another server, as its client, and hands over what it answers.
-// It gives up when ctx ends.
+// callServer sends a request to another server, for MIGRATE, and passes the result to answered. It
+// gives up when ctx ends.
 func callServer(ctx context.Context, call *core.Call, answered func(*core.ServerAnswered)) {
 	answer := &core.ServerAnswered{Number: call.Number}
 	defer answered(answer)

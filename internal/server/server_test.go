@@ -17,7 +17,7 @@ import (
 	"github.com/ember-cluster/ember/internal/server/wal"
 )
 
-// openTestServer opens a server inside of the test, with options of the client driver that no flag gives.
+// openTestServer opens an in-process server. change may set driver options that have no flag.
 func openTestServer(t *testing.T, change func(*clientio.Options), args ...string) *Server {
 	t.Helper()
 	c := parse(t, append([]string{"--port", "0", "--bind", "127.0.0.1", "--dir", t.TempDir()}, args...)...)
@@ -45,7 +45,7 @@ func openOnFaultyDisk(t *testing.T, args ...string) (*Server, *servertest.Faulty
 	return s, d
 }
 
-// serveInProcess serves until the test ends, and checks that the end is as it should be.
+// serveInProcess serves until the test ends, and checks that the server stops without error.
 func serveInProcess(t *testing.T, change func(*clientio.Options), args ...string) (s *Server, address string) {
 	t.Helper()
 	s = openTestServer(t, change, args...)
@@ -68,7 +68,7 @@ func TestMaxClients(t *testing.T) {
 		second.Expect("PONG", "PING")
 		third := servertest.Dial(t, address)
 		if got := third.Text(); got != "ERR max number of clients reached" {
-			t.Errorf("one too many is told %q", got)
+			t.Errorf("the client beyond maxclients got %q", got)
 		}
 		third.ExpectEOF()
 		first.Close()
@@ -99,7 +99,7 @@ func TestIdleClientsAreClosed(t *testing.T) {
 	})
 }
 
-// TestOutputBound closes a client for which too much is queued, and nobody else.
+// Only the client that exceeds its output buffer limit is closed.
 func TestOutputBound(t *testing.T) {
 	servertest.ForEachDriver(t, func(t *testing.T, loop string) {
 		s, address := serveInProcess(t, nil, "--loop", loop, "--client-output-buffer-limit", "normal", "20mb", "0", "0")
@@ -118,14 +118,14 @@ func TestOutputBound(t *testing.T) {
 	})
 }
 
-// connected returns how many sockets of clients are open.
+// connected returns the number of open client sockets.
 func connected(s *Server) int {
 	answer := make(chan int)
 	s.loop.mail.post(func() { answer <- s.loop.clients.OpenSockets() })
 	return <-answer
 }
 
-// TestClosingLosesNoReply closes connections from the server's side while the client still sends.
+// The last reply arrives even if the server closes while the client is still sending.
 func TestClosingLosesNoReply(t *testing.T) {
 	servertest.ForEachDriver(t, func(t *testing.T, loop string) {
 		_, address := serveInProcess(t, nil, "--loop", loop)
@@ -133,14 +133,14 @@ func TestClosingLosesNoReply(t *testing.T) {
 			c := servertest.Dial(t, address)
 			c.Send(servertest.Encode("QUIT") + strings.Repeat(servertest.Encode("PING"), 50_000))
 			if got := c.Text(); got != "OK" {
-				t.Fatalf("QUIT is answered by %q", got)
+				t.Fatalf("QUIT got %q", got)
 			}
 			c.ExpectEOF()
 		}
 	})
 }
 
-// TestConnectionsComeAndGo reuses the numbers of clients under load.
+// Client IDs are reused correctly under load.
 func TestConnectionsComeAndGo(t *testing.T) {
 	servertest.ForEachDriver(t, func(t *testing.T, loop string) {
 		s, address := serveInProcess(t, nil, "--loop", loop)
@@ -170,11 +170,11 @@ func TestConnectionsComeAndGo(t *testing.T) {
 	})
 }
 
-// TestLogFailure breaks the log of a server that serves: the data stays, and the end is not called a success.
+// After the node log fails, the server keeps serving keys, and Run returns the error.
 func TestLogFailure(t *testing.T) {
 	servertest.ForEachDriver(t, func(t *testing.T, loop string) {
 		s, disk := openOnFaultyDisk(t, "--loop", loop, "--cluster-require-full-coverage", "no")
-		s.loop.logs[core.NodeLog].RetryDelay = time.Hour // until it is opened again
+		s.loop.logs[core.NodeLog].RetryDelay = time.Hour // never reopen
 		ended := make(chan error)
 		go func() { ended <- s.Run(context.Background()) }()
 		address := netip.AddrPortFrom(netip.AddrFrom4([4]byte{127, 0, 0, 1}), s.clientPort).String()
@@ -183,7 +183,8 @@ func TestLogFailure(t *testing.T) {
 		c.Expect("OK", "SET", "key", "value")
 		disk.Fail(wal.NodeLogName, syscall.EIO)
 		refusal := "MISCONF Errors writing to the AOF file: Input/output error"
-		servertest.Dial(t, address).Expect(refusal+". The change may still be made", "CLUSTER", "ADDSLOTS", "16383") // waits when the failure is found
+		// already waiting when the log fails
+		servertest.Dial(t, address).Expect(refusal+". The change may still be made", "CLUSTER", "ADDSLOTS", "16383")
 		c.Expect(refusal, "CLUSTER", "ADDSLOTS", "16383")
 		c.Expect("1", "EXISTS", "key")
 		c.Expect("OK", "SET", "key", "again")
@@ -197,7 +198,7 @@ func TestLogFailure(t *testing.T) {
 	})
 }
 
-// TestLogIsOpenedAgain breaks the log of a server that serves: after a while all is as before, and stays so over a restart.
+// A failed node log is reopened, and later changes survive a restart.
 func TestLogIsOpenedAgain(t *testing.T) {
 	s, disk := openOnFaultyDisk(t, "--cluster-require-full-coverage", "no")
 	s.loop.logs[core.NodeLog].RetryDelay = 10 * time.Millisecond
@@ -209,7 +210,7 @@ func TestLogIsOpenedAgain(t *testing.T) {
 		slot := fmt.Sprint(i)
 		disk.Fail(wal.NodeLogName, syscall.EIO)
 		if got := c.Call("CLUSTER", "ADDSLOTS", slot); !strings.HasPrefix(got, "MISCONF ") {
-			t.Errorf("a change that waits for the log is answered by %q", got)
+			t.Errorf("a change that waits for the log got %q", got)
 		}
 		disk.Fail(wal.NodeLogName, nil)
 		servertest.Await(t, "changes are made again", func() bool {
@@ -225,11 +226,11 @@ func TestLogIsOpenedAgain(t *testing.T) {
 		t.Errorf("the server ended with %v", err)
 	}
 	if state := recoverNode(t, s.config.Dir).State(); state.SlotsOf(state.Shards()[0].ID).String() != "0-2" {
-		t.Errorf("the next start has\n%v", state)
+		t.Errorf("after a restart the state is\n%v", state)
 	}
 }
 
-// TestLogFailsAtStart breaks the log before the start is durable: nothing may be served then.
+// If the node log fails before the boot record is durable, the server must not serve.
 func TestLogFailsAtStart(t *testing.T) {
 	servertest.ForEachDriver(t, func(t *testing.T, loop string) {
 		s, disk := openOnFaultyDisk(t, "--loop", loop)

@@ -5,9 +5,9 @@ import (
 	"os"
 )
 
-// systemStart returns a number of the start of the operating system, 0 if it does not name it: what was written since is there, whatever has become of the
-// process.
-func systemStart() uint64 {
+// systemBootID identifies the current boot of the operating system, or returns 0 if it is unknown.
+// While it is unchanged, unsynced writes survive a crash of the process.
+func systemBootID() uint64 {
 	id, err := os.ReadFile("/proc/sys/kernel/random/boot_id")
 	if err != nil || len(id) == 0 {
 		return 0

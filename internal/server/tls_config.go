@@ -12,7 +12,7 @@ import (
 	"github.com/ember-cluster/ember/core/settings"
 )
 
-// tlsConfig reads the certificates that the settings name. An error is one line.
+// tlsConfig loads the configured certificates. An error is one line.
 func tlsConfig(s *settings.TLSSettings) (*tls.Config, error) {
 	if s.CertFile == "" || s.KeyFile == "" {
 		return nil, errors.New("tls-cert-file and tls-key-file must be given")
@@ -32,11 +32,11 @@ func tlsConfig(s *settings.TLSSettings) (*tls.Config, error) {
 	if s.AuthClients == "optional" {
 		config.ClientAuth = tls.VerifyClientCertIfGiven
 	}
-	config.ClientCAs, err = authorities(s)
+	config.ClientCAs, err = clientCAs(s)
 	return config, err
 }
 
-// tlsVersionNames are the versions as Redis names them, in their order.
+// tlsVersionNames lists the TLS versions under Redis's names, oldest first.
 var tlsVersionNames = []struct {
 	name    string
 	version uint16
@@ -44,7 +44,7 @@ var tlsVersionNames = []struct {
 	{"tlsv1", tls.VersionTLS10}, {"tlsv1.1", tls.VersionTLS11}, {"tlsv1.2", tls.VersionTLS12}, {"tlsv1.3", tls.VersionTLS13},
 }
 
-// tlsVersions returns the least and the greatest version of a list.
+// tlsVersions returns the lowest and highest version of a tls-protocols list.
 func tlsVersions(list string) (least, most uint16, err error) {
 	if list == "" {
 		return tls.VersionTLS12, tls.VersionTLS13, nil
@@ -69,8 +69,8 @@ func tlsVersions(list string) (least, most uint16, err error) {
 	return least, most, nil
 }
 
-// authorities are those who vouch for clients.
-func authorities(s *settings.TLSSettings) (*x509.CertPool, error) {
+// clientCAs loads the certificate authorities that client certificates are verified against.
+func clientCAs(s *settings.TLSSettings) (*x509.CertPool, error) {
 	var files []string
 	if s.CACertFile != "" {
 		files = append(files, s.CACertFile)

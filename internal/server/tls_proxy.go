@@ -16,92 +16,93 @@ import (
 	"github.com/ember-cluster/ember/internal/server/config"
 )
 
-// tlsGate serves clients by TLS, beside the loop. Each has goroutines that decrypt what it sends and encrypt what it is sent. To
-// the loop it is one more client, at the other end of a pair of connected sockets:
+// tlsProxy terminates TLS outside the loop. Each client has goroutines that decrypt its input and
+// encrypt its output. The loop sees an ordinary client at the other end of a socket pair:
 //
-//	client ──TLS──► gate ──pair──► Driver
+//	client ──TLS──► proxy ──socket pair──► Driver
 //
-// So whatever holds for clients holds for these too: bounds, throttling, the orderly end.
-type tlsGate struct {
+// So limits, backpressure and graceful closing apply to TLS clients too.
+type tlsProxy struct {
 	listeners []net.Listener
 	clients   clientio.Driver
 	log       *slog.Logger
 	config    atomic.Pointer[tls.Config]
-	// KeepAliveConfig is the silence after which a client to come is asked whether it is still there.
+	// keepAlive is tcp-keepalive for new connections, in nanoseconds.
 	keepAlive atomic.Int64
-	// handshakes bounds those that are under way, by its capacity.
+	// handshakes is a semaphore that limits concurrent handshakes.
 	handshakes chan struct{}
 	ended      sync.WaitGroup
 
 	mutex sync.Mutex
-	// open are the connections, and nil once the gate is closed.
+	// open is the set of connections. It is nil once the proxy is closed.
 	open map[*tls.Conn]struct{}
 }
 
 const (
-	// handshakeTime is how long a client has to prove who it is.
-	handshakeTime = 10 * time.Second
-	// maxHandshakes bounds the memory that those take who never finish.
+	// handshakeTimeout is how long a client has to complete the handshake.
+	handshakeTimeout = 10 * time.Second
+	// maxHandshakes limits the memory held by clients that never complete it.
 	maxHandshakes = 512
 )
 
-// openTLSGate opens the port. Nobody is let in before start.
-func openTLSGate(c *config.Config, current *settings.Settings, log *slog.Logger) (*tlsGate, error) {
+// openTLSProxy opens the TLS port. No client is accepted before start.
+func openTLSProxy(c *config.Config, current *settings.Settings, log *slog.Logger) (*tlsProxy, error) {
 	config, err := tlsConfig(&current.TLSSettings)
 	if err != nil {
 		return nil, err
 	}
-	g := &tlsGate{log: log, handshakes: make(chan struct{}, maxHandshakes), open: map[*tls.Conn]struct{}{}}
-	if g.listeners, err = listenOn(uint16(c.TLSPort), &c.Flags); err != nil {
+	p := &tlsProxy{log: log, handshakes: make(chan struct{}, maxHandshakes), open: map[*tls.Conn]struct{}{}}
+	if p.listeners, err = listenOn(uint16(c.TLSPort), &c.Flags); err != nil {
 		return nil, fmt.Errorf("tls-port %d: %w", c.TLSPort, err)
 	}
-	g.config.Store(config)
-	g.keepAlive.Store(current.TCPKeepalive * int64(time.Second))
-	return g, nil
+	p.config.Store(config)
+	p.keepAlive.Store(current.TCPKeepalive * int64(time.Second))
+	return p, nil
 }
 
-// start lets clients in.
-func (g *tlsGate) start(clients clientio.Driver) {
-	g.clients = clients
-	for _, listener := range g.listeners {
-		g.ended.Go(func() {
-			clientio.AcceptLoop(listener, g.log, func(socket net.Conn) {
-				g.handshakes <- struct{}{}
-				g.ended.Go(func() { g.serve(socket.(*net.TCPConn)) })
+// start begins accepting clients.
+func (p *tlsProxy) start(clients clientio.Driver) {
+	p.clients = clients
+	for _, listener := range p.listeners {
+		p.ended.Go(func() {
+			clientio.AcceptLoop(listener, p.log, func(socket net.Conn) {
+				p.handshakes <- struct{}{}
+				p.ended.Go(func() { p.serve(socket.(*net.TCPConn)) })
 			})
 		})
 	}
 }
 
 // serve is the goroutine of one client.
-func (g *tlsGate) serve(socket *net.TCPConn) {
-	_ = socket.SetKeepAliveConfig(clientio.KeepAliveConfig(time.Duration(g.keepAlive.Load()))) // serving goes on without it if need be
-	connection := tls.Server(socket, g.config.Load())
+func (p *tlsProxy) serve(socket *net.TCPConn) {
+	// best effort
+	_ = socket.SetKeepAliveConfig(clientio.KeepAliveConfig(time.Duration(p.keepAlive.Load())))
+	connection := tls.Server(socket, p.config.Load())
 	defer connection.Close()
-	if !g.enter(connection) {
+	if !p.track(connection) {
 		return
 	}
-	defer g.leave(connection)
-	err := shakeHands(connection)
-	<-g.handshakes
+	defer p.untrack(connection)
+	err := handshake(connection)
+	<-p.handshakes
 	if err != nil {
-		g.log.Debug("client ended: TLS", "remote", socket.RemoteAddr().String(), "error", err)
+		p.log.Debug("client ended: TLS", "remote", socket.RemoteAddr().String(), "error", err)
 		return
 	}
 	inner, outer, err := clientio.SocketPair()
 	if err != nil {
-		g.log.Warn("cannot accept a client", "error", err)
+		p.log.Warn("cannot accept a client", "error", err)
 		return
 	}
 	defer inner.Close()
 	from := clientio.OriginOf(socket)
 	from.TLS = true
-	g.clients.Adopt(outer, from)
-	g.relay(connection, inner)
+	p.clients.Adopt(outer, from)
+	p.relay(connection, inner)
 }
 
-func shakeHands(connection *tls.Conn) error {
-	if err := connection.SetDeadline(time.Now().Add(handshakeTime)); err != nil {
+func handshake(connection *tls.Conn) error {
+	if err := connection.SetDeadline(time.Now().Add(handshakeTimeout)); err != nil {
 		return err
 	}
 	if err := connection.Handshake(); err != nil {
@@ -110,30 +111,31 @@ func shakeHands(connection *tls.Conn) error {
 	return connection.SetDeadline(time.Time{})
 }
 
-// relay moves bytes both ways until both have ended.
-func (g *tlsGate) relay(connection *tls.Conn, inner *net.UnixConn) {
+// relay copies in both directions until both have ended.
+func (p *tlsProxy) relay(connection *tls.Conn, inner *net.UnixConn) {
 	var input sync.WaitGroup
 	input.Go(func() {
-		_ = copyBytes(inner, connection) // an error is an end, too
+		_ = copyBytes(inner, connection) // an error also ends the input
 		_ = inner.CloseWrite()
 	})
 	if copyBytes(connection, inner) == nil && connection.CloseWrite() == nil {
-		// The client may still be sending, and is given the time to notice the end.
+		// The client may still be sending, so give it time to see the close.
 		_ = connection.SetReadDeadline(time.Now().Add(clientio.LingerTime))
 	} else {
-		_ = connection.Close() // nobody is there to be told
+		_ = connection.Close() // one side is gone
 		inner.Close()
 	}
 	input.Wait()
 }
 
 const (
-	// minRelay is the buffer of a connection that is idle, maxRelay that of one that moves a lot.
+	// minRelay is the buffer size of an idle connection, and maxRelay that of a busy one.
 	minRelay = 2 << 10
 	maxRelay = 64 << 10
 )
 
-// copyBytes copies until the end. Its buffer follows what a read finds, so that many idle connections take little.
+// copyBytes copies until EOF. It resizes its buffer to the traffic, so that idle connections use
+// little memory.
 func copyBytes(to io.Writer, from io.Reader) error {
 	buffer := make([]byte, minRelay)
 	for {
@@ -156,34 +158,35 @@ func copyBytes(to io.Writer, from io.Reader) error {
 	}
 }
 
-// enter notes a connection, unless the gate is closed.
-func (g *tlsGate) enter(connection *tls.Conn) bool {
-	g.mutex.Lock()
-	defer g.mutex.Unlock()
-	if g.open == nil {
-		<-g.handshakes
+// track registers a connection. It reports false if the proxy is closed.
+func (p *tlsProxy) track(connection *tls.Conn) bool {
+	p.mutex.Lock()
+	defer p.mutex.Unlock()
+	if p.open == nil {
+		<-p.handshakes
 		return false
 	}
-	g.open[connection] = struct{}{}
+	p.open[connection] = struct{}{}
 	return true
 }
 
-func (g *tlsGate) leave(connection *tls.Conn) {
-	g.mutex.Lock()
-	defer g.mutex.Unlock()
-	delete(g.open, connection)
+func (p *tlsProxy) untrack(connection *tls.Conn) {
+	p.mutex.Lock()
+	defer p.mutex.Unlock()
+	delete(p.open, connection)
 }
 
-// closeListeners lets nobody in any more.
-func (g *tlsGate) closeListeners() { clientio.CloseListeners(g.listeners) }
+// closeListeners stops accepting clients.
+func (p *tlsProxy) closeListeners() { clientio.CloseListeners(p.listeners) }
 
-// close ends all connections, once the loop has closed its ends of them. What they have been sent has a moment to leave.
-func (g *tlsGate) close(grace time.Duration) {
-	g.mutex.Lock()
-	for connection := range g.open {
-		_ = connection.SetDeadline(time.Now().Add(grace)) // an error means that it is closed
+// close ends all connections after the loop has closed its side. Pending output has grace to be
+// sent.
+func (p *tlsProxy) close(grace time.Duration) {
+	p.mutex.Lock()
+	for connection := range p.open {
+		_ = connection.SetDeadline(time.Now().Add(grace)) // fails only if already closed
 	}
-	g.open = nil
-	g.mutex.Unlock()
-	g.ended.Wait()
+	p.open = nil
+	p.mutex.Unlock()
+	p.ended.Wait()
 }

@@ -24,11 +24,12 @@ func TestTLS(t *testing.T) {
 		}
 		const commands = 20_000
 		go func() {
-			_, _ = io.WriteString(c.Conn, strings.Repeat(servertest.Encode("INCR", "counter"), commands)) // what is missing shows in the replies
+			// an error shows up as missing replies
+			_, _ = io.WriteString(c.Conn, strings.Repeat(servertest.Encode("INCR", "counter"), commands))
 		}()
 		for i := range commands {
 			if got := c.Text(); got != fmt.Sprint(i+1) {
-				t.Fatalf("INCR number %d is answered by %q", i+1, got)
+				t.Fatalf("INCR number %d got %q", i+1, got)
 			}
 		}
 		if list := plain.Call("CLIENT", "LIST"); !strings.Contains(list, "addr="+c.Conn.LocalAddr().String()) ||
@@ -43,7 +44,7 @@ func TestTLS(t *testing.T) {
 		b.Expect("PONG", "PING")
 		b.Send(servertest.Encode("QUIT") + strings.Repeat(servertest.Encode("PING"), 10_000))
 		if got := b.Text(); got != "OK" {
-			t.Errorf("QUIT is answered by %q", got)
+			t.Errorf("QUIT got %q", got)
 		}
 		b.ExpectEOF()
 		half := a.Dial(port, true)
@@ -52,7 +53,7 @@ func TestTLS(t *testing.T) {
 			t.Fatal(err)
 		}
 		if got := half.Text(); got != "the last words" {
-			t.Errorf("a client that will send no more is answered by %q", got)
+			t.Errorf("a client that will send no more got %q", got)
 		}
 		half.ExpectEOF()
 		c.Close()
@@ -60,7 +61,7 @@ func TestTLS(t *testing.T) {
 	})
 }
 
-// TestTLSBounds checks that clients by TLS are bounded as all others are.
+// Client limits apply to TLS clients too.
 func TestTLSBounds(t *testing.T) {
 	servertest.ForEachDriver(t, func(t *testing.T, loop string) {
 		a, ports := servertest.NewAuthority(t), servertest.FreePorts(t, 2)
@@ -69,14 +70,14 @@ func TestTLSBounds(t *testing.T) {
 		plain, slow := servertest.Dial(t, address), a.Dial(port, true)
 		slow.Expect("subscribe news 1", "SUBSCRIBE", "news")
 		if got := a.Dial(port, true).Text(); got != "ERR max number of clients reached" {
-			t.Errorf("one too many is told %q", got)
+			t.Errorf("the client beyond maxclients got %q", got)
 		}
 		plain.Expect("OK", "CONFIG", "SET", "client-output-buffer-limit", "pubsub 20mb 0 0")
 		for range 4 {
 			plain.Call("PUBLISH", "news", strings.Repeat("m", 10<<20))
 		}
 		servertest.Await(t, "the client that does not read is closed", func() bool { return connected(s) == 1 })
-		// Whoever says nothing, or nonsense, is not served, and does not keep others from it.
+		// A client that is silent or does not speak TLS does not block the others.
 		for _, words := range []string{"", "PING\r\n", servertest.Encode("PING")} {
 			c := servertest.Dial(t, fmt.Sprintf("127.0.0.1:%d", port))
 			c.Send(words)
@@ -97,7 +98,7 @@ func TestTLSVersions(t *testing.T) {
 	}
 	for _, list := range []string{" ", "TLSv1 TLSv1.3", "SSLv3 TLSv1.3"} {
 		if _, _, err := tlsVersions(list); err == nil {
-			t.Errorf("%q is taken", list)
+			t.Errorf("%q is accepted", list)
 		}
 	}
 }

@@ -6,15 +6,10 @@ package tidy
 //	go test ./internal/tidy -run TestReadability -only core/shard,README.md
 var pending = []string{
 	"ARCHITECTURE.md",
-	"internal/daemon",
-	"internal/oserror",
-	"internal/respclient",
 	"internal/server",
 	"internal/server/clientio",
 	"internal/server/config",
 	"internal/server/logging",
-	"internal/server/servertest",
-	"internal/server/wal",
 	"internal/tools",
 	"core",
 	"core/settings",

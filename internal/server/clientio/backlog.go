@@ -6,42 +6,46 @@ import (
 	"github.com/ember-cluster/ember/core"
 )
 
-// backlog judges what waits to be read by one client.
+// backlog applies backpressure and the output buffer limits to one client.
 //
-// A client that is sent more than it reads has to read first: nothing more is read from it, and the node holds its next commands. So it
-// makes nobody keep more for it than a burst. But there are clients that send all of a long pipeline before they read anything. Such a
-// one can send no more, and will not read: it would wait for ever. It is stuck when it takes nothing for a moment though there is more
-// to be read from it. Then it may go on until twice as much waits, and so on, as far as client-output-buffer-limit lets it.
+// A client that does not keep up with its replies is throttled: the driver stops reading from it
+// and the node holds back its commands, so at most one burst of replies is buffered. But some
+// clients write a whole pipeline before they read anything, and throttling them would deadlock. A
+// client counts as stuck if it reads nothing for a while although it has unread input. It may then
+// continue until its backlog has doubled, and so on up to client-output-buffer-limit.
 type backlog struct {
-	// beyondSoft says that it is beyond the soft limit, since softSince.
+	// beyondSoft is set while the backlog exceeds the soft limit, which it has since softSince.
 	beyondSoft bool
 	softSince  time.Duration
-	// overrun says that the client was given up for it.
+	// overrun is set if the client was closed for exceeding a limit.
 	overrun bool
-	// counted is what the driver's sum has of this client.
+	// counted is this client's share of the driver's total.
 	counted int
-	// credit is how much may wait before the client has to read first, if it was stuck since all had left.
+	// credit is the backlog allowed without throttling after the client was stuck. It is reset when
+	// the backlog is empty.
 	credit int
-	// waiting is how much waited when the client has last taken something, at lastTaken; patience is how long to wait from then on.
-	waiting             int
-	lastTaken, patience time.Duration
+	// waiting is the size of the backlog at lastProgress, when the client last read something.
+	waiting int
+	// stuckTimeout is how long after lastProgress the client is checked again.
+	lastProgress, stuckTimeout time.Duration
 }
 
 const (
-	// minPatience is how long a client takes nothing before it counts as stuck. If it has nothing to say either, that is looked at more
-	// and more seldom, up to maxPatience.
-	minPatience = 50 * time.Millisecond
-	maxPatience = 2 * time.Second
+	// A client is stuck after reading nothing for minStuckTimeout. If it has no input either, the
+	// checks back off to one per maxStuckTimeout.
+	minStuckTimeout = 50 * time.Millisecond
+	maxStuckTimeout = 2 * time.Second
 )
 
-// count keeps the driver's sum of what waits.
+// count updates the driver's total of queued bytes.
 func (b *backlog) count(sum *int, queued int) {
 	*sum += queued - b.counted
 	b.counted = queued
 }
 
-// mustRead reports whether the client has to read before it may go on, and when to ask whether it is stuck. blocked says that it does not
-// take everything at once, burst that the node holds its commands until what was sent has left.
+// mustRead reports whether the client must be throttled, and when to check whether it is stuck.
+// blocked means that its socket is full. burst means that the node holds back its commands until
+// the output has drained.
 func (b *backlog) mustRead(o *Options, queued int, blocked, burst bool) (must bool, again time.Duration) {
 	if !blocked {
 		b.credit, b.waiting = 0, 0
@@ -52,25 +56,26 @@ func (b *backlog) mustRead(o *Options, queued int, blocked, burst bool) (must bo
 		return false, core.Never
 	}
 	if b.waiting == 0 || queued < b.waiting {
-		b.lastTaken, b.patience = o.Clock(), minPatience
+		b.lastProgress, b.stuckTimeout = o.Clock(), minStuckTimeout
 	}
 	b.waiting = queued
-	return true, b.lastTaken + b.patience
+	return true, b.lastProgress + b.stuckTimeout
 }
 
-// relent lets a client that has to read go on if it is stuck.
-func (b *backlog) relent(now time.Duration, hasInput func() bool) {
+// creditIfStuck lets a throttled client continue if it is stuck.
+func (b *backlog) creditIfStuck(now time.Duration, hasInput func() bool) {
 	switch {
-	case now < b.lastTaken+b.patience:
+	case now < b.lastProgress+b.stuckTimeout:
 	case hasInput():
 		b.credit = 2 * b.waiting
 	default:
-		b.patience = min(2*b.patience, now-b.lastTaken+maxPatience)
+		b.stuckTimeout = min(2*b.stuckTimeout, now-b.lastProgress+maxStuckTimeout)
 	}
 }
 
-// judge reports whether the client must be given up. If not, again is when to judge next even if nothing happens.
-func (b *backlog) judge(o *Options, client core.ClientID, queued int) (overrun bool, again time.Duration) {
+// checkLimits reports whether the client has exceeded its output buffer limit. If not, again is
+// when the limit must be checked next.
+func (b *backlog) checkLimits(o *Options, client core.ClientID, queued int) (overrun bool, again time.Duration) {
 	limit := o.OutputLimits[o.Class(client)]
 	if limit.Hard > 0 && int64(queued) >= limit.Hard {
 		b.overrun = true

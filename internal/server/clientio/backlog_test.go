@@ -8,40 +8,40 @@ import (
 	"github.com/ember-cluster/ember/core/settings"
 )
 
-// TestWhoIsStuck goes through the life of a client that has more to read than it takes.
-func TestWhoIsStuck(t *testing.T) {
+// TestStuckClient follows a client that reads more slowly than it is sent replies.
+func TestStuckClient(t *testing.T) {
 	now := time.Second
 	o := Options{Clock: func() time.Duration { return now }, Throttle: 100}
 	var b backlog
 	must := func(want bool, queued int, blocked, burst bool) {
 		t.Helper()
 		if got, again := b.mustRead(&o, queued, blocked, burst); got != want || got != (again != core.Never) {
-			t.Errorf("with %d bytes it must read: %v, again at %v", queued, got, again)
+			t.Errorf("mustRead(%d bytes) = %v, again at %v", queued, got, again)
 		}
 	}
 	input := true
 	hasInput := func() bool { return input }
 	must(false, 100, true, false)
 	must(true, 101, true, false)
-	now += minPatience - 1
-	b.relent(now, hasInput)
+	now += minStuckTimeout - 1
+	b.creditIfStuck(now, hasInput)
 	must(true, 101, true, false) // not yet
-	must(true, 90, true, true)   // it has taken something, and the time begins anew
-	now += minPatience - 1
-	b.relent(now, hasInput)
+	must(true, 90, true, true)   // it has read something, so the timeout restarts
+	now += minStuckTimeout - 1
+	b.creditIfStuck(now, hasInput)
 	must(true, 90, true, true)
 	now++
 	input = false
-	b.relent(now, hasInput)
-	must(true, 90, true, true) // nothing more is to come: it can read
+	b.creditIfStuck(now, hasInput)
+	must(true, 90, true, true) // without pending input it is not stuck
 	input = true
-	now += minPatience
-	b.relent(now, hasInput)
+	now += minStuckTimeout
+	b.creditIfStuck(now, hasInput)
 	must(false, 90, true, true)
 	must(false, 180, true, true)
 	must(true, 181, true, true)
 	must(false, 0, false, true)
-	must(true, 1, true, true) // all had left, and the credit with it
+	must(true, 1, true, true) // draining the backlog reset the credit
 }
 
 func TestBacklog(t *testing.T) {
@@ -53,24 +53,24 @@ func TestBacklog(t *testing.T) {
 	o.OutputLimits[settings.PubSubOutput] = settings.OutputLimit{Hard: 100, Soft: 50, SoftSeconds: 10}
 	const listener, normal = core.ClientID(settings.PubSubOutput), core.ClientID(settings.NormalOutput)
 	var b backlog
-	judge := func(client core.ClientID, queued int, want bool) {
+	checkLimits := func(client core.ClientID, queued int, want bool) {
 		t.Helper()
-		if overrun, again := b.judge(&o, client, queued); overrun != want || overrun != b.overrun && !overrun ||
+		if overrun, again := b.checkLimits(&o, client, queued); overrun != want || overrun != b.overrun && !overrun ||
 			!overrun && b.beyondSoft != (again != core.Never) {
 			t.Errorf("%d bytes at %v: %v, again at %v", queued, now, overrun, again)
 		}
 	}
-	judge(normal, 1000, false)
-	judge(listener, 99, false)
+	checkLimits(normal, 1000, false)
+	checkLimits(listener, 99, false)
 	now += 9 * time.Second
-	judge(listener, 50, false)
-	judge(listener, 49, false) // the time begins anew
+	checkLimits(listener, 50, false)
+	checkLimits(listener, 49, false) // the timer restarts
 	now += 9 * time.Second
-	judge(listener, 99, false)
+	checkLimits(listener, 99, false)
 	now += 10 * time.Second
-	judge(listener, 99, false)
+	checkLimits(listener, 99, false)
 	now++
-	judge(listener, 50, true)
+	checkLimits(listener, 50, true)
 	b = backlog{}
-	judge(listener, 100, true)
+	checkLimits(listener, 100, true)
 }

@@ -1,7 +1,7 @@
 package clientio
 
-// bufferPool keeps the buffers that sockets are read into: a connection has one only while its input is on its way to the node,
-// so that idle connections cost none.
+// bufferPool recycles read buffers. A connection holds one only while its input is on the way to
+// the node, so idle connections hold none.
 type bufferPool struct {
 	small, large [][]byte
 	// largeOut counts the large buffers that are in use.
@@ -9,19 +9,19 @@ type bufferPool struct {
 }
 
 const (
-	// smallBuffer takes what a client without very long pipelines sends at once.
+	// smallBuffer fits one write of a client that does not use very long pipelines.
 	smallBuffer = 16 << 10
-	// largeBuffer is for those who send more than that, few system calls for a large value.
+	// largeBuffer is for clients that send more, to read large values in few system calls.
 	largeBuffer = 256 << 10
-	// maxLargeOut bounds the large buffers in use: 32 MiB. Beyond it there are small ones.
+	// maxLargeOut limits the large buffers in use to 32 MiB. Beyond that, get returns small ones.
 	maxLargeOut = 128
-	// maxSmallKept bounds the small buffers that are kept for later: 16 MiB.
+	// maxSmallKept limits the pooled small buffers to 16 MiB.
 	maxSmallKept = 1024
-	// maxLargeKept bounds the large buffers that are kept for later: 4 MiB.
+	// maxLargeKept limits the pooled large buffers to 4 MiB.
 	maxLargeKept = 16
 )
 
-// get returns a buffer, a large one if that is wanted and possible.
+// get returns a buffer. It is a large one if requested and available.
 func (p *bufferPool) get(large bool) []byte {
 	if large && p.largeOut < maxLargeOut {
 		p.largeOut++
@@ -39,7 +39,7 @@ func take(kept *[][]byte, size int) []byte {
 	return make([]byte, size)
 }
 
-// put takes a buffer back.
+// put returns a buffer to the pool.
 func (p *bufferPool) put(buffer []byte) {
 	if len(buffer) == largeBuffer {
 		p.largeOut--

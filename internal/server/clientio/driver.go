@@ -11,45 +11,47 @@ import (
 	"github.com/ember-cluster/ember/internal/server/config"
 )
 
-// Driver moves bytes between the sockets of clients and the loop. All methods but wake and adopt belong to the loop's
-// goroutine.
+// Driver moves bytes between client sockets and the event loop. Only the loop may call its methods,
+// except Wake and Adopt.
 //
-// Two designs are behind it: a goroutine for each socket (netDriver), and a loop over epoll (epollDriver).
+// netDriver uses a goroutine for each socket, and epollDriver polls on the loop's thread.
 type Driver interface {
-	// Wait returns what has happened since it last returned. It blocks until something has, or wake was called, or the
-	// clock has reached the deadline. The round is valid until the next call.
+	// Wait blocks until there are events, Wake is called or the clock reaches deadline. It returns
+	// the events since its last call, which are valid until its next call.
 	Wait(deadline time.Duration) *Events
-	// Wake makes wait return, now or the next time. It may be called from anywhere.
+	// Wake makes the current or next Wait return. Any goroutine may call it.
 	Wake()
-	// Send queues bytes for a client. They are lent until the next flush, or, if they are kept, never written to again.
+	// Send queues bytes for a client. They are borrowed until the next Flush. If kept is set, the
+	// caller never modifies them again, so the driver need not copy them.
 	Send(client core.ClientID, bytes []byte, kept bool)
-	// ReportDrained asks for the client to be among a later round's drained, once all that is queued for it has left.
+	// ReportDrained lists the client in Events.Drained once its output has drained.
 	ReportDrained(client core.ClientID)
-	// Finish closes a client once all that is queued for it has left. It is not reported as closed, and its number is not
-	// used again before the next round.
+	// Finish closes a client after its queued output is written. The client is not listed in
+	// Events.Closed, and its ID is not reused before the next Wait.
 	Finish(client core.ClientID)
-	// Flush writes what is queued, with at most one system call for each client.
+	// Flush writes the queued output, as far as the sockets accept it without blocking.
 	Flush()
-	// Adopt serves a client by a connected socket, which it takes over, as if the client had come from there to a listener. It may
-	// be called from anywhere. After Shutdown it closes the socket.
+	// Adopt takes ownership of a connected socket and serves it as a client from the given origin.
+	// Any goroutine may call it. After Shutdown it closes the socket.
 	Adopt(socket int, from Origin)
-	// Abort closes a client at once, and gives up what is queued for it. The rest is as with finish.
+	// Abort is like Finish but discards the queued output.
 	Abort(client core.ClientID)
-	// Queued returns how many bytes have been sent to a client and have not left, unread the sum for all clients.
+	// Queued returns the number of unwritten bytes for a client.
 	Queued(client core.ClientID) int
+	// TotalQueued returns the sum of Queued over all clients.
 	TotalQueued() int
-	// Configure changes the options: all but the clock and the class.
+	// Configure changes all options except Clock and Class.
 	Configure(options Options)
-	// Rejected returns how many clients were told that there are too many.
+	// Rejected returns the number of clients rejected because of maxclients.
 	Rejected() uint64
 	// OpenSockets returns the number of connections that count toward maxclients.
 	OpenSockets() int
-	// Shutdown stops listening, waits for what is queued, though not beyond the grace, and closes all clients.
+	// Shutdown stops listening, waits up to grace for queued output, and closes all clients.
 	Shutdown(grace time.Duration)
 }
 
-// Events is what has happened to the connections of clients. It is to be taken in the order of the fields: the input of a
-// client comes after its opening and before its closing.
+// Events holds the client events of one loop iteration. They must be handled in field order, so
+// that a client's input follows its opening and precedes its closing.
 type Events struct {
 	Opened  []core.ClientOpened
 	Drained []core.ClientID
@@ -57,7 +59,7 @@ type Events struct {
 	Closed  []core.ClientClosed
 }
 
-// Origin is where a client has come from: two ends of a connection, or the path of a Unix socket.
+// Origin describes a client's connection: its two addresses, or the path of a Unix socket.
 type Origin struct {
 	remote, local netip.AddrPort
 	Path          string
@@ -67,7 +69,7 @@ type Origin struct {
 	Trusted bool
 }
 
-// opened is what the node is told of a client.
+// opened returns the event that announces the client to the node.
 func (o *Origin) opened(client core.ClientID) core.ClientOpened {
 	return core.ClientOpened{Client: client, Remote: o.remote, Local: o.local, Path: o.Path, TLS: o.TLS, Trusted: o.Trusted}
 }
@@ -93,45 +95,46 @@ func (r *Events) reset() {
 	r.Batch.Inputs = r.Batch.Inputs[:0]
 }
 
-// Options are what a Driver needs to know.
+// Options configure a Driver.
 type Options struct {
-	// MaxClients bounds the connections; the next one is told so and closed.
+	// MaxClients limits the connections. Further clients get an error and are closed.
 	MaxClients int
-	// IdleTimeout is how long a client may be silent before it is closed. 0: for ever.
+	// IdleTimeout is how long a client may be idle before it is closed. 0 is no limit.
 	IdleTimeout time.Duration
-	// LocalOnly refuses clients of other hosts (protected-mode).
+	// LocalOnly rejects clients from other hosts (protected-mode).
 	LocalOnly bool
-	// KeepAlive is the silence after which a client is asked whether it is still there. 0: never. Connections that are there
-	// already keep theirs.
+	// KeepAlive is the idle time before TCP keepalive probes. 0 disables them. A change affects
+	// only new connections.
 	KeepAlive time.Duration
-	// OutputLimits bound what waits to be read by a client.
+	// OutputLimits is client-output-buffer-limit.
 	OutputLimits settings.OutputLimits
-	// Throttle is how many bytes may wait to be read by a client before no more is read from it, unless it is stuck: see backlog.
+	// Throttle is the backlog, in bytes, above which the driver stops reading from a client that is
+	// not stuck. See backlog.
 	Throttle int
-	// Class returns which of the limits counts for a client.
+	// Class returns which of OutputLimits applies to a client.
 	Class func(core.ClientID) settings.OutputClass
 	// Clock is the node's monotonic clock.
 	Clock func() time.Duration
 }
 
-// DefaultThrottle lets a client that reads be busy with one large reply while the next one is made.
+// DefaultThrottle lets a client read one large reply while the node produces the next.
 const DefaultThrottle = 1 << 20
 
-// idleChecks is in how many parts the time is divided for which a client may be idle: it is closed late by one at most.
+// idleChecks is the number of checks per IdleTimeout. A client is closed at most one check late.
 const idleChecks = 16
 
-// changed returns the options with others in their place, but for what does not change.
-func (o *Options) changed(others Options) Options {
-	others.Class, others.Clock = o.Class, o.Clock
-	return others
+// changed returns updated with the Class and Clock of o, which never change.
+func (o *Options) changed(updated Options) Options {
+	updated.Class, updated.Clock = o.Class, o.Clock
+	return updated
 }
 
-// mayIdle reports whether a client may be silent for any time: it listens, and others speak.
+// mayIdle reports whether a client is exempt from IdleTimeout, as subscribers are.
 func (o *Options) mayIdle(client core.ClientID) bool {
 	return o.Class(client) == settings.PubSubOutput
 }
 
-// What a client is told that may not stay, as Redis tells it.
+// Error replies for rejected connections, modelled on Redis's.
 const (
 	tooManyClients = "-ERR max number of clients reached\r\n"
 	protectedMode  = "-DENIED Ember is running in protected mode because no password and no bind address are set. In this mode " +
@@ -139,8 +142,8 @@ const (
 		"the addresses to listen on with bind, or, if no stranger can reach this port, set protected-mode no.\r\n"
 )
 
-// refusal returns what a client that connects is told instead of being served, or nothing. One that comes by a Unix socket has
-// no address.
+// refusal returns the error reply for a new connection, or "" if it is accepted. A connection over
+// a Unix socket has no remote address.
 func (o *Options) refusal(from *Origin, connected int) string {
 	switch remote := from.remote.Addr(); {
 	case from.Trusted:
@@ -152,7 +155,7 @@ func (o *Options) refusal(from *Origin, connected int) string {
 	return ""
 }
 
-// New serves the clients that connect to the listeners, which it takes over.
+// New returns a driver that takes ownership of the listeners and serves their clients.
 func New(kind config.LoopKind, listeners []net.Listener, options Options, log *slog.Logger) (Driver, error) {
 	if kind == config.LoopEpoll {
 		return newEpollDriver(listeners, options, log)

@@ -16,7 +16,7 @@ import (
 	"github.com/ember-cluster/ember/internal/server/servertest"
 )
 
-// driverHarness is a client driver whose loop is the test.
+// driverHarness lets a test act as the event loop of a driver.
 type driverHarness struct {
 	Driver
 	t       *testing.T
@@ -45,8 +45,8 @@ func newDriverHarness(t *testing.T, loop string) *driverHarness {
 	return &driverHarness{d, t, address, options}
 }
 
-// rounds takes rounds until one is as it should be.
-func (h *driverHarness) rounds(ready func(*Events) bool) {
+// waitUntil calls Wait until ready accepts the events.
+func (h *driverHarness) waitUntil(ready func(*Events) bool) {
 	for !ready(h.Wait(core.Never)) {
 		continue
 	}
@@ -57,7 +57,7 @@ func (h *driverHarness) connect() (*servertest.Client, core.ClientID) {
 	h.t.Helper()
 	c := servertest.Dial(h.t, h.address)
 	var id core.ClientID
-	h.rounds(func(r *Events) bool {
+	h.waitUntil(func(r *Events) bool {
 		for _, opened := range r.Opened {
 			id = opened.Client
 			if opened.Remote.String() != c.Conn.LocalAddr().String() || opened.Local.String() != h.address {
@@ -69,47 +69,47 @@ func (h *driverHarness) connect() (*servertest.Client, core.ClientID) {
 	return c, id
 }
 
-// sendLent sends bytes that are overwritten after the flush, as the node's are.
-func (h *driverHarness) sendLent(id core.ClientID, parts ...[]byte) {
-	var lent [][]byte
+// sendBorrowed sends bytes and overwrites them after the flush, as the node does.
+func (h *driverHarness) sendBorrowed(id core.ClientID, parts ...[]byte) {
+	var borrowed [][]byte
 	for _, part := range parts {
-		lent = append(lent, bytes.Clone(part))
-		h.Send(id, lent[len(lent)-1], false)
+		borrowed = append(borrowed, bytes.Clone(part))
+		h.Send(id, borrowed[len(borrowed)-1], false)
 	}
 	h.Flush()
-	for _, part := range lent {
+	for _, part := range borrowed {
 		clear(part)
 	}
 }
 
-// TestOutputKeepsOrder sends in all ways at once: lent, joined, left to a writer, and queued behind one.
+// Output stays in order whether it is borrowed, joined, given to a writer or queued after one.
 func TestOutputKeepsOrder(t *testing.T) {
 	servertest.ForEachDriver(t, func(t *testing.T, loop string) {
 		h := newDriverHarness(t, loop)
 		c, id := h.connect()
-		h.sendLent(id, []byte("one,"), []byte("two,"), []byte("three;"))
+		h.sendBorrowed(id, []byte("one,"), []byte("two,"), []byte("three;"))
 		large := bytes.Repeat([]byte("0123456789abcdef"), 1<<20)
-		h.sendLent(id, large)
+		h.sendBorrowed(id, large)
 		h.Send(id, large, true)
-		h.sendLent(id, large)
-		h.sendLent(id, []byte("more,"), []byte("and more."))
+		h.sendBorrowed(id, large)
+		h.sendBorrowed(id, []byte("more,"), []byte("and more."))
 		h.ReportDrained(id)
 		h.Flush()
 		want := slices.Concat([]byte("one,two,three;"), large, large, large, []byte("more,and more."))
 		read := make(chan []byte)
 		go func() {
 			got := make([]byte, len(want))
-			_, _ = io.ReadFull(c.Conn, got) // what is missing shows in the comparison
+			_, _ = io.ReadFull(c.Conn, got) // an error shows up in the comparison
 			read <- got
 		}()
-		h.rounds(func(r *Events) bool { return slices.Contains(r.Drained, id) })
+		h.waitUntil(func(r *Events) bool { return slices.Contains(r.Drained, id) })
 		if !bytes.Equal(<-read, want) {
-			t.Error("the bytes do not arrive as they were sent")
+			t.Error("the received bytes differ from those sent")
 		}
 	})
 }
 
-// TestDrainedAtOnce reports a client whose socket takes everything.
+// A client whose socket accepts everything is reported as drained in the next iteration.
 func TestDrainedAtOnce(t *testing.T) {
 	servertest.ForEachDriver(t, func(t *testing.T, loop string) {
 		h := newDriverHarness(t, loop)
@@ -123,7 +123,7 @@ func TestDrainedAtOnce(t *testing.T) {
 	})
 }
 
-// TestHalfClosedClientGetsItsReplies has a client that says that it will send no more, and takes its time to read.
+// A client that closes its write side and reads slowly still gets all its replies.
 func TestHalfClosedClientGetsItsReplies(t *testing.T) {
 	servertest.ForEachDriver(t, func(t *testing.T, loop string) {
 		h := newDriverHarness(t, loop)
@@ -134,10 +134,10 @@ func TestHalfClosedClientGetsItsReplies(t *testing.T) {
 		}
 		reply := bytes.Repeat([]byte("0123456789abcdef"), 1<<20)
 		var input []byte
-		h.rounds(func(r *Events) bool {
+		h.waitUntil(func(r *Events) bool {
 			for _, in := range r.Batch.Inputs {
 				input = append(input, in.Bytes...)
-				h.sendLent(in.Client, reply)
+				h.sendBorrowed(in.Client, reply)
 			}
 			return slices.Contains(r.Closed, core.ClientClosed{Client: id})
 		})
@@ -146,7 +146,7 @@ func TestHalfClosedClientGetsItsReplies(t *testing.T) {
 		}
 		read := make(chan []byte)
 		go func() {
-			got, _ := io.ReadAll(c.Conn) // what is missing shows in the comparison
+			got, _ := io.ReadAll(c.Conn) // an error shows up in the comparison
 			read <- got
 		}()
 		var got []byte
@@ -163,8 +163,8 @@ func TestHalfClosedClientGetsItsReplies(t *testing.T) {
 	})
 }
 
-// TestNumbersAreReusedAfterTheirEnd checks that the number of a client that is going is nobody else's yet.
-func TestNumbersAreReusedAfterTheirEnd(t *testing.T) {
+// A client ID is reused only after its connection has ended.
+func TestClientIDsAreReusedAfterClose(t *testing.T) {
 	servertest.ForEachDriver(t, func(t *testing.T, loop string) {
 		h := newDriverHarness(t, loop)
 		first, a := h.connect()
@@ -173,7 +173,7 @@ func TestNumbersAreReusedAfterTheirEnd(t *testing.T) {
 			t.Fatalf("two clients are both %d", a)
 		}
 		first.Close()
-		h.rounds(func(r *Events) bool { return slices.Contains(r.Closed, core.ClientClosed{Client: a}) })
+		h.waitUntil(func(r *Events) bool { return slices.Contains(r.Closed, core.ClientClosed{Client: a}) })
 		third, c := h.connect()
 		if c != a {
 			t.Errorf("the third client is %d, not %d", c, a)
@@ -183,7 +183,7 @@ func TestNumbersAreReusedAfterTheirEnd(t *testing.T) {
 		h.Flush()
 		got, err := io.ReadAll(third.Conn)
 		if string(got) != "bye" || err != nil {
-			t.Errorf("a client that is finished reads %q, %v", got, err)
+			t.Errorf("after Finish the client reads %q, %v", got, err)
 		}
 	})
 }
@@ -195,17 +195,17 @@ func TestAlarm(t *testing.T) {
 	began := time.Now()
 	now := func() time.Duration { return time.Since(began) }
 	if a.set(now(), now()) {
-		t.Error("a deadline that has come is waited for")
+		t.Error("set waits for a past deadline")
 	}
 	if !a.set(now()+time.Hour, now()) || !a.set(now()+time.Millisecond, now()) {
-		t.Error("a deadline in the future is not waited for")
+		t.Error("set does not wait for a future deadline")
 	}
-	<-rang // for the nearer one
+	<-rang // for the earlier deadline
 	if !a.set(core.Never, now()) {
-		t.Error("no deadline is not waited for")
+		t.Error("set does not wait for core.Never")
 	}
 	if !a.set(now()+time.Millisecond, now()) {
-		t.Error("a deadline in the future is not waited for")
+		t.Error("set does not wait for a future deadline")
 	}
 	<-rang
 }
@@ -226,7 +226,7 @@ func TestBufferPool(t *testing.T) {
 		t.Errorf("%d large buffers are kept, %d in use", len(p.large), p.largeOut)
 	}
 	if len(p.get(true)) != largeBuffer {
-		t.Error("a large buffer that was given back is not given out")
+		t.Error("get returns no large buffer after put")
 	}
 }
 
@@ -234,11 +234,11 @@ func TestRefusals(t *testing.T) {
 	o := Options{LocalOnly: true, MaxClients: 1}
 	for remote, want := range map[string]string{"10.0.0.1": protectedMode, "::ffff:127.0.0.1": "", "::1": "", "fe80::1": protectedMode} {
 		if got := o.refusal(&Origin{remote: netip.AddrPortFrom(netip.MustParseAddr(remote), 1)}, 0); got != want {
-			t.Errorf("%s is told %q", remote, got)
+			t.Errorf("%s got %q", remote, got)
 		}
 	}
 	if got := o.refusal(&Origin{remote: netip.AddrPortFrom(netip.MustParseAddr("::1"), 1)}, 1); got != tooManyClients {
-		t.Errorf("one too many is told %q", got)
+		t.Errorf("the client beyond maxclients got %q", got)
 	}
 }
 

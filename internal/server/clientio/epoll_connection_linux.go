@@ -8,40 +8,43 @@ import (
 	"github.com/ember-cluster/ember/core"
 )
 
-// epollConnection is the connection of one client.
+// epollConnection is the connection of one client. Its states are:
 //
-//	         leave (end of input, error, idle, lost)        nothing queued             the client's end, or LingerTime
-//	known ──────────────► leaving ── end of round ─► finishing ──────────────► lingering ──────────────► closed
-//	  └──────────────── finish (the node's wish) ───────▲   └── nobody to talk to, or lastReplyTime ────────▲
+//	active ──► leaving ──► finishing ──► lingering ──► closed
+//
+// EOF, an error or the idle timeout makes it leaving until the end of the iteration. Finish makes
+// it finishing directly. It lingers once its output is written, and closes when the client does or
+// after LingerTime. It skips lingering if the client is gone or lastReplyTimeout has passed.
 type epollConnection struct {
 	socket int
-	// id is how the node calls the connection, and the poller too. It is somebody else's only after the connection is closed.
+	// id identifies the connection to the node and the poller. It is reused only after close.
 	id   core.ClientID
 	from Origin
 
-	// readable says that there may be something to read; hungUp that nothing will follow it, so that reading has to go
-	// on to the end: no further edge will tell.
+	// readable is set if there may be input. hungUp is set if no more will arrive, so the driver
+	// must read to EOF without waiting for another edge.
 	readable, hungUp bool
-	// inLine says that the connection is in the driver's line.
-	inLine bool
-	// ended says that the client will send nothing more.
+	// inReadQueue is set while the connection is in the driver's readQueue.
+	inReadQueue bool
+	// ended is set after EOF or a read error.
 	ended bool
-	// active is when something was last read or written, if the driver closes idle clients.
+	// active is the time of the last read or write. It is accurate only with an idle timeout.
 	active time.Duration
 
 	epollOutput
 
-	// leaving says that the node is being told that the connection is closed; finishing that the node has closed it or knows
-	// it closed, so that it is to be closed once nothing is queued; lingering that it waits for the client's own close.
+	// These flags encode the state. While leaving, the close is being reported to the node. While
+	// finishing, the node is done with the connection. While lingering, the driver waits for the
+	// client to close.
 	leaving, finishing, lingering, closed bool
-	// until is when a departing connection is closed. 0 if it is not departing.
+	// until is the deadline for closing the connection, or 0 if there is none.
 	until time.Duration
 }
 
-// known reports whether the connection is one that the node has been told of, and neither side has closed.
+// known reports whether the node still regards the connection as open.
 func (c *epollConnection) known() bool { return !c.finishing && !c.closed }
 
-// open gives a socket its number, and tells the node of it.
+// open assigns a client ID to a socket and reports it to the node.
 func (d *epollDriver) open(socket int, from Origin) error {
 	id := core.ClientID(len(d.connections))
 	if n := len(d.free); n > 0 {
@@ -57,53 +60,53 @@ func (d *epollDriver) open(socket int, from Origin) error {
 	}
 	d.connections[id] = &epollConnection{socket: socket, id: id, from: from, active: d.now}
 	d.connected += from.weight()
-	d.round.Opened = append(d.round.Opened, from.opened(id))
+	d.events.Opened = append(d.events.Opened, from.opened(id))
 	return nil
 }
 
-// enqueue puts a connection into the line, if it may read.
+// enqueue adds an open connection to the read queue.
 func (d *epollDriver) enqueue(c *epollConnection) {
-	if !c.inLine && !c.closed {
-		c.inLine = true
-		d.line = append(d.line, c)
+	if !c.inReadQueue && !c.closed {
+		c.inReadQueue = true
+		d.readQueue = append(d.readQueue, c)
 	}
 }
 
-// read reads from each connection in the line once, as long as there is space.
+// read reads once from each queued connection, until the iteration's buffer is full.
 func (d *epollDriver) read() {
-	space, waiting := d.space, len(d.line)
+	space, waiting := d.space, len(d.readQueue)
 	served := 0
 	for served < waiting && len(space) >= minSpace {
-		c := d.line[served]
+		c := d.readQueue[served]
 		served++
-		c.inLine = false
+		c.inReadQueue = false
 		space = space[d.readOne(c, space[:min(len(space), maxRead)]):]
 	}
-	rest := copy(d.line, d.line[served:])
-	clear(d.line[rest:])
-	d.line = d.line[:rest]
+	rest := copy(d.readQueue, d.readQueue[served:])
+	clear(d.readQueue[rest:])
+	d.readQueue = d.readQueue[:rest]
 }
 
-// readOne reads once from a connection, and returns how many bytes of the buffer the round needs.
+// readOne reads once from a connection and returns how many bytes of buffer it used.
 func (d *epollDriver) readOne(c *epollConnection, buffer []byte) int {
 	if c.closed || c.slowed || c.finishing && !c.lingering {
-		return 0 // settle puts it into the line again when its time has come
+		return 0 // afterOutput enqueues it again when it may read
 	}
 	n, state := receive(c.socket, buffer)
 	if state == socketReady && n < len(buffer) && c.hungUp {
-		// The end is next. It has to be known in this round: the replies may block the reading in the next one.
+		// EOF comes next. Read it now, because the replies may throttle the next iteration.
 		var more int
 		more, state = receive(c.socket, buffer[n:])
 		n += more
 	}
-	// A read that does not fill the buffer has taken all there was. What comes now is a new edge.
+	// A short read has drained the socket, so further input causes a new edge.
 	c.readable = state == socketReady && (n == len(buffer) || c.hungUp)
 	if c.readable {
 		d.enqueue(c)
 	}
 	if n > 0 && c.known() && !c.leaving {
 		c.active = d.now
-		d.round.Batch.Inputs = append(d.round.Batch.Inputs, core.ClientInput{Client: c.id, Bytes: buffer[:n]})
+		d.events.Batch.Inputs = append(d.events.Batch.Inputs, core.ClientInput{Client: c.id, Bytes: buffer[:n]})
 	} else {
 		n = 0
 	}
@@ -113,7 +116,7 @@ func (d *epollDriver) readOne(c *epollConnection, buffer []byte) int {
 	return n
 }
 
-// endInput notes that the client will send nothing more.
+// endInput handles EOF or a read error.
 func (d *epollDriver) endInput(c *epollConnection) {
 	c.ended = true
 	if c.lingering {
@@ -123,38 +126,39 @@ func (d *epollDriver) endInput(c *epollConnection) {
 	d.leave(c)
 }
 
-// release closes a connection that nothing is queued for. If the client may still be sending it is given the time to notice:
-// closing a socket with unread input resets the connection, and the client could lose the reply that tells why.
+// release closes a connection whose output is written. If the client may still be sending, it
+// lingers first, because closing a socket with unread input resets the connection and the client
+// could lose the last reply.
 func (d *epollDriver) release(c *epollConnection) {
 	if c.ended || c.broken {
 		d.close(c)
 		return
 	}
 	c.lingering, c.slowed = true, false
-	_ = unix.Shutdown(c.socket, unix.SHUT_WR) // an error means that there is nothing to linger for, which shows when reading
-	d.depart(c, LingerTime)
+	_ = unix.Shutdown(c.socket, unix.SHUT_WR) // any error also shows up in the next read
+	d.closeAfter(c, LingerTime)
 	d.enqueue(c)
 }
 
-// depart sees to it that the connection is closed after that time.
-func (d *epollDriver) depart(c *epollConnection, after time.Duration) {
+// closeAfter sets the deadline for closing the connection.
+func (d *epollDriver) closeAfter(c *epollConnection, after time.Duration) {
 	if c.until == 0 {
-		d.departing = append(d.departing, c)
+		d.closing = append(d.closing, c)
 	}
 	c.until = d.options.Clock() + after
 	d.checkAt(c.until)
 }
 
-// close ends a connection at once.
+// close closes a connection immediately.
 func (d *epollDriver) close(c *epollConnection) {
 	if c.closed {
 		return
 	}
-	_ = unix.Close(c.socket) // whatever is lost by this was given up before
+	_ = unix.Close(c.socket) // unwritten output is already abandoned
 	c.closed = true
 	d.unblock(c)
 	c.drop()
-	c.count(&d.unreadBytes, 0)
+	c.count(&d.totalQueued, 0)
 	d.connections[c.id] = nil
 	d.free = append(d.free, c.id)
 	d.connected -= c.from.weight()

@@ -13,80 +13,84 @@ import (
 	"github.com/ember-cluster/ember/core"
 )
 
-// epollDriver is a Driver without goroutines: the loop itself waits for all sockets at once, and reads, executes and
-// writes in its own thread. Handing bytes to another thread would cost more than executing what they say.
+// epollDriver is a Driver without goroutines. The event loop polls all sockets, and reads, executes
+// and writes on its own thread, because handing bytes to another thread would cost more than
+// executing the commands.
 //
-// A round waits once (poller), reads each ready connection once into one common space, one input behind the other, and
-// writes once to each connection that was sent something. Sockets are watched edge-triggered for input and output for all
-// their life: after the start no system call says what to watch for. So the driver remembers what a socket has told once:
-// a connection that may have more to read waits in the line, and one that has not taken all its output is blocked
-// until the socket says that it has room.
+// Each iteration polls once, reads each ready connection once into a shared buffer, and writes once
+// to each connection that has output. Sockets are registered once, edge-triggered for both input
+// and output, which avoids further epoll_ctl calls. So the driver must remember their state: a
+// connection that may have more input waits in readQueue, and one with a full socket is blocked
+// until the next EPOLLOUT.
 //
-// The line and the space make the rounds fair. Who has more to read than one read gives goes back to the end of the line, and
-// when the space is full the others begin the next round. So whoever is ready is read from before anyone else is
-// for the second time, and a round has a bounded number of bytes, and thereby of commands, whoever sends them.
+// The queue and the buffer make iterations fair. A connection with more input than one read returns
+// goes to the back of the queue. When the buffer is full, the remaining connections go first in the
+// next iteration. So every ready client is read once before any is read twice, and the bytes, and
+// therefore the commands, of one iteration are bounded.
 type epollDriver struct {
 	options   Options
 	log       *slog.Logger
 	poll      *poller
 	listeners []*epollListener
 
-	round Events
-	// space holds the input of the round.
+	events Events
+	// space holds the input of the current iteration.
 	space []byte
-	// connections are the open ones by their numbers; free are the numbers below len(connections) that nobody has.
+	// connections holds the open connections by ID.
 	connections []*epollConnection
-	free        []core.ClientID
-	// connected counts the open sockets, also those that are being closed; turnedAway the clients that were too many.
-	connected  int
-	turnedAway uint64
-	// line are the connections that may have something to read, each once, the longest waiting first.
-	line []*epollConnection
-	// dirty are the connections that something was sent to since the last flush.
+	// free lists the unused IDs below len(connections).
+	free []core.ClientID
+	// connected counts the open sockets, including those being closed.
+	connected int
+	// rejected counts the clients rejected because of maxclients.
+	rejected uint64
+	// readQueue lists the connections that may have input, each once, longest waiting first.
+	readQueue []*epollConnection
+	// dirty lists the connections with new output since the last Flush.
 	dirty []*epollConnection
-	// drained and lost are for the next round: the connections of which that was asked and that have nothing queued, and
-	// those that could not be written to or went over the bound.
+	// drained lists the connections to report in the next Events.Drained.
 	drained []*epollConnection
-	lost    []*epollConnection
-	// unfinished are those that may take more than was written to them in the last round.
+	// lost lists those that failed a write or exceeded a limit, for the next Events.Closed.
+	lost []*epollConnection
+	// unfinished lists the connections whose last write stopped at maxWrite.
 	unfinished []*epollConnection
-	// leaving are those that the node has been told are closed, to be let go after this round.
+	// leaving lists the connections in the current Events.Closed, to release after this iteration.
 	leaving []*epollConnection
-	// departing are those that have until some time to take their last replies, or to end the conversation.
-	departing []*epollConnection
-	// blocked counts the connections that have not taken all their output; unreadBytes is how much that is, of all connections.
-	blocked, unreadBytes int
-	// nextCheck is when checkTimes has something to do, or core.Never.
+	// closing lists the connections that have a deadline for closing.
+	closing []*epollConnection
+	// blocked counts the connections with unwritten output, and totalQueued the unwritten bytes.
+	blocked, totalQueued int
+	// nextCheck is when checkTimeouts must run next, or core.Never.
 	nextCheck time.Duration
-	// now is the node's clock at the begin of the round, if anything depends on it.
+	// now is the time at the start of the iteration. It is updated only while a check is scheduled.
 	now time.Duration
 
-	// mutex guards adopted, the sockets that were handed over since the last round.
+	// mutex guards adopted, the sockets passed to Adopt since the last iteration.
 	mutex   sync.Mutex
 	adopted []adoptedSocket
 	// closed, also guarded by mutex, is set when Shutdown is about to close the poller.
 	closed bool
 }
 
-// adoptedSocket is a connected socket that comes from no listener.
+// adoptedSocket is a socket passed to Adopt.
 type adoptedSocket struct {
 	socket int
 	from   Origin
 }
 
 const (
-	// maxRead is how much of one connection's input a round takes: few system calls for a large value, little delay
-	// for the others from a long pipeline.
+	// maxRead limits one connection's input per iteration. It balances the system calls for a large
+	// value against the delay that a long pipeline causes other clients.
 	maxRead = 64 << 10
-	// roundSpace is how much input a round takes.
-	roundSpace = 256 << 10
-	// minSpace is the least space into which it is worth while to read.
+	// iterationSpace limits the total input per iteration.
+	iterationSpace = 256 << 10
+	// minSpace is the smallest remaining space that is worth a read.
 	minSpace = 16 << 10
 )
 
-// newEpollDriver serves the clients that connect to the listeners, which it takes over, also when it fails.
+// newEpollDriver takes ownership of the listeners, even if it fails.
 func newEpollDriver(listeners []net.Listener, options Options, log *slog.Logger) (Driver, error) {
-	d := &epollDriver{options: options, log: log, space: make([]byte, roundSpace), nextCheck: core.Never}
+	d := &epollDriver{options: options, log: log, space: make([]byte, iterationSpace), nextCheck: core.Never}
 	var err error
 	if d.poll, err = newPoller(); err != nil {
 		CloseListeners(listeners)
@@ -116,20 +120,20 @@ func (d *epollDriver) Wake() { d.poll.wake() }
 
 // Wait implements Driver.
 func (d *epollDriver) Wait(deadline time.Duration) *Events {
-	d.endRound()
-	events := d.poll.wait(d.patience(deadline))
+	d.endIteration()
+	events := d.poll.wait(d.pollTimeout(deadline))
 	if d.timed() {
 		d.now = d.options.Clock()
 	}
 	for i := range events {
-		d.notice(&events[i])
+		d.dispatch(&events[i])
 	}
-	d.writeOn()
+	d.resumeWrites()
 	d.takeAdopted()
-	d.checkTimes()
+	d.checkTimeouts()
 	d.read()
-	d.beginRound()
-	return &d.round
+	d.beginIteration()
+	return &d.events
 }
 
 // Adopt implements Driver.
@@ -150,7 +154,7 @@ func (d *epollDriver) takeAdopted() {
 	d.adopted = nil
 	d.mutex.Unlock()
 	for _, a := range adopted {
-		d.welcome(a.socket, a.from)
+		d.admit(a.socket, a.from)
 	}
 }
 
@@ -164,14 +168,14 @@ func (d *epollDriver) Configure(options Options) {
 }
 
 // Rejected implements Driver.
-func (d *epollDriver) Rejected() uint64 { return d.turnedAway }
+func (d *epollDriver) Rejected() uint64 { return d.rejected }
 
-// timed reports whether anything depends on the clock.
+// timed reports whether a timeout check is scheduled.
 func (d *epollDriver) timed() bool { return d.nextCheck != core.Never }
 
-// patience is how long the poller may wait.
-func (d *epollDriver) patience(deadline time.Duration) time.Duration {
-	if len(d.line)+len(d.drained)+len(d.lost)+len(d.unfinished) > 0 {
+// pollTimeout returns how long the poller may block.
+func (d *epollDriver) pollTimeout(deadline time.Duration) time.Duration {
+	if len(d.readQueue)+len(d.drained)+len(d.lost)+len(d.unfinished) > 0 {
 		return 0
 	}
 	if deadline = min(deadline, d.nextCheck); deadline == core.Never {
@@ -180,8 +184,8 @@ func (d *epollDriver) patience(deadline time.Duration) time.Duration {
 	return max(deadline-d.options.Clock(), 0)
 }
 
-// notice takes down what the poller has seen.
-func (d *epollDriver) notice(event *unix.EpollEvent) {
+// dispatch handles one epoll event.
+func (d *epollDriver) dispatch(event *unix.EpollEvent) {
 	switch event.Pad {
 	case watchedClient:
 		if c := d.connections[event.Fd]; c != nil {
@@ -192,7 +196,7 @@ func (d *epollDriver) notice(event *unix.EpollEvent) {
 	}
 }
 
-// ready goes on with a connection whose socket has become readable or writable, or has failed.
+// ready handles a socket that has become readable or writable, or has failed.
 func (d *epollDriver) ready(c *epollConnection, events uint32) {
 	const failed = unix.EPOLLHUP | unix.EPOLLERR
 	if events&(unix.EPOLLIN|unix.EPOLLRDHUP|failed) != 0 {
@@ -202,27 +206,27 @@ func (d *epollDriver) ready(c *epollConnection, events uint32) {
 	}
 	if c.blocked && events&(unix.EPOLLOUT|failed) != 0 {
 		d.write(c)
-		d.settle(c)
+		d.afterOutput(c)
 	}
 }
 
-// writeOn goes on with those that may take more.
-func (d *epollDriver) writeOn() {
+// resumeWrites continues the writes that stopped at maxWrite.
+func (d *epollDriver) resumeWrites() {
 	unfinished := d.unfinished
 	d.unfinished = nil
 	for _, c := range unfinished {
 		if c.blocked {
 			d.write(c)
-			d.settle(c)
+			d.afterOutput(c)
 		}
 	}
 }
 
-// beginRound adds to the round what is known from the last one.
-func (d *epollDriver) beginRound() {
+// beginIteration adds the events left over from the previous iteration.
+func (d *epollDriver) beginIteration() {
 	for _, c := range d.drained {
 		if c.known() {
-			d.round.Drained = append(d.round.Drained, c.id)
+			d.events.Drained = append(d.events.Drained, c.id)
 		}
 	}
 	clear(d.drained)
@@ -234,22 +238,22 @@ func (d *epollDriver) beginRound() {
 	d.lost = d.lost[:0]
 }
 
-// endRound lets go the connections that the node has been told are closed.
-func (d *epollDriver) endRound() {
+// endIteration releases the connections that were reported as closed.
+func (d *epollDriver) endIteration() {
 	for _, c := range d.leaving {
 		c.finishing = true
-		d.settle(c)
+		d.afterOutput(c)
 	}
 	clear(d.leaving)
 	d.leaving = d.leaving[:0]
-	d.round.reset()
+	d.events.reset()
 }
 
-// leave tells the node that a connection is closed. It can still be sent replies to its input in this round.
+// leave reports a connection as closed. The node can still reply to it in this iteration.
 func (d *epollDriver) leave(c *epollConnection) {
 	if c.known() && !c.leaving {
 		c.leaving = true
-		d.round.Closed = append(d.round.Closed, core.ClientClosed{Client: c.id, Overrun: c.overrun})
+		d.events.Closed = append(d.events.Closed, core.ClientClosed{Client: c.id, Overrun: c.overrun})
 		d.leaving = append(d.leaving, c)
 	}
 }
@@ -273,26 +277,26 @@ func (d *epollDriver) Shutdown(grace time.Duration) {
 	d.poll.close()
 }
 
-// closeListeners ends the accepting of clients.
 func (d *epollDriver) closeListeners() {
 	for _, l := range d.listeners {
 		l.close()
 	}
 }
 
-// checkTimes closes those whose time is over. It is called each round, and looks at the connections when something is due.
-func (d *epollDriver) checkTimes() {
+// checkTimeouts enforces all deadlines. It is called in every iteration, but scans the connections
+// only when a check is due.
+func (d *epollDriver) checkTimeouts() {
 	if d.nextCheck > d.now {
 		return
 	}
 	d.nextCheck = core.Never
 	d.resumeAccepting()
-	d.departing = slices.DeleteFunc(d.departing, func(c *epollConnection) bool {
+	d.closing = slices.DeleteFunc(d.closing, func(c *epollConnection) bool {
 		if !c.closed && c.until <= d.now {
 			d.close(c)
 		}
 		if !c.closed {
-			d.checkAt(max(c.until, d.now+departurePause))
+			d.checkAt(max(c.until, d.now+closingCheckInterval))
 		}
 		return c.closed
 	})
@@ -306,11 +310,11 @@ func (d *epollDriver) checkTimes() {
 	}
 }
 
-// checkClient closes a client that has been silent, or behind with reading, for too long.
+// checkClient closes a client that has been idle or over the soft limit for too long.
 func (d *epollDriver) checkClient(c *epollConnection) {
 	if c.beyondSoft || c.slowed {
-		c.relent(d.now, func() bool { return hasInput(uintptr(c.socket)) })
-		d.settle(c)
+		c.creditIfStuck(d.now, func() bool { return hasInput(uintptr(c.socket)) })
+		d.afterOutput(c)
 	}
 	if idle := d.options.IdleTimeout; idle > 0 && c.active+idle <= d.now && !c.from.Trusted && !d.options.mayIdle(c.id) {
 		d.log.Debug("client ended: idle", "remote", c.from.String())
@@ -318,10 +322,10 @@ func (d *epollDriver) checkClient(c *epollConnection) {
 	}
 }
 
-// departurePause is the least time between two looks at the departing, which may be many.
-const departurePause = 50 * time.Millisecond
+// closingCheckInterval limits how often the closing list, which may be long, is scanned.
+const closingCheckInterval = 50 * time.Millisecond
 
-// checkAt has checkTimes look at that time.
+// checkAt schedules checkTimeouts no later than at.
 func (d *epollDriver) checkAt(at time.Duration) { d.nextCheck = min(d.nextCheck, at) }
 
 // OpenSockets implements Driver.

@@ -11,21 +11,21 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// epollListener is a socket that listens for clients.
+// epollListener is a listening socket.
 type epollListener struct {
 	socket int
-	// path is the file of a Unix socket, to be removed in the end.
+	// path is the file of a Unix socket, which close removes.
 	path string
-	// paused says that nobody is accepted until resumeAccepting.
+	// paused is set from an accept error until resumeAccepting.
 	paused bool
 }
 
-// maxAccepts is how many clients a listener accepts in one round.
+// maxAccepts limits the connections that a listener accepts per iteration.
 const maxAccepts = 256
 
-// newEpollListener takes the socket out of a listener of package net, which would watch it too. The connections inherit the
-// socket's options, see tcp(7), so what they need is set once.
-func newEpollListener(listener net.Listener, silence time.Duration) (*epollListener, error) {
+// newEpollListener takes the socket away from listener, so that Go's poller no longer watches it.
+// Socket options are set once here, because accepted connections inherit them; see tcp(7).
+func newEpollListener(listener net.Listener, idle time.Duration) (*epollListener, error) {
 	raw, err := listener.(syscall.Conn).SyscallConn()
 	if err != nil {
 		return nil, err
@@ -43,24 +43,24 @@ func newEpollListener(listener net.Listener, silence time.Duration) (*epollListe
 		local.SetUnlinkOnClose(false)
 		l.path = listener.Addr().String()
 	} else {
-		l.configure(silence)
+		l.configure(idle)
 	}
-	listener.Close() // the socket lives on in its duplicate
+	listener.Close() // the duplicate keeps the socket open
 	return l, nil
 }
 
-// configure sets after which silence the clients to come are asked whether they are still there.
-func (l *epollListener) configure(silence time.Duration) {
+// configure sets the keepalive time for new connections.
+func (l *epollListener) configure(idle time.Duration) {
 	if l.path == "" && l.socket >= 0 {
-		setClientOptions(l.socket, silence)
+		setClientOptions(l.socket, idle)
 	}
 }
 
-// setClientOptions sets the options of the connections to come: replies leave at once, and a silent client is asked whether
-// it is still there. Serving goes on without them if need be.
-func setClientOptions(socket int, silence time.Duration) {
+// setClientOptions sets TCP_NODELAY and keepalive on a listener. Errors are ignored, because the
+// server works without these options.
+func setClientOptions(socket int, idle time.Duration) {
 	_ = unix.SetsockoptInt(socket, unix.IPPROTO_TCP, unix.TCP_NODELAY, 1)
-	keep := KeepAliveConfig(silence)
+	keep := KeepAliveConfig(idle)
 	if !keep.Enable {
 		_ = unix.SetsockoptInt(socket, unix.SOL_SOCKET, unix.SO_KEEPALIVE, 0)
 		return
@@ -77,14 +77,14 @@ func (l *epollListener) close() {
 	if l.socket < 0 {
 		return
 	}
-	_ = unix.Close(l.socket) // nothing can be lost
+	_ = unix.Close(l.socket) // no data is at stake
 	l.socket = -1
 	if l.path != "" {
-		_ = os.Remove(l.path) // somebody else may have done it
+		_ = os.Remove(l.path) // it may be gone already
 	}
 }
 
-// accept takes the connections that wait at a listener.
+// accept accepts the pending connections of a listener.
 func (d *epollDriver) accept(l *epollListener) {
 	for range maxAccepts {
 		socket, address, err := unix.Accept4(l.socket, unix.SOCK_NONBLOCK|unix.SOCK_CLOEXEC)
@@ -94,7 +94,7 @@ func (d *epollDriver) accept(l *epollListener) {
 			if l.path == "" {
 				from.remote, from.local = addressOfSocket(address), localAddress(socket)
 			}
-			d.welcome(socket, from)
+			d.admit(socket, from)
 		case unix.EAGAIN:
 			return
 		case unix.EINTR, unix.ECONNABORTED:
@@ -105,12 +105,12 @@ func (d *epollDriver) accept(l *epollListener) {
 	}
 }
 
-// welcome opens a new connection, or tells it why it may not stay.
-func (d *epollDriver) welcome(socket int, from Origin) {
+// admit opens a new connection, or sends it an error reply and closes it.
+func (d *epollDriver) admit(socket int, from Origin) {
 	refusal := d.options.refusal(&from, d.connected)
 	switch refusal {
 	case tooManyClients:
-		d.turnedAway++
+		d.rejected++
 	case "":
 		err := d.open(socket, from)
 		if err == nil {
@@ -118,20 +118,20 @@ func (d *epollDriver) welcome(socket int, from Origin) {
 		}
 		refusal = fmt.Sprintf("-ERR %v\r\n", err)
 	}
-	// The buffer of a new socket takes a line at once.
+	// One line always fits into the buffer of a new socket.
 	transmit(socket, []byte(refusal))
 	_ = unix.Close(socket)
 }
 
-// pauseAccepting waits after an error, such as a lack of file descriptors, which would come again at once.
+// pauseAccepting backs off after an error that would recur immediately, such as EMFILE.
 func (d *epollDriver) pauseAccepting(l *epollListener, err error) {
 	d.log.Warn("cannot accept a client", "error", err)
 	l.paused = true
-	d.poll.ignore(l.socket)
+	d.poll.unwatch(l.socket)
 	d.checkAt(d.options.Clock() + acceptPause)
 }
 
-// resumeAccepting watches the listeners again that were paused.
+// resumeAccepting watches the paused listeners again.
 func (d *epollDriver) resumeAccepting() {
 	for i, l := range d.listeners {
 		if !l.paused || l.socket < 0 {
@@ -149,12 +149,12 @@ func (d *epollDriver) resumeAccepting() {
 func localAddress(socket int) netip.AddrPort {
 	address, err := unix.Getsockname(socket)
 	if err != nil {
-		return netip.AddrPort{} // it is shown to people only
+		return netip.AddrPort{} // informational only
 	}
 	return addressOfSocket(address)
 }
 
-// addressOfSocket returns a TCP address, or nothing for a Unix socket.
+// addressOfSocket converts a TCP address. It returns the zero value for a Unix socket.
 func addressOfSocket(address unix.Sockaddr) netip.AddrPort {
 	switch a := address.(type) {
 	case *unix.SockaddrInet4:

@@ -10,46 +10,48 @@ import (
 	"github.com/ember-cluster/ember/core"
 )
 
-// company is how the loop waits while other goroutines work for it: those of the bus and of the journal, which ring the bell.
+// netpollWait lets the loop wait in Go's own poller while the bus and the syncers are active.
 //
-// In epoll_wait the loop keeps one of Go's processors until the runtime finds out, which takes 20 µs to 10 ms. Nobody minds if there
-// is nobody else. But a change of the configuration, say, goes back and forth between the loops, the buses and the journals of
-// several nodes, and each step would lose that time. So while there is company the loop waits as goroutines do, by the runtime's own
-// poller. That costs more for each wait, so it is not done for clients alone.
-type company struct {
-	// lastRing is when the bell was rung last; until is when the company is taken to have gone.
-	lastRing, until time.Time
-	// file is the poller as the runtime knows it, nil without company.
+// In epoll_wait, the loop holds on to one of Go's processors until the runtime notices, which takes
+// 20 µs to 10 ms. That is harmless if no other goroutine needs to run. But a configuration change,
+// for example, passes back and forth between the loops, buses and syncers of several nodes, and
+// every hop would pay that delay. So while wake-ups are frequent, the loop parks like an ordinary
+// goroutine. That costs more per wait, so it is not done for client traffic alone.
+type netpollWait struct {
+	// lastWake is the time of the last wake-up, and until is when netpoll mode ends.
+	lastWake, until time.Time
+	// file is the epoll descriptor as registered with the runtime. It is nil outside netpoll mode.
 	file *os.File
 	raw  syscall.RawConn
 }
 
-// companyTime is how long after a ring the loop expects another one. Two that are no further apart begin the company.
-const companyTime = 5 * time.Millisecond
+// netpollWindow is how long after a wake-up the loop expects another. Two wake-ups within this time
+// start netpoll mode.
+const netpollWindow = 5 * time.Millisecond
 
-// noteRing is told of each ring.
-func (c *company) noteRing() {
+// recordWake is called for each wake-up.
+func (c *netpollWait) recordWake() {
 	now := time.Now()
-	if now.Sub(c.lastRing) < companyTime {
-		c.until = now.Add(companyTime)
+	if now.Sub(c.lastWake) < netpollWindow {
+		c.until = now.Add(netpollWindow)
 	}
-	c.lastRing = now
+	c.lastWake = now
 }
 
-// hasCompany reports whether to wait by park.
-func (p *poller) hasCompany() bool {
+// useNetpoll reports whether the loop should wait with park.
+func (p *poller) useNetpoll() bool {
 	if p.until.IsZero() {
 		return false
 	}
-	if time.Now().Before(p.until) && p.enterCompany() {
+	if time.Now().Before(p.until) && p.enterNetpoll() {
 		return true
 	}
-	p.leaveCompany()
+	p.leaveNetpoll()
 	return false
 }
 
-// enterCompany makes the poller known to the runtime, and reports whether it is.
-func (p *poller) enterCompany() bool {
+// enterNetpoll registers the epoll descriptor with the runtime, and reports whether it succeeded.
+func (p *poller) enterNetpoll() bool {
 	if p.file != nil {
 		return true
 	}
@@ -57,37 +59,37 @@ func (p *poller) enterCompany() bool {
 	if err != nil {
 		return false
 	}
-	_ = unix.SetNonblock(copied, true) // otherwise the next but one fails
+	_ = unix.SetNonblock(copied, true) // a failure makes SetReadDeadline fail below
 	file := os.NewFile(uintptr(copied), "epoll")
 	raw, err := file.SyscallConn()
 	if err != nil || file.SetReadDeadline(time.Time{}) != nil {
-		_ = file.Close() // nothing can be lost
+		_ = file.Close() // no data is at stake
 		return false
 	}
 	p.file, p.raw = file, raw
 	return true
 }
 
-func (p *poller) leaveCompany() {
+func (p *poller) leaveNetpoll() {
 	if p.file != nil {
-		_ = p.file.Close() // nothing can be lost
+		_ = p.file.Close() // no data is at stake
 		p.file, p.raw = nil, nil
 	}
 	p.until = time.Time{}
 }
 
-// park waits for events as goroutines wait, until the company has gone at the latest.
-func (p *poller) park(patience time.Duration) (n int) {
+// park waits for events in Go's poller, at most until netpoll mode ends.
+func (p *poller) park(timeout time.Duration) (n int) {
 	deadline := p.until
-	if patience != core.Never {
-		if end := time.Now().Add(patience); end.Before(deadline) {
+	if timeout != core.Never {
+		if end := time.Now().Add(timeout); end.Before(deadline) {
 			deadline = end
 		}
 	}
-	_ = p.file.SetReadDeadline(deadline) // it was possible before
+	_ = p.file.SetReadDeadline(deadline) // enterNetpoll checked that this works
 	_ = p.raw.Read(func(uintptr) bool {
-		n = p.look(0)
+		n = p.epollWait(0)
 		return n > 0
-	}) // its error is that the time is over
+	}) // the only error is the timeout
 	return n
 }

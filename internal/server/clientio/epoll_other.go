@@ -8,7 +8,7 @@ import (
 	"net"
 )
 
-// newEpollDriver fails: the settings do not let it be asked for.
+// newEpollDriver always fails. The configuration already rejects epoll on this system.
 func newEpollDriver(listeners []net.Listener, _ Options, _ *slog.Logger) (Driver, error) {
 	CloseListeners(listeners)
 	return nil, errors.New("this system does not have epoll")

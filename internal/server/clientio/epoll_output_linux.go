@@ -2,23 +2,24 @@ package clientio
 
 import "github.com/ember-cluster/ember/core"
 
-// epollOutput is what is on its way to one client.
+// epollOutput is the pending output of one client.
 type epollOutput struct {
-	// dirty says that the connection is among the driver's dirty ones.
+	// dirty is set while the connection is in the driver's dirty list.
 	dirty bool
-	// lent is what was sent since the last flush, if it was sent at once. It is the node's memory; kept says that the node does not
-	// use it again.
-	lent []byte
+	// borrowed is the output since the last Flush, if it came in one piece. It is the node's
+	// memory.
+	borrowed []byte
+	// kept is set if the node will not reuse borrowed.
 	kept bool
-	// queue is what was sent beyond that, or was not taken by the socket. Invariant: of lent and queue one is empty.
+	// queue holds all other unwritten output. Either borrowed or queue is empty.
 	queue outputQueue
-	// blocked says that the socket takes no more until the poller reports that it does.
+	// blocked is set while the socket is full.
 	blocked bool
-	// slowed says that nothing is to be read, since too much is queued for the client to read.
+	// slowed is set while reading is paused for backpressure.
 	slowed bool
-	// broken says that nothing can be sent any more.
+	// broken is set once nothing more can be sent.
 	broken bool
-	// ReportDrained is set if the node wants to know when nothing is queued.
+	// reportDrained is set if the node waits for the output to drain.
 	reportDrained bool
 	backlog
 }
@@ -31,30 +32,30 @@ func (d *epollDriver) Queued(client core.ClientID) int {
 	return 0
 }
 
-// add queues bytes that are lent until the next flush, or for ever.
+// add queues bytes. See Driver.Send for kept.
 func (o *epollOutput) add(bytes []byte, kept bool) {
-	if o.lent == nil && o.queue.size == 0 {
-		o.lent, o.kept = bytes, kept
+	if o.borrowed == nil && o.queue.size == 0 {
+		o.borrowed, o.kept = bytes, kept
 		return
 	}
-	o.keep()
+	o.retain()
 	o.queue.add(bytes, kept)
 }
 
-// keep makes what is lent the connection's own.
-func (o *epollOutput) keep() {
-	if o.lent != nil {
-		o.queue.add(o.lent, o.kept)
-		o.lent = nil
+// retain moves the borrowed bytes into the queue.
+func (o *epollOutput) retain() {
+	if o.borrowed != nil {
+		o.queue.add(o.borrowed, o.kept)
+		o.borrowed = nil
 	}
 }
 
-// queued is how many bytes have not left.
-func (o *epollOutput) queued() int { return len(o.lent) + o.queue.size }
+// queued returns the number of unwritten bytes.
+func (o *epollOutput) queued() int { return len(o.borrowed) + o.queue.size }
 
-// drop gives up what has not left.
+// drop discards the unwritten output.
 func (o *epollOutput) drop() {
-	o.lent = nil
+	o.borrowed = nil
 	o.queue.clear()
 }
 
@@ -62,13 +63,13 @@ func (o *epollOutput) drop() {
 func (d *epollDriver) Send(client core.ClientID, bytes []byte, kept bool) {
 	c := d.connection(client)
 	if c == nil || c.broken || len(bytes) == 0 {
-		return // gone, and the node will be told so
+		return // the close is reported to the node separately
 	}
 	c.add(bytes, kept)
 	d.touch(c)
 }
 
-// connection returns the one that the node calls so, or nil: it may be lost already.
+// connection returns the connection with the given ID, or nil if it is already gone.
 func (d *epollDriver) connection(client core.ClientID) *epollConnection {
 	if c := d.connections[client]; c != nil && !c.lingering {
 		return c
@@ -110,41 +111,41 @@ func (d *epollDriver) Abort(client core.ClientID) {
 }
 
 // TotalQueued implements Driver.
-func (d *epollDriver) TotalQueued() int { return d.unreadBytes }
+func (d *epollDriver) TotalQueued() int { return d.totalQueued }
 
 // Flush implements Driver.
 func (d *epollDriver) Flush() {
 	for _, c := range d.dirty {
 		c.dirty = false
 		if c.blocked {
-			c.keep()
+			c.retain()
 		} else {
 			d.write(c)
 		}
-		d.settle(c)
+		d.afterOutput(c)
 	}
 	d.dirty = d.dirty[:0]
 }
 
-// maxWrite is how much is written to one client before it is the others' turn, in bytes.
+// maxWrite limits the bytes written to one client before the others get a turn.
 const maxWrite = 1 << 20
 
-// write writes what the socket takes, and keeps the rest.
+// write writes as much as the socket accepts and queues the rest.
 func (d *epollDriver) write(c *epollConnection) {
 	d.unblock(c)
-	if c.lent != nil {
-		n, ok := d.attempt(c, c.lent)
+	if c.borrowed != nil {
+		n, ok := d.attempt(c, c.borrowed)
 		if !ok {
 			return
 		}
-		c.lent = c.lent[n:]
-		if len(c.lent) == 0 {
-			c.lent = nil
+		c.borrowed = c.borrowed[n:]
+		if len(c.borrowed) == 0 {
+			c.borrowed = nil
 		}
-		c.keep()
+		c.retain()
 	}
 	for written := 0; !c.blocked && c.queue.size > 0; {
-		if written >= maxWrite { // the socket will not say again that it has room
+		if written >= maxWrite { // no EPOLLOUT will follow, so resumeWrites continues
 			c.blocked = true
 			d.blocked++
 			d.unfinished = append(d.unfinished, c)
@@ -154,16 +155,16 @@ func (d *epollDriver) write(c *epollConnection) {
 		if !ok {
 			return
 		}
-		c.queue.took(n)
+		c.queue.advance(n)
 		written += n
 	}
 }
 
-// attempt writes once. It reports false if the connection is lost.
+// attempt makes one write. It reports false if the connection is lost.
 func (d *epollDriver) attempt(c *epollConnection, data []byte) (n int, ok bool) {
 	n, state := transmit(c.socket, data)
 	if state == socketEnded {
-		d.lose(c)
+		d.abandon(c)
 		return 0, false
 	}
 	c.active = d.now
@@ -181,19 +182,20 @@ func (d *epollDriver) unblock(c *epollConnection) {
 	}
 }
 
-// settle draws the consequences of how much is queued for a client.
-func (d *epollDriver) settle(c *epollConnection) {
+// afterOutput updates a connection after its backlog has changed. It enforces the limits, applies
+// backpressure, reports a drain, and releases a finished connection.
+func (d *epollDriver) afterOutput(c *epollConnection) {
 	if c.closed || c.lingering {
 		return
 	}
 	queued := c.queued()
-	c.count(&d.unreadBytes, queued)
+	c.count(&d.totalQueued, queued)
 	if (queued > 0 || c.beyondSoft) && !c.from.Trusted && !c.broken {
-		overrun, again := c.judge(&d.options, c.id, queued)
+		overrun, again := c.checkLimits(&d.options, c.id, queued)
 		d.checkAt(again)
 		if overrun {
 			d.log.Warn("client closed: it does not read what it is sent", "remote", c.from.String(), "queued_bytes", queued)
-			d.lose(c)
+			d.abandon(c)
 		}
 	}
 	slow, again := c.mustRead(&d.options, queued, c.blocked, c.reportDrained)
@@ -208,7 +210,7 @@ func (d *epollDriver) settle(c *epollConnection) {
 	}
 	if c.blocked {
 		if c.finishing && c.until == 0 {
-			d.depart(c, lastReplyTime)
+			d.closeAfter(c, lastReplyTimeout)
 		}
 		return
 	}
@@ -217,8 +219,8 @@ func (d *epollDriver) settle(c *epollConnection) {
 	}
 }
 
-// lose gives a connection up that nothing can be sent to.
-func (d *epollDriver) lose(c *epollConnection) {
+// abandon discards the output of a connection and closes it in the next iteration.
+func (d *epollDriver) abandon(c *epollConnection) {
 	c.broken = true
 	d.unblock(c)
 	c.drop()

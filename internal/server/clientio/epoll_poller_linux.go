@@ -11,25 +11,25 @@ import (
 	"github.com/ember-cluster/ember/core"
 )
 
-// poller waits for sockets and for calls of wake, see epoll(7).
+// poller waits for socket events and for calls of wake. See epoll(7).
 type poller struct {
 	epoll int
-	// bell is an eventfd that is written to by wake and never read: each write is an edge, which ends a wait.
-	bell int
-	// rung says that the bell is ringing, so that it need not be rung again before the next wait has returned.
-	rung   atomic.Bool
-	events []unix.EpollEvent
-	company
+	// wakeFD is an eventfd that wake writes to. It is never read, because each write is an edge.
+	wakeFD int
+	// wakePending is set from a wake until the next wait returns, to avoid redundant writes.
+	wakePending atomic.Bool
+	events      []unix.EpollEvent
+	netpollWait
 }
 
-// What an event is about. It is kept in the event's Pad; Fd is the number of the client or the listener.
+// The kind of an event is stored in its Pad field. Fd holds the client ID or listener index.
 const (
-	watchedBell int32 = iota
+	watchedWake int32 = iota
 	watchedListener
 	watchedClient
 )
 
-// maxEvents is how many sockets one wait can report. The others are reported by the next one.
+// maxEvents limits the events of one wait. The next wait reports the rest.
 const maxEvents = 1024
 
 func newPoller() (*poller, error) {
@@ -37,13 +37,13 @@ func newPoller() (*poller, error) {
 	if err != nil {
 		return nil, err
 	}
-	bell, err := unix.Eventfd(0, unix.EFD_CLOEXEC|unix.EFD_NONBLOCK)
+	wakeFD, err := unix.Eventfd(0, unix.EFD_CLOEXEC|unix.EFD_NONBLOCK)
 	if err != nil {
-		_ = unix.Close(epoll) // nothing can be lost
+		_ = unix.Close(epoll) // no data is at stake
 		return nil, err
 	}
-	p := &poller{epoll: epoll, bell: bell, events: make([]unix.EpollEvent, maxEvents)}
-	if err := p.watch(bell, watchedBell, 0, unix.EPOLLIN|unix.EPOLLET); err != nil {
+	p := &poller{epoll: epoll, wakeFD: wakeFD, events: make([]unix.EpollEvent, maxEvents)}
+	if err := p.watch(wakeFD, watchedWake, 0, unix.EPOLLIN|unix.EPOLLET); err != nil {
 		p.close()
 		return nil, err
 	}
@@ -54,57 +54,59 @@ func (p *poller) watch(fd int, what, number int32, events uint32) error {
 	return unix.EpollCtl(p.epoll, unix.EPOLL_CTL_ADD, fd, &unix.EpollEvent{Events: events, Fd: number, Pad: what})
 }
 
-// watchListener reports a socket that listens for as long as there is somebody to accept.
+// watchListener watches a listener, level-triggered.
 func (p *poller) watchListener(fd int, number int32) error {
 	return p.watch(fd, watchedListener, number, unix.EPOLLIN)
 }
 
-// watchClient reports each time that a socket becomes readable, or writable after it was not.
+// watchClient watches a client socket for input and output, edge-triggered.
 func (p *poller) watchClient(fd int, client core.ClientID) error {
 	return p.watch(fd, watchedClient, int32(client), unix.EPOLLIN|unix.EPOLLOUT|unix.EPOLLRDHUP|unix.EPOLLET)
 }
 
-// ignore reports a socket no more. One that is closed need not be ignored.
-func (p *poller) ignore(fd int) {
+// unwatch stops watching a socket. That is unnecessary for a socket that is being closed.
+func (p *poller) unwatch(fd int) {
 	_ = unix.EpollCtl(p.epoll, unix.EPOLL_CTL_DEL, fd, nil) // fails if it is not watched
 }
 
-// wake ends a wait, the present one or the next. It may be called from anywhere.
+// wake ends the current or next wait. Any goroutine may call it.
 func (p *poller) wake() {
-	if p.rung.Swap(true) {
+	if p.wakePending.Swap(true) {
 		return
 	}
-	one := [8]byte{1} // as a number in the machine's order: anything but 0 rings
-	_, _ = unix.Write(p.bell, one[:])
+	one := [8]byte{1} // any non-zero value works, so byte order does not matter
+	_, _ = unix.Write(p.wakeFD, one[:])
 }
 
-// wait returns what has happened, as soon as anything has or the time is over. The events are valid until the next call.
-func (p *poller) wait(patience time.Duration) []unix.EpollEvent {
+// wait blocks until there are events or timeout has passed. The events are valid until the next
+// call.
+func (p *poller) wait(timeout time.Duration) []unix.EpollEvent {
 	n := 0
-	if patience > 0 && p.hasCompany() {
-		if n = p.look(0); n == 0 {
-			n = p.park(patience)
+	if timeout > 0 && p.useNetpoll() {
+		if n = p.epollWait(0); n == 0 {
+			n = p.park(timeout)
 		}
 	} else {
-		n = p.look(milliseconds(patience))
+		n = p.epollWait(milliseconds(timeout))
 	}
-	// Whoever wakes from here on rings again; who did before finds that we look after this.
-	if p.rung.Swap(false) {
-		p.noteRing()
+	// A later wake writes again. The work of an earlier one is seen after this call returns.
+	if p.wakePending.Swap(false) {
+		p.recordWake()
 	}
 	return p.events[:n]
 }
 
-// look returns how many events there are, after so many milliseconds at most.
-func (p *poller) look(patience int) int {
-	n, err := unix.EpollWait(p.epoll, p.events, patience)
+// epollWait waits up to timeout milliseconds and returns the number of events.
+func (p *poller) epollWait(timeout int) int {
+	n, err := unix.EpollWait(p.epoll, p.events, timeout)
 	if err != nil && !errors.Is(err, unix.EINTR) {
-		panic("embernode: epoll_wait: " + err.Error()) // it has no other error for a descriptor that is open
+		panic("embernode: epoll_wait: " + err.Error()) // impossible for an open descriptor
 	}
 	return max(n, 0)
 }
 
-// milliseconds is a time as epoll_wait takes it, rounded up: it must not end before the time.
+// milliseconds converts d to a timeout for epoll_wait. It rounds up so that the wait does not end
+// early.
 func milliseconds(d time.Duration) int {
 	if d == core.Never {
 		return -1
@@ -113,7 +115,7 @@ func milliseconds(d time.Duration) int {
 }
 
 func (p *poller) close() {
-	p.leaveCompany()
-	_ = unix.Close(p.bell) // nothing can be lost by this, nor by the next
+	p.leaveNetpoll()
+	_ = unix.Close(p.wakeFD) // neither descriptor holds data
 	_ = unix.Close(p.epoll)
 }

@@ -6,10 +6,10 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// The system calls of every request. The sockets do not block, so Go's scheduler is not told of them, as package unix would:
-// it would prepare for a wait that does not come.
+// These system calls are on the path of every request. They use RawSyscall to bypass the Go
+// scheduler, which is safe because the sockets are non-blocking.
 
-// receive reads what is there, without waiting.
+// receive reads without blocking.
 func receive(socket int, p []byte) (int, socketState) {
 	for {
 		n, _, err := unix.RawSyscall(unix.SYS_READ, uintptr(socket), uintptr(unsafe.Pointer(unsafe.SliceData(p))), uintptr(len(p)))
@@ -25,7 +25,7 @@ func receive(socket int, p []byte) (int, socketState) {
 	}
 }
 
-// transmit writes as much as the socket takes, without waiting.
+// transmit writes as much as the socket accepts without blocking.
 func transmit(socket int, p []byte) (int, socketState) {
 	for {
 		n, _, err := unix.RawSyscall(unix.SYS_WRITE, uintptr(socket), uintptr(unsafe.Pointer(unsafe.SliceData(p))), uintptr(len(p)))

@@ -9,24 +9,24 @@ import (
 	"github.com/ember-cluster/ember/internal/server/servertest"
 )
 
-// TestHeavyPipelineStarvesNobody has one client send without a pause, and others a little now and then: what they have sent is in
-// one of the next rounds, and no round is full of the heavy one's. With the net loop it is the Go scheduler that decides when a
-// reader learns of its input, so that a turn comes before the end is all that can be asked.
+// One client sends continuously and another occasionally. The light client is served within a few
+// iterations, and the heavy one's share of each is bounded. With the net driver the Go scheduler
+// decides when a reader runs, so the test requires only one turn before the end.
 func TestHeavyPipelineStarvesNobody(t *testing.T) {
 	servertest.ForEachDriver(t, func(t *testing.T, loop string) {
 		const (
-			roundShare = maxChunks * largeBuffer // what one client has of a round at most
+			iterationShare = maxChunks * largeBuffer // one client's maximum per iteration
 		)
 		total := 256 << 20
-		patience := total // how much is taken of the heavy one before a light one's turn
+		maxDelay := total // heavy input allowed before the light client's turn
 		if loop == config.LoopEpoll {
-			total, patience = 32<<20, 4*roundShare
+			total, maxDelay = 32<<20, 4*iterationShare
 		}
 		h := newDriverHarness(t, loop)
 		heavy, heavyID := h.connect()
 		light, lightID := h.connect()
 		go func() {
-			_, _ = heavy.Conn.Write(make([]byte, total)) // what is missing shows
+			_, _ = heavy.Conn.Write(make([]byte, total)) // an error shows up as missing input
 		}()
 		word := []byte("word")
 		received, since, waiting, words := 0, 0, false, 0
@@ -50,14 +50,14 @@ func TestHeavyPipelineStarvesNobody(t *testing.T) {
 			}
 			received += share
 			since += share
-			if share > roundShare {
-				t.Fatalf("a round has %d bytes of one client", share)
+			if share > iterationShare {
+				t.Fatalf("one iteration has %d bytes from one client", share)
 			}
-			if waiting && since > patience {
-				t.Fatalf("a light client waits while %d bytes of the heavy one are taken", since)
+			if waiting && since > maxDelay {
+				t.Fatalf("a light client waits while %d bytes of the heavy one are read", since)
 			}
 		}
-		if words < total/patience {
+		if words < total/maxDelay {
 			t.Errorf("the light client had %d turns", words)
 		}
 	})

@@ -10,66 +10,65 @@ import (
 	"github.com/ember-cluster/ember/core"
 )
 
-// netConnection is the connection of one client.
+// netConnection is the connection of one client. Its states are:
 //
-//	                  ended (end of input, error)          nothing queued
-//	open ──► reading ─────────────────────────────► finishing ─────────────► released ──► closed
-//	            │       lost (write error, bound)       ▲
-//	            └──────── finish (the node's wish) ─────┘
+//	reading ──► finishing ──► released ──► closed
+//
+// EOF, an error, an exceeded limit or Finish makes it finishing. It is released once its output is
+// written, and the reader goroutine then closes it.
 type netConnection struct {
 	driver *netDriver
 	socket streamSocket
 	raw    syscall.RawConn
 	from   Origin
 
-	// What follows belongs to the loop.
+	// The following fields belong to the loop.
 
 	output
-	// id is how the node calls the connection, from open until it is released.
+	// id identifies the connection to the node, from open until it is released.
 	id core.ClientID
-	// leaving says that the node is being told that the connection is closed; finishing that the node has closed it or knows
-	// it closed, so that it is to be released once nothing is queued.
+	// These flags encode the state. While leaving, the close is being reported to the node. While
+	// finishing, the node is done with the connection.
 	leaving, finishing, released bool
-	// active is when something was last read or written.
+	// active is the time of the last read or write.
 	active time.Duration
 
-	// The driver's mutex guards what follows.
+	// The driver's mutex guards the following fields.
 
-	// chunks counts those of this connection that the loop has not let go. Invariant: at most maxChunks, so no client gets
-	// more than its share of a round.
+	// chunks counts the chunks that the loop has not released yet. It is at most maxChunks, which
+	// limits the client's share of an iteration.
 	chunks int
-	// throttled says that nothing must be read, since too much is queued for the client to read.
+	// throttled is set while reading is paused for backpressure.
 	throttled bool
-	// stopped says that nothing must be read ever again.
+	// stopped is set when reading has ended for good.
 	stopped bool
-	// waiting says that the reader waits for resume.
+	// waiting is set while the reader waits on resume.
 	waiting bool
-	// hungry says that the last read has filled its buffer.
-	hungry bool
-	resume chan struct{}
+	// filledBuffer is set if the last read filled its buffer.
+	filledBuffer bool
+	resume       chan struct{}
 
-	// letGo is closed when the loop has no more to do with the connection; linger is set before that.
-	letGo  chan struct{}
+	// done is closed when the loop has released the connection. linger is set before that.
+	done   chan struct{}
 	linger bool
 }
 
-// streamSocket is a TCP connection or one by a Unix socket.
+// streamSocket is a TCP or Unix socket connection.
 type streamSocket interface {
 	net.Conn
 	syscall.Conn
-	// CloseWrite ends what is sent.
 	CloseWrite() error
 }
 
 const (
-	// maxChunks is one to be executed and one to be read meanwhile. The second one is needed in any case to find that there
-	// is no more to read: what a socket says at its end, it says only to who reads on.
+	// maxChunks allows one chunk to be read while another is executed. The second is needed anyway,
+	// because only a further read shows that the socket is drained or closed.
 	maxChunks = 2
-	// LingerTime is how long a connection that the node closes is kept to take what the client still sends: closing a
-	// socket with unread input resets it, and the client could lose the error that tells why.
+	// LingerTime is how long a connection closed by the node keeps discarding input. Closing a
+	// socket with unread input resets it, and the client could lose the last reply.
 	LingerTime = time.Second
-	// lastReplyTime is how long a client has to take what was queued for it before its connection was to be closed.
-	lastReplyTime = 10 * time.Second
+	// lastReplyTimeout is how long a closing client has to read its remaining output.
+	lastReplyTimeout = 10 * time.Second
 )
 
 func newNetConnection(d *netDriver, socket streamSocket, from Origin) (*netConnection, error) {
@@ -79,13 +78,13 @@ func newNetConnection(d *netDriver, socket streamSocket, from Origin) (*netConne
 	}
 	c := &netConnection{
 		driver: d, socket: socket, raw: raw, from: from,
-		resume: make(chan struct{}, 1), letGo: make(chan struct{}),
+		resume: make(chan struct{}, 1), done: make(chan struct{}),
 	}
 	c.output.init(c)
 	return c, nil
 }
 
-// OriginOf returns where a connection that a listener has accepted comes from.
+// OriginOf returns the origin of an accepted connection.
 func OriginOf(socket net.Conn) Origin {
 	if _, local := socket.(*net.UnixConn); local {
 		return Origin{Path: socket.LocalAddr().String()}
@@ -105,10 +104,10 @@ func AddrPort(address net.Addr) netip.AddrPort {
 
 // serve is the reader's goroutine.
 func (c *netConnection) serve() {
-	// One call for the whole life of the connection, so that one that is idle has no buffer.
+	// One call lasts as long as the connection, so that an idle connection holds no buffer.
 	err := c.raw.Read(c.readReady)
 	c.driver.readerEnded(c, err)
-	<-c.letGo
+	<-c.done
 	if c.linger {
 		_, _ = io.Copy(io.Discard, c.socket) // until the client closes too, or the deadline
 	}
@@ -116,37 +115,38 @@ func (c *netConnection) serve() {
 	c.driver.socketClosed(c)
 }
 
-// readReady reads until nothing is left to read, and reports whether that is so for ever. If it is not, it is called again when
-// there is more.
+// readReady reads until the socket would block, and reports whether reading has ended for good. If
+// not, it is called again when there is more input.
 func (c *netConnection) readReady(fd uintptr) bool {
 	for {
-		buffer, ok := c.driver.mayRead(c)
+		buffer, ok := c.driver.acquireBuffer(c)
 		if !ok {
 			return true
 		}
 		n, state := readSocket(fd, buffer)
-		c.driver.hasRead(c, buffer, n)
+		c.driver.deliver(c, buffer, n)
 		if state != socketReady {
 			return state == socketEnded
 		}
 	}
 }
 
-// stop ends the reading. Called with the driver's mutex held.
+// stop ends reading. The driver's mutex must be held.
 func (c *netConnection) stop() {
 	c.stopped = true
-	c.awake()
+	c.wakeReader()
 }
 
-// awake lets a waiting reader look again. Called with the driver's mutex held.
-func (c *netConnection) awake() {
+// wakeReader resumes a waiting reader. The driver's mutex must be held.
+func (c *netConnection) wakeReader() {
 	if c.waiting {
 		c.waiting = false
 		c.resume <- struct{}{}
 	}
 }
 
-// release lets the reader close the socket, after lingering for the client's own close if there may be input left.
+// release lets the reader close the socket. With linger, the reader first waits for the client to
+// close.
 func (c *netConnection) release(linger bool) {
 	c.released = true
 	c.driver.mutex.Lock()
@@ -155,15 +155,16 @@ func (c *netConnection) release(linger bool) {
 	until := time.Unix(1, 0)
 	if linger {
 		until = time.Now().Add(LingerTime)
-		_ = c.socket.CloseWrite() // an error means that there is nothing to linger for
+		_ = c.socket.CloseWrite() // on error, lingering ends immediately
 	}
 	c.linger = linger
 	c.socket.SetReadDeadline(until)
-	close(c.letGo)
+	close(c.done)
 }
 
-// mayRead waits until the connection may read, and returns a buffer for it, or false if it is to be closed.
-func (d *netDriver) mayRead(c *netConnection) ([]byte, bool) {
+// acquireBuffer waits until the connection may read and returns a buffer. It reports false if
+// reading has stopped.
+func (d *netDriver) acquireBuffer(c *netConnection) ([]byte, bool) {
 	d.mutex.Lock()
 	defer d.mutex.Unlock()
 	for (c.chunks == maxChunks || c.throttled) && !c.stopped {
@@ -175,34 +176,34 @@ func (d *netDriver) mayRead(c *netConnection) ([]byte, bool) {
 	if c.stopped {
 		return nil, false
 	}
-	return d.buffers.get(c.hungry), true
+	return d.buffers.get(c.filledBuffer), true
 }
 
-// hasRead leaves what was read for the loop.
-func (d *netDriver) hasRead(c *netConnection, buffer []byte, n int) {
+// deliver passes n bytes of input to the loop.
+func (d *netDriver) deliver(c *netConnection, buffer []byte, n int) {
 	d.mutex.Lock()
 	defer d.mutex.Unlock()
 	if n == 0 {
 		d.buffers.put(buffer)
 		return
 	}
-	c.hungry = n == len(buffer)
+	c.filledBuffer = n == len(buffer)
 	c.chunks++
 	d.arrived.inputs = append(d.arrived.inputs, chunk{c, buffer, n})
-	d.rouse()
+	d.signalLoop()
 }
 
-// release gives the buffer back and lets the connection read on. Called with the driver's mutex held.
+// release returns the buffer to the pool and resumes the reader. The driver's mutex must be held.
 func (k *chunk) release() {
 	c := k.connection
 	c.driver.buffers.put(k.buffer)
 	c.chunks--
 	if !c.throttled {
-		c.awake()
+		c.wakeReader()
 	}
 }
 
-// readerEnded tells the loop that there will be no more input.
+// readerEnded reports the end of the input to the loop.
 func (d *netDriver) readerEnded(c *netConnection, err error) {
 	if err != nil {
 		d.log.Debug("client ended", "remote", c.from.String(), "error", err)
@@ -210,7 +211,7 @@ func (d *netDriver) readerEnded(c *netConnection, err error) {
 	d.mutex.Lock()
 	defer d.mutex.Unlock()
 	d.arrived.ended = append(d.arrived.ended, c)
-	d.rouse()
+	d.signalLoop()
 }
 
 // socketClosed makes room for another client.

@@ -11,62 +11,67 @@ import (
 	"github.com/ember-cluster/ember/core"
 )
 
-// netDriver is a Driver that has a goroutine for each socket and nothing but package net, so it runs everywhere.
+// netDriver is a portable Driver with one reader goroutine for each socket.
 //
-// A reader waits for its socket, reads what is there into a buffer from a common pool, and leaves it for the loop. Only the
-// first one that finds the loop asleep wakes it, and the loop, when it wakes up, first lets the other readers run that are
-// ready too (see sleep): so with one processor a whole round is gathered with one switch to the loop. With more processors the
-// readers run beside the loop, which costs more than it gains unless the machine has nothing else to do.
+// A reader waits for its socket, reads into a pooled buffer, and queues the buffer for the loop.
+// Only the first reader that finds the loop asleep wakes it, and the loop then yields to the other
+// ready readers (see sleep). So on one processor, a whole batch is collected with a single switch
+// to the loop. On more processors the readers run in parallel with the loop, which costs more than
+// it gains unless the machine is otherwise idle.
 //
-// Replies are written by the loop itself, without waiting. A goroutine writes what a socket does not take at once.
+// The loop writes replies itself, without blocking. A writer goroutine sends what the socket does
+// not accept immediately.
 type netDriver struct {
 	options   Options
 	log       *slog.Logger
 	listeners []net.Listener
-	// accepting waits for the goroutines of the listeners, ended for those of the connections.
+	// accepting waits for the listeners' goroutines, and ended for the connections'.
 	accepting, ended sync.WaitGroup
 
-	// What follows belongs to the loop.
+	// The following fields belong to the loop.
 
-	round Events
-	// connections are those that have a number, by it; free are the numbers below len(connections) that nobody has.
+	events Events
+	// connections holds the open connections by ID.
 	connections []*netConnection
-	free        []core.ClientID
-	// dirty are the connections that something was sent to since the last flush.
+	// free lists the unused IDs below len(connections).
+	free []core.ClientID
+	// dirty lists the connections with new output since the last Flush.
 	dirty []*netConnection
-	// drained and lost are for the next round: the connections of which that was asked and that have nothing queued, and
-	// those that could not be written to or went over the bound.
+	// drained lists the connections to report in the next Events.Drained.
 	drained []*netConnection
-	lost    []*netConnection
-	// leaving are those that the node has been told are closed, to be let go after this round.
+	// lost lists those that failed a write or exceeded a limit, for the next Events.Closed.
+	lost []*netConnection
+	// leaving lists the connections in the current Events.Closed, to release after this iteration.
 	leaving []*netConnection
-	// writing counts the connections with a writer; unreadBytes is what waits to be read, of all connections.
-	writing, unreadBytes int
-	// nextCheck is when checkTimes has something to do, or core.Never; now the node's clock at the begin of the round.
+	// writing counts the writer goroutines, and totalQueued the unwritten bytes.
+	writing, totalQueued int
+	// nextCheck is when checkTimeouts must run next, or core.Never.
 	nextCheck time.Duration
-	now       time.Duration
-	alarm     alarm
-	stopping  bool
-	// taken is what was arrived in this round.
+	// now is the time at the start of the iteration.
+	now      time.Duration
+	alarm    alarm
+	stopping bool
+	// taken holds the arrivals of the current iteration.
 	taken arrivals
 
-	// mutex guards what follows, and what is said so of netConnection.
+	// mutex guards the following fields and some of netConnection's.
 	mutex   sync.Mutex
 	arrived arrivals
-	// asleep says that the loop waits for the signal; woken that it should not wait.
+	// asleep is set while the loop waits on signal. woken keeps it from going to sleep.
 	asleep, woken bool
 	// closed is set when Shutdown is about to collect new connections for the last time.
 	closed bool
-	// connected counts the sockets, also those that are being closed; turnedAway the clients that were too many.
-	connected  int
-	turnedAway uint64
-	buffers    bufferPool
+	// connected counts the open sockets, including those being closed.
+	connected int
+	// rejected counts the clients rejected because of maxclients.
+	rejected uint64
+	buffers  bufferPool
 
-	// signal has at most one element, and has it only if the loop was asleep.
+	// signal wakes the loop. It is sent to only while asleep is set.
 	signal chan struct{}
 }
 
-// arrivals is what goroutines have left for the loop.
+// arrivals holds what the goroutines have queued for the loop.
 type arrivals struct {
 	opened  []*netConnection
 	inputs  []chunk
@@ -74,7 +79,7 @@ type arrivals struct {
 	written []*netConnection
 }
 
-// chunk is what one read has found.
+// chunk is the result of one read.
 type chunk struct {
 	connection *netConnection
 	buffer     []byte // from the pool
@@ -111,11 +116,11 @@ func (d *netDriver) Wake() {
 	d.mutex.Lock()
 	defer d.mutex.Unlock()
 	d.woken = true
-	d.rouse()
+	d.signalLoop()
 }
 
-// rouse ends the loop's sleep, if it sleeps. Called with the mutex held.
-func (d *netDriver) rouse() {
+// signalLoop wakes the loop if it is asleep. The mutex must be held.
+func (d *netDriver) signalLoop() {
 	if d.asleep {
 		d.asleep = false
 		d.signal <- struct{}{}
@@ -124,16 +129,17 @@ func (d *netDriver) rouse() {
 
 // Wait implements Driver.
 func (d *netDriver) Wait(deadline time.Duration) *Events {
-	d.endRound()
+	d.endIteration()
 	d.sleep(min(deadline, d.nextCheck))
 	d.now = d.options.Clock()
-	d.beginRound()
-	d.checkTimes()
-	return &d.round
+	d.beginIteration()
+	d.checkTimeouts()
+	return &d.events
 }
 
-// checkTimes closes those whose time is over. It is called each round, and looks at the connections when something is due.
-func (d *netDriver) checkTimes() {
+// checkTimeouts enforces all deadlines. It is called in every iteration, but scans the connections
+// only when a check is due.
+func (d *netDriver) checkTimeouts() {
 	if d.nextCheck > d.now {
 		return
 	}
@@ -148,11 +154,11 @@ func (d *netDriver) checkTimes() {
 	}
 }
 
-// checkClient closes a client that has been silent, or behind with reading, for too long.
+// checkClient closes a client that has been idle or over the soft limit for too long.
 func (d *netDriver) checkClient(c *netConnection) {
 	if c.beyondSoft || c.slowed {
-		c.relent(d.now, c.hasInput)
-		d.settle(c)
+		c.creditIfStuck(d.now, c.hasInput)
+		d.afterOutput(c)
 	}
 	if idle := d.options.IdleTimeout; idle > 0 && c.active+idle <= d.now && !c.from.Trusted && !d.options.mayIdle(c.id) {
 		d.log.Debug("client ended: idle", "remote", c.from.String())
@@ -160,12 +166,12 @@ func (d *netDriver) checkClient(c *netConnection) {
 	}
 }
 
-// checkAt has checkTimes look at that time.
+// checkAt schedules checkTimeouts no later than at.
 func (d *netDriver) checkAt(at time.Duration) { d.nextCheck = min(d.nextCheck, at) }
 
 // Configure implements Driver.
 func (d *netDriver) Configure(options Options) {
-	d.mutex.Lock() // the listeners look at the options
+	d.mutex.Lock() // the listeners' goroutines read the options
 	defer d.mutex.Unlock()
 	d.options = d.options.changed(options)
 	d.checkAt(0)
@@ -175,21 +181,21 @@ func (d *netDriver) Configure(options Options) {
 func (d *netDriver) Rejected() uint64 {
 	d.mutex.Lock()
 	defer d.mutex.Unlock()
-	return d.turnedAway
+	return d.rejected
 }
 
-// endRound lets go what was lent to the last round.
-func (d *netDriver) endRound() {
+// endIteration releases the connections that were reported as closed.
+func (d *netDriver) endIteration() {
 	for _, c := range d.leaving {
 		c.finishing = true
-		d.settle(c)
+		d.afterOutput(c)
 	}
 	clear(d.leaving)
 	d.leaving = d.leaving[:0]
-	d.round.reset()
+	d.events.reset()
 }
 
-// sleep gives the buffers of the last round back, waits for something to happen, and takes it.
+// sleep releases the buffers of the last iteration, waits for arrivals, and takes them.
 func (d *netDriver) sleep(deadline time.Duration) {
 	d.mutex.Lock()
 	for i := range d.taken.inputs {
@@ -201,7 +207,7 @@ func (d *netDriver) sleep(deadline time.Duration) {
 		d.asleep = true
 		d.mutex.Unlock()
 		<-d.signal
-		// Whoever is ready to run by now has something for this round.
+		// Let the other ready readers add their input to this iteration.
 		runtime.Gosched()
 		d.mutex.Lock()
 	}
@@ -210,8 +216,8 @@ func (d *netDriver) sleep(deadline time.Duration) {
 	d.mutex.Unlock()
 }
 
-// beginRound makes a round of what was taken.
-func (d *netDriver) beginRound() {
+// beginIteration converts the arrivals to events.
+func (d *netDriver) beginIteration() {
 	for _, c := range d.taken.written {
 		d.written(c)
 	}
@@ -222,12 +228,12 @@ func (d *netDriver) beginRound() {
 		input := &d.taken.inputs[i]
 		if c := input.connection; d.knows(c) {
 			c.active = d.now
-			d.round.Batch.Inputs = append(d.round.Batch.Inputs, core.ClientInput{Client: c.id, Bytes: input.buffer[:input.size]})
+			d.events.Batch.Inputs = append(d.events.Batch.Inputs, core.ClientInput{Client: c.id, Bytes: input.buffer[:input.size]})
 		}
 	}
 	for _, c := range d.drained {
 		if d.knows(c) {
-			d.round.Drained = append(d.round.Drained, c.id)
+			d.events.Drained = append(d.events.Drained, c.id)
 		}
 	}
 	d.drained = d.drained[:0]
@@ -237,12 +243,12 @@ func (d *netDriver) beginRound() {
 	d.lost = d.lost[:0]
 }
 
-// knows reports whether the connection is one that the node has been told of, and neither side has closed.
+// knows reports whether the node still regards the connection as open.
 func (d *netDriver) knows(c *netConnection) bool {
 	return int(c.id) < len(d.connections) && d.connections[c.id] == c && !c.finishing
 }
 
-// open gives a connection its number, and lets it read.
+// open assigns a client ID to a connection and starts its reader.
 func (d *netDriver) open(c *netConnection) {
 	if d.stopping {
 		c.socket.Close()
@@ -257,20 +263,20 @@ func (d *netDriver) open(c *netConnection) {
 	d.free = d.free[:len(d.free)-1]
 	d.connections[c.id] = c
 	c.active = d.now
-	d.round.Opened = append(d.round.Opened, c.from.opened(c.id))
+	d.events.Opened = append(d.events.Opened, c.from.opened(c.id))
 	d.ended.Go(c.serve)
 }
 
-// leave tells the node that a connection is closed. It can still be sent replies to its input in this round.
+// leave reports a connection as closed. The node can still reply to it in this iteration.
 func (d *netDriver) leave(c *netConnection) {
 	if d.knows(c) && !c.leaving {
 		c.leaving = true
-		d.round.Closed = append(d.round.Closed, core.ClientClosed{Client: c.id, Overrun: c.overrun})
+		d.events.Closed = append(d.events.Closed, core.ClientClosed{Client: c.id, Overrun: c.overrun})
 		d.leaving = append(d.leaving, c)
 	}
 }
 
-// forget frees the number of a connection that is being released.
+// forget frees the ID of a connection that is being released.
 func (d *netDriver) forget(c *netConnection) {
 	d.connections[c.id] = nil
 	d.free = append(d.free, c.id)
@@ -280,7 +286,7 @@ func (d *netDriver) forget(c *netConnection) {
 func (d *netDriver) Shutdown(grace time.Duration) {
 	d.stopping = true
 	for _, listener := range d.listeners {
-		listener.Close() // nothing can be lost
+		listener.Close() // no data is at stake
 	}
 	d.accepting.Wait()
 	deadline := d.options.Clock() + grace
@@ -290,7 +296,7 @@ func (d *netDriver) Shutdown(grace time.Duration) {
 	d.mutex.Lock()
 	d.closed = true
 	d.mutex.Unlock()
-	d.Wait(0) // whatever was accepted at the last moment
+	d.Wait(0) // collect the connections accepted at the last moment
 	for _, c := range d.connections {
 		if c != nil {
 			c.release(false)
@@ -312,8 +318,8 @@ func (a *alarm) init(wake func()) {
 	a.at = math.MaxInt64
 }
 
-// set sees to it that the alarm goes off at the deadline at the latest, perhaps for an earlier one that has been
-// given up. It reports false if the deadline has come.
+// set makes the alarm fire no later than deadline. It may fire sooner, for an earlier deadline that
+// no longer applies. set reports false if deadline has already passed.
 func (a *alarm) set(deadline, now time.Duration) bool {
 	if deadline <= now {
 		return false

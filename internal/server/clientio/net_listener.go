@@ -8,28 +8,29 @@ import (
 	"time"
 )
 
-// KeepAliveConfig asks after the given silence, and then thrice in as long, as Redis does.
-func KeepAliveConfig(silence time.Duration) net.KeepAliveConfig {
-	return net.KeepAliveConfig{Enable: silence > 0, Idle: silence, Interval: max(silence/3, time.Second), Count: 3}
+// KeepAliveConfig starts probing after idle and sends three probes within the same time again, as
+// Redis does.
+func KeepAliveConfig(idle time.Duration) net.KeepAliveConfig {
+	return net.KeepAliveConfig{Enable: idle > 0, Idle: idle, Interval: max(idle/3, time.Second), Count: 3}
 }
 
 // CloseListeners closes all the listeners.
 func CloseListeners(listeners []net.Listener) {
 	for _, listener := range listeners {
-		listener.Close() // nothing can be lost
+		listener.Close() // no data is at stake
 	}
 }
 
-// acceptPause is how long nothing is accepted after an error, such as a lack of file descriptors.
+// acceptPause is the back-off after an accept error, such as EMFILE.
 const acceptPause = 100 * time.Millisecond
 
-// accept takes the connections of one listener until that is closed.
+// accept serves a listener until it is closed.
 func (d *netDriver) accept(listener net.Listener) {
-	AcceptLoop(listener, d.log, func(connection net.Conn) { d.welcome(connection.(streamSocket), OriginOf(connection)) })
+	AcceptLoop(listener, d.log, func(connection net.Conn) { d.admit(connection.(streamSocket), OriginOf(connection)) })
 }
 
-// AcceptLoop hands over the connections of a listener until that is closed.
-func AcceptLoop(listener net.Listener, log *slog.Logger, welcome func(net.Conn)) {
+// AcceptLoop calls admit for each connection until the listener is closed.
+func AcceptLoop(listener net.Listener, log *slog.Logger, admit func(net.Conn)) {
 	for {
 		connection, err := listener.Accept()
 		switch {
@@ -39,7 +40,7 @@ func AcceptLoop(listener net.Listener, log *slog.Logger, welcome func(net.Conn))
 			log.Warn("cannot accept a client", "error", err)
 			<-time.After(acceptPause)
 		default:
-			welcome(connection)
+			admit(connection)
 		}
 	}
 }
@@ -53,11 +54,11 @@ func (d *netDriver) Adopt(socket int, from Origin) {
 		d.log.Warn("cannot accept a client", "error", err)
 		return
 	}
-	d.welcome(connection.(streamSocket), from)
+	d.admit(connection.(streamSocket), from)
 }
 
-// welcome hands a new connection to the loop, or tells it why it may not stay.
-func (d *netDriver) welcome(socket streamSocket, from Origin) {
+// admit passes a new connection to the loop, or sends it an error reply and closes it.
+func (d *netDriver) admit(socket streamSocket, from Origin) {
 	c, err := newNetConnection(d, socket, from)
 	if err != nil {
 		socket.Close()
@@ -72,17 +73,17 @@ func (d *netDriver) welcome(socket streamSocket, from Origin) {
 	refusal := d.options.refusal(&from, d.connected)
 	if refusal != "" {
 		if refusal == tooManyClients {
-			d.turnedAway++
+			d.rejected++
 		}
-		// The buffer of a new socket takes a line at once.
+		// One line always fits into the buffer of a new socket.
 		_, _ = socket.Write([]byte(refusal))
 		socket.Close()
 		return
 	}
 	if stream, ok := socket.(*net.TCPConn); ok {
-		_ = stream.SetKeepAliveConfig(KeepAliveConfig(d.options.KeepAlive)) // serving goes on without it if need be
+		_ = stream.SetKeepAliveConfig(KeepAliveConfig(d.options.KeepAlive)) // best effort
 	}
 	d.connected += from.weight()
 	d.arrived.opened = append(d.arrived.opened, c)
-	d.rouse()
+	d.signalLoop()
 }

@@ -7,31 +7,33 @@ import (
 	"github.com/ember-cluster/ember/core"
 )
 
-// output is what is on its way to one client. It belongs to the loop.
+// output is the pending output of one client. It belongs to the loop.
 type output struct {
-	// dirty says that the connection is among the driver's dirty ones.
+	// dirty is set while the connection is in the driver's dirty list.
 	dirty bool
-	// lent is what was sent since the last flush, if it was sent at once. It is the node's memory; kept says that the node does not
-	// use it again.
-	lent []byte
+	// borrowed is the output since the last Flush, if it came in one piece. It is the node's
+	// memory.
+	borrowed []byte
+	// kept is set if the node will not reuse borrowed.
 	kept bool
-	// queue is what was sent beyond that, or since the writer began. Invariant: of lent and queue one is empty.
+	// queue holds all other output that no writer has taken. Either borrowed or queue is empty.
 	queue outputQueue
-	// writing says that there is a writer; unwritten is how many bytes it has.
-	writing   bool
+	// writing is set while a writer goroutine runs.
+	writing bool
+	// unwritten is the number of bytes that the writer has left.
 	unwritten atomic.Int64
-	// writeError is what the last writer has ended with.
+	// writeError is the result of the last writer.
 	writeError error
 	// slowed is the loop's copy of netConnection.throttled.
 	slowed bool
-	// broken says that nothing can be sent any more.
+	// broken is set once nothing more can be sent.
 	broken bool
-	// ReportDrained is set if the node wants to know when nothing is queued.
+	// reportDrained is set if the node waits for the output to drain.
 	reportDrained bool
 	backlog
 
-	// writeOnce is what RawConn.Write calls: it writes attempt as far as the socket takes it, with the outcome in taken and
-	// failed. It is made once, for an attempt in itself allocates nothing.
+	// writeOnce is the callback for RawConn.Write. It writes attempt without blocking and stores
+	// the result in taken and failed. It is created once, so that a write does not allocate.
 	writeOnce func(fd uintptr) bool
 	attempt   []byte
 	taken     int
@@ -46,26 +48,26 @@ func (o *output) init(c *netConnection) {
 	}
 }
 
-// add queues bytes that are lent until the next flush, or for ever.
+// add queues bytes. See Driver.Send for kept.
 func (o *output) add(bytes []byte, kept bool) {
-	if !o.writing && o.lent == nil && o.queue.size == 0 {
-		o.lent, o.kept = bytes, kept
+	if !o.writing && o.borrowed == nil && o.queue.size == 0 {
+		o.borrowed, o.kept = bytes, kept
 		return
 	}
-	o.keep()
+	o.retain()
 	o.queue.add(bytes, kept)
 }
 
-// keep makes what is lent the connection's own.
-func (o *output) keep() {
-	if o.lent != nil {
-		o.queue.add(o.lent, o.kept)
-		o.lent = nil
+// retain moves the borrowed bytes into the queue.
+func (o *output) retain() {
+	if o.borrowed != nil {
+		o.queue.add(o.borrowed, o.kept)
+		o.borrowed = nil
 	}
 }
 
-// queued is how many bytes have not left.
-func (o *output) queued() int { return len(o.lent) + o.queue.size + int(o.unwritten.Load()) }
+// queued returns the number of unwritten bytes.
+func (o *output) queued() int { return len(o.borrowed) + o.queue.size + int(o.unwritten.Load()) }
 
 // Queued implements Driver.
 func (d *netDriver) Queued(client core.ClientID) int {
@@ -79,7 +81,7 @@ func (d *netDriver) Queued(client core.ClientID) int {
 func (d *netDriver) Send(client core.ClientID, bytes []byte, kept bool) {
 	c := d.connections[client]
 	if c == nil || c.broken {
-		return // gone, and the node will be told so
+		return // the close is reported to the node separately
 	}
 	c.add(bytes, kept)
 	d.touch(c)
@@ -119,31 +121,32 @@ func (d *netDriver) Abort(client core.ClientID) {
 	if c == nil {
 		return
 	}
-	c.broken, c.lent = true, nil
+	c.broken, c.borrowed = true, nil
 	c.queue.clear()
 	d.Finish(client)
 }
 
 // TotalQueued implements Driver.
-func (d *netDriver) TotalQueued() int { return d.unreadBytes }
+func (d *netDriver) TotalQueued() int { return d.totalQueued }
 
 // Flush implements Driver.
 func (d *netDriver) Flush() {
 	for _, c := range d.dirty {
 		c.dirty = false
 		d.write(c)
-		d.settle(c)
+		d.afterOutput(c)
 	}
 	clear(d.dirty)
 	d.dirty = d.dirty[:0]
 }
 
-// write writes what the socket takes at once and leaves the rest to a writer, if there isn't one that will go on with it anyway.
+// write writes what the socket accepts and starts a writer for the rest. If a writer is already
+// running, the output waits for it.
 func (d *netDriver) write(c *netConnection) {
 	if c.writing {
 		return
 	}
-	data := c.lent
+	data := c.borrowed
 	if data == nil {
 		data = c.queue.first()
 	}
@@ -154,24 +157,24 @@ func (d *netDriver) write(c *netConnection) {
 	err := c.raw.Write(c.writeOnce)
 	c.attempt = nil
 	if err != nil || c.failed {
-		d.lose(c)
+		d.abandon(c)
 		return
 	}
-	if c.lent == nil {
-		c.queue.took(c.taken)
-	} else if c.lent = c.lent[c.taken:]; len(c.lent) == 0 {
-		c.lent = nil
+	if c.borrowed == nil {
+		c.queue.advance(c.taken)
+	} else if c.borrowed = c.borrowed[c.taken:]; len(c.borrowed) == 0 {
+		c.borrowed = nil
 	}
-	c.keep()
+	c.retain()
 	if c.queue.size > 0 {
 		d.startWriter(c)
 	}
 }
 
-// writeStep is how much a writer writes before it tells how much is left.
+// writeStep is how many bytes a writer sends between updates of unwritten.
 const writeStep = 64 << 10
 
-// startWriter waits in a goroutine until the client has taken what is queued.
+// startWriter starts a goroutine that writes the queued output, blocking as necessary.
 func (d *netDriver) startWriter(c *netConnection) {
 	c.writing = true
 	c.unwritten.Store(int64(c.queue.size))
@@ -183,11 +186,11 @@ func (d *netDriver) startWriter(c *netConnection) {
 		defer d.mutex.Unlock()
 		c.writeError = err
 		d.arrived.written = append(d.arrived.written, c)
-		d.rouse()
+		d.signalLoop()
 	})
 }
 
-// writeChunks writes all of the chunks, and lets go each one that has left.
+// writeChunks writes all chunks, and drops each one as it goes so that it can be freed.
 func (c *netConnection) writeChunks(chunks [][]byte) error {
 	for i, chunk := range chunks {
 		chunks[i] = nil
@@ -203,34 +206,35 @@ func (c *netConnection) writeChunks(chunks [][]byte) error {
 	return nil
 }
 
-// written goes on where a writer has ended.
+// written continues after a writer has finished.
 func (d *netDriver) written(c *netConnection) {
 	d.writing--
 	c.writing, c.active = false, d.now
 	c.unwritten.Store(0)
 	switch {
 	case c.writeError != nil:
-		d.lose(c)
+		d.abandon(c)
 	case c.queue.size > 0:
 		d.startWriter(c)
 	}
-	d.settle(c)
+	d.afterOutput(c)
 }
 
-// settle draws the consequences of how much is queued for a client.
-func (d *netDriver) settle(c *netConnection) {
+// afterOutput updates a connection after its backlog has changed. It enforces the limits, applies
+// backpressure, reports a drain, and releases a finished connection.
+func (d *netDriver) afterOutput(c *netConnection) {
 	queued := c.queued()
 	if c.released {
-		c.count(&d.unreadBytes, 0)
+		c.count(&d.totalQueued, 0)
 	} else {
-		c.count(&d.unreadBytes, queued)
+		c.count(&d.totalQueued, queued)
 	}
 	if (queued > 0 || c.beyondSoft) && !c.from.Trusted && !c.broken && !c.released {
-		overrun, again := c.judge(&d.options, c.id, queued)
+		overrun, again := c.checkLimits(&d.options, c.id, queued)
 		d.checkAt(again)
 		if overrun {
 			d.log.Warn("client closed: it does not read what it is sent", "remote", c.from.String(), "queued_bytes", queued)
-			d.lose(c)
+			d.abandon(c)
 		}
 	}
 	slow, again := c.mustRead(&d.options, queued, c.writing, c.reportDrained)
@@ -242,24 +246,24 @@ func (d *netDriver) settle(c *netConnection) {
 	}
 	if c.writing && !c.broken {
 		if c.finishing {
-			c.socket.SetWriteDeadline(time.Now().Add(lastReplyTime)) // an error shows when writing
+			c.socket.SetWriteDeadline(time.Now().Add(lastReplyTimeout)) // the writer sees any error
 		}
 		return
 	}
 	if c.finishing && !c.released {
-		c.count(&d.unreadBytes, 0)
+		c.count(&d.totalQueued, 0)
 		d.forget(c)
 		c.release(!c.broken)
 	}
 }
 
-// hasInput reports whether there is something to be read from a client that has to read first.
+// hasInput reports whether a throttled client has unread input.
 func (c *netConnection) hasInput() (has bool) {
 	err := c.raw.Control(func(fd uintptr) { has = hasInput(fd) })
 	return err == nil && has
 }
 
-// throttle keeps the client from sending more while it does not read, or lets it go on.
+// throttle pauses or resumes reading from a client.
 func (d *netDriver) throttle(c *netConnection, on bool) {
 	if c.slowed == on {
 		return
@@ -269,14 +273,14 @@ func (d *netDriver) throttle(c *netConnection, on bool) {
 	defer d.mutex.Unlock()
 	c.throttled = on
 	if !on && c.chunks < maxChunks {
-		c.awake()
+		c.wakeReader()
 	}
 }
 
-// lose gives a connection up that nothing can be sent to.
-func (d *netDriver) lose(c *netConnection) {
+// abandon discards the output of a connection and closes it in the next iteration.
+func (d *netDriver) abandon(c *netConnection) {
 	c.broken = true
-	c.lent = nil
+	c.borrowed = nil
 	c.queue.clear()
 	d.lost = append(d.lost, c)
 }

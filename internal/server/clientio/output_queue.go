@@ -2,28 +2,29 @@ package clientio
 
 import "bytes"
 
-// outputQueue is what has been sent to one client and has not left, in chunks. A large chunk that nobody writes to any more is
-// queued as it is; whatever else is copied, small pieces into common chunks.
+// outputQueue holds a client's unwritten output in chunks. A large immutable piece is queued
+// without copying. Everything else is copied, and small pieces share a chunk.
 type outputQueue struct {
 	chunks [][]byte
-	// written is how many bytes of the first chunk have left.
+	// written is the number of bytes of the first chunk that have been written.
 	written int
-	// size is how many bytes have not left.
+	// size is the number of unwritten bytes.
 	size int
-	// open says that the last chunk is the queue's own, and may grow.
+	// open is set if the queue owns the last chunk and may append to it.
 	open bool
 }
 
 const (
-	// minKept is the least chunk that is queued without a copy: a smaller one would hold more memory than it saves.
+	// minKept is the smallest piece queued without a copy. A smaller one would pin more memory than
+	// it saves.
 	minKept = 32 << 10
-	// maxChunk is how far the queue's own chunks grow by small pieces. A write takes one chunk.
+	// maxChunk limits the growth of a shared chunk. Each write sends one chunk.
 	maxChunk = 256 << 10
-	// maxKeptQueue bounds the memory that an empty queue keeps.
+	// maxKeptQueue limits the memory that an empty queue retains.
 	maxKeptQueue = 16 << 10
 )
 
-// add queues bytes. If they are kept by whoever has made them they need not be copied.
+// add queues piece. If kept is set, the caller never modifies it again.
 func (q *outputQueue) add(piece []byte, kept bool) {
 	q.size += len(piece)
 	last := len(q.chunks) - 1
@@ -50,8 +51,8 @@ func (q *outputQueue) first() []byte {
 	return q.chunks[0][q.written:]
 }
 
-// took notes that so many of the first bytes have left. They are of one chunk.
-func (q *outputQueue) took(n int) {
+// advance records that n bytes of the first chunk were written.
+func (q *outputQueue) advance(n int) {
 	q.written += n
 	q.size -= n
 	switch {
@@ -65,7 +66,7 @@ func (q *outputQueue) took(n int) {
 	}
 }
 
-// take returns all that is queued, which leaves the queue empty.
+// take removes and returns all chunks.
 func (q *outputQueue) take() [][]byte {
 	if q.size == 0 {
 		return nil

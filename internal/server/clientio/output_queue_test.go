@@ -7,12 +7,12 @@ import (
 	"pgregory.net/rapid"
 )
 
-// TestOutputQueue compares a queue with the plain bytes, whatever is added and taken in which order.
+// TestOutputQueue compares a queue with a byte slice under random operations.
 func TestOutputQueue(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		var q outputQueue
 		var want []byte
-		var kept [][2][]byte // what must not be written to, and how it was
+		var kept [][2][]byte // immutable pieces and their original contents
 		next := byte(0)
 		piece := func() []byte {
 			sizes := rapid.OneOf(rapid.IntRange(1, 100), rapid.IntRange(minKept-1, minKept+1), rapid.IntRange(1, 2*maxChunk))
@@ -46,11 +46,11 @@ func TestOutputQueue(t *testing.T) {
 					t.Fatal("the first bytes are not those that were added first")
 				}
 				want = want[n:]
-				q.took(n)
+				q.advance(n)
 			},
 			"take": func(t *rapid.T) {
 				if got := bytes.Join(q.take(), nil); !bytes.Equal(got, want) {
-					t.Fatal("what is taken is not what was added")
+					t.Fatal("take returns other bytes than were added")
 				}
 				want = nil
 			},
@@ -67,7 +67,7 @@ func TestOutputQueue(t *testing.T) {
 				}
 				for _, k := range kept {
 					if !bytes.Equal(k[0], k[1]) {
-						t.Fatal("what is somebody else's was written to")
+						t.Fatal("the queue modified a kept piece")
 					}
 				}
 			},
@@ -81,7 +81,7 @@ func TestLargeChunksAreNotCopied(t *testing.T) {
 	large := make([]byte, 1<<20)
 	q.add(large, true)
 	q.add([]byte("tail"), true)
-	q.took(4)
+	q.advance(4)
 	if &q.first()[0] != &large[0] || len(q.chunks) != 2 {
 		t.Error("a large chunk was copied")
 	}

@@ -8,16 +8,16 @@ import (
 	"syscall"
 )
 
-// socketState is how an attempt to read or write has ended.
+// socketState is the result of a non-blocking read or write.
 type socketState uint8
 
 const (
-	socketReady socketState = iota // it may go on
-	socketBusy                     // it would have to wait
-	socketEnded                    // the end of the input, or an error
+	socketReady socketState = iota // the call succeeded
+	socketBusy                     // it would block
+	socketEnded                    // EOF or an error
 )
 
-// readSocket reads what is there, without waiting.
+// readSocket reads without blocking.
 func readSocket(fd uintptr, p []byte) (int, socketState) {
 	for {
 		n, err := syscall.Read(int(fd), p)
@@ -33,14 +33,14 @@ func readSocket(fd uintptr, p []byte) (int, socketState) {
 	}
 }
 
-// hasInput reports whether there is something to be read.
+// hasInput reports whether a socket has unread input.
 func hasInput(fd uintptr) bool {
 	var first [1]byte
 	n, _, err := syscall.Recvfrom(int(fd), first[:], syscall.MSG_PEEK|syscall.MSG_DONTWAIT)
 	return err == nil && n > 0
 }
 
-// writeSocket writes as much as the socket takes, without waiting.
+// writeSocket writes as much as the socket accepts without blocking.
 func writeSocket(fd uintptr, p []byte) (int, socketState) {
 	for {
 		n, err := syscall.Write(int(fd), p)
@@ -56,7 +56,7 @@ func writeSocket(fd uintptr, p []byte) (int, socketState) {
 	}
 }
 
-// SocketPair returns two connected sockets: one for goroutines, one for a Driver.
+// SocketPair returns two connected sockets: inner for a goroutine, and outer for Driver.Adopt.
 func SocketPair() (inner *net.UnixConn, outer int, err error) {
 	syscall.ForkLock.RLock()
 	pair, err := syscall.Socketpair(syscall.AF_UNIX, syscall.SOCK_STREAM, 0)
@@ -75,7 +75,7 @@ func SocketPair() (inner *net.UnixConn, outer int, err error) {
 		err = syscall.SetNonblock(pair[1], true)
 	}
 	if err != nil {
-		_ = syscall.Close(pair[1]) // nothing can be lost
+		_ = syscall.Close(pair[1]) // no data is at stake
 		return nil, 0, err
 	}
 	return connection.(*net.UnixConn), pair[1], nil

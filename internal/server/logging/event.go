@@ -7,12 +7,12 @@ import (
 	"github.com/ember-cluster/ember/core"
 )
 
-// LogEvent writes what the node has to tell as a line of the log.
-func LogEvent(log *slog.Logger, news *core.News) {
-	details := news.All()
+// LogEvent writes one of the node's log events to log.
+func LogEvent(log *slog.Logger, event *core.News) {
+	details := event.All()
 	attributes := make([]slog.Attr, len(details))
 	for i, detail := range details {
 		attributes[i] = slog.String(detail.Name, detail.Value)
 	}
-	log.LogAttrs(context.Background(), levelOf(news.Event.Level().String()), news.Event.String(), attributes...)
+	log.LogAttrs(context.Background(), levelOf(event.Event.Level().String()), event.Event.String(), attributes...)
 }

@@ -13,11 +13,11 @@ import (
 	"github.com/ember-cluster/ember/core"
 )
 
-// logFormatLegacy is the word of log-format for Redis's own form of a line.
+// logFormatLegacy is the value of log-format that selects Redis's line format.
 const logFormatLegacy = "legacy"
 
-// logLevels are Redis's names for the least important kind of message that is logged, from most messages to none, and the signs by which
-// a line of Redis shows them.
+// logLevels lists the values of loglevel, most verbose first, with the character that marks each in
+// Redis's format.
 var logLevels = []struct {
 	name  string
 	level slog.Level
@@ -27,7 +27,7 @@ var logLevels = []struct {
 	{"nothing", math.MaxInt32, '#'},
 }
 
-// levelOf returns the level of a name.
+// levelOf returns the level with the given name.
 func levelOf(name string) slog.Level {
 	for _, l := range logLevels {
 		if l.name == name {
@@ -39,17 +39,18 @@ func levelOf(name string) slog.Level {
 
 // lineHandler writes each message as one line:
 //
-//	logfmt  time=2026-12-18T03:51:36.123Z level=notice msg="a node is back" node=07c3…
-//	legacy  4711:M 18 Dec 2026 03:51:36.123 * a node is back node=07c3…
+//	logfmt  time=2026-12-18T03:51:36.123Z level=notice msg=serving node=07c3…
+//	legacy  4711:M 18 Dec 2026 03:51:36.123 * serving node=07c3…
 //
-// Whatever others may have given, such as a name, is quoted where it could be taken for something else.
+// Values are quoted where necessary, so that untrusted text cannot forge a field or a line.
 type lineHandler struct {
 	output *Output
 	logfmt slog.Handler
 	pid    int
-	// attributes are those of all messages, and prefix stands before the names of those to come.
+	// attributes are added to every message.
 	attributes []slog.Attr
-	prefix     string
+	// prefix is the group prefix of later attribute names.
+	prefix string
 }
 
 func newLineHandler(output *Output, level slog.Leveler) *lineHandler {
@@ -105,7 +106,7 @@ func (h *lineHandler) Handle(ctx context.Context, record slog.Record) error {
 	return err
 }
 
-// textOf writes a value as logfmt does, but for the quotes.
+// textOf formats a value as logfmt does, without quoting.
 func textOf(value slog.Value) string {
 	if value = value.Resolve(); value.Kind() == slog.KindTime {
 		return value.Time().Format(time.RFC3339Nano)
@@ -113,7 +114,7 @@ func textOf(value slog.Value) string {
 	return value.String()
 }
 
-// signOf returns the sign of the highest level that a message reaches.
+// signOf returns the character that marks a level in Redis's format.
 func signOf(level slog.Level) byte {
 	sign := logLevels[0].sign
 	for _, l := range logLevels {
@@ -124,7 +125,7 @@ func signOf(level slog.Level) byte {
 	return sign
 }
 
-// printable returns a message as it is, or with what is not printable escaped.
+// printable escapes the unprintable characters of a message.
 func printable(message string) string {
 	if strings.IndexFunc(message, func(r rune) bool { return !unicode.IsPrint(r) }) < 0 {
 		return message
@@ -133,7 +134,8 @@ func printable(message string) string {
 	return quoted[1 : len(quoted)-1]
 }
 
-// nameLevels shows a level under the name that --loglevel has for it. Errors are warnings: Redis has nothing above.
+// nameLevels replaces a level by its name in loglevel. Errors are shown as warnings, which is
+// Redis's highest level.
 func nameLevels(_ []string, attribute slog.Attr) slog.Attr {
 	if attribute.Key != slog.LevelKey {
 		return attribute

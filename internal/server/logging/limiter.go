@@ -75,7 +75,7 @@ func (l *Limiter) release(limit *messageLimit) {
 	if dropped > 0 {
 		record.AddAttrs(slog.Int("left_out", dropped))
 	}
-	_ = l.Handler.Handle(context.Background(), *record) // the log is where an error would go
+	_ = l.Handler.Handle(context.Background(), *record) // there is nowhere to report an error
 }
 
 // Close writes the suppressed records and stops the timers. Later records all pass.

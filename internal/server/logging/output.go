@@ -10,28 +10,28 @@ import (
 	"sync/atomic"
 )
 
-// Output is where the lines of the log go: a file, or the standard error output. It may be used from anywhere.
+// Output is the destination of the log: a file or standard error. It is safe for concurrent use.
 type Output struct {
 	standard io.Writer
-	// legacy says that lines look as those of Redis.
+	// legacy selects Redis's line format.
 	legacy atomic.Bool
 	// level is the lowest level that is logged.
 	level slog.LevelVar
 
-	// mutex guards what follows.
+	// mutex guards file.
 	mutex sync.Mutex
 	file  *File
 }
 
-// File is an open file of the log.
+// File is an open log file.
 type File struct {
 	*os.File
 	path string
-	// identity tells whether the file is still the one at the path.
+	// identity is used to detect that the file was rotated.
 	identity os.FileInfo
 }
 
-// Open returns an output to the file of a path, or, if that is empty, to the standard one given.
+// Open returns an output that writes to path, or to standard if path is empty.
 func Open(path string, standard io.Writer) (*Output, error) {
 	file, err := OpenFile(path)
 	if err != nil {
@@ -40,7 +40,7 @@ func Open(path string, standard io.Writer) (*Output, error) {
 	return &Output{standard: standard, file: file}, nil
 }
 
-// OpenFile opens the file of a path to append to it, and returns nil if the path is empty.
+// OpenFile opens path for appending. It returns nil if path is empty.
 func OpenFile(path string) (*File, error) {
 	if path == "" {
 		return nil, nil
@@ -57,14 +57,15 @@ func OpenFile(path string) (*File, error) {
 	return &File{file, path, identity}, nil
 }
 
-// moved reports whether the path names another file by now, or none.
+// moved reports whether the file was renamed or removed.
 func (f *File) moved() bool {
 	there, err := os.Stat(f.path)
 	return err != nil || !os.SameFile(there, f.identity)
 }
 
-// Write implements io.Writer for one line. Redis opens its log for each, so those who rotate logs move the file away and tell nobody: the
-// line goes into a new one then. If there can be none, the old one takes it.
+// Write implements io.Writer for one line. If the file was moved, Write creates a new one, because
+// Redis reopens its log for every line and so rotation scripts send no signal. If that fails, the
+// line goes to the old file.
 func (o *Output) Write(line []byte) (int, error) {
 	o.mutex.Lock()
 	defer o.mutex.Unlock()
@@ -79,22 +80,22 @@ func (o *Output) Write(line []byte) (int, error) {
 	return o.file.Write(line)
 }
 
-// replace has the next line go to another file, nil for the standard output. Called with the mutex held.
+// replace switches to file, or to the standard writer if file is nil. The mutex must be held.
 func (o *Output) replace(file *File) {
 	if o.file != nil {
-		_ = o.file.Close() // every line has been written by then
+		_ = o.file.Close() // writes are unbuffered
 	}
 	o.file = file
 }
 
-// SetFile sends later lines to file, or to the standard output if file is nil.
+// SetFile sends later lines to file, or to the standard writer if file is nil.
 func (o *Output) SetFile(file *File) {
 	o.mutex.Lock()
 	defer o.mutex.Unlock()
 	o.replace(file)
 }
 
-// path returns that of the file, empty for the standard output.
+// path returns the path of the log file, or "" if there is none.
 func (o *Output) path() string {
 	o.mutex.Lock()
 	defer o.mutex.Unlock()
@@ -104,7 +105,7 @@ func (o *Output) path() string {
 	return o.file.path
 }
 
-// Close closes the file. Later lines go to the standard output.
+// Close closes the file. Later lines go to the standard writer.
 func (o *Output) Close() { o.SetFile(nil) }
 
 // Logger returns a logger that writes one line for each message. Field names are stable, but

@@ -24,8 +24,8 @@ func openTestLog(t *testing.T, path, format string) (*Output, *slog.Logger) {
 	return output, output.Logger()
 }
 
-// Whether a log is renamed, deleted or out of reach, each line is in one file, and none is lost.
-func TestARotatedLogGoesOn(t *testing.T) {
+// No line is lost or duplicated when the log file is renamed, deleted or unreachable.
+func TestRotatedLogLosesNoLine(t *testing.T) {
 	dir := filepath.Join(t.TempDir(), "log")
 	if err := os.Mkdir(dir, 0o755); err != nil {
 		t.Fatal(err)
@@ -64,8 +64,8 @@ func TestARotatedLogGoesOn(t *testing.T) {
 	}
 }
 
-// Each level has Redis's sign and name, and nobody's text gets out of its line or its place.
-func TestLinesOfTheLog(t *testing.T) {
+// Levels have Redis's marks and names, and untrusted text cannot escape from its field.
+func TestLineFormats(t *testing.T) {
 	hostile := "x\r\n4711:M fake \x1b[31m=\""
 	for format, want := range map[string]string{
 		"legacy": `^\d+:M \d\d [A-Z][a-z]{2} 20\d\d \d\d:\d\d:\d\d\.\d{3} ([*#]) it happens name="x\\r\\n4711:M fake \\x1b\[31m=\\"" count=3 word=plain$`,
@@ -91,12 +91,12 @@ func TestLinesOfTheLog(t *testing.T) {
 	}
 }
 
-func TestFloodsOfTheLogAreCounted(t *testing.T) {
+func TestFloodsAreCounted(t *testing.T) {
 	path := filepath.Join(t.TempDir(), "log")
 	_, log := openTestLog(t, path, "logfmt")
 	const early, flood = 2 * 50, 1000
 	for range early {
-		log.Warn("at the start all are wanted")
+		log.Warn("not limited")
 	}
 	limiter := NewLimiter(log.Handler())
 	log = slog.New(limiter)
@@ -109,23 +109,23 @@ func TestFloodsOfTheLogAreCounted(t *testing.T) {
 	if most := early + 50 + 20; len(lines) < early+50 || len(lines) > most {
 		t.Errorf("%d lines", len(lines))
 	}
-	told := 0
+	accounted := 0
 	for _, line := range lines {
 		if strings.Contains(line, "a client is closed") {
 			leftOut := 0
 			if _, count, ok := strings.Cut(line, "left_out="); ok {
 				fmt.Sscan(count, &leftOut)
 			}
-			told += 1 + leftOut
+			accounted += 1 + leftOut
 		}
 	}
-	if told != flood || !strings.Contains(lines[len(lines)-1], fmt.Sprintf("client=%d left_out=", flood-1)) {
-		t.Errorf("%d of %d are accounted for, the last line is %s", told, flood, lines[len(lines)-1])
+	if accounted != flood || !strings.Contains(lines[len(lines)-1], fmt.Sprintf("client=%d left_out=", flood-1)) {
+		t.Errorf("%d of %d are accounted for, the last line is %s", accounted, flood, lines[len(lines)-1])
 	}
 }
 
-// News of the node keep their level and their words.
-func TestNewsInTheLog(t *testing.T) {
+// The node's log events keep their level and text.
+func TestLogEvent(t *testing.T) {
 	path := filepath.Join(t.TempDir(), "log")
 	_, log := openTestLog(t, path, "legacy")
 	LogEvent(log, &core.News{Event: core.ClusterDown, Details: []core.NewsDetail{{Name: "slots_without_owner", Value: "0-9 11"}}, LeftOut: 2})

@@ -18,7 +18,7 @@ import (
 	"time"
 )
 
-// authority is a certificate authority with a server's and a client's certificate, in files.
+// authority is a certificate authority with one server and one client certificate, stored in files.
 type authority struct {
 	t           *testing.T
 	dir         string
@@ -92,7 +92,7 @@ func (a *authority) sign(name string, template *x509.Certificate, key *ecdsa.Pri
 
 func (a *authority) Path(name string) string { return filepath.Join(a.dir, name) }
 
-// Flags are those of a server with a port for TLS.
+// Flags returns the flags for a server with a TLS port.
 func (a *authority) Flags(port int) []string {
 	return []string{
 		"--tls-port", fmt.Sprint(port), "--tls-cert-file", a.Path("server.crt"), "--tls-key-file", a.Path("server.key"),
@@ -100,7 +100,7 @@ func (a *authority) Flags(port int) []string {
 	}
 }
 
-// Dial connects by TLS, with the client's certificate if that is wanted.
+// Dial connects over TLS. It presents the client certificate if certified is set.
 func (a *authority) Dial(port int, certified bool) *Client {
 	a.t.Helper()
 	socket, err := a.connect(port, certified)
@@ -124,7 +124,8 @@ func (a *authority) connect(port int, certified bool) (*tls.Conn, error) {
 	return tls.Dial("tcp", fmt.Sprintf("127.0.0.1:%d", port), config)
 }
 
-// Refused reports whether a client without a certificate is turned away. With TLS 1.3 it learns so when it reads.
+// Refused reports whether the server rejects a client without a certificate. With TLS 1.3, the
+// client finds out only when it reads.
 func (a *authority) Refused(port int) bool {
 	socket, err := a.connect(port, false)
 	if err != nil {
@@ -138,7 +139,7 @@ func (a *authority) Refused(port int) bool {
 	return err != nil
 }
 
-// Serial is the number of the server's certificate.
+// Serial returns the serial number of the server's certificate.
 func (a *authority) Serial(c *Client) *big.Int {
 	return c.Conn.(*tls.Conn).ConnectionState().PeerCertificates[0].SerialNumber
 }

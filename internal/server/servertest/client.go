@@ -11,7 +11,7 @@ import (
 	"github.com/ember-cluster/ember/core/resp"
 )
 
-// Client is a connection that says exactly what a test wants.
+// Client is a raw RESP connection that sends exactly the bytes that a test gives it.
 type Client struct {
 	T      *testing.T
 	Conn   halfCloser
@@ -19,7 +19,7 @@ type Client struct {
 	parser resp.ValueParser
 }
 
-// halfCloser is a connection on which the end can be sent alone.
+// halfCloser is a connection whose write side can be closed separately.
 type halfCloser interface {
 	net.Conn
 	CloseWrite() error
@@ -69,12 +69,12 @@ func Encode(args ...string) string {
 	return string(resp.AppendCommand(nil, words...))
 }
 
-// Reply reads a reply, or the end of the connection: then the error is io.EOF.
+// Reply reads a reply. It returns io.EOF if the server has closed the connection.
 func (c *Client) Reply() (resp.Value, error) {
 	for {
 		value, n, err := c.parser.Next(c.Buffer)
 		if err != nil {
-			c.T.Fatalf("this is no reply: %q: %v", c.Buffer, err)
+			c.T.Fatalf("invalid reply %q: %v", c.Buffer, err)
 		}
 		if n > 0 {
 			c.Buffer = c.Buffer[n:]
@@ -89,12 +89,12 @@ func (c *Client) Reply() (resp.Value, error) {
 	}
 }
 
-// Text reads a reply as text: of an error, its line; of an array, its elements between blanks.
+// Text reads a reply and formats it with FormatReply.
 func (c *Client) Text() string {
 	c.T.Helper()
 	value, err := c.Reply()
 	if err != nil {
-		c.T.Fatalf("instead of a reply: %v", err)
+		c.T.Fatalf("reading a reply: %v", err)
 	}
 	return FormatReply(value)
 }

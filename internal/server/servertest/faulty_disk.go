@@ -11,13 +11,13 @@ import (
 	"github.com/ember-cluster/ember/storage/disk"
 )
 
-// FaultyDisk is a directory of the operating system that fails when a test wants it to.
+// FaultyDisk is a real directory with injectable failures.
 type FaultyDisk struct {
 	*disk.Directory
 	mutex sync.Mutex
-	// failures are what writing operations fail with, by the name of the log, syncFailures what syncs do.
+	// failures and syncFailures hold the errors for writes and for syncs, by log name.
 	failures, syncFailures map[string]error
-	// Slow is how long a sync takes beyond what it does.
+	// Slow is the extra delay of each sync, in nanoseconds.
 	Slow atomic.Int64
 }
 
@@ -31,23 +31,23 @@ func OpenFaultyDisk(t *testing.T, dir string) *FaultyDisk {
 	return &FaultyDisk{Directory: directory, failures: map[string]error{}, syncFailures: map[string]error{}}
 }
 
-// Fail has everything fail from now on that changes a file of a log, or nothing any more if there is no error.
+// Fail makes all writes and syncs of a log fail with err. A nil err ends the failure.
 func (d *FaultyDisk) Fail(log string, err error) {
 	d.mutex.Lock()
 	defer d.mutex.Unlock()
 	d.failures[log], d.syncFailures[log] = err, err
 }
 
-// FailSyncs has the syncs of a log's files fail from now on.
+// FailSyncs makes only the syncs of a log fail with err.
 func (d *FaultyDisk) FailSyncs(log string, err error) {
 	d.mutex.Lock()
 	defer d.mutex.Unlock()
 	d.syncFailures[log] = err
 }
 
-func (d *FaultyDisk) failure(file string) error { return d.look(d.failures, file) }
+func (d *FaultyDisk) failure(file string) error { return d.lookUp(d.failures, file) }
 
-func (d *FaultyDisk) look(failures map[string]error, file string) error {
+func (d *FaultyDisk) lookUp(failures map[string]error, file string) error {
 	d.mutex.Lock()
 	defer d.mutex.Unlock()
 	log, _, _ := strings.Cut(file, "-")
@@ -102,7 +102,7 @@ func (f *faultyFile) Truncate(size int64) error {
 }
 
 func (f *faultyFile) Sync() error {
-	if err := f.disk.look(f.disk.syncFailures, f.name); err != nil {
+	if err := f.disk.lookUp(f.disk.syncFailures, f.name); err != nil {
 		return err
 	}
 	<-time.After(time.Duration(f.disk.Slow.Load()))

@@ -17,7 +17,7 @@ func WriteConfig(t *testing.T, lines ...string) string {
 	return path
 }
 
-// Damage changes some bytes of a file.
+// Damage overwrites some bytes of a file. A negative offset counts from the end.
 func Damage(path string, at int64) error {
 	content, err := os.ReadFile(path)
 	if err != nil {
@@ -30,7 +30,7 @@ func Damage(path string, at int64) error {
 	return os.WriteFile(path, content, 0o600)
 }
 
-// CopyDirectory returns a copy of a directory of testdata that a test may write to.
+// CopyDirectory returns a writable copy of a directory in testdata.
 func CopyDirectory(t *testing.T, path string) string {
 	t.Helper()
 	dir := t.TempDir()

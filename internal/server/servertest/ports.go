@@ -8,8 +8,7 @@ import (
 	"testing"
 )
 
-// FreePorts returns ports that nobody listens on now, each with the one above it by the distance of
-// the bus.
+// FreePorts returns n free ports whose cluster ports are free too.
 func FreePorts(t *testing.T, n int) []int {
 	t.Helper()
 	given.Lock()
@@ -26,12 +25,12 @@ func FreePorts(t *testing.T, n int) []int {
 	return ports
 }
 
-// LastPort keeps the port of the bus below those that Linux gives to whoever connects: any client
-// could take one of these while its node is down.
+// LastPort keeps the cluster port below Linux's ephemeral range, where any client could take it
+// while its node is down.
 const LastPort = 32767 - busOffset
 
-// given are the ports that FreePorts has returned: each once, since a node that a test has ended
-// may come back to its own.
+// given holds the last port that FreePorts returned. No port is returned twice, because a stopped
+// node may be restarted on its old port.
 var given struct {
 	sync.Mutex
 	last int

@@ -6,7 +6,7 @@ import (
 	"time"
 )
 
-// ForEachDriver runs a test with each kind of loop that this system has.
+// ForEachDriver runs a test with each client driver that this system supports.
 func ForEachDriver(t *testing.T, test func(t *testing.T, loop string)) {
 	t.Helper()
 	t.Run("net", func(t *testing.T) { test(t, "net") })
@@ -20,11 +20,11 @@ func Await(t *testing.T, what string, condition func() bool) {
 	t.Helper()
 	poll := time.NewTicker(5 * time.Millisecond)
 	defer poll.Stop()
-	for give := time.After(time.Minute); !condition(); {
+	for timeout := time.After(time.Minute); !condition(); {
 		select {
 		case <-poll.C:
-		case <-give:
-			t.Fatalf("%s: this has not come about", what)
+		case <-timeout:
+			t.Fatalf("timed out waiting until %s", what)
 		}
 	}
 }

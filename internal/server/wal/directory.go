@@ -14,11 +14,12 @@ import (
 	"github.com/ember-cluster/ember/storage"
 )
 
-// A node's directory has two logs. They share its lock, and nothing else: neither waits for the other's syncs.
+// A node's directory has two logs. They share only its lock, so neither waits for the other's
+// syncs.
 const (
-	// NodeLogName is what the names of the files begin with in which the node keeps who it is and the configuration.
+	// NodeLogName is the file name prefix of the node log.
 	NodeLogName = "ember"
-	// DataLogName is what those begin with in which it keeps the keys.
+	// DataLogName is the file name prefix of the data log.
 	DataLogName = "data"
 )
 
@@ -27,37 +28,39 @@ func NodeLogOptions() storage.LogOptions {
 	return storage.LogOptions{Name: NodeLogName, Salt: NewSalt(), Reserve: nodeReserve}
 }
 
-// nodeReserve and DataReserve are how much room is kept behind the ends of the logs: a small sync takes about half the time then.
+// nodeReserve and DataReserve are the space preallocated after the end of each log. Preallocation
+// roughly halves the time of a small sync.
 const (
 	nodeReserve = 256 << 10
 	DataReserve = 1 << 20
 )
 
-// DataLogOptions are those of the log of the keys. No program of an earlier format has kept one, so there is nothing to keep away.
+// DataLogOptions returns the options of the data log. It needs no guard against older programs,
+// because those had no data log.
 func DataLogOptions() storage.LogOptions {
 	return storage.LogOptions{
 		Name: DataLogName, Salt: NewSalt(), SegmentSize: storage.DefaultSegmentSize, Reserve: DataReserve, Unguarded: true,
 	}
 }
 
-// OpenNodeLog opens the node's own log in a directory, and reads what it holds. The error is one line that tells what is wrong and where.
+// OpenNodeLog opens the node log and returns its records. An error is one line for the operator.
 func OpenNodeLog(directory storage.Directory, dir string) (*Log, core.Recovered, error) {
 	var recovered core.Recovered
-	j := New(directory, NodeLogOptions(), syncAlways)
-	if err := j.Open(CollectRecords(&recovered)); err != nil {
+	l := New(directory, NodeLogOptions(), syncAlways)
+	if err := l.Open(CollectRecords(&recovered)); err != nil {
 		return nil, core.Recovered{}, ExplainNodeLogError(dir, len(recovered.Records), err)
 	}
-	recovered.Position = j.Storage.Last()
-	return j, recovered, nil
+	recovered.Position = l.Storage.Last()
+	return l, recovered, nil
 }
 
-// HasKeys reports whether the log of the keys has changes of any. It reads up to the first one: of a node that never had a key, the log has
-// little more than whose it is. A log that cannot be read may hold some.
+// HasKeys reports whether the data log contains any mutation or page of keys. It reads only up to
+// the first one; a log without keys has few records. It reports true for an unreadable log.
 func HasKeys(directory storage.Directory) bool {
 	options := DataLogOptions()
 	options.Recover = func(_ uint64, data []byte) error {
 		record, err := shard.DecodeRecord(data)
-		if err == nil && (record.Kind == shard.Effects || record.Kind == shard.Page) {
+		if err == nil && (record.Kind == shard.KindMutations || record.Kind == shard.Page) {
 			return errFound
 		}
 		return err
@@ -66,7 +69,7 @@ func HasKeys(directory storage.Directory) bool {
 	return err != nil
 }
 
-// CollectRecords returns what a log calls for each record that it holds.
+// CollectRecords returns a storage.LogOptions.Recover function that appends to recovered.
 func CollectRecords(recovered *core.Recovered) func(uint64, []byte) error {
 	return func(_ uint64, record []byte) error {
 		recovered.Records = append(recovered.Records, bytes.Clone(record))
@@ -74,10 +77,10 @@ func CollectRecords(recovered *core.Recovered) func(uint64, []byte) error {
 	}
 }
 
-// DumpMarker is the file that says that the log of the keys is being made of a dump.
+// DumpMarker names the file that exists while a dump is being converted to a data log.
 const DumpMarker = "dump-loading"
 
-// ClearUnfinishedDump removes a log of keys that was being made of a dump.
+// ClearUnfinishedDump removes the data log if its conversion from a dump was interrupted.
 func ClearUnfinishedDump(directory storage.Directory) error {
 	mark, err := directory.Open(DumpMarker)
 	if errors.Is(err, fs.ErrNotExist) {
@@ -93,7 +96,7 @@ func ClearUnfinishedDump(directory storage.Directory) error {
 	return cmp.Or(directory.Remove(DumpMarker), directory.Sync())
 }
 
-// IsReservedName reports whether a file in the node's directory is one that it keeps itself in.
+// IsReservedName reports whether the node uses a file name for its own state.
 func IsReservedName(name string) bool {
 	for _, log := range []string{NodeLogName, DataLogName} {
 		if strings.HasPrefix(name, log+"-") || strings.HasPrefix(name, log+".") {
@@ -103,7 +106,7 @@ func IsReservedName(name string) bool {
 	return name == DumpMarker || strings.HasPrefix(name, ".")
 }
 
-// RemoveDataLog removes a log of which nothing can be read.
+// RemoveDataLog removes all files of the data log.
 func RemoveDataLog(directory storage.Directory) error {
 	names, err := directory.List()
 	if err != nil {

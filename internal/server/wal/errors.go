@@ -10,11 +10,11 @@ import (
 	"github.com/ember-cluster/ember/storage"
 )
 
-// ExplainNodeLogError says in one line why a node does not start on what its directory holds, and what to do about it. Left is how many records of the
-// log can be read.
-func ExplainNodeLogError(dir string, left int, err error) error {
+// ExplainNodeLogError returns a one-line error that says why the node log cannot be used and what
+// to do. readable is the number of records that could be read.
+func ExplainNodeLogError(dir string, readable int, err error) error {
 	_, damaged := errors.AsType[*storage.DamageError](err)
-	lost := damaged && left == 0 || errors.Is(err, core.ErrIdentityLost)
+	lost := damaged && readable == 0 || errors.Is(err, core.ErrIdentityLost)
 	err = DescribeError(dir, err)
 	switch {
 	case lost:
@@ -27,7 +27,8 @@ func ExplainNodeLogError(dir string, left int, err error) error {
 		"if not, start a new node in an empty directory and have the others forget this one (CLUSTER FORGET)", err)
 }
 
-// ExplainDataLogError says in one line why a node does not start on the keys that its directory holds, and what to do about it.
+// ExplainDataLogError returns a one-line error that says why the keys cannot be loaded and what to
+// do.
 func ExplainDataLogError(dir string, err error) error {
 	if errors.Is(err, core.ErrBootReused) {
 		return fmt.Errorf("%s: %w", dir, err)
@@ -35,7 +36,7 @@ func ExplainDataLogError(dir string, err error) error {
 	if damage, damaged := errors.AsType[*storage.DamageError](err); damaged {
 		err = fmt.Errorf("%s: offset %d: %s", filepath.Join(dir, damage.File), damage.Offset, damage.Reason)
 	}
-	if _, refused := oserror.Errno(err); refused { // the keys may be as they should
+	if _, isErrno := oserror.Errno(err); isErrno { // the log may be intact
 		return fmt.Errorf("the keys in %s cannot be loaded: %w", dir, err)
 	}
 	if errors.Is(err, core.ErrDataLost) {
@@ -44,7 +45,7 @@ func ExplainDataLogError(dir string, err error) error {
 	return fmt.Errorf("the keys in %s cannot be loaded: %w. What is left of them, and how to go on: embernode recover --damaged %[1]s", dir, err)
 }
 
-// DescribeError says what is wrong with the log in a directory, and where.
+// DescribeError adds the location to a log error.
 func DescribeError(dir string, err error) error {
 	if damage, damaged := errors.AsType[*storage.DamageError](err); damaged {
 		return fmt.Errorf("the log is damaged: %s: offset %d: %s", filepath.Join(dir, damage.File), damage.Offset, damage.Reason)

@@ -11,263 +11,273 @@ import (
 	"github.com/ember-cluster/ember/storage"
 )
 
-// Log keeps one of the node's logs on disk. The loop writes records to the page cache before anybody is answered, so that a process that is
-// killed loses nothing; waiting for the disk is the business of a goroutine of its own, the syncer. What gathers during one sync is made durable
-// by the next.
+// Log is one of the node's write-ahead logs. The event loop writes records to the page cache before
+// it sends replies, so a killed process loses nothing. A goroutine, the syncer, waits for the disk.
+// Records written during one sync become durable with the next (group commit).
 //
-// To write in the loop costs less than to have another goroutine do it and to wait for that: 80 KB, the changes of some 800 commands, take 23 µs.
-// A sync that is under way does not hold it up: beside syncs of 8 to 30 MB the 99th percentile is 73 µs instead of 62, the longest write 2 ms
-// (ext4 on a virtual disk, 280 MB in 5 s). What can hold it up is a disk that lags behind by more than the system allows
-// (vm.dirty_ratio); the node bounds what waits for its disk long before that.
+// Writing on the loop is cheaper than handing the write to another goroutine and waiting: 80 KB,
+// the changes of about 800 commands, take 23 µs. A concurrent sync barely delays it: during syncs
+// of 8 to 30 MB the 99th percentile is 73 µs instead of 62, and the longest write 2 ms (ext4 on a
+// virtual disk, 280 MB in 5 s). A write can block when dirty pages exceed vm.dirty_ratio, but the
+// node limits its unsynced data long before that.
 //
-// A log that fails is opened again by the syncer, once the loop knows of the failure and appends nothing more:
+// The syncer reopens a failed log once the loop has acknowledged the failure by calling Retry:
 //
-//	works ──error──► failed ──retry──► tried again and again ──► works, once the loop has been told
-//	                                                   └── damaged: stays as it is until the next start
+//	working ──error──► failed ──Retry──► reopening, with backoff ──► working (Events.Reopened)
+//	                                         └──► damaged, until the next start
 type Log struct {
 	// Directory holds the files of the log.
 	Directory storage.Directory
 	options   storage.LogOptions
-	// Storage is nil until the journal is open.
+	// Storage is nil until the log is open.
 	Storage *storage.Log
 	events  Events
 	// work wakes the syncer.
 	work  chan struct{}
 	ended sync.WaitGroup
 
-	// mutex guards what is below. It is held while a record is written, never during a sync.
+	// mutex guards the fields below. It is held during a write, but never during a sync.
 	mutex  sync.Mutex
 	policy SyncPolicy
 	// last is the position of the last record that was written.
 	last uint64
-	// unsynced is how many bytes have been written since the last sync began.
+	// unsynced is the number of bytes written since the last sync began.
 	unsynced int64
-	// durable is the position up to which the log is synced for certain, wanted the one up to which the node wants that whatever the policy says.
+	// durable is the last position known to be synced. wanted is the position up to which the node
+	// has requested a sync regardless of the policy.
 	durable, wanted uint64
-	// reported is the position up to which the log was called persisted, firstWaiting when the first record behind it was written, or behind
-	// the last sync.
-	reported     uint64
+	// reported is the last position reported as persisted or written.
+	reported uint64
+	// firstWaiting is when the first record after reported, or after the last sync, was written.
 	firstWaiting time.Time
-	// policyChanged has the next sync come at once.
+	// policyChanged forces an immediate sync.
 	policyChanged bool
-	// release is the position before which records are not needed, released the one up to which that has been carried out. They only grow.
+	// Records before release are no longer needed, and those before released have been removed.
 	release, released uint64
-	// failed says that the log has failed, retryAt when it is tried again, zero while the loop does not know or there is no hope. lacking is how
-	// many bytes could not be written.
+	// failed is set from a failure until the log is reopened.
 	failed bool
-	// cause is what has ended the log last.
-	cause   error
+	// cause is the error of the last failure.
+	cause error
+	// retryAt is the time of the next attempt to reopen. It is zero before Retry is called, and if
+	// the log is damaged.
 	retryAt time.Time
-	lacking int64
-	// RetryDelay is how long the next attempt waits. It grows until something has become durable again.
+	// unwritten is the number of bytes that could not be written.
+	unwritten int64
+	// RetryDelay is the delay before the next attempt. It grows until a sync succeeds.
 	RetryDelay time.Duration
-	// syncing is since when a sync is under way, zero if none is. delayed counts those that took long, and toldSlow is when somebody was last
-	// told of one.
-	syncing  time.Time
-	delayed  int
-	toldSlow time.Time
-	// closed ends the syncer, after a last sync.
+	// syncing is when the current sync began, or zero between syncs.
+	syncing time.Time
+	// delayed counts the syncs that took longer than SlowSync.
+	delayed int
+	// slowReported is when Events.Slow was last called.
+	slowReported time.Time
+	// closed ends the syncer after a final sync.
 	closed bool
 }
 
-// SyncPolicy says when a journal syncs what it has written.
+// SyncPolicy decides when a Log syncs.
 type SyncPolicy uint8
 
 const (
-	// syncAlways syncs as soon as there is something.
+	// syncAlways syncs as soon as a record is written.
 	syncAlways SyncPolicy = iota
-	// syncEverySecond syncs once a second, and sooner when much has come together.
+	// syncEverySecond syncs once a second, or earlier after maxUnsynced bytes.
 	syncEverySecond
-	// syncNever leaves it to the operating system, until a file of the log is full.
+	// syncNever syncs only when a segment is full.
 	syncNever
 )
 
-// SyncPolicies are the values of appendfsync.
+// SyncPolicies maps the values of appendfsync to policies.
 var SyncPolicies = map[string]SyncPolicy{
 	settings.FsyncAlways: syncAlways, settings.FsyncEverySecond: syncEverySecond, settings.FsyncNever: syncNever,
 }
 
 const (
-	// syncInterval is how long something may wait for its sync with syncEverySecond, and mostUnsynced after how many bytes it comes before
-	// that: the node keeps in memory what is not durable.
+	// With syncEverySecond, a sync starts after syncInterval or maxUnsynced bytes. The byte limit
+	// exists because the node keeps unsynced records in memory.
 	syncInterval = time.Second
-	mostUnsynced = 8 << 20
-	// reportInterval is how long the node waits with syncNever until it hears that something is written.
+	maxUnsynced  = 8 << 20
+	// reportInterval is the delay before written records are reported with syncNever.
 	reportInterval = 50 * time.Millisecond
-	// SlowSync is when a sync takes so long that somebody should know, and slowSyncPause for how long nobody is told of another one.
+	// SlowSync is the duration after which a sync is reported as slow, at most once per
+	// slowSyncPause.
 	SlowSync      = time.Second
 	slowSyncPause = time.Minute
 )
 
-// firstPause is how long a log that has failed is left alone, and MaxRetryDelay how long at most.
+// The delay before a failed log is reopened doubles from minRetryDelay up to MaxRetryDelay.
 const (
-	firstPause    = time.Second
+	minRetryDelay = time.Second
 	MaxRetryDelay = 5 * time.Second
 )
 
-// RecordOverhead is about what a record takes beyond its bytes, on the disk and in memory.
+// RecordOverhead is the approximate size of a record without its payload, on disk and in memory.
 const RecordOverhead = 32
 
-// reopenRoom is how many bytes must be free for that, beyond what waits to be written.
+// reopenRoom is the free space needed to reopen a log, in addition to the unwritten bytes.
 const reopenRoom = 64 << 10
 
-// Events are what a journal tells. They must not wait for the loop, which may be the one that calls them, nor ask the journal.
+// Events are the callbacks of a Log. They must not call the Log, and must not wait for the event
+// loop, which may be their caller.
 type Events struct {
-	// Persisted is told the position up to which the log is durable, written the one up to which it is written, if the policy asks for no more.
+	// Persisted reports the position up to which the log is durable. Written reports the position
+	// up to which it is written, if the policy requires no more than that.
 	Persisted, Written func(position uint64)
-	// Failed is told the error that has ended the log.
+	// Failed reports the error that disabled the log.
 	Failed func(error)
-	// Reopened is told where the log ends that is open again.
+	// Reopened reports the last position of the log after it was reopened.
 	Reopened func(position uint64)
-	// Damaged is told why it will not be opened again.
+	// Damaged reports why the log cannot be reopened.
 	Damaged func(error)
-	// Slow is told of a sync that takes long, while it does, with the bytes that wait for it.
+	// Slow is called during a slow sync, with the number of bytes waiting for the next one.
 	Slow func(waiting int64)
 }
 
-// New returns a journal that is not open.
+// New returns a Log that is not yet open.
 func New(directory storage.Directory, options storage.LogOptions, policy SyncPolicy) *Log {
-	return &Log{Directory: directory, options: options, policy: policy, RetryDelay: firstPause, work: make(chan struct{}, 1)}
+	return &Log{Directory: directory, options: options, policy: policy, RetryDelay: minRetryDelay, work: make(chan struct{}, 1)}
 }
 
-// Open opens the log, calling recover for each record that it holds.
-func (j *Log) Open(recover func(position uint64, record []byte) error) (err error) {
-	options := j.options
+// Open opens the log and calls recover for each of its records.
+func (l *Log) Open(recover func(position uint64, record []byte) error) (err error) {
+	options := l.options
 	options.Recover = recover
-	if j.Storage, err = storage.OpenLog(j.Directory, options); err != nil {
+	if l.Storage, err = storage.OpenLog(l.Directory, options); err != nil {
 		return err
 	}
-	j.last = j.Storage.Last()
-	j.reported, j.durable = j.last, j.last
+	l.last = l.Storage.Last()
+	l.reported, l.durable = l.last, l.last
 	return nil
 }
 
 // wake makes the syncer look for work.
-func (j *Log) wake() {
+func (l *Log) wake() {
 	select {
-	case j.work <- struct{}{}:
-	default: // it will look anyway
+	case l.work <- struct{}{}:
+	default: // a wake-up is already pending
 	}
 }
 
-// Append writes the record at a position. A log that has failed takes nothing until it is open again.
-func (j *Log) Append(position uint64, record []byte) error {
-	j.mutex.Lock()
-	defer j.mutex.Unlock()
+// Append writes a record at position. A failed log rejects records until it is reopened.
+func (l *Log) Append(position uint64, record []byte) error {
+	l.mutex.Lock()
+	defer l.mutex.Unlock()
 	size := int64(len(record)) + RecordOverhead
-	if j.failed {
-		j.lacking += size
-		return j.cause
+	if l.failed {
+		l.unwritten += size
+		return l.cause
 	}
-	written, err := j.Storage.Append(record)
+	written, err := l.Storage.Append(record)
 	if err != nil {
-		j.lacking = size
-		j.fail(err)
+		l.unwritten = size
+		l.fail(err)
 		return err
 	}
 	if written != position {
 		panic(fmt.Sprintf("embernode: the log numbers a record %d that the node calls %d", written, position))
 	}
-	before, allReported := j.unsynced, j.reported == j.last
-	j.last, j.unsynced = position, before+size
+	before, allReported := l.unsynced, l.reported == l.last
+	l.last, l.unsynced = position, before+size
 	if allReported || before == 0 {
-		j.firstWaiting = time.Now()
-		j.wake()
+		l.firstWaiting = time.Now()
+		l.wake()
 	}
-	if before < mostUnsynced && j.unsynced >= mostUnsynced {
-		j.wake()
+	if before < maxUnsynced && l.unsynced >= maxUnsynced {
+		l.wake()
 	}
 	return nil
 }
 
-// ReleaseBefore says that the records before the position are not needed. They are removed after some later sync.
-func (j *Log) ReleaseBefore(position uint64) {
-	j.mutex.Lock()
-	defer j.mutex.Unlock()
-	j.release = max(j.release, position)
-	j.wake()
+// ReleaseBefore allows the records before position to be removed after a later sync.
+func (l *Log) ReleaseBefore(position uint64) {
+	l.mutex.Lock()
+	defer l.mutex.Unlock()
+	l.release = max(l.release, position)
+	l.wake()
 }
 
-// RequestSync has what is written synced, whatever the policy.
-func (j *Log) RequestSync() {
-	j.mutex.Lock()
-	defer j.mutex.Unlock()
-	j.wanted = j.last
-	j.wake()
+// RequestSync requests a sync of all written records, regardless of the policy.
+func (l *Log) RequestSync() {
+	l.mutex.Lock()
+	defer l.mutex.Unlock()
+	l.wanted = l.last
+	l.wake()
 }
 
-// SetPolicy changes when the journal syncs. What waits is synced at once.
-func (j *Log) SetPolicy(policy SyncPolicy) {
-	j.mutex.Lock()
-	defer j.mutex.Unlock()
-	if policy != j.policy {
-		j.policy, j.policyChanged = policy, true
-		j.wake()
+// SetPolicy changes the sync policy. A change triggers an immediate sync.
+func (l *Log) SetPolicy(policy SyncPolicy) {
+	l.mutex.Lock()
+	defer l.mutex.Unlock()
+	if policy != l.policy {
+		l.policy, l.policyChanged = policy, true
+		l.wake()
 	}
 }
 
-// End returns where the log ends. There is no end while it has failed.
-func (j *Log) End() (position uint64, works bool) {
-	j.mutex.Lock()
-	defer j.mutex.Unlock()
-	return j.last, !j.failed
+// End returns the last position. It is meaningless if ok is false, which means that the log has
+// failed.
+func (l *Log) End() (position uint64, ok bool) {
+	l.mutex.Lock()
+	defer l.mutex.Unlock()
+	return l.last, !l.failed
 }
 
-// Retry has the log opened again after a while. Whoever calls it knows that the log has failed, and appends nothing until it is told that the
-// log is open.
-func (j *Log) Retry() {
-	j.mutex.Lock()
-	defer j.mutex.Unlock()
-	j.retryAt = time.Now().Add(j.RetryDelay)
-	j.RetryDelay = min(2*j.RetryDelay, max(MaxRetryDelay, j.RetryDelay))
-	j.wake()
+// Retry schedules an attempt to reopen a failed log. The caller must append nothing until
+// Events.Reopened is called.
+func (l *Log) Retry() {
+	l.mutex.Lock()
+	defer l.mutex.Unlock()
+	l.retryAt = time.Now().Add(l.RetryDelay)
+	l.RetryDelay = min(2*l.RetryDelay, max(MaxRetryDelay, l.RetryDelay))
+	l.wake()
 }
 
-// Finish syncs what is left and stops the syncer; its calls have all been made when finish returns.
-func (j *Log) Finish() {
-	j.mutex.Lock()
-	j.closed = true
-	j.wake()
-	j.mutex.Unlock()
-	j.ended.Wait()
+// Finish syncs the remaining records and stops the syncer. The syncer makes no callbacks after
+// Finish returns.
+func (l *Log) Finish() {
+	l.mutex.Lock()
+	l.closed = true
+	l.wake()
+	l.mutex.Unlock()
+	l.ended.Wait()
 }
 
-// Close gives the log back. The syncer must not be running.
-func (j *Log) Close() error {
-	if j.Storage == nil {
+// Close closes the log's files. The syncer must not be running.
+func (l *Log) Close() error {
+	if l.Storage == nil {
 		return nil
 	}
-	return j.Storage.Close()
+	return l.Storage.Close()
 }
 
-// fail notes that the log has failed, and tells of it once. Called with the mutex held.
-func (j *Log) fail(err error) {
-	if !j.failed {
-		j.failed, j.cause = true, err
-		j.events.Failed(err)
+// fail marks the log as failed and reports that once. The mutex must be held.
+func (l *Log) fail(err error) {
+	if !l.failed {
+		l.failed, l.cause = true, err
+		l.events.Failed(err)
 	}
 }
 
-// IsDamage reports whether an error says that a log has lost what was durable.
+// IsDamage reports whether err means that a log has lost durable records.
 func IsDamage(err error) bool {
 	_, damaged := errors.AsType[*storage.DamageError](err)
 	return damaged
 }
 
-// Info is what INFO shows of a log's disk.
-func (j *Log) Info() []command.Field {
-	j.mutex.Lock()
-	defer j.mutex.Unlock()
+// Info returns the log's fields for INFO persistence.
+func (l *Log) Info() []command.Field {
+	l.mutex.Lock()
+	defer l.mutex.Unlock()
 	pending := "0"
-	if !j.syncing.IsZero() {
+	if !l.syncing.IsZero() {
 		pending = "1"
 	}
 	return []command.Field{
-		{Name: "aof_pending_bio_fsync", Value: pending}, {Name: "aof_delayed_fsync", Value: fmt.Sprint(j.delayed)},
-		{Name: "aof_unsynced_bytes", Value: fmt.Sprint(j.unsynced)},
+		{Name: "aof_pending_bio_fsync", Value: pending}, {Name: "aof_delayed_fsync", Value: fmt.Sprint(l.delayed)},
+		{Name: "aof_unsynced_bytes", Value: fmt.Sprint(l.unsynced)},
 	}
 }
 
 // SkipTo records that the caller has appended the records up to position directly to Storage. The
 // syncer must not be running.
-func (j *Log) SkipTo(position uint64) { j.last, j.reported = position, position }
+func (l *Log) SkipTo(position uint64) { l.last, l.reported = position, position }

@@ -15,8 +15,8 @@ import (
 	"github.com/ember-cluster/ember/storage"
 )
 
-// journalProbe is a journal whose events a test waits for.
-type journalProbe struct {
+// testLog is a Log that sends its events to channels.
+type testLog struct {
 	*Log
 	t                   *testing.T
 	disk                *servertest.FaultyDisk
@@ -26,11 +26,11 @@ type journalProbe struct {
 	slow                chan int64
 }
 
-func startJournal(t *testing.T, dir string, options storage.LogOptions, policy SyncPolicy) *journalProbe {
+func startTestLog(t *testing.T, dir string, options storage.LogOptions, policy SyncPolicy) *testLog {
 	t.Helper()
 	options.Name = "test"
 	disk := servertest.OpenFaultyDisk(t, dir)
-	p := &journalProbe{
+	p := &testLog{
 		Log: New(disk, options, policy), t: t, disk: disk,
 		persisted: make(chan uint64, 1000), reopened: make(chan uint64, 10), failed: make(chan error, 10), lost: make(chan error, 10),
 		slow: make(chan int64, 10),
@@ -53,13 +53,13 @@ func startJournal(t *testing.T, dir string, options storage.LogOptions, policy S
 	return p
 }
 
-func (p *journalProbe) write(record string) {
+func (p *testLog) write(record string) {
 	p.last++
-	_ = p.Append(p.last, []byte(record)) // a failure is told too
+	_ = p.Append(p.last, []byte(record)) // Events.Failed reports the error
 }
 
-// awaitPersisted waits until all that was written is persisted.
-func (p *journalProbe) awaitPersisted() {
+// awaitPersisted waits until all written records are persisted.
+func (p *testLog) awaitPersisted() {
 	p.t.Helper()
 	for position := range p.persisted {
 		if position > p.last {
@@ -71,17 +71,17 @@ func (p *journalProbe) awaitPersisted() {
 	}
 }
 
-func (p *journalProbe) releasedUpTo() uint64 {
+func (p *testLog) releasedUpTo() uint64 {
 	p.mutex.Lock()
 	defer p.mutex.Unlock()
 	return p.released
 }
 
-// TestJournalSyncsAndReleases follows records until they are durable, and until their files are gone, whatever the policy.
-func TestJournalSyncsAndReleases(t *testing.T) {
+// Under every policy, records become persisted and released segments are removed.
+func TestSyncerSyncsAndReleases(t *testing.T) {
 	for name, policy := range SyncPolicies {
 		t.Run(name, func(t *testing.T) {
-			p := startJournal(t, t.TempDir(), storage.LogOptions{SegmentSize: 4096}, policy)
+			p := startTestLog(t, t.TempDir(), storage.LogOptions{SegmentSize: 4096}, policy)
 			for range 3 {
 				p.write(strings.Repeat(name, 1500)) // two of them are more than a segment
 				p.awaitPersisted()
@@ -96,15 +96,15 @@ func TestJournalSyncsAndReleases(t *testing.T) {
 	}
 }
 
-// TestJournalFollowsItsPolicy shows what is durable when a record is called persisted.
-func TestJournalFollowsItsPolicy(t *testing.T) {
-	p := startJournal(t, t.TempDir(), storage.LogOptions{SegmentSize: 1 << 20}, syncNever)
+// The policy determines what is durable when a record is reported as persisted.
+func TestSyncerFollowsItsPolicy(t *testing.T) {
+	p := startTestLog(t, t.TempDir(), storage.LogOptions{SegmentSize: 1 << 20}, syncNever)
 	p.write("a")
 	if p.awaitPersisted(); p.Storage.Durable() != 0 {
-		t.Error("a record is synced that the system was to write when it likes")
+		t.Error("syncNever synced a record")
 	}
 	p.SetPolicy(syncEverySecond)
-	servertest.Await(t, "a change of the policy syncs what there is", func() bool { return p.Storage.Durable() == 1 })
+	servertest.Await(t, "a policy change triggers a sync", func() bool { return p.Storage.Durable() == 1 })
 	began := time.Now()
 	p.write("b")
 	if p.awaitPersisted(); p.Storage.Durable() != 2 || time.Since(began) < syncInterval/2 {
@@ -120,20 +120,20 @@ func TestJournalFollowsItsPolicy(t *testing.T) {
 	}
 }
 
-// TestJournalSyncsEarlyWhatIsMuch bounds what waits in memory for the next second.
-func TestJournalSyncsEarlyWhatIsMuch(t *testing.T) {
-	p := startJournal(t, t.TempDir(), storage.LogOptions{}, syncEverySecond)
-	p.write(strings.Repeat("x", mostUnsynced/2))
+// With everysec, maxUnsynced bytes trigger a sync before the second has passed.
+func TestSyncerSyncsLargeWritesEarly(t *testing.T) {
+	p := startTestLog(t, t.TempDir(), storage.LogOptions{}, syncEverySecond)
+	p.write(strings.Repeat("x", maxUnsynced/2))
 	p.mutex.Lock()
 	p.firstWaiting = time.Now().Add(time.Hour)
 	p.mutex.Unlock()
-	p.write(strings.Repeat("x", mostUnsynced/2))
+	p.write(strings.Repeat("x", maxUnsynced/2))
 	p.awaitPersisted()
 }
 
-// TestASlowDiskIsTold has a sync take long. Somebody is told while it does, and records are written meanwhile.
-func TestASlowDiskIsTold(t *testing.T) {
-	p := startJournal(t, t.TempDir(), storage.LogOptions{}, syncAlways)
+// A slow sync is reported while it runs, and does not block appends.
+func TestSlowDiskIsReported(t *testing.T) {
+	p := startTestLog(t, t.TempDir(), storage.LogOptions{}, syncAlways)
 	p.disk.Slow.Store(int64(SlowSync * 5 / 4))
 	p.write("first")
 	servertest.Await(t, "it is synced", func() bool {
@@ -143,7 +143,7 @@ func TestASlowDiskIsTold(t *testing.T) {
 	began := time.Now()
 	p.write("second")
 	if took := time.Since(began); took > SlowSync/2 {
-		t.Errorf("a record is held up for %v", took)
+		t.Errorf("an append blocked for %v", took)
 	}
 	if waiting := <-p.slow; waiting == 0 || len(p.persisted) > 0 {
 		t.Errorf("%d bytes wait for a sync that is under way", waiting)
@@ -154,11 +154,11 @@ func TestASlowDiskIsTold(t *testing.T) {
 	}
 }
 
-// TestNothingIsReleasedForLostRecords has the disk lose records that were called persisted, as syncNever allows. The older ones, which they made
-// needless, are all that there is then.
+// With syncNever the disk may lose records that were reported. The older records that they
+// superseded must then be kept, because they are the only copy.
 func TestNothingIsReleasedForLostRecords(t *testing.T) {
 	dir := t.TempDir()
-	p := startJournal(t, dir, storage.LogOptions{SegmentSize: 4096}, syncNever)
+	p := startTestLog(t, dir, storage.LogOptions{SegmentSize: 4096}, syncNever)
 	for full := range uint64(2) {
 		p.write(strings.Repeat("x", 5000))
 		servertest.Await(t, "a file is full", func() bool { return p.Storage.Durable() == full+1 })
@@ -169,7 +169,7 @@ func TestNothingIsReleasedForLostRecords(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	p.write("all anew")
+	p.write("new snapshot")
 	p.awaitPersisted()
 	p.disk.FailSyncs("test", syscall.EIO)
 	p.ReleaseBefore(p.last)
@@ -189,13 +189,13 @@ func TestNothingIsReleasedForLostRecords(t *testing.T) {
 		t.Error(err)
 	}
 	p.ReleaseBefore(p.last)
-	servertest.Await(t, "what is durable lets go of it", func() bool { return p.releasedUpTo() == p.last })
+	servertest.Await(t, "old records are released after a sync", func() bool { return p.releasedUpTo() == p.last })
 }
 
-// TestJournalOpensAgain follows a log that fails until it is open again, with the numbers of its records going on, and one that cannot be.
-func TestJournalOpensAgain(t *testing.T) {
+// A failed log is reopened at its last durable position, unless durable records are missing.
+func TestSyncerReopensFailedLog(t *testing.T) {
 	dir := t.TempDir()
-	p := startJournal(t, dir, storage.LogOptions{SegmentSize: 1 << 20}, syncAlways)
+	p := startTestLog(t, dir, storage.LogOptions{SegmentSize: 1 << 20}, syncAlways)
 	for want := uint64(1); want <= 3; want++ {
 		p.write("record")
 		p.awaitPersisted()
@@ -204,7 +204,7 @@ func TestJournalOpensAgain(t *testing.T) {
 		if err := <-p.failed; !errors.Is(err, syscall.ENOSPC) {
 			t.Errorf("the log has failed with %v", err)
 		}
-		p.write("in vain") // the node does not know yet
+		p.write("rejected") // the node does not know yet
 		p.disk.Fail("test", nil)
 		p.Retry()
 		if p.last = <-p.reopened; p.last != want {
@@ -220,7 +220,7 @@ func TestJournalOpensAgain(t *testing.T) {
 	p.disk.Fail("test", nil)
 	p.Retry()
 	if err := <-p.lost; !strings.Contains(err.Error(), "the log was durable up to record 3") {
-		t.Errorf("what is lost: %v", err)
+		t.Errorf("the damage is %v", err)
 	}
 	if len(p.failed)+len(p.reopened) > 0 {
 		t.Errorf("%d more failures, opened %d times more", len(p.failed), len(p.reopened))

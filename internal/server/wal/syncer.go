@@ -2,12 +2,12 @@ package wal
 
 import "time"
 
-// Start runs the syncer of a journal that is open.
-func (j *Log) Start(events Events) {
-	j.mutex.Lock()
-	defer j.mutex.Unlock()
-	j.events = events
-	j.ended.Go(j.run)
+// Start starts the syncer. The log must be open.
+func (l *Log) Start(events Events) {
+	l.mutex.Lock()
+	defer l.mutex.Unlock()
+	l.events = events
+	l.ended.Go(l.run)
 }
 
 // syncerWork is what the syncer has to do next.
@@ -21,62 +21,63 @@ const (
 	workEnd
 )
 
-// run syncs as the policy asks for it, removes what is not needed, and opens the log again after a failure, until the journal is closed.
-func (j *Log) run() {
+// run is the syncer. Until Finish is called, it syncs according to the policy, removes released
+// records, and reopens the log after a failure.
+func (l *Log) run() {
 	timer := time.NewTimer(0)
 	defer timer.Stop()
 	for {
-		work, wait := j.next()
+		work, wait := l.next()
 		switch work {
 		case workSync:
-			j.sync()
+			l.sync()
 			continue
 		case workReport:
-			j.report()
+			l.report()
 			continue
 		case workReopen:
-			j.reopen()
+			l.reopen()
 			continue
 		case workEnd:
-			j.sync()
+			l.sync()
 			return
 		}
 		timer.Reset(wait)
 		select {
-		case <-j.work:
+		case <-l.work:
 		case <-timer.C:
 		}
 	}
 }
 
-// next returns what there is to do, or how long there will be nothing.
-func (j *Log) next() (syncerWork, time.Duration) {
-	j.mutex.Lock()
-	defer j.mutex.Unlock()
+// next returns the work that is due, or workNone and how long to wait.
+func (l *Log) next() (syncerWork, time.Duration) {
+	l.mutex.Lock()
+	defer l.mutex.Unlock()
 	switch {
-	case j.closed:
+	case l.closed:
 		return workEnd, 0
-	case j.failed && !j.retryAt.IsZero():
-		return due(workReopen, j.retryAt)
-	case j.failed:
+	case l.failed && !l.retryAt.IsZero():
+		return due(workReopen, l.retryAt)
+	case l.failed:
 		return workNone, time.Hour
-	case j.policyChanged || j.release > j.released || j.wanted > j.durable:
+	case l.policyChanged || l.release > l.released || l.wanted > l.durable:
 		return workSync, 0
-	case j.unsynced == 0:
+	case l.unsynced == 0:
 		return workNone, time.Hour
-	case j.policy == syncAlways:
+	case l.policy == syncAlways:
 		return workSync, 0
-	case j.policy == syncEverySecond && j.unsynced >= mostUnsynced, j.policy == syncNever && j.unsynced >= j.options.SegmentSize:
+	case l.policy == syncEverySecond && l.unsynced >= maxUnsynced, l.policy == syncNever && l.unsynced >= l.options.SegmentSize:
 		return workSync, 0
-	case j.policy == syncEverySecond:
-		return due(workSync, j.firstWaiting.Add(syncInterval))
-	case j.reported < j.last:
-		return due(workReport, j.firstWaiting.Add(reportInterval))
+	case l.policy == syncEverySecond:
+		return due(workSync, l.firstWaiting.Add(syncInterval))
+	case l.reported < l.last:
+		return due(workReport, l.firstWaiting.Add(reportInterval))
 	}
 	return workNone, time.Hour
 }
 
-// due returns some work if its time has come, or else how long that will take.
+// due returns work if the time at has come, or workNone and the time remaining.
 func due(work syncerWork, at time.Time) (syncerWork, time.Duration) {
 	if wait := time.Until(at); wait > 0 {
 		return workNone, wait
@@ -84,93 +85,95 @@ func due(work syncerWork, at time.Time) (syncerWork, time.Duration) {
 	return work, 0
 }
 
-// report tells the node what is written, which is all that syncNever promises.
-func (j *Log) report() {
-	j.mutex.Lock()
-	defer j.mutex.Unlock()
-	if j.last > j.reported && !j.failed {
-		j.reported = j.last
-		j.events.Written(j.last)
+// report reports the written records, which is all that syncNever promises.
+func (l *Log) report() {
+	l.mutex.Lock()
+	defer l.mutex.Unlock()
+	if l.last > l.reported && !l.failed {
+		l.reported = l.last
+		l.events.Written(l.last)
 	}
 }
 
-// sync makes durable what is written, and removes then what is not needed: never the last whole copy of the data before the next is safe.
-func (j *Log) sync() {
-	j.mutex.Lock()
-	if j.failed {
-		j.mutex.Unlock()
+// sync makes the written records durable and only then removes the released ones, so that the old
+// copy of the data is never removed before the new one is safe.
+func (l *Log) sync() {
+	l.mutex.Lock()
+	if l.failed {
+		l.mutex.Unlock()
 		return
 	}
-	before := j.release
-	j.unsynced, j.policyChanged, j.syncing = 0, false, time.Now()
-	j.mutex.Unlock()
+	before := l.release
+	l.unsynced, l.policyChanged, l.syncing = 0, false, time.Now()
+	l.mutex.Unlock()
 
-	watch := time.AfterFunc(SlowSync, j.tellSlow)
-	position, err := j.Storage.Sync()
+	watch := time.AfterFunc(SlowSync, l.reportSlow)
+	position, err := l.Storage.Sync()
 	watch.Stop()
 	if err == nil {
-		err = j.Storage.Release(before)
+		err = l.Storage.Release(before)
 	}
 
-	j.mutex.Lock()
-	defer j.mutex.Unlock()
-	j.syncing = time.Time{}
+	l.mutex.Lock()
+	defer l.mutex.Unlock()
+	l.syncing = time.Time{}
 	if err != nil {
-		j.fail(err)
+		l.fail(err)
 		return
 	}
-	j.released = max(j.released, before)
-	j.RetryDelay = min(j.RetryDelay, firstPause)
-	if position > j.durable {
-		j.reported, j.durable = position, position
-		j.events.Persisted(position)
+	l.released = max(l.released, before)
+	l.RetryDelay = min(l.RetryDelay, minRetryDelay)
+	if position > l.durable {
+		l.reported, l.durable = position, position
+		l.events.Persisted(position)
 	}
 }
 
-// Flush syncs what was written behind the syncer's end, and reports whether there was anything.
-func (j *Log) Flush() bool {
-	j.mutex.Lock()
-	waiting := j.unsynced > 0 && !j.failed
-	j.mutex.Unlock()
+// Flush syncs the records written after Finish, and reports whether there were any.
+func (l *Log) Flush() bool {
+	l.mutex.Lock()
+	waiting := l.unsynced > 0 && !l.failed
+	l.mutex.Unlock()
 	if waiting {
-		j.sync()
+		l.sync()
 	}
 	return waiting
 }
 
-// reopen opens the log again. It has all that was durable, or it is not opened.
-func (j *Log) reopen() {
-	j.mutex.Lock()
-	room := j.lacking + reopenRoom
-	j.mutex.Unlock()
-	err := j.Storage.Reopen(room)
+// reopen tries to reopen the log. That succeeds only if all durable records are still there.
+func (l *Log) reopen() {
+	l.mutex.Lock()
+	room := l.unwritten + reopenRoom
+	l.mutex.Unlock()
+	err := l.Storage.Reopen(room)
 	if err != nil && !IsDamage(err) {
-		j.Retry()
+		l.Retry()
 		return
 	}
-	j.mutex.Lock()
-	defer j.mutex.Unlock()
-	j.retryAt = time.Time{}
+	l.mutex.Lock()
+	defer l.mutex.Unlock()
+	l.retryAt = time.Time{}
 	if err != nil {
-		j.events.Damaged(err)
+		l.events.Damaged(err)
 		return
 	}
-	j.failed, j.unsynced, j.lacking = false, 0, 0
-	j.last = j.Storage.Last()
-	if j.last < j.reported {
-		j.release = j.released // with syncNever what has made older records needless may be among those that are lost
+	l.failed, l.unsynced, l.unwritten = false, 0, 0
+	l.last = l.Storage.Last()
+	if l.last < l.reported {
+		// with syncNever, the records that superseded the older ones may be lost
+		l.release = l.released
 	}
-	j.reported, j.durable, j.wanted = j.last, j.last, 0
-	j.events.Reopened(j.last)
+	l.reported, l.durable, l.wanted = l.last, l.last, 0
+	l.events.Reopened(l.last)
 }
 
-// tellSlow tells of a sync that takes long, but not of each.
-func (j *Log) tellSlow() {
-	j.mutex.Lock()
-	defer j.mutex.Unlock()
-	j.delayed++
-	if now := time.Now(); now.Sub(j.toldSlow) > slowSyncPause {
-		j.toldSlow = now
-		j.events.Slow(j.unsynced)
+// reportSlow counts a slow sync and reports it, at a limited rate.
+func (l *Log) reportSlow() {
+	l.mutex.Lock()
+	defer l.mutex.Unlock()
+	l.delayed++
+	if now := time.Now(); now.Sub(l.slowReported) > slowSyncPause {
+		l.slowReported = now
+		l.events.Slow(l.unsynced)
 	}
 }
