@@ -45,6 +45,7 @@ func (n *notifier) listening(status server.Status) {
 	if status.HasPeers {
 		n.releaseParent()
 	}
+	n.endWaiting() // for the previous boot, if the node has restarted
 	n.ready, n.ended = make(chan struct{}), make(chan struct{})
 	n.waiting.Go(n.notifyWhenReady)
 }
@@ -68,13 +69,18 @@ func (n *notifier) notifyWhenReady() {
 	}
 }
 
-// stopped removes the pidfile and notifies the service manager.
-func (n *notifier) stopped() {
+// endWaiting ends notifyWhenReady, if it was started.
+func (n *notifier) endWaiting() {
 	if n.ended != nil {
 		close(n.ended)
 		n.waiting.Wait()
 		n.ready, n.ended = nil, nil
 	}
+}
+
+// stopped removes the pidfile and notifies the service manager.
+func (n *notifier) stopped() {
+	n.endWaiting()
 	if n.config.PidFile != "" {
 		_ = os.Remove(n.config.PidFile) // it may be gone already
 	}

@@ -38,8 +38,9 @@ type Host struct {
 	WatchMemory func(ctx context.Context, held func(context.Context) (uint64, bool))
 }
 
-// Hooks report the stages of a server's life. Each may be nil. If Run restarts the node, the stages
-// are reported again. Listening and Serving run on the event loop, so they must be quick.
+// Hooks report the stages of a server's life. Each may be nil. If Run restarts the node, all stages
+// but Stopped are reported again. Listening and Serving run on the event loop, so they must be
+// quick.
 type Hooks struct {
 	// Loading is called every ProgressInterval while the keys are loaded.
 	Loading func(read, size int64)
@@ -47,7 +48,8 @@ type Hooks struct {
 	Listening func(Status)
 	// Serving is called when the node no longer refuses commands because of its own start.
 	Serving func(Status)
-	// Stopped is called when the event loop has ended, before the directory is unlocked.
+	// Stopped is called once, when the last event loop has ended. The directory is still locked,
+	// unless a restart has failed to reopen it.
 	Stopped func()
 }
 

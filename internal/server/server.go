@@ -61,7 +61,7 @@ func newServer(c *config.Config, options Options) *Server {
 // everything that Open has opened. If the directory turns out to be an older copy, Run starts the
 // node once more, with a new boot number.
 func (s *Server) Run(ctx context.Context) error {
-	err := s.serve(ctx)
+	err := s.serve(ctx, true)
 	if !errors.Is(err, core.ErrBootReused) {
 		return err
 	}
@@ -69,13 +69,15 @@ func (s *Server) Run(ctx context.Context) error {
 	next := newServer(s.config, s.options)
 	next.settings, next.users, next.passwordless = s.settings, s.users, s.passwordless
 	if err := next.open(); err != nil {
+		s.announceStopped()
 		return err
 	}
-	return next.serve(ctx)
+	return next.serve(ctx, false)
 }
 
-// serve runs one boot of the node. It shuts down cleanly when stop ends.
-func (s *Server) serve(stop context.Context) error {
+// serve runs one boot of the node. It shuts down cleanly when stop ends. If mayRestart is set,
+// core.ErrBootReused is not reported as a stop, because Run then starts the next boot.
+func (s *Server) serve(stop context.Context, mayRestart bool) error {
 	// Pin the loop to its thread to keep the CPU caches warm.
 	runtime.LockOSThread()
 	defer runtime.UnlockOSThread()
@@ -119,10 +121,16 @@ func (s *Server) serve(stop context.Context) error {
 	cancel()
 	background.Wait()
 	s.saving.Wait()
+	if !mayRestart || !errors.Is(err, core.ErrBootReused) {
+		s.announceStopped()
+	}
+	return cmp.Or(err, s.close())
+}
+
+func (s *Server) announceStopped() {
 	if hook := s.options.Hooks.Stopped; hook != nil {
 		hook()
 	}
-	return cmp.Or(err, s.close())
 }
 
 // close closes the logs and unlocks the directory.
