@@ -11,6 +11,6 @@
 // The optional configuration file uses the syntax of redis.conf. Every setting is also a flag, and
 // flags override the file.
 //
-// This package only dispatches: internal/daemon runs a node as a process, and internal/tools
-// implements the subcommands.
+// Package cli dispatches the command line: internal/daemon runs a node as a process, and
+// internal/tools implements the subcommands.
 package main

@@ -1,37 +1,5 @@
 package main
 
-import (
-	"io"
-	"os"
+import "github.com/ember-cluster/ember/cmd/embernode/internal/cli"
 
-	"github.com/ember-cluster/ember/internal/daemon"
-	"github.com/ember-cluster/ember/internal/tools"
-)
-
-func main() {
-	daemon.IgnoreSignals()
-	os.Exit(run(os.Args[1:], os.Stdout, os.Stderr))
-}
-
-// subcommands maps each subcommand to its function, which returns the exit status.
-var subcommands = map[string]func(args []string, stdout, stderr io.Writer) int{
-	"dev":        tools.Dev,
-	"recover":    tools.Recover,
-	"backup":     tools.Backup,
-	"export-rdb": tools.ExportRDB,
-	"rebalance":  tools.Rebalance,
-	"drain":      tools.Drain,
-}
-
-// run runs a subcommand or a node, and returns the exit status.
-func run(args []string, stdout, stderr io.Writer) int {
-	if len(args) > 0 {
-		if subcommand := subcommands[args[0]]; subcommand != nil {
-			return subcommand(args[1:], stdout, stderr)
-		}
-	}
-	if len(args) == 1 && args[0] == "version" {
-		args = []string{"--version"}
-	}
-	return daemon.Run(args, stdout, stderr)
-}
+func main() { cli.Main() }

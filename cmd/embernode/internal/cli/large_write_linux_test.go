@@ -1,0 +1,96 @@
+//go:build long && !race
+
+package cli
+
+import (
+	"fmt"
+	"os"
+	"strings"
+	"testing"
+
+	"github.com/ember-cluster/ember/internal/server/servertest"
+)
+
+// peakResident returns the peak resident memory of the process in bytes.
+func (p *process) peakResident() int {
+	p.t.Helper()
+	status, err := os.ReadFile(fmt.Sprintf("/proc/%d/status", p.command.Process.Pid))
+	if err != nil {
+		p.t.Fatal(err)
+	}
+	_, rest, _ := strings.Cut(string(status), "VmHWM:")
+	var kilobytes int
+	if _, err := fmt.Sscan(rest, &kilobytes); err != nil {
+		p.t.Fatal(err)
+	}
+	return kilobytes << 10
+}
+
+// A large write replicates, migrates both ways and loads after a restart, without a failover and
+// in at most three times its size. The race detector's own memory would count, so it is left out.
+func TestLargeWrites(t *testing.T) {
+	const megabytes, key, slot = 64, "{b}63", "3300"
+	megabyte := strings.Repeat("v", 1<<20)
+	for _, write := range []struct {
+		name   string
+		length int
+		do     func(c *servertest.Client)
+	}{
+		{"value", megabytes << 20, func(c *servertest.Client) { c.Expect("OK", "SET", key, strings.Repeat(megabyte, megabytes)) }},
+		{"transaction", 1 << 20, func(c *servertest.Client) {
+			c.Expect("OK", "MULTI")
+			for i := range megabytes {
+				c.Expect("QUEUED", "SET", fmt.Sprint("{b}", i), megabyte)
+			}
+			if got := c.Call("EXEC"); strings.Count(got, "OK") != megabytes {
+				c.T.Fatalf("EXEC: %s", got)
+			}
+		}},
+		{"script", 1 << 20, func(c *servertest.Client) {
+			c.Expect("1", "EVAL", "for i = 0, ARGV[2] - 1 do redis.call('set', KEYS[1] .. i, ARGV[1]) end return 1", "1", "{b}", megabyte, fmt.Sprint(megabytes))
+		}},
+	} {
+		t.Run(write.name, func(t *testing.T) {
+			s := startReplicatedShard(t)
+			idle := s.primary.peakResident()
+			has := func(what string, nodes ...*process) {
+				t.Helper()
+				for _, p := range nodes {
+					c := servertest.Dial(t, p.address())
+					c.Expect("OK", "READONLY")
+					servertest.Await(t, what, func() bool { return c.Call("STRLEN", key) == fmt.Sprint(write.length) })
+					peak := p.peakResident() - idle
+					t.Logf("%s: %d MB", what, peak>>20)
+					if peak > 3*megabytes<<20 {
+						t.Errorf("%s: the node at port %d used more than three times %d MB", what, p.port, megabytes)
+					}
+				}
+			}
+			primary, other := servertest.Dial(t, s.primary.address()), servertest.Dial(t, s.other.address())
+			write.do(primary)
+			has("replication", s.primary, s.replica)
+			s.expectUnchanged()
+
+			s.replica.kill()
+			s.replica = start(t, s.replica.dir, "--port", fmt.Sprint(s.replica.port))
+			has("restart", s.replica)
+
+			primaryID, otherID := primary.Call("CLUSTER", "MYID"), other.Call("CLUSTER", "MYID")
+			primary.Expect("OK", "CLUSTER", "MIGRATESLOTS", "SLOTSRANGE", slot, slot, "NODE", otherID)
+			has("atomic migration", s.other)
+
+			servertest.Await(t, "the slot is opened", func() bool { return primary.Call("CLUSTER", "SETSLOT", slot, "IMPORTING", otherID) == "OK" })
+			servertest.Await(t, "the slot is migrating", func() bool { return other.Call("CLUSTER", "SETSLOT", slot, "MIGRATING", primaryID) == "OK" })
+			migrate := []string{"MIGRATE", "127.0.0.1", fmt.Sprint(s.primary.port), "", "0", "60000", "KEYS"}
+			for i := range megabytes {
+				migrate = append(migrate, fmt.Sprint("{b}", i))
+			}
+			other.Expect("OK", migrate...)
+			primary.Expect("OK", "CLUSTER", "SETSLOT", slot, "NODE", primaryID)
+			has("key-by-key migration", s.primary)
+			if role := s.primary.replicationField("role") + s.other.replicationField("role"); role != "mastermaster" {
+				t.Errorf("a primary was replaced: %s", role)
+			}
+		})
+	}
+}

@@ -1,0 +1,35 @@
+//go:build long
+
+package cli
+
+import (
+	"strings"
+	"testing"
+
+	"github.com/ember-cluster/ember/internal/server/servertest"
+)
+
+// The large message is three times the size of the queue of a bus stream.
+func TestLargePublishReachesEveryNode(t *testing.T) {
+	t.Parallel()
+	nodes := startCluster(t, 3, "--cluster-node-timeout", "15000")
+	var subscribers []*servertest.Client
+	for _, p := range nodes {
+		c := servertest.Dial(t, p.address())
+		c.Expect("OK", "CONFIG", "SET", "client-output-buffer-limit", "pubsub 0 0 0")
+		c.Call("SUBSCRIBE", "news")
+		subscribers = append(subscribers, c)
+	}
+	messages := []string{"first", strings.Repeat("0123456789ab", 2<<20), "second", strings.Repeat("x", 1<<20), "last"}
+	publisher := servertest.Dial(t, nodes[0].address())
+	for _, message := range messages {
+		publisher.Expect("1", "PUBLISH", "news", message)
+	}
+	for i, c := range subscribers {
+		for _, message := range messages {
+			if got := c.Text(); got != "message news "+message {
+				t.Fatalf("node %d: got %d bytes, %.30q, want %.30q", i, len(got), got, message)
+			}
+		}
+	}
+}

@@ -1,0 +1,79 @@
+//go:build long
+
+package cli
+
+import (
+	"bufio"
+	"bytes"
+	"fmt"
+	"os"
+	"os/exec"
+	"strings"
+	"syscall"
+	"testing"
+
+	"github.com/ember-cluster/ember/internal/server/servertest"
+)
+
+// A killed rebalance leaves migrations running. A second one finds them and cancels them on SIGINT,
+// and a third one finishes the work.
+func TestRebalanceResumes(t *testing.T) {
+	t.Parallel()
+	nodes := startCluster(t, 3)
+	last := servertest.Dial(t, nodes[2].address())
+	for i := range 200 {
+		// keys of other nodes get MOVED
+		last.Call("SET", fmt.Sprint("key:", i), strings.Repeat("x", 20_000))
+	}
+	subcommandOutput(t, "drain", nodes[2].address())
+	source := servertest.Dial(t, nodes[0].address())
+	limit := func(bandwidth string) {
+		source.Expect("OK", "CONFIG", "SET", "cluster-slot-migration-max-bandwidth", bandwidth)
+		servertest.Dial(t, nodes[1].address()).Expect("OK", "CONFIG", "SET", "cluster-slot-migration-max-bandwidth", bandwidth)
+	}
+	limit("10kb")
+	first, _ := startRebalance(t, nodes[0], "slots are to move.")
+	servertest.Await(t, "a migration is running", func() bool {
+		return strings.Contains(source.Call("CLUSTER", "GETSLOTMIGRATIONS"), "state snapshotting")
+	})
+	_ = first.Process.Kill()
+	_ = first.Wait() // it was killed
+
+	second, lines := startRebalance(t, nodes[0], "slots are on their way already.")
+	_ = second.Process.Signal(syscall.SIGINT)
+	for lines.Scan() {
+	}
+	err := second.Wait()
+	if output := second.Stderr.(*bytes.Buffer).String(); err == nil || output != "embernode: interrupted; 0 slots have moved, and the same command goes on from there\n" {
+		t.Errorf("after Ctrl-C: %v\n%s", err, output)
+	}
+	if jobs := source.Call("CLUSTER", "GETSLOTMIGRATIONS"); !strings.Contains(jobs, "state cancelled") {
+		t.Errorf("after Ctrl-C: %s", jobs)
+	}
+	limit("0")
+	if output := subcommandOutput(t, "rebalance", "-p", fmt.Sprint(nodes[0].port)); !strings.Contains(output, "5461 slots have moved") {
+		t.Errorf("the third one: %s", output)
+	}
+}
+
+// startRebalance starts `embernode rebalance` and waits for a line that contains until.
+func startRebalance(t *testing.T, p *process, until string) (*exec.Cmd, *bufio.Scanner) {
+	t.Helper()
+	c := exec.CommandContext(t.Context(), os.Args[0], "rebalance", "-p", fmt.Sprint(p.port))
+	c.Env, c.Stderr = append(os.Environ(), asCommand+"=1"), &bytes.Buffer{}
+	out, err := c.StdoutPipe()
+	if err != nil {
+		t.Fatal(err)
+	}
+	if err := c.Start(); err != nil {
+		t.Fatal(err)
+	}
+	lines := bufio.NewScanner(out)
+	for lines.Scan() {
+		if strings.Contains(lines.Text(), until) {
+			return c, lines
+		}
+	}
+	t.Fatalf("rebalance exited without printing %q: %v", until, c.Wait())
+	return nil, nil
+}

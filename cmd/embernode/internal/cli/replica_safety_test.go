@@ -1,0 +1,191 @@
+//go:build long
+
+package cli
+
+import (
+	"fmt"
+	"os"
+	"path/filepath"
+	"strconv"
+	"strings"
+	"syscall"
+	"testing"
+
+	"github.com/ember-cluster/ember/internal/server/servertest"
+)
+
+// replicaPair is a primary with one replica, and three nodes without slots that keep a majority of
+// the voters up while both are down.
+type replicaPair struct {
+	t                *testing.T
+	args             []string
+	primary, replica *process
+	voters           []*process // the nodes without slots
+}
+
+func newReplicaPair(t *testing.T, args ...string) *replicaPair {
+	t.Helper()
+	ports := servertest.FreePorts(t, 5)
+	p := &replicaPair{t: t, args: args}
+	p.primary = p.start(t.TempDir(), ports[0], "--cluster-init")
+	seed := []string{"--seed-peers", p.primary.address()}
+	p.replica = p.start(t.TempDir(), ports[1], seed...)
+	for _, port := range ports[2:] {
+		p.voters = append(p.voters, p.start(t.TempDir(), port, seed...))
+	}
+	p.await(p.primary, "cluster_voters:5", "INFO")
+	// cluster-init takes the slots after a delay
+	p.await(p.primary, "cluster_state:ok", "CLUSTER", "INFO")
+	p.await(p.replica, "OK", "CLUSTER", "REPLICATE", p.call(p.primary, "CLUSTER", "MYID"))
+	p.await(p.primary, "ember_in_sync_replicas:1", "INFO", "replication")
+	return p
+}
+
+func (p *replicaPair) start(dir string, port int, args ...string) *process {
+	p.t.Helper()
+	return start(p.t, dir, append(append(args, "--port", strconv.Itoa(port)), p.args...)...)
+}
+
+func (p *replicaPair) restart(old *process) *process { return p.start(old.dir, old.port) }
+
+func (p *replicaPair) call(node *process, args ...string) string {
+	p.t.Helper()
+	c := servertest.Dial(p.t, node.address())
+	defer c.Close()
+	return c.Call(args...)
+}
+
+// await repeats a command until its reply contains want.
+func (p *replicaPair) await(node *process, want string, args ...string) {
+	p.t.Helper()
+	c := servertest.Dial(p.t, node.address())
+	defer c.Close()
+	servertest.Await(p.t, fmt.Sprint(args, " returns ", want), func() bool { return strings.Contains(c.Call(args...), want) })
+}
+
+// fill writes 300 keys and waits until the replica has them.
+func (p *replicaPair) fill() {
+	p.t.Helper()
+	p.await(p.primary, "OK", "SET", "key 0", "v")
+	c := servertest.Dial(p.t, p.primary.address())
+	defer c.Close()
+	for i := range 300 {
+		c.Expect("OK", "SET", fmt.Sprint("key ", i), strings.Repeat("v", 100))
+	}
+	p.await(p.replica, "300", "DBSIZE")
+}
+
+// stopReplica stops the replica and waits until the primary is the only member in sync.
+func (p *replicaPair) stopReplica() {
+	p.replica.stop(syscall.SIGTERM)
+	p.await(p.primary, "ember_in_sync_replicas:0", "INFO", "replication")
+}
+
+// expectKeys waits until the former primary follows the former replica, and counts their keys.
+func (p *replicaPair) expectKeys() {
+	p.t.Helper()
+	servertest.Await(p.t, "the pair is in sync", func() bool {
+		first, second := p.call(p.primary, "INFO", "replication"), p.call(p.replica, "INFO", "replication")
+		return strings.Contains(first+second, "master_link_status:up") && strings.Contains(first+second, "state=online") &&
+			strings.Contains(first, "ember_in_sync_replicas:1")
+	})
+	for _, node := range []*process{p.primary, p.replica} {
+		if keys := p.call(node, "DBSIZE"); keys != "300" {
+			p.t.Errorf("%s keys, want 300:\n%s", keys, node.log)
+		}
+	}
+}
+
+func TestWriteIsReadableOnReplicaAfterWait(t *testing.T) {
+	t.Parallel()
+	p := newReplicaPair(t)
+	p.fill()
+	primary, replica := servertest.Dial(t, p.primary.address()), servertest.Dial(t, p.replica.address())
+	replica.Expect("OK", "READONLY")
+	for i := 0; i < 300 && !t.Failed(); i++ {
+		primary.Expect("OK", "SET", "k", strconv.Itoa(i))
+		primary.Expect("1", "WAIT", "1", "0")
+		replica.Expect(strconv.Itoa(i), "GET", "k")
+	}
+}
+
+func TestRecoveredPrimaryDoesNotEraseItsReplica(t *testing.T) {
+	t.Parallel()
+	p := newReplicaPair(t, "--appendfsync", "always")
+	p.fill()
+	p.primary.kill()
+	p.replica.kill()
+	if err := servertest.Damage(filepath.Join(p.primary.dir, "data-000001.wal"), 5000); err != nil {
+		t.Fatal(err)
+	}
+	if stdout, stderr, status := runRecover(t, "--damaged", "--yes", p.primary.dir); status != 0 {
+		t.Fatalf("status %d:\n%s%s", status, stdout, stderr)
+	}
+	p.primary = p.restart(p.primary)
+	p.replica = p.restart(p.replica)
+	p.expectKeys()
+}
+
+func TestEmptyPrimaryDoesNotEraseItsReplica(t *testing.T) {
+	t.Parallel()
+	p := newReplicaPair(t)
+	p.fill()
+	p.stopReplica()
+	p.primary.kill()
+	p.primary = p.start(p.primary.dir, p.primary.port, "--appendonly", "no")
+	p.replica = p.restart(p.replica)
+	p.expectKeys()
+}
+
+func TestOlderDirectoryDoesNotEraseItsReplica(t *testing.T) {
+	t.Parallel()
+	p := newReplicaPair(t, "--replica-priority", "0") // the primary keeps its role while it is down
+	p.primary.stop(syscall.SIGTERM)
+	older := filepath.Join(t.TempDir(), "copy")
+	if err := os.CopyFS(older, os.DirFS(p.primary.dir)); err != nil {
+		t.Fatal(err)
+	}
+	p.primary = p.restart(p.primary)
+	p.fill()
+	p.stopReplica()
+	p.primary.kill()
+	// The replica returns first, because a primary whose log is not empty does not wait for a
+	// replica that is both out of sync and known to be down.
+	p.replica = p.restart(p.replica)
+	for _, voter := range p.voters {
+		p.await(voter, fmt.Sprintf("@%d slave ", p.replica.busPort), "CLUSTER", "NODES")
+	}
+	p.primary = p.start(older, p.primary.port)
+	p.primary.awaitLog("boot=100") // it skips 1000 boot numbers and drops its connections
+	p.expectKeys()
+}
+
+func TestDiscardedKeysAreSavedAndCanBeLoaded(t *testing.T) {
+	t.Parallel()
+	p := newReplicaPair(t)
+	p.fill()
+	p.stopReplica()
+	p.primary.kill()
+	p.primary = p.start(p.primary.dir, p.primary.port, "--appendonly", "no")
+	p.await(p.primary, "OK", "CLUSTER", "FAILOVER", "TAKEOVER")
+	p.await(p.primary, "OK", "SET", "new", "1")
+	const maxDiscarded = 3
+	for i := range maxDiscarded {
+		if err := os.WriteFile(filepath.Join(p.replica.dir, fmt.Sprintf("discarded-2000010%dT000000Z.rdb", i+1)), nil, 0o600); err != nil {
+			t.Fatal(err)
+		}
+	}
+	p.replica = p.restart(p.replica)
+	p.await(p.primary, "ember_in_sync_replicas:1", "INFO", "replication")
+	files, _ := filepath.Glob(filepath.Join(p.replica.dir, "discarded-*"))
+	if len(files) != maxDiscarded || strings.Contains(files[0], "20000101") {
+		t.Fatalf("want the newest %d files, got %v", maxDiscarded, files)
+	}
+	saved, dir := files[len(files)-1], t.TempDir()
+	p.replica.awaitLog(saved)
+	if err := os.Rename(saved, filepath.Join(dir, "dump.rdb")); err != nil {
+		t.Fatal(err)
+	}
+	_, c := startAndDial(t, dir, "--cluster-init")
+	c.Expect("300", "DBSIZE")
+}

@@ -1,0 +1,184 @@
+package cli
+
+import (
+	"fmt"
+	"io"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"syscall"
+	"testing"
+	"time"
+
+	"github.com/redis/go-redis/v9"
+
+	"github.com/ember-cluster/ember/core"
+	"github.com/ember-cluster/ember/internal/server/servertest"
+)
+
+func TestSession(t *testing.T) {
+	t.Parallel()
+	servertest.ForEachDriver(t, func(t *testing.T, loop string) {
+		c := servertest.Dial(t, startWithAllSlots(t, "--loop", loop).address())
+		c.Send("ping\r\n")
+		if got := c.Text(); got != "PONG" {
+			t.Errorf("an inline PING got %q", got)
+		}
+		c.Expect("OK", "SET", "key", "value")
+		c.Expect("value", "GET", "key")
+		c.Expect("(nil)", "GET", "other")
+		c.Expect("appendonly yes maxmemory 0 save ", "CONFIG", "GET", "save", "appendonly", "maxmemory")
+		if got := c.Call("NOSUCH"); !strings.HasPrefix(got, "ERR unknown command 'NOSUCH'") {
+			t.Errorf("an unknown command got %q", got)
+		}
+		if got := c.Call("HELLO", "3"); !strings.Contains(got, "proto 3") || !strings.Contains(got, "mode cluster") {
+			t.Errorf("HELLO 3 got %q", got)
+		}
+		for _, want := range []string{"ember_version:" + core.Version, "cluster_enabled:1", "used_memory:", "config_file:"} {
+			if info := c.Call("INFO"); !strings.Contains(info, want) {
+				t.Errorf("INFO lacks %q", want)
+			}
+		}
+		c.Expect("OK", "QUIT")
+		c.ExpectEOF()
+	})
+}
+
+// The pipeline is large enough to be read, executed and answered in many parts.
+func TestPipelineKeepsOrder(t *testing.T) {
+	t.Parallel()
+	servertest.ForEachDriver(t, func(t *testing.T, loop string) {
+		c := servertest.Dial(t, startWithAllSlots(t, "--loop", loop).address())
+		const commands = 30_000
+		var all strings.Builder
+		for i := range commands {
+			all.WriteString(servertest.Encode("SET", fmt.Sprint("key:", i), fmt.Sprint("value:", i)))
+			all.WriteString(servertest.Encode("GET", fmt.Sprint("key:", i)))
+		}
+		go func() {
+			_, _ = io.WriteString(c.Conn, all.String()) // a failure shows as missing replies
+		}()
+		for i := range commands {
+			if set, get := c.Text(), c.Text(); set != "OK" || get != fmt.Sprint("value:", i) {
+				t.Fatalf("SET and GET number %d got %q and %q", i, set, get)
+			}
+		}
+	})
+}
+
+func TestClusterClient(t *testing.T) {
+	t.Parallel()
+	servertest.ForEachDriver(t, func(t *testing.T, loop string) {
+		p := startWithAllSlots(t, "--loop", loop)
+		ctx := t.Context()
+		c := redis.NewClusterClient(&redis.ClusterOptions{Addrs: []string{p.address()}})
+		defer c.Close()
+		if err := c.Set(ctx, "{t}a", "1", 0).Err(); err != nil {
+			t.Fatal(err)
+		}
+		if n, err := c.Incr(ctx, "{t}a").Result(); n != 2 || err != nil {
+			t.Errorf("INCR: %d, %v", n, err)
+		}
+		if _, err := c.Pipelined(ctx, func(pipe redis.Pipeliner) error {
+			for i := range 100 {
+				pipe.Set(ctx, fmt.Sprint("key:", i), i, time.Hour)
+			}
+			return nil
+		}); err != nil {
+			t.Errorf("a pipeline: %v", err)
+		}
+		values, err := c.MGet(ctx, "{t}a", "{t}b").Result()
+		if err != nil || !slices.Equal(values, []any{"2", nil}) {
+			t.Errorf("MGET: %v, %v", values, err)
+		}
+		if got, err := c.Get(ctx, "key:99").Result(); got != "99" || err != nil {
+			t.Errorf("GET: %q, %v", got, err)
+		}
+	})
+}
+
+func TestRestartKeepsIdentity(t *testing.T) {
+	t.Parallel()
+	servertest.ForEachDriver(t, func(t *testing.T, loop string) {
+		dir := t.TempDir()
+		p := start(t, dir, "--loop", loop)
+		c := servertest.Dial(t, p.address())
+		c.Expect("OK", "CLUSTER", "ADDSLOTSRANGE", "100", "200")
+		id, shard := c.Call("CLUSTER", "MYID"), c.Call("CLUSTER", "MYSHARDID")
+		for boot := 2; boot < 5; boot++ {
+			if boot%2 == 0 {
+				p.kill() // acknowledged changes survive a crash too
+			} else if code := p.stop(syscall.SIGTERM); code != 0 {
+				t.Errorf("exit status %d", code)
+			}
+			p = start(t, dir, "--loop", loop)
+			c = servertest.Dial(t, p.address())
+			c.Expect(id, "CLUSTER", "MYID")
+			c.Expect(shard, "CLUSTER", "MYSHARDID")
+			if nodes := c.Call("CLUSTER", "NODES"); !strings.HasSuffix(strings.TrimSpace(nodes), "connected 100-200") ||
+				!strings.Contains(nodes, fmt.Sprintf("127.0.0.1:%d@%d", p.port, p.busPort)) {
+				t.Errorf("after start %d: %s", boot, nodes)
+			}
+			if !strings.Contains(p.log.String(), fmt.Sprintf("boot=%d", boot)) {
+				t.Errorf("start %d is logged as\n%s", boot, p.log)
+			}
+		}
+	})
+}
+
+// A node survives SIGPIPE, SIGHUP and SIGURG.
+func TestHarmlessSignals(t *testing.T) {
+	t.Parallel()
+	servertest.ForEachDriver(t, func(t *testing.T, loop string) {
+		p := startWithAllSlots(t, "--loop", loop)
+		for _, s := range []syscall.Signal{syscall.SIGPIPE, syscall.SIGHUP, syscall.SIGURG} {
+			if err := p.command.Process.Signal(s); err != nil {
+				t.Fatal(err)
+			}
+		}
+		c := servertest.Dial(t, p.address())
+		c.Expect("PONG", "PING")
+	})
+}
+
+// SHUTDOWN stops the process as SIGTERM does.
+func TestShutdownCommand(t *testing.T) {
+	t.Parallel()
+	p := startWithAllSlots(t)
+	c := servertest.Dial(t, p.address())
+	c.Command("SHUTDOWN", "NOSAVE")
+	c.ExpectEOF()
+	<-p.exited
+	if code := p.command.ProcessState.ExitCode(); code != 0 {
+		t.Errorf("exit status %d", code)
+	}
+}
+
+func TestUnixSocket(t *testing.T) {
+	t.Parallel()
+	servertest.ForEachDriver(t, func(t *testing.T, loop string) {
+		path := filepath.Join(t.TempDir(), "ember.sock")
+		for range 2 { // the second start finds a stale socket file
+			p := start(t, t.TempDir(), "--loop", loop, "--unixsocket", path, "--unixsocketperm", "700")
+			if info, err := os.Stat(path); err != nil || info.Mode().Perm() != 0o700 {
+				t.Errorf("%v, %v", info, err)
+			}
+			c := servertest.DialNetwork(t, "unix", path)
+			c.Expect("PONG", "PING")
+			if got := c.Call("CLIENT", "LIST"); !strings.Contains(got, fmt.Sprintf(" addr=%s:0 laddr=%[1]s:0 ", path)) || !strings.Contains(got, " flags=U ") {
+				t.Errorf("CLIENT LIST: %s", got)
+			}
+			value := strings.Repeat("v", 5<<20)
+			c.Expect("OK", "CLUSTER", "ADDSLOTSRANGE", "0", "16383")
+			c.Expect("OK", "SET", "key", value)
+			c.Expect(value, "GET", "key")
+			p.kill()
+		}
+		p := start(t, t.TempDir(), "--loop", loop, "--unixsocket", path)
+		p.stop(syscall.SIGTERM)
+		if _, err := os.Stat(path); !os.IsNotExist(err) {
+			t.Errorf("the socket's file is left over (%v)", err)
+		}
+	})
+}
