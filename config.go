@@ -55,7 +55,8 @@ func unavailable(name string) string {
 		return "use Config.Seeds"
 	case "logfile", "loglevel", "log-format":
 		return "use Config.Logger"
-	case "daemonize", "pidfile", "supervised", "pprof", "io-threads", "disable-thp":
+	}
+	if d, _ := settings.Lookup(name); d.ProcessWide {
 		return "it affects the whole process"
 	}
 	return ""

@@ -1,9 +1,14 @@
-// Package settings holds what CONFIG SET changes: the parameters of a node, each with its name, its kind and its default.
+// Package settings defines the configuration of a node. It is an implementation package: its
+// exported names keep working, but new programs should not use them.
 //
-// Settings are one value. Whoever changes some of them copies it, calls Set for each, and takes the copy into force once all are accepted. So a
-// part of the node reads plain fields, and nobody sees half of a change.
+// Every setting has one entry in the table in table.go, which also explains how to add one. The
+// command line, the configuration file, CONFIG GET and SET, the defaults, embernode --help and
+// docs/settings.md are all derived from that table.
 //
-// A new parameter is a field of Settings, its default in Default, and a row in the table of settings.go. The kinds (kinds.go) read values as Redis
-// does and refuse them in its words. Parameters of Redis and Valkey for which Ember has no use are in foreign_table.go: they are accepted, kept and
-// shown wherever that deceives nobody.
+// [Settings] holds the values that CONFIG SET can change. To change several at once, copy it, call
+// [Settings.Set] for each, and replace the original once all have been accepted. The rest of the
+// node therefore reads plain fields and never sees half of a change.
+//
+// A foreign parameter is one that Redis or Valkey has and Ember does not implement. They are listed
+// in foreign_table.go, and are accepted and reported unless that would mislead the operator.
 package settings

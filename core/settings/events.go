@@ -5,10 +5,10 @@ import (
 	"strings"
 )
 
-// EventClasses are the kinds of keyspace events that clients can subscribe to, and the channels on which they are told of them.
+// EventClasses is a set of keyspace event classes, and of the channels on which to publish them.
 type EventClasses uint16
 
-// The classes, in the order in which their letters are shown.
+// The classes, in the order of eventLetters.
 const (
 	GenericEvents EventClasses = 1 << iota
 	StringEvents
@@ -21,9 +21,8 @@ const (
 	StreamEvents
 	ModuleEvents
 	NewKeyEvents
-	// KeyspaceChannels are named by the keys, KeyEventChannels by the events.
-	KeyspaceChannels
-	KeyEventChannels
+	KeyspaceChannels // publish on __keyspace@0__:KEY
+	KeyEventChannels // publish on __keyevent@0__:EVENT
 	MissedKeyEvents
 
 	eventLetters = "g$lshzxetdnKEm"
@@ -31,10 +30,10 @@ const (
 	mostEvents = NewKeyEvents - 1
 )
 
-// Heard reports whether anybody can be told of anything.
-func (e EventClasses) Heard() bool { return e&(KeyspaceChannels|KeyEventChannels) != 0 }
+// Enabled reports whether events are published on any channel.
+func (e EventClasses) Enabled() bool { return e&(KeyspaceChannels|KeyEventChannels) != 0 }
 
-// String returns the letters as CONFIG GET shows them.
+// String returns the letters as CONFIG GET reports them.
 func (e EventClasses) String() string {
 	var letters strings.Builder
 	rest := e
@@ -42,34 +41,26 @@ func (e EventClasses) String() string {
 		letters.WriteByte('A')
 		rest &^= mostEvents
 	}
-	for number := range len(eventLetters) {
-		if rest&(1<<number) != 0 {
-			letters.WriteByte(eventLetters[number])
+	for bit := range len(eventLetters) {
+		if rest&(1<<bit) != 0 {
+			letters.WriteByte(eventLetters[bit])
 		}
 	}
 	return letters.String()
 }
 
-// keyspaceEvents is the setting of a set of letters, in any order.
-func keyspaceEvents(name string) setting {
-	return setting{
-		name: name,
-		show: func(s *Settings) string { return s.KeyspaceEvents.String() },
-		set: func(s *Settings, value string) error {
-			var classes EventClasses
-			for _, letter := range []byte(value) {
-				number := strings.IndexByte(eventLetters, letter)
-				switch {
-				case letter == 'A':
-					classes |= mostEvents
-				case number < 0:
-					return errors.New("Invalid event class character. Use 'Ag$lshzxeKEtmdn'.")
-				default:
-					classes |= 1 << number
-				}
-			}
-			s.KeyspaceEvents = classes
-			return nil
-		},
+// parseEventClasses parses class letters, in any order.
+func parseEventClasses(value string) (classes EventClasses, err error) {
+	for _, letter := range []byte(value) {
+		bit := strings.IndexByte(eventLetters, letter)
+		switch {
+		case letter == 'A':
+			classes |= mostEvents
+		case bit < 0:
+			return 0, errors.New("Invalid event class character. Use 'Ag$lshzxeKEtmdn'.")
+		default:
+			classes |= 1 << bit
+		}
 	}
+	return classes, nil
 }

@@ -7,7 +7,7 @@ import (
 	"github.com/ember-cluster/ember/core/keyspace"
 )
 
-// evictionPolicies are the words of maxmemory-policy, in the order in which an error lists them.
+// evictionPolicies are the values of maxmemory-policy, in the order of Redis's error message.
 var evictionPolicies = []struct {
 	name   string
 	policy keyspace.EvictionPolicy
@@ -22,9 +22,9 @@ var evictionPolicies = []struct {
 	{"noeviction", keyspace.NoEviction},
 }
 
-var evictionPolicy = setting{
-	name: "maxmemory-policy",
-	show: func(s *Settings) string { return s.PolicyName() },
+var evictionPolicy = kind{
+	syntax: "POLICY",
+	format: (*Settings).PolicyName,
 	set: func(s *Settings, value string) error {
 		names := make([]string, len(evictionPolicies))
 		for i, known := range evictionPolicies {
@@ -38,12 +38,12 @@ var evictionPolicy = setting{
 	},
 }
 
-// PolicyName returns the word for the eviction policy.
+// PolicyName returns the name of the eviction policy.
 func (s *Settings) PolicyName() string {
 	for _, known := range evictionPolicies {
 		if known.policy == s.Eviction.Policy {
 			return known.name
 		}
 	}
-	panic("settings: an eviction policy without a name")
+	panic("settings: unknown eviction policy")
 }

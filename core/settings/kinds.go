@@ -2,93 +2,146 @@ package settings
 
 import (
 	"errors"
+	"fmt"
 	"math"
+	"net/netip"
 	"strconv"
 	"strings"
+
+	"github.com/ember-cluster/ember/core/topology"
 )
 
-// The kinds of settings, by the fields that hold them.
-
-func text(name string, field func(*Settings) *string) setting {
-	return parsed(name, field, sameText, anyText)
+// kind is the type of a setting's value, bound to the field of Settings that holds it.
+type kind struct {
+	syntax string
+	// format and set are nil if the setting can only be set at startup.
+	format func(*Settings) string
+	set    func(*Settings, string) error
 }
 
-func sameText(value string) string { return value }
+// field selects a field of Settings.
+type field[T any] func(*Settings) *T
 
-// parsed is a setting whose value is read and shown by functions.
-func parsed[T any](name string, field func(*Settings) *T, show func(T) string, parse func(string) (T, error)) setting {
-	return setting{
-		name: name,
-		show: func(s *Settings) string { return show(*field(s)) },
-		set: func(s *Settings, value string) error {
-			changed, err := parse(value)
+// startOnly is the kind of a setting that CONFIG SET cannot change. Its value is not in Settings:
+// the type of its field in the server's config.Flags parses it.
+func startOnly(syntax string) kind { return kind{syntax: syntax} }
+
+// parsed returns a kind that leaves the field unchanged if parse fails.
+func parsed[T any](syntax string, f field[T], format func(T) string, parse func(string) (T, error)) kind {
+	return kind{
+		syntax: syntax,
+		format: func(s *Settings) string { return format(*f(s)) },
+		set: func(s *Settings, text string) error {
+			value, err := parse(text)
 			if err == nil {
-				*field(s) = changed
+				*f(s) = value
 			}
 			return err
 		},
 	}
 }
 
-// oneOf is a word of a list.
-func oneOf(name string, choices []string, field func(*Settings) *string) setting {
-	return parsed(name, field, sameText, func(value string) (string, error) { return parseChoice(value, choices) })
+// checked is a string that v accepts.
+func checked(syntax string, v validator, f field[string]) kind {
+	return parsed(syntax, f, func(value string) string { return value }, v)
 }
 
-func yesNo(name string, field func(*Settings) *bool) setting {
-	return parsed(name, field, showAnswer, parseAnswer)
+func text(syntax string, f field[string]) kind { return checked(syntax, anyText, f) }
+
+func oneOf(choices []string, f field[string]) kind {
+	return checked(strings.Join(choices, "|"), oneWord(choices...), f)
 }
 
-func showAnswer(yes bool) string {
+func yesNo(f field[bool]) kind { return parsed("yes|no", f, formatBool, parseBool) }
+
+func formatBool(yes bool) string {
 	if yes {
 		return "yes"
 	}
 	return "no"
 }
 
-func number(name string, least int64, field func(*Settings) *int64) setting {
-	return between(name, least, math.MaxInt64, field)
-}
+// number is a non-negative integer.
+func number(syntax string, f field[int64]) kind { return between(syntax, 0, math.MaxInt64, f) }
 
-func between(name string, least, most int64, field func(*Settings) *int64) setting {
-	return parsed(name, field, showNumber, func(value string) (int64, error) {
-		number, err := parseInteger(value)
-		return within(least, most, number, err)
+// number32 is a non-negative integer that Redis stores in 32 bits.
+func number32(syntax string, f field[int64]) kind { return between(syntax, 0, math.MaxInt32, f) }
+
+func port(f field[int64]) kind { return between("PORT", 0, math.MaxUint16, f) }
+
+func between(syntax string, low, high int64, f field[int64]) kind {
+	return parsed(syntax, f, formatInt, func(value string) (int64, error) {
+		n, err := parseInteger(value)
+		return within(low, high, n, err)
 	})
 }
 
-func memorySize(name string, least int64, field func(*Settings) *int64) setting {
-	return parsed(name, field, showNumber, func(value string) (int64, error) {
-		size, err := parseMemory(value)
-		return within(least, math.MaxInt64, size, err)
+// memorySize is a size of at least low bytes, with an optional unit.
+func memorySize(low int64, f field[int64]) kind {
+	return parsed("BYTES", f, formatInt, func(value string) (int64, error) {
+		n, err := parseMemory(value)
+		return within(low, math.MaxInt64, n, err)
 	})
 }
 
-func showNumber(number int64) string { return strconv.FormatInt(number, 10) }
+func formatInt(n int64) string { return strconv.FormatInt(n, 10) }
 
-// clientMemory takes an amount of memory, or a part of maxmemory such as 5%.
-func clientMemory(name string) setting {
-	field := func(s *Settings) *int64 { return &s.ClientMemory }
-	show := func(size int64) string {
+// memoryOrPercent is a size, or a percentage such as 5%, which is stored as a negative number.
+func memoryOrPercent(f field[int64]) kind {
+	format := func(size int64) string {
 		if size < 0 {
-			return showNumber(-size) + "%"
+			return formatInt(-size) + "%"
 		}
-		return showNumber(size)
+		return formatInt(size)
 	}
-	return parsed(name, field, show, func(value string) (int64, error) {
-		digits, isPart := strings.CutSuffix(value, "%")
+	return parsed("BYTES|PERCENT%", f, format, func(value string) (int64, error) {
+		digits, isPercent := strings.CutSuffix(value, "%")
 		size, err := parseMemory(value)
-		if isPart {
+		if isPercent {
 			size, err = parseInteger(digits)
 		}
 		switch {
 		case err != nil || size < 0:
 			return 0, errors.New("argument must be a memory or percent value")
-		case isPart && size > 100:
+		case isPercent && size > 100:
 			return 0, errors.New("percentage argument must be less or equal to 100")
-		case isPart:
+		case isPercent:
 			return -size, nil
 		}
 		return size, nil
 	})
+}
+
+func announcedIP(value string) (string, error) {
+	if address, err := netip.ParseAddr(value); value != "" && (err != nil || address.Zone() != "" || address.IsUnspecified()) {
+		return "", fmt.Errorf("argument must be an IP address at which others reach this node, not %q", value)
+	}
+	return value, nil
+}
+
+func hostname(value string) (string, error) {
+	const allowed = "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789.-"
+	switch {
+	case len(value) > topology.MaxHost:
+		return "", fmt.Errorf("Hostnames must be less than %d characters", topology.MaxHost+1)
+	case strings.Trim(value, allowed) != "":
+		return "", errors.New("Hostnames may only contain alphanumeric characters, hyphens or dots")
+	}
+	return value, nil
+}
+
+func humanName(value string) (string, error) {
+	for _, c := range []byte(value) {
+		if c < ' ' || c > '~' || strings.IndexByte("!#$%&()*+:;<>?@[]^{|}~", c) >= 0 {
+			return "", errors.New("Announced human node name contained invalid character")
+		}
+	}
+	return value, nil
+}
+
+func dumpFileName(value string) (string, error) {
+	if strings.ContainsAny(value, `/\`) {
+		return "", errors.New("dbfilename can't be a path, just a filename")
+	}
+	return value, nil
 }

@@ -8,59 +8,58 @@ import (
 	"github.com/ember-cluster/ember/core/keyspace"
 )
 
-// OutputClass is a kind of client, of those that client-output-buffer-limit tells apart.
+// OutputClass is a class of clients in client-output-buffer-limit.
 type OutputClass uint8
 
 const (
-	// NormalOutput are clients that are sent what they ask for, PubSubOutput those that are sent what others say.
+	// NormalOutput applies to ordinary clients.
 	NormalOutput OutputClass = iota
-	// ReplicaOutput are replicas. There are none among the clients of Ember, whose nodes use the bus.
+	// ReplicaOutput is unused, because Ember's replicas use the cluster bus.
 	ReplicaOutput
+	// PubSubOutput applies to subscribers.
 	PubSubOutput
 
 	outputClasses = iota
 )
 
-// outputClassNames are shown as Redis shows them, under its old name for replicas.
+// outputClassNames are the names that Redis reports, including its old term for replicas.
 var outputClassNames = [outputClasses]string{NormalOutput: "normal", ReplicaOutput: "slave", PubSubOutput: "pubsub"}
 
-// OutputLimit bounds what waits to be read by a client, in bytes; 0 is no bound. A client is closed when it passes Hard, or has
-// been beyond Soft for SoftSeconds without a break.
+// OutputLimit limits a client's unread replies, in bytes; 0 means no limit. The client is
+// disconnected when they exceed Hard, or exceed Soft continuously for SoftSeconds.
 type OutputLimit struct{ Hard, Soft, SoftSeconds int64 }
 
-// OutputLimits has one for each class.
+// OutputLimits holds the limit of each class.
 type OutputLimits [outputClasses]OutputLimit
 
-// outputLimits takes groups of a class and its three numbers. Classes that are not named stay as they are.
-func outputLimits(name string) setting {
-	return setting{
-		name: name,
-		show: func(s *Settings) string {
-			groups := make([]string, outputClasses)
-			for class, limit := range s.OutputLimits {
-				groups[class] = fmt.Sprintf("%s %d %d %d", outputClassNames[class], limit.Hard, limit.Soft, limit.SoftSeconds)
+// outputLimits parses groups of a class and three numbers. Other classes keep their limits.
+var outputLimits = kind{
+	syntax: "CLASS HARD SOFT SECONDS ...",
+	format: func(s *Settings) string {
+		groups := make([]string, outputClasses)
+		for class, limit := range s.OutputLimits {
+			groups[class] = fmt.Sprintf("%s %d %d %d", outputClassNames[class], limit.Hard, limit.Soft, limit.SoftSeconds)
+		}
+		return strings.Join(groups, " ")
+	},
+	set: func(s *Settings, value string) error {
+		words := strings.Fields(value)
+		if len(words)%4 != 0 {
+			return errors.New("Wrong number of arguments in buffer limit configuration.")
+		}
+		changed := s.OutputLimits
+		for i := 0; i < len(words); i += 4 {
+			class, err := parseOutputClass(words[i])
+			if err != nil {
+				return err
 			}
-			return strings.Join(groups, " ")
-		},
-		set: func(s *Settings, value string) error {
-			words := strings.Fields(value)
-			if len(words)%4 != 0 {
-				return errors.New("Wrong number of arguments in buffer limit configuration.")
+			if changed[class], err = parseOutputLimit(words[i+1 : i+4]); err != nil {
+				return err
 			}
-			changed := s.OutputLimits
-			for i := 0; i < len(words); i += 4 {
-				class, err := parseOutputClass(words[i])
-				if err != nil {
-					return err
-				}
-				if changed[class], err = parseOutputLimit(words[i+1 : i+4]); err != nil {
-					return err
-				}
-			}
-			s.OutputLimits = changed
-			return nil
-		},
-	}
+		}
+		s.OutputLimits = changed
+		return nil
+	},
 }
 
 func parseOutputClass(word string) (OutputClass, error) {

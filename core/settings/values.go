@@ -12,14 +12,15 @@ import (
 	"github.com/ember-cluster/ember/core/keyspace"
 )
 
-// This file reads values as Redis does, and refuses them in its words.
+// This file parses values as Redis does, and uses its error texts.
 
-// isWord reports whether text is the word, which is given in lower case, in any mix of letter cases. Only ASCII letters have two.
+// isWord reports whether text equals the ASCII word, ignoring case. The lengths are compared
+// because EqualFold also matches some non-ASCII letters.
 func isWord(text, word string) bool {
 	return len(text) == len(word) && strings.EqualFold(text, word)
 }
 
-func parseAnswer(value string) (bool, error) {
+func parseBool(value string) (bool, error) {
 	if isWord(value, "yes") || isWord(value, "no") {
 		return isWord(value, "yes"), nil
 	}
@@ -43,7 +44,7 @@ func parseInteger(value string) (int64, error) {
 	return parsed, nil
 }
 
-// memoryUnits are the units that may stand behind a size.
+// memoryUnits are the units that may follow a size.
 var memoryUnits = []struct {
 	name  string
 	bytes int64
@@ -51,13 +52,13 @@ var memoryUnits = []struct {
 	{"", 1}, {"b", 1}, {"k", 1000}, {"kb", 1 << 10}, {"m", 1_000_000}, {"mb", 1 << 20}, {"g", 1_000_000_000}, {"gb", 1 << 30},
 }
 
-// parseMemory reads a size such as "64mb".
+// parseMemory parses a size such as "64mb".
 func parseMemory(value string) (int64, error) {
 	digits := 0
 	for digits < len(value) && value[digits] >= '0' && value[digits] <= '9' {
 		digits++
 	}
-	amount, err := strconv.ParseInt("0"+value[:digits], 10, 64) // no digits are none
+	amount, err := strconv.ParseInt("0"+value[:digits], 10, 64) // a unit without digits means 0
 	if err == nil {
 		for _, unit := range memoryUnits {
 			if isWord(value[digits:], unit.name) && amount <= math.MaxInt64/unit.bytes {
@@ -68,16 +69,16 @@ func parseMemory(value string) (int64, error) {
 	return 0, errors.New("argument must be a memory value")
 }
 
-// within passes on a number that was parsed, if it is in the range.
-func within(least, most, parsed int64, err error) (int64, error) {
-	if err == nil && (parsed < least || parsed > most) {
-		err = fmt.Errorf("argument must be between %d and %d inclusive", least, most)
+// within adds a range check to the result of a parser.
+func within(low, high, parsed int64, err error) (int64, error) {
+	if err == nil && (parsed < low || parsed > high) {
+		err = fmt.Errorf("argument must be between %d and %d inclusive", low, high)
 	}
 	return parsed, err
 }
 
-// form is what the values of a foreign parameter look like. It returns one as CONFIG GET shows it.
-type form func(value string) (shown string, err error)
+// validator checks a value and returns it in the form that CONFIG GET reports.
+type validator func(value string) (normalized string, err error)
 
 func anyText(value string) (string, error) { return value, nil }
 
@@ -89,15 +90,15 @@ func notEmpty(value string) (string, error) {
 }
 
 func yesOrNo(value string) (string, error) {
-	_, err := parseAnswer(value)
+	_, err := parseBool(value)
 	return strings.ToLower(value), err
 }
 
-func oneWord(choices ...string) form {
+func oneWord(choices ...string) validator {
 	return func(value string) (string, error) { return parseChoice(value, choices) }
 }
 
-func someWords(choices ...string) form {
+func someWords(choices ...string) validator {
 	return func(value string) (string, error) {
 		words := strings.Fields(value)
 		if len(words) == 0 {
@@ -115,25 +116,25 @@ func someWords(choices ...string) form {
 	}
 }
 
-func integer(least, most int64) form {
+func integer(low, high int64) validator {
 	return func(value string) (string, error) {
 		parsed, err := parseInteger(value)
-		parsed, err = within(least, most, parsed, err)
+		parsed, err = within(low, high, parsed, err)
 		return strconv.FormatInt(parsed, 10), err
 	}
 }
 
-// size is an amount of memory.
-func size(least, most int64) form {
+// size accepts an amount of memory.
+func size(low, high int64) validator {
 	return func(value string) (string, error) {
 		parsed, err := parseMemory(value)
-		parsed, err = within(least, most, parsed, err)
+		parsed, err = within(low, high, parsed, err)
 		return strconv.FormatInt(parsed, 10), err
 	}
 }
 
-// address is an IP address of a family, or nothing.
-func address(family string, belongs func(netip.Addr) bool) form {
+// address accepts an IP address of one family, or the empty string.
+func address(family string, belongs func(netip.Addr) bool) validator {
 	return func(value string) (string, error) {
 		if parsed, err := netip.ParseAddr(value); value != "" && (err != nil || !belongs(parsed)) {
 			return "", errors.New("Invalid " + family + " address")
@@ -142,19 +143,19 @@ func address(family string, belongs func(netip.Addr) bool) form {
 	}
 }
 
-// savePoints are pairs of a number of seconds and one of changes.
+// savePoints accepts pairs of seconds and changes.
 func savePoints(value string) (string, error) {
 	words := strings.Fields(value)
 	for i, word := range words {
 		number, ok := keyspace.ParseInteger([]byte(word))
-		if least := int64(1 - i%2); !ok || number < least || len(words)%2 != 0 {
+		if low := int64(1 - i%2); !ok || number < low || len(words)%2 != 0 {
 			return "", errors.New("Invalid save parameters")
 		}
 	}
 	return strings.Join(words, " "), nil
 }
 
-// percentiles are numbers from 0 to 100, which may have a fraction.
+// percentiles accepts decimal numbers from 0 to 100.
 func percentiles(value string) (string, error) {
 	words := strings.Fields(value)
 	for i, word := range words {
@@ -173,7 +174,7 @@ func percentiles(value string) (string, error) {
 	return strings.Join(words, " "), nil
 }
 
-// scoreAdjustments are what oom-score-adj-values takes.
+// scoreAdjustments accepts a value of oom-score-adj-values.
 func scoreAdjustments(value string) (string, error) {
 	words := strings.Fields(value)
 	if len(words) != 3 {
@@ -193,7 +194,7 @@ func scoreAdjustments(value string) (string, error) {
 	return strings.Join(words, " "), nil
 }
 
-// titleVariables may stand in braces in proc-title-template.
+// titleVariables may appear in braces in proc-title-template.
 var titleVariables = []string{"title", "listen-addr", "server-mode", "port", "tls-port", "unixsocket", "config-file"}
 
 func titleTemplate(value string) (string, error) {

@@ -21,7 +21,7 @@ func (s *Server) ready() bool {
 // logIdentity logs a stage of the start with the node's identity and ports.
 func (s *Server) logIdentity(stage string) {
 	node := s.loop.node
-	s.log.Info(stage, "node", node.ID(), "name", s.config.AnnounceHumanName, "boot", node.Boot(),
+	s.log.Info(stage, "node", node.ID(), "name", s.config.Settings.AnnounceHumanName, "boot", node.Boot(),
 		"client_port", s.clientPort, "tls_port", s.config.TLSPort, "cluster_port", s.busPort,
 		"nodes", len(node.State().Nodes()), "version", core.Version)
 }

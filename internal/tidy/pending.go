@@ -8,9 +8,7 @@ var pending = []string{
 	"ARCHITECTURE.md",
 	"internal/server",
 	"internal/server/clientio",
-	"internal/server/config",
 	"internal/server/logging",
 	"internal/tools",
 	"core",
-	"core/settings",
 }

@@ -6,24 +6,25 @@ import (
 	"syscall"
 )
 
-// reservedFiles are the files that the process needs beside the sockets of clients: the log's, the listeners, the bus's streams.
+// reservedFiles is the number of file descriptors kept for logs, listeners and the cluster bus.
 const reservedFiles = 128
 
-// MaxOpenClients is how many clients the limit of open files leaves room for. The Go runtime has raised it as far as it may be.
+// MaxOpenClients returns how many clients the open file limit allows. The Go runtime has already
+// raised the soft limit to the hard limit.
 func MaxOpenClients() int64 {
 	var limit syscall.Rlimit
 	if err := syscall.Getrlimit(syscall.RLIMIT_NOFILE, &limit); err != nil {
-		return math.MaxInt64 // the clients that are too many are refused one by one
+		return math.MaxInt64 // excess clients are then refused when they connect
 	}
 	return max(int64(min(limit.Cur, math.MaxInt64))-reservedFiles, 1)
 }
 
-// fitClients lowers maxclients to what the operating system lets the process have.
-func (c *Config) fitClients(most int64) {
-	if c.Settings.MaxClients <= most {
+// limitClients lowers maxclients to limit, with a warning.
+func (c *Config) limitClients(limit int64) {
+	if c.Settings.MaxClients <= limit {
 		return
 	}
 	c.warnings = append(c.warnings, warning{"maxclients",
-		fmt.Sprintf("reduced to %d: the limit of open files (ulimit -n) leaves no room for %d", most, c.Settings.MaxClients)})
-	c.Settings.MaxClients = most
+		fmt.Sprintf("reduced to %d, because the open file limit (ulimit -n) is too low for %d", limit, c.Settings.MaxClients)})
+	c.Settings.MaxClients = limit
 }

@@ -2,6 +2,7 @@ package config
 
 import (
 	"io"
+	"slices"
 	"strings"
 	"testing"
 
@@ -15,21 +16,21 @@ func TestDefaults(t *testing.T) {
 		t.Errorf("%+v", c.Flags)
 	}
 	want := settings.Default()
-	want.AppendOnly = true // which Redis has off
+	want.AppendOnly = true // the only ServerDefault
 	if c.Settings != want {
 		t.Errorf("%+v, want %+v", c.Settings, want)
 	}
 	if c := parse(t, "--requirepass", "secret"); localOnly(c) {
-		t.Error("with --requirepass, strangers are not let in")
+		t.Error("with --requirepass, remote clients are refused")
 	}
 	if !localOnly(c) {
-		t.Error("without --bind, strangers are let in")
+		t.Error("without --bind, remote clients are accepted")
 	}
 	if c := parse(t, "--bind", "localhost", "-::1"); c.Bind.String() != "127.0.0.1 -::1" {
 		t.Errorf("localhost is %s", c.Bind)
 	}
 	if c := parse(t, "--bind", "*"); localOnly(c) {
-		t.Error("with --bind, strangers are not let in")
+		t.Error("with --bind, remote clients are refused")
 	}
 }
 
@@ -69,26 +70,69 @@ func TestForeignFlags(t *testing.T) {
 		t.Errorf("%+v", c.Flags)
 	}
 	if len(c.warnings) > 0 {
-		t.Errorf("warnings %v of what asks for nothing else than there is", c.warnings)
+		t.Errorf("unexpected warnings: %v", c.warnings)
 	}
 }
 
-func TestNoDirectiveIsBothForeignAndOurs(t *testing.T) {
-	for _, p := range parse(t).parameters {
-		if _, foreign := settings.FindForeign(p.name); foreign {
-			t.Errorf("%s is both", p.name)
+func TestFlagForms(t *testing.T) {
+	for _, test := range []struct{ args, name, want string }{
+		{"--PORT=7000", "port", "7000"},
+		{"--port 1 --port 2", "port", "2"},
+		{"--Slave-Priority 5", "replica-priority", "5"},
+		{"--requirepass --Secret", "requirepass", "--Secret"},
+		{"--requirepass=a=b", "requirepass", "a=b"},
+		{"--cluster-init --port 1", "cluster-init", "yes"},
+		{"--cluster-init NO", "cluster-init", "no"},
+		{"--cluster-init=yes", "cluster-init", "yes"},
+		{"--bind=127.0.0.1 -::1 -v", "bind", "127.0.0.1 -::1"},
+		{"--save 1 2 --save 3 4", "save", "1 2 3 4"},
+		{"--save 1 2 --save= --save 3 4", "save", "3 4"},
+		{"--client-output-buffer-limit normal 1 1 1 --client-output-buffer-limit slave 2 2 2 pubsub 3 3 3",
+			"client-output-buffer-limit", "normal 0 0 0 slave 2 2 2 pubsub 3 3 3"},
+	} {
+		if got := valuesOf(parse(t, strings.Fields(test.args)...))[test.name]; got != test.want {
+			t.Errorf("%s: %s is %q, want %q", test.args, test.name, got, test.want)
 		}
 	}
 }
 
-// TestParametersAreTheSettings checks that CONFIG GET shows what is in force, sorted and once.
-func TestParametersAreTheSettings(t *testing.T) {
+func TestInvalidFlags(t *testing.T) {
+	for args, want := range map[string]string{
+		"--prot 1":            "unknown flag --prot: did you mean --port?",
+		"-x":                  "unknown flag -x",
+		"--include a.conf":    "unknown flag --include",
+		"--dir --port 1":      "--dir: missing value, expected PATH",
+		"--cluster-init=true": "--cluster-init: argument must be 'yes' or 'no'",
+		"--save 1":            "--save: Invalid save parameters",
+	} {
+		if _, err := Parse(strings.Fields(args), nil); err == nil || err.Error() != want {
+			t.Errorf("%s: got %v, want %s", args, err, want)
+		}
+	}
+}
+
+func TestFlagRestoresAForeignDefault(t *testing.T) {
+	c := parse(t, servertest.WriteConfig(t, "enable-debug-command yes"), "--enable-debug-command", "no")
+	if c.Settings.AllowsDebug(true) {
+		t.Error("the flag did not override the file")
+	}
+}
+
+func TestNewUsersAreIndependent(t *testing.T) {
+	c := parse(t, "--user", "alice", "on")
+	c.NewUsers().Delete("alice")
+	if c.NewUsers().Find("alice") == nil {
+		t.Error("changing the list changed the configuration")
+	}
+}
+
+func TestParameters(t *testing.T) {
 	c := parse(t, "--port", "7000", "--client-query-buffer-limit", "2mb", "--bind", "::1,127.0.0.1")
 	all := c.Parameters(7000, 17000)
 	values := map[string]string{}
 	for i, p := range all {
 		if i > 0 && all[i-1].Name >= p.Name {
-			t.Errorf("%s comes behind %s", p.Name, all[i-1].Name)
+			t.Errorf("%s comes after %s", p.Name, all[i-1].Name)
 		}
 		values[p.Name] = p.Value
 	}
@@ -130,49 +174,56 @@ func parse(t *testing.T, args ...string) *Config {
 	return c
 }
 
-// TestWhoNeedsNoPassword decides on whether clients of other hosts may come (protected-mode).
-func TestWhoNeedsNoPassword(t *testing.T) {
+// TestProtectedModeWithUsers checks when the default user counts as having no password.
+func TestProtectedModeWithUsers(t *testing.T) {
 	for _, test := range []struct {
 		lines []string
-		open  bool
+		local bool
 		warns string
 	}{
 		{nil, true, ""},
 		{[]string{"requirepass secret"}, false, ""},
 		{[]string{"user default on " + hashOfSecret + " ~* &* +@all"}, false, ""},
 		{[]string{"user default on " + hashOfSecret + " ~* &* +@all", "requirepass secret"}, false, ""},
-		{[]string{"user default on " + hashOfSecret + " ~* &* +@all", "requirepass other"}, false, "rules of its own, and not this password"},
-		{[]string{"user default on nopass ~* &* +@all", "requirepass other"}, false, "has the password of requirepass"},
+		{[]string{"user default on " + hashOfSecret + " ~* &* +@all", "requirepass other"}, false, "do not accept this password"},
+		{[]string{"user default on nopass ~* &* +@all", "requirepass other"}, false, "requirepass overrides nopass"},
 		{[]string{"user default on nopass ~* &* +@all"}, true, ""},
-		{[]string{"user alice nopass"}, true, "nobody can log in as alice"},
+		{[]string{"user alice nopass"}, true, "user alice is disabled"},
 	} {
 		c := parse(t, servertest.WriteConfig(t, test.lines...))
 		warned := ""
 		for _, w := range c.warnings {
 			warned += w.text
 		}
-		if localOnly(c) != test.open || !strings.Contains(warned, test.warns) || (warned == "") != (test.warns == "") {
-			t.Errorf("%q: open %t, warnings %q", test.lines, localOnly(c), warned)
+		if localOnly(c) != test.local || !strings.Contains(warned, test.warns) || (warned == "") != (test.warns == "") {
+			t.Errorf("%q: local only %t, warnings %q", test.lines, localOnly(c), warned)
 		}
 	}
 	if _, err := Parse([]string{"--user", "foo", "--user", "foo"}, nil); err == nil || !strings.Contains(err.Error(), "Duplicate user") {
-		t.Errorf("a user who is defined twice: %v", err)
+		t.Errorf("duplicate user: %v", err)
 	}
 }
 
-func TestClientsFitTheFiles(t *testing.T) {
+func TestLimitClients(t *testing.T) {
 	c := parse(t)
 	c.warnings = nil
-	c.fitClients(10_000)
+	c.limitClients(10_000)
 	if len(c.warnings) != 0 || c.Settings.MaxClients != 10_000 {
 		t.Errorf("%v, %d clients", c.warnings, c.Settings.MaxClients)
 	}
-	c.fitClients(500)
+	c.limitClients(500)
 	if len(c.warnings) != 1 || c.Settings.MaxClients != 500 {
 		t.Errorf("%v, %d clients", c.warnings, c.Settings.MaxClients)
 	}
 }
 
-func localOnly(c *Config) bool { return c.LocalOnly(&c.Settings, c.Users.Default().AnyPassword()) }
+// valuesOf returns the settings and the listed foreign parameters, as CONFIG GET * reports them.
+func valuesOf(c *Config) map[string]string {
+	return c.values(settings.WithSynonyms(slices.SortedFunc(
+		slices.Values(append(c.Settings.Parameters(), c.Settings.ForeignParameters()...)),
+		func(a, b settings.Parameter) int { return strings.Compare(a.Name, b.Name) })))
+}
+
+func localOnly(c *Config) bool { return c.LocalOnly(&c.Settings, c.NewUsers().Default().AnyPassword()) }
 
 const hashOfSecret = "#2bb80d537b1da3e38bd30361aa855686bde0eacd7162fef6a25fe97bf527a25b"

@@ -1,7 +1,6 @@
 package config
 
 import (
-	"fmt"
 	"slices"
 	"strings"
 	"time"
@@ -11,7 +10,7 @@ import (
 	"github.com/ember-cluster/ember/core/settings"
 )
 
-// Replication is how the copies of a shard are kept the same.
+// Replication returns the options of the replication protocol.
 func (c *Config) Replication() replication.Options {
 	options := replication.DefaultOptions()
 	options.Lease, options.Grace = time.Duration(c.Lease)*time.Millisecond, time.Duration(c.Grace)*time.Millisecond
@@ -19,8 +18,9 @@ func (c *Config) Replication() replication.Options {
 	return options
 }
 
-// Announce is what others are told, unless the settings say otherwise. A node that listens on one address is found there; one that listens on all of them
-// cannot know which of them the others see, unless by the peers that it is to join.
+// Announce returns the address that the node advertises, before the cluster-announce settings
+// override it. The host is the first bind address. If that is a wildcard, it is the local address
+// that routes to the seed peers, or else empty.
 func (c *Config) Announce(clientPort, busPort uint16) core.Announce {
 	a := core.Announce{
 		Zone: string(c.AvailabilityZone), ClientPort: clientPort, BusPort: busPort, TLSPort: uint16(c.TLSPort),
@@ -29,23 +29,21 @@ func (c *Config) Announce(clientPort, busPort uint16) core.Announce {
 		a.Host = first.WithZone("").String()
 	}
 	if a.Host == "" {
-		a.Host = c.SeedPeers.seenFrom()
+		a.Host = c.SeedPeers.localAddress()
 	}
 	return a
 }
 
-// Parameters is what CONFIG GET shows of our own parameters.
+// Parameters returns the startup-only settings for CONFIG GET, sorted by name. The arguments are
+// the ports that the node actually listens on.
 func (c *Config) Parameters(clientPort, busPort uint16) []settings.Parameter {
+	flags := c.Flags
+	flags.Port, flags.ClusterPort = PortNumber(clientPort), PortNumber(busPort)
 	var all []settings.Parameter
-	for _, p := range c.parameters {
-		value := p.value()
-		switch p.name {
-		case "port":
-			value = fmt.Sprint(clientPort)
-		case "cluster-port":
-			value = fmt.Sprint(busPort)
+	for _, d := range settings.Definitions() {
+		if !d.Changeable() {
+			all = append(all, settings.Parameter{Name: d.Name, Value: flags.get(d.Name)})
 		}
-		all = append(all, settings.Parameter{Name: p.name, Value: value})
 	}
 	slices.SortFunc(all, func(a, b settings.Parameter) int { return strings.Compare(a.Name, b.Name) })
 	return all
@@ -54,5 +52,5 @@ func (c *Config) Parameters(clientPort, busPort uint16) []settings.Parameter {
 // LocalOnly reports whether protected mode refuses clients of other hosts, given the current
 // settings and whether the default user needs no password. An explicit bind address turns it off.
 func (c *Config) LocalOnly(current *settings.Settings, passwordless bool) bool {
-	return current.ProtectedMode && c.boundByDefault && passwordless
+	return current.ProtectedMode && !c.given["bind"] && passwordless
 }

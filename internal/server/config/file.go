@@ -6,77 +6,55 @@ import (
 	"io"
 	"os"
 	"path/filepath"
-	"reflect"
 	"slices"
 	"strings"
 	"unicode"
 
-	"github.com/alecthomas/kong"
-
-	"github.com/ember-cluster/ember/core/command"
 	"github.com/ember-cluster/ember/core/resp"
 	"github.com/ember-cluster/ember/core/settings"
 	"github.com/ember-cluster/ember/internal/textfile"
 )
 
-// configFile is a configuration file in Redis's format: a directive and its arguments on each line, quoted as on an inline
-// command line; lines that begin with # are comments. It gives kong the values of flags that the command line lacks.
-type configFile struct {
-	*otherDirectives
-	values map[string]string // by flag; the last line of several counts, unless they add up
-	names  *command.Names
-	// input is what the standard input was, if the file is that.
-	input []byte
-	// depth is how many files include the one that is read.
-	depth int
-}
-
 const (
-	// standardInput is the name of a configuration file that is not one, as in Redis.
+	// standardInput is the file name that stands for the standard input, as in Redis.
 	standardInput = "-"
-	// maxIncludes is how deep files may include others: one that includes itself comes to an end.
-	maxIncludes = 16
+	// maxIncludeDepth stops files that include each other.
+	maxIncludeDepth = 16
 )
 
-// readConfigFile reads and checks a file. Errors name the file and the line.
-func readConfigFile(path string, others *otherDirectives, names *command.Names) (*configFile, error) {
-	file := &configFile{otherDirectives: others, names: names, values: map[string]string{}}
-	if err := file.read(path); err != nil {
-		return nil, err
-	}
-	return file, nil
-}
+// lineError is an error that already names its file and line.
+type lineError struct{ error }
 
-func (f *configFile) read(path string) error {
-	lines, err := f.lines(path)
+// readFile applies a file in the format of redis.conf: one directive per line, with arguments
+// quoted as in an inline command, and comment lines that start with #. depth is the number of
+// include directives that led to the file.
+func (c *Config) readFile(path string, depth int) error {
+	lines, err := c.readLines(path)
 	if err != nil {
 		return fmt.Errorf("configuration file %s: %w", path, err)
 	}
 	for i, line := range lines {
-		if err := f.line(strings.TrimSpace(line)); err != nil {
-			if _, inner := errors.AsType[*includedError](err); inner {
+		if err := c.applyLine(strings.TrimSpace(line), depth); err != nil {
+			if _, ok := errors.AsType[*lineError](err); ok {
 				return err
 			}
-			return &includedError{fmt.Errorf("%s:%d: %w", path, i+1, err)}
+			return &lineError{fmt.Errorf("%s:%d: %w", path, i+1, err)}
 		}
 	}
 	return nil
 }
 
-// includedError is one that names its file and line already.
-type includedError struct{ error }
-
-func (f *configFile) lines(path string) (lines []string, err error) {
+func (c *Config) readLines(path string) (lines []string, err error) {
 	if path != standardInput {
 		return textfile.Read(path)
 	}
-	if f.input, err = io.ReadAll(os.Stdin); err != nil {
+	if c.Stdin, err = io.ReadAll(os.Stdin); err != nil {
 		return nil, err
 	}
-	return textfile.Lines(f.input)
+	return textfile.Lines(c.Stdin)
 }
 
-func (f *configFile) line(line string) error {
+func (c *Config) applyLine(line string, depth int) error {
 	if line == "" || line[0] == '#' {
 		return nil
 	}
@@ -85,148 +63,92 @@ func (f *configFile) line(line string) error {
 		return err
 	}
 	for i, word := range words {
-		if problem := typographyOf(word); problem != "" && i == 0 {
+		if problem := checkTypography(word); problem != "" && i == 0 {
 			return fmt.Errorf("%q %s", word, problem)
-		} else if problem != "" { // the value may be a secret
+		} else if problem != "" { // do not print the value, which may be a secret
 			return fmt.Errorf("%s: the value %s", words[0], problem)
 		}
 	}
-	name, args := settings.CanonicalName(words[0]), words[1:]
-	if err := f.directive(name, args); err != nil {
-		if len(args) > 1 && slices.ContainsFunc(args, func(arg string) bool { return strings.HasPrefix(arg, "#") }) {
-			err = fmt.Errorf("%w (a comment needs a line of its own)", err)
-		}
-		return err
-	}
-	return nil
-}
-
-func (f *configFile) directive(name string, args []string) error {
-	switch name {
-	case "include":
-		return f.include(args)
-	case "rename-command":
-		if len(args) != 2 {
-			return errors.New("rename-command: wrong number of arguments")
-		}
-		return f.names.Rename(args[0], args[1])
-	}
-	if flag := findFlag(f.flags, name); flag != nil {
-		return f.flag(flag, args)
-	}
-	known, err := f.take(name, args)
-	if !known {
-		return unknownDirective(name, f.flags)
+	args := words[1:]
+	err = c.applyDirective(settings.CanonicalName(words[0]), args, depth)
+	if err != nil && len(args) > 1 && slices.ContainsFunc(args, func(arg string) bool { return strings.HasPrefix(arg, "#") }) {
+		return fmt.Errorf("%w (a comment needs a line of its own)", err)
 	}
 	return err
 }
 
-// flag takes the value of a parameter of ours.
-func (f *configFile) flag(flag *kong.Flag, args []string) error {
-	_, list := flag.Target.Addr().Interface().(interface{ severalWords() })
-	if len(args) == 0 || len(args) > 1 && !list {
-		return fmt.Errorf("%s: wrong number of arguments", flag.Name)
+// applyDirective is like apply, but also accepts the directives that cannot be flags.
+func (c *Config) applyDirective(name string, args []string, depth int) error {
+	var err error
+	switch {
+	case name == "include" && len(args) == 1:
+		return c.include(args[0], depth)
+	case name == "rename-command" && len(args) == 2:
+		return c.Names.Rename(args[0], args[1])
+	case name == "include" || name == "rename-command":
+		err = errArgumentCount
+	default:
+		err = c.apply(name, args)
 	}
-	value := strings.Join(args, " ")
-	scratch := reflect.New(flag.Target.Type()).Elem()
-	scan := kong.ScanAsType(kong.FlagValueToken, value)
-	if err := flag.Mapper.Decode(&kong.DecodeContext{Value: flag.Value, Scan: scan}, scratch); err != nil {
-		return fmt.Errorf("%s: %w", flag.Name, err)
+	switch {
+	case errors.Is(err, errUnknown):
+		return fmt.Errorf("unknown directive '%s'%s", name, suggestion(name, "'%s'", "include", "rename-command", "user"))
+	case err != nil:
+		return fmt.Errorf("%s: %w", name, err)
 	}
-	if _, adding := flag.Target.Interface().(outputLimits); adding && f.values[flag.Name] != "" {
-		value = f.values[flag.Name] + " " + value
-	}
-	f.values[flag.Name] = value
 	return nil
 }
 
-// include reads other files at this place, in the order of their names if the pattern fits several. One that fits none is no error.
-func (f *configFile) include(patterns []string) error {
-	if len(patterns) != 1 {
-		return errors.New("include: wrong number of arguments")
-	}
-	paths := patterns
-	if strings.ContainsAny(patterns[0], "*?[") {
-		var err error
-		if paths, err = filepath.Glob(patterns[0]); err != nil {
+// include reads the files that match pattern, sorted by name. A pattern with wildcards may match
+// none.
+func (c *Config) include(pattern string, depth int) (err error) {
+	paths := []string{pattern}
+	if strings.ContainsAny(pattern, "*?[") {
+		if paths, err = filepath.Glob(pattern); err != nil {
 			return fmt.Errorf("include: %w", err)
 		}
 	}
-	if f.depth == maxIncludes {
-		return fmt.Errorf("include: files include each other more than %d deep", maxIncludes)
+	if depth == maxIncludeDepth {
+		return fmt.Errorf("include: files include each other more than %d levels deep", maxIncludeDepth)
 	}
-	f.depth++
-	defer func() { f.depth-- }()
 	for _, path := range paths {
-		if err := f.read(path); err != nil {
+		if err := c.readFile(path, depth+1); err != nil {
 			return err
 		}
 	}
 	return nil
 }
 
-// typographyOf tells of what looks like a blank or a quote and is none: pages on the web and word processors put them in.
-func typographyOf(word string) (problem string) {
+// checkTypography detects characters that only look like spaces or quotes. They appear in text that
+// is copied from web pages and word processors.
+func checkTypography(word string) (problem string) {
 	for _, c := range word {
 		if c > unicode.MaxASCII && (unicode.IsSpace(c) || c == '\u200b') {
-			return fmt.Sprintf("has the character U+%04X, which looks like a blank or like nothing: type a blank in its place", c)
+			return fmt.Sprintf("has the character U+%04X, which is invisible: replace it with a plain space", c)
 		}
 	}
 	for _, quotes := range []string{"“”", "„“", "‘’", "«»"} {
 		opening, closing := quotes[:len(quotes)/2], quotes[len(quotes)/2:]
 		if strings.HasPrefix(word, opening) || strings.HasSuffix(word, closing) {
-			return "is in typographic quotes, which would count as a part of it: use \" instead"
+			return "is in typographic quotes, which would become part of it: use \" instead"
 		}
 	}
 	return ""
 }
 
-// unknownDirective names the directive that was probably meant.
-func unknownDirective(name string, flags []*kong.Flag) error {
-	names := append(settings.Names(), "include", "rename-command", "user")
-	for _, flag := range flags {
-		names = append(names, flag.Name)
-	}
-	if nearest := nearestName(name, names); nearest != "" {
-		return fmt.Errorf("unknown directive '%s': did you mean '%s'?", name, nearest)
-	}
-	return fmt.Errorf("unknown directive '%s'", name)
-}
-
 // splitWords splits a line as Redis splits inline commands, with the same quotes and escapes.
 func splitWords(line []byte) ([]string, error) {
-	if line[0] == '*' { // to the parser that is the start of a command in its other form
+	if line[0] == '*' { // the parser would take it for the start of a RESP array
 		return []string{string(line)}, nil
 	}
 	var parser resp.Parser
 	args, _, err := parser.Next(append(slices.Clone(line), '\n'))
 	if err != nil {
-		return nil, errors.New("unbalanced quotes, or a line that is too long")
+		return nil, errors.New("unbalanced quotes, or the line is too long")
 	}
 	words := make([]string, len(args))
 	for i, arg := range args {
 		words[i] = string(arg)
 	}
 	return words, nil
-}
-
-// findFlag returns the flag that is also a directive, or nil.
-func findFlag(flags []*kong.Flag, name string) *kong.Flag {
-	for _, flag := range flags {
-		if flag.Name == name && name != "help" && name != "version" {
-			return flag
-		}
-	}
-	return nil
-}
-
-// Validate implements kong.Resolver.
-func (f *configFile) Validate(*kong.Application) error { return nil }
-
-// Resolve implements kong.Resolver.
-func (f *configFile) Resolve(_ *kong.Context, _ *kong.Path, flag *kong.Flag) (any, error) {
-	if value, ok := f.values[flag.Name]; ok {
-		return value, nil
-	}
-	return nil, nil
 }

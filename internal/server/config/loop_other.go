@@ -2,5 +2,5 @@
 
 package config
 
-// defaultLoop is how clients are served unless the configuration says otherwise.
+// defaultLoop is the default of the loop setting on this platform.
 const defaultLoop = LoopNet

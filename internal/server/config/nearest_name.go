@@ -1,20 +1,20 @@
 package config
 
-// nearestName returns the name that a misspelt one was probably meant to be, or nothing if none is near.
+// nearestName returns the name that word most likely misspells, or "" if none is close.
 func nearestName(word string, names []string) string {
-	nearest, least := "", len(word)/4+2
+	nearest, best := "", len(word)/4+2
 	for _, name := range names {
-		if distance := editDistance(word, name); distance < least {
-			nearest, least = name, distance
+		if distance := editDistance(word, name); distance < best {
+			nearest, best = name, distance
 		}
 	}
 	return nearest
 }
 
-// editDistance counts the bytes that have to be inserted, deleted, replaced, or swapped with the next one, to make one text of another.
-// It is the optimal string alignment distance.
+// editDistance returns the optimal string alignment distance: the number of insertions, deletions,
+// substitutions and swaps of adjacent bytes that turn a into b.
 func editDistance(a, b string) int {
-	// rows are those of the last two prefixes of a, and of the present one, by the length of the prefix of b.
+	// rows holds the last three rows of the matrix. rows[i%3][j] is the distance of a[:i] to b[:j].
 	var rows [3][]int
 	for i := range rows {
 		rows[i] = make([]int, len(b)+1)

@@ -9,8 +9,7 @@ import (
 	"github.com/ember-cluster/ember/internal/server/servertest"
 )
 
-// TestRewritingChangesNothingByItself has nothing to write for a node that is as its file has it.
-func TestRewritingChangesNothingByItself(t *testing.T) {
+func TestRewriteWithoutChangesAddsNoLines(t *testing.T) {
 	path := servertest.WriteConfig(t, "port 7000", "maxmemory 1gb", "")
 	c := parse(t, path)
 	if err := c.Rewrite(c.Settings.Parameters()); err != nil {
@@ -21,8 +20,21 @@ func TestRewritingChangesNothingByItself(t *testing.T) {
 	}
 }
 
-// TestQuotedWords checks that what is written is read back.
-func TestQuotedWords(t *testing.T) {
+// TestRewriteKeepsSnapshotsOff covers save, whose default depends on appendonly.
+func TestRewriteKeepsSnapshotsOff(t *testing.T) {
+	path := servertest.WriteConfig(t, "appendonly no")
+	c := parse(t, path)
+	current := c.Settings
+	current.Save = ""
+	if err := c.Rewrite(current.Parameters()); err != nil {
+		t.Fatal(err)
+	}
+	if got := parse(t, path).Settings.Save; got != "" {
+		t.Errorf("save is %q after a restart, want it empty", got)
+	}
+}
+
+func TestQuoteWordRoundTrips(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		value := string(rapid.SliceOf(rapid.Byte()).Draw(t, "value"))
 		words, err := splitWords([]byte("requirepass " + quoteWord(value)))

@@ -5,6 +5,7 @@ import (
 	"log/slog"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 
 	"github.com/ember-cluster/ember/core/acl"
@@ -13,131 +14,146 @@ import (
 	"github.com/ember-cluster/ember/internal/oserror"
 )
 
-// userRules are the words of a line about a user: the name, and the rules that make it.
-type userRules []string
+// userDirective is a "user" line of the configuration.
+type userDirective struct {
+	name  string
+	rules []string
+}
 
-var (
-	errNameless       = errors.New("user: wrong number of arguments")
-	errDuplicateUser  = errors.New("user: Duplicate user found. A user can only be defined once in config files")
-	errTwoUserSources = errors.New("aclfile: users are in that file, or in lines of the configuration that begin with user, but not in both")
-)
-
-// addUser notes a line about a user, if its rules are right.
-func (v *otherDirectives) addUser(words []string) error {
-	if len(words) == 0 {
-		return errNameless
+// addUser validates and records a "user" directive.
+func (c *Config) addUser(args []string) error {
+	if len(args) == 0 {
+		return errArgumentCount
 	}
-	for _, known := range v.users {
-		if known[0] == words[0] {
-			return errDuplicateUser
-		}
+	user := userDirective{name: args[0], rules: args[1:]}
+	if slices.ContainsFunc(c.users, func(u userDirective) bool { return u.name == user.name }) {
+		return errors.New("Duplicate user found. A user can only be defined once in config files")
 	}
-	if _, err := command.NewUsers("").Set(words[0], words[1:]); err != nil {
-		return errors.New("user: " + withoutSecret(err))
+	if _, err := command.NewUsers("").Set(user.name, user.rules); err != nil {
+		return errors.New(redact(err))
 	}
-	v.users = append(v.users, words)
+	c.users = append(c.users, user)
 	return nil
 }
 
-// NewUsers returns the initial access control list.
-func (c *Config) NewUsers() *acl.List { return c.Users }
-
-// completeUsers makes the access control list: of requirepass, and then of what the configuration says of users, or a file of their own.
-func (c *Config) completeUsers(defined []userRules) error {
-	password := c.Settings.RequirePass
-	c.Users = command.NewUsers(password)
-	c.Users.EveryChannel = c.Settings.NewUserChannels == settings.AllChannels
-	for _, user := range defined {
-		if _, err := c.Users.Set(user[0], append([]string{"reset"}, user[1:]...)); err != nil {
-			return errors.New("user: " + withoutSecret(err)) // it is allchannels by default, and then another channel
-		}
+// NewUsers returns the initial access control list. Each call builds a new one, because a node
+// modifies its list.
+func (c *Config) NewUsers() *acl.List {
+	users, _, err := c.buildUsers()
+	if err != nil {
+		panic("config: users that were validated are invalid: " + err.Error())
 	}
+	return users
+}
+
+// checkUsers reads the ACL file, if there is one, and validates the users as a whole.
+func (c *Config) checkUsers() (err error) {
 	if file := c.UserFile(nil); file != nil {
-		if len(defined) > 0 {
-			return errTwoUserSources
+		if len(c.users) > 0 {
+			return errors.New("aclfile: define users either in the ACL file or with user directives, not in both")
 		}
-		if err := file.Load(c.Users); err != nil {
+		if c.aclText, err = file.read(); err != nil {
 			return errors.New("aclfile: " + err.Error())
 		}
 	}
-	switch standard := c.Users.Default(); {
-	case password == "":
-	case standard.AnyPassword():
-		c.Users.SetDefaultPassword(password)
-		c.warnings = append(c.warnings, warning{"user", "the user default has the password of requirepass, though its own rules ask for none"})
-	case c.Users.Authenticate(acl.DefaultName, []byte(password)) != standard:
-		c.warnings = append(c.warnings, warning{"requirepass", "the user default has rules of its own, and not this password"})
-	}
-	for _, user := range c.Users.Users() {
-		if user.Flags()[0] == "off" {
-			c.warnings = append(c.warnings, warning{"user", "nobody can log in as " + user.Name() + ", whose rules lack the word on"})
-		}
-	}
-	return nil
+	_, warnings, err := c.buildUsers()
+	c.warnings = append(c.warnings, warnings...)
+	return err
 }
 
-// withoutSecret returns the text of an error about a rule, which it names unless that is a password.
-func withoutSecret(err error) string {
-	if wrong, ok := errors.AsType[*acl.RuleError](err); ok && strings.ContainsAny(wrong.Rule[:1], "<>#!") {
-		return wrong.Problem.Error()
+// buildUsers applies requirepass first, and then the "user" directives or the ACL file.
+func (c *Config) buildUsers() (users *acl.List, warnings []warning, err error) {
+	password := c.Settings.RequirePass
+	users = command.NewUsers(password)
+	users.EveryChannel = c.Settings.NewUserChannels == settings.AllChannels
+	for _, user := range c.users {
+		// Rules that addUser accepted fail here if they add a channel to allchannels, which
+		// acl-pubsub-default can grant.
+		if _, err := users.Set(user.name, append([]string{"reset"}, user.rules...)); err != nil {
+			return nil, nil, errors.New("user: " + redact(err))
+		}
+	}
+	if c.AccessFile != "" {
+		if err := users.Load(c.AccessFile, c.aclText); err != nil {
+			return nil, nil, errors.New("aclfile: " + err.Error())
+		}
+	}
+	switch {
+	case password == "":
+	case users.Default().AnyPassword():
+		users.SetDefaultPassword(password)
+		warnings = append(warnings, warning{"user", "requirepass overrides nopass in the rules of the default user"})
+	case users.Authenticate(acl.DefaultName, []byte(password)) != users.Default():
+		warnings = append(warnings, warning{"requirepass", "ignored, because the ACL rules of the default user do not accept this password"})
+	}
+	for _, user := range users.Users() {
+		if user.Flags()[0] == "off" {
+			warnings = append(warnings, warning{"user", "user " + user.Name() + " is disabled, because its rules do not include 'on'"})
+		}
+	}
+	return users, warnings, nil
+}
+
+// redact returns the text of an ACL error, without the offending rule if that contains a password.
+func redact(err error) string {
+	if invalid, ok := errors.AsType[*acl.RuleError](err); ok && strings.ContainsAny(invalid.Rule[:1], "<>#!") {
+		return invalid.Problem.Error()
 	}
 	return err.Error()
 }
 
-// UserFile is the file that users are kept in, nil if there is none. Save reports
-// its errors to log.
+// UserFile returns the ACL file, or nil if aclfile is not set. Its Save method logs errors to log.
 func (c *Config) UserFile(log *slog.Logger) *UserFile {
 	switch path := c.AccessFile; {
 	case path == "":
 		return nil
 	case filepath.IsAbs(path):
-		return &UserFile{path: path, shown: path, log: log}
-	default: // Redis, too, looks for it in the node's directory
-		return &UserFile{path: filepath.Join(c.Dir, path), shown: path, log: log}
+		return &UserFile{path: path, name: path, log: log}
+	default: // relative to the data directory, as in Redis
+		return &UserFile{path: filepath.Join(c.Dir, path), name: path, log: log}
 	}
 }
 
-// UserFile implements core.UserFile.
+// UserFile is the ACL file. It implements core.UserFile.
 type UserFile struct {
 	path string
-	// shown is the path as the configuration has it.
-	shown string
-	log   *slog.Logger
+	// name is the path as it was configured, for error messages.
+	name string
+	log  *slog.Logger
 }
 
-// maxUserFile bounds what is read of a file with users, in bytes.
+// maxUserFile is the maximum size of an ACL file, in bytes.
 const maxUserFile = 64 << 20
 
-// Load implements core.UserFile.
-func (f *UserFile) Load(users *acl.List) error {
+func (f *UserFile) read() (string, error) {
 	info, err := os.Stat(f.path)
 	if err == nil && info.Size() > maxUserFile {
-		return errors.New("Error loading ACLs, the file '" + f.shown + "' is too large")
+		return "", errors.New("Error loading ACLs, the file '" + f.name + "' is too large")
 	}
 	var text []byte
 	if err == nil {
 		text, err = os.ReadFile(f.path)
 	}
 	if err != nil {
-		return errors.New("Error loading ACLs, opening file '" + f.shown + "': " + oserror.Reason(err))
+		return "", errors.New("Error loading ACLs, opening file '" + f.name + "': " + oserror.Reason(err))
 	}
-	return users.Load(f.shown, string(text))
+	return string(text), nil
+}
+
+// Load implements core.UserFile.
+func (f *UserFile) Load(users *acl.List) error {
+	text, err := f.read()
+	if err != nil {
+		return err
+	}
+	return users.Load(f.name, text)
 }
 
 // Save implements core.UserFile.
 func (f *UserFile) Save(users *acl.List) error {
 	err := replaceFile(f.path, []byte(users.Text()))
 	if err != nil {
-		f.log.Error("the users cannot be saved", "file", f.path, "error", err)
+		f.log.Error("cannot save the ACL file", "file", f.path, "error", err)
 	}
 	return err
-}
-
-// quoteWords writes words of a line so that splitWords reads them as they are.
-func quoteWords(line string) string {
-	words := strings.Split(line, " ")
-	for i, word := range words {
-		words[i] = quoteWord(word)
-	}
-	return strings.Join(words, " ")
 }

@@ -5,27 +5,25 @@ import (
 	"fmt"
 	"math"
 	"net/netip"
+	"regexp"
 	"strconv"
 	"strings"
-
-	"github.com/alecthomas/kong"
 
 	"github.com/ember-cluster/ember/core/topology"
 )
 
-// The types of the parameters. Each reads its value as Redis does and, being a string or a number of the unit that Redis
-// uses, is shown by CONFIG GET as Redis shows it.
+// This file has the types of the fields of Flags.
 
-// The kinds of loops that serve clients.
+// The values of LoopKind.
 const (
 	LoopNet   = "net"
 	LoopEpoll = "epoll"
 )
 
-// LoopKind is one of them.
+// LoopKind selects the I/O driver for clients.
 type LoopKind string
 
-// UnmarshalText reads the name of a kind that this system has.
+// UnmarshalText accepts the drivers that this platform has.
 func (v *LoopKind) UnmarshalText(text []byte) error {
 	*v = LoopKind(strings.ToLower(string(text)))
 	switch {
@@ -37,10 +35,10 @@ func (v *LoopKind) UnmarshalText(text []byte) error {
 	return nil
 }
 
-// yesNo is a switch.
+// yesNo is "yes" or "no".
 type yesNo string
 
-// UnmarshalText reads one of the two words.
+// UnmarshalText accepts either word in any case.
 func (v *yesNo) UnmarshalText(text []byte) error {
 	*v = yesNo(strings.ToLower(string(text)))
 	if *v != "yes" && *v != "no" {
@@ -49,43 +47,52 @@ func (v *yesNo) UnmarshalText(text []byte) error {
 	return nil
 }
 
+// toggle is a yesNo that is stored as a bool.
+type toggle bool
+
+// UnmarshalText accepts "yes" or "no" in any case.
+func (v *toggle) UnmarshalText(text []byte) error {
+	var word yesNo
+	err := word.UnmarshalText(text)
+	*v = word == "yes"
+	return err
+}
+
+// String returns "yes" or "no".
+func (v toggle) String() string {
+	if v {
+		return "yes"
+	}
+	return "no"
+}
+
 // PortNumber is a TCP or UDP port, or 0 for a free one.
 type PortNumber uint16
 
-// UnmarshalText reads a decimal number.
+// UnmarshalText parses a decimal number.
 func (v *PortNumber) UnmarshalText(text []byte) error {
 	number, err := parseInteger(text, 0, math.MaxUint16)
 	*v = PortNumber(number)
 	return err
 }
 
-// count is a number of things, at least one.
+// count is a positive 32-bit integer.
 type count int
 
-// UnmarshalText reads a decimal number.
+// UnmarshalText parses a decimal number.
 func (v *count) UnmarshalText(text []byte) error {
 	number, err := parseInteger(text, 1, math.MaxInt32)
 	*v = count(number)
 	return err
 }
 
-// shortTime is a length of time in milliseconds.
-type shortTime int64
+// ppm is a fraction in parts per million.
+type ppm int64
 
-// UnmarshalText reads a decimal number.
-func (v *shortTime) UnmarshalText(text []byte) error {
-	number, err := parseInteger(text, 1, math.MaxInt32)
-	*v = shortTime(number)
-	return err
-}
-
-// partsPer is a part of something, in millionths.
-type partsPer int64
-
-// UnmarshalText reads a decimal number.
-func (v *partsPer) UnmarshalText(text []byte) error {
+// UnmarshalText parses a decimal number.
+func (v *ppm) UnmarshalText(text []byte) error {
 	number, err := parseInteger(text, 0, 1_000_000)
-	*v = partsPer(number)
+	*v = ppm(number)
 	return err
 }
 
@@ -97,33 +104,24 @@ func parseInteger(text []byte, low, high int64) (int64, error) {
 	return number, nil
 }
 
+var zonePattern = regexp.MustCompile(`^[a-zA-Z0-9._:/-]*$`)
+
 // zoneName is a failure domain, or empty.
 type zoneName string
 
-// UnmarshalText reads a name.
+// UnmarshalText checks the length and the characters.
 func (v *zoneName) UnmarshalText(text []byte) error {
-	if len(text) > topology.MaxZone || !consistsOf(string(text), ".-_:/") {
+	if len(text) > topology.MaxZone || !zonePattern.Match(text) {
 		return fmt.Errorf("argument must be at most %d letters, digits or any of . - _ : /", topology.MaxZone)
 	}
 	*v = zoneName(text)
 	return nil
 }
 
-// consistsOf reports whether there is nothing but letters, digits and the extra characters.
-func consistsOf(name, extra string) bool {
-	for _, c := range name {
-		letter := 'a' <= c && c <= 'z' || 'A' <= c && c <= 'Z' || '0' <= c && c <= '9'
-		if !letter && !strings.ContainsRune(extra, c) {
-			return false
-		}
-	}
-	return true
-}
-
-// permission is the mode of a file, in octal digits.
+// permission is a file mode, written in octal.
 type permission uint16
 
-// UnmarshalText reads octal digits.
+// UnmarshalText parses octal digits.
 func (v *permission) UnmarshalText(text []byte) error {
 	number, err := strconv.ParseUint(string(text), 8, 16)
 	if err != nil || number > 0o777 {
@@ -133,17 +131,17 @@ func (v *permission) UnmarshalText(text []byte) error {
 	return nil
 }
 
-// String writes octal digits.
+// String formats the mode in octal.
 func (v permission) String() string { return strconv.FormatUint(uint64(v), 8) }
 
-// LoopbackAddr is an address that only this host can reach, with a port, or empty.
+// LoopbackAddr is a loopback address with a port, or empty.
 type LoopbackAddr string
 
-// UnmarshalText reads an address such as 127.0.0.1:6060.
+// UnmarshalText parses an address such as 127.0.0.1:6060.
 func (v *LoopbackAddr) UnmarshalText(text []byte) error {
 	if len(text) > 0 {
 		if address, err := netip.ParseAddrPort(string(text)); err != nil || !address.Addr().IsLoopback() {
-			return fmt.Errorf("argument must be an address of the loopback interface and a port, not %q", text)
+			return fmt.Errorf("argument must be a loopback address and a port, such as 127.0.0.1:6060, not %q", text)
 		}
 	}
 	*v = LoopbackAddr(text)
@@ -153,14 +151,15 @@ func (v *LoopbackAddr) UnmarshalText(text []byte) error {
 // BindList is a list of addresses to listen on.
 type BindList []BindAddress
 
-// BindAddress is one of them.
+// BindAddress is an address to listen on.
 type BindAddress struct {
 	Address netip.Addr
-	// Optional says that a host which does not have the address goes without it.
+	// Optional is set if the address is skipped when the host does not have it.
 	Optional bool
 }
 
-// parseBindAddress reads an IP address, or localhost, or *, any IPv4 address, or ::*, any IPv6 address; an optional one begins with -.
+// parseBindAddress parses an IP address, "localhost", "*" (every IPv4 address) or "::*" (every IPv6
+// address). The prefix "-" makes it optional.
 func parseBindAddress(word string) (BindAddress, error) {
 	text, optional := strings.CutPrefix(word, "-")
 	switch text {
@@ -178,7 +177,7 @@ func parseBindAddress(word string) (BindAddress, error) {
 	return BindAddress{address.Unmap(), optional}, nil
 }
 
-// String writes the address as it is read.
+// String formats the address as in the bind setting.
 func (b BindAddress) String() string {
 	text := b.Address.String()
 	switch b.Address {
@@ -193,10 +192,15 @@ func (b BindAddress) String() string {
 	return text
 }
 
-// UnmarshalText reads addresses between blanks or commas.
+// splitList splits at commas, spaces and tabs.
+func splitList(text []byte) []string {
+	return strings.FieldsFunc(string(text), func(c rune) bool { return c == ' ' || c == ',' || c == '\t' })
+}
+
+// UnmarshalText parses a list of at least one address.
 func (v *BindList) UnmarshalText(text []byte) error {
 	var list BindList
-	for _, word := range strings.FieldsFunc(string(text), func(c rune) bool { return c == ' ' || c == ',' || c == '\t' }) {
+	for _, word := range splitList(text) {
 		address, err := parseBindAddress(word)
 		if err != nil {
 			return err
@@ -210,26 +214,7 @@ func (v *BindList) UnmarshalText(text []byte) error {
 	return nil
 }
 
-// Decode implements kong.MapperValue: on the command line every word that follows and is an address belongs to the list.
-func (v *BindList) Decode(ctx *kong.DecodeContext) error {
-	if ctx.Scan.Peek().IsEOL() {
-		return errors.New("missing value")
-	}
-	words := []string{ctx.Scan.Pop().String()}
-	for !ctx.Scan.Peek().IsEOL() {
-		next := ctx.Scan.Peek().String()
-		if _, err := parseBindAddress(next); err != nil {
-			break
-		}
-		words = append(words, next)
-		ctx.Scan.Pop()
-	}
-	return v.UnmarshalText([]byte(strings.Join(words, " ")))
-}
-
-func (*BindList) severalWords() {}
-
-// String writes the addresses as CONFIG GET shows them.
+// String formats the list for CONFIG GET.
 func (v BindList) String() string {
 	words := make([]string, len(v))
 	for i, b := range v {
@@ -238,10 +223,10 @@ func (v BindList) String() string {
 	return strings.Join(words, " ")
 }
 
-// Supervised names a service manager that may wait to be told that the node serves.
+// Supervised selects the service manager to notify when the node is ready.
 type Supervised string
 
-// UnmarshalText reads one of Redis's words, but for upstart, which nobody runs any more.
+// UnmarshalText accepts Redis's values, except for the obsolete upstart.
 func (v *Supervised) UnmarshalText(text []byte) error {
 	switch word := Supervised(text); word {
 	case "no", "auto", "systemd":

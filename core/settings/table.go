@@ -1,0 +1,440 @@
+package settings
+
+import (
+	"math"
+
+	"github.com/ember-cluster/ember/core/session"
+)
+
+// table defines every setting, in the order of the documentation. To add one:
+//
+//  1. Add a field for its value. If CONFIG SET can change it, the field belongs in Settings
+//     (settings.go). Otherwise it belongs in Flags (internal/server/config/flags.go), with a tag
+//     that names the setting.
+//  2. Add an entry here. Its kind is startOnly for a field of Flags. For a field of Settings it is
+//     yesNo, number, between, memorySize, oneOf, text or checked, with a function that selects it.
+//  3. Run "go test ./internal/server/config -rewrite" to regenerate docs/settings.md.
+//
+// The flag, the directive, CONFIG GET, SET and REWRITE, and the help then work. Code that reads the
+// field each time sees changes at once. Code that caches the value must refresh it in the core's
+// SettingsChanged or the server's reconfigure, which CONFIG SET calls.
+var table = []struct {
+	topic    string
+	settings []Definition
+}{
+	{"Network", []Definition{{
+		Name: "port", Default: "6379", Common: true, kind: startOnly("PORT"),
+		Help: `TCP port for clients. 0 picks a free port and logs it or, if tls-port is set, disables the plain
+			port.`,
+	}, {
+		Name: "bind", Default: "* -::*", Common: true, List: true, kind: startOnly("ADDRESS ..."),
+		Help: `Addresses to listen on. They apply to clients and to the cluster bus. * is every IPv4 address and
+			::* every IPv6 address. An address prefixed with - is skipped if the host does not have it.`,
+	}, {
+		Name: "tcp-backlog", Default: "511", kind: startOnly("COUNT"),
+		Help: `Length of the queue of connections that wait to be accepted.`,
+	}, {
+		Name: "tcp-keepalive", Default: "300",
+		kind: number32("SECONDS", func(s *Settings) *int64 { return &s.TCPKeepalive }),
+		Help: `Idle time after which TCP keepalive probes are sent to a client. 0 disables them.`,
+	}, {
+		Name: "unixsocket", kind: startOnly("PATH"),
+		Help: `Unix socket on which to accept clients as well.`,
+	}, {
+		Name: "unixsocketperm", Default: "0", kind: startOnly("MODE"),
+		Help: `Permissions of the Unix socket in octal, such as 770. 0 leaves them to the umask.`,
+	}, {
+		Name: "unixsocketgroup", kind: startOnly("GROUP"),
+		Help: `Group that owns the Unix socket. If empty, it is the group of the process.`,
+	}}},
+	{"Cluster", []Definition{{
+		Name: "cluster-init", Default: "no", Common: true, kind: startOnly("yes|no"),
+		Help: `Create a cluster: take all slots if none are assigned. With seed-peers, the node joins their cluster
+			if it has slots, and takes the slots only after every peer has reported that it has none. The flag
+			without a value means yes.`,
+	}, {
+		Name: "seed-peers", Common: true, List: true, kind: startOnly("HOST:PORT,..."),
+		Help: `Nodes of the cluster to join, by client port. At least one must respond. Write HOST:PORT@BUSPORT if
+			the cluster port is not the client port + 10000. A node that already has peers ignores the list.`,
+	}, {
+		Name: "cluster-port", Default: "0", Common: true, kind: startOnly("PORT"),
+		Help: `Port of the cluster bus; 0 means port + 10000. The bus uses both UDP and TCP.`,
+	}, {
+		Name: "cluster-announce-ip", Common: true,
+		kind: checked("ADDRESS", announcedIP, func(s *Settings) *string { return &s.AnnounceIP }),
+		Help: `IP address at which clients and nodes reach this node. If empty, it is the first bind address,
+			unless that is a wildcard.`,
+	}, {
+		Name: "cluster-announce-hostname",
+		kind: checked("NAME", hostname, func(s *Settings) *string { return &s.AnnounceHostname }),
+		Help: `Host name at which clients reach this node.`,
+	}, {
+		Name: "cluster-announce-port", Default: "0",
+		kind: port(func(s *Settings) *int64 { return &s.AnnouncePort }),
+		Help: `Client port to advertise. 0 means port.`,
+	}, {
+		Name: "cluster-announce-tls-port", Default: "0",
+		kind: port(func(s *Settings) *int64 { return &s.AnnounceTLSPort }),
+		Help: `TLS port to advertise. 0 means tls-port.`,
+	}, {
+		Name: "cluster-announce-bus-port", Default: "0",
+		kind: port(func(s *Settings) *int64 { return &s.AnnounceBusPort }),
+		Help: `Cluster bus port to advertise. 0 means cluster-port.`,
+	}, {
+		Name: "cluster-announce-human-nodename",
+		kind: checked("NAME", humanName, func(s *Settings) *string { return &s.AnnounceHumanName }),
+		Help: `Name of this node in log messages.`,
+	}, {
+		Name: "cluster-preferred-endpoint-type", Default: "ip",
+		kind: oneOf(endpointTypes[:], func(s *Settings) *string { return &s.Endpoint }),
+		Help: `How redirects and CLUSTER SLOTS identify a node. With unknown-endpoint, clients reuse the host that
+			they sent the command to.`,
+	}, {
+		Name: "availability-zone", kind: startOnly("NAME"),
+		Help: `Failure domain of this node, such as a rack or a cloud zone.`,
+	}, {
+		Name: "cluster-node-timeout", Default: formatInt(DefaultNodeTimeout),
+		kind: between("MILLISECONDS", 60, 60*60*1000, func(s *Settings) *int64 { return &s.NodeTimeout }),
+		Help: `Approximate time for which a node of a small cluster must be unreachable to be declared failed, from
+			60 ms to one hour. All failure detection intervals scale with it: at 6000, a node probes one peer
+			per second.`,
+	}, {
+		Name: "cluster-require-full-coverage", Default: "yes",
+		kind: yesNo(func(s *Settings) *bool { return &s.FullCoverage }),
+		Help: `Reject all commands on keys while any slot is not served.`,
+	}, {
+		Name: "cluster-allow-reads-when-down", Default: "no",
+		kind: yesNo(func(s *Settings) *bool { return &s.ReadsWhenDown }),
+		Help: `Serve reads while the cluster is down.`,
+	}, {
+		Name: "cluster-allow-pubsubshard-when-down", Default: "yes",
+		kind: yesNo(func(s *Settings) *bool { return &s.ShardChannelsWhenDown }),
+		Help: `Serve sharded pub/sub while the cluster is down.`,
+	}, {
+		Name: "cluster-slot-migration-max-bandwidth", Default: "0",
+		kind: memorySize(0, func(s *Settings) *int64 { return &s.MoveBandwidth }),
+		Help: `Maximum bytes per second at which this node sends keys in an atomic slot migration. 0 means no
+			limit.`,
+	}}},
+	{"Replication", []Definition{{
+		Name: "replication-ack", Default: AckInSync, Common: true,
+		kind: oneOf([]string{AckInSync, AckAsync}, func(s *Settings) *string { return &s.ReplicationAck }),
+		Help: `Whether writes wait for replicas. With in-sync, the primary replies once all in-sync replicas have
+			the write. With async it does not wait, so a failover may lose acknowledged writes.`,
+	}, {
+		Name: "read-consistency", Default: ReadLease,
+		kind: oneOf([]string{ReadLease, ReadQuorum}, func(s *Settings) *string { return &s.ReadConsistency }),
+		Help: `How a primary makes sure that it has not been replaced before it serves a read. lease relies on
+			bounded clock drift. quorum asks the in-sync replicas, which costs a round trip but does not depend
+			on clocks.`,
+	}, {
+		Name: "min-in-sync", Default: "1", Common: true,
+		kind: between("COUNT", 1, MaxReplicas+1, func(s *Settings) *int64 { return &s.MinInSync }),
+		Help: `Nodes that must have each write, counting the primary. With fewer in sync, writes are rejected. An
+			unreachable replica stays in the in-sync set if removing it would go below this number. It could
+			then take over, so reads wait for it too.`,
+	}, {
+		Name: "min-replicas-to-write", Default: "0", Aliases: []string{"min-slaves-to-write"},
+		kind: between("COUNT", 0, MaxReplicas, func(s *Settings) *int64 { return &s.MinReplicas }),
+		Help: `Reject writes with NOREPLICAS while fewer replicas than this are in sync. Reads continue.`,
+	}, {
+		Name: "replica-priority", Default: "100", Aliases: []string{"slave-priority"},
+		kind: number32("NUMBER", func(s *Settings) *int64 { return &s.ReplicaPriority }),
+		Help: `Preference in a failover: the replica with the lowest number goes first. With 0, this replica never
+			fails over automatically.`,
+	}, {
+		Name: "cluster-replica-no-failover", Default: "no", Aliases: []string{"cluster-slave-no-failover"},
+		kind: yesNo(func(s *Settings) *bool { return &s.NoFailover }),
+		Help: `Never fail over automatically. CLUSTER FAILOVER still works.`,
+	}, {
+		Name: "cluster-allow-replica-migration", Default: "yes",
+		kind: yesNo(func(s *Settings) *bool { return &s.ReplicaMigration }),
+		Help: `Let this replica move to a primary that has lost all its replicas.`,
+	}, {
+		Name: "cluster-migration-barrier", Default: "1",
+		kind: number32("COUNT", func(s *Settings) *int64 { return &s.MigrationBarrier }),
+		Help: `Replicas that must remain with a primary when another one migrates away. At least as many remain as
+			min-in-sync and min-replicas-to-write require.`,
+	}, {
+		Name: "lease", Default: "1000", whyFixed: leaseMustMatch, kind: startOnly("MILLISECONDS"),
+		Help: `How long a primary may serve reads after it last heard from its replicas, and how long writes wait
+			for an unresponsive replica. It must be the same on all nodes.`,
+	}, {
+		Name: "grace", Default: "1500", whyFixed: leaseMustMatch, kind: startOnly("MILLISECONDS"),
+		Help: `How long a replica waits without hearing from its primary before it takes over. It must be the same
+			on all nodes.`,
+	}, {
+		Name: "clock-drift-bound", Default: "100000", whyFixed: leaseMustMatch, kind: startOnly("PPM"),
+		Help: `How much faster or slower than real time a clock may run, in parts per million. grace must be at
+			least lease * (1 + drift) / (1 - drift). It must be the same on all nodes.`,
+	}}},
+	{"Persistence", []Definition{{
+		Name: "dir", Default: "./", Common: true, kind: startOnly("PATH"),
+		Help: `Data directory.`,
+	}, {
+		Name: "appendonly", Default: "no", ServerDefault: "yes", Common: true,
+		kind: yesNo(func(s *Settings) *bool { return &s.AppendOnly }),
+		Help: `Write every change to the data log. With no, a restart keeps only the keys in the last snapshot.
+			Unlike Redis, a node has it on by default so that a restart loses no keys; the bare core has it off
+			because it needs a data log from its caller.`,
+	}, {
+		Name: "appendfsync", Default: FsyncEverySecond, Common: true,
+		kind: oneOf([]string{FsyncEverySecond, FsyncAlways, FsyncNever}, func(s *Settings) *string { return &s.AppendFsync }),
+		Help: `When the data log is synced. always syncs before the reply, everysec about once a second, and no
+			leaves it to the operating system.`,
+	}, {
+		Name: "auto-aof-rewrite-percentage", Default: "100",
+		kind: number32("PERCENT", func(s *Settings) *int64 { return &s.RewritePercentage }),
+		Help: `Rewrite the data log when it has grown by this much since the last rewrite. 0 disables automatic
+			rewrites.`,
+	}, {
+		Name: "auto-aof-rewrite-min-size", Default: "64mb",
+		kind: memorySize(0, func(s *Settings) *int64 { return &s.RewriteMinSize }),
+		Help: `Size below which the data log is not rewritten automatically.`,
+	}, {
+		Name: "dbfilename", Default: "dump.rdb",
+		kind: checked("NAME", dumpFileName, func(s *Settings) *string { return &s.DumpFile }),
+		Help: `RDB file in the data directory that SAVE and BGSAVE write. A node without a data log loads it at
+			startup. It may come from Redis or Valkey.`,
+	}, {
+		Name: "save", List: true,
+		kind: checked("SECONDS CHANGES ...", savePoints, func(s *Settings) *string { return &s.Save }),
+		Help: `With appendonly no, write a snapshot when SECONDS have passed and there have been at least CHANGES
+			writes. Repeated directives add up, and "" clears them. A node that has a configuration file,
+			appendonly no and no save directive uses Redis's default, 3600 1 300 100 60 10000.`,
+	}, {
+		Name: "stop-writes-on-bgsave-error", Default: "yes",
+		kind: yesNo(func(s *Settings) *bool { return &s.StopWrites }),
+		Help: `After a snapshot for a save point has failed, reject writes until one succeeds.`,
+	}}},
+	{"Memory", []Definition{{
+		Name: "maxmemory", Default: "0", Common: true,
+		kind: memorySize(0, func(s *Settings) *int64 { return &s.MaxMemory }),
+		Help: `Memory limit for data, such as 4gb; 0 means none. At the limit the node evicts keys or rejects
+			writes, depending on maxmemory-policy.`,
+	}, {
+		Name: "maxmemory-policy", Default: "noeviction", Common: true, kind: evictionPolicy,
+		Help: `Which keys to evict at the limit. One of noeviction, allkeys-lru, allkeys-lfu, allkeys-random,
+			volatile-lru, volatile-lfu, volatile-random and volatile-ttl.`,
+	}, {
+		Name: "maxmemory-samples", Default: "5",
+		kind: between("COUNT", 1, math.MaxInt32, func(s *Settings) *int64 { return &s.Eviction.Samples }),
+		Help: `Keys sampled for each eviction. Values above 64 act as 64.`,
+	}, {
+		Name: "maxmemory-eviction-tenacity", Default: "10",
+		kind: between("0-100", 0, 100, func(s *Settings) *int64 { return &s.EvictionTenacity }),
+		Help: `How much eviction work a command may wait for. Higher values free memory sooner but add latency.`,
+	}, {
+		Name: "lfu-log-factor", Default: "10",
+		kind: number32("FACTOR", func(s *Settings) *int64 { return &s.Eviction.LogFactor }),
+		Help: `The higher it is, the more accesses it takes to increment the LFU counter of a key.`,
+	}, {
+		Name: "lfu-decay-time", Default: "1",
+		kind: number32("MINUTES", func(s *Settings) *int64 { return &s.Eviction.DecayMinutes }),
+		Help: `Idle time after which the LFU counter of a key is decremented. 0 disables decay.`,
+	}}},
+	{"Clients", []Definition{{
+		Name: "maxclients", Default: "10000",
+		kind: between("COUNT", 1, math.MaxUint32, func(s *Settings) *int64 { return &s.MaxClients }),
+		Help: `Maximum number of client connections. It is lowered at startup if the open file limit is too low.`,
+	}, {
+		Name: "timeout", Default: "0",
+		kind: number32("SECONDS", func(s *Settings) *int64 { return &s.Timeout }),
+		Help: `Disconnect a client that has been idle for this long, unless it is a subscriber. 0 means never.`,
+	}, {
+		Name: "client-output-buffer-limit", Default: "normal 0 0 0 slave 256mb 64mb 60 pubsub 32mb 8mb 60", List: true,
+		kind: outputLimits,
+		Help: `Disconnect a client whose unread replies exceed HARD bytes, or exceed SOFT bytes for SECONDS. CLASS
+			is normal or pubsub; the class replica is accepted but unused. 0 means no limit.`,
+	}, {
+		Name: "client-query-buffer-limit", Default: "1gb",
+		kind: memorySize(1<<20, func(s *Settings) *int64 { return &s.QueryBuffer }),
+		Help: `Disconnect a client whose unprocessed input exceeds this size. The minimum is 1mb.`,
+	}, {
+		Name: "maxmemory-clients", Default: "0",
+		kind: memoryOrPercent(func(s *Settings) *int64 { return &s.ClientMemory }),
+		Help: `Memory limit for the input, transactions and unread replies of all clients together, as a size or a
+			percentage of maxmemory. Above it, the client that uses the most is disconnected. 0 means no limit.`,
+	}, {
+		Name: "proto-max-bulk-len", Default: "512mb",
+		kind: memorySize(1<<20, func(s *Settings) *int64 { return &s.MaxBulk }),
+		Help: `Maximum size of a command argument or a string value. The minimum is 1mb.`,
+	}, {
+		Name: "tracking-table-max-keys", Default: formatInt(session.DefaultTrackedKeys),
+		kind: number("COUNT", func(s *Settings) *int64 { return &s.TrackedKeys }),
+		Help: `Maximum number of keys tracked for client-side caching. 0 means no limit.`,
+	}, {
+		Name: "busy-reply-threshold", Default: "5000", Aliases: []string{"lua-time-limit"},
+		kind: number("MILLISECONDS", func(s *Settings) *int64 { return &s.BusyReplyThreshold }),
+		Help: `How long a script may run before other clients get BUSY errors.`,
+	}, {
+		Name: "notify-keyspace-events",
+		kind: parsed("CLASSES", func(s *Settings) *EventClasses { return &s.KeyspaceEvents }, EventClasses.String, parseEventClasses),
+		Help: `Keyspace notifications to publish, as Redis's class letters, such as KEA or Ex. They are off unless
+			the value includes K or E.`,
+	}}},
+	{"Security", []Definition{{
+		Name: "requirepass", Common: true, secret: true,
+		kind: text("PASSWORD", func(s *Settings) *string { return &s.RequirePass }),
+		Help: `Password that clients must give with AUTH. It is the password of the default user.`,
+	}, {
+		Name: "protected-mode", Default: "yes",
+		kind: yesNo(func(s *Settings) *bool { return &s.ProtectedMode }),
+		Help: `Accept only local clients while bind is not set and the default user has no password.`,
+	}, {
+		Name: "aclfile", kind: startOnly("PATH"),
+		Help: `File of ACL users, for startup, ACL LOAD and ACL SAVE. A relative path starts at dir. It cannot be
+			combined with user directives.`,
+	}, {
+		Name: "acl-pubsub-default", Default: "resetchannels",
+		kind: oneOf([]string{AllChannels, "resetchannels"}, func(s *Settings) *string { return &s.NewUserChannels }),
+		Help: `Whether new ACL users may use all pub/sub channels or none.`,
+	}, {
+		Name: "acllog-max-len", Default: "128",
+		kind: number("COUNT", func(s *Settings) *int64 { return &s.AccessLogLength }),
+		Help: `Maximum number of entries in ACL LOG.`,
+	}, {
+		Name: "cluster-secret", secret: true,
+		kind: text("SECRET", func(s *Settings) *string { return &s.ClusterSecret }),
+		Help: `Shared secret that authenticates and encrypts the cluster bus. To rotate it, give two in one quoted
+			value: the node sends with the first and accepts both. Prefer cluster-secret-file, because other
+			users can see a command line.`,
+	}, {
+		Name: "cluster-secret-file", Common: true,
+		kind: text("PATH", func(s *Settings) *string { return &s.ClusterSecretFile }),
+		Help: `File with the secret that protects the cluster bus. During a rotation it has two secrets, one per
+			line.`,
+	}, {
+		Name: "cluster-secret-mode", Default: "require",
+		kind: oneOf([]string{"require", "prefer", "accept"}, func(s *Settings) *string { return &s.ClusterSecretMode }),
+		Help: `For adding a secret to a running cluster: set all nodes to accept (send plain, receive both), then
+			to prefer (send encrypted, receive both), then to require.`,
+	}}},
+	{"TLS", []Definition{{
+		Name: "tls-port", Default: "0", Common: true, kind: startOnly("PORT"),
+		Help: `Port for TLS clients; 0 disables TLS. With port 0 it is the only client port.`,
+	}, {
+		Name: "tls-cert-file",
+		kind: text("PATH", func(s *Settings) *string { return &s.CertFile }),
+		Help: `Certificate of this node, in PEM format.`,
+	}, {
+		Name: "tls-key-file",
+		kind: text("PATH", func(s *Settings) *string { return &s.KeyFile }),
+		Help: `Private key of the certificate, in PEM format and not encrypted.`,
+	}, {
+		Name: "tls-ca-cert-file",
+		kind: text("PATH", func(s *Settings) *string { return &s.CACertFile }),
+		Help: `CA certificates that verify clients, in PEM format.`,
+	}, {
+		Name: "tls-ca-cert-dir",
+		kind: text("PATH", func(s *Settings) *string { return &s.CACertDir }),
+		Help: `Directory of CA certificate files.`,
+	}, {
+		Name: "tls-auth-clients", Default: "yes",
+		kind: oneOf([]string{"no", "yes", "optional"}, func(s *Settings) *string { return &s.AuthClients }),
+		Help: `Whether clients must present a certificate.`,
+	}, {
+		Name: "tls-protocols",
+		kind: text("VERSIONS", func(s *Settings) *string { return &s.Protocols }),
+		Help: `TLS versions to allow, in one quoted value. Empty means "TLSv1.2 TLSv1.3".`,
+	}}},
+	{"Logging", []Definition{{
+		Name: "loglevel", Default: "notice", Common: true,
+		kind: checked("LEVEL", oneWord("debug", "verbose", "notice", "warning", "nothing"), func(s *Settings) *string { return &s.LogLevel }),
+		Help: `debug, verbose, notice, warning or nothing. Less severe messages are not logged.`,
+	}, {
+		Name: "logfile", Common: true,
+		kind: text("PATH", func(s *Settings) *string { return &s.LogFile }),
+		Help: `File to log to instead of standard error. The node appends to it, and creates it again if it is
+			moved away.`,
+	}, {
+		Name: "log-format", Default: "logfmt",
+		kind: oneOf([]string{"logfmt", "legacy"}, func(s *Settings) *string { return &s.LogFormat }),
+		Help: `Format of log lines: name=value pairs, or the format of Redis.`,
+	}, {
+		Name: "slowlog-log-slower-than", Default: "10000", Aliases: []string{"commandlog-execution-slower-than"},
+		kind: between("MICROSECONDS", -1, math.MaxInt64, func(s *Settings) *int64 { return &s.SlowlogSlowerThan }),
+		Help: `Record commands that take at least this long in the slow log. 0 records all commands and -1 none.`,
+	}, {
+		Name: "slowlog-max-len", Default: "128", Aliases: []string{"commandlog-slow-execution-max-len"},
+		kind: number("COUNT", func(s *Settings) *int64 { return &s.SlowlogMaxLength }),
+		Help: `Maximum number of entries in the slow log.`,
+	}, {
+		Name: "latency-monitor-threshold", Default: "0",
+		kind: number("MILLISECONDS", func(s *Settings) *int64 { return &s.LatencyThreshold }),
+		Help: `Record events that take at least this long for LATENCY. 0 disables the monitor.`,
+	}}},
+	{"Process", []Definition{{
+		Name: "daemonize", Default: "no", ProcessWide: true, kind: startOnly("yes|no"),
+		Help: `Continue in the background after startup, unless the node is supervised by systemd.`,
+	}, {
+		Name: "pidfile", ProcessWide: true, kind: startOnly("PATH"),
+		Help: `File that holds the process ID while the node runs.`,
+	}, {
+		Name: "supervised", Default: "no", ProcessWide: true, kind: startOnly("no|auto|systemd"),
+		Help: `Report readiness to systemd, for a unit with Type=notify. auto does so if NOTIFY_SOCKET is set.`,
+	}, {
+		Name: "loop", Default: "epoll", kind: startOnly("epoll|net"),
+		Help: `I/O driver for clients. epoll uses less CPU but exists only on Linux. net is portable, and is the
+			default on other systems and in an embedded node.`,
+	}, {
+		Name: "io-threads", Default: "1", ProcessWide: true, kind: startOnly("COUNT"),
+		Help: `Threads that run at once (GOMAXPROCS). One executes commands. More help with garbage collection and
+			very many clients, but use more CPU. The epoll driver uses at least two.`,
+	}, {
+		Name: "disable-thp", Default: "no", ProcessWide: true, kind: startOnly("yes|no"),
+		Help: `Do not request transparent huge pages for data. They speed up access, and Ember never forks, so they
+			do not cause the latency that they do in Redis.`,
+	}, {
+		Name: "pprof", ProcessWide: true, kind: startOnly("ADDRESS:PORT"),
+		Help: `Loopback address at which to serve Go profiles and runtime metrics over HTTP.`,
+	}}},
+	{"Encodings", []Definition{{
+		Name: "hash-max-listpack-entries", Default: "512", Aliases: []string{"hash-max-ziplist-entries"},
+		kind: number("COUNT", func(s *Settings) *int64 { return &s.HashEntries }),
+		Help: `Largest hash for which OBJECT ENCODING reports listpack.`,
+	}, {
+		Name: "hash-max-listpack-value", Default: "64", Aliases: []string{"hash-max-ziplist-value"},
+		kind: memorySize(0, func(s *Settings) *int64 { return &s.HashValue }),
+		Help: `Longest hash field or value for which OBJECT ENCODING reports listpack.`,
+	}, {
+		Name: "list-max-listpack-size", Default: "-2", Aliases: []string{"list-max-ziplist-size"},
+		kind: between("SIZE", math.MinInt32, math.MaxInt32, func(s *Settings) *int64 { return &s.ListSize }),
+		Help: `Largest list for which OBJECT ENCODING reports listpack: a number of elements, or -1 to -5 for 4 to
+			64 KiB.`,
+	}, {
+		Name: "set-max-intset-entries", Default: "512",
+		kind: number("COUNT", func(s *Settings) *int64 { return &s.IntsetEntries }),
+		Help: `Largest set of integers for which OBJECT ENCODING reports intset.`,
+	}, {
+		Name: "set-max-listpack-entries", Default: "128",
+		kind: number("COUNT", func(s *Settings) *int64 { return &s.SetEntries }),
+		Help: `Largest set for which OBJECT ENCODING reports listpack.`,
+	}, {
+		Name: "set-max-listpack-value", Default: "64",
+		kind: number("LENGTH", func(s *Settings) *int64 { return &s.SetValue }),
+		Help: `Longest set member for which OBJECT ENCODING reports listpack.`,
+	}, {
+		Name: "zset-max-listpack-entries", Default: "128", Aliases: []string{"zset-max-ziplist-entries"},
+		kind: number("COUNT", func(s *Settings) *int64 { return &s.SortedSetEntries }),
+		Help: `Largest sorted set for which OBJECT ENCODING reports listpack.`,
+	}, {
+		Name: "zset-max-listpack-value", Default: "64", Aliases: []string{"zset-max-ziplist-value"},
+		kind: memorySize(0, func(s *Settings) *int64 { return &s.SortedSetValue }),
+		Help: `Longest sorted set member for which OBJECT ENCODING reports listpack.`,
+	}, {
+		Name: "hll-sparse-max-bytes", Default: "3000",
+		kind: memorySize(0, func(s *Settings) *int64 { return &s.HyperLogLogSparse }),
+		Help: `Size above which a HyperLogLog changes from the sparse to the dense encoding.`,
+	}, {
+		Name: "stream-node-max-entries", Default: "100",
+		kind: number("COUNT", func(s *Settings) *int64 { return &s.StreamNodeEntries }),
+		Help: `XTRIM and XADD with ~ remove entries in multiples of this number.`,
+	}}},
+}
+
+const leaseMustMatch = "a replaced primary could serve stale reads while the members of a shard have different values. " +
+	"Restart all of them with the new value"
+
+// misspelled is a name that appeared in a release. It is accepted but not listed.
+var misspelled = alias{"cluster-replica-no-failiver", "cluster-replica-no-failover"}

@@ -1,0 +1,81 @@
+package config
+
+import (
+	"errors"
+	"fmt"
+	"io"
+	"slices"
+	"strings"
+
+	"github.com/ember-cluster/ember/core/settings"
+)
+
+// applyFlags applies the command line after the configuration file's name.
+func (c *Config) applyFlags(args []string, out io.Writer) error {
+	for len(args) > 0 {
+		arg := args[0]
+		args = args[1:]
+		switch flag := strings.ToLower(arg); {
+		case flag == "--help" || flag == "-h" || flag == "--help-all":
+			c.HelpPrinted = true
+			_, err := io.WriteString(out, help(flag == "--help-all"))
+			return err
+		case flag == "--version" || flag == "-v":
+			c.Version = true
+		case flag == "--":
+		case strings.HasPrefix(flag, "--"):
+			var err error
+			if args, err = c.applyFlag(arg[2:], args); err != nil {
+				return err
+			}
+		case isFlag(arg):
+			return fmt.Errorf("unknown flag %s", arg)
+		case c.ConfigFile != "":
+			return fmt.Errorf("unexpected argument %s", arg)
+		default:
+			return fmt.Errorf("unexpected argument: the configuration file %s must come first", arg)
+		}
+	}
+	return nil
+}
+
+func isFlag(arg string) bool { return strings.HasPrefix(arg, "-") && arg != standardInput }
+
+// applyFlag applies "name" or "name=value", and returns the arguments that it has not consumed.
+func (c *Config) applyFlag(flag string, args []string) (rest []string, err error) {
+	name, value, joined := strings.Cut(flag, "=")
+	name = settings.CanonicalName(name)
+	var values []string
+	if joined {
+		values = []string{value}
+	}
+	d, isSetting := settings.Lookup(name)
+	n := 0 // arguments consumed
+	switch {
+	case !isSetting || d.List: // everything up to the next flag, as redis-server does
+		for n < len(args) && !strings.HasPrefix(args[n], "--") && args[n] != "-h" && args[n] != "-v" {
+			n++
+		}
+	case joined:
+	case name == "cluster-init" && (len(args) == 0 || !slices.Contains([]string{"yes", "no"}, strings.ToLower(args[0]))):
+		values = []string{"yes"}
+	case len(args) > 0 && (d.Changeable() || !isFlag(args[0])):
+		// A password or a negative number may begin with "-". No field of Flags needs to, so there
+		// it means that the value was left out.
+		n = 1
+	}
+	values = append(values, args[:n]...)
+	if isSetting && len(values) == 0 {
+		return nil, fmt.Errorf("--%s: missing value, expected %s", name, d.Syntax())
+	}
+	if name == "client-output-buffer-limit" {
+		c.reset(&d) // the flag replaces the file's limits for all classes
+	}
+	switch err := c.apply(name, values); {
+	case errors.Is(err, errUnknown):
+		return nil, fmt.Errorf("unknown flag --%s%s", name, suggestion(name, "--%s", "user", "help", "help-all", "version"))
+	case err != nil:
+		return nil, fmt.Errorf("--%s: %w", name, err)
+	}
+	return args[n:], nil
+}

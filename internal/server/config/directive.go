@@ -1,0 +1,95 @@
+package config
+
+import (
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/ember-cluster/ember/core/settings"
+)
+
+var (
+	errUnknown       = errors.New("unknown directive")
+	errArgumentCount = errors.New("wrong number of arguments")
+)
+
+// apply applies a directive that may come from the file or from the command line. The name must be
+// canonical, and the caller adds it to the error.
+func (c *Config) apply(name string, args []string) error {
+	if d, ok := settings.Lookup(name); ok {
+		return c.applySetting(&d, args)
+	}
+	switch name {
+	case "user":
+		return c.addUser(args)
+	case "loadmodule":
+		c.warnIgnored(name, "Ember does not support modules")
+		return nil
+	case "replicaof", "slaveof", "sentinel":
+		switch {
+		case strings.EqualFold(strings.Join(args, " "), "no one"):
+			return nil
+		case name == "sentinel":
+			return errors.New("sentinel directive while not in sentinel mode")
+		}
+		return errors.New(name + " directive not allowed in cluster mode")
+	}
+	if f, ok := settings.FindForeign(name); ok {
+		return c.applyForeign(&f, args)
+	}
+	return errUnknown
+}
+
+func (c *Config) applySetting(d *settings.Definition, args []string) error {
+	if len(args) == 0 || len(args) > 1 && !d.List {
+		return errArgumentCount
+	}
+	points := c.Settings.Save
+	if err := c.set(d, strings.Join(args, " ")); err != nil {
+		return err
+	}
+	if d.Name == "save" && c.Settings.Save != "" { // save points add up, and "" clears them
+		c.Settings.Save = strings.TrimSpace(points + " " + c.Settings.Save)
+	}
+	c.given[d.Name] = true
+	return nil
+}
+
+func (c *Config) applyForeign(f *settings.Foreign, args []string) error {
+	value, different, err := f.Take(args)
+	if err != nil {
+		return err
+	}
+	if different {
+		c.warnIgnored(f.Name, f.Instead)
+	}
+	if value != f.Value || c.given[f.Name] {
+		c.Settings.Foreign, c.given[f.Name] = c.Settings.Foreign.With(f.Name, value), true
+	}
+	return nil
+}
+
+// warnIgnored warns that a directive has no effect. Directives that have the same explanation share
+// one warning.
+func (c *Config) warnIgnored(name, explanation string) {
+	for i := range c.warnings {
+		if w := &c.warnings[i]; w.text == explanation {
+			if !slices.Contains(strings.Fields(w.directive), name) {
+				w.directive += " " + name
+			}
+			return
+		}
+	}
+	c.warnings = append(c.warnings, warning{name, explanation})
+}
+
+// suggestion returns a hint with the known name that is nearest to name, or "" if none is near.
+// format quotes the known name.
+func suggestion(name, format string, extraNames ...string) string {
+	nearest := nearestName(name, append(settings.Names(), extraNames...))
+	if nearest == "" {
+		return ""
+	}
+	return ": did you mean " + fmt.Sprintf(format, nearest) + "?"
+}

@@ -1,0 +1,84 @@
+package config
+
+import (
+	"fmt"
+	"strings"
+
+	"github.com/ember-cluster/ember/core/settings"
+)
+
+const usage = `Usage: embernode [CONFIG-FILE] [--SETTING VALUE ...]
+       embernode COMMAND [ARGUMENTS]
+
+Runs a node of Ember, a key-value store that is compatible with Redis Cluster. CONFIG-FILE has the
+format of redis.conf, and "-" reads it from standard input. Flags override the file.
+
+Commands, each with its own --help:
+  dev          Run a whole cluster on this host.
+  rebalance    Spread the slots over the primaries.
+  drain        Move all slots away from a node.
+  backup       Copy a node's data directory.
+  export-rdb   Write a node's keys to an RDB file.
+  recover      Recover from the loss of a majority of the voters, or from a damaged log.
+`
+
+const usageEnd = `
+  -h, --help      Show the common settings.
+  --help-all      Show all settings. They are also in docs/settings.md.
+  -v, --version   Show the version.
+`
+
+const helpWidth = 100
+
+// help returns the text of --help or, if all is set, of --help-all.
+func help(all bool) string {
+	var b strings.Builder
+	b.WriteString(usage)
+	if !all {
+		b.WriteString("\nCommon settings:\n")
+	}
+	topic := ""
+	for _, d := range settings.Definitions() {
+		words, flag := strings.Fields(d.Help), "  --"+d.Name+" "+d.Syntax()
+		switch {
+		case all:
+			if d.Topic != topic {
+				topic = d.Topic
+				fmt.Fprintf(&b, "\n%s:\n", topic)
+			}
+			if len(d.Aliases) > 0 {
+				words = append(words, "Alias: "+strings.Join(d.Aliases, ", ")+".")
+			}
+			if !d.Changeable() {
+				words = append(words, "Startup only.")
+			}
+			b.WriteString(flag + "\n")
+			writeWrapped(&b, "", 6, withDefault(words, &d))
+		case d.Common:
+			summary, _, _ := strings.Cut(strings.Join(words, " ")+" ", ". ")
+			writeWrapped(&b, flag, 36, withDefault(strings.Fields(summary+"."), &d))
+		}
+	}
+	b.WriteString(usageEnd)
+	return b.String()
+}
+
+func withDefault(words []string, d *settings.Definition) []string {
+	if value := defaultOf(d); value != "" {
+		return append(words, "Default: "+value)
+	}
+	return words
+}
+
+// writeWrapped writes label and then words, which start at column indent on every line.
+func writeWrapped(b *strings.Builder, label string, indent int, words []string) {
+	line := fmt.Sprintf("%-*s", indent-1, label)
+	for _, word := range words {
+		if len(line)+1+len(word) > helpWidth {
+			b.WriteString(line + "\n")
+			line = strings.Repeat(" ", indent-1)
+		}
+		line += " " + word
+	}
+	b.WriteString(line + "\n")
+}
