@@ -122,8 +122,8 @@ var dependencies = []row{
 
 	// Commands and tools.
 	{packages: "cmd/embersim", ours: []string{"sim", "sim/cluster", "sim/scenarios", "sim/shrink", "core", "core/marks", "internal/simulator"}},
-	{packages: "cmd/embernode", ours: []string{"cmd/embernode/internal/cli"}},
 	{packages: "cmd/embernode/internal/cli", ours: []string{"internal/daemon", "internal/tools"}},
+	{packages: "cmd/embernode", ours: []string{"cmd/embernode/internal/cli"}},
 	{packages: "cmd/embernode/e2e"}, // tests
 	{packages: "bench/server", ours: []string{"core/resp"}},
 	{packages: "bench/load", ours: []string{"bench/server", "core/resp", "core/slots"}, others: []string{"golang.org/x/sys"}},
