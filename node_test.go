@@ -162,7 +162,7 @@ func TestCloseReportsAFailedSave(t *testing.T) {
 	if err := os.Mkdir(filepath.Join(dir, "dump.rdb"), 0o755); err != nil {
 		t.Fatal(err)
 	}
-	if err := n.Close(); err == nil || !strings.Contains(err.Error(), "cannot be saved") {
+	if err := n.Close(); err == nil || !strings.Contains(err.Error(), "cannot save the dump") {
 		t.Errorf("Close returned %v", err)
 	}
 }

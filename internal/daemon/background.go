@@ -53,7 +53,7 @@ func startInBackground(c *config.Config, args []string, stderr io.Writer) int {
 	}
 	message, err := io.ReadAll(reading)
 	if err != nil {
-		return logging.PrintFatal(stderr, fmt.Errorf("what the node in the background says cannot be read: %w", err))
+		return logging.PrintFatal(stderr, fmt.Errorf("cannot read the start-up report of the background process: %w", err))
 	}
 	if len(message) > 0 {
 		_, _ = stderr.Write(message)

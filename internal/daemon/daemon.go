@@ -76,7 +76,7 @@ func serve(c *config.Config, output *logging.Output, report *os.File) error {
 		if err != nil {
 			return err
 		}
-		log.Info("profiles are served", "address", address)
+		log.Info("pprof server started", "address", address)
 	}
 	reopenLogOn(output, syscall.SIGHUP)
 	limits.apply(log)

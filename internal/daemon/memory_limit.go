@@ -50,7 +50,7 @@ func (r memoryLimits) apply(log *slog.Logger) {
 	if os.Getenv("GOMEMLIMIT") == "" {
 		debug.SetMemoryLimit(int64(r.container / 100 * 95))
 	}
-	log.Info("the memory of this container is limited: keys are evicted, or writes refused, before it is used up",
+	log.Info("container memory limit detected: the node evicts keys or rejects writes before reaching it",
 		"limit", r.container, "for_data", r.forData())
 }
 

@@ -33,12 +33,12 @@ func (n *notifier) hooks() server.Hooks {
 }
 
 func (n *notifier) loading(read, size int64) {
-	n.extendStart(fmt.Sprintf("loading the keys: %d%%", 100*read/max(size, 1)))
+	n.extendStart(fmt.Sprintf("loading keys: %d%%", 100*read/max(size, 1)))
 }
 
 func (n *notifier) listening(status server.Status) {
 	if err := writePidFile(n.config.PidFile); err != nil {
-		n.log.Warn("no pidfile", "error", err)
+		n.log.Warn("cannot write the pidfile", "error", err)
 	}
 	// A script that starts the nodes one after the other with daemonize must not wait for the first
 	// one, if that one needs the others.
@@ -99,6 +99,6 @@ func (n *notifier) extendStart(status string) {
 
 func (n *notifier) notify(state string) {
 	if err := notify(n.config.Supervised, state); err != nil {
-		n.log.Warn("the service manager cannot be told", "error", err)
+		n.log.Warn("cannot notify the service manager", "error", err)
 	}
 }

@@ -26,7 +26,7 @@ func (l *loop) openBus(s *config.Flags, secrets *seal.Ring, mode seal.Mode) (por
 		}
 		if err != nil {
 			_ = l.bus.close() // nothing was sent
-			return 0, fmt.Errorf("port %d for other nodes: %w", port, err)
+			return 0, fmt.Errorf("cluster port %d: %w", port, err)
 		}
 		port = opened.LocalAddress().Port()
 		if bind.Address == netip.IPv6Unspecified() {
@@ -34,7 +34,7 @@ func (l *loop) openBus(s *config.Flags, secrets *seal.Ring, mode seal.Mode) (por
 		}
 	}
 	if len(l.bus.ports) == 0 {
-		return 0, fmt.Errorf("port %d for other nodes: this host has none of the addresses %s", port, s.Bind)
+		return 0, fmt.Errorf("cluster port %d: this host has none of the addresses %s", port, s.Bind)
 	}
 	return port, nil
 }

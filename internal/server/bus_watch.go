@@ -26,7 +26,7 @@ func (s *Server) watchBus(ctx context.Context) {
 		case <-tick.C:
 			now := s.loop.bus.refusals()
 			if report := reportRefusals(&before, &now); report != nil {
-				s.log.Warn("messages on the cluster port were refused", report...)
+				s.log.Warn("rejected messages on the cluster port", report...)
 			}
 			before = now
 		}

@@ -18,7 +18,7 @@ func clusterSecrets(s *settings.Settings) (*seal.Ring, error) {
 	name, text := "cluster-secret", s.ClusterSecret
 	switch {
 	case s.ClusterSecret != "" && s.ClusterSecretFile != "":
-		return nil, errors.New("cluster-secret and cluster-secret-file are both given")
+		return nil, errors.New("cluster-secret and cluster-secret-file cannot both be set")
 	case s.ClusterSecret == "" && s.ClusterSecretFile == "" && sealModes[s.ClusterSecretMode] != seal.Require:
 		return nil, errors.New("cluster-secret-mode " + s.ClusterSecretMode + " needs a secret")
 	case s.ClusterSecret == "" && s.ClusterSecretFile == "":
@@ -46,12 +46,12 @@ func (s *Server) changedSecrets(changed *settings.Settings) (*seal.Ring, error) 
 	same := changed.ClusterSecret == before.ClusterSecret && changed.ClusterSecretFile == before.ClusterSecretFile
 	switch {
 	case err != nil && same:
-		s.log.Warn("the cluster's secrets stay as they were", "error", err)
+		s.log.Warn("cannot reload the cluster secrets, keeping the old ones", "error", err)
 		return nil, nil
 	case err != nil:
 		return nil, command.SettingRefused("cluster-secret", err.Error())
 	case !same && (secrets == nil) != (len(s.loop.bus.sealed) == 0):
-		return nil, command.SettingRefused("cluster-secret", "whether there is a secret at all is decided at the start of a node")
+		return nil, command.SettingRefused("cluster-secret", "enabling or disabling the cluster secret requires a restart")
 	}
 	return secrets, nil
 }
@@ -80,14 +80,14 @@ func (s *Server) warnIfBusExposed() {
 	file, mode := s.settings.ClusterSecretFile, s.settings.ClusterSecretMode
 	switch {
 	case len(s.loop.bus.sealed) > 0 && sealModes[mode] != seal.Require:
-		s.log.Warn("the secret does not protect the cluster port yet: it is not required", "cluster_secret_mode", mode)
+		s.log.Warn("the cluster port is not protected yet, because cluster-secret-mode is not require", "cluster_secret_mode", mode)
 	case len(s.loop.bus.sealed) == 0 && len(open) > 0:
-		s.log.Warn("NOTHING PROTECTS THE CLUSTER PORT: whoever reaches it can change and read what the cluster holds. Give all nodes the same "+
-			"--cluster-secret-file, or bind them to the loopback interface, or keep others away by a firewall",
+		s.log.Warn("THE CLUSTER PORT IS UNPROTECTED: anyone who can reach it can read and change the cluster's data. Give all nodes the same "+
+			"--cluster-secret-file, bind them to the loopback interface, or block the port with a firewall",
 			"addresses", strings.Join(open, " "), "cluster_port", s.busPort)
 	case file != "":
 		if info, err := os.Stat(file); err == nil && info.Mode()&0o077 != 0 {
-			s.log.Warn("others than its owner can use the file with the cluster's secret", "file", file, "mode", info.Mode().Perm().String())
+			s.log.Warn("the cluster secret file is accessible to other users", "file", file, "mode", info.Mode().Perm().String())
 		}
 	}
 }

@@ -52,7 +52,7 @@ func (l *loop) onDataLogOpened(err error) {
 		l.resumeDataLog()
 		return
 	}
-	l.log.Error("the log of the keys cannot be opened: they are in memory only", "error", wal.DescribeError(l.loader.dir, err))
+	l.log.Error("cannot open the data log: the keys are only in memory", "error", wal.DescribeError(l.loader.dir, err))
 	time.AfterFunc(wal.MaxRetryDelay, func() { l.mail.post(l.resumeDataLog) })
 }
 

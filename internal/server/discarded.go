@@ -25,8 +25,8 @@ func (s *Server) saveDiscarded() {
 	s.saving.Go(func() {
 		size, err := s.writeDump(path)
 		if err != nil {
-			s.log.Error("the primary may lack committed keys of this replica, and they cannot be saved: "+
-				"the replica keeps them and does not sync until they are", "file", path, "error", err)
+			s.log.Error("cannot save this replica's keys, which the primary may lack: "+
+				"the full sync is postponed until they are saved", "file", path, "error", err)
 		} else {
 			s.log.Warn("the primary may lack committed keys of this replica, so they were saved before the full sync: "+
 				"to read them, copy the file to dump.rdb in an empty directory and start embernode --cluster-init there",

@@ -73,7 +73,7 @@ func TestIOErrorIsNotReportedAsDamage(t *testing.T) {
 	defer d.Close()
 	d.Fail(wal.DataLogName, syscall.EACCES)
 	err := newServer(c, Options{Log: slog.New(slog.DiscardHandler)}).openNode(d)
-	if err == nil || !strings.HasPrefix(err.Error(), "the keys in "+c.Dir+" cannot be loaded: ") || strings.Contains(err.Error(), "recover") {
+	if err == nil || !strings.HasPrefix(err.Error(), "cannot load the keys in "+c.Dir+": ") || strings.Contains(err.Error(), "recover") {
 		t.Errorf("the error is %v", err)
 	}
 }

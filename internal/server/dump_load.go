@@ -56,7 +56,7 @@ func (ld *loader) findDump(size int64) (*dumpLoad, error) {
 		return nil, err
 	}
 	if ld.joins && node.State().SlotsOf(shardOf(node)).Empty() {
-		ld.log.Warn("the keys of a dump are not loaded: this node is to join a cluster (seed-peers), which has its own. Load them into the node that begins the cluster",
+		ld.log.Warn("ignoring the dump, because this node joins an existing cluster (seed-peers): load it on the node that creates the cluster",
 			"file", ld.dump)
 		return nil, file.Close()
 	}
@@ -70,7 +70,7 @@ func (ld *loader) findDump(size int64) (*dumpLoad, error) {
 		d.written = ld.loop.logs[core.DataLog].Log
 	}
 	ld.size = info.Size()
-	ld.log.Info("loading the keys of a dump", "file", ld.dump, "bytes", info.Size(), "written", info.ModTime().Format(time.RFC3339))
+	ld.log.Info("loading keys from a dump", "file", ld.dump, "bytes", info.Size(), "written", info.ModTime().Format(time.RFC3339))
 	return d, nil
 }
 
@@ -104,7 +104,7 @@ func (d *dumpLoad) read() {
 	case errStopped:
 	default:
 		ld.loop.mail.post(func() {
-			ld.loop.fatal = fmt.Errorf("%s cannot be loaded: %w. Nothing was changed; to start without its keys, move it away", ld.dump, err)
+			ld.loop.fatal = fmt.Errorf("cannot load %s: %w. Nothing was changed; to start without its keys, move the file away", ld.dump, err)
 			ld.loop.stopping = true
 		})
 	}
@@ -147,7 +147,7 @@ func (d *dumpLoad) load() (err error) {
 }
 
 // errDuplicateKey reports a malformed dump. No server writes a key twice.
-var errDuplicateKey = errors.New("it has a key more than once")
+var errDuplicateKey = errors.New("it contains a duplicate key")
 
 // begin creates the marker file and then opens the empty log.
 func (d *dumpLoad) begin() error {
@@ -196,9 +196,9 @@ func (d *dumpLoad) flush() error {
 // logSummary logs what was loaded and what was skipped.
 func (d *dumpLoad) logSummary() {
 	survey, log := &d.reader.Survey, d.loader.log
-	log.Info("the dump is read", "file", d.loader.dump, "writer", survey.Writer, "keys", survey.Keys, "expired", survey.Expired, "libraries", survey.Functions)
+	log.Info("dump loaded", "file", d.loader.dump, "writer", survey.Writer, "keys", survey.Keys, "expired", survey.Expired, "libraries", survey.Functions)
 	if survey.Elsewhere > 0 {
-		log.Warn("keys of a dump are not loaded, as their slots belong to other nodes, which can load them from the same file", "keys", survey.Elsewhere)
+		log.Warn("skipped keys of the dump whose slots belong to other nodes: those nodes can load the same file", "keys", survey.Elsewhere)
 	}
 }
 

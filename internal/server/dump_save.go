@@ -26,15 +26,15 @@ func (s *Server) saveDump() {
 		began, reason := time.Now(), ""
 		size, err := s.writeDump(path)
 		if err != nil {
-			reason = fmt.Sprintf("the keys cannot be saved: %s", oserror.Reason(err))
-			s.log.Error("the keys cannot be saved", "file", path, "error", err)
+			reason = fmt.Sprintf("cannot save the dump: %s", oserror.Reason(err))
+			s.log.Error("cannot save the dump", "file", path, "error", err)
 		} else {
-			s.log.Info("the keys are saved", "file", path, "bytes", size, "seconds", roundSeconds(time.Since(began)))
+			s.log.Info("dump saved", "file", path, "bytes", size, "seconds", roundSeconds(time.Since(began)))
 		}
 		s.loop.mail.post(func() {
 			s.loop.step(&core.DumpSaved{Reason: reason})
 			if err != nil && s.loop.finalSave && s.options.StopIfSaveFails {
-				s.loop.fatal, s.loop.stopping = fmt.Errorf("the keys cannot be saved: %w", err), true
+				s.loop.fatal, s.loop.stopping = fmt.Errorf("cannot save the dump: %w", err), true
 			}
 		})
 	})
@@ -43,7 +43,7 @@ func (s *Server) saveDump() {
 // writeDump atomically and durably replaces path with a dump of all keys.
 func (s *Server) writeDump(path string) (size int64, err error) {
 	if wal.IsReservedName(filepath.Base(path)) {
-		return 0, fmt.Errorf("%s is a file of the node itself: dbfilename has to be another", path)
+		return 0, fmt.Errorf("%s is reserved for the node's own files: choose another dbfilename", path)
 	}
 	temporary := path + ".saving"
 	file, err := os.Create(temporary)
@@ -65,7 +65,7 @@ func (s *Server) writeDump(path string) (size int64, err error) {
 }
 
 // errDumpAborted means that the node closed the connection before the dump was complete.
-var errDumpAborted = errors.New("all keys were deleted meanwhile, or the node ends")
+var errDumpAborted = errors.New("aborted, because all keys were deleted or the node is stopping")
 
 // copyKeys requests a dump with SYNC, as any client can, and writes it without the EOF mark.
 func (s *Server) copyKeys(to io.Writer) (size int64, err error) {

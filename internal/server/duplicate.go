@@ -15,5 +15,5 @@ func (s *Server) checkDuplicate() error {
 	}
 	original, _ := node.State().Node(node.ID()) // the configuration has the original's address
 	first := net.JoinHostPort(original.Host, strconv.Itoa(int(original.ClientPort)))
-	return fmt.Errorf("the node in %s is running at %s already: a copy of its directory cannot be used", s.config.Dir, first)
+	return fmt.Errorf("the node in %s is already running at %s: a copy of its directory cannot be used", s.config.Dir, first)
 }

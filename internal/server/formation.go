@@ -96,7 +96,7 @@ func (r *seedResolver) lookUp(ctx context.Context, peer config.SeedPeer) (found 
 	if err != nil {
 		if text := err.Error(); text != r.lastError {
 			r.lastError = text
-			r.server.log.Warn("a seed peer cannot be found", "peer", peer.String(), "error", err)
+			r.server.log.Warn("cannot resolve a seed peer", "peer", peer.String(), "error", err)
 		}
 		return nil
 	}

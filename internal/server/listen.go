@@ -19,7 +19,7 @@ import (
 func listenForClients(s *config.Flags) (listeners []net.Listener, port uint16, err error) {
 	if s.Port != 0 || s.TLSPort == 0 {
 		if listeners, err = listenOn(uint16(s.Port), s); err != nil {
-			return nil, 0, fmt.Errorf("port %d for clients: %w", s.Port, err)
+			return nil, 0, fmt.Errorf("client port %d: %w", s.Port, err)
 		}
 		port = clientio.AddrPort(listeners[0].Addr()).Port()
 	}

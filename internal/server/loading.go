@@ -69,7 +69,7 @@ const (
 )
 
 // errStopped aborts reading when the node stops.
-var errStopped = errors.New("the node stops")
+var errStopped = errors.New("the node is stopping")
 
 func newLoader(l *loop, dir string, appendOnly bool) *loader {
 	return &loader{loop: l, log: l.log, dir: dir, appendOnly: appendOnly, stop: make(chan struct{}), progress: func(int64, int64) {}}
@@ -99,7 +99,7 @@ func (ld *loader) begin() {
 		return
 	case !ld.appendOnly:
 		if size > 0 && wal.HasKeys(data.Directory) {
-			ld.log.Warn("there are keys in the directory, which are not loaded, as appendonly is no: with appendonly yes they come back as they were",
+			ld.log.Warn("ignoring the keys in the data log, because appendonly is no: start with appendonly yes to load them",
 				"dir", ld.dir, "bytes", size)
 		}
 		ld.done = true
@@ -138,7 +138,7 @@ func (ld *loader) readLog() {
 		return
 	}
 	if torn := dataLog.Storage.Torn(); torn > 0 {
-		ld.log.Warn("the last writes before the node ended are not whole, and were cut off", "bytes", torn)
+		ld.log.Warn("truncated incomplete writes at the end of the data log", "bytes", torn)
 	}
 	last := ld.filling
 	last.event.End, last.event.Last = true, dataLog.Storage.Last()
@@ -208,7 +208,7 @@ func (ld *loader) submit() {
 	b.event.Read, b.event.Size = min(ld.read, ld.size), ld.size
 	if now := time.Now(); now.Sub(ld.lastProgress) >= ProgressInterval {
 		ld.lastProgress = now
-		ld.log.Info("loading the keys", "read_bytes", b.event.Read, "bytes", b.event.Size, "seconds", roundSeconds(now.Sub(ld.began)))
+		ld.log.Info("loading keys", "read_bytes", b.event.Read, "bytes", b.event.Size, "seconds", roundSeconds(now.Sub(ld.began)))
 		ld.progress(b.event.Read, b.event.Size)
 	}
 	ld.loop.mail.post(func() { ld.apply(b) })

@@ -88,13 +88,13 @@ func (l *loop) run() error {
 func (l *loop) stop() {
 	l.mail.post(func() {
 		if l.node.SavesAtEnd() {
-			l.log.Info("all keys are saved first, as save asks for")
+			l.log.Info("saving a dump before shutdown, because save points are configured")
 			l.finalSave = true
 			l.step(&core.End{})
 			return
 		}
 		if l.stopRequested = true; l.replacingStaleLog() {
-			l.log.Info("all keys are written first, since appendonly has been turned on")
+			l.log.Info("finishing the data log rewrite before shutdown, because appendonly was turned on")
 		}
 	})
 }
@@ -127,7 +127,7 @@ func (l *loop) end() error {
 		l.proxy.close(shutdownGrace)
 	}
 	if err := l.bus.close(); err != nil {
-		l.log.Warn("cluster port not closed in order", "error", err)
+		l.log.Warn("cannot close the cluster port cleanly", "error", err)
 	}
 	return cmp.Or(l.fatal, l.logs[core.NodeLog].failure, l.logs[core.DataLog].failure)
 }
@@ -216,7 +216,7 @@ func (l *loop) execute(effect *core.Effect) {
 }
 
 // logNames are the names of the logs in messages.
-var logNames = [...]string{core.NodeLog: "log", core.DataLog: "log of the keys"}
+var logNames = [...]string{core.NodeLog: "node log", core.DataLog: "data log"}
 
 // startLog starts the syncer of an open log and forwards its events to the node.
 func (l *loop) startLog(id core.LogID) {
@@ -229,10 +229,10 @@ func (l *loop) startLog(id core.LogID) {
 		Failed:   func(err error) { l.mail.post(func() { l.onLogFailed(id, err) }) },
 		Reopened: func(position uint64) { l.mail.post(func() { l.onLogReopened(id, position) }) },
 		Damaged: func(err error) {
-			l.log.Error("the "+name+" cannot be opened again: what needs it is refused until the node is started again", "error", err)
+			l.log.Error("cannot reopen the "+name+": commands that need it fail until the node is restarted", "error", err)
 		},
 		Slow: func(waiting int64) {
-			l.log.Warn("the disk is slow: the "+name+" waits for it", "seconds_so_far", wal.SlowSync.Seconds(), "waiting_bytes", waiting)
+			l.log.Warn("the disk is slow: fsync of the "+name+" is still running", "seconds_so_far", wal.SlowSync.Seconds(), "waiting_bytes", waiting)
 		},
 	})
 }

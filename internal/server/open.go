@@ -41,7 +41,7 @@ func (s *Server) openNode(directory nodeDirectory) error {
 		return err
 	}
 	if recovered.Position == 0 && directory.UsedBefore() {
-		log.Warn("this node is a new one, though its directory was used before: if a node has lived there, its state is gone", "dir", c.Dir)
+		log.Warn("starting as a new node in a directory that was used before: the state of any earlier node is lost", "dir", c.Dir)
 	}
 	data, err := s.openDataLog(directory)
 	if err != nil {

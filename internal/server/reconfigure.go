@@ -21,7 +21,7 @@ func (s *Server) reconfigure(changed *settings.Settings) error {
 			fmt.Sprintf("The operating system is not able to handle the specified number of clients, try with %d", most))
 	}
 	if loader := s.loop.loader; changed.AppendOnly && loader.unlogged && !loader.done {
-		return command.SettingRefused("appendonly", "The keys of "+loader.dump+" are being loaded, try again when they are there")
+		return command.SettingRefused("appendonly", loader.dump+" is still being loaded, try again later")
 	}
 	secrets, err := s.changedSecrets(changed)
 	if err != nil {
@@ -55,7 +55,7 @@ func (s *Server) reconfigureTLS(changed *settings.Settings) error {
 	}
 	config, err := tlsConfig(&changed.TLSSettings)
 	if err != nil {
-		s.log.Warn("TLS cannot be configured so", "error", err)
+		s.log.Warn("cannot apply the TLS configuration", "error", err)
 		if changed.TLSSettings == s.settings.TLSSettings {
 			return nil
 		}

@@ -192,7 +192,7 @@ func TestLogFailure(t *testing.T) {
 			t.Errorf("INFO: %s", info)
 		}
 		s.loop.stop()
-		if err := <-ended; err == nil || !strings.HasPrefix(err.Error(), "log: ") {
+		if err := <-ended; err == nil || !strings.HasPrefix(err.Error(), "node log: ") {
 			t.Errorf("the server ended with %v", err)
 		}
 	})
@@ -235,7 +235,7 @@ func TestLogFailsAtStart(t *testing.T) {
 	servertest.ForEachDriver(t, func(t *testing.T, loop string) {
 		s, disk := openOnFaultyDisk(t, "--loop", loop)
 		disk.Fail(wal.NodeLogName, syscall.EIO)
-		if err := s.Run(context.Background()); err == nil || !strings.HasPrefix(err.Error(), "log: ") {
+		if err := s.Run(context.Background()); err == nil || !strings.HasPrefix(err.Error(), "node log: ") {
 			t.Errorf("the server ended with %v", err)
 		}
 	})

@@ -15,7 +15,7 @@ import (
 // tlsConfig loads the configured certificates. An error is one line.
 func tlsConfig(s *settings.TLSSettings) (*tls.Config, error) {
 	if s.CertFile == "" || s.KeyFile == "" {
-		return nil, errors.New("tls-cert-file and tls-key-file must be given")
+		return nil, errors.New("tls-cert-file and tls-key-file must both be set")
 	}
 	certificate, err := tls.LoadX509KeyPair(s.CertFile, s.KeyFile)
 	if err != nil {
@@ -64,7 +64,7 @@ func tlsVersions(list string) (least, most uint16, err error) {
 		most = v.version
 	}
 	if known == 0 || known < len(named) || int(most-least) != known-1 {
-		return 0, 0, fmt.Errorf("tls-protocols: argument must be versions in a row, of TLSv1 to TLSv1.3, not %q", list)
+		return 0, 0, fmt.Errorf("tls-protocols: argument must be consecutive versions between TLSv1 and TLSv1.3, not %q", list)
 	}
 	return least, most, nil
 }
@@ -94,7 +94,7 @@ func clientCAs(s *settings.TLSSettings) (*x509.CertPool, error) {
 		found = pool.AppendCertsFromPEM(content) || found
 	}
 	if !found {
-		return nil, errors.New("tls-ca-cert-file or tls-ca-cert-dir must have a certificate, unless tls-auth-clients is no")
+		return nil, errors.New("tls-ca-cert-file or tls-ca-cert-dir must contain a certificate, unless tls-auth-clients is no")
 	}
 	return pool, nil
 }

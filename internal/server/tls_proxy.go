@@ -86,7 +86,7 @@ func (p *tlsProxy) serve(socket *net.TCPConn) {
 	err := handshake(connection)
 	<-p.handshakes
 	if err != nil {
-		p.log.Debug("client ended: TLS", "remote", socket.RemoteAddr().String(), "error", err)
+		p.log.Debug("client closed: TLS handshake failed", "remote", socket.RemoteAddr().String(), "error", err)
 		return
 	}
 	inner, outer, err := clientio.SocketPair()

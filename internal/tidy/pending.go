@@ -6,9 +6,5 @@ package tidy
 //	go test ./internal/tidy -run TestReadability -only core/shard,README.md
 var pending = []string{
 	"ARCHITECTURE.md",
-	"internal/server",
-	"internal/server/clientio",
-	"internal/server/logging",
-	"internal/tools",
 	"core",
 }

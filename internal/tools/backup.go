@@ -20,15 +20,15 @@ import (
 
 // backupCommand is `embernode backup`, which makes a point-in-time copy of a node's directory.
 type backupCommand struct {
-	Target string `arg:"" name:"target" help:"Directory for the copy, which is new or empty. A node can be started in it."`
-	Dir    string `name:"dir" default:"./" placeholder:"PATH" help:"Directory of the node, which may be running. Default: the current one."`
+	Target string `arg:"" name:"target" help:"New or empty directory for the backup. To restore, start a node in it."`
+	Dir    string `name:"dir" default:"./" placeholder:"PATH" help:"Directory of the node, which may be running. Default: the current directory."`
 }
 
 // Backup runs `embernode backup` and returns the exit status.
 func Backup(args []string, stdout, stderr io.Writer) int {
 	var c backupCommand
 	return runSubcommand("backup", &c, args, stdout, stderr,
-		"Copy what a node keeps on disk, while it runs or not. The copy has all that was written before this command was started.")
+		"Back up the directory of a running or stopped node. The backup contains every write made before this command started.")
 }
 
 func (c *backupCommand) run(out io.Writer) (err error) {
@@ -56,9 +56,9 @@ func (c *backupCommand) run(out io.Writer) (err error) {
 	if err != nil {
 		return err
 	}
-	fmt.Fprintf(out, "The node in %s is copied to %s: %d bytes of keys, in %.1f s.\n", c.Dir, c.Target, survey.bytes, time.Since(began).Seconds())
+	fmt.Fprintf(out, "Copied the node in %s to %s: %d bytes of data in %.1f s.\n", c.Dir, c.Target, survey.bytes, time.Since(began).Seconds())
 	if survey.records == 0 {
-		fmt.Fprintln(out, "It has no keys on disk. Those of a node with appendonly no are in memory only.")
+		fmt.Fprintln(out, "The backup contains no keys. With appendonly no, a node keeps its keys only in memory.")
 	}
 	return nil
 }
@@ -81,7 +81,7 @@ func checkEmpty(path string) error {
 	case err != nil:
 		return err
 	case len(entries) > 0:
-		return fmt.Errorf("%s is not empty: it has %s", path, filepath.Join(path, entries[0].Name()))
+		return fmt.Errorf("%s is not empty: it contains %s", path, filepath.Join(path, entries[0].Name()))
 	}
 	return nil
 }
@@ -122,7 +122,7 @@ func copyNodeLog(source, target storage.Directory, dir string) (err error) {
 	}
 	record, err := core.DecodeRecord(newest)
 	if err != nil {
-		panic("embernode: a record that was read before cannot be read: " + err.Error())
+		panic("embernode: cannot decode a record that was decoded before: " + err.Error())
 	}
 	record.Boot += bootSkip
 	log, err := storage.OpenLog(target, wal.NodeLogOptions())
@@ -161,12 +161,12 @@ func (s *dataSurvey) visit(_ uint64, data []byte) error {
 }
 
 // errKeysIncomplete means that the data log does not contain all keys yet.
-var errKeysIncomplete = errors.New("the node has begun to keep its keys on disk just now, and has not written all of them: " +
-	"try again when INFO has aof_rewrite_in_progress:0")
+var errKeysIncomplete = errors.New("the data log is incomplete, because the node is still writing its keys to disk: " +
+	"try again when INFO shows aof_rewrite_in_progress:0")
 
 // copyError describes an I/O error without blaming the source, because the target's disk may be the
 // cause.
-func copyError(dir string, err error) error { return fmt.Errorf("%s cannot be copied: %w", dir, err) }
+func copyError(dir string, err error) error { return fmt.Errorf("cannot copy %s: %w", dir, err) }
 
 func copyDataLog(source, target storage.Directory, dir string) (dataSurvey, error) {
 	var survey dataSurvey

@@ -37,7 +37,7 @@ func TestBackupToAFullDisk(t *testing.T) {
 	defer target.Close()
 	target.Fail(wal.DataLogName, syscall.ENOSPC)
 	_, err = copyDataLog(source, target, dir)
-	if !errors.Is(err, syscall.ENOSPC) || !strings.HasPrefix(err.Error(), dir+" cannot be copied: ") {
+	if !errors.Is(err, syscall.ENOSPC) || !strings.HasPrefix(err.Error(), "cannot copy "+dir+": ") {
 		t.Errorf("the error is %v", err)
 	}
 }

@@ -31,7 +31,7 @@ func parseMembers(text, asked string) (members []*member, err error) {
 	for line := range strings.Lines(text) {
 		fields := strings.Fields(line)
 		if len(fields) < 8 {
-			return nil, fmt.Errorf("this is no line of CLUSTER NODES: %q", line)
+			return nil, fmt.Errorf("invalid line in CLUSTER NODES: %q", line)
 		}
 		flags := strings.Split(fields[2], ",")
 		if !slices.Contains(flags, "master") {
@@ -59,7 +59,7 @@ func parseMembers(text, asked string) (members []*member, err error) {
 func splitLast(address string) (host, port string, err error) {
 	at := strings.LastIndexByte(address, ':')
 	if at < 0 {
-		return "", "", fmt.Errorf("%q is no address", address)
+		return "", "", fmt.Errorf("invalid address %q", address)
 	}
 	return strings.Trim(address[:at], "[]"), address[at+1:], nil
 }
@@ -67,7 +67,7 @@ func splitLast(address string) (host, port string, err error) {
 // findMember finds a node by its ID, a prefix of its ID, or its address.
 func findMember(members []*member, name string) (*member, error) {
 	if name == "" {
-		return nil, errors.New("a node must have a name")
+		return nil, errors.New("the node name is empty")
 	}
 	var found []*member
 	for _, m := range members {
@@ -80,9 +80,9 @@ func findMember(members []*member, name string) (*member, error) {
 	}
 	switch len(found) {
 	case 0:
-		return nil, fmt.Errorf("there is no primary %q: name it by its id, the beginning of its id, or host:port as CLUSTER NODES has them", name)
+		return nil, fmt.Errorf("there is no primary %q: use a node ID, an ID prefix, or host:port as shown by CLUSTER NODES", name)
 	case 1:
 		return found[0], nil
 	}
-	return nil, fmt.Errorf("%q may be %s or %s", name, found[0].id, found[1].id)
+	return nil, fmt.Errorf("%q is ambiguous: it matches %s and %s", name, found[0].id, found[1].id)
 }

@@ -52,7 +52,7 @@ func CreateCluster(nodes []topology.Node, dirs []string, replicas int) error {
 	everyone := func(topology.NodeID) topology.Fitness { return topology.Fit }
 	state, result := state.Apply(topology.SetVoters{Voters: topology.ChooseVoters(state, everyone)})
 	if result.Err != nil {
-		panic("embernode: voters that were chosen are refused: " + result.Err.Error())
+		panic("embernode: the chosen voters are rejected: " + result.Err.Error())
 	}
 	for i := range specs {
 		if err := writeLog(dirs[i], core.FoundingLog(specs[i].Nodes[0].ID, 0, state)); err != nil {
@@ -80,7 +80,7 @@ func writeLog(dir string, records [][]byte) (err error) {
 	}
 	defer func() { err = cmp.Or(err, log.Close()) }()
 	if recovered.Position != 0 {
-		return fmt.Errorf("there is a node in %s already", dir)
+		return fmt.Errorf("there is already a node in %s", dir)
 	}
 	for _, record := range records {
 		if _, err := log.Storage.Append(record); err != nil {

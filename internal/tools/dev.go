@@ -17,10 +17,10 @@ import (
 
 // devCommand is `embernode dev`, which runs a cluster on this host for development.
 type devCommand struct {
-	Nodes    int               `name:"nodes" default:"3" placeholder:"COUNT" help:"Nodes of the cluster."`
-	Replicas int               `name:"replicas" default:"0" placeholder:"COUNT" help:"Replicas of each primary. The primaries have an equal share of the slots each."`
-	Port     config.PortNumber `name:"port" default:"7000" placeholder:"PORT" help:"Port of the first node for clients. The others follow."`
-	Dir      string            `name:"dir" placeholder:"PATH" help:"Directory that the nodes keep. If it has a dump.rdb, a new cluster begins with those keys. Default: a temporary one, removed at the end."`
+	Nodes    int               `name:"nodes" default:"3" placeholder:"COUNT" help:"Total number of nodes, including replicas."`
+	Replicas int               `name:"replicas" default:"0" placeholder:"COUNT" help:"Replicas per primary. The slots are divided equally among the primaries."`
+	Port     config.PortNumber `name:"port" default:"7000" placeholder:"PORT" help:"Client port of the first node. The other nodes use the following ports."`
+	Dir      string            `name:"dir" placeholder:"PATH" help:"Directory for the nodes' data. If it contains dump.rdb, a new cluster loads those keys. Default: a temporary directory, removed on exit."`
 	Settings []string          `kong:"-"` // passed to every node
 }
 
@@ -34,16 +34,16 @@ func Dev(args []string, stdout, stderr io.Writer) int {
 		args, c.Settings = args[:end], args[end+1:]
 	}
 	return runSubcommand("dev", &c, args, stdout, stderr,
-		"A whole cluster on this host, until Ctrl-C. Settings of every node come behind --, such as: embernode dev -- --maxmemory 100mb")
+		"Run a cluster on this host until Ctrl-C. Settings after -- apply to every node, for example: embernode dev -- --maxmemory 100mb")
 }
 
 // run starts the nodes, prints how to connect, and stops them at the first signal.
 func (c *devCommand) run(out io.Writer) (err error) {
 	if c.Nodes < 1 || c.Nodes > maxDevNodes || int(c.Port)+c.Nodes > 65536-config.BusPortOffset || c.Port == 0 {
-		return fmt.Errorf("there can be 1 to %d nodes at ports from 1 to %d", maxDevNodes, 65535-config.BusPortOffset)
+		return fmt.Errorf("--nodes must be between 1 and %d, and all ports between 1 and %d", maxDevNodes, 65535-config.BusPortOffset)
 	}
 	if c.Replicas < 0 || c.Nodes%(c.Replicas+1) != 0 {
-		return fmt.Errorf("%d nodes cannot be primaries with %d replicas each", c.Nodes, c.Replicas)
+		return fmt.Errorf("cannot divide %d nodes into primaries with %d replicas each", c.Nodes, c.Replicas)
 	}
 	// The nodes get SIGTERM when the thread that started them exits, so it must stay alive.
 	runtime.LockOSThread()
@@ -97,7 +97,7 @@ func (c *devCommand) prepare() ([]*devNode, error) {
 	case slices.Equal(slices.Sorted(slices.Values(found)), slices.Sorted(slices.Values(dirs))):
 		return nodes, nil
 	default:
-		return nil, fmt.Errorf("%s has another cluster: %d nodes, the first one in %s", c.Dir, len(found), filepath.Base(found[0]))
+		return nil, fmt.Errorf("%s contains a different cluster: %d nodes, starting with %s", c.Dir, len(found), filepath.Base(found[0]))
 	}
 	for _, dir := range dirs {
 		if err := os.MkdirAll(dir, 0o777); err != nil {
@@ -114,15 +114,15 @@ func (c *devCommand) prepare() ([]*devNode, error) {
 func (c *devCommand) printSummary(out io.Writer, nodes []*devNode, temporary bool) {
 	kept := "kept"
 	if temporary {
-		kept = "removed at the end"
+		kept = "removed on exit"
 	}
 	fmt.Fprintf(out, "A cluster of %d nodes, in %s (%s):\n\n", len(nodes), c.Dir, kept)
 	for _, n := range nodes {
 		fmt.Fprintf(out, "  %s   process %d   log %s\n", n.address(), n.command.Process.Pid, n.logFile())
 	}
 	fmt.Fprintf(out, `
-Talk to it        redis-cli -c -p %[1]d
-Look at it        redis-cli -p %[1]d cluster nodes
+Connect           redis-cli -c -p %[1]d
+List the nodes    redis-cli -p %[1]d cluster nodes
 Crash a node      kill -9 %[2]d
 Stop everything   Ctrl-C
 `, nodes[0].port, nodes[len(nodes)-1].command.Process.Pid)
@@ -145,7 +145,7 @@ func watch(stopping context.Context, out io.Writer, nodes []*devNode) {
 		case <-stopping.Done():
 			return
 		case n := <-ends:
-			fmt.Fprintf(out, "\n%s has ended (%v). Start it again:\n  %s\n", n.address(), n.command.ProcessState, n.shellCommand())
+			fmt.Fprintf(out, "\n%s exited (%v). To restart it:\n  %s\n", n.address(), n.command.ProcessState, n.shellCommand())
 		}
 	}
 }

@@ -87,7 +87,7 @@ func awaitServing(stopping context.Context, nodes []*devNode) error {
 			select {
 			case <-n.ended:
 				reason := strings.TrimPrefix(strings.TrimSpace(n.stderr.String()), "embernode: ")
-				return fmt.Errorf("node %s ended (%v): %s", n.address(), n.command.ProcessState, reason)
+				return fmt.Errorf("node %s exited (%v): %s", n.address(), n.command.ProcessState, reason)
 			default:
 			}
 		}

@@ -20,15 +20,15 @@ import (
 // exportCommand is `embernode export-rdb`, which converts a node's data log to an RDB file. It
 // reads only the disk, and the node may be running.
 type exportCommand struct {
-	File string `arg:"" name:"file" help:"File to write, such as dump.rdb. There must be none of the name."`
-	Dir  string `name:"dir" default:"./" placeholder:"PATH" help:"Directory of the node, which may be running. Default: the current one."`
+	File string `arg:"" name:"file" help:"File to write, such as dump.rdb. It must not exist yet."`
+	Dir  string `name:"dir" default:"./" placeholder:"PATH" help:"Directory of the node, which may be running. Default: the current directory."`
 }
 
 // ExportRDB runs `embernode export-rdb` and returns the exit status.
 func ExportRDB(args []string, stdout, stderr io.Writer) int {
 	var c exportCommand
 	return runSubcommand("export-rdb", &c, args, stdout, stderr,
-		"Write the keys that a node has on disk into an RDB file, which Redis loads. It needs as much memory as the keys do.")
+		"Export a node's keys from its directory to an RDB file that Redis can load. Needs enough memory to hold all keys.")
 }
 
 func (c *exportCommand) run(out io.Writer) (err error) {
@@ -62,7 +62,7 @@ func (c *exportCommand) run(out io.Writer) (err error) {
 	if err := file.Sync(); err != nil {
 		return err
 	}
-	fmt.Fprintf(out, "%d keys of the node in %s are written to %s: %d bytes, in %.1f s.\n", space.Len(), c.Dir, c.File, size, time.Since(began).Seconds())
+	fmt.Fprintf(out, "Exported %d keys from the node in %s to %s: %d bytes in %.1f s.\n", space.Len(), c.Dir, c.File, size, time.Since(began).Seconds())
 	return nil
 }
 
@@ -75,7 +75,7 @@ func (c *exportCommand) readKeys(directory storage.Directory) (*keyspace.Space, 
 	options.Recover = replay.Read
 	last, err := storage.ReadLiveLog(directory, options, copyPause)
 	if err == nil && last == 0 {
-		return nil, slots.Set{}, fmt.Errorf("the node in %s has no keys on disk. Those of a running one: redis-cli --rdb", c.Dir)
+		return nil, slots.Set{}, fmt.Errorf("the node in %s has no keys on disk. To export from a running node, use redis-cli --rdb", c.Dir)
 	}
 	var numbers shard.Numbers
 	if err == nil {

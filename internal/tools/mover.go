@@ -66,9 +66,9 @@ func (m *mover) call(address string, args ...string) (resp.Value, error) {
 	if _, answered := errors.AsType[respclient.ErrorReply](err); err != nil && !answered {
 		client.Close()
 		delete(m.clients, address)
-		return reply, fmt.Errorf("%s does not answer: %w", address, withoutAddress(err))
+		return reply, fmt.Errorf("%s does not respond: %w", address, withoutAddress(err))
 	} else if err != nil {
-		return reply, fmt.Errorf("%s refuses: %w", address, err)
+		return reply, fmt.Errorf("%s replied: %w", address, err)
 	}
 	return reply, nil
 }
@@ -104,7 +104,7 @@ func (m *mover) partSize(from *member) (int, error) {
 	}
 	bytes, err := strconv.Atoi(respclient.InfoField(string(reply.Str), "used_memory_dataset"))
 	if err != nil {
-		return 0, fmt.Errorf("%s does not tell how much data it has: %w", from, err)
+		return 0, fmt.Errorf("%s does not report used_memory_dataset: %w", from, err)
 	}
 	return max(moveBytes/max(bytes/from.slots.Len(), 1), 1), nil
 }
@@ -176,7 +176,7 @@ func (m *mover) begin(moves []transfer) (left []transfer, err error) {
 		}
 		if _, err := m.call(move.from.address, append(command, "NODE", move.to.id)...); err != nil {
 			if err := m.tolerate(move.from, err); err != nil {
-				return nil, fmt.Errorf("slots %s do not go to %s: %w", brief(move.slots), move.to, err)
+				return nil, fmt.Errorf("cannot migrate slots %s to %s: %w", brief(move.slots), move.to, err)
 			}
 			left = append(left, move)
 			continue
@@ -224,9 +224,9 @@ func (m *mover) poll(from *member) (err error) {
 			m.moved += move.slots.Len()
 			m.finished(move)
 		case "failed":
-			err = fmt.Errorf("the move of slots %s from %s to %s has failed: %s", brief(move.slots), from, move.to, message)
+			err = fmt.Errorf("the migration of slots %s from %s to %s failed: %s", brief(move.slots), from, move.to, message)
 		case "cancelled":
-			err = fmt.Errorf("somebody has cancelled the move of slots %s from %s to %s", brief(move.slots), from, move.to)
+			err = fmt.Errorf("another client cancelled the migration of slots %s from %s to %s", brief(move.slots), from, move.to)
 		}
 		return state == "" || hasEnded(state)
 	})
@@ -253,7 +253,7 @@ func (m *mover) cancel() error {
 		_, err := m.call(from.address, "CLUSTER", "CANCELSLOTMIGRATIONS")
 		// an error reply means that the migrations had already ended
 		if _, answered := errors.AsType[respclient.ErrorReply](err); err != nil && !answered {
-			failures = append(failures, fmt.Errorf("%w, so that its moves go on", err))
+			failures = append(failures, fmt.Errorf("%w, so its migrations continue", err))
 			continue
 		}
 		_ = m.poll(from) // counts those that succeeded; the others are known to be cancelled

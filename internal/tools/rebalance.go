@@ -19,7 +19,7 @@ type rebalanceCommand struct {
 
 // drainCommand is `embernode drain`, which migrates all slots away from some primaries.
 type drainCommand struct {
-	Nodes      []string `arg:"" name:"node" help:"Nodes that are to have no slots: by id, by the beginning of one, or by host:port."`
+	Nodes      []string `arg:"" name:"node" help:"Primaries to drain, each given by node ID, ID prefix or host:port."`
 	resharding `embed:""`
 }
 
@@ -27,22 +27,22 @@ type drainCommand struct {
 func Rebalance(args []string, stdout, stderr io.Writer) int {
 	var c rebalanceCommand
 	return runSubcommand("rebalance", &c, args, stdout, stderr,
-		"Give each node of a running cluster its share of the slots, with their keys, while clients use them. As few slots move as will do. "+
-			"Ctrl-C cancels what is on its way; the same command goes on from there.")
+		"Distribute the slots of a running cluster among its primaries by weight, without downtime. Moves as few slots as possible. "+
+			"Ctrl-C cancels the running migrations; run the command again to resume.")
 }
 
 // Drain runs `embernode drain` and returns the exit status.
 func Drain(args []string, stdout, stderr io.Writer) int {
 	var c drainCommand
 	return runSubcommand("drain", &c, args, stdout, stderr,
-		"Move all slots of a node of a running cluster to the others, with their keys, while clients use them, so that the node can be taken out. "+
-			"Ctrl-C cancels what is on its way; the same command goes on from there.")
+		"Migrate all slots of the given primaries to the others, without downtime, so that those nodes can be removed. "+
+			"Ctrl-C cancels the running migrations; run the command again to resume.")
 }
 
 func (c *rebalanceCommand) run(out io.Writer) error {
 	return c.reshard(out, func(members []*member) ([]int, error) {
 		if !slices.ContainsFunc(members, func(m *member) bool { return m.weight > 0 }) {
-			return nil, errors.New("all nodes have the weight 0: nobody is left to take the slots")
+			return nil, errors.New("all nodes have weight 0: no node is left to take the slots")
 		}
 		return balance(members), nil
 	})
@@ -64,14 +64,14 @@ func (c *drainCommand) run(out io.Writer) error {
 			case err != nil:
 				return nil, err
 			case m.failed:
-				return nil, fmt.Errorf("%s has failed: its slots can go to others only without their keys, by redis-cli --cluster fix --cluster-fix-with-unreachable-masters", m)
+				return nil, fmt.Errorf("%s has failed: its slots can be reassigned only without their keys, with redis-cli --cluster fix --cluster-fix-with-unreachable-masters", m)
 			}
 			m.leaving = true
 			drained = append(drained, m)
 		}
 		taker := slices.IndexFunc(members, func(m *member) bool { return !m.leaving && m.weight > 0 })
 		if taker < 0 {
-			return nil, errors.New("nobody is left to take the slots")
+			return nil, errors.New("no node is left to take the slots")
 		}
 		left = members[taker].address
 		return spread(members), nil
@@ -80,7 +80,7 @@ func (c *drainCommand) run(out io.Writer) error {
 		return err
 	}
 	for _, m := range drained {
-		fmt.Fprintf(out, "%s has no slots any more. To take it out of the cluster:\n  redis-cli --cluster del-node %s %s\n", m, left, m.id)
+		fmt.Fprintf(out, "%s has no slots left. To remove it from the cluster:\n  redis-cli --cluster del-node %s %s\n", m, left, m.id)
 	}
 	return nil
 }
@@ -95,7 +95,7 @@ func (c *resharding) applyWeights(members []*member) error {
 		const most = 1e6
 		weight := c.Weights[name] * weightUnit
 		if !(weight >= 0 && weight <= most*weightUnit) || weight > 0 && weight < 1 {
-			return fmt.Errorf("--weight: %s must have 0, or a number from 0.001 to %g", strings.TrimSpace(name), most)
+			return fmt.Errorf("--weight: the weight of %s must be 0 or a number from 0.001 to %g", strings.TrimSpace(name), most)
 		}
 		m.weight = int(math.Round(weight))
 	}

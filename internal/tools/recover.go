@@ -22,13 +22,13 @@ import (
 // recoverCommand is `embernode recover`, the last resort after the permanent loss of the raft
 // quorum or damage to a node's directory.
 type recoverCommand struct {
-	Dirs    []string `arg:"" name:"dir" help:"Directories of nodes that are left, and are stopped. The first one's node becomes the only voter; the newest configuration of all of them is taken."`
-	Yes     bool     `name:"yes" help:"Do it. Without this the command only tells what it would do."`
-	Damaged bool     `name:"damaged" help:"Take what is left of directories that are damaged. If that is the keys, nothing else is changed. Nodes whose own state is damaged do not count as voters that are left."`
+	Dirs    []string `arg:"" name:"dir" help:"Directories of the surviving nodes, which must be stopped. The first node becomes the only voter, with the newest configuration found in any of them."`
+	Yes     bool     `name:"yes" help:"Make the changes. Without this flag, the command only prints its plan."`
+	Damaged bool     `name:"damaged" help:"Recover the readable part of damaged logs. If only the data log is damaged, the cluster configuration is not changed. A node with a damaged node log does not count as a surviving voter."`
 }
 
 // errUnchanged ends a run without --yes.
-var errUnchanged = errors.New("nothing was changed: give --yes to do this")
+var errUnchanged = errors.New("nothing was changed: add --yes to proceed")
 
 // survivor is the state of a node, as read from its directory.
 type survivor struct {
@@ -51,8 +51,8 @@ const bootSkip = 1000
 func Recover(args []string, stdout, stderr io.Writer) int {
 	var c recoverCommand
 	return runSubcommand("recover", &c, args, stdout, stderr,
-		"Let a cluster go on whose voters are lost for good: a majority of them, with their disks. "+
-			"What they had decided and none of the given nodes has applied is lost. With --damaged, let a node go on whose directory is damaged.")
+		"Recover a cluster that has permanently lost a majority of its raft voters, including their disks. "+
+			"Committed configuration changes that none of the given nodes has applied are lost. With --damaged, recover a node whose directory is damaged.")
 }
 
 func (c *recoverCommand) run(out io.Writer) (err error) {
@@ -84,7 +84,7 @@ func (c *recoverCommand) run(out io.Writer) (err error) {
 	voter := survivors[0]
 	next := newest.NextGeneration(voter.node)
 	if err := next.Check(); err != nil {
-		panic("embernode: the next generation is broken: " + err.Error())
+		panic("embernode: the next generation is invalid: " + err.Error())
 	}
 	c.printPlan(out, survivors, newest, next)
 	if !c.Yes {
@@ -94,10 +94,11 @@ func (c *recoverCommand) run(out io.Writer) (err error) {
 		return wal.ExplainNodeLogError(voter.dir, 0, err)
 	}
 	fmt.Fprintf(out, `
-DONE. %s decides alone now, in generation %d.
+DONE. %s is now the only voter, in generation %d.
 
-Start it, and then the others that are left: they follow it. Nodes that are lost stay in the configuration until they are
-forgotten (CLUSTER FORGET). If they come back they follow too; but never start a majority of the earlier voters apart from this node.
+Start it first, then the other surviving nodes, which adopt its configuration. Lost nodes stay in the
+configuration until you remove them with CLUSTER FORGET, and adopt it too if they come back.
+Never start a majority of the old voters where they cannot reach this node.
 `, voter.node, next.Generation)
 	return nil
 }
@@ -163,14 +164,14 @@ func newestOf(survivors []*survivor) (*topology.State, error) {
 	newest := survivors[0].state
 	for _, r := range survivors[1:] {
 		if r.state.Cluster != newest.Cluster {
-			return nil, fmt.Errorf("%s and %s are of two clusters", survivors[0].dir, r.dir)
+			return nil, fmt.Errorf("%s and %s belong to different clusters", survivors[0].dir, r.dir)
 		}
 		if r.state.Stamp().Newer(newest.Stamp()) {
 			newest = r.state
 		}
 	}
 	if _, member := newest.Node(survivors[0].node); !member {
-		return nil, fmt.Errorf("the node in %s has been forgotten by its cluster", survivors[0].dir)
+		return nil, fmt.Errorf("the node in %s was removed from its cluster", survivors[0].dir)
 	}
 	left := 0
 	for _, voter := range newest.Voters() {
@@ -179,7 +180,7 @@ func newestOf(survivors []*survivor) (*topology.State, error) {
 		}
 	}
 	if all := len(newest.Voters()); 2*left > all {
-		return nil, fmt.Errorf("nothing is lost: %d of %d voters are here, which is a majority: start them", left, all)
+		return nil, fmt.Errorf("no recovery is needed: %d of %d voters survive, which is a majority: start them", left, all)
 	}
 	return newest, nil
 }
@@ -206,12 +207,12 @@ func (r *survivor) write(state *topology.State) (err error) {
 }
 
 func (c *recoverCommand) printPlan(out io.Writer, survivors []*survivor, newest, next *topology.State) {
-	fmt.Fprintf(out, "THE CONFIGURATION OF CLUSTER %s IS BEGUN ANEW\n\n", newest.Cluster)
+	fmt.Fprintf(out, "FORCING A NEW CONFIGURATION FOR CLUSTER %s\n\n", newest.Cluster)
 	for _, r := range survivors {
 		fmt.Fprintf(out, "  %s has version %d of generation %d: node %s\n", r.dir, r.state.Version, r.state.Generation, r.node)
 		if r.damage != nil {
-			fmt.Fprintf(out, `    That is what is left, for %v.
-    If the other nodes can decide without this one, start a new node in an empty directory instead, and have them forget this one.
+			fmt.Fprintf(out, `    That is only the readable part, because %v.
+    If the other nodes still have a quorum, start a new node in an empty directory instead, and remove this one with CLUSTER FORGET.
 `, r.damage)
 		}
 	}
@@ -224,7 +225,7 @@ func (c *recoverCommand) printPlan(out io.Writer, survivors []*survivor, newest,
   voter now       %s
   generation      %d, version %d (before: %d, version %d)
 
-Only do this if a majority of the voters is lost FOR GOOD. What they had decided beyond version %[6]d is lost; and if they
-live on somewhere, there are two clusters that both believe to be this one.
+Do this only if a majority of the voters is PERMANENTLY lost. Changes committed after version %[6]d are lost.
+If those voters are still running somewhere, the result is a split brain: two clusters with the same ID.
 `, strings.Join(voters, " "), survivors[0].node, next.Generation, next.Version, newest.Generation, newest.Version)
 }

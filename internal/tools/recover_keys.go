@@ -37,7 +37,7 @@ func (c *recoverCommand) recoverKeys(out io.Writer, survivors []*survivor) (dama
 			left.loss, err = r.checkDataLog()
 		}
 		if err != nil {
-			return damaged, fmt.Errorf("the keys in %s cannot be read: %w", r.dir, err)
+			return damaged, fmt.Errorf("cannot read the keys in %s: %w", r.dir, err)
 		}
 		if left.loss == nil {
 			continue
@@ -51,7 +51,7 @@ func (c *recoverCommand) recoverKeys(out io.Writer, survivors []*survivor) (dama
 			return damaged, wal.ExplainNodeLogError(r.dir, 0, err)
 		}
 		if err := left.write(r.directory); err != nil {
-			return damaged, fmt.Errorf("the keys in %s: %w", r.dir, err)
+			return damaged, fmt.Errorf("cannot write the recovered keys in %s: %w", r.dir, err)
 		}
 		fmt.Fprintf(out, "\nDONE. The node in %s can be started.\n", r.dir)
 	}
@@ -157,20 +157,20 @@ func (l *salvage) print(out io.Writer, dir string) {
 		reason = damage.Error()
 	}
 	fmt.Fprintf(out, "THE KEYS IN %s ARE DAMAGED\n\n  %s\n\n", dir, reason)
-	fmt.Fprintf(out, "  left       %d keys, %s\n", l.space.Len(), l.state())
-	fmt.Fprintf(out, "  lost       all changes behind that, at most %d bytes of the log\n", l.lost)
-	fmt.Fprint(out, "\nIf there is a backup that is newer than what is left, start the node from that instead.\n")
+	fmt.Fprintf(out, "  recovered  %d keys, %s\n", l.space.Len(), l.state())
+	fmt.Fprintf(out, "  lost       all later changes, at most %d bytes of the log\n", l.lost)
+	fmt.Fprint(out, "\nIf you have a backup that is newer than the recovered keys, start the node from it instead.\n")
 }
 
 // state describes how complete the recovered keys are.
 func (l *salvage) state() string {
 	switch {
 	case l.last == 0:
-		return "as nothing can be read"
+		return "because no record is readable"
 	case l.consistent:
-		return fmt.Sprintf("all that there were at record %d of the log", l.last)
+		return fmt.Sprintf("the complete dataset as of record %d of the log", l.last)
 	}
-	return "and others are missing: the damage lies within the only copy of all keys"
+	return "but others are missing: the damage is inside the log's only snapshot"
 }
 
 // write replaces the data log with the recovered keys.

@@ -19,15 +19,15 @@ import (
 // remote holds the flags for connecting to a running cluster. They are named after redis-cli's.
 type remote struct {
 	Host     string            `name:"host" placeholder:"HOST" help:"Host of any node of the cluster. Default: 127.0.0.1."`
-	Port     config.PortNumber `name:"port" short:"p" placeholder:"PORT" help:"Its port for clients. Default: 6379."`
-	User     string            `name:"user" placeholder:"NAME" help:"User of the nodes. Needs --pass."`
-	Password string            `name:"pass" short:"a" env:"REDISCLI_AUTH" placeholder:"PASSWORD" help:"Password of the nodes. Better given by the environment, where others on this host do not see it."`
-	TLS      bool              `name:"tls" help:"Speak TLS with the nodes."`
-	CACert   string            `name:"cacert" placeholder:"FILE" help:"Certificates of those who vouch for the nodes. Default: those of the system."`
-	Cert     string            `name:"cert" placeholder:"FILE" help:"Certificate to show to the nodes."`
-	Key      string            `name:"key" placeholder:"FILE" help:"Its private key."`
-	SNI      string            `name:"sni" placeholder:"NAME" help:"Name that the certificates of the nodes must have. Default: any."`
-	Insecure bool              `name:"insecure" help:"Take any certificate."`
+	Port     config.PortNumber `name:"port" short:"p" placeholder:"PORT" help:"Client port of that node. Default: 6379."`
+	User     string            `name:"user" placeholder:"NAME" help:"ACL user name. Requires --pass."`
+	Password string            `name:"pass" short:"a" env:"REDISCLI_AUTH" placeholder:"PASSWORD" help:"Password. Prefer the environment variable, because other users of this host can see arguments."`
+	TLS      bool              `name:"tls" help:"Connect with TLS."`
+	CACert   string            `name:"cacert" placeholder:"FILE" help:"CA certificates for verifying the nodes. Default: the system's."`
+	Cert     string            `name:"cert" placeholder:"FILE" help:"Client certificate."`
+	Key      string            `name:"key" placeholder:"FILE" help:"Private key of the client certificate."`
+	SNI      string            `name:"sni" placeholder:"NAME" help:"Server name that the nodes' certificates must match. Default: any name."`
+	Insecure bool              `name:"insecure" help:"Do not verify the nodes' certificates."`
 }
 
 const (
@@ -45,7 +45,7 @@ func (r *remote) address() string {
 func (r *remote) dial(address string) (*respclient.Client, error) {
 	connection, err := r.connect(address)
 	if err != nil {
-		return nil, fmt.Errorf("%s cannot be reached: %w", address, withoutAddress(err))
+		return nil, fmt.Errorf("cannot connect to %s: %w", address, withoutAddress(err))
 	}
 	client := &respclient.Client{Conn: connection, Timeout: callTimeout}
 	if r.Password != "" {
@@ -55,7 +55,7 @@ func (r *remote) dial(address string) (*respclient.Client, error) {
 		}
 		if _, err := client.Do(login...); err != nil {
 			client.Close()
-			return nil, fmt.Errorf("%s refuses the password: %w", address, err)
+			return nil, fmt.Errorf("%s rejected the password: %w", address, err)
 		}
 	}
 	return client, nil

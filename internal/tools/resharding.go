@@ -15,8 +15,8 @@ import (
 // resharding holds the flags and logic that rebalance and drain share.
 type resharding struct {
 	remote  `embed:""`
-	Weights map[string]float64 `name:"weight" placeholder:"NODE=NUMBER" help:"How many slots a node is to have, as a multiple of what others have. 0 is none. Default: 1 for each."`
-	DryRun  bool               `name:"dry-run" help:"Only tell what would move."`
+	Weights map[string]float64 `name:"weight" placeholder:"NODE=NUMBER" help:"Relative share of the slots for a node. 0 means no slots. Default: 1 for every node."`
+	DryRun  bool               `name:"dry-run" help:"Print the plan without migrating anything."`
 	// failed lists the failed primaries, which are left alone.
 	failed []*member
 }
@@ -43,19 +43,19 @@ func (c *resharding) reshard(out io.Writer, share func([]*member) ([]int, error)
 		case err != nil || c.DryRun:
 			return err
 		case len(plan)+len(m.underway) == 0 && m.moved == 0:
-			fmt.Fprintln(out, "No slot has to move.")
+			fmt.Fprintln(out, "No slots need to move.")
 			return nil
 		case len(plan)+len(m.underway) == 0:
-			fmt.Fprintf(out, "%d slots have moved, in %.1f s.\n", m.moved, time.Since(began).Seconds())
+			fmt.Fprintf(out, "Moved %d slots in %.1f s.\n", m.moved, time.Since(began).Seconds())
 			return nil
 		case len(m.underway) > 0:
 			plan = nil // wait for them first, because their slots may have to move again
 		}
 		if err := c.execute(ctx, out, m, plan); err != nil {
-			return errors.Join(fmt.Errorf("%w; %d slots have moved, and the same command goes on from there", err, m.moved), m.cancel())
+			return errors.Join(fmt.Errorf("%w; %d slots were moved; run the command again to resume", err, m.moved), m.cancel())
 		}
 	}
-	return errors.New("the slots do not stay where they are moved: does somebody else move them?")
+	return errors.New("the slot assignment keeps changing: another client may be migrating slots")
 }
 
 // readMembers returns the primaries known to the first node.
@@ -96,7 +96,7 @@ func (c *resharding) plan(out io.Writer, members []*member, underway []transfer,
 		return nil, err
 	}
 	if len(underway) > 0 {
-		fmt.Fprintf(out, "%s on their way already.\n", countSlots(underway))
+		fmt.Fprintf(out, "%s already migrating.\n", countSlots(underway))
 	}
 	for _, m := range c.failed {
 		if !m.slots.Empty() {
@@ -108,7 +108,7 @@ func (c *resharding) plan(out io.Writer, members []*member, underway []transfer,
 		return plan, nil
 	}
 	table := tabwriter.NewWriter(out, 0, 0, 2, ' ', 0)
-	fmt.Fprintf(table, "%s to move.\n\nnode\tid\tslots now\tthen\n", countSlots(plan))
+	fmt.Fprintf(table, "%s to move.\n\nnode\tid\tslots now\tslots after\n", countSlots(plan))
 	for i, m := range members {
 		fmt.Fprintf(table, "%s\t%.8s\t%d\t%d\n", m, m.id, m.slots.Len(), want[i])
 	}
@@ -122,9 +122,9 @@ func countSlots(moves []transfer) string {
 		count += move.slots.Len()
 	}
 	if count == 1 {
-		return "1 slot is"
+		return "1 slot"
 	}
-	return fmt.Sprintf("%d slots are", count)
+	return fmt.Sprintf("%d slots", count)
 }
 
 // execute performs plan in parts that are cheap to retry, and shows the progress. It then waits

@@ -19,7 +19,7 @@ func runSubcommand(name string, c subcommand, args []string, stdout, stderr io.W
 	parser, err := kong.New(c, kong.Name("embernode "+name), kong.Writers(stdout, stdout), kong.Exit(func(int) { helped = true }),
 		kong.Description(description), kong.ConfigureHelp(kong.HelpOptions{WrapUpperBound: 110}))
 	if err != nil {
-		panic("embernode: the declaration of " + name + " is broken: " + err.Error())
+		panic("embernode: the declaration of " + name + " is invalid: " + err.Error())
 	}
 	_, err = parser.Parse(args)
 	switch {

@@ -132,7 +132,7 @@ func TestAtomicMigrations(t *testing.T) {
 	}
 	clients := startClients(c, defaultTimeout)
 	command := func(name string, args ...string) {
-		c.must("slots have moved", os.Getenv(nodeProgram), append([]string{name, "--host", hostIP(c.nodes[2].host), "-p", "7000"}, args...)...)
+		c.must("Moved ", os.Getenv(nodeProgram), append([]string{name, "--host", hostIP(c.nodes[2].host), "-p", "7000"}, args...)...)
 	}
 	command("drain", addressOf(c.nodes[0].host))
 	command("rebalance")

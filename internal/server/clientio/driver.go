@@ -139,7 +139,7 @@ const (
 	tooManyClients = "-ERR max number of clients reached\r\n"
 	protectedMode  = "-DENIED Ember is running in protected mode because no password and no bind address are set. In this mode " +
 		"connections are only accepted from the loopback interface. To accept others, set a password with requirepass, name " +
-		"the addresses to listen on with bind, or, if no stranger can reach this port, set protected-mode no.\r\n"
+		"the addresses to listen on with bind, or, if only trusted hosts can reach this port, set protected-mode no.\r\n"
 )
 
 // refusal returns the error reply for a new connection, or "" if it is accepted. A connection over

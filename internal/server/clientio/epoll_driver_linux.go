@@ -317,7 +317,7 @@ func (d *epollDriver) checkClient(c *epollConnection) {
 		d.afterOutput(c)
 	}
 	if idle := d.options.IdleTimeout; idle > 0 && c.active+idle <= d.now && !c.from.Trusted && !d.options.mayIdle(c.id) {
-		d.log.Debug("client ended: idle", "remote", c.from.String())
+		d.log.Debug("client closed: idle timeout", "remote", c.from.String())
 		d.leave(c)
 	}
 }

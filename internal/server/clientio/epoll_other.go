@@ -11,5 +11,5 @@ import (
 // newEpollDriver always fails. The configuration already rejects epoll on this system.
 func newEpollDriver(listeners []net.Listener, _ Options, _ *slog.Logger) (Driver, error) {
 	CloseListeners(listeners)
-	return nil, errors.New("this system does not have epoll")
+	return nil, errors.New("epoll is not available on this system")
 }

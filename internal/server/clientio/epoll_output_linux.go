@@ -194,7 +194,7 @@ func (d *epollDriver) afterOutput(c *epollConnection) {
 		overrun, again := c.checkLimits(&d.options, c.id, queued)
 		d.checkAt(again)
 		if overrun {
-			d.log.Warn("client closed: it does not read what it is sent", "remote", c.from.String(), "queued_bytes", queued)
+			d.log.Warn("client closed: output buffer limit exceeded", "remote", c.from.String(), "queued_bytes", queued)
 			d.abandon(c)
 		}
 	}

@@ -206,7 +206,7 @@ func (k *chunk) release() {
 // readerEnded reports the end of the input to the loop.
 func (d *netDriver) readerEnded(c *netConnection, err error) {
 	if err != nil {
-		d.log.Debug("client ended", "remote", c.from.String(), "error", err)
+		d.log.Debug("client closed", "remote", c.from.String(), "error", err)
 	}
 	d.mutex.Lock()
 	defer d.mutex.Unlock()

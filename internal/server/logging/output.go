@@ -126,9 +126,9 @@ func (o *Output) Reopen() {
 	}
 	file, err := OpenFile(path)
 	if err != nil {
-		o.Logger().Warn("the file of the log cannot be opened anew, the old one stays", "error", err)
+		o.Logger().Warn("cannot reopen the log file, keeping the old one", "error", err)
 		return
 	}
 	o.SetFile(file)
-	o.Logger().Info("the file of the log was opened anew", "file", path)
+	o.Logger().Info("log file reopened", "file", path)
 }

@@ -19,12 +19,12 @@ func ExplainNodeLogError(dir string, readable int, err error) error {
 	switch {
 	case lost:
 	case damaged:
-		return fmt.Errorf("%w. What is left of it, and how to go on: embernode recover --damaged %s", err, dir)
+		return fmt.Errorf("%w. To see what can be recovered, run: embernode recover --damaged %s", err, dir)
 	default:
 		return err
 	}
-	return fmt.Errorf("%w. The node has lost its identity: if its files have been moved, bring them back; "+
-		"if not, start a new node in an empty directory and have the others forget this one (CLUSTER FORGET)", err)
+	return fmt.Errorf("%w. The node has lost its identity: if its files were moved, restore them; "+
+		"otherwise start a new node in an empty directory and remove this one with CLUSTER FORGET", err)
 }
 
 // ExplainDataLogError returns a one-line error that says why the keys cannot be loaded and what to
@@ -37,12 +37,12 @@ func ExplainDataLogError(dir string, err error) error {
 		err = fmt.Errorf("%s: offset %d: %s", filepath.Join(dir, damage.File), damage.Offset, damage.Reason)
 	}
 	if _, isErrno := oserror.Errno(err); isErrno { // the log may be intact
-		return fmt.Errorf("the keys in %s cannot be loaded: %w", dir, err)
+		return fmt.Errorf("cannot load the keys in %s: %w", dir, err)
 	}
 	if errors.Is(err, core.ErrDataLost) {
-		return fmt.Errorf("the keys in %s cannot be loaded: %w. If files have been moved, bring them back; to go on without: embernode recover --damaged %[1]s", dir, err)
+		return fmt.Errorf("cannot load the keys in %s: %w. If files were moved, restore them; to continue without them, run: embernode recover --damaged %[1]s", dir, err)
 	}
-	return fmt.Errorf("the keys in %s cannot be loaded: %w. What is left of them, and how to go on: embernode recover --damaged %[1]s", dir, err)
+	return fmt.Errorf("cannot load the keys in %s: %w. To see what can be recovered, run: embernode recover --damaged %[1]s", dir, err)
 }
 
 // DescribeError adds the location to a log error.

@@ -174,7 +174,7 @@ func (l *Log) Append(position uint64, record []byte) error {
 		return err
 	}
 	if written != position {
-		panic(fmt.Sprintf("embernode: the log numbers a record %d that the node calls %d", written, position))
+		panic(fmt.Sprintf("embernode: the log wrote a record at position %d, but the node expected %d", written, position))
 	}
 	before, allReported := l.unsynced, l.reported == l.last
 	l.last, l.unsynced = position, before+size

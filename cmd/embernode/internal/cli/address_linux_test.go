@@ -94,7 +94,7 @@ func clusterInNamespace(t *testing.T) {
 				c.Expect(fmt.Sprintf("MOVED 12182 fd09::3:%d", port), "GET", "foo")
 			}
 		}
-		if log := p.log.String(); strings.Contains(log, "NOTHING PROTECTS") || strings.Contains(log, "another address") {
+		if log := p.log.String(); strings.Contains(log, "IS UNPROTECTED") || strings.Contains(log, "another address") {
 			t.Errorf("node %d warns:\n%s", i, log)
 		}
 	}

@@ -21,7 +21,7 @@ func TestBackupOfARunningNode(t *testing.T) {
 		before := w.counts()
 		target := filepath.Join(t.TempDir(), "copy")
 		stdout, stderr, status := runOnce(t, "backup", "--dir", dir, target)
-		if status != 0 || !strings.Contains(stdout, "is copied to "+target) {
+		if status != 0 || !strings.Contains(stdout, " to "+target+": ") {
 			t.Fatalf("status %d:\n%s%s", status, stdout, stderr)
 		}
 		p.kill()

@@ -89,16 +89,16 @@ func TestSecretIsRefused(t *testing.T) {
 		"--cluster-secret-file " + filepath.Join(dir, "none"):                                        "none: No such file or directory",
 		"--cluster-secret-file " + secretFile(t, filepath.Join(dir, "empty"), "\n"):                  "there is no secret",
 		"--cluster-secret-file " + secretFile(t, filepath.Join(dir, "three"), "a b c"):               "3 secrets, at most two",
-		"--cluster-secret-file " + filepath.Join(dir, "none") + " --cluster-secret 0123456789abcdef": "cluster-secret and cluster-secret-file are both given",
+		"--cluster-secret-file " + filepath.Join(dir, "none") + " --cluster-secret 0123456789abcdef": "cluster-secret and cluster-secret-file cannot both be set",
 	} {
 		expectError(t, startFails(t, t.TempDir(), strings.Fields(args)...), want)
 	}
 	plain := servertest.Dial(t, start(t, t.TempDir()).address())
 	plain.Expect("ERR CONFIG SET failed (possibly related to argument 'cluster-secret') - "+
-		"whether there is a secret at all is decided at the start of a node", "CONFIG", "SET", "cluster-secret", oldSecret)
+		"enabling or disabling the cluster secret requires a restart", "CONFIG", "SET", "cluster-secret", oldSecret)
 	sealed := servertest.Dial(t, start(t, t.TempDir(), "--cluster-secret", oldSecret).address())
 	sealed.Expect("ERR CONFIG SET failed (possibly related to argument 'cluster-secret') - "+
-		"whether there is a secret at all is decided at the start of a node", "CONFIG", "SET", "cluster-secret", "")
+		"enabling or disabling the cluster secret requires a restart", "CONFIG", "SET", "cluster-secret", "")
 	sealed.Expect("ERR CONFIG SET failed (possibly related to argument 'cluster-secret') - cluster-secret: a secret has 16 to 512 characters, not 1",
 		"CONFIG", "SET", "cluster-secret", "x")
 	sealed.Expect("cluster-secret "+oldSecret, "CONFIG", "GET", "cluster-secret")
@@ -107,7 +107,7 @@ func TestSecretIsRefused(t *testing.T) {
 // A node warns if other hosts can reach its cluster port and it has no secret.
 func TestUnprotectedBusWarning(t *testing.T) {
 	t.Parallel()
-	const warning = "NOTHING PROTECTS THE CLUSTER PORT"
+	const warning = "THE CLUSTER PORT IS UNPROTECTED"
 	for _, test := range []struct {
 		args   string
 		warned bool
@@ -131,7 +131,7 @@ func TestUnprotectedBusWarning(t *testing.T) {
 	p := start(t, t.TempDir(), "--cluster-secret-file", file)
 	servertest.Dial(t, p.address()).Expect("PONG", "PING")
 	p.kill()
-	if !strings.Contains(p.log.String(), "others than its owner can use the file") {
+	if !strings.Contains(p.log.String(), "secret file is accessible to other users") {
 		t.Errorf("no warning about a world-readable secret file:\n%s", p.log)
 	}
 }

@@ -102,7 +102,7 @@ func TestDev(t *testing.T) {
 	t.Parallel()
 	port := consecutivePorts(t, 3)
 	d := startDev(t, "--nodes", "3", "--port", strconv.Itoa(port), "--", "--maxmemory", "100mb")
-	dir := d.read(`^A cluster of 3 nodes, in (.*) \(removed at the end\):$`)[1]
+	dir := d.read(`^A cluster of 3 nodes, in (.*) \(removed on exit\):$`)[1]
 	pid, _ := strconv.Atoi(d.read(`^Crash a node +kill -9 (\d+)$`)[1])
 	d.read("^Stop everything +Ctrl-C$")
 
@@ -118,7 +118,7 @@ func TestDev(t *testing.T) {
 	if err := syscall.Kill(pid, syscall.SIGKILL); err != nil {
 		t.Fatal(err)
 	}
-	d.read(fmt.Sprintf(`^127.0.0.1:%d has ended \(signal: killed\)`, port+2))
+	d.read(fmt.Sprintf(`^127.0.0.1:%d exited \(signal: killed\)`, port+2))
 	again := d.read(`^  (\S+ --port \d+ .*--maxmemory 100mb)$`)[1]
 	words := strings.Fields(again)
 	command := exec.Command(words[0], words[1:]...)
@@ -171,14 +171,14 @@ func TestDevKeepsItsDirectory(t *testing.T) {
 	if logs, _ := filepath.Glob(filepath.Join(dir, "node-*", "log")); len(logs) != 2 {
 		t.Errorf("logs %v", logs)
 	}
-	expectError(t, devFails(t, "--nodes", "3", "--port", strconv.Itoa(port), "--dir", dir), "has another cluster: 2 nodes")
-	expectError(t, devFails(t, "--nodes", "0"), "there can be 1 to 100 nodes")
+	expectError(t, devFails(t, "--nodes", "3", "--port", strconv.Itoa(port), "--dir", dir), "contains a different cluster: 2 nodes")
+	expectError(t, devFails(t, "--nodes", "0"), "--nodes must be between 1 and 100")
 	taken, err := net.Listen("tcp", fmt.Sprintf("127.0.0.1:%d", port+1))
 	if err != nil {
 		t.Fatal(err)
 	}
 	defer taken.Close()
-	expectError(t, devFails(t, args...), fmt.Sprintf("node 127.0.0.1:%d ended (exit status 1): port %d for clients", port+1, port+1))
+	expectError(t, devFails(t, args...), fmt.Sprintf("node 127.0.0.1:%d exited (exit status 1): client port %d", port+1, port+1))
 	if !closedPort(port) {
 		t.Error("a node is still running")
 	}

@@ -47,7 +47,7 @@ func TestNewNodeLoadsDump(t *testing.T) {
 	c.Expect("value 4999", "GET", "key:4999")
 	c.Expect("5000", "DBSIZE")
 	c.Expect("1", "DEL", "key:1")
-	if output := p.log.String(); !strings.Contains(output, `msg="the dump is read"`) || !strings.Contains(output, "keys=5000") {
+	if output := p.log.String(); !strings.Contains(output, `msg="dump loaded"`) || !strings.Contains(output, "keys=5000") {
 		t.Errorf("the log does not mention the dump:\n%s", output)
 	}
 	p.stop(syscall.SIGTERM)
@@ -76,14 +76,14 @@ func TestDamagedDumpPreventsStart(t *testing.T) {
 		"is truncated":       whole[:len(whole)*2/3],
 		"checksum":           damaged,
 		"not an RDB file":    []byte("Once upon a time there was a file."),
-		"more than once":     append(append(append([]byte{}, whole[:len(whole)-9]...), "\x00\x05key:7\x01v\xff"...), make([]byte, 8)...),
+		"duplicate key":      append(append(append([]byte{}, whole[:len(whole)-9]...), "\x00\x05key:7\x01v\xff"...), make([]byte, 8)...),
 		"keys in database 3": append(append([]byte{}, whole[:9]...), 254, 3),
 	} {
 		if err := os.WriteFile(path, content, 0o666); err != nil {
 			t.Fatal(err)
 		}
 		output := startFails(t, dir)
-		if expectError(t, lastLine(output), path+" cannot be loaded: ", want); t.Failed() {
+		if expectError(t, lastLine(output), "cannot load "+path+": ", want); t.Failed() {
 			return
 		}
 	}
@@ -155,7 +155,7 @@ func TestSaveErrors(t *testing.T) {
 	t.Parallel()
 	p := start(t, t.TempDir(), "--dbfilename", "data-000001.wal")
 	c := servertest.Dial(t, p.address())
-	if got := c.Call("SAVE"); !strings.Contains(got, "dbfilename has to be another") {
+	if got := c.Call("SAVE"); !strings.Contains(got, "choose another dbfilename") {
 		t.Errorf("SAVE over the node's own log: %q", got)
 	}
 	c.Expect("OK", "CONFIG", "SET", "dbfilename", "other.rdb")

@@ -159,7 +159,7 @@ func TestCleanShutdownLosesNothing(t *testing.T) {
 		var c *servertest.Client
 		p, c = startAndDial(t, dir, args...)
 		w.check(c, w.counts())
-		if strings.Contains(p.log.String(), "cut off") {
+		if strings.Contains(p.log.String(), "truncated incomplete writes") {
 			t.Errorf("the log was not complete:\n%s", p.log)
 		}
 	}
@@ -182,7 +182,7 @@ func TestKeysInMemoryOnly(t *testing.T) {
 	c.Expect("1", "DBSIZE")
 }
 
-const keysNotLoaded = "there are keys in the directory, which are not loaded, as appendonly is no"
+const keysNotLoaded = "ignoring the keys in the data log, because appendonly is no"
 
 // The preallocated but empty data log of a killed node causes no warning about keys.
 func TestEmptyDataLogCausesNoWarning(t *testing.T) {

@@ -23,7 +23,7 @@ func TestExportOfARunningNode(t *testing.T) {
 	dir := t.TempDir()
 	file := filepath.Join(dir, "dump.rdb")
 	stdout, stderr, status := runOnce(t, "export-rdb", "--dir", p.dir, file)
-	if status != 0 || !strings.HasPrefix(stdout, "499 keys of the node in "+p.dir+" are written to "+file) {
+	if status != 0 || !strings.HasPrefix(stdout, "Exported 499 keys from the node in "+p.dir+" to "+file) {
 		t.Fatalf("status %d:\n%s%s", status, stdout, stderr)
 	}
 	other := start(t, dir, "--cluster-init")

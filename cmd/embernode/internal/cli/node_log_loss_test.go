@@ -106,7 +106,7 @@ func TestEmptiedDirectoryStartsNewNode(t *testing.T) {
 		}
 	}
 	p := start(t, dir)
-	if got := servertest.Dial(t, p.address()).Call("CLUSTER", "MYID"); got == id || !strings.Contains(p.log.String(), "its directory was used before") {
+	if got := servertest.Dial(t, p.address()).Call("CLUSTER", "MYID"); got == id || !strings.Contains(p.log.String(), "a directory that was used before") {
 		t.Errorf("node %s after %s:\n%s", got, id, p.log)
 	}
 }
@@ -125,7 +125,7 @@ func TestTruncatedNodeLogIsRecovered(t *testing.T) {
 	}
 	before := directoryContent(t, dir)
 	stdout, _, _ := runRecover(t, "--damaged", dir)
-	if !strings.Contains(stdout, "That is what is left") || !slices.Equal(directoryContent(t, dir), before) {
+	if !strings.Contains(stdout, "That is only the readable part") || !slices.Equal(directoryContent(t, dir), before) {
 		t.Errorf("a dry run changed the directory or printed no report:\n%s", stdout)
 	}
 	if stdout, stderr, status = runRecover(t, "--damaged", "--yes", dir); status != 0 {

@@ -10,7 +10,7 @@ import (
 	"github.com/ember-cluster/ember/internal/server/servertest"
 )
 
-var profilesLine = regexp.MustCompile(`msg="profiles are served" address=(\S+)`)
+var profilesLine = regexp.MustCompile(`msg="pprof server started" address=(\S+)`)
 
 func TestProfiles(t *testing.T) {
 	t.Parallel()

@@ -32,26 +32,26 @@ func TestRebalanceResumes(t *testing.T) {
 		servertest.Dial(t, nodes[1].address()).Expect("OK", "CONFIG", "SET", "cluster-slot-migration-max-bandwidth", bandwidth)
 	}
 	limit("10kb")
-	first, _ := startRebalance(t, nodes[0], "slots are to move.")
+	first, _ := startRebalance(t, nodes[0], "slots to move.")
 	servertest.Await(t, "a migration is running", func() bool {
 		return strings.Contains(source.Call("CLUSTER", "GETSLOTMIGRATIONS"), "state snapshotting")
 	})
 	_ = first.Process.Kill()
 	_ = first.Wait() // it was killed
 
-	second, lines := startRebalance(t, nodes[0], "slots are on their way already.")
+	second, lines := startRebalance(t, nodes[0], "slots already migrating.")
 	_ = second.Process.Signal(syscall.SIGINT)
 	for lines.Scan() {
 	}
 	err := second.Wait()
-	if output := second.Stderr.(*bytes.Buffer).String(); err == nil || output != "embernode: interrupted; 0 slots have moved, and the same command goes on from there\n" {
+	if output := second.Stderr.(*bytes.Buffer).String(); err == nil || output != "embernode: interrupted; 0 slots were moved; run the command again to resume\n" {
 		t.Errorf("after Ctrl-C: %v\n%s", err, output)
 	}
 	if jobs := source.Call("CLUSTER", "GETSLOTMIGRATIONS"); !strings.Contains(jobs, "state cancelled") {
 		t.Errorf("after Ctrl-C: %s", jobs)
 	}
 	limit("0")
-	if output := subcommandOutput(t, "rebalance", "-p", fmt.Sprint(nodes[0].port)); !strings.Contains(output, "5461 slots have moved") {
+	if output := subcommandOutput(t, "rebalance", "-p", fmt.Sprint(nodes[0].port)); !strings.Contains(output, "Moved 5461 slots") {
 		t.Errorf("the third one: %s", output)
 	}
 }

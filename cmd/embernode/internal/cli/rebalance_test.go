@@ -19,27 +19,27 @@ func TestDrainAndRebalance(t *testing.T) {
 	}
 	port := fmt.Sprint(nodes[0].port)
 	plan := subcommandOutput(t, "drain", nodes[1].address(), "--dry-run")
-	if !strings.HasPrefix(plan, "5461 slots are to move.\n") || strings.Contains(plan, "no slots any more") {
+	if !strings.HasPrefix(plan, "5461 slots to move.\n") || strings.Contains(plan, "no slots left") {
 		t.Errorf("a dry run: %s", plan)
 	}
 	clients[1].Expect("1", "GET", keyOf(t, 1, 3))
 
 	output := subcommandOutput(t, "drain", nodeID(1).String()[:2], "--port", port, "--weight", nodes[2].address()+"=0")
-	if !strings.Contains(output, "5461 slots have moved") || !strings.Contains(output, "del-node "+nodes[0].address()+" "+nodeID(1).String()) {
+	if !strings.Contains(output, "Moved 5461 slots") || !strings.Contains(output, "del-node "+nodes[0].address()+" "+nodeID(1).String()) {
 		t.Errorf("drain: %s", output)
 	}
 	clients[0].Expect("1", "GET", keyOf(t, 1, 3))
 	clients[0].Expect("OK", "CLUSTER", "FORGET", nodeID(1).String())
 
-	if output = subcommandOutput(t, "rebalance", "-p", port); !strings.Contains(output, "2730 slots have moved") {
+	if output = subcommandOutput(t, "rebalance", "-p", port); !strings.Contains(output, "Moved 2730 slots") {
 		t.Errorf("rebalance: %s", output)
 	}
-	if output = subcommandOutput(t, "rebalance", "-p", port); output != "No slot has to move.\n" {
+	if output = subcommandOutput(t, "rebalance", "-p", port); output != "No slots need to move.\n" {
 		t.Errorf("rebalance for the second time: %s", output)
 	}
-	subcommandFails(t, "nobody is left to take the slots", "drain", "a0", "a2", "-p", port)
+	subcommandFails(t, "no node is left to take the slots", "drain", "a0", "a2", "-p", port)
 	subcommandFails(t, `there is no primary "a1"`, "drain", "a1", "-p", port)
-	subcommandFails(t, "--weight: a0 must have 0, or a number", "rebalance", "--weight", "a0=-1", "-p", port)
-	subcommandFails(t, "refuses the password: WRONGPASS", "rebalance", "-a", "wrong", "-p", port)
-	subcommandFails(t, "cannot be reached: ", "rebalance", "-p", fmt.Sprint(servertest.FreePorts(t, 1)[0]))
+	subcommandFails(t, "--weight: the weight of a0 must be 0 or a number", "rebalance", "--weight", "a0=-1", "-p", port)
+	subcommandFails(t, "rejected the password: WRONGPASS", "rebalance", "-a", "wrong", "-p", port)
+	subcommandFails(t, "cannot connect to ", "rebalance", "-p", fmt.Sprint(servertest.FreePorts(t, 1)[0]))
 }

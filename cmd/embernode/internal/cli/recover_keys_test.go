@@ -36,15 +36,15 @@ func TestDamagedDataLogIsRecovered(t *testing.T) {
 	before := directoryContent(t, dir)
 	stdout, stderr, status := runRecover(t, "--damaged", dir)
 	expectError(t, stderr, "nothing was changed")
-	if status != 1 || !strings.Contains(stdout, "all that there were at record") || strings.Join(directoryContent(t, dir), "") != strings.Join(before, "") {
+	if status != 1 || !strings.Contains(stdout, "the complete dataset as of record") || strings.Join(directoryContent(t, dir), "") != strings.Join(before, "") {
 		t.Errorf("a dry run changed the directory or printed no report:\n%s", stdout)
 	}
 	stdout, stderr, status = runRecover(t, "--damaged", "--yes", dir)
-	if status != 0 || !strings.Contains(stdout, "DONE.") || strings.Contains(stdout, "decides alone") {
+	if status != 0 || !strings.Contains(stdout, "DONE.") || strings.Contains(stdout, "the only voter") {
 		t.Fatalf("status %d:\n%s%s", status, stdout, stderr)
 	}
 	var left int
-	_, after, _ := strings.Cut(stdout, "left ")
+	_, after, _ := strings.Cut(stdout, "recovered ")
 	if _, err := fmt.Sscan(after, &left); err != nil || left < 300 || left > 990 {
 		t.Fatalf("%d keys are left (%v):\n%s", left, err, stdout)
 	}
@@ -60,7 +60,7 @@ func TestUnreadableDataLogIsRecovered(t *testing.T) {
 	dir := dirWithDamagedDataLog(t, 10)
 	expectError(t, lastLine(startFails(t, dir)), "data-000001.wal: offset 0")
 	stdout, stderr, status := runRecover(t, "--damaged", "--yes", dir)
-	if status != 0 || !strings.Contains(stdout, "0 keys, as nothing can be read") {
+	if status != 0 || !strings.Contains(stdout, "0 keys, because no record is readable") {
 		t.Fatalf("status %d:\n%s%s", status, stdout, stderr)
 	}
 	_, c := startAndDial(t, dir)
@@ -81,7 +81,7 @@ func TestMissingDataLogPreventsStart(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	expectError(t, lastLine(startFails(t, dir)), "the node's keys are not there", "If files have been moved, bring them back", "embernode recover --damaged "+dir)
+	expectError(t, lastLine(startFails(t, dir)), "the node's keys are not there", "If files were moved, restore them", "embernode recover --damaged "+dir)
 	stdout, stderr, status := runRecover(t, "--damaged", "--yes", dir)
 	if status != 0 || !strings.Contains(stdout, "0 keys") {
 		t.Fatalf("status %d:\n%s%s", status, stdout, stderr)

@@ -58,7 +58,7 @@ func TestRecover(t *testing.T) {
 
 	checkRecoverRefusals(t, dirs)
 	stdout, stderr, status := runRecover(t, "--yes", dirs[0])
-	if status != 0 || !strings.Contains(stdout, "DONE. "+ids[0]+" decides alone now, in generation 2.") {
+	if status != 0 || !strings.Contains(stdout, "DONE. "+ids[0]+" is now the only voter, in generation 2.") {
 		t.Fatalf("status %d:\n%s%s", status, stdout, stderr)
 	}
 
@@ -96,20 +96,20 @@ func TestRecover(t *testing.T) {
 func checkRecoverRefusals(t *testing.T, dirs []string) {
 	t.Helper()
 	stdout, stderr, status := runRecover(t, dirs[0])
-	expectError(t, stderr, "nothing was changed: give --yes to do this")
-	if status != 1 || !strings.Contains(stdout, "IS BEGUN ANEW") || !strings.Contains(stdout, "FOR GOOD") {
+	expectError(t, stderr, "nothing was changed: add --yes to proceed")
+	if status != 1 || !strings.Contains(stdout, "FORCING A NEW CONFIGURATION") || !strings.Contains(stdout, "PERMANENTLY") {
 		t.Errorf("status %d:\n%s", status, stdout)
 	}
 	_, stderr, _ = runRecover(t, "--yes", dirs[0], dirs[1])
-	expectError(t, stderr, "nothing is lost: 2 of 3 voters are here")
+	expectError(t, stderr, "no recovery is needed: 2 of 3 voters survive")
 	_, stderr, _ = runRecover(t, "--yes", t.TempDir())
 	expectError(t, stderr, "there is no node in")
 	other := t.TempDir()
 	start(t, other).stop(syscall.SIGTERM)
 	_, stderr, _ = runRecover(t, "--yes", dirs[0], other)
-	expectError(t, stderr, "are of two clusters")
+	expectError(t, stderr, "belong to different clusters")
 	_, stderr, _ = runRecover(t, "--yes", other)
-	expectError(t, stderr, "nothing is lost: 1 of 1 voters are here")
+	expectError(t, stderr, "no recovery is needed: 1 of 1 voters survive")
 }
 
 // epochOf returns the epoch that CLUSTER NODES has for a node.

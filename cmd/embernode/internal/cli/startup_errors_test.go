@@ -55,7 +55,7 @@ func TestDamagedLog(t *testing.T) {
 
 func TestUsedPorts(t *testing.T) {
 	port := servertest.FreePorts(t, 1)[0]
-	for what, taken := range map[string]int{"clients": port, "other nodes": port + config.BusPortOffset} {
+	for what, taken := range map[string]int{"client port": port, "cluster port": port + config.BusPortOffset} {
 		listener, err := net.Listen("tcp", fmt.Sprintf("127.0.0.1:%d", taken))
 		if err != nil {
 			t.Fatal(err)
@@ -68,7 +68,7 @@ func TestUsedPorts(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer datagrams.Close()
-	expectError(t, startFails(t, t.TempDir(), "--port", fmt.Sprint(port)), "other nodes", fmt.Sprint(port+config.BusPortOffset), "address already in use")
+	expectError(t, startFails(t, t.TempDir(), "--port", fmt.Sprint(port)), "cluster port", fmt.Sprint(port+config.BusPortOffset), "address already in use")
 }
 
 func TestRefusedCommandLines(t *testing.T) {
@@ -152,7 +152,7 @@ func TestRefusedConfigFiles(t *testing.T) {
 // available.
 func TestMissingAddresses(t *testing.T) {
 	t.Parallel()
-	expectError(t, startFails(t, t.TempDir(), "--bind", "127.0.0.1", "192.0.2.1"), "port 0 for clients", "192.0.2.1")
+	expectError(t, startFails(t, t.TempDir(), "--bind", "127.0.0.1", "192.0.2.1"), "client port 0", "192.0.2.1")
 	expectError(t, startFails(t, t.TempDir(), "--bind", "-192.0.2.1", "-2001:db8::1"), "this host has none of the addresses -192.0.2.1 -2001:db8::1")
 	servertest.Dial(t, start(t, t.TempDir(), "--bind", "127.0.0.1", "-192.0.2.1", "-2001:db8::1").address()).Expect("PONG", "PING")
 }

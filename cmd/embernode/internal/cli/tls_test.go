@@ -48,13 +48,13 @@ func TestTLSRefusals(t *testing.T) {
 		args string
 		want string
 	}{
-		{"", "tls-cert-file and tls-key-file must be given"},
+		{"", "tls-cert-file and tls-key-file must both be set"},
 		{"--tls-cert-file " + crt + " --tls-key-file /nosuch", "tls-cert-file, tls-key-file: open /nosuch"},
 		{"--tls-cert-file " + crt + " --tls-key-file " + a.Path("client.key"), "private key does not match"},
-		{"--tls-cert-file " + crt + " --tls-key-file " + key, "tls-ca-cert-file or tls-ca-cert-dir must have a certificate"},
+		{"--tls-cert-file " + crt + " --tls-key-file " + key, "tls-ca-cert-file or tls-ca-cert-dir must contain a certificate"},
 		{"--tls-cert-file " + crt + " --tls-key-file " + key + " --tls-ca-cert-file /nosuch", "tls-ca-cert-file: open /nosuch"},
 		{"--tls-cert-file " + crt + " --tls-key-file " + key + " --tls-ca-cert-dir /nosuch", "tls-ca-cert-dir: open /nosuch"},
-		{"--tls-cert-file " + crt + " --tls-key-file " + key + " --tls-protocols TLSv2", "tls-protocols: argument must be versions"},
+		{"--tls-cert-file " + crt + " --tls-key-file " + key + " --tls-protocols TLSv2", "tls-protocols: argument must be consecutive versions"},
 		{"--tls-cluster yes", "nodes do not use TLS between each other"},
 		{"--tls-auth-clients maybe", "must be one of the following: no, yes, optional"},
 	} {

@@ -16,7 +16,7 @@ func TestToolsOverTLS(t *testing.T) {
 	client := []string{"rebalance", "--port", fmt.Sprint(port), "--tls", "--cert", a.Path("client.crt"), "--key", a.Path("client.key")}
 	with := func(more ...string) []string { return append(client[:len(client):len(client)], more...) }
 	for _, args := range [][]string{with("--cacert", a.Path("ca.crt")), with("--insecure")} {
-		if output := subcommandOutput(t, args...); output != "No slot has to move.\n" {
+		if output := subcommandOutput(t, args...); output != "No slots need to move.\n" {
 			t.Errorf("%v: %s", args, output)
 		}
 	}
