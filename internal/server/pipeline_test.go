@@ -8,6 +8,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/ember-cluster/ember/internal/longtest"
 	"github.com/ember-cluster/ember/internal/server/servertest"
 )
 
@@ -60,8 +61,9 @@ func TestSlowReaderIsThrottled(t *testing.T) {
 		c.Expect("OK", "CLUSTER", "ADDSLOTSRANGE", "0", "16383")
 		value := strings.Repeat("v", 1<<20)
 		c.Expect("OK", "SET", "key", value)
-		c.Send(strings.Repeat(servertest.Encode("GET", "key"), 100))
-		for i := range 100 {
+		replies := longtest.Pick(30, 100)
+		c.Send(strings.Repeat(servertest.Encode("GET", "key"), replies))
+		for i := range replies {
 			if queued := totalQueued(s); queued > 8<<20 {
 				t.Fatalf("%d bytes are buffered", queued)
 			}

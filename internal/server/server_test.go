@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/ember-cluster/ember/core"
+	"github.com/ember-cluster/ember/internal/longtest"
 	"github.com/ember-cluster/ember/internal/server/clientio"
 	"github.com/ember-cluster/ember/internal/server/servertest"
 	"github.com/ember-cluster/ember/internal/server/wal"
@@ -129,7 +130,7 @@ func connected(s *Server) int {
 func TestClosingLosesNoReply(t *testing.T) {
 	servertest.ForEachDriver(t, func(t *testing.T, loop string) {
 		_, address := serveInProcess(t, nil, "--loop", loop)
-		for range 20 {
+		for range longtest.Pick(5, 20) {
 			c := servertest.Dial(t, address)
 			c.Send(servertest.Encode("QUIT") + strings.Repeat(servertest.Encode("PING"), 50_000))
 			if got := c.Text(); got != "OK" {
@@ -148,7 +149,7 @@ func TestConnectionsComeAndGo(t *testing.T) {
 		for range 8 {
 			go func() {
 				defer func() { done <- struct{}{} }()
-				for i := range 100 {
+				for i := range longtest.Pick(20, 100) {
 					c := servertest.Dial(t, address)
 					c.Command("ECHO", address)
 					if i%3 == 0 {
