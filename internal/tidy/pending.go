@@ -5,6 +5,5 @@ package tidy
 //
 //	go test ./internal/tidy -run TestReadability -only core/shard,README.md
 var pending = []string{
-	"ARCHITECTURE.md",
 	"core",
 }
