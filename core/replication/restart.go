@@ -13,12 +13,17 @@ import (
 //	possibly short           in-sync members, and each live member   an intact in-sync replica, else
 //	                                                                 the member with the longest log
 //	empty, as are all heard  every member, or TakeOver               the same
+//	restored from a copy     every member, or TakeOver               the same
 //
 // A log that claims to be intact counts as short once a member reports committed entries that it
 // lacks. That happens when an older copy of the directory is put back. (R8, R9)
 
 // intactWait bounds, in leases, how long a primary with an intact log waits for a live member.
 const intactWait = 10
+
+// restoredGap is a gap between boot numbers that only a restored directory has, because a backup
+// and a node that finds its boot number reused both skip many more. Such a log may be of any age.
+const restoredGap = 100
 
 // queryMember asks a member for its state on behalf of a primary that does not own its epoch.
 func (m *Machine) queryMember(f *follower) {
@@ -64,6 +69,8 @@ func (m *Machine) AwaitedMember() (id wire.NodeID, ok bool) {
 		return id, false
 	}
 	_, end := m.longestLog()
+	own, _ := m.shard.InSyncReplica(m.start.Self)
+	restored := m.start.Boot >= own.Boot+restoredGap
 	for _, f := range p.others {
 		_, inSync := m.shard.InSyncReplica(f.id)
 		live := m.start.Healths == nil || m.start.Healths.Health(f.id) != topology.Failed
@@ -73,7 +80,7 @@ func (m *Machine) AwaitedMember() (id wire.NodeID, ok bool) {
 			if live && m.now < m.start.Now+intactWait*m.options.Lease {
 				return f.id, true
 			}
-		case inSync || live || end.Epoch == 0:
+		case inSync || live || end.Epoch == 0 || restored:
 			return f.id, true
 		}
 	}

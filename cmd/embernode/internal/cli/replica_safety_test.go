@@ -20,7 +20,6 @@ type replicaPair struct {
 	t                *testing.T
 	args             []string
 	primary, replica *process
-	voters           []*process // the nodes without slots
 }
 
 func newReplicaPair(t *testing.T, args ...string) *replicaPair {
@@ -31,7 +30,7 @@ func newReplicaPair(t *testing.T, args ...string) *replicaPair {
 	seed := []string{"--seed-peers", p.primary.address()}
 	p.replica = p.start(t.TempDir(), ports[1], seed...)
 	for _, port := range ports[2:] {
-		p.voters = append(p.voters, p.start(t.TempDir(), port, seed...))
+		p.start(t.TempDir(), port, seed...)
 	}
 	p.await(p.primary, "cluster_voters:5", "INFO")
 	// cluster-init takes the slots after a delay
@@ -149,14 +148,10 @@ func TestOlderDirectoryDoesNotEraseItsReplica(t *testing.T) {
 	p.fill()
 	p.stopReplica()
 	p.primary.kill()
-	// The replica returns first, because a primary whose log is not empty does not wait for a
-	// replica that is both out of sync and known to be down.
-	p.replica = p.restart(p.replica)
-	for _, voter := range p.voters {
-		p.await(voter, fmt.Sprintf("@%d slave ", p.replica.busPort), "CLUSTER", "NODES")
-	}
 	p.primary = p.start(older, p.primary.port)
-	p.primary.awaitLog("boot=100") // it skips 1000 boot numbers and drops its connections
+	// The primary restarts with a new boot number, and waits although the replica is known to be down.
+	p.primary.awaitLog("waits for replica")
+	p.replica = p.restart(p.replica)
 	p.expectKeys()
 }
 
