@@ -42,6 +42,6 @@ func TestProfiles(t *testing.T) {
 	servertest.Dial(t, p.address()).Expect("PONG", "PING")
 	expectError(t, startFails(t, t.TempDir(), "--pprof", match[1]), "pprof", "address already in use")
 	for _, address := range []string{"0.0.0.0:6060", "10.0.0.1:6060", "6060", "localhost:6060"} {
-		expectError(t, startFails(t, t.TempDir(), "--pprof", address), "address of the loopback interface")
+		expectError(t, startFails(t, t.TempDir(), "--pprof", address), "must be a loopback address")
 	}
 }
