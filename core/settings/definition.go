@@ -169,17 +169,22 @@ func WithSynonyms(parameters []Parameter) []Parameter {
 	return all
 }
 
-// Names returns the names and aliases of all settings and foreign parameters.
+// Names returns the names and aliases of the changeable settings and the foreign parameters.
+// Definitions has the start-only settings too.
 func Names() []string {
 	var names []string
 	for i := range byName {
-		names = append(names, byName[i].Name)
+		if byName[i].Changeable() {
+			names = append(names, byName[i].Name)
+		}
 	}
 	for i := range foreign {
 		names = append(names, foreign[i].Name)
 	}
 	for _, a := range aliases {
-		names = append(names, a.name)
+		if d, ok := Lookup(a.name); !ok || d.Changeable() {
+			names = append(names, a.name)
+		}
 	}
 	return names
 }

@@ -10,7 +10,13 @@ import (
 
 func TestNamesAreUnique(t *testing.T) {
 	seen := map[string]bool{}
-	for _, name := range Names() {
+	names := Names()
+	for _, d := range Definitions() {
+		if !d.Changeable() {
+			names = append(append(names, d.Name), d.Aliases...)
+		}
+	}
+	for _, name := range names {
 		if seen[name] || name != strings.ToLower(name) {
 			t.Errorf("%s is defined twice, or is not in lower case", name)
 		}

@@ -16,11 +16,11 @@ func (c *Config) applyFlags(args []string, out io.Writer) error {
 		arg := args[0]
 		args = args[1:]
 		switch flag := strings.ToLower(arg); {
-		case flag == "--help" || flag == "-h" || flag == "--help-all":
+		case flag == "--help" || flag == "--help=true" || flag == "-h" || flag == "--help-all":
 			c.HelpPrinted = true
 			_, err := io.WriteString(out, help(flag == "--help-all"))
 			return err
-		case flag == "--version" || flag == "-v":
+		case flag == "--version" || flag == "--version=true" || flag == "-v":
 			c.Version = true
 		case flag == "--":
 		case strings.HasPrefix(flag, "--"):

@@ -87,7 +87,11 @@ func (c *Config) warnIgnored(name, explanation string) {
 // suggestion returns a hint with the known name that is nearest to name, or "" if none is near.
 // format quotes the known name.
 func suggestion(name, format string, extraNames ...string) string {
-	nearest := nearestName(name, append(settings.Names(), extraNames...))
+	names := append(settings.Names(), extraNames...)
+	for _, d := range settings.Definitions() {
+		names = append(append(names, d.Name), d.Aliases...)
+	}
+	nearest := nearestName(name, names)
 	if nearest == "" {
 		return ""
 	}
