@@ -149,7 +149,8 @@ func TestOlderDirectoryDoesNotEraseItsReplica(t *testing.T) {
 	p.stopReplica()
 	p.primary.kill()
 	p.primary = p.start(older, p.primary.port)
-	// The primary restarts with a new boot number, and waits although the replica is known to be down.
+	// The primary restarts with a new boot number, and waits although the replica is known to be
+	// down.
 	p.primary.awaitLog("waits for replica")
 	p.replica = p.restart(p.replica)
 	p.expectKeys()
