@@ -60,10 +60,13 @@ func (n *network) expectFenced(i int) {
 		n.t.Errorf("CLUSTER INFO: %s", info)
 	}
 	if !slices.ContainsFunc(n.nodes[i].news, func(line string) bool { return strings.Contains(line, "CLUSTER MEET") }) {
-		n.t.Errorf("the log does not name the way out: %q", n.nodes[i].news)
+		n.t.Errorf("the log does not name the remedy: %q", n.nodes[i].news)
 	}
 	if n.nodes[i].node.Ready() {
 		n.t.Error("the fenced node is ready")
+	}
+	if n.nodes[i].node.gates.mayBlock {
+		n.t.Error("the fenced node still expects to hold commands for its start")
 	}
 }
 

@@ -56,6 +56,7 @@ func (h clusterHost) Installed(before *topology.State) {
 // ServingChanged implements membership.Host.
 func (h clusterHost) ServingChanged() {
 	h.node.updateServing()
+	h.node.updateGates() // a node that is fenced has stopped starting
 	if h.node.repl.replicated && h.node.repl.machine == nil {
 		h.node.updateReplication() // the configuration may have this boot now
 	}
