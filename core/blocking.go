@@ -116,6 +116,14 @@ func (t *timeouts) Pop() any {
 	return w
 }
 
+// first returns the earliest deadline, or Never.
+func (t timeouts) first() time.Duration {
+	if len(t) == 0 {
+		return Never
+	}
+	return t[0].deadline
+}
+
 // Block implements command.Blocker. A retried command that blocks again moves to the end of the
 // line but keeps its deadline.
 func (n *Node) Block(wait command.Wait) {
@@ -142,7 +150,7 @@ func (n *Node) Block(wait command.Wait) {
 	w.wait.Keys = nil // the keys are borrowed
 	if w.deadline != Never {
 		heap.Push(&n.blocking.timeouts, w)
-		n.blocking.scheduleTimeout()
+		n.blocking.nextTimeout = n.blocking.timeouts.first()
 	}
 	n.blocking.count++
 	w.client.held |= heldByKeys
@@ -196,19 +204,12 @@ func (b *blocking) remove(w *waiter) {
 	}
 	if w.index >= 0 {
 		heap.Remove(&b.timeouts, w.index)
-		b.scheduleTimeout()
+		b.nextTimeout = b.timeouts.first()
 	}
 	b.count--
 	w.client.held &^= heldByKeys
 	w.client.waiter, w.client.session.Waiting = nil, 0
 	b.clients.queued -= w.size
-}
-
-func (b *blocking) scheduleTimeout() {
-	b.nextTimeout = Never
-	if len(b.timeouts) > 0 {
-		b.nextTimeout = b.timeouts[0].deadline
-	}
 }
 
 // onMutation marks an awaited key as ready if the mutation may have filled or deleted it.

@@ -32,7 +32,34 @@ func (n *Node) Check() error {
 	if err := n.checkSessions(); err != nil {
 		return err
 	}
+	if err := n.checkCaches(); err != nil {
+		return err
+	}
 	return n.space.Check()
+}
+
+// checkCaches recomputes the cached values, to find a change that was not followed by an update.
+func (n *Node) checkCaches() error {
+	if !n.started {
+		return nil
+	}
+	owned := n.slots.ownedNow()
+	return errors.Join(
+		checkCache("gates", n.gates, n.computeGates()),
+		checkCache("observed", n.observed, n.computeObserved()),
+		checkCache("view.Outdated", n.view.Outdated, n.viewOutdated()),
+		checkCache("serving", n.serving, n.view.Serving() && !n.Joining()),
+		checkCache("slots.owned", n.slots.owned, owned),
+		checkCache("slots.stable", n.slots.stable, owned.Subtract(n.slots.migrating)),
+		checkCache("blocking.nextTimeout", n.blocking.nextTimeout, n.blocking.timeouts.first()),
+	)
+}
+
+func checkCache[T comparable](name string, cached, current T) error {
+	if cached != current {
+		return fmt.Errorf("core: %s is cached as %+v, but is %+v", name, cached, current)
+	}
+	return nil
 }
 
 // checkSessions checks that the session registry matches the open clients, that no client is

@@ -223,3 +223,11 @@ func (r *slotRoles) dropIntent(slot slots.Slot) {
 	r.intents = slices.DeleteFunc(r.intents, func(m topology.OpenSlot) bool { return m.Slot == slot })
 	r.view.Intents = r.intents
 }
+
+// ownedNow computes owned from the configuration.
+func (r *slotRoles) ownedNow() slots.Set {
+	if own, ok := r.cluster.State().ShardOf(r.cluster.ID()); ok && own.Primary == r.cluster.ID() {
+		return r.cluster.State().SlotsOf(own.ID)
+	}
+	return slots.Set{}
+}

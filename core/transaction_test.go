@@ -9,9 +9,10 @@ import (
 	"pgregory.net/rapid"
 )
 
-// A change of the configuration within a transaction is judged as if those before it were in force, and the reply is
-// whole once all are decided. This is how redis-cli --cluster fix moves a slot from a node that is gone.
-func TestTransactionsOfProposalsAreAnsweredAsAWhole(t *testing.T) {
+// A configuration change in a transaction is validated as if the earlier ones were applied, and the
+// reply is complete once all are committed. redis-cli --cluster fix moves a lost node's slot this
+// way.
+func TestTransactionOfProposalsIsAnsweredWhole(t *testing.T) {
 	h := newHarness(t, testOptions())
 	h.persist()
 	h.open(0)
@@ -21,18 +22,18 @@ func TestTransactionsOfProposalsAreAnsweredAsAWhole(t *testing.T) {
 	h.send(0, request("MULTI")+request("CLUSTER", "DELSLOTS", "1")+request("CLUSTER", "ADDSLOTS", "1")+request("PING")+
 		request("CLUSTER", "ADDSLOTS", "2")+request("CLUSTER", "DELSLOTS", "1")+request("EXEC")+request("PING"))
 	if got, want := h.take(0), "+OK\r\n"+strings.Repeat("+QUEUED\r\n", 5)+"*5\r\n"; got != want {
-		t.Fatalf("before the decision: %q, want %q", got, want)
+		t.Fatalf("before the commit: %q, want %q", got, want)
 	}
 	h.persist()
 	if got, want := h.take(0), "+OK\r\n+OK\r\n+PONG\r\n-ERR Slot 2 is already busy\r\n+OK\r\n+PONG\r\n"; got != want {
-		t.Fatalf("after the decision: %q, want %q", got, want)
+		t.Fatalf("after the commit: %q, want %q", got, want)
 	}
 	if owned := h.node.Owned(); owned.String() != "2" {
 		t.Errorf("owned slots %v", owned.String())
 	}
 }
 
-func TestAMutedProposalIsNotAnswered(t *testing.T) {
+func TestMutedProposalIsNotAnswered(t *testing.T) {
 	h := newHarness(t, testOptions())
 	h.persist()
 	h.open(0)
@@ -43,11 +44,12 @@ func TestAMutedProposalIsNotAnswered(t *testing.T) {
 	}
 }
 
-// A transaction goes where all of its keys go, also if they went elsewhere since they were queued.
+// EXEC is routed by all of its keys, under the cluster's state at that moment.
 func TestTransactionsAreRoutedAtExec(t *testing.T) {
 	options := testOptions()
 	options.RequireFullCoverage = false
 	h := bootTwoNodes(t, options)
+	h.open(1)
 	for _, c := range []struct{ words, want string }{
 		{"MULTI", "+OK\r\n"},
 		{"GET foo", "-MOVED 12182 127.0.0.1:7002\r\n"},
@@ -60,7 +62,7 @@ func TestTransactionsAreRoutedAtExec(t *testing.T) {
 	} {
 		h.expect(0, c.words, c.want)
 	}
-	h.node.serving = false
+	h.expect(1, "CONFIG SET cluster-require-full-coverage yes", replyOK) // slot 0 has no owner
 	h.expect(0, "EXEC", "-CLUSTERDOWN The cluster is down\r\n")
 	h.expect(0, "EXEC", "-ERR EXEC without MULTI\r\n")
 }
@@ -70,22 +72,22 @@ func TestAskingLastsForATransaction(t *testing.T) {
 	for _, words := range []string{"ASKING", "MULTI", "GET k"} {
 		h.do(0, words)
 		if !h.node.clients.byID[0].session.Asking {
-			t.Fatalf("%s took the mark away", words)
+			t.Fatalf("%s cleared the ASKING flag", words)
 		}
 	}
 	h.do(0, "EXEC")
 	if h.node.clients.byID[0].session.Asking {
-		t.Fatal("the mark outlived the transaction")
+		t.Fatal("the ASKING flag outlived the transaction")
 	}
 	for _, words := range []string{"MULTI", "ASKING", "EXEC"} {
 		h.do(0, words)
 	}
 	if h.node.clients.byID[0].session.Asking {
-		t.Fatal("ASKING within a transaction marks what comes behind it")
+		t.Fatal("ASKING inside a transaction applies to the command after it")
 	}
 }
 
-func TestAQueueBeyondTheBoundCloses(t *testing.T) {
+func TestQueueBeyondTheLimitCloses(t *testing.T) {
 	options := testOptions()
 	options.Limits.QueryBuffer, options.Limits.QueryBuffers = 4000, 8000
 	for _, c := range []struct{ begin, repeat string }{
@@ -104,16 +106,16 @@ func TestAQueueBeyondTheBoundCloses(t *testing.T) {
 			h.do(1, strings.ReplaceAll(c.repeat, "%d", fmt.Sprint(i)))
 		}
 		if !h.closed[1] || h.node.Counters().QueryBufferOverruns != 1 {
-			t.Errorf("%s without end: nobody was closed", c.repeat)
+			t.Errorf("endless %s: no client was closed", c.repeat)
 		}
 		if h.node.clients.queued != 0 || h.node.sessions.Retained() != 0 {
-			t.Errorf("%s: the closed client left something behind", c.repeat)
+			t.Errorf("%s: the closed client left state over", c.repeat)
 		}
 	}
 }
 
-// model is what clients with optimistic transactions may expect: a transaction takes place in one moment, at its EXEC, if no
-// key that it watched has been written since.
+// model is the specification of optimistic transactions: a transaction happens atomically at its
+// EXEC, if no key that it watches has been written since.
 type model struct {
 	values   map[string]int
 	versions map[string]int

@@ -2,7 +2,6 @@ package core
 
 import (
 	"github.com/ember-cluster/ember/core/marks"
-	"github.com/ember-cluster/ember/core/slots"
 	"github.com/ember-cluster/ember/core/topology"
 	"github.com/ember-cluster/ember/core/wire"
 )
@@ -22,10 +21,7 @@ func (n *Node) connectView() {
 // updateView recomputes everything that routing derives from the configuration.
 func (n *Node) updateView() {
 	n.view.State, n.view.Self = n.State(), n.ID()
-	n.slots.owned = slots.Set{}
-	if shard, ok := n.State().ShardOf(n.ID()); ok && shard.Primary == n.ID() {
-		n.slots.owned = n.State().SlotsOf(shard.ID)
-	}
+	n.slots.owned = n.slots.ownedNow()
 	n.replicaReads.onConfig(n.State(), n.ID())
 	migrated := n.slots.migrating
 	n.updateOpenSlots()
@@ -39,9 +35,14 @@ func (n *Node) updateView() {
 // been reassigned.
 func (n *Node) updateServing() {
 	before := n.serving
-	n.view.Outdated = !n.cluster.BootRegistered() || n.repl.leaseTimedOut || n.cluster.Conflict() != nil
+	n.view.Outdated = n.viewOutdated()
 	n.serving = n.view.Serving() && !n.Joining()
 	n.blocking.recheck = n.blocking.count > 0
 	n.options.Marks.HitIf(before && !n.serving, marks.ServingLost)
 	n.options.Marks.HitIf(!before && n.serving && n.cluster.BootDurable(), marks.ServingRegained)
+}
+
+// viewOutdated reports whether other nodes may have taken over this node's slots.
+func (n *Node) viewOutdated() bool {
+	return !n.cluster.BootRegistered() || n.repl.leaseTimedOut || n.cluster.Conflict() != nil
 }

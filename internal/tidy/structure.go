@@ -11,7 +11,7 @@ var largeStructs = []struct {
 	dir, name string
 	methods   int
 }{
-	{"core", "Node", 348},
+	{"core", "Node", 350},
 	{"core/membership", "Node", 212},
 }
 
