@@ -7,16 +7,17 @@ import (
 	"github.com/ember-cluster/ember/core/settings"
 )
 
-// told checks what the first client of the first node has been told.
+// told checks the replies that client 0 of node 0 has received.
 func (g *testGroup) told(want string) {
 	g.t.Helper()
 	if got := g.nodes[0].take(0); got != want {
-		g.t.Errorf("the client is told %q, want %q", got, want)
+		g.t.Errorf("got %q, want %q", got, want)
 	}
 }
 
-// TestWaitCountsWhoHasTheWrite sends WAIT right behind a write, while the replica is well, and while it is about to leave the set.
-func TestWaitCountsWhoHasTheWrite(t *testing.T) {
+// WAIT follows a write, first with a healthy replica and then with one that is about to leave the
+// in-sync set.
+func TestWaitCountsReplicas(t *testing.T) {
 	for _, ack := range []string{settings.AckInSync, settings.AckAsync} {
 		t.Run(ack, func(t *testing.T) {
 			g := newReplicatedGroup(t, testOptions)
@@ -32,7 +33,7 @@ func TestWaitCountsWhoHasTheWrite(t *testing.T) {
 	}
 }
 
-func TestWaitEndsInTime(t *testing.T) {
+func TestWaitTimesOut(t *testing.T) {
 	g := newReplicatedGroup(t, testOptions)
 	g.expect(0, "CONFIG SET replication-ack async", replyOK)
 	g.mute[1] = true
@@ -43,8 +44,8 @@ func TestWaitEndsInTime(t *testing.T) {
 	g.told(":0\r\n")
 }
 
-// TestWaitForTheDisksOfReplicas has a write on the replica, whose disk syncs it later.
-func TestWaitForTheDisksOfReplicas(t *testing.T) {
+// The replica has the write, but syncs it only later.
+func TestWaitAOFWaitsForReplicaSync(t *testing.T) {
 	for _, fsync := range []string{settings.FsyncEverySecond, settings.FsyncNever} {
 		t.Run(fsync, func(t *testing.T) {
 			g := newReplicatedGroup(t, func() Options { return dataOptions(fsync) })
@@ -52,8 +53,8 @@ func TestWaitForTheDisksOfReplicas(t *testing.T) {
 			g.nodes[0].send(0, "SET a 1\r\nWAITAOF 0 1 0\r\n")
 			g.pass(1)
 			g.told("+OK\r\n")
-			if asked := g.nodes[1].hurried; asked != (fsync == settings.FsyncNever) {
-				t.Errorf("the replica has asked for a sync: %t", asked)
+			if asked := g.nodes[1].syncRequested; asked != (fsync == settings.FsyncNever) {
+				t.Errorf("the replica requested a sync: %t", asked)
 			}
 			g.nodes[1].persistData()
 			g.settle()
@@ -65,7 +66,7 @@ func TestWaitForTheDisksOfReplicas(t *testing.T) {
 	}
 }
 
-func TestAReplicaWithoutALogHasNothingOnDisk(t *testing.T) {
+func TestWaitAOFIgnoresReplicaWithoutLog(t *testing.T) {
 	g := newReplicatedGroup(t, func() Options { return dataOptions(settings.FsyncEverySecond) })
 	g.expect(1, "CONFIG SET appendonly no", replyOK)
 	g.nodes[0].send(0, "SET a 1\r\nWAITAOF 1 1 1500\r\n")
@@ -75,15 +76,15 @@ func TestAReplicaWithoutALogHasNothingOnDisk(t *testing.T) {
 	g.told("*2\r\n:1\r\n:0\r\n")
 }
 
-// TestNobodyWaitsForReceiptsInVain has one client leave, and the other one's primary be replaced.
-func TestNobodyWaitsForReceiptsInVain(t *testing.T) {
+// One waiting client disconnects, and the other one's primary is replaced.
+func TestWaitEndsOnDisconnectOrFailover(t *testing.T) {
 	g := newReplicatedGroup(t, testOptions)
 	h := g.nodes[0]
 	h.open(1)
 	h.send(1, "WAITAOF 0 1 0\r\n")
 	h.step(&ClientClosed{Client: 1})
 	if waits := len(h.node.acks.waits); waits != 0 {
-		t.Errorf("%d wait who have left", waits)
+		t.Errorf("%d closed clients still wait", waits)
 	}
 	g.expect(0, "WAITAOF 0 1 0", "")
 	g.expect(1, "CLUSTER FAILOVER", replyOK)

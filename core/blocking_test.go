@@ -19,12 +19,12 @@ func blockingHarness(t *testing.T, clients int) *harness {
 	return h
 }
 
-// told compares what clients have been told, from client 1 on.
+// told checks the replies of clients 1, 2 and so on.
 func (h *harness) told(what string, want ...string) {
 	h.t.Helper()
 	for i, want := range want {
 		if got := h.take(ClientID(i + 1)); got != want {
-			h.t.Errorf("%s: client %d was told %q, want %q", what, i+1, got, want)
+			h.t.Errorf("%s: client %d got %q, want %q", what, i+1, got, want)
 		}
 	}
 }
@@ -37,17 +37,17 @@ func bulks(words ...string) string {
 	return text
 }
 
-// block sends a command that leaves its client waiting.
+// block sends a command that blocks its client.
 func (h *harness) block(client ClientID, words string) {
 	h.t.Helper()
 	h.expect(client, words, "")
 }
 
-func TestWhoWaitsLongestIsServedFirst(t *testing.T) {
+func TestBlockedClientsAreServedInOrder(t *testing.T) {
 	h := blockingHarness(t, 3)
 	h.block(1, "BLPOP {m}x m 0")
 	h.block(2, "BRPOP {m}x 0")
-	h.block(2, "PING") // waits behind
+	h.block(2, "PING") // waits for the blocked command
 	h.block(3, "BLPOP m 0")
 	h.expect(0, "RPUSH m a", ":1\r\n")
 	h.told("one element", bulks("m", "a"), "", "")
@@ -60,8 +60,9 @@ func TestWhoWaitsLongestIsServedFirst(t *testing.T) {
 	h.expect(0, "LRANGE {m}x 0 -1", bulks("d"))
 }
 
-// A transaction is over before anybody is served, and what is taken away within it was never there.
-func TestWaitersSeeTransactionsAsAWhole(t *testing.T) {
+// Blocked clients are served after the transaction, so they never see an element that it pushed and
+// popped.
+func TestBlockedClientsSeeWholeTransactions(t *testing.T) {
 	h := blockingHarness(t, 2)
 	h.block(1, "BLPOP l 0")
 	h.block(2, "BLPOP l 0")
@@ -74,7 +75,7 @@ func TestWaitersSeeTransactionsAsAWhole(t *testing.T) {
 	h.told("three elements", bulks("l", "c"), bulks("l", "a"))
 }
 
-func TestMovedElementsAreServedOn(t *testing.T) {
+func TestMovedElementsServeFurtherClients(t *testing.T) {
 	h := blockingHarness(t, 3)
 	h.block(1, "BLMOVE a{t} b{t} LEFT RIGHT 0")
 	h.block(2, "BLMOVE b{t} c{t} LEFT RIGHT 0")
@@ -84,7 +85,7 @@ func TestMovedElementsAreServedOn(t *testing.T) {
 	h.expect(0, "DBSIZE", ":0\r\n")
 }
 
-func TestWaitingEnds(t *testing.T) {
+func TestBlockingEnds(t *testing.T) {
 	h := blockingHarness(t, 4)
 	h.do(2, "HELLO 3")
 	h.block(1, "BLPOP l 1.5")
@@ -98,7 +99,7 @@ func TestWaitingEnds(t *testing.T) {
 		t.Errorf("%q", got)
 	}
 	if deadline := h.node.NextDeadline(); deadline > h.clock.Now+time.Second {
-		t.Errorf("the node wants to be woken in %v", deadline-h.clock.Now)
+		t.Errorf("the next deadline is in %v", deadline-h.clock.Now)
 	}
 	h.clock.Now += time.Second
 	h.step(&DeadlineReached{})
@@ -117,8 +118,8 @@ func TestWaitingEnds(t *testing.T) {
 	h.expect(0, "LLEN l", ":1\r\n")
 }
 
-// Who reads a group waits for that group: it is told when the group, the key or its type is gone.
-func TestReadersOfAGroupAreToldThatItIsGone(t *testing.T) {
+// A blocked XREADGROUP gets an error when the group or the key is deleted, or the key changes type.
+func TestGroupReadersLearnOfDeletion(t *testing.T) {
 	noGroup := "-NOGROUP No such key 's' or consumer group 'g' in XREADGROUP with GROUP option\r\n"
 	for _, test := range []struct{ command, want string }{
 		{"XGROUP DESTROY s g", noGroup}, {"DEL s", noGroup}, {"FLUSHALL", noGroup}, {"RENAME s {s}2", noGroup},
@@ -137,14 +138,15 @@ func TestReadersOfAGroupAreToldThatItIsGone(t *testing.T) {
 	}
 }
 
-// A client that waits is sent to where its key will be made: with ASK, as everybody is while the slot is on its way.
-func TestWaitersAreRedirected(t *testing.T) {
+// A blocked client is redirected to the node on which its key will be created: with ASK while the
+// slot is open.
+func TestBlockedClientsAreRedirected(t *testing.T) {
 	for _, ending := range []string{"DEL {bar}s", "FLUSHALL", "RENAME {bar}s {bar}t"} {
-		t.Run(ending, func(t *testing.T) { testWaitersAreRedirected(t, ending) })
+		t.Run(ending, func(t *testing.T) { testBlockedClientsAreRedirected(t, ending) })
 	}
 }
 
-func testWaitersAreRedirected(t *testing.T, ending string) {
+func testBlockedClientsAreRedirected(t *testing.T, ending string) {
 	options := testOptions()
 	options.RequireFullCoverage = false
 	h := bootTwoNodes(t, options)
@@ -171,8 +173,9 @@ func testWaitersAreRedirected(t *testing.T, ending string) {
 	h.told("the key is gone", "", "", "-ASK 5061 127.0.0.1:7002\r\n")
 }
 
-// TestWaitersOfAMovedSlotAreRedirectedOnce has a slot leave with a stream that a group reads. Its reader waits for the end of the stream, too, and so is woken up as the keys go.
-func TestWaitersOfAMovedSlotAreRedirectedOnce(t *testing.T) {
+// A slot migrates with a stream on which XREADGROUP is blocked. The purge of the keys wakes that
+// client too, but it must get only one reply.
+func TestBlockedClientsOfMigratedSlotAreRedirectedOnce(t *testing.T) {
 	g := newTestGroup(t, 2)
 	h, key := g.nodes[0], slotKey(t, 5)
 	g.expect(0, "XGROUP CREATE "+key+" g $ MKSTREAM", replyOK)
@@ -186,7 +189,7 @@ func TestWaitersOfAMovedSlotAreRedirectedOnce(t *testing.T) {
 	}
 	for client := range ClientID(2) {
 		if got := h.take(client + 1); got != "-MOVED 5 127.0.0.1:7002\r\n" {
-			t.Errorf("client %d is told %q", client+1, got)
+			t.Errorf("client %d got %q", client+1, got)
 		}
 	}
 }

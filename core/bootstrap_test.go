@@ -59,8 +59,8 @@ func (n *network) expectFenced(i int) {
 	if !strings.Contains(info, "cluster_state:fail") || !strings.Contains(info, "cluster_fail_reason:This node") {
 		n.t.Errorf("CLUSTER INFO: %s", info)
 	}
-	if !slices.ContainsFunc(n.nodes[i].news, func(line string) bool { return strings.Contains(line, "CLUSTER MEET") }) {
-		n.t.Errorf("the log does not name the remedy: %q", n.nodes[i].news)
+	if !slices.ContainsFunc(n.nodes[i].logLines, func(line string) bool { return strings.Contains(line, "CLUSTER MEET") }) {
+		n.t.Errorf("the log does not name the remedy: %q", n.nodes[i].logLines)
 	}
 	if n.nodes[i].node.Ready() {
 		n.t.Error("the fenced node is ready")

@@ -15,7 +15,7 @@ import (
 
 var peerAddress = netip.MustParseAddrPort("127.0.0.1:17002")
 
-// peerMessage returns a genuine ping of node 2 to node 1: the first message that is answered.
+// peerMessage returns a real ping from node 2 to node 1: the first message that gets an answer.
 func peerMessage(t *testing.T) wire.Envelope {
 	t.Helper()
 	peer := gossip.New(gossip.DefaultConfig(), wire.NodeID{2}, 1<<32, random.New(3))
@@ -27,7 +27,7 @@ func peerMessage(t *testing.T) wire.Envelope {
 			message := wire.Envelope{Kind: wire.KindGossip, Cluster: wire.ClusterID{9}, Sender: wire.NodeID{2}, Boot: 1}
 			message.Payload = append(message.Payload, send.Payload...)
 			h := bootTwoNodes(t, testOptions())
-			h.datagrams = nil // it has greeted its peer
+			h.datagrams = nil // drop the discovery message
 			if h.step(&Datagram{From: peerAddress, Bytes: message.Append(nil)}); len(h.datagrams) == 1 {
 				return message
 			}
@@ -37,7 +37,7 @@ func peerMessage(t *testing.T) wire.Envelope {
 	return wire.Envelope{}
 }
 
-func TestForeignMessagesAreCountedAndChangeNothing(t *testing.T) {
+func TestForeignMessagesAreCountedAndIgnored(t *testing.T) {
 	h := bootTwoNodes(t, testOptions())
 	good := peerMessage(t)
 	spoiled := func(spoil func(*wire.Envelope)) []byte {
@@ -65,7 +65,7 @@ func TestForeignMessagesAreCountedAndChangeNothing(t *testing.T) {
 		h.datagrams = nil
 		h.step(&Datagram{From: peerAddress, Bytes: c.data})
 		if *c.counter != before+1 || bus.Dropped() != dropped+1 {
-			t.Errorf("%s: not counted where it belongs", name)
+			t.Errorf("%s: the wrong counter rose", name)
 		}
 		if len(h.datagrams) != 0 {
 			t.Errorf("%s: answered", name)
@@ -77,7 +77,7 @@ func TestForeignMessagesAreCountedAndChangeNothing(t *testing.T) {
 	}
 }
 
-func TestStreamsFrameMessagesHoweverTheyAreCut(t *testing.T) {
+func TestStreamFramingIgnoresChunkBoundaries(t *testing.T) {
 	good := peerMessage(t)
 	whole := good.Append(nil)
 	rapid.Check(t, func(rt *rapid.T) {
@@ -107,7 +107,7 @@ func TestStreamsFrameMessagesHoweverTheyAreCut(t *testing.T) {
 	})
 }
 
-func TestABadMessageEndsItsStream(t *testing.T) {
+func TestBadMessageClosesItsStream(t *testing.T) {
 	good := peerMessage(t)
 	other := good
 	other.Cluster[3]++
@@ -121,14 +121,15 @@ func TestABadMessageEndsItsStream(t *testing.T) {
 		h.step(&StreamOpened{Stream: stream, Peer: peerAddress})
 		h.step(&StreamData{Stream: stream, Bytes: data})
 		if len(h.streams) != 1 || h.streams[0].Kind != CloseStream {
-			t.Errorf("%s: the stream stays", name)
+			t.Errorf("%s: the stream is still open", name)
 		}
-		h.step(&StreamData{Stream: stream, Bytes: good.Append(nil)}) // was on its way
+		h.step(&StreamData{Stream: stream, Bytes: good.Append(nil)}) // already in flight
 	}
 }
 
-// A peer that is silent is suspected, then failed, and the cluster is down while its slots are not served.
-func TestASilentPeerFails(t *testing.T) {
+// A peer that is silent is suspected, then failed, and the cluster is down while its slots are not
+// served.
+func TestSilentPeerFails(t *testing.T) {
 	record := twoNodes(t)
 	next, result := record.State.Apply(addSlot0(record.State))
 	if result.Err != nil {
@@ -177,7 +178,7 @@ func FuzzBus(f *testing.F) {
 			h.step(&Datagram{From: peerAddress, Bytes: data})
 		}
 		if string(h.node.State().Append(nil)) != state {
-			t.Fatal("bytes of a peer changed the configuration")
+			t.Fatal("a peer's bytes changed the configuration")
 		}
 	})
 }

@@ -5,7 +5,7 @@ import (
 	"testing"
 )
 
-// What the driver has for clients counts against maxmemory, as in Redis.
+// The driver's output queues count toward maxmemory, as in Redis.
 func TestUnreadRepliesCountAgainstMaxMemory(t *testing.T) {
 	unread := 0
 	options := testOptions()
@@ -22,7 +22,7 @@ func TestUnreadRepliesCountAgainstMaxMemory(t *testing.T) {
 	h.expect(0, "SET k v", "+OK\r\n")
 }
 
-func TestClientsMakeRoomForEachOther(t *testing.T) {
+func TestClientsAreEvictedForMemory(t *testing.T) {
 	queued := map[ClientID]int{1: 3 << 20, 2: 5 << 20, 3: 6 << 20}
 	options := testOptions()
 	options.Queued = func(id ClientID) int { return queued[id] }

@@ -8,16 +8,16 @@ import (
 	"pgregory.net/rapid"
 )
 
-func TestRepliesWaitForTheOpeningRecord(t *testing.T) {
+func TestRepliesWaitForTheBootRecord(t *testing.T) {
 	h := newHarness(t, testOptions())
 	h.open(3)
 	h.send(3, request("PING")+request("ECHO", "one"))
 	h.send(3, request("ECHO", "two"))
 	if got := h.take(3); got != "" {
-		t.Fatalf("the node said %q before its identity was durable", got)
+		t.Fatalf("the node replied %q before its identity was durable", got)
 	}
 	if len(h.datagrams)+len(h.streams) != 0 {
-		t.Fatal("the node spoke to its peers before its identity was durable")
+		t.Fatal("the node sent to its peers before its identity was durable")
 	}
 	h.persist()
 	if got, want := h.take(3), "+PONG\r\n$3\r\none\r\n$3\r\ntwo\r\n"; got != want {
@@ -25,12 +25,12 @@ func TestRepliesWaitForTheOpeningRecord(t *testing.T) {
 	}
 }
 
-func TestQuitWaitsBehindParkedReplies(t *testing.T) {
+func TestQuitWaitsForParkedReplies(t *testing.T) {
 	h := newHarness(t, testOptions())
 	h.open(0)
 	h.send(0, request("PING")+request("QUIT")+request("PING"))
 	if h.closed[0] {
-		t.Fatal("closed before the replies could leave")
+		t.Fatal("closed before the replies were sent")
 	}
 	h.persist()
 	if got, want := h.take(0), "+PONG\r\n+OK\r\n"; got != want || !h.closed[0] {
@@ -38,7 +38,7 @@ func TestQuitWaitsBehindParkedReplies(t *testing.T) {
 	}
 }
 
-func TestAConfigurationChangeHoldsItsClientOnly(t *testing.T) {
+func TestProposalHoldsOnlyItsClient(t *testing.T) {
 	h := newHarness(t, testOptions())
 	h.persist()
 	h.open(0)
@@ -48,7 +48,7 @@ func TestAConfigurationChangeHoldsItsClientOnly(t *testing.T) {
 		{Client: 1, Bytes: []byte(request("GET", "k") + request("PING"))},
 	}})
 	if got := h.take(0); got != "" {
-		t.Fatalf("client 0 was told %q before the change was durable", got)
+		t.Fatalf("client 0 got %q before the change was durable", got)
 	}
 	if got, want := h.take(1), "-CLUSTERDOWN Hash slot not served\r\n+PONG\r\n"; got != want {
 		t.Fatalf("client 1: got %q, want %q", got, want)
@@ -60,7 +60,7 @@ func TestAConfigurationChangeHoldsItsClientOnly(t *testing.T) {
 	h.expect(1, "GET k", "$1\r\nv\r\n")
 }
 
-func TestRivalProposalsAreDecidedInOrder(t *testing.T) {
+func TestCompetingProposalsAreDecidedInOrder(t *testing.T) {
 	h := newHarness(t, testOptions())
 	h.persist()
 	for client := range ClientID(3) {
@@ -70,9 +70,9 @@ func TestRivalProposalsAreDecidedInOrder(t *testing.T) {
 	h.send(1, request("CLUSTER", "ADDSLOTS", "2", "3"))
 	h.send(2, request("CLUSTER", "ADDSLOTS", "3"))
 	if h.take(1) != "" {
-		t.Fatal("a refusal that rests on an undecided change was told")
+		t.Fatal("a refusal was sent although it depends on an uncommitted change")
 	}
-	h.step(&ClientClosed{Client: 0}) // its change goes on without it
+	h.step(&ClientClosed{Client: 0}) // its proposal continues
 	h.persist()
 	if got := h.take(1); got != "-ERR Slot 2 is already busy\r\n" {
 		t.Errorf("client 1: %q", got)
@@ -101,7 +101,7 @@ func TestProtocolErrorIsAnsweredAndCloses(t *testing.T) {
 	}
 }
 
-func TestInputBeyondTheBoundsCloses(t *testing.T) {
+func TestQueryBufferOverrunCloses(t *testing.T) {
 	options := testOptions()
 	options.Limits.QueryBuffer, options.Limits.QueryBuffers = 1000, 1500
 	h := openHarness(t, options)
@@ -110,16 +110,16 @@ func TestInputBeyondTheBoundsCloses(t *testing.T) {
 	h.open(2)
 	h.send(1, half+strings.Repeat("x", 900))
 	if h.closed[1] {
-		t.Fatal("closed within its bound")
+		t.Fatal("closed although within its limit")
 	}
 	h.send(2, half+strings.Repeat("x", 500))
 	h.send(2, strings.Repeat("x", 300))
 	if !h.closed[2] {
-		t.Fatal("all clients together passed the bound, and nobody was closed")
+		t.Fatal("the total limit was exceeded, but no client was closed")
 	}
 	h.send(1, strings.Repeat("x", 200))
 	if !h.closed[1] {
-		t.Fatal("a client passed its own bound and stays")
+		t.Fatal("a client exceeded its limit and is still open")
 	}
 	if got := h.node.Counters().QueryBufferOverruns; got != 2 {
 		t.Errorf("counted %d", got)
@@ -127,7 +127,7 @@ func TestInputBeyondTheBoundsCloses(t *testing.T) {
 	h.expect(0, "PING", "+PONG\r\n")
 }
 
-func TestAClientThatDoesNotReadIsHeld(t *testing.T) {
+func TestClientThatDoesNotReadIsHeld(t *testing.T) {
 	options := testOptions()
 	options.Limits.ReplyBurst = 100
 	h := openHarness(t, options)
@@ -145,20 +145,20 @@ func TestAClientThatDoesNotReadIsHeld(t *testing.T) {
 	}
 }
 
-func TestAskingCountsForOneCommand(t *testing.T) {
+func TestAskingLastsForOneCommand(t *testing.T) {
 	h := openHarness(t, testOptions())
 	h.expect(0, "ASKING", "+OK\r\n")
 	if !h.node.clients.byID[0].session.Asking {
-		t.Fatal("ASKING left no mark")
+		t.Fatal("ASKING did not set the flag")
 	}
 	h.expect(0, "GET k", "$-1\r\n")
 	if h.node.clients.byID[0].session.Asking {
-		t.Fatal("the mark outlived the next command")
+		t.Fatal("the ASKING flag outlived the next command")
 	}
 }
 
-// However a stream of commands is cut into batches, and however several clients' batches are joined, each client gets the
-// same replies.
+// Each client gets the same replies, however its input is split into batches and interleaved with
+// other clients' input.
 func TestBatchBoundariesDoNotMatter(t *testing.T) {
 	rapid.Check(t, func(rt *rapid.T) {
 		const clients = 3
@@ -188,7 +188,7 @@ func TestBatchBoundariesDoNotMatter(t *testing.T) {
 	})
 }
 
-// drawCommand draws a command that concerns keys of this client only, so that clients can be interleaved at will.
+// drawCommand draws a command on this client's own keys, so that clients can be interleaved freely.
 func drawCommand(rt *rapid.T, client int) string {
 	key := fmt.Sprintf("c%d-%d", client, rapid.IntRange(0, 2).Draw(rt, "key"))
 	switch rapid.IntRange(0, 9).Draw(rt, "kind") {
@@ -223,7 +223,7 @@ func drawTransactional(rt *rapid.T, key string) string {
 	return request(verb)
 }
 
-// drawListening draws a command about a channel of this client only.
+// drawListening draws a command on this client's own channel.
 func drawListening(rt *rapid.T, channel string) string {
 	switch verb := rapid.SampledFrom([]string{"SUBSCRIBE", "UNSUBSCRIBE", "PSUBSCRIBE", "SSUBSCRIBE", "PUBLISH", "SPUBLISH"}).Draw(rt, "verb"); verb {
 	case "PUBLISH", "SPUBLISH":
@@ -252,7 +252,7 @@ func (h *harness) sendInPieces(rt *rapid.T, streams []string) {
 	}
 }
 
-// drainAll lets every held client go on until none is held.
+// drainAll resumes held clients until none is left.
 func (h *harness) drainAll() {
 	for len(h.drains) > 0 {
 		client := h.drains[0]
@@ -261,7 +261,7 @@ func (h *harness) drainAll() {
 	}
 }
 
-// A large value that comes in pieces costs the same per byte however large it is.
+// The cost per byte of a value that arrives in pieces must not grow with its size.
 func BenchmarkLargeValueInPieces(b *testing.B) {
 	for _, megabytes := range []int{1, 16, 64} {
 		b.Run(fmt.Sprintf("%dMiB", megabytes), func(b *testing.B) {

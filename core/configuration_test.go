@@ -30,7 +30,7 @@ func TestIdentityAndSlotsSurviveARestart(t *testing.T) {
 	}
 }
 
-func TestAChangeThatWasNotDurableIsForgotten(t *testing.T) {
+func TestUndurableChangeIsForgotten(t *testing.T) {
 	h := newHarness(t, testOptions())
 	h.persist()
 	h.open(0)
@@ -41,12 +41,12 @@ func TestAChangeThatWasNotDurableIsForgotten(t *testing.T) {
 		t.Errorf("owns %v", owned)
 	}
 	if h.take(0) != "" {
-		t.Error("the client was told of a change that a crash could undo")
+		t.Error("the client got a reply for a change that a crash could undo")
 	}
 }
 
-// However long a node lives and however often its configuration changes, its log stays short: what is released grows with what is
-// appended, and what is left is enough to start from.
+// The node log stays short however often the configuration changes, and the records that are kept
+// suffice for a restart.
 func TestOlderRecordsAreReleased(t *testing.T) {
 	options := testOptions()
 	options.Consensus.CheckpointEntries = 4
@@ -68,8 +68,8 @@ func TestOlderRecordsAreReleased(t *testing.T) {
 	}
 }
 
-// A node of a cluster whose voters cannot be reached asks them in vain, and says that it does not know what came of it.
-func TestAClusterOfSeveralNodesIsNotChangedByOne(t *testing.T) {
+// A node that cannot reach the voters reports that the outcome of its change is unknown.
+func TestChangeNeedsAMajority(t *testing.T) {
 	options := testOptions()
 	options.RequireFullCoverage = false
 	h := bootTwoNodes(t, options)
@@ -87,7 +87,7 @@ func TestAClusterOfSeveralNodesIsNotChangedByOne(t *testing.T) {
 	}
 }
 
-func TestUnusableRecordsAreRefused(t *testing.T) {
+func TestInvalidRecordsAreRefused(t *testing.T) {
 	good := twoNodes(t)
 	encoded := good.Append(nil)
 	foreign := good
@@ -108,7 +108,7 @@ func TestUnusableRecordsAreRefused(t *testing.T) {
 	}
 	decoded, err := DecodeRecord(encoded)
 	if err != nil || string(decoded.Append(nil)) != string(encoded) {
-		t.Errorf("a good record comes back as %v, %v", decoded, err)
+		t.Errorf("a valid record decodes as %v, %v", decoded, err)
 	}
 }
 
@@ -125,7 +125,7 @@ func FuzzDecodeRecord(f *testing.F) {
 	})
 }
 
-func TestUnusableOptionsAreRefused(t *testing.T) {
+func TestInvalidOptionsAreRefused(t *testing.T) {
 	for name, spoil := range map[string]func(*Options){
 		"no randomness":  func(o *Options) { o.Random = nil },
 		"no port":        func(o *Options) { o.Announce.ClientPort = 0 },
@@ -144,7 +144,7 @@ func TestUnusableOptionsAreRefused(t *testing.T) {
 	}
 }
 
-func TestStepRefusesADriverThatBreaksTheContract(t *testing.T) {
+func TestStepPanicsOnContractViolations(t *testing.T) {
 	for name, breach := range map[string]func(*harness){
 		"a second start":     func(h *harness) { h.step(&Start{}) },
 		"a clock that falls": func(h *harness) { h.clock.Now--; h.step(&DeadlineReached{}) },
@@ -163,8 +163,9 @@ func TestStepRefusesADriverThatBreaksTheContract(t *testing.T) {
 	}
 }
 
-// The log fails while changes wait for it: those are refused, as are all later ones, and what needs no log goes on.
-func TestLogFailure(t *testing.T) {
+// When the node log fails, pending and later changes are refused. Commands that need no log still
+// work.
+func TestNodeLogFailure(t *testing.T) {
 	options := testOptions()
 	options.RequireFullCoverage = false
 	h := newHarness(t, options)
@@ -181,25 +182,25 @@ func TestLogFailure(t *testing.T) {
 	const refusal = "-MISCONF Errors writing to the AOF file: No space left on device\r\n"
 	const uncertain = "-MISCONF Errors writing to the AOF file: No space left on device. The change may still be made\r\n"
 	if got := h.take(0); got != uncertain+"+OK\r\n" {
-		t.Errorf("the client with a change under way got %q", got)
+		t.Errorf("the client with a pending change got %q", got)
 	}
 	if got := h.take(1); got != "+OK\r\n+QUEUED\r\n+QUEUED\r\n*2\r\n"+uncertain+"+PONG\r\n" {
-		t.Errorf("the transaction with a change under way got %q", got)
+		t.Errorf("the transaction with a pending change got %q", got)
 	}
 	h.expect(0, "CLUSTER DELSLOTS 5", refusal)
 	h.expect(0, "GET k", "$1\r\nv\r\n")
 	if got := h.do(0, "INFO persistence"); !strings.Contains(got, "aof_last_write_status:err\r\n") {
 		t.Errorf("INFO: %q", got)
 	}
-	h.persist() // of what was synced before the failure, and told late
+	h.persist() // a late report of a sync from before the failure
 	owned := h.node.Owned()
 	if len(h.records) != records || owned.Len() != 16001 {
 		t.Errorf("%d records, %d slots", len(h.records), owned.Len())
 	}
 }
 
-// A node whose start is not durable must not be heard of.
-func TestLogFailureAtStart(t *testing.T) {
+// A node whose boot is not durable must send nothing.
+func TestNodeLogFailureAtStart(t *testing.T) {
 	h := newHarness(t, testOptions())
 	stopped := false
 	h.stopped = func(command.StopOptions) { stopped = true }
@@ -211,7 +212,7 @@ func TestLogFailureAtStart(t *testing.T) {
 	}
 }
 
-func TestAChangeIsAnsweredByItsOwnRecordOnly(t *testing.T) {
+func TestReplyWaitsForItsOwnRecordOnly(t *testing.T) {
 	h := newHarness(t, testOptions())
 	h.persist()
 	h.open(0)
@@ -220,7 +221,7 @@ func TestAChangeIsAnsweredByItsOwnRecordOnly(t *testing.T) {
 	h.send(1, request("CLUSTER", "ADDSLOTS", "6"))
 	h.step(&Persisted{Position: uint64(len(h.records) - 1)})
 	if first, second := h.take(0), h.take(1); first != "+OK\r\n" || second != "" {
-		t.Errorf("with the first record durable the clients are told %q and %q", first, second)
+		t.Errorf("with the first record durable, the clients got %q and %q", first, second)
 	}
 	if owned := h.node.Owned(); owned.Len() != 1 {
 		t.Errorf("owns %v", owned)

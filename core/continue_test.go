@@ -8,7 +8,7 @@ import (
 	"github.com/ember-cluster/ember/core/resp"
 )
 
-// manyKeys returns a node with more keys than one Step looks at.
+// manyKeys returns a node with more keys than KEYS examines in one step.
 func manyKeys(t *testing.T) (*harness, int) {
 	t.Helper()
 	h := openHarness(t, testOptions())
@@ -24,7 +24,7 @@ func manyKeys(t *testing.T) (*harness, int) {
 	return h, keys
 }
 
-// finish lets the node do what it has left.
+// finish runs the node until it has no background work.
 func (h *harness) finish() (steps int) {
 	for ; h.node.NextDeadline() <= h.clock.Now; steps++ {
 		h.step(&DeadlineReached{})
@@ -32,15 +32,15 @@ func (h *harness) finish() (steps int) {
 	return steps
 }
 
-func TestKEYSLetsOthersGoOn(t *testing.T) {
+func TestKEYSDoesNotBlockOtherClients(t *testing.T) {
 	h, keys := manyKeys(t)
 	h.send(1, request("ECHO", "before")+request("KEYS", "key*")+request("ECHO", "behind"))
 	if got := h.take(1); got != "$6\r\nbefore\r\n" {
-		t.Fatalf("at once came %.100q", got)
+		t.Fatalf("got %.100q at once", got)
 	}
 	h.expect(2, "SET other v", "+OK\r\n")
 	if steps := h.finish(); steps < 3 {
-		t.Errorf("%d keys were looked at in %d steps", keys, steps)
+		t.Errorf("%d keys were examined in %d steps", keys, steps)
 	}
 	got := h.take(1)
 	value, size, err := resp.ReadValue([]byte(got), resp.ReplyLimits{})
@@ -64,8 +64,8 @@ func TestKEYSInATransactionIsAtomic(t *testing.T) {
 	}
 }
 
-// Who goes away, or wants no reply, leaves nothing behind.
-func TestKEYSThatNobodyWaitsFor(t *testing.T) {
+// The client disconnects or has turned replies off.
+func TestAbandonedKEYSLeavesNoWork(t *testing.T) {
 	h, _ := manyKeys(t)
 	h.send(1, request("KEYS", "*"))
 	h.step(&ClientClosed{Client: 1})
@@ -75,11 +75,11 @@ func TestKEYSThatNobodyWaitsFor(t *testing.T) {
 		t.Errorf("%.100q", got)
 	}
 	if h.node.NextDeadline() <= h.clock.Now || len(h.node.continued) > 0 {
-		t.Error("the node has something left to do")
+		t.Error("the node still has work")
 	}
 }
 
-// What is pushed meanwhile comes behind the reply, and does not get between its parts.
+// Pushes that arrive meanwhile follow the reply, and never split it.
 func TestPushesDuringKEYS(t *testing.T) {
 	h, keys := manyKeys(t)
 	h.do(1, "HELLO 3")

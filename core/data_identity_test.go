@@ -9,8 +9,8 @@ import (
 	"github.com/ember-cluster/ember/core/shard"
 )
 
-// A node does not start without its keys, nor with those of another node or of another time.
-func TestTheKeysOfADirectoryBelongToIt(t *testing.T) {
+// A node does not start with an empty data log, another node's, or an older copy.
+func TestNodeRefusesTheWrongDataLog(t *testing.T) {
 	h := dataHarness(t, settings.FsyncEverySecond)
 	other := dataHarnessOf(t, func() Options {
 		options := dataOptions(settings.FsyncEverySecond)
@@ -47,7 +47,7 @@ func TestTheKeysOfADirectoryBelongToIt(t *testing.T) {
 			}
 			continue
 		}
-		// Whenever it crashes from here on, it starts again.
+		// From here on it must start after a crash at any point.
 		for crash := range 5 {
 			if again.refusal != nil {
 				t.Fatalf("%s: refused after %d persisted records: %v", name, crash, again.refusal)

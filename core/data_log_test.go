@@ -8,7 +8,7 @@ import (
 	"github.com/ember-cluster/ember/core/settings"
 )
 
-// dataOptions are those of a node whose data survive it.
+// dataOptions returns the options of a node with a data log.
 func dataOptions(fsync string) Options {
 	options := testOptions()
 	settings := settings.Default()
@@ -17,7 +17,7 @@ func dataOptions(fsync string) Options {
 	return options
 }
 
-// dataHarness returns a node that owns all slots, has an empty log of its data, and a client.
+// dataHarness returns a node with all slots, an empty data log and one client.
 func dataHarness(t testing.TB, fsync string) *harness {
 	t.Helper()
 	return dataHarnessOf(t, dataOptions(fsync))
@@ -38,7 +38,7 @@ func dataHarnessOf(t testing.TB, options Options) *harness {
 	return h
 }
 
-// reload boots the node anew, from both logs, and returns it while it is loading.
+// reload restarts the node from both logs, and returns it while it is loading.
 func (h *harness) reload(fsync string) *harness {
 	h.t.Helper()
 	next := h.restart(dataOptions(fsync))
@@ -47,7 +47,7 @@ func (h *harness) reload(fsync string) *harness {
 	return next
 }
 
-// load hands a node the records of its data.
+// load delivers data log records to a node.
 func (h *harness) load(data []string) {
 	h.t.Helper()
 	for i, record := range data {
@@ -57,18 +57,18 @@ func (h *harness) load(data []string) {
 	h.step(&DataRecords{End: true, Last: uint64(len(data))})
 }
 
-// persistData makes the log of the data durable.
+// persistData makes the data log durable.
 func (h *harness) persistData() {
 	h.t.Helper()
 	h.step(&Persisted{Log: DataLog, Position: uint64(len(h.data))})
 }
 
-// BenchmarkLoggedPipeline is BenchmarkPipeline on a node whose data survive it.
+// BenchmarkLoggedPipeline is BenchmarkPipeline with a data log.
 func BenchmarkLoggedPipeline(b *testing.B) {
 	benchmarkPipeline(b, 1000, dataHarness(b, settings.FsyncEverySecond).node)
 }
 
-func TestKeysSurvive(t *testing.T) {
+func TestKeysSurviveARestart(t *testing.T) {
 	h := dataHarness(t, settings.FsyncEverySecond)
 	before := len(h.data)
 	h.expect(0, "SET a 1", "+OK\r\n")
@@ -104,19 +104,19 @@ func TestRepliesWaitForTheDisk(t *testing.T) {
 	h.open(2)
 	h.expect(0, "SET a 1", "")
 	h.expect(1, "GET a", "")
-	h.expect(1, "GET b", "") // its replies keep their order
+	h.expect(1, "GET b", "") // replies keep their order
 	h.expect(2, "GET b", "$-1\r\n")
-	h.expect(2, "SET a x NX", "") // changes nothing, and tells that there is a key
+	h.expect(2, "SET a x NX", "") // changes nothing, but reveals that the key exists
 	h.persistData()
 	for client, want := range []string{"+OK\r\n", "$1\r\n1\r\n$-1\r\n", "$-1\r\n"} {
 		if got := h.take(ClientID(client)); got != want {
-			t.Errorf("client %d was told %q, want %q", client, got, want)
+			t.Errorf("client %d got %q, want %q", client, got, want)
 		}
 	}
 	h.expect(1, "GET a", "$1\r\n1\r\n")
 }
 
-func TestAFailingDiskRefusesWritesOnly(t *testing.T) {
+func TestFailedDiskRefusesOnlyWrites(t *testing.T) {
 	for _, fsync := range []string{settings.FsyncAlways, settings.FsyncEverySecond} {
 		h := dataHarness(t, fsync)
 		h.open(1)
@@ -132,13 +132,13 @@ func TestAFailingDiskRefusesWritesOnly(t *testing.T) {
 		h.data = h.data[:durable] // the disk lacks the second one
 		h.step(&LogReopened{Log: DataLog, Position: uint64(durable)})
 		if len(h.data) != durable+1 {
-			t.Fatalf("%s: %d records after the log was opened again, want %d", fsync, len(h.data), durable+1)
+			t.Fatalf("%s: %d records after the log was reopened, want %d", fsync, len(h.data), durable+1)
 		}
 		h.persistData()
 		h.send(1, request("SET", "c", "3"))
 		h.persistData()
 		if got := h.take(1); got != "+OK\r\n" {
-			t.Errorf("%s: SET after the log was opened again: %q", fsync, got)
+			t.Errorf("%s: SET after the log was reopened: %q", fsync, got)
 		}
 		again := h.reload(fsync)
 		again.load(h.data)
@@ -146,20 +146,22 @@ func TestAFailingDiskRefusesWritesOnly(t *testing.T) {
 	}
 }
 
-// A sync may fail though the disk has the records: whoever waits for them is answered once the log is open again, even if nobody writes any more.
-func TestWhatAFailedSyncHasKeptIsCommitted(t *testing.T) {
+// A sync may fail although the disk has the records. Their replies are sent once the log is
+// reopened, even without another write.
+func TestRecordsKeptByAFailedSyncAreCommitted(t *testing.T) {
 	h := dataHarness(t, settings.FsyncAlways)
 	h.expect(0, "SET a 1", "")
 	h.step(&LogFailed{Log: DataLog, Reason: "Input/output error"})
 	h.step(&LogReopened{Log: DataLog, Position: uint64(len(h.data))})
 	if got := h.take(0); got != "+OK\r\n" {
-		t.Errorf("when the log is open again, with the record: %q", got)
+		t.Errorf("after the log was reopened with the record: %q", got)
 	}
 	h.expect(0, "CLUSTER COUNTKEYSINSLOT 5", ":0\r\n")
 }
 
-// Who has waited for records that a failed disk never got waits for no others, when CONFIG SET has had the log begun anew and it is shorter.
-func TestNobodyWaitsForALogThatWasGivenUp(t *testing.T) {
+// A reply that waited for records lost by a failed disk is released when CONFIG SET restarts the
+// log, even if the new log is shorter.
+func TestRepliesDoNotWaitForAClosedLog(t *testing.T) {
 	h := dataHarness(t, settings.FsyncAlways)
 	h.open(1)
 	durable := len(h.data)
@@ -169,7 +171,7 @@ func TestNobodyWaitsForALogThatWasGivenUp(t *testing.T) {
 	h.step(&LogFailed{Log: DataLog, Reason: "Input/output error"})
 	h.expect(1, "CONFIG SET appendonly no", "+OK\r\n")
 	if got := h.take(0); got != strings.Repeat("+OK\r\n", 20) {
-		t.Errorf("when the log is given up: %q", got)
+		t.Errorf("after appendonly no: %q", got)
 	}
 	h.expect(1, "CONFIG SET appendonly yes", "+OK\r\n")
 	h.data = h.data[:durable]
@@ -178,23 +180,23 @@ func TestNobodyWaitsForALogThatWasGivenUp(t *testing.T) {
 	h.expect(0, "PING", "+PONG\r\n")
 }
 
-func TestASlowDiskHoldsWriters(t *testing.T) {
+func TestSlowDiskHoldsWriters(t *testing.T) {
 	options := dataOptions(settings.FsyncEverySecond)
 	options.Limits.Unpersisted = 4000
 	h := dataHarnessOf(t, options)
-	h.news = nil
+	h.logLines = nil
 	h.open(1)
 	value := strings.Repeat("v", 1000)
 	for i := range 4 {
 		h.expect(0, "SET a "+value, "+OK\r\n")
-		if i == 1 && (len(h.news) != 1 || !strings.Contains(h.news[0], "slow")) {
-			t.Errorf("a quarter of what may wait for the disk does, and the news are %q", h.news)
+		if i == 1 && (len(h.logLines) != 1 || !strings.Contains(h.logLines[0], "slow")) {
+			t.Errorf("the backlog is a quarter of its limit, but the log has %q", h.logLines)
 		}
 	}
 	h.expect(0, "SET a last", "")
 	h.expect(1, "STRLEN a", ":1000\r\n")
 	h.step(&Persisted{Log: DataLog, Position: uint64(len(h.data) - 3)})
-	h.expect(0, "GET a", "") // behind the write
+	h.expect(0, "GET a", "") // waits for the write
 	h.persistData()
 	if got := h.take(0); got != "+OK\r\n$4\r\nlast\r\n" {
 		t.Errorf("when the disk has caught up: %q", got)
@@ -209,8 +211,9 @@ func TestASlowDiskHoldsWriters(t *testing.T) {
 	}
 }
 
-// What others are told of a write waits for the disk as its reply does: invalidations, and messages, also to the clients of other nodes.
-func TestWhatIsPushedWaitsForTheDisk(t *testing.T) {
+// Invalidations and published messages wait for the disk like the write's reply, including messages
+// for other nodes.
+func TestPushesWaitForTheDisk(t *testing.T) {
 	g := newTestGroupOf(t, 3, func() Options { return dataOptions(settings.FsyncAlways) })
 	h := g.nodes[0]
 	h.persistData()

@@ -13,7 +13,8 @@ import (
 	"github.com/ember-cluster/ember/core/wire"
 )
 
-// aSlot returns a configuration of two shards in which slot 5 has an owner (0: none), and is on its way from there to another.
+// aSlot returns a configuration of two shards in which slot 5 has the given owner (0 for none) and
+// migration target.
 func aSlot(t *testing.T, version uint64, owner, target byte) *topology.State {
 	t.Helper()
 	var owned [3]slots.Set
@@ -42,8 +43,8 @@ func aSlot(t *testing.T, version uint64, owner, target byte) *topology.State {
 	return &copied
 }
 
-// Which keys of a slot are the truth follows from who had the slot since.
-func TestWhoseKeysAreTheTruth(t *testing.T) {
+// Whether a slot's keys are authoritative depends on who has owned the slot since.
+func TestAuthoritativeKeys(t *testing.T) {
 	type step struct{ owner, target byte }
 	const me, other = 1, 2
 	for _, test := range []struct {
@@ -69,17 +70,18 @@ func TestWhoseKeysAreTheTruth(t *testing.T) {
 			kept, _ := advanceOwnership(&tie, state, wire.NodeID{me})
 			truth = i == 0 || truth && kept.Contains(5)
 			if again, changed := advanceOwnership(&tie, aSlot(t, 2, other, 0), wire.NodeID{me}); changed || again != tie.Owned.Union(tie.Imported) {
-				t.Errorf("%s: an older configuration is followed", test.name)
+				t.Errorf("%s: an older configuration was applied", test.name)
 			}
 		}
 		if truth != test.truth {
-			t.Errorf("%s: the keys are the truth: %v, want %v", test.name, truth, test.truth)
+			t.Errorf("%s: authoritative = %v, want %v", test.name, truth, test.truth)
 		}
 	}
 }
 
-// Keys that have come by a mark are void once the slot is marked again, but not for a node that has crashed since and begins with a configuration from before.
-func TestKeysOfAnEarlierMarkAreVoid(t *testing.T) {
+// Imported keys are stale once the slot is opened again. A node that replays older configurations
+// after a crash must not purge the newer keys.
+func TestKeysOfAnEarlierImportAreStale(t *testing.T) {
 	const me, other = 1, 2
 	first := aSlot(t, 2, other, me)
 	source, _ := first.Shard(topology.ShardID{other})
@@ -94,23 +96,23 @@ func TestKeysOfAnEarlierMarkAreVoid(t *testing.T) {
 	var tie shard.Ownership
 	advanceOwnership(&tie, first, wire.NodeID{me})
 	if kept, changed := advanceOwnership(&tie, again, wire.NodeID{me}); kept.Contains(5) || !changed {
-		t.Errorf("keys of the earlier mark are the truth: %v; the log is told: %v", kept.Contains(5), changed)
+		t.Errorf("keys of the earlier import are authoritative: %v; the record changed: %v", kept.Contains(5), changed)
 	}
-	for _, state := range []*topology.State{first, closed, again} { // as a node hears them that has crashed
+	for _, state := range []*topology.State{first, closed, again} { // as replayed after a crash
 		if kept, _ := advanceOwnership(&tie, state, wire.NodeID{me}); !kept.Contains(5) {
-			t.Errorf("keys of this mark are void in version %d", state.Version)
+			t.Errorf("keys of the current import are stale in version %d", state.Version)
 		}
 	}
 }
 
-// A crash that costs the end of the data's log brings back keys of a slot that has gone to another node since. They are not served, and do not
-// come back with the slot.
-func TestALostTailBringsNoSlotBack(t *testing.T) {
+// A crash that loses the data log's tail brings back keys of a slot that has moved away. They are
+// not served, even if the slot returns.
+func TestLostTailRestoresNoSlot(t *testing.T) {
 	g := newTestGroupOf(t, 3, func() Options { return dataOptions(settings.FsyncEverySecond) })
 	key := slotKey(t, 5)
 	g.expect(0, "SET "+key+" old", replyOK)
 	durable := len(g.nodes[0].data)
-	g.slow = true // the slot goes before its last deletion is on the disk
+	g.slow = true // the slot moves before its last deletion is durable
 	g.expect(0, "DEL "+key, ":1\r\n")
 	g.expect(0, "CLUSTER DELSLOTS 5", replyOK)
 	g.expect(2, "CLUSTER ADDSLOTS 5", replyOK)
@@ -122,16 +124,17 @@ func TestALostTailBringsNoSlotBack(t *testing.T) {
 	}
 	again.expect(0, "CLUSTER COUNTKEYSINSLOT 5", "-"+command.ErrLoading.Error()+"\r\n")
 	g.slow = false
-	g.expect(2, "CLUSTER SETSLOT 5 NODE "+nodeName(0), "") // it waits for its target
+	g.expect(2, "CLUSTER SETSLOT 5 NODE "+nodeName(0), "") // waits for its target
 	again.load(data)
 	if g.settle(); g.nodes[2].take(0) != replyOK {
-		t.Error("the slot is not given back")
+		t.Error("the slot did not return")
 	}
 	again.expect(0, "GET "+key, "$-1\r\n")
 }
 
-// A node may hear at once that a slot's way to one node has ended and that another has begun: the keys stay where they are.
-func TestASlotThatIsSentElsewhereKeepsItsKeys(t *testing.T) {
+// A node may learn in one update that a slot's migration was aborted and another began. It keeps
+// the keys.
+func TestRetargetedSlotKeepsItsKeys(t *testing.T) {
 	g := newTestGroupOf(t, 3, func() Options { return dataOptions(settings.FsyncEverySecond) })
 	key := slotKey(t, 5)
 	g.expect(0, "SET "+key+" value", replyOK)
@@ -148,13 +151,13 @@ func TestASlotThatIsSentElsewhereKeepsItsKeys(t *testing.T) {
 	n.purgeStaleKeys(towards(1))
 	n.purgeStaleKeys(towards(2))
 	if n.space.Count(5) != 1 {
-		t.Error("the source has deleted the keys of a slot that goes to another node than before")
+		t.Error("the source deleted the keys of a slot whose target changed")
 	}
 }
 
-// A node may hear at once that it takes no more keys of a slot, whose source has them all again, and that nobody has the slot: its copies are void. If it gets the slot all
-// the same they are not.
-func TestKeysGivenBackAreNotTheTruth(t *testing.T) {
+// A target that has returned a slot's keys may learn in one update that the import ended and the
+// slot is unassigned. Its copies are then stale, unless it gets the slot after all.
+func TestReturnedKeysAreStale(t *testing.T) {
 	for _, test := range []struct{ returned, given, void bool }{{false, false, false}, {true, false, true}, {true, true, false}} {
 		g := newTestGroupOf(t, 3, func() Options { return dataOptions(settings.FsyncEverySecond) })
 		key, n := slotKey(t, 5), g.nodes[2].node
@@ -181,13 +184,14 @@ func TestKeysGivenBackAreNotTheTruth(t *testing.T) {
 		}
 		n.purgeStaleKeys(state)
 		if void := n.space.Count(5) == 0; void != test.void {
-			t.Errorf("%+v: the copies are void: %v", test, void)
+			t.Errorf("%+v: the copies are stale: %v", test, void)
 		}
 	}
 }
 
-// A primary starts again, and hears that one of its slots has gone, before it can tell its replica anything. The replica deletes the keys all the same, and needs no copy of all data.
-func TestReplicasDeleteWhatARestartHearsOf(t *testing.T) {
+// A restarted primary learns that it lost a slot before it can replicate. The replica must still
+// delete the keys, without a full sync.
+func TestRestartedPrimaryReplicatesItsPurge(t *testing.T) {
 	g := newUnreplicatedGroupOf(t, 5, func() Options {
 		options := dataOptions(settings.FsyncEverySecond)
 		options.System = 7
@@ -198,7 +202,7 @@ func TestReplicasDeleteWhatARestartHearsOf(t *testing.T) {
 	g.expect(0, "SET "+slotKey(t, 5)+" 1", replyOK)
 	g.advance(300 * time.Millisecond)
 	g.fail(1)
-	g.mute[0] = true // so that another one leads those who decide, and knows of the decision first
+	g.mute[0] = true // so that another node leads raft and sees the change first
 	g.pass(5)
 	g.unmute(0)
 	g.pass(5)
@@ -213,12 +217,13 @@ func TestReplicasDeleteWhatARestartHearsOf(t *testing.T) {
 	g.pass(1)
 	g.expectSameData()
 	if got := g.nodes[1].node.Replication().String(); !strings.Contains(got, "full sync 0 page 0") {
-		t.Errorf("the replica has got a copy of all data:\n%s", got)
+		t.Errorf("the replica needed a full sync:\n%s", got)
 	}
 }
 
-// The log begins anew while a script is suspended. It says whose the slots are behind the script, or one that has come since the old log would lose its keys at the next start.
-func TestALogThatIsTakenUpUnderAScriptKnowsItsSlots(t *testing.T) {
+// The data log is opened while a script is suspended. The ownership record must follow the script,
+// or a restart would purge a slot that arrived since the old log.
+func TestLogOpenedDuringAScriptRecordsOwnership(t *testing.T) {
 	g := newTestGroupOf(t, 3, func() Options { return dataOptions(settings.FsyncEverySecond) })
 	h, key := g.nodes[1], slotKey(t, 5)
 	g.expect(1, "CONFIG SET appendonly no", replyOK)
@@ -229,7 +234,7 @@ func TestALogThatIsTakenUpUnderAScriptKnowsItsSlots(t *testing.T) {
 		t.Fatal("the script is not suspended")
 	}
 	h.step(&LogReopened{Log: DataLog, Position: uint64(len(h.data))})
-	h.endRound()
+	h.endRewrite()
 	g.crash(1, 0)
 	g.awaitReply(1, "INCR "+key, ":2")
 }

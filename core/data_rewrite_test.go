@@ -8,8 +8,8 @@ import (
 	"github.com/ember-cluster/ember/core/settings"
 )
 
-// loadBehind hands a node the records of its data that are left when those before a position are released.
-func (h *harness) loadBehind(data []string, released uint64) {
+// loadFrom delivers the data log records that remain after those before a position are released.
+func (h *harness) loadFrom(data []string, released uint64) {
 	h.t.Helper()
 	for i, record := range data[max(released, 1)-1:] {
 		h.step(&DataRecords{First: max(released, 1) + uint64(i), Records: [][]byte{[]byte(record)}})
@@ -18,8 +18,8 @@ func (h *harness) loadBehind(data []string, released uint64) {
 	h.step(&DataRecords{End: true, Last: uint64(len(data))})
 }
 
-// endRound lets the node do what is due until its disk has a whole round.
-func (h *harness) endRound() {
+// endRewrite runs the node until a rewrite is durable.
+func (h *harness) endRewrite() {
 	h.t.Helper()
 	for range 10_000 {
 		if h.node.rewrite.machine.Running() {
@@ -30,11 +30,11 @@ func (h *harness) endRound() {
 		}
 		return
 	}
-	h.t.Fatal("the round does not end")
+	h.t.Fatal("the rewrite does not end")
 }
 
-// The log is written anew when it has grown, and what was before is not needed to bring the keys back.
-func TestTheLogIsWrittenAnew(t *testing.T) {
+// The log is rewritten when it has grown, and a restart then needs none of the earlier records.
+func TestLogIsRewritten(t *testing.T) {
 	h := dataHarness(t, settings.FsyncEverySecond)
 	h.expect(0, "CONFIG SET auto-aof-rewrite-min-size 100kb", "+OK\r\n")
 	written := 0
@@ -42,29 +42,30 @@ func TestTheLogIsWrittenAnew(t *testing.T) {
 		value := strings.Repeat("v", 100+i%7)
 		h.expect(0, fmt.Sprintf("SET key%d %s", i%500, value), "+OK\r\n")
 		if written += len(value); written > 200<<10 {
-			t.Fatal("the log has 200 KiB of values, and no round begins")
+			t.Fatal("the log has 200 KiB of values, but no rewrite began")
 		}
 	}
 	h.expect(0, "RENAME key1 {key1}2", "+OK\r\n")
 	h.expect(0, "PEXPIREAT key2 1767225700000", ":1\r\n")
-	h.endRound()
+	h.endRewrite()
 	if h.dataReleased < 500 || h.dataReleased > uint64(len(h.data)) {
 		t.Fatalf("of %d records those before %d are released", len(h.data), h.dataReleased)
 	}
 	h.expect(0, "RPUSH list a b", ":2\r\n")
 	again := h.reload(settings.FsyncEverySecond)
-	again.loadBehind(h.data, h.dataReleased)
+	again.loadFrom(h.data, h.dataReleased)
 	if got, want := again.node.Space().Digest(), h.node.Space().Digest(); got != want {
 		t.Errorf("the data have digest %x after the restart, %x before", got, want)
 	}
 	again.expect(0, "PEXPIRETIME key2", ":1767225700000\r\n")
 	if again.dataReleased != h.dataReleased {
-		t.Errorf("the next start releases what is before %d, want %d", again.dataReleased, h.dataReleased)
+		t.Errorf("the next start releases the records before %d, want %d", again.dataReleased, h.dataReleased)
 	}
 }
 
-// With appendonly no nothing is written. When it is yes again, the log has a gap: what was before counts until a round has ended.
-func TestTheLogIsTakenUpAgain(t *testing.T) {
+// Turning appendonly off and on leaves a gap in the log. A restart loads the data from before the
+// gap until a rewrite has ended.
+func TestLogIsTurnedOnAgain(t *testing.T) {
 	h := dataHarness(t, settings.FsyncEverySecond)
 	h.expect(0, "SET a old", "+OK\r\n")
 	h.expect(0, "CONFIG SET appendonly no", "+OK\r\n")
@@ -72,13 +73,13 @@ func TestTheLogIsTakenUpAgain(t *testing.T) {
 	h.expect(0, "CONFIG SET appendonly yes", "+OK\r\n")
 	before := len(h.data)
 	h.step(&LogReopened{Log: DataLog, Position: uint64(before)})
-	h.endRound()
+	h.endRewrite()
 	h.expect(0, "SET b 1", "+OK\r\n")
 	for last, want := range map[int]string{before: "old", before + 1: "old", len(h.data): "new"} {
 		again := h.reload(settings.FsyncEverySecond)
 		again.load(h.data[:last:last])
 		again.expect(0, "GET a", fmt.Sprintf("$3\r\n%s\r\n", want))
-		again.expect(0, "SET c 1", "+OK\r\n") // which belongs to what was found, at the next start too
+		again.expect(0, "SET c 1", "+OK\r\n") // extends the loaded data, also at the next start
 		third := again.reload(settings.FsyncEverySecond)
 		third.load(again.data)
 		third.expect(0, "GET a", fmt.Sprintf("$3\r\n%s\r\n", want))
@@ -86,8 +87,9 @@ func TestTheLogIsTakenUpAgain(t *testing.T) {
 	}
 }
 
-// Under appendfsync no the disk may lose what it has taken already. The node has all data, and writes them anew.
-func TestALogThatLostRecordsIsWrittenAnew(t *testing.T) {
+// Under appendfsync no the disk may lose records that it had accepted. The node still has the data,
+// and rewrites the log.
+func TestLogThatLostRecordsIsRewritten(t *testing.T) {
 	h := dataHarness(t, settings.FsyncNever)
 	h.expect(0, "SET a 1", "+OK\r\n")
 	h.expect(0, "SET b 2", "+OK\r\n")
@@ -95,14 +97,15 @@ func TestALogThatLostRecordsIsWrittenAnew(t *testing.T) {
 	h.step(&LogFailed{Log: DataLog, Reason: "Input/output error"})
 	h.data = h.data[:1]
 	h.step(&LogReopened{Log: DataLog, Position: 1})
-	h.endRound()
+	h.endRewrite()
 	again := h.reload(settings.FsyncNever)
 	again.load(h.data)
 	again.expect(0, "GET b", "$1\r\n2\r\n")
 }
 
-// A log that goes on behind an earlier record than it had come to keeps nobody waiting for the later ones: its new round has all that they held.
-func TestNobodyWaitsForLostRecords(t *testing.T) {
+// When a log is reopened at an earlier position, replies stop waiting for the lost positions,
+// because the rewrite covers them.
+func TestRepliesDoNotWaitForLostRecords(t *testing.T) {
 	for _, fsync := range []string{settings.FsyncAlways, settings.FsyncNever} {
 		h := dataHarness(t, fsync)
 		h.open(1)
@@ -123,11 +126,11 @@ func TestNobodyWaitsForLostRecords(t *testing.T) {
 		h.take(0)
 		h.data = h.data[:early]
 		h.step(&LogReopened{Log: DataLog, Position: uint64(early)})
-		h.endRound()
+		h.endRewrite()
 		h.expect(0, "GET a", "$1\r\n1\r\n")
 		h.expect(0, "WAITAOF 1 0 0", "*2\r\n:1\r\n:0\r\n")
 		if got := h.take(1); fsync == settings.FsyncNever && got != "*2\r\n:1\r\n:0\r\n" {
-			t.Errorf("who has waited for a record that is lost is told %q", got)
+			t.Errorf("the client that waited for a lost record got %q", got)
 		}
 	}
 }

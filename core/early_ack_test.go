@@ -59,7 +59,7 @@ func TestMigrationWaitsForReplicasUnderAsync(t *testing.T) {
 		},
 	} {
 		t.Run(name, func(t *testing.T) {
-			g := newVacancyGroup(t, settings.FsyncAlways, source)
+			g := newPurgeGroup(t, settings.FsyncAlways, source)
 			g.must(replica, "CLUSTER REPLICATE "+nodeName(0), replyOK)
 			g.awaitInSync(2)
 			g.must(0, "CONFIG SET replication-ack async", replyOK)
@@ -85,13 +85,13 @@ func TestMigrationWaitsUntilItsTailIsSynced(t *testing.T) {
 	g.pass(1)
 	g.prompt, g.slow = false, true
 	h := g.nodes[target]
-	h.hurried = false
+	h.syncRequested = false
 	g.must(0, migrateA+nodeName(target), replyOK)
-	g.waitFor("the target syncs the pages", func() bool { return h.hurried })
+	g.waitFor("the target syncs the pages", func() bool { return h.syncRequested })
 	pages := len(h.data)
 	g.must(0, "SET a 2", replyOK)
 	g.nodes[0].persistData()
-	h.hurried = false
+	h.syncRequested = false
 	h.step(&Persisted{Log: DataLog, Position: uint64(pages)})
 	if g.pass(1); h.node.slots.owned.Contains(slotOfA) {
 		t.Fatal("the slot has moved, and the target's disk lacks the last write")
@@ -111,7 +111,7 @@ func TestResetRefusesWrites(t *testing.T) {
 		"the same MULTI": func(h *harness) { h.send(1, "MULTI\r\nCLUSTER RESET\r\nSET a 1\r\nEXEC\r\n") },
 	} {
 		t.Run(name, func(t *testing.T) {
-			g := newVacancyGroup(t, settings.FsyncEverySecond, leaver)
+			g := newPurgeGroup(t, settings.FsyncEverySecond, leaver)
 			g.must(leaver, "DEL a", ":1\r\n")
 			h := g.nodes[leaver]
 			h.open(1)
@@ -136,7 +136,8 @@ func TestReplicaThatLeavesDropsItsKeys(t *testing.T) {
 		"reset":      {func(g *testGroup) { g.ask(replica, 5, "CLUSTER RESET") }, ":0\r\n"},
 		"hard reset": {func(g *testGroup) { g.ask(replica, 5, "CLUSTER RESET HARD") }, ":0\r\n"},
 		"forgotten":  {func(g *testGroup) { g.ask(1, 5, "CLUSTER FORGET "+nodeName(replica)) }, ":0\r\n"},
-		// It has not compared its log with its primary's, so it may have the only copy of some keys.
+		// It has not compared its log with its primary's, so it may have the only copy of some
+		// keys.
 		"forgotten while down": {func(g *testGroup) {
 			g.mute[replica] = true
 			g.ask(1, 5, "CLUSTER FORGET "+nodeName(replica))

@@ -8,7 +8,7 @@ import (
 	"github.com/ember-cluster/ember/core/settings"
 )
 
-// TestEventsWaitForTheLog has a subscriber hear of a change no earlier than the client that has made it.
+// A subscriber learns of a change no earlier than the client that made it.
 func TestEventsWaitForTheLog(t *testing.T) {
 	options := testOptions()
 	options.DataLog = true
@@ -32,12 +32,12 @@ func TestEventsWaitForTheLog(t *testing.T) {
 	}
 	h.step(&Persisted{Log: DataLog, Position: uint64(len(h.data))})
 	if writer, listener := h.take(0), h.take(1); writer != "+OK\r\n" || !strings.HasSuffix(listener, "__keyspace@0__:k\r\n$3\r\nset\r\n") {
-		t.Errorf("once it is: %q, %q", writer, listener)
+		t.Errorf("once it is durable: %q, %q", writer, listener)
 	}
 }
 
-// TestReplicasTellNoEvents has clients listen at both members of a shard: only its primary says what happens to keys.
-func TestReplicasTellNoEvents(t *testing.T) {
+// Only the primary publishes keyspace events.
+func TestReplicasPublishNoEvents(t *testing.T) {
 	g := newReplicatedGroup(t, testOptions)
 	const listener = 9
 	for _, node := range g.nodes[:2] {
@@ -51,10 +51,10 @@ func TestReplicasTellNoEvents(t *testing.T) {
 	got := g.nodes[0].take(listener)
 	for _, message := range strings.Split(want, "|") {
 		if !strings.Contains(got, message) {
-			t.Errorf("the primary has not told %q but %q", message, got)
+			t.Errorf("the primary did not publish %q, but %q", message, got)
 		}
 	}
 	if got := g.nodes[1].take(listener); got != "" {
-		t.Errorf("the replica has told %q", got)
+		t.Errorf("the replica published %q", got)
 	}
 }

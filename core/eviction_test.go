@@ -10,7 +10,7 @@ import (
 	"pgregory.net/rapid"
 )
 
-// effectLog is what a log would hold, and how many of its effects were the node's own.
+// effectLog records mutations as a log would, and counts those that no command made.
 type effectLog struct {
 	bytes []byte
 	own   int
@@ -27,7 +27,7 @@ func (l *effectLog) Applied(client ClientID, ordinal uint64, effect *keyspace.Mu
 	}
 }
 
-// follow is what a replica makes of the log.
+// follow applies the mutations as a replica would.
 func (l *effectLog) follow(t *testing.T) *keyspace.Space {
 	t.Helper()
 	space := keyspace.New(99)
@@ -55,22 +55,22 @@ func boundedHarness(t *testing.T, policy string, more int64) (*harness, *effectL
 
 const outOfMemory = "-OOM command not allowed when used memory > 'maxmemory'.\r\n"
 
-func TestKeysMakeRoom(t *testing.T) {
+func TestKeysAreEvicted(t *testing.T) {
 	for _, policy := range []string{"allkeys-lru", "allkeys-lfu", "allkeys-random", "volatile-lru", "volatile-lfu", "volatile-random", "volatile-ttl"} {
 		h, log := boundedHarness(t, policy, 40_000)
 		const keys = 1000
 		for i := range keys {
 			h.expect(0, fmt.Sprintf("SET key%d %s PX %d", i, strings.Repeat("v", 100), 100_000+i), "+OK\r\n")
 			if used := h.node.memory.used(); used > h.node.settings.MaxMemory+1000 {
-				t.Fatalf("%s: %d bytes are in use, the bound is %d", policy, used, h.node.settings.MaxMemory)
+				t.Fatalf("%s: %d bytes are in use, the limit is %d", policy, used, h.node.settings.MaxMemory)
 			}
 		}
 		left, evicted := h.node.Space().Len(), h.node.Counters().EvictedKeys
 		if left+int(evicted) != keys || evicted < 100 || log.own != int(evicted) {
-			t.Errorf("%s: %d keys are left, %d were evicted, %d effects tell of it", policy, left, evicted, log.own)
+			t.Errorf("%s: %d keys are left, %d were evicted, %d deletions were logged", policy, left, evicted, log.own)
 		}
 		if copied := log.follow(t); copied.Digest() != h.node.Space().Digest() {
-			t.Errorf("%s: who follows the log has other data", policy)
+			t.Errorf("%s: replaying the log gives other data", policy)
 		}
 		info := h.do(0, "INFO stats") // it makes room for the last SET
 		if !strings.Contains(info, fmt.Sprintf("\r\nevicted_keys:%d\r\n", h.node.Counters().EvictedKeys)) {
@@ -79,7 +79,7 @@ func TestKeysMakeRoom(t *testing.T) {
 	}
 }
 
-func TestWritesAreRefusedIfNothingMakesRoom(t *testing.T) {
+func TestWritesAreRefusedIfNothingIsEvictable(t *testing.T) {
 	for _, policy := range []string{"noeviction", "volatile-lru", "volatile-ttl", "volatile-random"} {
 		h, _ := boundedHarness(t, policy, 1<<20)
 		h.expect(0, "SET key value", "+OK\r\n")
@@ -107,15 +107,15 @@ func TestWritesAreRefusedIfNothingMakesRoom(t *testing.T) {
 	}
 }
 
-// Keys whose time has passed make room before any other does, and before anything is refused.
-func TestDeadKeysMakeRoomFirst(t *testing.T) {
+// Expired keys are removed before any key is evicted or any command refused.
+func TestExpiredKeysAreRemovedBeforeEviction(t *testing.T) {
 	for _, policy := range []string{"noeviction", "allkeys-lru", "allkeys-random", "volatile-ttl"} {
 		h, _ := boundedHarness(t, policy, 100_000)
 		const keys = 5000
-		for i := range keys { // what lives at any time fits in easily
+		for i := range keys { // the live keys always fit
 			h.expect(0, fmt.Sprintf("SET key%d %s PX 10", i, strings.Repeat("v", 100)), "+OK\r\n")
 			if i%10 == 0 {
-				h.clock.Wall++ // and no round of active expiry comes
+				h.clock.Wall++ // without a cycle of active expiry
 			}
 		}
 		if c := h.node.Counters(); c.EvictedKeys > 0 || c.ExpiredKeys < keys*3/4 {
@@ -124,7 +124,7 @@ func TestDeadKeysMakeRoomFirst(t *testing.T) {
 	}
 }
 
-// A bound that is lowered by much is reached in pieces, and nobody has to ask for it.
+// After maxmemory is lowered a lot, the node evicts over several steps, without further commands.
 func TestEvictionIsBounded(t *testing.T) {
 	h, _ := boundedHarness(t, "allkeys-lru", 1<<30)
 	const keys = 2000
@@ -145,8 +145,8 @@ func TestEvictionIsBounded(t *testing.T) {
 	}
 }
 
-// Who tracks keys learns of those that make room, the one for whose command they do among them.
-func TestTrackedKeysThatMakeRoom(t *testing.T) {
+// Tracking clients are notified of evictions, including the client whose command caused them.
+func TestEvictionInvalidatesTrackedKeys(t *testing.T) {
 	h, _ := boundedHarness(t, "allkeys-random", 1<<20)
 	h.do(0, "HELLO 3")
 	h.expect(0, "CLIENT TRACKING ON NOLOOP", "+OK\r\n")
@@ -156,7 +156,7 @@ func TestTrackedKeysThatMakeRoom(t *testing.T) {
 	h.expect(0, "GET key", "_\r\n")
 }
 
-func TestObjectTellsOfUse(t *testing.T) {
+func TestObjectReportsUsage(t *testing.T) {
 	h := openHarness(t, testOptions())
 	h.expect(0, "SET {t}key value", "+OK\r\n")
 	h.clock.Wall += 7000
@@ -172,7 +172,7 @@ func TestObjectTellsOfUse(t *testing.T) {
 	h.expect(0, "CLIENT NO-TOUCH OFF", "+OK\r\n")
 	h.clock.Wall += 5000
 	h.expect(0, "RENAME {t}key {t}other", "+OK\r\n")
-	h.expect(0, "OBJECT IDLETIME {t}other", ":0\r\n") // that is a use of it, too
+	h.expect(0, "OBJECT IDLETIME {t}other", ":0\r\n") // this counts as an access too
 	h.clock.Wall += 5000
 	h.expect(0, "SET {t}other value NX", "$-1\r\n")
 	h.expect(0, "OBJECT IDLETIME {t}other", ":0\r\n")
@@ -186,7 +186,7 @@ func TestObjectTellsOfUse(t *testing.T) {
 	h.expect(0, "OBJECT FREQ {t}key", ":6\r\n")
 	h.expect(0, "RENAME {t}key {t}renamed", "+OK\r\n")
 	if got := h.do(0, "OBJECT FREQ {t}renamed"); got != ":6\r\n" && got != ":7\r\n" {
-		t.Errorf("a new name, another frequency: %q", got)
+		t.Errorf("the frequency changed with the name: %q", got)
 	}
 	h.expect(0, "SET {t}key value", "+OK\r\n")
 	if got := h.do(0, "OBJECT IDLETIME {t}key"); !strings.HasPrefix(got, "-ERR An LFU maxmemory policy is selected") {
@@ -194,8 +194,9 @@ func TestObjectTellsOfUse(t *testing.T) {
 	}
 }
 
-// What a node answers and evicts is a function of what it was told. A model that follows its effects gives the same answers.
-func TestEvictingNodesAgreeWithAMap(t *testing.T) {
+// Replies and evictions are a function of the input. A model that applies the node's mutations
+// gives the same replies.
+func TestEvictionMatchesAModel(t *testing.T) {
 	rapid.Check(t, func(rt *rapid.T) {
 		policy := rapid.SampledFrom([]string{"noeviction", "allkeys-lru", "allkeys-lfu", "allkeys-random", "volatile-lru", "volatile-ttl"}).Draw(rt, "policy")
 		more := rapid.Int64Range(0, 4000).Draw(rt, "room")
@@ -230,16 +231,16 @@ func TestEvictingNodesAgreeWithAMap(t *testing.T) {
 				rt.Fatalf("%s: %q, want %q", words, got, want)
 			}
 			if got == outOfMemory && strings.HasPrefix(policy, "allkeys") && len(model) > 0 {
-				rt.Fatalf("%s: refused, with %d keys that could make room", words, len(model))
+				rt.Fatalf("%s: refused although %d keys could be evicted", words, len(model))
 			}
 		}
 		if string(firstLog.bytes) != string(secondLog.bytes) {
-			rt.Fatal("the same commands had other effects")
+			rt.Fatal("the same commands caused different mutations")
 		}
 	})
 }
 
-// follow applies effects to a model.
+// follow applies mutations to a model.
 func follow(t *rapid.T, model map[string]string, log []byte) {
 	for len(log) > 0 {
 		effect, size, err := keyspace.DecodeMutation(log)
@@ -255,8 +256,8 @@ func follow(t *rapid.T, model map[string]string, log []byte) {
 	}
 }
 
-// What a driver can have bounds the node also where maxmemory does not, or names more.
-func TestMemoryLimitBounds(t *testing.T) {
+// Options.MemoryLimit applies if maxmemory is 0 or larger.
+func TestMemoryLimitCapsMaxMemory(t *testing.T) {
 	options := testOptions()
 	options.MemoryLimit = 100_000
 	purges := 0
@@ -273,23 +274,23 @@ func TestMemoryLimitBounds(t *testing.T) {
 	}
 	most := fill()
 	if used := h.node.memory.used(); most < 300 || used < 90_000 || used > 110_000 {
-		t.Errorf("%d keys fit in, %d bytes", most, used)
+		t.Errorf("%d keys fit, %d bytes", most, used)
 	}
 	h.expect(0, "CONFIG SET maxmemory 1gb", "+OK\r\n")
 	if got := fill(); got != most {
-		t.Errorf("%d keys fit in with a maxmemory of more, %d without", got, most)
+		t.Errorf("%d keys fit with a larger maxmemory, %d without", got, most)
 	}
 	h.expect(0, "CONFIG SET maxmemory 50000", "+OK\r\n")
 	if got := fill(); got >= most*3/4 {
-		t.Errorf("%d keys fit in with a maxmemory of half as much, %d without", got, most)
+		t.Errorf("%d keys fit with half the maxmemory, %d without", got, most)
 	}
 	if h.expect(0, "MEMORY PURGE", "+OK\r\n"); purges != 1 {
-		t.Errorf("the driver was asked %d times to give memory back", purges)
+		t.Errorf("the driver was asked %d times to purge memory", purges)
 	}
 }
 
-// Who sets a bound that an empty node is above wants writes refused, and gets that.
-func TestNothingFitsUnderATinyBound(t *testing.T) {
+// A limit below the size of an empty node refuses every write.
+func TestTinyLimitRefusesAllWrites(t *testing.T) {
 	h := openHarness(t, testOptions())
 	h.expect(0, "CONFIG SET maxmemory 1", "+OK\r\n")
 	h.expect(0, "SET key value", outOfMemory)

@@ -8,8 +8,9 @@ import (
 	"github.com/ember-cluster/ember/core/settings"
 )
 
-// What a client was told has ended does not come back at a node whose wall clock is behind, though a pause has kept it from being removed.
-func TestEndedKeysStayAwayFromTheNextOwner(t *testing.T) {
+// A key that a client saw as expired during a pause does not reappear on a node with a slower wall
+// clock.
+func TestExpiredKeysStayExpiredOnTheNextOwner(t *testing.T) {
 	const keys = 3 * maxExpiryBatch
 	for name, hide := range map[string]func(*testGroup){
 		"in a pause": func(g *testGroup) { g.expect(0, "CLIENT PAUSE 60000 WRITE", replyOK) },
@@ -43,7 +44,7 @@ func TestEndedKeysStayAwayFromTheNextOwner(t *testing.T) {
 
 const diskFull = "No space left on device"
 
-func TestEndedKeysStayAwayFromTheNextPrimary(t *testing.T) {
+func TestExpiredKeysStayExpiredOnTheNextPrimary(t *testing.T) {
 	for name, test := range map[string]struct {
 		hide func(*testGroup)
 		read string
@@ -65,7 +66,7 @@ func TestEndedKeysStayAwayFromTheNextPrimary(t *testing.T) {
 				g.advance(time.Millisecond)
 			}
 			if got := g.nodes[0].take(0); got != "$-1\r\n" {
-				t.Fatalf("the primary shows %q", got)
+				t.Fatalf("the primary returned %q", got)
 			}
 			g.mute[0] = true
 			g.awaitReply(1, "INCR {b}n", ":1")
@@ -74,8 +75,9 @@ func TestEndedKeysStayAwayFromTheNextPrimary(t *testing.T) {
 	}
 }
 
-// A primary that cannot tell its replicas of the end of a key tells no client either, and lets none wait for the disk.
-func TestEndedKeysAreRefusedWhileNothingIsCommitted(t *testing.T) {
+// A primary that cannot replicate a key's expiry does not reveal it, and refuses the read instead
+// of waiting for the disk.
+func TestExpiredKeysAreRefusedWhileCommitsStall(t *testing.T) {
 	for name, test := range map[string]struct {
 		fsync  string
 		failed []LogID

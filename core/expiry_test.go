@@ -7,7 +7,7 @@ import (
 	"time"
 )
 
-func TestKeysExpireWithoutBeingAskedFor(t *testing.T) {
+func TestActiveExpiry(t *testing.T) {
 	h := openHarness(t, testOptions())
 	const keys = 3*expiryBatch + 1
 	for i := range keys {
@@ -26,18 +26,19 @@ func TestKeysExpireWithoutBeingAskedFor(t *testing.T) {
 		h.step(&DeadlineReached{})
 	}
 	if steps < keys/expiryBatch {
-		t.Errorf("%d keys went in %d steps: a step is not bounded", keys, steps)
+		t.Errorf("%d keys expired in %d steps: the work per step is not bounded", keys, steps)
 	}
 	if got := h.node.Counters().ExpiredKeys; got != keys {
 		t.Errorf("counted %d", got)
 	}
 	if h.node.expiry.next != Never {
-		t.Error("waits for an expiry that will not come")
+		t.Error("an expiry is scheduled although no key has a TTL")
 	}
 }
 
-// However many keys of a short life come, few are there that are dead, whether they come one by one or in large batches.
-func TestDeadKeysDoNotPileUp(t *testing.T) {
+// Few expired keys are stored at any time, however fast keys with short TTLs arrive, singly or in
+// large batches.
+func TestExpiredKeysDoNotPileUp(t *testing.T) {
 	for _, batch := range []int{1, 200, 4000} {
 		h := openHarness(t, testOptions())
 		const lifetime, perMillisecond, keys = 20, 200, 80_000
@@ -53,15 +54,15 @@ func TestDeadKeysDoNotPileUp(t *testing.T) {
 			h.node.Step(h.clock, &ClientBatch{Inputs: []ClientInput{{Client: 0, Bytes: []byte(input.String())}}})
 			most = max(most, h.node.Space().Len())
 		}
-		// Until the first round has shown how many come, it is as if nothing were due: 100 ms, and some more to catch up.
+		// The first cycle comes after 100 ms, and then needs some time to catch up.
 		if dead := h.node.Space().Len() - lifetime*perMillisecond; dead > lifetime*perMillisecond/10+2*batch || most > 30_000 {
-			t.Errorf("batches of %d: %d dead keys at the end, up to %d keys in all", batch, dead, most)
+			t.Errorf("batches of %d: %d expired keys at the end, up to %d keys in all", batch, dead, most)
 		}
 	}
 }
 
-// Keys that were prolonged do not keep those behind them waiting: a round that looked at nothing else is followed by another soon.
-func TestProlongedKeysAreNoLastRound(t *testing.T) {
+// A cycle that found only keys with extended TTLs is soon followed by another.
+func TestExtendedTTLsDoNotDelayExpiry(t *testing.T) {
 	h := openHarness(t, testOptions())
 	for i := range 3 * expiryBatch {
 		h.do(0, fmt.Sprintf("SET key%d v PX 1000", i))
@@ -83,8 +84,8 @@ func TestProlongedKeysAreNoLastRound(t *testing.T) {
 	}
 }
 
-// A key that ends before all those that were there does not wait for them.
-func TestAKeyOfShortLifeGoesBeforeOneOfLongLife(t *testing.T) {
+// A key that expires before all existing ones does not wait for them.
+func TestShortTTLReschedulesExpiry(t *testing.T) {
 	h := openHarness(t, testOptions())
 	h.expect(0, "SET long v EX 3000", "+OK\r\n")
 	h.expect(0, "SET short v PX 1000", "+OK\r\n")
@@ -100,7 +101,7 @@ func TestAKeyOfShortLifeGoesBeforeOneOfLongLife(t *testing.T) {
 	}
 }
 
-func TestAnExpiredKeyIsGoneAtOnceForItsReader(t *testing.T) {
+func TestExpiredKeyIsInvisibleAtOnce(t *testing.T) {
 	h := openHarness(t, testOptions())
 	h.expect(0, "SET k v PX 1000", "+OK\r\n")
 	h.clock.Wall += 1001
@@ -110,8 +111,9 @@ func TestAnExpiredKeyIsGoneAtOnceForItsReader(t *testing.T) {
 	}
 }
 
-// A key whose time has passed in a pause is gone for good, though the node removes it later: a wall clock that is set back does not show it again.
-func TestAClockThatIsSetBackRevivesNoKey(t *testing.T) {
+// A key that expired during a pause stays expired until it is deleted, even if the wall clock goes
+// back.
+func TestClockGoingBackRevivesNoKey(t *testing.T) {
 	h := openHarness(t, testOptions())
 	h.expect(0, "SET k v PX 1000", replyOK)
 	h.expect(0, "CLIENT PAUSE 10000 WRITE", replyOK)
@@ -126,6 +128,6 @@ func TestAClockThatIsSetBackRevivesNoKey(t *testing.T) {
 		h.step(&DeadlineReached{})
 	}
 	if got := h.node.Wall(); got != h.clock.Wall {
-		t.Errorf("the node goes by %d when nothing is left to remove, and the clock shows %d", got, h.clock.Wall)
+		t.Errorf("the node's wall time is %d with nothing left to delete, but the clock shows %d", got, h.clock.Wall)
 	}
 }

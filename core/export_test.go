@@ -23,14 +23,14 @@ func (h *harness) askForFile(client ClientID) {
 	h.send(client, "SYNC\r\n")
 }
 
-// takeFile returns the keys of the file that a client was sent.
+// takeFile returns the keys in the RDB file that a client received.
 func (h *harness) takeFile(client ClientID) *keyspace.Space {
 	h.t.Helper()
 	header, file, _ := strings.Cut(h.take(client), "\r\n")
 	mark, ok := strings.CutPrefix(header, "$EOF:")
 	file, whole := strings.CutSuffix(file, mark)
 	if !ok || len(mark) != 40 || !whole || !h.closed[client] {
-		h.t.Fatalf("%q is not the beginning of a whole file of %d bytes, closed %t", header, len(file), h.closed[client])
+		h.t.Fatalf("%q is not the start of a complete file of %d bytes, closed %t", header, len(file), h.closed[client])
 	}
 	space := keyspace.New(1)
 	r := rdb.NewFileReader(strings.NewReader(file), int64(len(file)))
@@ -45,9 +45,9 @@ func (h *harness) takeFile(client ClientID) *keyspace.Space {
 	return space
 }
 
-// TestAClientIsSentAllKeysOfOneMoment has others write meanwhile. Who would change a large value waits until the file has it, though its reader has
-// stopped; others do not.
-func TestAClientIsSentAllKeysOfOneMoment(t *testing.T) {
+// Other clients write during the export. Only one that would change a large value waits, and only
+// until the file has that value, even if the reader has stalled.
+func TestExportIsASnapshot(t *testing.T) {
 	h := dataHarness(t, settings.FsyncEverySecond)
 	h.open(1)
 	members := &strings.Builder{}
@@ -66,7 +66,7 @@ func TestAClientIsSentAllKeysOfOneMoment(t *testing.T) {
 	h.open(4)
 	h.send(3, "MULTI\r\nZREMRANGEBYRANK large 0 0\r\nSET {large}x new\r\nEXEC\r\n")
 	if got := h.take(3); got != "+OK\r\n+QUEUED\r\n+QUEUED\r\n" {
-		t.Errorf("who changes a large value does not wait: %q", got)
+		t.Errorf("the write to a large value did not wait: %q", got)
 	}
 	h.expect(4, "ZCARD large", ":4000\r\n")
 	for i := range 50 {
@@ -75,40 +75,40 @@ func TestAClientIsSentAllKeysOfOneMoment(t *testing.T) {
 	h.expect(1, "SET another key", "+OK\r\n")
 	for h.node.exports.urgent() {
 		if due := h.node.NextDeadline(); due > h.clock.Now {
-			t.Fatalf("somebody waits, and the node wants to go on in %v", due-h.clock.Now)
+			t.Fatalf("a client waits, but the next deadline is in %v", due-h.clock.Now)
 		}
 		h.step(&DeadlineReached{})
 	}
 	if got := h.take(3); got != "*2\r\n:1\r\n+OK\r\n" {
-		t.Errorf("who has changed a large value is told %q", got)
+		t.Errorf("the write to a large value returned %q", got)
 	}
 	h.drainAll()
 	if got := h.takeFile(2); got.Digest() != want {
-		t.Errorf("the file has %d keys, and others than there were", got.Len())
+		t.Errorf("the file has %d keys, which differ from the snapshot", got.Len())
 	}
 	h.expect(1, "ZADD other 1 more", ":1\r\n")
 }
 
-// FLUSHALL ends the sending, and so does the end of the client.
-func TestNoFileOutlivesAFlush(t *testing.T) {
+// FLUSHALL ends an export, and so does a disconnect.
+func TestFlushEndsAnExport(t *testing.T) {
 	h := dataHarness(t, settings.FsyncEverySecond)
 	h.open(1)
 	h.expect(1, "SET key "+strings.Repeat("value", 100_000), "+OK\r\n")
 	h.askForFile(2)
 	h.expect(1, "FLUSHALL", "+OK\r\n")
 	if !h.closed[2] {
-		t.Error("the file goes on")
+		t.Error("the export continues")
 	}
 	h.expect(1, "SET key "+strings.Repeat("value", 100_000), "+OK\r\n")
 	h.askForFile(3)
 	h.send(1, "APPEND key x\r\n")
 	h.step(&ClientClosed{Client: 3})
 	if got := h.take(1); got != ":500001\r\n" {
-		t.Errorf("nobody is sent the file any more, and who waited for it is told %q", got)
+		t.Errorf("the export has ended, but the waiting client got %q", got)
 	}
 }
 
-// TestSavingWritesADump has the driver write a file, whatever else keeps the keys.
+// A save makes the driver write an RDB file, with or without a data log.
 func TestSavingWritesADump(t *testing.T) {
 	for _, appendOnly := range []string{"yes", "no"} {
 		options, asked := dataOptions(settings.FsyncEverySecond), 0
@@ -124,12 +124,12 @@ func TestSavingWritesADump(t *testing.T) {
 		h.step(&DumpSaved{})
 		if appendOnly == "yes" {
 			if got := h.take(0); got != "" {
-				t.Errorf("SAVE is told %q, and the log has less than the file", got)
+				t.Errorf("SAVE returned %q while the log had less than the file", got)
 			}
 			h.persistData()
 		}
 		if got := h.take(0); got != "+OK\r\n" || asked != 1 {
-			t.Errorf("appendonly %s: SAVE is told %q, the driver was asked %d times", appendOnly, got, asked)
+			t.Errorf("appendonly %s: SAVE returned %q, the driver was asked %d times", appendOnly, got, asked)
 		}
 		h.expect(1, "BGSAVE", "+Background saving started\r\n")
 		h.step(&DumpSaved{Reason: "the keys cannot be saved: No space left on device"})

@@ -11,46 +11,48 @@ import (
 	"github.com/ember-cluster/ember/core/wire"
 )
 
-// testGroup is a cluster of nodes that are driven by hand. Nothing is lost between them, and time passes only as told.
+// testGroup is a cluster whose nodes the test drives. The network loses nothing, and time passes
+// only in advance.
 type testGroup struct {
 	t     testing.TB
 	nodes []*harness
-	// links say where a stream ends.
+	// links maps each end of a stream to the other.
 	links map[streamEnd]streamEnd
-	// lost are the streams that were opened while one of the two was mute.
+	// lost are the streams that were opened while either node was mute.
 	lost []streamEnd
-	// mute are nodes that are not heard and do not hear.
+	// mute are the nodes that are cut off in both directions.
 	mute map[int]bool
-	// uninformed says that no configuration arrives that one node tells another.
+	// uninformed drops all configuration updates.
 	uninformed bool
 	// unreplicated drops all replication messages.
 	unreplicated bool
 	// stuck is a node whose node log does not become durable.
 	stuck *harness
-	// slow says that data become durable only as told, also if a node wants them to be.
+	// slow makes data logs durable only in persistData, even if a node requests a sync.
 	slow bool
-	// prompt says that data become durable at once.
+	// prompt makes data logs durable at once.
 	prompt bool
-	// heard is told what arrives on streams, if it is not nil.
+	// heard, if set, is called with everything that arrives on a stream.
 	heard func(from, to int, bytes []byte)
 }
 
-// streamEnd is a stream as one of its two nodes knows it.
+// streamEnd identifies a stream on one of its two nodes.
 type streamEnd struct {
 	node   int
 	stream StreamID
 }
 
-// groupSeed is one by which the first of three nodes leads.
+// groupSeed makes the first of three nodes the raft leader.
 const groupSeed = 70
 
-// newTestGroup returns a cluster of nodes with an equal share of the slots each, in which somebody leads.
+// newTestGroup returns a cluster with a leader, in which each node has an equal share of the slots.
 func newTestGroup(t testing.TB, size int) *testGroup {
 	t.Helper()
 	return newTestGroupOf(t, size, testOptions)
 }
 
-// newTestGroupOf returns a cluster of nodes with some options, but for their randomness and ports. If they have a log of their data, it is empty.
+// newTestGroupOf is newTestGroup with custom options, except for randomness and ports. Data logs
+// start empty.
 func newTestGroupOf(t testing.TB, size int, optionsOfEach func() Options) *testGroup {
 	t.Helper()
 	specs := make([]topology.ShardSpec, size)
@@ -63,7 +65,8 @@ func newTestGroupOf(t testing.TB, size int, optionsOfEach func() Options) *testG
 	return newTestGroupFrom(t, specs, optionsOfEach)
 }
 
-// newTestGroupFrom returns a cluster of shards with one node each, the i-th of which has the id i+1.
+// newTestGroupFrom returns a cluster of shards with one node each, the i-th of which has the id
+// i+1.
 func newTestGroupFrom(t testing.TB, specs []topology.ShardSpec, optionsOfEach func() Options) *testGroup {
 	t.Helper()
 	state, err := topology.Build(wire.ClusterID{9}, specs...)
@@ -85,7 +88,8 @@ func newTestGroupFrom(t testing.TB, specs []topology.ShardSpec, optionsOfEach fu
 		g.nodes = append(g.nodes, h)
 		g.settle()
 		h.open(0)
-		g.advance(2 * testOptions().Consensus.HeartbeatInterval) // so that one of the first two leads
+		// so that one of the first two leads
+		g.advance(2 * testOptions().Consensus.HeartbeatInterval)
 	}
 	for range 100 {
 		g.advance(100 * time.Millisecond)
@@ -98,7 +102,7 @@ func newTestGroupFrom(t testing.TB, specs []topology.ShardSpec, optionsOfEach fu
 	return g
 }
 
-// settle delivers messages and makes records durable until there is nothing more to do at this time.
+// settle delivers messages and persists records until nothing is left to do at the current time.
 func (g *testGroup) settle() {
 	g.t.Helper()
 	for range 10_000 {
@@ -106,10 +110,10 @@ func (g *testGroup) settle() {
 			return
 		}
 	}
-	g.t.Fatal("the nodes talk for ever")
+	g.t.Fatal("the nodes never become quiet")
 }
 
-// round reports whether anything has happened.
+// round runs each node once and delivers its messages. It reports whether anything happened.
 func (g *testGroup) round() (happened bool) {
 	for i, h := range g.nodes {
 		if h.node.NextDeadline() <= h.clock.Now {
@@ -119,8 +123,8 @@ func (g *testGroup) round() (happened bool) {
 			happened = true
 			h.persist()
 		}
-		if h.hurried && !g.slow || g.prompt && h.node.data.log.LastPersisted() < uint64(len(h.data)) {
-			h.hurried, happened = false, true
+		if h.syncRequested && !g.slow || g.prompt && h.node.data.log.LastPersisted() < uint64(len(h.data)) {
+			h.syncRequested, happened = false, true
 			h.persistData()
 		}
 		datagrams, streams := h.datagrams, h.streams
@@ -146,7 +150,7 @@ func (g *testGroup) stream(from int, effect *Effect) {
 	switch effect.Kind {
 	case OpenStream:
 		to := int(effect.To.Port()) - 17001
-		if to >= len(g.nodes) { // nobody is there yet
+		if to >= len(g.nodes) { // that node does not exist yet
 			g.nodes[from].step(&StreamClosed{Stream: effect.Stream})
 			return
 		}
@@ -176,7 +180,7 @@ func (g *testGroup) stream(from int, effect *Effect) {
 	}
 }
 
-// unmute has a node heard again. Streams that led nowhere meanwhile are found to be closed.
+// unmute reconnects a node, and closes the streams that failed to open meanwhile.
 func (g *testGroup) unmute(node int) {
 	g.t.Helper()
 	delete(g.mute, node)
@@ -187,7 +191,7 @@ func (g *testGroup) unmute(node int) {
 	}
 }
 
-// advance lets time pass.
+// advance moves all clocks forward and settles.
 func (g *testGroup) advance(d time.Duration) {
 	g.t.Helper()
 	for _, h := range g.nodes {

@@ -7,7 +7,7 @@ import (
 	"github.com/ember-cluster/ember/core/topology"
 )
 
-// until lets things happen to a group until something is so.
+// until runs the group until a condition holds.
 func (g *testGroup) until(what string, so func() bool) {
 	g.t.Helper()
 	for range 1000 {
@@ -29,8 +29,8 @@ func (g *testGroup) owns(node int, shard byte) bool {
 	return owner.ID == topology.ShardID{shard}
 }
 
-// However late the target is, a client that follows the source's word is served there, and not sent back.
-func TestASlotChangesHandsUnnoticed(t *testing.T) {
+// However late the target learns of a change, it serves a client that the source redirected to it.
+func TestHandoverDoesNotBounceClients(t *testing.T) {
 	g := newTestGroup(t, 3)
 	key, source, target := slotKey(t, 5), g.nodes[0], g.nodes[2]
 	target.open(1)
@@ -45,11 +45,11 @@ func TestASlotChangesHandsUnnoticed(t *testing.T) {
 	source.expect(1, "GET "+key, "-ASK 5 127.0.0.1:7003\r\n")
 	target.send(1, request("ASKING")+request("SET", key, "1")+request("GET", key))
 	if got := target.take(1); got != replyOK {
-		t.Errorf("the target says %q", got)
+		t.Errorf("the target replied %q", got)
 	}
 	g.settle()
 	if got := target.take(1); got != replyOK+"-MOVED 5 127.0.0.1:7001\r\n" {
-		t.Errorf("the target says %q when it knows the mark", got)
+		t.Errorf("the target replied %q once it knew of the open slot", got)
 	}
 	g.nodes[0].take(0)
 
@@ -64,6 +64,6 @@ func TestASlotChangesHandsUnnoticed(t *testing.T) {
 	target.expect(1, "GET "+key, "$1\r\n1\r\n")
 	g.settle()
 	target.expect(1, "GET "+key, "$1\r\n1\r\n")
-	g.advance(2 * time.Second) // by now the target has told everybody what it knows
+	g.advance(2 * time.Second) // the target has announced its version by now
 	source.expect(1, "GET "+key, "-MOVED 5 127.0.0.1:7003\r\n")
 }

@@ -12,47 +12,47 @@ import (
 	"github.com/ember-cluster/ember/core/wire"
 )
 
-// harness drives one node by hand: a test decides when records become durable.
+// harness drives one node. The test decides when records become durable.
 type harness struct {
 	t       testing.TB
 	node    *Node
 	clock   Clock
 	records []string // by position, from 1
 	base    uint64   // position before the first of records
-	// data are the records of the log of the data, by position, from 1.
+	// data are the data log's records, by position from 1.
 	data []string
-	// dataReleased is the position before which none of them is needed any more.
+	// dataReleased is the position before which they were released.
 	dataReleased uint64
-	// syncs counts how often the node has wanted that log synced.
+	// syncs counts the requests to sync the data log.
 	syncs int
-	// replies are what each client was sent; closed are the clients that were closed.
+	// replies holds the output for each client, and closed the clients that were closed.
 	replies   map[ClientID]string
 	closed    map[ClientID]bool
 	drains    []ClientID
 	datagrams []Effect
 	streams   []Effect
-	// durable is up to where the log of the node is on the disk, as it was told.
+	// durable is the last node log position reported as persisted.
 	durable uint64
-	// learnt counts the configurations that the node was told by learn.
+	// learnt counts the configurations delivered by learn.
 	learnt int
-	// news are what the node has told, as lines.
-	news []string
-	// released is the position before which the log is not needed.
+	// logLines are the node's log events.
+	logLines []string
+	// released is the position before which the node log was released.
 	released uint64
-	// apart says that the address which the configuration has for the node is somebody else's, or nobody's. Otherwise it leads to the node,
-	// wherever the node announces to be.
+	// apart is set if the node's address in the configuration does not lead to the node. By default
+	// it does, whatever address the node announces.
 	apart bool
-	// calls are what other servers are to be sent.
+	// calls are the CallServer effects.
 	calls []Call
-	// hurried says that the node wants its data durable.
-	hurried bool
-	// refusal is why the node cannot go on.
+	// syncRequested is set when the node asks for a sync.
+	syncRequested bool
+	// refusal is the error with which the node stopped.
 	refusal error
-	// stopped is told of a Stop.
+	// stopped is called for a Stop without an error.
 	stopped func(command.StopOptions)
 }
 
-// identityClaim is how a message begins by which a node asks whether another one has its identity.
+// identityClaim is the first byte of the message with which a node checks for duplicates of itself.
 const identityClaim = 3
 
 const wallStart = 1_767_225_600_000 // 2026-01-01
@@ -65,7 +65,7 @@ func testOptions() Options {
 	return options
 }
 
-// newHarness returns a new node whose opening record is not durable yet.
+// newHarness returns a new node whose boot record is not durable yet.
 func newHarness(t testing.TB, options Options) *harness {
 	return bootHarness(t, options, Recovered{})
 }
@@ -123,7 +123,7 @@ func (h *harness) step(event Event) {
 			}
 			h.stopped(effect.Stop)
 		case Log:
-			h.news = append(h.news, effect.News.String())
+			h.logLines = append(h.logLines, effect.News.String())
 		case Append:
 			if effect.Log == DataLog {
 				if want := uint64(len(h.data)) + 1; effect.Position != want {
@@ -140,7 +140,7 @@ func (h *harness) step(event Event) {
 			h.calls = append(h.calls, *effect.Call)
 		case Sync:
 			h.syncs++
-			h.hurried = true
+			h.syncRequested = true
 		case Release:
 			if effect.Log == DataLog {
 				h.dataReleased = effect.Position
@@ -149,7 +149,7 @@ func (h *harness) step(event Event) {
 			h.released = effect.Position
 		case SendDatagram:
 			if most := h.node.options.MaxDatagram; len(effect.Bytes) > most {
-				h.t.Errorf("a datagram of %d bytes, at most %d are carried", len(effect.Bytes), most)
+				h.t.Errorf("a datagram has %d bytes, the maximum is %d", len(effect.Bytes), most)
 			}
 			effect.Bytes = append([]byte(nil), effect.Bytes...)
 			if !h.apart && wire.KindOf(effect.Bytes) == wire.KindDiscovery && effect.Bytes[wire.Overhead] == identityClaim {
@@ -170,7 +170,7 @@ func (h *harness) step(event Event) {
 	}
 }
 
-// persist makes everything durable, and what is appended thereupon.
+// persist makes the node log durable, including the records that this causes.
 func (h *harness) persist() {
 	h.t.Helper()
 	for durable := -1; durable < len(h.records); {
@@ -196,7 +196,7 @@ func (h *harness) take(client ClientID) string {
 	return reply
 }
 
-// do sends one command, words separated by blanks, and returns its reply.
+// do sends one command, split at spaces, and returns its reply.
 func (h *harness) do(client ClientID, words string) string {
 	h.t.Helper()
 	h.send(client, request(strings.Fields(words)...))
@@ -219,7 +219,7 @@ func request(words ...string) string {
 	return string(resp.AppendCommand(nil, args...))
 }
 
-// restart boots a node again from what its log holds.
+// restart starts a new node from this one's node log.
 func (h *harness) restart(options Options) *harness {
 	h.t.Helper()
 	var records [][]byte

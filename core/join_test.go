@@ -15,18 +15,19 @@ import (
 	"github.com/ember-cluster/ember/core/wire"
 )
 
-// network is some nodes whose messages arrive a millisecond later, and whose records are durable then.
+// network is a set of nodes whose messages arrive, and whose records become durable, after a
+// millisecond.
 type network struct {
 	t     testing.TB
 	nodes []*harness
-	// cut are the nodes that nothing reaches and that reach nobody.
+	// cut are the nodes that are cut off in both directions.
 	cut map[int]bool
-	// streams are the ends of streams: of the opener's number at the opener, the other end.
+	// streams maps each end of a stream to the other.
 	streams map[streamEnd]streamEnd
 	opened  StreamID
 	// slow are the nodes whose records do not become durable.
 	slow map[int]bool
-	// moved are the nodes at another place than their own, by the number of that.
+	// moved maps a node that has changed its address to the index of that address.
 	moved map[int]int
 }
 
@@ -53,7 +54,7 @@ func busOf(i int) netip.AddrPort {
 	return netip.AddrPortFrom(netip.AddrFrom4([4]byte{10, 0, 0, byte(i + 1)}), 17000)
 }
 
-// placeOf returns where a node is.
+// placeOf returns the index of a node's current address.
 func (n *network) placeOf(i int) netip.AddrPort {
 	if place, moved := n.moved[i]; moved {
 		return busOf(place)
@@ -61,7 +62,7 @@ func (n *network) placeOf(i int) netip.AddrPort {
 	return busOf(i)
 }
 
-// restart boots a node again from its log, where it is; its streams are gone.
+// restart restarts a node from its log at the same address, and drops its streams.
 func (n *network) restart(i int) { n.restartWith(i, networkOptions(i)) }
 
 func (n *network) restartWith(i int, options Options) {
@@ -81,7 +82,7 @@ func (n *network) restartWith(i int, options Options) {
 	n.nodes[i].open(0)
 }
 
-// run lets time pass.
+// run advances time.
 func (n *network) run(d time.Duration) {
 	n.t.Helper()
 	for end := n.nodes[0].clock.Now + d; n.nodes[0].clock.Now < end; {
@@ -138,7 +139,7 @@ func (n *network) at(address netip.AddrPort) int {
 	return slices.IndexFunc(n.nodes, func(h *harness) bool { return n.placeOf(slices.Index(n.nodes, h)) == address })
 }
 
-// do gives a node a command and returns the reply, within some seconds.
+// do sends a command to a node and waits a few seconds for the reply.
 func (n *network) do(i int, words string) string {
 	n.t.Helper()
 	n.nodes[i].send(0, request(strings.Fields(words)...))
@@ -160,7 +161,7 @@ func (n *network) expect(i int, words, want string) {
 
 func meetWords(i int) string { return fmt.Sprintf("CLUSTER MEET 10.0.0.%d 7000", i+1) }
 
-// agree reports whether the nodes are one cluster, of one configuration.
+// agree reports whether the nodes form one cluster with the same configuration.
 func (n *network) agree(nodes ...int) bool {
 	for _, i := range nodes {
 		if state := n.nodes[i].node.State(); state.Stamp() != n.nodes[nodes[0]].node.State().Stamp() || len(state.Nodes()) != len(nodes) {
@@ -183,7 +184,7 @@ func (n *network) mustAgree(nodes ...int) {
 	}
 }
 
-func TestANewcomerBringsItsSlotsAndKeys(t *testing.T) {
+func TestJoinerKeepsItsSlotsAndKeys(t *testing.T) {
 	n := newNetwork(t, 2)
 	n.expect(0, "CLUSTER ADDSLOTSRANGE 0 8191", "+OK\r\n")
 	n.expect(1, "CLUSTER ADDSLOTSRANGE 8192 16383", "+OK\r\n")
@@ -197,14 +198,15 @@ func TestANewcomerBringsItsSlotsAndKeys(t *testing.T) {
 	}
 }
 
-// Of the slots that are taken already a newcomer keeps none; if it has keys there, it does not join, and says why.
+// A joining node gives up the slots that the cluster has already assigned. If it has keys in them,
+// it refuses to join and says why.
 func TestOverlappingClaims(t *testing.T) {
 	n := newNetwork(t, 2)
 	n.expect(0, "CLUSTER ADDSLOTSRANGE 12000 12999", "+OK\r\n")
 	n.expect(1, "CLUSTER ADDSLOTSRANGE 12182 13999", "+OK\r\n")
 	n.expect(1, "SET foo bar", "+OK\r\n")
 	n.expect(1, meetWords(0), fmt.Sprintf("-ERR Slot 12182 holds keys here and belongs to node %v there\r\n", n.nodes[0].node.ID()))
-	n.expect(1, "GET foo", "$3\r\nbar\r\n") // it is what it was
+	n.expect(1, "GET foo", "$3\r\nbar\r\n") // the node is unchanged
 	n.expect(1, "CLUSTER ADDSLOTS 1", "+OK\r\n")
 	n.expect(1, "DEL foo", ":1\r\n")
 	n.expect(1, meetWords(0), "+OK\r\n")
@@ -215,8 +217,8 @@ func TestOverlappingClaims(t *testing.T) {
 	}
 }
 
-// Three nodes that are told to meet each other in a ring, at once, become one cluster.
-func TestARingOfMeetingsEnds(t *testing.T) {
+// Three nodes that meet each other in a ring at the same time become one cluster.
+func TestRingOfMeetsConverges(t *testing.T) {
 	for _, order := range [][]int{{0, 1, 2}, {0, 2, 1}, {0, 1, 2, 3, 4}} {
 		n := newNetwork(t, len(order))
 		for i, from := range order {
@@ -231,7 +233,7 @@ func TestARingOfMeetingsEnds(t *testing.T) {
 	}
 }
 
-func TestTwoClustersOfSeveralNodesStayTwo(t *testing.T) {
+func TestMultiNodeClustersDoNotMerge(t *testing.T) {
 	n := newNetwork(t, 4)
 	n.expect(1, meetWords(0), "+OK\r\n")
 	n.expect(3, meetWords(2), "+OK\r\n")
@@ -239,12 +241,13 @@ func TestTwoClustersOfSeveralNodesStayTwo(t *testing.T) {
 	n.expect(3, "CLUSTER ADDSLOTS 5", "+OK\r\n")
 	n.expect(3, meetWords(0), "-ERR The node is in another cluster of several nodes, and so is this one: they cannot be made one\r\n")
 	if !n.agree(0, 1) || !n.agree(2, 3) {
-		t.Error("a refused meeting has changed something")
+		t.Error("a refused MEET changed something")
 	}
 }
 
-// Two clusters of which one has no slots become one: each node of that leaves it, though only one was told, over a restart too.
-func TestAClusterWithoutSlotsDissolves(t *testing.T) {
+// When two clusters meet and one has no slots, all its nodes move to the other, even across a
+// restart, although only one got the MEET.
+func TestClusterWithoutSlotsDissolves(t *testing.T) {
 	for _, slotted := range []bool{false, true} {
 		n := newNetwork(t, 6)
 		for _, pair := range [][2]int{{1, 0}, {3, 2}, {4, 2}, {5, 2}} {
@@ -266,8 +269,9 @@ func TestAClusterWithoutSlotsDissolves(t *testing.T) {
 	}
 }
 
-// A node that has asked to join never goes back by itself: it may be a member already. It waits for its host, over restarts too.
-func TestAnAttemptOutlastsItsHostAndRestarts(t *testing.T) {
+// A node that has asked to join never gives up on its own, because it may already be a member. It
+// waits for its host across restarts.
+func TestJoinAttemptSurvivesRestarts(t *testing.T) {
 	n := newNetwork(t, 2)
 	n.expect(1, "CLUSTER ADDSLOTS 5", "+OK\r\n")
 	n.nodes[1].send(0, request(strings.Fields(meetWords(0))...))
@@ -277,7 +281,7 @@ func TestAnAttemptOutlastsItsHostAndRestarts(t *testing.T) {
 	n.cut[0] = true
 	n.run(30 * time.Second)
 	if got := n.nodes[1].take(0); got != "+OK\r\n" {
-		t.Errorf("its client was told %q", got)
+		t.Errorf("its client got %q", got)
 	}
 	for range 2 {
 		n.expect(1, "GET {3560}", "-CLUSTERDOWN Hash slot not served\r\n")
@@ -285,7 +289,7 @@ func TestAnAttemptOutlastsItsHostAndRestarts(t *testing.T) {
 		n.restart(1)
 		n.run(10 * time.Second)
 		if !n.nodes[1].node.Joining() {
-			t.Fatal("the attempt was given up")
+			t.Fatal("the attempt was abandoned")
 		}
 	}
 	n.cut[0] = false
@@ -295,7 +299,8 @@ func TestAnAttemptOutlastsItsHostAndRestarts(t *testing.T) {
 	}
 }
 
-// A voter is forgotten by way of other voters, and a node that learns that it was forgotten is alone, and can be taken in again.
+// A voter is replaced before it is forgotten. A node that learns that it was forgotten becomes a
+// single node, and can join again.
 func TestForgetAndReturn(t *testing.T) {
 	n := newNetwork(t, 3)
 	n.expect(1, meetWords(0), "+OK\r\n")
@@ -314,8 +319,9 @@ func TestForgetAndReturn(t *testing.T) {
 	n.mustAgree(0, 1, 2)
 }
 
-// A node cannot be forgotten in one change with its replacement as a voter: the group may need its voice for that change.
-func TestAMemberOfTheGroupIsNotForgotten(t *testing.T) {
+// One change cannot both replace a voter and forget it, because raft may need its vote to commit
+// that change.
+func TestRaftMemberIsNotForgottenAtOnce(t *testing.T) {
 	n := newNetwork(t, 3)
 	n.expect(1, meetWords(0), "+OK\r\n")
 	n.expect(2, meetWords(0), "+OK\r\n")
@@ -336,9 +342,9 @@ func TestAMemberOfTheGroupIsNotForgotten(t *testing.T) {
 	}
 }
 
-// What the group has decided is durable at its voters: who is told of it does not wait for its own disk. If that loses it, the node serves nobody
-// before it has learned it again.
-func TestAToldConfigurationIsInForceAtOnce(t *testing.T) {
+// A committed configuration is durable on the voters, so a node that receives it does not wait for
+// its own disk. If it crashes, it serves nothing until it has learned the configuration again.
+func TestReceivedConfigurationAppliesAtOnce(t *testing.T) {
 	n := newNetwork(t, 4)
 	for i := 1; i < 4; i++ {
 		n.expect(i, meetWords(0), "+OK\r\n")
@@ -350,12 +356,12 @@ func TestAToldConfigurationIsInForceAtOnce(t *testing.T) {
 	n.run(100 * time.Millisecond)
 	decided := n.nodes[(observer+1)%4].node.State().Version
 	if version := n.nodes[observer].node.State().Version; version != decided {
-		t.Errorf("version %d is in force, %d is decided", version, decided)
+		t.Errorf("version %d is applied, %d is committed", version, decided)
 	}
 	n.slow = nil
 	n.restart(observer)
 	if n.nodes[observer].node.BootRegistered() {
-		t.Error("a node that has just started takes its configuration for the newest")
+		t.Error("a restarted node trusts its stored configuration")
 	}
 	n.mustAgree(0, 1, 2, 3)
 }
@@ -392,8 +398,8 @@ func TestSeedPeersFindEachOther(t *testing.T) {
 	n.mustAgree(0, 1, 2, 3, 4)
 }
 
-// A node that does not know its own address learns it from who it meets.
-func TestAnUnknownAddressIsLearnt(t *testing.T) {
+// A node that does not know its own address learns it from the node that it meets.
+func TestNodeLearnsItsOwnAddress(t *testing.T) {
 	n := newNetwork(t, 1)
 	for i := 1; i < 3; i++ {
 		options := networkOptions(i)
@@ -414,8 +420,9 @@ func TestAnUnknownAddressIsLearnt(t *testing.T) {
 	}
 }
 
-// A node that was forgotten and does not know it yet meets a member: that ends when it has joined anew.
-func TestAForgottenNodeMeetsBeforeItKnows(t *testing.T) {
+// A node that does not know yet that it was forgotten meets a member. The MEET completes when it
+// has joined again.
+func TestForgottenNodeRejoinsByMeet(t *testing.T) {
 	n := newNetwork(t, 2)
 	n.expect(0, "CLUSTER ADDSLOTS 5", "+OK\r\n")
 	n.expect(1, meetWords(0), "+OK\r\n")

@@ -8,8 +8,9 @@ import (
 	"github.com/ember-cluster/ember/core/topology"
 )
 
-// The keys of a slot that was taken from its owner stay where they are, and nobody else gets the slot while they do.
-func TestASlotGoesWhereItsKeysAre(t *testing.T) {
+// The keys of an unassigned slot stay where they are, and no other node gets the slot while they
+// do.
+func TestUnassignedSlotGoesWhereItsKeysAre(t *testing.T) {
 	g := newTestGroup(t, 3)
 	key := slotKey(t, 5)
 	g.expect(0, "SET "+key+" 1", replyOK)
@@ -33,8 +34,8 @@ func TestASlotGoesWhereItsKeysAre(t *testing.T) {
 	g.expect(1, "CLUSTER ADDSLOTS 5", replyOK)
 }
 
-// A member that is suspected may live: it is asked too, so that nobody gets a slot while it holds keys of it.
-func TestASuspectIsAskedForItsKeys(t *testing.T) {
+// A suspected member may be alive and hold keys, so it is asked too.
+func TestSuspectIsAskedForItsKeys(t *testing.T) {
 	g := newTestGroup(t, 3)
 	g.expect(0, "SET "+slotKey(t, 5)+" 1", replyOK)
 	g.expect(0, "CLUSTER DELSLOTS 5", replyOK)
@@ -47,14 +48,15 @@ func TestASuspectIsAskedForItsKeys(t *testing.T) {
 		g.advance(10 * time.Millisecond)
 	}
 	if health := g.nodes[1].node.Health(holder); health != topology.Suspected {
-		t.Fatalf("the silent node is taken for %v", health)
+		t.Fatalf("the silent node's health is %v", health)
 	}
 	g.mute[0] = false
 	g.expect(1, "CLUSTER ADDSLOTS 5", "-"+errHeldElsewhere(5, holder).Error()+"\r\n")
 }
 
-// A node that hears nobody takes all others for dead. It may hear them again before its change is decided, so that says nothing of what they hold.
-func TestWhoIsCutOffGetsNoSlots(t *testing.T) {
+// A cut-off node sees all others as failed, which says nothing about their keys. They may return
+// before its change is committed.
+func TestCutOffNodeGetsNoSlots(t *testing.T) {
 	g := newTestGroup(t, 3)
 	g.expect(0, "SET "+slotKey(t, 5)+" 1", replyOK)
 	g.expect(0, "CLUSTER DELSLOTS 5", replyOK)
@@ -65,7 +67,7 @@ func TestWhoIsCutOffGetsNoSlots(t *testing.T) {
 			}
 			g.advance(10 * time.Millisecond)
 		}
-		t.Fatalf("the others are not taken for %v", health)
+		t.Fatalf("the others' health is not %v", health)
 	}
 	g.mute[0], g.mute[2] = true, true
 	others(topology.Failed)
@@ -76,9 +78,9 @@ func TestWhoIsCutOffGetsNoSlots(t *testing.T) {
 	g.expect(1, "CLUSTER ADDSLOTS 5", "-"+errHeldElsewhere(5, g.nodes[0].node.ID()).Error()+"\r\n")
 }
 
-// The slot of a node that has failed can be given to another. What the node still holds of it is void from then on, also when it gets the slot
-// back.
-func TestAFailedNodesKeysDoNotComeBack(t *testing.T) {
+// A failed node's slot can be given to another node. Its keys are stale from then on, even if it
+// gets the slot back.
+func TestFailedNodesKeysDoNotComeBack(t *testing.T) {
 	g := newTestGroup(t, 3)
 	for i := range g.nodes {
 		g.expect(i, "CONFIG SET cluster-require-full-coverage no", replyOK)
@@ -102,8 +104,8 @@ func TestAFailedNodesKeysDoNotComeBack(t *testing.T) {
 	g.expect(2, "GET "+key, "$-1\r\n")
 }
 
-// A node that votes is forgotten in a transaction too, beside other changes.
-func TestForgettingInATransaction(t *testing.T) {
+// A transaction can forget a voter along with other changes.
+func TestForgetInATransaction(t *testing.T) {
 	g := newTestGroup(t, 3)
 	g.expect(2, "CLUSTER FLUSHSLOTS", replyOK)
 	for _, words := range []string{"MULTI", "CLUSTER FORGET " + nodeName(2), "CLUSTER DELSLOTS 5"} {
@@ -118,7 +120,7 @@ func TestForgettingInATransaction(t *testing.T) {
 	}
 }
 
-// fail silences a node until the others take it for dead.
+// fail mutes a node until the others see it as failed.
 func (g *testGroup) fail(node int) {
 	g.t.Helper()
 	g.mute[node] = true
@@ -132,9 +134,9 @@ func (g *testGroup) fail(node int) {
 	}
 }
 
-// A slot on its way is not stuck when one of its two nodes is lost, and nothing is given up before an operator says so: by DELSLOTS of the
-// source's slot, which then goes where its keys are, or by FORGET of the target.
-func TestASlotOnItsWayOutlivesItsNodes(t *testing.T) {
+// An open slot is not stuck if its source or target is lost, and no keys are given up without an
+// operator's command: DELSLOTS for a lost source, FORGET for a lost target.
+func TestOpenSlotSurvivesTheLossOfANode(t *testing.T) {
 	for _, lost := range []int{0, 2} {
 		g := newTestGroup(t, 3)
 		for i := range g.nodes {

@@ -5,8 +5,8 @@ import (
 	"testing"
 )
 
-// Requests that begin alike are the same command, but for those whose first argument is the name of a subcommand.
-func TestRequestsThatBeginAlike(t *testing.T) {
+// Requests with the same prefix are the same command, unless their first argument is a subcommand.
+func TestRequestsWithTheSamePrefix(t *testing.T) {
 	h := openHarness(t, testOptions())
 	words := [][]string{
 		{"SET", "key:1", "one"}, {"SET", "key:2", "another"}, {"SET", "key:3"}, {"set", "key:3", "three", "XX"},
@@ -20,7 +20,7 @@ func TestRequestsThatBeginAlike(t *testing.T) {
 	for _, w := range words {
 		input.WriteString(request(w...))
 	}
-	for range 3 { // now with all of them known
+	for range 3 { // now all of them are cached
 		h.send(0, input.String())
 		if got := h.take(0); got != want {
 			t.Errorf("got %q, want %q", got, want)

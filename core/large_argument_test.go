@@ -9,15 +9,15 @@ import (
 	"github.com/ember-cluster/ember/core/step"
 )
 
-// A large argument that comes in pieces is given its room at once. Where that would promise clients too much it is moved a few
-// times, and its buffer is not larger than what has come warrants, whatever length they have announced.
-func TestALargeArgumentIsGatheredWithFewCopies(t *testing.T) {
+// A large argument that arrives in pieces gets its full buffer at once. If that would reserve too
+// much, the buffer grows with what has arrived, whatever length was announced.
+func TestLargeArgumentIsBufferedWithFewCopies(t *testing.T) {
 	const size, piece = 32 << 20, 64 << 10
 	for most, bound := range map[int]int{1: 3 * size, 12: 2*size - 1} {
 		options := testOptions()
 		options.Limits.QueryBuffer, options.Limits.QueryBuffers = size+piece, bound
 		h := openHarness(t, options)
-		for client := range ClientID(2) { // only one of the two can be promised all that it announces
+		for client := range ClientID(2) { // only one of the two can reserve its full size
 			if client > 0 {
 				h.open(client)
 			}
@@ -37,7 +37,7 @@ func TestALargeArgumentIsGatheredWithFewCopies(t *testing.T) {
 			}
 		}
 		if moves > most || h.node.clients.reserved == 0 {
-			t.Errorf("the argument was moved %d times, %d bytes are promised", moves, h.node.clients.reserved)
+			t.Errorf("the argument was copied %d times, %d bytes are reserved", moves, h.node.clients.reserved)
 		}
 		h.send(1, "\r\n")
 		if got := h.take(1); got != "+OK\r\n" || c.pending != nil {
@@ -46,13 +46,14 @@ func TestALargeArgumentIsGatheredWithFewCopies(t *testing.T) {
 		h.expect(1, "STRLEN k", fmt.Sprintf(":%d\r\n", size))
 		h.step(&ClientClosed{Client: 0})
 		if h.node.clients.reserved != 0 {
-			t.Errorf("%d bytes are promised to nobody", h.node.clients.reserved)
+			t.Errorf("%d bytes are reserved for no client", h.node.clients.reserved)
 		}
 	}
 }
 
-// What an effect says is kept stays as it is for ever; that is so of large replies, and not of small ones.
-func TestLargeRepliesAreKept(t *testing.T) {
+// The bytes of an effect that is marked as kept never change. Large replies are marked so, small
+// ones are not.
+func TestLargeRepliesAreNotReused(t *testing.T) {
 	h := openHarness(t, testOptions())
 	h.open(1)
 	h.do(1, "SUBSCRIBE news")
@@ -82,7 +83,7 @@ func TestLargeRepliesAreKept(t *testing.T) {
 	}
 	for _, k := range kept {
 		if !bytes.Equal(k[0], k[1]) {
-			t.Error("bytes that are kept were written to")
+			t.Error("kept bytes were overwritten")
 		}
 	}
 }

@@ -5,7 +5,8 @@ import (
 	"github.com/ember-cluster/ember/core/wire"
 )
 
-// learn has a node learn of a configuration from another member: it hears that there is a newer one, asks for it and is told.
+// learn gives a node a configuration as another member would: a notice, the node's request, and the
+// answer.
 func (h *harness) learn(state *topology.State) {
 	h.t.Helper()
 	h.learnt++
@@ -27,6 +28,6 @@ func (h *harness) learn(state *topology.State) {
 	tell(wire.KindConfiguration, topology.CutChunk(state.Stamp(), update, 0, len(update)).Append([]byte{part}))
 	h.persist()
 	if h.node.State().Stamp() != state.Stamp() {
-		h.t.Fatalf("the node has configuration %v, it was told %v", h.node.State().Stamp(), state.Stamp())
+		h.t.Fatalf("the node has configuration %v, want %v", h.node.State().Stamp(), state.Stamp())
 	}
 }

@@ -5,9 +5,9 @@ import (
 	"testing"
 )
 
-// TestIsolatedPrimaryLetsItsClientsGo has a primary hear nobody for longer than the node timeout. Who waits is refused then, or loses the connection if the command was
-// executed: either way a client can look for the new primary.
-func TestIsolatedPrimaryLetsItsClientsGo(t *testing.T) {
+// A primary is cut off for longer than the node timeout. Waiting commands are then refused, and
+// connections with executed writes are closed, so that clients can look for the new primary.
+func TestIsolatedPrimaryReleasesItsClients(t *testing.T) {
 	eachLog(t, func(t *testing.T, options func() Options) {
 		g := newReplicatedGroup(t, options)
 		g.expect(0, "CONFIG SET cluster-allow-reads-when-down yes", "+OK\r\n")
@@ -28,11 +28,11 @@ func TestIsolatedPrimaryLetsItsClientsGo(t *testing.T) {
 		}
 		g.pass(2)
 		if got := h.take(writer); got != "" || !h.closed[writer] {
-			t.Errorf("a write of unknown outcome is answered %q, closed: %t", got, h.closed[writer])
+			t.Errorf("a write with an unknown outcome got %q, closed: %t", got, h.closed[writer])
 		}
 		for client, want := range map[ClientID]string{reader: clusterDown + clusterDown, counter: clusterDown, popper: clusterDown} {
 			if got := h.take(client); got != want {
-				t.Errorf("client %d is told %q, want %q", client, got, want)
+				t.Errorf("client %d got %q, want %q", client, got, want)
 			}
 		}
 		g.expect(0, "SET b 1", clusterDown)
@@ -44,8 +44,8 @@ func TestIsolatedPrimaryLetsItsClientsGo(t *testing.T) {
 	})
 }
 
-// TestPrimaryServesAgainWithItsLease has all others silent, so that nobody takes over.
-func TestPrimaryServesAgainWithItsLease(t *testing.T) {
+// All other nodes are mute, so none takes over.
+func TestPrimaryServesAgainWithANewLease(t *testing.T) {
 	g := newReplicatedGroup(t, testOptions)
 	g.mute[1], g.mute[2] = true, true
 	g.pass(8)
@@ -55,8 +55,8 @@ func TestPrimaryServesAgainWithItsLease(t *testing.T) {
 	g.expect(0, "SET a 1", "+OK\r\n")
 }
 
-// TestPrimaryWithoutLeaseMeetsOthers: that is how it finds its cluster when all nodes have moved.
-func TestPrimaryWithoutLeaseMeetsOthers(t *testing.T) {
+// MEET is how such a primary finds its cluster after all nodes have changed address.
+func TestPrimaryWithoutLeaseAcceptsMeet(t *testing.T) {
 	g := newReplicatedGroup(t, testOptions)
 	g.mute[1], g.mute[2] = true, true
 	g.pass(2)

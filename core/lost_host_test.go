@@ -7,8 +7,9 @@ import (
 	"time"
 )
 
-// A node whose host is gone before it has decided joins by another member, of which the host has told; it remembers that over a restart.
-func TestAnotherMemberTakesALostHostsPlace(t *testing.T) {
+// If its host is lost before the join is committed, a node joins through another member that the
+// host named. It remembers them across a restart.
+func TestAnotherMemberReplacesALostHost(t *testing.T) {
 	n := newNetwork(t, 3)
 	n.expect(0, "CLUSTER ADDSLOTS 5", "+OK\r\n")
 	n.expect(1, meetWords(0), "+OK\r\n")
@@ -22,8 +23,8 @@ func TestAnotherMemberTakesALostHostsPlace(t *testing.T) {
 	n.mustAgree(0, 1, 2)
 }
 
-// A node whose host has moved before it has decided finds it by a seed peer.
-func TestAMovedHostIsFoundBySeeds(t *testing.T) {
+// If its host changes address before the join is committed, a node finds it through a seed peer.
+func TestMovedHostIsFoundThroughSeeds(t *testing.T) {
 	n := newNetwork(t, 2)
 	options := networkOptions(1)
 	options.SeedPeers = []netip.AddrPort{busOf(7)}
@@ -37,7 +38,7 @@ func TestAMovedHostIsFoundBySeeds(t *testing.T) {
 	n.mustAgree(0, 1)
 }
 
-// joinUntilCut has a node join by a host that nothing reaches from then on.
+// joinUntilCut starts a join and then cuts the host off.
 func (n *network) joinUntilCut(t *testing.T, joiner, host int) {
 	n.nodes[joiner].send(0, request(strings.Fields(meetWords(host))...))
 	for range 1000 {
@@ -49,6 +50,6 @@ func (n *network) joinUntilCut(t *testing.T, joiner, host int) {
 	n.cut[host] = true
 	n.run(time.Second)
 	if !n.nodes[joiner].node.Joining() {
-		t.Fatal("it joins by nobody")
+		t.Fatal("it is not joining")
 	}
 }

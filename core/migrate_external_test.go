@@ -5,7 +5,7 @@ import (
 	"testing"
 )
 
-// takeCall returns what the node wants another server to be sent.
+// takeCall returns the node's pending CallServer.
 func (h *harness) takeCall() Call {
 	h.t.Helper()
 	if len(h.calls) != 1 {
@@ -16,8 +16,8 @@ func (h *harness) takeCall() Call {
 	return call
 }
 
-// What another server has taken is gone from here, and nothing else; meanwhile commands on the keys wait.
-func TestKeysGoToAnotherServer(t *testing.T) {
+// Exactly the keys that the other server accepted are deleted. Commands on the keys wait meanwhile.
+func TestMigrateToExternalServer(t *testing.T) {
 	const busy = "-BUSYKEY Target key name already exists."
 	for name, test := range map[string]struct {
 		options string
@@ -54,7 +54,7 @@ func TestKeysGoToAnotherServer(t *testing.T) {
 		h.expect(1, "GET b", "$1\r\n3\r\n")
 		h.send(1, request("EXISTS", "{a}1", "{a}2"))
 		if got := h.take(0) + h.take(1); got != "" {
-			t.Errorf("%s: it says %q too early", name, got)
+			t.Errorf("%s: got %q too early", name, got)
 		}
 		answer := &ServerAnswered{Number: call.Number, Failure: test.failure}
 		for _, reply := range test.replies {

@@ -12,7 +12,7 @@ import (
 	"github.com/ember-cluster/ember/core/slots"
 )
 
-// openGroup returns a cluster whose data survive its nodes, in which slot 5 is on its way from node 0 to node 2.
+// openGroup returns a cluster with data logs in which slot 5 is open from node 0 to node 2.
 func openGroup(t *testing.T, keys ...string) *testGroup {
 	t.Helper()
 	g := newTestGroupOf(t, 3, func() Options { return dataOptions(settings.FsyncEverySecond) })
@@ -26,7 +26,7 @@ func openGroup(t *testing.T, keys ...string) *testGroup {
 	return g
 }
 
-// persistData makes the data of all nodes durable, and what follows from that.
+// persistData makes all data logs durable, including the records that this causes.
 func (g *testGroup) persistData() {
 	g.t.Helper()
 	for range 3 {
@@ -37,7 +37,7 @@ func (g *testGroup) persistData() {
 	}
 }
 
-// crash has a node start again with all of its data, or without its newest records.
+// crash restarts a node, optionally without the newest records of its data log.
 func (g *testGroup) crash(node, lost int) {
 	g.t.Helper()
 	data := g.nodes[node].data
@@ -45,7 +45,7 @@ func (g *testGroup) crash(node, lost int) {
 	g.settle()
 }
 
-// deliver has one node heard, while the others say nothing.
+// deliver delivers one node's messages and no others.
 func (g *testGroup) deliver(node int) {
 	g.t.Helper()
 	h := g.nodes[node]
@@ -58,8 +58,8 @@ func (g *testGroup) deliver(node int) {
 
 const toNode2 = "MIGRATE 127.0.0.1 7003 "
 
-// What redis-cli --cluster reshard sends for a slot with keys, in its order. They arrive as they were.
-func TestASlotWithKeysIsResharded(t *testing.T) {
+// The commands of redis-cli --cluster reshard move a slot's keys unchanged.
+func TestReshardWithKeys(t *testing.T) {
 	key := slotKey(t, 5)
 	end := fmt.Sprint(int64(wallStart + 3_600_000))
 	g := openGroup(t, "SET "+key+" text PXAT "+end, "RPUSH "+key+"l 1 b 1", "HSET "+key+"h a 1 b 2", "SADD "+key+"s 3 x", "ZADD "+key+"z 1.5 m 2 n",
@@ -67,7 +67,7 @@ func TestASlotWithKeysIsResharded(t *testing.T) {
 	want := g.do(0, "DEBUG DIGEST")
 	for rounds := 0; g.do(0, "CLUSTER GETKEYSINSLOT 5 3") != "*0\r\n"; rounds++ {
 		if rounds > 5 {
-			t.Fatal("keys stay for ever")
+			t.Fatal("keys remain on the source")
 		}
 		keys := strings.Fields(g.do(0, "CLUSTER GETKEYSINSLOT 5 3"))[1:]
 		words := toNode2 + "{} 0 60000 KEYS"
@@ -99,7 +99,7 @@ func TestASlotWithKeysIsResharded(t *testing.T) {
 	}
 }
 
-func TestMigrateAnswersAsRedisDoes(t *testing.T) {
+func TestMigrateRepliesLikeRedis(t *testing.T) {
 	key, other := slotKey(t, 5), slotKey(t, 6)
 	g := openGroup(t, "SET "+key+" 1", "SET "+other+" 1")
 	moved := "-ERR Target instance replied with error: MOVED "
@@ -123,12 +123,12 @@ func TestMigrateAnswersAsRedisDoes(t *testing.T) {
 	g.expect(1, toNode2+key+" 0 10", "-MOVED 5 127.0.0.1:7001\r\n")
 	g.expect(0, toNode2+other+" 0 10 COPY", moved+"6 127.0.0.1:7001\r\n")
 	if got := g.do(0, "EVAL return(redis.call('MIGRATE','127.0.0.1',7003,KEYS[1],0,10)) 1 "+other); !strings.HasPrefix(got, "-ERR MIGRATE is not allowed in a script") {
-		t.Errorf("a script is told %q", got)
+		t.Errorf("a script got %q", got)
 	}
 }
 
-// MIGRATE does in a transaction what it does outside, and the reply is whole once all keys have arrived. What follows it there finds other keys as it would, and is refused
-// for those that are leaving.
+// MIGRATE works inside a transaction, whose reply is complete once the keys have arrived. Later
+// commands of the transaction may use other keys, but not those being moved.
 func TestMigrateInATransaction(t *testing.T) {
 	key := slotKey(t, 5)
 	g := openGroup(t, "SET "+key+" 1", "SET "+key+"2 2", "SET "+key+"3 3")
@@ -142,17 +142,17 @@ func TestMigrateInATransaction(t *testing.T) {
 	h.send(0, request("EXEC"))
 	h.send(1, request("GET", key))
 	if got, want := h.take(0), "*8\r\n:2\r\n"; got != want {
-		t.Errorf("before the keys have arrived it says %q, want %q", got, want)
+		t.Errorf("before the keys have arrived: got %q, want %q", got, want)
 	}
 	for range 100 {
 		g.advance(time.Millisecond)
 	}
 	refusal := "-" + string(errMigrateFollows) + "\r\n"
 	if got, want := h.take(0), replyOK+refusal+":3\r\n"+replyOK+refusal+"+PONG\r\n$1\r\n3\r\n"; got != want {
-		t.Errorf("then it says %q, want %q", got, want)
+		t.Errorf("afterwards: got %q, want %q", got, want)
 	}
 	if got := h.take(1); got != "-ASK 5 127.0.0.1:7003\r\n" {
-		t.Errorf("another client is told %q", got)
+		t.Errorf("another client got %q", got)
 	}
 	for name, want := range map[string]string{key: "2", key + "2": "3"} {
 		g.expect(2, "ASKING", replyOK)
@@ -160,12 +160,12 @@ func TestMigrateInATransaction(t *testing.T) {
 	}
 }
 
-// A key that has arrived is its source's until that has let go of it: a crash there would bring it back as it was. A client that comes to the target already, sent
-// there for another key, changes nothing that could be lost so.
-func TestAKeyThatHasArrivedIsStillItsSources(t *testing.T) {
+// A key that has reached the target belongs to the source until that has deleted it, because a
+// crash there would restore it. A client that is already on the target cannot change it.
+func TestArrivedKeyStillBelongsToTheSource(t *testing.T) {
 	key := slotKey(t, 5)
 	g := openGroup(t, "SET "+key+" 1", "SET "+key+"2 2", "SET "+key+"3 3")
-	g.expect(0, toNode2+key+"2 0 100", replyOK) // so that the two know each other
+	g.expect(0, toNode2+key+"2 0 100", replyOK) // connects the two nodes
 	source, target := g.nodes[0], g.nodes[2]
 	source.send(0, request(strings.Fields(toNode2+key+" 0 100")...))
 	g.deliver(0)
@@ -178,7 +178,7 @@ func TestAKeyThatHasArrivedIsStillItsSources(t *testing.T) {
 		target.send(ClientID(i+1), request("ASKING")+request(strings.Fields(words)...))
 		g.settle()
 		if got := target.take(ClientID(i + 1)); got != replyOK {
-			t.Errorf("%s: the target says %q", words, got)
+			t.Errorf("%s: the target replied %q", words, got)
 		}
 	}
 	g.unmute(0)
@@ -187,17 +187,18 @@ func TestAKeyThatHasArrivedIsStillItsSources(t *testing.T) {
 		g.advance(100 * time.Millisecond)
 	}
 	if got, want := target.take(1)+target.take(2), "-MOVED 5 127.0.0.1:7001\r\n-"+redirect.TryAgain.Error()+"\r\n"; got != want {
-		t.Errorf("the target says %q, want %q", got, want)
+		t.Errorf("the target replied %q, want %q", got, want)
 	}
 	g.expect(0, "GET "+key, "$1\r\n1\r\n")
 }
 
-// What has become of a key is never guessed: as long as its target is silent, commands on it wait, and others don't.
-func TestAKeyInDoubtWaits(t *testing.T) {
+// The source never guesses where a key is. While the target is silent, commands on that key wait,
+// and others do not.
+func TestKeyInDoubtWaits(t *testing.T) {
 	for _, lost := range []string{"the keys", "the answer"} {
 		key := slotKey(t, 5)
 		g := openGroup(t, "SET "+key+" 1", "SET "+key+"2 2", "SET "+key+"3 3")
-		g.expect(0, toNode2+key+"3 0 100", replyOK) // so that the two know each other
+		g.expect(0, toNode2+key+"3 0 100", replyOK) // connects the two nodes
 		h := g.nodes[0]
 		h.open(1)
 		if lost == "the answer" {
@@ -215,31 +216,31 @@ func TestAKeyInDoubtWaits(t *testing.T) {
 		h.send(1, request("INCR", key))
 		g.advance(90 * time.Millisecond)
 		if got := h.take(0) + h.take(1); got != "" {
-			t.Errorf("%s lost: it says %q", lost, got)
+			t.Errorf("%s lost: got %q", lost, got)
 		}
 		g.advance(20 * time.Millisecond)
 		if got := h.take(0); got != "-"+string(errMigrateReading)+"\r\n" {
-			t.Errorf("%s lost: it says %q", lost, got)
+			t.Errorf("%s lost: got %q", lost, got)
 		}
 		g.expect(0, "INCR "+key+"2", ":3\r\n")
 		g.expect(0, "CLUSTER SETSLOT 5 NODE "+nodeName(2), "-"+errHoldsKeys(5).Error()+"\r\n")
 		if got := h.take(1); got != "" {
-			t.Errorf("%s lost: it says %q before anything is known", lost, got)
+			t.Errorf("%s lost: got %q before the outcome was known", lost, got)
 		}
 		g.unmute(2)
 		for range 30 {
 			g.advance(100 * time.Millisecond)
 		}
 		if got := h.take(1); got != "-ASK 5 127.0.0.1:7003\r\n" {
-			t.Errorf("%s lost: it says %q", lost, got)
+			t.Errorf("%s lost: got %q", lost, got)
 		}
 		g.expect(2, "ASKING", replyOK)
 		g.expect(2, "INCR "+key, ":2\r\n")
 	}
 }
 
-// A target that has never answered is sent nothing, so there is nothing to wait for.
-func TestASilentTargetGetsNothing(t *testing.T) {
+// A target that has never answered is sent no keys, so no command has to wait.
+func TestSilentTargetGetsNoKeys(t *testing.T) {
 	key := slotKey(t, 5)
 	g := openGroup(t, "SET "+key+" 1")
 	g.mute[2] = true
@@ -251,8 +252,9 @@ func TestASilentTargetGetsNothing(t *testing.T) {
 	g.expect(0, "INCR "+key, ":2\r\n")
 }
 
-// That holds for the end of a key too, which comes while the target is asked. It would wait for the rest of the key for ever, and never give the slot back.
-func TestASilentTargetIsToldOfNoDeletion(t *testing.T) {
+// Nor is it sent the expiry of a key. It would wait forever for the rest of that key, and never
+// return the slot.
+func TestSilentTargetGetsNoDeletion(t *testing.T) {
 	key := slotKey(t, 5)
 	g := openGroup(t, "SET "+key+" 1 PX 20")
 	h, target := g.nodes[0], g.nodes[2]
@@ -261,25 +263,26 @@ func TestASilentTargetIsToldOfNoDeletion(t *testing.T) {
 		h.clock.Now, h.clock.Wall = h.clock.Now+30*time.Millisecond, h.clock.Wall+30
 		h.step(&DeadlineReached{})
 		g.deliver(0)
-		target.streams = nil // nobody hears the answer
+		target.streams = nil // the answer is lost
 	}
 	if got := h.take(0); got != "-"+string(errMigrateReading)+"\r\n" {
 		t.Errorf("it says %q", got)
 	}
 	if target.node.migration.Unresolved(5) {
-		t.Error("the target waits for a key of which the source has told its client that nothing was sent")
+		t.Error("the target waits for a key that the source reported as not sent")
 	}
 }
 
-// A client whose patience is shorter than the way to the target and back moves its keys all the same, by asking again.
-func TestAnImpatientClientMovesItsKeys(t *testing.T) {
+// A client whose timeout is shorter than a round trip to the target still moves its keys by
+// retrying.
+func TestMigrateWithShortTimeoutSucceedsOnRetry(t *testing.T) {
 	key := slotKey(t, 5)
 	g := openGroup(t, "SET "+key+" 1")
 	h := g.nodes[0]
 	for range 2 {
 		h.send(0, request(strings.Fields(toNode2+key+" 0 1")...))
 		g.deliver(0)
-		h.clock.Now += 2 * time.Millisecond // before the answer is there
+		h.clock.Now += 2 * time.Millisecond // before the answer arrives
 		h.step(&DeadlineReached{})
 		if got := h.take(0); got != "-"+string(errMigrateReading)+"\r\n" {
 			t.Errorf("it says %q", got)
@@ -290,16 +293,17 @@ func TestAnImpatientClientMovesItsKeys(t *testing.T) {
 	g.expect(0, "GET "+key, "-ASK 5 127.0.0.1:7003\r\n")
 }
 
-// What a target has refused once it does not take when it is sent again, though it has room by then: the source may go on with the key.
-func TestRefusedKeysAreNotTakenLater(t *testing.T) {
+// A target that has refused keys also refuses their retransmission, even if it has room by then,
+// because the source may be using them again.
+func TestRefusedKeysAreNotAcceptedLater(t *testing.T) {
 	key := slotKey(t, 5)
 	g := openGroup(t, "SET "+key+" 1", "SET "+key+"2 2")
-	g.expect(0, toNode2+key+"2 0 100", replyOK) // so that the two know each other
+	g.expect(0, toNode2+key+"2 0 100", replyOK) // connects the two nodes
 	source, target := g.nodes[0], g.nodes[2]
 	g.expect(2, "CONFIG SET maxmemory 1", replyOK)
 	source.send(0, request(strings.Fields(toNode2+key+" 0 60000")...))
 	g.deliver(0)
-	source.clock.Now += 100 * time.Millisecond // before the answer is there
+	source.clock.Now += 100 * time.Millisecond // before the answer arrives
 	source.step(&DeadlineReached{})
 	target.expect(0, "CONFIG SET maxmemory 0", replyOK)
 	g.deliver(2)
@@ -316,11 +320,11 @@ func TestRefusedKeysAreNotTakenLater(t *testing.T) {
 	g.expect(2, "GET "+key, "$-1\r\n")
 }
 
-// What was sent again of a transfer, and arrives when that is long over, changes nothing.
-func TestALateTransferIsNotTakenAnew(t *testing.T) {
+// A retransmission that arrives long after its transfer ended changes nothing.
+func TestLateTransferIsIgnored(t *testing.T) {
 	key := slotKey(t, 5)
 	g := openGroup(t, "SET "+key+" 1", "SET "+key+"2 2", "SET "+key+"3 3")
-	g.expect(0, toNode2+key+"2 0 100", replyOK) // so that the two know each other
+	g.expect(0, toNode2+key+"2 0 100", replyOK) // connects the two nodes
 	source := g.nodes[0]
 	source.send(0, request(strings.Fields(toNode2+key+" 0 100")...))
 	late := slices.Clone(source.streams)
@@ -342,8 +346,9 @@ func TestALateTransferIsNotTakenAnew(t *testing.T) {
 	}
 }
 
-// A source that crashes between the arrival of a key and its own deletion has the truth when it is back. What it deletes then does not come back from the target.
-func TestAnUnfinishedTransferLeavesNothing(t *testing.T) {
+// A source that crashes after a key arrived, but before it deleted its own copy, has the
+// authoritative one. If a client then deletes the key, the target's copy does not bring it back.
+func TestUnfinishedTransferLeavesNothing(t *testing.T) {
 	key := slotKey(t, 5)
 	g := openGroup(t, "SET "+key+" 1", "SET "+key+"2 2")
 	g.expect(0, toNode2+key+"2 0 100", replyOK)
@@ -366,8 +371,9 @@ func TestAnUnfinishedTransferLeavesNothing(t *testing.T) {
 	g.expect(2, "GET "+key, "$-1\r\n")
 }
 
-// A client that has deleted a key is sent to the target, where it may make the key anew, only when no crash can bring the old one back.
-func TestADeletionIsDurableBeforeAnybodyIsSentAway(t *testing.T) {
+// After a client deletes a key, it is redirected to the target, where it could create the key
+// again, only once no crash can restore the old one.
+func TestDeletionIsDurableBeforeAsk(t *testing.T) {
 	key := slotKey(t, 5)
 	g := openGroup(t, "SET "+key+" 1", "RPUSH "+key+"l 1", "SET "+key+"2 2")
 	g.settle()
@@ -384,15 +390,15 @@ func TestADeletionIsDurableBeforeAnybodyIsSentAway(t *testing.T) {
 	h.persistData()
 	g.settle()
 	if got := h.take(1); got != "-ASK 5 127.0.0.1:7003\r\n" {
-		t.Errorf("it says %q when the disk has it", got)
+		t.Errorf("got %q once the deletion was durable", got)
 	}
 }
 
-// The same goes for a key that has left by MIGRATE.
-func TestADepartureIsDurableBeforeAnybodyIsSentAway(t *testing.T) {
+// The same holds for a key moved by MIGRATE.
+func TestMigratedKeyIsDurableBeforeAsk(t *testing.T) {
 	key := slotKey(t, 5)
 	g := openGroup(t, "SET "+key+" 1", "SET "+key+"2 2")
-	g.expect(0, toNode2+key+"2 0 1000", replyOK) // so that the two know each other
+	g.expect(0, toNode2+key+"2 0 1000", replyOK) // connects the two nodes
 	g.slow = true
 	h := g.nodes[0]
 	h.open(1)
@@ -403,17 +409,17 @@ func TestADepartureIsDurableBeforeAnybodyIsSentAway(t *testing.T) {
 	h.send(1, request("GET", key))
 	g.settle()
 	if got, told := h.take(0), h.take(1); got != replyOK || told != "" {
-		t.Errorf("MIGRATE says %q, and GET %q before the disk has it", got, told)
+		t.Errorf("MIGRATE returned %q and GET %q before the deletion was durable", got, told)
 	}
 	h.persistData()
 	g.settle()
 	if got := h.take(1); got != "-ASK 5 127.0.0.1:7003\r\n" {
-		t.Errorf("GET says %q when the disk has it", got)
+		t.Errorf("GET returned %q once the deletion was durable", got)
 	}
 }
 
-// While a source loads its keys it cannot say which of them it has, and sends nobody away.
-func TestASourceThatLoadsAsksNobodyAway(t *testing.T) {
+// A loading source does not know which keys it has, so it redirects no client.
+func TestLoadingSourceSendsNoAsk(t *testing.T) {
 	key := slotKey(t, 5)
 	g := openGroup(t, "SET "+key+" 1")
 	data := g.nodes[0].data
@@ -427,8 +433,9 @@ func TestASourceThatLoadsAsksNobodyAway(t *testing.T) {
 	g.expect(0, "GET "+key, "$1\r\n1\r\n")
 }
 
-// Until the target has deleted its copies, nobody is sent there, and nobody changes the keys that are here.
-func TestASourceThatIsBackAsksNobodyAway(t *testing.T) {
+// Until the target has deleted its copies, the source redirects no client and allows no writes to
+// its keys.
+func TestRestartedSourceSendsNoAsk(t *testing.T) {
 	key := slotKey(t, 5)
 	g := openGroup(t, "SET "+key+" 1", "SET "+key+"2 2")
 	g.mute[2] = true
@@ -445,20 +452,20 @@ func TestASourceThatIsBackAsksNobodyAway(t *testing.T) {
 	h.send(2, request("DEL", key))
 	g.advance(time.Second)
 	if absent, present := h.take(1), h.take(2); absent+present != "" {
-		t.Errorf("it says %q and %q", absent, present)
+		t.Errorf("got %q and %q", absent, present)
 	}
 	g.unmute(2)
 	for range 50 {
 		g.advance(100 * time.Millisecond)
 	}
 	if absent, present := h.take(1), h.take(2); absent != "-ASK 5 127.0.0.1:7003\r\n" || present != ":1\r\n" {
-		t.Errorf("it says %q and %q", absent, present)
+		t.Errorf("got %q and %q", absent, present)
 	}
 }
 
-// A source that is back has the copies of its keys deleted which the target may have, and gives the target a key: in that order, though the target has been silent for so long
-// that it is asked for the first seldom.
-func TestASourceThatIsBackGivesItsKeysAway(t *testing.T) {
+// A restarted source must have the target delete its copies before it sends a key. That holds even
+// after the target was silent for so long that the first request is rarely repeated.
+func TestRestartedSourceMigratesItsKeys(t *testing.T) {
 	for wait := range 20 {
 		key := slotKey(t, 5)
 		g := openGroup(t, "SET "+key+" 1")
@@ -475,7 +482,7 @@ func TestASourceThatIsBackGivesItsKeysAway(t *testing.T) {
 		}
 		g.persistData()
 		if got := g.nodes[0].take(0); got != replyOK {
-			t.Fatalf("the source says %q", got)
+			t.Fatalf("the source replied %q", got)
 		}
 		g.advance(5 * time.Second)
 		g.expect(2, "ASKING", replyOK)
@@ -483,8 +490,9 @@ func TestASourceThatIsBackGivesItsKeysAway(t *testing.T) {
 	}
 }
 
-// A large value goes in parts, of which the target serves none; and begins anew if the target starts again.
-func TestALargeValueGoesInParts(t *testing.T) {
+// A large value is sent in parts, which the target does not serve. The transfer starts again if the
+// target restarts.
+func TestLargeValueMigratesInParts(t *testing.T) {
 	for _, crash := range []bool{false, true} {
 		key := slotKey(t, 5)
 		g := openGroup(t, "SETRANGE "+key+" 3000000 end", "SET "+key+"1 1", "SET "+key+"2 2")
@@ -502,7 +510,7 @@ func TestALargeValueGoesInParts(t *testing.T) {
 		target.open(1)
 		target.send(1, request("ASKING")+request("STRLEN", key))
 		if got := target.take(1); got != replyOK {
-			t.Errorf("it says %q of a part", got)
+			t.Errorf("got %q for a partial value", got)
 		}
 		source.open(1)
 		source.expect(1, "GET "+key+"2", "$1\r\n2\r\n")
@@ -515,8 +523,9 @@ func TestALargeValueGoesInParts(t *testing.T) {
 		if got := source.take(0); got != replyOK {
 			t.Errorf("it says %q", got)
 		}
-		if got := target.take(1); !crash && got != "-MOVED 5 127.0.0.1:7001\r\n" { // which had it when the client came
-			t.Errorf("it says %q behind that", got)
+		// the source had it when the command arrived
+		if got := target.take(1); !crash && got != "-MOVED 5 127.0.0.1:7001\r\n" {
+			t.Errorf("got %q afterwards", got)
 		}
 		g.expect(2, "ASKING", replyOK)
 		g.expect(2, "STRLEN "+key, ":3000003\r\n")
@@ -524,8 +533,9 @@ func TestALargeValueGoesInParts(t *testing.T) {
 	}
 }
 
-// Whoever crashes while the keys of a slot go back, none is lost or comes back from the dead.
-func TestKeysGoBackThroughCrashes(t *testing.T) {
+// If either node crashes while a slot's keys are returned, no key is lost and no deleted key
+// reappears.
+func TestReturnedKeysSurviveCrashes(t *testing.T) {
 	key := slotKey(t, 5)
 	for _, crashed := range []int{-1, 0, 2} {
 		for steps := range 12 {
@@ -553,7 +563,7 @@ func TestKeysGoBackThroughCrashes(t *testing.T) {
 				g.persistData()
 			}
 			if got := reply + g.nodes[0].take(0); got != replyOK {
-				t.Errorf("node %d crashed after %d steps: it says %q", crashed, steps, got)
+				t.Errorf("node %d crashed after %d steps: got %q", crashed, steps, got)
 			}
 			g.expect(0, "MGET "+key+" "+key+"2 "+key+"3 "+key+"4", "*4\r\n$-1\r\n$1\r\n2\r\n$1\r\n3\r\n$1\r\n4\r\n")
 			if got := g.nodes[2].node.space.Count(slots.Slot(5)); got != 0 {
@@ -563,8 +573,9 @@ func TestKeysGoBackThroughCrashes(t *testing.T) {
 	}
 }
 
-// A transaction that calls a slot nobody's and adds it, at a node that has not got it, brings the slot there with its keys: so does redis-cli --cluster fix.
-func TestATransactionTakesASlot(t *testing.T) {
+// DELSLOTS and ADDSLOTS in one transaction, as redis-cli --cluster fix sends them, migrate the slot
+// with its keys.
+func TestTransactionTakesASlot(t *testing.T) {
 	key := slotKey(t, 5)
 	g := newTestGroup(t, 3)
 	g.expect(0, "SET "+key+" 1", replyOK)
@@ -588,8 +599,9 @@ func TestATransactionTakesASlot(t *testing.T) {
 	g.expect(1, "CLUSTER ADDSLOTS 5", "-ERR Slot 5 is already busy\r\n")
 }
 
-// A target that is lost for good is forgotten, and with it what it holds: the source serves the key again that was on its way.
-func TestAForgottenTargetGivesUpWhatItHolds(t *testing.T) {
+// When a lost target is forgotten, its keys are given up, and the source serves the key that was in
+// transfer again.
+func TestForgottenTargetLosesItsKeys(t *testing.T) {
 	key := slotKey(t, 5)
 	g := openGroup(t, "SET "+key+" 1", "SET "+key+"2 2")
 	for i := range g.nodes {
@@ -606,7 +618,7 @@ func TestAForgottenTargetGivesUpWhatItHolds(t *testing.T) {
 	h.send(1, request("GET", key))
 	g.settle()
 	if got := h.take(1); got != "" {
-		t.Errorf("it says %q before anything is known", got)
+		t.Errorf("got %q before the outcome was known", got)
 	}
 	h.send(0, request("CLUSTER", "FORGET", nodeName(2)))
 	for range 50 {
@@ -617,9 +629,9 @@ func TestAForgottenTargetGivesUpWhatItHolds(t *testing.T) {
 	}
 }
 
-// A source that has lost a key's departure has the target delete its copy. What the target was about to give back then does not bring it back, if a client deletes it at the
-// source.
-func TestADisownedKeyDoesNotComeBack(t *testing.T) {
+// A source that lost the record of a transfer makes the target delete its copy. If a client then
+// deletes the key, a return that the target had already begun does not bring it back.
+func TestDiscardedKeyDoesNotComeBack(t *testing.T) {
 	key := slotKey(t, 5)
 	for steps := range 16 {
 		g := openGroup(t, "SET "+key+" 1")
@@ -644,7 +656,7 @@ func TestADisownedKeyDoesNotComeBack(t *testing.T) {
 			g.persistData()
 		}
 		if got := g.nodes[0].take(0); got != ":1\r\n" {
-			t.Errorf("after %d steps DEL says %q", steps, got)
+			t.Errorf("after %d steps DEL returned %q", steps, got)
 		}
 		g.expect(0, "EXISTS "+key, ":0\r\n")
 	}

@@ -7,8 +7,9 @@ import (
 	"github.com/ember-cluster/ember/core/redirect"
 )
 
-// Time alone ends no freeze, but nobody waits for longer than the node timeout. A client may have other slots to use.
-func TestCommandsOnAFrozenSlotAreRefusedAtLast(t *testing.T) {
+// A freeze never times out, but commands wait for the node timeout at most, because their clients
+// may have other slots to use.
+func TestCommandsOnAFrozenSlotTimeOut(t *testing.T) {
 	g := newTestGroup(t, 3)
 	h, key := g.nodes[0], slotKey(t, 5)
 	g.expect(0, "CONFIG SET cluster-node-timeout 3000", replyOK)
@@ -32,7 +33,7 @@ func TestCommandsOnAFrozenSlotAreRefusedAtLast(t *testing.T) {
 	g.pass(2)
 	refusal := "-" + redirect.ClusterDown.Error() + "\r\n"
 	if got := h.take(0); got != refusal+refusal+":0\r\n" {
-		t.Errorf("behind the timeout: %q", got)
+		t.Errorf("after the timeout: %q", got)
 	}
 	g.unmute(0)
 	g.pass(20)

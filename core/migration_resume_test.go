@@ -10,8 +10,9 @@ import (
 	"github.com/ember-cluster/ember/core/settings"
 )
 
-// A move that takes 20 s is cut short after 15, and clients change keys meanwhile. What is left takes no longer than 5 s and the pauses between attempts.
-func TestAMoveGoesOnWithWhatIsStaged(t *testing.T) {
+// A migration of 20 s is interrupted after 15, and clients change keys meanwhile. The rest takes no
+// more than 5 s plus the pauses between attempts.
+func TestMigrationResumesFromStagedKeys(t *testing.T) {
 	restart := func(g *testGroup, node int) {
 		data := slices.Clone(g.nodes[node].data)
 		g.restart(node).load(data)
@@ -48,7 +49,7 @@ func TestAMoveGoesOnWithWhatIsStaged(t *testing.T) {
 				t.Fatalf("owners %s: %s", got, g.do(0, "CLUSTER GETSLOTMIGRATIONS"))
 			}
 			if got := g.nodes[0].node.SlotMigrations()[0].Retries; got == 0 {
-				t.Error("the move was not cut short")
+				t.Error("the migration was not interrupted")
 			}
 			g.expect(1, "CLUSTER COUNTKEYSINSLOT 5", ":190\r\n")
 			for i := range 200 {
@@ -62,8 +63,9 @@ func TestAMoveGoesOnWithWhatIsStaged(t *testing.T) {
 	}
 }
 
-// A target that has turned out to have other keys than its source is not relied on: the next attempt takes as long as the first.
-func TestAMoveThatHasGoneWrongBeginsFromNothing(t *testing.T) {
+// If the target's keys turn out to differ from the source's, the next attempt copies everything
+// again.
+func TestMigrationRestartsAfterADigestMismatch(t *testing.T) {
 	g := newTestGroup(t, 3)
 	tag := slotKey(t, 5)
 	for i := range 100 {

@@ -8,7 +8,7 @@ import (
 	"time"
 )
 
-// taskOf asks for slots as Redis 8.4 does it, and returns the ID of the task.
+// taskOf starts an import with the command of Redis 8.4, and returns the task's ID.
 func (g *testGroup) taskOf(node int, ranges string) string {
 	g.t.Helper()
 	reply := g.do(node, "CLUSTER MIGRATION IMPORT "+ranges)
@@ -19,7 +19,7 @@ func (g *testGroup) taskOf(node int, ranges string) string {
 	return id[1]
 }
 
-// field returns what CLUSTER MIGRATION STATUS has for a task under a name.
+// field returns one field of a task in CLUSTER MIGRATION STATUS.
 func (g *testGroup) field(node int, id, name string) string {
 	_, rest, _ := strings.Cut(g.do(node, "CLUSTER MIGRATION STATUS ID "+id), "\r\n"+name+"\r\n")
 	words := strings.SplitN(strings.TrimPrefix(rest, ":"), "\r\n", 3)
@@ -29,7 +29,7 @@ func (g *testGroup) field(node int, id, name string) string {
 	return words[0]
 }
 
-// The node that is to have slots is asked for them. Both sides show the task, and it can be ended at either.
+// The command goes to the target. Both nodes show the task, and either can end it.
 func TestSlotsAreImported(t *testing.T) {
 	g := newTestGroup(t, 3)
 	for i := range 300 {
@@ -55,27 +55,30 @@ func TestSlotsAreImported(t *testing.T) {
 		}
 	}
 	if got := g.field(0, id, "operation"); got != "migrate" {
-		t.Errorf("at the source it is %s", got)
+		t.Errorf("on the source the state is %s", got)
 	}
 	g.expect(2, "CLUSTER MIGRATION STATUS ALL", "*0\r\n")
 	g.expect(1, "CLUSTER MIGRATION STATUS ID x", "*0\r\n")
 	g.expect(1, "CLUSTER MIGRATION CANCEL ALL", ":0\r\n")
 }
 
-// A move that may use little bandwidth takes as long as that says, shows how far it is, and ends when either side is told to cancel it.
-func TestImportsAreSlowAndCancelled(t *testing.T) {
-	for asked, ends := range [][2]string{{"canceled", "failed"}, {"canceled", "canceled"}} { // to a target its source has given up
+// A migration keeps to its bandwidth limit, shows its progress, and can be cancelled on either
+// node.
+func TestImportsAreThrottledAndCancelled(t *testing.T) {
+	// to the target, a cancellation on the source is a failure
+	for asked, ends := range [][2]string{{"canceled", "failed"}, {"canceled", "canceled"}} {
 		g := newTestGroup(t, 3)
 		for i := range 100 {
 			g.expect(0, fmt.Sprintf("SET %s%d %s", slotKey(t, 5), i, strings.Repeat("x", 10_000)), replyOK)
 		}
-		g.expect(0, "CONFIG SET cluster-slot-migration-max-bandwidth 100kb", replyOK) // 1 MB takes 10 s
+		// 1 MB takes 10 s
+		g.expect(0, "CONFIG SET cluster-slot-migration-max-bandwidth 100kb", replyOK)
 		id := g.taskOf(1, "0 10")
 		for range 50 {
 			g.advance(100 * time.Millisecond)
 		}
 		if got := g.field(0, id, "state"); got != "send-bulk-and-stream" {
-			t.Fatalf("after 5 s of 10 it is %s", got)
+			t.Fatalf("after 5 s of 10 the state is %s", got)
 		}
 		var copied, arrived, left int
 		_, message, _ := strings.Cut(g.do(0, "CLUSTER GETSLOTMIGRATIONS"), "\r\nmessage\r\n")
@@ -88,7 +91,7 @@ func TestImportsAreSlowAndCancelled(t *testing.T) {
 		g.settle()
 		for node, want := range ends {
 			if got := g.field(node, id, "state"); got != want {
-				t.Errorf("asked at %d, node %d says %s, want %s", asked, node, got, want)
+				t.Errorf("cancelled on node %d: node %d reports %s, want %s", asked, node, got, want)
 			}
 		}
 		if got := g.owners(5); got != "000" {
@@ -120,8 +123,9 @@ func TestImportsThatAreRefused(t *testing.T) {
 	g.expect(2, "CLUSTER MIGRATION IMPORT 0 1", "-ERR all slot states must be STABLE to start a slot migration task.\r\n")
 }
 
-// Where a node is late with all it does, by more than a timer is, it copies less often than it gets to it: clients need what there is of its processor.
-func TestCopyingGivesWayToCommands(t *testing.T) {
+// A node whose deadlines are late by more than timer jitter copies less often, because clients need
+// its CPU.
+func TestMigrationYieldsToCommands(t *testing.T) {
 	roundsOf := func(late time.Duration) (rounds int) {
 		g := newTestGroup(t, 3)
 		for i := range 1000 {
@@ -131,7 +135,7 @@ func TestCopyingGivesWayToCommands(t *testing.T) {
 		g.nodes[1].send(0, request("CLUSTER", "MIGRATION", "IMPORT", "5", "5"))
 		for ; g.owners(5)[0] == '0'; rounds++ {
 			if rounds > 10_000 {
-				t.Fatal("it takes for ever")
+				t.Fatal("the migration does not end")
 			}
 			for _, h := range g.nodes {
 				h.clock.Now += time.Millisecond + late
@@ -142,6 +146,6 @@ func TestCopyingGivesWayToCommands(t *testing.T) {
 		return rounds
 	}
 	if inTime, late := roundsOf(0), roundsOf(3*time.Millisecond); late < inTime*3/2 {
-		t.Errorf("it takes %d rounds, and %d when each is late", inTime, late)
+		t.Errorf("it takes %d steps, and %d when each is late", inTime, late)
 	}
 }

@@ -10,7 +10,7 @@ import (
 	"github.com/ember-cluster/ember/core/settings"
 )
 
-// stateOf returns what GETSLOTMIGRATIONS says of the newest move.
+// stateOf returns the state of the newest migration in GETSLOTMIGRATIONS.
 func (g *testGroup) stateOf(node int) string {
 	text := g.do(node, "CLUSTER GETSLOTMIGRATIONS")
 	_, rest, _ := strings.Cut(text, "\r\nstate\r\n")
@@ -21,7 +21,7 @@ func (g *testGroup) stateOf(node int) string {
 	return fields[1]
 }
 
-// migrate waits for the end of the newest move from a node.
+// migrate waits for the end of a node's newest migration.
 func (g *testGroup) migrate(node int) string {
 	for range 2000 {
 		switch state := g.stateOf(node); state {
@@ -33,7 +33,7 @@ func (g *testGroup) migrate(node int) string {
 	return "under way for ever"
 }
 
-func TestSlotsMoveWithTheirKeys(t *testing.T) {
+func TestSlotsMigrateWithTheirKeys(t *testing.T) {
 	g := newTestGroup(t, 3)
 	for i := range 300 {
 		g.expect(0, fmt.Sprintf("SET {%s}%d %d PX 1000000", strings.Trim(slotKey(t, 5), "{}"), i, i), replyOK)
@@ -57,8 +57,8 @@ func TestSlotsMoveWithTheirKeys(t *testing.T) {
 	}
 }
 
-// What clients write while keys are copied goes with them, in the first attempt.
-func TestWritesFollowTheCopy(t *testing.T) {
+// Writes during the copy reach the target within the first attempt.
+func TestWritesDuringTheCopyAreForwarded(t *testing.T) {
 	g := newTestGroup(t, 3)
 	tag := slotKey(t, 5)
 	for i := range 2000 {
@@ -70,7 +70,7 @@ func TestWritesFollowTheCopy(t *testing.T) {
 	last, key := 0, tag+"1000"
 	for written := 0; g.owners(5)[0] == '0'; written++ {
 		if written > 5000 {
-			t.Fatal("it takes for ever")
+			t.Fatal("the migration does not end")
 		}
 		if moves := g.nodes[0].node.State().Migrations(); len(moves) > 0 && moves[0].Attempt > 1 {
 			t.Fatalf("attempt %d: %s", moves[0].Attempt, g.do(0, "CLUSTER GETSLOTMIGRATIONS"))
@@ -95,8 +95,8 @@ func TestWritesFollowTheCopy(t *testing.T) {
 	g.expect(1, "CLUSTER COUNTKEYSINSLOT 5", ":2000\r\n")
 }
 
-// So does what they write when all keys are copied, and the new owner's disk does not have them yet.
-func TestWritesFollowTheLastPage(t *testing.T) {
+// So do writes after the copy, while the target's disk does not have the keys yet.
+func TestWritesAfterTheLastPageAreForwarded(t *testing.T) {
 	g := newTestGroupOf(t, 3, func() Options { return dataOptions(settings.FsyncEverySecond) })
 	key := slotKey(t, 5)
 	g.expect(0, "SET "+key+" 1", replyOK)
@@ -115,18 +115,19 @@ func TestWritesFollowTheLastPage(t *testing.T) {
 	g.expect(1, "GET "+key, "$1\r\n2\r\n")
 }
 
-// Clients wait from when the source has asked for the decision. So the group must hear of that in the same instant, and not when something else happens next.
-func TestDecisionOfAMoveIsAskedForAtOnce(t *testing.T) {
+// Commands wait from the moment that the source proposes the commit, so raft must get the proposal
+// in the same step.
+func TestMigrationCommitIsProposedAtOnce(t *testing.T) {
 	g := newTestGroup(t, 3)
 	g.expect(0, "SET "+slotKey(t, 5)+" 1", replyOK)
 	g.expect(0, "CLUSTER MIGRATESLOTS SLOTSRANGE 5 5 NODE "+nodeName(1), replyOK)
 	if state := g.stateOf(0); state != "success" {
-		t.Errorf("without any time that passes the move comes to %s", state)
+		t.Errorf("without time passing, the migration reaches %s", state)
 	}
 }
 
-// A target whose disk takes nothing for a while must not gather all keys that come in its memory.
-func TestKeysWaitForTheDiskOfTheirTarget(t *testing.T) {
+// A target with a stalled disk must not accumulate all incoming keys in memory.
+func TestMigrationWaitsForTheTargetsDisk(t *testing.T) {
 	g := newTestGroupOf(t, 3, func() Options {
 		options := dataOptions(settings.FsyncEverySecond)
 		options.Limits.Unpersisted = 256 << 10
@@ -142,22 +143,23 @@ func TestKeysWaitForTheDiskOfTheirTarget(t *testing.T) {
 		g.advance(10 * time.Millisecond)
 	}
 	if waiting := g.nodes[1].node.data.log.Kept(); waiting > 2<<20 || g.stateOf(0) != "snapshotting" {
-		t.Errorf("%d bytes wait for the disk, and the move is called %s", waiting, g.stateOf(0))
+		t.Errorf("%d bytes wait for the disk, and the state is %s", waiting, g.stateOf(0))
 	}
 	g.prompt, g.slow = true, false
 	for range 100 {
 		g.advance(10 * time.Millisecond)
 	}
 	if state := g.stateOf(0); state != "success" {
-		t.Errorf("once the disk has caught up the move is called %s", state)
+		t.Errorf("after the disk caught up the state is %s", state)
 	}
 }
 
-// Whoever cancels a move is answered when the configuration has decided whose the slots are: OK only if they have stayed.
-func TestACancelledMoveIsDecidedFirst(t *testing.T) {
+// A cancellation is answered once the configuration says who owns the slots, with OK only if they
+// stayed.
+func TestCancelWaitsForTheOutcome(t *testing.T) {
 	for _, state := range []string{"snapshotting", "failover-granted"} {
 		g := newTestGroup(t, 3)
-		for i := range 1000 { // more than go into one page
+		for i := range 1000 { // more than one page
 			g.expect(0, fmt.Sprintf("SET %s%d %d", slotKey(t, 5), i, i), replyOK)
 		}
 		h := g.nodes[0]
@@ -165,7 +167,7 @@ func TestACancelledMoveIsDecidedFirst(t *testing.T) {
 		h.send(0, request("CLUSTER", "MIGRATESLOTS", "SLOTSRANGE", "5", "5", "NODE", nodeName(1)))
 		for rounds := 0; len(h.node.SlotMigrations()) == 0 || h.node.SlotMigrations()[0].State != state; rounds++ {
 			if rounds > 10_000 {
-				t.Fatalf("it never comes to %s", state)
+				t.Fatalf("the state never becomes %s", state)
 			}
 			g.round()
 			for _, h := range g.nodes {
@@ -174,7 +176,7 @@ func TestACancelledMoveIsDecidedFirst(t *testing.T) {
 		}
 		h.send(1, request("CLUSTER", "CANCELSLOTMIGRATIONS"))
 		if got := h.take(1); got != "" {
-			t.Errorf("%s: it says %q before anything is decided", state, got)
+			t.Errorf("%s: got %q before the outcome was known", state, got)
 		}
 		g.settle()
 		want, owners, end := replyOK, "000", "cancelled"
@@ -182,13 +184,14 @@ func TestACancelledMoveIsDecidedFirst(t *testing.T) {
 			want, owners, end = "-"+string(errMovedBefore)+"\r\n", "111", "success"
 		}
 		if got := h.take(1); got != want || g.owners(5) != owners || g.stateOf(0) != end {
-			t.Errorf("%s: it says %q, owners are %s, and the move is called %s", state, got, g.owners(5), g.stateOf(0))
+			t.Errorf("%s: got %q, the owners are %s, and the state is %s", state, got, g.owners(5), g.stateOf(0))
 		}
 	}
 }
 
-// While nobody knows whose a slot is, its new owner may be changing keys there that a client of the old one watches. Its transaction waits, wherever it writes.
-func TestWatchedKeysOfASlotThatChangesHands(t *testing.T) {
+// While a slot is frozen, the target may already own it and change keys that a client of the source
+// watches. That client's EXEC waits, whichever slot it writes to.
+func TestWatchedKeysOfAFrozenSlot(t *testing.T) {
 	for _, test := range []struct {
 		name, watched string
 		there, waits  bool
@@ -212,7 +215,7 @@ func TestWatchedKeysOfASlotThatChangesHands(t *testing.T) {
 		h.send(1, request("CLUSTER", "MIGRATESLOTS", "SLOTSRANGE", "5", "5", "NODE", nodeName(1)))
 		for rounds := 0; h.node.migration.Frozen.Empty(); rounds++ {
 			if rounds > 10_000 {
-				t.Fatalf("%s: the slot never changes hands", test.name)
+				t.Fatalf("%s: the slot is never frozen", test.name)
 			}
 			g.round()
 			for _, h := range g.nodes {
@@ -225,7 +228,7 @@ func TestWatchedKeysOfASlotThatChangesHands(t *testing.T) {
 			t.Errorf("%s: EXEC answers %q at once", test.name, got)
 		}
 		if state := g.migrate(0); state != "success" {
-			t.Errorf("%s: the move is called %s", test.name, state)
+			t.Errorf("%s: the state is %s", test.name, state)
 		}
 		if got += h.take(2); got != test.outcome {
 			t.Errorf("%s: EXEC answers %q", test.name, got)
@@ -233,9 +236,9 @@ func TestWatchedKeysOfASlotThatChangesHands(t *testing.T) {
 	}
 }
 
-// TestMovedKeysAreSyncedWhateverThePolicy has a slot move only once the target's disk has its keys, though the system may write what the target logs
-// when it likes: the source has had them on its disk for long.
-func TestMovedKeysAreSyncedWhateverThePolicy(t *testing.T) {
+// A slot moves only once the target has synced its keys, even under appendfsync no, because they
+// may have been durable on the source for a long time.
+func TestMigratedKeysAreSyncedUnderEveryPolicy(t *testing.T) {
 	g := newTestGroupOf(t, 3, func() Options { return dataOptions(settings.FsyncNever) })
 	g.slow = true
 	g.expect(0, "SET "+slotKey(t, 5)+" 1", replyOK)
@@ -249,16 +252,16 @@ func TestMovedKeysAreSyncedWhateverThePolicy(t *testing.T) {
 		}
 	}
 	if persist(true); g.nodes[1].syncs == 0 || g.owners(5) != "000" {
-		t.Fatalf("the target has wanted %d syncs, and the slot belongs to %s", g.nodes[1].syncs, g.owners(5))
+		t.Fatalf("the target requested %d syncs, and the slot belongs to %s", g.nodes[1].syncs, g.owners(5))
 	}
 	if persist(false); g.owners(5) != "111" {
 		t.Errorf("owners %s\n%s", g.owners(5), g.do(0, "CLUSTER GETSLOTMIGRATIONS"))
 	}
 }
 
-// The target of a move starts again just when the configuration gives it the slot. Its disk has the keys: they are there, though it knows at first only that they
-// were coming, and of other changes since.
-func TestKeysOutliveACrashAtTheCommit(t *testing.T) {
+// The target restarts just as the configuration gives it the slot. It must keep the keys, although
+// its log only says that they were staged and other changes have followed.
+func TestKeysSurviveACrashAtTheCommit(t *testing.T) {
 	for _, fsync := range []string{settings.FsyncEverySecond, settings.FsyncNever} {
 		g := newTestGroupOf(t, 3, func() Options { return dataOptions(fsync) })
 		g.slow = true
@@ -274,7 +277,7 @@ func TestKeysOutliveACrashAtTheCommit(t *testing.T) {
 			return source.node.SlotMigrations()[0].State == "failover-granted"
 		})
 		g.mute[1] = true
-		for range 40 { // the target may have led those who decide
+		for range 40 { // the target may have been the raft leader
 			g.advance(100 * time.Millisecond)
 		}
 		if g.owners(5) != "101" {
@@ -289,9 +292,9 @@ func TestKeysOutliveACrashAtTheCommit(t *testing.T) {
 	}
 }
 
-// A move is given up, its source's keys are deleted, and the target gets the slot without any. A crash that costs the end of the target's log does not bring back
-// those that had come.
-func TestKeysOfAMoveThatWasGivenUpStayAway(t *testing.T) {
+// A migration is aborted, the source's keys are deleted, and the target then gets the empty slot. A
+// crash that loses the target's log tail does not restore the staged keys.
+func TestKeysOfAnAbortedMigrationStayDeleted(t *testing.T) {
 	for _, fsync := range []string{settings.FsyncEverySecond, settings.FsyncNever} {
 		g := newTestGroupOf(t, 3, func() Options { return dataOptions(fsync) })
 		g.slow = true
@@ -299,7 +302,7 @@ func TestKeysOfAMoveThatWasGivenUpStayAway(t *testing.T) {
 		g.expect(0, "CLUSTER MIGRATESLOTS SLOTSRANGE 5 5 NODE "+nodeName(1), replyOK)
 		g.advance(20 * time.Millisecond)
 		if g.nodes[1].node.Space().Count(5) != 1 {
-			t.Fatalf("%s: the key has not come", fsync)
+			t.Fatalf("%s: the key did not arrive", fsync)
 		}
 		data := slices.Clone(g.nodes[1].data)
 		g.expect(0, "CLUSTER CANCELSLOTMIGRATIONS", replyOK)
@@ -315,8 +318,8 @@ func TestKeysOfAMoveThatWasGivenUpStayAway(t *testing.T) {
 	}
 }
 
-// Whoever waits for the disk to have keys that have come, or that they are gone, waits no longer once the log is given up.
-func TestKeysInALogThatIsGivenUp(t *testing.T) {
+// A migration that waits for the data log stops waiting when appendonly is turned off.
+func TestMigrationDoesNotWaitForAClosedLog(t *testing.T) {
 	for _, slow := range []int{0, 1} { // the source, the target
 		for _, words := range []string{"MIGRATE 127.0.0.1 7002 " + slotKey(t, 5) + " 0 60000", "CLUSTER MIGRATESLOTS SLOTSRANGE 5 5 NODE " + nodeName(1)} {
 			g := newTestGroupOf(t, 3, func() Options { return dataOptions(settings.FsyncEverySecond) })
@@ -350,8 +353,9 @@ func TestKeysInALogThatIsGivenUp(t *testing.T) {
 	}
 }
 
-// Several moves go on at once, one of them with a large value. Who watches or tracks a key that goes learns of it.
-func TestMovesAtOnceAreNoticed(t *testing.T) {
+// Several migrations run at once, one with a large value. Clients that watch or track a migrated
+// key are notified.
+func TestConcurrentMigrationsNotifyClients(t *testing.T) {
 	g := newTestGroup(t, 3)
 	key, h := slotKey(t, 5), g.nodes[0]
 	g.expect(0, "SET "+key+" 1", replyOK)
@@ -371,7 +375,7 @@ func TestMovesAtOnceAreNoticed(t *testing.T) {
 		t.Errorf("owners %s", got)
 	}
 	if got := h.take(2); !strings.HasPrefix(got, ">2\r\n$10\r\ninvalidate\r\n") {
-		t.Errorf("who tracks the key is told %q", got)
+		t.Errorf("the tracking client got %q", got)
 	}
 	h.expect(1, "MULTI", replyOK)
 	h.expect(1, "PING", "+QUEUED\r\n")
@@ -379,8 +383,9 @@ func TestMovesAtOnceAreNoticed(t *testing.T) {
 	g.expect(1, "STRLEN "+key+"large", ":5000003\r\n")
 }
 
-// Who has read that a key is missing is told before another node may make it, whichever way its slot goes.
-func TestAMissingKeyIsForgottenWithItsSlot(t *testing.T) {
+// A client that cached a missing key gets an invalidation before another node may create it, for
+// both kinds of migration.
+func TestTrackedMissingKeyIsInvalidatedWithItsSlot(t *testing.T) {
 	for _, way := range []string{
 		"CLUSTER MIGRATESLOTS SLOTSRANGE 5 5 NODE " + nodeName(1),
 		"CLUSTER SETSLOT 5 MIGRATING " + nodeName(1),
@@ -396,7 +401,7 @@ func TestAMissingKeyIsForgottenWithItsSlot(t *testing.T) {
 			g.advance(time.Millisecond)
 		}
 		if got := h.take(1); got != ">2\r\n$10\r\ninvalidate\r\n_\r\n" {
-			t.Errorf("%s: who tracks the key is told %q", way, got)
+			t.Errorf("%s: the tracking client got %q", way, got)
 		}
 	}
 }

@@ -7,9 +7,9 @@ import (
 	"time"
 )
 
-// A target that has said that it takes no more keys, and does not learn what was decided, has that decided in the end: by itself, or
-// if it has no log by then through another node. Until then nobody serves the keys that the source does not have.
-func TestAnImportOfUnknownEndIsClosed(t *testing.T) {
+// A target that does not learn the outcome of its abort proposes it again, through another node if
+// its node log has failed. Until then no node serves the keys that the source lacks.
+func TestAbortWithUnknownOutcomeIsRetried(t *testing.T) {
 	for _, broken := range []bool{false, true} {
 		g := newTestGroup(t, 3)
 		key := slotKey(t, 5)
@@ -36,15 +36,16 @@ func TestAnImportOfUnknownEndIsClosed(t *testing.T) {
 		}
 		for i := range g.nodes {
 			if mark, marked := g.nodes[i].node.State().OpenSlotOf(5); marked {
-				t.Errorf("without a log %t: node %d has the mark %v", broken, i, mark)
+				t.Errorf("failed log %t: node %d still has the open slot %v", broken, i, mark)
 			}
 		}
 		g.expect(0, "GET "+key, "$-1\r\n")
 	}
 }
 
-// A slot is taken back from a target that has no log, by whoever is told: the source proposes what the target has agreed to.
-func TestASlotIsTakenBackFromATargetWithoutALog(t *testing.T) {
+// Whichever node gets the command, the source proposes the abort for a target whose node log has
+// failed.
+func TestAbortWorksWhenTheTargetsLogHasFailed(t *testing.T) {
 	for _, told := range []int{0, 2} {
 		g := newTestGroup(t, 3)
 		g.expect(0, "CLUSTER SETSLOT 5 MIGRATING "+nodeName(2), replyOK)
@@ -54,13 +55,13 @@ func TestASlotIsTakenBackFromATargetWithoutALog(t *testing.T) {
 		}
 		g.expect(told, "CLUSTER SETSLOT 5 STABLE", replyOK)
 		if mark, marked := g.nodes[told].node.State().OpenSlotOf(5); marked {
-			t.Errorf("node %d told: the mark is %v", told, mark)
+			t.Errorf("sent to node %d: the open slot is %v", told, mark)
 		}
 	}
 }
 
-// What only a node itself can say, such as where it is, is known to all although it has no log.
-func TestANodeWithoutALogIsDescribed(t *testing.T) {
+// A node whose node log has failed can still publish its own details, such as its address.
+func TestNodeWithFailedLogIsAnnounced(t *testing.T) {
 	g := newTestGroup(t, 3)
 	h := g.nodes[2]
 	h.step(&LogFailed{Reason: "the disk is gone"})
@@ -75,8 +76,9 @@ func TestANodeWithoutALogIsDescribed(t *testing.T) {
 	}
 }
 
-// A node without a log asks one member after the other, since the first may have none either.
-func TestAnotherHelpsIfOneCannot(t *testing.T) {
+// A node with a failed log forwards to one member after another, because their logs may have failed
+// too.
+func TestProposalIsForwardedToAnotherMember(t *testing.T) {
 	g := newTestGroup(t, 5)
 	g.expect(0, "CLUSTER SETSLOT 5 MIGRATING "+nodeName(4), replyOK)
 	for _, broken := range []int{0, 4} {
@@ -87,13 +89,14 @@ func TestAnotherHelpsIfOneCannot(t *testing.T) {
 		g.advance(100 * time.Millisecond)
 	}
 	if mark, marked := g.nodes[4].node.State().OpenSlotOf(5); marked {
-		t.Errorf("the mark is %v", mark)
+		t.Errorf("the open slot is %v", mark)
 	}
 }
 
-// Until the configuration knows of its start a target takes no keys, and can agree to nothing: it would not know what becomes of that.
-func TestATargetWhoseStartIsUnknownAgreesToNothing(t *testing.T) {
-	g := newTestGroup(t, 6) // of which one does not vote: what it has in force is in its own record
+// Until the configuration has its boot, a target accepts no keys and agrees to no abort, because it
+// could not learn the outcome.
+func TestTargetWithUnregisteredBootRefusesAbort(t *testing.T) {
+	g := newTestGroup(t, 6) // one does not vote, and keeps its configuration in a node record
 	target := slices.IndexFunc(g.nodes, func(h *harness) bool { return !slices.Contains(h.node.State().Voters(), h.node.ID()) })
 	g.expect(0, "CLUSTER SETSLOT 5 MIGRATING "+nodeName(target), replyOK)
 	g.advance(time.Second)
@@ -105,6 +108,6 @@ func TestATargetWhoseStartIsUnknownAgreesToNothing(t *testing.T) {
 	h.step(&LogFailed{Reason: "the disk is gone"})
 	h.send(0, request("CLUSTER", "SETSLOT", "5", "STABLE"))
 	if got := h.take(0); !strings.Contains(got, "boot") || len(h.node.finisher.attempts) > 0 {
-		t.Errorf("%q, and it closes %v", got, h.node.finisher.attempts)
+		t.Errorf("got %q, with the attempts %v", got, h.node.finisher.attempts)
 	}
 }

@@ -8,7 +8,8 @@ import (
 	"github.com/ember-cluster/ember/core/topology"
 )
 
-// importedKey returns a cluster led by node 0 in which slot 6000 is on its way from node 1 to node 2, which has its only key.
+// importedKey returns a cluster led by node 0 in which slot 6000 is open from node 1 to node 2,
+// which has its only key.
 func importedKey(t *testing.T) (g *testGroup, key string) {
 	t.Helper()
 	g, key = newTestGroup(t, 3), slotKey(t, 6000)
@@ -25,12 +26,13 @@ func importedKey(t *testing.T) (g *testGroup, key string) {
 	return g, key
 }
 
-// The source of a slot is told that the slot is its target's, and the target that its import ends. One of the two comes true. The target fails before it hears of that, the
-// slot is taken from its owner, and the keys are there when the node has it again that had it last.
-func TestKeysOutliveBothEndsOfAnImport(t *testing.T) {
+// The source gets SETSLOT NODE while the target gets SETSLOT STABLE, and one of them wins. The
+// target fails before it learns which, and the slot is unassigned. The keys must be there when its
+// last owner gets it again.
+func TestKeysSurviveAssignRacingWithAbort(t *testing.T) {
 	for _, stableFirst := range []bool{false, true} {
 		g, key := importedKey(t)
-		g.mute[0] = true // so that nothing is decided yet
+		g.mute[0] = true // so that nothing is committed yet
 		assign := func() {
 			g.nodes[1].send(0, request("CLUSTER", "SETSLOT", "6000", "NODE", nodeName(2)))
 			g.settle()
@@ -56,7 +58,7 @@ func TestKeysOutliveBothEndsOfAnImport(t *testing.T) {
 			g.advance(100 * time.Millisecond)
 		}
 		if got := g.nodes[1].take(0); got != replies {
-			t.Errorf("STABLE first %t: the source says %q", stableFirst, got)
+			t.Errorf("STABLE first %t: the source replied %q", stableFirst, got)
 		}
 		g.expect(last%2, "CLUSTER DELSLOTS 6000", replyOK)
 		g.unmute(2)
@@ -64,15 +66,16 @@ func TestKeysOutliveBothEndsOfAnImport(t *testing.T) {
 			g.advance(100 * time.Millisecond)
 		}
 		if got := g.nodes[2].take(0); got != replyOK {
-			t.Errorf("STABLE first %t: the target says %q", stableFirst, got)
+			t.Errorf("STABLE first %t: the target replied %q", stableFirst, got)
 		}
 		g.expect(last, "CLUSTER ADDSLOTS 6000", replyOK)
 		g.expect(last, "GET "+key, "$1\r\n1\r\n")
 	}
 }
 
-// A source that does not learn whether a slot is its target's has it decided once more. Nobody is kept waiting for the keys' way back.
-func TestAnAssignmentOfUnknownOutcomeIsDecided(t *testing.T) {
+// A source that does not learn the outcome of an assignment proposes it again, so that a return of
+// the keys does not wait forever.
+func TestAssignWithUnknownOutcomeIsRetried(t *testing.T) {
 	g, key := importedKey(t)
 	g.mute[1] = true
 	g.nodes[1].send(0, request("CLUSTER", "SETSLOT", "6000", "NODE", nodeName(2)))
@@ -80,7 +83,7 @@ func TestAnAssignmentOfUnknownOutcomeIsDecided(t *testing.T) {
 		g.advance(100 * time.Millisecond)
 	}
 	if got := g.nodes[1].take(0); !strings.HasSuffix(got, "its outcome is unknown\r\n") || !g.nodes[1].node.Assigns(6000) {
-		t.Fatalf("the source says %q", got)
+		t.Fatalf("the source replied %q", got)
 	}
 	g.unmute(1)
 	g.nodes[2].send(0, request("CLUSTER", "SETSLOT", "6000", "STABLE"))
@@ -88,14 +91,14 @@ func TestAnAssignmentOfUnknownOutcomeIsDecided(t *testing.T) {
 		g.advance(100 * time.Millisecond)
 	}
 	if got := g.nodes[2].take(0) + g.owners(6000); got != replyOK+"222" {
-		t.Errorf("the target says and owners are %q", got)
+		t.Errorf("the target's reply and the owners are %q", got)
 	}
 	g.expect(2, "GET "+key, "$1\r\n1\r\n")
 }
 
-// A slot is given away only when no crash can bring back the keys that have left it: a source that had them again would have the target's copies deleted, while the slot
-// became the target's.
-func TestASlotIsAssignedOnceItsKeysAreGoneForGood(t *testing.T) {
+// A slot is assigned only once no crash can restore its migrated keys. A source that had them again
+// would make the target delete its copies just as it became the owner.
+func TestAssignWaitsUntilDeletionsAreDurable(t *testing.T) {
 	key := slotKey(t, 5)
 	g := openGroup(t, "SET "+key+" 1")
 	g.slow = true
@@ -113,7 +116,7 @@ func TestASlotIsAssignedOnceItsKeysAreGoneForGood(t *testing.T) {
 		g.advance(100 * time.Millisecond)
 	}
 	if got := h.take(0) + g.owners(5); got != "000" {
-		t.Errorf("before the disk has the departure: %q", got)
+		t.Errorf("before the deletion was durable: %q", got)
 	}
 	h.persistData()
 	g.settle()
@@ -122,9 +125,10 @@ func TestASlotIsAssignedOnceItsKeysAreGoneForGood(t *testing.T) {
 	}
 }
 
-// What a source has proposed before a crash may be decided long behind it: that a slot is its target's. The target brings the keys back meanwhile, takes its own copies for
-// void, and hears of that decision only with the next one, by which the slot is nobody's.
-func TestNoEarlierStartGivesASlotAway(t *testing.T) {
+// An assignment proposed before a crash could be committed much later. By then the target may have
+// returned the keys and treated its copies as stale, and it may learn of the assignment only
+// together with the slot's unassignment.
+func TestEarlierBootCannotAssignASlot(t *testing.T) {
 	for _, bumped := range []int{1, 2} { // the node whose shard has the highest epoch
 		g, key := importedKey(t)
 		g.do(bumped, "CLUSTER BUMPEPOCH")
@@ -148,10 +152,10 @@ func TestNoEarlierStartGivesASlotAway(t *testing.T) {
 				}
 			}
 		}
-		g.mute[0] = true // so that the end of the import is not decided yet
+		g.mute[0] = true // so that the abort is not committed yet
 		g.settle()
 		if ends := g.nodes[2].node.finisher.attempts; len(ends) != 1 || !ends[0].returned || g.nodes[0].node.Consensus().Leader() != g.nodes[0].node.ID() {
-			t.Fatalf("the target ends %v", ends)
+			t.Fatalf("the target's attempts are %v", ends)
 		}
 		if err := g.nodes[0].node.cluster.Propose(late, func(topology.Result, error) {}); err != nil {
 			t.Fatal(err)
@@ -161,7 +165,7 @@ func TestNoEarlierStartGivesASlotAway(t *testing.T) {
 		for range 100 {
 			g.advance(100 * time.Millisecond)
 		}
-		g.do(1, "CLUSTER DELSLOTS 6000") // refused as long as the slot is on its way
+		g.do(1, "CLUSTER DELSLOTS 6000") // refused while the slot is open
 		g.unmute(2)
 		for range 100 {
 			g.advance(100 * time.Millisecond)

@@ -13,8 +13,8 @@ import (
 	"github.com/ember-cluster/ember/core/wire"
 )
 
-// openSlot boots a node of twoNodes in which the slot of "foo" is on its way from node 2, which owns it, to node 1, if it is
-// migrating.
+// openSlot boots node 1 of twoNodes with the slot of "foo" open: from node 1 if migrating is set,
+// and otherwise to it.
 func openSlot(t testing.TB, self byte, migrating bool, boot uint64) *harness {
 	t.Helper()
 	record := twoNodesAt(t, 0)
@@ -65,7 +65,7 @@ func expectAll(t *testing.T, h *harness, script string) {
 	}
 }
 
-func TestASlotThatLeaves(t *testing.T) {
+func TestMigratingSlot(t *testing.T) {
 	h := openSlot(t, 2, true, 1)
 	expectAll(t, h, `
 		GET foo => ASK1
@@ -78,7 +78,7 @@ func TestASlotThatLeaves(t *testing.T) {
 		SUNSUBSCRIBE foo => *3;$12;sunsubscribe;$3;foo;:0;
 		SPUBLISH foo x => :0;
 		PING => +PONG;`)
-	// What was there before goes on being served.
+	// Existing keys are still served.
 	intent := openSlot(t, 2, false, 1)
 	expectAll(t, intent, `
 		SET foo 1 => OK
@@ -102,7 +102,7 @@ func TestASlotThatLeaves(t *testing.T) {
 		GET {foo}2 => ASK1
 		EXEC => ABORTED
 		WATCH {foo}2 => ASK1`)
-	// A key that is past its time is not here, and will not be here again if the clock goes back.
+	// An expired key is absent, and stays absent if the clock goes back.
 	intent.clock.Wall += 20
 	intent.expect(0, "SET {foo}gone 2", ask1)
 	intent.clock.Wall -= 20
@@ -114,7 +114,7 @@ func TestASlotThatLeaves(t *testing.T) {
 		CLUSTER COUNTKEYSINSLOT 12182 => :0;`)
 }
 
-// mark has the slot of "foo" be on its way from a node that owns it.
+// mark opens the slot of "foo" on its owner.
 func mark(t *testing.T, h *harness) {
 	t.Helper()
 	var set slots.Set
@@ -126,8 +126,9 @@ func mark(t *testing.T, h *harness) {
 	h.learn(state)
 }
 
-// The target makes the keys that the source does not have, and the source does not hear of it: a transaction there cannot rely on a key's absence.
-func TestAbsentKeysAreNotWatchedPastAMark(t *testing.T) {
+// The target creates the keys that the source lacks, without the source noticing. A transaction on
+// the source therefore cannot rely on a key's absence.
+func TestWatchOfAbsentKeyFailsWhenTheSlotOpens(t *testing.T) {
 	for _, test := range []struct{ watched, outcome string }{
 		{"foo", "*1\r\n:2\r\n"}, {"{foo}2", "*-1\r\n"}, {"foo {foo}2", "*-1\r\n"}, {"s0", "*1\r\n:2\r\n"},
 	} {
@@ -143,7 +144,7 @@ func TestAbsentKeysAreNotWatchedPastAMark(t *testing.T) {
 	}
 }
 
-// sourceIsEmpty has the source of a slot that comes to the node say that it has no key of it, which the node has asked first.
+// sourceIsEmpty answers the node's key lookup: the source has no key of the slot.
 func (h *harness) sourceIsEmpty(source wire.NodeID) {
 	h.t.Helper()
 	const finding, vacant = 6, 3 // the messages of package migration
@@ -153,7 +154,7 @@ func (h *harness) sourceIsEmpty(source wire.NodeID) {
 	h.step(&StreamData{Stream: stream, Bytes: envelope.Append(nil)})
 }
 
-func TestASlotThatComes(t *testing.T) {
+func TestImportingSlot(t *testing.T) {
 	h := openSlot(t, 1, true, 1)
 	h.expect(0, "ASKING", replyOK)
 	h.expect(0, "GET foo", "") // the source may have it
@@ -197,12 +198,12 @@ func TestASlotThatComes(t *testing.T) {
 		CLUSTER COUNTKEYSINSLOT 12182 => :1;`)
 }
 
-// An intent alone changes nothing; and a node whose start is not known yet takes nothing.
-func TestASlotThatIsNotOpenYet(t *testing.T) {
+// An intent alone changes nothing, and a node whose boot is not registered imports nothing.
+func TestSlotThatIsNotOpenYet(t *testing.T) {
 	target := openSlot(t, 1, false, 1)
 	target.expect(0, "CLUSTER SETSLOT 12182 IMPORTING 0200000000000000000000000000000000000000", "+OK\r\n")
 	target.expect(0, "ASKING", "+OK\r\n")
-	target.expect(0, "SET foo 1", "") // whoever has sent the client here may know more
+	target.expect(0, "SET foo 1", "") // the node that redirected the client may know more
 	target.clock.Now += configTimeout
 	target.step(&DeadlineReached{})
 	if got := target.take(0); got != moved2 {
@@ -228,7 +229,8 @@ func TestASlotThatIsNotOpenYet(t *testing.T) {
 	}
 }
 
-// followRedirects sends a command as a client does that follows ASK and MOVED, and repeats it after TRYAGAIN never.
+// followRedirects sends a command like a client that follows ASK and MOVED but does not retry after
+// TRYAGAIN.
 func followRedirects(nodes map[string]*harness, first string, words string) string {
 	at, asking := first, false
 	for range 4 {
@@ -237,7 +239,7 @@ func followRedirects(nodes map[string]*harness, first string, words string) stri
 			h.do(1, "ASKING")
 		}
 		reply := h.do(1, words)
-		if reply == "" { // it waits for a mark
+		if reply == "" { // it waits for the slot to open
 			h.clock.Now += configTimeout
 			h.step(&DeadlineReached{})
 			reply = h.take(1)
@@ -255,8 +257,8 @@ func followRedirects(nodes map[string]*harness, first string, words string) stri
 	return "redirected for ever"
 }
 
-// Wherever a client asks first, a slot on its way looks like one whole slot to commands with one key.
-func TestAnOpenSlotLooksWhole(test *testing.T) {
+// To single-key commands an open slot looks like one slot, whichever node the client asks first.
+func TestOpenSlotLooksWhole(test *testing.T) {
 	tag := slotKey(test, 5)
 	rapid.Check(test, func(t *rapid.T) {
 		g, alone := newTestGroup(test, 2), openHarness(test, testOptions())
@@ -284,7 +286,7 @@ func TestAnOpenSlotLooksWhole(test *testing.T) {
 	})
 }
 
-// Clients are told of nodes by what cluster-preferred-endpoint-type says.
+// Redirects name nodes as cluster-preferred-endpoint-type says.
 func TestPreferredEndpoint(t *testing.T) {
 	h := openSlot(t, 1, false, 1)
 	for _, test := range []struct{ kind, moved, slots string }{
@@ -300,7 +302,7 @@ func TestPreferredEndpoint(t *testing.T) {
 		"-ERR CONFIG SET failed (possibly related to argument 'cluster-preferred-endpoint-type') - argument(s) must be one of the following: ip, hostname, unknown-endpoint\r\n")
 }
 
-// Any node timeout has members probed, also if it changes while the node runs.
+// Members are probed under any node timeout, even one that changes at run time.
 func TestNodeTimeoutChanges(t *testing.T) {
 	h := bootTwoNodes(t, testOptions())
 	for _, timeout := range []time.Duration{60, 300, 6000, 15000, 3_600_000} {
@@ -318,7 +320,7 @@ func TestNodeTimeoutChanges(t *testing.T) {
 		"-ERR CONFIG SET failed (possibly related to argument 'cluster-node-timeout') - argument must be between 60 and 3600000 inclusive\r\n")
 }
 
-// What the node announces of itself changes at run time, for all nodes.
+// A change of the announced addresses at run time reaches all nodes.
 func TestAnnouncedAddressesChange(t *testing.T) {
 	g := newTestGroup(t, 3)
 	for _, set := range []string{"ip 10.0.0.9", "hostname one.example", "port 80", "bus-port 17001", "tls-port 443", "human-nodename one"} {
@@ -352,8 +354,9 @@ func TestAnnouncedAddressesChange(t *testing.T) {
 	g.expect(0, "CONFIG SET cluster-announce-ip here", failed+"ip') - argument must be an IP address at which others reach this node, not \"here\"\r\n")
 }
 
-// A client that was sent to the target under an earlier mark finds there what the source has, and no place for a key of its own.
-func TestALateClientIsSentBack(t *testing.T) {
+// A client that an earlier migration redirected to the target is sent back for keys that the source
+// has, and cannot create them.
+func TestLateClientIsRedirectedToTheSource(t *testing.T) {
 	g := newTestGroup(t, 3)
 	key := slotKey(t, 5)
 	migrating := "CLUSTER SETSLOT 5 MIGRATING " + nodeName(2)
@@ -372,15 +375,15 @@ func TestALateClientIsSentBack(t *testing.T) {
 	g.expect(2, "SET "+key+" 2", back)
 	g.expect(2, "EXEC", aborted)
 	g.expect(0, "DEL "+key, ":1\r\n")
-	g.advance(time.Millisecond) // what was said of the key counts for its moment
+	g.advance(time.Millisecond) // a lookup's result is valid only at that instant
 	for _, words := range []string{"GET " + key, "GET " + key + "other"} {
 		g.expect(2, "ASKING", replyOK)
 		g.expect(2, words, "$-1\r\n")
 	}
 }
 
-// Who waits for a source that does not answer goes on when it does, or when the slot is not on its way any more.
-func TestASilentSourceIsAwaited(t *testing.T) {
+// A command that waits for a silent source continues when the source answers or the slot is closed.
+func TestSilentSourceIsAwaited(t *testing.T) {
 	g := newTestGroup(t, 3)
 	key, h := slotKey(t, 5), g.nodes[2]
 	g.expect(0, "SET "+key+" 1", replyOK)
@@ -393,7 +396,7 @@ func TestASilentSourceIsAwaited(t *testing.T) {
 		g.advance(100 * time.Millisecond)
 	}
 	if got := h.take(0); got != "" {
-		t.Fatalf("it says %q though the source is silent", got)
+		t.Fatalf("got %q although the source is silent", got)
 	}
 	g.unmute(0)
 	for range 100 {
@@ -404,8 +407,8 @@ func TestASilentSourceIsAwaited(t *testing.T) {
 	}
 }
 
-// Nobody waits for a source that is taken for dead: the cluster is down for its slots.
-func TestADeadSourceIsNotAwaited(t *testing.T) {
+// Commands do not wait for a failed source, because the cluster is down for its slots.
+func TestFailedSourceIsNotAwaited(t *testing.T) {
 	g := newTestGroup(t, 3)
 	key, h := slotKey(t, 5), g.nodes[2]
 	g.expect(0, "SET "+key+" 1", replyOK)

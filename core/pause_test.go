@@ -8,8 +8,8 @@ import (
 	"github.com/ember-cluster/ember/core/settings"
 )
 
-// What is refused is refused in a pause too; only what would be executed, or queued, has to wait for its end.
-func TestAPauseHoldsOnlyWhatWouldBeExecuted(t *testing.T) {
+// A command that would be refused is refused at once during a pause.
+func TestPauseHoldsOnlyWhatWouldBeExecuted(t *testing.T) {
 	options := testOptions()
 	options.RequireFullCoverage = false
 	for _, test := range []struct{ mode, commands, want string }{
@@ -35,8 +35,9 @@ func TestAPauseHoldsOnlyWhatWouldBeExecuted(t *testing.T) {
 	}
 }
 
-// Those who go on behind a pause may begin another one, and end it, before all have had their turn: whoever has waited for that one goes on too.
-func TestAPauseThatBeginsAndEndsAtTheEndOfAnotherHoldsNobody(t *testing.T) {
+// A client that resumes after a pause may start and end another before all clients have resumed.
+// Clients held by that second pause must resume too.
+func TestNestedPauseHoldsNobody(t *testing.T) {
 	h := openHarness(t, testOptions())
 	h.do(0, "CLIENT PAUSE 100 ALL")
 	for client, commands := range []string{1: "GET k\r\nCLIENT PAUSE 60000 WRITE\r\n", 2: "SET k 1\r\n", 3: "GET k\r\nCLIENT UNPAUSE\r\n"} {
@@ -46,9 +47,9 @@ func TestAPauseThatBeginsAndEndsAtTheEndOfAnotherHoldsNobody(t *testing.T) {
 		}
 	}
 	h.clock.Now += 100 * time.Millisecond
-	h.step(&DeadlineReached{}) // which checks the node
+	h.step(&DeadlineReached{}) // runs Check
 	if due := h.node.NextDeadline(); due > h.clock.Now {
-		t.Errorf("the node wants to go on at %v, and it is %v", due, h.clock.Now)
+		t.Errorf("the next deadline is %v, and the time is %v", due, h.clock.Now)
 	}
 	h.step(&DeadlineReached{})
 	h.persist()
@@ -57,7 +58,7 @@ func TestAPauseThatBeginsAndEndsAtTheEndOfAnotherHoldsNobody(t *testing.T) {
 	}
 }
 
-func TestAStrangerIsRefusedInAPause(t *testing.T) {
+func TestUnauthenticatedClientIsRefusedInAPause(t *testing.T) {
 	options := testOptions()
 	settings := settings.Default()
 	settings.RequirePass = "secret"
@@ -73,8 +74,9 @@ func TestAStrangerIsRefusedInAPause(t *testing.T) {
 	}
 }
 
-// A page on the web can make a browser send commands in the body of a request. Nothing of it is executed, however the request comes.
-func TestHTTPIsNotTakenForCommands(t *testing.T) {
+// A web page can make a browser send commands in a request body. None may run, however the request
+// is split.
+func TestHTTPIsNotExecuted(t *testing.T) {
 	for _, request := range []string{
 		"POST / HTTP/1.1\r\nContent-Type: text/plain\r\n\r\nSET k 1\r\n",
 		"post / HTTP/1.1\r\n\r\nSET k 1\r\n",
@@ -106,8 +108,9 @@ func TestHTTPIsNotTakenForCommands(t *testing.T) {
 	}
 }
 
-// A client that a pause has held ends the wait for the disk. Who has gone on just before is answered then, and not at whatever happens next.
-func TestRepliesLeaveWhenASettingChangesBehindAPause(t *testing.T) {
+// A client that resumes after a pause changes appendfsync. A client that resumed just before it
+// gets its reply in the same step.
+func TestSettingChangedAfterAPauseReleasesReplies(t *testing.T) {
 	g := newTestGroupOf(t, 1, func() Options { return dataOptions(settings.FsyncAlways) })
 	h := g.nodes[0]
 	g.expect(0, "CLIENT PAUSE 100 WRITE", replyOK)

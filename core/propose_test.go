@@ -12,8 +12,9 @@ import (
 	"github.com/ember-cluster/ember/core/topology"
 )
 
-// What redis-cli --cluster fix sends for a slot that nobody owns is one change, and each command has its own reply.
-func TestATransactionIsOneChange(t *testing.T) {
+// The transaction that redis-cli --cluster fix sends for an unassigned slot is one change, and each
+// command has its own reply.
+func TestTransactionIsOneChange(t *testing.T) {
 	h := openHarness(t, testOptions())
 	h.expect(0, "CLUSTER SHARDS x", "-ERR wrong number of arguments for 'cluster|shards' command\r\n")
 	h.send(0, request("CLUSTER", "DELSLOTS", "5"))
@@ -30,7 +31,7 @@ func TestATransactionIsOneChange(t *testing.T) {
 		t.Errorf("%d records", got)
 	}
 	if owned := h.node.Owned(); owned.Contains(5) {
-		t.Error("in force before it is durable")
+		t.Error("applied before it was durable")
 	}
 	h.persist()
 	want := "+OK\r\n" + strings.Repeat("+QUEUED\r\n", 5) +
@@ -43,8 +44,8 @@ func TestATransactionIsOneChange(t *testing.T) {
 	}
 }
 
-// A transaction's later commands see what the earlier ones want, and others do not.
-func TestATransactionSeesItsOwnChanges(t *testing.T) {
+// A transaction's later commands see its earlier changes. Other clients do not.
+func TestTransactionSeesItsOwnChanges(t *testing.T) {
 	h := openHarness(t, testOptions())
 	h.open(1)
 	for _, words := range []string{"MULTI", "CLUSTER DELSLOTS 5", "CLUSTER DELSLOTS 5", "CLUSTER COUNTKEYSINSLOT 5", "EXEC"} {
@@ -57,7 +58,7 @@ func TestATransactionSeesItsOwnChanges(t *testing.T) {
 	}
 }
 
-func TestATransactionThatChangesTooMuchSaysSo(t *testing.T) {
+func TestTransactionWithTooManyChangesIsRefused(t *testing.T) {
 	h := openHarness(t, testOptions())
 	h.send(0, request("MULTI"))
 	for slot := range topology.MaxBatch + 1 {
@@ -70,8 +71,8 @@ func TestATransactionThatChangesTooMuchSaysSo(t *testing.T) {
 	}
 }
 
-// Changes that a client sends one behind the other are decided together, and what depends on them waits for that.
-func TestPipelinedChangesWaitTogether(t *testing.T) {
+// Pipelined changes are committed together, and commands that depend on them wait.
+func TestPipelinedChangesAreCommittedTogether(t *testing.T) {
 	h := openHarness(t, testOptions())
 	records := len(h.records)
 	h.send(0, request("CLUSTER", "DELSLOTS", "5")+request("CLUSTER", "DELSLOTS", "5")+request("CLUSTER", "DELSLOTS", "6")+
@@ -109,8 +110,8 @@ func TestPipelinedChangesAreBounded(t *testing.T) {
 	}
 }
 
-// A change that changes nothing is answered as soon as what is before it is durable.
-func TestAnEmptyChangeIsABarrier(t *testing.T) {
+// A change without effect is answered as soon as the earlier ones are durable.
+func TestEmptyChangeIsABarrier(t *testing.T) {
 	h := openHarness(t, testOptions())
 	h.open(1)
 	h.expect(1, "CLUSTER SAVECONFIG", "+OK\r\n")
@@ -122,7 +123,8 @@ func TestAnEmptyChangeIsABarrier(t *testing.T) {
 	}
 }
 
-// Whether they come alone, pipelined or in a transaction, changes have the same replies and the same effect.
+// Whether they come alone, pipelined or in a transaction, changes have the same replies and the
+// same effect.
 func TestChangesAreTheSameInATransaction(test *testing.T) {
 	rapid.Check(test, func(t *rapid.T) {
 		alone, piped, together := openHarness(test, testOptions()), openHarness(test, testOptions()), openHarness(test, testOptions())
@@ -157,9 +159,9 @@ func TestChangesAreTheSameInATransaction(test *testing.T) {
 	})
 }
 
-// Whoever is told OK finds the change in force at the node that says so. One that learns of the decision and not of the configuration says
-// no more than it knows.
-func TestWhatIsNotInForceIsNotOK(t *testing.T) {
+// A node replies OK only once it has applied the change. If it learns of the commit but not of the
+// configuration, it does not claim more.
+func TestOKImpliesApplied(t *testing.T) {
 	var heard marks.Set
 	g := newTestGroupOf(t, 7, func() Options {
 		options := testOptions()
@@ -173,7 +175,7 @@ func TestWhatIsNotInForceIsNotOK(t *testing.T) {
 	h.send(0, request("CLUSTER", "BUMPEPOCH"))
 	for rounds := 0; heard.Hits(marks.DecidedElsewhere) == before; rounds++ {
 		if rounds == 100 {
-			t.Fatal("it hears of no decision")
+			t.Fatal("it did not learn of the commit")
 		}
 		g.round()
 	}

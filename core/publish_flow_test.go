@@ -19,7 +19,8 @@ func subscribedGroup(t *testing.T) *testGroup {
 	return g
 }
 
-// publishAll publishes on node 0 without letting the nodes talk, and returns what a subscriber gets.
+// publishAll publishes on node 0 without letting the nodes talk, and returns what a subscriber
+// gets.
 func publishAll(g *testGroup, messages ...string) (pushed string) {
 	for _, message := range messages {
 		g.nodes[0].send(0, request("PUBLISH", "news", message))

@@ -8,13 +8,14 @@ import (
 	"github.com/ember-cluster/ember/core/wire"
 )
 
-// sealed is a message of node 2, as it comes on a stream.
+// sealed returns a message from node 2 as it arrives on a stream.
 func sealed(kind wire.Kind, payload []byte) []byte {
 	envelope := wire.Envelope{Kind: kind, Cluster: wire.ClusterID{9}, Sender: wire.NodeID{2}, Boot: 1, Payload: payload}
 	return envelope.Append(nil)
 }
 
-// A message goes to every other node once, and what comes from another node goes to the subscribers here and no further.
+// A message goes to every other node once. A message from another node goes to the local
+// subscribers and no further.
 func TestPublishedMessagesCrossTheBus(t *testing.T) {
 	h := bootTwoNodes(t, testOptions())
 	h.open(1)
@@ -43,20 +44,20 @@ func TestPublishedMessagesCrossTheBus(t *testing.T) {
 	}
 }
 
-func TestWhatCannotBePublishedIsDropped(t *testing.T) {
+func TestInvalidPublishIsDropped(t *testing.T) {
 	h := bootTwoNodes(t, testOptions())
 	h.step(&Datagram{From: peerAddress, Bytes: sealed(wire.KindPublish, (&published{channel: []byte("a")}).append(nil))})
 	if h.node.Counters().Bus.UnknownKind != 1 {
-		t.Error("a datagram was taken for a message")
+		t.Error("a datagram was accepted as a message")
 	}
 	h.step(&StreamOpened{Stream: InboundStream, Peer: peerAddress})
 	h.step(&StreamData{Stream: InboundStream, Bytes: sealed(wire.KindPublish, []byte{7})})
 	if h.node.Counters().Bus.Unreadable != 1 || h.streams[len(h.streams)-1].Kind != CloseStream {
-		t.Error("an unreadable message was taken")
+		t.Error("a malformed message was accepted")
 	}
 }
 
-// A message of SPUBLISH stays within the shard, which is one node here.
+// SPUBLISH stays within the shard, which is one node here.
 func TestShardMessagesStayInTheShard(t *testing.T) {
 	options := testOptions()
 	options.RequireFullCoverage = false
@@ -70,7 +71,7 @@ func TestShardMessagesStayInTheShard(t *testing.T) {
 	}
 }
 
-// Who listens to a channel of a slot that goes to another shard is told so.
+// Subscribers of a shard channel are unsubscribed when its slot moves to another shard.
 func TestShardChannelsEndWithTheirSlot(t *testing.T) {
 	h := openHarness(t, testOptions())
 	h.open(1)
@@ -96,8 +97,8 @@ func FuzzDecodePublished(f *testing.F) {
 	})
 }
 
-// Before the node's identity is durable it says nothing to its peers, also not what clients publish.
-func TestNothingIsPublishedBeforeTheOpeningRecord(t *testing.T) {
+// Until its identity is durable, a node does not even forward published messages.
+func TestNothingIsPublishedBeforeTheBootRecord(t *testing.T) {
 	record := twoNodes(t)
 	h := bootHarness(t, testOptions(), Recovered{Position: 7, Records: [][]byte{record.Append(nil)}})
 	h.open(0)

@@ -10,11 +10,12 @@ import (
 	"github.com/ember-cluster/ember/core/settings"
 )
 
-// slotOfA is that of the key a.
+// slotOfA is the slot of the key a.
 const slotOfA = 15495
 
-// newVacancyGroup returns four nodes, of which the first has all slots but that of the key a. The last one does not vote.
-func newVacancyGroup(t *testing.T, fsync string, owner int) *testGroup {
+// newPurgeGroup returns four nodes. The first has all slots except slotOfA, and the last does not
+// vote.
+func newPurgeGroup(t *testing.T, fsync string, owner int) *testGroup {
 	g := newUnreplicatedGroupOf(t, 4, func() Options { return dataOptions(fsync) })
 	g.expect(0, "CLUSTER MIGRATESLOTS SLOTSRANGE 15495 15495 NODE "+nodeName(owner), replyOK)
 	g.awaitReply(owner, "INCR a", ":1")
@@ -22,12 +23,13 @@ func newVacancyGroup(t *testing.T, fsync string, owner int) *testGroup {
 	return g
 }
 
-// A move is given up, and its target is gone before its replica has heard that the staged keys are deleted. The slot is to come to them key by key meanwhile.
-func TestStagedKeysStayAwayFromTheNextPrimary(t *testing.T) {
+// A migration is aborted, and its target fails before its replica has the purge of the staged keys.
+// Meanwhile a key-by-key migration of the slot to that shard is requested.
+func TestStagedKeysArePurgedOnTheNextPrimary(t *testing.T) {
 	const source, replica = 2, 3
 	for _, action := range []string{"MIGRATING", "NODE"} {
 		t.Run(action, func(t *testing.T) {
-			g := newVacancyGroup(t, settings.FsyncAlways, source)
+			g := newPurgeGroup(t, settings.FsyncAlways, source)
 			g.expect(replica, "CLUSTER REPLICATE "+nodeName(0), replyOK)
 			g.awaitInSync(2)
 			for i := range 100 {
@@ -56,10 +58,10 @@ func TestStagedKeysStayAwayFromTheNextPrimary(t *testing.T) {
 	}
 }
 
-// A slot moves away and is given back empty. Its former owner must not hear of both at once.
-func TestMovedKeysStayAwayFromAnOwnerThatWasCutOff(t *testing.T) {
+// A slot migrates away and returns empty. Its former owner must not learn of both changes at once.
+func TestMigratedKeysArePurgedOnACutOffOwner(t *testing.T) {
 	const former = 3
-	g := newVacancyGroup(t, settings.FsyncAlways, former)
+	g := newPurgeGroup(t, settings.FsyncAlways, former)
 	g.nodes[former].send(0, "CLUSTER MIGRATESLOTS SLOTSRANGE 15495 15495 NODE "+nodeName(0)+"\r\n")
 	for rounds := 0; !g.nodes[0].node.slots.owned.Contains(slotOfA); rounds++ {
 		if rounds == 10_000 {
@@ -75,7 +77,7 @@ func TestMovedKeysStayAwayFromAnOwnerThatWasCutOff(t *testing.T) {
 	g.nodes[0].send(0, "CLUSTER SETSLOT 15495 NODE "+nodeName(former)+"\r\n")
 	g.pass(2)
 	if g.nodes[former].node.space.Count(slotOfA) == 0 {
-		t.Fatal("the former owner has heard of the move")
+		t.Fatal("the former owner has learned of the migration")
 	}
 	g.uninformed = false
 	g.unmute(former)
@@ -86,10 +88,10 @@ func TestMovedKeysStayAwayFromAnOwnerThatWasCutOff(t *testing.T) {
 	g.expect(former, "GET a", "$-1\r\n")
 }
 
-// A slot moves away and is given back empty, and its former owner loses power.
-func TestMovedKeysStayAwayAfterACrash(t *testing.T) {
+// A slot migrates away and returns empty, and its former owner loses power.
+func TestMigratedKeysStayPurgedAfterACrash(t *testing.T) {
 	const former = 3
-	g := newVacancyGroup(t, settings.FsyncEverySecond, former)
+	g := newPurgeGroup(t, settings.FsyncEverySecond, former)
 	g.prompt = false // the disks have only what they are asked to sync
 	g.expect(former, "CLUSTER MIGRATESLOTS SLOTSRANGE 15495 15495 NODE "+nodeName(0), replyOK)
 	g.awaitReply(0, "INCR a", ":2")
@@ -103,18 +105,18 @@ func TestMovedKeysStayAwayAfterACrash(t *testing.T) {
 	g.expect(former, "GET a", "$-1\r\n")
 }
 
-func TestATargetIsAskedAgain(t *testing.T) {
+func TestPurgeCheckIsRepeated(t *testing.T) {
 	g := newTestGroup(t, 3)
 	g.mute[2] = true
 	g.expect(0, "CLUSTER SETSLOT 5 MIGRATING "+nodeName(2), "")
 	g.unmute(2)
 	g.pass(1)
 	if got := g.nodes[0].take(0); got != replyOK {
-		t.Errorf("a second after the question was lost: %q", got)
+		t.Errorf("a second after the request was lost: %q", got)
 	}
 }
 
-func TestASlotIsNotMarkedForASilentTarget(t *testing.T) {
+func TestSlotIsNotOpenedForASilentTarget(t *testing.T) {
 	g := newReplicatedGroup(t, testOptions)
 	g.expect(0, "CLUSTER MIGRATESLOTS SLOTSRANGE 15495 15495 NODE "+nodeName(2), replyOK)
 	g.awaitReply(2, "INCR a", ":1")
@@ -127,12 +129,12 @@ func TestASlotIsNotMarkedForASilentTarget(t *testing.T) {
 		t.Errorf("got %q", got)
 	}
 	if _, marked := g.nodes[2].node.State().OpenSlotOf(slotOfA); marked {
-		t.Error("the slot is marked")
+		t.Error("the slot is open")
 	}
 }
 
-// Redis marks a slot for any node that it knows, and so did earlier releases.
-func TestASlotIsMarkedForAFailedTargetWithoutReplicas(t *testing.T) {
+// Redis opens a slot for any known node, and so did earlier releases.
+func TestSlotIsOpenedForAFailedTargetWithoutReplicas(t *testing.T) {
 	g := newTestGroup(t, 3)
 	g.mute[2] = true
 	g.nodes[0].send(0, "CLUSTER SETSLOT 5 MIGRATING "+nodeName(2)+"\r\n")

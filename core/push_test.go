@@ -11,8 +11,9 @@ import (
 	"github.com/ember-cluster/ember/core/settings"
 )
 
-// What is pushed behind a reply that waits is bounded; what has been sent is the driver's to bound, and counted here.
-func TestASubscriberWhoseReplyWaitsIsClosed(t *testing.T) {
+// The node limits the pushes queued after a parked reply. The driver limits what has been sent, and
+// the node counts those overruns.
+func TestSubscriberWithParkedReplyIsClosed(t *testing.T) {
 	options := testOptions()
 	options.Limits.ParkedReplies, options.Limits.ParkedPushes = 100, 1000
 	h := openHarness(t, options)
@@ -50,7 +51,8 @@ func TestOutputClasses(t *testing.T) {
 	}
 }
 
-// A Step sends no more than its share of messages and one command's beyond; the rest of the commands follow in the next.
+// A step sends at most maxFanOut pushes, plus those of one command. The remaining commands run in
+// the next step.
 func TestFanOutIsSpreadOverSteps(t *testing.T) {
 	h := openHarness(t, testOptions())
 	const subscribers = 300
@@ -75,7 +77,7 @@ func TestFanOutIsSpreadOverSteps(t *testing.T) {
 	}
 }
 
-func TestAClosedClientLeavesNothingBehind(t *testing.T) {
+func TestClosedClientLeavesNoState(t *testing.T) {
 	h := openHarness(t, testOptions())
 	h.open(1)
 	for _, words := range []string{
@@ -87,15 +89,15 @@ func TestAClosedClientLeavesNothingBehind(t *testing.T) {
 	h.step(&ClientClosed{Client: 1})
 	clients, keys, items, prefixes := h.node.sessions.TrackingCounts()
 	if h.node.sessions.Retained()+h.node.clients.queued+clients+keys+items+prefixes+h.node.sessions.Monitors() != 0 {
-		t.Error("something is left")
+		t.Error("state is left over")
 	}
 	h.expect(0, "PUBSUB CHANNELS", "*0\r\n")
 	h.expect(0, "PUBSUB NUMPAT", ":0\r\n")
 	h.expect(0, "PUBSUB SHARDCHANNELS", "*0\r\n")
 }
 
-// The oldest key goes when the tracking table is full, and who tracks it is told as if it had changed.
-func TestTheTrackingTableIsBounded(t *testing.T) {
+// When the tracking table is full, the oldest key is invalidated.
+func TestTrackingTableIsBounded(t *testing.T) {
 	h := openHarness(t, testOptions())
 	h.open(1)
 	h.do(1, "HELLO 3")
@@ -111,7 +113,7 @@ func TestTheTrackingTableIsBounded(t *testing.T) {
 	}
 }
 
-func TestAKilledClientExecutesNothingMore(t *testing.T) {
+func TestKilledClientExecutesNothingMore(t *testing.T) {
 	h := openHarness(t, testOptions())
 	h.open(1)
 	h.step(&ClientBatch{Inputs: []ClientInput{
@@ -123,7 +125,7 @@ func TestAKilledClientExecutesNothingMore(t *testing.T) {
 	}
 }
 
-func TestAPauseStopsExpiry(t *testing.T) {
+func TestPauseStopsExpiry(t *testing.T) {
 	h := openHarness(t, testOptions())
 	h.do(0, "SET k v PX 100")
 	h.do(0, "CLIENT PAUSE 1000 WRITE")
@@ -138,7 +140,7 @@ func TestAPauseStopsExpiry(t *testing.T) {
 	}
 	h.clock.Now += 500 * time.Millisecond
 	if h.node.NextDeadline() > h.clock.Now {
-		t.Fatal("the end of the pause is no deadline")
+		t.Fatal("the end of the pause is not a deadline")
 	}
 	h.step(&DeadlineReached{})
 	if got := h.take(0); got != "+OK\r\n" {
@@ -147,7 +149,7 @@ func TestAPauseStopsExpiry(t *testing.T) {
 	h.expect(0, "DBSIZE", ":1\r\n")
 }
 
-// A stranger's limits end with its AUTH, wherever the batch is cut.
+// The limits for unauthenticated clients end with AUTH, wherever the batch is split.
 func TestAuthenticationLiftsLimitsAtOnce(t *testing.T) {
 	options := testOptions()
 	settings := settings.Default()
@@ -177,7 +179,7 @@ func TestShutdownIsLeftToTheDriver(t *testing.T) {
 	}
 }
 
-func TestRewriteIsTheDrivers(t *testing.T) {
+func TestConfigRewriteIsLeftToTheDriver(t *testing.T) {
 	options := testOptions()
 	var written []settings.Parameter
 	var failure error
@@ -214,8 +216,8 @@ func TestDurationsComeFromTheDriver(t *testing.T) {
 	}
 }
 
-// Commands that are brief and come together are timed together; what may take longer is timed alone, and so is
-// everything if the slow log is to show the smallest durations.
+// Consecutive brief commands are timed as a group. Others are timed alone, and so is every command
+// if the slow log threshold is low.
 func TestSmallCommandsAreTimedTogether(t *testing.T) {
 	options := testOptions()
 	var stopwatch time.Duration
@@ -245,7 +247,7 @@ func TestSmallCommandsAreTimedTogether(t *testing.T) {
 		t.Errorf("four small commands on collections: %d readings", got)
 	}
 	if got := read("LPOP l 1000000\r\nSADD s" + strings.Repeat(" m", 10)); got != 4 {
-		t.Errorf("two that may take their time: %d readings", got)
+		t.Errorf("two commands that may be slow: %d readings", got)
 	}
 	if got := read("GET k\r\nKEYS *\r\nGET k"); got != 4 {
 		t.Errorf("KEYS between two small commands: %d readings", got)
@@ -259,7 +261,7 @@ func TestSmallCommandsAreTimedTogether(t *testing.T) {
 	h.do(0, "CONFIG SET slowlog-log-slower-than 5")
 	h.do(0, "SLOWLOG RESET")
 	if got := read("GET n\r\nGET n"); got != 4 {
-		t.Errorf("with a close look: %d readings", got)
+		t.Errorf("with a low threshold: %d readings", got)
 	}
 	h.expect(0, "SLOWLOG LEN", ":3\r\n")
 }

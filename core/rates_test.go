@@ -7,7 +7,7 @@ import (
 	"time"
 )
 
-// rate returns what INFO says of the commands of each second.
+// rate returns instantaneous_ops_per_sec.
 func rate(h *harness) (perSecond int) {
 	h.t.Helper()
 	_, text, _ := strings.Cut(h.do(1, "INFO stats"), "instantaneous_ops_per_sec:")
@@ -17,8 +17,9 @@ func rate(h *harness) (perSecond int) {
 	return perSecond
 }
 
-// The rate is that of the last moments, whatever came before: steady work, a burst behind an idle hour, nothing any more.
-func TestRatesAreThoseOfTheMoment(t *testing.T) {
+// The rate covers only the recent past: after steady work, after a burst that follows an idle hour,
+// and after silence.
+func TestInstantaneousRates(t *testing.T) {
 	h := openHarness(t, testOptions())
 	h.open(1)
 	work := func(d time.Duration, perStep int) {
@@ -45,13 +46,15 @@ func TestRatesAreThoseOfTheMoment(t *testing.T) {
 	near("less work", 100)
 }
 
-// What a client has sent and was sent counts for it and for all, also while a reply waits.
+// A client's input and output count for the client and for the node, even while a reply is parked.
 func TestTrafficIsCounted(t *testing.T) {
 	h := openHarness(t, testOptions())
 	h.open(1)
 	h.do(1, "CONFIG RESETSTAT")
-	in, out := len(request("INFO", "stats")), len("+OK\r\n")                                                           // the reply to the reset leaves behind it
-	for _, input := range []string{"SET key " + strings.Repeat("v", 1000), "GET key", "DEL key", "MGET a b\r\nPING"} { // one is refused
+	// the reply to RESETSTAT is sent after the reset
+	in, out := len(request("INFO", "stats")), len("+OK\r\n")
+	// one is refused
+	for _, input := range []string{"SET key " + strings.Repeat("v", 1000), "GET key", "DEL key", "MGET a b\r\nPING"} {
 		h.send(0, input+"\r\n")
 		in, out = in+len(input)+2, out+len(h.take(0))
 	}
@@ -65,15 +68,15 @@ func TestTrafficIsCounted(t *testing.T) {
 		}
 	}
 	if got := h.do(1, "INFO persistence"); !strings.Contains(got, "rdb_changes_since_last_save:2\r\n") {
-		t.Errorf("a key that came and went: %q", got)
+		t.Errorf("after a key was created and deleted: %q", got)
 	}
 	if got := h.do(1, "CLIENT LIST ID 1"); !strings.Contains(got, fmt.Sprintf(" rbp=%d ", 7+1002)) || !strings.Contains(got, " tot-cmds=6\n") {
 		t.Errorf("CLIENT LIST: %q", got)
 	}
 }
 
-// What waits to be read is the client's, and counts as memory of clients.
-func TestUnreadOutputIsMemoryOfClients(t *testing.T) {
+// Unread output counts as the client's memory.
+func TestUnreadOutputCountsAsClientMemory(t *testing.T) {
 	options := testOptions()
 	options.Queued = func(client ClientID) int { return int(client) * 100 << 20 }
 	h := openHarness(t, options)
@@ -94,8 +97,8 @@ func TestUnreadOutputIsMemoryOfClients(t *testing.T) {
 	}
 }
 
-// Members that talk to each other have a link each way, however long ago the last stream was closed, and their messages are counted by
-// Redis's types.
+// Members that communicate show a link in each direction, however long ago the last stream was
+// closed. Their messages are counted by Redis's types.
 func TestLinksAndMessagesOfAQuietCluster(t *testing.T) {
 	g := newTestGroup(t, 3)
 	for range 600 {
@@ -130,6 +133,6 @@ func TestLinksAndMessagesOfAQuietCluster(t *testing.T) {
 	}
 	bus := &g.nodes[0].node.counters.Bus
 	if most := int(bus.DatagramsSent + bus.FramesSent); sums[0] == 0 || sums[0] != most {
-		t.Errorf("%d messages sent by type, %d by way", sums[0], most)
+		t.Errorf("%d messages sent by type, %d by transport", sums[0], most)
 	}
 }

@@ -1,3 +1,5 @@
+//go:build long
+
 package core
 
 import (
@@ -8,9 +10,10 @@ import (
 	"pgregory.net/rapid"
 )
 
-// blockingTemplates are commands that may leave a client waiting, unblockingTemplates those that may end it. L, Z and S stand for keys of a type
-// each, V for a value. There is one key only to wait for, and no transaction: Redis 7.0 looks at the key only that has got something first,
-// 7.2 executes the command again.
+// blockingTemplates are commands that may block, and unblockingTemplates those that may end that.
+// L, Z and S stand for a key of each type, V for a value. A command blocks on only one key and
+// there are no transactions, because Redis 7.0 checks only the key that became ready, while 7.2
+// executes the command again.
 var (
 	blockingTemplates = []string{
 		"BLPOP L 0", "BLPOP L 0", "BRPOP L 0", "BLMOVE L L LEFT RIGHT 0", "BLMOVE L L RIGHT RIGHT 0", "BRPOPLPUSH L L 0", "BLMPOP 0 1 L LEFT COUNT 2",
@@ -29,15 +32,16 @@ var (
 	}
 )
 
-// sameWaiting reports whether two replies are the same. Since 7.2, who waits for a group that is gone is told so by another error.
+// sameWaiting reports whether two replies match. Since Redis 7.2, a client blocked on a deleted
+// group gets a different error.
 func sameWaiting(node, redis string) bool {
 	return sameReply(node, redis) || strings.HasPrefix(node, "-NOGROUP") && strings.HasPrefix(redis, "-UNBLOCKED")
 }
 
-// TestWaitersAreServedAsByRedis has some clients wait and another one put things into their keys. What each is told, and who is still waiting, is
-// compared behind every command.
-func TestWaitersAreServedAsByRedis(t *testing.T) {
-	r := newRivals(t)
+// Some clients block while another writes to their keys. After each command the test compares the
+// replies, and which clients are still blocked.
+func TestBlockingMatchesRedis(t *testing.T) {
+	r := newServerPair(t)
 	if r == nil {
 		return
 	}
@@ -60,7 +64,7 @@ func TestWaitersAreServedAsByRedis(t *testing.T) {
 		}
 		waiting := map[int]bool{}
 		var sent []string
-		// compare reads what Redis has told the clients whom the node has told something.
+		// compare reads Redis's reply for each client to which the node has replied.
 		compare := func() {
 			for client := 1; client <= clients; client++ {
 				node := r.node.received(client)
@@ -83,7 +87,7 @@ func TestWaitersAreServedAsByRedis(t *testing.T) {
 				}
 				for tries := 0; waiting[client] && !strings.Contains(r.redisDo(speaker, "CLIENT", "LIST", "ID", ids[client][1]), "flags=b"); tries++ {
 					if tries == 1000 {
-						t.Fatalf("%q: Redis does not wait, behind %q", words, sent)
+						t.Fatalf("%q: Redis does not block, after %q", words, sent)
 					}
 				}
 				compare()
@@ -97,14 +101,14 @@ func TestWaitersAreServedAsByRedis(t *testing.T) {
 			}
 			compare()
 		}
-		// Whoever still waits does so on both sides.
+		// The remaining clients must be blocked on both servers.
 		for client := 1; client <= clients; client++ {
 			if !waiting[client] {
 				continue
 			}
 			node, redis := r.node.do(speaker, "CLIENT UNBLOCK "+ids[client][0]+" ERROR"), r.redisDo(speaker, "CLIENT", "UNBLOCK", ids[client][1], "ERROR")
 			if node != redis {
-				t.Fatalf("client %d waits: node %q, redis %q, behind %q", client, node, redis, sent)
+				t.Fatalf("client %d is blocked: node %q, redis %q, after %q", client, node, redis, sent)
 			}
 			compare()
 		}

@@ -1,3 +1,5 @@
+//go:build long
+
 package core
 
 import (
@@ -7,24 +9,27 @@ import (
 	"github.com/ember-cluster/ember/core/command"
 )
 
-// differentIn72 are the commands that Redis 7.2 describes otherwise than the version 7.0 with which they are compared.
+// differentIn72 are the commands that Redis 7.2 describes differently from 7.0, which the test
+// runs.
 var differentIn72 = []string{
-	"command|getkeys", "command|getkeysandflags", // a command without arguments is one too
-	"acl|deluser", "acl|save", "acl|setuser", "config|resetstat", "config|rewrite", "msetnx", "randomkey", "scan", // tips
-	"wait", "blmove", "blpop", "brpop", "brpoplpush", "bzpopmax", "bzpopmin", // scripts may call them
+	"command|getkeys", "command|getkeysandflags", // they accept a command without arguments
+	// tips
+	"acl|deluser", "acl|save", "acl|setuser", "config|resetstat", "config|rewrite", "msetnx", "randomkey", "scan",
+	// scripts may call them
+	"wait", "blmove", "blpop", "brpop", "brpoplpush", "bzpopmax", "bzpopmin",
 	"zrank", "zrevrank", // WITHSCORE
 }
 
-// TestCommandInfoIsThatOfRedis compares the descriptions of all commands that both have.
-func TestCommandInfoIsThatOfRedis(t *testing.T) {
-	r := newRivals(t)
+// The test compares COMMAND INFO for all commands that both servers have.
+func TestCommandInfoMatchesRedis(t *testing.T) {
+	r := newServerPair(t)
 	if r == nil {
 		return
 	}
 	for _, container := range command.Specs() {
 		for _, row := range append([]*command.Spec{container}, container.Subcommands...) {
 			if len(row.Subcommands) > 0 {
-				continue // the description of a container has those of its subcommands
+				continue // a container's description includes those of its subcommands
 			}
 			node, redis := r.both(1, "COMMAND", "INFO", row.Name)
 			unknown := redis == "*1\r\n$-1\r\n" || redis == "*1\r\n*-1\r\n"

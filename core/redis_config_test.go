@@ -1,3 +1,5 @@
+//go:build long
+
 package core
 
 import (
@@ -10,7 +12,7 @@ import (
 	"github.com/ember-cluster/ember/core/settings"
 )
 
-// ownValues are the parameters of Redis that take other values here, and why.
+// ownValues lists the Redis parameters that accept different values in Ember, with the reason.
 var ownValues = map[string]string{
 	"appendonly":                 "needs a log",
 	"activedefrag":               "Redis says how it was built",
@@ -37,9 +39,9 @@ var ownValues = map[string]string{
 	"unixsocket":                 "is the process's",
 }
 
-// TestParametersTakeWhatTheyTakeInRedis gives each parameter of Redis values of several kinds, right ones and wrong ones.
-func TestParametersTakeWhatTheyTakeInRedis(t *testing.T) {
-	r := newRivals(t)
+// The test sets each Redis parameter to valid and invalid values of several kinds.
+func TestConfigSetMatchesRedis(t *testing.T) {
+	r := newServerPair(t)
 	if r == nil {
 		return
 	}
@@ -62,7 +64,7 @@ func TestParametersTakeWhatTheyTakeInRedis(t *testing.T) {
 		for _, value := range []string{"abc", "-1", "0", "yes", "1.5", "10mb", "101%", "", "-9223372036854775808", "7 8"} {
 			node, redis := r.both(1, "CONFIG", "SET", name, value)
 			if strings.Contains(redis, "immutable") && strings.Contains(node, "+OK") {
-				continue // the value that it has
+				continue // its current value
 			}
 			if node != redis {
 				t.Errorf("%s %q: %q, Redis has %q", name, value, node, redis)

@@ -1,3 +1,5 @@
+//go:build long
+
 package core
 
 import (
@@ -10,12 +12,14 @@ import (
 	"github.com/ember-cluster/ember/core/command"
 )
 
-// eventless are the commands that change keys, and of which the script has none: they are refused in a cluster, or need another server.
+// eventless are the write commands that the script omits, because they are refused in a cluster or
+// need another server.
 var eventless = []string{"migrate", "move", "swapdb", "pfdebug", "flushdb", "function|delete", "function|flush", "function|load", "function|restore"}
 
-// TestKeyspaceEventsAreThoseOfRedis sends every command that changes keys to a node and to a Redis server, and compares what a subscriber is told.
-func TestKeyspaceEventsAreThoseOfRedis(t *testing.T) {
-	r := newRivals(t)
+// The test sends every write command to a node and to Redis, and compares what a subscriber
+// receives.
+func TestKeyspaceEventsMatchRedis(t *testing.T) {
+	r := newServerPair(t)
 	if r == nil {
 		return
 	}
@@ -69,7 +73,7 @@ func bytesOf(words []string) (args [][]byte) {
 	return args
 }
 
-// eventsIn returns what the messages of a subscriber say, without what all have.
+// eventsIn returns the events in a subscriber's messages, without the common prefix.
 func eventsIn(messages string) (events []string) {
 	lines := strings.Split(messages, "\r\n")
 	for i, line := range lines {

@@ -1,3 +1,5 @@
+//go:build long
+
 package core
 
 import (
@@ -11,8 +13,8 @@ import (
 	"pgregory.net/rapid"
 )
 
-// drawPlace draws a longitude and a latitude, often near others. With different numbers they are never the same: Redis returns members of the same
-// distance in no order of its own.
+// drawPlace draws a longitude and a latitude, often near others. Different numbers never give the
+// same place, because Redis returns equally distant members in no defined order.
 func drawPlace(t *rapid.T, number int) []string {
 	place := rapid.SampledFrom([][2]float64{{13.361389, 38.115556}, {0, 0}, {179.999, 10}, {-179.999, 10}, {20, 84}, {-70, -84}, {-45, 70}}).Draw(t, "near")
 	wide := rapid.SampledFrom([]float64{0.0001, 0.01, 1, 60}).Draw(t, "wide")
@@ -51,9 +53,9 @@ func drawSearch(t *rapid.T) []string {
 	return words
 }
 
-// TestPlacesAreFoundAsByRedis compares what searches find and store, in which order, and with which digits.
-func TestPlacesAreFoundAsByRedis(t *testing.T) {
-	r := newRivals(t)
+// The test compares what searches find and store, including order and digits.
+func TestGeoSearchMatchesRedis(t *testing.T) {
+	r := newServerPair(t)
 	if r == nil {
 		return
 	}
@@ -84,14 +86,16 @@ func TestPlacesAreFoundAsByRedis(t *testing.T) {
 	})
 }
 
-// sameDistances reports whether two replies are the same but for the last bits of numbers. In C they depend on the library that has the sines.
+// sameDistances reports whether two replies match except for the last bits of numbers, which in C
+// depend on the math library.
 func sameDistances(node, redis string) bool {
 	mine, theirs := strings.Split(node, "\r\n"), strings.Split(redis, "\r\n")
 	if len(mine) != len(theirs) {
 		return false
 	}
 	for i := range mine {
-		x, err := strconv.ParseFloat(strings.TrimPrefix(mine[i], ","), 64) // which RESP3 has before a number
+		// the RESP3 prefix of a double
+		x, err := strconv.ParseFloat(strings.TrimPrefix(mine[i], ","), 64)
 		y, err2 := strconv.ParseFloat(strings.TrimPrefix(theirs[i], ","), 64)
 		isLength := strings.HasPrefix(mine[i], "$") && strings.HasPrefix(theirs[i], "$")
 		if mine[i] != theirs[i] && !isLength && (err != nil || err2 != nil || math.Abs(x-y) > 1e-14*math.Abs(x)) {

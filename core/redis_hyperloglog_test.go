@@ -1,3 +1,5 @@
+//go:build long
+
 package core
 
 import (
@@ -8,10 +10,10 @@ import (
 	"pgregory.net/rapid"
 )
 
-// TestHyperLogLogsAreThoseOfRedis compares the bytes of HyperLogLogs after drawn commands, with sparse registers, dense ones, and those that are
-// on the way from one to the other.
-func TestHyperLogLogsAreThoseOfRedis(t *testing.T) {
-	r := newRivals(t)
+// The test compares the bytes of HyperLogLogs after random commands: sparse, dense, and during the
+// conversion.
+func TestHyperLogLogsMatchRedis(t *testing.T) {
+	r := newServerPair(t)
 	if r == nil {
 		return
 	}
@@ -46,9 +48,9 @@ func TestHyperLogLogsAreThoseOfRedis(t *testing.T) {
 	})
 }
 
-// TestSpoiltHyperLogLogsAreRefusedAsByRedis gives both strings that are no HyperLogLogs, or whose registers are not as many as there must be.
-func TestSpoiltHyperLogLogsAreRefusedAsByRedis(t *testing.T) {
-	r := newRivals(t)
+// Both servers get strings that are not HyperLogLogs or have the wrong number of registers.
+func TestCorruptHyperLogLogsMatchRedis(t *testing.T) {
+	r := newServerPair(t)
 	if r == nil {
 		return
 	}

@@ -1,3 +1,5 @@
+//go:build long
+
 package core
 
 import (
@@ -8,10 +10,11 @@ import (
 	"github.com/ember-cluster/ember/core/resp"
 )
 
-// TestPayloadsOfCollectionsAreExchangedWithRedis moves collections of all types and of many sizes by DUMP and RESTORE, from a Redis server to a
-// node and back: small ones, which Redis keeps in one piece, and large ones, with long elements and integers of every size.
-func TestPayloadsOfCollectionsAreExchangedWithRedis(t *testing.T) {
-	r := newRivals(t)
+// The test moves collections of all types from Redis to a node and back with DUMP and RESTORE:
+// small ones in Redis's compact encodings, and large ones, with long elements and integers of every
+// size.
+func TestCollectionPayloadsAreExchangedWithRedis(t *testing.T) {
+	r := newServerPair(t)
 	if r == nil {
 		return
 	}
@@ -42,8 +45,9 @@ func TestPayloadsOfCollectionsAreExchangedWithRedis(t *testing.T) {
 	}
 }
 
-// exchange restores a key of the Redis server in the node, and then the node's in the server, and compares.
-func (r *rivals) exchange(t *testing.T, key, what string) {
+// exchange restores Redis's dump of a key on the node and the node's dump on Redis, and compares
+// them.
+func (r *serverPair) exchange(t *testing.T, key, what string) {
 	t.Helper()
 	payload := func(reply string) string {
 		value, _, err := resp.ReadValue([]byte(reply), resp.ReplyLimits{})
@@ -59,7 +63,7 @@ func (r *rivals) exchange(t *testing.T, key, what string) {
 		return r.node.received(1)
 	}
 	if reply := node("RESTORE", key, "0", payload(r.redisDo(1, "DUMP", key)), "REPLACE"); reply != "+OK\r\n" {
-		t.Fatalf("%s: the node says %q", what, reply)
+		t.Fatalf("%s: the node replied %q", what, reply)
 	}
 	if got := node("DEBUG", "DIGEST-VALUE", key); got != digest {
 		t.Fatalf("%s: the node has %q, want %q", what, got, digest)

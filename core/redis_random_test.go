@@ -1,3 +1,5 @@
+//go:build long
+
 package core
 
 import (
@@ -9,11 +11,12 @@ import (
 	"pgregory.net/rapid"
 )
 
-// drawnRows are the commands whose replies depend on nothing but what was sent before, or on the time in a way that can be
-// compared.
-func drawnRows() (rows []*command.Spec) {
+// drawnSpecs are the commands whose replies depend only on earlier commands, or on the time in a
+// comparable way.
+func drawnSpecs() (rows []*command.Spec) {
 	unfit := []string{
-		"dump", "keys", "migrate", "object", "randomkey", "restore-asking", "role", "scan", "wait", "waitaof", // chance, history, and what cannot fail
+		// random, history-dependent, or unable to fail
+		"dump", "keys", "migrate", "object", "randomkey", "restore-asking", "role", "scan", "wait", "waitaof",
 	}
 	groups := []string{"string", "bitmap", "generic", "transactions"}
 	for _, row := range command.Specs() {
@@ -35,7 +38,7 @@ var (
 		"9223372036854775808", "", "x", "1.0", " 1", "01", "#1", "#0", "1048576", "536870912",
 	})
 	drawnDoubles = rapid.SampledFrom([]string{"0", "1", "-1.5", "0.1", "1e3", "1e-7", "3.14159265358979", "1e17", "inf", "nan", "x", "", "1e400", "0x1p3"})
-	// A time is far from now, so that both servers see it on the same side.
+	// Times are far from now, so that both servers agree on whether they have passed.
 	drawnTimes = rapid.SampledFrom([]string{
 		"0", "-1", "1000000", "100000000", "9223372036854775807", "-9223372036854775808", "9223372036854775", "x", "", "1.5",
 	})
@@ -43,7 +46,7 @@ var (
 	drawnPatterns = rapid.SampledFrom([]string{"*", "a*", "[^a]", "{t}?", "\\*", "["})
 )
 
-// drawAnyCommand draws a command as its documentation has it, and then perhaps spoils it.
+// drawAnyCommand draws a command from its documented syntax, and sometimes corrupts it.
 func drawAnyCommand(t *rapid.T, rows []*command.Spec) []string {
 	row := rapid.SampledFrom(rows).Draw(t, "row")
 	if len(row.Subcommands) > 0 {
@@ -112,13 +115,12 @@ func drawArgument(t *rapid.T, words []string, a *command.Argument, timed bool) [
 	return words
 }
 
-// TestRandomCommandsAreAnsweredAsByRedis compares the replies to drawn commands.
-func TestRandomCommandsAreAnsweredAsByRedis(t *testing.T) {
-	r := newRivals(t)
+func TestRandomCommandsMatchRedis(t *testing.T) {
+	r := newServerPair(t)
 	if r == nil {
 		return
 	}
-	rows := drawnRows()
+	rows := drawnSpecs()
 	rapid.Check(t, func(t *rapid.T) {
 		r.both(1, "RESET")
 		r.both(1, "FLUSHALL")
@@ -140,12 +142,13 @@ func TestRandomCommandsAreAnsweredAsByRedis(t *testing.T) {
 	})
 }
 
-// depends reports whether a command's effect depends on the millisecond in which it comes.
+// depends reports whether a command's effect depends on the exact millisecond.
 func depends(words []string) bool {
 	return slices.ContainsFunc(words, func(word string) bool { return strings.EqualFold(word, "gt") || strings.EqualFold(word, "lt") })
 }
 
-// storesInStore reports whether a destination is called "store". Redis takes that for the option once more, and looks for the key's slot behind it.
+// storesInStore reports whether a destination is named "store". Redis mistakes that for the option,
+// and takes the next argument as the key.
 func storesInStore(words []string) bool {
 	for i := range words[1:] {
 		if strings.EqualFold(words[i], "store") && strings.EqualFold(words[i+1], "store") {

@@ -1,3 +1,5 @@
+//go:build long
+
 package core
 
 import (
@@ -10,8 +12,9 @@ import (
 	"pgregory.net/rapid"
 )
 
-// streamTemplates are commands of which the capitals K, I, R, G, C, N and V stand for a key, an ID, the end of a range, a group, a consumer, a
-// number and a value. What is in brackets may be left out, and dots repeat the word or two before them.
+// streamTemplates are commands in which K, I, R, G, C, N and V stand for a key, an ID, a range
+// bound, a group, a consumer, a number and a value. Brackets mark optional words, and dots repeat
+// the preceding one or two.
 var streamTemplates = []string{
 	"XADD K I V V", "XADD K I V V", "XADD K I V V V V", "XADD K I f V", "XADD K I f V", "XADD K [NOMKSTREAM] MAXLEN [~] N [LIMIT N] I V V",
 	"XADD K MINID [=] I I V V", "XLEN K", "XRANGE K R R [COUNT N]", "XREVRANGE K R R [COUNT N]", "XDEL K I [I] [I]",
@@ -26,7 +29,7 @@ var streamTemplates = []string{
 	"DEL K", "RENAME K K", "COPY K K [REPLACE]", "SET K V", "HSET K f V", "EXPIRE K 1000", "TYPE K", "OBJECT ENCODING K",
 }
 
-// drawnStreamWords are drawn for the capitals of the templates.
+// drawnStreamWords are the values of the templates' placeholders.
 var drawnStreamWords = map[string]*rapid.Generator[string]{
 	"K": rapid.SampledFrom([]string{"{t}1", "{t}1", "{t}1", "{t}2", "{t}3"}),
 	"I": rapid.SampledFrom([]string{
@@ -70,9 +73,9 @@ func drawStreamCommand(t *rapid.T) (words []string) {
 	return words
 }
 
-// TestRandomCommandsOnStreamsAreAnsweredAsByRedis compares the replies to drawn commands, and in the end what the streams and their groups are.
-func TestRandomCommandsOnStreamsAreAnsweredAsByRedis(t *testing.T) {
-	r := newRivals(t)
+// The test compares the replies to random commands, and finally the streams and their groups.
+func TestRandomStreamCommandsMatchRedis(t *testing.T) {
+	r := newServerPair(t)
 	if r == nil {
 		return
 	}
@@ -90,7 +93,7 @@ func TestRandomCommandsOnStreamsAreAnsweredAsByRedis(t *testing.T) {
 			if name := strings.ToUpper(words[0]); name == "XPENDING" || name == "XINFO" && len(words) > 1 && strings.EqualFold(words[1], "STREAM") {
 				compare = comparisons["digits"] // times, and the nodes of a radix tree
 			}
-			// Since 7.2, a consumer is made though it may get nothing.
+			// Since 7.2, a consumer is created even if it receives nothing.
 			if strings.HasSuffix(words[0], "CLAIM") && len(words) > 3 {
 				r.both(1, "XGROUP", "CREATECONSUMER", words[1], words[2], words[3])
 			} else if words[0] == "XREADGROUP" && len(words) > 3 {
@@ -100,13 +103,14 @@ func TestRandomCommandsOnStreamsAreAnsweredAsByRedis(t *testing.T) {
 			}
 			node, redis := r.both(1, words...)
 			if strings.Contains(node, "smaller than current max_deleted_entry_id") && !strings.Contains(redis, "max_deleted_entry_id") {
-				// Redis 7.0 does not compare these two, since 7.2 it does.
+				// Redis compares these two only since 7.2.
 				if strings.HasPrefix(redis, "+OK") {
 					return // from here on the streams differ
 				}
 				continue
 			}
-			unbalanced := strings.Contains(node, "Unbalanced") && strings.Contains(redis, "Unbalanced") // 7.2 has other words
+			// 7.2 has a different message
+			unbalanced := strings.Contains(node, "Unbalanced") && strings.Contains(redis, "Unbalanced")
 			if !compare(node, redis) && !unbalanced {
 				t.Fatalf("%q\n node %.900q\nredis %.900q\nbehind %q", words, node, redis, sent)
 			}
@@ -123,9 +127,9 @@ func TestRandomCommandsOnStreamsAreAnsweredAsByRedis(t *testing.T) {
 	})
 }
 
-// TestPayloadsOfStreamsAreExchangedWithRedis moves streams with groups by DUMP and RESTORE, from a Redis server to a node and back.
-func TestPayloadsOfStreamsAreExchangedWithRedis(t *testing.T) {
-	r := newRivals(t)
+// The test moves streams with groups from Redis to a node and back with DUMP and RESTORE.
+func TestStreamPayloadsAreExchangedWithRedis(t *testing.T) {
+	r := newServerPair(t)
 	if r == nil {
 		return
 	}

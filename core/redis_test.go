@@ -1,3 +1,5 @@
+//go:build long
+
 package core
 
 import (
@@ -16,10 +18,12 @@ import (
 	"github.com/ember-cluster/ember/core/settings"
 )
 
-// requireRedis makes the lack of redis-server a failure. If it is "no", the tests do without one.
+// requireRedis names the variable that makes a missing redis-server a failure. If it is "no", the
+// tests do not use Redis.
 const requireRedis = "EMBER_REQUIRE_REDIS"
 
-// startRedis starts a Redis server that is alone in its cluster, and returns its address. It is stopped by the end of the test.
+// startRedis starts a single-node Redis cluster for the duration of the test, and returns its
+// address.
 func startRedis(t *testing.T) (address string, ok bool) {
 	t.Helper()
 	if os.Getenv(requireRedis) == "no" {
@@ -58,46 +62,47 @@ func freePort(t *testing.T) string {
 	return port
 }
 
-// rivals are a node and a Redis server that are told the same.
-type rivals struct {
+// serverPair is a node and a Redis server that get the same commands.
+type serverPair struct {
 	t       testing.TB
 	address string
 	node    *nodeClients
-	// nodeID and redisID stand for the word MYID of a command.
+	// nodeID and redisID replace the word MYID in a command.
 	nodeID, redisID string
 	redis           map[int]net.Conn
 	unread          map[int]string
 	started         time.Time
 }
 
-// newRivals returns nil if there is no redis-server.
-func newRivals(t *testing.T) *rivals {
+// newServerPair returns nil if there is no redis-server.
+func newServerPair(t *testing.T) *serverPair {
 	address, ok := startRedis(t)
 	if !ok {
 		return nil
 	}
-	r := &rivals{t: t, address: address}
+	r := &serverPair{t: t, address: address}
 	r.reset(t)
 	r.redisDo(0, "CLUSTER", "ADDSLOTSRANGE", "0", "16383")
 	r.awaitRedis()
 	return r
 }
 
-// redisPatience is how long a Redis server may take to start: one whose port somebody else has taken meanwhile never does.
-const redisPatience = time.Minute
+// redisTimeout limits the wait for Redis to start, because it never does if its port was taken
+// meanwhile.
+const redisTimeout = time.Minute
 
 // awaitRedis waits until the Redis server serves all slots.
-func (r *rivals) awaitRedis() {
+func (r *serverPair) awaitRedis() {
 	for begun := time.Now(); !strings.Contains(r.redisDo(0, "CLUSTER", "INFO"), "cluster_state:ok"); {
-		if time.Since(begun) > redisPatience {
+		if time.Since(begun) > redisTimeout {
 			r.t.Fatal("Redis does not serve its slots")
 		}
-		time.Sleep(20 * time.Millisecond) //nolint:forbidigo // what is awaited is a real server
+		time.Sleep(20 * time.Millisecond) // waits for a real server
 	}
 }
 
-// reset begins anew: new connections, no data, settings as they were.
-func (r *rivals) reset(t testing.TB) {
+// reset restores the initial state: new connections, no data, and the original settings.
+func (r *serverPair) reset(t testing.TB) {
 	r.t = t
 	for _, connection := range r.redis {
 		connection.Close()
@@ -118,12 +123,12 @@ func (r *rivals) reset(t testing.TB) {
 	r.redisDo(0, "SLOWLOG", "RESET")
 }
 
-func (r *rivals) redisDo(client int, words ...string) string {
+func (r *serverPair) redisDo(client int, words ...string) string {
 	r.sendRedis(client, request(words...))
 	return r.readRedis(client, 1)
 }
 
-func (r *rivals) sendRedis(client int, bytes string) {
+func (r *serverPair) sendRedis(client int, bytes string) {
 	if r.redis[client] == nil {
 		for begun := time.Now(); ; {
 			connection, err := net.Dial("tcp", r.address)
@@ -131,7 +136,7 @@ func (r *rivals) sendRedis(client int, bytes string) {
 				r.redis[client] = connection
 				break
 			}
-			if time.Since(begun) > redisPatience {
+			if time.Since(begun) > redisTimeout {
 				r.t.Fatalf("Redis has not started: %v", err)
 			}
 			time.Sleep(10 * time.Millisecond) //nolint:forbidigo // the server has just been started
@@ -140,8 +145,8 @@ func (r *rivals) sendRedis(client int, bytes string) {
 	r.redis[client].Write([]byte(bytes))
 }
 
-// readRedis reads as many replies, or what there is after a while.
-func (r *rivals) readRedis(client, count int) string {
+// readRedis reads count replies, or whatever has arrived by a timeout.
+func (r *serverPair) readRedis(client, count int) string {
 	got := ""
 	r.redis[client].SetReadDeadline(time.Now().Add(time.Second))
 	chunk := make([]byte, 64<<10)
@@ -175,8 +180,8 @@ func replySize(text string) int {
 	return size
 }
 
-// both sends a command to both and returns what each has answered.
-func (r *rivals) both(client int, words ...string) (node, redis string) {
+// both sends a command to both servers and returns their replies.
+func (r *serverPair) both(client int, words ...string) (node, redis string) {
 	now := time.Now()
 	r.node.clock.Wall = now.UnixMilli()
 	r.node.clock.Now = max(r.node.clock.Now, now.Sub(r.started)+time.Second)
@@ -186,7 +191,7 @@ func (r *rivals) both(client int, words ...string) (node, redis string) {
 	count := 0
 	for rest, closed := strings.CutSuffix(node, "(closed)"); rest != "" || closed; count++ {
 		if rest == "" {
-			count++ // the end, too, is to be read
+			count++ // also read the end of the connection
 			break
 		}
 		rest = rest[replySize(rest):]
@@ -205,7 +210,7 @@ func replaceWord(words []string, old, replacement string) []string {
 	return replaced
 }
 
-// comparison reports whether two replies are the same in what has to be.
+// comparison reports whether two replies match in the relevant respects.
 type comparison func(node, redis string) bool
 
 var hexID = regexp.MustCompile("[0-9a-f]{40}")
@@ -217,32 +222,32 @@ var comparisons = map[string]comparison{
 	"digits": func(node, redis string) bool {
 		return digits.ReplaceAllString(node, "0") == digits.ReplaceAllString(redis, "0")
 	},
-	// A second may begin between the two.
+	// The second may change between the two replies.
 	"seconds": func(node, redis string) bool {
 		mine, err := strconv.Atoi(strings.Trim(node, ":\r\n"))
 		theirs, err2 := strconv.Atoi(strings.Trim(redis, ":\r\n"))
 		return node == redis || err == nil && err2 == nil && max(mine-theirs, theirs-mine) == 1
 	},
-	// Ids are everybody's own.
+	// Each server has its own IDs.
 	"ids": func(node, redis string) bool {
 		return hexID.ReplaceAllString(node, "id") == hexID.ReplaceAllString(redis, "id")
 	},
 	"sorted": func(node, redis string) bool { return slices.Equal(sortedLines(node), sortedLines(redis)) },
-	// Of INFO, the node has all fields that Redis has, in the same order.
+	// The node's INFO has all of Redis's fields, in the same order.
 	"fields": func(node, redis string) bool {
 		return isPart(fieldNames(redis), fieldNames(node))
 	},
-	// Help begins with the same line. What follows are everybody's own words.
+	// Only the first line of a help text must match.
 	"help": func(node, redis string) bool {
 		return strings.Split(node, "\r\n")[1] == strings.Split(redis, "\r\n")[1]
 	},
-	// Values are of the same kinds.
+	// Only the types of the values must match.
 	"shape": func(node, redis string) bool {
 		mine, _, err := resp.ReadValue([]byte(node), resp.ReplyLimits{})
 		theirs, _, err2 := resp.ReadValue([]byte(redis), resp.ReplyLimits{})
 		return err == nil && err2 == nil && shapeOf(&mine) == shapeOf(&theirs)
 	},
-	// Of CLIENT INFO and LIST, the node has all that Redis has, in the same order.
+	// The node's CLIENT INFO and LIST have all of Redis's fields, in the same order.
 	"pairs": func(node, redis string) bool {
 		split := func(reply string) string { return strings.NewReplacer("=", ":", " ", "\r\n").Replace(reply) }
 		return isPart(fieldNames(split(redis)), fieldNames(split(node)))
@@ -250,7 +255,7 @@ var comparisons = map[string]comparison{
 	"kind": func(node, redis string) bool { return node[0] == redis[0] },
 }
 
-// isPart reports whether all has the names, and in their order.
+// isPart reports whether names is a subsequence of all.
 func isPart(names, all []string) bool {
 	for _, name := range names {
 		at := slices.Index(all, name)
@@ -281,12 +286,12 @@ func shapeOf(v *resp.Value) string {
 	return text
 }
 
-// TestRepliesAreThoseOfALiveRedis sends every script of testdata/differential to a node and to a Redis server, in both versions
-// of the protocol, and compares every reply. A line is a command of client 1, or "2: …" of client 2. Words in front of "| " say
-// how replies are compared; "= …" behind a command is what Redis 7.2 answers, in RESP2 and
-// then in RESP3 if that differs, where the server here, of version 7.0, does not.
-func TestRepliesAreThoseOfALiveRedis(t *testing.T) {
-	r := newRivals(t)
+// The test sends every script in testdata/differential to a node and to Redis, in RESP2 and RESP3,
+// and compares every reply. A line is a command of client 1, or with "2: …" of client 2. Words
+// before "| " select the comparison. "= …" after a command gives the reply of Redis 7.2 where the
+// 7.0 that runs here differs: for RESP2, and then for RESP3 if that is different.
+func TestRepliesMatchLiveRedis(t *testing.T) {
+	r := newServerPair(t)
 	if r == nil {
 		return
 	}
@@ -305,7 +310,7 @@ func TestRepliesAreThoseOfALiveRedis(t *testing.T) {
 	}
 }
 
-func (r *rivals) script(t *testing.T, path, protocol string) {
+func (r *serverPair) script(t *testing.T, path, protocol string) {
 	content, err := os.ReadFile(path)
 	if err != nil {
 		t.Fatal(err)
@@ -344,8 +349,8 @@ func (r *rivals) script(t *testing.T, path, protocol string) {
 	}
 }
 
-// A comparison that takes everything for the same would find nothing.
-func TestComparisonsTellRepliesApart(t *testing.T) {
+// A comparison that accepted everything would find nothing.
+func TestComparisonsDetectDifferences(t *testing.T) {
 	for _, test := range []struct {
 		how, node, redis string
 		same             bool
@@ -365,7 +370,7 @@ func TestComparisonsTellRepliesApart(t *testing.T) {
 		{"kind", "*0\r\n", "*1\r\n:1\r\n", true}, {"kind", "*0\r\n", "%0\r\n", false},
 	} {
 		if comparisons[test.how](test.node, test.redis) != test.same {
-			t.Errorf("%s: %q and %q are the same %t", test.how, test.node, test.redis, !test.same)
+			t.Errorf("%s: %q and %q match: %t", test.how, test.node, test.redis, !test.same)
 		}
 	}
 }

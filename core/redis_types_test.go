@@ -1,3 +1,5 @@
+//go:build long
+
 package core
 
 import (
@@ -14,8 +16,8 @@ import (
 // collectionGroups are the groups of the commands on collections.
 var collectionGroups = []string{"hash", "set", "list", "sorted-set"}
 
-// drawnCollectionRows are the commands on collections, and some that treat all types alike.
-func drawnCollectionRows() (rows []*command.Spec) {
+// drawnCollectionSpecs are the commands on collections, and some that apply to all types.
+func drawnCollectionSpecs() (rows []*command.Spec) {
 	byChance := []string{"hrandfield", "spop", "srandmember", "zrandmember"}
 	for _, row := range command.Specs() {
 		waits, newer := row.Flags.Has(command.Blocking), row.Since >= "7.4"
@@ -29,7 +31,8 @@ func drawnCollectionRows() (rows []*command.Spec) {
 	return rows
 }
 
-// sameReply reports whether two replies are the same, but for the digits of a floating-point number: Redis prints fewer since 7.2.
+// sameReply reports whether two replies match except for the digits of floating-point numbers, of
+// which Redis prints fewer since 7.2.
 func sameReply(node, redis string) bool {
 	if node == redis {
 		return true
@@ -56,33 +59,37 @@ func sameValue(a, b *resp.Value) bool {
 	return err == nil && err2 == nil && x == y
 }
 
-// unordered are the commands that return elements of hashes and sets, which have an order of their own in Redis once one is long.
+// unordered are the commands that return elements of hashes and sets, whose order in Redis is
+// undefined once an element is long.
 var unordered = []string{"hgetall", "hkeys", "hvals", "hscan", "smembers", "sscan", "sinter", "sunion", "sdiff"}
 
-// isExcepted reports whether a command is answered in another way, and should be.
+// isExcepted reports whether the reply to a command differs on purpose.
 func isExcepted(words []string) bool {
 	has := func(word string) bool {
 		return slices.ContainsFunc(words, func(w string) bool { return strings.EqualFold(w, word) })
 	}
 	name := strings.ToLower(words[0])
 	switch {
-	case strings.HasSuffix(name, "scan"): // Redis returns a small collection as a whole when a scan goes on, not only what is left
+	// Redis returns a small collection whole, even for a nonzero cursor
+	case strings.HasSuffix(name, "scan"):
 		return len(words) > 2 && words[2] != "0"
-	case name == "lpos": // since 7.2, it refuses what has no negative
+	case name == "lpos": // 7.2 refuses a rank that cannot be negated
 		return has("-9223372036854775808")
-	case strings.HasSuffix(name, "lex"), strings.HasSuffix(name, "lexcount"): // means nothing unless all scores are the same
+	// undefined unless all scores are equal
+	case strings.HasSuffix(name, "lex"), strings.HasSuffix(name, "lexcount"):
 		return true
 	}
-	return has("bylex") || len(words) > 3 && (name == "zrank" || name == "zrevrank") // WITHSCORE came with 7.2
+	// WITHSCORE came with 7.2
+	return has("bylex") || len(words) > 3 && (name == "zrank" || name == "zrevrank")
 }
 
-// TestRandomCommandsOnCollectionsAreAnsweredAsByRedis compares the replies to drawn commands, and in the end the digests of all keys.
-func TestRandomCommandsOnCollectionsAreAnsweredAsByRedis(t *testing.T) {
-	r := newRivals(t)
+// The test compares the replies to random commands, and finally the digests of all keys.
+func TestRandomCollectionCommandsMatchRedis(t *testing.T) {
+	r := newServerPair(t)
 	if r == nil {
 		return
 	}
-	rows := drawnCollectionRows()
+	rows := drawnCollectionSpecs()
 	rapid.Check(t, func(t *rapid.T) {
 		r.both(1, "RESET")
 		r.both(1, "FLUSHALL")

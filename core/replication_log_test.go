@@ -11,8 +11,8 @@ import (
 	"github.com/ember-cluster/ember/core/slots"
 )
 
-// TestReplicaGoesOnFromItsLog has a replica start again: it needs no copy of all data, and what it lacks comes from the primary's log.
-func TestReplicaGoesOnFromItsLog(t *testing.T) {
+// A restarted replica needs no full sync. It gets the missing entries from the primary's log.
+func TestReplicaResumesFromItsLog(t *testing.T) {
 	for _, fsync := range []string{settings.FsyncEverySecond, settings.FsyncAlways} {
 		t.Run(fsync, func(t *testing.T) {
 			g := newReplicatedGroup(t, func() Options { return dataOptions(fsync) })
@@ -26,13 +26,14 @@ func TestReplicaGoesOnFromItsLog(t *testing.T) {
 			g.awaitInSync(2)
 			g.expectSameData()
 			if got := g.nodes[1].node.Replication().String(); !strings.Contains(got, "full sync 0 page 0") {
-				t.Errorf("it has got a copy of all data:\n%s", got)
+				t.Errorf("it needed a full sync:\n%s", got)
 			}
 		})
 	}
 }
 
-// TestReplicaTakesOverAfterRestart has both members killed, and the primary stay away. A replica that has written all to its disk before it said so has everything.
+// Both members are killed, and the primary stays down. A replica that synced each entry before it
+// acknowledged it has everything.
 func TestReplicaTakesOverAfterRestart(t *testing.T) {
 	g := newReplicatedGroup(t, func() Options { return dataOptions(settings.FsyncAlways) })
 	g.expect(0, "SET a 1", "+OK\r\n")
@@ -41,8 +42,8 @@ func TestReplicaTakesOverAfterRestart(t *testing.T) {
 	g.awaitReply(1, "INCR a", ":2")
 }
 
-// TestReplicaRewritesItsLogBeforeItKnowsOfItsShard has a replica write its log anew while it reaches nobody, and start once more: it still has what it had not applied.
-func TestReplicaRewritesItsLogBeforeItKnowsOfItsShard(t *testing.T) {
+// A cut-off replica rewrites its log and restarts again. It must still have its unapplied entries.
+func TestReplicaRewritesItsLogWhileCutOff(t *testing.T) {
 	g := newReplicatedGroup(t, func() Options { return dataOptions(settings.FsyncAlways) })
 	g.advance(300 * time.Millisecond)
 	g.nodes[0].send(0, "SET a 1\r\n")
@@ -51,7 +52,7 @@ func TestReplicaRewritesItsLogBeforeItKnowsOfItsShard(t *testing.T) {
 		return h.node.repl.machine.End() == g.nodes[0].node.repl.machine.End() && h.node.repl.machine.End() != h.node.repl.machine.Applied() && h.node.data.allSynced()
 	})
 	if value, applied := g.nodes[1].node.Space().Peek(slots.Of([]byte("a")), []byte("a")); applied {
-		t.Fatalf("the replica has applied %v, before it can know that it is committed", value)
+		t.Fatalf("the replica applied %v before it could know that it was committed", value)
 	}
 	data := g.nodes[1].data
 	g.mute[0], g.mute[2] = true, true
@@ -62,16 +63,16 @@ func TestReplicaRewritesItsLogBeforeItKnowsOfItsShard(t *testing.T) {
 		g.advance(100 * time.Millisecond)
 	}
 	g.unmute(2)
-	for range 50 { // it knows of its shard long before that
+	for range 50 { // it learns of its shard long before that
 		g.advance(100 * time.Millisecond)
 	}
-	g.restart(1).loadBehind(h.data, h.dataReleased)
+	g.restart(1).loadFrom(h.data, h.dataReleased)
 	g.awaitReply(1, "GET a", "$1\r\n1\r\n")
 }
 
-// TestAllLoseTheEndOfTheirLogs has all members start on systems that may have lost what was not synced: nobody has more than the primary, and one of
-// them goes on with all there is.
-func TestAllLoseTheEndOfTheirLogs(t *testing.T) {
+// All members restart after their systems may have lost unsynced writes. None has more than the
+// primary, and one of them continues with everything that is left.
+func TestAllMembersLoseTheirLogTail(t *testing.T) {
 	g := newReplicatedGroup(t, func() Options { return dataOptions(settings.FsyncEverySecond) })
 	g.expect(0, "SET a 1", "+OK\r\n")
 	for node := range g.nodes {
@@ -85,9 +86,9 @@ func TestAllLoseTheEndOfTheirLogs(t *testing.T) {
 	g.expectSameData()
 }
 
-// TestAKilledMemberWithAFailedLogHasLostItsEnd has a write fail on the disk of a member, which is killed then, on a system that runs on. What clients were told is with the
-// other one, so that one's data count.
-func TestAKilledMemberWithAFailedLogHasLostItsEnd(t *testing.T) {
+// A member's disk fails a write, and its process is then killed while the system keeps running. The
+// other member has the acknowledged writes, so its data must win.
+func TestKilledMemberWithFailedLogHasLostItsTail(t *testing.T) {
 	for failing, name := range []string{"primary", "replica"} {
 		t.Run(name, func(t *testing.T) {
 			g := newReplicatedGroup(t, func() Options {
@@ -109,7 +110,7 @@ func TestAKilledMemberWithAFailedLogHasLostItsEnd(t *testing.T) {
 			}
 			g.settle()
 			if got := g.nodes[0].take(0); got != ":2\r\n" {
-				t.Fatalf("with a copy on another node: %q", got)
+				t.Fatalf("with a replica: %q", got)
 			}
 			h.data, g.prompt = written, true
 			g.mute[other] = failing == 1 // so that the replica would take over
@@ -134,17 +135,18 @@ func (g *testGroup) primary() int {
 	return 0
 }
 
-// expectSameData checks that the first two nodes have the same data once they have told each other all.
+// expectSameData checks that the first two nodes have the same data once replication is idle.
 func (g *testGroup) expectSameData() {
 	g.t.Helper()
 	g.advance(300 * time.Millisecond)
 	if one, other := g.nodes[0].node.Space(), g.nodes[1].node.Space(); one.Digest() != other.Digest() || one.Len() == 0 {
-		g.t.Errorf("a primary with %d keys has a replica with %d, or other ones", one.Len(), other.Len())
+		g.t.Errorf("the primary has %d keys and the replica %d, or different ones", one.Len(), other.Len())
 	}
 }
 
-// TestReplicaGetsAllOfAScript has the disk take, or lose, what a script has written before it was suspended: the replica hears of it later than the disk.
-func TestReplicaGetsAllOfAScript(t *testing.T) {
+// The disk persists, or loses, what a script wrote before it was suspended. The replica gets those
+// writes later than the disk.
+func TestReplicaGetsAWholeScript(t *testing.T) {
 	for _, test := range []struct {
 		name      string
 		meanwhile func(*harness)
@@ -180,8 +182,8 @@ func TestReplicaGetsAllOfAScript(t *testing.T) {
 	}
 }
 
-// TestCopyWaitsForTheReplicasDisk has a replica whose disk takes nothing for a while: it must not gather all data of its primary in its memory meanwhile.
-func TestCopyWaitsForTheReplicasDisk(t *testing.T) {
+// A replica with a stalled disk must not accumulate the whole full sync in memory.
+func TestFullSyncWaitsForTheReplicasDisk(t *testing.T) {
 	const unpersisted = 256 << 10
 	g := newUnreplicatedGroup(t, func() Options {
 		options := dataOptions(settings.FsyncEverySecond)
@@ -203,8 +205,9 @@ func TestCopyWaitsForTheReplicasDisk(t *testing.T) {
 	g.awaitInSync(2)
 }
 
-// TestWritersKeepTheirConnections has a primary get its first replica while a write waits for the disk: nobody else can have served, so there is no doubt about the outcome.
-func TestWritersKeepTheirConnections(t *testing.T) {
+// A primary gets its first replica while a write waits for the disk. No other node can have served,
+// so the outcome is certain and the connection stays open.
+func TestFirstReplicaClosesNoConnection(t *testing.T) {
 	g := newUnreplicatedGroup(t, func() Options { return dataOptions(settings.FsyncAlways) })
 	g.prompt, g.slow = false, true
 	primary := g.nodes[0]

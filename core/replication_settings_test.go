@@ -6,12 +6,13 @@ import (
 	"time"
 )
 
-// TestAsyncWritesDoNotWait has a write answered that no replica has, and a failover that loses it, as the user has chosen.
+// A write is acknowledged although no replica has it, and a failover loses it, as the user has
+// chosen.
 func TestAsyncWritesDoNotWait(t *testing.T) {
 	g := newReplicatedGroup(t, testOptions)
 	g.expect(0, "CONFIG SET replication-ack async", replyOK)
 	if info := g.do(0, "INFO replication"); !strings.Contains(info, "ember_replication_ack:async") {
-		t.Errorf("INFO replication does not say so: %q", info)
+		t.Errorf("INFO replication does not show it: %q", info)
 	}
 	g.mute[1] = true
 	g.expect(0, "SET a lost", "+OK\r\n")
@@ -20,7 +21,7 @@ func TestAsyncWritesDoNotWait(t *testing.T) {
 	g.awaitReply(1, "GET a", "$-1")
 }
 
-// TestWritesNeedReplicas has writes refused without them, and reads go on.
+// Without enough replicas, writes are refused and reads still work.
 func TestWritesNeedReplicas(t *testing.T) {
 	g := newReplicatedGroup(t, testOptions)
 	g.expect(0, "CONFIG SET min-replicas-to-write 1", replyOK)
@@ -42,8 +43,9 @@ func TestWritesNeedReplicas(t *testing.T) {
 	g.awaitReply(0, "SET a 3", "+OK")
 }
 
-// TestReplicaKeepsItsPlace has a replica that is told never to take over by itself. It does so if an operator wants it.
-func TestReplicaKeepsItsPlace(t *testing.T) {
+// A replica that is configured never to take over on its own still does so on an operator's
+// command.
+func TestReplicaWithFailoverDisabled(t *testing.T) {
 	for _, setting := range []string{"cluster-replica-no-failover yes", "replica-priority 0"} {
 		g := newReplicatedGroup(t, testOptions)
 		g.expect(1, "CONFIG SET "+setting, replyOK)
@@ -57,13 +59,14 @@ func TestReplicaKeepsItsPlace(t *testing.T) {
 		g.unmute(0)
 		g.awaitReply(0, "SET a 1", "+OK")
 		g.awaitInSync(2)
-		g.awaitReply(1, "CLUSTER FAILOVER", "OK") // once it believes its primary alive again
+		g.awaitReply(1, "CLUSTER FAILOVER", "OK") // once it sees its primary as alive again
 		g.awaitReply(1, "INCR a", ":2")
 	}
 }
 
-// TestReadsAreConfirmed has a primary answer reads only when its replica has confirmed each, also within its lease. Commands without data do not wait.
-func TestReadsAreConfirmed(t *testing.T) {
+// The primary answers a read only after its replica has confirmed it, even within its lease.
+// Commands without data do not wait.
+func TestQuorumReads(t *testing.T) {
 	g := newReplicatedGroup(t, testOptions)
 	g.expect(0, "SET a 1", replyOK)
 	g.expect(0, "CONFIG SET read-consistency quorum", replyOK)
@@ -72,7 +75,7 @@ func TestReadsAreConfirmed(t *testing.T) {
 	g.mute[1] = true
 	g.expect(0, "PING", "+PONG\r\n")
 	if reply := g.do(0, "GET a"); reply != "" {
-		t.Errorf("%q, and the replica has not confirmed it", reply)
+		t.Errorf("got %q before the replica confirmed it", reply)
 	}
 	g.awaitInSync(1)
 	g.settle()
@@ -81,8 +84,8 @@ func TestReadsAreConfirmed(t *testing.T) {
 	}
 }
 
-// TestReadsGoOnDuringFirstCopy has a node get its first replica, which a write has to reach from now on. What it had before can be read meanwhile.
-func TestReadsGoOnDuringFirstCopy(t *testing.T) {
+// A node gets its first replica, which all later writes must reach. Its earlier data stay readable.
+func TestReadsContinueDuringFirstFullSync(t *testing.T) {
 	g := newUnreplicatedGroup(t, testOptions)
 	g.expect(0, "CONFIG SET min-in-sync 2", replyOK)
 	g.expect(0, "GET before", "$1\r\n1\r\n")
@@ -92,7 +95,7 @@ func TestReadsGoOnDuringFirstCopy(t *testing.T) {
 			t.Fatal("the first node has no replica")
 		}
 	}
-	g.mute[1] = true // which has got nothing yet
+	g.mute[1] = true // it has received nothing yet
 	for range 20 {
 		g.expect(0, "GET before", "$1\r\n1\r\n")
 		g.advance(100 * time.Millisecond)
@@ -103,16 +106,16 @@ func TestReadsGoOnDuringFirstCopy(t *testing.T) {
 	g.expect(0, "SET a 1", replyOK)
 }
 
-// TestNobodyWaitsForAReplicaThatIsGivenUp has a write wait for other members, of which none counts any more by the end of the Step.
-func TestNobodyWaitsForAReplicaThatIsGivenUp(t *testing.T) {
+// A write waits for replicas, but by the end of the step no replica's ack is needed.
+func TestRepliesDoNotWaitForADroppedReplica(t *testing.T) {
 	g := newReplicatedGroup(t, testOptions)
 	g.mute[1] = true
 	g.awaitInSync(1)
 	h := g.nodes[0]
-	h.node.data.log.SetNeedsAcks(true) // as it was while a replica that comes had to have each write
+	h.node.data.log.SetNeedsAcks(true) // as while a joining replica needed each write
 	h.send(0, request("SET", "a", "1"))
 	g.settle()
 	if got := h.take(0); got != replyOK {
-		t.Errorf("once nobody counts, the client is told %q", got)
+		t.Errorf("with no ack needed, the client got %q", got)
 	}
 }

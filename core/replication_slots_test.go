@@ -7,8 +7,9 @@ import (
 	"time"
 )
 
-// A replica gets the keys of a slot from its primary's log. It may hear of the slot only in the configuration that makes it the primary.
-func TestAReplicaThatMissedAMoveTakesOverWithItsKeys(t *testing.T) {
+// A replica gets a slot's keys from its primary's log. It may learn of the slot only from the
+// configuration that promotes it.
+func TestReplicaThatMissedAMigrationKeepsItsKeys(t *testing.T) {
 	for name, move := range map[string]func(*testGroup){
 		"at once": func(g *testGroup) {
 			g.awaitReply(2, "CLUSTER MIGRATESLOTS SLOTSRANGE 15495 15495 NODE "+nodeName(0), "OK")
@@ -42,10 +43,10 @@ func TestAReplicaThatMissedAMoveTakesOverWithItsKeys(t *testing.T) {
 					return own.Primary == g.nodes[replica].node.ID()
 				})
 				if owner, _ := g.nodes[replica].node.State().Owner(15495); owner.Primary != g.nodes[2].node.ID() {
-					t.Fatal("the replica has heard of the move")
+					t.Fatal("the replica has learned of the migration")
 				}
 				g.uninformed = false
-				if restarts { // when its own log has that configuration, and that of the data has not followed
+				if restarts { // when the node log has that configuration and the data log does not
 					data := slices.Clone(g.nodes[replica].data)
 					g.prompt, g.slow = false, true
 					g.until("the replica hears of it", func() bool {

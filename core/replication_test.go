@@ -11,7 +11,8 @@ import (
 	"github.com/ember-cluster/ember/core/wire"
 )
 
-// newReplicatedGroup returns a cluster of three nodes. The first one has all slots, the second is its replica and in sync, the third has nothing.
+// newReplicatedGroup returns three nodes. Node 0 has all slots, node 1 is its in-sync replica, and
+// node 2 is empty.
 func newReplicatedGroup(t testing.TB, optionsOfEach func() Options) *testGroup {
 	t.Helper()
 	g := newUnreplicatedGroup(t, optionsOfEach)
@@ -20,7 +21,8 @@ func newReplicatedGroup(t testing.TB, optionsOfEach func() Options) *testGroup {
 	return g
 }
 
-// newUnreplicatedGroup returns a cluster of three nodes. The first one has all slots and a key, the others have nothing.
+// newUnreplicatedGroup returns three nodes. Node 0 has all slots and one key, and the others are
+// empty.
 func newUnreplicatedGroup(t testing.TB, optionsOfEach func() Options) *testGroup {
 	t.Helper()
 	return newUnreplicatedGroupOf(t, 3, optionsOfEach)
@@ -41,7 +43,7 @@ func newUnreplicatedGroupOf(t testing.TB, size int, optionsOfEach func() Options
 	return g
 }
 
-// awaitInSync lets time pass until so many members of the first node's shard are in sync.
+// awaitInSync advances time until node 0's shard has that many in-sync members.
 func (g *testGroup) awaitInSync(members int) {
 	g.t.Helper()
 	for range 400 {
@@ -54,7 +56,8 @@ func (g *testGroup) awaitInSync(members int) {
 	g.t.Fatalf("not in sync: %v\n%v", g.nodes[0].node.repl.machine, g.nodes[1].node.repl.machine)
 }
 
-// awaitReply lets time pass until a command has a reply with some text. An INCR that is executed must have it: repeated, it would count up to any number.
+// awaitReply repeats a command until its reply contains a text. An executed INCR must match at
+// once, because repeating it would reach any number.
 func (g *testGroup) awaitReply(node int, words, part string) {
 	g.t.Helper()
 	var got string
@@ -75,7 +78,7 @@ func (g *testGroup) awaitReply(node int, words, part string) {
 	g.t.Fatalf("node %d: %s: got %q, want %q in it\n%v", node, words, got, part, g.nodes[node].node.repl.machine)
 }
 
-// eachLog runs a test with nodes that have no log of their data, and with those that have one.
+// eachLog runs a test with and without data logs.
 func eachLog(t *testing.T, test func(*testing.T, func() Options)) {
 	t.Run("memory", func(t *testing.T) { test(t, testOptions) })
 	for _, fsync := range []string{settings.FsyncEverySecond, settings.FsyncAlways} {
@@ -103,8 +106,8 @@ func replicaTakesOver(t *testing.T, g *testGroup) {
 	g.expect(2, "GET a", "-MOVED 15495 127.0.0.1:7002\r\n")
 }
 
-// TestReplicaOfLeaderTakesOver has the primary die that leads the group too. The replica, which does not vote, and hears of no election, takes its place
-// as soon as its grace is over all the same: there is another leader by then, and the replica finds it.
+// The failed primary was also the raft leader. Its replica does not vote and sees no election, but
+// still takes over as soon as the grace period ends, because it finds the new leader.
 func TestReplicaOfLeaderTakesOver(t *testing.T) {
 	g := newUnreplicatedGroupOf(t, 4, testOptions)
 	replica := g.nonVoter()
@@ -117,16 +120,17 @@ func TestReplicaOfLeaderTakesOver(t *testing.T) {
 	took := time.Duration(0)
 	for ; !strings.Contains(g.do(replica, "SET a 1"), "+OK"); took += 10 * time.Millisecond {
 		if took > 10*time.Second {
-			t.Fatalf("no write is taken\n%v", g.nodes[replica].node.repl.machine)
+			t.Fatalf("no write is accepted\n%v", g.nodes[replica].node.repl.machine)
 		}
 		g.advance(10 * time.Millisecond)
 	}
 	if most := replication.DefaultOptions().Grace + 400*time.Millisecond; took > most {
-		t.Errorf("a write is taken after %v, want at most %v", took, most)
+		t.Errorf("a write is accepted after %v, want at most %v", took, most)
 	}
 }
 
-// TestWriteWaitsForReplica has the replica silent: a write is answered when the primary goes on without it. Once heard again it catches up.
+// With a silent replica, a write is acknowledged once the primary has removed it from the in-sync
+// set. The replica catches up when it returns.
 func TestWriteWaitsForReplica(t *testing.T) {
 	eachLog(t, func(t *testing.T, options func() Options) { writeWaitsForReplica(t, newReplicatedGroup(t, options)) })
 }
@@ -135,14 +139,14 @@ func writeWaitsForReplica(t *testing.T, g *testGroup) {
 	t.Helper()
 	g.mute[1] = true
 	if got := g.do(0, "SET a 1"); got != "" {
-		t.Errorf("answered with %q, and the replica does not have it", got)
+		t.Errorf("got %q although the replica lacks the write", got)
 	}
 	g.nodes[0].open(1)
 	g.nodes[0].send(1, "GET a\r\n")
 	g.nodes[0].send(1, "GET before\r\n")
 	g.settle()
 	if got := g.nodes[0].take(1); got != "" {
-		t.Errorf("%q shows a write that a failover could take back", got)
+		t.Errorf("%q reveals a write that a failover could lose", got)
 	}
 	g.awaitInSync(1)
 	g.settle()
@@ -155,7 +159,8 @@ func writeWaitsForReplica(t *testing.T, g *testGroup) {
 	g.awaitReply(1, "INCR a", ":2")
 }
 
-// TestDeposedPrimaryClosesConnections has a write under way while the primary is not heard: nobody knows what has become of it, so its client is not answered.
+// A primary is cut off and deposed with a write in flight. The outcome is unknown, so the client
+// gets no reply.
 func TestDeposedPrimaryClosesConnections(t *testing.T) {
 	eachLog(t, func(t *testing.T, options func() Options) {
 		deposedPrimaryClosesConnections(t, newReplicatedGroup(t, options))
@@ -171,7 +176,7 @@ func deposedPrimaryClosesConnections(t *testing.T, g *testGroup) {
 	g.nodes[0].send(1, "GET a\r\n")
 	g.settle()
 	if got := g.nodes[0].take(1); strings.HasPrefix(got, "$") {
-		t.Errorf("a primary that is none any more says %q", got)
+		t.Errorf("the deposed primary replied %q", got)
 	}
 	g.unmute(0)
 	for range 60 {
@@ -181,7 +186,7 @@ func deposedPrimaryClosesConnections(t *testing.T, g *testGroup) {
 		t.Errorf("closed: %v, with %q", h.closed[0], h.replies[0])
 	}
 	if got := g.nodes[0].take(1); got != "-MOVED 15495 127.0.0.1:7002\r\n" {
-		t.Errorf("a read that has waited for the outcome: %q", got)
+		t.Errorf("a read that waited for the outcome: %q", got)
 	}
 	g.nodes[0].send(1, "READONLY\r\nGET a\r\n")
 	if got := g.nodes[0].take(1); got != "+OK\r\n$1\r\n1\r\n" {
@@ -189,8 +194,8 @@ func deposedPrimaryClosesConnections(t *testing.T, g *testGroup) {
 	}
 }
 
-// TestTakeoverTellsWhatItMayHaveLost has a replica take over that its primary has gone on without.
-func TestTakeoverTellsWhatItMayHaveLost(t *testing.T) {
+// An out-of-sync replica takes over.
+func TestTakeoverLogsPossibleLoss(t *testing.T) {
 	g := newReplicatedGroup(t, testOptions)
 	g.mute[1] = true
 	g.awaitInSync(1)
@@ -224,14 +229,14 @@ func coordinatedFailover(t *testing.T, g *testGroup) {
 	g.awaitReply(0, "INCR a", ":3")
 }
 
-// TestLargeValuesReachReplica has values, and a Step's changes, that are longer than a frame of the bus, before the replica comes and after it.
-// Who is sent to the successor before that knows what it is waits there, and is not sent back.
+// A client that is redirected to the successor before that knows of its promotion waits there,
+// instead of being sent back.
 func TestClientsWaitForTheSuccessor(t *testing.T) {
 	g := newReplicatedGroup(t, testOptions)
 	g.nodes[1].send(0, "CLUSTER FAILOVER\r\n")
 	for !g.nodes[1].node.repl.machine.TakesOver() {
 		if !g.round() {
-			t.Fatal("nobody takes over")
+			t.Fatal("no node takes over")
 		}
 	}
 	g.nodes[1].take(0)
@@ -240,10 +245,11 @@ func TestClientsWaitForTheSuccessor(t *testing.T) {
 	early := g.nodes[1].take(1)
 	g.settle()
 	if got := g.nodes[1].take(1); early != "" || got != "$1\r\n1\r\n" {
-		t.Errorf("while it takes over, its client is told %q, and then %q", early, got)
+		t.Errorf("during the promotion its client got %q, and then %q", early, got)
 	}
 }
 
+// Values, and one step's changes, exceed a bus frame, both before and after the replica joins.
 func TestLargeValuesReachReplica(t *testing.T) {
 	g := newReplicatedGroup(t, testOptions)
 	g.expect(1, "CLUSTER FAILOVER", "+OK\r\n")
@@ -268,7 +274,7 @@ func TestLargeValuesReachReplica(t *testing.T) {
 	}
 }
 
-// reload kills a node and starts it again with what its disk has of its data.
+// reload kills a node and restarts it from its data log.
 func (g *testGroup) reload(node int) {
 	g.t.Helper()
 	data := g.nodes[node].data
@@ -276,8 +282,8 @@ func (g *testGroup) reload(node int) {
 	g.settle()
 }
 
-// TestAllStartAnew has all nodes of the cluster killed at once. What was written is there as long as the operating systems run.
-func TestAllStartAnew(t *testing.T) {
+// All nodes are killed at once. No write is lost, because the operating systems keep running.
+func TestAllNodesRestart(t *testing.T) {
 	options := func() Options {
 		options := dataOptions(settings.FsyncEverySecond)
 		options.System = 7
@@ -294,8 +300,8 @@ func TestAllStartAnew(t *testing.T) {
 	g.awaitReply(1, "INCR a", ":3")
 }
 
-// TestPrimaryWithoutEndOfLogYields has the primary start anew on a system that may have lost what it had not written to the disk.
-func TestPrimaryWithoutEndOfLogYields(t *testing.T) {
+// The primary restarts after its system may have lost unsynced writes.
+func TestPrimaryWithLostTailYields(t *testing.T) {
 	options := func() Options { return dataOptions(settings.FsyncEverySecond) }
 	g := newReplicatedGroup(t, options)
 	g.expect(0, "SET a 1", "+OK\r\n")
@@ -308,14 +314,15 @@ func TestPrimaryWithoutEndOfLogYields(t *testing.T) {
 	g.expect(0, "GET a", "$1\r\n2\r\n")
 }
 
-// TestSuspendedPrimaryAsksFirst has a primary whose machine was suspended for longer than its lease, by which its own clock has stood still.
-func TestSuspendedPrimaryAsksFirst(t *testing.T) {
+// The primary's host is suspended for longer than the lease, during which its monotonic clock
+// stands still.
+func TestSuspendedHostDropsItsLease(t *testing.T) {
 	g := newReplicatedGroup(t, testOptions)
 	g.mute[1] = true
 	g.expect(0, "GET before", "$1\r\n1\r\n")
 	g.nodes[0].clock.Wall += 5000
 	if got := g.do(0, "GET before"); got != "" {
-		t.Errorf("%q, and another node may have served since", got)
+		t.Errorf("got %q although another node may have served since", got)
 	}
 	g.unmute(1)
 	g.advance(300 * time.Millisecond)
@@ -324,22 +331,24 @@ func TestSuspendedPrimaryAsksFirst(t *testing.T) {
 	}
 }
 
-// TestSlotsMoveBetweenReplicatedShards has slots go to another shard with their keys, and come back, while both ends have what a move needs of a replica.
-func TestSlotsMoveBetweenReplicatedShards(t *testing.T) {
+// Slots migrate with their keys to another shard and back, while both shards have replicas.
+func TestSlotsMigrateBetweenReplicatedShards(t *testing.T) {
 	eachLog(t, func(t *testing.T, options func() Options) {
 		g := newReplicatedGroup(t, options)
 		g.expect(0, "SET a 1", "+OK\r\n")
 		g.expect(0, "CLUSTER MIGRATESLOTS SLOTSRANGE 15000 16383 NODE "+nodeName(2), replyOK)
 		g.awaitReply(2, "INCR a", ":2")
-		g.awaitReply(2, "CLUSTER MIGRATESLOTS SLOTSRANGE 15000 16383 NODE "+nodeName(0), "OK") // when the first move has come to its end
+		// once the first migration has ended
+		g.awaitReply(2, "CLUSTER MIGRATESLOTS SLOTSRANGE 15000 16383 NODE "+nodeName(0), "OK")
 		g.awaitReply(0, "INCR a", ":3")
 		g.mute[0] = true
 		g.awaitReply(1, "INCR a", ":4")
 	})
 }
 
-// An attempt to move slots cannot be committed behind a failover of either side. The next one does not wait until the other side has been silent for long enough.
-func TestAMoveBeginsAnewBehindAFailover(t *testing.T) {
+// A migration attempt cannot commit after a failover on either side. The next attempt starts
+// without waiting for a timeout.
+func TestMigrationRestartsAfterAFailover(t *testing.T) {
 	for name, ends := range map[string]struct{ from, to, driver int }{"source": {0, 2, 1}, "target": {2, 0, 2}} {
 		t.Run(name, func(t *testing.T) {
 			g := newReplicatedGroup(t, testOptions)
@@ -358,7 +367,7 @@ func TestAMoveBeginsAnewBehindAFailover(t *testing.T) {
 				g.advance(20 * time.Millisecond)
 			}
 			if state := g.stateOf(ends.driver); state != "success" {
-				t.Errorf("two seconds behind the failover the move is %s", state)
+				t.Errorf("two seconds after the failover the state is %s", state)
 			}
 		})
 	}

@@ -7,8 +7,8 @@ import (
 	"pgregory.net/rapid"
 )
 
-// plainAmongOthers are commands that are executed plainly, and others that change what is to be done for those behind them.
-var plainAmongOthers = []string{
+// fastPathMix holds fast path commands, and others that change how the following ones must run.
+var fastPathMix = []string{
 	"SET a 1", "SET b x", "GET a", "GET b", "INCR a", "INCR b", "DEL a", "HSET h f v", "HGET h f", "HGET a f", "ZADD z 1 m", "ZRANGE z 0 -1", "RPUSH l x y",
 	"LPOP l", "MGET a a", "MGET a b", "EXPIRE a 100", "PERSIST a", "SET a", "GET", "EXISTS a", "TYPE h", "LRANGE l 0 -1", "GETSET b y",
 	"MULTI", "EXEC", "DISCARD", "WATCH a", "UNWATCH", "CLIENT REPLY OFF", "CLIENT REPLY SKIP", "CLIENT REPLY ON", "CLIENT TRACKING ON",
@@ -17,13 +17,14 @@ var plainAmongOthers = []string{
 	"CLIENT PAUSE 100 WRITE", "CLIENT UNPAUSE", "ACL SETUSER default -set", "ACL SETUSER default +@all", "CONFIG SET slowlog-log-slower-than 0",
 }
 
-// allInvalid is what a client that tracks keys is told when a slot goes. That may come behind the replies to what it had sent already.
+// allInvalid is the invalidation that a tracking client gets when a slot leaves. It may follow the
+// replies to commands already sent.
 const allInvalid = ">2\r\n$10\r\ninvalidate\r\n_\r\n"
 
-// What a client is told depends on its commands, not on how many of them the node sees at a time.
-func TestPlainCommandsAmongOthers(t *testing.T) {
+// A client's replies depend on its commands, not on how many arrive together.
+func TestFastPathMatchesSlowPath(t *testing.T) {
 	rapid.Check(t, func(r *rapid.T) {
-		commands := rapid.SliceOfN(rapid.SampledFrom(plainAmongOthers), 1, 40).Draw(r, "commands")
+		commands := rapid.SliceOfN(rapid.SampledFrom(fastPathMix), 1, 40).Draw(r, "commands")
 		together, apart := openHarness(t, testOptions()), openHarness(t, testOptions())
 		var batch strings.Builder
 		for _, command := range commands {
@@ -47,8 +48,7 @@ func TestPlainCommandsAmongOthers(t *testing.T) {
 	})
 }
 
-// A client is not idle when its command comes, however that is executed.
-func TestAPlainCommandIsAUseOfTheConnection(t *testing.T) {
+func TestFastPathResetsIdleTime(t *testing.T) {
 	h := openHarness(t, testOptions())
 	h.open(1)
 	h.clock.Wall += 10_000

@@ -36,7 +36,7 @@ func TestSavingWaitsForTheDisk(t *testing.T) {
 	h.open(1)
 	h.open(2)
 	h.open(9)
-	h.expect(0, "SAVE", "+OK\r\n") // there is nothing to wait for
+	h.expect(0, "SAVE", "+OK\r\n") // nothing to wait for
 	h.expect(0, "WAITAOF 1 0 0", "*2\r\n:1\r\n:0\r\n")
 	h.expect(0, "SET a 1", "+OK\r\n")
 	h.clock.Wall += 5000
@@ -47,19 +47,19 @@ func TestSavingWaitsForTheDisk(t *testing.T) {
 	h.expect(1, "WAITAOF 0 1 0", "*2\r\n:0\r\n:0\r\n")
 	h.expect(1, "WAITAOF 1 0 0", "")
 	h.expect(2, "WAITAOF 1 0 1000", "")
-	h.expect(2, "GET a", "") // behind the reply that is to come
+	h.expect(2, "GET a", "") // waits for the pending reply
 	h.expectInfo("rdb_bgsave_in_progress:1", "rdb_changes_since_last_save:1", "rdb_saves:0")
 	if due := h.node.NextDeadline(); due > h.clock.Now+time.Second {
-		t.Errorf("the node is asked again in %v, and a client wants to wait for a second", due-h.clock.Now)
+		t.Errorf("the next deadline is in %v, but a client's timeout is one second", due-h.clock.Now)
 	}
 	h.clock.Now += time.Second
 	h.step(&DeadlineReached{})
 	if got := h.take(2); got != "*2\r\n:0\r\n:0\r\n$1\r\n1\r\n" {
-		t.Errorf("WAITAOF behind its time: %q", got)
+		t.Errorf("WAITAOF after its timeout: %q", got)
 	}
 	h.persistData()
 	if save, wait := h.take(0), h.take(1); save != "+OK\r\n" || wait != "*2\r\n:1\r\n:0\r\n" {
-		t.Errorf("on the disk, SAVE says %q and WAITAOF %q", save, wait)
+		t.Errorf("once durable, SAVE returned %q and WAITAOF %q", save, wait)
 	}
 	h.expect(0, "LASTSAVE", fmt.Sprintf(":%d\r\n", h.clock.Wall/1000))
 	h.expectInfo("rdb_bgsave_in_progress:0", "rdb_changes_since_last_save:0", "rdb_saves:1", "rdb_last_bgsave_time_sec:1")
@@ -76,14 +76,14 @@ func TestSavingOnAFailedDisk(t *testing.T) {
 	h.step(&LogFailed{Log: DataLog, Reason: "No space left on device"})
 	failed := "-MISCONF Errors writing to the AOF file: No space left on device\r\n"
 	if save, wait := h.take(0), h.take(1); save != failed || wait != "" {
-		t.Errorf("when the disk fails, SAVE says %q and WAITAOF %q", save, wait)
+		t.Errorf("after the disk failed, SAVE returned %q and WAITAOF %q", save, wait)
 	}
 	h.expect(0, "SAVE", failed)
 	h.expect(0, "BGREWRITEAOF", failed)
 	h.expectInfo("rdb_last_bgsave_status:err", "aof_last_write_status:err")
 	h.expect(0, "CONFIG SET appendonly no", "+OK\r\n")
 	if wait := h.take(1); wait != "-"+string(command.ErrWaitNoLog)+"\r\n" {
-		t.Errorf("without a log WAITAOF says %q", wait)
+		t.Errorf("without a log WAITAOF returned %q", wait)
 	}
 	for _, words := range []string{"SAVE", "BGSAVE", "BGREWRITEAOF"} {
 		h.expect(0, words, "-"+string(command.ErrNoLog)+"\r\n")
@@ -91,8 +91,8 @@ func TestSavingOnAFailedDisk(t *testing.T) {
 	h.expectInfo("aof_enabled:0", "aof_current_size:none")
 }
 
-// While a log has a gap, nothing that was written is safe before the round has ended.
-func TestNothingIsSavedInAGap(t *testing.T) {
+// While the log has a gap, no write is safe until the rewrite has ended.
+func TestNothingIsSavedDuringAGap(t *testing.T) {
 	h := dataHarness(t, settings.FsyncEverySecond)
 	h.open(1)
 	h.open(9)
@@ -106,21 +106,21 @@ func TestNothingIsSavedInAGap(t *testing.T) {
 	h.expect(1, "BGREWRITEAOF", "-ERR Background append only file rewriting already in progress\r\n")
 	h.persistData()
 	if got := h.take(0); got != "" || h.infoField("aof_rewrite_in_progress") != "1" {
-		t.Errorf("SAVE says %q before the data are on the disk", got)
+		t.Errorf("SAVE returned %q before the data were on disk", got)
 	}
-	h.endRound()
+	h.endRewrite()
 	if got := h.take(0); got != "+OK\r\n" {
 		t.Errorf("SAVE says %q", got)
 	}
 	h.expectInfo("aof_rewrite_in_progress:0", "aof_rewrites:1", "aof_last_rewrite_time_sec:0")
 	h.expect(1, "BGREWRITEAOF", "+Background append only file rewriting started\r\n")
 	h.expectInfo("aof_rewrite_in_progress:1")
-	h.endRound()
+	h.endRewrite()
 	h.expectInfo("aof_rewrites:2")
 	stopped := false
 	h.stopped = func(command.StopOptions) { stopped = true }
 	if h.send(1, request("SHUTDOWN")); !stopped {
-		t.Error("SHUTDOWN is refused when all data are on the disk")
+		t.Error("SHUTDOWN is refused although all data are on disk")
 	}
 }
 
@@ -137,7 +137,8 @@ func TestDebugReload(t *testing.T) {
 	h.expect(0, "LRANGE l 0 -1", "*2\r\n$1\r\nx\r\n$1\r\ny\r\n")
 }
 
-// A node without a log has its keys saved when enough has changed for long enough, once more soon if that fails, and before it ends.
+// A node without a data log saves when a save point is due, soon again after a failure, and before
+// it stops.
 func TestSavePoints(t *testing.T) {
 	options := testOptions()
 	saves := 0
@@ -167,7 +168,7 @@ func TestSavePoints(t *testing.T) {
 	h.expect(0, "SET refused 1", refused)
 	h.send(0, request("EVAL", "return redis.call('SET', KEYS[1], 1)", "1", "refused"))
 	if got := h.take(0); !strings.HasPrefix(got, refused[:100]) {
-		t.Errorf("a script that writes is told %q", got)
+		t.Errorf("a script that writes got %q", got)
 	}
 	h.expect(0, "CONFIG SET stop-writes-on-bgsave-error no", "+OK\r\n")
 	h.expect(0, "SET b 2", "+OK\r\n")
@@ -178,7 +179,7 @@ func TestSavePoints(t *testing.T) {
 	h.step(&DumpSaved{})
 	h.expect(0, "GET refused", "$-1\r\n")
 	if at(100, 2); h.node.NextDeadline() < h.clock.Now+time.Hour && h.node.saves.pointsDeadline() != Never {
-		t.Error("a node that has nothing to save looks at its save points")
+		t.Error("a node with nothing to save has a save point deadline")
 	}
 	h.expect(0, "MSET {a}1 1 {a}2 1 {a}3 1", "+OK\r\n")
 	at(1, 3)
@@ -186,21 +187,21 @@ func TestSavePoints(t *testing.T) {
 	h.open(1)
 	h.expect(0, "SHUTDOWN", "")
 	h.expect(1, "SET late 1", "")
-	h.step(&DumpSaved{}) // it lacks d
+	h.step(&DumpSaved{}) // this file lacks d
 	if saves != 4 || stopped {
 		t.Fatalf("%d saves, ended: %v", saves, stopped)
 	}
 	h.step(&DumpSaved{Reason: "no room"})
 	if got := h.take(0) + h.take(1); !strings.HasPrefix(got, "-ERR Errors trying to SHUTDOWN") || !strings.HasSuffix(got, refused) {
-		t.Errorf("a save at the end that fails: %q", got)
+		t.Errorf("after the final save failed: %q", got)
 	}
 	h.step(&End{})
 	if h.step(&DumpSaved{}); !stopped {
-		t.Error("all is saved, and the node does not end")
+		t.Error("everything is saved, but the node does not stop")
 	}
 }
 
-// Under appendfsync no what is written may never be synced, so whoever wants to know that it is has it done.
+// Under appendfsync no, SAVE and WAITAOF must request the sync themselves.
 func TestSavingSyncsTheLog(t *testing.T) {
 	h := dataHarness(t, settings.FsyncNever)
 	h.open(1)
@@ -212,16 +213,16 @@ func TestSavingSyncsTheLog(t *testing.T) {
 	h.expect(1, "WAITAOF 1 0 0", "")
 	h.step(&Persisted{Log: DataLog, Position: uint64(len(h.data)), Written: true})
 	if save, wait := h.take(0), h.take(1); save+wait != "" || h.syncs != synced+3 || h.infoField("rdb_bgsave_in_progress") != "1" {
-		t.Errorf("when all is written and nothing synced, SAVE says %q and WAITAOF %q; %d syncs", save, wait, h.syncs-synced)
+		t.Errorf("with everything written and nothing synced, SAVE returned %q and WAITAOF %q; %d syncs", save, wait, h.syncs-synced)
 	}
 	h.persistData()
 	if save, wait := h.take(0), h.take(1); save != "+OK\r\n" || wait != "*2\r\n:1\r\n:0\r\n" {
-		t.Errorf("when all is synced, SAVE says %q and WAITAOF %q", save, wait)
+		t.Errorf("with everything synced, SAVE returned %q and WAITAOF %q", save, wait)
 	}
 	h.expectInfo("rdb_bgsave_in_progress:0")
 }
 
-// As in Redis, keys that are there cannot be loaded once more, unless they are to be merged.
+// As in Redis, existing keys cannot be loaded again without MERGE.
 func TestReloadOptions(t *testing.T) {
 	h := openHarness(t, testOptions())
 	h.expect(0, "DEBUG RELOAD NOFLUSH", "+OK\r\n")

@@ -10,7 +10,7 @@ import (
 	"github.com/ember-cluster/ember/core/shard"
 )
 
-// busyScript runs until it is ended; counting runs for some slices.
+// busyScript runs until it is killed, and counting for a few slices.
 const (
 	busyScript = "while true do end"
 	counting   = "for i = 1, 2000000 do end "
@@ -23,7 +23,7 @@ func eval(script string, args ...string) string {
 	return request(append([]string{"EVAL", script}, args...)...)
 }
 
-// runScript passes time until a client has been replied.
+// runScript advances time until a client has a reply.
 func (h *harness) runScript(client ClientID) string {
 	h.t.Helper()
 	for range 1000 {
@@ -38,12 +38,12 @@ func (h *harness) runScript(client ClientID) string {
 			h.persistData()
 		}
 	}
-	h.t.Fatal("the script has not come to an end")
+	h.t.Fatal("the script did not end")
 	return ""
 }
 
-// TestNobodySeesHalfOfAScript has others read and write, and keys expire, while a script is suspended between its writes.
-func TestNobodySeesHalfOfAScript(t *testing.T) {
+// Other clients read and write, and keys expire, while a script is suspended between its writes.
+func TestSuspendedScriptIsAtomic(t *testing.T) {
 	h := dataHarness(t, settings.FsyncAlways)
 	h.open(1)
 	h.open(2)
@@ -58,13 +58,13 @@ func TestNobodySeesHalfOfAScript(t *testing.T) {
 	}
 	h.send(2, request("GET", "{k}")+request("SET", "{k}", "3")+request("GET", "{k}"))
 	if got := h.take(2); got != "" {
-		t.Fatalf("somebody else was told %q", got)
+		t.Fatalf("another client got %q", got)
 	}
 	if got, want := h.runScript(1), "$1\r\n1\r\n"; got != want {
 		t.Errorf("the script: %q, want %q", got, want)
 	}
 	if got, want := h.runScript(2), "$1\r\n2\r\n+OK\r\n$1\r\n3\r\n"; got != want {
-		t.Errorf("who has waited: %q, want %q", got, want)
+		t.Errorf("the waiting client got %q, want %q", got, want)
 	}
 	if err := h.node.Check(); err != nil {
 		t.Error(err)
@@ -80,8 +80,9 @@ func TestNobodySeesHalfOfAScript(t *testing.T) {
 	}
 }
 
-// TestWhoWritesBeforeAScriptIsWrittenDown has a process killed while a script is suspended. What was answered in the Step in which that began is in the log.
-func TestWhoWritesBeforeAScriptIsWrittenDown(t *testing.T) {
+// The process is killed while a script is suspended. A write acknowledged in the script's first
+// step must be in the log.
+func TestWriteBeforeAScriptIsLogged(t *testing.T) {
 	slow := "redis.call('set', KEYS[1], 1) " + counting + "redis.call('set', KEYS[1], 2)"
 	for name, script := range map[string]string{
 		"alone":            eval(slow, "1", "{k}"),
@@ -91,7 +92,7 @@ func TestWhoWritesBeforeAScriptIsWrittenDown(t *testing.T) {
 			h := dataHarness(t, settings.FsyncEverySecond)
 			h.send(0, request("SET", "{k}before", "1")+script)
 			if got := h.take(0); !strings.HasPrefix(got, "+OK\r\n") || !h.node.scripts.suspended() {
-				t.Fatalf("the script is not suspended behind another command: %q", got)
+				t.Fatalf("the script is not suspended after another command: %q", got)
 			}
 			next := h.reload(settings.FsyncEverySecond)
 			next.load(h.data)
@@ -101,8 +102,8 @@ func TestWhoWritesBeforeAScriptIsWrittenDown(t *testing.T) {
 	}
 }
 
-// TestAScriptThatWroteFinishesWithoutALog has the log of the data fail between two writes of a script: what has begun to write is done whole. Others are refused.
-func TestAScriptThatWroteFinishesWithoutALog(t *testing.T) {
+// The data log fails between two writes of a script. That script finishes, and others are refused.
+func TestScriptThatWroteSurvivesLogFailure(t *testing.T) {
 	h := dataHarness(t, settings.FsyncEverySecond)
 	h.open(1)
 	h.send(1, eval("redis.call('set', KEYS[1], 1) "+counting+"redis.call('set', KEYS[1], 2) return 'whole'", "1", "{k}"))
@@ -118,15 +119,15 @@ func TestAScriptThatWroteFinishesWithoutALog(t *testing.T) {
 		t.Error("another script writes without a log")
 	}
 	h.step(&LogReopened{Log: DataLog, Position: uint64(len(h.data))})
-	h.endRound()
+	h.endRewrite()
 	next := h.reload(settings.FsyncEverySecond)
 	next.load(h.data)
 	next.expect(0, "GET {k}", "$1\r\n2\r\n")
 }
 
-// TestAScriptIsSyncedAtItsEnd has the log synced behind the record of a script, where nothing else would do that: a slot that leaves the node may wait for it, and has
-// asked for the sync while the record was not written.
-func TestAScriptIsSyncedAtItsEnd(t *testing.T) {
+// The log is synced after a script's record even under appendfsync no, because a migration may have
+// requested a sync before that record was written.
+func TestScriptIsSyncedAtItsEnd(t *testing.T) {
 	h := dataHarness(t, settings.FsyncNever)
 	h.send(0, eval("redis.call('set', KEYS[1], 1) "+counting+"return 'whole'", "1", "{k}"))
 	if !h.node.scripts.suspended() {
@@ -138,8 +139,8 @@ func TestAScriptIsSyncedAtItsEnd(t *testing.T) {
 	}
 }
 
-// TestABusyNodeSaysSo has clients wait, then be told, then end the script, which cannot hold that up.
-func TestABusyNodeSaysSo(t *testing.T) {
+// Clients wait, then get BUSY, and then kill the script, which cannot prevent that.
+func TestBusyReplyAndScriptKill(t *testing.T) {
 	h := openHarness(t, testOptions())
 	for client := ClientID(1); client < 4; client++ {
 		h.open(client)
@@ -163,17 +164,17 @@ func TestABusyNodeSaysSo(t *testing.T) {
 	}
 	h.send(2, request("SCRIPT", "KILL")+request("PING"))
 	if got := h.runScript(2); got != "+OK\r\n+PONG\r\n" && got != "+OK\r\n"+busy {
-		t.Errorf("who ends the script: %q", got)
+		t.Errorf("SCRIPT KILL returned %q", got)
 	}
 	if got := h.runScript(1); !strings.HasPrefix(got, "-ERR Script killed by user with SCRIPT KILL... script: ") {
-		t.Errorf("whose script is ended: %q", got)
+		t.Errorf("the killed script returned %q", got)
 	}
 	h.expect(2, "SCRIPT KILL", "-NOTBUSY No scripts in execution right now.\r\n")
 	h.expect(1, "PING", "+PONG\r\n")
 }
 
-// TestAScriptThatWroteGoesOn is about one that cannot be ended, and whose client goes away.
-func TestAScriptThatWroteGoesOn(t *testing.T) {
+// The script also continues after its client disconnects.
+func TestScriptThatWroteCannotBeKilled(t *testing.T) {
 	h := openHarness(t, testOptions())
 	h.open(1)
 	h.open(2)
@@ -183,17 +184,17 @@ func TestAScriptThatWroteGoesOn(t *testing.T) {
 		t.Errorf("got %q", got)
 	}
 	h.step(&ClientClosed{Client: 1})
-	h.open(1) // another client has its number
+	h.open(1) // another client reuses its ID
 	h.send(2, request("GET", "k"))
 	if got := h.runScript(2); got != "$1\r\n2\r\n" {
 		t.Errorf("got %q", got)
 	}
 	if got := h.take(1); got != "" {
-		t.Errorf("somebody else was told %q", got)
+		t.Errorf("another client got %q", got)
 	}
 }
 
-// TestTransactionsWaitForTheirScripts has two long scripts between other commands.
+// The transaction has two long scripts between other commands.
 func TestTransactionsWaitForTheirScripts(t *testing.T) {
 	h := openHarness(t, testOptions())
 	h.open(1)
@@ -210,12 +211,12 @@ func TestTransactionsWaitForTheirScripts(t *testing.T) {
 		t.Errorf("got %q", got)
 	}
 	if got := h.runScript(2); got != ":6\r\n" {
-		t.Errorf("who has waited: %q", got)
+		t.Errorf("the waiting client got %q", got)
 	}
 }
 
-// TestScriptsWakeWhoWaits has a script give a client what it waits for, at its end.
-func TestScriptsWakeWhoWaits(t *testing.T) {
+// A blocked client is served when the script that pushed its element ends.
+func TestScriptWakesBlockedClients(t *testing.T) {
 	h := openHarness(t, testOptions())
 	h.open(1)
 	h.open(2)
@@ -226,12 +227,12 @@ func TestScriptsWakeWhoWaits(t *testing.T) {
 	}
 	h.send(1, eval("redis.call('rpush', 'list', 1, 2) "+counting+"return redis.call('lpop', 'list')"))
 	if got := h.runScript(2); got != "*2\r\n$4\r\nlist\r\n$1\r\n2\r\n" {
-		t.Errorf("who has waited: %q", got)
+		t.Errorf("the blocked client got %q", got)
 	}
 }
 
-// TestLibrariesSurviveTheNode has one be loaded, the log be written anew, and another one be deleted.
-func TestLibrariesSurviveTheNode(t *testing.T) {
+// One library is loaded, the log is rewritten, and another library is deleted.
+func TestLibrariesSurviveARestart(t *testing.T) {
 	h := dataHarness(t, settings.FsyncAlways)
 	for _, name := range []string{"one", "two"} {
 		h.send(0, request("FUNCTION", "LOAD", "#!lua name="+name+"\nredis.register_function('"+name+"', function() return '"+name+"' end)"))
@@ -255,8 +256,8 @@ func TestLibrariesSurviveTheNode(t *testing.T) {
 	next.expect(0, "FCALL two 0", "$3\r\ntwo\r\n")
 }
 
-// TestAFunctionIsEndedAsSuch has each of the two commands end what is its own.
-func TestAFunctionIsEndedAsSuch(t *testing.T) {
+// Each of the two commands kills only its own kind of script.
+func TestFunctionKillAndScriptKillDiffer(t *testing.T) {
 	h := openHarness(t, testOptions())
 	h.open(1)
 	h.open(2)
@@ -271,9 +272,9 @@ func TestAFunctionIsEndedAsSuch(t *testing.T) {
 	}
 }
 
-// TestAScriptStaysWholeWhileSlotsMove has the configuration change, and the node be told to end, while a script is suspended that has written: what a crash
-// leaves of the log has none of it.
-func TestAScriptStaysWholeWhileSlotsMove(t *testing.T) {
+// The configuration changes, and the node is asked to stop, while a script that has written is
+// suspended. After a crash the log has none of its writes.
+func TestScriptIsAtomicWhileSlotsMigrate(t *testing.T) {
 	key := slotKey(t, 5)
 	for _, meanwhile := range []struct {
 		name string
@@ -308,9 +309,9 @@ func TestAScriptStaysWholeWhileSlotsMove(t *testing.T) {
 	}
 }
 
-// TestAScriptThatWroteFinishesWhileTheClusterIsDown has a slot lose its owner between two writes of a script: another node's, also while commands wait for other slots, or the
-// script's own. That one nobody else gets before the script has ended.
-func TestAScriptThatWroteFinishesWhileTheClusterIsDown(t *testing.T) {
+// A slot is unassigned between two writes of a script: another node's slot, possibly while commands
+// wait for a migration, or the script's own. No other node gets the latter before the script ends.
+func TestScriptThatWroteSurvivesClusterDown(t *testing.T) {
 	for _, c := range []struct {
 		slot  string
 		owner int
@@ -330,13 +331,13 @@ func TestAScriptThatWroteFinishesWhileTheClusterIsDown(t *testing.T) {
 		h.send(1, eval("redis.call('set', KEYS[1], 'half') redis.call('del', KEYS[1]) "+counting+"redis.call('set', KEYS[1], 'whole') return 'done'", "1", key))
 		g.settle()
 		if !h.node.scripts.suspended() || h.node.serving {
-			t.Fatalf("slot %s, gated %t: the script is not suspended, or the cluster is not down", c.slot, c.gated)
+			t.Fatalf("slot %s, blocked %t: the script is not suspended, or the cluster is not down", c.slot, c.gated)
 		}
 		if c.owner == 0 {
 			g.expect(1, "CLUSTER ADDSLOTS "+c.slot, "-"+errScriptMakesKeys(h.node.ID()).Error()+"\r\n")
 		}
 		if got := h.runScript(1); got != "$4\r\ndone\r\n" {
-			t.Errorf("slot %s, gated %t: the script says %q", c.slot, c.gated, got)
+			t.Errorf("slot %s, blocked %t: the script returned %q", c.slot, c.gated, got)
 		}
 		g.nodes[c.owner].take(0)
 		g.expect(c.owner, "CLUSTER ADDSLOTS "+c.slot, replyOK)
@@ -345,8 +346,8 @@ func TestAScriptThatWroteFinishesWhileTheClusterIsDown(t *testing.T) {
 	}
 }
 
-// TestATransactionWithAScriptIsWhole has a slot come while the script between two writes of a transaction is suspended.
-func TestATransactionWithAScriptIsWhole(t *testing.T) {
+// A slot arrives while a script between two writes of a transaction is suspended.
+func TestTransactionWithAScriptIsOneRecord(t *testing.T) {
 	g := newTestGroupOf(t, 3, func() Options { return dataOptions(settings.FsyncEverySecond) })
 	h, key := g.nodes[0], slotKey(t, 5)
 	h.open(1)
@@ -370,7 +371,7 @@ func TestATransactionWithAScriptIsWhole(t *testing.T) {
 	}
 }
 
-// TestReplicasHaveTheLibraries has one be loaded before there is a replica, and others change while there is.
+// One library is loaded before the replica joins, and others change afterwards.
 func TestReplicasHaveTheLibraries(t *testing.T) {
 	eachLog(t, func(t *testing.T, options func() Options) {
 		g := newReplicatedGroup(t, options)
@@ -384,7 +385,7 @@ func TestReplicasHaveTheLibraries(t *testing.T) {
 		load(0, "one")
 		load(0, "two")
 		g.expect(0, "FUNCTION DELETE one", replyOK)
-		load(2, "old") // which goes when the node gets the data of another shard
+		load(2, "old") // the full sync removes it
 		g.expect(2, "CLUSTER REPLICATE "+g.nodes[0].node.ID().String(), replyOK)
 		g.awaitInSync(3)
 		g.advance(300 * time.Millisecond)
@@ -396,7 +397,8 @@ func TestReplicasHaveTheLibraries(t *testing.T) {
 	})
 }
 
-// TestSlotsBringTheirLibraries has slots go to nodes that lack the functions of their clients, in both ways, with and without keys.
+// Slots migrate to nodes that lack their clients' functions, by both kinds of migration, with and
+// without keys.
 func TestSlotsBringTheirLibraries(t *testing.T) {
 	library := func(name, answer string) string {
 		return request("FUNCTION", "LOAD", "#!lua name="+name+"\nredis.register_function('"+name+"', function() return '"+answer+"' end)")
@@ -422,7 +424,7 @@ func TestSlotsBringTheirLibraries(t *testing.T) {
 	}
 }
 
-// TestTrackingOfScripts tells a client of keys that its script has read, and not of those that it has only named.
+// A client is notified of keys that its script read, not of those that it only declared.
 func TestTrackingOfScripts(t *testing.T) {
 	n := newNodeClients(t)
 	n.send(1, request("HELLO", "3")+request("CLIENT", "TRACKING", "ON"))
@@ -439,8 +441,8 @@ func TestTrackingOfScripts(t *testing.T) {
 	}
 }
 
-// TestAskingCountsToTheEndOfAScript has a script make keys of a slot that comes to the node, before it is suspended and afterwards.
-func TestAskingCountsToTheEndOfAScript(t *testing.T) {
+// A script creates keys in an importing slot, before and after it is suspended.
+func TestAskingLastsForAWholeScript(t *testing.T) {
 	g := newTestGroup(t, 2)
 	key := slotKey(t, 5)
 	g.expect(0, "CLUSTER SETSLOT 5 MIGRATING "+nodeName(1), replyOK)
@@ -458,8 +460,8 @@ func TestAskingCountsToTheEndOfAScript(t *testing.T) {
 	}
 }
 
-// TestDebugForTests has a node sleep, and a script call DEBUG, if enable-debug-command allows it.
-func TestDebugForTests(t *testing.T) {
+// DEBUG SLEEP, and DEBUG from a script, work if enable-debug-command allows them.
+func TestDebugSleepAndScriptDebug(t *testing.T) {
 	options, slept := testOptions(), time.Duration(0)
 	var h *harness
 	options.Sleep = func(d time.Duration) {
@@ -486,17 +488,17 @@ func TestDebugForTests(t *testing.T) {
 	h.send(1, request("BLPOP", "list", "1"))
 	h.send(0, "MULTI\r\nRPUSH list a\r\nPEXPIRE list 100\r\nDEBUG SLEEP 0.2\r\nEXEC\r\n")
 	if got := h.take(1); got != "" {
-		t.Errorf("who waits gets %q of a list that has ended meanwhile", got)
+		t.Errorf("the blocked client got %q from a list that had expired", got)
 	}
 	h.take(0)
 	h.send(0, eval(script))
 	if got := h.take(0); !strings.HasPrefix(got, "-ERR This Redis command is not allowed from script") {
-		t.Errorf("a script may debug: %q", got)
+		t.Errorf("a script may call DEBUG: %q", got)
 	}
 	h.expect(0, "DEBUG SET-DISABLE-DENY-SCRIPTS 1", replyOK)
 	h.send(0, eval(script))
 	if got := h.take(0); got != ":12345\r\n" {
-		t.Errorf("a script that may debug gets %q", got)
+		t.Errorf("a script that may call DEBUG got %q", got)
 	}
 	h.send(0, eval("redis.setresp(3) return redis.call('debug', 'protocol', 'attrib')"))
 	if got := h.take(0); got != "$39\r\nSome real reply following the attribute\r\n" {
@@ -504,8 +506,9 @@ func TestDebugForTests(t *testing.T) {
 	}
 }
 
-// TestAScriptUsesItsSlotsToItsEnd has a slot begin to move while a script is suspended that makes keys of it before and afterwards. None of them is lost.
-func TestAScriptUsesItsSlotsToItsEnd(t *testing.T) {
+// A slot begins to migrate while a script that creates keys in it is suspended. None of the keys is
+// lost.
+func TestScriptKeepsItsSlotsUntilItEnds(t *testing.T) {
 	first, second := slotKey(t, 5), slotKey(t, 5)+"2"
 	for _, way := range []string{
 		"CLUSTER SETSLOT 5 MIGRATING " + nodeName(1),
@@ -534,9 +537,9 @@ func TestAScriptUsesItsSlotsToItsEnd(t *testing.T) {
 				got += h.take(1)
 			}
 			if got != ":2\r\n" {
-				t.Errorf("%s: the script says %q", way, got)
+				t.Errorf("%s: the script returned %q", way, got)
 			}
-			h.take(0) // what became of the move
+			h.take(0) // the outcome of the migration
 			owner := int(g.owners(5)[0] - '0')
 			g.expect(owner, "MGET "+first+" "+second, "*2\r\n$1\r\n1\r\n$1\r\n2\r\n")
 		}

@@ -17,10 +17,10 @@ import (
 
 const replyOK = "+OK\r\n"
 
-// nodeName is the id of a node of a group.
+// nodeName returns the ID of a node of a group.
 func nodeName(i int) string { return wire.NodeID{byte(i + 1)}.String() }
 
-// owners returns who owns a slot, by each node's configuration.
+// owners returns a slot's owner according to each node.
 func (g *testGroup) owners(slot int) string {
 	text := ""
 	for _, h := range g.nodes {
@@ -30,8 +30,8 @@ func (g *testGroup) owners(slot int) string {
 	return text
 }
 
-// What redis-cli --cluster reshard sends for an empty slot, in its order; and again, which changes nothing.
-func TestAnEmptySlotIsResharded(t *testing.T) {
+// The commands of redis-cli --cluster reshard move an empty slot. Repeating them changes nothing.
+func TestReshardEmptySlot(t *testing.T) {
 	g := newTestGroup(t, 3)
 	for range 2 {
 		version := g.nodes[0].node.State().Version
@@ -57,7 +57,7 @@ func TestAnEmptySlotIsResharded(t *testing.T) {
 	}
 }
 
-// Whoever is told first that a slot has another owner, and whether it was marked before or not, the first call does it.
+// The first SETSLOT NODE takes effect, whichever node gets it and whether or not the slot was open.
 func TestAnyNodeAssignsASlot(t *testing.T) {
 	for _, marked := range []bool{true, false} {
 		for node := range 3 {
@@ -67,7 +67,7 @@ func TestAnyNodeAssignsASlot(t *testing.T) {
 			}
 			g.expect(node, "CLUSTER SETSLOT 5 NODE "+nodeName(2), replyOK)
 			if got := g.owners(5); got != "222" {
-				t.Errorf("told node %d, marked %t: owners %s", node, marked, got)
+				t.Errorf("sent to node %d, open %t: owners %s", node, marked, got)
 			}
 		}
 	}
@@ -85,7 +85,7 @@ func slotKey(t testing.TB, slot int) string {
 }
 
 // A slot with keys at its source stays there.
-func TestASlotWithKeysIsNotGivenAway(t *testing.T) {
+func TestSlotWithKeysIsNotAssigned(t *testing.T) {
 	g := newTestGroup(t, 3)
 	key := slotKey(t, 5)
 	g.expect(0, "SET "+key+" 1", replyOK)
@@ -105,8 +105,8 @@ func TestASlotWithKeysIsNotGivenAway(t *testing.T) {
 	g.expect(1, "CLUSTER SETSLOT 5 NODE "+nodeName(2), replyOK)
 }
 
-// A slot's way ends without a change of owner at the word of its target, whose keys go back first.
-func TestAMigrationIsCalledOff(t *testing.T) {
+// The target aborts a migration, after it has returned its keys.
+func TestStableAbortsAMigration(t *testing.T) {
 	for node := range 3 {
 		g := newTestGroup(t, 3)
 		key := slotKey(t, 5)
@@ -115,17 +115,17 @@ func TestAMigrationIsCalledOff(t *testing.T) {
 		g.expect(0, "GET "+key, "-ASK 5 127.0.0.1:7003\r\n")
 		g.expect(2, "ASKING", replyOK)
 		g.expect(2, "SET "+key+" 1", replyOK)
-		if node == 1 { // it has no part in this
+		if node == 1 { // neither source nor target
 			g.expect(1, "CLUSTER SETSLOT 5 STABLE", replyOK)
 			if _, marked := g.nodes[0].node.State().OpenSlotOf(5); !marked {
-				t.Error("a node without a part has ended it")
+				t.Error("an uninvolved node aborted the migration")
 			}
 			continue
 		}
 		for range 2 {
 			g.expect(node, "CLUSTER SETSLOT 5 STABLE", replyOK)
 			if _, marked := g.nodes[node].node.State().OpenSlotOf(5); marked {
-				t.Error("it is not ended")
+				t.Error("the slot is still open")
 			}
 			g.expect(0, "GET "+key, "$1\r\n1\r\n")
 			g.expect(2, "ASKING", replyOK)
@@ -135,8 +135,8 @@ func TestAMigrationIsCalledOff(t *testing.T) {
 	}
 }
 
-// While the end of an import waits for its decision, the target takes no key.
-func TestAClosingImportTakesNothing(t *testing.T) {
+// While its abort is uncommitted, the target accepts no keys.
+func TestAbortingImportAcceptsNoKeys(t *testing.T) {
 	g := newTestGroup(t, 3)
 	key := slotKey(t, 5)
 	g.expect(0, "CLUSTER SETSLOT 5 MIGRATING "+nodeName(2), replyOK)
@@ -149,7 +149,7 @@ func TestAClosingImportTakesNothing(t *testing.T) {
 	if got := h.take(0); got != replyOK {
 		t.Errorf("got %q", got)
 	}
-	// If it is refused, since the shard has another epoch by then, the import goes on.
+	// If the abort is refused because the shard's epoch has changed, the import continues.
 	g.expect(0, "CLUSTER SETSLOT 5 MIGRATING "+nodeName(2), replyOK)
 	g.expect(0, "CLUSTER BUMPEPOCH", "+BUMPED 4\r\n")
 	h.send(1, request("CLUSTER", "BUMPEPOCH"))
@@ -162,8 +162,9 @@ func TestAClosingImportTakesNothing(t *testing.T) {
 	g.expect(2, "SET "+key+" 1", replyOK)
 }
 
-// Of five nodes some do not vote. They hear at once of slots that concern them, and nobody answers from an older configuration.
-func TestThoseWhoDoNotVoteHearAtOnce(t *testing.T) {
+// Some of five nodes do not vote. They learn at once of slots that concern them, and no node
+// answers from an older configuration.
+func TestNonVotersLearnAtOnce(t *testing.T) {
 	g := newTestGroup(t, 6)
 	var observer int
 	for i, h := range g.nodes {
@@ -181,7 +182,7 @@ func TestThoseWhoDoNotVoteHearAtOnce(t *testing.T) {
 	g.expect(source, "GET "+key, "$-1\r\n")
 	g.expect(observer, fmt.Sprintf("CLUSTER SETSLOT %d NODE %s", slot, nodeName(observer)), replyOK)
 	g.expect(observer, "GET "+key, "$-1\r\n")
-	// The source has marked the slot, and the target is asked to end it before it has heard of that.
+	// The source has opened the slot, and the target is asked to abort before it knows that.
 	back := fmt.Sprintf("CLUSTER SETSLOT %d ", slot)
 	h := g.nodes[observer]
 	h.send(0, request(strings.Fields(back+"MIGRATING "+nodeName(source))...))
@@ -190,12 +191,12 @@ func TestThoseWhoDoNotVoteHearAtOnce(t *testing.T) {
 	}
 	g.expect(observer, back+"STABLE", replyOK)
 	if _, marked := h.node.State().OpenSlotOf(slots.Slot(slot)); marked {
-		t.Error("it is not ended")
+		t.Error("the slot is still open")
 	}
 }
 
-// Two nodes that are told different things at once agree on one of them.
-func TestRivalAssignments(t *testing.T) {
+// Two nodes get conflicting commands at once, and agree on one of them.
+func TestCompetingAssignments(t *testing.T) {
 	g := newTestGroup(t, 3)
 	g.nodes[1].send(0, request("CLUSTER", "SETSLOT", "5", "NODE", nodeName(1)))
 	g.nodes[2].send(0, request("CLUSTER", "SETSLOT", "5", "NODE", nodeName(2)))
@@ -213,8 +214,8 @@ func TestRivalAssignments(t *testing.T) {
 	}
 }
 
-// Whoever has to agree is silent: the client learns that the outcome is unknown.
-func TestASilentSource(t *testing.T) {
+// The node that must agree is silent, so the client learns that the outcome is unknown.
+func TestSilentSourceMakesOutcomeUnknown(t *testing.T) {
 	g := newTestGroup(t, 3)
 	g.mute[0] = true
 	h := g.nodes[1]
@@ -229,8 +230,8 @@ func TestASilentSource(t *testing.T) {
 	}
 }
 
-// A command sent behind one that somebody else answers finds what that has led to.
-func TestWhatOthersAnswerIsWaitedFor(t *testing.T) {
+// A command that follows a forwarded one sees its result.
+func TestCommandWaitsForForwardedSetSlot(t *testing.T) {
 	g := newTestGroup(t, 3)
 	h := g.nodes[1]
 	h.send(0, request("CLUSTER", "SETSLOT", "5", "NODE", nodeName(2))+request("GET", slotKey(t, 5)))
@@ -240,7 +241,7 @@ func TestWhatOthersAnswerIsWaitedFor(t *testing.T) {
 	}
 }
 
-func TestASlotsWayInATransaction(t *testing.T) {
+func TestSetSlotInATransaction(t *testing.T) {
 	g := newTestGroup(t, 3)
 	g.expect(0, "MULTI", replyOK)
 	for _, words := range []string{"SETSLOT 5 MIGRATING " + nodeName(2), "SETSLOT 5 NODE " + nodeName(2), "SETSLOT 6 STABLE", "SETSLOT 5 STABLE"} {
@@ -249,7 +250,7 @@ func TestASlotsWayInATransaction(t *testing.T) {
 	const refusal = "-" + string(errNotAlone) + "\r\n"
 	g.expect(0, "EXEC", "*4\r\n"+replyOK+refusal+replyOK+refusal)
 	if mark, marked := g.nodes[1].node.State().OpenSlotOf(5); !marked || mark.Target != (topology.ShardID{3}) {
-		t.Errorf("the mark is %v", mark)
+		t.Errorf("the open slot is %v", mark)
 	}
 }
 
@@ -270,13 +271,14 @@ func FuzzSlotMessages(f *testing.F) {
 	})
 }
 
-// Whatever is said about a slot, to whichever nodes and at whatever moment, its keys look as if they had never moved.
-func TestKeysSurviveEveryWay(test *testing.T) { keysSurvive(test, 3) }
+// Whichever SETSLOT commands go to whichever nodes at whatever time, clients see the keys as if
+// they had never moved.
+func TestKeysSurviveAnySetSlot(test *testing.T) { keysSurvive(test, 3) }
 
-// Nor does it show that they are moved one by one.
+// The same holds with MIGRATE.
 func TestKeysSurviveMigrate(test *testing.T) { keysSurvive(test, 4) }
 
-// keysSurvive draws from so many kinds of steps, from 0 on.
+// keysSurvive draws its steps from the first kinds.
 func keysSurvive(test *testing.T, kinds int) {
 	key := slotKey(test, 5)
 	rapid.Check(test, func(t *rapid.T) {
@@ -313,13 +315,13 @@ func keysSurvive(test *testing.T, kinds int) {
 				first := fmt.Sprintf("127.0.0.1:%d", 7001+node)
 				got := followRedirects(addresses, first, words)
 				for tries := 1; (got == "redirected for ever" || got == "") && tries < 1000; tries++ {
-					if g.round(); tries%50 == 0 { // what has come too early is sent again
+					if g.round(); tries%50 == 0 { // messages that came too early are sent again
 						g.advance(50 * time.Millisecond)
 					}
 					if got != "" {
 						got = followRedirects(addresses, first, words)
 					} else {
-						for _, h := range g.nodes { // who has made it wait answers it
+						for _, h := range g.nodes { // the node that held the command answers it
 							got += h.take(1)
 						}
 						if strings.HasPrefix(got, "-MOVED") || strings.HasPrefix(got, "-ASK") {

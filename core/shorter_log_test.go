@@ -46,8 +46,8 @@ func TestEmptyPrimaryYieldsToAnOutOfSyncReplica(t *testing.T) {
 			g.restart(0)
 			if g.pass(away); away > 0 {
 				g.expect(0, "GET k1", "-CLUSTERDOWN The cluster is down\r\n")
-				if log := strings.Join(g.nodes[0].news, "\n"); !strings.Contains(log, "CLUSTER FAILOVER TAKEOVER") {
-					t.Errorf("the log does not name the way out:\n%s", log)
+				if log := strings.Join(g.nodes[0].logLines, "\n"); !strings.Contains(log, "CLUSTER FAILOVER TAKEOVER") {
+					t.Errorf("the log does not name the remedy:\n%s", log)
 				}
 			}
 			g.unmute(1)
@@ -105,7 +105,8 @@ func TestRestoredPrimaryYieldsToItsReplica(t *testing.T) {
 	}
 }
 
-// newSyncingGroup returns a cluster in which node 1 has received a full sync that is not on its disk.
+// newSyncingGroup returns a cluster in which node 1 has received a full sync that is not on its
+// disk.
 func newSyncingGroup(t *testing.T) *testGroup {
 	g := newUnreplicatedGroup(t, func() Options { return dataOptions(settings.FsyncNever) })
 	g.writeKeys(strings.Repeat("v", 10_000))
@@ -142,7 +143,8 @@ func TestIncompleteFullSyncNeverServes(t *testing.T) {
 	g.expectKeys(101)
 }
 
-// A replica must not acknowledge under a weaker policy while a restart would still find the old one.
+// A replica must not acknowledge under a weaker policy while a restart would still find the old
+// one.
 func TestWeakerPersistenceIsLoggedBeforeItApplies(t *testing.T) {
 	for _, setting := range []string{"appendfsync everysec", "appendfsync no", "appendonly no"} {
 		t.Run(setting, func(t *testing.T) {

@@ -10,15 +10,17 @@ import (
 	"github.com/ember-cluster/ember/core/slots"
 )
 
-// slotTable has what each command about a slot does in each state of the slot, at each of three nodes: A owns it, T is where it goes, and B
-// has no part in it. Its columns are separated by "|":
-//
-//	state, node, command | reply of Redis 7.0.15 | reply of Ember, "same" if it is that | then: owner, what A, T and B show as on its way, keys
-//
-// Ember differs where Redis would lose keys, or have its nodes disagree for good.
+// slotTable lists what each slot command does in each state of the slot, on each of three nodes:
+// the owner A, the target T, and the uninvolved B. Its columns are separated by "|":
+//   - the state, the node and the command
+//   - the reply of Redis 7.0.15
+//   - the reply of Ember, or "same"
+//   - the owner afterwards, the open slot that A, T and B show, and their keys Ember differs where
+//     Redis would lose keys or leave its nodes in permanent disagreement.
 const slotTable = "testdata/slots.txt"
 
-// slotStates says how a slot of A gets into a state: commands behind the node that is sent them. KEY is a key of the slot.
+// slotStates lists the commands that bring a slot of A into each state, each after the node that
+// gets it. KEY is a key of the slot.
 var slotStates = map[string][]string{
 	"unassigned":      {"A CLUSTER DELSLOTS SLOT"},
 	"owned":           {},
@@ -32,7 +34,7 @@ var slotStates = map[string][]string{
 	"both+keys at AT": {"A SET KEY 1", "T CLUSTER SETSLOT SLOT IMPORTING A", "A CLUSTER SETSLOT SLOT MIGRATING T", "T ASKING", "T SET KEY2 2"},
 }
 
-func TestCommandsAboutSlots(t *testing.T) {
+func TestSlotCommandTable(t *testing.T) {
 	file, err := os.Open(slotTable)
 	if err != nil {
 		t.Fatal(err)
@@ -46,7 +48,7 @@ func TestCommandsAboutSlots(t *testing.T) {
 	for lines := bufio.NewScanner(file); lines.Scan(); slot++ {
 		columns := strings.Split(lines.Text(), "|")
 		if len(columns) != 4 {
-			t.Fatalf("%q has not four columns", lines.Text())
+			t.Fatalf("%q does not have four columns", lines.Text())
 		}
 		for i := range columns {
 			columns[i] = strings.TrimSpace(columns[i])
@@ -67,7 +69,8 @@ func TestCommandsAboutSlots(t *testing.T) {
 	}
 }
 
-// execute brings a slot into a state and sends a node a command, as the table has them in its first column, and returns the reply.
+// execute sets up the state and sends the command of the table's first column, and returns the
+// reply.
 func (g *testGroup) execute(what string, slot int) string {
 	g.t.Helper()
 	state, rest, _ := strings.Cut(what, ", ")
@@ -85,7 +88,8 @@ func (g *testGroup) execute(what string, slot int) string {
 	return g.tell(node, "CLUSTER "+command, slot)
 }
 
-// tell sends one of the nodes A, T and B a command in which they, the slot and its keys are named so, and returns the reply likewise.
+// tell sends a command to A, T or B. The command and the returned reply use the table's names for
+// the nodes, the slot and its keys.
 func (g *testGroup) tell(node, words string, slot int) string {
 	fields := strings.Fields(words)
 	for i, word := range fields {
@@ -104,7 +108,8 @@ func (g *testGroup) tell(node, words string, slot int) string {
 	return strings.ReplaceAll(strings.TrimPrefix(strings.TrimPrefix(reply, "+"), "-ERR "), fmt.Sprint("lot ", slot), "lot SLOT")
 }
 
-// standing returns how a slot stands, which all nodes must agree on: its owner, what A, T and B show of its way, how many keys they hold.
+// standing returns the slot's owner, on which all nodes must agree, and the open slot and number of
+// keys on A, T and B.
 func (g *testGroup) standing(slot int) string {
 	owners, ways, keys := "", make([]string, 3), ""
 	for i, h := range g.nodes {

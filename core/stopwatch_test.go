@@ -10,9 +10,9 @@ import (
 	"github.com/ember-cluster/ember/core/topology"
 )
 
-// A command that is executed in pieces, between those of others, has the time of all its pieces in the slow log, LATENCY and INFO, and its
-// arguments as they were sent.
-func TestCommandsInPiecesAreTimedWhole(t *testing.T) {
+// A long-running command appears in the slow log, LATENCY and INFO with the total time of its
+// pieces and its original arguments.
+func TestLongRunningCommandsAreTimedWhole(t *testing.T) {
 	options := testOptions()
 	var stopwatch time.Duration
 	options.Elapsed = func() time.Duration { stopwatch += time.Millisecond; return stopwatch }
@@ -30,12 +30,12 @@ func TestCommandsInPiecesAreTimedWhole(t *testing.T) {
 	h.take(0)
 	h.send(0, "KEYS key:1999?\r\n")
 	if got := h.do(1, "SLOWLOG LEN"); got != ":0\r\n" {
-		t.Errorf("the slow log has a command that is not over: %q", got)
+		t.Errorf("the slow log has an unfinished command: %q", got)
 	}
 	pieces := 0
 	for h.replies[0] == "" {
 		pieces++
-		h.do(1, "GET other"+fmt.Sprint(pieces)) // uses the memory of the request again
+		h.do(1, "GET other"+fmt.Sprint(pieces)) // reuses the request's memory
 	}
 	if pieces < keys/4096 || !strings.HasPrefix(h.take(0), "*10\r\n") {
 		t.Fatalf("KEYS was executed in %d pieces", pieces)
@@ -53,15 +53,16 @@ func TestCommandsInPiecesAreTimedWhole(t *testing.T) {
 	}
 }
 
-// slowToAdmit is an observer by which a second passes between the admission of a command and its execution.
+// slowToAdmit is an observer that lets a second pass between a command's admission and its
+// execution.
 type slowToAdmit struct{ stopwatch *time.Duration }
 
 func (s slowToAdmit) Executed(ClientID, uint64)                                { *s.stopwatch += time.Second }
 func (slowToAdmit) Applied(ClientID, uint64, *keyspace.Mutation)               {}
 func (slowToAdmit) Decided(topology.Command, *topology.State, *topology.State) {}
 
-// What is done for a command before it runs, such as making room for it, is a part of the time that it takes.
-func TestWhatComesBeforeACommandCounts(t *testing.T) {
+// Work before a command runs, such as eviction, counts toward its duration.
+func TestAdmissionTimeCounts(t *testing.T) {
 	options := testOptions()
 	var stopwatch time.Duration
 	options.Elapsed, options.Observer = func() time.Duration { return stopwatch }, slowToAdmit{&stopwatch}
@@ -76,7 +77,8 @@ func TestWhatComesBeforeACommandCounts(t *testing.T) {
 	}
 }
 
-// Wherever a secret may stand, in whatever letter case, refused, misspelt, cut short or in a transaction: nobody else is shown it.
+// A secret is never shown to other clients, whether its command is in another letter case, refused,
+// misspelt, truncated or in a transaction.
 func TestSecretsAreNotShown(t *testing.T) {
 	const secret = "s3cret"
 	commands := []string{
@@ -95,7 +97,7 @@ func TestSecretsAreNotShown(t *testing.T) {
 	h.do(1, "CONFIG SET slowlog-log-slower-than 0 slowlog-max-len 1000")
 	h.do(2, "MONITOR")
 	for _, command := range commands {
-		// To a misspelt HELLO its client is told its own word, as by Redis.
+		// A misspelt HELLO echoes the client's own word to it, as in Redis.
 		if got := h.do(0, command); strings.Contains(got, secret) && !strings.HasPrefix(command, "HELLO") {
 			t.Errorf("%s is answered by %q", command, got)
 		}
@@ -118,13 +120,13 @@ func TestSecretsAreNotShown(t *testing.T) {
 			t.Errorf("the slow log hides %q", words)
 		}
 	}
-	if news := strings.Join(h.news, "\n"); strings.Contains(news, secret) {
+	if news := strings.Join(h.logLines, "\n"); strings.Contains(news, secret) {
 		t.Errorf("the log has %s", news)
 	}
 }
 
-// A command that waits is in the slow log once it is over, and so are its arguments.
-func TestWaitingCommandsAreTimedWhenTheyAreOver(t *testing.T) {
+// A blocked command enters the slow log, with its arguments, when it ends.
+func TestBlockedCommandsAreTimedWhenTheyEnd(t *testing.T) {
 	options := testOptions()
 	var stopwatch time.Duration
 	options.Elapsed = func() time.Duration { stopwatch += time.Millisecond; return stopwatch }
@@ -135,11 +137,11 @@ func TestWaitingCommandsAreTimedWhenTheyAreOver(t *testing.T) {
 		h.do(1, "SLOWLOG RESET")
 		h.send(0, request("BLPOP", "list", "0"))
 		if got := h.do(1, "SLOWLOG GET"); strings.Contains(got, "BLPOP") {
-			t.Errorf("the slow log has a command that is not over: %q", got)
+			t.Errorf("the slow log has an unfinished command: %q", got)
 		}
 		h.do(1, end)
 		if got := h.do(1, "SLOWLOG GET"); strings.Count(got, "$5\r\nBLPOP\r\n$4\r\nlist\r\n$1\r\n0\r\n") != 1 {
-			t.Errorf("behind %s, the slow log has %q", end, got)
+			t.Errorf("after %s, the slow log has %q", end, got)
 		}
 	}
 }

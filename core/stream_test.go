@@ -5,8 +5,8 @@ import (
 	"testing"
 )
 
-// TestCountsOfAStreamThatOverflow has clients set the counts of a stream and of a group as high as they may be, and read on.
-func TestCountsOfAStreamThatOverflow(t *testing.T) {
+// Clients set the counters of a stream and a group to their maximum, and continue reading.
+func TestStreamCountersAtTheirMaximum(t *testing.T) {
 	const most = "9223372036854775807"
 	h := openHarness(t, testOptions())
 	for _, words := range []string{

@@ -7,8 +7,9 @@ import (
 	"time"
 )
 
-// A voter whose log has failed answers clients and failure detection, and not the group: another votes in its place.
-func TestVoterWithoutALogIsReplaced(t *testing.T) {
+// A voter whose node log has failed still answers clients and probes, but not raft. Another node
+// replaces it.
+func TestVoterWithFailedLogIsReplaced(t *testing.T) {
 	g := newTestGroup(t, 6)
 	before := g.nodes[0].node.State().Voters()
 	if len(before) != 5 {
@@ -29,13 +30,13 @@ func TestVoterWithoutALogIsReplaced(t *testing.T) {
 	}
 	for i, h := range g.nodes {
 		if voters := h.node.State().Voters(); i != broken && (len(voters) != 5 || slices.Contains(voters, id)) {
-			t.Errorf("node %d: voters %v, without a log %v", i, voters, id)
+			t.Errorf("node %d: voters %v, with a failed log %v", i, voters, id)
 		}
 	}
 }
 
-// A cluster that has just been made has more than one voter within a second: the first node may die then, and the others go on.
-func TestAYoungClusterOutlivesItsFirstNode(t *testing.T) {
+// A new cluster has several voters within a second, and then survives the loss of its first node.
+func TestNewClusterSurvivesItsFirstNode(t *testing.T) {
 	n := newNetwork(t, 3)
 	for i := 1; i < 3; i++ {
 		n.expect(i, meetWords(0), "+OK\r\n")
@@ -48,19 +49,19 @@ func TestAYoungClusterOutlivesItsFirstNode(t *testing.T) {
 	n.cut[0] = true
 	n.run(3 * time.Second)
 	if n.nodes[1].node.Consensus().Leader() != n.nodes[2].node.Consensus().Leader() || n.nodes[1].node.Consensus().Leader() == n.nodes[0].node.ID() {
-		t.Error("nobody leads without the first node")
+		t.Error("there is no leader without the first node")
 	}
 }
 
-// Whoever waits for a new cluster to outlive its first node asks INFO.
-func TestVotersCountWhenTheyVote(t *testing.T) {
+// INFO shows when a new cluster can survive the loss of its first node.
+func TestInfoCountsOnlyEffectiveVoters(t *testing.T) {
 	n := newNetwork(t, 3)
 	n.expect(1, meetWords(0), "+OK\r\n")
 	n.expect(2, meetWords(0), "+OK\r\n")
 	n.slow = map[int]bool{1: true, 2: true}
 	n.run(time.Second)
 	if chosen, info := len(n.nodes[0].node.State().Voters()), n.do(0, "INFO cluster"); chosen != 3 || !strings.Contains(info, "cluster_voters:1\r\n") {
-		t.Errorf("%d are chosen, whose disks have nothing of it: %q", chosen, info)
+		t.Errorf("%d voters are chosen, but their disks do not have it: %q", chosen, info)
 	}
 	n.slow = nil
 	n.run(2 * time.Second)

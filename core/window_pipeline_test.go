@@ -8,8 +8,8 @@ import (
 	"time"
 )
 
-// The keyspace knows the keys of a window by where they lie in memory, and a driver reuses its buffers: what was known of
-// one batch must not be taken for the next.
+// The keyspace identifies a window's keys by their addresses, and a driver reuses its buffers, so
+// nothing cached for one batch may apply to the next.
 func TestBuffersMayBeReusedBetweenBatches(t *testing.T) {
 	h := openHarness(t, testOptions())
 	for _, key := range []string{"a", "b", "c"} {
@@ -26,8 +26,9 @@ func TestBuffersMayBeReusedBetweenBatches(t *testing.T) {
 	}
 }
 
-// An error in the framing ends a client's input wherever it comes in a window, and the next client's input goes on.
-func TestErrorsInFramingAtEveryPlaceOfAWindow(t *testing.T) {
+// A protocol error ends a client's input wherever it is in a window, and the next client's input
+// still runs.
+func TestProtocolErrorAtEveryWindowPosition(t *testing.T) {
 	for before := range 2*windowSize + 1 {
 		h := openHarness(t, testOptions())
 		h.open(1)
@@ -45,8 +46,8 @@ func TestErrorsInFramingAtEveryPlaceOfAWindow(t *testing.T) {
 	}
 }
 
-// BenchmarkPipeline sends batches of 32 commands to a node that holds keys of 16 bytes with values of 64: a million, which
-// are far from the processor, or a thousand, which are near.
+// BenchmarkPipeline sends batches of 32 commands to a node with 16-byte keys and 64-byte values: a
+// million, which miss the CPU cache, or a thousand, which fit.
 func BenchmarkPipeline(b *testing.B) {
 	for _, keys := range []int{1_000, 1_000_000} {
 		b.Run(fmt.Sprintf("keys=%d", keys), func(b *testing.B) { benchmarkPipeline(b, keys, benchmarkNode(b)) })
@@ -60,7 +61,7 @@ func benchmarkPipeline(b *testing.B, keys int, node *Node) {
 	step := func(input []byte) {
 		size := len(input) / batch
 		for i := range batch {
-			number = (number + 611953) % keys // no two neighbours are near in memory
+			number = (number + 611953) % keys // consecutive keys are far apart in memory
 			command := input[i*size : (i+1)*size]
 			key := command[bytes.Index(command, []byte("key:")):]
 			rest := number

@@ -8,14 +8,14 @@ import (
 	"github.com/ember-cluster/ember/core/wire"
 )
 
-// twoNodes returns a record of a cluster in which node 1 serves the lower half of the slots but for slot 0, which nobody
-// does, and node 2 the upper half. It is node 1's.
+// twoNodes returns node 1's record of a cluster in which it owns the lower half of the slots and
+// node 2 the upper half. Slot 0 is unassigned.
 func twoNodes(t testing.TB) Record {
 	t.Helper()
 	return twoNodesAt(t, 1)
 }
 
-// twoNodesAt is twoNodes with the start of node 1 that the configuration knows of: the next one is 1.
+// twoNodesAt is twoNodes with the given boot of node 1 in the configuration. Its next boot is 1.
 func twoNodesAt(t testing.TB, boot uint64) Record {
 	t.Helper()
 	spec := func(n byte, ranges slots.Range) topology.ShardSpec {
@@ -42,11 +42,12 @@ func bootTwoNodes(t *testing.T, options Options) *harness {
 	return h
 }
 
-// Keys by where they are in twoNodes: "foo" is in slot 12182, "bar" in 5061, and this one in slot 0.
+// keyOfSlot0 is in the slot that twoNodes leaves unassigned. "foo" is in slot 12182, and "bar" in
+// 5061.
 const keyOfSlot0 = "{3560}"
 
-// The order of the checks is Redis's: the command itself, the first key's slot, whether all keys are in it, the state of the
-// cluster, the owner.
+// The checks are in Redis's order: the command itself, the first key's slot, CROSSSLOT, the
+// cluster's state, and the owner.
 func TestOrderOfChecks(t *testing.T) {
 	if got := slots.Of([]byte(keyOfSlot0)); got != 0 {
 		t.Fatalf("%s is in slot %d", keyOfSlot0, got)
@@ -70,7 +71,7 @@ func TestOrderOfChecks(t *testing.T) {
 	} {
 		partial.expect(0, c.words, c.want)
 	}
-	full := bootTwoNodes(t, testOptions()) // slot 0 is not served, so nothing is
+	full := bootTwoNodes(t, testOptions()) // slot 0 is unassigned, so the cluster is down
 	for _, c := range []struct{ words, want string }{
 		{"GET bar", "-CLUSTERDOWN The cluster is down\r\n"},
 		{"GET foo", "-CLUSTERDOWN The cluster is down\r\n"},
@@ -103,7 +104,8 @@ func TestRedirectedCommandsHaveNoEffect(t *testing.T) {
 	}
 }
 
-// A command on keys that exist allocates nothing: the reply, the effects and the parsed arguments reuse their memory.
+// A command on existing keys allocates nothing, because replies, effects and arguments reuse their
+// memory.
 func TestHotPathDoesNotAllocate(t *testing.T) {
 	h := openHarness(t, testOptions())
 	h.expect(0, "SET key value", "+OK\r\n")

@@ -10,16 +10,17 @@ import (
 	"github.com/ember-cluster/ember/core/slots"
 )
 
-// reopen ends the log behind a position, as a disk leaves it that has failed, and tells the node that it is open again.
+// reopen truncates the node log after a position, as a failed disk may, and reports it as reopened.
 func (h *harness) reopen(position uint64) {
 	h.t.Helper()
 	h.records = h.records[:position-h.base]
 	h.step(&LogReopened{Position: position})
 }
 
-// The log is opened again while the node runs. Whatever of the last records it has lost, nothing is refused any more, and every start from any
-// part of it that a crash may leave finds what was durable.
-func TestTheLogIsReopened(t *testing.T) {
+// The node log is reopened while the node runs. Whichever of the last records were lost, changes
+// work again, and a restart from any prefix that a crash may leave finds everything that was
+// durable.
+func TestNodeLogIsReopened(t *testing.T) {
 	for lost := range 3 {
 		options := testOptions()
 		options.RequireFullCoverage = false
@@ -34,7 +35,7 @@ func TestTheLogIsReopened(t *testing.T) {
 		last := h.base + uint64(len(h.records))
 		h.step(&LogFailed{Reason: "No space left on device"})
 		if got := h.take(0); !strings.HasSuffix(got, "may still be made\r\n") {
-			t.Errorf("the client is told %q", got)
+			t.Errorf("the client got %q", got)
 		}
 		h.expect(0, "CLUSTER ADDSLOTS 16002", "-MISCONF Errors writing to the AOF file: No space left on device\r\n")
 		h.reopen(max(durable, last-min(uint64(lost), last)))
@@ -42,7 +43,7 @@ func TestTheLogIsReopened(t *testing.T) {
 		h.send(0, request("CLUSTER", "ADDSLOTS", "16003"))
 		h.persist()
 		if got := h.take(0); got != "+OK\r\n" {
-			t.Errorf("%d records lost: a change is answered by %q", lost, got)
+			t.Errorf("%d records lost: a change returned %q", lost, got)
 		}
 		if got := h.do(0, "INFO persistence"); !strings.Contains(got, "aof_last_write_status:ok\r\n") {
 			t.Errorf("INFO: %q", got)
@@ -57,7 +58,7 @@ func TestTheLogIsReopened(t *testing.T) {
 	}
 }
 
-// checkStart starts a node from the first records of another one's log.
+// checkStart starts a node from a prefix of another one's log.
 func checkStart(t *testing.T, h *harness, end int, whole bool) {
 	t.Helper()
 	var records [][]byte
@@ -68,16 +69,16 @@ func checkStart(t *testing.T, h *harness, end int, whole bool) {
 	again.persist()
 	owned := again.node.Owned()
 	if again.node.ID() != h.node.ID() || again.node.Boot() != h.node.Boot()+1 || !owned.Contains(slots.Slot(16000)) || whole && !owned.Contains(16003) {
-		t.Errorf("from %d of %d records node %v begins start %d, with slots %v", end, len(h.records), again.node.ID(), again.node.Boot(), owned)
+		t.Errorf("from %d of %d records, node %v starts boot %d with slots %v", end, len(h.records), again.node.ID(), again.node.Boot(), owned)
 	}
 }
 
-// Records that are gone leave a node that does not know who it is. It does not begin as a new one.
-func TestALostIdentityIsNoNewNode(t *testing.T) {
+// A node that has lost the records with its identity does not start as a new node.
+func TestLostIdentityIsRefused(t *testing.T) {
 	h := openHarness(t, testOptions())
 	for _, log := range []Recovered{
 		{Position: 11},
-		{Position: 3, Records: [][]byte{[]byte(h.records[len(h.records)-1])}}, // one of the consensus group
+		{Position: 3, Records: [][]byte{[]byte(h.records[len(h.records)-1])}}, // a raft record
 	} {
 		if _, err := New(testOptions(), log); !errors.Is(err, ErrIdentityLost) {
 			t.Errorf("position %d, %d records: error %v", log.Position, len(log.Records), err)
@@ -85,8 +86,9 @@ func TestALostIdentityIsNoNewNode(t *testing.T) {
 	}
 }
 
-// A source whose log has no mark of a slot serves nothing of it after a crash before it has heard of the mark: keys of the slot may have been made at its target.
-func TestAMarkThatIsNotInTheLog(t *testing.T) {
+// A source that crashed before it logged an open slot serves none of its keys until it learns of
+// it, because the target may have created keys.
+func TestOpenSlotMissingFromTheLog(t *testing.T) {
 	g := newTestGroup(t, 6)
 	source := g.nonVoter()
 	h := g.nodes[source]
@@ -109,7 +111,7 @@ func TestAMarkThatIsNotInTheLog(t *testing.T) {
 	g.mute[source] = true
 	h = g.restart(source)
 	if _, marked := h.node.State().OpenSlotOf(slot); marked {
-		t.Fatal("the log has the mark")
+		t.Fatal("the log has the open slot")
 	}
 	g.expect(source, "GET "+key+"2", "")
 	g.unmute(source)

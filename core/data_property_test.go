@@ -10,7 +10,8 @@ import (
 	"github.com/ember-cluster/ember/core/settings"
 )
 
-// writes are commands on keys k and o of one slot, with a small number n and a text v in the place of these words.
+// writes are command templates. k and o stand for keys of one slot, n for a small number and v for
+// a text.
 var writes = strings.Split(strings.TrimSpace(`
 SET k v
 SET k v PX 1n0
@@ -71,9 +72,9 @@ func drawWrite(t *rapid.T) []string {
 	return words
 }
 
-// TestAnyCutOfAnyCommandsIsAState has a node execute commands and transactions, in batches and as time passes, and starts it anew with what its
-// log had at some record: the data are those behind a Step, and each transaction is there as a whole.
-func TestAnyCutOfAnyCommandsIsAState(t *testing.T) {
+// A node executes random commands and transactions, and restarts from a prefix of its data log. Its
+// data must equal those after some step, so no transaction is partial.
+func TestEveryLogPrefixIsAPastState(t *testing.T) {
 	rapid.Check(t, func(r *rapid.T) {
 		options := dataOptions(rapid.SampledFrom([]string{settings.FsyncEverySecond, settings.FsyncAlways, settings.FsyncNever}).Draw(r, "fsync"))
 		h := dataHarnessOf(t, options)
@@ -115,7 +116,7 @@ func TestAnyCutOfAnyCommandsIsAState(t *testing.T) {
 			r.Fatalf("refused: %v", again.refusal)
 		}
 		if got := again.node.Space().Digest(); got != states[whole] {
-			r.Fatalf("with %d of %d records the data have digest %x, want %x, as behind record %d:\n%v", cut, len(h.data), got, states[whole], whole, again.node)
+			r.Fatalf("with %d of %d records the data have digest %x, want %x as after record %d:\n%v", cut, len(h.data), got, states[whole], whole, again.node)
 		}
 	})
 }

@@ -10,7 +10,7 @@ import (
 	"github.com/ember-cluster/ember/core/wire"
 )
 
-// What the members of a cluster have sent to a node arrives after it has left them: it changes nothing, whoever it is from and whatever it asks for.
+// Messages from a node's former cluster change nothing, whatever their sender and kind.
 func TestMessagesForANodeThatHasLeft(t *testing.T) {
 	g := newTestGroup(t, 3)
 	g.expect(2, "CLUSTER FLUSHSLOTS", replyOK)
@@ -22,7 +22,8 @@ func TestMessagesForANodeThatHasLeft(t *testing.T) {
 	for i := range last {
 		last[i] = 0xff
 	}
-	const assign, stabilize, notice, entrust, passOn, hold = 1, 2, 3, 4, 5, 6 // what a request asks for
+	// the kinds of requests
+	const assign, stabilize, notice, forward, passOn, hold = 1, 2, 3, 4, 5, 6
 	var late [][]byte
 	for _, from := range g.nodes[:2] {
 		for _, message := range []struct {
@@ -31,7 +32,7 @@ func TestMessagesForANodeThatHasLeft(t *testing.T) {
 		}{
 			{wire.KindSlot, append([]byte{1, assign}, about...)},
 			{wire.KindSlot, append([]byte{2, stabilize}, about...)},
-			{wire.KindSlot, append([]byte{3, entrust}, change...)},
+			{wire.KindSlot, append([]byte{3, forward}, change...)},
 			{wire.KindSlot, append([]byte{4, hold, 1}, change...)},
 			{wire.KindSlot, append(append([]byte{5, passOn, 1}, first[:]...), append(last[:], 100)...)},
 			{wire.KindSlot, []byte{0, notice}},
@@ -45,7 +46,7 @@ func TestMessagesForANodeThatHasLeft(t *testing.T) {
 		g.advance(100 * time.Millisecond)
 	}
 	if nodes := len(leaving.node.State().Nodes()); nodes != 1 {
-		t.Fatalf("it is one of %d", nodes)
+		t.Fatalf("its cluster has %d nodes", nodes)
 	}
 	state, records := leaving.node.State(), len(leaving.records)
 	from := netip.MustParseAddrPort("127.0.0.1:17001")

@@ -9,7 +9,7 @@ import (
 	"github.com/ember-cluster/ember/core/wire"
 )
 
-// newUnevenGroup returns a cluster of five nodes. The first one has two replicas, the second and the third. The fourth has the fifth.
+// newUnevenGroup returns five nodes. Nodes 1 and 2 are replicas of node 0, and node 4 of node 3.
 func newUnevenGroup(t *testing.T) *testGroup {
 	t.Helper()
 	specs := make([]topology.ShardSpec, 5)
@@ -30,7 +30,7 @@ func newUnevenGroup(t *testing.T) *testGroup {
 	return g
 }
 
-// replicasOf returns the replicas of a node as another one knows them.
+// replicasOf returns a node's replicas as another node sees them.
 func (g *testGroup) replicasOf(node, asked int) (replicas []int) {
 	shard, _ := g.nodes[asked].node.State().ShardOf(g.nodes[node].node.ID())
 	for i, h := range g.nodes {
@@ -41,20 +41,21 @@ func (g *testGroup) replicasOf(node, asked int) (replicas []int) {
 	return replicas
 }
 
-// pass lets so many seconds pass.
+// pass advances time by some seconds.
 func (g *testGroup) pass(seconds int) {
 	for range seconds * 10 {
 		g.advance(100 * time.Millisecond)
 	}
 }
 
-// TestReplicaGoesToOrphan has the only replica of a primary fail. The first one of those that another primary has two of takes its place, and later the primary's.
-func TestReplicaGoesToOrphan(t *testing.T) {
+// A primary's only replica fails. The first of another primary's two replicas takes its place, and
+// later replaces the primary.
+func TestReplicaMigratesToOrphan(t *testing.T) {
 	g := newUnevenGroup(t)
 	g.mute[4] = true
 	g.pass(4)
 	if replicas := g.replicasOf(3, 3); len(replicas) != 1 {
-		t.Fatalf("the replica has been away for a moment, and there are %v", replicas)
+		t.Fatalf("shortly after the replica failed, the replicas are %v", replicas)
 	}
 	g.pass(30)
 	if replicas := g.replicasOf(3, 0); len(replicas) != 2 || replicas[0] != 1 {
@@ -68,11 +69,11 @@ func TestReplicaGoesToOrphan(t *testing.T) {
 	g.awaitReply(1, "INCR a", ":3")
 	g.pass(30)
 	if replicas := g.replicasOf(0, 0); len(replicas) != 1 {
-		t.Errorf("the other primary has the replicas %v: it could not spare one more", replicas)
+		t.Errorf("the other primary has the replicas %v, but could not spare another", replicas)
 	}
 }
 
-// TestReplicaStaysWhereItIsNeeded has the same happen where nobody may go.
+// The same failure, where no replica may migrate.
 func TestReplicaStaysWhereItIsNeeded(t *testing.T) {
 	for _, setting := range []string{"cluster-allow-replica-migration no", "cluster-migration-barrier 2", "min-in-sync 3", "min-replicas-to-write 2"} {
 		g := newUnevenGroup(t)

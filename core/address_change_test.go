@@ -13,7 +13,7 @@ import (
 	"github.com/ember-cluster/ember/core/wire"
 )
 
-// move starts a node anew at another place. It is told where that is, unless it is to find out.
+// move restarts a node at another address, which it either is given or must discover.
 func (n *network) move(i, place int, told bool) {
 	n.t.Helper()
 	if n.moved == nil {
@@ -27,7 +27,7 @@ func (n *network) move(i, place int, told bool) {
 	n.restartWith(i, options)
 }
 
-// mustKnow demands that all nodes know all others where they are, within a time.
+// mustKnow checks that all nodes learn each other's addresses within a time limit.
 func (n *network) mustKnow(within time.Duration) {
 	n.t.Helper()
 	knows := func() bool {
@@ -51,7 +51,7 @@ func (n *network) mustKnow(within time.Duration) {
 	}
 }
 
-// clusterOf returns nodes that are one cluster and have come to rest.
+// clusterOf returns an idle cluster.
 func clusterOf(t testing.TB, count int) *network {
 	t.Helper()
 	n := newNetwork(t, count)
@@ -63,14 +63,14 @@ func clusterOf(t testing.TB, count int) *network {
 	return n
 }
 
-// Whichever node moves, to an address of its own or to that of one who has left it: all know it soon.
-func TestAMovedNodeIsKnownAtOnce(t *testing.T) {
+// Whichever node moves, to a new address or to one that another has left, all nodes soon know.
+func TestMovedNodeIsKnownAtOnce(t *testing.T) {
 	for _, told := range []bool{true, false} {
 		for moving := range 3 {
 			n := clusterOf(t, 3)
 			limit := 2 * time.Second
 			if n.nodes[moving].node.Consensus().Leader() == n.nodes[moving].node.ID() {
-				limit = 6 * time.Second // another one has to lead first
+				limit = 6 * time.Second // another node must become the leader first
 			}
 			n.move(moving, 10, told)
 			n.mustKnow(limit)
@@ -78,7 +78,8 @@ func TestAMovedNodeIsKnownAtOnce(t *testing.T) {
 	}
 }
 
-// All have moved. Where a remembered address leads to one of them they find each other; else they do when one is told of the others.
+// All nodes move. They find each other if a remembered address leads to one of them, and otherwise
+// after a MEET.
 func TestAllNodesMove(t *testing.T) {
 	n := clusterOf(t, 3)
 	for i, place := range []int{1, 11, 12} {
@@ -90,7 +91,7 @@ func TestAllNodesMove(t *testing.T) {
 	}
 	n.run(10 * time.Second)
 	if n.agree(0, 1, 2) && n.nodes[0].node.Consensus().Leader() != (wire.NodeID{}) {
-		t.Fatal("they have found each other by no address")
+		t.Fatal("they found each other without any valid address")
 	}
 	n.expect(0, meetWords(21), "+OK\r\n")
 	n.expect(0, meetWords(22), "+OK\r\n")
@@ -98,14 +99,15 @@ func TestAllNodesMove(t *testing.T) {
 	n.expect(0, "CLUSTER BUMPEPOCH", fmt.Sprintf("+BUMPED %d\r\n", n.nodes[0].node.State().Epoch()+1))
 }
 
-// Seed peers lead nodes that have moved to each other, and a stranger at a remembered address is not taken for the member that was there.
+// Seed peers let moved nodes find each other. An unknown node at a remembered address is not
+// mistaken for the member that was there.
 func TestSeedPeersAfterAMove(t *testing.T) {
 	n := clusterOf(t, 3)
 	id := n.nodes[2].node.ID()
 	options := networkOptions(1)
 	options.Random = random.New(5)
-	stranger := newHarness(t, options)
-	stranger.persist()
+	unknown := newHarness(t, options)
+	unknown.persist()
 	for i := range 3 {
 		if n.moved == nil {
 			n.moved = map[int]int{}
@@ -115,21 +117,22 @@ func TestSeedPeersAfterAMove(t *testing.T) {
 		options.SeedPeers = []netip.AddrPort{busOf(31)}
 		n.restartWith(i, options)
 	}
-	stranger.clock.Now = n.nodes[0].clock.Now
-	n.nodes = append(n.nodes, stranger)
-	n.moved[3] = 1 // where the second node was
+	unknown.clock.Now = n.nodes[0].clock.Now
+	n.nodes = append(n.nodes, unknown)
+	n.moved[3] = 1 // the second node's old address
 	n.run(10 * time.Second)
 	n.mustAgree(0, 1, 2)
-	if len(stranger.node.State().Nodes()) != 1 {
-		t.Error("the stranger is in the cluster")
+	if len(unknown.node.State().Nodes()) != 1 {
+		t.Error("the unknown node is in the cluster")
 	}
 	if member, _ := n.nodes[0].node.State().Node(id); member.Host != "10.0.0.33" {
 		t.Errorf("the last node is at %s", member.Host)
 	}
 }
 
-// A node of a copied log is refused, wherever the true one is by now. One whose earlier life has ended is not.
-func TestACopyIsRefused(t *testing.T) {
+// A node started from a copied log is refused, wherever the original is by now. A node whose
+// previous boot has ended is not.
+func TestDuplicateNodeIsRefused(t *testing.T) {
 	for _, moved := range []bool{false, true} {
 		n := clusterOf(t, 3)
 		log := Recovered{}
@@ -137,7 +140,7 @@ func TestACopyIsRefused(t *testing.T) {
 			log.Records = append(log.Records, []byte(record))
 		}
 		log.Position = uint64(len(log.Records))
-		if moved { // the copy has the address before
+		if moved { // the duplicate has the original's old address
 			n.move(1, 10, true)
 			n.mustKnow(8 * time.Second)
 		}
@@ -161,10 +164,10 @@ func TestACopyIsRefused(t *testing.T) {
 			}
 		}
 		if at, copied := h.node.DuplicateOf(); !stopped || !copied || at != n.placeOf(1) {
-			t.Errorf("moved %v: the copy goes on; it knows of %v", moved, at)
+			t.Errorf("moved %v: the duplicate keeps running; it knows of %v", moved, at)
 		}
 		if !moved && h.node.BootDurable() {
-			t.Error("the copy has opened")
+			t.Error("the duplicate has begun to serve")
 		}
 		n.nodes = n.nodes[:3]
 		n.mustKnow(8 * time.Second)
@@ -172,12 +175,12 @@ func TestACopyIsRefused(t *testing.T) {
 	}
 }
 
-// What nodes tell of others is tried and not believed, and no message does harm.
-func TestHearsayIsTried(t *testing.T) {
+// An address that another node reports is probed, not trusted, and no message does harm.
+func TestReportedAddressIsProbed(t *testing.T) {
 	n := clusterOf(t, 3)
 	h, liar := n.nodes[0], n.nodes[1].node
 	h.datagrams = nil
-	const answer = 2 // to a greeting
+	const answer = 2 // to a discovery request
 	payload := append([]byte{answer, 4}, 10, 0, 0, 1)
 	payload = append(payload, 1)
 	victim := n.nodes[2].node.ID()
@@ -186,14 +189,14 @@ func TestHearsayIsTried(t *testing.T) {
 	envelope := wire.Envelope{Kind: wire.KindDiscovery, Cluster: h.node.State().Cluster, Sender: liar.ID(), Boot: 1, Payload: payload}
 	h.step(&Datagram{From: busOf(1), Bytes: envelope.Append(nil)})
 	if !slices.ContainsFunc(h.datagrams, func(e Effect) bool { return e.To == busOf(50) }) {
-		t.Error("the address that was told is not tried")
+		t.Error("the reported address was not probed")
 	}
 	if at, _, elsewhere := h.node.ObservedAddr(victim); elsewhere {
 		t.Errorf("the member is believed to be at %v", at)
 	}
 }
 
-func FuzzWhereabouts(f *testing.F) {
+func FuzzDiscovery(f *testing.F) {
 	f.Add([]byte{1, 4, 10, 0, 0, 1, 0})
 	f.Add([]byte{identityClaim, 0, 0, 0, 0, 0, 0, 0, 1})
 	f.Fuzz(func(t *testing.T, payload []byte) {
@@ -212,8 +215,8 @@ func FuzzWhereabouts(f *testing.F) {
 	})
 }
 
-// Nodes that come back with each other's addresses find each other, in whatever number.
-func TestNodesTradePlaces(t *testing.T) {
+// Any number of nodes that restart with each other's addresses find each other.
+func TestNodesSwapAddresses(t *testing.T) {
 	for _, places := range [][]int{{1, 0, 2}, {1, 2, 0}, {0, 2, 1}, {10, 0, 1}} {
 		n := clusterOf(t, 3)
 		for i, place := range places {

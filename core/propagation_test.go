@@ -7,9 +7,8 @@ import (
 	"time"
 )
 
-// Whoever is told OK to a change finds it in force at every node, whichever is asked next: most of them do not vote, and learn of it by
-// hearsay.
-func TestAChangeIsAnsweredWhenAllHaveIt(t *testing.T) {
+// After an OK, every node has applied the change, although most of them do not vote.
+func TestChangeIsAnsweredAfterPropagation(t *testing.T) {
 	g := newTestGroup(t, 12)
 	for node, h := range g.nodes {
 		for _, words := range []string{
@@ -27,7 +26,7 @@ func TestAChangeIsAnsweredWhenAllHaveIt(t *testing.T) {
 			}
 			for i, other := range g.nodes {
 				if got := other.node.State().Version; got <= version {
-					t.Errorf("node %d has answered %s, node %d is at version %d, not behind %d", node, words, i, got, version)
+					t.Errorf("node %d replied %s, but node %d is at version %d, not after %d", node, words, i, got, version)
 				}
 			}
 			g.settle()
@@ -35,8 +34,8 @@ func TestAChangeIsAnsweredWhenAllHaveIt(t *testing.T) {
 	}
 }
 
-// A member that is silent keeps one answer waiting, for a while, and none behind it until it is heard again.
-func TestASilentMemberIsWaitedForOnce(t *testing.T) {
+// A silent member delays one reply for a while, and no later ones until it is heard again.
+func TestSilentMemberIsWaitedForOnce(t *testing.T) {
 	g := newTestGroup(t, 7)
 	silent := g.nonVoter()
 	asked := (silent + 1) % 7
@@ -44,9 +43,9 @@ func TestASilentMemberIsWaitedForOnce(t *testing.T) {
 	if got := g.do(asked, "CLUSTER BUMPEPOCH"); got != "" {
 		t.Errorf("got %q at once", got)
 	}
-	g.advance(spreadPatience)
+	g.advance(propagationTimeout)
 	if got := g.nodes[asked].take(0); got == "" {
-		t.Error("no answer though the time is over")
+		t.Error("no reply after the timeout")
 	}
 	if got := g.do(asked, "CLUSTER DELSLOTS "+fmt.Sprint(asked*2341+5)); got != replyOK {
 		t.Errorf("the next change: got %q", got)
@@ -57,12 +56,13 @@ func TestASilentMemberIsWaitedForOnce(t *testing.T) {
 	}
 	g.mute[silent] = true
 	if got := g.do(asked, "CLUSTER DELSLOTS "+fmt.Sprint(asked*2341+6)); got != "" {
-		t.Errorf("it is back and not waited for: got %q at once", got)
+		t.Errorf("the member is back but was not waited for: got %q at once", got)
 	}
 }
 
-// BUMPEPOCH is answered with the epoch that it gave, though the shard may have another by the time that all members know of it.
-func TestABumpIsAnsweredWithItsOwnEpoch(t *testing.T) {
+// BUMPEPOCH returns the epoch that it assigned, even if the shard has another by the time that all
+// members know.
+func TestBumpEpochReturnsItsOwnEpoch(t *testing.T) {
 	g := newTestGroup(t, 7)
 	silent := g.nonVoter()
 	asked, other := (silent+1)%7, (silent+2)%7
@@ -75,7 +75,7 @@ func TestABumpIsAnsweredWithItsOwnEpoch(t *testing.T) {
 	g.do(other, "CLUSTER BUMPEPOCH")
 	g.nodes[asked].send(1, request("CLUSTER", "BUMPEPOCH"))
 	g.settle()
-	g.advance(spreadPatience)
+	g.advance(propagationTimeout)
 	for client, given := range []uint64{epoch + 1, epoch + 3} {
 		if got, want := g.nodes[asked].take(ClientID(client)), fmt.Sprintf("+BUMPED %d\r\n", given); got != want {
 			t.Errorf("client %d: got %q, want %q", client, got, want)
@@ -94,5 +94,5 @@ func (g *testGroup) nonVoter() int {
 	return last
 }
 
-// spreadPatience is for how long a client is not answered for the sake of a member that is silent.
-const spreadPatience = time.Second
+// propagationTimeout is how long a reply waits for a silent member.
+const propagationTimeout = time.Second

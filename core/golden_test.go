@@ -20,16 +20,17 @@ import (
 //	go test ./core -run TestScriptsAreRedis -rewrite -redis 127.0.0.1:7777
 var redisAddress = flag.String("redis", "", "run the scripts of testdata/redis against the server at this `address`")
 
-// scripted is what a script talks to, with any number of clients.
+// scripted is the server that a test script talks to, with any number of clients.
 type scripted interface {
-	// send gives a client's bytes to the server; received returns what it was sent since, and whether it was closed.
+	// send delivers a client's bytes. received returns the client's new output, and whether it was
+	// closed.
 	send(client int, bytes string)
 	received(client int) string
 	closeClient(client int)
 	wait(d time.Duration)
 }
 
-// TestScriptsAreRedis replays what Redis has answered to several clients, byte for byte.
+// TestScriptsAreRedis compares the node with recorded replies of Redis, byte for byte.
 func TestScriptsAreRedis(t *testing.T) {
 	datadriven.Walk(t, "testdata/redis", func(t *testing.T, path string) {
 		if *redisAddress != "" {
@@ -40,7 +41,7 @@ func TestScriptsAreRedis(t *testing.T) {
 	})
 }
 
-// TestScripts replays what is Ember's own, or what Redis 7.0 does otherwise than 7.2.
+// TestScripts covers Ember's own behaviour, and cases in which Redis 7.0 differs from 7.2.
 func TestScripts(t *testing.T) {
 	datadriven.Walk(t, "testdata/ember", func(t *testing.T, path string) { runScript(t, path, newNodeClients(t)) })
 }
@@ -48,9 +49,9 @@ func TestScripts(t *testing.T) {
 // scriptClients bounds the number of a script's clients.
 const scriptClients = 6
 
-// runScript executes a script. Each line of a "run" names a client and its command, and the output shows the line and then what
-// each client was sent by it: "1 GET key", "1 resp 3", "1 close", "wait 20" (milliseconds). Words in double quotes are Go strings.
-// "text" shows one reply as it is.
+// runScript executes a test script. Each line of a "run" names a client and its command: "1 GET
+// key", "1 resp 3", "1 close", or "wait 20" (milliseconds). The output shows the line and then what
+// each client received. Words in double quotes are Go strings. "text" prints one reply verbatim.
 func runScript(t *testing.T, path string, to scripted) {
 	ids := map[string]string{}
 	datadriven.RunTest(t, path, func(t *testing.T, d *datadriven.TestData) string {
@@ -97,7 +98,7 @@ func runScript(t *testing.T, path string, to scripted) {
 	})
 }
 
-// insertIDs puts the number of client 2 in the place of "$2", and so on.
+// insertIDs replaces "$2" by the ID of client 2, and so on.
 func insertIDs(words []string, to scripted, ids map[string]string) []string {
 	words = slices.Clone(words)
 	for i, word := range words {
@@ -110,7 +111,7 @@ func insertIDs(words []string, to scripted, ids map[string]string) []string {
 	return words
 }
 
-// splitWords splits a line at blanks.
+// splitWords splits a line at spaces.
 func splitWords(t *testing.T, line string) (words []string) {
 	for rest := line; rest != ""; rest = strings.TrimLeft(rest, " ") {
 		word, after, _ := strings.Cut(rest, " ")
@@ -149,7 +150,7 @@ func (n *nodeClients) send(client int, bytes string) {
 	n.settle()
 }
 
-// settle lets everything become durable and every client read.
+// settle persists everything and drains all clients.
 func (n *nodeClients) settle() {
 	n.persist()
 	n.drainAll()
@@ -216,7 +217,7 @@ func (r *redisClients) send(client int, bytes string) {
 //nolint:forbidigo // what is awaited is what a real server does
 func (r *redisClients) wait(d time.Duration) { time.Sleep(d) }
 
-// received reads what has come by now.
+// received reads what has arrived so far.
 func (r *redisClients) received(client int) string {
 	connection := r.connections[client]
 	if connection == nil {

@@ -30,9 +30,10 @@ func (g *testGroup) restart(node int) *harness {
 
 const clusterDown = "-CLUSTERDOWN The cluster is down\r\n"
 
-// Behind a start a node serves nothing, not even reads that are allowed while the cluster is down, before it has a configuration of that start: its slots may
-// have been given away before it ended, or since. Clients wait for that, and not for long.
-func TestARestartServesNothingThatWasGivenAway(t *testing.T) {
+// A restarted node serves nothing until the configuration has its boot, not even with
+// cluster-allow-reads-when-down, because its slots may have been reassigned. Clients wait briefly
+// for that.
+func TestRestartServesNoReassignedSlot(t *testing.T) {
 	for _, pause := range []time.Duration{0, time.Second} {
 		g := newTestGroup(t, 3)
 		g.expect(0, "CLUSTER SETSLOT 5 NODE "+nodeName(2), replyOK)
@@ -56,8 +57,9 @@ func TestARestartServesNothingThatWasGivenAway(t *testing.T) {
 	}
 }
 
-// While its owner is down, an operator gives a slot to another node, as redis-cli --cluster fix does. The owner comes back, and never serves it.
-func TestASlotThatWasTakenFromADownNode(t *testing.T) {
+// An operator reassigns a slot while its owner is down, as redis-cli --cluster fix does. The old
+// owner never serves it again.
+func TestSlotReassignedWhileItsOwnerIsDown(t *testing.T) {
 	g := newTestGroup(t, 3)
 	key := slotKey(t, 5)
 	g.mute[0] = true
@@ -71,7 +73,7 @@ func TestASlotThatWasTakenFromADownNode(t *testing.T) {
 	h := g.restart(0)
 	h.expect(0, "SET "+key+" old", "")
 	if h.node.Serving() {
-		t.Error("it serves by the configuration of its earlier life")
+		t.Error("it serves by the configuration of its previous boot")
 	}
 	g.unmute(0)
 	for range 10 {
@@ -82,8 +84,8 @@ func TestASlotThatWasTakenFromADownNode(t *testing.T) {
 	}
 }
 
-// A restart costs clients a moment, and no error: whichever node starts again, or all do at once.
-func TestClientsWaitForAStart(t *testing.T) {
+// A restart of any node, or of all at once, delays clients briefly but causes no error.
+func TestClientsWaitForARestart(t *testing.T) {
 	const moment = 400 * time.Millisecond
 	for _, nodes := range [][]int{{0}, {1}, {2}, {0, 1, 2}} {
 		g := newTestGroup(t, 3)
@@ -106,7 +108,7 @@ func TestClientsWaitForAStart(t *testing.T) {
 		}
 		for _, node := range nodes {
 			if got := g.nodes[node].take(0); got != "$-1\r\n" {
-				t.Errorf("%v start again: node %d says %q", nodes, node, got)
+				t.Errorf("after restarting %v: node %d replied %q", nodes, node, got)
 			}
 		}
 	}

@@ -7,8 +7,9 @@ import (
 	"testing"
 )
 
-// A node starts again and asks another one, which hears nothing. What that has answered to the earlier start comes now, and is no answer to this.
-func TestAnAnswerToAnEarlierStartIsNone(t *testing.T) {
+// A restarted node sends a request that is lost. A late answer to its previous boot must not count
+// as the answer.
+func TestAnswerToAnEarlierBootIsIgnored(t *testing.T) {
 	key := slotKey(t, 5)
 	for name, words := range map[string][2]string{
 		"request":  {"CLUSTER SETSLOT 6 MIGRATING " + nodeName(2), "CLUSTER SETSLOT 7 MIGRATING " + nodeName(2)},
@@ -31,7 +32,7 @@ func TestAnAnswerToAnEarlierStartIsNone(t *testing.T) {
 			g.nodes[0].send(0, request(strings.Fields(words[0])...))
 			g.pass(1)
 			if got := g.nodes[0].take(0); got != replyOK {
-				t.Fatalf("in the earlier start: %q", got)
+				t.Fatalf("in the earlier boot: %q", got)
 			}
 			late := slices.Clone(answers)
 			startAgain()

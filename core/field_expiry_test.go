@@ -9,8 +9,9 @@ import (
 	"github.com/ember-cluster/ember/core/settings"
 )
 
-// Fields of a hash end without being asked for, also on a node that has started again meanwhile; a few at a time, and with the last one the key.
-func TestFieldsEndWithoutBeingAskedFor(t *testing.T) {
+// Active expiry deletes hash fields a few at a time, also after a restart, and deletes the key with
+// its last field.
+func TestActiveExpiryOfFields(t *testing.T) {
 	h := dataHarness(t, settings.FsyncEverySecond)
 	const fields = 20 * expiryBatch
 	var pairs, names strings.Builder
@@ -38,18 +39,18 @@ func TestFieldsEndWithoutBeingAskedFor(t *testing.T) {
 		h.step(&DeadlineReached{})
 	}
 	if got := h.node.Counters().ExpiredFields; got != fields || h.node.Space().Len() != 1 {
-		t.Errorf("%d fields have ended, %d keys are left", got, h.node.Space().Len())
+		t.Errorf("%d fields expired, %d keys are left", got, h.node.Space().Len())
 	}
 	if steps < fields/maxExpiryBatch {
-		t.Errorf("%d fields went in %d steps: a step is not bounded", fields, steps)
+		t.Errorf("%d fields expired in %d steps: the work per step is not bounded", fields, steps)
 	}
 	h.expect(0, "HGETALL h", "*2\r\n$4\r\nlast\r\n$1\r\nv\r\n")
-	// The log has led to the same.
+	// Replaying the log gives the same data.
 	h.persistData()
 	after := h.data
 	next := h.reload(settings.FsyncEverySecond)
 	next.load(after)
 	if next.node.Space().Digest() != h.node.Space().Digest() {
-		t.Error("the log leads to other data")
+		t.Error("replaying the log gives other data")
 	}
 }

@@ -5,7 +5,7 @@ import (
 	"testing"
 )
 
-// users opens a node with bob, who is client 1, and an administrator, client 0.
+// users opens a node with an administrator as client 0 and bob as client 1.
 func users(t *testing.T, rules string) *nodeClients {
 	n := newNodeClients(t)
 	n.opened = []ClientID{0} // by the harness
@@ -26,14 +26,14 @@ func (n *nodeClients) says(t *testing.T, client int, want, words string) {
 
 const deniedKey = "-NOPERM No permissions to access a key\r\n"
 
-func TestRulesHoldWhereverACommandComesFrom(t *testing.T) {
+func TestRulesApplyToEverySourceOfCommands(t *testing.T) {
 	n := users(t, "~a +set +get +eval +multi +exec +blpop +lpush")
 	n.says(t, 1, deniedKey, "SET b 1")
 	n.says(t, 1, "-NOPERM User bob has no permissions to run the 'incr' command\r\n", "INCR a")
 	n.says(t, 1, "*0\r\n", "EVAL return{redis.acl_check_cmd('get','b')or(nil)} 0")
 	n.send(1, request("EVAL", "return redis.call('set', 'b', 1)", "0"))
 	if got := n.received(1); !strings.HasPrefix(got, "-ERR ACL failure in script: No permissions to access a key script: ") {
-		t.Errorf("a script was told %q", got)
+		t.Errorf("a script got %q", got)
 	}
 	n.says(t, 1, "+OK\r\n", "MULTI")
 	n.says(t, 1, "+QUEUED\r\n", "SET a 1")
@@ -45,35 +45,35 @@ func TestRulesHoldWhereverACommandComesFrom(t *testing.T) {
 	n.says(t, 0, "+OK\r\n", "ACL SETUSER bob resetkeys")
 	n.says(t, 0, ":1\r\n", "LPUSH a x")
 	if got := n.received(1); got != deniedKey {
-		t.Errorf("who waited at a key that is not allowed any more was told %q", got)
+		t.Errorf("a client blocked on a key that is now forbidden got %q", got)
 	}
 }
 
-func TestLostRightsEndConnections(t *testing.T) {
+func TestLostPermissionsCloseConnections(t *testing.T) {
 	n := users(t, "+@all &a &b*")
 	n.says(t, 1, "*3\r\n$9\r\nsubscribe\r\n$1\r\na\r\n:1\r\n", "SUBSCRIBE a")
 	n.says(t, 1, "*3\r\n$10\r\npsubscribe\r\n$2\r\nb*\r\n:2\r\n", "PSUBSCRIBE b*")
 	n.says(t, 0, "+OK\r\n", "ACL SETUSER bob &c -get")
 	if got := n.received(1); got != "" {
-		t.Errorf("who has lost no channel was told %q", got)
+		t.Errorf("a client that lost no channel got %q", got)
 	}
 	n.says(t, 0, "+OK\r\n", "ACL SETUSER bob resetchannels &a")
 	if got := n.received(1); got != "(closed)" {
-		t.Errorf("who listens to a channel that is not allowed any more was told %q", got)
+		t.Errorf("a subscriber of a channel that is now forbidden got %q", got)
 	}
 	n.says(t, 2, "+OK\r\n", "AUTH bob x")
 	n.says(t, 3, "+OK\r\n", "AUTH bob x")
 	n.says(t, 2, ":1\r\n(closed)", "ACL DELUSER bob")
 	if got := n.received(3); got != "(closed)" {
-		t.Errorf("the other connection of a user who is gone was told %q", got)
+		t.Errorf("the other connection of a deleted user got %q", got)
 	}
 	n.says(t, 0, "+PONG\r\n", "PING")
 }
 
-func TestTheDefaultUserIsWhatNewClientsAre(t *testing.T) {
+func TestNewClientsAreTheDefaultUser(t *testing.T) {
 	n := newNodeClients(t)
 	n.says(t, 1, "+OK\r\n", "CONFIG SET requirepass secret")
-	n.says(t, 1, "+PONG\r\n", "PING") // who was in stays
+	n.says(t, 1, "+PONG\r\n", "PING") // authenticated clients stay so
 	n.says(t, 2, "-NOAUTH Authentication required.\r\n", "PING")
 	n.says(t, 1, "+OK\r\n", "ACL SETUSER default nopass -ping")
 	n.says(t, 2, "-NOPERM User default has no permissions to run the 'ping' command\r\n", "PING")
@@ -86,8 +86,8 @@ func TestTheDefaultUserIsWhatNewClientsAre(t *testing.T) {
 	n.says(t, 9, "$-1\r\n", "ACL WHOAMI")
 }
 
-// TestNobodyIsShownPasswords looks for one where others look.
-func TestNobodyIsShownPasswords(t *testing.T) {
+// No password appears in anything that other clients can read.
+func TestPasswordsAreNotShown(t *testing.T) {
 	n := newNodeClients(t)
 	n.opened = []ClientID{0} // by the harness
 	n.says(t, 0, "+OK\r\n", "CONFIG SET slowlog-log-slower-than 0")

@@ -8,9 +8,10 @@ import (
 	"github.com/ember-cluster/ember/core/settings"
 )
 
-// Slots have come to a node, whose disk does not have that yet, when one of them is taken from it. However the node starts again, or learns of both at once, the keys
-// that came with the move are there: of the others, and of that one too once the node has it again.
-func TestAMoveOutlivesTheLossOfASlot(t *testing.T) {
+// One of several migrated slots is unassigned before the target's disk has the migration's commit.
+// However the target restarts or learns of both changes, it keeps the keys of the other slots, and
+// has those of that slot if it gets it back.
+func TestMigratedKeysSurviveTheLossOfOneSlot(t *testing.T) {
 	for _, test := range []struct {
 		name         string
 		cutOff, down bool

@@ -7,7 +7,8 @@ import (
 	"time"
 )
 
-// tells fails the test unless the news have lines with these words, in this order, and returns those behind them.
+// tells checks that the log has lines with these words, in this order, and returns the lines after
+// them.
 func tells(t *testing.T, news []string, wanted ...string) []string {
 	t.Helper()
 	rest := news
@@ -21,40 +22,40 @@ func tells(t *testing.T, news []string, wanted ...string) []string {
 			return true
 		})
 		if i < 0 {
-			t.Fatalf("nothing is told of %q, in this place of:\n%s", words, strings.Join(news, "\n"))
+			t.Fatalf("no line with %q at this point of:\n%s", words, strings.Join(news, "\n"))
 		}
 		rest = rest[i+1:]
 	}
 	return rest
 }
 
-// A member that falls silent is suspected, then it has failed, and with it the slots that it serves; it comes back.
-func TestNewsOfAMemberThatFails(t *testing.T) {
+// A silent member is suspected and then fails, which takes its slots down. Later it returns.
+func TestLogOfAMemberThatFails(t *testing.T) {
 	g := newTestGroup(t, 3)
 	witness, silent := g.nodes[0], g.nodes[2].node.ID().String()
-	witness.news = nil
+	witness.logLines = nil
 	g.mute[2] = true
 	for range 300 {
 		g.advance(100 * time.Millisecond)
 	}
-	tells(t, witness.news,
+	tells(t, witness.logLines,
 		"suspected node="+silent+" address=127.0.0.1:7003@17003 slots=10922-16383",
 		"failed node="+silent,
 		"fail slots_of_failed_nodes=10922-16383 such_as="+silent)
-	witness.news = nil
+	witness.logLines = nil
 	delete(g.mute, 2)
 	for range 300 {
 		g.advance(100 * time.Millisecond)
 	}
-	tells(t, witness.news, "back node="+silent, "ok after=")
-	tells(t, g.nodes[2].news, "new leader node=", "no leads voters=", "new leader node=")
-	if lines := len(witness.news); lines > 6 {
-		t.Errorf("%d lines about one node:\n%s", lines, strings.Join(witness.news, "\n"))
+	tells(t, witness.logLines, "back node="+silent, "ok after=")
+	tells(t, g.nodes[2].logLines, "new leader node=", "no leads voters=", "new leader node=")
+	if lines := len(witness.logLines); lines > 6 {
+		t.Errorf("%d lines about one node:\n%s", lines, strings.Join(witness.logLines, "\n"))
 	}
 }
 
-// A start is no time without a leader, whatever the clock says.
-func TestNewsAtTheStart(t *testing.T) {
+// The time before a start does not count as time without a leader.
+func TestLogAtTheStart(t *testing.T) {
 	h := newTestGroup(t, 3).nodes[0]
 	var records [][]byte
 	for _, record := range h.records {
@@ -71,12 +72,12 @@ func TestNewsAtTheStart(t *testing.T) {
 		}
 	}
 	if len(node.State().Nodes()) != 3 || len(lines) != 0 {
-		t.Errorf("a node of %d begins with %q", len(node.State().Nodes()), lines)
+		t.Errorf("a node of %d starts with %q", len(node.State().Nodes()), lines)
 	}
 }
 
-// Who comes, moves and goes is told by every member, once.
-func TestNewsOfMembership(t *testing.T) {
+// Every member logs each join, address change and departure once.
+func TestLogOfMembership(t *testing.T) {
 	n := newNetwork(t, 3)
 	n.run(time.Second)
 	for i := 1; i < 3; i++ {
@@ -84,34 +85,34 @@ func TestNewsOfMembership(t *testing.T) {
 		n.run(3 * time.Second)
 	}
 	newest := n.nodes[2].node.ID().String()
-	tells(t, n.nodes[0].news, "joined node="+newest+" address=10.0.0.3:7000@17000")
-	tells(t, n.nodes[1].news, "this joined cluster= nodes=2", "joined node="+newest)
-	tells(t, n.nodes[2].news, "this joined cluster= nodes=3")
+	tells(t, n.nodes[0].logLines, "joined node="+newest+" address=10.0.0.3:7000@17000")
+	tells(t, n.nodes[1].logLines, "this joined cluster= nodes=2", "joined node="+newest)
+	tells(t, n.nodes[2].logLines, "this joined cluster= nodes=3")
 
 	n.nodes[2].send(0, request("CONFIG", "SET", "cluster-announce-hostname", "c.example"))
 	n.run(3 * time.Second)
-	tells(t, n.nodes[0].news, "moved node="+newest+" from=10.0.0.3:7000@17000 to=10.0.0.3:7000@17000,c.example")
+	tells(t, n.nodes[0].logLines, "moved node="+newest+" from=10.0.0.3:7000@17000 to=10.0.0.3:7000@17000,c.example")
 
 	n.nodes[0].send(0, request("CLUSTER", "FORGET", newest))
 	n.run(5 * time.Second)
-	tells(t, n.nodes[1].news, "forgotten node="+newest)
-	tells(t, n.nodes[2].news, "this node no member cluster=")
+	tells(t, n.nodes[1].logLines, "forgotten node="+newest)
+	tells(t, n.nodes[2].logLines, "this node no member cluster=")
 	for i, h := range n.nodes {
-		lines := slices.Clone(h.news)
+		lines := slices.Clone(h.logLines)
 		slices.Sort(lines)
 		if once := slices.Compact(slices.Clone(lines)); len(once) != len(lines) {
-			t.Errorf("node %d tells something twice:\n%s", i, strings.Join(lines, "\n"))
+			t.Errorf("node %d logged something twice:\n%s", i, strings.Join(lines, "\n"))
 		}
 	}
 }
 
-func TestNewsOfTheDisk(t *testing.T) {
+func TestLogOfTheDisk(t *testing.T) {
 	h := openHarness(t, testOptions())
-	tells(t, h.news, "Cluster state changed: ok")
-	h.news = nil
+	tells(t, h.logLines, "Cluster state changed: ok")
+	h.logLines = nil
 	h.send(0, request("CLUSTER", "BUMPEPOCH"))
 	if deadline := h.node.NextDeadline(); deadline > h.clock.Now+slowDisk {
-		t.Errorf("the node looks again at %v, it is %v", deadline, h.clock.Now)
+		t.Errorf("the next deadline is %v, and the time is %v", deadline, h.clock.Now)
 	}
 	h.clock.Now += slowDisk
 	h.step(&DeadlineReached{})
@@ -122,21 +123,21 @@ func TestNewsOfTheDisk(t *testing.T) {
 	h.step(&LogFailed{Reason: "No space left on device"})
 	h.clock.Now += time.Minute
 	h.step(&DeadlineReached{})
-	if rest := tells(t, h.news, "slow waiting=1s", "caught up took=2s", `failed error="No space left on device"`); len(rest) > 0 || len(h.news) != 3 {
-		t.Errorf("more than that is told:\n%s", strings.Join(h.news, "\n"))
+	if rest := tells(t, h.logLines, "slow waiting=1s", "caught up took=2s", `failed error="No space left on device"`); len(rest) > 0 || len(h.logLines) != 3 {
+		t.Errorf("unexpected further lines:\n%s", strings.Join(h.logLines, "\n"))
 	}
 }
 
-// A node whose driver has not asked for news emits none of these effects.
-func TestNewsAreOptional(t *testing.T) {
+// A node emits no Log effects unless Options.News is set.
+func TestLogEventsAreOptional(t *testing.T) {
 	options := testOptions()
 	options.News = false
 	h := openHarness(t, options)
 	h.step(&LogFailed{Reason: "No space left on device"})
-	if len(h.news) > 0 || h.node.at.LogDeadline() != Never {
-		t.Errorf("%q", h.news)
+	if len(h.logLines) > 0 || h.node.at.LogDeadline() != Never {
+		t.Errorf("%q", h.logLines)
 	}
 }
 
-// slowDisk is how long a record may take before that is told.
+// slowDisk is how long a record may take before the node logs a warning.
 const slowDisk = time.Second
