@@ -36,8 +36,7 @@ func (n *Node) Export(ctx *command.Context) {
 	c := n.current
 	var wanted slots.Set
 	if !c.session.Sync.WithoutKeys {
-		wanted.AddRange(slots.Range{First: 0, Last: slots.Count - 1})
-		wanted = wanted.Subtract(n.migration.Staged())
+		wanted = slots.All().Subtract(n.migration.Staged())
 	}
 	var random [20]byte
 	n.options.Random.Fill(random[:])

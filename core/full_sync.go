@@ -5,6 +5,7 @@ import (
 
 	"github.com/ember-cluster/ember/core/keyspace"
 	"github.com/ember-cluster/ember/core/replication"
+	"github.com/ember-cluster/ember/core/slots"
 	"github.com/ember-cluster/ember/core/step"
 )
 
@@ -112,7 +113,7 @@ func (f *fullSync) begin() { f.unsynced, f.end, f.discard = true, 0, discardGuar
 
 // Copy implements replication.Node.
 func (h replicationHost) Copy() replication.Cursor {
-	return &fullSyncCursor{h.node.space.Copy(allSlots()), h.node.space, false}
+	return &fullSyncCursor{h.node.space.Copy(slots.All()), h.node.space, false}
 }
 
 // fullSyncCursor reads the data for a full sync: first the function libraries, then the keys.

@@ -12,7 +12,6 @@ import (
 	"github.com/ember-cluster/ember/core/replication"
 	"github.com/ember-cluster/ember/core/settings"
 	"github.com/ember-cluster/ember/core/shard"
-	"github.com/ember-cluster/ember/core/slots"
 	"github.com/ember-cluster/ember/core/step"
 	"github.com/ember-cluster/ember/core/topology"
 	"github.com/ember-cluster/ember/core/wire"
@@ -311,11 +310,6 @@ func (n *Node) maybeMigrateReplica() {
 	}
 	stay := max(n.settings.Stay(), n.options.Replication.Minimum-1)
 	n.options.Marks.HitIf(n.repl.machine.MaybeMigrateReplica(n.at.Now, n.State(), n, stay), marks.OrphanRelieved)
-}
-
-func allSlots() (all slots.Set) {
-	all.AddRange(slots.Range{First: 0, Last: slots.Count - 1})
-	return all
 }
 
 // Replication returns the replication machine, or nil if the shard has never had another member.

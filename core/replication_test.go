@@ -7,6 +7,7 @@ import (
 
 	"github.com/ember-cluster/ember/core/replication"
 	"github.com/ember-cluster/ember/core/settings"
+	"github.com/ember-cluster/ember/core/slots"
 	"github.com/ember-cluster/ember/core/topology"
 	"github.com/ember-cluster/ember/core/wire"
 )
@@ -36,7 +37,7 @@ func newUnreplicatedGroupOf(t testing.TB, size int, optionsOfEach func() Options
 			ID: wire.NodeID{byte(i + 1)}, Host: "127.0.0.1", ClientPort: uint16(7001 + i), BusPort: uint16(17001 + i),
 		}}}
 	}
-	specs[0].Slots = allSlots()
+	specs[0].Slots = slots.All()
 	g := newTestGroupFrom(t, specs, optionsOfEach)
 	g.prompt = true
 	g.expect(0, "SET before 1", "+OK\r\n")

@@ -8,6 +8,7 @@ import (
 	"github.com/ember-cluster/ember/core/marks"
 	"github.com/ember-cluster/ember/core/points"
 	slotset "github.com/ember-cluster/ember/core/slots"
+	"github.com/ember-cluster/ember/core/step"
 	"github.com/ember-cluster/ember/core/topology"
 	"github.com/ember-cluster/ember/core/wire"
 )
@@ -56,7 +57,7 @@ type Clock struct {
 }
 
 // Never is the deadline of a Machine that is not waiting for a time.
-const Never = time.Duration(1<<63 - 1)
+const Never = step.Never
 
 // Machine is one node's state machine for slot migration, as source and as target.
 type Machine struct {

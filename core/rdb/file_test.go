@@ -21,7 +21,7 @@ func read(file []byte) (found map[string]string, survey Survey, err error) {
 	found = map[string]string{}
 	space := keyspace.New(7)
 	r := NewFileReader(bytes.NewReader(file), int64(len(file)))
-	r.Wall, r.Wanted = testWall, allSlots()
+	r.Wall, r.Wanted = testWall, slots.All()
 	err = r.Read(func(e *keyspace.Mutation) error {
 		space.Apply(*e)
 		if e.Kind == keyspace.Set {

@@ -13,16 +13,11 @@ import (
 
 const testWall = 1_700_000_000_000
 
-func allSlots() (all slots.Set) {
-	all.AddRange(slots.Range{First: 0, Last: slots.Count - 1})
-	return all
-}
-
 // load returns the keys of a file.
 func load(t interface{ Fatalf(string, ...any) }, file []byte) (*keyspace.Space, Survey) {
 	space := keyspace.New(7)
 	r := NewFileReader(bytes.NewReader(file), int64(len(file)))
-	r.Wall, r.Wanted = testWall, allSlots()
+	r.Wall, r.Wanted = testWall, slots.All()
 	err := r.Read(func(e *keyspace.Mutation) error {
 		space.Apply(*e)
 		return nil
@@ -124,7 +119,7 @@ func TestSnapshotsArePointInTime(t *testing.T) {
 			space.Apply(drawMutation(t, space))
 		}
 		want := keyspace.New(7)
-		for cursor := space.Copy(allSlots()); !cursor.Done(); {
+		for cursor := space.Copy(slots.All()); !cursor.Done(); {
 			page := cursor.Page(nil, 1<<20)
 			for len(page) > 0 {
 				e, size, err := keyspace.DecodeEffect(page)
@@ -143,7 +138,7 @@ func TestSnapshotsArePointInTime(t *testing.T) {
 				}
 			}
 		}
-		s := NewSnapshot(space, allSlots(), testWall, "7.0.0")
+		s := NewSnapshot(space, slots.All(), testWall, "7.0.0")
 		var file []byte
 		limit := rapid.SampledFrom([]int{100, 3000, 50_000}).Draw(t, "limit")
 		for !s.Done() {
@@ -171,7 +166,7 @@ func TestSnapshotsArePointInTime(t *testing.T) {
 func TestFlushAllAbortsSnapshot(t *testing.T) {
 	space := keyspace.New(7)
 	space.Apply(keyspace.Mutation{Kind: keyspace.Set, Slot: slots.Of([]byte("k")), Key: []byte("k"), Value: []byte("v")})
-	s := NewSnapshot(space, allSlots(), testWall, "7.0.0")
+	s := NewSnapshot(space, slots.All(), testWall, "7.0.0")
 	flush := keyspace.Mutation{Kind: keyspace.FlushAll}
 	s.Before(&flush)
 	space.Apply(flush)

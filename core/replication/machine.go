@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/ember-cluster/ember/core/points"
+	"github.com/ember-cluster/ember/core/step"
 	"github.com/ember-cluster/ember/core/topology"
 	"github.com/ember-cluster/ember/core/wire"
 )
@@ -49,7 +50,7 @@ type Cursor interface {
 }
 
 // Never is the deadline of a Machine that is not waiting for a time.
-const Never = time.Duration(1<<63 - 1)
+const Never = step.Never
 
 // longAgo precedes every clock reading, and is far enough from overflow for arithmetic.
 const longAgo = -time.Duration(1 << 61)

@@ -88,13 +88,8 @@ func (r *Rewrite) Begin(gap bool) {
 	r.gap = gap
 	r.start = int64(r.log.total)
 	r.begun = r.log.add(KindRewriteBegin, wire.AppendBool(nil, gap))
-	r.cursor = r.space.Copy(allSlots())
+	r.cursor = r.space.Copy(slots.All())
 	r.end()
-}
-
-func allSlots() (all slots.Set) {
-	all.AddRange(slots.Range{First: 0, Last: slots.Count - 1})
-	return all
 }
 
 // Abandon stops the current rewrite, if any.
@@ -153,7 +148,7 @@ func (r *Rewrite) Deadline(commands uint64) time.Duration {
 }
 
 // Never is the deadline of a Rewrite that is not waiting for a time.
-const Never = time.Duration(1<<63 - 1)
+const Never = step.Never
 
 // waits reports whether the next page must wait because the disk lags or has failed.
 func (r *Rewrite) waits() bool {

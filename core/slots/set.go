@@ -23,6 +23,12 @@ type summary struct {
 
 const wordBits = 64
 
+// All returns the set of all slots.
+func All() (all Set) {
+	all.AddRange(Range{First: 0, Last: Count - 1})
+	return all
+}
+
 // Add adds slot to the set. Like all methods that modify the set, it panics on an invalid slot.
 func (s *Set) Add(slot Slot) {
 	i, bit := position(slot)
