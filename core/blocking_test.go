@@ -177,7 +177,7 @@ func testBlockedClientsAreRedirected(t *testing.T, ending string) {
 // client too, but it must get only one reply.
 func TestBlockedClientsOfMigratedSlotAreRedirectedOnce(t *testing.T) {
 	g := newTestGroup(t, 2)
-	h, key := g.nodes[0], slotKey(t, 5)
+	h, key := g.nodes[0], slotKey(5)
 	g.expect(0, "XGROUP CREATE "+key+" g $ MKSTREAM", replyOK)
 	h.open(1)
 	h.open(2)

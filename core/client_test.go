@@ -160,6 +160,7 @@ func TestAskingLastsForOneCommand(t *testing.T) {
 // Each client gets the same replies, however its input is split into batches and interleaved with
 // other clients' input.
 func TestBatchBoundariesDoNotMatter(t *testing.T) {
+	t.Parallel()
 	rapid.Check(t, func(rt *rapid.T) {
 		const clients = 3
 		var streams [clients]string

@@ -221,7 +221,7 @@ func TestPushesWaitForTheDisk(t *testing.T) {
 	h.open(2)
 	g.expect(0, "SUBSCRIBE news", "*3\r\n$9\r\nsubscribe\r\n$4\r\nnews\r\n:1\r\n")
 	g.expect(1, "SUBSCRIBE news", "*3\r\n$9\r\nsubscribe\r\n$4\r\nnews\r\n:1\r\n")
-	key := slotKey(t, 5)
+	key := slotKey(5)
 	h.send(1, request("HELLO", "3")+request("CLIENT", "TRACKING", "ON", "BCAST"))
 	h.take(1)
 	h.send(2, request("MULTI")+request("SET", key, "1")+request("PUBLISH", "news", "it is set")+request("EXEC"))

@@ -109,7 +109,7 @@ func TestKeysOfAnEarlierImportAreStale(t *testing.T) {
 // not served, even if the slot returns.
 func TestLostTailRestoresNoSlot(t *testing.T) {
 	g := newTestGroupOf(t, 3, func() Options { return dataOptions(settings.FsyncEverySecond) })
-	key := slotKey(t, 5)
+	key := slotKey(5)
 	g.expect(0, "SET "+key+" old", replyOK)
 	durable := len(g.nodes[0].data)
 	g.slow = true // the slot moves before its last deletion is durable
@@ -136,7 +136,7 @@ func TestLostTailRestoresNoSlot(t *testing.T) {
 // the keys.
 func TestRetargetedSlotKeepsItsKeys(t *testing.T) {
 	g := newTestGroupOf(t, 3, func() Options { return dataOptions(settings.FsyncEverySecond) })
-	key := slotKey(t, 5)
+	key := slotKey(5)
 	g.expect(0, "SET "+key+" value", replyOK)
 	n := g.nodes[0].node
 	towards := func(target int) *topology.State {
@@ -160,7 +160,7 @@ func TestRetargetedSlotKeepsItsKeys(t *testing.T) {
 func TestReturnedKeysAreStale(t *testing.T) {
 	for _, test := range []struct{ returned, given, void bool }{{false, false, false}, {true, false, true}, {true, true, false}} {
 		g := newTestGroupOf(t, 3, func() Options { return dataOptions(settings.FsyncEverySecond) })
-		key, n := slotKey(t, 5), g.nodes[2].node
+		key, n := slotKey(5), g.nodes[2].node
 		g.expect(0, "CLUSTER SETSLOT 5 MIGRATING "+nodeName(2), replyOK)
 		g.expect(2, "ASKING", replyOK)
 		g.expect(2, "SET "+key+" value", replyOK)
@@ -199,7 +199,7 @@ func TestRestartedPrimaryReplicatesItsPurge(t *testing.T) {
 	})
 	g.expect(1, "CLUSTER REPLICATE "+nodeName(0), replyOK)
 	g.awaitInSync(2)
-	g.expect(0, "SET "+slotKey(t, 5)+" 1", replyOK)
+	g.expect(0, "SET "+slotKey(5)+" 1", replyOK)
 	g.advance(300 * time.Millisecond)
 	g.fail(1)
 	g.mute[0] = true // so that another node leads raft and sees the change first
@@ -211,7 +211,7 @@ func TestRestartedPrimaryReplicatesItsPurge(t *testing.T) {
 	g.mute[0] = true
 	g.reload(0)
 	g.unmute(0)
-	g.awaitReply(0, "GET "+slotKey(t, 5), "-MOVED 5 127.0.0.1:7003")
+	g.awaitReply(0, "GET "+slotKey(5), "-MOVED 5 127.0.0.1:7003")
 	g.unmute(1)
 	g.awaitInSync(2)
 	g.pass(1)
@@ -225,7 +225,7 @@ func TestRestartedPrimaryReplicatesItsPurge(t *testing.T) {
 // or a restart would purge a slot that arrived since the old log.
 func TestLogOpenedDuringAScriptRecordsOwnership(t *testing.T) {
 	g := newTestGroupOf(t, 3, func() Options { return dataOptions(settings.FsyncEverySecond) })
-	h, key := g.nodes[1], slotKey(t, 5)
+	h, key := g.nodes[1], slotKey(5)
 	g.expect(1, "CONFIG SET appendonly no", replyOK)
 	g.expect(0, "CLUSTER SETSLOT 5 NODE "+nodeName(1), replyOK)
 	g.expect(1, "SET "+key+" 1", replyOK)

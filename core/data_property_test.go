@@ -75,6 +75,7 @@ func drawWrite(t *rapid.T) []string {
 // A node executes random commands and transactions, and restarts from a prefix of its data log. Its
 // data must equal those after some step, so no transaction is partial.
 func TestEveryLogPrefixIsAPastState(t *testing.T) {
+	t.Parallel()
 	rapid.Check(t, func(r *rapid.T) {
 		options := dataOptions(rapid.SampledFrom([]string{settings.FsyncEverySecond, settings.FsyncAlways, settings.FsyncNever}).Draw(r, "fsync"))
 		h := dataHarnessOf(t, options)

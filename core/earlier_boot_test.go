@@ -10,7 +10,7 @@ import (
 // A restarted node sends a request that is lost. A late answer to its previous boot must not count
 // as the answer.
 func TestAnswerToAnEarlierBootIsIgnored(t *testing.T) {
-	key := slotKey(t, 5)
+	key := slotKey(5)
 	for name, words := range map[string][2]string{
 		"request":  {"CLUSTER SETSLOT 6 MIGRATING " + nodeName(2), "CLUSTER SETSLOT 7 MIGRATING " + nodeName(2)},
 		"transfer": {toNode2 + key + "1 0 60000", toNode2 + key + "2 0 60000"},

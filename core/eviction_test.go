@@ -56,6 +56,7 @@ func boundedHarness(t *testing.T, policy string, more int64) (*harness, *effectL
 const outOfMemory = "-OOM command not allowed when used memory > 'maxmemory'.\r\n"
 
 func TestKeysAreEvicted(t *testing.T) {
+	t.Parallel()
 	for _, policy := range []string{"allkeys-lru", "allkeys-lfu", "allkeys-random", "volatile-lru", "volatile-lfu", "volatile-random", "volatile-ttl"} {
 		h, log := boundedHarness(t, policy, 40_000)
 		const keys = 1000
@@ -109,6 +110,7 @@ func TestWritesAreRefusedIfNothingIsEvictable(t *testing.T) {
 
 // Expired keys are removed before any key is evicted or any command refused.
 func TestExpiredKeysAreRemovedBeforeEviction(t *testing.T) {
+	t.Parallel()
 	for _, policy := range []string{"noeviction", "allkeys-lru", "allkeys-random", "volatile-ttl"} {
 		h, _ := boundedHarness(t, policy, 100_000)
 		const keys = 5000
@@ -126,6 +128,7 @@ func TestExpiredKeysAreRemovedBeforeEviction(t *testing.T) {
 
 // After maxmemory is lowered a lot, the node evicts over several steps, without further commands.
 func TestEvictionIsBounded(t *testing.T) {
+	t.Parallel()
 	h, _ := boundedHarness(t, "allkeys-lru", 1<<30)
 	const keys = 2000
 	for i := range keys {

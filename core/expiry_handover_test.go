@@ -21,7 +21,7 @@ func TestExpiredKeysStayExpiredOnTheNextOwner(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			g := newTestGroupOf(t, 3, func() Options { return dataOptions(settings.FsyncEverySecond) })
 			g.nodes[1].clock.Wall -= time.Minute.Milliseconds()
-			tag := slotKey(t, 5)
+			tag := slotKey(5)
 			for i := range keys {
 				g.expect(0, fmt.Sprintf("SET %s%d v PX 100", tag, i), replyOK)
 			}

@@ -39,6 +39,7 @@ func TestActiveExpiry(t *testing.T) {
 // Few expired keys are stored at any time, however fast keys with short TTLs arrive, singly or in
 // large batches.
 func TestExpiredKeysDoNotPileUp(t *testing.T) {
+	t.Parallel()
 	for _, batch := range []int{1, 200, 4000} {
 		h := openHarness(t, testOptions())
 		const lifetime, perMillisecond, keys = 20, 200, 80_000

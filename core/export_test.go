@@ -48,6 +48,7 @@ func (h *harness) takeFile(client ClientID) *keyspace.Space {
 // Other clients write during the export. Only one that would change a large value waits, and only
 // until the file has that value, even if the reader has stalled.
 func TestExportIsASnapshot(t *testing.T) {
+	t.Parallel()
 	h := dataHarness(t, settings.FsyncEverySecond)
 	h.open(1)
 	members := &strings.Builder{}

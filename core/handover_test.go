@@ -32,7 +32,7 @@ func (g *testGroup) owns(node int, shard byte) bool {
 // However late the target learns of a change, it serves a client that the source redirected to it.
 func TestHandoverDoesNotBounceClients(t *testing.T) {
 	g := newTestGroup(t, 3)
-	key, source, target := slotKey(t, 5), g.nodes[0], g.nodes[2]
+	key, source, target := slotKey(5), g.nodes[0], g.nodes[2]
 	target.open(1)
 	g.expect(2, "CLUSTER SETSLOT 5 IMPORTING "+nodeName(0), replyOK)
 

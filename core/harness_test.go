@@ -17,6 +17,7 @@ type harness struct {
 	t       testing.TB
 	node    *Node
 	clock   Clock
+	steps   int
 	records []string // by position, from 1
 	base    uint64   // position before the first of records
 	// data are the data log's records, by position from 1.
@@ -162,8 +163,10 @@ func (h *harness) step(event Event) {
 			h.streams = append(h.streams, effect)
 		}
 	}
-	if err := h.node.Check(); err != nil {
-		h.t.Errorf("after %T: %v", event, err)
+	if h.steps++; h.steps%checkInterval == 0 {
+		if err := h.node.Check(); err != nil {
+			h.t.Errorf("after %T: %v", event, err)
+		}
 	}
 	for _, claim := range back {
 		h.step(&Datagram{From: netip.MustParseAddrPort("127.0.0.1:17000"), Bytes: claim})

@@ -12,7 +12,7 @@ import (
 // do.
 func TestUnassignedSlotGoesWhereItsKeysAre(t *testing.T) {
 	g := newTestGroup(t, 3)
-	key := slotKey(t, 5)
+	key := slotKey(5)
 	g.expect(0, "SET "+key+" 1", replyOK)
 	g.expect(0, "CLUSTER DELSLOTS 5", replyOK)
 	refusal := "-" + errHeldElsewhere(5, g.nodes[0].node.ID()).Error() + "\r\n"
@@ -37,7 +37,7 @@ func TestUnassignedSlotGoesWhereItsKeysAre(t *testing.T) {
 // A suspected member may be alive and hold keys, so it is asked too.
 func TestSuspectIsAskedForItsKeys(t *testing.T) {
 	g := newTestGroup(t, 3)
-	g.expect(0, "SET "+slotKey(t, 5)+" 1", replyOK)
+	g.expect(0, "SET "+slotKey(5)+" 1", replyOK)
 	g.expect(0, "CLUSTER DELSLOTS 5", replyOK)
 	holder := g.nodes[0].node.ID()
 	g.mute[0] = true
@@ -58,7 +58,7 @@ func TestSuspectIsAskedForItsKeys(t *testing.T) {
 // before its change is committed.
 func TestCutOffNodeGetsNoSlots(t *testing.T) {
 	g := newTestGroup(t, 3)
-	g.expect(0, "SET "+slotKey(t, 5)+" 1", replyOK)
+	g.expect(0, "SET "+slotKey(5)+" 1", replyOK)
 	g.expect(0, "CLUSTER DELSLOTS 5", replyOK)
 	others := func(health topology.Health) {
 		for range 10_000 {
@@ -85,7 +85,7 @@ func TestFailedNodesKeysDoNotComeBack(t *testing.T) {
 	for i := range g.nodes {
 		g.expect(i, "CONFIG SET cluster-require-full-coverage no", replyOK)
 	}
-	key := slotKey(t, 16000)
+	key := slotKey(16000)
 	g.expect(2, "SET "+key+" old", replyOK)
 	g.expect(0, "CLUSTER DELSLOTS 16000", replyOK) // it is not asked
 	g.expect(0, "CLUSTER ADDSLOTS 16000", "-ERR Slot 16000 is already busy\r\n")
@@ -142,7 +142,7 @@ func TestOpenSlotSurvivesTheLossOfANode(t *testing.T) {
 		for i := range g.nodes {
 			g.expect(i, "CONFIG SET cluster-require-full-coverage no", replyOK)
 		}
-		key, dead := slotKey(t, 5), g.nodes[lost].node.ID()
+		key, dead := slotKey(5), g.nodes[lost].node.ID()
 		g.expect(0, "SET "+key+" source", replyOK)
 		if lost == 2 { // and has no slots of its own
 			g.expect(2, "CLUSTER FLUSHSLOTS", replyOK)

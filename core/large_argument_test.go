@@ -12,6 +12,7 @@ import (
 // A large argument that arrives in pieces gets its full buffer at once. If that would reserve too
 // much, the buffer grows with what has arrived, whatever length was announced.
 func TestLargeArgumentIsBufferedWithFewCopies(t *testing.T) {
+	t.Parallel()
 	const size, piece = 32 << 20, 64 << 10
 	for most, bound := range map[int]int{1: 3 * size, 12: 2*size - 1} {
 		options := testOptions()

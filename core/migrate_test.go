@@ -60,7 +60,7 @@ const toNode2 = "MIGRATE 127.0.0.1 7003 "
 
 // The commands of redis-cli --cluster reshard move a slot's keys unchanged.
 func TestReshardWithKeys(t *testing.T) {
-	key := slotKey(t, 5)
+	key := slotKey(5)
 	end := fmt.Sprint(int64(wallStart + 3_600_000))
 	g := openGroup(t, "SET "+key+" text PXAT "+end, "RPUSH "+key+"l 1 b 1", "HSET "+key+"h a 1 b 2", "SADD "+key+"s 3 x", "ZADD "+key+"z 1.5 m 2 n",
 		"XADD "+key+"x 1-1 f v", "SETRANGE "+key+"big 300000 end", "PEXPIREAT "+key+"h "+end)
@@ -100,7 +100,7 @@ func TestReshardWithKeys(t *testing.T) {
 }
 
 func TestMigrateRepliesLikeRedis(t *testing.T) {
-	key, other := slotKey(t, 5), slotKey(t, 6)
+	key, other := slotKey(5), slotKey(6)
 	g := openGroup(t, "SET "+key+" 1", "SET "+other+" 1")
 	moved := "-ERR Target instance replied with error: MOVED "
 	for words, want := range map[string]string{
@@ -130,7 +130,7 @@ func TestMigrateRepliesLikeRedis(t *testing.T) {
 // MIGRATE works inside a transaction, whose reply is complete once the keys have arrived. Later
 // commands of the transaction may use other keys, but not those being moved.
 func TestMigrateInATransaction(t *testing.T) {
-	key := slotKey(t, 5)
+	key := slotKey(5)
 	g := openGroup(t, "SET "+key+" 1", "SET "+key+"2 2", "SET "+key+"3 3")
 	h := g.nodes[0]
 	for _, words := range []string{
@@ -163,7 +163,7 @@ func TestMigrateInATransaction(t *testing.T) {
 // A key that has reached the target belongs to the source until that has deleted it, because a
 // crash there would restore it. A client that is already on the target cannot change it.
 func TestArrivedKeyStillBelongsToTheSource(t *testing.T) {
-	key := slotKey(t, 5)
+	key := slotKey(5)
 	g := openGroup(t, "SET "+key+" 1", "SET "+key+"2 2", "SET "+key+"3 3")
 	g.expect(0, toNode2+key+"2 0 100", replyOK) // connects the two nodes
 	source, target := g.nodes[0], g.nodes[2]
@@ -196,7 +196,7 @@ func TestArrivedKeyStillBelongsToTheSource(t *testing.T) {
 // and others do not.
 func TestKeyInDoubtWaits(t *testing.T) {
 	for _, lost := range []string{"the keys", "the answer"} {
-		key := slotKey(t, 5)
+		key := slotKey(5)
 		g := openGroup(t, "SET "+key+" 1", "SET "+key+"2 2", "SET "+key+"3 3")
 		g.expect(0, toNode2+key+"3 0 100", replyOK) // connects the two nodes
 		h := g.nodes[0]
@@ -241,7 +241,7 @@ func TestKeyInDoubtWaits(t *testing.T) {
 
 // A target that has never answered is sent no keys, so no command has to wait.
 func TestSilentTargetGetsNoKeys(t *testing.T) {
-	key := slotKey(t, 5)
+	key := slotKey(5)
 	g := openGroup(t, "SET "+key+" 1")
 	g.mute[2] = true
 	g.nodes[0].send(0, request(strings.Fields(toNode2+key+" 0 100")...))
@@ -255,7 +255,7 @@ func TestSilentTargetGetsNoKeys(t *testing.T) {
 // Nor is it sent the expiry of a key. It would wait forever for the rest of that key, and never
 // return the slot.
 func TestSilentTargetGetsNoDeletion(t *testing.T) {
-	key := slotKey(t, 5)
+	key := slotKey(5)
 	g := openGroup(t, "SET "+key+" 1 PX 20")
 	h, target := g.nodes[0], g.nodes[2]
 	h.send(0, request(strings.Fields(toNode2+key+" 0 300")...))
@@ -276,7 +276,7 @@ func TestSilentTargetGetsNoDeletion(t *testing.T) {
 // A client whose timeout is shorter than a round trip to the target still moves its keys by
 // retrying.
 func TestMigrateWithShortTimeoutSucceedsOnRetry(t *testing.T) {
-	key := slotKey(t, 5)
+	key := slotKey(5)
 	g := openGroup(t, "SET "+key+" 1")
 	h := g.nodes[0]
 	for range 2 {
@@ -296,7 +296,7 @@ func TestMigrateWithShortTimeoutSucceedsOnRetry(t *testing.T) {
 // A target that has refused keys also refuses their retransmission, even if it has room by then,
 // because the source may be using them again.
 func TestRefusedKeysAreNotAcceptedLater(t *testing.T) {
-	key := slotKey(t, 5)
+	key := slotKey(5)
 	g := openGroup(t, "SET "+key+" 1", "SET "+key+"2 2")
 	g.expect(0, toNode2+key+"2 0 100", replyOK) // connects the two nodes
 	source, target := g.nodes[0], g.nodes[2]
@@ -322,7 +322,7 @@ func TestRefusedKeysAreNotAcceptedLater(t *testing.T) {
 
 // A retransmission that arrives long after its transfer ended changes nothing.
 func TestLateTransferIsIgnored(t *testing.T) {
-	key := slotKey(t, 5)
+	key := slotKey(5)
 	g := openGroup(t, "SET "+key+" 1", "SET "+key+"2 2", "SET "+key+"3 3")
 	g.expect(0, toNode2+key+"2 0 100", replyOK) // connects the two nodes
 	source := g.nodes[0]
@@ -349,7 +349,7 @@ func TestLateTransferIsIgnored(t *testing.T) {
 // A source that crashes after a key arrived, but before it deleted its own copy, has the
 // authoritative one. If a client then deletes the key, the target's copy does not bring it back.
 func TestUnfinishedTransferLeavesNothing(t *testing.T) {
-	key := slotKey(t, 5)
+	key := slotKey(5)
 	g := openGroup(t, "SET "+key+" 1", "SET "+key+"2 2")
 	g.expect(0, toNode2+key+"2 0 100", replyOK)
 	g.nodes[0].send(0, request(strings.Fields(toNode2+key+" 0 100")...))
@@ -374,7 +374,7 @@ func TestUnfinishedTransferLeavesNothing(t *testing.T) {
 // After a client deletes a key, it is redirected to the target, where it could create the key
 // again, only once no crash can restore the old one.
 func TestDeletionIsDurableBeforeAsk(t *testing.T) {
-	key := slotKey(t, 5)
+	key := slotKey(5)
 	g := openGroup(t, "SET "+key+" 1", "RPUSH "+key+"l 1", "SET "+key+"2 2")
 	g.settle()
 	g.slow = true
@@ -396,7 +396,7 @@ func TestDeletionIsDurableBeforeAsk(t *testing.T) {
 
 // The same holds for a key moved by MIGRATE.
 func TestMigratedKeyIsDurableBeforeAsk(t *testing.T) {
-	key := slotKey(t, 5)
+	key := slotKey(5)
 	g := openGroup(t, "SET "+key+" 1", "SET "+key+"2 2")
 	g.expect(0, toNode2+key+"2 0 1000", replyOK) // connects the two nodes
 	g.slow = true
@@ -420,7 +420,7 @@ func TestMigratedKeyIsDurableBeforeAsk(t *testing.T) {
 
 // A loading source does not know which keys it has, so it redirects no client.
 func TestLoadingSourceSendsNoAsk(t *testing.T) {
-	key := slotKey(t, 5)
+	key := slotKey(5)
 	g := openGroup(t, "SET "+key+" 1")
 	data := g.nodes[0].data
 	h := g.restart(0)
@@ -436,7 +436,7 @@ func TestLoadingSourceSendsNoAsk(t *testing.T) {
 // Until the target has deleted its copies, the source redirects no client and allows no writes to
 // its keys.
 func TestRestartedSourceSendsNoAsk(t *testing.T) {
-	key := slotKey(t, 5)
+	key := slotKey(5)
 	g := openGroup(t, "SET "+key+" 1", "SET "+key+"2 2")
 	g.mute[2] = true
 	g.crash(0, 0)
@@ -466,8 +466,9 @@ func TestRestartedSourceSendsNoAsk(t *testing.T) {
 // A restarted source must have the target delete its copies before it sends a key. That holds even
 // after the target was silent for so long that the first request is rarely repeated.
 func TestRestartedSourceMigratesItsKeys(t *testing.T) {
+	t.Parallel()
 	for wait := range 20 {
-		key := slotKey(t, 5)
+		key := slotKey(5)
 		g := openGroup(t, "SET "+key+" 1")
 		g.mute[2] = true
 		g.crash(0, 0)
@@ -494,7 +495,7 @@ func TestRestartedSourceMigratesItsKeys(t *testing.T) {
 // target restarts.
 func TestLargeValueMigratesInParts(t *testing.T) {
 	for _, crash := range []bool{false, true} {
-		key := slotKey(t, 5)
+		key := slotKey(5)
 		g := openGroup(t, "SETRANGE "+key+" 3000000 end", "SET "+key+"1 1", "SET "+key+"2 2")
 		source, target := g.nodes[0], g.nodes[2]
 		g.expect(0, toNode2+key+"1 0 1000", replyOK)
@@ -536,7 +537,8 @@ func TestLargeValueMigratesInParts(t *testing.T) {
 // If either node crashes while a slot's keys are returned, no key is lost and no deleted key
 // reappears.
 func TestReturnedKeysSurviveCrashes(t *testing.T) {
-	key := slotKey(t, 5)
+	t.Parallel()
+	key := slotKey(5)
 	for _, crashed := range []int{-1, 0, 2} {
 		for steps := range 12 {
 			g := openGroup(t, "SET "+key+" 1")
@@ -576,7 +578,7 @@ func TestReturnedKeysSurviveCrashes(t *testing.T) {
 // DELSLOTS and ADDSLOTS in one transaction, as redis-cli --cluster fix sends them, migrate the slot
 // with its keys.
 func TestTransactionTakesASlot(t *testing.T) {
-	key := slotKey(t, 5)
+	key := slotKey(5)
 	g := newTestGroup(t, 3)
 	g.expect(0, "SET "+key+" 1", replyOK)
 	g.expect(2, "CLUSTER ADDSLOTS 5", "-ERR Slot 5 is already busy\r\n")
@@ -602,7 +604,7 @@ func TestTransactionTakesASlot(t *testing.T) {
 // When a lost target is forgotten, its keys are given up, and the source serves the key that was in
 // transfer again.
 func TestForgottenTargetLosesItsKeys(t *testing.T) {
-	key := slotKey(t, 5)
+	key := slotKey(5)
 	g := openGroup(t, "SET "+key+" 1", "SET "+key+"2 2")
 	for i := range g.nodes {
 		g.expect(i, "CONFIG SET cluster-require-full-coverage no", replyOK)
@@ -632,7 +634,8 @@ func TestForgottenTargetLosesItsKeys(t *testing.T) {
 // A source that lost the record of a transfer makes the target delete its copy. If a client then
 // deletes the key, a return that the target had already begun does not bring it back.
 func TestDiscardedKeyDoesNotComeBack(t *testing.T) {
-	key := slotKey(t, 5)
+	t.Parallel()
+	key := slotKey(5)
 	for steps := range 16 {
 		g := openGroup(t, "SET "+key+" 1")
 		g.persistData()

@@ -11,7 +11,7 @@ import (
 // may have other slots to use.
 func TestCommandsOnAFrozenSlotTimeOut(t *testing.T) {
 	g := newTestGroup(t, 3)
-	h, key := g.nodes[0], slotKey(t, 5)
+	h, key := g.nodes[0], slotKey(5)
 	g.expect(0, "CONFIG SET cluster-node-timeout 3000", replyOK)
 	g.expect(0, "SET "+key+" 1", replyOK)
 	h.open(1)
@@ -25,7 +25,7 @@ func TestCommandsOnAFrozenSlotTimeOut(t *testing.T) {
 		}
 	}
 	g.mute[0] = true
-	h.send(0, "INCR "+key+"\r\nINCR "+key+"\r\nEXISTS "+slotKey(t, 6)+"\r\n")
+	h.send(0, "INCR "+key+"\r\nINCR "+key+"\r\nEXISTS "+slotKey(6)+"\r\n")
 	g.pass(2)
 	if got := h.take(0); got != "" {
 		t.Errorf("before the timeout: %q", got)

@@ -21,10 +21,11 @@ func (g *testGroup) limit(node int, policy string, room int64) {
 }
 
 func TestMigrationFailsAtTheTargetsMaxmemory(t *testing.T) {
+	t.Parallel()
 	for _, policy := range []string{"noeviction", "volatile-lru", "allkeys-lru", "allkeys-random"} {
 		t.Run(policy, func(t *testing.T) {
 			g := newTestGroup(t, 3)
-			g.fill(0, slotKey(t, 5), 900)
+			g.fill(0, slotKey(5), 900)
 			g.limit(2, policy, 600_000)
 			g.expect(0, "CLUSTER MIGRATESLOTS SLOTSRANGE 5 5 NODE "+nodeName(2), replyOK)
 			state := g.migrate(0)
@@ -38,7 +39,7 @@ func TestMigrationFailsAtTheTargetsMaxmemory(t *testing.T) {
 				t.Errorf("owners %s", owners)
 			}
 			g.expect(0, "DBSIZE", ":900\r\n")
-			g.expect(0, "SET "+slotKey(t, 5)+" 1", replyOK)
+			g.expect(0, "SET "+slotKey(5)+" 1", replyOK)
 			g.expect(2, "SET foo 1", replyOK)
 
 			g.limit(2, policy, 2_000_000)
@@ -52,9 +53,10 @@ func TestMigrationFailsAtTheTargetsMaxmemory(t *testing.T) {
 
 // A full cache makes room for a migration with its own keys.
 func TestMigrationEvictsTheTargetsOwnKeys(t *testing.T) {
+	t.Parallel()
 	for _, policy := range []string{"allkeys-lru", "allkeys-random"} {
 		g := newTestGroup(t, 3)
-		g.fill(0, slotKey(t, 5), 400)
+		g.fill(0, slotKey(5), 400)
 		g.fill(2, "{foo}", 900)
 		g.limit(2, policy, 0)
 		g.expect(0, "CLUSTER MIGRATESLOTS SLOTSRANGE 5 5 NODE "+nodeName(2), replyOK)
@@ -71,7 +73,7 @@ func TestMigrateIsRefusedAtTheTargetsMaxmemory(t *testing.T) {
 	}{{"noeviction", 40}, {"noeviction", 900}, {"allkeys-random", 900}} { // 40 keys are one message
 		count := test.count
 		g := newTestGroup(t, 3)
-		keys := g.fill(0, slotKey(t, 5), count)
+		keys := g.fill(0, slotKey(5), count)
 		g.expect(2, "CLUSTER SETSLOT 5 IMPORTING "+nodeName(0), replyOK)
 		g.expect(0, "CLUSTER SETSLOT 5 MIGRATING "+nodeName(2), replyOK)
 		g.limit(2, test.policy, int64(count)*500)

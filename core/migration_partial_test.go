@@ -25,8 +25,8 @@ func TestMigratedKeysSurviveTheLossOfOneSlot(t *testing.T) {
 			})
 			g.slow = true
 			source, target := g.nodes[0], g.nodes[1]
-			g.expect(0, "SET "+slotKey(t, 5)+" 1", replyOK)
-			g.expect(0, "SET "+slotKey(t, 6)+" 2", replyOK)
+			g.expect(0, "SET "+slotKey(5)+" 1", replyOK)
+			g.expect(0, "SET "+slotKey(6)+" 2", replyOK)
 			g.expect(0, "CLUSTER MIGRATESLOTS SLOTSRANGE 5 6 NODE "+nodeName(1), replyOK)
 			g.until("the source proposes the commit", func() bool {
 				target.persistData()
@@ -53,9 +53,9 @@ func TestMigratedKeysSurviveTheLossOfOneSlot(t *testing.T) {
 			for range 100 {
 				g.advance(100 * time.Millisecond)
 			}
-			g.expect(1, "GET "+slotKey(t, 5), "$1\r\n1\r\n")
+			g.expect(1, "GET "+slotKey(5), "$1\r\n1\r\n")
 			g.expect(1, "CLUSTER ADDSLOTS 6", replyOK)
-			g.expect(1, "GET "+slotKey(t, 6), "$1\r\n2\r\n")
+			g.expect(1, "GET "+slotKey(6), "$1\r\n2\r\n")
 			g.persistData()
 			for range 10 {
 				g.advance(100 * time.Millisecond)

@@ -20,7 +20,7 @@ func TestRestartedTargetKeepsStagedKeys(t *testing.T) {
 	}{{"the first message", 0, false}, {"a later message, over maxmemory", 1, true}} {
 		t.Run(test.name, func(t *testing.T) {
 			g := newTestGroupOf(t, 3, func() Options { return dataOptions(settings.FsyncEverySecond) })
-			g.fill(0, slotKey(t, 5), 300)
+			g.fill(0, slotKey(5), 300)
 			var messages [][]byte
 			g.heard = func(from, to int, bytes []byte) {
 				if from == 0 && to == 2 && wire.KindOf(bytes) == wire.KindMigration {

@@ -13,6 +13,7 @@ import (
 // A migration of 20 s is interrupted after 15, and clients change keys meanwhile. The rest takes no
 // more than 5 s plus the pauses between attempts.
 func TestMigrationResumesFromStagedKeys(t *testing.T) {
+	t.Parallel()
 	restart := func(g *testGroup, node int) {
 		data := slices.Clone(g.nodes[node].data)
 		g.restart(node).load(data)
@@ -28,7 +29,7 @@ func TestMigrationResumesFromStagedKeys(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			g := newTestGroupOf(t, 3, func() Options { return dataOptions(settings.FsyncEverySecond) })
-			tag, value := slotKey(t, 5), strings.Repeat("x", 10_000)
+			tag, value := slotKey(5), strings.Repeat("x", 10_000)
 			for i := range 200 {
 				g.expect(0, fmt.Sprintf("SET %s%d %s", tag, i, value), replyOK)
 			}
@@ -67,7 +68,7 @@ func TestMigrationResumesFromStagedKeys(t *testing.T) {
 // again.
 func TestMigrationRestartsAfterADigestMismatch(t *testing.T) {
 	g := newTestGroup(t, 3)
-	tag := slotKey(t, 5)
+	tag := slotKey(5)
 	for i := range 100 {
 		g.expect(0, fmt.Sprintf("SET %s%d %s", tag, i, strings.Repeat("x", 10_000)), replyOK)
 	}

@@ -33,7 +33,7 @@ func (g *testGroup) field(node int, id, name string) string {
 func TestSlotsAreImported(t *testing.T) {
 	g := newTestGroup(t, 3)
 	for i := range 300 {
-		g.expect(0, fmt.Sprintf("SET %s%d %d", slotKey(t, 5), i, i), replyOK)
+		g.expect(0, fmt.Sprintf("SET %s%d %d", slotKey(5), i, i), replyOK)
 	}
 	id := g.taskOf(1, "3 6 8 8")
 	for range 2000 {
@@ -69,7 +69,7 @@ func TestImportsAreThrottledAndCancelled(t *testing.T) {
 	for asked, ends := range [][2]string{{"canceled", "failed"}, {"canceled", "canceled"}} {
 		g := newTestGroup(t, 3)
 		for i := range 100 {
-			g.expect(0, fmt.Sprintf("SET %s%d %s", slotKey(t, 5), i, strings.Repeat("x", 10_000)), replyOK)
+			g.expect(0, fmt.Sprintf("SET %s%d %s", slotKey(5), i, strings.Repeat("x", 10_000)), replyOK)
 		}
 		// 1 MB takes 10 s
 		g.expect(0, "CONFIG SET cluster-slot-migration-max-bandwidth 100kb", replyOK)
@@ -126,10 +126,11 @@ func TestImportsThatAreRefused(t *testing.T) {
 // A node whose deadlines are late by more than timer jitter copies less often, because clients need
 // its CPU.
 func TestMigrationYieldsToCommands(t *testing.T) {
+	t.Parallel()
 	roundsOf := func(late time.Duration) (rounds int) {
 		g := newTestGroup(t, 3)
 		for i := range 1000 {
-			g.expect(0, fmt.Sprintf("SET %s%d %s", slotKey(t, 5), i, strings.Repeat("x", 10_000)), replyOK)
+			g.expect(0, fmt.Sprintf("SET %s%d %s", slotKey(5), i, strings.Repeat("x", 10_000)), replyOK)
 		}
 		source := g.nodes[0]
 		g.nodes[1].send(0, request("CLUSTER", "MIGRATION", "IMPORT", "5", "5"))

@@ -36,9 +36,9 @@ func (g *testGroup) migrate(node int) string {
 func TestSlotsMigrateWithTheirKeys(t *testing.T) {
 	g := newTestGroup(t, 3)
 	for i := range 300 {
-		g.expect(0, fmt.Sprintf("SET {%s}%d %d PX 1000000", strings.Trim(slotKey(t, 5), "{}"), i, i), replyOK)
+		g.expect(0, fmt.Sprintf("SET {%s}%d %d PX 1000000", strings.Trim(slotKey(5), "{}"), i, i), replyOK)
 	}
-	key := slotKey(t, 5)
+	key := slotKey(5)
 	g.expect(0, "SET "+key+" 1", replyOK)
 	g.expect(0, "CLUSTER MIGRATESLOTS SLOTSRANGE 3 6 NODE "+nodeName(2), replyOK)
 	if got := g.migrate(0); got != "success" {
@@ -59,8 +59,9 @@ func TestSlotsMigrateWithTheirKeys(t *testing.T) {
 
 // Writes during the copy reach the target within the first attempt.
 func TestWritesDuringTheCopyAreForwarded(t *testing.T) {
+	t.Parallel()
 	g := newTestGroup(t, 3)
-	tag := slotKey(t, 5)
+	tag := slotKey(5)
 	for i := range 2000 {
 		g.expect(0, fmt.Sprintf("SET %s%d %d", tag, i, i), replyOK)
 	}
@@ -98,7 +99,7 @@ func TestWritesDuringTheCopyAreForwarded(t *testing.T) {
 // So do writes after the copy, while the target's disk does not have the keys yet.
 func TestWritesAfterTheLastPageAreForwarded(t *testing.T) {
 	g := newTestGroupOf(t, 3, func() Options { return dataOptions(settings.FsyncEverySecond) })
-	key := slotKey(t, 5)
+	key := slotKey(5)
 	g.expect(0, "SET "+key+" 1", replyOK)
 	g.slow = true
 	g.expect(0, "CLUSTER MIGRATESLOTS SLOTSRANGE 5 5 NODE "+nodeName(1), replyOK)
@@ -119,7 +120,7 @@ func TestWritesAfterTheLastPageAreForwarded(t *testing.T) {
 // in the same step.
 func TestMigrationCommitIsProposedAtOnce(t *testing.T) {
 	g := newTestGroup(t, 3)
-	g.expect(0, "SET "+slotKey(t, 5)+" 1", replyOK)
+	g.expect(0, "SET "+slotKey(5)+" 1", replyOK)
 	g.expect(0, "CLUSTER MIGRATESLOTS SLOTSRANGE 5 5 NODE "+nodeName(1), replyOK)
 	if state := g.stateOf(0); state != "success" {
 		t.Errorf("without time passing, the migration reaches %s", state)
@@ -128,6 +129,7 @@ func TestMigrationCommitIsProposedAtOnce(t *testing.T) {
 
 // A target with a stalled disk must not accumulate all incoming keys in memory.
 func TestMigrationWaitsForTheTargetsDisk(t *testing.T) {
+	t.Parallel()
 	g := newTestGroupOf(t, 3, func() Options {
 		options := dataOptions(settings.FsyncEverySecond)
 		options.Limits.Unpersisted = 256 << 10
@@ -135,7 +137,7 @@ func TestMigrationWaitsForTheTargetsDisk(t *testing.T) {
 	})
 	g.prompt = true
 	for i := range 500 {
-		g.expect(0, fmt.Sprintf("SET %s%d %s", slotKey(t, 5), i, strings.Repeat("x", 10_000)), replyOK)
+		g.expect(0, fmt.Sprintf("SET %s%d %s", slotKey(5), i, strings.Repeat("x", 10_000)), replyOK)
 	}
 	g.prompt, g.slow = false, true
 	g.expect(0, "CLUSTER MIGRATESLOTS SLOTSRANGE 5 5 NODE "+nodeName(1), replyOK)
@@ -157,10 +159,11 @@ func TestMigrationWaitsForTheTargetsDisk(t *testing.T) {
 // A cancellation is answered once the configuration says who owns the slots, with OK only if they
 // stayed.
 func TestCancelWaitsForTheOutcome(t *testing.T) {
+	t.Parallel()
 	for _, state := range []string{"snapshotting", "failover-granted"} {
 		g := newTestGroup(t, 3)
 		for i := range 1000 { // more than one page
-			g.expect(0, fmt.Sprintf("SET %s%d %d", slotKey(t, 5), i, i), replyOK)
+			g.expect(0, fmt.Sprintf("SET %s%d %d", slotKey(5), i, i), replyOK)
 		}
 		h := g.nodes[0]
 		h.open(1)
@@ -197,9 +200,9 @@ func TestWatchedKeysOfAFrozenSlot(t *testing.T) {
 		there, waits  bool
 		outcome       string
 	}{
-		{"a key that is there", slotKey(t, 5), true, true, "*-1\r\n"},
-		{"a missing key", slotKey(t, 5), false, true, "*-1\r\n"},
-		{"a key of another slot", slotKey(t, 6), true, false, "*1\r\n" + replyOK},
+		{"a key that is there", slotKey(5), true, true, "*-1\r\n"},
+		{"a missing key", slotKey(5), false, true, "*-1\r\n"},
+		{"a key of another slot", slotKey(6), true, false, "*1\r\n" + replyOK},
 	} {
 		g := newTestGroup(t, 3)
 		if test.there {
@@ -208,7 +211,7 @@ func TestWatchedKeysOfAFrozenSlot(t *testing.T) {
 		h := g.nodes[0]
 		h.open(1)
 		h.open(2)
-		for _, words := range [][]string{{"WATCH", test.watched}, {"MULTI"}, {"SET", slotKey(t, 7), "1"}} {
+		for _, words := range [][]string{{"WATCH", test.watched}, {"MULTI"}, {"SET", slotKey(7), "1"}} {
 			h.send(2, request(words...))
 		}
 		h.take(2)
@@ -241,7 +244,7 @@ func TestWatchedKeysOfAFrozenSlot(t *testing.T) {
 func TestMigratedKeysAreSyncedUnderEveryPolicy(t *testing.T) {
 	g := newTestGroupOf(t, 3, func() Options { return dataOptions(settings.FsyncNever) })
 	g.slow = true
-	g.expect(0, "SET "+slotKey(t, 5)+" 1", replyOK)
+	g.expect(0, "SET "+slotKey(5)+" 1", replyOK)
 	g.expect(0, "CLUSTER MIGRATESLOTS SLOTSRANGE 5 5 NODE "+nodeName(1), replyOK)
 	persist := func(written bool) {
 		for range 100 {
@@ -265,7 +268,7 @@ func TestKeysSurviveACrashAtTheCommit(t *testing.T) {
 	for _, fsync := range []string{settings.FsyncEverySecond, settings.FsyncNever} {
 		g := newTestGroupOf(t, 3, func() Options { return dataOptions(fsync) })
 		g.slow = true
-		g.expect(0, "SET "+slotKey(t, 5)+" 1", replyOK)
+		g.expect(0, "SET "+slotKey(5)+" 1", replyOK)
 		g.expect(0, "CLUSTER MIGRATESLOTS SLOTSRANGE 5 5 NODE "+nodeName(1), replyOK)
 		g.expect(2, "CLUSTER DELSLOTS 16383", replyOK)
 		g.expect(2, "CLUSTER ADDSLOTS 16383", replyOK)
@@ -288,7 +291,7 @@ func TestKeysSurviveACrashAtTheCommit(t *testing.T) {
 		for range 40 {
 			g.advance(100 * time.Millisecond)
 		}
-		g.expect(1, "GET "+slotKey(t, 5), "$1\r\n1\r\n")
+		g.expect(1, "GET "+slotKey(5), "$1\r\n1\r\n")
 	}
 }
 
@@ -298,7 +301,7 @@ func TestKeysOfAnAbortedMigrationStayDeleted(t *testing.T) {
 	for _, fsync := range []string{settings.FsyncEverySecond, settings.FsyncNever} {
 		g := newTestGroupOf(t, 3, func() Options { return dataOptions(fsync) })
 		g.slow = true
-		g.expect(0, "SET "+slotKey(t, 5)+" 1", replyOK)
+		g.expect(0, "SET "+slotKey(5)+" 1", replyOK)
 		g.expect(0, "CLUSTER MIGRATESLOTS SLOTSRANGE 5 5 NODE "+nodeName(1), replyOK)
 		g.advance(20 * time.Millisecond)
 		if g.nodes[1].node.Space().Count(5) != 1 {
@@ -306,7 +309,7 @@ func TestKeysOfAnAbortedMigrationStayDeleted(t *testing.T) {
 		}
 		data := slices.Clone(g.nodes[1].data)
 		g.expect(0, "CLUSTER CANCELSLOTMIGRATIONS", replyOK)
-		g.expect(0, "DEL "+slotKey(t, 5), ":1\r\n")
+		g.expect(0, "DEL "+slotKey(5), ":1\r\n")
 		g.expect(0, "CLUSTER DELSLOTS 5", replyOK)
 		g.expect(1, "CLUSTER ADDSLOTS 5", replyOK)
 		g.advance(time.Second)
@@ -314,16 +317,16 @@ func TestKeysOfAnAbortedMigrationStayDeleted(t *testing.T) {
 		for range 40 {
 			g.advance(100 * time.Millisecond)
 		}
-		g.expect(1, "GET "+slotKey(t, 5), "$-1\r\n")
+		g.expect(1, "GET "+slotKey(5), "$-1\r\n")
 	}
 }
 
 // A migration that waits for the data log stops waiting when appendonly is turned off.
 func TestMigrationDoesNotWaitForAClosedLog(t *testing.T) {
 	for _, slow := range []int{0, 1} { // the source, the target
-		for _, words := range []string{"MIGRATE 127.0.0.1 7002 " + slotKey(t, 5) + " 0 60000", "CLUSTER MIGRATESLOTS SLOTSRANGE 5 5 NODE " + nodeName(1)} {
+		for _, words := range []string{"MIGRATE 127.0.0.1 7002 " + slotKey(5) + " 0 60000", "CLUSTER MIGRATESLOTS SLOTSRANGE 5 5 NODE " + nodeName(1)} {
 			g := newTestGroupOf(t, 3, func() Options { return dataOptions(settings.FsyncEverySecond) })
-			g.expect(0, "SET "+slotKey(t, 5)+" 1", replyOK)
+			g.expect(0, "SET "+slotKey(5)+" 1", replyOK)
 			single := strings.HasPrefix(words, "MIGRATE")
 			if single {
 				g.expect(1, "CLUSTER SETSLOT 5 IMPORTING "+nodeName(0), replyOK)
@@ -348,7 +351,7 @@ func TestMigrationDoesNotWaitForAClosedLog(t *testing.T) {
 				want = "-ASK 5 127.0.0.1:7002\r\n"
 			}
 			g.nodes[0].take(0)
-			g.expect(0, "GET "+slotKey(t, 5), want)
+			g.expect(0, "GET "+slotKey(5), want)
 		}
 	}
 }
@@ -357,10 +360,10 @@ func TestMigrationDoesNotWaitForAClosedLog(t *testing.T) {
 // key are notified.
 func TestConcurrentMigrationsNotifyClients(t *testing.T) {
 	g := newTestGroup(t, 3)
-	key, h := slotKey(t, 5), g.nodes[0]
+	key, h := slotKey(5), g.nodes[0]
 	g.expect(0, "SET "+key+" 1", replyOK)
 	g.expect(0, "SETRANGE "+key+"large 5000000 end", ":5000003\r\n")
-	g.expect(0, "SET "+slotKey(t, 100)+" 1", replyOK)
+	g.expect(0, "SET "+slotKey(100)+" 1", replyOK)
 	h.open(1)
 	h.open(2)
 	h.expect(1, "WATCH "+key, replyOK)
@@ -395,7 +398,7 @@ func TestTrackedMissingKeyIsInvalidatedWithItsSlot(t *testing.T) {
 		h.open(1)
 		h.do(1, "HELLO 3")
 		h.expect(1, "CLIENT TRACKING ON", replyOK)
-		h.expect(1, "GET "+slotKey(t, 5), "_\r\n")
+		h.expect(1, "GET "+slotKey(5), "_\r\n")
 		g.expect(0, way, replyOK)
 		for range 2000 {
 			g.advance(time.Millisecond)

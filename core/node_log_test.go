@@ -94,14 +94,14 @@ func TestOpenSlotMissingFromTheLog(t *testing.T) {
 	h := g.nodes[source]
 	owned := h.node.Owned()
 	slot, _ := owned.Next(0)
-	key := slotKey(t, int(slot))
+	key := slotKey(int(slot))
 	g.expect(source, "SET "+key+" 1", replyOK)
 	h.send(0, request("CLUSTER", "SETSLOT", strconv.Itoa(int(slot)), "MIGRATING", nodeName(0)))
 	for h.node.clients.byID[0].asking > 0 && g.round() { // until the target has agreed
 	}
 	h.step(&LogFailed{Reason: "the disk is gone"})
 	h.take(0)
-	g.until("the mark is in force", func() bool {
+	g.until("the slot is open", func() bool {
 		_, marked := h.node.State().OpenSlotOf(slot)
 		return marked
 	})

@@ -12,7 +12,7 @@ import (
 func TestAbortWithUnknownOutcomeIsRetried(t *testing.T) {
 	for _, broken := range []bool{false, true} {
 		g := newTestGroup(t, 3)
-		key := slotKey(t, 5)
+		key := slotKey(5)
 		g.expect(0, "CLUSTER SETSLOT 5 MIGRATING "+nodeName(2), replyOK)
 		h := g.nodes[2]
 		h.open(1)

@@ -12,7 +12,7 @@ import (
 // which has its only key.
 func importedKey(t *testing.T) (g *testGroup, key string) {
 	t.Helper()
-	g, key = newTestGroup(t, 3), slotKey(t, 6000)
+	g, key = newTestGroup(t, 3), slotKey(6000)
 	for i := range g.nodes {
 		g.expect(i, "CONFIG SET cluster-require-full-coverage no", replyOK)
 	}
@@ -99,7 +99,7 @@ func TestAssignWithUnknownOutcomeIsRetried(t *testing.T) {
 // A slot is assigned only once no crash can restore its migrated keys. A source that had them again
 // would make the target delete its copies just as it became the owner.
 func TestAssignWaitsUntilDeletionsAreDurable(t *testing.T) {
-	key := slotKey(t, 5)
+	key := slotKey(5)
 	g := openGroup(t, "SET "+key+" 1")
 	g.slow = true
 	h := g.nodes[0]

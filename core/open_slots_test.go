@@ -259,7 +259,7 @@ func followRedirects(nodes map[string]*harness, first string, words string) stri
 
 // To single-key commands an open slot looks like one slot, whichever node the client asks first.
 func TestOpenSlotLooksWhole(test *testing.T) {
-	tag := slotKey(test, 5)
+	tag := slotKey(5)
 	rapid.Check(test, func(t *rapid.T) {
 		g, alone := newTestGroup(test, 2), openHarness(test, testOptions())
 		nodes := map[string]*harness{"127.0.0.1:7001": g.nodes[0], "127.0.0.1:7002": g.nodes[1]}
@@ -358,7 +358,7 @@ func TestAnnouncedAddressesChange(t *testing.T) {
 // has, and cannot create them.
 func TestLateClientIsRedirectedToTheSource(t *testing.T) {
 	g := newTestGroup(t, 3)
-	key := slotKey(t, 5)
+	key := slotKey(5)
 	migrating := "CLUSTER SETSLOT 5 MIGRATING " + nodeName(2)
 	g.expect(0, migrating, replyOK)
 	g.expect(0, "GET "+key, "-ASK 5 127.0.0.1:7003\r\n")
@@ -385,7 +385,7 @@ func TestLateClientIsRedirectedToTheSource(t *testing.T) {
 // A command that waits for a silent source continues when the source answers or the slot is closed.
 func TestSilentSourceIsAwaited(t *testing.T) {
 	g := newTestGroup(t, 3)
-	key, h := slotKey(t, 5), g.nodes[2]
+	key, h := slotKey(5), g.nodes[2]
 	g.expect(0, "SET "+key+" 1", replyOK)
 	g.expect(0, "CLUSTER SETSLOT 5 MIGRATING "+nodeName(2), replyOK)
 	g.mute[0] = true
@@ -410,7 +410,7 @@ func TestSilentSourceIsAwaited(t *testing.T) {
 // Commands do not wait for a failed source, because the cluster is down for its slots.
 func TestFailedSourceIsNotAwaited(t *testing.T) {
 	g := newTestGroup(t, 3)
-	key, h := slotKey(t, 5), g.nodes[2]
+	key, h := slotKey(5), g.nodes[2]
 	g.expect(0, "SET "+key+" 1", replyOK)
 	g.expect(0, "CLUSTER SETSLOT 5 MIGRATING "+nodeName(2), replyOK)
 	g.mute[0] = true

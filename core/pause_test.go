@@ -47,7 +47,10 @@ func TestNestedPauseHoldsNobody(t *testing.T) {
 		}
 	}
 	h.clock.Now += 100 * time.Millisecond
-	h.step(&DeadlineReached{}) // runs Check
+	h.step(&DeadlineReached{})
+	if err := h.node.Check(); err != nil {
+		t.Error(err)
+	}
 	if due := h.node.NextDeadline(); due > h.clock.Now {
 		t.Errorf("the next deadline is %v, and the time is %v", due, h.clock.Now)
 	}

@@ -9,6 +9,7 @@ import (
 
 // After an OK, every node has applied the change, although most of them do not vote.
 func TestChangeIsAnsweredAfterPropagation(t *testing.T) {
+	t.Parallel()
 	g := newTestGroup(t, 12)
 	for node, h := range g.nodes {
 		for _, words := range []string{

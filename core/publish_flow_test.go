@@ -45,6 +45,7 @@ func expectPushed(t *testing.T, g *testGroup, want string) {
 }
 
 func TestLargeMessagesArriveInOrder(t *testing.T) {
+	t.Parallel()
 	g := subscribedGroup(t)
 	want := publishAll(g, "first", numbered(3<<20), "second", numbered(maxPublish-6), numbered(maxPublish-5), "last")
 	g.settle()
@@ -53,6 +54,7 @@ func TestLargeMessagesArriveInOrder(t *testing.T) {
 
 // Neither one large message nor a burst of smaller ones may overflow the queue of the stream.
 func TestPublishingKeepsToItsWindow(t *testing.T) {
+	t.Parallel()
 	g := subscribedGroup(t)
 	publishAll(g, numbered(publishPartBytes))
 	g.settle()
@@ -72,6 +74,7 @@ func TestPublishingKeepsToItsWindow(t *testing.T) {
 }
 
 func TestAMessageThatLacksAPartIsDropped(t *testing.T) {
+	t.Parallel()
 	g := subscribedGroup(t)
 	publishAll(g, numbered(2<<20))
 	want := publishAll(g, numbered(2<<20+1), "last")
@@ -107,6 +110,7 @@ func TestSilentPeerGetsTheSmallMessages(t *testing.T) {
 }
 
 func TestLargeShardMessagesReachTheReplica(t *testing.T) {
+	t.Parallel()
 	g := newReplicatedGroup(t, func() Options { return dataOptions("everysec") })
 	g.nodes[1].open(1)
 	for channel, message := range map[string]string{"news": numbered(2 << 20), controlChannel: "\x03\x01"} {

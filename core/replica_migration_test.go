@@ -51,6 +51,7 @@ func (g *testGroup) pass(seconds int) {
 // A primary's only replica fails. The first of another primary's two replicas takes its place, and
 // later replaces the primary.
 func TestReplicaMigratesToOrphan(t *testing.T) {
+	t.Parallel()
 	g := newUnevenGroup(t)
 	g.mute[4] = true
 	g.pass(4)
@@ -75,6 +76,7 @@ func TestReplicaMigratesToOrphan(t *testing.T) {
 
 // The same failure, where no replica may migrate.
 func TestReplicaStaysWhereItIsNeeded(t *testing.T) {
+	t.Parallel()
 	for _, setting := range []string{"cluster-allow-replica-migration no", "cluster-migration-barrier 2", "min-in-sync 3", "min-replicas-to-write 2"} {
 		g := newUnevenGroup(t)
 		for node := range g.nodes[:3] {

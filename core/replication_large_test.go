@@ -63,6 +63,7 @@ func (g *testGroup) expectSameShard() func() {
 // A large write takes longer than the lease and is more than a replica may lag. It is acknowledged
 // all the same, the replica stays in sync, and its log has the write.
 func TestLargeWritesReplicate(t *testing.T) {
+	t.Parallel()
 	const size = 24 << 20
 	multi := request("MULTI")
 	for i := range 8 {
@@ -123,6 +124,7 @@ func TestLostPartsAreSentAgain(t *testing.T) {
 
 // A full sync carries large elements, and survives a write that is more than a replica may lag.
 func TestLargeValuesInFullSync(t *testing.T) {
+	t.Parallel()
 	g := newUnreplicatedGroup(t, func() Options {
 		options := testOptions()
 		options.Replication.Lag, options.Replication.Backlog = 8<<20, 1<<20
@@ -153,6 +155,7 @@ func TestLargeValuesInFullSync(t *testing.T) {
 // An element that is larger than a migration's backlog moves although the target's answers are
 // late.
 func TestLargeElementMigrates(t *testing.T) {
+	t.Parallel()
 	g := newUnreplicatedGroup(t, testOptions)
 	h, target := g.nodes[0], g.nodes[1].node
 	h.send(0, request("HSET", "hash", "field", largeText(36<<20)))

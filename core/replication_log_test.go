@@ -184,6 +184,7 @@ func TestReplicaGetsAWholeScript(t *testing.T) {
 
 // A replica with a stalled disk must not accumulate the whole full sync in memory.
 func TestFullSyncWaitsForTheReplicasDisk(t *testing.T) {
+	t.Parallel()
 	const unpersisted = 256 << 10
 	g := newUnreplicatedGroup(t, func() Options {
 		options := dataOptions(settings.FsyncEverySecond)

@@ -37,23 +37,23 @@ func TestRestartServesNoReassignedSlot(t *testing.T) {
 	for _, pause := range []time.Duration{0, time.Second} {
 		g := newTestGroup(t, 3)
 		g.expect(0, "CLUSTER SETSLOT 5 NODE "+nodeName(2), replyOK)
-		g.expect(0, "GET "+slotKey(t, 5), "-MOVED 5 127.0.0.1:7003\r\n")
+		g.expect(0, "GET "+slotKey(5), "-MOVED 5 127.0.0.1:7003\r\n")
 		g.advance(pause)
 		g.mute[0] = true
 		g.restart(0)
 		g.expect(0, "CONFIG SET cluster-allow-reads-when-down yes", replyOK)
-		g.expect(0, "GET "+slotKey(t, 5), "")
+		g.expect(0, "GET "+slotKey(5), "")
 		g.advance(bootTimeout)
 		if got := g.nodes[0].take(0); got != clusterDown {
 			t.Errorf("after %v: %q", bootTimeout, got)
 		}
-		g.expect(0, "GET "+slotKey(t, 6), clusterDown)
+		g.expect(0, "GET "+slotKey(6), clusterDown)
 		g.unmute(0)
 		for range 40 {
 			g.advance(100 * time.Millisecond)
 		}
-		g.expect(0, "GET "+slotKey(t, 5), "-MOVED 5 127.0.0.1:7003\r\n")
-		g.expect(0, "GET "+slotKey(t, 6), "$-1\r\n")
+		g.expect(0, "GET "+slotKey(5), "-MOVED 5 127.0.0.1:7003\r\n")
+		g.expect(0, "GET "+slotKey(6), "$-1\r\n")
 	}
 }
 
@@ -61,7 +61,7 @@ func TestRestartServesNoReassignedSlot(t *testing.T) {
 // owner never serves it again.
 func TestSlotReassignedWhileItsOwnerIsDown(t *testing.T) {
 	g := newTestGroup(t, 3)
-	key := slotKey(t, 5)
+	key := slotKey(5)
 	g.mute[0] = true
 	for range 200 {
 		g.advance(100 * time.Millisecond)
@@ -101,7 +101,7 @@ func TestClientsWaitForARestart(t *testing.T) {
 		for _, node := range nodes {
 			owned := g.nodes[node].node.Owned()
 			slot, _ := owned.Next(0)
-			g.nodes[node].send(0, request("GET", slotKey(t, int(slot))))
+			g.nodes[node].send(0, request("GET", slotKey(int(slot))))
 		}
 		for range moment / (10 * time.Millisecond) {
 			g.advance(10 * time.Millisecond)

@@ -23,6 +23,7 @@ const allInvalid = ">2\r\n$10\r\ninvalidate\r\n_\r\n"
 
 // A client's replies depend on its commands, not on how many arrive together.
 func TestFastPathMatchesSlowPath(t *testing.T) {
+	t.Parallel()
 	rapid.Check(t, func(r *rapid.T) {
 		commands := rapid.SliceOfN(rapid.SampledFrom(fastPathMix), 1, 40).Draw(r, "commands")
 		together, apart := openHarness(t, testOptions()), openHarness(t, testOptions())

@@ -275,7 +275,7 @@ func TestFunctionKillAndScriptKillDiffer(t *testing.T) {
 // The configuration changes, and the node is asked to stop, while a script that has written is
 // suspended. After a crash the log has none of its writes.
 func TestScriptIsAtomicWhileSlotsMigrate(t *testing.T) {
-	key := slotKey(t, 5)
+	key := slotKey(5)
 	for _, meanwhile := range []struct {
 		name string
 		does func(*testGroup)
@@ -322,7 +322,7 @@ func TestScriptThatWroteSurvivesClusterDown(t *testing.T) {
 			options.ScriptPause = 100 * time.Millisecond
 			return options
 		})
-		h, key := g.nodes[0], slotKey(t, 5)
+		h, key := g.nodes[0], slotKey(5)
 		h.open(1)
 		if c.gated {
 			h.node.migration.Unsure.Add(7)
@@ -349,7 +349,7 @@ func TestScriptThatWroteSurvivesClusterDown(t *testing.T) {
 // A slot arrives while a script between two writes of a transaction is suspended.
 func TestTransactionWithAScriptIsOneRecord(t *testing.T) {
 	g := newTestGroupOf(t, 3, func() Options { return dataOptions(settings.FsyncEverySecond) })
-	h, key := g.nodes[0], slotKey(t, 5)
+	h, key := g.nodes[0], slotKey(5)
 	h.open(1)
 	before := len(h.data)
 	h.send(1, request("MULTI")+request("SET", key, "1")+eval(counting+"redis.call('incr', KEYS[1])", "1", key)+request("INCR", key)+request("EXEC"))
@@ -409,7 +409,7 @@ func TestSlotsBringTheirLibraries(t *testing.T) {
 	} {
 		for _, filled := range []bool{false, true} {
 			g := newTestGroup(t, 2)
-			key := slotKey(t, 5)
+			key := slotKey(5)
 			if filled && strings.Contains(way, "MIGRATESLOTS") {
 				g.expect(0, "SET "+key+" value", replyOK)
 			}
@@ -444,7 +444,7 @@ func TestTrackingOfScripts(t *testing.T) {
 // A script creates keys in an importing slot, before and after it is suspended.
 func TestAskingLastsForAWholeScript(t *testing.T) {
 	g := newTestGroup(t, 2)
-	key := slotKey(t, 5)
+	key := slotKey(5)
 	g.expect(0, "CLUSTER SETSLOT 5 MIGRATING "+nodeName(1), replyOK)
 	g.advance(time.Second)
 	h := g.nodes[1]
@@ -509,7 +509,7 @@ func TestDebugSleepAndScriptDebug(t *testing.T) {
 // A slot begins to migrate while a script that creates keys in it is suspended. None of the keys is
 // lost.
 func TestScriptKeepsItsSlotsUntilItEnds(t *testing.T) {
-	first, second := slotKey(t, 5), slotKey(t, 5)+"2"
+	first, second := slotKey(5), slotKey(5)+"2"
 	for _, way := range []string{
 		"CLUSTER SETSLOT 5 MIGRATING " + nodeName(1),
 		"CLUSTER SETSLOT 5 NODE " + nodeName(1),

@@ -3,6 +3,7 @@ package core
 import (
 	"fmt"
 	"slices"
+	"strconv"
 	"strings"
 	"testing"
 	"time"
@@ -73,21 +74,25 @@ func TestAnyNodeAssignsASlot(t *testing.T) {
 	}
 }
 
-func slotKey(t testing.TB, slot int) string {
-	t.Helper()
-	for i := range 1_000_000 {
-		if key := fmt.Sprintf("{%d}", i); slots.Of([]byte(key)) == slots.Slot(slot) {
-			return key
+// slotTags has the smallest number whose decimal form hashes to each slot.
+var slotTags = func() (tags [slots.Count]string) {
+	for i, missing := 0, slots.Count; missing > 0; i++ {
+		tag := strconv.Itoa(i)
+		if slot := slots.Of([]byte(tag)); tags[slot] == "" {
+			tags[slot] = tag
+			missing--
 		}
 	}
-	t.Fatal("no key")
-	return ""
-}
+	return tags
+}()
+
+// slotKey returns a key in a slot. Longer keys that begin with it are in the same slot.
+func slotKey(slot int) string { return "{" + slotTags[slot] + "}" }
 
 // A slot with keys at its source stays there.
 func TestSlotWithKeysIsNotAssigned(t *testing.T) {
 	g := newTestGroup(t, 3)
-	key := slotKey(t, 5)
+	key := slotKey(5)
 	g.expect(0, "SET "+key+" 1", replyOK)
 	const refusal = "-ERR Can't assign hashslot 5 to a different node while I still hold keys for this hash slot.\r\n"
 	for node := range 3 {
@@ -109,7 +114,7 @@ func TestSlotWithKeysIsNotAssigned(t *testing.T) {
 func TestStableAbortsAMigration(t *testing.T) {
 	for node := range 3 {
 		g := newTestGroup(t, 3)
-		key := slotKey(t, 5)
+		key := slotKey(5)
 		g.expect(2, "CLUSTER SETSLOT 5 IMPORTING "+nodeName(0), replyOK)
 		g.expect(0, "CLUSTER SETSLOT 5 MIGRATING "+nodeName(2), replyOK)
 		g.expect(0, "GET "+key, "-ASK 5 127.0.0.1:7003\r\n")
@@ -138,7 +143,7 @@ func TestStableAbortsAMigration(t *testing.T) {
 // While its abort is uncommitted, the target accepts no keys.
 func TestAbortingImportAcceptsNoKeys(t *testing.T) {
 	g := newTestGroup(t, 3)
-	key := slotKey(t, 5)
+	key := slotKey(5)
 	g.expect(0, "CLUSTER SETSLOT 5 MIGRATING "+nodeName(2), replyOK)
 	h := g.nodes[2]
 	h.open(1)
@@ -174,7 +179,7 @@ func TestNonVotersLearnAtOnce(t *testing.T) {
 	}
 	source := (observer + 1) % 6
 	slot := source*slots.Count/6 + 5
-	key := slotKey(t, slot)
+	key := slotKey(slot)
 	g.expect(source, fmt.Sprintf("CLUSTER SETSLOT %d MIGRATING %s", slot, nodeName(observer)), replyOK)
 	g.expect(observer, "ASKING", replyOK)
 	g.expect(observer, "GET "+key, "$-1\r\n")
@@ -234,7 +239,7 @@ func TestSilentSourceMakesOutcomeUnknown(t *testing.T) {
 func TestCommandWaitsForForwardedSetSlot(t *testing.T) {
 	g := newTestGroup(t, 3)
 	h := g.nodes[1]
-	h.send(0, request("CLUSTER", "SETSLOT", "5", "NODE", nodeName(2))+request("GET", slotKey(t, 5)))
+	h.send(0, request("CLUSTER", "SETSLOT", "5", "NODE", nodeName(2))+request("GET", slotKey(5)))
 	g.settle()
 	if got := h.take(0); got != replyOK+"-MOVED 5 127.0.0.1:7003\r\n" {
 		t.Errorf("got %q", got)
@@ -280,7 +285,7 @@ func TestKeysSurviveMigrate(test *testing.T) { keysSurvive(test, 4) }
 
 // keysSurvive draws its steps from the first kinds.
 func keysSurvive(test *testing.T, kinds int) {
-	key := slotKey(test, 5)
+	key := slotKey(5)
 	rapid.Check(test, func(t *rapid.T) {
 		g, alone := newTestGroup(test, 3), openHarness(test, testOptions())
 		addresses := map[string]*harness{}

@@ -77,6 +77,7 @@ func TestPrimaryWithDataDoesNotWaitForAFailedReplica(t *testing.T) {
 
 // An older copy of the primary's directory claims to have lost nothing.
 func TestRestoredPrimaryYieldsToItsReplica(t *testing.T) {
+	t.Parallel()
 	for _, restarts := range []int{0, 1, 2} {
 		for _, inSync := range []bool{true, false} {
 			t.Run(fmt.Sprintf("%d restarts since the copy, replica in sync %t", restarts, inSync), func(t *testing.T) {

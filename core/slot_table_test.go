@@ -35,6 +35,7 @@ var slotStates = map[string][]string{
 }
 
 func TestSlotCommandTable(t *testing.T) {
+	t.Parallel()
 	file, err := os.Open(slotTable)
 	if err != nil {
 		t.Fatal(err)
@@ -99,9 +100,9 @@ func (g *testGroup) tell(node, words string, slot int) string {
 		case "SLOT":
 			fields[i] = fmt.Sprint(slot)
 		case "KEY":
-			fields[i] = slotKey(g.t, slot)
+			fields[i] = slotKey(slot)
 		case "KEY2":
-			fields[i] = slotKey(g.t, slot) + "2"
+			fields[i] = slotKey(slot) + "2"
 		}
 	}
 	reply := strings.TrimSpace(g.do(strings.Index("ATB", node), strings.Join(fields, " ")))

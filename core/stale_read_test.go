@@ -65,6 +65,7 @@ func (g *testGroup) ask(node int, client ClientID, words string) (reply string) 
 
 // A deposed primary must not answer from its data, even for a command that declares no key.
 func TestDeposedPrimaryServesNoKeylessRead(t *testing.T) {
+	t.Parallel()
 	const library = "#!lua name=old\n" +
 		"redis.register_function('read', function() return redis.call('get', 'a') end)"
 	get := eval("return redis.call('get', ARGV[1])", "0", "a")

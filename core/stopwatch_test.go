@@ -13,6 +13,7 @@ import (
 // A long-running command appears in the slow log, LATENCY and INFO with the total time of its
 // pieces and its original arguments.
 func TestLongRunningCommandsAreTimedWhole(t *testing.T) {
+	t.Parallel()
 	options := testOptions()
 	var stopwatch time.Duration
 	options.Elapsed = func() time.Duration { stopwatch += time.Millisecond; return stopwatch }

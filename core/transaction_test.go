@@ -185,6 +185,7 @@ func (m *model) exec(c *modelClient) string {
 }
 
 func TestTransactionsAreOptimisticAndAtomic(t *testing.T) {
+	t.Parallel()
 	verbs := []string{"INCR", "INCR", "INCR", "WATCH", "MULTI", "EXEC", "DISCARD"}
 	rapid.Check(t, func(rt *rapid.T) {
 		h := openHarness(t, testOptions())

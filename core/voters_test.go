@@ -10,6 +10,7 @@ import (
 // A voter whose node log has failed still answers clients and probes, but not raft. Another node
 // replaces it.
 func TestVoterWithFailedLogIsReplaced(t *testing.T) {
+	t.Parallel()
 	g := newTestGroup(t, 6)
 	before := g.nodes[0].node.State().Voters()
 	if len(before) != 5 {

@@ -42,11 +42,12 @@ type batchInput struct {
 // parsed is one command, or the error in its framing.
 type parsed struct {
 	input int
-	end   int // offset just past the command in the input's buf
-	args  [][]byte
-	err   error
-	spec  *command.Spec
-	slot  slots.Slot
+	// end is the offset just past the command in the input's buf.
+	end  int
+	args [][]byte
+	err  error
+	spec *command.Spec
+	slot slots.Slot
 	// keys says what the command's keys are.
 	keys keyState
 	// refusal is set if postpone has already found that the command is refused.

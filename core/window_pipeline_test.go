@@ -29,6 +29,7 @@ func TestBuffersMayBeReusedBetweenBatches(t *testing.T) {
 // A protocol error ends a client's input wherever it is in a window, and the next client's input
 // still runs.
 func TestProtocolErrorAtEveryWindowPosition(t *testing.T) {
+	t.Parallel()
 	for before := range 2*windowSize + 1 {
 		h := openHarness(t, testOptions())
 		h.open(1)

@@ -5,5 +5,4 @@ package tidy
 //
 //	go test ./internal/tidy -run TestReadability -only core/shard,README.md
 var pending = []string{
-	"core",
 }
