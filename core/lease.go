@@ -62,12 +62,12 @@ func (r *replicationState) whyDown() string {
 		return ""
 	}
 	if r.machine != nil {
-		const wayOut = "; CLUSTER FAILOVER TAKEOVER on this node continues with the data that it has"
+		const remedy = "; CLUSTER FAILOVER TAKEOVER on this node continues with the data that it has"
 		if member, waiting := r.machine.AwaitedMember(); waiting {
-			return "this primary has restarted and waits for replica " + member.String() + ", which may have data that it has lost" + wayOut
+			return "this primary has restarted and waits for replica " + member.String() + ", which may have data that it has lost" + remedy
 		}
 		if r.machine.Incomplete() {
-			return "this primary has only a part of a full sync" + wayOut
+			return "this primary has only a part of a full sync" + remedy
 		}
 	}
 	return "this primary has no lease: it cannot reach all in-sync replicas, and their removal has not been committed"

@@ -19,12 +19,12 @@ import (
 var migrateSpec = command.Lookup([]byte("migrate"))
 
 const (
-	errMigrateCopy    command.Error = "ERR MIGRATE COPY would leave the key at two nodes of one cluster, which could then differ: omit COPY to move the key, or use the COPY command with another name"
-	errMigrateSelect  command.Error = "ERR Target instance replied with error: ERR SELECT is not allowed in cluster mode"
-	errMigrateBack    command.Error = "ERR The keys of an importing slot can only be returned together, with CLUSTER SETSLOT STABLE"
-	errMigrateFollows command.Error = "ERR A MIGRATE of this transaction is moving the key: send the command after EXEC"
-	errMigrateReading command.Error = "IOERR error or timeout reading to target instance"
-	targetReplied                   = "ERR Target instance replied with error: "
+	errMigrateCopy      command.Error = "ERR MIGRATE COPY would leave the key at two nodes of one cluster, which could then differ: omit COPY to move the key, or use the COPY command with another name"
+	errMigrateSelect    command.Error = "ERR Target instance replied with error: ERR SELECT is not allowed in cluster mode"
+	errMigrateImporting command.Error = "ERR The keys of an importing slot can only be returned together, with CLUSTER SETSLOT STABLE"
+	errKeyBeingMigrated command.Error = "ERR A MIGRATE of this transaction is moving the key: send the command after EXEC"
+	errMigrateReading   command.Error = "IOERR error or timeout reading to target instance"
+	targetReplied                     = "ERR Target instance replied with error: "
 )
 
 // MigrateKeys implements command.KeyMigrator.
@@ -41,7 +41,7 @@ func (n *Node) MigrateKeys(ctx *command.Context, m *command.KeyMigration) {
 	case m.Database != 0:
 		ctx.Reply.Error(errMigrateSelect.Error())
 	case n.slots.importing.Contains(ctx.Slot):
-		ctx.Reply.Error(errMigrateBack.Error())
+		ctx.Reply.Error(errMigrateImporting.Error())
 	// the reply that the member would give
 	case !n.slots.migrating.Contains(ctx.Slot) || target.Primary != member.ID:
 		moved := redirect.Moved{Slot: uint16(ctx.Slot), Endpoint: n.view.EndpointOf(&owner), Port: n.current.portFor(&owner)}

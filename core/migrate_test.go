@@ -119,7 +119,7 @@ func TestMigrateRepliesLikeRedis(t *testing.T) {
 		g.expect(0, words, want)
 	}
 	g.expect(0, toNode2+key+" 0 10 REPLACE AUTH2 some one", replyOK)
-	g.expect(2, "MIGRATE 127.0.0.1 7001 "+key+" 0 10", "-"+string(errMigrateBack)+"\r\n")
+	g.expect(2, "MIGRATE 127.0.0.1 7001 "+key+" 0 10", "-"+string(errMigrateImporting)+"\r\n")
 	g.expect(1, toNode2+key+" 0 10", "-MOVED 5 127.0.0.1:7001\r\n")
 	g.expect(0, toNode2+other+" 0 10 COPY", moved+"6 127.0.0.1:7001\r\n")
 	if got := g.do(0, "EVAL return(redis.call('MIGRATE','127.0.0.1',7003,KEYS[1],0,10)) 1 "+other); !strings.HasPrefix(got, "-ERR MIGRATE is not allowed in a script") {
@@ -147,7 +147,7 @@ func TestMigrateInATransaction(t *testing.T) {
 	for range 100 {
 		g.advance(time.Millisecond)
 	}
-	refusal := "-" + string(errMigrateFollows) + "\r\n"
+	refusal := "-" + string(errKeyBeingMigrated) + "\r\n"
 	if got, want := h.take(0), replyOK+refusal+":3\r\n"+replyOK+refusal+"+PONG\r\n$1\r\n3\r\n"; got != want {
 		t.Errorf("afterwards: got %q, want %q", got, want)
 	}

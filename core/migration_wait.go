@@ -75,9 +75,9 @@ func (n *Node) holdForMigration(c *client, p *parsed) bool {
 		slot, keys = c.queueSlot, c.queueKeys
 	}
 	end := Never
-	until, seeks := time.Duration(0), false
+	until, lookup := time.Duration(0), false
 	if keys == oneSlot && n.migration.Unsure.Contains(slot) {
-		until, seeks = n.awaitsKeyLookup(c, p, slot)
+		until, lookup = n.awaitsKeyLookup(c, p, slot)
 	}
 	switch {
 	case !queued && n.blockedSlots.touchesFrozen(c, p.spec, keys, slot):
@@ -86,7 +86,7 @@ func (n *Node) holdForMigration(c *client, p *parsed) bool {
 			return false
 		}
 	case keys == oneSlot && n.blockedSlots.anyKeys() && n.awaitsKeys(c, p, slot, queued):
-	case seeks:
+	case lookup:
 		end = until
 	// it may write to any slot
 	case keys == keyless && !queued && n.blockedSlots.anyKeys() && c.mayWrite(p.spec):
@@ -116,7 +116,7 @@ const maxKeyLookups = 100
 // to say whether it has the keys. That includes keys that are present here, because a key that has
 // just arrived is void if the source crashes before deleting it. A command on several keys does not
 // wait if one is absent or the source has one; it gets TRYAGAIN.
-func (n *Node) awaitsKeyLookup(c *client, p *parsed, slot slots.Slot) (until time.Duration, seeks bool) {
+func (n *Node) awaitsKeyLookup(c *client, p *parsed, slot slots.Slot) (until time.Duration, lookup bool) {
 	if !n.Imports(slot) || n.Loading() || !n.serving || !asks(c, p.spec) || p.spec == migrateSpec {
 		return 0, false
 	}
@@ -134,7 +134,7 @@ func (n *Node) awaitsKeyLookup(c *client, p *parsed, slot slots.Slot) (until tim
 		end, waits := n.migration.Locate(n.migrationClock(), slot, key)
 		switch {
 		case waits:
-			until, seeks = min(until, end), true
+			until, lookup = min(until, end), true
 		case n.migration.Elsewhere(slot, key):
 			return 0, false
 		}
@@ -142,7 +142,7 @@ func (n *Node) awaitsKeyLookup(c *client, p *parsed, slot slots.Slot) (until tim
 			break
 		}
 	}
-	return until, seeks
+	return until, lookup
 }
 
 // awaitsKeys reports whether a command must wait until it is known which node has one of its keys.

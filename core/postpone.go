@@ -157,8 +157,8 @@ func (n *Node) holdForOpenSlot(c *client, p *parsed) bool {
 	if len(n.slots.intents) == 0 || p.keys != oneSlot || !asks(c, p.spec) || n.slots.importing.Contains(p.slot) {
 		return false
 	}
-	_, means := slices.BinarySearchFunc(n.slots.intents, p.slot, func(m topology.OpenSlot, slot slots.Slot) int { return int(m.Slot) - int(slot) })
-	if !means || c.hasWaited {
+	_, intends := slices.BinarySearchFunc(n.slots.intents, p.slot, func(m topology.OpenSlot, slot slots.Slot) int { return int(m.Slot) - int(slot) })
+	if !intends || c.hasWaited {
 		c.hasWaited = false
 		return false
 	}

@@ -131,13 +131,13 @@ func (n *Node) proposeParts(parts []proposalPart) {
 // calls done at once.
 func (n *Node) consult(change topology.Command, done func(error)) {
 	n.proposer.askTargets(change, func(err error) {
-		switch novel, silent := firstNovel(change); {
+		switch probe, silent := firstUnsupported(change); {
 		case err != nil:
 			done(err)
 		case !wantedSlots(change, topology.ShardID{}).Empty():
 			n.askHolders(change, done)
-		case novel != nil:
-			n.proposer.askMembers(novel, silent, done)
+		case probe != nil:
+			n.proposer.askMembers(probe, silent, done)
 		default:
 			done(nil)
 		}
@@ -278,10 +278,10 @@ const errMigrationUnsupported command.Error = "ERR Not every node confirmed that
 // replication. An older release would ignore the in-sync set.
 const errReplicationUnsupported command.Error = "ERR Not every node confirmed that it supports replication: nothing was changed. Do all nodes run this release?"
 
-// firstNovel finds the first command of a change that older releases do not support, or that leads
-// to such a command. It returns a sample of the unsupported command to ask the members about, and
-// the error to report if one does not answer. Otherwise it returns nil.
-func firstNovel(change topology.Command) (novel topology.Command, silent error) {
+// firstUnsupported finds the first command of a change that older releases do not support, or that
+// leads to such a command. It returns a sample of the unsupported command to ask the members about,
+// and the error to report if one does not answer. Otherwise it returns nil.
+func firstUnsupported(change topology.Command) (probe topology.Command, silent error) {
 	switch c := change.(type) {
 	case topology.BeginMigration:
 		c.Slots = onlySlot(0) // any slot will do
@@ -290,8 +290,8 @@ func firstNovel(change topology.Command) (novel topology.Command, silent error) 
 		return topology.Reconfigure{Shard: c.Shard, Epoch: c.Epoch, Primary: c.Node}, errReplicationUnsupported
 	case topology.Batch:
 		for _, one := range c.Commands {
-			if novel, silent = firstNovel(one); novel != nil {
-				return novel, silent
+			if probe, silent = firstUnsupported(one); probe != nil {
+				return probe, silent
 			}
 		}
 	}

@@ -68,9 +68,9 @@ func (l *entryLog) recordApplied() {
 	if l.repl.machine == nil || !l.data.log.IsOpen() || l.scripts.suspended() {
 		return
 	}
-	if place := l.current(); place != l.applied && (place.Next == 0 || place.Next != l.applied.Next || place.Shard != l.applied.Shard) {
-		l.applied = place
-		l.data.log.Add(shard.KindApplied, 0, place.Append)
+	if applied := l.current(); applied != l.applied && (applied.Next == 0 || applied.Next != l.applied.Next || applied.Shard != l.applied.Shard) {
+		l.applied = applied
+		l.data.log.Add(shard.KindApplied, 0, applied.Append)
 	}
 }
 
@@ -103,19 +103,19 @@ func (l *entryLog) rewriteApplied() {
 // node's current shard.
 func (l *entryLog) restore(start *replication.Start) {
 	own, _ := l.cluster.State().ShardOf(l.cluster.ID())
-	past := l.recovered
+	recovered := l.recovered
 	l.recovered = shard.RecoveredEntries{}
-	if past.Place.Epoch == 0 || past.Place.Shard != own.ID || start.Void {
+	if recovered.Place.Epoch == 0 || recovered.Place.Shard != own.ID || start.Void {
 		return
 	}
-	start.Applied = replication.Position{Epoch: past.Place.Epoch, Number: past.Place.Number}
+	start.Applied = replication.Position{Epoch: recovered.Place.Epoch, Number: recovered.Place.Number}
 	start.Base = start.Applied
-	if last := len(past.Recent) - 1; last >= 0 && past.Recent[last].Number == past.Place.Number {
-		start.Base = replication.Position{Number: past.Recent[0].After}
+	if last := len(recovered.Recent) - 1; last >= 0 && recovered.Recent[last].Number == recovered.Place.Number {
+		start.Base = replication.Position{Number: recovered.Recent[0].After}
 	} else {
-		past.Recent = nil
+		recovered.Recent = nil
 	}
-	for _, e := range append(past.Recent, past.Tail...) {
+	for _, e := range append(recovered.Recent, recovered.Tail...) {
 		start.Log = append(start.Log, replication.Entry{Position: replication.Position{Epoch: e.Epoch, Number: e.Number}, Data: e.Data})
 	}
 }

@@ -22,7 +22,7 @@ import (
 // target.
 
 const (
-	errNotAlone command.Error = "ERR Ending a slot migration involves another node and cannot be part of a transaction"
+	errSetSlotInTransaction command.Error = "ERR Ending a slot migration involves another node and cannot be part of a transaction"
 )
 
 func errHoldsKeys(slot slots.Slot) error {
@@ -65,7 +65,7 @@ func (n *Node) Assign(ctx *command.Context, slot slots.Slot, target topology.Sha
 	case err != nil:
 		ctx.Reply.Error(err.Error())
 	case ctx.InTransaction:
-		ctx.Reply.Error(errNotAlone.Error())
+		ctx.Reply.Error(errSetSlotInTransaction.Error())
 	case owner.Primary == n.ID():
 		n.assign(slot, target, false, n.promiseReply())
 	case n.view.HasFailed(owner.Primary):
@@ -87,7 +87,7 @@ func (n *Node) Stabilize(ctx *command.Context, slot slots.Slot) {
 	case !opened || open.Source != own.ID && open.Target != own.ID:
 		ctx.Reply.Simple("OK")
 	case ctx.InTransaction:
-		ctx.Reply.Error(errNotAlone.Error())
+		ctx.Reply.Error(errSetSlotInTransaction.Error())
 	case target.Primary == n.ID():
 		n.stabilize(slot, n.promiseReply())
 	case n.view.HasFailed(target.Primary):

@@ -252,7 +252,7 @@ func TestSetSlotInATransaction(t *testing.T) {
 	for _, words := range []string{"SETSLOT 5 MIGRATING " + nodeName(2), "SETSLOT 5 NODE " + nodeName(2), "SETSLOT 6 STABLE", "SETSLOT 5 STABLE"} {
 		g.expect(0, "CLUSTER "+words, "+QUEUED\r\n")
 	}
-	const refusal = "-" + string(errNotAlone) + "\r\n"
+	const refusal = "-" + string(errSetSlotInTransaction) + "\r\n"
 	g.expect(0, "EXEC", "*4\r\n"+replyOK+refusal+replyOK+refusal)
 	if mark, marked := g.nodes[1].node.State().OpenSlotOf(5); !marked || mark.Target != (topology.ShardID{3}) {
 		t.Errorf("the open slot is %v", mark)

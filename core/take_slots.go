@@ -66,8 +66,8 @@ func (n *Node) TakeSlots(set slots.Set) {
 			}
 		}
 		n.takeovers.incoming = append(n.takeovers.incoming, move)
-		novel, silent := firstNovel(topology.BeginMigration{})
-		n.proposer.askMembers(novel, silent, func(err error) {
+		probe, silent := firstUnsupported(topology.BeginMigration{})
+		n.proposer.askMembers(probe, silent, func(err error) {
 			if err != nil {
 				n.takeovers.finish(move.name, err)
 				return
@@ -115,11 +115,11 @@ func (t *slotTakeovers) finish(name topology.MigrationName, err error) {
 func (t *slotTakeovers) onConfig() {
 	own, _ := t.cluster.State().ShardOf(t.cluster.ID())
 	for _, a := range slices.Clone(t.incoming) {
-		move, underWay := t.cluster.State().MigrationNamed(a.name)
+		move, running := t.cluster.State().MigrationNamed(a.name)
 		switch {
 		case a.slots.Subtract(t.cluster.State().SlotsOf(own.ID)).Empty():
 			t.finish(a.name, nil)
-		case underWay && !move.Committed:
+		case running && !move.Committed:
 			t.incoming[slices.IndexFunc(t.incoming, func(other takeover) bool { return other.name == a.name })].begun = true
 		case a.begun:
 			t.finish(a.name, errNotTaken)

@@ -92,7 +92,7 @@ func (n *Node) executeQueue(queue []queuedCommand) {
 	migrates := false
 	for i := range queue {
 		if migrates && n.touchesMigrated(&queue[i]) {
-			ctx.Reply.Error(errMigrateFollows.Error())
+			ctx.Reply.Error(errKeyBeingMigrated.Error())
 			continue
 		}
 		if n.gates.slowAdmit && n.cluster.Resetting() && queue[i].spec.Flags.Has(command.Write) {

@@ -48,7 +48,6 @@ type parsed struct {
 	err  error
 	spec *command.Spec
 	slot slots.Slot
-	// keys says what the command's keys are.
 	keys keyState
 	// refusal is set if postpone has already found that the command is refused.
 	refusal error
@@ -61,7 +60,7 @@ const (
 	keyless   keyState = iota // the command has no keys
 	oneSlot                   // all keys are in one slot
 	crossSlot                 // not all keys are in the slot of the first
-	malformed                 // unknown command, wrong arity, or arguments in which keys cannot be found
+	malformed                 // unknown command, wrong arity, or no key positions
 )
 
 // receive executes a client's input as far as it goes and keeps the rest.
@@ -297,7 +296,7 @@ func (o *Options) resolve(args [][]byte) *command.Spec {
 	return command.Resolve(args)
 }
 
-// findSlot notes the slot of a command's keys.
+// findSlot sets the slot of a command's keys.
 func (p *parsed) findSlot(keys command.KeyRange) {
 	if keys.Count == 0 {
 		return
