@@ -12,18 +12,16 @@ func (n *Node) Apply(mutation *keyspace.Mutation) {
 	if n.repl.isReplica() && !n.repl.applyingEntry {
 		return // a replica changes data only by its primary's entries
 	}
-	if n.data.log.TakesMutations() && !n.entries.alreadyLogged {
+	if len(mutation.Value) >= largeArgument {
+		n.applyLarge(mutation)
+	} else {
 		// Log first, because the mutation may borrow memory that applying it frees.
-		if n.data.log.Write(mutation) {
+		if n.data.log.TakesMutations() && !n.entries.alreadyLogged && n.data.log.Write(mutation) {
 			n.waitForWrite()
 		}
-	}
-	if n.observed {
-		n.observe(mutation)
-	}
-	if len(mutation.Value) >= largeArgument && n.mayKeepValue(mutation) {
-		n.space.ApplyOwned(mutation)
-	} else {
+		if n.observed {
+			n.observe(mutation)
+		}
 		n.space.ApplyBorrowed(mutation)
 	}
 	n.counters.Changes++

@@ -2,25 +2,71 @@ package core
 
 import "github.com/ember-cluster/ember/core/keyspace"
 
-// mayKeepValue reports whether the keyspace may keep the memory of a mutation's large Value, which
-// saves a copy. The Value must fill most of a buffer that nobody writes to afterwards.
-func (n *Node) mayKeepValue(m *keyspace.Mutation) bool {
-	switch m.Kind {
-	case keyspace.Set:
-		return fills(m.Value, n.argumentBuffer(m.Value))
-	case keyspace.Add, keyspace.Insert:
-		// The second case is a page of a full sync that arrived in parts.
-		return n.context.DropsValue(m) || n.repl.applyingEntry && len(n.repl.page) > 0 && fills(m.Value, len(n.links.joined))
+// A large Value is not copied into the keyspace if it fills most of a buffer that the keyspace may
+// keep. Two rules make that safe:
+//
+//   - The keyspace changes strings in place, so it keeps one only in a buffer that nobody uses
+//     afterwards: a client's dropped input, or a buffer that the command has dropped.
+//   - Nobody changes an element or a stream entry, so the keyspace may share one with the data log
+//     and the replication log. Those never reuse the memory that they share.
+
+// applyLarge logs, observes and applies a mutation with a large Value.
+func (n *Node) applyLarge(m *keyspace.Mutation) {
+	dropped, shares, owned := n.context.DroppedBuffer(m), m.Kind.StoresElements(), false
+	switch {
+	case m.Kind == keyspace.Set || m.Kind == keyspace.Append || m.Kind == keyspace.Overwrite:
+		owned = dropped != nil || fills(len(m.Value), n.argumentBuffer(m.Value))
+	case shares:
+		owned = dropped != nil || fills(len(m.Value), n.entries.replicatedBuffer())
+		n.rewrite.skipStep = n.rewrite.skipStep || len(m.Value) >= largeInput
 	}
-	return false
+	var logged []byte
+	waits := false
+	switch {
+	case !n.data.log.TakesMutations() || n.entries.alreadyLogged:
+	case shares:
+		logged, waits = n.data.log.WriteShared(m, dropped)
+	default:
+		waits = n.data.log.Write(m)
+	}
+	if waits {
+		n.waitForWrite()
+	}
+	if n.observed {
+		n.observe(m)
+	}
+	switch {
+	case logged != nil:
+		kept := *m
+		kept.Value = logged
+		n.space.ApplyOwned(&kept)
+	case owned:
+		n.space.ApplyOwned(m)
+	default:
+		n.space.ApplyBorrowed(m)
+	}
 }
 
-// fills reports whether a value is most of a buffer of that size.
-func fills(value []byte, buffer int) bool {
-	return buffer >= len(value) && buffer-len(value) <= len(value)/8
+// replicatedBuffer returns the size of the buffer that holds the mutation being applied, if that
+// belongs to an entry of the replication log, or to a page of a full sync that arrived in parts.
+// Otherwise it returns 0.
+func (l *entryLog) replicatedBuffer() int {
+	switch {
+	case !l.repl.applyingEntry:
+		return 0
+	case len(l.repl.page) > 0:
+		return len(l.links.joined)
+	}
+	return l.applyingBytes
 }
 
-// argumentBuffer returns the size of the buffer that holds value, if value is an argument of the
+// fills reports whether size bytes are most of a buffer.
+func fills(size, buffer int) bool { return buffer >= size && buffer-size <= size/8 }
+
+// maxPayloadHeader is the most bytes that precede a string in a payload of RESTORE.
+const maxPayloadHeader = 10
+
+// argumentBuffer returns the size of the buffer that holds value, if value is in an argument of the
 // current command and the buffer is dropped after it: a large input buffer, or a command queued by
 // MULTI. Otherwise it returns 0.
 func (n *Node) argumentBuffer(value []byte) (size int) {
@@ -29,13 +75,24 @@ func (n *Node) argumentBuffer(value []byte) (size int) {
 		return 0
 	}
 	for _, arg := range n.context.Args {
-		isArgument = isArgument || len(arg) == len(value) && &arg[0] == &value[0]
+		for at := range min(len(arg)-len(value), maxPayloadHeader) + 1 {
+			isArgument = isArgument || &arg[at] == &value[0]
+		}
 		size += len(arg)
 	}
 	switch {
-	case isArgument && n.context.InTransaction:
+	case !isArgument:
+		return 0
+	case n.context.InTransaction:
 		return size
-	case isArgument && cap(c.pending) >= largeInput && c.input >= 0 && len(c.pending) > 0 && &n.batch.inputs[c.input].buf[0] == &c.pending[0]:
+	}
+	return n.batch.droppedInput(c)
+}
+
+// droppedInput returns the size of the buffer that holds the command that a client is executing, if
+// that buffer is not reused afterwards (see setPending). Otherwise it returns 0.
+func (b *batch) droppedInput(c *client) int {
+	if cap(c.pending) >= largeInput && c.input >= 0 && len(c.pending) > 0 && &b.inputs[c.input].buf[0] == &c.pending[0] {
 		return cap(c.pending)
 	}
 	return 0

@@ -29,6 +29,9 @@ type logRewrite struct {
 	machine *shard.Rewrite
 	// requested is set from BGREWRITEAOF until the rewrite starts.
 	requested bool
+	// skipStep is set in a step that has stored a large element. That step writes no page, because
+	// the element's input buffer is not garbage before it ends.
+	skipStep bool
 	// count is the number of completed rewrites.
 	count uint64
 	// began is when the current or last rewrite started.
@@ -68,6 +71,10 @@ func (n *Node) advanceRewrite() {
 	}
 	if n.rewrite.requested || n.rewrite.machine.Due(n.settings.RewritePercentage, n.settings.RewriteMinSize) || n.options.Points.Take(points.EarlyRewrite) && n.rewrite.machine.Due(1, 0) {
 		n.beginRewrite(false)
+	}
+	if n.rewrite.skipStep {
+		n.rewrite.skipStep = false
+		return
 	}
 	n.rewrite.machine.Step(n.at.Now, n.counters.Commands)
 }

@@ -119,6 +119,7 @@ func New(options Options, log Recovered) (*Node, error) {
 	n := &Node{options: options, space: keyspace.New(options.Random.Uint64())}
 	n.space.SetMarks(options.Marks)
 	n.space.OnAllocation(options.Allocated)
+	n.space.BeforeLargePage(options.CollectGarbage)
 	if options.TableHomes > 0 {
 		n.space.SetTableHomes(options.TableHomes)
 	}

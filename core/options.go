@@ -112,6 +112,10 @@ type Options struct {
 	// PurgeMemory makes the driver return free memory to the system (MEMORY PURGE). It must not
 	// block. Optional.
 	PurgeMemory func()
+	// CollectGarbage makes the driver free unused memory before it returns. The node calls it
+	// before it copies an element that is a large part of its data, because the buffers in which
+	// the element arrived would otherwise add to the peak. Optional.
+	CollectGarbage func()
 	// Sleep blocks the driver, and with it the node (DEBUG SLEEP). Optional: the command is
 	// refused.
 	Sleep func(time.Duration)

@@ -15,6 +15,8 @@ type entryLog struct {
 	applied shard.AppliedPosition
 	// alreadyLogged is set while the mutations being applied belong to a logged entry.
 	alreadyLogged bool
+	// applyingBytes is the size of the entry being applied, or 0.
+	applyingBytes int
 	// recovered is what loading found, until the replication machine takes it.
 	recovered shard.RecoveredEntries
 	// unsynced are the entries whose records are not persisted yet, under appendfsync always.
@@ -52,9 +54,9 @@ func (l *entryLog) writeEntry(after replication.Position, e replication.Entry) {
 
 // Apply implements replication.Node.
 func (h replicationHost) Apply(e replication.Entry) {
-	h.node.entries.alreadyLogged = !h.node.repl.machine.Incomplete()
+	h.node.entries.alreadyLogged, h.node.entries.applyingBytes = !h.node.repl.machine.Incomplete(), len(e.Data)
 	h.node.applyEntry(e.Data)
-	h.node.entries.alreadyLogged = false
+	h.node.entries.alreadyLogged, h.node.entries.applyingBytes = false, 0
 }
 
 func (n *Node) applyEntry(effects []byte) {

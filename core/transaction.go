@@ -53,11 +53,16 @@ func (n *Node) enqueue(c *client, p *parsed) {
 	for _, arg := range p.args {
 		size += len(arg)
 	}
-	bytes, args := make([]byte, 0, size), make([][]byte, len(p.args))
-	for i, arg := range p.args {
-		start := len(bytes)
-		bytes = preempt.Append(bytes, arg)
-		args[i] = bytes[start:len(bytes):len(bytes)]
+	args := make([][]byte, len(p.args))
+	if size >= largeArgument && fills(size, n.batch.droppedInput(c)) {
+		copy(args, p.args) // the command keeps its input buffer
+	} else {
+		bytes := make([]byte, 0, size)
+		for i, arg := range p.args {
+			start := len(bytes)
+			bytes = preempt.Append(bytes, arg)
+			args[i] = bytes[start:len(bytes):len(bytes)]
+		}
 	}
 	c.queue = append(c.queue, queuedCommand{spec: p.spec, args: args, slot: p.slot})
 	switch {

@@ -93,7 +93,7 @@ func (c *Context) addElements(key []byte, kind keyspace.Type, elements [][]byte)
 	for len(elements) > 0 {
 		value, count := keyspace.BeginAdd(c.elements[:0], kind), 0
 		for ; count < min(len(elements), most) && (len(value) < maxEffectBytes || kind == keyspace.Hash && count%2 != 0); count++ {
-			value = keyspace.AppendElement(value, elements[count])
+			value = keyspace.AppendElement(c.reserve(key, value, len(elements[count])), elements[count])
 		}
 		c.applyElements(keyspace.Add, key, value, 0)
 		elements = elements[count:]
@@ -107,7 +107,8 @@ func (c *Context) addMembers(key []byte, members [][]byte, scores []keyspace.Sco
 	for len(members) > 0 {
 		value, count := keyspace.BeginAdd(c.elements[:0], keyspace.SortedSet), 0
 		for count < len(members) && count < maxEffectElements && (count == 0 || len(value) < maxEffectBytes) {
-			value = keyspace.AppendElement(keyspace.AppendScore(value, scores[count]), members[count])
+			value = keyspace.AppendScore(c.reserve(key, value, len(members[count])), scores[count])
+			value = keyspace.AppendElement(value, members[count])
 			count++
 		}
 		c.applyElements(keyspace.Add, key, value, 0)
@@ -121,7 +122,7 @@ func (c *Context) insertElements(key []byte, number int, elements [][]byte) {
 	for len(elements) > 0 {
 		value, count := c.elements[:0], 0
 		for count < len(elements) && count < maxEffectElements && (count == 0 || len(value) < maxEffectBytes) {
-			value = keyspace.AppendElement(value, elements[count])
+			value = keyspace.AppendElement(c.reserve(key, value, len(elements[count])), elements[count])
 			count++
 		}
 		c.applyElements(keyspace.Insert, key, value, number)
@@ -132,20 +133,15 @@ func (c *Context) insertElements(key []byte, number int, elements [][]byte) {
 // applyElements applies a mutation whose value was built in c.elements. number is a list index, or
 // 0.
 func (c *Context) applyElements(kind keyspace.EffectKind, key, value []byte, number int) {
-	if cap(value) <= 2*maxEffectBytes {
-		c.elements = value[:0]
-	} else {
-		c.dropsValue = true
-	}
-	c.effect = keyspace.Effect{}
+	c.effect = keyspace.Mutation{}
 	c.effect.Kind, c.effect.Slot, c.effect.Key, c.effect.Value, c.effect.Offset = kind, c.Slot, key, value, uint32(number)
+	if cap(value) > 2*maxEffectBytes {
+		c.applyDropping()
+		return
+	}
+	c.elements = value[:0]
 	c.applyEffect()
-	c.dropsValue = false
 }
-
-// DropsValue reports whether the mutation being applied has a Value that the command built for it
-// and will not use again, so that the keyspace may keep it.
-func (c *Context) DropsValue(m *keyspace.Mutation) bool { return c.dropsValue && m == &c.effect }
 
 // removeAll removes elements from a hash, set or sorted set.
 func (c *Context) removeAll(key []byte, elements [][]byte) {

@@ -64,8 +64,9 @@ type Context struct {
 	event Event
 	// scratch holds the digits of integers, so that replies do not allocate.
 	scratch [keyspace.MaxIntegerLength]byte
-	// dropsValue is described at DropsValue.
-	dropsValue bool
+	// dropped is the buffer of a large mutation's Value; see DroppedBuffer. While the Value is
+	// being built, its length is the offset at which the Value starts.
+	dropped []byte
 	// request is reused for ACL checks.
 	request acl.Request
 	// keys collects the keys that SCAN and CLUSTER GETKEYSINSLOT find. It is empty between

@@ -182,7 +182,12 @@ func (c *Context) restoreValue(key []byte, value *rdb.Value, expireAt int64, fou
 		c.chargeBytes(len(change))
 	}
 	if value.Kind == keyspace.String {
-		c.set(key, value.Text, expireAt)
+		c.effect = keyspace.Mutation{Kind: keyspace.Set, Slot: c.Slot, Key: key, Value: value.Text, ExpireAt: expireAt}
+		if len(value.Text) > len(c.Args[3]) { // decompressed, so not part of the payload
+			c.applyDropping()
+		} else {
+			c.applyEffect()
+		}
 		return
 	}
 	if found {

@@ -245,7 +245,7 @@ func streamAdd(c *Context) {
 		c.fail(err)
 		return
 	}
-	change := c.beginStream()
+	change := keyspace.StreamChange(c.reserve(key, c.beginStream(), size))
 	state := stream.StreamState
 	state.LastID, state.Added = id, state.Added+1
 	change.State(state)

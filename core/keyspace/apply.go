@@ -111,9 +111,12 @@ func (s *Space) extend(e *Mutation, zeros int) {
 	ref, accounted := s.write(e.Slot, e.Key, shape, old.ExpireAt(), !old.isInteger())
 	b := s.store.arena.at(ref)
 	h := b.header()
-	if h.encoding() == external {
+	switch {
+	case h.encoding() == external && s.store.outside.keepFrom > 0 && after == len(e.Value):
+		s.store.outside.setValue(b.index(h), e.Value)
+	case h.encoding() == external:
 		s.store.outside.appendValue(b.index(h), head, e.Value, zeros)
-	} else {
+	default:
 		value := b.inlineText(h)
 		copy(value, head)
 		copy(value[before:], e.Value)

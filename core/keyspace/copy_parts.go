@@ -28,15 +28,26 @@ type partialKey struct {
 	score   Score
 	hash    uint64
 	element []byte
+	// buffer holds the copy of a short element.
+	buffer []byte
 	// cursor is the position in a stream.
 	cursor []byte
 }
 
 func (q *partialKey) isOf(key []byte) bool { return q.active && string(q.key) == string(key) }
 
+// setElement records the position's element. It does not copy a long one, because the bytes of an
+// external element never change, even after its removal.
+func (q *partialKey) setElement(e Element) {
+	if q.element = e.cell.text; len(q.element) <= preempt.Piece {
+		q.buffer = e.Append(q.buffer[:0])
+		q.element = q.buffer
+	}
+}
+
 // beginParts starts to copy a key in parts by deleting whatever the reader has of it.
 func (c *CopyCursor) beginParts(p *page, key []byte, value Value) {
-	c.partial = partialKey{active: true, key: append(c.partial.key[:0], key...), kind: value.Type(), element: c.partial.element[:0]}
+	c.partial = partialKey{active: true, key: append(c.partial.key[:0], key...), kind: value.Type(), buffer: c.partial.buffer}
 	p.add(&Mutation{Kind: Delete, Slot: c.slot, Key: key})
 }
 
@@ -67,11 +78,12 @@ func (c *CopyCursor) nextPart(p *page) {
 // copyStream copies about limit bytes of a stream from cursor on. It returns the next cursor, or
 // nil at the end.
 func (c *CopyCursor) copyStream(p *page, key []byte, value Value, cursor []byte, limit int) (next []byte) {
-	c.value, next = value.Stream().StreamPage(c.value[:0], cursor, limit)
+	part := value.Stream().page(c.value[:0], cursor, limit)
+	c.value, c.tail = part.page, part.tail
 	if len(c.value) > 0 { // empty if everything after the cursor was removed
-		p.add(&Mutation{Kind: ChangeStream, Slot: c.slot, Key: key, Value: c.value})
+		c.add(p, &Mutation{Kind: ChangeStream, Slot: c.slot, Key: key, Value: c.value})
 	}
-	return next
+	return part.next
 }
 
 // nextBytes copies the next part of a string. It sends the last byte first, so that the reader
@@ -107,7 +119,7 @@ func (c *CopyCursor) nextRows(p *page, value Value) (finished bool) {
 	if copied > 0 {
 		q.count += copied
 		if q.begun, q.hash = true, hash; q.kind != List {
-			q.element = last.Element().Append(q.element[:0])
+			q.setElement(last.Element())
 		}
 		if q.kind == SortedSet {
 			q.score = last.Score()
@@ -252,8 +264,16 @@ func (c *CopyCursor) addRow(p *page, value Value, row Row) {
 	}
 }
 
-// addWithTail is add for a mutation of kind Add or Insert whose Value continues in tail.
-func (p *page) addWithTail(m *Mutation, tail []byte) {
+// add adds a mutation of kind Add, Insert or ChangeStream, whose Value continues in c.tail.
+func (c *CopyCursor) add(p *page, m *Mutation) {
+	tail := c.tail
+	if c.tail = nil; tail == nil {
+		p.add(m)
+		return
+	}
+	if s := c.space; s.beforeLargePage != nil && int64(len(tail)) >= max(largePage, s.bytes/8) {
+		s.beforeLargePage()
+	}
 	data := wire.AppendPrefixed(append(p.data, byte(m.Kind)), m.Key)
 	data = append(wire.AppendUvarint(data, uint64(len(m.Value)+len(tail))), m.Value...)
 	if data = preempt.Append(data, tail); m.Kind == Insert {
@@ -269,12 +289,7 @@ func (c *CopyCursor) endRows(p *page, key []byte, offset int) {
 	if c.kind == List {
 		e.Kind, e.Offset = Insert, uint32(offset)
 	}
-	if c.tail != nil {
-		p.addWithTail(&e, c.tail)
-		c.tail = nil
-	} else {
-		p.add(&e)
-	}
+	c.add(p, &e)
 	if len(c.times.Value) > 0 {
 		c.times.Kind, c.times.Slot, c.times.Key = ExpireFields, c.slot, key
 		p.add(&c.times)

@@ -21,13 +21,22 @@ type externalTable struct {
 	keepFrom int
 }
 
-// ApplyOwned applies a mutation of kind Set, Add or Insert whose Value the Space may keep. It does
-// so, instead of making a copy, for a string or element that is most of Value. The caller must not
-// change that memory afterwards. Later mutations may change a string in place, but no element.
+// ApplyOwned applies a mutation whose Value the Space may keep. It does so, instead of making a
+// copy, for a string, element or stream entry that is most of Value. Nobody else may change that
+// memory afterwards.
+//
+// The Space changes a kept string in place (Set, Append, Overwrite), so nobody else may read it
+// later either. It never changes an element or a stream entry, so others may go on reading those.
 func (s *Space) ApplyOwned(m *Mutation) {
 	s.store.outside.keepFrom = len(m.Value) - len(m.Value)/8
 	s.ApplyLent(m)
 	s.store.outside.keepFrom = 0
+}
+
+// StoresElements reports whether mutations of this kind store elements or stream entries, which
+// ApplyOwned keeps without ever changing them.
+func (k MutationKind) StoresElements() bool {
+	return k == Add || k == Insert || k == Replace || k == ChangeStream
 }
 
 func (o *externalTable) at(index uint32) *externalData { return o.entries.at(int(index)) }

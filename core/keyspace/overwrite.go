@@ -30,10 +30,14 @@ func (s *Space) overwrite(e *Mutation) {
 			return
 		}
 	}
-	if end := offset + len(e.Value); !found || old.isInteger() || end > old.Len() {
+	switch end := offset + len(e.Value); {
+	case !found && offset == 0 && s.store.outside.keepFrom > 0:
+		s.extend(e, 0) // it keeps the Value, which the copy below then leaves as it is
+		_, p, _ = s.find(e.Slot, e.Key)
+	case !found || old.isInteger() || end > old.Len():
 		s.extend(&Mutation{Kind: Append, Slot: e.Slot, Key: e.Key}, max(end-old.Len(), 0))
 		_, p, _ = s.find(e.Slot, e.Key)
-	} else {
+	default:
 		s.recordUse(*p.reference())
 	}
 	ref := *p.reference()

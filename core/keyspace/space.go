@@ -39,6 +39,8 @@ type Space struct {
 	hidden slots.Set
 	// cursors lists the open copy cursors, which Apply notifies of some mutations.
 	cursors []*CopyCursor
+	// beforeLargePage is the function given to BeforeLargePage, or nil.
+	beforeLargePage func()
 	// libraries holds the function libraries in RDB format, or nil if they were never set.
 	libraries []byte
 	// nextChecked is the slot at which checkEmpty continues.
@@ -82,6 +84,13 @@ const (
 // OnAllocation registers a function that is called with each new full-size arena chunk before the
 // chunk is used. The function may use the chunk's address, but must not access its content.
 func (s *Space) OnAllocation(allocated func(chunk []byte)) { s.store.arena.allocated = allocated }
+
+// largePage is the smallest element for which the function given to BeforeLargePage is called.
+const largePage = 16 << 20
+
+// BeforeLargePage registers a function that is called before a CopyCursor allocates the page for an
+// element that has at least 16 MiB and is at least an eighth of all data.
+func (s *Space) BeforeLargePage(call func()) { s.beforeLargePage = call }
 
 // Lookup returns the value of a key. It reports a key that has expired at the wall time, in Unix
 // milliseconds, as absent. The slot's owner can detect that case with Expired or Peek, and should

@@ -21,6 +21,8 @@ type streamEditor struct {
 	// scratch holds the value of an entry or pending entry, or a consumer's name. nameScratch holds
 	// field names.
 	scratch, nameScratch []byte
+	// keepFrom is externalTable.keepFrom for the entries that are stored verbatim.
+	keepFrom int
 	// group is the group that is being changed.
 	group groupEditor
 }
@@ -79,21 +81,27 @@ func (e *streamEditor) groups() dictionary {
 	return e.space.store.dictionary(e.meta.members, true)
 }
 
-// addEntry adds or replaces an entry. fields is encoded as in an entry record.
-func (e *streamEditor) addEntry(id StreamID, fields []byte) {
+// addEntry adds or replaces the entry of a record.
+func (e *streamEditor) addEntry(r *streamRecord) {
+	id, stored := r.id, r.verbatim
+	if stored == nil {
+		stored = e.pack(r.fields)
+	} else {
+		e.space.store.outside.keepFrom = e.keepFrom
+	}
 	entries, key := e.entries(), id.key()
 	// a copy receives the last ID before the entries
 	if !e.greatestExact && id.Compare(e.greatest) <= 0 {
 		e.greatestExact, e.greatest = true, StreamView{store: &e.space.store, meta: e.meta.meta}.TopID()
 	}
 	if id.Compare(e.greatest) > 0 {
-		entries.append(key.bytes(), e.pack(fields))
+		entries.append(key.bytes(), stored)
 		e.meta.count++
 		e.greatest = id
-	} else if entries.set(key.bytes(), e.pack(fields)) {
+	} else if entries.set(key.bytes(), stored) {
 		e.meta.count++
 	}
-	e.meta.root = entries.root
+	e.meta.root, e.space.store.outside.keepFrom = entries.root, 0
 	if id.Compare(e.meta.LastID) > 0 {
 		e.meta.LastID = id
 	}

@@ -16,7 +16,12 @@ import (
 //
 // Strings are encoded like collection elements, except that the longest are stored inline, with a
 // length prefix, instead of externally.
+//
+// A large entry is stored verbatim, as the size and fields of its record, so that it can share its
+// memory with a mutation. Its first byte is at least 0x80, which is more than any n.
 const (
+	// verbatimFrom is the size of fields from which an entry is stored verbatim.
+	verbatimFrom = 1 << 20
 	// maxNames limits a stream's name lists, and maxNamesBytes the size of each.
 	maxNames      = 16
 	maxNamesBytes = 512
@@ -50,12 +55,21 @@ type StreamEntry struct {
 	ID StreamID
 	// names holds the field names, or is nil if they are interleaved in values.
 	names, values []byte
+	// verbatim is set if values is the size and fields of an entry record.
+	verbatim bool
 }
 
 // Elements iterates over alternating fields and values. A field and its value are valid until the
 // next field.
 func (e StreamEntry) Elements() iter.Seq[[]byte] {
 	return func(yield func([]byte) bool) {
+		if e.verbatim {
+			fields := wire.NewReader(e.values)
+			fields.Uvarint()
+			for fields.Len() > 0 && yield(fields.Prefixed(MaxStringLength)) {
+			}
+			return
+		}
 		var scratch [2][MaxIntegerLength]byte
 		for name, at := 0, 0; at < len(e.values); {
 			var text []byte
@@ -76,6 +90,12 @@ func (e StreamEntry) Elements() iter.Seq[[]byte] {
 
 // Count returns the number of fields and values together.
 func (e StreamEntry) Count() (count int) {
+	if e.verbatim {
+		for range e.Elements() {
+			count++
+		}
+		return count
+	}
 	var scratch [MaxIntegerLength]byte
 	for at := 0; at < len(e.values); count++ {
 		_, at = textAt(e.values, at, &scratch)
@@ -176,7 +196,9 @@ func (s StreamView) entryReader() entryReader {
 func (r *entryReader) entry(row Row) StreamEntry {
 	packed := row.Value().cell.text
 	e := StreamEntry{ID: idOf(row.Element().cell.text), values: packed[1:]}
-	if number := packed[0]; number != 0 {
+	if number := packed[0]; number > maxNames {
+		e.values, e.verbatim = packed, true
+	} else if number != 0 {
 		if number != r.number {
 			list, _ := r.lists.find(packed[:1])
 			r.number, r.names = number, list.Value().cell.text

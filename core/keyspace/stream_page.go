@@ -25,6 +25,12 @@ const (
 // a nil cursor at first. next is newly allocated, or nil at the end. The page may be empty if
 // everything after the cursor was removed.
 func (s StreamView) StreamPage(page StreamChange, cursor []byte, limit int) (_ StreamChange, next []byte) {
+	p := s.page(page, cursor, limit)
+	return append(p.page, p.tail...), p.next
+}
+
+// page is StreamPage, but leaves a large entry at the end of the page in the pager's tail.
+func (s StreamView) page(page StreamChange, cursor []byte, limit int) pager {
 	p := pager{page: page, limit: len(page) + limit}
 	position := wire.NewReader(cursor)
 	var from StreamID
@@ -34,20 +40,24 @@ func (s StreamView) StreamPage(page StreamChange, cursor []byte, limit int) (_ S
 		from = readID(&position)
 	} else {
 		p.addGroups(s, &position)
-		return p.page, p.next
+		return p
 	}
 	for entry := range s.Entries(from, MaxStreamID, false) {
 		if p.full() {
 			p.next = appendID([]byte{entriesPage}, entry.ID)
-			return p.page, p.next
+			return p
 		}
-		p.fields = entry.appendFields(p.fields[:0])
-		p.page = wire.AppendPrefixed(appendID(p.page.begin(entryRecord), entry.ID), p.fields)
-		p.added = true
+		p.page, p.added = appendID(p.page.begin(entryRecord), entry.ID), true
+		if entry.verbatim {
+			p.tail = entry.values
+		} else {
+			p.fields = entry.appendFields(p.fields[:0])
+			p.page = wire.AppendPrefixed(p.page, p.fields)
+		}
 	}
 	start := wire.NewReader(nil)
 	p.addGroups(s, &start)
-	return p.page, p.next
+	return p
 }
 
 // pager fills a page.
@@ -61,9 +71,11 @@ type pager struct {
 	pending []PendingEntry
 	// fields is scratch space for an entry's fields.
 	fields []byte
+	// tail is a borrowed entry that follows page and ends it.
+	tail []byte
 }
 
-func (p *pager) full() bool { return p.added && len(p.page) >= p.limit }
+func (p *pager) full() bool { return p.added && len(p.page) >= p.limit || p.tail != nil }
 
 // addGroups adds the groups from a position on, which is empty for the first.
 func (p *pager) addGroups(s StreamView, position *wire.Reader) {

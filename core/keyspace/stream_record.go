@@ -138,6 +138,8 @@ type streamRecord struct {
 	id              StreamID
 	fields          []byte
 	state           StreamState
+	// verbatim is the size and the fields of an entry that is stored in that form, or nil.
+	verbatim []byte
 	// read belongs to a group; seen and active belong to a consumer.
 	read, seen, active int64
 	// delivered and deliveries belong to a pending entry.
@@ -230,7 +232,10 @@ func (r *streamRecords) numberOrNone() int64 {
 }
 
 func (r *streamRecords) readFields() {
-	r.fields = r.reader.Prefixed(MaxStringLength)
+	before := r.reader
+	if r.fields = r.reader.Prefixed(MaxStringLength); len(r.fields) >= verbatimFrom {
+		r.verbatim = before.Bytes(before.Len() - r.reader.Len())
+	}
 	count, fields := 0, wire.NewReader(r.fields)
 	for ; fields.Len() > 0; count++ {
 		fields.Prefixed(MaxStringLength)
@@ -299,6 +304,8 @@ func (s *Space) changeStream(mutation *Mutation) {
 	if !ok {
 		return
 	}
+	// Only addEntry may keep memory, because other records store the editor's scratch space.
+	e.keepFrom, s.store.outside.keepFrom = s.store.outside.keepFrom, 0
 	records := streamRecords{reader: wire.NewReader(mutation.Value)}
 	for records.next() {
 		e.apply(&records.streamRecord)
@@ -322,7 +329,7 @@ func (e *streamEditor) apply(r *streamRecord) {
 	case stateRecord:
 		e.meta.StreamState = r.state
 	case entryRecord:
-		e.addEntry(r.id, r.fields)
+		e.addEntry(r)
 	case removalRecord:
 		e.removeEntry(r.id)
 	case trimRecord:

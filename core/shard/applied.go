@@ -118,7 +118,7 @@ func (r *Replay) readApplied(record *Record) error {
 		recovered.Tail = nil
 	}
 	for len(recovered.Tail) > 0 && recovered.Tail[0].Number <= applied.Number {
-		if _, err := r.apply(recovered.Tail[0].Data); err != nil {
+		if _, err := r.apply(recovered.Tail[0].Data, true); err != nil {
 			return err
 		}
 		recovered.remember(recovered.Tail[0])

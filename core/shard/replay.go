@@ -106,7 +106,7 @@ func (r *Replay) readRecord(record *Record) error {
 		if r.state == complete {
 			return nil
 		}
-		_, err := r.apply(record.Body)
+		_, err := r.apply(record.Body, r.owned)
 		return err
 	case KindRewriteBegin:
 		return r.beginRewrite(record)
@@ -157,8 +157,8 @@ func (r *Replay) readMutations(record *Record) error {
 		return err
 	}
 	bodies, before := append(r.parts, record.Body), r.numbers.Next
-	for _, body := range bodies {
-		count, err := r.apply(body)
+	for i, body := range bodies {
+		count, err := r.apply(body, r.owned || i < len(r.parts))
 		if err != nil {
 			return err
 		}
@@ -169,9 +169,20 @@ func (r *Replay) readMutations(record *Record) error {
 	return nil
 }
 
-// apply applies the mutations of a body and returns their number.
-func (r *Replay) apply(body []byte) (count uint64, err error) {
-	return r.window.Apply(r.space, body, r.space.ApplyBorrowed)
+// apply applies the mutations of a body and returns their number. If the replay owns the body, the
+// keyspace keeps a large element that fills it. It does not keep a string, because it would change
+// that in place, and the body may become an entry of the replication log.
+func (r *Replay) apply(body []byte, owned bool) (count uint64, err error) {
+	if !owned || len(body) <= maxChunk {
+		return r.window.Apply(r.space, body, r.space.ApplyBorrowed)
+	}
+	return r.window.Apply(r.space, body, func(e *keyspace.Mutation) {
+		if e.Kind.StoresElements() && len(body)-len(e.Value) <= len(e.Value)/8 {
+			r.space.ApplyOwned(e)
+		} else {
+			r.space.ApplyBorrowed(e)
+		}
+	})
 }
 
 func (r *Replay) beginRewrite(record *Record) error {

@@ -7,6 +7,7 @@ import (
 	"os"
 	"os/signal"
 	"runtime"
+	"runtime/debug"
 	"syscall"
 
 	"github.com/ember-cluster/ember/core"
@@ -104,7 +105,7 @@ func newHost(c *config.Config, limits memoryLimits) server.Host {
 	scavenger := newScavenger()
 	host := server.Host{
 		SystemMemory: limits.total(), MemoryLimit: limits.forData(), Supervisor: serviceManager(c.Supervised),
-		PurgeMemory: scavenger.purge, WatchMemory: scavenger.run,
+		PurgeMemory: scavenger.purge, CollectGarbage: debug.FreeOSMemory, WatchMemory: scavenger.run,
 	}
 	if c.DisableTHP == "no" {
 		host.Allocated = newHugePages().advise

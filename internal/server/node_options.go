@@ -38,6 +38,7 @@ func (s *Server) nodeOptions(clientPort, busPort uint16) core.Options {
 	options.News = true
 	options.System = systemBootID()
 	options.Allocated, options.PurgeMemory = host.Allocated, host.PurgeMemory
+	options.CollectGarbage = host.CollectGarbage
 	began := time.Now()
 	options.Elapsed = func() time.Duration { return time.Since(began) }
 	return options

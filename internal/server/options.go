@@ -33,6 +33,8 @@ type Host struct {
 	Allocated func([]byte)
 	// PurgeMemory implements MEMORY PURGE. It must not block.
 	PurgeMemory func()
+	// CollectGarbage is core.Options.CollectGarbage.
+	CollectGarbage func()
 	// WatchMemory runs in its own goroutine until ctx ends. held returns how many bytes the node
 	// holds, or false if its context ends first.
 	WatchMemory func(ctx context.Context, held func(context.Context) (uint64, bool))

@@ -4,10 +4,13 @@ package cli
 
 import (
 	"fmt"
+	"math/rand/v2"
 	"os"
 	"strings"
 	"testing"
 
+	"github.com/ember-cluster/ember/core/keyspace"
+	"github.com/ember-cluster/ember/core/rdb"
 	"github.com/ember-cluster/ember/internal/server/servertest"
 )
 
@@ -26,18 +29,51 @@ func (p *process) peakResident() int {
 	return kilobytes << 10
 }
 
+// payloadOf returns the DUMP payload of the value that a mutation of the empty key creates.
+func payloadOf(m keyspace.Mutation) string {
+	space := keyspace.New(1)
+	space.Apply(m)
+	value, _ := space.Peek(m.Slot, m.Key)
+	return string(new(rdb.Encoder).AppendPayload(nil, value))
+}
+
 // A large write replicates, migrates both ways and loads after a restart, without a failover and
 // in at most three times its size. The race detector's own memory would count, so it is left out.
 func TestLargeWrites(t *testing.T) {
 	const megabytes, key, slot = 64, "{b}63", "3300"
 	megabyte := strings.Repeat("v", 1<<20)
+	random := make([]byte, megabytes<<20) // so that a payload is not compressed
+	_, _ = rand.NewChaCha8([32]byte{}).Read(random)
+	value := string(random)
+	send := func(reply string, command ...string) func(*servertest.Client) {
+		return func(c *servertest.Client) { c.Expect(reply, command...) }
+	}
+	restore := func(m keyspace.Mutation) func(*servertest.Client) {
+		return func(c *servertest.Client) { c.Expect("OK", "RESTORE", key, "0", payloadOf(m)) }
+	}
 	for _, write := range []struct {
-		name   string
-		length int
-		do     func(c *servertest.Client)
+		name string
+		// measure is the command that returns length once the key has arrived.
+		measure string
+		length  int
+		do      func(c *servertest.Client)
 	}{
-		{"value", megabytes << 20, func(c *servertest.Client) { c.Expect("OK", "SET", key, strings.Repeat(megabyte, megabytes)) }},
-		{"transaction", 1 << 20, func(c *servertest.Client) {
+		{"value", "STRLEN", len(value), send("OK", "SET", key, value)},
+		{"append", "STRLEN", len(value), send(fmt.Sprint(len(value)), "APPEND", key, value)},
+		{"setrange", "STRLEN", len(value), send(fmt.Sprint(len(value)), "SETRANGE", key, "0", value)},
+		{"hash", "HLEN", 1, send("1", "HSET", key, "field", value)},
+		{"list", "LLEN", 1, send("1", "RPUSH", key, value)},
+		{"set", "SCARD", 1, send("1", "SADD", key, value)},
+		{"sorted set", "ZCARD", 1, send("1", "ZADD", key, "1", value)},
+		{"stream", "XLEN", 1, send("1-1", "XADD", key, "1-1", "field", value)},
+		{"restored string", "STRLEN", len(value), restore(keyspace.Mutation{Kind: keyspace.Set, Value: random})},
+		{"restored list", "LLEN", 1, restore(keyspace.Mutation{Kind: keyspace.Insert, Value: keyspace.AppendElement(nil, random)})},
+		{"hash in a transaction", "HLEN", 1, func(c *servertest.Client) {
+			c.Expect("OK", "MULTI")
+			c.Expect("QUEUED", "HSET", key, "field", value)
+			c.Call("EXEC")
+		}},
+		{"transaction", "STRLEN", 1 << 20, func(c *servertest.Client) {
 			c.Expect("OK", "MULTI")
 			for i := range megabytes {
 				c.Expect("QUEUED", "SET", fmt.Sprint("{b}", i), megabyte)
@@ -46,7 +82,7 @@ func TestLargeWrites(t *testing.T) {
 				c.T.Fatalf("EXEC: %s", got)
 			}
 		}},
-		{"script", 1 << 20, func(c *servertest.Client) {
+		{"script", "STRLEN", 1 << 20, func(c *servertest.Client) {
 			c.Expect("1", "EVAL", "for i = 0, ARGV[2] - 1 do redis.call('set', KEYS[1] .. i, ARGV[1]) end return 1", "1", "{b}", megabyte, fmt.Sprint(megabytes))
 		}},
 	} {
@@ -58,7 +94,7 @@ func TestLargeWrites(t *testing.T) {
 				for _, p := range nodes {
 					c := servertest.Dial(t, p.address())
 					c.Expect("OK", "READONLY")
-					servertest.Await(t, what, func() bool { return c.Call("STRLEN", key) == fmt.Sprint(write.length) })
+					servertest.Await(t, what, func() bool { return c.Call(write.measure, key) == fmt.Sprint(write.length) })
 					peak := p.peakResident() - idle
 					t.Logf("%s: %d MB", what, peak>>20)
 					if peak > 3*megabytes<<20 {

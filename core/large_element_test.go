@@ -1,0 +1,146 @@
+package core
+
+import (
+	"fmt"
+	"runtime"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/ember-cluster/ember/core/keyspace"
+	"github.com/ember-cluster/ember/core/rdb"
+	"github.com/ember-cluster/ember/core/settings"
+	"github.com/ember-cluster/ember/core/slots"
+)
+
+// largeWrite is a way to store one large text in the key {k}.
+type largeWrite struct {
+	name string
+	// write stores the text, read returns it, and change changes the key but not the text.
+	write, read, change []string
+}
+
+func largeWrites(text string) []largeWrite {
+	space := keyspace.New(1)
+	space.Apply(keyspace.Mutation{Kind: keyspace.Set, Slot: slots.Of([]byte("k")), Key: []byte("k"), Value: []byte(text)})
+	value, _ := space.Peek(slots.Of([]byte("k")), []byte("k"))
+	payload := string(new(rdb.Encoder).AppendPayload(nil, value))
+	words, get, setRange := strings.Fields, strings.Fields("GET {k}"), []string{"SETRANGE", "{k}", fmt.Sprint(len(text)), "more"}
+	return []largeWrite{
+		{"hash", []string{"HSET", "{k}", "a", "b", "f", text, "g", "h"}, words("HGET {k} f"), words("HSET {k} g other")},
+		{"field", []string{"HSET", "{k}", text, "v"}, words("HKEYS {k}"), words("HSET {k} g other")},
+		{"list", []string{"RPUSH", "{k}", "a", text, "b"}, words("LRANGE {k} 0 -1"), words("LPUSH {k} other")},
+		{"set", []string{"SADD", "{k}", text, "a", "b", "c"}, words("SMEMBERS {k}"), words("SADD {k} other")},
+		{"sorted set", []string{"ZADD", "{k}", "1", text, "2", "a"}, words("ZRANGE {k} 0 -1"), words("ZADD {k} 3 other")},
+		{"stream", []string{"XADD", "{k}", "MAXLEN", "9", "1-1", "f", text, "g", "7"}, words("XRANGE {k} - +"), words("XADD {k} 2-1 f other")},
+		{"append", []string{"APPEND", "{k}", text}, get, setRange},
+		{"setrange", []string{"SETRANGE", "{k}", "0", text}, get, setRange},
+		{"restore", []string{"RESTORE", "{k}", "0", payload}, get, setRange},
+	}
+}
+
+// A large element shares its memory with the logs, and a large string with its input buffer. Writes
+// in the same step, later input and reuse of the log's chunks must not change it, on the
+// primary or the replica, and the logs must hold what the keyspace holds.
+func TestKeptValuesDoNotChange(t *testing.T) {
+	text := largeText(largeInput + 100)
+	for i, w := range largeWrites(text) {
+		t.Run(w.name, func(t *testing.T) {
+			g := newReplicatedGroup(t, func() Options { return dataOptions(settings.FsyncAlways) })
+			h := g.nodes[0]
+			small := request("SET", "{k}small", strings.Repeat("s", 100))
+			input := small + request(w.write...) + small + request(w.change...)
+			if i%2 == 0 {
+				input = request("MULTI") + input + request("EXEC")
+			}
+			input += strings.Repeat(small, 30) + request("ECHO", "end")
+			h.send(0, input[:len(input)/2])
+			h.send(0, input[len(input)/2:len(input)-3])
+			h.send(0, input[len(input)-3:])
+			g.crawlToReply("end\r\n")
+			for i := range 3 {
+				h.send(0, request("HSET", "{k}next", "f", strings.Repeat(fmt.Sprint(i), len(text)>>(2*i)))+request("ECHO", "end"))
+				g.crawlToReply("end\r\n")
+			}
+			g.advance(time.Second)
+			if !strings.Contains(g.do(0, strings.Join(w.read, " ")), text) {
+				t.Fatal("the text has changed")
+			}
+			digest := h.node.Space().Digest()
+			same := func(when string, node int) {
+				t.Helper()
+				if space := g.nodes[node].node.Space(); space.Digest() != digest {
+					t.Errorf("node %d has other data %s", node, when)
+				} else if err := space.Check(); err != nil {
+					t.Error(err)
+				}
+			}
+			same("after replication", 1)
+			g.mute[0], g.mute[1] = true, true
+			for node := range 2 {
+				logged := slices.Clone(g.nodes[node].data)
+				restarted := g.restart(node)
+				for i, record := range logged {
+					restarted.step(&DataRecords{First: uint64(i) + 1, Records: [][]byte{[]byte(record)}, Kept: true})
+				}
+				restarted.data = logged
+				restarted.step(&DataRecords{End: true, Last: uint64(len(logged))})
+			}
+			same("after a restart", 0)
+			g.unmute(0)
+			g.unmute(1)
+			g.pass(20)
+			same("after a restart", 1)
+		})
+	}
+}
+
+// A copy goes on correctly after a large element, which it neither copies twice nor overwrites.
+func TestLargeElementsAreCopied(t *testing.T) {
+	for _, w := range largeWrites(largeText(2 << 20)) {
+		h := openHarness(t, testOptions())
+		h.send(0, request(w.write...)+request(w.change...))
+		if w.name == "stream" {
+			h.send(0, request("XGROUP", "CREATE", "{k}", "g", "0")+request("XADD", "{k}", "3-1", "f", largeText(3<<20)))
+		}
+		digest, copied := h.node.Space().Digest(), keyspace.New(2)
+		cursor := h.node.Space().Copy(h.node.Space().Occupied())
+		for !cursor.Done() {
+			for page := cursor.Page(nil, 64<<10); len(page) > 0; {
+				mutation, size, err := keyspace.DecodeMutation(page)
+				if err != nil {
+					t.Fatalf("%s: %v", w.name, err)
+				}
+				copied.Apply(mutation)
+				page = page[size:]
+			}
+		}
+		cursor.Close()
+		if copied.Digest() != digest || h.node.Space().Digest() != digest {
+			t.Errorf("%s: the copy or the original has other data", w.name)
+		}
+	}
+}
+
+// Besides its input buffer, a large write allocates its size once.
+func TestLargeWritesAllocateOnce(t *testing.T) {
+	text := largeText(2 * largeInput)
+	for _, w := range largeWrites(text) {
+		h := newTestGroupOf(t, 1, func() Options { return dataOptions(settings.FsyncEverySecond) }).nodes[0]
+		input := request(w.write...)
+		h.send(0, input[:100])
+		h.send(0, input[100:len(input)-1])
+		var before, after runtime.MemStats
+		runtime.ReadMemStats(&before)
+		h.node.Step(h.clock, &ClientBatch{Inputs: []ClientInput{{Client: 0, Bytes: []byte("\n")}}})
+		runtime.ReadMemStats(&after)
+		allowed := len(text) * 5 / 4
+		if w.name == "restore" {
+			allowed += len(text) // the payload is compressed, so the input buffer is small
+		}
+		if allocated := int(after.TotalAlloc - before.TotalAlloc); allocated > allowed || h.node.Space().Len() != 1 {
+			t.Errorf("%s: %d bytes are allocated for %d", w.name, allocated, len(text))
+		}
+	}
+}
