@@ -63,9 +63,11 @@ func (sw *stopwatch) addToGroup(spec *command.Spec, args [][]byte, times int) {
 	if len(sw.group) == 0 {
 		sw.first = command.Execution{Row: spec, Args: args, Session: sw.context.Session, Wall: sw.at.Wall}
 	}
+	group := sw.group // a local variable saves a load and a store per command
 	for range times {
-		sw.group = append(sw.group, spec)
+		group = append(group, spec)
 	}
+	sw.group = group
 }
 
 // runTimed runs a command and accounts for its time.
