@@ -45,19 +45,22 @@ func largeWrites(text string) []largeWrite {
 // primary or the replica, and the logs must hold what the keyspace holds.
 func TestKeptValuesDoNotChange(t *testing.T) {
 	text := largeText(largeInput + 100)
-	for i, w := range largeWrites(text) {
+	small, writes := request("SET", "{k}small", strings.Repeat("s", 100)), largeWrites(text)
+	for i, w := range slices.Concat(writes, writes) {
+		input := request(w.write...)
+		if i >= len(writes) {
+			w.name += " in a transaction"
+			input = request("MULTI") + small + input + request(w.change...) + strings.Repeat(small, 30) + request("EXEC")
+		}
 		t.Run(w.name, func(t *testing.T) {
 			g := newReplicatedGroup(t, func() Options { return dataOptions(settings.FsyncAlways) })
 			h := g.nodes[0]
-			small := request("SET", "{k}small", strings.Repeat("s", 100))
-			input := small + request(w.write...) + small + request(w.change...)
-			if i%2 == 0 {
-				input = request("MULTI") + input + request("EXEC")
-			}
-			input += strings.Repeat(small, 30) + request("ECHO", "end")
+			// The end of the write arrives with most of the next command.
+			next := request("SET", "{k}next", strings.Repeat("n", 8<<10))
 			h.send(0, input[:len(input)/2])
-			h.send(0, input[len(input)/2:len(input)-3])
-			h.send(0, input[len(input)-3:])
+			h.send(0, input[len(input)/2:]+next[:len(next)-1])
+			g.advance(time.Second)
+			h.send(0, "\n"+request("DEL", "{k}next")+request("ECHO", "end"))
 			g.crawlToReply("end\r\n")
 			for i := range 3 {
 				h.send(0, request("HSET", "{k}next", "f", strings.Repeat(fmt.Sprint(i), len(text)>>(2*i)))+request("ECHO", "end"))
