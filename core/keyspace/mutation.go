@@ -113,10 +113,10 @@ func (e *Mutation) Append(dst []byte) []byte {
 	}
 	dst = append(dst, byte(e.Kind))
 	if e.Kind.hasKey() {
-		dst = wire.AppendPrefixed(dst, e.Key)
+		dst = AppendElement(dst, e.Key)
 	}
 	if e.Kind.hasValue() {
-		dst = wire.AppendPrefixed(dst, e.Value)
+		dst = AppendElement(dst, e.Value)
 	}
 	if e.Kind.hasExpiry() {
 		dst = wire.AppendUvarint(dst, uint64(e.ExpireAt))
