@@ -84,7 +84,7 @@ func (n *Node) memberAt(host, port string) (topology.Node, bool) {
 // them.
 func (n *Node) transferKeys(open topology.OpenSlot, m *command.KeyMigration) {
 	answer := n.promiseAnswer()
-	n.migration.Bring(n.migrationClock(), open, m.Keys, time.Duration(m.Timeout)*time.Millisecond, func(err error) {
+	n.migration.MigrateKeys(n.migrationClock(), open, m.Keys, time.Duration(m.Timeout)*time.Millisecond, func(err error) {
 		refusal, isRefusal := errors.AsType[*migration.RefusedError](err)
 		switch {
 		case isRefusal:

@@ -166,7 +166,7 @@ func (r *replicationState) applySettings() {
 	if r.machine != nil {
 		r.machine.SetAlways(r.data.syncsAlways())
 		r.machine.SetMinimum(max(int(r.settings.MinInSync), r.options.Replication.Minimum))
-		r.machine.SetPatience(r.settings.ReplicationSettings.Takeover())
+		r.machine.SetTakeover(r.settings.Takeover())
 	}
 }
 
@@ -308,7 +308,7 @@ func (n *Node) maybeMigrateReplica() {
 	if !n.settings.ReplicaMigration || !n.repl.isReplica() || !n.serving {
 		return
 	}
-	stay := max(n.settings.ReplicationSettings.ReplicasToKeep(), n.options.Replication.Minimum-1)
+	stay := max(n.settings.ReplicasToKeep(), n.options.Replication.Minimum-1)
 	n.options.Marks.HitIf(n.repl.machine.MaybeMigrateReplica(n.at.Now, n.State(), n, stay), marks.OrphanRelieved)
 }
 
