@@ -79,7 +79,7 @@ func TestChangeNeedsAMajority(t *testing.T) {
 	}
 	h.clock.Now += options.Consensus.ProposalTimeout
 	h.step(&DeadlineReached{})
-	if got := h.take(0); got != "-ERR The change of the configuration was not decided in time, and may still be: its outcome is unknown\r\n" {
+	if got := h.take(0); got != "-ERR The configuration change was not committed in time but still may be: its outcome is unknown\r\n" {
 		t.Errorf("got %q", got)
 	}
 	if len(h.records) != 1 || h.node.State().AssignedSlots() != 16383 {

@@ -239,7 +239,7 @@ func TestMultiNodeClustersDoNotMerge(t *testing.T) {
 	n.expect(3, meetWords(2), "+OK\r\n")
 	n.expect(1, "CLUSTER ADDSLOTS 5", "+OK\r\n")
 	n.expect(3, "CLUSTER ADDSLOTS 5", "+OK\r\n")
-	n.expect(3, meetWords(0), "-ERR The node is in another cluster of several nodes, and so is this one: they cannot be made one\r\n")
+	n.expect(3, meetWords(0), "-ERR Both nodes belong to clusters of several nodes, which cannot be merged\r\n")
 	if !n.agree(0, 1) || !n.agree(2, 3) {
 		t.Error("a refused MEET changed something")
 	}

@@ -57,7 +57,7 @@ func (r *recovery) findLegacy(numbers []uint64) error {
 	slices.Sort(r.legacy.segments)
 	if len(r.numbers) > 0 && len(r.legacy.segments) > 0 && r.legacy.segments[0] <= slices.Max(r.numbers) {
 		name := legacyName(r.options.Name, r.legacy.segments[0])
-		return &DamageError{File: name, Reason: "an earlier version of this program has begun another log beside this one"}
+		return &DamageError{File: name, Reason: "an earlier version of this program has started a second log in this directory"}
 	}
 	r.numbers = append(r.numbers, r.legacy.segments...)
 	return nil

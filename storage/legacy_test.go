@@ -147,7 +147,7 @@ func TestASecondLogOfFormat1IsRefused(t *testing.T) {
 	mustOpen(t, other, small())
 	replace(t, d, "test-000001.log", fileBytes(t, other, "test-000001.wal"))
 	_, err := storage.OpenLog(d, small())
-	if want := "test-000001.log: offset 0: an earlier version of this program has begun another log beside this one"; err == nil || err.Error() != want {
+	if want := "test-000001.log: offset 0: an earlier version of this program has started a second log in this directory"; err == nil || err.Error() != want {
 		t.Errorf("error %v, want %s", err, want)
 	}
 }

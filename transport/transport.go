@@ -24,7 +24,7 @@ var (
 	// ErrReset means that the connection broke. Bytes in flight in either direction may be lost.
 	ErrReset = errors.New("stream reset")
 	// ErrTooSlow means that the stream's send queue exceeded the bus's limit.
-	ErrTooSlow = errors.New("stream closed: the peer takes its bytes too slowly")
+	ErrTooSlow = errors.New("stream closed: the peer reads too slowly")
 )
 
 // An Address is the address of a bus. Datagrams and streams use the same port number.

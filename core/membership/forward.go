@@ -6,7 +6,7 @@ import (
 	"github.com/ember-cluster/ember/core/wire"
 )
 
-const errNoPeerToForwardTo command.Error = "ERR No other node is there that could propose the change"
+const errNoPeerToForwardTo command.Error = "ERR No other node is available to propose the change"
 
 // ProposeOwn is Propose for a change that only this node can know to be right, such as its address,
 // its boot number or the imports that it has closed. A node whose log has failed cannot take part

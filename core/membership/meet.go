@@ -73,9 +73,9 @@ const (
 	replyTime          = 5 * time.Second
 	meetingTime        = 15 * time.Second
 	seedInterval       = 3 * helloInterval
-	errTooManyMeetings = command.Error("ERR Too many meetings are under way")
-	errMeetUnanswered  = command.Error("ERR No node has answered in time at that address and port for other nodes. One still may: the outcome is unknown")
-	errTwoClusters     = command.Error("ERR The node is in another cluster of several nodes, and so is this one: they cannot be made one")
+	errTooManyMeetings = command.Error("ERR Too many CLUSTER MEET requests are in progress")
+	errMeetUnanswered  = command.Error("ERR No node answered in time at that address and cluster bus port. One may still answer, so the outcome is unknown")
+	errTwoClusters     = command.Error("ERR Both nodes belong to clusters of several nodes, which cannot be merged")
 )
 
 // MayMeet returns the reason why no further meeting can begin, or nil.

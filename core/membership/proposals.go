@@ -43,10 +43,10 @@ type proposal struct {
 }
 
 const (
-	errUnknownOutcome command.Error = "ERR The change of the configuration was not decided in time, and may still be: its outcome is unknown"
+	errUnknownOutcome command.Error = "ERR The configuration change was not committed in time but still may be: its outcome is unknown"
 	errNotApplied     command.Error = "ERR The configuration change is committed, but this node has not applied it yet"
-	errTooManyPending command.Error = "ERR Too many changes of the configuration are under way"
-	errChangeTooLarge command.Error = "ERR The change of the configuration is too large"
+	errTooManyPending command.Error = "ERR Too many configuration changes are in progress"
+	errChangeTooLarge command.Error = "ERR The configuration change is too large"
 )
 
 // Propose submits a change to raft. If it returns an error, the change was not submitted. Otherwise

@@ -72,7 +72,7 @@ type Recovered struct {
 // ErrIdentityLost is returned by New for a log that once had records but has no node record left.
 // The node must not start as a new one, because its peers still know its old identity. Test for it
 // with errors.Is.
-var ErrIdentityLost = errors.New("the records that say who the node is are gone")
+var ErrIdentityLost = errors.New("the records of the node's identity are missing")
 
 // FoundingLog returns the log of a founding member of a cluster that has this configuration and has
 // committed nothing since. A node that starts from it is a member at once. boot is the number of

@@ -107,7 +107,7 @@ func (r *Refusal) Error() string {
 	case UnknownShard:
 		return fmt.Sprintf("ERR Unknown shard %v", r.Shard)
 	case ClusterFull:
-		return "ERR The cluster has as many " + r.Detail + " as it can have"
+		return "ERR The cluster has reached the maximum number of " + r.Detail
 	case LastNode:
 		return "ERR I tried hard but I can't forget myself..."
 	case StaleVoters:
@@ -121,7 +121,7 @@ func (r *Refusal) Error() string {
 	case EpochSet:
 		return "ERR Node config epoch is already non-zero"
 	case MigrationOver:
-		return "ERR The attempt to move the slots has ended"
+		return "ERR The slot migration attempt has ended"
 	case NestedBatch:
 		return "ERR A batch of changes cannot contain another one"
 	}
@@ -157,7 +157,7 @@ func (r *Refusal) nodeText() (string, bool) {
 	case InvalidAddress:
 		return fmt.Sprintf("ERR Invalid node address specified: %s", r.Detail), true
 	case JoinDecided:
-		return fmt.Sprintf("ERR The attempt of node %v to join was decided otherwise", r.Node), true
+		return fmt.Sprintf("ERR The attempt of node %v to join has already been committed or aborted", r.Node), true
 	case AlreadyMember:
 		return fmt.Sprintf("ERR Node %v or its shard is already in this cluster", r.Node), true
 	case NodeOwnsSlots:
@@ -169,7 +169,7 @@ func (r *Refusal) nodeText() (string, bool) {
 	case NodeHasReplicas:
 		return fmt.Sprintf("ERR Node %v has replicas", r.Node), true
 	case NodeVotes:
-		return fmt.Sprintf("ERR Node %v votes on changes of the configuration and must be replaced first", r.Node), true
+		return fmt.Sprintf("ERR Node %v is a raft voter and must be replaced first", r.Node), true
 	case NotMember:
 		return fmt.Sprintf("ERR Node %v is not a member of shard %v", r.Node, r.Shard), true
 	case NotInSync:

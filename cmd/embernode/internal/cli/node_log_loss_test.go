@@ -89,7 +89,7 @@ func TestNodeLogWithoutRecordsPreventsStart(t *testing.T) {
 	if err := errors.Join(log.Close(), d.Remove("ember.end"), d.Close()); err != nil {
 		t.Fatal(err)
 	}
-	expectError(t, startFails(t, dir), dir, "the records that say who the node is are gone", "has lost its identity")
+	expectError(t, startFails(t, dir), dir, "the records of the node's identity are missing", "has lost its identity")
 }
 
 // A node gets a new identity after an operator has emptied its directory.
