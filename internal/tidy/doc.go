@@ -23,8 +23,7 @@
 //
 // # Readability rules
 //
-// These need no compilation: "go test ./internal/tidy -run TestReadability". They do not apply to
-// the directories and documents in pending.go.
+// These need no compilation: "go test ./internal/tidy -run TestReadability".
 //
 //   - retired-word: identifiers, comments, strings and Markdown use none of the words in
 //     vocabulary.go. Exempt are files named deprecated.go or deprecated_test.go, exported names of

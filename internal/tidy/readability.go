@@ -14,8 +14,8 @@ const (
 )
 
 // CheckReadability applies the readability rules to the module at root and to the modules nested in
-// it. It checks the package directories and Markdown files for which selected returns true.
-func CheckReadability(root string, selected func(name string) bool) ([]Finding, error) {
+// it.
+func CheckReadability(root string) ([]Finding, error) {
 	m, err := load(root)
 	if err != nil {
 		return nil, err
@@ -26,16 +26,16 @@ func CheckReadability(root string, selected func(name string) bool) ([]Finding, 
 	}
 	c := &checker{module: m, seen: map[finding]bool{}}
 	for _, p := range m.packages {
-		if len(p.source) > 0 && selected(p.dir) {
+		if len(p.source) > 0 {
 			c.checkTier(p)
 			c.checkStructure(p)
 		}
 	}
 	err = m.walkTexts(func(name string) error {
-		switch ext := path.Ext(name); {
-		case ext == ".md" && selected(name):
+		switch path.Ext(name) {
+		case ".md":
 			return c.checkMarkdownWords(name, frozen)
-		case ext == ".go" && selected(path.Dir(name)):
+		case ".go":
 			file, err := m.parse(name)
 			if err != nil {
 				return err

@@ -17,9 +17,7 @@ func TestReadabilityFixture(t *testing.T) {
 		t.Fatal(err)
 	}
 	wanted := readWanted(t, root)
-	findings, err := CheckReadability(root, func(name string) bool {
-		return name != "core/pending" && name != "pending.md"
-	})
+	findings, err := CheckReadability(root)
 	if err != nil {
 		t.Fatal(err)
 	}

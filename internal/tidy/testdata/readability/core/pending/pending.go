@@ -1,3 +1,0 @@
-package pending
-
-var stirred bool
