@@ -8,7 +8,6 @@ import (
 	"github.com/ember-cluster/ember/core/resp"
 	"github.com/ember-cluster/ember/core/session"
 	"github.com/ember-cluster/ember/core/settings"
-	"github.com/ember-cluster/ember/core/step"
 )
 
 // clientTable owns the connections and the totals of the memory that they use.
@@ -175,7 +174,6 @@ func (n *Node) resume(c *client) {
 // browser send a request with commands in its body to any address that the browser can reach, so
 // none of them may run.
 func (n *Node) rejectHTTP(c *client) {
-	var event step.LogEvent = LogEvent{Event: HTTPRefused, Details: []LogField{{Name: "client", Value: c.session.Address}}}
-	n.at.Log(event)
+	n.at.Log(LogEvent{Event: HTTPRefused, Details: []LogField{{Name: "client", Value: c.session.Address}}})
 	c.session.CloseAfterReply = true
 }

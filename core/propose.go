@@ -105,8 +105,7 @@ func (n *Node) proposeParts(parts []proposalPart) {
 		}
 		made := n.State() // it may change again before all members have this version
 		if result.Changed && concernsAll(change) {
-			var done func() = func() { n.proposer.answerParts(parts, result, made) }
-			n.cluster.AfterPropagation(done)
+			n.cluster.AfterPropagation(func() { n.proposer.answerParts(parts, result, made) })
 		} else {
 			n.proposer.answerParts(parts, result, made)
 		}

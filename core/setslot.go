@@ -151,8 +151,7 @@ func (n *Node) assign(slot slots.Slot, target topology.ShardID, opened bool, don
 		}
 		// Wait until the target knows the current owner. Otherwise it could redirect to an earlier
 		// owner, which would redirect back once the target owns the slot.
-		var done func() = func() { n.assign(slot, target, true, done) }
-		n.cluster.AfterPropagation(done)
+		n.cluster.AfterPropagation(func() { n.assign(slot, target, true, done) })
 	}
 	n.proposer.askTargets(change, func(err error) {
 		if err != nil {
