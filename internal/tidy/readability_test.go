@@ -54,7 +54,7 @@ func TestMethodCountMustEqualTheLimit(t *testing.T) {
 				t.Fatal(err)
 			}
 		}
-		findings, err := CheckReadability(root, func(string) bool { return true })
+		findings, err := CheckReadability(root)
 		if err != nil || (len(findings) == 0) != (extra == 0) {
 			t.Errorf("%+d methods: got findings %v, error %v", extra, findings, err)
 		}
