@@ -97,7 +97,7 @@ func (r *serverPair) awaitRedis() {
 		if time.Since(begun) > redisTimeout {
 			r.t.Fatal("Redis does not serve its slots")
 		}
-		time.Sleep(20 * time.Millisecond) // waits for a real server
+		time.Sleep(20 * time.Millisecond) //nolint:forbidigo // polls a real server
 	}
 }
 

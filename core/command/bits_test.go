@@ -13,8 +13,8 @@ func TestBitCommandsLogOnlyChangedBytes(t *testing.T) {
 	n := newTestNode()
 	n.expect(t, "SETRANGE k 100000 x", ":100001\r\n")
 	for _, c := range []struct {
-		line    string
-		effects int
+		line      string
+		mutations int
 	}{
 		{"SETBIT k 5 1", 1}, {"SETBIT k 5 1", 0}, {"SETBIT k 6 0", 0}, {"SETBIT new 6 0", 1}, {"GETBIT k 5", 0},
 		{"SETRANGE k 50 xyz", 1}, {"SETRANGE k 50", 0},
@@ -22,17 +22,17 @@ func TestBitCommandsLogOnlyChangedBytes(t *testing.T) {
 		{"BITFIELD k SET u8 0 1 GET u8 0", 0}, {"BITFIELD k GET u8 0", 0}, {"BITFIELD k OVERFLOW FAIL SET u8 0 256", 0},
 		{"BITFIELD new2 OVERFLOW FAIL SET u8 0 256", 1},
 	} {
-		start, effects := len(n.log), 0
+		start, mutations := len(n.log), 0
 		n.run(c.line)
-		for rest := n.log[start:]; len(rest) > 0; effects++ {
-			e, size, err := keyspace.DecodeEffect(rest)
+		for rest := n.log[start:]; len(rest) > 0; mutations++ {
+			e, size, err := keyspace.DecodeMutation(rest)
 			if err != nil || e.Kind != keyspace.Overwrite || size > 30 {
 				t.Errorf("%s: %v of %d bytes, %v", c.line, e, size, err)
 			}
 			rest = rest[size:]
 		}
-		if effects != c.effects {
-			t.Errorf("%s: %d effects, want %d", c.line, effects, c.effects)
+		if mutations != c.mutations {
+			t.Errorf("%s: %d effects, want %d", c.line, mutations, c.mutations)
 		}
 	}
 	n.check(t)

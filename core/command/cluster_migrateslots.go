@@ -128,7 +128,7 @@ func (c *Context) admitMigration(own topology.Shard) error {
 	if len(view.Intents) > 0 {
 		return errMigrateImporting
 	}
-	for _, mark := range view.State.Marks() {
+	for _, mark := range view.State.OpenSlots() {
 		switch own.ID {
 		case mark.Target:
 			return errMigrateImporting

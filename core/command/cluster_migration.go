@@ -90,7 +90,7 @@ func (c *Context) importSlots() error {
 		return errImportReplica
 	case len(c.Args)%2 == 0:
 		return WrongArity(c.Row)
-	case len(view.Intents)+len(view.State.Marks()) > 0:
+	case len(view.Intents)+len(view.State.OpenSlots()) > 0:
 		return errImportUnstable
 	}
 	set, source, err := c.parseImported(view.State)

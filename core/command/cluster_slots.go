@@ -230,7 +230,7 @@ func (c *Context) deleteSlots(parse slotParser) {
 // the slots can be unassigned. The targets keep the keys that they have.
 func (c *Context) closeFailedImports(set slots.Set) (commands []topology.Command) {
 	view := c.Server.View()
-	for _, mark := range view.State.Marks() {
+	for _, mark := range view.State.OpenSlots() {
 		source, _ := view.State.Shard(mark.Source)
 		if !set.Contains(mark.Slot) || !view.HasFailed(source.Primary) {
 			continue
@@ -290,7 +290,7 @@ func clusterFlushSlot(c *Context) {
 		c.fail(errWriteReplica)
 	default:
 		if c.countKeys(slot) > 0 {
-			c.Apply(keyspace.Effect{Kind: keyspace.FlushSlot, Slot: slot})
+			c.Apply(keyspace.Mutation{Kind: keyspace.FlushSlot, Slot: slot})
 		}
 		c.ok()
 	}

@@ -65,8 +65,8 @@ func visitRows(collection keyspace.Value, number, count int, backward bool, visi
 }
 
 // kindOf returns the collection type that a command works on.
-func kindOf(row *Spec) keyspace.Type {
-	switch row.Group {
+func kindOf(spec *Spec) keyspace.Type {
+	switch spec.Group {
 	case "hash":
 		return keyspace.Hash
 	case "set":
@@ -77,22 +77,22 @@ func kindOf(row *Spec) keyspace.Type {
 	return keyspace.SortedSet
 }
 
-// A mutation holds at most maxEffectElements elements and about maxEffectBytes, or else a single
-// element. That bounds the time to apply one.
+// A mutation holds at most maxMutationElements elements and about maxMutationBytes, or else a
+// single element. That bounds the time to apply one.
 const (
-	maxEffectElements = 1024
-	maxEffectBytes    = 64 << 10
+	maxMutationElements = 1024
+	maxMutationBytes    = 64 << 10
 )
 
 // addElements adds field-value pairs to a hash or members to a set, and returns the new value.
 func (c *Context) addElements(key []byte, kind keyspace.Type, elements [][]byte) keyspace.Value {
-	most, added := maxEffectElements, elements
+	most, added := maxMutationElements, elements
 	if kind == keyspace.Hash {
 		most *= 2
 	}
 	for len(elements) > 0 {
 		value, count := keyspace.BeginAdd(c.elements[:0], kind), 0
-		for ; count < min(len(elements), most) && (len(value) < maxEffectBytes || kind == keyspace.Hash && count%2 != 0); count++ {
+		for ; count < min(len(elements), most) && (len(value) < maxMutationBytes || kind == keyspace.Hash && count%2 != 0); count++ {
 			value = keyspace.AppendElement(c.reserve(key, value, len(elements[count])), elements[count])
 		}
 		c.applyElements(keyspace.Add, key, value, 0)
@@ -106,7 +106,7 @@ func (c *Context) addMembers(key []byte, members [][]byte, scores []keyspace.Sco
 	added := members
 	for len(members) > 0 {
 		value, count := keyspace.BeginAdd(c.elements[:0], keyspace.SortedSet), 0
-		for count < len(members) && count < maxEffectElements && (count == 0 || len(value) < maxEffectBytes) {
+		for count < len(members) && count < maxMutationElements && (count == 0 || len(value) < maxMutationBytes) {
 			value = keyspace.AppendScore(c.reserve(key, value, len(members[count])), scores[count])
 			value = keyspace.AppendElement(value, members[count])
 			count++
@@ -121,7 +121,7 @@ func (c *Context) addMembers(key []byte, members [][]byte, scores []keyspace.Sco
 func (c *Context) insertElements(key []byte, number int, elements [][]byte) {
 	for len(elements) > 0 {
 		value, count := c.elements[:0], 0
-		for count < len(elements) && count < maxEffectElements && (count == 0 || len(value) < maxEffectBytes) {
+		for count < len(elements) && count < maxMutationElements && (count == 0 || len(value) < maxMutationBytes) {
 			value = keyspace.AppendElement(c.reserve(key, value, len(elements[count])), elements[count])
 			count++
 		}
@@ -132,22 +132,22 @@ func (c *Context) insertElements(key []byte, number int, elements [][]byte) {
 
 // applyElements applies a mutation whose value was built in c.elements. number is a list index, or
 // 0.
-func (c *Context) applyElements(kind keyspace.EffectKind, key, value []byte, number int) {
-	c.effect = keyspace.Mutation{}
-	c.effect.Kind, c.effect.Slot, c.effect.Key, c.effect.Value, c.effect.Offset = kind, c.Slot, key, value, uint32(number)
-	if cap(value) > 2*maxEffectBytes {
+func (c *Context) applyElements(kind keyspace.MutationKind, key, value []byte, number int) {
+	c.mutation = keyspace.Mutation{}
+	c.mutation.Kind, c.mutation.Slot, c.mutation.Key, c.mutation.Value, c.mutation.Offset = kind, c.Slot, key, value, uint32(number)
+	if cap(value) > 2*maxMutationBytes {
 		c.applyDropping()
 		return
 	}
 	c.elements = value[:0]
-	c.applyEffect()
+	c.applyMutation()
 }
 
 // removeAll removes elements from a hash, set or sorted set.
 func (c *Context) removeAll(key []byte, elements [][]byte) {
 	for len(elements) > 0 {
 		value, count := c.elements[:0], 0
-		for count < len(elements) && count < maxEffectElements && (count == 0 || len(value) < maxEffectBytes) {
+		for count < len(elements) && count < maxMutationElements && (count == 0 || len(value) < maxMutationBytes) {
 			value = keyspace.AppendElement(value, elements[count])
 			count++
 		}
@@ -207,7 +207,7 @@ func scanElements(c *Context) {
 		return
 	}
 	var rows []keyspace.Row
-	expired := value.EndedFields(c.Wall)
+	expired := value.ExpiredFields(c.Wall)
 	next := value.ScanElements(cursor, options.count, func(row keyspace.Row) {
 		c.Work += scanWork
 		if expired.Has(row) {

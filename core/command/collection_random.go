@@ -24,7 +24,7 @@ type drawable struct {
 
 func (c *Context) drawable(collection keyspace.Value) drawable {
 	d := drawable{collection: collection}
-	if expired := collection.EndedFields(c.Wall); expired != nil {
+	if expired := collection.ExpiredFields(c.Wall); expired != nil {
 		c.Work += collection.Count() * scanWork
 		for row := range collection.Rows(0) {
 			if !expired.Has(row) {

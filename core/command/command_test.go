@@ -226,7 +226,7 @@ func TestWritesDeleteExpiredKeys(t *testing.T) {
 		n.context.Wall += 2
 		logged := len(n.log)
 		n.run(words)
-		e, _, err := keyspace.DecodeEffect(n.log[logged:])
+		e, _, err := keyspace.DecodeMutation(n.log[logged:])
 		if err != nil || e.Kind != keyspace.Delete || n.context.Counts.Expired != 1 {
 			t.Errorf("%s: the first effect is %v, %v; %d expired", words, e.Kind, err, n.context.Counts.Expired)
 		}
@@ -389,7 +389,7 @@ func FuzzCommands(f *testing.F) {
 // restart empties the node and starts a new connection. It reuses the Space, which is slow to
 // create.
 func (n *testNode) restart(protocol int) {
-	n.context.Space.Apply(keyspace.Effect{Kind: keyspace.FlushAll})
+	n.context.Space.Apply(keyspace.Mutation{Kind: keyspace.FlushAll})
 	n.log = n.log[:0]
 	n.context.Wall = startWall
 	n.view.State = n.initial

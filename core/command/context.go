@@ -72,9 +72,9 @@ type Context struct {
 	// keys collects the keys that SCAN and CLUSTER GETKEYSINSLOT find. It is empty between
 	// commands.
 	keys [][]byte
-	// effect is the mutation being applied. It is passed by address, and lives here to avoid an
+	// mutation is the mutation being applied. It is passed by address, and lives here to avoid an
 	// allocation.
-	effect keyspace.Effect
+	mutation keyspace.Mutation
 	// elements is the buffer for the elements of a collection mutation.
 	elements []byte
 	// encoder encodes DUMP payloads.
@@ -105,15 +105,15 @@ func (c *Counts) recordLookup(found bool) {
 }
 
 // Apply applies a mutation through the node.
-func (c *Context) Apply(e keyspace.Effect) {
-	c.effect = e
-	c.applyEffect()
+func (c *Context) Apply(e keyspace.Mutation) {
+	c.mutation = e
+	c.applyMutation()
 }
 
-// applyEffect applies the mutation that the caller has stored in c.effect.
-func (c *Context) applyEffect() {
-	c.Server.Apply(&c.effect)
-	c.effect.Key, c.effect.Value = nil, nil
+// applyMutation applies the mutation that the caller has stored in c.mutation.
+func (c *Context) applyMutation() {
+	c.Server.Apply(&c.mutation)
+	c.mutation.Key, c.mutation.Value = nil, nil
 }
 
 // Propose proposes a configuration change. The node replies to the client once it is committed.
@@ -196,7 +196,7 @@ func (c *Context) read(key []byte) (keyspace.Value, bool) {
 	} else {
 		value, found = c.Space.Use(c.Slot, key)
 	}
-	if value.Due(c.Wall) {
+	if value.AnyExpired(c.Wall) {
 		value, found = c.handleExpired(key, value)
 	}
 	if c.Counts.recordLookup(found); !found && c.Events != nil && c.event != eventUnnamed {
@@ -209,7 +209,7 @@ func (c *Context) read(key []byte) (keyspace.Value, bool) {
 // deleted unless c.Replica is set. find does not update LRU or LFU data; a later mutation does.
 func (c *Context) find(key []byte) (keyspace.Value, bool) {
 	value, found := c.Space.Peek(c.Slot, key)
-	if value.Due(c.Wall) {
+	if value.AnyExpired(c.Wall) {
 		return c.handleExpired(key, value)
 	}
 	return value, found
@@ -239,7 +239,7 @@ func (c *Context) expire(slot slots.Slot, key []byte) {
 	}
 	c.Counts.Expired++
 	before := c.SetEvent(EventExpired)
-	c.Apply(keyspace.Effect{Kind: keyspace.Delete, Slot: slot, Key: key})
+	c.Apply(keyspace.Mutation{Kind: keyspace.Delete, Slot: slot, Key: key})
 	c.SetEvent(before)
 }
 
@@ -248,7 +248,7 @@ func (c *Context) delete(key []byte) bool {
 	if _, ok := c.find(key); !ok {
 		return false
 	}
-	c.Apply(keyspace.Effect{Kind: keyspace.Delete, Slot: c.Slot, Key: key})
+	c.Apply(keyspace.Mutation{Kind: keyspace.Delete, Slot: c.Slot, Key: key})
 	return true
 }
 

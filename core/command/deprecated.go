@@ -58,7 +58,7 @@ func (c *Context) Restoring(m *KeyMigration) (request []byte, leading int) {
 // Deprecated: Use Record.
 //
 //go:fix inline
-func (e *Events) Note(effect *keyspace.Effect) { e.Record(effect) }
+func (e *Events) Note(mutation *keyspace.Mutation) { e.Record(mutation) }
 
 // Tell is the former name of Publish.
 //

@@ -142,7 +142,7 @@ func restore(c *Context) {
 		c.restoreValue(key, &value, expireAt, found)
 		c.restoreAccess(key, options)
 	case found:
-		c.Apply(keyspace.Effect{Kind: keyspace.Delete, Slot: c.Slot, Key: key})
+		c.Apply(keyspace.Mutation{Kind: keyspace.Delete, Slot: c.Slot, Key: key})
 	}
 	c.ok()
 }
@@ -182,24 +182,24 @@ func (c *Context) restoreValue(key []byte, value *rdb.Value, expireAt int64, fou
 		c.chargeBytes(len(change))
 	}
 	if value.Kind == keyspace.String {
-		c.effect = keyspace.Mutation{Kind: keyspace.Set, Slot: c.Slot, Key: key, Value: value.Text, ExpireAt: expireAt}
+		c.mutation = keyspace.Mutation{Kind: keyspace.Set, Slot: c.Slot, Key: key, Value: value.Text, ExpireAt: expireAt}
 		if len(value.Text) > len(c.Args[3]) { // decompressed, so not part of the payload
 			c.applyDropping()
 		} else {
-			c.applyEffect()
+			c.applyMutation()
 		}
 		return
 	}
 	if found {
 		before := c.SetEvent(eventReplaced)
-		c.Apply(keyspace.Effect{Kind: keyspace.Delete, Slot: c.Slot, Key: key})
+		c.Apply(keyspace.Mutation{Kind: keyspace.Delete, Slot: c.Slot, Key: key})
 		c.SetEvent(before)
 	}
 	switch value.Kind {
 	case keyspace.Stream:
 		for _, change := range value.Changes {
 			if len(change) > 0 {
-				c.Apply(keyspace.Effect{Kind: keyspace.ChangeStream, Slot: c.Slot, Key: key, Value: change})
+				c.Apply(keyspace.Mutation{Kind: keyspace.ChangeStream, Slot: c.Slot, Key: key, Value: change})
 			}
 		}
 	case keyspace.List:
@@ -208,9 +208,9 @@ func (c *Context) restoreValue(key []byte, value *rdb.Value, expireAt int64, fou
 		c.addMembers(key, value.Elements, value.Scores)
 	default:
 		c.addElements(key, value.Kind, value.Elements)
-		value.EachFieldTimes(keyspace.Effect{Slot: c.Slot, Key: key}, func(e *keyspace.Effect) { c.Apply(*e) })
+		value.EachFieldTimes(keyspace.Mutation{Slot: c.Slot, Key: key}, func(e *keyspace.Mutation) { c.Apply(*e) })
 	}
 	if expireAt != 0 {
-		c.Apply(keyspace.Effect{Kind: keyspace.ExpireAt, Slot: c.Slot, Key: key, ExpireAt: expireAt})
+		c.Apply(keyspace.Mutation{Kind: keyspace.ExpireAt, Slot: c.Slot, Key: key, ExpireAt: expireAt})
 	}
 }

@@ -108,7 +108,7 @@ type recordedChange struct {
 // Listen enables keyspace notifications for the given classes, or disables them if there are none.
 func (c *Context) Listen(classes settings.EventClasses) {
 	c.event, c.Events = "", nil
-	if classes.Heard() {
+	if classes.Enabled() {
 		c.Events = &Events{context: c, classes: classes}
 	}
 }
@@ -129,16 +129,16 @@ func (c *Context) addEvent(event Event, key []byte) {
 
 // Record records a mutation that is about to be applied. Several mutations of one key by one
 // command count as one change.
-func (e *Events) Record(effect *keyspace.Effect) {
-	change := recordedChange{event: e.context.event, slot: effect.Slot, key: effect.Key}
+func (e *Events) Record(mutation *keyspace.Mutation) {
+	change := recordedChange{event: e.context.event, slot: mutation.Slot, key: mutation.Key}
 	if change.event == "" {
 		change.event = e.context.Row.Event
 	}
-	switch effect.Kind {
+	switch mutation.Kind {
 	case keyspace.FlushAll, keyspace.FlushSlot:
 		return
 	case keyspace.Copy:
-		change.key = effect.Value
+		change.key = mutation.Value
 	}
 	value, found := e.context.Space.Peek(change.slot, change.key)
 	if change.before = found; change.event == EventExpired {
@@ -151,7 +151,7 @@ func (e *Events) Record(effect *keyspace.Effect) {
 		case was.event == eventReplaced:
 			was.event = change.event
 			return
-		case was.event == change.event && effect.Kind != keyspace.Set:
+		case was.event == change.event && mutation.Kind != keyspace.Set:
 			return
 		}
 	}

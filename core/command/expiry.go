@@ -159,11 +159,11 @@ func (c *Context) changeExpiry(unit expiryUnit) {
 		c.Reply.Int(0)
 		return
 	}
-	effect := keyspace.Effect{Kind: keyspace.ExpireAt, Slot: c.Slot, Key: key, ExpireAt: at}
+	mutation := keyspace.Mutation{Kind: keyspace.ExpireAt, Slot: c.Slot, Key: key, ExpireAt: at}
 	if at <= c.Wall {
-		effect = keyspace.Effect{Kind: keyspace.Delete, Slot: c.Slot, Key: key}
+		mutation = keyspace.Mutation{Kind: keyspace.Delete, Slot: c.Slot, Key: key}
 	}
-	c.Apply(effect)
+	c.Apply(mutation)
 	c.Reply.Int(1)
 }
 
@@ -193,6 +193,6 @@ func persist(c *Context) {
 		c.Reply.Int(0)
 		return
 	}
-	c.Apply(keyspace.Effect{Kind: keyspace.Persist, Slot: c.Slot, Key: key})
+	c.Apply(keyspace.Mutation{Kind: keyspace.Persist, Slot: c.Slot, Key: key})
 	c.Reply.Int(1)
 }

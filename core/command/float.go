@@ -42,6 +42,6 @@ func incrementByFloat(c *Context) {
 		return
 	}
 	text := appendExtended(nil, sum)
-	c.Apply(keyspace.Effect{Kind: keyspace.Set, Slot: c.Slot, Key: key, Value: text, ExpireAt: value.ExpireAt()})
+	c.Apply(keyspace.Mutation{Kind: keyspace.Set, Slot: c.Slot, Key: key, Value: text, ExpireAt: value.ExpireAt()})
 	c.Reply.Bulk(text)
 }

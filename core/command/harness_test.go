@@ -65,9 +65,9 @@ func (n *testNode) connect(protocol int) {
 	n.session.LogOut(n.context.Users)
 }
 
-func (n *testNode) Apply(e *keyspace.Effect) {
+func (n *testNode) Apply(e *keyspace.Mutation) {
 	n.log = e.Append(n.log)
-	n.context.Space.ApplyLent(e)
+	n.context.Space.ApplyBorrowed(e)
 }
 
 func (n *testNode) View() *topology.View    { return &n.view }
@@ -175,7 +175,7 @@ func (n *testNode) check(t interface{ Fatalf(string, ...any) }) {
 	}
 	replayed := keyspace.New(8)
 	for rest := n.log; len(rest) > 0; {
-		e, size, err := keyspace.DecodeEffect(rest)
+		e, size, err := keyspace.DecodeMutation(rest)
 		if err != nil {
 			t.Fatalf("the log: %v", err)
 		}

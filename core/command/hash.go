@@ -206,7 +206,7 @@ func hashGet(c *Context) {
 		return
 	}
 	// findField, without copying the row
-	if row, found := hash.Find(c.Args[2]); found && !hash.EndedFields(c.Wall).Has(row) {
+	if row, found := hash.Find(c.Args[2]); found && !hash.ExpiredFields(c.Wall).Has(row) {
 		c.writeValue(row)
 		return
 	}
@@ -252,7 +252,7 @@ func hashGetAll(c *Context) {
 	if !ok {
 		return
 	}
-	expired := hash.EndedFields(c.Wall)
+	expired := hash.ExpiredFields(c.Wall)
 	c.Reply.Map(hash.Count() - expired.Count())
 	for row := range hash.Rows(0) {
 		if !expired.Has(row) {
@@ -267,7 +267,7 @@ func hashFields(c *Context) {
 	if !ok {
 		return
 	}
-	expired := hash.EndedFields(c.Wall)
+	expired := hash.ExpiredFields(c.Wall)
 	c.Reply.Array(hash.Count() - expired.Count())
 	for row := range hash.Rows(0) {
 		if !expired.Has(row) {
@@ -281,7 +281,7 @@ func hashValues(c *Context) {
 	if !ok {
 		return
 	}
-	expired := hash.EndedFields(c.Wall)
+	expired := hash.ExpiredFields(c.Wall)
 	c.Reply.Array(hash.Count() - expired.Count())
 	for row := range hash.Rows(0) {
 		if !expired.Has(row) {

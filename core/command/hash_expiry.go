@@ -39,10 +39,10 @@ func (c *Context) removeExpiredFields(key []byte, value keyspace.Value) keyspace
 	if c.Replica {
 		return value
 	}
-	if effect, any := c.Space.RemoveEnded(c.Slot, key, c.Wall, maxLazyFields); any {
-		c.Counts.ExpiredFields += uint64(effect.Elements())
+	if mutation, any := c.Space.RemoveExpiredFields(c.Slot, key, c.Wall, maxLazyFields); any {
+		c.Counts.ExpiredFields += uint64(mutation.Elements())
 		before := c.SetEvent(EventExpired)
-		c.Apply(effect)
+		c.Apply(mutation)
 		c.SetEvent(before)
 		value, _ = c.Space.Peek(c.Slot, key)
 	}
@@ -51,13 +51,13 @@ func (c *Context) removeExpiredFields(key []byte, value keyspace.Value) keyspace
 
 // countOf returns the number of unexpired elements in a collection.
 func (c *Context) countOf(collection keyspace.Value) int {
-	return collection.Count() - collection.EndedFields(c.Wall).Count()
+	return collection.Count() - collection.ExpiredFields(c.Wall).Count()
 }
 
 // findField returns the row of an unexpired field.
 func (c *Context) findField(hash keyspace.Value, field []byte) (keyspace.Row, bool) {
 	row, found := hash.Find(field)
-	if found && hash.EndedFields(c.Wall).Has(row) {
+	if found && hash.ExpiredFields(c.Wall).Has(row) {
 		return keyspace.Row{}, false
 	}
 	return row, found
@@ -105,7 +105,7 @@ func (c *Context) fieldTime(unit expiryUnit, text []byte) (at int64, ok bool) {
 // fieldChanges batches a command's changes to the fields of a hash.
 type fieldChanges struct {
 	key     []byte
-	times   keyspace.Effect
+	times   keyspace.Mutation
 	removed [][]byte
 	// single makes each change apply immediately. It is set if a field occurs twice.
 	single bool
@@ -130,7 +130,7 @@ func (f *fieldChanges) expire(c *Context, field []byte, at int64) (removed bool)
 		return true
 	}
 	f.times.AddFieldTime(at, field)
-	if f.single || len(f.times.Value) >= maxEffectBytes {
+	if f.single || len(f.times.Value) >= maxMutationBytes {
 		f.apply(c)
 	}
 	return false
@@ -148,7 +148,7 @@ func (f *fieldChanges) apply(c *Context) {
 	if len(f.times.Value) > 0 {
 		f.times.Kind, f.times.Slot, f.times.Key = keyspace.ExpireFields, c.Slot, f.key
 		c.Apply(f.times)
-		f.times = keyspace.Effect{Value: f.times.Value[:0]}
+		f.times = keyspace.Mutation{Value: f.times.Value[:0]}
 	}
 	before := c.SetEvent("hdel")
 	c.removeAll(f.key, f.removed)

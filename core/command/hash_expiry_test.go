@@ -274,7 +274,7 @@ func (m *fieldMachine) copyHash(t *rapid.T) {
 func (m *fieldMachine) pass(t *rapid.T) {
 	m.node.wait(time.Duration(rapid.SampledFrom([]int{1, 10, 999, 1000, 5000}).Draw(t, "ms")) * time.Millisecond)
 	if rapid.Bool().Draw(t, "active expiry") {
-		for e := range m.node.context.Space.Due(m.wall(), rapid.IntRange(1, 5).Draw(t, "limit")) {
+		for e := range m.node.context.Space.Expirations(m.wall(), rapid.IntRange(1, 5).Draw(t, "limit")) {
 			m.node.Apply(&e)
 		}
 	}

@@ -121,11 +121,11 @@ func flushAll(c *Context) {
 	if hidden := c.Space.Hidden(); !hidden.Empty() {
 		flushed := c.Space.Occupied().Subtract(hidden)
 		for slot, ok := flushed.Next(0); ok; slot, ok = flushed.Next(slot + 1) {
-			c.Apply(keyspace.Effect{Kind: keyspace.FlushSlot, Slot: slot})
+			c.Apply(keyspace.Mutation{Kind: keyspace.FlushSlot, Slot: slot})
 		}
 		c.Sessions.ForgetCaches()
 	} else if c.Space.Len() > 0 {
-		c.Apply(keyspace.Effect{Kind: keyspace.FlushAll})
+		c.Apply(keyspace.Mutation{Kind: keyspace.FlushAll})
 	} else {
 		c.Sessions.ForgetCaches()
 	}

@@ -29,16 +29,16 @@ func (c *Context) moveValue(key, value []byte, size int) []byte {
 	return append(c.dropped[start:], value...)
 }
 
-// applyDropping is applyEffect for a mutation whose Value the command has allocated, and will
+// applyDropping is applyMutation for a mutation whose Value the command has allocated, and will
 // neither change nor reuse.
 func (c *Context) applyDropping() {
-	value, start := c.effect.Value, len(c.dropped)
+	value, start := c.mutation.Value, len(c.dropped)
 	if start+len(value) <= cap(c.dropped) && len(value) > 0 && &c.dropped[:start+1][start] == &value[0] {
 		c.dropped = c.dropped[:start+len(value)]
 	} else { // it has no buffer from reserve, or has outgrown it
 		c.dropped = value
 	}
-	c.applyEffect()
+	c.applyMutation()
 	c.dropped = nil
 }
 
@@ -46,7 +46,7 @@ func (c *Context) applyDropping() {
 // command gives that buffer up, and otherwise nil. The node may keep it and write to all of its
 // capacity. The command may still read the Value.
 func (c *Context) DroppedBuffer(m *keyspace.Mutation) []byte {
-	if m != &c.effect || len(c.dropped) < len(m.Value) || len(m.Value) == 0 || &c.dropped[len(c.dropped)-len(m.Value)] != &m.Value[0] {
+	if m != &c.mutation || len(c.dropped) < len(m.Value) || len(m.Value) == 0 || &c.dropped[len(c.dropped)-len(m.Value)] != &m.Value[0] {
 		return nil
 	}
 	return c.dropped

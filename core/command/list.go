@@ -272,11 +272,11 @@ func (c *Context) cut(key []byte, number, count, length int) {
 	switch {
 	case count <= 0:
 	case count >= length:
-		c.Apply(keyspace.Effect{Kind: keyspace.Delete, Slot: c.Slot, Key: key})
+		c.Apply(keyspace.Mutation{Kind: keyspace.Delete, Slot: c.Slot, Key: key})
 	default:
-		c.effect = keyspace.Effect{}
-		c.effect.Kind, c.effect.Slot, c.effect.Key, c.effect.Offset, c.effect.Count = keyspace.Cut, c.Slot, key, uint32(number), uint32(count)
-		c.applyEffect()
+		c.mutation = keyspace.Mutation{}
+		c.mutation.Kind, c.mutation.Slot, c.mutation.Key, c.mutation.Offset, c.mutation.Count = keyspace.Cut, c.Slot, key, uint32(number), uint32(count)
+		c.applyMutation()
 	}
 }
 
@@ -388,7 +388,7 @@ func listSet(c *Context) {
 		c.fail(errIndex)
 		return
 	}
-	c.Apply(keyspace.Effect{Kind: keyspace.Replace, Slot: c.Slot, Key: c.Args[1], Value: c.Args[3], Offset: uint32(number)})
+	c.Apply(keyspace.Mutation{Kind: keyspace.Replace, Slot: c.Slot, Key: c.Args[1], Value: c.Args[3], Offset: uint32(number)})
 	c.ok()
 }
 

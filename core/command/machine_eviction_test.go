@@ -24,7 +24,7 @@ func (m *commandMachine) evict(t *rapid.T) {
 			break
 		}
 		key = bytes.Clone(key)
-		m.node.context.Apply(keyspace.Effect{Kind: keyspace.Delete, Slot: slot, Key: key})
+		m.node.context.Apply(keyspace.Mutation{Kind: keyspace.Delete, Slot: slot, Key: key})
 		delete(m.keys, string(key))
 		m.expect(t, replyNull, "GET", string(key))
 	}

@@ -289,7 +289,7 @@ func (m *commandMachine) flushAll(t *rapid.T) {
 
 // expireDue runs active expiry, as a node does.
 func (m *commandMachine) expireDue(*rapid.T) {
-	for e := range m.node.context.Space.Due(m.wall(), 3) {
+	for e := range m.node.context.Space.Expirations(m.wall(), 3) {
 		m.node.Apply(&e)
 	}
 }
@@ -380,7 +380,7 @@ func TestAReplicaDeletesNothingByItself(t *testing.T) {
 	}
 	n.context.Replica = false
 	n.expect(t, "GET k", replyNull)
-	e, _, err := keyspace.DecodeEffect(n.log[logged:])
+	e, _, err := keyspace.DecodeMutation(n.log[logged:])
 	if err != nil || e.Kind != keyspace.Delete || n.context.Space.Len() != 0 || n.context.Counts.Expired != 1 {
 		t.Errorf("the primary logged %v, %v", e, err)
 	}

@@ -94,7 +94,7 @@ func (c *Context) rename(replace bool) (renamed, ok bool) {
 	}
 	c.set(name, text, expireAt)
 	c.Space.CopyAccess(c.Slot, name, value)
-	c.Apply(keyspace.Effect{Kind: keyspace.Delete, Slot: c.Slot, Key: key})
+	c.Apply(keyspace.Mutation{Kind: keyspace.Delete, Slot: c.Slot, Key: key})
 	c.addRenameEvents(key, name)
 	return true, true
 }
@@ -115,9 +115,9 @@ func (c *Context) renameCollection(key, name []byte, replace bool) bool {
 		if !replace {
 			return false
 		}
-		c.Apply(keyspace.Effect{Kind: keyspace.Delete, Slot: c.Slot, Key: name})
+		c.Apply(keyspace.Mutation{Kind: keyspace.Delete, Slot: c.Slot, Key: name})
 	}
-	c.Apply(keyspace.Effect{Kind: keyspace.Rename, Slot: c.Slot, Key: key, Value: name})
+	c.Apply(keyspace.Mutation{Kind: keyspace.Rename, Slot: c.Slot, Key: key, Value: name})
 	c.addRenameEvents(key, name)
 	return true
 }
@@ -174,7 +174,7 @@ func copyKey(c *Context) {
 	if value.Type() == keyspace.String {
 		c.set(name, value.Append(nil), value.ExpireAt())
 	} else {
-		c.Apply(keyspace.Effect{Kind: keyspace.Copy, Slot: c.Slot, Key: key, Value: name})
+		c.Apply(keyspace.Mutation{Kind: keyspace.Copy, Slot: c.Slot, Key: key, Value: name})
 	}
 	c.Reply.Int(1)
 }

@@ -19,7 +19,7 @@ type Server interface {
 	// View returns the cluster as this node presents it to clients.
 	View() *topology.View
 	// Apply applies a mutation. The mutation and its bytes are valid only during the call.
-	Apply(effect *keyspace.Effect)
+	Apply(mutation *keyspace.Mutation)
 	// Propose proposes a configuration change, and replies to the client now or once the change is
 	// committed.
 	Propose(ctx *Context, change topology.Command)

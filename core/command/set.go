@@ -112,7 +112,7 @@ func (c *Context) setUnlessPast(key, value []byte, expireAt int64, found bool) {
 	case expireAt == 0 || expireAt >= c.Wall:
 		c.set(key, value, expireAt)
 	case found:
-		c.Apply(keyspace.Effect{Kind: keyspace.Delete, Slot: c.Slot, Key: key})
+		c.Apply(keyspace.Mutation{Kind: keyspace.Delete, Slot: c.Slot, Key: key})
 	default:
 		c.Sessions.Changed(key, false)
 	}

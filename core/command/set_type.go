@@ -274,7 +274,7 @@ func setPop(c *Context) {
 		for row := range set.Rows(0) {
 			c.writeElement(row)
 		}
-		c.Apply(keyspace.Effect{Kind: keyspace.Delete, Slot: c.Slot, Key: key})
+		c.Apply(keyspace.Mutation{Kind: keyspace.Delete, Slot: c.Slot, Key: key})
 		return
 	}
 	popped := newElementCopies(size)
@@ -411,7 +411,7 @@ func (c *Context) storeAt(key []byte, value *rdb.Value) {
 	case len(value.Elements) > 0:
 		c.restoreValue(key, value, 0, found)
 	case found:
-		c.Apply(keyspace.Effect{Kind: keyspace.Delete, Slot: c.Slot, Key: key})
+		c.Apply(keyspace.Mutation{Kind: keyspace.Delete, Slot: c.Slot, Key: key})
 	}
 	c.Reply.Int(int64(len(value.Elements)))
 }

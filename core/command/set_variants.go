@@ -143,24 +143,24 @@ func getWithExpiry(c *Context) {
 		c.Reply.Null()
 		return
 	}
-	effect := keyspace.Effect{Kind: keyspace.ExpireAt, Slot: c.Slot, Key: key}
+	mutation := keyspace.Mutation{Kind: keyspace.ExpireAt, Slot: c.Slot, Key: key}
 	c.SetEvent("expire")
 	if options.expiry.set {
-		if effect.ExpireAt, ok = c.futureExpiry(options.expiry, options.amount); !ok {
+		if mutation.ExpireAt, ok = c.futureExpiry(options.expiry, options.amount); !ok {
 			return
 		}
 	}
 	c.value(value)
 	switch {
 	case options.persist && value.ExpireAt() != 0:
-		effect.Kind = keyspace.Persist
+		mutation.Kind = keyspace.Persist
 		c.SetEvent("persist")
 	case !options.expiry.set:
 		return
-	case effect.ExpireAt <= c.Wall:
-		effect.Kind, effect.ExpireAt = keyspace.Delete, 0
+	case mutation.ExpireAt <= c.Wall:
+		mutation.Kind, mutation.ExpireAt = keyspace.Delete, 0
 	}
-	c.Apply(effect)
+	c.Apply(mutation)
 }
 
 func multiSetIfAbsent(c *Context) {

@@ -112,7 +112,7 @@ func getDelete(c *Context) {
 		return
 	}
 	c.value(value)
-	c.Apply(keyspace.Effect{Kind: keyspace.Delete, Slot: c.Slot, Key: key})
+	c.Apply(keyspace.Mutation{Kind: keyspace.Delete, Slot: c.Slot, Key: key})
 }
 
 // multiGet implements MGET, which returns null for keys of other types.
@@ -140,9 +140,9 @@ func multiSet(c *Context) {
 
 // set stores a string that expires at expireAt, or never if that is 0.
 func (c *Context) set(key, value []byte, expireAt int64) {
-	c.effect = keyspace.Effect{}
-	c.effect.Kind, c.effect.Slot, c.effect.Key, c.effect.Value, c.effect.ExpireAt = keyspace.Set, c.Slot, key, value, expireAt
-	c.applyEffect()
+	c.mutation = keyspace.Mutation{}
+	c.mutation.Kind, c.mutation.Slot, c.mutation.Key, c.mutation.Value, c.mutation.ExpireAt = keyspace.Set, c.Slot, key, value, expireAt
+	c.applyMutation()
 }
 
 // replace is set for a command that has not looked the key up. Like any lookup, it first deletes
@@ -171,7 +171,7 @@ func appendValue(c *Context) {
 
 // extend appends to the string at key.
 func (c *Context) extend(key, more []byte) {
-	c.Apply(keyspace.Effect{Kind: keyspace.Append, Slot: c.Slot, Key: key, Value: more})
+	c.Apply(keyspace.Mutation{Kind: keyspace.Append, Slot: c.Slot, Key: key, Value: more})
 }
 
 func length(c *Context) {

@@ -103,5 +103,5 @@ func setRange(c *Context) {
 
 // overwrite writes part into the string at key, starting at offset.
 func (c *Context) overwrite(key []byte, offset uint32, part []byte) {
-	c.Apply(keyspace.Effect{Kind: keyspace.Overwrite, Slot: c.Slot, Key: key, Value: part, Offset: offset})
+	c.Apply(keyspace.Mutation{Kind: keyspace.Overwrite, Slot: c.Slot, Key: key, Value: part, Offset: offset})
 }

@@ -412,7 +412,7 @@ func parseScoreBound(text []byte, high bool) (keyspace.Bound, bool) {
 	}
 	score, ok := parseLooseScore(text)
 	if high != exclusive {
-		return keyspace.BehindScore(score), ok
+		return keyspace.AfterScore(score), ok
 	}
 	return keyspace.BeforeScore(score), ok
 }
@@ -426,7 +426,7 @@ func (e *spanBound) parseLex(text []byte, high bool) bool {
 		e.last = true
 	case len(text) > 0 && (text[0] == '(' || text[0] == '['):
 		if high == (text[0] == '[') {
-			e.bound = keyspace.BehindMember(text[1:])
+			e.bound = keyspace.AfterMember(text[1:])
 		} else {
 			e.bound = keyspace.BeforeMember(text[1:])
 		}
@@ -464,7 +464,7 @@ func (c *Context) removeRange(by rangeKind) {
 	switch {
 	case count == 0:
 	case count == set.Count():
-		c.Apply(keyspace.Effect{Kind: keyspace.Delete, Slot: c.Slot, Key: key})
+		c.Apply(keyspace.Mutation{Kind: keyspace.Delete, Slot: c.Slot, Key: key})
 	default:
 		c.removeMembers(key, set, first, count)
 	}

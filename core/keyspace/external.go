@@ -29,7 +29,7 @@ type externalTable struct {
 // later either. It never changes an element or a stream entry, so others may go on reading those.
 func (s *Space) ApplyOwned(m *Mutation) {
 	s.store.outside.keepFrom = len(m.Value) - len(m.Value)/8
-	s.ApplyLent(m)
+	s.ApplyBorrowed(m)
 	s.store.outside.keepFrom = 0
 }
 

@@ -106,7 +106,7 @@ func FuzzFile(f *testing.F) {
 		r := NewFileReader(bytes.NewReader(file), int64(len(file)))
 		r.Wanted.AddRange(slots.Range{First: 0, Last: slots.Count - 1})
 		err := r.Read(func(e *keyspace.Mutation) error {
-			if _, _, err := keyspace.DecodeEffect(e.Append(nil)); err != nil {
+			if _, _, err := keyspace.DecodeMutation(e.Append(nil)); err != nil {
 				t.Fatalf("%v cannot be written into a log: %v", e, err)
 			}
 			space.Apply(*e)

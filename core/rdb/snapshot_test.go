@@ -122,7 +122,7 @@ func TestSnapshotsArePointInTime(t *testing.T) {
 		for cursor := space.Copy(slots.All()); !cursor.Done(); {
 			page := cursor.Page(nil, 1<<20)
 			for len(page) > 0 {
-				e, size, err := keyspace.DecodeEffect(page)
+				e, size, err := keyspace.DecodeMutation(page)
 				if err != nil {
 					t.Fatal(err)
 				}

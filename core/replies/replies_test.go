@@ -64,7 +64,7 @@ func TestOutputKeepsItsOrder(t *testing.T) {
 			case 2:
 				produced[client], promised[word] = append(produced[client], word), out.Promise(q)
 			case 3:
-				out.Push(q, at.Lend([]byte(word+" ")), log)
+				out.Push(q, at.CopyToArena([]byte(word+" ")), log)
 				produced[client], shows[word] = append(produced[client], word), log
 			case 4:
 				gate = committed(log)

@@ -10,7 +10,7 @@ import (
 // which means that its directory is a copy. Such a node has served nothing.
 func (s *Server) checkDuplicate() error {
 	node := s.loop.node
-	if _, copied := node.CopyOf(); !copied {
+	if _, copied := node.DuplicateOf(); !copied {
 		return nil
 	}
 	original, _ := node.State().Node(node.ID()) // the configuration has the original's address

@@ -165,7 +165,7 @@ func (l *loop) step(event core.Event) {
 			l.onLogFailed(core.LogID(id), err)
 		}
 	}
-	if !l.bootDurable && l.node.Open() {
+	if !l.bootDurable && l.node.BootDurable() {
 		l.bootDurable = true
 		l.onBootDurable()
 	}
@@ -208,7 +208,7 @@ func (l *loop) execute(effect *core.Effect) {
 		}
 	case core.CallServer:
 		l.call(effect.Call)
-	case core.Tell:
+	case core.Log:
 		logging.LogEvent(l.eventLog, effect.News)
 	default:
 		panic(fmt.Sprintf("embernode: unknown effect %v", effect.Kind))

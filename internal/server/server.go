@@ -82,7 +82,8 @@ func (s *Server) serve(stop context.Context, mayRestart bool) error {
 	runtime.LockOSThread()
 	defer runtime.UnlockOSThread()
 	defer s.limiter.Close()
-	defer context.AfterFunc(stop, s.loop.stop)()
+	unregister := context.AfterFunc(stop, s.loop.stop)
+	defer unregister()
 
 	// Background goroutines run until the loop has ended, which may be long after stop.
 	ctx, cancel := context.WithCancel(context.WithoutCancel(stop))

@@ -32,7 +32,8 @@ func callServer(ctx context.Context, call *core.Call, answered func(*core.Server
 		return
 	}
 	defer connection.Close()
-	defer context.AfterFunc(ctx, func() { connection.Close() })()
+	unregister := context.AfterFunc(ctx, func() { connection.Close() })
+	defer unregister()
 	for rest := call.Request; len(rest) > 0; {
 		chunk := rest[:min(len(rest), callChunk)]
 		_ = connection.SetDeadline(time.Now().Add(call.Timeout))

@@ -8,7 +8,7 @@ import (
 )
 
 // LogEvent writes one of the node's log events to log.
-func LogEvent(log *slog.Logger, event *core.News) {
+func LogEvent(log *slog.Logger, event *core.LogEvent) {
 	details := event.All()
 	attributes := make([]slog.Attr, len(details))
 	for i, detail := range details {

@@ -128,7 +128,7 @@ func TestFloodsAreCounted(t *testing.T) {
 func TestLogEvent(t *testing.T) {
 	path := filepath.Join(t.TempDir(), "log")
 	_, log := openTestLog(t, path, "legacy")
-	LogEvent(log, &core.News{Event: core.ClusterDown, Details: []core.NewsDetail{{Name: "slots_without_owner", Value: "0-9 11"}}, LeftOut: 2})
+	LogEvent(log, &core.LogEvent{Event: core.ClusterDown, Details: []core.LogField{{Name: "slots_without_owner", Value: "0-9 11"}}, LeftOut: 2})
 	if line := servertest.LogLines(t, path)[0]; !strings.HasSuffix(line, ` # Cluster state changed: fail slots_without_owner="0-9 11" left_out=2`) {
 		t.Error(line)
 	}

@@ -21,7 +21,7 @@ func writeDump(t *testing.T, dir string, keys int) (path string) {
 	space := keyspace.New(1)
 	for i := range keys {
 		key := fmt.Appendf(nil, "key:%d", i)
-		space.Apply(keyspace.Effect{Kind: keyspace.Set, Slot: slots.Of(key), Key: key, Value: fmt.Appendf(nil, "value %d", i)})
+		space.Apply(keyspace.Mutation{Kind: keyspace.Set, Slot: slots.Of(key), Key: key, Value: fmt.Appendf(nil, "value %d", i)})
 	}
 	var all slots.Set
 	all.AddRange(slots.Range{First: 0, Last: slots.Count - 1})

@@ -15,8 +15,8 @@ import (
 	"github.com/ember-cluster/ember/internal/server/servertest"
 )
 
-// incrementers are clients that increment counters until they are stopped.
-type incrementers struct {
+// counterClients are clients that increment counters until they are stopped.
+type counterClients struct {
 	t      *testing.T
 	client *redis.ClusterClient
 	stop   atomic.Bool
@@ -26,10 +26,10 @@ type incrementers struct {
 	errors atomic.Int64
 }
 
-func (r *incrementers) key(counter int) string { return fmt.Sprintf("counter:%d", counter) }
+func (r *counterClients) key(counter int) string { return fmt.Sprintf("counter:%d", counter) }
 
-func startIncrementers(t *testing.T, address string) *incrementers {
-	r := &incrementers{t: t, client: redis.NewClusterClient(&redis.ClusterOptions{Addrs: []string{address}, MaxRedirects: 16, MaxRetries: -1})}
+func startIncrementers(t *testing.T, address string) *counterClients {
+	r := &counterClients{t: t, client: redis.NewClusterClient(&redis.ClusterOptions{Addrs: []string{address}, MaxRedirects: 16, MaxRetries: -1})}
 	for i := range 6 {
 		r.done.Go(func() {
 			draw := rand.New(rand.NewPCG(uint64(i), 1))
@@ -48,7 +48,7 @@ func startIncrementers(t *testing.T, address string) *incrementers {
 }
 
 // end stops the clients and checks the value of each counter.
-func (r *incrementers) end() {
+func (r *counterClients) end() {
 	r.t.Helper()
 	r.stop.Store(true)
 	r.done.Wait()
