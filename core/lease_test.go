@@ -62,7 +62,7 @@ func TestPrimaryWithoutLeaseAcceptsMeet(t *testing.T) {
 	g.pass(2)
 	g.do(0, "CLUSTER MEET 127.0.0.1 7009")
 	g.pass(7)
-	if got := g.nodes[0].take(0); !strings.HasPrefix(got, "-ERR No node has answered") {
+	if got := g.nodes[0].take(0); !strings.HasPrefix(got, "-ERR No node answered") {
 		t.Errorf("CLUSTER MEET: %q", got)
 	}
 }
