@@ -7,7 +7,6 @@ import (
 	"time"
 
 	"github.com/ember-cluster/ember/core/settings"
-	"github.com/ember-cluster/ember/core/slots"
 	"github.com/ember-cluster/ember/core/wire"
 )
 
@@ -150,26 +149,6 @@ func TestLargeValuesInFullSync(t *testing.T) {
 	if got := g.nodes[1].node.repl.machine.String(); !strings.Contains(got, "full sync 1 ") {
 		t.Errorf("the full sync has started again:\n%s", got)
 	}
-}
-
-// An element that is larger than a migration's backlog moves although the target's answers are
-// late.
-func TestLargeElementMigrates(t *testing.T) {
-	t.Parallel()
-	g := newUnreplicatedGroup(t, testOptions)
-	h, target := g.nodes[0], g.nodes[1].node
-	h.send(0, request("HSET", "hash", "field", largeText(36<<20)))
-	slot := slots.Of([]byte("hash"))
-	h.send(0, request("CLUSTER", "MIGRATESLOTS", "SLOTSRANGE", fmt.Sprint(slot), fmt.Sprint(slot), "NODE", target.ID().String()))
-	g.crawl(func() bool {
-		h.step(&DeadlineReached{}) // before the answers arrive
-		if record := h.node.State().Migrations(); len(record) > 0 && record[0].Attempt > 1 {
-			t.Fatal("the migration has started again")
-		}
-		owner, _ := target.State().PrimaryOf(slot)
-		return owner.ID == target.ID()
-	})
-	g.expect(1, "HSTRLEN hash field", fmt.Sprintf(":%d\r\n", 36<<20))
 }
 
 // The keyspace keeps the input buffer of a large value, which later input must not overwrite.

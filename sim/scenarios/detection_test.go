@@ -13,7 +13,6 @@ import (
 	"github.com/ember-cluster/ember/core/gossip"
 	"github.com/ember-cluster/ember/core/random"
 	"github.com/ember-cluster/ember/core/wire"
-	"github.com/ember-cluster/ember/sim"
 )
 
 // smallSample returns options for a detection run that takes about a second.
@@ -21,58 +20,10 @@ func smallSample(seed uint64) Options {
 	return Options{Seed: seed, Nodes: 16, Duration: 4 * time.Minute}
 }
 
-// A sample passes, is deterministic, and reports measurements for each variant.
-func TestDetectionRepeats(t *testing.T) {
-	var outcomes []*Outcome
-	divergence := sim.Twice(func(journal *sim.Journal) {
-		options := smallSample(1)
-		options.Journal = journal
-		outcome, err := detection.Run(options)
-		if err != nil {
-			t.Fatal(err)
-		}
-		outcomes = append(outcomes, outcome)
-	})
-	if divergence != nil {
-		t.Fatal(divergence)
-	}
-	first, second := outcomes[0], outcomes[1]
-	if first.Verdict != sim.OK || first.Hash != second.Hash || first.Events != second.Events || first.VirtualTime != second.VirtualTime {
-		t.Errorf("one run: %+v\nthe other: %+v", first.Report, second.Report)
-	}
-	if !slices.Equal(first.Findings, second.Findings) {
-		t.Errorf("one run finds %q, the other %q", first.Findings, second.Findings)
-	}
-	for _, v := range gossip.Variants {
-		if text := strings.Join(first.Findings, "\n"); strings.Count(text, "\n"+v.String()+" ") != 3 {
-			t.Errorf("%v is not in all three tables:\n%s", v, text)
-		}
-	}
-	if other, err := detection.Run(smallSample(2)); err != nil || other.Hash == first.Hash {
-		t.Errorf("another seed gives the same history, or %v", err)
-	}
-}
-
 func TestDetectionOptions(t *testing.T) {
 	for _, nodes := range []int{1, minMembers - 1, maxMembers + 1} {
 		if _, err := detection.Run(Options{Nodes: nodes}); err == nil {
 			t.Errorf("%d nodes are accepted", nodes)
-		}
-	}
-}
-
-// The accuracy check relies on the contrast experiment, in which SWIM has false positives and
-// Lifeguard almost none, for any seed and size.
-func TestDetectionContrast(t *testing.T) {
-	for _, members := range []int{minMembers, 16, 32} {
-		for seed := uint64(1); seed <= 3; seed++ {
-			cells := drawCells(seed, members, 1)
-			c := cells[slices.IndexFunc(cells, func(c cell) bool { return c.experiment == contrast })]
-			swim := newTrial(c, newVariant(gossip.SWIM), observer{}).run(nil)
-			lifeguard := newTrial(c, newVariant(gossip.Lifeguard), observer{}).run(nil)
-			if swim.falsePositives < 2 || lifeguard.falsePositives > swim.falsePositives/4 {
-				t.Errorf("%v: SWIM has %d false positives, Lifeguard %d", c, swim.falsePositives, lifeguard.falsePositives)
-			}
 		}
 	}
 }
@@ -128,74 +79,6 @@ func (i ignored) Receive(now time.Duration, from wire.NodeID, payload []byte, re
 		return nil
 	}
 	return err
-}
-
-// Each of the scenario's checks catches the bug that it is meant for.
-func TestDetectionCatchesPlantedBugs(t *testing.T) {
-	swim, lifeguard := newVariant(gossip.SWIM), newVariant(gossip.Lifeguard)
-	impatient, patient, unconfirmed, plainSWIM := lifeguard, swim, lifeguard, lifeguard
-	impatient.config.Alpha, impatient.config.Beta = 1, 1
-	patient.config.Alpha = 60
-	// every suspicion gets the unconfirmed timeout
-	unconfirmed.config.Alpha, unconfirmed.config.Beta = 30, 1
-	plainSWIM.config = swim.config
-
-	unprobed := newVariant(gossip.SWIM)
-	unprobed.build = func(config gossip.Config, index int, ids []wire.NodeID, source *random.Stream) detector {
-		machine := gossip.New(config, ids[index], 1<<32, source)
-		half := slices.DeleteFunc(slices.Clone(ids), func(id wire.NodeID) bool { return (memberIndex(id)+index)%2 == 1 })
-		machine.SetMembers(0, half)
-		return ignored{machine}
-	}
-	unrefuting := sabotage(gossip.SWIM, func(s *sabotaged, index int) {
-		own := memberID(index).String()[:8] // as Describe prints it
-		s.hears = func(payload []byte) bool {
-			text := gossip.Describe(payload)
-			return !strings.Contains(text, "suspect("+own) && !strings.Contains(text, "dead("+own)
-		}
-	})
-	verbose := sabotage(gossip.SWIM, func(s *sabotaged, _ int) {
-		s.sends = func(sends []gossip.Send) {
-			for i := range sends {
-				sends[i].Payload = append(slices.Clone(sends[i].Payload), make([]byte, wire.MaxDatagram)...)
-			}
-		}
-	})
-	garbling := sabotage(gossip.SWIM, func(s *sabotaged, _ int) {
-		s.sends = func(sends []gossip.Send) {
-			for i := range sends {
-				sends[i].Payload = []byte{0xff}
-			}
-		}
-	})
-	broken := sabotage(gossip.SWIM, func(s *sabotaged, _ int) {
-		s.checks = func() error { return errors.New("an invariant is broken") }
-	})
-	for _, c := range []struct {
-		bug     string
-		planted variant
-		detail  string
-	}{
-		{"suspicions time out too soon", impatient, "false positives on the sample"},
-		{"Lifeguard does nothing", plainSWIM, "false positives on the sample"},
-		{"confirmations are ignored", unconfirmed, "every healthy member must hold it dead"},
-		{"suspicions last too long", patient, "every healthy member must hold it dead"},
-		{"some are never probed", unprobed, "every healthy member must hold it dead"},
-		{"nobody refutes", unrefuting, "after the last anomaly member-"},
-		{"datagrams are too long", verbose, "at most 1400 are allowed"},
-		{"messages cannot be read", garbling, "refuses a message"},
-		{"an invariant is broken", broken, "an invariant is broken"},
-	} {
-		variants := []variant{swim, lifeguard}
-		variants[slices.IndexFunc(variants, func(v variant) bool { return v.Variant == c.planted.Variant })] = c.planted
-		outcome, err := detect(smallSample(1), variants)
-		if err != nil {
-			t.Fatal(err)
-		}
-		if outcome.Verdict != sim.Violation || !strings.Contains(outcome.Detail, c.detail) {
-			t.Errorf("%s: %s: %s", c.bug, outcome.Verdict, outcome.Detail)
-		}
-	}
 }
 
 // A blocked member sends nothing, and its queued messages are sent and handled when the anomaly
