@@ -38,6 +38,9 @@
 //	When is the data log rewritten?                data_rewrite.go
 //	When are the keys of a lost slot deleted?      data_ownership.go
 //	Why does a command wait?                       postpone.go
+//	When does a replica apply a write?             replication/doc.go
+//	What does a restarted primary do?              replication/restart.go
+//	How does a node join a cluster?                membership/meet.go, membership/join.go
 //	When do keys expire, when are they evicted?    expiry.go, eviction.go
 //
 // # The path of a command

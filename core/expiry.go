@@ -12,7 +12,8 @@ import (
 
 // This file implements active expiry, which deletes expired keys that no client asks for. It runs
 // in cycles that are too short to delay clients. Only a primary expires keys; replicas apply its
-// deletions.
+// deletions. Until the deletion arrives, a replica keeps the key, but hides it from reads once its
+// own wall clock has passed the expiry time (hidesExpired).
 //
 // The size of a cycle depends on the work, not on a clock. It doubles while cycles leave expired
 // keys over, and is at least 1.5 times the number of TTLs set since the last cycle. Expired keys

@@ -5,4 +5,7 @@
 // syncs it as appendfsync asks, removes released records, and reopens it after a disk error. The
 // package also names the files in a node's directory, and explains to the operator why a log cannot
 // be read. The file format belongs to package storage.
+//
+// SyncPolicy in log.go says when a Log syncs, and syncer.go does it. The node then receives an
+// event that reports the records as persisted. Under appendfsync always, its replies wait for that.
 package wal
