@@ -17,7 +17,7 @@ type UserFile interface {
 	Save(users *acl.List) error
 }
 
-// access owns the users who may log in.
+// access owns the ACL users.
 type access struct {
 	users *acl.List
 	// password is the requirepass that was last applied to the default user.

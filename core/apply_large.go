@@ -5,9 +5,9 @@ import "github.com/ember-cluster/ember/core/keyspace"
 // A large Value is not copied into the keyspace if it fills most of a buffer that the keyspace may
 // keep. Two rules make that safe:
 //
-//   - The keyspace changes strings in place, so it keeps one only in a buffer that nobody uses
+//   - The keyspace changes strings in place, so it keeps one only in a buffer that is not used
 //     afterwards: a client's dropped input, or a buffer that the command has dropped.
-//   - Nobody changes an element or a stream entry, so the keyspace may share one with the data log
+//   - Elements and stream entries are immutable, so the keyspace may share one with the data log
 //     and the replication log. Those never reuse the memory that they share.
 
 // applyLarge logs, observes and applies a mutation with a large Value.

@@ -179,7 +179,7 @@ func TestStrayDatagramsFenceNobody(t *testing.T) {
 		stray(2, busOf(2))
 	}
 	n.expect(0, "SET foo bar", replyOK)
-	for range 10 { // from an address at which nobody answers
+	for range 10 { // from an address at which no node answers
 		stray(1, busOf(9))
 	}
 	for range 2 { // from a cluster with slots, but far apart

@@ -43,7 +43,7 @@ func aSlot(t *testing.T, version uint64, owner, target byte) *topology.State {
 	return &copied
 }
 
-// Whether a slot's keys are authoritative depends on who has owned the slot since.
+// Whether a slot's keys are authoritative depends on the slot's later owners.
 func TestAuthoritativeKeys(t *testing.T) {
 	type step struct{ owner, target byte }
 	const me, other = 1, 2

@@ -156,7 +156,7 @@ func TestMigrationWaitsForTheTargetsDisk(t *testing.T) {
 	}
 }
 
-// A cancellation is answered once the configuration says who owns the slots, with OK only if they
+// A cancellation is answered once the configuration shows the slots' owner, with OK only if they
 // stayed.
 func TestCancelWaitsForTheOutcome(t *testing.T) {
 	t.Parallel()

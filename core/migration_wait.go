@@ -15,7 +15,7 @@ import (
 // blockedSlots tracks the slots on which a migration makes commands wait, normally for a few
 // milliseconds while the slot changes owner.
 //
-// On the source a command waits until the configuration says who owns the slot, and is then
+// On the source a command waits until the configuration shows the slot's owner, and is then
 // executed or redirected. If there is no decision within decisionTimeout, it is refused. On the
 // target it waits for configTimeout at most, because the source may keep the slot.
 type blockedSlots struct {

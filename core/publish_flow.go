@@ -14,7 +14,7 @@ import (
 // into a frame goes in parts. Each peer has one queue, so no message overtakes another.
 //
 // Parts and acknowledgements are shard messages on controlChannel, which nodes of earlier versions
-// deliver to nobody. Those nodes never acknowledge, so they get only messages that fit into a
+// ignore. Those nodes never acknowledge, so they get only messages that fit into a
 // frame. Numbers are uvarints. A position counts the bytes of all messages sent to that peer in
 // this boot.
 //

@@ -47,7 +47,7 @@ func (g *testGroup) crawlToReply(end string) {
 // largeText returns a text in which misplaced bytes show.
 func largeText(size int) string { return strings.Repeat("0123456789abc", size/13+1)[:size] }
 
-// expectSameShard returns a check that nobody has left the in-sync set or taken over since.
+// expectSameShard returns a check that no member has left the in-sync set or taken over since.
 func (g *testGroup) expectSameShard() func() {
 	h := g.nodes[0]
 	before, _ := h.node.State().ShardOf(h.node.ID())

@@ -22,10 +22,10 @@ type externalTable struct {
 }
 
 // ApplyOwned applies a mutation whose Value the Space may keep. It does so, instead of making a
-// copy, for a string, element or stream entry that is most of Value. Nobody else may change that
+// copy, for a string, element or stream entry that is most of Value. No other code may change that
 // memory afterwards.
 //
-// The Space changes a kept string in place (Set, Append, Overwrite), so nobody else may read it
+// The Space changes a kept string in place (Set, Append, Overwrite), so no other code may read it
 // later either. It never changes an element or a stream entry, so others may go on reading those.
 func (s *Space) ApplyOwned(m *Mutation) {
 	s.store.outside.keepFrom = len(m.Value) - len(m.Value)/8

@@ -28,7 +28,7 @@ type claim struct {
 // checkClaims checks that no other node serves the node's slots, and that migrated slots arrive
 // intact. It does so only when the node's claim may have changed.
 func (c *Cluster) checkClaims(d *driver) (check string, err error) {
-	if c.replicated() { // with replicas the lease decides who serves; see checkLease
+	if c.replicated() { // with replicas the lease decides which node serves; see checkLease
 		d.recordSlotMap()
 		return "", nil
 	}

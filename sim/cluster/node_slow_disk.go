@@ -93,8 +93,8 @@ type logSync struct {
 	// release is the position of a deferred Release, or 0. It must wait because Sync needs
 	// exclusive use of the log.
 	release uint64
-	// failureReported is set from when the node is told of a failure until the log is reopened, so
-	// that each failure causes one report and one reopen.
+	// failureReported is set from when a failure is reported to the node until the log is reopened,
+	// so that each failure causes one report and one reopen.
 	failureReported bool
 }
 

@@ -51,7 +51,7 @@ func TestDaemonize(t *testing.T) {
 		if _, err := os.Stat(pidFile); os.IsNotExist(err) {
 			return
 		}
-		time.Sleep(10 * time.Millisecond) //nolint:forbidigo // it is nobody's child
+		time.Sleep(10 * time.Millisecond) //nolint:forbidigo // the daemon is not our child
 	}
 	t.Error("the node does not stop")
 }
