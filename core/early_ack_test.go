@@ -144,6 +144,15 @@ func TestReplicaThatLeavesDropsItsKeys(t *testing.T) {
 			g.unmute(replica)
 			g.reload(replica)
 		}, ":1\r\n"},
+		"forgotten while its primary is down": {func(g *testGroup) {
+			g.must(replica, "CONFIG SET replica-priority 0", replyOK)
+			g.mute[0] = true
+			g.pass(20)
+			g.ask(1, 5, "CLUSTER FORGET "+nodeName(replica))
+			g.pass(10)
+			g.unmute(0)
+			g.pass(5)
+		}, ":1\r\n"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			g := newUnreplicatedGroupOf(t, 4, alwaysSync)

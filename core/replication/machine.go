@@ -396,9 +396,15 @@ func (m *Machine) Hears() bool {
 	return m.primary == nil && !m.shard.ID.IsZero() && m.replica.quiet <= beats && m.replica.stamp > 0
 }
 
-// Redundant reports whether the node is a replica whose primary has all its data, or whose data are
-// incomplete anyway.
-func (m *Machine) Redundant() bool { return m.primary == nil && (m.incomplete || m.replica.matched) }
+// Redundant reports whether the node is a replica whose data are incomplete, or whose primary has
+// them all and was alive a moment ago.
+func (m *Machine) Redundant() bool {
+	return m.primary == nil && (m.incomplete || m.replica.matched && m.now < m.announcedAt+redundantFor)
+}
+
+// redundantFor is long enough for a replica to learn that it was forgotten, after which its primary
+// sends it nothing.
+const redundantFor = 5 * time.Second
 
 // KnownEnd returns how far the shard's log is known to reach, by a replica's own log and by the
 // commit point that its primary last announced.
