@@ -200,7 +200,7 @@ func everyFaultButton(t *testing.T, page *browsertest.Page) {
 
 func invalidSettingsAreReported(t *testing.T, page *browsertest.Page) {
 	browsertest.Evaluate[bool](page, `live.controls.nodes.value = 5000, true`)
-	if message := browsertest.Evaluate[string](page, start("1", "steady")); !strings.Contains(message, "1000 nodes") {
+	if message := browsertest.Evaluate[string](page, start("1", "steady")); !strings.Contains(message, "from 1 to 1000") {
 		t.Errorf("5000 nodes give %q", message)
 	}
 }

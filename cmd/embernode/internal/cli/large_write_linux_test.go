@@ -15,13 +15,16 @@ import (
 )
 
 // peakResident returns the peak resident memory of the process in bytes.
-func (p *process) peakResident() int {
+func (p *process) peakResident() int { return p.memoryStatus("VmHWM") }
+
+// memoryStatus returns a memory figure of the process's status file in bytes.
+func (p *process) memoryStatus(field string) int {
 	p.t.Helper()
 	status, err := os.ReadFile(fmt.Sprintf("/proc/%d/status", p.command.Process.Pid))
 	if err != nil {
 		p.t.Fatal(err)
 	}
-	_, rest, _ := strings.Cut(string(status), "VmHWM:")
+	_, rest, _ := strings.Cut(string(status), field+":")
 	var kilobytes int
 	if _, err := fmt.Sscan(rest, &kilobytes); err != nil {
 		p.t.Fatal(err)
@@ -115,6 +118,12 @@ func TestLargeWrites(t *testing.T) {
 			primary.Expect("OK", "CLUSTER", "MIGRATESLOTS", "SLOTSRANGE", slot, slot, "NODE", otherID)
 			has("atomic migration", s.other)
 
+			// The slot returns to the first primary, whose peak must not include the garbage that the
+			// earlier stages have left there.
+			servertest.Await(t, "the first primary has freed the value", func() bool {
+				primary.Expect("OK", "MEMORY", "PURGE")
+				return s.primary.memoryStatus("VmRSS")-idle < megabytes<<20/2
+			})
 			servertest.Await(t, "the slot is opened", func() bool { return primary.Call("CLUSTER", "SETSLOT", slot, "IMPORTING", otherID) == "OK" })
 			servertest.Await(t, "the slot is migrating", func() bool { return other.Call("CLUSTER", "SETSLOT", slot, "MIGRATING", primaryID) == "OK" })
 			migrate := []string{"MIGRATE", "127.0.0.1", fmt.Sprint(s.primary.port), "", "0", "60000", "KEYS"}
