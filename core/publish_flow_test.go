@@ -113,12 +113,15 @@ func TestLargeShardMessagesReachTheReplica(t *testing.T) {
 	t.Parallel()
 	g := newReplicatedGroup(t, func() Options { return dataOptions("everysec") })
 	g.nodes[1].open(1)
-	for channel, message := range map[string]string{"news": numbered(2 << 20), controlChannel: "\x03\x01"} {
+	for _, sent := range [][2]string{{"news", numbered(2 << 20)}, {controlChannel, "\x03\x01"}} {
+		channel, message := sent[0], sent[1]
 		g.nodes[1].send(1, request("SSUBSCRIBE", channel))
 		g.nodes[1].take(1)
 		g.nodes[0].send(0, request("SPUBLISH", channel, message))
 		g.settle()
 		expectPushed(t, g, request("smessage", channel, message))
+		// its next command waits until it has read the push
+		g.nodes[1].step(&ClientDrained{Client: 1})
 	}
 }
 

@@ -118,8 +118,8 @@ func TestLargeWrites(t *testing.T) {
 			primary.Expect("OK", "CLUSTER", "MIGRATESLOTS", "SLOTSRANGE", slot, slot, "NODE", otherID)
 			has("atomic migration", s.other)
 
-			// The slot returns to the first primary, whose peak must not include the garbage that the
-			// earlier stages have left there.
+			// The slot returns to the first primary, whose peak must not include the garbage that
+			// the earlier stages have left there.
 			servertest.Await(t, "the first primary has freed the value", func() bool {
 				primary.Expect("OK", "MEMORY", "PURGE")
 				return s.primary.memoryStatus("VmRSS")-idle < megabytes<<20/2
