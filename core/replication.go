@@ -192,7 +192,7 @@ func (n *Node) startReplication() {
 	if err != nil {
 		panic("core: validated replication options were rejected: " + err.Error())
 	}
-	machine.Points = n.options.Points
+	machine.Points, machine.Marks = n.options.Points, n.options.Marks
 	n.repl.machine, n.repl.machineID = machine, n.ID()
 }
 

@@ -110,6 +110,29 @@ const (
 	MigrationDiffers
 	VacancyAwaited
 
+	TakeoverProposed
+	TakeoverFailed
+	Promoted
+	Demoted
+	EpochRenewed
+	HistoryBegun
+	TailTruncated
+	EntriesResent
+	ReplicaRestarted
+	FullSyncBegun
+	FullSyncErased
+	FullSyncLoaded
+	FullSyncAbandoned
+	InSyncJoinProposed
+	InSyncRemovalProposed
+	InSyncChanged
+	QuorumChecked
+	LeaseLost
+	HandoverBegun
+	HandoverYielded
+	RestartYielded
+	LongestLogChosen
+
 	// Count is the number of marks.
 	Count
 )
@@ -216,6 +239,28 @@ var rows = [Count]struct{ name, meaning string }{
 	StartAwaited:          {"start-awaited", "a client waits after a restart until the new boot is committed"},
 	OrphanRelieved:        {"orphan-relieved", "a replica proposes to migrate to a primary that has no replicas left"},
 	LeaseLapsed:           {"lease-lapsed", "a primary has had no lease for the node timeout and refuses its clients"},
+	TakeoverProposed:      {"takeover-proposed", "an in-sync replica proposes itself as the primary"},
+	TakeoverFailed:        {"takeover-failed", "such a proposal is rejected or its outcome is unknown"},
+	Promoted:              {"promoted", "a replica becomes its shard's primary"},
+	Demoted:               {"demoted", "a primary learns that another member has taken over"},
+	EpochRenewed:          {"epoch-renewed", "a restarted primary obtains a new epoch"},
+	HistoryBegun:          {"history-begun", "a primary begins a new history, so every replica needs a full sync"},
+	TailTruncated:         {"tail-truncated", "a replica truncates entries that its primary lacks"},
+	EntriesResent:         {"entries-resent", "a primary resends entries that were not acknowledged"},
+	ReplicaRestarted:      {"replica-restarted", "a primary forgets the progress of a replica that has restarted"},
+	FullSyncBegun:         {"full-sync-begun", "a primary begins a full sync"},
+	FullSyncErased:        {"full-sync-erased", "a replica erases its data for a full sync"},
+	FullSyncLoaded:        {"full-sync-loaded", "a replica loads the last page of a full sync"},
+	FullSyncAbandoned:     {"full-sync-abandoned", "a primary abandons a full sync because the replica is silent or too slow"},
+	InSyncJoinProposed:    {"in-sync-join-proposed", "a primary proposes to add a replica to the in-sync set"},
+	InSyncRemovalProposed: {"in-sync-removal-proposed", "a primary proposes to remove a replica from the in-sync set"},
+	InSyncChanged:         {"in-sync-changed", "a primary applies a new revision of its in-sync set"},
+	QuorumChecked:         {"quorum-checked", "a primary that hears no replica tests whether it still reaches the voters"},
+	LeaseLost:             {"lease-lost", "a serving primary has no lease at a beat"},
+	HandoverBegun:         {"handover-begun", "a primary pauses writes for a manual failover"},
+	HandoverYielded:       {"handover-yielded", "a primary gives up its lease and tells its successor to take over"},
+	RestartYielded:        {"restart-yielded", "an in-sync replica hears that its restarted primary may have lost entries"},
+	LongestLogChosen:      {"longest-log-chosen", "no member is known to be intact, so the one with the longest log is proposed"},
 }
 
 // TableResizesInSteps is the former name of TableDivides.

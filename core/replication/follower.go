@@ -3,6 +3,7 @@ package replication
 import (
 	"time"
 
+	"github.com/ember-cluster/ember/core/marks"
 	"github.com/ember-cluster/ember/core/topology"
 	"github.com/ember-cluster/ember/core/wire"
 )
@@ -88,6 +89,7 @@ func (m *Machine) handleState(from wire.NodeID, boot uint64, answer *message) {
 	// R7: earlier acknowledgements no longer count. A member that forgets having matched has
 	// restarted under the same boot number, from an older copy of its directory.
 	if boot > f.boot || answer.moves > f.moves || f.matched && !answer.matched && answer.stamp > f.confirmed {
+		m.Marks.HitIf(f.boot > 0, marks.ReplicaRestarted)
 		f.stopFullSync()
 		*f = follower{id: f.id, boot: boot, since: answer.since, moves: answer.moves, confirmed: f.confirmed}
 	}
@@ -141,6 +143,7 @@ func (m *Machine) probe(f *follower, answer *message) {
 func (m *Machine) replicateTo(f *follower) {
 	// It was away for too long.
 	if _, known := m.log.at(f.match); f.probed && !known || f.fullSync != nil && f.silent() {
+		m.Marks.HitIf(f.fullSync != nil, marks.FullSyncAbandoned)
 		f.stopFullSync()
 		f.probed, f.needsFullSync, f.parted = false, true, nil
 	}
@@ -158,6 +161,7 @@ func (m *Machine) replicateTo(f *follower) {
 		f.resendAt = m.now + m.options.beat()
 	}
 	if f.waits() && m.now >= f.resendAt {
+		m.Marks.HitIf(f.sent > f.match, marks.EntriesResent)
 		f.sent, f.resendAt = f.match, m.now+m.options.beat()
 		if f.fullSync != nil {
 			f.pages = f.fullSync.first

@@ -3,6 +3,7 @@ package replication
 import (
 	"time"
 
+	"github.com/ember-cluster/ember/core/marks"
 	"github.com/ember-cluster/ember/core/step"
 )
 
@@ -43,6 +44,7 @@ func (m *Machine) beginFullSync(f *follower) {
 	if _, counts := m.counted(f.id); counts {
 		return
 	}
+	m.Marks.Hit(marks.FullSyncBegun)
 	m.primary.fullSyncs++
 	last := m.log.last().Number
 	*f = follower{

@@ -4,6 +4,7 @@ import (
 	"errors"
 	"slices"
 
+	"github.com/ember-cluster/ember/core/marks"
 	"github.com/ember-cluster/ember/core/topology"
 	"github.com/ember-cluster/ember/core/wire"
 )
@@ -33,6 +34,7 @@ func (m *Machine) reviewInSync() {
 // A primary that can send but not receive must not remove its replicas: the removal would commit,
 // and no member could take over.
 func (m *Machine) checkQuorum() {
+	m.Marks.Hit(marks.QuorumChecked)
 	p := m.primary
 	p.proposing = m.propose(m.self(), m.inSyncSet(), false, func(bool) { p.proposing = false })
 }
@@ -82,6 +84,8 @@ func (m *Machine) wanted() (next, joining []topology.InSyncReplica) {
 // proposeInSync proposes a set. Joining members count from now on, because the proposal may commit
 // at any moment. Leaving members count until it is applied. (R2)
 func (m *Machine) proposeInSync(next, joining []topology.InSyncReplica) {
+	m.Marks.HitIf(len(joining) > 0, marks.InSyncJoinProposed)
+	m.Marks.HitIf(len(next)-len(joining) < len(m.shard.InSync), marks.InSyncRemovalProposed)
 	p := m.primary
 	before := p.adding
 	for _, listed := range joining {
@@ -119,6 +123,7 @@ func (m *Machine) HandOver(successor wire.NodeID) error {
 	case f == nil || !ok || !f.matched || listed.Boot < f.since:
 		return ErrNotInSync
 	}
+	m.Marks.Hit(marks.HandoverBegun)
 	m.primary.successor, m.primary.giveUpAt = successor, m.now+handoverBeats*m.options.beat()
 	return nil
 }
@@ -137,6 +142,7 @@ func (m *Machine) advanceHandOver() {
 	if f == nil || f.match < m.log.last().Number || m.committed < m.log.last().Number {
 		return
 	}
+	m.Marks.HitIf(!p.yielded, marks.HandoverYielded)
 	if !p.yielded {
 		p.yielded, p.leaseFloor = true, p.stamp
 	}

@@ -4,6 +4,7 @@ import (
 	"math"
 	"time"
 
+	"github.com/ember-cluster/ember/core/marks"
 	"github.com/ember-cluster/ember/core/points"
 	"github.com/ember-cluster/ember/core/step"
 	"github.com/ember-cluster/ember/core/topology"
@@ -86,6 +87,8 @@ type Start struct {
 type Machine struct {
 	// Points lets a simulation force rare branches. It is nil in production.
 	Points points.Buggify
+	// Marks counts the rare paths for a simulation. It is nil in production.
+	Marks *marks.Set
 
 	node    Node
 	options Options
@@ -196,6 +199,7 @@ func (m *Machine) Follow(now time.Duration, state *topology.State) {
 		m.becomePrimary(&before)
 		return
 	}
+	m.Marks.HitIf(m.primary != nil, marks.Demoted)
 	m.stepDown()
 	m.replica = replica{beatAt: now + m.options.beat()}
 }
@@ -222,6 +226,7 @@ func (m *Machine) onRevised(before uint64) {
 	if m.shard.Revision != before {
 		m.proposal++ // a proposal for another revision can no longer succeed
 		m.replica.proposing = false
+		m.Marks.HitIf(m.primary != nil, marks.InSyncChanged)
 		if m.primary != nil {
 			m.primary.proposing, m.primary.quorumSeen, m.primary.adding = false, true, nil
 		}

@@ -4,6 +4,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/ember-cluster/ember/core/marks"
 	"github.com/ember-cluster/ember/core/topology"
 	"github.com/ember-cluster/ember/core/wire"
 )
@@ -109,6 +110,8 @@ func (m *Machine) becomePrimary(before *topology.Shard) {
 		p.tail = m.log.last().Number
 		m.term++
 	}
+	m.Marks.HitIf(p.owned && !first && !serving, marks.Promoted)
+	m.Marks.HitIf(p.owned && serving && !continues, marks.EpochRenewed)
 	m.updateFollowers()
 	m.commit()
 }
@@ -126,6 +129,7 @@ func (m *Machine) beginEpoch() {
 // beginHistory is beginEpoch that also drops the earlier entries. They must not be sent, because
 // other members may hold different data under the same numbers.
 func (m *Machine) beginHistory() {
+	m.Marks.Hit(marks.HistoryBegun)
 	m.coverage = coverage{sinceEpoch: m.shard.Epoch, fork: m.log.last()}
 	m.beginEpoch()
 	m.log.reset(m.applied)
@@ -367,6 +371,7 @@ func (m *Machine) advancePrimary() {
 // beat updates each follower's liveness. Silence is counted in beats rather than in time, because
 // this node may have been the one that was paused.
 func (m *Machine) beat() {
+	m.Marks.HitIf(m.Serves() && !m.Leased(m.now), marks.LeaseLost)
 	for _, f := range m.primary.others {
 		f.missed++
 		if m.keepsUp(f) {

@@ -3,6 +3,7 @@ package replication
 import (
 	"time"
 
+	"github.com/ember-cluster/ember/core/marks"
 	"github.com/ember-cluster/ember/core/topology"
 )
 
@@ -112,6 +113,7 @@ func (m *Machine) truncate(after Position) bool {
 	if after.Number < m.applied.Number {
 		return false
 	}
+	m.Marks.Hit(marks.TailTruncated)
 	m.log.truncate(after.Number)
 	m.durable = min(m.durable, after.Number)
 	if m.written != NoDisk {
@@ -129,6 +131,7 @@ func (m *Machine) loadPage(message *message) {
 		if !m.mayDiscard(message.syncID) {
 			return // the primary resends the page
 		}
+		m.Marks.Hit(marks.FullSyncErased)
 		m.forget()
 		m.applied = message.after
 		m.log.reset(message.after)
@@ -138,6 +141,7 @@ func (m *Machine) loadPage(message *message) {
 	}
 	m.node.Load(Page{After: message.after, Data: message.data, First: first, Last: message.last})
 	r.pages++
+	m.Marks.HitIf(message.last, marks.FullSyncLoaded)
 	if message.last {
 		m.incomplete = false
 	}
@@ -224,6 +228,7 @@ func (m *Machine) handleYield(boot uint64, message *message) {
 		return
 	}
 	m.promised, r.yielded, r.primaryLostLog, r.beatAt = longAgo, true, message.since > serving.Boot, m.now
+	m.Marks.HitIf(r.primaryLostLog, marks.RestartYielded)
 }
 
 // takeOver proposes this node as the primary. The old primary stays in the set if it yielded with
@@ -244,11 +249,13 @@ func (m *Machine) takeOver() {
 	if r.primaryLostLog || !r.yielded && len(rest) >= m.options.Minimum {
 		all = rest
 	}
+	m.Marks.Hit(marks.TakeoverProposed)
 	r.quiet, r.proposing = 0, true
 	m.estimateLoss()
 	proposed := m.propose(m.self(), all, false, func(committed bool) {
 		r.proposing = false
 		if !committed {
+			m.Marks.Hit(marks.TakeoverFailed)
 			// Retry soon, but leave a whole beat to hear the primary.
 			r.quiet = m.options.quietBeats() + m.takeoverDelay - 2
 		}

@@ -1,6 +1,7 @@
 package replication
 
 import (
+	"github.com/ember-cluster/ember/core/marks"
 	"github.com/ember-cluster/ember/core/topology"
 	"github.com/ember-cluster/ember/core/wire"
 )
@@ -58,6 +59,7 @@ func (m *Machine) choosePrimary() {
 		return
 	}
 	if longest, _ := m.longestLog(); !m.hasIntactReplica() && !(m.incomplete && longest.Node == m.start.Self) {
+		m.Marks.Hit(marks.LongestLogChosen)
 		p.proposing = m.propose(longest, []topology.InSyncReplica{longest}, true, func(bool) { p.proposing = false })
 	}
 }

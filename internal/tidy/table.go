@@ -44,7 +44,7 @@ var dependencies = []row{
 	{packages: "core/gossip", ours: []string{"core/wire", "core/random", "core/marks"}},
 	{packages: "core/consensus", ours: []string{"core/wire", "core/random"}, others: []string{raft, "google.golang.org/protobuf"}},
 	{packages: "core/membership", ours: []string{"core/consensus", "core/gossip", "core/command", "core/settings", "core/topology", "core/step", "core/slots", "core/wire", "core/random", "core/marks", "core/points"}},
-	{packages: "core/replication", ours: []string{"core/points", "core/topology", "core/step", "core/wire"}},
+	{packages: "core/replication", ours: []string{"core/marks", "core/points", "core/topology", "core/step", "core/wire"}},
 	{packages: "core/migration", ours: []string{"core/internal/preempt", "core/keyspace", "core/topology", "core/step", "core/slots", "core/wire", "core/marks", "core/points"}},
 	{packages: "core/shard", ours: []string{"core/internal/preempt", "core/keyspace", "core/step", "core/slots", "core/wire"}},
 	{packages: "core/script", ours: []string{"core/lua", "core/resp"}},
