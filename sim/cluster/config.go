@@ -104,6 +104,9 @@ type Config struct {
 	Settle time.Duration
 	// StepBudget limits the linearizability check, in steps of the model.
 	StepBudget int
+	// Lossless makes every loss of an acknowledged write a violation, even one that the settings
+	// allow, such as a failover under replication-ack async.
+	Lossless bool
 }
 
 // Watch has the options for observing a run. They do not affect what happens in it.

@@ -15,6 +15,8 @@ type Result struct {
 	sim.Report
 	Operations Operations `json:"operations"`
 	Redirects  Redirects  `json:"redirects"`
+	// Audit counts the operations that were judged and the acknowledged writes that were lost.
+	Audit Audit `json:"audit"`
 	// Marks has the coverage counters that were hit; see package marks.
 	Marks map[string]uint64 `json:"marks,omitempty"`
 	// History is the clients' history.
@@ -220,6 +222,7 @@ func (c *Cluster) result(scenario string) *Result {
 	}
 	r.Report = c.World.Report(scenario)
 	r.Operations.OK, r.Operations.Failed, r.Operations.Unknown = c.history.count()
+	r.Audit = c.audit(r)
 	r.Marks = c.marks.ByName()
 	r.Redirects = Redirects{Moved: c.history.moved, Ask: c.history.asked}
 	return r
