@@ -12,7 +12,7 @@ func (n *Node) Apply(mutation *keyspace.Mutation) {
 	if n.repl.isReplica() && !n.repl.applyingEntry {
 		return // a replica changes data only by its primary's entries
 	}
-	if len(mutation.Value) >= largeArgument {
+	if len(mutation.Value) >= n.clients.largeArgument {
 		n.applyLarge(mutation)
 	} else {
 		// Log first, because the mutation may borrow memory that applying it frees.

@@ -1,6 +1,9 @@
 package core
 
-import "github.com/ember-cluster/ember/core/keyspace"
+import (
+	"github.com/ember-cluster/ember/core/keyspace"
+	"github.com/ember-cluster/ember/core/points"
+)
 
 // A large Value is not copied into the keyspace if it fills most of a buffer that the keyspace may
 // keep. Two rules make that safe:
@@ -18,7 +21,7 @@ func (n *Node) applyLarge(m *keyspace.Mutation) {
 		owned = dropped != nil || fills(len(m.Value), n.argumentBuffer(m.Value))
 	case shares:
 		owned = dropped != nil || fills(len(m.Value), n.entries.replicatedBuffer())
-		n.rewrite.skipStep = n.rewrite.skipStep || len(m.Value) >= largeInput
+		n.rewrite.skipStep = n.rewrite.skipStep || len(m.Value) >= n.at.Scale.Of(largeInput)
 	}
 	var logged []byte
 	waits := false
@@ -86,13 +89,13 @@ func (n *Node) argumentBuffer(value []byte) (size int) {
 	case n.context.InTransaction:
 		return size
 	}
-	return n.batch.droppedInput(c)
+	return n.batch.droppedInput(c, n.at.Scale)
 }
 
 // droppedInput returns the size of the buffer that holds the command that a client is executing, if
 // that buffer is not reused afterwards (see setPending). Otherwise it returns 0.
-func (b *batch) droppedInput(c *client) int {
-	if cap(c.pending) >= largeInput && c.input >= 0 && len(c.pending) > 0 && &b.inputs[c.input].buf[0] == &c.pending[0] {
+func (b *batch) droppedInput(c *client, scale points.Scale) int {
+	if cap(c.pending) >= scale.Of(largeInput) && c.input >= 0 && len(c.pending) > 0 && &b.inputs[c.input].buf[0] == &c.pending[0] {
 		return cap(c.pending)
 	}
 	return 0

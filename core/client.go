@@ -24,6 +24,8 @@ type clientTable struct {
 	reserved int
 	// queued is the size of all queued transactions and blocked commands.
 	queued int
+	// largeArgument is the constant of that name, after Options.Scale.
+	largeArgument int
 	// unread is the size of the driver's output queues at the last pollUnread.
 	unread int
 

@@ -66,7 +66,7 @@ func (n *Node) advanceRewrite() {
 	if n.repl.machine == nil && n.entries.recovered.Place.Epoch > 0 && !n.cluster.BootRegistered() {
 		return // replication has not yet read its position and entries from the old records
 	}
-	if n.repl.machine != nil && !n.rewrite.machine.Running() && n.repl.machine.Unapplied() > maxRewrittenTail {
+	if n.repl.machine != nil && !n.rewrite.machine.Running() && n.repl.machine.Unapplied() > uint64(n.at.Scale.Of(maxRewrittenTail)) {
 		return
 	}
 	if n.rewrite.requested || n.rewrite.machine.Due(n.settings.RewritePercentage, n.settings.RewriteMinSize) || n.options.Points.Take(points.EarlyRewrite) && n.rewrite.machine.Due(1, 0) {

@@ -54,7 +54,7 @@ type activeExpiry struct {
 
 // expiryCycle runs one cycle and schedules the next.
 func (n *Node) expiryCycle() {
-	removed := n.expire(max(expiryBatch, n.expiry.cycleSize, n.expiry.newTTLs+n.expiry.newTTLs/2))
+	removed := n.expire(max(n.at.Scale.Of(expiryBatch), n.expiry.cycleSize, n.expiry.newTTLs+n.expiry.newTTLs/2))
 	n.options.Marks.HitIf(removed == 0, marks.ExpiryEarly)
 	n.expiry.newTTLs = 0
 	n.expiry.interval = min(2*cmp.Or(n.expiry.interval, n.options.ExpiryInterval), n.options.ExpiryInterval)
@@ -108,7 +108,7 @@ func (n *Node) hidesExpired() bool {
 // failed log. It reports whether all hidden keys are deleted.
 func (n *Node) expireHidden() (done bool) {
 	if wall, found := n.space.NextExpiry(); found && wall <= min(n.expiry.hiddenUntil, n.at.Wall) {
-		n.expire(maxExpiryBatch)
+		n.expire(n.at.Scale.Of(maxExpiryBatch))
 		n.expiry.schedule()
 		return n.expiry.hiddenUntil == 0
 	}
@@ -123,7 +123,7 @@ func (e *activeExpiry) schedule() {
 	}
 	if found && wall <= e.at.Wall && !e.space.Working() {
 		e.options.Marks.Hit(marks.ExpiryBatchFull)
-		e.cycleSize = min(2*max(e.cycleSize, expiryBatch), maxExpiryBatch)
+		e.cycleSize = min(2*max(e.cycleSize, expiryBatch), e.at.Scale.Of(maxExpiryBatch))
 		e.next = e.at.Now + expiryPause
 		return
 	}

@@ -73,12 +73,12 @@ func (n *Node) continueExport(e *export) (ended bool) {
 		return true
 	}
 	if e.snapshot.Awaited() {
-		e.snapshot.Work(exportPiece)
+		e.snapshot.Work(n.at.Scale.Of(exportPiece))
 	}
 	if n.out.Flush(); c.out.Draining() || n.out.Waits(&c.out, c.out.Until) {
 		return false
 	}
-	piece := e.snapshot.Next(nil, exportPiece)
+	piece := e.snapshot.Next(nil, n.at.Scale.Of(exportPiece))
 	if !e.snapshot.Done() {
 		n.out.Send(&c.out, piece, true, true)
 		return false

@@ -40,7 +40,7 @@ func (n *Node) closeOverrun(c *client) {
 // never more than twice what has arrived, whatever length the client announced.
 func (ct *clientTable) reserve(c *client, more int) {
 	needs := c.parser.Needs()
-	if needs >= largeArgument && more > cap(c.pending)-len(c.pending) {
+	if needs >= ct.largeArgument && more > cap(c.pending)-len(c.pending) {
 		// The spare room is for pipelined commands that arrive with the end of the argument.
 		room, spare := max(more, needs), min(needs/16, 1<<20)
 		if ct.unexecuted+ct.reserved+room > ct.options.Limits.QueryBuffers {
@@ -72,7 +72,7 @@ func (ct *clientTable) setPending(c *client, rest []byte) {
 		// Nothing was executed. Avoid copying a value of up to 512 MiB again for each piece.
 		c.pending = rest
 		return
-	case cap(c.pending) >= largeInput:
+	case cap(c.pending) >= ct.options.Scale.Of(largeInput):
 		c.pending = preempt.Append(nil, rest)
 	default:
 		c.pending = append(c.pending[:0], rest...)

@@ -118,6 +118,8 @@ func New(options Options, log Recovered) (*Node, error) {
 	}
 	n := &Node{options: options, space: keyspace.New(options.Random.Uint64())}
 	n.space.SetMarks(options.Marks)
+	n.space.SetScale(options.Scale)
+	n.at.Scale = options.Scale
 	n.space.OnAllocation(options.Allocated)
 	n.space.BeforeLargePage(options.CollectGarbage)
 	if options.TableHomes > 0 {
@@ -142,6 +144,7 @@ func New(options Options, log Recovered) (*Node, error) {
 	}
 	n.sessions = session.NewRegistry(n)
 	n.connectParts()
+	n.clients.largeArgument = options.Scale.Of(largeArgument)
 	n.rewrite.machine = shard.NewRewrite(&n.data.log, n.space)
 	n.data.log.SetPartSize(options.RecordBytes)
 	if options.RecordBytes > 0 {
@@ -396,7 +399,7 @@ func (n *Node) beginStep(at Clock) {
 		n.cluster.Woken(at.Now, max(n.NextDeadline(), n.at.Now))
 	}
 	n.at.Begin(at)
-	n.pushes.fanOut, n.pushes.waitPosition = 0, 0
+	n.pushes.room, n.pushes.waitPosition = n.at.Scale.Of(maxFanOut), 0
 	n.out.Begin()
 }
 

@@ -144,6 +144,8 @@ type Options struct {
 	Marks *marks.Set
 	// Points forces rare branches (buggify points). Optional; only simulations set it.
 	Points points.Buggify
+	// Scale makes the size thresholds that are not options small. Optional; only simulations set it.
+	Scale points.Scale
 	// Observer sees every mutation and every committed configuration change. Optional; the
 	// simulator's checkers use it.
 	Observer Observer
@@ -274,6 +276,9 @@ func (o *Options) validate() error {
 	}
 	if o.ChunkUnits != 0 && (o.ChunkUnits < keyspace.MinChunkUnits || o.ChunkUnits > keyspace.MaxChunkUnits) {
 		return fmt.Errorf("core: ChunkUnits %d is out of range", o.ChunkUnits)
+	}
+	if o.Scale > 100 {
+		return fmt.Errorf("core: Scale %d is more than 100", o.Scale)
 	}
 	if o.RecordBytes < 0 {
 		return fmt.Errorf("core: RecordBytes %d is negative", o.RecordBytes)

@@ -16,7 +16,7 @@ import (
 
 // mayPostpone reports whether postpone could hold the client's next command.
 func (n *Node) mayPostpone(c *client) bool {
-	return len(c.changes)+c.repliesOwed+len(n.slots.intents) > 0 || n.pushes.fanOut >= maxFanOut || n.gates.mayBlock
+	return len(c.changes)+c.repliesOwed+len(n.slots.intents) > 0 || n.pushes.room <= 0 || n.gates.mayBlock
 }
 
 // postpone holds a client if its next command must wait, and reports whether it did. A pause holds
@@ -28,7 +28,7 @@ func (n *Node) postpone(c *client, p *parsed) bool {
 	if c.holdForProposals(p) || n.holdForBoot(c, p) || n.holdForPromotion(c, p) || n.holdForOpenSlot(c, p) || n.holdForMigration(c, p) || n.holdForExport(c, p) {
 		return true
 	}
-	if n.pushes.fanOut >= maxFanOut {
+	if n.pushes.room <= 0 {
 		n.yield(c)
 		return true
 	}

@@ -79,8 +79,8 @@ const (
 
 // needsParts reports whether an encoded message cannot be sent as it is. That includes a client's
 // message to controlChannel, which the receiver would misread.
-func needsParts(payload []byte) bool {
-	if len(payload) > maxPublish {
+func (p *publisher) needsParts(payload []byte) bool {
+	if len(payload) > p.at.Scale.Of(maxPublish) {
 		return true
 	}
 	message, _ := decodePublished(payload)
@@ -105,10 +105,10 @@ func (p *publisher) peer(node wire.NodeID) *publishPeer {
 // send sends an encoded message to some nodes, and keeps payload for those that must wait.
 func (p *publisher) send(to []wire.NodeID, payload []byte) {
 	var sealed []byte
-	whole := !needsParts(payload)
+	whole := !p.needsParts(payload)
 	for _, node := range to {
 		switch peer := p.peer(node); {
-		case whole && len(peer.queue) == 0 && peer.accepts(whole):
+		case whole && len(peer.queue) == 0 && p.accepts(peer, whole):
 			if sealed == nil {
 				sealed = p.cluster.Seal(wire.KindPublish, payload)
 			}
@@ -127,14 +127,14 @@ func (p *publisher) send(to []wire.NodeID, payload []byte) {
 
 // accepts reports whether a whole message, or else a part, may be sent now. Whole messages do not
 // wait for a peer that has not acknowledged anything, because it may be of an earlier version.
-func (peer *publishPeer) accepts(whole bool) bool {
-	return peer.sent-peer.acked < publishWindow || whole && !peer.acks
+func (p *publisher) accepts(peer *publishPeer, whole bool) bool {
+	return peer.sent-peer.acked < uint64(p.at.Scale.Of(publishWindow)) || whole && !peer.acks
 }
 
 func (p *publisher) sendWhole(peer *publishPeer, sealed []byte) {
 	p.cluster.SendSealed(peer.node, sealed)
 	peer.sent += uint64(len(sealed) - wire.Overhead)
-	if peer.sent-peer.probed >= publishPartBytes {
+	if peer.sent-peer.probed >= uint64(p.at.Scale.Of(publishPartBytes)) {
 		p.probe(peer)
 	}
 }
@@ -153,8 +153,8 @@ func controlHeader(kind byte, position uint64) []byte {
 func (p *publisher) drain(peer *publishPeer) {
 	for len(peer.queue) > 0 {
 		payload := peer.queue[0]
-		whole := !needsParts(payload)
-		if !peer.accepts(whole) {
+		whole := !p.needsParts(payload)
+		if !p.accepts(peer, whole) {
 			return
 		}
 		if whole {
@@ -169,7 +169,7 @@ func (p *publisher) drain(peer *publishPeer) {
 }
 
 func (p *publisher) sendPart(peer *publishPeer, payload []byte) {
-	data := payload[peer.offset:min(len(payload), peer.offset+publishPartBytes)]
+	data := payload[peer.offset:min(len(payload), peer.offset+p.at.Scale.Of(publishPartBytes))]
 	peer.sent += uint64(len(data))
 	part := wire.AppendUvarint(controlHeader(publishPart, peer.sent), uint64(len(payload)))
 	part = wire.AppendUvarint(part, uint64(peer.offset))
@@ -258,7 +258,7 @@ func (p *publisher) advance() {
 // giveUp drops the messages that a silent peer would get in parts, and sends it the others.
 func (p *publisher) giveUp(peer *publishPeer) {
 	queued := len(peer.queue)
-	peer.queue = slices.DeleteFunc(peer.queue, needsParts)
+	peer.queue = slices.DeleteFunc(peer.queue, p.needsParts)
 	p.counters.PublishesTooLarge += uint64(queued - len(peer.queue))
 	peer.acks, peer.offset = false, 0
 	p.drain(peer)

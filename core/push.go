@@ -13,8 +13,8 @@ type pushes struct {
 	deferred [][]byte
 	// closing are the clients to close after the current command.
 	closing []*client
-	// fanOut counts the pushes of this step.
-	fanOut int
+	// room is how many more pushes clients may cause in this step.
+	room int
 	// waitPosition is the data log position that must be committed before the pushes and published
 	// messages of the current command may be sent.
 	waitPosition uint64
@@ -43,7 +43,7 @@ func (n *Node) Push(to *session.Session, message []byte) {
 }
 
 func (ps *pushes) send(c *client, message []byte) {
-	ps.fanOut++
+	ps.room--
 	if !ps.out.Push(&c.out, message, ps.waitPosition) {
 		ps.counters.OutputOverruns++
 		ps.closeLater(c)
@@ -85,7 +85,7 @@ func (n *Node) yield(c *client) { n.waits.add(heldByYield, c, n.at.Now) }
 
 // resumeYielded resumes the clients that yielded, if this step may still send pushes.
 func (n *Node) resumeYielded() {
-	if len(n.waits.list) > 0 && n.pushes.fanOut < maxFanOut {
+	if len(n.waits.list) > 0 && n.pushes.room > 0 {
 		n.release(heldByYield, func(*wait) bool { return true })
 	}
 }

@@ -184,6 +184,7 @@ func (r *replicationState) updateRole() {
 // startReplication creates the replication machine at the position where the data log ended.
 func (n *Node) startReplication() {
 	options := n.options.Replication
+	options.Scale = n.options.Scale
 	n.boot.logged.Since = n.boot.found.SinceAt(n.Boot(), n.options.System)
 	start := replication.Start{Now: n.at.Now, Self: n.ID(), Boot: n.Boot(), Since: n.boot.logged.Since, Void: n.boot.found.Void}
 	start.Healths, start.MayDiscard = n, n.fullSync.mayDiscard

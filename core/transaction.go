@@ -54,7 +54,7 @@ func (n *Node) enqueue(c *client, p *parsed) {
 		size += len(arg)
 	}
 	args := make([][]byte, len(p.args))
-	if size >= largeArgument && fills(size, n.batch.droppedInput(c)) {
+	if size >= n.clients.largeArgument && fills(size, n.batch.droppedInput(c, n.at.Scale)) {
 		copy(args, p.args) // the command keeps its input buffer
 	} else {
 		bytes := make([]byte, 0, size)

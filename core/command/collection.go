@@ -84,15 +84,18 @@ const (
 	maxMutationBytes    = 64 << 10
 )
 
+func (c *Context) mutationElements() int { return c.Space.Scale().Of(maxMutationElements) }
+func (c *Context) mutationBytes() int    { return c.Space.Scale().Of(maxMutationBytes) }
+
 // addElements adds field-value pairs to a hash or members to a set, and returns the new value.
 func (c *Context) addElements(key []byte, kind keyspace.Type, elements [][]byte) keyspace.Value {
-	most, added := maxMutationElements, elements
+	most, added := c.mutationElements(), elements
 	if kind == keyspace.Hash {
 		most *= 2
 	}
 	for len(elements) > 0 {
 		value, count := keyspace.BeginAdd(c.elements[:0], kind), 0
-		for ; count < min(len(elements), most) && (len(value) < maxMutationBytes || kind == keyspace.Hash && count%2 != 0); count++ {
+		for ; count < min(len(elements), most) && (len(value) < c.mutationBytes() || kind == keyspace.Hash && count%2 != 0); count++ {
 			value = keyspace.AppendElement(c.reserve(key, value, len(elements[count])), elements[count])
 		}
 		c.applyElements(keyspace.Add, key, value, 0)
@@ -106,7 +109,7 @@ func (c *Context) addMembers(key []byte, members [][]byte, scores []keyspace.Sco
 	added := members
 	for len(members) > 0 {
 		value, count := keyspace.BeginAdd(c.elements[:0], keyspace.SortedSet), 0
-		for count < len(members) && count < maxMutationElements && (count == 0 || len(value) < maxMutationBytes) {
+		for count < len(members) && count < c.mutationElements() && (count == 0 || len(value) < c.mutationBytes()) {
 			value = keyspace.AppendScore(c.reserve(key, value, len(members[count])), scores[count])
 			value = keyspace.AppendElement(value, members[count])
 			count++
@@ -121,7 +124,7 @@ func (c *Context) addMembers(key []byte, members [][]byte, scores []keyspace.Sco
 func (c *Context) insertElements(key []byte, number int, elements [][]byte) {
 	for len(elements) > 0 {
 		value, count := c.elements[:0], 0
-		for count < len(elements) && count < maxMutationElements && (count == 0 || len(value) < maxMutationBytes) {
+		for count < len(elements) && count < c.mutationElements() && (count == 0 || len(value) < c.mutationBytes()) {
 			value = keyspace.AppendElement(c.reserve(key, value, len(elements[count])), elements[count])
 			count++
 		}
@@ -135,7 +138,7 @@ func (c *Context) insertElements(key []byte, number int, elements [][]byte) {
 func (c *Context) applyElements(kind keyspace.MutationKind, key, value []byte, number int) {
 	c.mutation = keyspace.Mutation{}
 	c.mutation.Kind, c.mutation.Slot, c.mutation.Key, c.mutation.Value, c.mutation.Offset = kind, c.Slot, key, value, uint32(number)
-	if cap(value) > 2*maxMutationBytes {
+	if cap(value) > 2*c.mutationBytes() {
 		c.applyDropping()
 		return
 	}
@@ -147,7 +150,7 @@ func (c *Context) applyElements(kind keyspace.MutationKind, key, value []byte, n
 func (c *Context) removeAll(key []byte, elements [][]byte) {
 	for len(elements) > 0 {
 		value, count := c.elements[:0], 0
-		for count < len(elements) && count < maxMutationElements && (count == 0 || len(value) < maxMutationBytes) {
+		for count < len(elements) && count < c.mutationElements() && (count == 0 || len(value) < c.mutationBytes()) {
 			value = keyspace.AppendElement(value, elements[count])
 			count++
 		}

@@ -39,7 +39,7 @@ func (c *Context) removeExpiredFields(key []byte, value keyspace.Value) keyspace
 	if c.Replica {
 		return value
 	}
-	if mutation, any := c.Space.RemoveExpiredFields(c.Slot, key, c.Wall, maxLazyFields); any {
+	if mutation, any := c.Space.RemoveExpiredFields(c.Slot, key, c.Wall, c.Space.Scale().Of(maxLazyFields)); any {
 		c.Counts.ExpiredFields += uint64(mutation.Elements())
 		before := c.SetEvent(EventExpired)
 		c.Apply(mutation)
@@ -130,7 +130,7 @@ func (f *fieldChanges) expire(c *Context, field []byte, at int64) (removed bool)
 		return true
 	}
 	f.times.AddFieldTime(at, field)
-	if f.single || len(f.times.Value) >= maxMutationBytes {
+	if f.single || len(f.times.Value) >= c.mutationBytes() {
 		f.apply(c)
 	}
 	return false

@@ -27,7 +27,7 @@ const (
 // meanwhile may be returned.
 func matchingKeys(c *Context) {
 	w := &keyWalk{space: c.Space, pattern: c.Args[1]}
-	if c.Space.Len() > keysAtOnce && !c.InTransaction {
+	if c.Space.Len() > c.Space.Scale().Of(keysAtOnce) && !c.InTransaction {
 		w.pattern = bytes.Clone(w.pattern)
 		c.Server.Continue(w.next)
 		return
@@ -51,7 +51,7 @@ type keyWalk struct {
 }
 
 func (w *keyWalk) next(wall int64) (reply [][]byte, done bool) {
-	if !w.step(wall, keysPerPiece) {
+	if !w.step(wall, w.space.Scale().Of(keysPerPiece)) {
 		return nil, false
 	}
 	return w.reply(), true
@@ -70,7 +70,7 @@ func (w *keyWalk) step(wall int64, keys int) (done bool) {
 
 func (w *keyWalk) take(key []byte) {
 	last := len(w.parts) - 1
-	if last < 0 || len(w.parts[last].Buf) >= partSize {
+	if last < 0 || len(w.parts[last].Buf) >= w.space.Scale().Of(partSize) {
 		w.parts = append(w.parts, resp.Writer{})
 		last++
 	}

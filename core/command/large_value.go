@@ -17,7 +17,7 @@ const (
 // reserve returns the Value of a mutation of key, which is about to grow by size bytes. If that is
 // large, it moves the Value to a buffer with room on both sides.
 func (c *Context) reserve(key, value []byte, size int) []byte {
-	if size < largeElement {
+	if size < c.Space.Scale().Of(largeElement) {
 		return value
 	}
 	return c.moveValue(key, value, size)

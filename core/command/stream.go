@@ -380,7 +380,7 @@ func streamDelete(c *Context) {
 	ids = distinct(ids, func(id keyspace.StreamID) bool { _, there := stream.Entry(id); return there })
 	c.Reply.Int(int64(len(ids)))
 	for state := stream.StreamState; len(ids) > 0; {
-		change, now := c.beginStream(), min(len(ids), maxMutationElements)
+		change, now := c.beginStream(), min(len(ids), c.mutationElements())
 		for _, id := range ids[:now] {
 			change.Remove(id)
 			if id.Compare(state.MaxDeletedID) > 0 {

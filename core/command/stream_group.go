@@ -193,7 +193,7 @@ func groupDeleteConsumer(c *Context) {
 // acknowledge removes entries from a group's pending entries list.
 func (c *Context) acknowledge(key, group []byte, ids []keyspace.StreamID) {
 	for len(ids) > 0 {
-		now := min(len(ids), maxMutationElements)
+		now := min(len(ids), c.mutationElements())
 		change := c.beginStream()
 		change.Acknowledge(group, ids[:now])
 		c.applyStream(key, change)

@@ -286,7 +286,7 @@ func (c *Context) deliver(r *streamRead, key []byte, stream keyspace.StreamView,
 // if there are many.
 func (c *Context) setPending(key []byte, change keyspace.StreamChange, group, consumer []byte, entries []keyspace.PendingEntry) {
 	for len(entries) > 0 {
-		now := min(len(entries), maxMutationElements)
+		now := min(len(entries), c.mutationElements())
 		change.Pending(group, consumer, entries[:now])
 		if entries = entries[now:]; len(entries) > 0 {
 			c.applyStream(key, change)

@@ -52,7 +52,7 @@ type CopyCursor struct {
 	comparison
 	// copied counts the passed keys.
 	copied int
-	// maxWhole equals the constant maxWhole, except in tests.
+	// maxWhole equals the constant maxWhole, except in tests and simulations.
 	maxWhole int64
 	// value is the Value of the mutation being built, and kind the type of its rows.
 	value []byte
@@ -78,7 +78,7 @@ const (
 
 // Copy returns a cursor that copies the given slots. The caller must Close it.
 func (s *Space) Copy(set slots.Set) *CopyCursor {
-	c := &CopyCursor{keyWalk: s.walk(set), queued: map[string]bool{}, comparison: comparison{compared: true}, maxWhole: maxWhole}
+	c := &CopyCursor{keyWalk: s.walk(set), queued: map[string]bool{}, comparison: comparison{compared: true}, maxWhole: int64(s.Scale().Of(maxWhole))}
 	s.cursors = append(s.cursors, c)
 	return c
 }
@@ -86,7 +86,7 @@ func (s *Space) Copy(set slots.Set) *CopyCursor {
 // CopyKeys returns a cursor that copies only the given keys of a slot, in the given order. While it
 // is in use, the keys may be deleted but not otherwise modified. It need not be closed.
 func (s *Space) CopyKeys(slot slots.Slot, keys []string) *CopyCursor {
-	return &CopyCursor{keyWalk: keyWalk{space: s, slot: slot, walked: true}, recopy: slices.Clone(keys), comparison: comparison{compared: true}, maxWhole: maxWhole}
+	return &CopyCursor{keyWalk: keyWalk{space: s, slot: slot, walked: true}, recopy: slices.Clone(keys), comparison: comparison{compared: true}, maxWhole: int64(s.Scale().Of(maxWhole))}
 }
 
 // Close unregisters the cursor from its Space.

@@ -60,7 +60,7 @@ func (c *ManifestCursor) Page(dst []byte, limit int) []byte {
 // listedDigest returns a key's manifest digest and the cost to charge against the page limit.
 func listedDigest(key []byte, value Value) (digest uint64, cost int) {
 	size := value.CopySize()
-	if size > maxListed {
+	if size > int64(value.store.scale.Of(maxListed)) {
 		return noDigest, keyCost + len(key)
 	}
 	return digestOf(key, value), keyCost + len(key) + int(size)

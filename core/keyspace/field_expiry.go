@@ -289,7 +289,7 @@ func (v Value) removeExpiredFields(slot slots.Slot, key []byte, wall int64, limi
 	e := Mutation{Kind: Remove, Slot: slot, Key: key}
 	var scratch [MaxIntegerLength]byte
 	for row := range v.ExpiringFields() {
-		if limit--; limit < 0 || len(e.Value) >= maxExpiredFieldsBytes || row.FieldTime() >= wall {
+		if limit--; limit < 0 || len(e.Value) >= v.store.scale.Of(maxExpiredFieldsBytes) || row.FieldTime() >= wall {
 			break
 		}
 		e.Value = AppendElement(e.Value, row.Text(&scratch))

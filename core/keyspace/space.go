@@ -6,6 +6,7 @@ import (
 	"math"
 
 	"github.com/ember-cluster/ember/core/marks"
+	"github.com/ember-cluster/ember/core/points"
 	"github.com/ember-cluster/ember/core/random"
 	"github.com/ember-cluster/ember/core/slots"
 )
@@ -59,6 +60,14 @@ func New(hashSeed uint64) *Space {
 
 // SetMarks sets the coverage counters for rare code paths. set may be nil.
 func (s *Space) SetMarks(set *marks.Set) { s.store.marks = set }
+
+// SetScale makes size thresholds small, for a simulation. The Space must be empty.
+func (s *Space) SetScale(scale points.Scale) {
+	s.store.scale, s.directoryKeys = scale, scale.Of(manyKeys)
+}
+
+// Scale returns the value given to SetScale. It also applies to code that works on the Space.
+func (s *Space) Scale() points.Scale { return s.store.scale }
 
 // SetTableHomes makes a table segment split when it needs more than the given number of home
 // buckets, each of which holds about ten keys. The default and maximum is MaxTableHomes. Tests

@@ -5,6 +5,7 @@ import (
 	"math"
 
 	"github.com/ember-cluster/ember/core/marks"
+	"github.com/ember-cluster/ember/core/points"
 )
 
 // store owns the memory of all entries: their blocks and their external data.
@@ -22,6 +23,8 @@ type store struct {
 	touched uint64
 	// marks counts rare paths; it may be nil.
 	marks *marks.Set
+	// scale is the value given to Space.SetScale.
+	scale points.Scale
 }
 
 func newStore(secret hashKey) store {

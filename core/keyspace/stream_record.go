@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"math"
 
+	"github.com/ember-cluster/ember/core/points"
 	"github.com/ember-cluster/ember/core/wire"
 )
 
@@ -149,6 +150,7 @@ type streamRecord struct {
 
 // streamRecords reads the records of a StreamChange.
 type streamRecords struct {
+	scale  points.Scale
 	reader wire.Reader
 	streamRecord
 	// left is the number of entries that remain in the current record.
@@ -233,7 +235,7 @@ func (r *streamRecords) numberOrNone() int64 {
 
 func (r *streamRecords) readFields() {
 	before := r.reader
-	if r.fields = r.reader.Prefixed(MaxStringLength); len(r.fields) >= verbatimFrom {
+	if r.fields = r.reader.Prefixed(MaxStringLength); len(r.fields) >= r.scale.Of(verbatimFrom) {
 		r.verbatim = before.Bytes(before.Len() - r.reader.Len())
 	}
 	count, fields := 0, wire.NewReader(r.fields)
@@ -306,7 +308,7 @@ func (s *Space) changeStream(mutation *Mutation) {
 	}
 	// Only addEntry may keep memory, because other records store the editor's scratch space.
 	e.keepFrom, s.store.outside.keepFrom = s.store.outside.keepFrom, 0
-	records := streamRecords{reader: wire.NewReader(mutation.Value)}
+	records := streamRecords{scale: s.Scale(), reader: wire.NewReader(mutation.Value)}
 	for records.next() {
 		e.apply(&records.streamRecord)
 	}

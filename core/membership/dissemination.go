@@ -152,7 +152,7 @@ func (n *Node) sendPart(to wire.NodeID, has, want topology.Stamp, offset uint64)
 	if i, known := n.peerVersions.find(to); known {
 		n.peerVersions.members[i].sent = n.stamp
 	}
-	chunk := topology.CutChunk(n.stamp, update, int(offset), partBytes)
+	chunk := topology.CutChunk(n.stamp, update, int(offset), n.at.Scale.Of(partBytes))
 	n.Send(to, wire.KindConfiguration, chunk.Append([]byte{configurationPart}))
 }
 

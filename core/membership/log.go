@@ -103,7 +103,7 @@ func (n *Node) WriteRecord() uint64 {
 	}
 	n.log.nodeRecord = n.log.append(record.Append)
 	if n.log.restart > 0 {
-		if n.log.sinceRestart++; n.log.sinceRestart >= maxSinceRestart {
+		if n.log.sinceRestart++; n.log.sinceRestart >= n.at.Scale.Of(maxSinceRestart) {
 			n.log.sinceRestart = 0
 			n.raft.compact()
 		}

@@ -150,7 +150,7 @@ func New(options Options, settings *settings.Settings, at *step.Current, counter
 	n.monitor = monitor{at: at}
 	n.raft = raftGroup{at: at, options: &n.options}
 	n.pull = pull{deadline: step.Never}
-	n.updates = updateSource{archive: topology.NewArchive(archiveSize)}
+	n.updates = updateSource{archive: topology.NewArchive(at.Scale.Of(archiveSize))}
 	n.meetings = meetings{at: at, options: &n.options}
 
 	last, records, err := log.load()

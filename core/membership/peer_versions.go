@@ -86,7 +86,7 @@ func (n *Node) pushUpdate(to wire.NodeID, s *busStream) {
 	if !n.updates.archive.Has(has) || slices.Contains(n.state.Voters(), to) {
 		return
 	}
-	if update := n.updates.from(n.state, n.stamp, has); len(update) <= maxPushBytes {
+	if update := n.updates.from(n.state, n.stamp, has); len(update) <= n.at.Scale.Of(maxPushBytes) {
 		n.options.Marks.Hit(marks.ConfigurationSent)
 		chunk := topology.CutChunk(n.stamp, update, 0, maxPushBytes)
 		n.streams.send(s, n.Seal(wire.KindConfiguration, chunk.Append([]byte{configurationPart})))

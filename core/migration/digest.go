@@ -26,7 +26,7 @@ const maxCompared = 128 << 10
 func (m *Machine) digest(set slots.Set) digest {
 	past, bytes := slots.Slot(0), int64(0)
 	for slot, ok := set.Next(0); ok; slot, ok = set.Next(slot + 1) {
-		if bytes += m.space.SlotBytes(slot); bytes > maxCompared {
+		if bytes += m.space.SlotBytes(slot); bytes > int64(m.space.Scale().Of(maxCompared)) {
 			break
 		}
 		past = slot + 1

@@ -183,7 +183,7 @@ func (m *Machine) advanceExport(e *export) {
 	if e.manifest != nil {
 		m.acknowledgeManifest(e)
 	}
-	if e.maySeal() && m.at.Now >= e.sealAt {
+	if m.maySeal(e) && m.at.Now >= e.sealAt {
 		if m.node.ExpireHidden() { // a target whose wall clock lags would revive them
 			m.seal(e)
 		} else {
@@ -206,13 +206,13 @@ func (m *Machine) advanceExport(e *export) {
 // limitBacklog applies backpressure while clients write faster than the target receives. If the
 // target is silent, it aborts the attempt instead.
 func (m *Machine) limitBacklog(e *export) {
-	switch waiting := len(e.out.bytes); {
-	case waiting <= maxBacklog/2:
+	switch waiting, limit := len(e.out.bytes), m.space.Scale().Of(maxBacklog); {
+	case waiting <= limit/2:
 		e.overrun = false
 	// One late answer must not fail a large value.
-	case waiting > maxBacklog && e.probing && m.at.Now-e.heard >= lastWait:
+	case waiting > limit && e.probing && m.at.Now-e.heard >= lastWait:
 		m.restart(e, "The target is too slow")
-	case waiting > maxBacklog:
+	case waiting > limit:
 		m.marks.HitIf(!e.overrun, marks.MigrationOverrun)
 		e.overrun = true
 	}
@@ -254,8 +254,8 @@ func (m *Machine) pageDeadline(e *export) time.Duration {
 }
 
 // maySeal reports whether the backlog is short enough to freeze the slots.
-func (e *export) maySeal() bool {
-	return e.phase == following && e.flags&flagDurable != 0 && len(e.out.bytes) <= shortTail
+func (m *Machine) maySeal(e *export) bool {
+	return e.phase == following && e.flags&flagDurable != 0 && len(e.out.bytes) <= m.space.Scale().Of(shortTail)
 }
 
 // seal freezes the slots and sends the digest. From then on the attempt may commit, even if this
@@ -281,7 +281,7 @@ func (m *Machine) send(e *export) {
 			m.sendFrame(e, e.out.acknowledged, nil)
 		}
 	}
-	for offset, data := range e.frames {
+	for offset, data := range e.frames(m.space.Scale()) {
 		m.sendFrame(e, offset, data)
 	}
 }
@@ -331,7 +331,7 @@ func (m *Machine) exportDeadline(e *export) time.Duration {
 	if e.resendAt > 0 {
 		deadline = min(deadline, e.resendAt)
 	}
-	if e.maySeal() {
+	if m.maySeal(e) {
 		deadline = min(deadline, e.sealAt)
 	}
 	if e.manifest != nil && e.cursor.Starved() {

@@ -2,11 +2,13 @@ package migration
 
 import (
 	"encoding/binary"
+	"iter"
 	"math"
 	"slices"
 	"time"
 
 	"github.com/ember-cluster/ember/core/internal/preempt"
+	"github.com/ember-cluster/ember/core/points"
 	"github.com/ember-cluster/ember/core/wire"
 )
 
@@ -43,16 +45,18 @@ func (f *flow) rewind() {
 
 // frames yields the unsent bytes that fit into the window, one message at a time, with their
 // offset.
-func (f *flow) frames(yield func(offset uint64, data []byte) bool) {
-	room := window
-	if f.probing {
-		room = frameBytes
-	}
-	for f.out.sent < min(len(f.out.bytes), room) {
-		from := f.out.sent
-		f.out.sent += min(len(f.out.bytes)-from, frameBytes)
-		if !yield(f.out.acknowledged+uint64(from), f.out.bytes[from:f.out.sent]) {
-			return
+func (f *flow) frames(scale points.Scale) iter.Seq2[uint64, []byte] {
+	return func(yield func(offset uint64, data []byte) bool) {
+		room, frame := scale.Of(window), scale.Of(frameBytes)
+		if f.probing {
+			room = frame
+		}
+		for f.out.sent < min(len(f.out.bytes), room) {
+			from := f.out.sent
+			f.out.sent += min(len(f.out.bytes)-from, frame)
+			if !yield(f.out.acknowledged+uint64(from), f.out.bytes[from:f.out.sent]) {
+				return
+			}
 		}
 	}
 }

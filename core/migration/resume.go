@@ -62,7 +62,7 @@ func (m *Machine) sendManifest(i *incoming) {
 		}
 		l.out.end()
 	}
-	for offset, data := range l.frames {
+	for offset, data := range l.frames(m.space.Scale()) {
 		frame := message{kind: messageManifest, name: i.record.Name, attempt: i.record.Attempt, offset: offset, data: data}
 		m.sendBuffer = frame.append(m.sendBuffer[:0])
 		m.node.Send(i.source, m.sendBuffer)

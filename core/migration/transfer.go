@@ -208,7 +208,7 @@ func (m *Machine) advanceTransfer(t *transfer) {
 		m.fill(t)
 	}
 	if !t.isWriting() {
-		for offset, data := range t.frames {
+		for offset, data := range t.frames(m.space.Scale()) {
 			m.sendKeys(t, offset, data)
 		}
 	}
@@ -222,7 +222,7 @@ func (m *Machine) pageSize() int {
 	if m.Points.Take(points.SmallPage) {
 		return 1
 	}
-	return pageBytes
+	return m.space.Scale().Of(pageBytes)
 }
 
 // fill adds a page to the stream if one is due. An item of returned keys holds only whole keys, so

@@ -18,3 +18,19 @@ func TestNilBuggifyTakesNoPoint(t *testing.T) {
 		t.Error("a nil Buggify forced a branch")
 	}
 }
+
+func TestScaleKeepsThresholdsPositiveAndInOrder(t *testing.T) {
+	if got := Scale(50).Of(64 << 10); got != 256 {
+		t.Errorf("64 KiB at 50 is %d", got)
+	}
+	for scale := range Scale(101) {
+		last := 1
+		for size := 1; size < 1<<30; size += size/2 + 1 {
+			got := scale.Of(size)
+			if got < last || got > size || scale == 0 && got != size {
+				t.Fatalf("%d at %d is %d, after %d", size, scale, got, last)
+			}
+			last = got
+		}
+	}
+}

@@ -115,7 +115,7 @@ func (m *Machine) handleState(from wire.NodeID, boot uint64, answer *message) {
 	f.matched = true
 	f.match, f.durable = max(f.match, answer.match), max(f.durable, answer.durable)
 	f.sent, f.applied = max(f.sent, f.match), max(f.applied, answer.applied.Number)
-	f.received(answer.pages)
+	f.received(answer.pages, m.log.largeBytes())
 	m.commit()
 }
 
@@ -233,7 +233,7 @@ const (
 // await decides whether commits wait for a replica that is about to join the set. Otherwise, under
 // constant writes, the commit point would always be ahead of its last acknowledgement.
 func (m *Machine) await(f *follower) {
-	f.awaited = f.steady >= steadyBeats && f.missed <= awaitedBeats && m.log.since(f.match) <= awaitedLag && len(m.shard.InSync) < topology.MaxInSync
+	f.awaited = f.steady >= steadyBeats && f.missed <= awaitedBeats && m.log.since(f.match) <= uint64(m.options.Scale.Of(awaitedLag)) && len(m.shard.InSync) < topology.MaxInSync
 }
 
 // canJoin reports whether a replica has every committed entry and so may join the set. Until a new

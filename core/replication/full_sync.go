@@ -105,7 +105,7 @@ func (m *Machine) sendPage(f *follower) bool {
 	m.sendCovered(f)
 	last := c.done && f.pages == c.first+uint64(len(c.pages))-1
 	frame := message{kind: messagePage, stamp: m.primary.stamp, committed: m.committed, syncID: f.syncID, pages: f.pages, after: page.after, last: last}
-	if len(page.data) > largeBytes {
+	if len(page.data) > m.log.largeBytes() {
 		m.sendData(f, &frame, [][]byte{page.data})
 	} else {
 		frame.data = page.data
@@ -131,8 +131,9 @@ func (m *Machine) entriesUntil(f *follower) uint64 {
 	return m.log.last().Number
 }
 
-// received records that the replica has acknowledged this many pages.
-func (f *follower) received(pages uint64) {
+// received records that the replica has acknowledged this many pages. It reuses the buffers of
+// at most largeBytes.
+func (f *follower) received(pages uint64, largeBytes int) {
 	c := f.fullSync
 	if c == nil {
 		return

@@ -4,6 +4,8 @@ import (
 	"fmt"
 	"slices"
 	"sort"
+
+	"github.com/ember-cluster/ember/core/points"
 )
 
 // Position is a point in a shard's history, like raft's term and index. Number is that of the last
@@ -44,6 +46,8 @@ type history struct {
 	owns bool
 	// pieces, if not nil, are the data of the entry that append is about to be given.
 	pieces [][]byte
+	// scale is Options.Scale.
+	scale points.Scale
 }
 
 // largeEntry holds the data of an entry of more than largeBytes. If this node made the entry as the
@@ -91,16 +95,18 @@ func (h *history) reset(base Position) {
 	h.base, h.entries, h.block, h.large = base, nil, nil, nil
 }
 
+func (h *history) largeBytes() int { return h.scale.Of(largeBytes) }
+
 // append adds a copy of an entry.
 func (h *history) append(e Entry) Entry {
 	if e.Number <= h.last().Number {
 		panic(fmt.Sprintf("replication: entry %v cannot follow %v", e.Position, h.last()))
 	}
-	if h.pieces != nil || len(e.Data) > largeBytes {
+	if h.pieces != nil || len(e.Data) > h.largeBytes() {
 		return h.appendLarge(e)
 	}
 	if cap(h.block)-len(h.block) < len(e.Data) {
-		h.block = make([]byte, 0, max(blockBytes, len(e.Data)))
+		h.block = make([]byte, 0, max(h.scale.Of(blockBytes), len(e.Data)))
 	}
 	start := len(h.block)
 	h.block = append(h.block, e.Data...)
@@ -139,7 +145,7 @@ func (h *history) lag(number uint64) uint64 {
 	lag := h.since(number)
 	for _, large := range h.large {
 		if large.number > number {
-			lag -= large.size - largeBytes
+			lag -= large.size - uint64(h.largeBytes())
 		}
 	}
 	return lag

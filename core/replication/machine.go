@@ -154,6 +154,7 @@ func New(node Node, options Options, start Start) (*Machine, error) {
 		return nil, err
 	}
 	m := &Machine{node: node, options: options, now: start.Now, start: start, applied: start.Applied, incomplete: start.Void}
+	m.log.scale = options.Scale
 	m.promised = start.Now // it may have answered a beacon just before the restart (R8)
 	if len(start.Log) == 0 {
 		m.log.reset(start.Applied)

@@ -3,6 +3,8 @@ package replication
 import (
 	"fmt"
 	"time"
+
+	"github.com/ember-cluster/ember/core/points"
 )
 
 // Options configure a member of a shard. All members must have the same Lease, Grace and Drift.
@@ -27,6 +29,8 @@ type Options struct {
 	// Window bounds the unacknowledged bytes sent to a replica. Frame is the approximate size of a
 	// message.
 	Window, Frame int
+	// Scale makes the other size thresholds small in a simulation.
+	Scale points.Scale
 }
 
 // DefaultOptions returns the default options.

@@ -49,7 +49,7 @@ type partedMessage struct {
 // more. Only frame.data is borrowed. A large message continues in sendParts.
 func (m *Machine) sendData(f *follower, frame *message, more [][]byte) {
 	size := len(frame.data) + totalBytes(more)
-	if size <= largeBytes && len(more) == 0 && !m.Points.Take(points.MessageInParts) {
+	if size <= m.log.largeBytes() && len(more) == 0 && !m.Points.Take(points.MessageInParts) {
 		m.send(f.id, frame)
 		return
 	}
@@ -62,7 +62,7 @@ func (m *Machine) sendData(f *follower, frame *message, more [][]byte) {
 	}
 	p := &partedMessage{pieces: pieces, size: totalBytes(pieces)}
 	p.partBytes, p.burstBytes = min(m.options.Frame, largeBytes), max(m.options.Window/4, 1)
-	if size <= largeBytes { // the simulator's small messages take three bursts
+	if size <= m.log.largeBytes() { // the simulator's small messages take three bursts
 		p.partBytes, p.burstBytes = p.size/3+1, p.size/3+1
 	}
 	f.parted = p
@@ -121,7 +121,7 @@ func (m *Machine) ReceiveOwned(now time.Duration, from wire.NodeID, boot uint64,
 // AppendOwned is Append for data in several pieces, which the machine may keep. The caller must not
 // change them afterwards.
 func (m *Machine) AppendOwned(now time.Duration, pieces [][]byte, mutations uint64) Position {
-	if totalBytes(pieces) <= largeBytes {
+	if totalBytes(pieces) <= m.log.largeBytes() {
 		return m.Append(now, bytes.Join(pieces, nil), mutations)
 	}
 	m.log.pieces = slices.Clone(pieces)

@@ -63,7 +63,7 @@ func New(at *step.Current, gate Gate, limits Limits, counters *Counters, marks *
 // is not reused, which is why its effects have Effect.Kept set.
 func (o *Out) Begin() {
 	o.Writer.Buf, o.written, o.to = o.Writer.Buf[:0], 0, nil
-	if cap(o.Writer.Buf) > step.MaxArena {
+	if cap(o.Writer.Buf) > o.at.Scale.Of(step.MaxArena) {
 		o.Writer.Buf = nil
 	}
 }
@@ -95,7 +95,7 @@ func (o *Out) Flush() {
 		o.Writer.Buf = o.Writer.Buf[:o.written]
 		return
 	}
-	o.Send(q, bytes[:len(bytes):len(bytes)], len(bytes) >= o.limits.Burst, cap(o.Writer.Buf) > step.MaxArena)
+	o.Send(q, bytes[:len(bytes):len(bytes)], len(bytes) >= o.limits.Burst, cap(o.Writer.Buf) > o.at.Scale.Of(step.MaxArena))
 	o.written = len(o.Writer.Buf)
 }
 

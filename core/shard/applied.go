@@ -121,7 +121,7 @@ func (r *Replay) readApplied(record *Record) error {
 		if _, err := r.apply(recovered.Tail[0].Data, true); err != nil {
 			return err
 		}
-		recovered.remember(recovered.Tail[0])
+		recovered.remember(recovered.Tail[0], r.space.Scale().Of(maxRecent))
 		recovered.Tail[0].Data = nil
 		recovered.Tail = recovered.Tail[1:]
 	}
@@ -129,8 +129,9 @@ func (r *Replay) readApplied(record *Record) error {
 	return nil
 }
 
-// advance moves the applied position past the mutations of one step.
-func (p *RecoveredEntries) advance(bodies [][]byte, count uint64) {
+// advance moves the applied position past the mutations of one step. limit bounds the bytes of
+// Recent.
+func (p *RecoveredEntries) advance(bodies [][]byte, count uint64, limit int) {
 	switch applied := &p.Place; {
 	case applied.Next > 0:
 		e := Entry{Epoch: applied.Next, Number: applied.Number + count, After: applied.Number}
@@ -139,24 +140,24 @@ func (p *RecoveredEntries) advance(bodies [][]byte, count uint64) {
 		for _, body := range bodies {
 			size += len(body)
 		}
-		if size > maxRecent { // it would displace all entries, including itself
+		if size > limit { // it would displace all entries, including itself
 			p.Recent, p.recentBytes = nil, 0
 			return
 		}
 		e.Data = slices.Concat(bodies...)
-		p.remember(e)
+		p.remember(e, limit)
 	case applied.Epoch > 0:
 		*p = RecoveredEntries{} // these mutations were not replicated, so the position is unknown
 	}
 }
 
-func (p *RecoveredEntries) remember(e Entry) {
+func (p *RecoveredEntries) remember(e Entry, limit int) {
 	if last := len(p.Recent) - 1; last >= 0 && p.Recent[last].Number != e.After {
 		p.Recent, p.recentBytes = nil, 0
 	}
 	p.Recent = append(p.Recent, e)
 	p.recentBytes += len(e.Data)
-	for p.recentBytes > maxRecent {
+	for p.recentBytes > limit {
 		p.recentBytes -= len(p.Recent[0].Data)
 		p.Recent[0].Data = nil
 		p.Recent = p.Recent[1:]

@@ -164,7 +164,7 @@ func (r *Replay) readMutations(record *Record) error {
 		}
 		r.numbers.Next += count
 	}
-	r.numbers.Past.advance(bodies, r.numbers.Next-before)
+	r.numbers.Past.advance(bodies, r.numbers.Next-before, r.space.Scale().Of(maxRecent))
 	r.parts, r.partMutations, r.numbers.Life.Ended = nil, 0, false
 	return nil
 }

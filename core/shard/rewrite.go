@@ -155,7 +155,7 @@ func (r *Rewrite) waits() bool {
 	if r.log.LastPersisted() >= r.lastPage {
 		r.ahead = 0
 	}
-	return r.ahead >= maxAhead || r.log.Failure() != ""
+	return r.ahead >= r.space.Scale().Of(maxAhead) || r.log.Failure() != ""
 }
 
 // end writes the last record if all keys have been copied.

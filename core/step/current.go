@@ -1,5 +1,7 @@
 package step
 
+import "github.com/ember-cluster/ember/core/points"
+
 // Current is the step in progress: its time and its effects. All components of a node share one.
 type Current struct {
 	Clock
@@ -8,6 +10,8 @@ type Current struct {
 	// arena holds the bytes that the driver borrows until the next step.
 	arena []byte
 	rateLimiter
+	// Scale makes size thresholds small in a simulation.
+	Scale points.Scale
 }
 
 // MaxArena is the largest buffer, in bytes, that is kept from one step to the next, so that one
@@ -48,4 +52,4 @@ func (c *Current) AppendToArena(appendTo func(dst []byte) []byte) []byte {
 
 // Reuses reports whether the next step overwrites the arena's latest result. If not, the result
 // stays valid, and its effect may set Kept.
-func (c *Current) Reuses() bool { return cap(c.arena) <= MaxArena }
+func (c *Current) Reuses() bool { return cap(c.arena) <= c.Scale.Of(MaxArena) }

@@ -25,12 +25,12 @@ var dependencies = []row{
 	{packages: "core/marks"},
 	{packages: "core/points"},
 	{packages: "internal/ratelimit"},
-	{packages: "core/step", ours: []string{"core/wire", "internal/ratelimit"}},
+	{packages: "core/step", ours: []string{"core/points", "core/wire", "internal/ratelimit"}},
 	{packages: "core/lua"},
 
 	// State.
 	{packages: "core/topology", ours: []string{"core/slots", "core/wire", "core/resp"}},
-	{packages: "core/keyspace", ours: []string{"core/internal/preempt", "core/slots", "core/wire", "core/random", "core/marks"}},
+	{packages: "core/keyspace", ours: []string{"core/internal/preempt", "core/slots", "core/wire", "core/random", "core/marks", "core/points"}},
 	{packages: "core/rdb", ours: []string{"core/keyspace", "core/slots"}},
 	{packages: "core/acl"},
 	{packages: "core/session", ours: []string{"core/resp", "core/acl"}},

@@ -77,6 +77,9 @@ type Config struct {
 	ChunkUnits int
 	// SmallCollections is core.Options.SmallCollections: even small collections become trees.
 	SmallCollections bool
+	// Scale makes all size thresholds small; see points.Scale. It also applies to the backlogs,
+	// windows and frames of replication and raft.
+	Scale int
 	// MaxMemory is maxmemory on all nodes, in bytes. 0 means no limit.
 	MaxMemory int64
 	// Eviction is maxmemory-policy. Empty means noeviction.
@@ -302,6 +305,8 @@ func (c *Config) validate() error {
 		return errors.New("cluster: the nodes' limits and timeouts cannot be negative")
 	case c.Zones < 0 || c.TableHomes < 0 || c.TableHomes > keyspace.MaxTableHomes || c.MaxMemory < 0 || c.TrackedKeys < 0:
 		return errors.New("cluster: zones, table-homes, maxmemory or tracking-table-max-keys is out of range")
+	case c.Scale < 0 || c.Scale > 100:
+		return errors.New("cluster: scale must be from 0 to 100")
 	case c.ChunkUnits != 0 && (c.ChunkUnits < keyspace.MinChunkUnits || c.ChunkUnits > keyspace.MaxChunkUnits):
 		return errors.New("cluster: chunk-units is out of range")
 	case c.Repeats < 0 || c.Repeats > maxRepeats || c.Hesitations < 0 || c.Hesitations > random.Million ||

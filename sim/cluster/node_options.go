@@ -32,6 +32,7 @@ func (c *Cluster) nodeOptions(index int) core.Options {
 	if c.Config.Zones > 0 {
 		options.Announce.Zone = "zone-" + strconv.Itoa(1+index%c.Config.Zones)
 	}
+	applyScale(&options, points.Scale(c.Config.Scale))
 	options.Gossip = config.Gossip
 	options.RequireFullCoverage = config.FullCoverage
 	options.AllowReadsWhenDown = config.AllowReadsWhenDown

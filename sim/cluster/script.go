@@ -92,7 +92,7 @@ func (c *Config) groups() []group {
 			integer("query-buffer", &c.QueryBuffer), duration("stream-idle", &c.StreamIdle), integer("log-segment", &c.LogSegment),
 			integer("operators", &c.Operators), duration("voter-replacement", &c.VoterReplacement),
 			duration("expiry-interval", &c.ExpiryInterval), integer("zones", &c.Zones), integer("table-homes", &c.TableHomes),
-			integer("chunk-units", &c.ChunkUnits), flag("small-collections", &c.SmallCollections),
+			integer("chunk-units", &c.ChunkUnits), flag("small-collections", &c.SmallCollections), integer("scale", &c.Scale),
 			integer("maxmemory", &c.MaxMemory), choice("maxmemory-policy", &c.Eviction, evictionPolicies()),
 			choice("appendfsync", &c.AppendFsync, fsyncPolicies), flag("rehearse-crashes", &c.Rehearse), flag("quorum-reads", &c.QuorumReads), duration("lease", &c.Lease),
 			integer("auto-aof-rewrite-min-size", &c.RewriteMinSize), integer("auto-aof-rewrite-percentage", &c.RewritePercentage),
