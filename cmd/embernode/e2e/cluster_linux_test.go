@@ -24,6 +24,7 @@ import (
 type node struct {
 	t       *testing.T
 	host    int
+	program string
 	dir     string
 	args    []string
 	command *exec.Cmd
@@ -38,8 +39,15 @@ func addressOf(host int) string { return fmt.Sprintf("%s:%d", hostIP(host), clie
 // newNode starts an empty node.
 func newNode(t *testing.T, args ...string) *node {
 	t.Helper()
-	host := newHost(t)
-	n := &node{t: t, host: host, dir: t.TempDir(), args: args}
+	n := stoppedNode(t, newHost(t), os.Getenv(nodeProgram), args...)
+	n.start()
+	return n
+}
+
+// stoppedNode returns a node with an empty directory, and does not start it.
+func stoppedNode(t *testing.T, host int, program string, args ...string) *node {
+	t.Helper()
+	n := &node{t: t, host: host, program: program, dir: t.TempDir(), args: args}
 	n.admin = redis.NewClient(&redis.Options{Addr: addressOf(host), MaxRetries: -1, DialTimeout: time.Second, ReadTimeout: 20 * time.Second})
 	t.Cleanup(func() {
 		n.kill()
@@ -48,7 +56,6 @@ func newNode(t *testing.T, args ...string) *node {
 			t.Logf("the end of the log of node %d:\n%s", host, log[max(0, len(log)-3000):])
 		}
 	})
-	n.start()
 	return n
 }
 
@@ -62,7 +69,7 @@ func (n *node) start() {
 		n.t.Fatal(err)
 	}
 	defer log.Close()
-	n.command = exec.Command("ip", slices.Concat([]string{"netns", "exec", hostName(n.host), os.Getenv(nodeProgram),
+	n.command = exec.Command("ip", slices.Concat([]string{"netns", "exec", hostName(n.host), n.program,
 		"--bind", hostIP(n.host), "--port", strconv.Itoa(clientPort), "--dir", n.dir, "--protected-mode", "no"}, n.args)...)
 	n.command.Stdout, n.command.Stderr = log, log
 	if err := n.command.Start(); err != nil {
@@ -73,7 +80,7 @@ func (n *node) start() {
 
 // kill sends SIGKILL and waits for the process to exit.
 func (n *node) kill() {
-	if n.command.ProcessState == nil {
+	if n.command != nil && n.command.ProcessState == nil {
 		_ = n.command.Process.Kill()
 		_ = n.command.Wait() // it was killed
 	}
@@ -126,10 +133,17 @@ type cluster struct {
 func newCluster(t *testing.T, primaries int, args ...string) *cluster {
 	t.Helper()
 	watchSources(t)
-	c := &cluster{t: t, primaries: primaries}
+	var nodes []*node
 	for range 2 * primaries {
-		c.nodes = append(c.nodes, newNode(t, args...))
+		nodes = append(nodes, newNode(t, args...))
 	}
+	return formCluster(t, nodes, primaries)
+}
+
+// formCluster makes a cluster of empty nodes that are running.
+func formCluster(t *testing.T, nodes []*node, primaries int) *cluster {
+	t.Helper()
+	c := &cluster{t: t, nodes: nodes, primaries: primaries}
 	for i, n := range c.nodes {
 		if i < primaries {
 			n.call("CLUSTER", "ADDSLOTSRANGE", i*slots.Count/primaries, (i+1)*slots.Count/primaries-1)

@@ -20,11 +20,18 @@ import (
 const (
 	// nodeProgram names the embernode binary. It is set only inside the namespaces.
 	nodeProgram = "EMBER_E2E_NODE"
+	// earlierProgram names the embernode binary of the commit given with -from. If it is not set,
+	// TestMain builds that commit.
+	earlierProgram = "EMBER_E2E_EARLIER_NODE"
 	// requireNamespaces makes the tests fail if the host does not allow namespaces.
 	requireNamespaces = "EMBER_REQUIRE_NAMESPACES"
 )
 
-var rounds = flag.Int("rounds", 1, "how often each fault happens")
+var (
+	rounds  = flag.Int("rounds", 1, "how often each fault happens")
+	from    = flag.String("from", "", "the earlier `commit` from which TestRollingUpgrade upgrades")
+	rewrite = flag.Bool("rewrite", false, "write the data directories of the commit given with -from")
+)
 
 // TestMain builds embernode and runs the tests in new namespaces. When the first process of the PID
 // namespace exits, the kernel kills all the others.
@@ -60,7 +67,32 @@ func buildAndRun() (status int, err error) {
 		fmt.Fprintf(os.Stderr, "build embernode: %v\n%s", err, output)
 		return 1, nil
 	}
+	if *from != "" && os.Getenv(earlierProgram) == "" {
+		if err := buildEarlier(dir, *from); err != nil {
+			fmt.Fprintf(os.Stderr, "build embernode of %s: %v\n", *from, err)
+			return 1, nil
+		}
+	}
 	return runInNamespaces(dir, binary)
+}
+
+// buildEarlier builds embernode from the repository's history, and sets earlierProgram.
+func buildEarlier(dir, commit string) error {
+	if err := runWithInput("", "git", "cat-file", "-e", commit+"^{commit}"); err != nil {
+		return fmt.Errorf("this clone lacks the commit; if it is shallow, run git fetch --unshallow: %w", err)
+	}
+	archive, binary := filepath.Join(dir, "earlier.tar"), filepath.Join(dir, "embernode-earlier")
+	for _, args := range [][]string{
+		{"git", "-C", "../../..", "archive", "--prefix=earlier/", "-o", archive, commit},
+		{"tar", "-C", dir, "-xf", archive},
+		// With -trimpath the build cache applies although the directory is new.
+		{"go", "-C", filepath.Join(dir, "earlier"), "build", "-pgo=off", "-trimpath", "-buildvcs=false", "-o", binary, "./cmd/embernode"},
+	} {
+		if err := runWithInput("", args[0], args[1:]...); err != nil {
+			return err
+		}
+	}
+	return os.Setenv(earlierProgram, binary)
 }
 
 // runInNamespaces runs the test binary again in new namespaces, and returns its exit status.

@@ -5,6 +5,7 @@ package e2e
 import (
 	"cmp"
 	"fmt"
+	"os"
 	"os/exec"
 	"strings"
 	"sync/atomic"
@@ -36,13 +37,22 @@ func prepareNetwork() error {
 func newHost(t *testing.T) int {
 	t.Helper()
 	host := int(hosts.Add(1)) - 1
+	connectHost(t, host)
+	return host
+}
+
+// connectHost connects the host with the given number to the switch, unless it exists.
+func connectHost(t *testing.T, host int) {
+	t.Helper()
 	name := hostName(host)
+	if _, err := os.Stat("/run/netns/" + name); err == nil {
+		return
+	}
 	outside := fmt.Sprintf("netns add %[1]s\nlink add %[1]s type veth peer name eth0 netns %[1]s\nlink set %[1]s master switch up\n", name)
 	inside := fmt.Sprintf("link set lo up\naddr add %s/16 dev eth0\nlink set eth0 up\n", hostIP(host))
 	if err := cmp.Or(runWithInput(outside, "ip", "-batch", "-"), runWithInput(inside, "ip", "-netns", name, "-batch", "-")); err != nil {
 		t.Fatal(err)
 	}
-	return host
 }
 
 // runWithInput runs a program with the given standard input.
