@@ -81,10 +81,11 @@ func TestWaitEndsOnDisconnectOrFailover(t *testing.T) {
 	g := newReplicatedGroup(t, testOptions)
 	h := g.nodes[0]
 	h.open(1)
-	h.send(1, "WAITAOF 0 1 0\r\n")
-	h.step(&ClientClosed{Client: 1})
-	if waits := len(h.node.acks.waits); waits != 0 {
-		t.Errorf("%d closed clients still wait", waits)
+	if h.send(1, "WAITAOF 0 1 100000\r\n"); h.node.store.AcksDeadline() == Never {
+		t.Fatal("the client does not wait")
+	}
+	if h.step(&ClientClosed{Client: 1}); h.node.store.AcksDeadline() != Never {
+		t.Error("the closed client still waits")
 	}
 	g.expect(0, "WAITAOF 0 1 0", "")
 	g.expect(1, "CLUSTER FAILOVER", replyOK)

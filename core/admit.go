@@ -67,7 +67,7 @@ func (n *Node) admitUser(s *session.Session, p *parsed) error {
 // failed data log, the replica role and loading. For an admitted command it records what the reply
 // must wait for.
 func (n *Node) admitSlow(c *client, p *parsed) error {
-	if n.repl.leaseTimedOut && n.usesData(c, p) {
+	if n.store.Status.LeaseTimedOut && n.usesData(c, p) {
 		return redirect.ClusterDown
 	}
 	if n.memory.limit > 0 {
@@ -78,12 +78,12 @@ func (n *Node) admitSlow(c *client, p *parsed) error {
 	if err := n.writesRefused(); err != nil && c.changesData(p.spec) {
 		return err
 	}
-	if n.commitsStalled() && !n.gates.noLazyExpiry && n.usesData(c, p) && n.touchesExpired(c, p) {
+	if n.store.CommitsStalled() && !n.gates.noLazyExpiry && n.usesData(c, p) && n.touchesExpired(c, p) {
 		// Otherwise this reply and all later ones would wait until the disk recovers.
-		return command.LogFailed(n.data.log.Failure())
+		return command.LogFailed(n.store.Log().Failure())
 	}
-	if (n.repl.belowMinInSync || n.repl.isReplica()) && c.changesData(p.spec) {
-		if n.repl.belowMinInSync {
+	if (n.store.Status.BelowMinInSync || n.store.Status.Replica()) && c.changesData(p.spec) {
+		if n.store.Status.BelowMinInSync {
 			return command.TooFewReplicas()
 		}
 		return command.WritesReplica()
@@ -96,11 +96,11 @@ func (n *Node) admitSlow(c *client, p *parsed) error {
 		}
 		return command.ErrLoading
 	}
-	if n.data.log.Written() > 0 {
+	if n.store.Log().Written() > 0 {
 		n.waitForKeys(c, p)
 	}
-	if n.repl.quorumReads && n.usesData(c, p) {
-		c.out.Read = n.repl.machine.Confirm()
+	if n.store.Status.QuorumReads && n.usesData(c, p) {
+		c.out.Read = n.store.Reading()
 	}
 	return nil
 }
@@ -111,19 +111,13 @@ func (n *Node) writesRefused() error {
 	if n.cluster.Resetting() {
 		return redirect.ClusterDown // CLUSTER RESET would take the keys out of the cluster
 	}
-	if reason := n.data.log.Failure(); reason != "" {
+	if reason := n.store.Log().Failure(); reason != "" {
 		return command.LogFailed(reason)
 	}
 	if n.saves.refusesWrites() {
 		return command.SaveFailed()
 	}
 	return nil
-}
-
-// commitsStalled reports whether the data log has failed and nothing can commit until it recovers,
-// not even through replicas.
-func (n *Node) commitsStalled() bool {
-	return n.data.log.Failure() != "" && (n.data.syncsAlways() || n.data.log.NeedsAcks() && !n.tailLoss.canAck())
 }
 
 // touchesExpired reports whether a command, or a command that EXEC would run, names an expired key

@@ -9,14 +9,14 @@ import (
 // Apply implements command.Server. Every change to the data of a running node goes through Apply,
 // which logs it and notifies the clients that block on, watch or track the key.
 func (n *Node) Apply(mutation *keyspace.Mutation) {
-	if n.repl.isReplica() && !n.repl.applyingEntry {
-		return // a replica changes data only by its primary's entries
+	if n.store.Refuses() {
+		return
 	}
 	if len(mutation.Value) >= n.clients.largeArgument {
 		n.applyLarge(mutation)
 	} else {
 		// Log first, because the mutation may borrow memory that applying it frees.
-		if n.data.log.TakesMutations() && !n.entries.alreadyLogged && n.data.log.Write(mutation) {
+		if n.store.Logs() && n.store.Write(mutation) {
 			n.waitForWrite()
 		}
 		if n.observed {
@@ -79,10 +79,10 @@ func (n *Node) observe(mutation *keyspace.Mutation) {
 		e.snapshot.Before(mutation)
 	}
 	if n.migration.Wrote(mutation) {
-		n.dirty.cluster = true // the migration forwards it at the end of the step
+		n.dirty.Cluster = true // the migration forwards it at the end of the step
 	}
 	if !n.gates.mayBlock && n.blockedSlots.anyKeys() { // a key was deleted from a migrating slot
-		n.gates.mayBlock, n.dirty.cluster = true, true
+		n.gates.mayBlock, n.dirty.Cluster = true, true
 	}
 	if n.current != nil && n.context.Events != nil {
 		n.context.Events.Record(mutation)

@@ -20,17 +20,19 @@ func (n *Node) applyLarge(m *keyspace.Mutation) {
 	case m.Kind == keyspace.Set || m.Kind == keyspace.Append || m.Kind == keyspace.Overwrite:
 		owned = dropped != nil || fills(len(m.Value), n.argumentBuffer(m.Value))
 	case shares:
-		owned = dropped != nil || fills(len(m.Value), n.entries.replicatedBuffer())
-		n.rewrite.skipStep = n.rewrite.skipStep || len(m.Value) >= n.at.Scale.Of(largeInput)
+		owned = dropped != nil || fills(len(m.Value), n.store.ReplicatedBuffer())
+		if len(m.Value) >= n.at.Scale.Of(largeInput) {
+			n.store.SkipRewriteStep()
+		}
 	}
 	var logged []byte
 	waits := false
 	switch {
-	case !n.data.log.TakesMutations() || n.entries.alreadyLogged:
+	case !n.store.Logs():
 	case shares:
-		logged, waits = n.data.log.WriteShared(m, dropped)
+		logged, waits = n.store.WriteShared(m, dropped)
 	default:
-		waits = n.data.log.Write(m)
+		waits = n.store.Write(m)
 	}
 	if waits {
 		n.waitForWrite()
@@ -48,19 +50,6 @@ func (n *Node) applyLarge(m *keyspace.Mutation) {
 	default:
 		n.space.ApplyBorrowed(m)
 	}
-}
-
-// replicatedBuffer returns the size of the buffer that holds the mutation being applied, if that
-// belongs to an entry of the replication log, or to a page of a full sync that arrived in parts.
-// Otherwise it returns 0.
-func (l *entryLog) replicatedBuffer() int {
-	switch {
-	case !l.repl.applyingEntry:
-		return 0
-	case len(l.repl.page) > 0:
-		return len(l.links.joined)
-	}
-	return l.applyingBytes
 }
 
 // fills reports whether size bytes are most of a buffer.

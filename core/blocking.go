@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/ember-cluster/ember/core/command"
+	"github.com/ember-cluster/ember/core/internal/env"
 	"github.com/ember-cluster/ember/core/keyspace"
 	"github.com/ember-cluster/ember/core/session"
 	"github.com/ember-cluster/ember/core/slots"
@@ -47,7 +48,7 @@ type blocking struct {
 	retrying *waiter
 
 	clients *clientTable
-	dirty   *dirtyFlags
+	dirty   *env.Dirty
 	slots   *slotRoles
 }
 
@@ -267,7 +268,7 @@ func (b *blocking) makeReady(name []byte, gone bool) {
 	}
 	key.ready = true
 	b.ready = append(b.ready, key)
-	b.dirty.pendingWork = true
+	b.dirty.PendingWork = true
 }
 
 // runPendingWork does what a command left for afterwards: it serves the clients whose keys are
@@ -295,7 +296,7 @@ func (n *Node) runPendingWork() {
 		key.ready = false
 		n.serveWaiters(key)
 	}
-	n.blocking.unblocked, n.blocking.ready, n.blocking.serving, n.dirty.pendingWork = nil, nil, false, false
+	n.blocking.unblocked, n.blocking.ready, n.blocking.serving, n.dirty.PendingWork = nil, nil, false, false
 	n.closePending()
 }
 
@@ -375,7 +376,7 @@ func (n *Node) answerWaiter(w *waiter, write func()) {
 // finishWaiter unblocks a client without data. It replies with err, or with a null array.
 func (n *Node) finishWaiter(w *waiter, err error) {
 	n.blocking.remove(w)
-	if n.data.log.Waits() {
+	if n.store.Log().Waits() {
 		n.waitForKeys(w.client, &parsed{args: w.wait.Args, spec: w.spec})
 	}
 	n.answerWaiter(w, func() {
@@ -408,7 +409,7 @@ func (n *Node) Unblock(s *session.Session, failed bool) bool {
 	}
 	w.unblocked, w.failed = true, failed
 	n.blocking.unblocked = append(n.blocking.unblocked, w)
-	n.dirty.pendingWork = true
+	n.dirty.PendingWork = true
 	return true
 }
 

@@ -14,7 +14,7 @@ func (n *Node) Owned() slots.Set { return n.slots.owned }
 // Check verifies the invariants of the node and its parts, and that every cached value is current.
 // It visits all state, so it is meant for tests and simulations.
 func (n *Node) Check() error {
-	if err := errors.Join(n.cluster.Check(), n.handover.check(), n.finisher.check(), n.data.check(), n.checkOwnership(), n.checkMigration(), n.checkBlocking(), n.checkWaits(), n.checkExports()); err != nil {
+	if err := errors.Join(n.cluster.Check(), n.handover.check(), n.finisher.check(), n.store.Check(), n.checkMigration(), n.checkBlocking(), n.checkWaits(), n.checkExports()); err != nil {
 		return err
 	}
 	if len(n.batch.inputs) != 0 || len(n.batch.window) != 0 {

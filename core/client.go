@@ -148,7 +148,9 @@ func (n *Node) clientBatch(batch *ClientBatch) {
 	for i := range batch.Inputs {
 		input := &batch.Inputs[i]
 		if c := n.clients.get(input.Client); c != nil {
-			n.counters.countInput(c, len(input.Bytes))
+			n.counters.Inputs++
+			n.counters.InputBytes += uint64(len(input.Bytes))
+			c.session.Received += uint64(len(input.Bytes))
 			n.receive(c, input.Bytes)
 		}
 	}

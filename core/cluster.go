@@ -35,8 +35,7 @@ type clusterHost struct{ node *Node }
 func (h clusterHost) Installed(before *topology.State) {
 	n := h.node
 	migrating, importing, owned, makes := n.slots.migrating, n.slots.importing, n.slots.owned, n.slots.creatable()
-	n.updateReplication()
-	n.purgeStaleKeys(n.State())
+	n.store.OnConfig(n.State())
 	n.updateView()
 	if left := makes.Subtract(n.slots.creatable()); !left.Empty() {
 		n.sessions.Disowned(func(key string) bool { return left.Contains(slots.Of([]byte(key))) })
@@ -57,9 +56,7 @@ func (h clusterHost) Installed(before *topology.State) {
 func (h clusterHost) ServingChanged() {
 	h.node.updateServing()
 	h.node.updateGates() // a node that is fenced has stopped starting
-	if h.node.repl.replicated && h.node.repl.machine == nil {
-		h.node.updateReplication() // the configuration may have this boot now
-	}
+	h.node.store.OnServingChanged()
 }
 
 // Release implements membership.Host.
@@ -76,9 +73,9 @@ func (h clusterHost) Receive(message *wire.Envelope, reliable bool) (known bool,
 		h.node.receiveLibrary(message.Payload)
 		return true, nil
 	case message.Kind == wire.KindReplication && reliable:
-		return true, h.node.receiveFromMember(message)
+		return true, h.node.store.Receive(message)
 	case message.Kind == wire.KindReplication:
-		return true, h.node.receiveBusy(message)
+		return true, h.node.store.ReceiveBusy(message)
 	}
 	return false, nil
 }
@@ -90,7 +87,7 @@ func (h clusterHost) Heard(peer wire.NodeID, stamp topology.Stamp) {
 
 // Held implements membership.Host.
 func (h clusterHost) Held() (held slots.Set, loaded bool) {
-	return h.node.space.Occupied(), !h.node.repl.lacksKeys()
+	return h.node.space.Occupied(), !h.node.store.Status.LacksKeys()
 }
 
 // EndWay implements membership.Host.

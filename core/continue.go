@@ -45,7 +45,7 @@ func (n *Node) continueCommands() {
 	n.continued = slices.Delete(n.continued, at, at+1)
 	if !ended.client.closed {
 		ended.client.held &^= heldByCommand
-		ended.client.out.AnswerInParts(ended.reply, n.data.log.Written(), parts)
+		ended.client.out.AnswerInParts(ended.reply, n.store.Log().Written(), parts)
 	}
 	if script {
 		n.endScript()

@@ -79,7 +79,7 @@ func TestEveryLogPrefixIsAPastState(t *testing.T) {
 	rapid.Check(t, func(r *rapid.T) {
 		options := dataOptions(rapid.SampledFrom([]string{settings.FsyncEverySecond, settings.FsyncAlways, settings.FsyncNever}).Draw(r, "fsync"))
 		h := dataHarnessOf(t, options)
-		h.node.data.log.SetPartSize(rapid.SampledFrom([]int{0, 1, 100, 2000}).Draw(r, "record"))
+		h.node.store.Log().SetPartSize(rapid.SampledFrom([]int{0, 1, 100, 2000}).Draw(r, "record"))
 		states := map[int]uint64{len(h.data): h.node.Space().Digest()}
 		first := len(h.data)
 		for range rapid.IntRange(1, 30).Draw(r, "steps") {

@@ -34,9 +34,9 @@
 //	What happens in a step?                        node.go, event.go
 //	When is a reply sent?                          replies.go
 //	What happens to it if the primary is deposed?  replies.go
-//	What does a primary without a lease do?        lease.go
-//	When is the data log rewritten?                data_rewrite.go
-//	When are the keys of a lost slot deleted?      data_ownership.go
+//	What does a primary without a lease do?        internal/store/lease.go
+//	When is the data log rewritten?                internal/store/rewrite.go
+//	When are the keys of a lost slot deleted?      internal/store/ownership.go
 //	Why does a command wait?                       postpone.go
 //	When does a replica apply a write?             replication/doc.go
 //	What does a restarted primary do?              replication/restart.go
@@ -64,10 +64,8 @@
 //   - Clients: client*.go, transaction.go, blocking.go, pause.go, continue.go, push.go,
 //     publish*.go, scripting*.go and access.go. server*.go implements the rest of command.Server.
 //   - The configuration (package membership): cluster.go, view.go, propose.go and key_holders.go.
-//   - Persistence (package shard): data_*.go for the data log, save*.go and export.go for SAVE and
-//     RDB files.
-//   - Replication (package replication): replication*.go, lease.go, full_sync.go, replica_reads.go,
-//     acks.go, boot_record.go and tail_loss.go.
+//   - Persistence and replication (package internal/store): store.go. save*.go and export.go are
+//     for SAVE and RDB files.
 //   - Slot migration (package migration): migration*.go and take_slots.go. Key-by-key migration is
 //     in setslot.go, open_slot*.go, migrate*.go, purge_check.go and handover.go.
 //

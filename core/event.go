@@ -148,6 +148,12 @@ type ServerAnswered struct {
 	Failure CallFailure
 }
 
+// DiscardedSaved reports the outcome of Options.SaveDiscarded.
+type DiscardedSaved struct {
+	// Failed is set if there is no durable file. The node then keeps its data and tries again.
+	Failed bool
+}
+
 func (*Start) event()           {}
 func (*ClientOpened) event()    {}
 func (*ClientBatch) event()     {}
@@ -165,4 +171,5 @@ func (*DeadlineReached) event() {}
 func (*Meet) event()            {}
 func (*Seeds) event()           {}
 func (*Shutdown) event()        {}
+func (*DiscardedSaved) event()  {}
 func (*ServerAnswered) event()  {}

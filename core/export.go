@@ -42,7 +42,7 @@ func (n *Node) Export(ctx *command.Context) {
 	n.options.Random.Fill(random[:])
 	e := &export{client: c, delimiter: hex.EncodeToString(random[:]), snapshot: rdb.NewSnapshot(n.space, wanted, n.at.Wall, command.Version)}
 	ctx.Reply.Raw([]byte("$EOF:" + e.delimiter + "\r\n"))
-	c.out.Until = max(c.out.Until, n.data.log.Written())
+	c.out.Until = max(c.out.Until, n.store.Log().Written())
 	c.held |= heldByExport
 	n.exports.list = append(n.exports.list, e)
 	n.updateObserved()

@@ -22,17 +22,17 @@ type gates struct {
 func (n *Node) updateGates() { n.gates = n.computeGates() }
 
 func (n *Node) computeGates() gates {
-	logFailed, paused := n.data.log.Failure() != "", n.pause.mode != notPaused
-	cannotWrite := n.Loading() || n.scripts.suspended() || n.repl.leaseLost || n.repl.isReplica()
+	logFailed, paused := n.store.Status.LogFailed, n.pause.mode != notPaused
+	cannotWrite := n.Loading() || n.scripts.suspended() || n.store.Status.LeaseLost || n.store.Status.Replica()
 	shouldNotWrite := logFailed || paused
 	return gates{
-		slowAdmit: n.memory.limit > 0 || n.Loading() || logFailed || n.repl.leaseTimedOut ||
-			n.repl.belowMinInSync || n.repl.isReplica() || n.repl.quorumReads ||
-			n.data.log.Waits() || n.saves.refusesWrites() || n.cluster.Resetting(),
+		slowAdmit: n.memory.limit > 0 || n.Loading() || logFailed || n.store.Status.LeaseTimedOut ||
+			n.store.Status.BelowMinInSync || n.store.Status.Replica() || n.store.Status.QuorumReads ||
+			n.store.Status.RepliesWait || n.saves.refusesWrites() || n.cluster.Resetting(),
 		noActiveExpiry: cannotWrite || shouldNotWrite,
-		noLazyExpiry:   cannotWrite || shouldNotWrite && !n.repl.replicated,
-		mayBlock: paused || n.data.backlog == fullBacklog || n.repl.leaseLost ||
-			n.repl.writesPaused || n.repl.promoting || n.blockedSlots.any() ||
+		noLazyExpiry:   cannotWrite || shouldNotWrite && !n.store.Status.Replicated,
+		mayBlock: paused || n.store.Status.BacklogFull || n.store.Status.LeaseLost ||
+			n.store.Status.WritesPaused || n.store.Status.Promoting || n.blockedSlots.any() ||
 			len(n.exports.list) > 0 || n.scripts.suspended() || n.starting(),
 	}
 }

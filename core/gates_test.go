@@ -13,7 +13,7 @@ func TestCheckFindsStaleCaches(t *testing.T) {
 	}{
 		{"gates", func(n *Node) { n.memory.limit = 1 << 30 }},
 		{"gates", func(n *Node) { n.pause.mode = writesPaused }},
-		{"gates", func(n *Node) { n.repl.promoting = true }},
+		{"gates", func(n *Node) { n.store.Status.Promoting = true }},
 		{"observed", func(n *Node) { n.options.Observer = &effectLog{} }},
 		{"serving", func(n *Node) { n.serving = false }},
 		{"slots.stable", func(n *Node) { n.slots.migrating.Add(5) }},

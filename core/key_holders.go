@@ -18,7 +18,7 @@ import (
 //	                       └──yes──► refuse, naming the slot and the node
 //
 // A failed member cannot be asked. Its keys become stale, and it purges them when it learns of the
-// new owner (data_ownership.go). A node that sees most voters as failed refuses, because it is
+// new owner (package store). A node that sees most voters as failed refuses, because it is
 // itself cut off, and its change would be committed when they return.
 
 const errHoldersSilent command.Error = "ERR Not every node reported whether it holds keys of the slots: nothing was changed"
@@ -111,7 +111,7 @@ func (p *proposer) isCutOff() bool {
 
 // holdsNone returns an error if this node holds keys of the given slots, or may soon.
 func (n *Node) holdsNone(wanted slots.Set) error {
-	if n.repl.lacksKeys() {
+	if n.store.Status.LacksKeys() {
 		return errStillLoading(n.ID())
 	}
 	if n.scripts.suspended() && n.scripts.running.stable.Overlaps(wanted) {

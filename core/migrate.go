@@ -97,5 +97,5 @@ func (n *Node) transferKeys(open topology.OpenSlot, m *command.KeyMigration) {
 		answer(command.OutcomeReply(err))
 	})
 	n.onMigrationChanged()
-	n.dirty.cluster = true
+	n.dirty.Cluster = true
 }

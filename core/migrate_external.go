@@ -54,7 +54,7 @@ func (n *Node) migrateExternal(ctx *command.Context, m *command.KeyMigration) {
 		Timeout: time.Duration(m.Timeout) * time.Millisecond,
 	}})
 	n.onMigrationChanged()
-	n.dirty.cluster = true
+	n.dirty.Cluster = true
 }
 
 func (x *externalCalls) onAnswer(e *ServerAnswered) {

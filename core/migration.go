@@ -37,16 +37,16 @@ func (h migrationHost) Send(to wire.NodeID, payload []byte) {
 func (h migrationHost) Apply(mutation *keyspace.Mutation) { h.node.Apply(mutation) }
 
 // Logged implements migration.Node.
-func (h migrationHost) Logged() migration.Positions { return h.node.repl.positions() }
+func (h migrationHost) Logged() migration.Positions { return h.node.store.Positions() }
 
 // Secure implements migration.Node.
 func (h migrationHost) Secure() (position uint64) {
-	h.node.data.syncNow()
-	return h.node.repl.positions().Newest
+	h.node.store.SyncNow()
+	return h.node.store.Positions().Newest
 }
 
 // Loading implements migration.Node.
-func (h migrationHost) Loading() bool { return h.node.repl.lacksKeys() }
+func (h migrationHost) Loading() bool { return h.node.store.Status.LacksKeys() }
 
 // Imports implements migration.Node.
 func (h migrationHost) Imports(slot slots.Slot) bool { return h.node.Imports(slot) }
@@ -59,10 +59,10 @@ func (h migrationHost) Room() error {
 	switch {
 	case h.node.cluster.Resetting():
 		return redirect.ClusterDown
-	case h.node.repl.belowMinInSync:
+	case h.node.store.Status.BelowMinInSync:
 		return command.TooFewReplicas()
 	}
-	if reason := h.node.data.log.Failure(); reason != "" {
+	if reason := h.node.store.Log().Failure(); reason != "" {
 		return command.LogFailed(reason)
 	}
 	if !h.node.makeRoom() {
@@ -119,15 +119,15 @@ func (n *Node) onMigrationChanged() {
 // advanceMigrations runs the migration machine. It waits for loading, because the loaded keys may
 // have come from a migration.
 func (n *Node) advanceMigrations() {
-	n.migration.Bandwidth, n.migration.Congested = n.settings.MoveBandwidth, n.data.congested()
-	if n.BootDurable() && !n.repl.lacksKeys() && !n.scripts.suspended() && n.migration.Advance(n.migrationClock()) {
+	n.migration.Bandwidth, n.migration.Congested = n.settings.MoveBandwidth, n.store.Congested()
+	if n.BootDurable() && !n.store.Status.LacksKeys() && !n.scripts.suspended() && n.migration.Advance(n.migrationClock()) {
 		n.onMigrationChanged()
 	}
 	n.finishExternalCalls()
 }
 
 func (n *Node) migrationDeadline() time.Duration {
-	if !n.BootDurable() || n.repl.lacksKeys() || n.scripts.suspended() {
+	if !n.BootDurable() || n.store.Status.LacksKeys() || n.scripts.suspended() {
 		return Never
 	}
 	return n.migration.NextDeadline()
@@ -136,7 +136,7 @@ func (n *Node) migrationDeadline() time.Duration {
 // receiveMigration handles a migration message. The error is a *wire.Error. It drops messages while
 // the data must not change; the sender repeats them.
 func (n *Node) receiveMigration(envelope *wire.Envelope) error {
-	if n.repl.lacksKeys() || n.scripts.suspended() {
+	if n.store.Status.LacksKeys() || n.scripts.suspended() {
 		return nil
 	}
 	return n.migration.Receive(n.migrationClock(), envelope.Sender, envelope.Boot, envelope.Payload)

@@ -32,7 +32,7 @@ func TestMigratedKeysSurviveTheLossOfOneSlot(t *testing.T) {
 				target.persistData()
 				return source.node.SlotMigrations()[0].State == "failover-granted"
 			})
-			durable := slices.Clone(target.data[:target.node.data.log.LastPersisted()])
+			durable := slices.Clone(target.data[:target.node.store.Log().LastPersisted()])
 			taker := 1
 			if test.cutOff {
 				g.mute[1], taker = true, 2

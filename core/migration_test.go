@@ -144,7 +144,7 @@ func TestMigrationWaitsForTheTargetsDisk(t *testing.T) {
 	for range 100 {
 		g.advance(10 * time.Millisecond)
 	}
-	if waiting := g.nodes[1].node.data.log.Kept(); waiting > 2<<20 || g.stateOf(0) != "snapshotting" {
+	if waiting := g.nodes[1].node.store.Log().Kept(); waiting > 2<<20 || g.stateOf(0) != "snapshotting" {
 		t.Errorf("%d bytes wait for the disk, and the state is %s", waiting, g.stateOf(0))
 	}
 	g.prompt, g.slow = true, false

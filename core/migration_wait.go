@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/ember-cluster/ember/core/command"
+	"github.com/ember-cluster/ember/core/internal/store"
 	"github.com/ember-cluster/ember/core/marks"
 	"github.com/ember-cluster/ember/core/migration"
 	"github.com/ember-cluster/ember/core/redirect"
@@ -28,7 +29,7 @@ type blockedSlots struct {
 
 	at        *step.Current
 	migration *migration.Machine
-	repl      *replicationState
+	store     *store.Store
 }
 
 // any reports whether a migration makes commands wait on some slot.
@@ -47,7 +48,7 @@ func (b *blockedSlots) freezeDeadline() (end time.Duration) {
 	if b.frozen != b.migration.Frozen {
 		b.frozen, b.frozenAt = b.migration.Frozen, b.at.Now
 	}
-	return b.frozenAt + b.repl.decisionTimeout()
+	return b.frozenAt + b.store.DecisionTimeout()
 }
 
 // touchesFrozen reports whether a command may use a frozen slot.

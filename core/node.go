@@ -5,6 +5,8 @@ import (
 	"time"
 
 	"github.com/ember-cluster/ember/core/command"
+	"github.com/ember-cluster/ember/core/internal/env"
+	"github.com/ember-cluster/ember/core/internal/store"
 	"github.com/ember-cluster/ember/core/keyspace"
 	"github.com/ember-cluster/ember/core/membership"
 	"github.com/ember-cluster/ember/core/migration"
@@ -12,7 +14,6 @@ import (
 	"github.com/ember-cluster/ember/core/resp"
 	"github.com/ember-cluster/ember/core/session"
 	"github.com/ember-cluster/ember/core/settings"
-	"github.com/ember-cluster/ember/core/shard"
 	"github.com/ember-cluster/ember/core/step"
 	"github.com/ember-cluster/ember/core/topology"
 )
@@ -27,13 +28,14 @@ type Node struct {
 	// settings are the values that CONFIG SET changes.
 	settings settings.Settings
 	// at is the current step: its time and its effects.
-	at       step.Current
-	started  bool
-	counters Counters
+	at        step.Current
+	started   bool
+	startedAt time.Duration
+	counters  Counters
 	// baseline is the counters at the last CONFIG RESETSTAT. INFO shows the difference.
 	baseline Counters
 	gates    gates
-	dirty    dirtyFlags
+	dirty    env.Dirty
 
 	// Clients and commands.
 
@@ -62,30 +64,18 @@ type Node struct {
 
 	space *keyspace.Space
 	// observed caches computeObserved, so that Apply can skip observe.
-	observed  bool
-	expiry    activeExpiry
-	memory    memoryLimit
-	data      dataLog
-	rewrite   logRewrite
-	ownership ownership
-	saves     saves
-	exports   exportList
-
-	// Replication.
-
-	repl         replicationState
-	entries      entryLog
-	boot         bootRecords
-	tailLoss     tailLoss
-	links        memberLinks
-	fullSync     fullSync
-	replicaReads replicaReads
-	acks         ackWaits
+	observed bool
+	expiry   activeExpiry
+	memory   memoryLimit
+	store    store.Store
+	loaded   loadProgress
+	saves    saves
+	exports  exportList
 
 	// The cluster.
 
 	cluster *membership.Node
-	// clusterDue is when advanceCluster must run even if dirty.cluster is not set.
+	// clusterDue is when advanceCluster must run even if dirty.Cluster is not set.
 	clusterDue time.Duration
 	// view is the configuration combined with the members' health, as commands see it.
 	view topology.View
@@ -136,7 +126,7 @@ func New(options Options, log Recovered) (*Node, error) {
 	n.migration.Points, n.migration.MakeRoom = options.Points, n.makeRoomForImport
 	n.observed = options.Observer != nil
 	n.batch.window = make([]parsed, 0, windowSize)
-	n.out = replies.New(&n.at, replyGate{n}, replies.Limits{
+	n.out = replies.New(&n.at, &n.store, replies.Limits{
 		Burst: options.Limits.ReplyBurst, Waiting: options.Limits.ParkedReplies, Pushes: options.Limits.ParkedPushes,
 	}, &n.counters.Counters, options.Marks)
 	if err := n.initCluster(log); err != nil {
@@ -145,15 +135,6 @@ func New(options Options, log Recovered) (*Node, error) {
 	n.sessions = session.NewRegistry(n)
 	n.connectParts()
 	n.clients.largeArgument = options.Scale.Of(largeArgument)
-	n.rewrite.machine = shard.NewRewrite(&n.data.log, n.space)
-	n.data.log.SetPartSize(options.RecordBytes)
-	if options.RecordBytes > 0 {
-		n.rewrite.machine.SetPageBytes(options.RecordBytes)
-	}
-	if options.DataLog {
-		n.data.replay = shard.NewReplay(n.space)
-	}
-	n.ownership.init()
 	n.view = topology.View{Self: n.ID()}
 	n.connectView()
 	n.updateView()
@@ -180,14 +161,14 @@ func (n *Node) Step(at Clock, event Event) []Effect {
 	}
 	n.beginStep(at)
 	n.space.SetTime(at.Wall)
-	if n.repl.replicated {
-		n.checkReplication()
+	if n.store.Status.Replicated {
+		n.store.BeginStep()
 	}
 	if n.rates.next <= at.Now {
 		n.rates.sample()
 	}
 	if _, commands := event.(*ClientBatch); !commands {
-		n.dirty.cluster = true
+		n.dirty.Cluster = true
 	}
 	switch e := event.(type) {
 	case *Start:
@@ -209,11 +190,7 @@ func (n *Node) Step(at Clock, event Event) []Effect {
 	case *StreamClosed:
 		n.cluster.StreamClosed(e.Stream)
 	case *Persisted:
-		if e.Log == DataLog {
-			n.dataPersisted(e.Position, e.Written)
-		} else {
-			n.nodePersisted(e.Position)
-		}
+		n.logPersisted(e)
 	case *LogFailed:
 		n.logFailed(e)
 	case *LogReopened:
@@ -231,66 +208,37 @@ func (n *Node) Step(at Clock, event Event) []Effect {
 	case *DumpSaved:
 		n.dumpSaved(e)
 	case *DiscardedSaved:
-		n.fullSync.discard.onSaved(at.Now, e)
+		n.store.DiscardedSaved(e.Failed)
 	case *End:
 		n.saveAndStop(step.StopOptions{}, nil)
 	case *Shutdown:
 		n.cluster.Leave()
-		n.recordShutdown()
+		n.store.RecordShutdown()
 	default:
 		panic(fmt.Sprintf("core: unknown event %T", event))
 	}
 	n.advance()
-	n.endStep()
-	return n.at.Effects
-}
-
-func (n *Node) logFailed(e *LogFailed) {
-	if e.Log == DataLog {
-		n.dataFailed(e.Reason)
-	} else {
-		n.cluster.LogFailed(e.Reason)
-	}
-}
-
-func (n *Node) logReopened(e *LogReopened) {
-	if e.Log == DataLog {
-		n.dataReopened(e.Position)
-	} else {
-		n.cluster.LogReopened(e.Position)
-	}
-}
-
-// endStep emits the step's replies, data log records and replication messages.
-func (n *Node) endStep() {
 	n.out.Flush()
-	n.repl.replicate()
-	if n.data.log.IsOpen() {
-		n.entries.recordApplied()
-		n.appendData()
-	}
-	if n.repl.machine != nil {
-		n.entries.trackEnd()
-		n.advanceReplication()
-	}
+	n.store.EndStep(n.serving, n.migration.Busy())
 	n.cluster.CountSent()
+	return n.at.Effects
 }
 
 // start handles the Start event.
 func (n *Node) start() {
 	n.started = true
-	n.context.LastSave, n.data.loaded.begun, n.saves.began = n.at.Wall, n.at.Now, n.at.Now
+	n.context.LastSave, n.startedAt, n.saves.began = n.at.Wall, n.at.Now, n.at.Now
 	n.expiry.next, n.pause.end, n.blocking.nextTimeout = Never, Never, Never
-	n.updateReplication()
+	n.store.Start()
 	n.updateMigrations()
 	n.cluster.Resume()
 }
 
 // advance does the work that is due, whichever event caused the step.
 func (n *Node) advance() {
-	due := n.dirty.cluster || n.clusterDue <= n.at.Now
+	due := n.dirty.Cluster || n.clusterDue <= n.at.Now
 	if due {
-		n.dirty.cluster = false
+		n.dirty.Cluster = false
 		n.advanceCluster()
 	}
 	n.publisher.advance()
@@ -298,11 +246,9 @@ func (n *Node) advance() {
 	if n.scripts.suspended() {
 		n.resumeBusy()
 	}
-	if n.repl.configDeferred && !n.scripts.suspended() {
-		n.updateReplication()
-	}
-	if n.dirty.admission {
-		n.dirty.admission = false
+	n.store.CatchUp()
+	if n.dirty.Admission {
+		n.dirty.Admission = false
 		n.resumePostponed()
 	}
 	if n.waits.count(heldByMigration) > 0 {
@@ -331,7 +277,7 @@ func (n *Node) advance() {
 	}
 	n.resumeYielded()
 	n.releaseCommitted() // resumed clients may have changed what others wait for
-	if due || n.dirty.cluster {
+	if due || n.dirty.Cluster {
 		n.clusterDue = n.clusterDeadline()
 	}
 }
@@ -341,34 +287,28 @@ func (n *Node) advanceCluster() {
 	n.advanceOpenSlots()
 	n.cluster.Advance()
 	n.advanceMigrations()
-	n.cluster.Watch(n.serving, n.repl.whyDown())
-	n.acks.answer()
+	n.cluster.Watch(n.serving, n.store.WhyDown())
+	n.store.AnswerAcks()
 	n.releaseCommitted()
 }
 
 // clusterDeadline returns when advanceCluster has something to do next.
 func (n *Node) clusterDeadline() time.Duration {
-	return min(n.cluster.NextDeadline(), n.migrationDeadline(), n.finisher.deadline(), n.acks.deadline())
+	return min(n.cluster.NextDeadline(), n.migrationDeadline(), n.finisher.deadline(), n.store.AcksDeadline())
 }
 
 // NextDeadline returns when the node needs a DeadlineReached event, or Never. It may be in the
 // past.
 func (n *Node) NextDeadline() time.Duration {
-	if n.dirty.wakeNow || n.hasBackgroundWork() || len(n.exports.list) > 0 && n.exports.urgent() {
+	if n.dirty.WakeNow || n.hasBackgroundWork() || len(n.exports.list) > 0 && n.exports.urgent() {
 		return n.at.Now
 	}
-	deadline := min(n.clusterDue, n.publisher.deadline, n.pause.end, n.blocking.nextTimeout, n.waits.deadline(), n.scripts.deadline(), n.repl.leaseTimeoutAt())
+	deadline := min(n.clusterDue, n.publisher.deadline, n.pause.end, n.blocking.nextTimeout, n.waits.deadline(), n.scripts.deadline(), n.store.NextDeadline())
 	if n.saves.nextCheck != Never {
 		deadline = min(deadline, n.saves.pointsDeadline())
 	}
-	if !n.scripts.suspended() {
-		deadline = min(deadline, n.rewrite.machine.Deadline(n.counters.Commands))
-	}
 	if !n.expiry.off && !n.gates.noActiveExpiry {
 		deadline = min(deadline, n.expiry.next)
-	}
-	if n.repl.machine != nil && n.BootDurable() {
-		deadline = min(deadline, n.repl.machine.NextDeadline())
 	}
 	return deadline
 }
@@ -379,13 +319,6 @@ func (n *Node) Wall() int64 { return n.at.Wall }
 
 // Space returns the node's data. The caller must not modify them.
 func (n *Node) Space() *keyspace.Space { return n.space }
-
-// Loading reports whether the node is still loading its data. Loading ends with the last
-// DataRecords.
-func (n *Node) Loading() bool { return n.data.loading() }
-
-// DataLog returns the node's data log. The caller must not modify it.
-func (n *Node) DataLog() *shard.Log { return &n.data.log }
 
 // Counters returns what the node has counted so far.
 func (n *Node) Counters() *Counters { return &n.counters }

@@ -133,3 +133,16 @@ func (f *slotFinisher) check() error {
 	}
 	return nil
 }
+
+// returnedSlots returns the unassigned slots whose keys this node has returned to the source. The
+// node may learn in one update that the migration was aborted and that the source then lost the
+// slot. Its own copies are stale, unless the source was forgotten and they are the only ones.
+func (f *slotFinisher) returnedSlots(state *topology.State) (slots slots.Set) {
+	for _, i := range f.attempts {
+		_, assigned := state.Owner(i.Slot)
+		if _, there := state.Shard(i.Source); i.returned && !assigned && there {
+			slots.Add(i.Slot)
+		}
+	}
+	return slots
+}

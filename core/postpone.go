@@ -39,10 +39,10 @@ func (n *Node) postpone(c *client, p *parsed) bool {
 	if c.session.Internal() { // a save must not wait for the end of CLIENT PAUSE
 		mode = min(mode, writesPaused)
 	}
-	if n.repl.leaseLost && n.usesData(c, p) {
+	if n.store.Status.LeaseLost && n.usesData(c, p) {
 		mode = allPaused
 	}
-	if n.data.backlog == fullBacklog || n.repl.writesPaused {
+	if n.store.Status.BacklogFull || n.store.Status.WritesPaused {
 		mode = max(mode, writesPaused)
 	}
 	if mode == notPaused || p.err != nil {
@@ -74,12 +74,12 @@ func (n *Node) usesData(c *client, p *parsed) bool {
 		slot, keys = c.queueSlot, c.queueKeys
 		if keys == keyless {
 			return c.session.Watches(func(string, bool) bool { return true }) ||
-				slices.ContainsFunc(c.queue, func(q queuedCommand) bool { return mayReadData(q.spec, n.repl.leaseTimedOut) })
+				slices.ContainsFunc(c.queue, func(q queuedCommand) bool { return mayReadData(q.spec, n.store.Status.LeaseTimedOut) })
 		}
 	case spec.Flags.Has(command.PubSub):
 		return false
 	case keys == keyless:
-		return mayReadData(spec, n.repl.leaseTimedOut)
+		return mayReadData(spec, n.store.Status.LeaseTimedOut)
 	}
 	return keys == oneSlot && (n.slots.owned.Contains(slot) || n.slots.importing.Contains(slot))
 }
@@ -126,7 +126,7 @@ func (n *Node) starting() bool { return !n.cluster.BootRegistered() || n.cluster
 
 // holdForBoot holds a client whose command has keys while the node is starting.
 func (n *Node) holdForBoot(c *client, p *parsed) bool {
-	end := n.data.loaded.begun + bootTimeout
+	end := n.startedAt + bootTimeout
 	if !n.starting() || p.err != nil || p.spec == nil || p.keys != oneSlot || n.at.Now >= end || !c.session.Admitted(n.access.users) {
 		return false
 	}
@@ -139,7 +139,7 @@ func (n *Node) holdForBoot(c *client, p *parsed) bool {
 // become its primary. The old primary may already know that, and would redirect the client back
 // here.
 func (n *Node) holdForPromotion(c *client, p *parsed) bool {
-	if !n.repl.promoting || p.err != nil || p.spec == nil || p.keys != oneSlot || !n.slots.inShardOf(p.slot) || n.servesReplicaRead(c, p) || !c.session.Admitted(n.access.users) {
+	if !n.store.Status.Promoting || p.err != nil || p.spec == nil || p.keys != oneSlot || !n.slots.inShardOf(p.slot) || n.servesReplicaRead(c, p) || !c.session.Admitted(n.access.users) {
 		return false
 	}
 	if c.hasWaited {

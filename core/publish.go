@@ -4,6 +4,7 @@ import (
 	"slices"
 
 	"github.com/ember-cluster/ember/core/command"
+	"github.com/ember-cluster/ember/core/internal/store"
 	"github.com/ember-cluster/ember/core/slots"
 	"github.com/ember-cluster/ember/core/topology"
 	"github.com/ember-cluster/ember/core/wire"
@@ -52,7 +53,7 @@ func (n *Node) Broadcast(shard bool, channel, message []byte) {
 	}
 	p := published{shard: shard, channel: channel, message: message}
 	payload := p.append(nil)
-	if len(n.heldMessages.list) > 0 || n.data.log.Awaits(n.pushes.waitPosition) {
+	if len(n.heldMessages.list) > 0 || n.store.Log().Awaits(n.pushes.waitPosition) {
 		n.heldMessages.add(heldMessage{until: n.pushes.waitPosition, shard: shard, channel: string(channel), payload: payload})
 		return
 	}
@@ -75,7 +76,7 @@ type heldMessages struct {
 
 	counters  *Counters
 	options   *Options
-	data      *dataLog
+	store     *store.Store
 	publisher *publisher
 }
 
@@ -99,7 +100,7 @@ func (h *heldMessages) add(m heldMessage) {
 
 // release sends the messages whose writes are committed, in order.
 func (h *heldMessages) release() {
-	for len(h.list) > 0 && !h.data.log.Awaits(h.list[0].until) {
+	for len(h.list) > 0 && !h.store.Log().Awaits(h.list[0].until) {
 		m := h.list[0]
 		h.list, h.bytes = h.list[1:], h.bytes-len(m.payload)
 		h.publisher.forward(m.shard, []byte(m.channel), m.payload)

@@ -5,6 +5,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/ember-cluster/ember/core/internal/store"
 	"github.com/ember-cluster/ember/core/marks"
 	"github.com/ember-cluster/ember/core/membership"
 	"github.com/ember-cluster/ember/core/step"
@@ -14,7 +15,7 @@ import (
 // This file makes sure that the target of a key-by-key migration has purged its stale keys.
 //
 // A shard has stale keys after it gave a slot away or an atomic migration to it was aborted. Its
-// primary purges them when it learns of that (data_ownership.go). If the slot came back first, they
+// primary purges them when it learns of that (package store). If the slot came back first, they
 // would pass as authoritative: on a primary that learns of both changes at once, or on a disk or
 // replica that lacks the deletion. An atomic migration compares the keys anyway. A key-by-key
 // migration opens the slot only after a purge check:
@@ -33,12 +34,10 @@ type purgeChecks struct {
 	// pending are the unanswered checks, oldest first.
 	pending []purgeCheck
 
-	at        *step.Current
-	cluster   *membership.Node
-	options   *Options
-	data      *dataLog
-	ownership *ownership
-	repl      *replicationState
+	at      *step.Current
+	cluster *membership.Node
+	options *Options
+	store   *store.Store
 }
 
 type purgeCheck struct {
@@ -110,19 +109,19 @@ func (p *purgeChecks) add(done membership.Outcome) {
 	p.pending = append(p.pending, purgeCheck{p.at.Now + p.options.Consensus.ProposalTimeout, done})
 	if p.answer(); len(p.pending) > 0 {
 		p.options.Marks.Hit(marks.VacancyAwaited)
-		p.data.syncNow()
+		p.store.SyncNow()
 	}
 }
 
 // answer answers the purge checks if the last purge is durable.
 func (p *purgeChecks) answer() {
 	p.pending = slices.DeleteFunc(p.pending, func(i purgeCheck) bool { return i.end <= p.at.Now })
-	logged := p.repl.positions()
+	logged := p.store.Positions()
 	p.purgedAt = min(p.purgedAt, logged.Newest) // the log may have been turned off or restarted
 	var err error
 	if own, _ := p.cluster.State().ShardOf(p.cluster.ID()); own.Primary != p.cluster.ID() {
 		err = &topology.Refusal{Reason: topology.NotMember, Node: p.cluster.ID(), Shard: own.ID}
-	} else if p.repl.lacksKeys() || len(p.ownership.pendingConfigs) > 0 || logged.Durable < p.purgedAt {
+	} else if p.store.Status.LacksKeys() || p.store.PurgePending() || logged.Durable < p.purgedAt {
 		return
 	}
 	checks := p.pending
@@ -135,7 +134,7 @@ func (p *purgeChecks) answer() {
 // onPurge records that keys were purged or slots left the ownership record. Purge checks wait until
 // that is durable.
 func (p *purgeChecks) onPurge() {
-	if p.purgedAt = p.repl.positions().Newest; len(p.pending) > 0 {
-		p.data.syncNow()
+	if p.purgedAt = p.store.Positions().Newest; len(p.pending) > 0 {
+		p.store.SyncNow()
 	}
 }

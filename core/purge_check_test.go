@@ -99,7 +99,7 @@ func TestMigratedKeysStayPurgedAfterACrash(t *testing.T) {
 	g.pass(1)
 	g.expect(0, "CLUSTER SETSLOT 15495 NODE "+nodeName(former), replyOK)
 	h := g.nodes[former]
-	synced := slices.Clone(h.data[:h.node.data.log.LastPersisted()])
+	synced := slices.Clone(h.data[:h.node.store.Log().LastPersisted()])
 	g.restart(former).load(synced)
 	g.pass(3)
 	g.expect(former, "GET a", "$-1\r\n")

@@ -1,6 +1,7 @@
 package core
 
 import (
+	"github.com/ember-cluster/ember/core/internal/env"
 	"github.com/ember-cluster/ember/core/replies"
 	"github.com/ember-cluster/ember/core/session"
 )
@@ -21,7 +22,7 @@ type pushes struct {
 
 	counters *Counters
 	out      *replies.Out
-	dirty    *dirtyFlags
+	dirty    *env.Dirty
 }
 
 // maxFanOut limits the pushes that clients can cause in one step. Further commands wait for the
@@ -65,7 +66,7 @@ func (ps *pushes) closeLater(c *client) {
 	if !c.closing {
 		c.closing = true
 		ps.closing = append(ps.closing, c)
-		ps.dirty.pendingWork = true
+		ps.dirty.PendingWork = true
 	}
 }
 

@@ -75,10 +75,3 @@ func kilobytes(bytes uint64) string {
 	hundredths := perSecond(bytes) * 100 / 1024
 	return fmt.Sprintf("%d.%02d", hundredths/100, hundredths%100)
 }
-
-// countInput counts one read from a client.
-func (cs *Counters) countInput(c *client, bytes int) {
-	cs.Inputs++
-	cs.InputBytes += uint64(bytes)
-	c.session.Received += uint64(bytes)
-}

@@ -34,7 +34,7 @@ func (g *testGroup) crawl(done func() bool) {
 		}
 		g.round()
 	}
-	g.t.Fatalf("no end:\n%v\n%v", g.nodes[0].node.repl.machine, g.nodes[1].node.repl.machine)
+	g.t.Fatalf("no end:\n%v\n%v", g.nodes[0].node.store.Replication(), g.nodes[1].node.store.Replication())
 }
 
 // crawlToReply crawls until the first node's replies end with a text.
@@ -98,6 +98,7 @@ func TestLargeWritesReplicate(t *testing.T) {
 
 // A message that loses a part is sent again. A primary of an earlier release sends no size.
 func TestLostPartsAreSentAgain(t *testing.T) {
+	const messagePart, partFollows, lastPart, messageSize = 1, 1, 2, 3 // as on the wire
 	for name, lostKind := range map[string]byte{"part": partFollows, "last part": lastPart, "size": messageSize} {
 		t.Run(name, func(t *testing.T) {
 			g := newReplicatedGroup(t, testOptions)
@@ -138,7 +139,7 @@ func TestLargeValuesInFullSync(t *testing.T) {
 	h.take(0)
 	g.nodes[1].send(0, request("CLUSTER", "REPLICATE", h.node.ID().String()))
 	g.crawl(func() bool {
-		return g.nodes[1].node.repl.machine != nil && strings.Contains(g.nodes[1].node.repl.machine.String(), "full sync 1 ")
+		return g.nodes[1].node.store.Replication() != nil && strings.Contains(g.nodes[1].node.store.Replication().String(), "full sync 1 ")
 	})
 	h.send(0, request("SET", "k", largeText(12<<20)))
 	g.crawl(func() bool {
@@ -146,7 +147,7 @@ func TestLargeValuesInFullSync(t *testing.T) {
 		return len(own.InSync) == 2
 	})
 	g.expectSameData()
-	if got := g.nodes[1].node.repl.machine.String(); !strings.Contains(got, "full sync 1 ") {
+	if got := g.nodes[1].node.store.Replication().String(); !strings.Contains(got, "full sync 1 ") {
 		t.Errorf("the full sync has started again:\n%s", got)
 	}
 }

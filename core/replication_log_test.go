@@ -49,7 +49,7 @@ func TestReplicaRewritesItsLogWhileCutOff(t *testing.T) {
 	g.nodes[0].send(0, "SET a 1\r\n")
 	g.stepUntil("the replica has the entry on disk", func() bool {
 		h := g.nodes[1]
-		return h.node.repl.machine.End() == g.nodes[0].node.repl.machine.End() && h.node.repl.machine.End() != h.node.repl.machine.Applied() && h.node.data.allSynced()
+		return h.node.store.Replication().End() == g.nodes[0].node.store.Replication().End() && h.node.store.Replication().End() != h.node.store.Replication().Applied() && h.node.store.AllSynced()
 	})
 	if value, applied := g.nodes[1].node.Space().Peek(slots.Of([]byte("a")), []byte("a")); applied {
 		t.Fatalf("the replica applied %v before it could know that it was committed", value)
@@ -199,8 +199,8 @@ func TestFullSyncWaitsForTheReplicasDisk(t *testing.T) {
 	for range 100 {
 		g.advance(10 * time.Millisecond)
 	}
-	if replica := g.nodes[1].node; replica.data.log.Kept() > 3<<20 || !replica.repl.machine.Incomplete() {
-		t.Errorf("%d bytes wait for the disk: %v", replica.data.log.Kept(), replica.repl.machine)
+	if replica := g.nodes[1].node; replica.store.Log().Kept() > 3<<20 || !replica.store.Replication().Incomplete() {
+		t.Errorf("%d bytes wait for the disk: %v", replica.store.Log().Kept(), replica.store.Replication())
 	}
 	g.prompt, g.slow = true, false
 	g.awaitInSync(2)

@@ -90,7 +90,7 @@ func TestReadsContinueDuringFirstFullSync(t *testing.T) {
 	g.expect(0, "CONFIG SET min-in-sync 2", replyOK)
 	g.expect(0, "GET before", "$1\r\n1\r\n")
 	g.nodes[1].do(0, "CLUSTER REPLICATE "+g.nodes[0].node.ID().String())
-	for !g.nodes[0].node.repl.replicated {
+	for !g.nodes[0].node.store.Status.Replicated {
 		if !g.round() {
 			t.Fatal("the first node has no replica")
 		}
@@ -112,7 +112,7 @@ func TestRepliesDoNotWaitForADroppedReplica(t *testing.T) {
 	g.mute[1] = true
 	g.awaitInSync(1)
 	h := g.nodes[0]
-	h.node.data.log.SetNeedsAcks(true) // as while a joining replica needed each write
+	h.node.store.Log().SetNeedsAcks(true) // as while a joining replica needed each write
 	h.send(0, request("SET", "a", "1"))
 	g.settle()
 	if got := h.take(0); got != replyOK {

@@ -51,7 +51,7 @@ func TestReplicaThatMissedAMigrationKeepsItsKeys(t *testing.T) {
 					g.prompt, g.slow = false, true
 					g.until("the replica hears of it", func() bool {
 						g.advance(100 * time.Millisecond)
-						return g.nodes[replica].node.repl.isPrimary
+						return g.nodes[replica].node.store.Status.Primary
 					})
 					g.restart(replica).load(data)
 					g.prompt, g.slow = true, false

@@ -54,7 +54,7 @@ func (g *testGroup) awaitInSync(members int) {
 		}
 		g.advance(50 * time.Millisecond)
 	}
-	g.t.Fatalf("not in sync: %v\n%v", g.nodes[0].node.repl.machine, g.nodes[1].node.repl.machine)
+	g.t.Fatalf("not in sync: %v\n%v", g.nodes[0].node.store.Replication(), g.nodes[1].node.store.Replication())
 }
 
 // awaitReply repeats a command until its reply contains a text. An executed INCR must match at
@@ -76,7 +76,7 @@ func (g *testGroup) awaitReply(node int, words, part string) {
 		}
 		g.advance(50 * time.Millisecond)
 	}
-	g.t.Fatalf("node %d: %s: got %q, want %q in it\n%v", node, words, got, part, g.nodes[node].node.repl.machine)
+	g.t.Fatalf("node %d: %s: got %q, want %q in it\n%v", node, words, got, part, g.nodes[node].node.store.Replication())
 }
 
 // eachLog runs a test with and without data logs.
@@ -121,7 +121,7 @@ func TestReplicaOfLeaderTakesOver(t *testing.T) {
 	took := time.Duration(0)
 	for ; !strings.Contains(g.do(replica, "SET a 1"), "+OK"); took += 10 * time.Millisecond {
 		if took > 10*time.Second {
-			t.Fatalf("no write is accepted\n%v", g.nodes[replica].node.repl.machine)
+			t.Fatalf("no write is accepted\n%v", g.nodes[replica].node.store.Replication())
 		}
 		g.advance(10 * time.Millisecond)
 	}
@@ -235,7 +235,7 @@ func coordinatedFailover(t *testing.T, g *testGroup) {
 func TestClientsWaitForTheSuccessor(t *testing.T) {
 	g := newReplicatedGroup(t, testOptions)
 	g.nodes[1].send(0, "CLUSTER FAILOVER\r\n")
-	for !g.nodes[1].node.repl.machine.TakesOver() {
+	for !g.nodes[1].node.store.Replication().TakesOver() {
 		if !g.round() {
 			t.Fatal("no node takes over")
 		}

@@ -48,7 +48,7 @@ func (n *Node) redirectOwned(c *client, p *parsed, owner *topology.Node) error {
 	shardChannel := p.spec.Flags.Has(command.PubSub)
 	switch {
 	case shardChannel:
-	case n.repl.lacksKeys() && (n.slots.migrating.Contains(p.slot) || n.slots.importing.Contains(p.slot) && asks(c, p.spec)):
+	case n.store.Status.LacksKeys() && (n.slots.migrating.Contains(p.slot) || n.slots.importing.Contains(p.slot) && asks(c, p.spec)):
 		return nil // which keys are present is not known yet; see admitSlow
 	case p.spec == migrateSpec && (n.slots.migrating.Contains(p.slot) || n.slots.importing.Contains(p.slot)):
 		return nil // MIGRATE applies to the keys that are present, as in Redis
@@ -66,10 +66,10 @@ func (n *Node) redirectOwned(c *client, p *parsed, owner *topology.Node) error {
 // servesReplicaRead reports whether this node is a replica that may answer a read from a READONLY
 // client.
 func (n *Node) servesReplicaRead(c *client, p *parsed) bool {
-	if !c.session.ReadOnly || !n.repl.isReplica() || n.repl.machine == nil || !n.repl.machine.Readable() || !n.replicaReads.serves(p.slot) {
+	if !c.session.ReadOnly || !n.store.ServesReads(p.slot) {
 		return false
 	}
-	if !n.replicaReads.trustsMisses(n.State()) {
+	if !n.store.TrustsMisses() {
 		for key := range c.keysOf(p) {
 			if _, found := n.space.Peek(p.slot, key); !found {
 				return false

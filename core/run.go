@@ -95,7 +95,7 @@ var (
 
 // afterCommand runs pending work, closes the client if necessary, and flushes a full reply buffer.
 func (n *Node) afterCommand(c *client) {
-	if n.dirty.pendingWork {
+	if n.dirty.PendingWork {
 		n.runPendingWork()
 	}
 	if c.closed {
@@ -127,7 +127,7 @@ func (n *Node) run(spec *command.Spec, args [][]byte, slot slots.Slot) {
 	if ctx.Events != nil {
 		ctx.Events.Publish()
 	}
-	n.dirty.cluster = n.dirty.cluster || !spec.OnlyKeys()
+	n.dirty.Cluster = n.dirty.Cluster || !spec.OnlyKeys()
 	n.countCall(spec, start)
 	if ctx.Session.Tracking.On && spec.Flags.Has(command.ReadOnly) {
 		n.trackKeys(spec, args)

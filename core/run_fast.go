@@ -99,5 +99,5 @@ func (n *Node) executeSeries(r *batchInput, series []parsed, brief bool) (execut
 
 // interrupts reports whether the fast path must stop before the client's next command.
 func (n *Node) interrupts(c *client) bool {
-	return n.dirty.pendingWork || n.gates.mayBlock || c.waits() || n.out.Full()
+	return n.dirty.PendingWork || n.gates.mayBlock || c.waits() || n.out.Full()
 }

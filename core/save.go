@@ -6,6 +6,8 @@ import (
 	"time"
 
 	"github.com/ember-cluster/ember/core/command"
+	"github.com/ember-cluster/ember/core/internal/env"
+	"github.com/ember-cluster/ember/core/internal/store"
 	"github.com/ember-cluster/ember/core/replies"
 	"github.com/ember-cluster/ember/core/settings"
 	"github.com/ember-cluster/ember/core/step"
@@ -53,8 +55,8 @@ type saves struct {
 	counters *Counters
 	options  *Options
 	settings *settings.Settings
-	data     *dataLog
-	dirty    *dirtyFlags
+	store    *store.Store
+	dirty    *env.Dirty
 }
 
 type savePoint struct {
@@ -71,18 +73,18 @@ type diskWait struct {
 // updateSaved advances LASTSAVE and answers the saves that the synced data log now covers.
 func (n *Node) updateSaved() {
 	switch {
-	case n.data.hasGap():
+	case n.store.HasGap():
 		return
-	case n.data.allSynced():
+	case n.store.AllSynced():
 		n.saves.markAllSaved()
-	case n.saves.next.position <= n.data.synced:
+	case n.saves.next.position <= n.store.Synced():
 		n.context.LastSave, n.saves.savedChanges = n.saves.next.wall, n.saves.next.changes
 		n.saves.next = n.saves.now()
 	}
-	if n.saves.until > 0 && n.saves.until <= n.data.synced {
+	if n.saves.until > 0 && n.saves.until <= n.store.Synced() {
 		n.endSave(false)
 	}
-	n.saves.answerWaits(n.data.synced, nil)
+	n.saves.answerWaits(n.store.Synced(), nil)
 }
 
 // markAllSaved records that all data are on disk.
@@ -92,7 +94,7 @@ func (s *saves) markAllSaved() {
 }
 
 func (s *saves) now() savePoint {
-	return savePoint{position: s.data.log.Last(), changes: s.counters.Changes, wall: s.at.Wall}
+	return savePoint{position: s.store.Log().Last(), changes: s.counters.Changes, wall: s.at.Wall}
 }
 
 func (n *Node) endSave(failed bool) {
@@ -110,7 +112,7 @@ func (s *saves) answerWaits(position uint64, outcome error) {
 			return false
 		}
 		w.reply.Answer(command.OutcomeReply(outcome), 0)
-		s.dirty.replies, s.dirty.cluster = true, true
+		s.dirty.Replies, s.dirty.Cluster = true, true
 		return true
 	})
 }
@@ -121,7 +123,7 @@ func (n *Node) failSaves(reason error) {
 		n.endSave(true)
 	}
 	n.saves.answerWaits(math.MaxUint64, reason)
-	n.dirty.cluster = true // see ackWaits.answer
+	n.dirty.Cluster = true // see store.Store.AnswerAcks
 }
 
 // Save implements command.Server.
@@ -129,19 +131,19 @@ func (n *Node) Save() error {
 	if n.saves.writesDump() {
 		return n.saves.beginDump()
 	}
-	if err := n.data.unusable(); err != nil {
+	if err := n.store.Unusable(); err != nil {
 		return err
 	}
 	if n.saves.until > 0 {
 		return command.ErrSaving
 	}
 	n.saves.began = n.at.Now
-	if n.data.allSynced() {
+	if n.store.AllSynced() {
 		n.saves.markAllSaved()
 		n.endSave(false)
 	} else {
-		n.saves.until = n.data.log.Last()
-		n.data.syncSoon()
+		n.saves.until = n.store.Log().Last()
+		n.store.SyncSoon()
 	}
 	return nil
 }
@@ -156,14 +158,14 @@ func (n *Node) Saved(ctx *command.Context) {
 		}
 		return
 	}
-	switch err := n.data.unusable(); {
+	switch err := n.store.Unusable(); {
 	case err != nil:
 		ctx.Reply.Error(err.Error())
-	case n.data.allSynced():
+	case n.store.AllSynced():
 		n.saves.markAllSaved()
 		ctx.Reply.Simple("OK")
 	default:
-		n.saves.diskWaits = append(n.saves.diskWaits, diskWait{n.answerLater(), n.data.log.Last()})
-		n.data.syncSoon()
+		n.saves.diskWaits = append(n.saves.diskWaits, diskWait{n.answerLater(), n.store.Log().Last()})
+		n.store.SyncSoon()
 	}
 }

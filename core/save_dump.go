@@ -28,13 +28,13 @@ func (s *saves) beginDump() error {
 		return command.ErrSaving
 	}
 	if s.settings.AppendOnly {
-		if err := s.data.unusable(); err != nil {
+		if err := s.store.Unusable(); err != nil {
 			return err
 		}
 	}
 	s.dumping, s.dumpPoint, s.began = true, s.now(), s.at.Now
 	s.options.SaveDump()
-	s.data.syncSoon()
+	s.store.SyncSoon()
 	return nil
 }
 
@@ -54,15 +54,15 @@ func (n *Node) dumpSaved(e *DumpSaved) {
 		if n.saves.stopping != nil && !n.saves.stopping.Force {
 			n.cancelStop()
 		}
-	case n.data.log.IsOpen() && n.data.synced < n.saves.dumpPoint.position:
+	case n.store.Log().IsOpen() && n.store.Synced() < n.saves.dumpPoint.position:
 		n.saves.until = n.saves.dumpPoint.position
 	default:
-		if n.context.LastSave < n.saves.dumpPoint.wall || !n.data.log.IsOpen() {
+		if n.context.LastSave < n.saves.dumpPoint.wall || !n.store.Log().IsOpen() {
 			n.context.LastSave, n.saves.savedChanges = n.saves.dumpPoint.wall, n.saves.dumpPoint.changes
 		}
 		n.endSave(false)
-		if n.data.log.IsOpen() {
-			n.saves.answerWaits(n.data.synced, nil)
+		if n.store.Log().IsOpen() {
+			n.saves.answerWaits(n.store.Synced(), nil)
 		} else {
 			n.saves.answerWaits(math.MaxUint64, nil)
 		}
@@ -71,5 +71,5 @@ func (n *Node) dumpSaved(e *DumpSaved) {
 
 // awaitDump makes the current client's reply wait for the file.
 func (n *Node) awaitDump() {
-	n.saves.dumpWaits = append(n.saves.dumpWaits, diskWait{n.answerLater(), n.data.log.Last()})
+	n.saves.dumpWaits = append(n.saves.dumpWaits, diskWait{n.answerLater(), n.store.Log().Last()})
 }

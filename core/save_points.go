@@ -42,7 +42,7 @@ func (s *saves) checkPoints() {
 	again := s.failed && since >= saveRetry
 	for _, point := range s.points {
 		due := (again || since >= time.Duration(point.Seconds)*time.Second) && s.unsaved() >= max(uint64(point.Changes), 1)
-		if (due || again && s.refusesWrites()) && !s.dumping && !s.data.loading() {
+		if (due || again && s.refusesWrites()) && !s.dumping && !s.store.Status.Loading {
 			_ = s.beginDump() // if a save is running, the next check tries again
 			return
 		}
@@ -63,7 +63,7 @@ func (n *Node) SavesAtEnd() bool { return n.saves.neededBeforeStop(&step.StopOpt
 
 func (s *saves) neededBeforeStop(options *step.StopOptions) bool {
 	wanted := options.Save || len(s.points) > 0 && !options.NoSave
-	return wanted && !s.settings.AppendOnly && s.writesDump() && !s.data.loading() && s.unsaved() > 0
+	return wanted && !s.settings.AppendOnly && s.writesDump() && !s.store.Status.Loading && s.unsaved() > 0
 }
 
 // End asks for a clean stop, like SHUTDOWN. A Stop effect follows once all keys are saved. None
@@ -100,7 +100,7 @@ func (n *Node) continueStop() {
 func (n *Node) cancelStop() {
 	if n.saves.stopReply != nil {
 		n.saves.stopReply.Answer(command.OutcomeReply(command.ErrShutdown), 0)
-		n.dirty.replies = true
+		n.dirty.Replies = true
 	}
 	n.saves.stopping, n.saves.stopReply = nil, nil
 	n.Unpause()

@@ -206,7 +206,7 @@ func (n *Node) admitCall(p *parsed) error {
 	if err := n.context.PermitInScript(p.spec, p.args); err != nil {
 		return err
 	}
-	if n.repl.leaseTimedOut && p.keys == keyless && mayReadData(p.spec, true) {
+	if n.store.Status.LeaseTimedOut && p.keys == keyless && mayReadData(p.spec, true) {
 		return errDownInScript // admitScriptKeys does the same for commands with keys
 	}
 	run := n.scripts.running
@@ -214,7 +214,7 @@ func (n *Node) admitCall(p *parsed) error {
 		if run.readOnly {
 			return errReadOnlyScript
 		}
-		if n.repl.isReplica() && p.keys == keyless {
+		if n.store.Status.Replica() && p.keys == keyless {
 			return command.WritesReplica()
 		}
 		// A script that has written may finish, because it cannot be rolled back.
@@ -228,7 +228,7 @@ func (n *Node) admitCall(p *parsed) error {
 	if err := n.admitScriptKeys(p); err != nil {
 		return err
 	}
-	if n.data.log.Written() > 0 {
+	if n.store.Log().Written() > 0 {
 		n.waitForKeys(n.current, p)
 	}
 	return nil
@@ -237,7 +237,7 @@ func (n *Node) admitCall(p *parsed) error {
 // admitScriptWrites returns why no script may write now, or nil. A script that declares its flags
 // is refused before it starts.
 func (n *Node) admitScriptWrites() error {
-	if n.repl.belowMinInSync {
+	if n.store.Status.BelowMinInSync {
 		return command.TooFewReplicas()
 	}
 	return n.writesRefused()
@@ -291,9 +291,7 @@ func (n *Node) admitScriptKeys(p *parsed) error {
 	switch {
 	case p.keys == keyless:
 		return nil
-	case p.keys == crossSlot, n.ownership.logged != nil && !n.ownership.logged.Owned.Contains(p.slot) && !n.ownership.logged.Imported.Contains(p.slot):
-		// A slot that arrived while the script was suspended is not in the logged ownership record,
-		// so a restart would purge its keys.
+	case p.keys == crossSlot, n.store.LogLacksSlot(p.slot):
 		return errKeyElsewhere
 	case n.slots.stable.Contains(p.slot) && n.serving && !(n.gates.mayBlock && n.blockedSlots.any()):
 	case run.suspended && run.stable.Contains(p.slot) && n.slots.migrating.Contains(p.slot):

@@ -2,6 +2,7 @@ package core
 
 import (
 	"github.com/ember-cluster/ember/core/command"
+	"github.com/ember-cluster/ember/core/internal/store"
 	"github.com/ember-cluster/ember/core/keyspace"
 	"github.com/ember-cluster/ember/core/membership"
 	"github.com/ember-cluster/ember/core/rdb"
@@ -54,7 +55,7 @@ type librarySender struct {
 
 	cluster *membership.Node
 	space   *keyspace.Space
-	repl    *replicationState
+	store   *store.Store
 	slots   *slotRoles
 }
 
@@ -80,7 +81,7 @@ func (l *librarySender) send(to wire.NodeID) {
 // offer sends the libraries to the targets and new owners of this node's slots, because an empty
 // slot moves without any migration message.
 func (l *librarySender) offer(owned slots.Set) {
-	if len(l.space.Libraries()) == 0 || l.repl.isReplica() {
+	if len(l.space.Libraries()) == 0 || l.store.Status.Replica() {
 		return
 	}
 	offer := func(shard topology.Shard, known bool) {
@@ -106,7 +107,7 @@ const maxStreamsNoted = 1000
 // functions' names is taken: what an operator loaded into this shard wins.
 func (n *Node) receiveLibrary(code []byte) {
 	switch {
-	case n.Loading() || n.repl.isReplica():
+	case n.Loading() || n.store.Status.Replica():
 	case n.scripts.suspended():
 		n.scripts.deferredLibraries = append(n.scripts.deferredLibraries, string(code))
 	default:

@@ -73,7 +73,7 @@ func (sr *scriptRunner) sliceSize() int {
 // beginScript runs a script's first slice, which is enough for most scripts.
 func (n *Node) beginScript(ctx *command.Context, run *scriptRun) {
 	if !ctx.InTransaction {
-		n.endRecord()
+		n.store.EndRecord()
 	}
 	n.scripts.running = run
 	run.client, run.muted, run.wall, run.began = n.current, ctx.Reply == &n.muted, ctx.Wall, n.at.Now
@@ -86,16 +86,8 @@ func (n *Node) beginScript(ctx *command.Context, run *scriptRun) {
 	stable := n.slots.stable
 	run.asking, run.hidesExpired, run.stable = ctx.Session.Asking, ctx.Replica, &stable
 	run.suspended, run.next, run.command = true, n.at.Now+n.options.ScriptPause, cloneArguments(ctx.Args)
-	n.data.log.Hold(true)
+	n.store.Hold(true)
 	n.updateGates()
-}
-
-// endRecord seals and replicates the step's writes so far. It is called before a script, or a
-// transaction with one, because their record may stay open for long and earlier writers must not
-// wait for it.
-func (n *Node) endRecord() {
-	n.repl.replicate()
-	n.data.log.Seal()
 }
 
 // suspended reports whether a script is suspended. The data must not change until it ends.
@@ -139,10 +131,10 @@ func (n *Node) continueScript(int64) (parts [][]byte, done bool) {
 func (n *Node) endScript() {
 	run := n.scripts.running
 	n.scripts.running = nil
-	n.data.log.Hold(false)
-	n.data.syncSoon() // a sync requested meanwhile did not cover the script's record
+	n.store.Hold(false)
+	n.store.SyncSoon() // a sync requested meanwhile did not cover the script's record
 	n.updateGates()
-	n.dirty.cluster, n.dirty.replies = true, true
+	n.dirty.Cluster, n.dirty.Replies = true, true
 	for _, code := range n.scripts.deferredLibraries {
 		n.receiveLibrary([]byte(code))
 	}
@@ -154,10 +146,7 @@ func (n *Node) endScript() {
 		n.executeRest(run)
 	}
 	if n.scripts.running == nil {
-		if n.ownership.logged != nil {
-			n.ownership.write()
-		}
-		n.recordBoot()
+		n.store.WriteDeferred()
 		n.release(heldByScript, func(*wait) bool { return true })
 	}
 }

@@ -34,7 +34,7 @@ func (h *harness) runScript(client ClientID) string {
 		h.clock.Wall++
 		h.step(&DeadlineReached{})
 		h.persist()
-		if h.node.data.log.IsOpen() {
+		if h.node.store.Log().IsOpen() {
 			h.persistData()
 		}
 	}

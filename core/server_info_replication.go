@@ -7,36 +7,21 @@ import (
 	"github.com/ember-cluster/ember/core/command"
 )
 
-// Copies implements command.Replicator.
-func (n *Node) Copies() command.ReplicationStatus {
-	if n.repl.machine == nil {
-		return command.ReplicationStatus{Whole: !n.repl.replicated, Linked: false}
-	}
-	own, _ := n.State().ShardOf(n.ID())
-	status := command.ReplicationStatus{Offset: n.repl.machine.Applied().Number, Linked: n.repl.machine.Hears(), Whole: !n.repl.machine.Incomplete(), InSync: len(own.InSync) - 1}
-	for _, follower := range n.repl.machine.Followers() {
-		if node, ok := n.State().Node(follower.Node); ok {
-			status.Replicas = append(status.Replicas, command.Replica{Node: node, Offset: follower.Has, Online: follower.Follows})
-		}
-	}
-	return status
-}
-
 // infoReplication returns INFO replication.
 func (n *Node) infoReplication() []command.Field {
-	if !n.repl.replicated {
+	if !n.store.Status.Replicated {
 		return nil
 	}
 	status := n.Copies()
 	own, _ := n.State().ShardOf(n.ID())
 	fields := []command.Field{number("master_repl_offset", status.Offset), number("ember_in_sync_replicas", uint64(status.InSync)), number("ember_shard_epoch", own.Epoch),
 		{Name: "ember_replication_ack", Value: n.settings.ReplicationAck}}
-	if n.repl.machine != nil {
-		takeovers, loss := n.repl.machine.Takeovers()
+	if n.store.Replication() != nil {
+		takeovers, loss := n.store.Replication().Takeovers()
 		fields = append(fields, number("ember_unclean_takeovers", takeovers), number("ember_takeover_lost_changes", loss.Effects),
 			number("ember_takeover_unheard_ms", uint64(loss.Unheard.Milliseconds())))
 	}
-	if n.repl.isPrimary {
+	if n.store.Status.Primary {
 		fields = append(fields, number("connected_slaves", uint64(len(status.Replicas))))
 		for i, replica := range status.Replicas {
 			state := "send_bulk"

@@ -43,7 +43,7 @@ func (n *Node) SettingsChanged() {
 	n.context.Listen(n.settings.KeyspaceEvents)
 	n.updateObserved()
 	n.updateMemoryLimit()
-	n.onDataSettingsChanged()
+	n.store.SettingsChanged()
 	n.onAccessSettingsChanged()
 	n.onSavePointsChanged()
 	n.cluster.Reconfigure()
@@ -76,7 +76,7 @@ func (n *Node) SetActiveExpiry(on bool) { n.expiry.off = !on }
 func (n *Node) Stop(options command.StopOptions) error {
 	switch {
 	case options.Force, options.NoSave:
-	case n.data.log.Failure() != "" && n.data.log.Kept() > 0:
+	case n.store.Log().Failure() != "" && n.store.Log().Kept() > 0:
 		return command.ErrShutdown
 	case n.Outdated():
 		n.at.Log(LogEvent{Event: DataOutdated})

@@ -114,7 +114,7 @@ func (n *Node) assign(slot slots.Slot, target topology.ShardID, opened bool, don
 	case !known:
 		done(0, &topology.Refusal{Reason: topology.UnknownShard, Shard: target})
 		return
-	case n.repl.lacksKeys():
+	case n.store.Status.LacksKeys():
 		done(0, command.ErrLoading)
 		return
 	case n.space.Count(slot) > 0 || n.migration.Unresolved(slot):
@@ -174,7 +174,7 @@ func (n *Node) stabilize(slot slots.Slot, done membership.Outcome) {
 	case own.Primary != n.ID():
 		done(0, &topology.Refusal{Reason: topology.NotMember, Node: n.ID(), Shard: own.ID})
 		return
-	case n.repl.lacksKeys():
+	case n.store.Status.LacksKeys():
 		done(0, command.ErrLoading)
 		return
 	case self.Boot != n.Boot(): // it accepts no keys until then anyway

@@ -133,7 +133,7 @@ func TestIncompleteFullSyncNeverServes(t *testing.T) {
 	g.slow = false
 	g.awaitInSync(2)
 	g.mute[0] = true
-	g.waitFor("the replica takes over", func() bool { return g.nodes[1].node.repl.isPrimary })
+	g.waitFor("the replica takes over", func() bool { return g.nodes[1].node.store.Status.Primary })
 	data := g.nodes[1].data // the disk loses what it had synced
 	g.restart(1).load(slices.Clone(data[:len(data)/2]))
 	g.prompt = true
@@ -177,16 +177,18 @@ func TestReplicaAcknowledgesAgainOnceWeakerPersistenceIsLogged(t *testing.T) {
 	}
 }
 
-// countSaves makes node 1 count its calls of SaveDiscarded.
-func (g *testGroup) countSaves() *int {
+// newSavingGroup returns a replicated group, and the count of its calls of SaveDiscarded.
+func newSavingGroup(t *testing.T) (*testGroup, *int) {
 	saves := new(int)
-	g.nodes[1].node.options.SaveDiscarded = func() { *saves++ }
-	return saves
+	return newReplicatedGroup(t, func() Options {
+		options := testOptions()
+		options.SaveDiscarded = func() { *saves++ }
+		return options
+	}), saves
 }
 
 func TestFullSyncWaitsUntilCommittedDataAreSaved(t *testing.T) {
-	g := newReplicatedGroup(t, testOptions)
-	saves := g.countSaves()
+	g, saves := newSavingGroup(t)
 	g.writeKeys("v")
 	g.dropReplica()
 	g.restart(0)
@@ -207,8 +209,7 @@ func TestFullSyncWaitsUntilCommittedDataAreSaved(t *testing.T) {
 }
 
 func TestRoutineFullSyncSavesNothing(t *testing.T) {
-	g := newReplicatedGroup(t, testOptions)
-	saves := g.countSaves()
+	g, saves := newSavingGroup(t)
 	g.must(1, "CLUSTER FAILOVER", replyOK)
 	g.awaitReply(1, "INCR a", ":1")
 	g.mute[1] = true

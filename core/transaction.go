@@ -84,7 +84,7 @@ func (n *Node) Execute(ctx *command.Context) {
 	queue, own, ownArgs := n.current.queue, ctx.Row, ctx.Args
 	ctx.Reply.Array(len(queue))
 	if slices.ContainsFunc(queue, queuedCommand.mayTakeLong) {
-		n.endRecord()
+		n.store.EndRecord()
 	}
 	n.executeQueue(queue)
 	ctx.Row, ctx.Args = own, ownArgs
@@ -132,7 +132,7 @@ func (n *Node) refuse(c *client, p *parsed, err error) {
 	n.options.Marks.Hit(marks.CommandRefused)
 	// A refusal reveals something about the keys too. After a lease timeout it must not wait,
 	// because nothing commits.
-	if n.data.log.Written() > 0 && !n.repl.leaseTimedOut {
+	if n.store.Log().Written() > 0 && !n.store.Status.LeaseTimedOut {
 		n.waitForKeys(c, p)
 	}
 	n.context.Statistics.Rejected(p.spec)

@@ -22,7 +22,6 @@ func (n *Node) connectView() {
 func (n *Node) updateView() {
 	n.view.State, n.view.Self = n.State(), n.ID()
 	n.slots.owned = n.slots.ownedNow()
-	n.replicaReads.onConfig(n.State(), n.ID())
 	migrated := n.slots.migrating
 	n.updateOpenSlots()
 	n.handover.onConfig(migrated)
@@ -44,5 +43,5 @@ func (n *Node) updateServing() {
 
 // viewOutdated reports whether other nodes may have taken over this node's slots.
 func (n *Node) viewOutdated() bool {
-	return !n.cluster.BootRegistered() || n.repl.leaseTimedOut || n.cluster.Conflict() != nil
+	return !n.cluster.BootRegistered() || n.store.Status.LeaseTimedOut || n.cluster.Conflict() != nil
 }

@@ -11,7 +11,7 @@ var largeStructs = []struct {
 	dir, name string
 	methods   int
 }{
-	{"core", "Node", 350},
+	{"core", "Node", 306},
 	{"core/membership", "Node", 212},
 }
 

@@ -49,6 +49,12 @@ var dependencies = []row{
 	{packages: "core/shard", ours: []string{"core/internal/preempt", "core/keyspace", "core/step", "core/slots", "core/wire"}},
 	{packages: "core/script", ours: []string{"core/lua", "core/resp"}},
 	{packages: "core/replies", ours: []string{"core/resp", "core/session", "core/step", "core/marks"}},
+
+	// The components of core.Node.
+	{packages: "core/internal/env", ours: []string{"core/keyspace", "core/membership", "core/replies", "core/settings", "core/step", "core/random", "core/marks", "core/points"}},
+	{packages: "core/internal/store", ours: []string{
+		"core/internal/env", "core/shard", "core/replication", "core/membership", "core/migration", "core/command", "core/replies", "core/keyspace",
+		"core/settings", "core/topology", "core/step", "core/slots", "core/wire", "core/random", "core/marks", "core/points"}},
 	{packages: "core", ours: []string{"core/**"}},
 
 	// Storage and transport interfaces, and their implementations.

@@ -1,4 +1,4 @@
-package core
+package store
 
 import (
 	"errors"
@@ -19,8 +19,7 @@ import (
 // that assembles a data log on purpose, for example to salvage a damaged one, ends it with an
 // ownership record that has no ID.
 
-// ErrDataLost is the cause of a Stop: the data log is not the one that the node wrote, or lacks
-// records that were on disk. Test with errors.Is.
+// ErrDataLost stops a node whose data log is not the one that it wrote, or lacks records.
 var ErrDataLost = errors.New("the node's keys are not there")
 
 // verifyLogID compares the loaded data log, which ends at last, with what the node log says of it.
@@ -41,45 +40,37 @@ func verifyLogID(d *membership.DataLogID, record *shard.Ownership, last uint64) 
 
 // HasHadDataLog reports whether the node kept a data log when it last ran. If so, it must not start
 // with keys from another source.
-func (n *Node) HasHadDataLog() bool { return n.cluster.DataLog.ID != [16]byte{} }
+func (s *Store) HasHadDataLog() bool { return s.cluster.DataLog.ID != [16]byte{} }
 
-// linkLogs takes the next step in recording the data log's ID and position. The node log gets the
+// LinkLogs takes the next step in recording the data log's ID and position. The node log gets the
 // ID first, so a crash in between leaves a data log that is empty or has no ID, which verifyLogID
 // accepts.
-func (n *Node) linkLogs() {
-	if n.Loading() || !n.options.DataLog || n.cluster.LogFailure() != nil || n.scripts.suspended() {
+func (s *Store) LinkLogs() {
+	if s.Status.Loading || !s.options.DataLog || s.cluster.LogFailure() != nil || s.held {
 		return
 	}
 	none := [16]byte{}
-	switch d := &n.cluster.DataLog; {
-	case !n.data.log.IsOpen():
+	switch d := &s.cluster.DataLog; {
+	case !s.log.IsOpen():
 		if d.ID != none {
 			*d = membership.DataLogID{Cut: d.Cut}
-			n.cluster.WriteRecord()
+			s.cluster.WriteRecord()
 		}
 	case d.ID == none:
-		if d.ID = n.ownership.record.Log; d.ID == none {
-			n.options.Random.Fill(d.ID[:])
+		if d.ID = s.ownership.record.Log; d.ID == none {
+			s.random.Fill(d.ID[:])
 		}
-		n.cluster.WriteRecord()
-	case n.ownership.record.Log != d.ID:
-		if n.cluster.RecordDurable() {
-			n.ownership.record.Log = d.ID
-			n.ownership.write()
+		s.cluster.WriteRecord()
+	case s.ownership.record.Log != d.ID:
+		if s.cluster.RecordDurable() {
+			s.ownership.record.Log = d.ID
+			s.writeOwnership()
 		}
-	case n.ownership.position > n.data.synced:
+	case s.ownership.position > s.synced:
 	default:
-		if d.Position = n.data.synced; !n.data.positionSaved {
-			n.data.positionSaved = true
-			n.cluster.WriteRecord()
+		if d.Position = s.synced; !s.positionSaved {
+			s.positionSaved = true
+			s.cluster.WriteRecord()
 		}
-	}
-}
-
-// nodePersisted handles the progress of the node log.
-func (n *Node) nodePersisted(position uint64) {
-	if n.cluster.Persisted(position) {
-		n.linkLogs()
-		n.releaseReplies()
 	}
 }

@@ -1,10 +1,9 @@
-package core
+package store
 
 import (
 	"fmt"
 
 	"github.com/ember-cluster/ember/core/keyspace"
-	"github.com/ember-cluster/ember/core/membership"
 	"github.com/ember-cluster/ember/core/shard"
 	"github.com/ember-cluster/ember/core/slots"
 	"github.com/ember-cluster/ember/core/topology"
@@ -45,78 +44,70 @@ type ownership struct {
 	// slots, perhaps under configurations that this node never saw, so the keys of every slot that
 	// the shard owns are kept.
 	inherited bool
-
-	cluster *membership.Node
-	space   *keyspace.Space
-	data    *dataLog
-	scripts *scriptRunner
 }
 
-// init takes the configuration with which the node starts.
-func (o *ownership) init() {
-	if o.data.replay != nil {
-		o.pendingConfigs = []*topology.State{o.cluster.State()}
+// initOwnership takes the configuration with which the node starts.
+func (s *Store) initOwnership() {
+	if s.Status.Loading {
+		s.ownership.pendingConfigs = []*topology.State{s.cluster.State()}
 		return
 	}
-	advanceOwnership(&o.record, o.cluster.State(), o.cluster.ID())
+	advanceOwnership(&s.ownership.record, s.cluster.State(), s.cluster.ID())
+}
+
+// PurgePending reports whether keys have yet to be purged for some configuration.
+func (s *Store) PurgePending() bool { return len(s.ownership.pendingConfigs) > 0 }
+
+// LogLacksSlot reports whether a slot arrived while a script was suspended. It is then not in the
+// logged ownership record, so a restart would purge its keys.
+func (s *Store) LogLacksSlot(slot slots.Slot) bool {
+	logged := s.ownership.logged
+	return logged != nil && !logged.Owned.Contains(slot) && !logged.Imported.Contains(slot)
 }
 
 // purgeStaleKeys deletes the keys that a newly applied configuration makes stale.
-func (n *Node) purgeStaleKeys(state *topology.State) {
-	n.ownership.pendingConfigs = append(n.ownership.pendingConfigs, state)
-	if !n.Loading() && n.applyPendingConfigs() {
-		n.ownership.write()
+func (s *Store) purgeStaleKeys(state *topology.State) {
+	s.ownership.pendingConfigs = append(s.ownership.pendingConfigs, state)
+	if !s.Status.Loading && s.applyPendingConfigs() {
+		s.writeOwnership()
 	}
 }
 
 // applyPendingConfigs purges keys for each pending configuration, and reports whether the ownership
 // record changed. A primary waits until it has its own epoch, because before that it cannot
 // replicate the deletions.
-func (n *Node) applyPendingConfigs() (changed bool) {
-	own, _ := n.State().ShardOf(n.ID())
-	n.data.log.SetEpoch(own.Epoch)
-	if copied, _ := own.InSyncReplica(n.ID()); own.Revision > 0 && own.Primary == n.ID() && copied.Boot != n.Boot() {
+func (s *Store) applyPendingConfigs() (changed bool) {
+	own, _ := s.cluster.State().ShardOf(s.cluster.ID())
+	s.log.SetEpoch(own.Epoch)
+	if copied, _ := own.InSyncReplica(s.cluster.ID()); own.Revision > 0 && own.Primary == s.cluster.ID() && copied.Boot != s.cluster.Boot() {
 		return false
 	}
-	logged := n.ownership.logged
-	if n.scripts.suspended() && logged == nil {
-		was := n.ownership.record
+	logged := s.ownership.logged
+	if s.held && logged == nil {
+		was := s.ownership.record
 		logged = &was
 	}
-	for _, state := range n.ownership.pendingConfigs {
-		had := n.ownership.record.Slots().Union(n.space.Occupied())
-		authoritative, advanced := advanceOwnership(&n.ownership.record, state, n.ID())
-		if n.ownership.inherited {
-			authoritative = n.ownership.record.Slots()
+	for _, state := range s.ownership.pendingConfigs {
+		had := s.ownership.record.Slots().Union(s.space.Occupied())
+		authoritative, advanced := advanceOwnership(&s.ownership.record, state, s.cluster.ID())
+		if s.ownership.inherited {
+			authoritative = s.ownership.record.Slots()
 		}
-		if then, _ := state.ShardOf(n.ID()); state.Version == n.ownership.record.Version {
-			n.ownership.inherited = then.Primary != n.ID()
+		if then, _ := state.ShardOf(s.cluster.ID()); state.Version == s.ownership.record.Version {
+			s.ownership.inherited = then.Primary != s.cluster.ID()
 		}
-		authoritative = authoritative.Subtract(n.finisher.returnedSlots(state))
-		n.flushOthers(authoritative)
+		authoritative = authoritative.Subtract(s.host.ReturnedSlots(state))
+		s.flushOthers(authoritative)
 		if !had.Subtract(authoritative).Empty() {
-			n.purgeChecks.onPurge()
+			s.host.Purged()
 		}
 		changed = changed || advanced
 	}
-	n.ownership.pendingConfigs = nil
+	s.ownership.pendingConfigs = nil
 	if changed {
-		n.ownership.logged = logged
+		s.ownership.logged = logged
 	}
 	return changed
-}
-
-// returnedSlots returns the unassigned slots whose keys this node has returned to the source. The
-// node may learn in one update that the migration was aborted and that the source then lost the
-// slot. Its own copies are stale, unless the source was forgotten and they are the only ones.
-func (f *slotFinisher) returnedSlots(state *topology.State) (slots slots.Set) {
-	for _, i := range f.attempts {
-		_, assigned := state.Owner(i.Slot)
-		if _, there := state.Shard(i.Source); i.returned && !assigned && there {
-			slots.Add(i.Slot)
-		}
-	}
-	return slots
 }
 
 // advanceOwnership moves an ownership record to a later configuration, and returns the slots whose
@@ -174,70 +165,70 @@ func advanceOwnership(t *shard.Ownership, state *topology.State, self wire.NodeI
 }
 
 // flushOthers deletes the keys of all slots that are not in the given set.
-func (n *Node) flushOthers(authoritative slots.Set) {
-	stale := n.space.Occupied().Subtract(authoritative)
+func (s *Store) flushOthers(authoritative slots.Set) {
+	stale := s.space.Occupied().Subtract(authoritative)
 	for slot, ok := stale.Next(0); ok; slot, ok = stale.Next(slot + 1) {
-		n.Apply(&keyspace.Mutation{Kind: keyspace.FlushSlot, Slot: slot})
+		s.host.Apply(&keyspace.Mutation{Kind: keyspace.FlushSlot, Slot: slot})
 	}
 }
 
 // restoreOwnership takes the loaded ownership record and applies the configurations that arrived
 // during loading. A log without such a record is new or was imported, so its keys count wherever no
 // other shard owns the slot.
-func (n *Node) restoreOwnership(record shard.Ownership) {
+func (s *Store) restoreOwnership(record shard.Ownership) {
 	if record.Cluster.IsZero() {
-		record.Cluster = n.ownership.pendingConfigs[0].Cluster
-		record.Owned = n.space.Occupied()
+		record.Cluster = s.ownership.pendingConfigs[0].Cluster
+		record.Owned = s.space.Occupied()
 	}
-	place := n.entries.recovered.Place
+	place := s.entries.recovered.Place
 	// The keys are inherited if the log does not end with this node's own writes as a primary.
-	n.ownership.record, n.ownership.inherited = record, place.Epoch != 0 && place.Epoch != place.Next
-	n.applyPendingConfigs()
-	n.ownership.write()
+	s.ownership.record, s.ownership.inherited = record, place.Epoch != 0 && place.Epoch != place.Next
+	s.applyPendingConfigs()
+	s.writeOwnership()
 }
 
-// write appends the ownership record to the data log. While a script is suspended, the write is
-// deferred until the script ends.
-func (o *ownership) write() {
-	if o.scripts.suspended() {
-		if o.logged == nil {
-			logged := o.record
-			o.logged = &logged
+// writeOwnership appends the ownership record to the data log. While a script is suspended, the
+// write is deferred until the script ends.
+func (s *Store) writeOwnership() {
+	if s.held {
+		if s.ownership.logged == nil {
+			logged := s.ownership.record
+			s.ownership.logged = &logged
 		}
 		return
 	}
-	o.logged = nil
-	if !o.data.log.IsOpen() {
+	s.ownership.logged = nil
+	if !s.log.IsOpen() {
 		return
 	}
-	o.position = o.data.log.Add(shard.KindOwnership, 0, o.record.Append)
+	s.ownership.position = s.log.Add(shard.KindOwnership, 0, s.ownership.record.Append)
 }
 
 // adoptUnassigned makes the keys that a full sync brings for unassigned slots authoritative, as
 // they are on the primary. The configuration does not say which shard owned those slots last.
-func (o *ownership) adoptUnassigned() {
-	if o.cluster.State().AssignedSlots() == slots.Count {
+func (s *Store) adoptUnassigned() {
+	if s.cluster.State().AssignedSlots() == slots.Count {
 		return
 	}
-	copied := o.space.Occupied().Subtract(o.record.Owned)
+	copied := s.space.Occupied().Subtract(s.ownership.record.Owned)
 	changed := false
 	for slot, ok := copied.Next(0); ok; slot, ok = copied.Next(slot + 1) {
-		if _, assigned := o.cluster.State().Owner(slot); !assigned {
-			o.record.Owned.Add(slot)
+		if _, assigned := s.cluster.State().Owner(slot); !assigned {
+			s.ownership.record.Owned.Add(slot)
 			changed = true
 		}
 	}
 	if changed {
-		o.write()
+		s.writeOwnership()
 	}
 }
 
-func (n *Node) checkOwnership() error {
+func (s *Store) checkOwnership() error {
 	// a replica has whatever its primary has
-	if len(n.ownership.pendingConfigs) > 0 || n.repl.isReplica() {
+	if len(s.ownership.pendingConfigs) > 0 || s.Status.Replica() {
 		return nil
 	}
-	if stale := n.space.Occupied().Subtract(n.ownership.record.Slots()); !stale.Empty() {
+	if stale := s.space.Occupied().Subtract(s.ownership.record.Slots()); !stale.Empty() {
 		return fmt.Errorf("core: there are stale keys of slots %v", stale)
 	}
 	return nil

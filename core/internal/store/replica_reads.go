@@ -1,4 +1,4 @@
-package core
+package store
 
 import (
 	"github.com/ember-cluster/ember/core/replication"
@@ -62,12 +62,13 @@ func (r *replicaReads) onPrimaryMessage(stamp wire.Stamp, repl *replication.Mach
 	}
 }
 
-// serves reports whether the replica has the keys of a slot.
-func (r *replicaReads) serves(slot slots.Slot) bool {
-	return r.stable.Contains(slot) && !r.arriving.Contains(slot)
+// ServesReads reports whether the node is a replica that may answer READONLY clients for a slot.
+func (s *Store) ServesReads(slot slots.Slot) bool {
+	r := &s.replicaReads
+	return s.Status.Replica() && s.machine != nil && s.machine.Readable() && r.stable.Contains(slot) && !r.arriving.Contains(slot)
 }
 
-// trustsMisses reports whether a key that is missing here is missing in the cluster.
-func (r *replicaReads) trustsMisses(state *topology.State) bool {
-	return !r.primaryStamp.Newer(state.Stamp())
+// TrustsMisses reports whether a key that is missing on this replica is missing in the cluster.
+func (s *Store) TrustsMisses() bool {
+	return !s.replicaReads.primaryStamp.Newer(s.cluster.State().Stamp())
 }

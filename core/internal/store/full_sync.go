@@ -1,4 +1,4 @@
-package core
+package store
 
 import (
 	"time"
@@ -18,15 +18,6 @@ type fullSync struct {
 	end uint64
 	// discard saves the data that the full sync would erase.
 	discard discardGuard
-
-	at       *step.Current
-	counters *Counters
-	options  *Options
-	space    *keyspace.Space
-	boot     *bootRecords
-	data     *dataLog
-	repl     *replicationState
-	rewrite  *logRewrite
 }
 
 // discardGuard keeps a full sync from erasing committed data that the primary may lack:
@@ -46,14 +37,6 @@ type discardGuard struct {
 // discardRetry is the time between two attempts to save.
 const discardRetry = 5 * time.Second
 
-// DiscardedSaved reports the outcome of Options.SaveDiscarded.
-type DiscardedSaved struct {
-	// Failed is set if there is no durable file. The node then keeps its data and tries again.
-	Failed bool
-}
-
-func (*DiscardedSaved) event() {}
-
 // allows reports whether the data may be erased after so many changes. If not, it starts a save.
 func (g *discardGuard) allows(now time.Duration, changes uint64, save func()) bool {
 	switch {
@@ -66,54 +49,53 @@ func (g *discardGuard) allows(now time.Duration, changes uint64, save func()) bo
 	return false
 }
 
-func (g *discardGuard) onSaved(now time.Duration, e *DiscardedSaved) {
-	g.saving, g.saved = false, g.saving && !e.Failed
-	if e.Failed {
-		g.retryAt = now + discardRetry
+// DiscardedSaved takes the outcome of Options.SaveDiscarded.
+func (s *Store) DiscardedSaved(failed bool) {
+	g := &s.fullSync.discard
+	g.saving, g.saved = false, g.saving && !failed
+	if failed {
+		g.retryAt = s.at.Now + discardRetry
 	}
 }
 
 // mayDiscard implements replication.Start.MayDiscard.
-func (f *fullSync) mayDiscard() bool {
-	if f.options.SaveDiscarded == nil || f.space.Len()+len(f.space.Libraries()) == 0 {
+func (s *Store) mayDiscard() bool {
+	if s.options.SaveDiscarded == nil || s.space.Len()+len(s.space.Libraries()) == 0 {
 		return true
 	}
-	return f.discard.allows(f.at.Now, f.counters.Changes, f.options.SaveDiscarded)
+	return s.fullSync.discard.allows(s.at.Now, s.counters.Changes, s.options.SaveDiscarded)
 }
 
-// awaitsDisk reports whether a full sync has arrived whole and is not durable yet. It is called at
-// the end of each step, and asks for the fsync.
-func (f *fullSync) awaitsDisk() bool {
+// fullSyncAwaitsDisk reports whether a full sync has arrived whole and is not durable yet. It is
+// called at the end of each step, and asks for the fsync.
+func (s *Store) fullSyncAwaitsDisk() bool {
 	switch {
-	case !f.unsynced || f.repl.machine.Incomplete():
+	case !s.fullSync.unsynced || s.machine.Incomplete():
 		return false
-	case !f.data.log.IsOpen():
-		f.unsynced = false
+	case !s.log.IsOpen():
+		s.fullSync.unsynced = false
 	// the record that completes it is still to be written
-	case f.boot.logged.Void || f.rewrite.machine.Gap():
-	case f.end == 0:
-		f.end = f.data.log.Last()
-		f.at.Emit(Effect{Kind: Sync, Log: DataLog})
-	case f.data.synced >= f.end:
-		f.unsynced = false
+	case s.boot.logged.Void || s.rewrite.machine.Gap():
+	case s.fullSync.end == 0:
+		s.fullSync.end = s.log.Last()
+		s.at.Emit(step.Effect{Kind: step.Sync, Log: step.DataLog})
+	case s.synced >= s.fullSync.end:
+		s.fullSync.unsynced = false
 	}
-	return f.unsynced
+	return s.fullSync.unsynced
 }
 
 // dropData deletes the data of a replica that has left its shard, as Redis does on CLUSTER RESET.
 // They would otherwise be served again in its next cluster.
-func (n *Node) dropData() {
-	n.applyReplicated(&keyspace.Mutation{Kind: keyspace.FlushAll})
-	n.applyReplicated(&keyspace.Mutation{Kind: keyspace.SetLibraries})
-	n.data.syncNow()
+func (s *Store) dropData() {
+	s.applyReplicated(&keyspace.Mutation{Kind: keyspace.FlushAll})
+	s.applyReplicated(&keyspace.Mutation{Kind: keyspace.SetLibraries})
+	s.SyncNow()
 }
-
-// begin resets the state when the first page arrives.
-func (f *fullSync) begin() { f.unsynced, f.end, f.discard = true, 0, discardGuard{} }
 
 // Copy implements replication.Node.
 func (h replicationHost) Copy() replication.Cursor {
-	return &fullSyncCursor{h.node.space.Copy(slots.All()), h.node.space, false}
+	return &fullSyncCursor{h.store.space.Copy(slots.All()), h.store.space, false}
 }
 
 // fullSyncCursor reads the data for a full sync: first the function libraries, then the keys.
@@ -136,35 +118,35 @@ func (c *fullSyncCursor) Page(dst []byte, bytes int) []byte {
 // Load implements replication.Node.
 func (h replicationHost) Load(p replication.Page) {
 	if p.First {
-		gap := h.node.rewrite.machine.Gap()
-		h.node.fullSync.begin()
-		h.node.rewrite.machine.Abandon()
-		h.node.entries.recordApplied()
-		h.node.recordBoot()
-		h.node.applyReplicated(&keyspace.Mutation{Kind: keyspace.FlushAll})
+		gap := h.store.rewrite.machine.Gap()
+		h.store.fullSync = fullSync{unsynced: true}
+		h.store.rewrite.machine.Abandon()
+		h.store.recordApplied()
+		h.store.recordBoot()
+		h.store.applyReplicated(&keyspace.Mutation{Kind: keyspace.FlushAll})
 		if gap { // a restart ignores everything after a gap that no rewrite has closed
-			h.node.beginRewrite(true)
+			h.store.beginRewrite(true)
 		}
 	}
-	h.node.applyPage(p.Data)
-	h.node.ownership.adoptUnassigned()
+	h.store.applyPage(p.Data)
+	h.store.adoptUnassigned()
 }
 
 // applyPage applies a page of a full sync. It decodes all mutations first, so that the keyspace can
 // size its tables.
-func (n *Node) applyPage(page []byte) {
-	n.repl.page = n.repl.page[:0]
+func (s *Store) applyPage(page []byte) {
+	s.page = s.page[:0]
 	for rest := page; len(rest) > 0; {
 		mutation, size, err := keyspace.DecodeMutation(rest)
 		if err != nil {
 			panic("core: the primary sent invalid mutations: " + err.Error())
 		}
-		n.repl.page, rest = append(n.repl.page, mutation), rest[size:]
+		s.page, rest = append(s.page, mutation), rest[size:]
 	}
-	for i := range n.repl.page {
-		n.space.ExpectRun(n.repl.page, i)
-		n.applyReplicated(&n.repl.page[i])
+	for i := range s.page {
+		s.space.ExpectRun(s.page, i)
+		s.applyReplicated(&s.page[i])
 	}
-	clear(n.repl.page)
-	n.repl.page = n.repl.page[:0]
+	clear(s.page)
+	s.page = s.page[:0]
 }

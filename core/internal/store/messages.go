@@ -1,11 +1,10 @@
-package core
+package store
 
 import (
 	"math"
 	"slices"
 	"time"
 
-	"github.com/ember-cluster/ember/core/membership"
 	"github.com/ember-cluster/ember/core/shard"
 	"github.com/ember-cluster/ember/core/step"
 	"github.com/ember-cluster/ember/core/wire"
@@ -48,11 +47,6 @@ type memberLinks struct {
 	// joined is the buffer of such a message while the replication machine handles it.
 	joined []byte
 	busy   busyCache
-
-	at      *step.Current
-	cluster *membership.Node
-	options *Options
-	repl    *replicationState
 }
 
 // memberLink is the state of the exchange with one member.
@@ -63,7 +57,7 @@ type memberLink struct {
 	// number is that of the message being sent in parts, and next the index of its next part.
 	number, next uint64
 	// stream carries the parts.
-	stream StreamID
+	stream step.StreamID
 }
 
 // partialMessage is the beginning of a message that arrives in parts.
@@ -77,96 +71,96 @@ type partialMessage struct {
 	heardAt time.Duration
 }
 
-// to returns the link to a member, valid until the next call.
-func (l *memberLinks) to(member wire.NodeID) *memberLink {
-	for i := range l.members {
-		if l.members[i].member == member {
-			return &l.members[i]
+// linkTo returns the link to a member, valid until the next call.
+func (s *Store) linkTo(member wire.NodeID) *memberLink {
+	for i := range s.links.members {
+		if s.links.members[i].member == member {
+			return &s.links.members[i]
 		}
 	}
-	l.members = append(l.members, memberLink{member: member, heardAt: l.at.Now})
-	return &l.members[len(l.members)-1]
+	s.links.members = append(s.links.members, memberLink{member: member, heardAt: s.at.Now})
+	return &s.links.members[len(s.links.members)-1]
 }
 
 // send sends a message to another member of the shard. A primary that gets no answer opens
 // another stream, because one that the network has cut takes long to recover.
-func (l *memberLinks) send(to wire.NodeID, message []byte) {
-	l.frame = append(append(l.frame[:0], wholeMessage), message...)
-	if !l.repl.isPrimary {
-		l.cluster.SendBack(to, wire.KindReplication, l.frame)
+func (s *Store) send(to wire.NodeID, message []byte) {
+	s.links.frame = append(append(s.links.frame[:0], wholeMessage), message...)
+	if !s.Status.Primary {
+		s.cluster.SendBack(to, wire.KindReplication, s.links.frame)
 		return
 	}
-	if link := l.to(to); l.at.Now >= link.heardAt+l.options.Replication.Lease {
-		link.heardAt = l.at.Now
-		l.cluster.Redial(to)
+	if link := s.linkTo(to); s.at.Now >= link.heardAt+s.options.Replication.Lease {
+		link.heardAt = s.at.Now
+		s.cluster.Redial(to)
 	}
-	l.cluster.Send(to, wire.KindReplication, l.frame)
+	s.cluster.Send(to, wire.KindReplication, s.links.frame)
 }
 
 // BeginParts implements replication.PartSender.
 func (h replicationHost) BeginParts(to wire.NodeID, size int) {
-	n := h.node
-	n.links.parted++
-	n.links.sendPart(to, messageSize, n.links.parted, uint64(size), nil)
-	link := n.links.to(to)
-	link.number, link.next, link.stream = n.links.parted, 0, n.cluster.StreamTo(to)
+	s := h.store
+	s.links.parted++
+	s.sendPart(to, messageSize, s.links.parted, uint64(size), nil)
+	link := s.linkTo(to)
+	link.number, link.next, link.stream = s.links.parted, 0, s.cluster.StreamTo(to)
 }
 
 // SendPart implements replication.PartSender. Parts keep their order only within one stream.
 func (h replicationHost) SendPart(to wire.NodeID, part []byte, last bool) bool {
-	n, kind := h.node, partFollows
-	link := n.links.to(to)
-	if link.stream != n.cluster.StreamTo(to) {
+	s, kind := h.store, partFollows
+	link := s.linkTo(to)
+	if link.stream != s.cluster.StreamTo(to) {
 		return false
 	}
 	if last {
 		kind = lastPart
 	}
-	n.links.sendPart(to, kind, link.number, link.next, part)
+	s.sendPart(to, kind, link.number, link.next, part)
 	link.next++
 	return true
 }
 
-func (l *memberLinks) sendPart(to wire.NodeID, kind byte, number, index uint64, part []byte) {
-	l.frame = wire.AppendUvarint(wire.AppendUvarint(append(l.frame[:0], messagePart, kind), number), index)
-	l.frame = append(l.frame, part...)
-	l.cluster.Send(to, wire.KindReplication, l.frame)
+func (s *Store) sendPart(to wire.NodeID, kind byte, number, index uint64, part []byte) {
+	s.links.frame = wire.AppendUvarint(wire.AppendUvarint(append(s.links.frame[:0], messagePart, kind), number), index)
+	s.links.frame = append(s.links.frame, part...)
+	s.cluster.Send(to, wire.KindReplication, s.links.frame)
 }
 
-// receiveFromMember handles a message of another member of the shard. The error is a *wire.Error.
-func (n *Node) receiveFromMember(envelope *wire.Envelope) error {
-	own, _ := n.State().ShardOf(n.ID())
-	if n.repl.machine == nil || n.repl.configDeferred || !n.repl.isPrimary && n.scripts.suspended() || !slices.Contains(own.Members, envelope.Sender) {
+// Receive handles a message of another member of the shard. The error is a *wire.Error.
+func (s *Store) Receive(envelope *wire.Envelope) error {
+	own, _ := s.cluster.State().ShardOf(s.cluster.ID())
+	if s.machine == nil || s.configDeferred || !s.Status.Primary && s.held || !slices.Contains(own.Members, envelope.Sender) {
 		return nil // the sender has another configuration, or the data must not change now
 	}
 	if len(envelope.Payload) == 1 && envelope.Payload[0] == handoverRequest {
 		// The replica sees from the configuration whether the handover happened.
-		_ = n.repl.machine.HandOver(envelope.Sender)
+		_ = s.machine.HandOver(envelope.Sender)
 		return nil
 	}
-	link := n.links.to(envelope.Sender)
-	if n.at.Now >= link.heardAt+n.options.Replication.Lease {
-		n.cluster.CloseOtherStreams(envelope.Sender)
+	link := s.linkTo(envelope.Sender)
+	if s.at.Now >= link.heardAt+s.options.Replication.Lease {
+		s.cluster.CloseOtherStreams(envelope.Sender)
 	}
-	link.heardAt = n.at.Now
+	link.heardAt = s.at.Now
 	var err error
 	if payload := envelope.Payload; len(payload) > 0 && payload[0] == wholeMessage {
-		err = n.repl.machine.Receive(n.at.Now, envelope.Sender, envelope.Boot, payload[1:])
+		err = s.machine.Receive(s.at.Now, envelope.Sender, envelope.Boot, payload[1:])
 	} else {
-		if n.links.joined, err = n.links.partial.add(n.at.Now, envelope, own.Primary); n.links.joined == nil {
+		if s.links.joined, err = s.links.partial.add(s.at.Now, envelope, own.Primary); s.links.joined == nil {
 			return err
 		}
-		err = n.repl.machine.ReceiveOwned(n.at.Now, envelope.Sender, envelope.Boot, n.links.joined[shard.EntryRoom:])
-		n.links.joined = nil
+		err = s.machine.ReceiveOwned(s.at.Now, envelope.Sender, envelope.Boot, s.links.joined[shard.EntryRoom:])
+		s.links.joined = nil
 	}
 	if envelope.Sender == own.Primary {
-		n.replicaReads.onPrimaryMessage(envelope.Stamp, n.repl.machine)
+		s.replicaReads.onPrimaryMessage(envelope.Stamp, s.machine)
 	}
-	if n.repl.quorumReads && len(n.out.Waiting()) > 0 {
-		n.dirty.replies, n.dirty.cluster = true, true
+	if s.Status.QuorumReads && len(s.replies.Waiting()) > 0 {
+		s.dirty.Replies, s.dirty.Cluster = true, true
 	}
-	n.repl.checkCommit()
-	n.updatePrimaryStatus()
+	s.checkCommit()
+	s.updateStatus()
 	return err
 }
 
@@ -204,8 +198,8 @@ func (p *partialMessage) add(now time.Duration, envelope *wire.Envelope, primary
 }
 
 // dropStalledMessage frees a partial message whose sender has died or given up.
-func (l *memberLinks) dropStalledMessage() {
-	if l.partial.buffer != nil && l.at.Now-l.partial.heardAt > 2*l.repl.decisionTimeout() {
-		l.partial.buffer = nil
+func (s *Store) dropStalledMessage() {
+	if s.links.partial.buffer != nil && s.at.Now-s.links.partial.heardAt > 2*s.DecisionTimeout() {
+		s.links.partial.buffer = nil
 	}
 }

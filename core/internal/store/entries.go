@@ -1,10 +1,8 @@
-package core
+package store
 
 import (
-	"github.com/ember-cluster/ember/core/membership"
 	"github.com/ember-cluster/ember/core/replication"
 	"github.com/ember-cluster/ember/core/shard"
-	"github.com/ember-cluster/ember/core/step"
 )
 
 // entryLog owns the records that tie the data log to the replication log: the entries that a
@@ -23,14 +21,6 @@ type entryLog struct {
 	unsynced []logPosition
 	// tracked is the last position added to unsynced.
 	tracked replication.Position
-
-	at      *step.Current
-	cluster *membership.Node
-	data    *dataLog
-	links   *memberLinks
-	repl    *replicationState
-	rewrite *logRewrite
-	scripts *scriptRunner
 }
 
 // logPosition pairs a data log record with the replication position that it contains.
@@ -42,71 +32,71 @@ type logPosition struct {
 // Keep implements replication.Node. It logs an entry now; a later record says when it was applied.
 // During a full sync entries are applied at once, and logged as ordinary mutations.
 func (h replicationHost) Keep(after replication.Position, e replication.Entry) {
-	if n := h.node; n.data.log.IsOpen() && !n.repl.machine.Incomplete() {
-		n.entries.writeEntry(after, e)
+	if s := h.store; s.log.IsOpen() && !s.machine.Incomplete() {
+		s.writeEntry(after, e)
 	}
 }
 
-func (l *entryLog) writeEntry(after replication.Position, e replication.Entry) {
+func (s *Store) writeEntry(after replication.Position, e replication.Entry) {
 	entry := shard.Entry{Epoch: e.Epoch, Number: e.Number, After: after.Number, Data: e.Data}
-	l.data.log.AddEntry(&entry, l.links.joined)
+	s.log.AddEntry(&entry, s.links.joined)
 }
 
 // Apply implements replication.Node.
 func (h replicationHost) Apply(e replication.Entry) {
-	h.node.entries.alreadyLogged, h.node.entries.applyingBytes = !h.node.repl.machine.Incomplete(), len(e.Data)
-	h.node.applyEntry(e.Data)
-	h.node.entries.alreadyLogged, h.node.entries.applyingBytes = false, 0
+	h.store.entries.alreadyLogged, h.store.entries.applyingBytes = !h.store.machine.Incomplete(), len(e.Data)
+	h.store.applyEntry(e.Data)
+	h.store.entries.alreadyLogged, h.store.entries.applyingBytes = false, 0
 }
 
-func (n *Node) applyEntry(effects []byte) {
-	if _, err := n.repl.entryWindow.Apply(n.space, effects, n.applyReplicated); err != nil {
+func (s *Store) applyEntry(effects []byte) {
+	if _, err := s.entryWindow.Apply(s.space, effects, s.applyReplicated); err != nil {
 		panic("core: the primary sent invalid mutations: " + err.Error())
 	}
 }
 
 // recordApplied logs the applied position, unless it follows from the records already logged.
-func (l *entryLog) recordApplied() {
-	if l.repl.machine == nil || !l.data.log.IsOpen() || l.scripts.suspended() {
+func (s *Store) recordApplied() {
+	if s.machine == nil || !s.log.IsOpen() || s.held {
 		return
 	}
-	if applied := l.current(); applied != l.applied && (applied.Next == 0 || applied.Next != l.applied.Next || applied.Shard != l.applied.Shard) {
-		l.applied = applied
-		l.data.log.Add(shard.KindApplied, 0, applied.Append)
+	if applied := s.appliedPosition(); applied != s.entries.applied && (applied.Next == 0 || applied.Next != s.entries.applied.Next || applied.Shard != s.entries.applied.Shard) {
+		s.entries.applied = applied
+		s.log.Add(shard.KindApplied, 0, applied.Append)
 	}
 }
 
-func (l *entryLog) current() shard.AppliedPosition {
-	if l.repl.machine.Incomplete() {
+func (s *Store) appliedPosition() shard.AppliedPosition {
+	if s.machine.Incomplete() {
 		return shard.AppliedPosition{}
 	}
-	own, _ := l.cluster.State().ShardOf(l.cluster.ID())
-	at := l.repl.machine.Applied()
+	own, _ := s.cluster.State().ShardOf(s.cluster.ID())
+	at := s.machine.Applied()
 	if at.Epoch == 0 {
 		return shard.AppliedPosition{}
 	}
-	return shard.AppliedPosition{Shard: own.ID, Epoch: at.Epoch, Number: at.Number, Next: l.repl.machine.Epoch()}
+	return shard.AppliedPosition{Shard: own.ID, Epoch: at.Epoch, Number: at.Number, Next: s.machine.Epoch()}
 }
 
 // rewriteApplied logs the applied position and the unapplied entries again, because older records
 // are about to be released. While a script is suspended, the position is logged when it ends.
-func (l *entryLog) rewriteApplied() {
-	l.applied = shard.AppliedPosition{}
-	if l.repl.machine == nil || l.scripts.suspended() {
+func (s *Store) rewriteApplied() {
+	s.entries.applied = shard.AppliedPosition{}
+	if s.machine == nil || s.held {
 		return
 	}
-	l.recordApplied()
-	if !l.repl.machine.Incomplete() {
-		l.repl.machine.EachPending(l.writeEntry)
+	s.recordApplied()
+	if !s.machine.Incomplete() {
+		s.machine.EachPending(s.writeEntry)
 	}
 }
 
-// restore sets the starting position and entries from the loaded log, if that log belongs to the
-// node's current shard.
-func (l *entryLog) restore(start *replication.Start) {
-	own, _ := l.cluster.State().ShardOf(l.cluster.ID())
-	recovered := l.recovered
-	l.recovered = shard.RecoveredEntries{}
+// restoreEntries sets the starting position and entries from the loaded log, if that log belongs to
+// the node's current shard.
+func (s *Store) restoreEntries(start *replication.Start) {
+	own, _ := s.cluster.State().ShardOf(s.cluster.ID())
+	recovered := s.entries.recovered
+	s.entries.recovered = shard.RecoveredEntries{}
 	if recovered.Place.Epoch == 0 || recovered.Place.Shard != own.ID || start.Void {
 		return
 	}
@@ -124,22 +114,35 @@ func (l *entryLog) restore(start *replication.Start) {
 
 // trackEnd remembers which record contains the last entry, under appendfsync always. While the log
 // has a gap, no record makes an entry durable.
-func (l *entryLog) trackEnd() {
-	if end := l.repl.machine.End(); end != l.tracked && l.data.syncsAlways() && !l.rewrite.machine.Gap() {
-		l.tracked = end
-		l.unsynced = append(l.unsynced, logPosition{l.data.log.Last(), end})
-		l.reportPersisted()
+func (s *Store) trackEnd() {
+	if end := s.machine.End(); end != s.entries.tracked && s.syncsAlways() && !s.rewrite.machine.Gap() {
+		s.entries.tracked = end
+		s.entries.unsynced = append(s.entries.unsynced, logPosition{s.log.Last(), end})
+		s.reportPersisted()
 	}
 }
 
 // reportPersisted tells the replication machine which entries are durable.
-func (l *entryLog) reportPersisted() {
+func (s *Store) reportPersisted() {
 	had := 0
-	for had < len(l.unsynced) && l.unsynced[had].record <= l.data.log.LastPersisted() {
+	for had < len(s.entries.unsynced) && s.entries.unsynced[had].record <= s.log.LastPersisted() {
 		had++
 	}
-	if had > 0 && l.repl.machine != nil {
-		l.repl.machine.Persisted(l.at.Now, l.unsynced[had-1].at)
-		l.unsynced = l.unsynced[had:]
+	if had > 0 && s.machine != nil {
+		s.machine.Persisted(s.at.Now, s.entries.unsynced[had-1].at)
+		s.entries.unsynced = s.entries.unsynced[had:]
 	}
+}
+
+// ReplicatedBuffer returns the size of the buffer that holds the mutation being applied, if that
+// belongs to an entry of the replication log, or to a page of a full sync that arrived in parts.
+// Otherwise it returns 0.
+func (s *Store) ReplicatedBuffer() int {
+	switch {
+	case !s.applyingEntry:
+		return 0
+	case len(s.page) > 0:
+		return len(s.links.joined)
+	}
+	return s.entries.applyingBytes
 }

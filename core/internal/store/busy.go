@@ -1,9 +1,10 @@
-package core
+package store
 
 import (
 	"slices"
 	"time"
 
+	"github.com/ember-cluster/ember/core/step"
 	"github.com/ember-cluster/ember/core/topology"
 	"github.com/ember-cluster/ember/core/wire"
 )
@@ -17,7 +18,7 @@ import (
 // is still replaced. A BusySignal never changes.
 type BusySignal struct {
 	// Datagrams are effects of kind SendDatagram.
-	Datagrams []Effect
+	Datagrams []step.Effect
 	Interval  time.Duration
 	// Limit is cluster-node-timeout.
 	Limit time.Duration
@@ -34,38 +35,38 @@ type busyCache struct {
 
 // BusySignal returns what the driver sends if the next Step takes long, or nil if the shard has no
 // other member. It returns the same pointer until the signal may have changed.
-func (n *Node) BusySignal() *BusySignal {
-	if n.repl.machine == nil || !n.BootDurable() {
+func (s *Store) BusySignal() *BusySignal {
+	if s.machine == nil || !s.cluster.BootDurable() {
 		return nil
 	}
-	c, limit := &n.links.busy, time.Duration(n.settings.NodeTimeout)*time.Millisecond
-	if c.state == n.State() && n.at.Now < c.expires && (c.signal == nil || c.signal.Limit == limit) {
+	c, limit := &s.links.busy, time.Duration(s.settings.NodeTimeout)*time.Millisecond
+	if c.state == s.cluster.State() && s.at.Now < c.expires && (c.signal == nil || c.signal.Limit == limit) {
 		return c.signal
 	}
-	*c = busyCache{state: n.State(), expires: n.at.Now + n.options.Replication.Lease}
-	own, _ := n.State().ShardOf(n.ID())
-	var datagrams []Effect
+	*c = busyCache{state: s.cluster.State(), expires: s.at.Now + s.options.Replication.Lease}
+	own, _ := s.cluster.State().ShardOf(s.cluster.ID())
+	var datagrams []step.Effect
 	for _, id := range own.Members {
-		if id != n.ID() {
-			datagrams = n.cluster.PrepareDatagrams(datagrams, id, wire.KindReplication, []byte{memberBusy})
+		if id != s.cluster.ID() {
+			datagrams = s.cluster.PrepareDatagrams(datagrams, id, wire.KindReplication, []byte{memberBusy})
 		}
 	}
 	if len(datagrams) > 0 {
-		c.signal = &BusySignal{Datagrams: datagrams, Interval: n.repl.machine.BusyInterval(), Limit: limit}
+		c.signal = &BusySignal{Datagrams: datagrams, Interval: s.machine.BusyInterval(), Limit: limit}
 	}
 	return c.signal
 }
 
-// receiveBusy handles the BusySignal of another member. The error is a *wire.Error.
-func (n *Node) receiveBusy(envelope *wire.Envelope) error {
+// ReceiveBusy handles the BusySignal of another member. The error is a *wire.Error.
+func (s *Store) ReceiveBusy(envelope *wire.Envelope) error {
 	if !slices.Equal(envelope.Payload, []byte{memberBusy}) {
 		return &wire.Error{Kind: wire.Malformed}
 	}
-	if n.repl.machine == nil || !n.repl.machine.Busy(n.at.Now, envelope.Sender, envelope.Boot) {
+	if s.machine == nil || !s.machine.Busy(s.at.Now, envelope.Sender, envelope.Boot) {
 		return nil
 	}
 	// The member's silence says nothing about the stream to it, or about a partition: the node
 	// neither dials again nor counts the time toward CLUSTERDOWN.
-	n.links.to(envelope.Sender).heardAt, n.repl.leaseLostAt = n.at.Now, n.at.Now
+	s.linkTo(envelope.Sender).heardAt, s.leaseLostAt = s.at.Now, s.at.Now
 	return nil
 }

@@ -1,0 +1,31 @@
+package env
+
+import (
+	"github.com/ember-cluster/ember/core/membership"
+	"github.com/ember-cluster/ember/core/replies"
+)
+
+// Counters are a node's statistics. They never decrease.
+type Counters struct {
+	// Connections counts accepted clients, and Commands executed commands, including failed ones.
+	Connections, Commands uint64
+	// Inputs counts reads from clients, and InputBytes their bytes.
+	Inputs, InputBytes uint64
+	replies.Counters
+	// Changes counts mutations.
+	Changes uint64
+	// ProtocolErrors counts clients closed for bad framing; QueryBufferOverruns those closed for
+	// too much unexecuted input.
+	ProtocolErrors, QueryBufferOverruns uint64
+	// OutputOverruns counts clients closed because they did not read what they were sent.
+	OutputOverruns uint64
+	// Redirects counts MOVED and ASK replies; Unserved counts CLUSTERDOWN replies.
+	Redirects, Unserved uint64
+	// EvictedClients counts clients closed because of maxmemory-clients.
+	EvictedClients uint64
+	// EvictedKeys counts keys evicted because of maxmemory.
+	EvictedKeys uint64
+	// ExpiredKeys and ExpiredFields count the keys and hash fields that active expiry deleted.
+	ExpiredKeys, ExpiredFields uint64
+	Bus                        membership.Counters
+}

@@ -1,0 +1,49 @@
+package env
+
+import (
+	"github.com/ember-cluster/ember/core/keyspace"
+	"github.com/ember-cluster/ember/core/marks"
+	"github.com/ember-cluster/ember/core/membership"
+	"github.com/ember-cluster/ember/core/points"
+	"github.com/ember-cluster/ember/core/random"
+	"github.com/ember-cluster/ember/core/replies"
+	"github.com/ember-cluster/ember/core/settings"
+	"github.com/ember-cluster/ember/core/step"
+)
+
+// Env points to the state that the components of one node share. A component copies the pointers
+// that it needs, so that its fields show what it depends on.
+type Env struct {
+	// At is the current step: its time and its effects.
+	At *step.Current
+	// Settings are the values that CONFIG SET changes.
+	Settings *settings.Settings
+	Space    *keyspace.Space
+	Cluster  *membership.Node
+	// Replies collects the replies of a step.
+	Replies  *replies.Out
+	Counters *Counters
+	Dirty    *Dirty
+	Random   *random.Stream
+	// Marks and Points are nil outside simulations.
+	Marks  *marks.Set
+	Points points.Buggify
+}
+
+// Dirty records work that one component has caused for others. The work is done later in the step,
+// when no command is running.
+type Dirty struct {
+	// Cluster is set by anything that may have changed more than keys. A step runs the cluster
+	// protocols only then, or when they have a deadline, so ordinary commands do not pay for them.
+	Cluster bool
+	// Replies is set when parked replies may have become sendable.
+	Replies bool
+	// Admission is set when the role, the lease or the in-sync count changes. The node then retries
+	// postponed clients.
+	Admission bool
+	// PendingWork is set when blocked clients must be served, or clients closed, after the current
+	// command.
+	PendingWork bool
+	// WakeNow is set when work arises too late in a step, so that another must follow at once.
+	WakeNow bool
+}

@@ -1,0 +1,30 @@
+// Package store makes a node's keys survive restarts and failovers. It owns the data log (package
+// shard), the binding to the replication machine (package replication), the node's role and lease,
+// and the decision which slots' keys the shard keeps.
+//
+// The store knows no clients and no commands. The node writes each mutation to it, reads [Status]
+// to decide whether a command may run, and asks whether a position is committed before it sends a
+// reply. The store calls back through [Host].
+//
+//	command ─► Write ─► data log ─► EndStep ─► disk, replicas ─► committed ─► the node replies
+//
+// A step calls BeginStep first if the shard is replicated, and EndStep last.
+//
+// # Where to look
+//
+//	status.go         what the command path reads, and all code that changes it
+//	data_log.go       loading, persistence and failure of the data log
+//	backlog.go        backpressure from a slow disk
+//	rewrite.go        when the log is rewritten
+//	identity.go       how the node log recognizes its data log
+//	ownership.go      when the keys of a lost slot are deleted
+//	commit.go         when writes are committed, and when they are abandoned
+//	acks.go           WAIT and WAITAOF
+//	replication.go    changes of role, and the replication machine's part of a step
+//	entries.go        replication entries in the data log
+//	boot_record.go    whether a restarted member may have lost entries; also tail_loss.go
+//	full_sync.go      sending and receiving a full sync
+//	lease.go          a primary without a lease
+//	replica_reads.go  the slots for which a replica answers reads
+//	messages.go       the framing of messages between members; also busy.go
+package store

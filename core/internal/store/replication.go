@@ -1,0 +1,250 @@
+package store
+
+import (
+	"strconv"
+	"time"
+
+	"github.com/ember-cluster/ember/core/command"
+	"github.com/ember-cluster/ember/core/keyspace"
+	"github.com/ember-cluster/ember/core/marks"
+	"github.com/ember-cluster/ember/core/replication"
+	"github.com/ember-cluster/ember/core/settings"
+	"github.com/ember-cluster/ember/core/step"
+	"github.com/ember-cluster/ember/core/topology"
+	"github.com/ember-cluster/ember/core/wire"
+)
+
+// This file binds the store to the replication machine (package replication). A shard that never
+// had a second member uses none of it.
+//
+//	primary   commands ─► data log ─► one entry per step ─► replicas ack ─► committed: reply
+//	replica   committed entry ─► Host.Apply ─► data log
+
+// replicationHost adapts Store to replication.Node.
+type replicationHost struct{ store *Store }
+
+// Propose implements replication.Node.
+func (h replicationHost) Propose(change topology.Command, done func(topology.Result, error)) error {
+	h.store.dirty.WakeNow = true
+	return h.store.cluster.ProposeOwn(change, done)
+}
+
+// Send implements replication.Node.
+func (h replicationHost) Send(to wire.NodeID, payload []byte) { h.store.send(to, payload) }
+
+// applyReplicated applies a mutation that came from the primary.
+func (s *Store) applyReplicated(mutation *keyspace.Mutation) {
+	s.applyingEntry = true
+	s.host.Apply(mutation)
+	s.applyingEntry = false
+}
+
+// FailOver runs CLUSTER FAILOVER on a replica. Even FORCE asks the primary to hand over, because
+// that disturbs clients least.
+func (s *Store) FailOver(mode command.Failover) error {
+	own, _ := s.cluster.State().ShardOf(s.cluster.ID())
+	_, inSync := own.InSyncReplica(s.cluster.ID())
+	switch {
+	case s.machine == nil:
+		return replication.ErrNotDecidable
+	case mode == command.Takeover:
+		return s.machine.TakeOver()
+	case !inSync:
+		return replication.ErrNotInSync
+	}
+	s.cluster.Send(own.Primary, wire.KindReplication, []byte{handoverRequest})
+	return nil
+}
+
+// updateReplication passes the current configuration to the replication machine, and handles a
+// change of role. The machine starts only once the configuration has this boot, because an older
+// one may wrongly show the node as the shard's only member.
+func (s *Store) updateReplication() {
+	if s.configDeferred = s.held; s.configDeferred {
+		return // the script's writes are not replicated yet; CatchUp calls again when it ends
+	}
+	redundant := s.Status.Replica() && (s.cluster.Resetting() || s.machine != nil && s.machine.Redundant())
+	if s.updateRole(); redundant && !s.Status.Replicated {
+		s.dropData()
+	}
+	if !s.Status.Replicated && s.machine == nil || s.Status.Loading || !s.cluster.BootRegistered() {
+		s.updateStatus()
+		return
+	}
+	alone := s.machine == nil // if so, parked replies wait only for the local disk
+	begins := alone || s.machineID != s.cluster.ID()
+	if begins {
+		s.startReplication()
+	}
+	s.replicate()
+	s.applySettings()
+	takeovers, _ := s.machine.Takeovers()
+	s.machine.Follow(s.at.Now, s.cluster.State())
+	if s.machine.BootReused() {
+		s.stopForNewBoot()
+	}
+	s.logTakeover(takeovers)
+	if begins && s.log.IsOpen() {
+		s.rewriteApplied() // with the unapplied entries, whose old records may be released
+	} else {
+		s.recordApplied()
+	}
+	if term := s.machine.PrimaryTerm(); term != s.primaryTerm {
+		if !alone {
+			s.endPrimaryTerm()
+		}
+		s.primaryTerm = term
+		s.log.Replicate(term > 0)
+	}
+	s.checkAckMode()
+	s.log.SetNeedsAcks(s.needsAcks())
+	s.recordBoot()
+	s.checkCommit()
+	s.updateStatus()
+	s.dirty.Replies, s.dirty.Admission, s.dirty.WakeNow = true, true, true
+	s.updateLogStatus()
+}
+
+// applySettings passes the settings to the machine.
+func (s *Store) applySettings() {
+	if s.machine != nil {
+		s.machine.SetAlways(s.syncsAlways())
+		s.machine.SetMinimum(max(int(s.settings.MinInSync), s.options.Replication.Minimum))
+		s.machine.SetTakeover(s.settings.Takeover())
+	}
+}
+
+// needsAcks reports whether a write commits only after the in-sync replicas acknowledge it.
+func (s *Store) needsAcks() bool {
+	return s.machine.NeedsAcks() && s.settings.ReplicationAck == settings.AckInSync
+}
+
+// startReplication creates the replication machine at the position where the data log ended.
+func (s *Store) startReplication() {
+	options := s.options.Replication
+	options.Scale = s.at.Scale
+	s.boot.logged.Since = s.boot.found.SinceAt(s.cluster.Boot(), s.options.System)
+	start := replication.Start{Now: s.at.Now, Self: s.cluster.ID(), Boot: s.cluster.Boot(), Since: s.boot.logged.Since, Void: s.boot.found.Void}
+	start.Healths, start.MayDiscard = s.cluster, s.mayDiscard
+	s.restoreEntries(&start)
+	machine, err := replication.New(replicationHost{s}, options, start)
+	if err != nil {
+		panic("core: validated replication options were rejected: " + err.Error())
+	}
+	machine.Points, machine.Marks = s.points, s.marks
+	s.machine, s.machineID = machine, s.cluster.ID()
+}
+
+// replicate turns the step's writes into a replication entry.
+func (s *Store) replicate() {
+	if !s.log.Replicates() || s.held {
+		return
+	}
+	switch pieces, count, owned := s.log.UnsentPieces(); {
+	case owned:
+		s.log.Sent(s.machine.AppendOwned(s.at.Now, pieces, count).Number)
+	case count > 0:
+		s.log.Sent(s.machine.Append(s.at.Now, pieces[0], count).Number)
+	}
+}
+
+// checkCommit advances the data log's commit position to what the replicas have acknowledged.
+func (s *Store) checkCommit() {
+	if s.machine != nil && s.log.Acked(s.machine.Committed()) {
+		s.dirty.Replies, s.dirty.Cluster = true, true
+	}
+}
+
+// BeginStep runs at the start of each step of a replicated node, because the lease may have
+// expired since the last one, or that step may have left something to handle.
+func (s *Store) BeginStep() {
+	s.watchClock()
+	s.dropStalledMessage()
+	s.reportWritten()
+	s.checkAckMode()
+	s.checkCommit()
+	s.updateStatus()
+	s.checkLeaseTimeout()
+}
+
+// advanceReplication runs the replication machine at the end of a step, so that it sends all of the
+// step's writes.
+func (s *Store) advanceReplication(serving, migrating bool) {
+	s.dirty.WakeNow = false
+	if !s.cluster.BootDurable() {
+		return
+	}
+	s.machine.SetCanAck(s.canAck())
+	s.machine.Executed(s.counters.Commands)
+	s.machine.Congest(s.fullSyncAwaitsDisk() || s.Congested())
+	s.requestAcks()
+	s.machine.Advance(s.at.Now)
+	if serving {
+		s.maybeMigrateReplica()
+	}
+	if s.log.IsOpen() && s.machine.Incomplete() != s.boot.logged.Void {
+		s.recordApplied()
+		s.recordBoot() // a full sync has completed
+		// If the two still differ, a script is suspended, and WriteDeferred writes the record.
+		s.dirty.WakeNow = s.dirty.WakeNow || s.machine.Incomplete() == s.boot.logged.Void
+	}
+	s.reportSynced()
+	switch {
+	case s.needsAcks():
+		if s.log.SetNeedsAcks(true) {
+			s.updateLogStatus()
+		}
+	case s.log.NeedsAcks():
+		s.dirty.WakeNow = true // see checkAckMode
+	case s.log.Acked(s.machine.Committed()) && s.machine.NeedsAcks() && migrating:
+		s.dirty.WakeNow = true // a migration waits for replicas even if clients do not
+	}
+	s.dirty.WakeNow = s.dirty.WakeNow || s.log.AckAdvances(s.machine.Committed()) || s.Status.LeaseLost && s.machine.Leased(s.at.Now)
+}
+
+// maybeMigrateReplica proposes moving this replica to a primary that has no replicas left.
+func (s *Store) maybeMigrateReplica() {
+	if !s.settings.ReplicaMigration || !s.Status.Replica() {
+		return
+	}
+	stay := max(s.settings.ReplicasToKeep(), s.options.Replication.Minimum-1)
+	s.marks.HitIf(s.machine.MaybeMigrateReplica(s.at.Now, s.cluster.State(), s.cluster, stay), marks.OrphanRelieved)
+}
+
+// Replication returns the replication machine, or nil if the shard has never had another member.
+// The caller must not modify it.
+func (s *Store) Replication() *replication.Machine { return s.machine }
+
+// reportWritten runs at the start of a step. The previous step's records have been written, because
+// otherwise this step's event would be LogFailed.
+func (s *Store) reportWritten() {
+	switch {
+	case s.machine == nil:
+	case s.log.IsOpen():
+		s.machine.Written(s.machine.End().Number)
+	default:
+		s.machine.Written(replication.NoDisk)
+	}
+}
+
+// logTakeover logs the possible data loss if the count of unclean takeovers has risen above before.
+func (s *Store) logTakeover(before uint64) {
+	if takeovers, loss := s.machine.Takeovers(); takeovers > before {
+		s.at.Log(step.LogEvent{Event: step.TakenOver, Details: []step.LogField{{Name: "changes_lost_at_least", Value: strconv.FormatUint(loss.Effects, 10)}, {Name: "primary_unheard_for", Value: loss.Unheard.Round(time.Millisecond).String()}}})
+	}
+}
+
+// Replicas describes the state of replication for ROLE and INFO.
+func (s *Store) Replicas() command.ReplicationStatus {
+	if s.machine == nil {
+		return command.ReplicationStatus{Whole: !s.Status.Replicated, Linked: false}
+	}
+	own, _ := s.cluster.State().ShardOf(s.cluster.ID())
+	status := command.ReplicationStatus{Offset: s.machine.Applied().Number, Linked: s.machine.Hears(), Whole: !s.machine.Incomplete(), InSync: len(own.InSync) - 1}
+	for _, follower := range s.machine.Followers() {
+		if node, ok := s.cluster.State().Node(follower.Node); ok {
+			status.Replicas = append(status.Replicas, command.Replica{Node: node, Offset: follower.Has, Online: follower.Follows})
+		}
+	}
+	return status
+}

@@ -1,0 +1,141 @@
+package store
+
+import (
+	"time"
+
+	"github.com/ember-cluster/ember/core/command"
+	"github.com/ember-cluster/ember/core/marks"
+	"github.com/ember-cluster/ember/core/points"
+	"github.com/ember-cluster/ember/core/shard"
+	"github.com/ember-cluster/ember/core/step"
+)
+
+// logRewrite owns the rewriting of the data log, Ember's form of Redis's AOF rewrite. A rewrite
+// appends all keys to the same log, a few pages per step, between the ordinary writes. Once its
+// last page is persisted, the records before its start are released.
+//
+// A rewrite starts
+//
+//   - when the log is larger than auto-aof-rewrite-min-size and has grown by
+//     auto-aof-rewrite-percentage since the last rewrite (advanceRewrite);
+//   - at the end of the step in which a client sends BGREWRITEAOF (Store.Rewrite);
+//   - when the log lacks earlier changes, because appendonly was just turned on or a failed log has
+//     lost records (Reopened). A full sync that interrupts such a rewrite starts it again.
+//
+// The first two are put off while a script is suspended, while a full sync is incomplete, until a
+// restarted node has handed its log to replication, and while a replica has more than
+// maxRewrittenTail bytes of unapplied entries.
+type logRewrite struct {
+	// machine writes the pages and paces them.
+	machine *shard.Rewrite
+	// requested is set from BGREWRITEAOF until the rewrite starts.
+	requested bool
+	// skipStep is set by SkipRewriteStep.
+	skipStep bool
+	// count is the number of completed rewrites.
+	count uint64
+	// began is when the current or last rewrite started.
+	began time.Duration
+	// took is the duration of the last rewrite.
+	took time.Duration
+}
+
+// beginRewrite starts a rewrite. gap says that the log lacks changes until the rewrite ends. All
+// records that are not keys are written again first, because the start of the log will be released.
+func (s *Store) beginRewrite(gap bool) {
+	s.rewrite.requested, s.rewrite.began = false, s.at.Now
+	s.rewrite.machine.Begin(gap)
+	s.writeOwnership()
+	if libraries := s.space.Libraries(); libraries != nil {
+		s.log.Add(shard.KindLibraries, len(libraries), func(dst []byte) []byte { return append(dst, libraries...) })
+	}
+	s.writeBoot()
+	s.rewriteApplied()
+}
+
+// maxRewrittenTail is how many bytes of unapplied entries postpone a rewrite on a replica, because
+// the rewrite begins with another copy of them. They are applied within a round trip.
+const maxRewrittenTail = 16 << 20
+
+// advanceRewrite runs after the step's record is sealed. It starts a rewrite if one is due, and
+// writes the next pages of a running one.
+func (s *Store) advanceRewrite() {
+	if s.machine != nil && s.machine.Incomplete() {
+		return // the running full sync replaces the log's contents anyway
+	}
+	if s.machine == nil && s.entries.recovered.Place.Epoch > 0 && !s.cluster.BootRegistered() {
+		return // replication has not yet read its position and entries from the old records
+	}
+	if s.machine != nil && !s.rewrite.machine.Running() && s.machine.Unapplied() > uint64(s.at.Scale.Of(maxRewrittenTail)) {
+		return
+	}
+	if s.rewrite.requested || s.rewrite.machine.Due(s.settings.RewritePercentage, s.settings.RewriteMinSize) || s.points.Take(points.EarlyRewrite) && s.rewrite.machine.Due(1, 0) {
+		s.beginRewrite(false)
+	}
+	if s.rewrite.skipStep {
+		s.rewrite.skipStep = false
+		return
+	}
+	s.rewrite.machine.Step(s.at.Now, s.counters.Commands)
+}
+
+// resumeRewrite restores the rewrite state from the loaded log. It repeats the last Release, which
+// a crash may have prevented.
+func (s *Store) resumeRewrite() {
+	s.rewrite.machine.Resume(s.replay)
+	if began := s.replay.RewriteBegan(); began > 0 {
+		s.at.Emit(step.Effect{Kind: step.Release, Log: step.DataLog, Position: began})
+	}
+}
+
+// finishRewrite releases the old records once a rewrite is persisted.
+func (s *Store) finishRewrite() {
+	gap := s.rewrite.machine.Gap()
+	if before, ended := s.rewrite.machine.Persisted(); ended {
+		if gap {
+			s.gapEnd = s.log.LastPersisted()
+			s.SyncSoon()
+		}
+		s.rewrite.count, s.rewrite.took, s.positionSaved = s.rewrite.count+1, s.at.Now-s.rewrite.began, false
+		s.marks.Hit(marks.DataRewritten)
+		s.at.Emit(step.Effect{Kind: step.Release, Log: step.DataLog, Position: before})
+	}
+}
+
+// Rewrite starts a rewrite at the end of the step (BGREWRITEAOF).
+func (s *Store) Rewrite() error {
+	if err := s.Unusable(); err != nil {
+		return err
+	}
+	if s.rewrite.machine.Running() || s.rewrite.requested {
+		return command.ErrRewriting
+	}
+	s.rewrite.requested = true
+	return nil
+}
+
+// RewriteProgress describes the rewrites of the data log, for INFO.
+type RewriteProgress struct {
+	Running, Requested bool
+	// Count is the number of completed rewrites.
+	Count uint64
+	// Began is when the current or last rewrite started, and Took is the duration of the last one.
+	Began, Took time.Duration
+	// Processed and Total count the keys of the running rewrite.
+	Processed, Total int
+	// Size is the size of the log in bytes, and Base its size after the last rewrite.
+	Size, Base int64
+}
+
+// RewriteProgress returns the state of the rewrites.
+func (s *Store) RewriteProgress() RewriteProgress {
+	r := &s.rewrite
+	p := RewriteProgress{Running: r.machine.Running(), Requested: r.requested, Count: r.count, Began: r.began, Took: r.took}
+	p.Processed, p.Total = r.machine.Keys()
+	p.Size, p.Base = r.machine.Size()
+	return p
+}
+
+// SkipRewriteStep makes this step write no page of a rewrite. The caller has stored a large
+// element, whose input buffer is not garbage before the step ends.
+func (s *Store) SkipRewriteStep() { s.rewrite.skipStep = true }

@@ -1,0 +1,249 @@
+package store
+
+import (
+	"errors"
+	"fmt"
+	"time"
+
+	"github.com/ember-cluster/ember/core/internal/env"
+	"github.com/ember-cluster/ember/core/keyspace"
+	"github.com/ember-cluster/ember/core/marks"
+	"github.com/ember-cluster/ember/core/membership"
+	"github.com/ember-cluster/ember/core/points"
+	"github.com/ember-cluster/ember/core/random"
+	"github.com/ember-cluster/ember/core/replication"
+	"github.com/ember-cluster/ember/core/replies"
+	"github.com/ember-cluster/ember/core/settings"
+	"github.com/ember-cluster/ember/core/shard"
+	"github.com/ember-cluster/ember/core/slots"
+	"github.com/ember-cluster/ember/core/step"
+	"github.com/ember-cluster/ember/core/topology"
+	"github.com/ember-cluster/ember/core/wire"
+)
+
+// Host is the node, as the store sees it. Its methods may execute commands, and so call the store.
+type Host interface {
+	// Apply applies a mutation that the primary sent, or that purges stale keys.
+	Apply(*keyspace.Mutation)
+	// StatusChanged is called after each change of Store.Status.
+	StatusChanged(old Status)
+	// Persisted is called when more of the data log is on disk.
+	Persisted()
+	// Abandon closes the connections whose replies wait for replicas, because the outcome of their
+	// writes is unknown. If termEnded is set, nothing that waits for those writes may ever be sent.
+	Abandon(termEnded bool)
+	// Renumber maps the positions that replies and published messages wait for.
+	Renumber(position func(old uint64) uint64)
+	// LogRestarted is called when the data log continues from last, an earlier position.
+	LogRestarted(last uint64)
+	// LogClosed is called when appendonly has been turned off.
+	LogClosed()
+	// ReturnedSlots returns the unassigned slots whose keys the node has returned to their source.
+	ReturnedSlots(*topology.State) slots.Set
+	// Purged is called when keys were purged, or slots have left the ownership record.
+	Purged()
+}
+
+// Options configure a store. core.Options and core.Limits document them.
+type Options struct {
+	DataLog       bool
+	RecordBytes   int
+	Unpersisted   int
+	System        uint64
+	Replication   replication.Options
+	SaveDiscarded func()
+}
+
+// Store makes a node's keys durable and replicates them. It must not be copied after Init.
+type Store struct {
+	// Status is read-only for the host.
+	Status Status
+	// held is set while a script is suspended; see Hold.
+	held bool
+	// applyingEntry is set while a mutation from the primary is applied.
+	applyingEntry bool
+
+	// log is open once the data are loaded, if appendonly is on.
+	log shard.Log
+	// replay is not nil while the data are loading.
+	replay *shard.Replay
+	// synced is the position up to which the log is synced, whatever appendfsync says.
+	synced uint64
+	// gapEnd is the position that must be synced before the log on disk has no gap.
+	gapEnd uint64
+	// positionSaved is set once the node log has recorded the data log's position since this boot
+	// and since the last rewrite.
+	positionSaved bool
+	backlog       backlog
+	// backlogThreshold is the number of unpersisted bytes at which backlog must be recomputed.
+	backlogThreshold int
+	rewrite          logRewrite
+	ownership        ownership
+	boot             bootRecords
+	tailLoss         tailLoss
+
+	// machine is nil if the shard has had no other member since this boot.
+	machine *replication.Machine
+	// machineID is the node ID for which machine was created. A hard reset changes the node's.
+	machineID wire.NodeID
+	// primaryTerm is the machine's primary term at the last updateReplication.
+	primaryTerm uint64
+	// configDeferred is set while a suspended script delays updateReplication.
+	configDeferred bool
+	// leaseLostAt is when commands began to wait for the lease, not counting the time spent
+	// loading.
+	leaseLostAt time.Duration
+	// wallAhead is the wall clock minus the monotonic clock at the last step.
+	wallAhead    time.Duration
+	entries      entryLog
+	links        memberLinks
+	fullSync     fullSync
+	replicaReads replicaReads
+	acks         ackWaits
+	// page is scratch space for the mutations of a full sync page.
+	page []keyspace.Mutation
+	// entryWindow is scratch space for the mutations of an entry.
+	entryWindow shard.Window
+
+	host     Host
+	options  Options
+	at       *step.Current
+	settings *settings.Settings
+	space    *keyspace.Space
+	cluster  *membership.Node
+	replies  *replies.Out
+	counters *env.Counters
+	dirty    *env.Dirty
+	random   *random.Stream
+	marks    *marks.Set
+	points   points.Buggify
+}
+
+// Init prepares a store in place, so that the command path reaches it without a pointer. With
+// Options.DataLog the store is then loading.
+func (s *Store) Init(e *env.Env, host Host, options Options) {
+	*s = Store{
+		host: host, options: options, at: e.At, settings: e.Settings, space: e.Space, cluster: e.Cluster,
+		replies: e.Replies, counters: e.Counters, dirty: e.Dirty, random: e.Random, marks: e.Marks, points: e.Points,
+	}
+	s.rewrite.machine = shard.NewRewrite(&s.log, s.space)
+	s.log.SetPartSize(options.RecordBytes)
+	if options.RecordBytes > 0 {
+		s.rewrite.machine.SetPageBytes(options.RecordBytes)
+	}
+	if options.DataLog {
+		s.replay = shard.NewReplay(s.space)
+	}
+	s.Status = s.withLogStatus()
+	s.initOwnership()
+	s.replicaReads.onConfig(s.cluster.State(), s.cluster.ID())
+}
+
+// Start is called in the node's first step.
+func (s *Store) Start() { s.updateReplication() }
+
+// OnConfig is called with each configuration that the node applies.
+func (s *Store) OnConfig(state *topology.State) {
+	s.updateReplication()
+	s.purgeStaleKeys(state)
+	s.replicaReads.onConfig(s.cluster.State(), s.cluster.ID())
+}
+
+// OnServingChanged is called when the configuration may have registered this boot.
+func (s *Store) OnServingChanged() {
+	if s.Status.Replicated && s.machine == nil {
+		s.updateReplication()
+	}
+}
+
+// OnCommitted is called after the host has sent the replies whose writes are committed.
+func (s *Store) OnCommitted() {
+	s.updateBacklog()
+	s.LinkLogs()
+}
+
+// EndStep emits the step's data log records and replication messages. serving says whether the
+// cluster is up, and migrating whether a slot migration may wait for the replicas.
+func (s *Store) EndStep(serving, migrating bool) {
+	s.replicate()
+	if s.log.IsOpen() {
+		s.recordApplied()
+		s.appendData()
+	}
+	if s.machine != nil {
+		s.trackEnd()
+		s.advanceReplication(serving, migrating)
+	}
+}
+
+// NextDeadline returns when the store needs a step, or Never. See also AcksDeadline.
+func (s *Store) NextDeadline() time.Duration {
+	deadline := s.leaseTimeoutAt()
+	if !s.held {
+		deadline = min(deadline, s.rewrite.machine.Deadline(s.counters.Commands))
+	}
+	if s.machine != nil && s.cluster.BootDurable() {
+		deadline = min(deadline, s.machine.NextDeadline())
+	}
+	return deadline
+}
+
+// Log returns the data log, which says whether a position is committed. The caller must not modify
+// it.
+func (s *Store) Log() *shard.Log { return &s.log }
+
+// Synced returns the position up to which the data log is synced, whatever appendfsync says.
+func (s *Store) Synced() uint64 { return s.synced }
+
+// Refuses reports whether a mutation must be ignored, because a replica changes its data only by
+// its primary's entries.
+func (s *Store) Refuses() bool { return s.Status.Replica() && !s.applyingEntry }
+
+// Logs reports whether a mutation must be passed to Write before it is applied.
+func (s *Store) Logs() bool { return s.log.TakesMutations() && !s.entries.alreadyLogged }
+
+// Write logs a mutation, and reports whether replies that reveal it must wait for its commit.
+func (s *Store) Write(m *keyspace.Mutation) (waits bool) { return s.log.Write(m) }
+
+// WriteShared is Write for a large element; see shard.Log.WriteShared.
+func (s *Store) WriteShared(m *keyspace.Mutation, dropped []byte) (logged []byte, waits bool) {
+	return s.log.WriteShared(m, dropped)
+}
+
+// EndRecord seals and replicates the step's writes so far. It is called before a script, or a
+// transaction with one, because their record may stay open for long and earlier writers must not
+// wait for it.
+func (s *Store) EndRecord() {
+	s.replicate()
+	s.log.Seal()
+}
+
+// Hold says whether a script is suspended. Meanwhile its mutations stay in one unsealed record, and
+// the store defers all other records and any change of role; see WriteDeferred and CatchUp.
+func (s *Store) Hold(held bool) {
+	s.held = held
+	s.log.Hold(held)
+}
+
+// WriteDeferred writes the records that Hold has deferred, once the script's transaction has ended.
+func (s *Store) WriteDeferred() {
+	if s.ownership.logged != nil {
+		s.writeOwnership()
+	}
+	s.recordBoot()
+}
+
+// CatchUp passes replication the configuration that Hold has deferred, if the script has ended.
+func (s *Store) CatchUp() {
+	if s.configDeferred && !s.held {
+		s.updateReplication()
+	}
+}
+
+// Check verifies the store's invariants.
+func (s *Store) Check() error {
+	if current := s.withLogStatus(); current != s.Status {
+		return fmt.Errorf("core: the store's status is cached as %+v, but is %+v", s.Status, current)
+	}
+	return errors.Join(s.checkLog(), s.checkOwnership())
+}

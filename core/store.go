@@ -1,0 +1,232 @@
+package core
+
+import (
+	"time"
+
+	"github.com/ember-cluster/ember/core/command"
+	"github.com/ember-cluster/ember/core/internal/store"
+	"github.com/ember-cluster/ember/core/keyspace"
+	"github.com/ember-cluster/ember/core/replication"
+	"github.com/ember-cluster/ember/core/shard"
+	"github.com/ember-cluster/ember/core/slots"
+	"github.com/ember-cluster/ember/core/topology"
+)
+
+// This file connects Node to package store, which persists and replicates the keys.
+
+// ErrDataLost is the cause of a Stop: the data log is not the one that the node wrote, or lacks
+// records that were on disk. Test with errors.Is.
+var ErrDataLost = store.ErrDataLost
+
+// ErrBootReused is the cause of a Stop: the node is in a replicated shard, and the cluster has
+// already seen its boot number, so the directory is an older copy. The node has logged a boot
+// number that was never used. The driver should sync the node log and start the node again, which
+// then counts its data as possibly incomplete. Test with errors.Is.
+var ErrBootReused = store.ErrBootReused
+
+// BusySignal tells the other members of a shard that a node is alive while one of its Steps takes
+// long. A driver sends its Datagrams from another thread, every Interval, once a Step and its
+// effects have taken longer than Interval, and until they have taken Limit.
+type BusySignal = store.BusySignal
+
+// storeHost adapts Node to store.Host.
+type storeHost struct{ node *Node }
+
+// Apply implements store.Host.
+func (h storeHost) Apply(mutation *keyspace.Mutation) {
+	h.node.Apply(mutation)
+	if mutation.Kind == keyspace.SetLibraries {
+		h.node.scripts.functions = nil
+	}
+}
+
+// StatusChanged implements store.Host.
+func (h storeHost) StatusChanged(old store.Status) {
+	n, status := h.node, h.node.store.Status
+	n.updateGates()
+	if old.Recovering && !status.Recovering {
+		n.updateMigrations()
+	}
+	if old.LeaseTimedOut != status.LeaseTimedOut {
+		n.updateServing()
+	}
+	if old.BacklogFull && !status.BacklogFull {
+		n.resumePostponed()
+	}
+}
+
+// Persisted implements store.Host.
+func (h storeHost) Persisted() {
+	h.node.updateSaved()
+	if len(h.node.out.Waiting()) > 0 {
+		h.node.releaseReplies()
+	}
+	h.node.heldMessages.release()
+}
+
+// Abandon implements store.Host. It sends no error, because the commands were executed, and clients
+// retry automatically after errors such as MOVED.
+func (h storeHost) Abandon(termEnded bool) {
+	n := h.node
+	n.out.Flush()
+	for _, q := range n.out.Waiting() {
+		if c := n.clients.ofQueue(q); c != nil && (q.AwaitsAny(n.store.Log().Awaits) || q.Shows()) {
+			n.pushes.closeLater(c)
+		}
+	}
+	if termEnded {
+		n.heldMessages.list, n.heldMessages.bytes = nil, 0
+	}
+}
+
+// Renumber implements store.Host.
+func (h storeHost) Renumber(position func(old uint64) uint64) {
+	n := h.node
+	for _, c := range n.clients.byID {
+		if c != nil {
+			c.out.Renumber(position)
+		}
+	}
+	for i := range n.heldMessages.list {
+		n.heldMessages.list[i].until = position(n.heldMessages.list[i].until)
+	}
+}
+
+// LogRestarted implements store.Host.
+func (h storeHost) LogRestarted(last uint64) {
+	n := h.node
+	for i := range n.saves.diskWaits {
+		n.saves.diskWaits[i].position = min(n.saves.diskWaits[i].position, last)
+	}
+	n.saves.until, n.saves.next = min(n.saves.until, last), n.saves.now()
+	n.migration.LogEndsAt(last)
+}
+
+// LogClosed implements store.Host.
+func (h storeHost) LogClosed() {
+	n := h.node
+	n.failSaves(command.ErrNoLog)
+	n.migration.LogEndsAt(0)
+	for _, c := range n.clients.byID {
+		if c != nil && !n.store.Log().Awaits(c.out.Until) {
+			c.out.Until = 0 // the next log may be shorter
+		}
+	}
+}
+
+// ReturnedSlots implements store.Host.
+func (h storeHost) ReturnedSlots(state *topology.State) slots.Set {
+	return h.node.finisher.returnedSlots(state)
+}
+
+// Purged implements store.Host.
+func (h storeHost) Purged() { h.node.purgeChecks.onPurge() }
+
+// loadProgress is the progress of loading the data log, for INFO.
+type loadProgress struct {
+	// read and size are in bytes of the log.
+	read, size int64
+	keys       int
+}
+
+// loadData replays the next records of the data log. An unreadable log stops the node.
+func (n *Node) loadData(e *DataRecords) {
+	if !n.Loading() {
+		panic("core: DataRecords after loading has ended")
+	}
+	n.loaded.read, n.loaded.size = e.Read, e.Size
+	err := n.store.Replay(e.First, e.Records, e.Kept)
+	if err == nil && e.End {
+		err = n.store.Open(e.Last, func() error {
+			if n.loaded.keys = n.space.Len(); n.settings.AppendOnly {
+				n.saves.markAllSaved()
+			}
+			if len(n.space.Libraries()) == 0 {
+				return nil
+			}
+			return n.scripts.loadLibraries()
+		})
+	}
+	if err != nil {
+		n.at.Emit(Effect{Kind: Stop, Err: err})
+	} else if e.End {
+		n.updateMigrations()
+		n.expiry.schedule()
+	}
+}
+
+func (n *Node) logPersisted(e *Persisted) {
+	if e.Log == DataLog {
+		n.store.Persisted(e.Position, e.Written)
+	} else if n.cluster.Persisted(e.Position) {
+		n.store.LinkLogs()
+		n.releaseReplies()
+	}
+}
+
+func (n *Node) logFailed(e *LogFailed) {
+	if e.Log != DataLog {
+		n.cluster.LogFailed(e.Reason)
+	} else if n.store.Log().IsOpen() {
+		n.failSaves(command.LogFailed(e.Reason))
+		n.store.Failed(e.Reason)
+	}
+}
+
+func (n *Node) logReopened(e *LogReopened) {
+	if e.Log != DataLog {
+		n.cluster.LogReopened(e.Position)
+	} else if n.store.Reopened(e.Position) {
+		n.expiry.schedule()
+	}
+}
+
+// Loading reports whether the node is still loading its data. Loading ends with the last
+// DataRecords.
+func (n *Node) Loading() bool { return n.store.Status.Loading }
+
+// DataLog returns the node's data log. The caller must not modify it.
+func (n *Node) DataLog() *shard.Log { return n.store.Log() }
+
+// HasHadDataLog reports whether the node kept a data log when it last ran. If so, it must not start
+// with keys from another source.
+func (n *Node) HasHadDataLog() bool { return n.store.HasHadDataLog() }
+
+// Outdated reports whether a restart would load old data, because CONFIG SET turned appendonly on
+// and not all keys are written yet. A clean shutdown waits until it is false.
+func (n *Node) Outdated() bool { return n.store.Outdated() }
+
+// Withholds reports whether some writes have not been replicated yet, because they belong to a
+// suspended script.
+func (n *Node) Withholds() bool { return n.store.Log().HasUnsent() }
+
+// Replication returns the replication machine, or nil if the shard has never had another member.
+// The caller must not modify it.
+func (n *Node) Replication() *replication.Machine { return n.store.Replication() }
+
+// HoldsLease reports whether the node is the primary of a replicated shard and relies on a lease
+// that is valid at now.
+func (n *Node) HoldsLease(now time.Duration) bool { return n.store.HoldsLease(now) }
+
+// BusySignal returns what the driver sends if the next Step takes long, or nil if the shard has no
+// other member. It returns the same pointer until the signal may have changed.
+func (n *Node) BusySignal() *BusySignal { return n.store.BusySignal() }
+
+// Rewrite implements command.Server.
+func (n *Node) Rewrite() error { return n.store.Rewrite() }
+
+// FailOver implements command.Replicator.
+func (n *Node) FailOver(mode command.Failover) error { return n.store.FailOver(mode) }
+
+// Copies implements command.Replicator.
+func (n *Node) Copies() command.ReplicationStatus { return n.store.Replicas() }
+
+// AwaitReceipts implements command.Server.
+func (n *Node) AwaitReceipts(ctx *command.Context, wanted command.Acks) {
+	if reply, complete := n.store.Acks(wanted); complete || ctx.InTransaction {
+		ctx.Reply.Raw(reply)
+		return
+	}
+	c := n.current
+	n.store.AwaitAcks(wanted, n.answerLater(), func() bool { return c.closed })
+}
