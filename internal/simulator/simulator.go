@@ -27,6 +27,8 @@ type Simulator struct {
 	Protocol Protocol
 	// Space is the range that the hosts divide among themselves, such as hash slots, if any.
 	Space view.Space
+	// Advice is printed after the advice to view a run that has passed. %s stands for the program.
+	Advice string
 	// Sized is set if the settings include the number of nodes.
 	Sized bool
 }
@@ -106,6 +108,8 @@ type Outcome struct {
 	Findings []string
 	// Absent explains why requested faults never occurred.
 	Absent []string
+	// Passed says what the verdict "ok" means for this run. It may be empty.
+	Passed string
 
 	// The remaining fields are nil for a scenario that consists of many runs.
 
@@ -117,6 +121,14 @@ type Outcome struct {
 	Timeline func() string
 	// Dump describes the final state of a host.
 	Dump func(host string) (string, error)
+}
+
+// describeVerdict returns the verdict with its meaning.
+func (o *Outcome) describeVerdict() string {
+	if o.Verdict == sim.OK && o.Passed != "" {
+		return "ok: " + o.Passed
+	}
+	return string(o.Verdict)
 }
 
 // A Count is one line of statistics, such as "operations", "12 ok, 1 failed".

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"os"
+	"strings"
 	"time"
 
 	"github.com/ember-cluster/ember/sim/view"
@@ -78,14 +79,15 @@ func (r describedRun) meta() (view.Meta, error) {
 	}
 	meta.Title = fmt.Sprintf("%s, seed %d", r.outcome.Scenario, r.outcome.Seed)
 	o := r.outcome
-	meta.Lines = append([]string{r.summary}, o.Setting...)
-	meta.Lines = append(meta.Lines, "faults: "+describeFaults(o.Faults))
+	meta.Lines = []string{
+		"scenario: " + r.summary, "verdict: " + o.describeVerdict(), "setting: " + strings.Join(o.Setting, "; "), "faults: " + describeFaults(o.Faults),
+	}
 	for _, count := range o.Counts() {
 		meta.Lines = append(meta.Lines, count.Name+": "+count.Text)
 	}
 	meta.Lines = append(meta.Lines,
-		fmt.Sprintf("%d events in %v, hash %s", o.Events, o.VirtualTime.Round(time.Millisecond), o.Hash),
-		r.reproduce)
+		fmt.Sprintf("events: %d in %v, hash %s", o.Events, o.VirtualTime.Round(time.Millisecond), o.Hash),
+		"reproduce: "+r.reproduce)
 	return meta, nil
 }
 

@@ -94,6 +94,7 @@ func (a *agreements) check(d *driver, all []*driver) (check string, err error) {
 	if state := d.node.State(); state != d.observed.state {
 		before := d.observed.state
 		d.observed.state = state
+		d.cluster.milestones.observe(d.cluster, state)
 		if before != nil && before.Cluster != state.Cluster {
 			d.observed.applied = nil
 		}

@@ -51,6 +51,8 @@ type Cluster struct {
 	members []transport.Address
 	history *History
 	marks   marks.Set // coverage counters of all nodes
+	// milestones are the failovers and migrations so far.
+	milestones milestones
 
 	// The remaining fields belong to the checks.
 

@@ -23,6 +23,9 @@ type timelineLine struct {
 func (r *Result) Timeline() string {
 	c := r.Cluster
 	lines := slices.Concat(c.faultLines(), c.halfCommandLines(), r.History.lines())
+	for _, m := range c.milestones.all {
+		lines = append(lines, timelineLine{m.End, m.Text})
+	}
 	slices.SortStableFunc(lines, func(a, b timelineLine) int { return cmp.Compare(a.at, b.at) })
 	var b strings.Builder
 	for i, node := range c.Config.Nodes {

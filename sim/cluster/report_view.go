@@ -2,6 +2,7 @@ package cluster
 
 import (
 	"fmt"
+	"slices"
 	"strings"
 
 	"github.com/ember-cluster/ember/core/slots"
@@ -12,25 +13,61 @@ import (
 // Space describes the slot space for the view.
 func Space() view.Space { return view.Space{Name: "slots", Size: slots.Count} }
 
-// Facts implements view.Subject. It shows the node's role, configuration and unhealthy peers.
+// Facts implements view.Subject. It shows the node's role in its shard. Its configuration, its raft
+// state and the peers that it suspects are details.
 func (d *driver) Facts(f *view.Facts) {
 	if d.node == nil {
 		return
 	}
-	owned, state := d.owned(), d.node.State()
-	role, tone := "no slots", view.Plain
-	if !owned.Empty() {
-		role, tone = "primary", view.Leading
-	}
-	if !d.node.Serving() {
-		role, tone = role+", cluster down", view.Wrong
-	}
+	state := d.node.State()
+	own, _ := state.ShardOf(d.node.ID())
+	role, tone := d.role(&own)
 	f.Set("role", role, tone)
-	f.Set("configuration", fmt.Sprintf("version %d, epoch %d", state.Version, state.Epoch()), view.Plain)
+	inSync, inSyncTone := "", view.Plain
+	if own.Primary == d.node.ID() && len(own.Members) > 1 {
+		inSync = d.namesOf(own.InSync)
+		if len(own.InSync) < len(own.Members) {
+			inSyncTone = view.Worried
+		}
+	}
+	f.Set("in-sync set", inSync, inSyncTone)
+	f.Detail("configuration", fmt.Sprintf("version %d, epoch %d", state.Version, state.Epoch()), view.Plain)
 	d.consensusFact(f)
 	d.votersFact(f)
-	f.Set("believes", d.unhealthyPeers(), d.healthTone())
-	f.Share(d.sharedRanges())
+	f.Detail("suspects", d.unhealthyPeers(), d.healthTone())
+	f.Group(d.cluster.milestones.shardName(own.ID))
+	f.Milestones(d.cluster.milestones.all)
+	if !d.host.Paused() && !d.leaseLost(&own) {
+		f.Share(d.sharedRanges())
+	}
+}
+
+// role describes the node's part in its shard, by the node's own configuration.
+func (d *driver) role(own *topology.Shard) (string, view.Tone) {
+	id := d.node.ID()
+	switch {
+	case d.node.Loading():
+		return "loading", view.Worried
+	case own.Primary != id && slices.Contains(own.InSync, id):
+		return "replica, in sync", view.Plain
+	case own.Primary != id:
+		return "replica, out of sync", view.Worried
+	case d.node.State().SlotsOf(own.ID).Empty():
+		return "primary without slots", view.Plain
+	case d.leaseLost(own):
+		return "primary, no lease", view.Wrong
+	case !d.node.Serving():
+		return "primary, cluster down", view.Wrong
+	case len(own.InSync) > 1:
+		return "primary, has lease", view.Leading
+	}
+	return "primary", view.Leading
+}
+
+// leaseLost reports whether the node needs a lease to serve and has none.
+func (d *driver) leaseLost(own *topology.Shard) bool {
+	machine := d.node.Replication()
+	return len(own.Members) > 1 && (machine == nil || !machine.Leased(d.host.Now()))
 }
 
 // unhealthyPeers lists the nodes that this one does not consider alive.
@@ -59,18 +96,10 @@ func (d *driver) healthTone() view.Tone {
 	return tone
 }
 
-// owned returns the node's slots. Claims are not tracked in runs with replicas.
-func (d *driver) owned() slots.Set {
-	if d.cluster.replicated() {
-		return d.node.Owned()
-	}
-	return d.cluster.claims[d.index].owned
-}
-
 // sharedRanges returns the node's slots as pairs of first and last slot.
 func (d *driver) sharedRanges() []int {
 	var ranges []int
-	for _, r := range d.owned().Ranges() {
+	for _, r := range d.node.Owned().Ranges() {
 		ranges = append(ranges, int(r.First), int(r.Last))
 	}
 	return ranges

@@ -2,6 +2,7 @@ package cluster
 
 import (
 	"fmt"
+	"slices"
 	"strings"
 
 	"github.com/ember-cluster/ember/core/consensus"
@@ -14,17 +15,17 @@ func (d *driver) consensusFact(f *view.Facts) {
 	status := d.node.Consensus().Status()
 	// an observer looks for the leader only when it needs one
 	if status.Role == consensus.Observer {
-		f.Set("consensus", "observer", view.Plain)
+		f.Detail("raft", "observer", view.Plain)
 		return
 	}
 	text := fmt.Sprintf("term %d, %s", status.Term, strings.ToLower(status.Role.String()))
 	switch status.Role {
 	case consensus.Leader:
-		f.Set("consensus", text, view.Leading)
+		f.Detail("raft", text, view.Leading)
 	case consensus.PreCandidate, consensus.Candidate:
-		f.Set("consensus", text, view.Worried)
+		f.Detail("raft", text, view.Worried)
 	default:
-		f.Set("consensus", text+d.following(status.Leader), view.Plain)
+		f.Detail("raft", text+d.following(status.Leader), view.Plain)
 	}
 }
 
@@ -43,29 +44,30 @@ func (d *driver) votersFact(f *view.Facts) {
 	if len(status.Learners) > 0 {
 		text += ", learners: " + d.namesOf(status.Learners)
 	}
-	f.Set("voters", text, tone)
+	f.Detail("voters", text, tone)
 }
 
 func (d *driver) following(leader wire.NodeID) string {
 	if leader == (wire.NodeID{}) {
 		return ", no leader"
 	}
-	return ", follows " + d.nameOf(leader)
+	return ", follows " + d.cluster.hostName(leader)
 }
 
 func (d *driver) namesOf(ids []wire.NodeID) string {
 	names := make([]string, len(ids))
 	for i, id := range ids {
-		names[i] = d.nameOf(id)
+		names[i] = d.cluster.hostName(id)
 	}
+	slices.Sort(names)
 	return strings.Join(names, " ")
 }
 
-// nameOf returns the name of a node's host.
-func (d *driver) nameOf(id wire.NodeID) string {
-	for i, known := range d.cluster.ids {
+// hostName returns the name of a node's host.
+func (c *Cluster) hostName(id wire.NodeID) string {
+	for i, known := range c.ids {
 		if known == id {
-			return d.cluster.hosts[i].Name()
+			return c.hosts[i].Name()
 		}
 	}
 	return id.String()

@@ -16,7 +16,8 @@ type Result struct {
 	Operations Operations `json:"operations"`
 	Redirects  Redirects  `json:"redirects"`
 	// Audit counts the operations that were judged and the acknowledged writes that were lost.
-	Audit Audit `json:"audit"`
+	Audit   Audit   `json:"audit"`
+	Changes Changes `json:"changes"`
 	// Marks has the coverage counters that were hit; see package marks.
 	Marks map[string]uint64 `json:"marks,omitempty"`
 	// History is the clients' history.
@@ -223,7 +224,7 @@ func (c *Cluster) result(scenario string) *Result {
 	r.Report = c.World.Report(scenario)
 	r.Operations.OK, r.Operations.Failed, r.Operations.Unknown = c.history.count()
 	r.Audit = c.audit(r)
-	r.Marks = c.marks.ByName()
+	r.Marks, r.Changes = c.marks.ByName(), c.milestones.Changes
 	r.Redirects = Redirects{Moved: c.history.moved, Ask: c.history.asked}
 	return r
 }

@@ -8,13 +8,15 @@ type Chunk struct {
 	Hosts []string `json:"hosts,omitempty"` // names of new hosts
 	Texts []string `json:"texts,omitempty"` // new texts
 
-	Records    records    `json:"records"`
-	Messages   messages   `json:"messages"`
-	Facts      facts      `json:"facts"`
-	Shares     []share    `json:"shares,omitempty"`
-	Faults     []fault    `json:"faults,omitempty"` // new faults
-	FaultEnds  []faultEnd `json:"faultEnds,omitempty"`
-	Operations operations `json:"operations"` // new or changed operations
+	Records    records     `json:"records"`
+	Messages   messages    `json:"messages"`
+	Facts      facts       `json:"facts"`
+	Shares     []share     `json:"shares,omitempty"`
+	Groups     []group     `json:"groups,omitempty"`
+	Milestones []Milestone `json:"milestones,omitempty"` // new milestones
+	Faults     []fault     `json:"faults,omitempty"`     // new faults
+	FaultEnds  []faultEnd  `json:"faultEnds,omitempty"`
+	Operations operations  `json:"operations"` // new or changed operations
 
 	Now    int64  `json:"now"`
 	Events uint64 `json:"events"`
@@ -40,11 +42,19 @@ type messages struct {
 
 // facts holds the changes in the facts that hosts report.
 type facts struct {
-	Time  []int64 `json:"time"`
-	Host  []int   `json:"host"`
-	Name  []int   `json:"name"`  // text
-	Value []int   `json:"value"` // text; 0 removes the fact
-	Tone  []int   `json:"tone"`
+	Time   []int64 `json:"time"`
+	Host   []int   `json:"host"`
+	Name   []int   `json:"name"`  // text
+	Value  []int   `json:"value"` // text; 0 removes the fact
+	Tone   []int   `json:"tone"`
+	Detail []bool  `json:"detail"`
+}
+
+// group is the group that a host belongs to from Time on.
+type group struct {
+	Time int64  `json:"time"`
+	Host int    `json:"host"`
+	Name string `json:"name"`
 }
 
 // share is the part of the space that a host holds from Time on.

@@ -3,6 +3,7 @@ package view
 import (
 	"fmt"
 	"strings"
+	"time"
 )
 
 // A Subject is a process that reports its state for display.
@@ -25,14 +26,28 @@ const (
 
 // Facts collects what a [Subject] reports at one instant.
 type Facts struct {
-	facts  []fact
-	shared bool
-	share  []int
+	facts      []fact
+	share      []int
+	group      string
+	milestones []Milestone
 }
 
 type fact struct {
 	name, value string
 	tone        Tone
+	detail      bool // hidden until the reader asks for details
+}
+
+// A Milestone is an event that matters to the whole run, such as a failover.
+type Milestone struct {
+	// Start and End are virtual times. They are equal for an instant.
+	Start time.Duration `json:"time"`
+	End   time.Duration `json:"end"`
+	// Kind names the row of the page that shows the milestone.
+	Kind string `json:"kind"`
+	// Label is a few words for that row, and Text is a sentence for the page's summary.
+	Label string `json:"label"`
+	Text  string `json:"text"`
 }
 
 // Set reports one fact, which the page shows as a band in the host's lane for as long as the value
@@ -43,13 +58,27 @@ func (f *Facts) Set(name, value string, tone Tone) {
 	if name == stateFact {
 		name = "process " + stateFact
 	}
-	f.facts = append(f.facts, fact{name, value, tone})
+	f.facts = append(f.facts, fact{name: name, value: value, tone: tone})
 }
+
+// Detail is like Set, but the page shows the fact only when the reader asks for details.
+func (f *Facts) Detail(name, value string, tone Tone) {
+	f.Set(name, value, tone)
+	f.facts[len(f.facts)-1].detail = true
+}
+
+// Group reports the group that the host belongs to, such as its shard. The page lists each host
+// under the group in which it has spent the most time.
+func (f *Facts) Group(name string) { f.group = name }
+
+// Milestones reports all milestones of the run so far. Any process may report them, but the list
+// must only grow.
+func (f *Facts) Milestones(all []Milestone) { f.milestones = all }
 
 // Share reports which part of Meta.Space the host holds. The slice lists inclusive ranges as first,
 // last, first, last, and so on, and must not be modified afterwards. A process that does not call
 // Share holds nothing.
-func (f *Facts) Share(ranges []int) { f.shared, f.share = true, ranges }
+func (f *Facts) Share(ranges []int) { f.share = ranges }
 
 // String formats the non-empty facts, one per line.
 func (f *Facts) String() string {

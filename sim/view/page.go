@@ -18,7 +18,7 @@ import (
 // Meta describes a run as a whole, for the page's header.
 type Meta struct {
 	Title string   `json:"title"`
-	Lines []string `json:"lines"` // summary of the configuration and the result
+	Lines []string `json:"lines"` // for the summary; "name: text" makes a row of a table
 	// Verdict is the run's verdict, and Detail is what a check found. Both are empty while the run
 	// is in progress.
 	Verdict string `json:"verdict"`
@@ -79,8 +79,8 @@ var assets embed.FS
 // define.
 var scripts = []string{
 	"run.js", "units.js", "palette.js", "viewport.js", "search.js", "rows.js", "paint_lanes.js", "paint_shares.js",
-	"paint_operations.js", "paint_messages.js", "pointer.js", "timeline.js", "overview.js", "log.js", "inspector.js", "cursor.js", "keys.js",
-	"app.js",
+	"paint_operations.js", "paint_messages.js", "pointer.js", "timeline.js", "overview.js", "log.js", "inspector.js", "summary.js", "cursor.js",
+	"keys.js", "app.js",
 }
 
 // liveScripts are the additional scripts of a live page.

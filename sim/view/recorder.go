@@ -28,6 +28,7 @@ type Recorder struct {
 	// faults holds the active faults, in the order in which they began.
 	faults      []activeFault
 	faultsBegun int
+	milestones  int // recorded so far
 
 	time  time.Duration // of the latest record
 	event uint64        // of the latest record
@@ -44,6 +45,7 @@ type activeFault struct {
 type hostState struct {
 	facts      []fact
 	share      []int
+	group      string
 	operations int   // number of operations seen
 	open       []int // the pending ones among them
 }

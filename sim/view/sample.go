@@ -31,7 +31,7 @@ func (r *Recorder) sampleAll() {
 func (r *Recorder) sampleHost(h *sim.Host) {
 	f, index := &r.facts, r.index(h)
 	f.reset()
-	f.facts = append(f.facts, fact{stateFact, stateOf(h), Plain})
+	f.facts = append(f.facts, fact{name: stateFact, value: stateOf(h)})
 	if subject, ok := h.Process().(Subject); ok {
 		subject.Facts(f)
 	}
@@ -42,12 +42,20 @@ func (r *Recorder) sampleHost(h *sim.Host) {
 		}
 	}
 	for i := len(f.facts); i < len(known.facts); i++ { // the host is down, so clear its other facts
-		r.addFact(index, fact{name: known.facts[i].name})
+		r.addFact(index, fact{name: known.facts[i].name, detail: known.facts[i].detail})
 	}
 	known.facts = append(known.facts[:0], f.facts...)
 	if !slices.Equal(known.share, f.share) {
 		known.share = f.share
 		r.chunk.Shares = append(r.chunk.Shares, share{Time: int64(r.time), Host: index, Ranges: append([]int{}, f.share...)})
+	}
+	if f.group != "" && f.group != known.group {
+		known.group = f.group
+		r.chunk.Groups = append(r.chunk.Groups, group{Time: int64(r.time), Host: index, Name: f.group})
+	}
+	if len(f.milestones) > r.milestones {
+		r.chunk.Milestones = append(r.chunk.Milestones, f.milestones[r.milestones:]...)
+		r.milestones = len(f.milestones)
 	}
 }
 
@@ -69,6 +77,7 @@ func (r *Recorder) addFact(host int, f fact) {
 	columns.Name = append(columns.Name, r.text(f.name))
 	columns.Value = append(columns.Value, r.text(f.value))
 	columns.Tone = append(columns.Tone, int(f.tone))
+	columns.Detail = append(columns.Detail, f.detail)
 }
 
 // takeOperations records the operations that are new or were still pending at the last call.

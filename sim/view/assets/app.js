@@ -17,6 +17,8 @@ class Page {
     this.overview = new Overview(this);
     this.log = new Log(this);
     this.inspector = new Inspector(this);
+    this.summary = new Summary(this);
+    this.summary.show(false);
     this.connect();
     listenToKeys(this);
     fillHelp(this);
@@ -28,7 +30,7 @@ class Page {
     this.run = new Run(meta, this.run.actions);
     this.filter.begin(this.run);
     this.hits = new Column(Int32Array);
-    this.rows = new Rows(this.run);
+    this.rows = new Rows(this.run, this.rows.details);
     this.cursor.record = 0;
     this.operation = -1;
     this.viewport.limit = 1;
@@ -55,8 +57,6 @@ class Page {
     this.run.meta = meta;
     this.run.unexplained = new Set(meta.unexplained || []);
     byID("title").textContent = meta.title;
-    byID("about").replaceChildren(...(meta.lines || []).map((line) => element("p", {}, line)));
-    byID("about").parentElement.hidden = !meta.lines;
     const verdict = byID("verdict");
     verdict.hidden = !meta.verdict;
     verdict.textContent = meta.verdict;
@@ -127,6 +127,18 @@ class Page {
     this.rows.revealLane(operations.host[offender], this.timeline.height);
     this.operation = offender;
     this.cursor.goTo(run.recordAt(end));
+  }
+
+  // goToMilestone shows a milestone with the seconds that led to it.
+  goToMilestone({time, end}) {
+    const margin = Math.max(second, (end - time) / 2);
+    this.viewport.show(time - 2 * margin, end + margin);
+    this.cursor.goTo(this.run.recordAt(end));
+  }
+
+  toggleDetails() {
+    byID("details").ariaPressed = this.rows.details = !this.rows.details;
+    this.refilter();
   }
 
   // goToFragment applies the URL fragment: event=N, span=SECONDS, search=WORDS, messages=all|none
@@ -202,6 +214,7 @@ class Page {
 
   search(query) {
     this.filter.query = query;
+    this.summary.show(false);
     this.refilter();
     byID("hits").textContent = this.filter.searching ? plural(this.hits.length, "hit") : "";
   }
@@ -240,6 +253,7 @@ class Page {
     on("next-hit", "click", () => this.cursor.hit(1));
     on("previous-hit", "click", () => this.cursor.hit(-1));
     on("messages", "change", (e) => this.setMessages(e.target.value));
+    on("details", "click", () => this.toggleDetails());
     on("theme", "click", () => this.toggleTheme());
     on("help", "click", () => byID("help-dialog").showModal());
     on("to-failure", "click", () => this.goToFailure());
@@ -273,6 +287,7 @@ const opened = unpack(packedRun).then(({meta, actions, chunks}) => {
   page.fit();
   page.redraw();
   if (meta.failure) page.goToFailure();
+  else if (meta.lines?.length && !meta.live) page.summary.show(true);
   page.goToFragment(location.hash.slice(1));
   byID("timeline").focus();
   performance.mark("opened");

@@ -19,6 +19,7 @@ class Cursor {
     this.record = Math.max(0, Math.min(record, run.records - 1));
     if (centre) viewport.show(this.time - viewport.span / 2, this.time + viewport.span / 2);
     else viewport.reveal(this.time);
+    this.page.summary.show(false);
     this.page.moved();
   }
 

@@ -59,6 +59,7 @@ class Inspector {
       const row = element("tr", {}, element("td", {}, name), element("td", {className: "state-" + state}, state));
       const facts = element("td", {});
       for (const track of tracks.slice(1)) {
+        if (track.detail && !this.page.rows.details) continue;
         const {value, tone} = run.fact(track, cursor.time);
         if (value) facts.append(facts.childNodes.length ? " · " : "", element("span", {className: "tone-" + tone, title: track.name}, value));
       }

@@ -18,6 +18,7 @@ const keys = [
   ["w s a d", ["w", "s", "a", "d"], "zoom and pan", (p, k) => ({w: () => p.zoom(0.5), s: () => p.zoom(2), a: () => p.pan(-0.2), d: () => p.pan(0.2)})[k]()],
   ["0", ["0"], "show the whole run", (p) => p.fit()],
   ["m", ["m"], "messages: of this event, all, none", (p) => p.nextMessages()],
+  ["i", ["i"], "details of each host's state", (p) => p.toggleDetails()],
   ["e", ["e"], "the checker's visualization", (p) => p.explain()],
   ["t", ["t"], "light or dark", (p) => p.toggleTheme()],
   ["?", ["?"], "this help", () => byID("help-dialog").showModal()],

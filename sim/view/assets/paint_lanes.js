@@ -99,10 +99,10 @@ function paintRole(c, page, host, top, bar) {
     c.font = "10px " + palette.sans;
     const width = c.measureText(value).width + 8;
     const up = (x) => run.fact(run.tracks[host][0], viewport.time(x)).value === "up";
-    if (!value || x1 - x0 < 3 * width || !up(x0) || !up(x0 + width)) return;
+    if (!value || x1 - x0 < width + 2 || !up(x0) || !up(x0 + width)) return;
     c.fillStyle = palette.tones[tone];
-    c.fillRect(x0, top + 2, width, bar - 4);
-    paintText(c, value, x0, x0 + width + 8, top + bar - 5.5, palette.text, c.font);
+    c.fillRect(x0, top + 2, width, bar - 7);
+    paintText(c, value, x0, x0 + width + 8, top + bar - 7, palette.text, c.font);
   });
 }
 
@@ -166,8 +166,8 @@ function paintDensity(c, page, times, first, top, bar) {
     let next = first;
     while (next < n && data[next] < end) next++;
     if (next > first) {
-      const height = Math.min(bar - 3, Math.round(1.5 + 3 * Math.log2(1 + next - first)));
-      c.fillRect(x, top + bar - 1 - height, width, height);
+      const height = Math.min(bar / 3, Math.round(0.7 * Math.log2(2 + next - first)));
+      c.fillRect(x, top + bar - height, width, height);
     }
     first = next;
   }
@@ -189,6 +189,24 @@ function paintFaults(c, page, top) {
     const label = (place.kind.name === fault.kind ? "" : fault.kind + " ") + faultLabel(run, fault);
     if (!place.shared) paintText(c, label, x0 + 1, x1, y + faultHeight - 5, palette.text, "10.5px " + palette.sans);
   });
+}
+
+// paintMilestones draws a labelled band for each milestone. A label may extend past its band, up to
+// the next milestone in its row.
+function paintMilestones(c, page, top) {
+  const {run, viewport, palette, rows} = page, next = [];
+  for (let i = run.milestones.length - 1; i >= 0; i--) {
+    const milestone = run.milestones[i], {row} = rows.milestoneRows.places[i];
+    if (milestone.end < viewport.start || milestone.time > viewport.end) continue;
+    const y = top + row * faultHeight;
+    const x0 = Math.max(viewport.left, viewport.x(milestone.time)), x1 = Math.min(viewport.right, viewport.x(milestone.end));
+    c.fillStyle = palette.leading;
+    c.fillRect(x0, y, x1 - x0, faultHeight - 2);
+    c.fillStyle = palette.strong;
+    c.fillRect(x0, y, 2, faultHeight - 2);
+    paintText(c, milestone.label, x0 + 1, next[row] ?? viewport.right, y + faultHeight - 5, palette.text, "10.5px " + palette.sans);
+    next[row] = x0;
+  }
 }
 
 // nameHosts returns the shortest description of a set of hosts.

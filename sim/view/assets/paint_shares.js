@@ -7,25 +7,23 @@ function paintShares(c, page, top) {
   c.fillStyle = palette.pattern(c, palette.line, "diagonal");
   c.fillRect(viewport.left, top, viewport.width, height);
   const y = (element) => top + element / size * height;
-  const changes = shareChanges(run);
-  changes.forEach((change, i) => {
-    const end = i + 1 < changes.length ? changes[i + 1].time : run.now;
-    if (end < viewport.start || change.time > viewport.end) return;
-    const x0 = Math.max(viewport.left, viewport.x(change.time)), x1 = Math.min(viewport.right, Math.max(viewport.x(end), x0 + 0.5));
-    for (const part of change.parts) {
-      const y0 = y(part.first), y1 = y(part.last + 1);
-      c.fillStyle = part.contested ? palette.trouble : palette.host(part.host);
+  for (const part of shareSpans(run)) {
+    const end = Math.min(part.end, run.now);
+    if (end < viewport.start || part.time > viewport.end) continue;
+    const x0 = Math.max(viewport.left, viewport.x(part.time)), x1 = Math.min(viewport.right, Math.max(viewport.x(end), x0 + 0.5));
+    const y0 = y(part.first), y1 = y(part.last + 1);
+    c.fillStyle = part.contested ? palette.trouble : palette.host(part.host);
+    c.fillRect(x0, y0, x1 - x0, Math.max(1, y1 - y0));
+    if (part.contested || part.host >= hostColours.length) {
+      c.fillStyle = palette.pattern(c, "#ffffff88", part.contested ? "cross" : "diagonal");
       c.fillRect(x0, y0, x1 - x0, Math.max(1, y1 - y0));
-      if (part.contested || part.host >= hostColours.length) {
-        c.fillStyle = palette.pattern(c, "#ffffff88", part.contested ? "cross" : "diagonal");
-        c.fillRect(x0, y0, x1 - x0, Math.max(1, y1 - y0));
-      }
-      if (y1 - y0 > 9.5) {
-        const label = `${run.hosts[part.host]}${part.contested ? " and another" : ""}  ${part.first}–${part.last}`;
-        paintText(c, label, x0, x1, (y0 + y1) / 2 + 3.5, labelColour(palette.host(part.host)), "10px " + palette.sans);
-      }
     }
-  });
+    if (y1 - y0 > 9.5 && x1 - x0 > 44) {
+      const name = run.hosts[part.host] + (part.contested ? " and another" : "");
+      const label = x1 - x0 > 130 ? `${name}  ${part.first}–${part.last}` : name;
+      paintText(c, label, x0, x1, (y0 + y1) / 2 + 3.5, labelColour(palette.host(part.host)), "10px " + palette.sans);
+    }
+  }
 }
 
 // labelColour returns black or white, whichever is more legible on the given colour.
@@ -34,17 +32,25 @@ function labelColour(colour) {
   return 0.299 * r + 0.587 * g + 0.114 * b > 140 ? "#000" : "#fff";
 }
 
-// shareChanges returns the ownership of the space after each change. The result is cached until
-// more shares arrive.
-function shareChanges(run) {
-  if (run.shareChanges && run.shareChanges.count === run.shares.length) return run.shareChanges.list;
+// shareSpans returns each part of the space with the time during which one host held it. Contested
+// parts come last. The result is cached until more shares arrive.
+function shareSpans(run) {
+  if (run.shareSpans?.count === run.shares.length) return run.shareSpans.list;
   const held = run.hosts.map(() => []), list = [];
+  let open = new Map();
   run.shares.forEach((share, i) => {
     held[share.host] = share.ranges;
-    const next = run.shares[i + 1];
-    if (!next || next.time > share.time) list.push({time: share.time, parts: partsOf(held)});
+    if (run.shares[i + 1]?.time === share.time) return;
+    const current = new Map();
+    for (const part of partsOf(held)) {
+      const key = Object.values(part).join();
+      if (!open.has(key)) list.push({...part, time: share.time, end: Infinity});
+      current.set(key, open.get(key) || list.at(-1));
+    }
+    for (const [key, span] of open) if (!current.has(key)) span.end = share.time;
+    open = current;
   });
-  run.shareChanges = {count: run.shares.length, list};
+  run.shareSpans = {count: run.shares.length, list: list.sort((a, b) => a.contested - b.contested)};
   return list;
 }
 

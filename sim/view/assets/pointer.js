@@ -48,7 +48,8 @@ class Pointer {
     return this.page.rows.lanes.find((lane) => inside >= lane.y && inside < lane.y + lane.height + 4);
   }
 
-  // at returns what is at a point: an operation, a record, a lane, a fault or nothing.
+  // at returns what is at a point: an operation, a record, a lane, a fault, a milestone or
+  // nothing.
   at(x, y) {
     const {run, viewport, rows} = this.page;
     if (x < gutterWidth - 4 || y < axisHeight) return {};
@@ -70,6 +71,10 @@ class Pointer {
       const fault = run.faults.findLast((f, i) => rows.faultRows.places[i].row === row && f.time - slack <= time && time <= f.end + slack);
       return {fault};
     }
+    if (inside >= rows.milestones.y && inside < rows.milestones.y + rows.milestones.height) {
+      const row = Math.floor((inside - rows.milestones.y) / faultHeight), time = viewport.time(x + 3);
+      return {milestone: run.milestones.findLast((m, i) => rows.milestoneRows.places[i].row === row && m.time <= time)};
+    }
     return {};
   }
 
@@ -79,6 +84,7 @@ class Pointer {
     if (found.operation >= 0) text = describeOperation(run, found.operation);
     else if (found.record !== undefined) text = `${formatTime(run.time.data[found.record])}  ${run.who(found.record)}\n${run.what(found.record)}`;
     else if (found.fault) text = found.fault.text;
+    else if (found.milestone) text = `${formatTime(found.milestone.end, millisecond)}  ${found.milestone.text}`;
     this.tip.hidden = !text;
     if (!text) return;
     this.tip.textContent = text.length > 600 ? text.slice(0, 600) + "…" : text;
@@ -89,6 +95,7 @@ class Pointer {
   click(x, y) {
     const page = this.page, found = this.at(x, y);
     if (found.operation >= 0) return page.selectOperation(found.operation);
+    if (found.milestone) return page.goToMilestone(found.milestone);
     page.operation = -1;
     if (found.record !== undefined) return page.cursor.goTo(found.record);
     if (x >= gutterWidth - 4) page.cursor.goTo(page.run.recordAt(page.viewport.time(x)));

@@ -1,15 +1,16 @@
 "use strict";
 
-const axisHeight = 26, gutterWidth = 132, laneHeight = 18, trackHeight = 14, faultHeight = 15, shareHeight = 84, operationHeight = 10;
+const axisHeight = 26, gutterWidth = 132, laneHeight = 18, trackHeight = 14, faultHeight = 15, shareHeight = 66, headingHeight = 18, operationHeight = 10;
 const maxFaultRows = 3; // per kind
-const maxAllFaultRows = 12; // in total, to leave room for the hosts
+const maxAllFaultRows = 10; // in total, to leave room for the hosts
 const maxOperationRows = 8;
 
-// Rows is the vertical layout: faults, the ownership strip, then a lane for each host. The axis
-// above them does not scroll.
+// Rows is the vertical layout: faults, milestones, the ownership strip, then a lane for each host,
+// by group. The axis above them does not scroll.
 class Rows {
-  constructor(run) {
+  constructor(run, details = false) {
     this.run = run;
+    this.details = details; // whether facts that are details get a track
     this.scroll = 0;
     this.layOut(new Set());
   }
@@ -21,23 +22,34 @@ class Rows {
     this.faultRows = packFaults(run.faults);
     this.faults = {y, height: this.faultRows.count * faultHeight};
     if (this.faultRows.count > 0) y += this.faults.height + 8;
+    this.milestoneRows = packFaultsBy("kind", maxFaultRows, run.milestones.map((m) => ({...m, end: Math.max(m.end, m.time + run.now / 12)})));
+    this.milestones = {y, height: this.milestoneRows.count * faultHeight};
+    if (this.milestoneRows.count > 0) y += this.milestones.height + 8;
     this.shares = null;
     if (run.meta.space.size > 0 && run.shares.length > 0) {
       this.shares = {y, height: shareHeight};
       y += shareHeight + 10;
     }
     this.lanes = [];
-    for (let host = 0; host < run.hosts.length; host++) {
-      if (hidden.has(host)) continue;
+    this.headings = [];
+    const hosts = run.hosts.map((_, host) => ({host, group: run.groupOf(host)})).filter(({host}) => !hidden.has(host));
+    hosts.sort((a, b) => !a.group - !b.group || a.group.localeCompare(b.group, "en", {numeric: true}));
+    let current = "";
+    for (const {host, group} of hosts) {
+      if (group !== current) {
+        this.headings.push({y, name: group || "other hosts"});
+        y += headingHeight;
+        current = group;
+      }
       const lane = this.lane(host, y);
       this.lanes.push(lane);
-      y += lane.height + 9;
+      y += lane.height + 5;
     }
     this.height = y;
   }
 
   lane(host, y) {
-    const tracks = this.run.tracks[host].slice(2).filter((track) => !track.empty);
+    const tracks = this.run.tracks[host].slice(2).filter((track) => !track.empty && (this.details || !track.detail));
     const operations = this.run.operations.lanes[host];
     const rows = operations ? Math.min(maxOperationRows, operations.rowEnds.length) : 0;
     const operationsY = laneHeight + tracks.length * trackHeight + (rows ? 3 : 0);

@@ -81,6 +81,8 @@ class Run {
     this.nextIn = new Column(Int32Array);
     this.tracks = []; // by host: [{name, times, values, tones}]
     this.shares = []; // [{time, host, ranges}]
+    this.groups = []; // [{time, host, name}]
+    this.milestones = []; // [{time, end, kind, label, text}], in order of their start
     this.faults = [];
     this.operations = new Operations();
   }
@@ -98,6 +100,8 @@ class Run {
     this.appendMessages(chunk.messages);
     this.appendFacts(chunk.facts);
     for (const share of chunk.shares || []) this.shares.push(share);
+    for (const group of chunk.groups || []) this.groups.push(group);
+    if (chunk.milestones) this.milestones = this.milestones.concat(chunk.milestones).sort((a, b) => a.time - b.time);
     for (const fault of chunk.faults || []) this.faults.push({...fault, end: fault.instant ? fault.time : Infinity});
     for (const end of chunk.faultEnds || []) this.faults[end.fault].end = end.time;
     this.operations.append(chunk.operations);
@@ -150,12 +154,19 @@ class Run {
     for (let i = 0; i < n; i++) {
       const tracks = this.tracks[facts.host[i]], name = this.texts[facts.name[i]];
       let track = tracks.find((t) => t.name === name);
-      if (!track) tracks.push(track = {name, times: new Column(Float64Array, 16), values: [], tones: [], empty: true});
+      if (!track) tracks.push(track = {name, detail: facts.detail[i], times: new Column(Float64Array, 16), values: [], tones: [], empty: true});
       track.times.push(facts.time[i]);
       track.values.push(this.texts[facts.value[i]]);
       track.tones.push(facts.tone[i]);
       track.empty = track.empty && facts.value[i] === 0;
     }
+  }
+
+  // groupOf returns the name of the group in which a host has spent the most time, or "".
+  groupOf(host) {
+    const spent = new Map(), changes = this.groups.filter((group) => group.host === host);
+    changes.forEach(({name, time}, i) => spent.set(name, (spent.get(name) || 0) + (changes[i + 1]?.time ?? this.now) - time));
+    return [...spent].sort((a, b) => b[1] - a[1])[0]?.[0] || "";
   }
 
   // eventOf returns the index in starts of the event that a record belongs to.

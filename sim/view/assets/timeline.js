@@ -69,6 +69,7 @@ class Timeline {
     this.drawGrid(c);
     const top = axisHeight - rows.scroll;
     if (rows.faultRows.count) paintFaults(c, page, top + rows.faults.y);
+    paintMilestones(c, page, top + rows.milestones.y);
     if (rows.shares) paintShares(c, page, top + rows.shares.y);
     for (const lane of rows.lanes) {
       const y = top + lane.y;
@@ -116,6 +117,12 @@ class Timeline {
     const name = (text, y, font, colour) => { c.font = font; c.fillStyle = colour; c.fillText(text, 10, y); };
     const bold = "600 12px " + palette.sans, small = "10px " + palette.sans;
     for (const kind of rows.faultRows.kinds) name(kind.name, top + rows.faults.y + kind.first * faultHeight + 10, "10.5px " + palette.sans, palette.trouble);
+    for (const kind of rows.milestoneRows.kinds) name(kind.name, top + rows.milestones.y + kind.first * faultHeight + 10, "600 10.5px " + palette.sans, palette.strong);
+    for (const heading of rows.headings) {
+      c.fillStyle = palette.line;
+      c.fillRect(0, top + heading.y, this.width, 1);
+      name(heading.name.toUpperCase(), top + heading.y + 13, "600 10px " + palette.sans, palette.quiet);
+    }
     if (rows.shares) {
       name(run.meta.space.name, top + rows.shares.y + 12, bold, palette.text);
       name(`0 – ${run.meta.space.size - 1}`, top + rows.shares.y + 26, small, palette.quiet);

@@ -1,0 +1,139 @@
+// Package history records the operations of a simulation's clients. One record serves the
+// linearizability check, the run's page and timeline, and the evidence for a failure. It is part of
+// Ember's supported API.
+//
+// Inputs and outputs are shown with fmt.Sprint, so a String method controls how they appear.
+package history
+
+import (
+	"fmt"
+	"io"
+	"time"
+
+	"github.com/ember-cluster/ember/linearizability/checker"
+	"github.com/ember-cluster/ember/sim"
+	"github.com/ember-cluster/ember/sim/view"
+)
+
+// A History holds the operations of one run, with inputs I and outputs O. The zero value is an
+// empty history.
+type History[I, O any] struct {
+	operations []*Operation[I, O]
+	clients    map[*sim.Host]*Client[I, O]
+}
+
+// A Client records the operations of one host. It implements [view.Requester], so a process that
+// embeds it has its operations shown on the page and in timelines.
+type Client[I, O any] struct {
+	history    *History[I, O]
+	host       *sim.Host
+	number     int
+	operations []*Operation[I, O]
+}
+
+// An Operation is one request of a client. Until Return or Refuse is called its outcome is unknown:
+// it may take effect at any time after its call, or never.
+type Operation[I, O any] struct {
+	client *Client[I, O]
+	id     int
+	seen   checker.Invocation[I, O]
+}
+
+// Client returns the recorder of a host, which is the same in all of its boots.
+func (h *History[I, O]) Client(host *sim.Host) *Client[I, O] {
+	if h.clients == nil {
+		h.clients = map[*sim.Host]*Client[I, O]{}
+	}
+	if h.clients[host] == nil {
+		h.clients[host] = &Client[I, O]{history: h, host: host, number: len(h.clients)}
+	}
+	return h.clients[host]
+}
+
+// Pending returns the number of operations whose outcome is unknown.
+func (h *History[I, O]) Pending() (count int) {
+	for _, o := range h.operations {
+		if o.seen.Outcome == checker.Unknown {
+			count++
+		}
+	}
+	return count
+}
+
+// Call records the start of an operation.
+func (c *Client[I, O]) Call(input I) *Operation[I, O] {
+	o := &Operation[I, O]{
+		client: c, id: len(c.history.operations),
+		seen: checker.Invocation[I, O]{Client: c.number, Input: input, Outcome: checker.Unknown, Call: c.now()},
+	}
+	c.operations, c.history.operations = append(c.operations, o), append(c.history.operations, o)
+	return o
+}
+
+// now returns the true time, because the hosts' own clocks are not comparable.
+func (c *Client[I, O]) now() time.Duration {
+	if world := c.host.World(); world != nil {
+		return world.Now()
+	}
+	return c.host.Now()
+}
+
+// Return records the operation's reply.
+func (o *Operation[I, O]) Return(output O) {
+	o.seen.Output = output
+	o.end(checker.OK)
+}
+
+// Refuse records that the operation has had no effect and never will.
+func (o *Operation[I, O]) Refuse() { o.end(checker.Failed) }
+
+func (o *Operation[I, O]) end(outcome checker.Outcome) {
+	if o.seen.Outcome != checker.Unknown {
+		panic(fmt.Sprintf("history: the operation %v has ended twice", o.seen.Input))
+	}
+	o.seen.Outcome, o.seen.Return = outcome, o.client.now()
+}
+
+// Operations implements [view.Requester].
+func (c *Client[I, O]) Operations() int { return len(c.operations) }
+
+// Operation implements [view.Requester].
+func (c *Client[I, O]) Operation(number int) view.Operation {
+	o := c.operations[number]
+	shown := view.Operation{ID: o.id, Call: o.seen.Call, Return: o.seen.Return, Request: fmt.Sprint(o.seen.Input)}
+	switch o.seen.Outcome {
+	case checker.OK:
+		shown.Outcome, shown.Reply = view.Answered, checker.Word(fmt.Sprint(o.seen.Output))
+	case checker.Failed:
+		shown.Outcome = view.Refused
+	}
+	return shown
+}
+
+// Check fails the world unless the history is linearizable under the model, and attaches the
+// operations that show the violation. It does nothing if the world has already failed.
+func Check[S, I, O any](world *sim.World, h *History[I, O], model checker.Model[S, I, O], options checker.Options) {
+	if world.Failure() != nil {
+		return
+	}
+	seen := make([]checker.Invocation[I, O], len(h.operations))
+	for i, o := range h.operations {
+		seen[i] = o.seen
+	}
+	report := model.Check(seen, options)
+	switch report.Verdict {
+	case checker.Legal:
+		return
+	case checker.Undecided:
+		world.Fail(sim.Unknown, "linearizability", report.String())
+	default:
+		world.Fail(sim.Violation, "linearizability", report.String())
+	}
+	if _, unexplained, found := report.Window(); found {
+		evidence := sim.Evidence{Page: func(out io.Writer) error { return report.WriteHTML(out) }}
+		for i := range unexplained {
+			evidence.Operations = append(evidence.Operations, int(unexplained[i].ID))
+		}
+		world.Show(evidence)
+	}
+}

@@ -1,0 +1,39 @@
+"use strict";
+
+// The Summary shows the run's result and its milestones. It shares the side panel with the
+// inspector and the log.
+class Summary {
+  constructor(page) {
+    this.page = page;
+    this.element = byID("summary");
+    byID("show-summary").addEventListener("click", () => this.show(true));
+    byID("show-events").addEventListener("click", () => { this.show(false); page.moved(); });
+  }
+
+  // show switches the side panel to the summary or to the events.
+  show(shown) {
+    if (shown) this.draw();
+    this.element.parentElement.classList.toggle("summary", shown);
+    byID("show-summary").ariaPressed = shown;
+    byID("show-events").ariaPressed = !shown;
+  }
+
+  draw() {
+    const {run} = this.page, parts = [];
+    for (const line of run.meta.lines || []) {
+      const row = /^([a-z]+): (.*)$/.exec(line);
+      if (!row) {
+        parts.push(element("p", {}, line));
+        continue;
+      }
+      if (parts.at(-1)?.tagName !== "DL") parts.push(element("dl", {}));
+      parts.at(-1).append(element("dt", {}, row[1]), element("dd", {}, row[2]));
+    }
+    if (run.milestones.length) parts.push(element("h2", {}, "What happened"));
+    for (const milestone of run.milestones.toSorted((a, b) => a.end - b.end)) {
+      parts.push(element("button", {className: "milestone", onclick: () => { this.page.goToMilestone(milestone); this.show(true); }},
+        element("span", {className: "quiet"}, formatTime(milestone.end, millisecond)), element("span", {}, milestone.text)));
+    }
+    this.element.replaceChildren(...parts);
+  }
+}
