@@ -95,9 +95,13 @@ func (r *recovery) upgradeLegacy() error {
 	return nil
 }
 
-// placeGuard creates or repairs the guard file, unless the log is Unguarded.
+// guardedLog is the name of Ember's node log, which its first release would open.
+const guardedLog = "ember"
+
+// placeGuard creates or repairs the guard file of a log that a program of format 1 may open.
 func (r *recovery) placeGuard() error {
-	if r.legacy.guardWhole || r.options.Unguarded {
+	known := r.options.Name == guardedLog || r.legacy.guard != 0 || len(r.legacy.segments) > 0
+	if r.legacy.guardWhole || r.options.Unguarded || !known {
 		return nil
 	}
 	number := r.legacy.guard

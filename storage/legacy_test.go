@@ -112,31 +112,39 @@ func TestLogsOfFormat1AreContinued(t *testing.T) {
 
 // A modified or removed guard is restored and never keeps the log from opening.
 func TestTheGuardIsKept(t *testing.T) {
-	whole := string(fileBytes(t, writeLog(t, 0), "test-000001.log"))
+	options := small()
+	options.Name = "ember"
+	nodeLog := func() *disksim.Disk {
+		d := newDisk(1)
+		log, _ := mustOpen(t, d, options)
+		mustAppend(t, log, "a")
+		mustSync(t, log)
+		return d
+	}
+	whole := string(fileBytes(t, nodeLog(), "ember-000001.log"))
 	if !strings.HasPrefix(whole, "EMBERLG2") || strings.Trim(whole[storage.SegmentHeaderSize:], "\x00") == "" {
 		t.Errorf("an earlier version would not refuse %q", whole)
 	}
 	for name, change := range map[string]func(d *disksim.Disk){
-		"removed":        func(d *disksim.Disk) { remove(t, d, "test-000001.log") },
-		"emptied":        func(d *disksim.Disk) { replace(t, d, "test-000001.log", nil) },
-		"zeroed":         func(d *disksim.Disk) { replace(t, d, "test-000001.log", make([]byte, len(whole))) },
-		"header damaged": func(d *disksim.Disk) { d.Flip("test-000001.log", 3, 1) },
-		"text damaged":   func(d *disksim.Disk) { d.Flip("test-000001.log", 77, 1) },
+		"removed":        func(d *disksim.Disk) { remove(t, d, "ember-000001.log") },
+		"emptied":        func(d *disksim.Disk) { replace(t, d, "ember-000001.log", nil) },
+		"zeroed":         func(d *disksim.Disk) { replace(t, d, "ember-000001.log", make([]byte, len(whole))) },
+		"header damaged": func(d *disksim.Disk) { d.Flip("ember-000001.log", 3, 1) },
+		"text damaged":   func(d *disksim.Disk) { d.Flip("ember-000001.log", 77, 1) },
 	} {
-		d := writeLog(t, 0)
+		d := nodeLog()
 		change(d)
-		if _, records := mustOpen(t, d, small()); len(records) != 10 {
+		if _, records := mustOpen(t, d, options); len(records) != 1 {
 			t.Errorf("%s: recovered %q", name, records)
 		}
-		if got := string(fileBytes(t, d, "test-000001.log")); got != whole {
+		if got := string(fileBytes(t, d, "ember-000001.log")); got != whole {
 			t.Errorf("%s: the guard is %q", name, got)
 		}
 	}
 	d := newDisk(1)
-	options := small()
 	options.Unguarded = true
 	mustOpen(t, d, options)
-	if names, _ := d.List(); !slices.Equal(names, []string{"test-000001.wal"}) {
+	if names, _ := d.List(); !slices.Equal(names, []string{"ember-000001.wal"}) {
 		t.Errorf("without a guard there are %q", names)
 	}
 }

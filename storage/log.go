@@ -46,8 +46,8 @@ type LogOptions struct {
 	// everything after it. A log without any readable record is still rejected. Use ReadLog first
 	// to see what would remain.
 	CutDamage bool
-	// Unguarded omits the guard file, which stops programs that know only format 1. Set it for a
-	// log that no such program has ever used.
+	// Unguarded omits the guard file, which stops programs that know only format 1. Only Ember's
+	// node log and logs that were upgraded from format 1 have one.
 	Unguarded bool
 }
 

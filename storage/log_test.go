@@ -232,7 +232,7 @@ func TestOtherFilesAreLeftAlone(t *testing.T) {
 	log, _ := mustOpen(t, d, small())
 	mustAppend(t, log, "a")
 	mustSync(t, log)
-	want := append(others, "test-000001.wal", "test-000001.log", "test.end")
+	want := append(others, "test-000001.wal", "test.end")
 	slices.Sort(want)
 	if names, _ := d.List(); !slices.Equal(names, want) {
 		t.Errorf("files %q, want %q", names, want)
@@ -322,7 +322,7 @@ func TestOpenRequiresRoom(t *testing.T) {
 		if _, records := mustOpen(t, d, options); !slices.Equal(records, []string{"kept"}) {
 			t.Errorf("recovered %q", records)
 		}
-		if names, _ := d.List(); len(names) != 3 {
+		if names, _ := d.List(); len(names) != 2 {
 			t.Errorf("files %q", names)
 		}
 	}

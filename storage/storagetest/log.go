@@ -61,13 +61,13 @@ func testLogRotates(t *testing.T, h Harness) {
 		_, err = log.Sync()
 		must(t, err)
 	}
-	wantNames(t, d, "test-000001.log", "test-000001.wal", "test-000002.wal", "test-000003.wal", "test-000004.wal", "test-000005.wal", "test.end")
+	wantNames(t, d, "test-000001.wal", "test-000002.wal", "test-000003.wal", "test-000004.wal", "test-000005.wal", "test.end")
 	must(t, log.Release(3))
 	if log.First() != 1 {
 		t.Errorf("record 3 was released: the first is %d", log.First())
 	}
 	must(t, log.Release(8))
-	wantNames(t, d, "test-000001.log", "test-000003.wal", "test-000004.wal", "test-000005.wal", "test.end")
+	wantNames(t, d, "test-000003.wal", "test-000004.wal", "test-000005.wal", "test.end")
 	must(t, log.Close())
 	log, records := openLog(t, h.Reopen())
 	if len(records) != 6 || log.First() != 7 || log.Last() != 12 {
@@ -97,7 +97,7 @@ func testTwoLogs(t *testing.T, h Harness) {
 	names := []string{"test", "test-keys"}
 	for round := range 3 {
 		for _, name := range names {
-			options := storage.LogOptions{Name: name, SegmentSize: 300, Unguarded: name == "test-keys"}
+			options := storage.LogOptions{Name: name, SegmentSize: 300}
 			log, err := storage.OpenLog(d, options)
 			must(t, err)
 			if want := uint64(round * 4); log.Last() != want {
