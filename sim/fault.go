@@ -28,7 +28,7 @@ const (
 	// again when the fault ends.
 
 	FaultPause    // the host freezes, and handles what has arrived when the fault ends
-	FaultCrash    // power loss: the process, unsynced data, streams and timers are lost
+	FaultCrash    // power loss: the process, unsynced data, streams and timers are lost; see below
 	FaultKill     // the process dies, but the disk loses nothing
 	FaultWipe     // a crash that also erases the disk
 	FaultUpgrade  // a kill, after which Host.Release returns Amount
@@ -36,6 +36,11 @@ const (
 	FaultSlow     // each event takes Amount nanoseconds longer to handle
 	FaultDrift    // the monotonic clock runs fast by Amount ppm
 	FaultWallJump // the wall clock jumps by Amount nanoseconds, and back when the fault ends
+
+	// If Amount is not 0, a FaultCrash strikes inside Handle: at the process's Amount-th send, disk
+	// write or sync from then on. That call and the rest of Handle do not happen, but earlier
+	// messages are on their way. If the process makes too few calls, the power fails when the fault
+	// ends.
 
 	// Disk faults affect each of Hosts.
 
@@ -77,6 +82,7 @@ const (
 	unitTimes                      // a count or a factor, "3x"
 	unitRelease                    // a release number, "3"
 	unitAddress                    // an address number, "3"
+	unitCalls                      // a number of calls, "3", which is omitted if it is 0
 )
 
 // faultTraits holds the properties of each kind. Its behaviour is in World.beginFault.
@@ -99,7 +105,7 @@ var faultTraits = [faultKinds]struct {
 	FaultReset:           {name: "reset", network: true, instant: true},
 	FaultPause:           {name: "pause"},
 	FaultBusy:            {name: "busy"},
-	FaultCrash:           {name: "crash", down: true},
+	FaultCrash:           {name: "crash", unit: unitCalls, down: true},
 	FaultKill:            {name: "kill", down: true},
 	FaultWipe:            {name: "wipe", down: true},
 	FaultUpgrade:         {name: "upgrade", unit: unitRelease, down: true},
@@ -225,7 +231,7 @@ func (f Fault) checkAmount() error {
 		low, high = -maxJump, maxJump
 	case unitTimes:
 		high = maxTimes
-	case unitRelease:
+	case unitRelease, unitCalls:
 		low = 0
 	case unitAddress:
 		low, high = 0, maxAddress

@@ -171,7 +171,7 @@ func (w *World) applyLasting(f *fault) {
 			w.move(h, f.Amount, i)
 		case FaultCrash:
 			h.downs++
-			h.losePower()
+			h.losePowerAfter(f.Amount)
 		case FaultKill:
 			h.downs++
 			h.kill("kill")
@@ -248,6 +248,9 @@ func (h *Host) faultEnded(kind FaultKind) {
 	case kind.Network():
 	case kind.Down():
 		if h.downs--; h.downs == 0 {
+			if h.fuse.calls > 0 {
+				h.losePower()
+			}
 			h.start()
 		}
 	default:
@@ -257,7 +260,7 @@ func (h *Host) faultEnded(kind FaultKind) {
 
 // liftDowns removes h from all faults that keep it down.
 func (w *World) liftDowns(h *Host) {
-	h.downs = 0
+	h.downs, h.fuse.calls = 0, 0
 	for _, number := range w.active {
 		if f := &w.faults[number]; f.Kind.Down() {
 			f.hosts = without(f.hosts, h)

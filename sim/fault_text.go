@@ -23,13 +23,17 @@ func (f Fault) String() string {
 	if f.Point != "" {
 		fmt.Fprintf(&line, " name=%s", f.Point)
 	}
-	if f.Amount != 0 || f.unit() != unitNone {
+	if f.showsAmount() {
 		fmt.Fprintf(&line, " amount=%s", f.amount())
 	}
 	if f.For != 0 {
 		fmt.Fprintf(&line, " for=%v", f.For)
 	}
 	return line.String()
+}
+
+func (f Fault) showsAmount() bool {
+	return f.Amount != 0 || f.unit() != unitNone && f.unit() != unitCalls
 }
 
 func (f Fault) unit() amountUnit {
@@ -40,7 +44,7 @@ func (f Fault) unit() amountUnit {
 }
 
 // unitSuffixes holds the suffix of each unit. Durations use the format of time.Duration instead.
-var unitSuffixes = [...]string{unitNone: "", unitRate: "ppm", unitDrift: "ppm", unitSpeed: "B/s", unitTimes: "x", unitRelease: "", unitAddress: ""}
+var unitSuffixes = [...]string{unitNone: "", unitRate: "ppm", unitDrift: "ppm", unitSpeed: "B/s", unitTimes: "x", unitRelease: "", unitAddress: "", unitCalls: ""}
 
 func (f Fault) amount() string {
 	switch unit := f.unit(); unit {
@@ -140,7 +144,7 @@ type faultJSON struct {
 // MarshalJSON implements json.Marshaler.
 func (f Fault) MarshalJSON() ([]byte, error) {
 	form := faultJSON{At: f.At.String(), Kind: f.Kind.String(), Hosts: f.Hosts, Peers: f.Peers, Name: f.Point}
-	if f.unit() != unitNone {
+	if f.showsAmount() {
 		form.Amount = f.amount()
 	}
 	if f.For != 0 {

@@ -67,6 +67,7 @@ type Host struct {
 	wakes  uint64
 	waking bool
 
+	fuse     fuse
 	longStep longStep
 	deadline deadline
 	timers   timers
@@ -221,6 +222,15 @@ func (h *Host) Crash(reason string) {
 	} else if h.process != nil {
 		h.exit()
 	}
+}
+
+// Reply answers the EventInput whose Token is given, during that event or a later one. Outside a
+// simulation the answer is the result of process.Runner.Call. In a simulation it is only traced.
+func (h *Host) Reply(token uint64, answer string) {
+	if caller, ok := h.machine.(interface{ Reply(uint64, string) }); ok {
+		caller.Reply(token, answer)
+	}
+	h.Tracef("reply %q", answer)
 }
 
 // Up reports whether the host has a process, even a paused one.

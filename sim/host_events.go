@@ -69,7 +69,14 @@ func (h *Host) handle(e *Event) {
 	w.events++
 	w.received(h, e)
 	w.running = h
-	h.process.Handle(*e)
+	if h.fuse.calls == 0 {
+		h.process.Handle(*e)
+	} else if h.handleUntilPowerFails(e) {
+		w.running = nil
+		h.losePower()
+		w.eventDone(nil)
+		return
+	}
 	h.finishEvent()
 }
 

@@ -131,7 +131,7 @@ func TestParsePlanErrors(t *testing.T) {
 		"1s crash hosts=a hosts=b":             "unexpected field",
 		"1s crash hosts=a now":                 "unexpected field",
 		"1s crash hosts=a why=not":             "unknown field",
-		"1s crash hosts=a amount=1":            "must be from 0 to 0",
+		"1s pause hosts=a amount=1":            "must be from 0 to 0",
 		"1s loss hosts=a":                      "must be from 1 to 1000000",
 		"1s loss hosts=a amount=5":             "unit must be ppm",
 		"1s loss hosts=a amount=1000001ppm":    "must be from 1 to 1000000",

@@ -69,7 +69,7 @@ type Event struct {
 	From    transport.Address  // Datagram: the sender; StreamOpened: the peer
 	Stream  transport.StreamID // unique among the streams of Port
 	Data    []byte             // valid only until Handle returns
-	Token   uint64             // Timer: the token passed to Host.After
+	Token   uint64             // Timer: the token passed to Host.After; Input: one for Host.Reply
 	Reason  error              // StreamClosed: the cause, or nil for an orderly close
 	Args    []string           // Input: the arguments, which must not be modified
 }

@@ -190,6 +190,9 @@ type effect struct {
 
 // effect adds an action of the process to the hash and the trace.
 func (h *Host) effect(e *effect) {
+	if h.fuse.lit {
+		h.fuse.count(e.action)
+	}
 	w := h.world
 	w.hash.word(uint64(e.port)<<8 | uint64(e.action))
 	switch e.action {

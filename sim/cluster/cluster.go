@@ -140,6 +140,7 @@ func New(config Config, plan sim.Plan) (*Cluster, error) {
 	if err := validatePlan(plan); err != nil {
 		return nil, err
 	}
+	plan.Faults = betweenSteps(plan.Faults)
 	c := &Cluster{Config: config, plan: plan, history: newHistory(len(plan.Inputs)), agreements: newAgreements(), commits: map[groupName]*commitHistory{},
 		acknowledged: map[topology.ShardID]replication.Position{},
 		restarts:     newRestarts(len(config.Nodes)), data: newDataLosses(len(config.Nodes)), allowed: newAllowedLosses(len(config.Nodes))}
@@ -200,6 +201,19 @@ func New(config Config, plan sim.Plan) (*Cluster, error) {
 		return nil, err
 	}
 	return c, nil
+}
+
+// betweenSteps returns the faults with each crash at its start time instead of inside a step. A
+// node's step does no I/O, and its driver writes and syncs in events of their own, so a crash
+// between events already reaches every state.
+func betweenSteps(faults []sim.Fault) []sim.Fault {
+	faults = slices.Clone(faults)
+	for i := range faults {
+		if faults[i].Kind == sim.FaultCrash {
+			faults[i].Amount = 0
+		}
+	}
+	return faults
 }
 
 // Plan returns the run's faults and inputs.

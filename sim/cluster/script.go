@@ -20,6 +20,7 @@ const programName = "ember"
 // NewScript returns the script of a run. It returns an error if the configuration or the plan is
 // invalid.
 func NewScript(scenario string, config Config, plan sim.Plan) (sim.Script, error) {
+	plan.Faults = betweenSteps(plan.Faults)
 	config.number()
 	if err := errors.Join(config.validate(), validatePlan(plan)); err != nil {
 		return sim.Script{}, err
