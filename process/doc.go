@@ -11,7 +11,7 @@
 //
 //	transport.Bus ──► datagrams, streams ─┐
 //	time.Timer ─────► deadline, timers ───┼─► Process.Handle(Event) ──► transport.Bus, Disk, After
-//	Runner.Input ───► inputs ─────────────┘
+//	Input, Call ────► inputs ─────────────┘
 //
 // It differs from a simulation in these ways:
 //   - Random streams differ from run to run unless Options.Seed is set.

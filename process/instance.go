@@ -20,10 +20,12 @@ type instance struct {
 	deadline time.Duration
 	sockets  []*socket
 	files    map[*file]struct{}
+	// calls has the channel of each unanswered Runner.Call, by token.
+	calls map[uint64]chan string
 }
 
 func (in *instance) begin() {
-	in.deadline, in.files = sim.Never, map[*file]struct{}{}
+	in.deadline, in.files, in.calls = sim.Never, map[*file]struct{}{}, map[uint64]chan string{}
 	in.alarm = time.AfterFunc(sim.Never, in.wake)
 	in.process = in.runner.program.Boot(in.runner.host)
 	if in.process == nil {
@@ -88,6 +90,10 @@ func (in *instance) finishEvent() {
 func (in *instance) end() {
 	in.stopped, in.runner.current = true, nil
 	in.alarm.Stop()
+	for _, waiting := range in.calls {
+		close(waiting)
+	}
+	in.calls = nil
 	sockets, files := in.sockets, in.files
 	in.runner.closing.Go(func() {
 		for _, s := range sockets {

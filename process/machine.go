@@ -43,6 +43,14 @@ func (m machine) Tracef(format string, args ...any) {
 
 func (m machine) Crash(reason string) { m.current.crashed, m.current.reason = true, reason }
 
+// Reply implements sim.Host.Reply.
+func (m machine) Reply(token uint64, answer string) {
+	if waiting := m.current.calls[token]; waiting != nil {
+		delete(m.current.calls, token)
+		waiting <- answer
+	}
+}
+
 func (m machine) After(d time.Duration, token uint64) {
 	in := m.current
 	time.AfterFunc(d, func() { in.handle(nil, &sim.Event{Kind: sim.EventTimer, Token: token}) })

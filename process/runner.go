@@ -87,6 +87,7 @@ type Runner struct {
 	// current is the running instance, or nil while the process is down.
 	current *instance
 	boots   int
+	calls   uint64 // the token of the latest Call
 	stopped bool
 	streams map[string]*random.Stream
 }
@@ -128,6 +129,44 @@ func (r *Runner) Input(args ...string) error {
 			process.Handle(sim.Event{Kind: sim.EventInput, Args: args})
 		}
 	})
+}
+
+// ErrNoReply is returned by [Runner.Call] if the process is down, or ends before it replies.
+var ErrNoReply = errors.New("the process went down without replying")
+
+// Call is like [Runner.Input], but waits until the process passes the event's Token to
+// [sim.Host.Reply], and returns that answer. After an error the input may still have had an effect.
+func (r *Runner) Call(ctx context.Context, args ...string) (string, error) {
+	var in *instance
+	var token uint64
+	waiting := make(chan string, 1)
+	err := r.Do(func(process sim.Process) {
+		if process == nil {
+			close(waiting)
+			return
+		}
+		r.calls++
+		in, token = r.current, r.calls
+		in.calls[token] = waiting
+		process.Handle(sim.Event{Kind: sim.EventInput, Args: args, Token: token})
+	})
+	if err != nil {
+		return "", err
+	}
+	select {
+	case answer, ok := <-waiting:
+		if !ok {
+			return "", ErrNoReply
+		}
+		return answer, nil
+	case <-ctx.Done():
+		r.mutex.Lock()
+		defer r.mutex.Unlock()
+		if in != nil {
+			delete(in.calls, token)
+		}
+		return "", ctx.Err()
+	}
 }
 
 // Do calls f between two events. It passes the process, which f may inspect and modify, or nil

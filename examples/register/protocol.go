@@ -6,9 +6,11 @@ import (
 	"fmt"
 	"io"
 	"io/fs"
+	"strings"
 	"time"
 
 	"github.com/ember-cluster/ember/sim"
+	"github.com/ember-cluster/ember/sim/history"
 	"github.com/ember-cluster/ember/transport"
 )
 
@@ -106,14 +108,14 @@ func (r *replica) NextDeadline() time.Duration { return sim.Never }
 // client reads and writes in two rounds. The first asks a majority for the latest version, and the
 // second stores that version, or a newer one, on a majority. Any two majorities share a replica.
 type client struct {
+	*history.Client[request, string]
 	host     *sim.Host
 	bus      transport.Bus
 	replicas []transport.Address
 	hasty    bool // skips the second round of reads, which is the bug
-	history  *history
 
-	operation *operation // in progress, or nil
-	queue     []*operation
+	queue     []request // the first is in progress
+	operation *history.Operation[request, string]
 	keeping   bool // in the second round
 	round     int
 	latest    version
@@ -125,10 +127,8 @@ type client struct {
 func (c *client) Handle(e sim.Event) {
 	switch e.Kind {
 	case sim.EventInput:
-		c.queue = append(c.queue, c.history.request(c.host.Name(), e.Args))
-		if c.operation == nil {
-			c.next()
-		}
+		c.queue = append(c.queue, request{strings.Join(e.Args[1:], " "), e.Token}) // "read" or "write"
+		c.next()
 	case sim.EventDatagram:
 		if m := parse(e.Data); c.operation != nil && m.Round == c.round && (m.Kind == "kept") == c.keeping {
 			c.answer(e.From, m.version)
@@ -146,13 +146,10 @@ func (c *client) NextDeadline() time.Duration {
 	return c.retry
 }
 
-// next starts the next operation.
+// next starts the next operation, unless one is in progress.
 func (c *client) next() {
-	c.operation = nil
-	if len(c.queue) > 0 {
-		c.operation, c.queue = c.queue[0], c.queue[1:]
-		c.history.begin(c.operation)
-		c.latest = version{}
+	if c.operation == nil && len(c.queue) > 0 {
+		c.operation, c.latest = c.Call(c.queue[0]), version{}
 		c.begin(false)
 	}
 }
@@ -186,14 +183,16 @@ func (c *client) answer(from transport.Address, has version) {
 	if len(c.answered) <= len(c.replicas)/2 {
 		return
 	}
-	reading := c.operation.Write == ""
+	reading := c.queue[0].write == ""
 	if !c.keeping && !reading {
-		c.latest = version{c.latest.Number + 1, c.host.Name(), c.operation.Write}
+		c.latest = version{c.latest.Number + 1, c.host.Name(), c.queue[0].write}
 	}
 	if !c.keeping && !(reading && c.hasty) {
 		c.begin(true)
 		return
 	}
-	c.history.end(c.operation, c.latest.Value)
+	c.operation.Return(c.latest.Value)
+	c.host.Reply(c.queue[0].token, c.latest.Value)
+	c.queue, c.operation = c.queue[1:], nil
 	c.next()
 }

@@ -62,24 +62,18 @@ func ask(replicas []netip.AddrPort, args ...string) (string, error) {
 	if err != nil {
 		return "", err
 	}
-	began, answers := time.Now(), make(chan string, 1)
-	h := &history{now: func() time.Duration { return time.Since(began) }, onEnd: func(o *operation) { answers <- o.Read }}
 	runner, err := process.Start(sim.ProgramFunc(func(host *sim.Host) sim.Process {
-		return &client{host: host, bus: host.Listen(0), replicas: replicas, history: h}
+		return &client{host: host, bus: host.Listen(0), replicas: replicas, Client: new(registerHistory).Client(host)}
 	}), process.Options{Name: fmt.Sprintf("%s/%d", machine, os.Getpid())})
 	if err != nil {
 		return "", err
 	}
 	defer func() { _ = runner.Stop() }() // a client has no state to save
-	if err := runner.Input(args...); err != nil {
-		return "", err
-	}
-	select {
-	case answer := <-answers:
-		return answer, nil
-	case <-runner.Done():
-		return "", runner.Wait()
-	case <-time.After(timeout):
+	ctx, cancel := context.WithTimeout(context.Background(), timeout)
+	defer cancel()
+	answer, err := runner.Call(ctx, args...)
+	if ctx.Err() != nil {
 		return "", fmt.Errorf("no majority of %d replicas replied within %v", len(replicas), timeout)
 	}
+	return answer, err
 }

@@ -8,13 +8,12 @@ import (
 	"testing"
 	"time"
 
-	"github.com/ember-cluster/ember/linearizability/checker"
 	"github.com/ember-cluster/ember/sim"
 	"github.com/ember-cluster/ember/sim/simtest"
 )
 
 func TestTheRegisterIsAtomic(t *testing.T) {
-	simtest.Run(t, register().Scenarios[0].Simulation, simtest.Options{For: time.Second})
+	simtest.Run(t, register().Scenarios[0].Simulation, simtest.Options{For: time.Second, Scenario: "register"})
 }
 
 // execute runs a command line and checks its exit code.
@@ -56,23 +55,6 @@ func TestFaultsAreSwitched(t *testing.T) {
 	out := execute(t, 0, "run", "--seed", "3", "--faults", "crash=1s,loss=off")
 	if !strings.Contains(out, " × crash") || strings.Contains(out, " × loss") || !strings.Contains(out, "run --seed 3 --faults crash=1s --faults loss=off\n") {
 		t.Error(out)
-	}
-}
-
-func TestStaleReadIsFound(t *testing.T) {
-	var now time.Duration
-	h := &history{now: func() time.Duration { now += 5; return now }}
-	for _, args := range [][]string{{"write", "a"}, {"write", "b"}, {"read"}} {
-		o := h.request("client-1", args)
-		h.begin(o)
-		h.end(o, "a")
-	}
-	if r := h.check(); r.Verdict != checker.Illegal {
-		t.Error("a stale read was accepted")
-	}
-	h.operations[2].Read = "b"
-	if r := h.check(); r.Verdict != checker.Legal {
-		t.Error(r.String())
 	}
 }
 

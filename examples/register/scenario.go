@@ -10,7 +10,9 @@ import (
 	"time"
 
 	"github.com/ember-cluster/ember/core/random"
+	"github.com/ember-cluster/ember/linearizability/checker"
 	"github.com/ember-cluster/ember/sim"
+	"github.com/ember-cluster/ember/sim/history"
 	"github.com/ember-cluster/ember/sim/program"
 )
 
@@ -83,7 +85,7 @@ func addressOf(name string) netip.Addr {
 // run executes a script and checks the result.
 func run(config sim.Config, script sim.Script) (*sim.World, error) {
 	world := sim.New(config)
-	h := &history{now: world.Now}
+	h := &registerHistory{}
 	var replicas []netip.AddrPort
 	hasty := len(script.Settings) > 0 && slices.Contains(script.Settings[0].Values, sim.Value{Key: "hasty", Text: "true"})
 	for _, setting := range script.Hosts {
@@ -97,7 +99,7 @@ func run(config sim.Config, script sim.Script) (*sim.World, error) {
 	for _, setting := range script.Hosts {
 		if strings.HasPrefix(setting.Name, "client-") {
 			world.AddHost(setting.Name, sim.ProgramFunc(func(host *sim.Host) sim.Process {
-				return &client{host: host, bus: host.Listen(port), replicas: replicas, hasty: hasty, history: h}
+				return &client{host: host, bus: host.Listen(port), replicas: replicas, hasty: hasty, Client: h.Client(host)}
 			}), sim.HostOptions{Address: addressOf(setting.Name)})
 		}
 	}
@@ -109,9 +111,9 @@ func run(config sim.Config, script sim.Script) (*sim.World, error) {
 	}
 	world.Run(chaos)
 	world.Heal()
-	if !world.RunUntil(chaos+recovery, func() bool { return h.pending() == 0 }) && world.Failure() == nil {
-		world.Fail(sim.Stalled, "progress", fmt.Sprintf("%d operations are not answered %v after the world healed", h.pending(), recovery))
+	if !world.RunUntil(chaos+recovery, func() bool { return h.Pending() == 0 }) && world.Failure() == nil {
+		world.Fail(sim.Stalled, "progress", fmt.Sprintf("%d operations are not answered %v after the world healed", h.Pending(), recovery))
 	}
-	h.verify(world)
+	history.Check(world, h, atomic, checker.Options{})
 	return world, nil
 }

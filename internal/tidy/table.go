@@ -77,6 +77,8 @@ var dependencies = []row{
 		"core/random", "storage", "storage/disksim", "transport", "transport/netsim"}},
 	{packages: "sim/shrink", ours: []string{"sim"}},
 	{packages: "sim/view", ours: []string{"sim", "transport", "transport/netsim"}},
+	{packages: "sim/message", ours: []string{"sim", "transport"}},
+	{packages: "sim/history", ours: []string{"sim", "sim/view", "linearizability/checker"}},
 	{packages: "sim/live", ours: []string{"sim", "sim/view"}},
 	{packages: "sim/sweep", ours: []string{"core/random"}},
 	{packages: "sim/parallel"},
