@@ -25,6 +25,9 @@ type bug struct {
 	file, old, new string
 }
 
+// anyCheck is the check of a bug whose author does not know the checks.
+const anyCheck = "any"
+
 //go:embed bugs
 var bugFiles embed.FS
 

@@ -24,8 +24,9 @@ type finding struct {
 	Lacks string `json:"lacks,omitempty"`
 	// Seeds is the number of seeds tried, including the one that caught the bug.
 	Seeds uint64 `json:"seeds"`
-	// Wall is the time that they took.
+	// Wall is the time that they took, and CPU their processor time.
 	Wall time.Duration `json:"wall_ns"`
+	CPU  time.Duration `json:"cpu_ns"`
 	// Seed and outcome describe the run that caught the bug.
 	Seed uint64 `json:"seed,omitempty"`
 	outcome
@@ -38,6 +39,7 @@ type outcome struct {
 	Verdict string `json:"verdict,omitempty"`
 	Check   string `json:"check,omitempty"`
 	Detail  string `json:"detail,omitempty"`
+	cpu     time.Duration
 }
 
 // hunt tries seeds until one catches the bug, or the seeds or the time run out. It returns an error
@@ -56,12 +58,12 @@ func (r runner) hunt(b *bug, seeds sweep.Range) (f *finding, err error) {
 	}
 	f = &finding{Bug: b.name, Description: b.description, Expected: b.check, Lacks: b.lacks}
 	begun := time.Now()
-	for seed := seeds.First; !f.Caught && seed <= seeds.Last && (r.limit == 0 || time.Since(begun) < r.limit); seed++ {
+	for seed := seeds.First; !f.Caught && seed <= seeds.Last && (r.limit == 0 || f.CPU < r.limit); seed++ {
 		result, failed := r.run(program, b, b.name, seed)
 		if failed != nil {
 			return nil, failed
 		}
-		f.Seeds++
+		f.Seeds, f.CPU = f.Seeds+1, f.CPU+result.cpu
 		if result.Verdict == "ok" || result.Verdict == "unknown" { // unknown: a checker gave up
 			continue
 		}
@@ -121,25 +123,26 @@ func (r runner) runBaseline(b *bug, seed uint64) (outcome, error) {
 func (r runner) run(program string, b *bug, planted string, seed uint64) (outcome, error) {
 	command := r.command(program, append([]string{"run", "--json", "--seed", strconv.FormatUint(seed, 10)}, b.scenarioFlag()...)...)
 	var out, stderr strings.Builder
-	command.Env = append(os.Environ(), bugVariable+"="+planted)
+	command.Env = append(os.Environ(), bugVariable+"="+planted, "GOMAXPROCS=1") // idle threads would add CPU time
 	command.Stdout, command.Stderr = &out, &stderr
 	if err := command.Start(); err != nil {
 		return outcome{}, err
 	}
 	watch := time.AfterFunc(runLimit, func() { _ = command.Process.Kill() }) // it may have exited
 	err := command.Wait()
+	cpu := command.ProcessState.UserTime() + command.ProcessState.SystemTime()
 	if !watch.Stop() {
-		return outcome{hung, "time limit", fmt.Sprintf("the run did not end within %v", runLimit)}, nil
+		return outcome{hung, "time limit", fmt.Sprintf("the run did not end within %v", runLimit), cpu}, nil
 	}
 	switch {
 	case out.Len() > 0:
-		var result outcome
+		result := outcome{cpu: cpu}
 		if err := json.Unmarshal([]byte(out.String()), &result); err != nil {
 			return outcome{}, fmt.Errorf("%s, seed %d: %w in %q", b.name, seed, err, out.String())
 		}
 		return result, nil
 	case strings.Contains(stderr.String(), "goroutine "):
-		return outcome{"crashed", "fatal error", stderr.String()}, nil
+		return outcome{"crashed", "fatal error", stderr.String(), cpu}, nil
 	}
 	return outcome{}, fmt.Errorf("%s, seed %d: %w: %s", b.name, seed, err, stderr.String())
 }
@@ -162,8 +165,11 @@ func (r runner) huntByTests(b *bug) (*finding, error) {
 	}
 	out, err := test.CombinedOutput()
 	f.Wall = time.Since(begun)
+	if state := test.ProcessState; state != nil {
+		f.CPU = state.UserTime() + state.SystemTime()
+	}
 	if err != nil {
-		f.Caught, f.outcome = true, outcome{"violation", "tests", failedTest(string(out))}
+		f.Caught, f.outcome = true, outcome{Verdict: "violation", Check: "tests", Detail: failedTest(string(out))}
 	}
 	return f, nil
 }

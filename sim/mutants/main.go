@@ -22,11 +22,12 @@ type cli struct {
 
 	Only   []string      `help:"Plant only these bugs, by name." placeholder:"NAME"`
 	Seeds  sweep.Range   `help:"Seeds to try, such as 1..100." default:"1..100" placeholder:"A..B"`
-	Limit  time.Duration `help:"Time limit for each bug, such as 1m (0: no limit)." default:"0"`
+	Limit  time.Duration `help:"Limit on the CPU time of the runs for each bug, such as 1m (0: no limit)." default:"0"`
 	Jobs   int           `help:"Number of bugs to try in parallel (0: one per core)." default:"0"`
 	Shrink bool          `help:"Shrink the run that caught each bug."`
 	Keep   string        `help:"Save the shrunk runs in this directory." type:"existingdir" placeholder:"DIR"`
 	JSON   bool          `help:"Print one JSON object per bug instead of a table." name:"json"`
+	Build  bool          `help:"Only check that the bugs compile."`
 	List   bool          `help:"List the bugs and exit."`
 }
 
@@ -71,6 +72,9 @@ func (c *cli) run(out io.Writer) (survivors int, err error) {
 	}
 	if r.jobs <= 0 {
 		r.jobs = runtime.GOMAXPROCS(0)
+	}
+	if c.Build {
+		return 0, r.compileAll(bugs)
 	}
 	return c.hunt(r, bugs, out)
 }

@@ -34,7 +34,7 @@ func (p *printer) print(f *finding) {
 		}
 		return
 	}
-	fmt.Fprintf(p.out, "| %s | %s | %s | %s | ", f.Bug, f.caughtBy(), f.seeds(), seconds(f.Wall))
+	fmt.Fprintf(p.out, "| %s | %s | %s | %s | ", f.Bug, f.caughtBy(), f.seeds(), seconds(f.CPU))
 	if p.shrinks {
 		fmt.Fprintf(p.out, "%s | ", f.Shrunk.columns())
 	}
@@ -42,7 +42,7 @@ func (p *printer) print(f *finding) {
 }
 
 func (p *printer) heading() {
-	fmt.Fprint(p.out, "| bug | caught by | seeds | seconds | ")
+	fmt.Fprint(p.out, "| bug | caught by | seeds | CPU seconds | ")
 	rule := "|---|---|--:|--:|"
 	if p.shrinks {
 		fmt.Fprint(p.out, "faults | operations | nodes | runs | seconds | ")
@@ -73,11 +73,13 @@ func (f *finding) caughtBy() string {
 		return "**not caught**, needs " + f.Lacks
 	case f.Lacks != "":
 		return f.Check + ", unexpected"
+	case !f.Caught && f.Expected == anyCheck:
+		return "**not caught**"
 	case !f.Caught:
 		return "**not caught**, expected " + f.Expected
 	case f.Expected == "tests":
 		return strings.Fields(f.Detail + " tests")[0]
-	case f.Check != f.Expected:
+	case f.Check != f.Expected && f.Expected != anyCheck:
 		return f.Check + ", expected " + f.Expected
 	}
 	return f.Check

@@ -3,9 +3,11 @@ package main
 import (
 	"bytes"
 	"encoding/json"
+	"errors"
 	"fmt"
 	"os"
 	"os/exec"
+	"path"
 	"path/filepath"
 	"time"
 )
@@ -20,7 +22,7 @@ type runner struct {
 	shared    string
 	switched  map[string]bool // names of the bugs in shared
 	baselines *baselines
-	// limit bounds the time spent on the seeds of one bug; 0 means no limit.
+	// limit bounds the CPU time spent on the seeds of one bug; 0 means no limit.
 	limit time.Duration
 	// shrinks is set if failing runs are shrunk. They are saved in keep, unless it is empty.
 	shrinks bool
@@ -89,6 +91,25 @@ func (r *runner) build(bugs []bug) error {
 	}
 	r.switched = s.bugs
 	r.shared, err = r.compile("switched", overlay)
+	return err
+}
+
+// compileAll returns an error for each bug that does not compile.
+func (r runner) compileAll(bugs []bug) error {
+	err := r.build(bugs)
+	for i := range bugs {
+		b := &bugs[i]
+		if r.switched[b.name] {
+			continue
+		}
+		overlay, failed := r.overlay(b)
+		if failed != nil {
+			return failed
+		}
+		if out, failed := r.command("go", "build", "-o", os.DevNull, "-overlay", overlay, "./"+path.Dir(b.file)).CombinedOutput(); failed != nil {
+			err = errors.Join(err, fmt.Errorf("%s does not compile: %w\n%s", b.name, failed, out))
+		}
+	}
 	return err
 }
 
