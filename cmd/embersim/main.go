@@ -23,5 +23,6 @@ func embersim() *simulator.Simulator {
 		Name: "embersim", Description: "Deterministic simulation of Ember clusters. The same seed always gives the same run.",
 		Subject: "Ember", Version: core.Version, Package: "github.com/ember-cluster/ember/cmd/embersim",
 		Marked: "core", Host: "node", Commands: &ownCommands{}, Protocol: protocol{}, Space: cluster.Space(), Sized: true,
+		Next: []simulator.Suggestion{{Command: "demo", Purpose: "see a lost write caught and shrunk"}},
 	}
 }

@@ -92,12 +92,7 @@ func convertOutcome(o *scenarios.Outcome, err error) (*simulator.Outcome, error)
 		Report: &o.Report, Object: o, Line: markedOutcome{o, o.Marks}, Marks: o.Marks, Setting: o.Setting, Findings: o.Findings,
 	}
 	if o.Result != nil { // a scenario with clients
-		outcome.Counts = func() []simulator.Count {
-			return []simulator.Count{
-				{Name: "operations", Text: fmt.Sprintf("%d ok, %d failed, %d unknown", o.Operations.OK, o.Operations.Failed, o.Operations.Unknown)},
-				{Name: "redirects", Text: fmt.Sprintf("%d MOVED, %d ASK", o.Redirects.Moved, o.Redirects.Ask)},
-			}
-		}
+		outcome.Counts, outcome.Passed = func() []simulator.Count { return counts(o.Result) }, passed(o.Result)
 		outcome.Meta, outcome.Timeline, outcome.Dump = o.Result.ViewMeta, o.Result.Timeline, o.Result.Cluster.Dump
 	}
 	return outcome, nil

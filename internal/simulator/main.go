@@ -68,6 +68,7 @@ func (s *Simulator) Execute(args []string, out, errors io.Writer, terminal bool)
 		return exited
 	}
 	if err == nil {
+		session.scenario = givenScenario(context)
 		err = context.Run()
 	}
 	if err != nil {
@@ -75,6 +76,16 @@ func (s *Simulator) Execute(args []string, out, errors io.Writer, terminal bool)
 		return ExitUsage
 	}
 	return session.exit
+}
+
+// givenScenario returns the value of --scenario, or "" if the user has not given the flag.
+func givenScenario(context *kong.Context) string {
+	for _, part := range context.Path {
+		if part.Flag != nil && part.Flag.Name == "scenario" {
+			return part.Flag.Target.String()
+		}
+	}
+	return ""
 }
 
 // excerpt removes the middle of a very long message. Errors quote the offending line or word, which

@@ -1,6 +1,7 @@
 package simulator
 
 import (
+	"cmp"
 	"fmt"
 	"io"
 	"os"
@@ -18,7 +19,7 @@ func (s *Scenario) script(seed uint64) (sim.Script, error) {
 	return s.Draw(seed)
 }
 
-// readScript reads a run that was saved by run --save or shrink.
+// readScript reads a saved run. The flag --scenario overrides the scenario that the file names.
 func (s *Session) readScript(path string) (sim.Script, error) {
 	lines, err := readLines(path)
 	if err != nil {
@@ -31,6 +32,7 @@ func (s *Session) readScript(path string) (sim.Script, error) {
 	if known := s.simulator; script.Version != known.Version && script.Version != "" {
 		fmt.Fprintf(s.Err, "%s: %s was saved by %s %s, but this is %s: the run may differ\n", known.Name, path, known.Subject, script.Version, known.Version)
 	}
+	script.Scenario = cmp.Or(s.scenario, script.Scenario)
 	return script, nil
 }
 
@@ -49,7 +51,8 @@ func readLines(path string) ([]string, error) {
 // replayCommand replays a saved run.
 type replayCommand struct {
 	Simulating
-	File string `arg:"" help:"Run saved by run --save or shrink. You may edit the file." type:"existingfile"`
+	File     string `arg:"" help:"Run saved by run --save or shrink. You may edit the file." type:"existingfile"`
+	Scenario string `help:"Scenario to run the file in (default: the one that the file names)."`
 	runOptions
 	Until uint64   `help:"Stop after this event, without a verdict." placeholder:"EVENT"`
 	Dump  []string `help:"Print the final state of this ${host}. May be repeated." placeholder:"${placeholder}"`
@@ -79,5 +82,13 @@ func (c *replayCommand) Run(s *Session) error {
 		fmt.Fprintf(s.Out, "stopped after event %d, at %v\n", outcome.Events, outcome.VirtualTime)
 		return nil
 	}
-	return c.report(s, outcome, "replay of "+c.File, s.invocation()+" replay "+c.File)
+	return c.report(s, outcome, "replay of "+c.File, s.replayLine(c.File))
+}
+
+// replayLine returns the command line that replays a file.
+func (s *Session) replayLine(path string) string {
+	if s.scenario != "" {
+		path += " --scenario " + s.scenario
+	}
+	return s.invocation() + " replay " + path
 }

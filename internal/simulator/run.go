@@ -3,9 +3,13 @@ package simulator
 import (
 	"crypto/rand"
 	"encoding/binary"
+	"fmt"
 	"os"
 	"strconv"
 	"strings"
+	"text/tabwriter"
+
+	"github.com/ember-cluster/ember/sim"
 )
 
 // arguments returns the command line of a run.
@@ -57,7 +61,28 @@ func (c *runCommand) Run(s *Session) error {
 	if outcome.Absent, err = explainAbsentFaults(c.Settings, *c.Seed, outcome.Report); err != nil {
 		return err
 	}
-	return c.report(s, outcome, scenario.Summary, s.reproduce(c.Settings, *c.Seed))
+	if err := c.report(s, outcome, scenario.Summary, s.reproduce(c.Settings, *c.Seed)); err != nil || c.JSON || scenario.Draw == nil {
+		return err
+	}
+	c.suggest(s, outcome.Verdict)
+	return nil
+}
+
+// suggest prints the commands to try next.
+func (c *runCommand) suggest(s *Session, verdict sim.Verdict) {
+	flags := strings.Join(arguments(c.Settings, *c.Seed)[1:], " ")
+	next := []Suggestion{{"view " + flags, "write this run as a web page"}}
+	if verdict == sim.OK {
+		next = append(next, s.simulator.Next...)
+	} else {
+		next = append(next, Suggestion{"shrink " + flags + " -o small.sim", "remove all that the failure does not need"})
+	}
+	table, label := tabwriter.NewWriter(s.Out, 0, 0, 2, ' ', 0), "next"
+	for _, step := range next {
+		fmt.Fprintf(table, "%-12s%s %s\t# %s\n", label, s.invocation(), step.Command, step.Purpose)
+		label = ""
+	}
+	_ = table.Flush() // like the other output
 }
 
 // save writes the script of the run.

@@ -139,6 +139,9 @@ func printOutcome(w io.Writer, o *Outcome, summary, reproduce string) {
 	row("time", "%v virtual in %v, %.0f times real time", o.VirtualTime.Round(time.Millisecond), o.WallTime.Round(time.Millisecond),
 		float64(o.VirtualTime)/float64(max(o.WallTime, 1)))
 	row("verdict", "%s", o.Verdict)
+	if o.Verdict == sim.OK && o.Passed != "" {
+		row("", "%s", o.Passed)
+	}
 	if o.Detail != "" {
 		fmt.Fprintf(w, "\n%s\n\n", indent(o.Detail))
 	}

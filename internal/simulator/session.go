@@ -29,6 +29,8 @@ type Session struct {
 	simulator *Simulator
 	// terminal is set if Err is a terminal and can show a progress bar.
 	terminal bool
+	// scenario is the value of --scenario if the command line has it.
+	scenario string
 	// exit is the exit code if the command returns no error.
 	exit int
 }

@@ -8,6 +8,7 @@ import (
 	"os/signal"
 	"runtime"
 	"sync/atomic"
+	"syscall"
 	"time"
 
 	"github.com/ember-cluster/ember/sim"
@@ -34,7 +35,7 @@ func (c *shrinkCommand) Run(s *Session) error {
 		return err
 	}
 	interrupts := make(chan os.Signal, 1)
-	signal.Notify(interrupts, os.Interrupt)
+	signal.Notify(interrupts, os.Interrupt, syscall.SIGTERM)
 	defer signal.Stop(interrupts)
 	return c.shrink(s, script, interrupts)
 }
@@ -110,7 +111,7 @@ func (c *shrinkCommand) report(s *Session, original sim.Script, result shrink.Re
 	fmt.Fprint(s.Out, timeline)
 	end := "nothing more can be removed"
 	if !result.Complete {
-		end = "stopped early"
+		end = "stopped early, so shrinking the saved file may remove more"
 	}
 	fmt.Fprintf(s.Out, "\n%s by %d runs in %v; %s\n", summary, result.Runs, wall.Round(time.Millisecond), end)
 	fmt.Fprintf(s.Out, "%s replay %s\n", s.invocation(), c.Output)

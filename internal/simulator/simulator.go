@@ -27,11 +27,14 @@ type Simulator struct {
 	Protocol Protocol
 	// Space is the range that the hosts divide among themselves, such as hash slots, if any.
 	Space view.Space
-	// Advice is printed after the advice to view a run that has passed. %s stands for the program.
-	Advice string
+	// Next lists what to try after a run that has passed, besides viewing it.
+	Next []Suggestion
 	// Sized is set if the settings include the number of nodes.
 	Sized bool
 }
+
+// A Suggestion is a command of the simulator and its purpose.
+type Suggestion struct{ Command, Purpose string }
 
 // A Protocol is the system that is simulated.
 type Protocol interface {

@@ -8,6 +8,7 @@ import (
 	"os/signal"
 	"runtime"
 	"sync"
+	"syscall"
 	"time"
 
 	"github.com/ember-cluster/ember/sim"
@@ -147,7 +148,7 @@ func (c *sweepCommand) sweep(s *Session, scenario Scenario, shard sweep.Shard) e
 // run runs the workers until no seeds are left or the user interrupts.
 func (w *sweeper) run() {
 	interrupts := make(chan os.Signal, 1)
-	signal.Notify(interrupts, os.Interrupt)
+	signal.Notify(interrupts, os.Interrupt, syscall.SIGTERM)
 	defer signal.Stop(interrupts)
 	done := make(chan struct{})
 	go func() {

@@ -54,7 +54,7 @@ func (c *viewCommand) execute(s *Session, watch Watch) (describedRun, error) {
 			return describedRun{}, err
 		}
 		outcome, err := s.simulator.Protocol.Replay(script, watch)
-		return describedRun{outcome, "replay of " + c.File, s.invocation() + " replay " + c.File}, err
+		return describedRun{outcome, "replay of " + c.File, s.replayLine(c.File)}, err
 	}
 	scenario, err := c.Settings.Resolve()
 	if err != nil {

@@ -92,6 +92,8 @@ func TestCommands(t *testing.T) {
 		{"run --seed 5 --save " + saved, 2, "verdict     violation\n"},
 		{"shrink " + saved + " -o " + small, 0, "          0s  input lamp on\n        2m0s  violation: rain\n"},
 		{"replay " + small, 2, "seed        5\n"},
+		{"replay " + small + " --scenario dry", 0, "verdict     ok\n"},
+		{"shrink " + saved + " --scenario dry -o " + page, 1, ""}, // it does not fail there
 		{"replay " + small + " --until 2 --dump lamp", 0, "lamp at 0s\n  light: on\n"},
 		{"view " + small + " -o " + page, 2, "rainy, seed 5, 2 events, verdict violation\n"},
 		{"sweep --scenario dry --seeds 1..4", 0, "marks, by the runs that hit them: lit 4\nmarks that were never hit: burnt\n"},
@@ -131,15 +133,13 @@ func TestInvalidArgumentsAreRejected(t *testing.T) {
 		"crash can only be switched off":              {"run", "--faults", "crash=on"},
 		`the script is for "ember", but this program`: {"replay", edit("program lamps", "program ember")},
 		`there is no scenario "snowy"`:                {"replay", edit("scenario rainy", "scenario snowy")},
+		"choose one with --scenario":                  {"replay", edit("scenario rainy", "scenario")},
 		`there is no host "sun"`:                      {"replay", saved, "--dump", "sun"},
 		"the run does not fail":                       {"shrink", saved, "-o", saved},
 	} {
 		if code, _, errors := execute(line...); code != 1 || !strings.HasPrefix(errors, "lamps: ") || !strings.Contains(errors, words) {
 			t.Errorf("%q: exit %d, %s", line, code, errors)
 		}
-	}
-	if code, out, errors := execute("replay", edit("scenario rainy", "scenario")); code != 0 {
-		t.Errorf("without a scenario: exit %d, %s\n%s", code, errors, out)
 	}
 	if _, _, errors := execute("replay", edit("version 2", "version 1")); !strings.Contains(errors, "was saved by lamps 1, but this is 2: the run may differ") {
 		t.Errorf("of another version: %s", errors)

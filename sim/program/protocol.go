@@ -48,9 +48,11 @@ func (p *Program) scenarioOf(script *sim.Script) (*Scenario, error) {
 	if script.Program != "" && script.Program != p.Name {
 		return nil, fmt.Errorf("the script is for %q, but this program simulates %s", script.Program, p.Name)
 	}
-	// Scripts saved by a test may have no scenario name.
-	if len(p.Scenarios) == 1 || script.Scenario == "" {
+	if len(p.Scenarios) == 1 {
 		return &p.Scenarios[0], nil
+	}
+	if script.Scenario == "" { // in the wrong scenario, a failing run could pass
+		return nil, fmt.Errorf("the saved run names no scenario, and %s has several: choose one with --scenario", p.Name)
 	}
 	return p.find(script.Scenario)
 }

@@ -156,20 +156,7 @@ func run(name string, config cluster.Config, plan sim.Plan) (*Outcome, error) {
 		return nil, err
 	}
 	return &Outcome{
-		Report: result.Report, Operations: result.Operations, Redirects: result.Redirects,
-		Setting: describe(&config, plan), Marks: result.Marks, Result: result,
+		Report: result.Report, Operations: result.Operations, Redirects: result.Redirects, Changes: result.Changes, Audit: result.Audit,
+		Setting: describe(&config), Marks: result.Marks, Result: result,
 	}, nil
-}
-
-// describe summarizes the configuration of a run.
-func describe(config *cluster.Config, plan sim.Plan) []string {
-	depth := 0
-	for _, client := range config.Clients {
-		depth = max(depth, client.Depth)
-	}
-	return []string{
-		fmt.Sprintf("%d nodes, of which %d own no slot", len(config.Nodes), len(config.Spares())),
-		fmt.Sprintf("%d clients with up to %d operations in flight, %d operations in %v",
-			len(config.Clients), depth, len(plan.Inputs), config.Chaos),
-	}
 }

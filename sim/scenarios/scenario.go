@@ -50,6 +50,8 @@ type Outcome struct {
 	sim.Report
 	Operations cluster.Operations `json:"operations"`
 	Redirects  cluster.Redirects  `json:"redirects"`
+	Changes    cluster.Changes    `json:"changes"`
+	Audit      cluster.Audit      `json:"audit"`
 	// Marks holds the number of hits of each mark in package marks. It is nil for a scenario
 	// without nodes.
 	Marks map[string]uint64 `json:"-"`

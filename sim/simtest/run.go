@@ -34,6 +34,9 @@ type Options struct {
 	Marks []string
 	// Directory holds the saved scripts. The default is testdata/<test name>.
 	Directory string
+	// Scenario is written to the saved scripts. Set it to the name of the program.Scenario under
+	// test, so that the program's commands can run those scripts without the flag --scenario.
+	Scenario string
 }
 
 // endless is a seed that no sweep reaches.
@@ -71,7 +74,7 @@ func Run(t *testing.T, s sim.Simulation, options Options) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	s.Draw = seeded(s.Draw)
+	s.Draw = labelled(s.Draw, options.Scenario)
 	paths, err := filepath.Glob(filepath.Join(options.Directory, "*.sim"))
 	if err != nil {
 		t.Fatal(err)
@@ -94,11 +97,11 @@ func Run(t *testing.T, s sim.Simulation, options Options) {
 	}
 }
 
-// seeded wraps draw to set Script.Seed, which draw may omit.
-func seeded(draw func(seed uint64) sim.Script) func(seed uint64) sim.Script {
+// labelled wraps draw to set the script's seed and scenario, which draw may omit.
+func labelled(draw func(seed uint64) sim.Script, scenario string) func(seed uint64) sim.Script {
 	return func(seed uint64) sim.Script {
 		script := draw(seed)
-		script.Seed = seed
+		script.Seed, script.Scenario = seed, cmp.Or(script.Scenario, scenario)
 		return script
 	}
 }
@@ -205,6 +208,9 @@ func saveFailure(t *testing.T, s sim.Simulation, script *sim.Script, options *Op
 		t.Fatal(err)
 	}
 	timeline := view.Timeline(world, &small.Script)
+	if !small.Complete {
+		timeline += fmt.Sprintf("\nShrinking ran out of time after %v (Options.ShrinkFor), so a smaller run may fail too.\n", options.ShrinkFor)
+	}
 	small.Script.Note = fmt.Sprintf("seed %d, shrunk from %d faults and %d inputs to %d and %d\nfails: %s\n\n%s", script.Seed,
 		len(script.Plan.Faults), len(script.Plan.Inputs), len(small.Script.Plan.Faults), len(small.Script.Plan.Inputs), small.Report.Signature(), timeline)
 	base := filepath.Join(options.Directory, fmt.Sprintf("seed-%d", script.Seed))

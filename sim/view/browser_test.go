@@ -51,17 +51,18 @@ func drawn(page *browsertest.Page) {
 
 // TestPage runs its subtests in one browser, on one run of more than 50,000 events.
 func TestPage(t *testing.T) {
-	outcome, chunk := record(t, "swarm", 42, 0)
+	outcome, chunk := record(t, "reshard-failover", 1, 30*time.Second)
 	meta, err := outcome.Result.ViewMeta()
 	if err != nil {
 		t.Fatal(err)
 	}
-	meta.Title = "swarm, seed 42"
+	meta.Title, meta.Lines = "reshard-failover, seed 1", []string{"verdict: ok"}
 	page, ok := open(t, meta, chunk)
 	if !ok {
 		return
 	}
 	t.Run("parts", func(t *testing.T) { testPureFunctions(t, page.In(t)) })
+	t.Run("summary", func(t *testing.T) { testSummary(t, page.In(t), outcome.Result.Changes.Failovers) })
 	t.Run("lanes", func(t *testing.T) { testLanes(t, page.In(t), chunk) })
 	t.Run("operations", func(t *testing.T) { testOperations(t, page.In(t)) })
 	t.Run("keyboard", func(t *testing.T) { testStepping(t, page.In(t)) })
@@ -112,6 +113,28 @@ func testPureFunctions(t *testing.T, page *browsertest.Page) {
 	}
 }
 
+// testSummary checks what a newcomer sees first: shards, roles and the list of failovers.
+func testSummary(t *testing.T, page *browsertest.Page, failovers int) {
+	shown := browsertest.Evaluate[string](page, `byID("summary").innerText`)
+	if count := strings.Count(shown, "as the primary of shard"); failovers == 0 || count != failovers || !strings.Contains(shown, "moved from shard") {
+		t.Errorf("the summary of a run with %d failovers is:\n%s", failovers, shown)
+	}
+	const tracks = `page.rows.lanes.slice(0, 2).map((lane) => page.run.hosts[lane.host] + ": " + lane.tracks.map((track) => track.name)).join("; ")`
+	if got := browsertest.Evaluate[string](page, tracks); got != "node-1: in-sync set; node-3: in-sync set" {
+		t.Errorf("the first shard's lanes are %q", got)
+	}
+	page.Press("i")
+	if got := browsertest.Evaluate[string](page, tracks); !strings.Contains(got, "raft") {
+		t.Errorf("with details the lanes are %q", got)
+	}
+	page.Press("i")
+	if !browsertest.Evaluate[bool](page, `(document.querySelector("#summary .milestone").click(), page.viewport.span < page.run.now / 2)`) {
+		t.Error("a click on a milestone does not zoom in")
+	}
+	browsertest.Evaluate[bool](page, "page.fit(), true")
+	drawn(page)
+}
+
 func testLanes(t *testing.T, page *browsertest.Page, chunk view.Chunk) {
 	page.Screenshot("overview")
 	counts := browsertest.Evaluate[[]int](page, `[page.run.records, page.run.from.length, page.run.operations.length, page.run.hosts.length, page.rows.lanes.length]`)
@@ -136,8 +159,8 @@ func testLanes(t *testing.T, page *browsertest.Page, chunk view.Chunk) {
 	// Each node's slots have their own colour in the strip.
 	owners := browsertest.Evaluate[int](page, `new Set(page.run.shares.filter((share) => share.ranges.length > 0).map((share) => share.host)).size`)
 	if colours := browsertest.Evaluate[int](page, `(() => {
-		const found = new Set(), x = page.viewport.right - 80, top = axisHeight - page.rows.scroll + page.rows.shares.y;
-		for (let y = top + 1; y < top + shareHeight; y++) found.add(`+pixel+`(x, y).join());
+		const found = new Set(), top = axisHeight - page.rows.scroll + page.rows.shares.y;
+		for (let x = page.viewport.left; x < page.viewport.right; x += 40) for (let y = top + 1; y < top + shareHeight; y += 8) found.add(`+pixel+`(x, y).join());
 		return found.size;
 	})()`); owners == 0 || colours < owners {
 		t.Errorf("the strip of slots has %d colours for %d owners", colours, owners)

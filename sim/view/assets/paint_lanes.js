@@ -187,7 +187,9 @@ function paintFaults(c, page, top) {
     c.globalAlpha = 1;
     c.fillRect(x0, y, 2, faultHeight - 2);
     const label = (place.kind.name === fault.kind ? "" : fault.kind + " ") + faultLabel(run, fault);
-    if (!place.shared) paintText(c, label, x0 + 1, x1, y + faultHeight - 5, palette.text, "10.5px " + palette.sans);
+    const next = run.faults.find((_, later) => later > i && rows.faultRows.places[later].row === place.row);
+    const room = Math.min(viewport.right, next ? viewport.x(next.time) : Infinity);
+    if (!place.shared) paintText(c, label, x0 + 1, room, y + faultHeight - 5, palette.text, "10.5px " + palette.sans);
   });
 }
 
@@ -221,7 +223,8 @@ function nameHosts(all, some) {
 function faultLabel(run, fault) {
   const list = (hosts) => nameHosts(run.hosts, hosts);
   const amount = /amount=(\S+)/.exec(fault.text);
-  const words = [list(fault.hosts)];
+  const words = [list(fault.hosts)], point = /name=(\S+)/.exec(fault.text);
+  if (point) words.unshift(point[1] + " on");
   if (fault.peers.length) words.push(fault.kind === "partition-one-way" ? "→" : "↔", list(fault.peers));
   if (amount) words.push(amount[1].replace(/^(\d+)ppm$/, (_, n) => Number((n / 1e4).toPrecision(2)) + "%"));
   return words.join(" ");

@@ -59,7 +59,7 @@ function paintOperation(c, page, i, x0, x1, y, height) {
     c.lineWidth = 2;
     c.strokeRect(x0 - 1, y - 1, Math.max(3, x1 - x0 + 2), height + 2);
   }
-  if (x1 - x0 > 34) {
+  if (x1 - x0 > 34 && viewport.span < 5 * second) {
     const text = run.texts[operations.request[i]], font = "8.5px " + palette.sans;
     c.font = font;
     if (outcome === "unknown") {
@@ -69,7 +69,7 @@ function paintOperation(c, page, i, x0, x1, y, height) {
     paintText(c, text, x0 - 2, x1, y + height - 1, outcome === "unknown" ? palette.text : "#000", font);
   }
   const attempts = operations.attempts[i];
-  for (let a = 3; a < attempts.length && x1 - x0 > 5; a += 3) { // a diamond for each retry
+  for (let a = 3; a < attempts.length && x1 - x0 > 5 && viewport.span < 5 * second; a += 3) { // a diamond for each retry
     const x = viewport.x(attempts[a]);
     if (x < viewport.left || x > viewport.right) continue;
     c.fillStyle = palette.text;

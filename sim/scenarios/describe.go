@@ -1,0 +1,52 @@
+package scenarios
+
+import (
+	"cmp"
+	"fmt"
+	"strings"
+
+	"github.com/ember-cluster/ember/sim/cluster"
+)
+
+// describe summarizes the configuration of a run.
+func describe(config *cluster.Config) []string {
+	depth := 0
+	for _, client := range config.Clients {
+		depth = max(depth, client.Depth)
+	}
+	return []string{
+		describeNodes(config),
+		fmt.Sprintf("%d clients with up to %d operations in flight, for %v", len(config.Clients), depth, config.Chaos),
+	}
+}
+
+// describeNodes says how the nodes are arranged at the start, and how they keep their data.
+func describeNodes(config *cluster.Config) string {
+	var primaries, replicas, spares int
+	for _, node := range config.Nodes {
+		switch {
+		case node.Follows > 0:
+			replicas++
+		case node.Share > 0:
+			primaries++
+		default:
+			spares++
+		}
+	}
+	var parts []string
+	for _, part := range []struct {
+		count     int
+		one, many string
+	}{{primaries, "primary", "primaries"}, {replicas, "replica", "replicas"}, {spares, "node without slots", "nodes without slots"}} {
+		if part.count == 1 {
+			parts = append(parts, "1 "+part.one)
+		} else if part.count > 1 {
+			parts = append(parts, fmt.Sprint(part.count, " ", part.many))
+		}
+	}
+	persistence := "appendfsync " + config.AppendFsync
+	if cmp.Or(config.AppendFsync, cluster.FsyncOff) == cluster.FsyncOff {
+		persistence = "appendonly no"
+	}
+	return strings.Join(parts, ", ") + "; " + persistence
+}
