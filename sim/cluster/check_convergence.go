@@ -162,7 +162,7 @@ func (c *Cluster) heal() {
 // worthTrying reports whether an operation that starts now can be answered. Clients skip the
 // others, because each would cost many timeouts.
 func (c *Cluster) worthTrying(t *task) bool {
-	if t.keyed && c.stuckOpen(t.slot) {
+	if c.dropsBacklog() || t.keyed && c.stuckOpen(t.slot) {
 		return false
 	}
 	if !c.partlyHealed && !c.hasOrphanedSlots() {

@@ -21,6 +21,9 @@ const maxExpiryDelay = time.Second
 // quiesceTime is the virtual time within which converged nodes must run out of work.
 const quiesceTime = time.Minute
 
+// briefExpiryWait is the longest TTL that a run with Config.DropBacklog waits for.
+const briefExpiryWait = time.Second
+
 // voterBackoffFactor is for how many times VoterReplacement an unresponsive former voter may be
 // kept from voting. It may be the only candidate in its zone.
 const voterBackoffFactor = 21
@@ -80,6 +83,9 @@ func (c *Cluster) pendingWorkOf(e *expectation, d *driver, left time.Duration) p
 		until, late := time.Duration(end-d.host.Wall())*time.Millisecond, maxExpiryDelay+c.Config.ExpiryInterval
 		if hidden := d.node.Space().Hidden(); until+late < 0 && hidden.Empty() {
 			c.World.Fail(sim.Violation, "expiry", fmt.Sprintf("%s still has a key that expired %v ago", d.host.Name(), -until))
+		}
+		if c.Config.DropBacklog {
+			left -= quiesceTime - briefExpiryWait - late
 		}
 		if until+late < left {
 			return pendingWork{expiry: true, until: until}

@@ -2,6 +2,7 @@ package cluster
 
 import (
 	"bytes"
+	"cmp"
 	"fmt"
 	"math"
 	"net/netip"
@@ -39,6 +40,7 @@ type client struct {
 	random  *random.Moments
 	bus     transport.Bus
 	style   Style
+	timeout time.Duration // for a reply
 	cache   slotCache
 	// home is where a client without a slot map sends commands. It is invalid until chosen.
 	home transport.Address
@@ -78,6 +80,7 @@ func (c *Cluster) bootClient(index int) sim.Program {
 		settings := c.Config.Clients[index]
 		p := &client{
 			cluster: c, number: settings.Number, host: h, random: h.Moments("client"), bus: h.Listen(1), depth: settings.Depth, style: settings.Style,
+			timeout: cmp.Or(settings.Timeout, replyTimeout),
 		}
 		if c.initialSlots == nil && c.initial != nil {
 			c.initialSlots = slotsOf(c.initial)
@@ -316,7 +319,7 @@ func isRefusal(text []byte) bool {
 		return true // the command that the script called was refused
 	}
 	code, _, _ := bytes.Cut(text, []byte(" "))
-	return slices.Contains([]string{"CLUSTERDOWN", "TRYAGAIN", "LOADING", "OOM", "MISCONF", "BUSY"}, string(code))
+	return slices.Contains([]string{"CLUSTERDOWN", "TRYAGAIN", "LOADING", "OOM", "MISCONF", "NOREPLICAS", "BUSY"}, string(code))
 }
 
 // handleRefusal follows a redirect, schedules a retry, or gives the task up.

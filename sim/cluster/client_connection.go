@@ -112,7 +112,7 @@ func (conn *connection) expect(c *client, t *task) {
 
 // await makes a task wait for the next reply on the connection, or for its closing.
 func (conn *connection) await(c *client, t *task) {
-	deadline := c.host.Now() + replyTimeout
+	deadline := c.host.Now() + c.timeout
 	if t != nil {
 		deadline += t.timeout
 	}

@@ -30,6 +30,10 @@ type Cluster struct {
 	partlyHealed bool
 	// stable is set once all nodes have the same, final configuration and no slot is migrating.
 	stable bool
+	// reading is set once the final reads have begun.
+	reading bool
+	// aims are the operators' inputs that wait for a mark.
+	aims []aim
 	// expected caches the result of expect.
 	expected  *expectation
 	clients   []*client

@@ -90,6 +90,16 @@ type Config struct {
 	QuorumReads bool
 	// Lease is the primary's lease. The grace period is 1.5 times as long.
 	Lease time.Duration
+	// Async sets replication-ack to async on all nodes, so a failover may lose acknowledged writes.
+	Async bool
+	// MinInSync is min-in-sync on all nodes.
+	MinInSync int64
+	// NodeTimeout is cluster-node-timeout. Unlike in production it does not scale the intervals in
+	// Gossip, which apply as they are.
+	NodeTimeout time.Duration
+	// ElectionTimeout is raft's election timeout. Raft's other timeouts, and the operators' pause
+	// before a retry, keep their ratio to it.
+	ElectionTimeout time.Duration
 	// RewriteMinSize and RewritePercentage are auto-aof-rewrite-min-size, in bytes, and
 	// auto-aof-rewrite-percentage. Small values cause frequent rewrites.
 	RewriteMinSize, RewritePercentage int64
@@ -105,6 +115,9 @@ type Config struct {
 	Chaos time.Duration
 	// Settle is the virtual time within which a healed cluster must answer everything and converge.
 	Settle time.Duration
+	// DropBacklog shortens the time after the heal. Clients and operators skip the inputs that they
+	// have not started by then, and the run does not wait for keys with a long TTL to expire.
+	DropBacklog bool
 	// StepBudget limits the linearizability check, in steps of the model.
 	StepBudget int
 	// Lossless makes every loss of an acknowledged write a violation, even one that the settings
@@ -153,6 +166,8 @@ type NodeConfig struct {
 	WallOffset  time.Duration
 	// DiskLatency is the minimum duration of a sync.
 	DiskLatency time.Duration
+	// AppendFsync overrides Config.AppendFsync for this node, unless either is empty.
+	AppendFsync string
 	// Unhealed excludes the node from the heal: it keeps its current and future faults. The other
 	// nodes and the clients must do what they can without it.
 	Unhealed bool
@@ -168,6 +183,8 @@ type ClientConfig struct {
 	Cache CacheStart
 	// Style is what the client learns from redirects.
 	Style Style
+	// Timeout is how long the client waits for a reply. 0 means 3 seconds.
+	Timeout time.Duration
 }
 
 // nodeName and clientName return host names.
@@ -288,6 +305,9 @@ func (c *Config) validate() error {
 		if node.ClockDrift < -maxDrift || node.ClockDrift > maxDrift {
 			return fmt.Errorf("cluster: a node's clock drift must not exceed %d parts per million", maxDrift)
 		}
+		if !slices.Contains(fsyncPolicies, node.AppendFsync) {
+			return fmt.Errorf("cluster: invalid appendfsync %q, want one of %q", node.AppendFsync, fsyncPolicies)
+		}
 		shares += node.Share
 	}
 	numbered := ascending(c.Nodes, func(n NodeConfig) int { return n.Number }) &&
@@ -303,6 +323,12 @@ func (c *Config) validate() error {
 		return errors.New("cluster: no node has a share of the slots")
 	case c.ReplyBurst < 0 || c.QueryBuffer < 0 || c.StreamIdle < 0 || c.LogSegment < 0 || c.ExpiryInterval < 0 || c.Lease < 0 || c.ScriptPause < 0:
 		return errors.New("cluster: the nodes' limits and timeouts cannot be negative")
+	case c.MinInSync < 0 || c.MinInSync > 16:
+		return errors.New("cluster: min-in-sync must be from 0 to 16")
+	case c.NodeTimeout != 0 && (c.NodeTimeout < 60*time.Millisecond || c.NodeTimeout > time.Hour):
+		return errors.New("cluster: node-timeout must be from 60ms to 1h")
+	case c.ElectionTimeout != 0 && (c.ElectionTimeout < 10*time.Millisecond || c.ElectionTimeout > time.Minute):
+		return errors.New("cluster: election-timeout must be from 10ms to 1m")
 	case c.Zones < 0 || c.TableHomes < 0 || c.TableHomes > keyspace.MaxTableHomes || c.MaxMemory < 0 || c.TrackedKeys < 0:
 		return errors.New("cluster: zones, table-homes, maxmemory or tracking-table-max-keys is out of range")
 	case c.Scale < 0 || c.Scale > 100:
@@ -318,8 +344,8 @@ func (c *Config) validate() error {
 		return errors.New("cluster: both phases of a run need a positive duration")
 	}
 	for _, client := range c.Clients {
-		if client.Depth < 1 {
-			return errors.New("cluster: a client needs a depth of at least 1")
+		if client.Depth < 1 || client.Timeout < 0 {
+			return errors.New("cluster: a client needs a depth of at least 1, and its timeout cannot be negative")
 		}
 	}
 	for release := range 2 {

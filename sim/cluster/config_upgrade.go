@@ -1,6 +1,8 @@
 package cluster
 
 import (
+	"cmp"
+	"slices"
 	"time"
 
 	"github.com/ember-cluster/ember/sim"
@@ -18,8 +20,14 @@ type Upgrade struct {
 	MaxPayload int
 }
 
-// configOf returns the Config for a host's release.
-func (c *Cluster) configOf(host *sim.Host) Config { return c.Config.ofRelease(host.Release()) }
+// configOf returns the Config for a node's host, with its release's and its own settings.
+func (c *Cluster) configOf(host *sim.Host) Config {
+	config := c.Config.ofRelease(host.Release())
+	if config.AppendFsync != "" {
+		config.AppendFsync = cmp.Or(c.Config.Nodes[slices.Index(c.hosts, host)].AppendFsync, config.AppendFsync)
+	}
+	return config
+}
 
 func (c *Config) ofRelease(release int) Config {
 	config, upgrade := *c, &c.Upgrade

@@ -371,6 +371,7 @@ func (d *driver) step(event core.Event) {
 	}
 	d.reclaimBuffers(event, effects)
 	d.cluster.afterStep(d)
+	d.cluster.fireAims(d)
 	// checked separately, because each report is a step in which the other log may fail
 	if d.logFailure != nil && !d.sync.failureReported {
 		d.reportLogFailure()

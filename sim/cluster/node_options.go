@@ -33,7 +33,13 @@ func (c *Cluster) nodeOptions(index int) core.Options {
 		options.Announce.Zone = "zone-" + strconv.Itoa(1+index%c.Config.Zones)
 	}
 	applyScale(&options, points.Scale(c.Config.Scale))
-	options.Gossip = config.Gossip
+	// The node scales these intervals by its node timeout.
+	options.Gossip = config.Gossip.Scaled(settings.DefaultNodeTimeout, cmp.Or(config.NodeTimeout.Milliseconds(), settings.DefaultNodeTimeout))
+	if election := config.ElectionTimeout; election > 0 {
+		raft := &options.Consensus
+		beats, proposal := raft.ElectionTimeout/raft.HeartbeatInterval, raft.ProposalTimeout/raft.ElectionTimeout
+		raft.HeartbeatInterval, raft.ElectionTimeout, raft.ProposalTimeout = election/beats, election/beats*beats, election*proposal
+	}
 	options.RequireFullCoverage = config.FullCoverage
 	options.AllowReadsWhenDown = config.AllowReadsWhenDown
 	if c.Config.VoterReplacement > 0 {
@@ -69,10 +75,14 @@ func evictionPolicies() []string {
 
 // nodeSettings returns a node's runtime settings, or nil if they are the defaults.
 func (c *Config) nodeSettings() *settings.Settings {
-	if c.MaxMemory == 0 && c.TrackedKeys == 0 && c.AppendFsync == "" && !c.QuorumReads {
+	if c.MaxMemory == 0 && c.TrackedKeys == 0 && c.AppendFsync == "" && !c.QuorumReads && !c.Async && c.MinInSync == 0 && c.NodeTimeout == 0 {
 		return nil
 	}
 	settings := settings.Default()
+	settings.MinInSync, settings.NodeTimeout = cmp.Or(c.MinInSync, settings.MinInSync), cmp.Or(c.NodeTimeout.Milliseconds(), settings.NodeTimeout)
+	if c.Async {
+		settings.ReplicationAck = "async"
+	}
 	settings.MaxMemory, settings.TrackedKeys = c.MaxMemory, cmp.Or(c.TrackedKeys, settings.TrackedKeys)
 	if c.QuorumReads {
 		settings.ReadConsistency = "quorum"

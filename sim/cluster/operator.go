@@ -1,6 +1,7 @@
 package cluster
 
 import (
+	"cmp"
 	"fmt"
 	"net/netip"
 	"slices"
@@ -18,8 +19,8 @@ import (
 // input names a node and a command. The operator finishes one command before it starts the next,
 // and retries after a timeout or a transient error.
 //
-// In a command, "@node-3" stands for a node's address and "#node-3" for its ID. "owner-866" names
-// the node that owns slot 866 when the command is sent.
+// In a command, "@node-3" stands for a node's address and "#node-3" for its ID. A node may also be named
+// by its role at the time when the command is sent; see indexOf.
 //
 //	1.5s input operator-1 node-2 CLUSTER MEET @node-1 7000
 //	3s input operator-1 owner-866 CLUSTER SETSLOT 866 MIGRATING #node-2
@@ -59,7 +60,6 @@ type operatorCommand struct {
 
 const (
 	operatorTimeout  = 12 * time.Second
-	operatorPause    = 500 * time.Millisecond
 	operatorAttempts = 200
 )
 
@@ -82,8 +82,18 @@ func (c *Cluster) bootOperator(index int) sim.Program {
 
 // validateOperatorInput returns an error if an operator's input is malformed.
 func validateOperatorInput(args []string) error {
-	kind, number := cutNumber(args[0])
-	if kind != "node" && (kind != "owner" || number >= slots.Count) || len(args) < 2 {
+	if args[0] == afterWord {
+		a, err := parseAim(args)
+		if err != nil {
+			return err
+		}
+		args = a.argsFor(1)
+	}
+	if len(args) > 1 && args[1] == faultCommand {
+		_, err := parseFaultInput(args)
+		return err
+	}
+	if !isNodeName(args[0]) || len(args) < 2 {
 		return fmt.Errorf("an operator's input must name a node and a command")
 	}
 	if args[1] == moveKeysCommand {
@@ -96,7 +106,14 @@ func validateOperatorInput(args []string) error {
 func (o *operator) Handle(e sim.Event) {
 	switch e.Kind {
 	case sim.EventInput:
-		o.queue = append(o.queue, &operatorCommand{host: e.Args[0], args: e.Args[1:]})
+		switch {
+		case e.Args[0] == afterWord:
+			o.cluster.addAim(o.host.Name(), e.Args)
+		case e.Args[1] == faultCommand:
+			o.cluster.inject(e.Args, 0)
+		default:
+			o.queue = append(o.queue, &operatorCommand{host: e.Args[0], args: e.Args[1:]})
+		}
 	case sim.EventStreamOpened:
 		if e.Stream == o.stream {
 			o.reached(e.From.Addr())
@@ -133,7 +150,7 @@ func (o *operator) work() {
 		return
 	}
 	next := o.queue[0]
-	if next.node = o.cluster.indexOf(next.host); next.node < 0 || o.cluster.namesUnknownNode(next) {
+	if next.node = o.cluster.indexOf(next.host); next.node < 0 || o.cluster.namesUnknownNode(next) || o.cluster.dropsBacklog() && next.isOptional() {
 		o.done()
 		o.work()
 		return
@@ -178,6 +195,15 @@ func (o *operator) work() {
 		})
 		o.given = len(o.cluster.history.commands) - 1
 	}
+}
+
+// isOptional reports whether a command may be skipped after the heal. The others are under way, or
+// the cluster needs them to include every node and serve every slot.
+func (o *operatorCommand) isOptional() bool {
+	needed := func(arg string) bool {
+		return slices.Contains([]string{"MEET", "ADDSLOTS", "ADDSLOTSRANGE", "STABLE"}, strings.ToUpper(arg))
+	}
+	return o.attempts == 0 && !slices.ContainsFunc(o.args, needed)
 }
 
 // sentCommand records one attempt of an operator's command.
@@ -225,7 +251,7 @@ func (o *operator) retry() {
 		o.bus.CloseStream(o.stream)
 		o.stream = 0
 	}
-	o.asked, o.connecting, o.deadline = false, false, o.host.Now()+operatorPause
+	o.asked, o.connecting, o.deadline = false, false, o.host.Now()+cmp.Or(o.cluster.Config.ElectionTimeout, time.Second)/2
 	if len(o.queue) > 0 && o.queue[0].attempts >= operatorAttempts {
 		o.done()
 	}
@@ -318,39 +344,6 @@ func isFinalError(text string) bool {
 		}
 	}
 	return true
-}
-
-// resolve replaces an argument such as "@node-1" or "#node-1" with the address or ID.
-func (c *Cluster) resolve(arg string) string {
-	if len(arg) < 2 || arg[0] != '@' && arg[0] != '#' {
-		return arg
-	}
-	i := c.indexOf(arg[1:])
-	switch {
-	case i < 0:
-		return arg
-	case arg[0] == '@':
-		return c.hosts[i].Address().String()
-	}
-	return c.ids[i].String()
-}
-
-// indexOf returns the index of the node named "node-N" or "owner-SLOT", or -1.
-func (c *Cluster) indexOf(name string) int {
-	if kind, slot := cutNumber(name); kind == "owner" && slot < slots.Count {
-		return c.ownerOf(slots.Slot(slot))
-	}
-	return slices.IndexFunc(c.hosts, func(h *sim.Host) bool { return h.Name() == name })
-}
-
-// ownerOf returns the index of the node that owns a slot, or -1.
-func (c *Cluster) ownerOf(slot slots.Slot) int {
-	state := c.reference()
-	if state == nil {
-		return -1
-	}
-	shard, _ := state.Owner(slot)
-	return slices.Index(c.ids, shard.Primary)
 }
 
 // namesUnknownNode reports whether a command refers to a node that is not in the run.

@@ -80,9 +80,8 @@ func (c *Cluster) settle() {
 	if !c.await(limit, c.converged) {
 		return
 	}
-	if err := c.World.Load(c.finalReads()); err != nil {
-		panic("cluster: final reads: " + err.Error())
-	}
+	c.reading = true
+	c.load(c.finalReads())
 	final := len(c.history.Operations)
 	if e := c.expect(); !c.partlyHealed && e.state != nil {
 		// a migration may last longer, or be open at only one end
@@ -99,6 +98,11 @@ func (c *Cluster) settle() {
 		}
 	}
 	c.quiesce()
+}
+
+// dropsBacklog reports whether clients and operators now skip the inputs that they have not started.
+func (c *Cluster) dropsBacklog() bool {
+	return c.Config.DropBacklog && c.World.Now() >= c.Config.Chaos && !c.reading
 }
 
 // await runs until the condition holds. If it does not by limit, the run has stalled.

@@ -86,6 +86,7 @@ func (c *Config) groups() []group {
 	return []group{
 		{runGroup, []field{
 			duration("chaos", &c.Chaos), duration("settle", &c.Settle), integer("step-budget", &c.StepBudget),
+			flag("drop-backlog", &c.DropBacklog),
 			flag("lossless", &c.Lossless),
 		}},
 		{"cluster", []field{
@@ -97,6 +98,8 @@ func (c *Config) groups() []group {
 			integer("maxmemory", &c.MaxMemory), choice("maxmemory-policy", &c.Eviction, evictionPolicies()),
 			choice("appendfsync", &c.AppendFsync, fsyncPolicies), flag("rehearse-crashes", &c.Rehearse), flag("quorum-reads", &c.QuorumReads), duration("lease", &c.Lease),
 			integer("auto-aof-rewrite-min-size", &c.RewriteMinSize), integer("auto-aof-rewrite-percentage", &c.RewritePercentage),
+			flag("async", &c.Async), integer("min-in-sync", &c.MinInSync),
+			duration("node-timeout", &c.NodeTimeout), duration("election-timeout", &c.ElectionTimeout),
 			integer("record-bytes", &c.RecordBytes),
 			integer("tracking-table-max-keys", &c.TrackedKeys), flag("sealed", &c.Sealed), integer("repeats", &c.Repeats),
 			integer("hesitations", &c.Hesitations), integer("heirs", &c.Heirs), integer("scripts", &c.Scripts),
@@ -117,11 +120,15 @@ func (n *NodeConfig) group() group {
 		integer("share", &n.Share), duration("clock-offset", &n.ClockOffset), integer("clock-drift", &n.ClockDrift),
 		duration("wall-offset", &n.WallOffset), duration("disk-latency", &n.DiskLatency), flag("unhealed", &n.Unhealed),
 		flag("empty", &n.Empty), integer("follows", &n.Follows), numbers("seeds", &n.Seeds), flag("seed-names", &n.SeedNames),
+		choice("appendfsync", &n.AppendFsync, fsyncPolicies),
 	}}
 }
 
 func (c *ClientConfig) group() group {
-	return group{clientName(c.Number), []field{integer("depth", &c.Depth), choice("cache", &c.Cache, cacheStarts), enumerated("style", &c.Style, styleNames)}}
+	return group{clientName(c.Number), []field{
+		integer("depth", &c.Depth), choice("cache", &c.Cache, cacheStarts), enumerated("style", &c.Style, styleNames),
+		duration("timeout", &c.Timeout),
+	}}
 }
 
 func gossipGroup(g *gossip.Config) group {

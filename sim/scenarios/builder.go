@@ -19,6 +19,8 @@ type builder struct {
 	plan     sim.Plan
 	// withOperators allows drawSwarm to add operators, which change the configuration.
 	withOperators bool
+	// speed divides the durations that are passed to scale.
+	speed time.Duration
 	// usesMix is set once faults have been drawn from a mix.
 	usesMix bool
 	// err is an error in the options that was found while drawing.
@@ -66,7 +68,7 @@ func newBuilder(name string, options Options, sizes defaults) *builder {
 	if options.Duration == 0 {
 		options.Duration = sizes.duration
 	}
-	s := &builder{options: options, random: random.Derive(options.Seed, "scenario/"+name)}
+	s := &builder{options: options, speed: 1, random: random.Derive(options.Seed, "scenario/"+name)}
 	// swarm draws its own hosts
 	s.config = cluster.DefaultConfig(options.Seed, options.Nodes, sizes.clients)
 	s.config.Chaos = options.Duration
@@ -96,6 +98,9 @@ func (s *builder) switchFaults() error {
 	}
 	return s.err
 }
+
+// scale shortens a duration for a dense run.
+func (s *builder) scale(d time.Duration) time.Duration { return d / s.speed }
 
 // fault adds a fault to the plan.
 func (s *builder) fault(f sim.Fault) { s.plan.Faults = append(s.plan.Faults, f) }
@@ -128,6 +133,9 @@ func (s *builder) pick(all []string, low, high int) []string {
 	}
 	return some
 }
+
+// oneOf returns one of the choices.
+func oneOf[T any](source *random.Stream, choices ...T) T { return choices[source.IntN(len(choices))] }
 
 // makeSpares takes the slots from the last count nodes, which can then crash even if keys are only
 // in memory.

@@ -110,7 +110,7 @@ func (s *builder) moveEitherWay(at time.Duration, slot slots.Slot, target int, m
 // migrate makes an operator send CLUSTER MIGRATESLOTS for a range of slots to the owner of the slot
 // owned.
 func (s *builder) migrate(at time.Duration, operator int, owned, first, last slots.Slot, target int) {
-	s.commandTo(at, operator, ownerName(owned), "CLUSTER", "MIGRATESLOTS", "SLOTSRANGE", fmt.Sprint(first), fmt.Sprint(last), "NODE", fmt.Sprintf("#node-%d", target))
+	s.commandTo(at, operator, ownerName(owned), "CLUSTER", "MIGRATESLOTS", "SLOTSRANGE", fmt.Sprint(first), fmt.Sprint(last), "NODE", "#"+s.primaryName(target))
 }
 
 // ownerName returns a placeholder for the node that owns slot at the time when the command is sent.

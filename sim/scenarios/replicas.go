@@ -1,6 +1,8 @@
 package scenarios
 
 import (
+	"fmt"
+	"slices"
 	"time"
 
 	"github.com/ember-cluster/ember/core/random"
@@ -48,28 +50,64 @@ func (s *builder) restrictToReplyCheckable() {
 	}
 }
 
-// drawReplicas makes some nodes replicas of others in some runs, and reports whether it did.
+// drawsReplicas reports whether a swarm run has replicas. Most have, as most clusters do.
+func (s *builder) drawsReplicas() bool {
+	share := 500_000
+	if s.dense() {
+		share = 880_000
+	}
+	return random.Derive(s.options.Seed, "replicated").Chance(share)
+}
+
+// drawReplicas arranges the nodes in shards with replicas in most runs, and reports whether it did.
+// The shards usually get their replicas in turn. Otherwise some have several and others none.
 func (s *builder) drawReplicas() bool {
-	source := random.Derive(s.options.Seed, "replicas")
-	if !source.Chance(300_000) || len(s.config.Nodes) < 2 {
+	nodes, source := s.config.Nodes, random.Derive(s.options.Seed, "replicas")
+	if !s.drawsReplicas() || len(nodes) < 2 {
 		return false
 	}
-	nodes := s.config.Nodes
-	holders := []int{1}
-	for i := 1; i < len(nodes); i++ {
-		if nodes[i].Share > 0 && source.Chance(400_000) {
-			holders = append(holders, i+1)
-		} else {
-			nodes[i].Share = 0
+	shards := len(nodes) / 2
+	if shards > 2 {
+		shards = 2 + source.IntN(shards-1)
+	}
+	uneven := source.Chance(200_000)
+	for i := range nodes {
+		switch nodes[i].Share = 0; {
+		case i < shards:
+			nodes[i].Share = 1 + source.IntN(4)
+		case i >= 2*shards && source.Chance(150_000): // a spare
+		case uneven:
+			nodes[i].Follows = 1 + source.IntN(shards)
+		default:
+			nodes[i].Follows = 1 + i%shards
 		}
 	}
-	replicated := false
-	for i := 1; i < len(nodes); i++ {
-		if nodes[i].Share == 0 && source.Chance(900_000) {
-			nodes[i].Follows, replicated = holders[source.IntN(len(holders))], true
+	return true
+}
+
+// replicated reports whether some node starts as a replica.
+func (s *builder) replicated() bool {
+	return slices.ContainsFunc(s.config.Nodes, func(n cluster.NodeConfig) bool { return n.Follows > 0 })
+}
+
+// primaryName returns the operator's name for the primary of a node's shard.
+func (s *builder) primaryName(node int) string {
+	if s.replicated() {
+		return fmt.Sprintf("primary-%d", node)
+	}
+	return fmt.Sprintf("node-%d", node)
+}
+
+// drawReplicationSettings draws how reads are confirmed, and gives the members of a shard different
+// fsync policies in some runs.
+func (s *builder) drawReplicationSettings() {
+	source := random.Derive(s.options.Seed, "replication settings")
+	s.config.QuorumReads = source.Chance(200_000)
+	if source.Chance(300_000) {
+		for i := range s.config.Nodes {
+			s.config.Nodes[i].AppendFsync = oneOf(source, cluster.FsyncAlways, cluster.FsyncEverySecond, cluster.FsyncNever, cluster.FsyncOff)
 		}
 	}
-	return replicated
 }
 
 // members returns the names of a shard's nodes, as arranged by replicate.

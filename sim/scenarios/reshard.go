@@ -91,17 +91,18 @@ func (s *builder) slowSomeDisks() {
 // moveSlot makes an operator migrate a slot to a node key by key, with random pauses and omitted
 // steps.
 func (s *builder) moveSlot(source *random.Stream, at time.Duration, operator int, slot slots.Slot, target int, members []int) {
-	number, owner, to := fmt.Sprint(slot), fmt.Sprintf("owner-%d", slot), fmt.Sprintf("#node-%d", target)
-	s.command(at, operator, target, "CLUSTER", "SETSLOT", number, "IMPORTING", "#"+owner)
+	number, owner, importer := fmt.Sprint(slot), ownerName(slot), s.primaryName(target)
+	to := "#" + importer
+	s.commandTo(at, operator, importer, "CLUSTER", "SETSLOT", number, "IMPORTING", "#"+owner)
 	s.commandTo(at, operator, owner, "CLUSTER", "SETSLOT", number, "MIGRATING", to)
-	at += source.Exponential(time.Second)
+	at += source.Exponential(s.scale(time.Second))
 	for source.Chance(700_000) { // migrate all keys or only some
-		words := []string{"MOVEKEYS", number, "@node-" + fmt.Sprint(target), fmt.Sprint(1 + source.IntN(20)), fmt.Sprint(1 + source.IntN(1000))}
+		words := []string{"MOVEKEYS", number, "@" + importer, fmt.Sprint(1 + source.IntN(20)), fmt.Sprint(1 + source.IntN(1000))}
 		if source.Chance(300_000) {
 			words = append(words, "ONCE")
 		}
 		s.commandTo(at, operator, owner, words...)
-		at += source.Exponential(100 * time.Millisecond)
+		at += source.Exponential(s.scale(100 * time.Millisecond))
 	}
 	// Unassign the slot in mid-migration. Only a node that has its keys may claim it again.
 	if source.Chance(100_000) {
@@ -111,15 +112,15 @@ func (s *builder) moveSlot(source *random.Stream, at time.Duration, operator int
 		}
 	}
 	if source.Chance(700_000) {
-		s.command(at, operator, target, "CLUSTER", "SETSLOT", number, "NODE", to)
+		s.commandTo(at, operator, importer, "CLUSTER", "SETSLOT", number, "NODE", to)
 		for _, node := range members {
-			if node != target {
-				s.command(at, operator, node, "CLUSTER", "SETSLOT", number, "NODE", to)
+			if node != target && s.config.Nodes[node-1].Follows == 0 {
+				s.commandTo(at, operator, s.primaryName(node), "CLUSTER", "SETSLOT", number, "NODE", to)
 			}
 		}
 	}
 	if source.Chance(900_000) {
-		s.command(at, operator, target, "CLUSTER", "SETSLOT", number, "STABLE")
+		s.commandTo(at, operator, importer, "CLUSTER", "SETSLOT", number, "STABLE")
 		s.commandTo(at, operator, owner, "CLUSTER", "SETSLOT", number, "STABLE")
 	}
 }

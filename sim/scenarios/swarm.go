@@ -15,9 +15,10 @@ import (
 // and frequency of faults, and the workload. Each seed disables many features, so that rare
 // behaviour is not drowned out by the rest (Groce et al., "Swarm testing", ISSTA 2012).
 var swarm = clusterScenario("swarm", "draws its own mix of cluster, faults and operations from the seed",
-	defaults{duration: 60 * time.Second},
+	defaults{},
 	func(s *builder) {
-		s.withOperators = true
+		s.withOperators, s.config.DropBacklog = true, true
+		s.drawLength()
 		drawSwarm(s, 0)
 	})
 
@@ -42,7 +43,13 @@ func drawSwarm(s *builder, clients int) {
 	if source := random.Derive(s.options.Seed, "expiry"); source.Chance(400_000) {
 		s.config.ExpiryInterval = source.Duration(100*time.Millisecond, 5*time.Second)
 	}
-	if s.withOperators && random.Derive(s.options.Seed, "changes").Chance(950_000) {
+	if s.dense() {
+		s.compress()
+	}
+	if replicated {
+		s.drawReplicationSettings()
+	}
+	if s.withOperators && (random.Derive(s.options.Seed, "changes").Chance(950_000) || s.dense()) {
 		s.drawOperators()
 	}
 	s.boundDisks(replicated)
@@ -55,16 +62,22 @@ func drawSwarm(s *builder, clients int) {
 	if s.config.QueryBuffer+s.config.Upgrade.QueryBuffer > 0 {
 		s.workload.Largest = 2<<10 + 1 // a larger value would close its connection
 	}
-	s.drawFaults(swarmFaults, sim.FaultTargets{
-		Hosts: append(s.config.NodeNames(), s.config.ClientNames()...),
-		From:  time.Second,
-		Until: s.options.Duration,
-		Allow: func(f sim.Fault, _ []sim.Fault) bool {
-			// node 1 keeps its address, so the others can find each other
-			stays := s.config.NodeNames()[0]
-			return s.config.Tolerates(f) && (f.Kind != sim.FaultMove || !slices.Contains(f.Hosts, stays))
-		},
-	})
+	if s.dense() {
+		s.drawDenseFaults()
+	} else {
+		s.drawFaults(swarmFaults, sim.FaultTargets{
+			Hosts: append(s.config.NodeNames(), s.config.ClientNames()...), From: time.Second, Until: s.options.Duration, Allow: s.allows,
+		})
+	}
+	if s.config.Operators > 0 {
+		s.drawAims()
+	}
+}
+
+// allows reports whether the cluster must tolerate a fault. Node 1 keeps its address, so that the
+// others can find each other.
+func (s *builder) allows(f sim.Fault, _ []sim.Fault) bool {
+	return s.config.Tolerates(f) && (f.Kind != sim.FaultMove || !slices.Contains(f.Hosts, s.config.NodeNames()[0]))
 }
 
 // drawDurability draws the fsync policy and the thresholds for rewriting the data log.
@@ -191,7 +204,13 @@ func (s *builder) drawUpgrade(source *random.Stream) {
 func (s *builder) drawNodes() {
 	source := random.Derive(s.options.Seed, "nodes")
 	nodes := s.options.Nodes
-	if nodes == 0 {
+	switch {
+	case nodes > 0:
+	case s.drawsReplicas():
+		nodes = 4 + source.IntN(4)
+	case s.dense():
+		nodes = 3 + source.IntN(3)
+	default:
 		nodes = 3 + source.IntN(6)
 	}
 	s.config.Nodes = nil
@@ -220,7 +239,7 @@ func (s *builder) drawNodes() {
 // clients can switch a node to appendfsync always, if operators can move slots to any node, or if
 // writes wait for the replicas' disks.
 func (s *builder) boundDisks(replicated bool) {
-	if s.workload.Weights[cluster.FamilySettings] == 0 && (s.config.Operators == 0 && !replicated || s.config.AppendFsync != cluster.FsyncAlways) {
+	if s.workload.Weights[cluster.FamilySettings] == 0 && !replicated && (s.config.Operators == 0 || s.config.AppendFsync != cluster.FsyncAlways) {
 		return
 	}
 	for i := range s.config.Nodes {

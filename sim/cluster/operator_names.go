@@ -1,0 +1,99 @@
+package cluster
+
+import (
+	"slices"
+
+	"github.com/ember-cluster/ember/core/consensus"
+	"github.com/ember-cluster/ember/core/slots"
+	"github.com/ember-cluster/ember/core/topology"
+	"github.com/ember-cluster/ember/sim"
+)
+
+// isNodeName reports whether name has one of the forms that indexOf accepts.
+func isNodeName(name string) bool {
+	kind, number := cutNumber(name)
+	return name == "leader" || kind == "owner" && number < slots.Count ||
+		slices.Contains([]string{"node", "primary", "replica", "partner"}, kind)
+}
+
+// indexOf returns the index of the node that a name stands for now, or -1 if there is none:
+//
+//	node-3      that node
+//	owner-866   the primary that owns slot 866
+//	primary-3   the primary of node-3's shard
+//	replica-3   node-3 if it is a replica, or else its first replica
+//	partner-3   the primary of a shard with which node-3's shard is migrating slots
+//	leader      the raft leader
+func (c *Cluster) indexOf(name string) int {
+	kind, number := cutNumber(name)
+	switch {
+	case kind == "node":
+		return slices.IndexFunc(c.hosts, func(h *sim.Host) bool { return h.Name() == name })
+	case name == "leader":
+		return slices.IndexFunc(c.nodes, func(d *driver) bool {
+			return d != nil && d.node != nil && d.host.Up() && !c.leaving[d.index] && d.node.Consensus().Role() == consensus.Leader
+		})
+	case !isNodeName(name) || c.reference() == nil:
+		return -1
+	case kind == "owner":
+		shard, _ := c.reference().Owner(slots.Slot(number))
+		return slices.Index(c.ids, shard.Primary)
+	}
+	shard, node := c.shardOf(number)
+	switch {
+	case node < 0:
+		return -1
+	case kind == "primary":
+		return slices.Index(c.ids, shard.Primary)
+	case kind == "partner":
+		return c.partnerOf(shard.ID)
+	case shard.Primary != c.ids[node]:
+		return node
+	}
+	return slices.IndexFunc(c.ids, func(id topology.NodeID) bool { return id != shard.Primary && slices.Contains(shard.Members, id) })
+}
+
+// shardOf returns the shard and the index of the node with the given number. The index is -1 if
+// the node is not in the cluster.
+func (c *Cluster) shardOf(number int) (shard topology.Shard, node int) {
+	if node = c.indexOf(nodeName(number)); node >= 0 && c.reference() != nil {
+		if shard, ok := c.reference().ShardOf(c.ids[node]); ok {
+			return shard, node
+		}
+	}
+	return shard, -1
+}
+
+// partnerOf returns the index of the primary at the other end of a shard's migration, or -1.
+func (c *Cluster) partnerOf(shard topology.ShardID) int {
+	state := c.reference()
+	var ends [][2]topology.ShardID
+	for _, migration := range state.Migrations() {
+		ends = append(ends, [2]topology.ShardID{migration.Source, migration.Target})
+	}
+	for _, open := range state.OpenSlots() {
+		ends = append(ends, [2]topology.ShardID{open.Source, open.Target})
+	}
+	for _, pair := range ends {
+		if at := slices.Index(pair[:], shard); at >= 0 {
+			other, _ := state.Shard(pair[1-at])
+			return slices.Index(c.ids, other.Primary)
+		}
+	}
+	return -1
+}
+
+// resolve replaces an argument such as "@node-1" or "#node-1" with the address or ID.
+func (c *Cluster) resolve(arg string) string {
+	if len(arg) < 2 || arg[0] != '@' && arg[0] != '#' {
+		return arg
+	}
+	i := c.indexOf(arg[1:])
+	switch {
+	case i < 0:
+		return arg
+	case arg[0] == '@':
+		return c.hosts[i].Address().String()
+	}
+	return c.ids[i].String()
+}
