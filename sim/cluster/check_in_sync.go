@@ -26,6 +26,9 @@ func (c *Cluster) checkInSync(d *driver) error {
 		return c.checkInSyncNode(d)
 	}
 	c.acknowledged[own.ID] = at
+	if d.data.failure != nil && !d.data.failureReported && len(own.InSync) == 1 {
+		c.unwritten[d.index] = at
+	}
 	for _, other := range c.nodes {
 		if other == nil || other.node == nil || !other.host.Up() {
 			continue
@@ -51,6 +54,11 @@ func (c *Cluster) checkInSyncNode(d *driver) error {
 	replica, inSync := shard.InSyncReplica(d.node.ID())
 	// a sole member that lost writes still has the most data (see allowedLosses)
 	if !inSync || !repl.IntactSince(replica) || len(shard.InSync) == 1 && replica.Boot < c.allowed.intactSince[d.index] {
+		return nil
+	}
+	// A sole member commits an entry before it learns that it could not write it. If its whole disk
+	// has failed, it cannot record that either.
+	if unwritten, ok := c.unwritten[d.index]; ok && !repl.Passed(unwritten) && replica.Boot < c.allowed.intactSince[d.index] {
 		return nil
 	}
 	if acknowledged := c.acknowledged[shard.ID]; !repl.Passed(acknowledged) {

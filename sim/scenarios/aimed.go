@@ -23,7 +23,7 @@ func (s *builder) drawAims() {
 	after := func(mark marks.Mark, words ...string) {
 		at := source.Duration(s.scale(2*time.Second), max(s.options.Duration*3/4, s.scale(2*time.Second)))
 		delay := source.Exponential(oneOf(source, 0, time.Millisecond, 3*time.Millisecond, 10*time.Millisecond, 30*time.Millisecond))
-		s.commandTo(at, operator, "after", append([]string{mark.String(), delay.Round(time.Microsecond).String()}, words...)...)
+		s.commandTo(at, operator, "after", append([]string{mark.String(), delay.Round(time.Millisecond / 10).String()}, words...)...)
 	}
 	for range 2 + source.IntN(20) {
 		mark := marks.DataLoaded + marks.Mark(source.IntN(int(marks.Count-marks.DataLoaded)))

@@ -69,9 +69,27 @@ func drawSwarm(s *builder, clients int) {
 			Hosts: append(s.config.NodeNames(), s.config.ClientNames()...), From: time.Second, Until: s.options.Duration, Allow: s.allows,
 		})
 	}
+	s.drawAddressReuse()
 	if s.config.Operators > 0 {
 		s.drawAims()
 	}
+}
+
+// drawAddressReuse makes a node take over another's address in a few runs, so that it receives the
+// other's messages.
+func (s *builder) drawAddressReuse() {
+	source, nodes := random.Derive(s.options.Seed, "reused address"), s.config.NodeNames()
+	if !source.Chance(40_000) || len(nodes) < 3 {
+		return
+	}
+	first := 1 + source.IntN(len(nodes)-2)
+	one, other := nodes[first], nodes[first+1]
+	// The second move frees the first address, and the third takes it.
+	const address = 10
+	at, later := source.Duration(0, s.options.Duration/3), source.Duration(s.options.Duration/2, s.options.Duration)
+	s.fault(sim.Fault{At: at, Kind: sim.FaultMove, Hosts: []string{one}, Amount: address, For: time.Millisecond})
+	s.fault(sim.Fault{At: later, Kind: sim.FaultMove, Hosts: []string{one}, For: s.scale(time.Second)})
+	s.fault(sim.Fault{At: later, Kind: sim.FaultMove, Hosts: []string{other}, Amount: address, For: time.Millisecond})
 }
 
 // allows reports whether the cluster must tolerate a fault. Node 1 keeps its address, so that the
@@ -148,7 +166,10 @@ func (s *builder) drawSettings() {
 		config.Gossip.LHAProbe, config.Gossip.LHASuspicion, config.Gossip.Buddy = false, false, false
 	}
 	if source.Chance(200_000) { // updates that do not fit must wait for the next datagram
-		config.Gossip.MaxPayload = 150 + source.IntN(100)
+		config.Gossip.MaxPayload = 150 + source.IntN(oneOf(source, 10, 100))
+	}
+	if source.Chance(100_000) {
+		config.Gossip.MaxRelays = 1
 	}
 }
 
