@@ -21,8 +21,8 @@ import (
 //
 // FAULT injects a fault at once, without waiting for the operator's earlier commands. It takes any
 // name of a node (see indexOf), or "shard-3" for all members of node-3's shard, and continues like
-// a fault's line in a plan. A network fault separates those nodes from the other nodes, but not from
-// clients.
+// a fault's line in a plan. A network fault separates those nodes from the other nodes, but not
+// from clients.
 const (
 	afterWord    = "after"
 	markedSuffix = "-marked"

@@ -100,7 +100,8 @@ func (c *Cluster) settle() {
 	c.quiesce()
 }
 
-// dropsBacklog reports whether clients and operators now skip the inputs that they have not started.
+// dropsBacklog reports whether clients and operators now skip the inputs that they have not
+// started.
 func (c *Cluster) dropsBacklog() bool {
 	return c.Config.DropBacklog && c.World.Now() >= c.Config.Chaos && !c.reading
 }
