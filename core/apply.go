@@ -72,7 +72,7 @@ func (n *Node) applyAs(event command.Event, mutation *keyspace.Mutation) {
 // observe is called before a mutation is applied. It passes the mutation to running exports, slot
 // migrations, keyspace notifications and the Observer.
 func (n *Node) observe(mutation *keyspace.Mutation) {
-	if mutation.Kind == keyspace.SetLibraries {
+	if mutation.Kind.IsMetadata() {
 		return // all of them are interested only in keys
 	}
 	for _, e := range n.exports.list {
@@ -102,7 +102,7 @@ func (n *Node) notifyChange(mutation *keyspace.Mutation) {
 		n.blocking.onMutation(mutation)
 	}
 	switch mutation.Kind {
-	case keyspace.SetLibraries:
+	case keyspace.SetLibraries, keyspace.SetLabels:
 	case keyspace.FlushAll:
 		n.sessions.Flushed(func(string) bool { return true })
 	case keyspace.FlushSlot:

@@ -49,6 +49,8 @@ func (s *Space) ApplyBorrowed(e *Mutation) {
 	case FlushAll:
 		s.notifyFlush(e)
 		s.reset()
+	case SetLabels:
+		s.setLabels(e)
 	case SetLibraries:
 		s.libraries = bytes.Clone(e.Value)
 	default:

@@ -58,6 +58,8 @@ const (
 	// RemoveRange removes a range of members from the sorted set at Key. Build the Value with
 	// AppendEnd.
 	RemoveRange MutationKind = 22
+	// SetLabels changes the labels of slots, and no key. Build it with a LabelChange.
+	SetLabels MutationKind = 23
 )
 
 // Mutation is one change to the data: the result of a command, not the command itself. It depends
@@ -101,7 +103,7 @@ const maxElements = 2*MaxStringLength + 1<<20
 //	Cut                                  key, offset, count
 //	FlushSlot                            slot
 //	FlushAll                             none
-//	SetLibraries                         value
+//	SetLibraries, SetLabels              value
 //	all others                           key, value
 //
 // A key's slot is not encoded. The decoder computes it, so the two cannot disagree.
@@ -133,7 +135,10 @@ func (e *Mutation) Append(dst []byte) []byte {
 	return dst
 }
 
-func (k MutationKind) hasKey() bool    { return k != FlushSlot && k != FlushAll && k != SetLibraries }
+// IsMetadata reports whether mutations of this kind change no key.
+func (k MutationKind) IsMetadata() bool { return k == SetLibraries || k == SetLabels }
+
+func (k MutationKind) hasKey() bool    { return k != FlushSlot && k != FlushAll && !k.IsMetadata() }
 func (k MutationKind) hasValue() bool  { return k == Set || k == Append || k >= Overwrite && k != Cut }
 func (k MutationKind) hasOffset() bool { return k == Overwrite || k >= Insert && k <= Replace }
 func (k MutationKind) hasExpiry() bool { return k == Set || k == ExpireAt }
@@ -143,7 +148,7 @@ func (k MutationKind) hasExpiry() bool { return k == Set || k == ExpireAt }
 func DecodeMutation(data []byte) (e Mutation, size int, err error) {
 	reader := wire.NewReader(data)
 	e.Kind = MutationKind(reader.Uint8())
-	if e.Kind < Set || e.Kind > Rename && e.Kind < ExpireFields || e.Kind > Copy && e.Kind < ChangeStream || e.Kind > RemoveRange {
+	if e.Kind < Set || e.Kind > Rename && e.Kind < ExpireFields || e.Kind > Copy && e.Kind < ChangeStream || e.Kind > SetLabels {
 		reader.Fail(wire.Malformed)
 	}
 	if e.Kind.hasKey() {
@@ -178,6 +183,10 @@ func DecodeMutation(data []byte) (e Mutation, size int, err error) {
 		e.decodeChange(&reader)
 	case ChangeStream:
 		checkStream(&e, &reader)
+	case SetLabels:
+		if _, err := decodeLabelChange(e.Value); err != nil {
+			reader.Fail(wire.Malformed)
+		}
 	}
 	if err := reader.Err(); err != nil {
 		return Mutation{}, 0, err
@@ -209,6 +218,8 @@ func (e Mutation) String() string {
 		text = fmt.Sprintf("flush slot %d", e.Slot)
 	case FlushAll:
 		text = "flush all"
+	case SetLabels:
+		text = e.describeLabels()
 	case SetLibraries:
 		text = fmt.Sprintf("set libraries %q", e.Value)
 	}

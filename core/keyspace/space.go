@@ -44,6 +44,8 @@ type Space struct {
 	beforeLargePage func()
 	// libraries holds the function libraries in RDB format, or nil if they were never set.
 	libraries []byte
+	// labels says which copy of each slot the keys are.
+	labels Labels
 	// nextChecked is the slot at which checkEmpty continues.
 	nextChecked slots.Slot
 }

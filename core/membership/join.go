@@ -154,6 +154,7 @@ func (n *Node) beginAttempt(host *party, at netip.AddrPort) {
 		n.join.attempt.search.others = n.join.hints
 	}
 	n.options.Random.Fill(n.join.attempt.token[:])
+	n.join.attempt.token = n.join.attempt.token.WithLabelSupport()
 	if alone {
 		n.join.attempt.recordAt = n.WriteRecord()
 	} else {

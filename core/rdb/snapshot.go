@@ -199,7 +199,7 @@ func (s *Snapshot) writeLarge(limit int) {
 // Before must be called before each mutation is applied.
 func (s *Snapshot) Before(e *keyspace.Mutation) {
 	switch {
-	case s.aborted || s.isWritten() || e.Kind == keyspace.SetLibraries:
+	case s.aborted || s.isWritten() || e.Kind.IsMetadata():
 	case e.Kind == keyspace.FlushAll:
 		*s = Snapshot{aborted: true}
 	case e.Kind == keyspace.FlushSlot:

@@ -202,6 +202,7 @@ func (r *Replay) beginRewrite(record *Record) error {
 		r.aside, r.asideNumbers = r.space.Detach(), r.numbers
 	}
 	r.space.Apply(keyspace.Mutation{Kind: keyspace.FlushAll}) // an unfinished rewrite's keys
+	r.space.Apply(keyspace.Labels{}.Restore())
 	r.state, r.numbers.Next = copying, record.First
 	return nil
 }

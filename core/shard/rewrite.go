@@ -13,7 +13,7 @@ import (
 const (
 	// KindRewriteBegin holds one byte, which is set if mutations are missing before it (a gap).
 	KindRewriteBegin Kind = 2
-	// Page holds mutations that recreate some keys. They are not numbered, because recovery skips
+	// Page holds mutations that recreate some keys, or the labels. They are not numbered, because recovery skips
 	// them if its data are already complete.
 	Page Kind = 3
 	// KindRewriteEnd holds the number of keys as a uvarint.
@@ -88,6 +88,10 @@ func (r *Rewrite) Begin(gap bool) {
 	r.gap = gap
 	r.start = int64(r.log.total)
 	r.begun = r.log.add(KindRewriteBegin, wire.AppendBool(nil, gap))
+	if labels := r.space.Labels(); !labels.IsZero() {
+		restore := labels.Restore()
+		r.log.add(Page, restore.Append(nil))
+	}
 	r.cursor = r.space.Copy(slots.All())
 	r.end()
 }

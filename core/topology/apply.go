@@ -84,6 +84,11 @@ func (c AddSlots) apply(s *State) (*State, *Refusal) {
 		if s.owners[slot] != 0 {
 			return nil, &Refusal{Reason: SlotBusy, Slot: slot}
 		}
+		p := s.placements.At(slot)
+		elsewhere := !p.Home.Shard.IsZero() && p.Home.Shard != c.Shard || !p.Incoming.Shard.IsZero()
+		if elsewhere && p.Assigned.Version > c.Version {
+			return nil, &Refusal{Reason: SlotReassigned, Slot: slot}
+		}
 	}
 	return s.withOwner(c.Slots, uint16(shard+1)), nil
 }
@@ -96,7 +101,8 @@ func (c DeleteSlots) apply(s *State) (*State, *Refusal) {
 	for slot, ok := c.Slots.Next(0); ok; slot, ok = c.Slots.Next(slot + 1) {
 		switch int(s.owners[slot]) {
 		case shard + 1:
-			if _, isOpen := s.OpenSlotOf(slot); isOpen { // the target may already hold keys
+			// the target may already hold keys
+			if _, isOpen := s.OpenSlotOf(slot); isOpen && !c.Abandon {
 				return nil, &Refusal{Reason: SlotMigrating, Slot: slot}
 			}
 		case 0:
@@ -120,6 +126,14 @@ func (s *State) withOwner(set slots.Set, owner uint16) *State {
 	}
 	next.owners = &table
 	next.openSlots, next.migrations = s.openSlotsWithout(set), s.migrationsAfter(set, owner)
+	if owner > 0 {
+		next.place(set, func(p *Placement) { p.assign(s.shards[owner-1].ID, s.nextEpoch()) })
+	}
+	for i := range s.migrations {
+		if m := &s.migrations[i]; m.Slots.Overlaps(set) { // it has ended
+			next.place(m.Slots, (*Placement).clearIncoming)
+		}
+	}
 	return next
 }
 

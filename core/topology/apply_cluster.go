@@ -101,8 +101,9 @@ func (c SetEpoch) apply(s *State) (*State, *Refusal) {
 
 // NextGeneration returns the configuration from which an operator rebuilds a cluster that has
 // permanently lost its quorum. It has a new generation and a single voter, and every shard gets a
-// new, highest epoch, which fences all earlier commands and messages. It panics if voter is not a
-// node.
+// new, highest epoch, which fences all earlier commands and messages. Running migrations are
+// cancelled, because a lost change may have committed them, and another attempt would then
+// overwrite the only copy. It panics if voter is not a node.
 func (s *State) NextGeneration(voter NodeID) *State {
 	s.nodePosition(voter)
 	next := s.copy()
@@ -113,6 +114,14 @@ func (s *State) NextGeneration(voter NodeID) *State {
 	for i := range next.shards {
 		next.epoch++
 		next.shards[i].Epoch = next.epoch
+	}
+	next.migrations = nil
+	for i := range s.migrations {
+		if m := &s.migrations[i]; m.Committed {
+			next.migrations = append(next.migrations, *m)
+		} else {
+			next.place(m.Slots, (*Placement).clearIncoming)
+		}
 	}
 	next.index()
 	return next

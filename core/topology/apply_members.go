@@ -47,6 +47,8 @@ func (s *State) refuseNewcomer(c Join) *Refusal {
 	switch {
 	case isNode || isShard || c.Node.ID.IsZero() || c.Shard.IsZero():
 		return &Refusal{Reason: AlreadyMember, Node: c.Node.ID, Shard: c.Shard}
+	case s.labeled && !c.Token.supportsLabels():
+		return &Refusal{Reason: NodeTooOld, Node: c.Node.ID}
 	case len(s.nodes) >= MaxNodes || len(s.shards) >= MaxShards:
 		return &Refusal{Reason: ClusterFull, Detail: "nodes"}
 	case c.Epoch == 1<<64-1 || s.epoch == 1<<64-1:
@@ -313,6 +315,8 @@ func (s *State) withShards(shards []Shard) *State {
 	for i := range s.shards {
 		if at, ok := next.shardIndex(s.shards[i].ID); ok {
 			moved[i+1] = uint16(at + 1)
+		} else {
+			next.place(slots.All(), func(p *Placement) { p.removeShard(s.shards[i].ID, s.nextEpoch()) })
 		}
 	}
 	table := *s.owners
@@ -342,17 +346,17 @@ func without(ids []NodeID, id NodeID) []NodeID {
 	return slices.DeleteFunc(slices.Clone(ids), func(other NodeID) bool { return other == id })
 }
 
-// Grant returns the slots that a joining node gets: those among claims that are unassigned. A claim
-// to an owned slot is dropped, unless the slot is in withKeys; then Grant returns a Refusal that
-// names the first such slot.
+// Grant returns the slots that a joining node gets: those among claims that are vacant. Any other
+// claim is dropped, because a shard may have keys there, unless the slot is in withKeys; then Grant
+// returns a Refusal that names the first such slot.
 func (s *State) Grant(claims, withKeys slots.Set) (slots.Set, *Refusal) {
-	granted := claims
+	granted, placements := claims, s.currentPlacements()
 	for slot, ok := claims.Next(0); ok; slot, ok = claims.Next(slot + 1) {
-		owner, owned := s.PrimaryOf(slot)
+		home, placed := s.Shard(placements.At(slot).Home.Shard)
 		switch {
-		case !owned:
+		case !placed:
 		case withKeys.Contains(slot):
-			return slots.Set{}, &Refusal{Reason: SlotClaimed, Slot: slot, Node: owner.ID}
+			return slots.Set{}, &Refusal{Reason: SlotClaimed, Slot: slot, Node: home.Primary}
 		default:
 			granted.Remove(slot)
 		}

@@ -48,7 +48,7 @@ func (c MarkMigrating) apply(s *State) (*State, *Refusal) {
 	if !ok {
 		return nil, &Refusal{Reason: UnknownShard, Shard: c.Target}
 	}
-	openSlots, changed := slices.Clone(s.openSlots), false
+	openSlots, opened := slices.Clone(s.openSlots), slots.Set{}
 	for slot, ok := c.Slots.Next(0); ok; slot, ok = c.Slots.Next(slot + 1) {
 		open, isOpen := s.OpenSlotOf(slot)
 		switch {
@@ -60,15 +60,16 @@ func (c MarkMigrating) apply(s *State) (*State, *Refusal) {
 			return nil, &Refusal{Reason: SlotMigrating, Slot: slot}
 		case !isOpen:
 			openSlots = append(openSlots, OpenSlot{Slot: slot, Source: c.Source, Target: c.Target, Version: s.Version + 1})
-			changed = true
+			opened.Add(slot)
 		}
 	}
-	if !changed {
+	if opened.Empty() {
 		return s, nil
 	}
 	slices.SortFunc(openSlots, func(a, b OpenSlot) int { return int(a.Slot) - int(b.Slot) })
 	next := s.copy()
 	next.openSlots = openSlots
+	next.place(opened, func(p *Placement) { p.Incoming = SlotCopy{c.Target, s.nextEpoch()} })
 	return next, nil
 }
 
@@ -80,14 +81,18 @@ func (c CloseImports) apply(s *State) (*State, *Refusal) {
 	if refusal := s.expectBoot(s.shards[i].Primary, c.Boot); refusal != nil {
 		return nil, refusal
 	}
-	openSlots := slices.DeleteFunc(slices.Clone(s.openSlots), func(m OpenSlot) bool {
-		return c.Slots.Contains(m.Slot) && m.Target == c.Target && m.Version <= c.Version
-	})
-	if len(openSlots) == len(s.openSlots) {
+	var closed slots.Set
+	for _, m := range s.openSlots {
+		if c.Slots.Contains(m.Slot) && m.Target == c.Target && m.Version <= c.Version {
+			closed.Add(m.Slot)
+		}
+	}
+	if closed.Empty() {
 		return s, nil
 	}
 	next := s.copy()
-	next.openSlots = openSlots
+	next.openSlots = s.openSlotsWithout(closed)
+	next.place(closed, (*Placement).clearIncoming)
 	return next, nil
 }
 

@@ -98,6 +98,9 @@ func (s *State) checkCluster() error {
 	if err := s.checkMigrations(); err != nil {
 		return err
 	}
+	if err := s.checkPlacements(); err != nil {
+		return err
+	}
 	return s.checkHistory()
 }
 

@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"math"
 
+	"github.com/ember-cluster/ember/core/internal/slotmap"
 	"github.com/ember-cluster/ember/core/slots"
 	"github.com/ember-cluster/ember/core/wire"
 )
@@ -18,10 +19,10 @@ import (
 //	section: number (1 byte), format (1 byte), length (uvarint), that many bytes
 //
 // Sections appear in numerical order. All are required except migrations and revisions, which are
-// omitted when empty. A reader rejects a state with an unknown section or format, because a partial
-// configuration is worse than an old one. Numbers are uvarints unless a width is given. In an
-// ascending list, a "gap" is a value minus the lowest value it could have: 0 for the first,
-// otherwise the previous value plus one.
+// omitted when empty, and placements, which is present once labels are enabled. A reader rejects a
+// state with an unknown section or format, because a partial configuration is worse than an old
+// one. Numbers are uvarints unless a width is given. In an ascending list, a "gap" is a value minus
+// the lowest value it could have: 0 for the first, otherwise the previous value plus one.
 //
 //	nodes       count, then for each: ID (20), host, hostname, zone (length and bytes each),
 //	            client port (2), bus port (2), TLS port (2), boot
@@ -37,6 +38,7 @@ import (
 //	tombstones  count, then for each: node (20), version
 //	migrations  see appendMigrations
 //	revisions   see appendRevisions
+//	placements  see appendPlacements
 const stateFormat = 3
 
 // section is the number of a section in a state's encoding.
@@ -57,6 +59,8 @@ const (
 	sectionMigrations = sectionEnd
 	// sectionRevisions is likewise present only if some shard has or had replicas.
 	sectionRevisions = sectionEnd + 1
+	// sectionPlacements is present once labels are enabled.
+	sectionPlacements = sectionEnd + 2
 )
 
 // sectionFormat is the format of every section so far.
@@ -77,10 +81,10 @@ const (
 	minTombstoneBytes, maxTombstoneBytes = 20 + 1, 20 + 10
 
 	// MaxStateBytes is the maximum size of an encoded state.
-	MaxStateBytes = 1 + 16 + 8 + 8 + 8 + (int(sectionEnd)+2)*(2+5) + 2*3 +
+	MaxStateBytes = 1 + 16 + 8 + 8 + 8 + (int(sectionEnd)+3)*(2+5) + 2*3 +
 		MaxNodes*(maxNodeBytes+maxMemberBytes) + MaxShards*maxShardBytes + slots.Count*(2+2) +
 		slots.Count*maxOpenSlotBytes + 10 + MaxVoters*2 + MaxSettings*(1+MaxSettingName+2+MaxSettingValue) +
-		MaxJoins*maxJoinBytes + MaxTombstones*maxTombstoneBytes + 4*3 + maxMigrationsBytes + maxRevisionsBytes
+		MaxJoins*maxJoinBytes + MaxTombstones*maxTombstoneBytes + 4*3 + maxMigrationsBytes + maxRevisionsBytes + maxPlacementsBytes
 )
 
 // Append appends the state's encoding, which is canonical.
@@ -91,8 +95,9 @@ func (s *State) Append(dst []byte) []byte {
 	dst = wire.AppendUint64(dst, s.Version)
 	dst = wire.AppendUint64(dst, s.epoch)
 	var body []byte
-	for number := sectionNodes; number <= sectionRevisions; number++ {
-		if number == sectionMigrations && len(s.migrations) == 0 || number == sectionRevisions && !s.hasRevisions() {
+	for number := sectionNodes; number <= sectionPlacements; number++ {
+		if number == sectionMigrations && len(s.migrations) == 0 || number == sectionRevisions && !s.hasRevisions() ||
+			number == sectionPlacements && !s.labeled {
 			continue
 		}
 		body = s.appendSection(body[:0], number)
@@ -127,6 +132,8 @@ func (s *State) appendSection(dst []byte, number section) []byte {
 		return s.appendMigrations(dst)
 	case sectionRevisions:
 		return s.appendRevisions(dst)
+	case sectionPlacements:
+		return s.appendPlacements(dst, slotmap.Map[Placement]{})
 	}
 	return dst
 }
@@ -210,6 +217,9 @@ func Decode(data []byte) (*State, error) {
 			d.Fail(wire.Malformed)
 		}
 	}
+	if d.follows(data, sectionPlacements) {
+		d.section(s, sectionPlacements)
+	}
 	if err := d.Finish(); err != nil {
 		return nil, err
 	}
@@ -279,6 +289,8 @@ func (d *decoder) body(s *State, number section) {
 		d.migrations(s)
 	case sectionRevisions:
 		d.revisions(s)
+	case sectionPlacements:
+		d.placements(s, slotmap.Map[Placement]{})
 	}
 }
 

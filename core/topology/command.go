@@ -38,6 +38,9 @@ const (
 	KindCommitMigration
 	KindEndMigration
 	KindReconfigure
+	KindEnableLabels
+	kindAddSlotsAsOf
+	kindAbandonSlots
 )
 
 // Command is one change to the configuration. Only this package implements it. Commands are values,
@@ -59,6 +62,9 @@ type AddSlots struct {
 	Shard ShardID
 	Epoch uint64
 	Slots slots.Set
+	// Version is the configuration version at which the other shards had no keys in the slots. A
+	// slot that one of them has been assigned since is refused. It must be 0 without labels.
+	Version uint64
 }
 
 // DeleteSlots unassigns slots that a shard owns, either all or none.
@@ -66,6 +72,9 @@ type DeleteSlots struct {
 	Shard ShardID
 	Epoch uint64
 	Slots slots.Set
+	// Abandon allows open slots, whose source has failed. Both ends keep their keys until AddSlots
+	// chooses one. It must not be set without labels.
+	Abandon bool
 }
 
 // SetAddress replaces the addresses that a node announces.
@@ -87,10 +96,24 @@ type SetBoot struct {
 }
 
 // Kind implements Command.
-func (AddSlots) Kind() CommandKind    { return KindAddSlots }
-func (DeleteSlots) Kind() CommandKind { return KindDeleteSlots }
-func (SetAddress) Kind() CommandKind  { return KindSetAddress }
-func (SetBoot) Kind() CommandKind     { return KindSetBoot }
+func (c AddSlots) Kind() CommandKind {
+	if c.Version > 0 {
+		return kindAddSlotsAsOf
+	}
+	return KindAddSlots
+}
+
+// Kind implements Command.
+func (c DeleteSlots) Kind() CommandKind {
+	if c.Abandon {
+		return kindAbandonSlots
+	}
+	return KindDeleteSlots
+}
+
+// Kind implements Command.
+func (SetAddress) Kind() CommandKind { return KindSetAddress }
+func (SetBoot) Kind() CommandKind    { return KindSetBoot }
 
 // Result is the outcome of a command.
 type Result struct {

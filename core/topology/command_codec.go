@@ -44,8 +44,16 @@ func (d *decoder) command(kind CommandKind) Command {
 	switch kind {
 	case KindAddSlots:
 		return AddSlots{Shard: d.shardID(), Epoch: d.Uvarint(), Slots: d.slotSet()}
-	case KindDeleteSlots:
-		return DeleteSlots{Shard: d.shardID(), Epoch: d.Uvarint(), Slots: d.slotSet()}
+	case kindAddSlotsAsOf:
+		c := AddSlots{Shard: d.shardID(), Epoch: d.Uvarint(), Slots: d.slotSet(), Version: d.Uvarint()}
+		if c.Version == 0 {
+			d.Fail(wire.Malformed)
+		}
+		return c
+	case KindDeleteSlots, kindAbandonSlots:
+		return DeleteSlots{Shard: d.shardID(), Epoch: d.Uvarint(), Slots: d.slotSet(), Abandon: kind == kindAbandonSlots}
+	case KindEnableLabels:
+		return EnableLabels{Version: d.Uvarint()}
 	case KindSetAddress:
 		c := SetAddress{Node: d.NodeID(), Epoch: d.Uvarint()}
 		var n Node
@@ -72,7 +80,11 @@ func (d *decoder) command(kind CommandKind) Command {
 }
 
 func (c AddSlots) appendBody(dst []byte) []byte {
-	return appendSlotSet(wire.AppendUvarint(append(dst, c.Shard[:]...), c.Epoch), c.Slots)
+	dst = appendSlotSet(wire.AppendUvarint(append(dst, c.Shard[:]...), c.Epoch), c.Slots)
+	if c.Version == 0 {
+		return dst
+	}
+	return wire.AppendUvarint(dst, c.Version)
 }
 
 func (c DeleteSlots) appendBody(dst []byte) []byte {

@@ -10,8 +10,8 @@ const MaxBatch = 32
 type Batch struct{ Commands []Command }
 
 // Join adds a node that was a single-node cluster, as the only member of its shard. The shard keeps
-// its ID and gets a new epoch. The node gets the claimed slots that are unassigned. A claim to an
-// owned slot is dropped if the node has no keys there; otherwise the join is refused. Repeating a
+// its ID and gets a new epoch. The node gets the claimed slots that are vacant. A claim to any
+// other slot is dropped if the node has no keys there; otherwise the join is refused. Repeating a
 // Join with the same token changes nothing.
 type Join struct {
 	Token JoinToken

@@ -32,8 +32,7 @@ type CommitMigration struct {
 }
 
 // EndMigration removes a migration's record. For a running migration this is an abort, and the
-// source keeps the slots. With Committed set, the target proposes it once it no longer needs the
-// record.
+// source keeps the slots. Only earlier releases propose it with Committed set.
 type EndMigration struct {
 	Name      MigrationName
 	Attempt   uint64
@@ -78,7 +77,13 @@ func (c BeginMigration) apply(s *State) (*State, *Refusal) {
 			return nil, &Refusal{Reason: SlotMigrating, Slot: slot}
 		}
 	}
-	return s.withMigration(next), nil
+	begun := s.withMigration(next)
+	// otherwise the attempt resumes the copy
+	if known.Target != c.Target || known.Slots != c.Slots {
+		begun.place(known.Slots, (*Placement).clearIncoming)
+		begun.place(c.Slots, func(p *Placement) { p.Incoming, p.Staged = SlotCopy{c.Target, s.nextEpoch()}, true })
+	}
+	return begun, nil
 }
 
 func (c CommitMigration) apply(s *State) (*State, *Refusal) {
@@ -99,8 +104,12 @@ func (c CommitMigration) apply(s *State) (*State, *Refusal) {
 	if refusal != nil {
 		return nil, refusal
 	}
+	next := s.withOwner(m.Slots, uint16(target+1))
+	if s.labeled {
+		return next, nil
+	}
 	m.Committed = true
-	return s.withOwner(m.Slots, uint16(target+1)).withMigration(m), nil
+	return next.withMigration(m), nil
 }
 
 func (c EndMigration) apply(s *State) (*State, *Refusal) {
@@ -113,6 +122,7 @@ func (c EndMigration) apply(s *State) (*State, *Refusal) {
 	}
 	next := s.copy()
 	next.migrations = append(append([]Migration(nil), s.migrations[:i]...), s.migrations[i+1:]...)
+	next.place(s.migrations[i].Slots, (*Placement).clearIncoming)
 	return next, nil
 }
 

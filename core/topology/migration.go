@@ -19,16 +19,12 @@ func (n MigrationName) String() string { return hex.EncodeToString(n[:]) }
 // Migration is an atomic migration, which moves slots with all their keys at once (CLUSTER
 // MIGRATESLOTS):
 //
-//	BeginMigration ─► running ── CommitMigration ─► committed ── EndMigration ─► removed
-//	                   │  ▲                         the target   once the keys are
-//	                   │  └─ BeginMigration of      owns the     in the target's log
-//	                   │     the next attempt       slots
+//	BeginMigration ─► running ── CommitMigration ─► removed: the target owns the slots
+//	                   │  ▲
+//	                   │  └─ BeginMigration of the next attempt
 //	                   └─ EndMigration ─► removed: the source keeps the slots
 //
-// A running migration also ends if one of its slots changes owner in another way. A committed one
-// survives that, and loses a slot only when another shard gets it. The target may not know yet that
-// it owns the slots, or may restart without its latest records, and then only this record shows
-// that its keys in those slots are authoritative.
+// A migration also ends if one of its slots changes owner in another way.
 type Migration struct {
 	Name MigrationName
 	// Attempt numbers the attempts, starting at 1. Messages and commands of an earlier attempt are
@@ -46,7 +42,9 @@ type Migration struct {
 	SourceBoot uint64
 	// Slots are in no other migration. Invariant: not empty; Source owns them until Committed is
 	// set, and afterwards Target or no shard does.
-	Slots     slots.Set
+	Slots slots.Set
+	// Committed is set only until labels are enabled. Earlier releases keep the record after the
+	// commit, because nothing else shows them that the target's keys are authoritative.
 	Committed bool
 }
 

@@ -75,6 +75,12 @@ const (
 	MigrationOver
 	// StaleRevision: the in-sync set has changed since the command was made.
 	StaleRevision
+	// SlotReassigned: a slot to add has had an owner since the shards were asked for keys.
+	SlotReassigned
+	// NodeTooOld: a joining node does not support slot labels.
+	NodeTooOld
+	// StaleVersion: the configuration has changed since the command was made.
+	StaleVersion
 	// Reasons is the number of reasons.
 	Reasons
 )
@@ -104,6 +110,8 @@ func (r *Refusal) Error() string {
 		return fmt.Sprintf("ERR Shard %v is at epoch %d, the command was made for epoch %d", r.Shard, r.Actual, r.Expected)
 	case StaleRevision:
 		return fmt.Sprintf("ERR Shard %v is at revision %d, the command was made for revision %d", r.Shard, r.Actual, r.Expected)
+	case StaleVersion:
+		return fmt.Sprintf("ERR The configuration is at version %d, the command was made for version %d", r.Actual, r.Expected)
 	case UnknownShard:
 		return fmt.Sprintf("ERR Unknown shard %v", r.Shard)
 	case ClusterFull:
@@ -142,6 +150,8 @@ func (r *Refusal) slotText() (string, bool) {
 		return fmt.Sprintf("ERR Slot %d is already migrating to another node", r.Slot), true
 	case SlotNotMigrating:
 		return fmt.Sprintf("ERR Slot %d is not migrating to that node", r.Slot), true
+	case SlotReassigned:
+		return fmt.Sprintf("ERR Slot %d has had another owner meanwhile, which may hold keys: nothing was changed", r.Slot), true
 	case SlotClaimed:
 		return fmt.Sprintf("ERR Slot %d holds keys here and belongs to node %v there", r.Slot, r.Node), true
 	}
@@ -168,6 +178,8 @@ func (r *Refusal) nodeText() (string, bool) {
 		return fmt.Sprintf("ERR Slots are migrating to node %v", r.Node), true
 	case NodeHasReplicas:
 		return fmt.Sprintf("ERR Node %v has replicas", r.Node), true
+	case NodeTooOld:
+		return fmt.Sprintf("ERR Node %v runs an earlier release than the cluster: upgrade it first", r.Node), true
 	case NodeVotes:
 		return fmt.Sprintf("ERR Node %v is a raft voter and must be replaced first", r.Node), true
 	case NotMember:

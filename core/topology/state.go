@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/ember-cluster/ember/core/internal/slotmap"
 	"github.com/ember-cluster/ember/core/slots"
 	"github.com/ember-cluster/ember/core/wire"
 )
@@ -40,6 +41,9 @@ type State struct {
 	// migrations are the atomic migrations. Invariant: sorted by name, unique, at most
 	// MaxMigrations; a slot is in at most one, and then is not open.
 	migrations []Migration
+	// labeled is set once the cluster uses slot labels. placements is zero until then.
+	labeled    bool
+	placements slotmap.Map[Placement]
 	// voters are the nodes that should be raft voters. It is empty until the first SetVoters.
 	// Invariant: sorted, unique, all in nodes, at most MaxVoters.
 	voters []NodeID

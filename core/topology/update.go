@@ -20,7 +20,9 @@ import (
 //	       else the shard's position in the result plus two)
 //	       open slots, voters, settings, joins, tombstones: 0 if unchanged, else 1 and the section
 //	       the migrations section, if either state has migrations or revisions follow
-//	       the revisions section for the changed shards, if any shard has a revision
+//	       the revisions section for the changed shards, if any shard has a revision or
+//	       placements follow
+//	       the changed placements, if labels are enabled
 //
 // Numbers are uvarints unless a width is given. Shard members are derived from the nodes.
 const (
@@ -101,12 +103,15 @@ func (s *State) appendDelta(dst []byte, base *State) []byte {
 			dst = append(dst, section...)
 		}
 	}
-	revised := s.hasRevisions()
+	revised := s.hasRevisions() || s.labeled
 	if len(s.migrations)+len(base.migrations) > 0 || revised {
 		dst = s.appendMigrations(dst)
 	}
 	if revised {
 		dst = s.appendRevisionDelta(dst, base)
+	}
+	if s.labeled {
+		dst = s.appendPlacements(dst, base.placements)
 	}
 	return dst
 }

@@ -54,6 +54,9 @@ func (d *decoder) delta(base *State) (*State, error) {
 	if d.Len() > 0 {
 		d.revisions(s)
 	}
+	if d.Len() > 0 {
+		d.placements(s, base.placements)
+	}
 	if err := d.Finish(); err != nil {
 		return nil, err
 	}

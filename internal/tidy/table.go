@@ -29,8 +29,9 @@ var dependencies = []row{
 	{packages: "core/lua"},
 
 	// State.
-	{packages: "core/topology", ours: []string{"core/slots", "core/wire", "core/resp"}},
-	{packages: "core/keyspace", ours: []string{"core/internal/preempt", "core/slots", "core/wire", "core/random", "core/marks", "core/points"}},
+	{packages: "core/internal/slotmap", ours: []string{"core/slots", "core/wire"}},
+	{packages: "core/topology", ours: []string{"core/internal/slotmap", "core/slots", "core/wire", "core/resp"}},
+	{packages: "core/keyspace", ours: []string{"core/internal/slotmap", "core/internal/preempt", "core/slots", "core/wire", "core/random", "core/marks", "core/points"}},
 	{packages: "core/rdb", ours: []string{"core/keyspace", "core/slots"}},
 	{packages: "core/acl"},
 	{packages: "core/session", ours: []string{"core/resp", "core/acl"}},
