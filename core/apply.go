@@ -102,7 +102,7 @@ func (n *Node) notifyChange(mutation *keyspace.Mutation) {
 		n.blocking.onMutation(mutation)
 	}
 	switch mutation.Kind {
-	case keyspace.SetLibraries, keyspace.SetLabels:
+	case keyspace.SetLibraries, keyspace.SetLabels, keyspace.SetFloor:
 	case keyspace.FlushAll:
 		n.sessions.Flushed(func(string) bool { return true })
 	case keyspace.FlushSlot:

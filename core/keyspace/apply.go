@@ -53,6 +53,8 @@ func (s *Space) ApplyBorrowed(e *Mutation) {
 		s.setLabels(e)
 	case SetLibraries:
 		s.libraries = bytes.Clone(e.Value)
+	case SetFloor:
+		s.expiry.floor = e.ExpireAt
 	default:
 		panic(fmt.Sprintf("keyspace: unknown mutation kind %d", e.Kind))
 	}

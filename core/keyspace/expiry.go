@@ -22,6 +22,12 @@ type expiryIndex struct {
 	items pages[expiryItem]
 	// postponed is set once an item may have a later time than its entry.
 	postponed bool
+	// postponedKeys are the keys whose items restorePostponed must correct once their slots are
+	// visible, and postponedSlots are those slots.
+	postponedKeys  []postponedKey
+	postponedSlots slots.Set
+	// floor is the expiry floor, or 0.
+	floor int64
 }
 
 // expiryItem is a key that expires.
@@ -95,6 +101,10 @@ func (x *expiryIndex) refreshFront() bool {
 // postpone moves the front item to a time after its entry's, which delays the key's active expiry.
 func (x *expiryIndex) postpone(to int64) {
 	item := *x.items.at(0)
+	if item.at <= x.store.value(item.ref).nextExpiry() { // otherwise it is listed already
+		x.postponedKeys = append(x.postponedKeys, postponedKey{item.slot, bytes.Clone(x.store.key(item.ref))})
+		x.postponedSlots.Add(item.slot)
+	}
 	item.at = to
 	x.postponed = true
 	x.siftDown(0, item)

@@ -60,6 +60,9 @@ const (
 	RemoveRange MutationKind = 22
 	// SetLabels changes the labels of slots, and no key. Build it with a LabelChange.
 	SetLabels MutationKind = 23
+	// SetFloor sets the expiry floor to ExpireAt, or clears it if that is 0; see Space.Floor. It
+	// has no key.
+	SetFloor MutationKind = 24
 )
 
 // Mutation is one change to the data: the result of a command, not the command itself. It depends
@@ -104,6 +107,7 @@ const maxElements = 2*MaxStringLength + 1<<20
 //	FlushSlot                            slot
 //	FlushAll                             none
 //	SetLibraries, SetLabels              value
+//	SetFloor                             expiry
 //	all others                           key, value
 //
 // A key's slot is not encoded. The decoder computes it, so the two cannot disagree.
@@ -136,19 +140,55 @@ func (e *Mutation) Append(dst []byte) []byte {
 }
 
 // IsMetadata reports whether mutations of this kind change no key.
-func (k MutationKind) IsMetadata() bool { return k == SetLibraries || k == SetLabels }
+func (k MutationKind) IsMetadata() bool { return k == SetLibraries || k == SetLabels || k == SetFloor }
 
-func (k MutationKind) hasKey() bool    { return k != FlushSlot && k != FlushAll && !k.IsMetadata() }
-func (k MutationKind) hasValue() bool  { return k == Set || k == Append || k >= Overwrite && k != Cut }
-func (k MutationKind) hasOffset() bool { return k == Overwrite || k >= Insert && k <= Replace }
-func (k MutationKind) hasExpiry() bool { return k == Set || k == ExpireAt }
+// The fields of a mutation's encoding. Every kind that exists has withKind.
+const (
+	withKind = 1 << iota
+	withKey
+	withValue
+	withExpiry
+	withOffset
+
+	withKeyAndValue = withKind | withKey | withValue
+)
+
+// encodings lists the fields of each kind, except for the slot of FlushSlot and the count of Cut.
+var encodings = [math.MaxUint8 + 1]uint8{
+	Set:          withKeyAndValue | withExpiry,
+	Append:       withKeyAndValue,
+	Delete:       withKind | withKey,
+	ExpireAt:     withKind | withKey | withExpiry,
+	Persist:      withKind | withKey,
+	FlushSlot:    withKind,
+	FlushAll:     withKind,
+	Overwrite:    withKeyAndValue | withOffset,
+	Add:          withKeyAndValue,
+	Remove:       withKeyAndValue,
+	Insert:       withKeyAndValue | withOffset,
+	Cut:          withKind | withKey | withOffset,
+	Replace:      withKeyAndValue | withOffset,
+	Rename:       withKeyAndValue,
+	ExpireFields: withKeyAndValue,
+	Copy:         withKeyAndValue,
+	ChangeStream: withKeyAndValue,
+	SetLibraries: withKind | withValue,
+	RemoveRange:  withKeyAndValue,
+	SetLabels:    withKind | withValue,
+	SetFloor:     withKind | withExpiry,
+}
+
+func (k MutationKind) hasKey() bool    { return encodings[k]&withKey != 0 }
+func (k MutationKind) hasValue() bool  { return encodings[k]&withValue != 0 }
+func (k MutationKind) hasOffset() bool { return encodings[k]&withOffset != 0 }
+func (k MutationKind) hasExpiry() bool { return encodings[k]&withExpiry != 0 }
 
 // DecodeMutation decodes the mutation at the start of data and returns its encoded size. Key and
 // Value alias data. Any error is a *wire.Error.
 func DecodeMutation(data []byte) (e Mutation, size int, err error) {
 	reader := wire.NewReader(data)
 	e.Kind = MutationKind(reader.Uint8())
-	if e.Kind < Set || e.Kind > Rename && e.Kind < ExpireFields || e.Kind > Copy && e.Kind < ChangeStream || e.Kind > SetLabels {
+	if encodings[e.Kind] == 0 {
 		reader.Fail(wire.Malformed)
 	}
 	if e.Kind.hasKey() {
@@ -222,6 +262,8 @@ func (e Mutation) String() string {
 		text = e.describeLabels()
 	case SetLibraries:
 		text = fmt.Sprintf("set libraries %q", e.Value)
+	case SetFloor:
+		text = "set floor"
 	}
 	if e.ExpireAt != 0 {
 		text += fmt.Sprintf(" at %d", e.ExpireAt)

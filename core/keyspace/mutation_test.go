@@ -34,6 +34,8 @@ var examples = []Mutation{
 	},
 	{Kind: Copy, Slot: slots.Of([]byte("key")), Key: []byte("key"), Value: []byte("{key}2")},
 	{Kind: RemoveRange, Slot: slots.Of([]byte("key")), Key: []byte("key"), Value: []byte("\xbf\xf0\x00\x00\x00\x00\x00\x00\x01m\xc0\x00\x00\x00\x00\x00\x00\x00\x00")},
+	{Kind: SetFloor, ExpireAt: 1234},
+	{Kind: SetFloor},
 }
 
 // These bytes are stored in data logs. They must never change, so that every existing log stays
@@ -60,6 +62,8 @@ func TestMutationEncodingIsPinned(t *testing.T) {
 		"\x10\x03key\x14\x00\x00\x00\x00\x00\x00\x01\x02\x01f\x00\x00\x00\x00\x00\x00\x00\x00\x01g",
 		"\x11\x03key\x06{key}2",
 		"\x16\x03key\x13\xbf\xf0\x00\x00\x00\x00\x00\x00\x01m\xc0\x00\x00\x00\x00\x00\x00\x00\x00",
+		"\x18\xd2\x09",
+		"\x18\x00",
 	} {
 		if got := examples[i].Append(nil); string(got) != want {
 			t.Errorf("%v: %q, want %q", examples[i], got, want)

@@ -180,6 +180,7 @@ func (s *Space) NextExpiry() (wall int64, ok bool) {
 // have been extended. More may remain if NextExpiry is then still at or before wall.
 func (s *Space) Expirations(wall int64, limit int) iter.Seq[Mutation] {
 	return func(yield func(Mutation) bool) {
+		s.restorePostponed()
 		var last []byte
 		first := true
 		lastFields := 0 // the number of expiring fields in the previous key

@@ -92,6 +92,9 @@ func (r *Rewrite) Begin(gap bool) {
 		restore := labels.Restore()
 		r.log.add(Page, restore.Append(nil))
 	}
+	if floor := r.space.AppendFloor(nil); floor != nil {
+		r.log.add(Page, floor)
+	}
 	r.cursor = r.space.Copy(slots.All())
 	r.end()
 }

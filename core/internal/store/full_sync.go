@@ -98,7 +98,8 @@ func (h replicationHost) Copy() replication.Cursor {
 	return &fullSyncCursor{h.store.space.Copy(slots.All()), h.store.space, false}
 }
 
-// fullSyncCursor reads the data for a full sync: first the function libraries, then the keys.
+// fullSyncCursor reads the data for a full sync: the function libraries, the expiry floor, and then
+// the keys.
 type fullSyncCursor struct {
 	*keyspace.CopyCursor
 	space *keyspace.Space
@@ -110,7 +111,7 @@ func (c *fullSyncCursor) Page(dst []byte, bytes int) []byte {
 	if !c.begun {
 		c.begun = true
 		libraries := keyspace.Mutation{Kind: keyspace.SetLibraries, Value: c.space.Libraries()}
-		dst = libraries.Append(dst)
+		dst = c.space.AppendFloor(libraries.Append(dst))
 	}
 	return c.CopyCursor.Page(dst, bytes)
 }
