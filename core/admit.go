@@ -1,10 +1,10 @@
 package core
 
 import (
-	"slices"
 	"strings"
 
 	"github.com/ember-cluster/ember/core/command"
+	"github.com/ember-cluster/ember/core/internal/clients"
 	"github.com/ember-cluster/ember/core/redirect"
 	"github.com/ember-cluster/ember/core/session"
 )
@@ -15,28 +15,28 @@ import (
 // Redis's order: the command itself, that its keys are in one served slot, and that this node
 // serves that slot. See getNodeByQuery in Redis and the cluster specification,
 // https://redis.io/docs/latest/operate/oss_and_stack/reference/cluster-spec/.
-func (n *Node) admit(c *client, p *parsed) error {
-	if p.keys == malformed {
+func (n *Node) admit(c *clients.Client, p *clients.Request) error {
+	if p.Keys == clients.Malformed {
 		if names := n.options.Names; names != nil {
-			return names.Refusal(p.args, p.spec)
+			return names.Refusal(p.Args, p.Spec)
 		}
-		return command.Refusal(p.args, p.spec)
+		return command.Refusal(p.Args, p.Spec)
 	}
-	s := &c.session
+	s := &c.Session
 	if !s.Unrestricted {
 		if err := n.admitUser(s, p); err != nil {
 			return err
 		}
 	}
 	if s.Transaction.Open {
-		if p.spec.Flags.Has(command.NoMulti) {
+		if p.Spec.Flags.Has(command.NoMulti) {
 			return command.NotInTransaction()
 		}
-		if p.spec == execSpec {
-			p.slot, p.keys = c.queueSlot, c.queueKeys // EXEC is routed by the queued commands
+		if p.Spec == execSpec {
+			p.Slot, p.Keys = c.QueueSlot, c.QueueKeys // EXEC is routed by the queued commands
 		}
 	}
-	if p.keys != keyless && !(p.keys == oneSlot && n.slots.stable.Contains(p.slot) && n.serving) {
+	if p.Keys != clients.Keyless && !(p.Keys == clients.OneSlot && n.slots.stable.Contains(p.Slot) && n.serving) {
 		if err := n.redirect(c, p); err != nil {
 			return err
 		}
@@ -47,50 +47,50 @@ func (n *Node) admit(c *client, p *parsed) error {
 		}
 	}
 	if s.Subscribed() || s.Monitor {
-		return command.AdmitListener(s, p.spec)
+		return command.AdmitListener(s, p.Spec)
 	}
 	return nil
 }
 
 // admitUser refuses a command if the client must authenticate first or its user lacks permission.
-func (n *Node) admitUser(s *session.Session, p *parsed) error {
+func (n *Node) admitUser(s *session.Session, p *clients.Request) error {
 	switch {
-	case !s.Admitted(n.access.users) && !p.spec.Flags.Has(command.NoAuth):
+	case !s.Admitted(n.access.users) && !p.Spec.Flags.Has(command.NoAuth):
 		return command.AuthenticationRequired()
-	case s.Transaction.Open && p.spec.Flags.Has(command.NoMulti):
+	case s.Transaction.Open && p.Spec.Flags.Has(command.NoMulti):
 		return nil // admit refuses it for being inside MULTI
 	}
-	return n.context.Permit(p.spec, p.args)
+	return n.context.Permit(p.Spec, p.Args)
 }
 
 // admitSlow makes the checks that are needed only while gates.slowAdmit is set: lease, maxmemory, a
 // failed data log, the replica role and loading. For an admitted command it records what the reply
 // must wait for.
-func (n *Node) admitSlow(c *client, p *parsed) error {
+func (n *Node) admitSlow(c *clients.Client, p *clients.Request) error {
 	if n.store.Status.LeaseTimedOut && n.usesData(c, p) {
 		return redirect.ClusterDown
 	}
-	if n.memory.limit > 0 {
-		if err := n.admitMemory(c, p.spec); err != nil {
+	if n.memory.Limit > 0 {
+		if err := n.admitMemory(c, p.Spec); err != nil {
 			return err
 		}
 	}
-	if err := n.writesRefused(); err != nil && c.changesData(p.spec) {
+	if err := n.writesRefused(); err != nil && c.ChangesData(p.Spec) {
 		return err
 	}
 	if n.store.CommitsStalled() && !n.gates.noLazyExpiry && n.usesData(c, p) && n.touchesExpired(c, p) {
 		// Otherwise this reply and all later ones would wait until the disk recovers.
 		return command.LogFailed(n.store.Log().Failure())
 	}
-	if (n.store.Status.BelowMinInSync || n.store.Status.Replica()) && c.changesData(p.spec) {
+	if (n.store.Status.BelowMinInSync || n.store.Status.Replica()) && c.ChangesData(p.Spec) {
 		if n.store.Status.BelowMinInSync {
 			return command.TooFewReplicas()
 		}
 		return command.WritesReplica()
 	}
-	if n.Loading() && !allowedWhileLoading(p.spec) {
-		if c.session.Subscribed() || c.session.Monitor {
-			if err := command.AdmitListener(&c.session, p.spec); err != nil {
+	if n.Loading() && !allowedWhileLoading(p.Spec) {
+		if c.Session.Subscribed() || c.Session.Monitor {
+			if err := command.AdmitListener(&c.Session, p.Spec); err != nil {
 				return err
 			}
 		}
@@ -100,7 +100,7 @@ func (n *Node) admitSlow(c *client, p *parsed) error {
 		n.waitForKeys(c, p)
 	}
 	if n.store.Status.QuorumReads && n.usesData(c, p) {
-		c.out.Read = n.store.Reading()
+		c.Out.Read = n.store.Reading()
 	}
 	return nil
 }
@@ -114,7 +114,7 @@ func (n *Node) writesRefused() error {
 	if reason := n.store.Log().Failure(); reason != "" {
 		return command.LogFailed(reason)
 	}
-	if n.saves.refusesWrites() {
+	if n.saves.RefusesWrites() {
 		return command.SaveFailed()
 	}
 	return nil
@@ -122,36 +122,18 @@ func (n *Node) writesRefused() error {
 
 // touchesExpired reports whether a command, or a command that EXEC would run, names an expired key
 // or a hash with an expired field.
-func (n *Node) touchesExpired(c *client, p *parsed) bool {
-	for key := range c.keysOf(p) {
-		if value, _ := n.space.Peek(p.slot, key); value.AnyExpired(n.at.Wall) {
+func (n *Node) touchesExpired(c *clients.Client, p *clients.Request) bool {
+	for key := range c.KeysOf(p) {
+		if value, _ := n.space.Peek(p.Slot, key); value.AnyExpired(n.at.Wall) {
 			return true
 		}
 	}
 	return false
 }
 
-// changesData reports whether a command, or a command that EXEC would run, is a write.
-func (c *client) changesData(spec *command.Spec) bool {
-	if spec == execSpec {
-		return slices.ContainsFunc(c.queue, func(q queuedCommand) bool { return q.spec.Flags.Has(command.Write) })
-	}
-	return spec.Flags.Has(command.Write)
-}
-
 // allowedWhileLoading reports whether a command runs while the data are loading: those that Redis
 // allows, and the CLUSTER commands that do not depend on keys. CLUSTER MEET does, because the node
 // may have to bring its keys into the other cluster.
 func allowedWhileLoading(spec *command.Spec) bool {
-	return spec.Flags.Has(command.Loading) || strings.HasPrefix(spec.Name, "cluster|") && !inspectsKeys(spec) && spec.Name != "cluster|meet"
-}
-
-// inspectsKeys reports whether a CLUSTER command depends on which keys exist.
-func inspectsKeys(spec *command.Spec) bool {
-	switch spec.Name {
-	case "cluster|countkeysinslot", "cluster|getkeysinslot", "cluster|flushslot", "cluster|flushslots", "cluster|addslots", "cluster|addslotsrange",
-		"cluster|setslot", "cluster|reset":
-		return true
-	}
-	return false
+	return spec.Flags.Has(command.Loading) || strings.HasPrefix(spec.Name, "cluster|") && !clients.InspectsKeys(spec) && spec.Name != "cluster|meet"
 }

@@ -12,7 +12,7 @@ func (n *Node) Apply(mutation *keyspace.Mutation) {
 	if n.store.Refuses() {
 		return
 	}
-	if len(mutation.Value) >= n.clients.largeArgument {
+	if len(mutation.Value) >= n.clients.LargeArgument {
 		n.applyLarge(mutation)
 	} else {
 		// Log first, because the mutation may borrow memory that applying it frees.
@@ -25,7 +25,7 @@ func (n *Node) Apply(mutation *keyspace.Mutation) {
 		n.space.ApplyBorrowed(mutation)
 	}
 	n.counters.Changes++
-	if n.blocking.count > 0 || n.sessions.KeysObserved() {
+	if n.blocking.Count > 0 || n.sessions.KeysObserved() {
 		n.notifyChange(mutation)
 	}
 	if mutation.ExpireAt != 0 { // this key may be the next to expire
@@ -33,25 +33,6 @@ func (n *Node) Apply(mutation *keyspace.Mutation) {
 			n.expiry.newTTLs++
 		}
 		n.expiry.next = min(n.expiry.next, n.expiry.cycleAfter(mutation.ExpireAt))
-	}
-}
-
-// interruptCommand attributes the following changes to the node instead of the current client,
-// which matters for tracking. It returns that client, or nil.
-func (n *Node) interruptCommand() *client {
-	c := n.current
-	if c != nil {
-		n.current = nil
-		n.sessions.Begin(nil)
-	}
-	return c
-}
-
-// resumeCommand undoes interruptCommand.
-func (n *Node) resumeCommand(c *client) {
-	if c != nil {
-		n.current = c
-		n.sessions.Begin(&c.session)
 	}
 }
 
@@ -75,31 +56,29 @@ func (n *Node) observe(mutation *keyspace.Mutation) {
 	if mutation.Kind.IsMetadata() {
 		return // all of them are interested only in keys
 	}
-	for _, e := range n.exports.list {
-		e.snapshot.Before(mutation)
-	}
+	n.exports.Before(mutation)
 	if n.migration.Wrote(mutation) {
 		n.dirty.Cluster = true // the migration forwards it at the end of the step
 	}
 	if !n.gates.mayBlock && n.blockedSlots.anyKeys() { // a key was deleted from a migrating slot
 		n.gates.mayBlock, n.dirty.Cluster = true, true
 	}
-	if n.current != nil && n.context.Events != nil {
+	if n.clients.Current != nil && n.context.Events != nil {
 		n.context.Events.Record(mutation)
 	}
 	switch {
 	case n.options.Observer == nil:
-	case n.current == nil:
+	case n.clients.Current == nil:
 		n.options.Observer.Applied(0, 0, mutation)
 	default:
-		n.options.Observer.Applied(n.current.id, n.current.ordinal, mutation)
+		n.options.Observer.Applied(n.clients.Current.ID, n.clients.Current.Ordinal, mutation)
 	}
 }
 
 // notifyChange reports a mutation to the clients that block on, watch or track its keys.
 func (n *Node) notifyChange(mutation *keyspace.Mutation) {
-	if n.blocking.count > 0 {
-		n.blocking.onMutation(mutation)
+	if n.blocking.Count > 0 {
+		n.blocking.OnMutation(mutation)
 	}
 	switch mutation.Kind {
 	case keyspace.SetLibraries, keyspace.SetLabels, keyspace.SetFloor:

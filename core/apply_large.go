@@ -1,8 +1,8 @@
 package core
 
 import (
+	"github.com/ember-cluster/ember/core/internal/clients"
 	"github.com/ember-cluster/ember/core/keyspace"
-	"github.com/ember-cluster/ember/core/points"
 )
 
 // A large Value is not copied into the keyspace if it fills most of a buffer that the keyspace may
@@ -18,10 +18,10 @@ func (n *Node) applyLarge(m *keyspace.Mutation) {
 	dropped, shares, owned := n.context.DroppedBuffer(m), m.Kind.StoresElements(), false
 	switch {
 	case m.Kind == keyspace.Set || m.Kind == keyspace.Append || m.Kind == keyspace.Overwrite:
-		owned = dropped != nil || fills(len(m.Value), n.argumentBuffer(m.Value))
+		owned = dropped != nil || clients.Fills(len(m.Value), n.argumentBuffer(m.Value))
 	case shares:
-		owned = dropped != nil || fills(len(m.Value), n.store.ReplicatedBuffer())
-		if len(m.Value) >= n.at.Scale.Of(largeInput) {
+		owned = dropped != nil || clients.Fills(len(m.Value), n.store.ReplicatedBuffer())
+		if len(m.Value) >= n.at.Scale.Of(clients.LargeInput) {
 			n.store.SkipRewriteStep()
 		}
 	}
@@ -52,9 +52,6 @@ func (n *Node) applyLarge(m *keyspace.Mutation) {
 	}
 }
 
-// fills reports whether size bytes are most of a buffer.
-func fills(size, buffer int) bool { return buffer >= size && buffer-size <= size/8 }
-
 // maxPayloadHeader is the most bytes that precede a string in a payload of RESTORE.
 const maxPayloadHeader = 10
 
@@ -62,8 +59,8 @@ const maxPayloadHeader = 10
 // current command and the buffer is dropped after it: a large input buffer, or a command queued by
 // MULTI. Otherwise it returns 0.
 func (n *Node) argumentBuffer(value []byte) (size int) {
-	c, isArgument := n.current, false
-	if c == nil || n.scripts.running != nil {
+	c, isArgument := n.clients.Current, false
+	if c == nil || n.scripts.Running != nil {
 		return 0
 	}
 	for _, arg := range n.context.Args {
@@ -78,14 +75,5 @@ func (n *Node) argumentBuffer(value []byte) (size int) {
 	case n.context.InTransaction:
 		return size
 	}
-	return n.batch.droppedInput(c, n.at.Scale)
-}
-
-// droppedInput returns the size of the buffer that holds the command that a client is executing, if
-// that buffer is not reused afterwards (see setPending). Otherwise it returns 0.
-func (b *batch) droppedInput(c *client, scale points.Scale) int {
-	if cap(c.pending) >= scale.Of(largeInput) && c.input >= 0 && len(c.pending) > 0 && &b.inputs[c.input].buf[0] == &c.pending[0] {
-		return cap(c.pending)
-	}
-	return 0
+	return n.batch.DroppedInput(c)
 }

@@ -148,11 +148,11 @@ func TestClientThatDoesNotReadIsHeld(t *testing.T) {
 func TestAskingLastsForOneCommand(t *testing.T) {
 	h := openHarness(t, testOptions())
 	h.expect(0, "ASKING", "+OK\r\n")
-	if !h.node.clients.byID[0].session.Asking {
+	if !h.node.clients.ByID[0].Session.Asking {
 		t.Fatal("ASKING did not set the flag")
 	}
 	h.expect(0, "GET k", "$-1\r\n")
-	if h.node.clients.byID[0].session.Asking {
+	if h.node.clients.ByID[0].Session.Asking {
 		t.Fatal("the ASKING flag outlived the next command")
 	}
 }

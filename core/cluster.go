@@ -24,7 +24,6 @@ func (n *Node) initCluster(log Recovered) (err error) {
 		options.Observer = o.Observer
 	}
 	n.cluster, err = membership.New(options, &n.settings, &n.at, &n.counters.Bus, clusterHost{n}, log)
-	n.publisher = publisher{cluster: n.cluster, at: &n.at, counters: &n.counters.Bus, deadline: Never}
 	return err
 }
 
@@ -47,7 +46,7 @@ func (h clusterHost) Installed(before *topology.State) {
 	n.updateMigrations()
 	if n.started && before.Cluster == n.State().Cluster {
 		n.slots.notifyPartners(before, migrating, importing, owned)
-		n.libraries.offer(owned)
+		n.scripts.OfferLibraries(n.slots.migrating, owned.Subtract(n.slots.owned))
 	}
 	n.sessions.DropShardChannels(func(name string) bool { return n.slots.inShardOf(slots.Of([]byte(name))) })
 }
@@ -60,17 +59,17 @@ func (h clusterHost) ServingChanged() {
 }
 
 // Release implements membership.Host.
-func (h clusterHost) Release() { h.node.releaseReplies() }
+func (h clusterHost) Release() { h.node.clients.ReleaseReplies() }
 
 // Receive implements membership.Host.
 func (h clusterHost) Receive(message *wire.Envelope, reliable bool) (known bool, err error) {
 	switch {
 	case message.Kind == wire.KindPublish && reliable:
-		return true, h.node.receivePublished(message)
+		return true, h.node.publisher.Receive(message)
 	case message.Kind == wire.KindMigration && reliable:
 		return true, h.node.receiveMigration(message)
 	case message.Kind == wire.KindLibrary && reliable:
-		h.node.receiveLibrary(message.Payload)
+		h.node.scripts.ReceiveLibrary(message.Payload)
 		return true, nil
 	case message.Kind == wire.KindReplication && reliable:
 		return true, h.node.store.Receive(message)

@@ -4,13 +4,14 @@ import (
 	"slices"
 
 	"github.com/ember-cluster/ember/core/command"
+	"github.com/ember-cluster/ember/core/internal/clients"
 	"github.com/ember-cluster/ember/core/replies"
 )
 
 // continued is a long-running command. It runs one piece at the end of each step while other
 // clients are served. Its own client is held.
 type continued struct {
-	client *client
+	client *clients.Client
 	reply  *replies.Reply
 	next   command.Continuation
 	// execution is the command's slow log entry, with its duration so far.
@@ -19,38 +20,38 @@ type continued struct {
 
 // Continue implements command.Server.
 func (n *Node) Continue(next command.Continuation) {
-	n.continued = append(n.continued, continued{client: n.current, reply: n.answerLater(), next: next})
-	n.current.held |= heldByCommand
+	n.continued = append(n.continued, continued{client: n.clients.Current, reply: n.clients.AnswerLater(), next: next})
+	n.clients.Current.Held |= clients.HeldByCommand
 }
 
 // continueCommands runs one piece of the oldest long-running command. A suspended script, which is
 // always the newest, goes first, and continues even if its client has disconnected.
 func (n *Node) continueCommands() {
-	at, script := 0, n.scripts.suspended()
+	at, script := 0, n.scripts.Suspended()
 	if script {
 		at = len(n.continued) - 1
 	}
-	if len(n.continued) == 0 || script && n.scripts.running.next > n.at.Now {
+	if len(n.continued) == 0 || script && n.scripts.NextDeadline() > n.at.Now {
 		return
 	}
 	var parts [][]byte
-	if !n.continued[at].client.closed || script {
+	if !n.continued[at].client.Closed || script {
 		var done bool
-		if parts, done = n.stopwatch.timePiece(&n.continued[at]); !done {
+		if parts, done = n.stopwatch.TimePiece(n.continued[at].next, &n.continued[at].execution); !done {
 			return
 		}
 	}
 	ended := n.continued[at]
-	n.stopwatch.endPieces(&ended)
+	n.stopwatch.EndPieces(&ended.execution)
 	n.continued = slices.Delete(n.continued, at, at+1)
-	if !ended.client.closed {
-		ended.client.held &^= heldByCommand
-		ended.client.out.AnswerInParts(ended.reply, n.store.Log().Written(), parts)
+	if !ended.client.Closed {
+		ended.client.Held &^= clients.HeldByCommand
+		ended.client.Out.AnswerInParts(ended.reply, n.store.Log().Written(), parts)
 	}
 	if script {
 		n.endScript()
 	}
-	if !ended.client.closed || script {
-		n.releaseReplies()
+	if !ended.client.Closed || script {
+		n.clients.ReleaseReplies()
 	}
 }

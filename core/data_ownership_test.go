@@ -135,7 +135,7 @@ func TestLogOpenedDuringAScriptRecordsOwnership(t *testing.T) {
 	g.expect(0, "CLUSTER SETSLOT 5 NODE "+nodeName(1), replyOK)
 	g.expect(1, "SET "+key+" 1", replyOK)
 	g.expect(1, "CONFIG SET appendonly yes", replyOK)
-	if h.send(0, eval(counting, "0")); !h.node.scripts.suspended() {
+	if h.send(0, eval(counting, "0")); !h.node.scripts.Suspended() {
 		t.Fatal("the script is not suspended")
 	}
 	h.step(&LogReopened{Log: DataLog, Position: uint64(len(h.data))})

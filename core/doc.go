@@ -41,13 +41,12 @@
 //	When does a replica apply a write?             replication/doc.go
 //	What does a restarted primary do?              replication/restart.go
 //	How does a node join a cluster?                membership/meet.go, membership/join.go
-//	When do keys expire, when are they evicted?    expiry.go, eviction.go
+//	When do keys expire, when are they evicted?    expiry.go, internal/eviction
 //
 // # The path of a command
 //
-//	input.go     buffers input that cannot be executed yet
-//	window.go    parses several commands at once and prefetches their keys
-//	postpone.go  holds a command that must wait (waiting.go)
+//	window.go    parses several commands at once, and executes them
+//	postpone.go  holds a command that must wait
 //	admit.go     makes Redis's checks, in Redis's order
 //	route.go     redirects a command whose keys are elsewhere
 //	run.go       calls the command's function in package command
@@ -58,14 +57,25 @@
 //
 // # The parts
 //
-// node.go lists the parts of a Node, and parts.go connects them. The protocols live in their own
-// packages, and the files here bind them to the node:
+// node.go lists the parts of a Node, and parts.go connects them. Most are components in the
+// packages under internal. A component has its own state, shares what is in internal/env, and calls
+// the node only through its Host interface. The file in the last column implements that.
 //
-//   - Clients: client*.go, transaction.go, blocking.go, pause.go, continue.go, push.go,
-//     publish*.go, scripting*.go and access.go. server*.go implements the rest of command.Server.
+//	clients    connections, their input, and why they wait   client.go
+//	batch      parsing and prefetching                       window.go
+//	blocking   clients in BLPOP and its like                 blocking.go
+//	scripting  scripts and functions                         scripting.go
+//	store      data log, replication, role, slot ownership   store.go
+//	save       SAVE, the save points and SHUTDOWN            save.go
+//	export     RDB files for SYNC                            save.go
+//	eviction   maxmemory                                     eviction.go
+//	publish    published messages between nodes
+//	stopwatch  the durations of commands
+//	info       INFO
+//
+// server*.go implements the rest of command.Server. Other files bind the protocols to the node:
+//
 //   - The configuration (package membership): cluster.go, view.go, propose.go and key_holders.go.
-//   - Persistence and replication (package internal/store): store.go. save*.go and export.go are
-//     for SAVE and RDB files.
 //   - Slot migration (package migration): migration*.go and take_slots.go. Key-by-key migration is
 //     in setslot.go, open_slot*.go, migrate*.go, purge_check.go and handover.go.
 //

@@ -154,6 +154,16 @@ type DiscardedSaved struct {
 	Failed bool
 }
 
+// DumpSaved reports the outcome of Options.SaveDump.
+type DumpSaved struct {
+	// Reason is the error, or empty if the file is durable.
+	Reason string
+}
+
+// End asks for a clean stop, like SHUTDOWN. A Stop effect follows once all keys are saved. None
+// follows if the save fails.
+type End struct{}
+
 func (*Start) event()           {}
 func (*ClientOpened) event()    {}
 func (*ClientBatch) event()     {}
@@ -172,4 +182,6 @@ func (*Meet) event()            {}
 func (*Seeds) event()           {}
 func (*Shutdown) event()        {}
 func (*DiscardedSaved) event()  {}
+func (*DumpSaved) event()       {}
+func (*End) event()             {}
 func (*ServerAnswered) event()  {}

@@ -5,9 +5,11 @@ import (
 	"strings"
 	"testing"
 
+	"pgregory.net/rapid"
+
+	"github.com/ember-cluster/ember/core/internal/eviction"
 	"github.com/ember-cluster/ember/core/keyspace"
 	"github.com/ember-cluster/ember/core/topology"
-	"pgregory.net/rapid"
 )
 
 // effectLog records mutations as a log would, and counts those that no command made.
@@ -49,7 +51,7 @@ func boundedHarness(t *testing.T, policy string, more int64) (*harness, *effectL
 	options := testOptions()
 	options.Observer = log
 	h := openHarness(t, options)
-	h.expect(0, fmt.Sprintf("CONFIG SET maxmemory %d maxmemory-policy %s", h.node.memory.used()+more, policy), "+OK\r\n")
+	h.expect(0, fmt.Sprintf("CONFIG SET maxmemory %d maxmemory-policy %s", h.node.memory.Used()+more, policy), "+OK\r\n")
 	return h, log
 }
 
@@ -62,7 +64,7 @@ func TestKeysAreEvicted(t *testing.T) {
 		const keys = 1000
 		for i := range keys {
 			h.expect(0, fmt.Sprintf("SET key%d %s PX %d", i, strings.Repeat("v", 100), 100_000+i), "+OK\r\n")
-			if used := h.node.memory.used(); used > h.node.settings.MaxMemory+1000 {
+			if used := h.node.memory.Used(); used > h.node.settings.MaxMemory+1000 {
 				t.Fatalf("%s: %d bytes are in use, the limit is %d", policy, used, h.node.settings.MaxMemory)
 			}
 		}
@@ -138,12 +140,12 @@ func TestEvictionIsBounded(t *testing.T) {
 	last, pieces := h.node.Space().Len(), 0
 	for ; h.node.NextDeadline() <= h.clock.Now; pieces++ {
 		h.step(&DeadlineReached{})
-		if evicted := last - h.node.Space().Len(); evicted > 11*evictionsPerTenacity {
+		if evicted := last - h.node.Space().Len(); evicted > 11*eviction.KeysPerTenacity {
 			t.Fatalf("a step has evicted %d keys", evicted)
 		}
 		last = h.node.Space().Len()
 	}
-	if last != 0 || pieces < keys/(11*evictionsPerTenacity) {
+	if last != 0 || pieces < keys/(11*eviction.KeysPerTenacity) {
 		t.Errorf("%d keys are left after %d steps", last, pieces)
 	}
 }
@@ -276,7 +278,7 @@ func TestMemoryLimitCapsMaxMemory(t *testing.T) {
 		return 2000
 	}
 	most := fill()
-	if used := h.node.memory.used(); most < 300 || used < 90_000 || used > 110_000 {
+	if used := h.node.memory.Used(); most < 300 || used < 90_000 || used > 110_000 {
 		t.Errorf("%d keys fit, %d bytes", most, used)
 	}
 	h.expect(0, "CONFIG SET maxmemory 1gb", "+OK\r\n")

@@ -74,7 +74,7 @@ func TestExportIsASnapshot(t *testing.T) {
 		h.expect(1, fmt.Sprintf("SET key:%d new", i), "+OK\r\n")
 	}
 	h.expect(1, "SET another key", "+OK\r\n")
-	for h.node.exports.urgent() {
+	for h.node.exports.Urgent() {
 		if due := h.node.NextDeadline(); due > h.clock.Now {
 			t.Fatalf("a client waits, but the next deadline is in %v", due-h.clock.Now)
 		}

@@ -23,17 +23,17 @@ func (n *Node) updateGates() { n.gates = n.computeGates() }
 
 func (n *Node) computeGates() gates {
 	logFailed, paused := n.store.Status.LogFailed, n.pause.mode != notPaused
-	cannotWrite := n.Loading() || n.scripts.suspended() || n.store.Status.LeaseLost || n.store.Status.Replica()
+	cannotWrite := n.Loading() || n.scripts.Suspended() || n.store.Status.LeaseLost || n.store.Status.Replica()
 	shouldNotWrite := logFailed || paused
 	return gates{
-		slowAdmit: n.memory.limit > 0 || n.Loading() || logFailed || n.store.Status.LeaseTimedOut ||
+		slowAdmit: n.memory.Limit > 0 || n.Loading() || logFailed || n.store.Status.LeaseTimedOut ||
 			n.store.Status.BelowMinInSync || n.store.Status.Replica() || n.store.Status.QuorumReads ||
-			n.store.Status.RepliesWait || n.saves.refusesWrites() || n.cluster.Resetting(),
+			n.store.Status.RepliesWait || n.saves.RefusesWrites() || n.cluster.Resetting(),
 		noActiveExpiry: cannotWrite || shouldNotWrite,
 		noLazyExpiry:   cannotWrite || shouldNotWrite && !n.store.Status.Replicated,
 		mayBlock: paused || n.store.Status.BacklogFull || n.store.Status.LeaseLost ||
 			n.store.Status.WritesPaused || n.store.Status.Promoting || n.blockedSlots.any() ||
-			len(n.exports.list) > 0 || n.scripts.suspended() || n.starting(),
+			n.exports.Len() > 0 || n.scripts.Suspended() || n.starting(),
 	}
 }
 
@@ -45,6 +45,6 @@ func (n *Node) updateObserved() {
 
 // computeObserved reports whether anything besides the data log must see each mutation.
 func (n *Node) computeObserved() bool {
-	return n.options.Observer != nil || n.migration.Busy() || len(n.exports.list) > 0 ||
+	return n.options.Observer != nil || n.migration.Busy() || n.exports.Len() > 0 ||
 		n.context.Events != nil
 }

@@ -11,13 +11,13 @@ func TestCheckFindsStaleCaches(t *testing.T) {
 		cache  string
 		change func(n *Node)
 	}{
-		{"gates", func(n *Node) { n.memory.limit = 1 << 30 }},
+		{"gates", func(n *Node) { n.memory.Limit = 1 << 30 }},
 		{"gates", func(n *Node) { n.pause.mode = writesPaused }},
 		{"gates", func(n *Node) { n.store.Status.Promoting = true }},
 		{"observed", func(n *Node) { n.options.Observer = &effectLog{} }},
 		{"serving", func(n *Node) { n.serving = false }},
 		{"slots.stable", func(n *Node) { n.slots.migrating.Add(5) }},
-		{"blocking.nextTimeout", func(n *Node) { n.blocking.nextTimeout = 0 }},
+		{"blocking.nextTimeout", func(n *Node) { n.blocking.NextTimeout = 0 }},
 	} {
 		n := openHarness(t, testOptions()).node
 		c.change(n)

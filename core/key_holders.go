@@ -114,7 +114,7 @@ func (n *Node) holdsNone(wanted slots.Set) error {
 	if n.store.Status.LacksKeys() {
 		return errStillLoading(n.ID())
 	}
-	if n.scripts.suspended() && n.scripts.running.stable.Overlaps(wanted) {
+	if n.scripts.Suspended() && n.scripts.Running.Stable.Overlaps(wanted) {
 		return errScriptMakesKeys(n.ID())
 	}
 	keyed := n.space.Occupied().Intersect(wanted)

@@ -25,29 +25,29 @@ func TestLargeArgumentIsBufferedWithFewCopies(t *testing.T) {
 			h.send(client, fmt.Sprintf("*3\r\n$3\r\nSET\r\n$1\r\nk\r\n$%d\r\n", size))
 			h.send(client, strings.Repeat("v", 100))
 		}
-		c := h.node.clients.get(1)
-		moves, before := 0, &c.pending[0]
+		c := h.node.clients.Get(1)
+		moves, before := 0, &c.Pending[0]
 		value := strings.Repeat("v", piece)
 		for sent := 100; sent < size; sent += piece {
 			h.send(1, value[:min(piece, size-sent)])
-			if &c.pending[0] != before {
-				moves, before = moves+1, &c.pending[0]
+			if &c.Pending[0] != before {
+				moves, before = moves+1, &c.Pending[0]
 			}
-			if most > 1 && cap(c.pending) > 2*len(c.pending)+piece {
-				t.Fatalf("%d bytes are reserved for %d", cap(c.pending), len(c.pending))
+			if most > 1 && cap(c.Pending) > 2*len(c.Pending)+piece {
+				t.Fatalf("%d bytes are reserved for %d", cap(c.Pending), len(c.Pending))
 			}
 		}
-		if moves > most || h.node.clients.reserved == 0 {
-			t.Errorf("the argument was copied %d times, %d bytes are reserved", moves, h.node.clients.reserved)
+		if moves > most || h.node.clients.Reserved() == 0 {
+			t.Errorf("the argument was copied %d times, %d bytes are reserved", moves, h.node.clients.Reserved())
 		}
 		h.send(1, "\r\n")
-		if got := h.take(1); got != "+OK\r\n" || c.pending != nil {
-			t.Errorf("got %q, and %d bytes are kept", got, cap(c.pending))
+		if got := h.take(1); got != "+OK\r\n" || c.Pending != nil {
+			t.Errorf("got %q, and %d bytes are kept", got, cap(c.Pending))
 		}
 		h.expect(1, "STRLEN k", fmt.Sprintf(":%d\r\n", size))
 		h.step(&ClientClosed{Client: 0})
-		if h.node.clients.reserved != 0 {
-			t.Errorf("%d bytes are reserved for no client", h.node.clients.reserved)
+		if h.node.clients.Reserved() != 0 {
+			t.Errorf("%d bytes are reserved for no client", h.node.clients.Reserved())
 		}
 	}
 }

@@ -9,6 +9,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/ember-cluster/ember/core/internal/clients"
 	"github.com/ember-cluster/ember/core/settings"
 )
 
@@ -16,7 +17,7 @@ import (
 // in the same step, later input and reuse of the log's chunks must not change it, on the
 // primary or the replica, and the logs must hold what the keyspace holds.
 func TestKeptValuesDoNotChange(t *testing.T) {
-	text := largeText(largeInput + 100)
+	text := largeText(clients.LargeInput + 100)
 	small, writes := request("SET", "{k}small", strings.Repeat("s", 100)), largeWrites(text)
 	for i, w := range slices.Concat(writes, writes) {
 		input := request(w.write...)

@@ -6,6 +6,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/ember-cluster/ember/core/internal/clients"
 	"github.com/ember-cluster/ember/core/keyspace"
 	"github.com/ember-cluster/ember/core/rdb"
 	"github.com/ember-cluster/ember/core/settings"
@@ -67,7 +68,7 @@ func TestLargeElementsAreCopied(t *testing.T) {
 
 // Besides its input buffer, a large write allocates its size once.
 func TestLargeWritesAllocateOnce(t *testing.T) {
-	text := largeText(2 * largeInput)
+	text := largeText(2 * clients.LargeInput)
 	for _, w := range largeWrites(text) {
 		h := newTestGroupOf(t, 1, func() Options { return dataOptions(settings.FsyncEverySecond) }).nodes[0]
 		input := request(w.write...)

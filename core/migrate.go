@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/ember-cluster/ember/core/command"
+	"github.com/ember-cluster/ember/core/internal/clients"
 	"github.com/ember-cluster/ember/core/keyspace"
 	"github.com/ember-cluster/ember/core/migration"
 	"github.com/ember-cluster/ember/core/redirect"
@@ -44,7 +45,7 @@ func (n *Node) MigrateKeys(ctx *command.Context, m *command.KeyMigration) {
 		ctx.Reply.Error(errMigrateImporting.Error())
 	// the reply that the member would give
 	case !n.slots.migrating.Contains(ctx.Slot) || target.Primary != member.ID:
-		moved := redirect.Moved{Slot: uint16(ctx.Slot), Endpoint: n.view.EndpointOf(&owner), Port: n.current.portFor(&owner)}
+		moved := redirect.Moved{Slot: uint16(ctx.Slot), Endpoint: n.view.EndpointOf(&owner), Port: n.clients.Current.PortFor(&owner)}
 		ctx.Reply.Error(targetReplied + moved.Error())
 	case m.Copy:
 		ctx.Reply.Error(errMigrateCopy.Error())
@@ -56,14 +57,14 @@ func (n *Node) MigrateKeys(ctx *command.Context, m *command.KeyMigration) {
 // touchesMigrated reports whether a command may use keys that an earlier MIGRATE of the same
 // transaction is moving. Their location is unknown, because only the reply waits for the transfer,
 // not the transaction.
-func (n *Node) touchesMigrated(q *queuedCommand) bool {
-	keys, _ := q.spec.KeyPositions(q.args)
+func (n *Node) touchesMigrated(q *clients.Queued) bool {
+	keys, _ := q.Spec.KeyPositions(q.Args)
 	for i := range keys.Count {
-		if n.Sends(q.slot, q.args[keys.At(i)]) {
+		if n.Sends(q.Slot, q.Args[keys.At(i)]) {
 			return true
 		}
 	}
-	return keys.Count == 0 && n.current.mayWrite(q.spec)
+	return keys.Count == 0 && n.clients.Current.MayWrite(q.Spec)
 }
 
 // memberAt returns the member whose client address in the configuration is host and port.

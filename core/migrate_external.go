@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/ember-cluster/ember/core/command"
+	"github.com/ember-cluster/ember/core/internal/clients"
 	"github.com/ember-cluster/ember/core/keyspace"
 	"github.com/ember-cluster/ember/core/migration"
 	"github.com/ember-cluster/ember/core/slots"
@@ -46,7 +47,7 @@ func (n *Node) migrateExternal(ctx *command.Context, m *command.KeyMigration) {
 	request, leading := ctx.RestoreRequest(m)
 	n.external.last++
 	n.external.calls = append(n.external.calls, &keyCall{
-		number: n.external.last, slot: ctx.Slot, keys: cloneArguments(m.Keys), hold: n.migration.Hold(ctx.Slot, m.Keys), keepsKeys: m.Copy, leading: leading,
+		number: n.external.last, slot: ctx.Slot, keys: clients.CloneArguments(m.Keys), hold: n.migration.Hold(ctx.Slot, m.Keys), keepsKeys: m.Copy, leading: leading,
 		answer: n.promiseAnswer(),
 	})
 	n.at.Emit(Effect{Kind: CallServer, Call: &Call{
@@ -60,7 +61,7 @@ func (n *Node) migrateExternal(ctx *command.Context, m *command.KeyMigration) {
 func (x *externalCalls) onAnswer(e *ServerAnswered) {
 	for _, c := range x.calls {
 		if c.number == e.Number {
-			c.ended = &ServerAnswered{Number: e.Number, Replies: cloneArguments(e.Replies), Failure: e.Failure}
+			c.ended = &ServerAnswered{Number: e.Number, Replies: clients.CloneArguments(e.Replies), Failure: e.Failure}
 		}
 	}
 }

@@ -28,7 +28,7 @@ func (h migrationHost) Propose(change topology.Command, done func(topology.Resul
 // Send implements migration.Node.
 func (h migrationHost) Send(to wire.NodeID, payload []byte) {
 	if len(h.node.space.Libraries()) > 0 {
-		h.node.libraries.send(to)
+		h.node.scripts.SendLibraries(to)
 	}
 	h.node.cluster.Send(to, wire.KindMigration, payload)
 }
@@ -120,14 +120,14 @@ func (n *Node) onMigrationChanged() {
 // have come from a migration.
 func (n *Node) advanceMigrations() {
 	n.migration.Bandwidth, n.migration.Congested = n.settings.MoveBandwidth, n.store.Congested()
-	if n.BootDurable() && !n.store.Status.LacksKeys() && !n.scripts.suspended() && n.migration.Advance(n.migrationClock()) {
+	if n.BootDurable() && !n.store.Status.LacksKeys() && !n.scripts.Suspended() && n.migration.Advance(n.migrationClock()) {
 		n.onMigrationChanged()
 	}
 	n.finishExternalCalls()
 }
 
 func (n *Node) migrationDeadline() time.Duration {
-	if !n.BootDurable() || n.store.Status.LacksKeys() || n.scripts.suspended() {
+	if !n.BootDurable() || n.store.Status.LacksKeys() || n.scripts.Suspended() {
 		return Never
 	}
 	return n.migration.NextDeadline()
@@ -136,7 +136,7 @@ func (n *Node) migrationDeadline() time.Duration {
 // receiveMigration handles a migration message. The error is a *wire.Error. It drops messages while
 // the data must not change; the sender repeats them.
 func (n *Node) receiveMigration(envelope *wire.Envelope) error {
-	if n.store.Status.LacksKeys() || n.scripts.suspended() {
+	if n.store.Status.LacksKeys() || n.scripts.Suspended() {
 		return nil
 	}
 	return n.migration.Receive(n.migrationClock(), envelope.Sender, envelope.Boot, envelope.Payload)

@@ -17,7 +17,7 @@ func (g *testGroup) fill(node int, tag string, count int) (keys []string) {
 
 // limit lets a node use some bytes more than it does now.
 func (g *testGroup) limit(node int, policy string, room int64) {
-	g.expect(node, fmt.Sprint("CONFIG SET maxmemory-policy ", policy, " maxmemory ", g.nodes[node].node.memory.used()+room), replyOK)
+	g.expect(node, fmt.Sprint("CONFIG SET maxmemory-policy ", policy, " maxmemory ", g.nodes[node].node.memory.Used()+room), replyOK)
 }
 
 func TestMigrationFailsAtTheTargetsMaxmemory(t *testing.T) {
@@ -60,7 +60,7 @@ func TestMigrationEvictsTheTargetsOwnKeys(t *testing.T) {
 		g.fill(2, "{foo}", 900)
 		g.limit(2, policy, 0)
 		g.expect(0, "CLUSTER MIGRATESLOTS SLOTSRANGE 5 5 NODE "+nodeName(2), replyOK)
-		if state := g.migrate(0); state != "success" || g.nodes[2].node.memory.exceeded() {
+		if state := g.migrate(0); state != "success" || g.nodes[2].node.memory.Exceeded() {
 			t.Errorf("%s: %q", policy, g.do(0, "CLUSTER GETSLOTMIGRATIONS"))
 		}
 	}

@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/ember-cluster/ember/core/command"
+	"github.com/ember-cluster/ember/core/internal/clients"
 	"github.com/ember-cluster/ember/core/internal/store"
 	"github.com/ember-cluster/ember/core/marks"
 	"github.com/ember-cluster/ember/core/migration"
@@ -52,53 +53,53 @@ func (b *blockedSlots) freezeDeadline() (end time.Duration) {
 }
 
 // touchesFrozen reports whether a command may use a frozen slot.
-func (b *blockedSlots) touchesFrozen(c *client, spec *command.Spec, keys keyState, slot slots.Slot) bool {
+func (b *blockedSlots) touchesFrozen(c *clients.Client, spec *command.Spec, keys clients.KeyState, slot slots.Slot) bool {
 	frozen := &b.migration.Frozen
 	switch {
 	case frozen.Empty():
 		return false
-	case keys == oneSlot && frozen.Contains(slot), keys == keyless && c.mayWrite(spec):
+	case keys == clients.OneSlot && frozen.Contains(slot), keys == clients.Keyless && c.MayWrite(spec):
 		return true
 	}
 	// The target may already own the slot and change keys that this client watches.
-	return spec == execSpec && c.session.Watches(func(key string, _ bool) bool { return frozen.Contains(slots.Of([]byte(key))) })
+	return spec == execSpec && c.Session.Watches(func(key string, _ bool) bool { return frozen.Contains(slots.Of([]byte(key))) })
 }
 
 // holdForMigration holds a client whose next command is on a slot or key that is changing owner. A
 // command inside MULTI waits at EXEC, unless it would be redirected when queued.
-func (n *Node) holdForMigration(c *client, p *parsed) bool {
-	if !n.blockedSlots.any() || p.err != nil || p.spec == nil || p.spec.Flags.Has(command.PubSub) || !c.session.Admitted(n.access.users) {
+func (n *Node) holdForMigration(c *clients.Client, p *clients.Request) bool {
+	if !n.blockedSlots.any() || p.Err != nil || p.Spec == nil || p.Spec.Flags.Has(command.PubSub) || !c.Session.Admitted(n.access.users) {
 		return false
 	}
-	slot, keys := p.slot, p.keys
-	queued := c.session.Transaction.Open && p.spec != execSpec
-	if p.spec == execSpec {
-		slot, keys = c.queueSlot, c.queueKeys
+	slot, keys := p.Slot, p.Keys
+	queued := c.Session.Transaction.Open && p.Spec != execSpec
+	if p.Spec == execSpec {
+		slot, keys = c.QueueSlot, c.QueueKeys
 	}
 	end := Never
 	until, lookup := time.Duration(0), false
-	if keys == oneSlot && n.migration.Unsure.Contains(slot) {
+	if keys == clients.OneSlot && n.migration.Unsure.Contains(slot) {
 		until, lookup = n.awaitsKeyLookup(c, p, slot)
 	}
 	switch {
-	case !queued && n.blockedSlots.touchesFrozen(c, p.spec, keys, slot):
+	case !queued && n.blockedSlots.touchesFrozen(c, p.Spec, keys, slot):
 		if end = n.blockedSlots.freezeDeadline(); end <= n.at.Now {
-			p.refusal, c.hasWaited = redirect.ClusterDown, false // the slots stay frozen
+			p.Refusal, c.HasWaited = redirect.ClusterDown, false // the slots stay frozen
 			return false
 		}
-	case keys == oneSlot && n.blockedSlots.anyKeys() && n.awaitsKeys(c, p, slot, queued):
+	case keys == clients.OneSlot && n.blockedSlots.anyKeys() && n.awaitsKeys(c, p, slot, queued):
 	case lookup:
 		end = until
 	// it may write to any slot
-	case keys == keyless && !queued && n.blockedSlots.anyKeys() && c.mayWrite(p.spec):
-	case keys == oneSlot && n.migration.Awaited.Contains(slot) && !c.hasWaited:
+	case keys == clients.Keyless && !queued && n.blockedSlots.anyKeys() && c.MayWrite(p.Spec):
+	case keys == clients.OneSlot && n.migration.Awaited.Contains(slot) && !c.HasWaited:
 		end = n.at.Now + configTimeout
 	default:
-		c.hasWaited = false
+		c.HasWaited = false
 		return false
 	}
 	n.options.Marks.Hit(marks.CommandStalled)
-	n.waits.add(heldByMigration, c, end)
+	n.clients.Hold(clients.HeldByMigration, c, end)
 	return true
 }
 
@@ -107,7 +108,7 @@ func (n *Node) holdForMigration(c *client, p *parsed) bool {
 func (n *Node) resumeAfterMigration() {
 	changed := n.blockedSlots.changed
 	n.blockedSlots.changed = false
-	n.releaseOrTimeOut(heldByMigration, changed)
+	n.clients.ReleaseOrTimeOut(clients.HeldByMigration, changed)
 }
 
 // maxKeyLookups limits how many keys of one command the target asks the source about.
@@ -117,12 +118,12 @@ const maxKeyLookups = 100
 // to say whether it has the keys. That includes keys that are present here, because a key that has
 // just arrived is void if the source crashes before deleting it. A command on several keys does not
 // wait if one is absent or the source has one; it gets TRYAGAIN.
-func (n *Node) awaitsKeyLookup(c *client, p *parsed, slot slots.Slot) (until time.Duration, lookup bool) {
-	if !n.Imports(slot) || n.Loading() || !n.serving || !asks(c, p.spec) || p.spec == migrateSpec {
+func (n *Node) awaitsKeyLookup(c *clients.Client, p *clients.Request, slot slots.Slot) (until time.Duration, lookup bool) {
+	if !n.Imports(slot) || n.Loading() || !n.serving || !asks(c, p.Spec) || p.Spec == migrateSpec {
 		return 0, false
 	}
-	first, number, several, absent := c.firstKeyOf(p), 0, false, false
-	for key := range c.keysOf(p) {
+	first, number, several, absent := c.FirstKeyOf(p), 0, false, false
+	for key := range c.KeysOf(p) {
 		value, found := n.space.Peek(slot, key)
 		number++
 		several, absent = several || !bytes.Equal(key, first), absent || !found || value.Expired(n.at.Wall)
@@ -131,7 +132,7 @@ func (n *Node) awaitsKeyLookup(c *client, p *parsed, slot slots.Slot) (until tim
 		return 0, false
 	}
 	until = Never
-	for key := range c.keysOf(p) {
+	for key := range c.KeysOf(p) {
 		end, waits := n.migration.Locate(n.migrationClock(), slot, key)
 		switch {
 		case waits:
@@ -148,12 +149,12 @@ func (n *Node) awaitsKeyLookup(c *client, p *parsed, slot slots.Slot) (until tim
 
 // awaitsKeys reports whether a command must wait until it is known which node has one of its keys.
 // A command inside MULTI waits only for absent keys.
-func (n *Node) awaitsKeys(c *client, p *parsed, slot slots.Slot, queued bool) bool {
-	if !n.migration.HeldKeys.Contains(slot) && !n.migration.Doubtful.Contains(slot) || !n.slots.owned.Contains(slot) && !asks(c, p.spec) && p.spec != migrateSpec {
+func (n *Node) awaitsKeys(c *clients.Client, p *clients.Request, slot slots.Slot, queued bool) bool {
+	if !n.migration.HeldKeys.Contains(slot) && !n.migration.Doubtful.Contains(slot) || !n.slots.owned.Contains(slot) && !asks(c, p.Spec) && p.Spec != migrateSpec {
 		return false
 	}
-	writes := c.mayWrite(p.spec)
-	for key := range c.keysOf(p) {
+	writes := c.MayWrite(p.Spec)
+	for key := range c.KeysOf(p) {
 		value, found := n.space.Peek(slot, key)
 		if here := found && !value.Expired(n.at.Wall); !(here && queued) && n.migration.Waits(slot, key, here, writes) {
 			return true

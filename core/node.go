@@ -5,7 +5,17 @@ import (
 	"time"
 
 	"github.com/ember-cluster/ember/core/command"
+	"github.com/ember-cluster/ember/core/internal/batch"
+	"github.com/ember-cluster/ember/core/internal/blocking"
+	"github.com/ember-cluster/ember/core/internal/clients"
 	"github.com/ember-cluster/ember/core/internal/env"
+	"github.com/ember-cluster/ember/core/internal/eviction"
+	"github.com/ember-cluster/ember/core/internal/export"
+	"github.com/ember-cluster/ember/core/internal/info"
+	"github.com/ember-cluster/ember/core/internal/publish"
+	"github.com/ember-cluster/ember/core/internal/save"
+	"github.com/ember-cluster/ember/core/internal/scripting"
+	"github.com/ember-cluster/ember/core/internal/stopwatch"
 	"github.com/ember-cluster/ember/core/internal/store"
 	"github.com/ember-cluster/ember/core/keyspace"
 	"github.com/ember-cluster/ember/core/membership"
@@ -20,9 +30,9 @@ import (
 
 // Node is one member of a cluster. The package documentation says how to drive it.
 //
-// Its state is divided into named parts, each defined in the file that maintains it. A method that
-// needs only one part belongs to that part. Node's own methods coordinate several parts or
-// implement an interface.
+// Its state is divided into named parts, most of them components in the packages under internal. A
+// method that needs only one part belongs to that part. Node's own methods coordinate several parts
+// or implement an interface.
 type Node struct {
 	options Options
 	// settings are the values that CONFIG SET changes.
@@ -32,33 +42,27 @@ type Node struct {
 	started   bool
 	startedAt time.Duration
 	counters  Counters
-	// baseline is the counters at the last CONFIG RESETSTAT. INFO shows the difference.
-	baseline Counters
-	gates    gates
-	dirty    env.Dirty
+	gates     gates
+	dirty     env.Dirty
 
 	// Clients and commands.
 
-	clients  clientTable
+	clients  clients.Table
 	sessions *session.Registry
 	access   access
-	batch    batch
-	// current is the client whose command is running, or nil.
-	current *client
-	context command.Context
+	batch    batch.Batch
+	context  command.Context
 	// out collects the replies of a step.
 	out replies.Out
 	// muted receives the replies that CLIENT REPLY suppresses.
 	muted resp.Writer
 	// continued are the long-running commands, oldest first.
 	continued []continued
-	pushes    pushes
-	waits     waitList
 	pause     pause
-	blocking  blocking
-	scripts   scriptRunner
-	stopwatch stopwatch
-	rates     rates
+	blocking  blocking.Table
+	scripts   scripting.Runner
+	stopwatch stopwatch.Stopwatch
+	info      info.Reporter
 
 	// Keys and persistence.
 
@@ -66,11 +70,10 @@ type Node struct {
 	// observed caches computeObserved, so that Apply can skip observe.
 	observed bool
 	expiry   activeExpiry
-	memory   memoryLimit
+	memory   eviction.Limiter
 	store    store.Store
-	loaded   loadProgress
-	saves    saves
-	exports  exportList
+	saves    save.Saver
+	exports  export.List
 
 	// The cluster.
 
@@ -82,11 +85,10 @@ type Node struct {
 	// proposedView is view with the current client's pending changes applied.
 	proposedView topology.View
 	// serving caches whether cluster_state is ok, because every command with keys needs it.
-	serving      bool
-	slots        slotRoles
-	proposer     proposer
-	publisher    publisher
-	heldMessages heldMessages
+	serving   bool
+	slots     slotRoles
+	proposer  proposer
+	publisher publish.Publisher
 
 	// Slot migration.
 
@@ -97,7 +99,6 @@ type Node struct {
 	purgeChecks  purgeChecks
 	takeovers    slotTakeovers
 	external     externalCalls
-	libraries    librarySender
 }
 
 // New returns a node, whose first event must be Start. With an empty log it is a new node, which
@@ -125,7 +126,6 @@ func New(options Options, log Recovered) (*Node, error) {
 	n.migration = migration.New(migrationHost{n}, n.space, options.Marks)
 	n.migration.Points, n.migration.MakeRoom = options.Points, n.makeRoomForImport
 	n.observed = options.Observer != nil
-	n.batch.window = make([]parsed, 0, windowSize)
 	n.out = replies.New(&n.at, &n.store, replies.Limits{
 		Burst: options.Limits.ReplyBurst, Waiting: options.Limits.ParkedReplies, Pushes: options.Limits.ParkedPushes,
 	}, &n.counters.Counters, options.Marks)
@@ -134,7 +134,6 @@ func New(options Options, log Recovered) (*Node, error) {
 	}
 	n.sessions = session.NewRegistry(n)
 	n.connectParts()
-	n.clients.largeArgument = options.Scale.Of(largeArgument)
 	n.view = topology.View{Self: n.ID()}
 	n.connectView()
 	n.updateView()
@@ -164,8 +163,8 @@ func (n *Node) Step(at Clock, event Event) []Effect {
 	if n.store.Status.Replicated {
 		n.store.BeginStep()
 	}
-	if n.rates.next <= at.Now {
-		n.rates.sample()
+	if n.info.Rates.Next <= at.Now {
+		n.info.Rates.Sample()
 	}
 	if _, commands := event.(*ClientBatch); !commands {
 		n.dirty.Cluster = true
@@ -174,7 +173,7 @@ func (n *Node) Step(at Clock, event Event) []Effect {
 	case *Start:
 		n.start()
 	case *ClientOpened:
-		n.clientOpened(e)
+		n.clients.Open(clients.Opened(*e))
 	case *ClientBatch:
 		n.clientBatch(e)
 	case *ClientDrained:
@@ -206,11 +205,11 @@ func (n *Node) Step(at Clock, event Event) []Effect {
 		n.cluster.SetUnresolvedSeeds(e.Unresolved)
 		n.cluster.SetSeeds(e.At)
 	case *DumpSaved:
-		n.dumpSaved(e)
+		n.saves.DumpSaved(e.Reason)
 	case *DiscardedSaved:
 		n.store.DiscardedSaved(e.Failed)
 	case *End:
-		n.saveAndStop(step.StopOptions{}, nil)
+		n.saves.SaveAndStop(step.StopOptions{}, nil)
 	case *Shutdown:
 		n.cluster.Leave()
 		n.store.RecordShutdown()
@@ -227,8 +226,9 @@ func (n *Node) Step(at Clock, event Event) []Effect {
 // start handles the Start event.
 func (n *Node) start() {
 	n.started = true
-	n.context.LastSave, n.startedAt, n.saves.began = n.at.Wall, n.at.Now, n.at.Now
-	n.expiry.next, n.pause.end, n.blocking.nextTimeout = Never, Never, Never
+	n.startedAt, n.info.Load.Began = n.at.Now, n.at.Now
+	n.saves.Start()
+	n.expiry.next, n.pause.end = Never, Never
 	n.store.Start()
 	n.updateMigrations()
 	n.cluster.Resume()
@@ -241,17 +241,17 @@ func (n *Node) advance() {
 		n.dirty.Cluster = false
 		n.advanceCluster()
 	}
-	n.publisher.advance()
+	n.publisher.Advance()
 	n.resumeAfterConfig()
-	if n.scripts.suspended() {
-		n.resumeBusy()
+	if n.scripts.Suspended() {
+		n.clients.TimeOut(clients.HeldByScript) // they get BUSY
 	}
 	n.store.CatchUp()
 	if n.dirty.Admission {
 		n.dirty.Admission = false
 		n.resumePostponed()
 	}
-	if n.waits.count(heldByMigration) > 0 {
+	if n.clients.CountHeld(clients.HeldByMigration) > 0 {
 		n.resumeAfterMigration()
 	}
 	if n.pause.end <= n.at.Now {
@@ -261,21 +261,21 @@ func (n *Node) advance() {
 		n.expiryCycle()
 	}
 	n.doBackgroundWork()
-	if n.blocking.recheck {
+	if n.blocking.Recheck {
 		n.redirectWaiters()
 	}
-	if n.blocking.nextTimeout <= n.at.Now {
-		n.timeOutWaiters()
+	if n.blocking.NextTimeout <= n.at.Now {
+		n.blocking.TimeOut()
 	}
-	if n.saves.nextCheck <= n.at.Now {
-		n.saves.checkPoints()
+	if n.saves.NextCheck <= n.at.Now {
+		n.saves.CheckPoints()
 	}
 	n.sessions.End()
 	n.runPendingWork()
-	if len(n.exports.list) > 0 {
+	if n.exports.Len() > 0 {
 		n.continueExports()
 	}
-	n.resumeYielded()
+	n.clients.ResumeYielded()
 	n.releaseCommitted() // resumed clients may have changed what others wait for
 	if due || n.dirty.Cluster {
 		n.clusterDue = n.clusterDeadline()
@@ -300,12 +300,12 @@ func (n *Node) clusterDeadline() time.Duration {
 // NextDeadline returns when the node needs a DeadlineReached event, or Never. It may be in the
 // past.
 func (n *Node) NextDeadline() time.Duration {
-	if n.dirty.WakeNow || n.hasBackgroundWork() || len(n.exports.list) > 0 && n.exports.urgent() {
+	if n.dirty.WakeNow || n.hasBackgroundWork() || n.exports.Len() > 0 && n.exports.Urgent() {
 		return n.at.Now
 	}
-	deadline := min(n.clusterDue, n.publisher.deadline, n.pause.end, n.blocking.nextTimeout, n.waits.deadline(), n.scripts.deadline(), n.store.NextDeadline())
-	if n.saves.nextCheck != Never {
-		deadline = min(deadline, n.saves.pointsDeadline())
+	deadline := min(n.clusterDue, n.publisher.NextDeadline(), n.pause.end, n.blocking.NextTimeout, n.clients.NextDeadline(), n.scripts.NextDeadline(), n.store.NextDeadline())
+	if n.saves.NextCheck != Never {
+		deadline = min(deadline, n.saves.PointsDeadline())
 	}
 	if !n.expiry.off && !n.gates.noActiveExpiry {
 		deadline = min(deadline, n.expiry.next)
@@ -332,7 +332,7 @@ func (n *Node) beginStep(at Clock) {
 		n.cluster.Woken(at.Now, max(n.NextDeadline(), n.at.Now))
 	}
 	n.at.Begin(at)
-	n.pushes.room, n.pushes.waitPosition = n.at.Scale.Of(maxFanOut), 0
+	n.clients.BeginStep()
 	n.out.Begin()
 }
 
@@ -341,8 +341,8 @@ func (n *Node) doBackgroundWork() {
 	if n.space.Working() {
 		n.space.Work()
 	}
-	if n.memory.evictionPending && !n.gates.noActiveExpiry {
-		n.memory.evictionPending = false
+	if n.memory.EvictionPending && !n.gates.noActiveExpiry {
+		n.memory.EvictionPending = false
 		n.makeRoom()
 	}
 	n.continueCommands()
@@ -350,5 +350,5 @@ func (n *Node) doBackgroundWork() {
 
 // hasBackgroundWork reports whether doBackgroundWork has something to do.
 func (n *Node) hasBackgroundWork() bool {
-	return n.space.Working() || n.memory.evictionPending && !n.gates.noActiveExpiry || len(n.continued) > 0 && !n.scripts.suspended()
+	return n.space.Working() || n.memory.EvictionPending && !n.gates.noActiveExpiry || len(n.continued) > 0 && !n.scripts.Suspended()
 }

@@ -97,7 +97,7 @@ func TestOpenSlotMissingFromTheLog(t *testing.T) {
 	key := slotKey(int(slot))
 	g.expect(source, "SET "+key+" 1", replyOK)
 	h.send(0, request("CLUSTER", "SETSLOT", strconv.Itoa(int(slot)), "MIGRATING", nodeName(0)))
-	for h.node.clients.byID[0].asking > 0 && g.round() { // until the target has agreed
+	for h.node.clients.ByID[0].Asking > 0 && g.round() { // until the target has agreed
 	}
 	h.step(&LogFailed{Reason: "the disk is gone"})
 	h.take(0)

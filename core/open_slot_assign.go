@@ -28,7 +28,7 @@ type deferredAssign struct {
 // must not bring its last keys back, because the node would then have the target's copies deleted
 // as stale. No suspended script may still create keys, and the configuration must have this boot.
 func (n *Node) mayAssign(slot slots.Slot) bool {
-	return n.migration.Departed(slot) && !n.scripts.suspended() && n.cluster.BootRegistered()
+	return n.migration.Departed(slot) && !n.scripts.Suspended() && n.cluster.BootRegistered()
 }
 
 // assignDeferred retries the assignments that waited for mayAssign.

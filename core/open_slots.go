@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"github.com/ember-cluster/ember/core/command"
+	"github.com/ember-cluster/ember/core/internal/clients"
 	"github.com/ember-cluster/ember/core/keyspace"
 	"github.com/ember-cluster/ember/core/marks"
 	"github.com/ember-cluster/ember/core/membership"
@@ -109,7 +110,7 @@ func (n *Node) Imports(slot slots.Slot) bool {
 
 // routeMigrating routes a command on a slot that migrates from this node. It returns nil to serve
 // it here.
-func (n *Node) routeMigrating(c *client, p *parsed) error {
+func (n *Node) routeMigrating(c *clients.Client, p *clients.Request) error {
 	present, absent, _ := n.countKeys(c, p)
 	switch {
 	case absent == 0:
@@ -118,24 +119,24 @@ func (n *Node) routeMigrating(c *client, p *parsed) error {
 		n.options.Marks.Hit(marks.SplitCommand)
 		return redirect.TryAgain
 	}
-	open, _ := n.State().OpenSlotOf(p.slot)
+	open, _ := n.State().OpenSlotOf(p.Slot)
 	n.options.Marks.Hit(marks.Asked)
 	n.counters.Redirects++
 	shard, _ := n.State().Shard(open.Target)
 	target, _ := n.State().Node(shard.Primary)
-	return redirect.Ask{Slot: uint16(p.slot), Endpoint: n.view.EndpointOf(&target), Port: c.portFor(&target)}
+	return redirect.Ask{Slot: uint16(p.Slot), Endpoint: n.view.EndpointOf(&target), Port: c.PortFor(&target)}
 }
 
 // routeImporting routes a command after ASKING on a slot that this node imports. It returns nil to
 // serve it here.
-func (n *Node) routeImporting(c *client, p *parsed) error {
+func (n *Node) routeImporting(c *clients.Client, p *clients.Request) error {
 	_, absent, several := n.countKeys(c, p)
 	elsewhere := false
 	if !several {
-		elsewhere = n.migration.Elsewhere(p.slot, c.firstKeyOf(p))
+		elsewhere = n.migration.Elsewhere(p.Slot, c.FirstKeyOf(p))
 	} else if absent == 0 {
-		for key := range c.keysOf(p) {
-			elsewhere = elsewhere || n.migration.Elsewhere(p.slot, key)
+		for key := range c.KeysOf(p) {
+			elsewhere = elsewhere || n.migration.Elsewhere(p.Slot, key)
 		}
 	}
 	switch {
@@ -143,7 +144,7 @@ func (n *Node) routeImporting(c *client, p *parsed) error {
 		n.options.Marks.Hit(marks.SplitCommand)
 		return redirect.TryAgain
 	case elsewhere:
-		owner, _ := n.State().PrimaryOf(p.slot)
+		owner, _ := n.State().PrimaryOf(p.Slot)
 		return n.redirectTo(c, p, &owner)
 	}
 	n.options.Marks.Hit(marks.ServedAsking)
@@ -152,14 +153,14 @@ func (n *Node) routeImporting(c *client, p *parsed) error {
 
 // countKeys counts the present and absent keys of a command, or of all commands that EXEC would
 // run. several is set if they are not all the same key.
-func (n *Node) countKeys(c *client, p *parsed) (present, absent int, several bool) {
+func (n *Node) countKeys(c *clients.Client, p *clients.Request) (present, absent int, several bool) {
 	var first []byte
-	for key := range c.keysOf(p) {
+	for key := range c.KeysOf(p) {
 		if first == nil {
 			first = key
 		}
 		several = several || !bytes.Equal(first, key)
-		if n.hasKey(p.slot, key) {
+		if n.hasKey(p.Slot, key) {
 			present++
 		} else {
 			absent++
@@ -175,7 +176,7 @@ func (n *Node) hasKey(slot slots.Slot, key []byte) bool {
 	if !value.Expired(n.at.Wall) {
 		return found
 	}
-	defer n.resumeCommand(n.interruptCommand())
+	defer n.clients.ResumeCommand(n.clients.InterruptCommand())
 	mutation := keyspace.Mutation{Kind: keyspace.Delete, Slot: slot, Key: key}
 	n.applyAs(command.EventExpired, &mutation)
 	n.counters.ExpiredKeys++
@@ -183,8 +184,8 @@ func (n *Node) hasKey(slot slots.Slot, key []byte) bool {
 }
 
 // asks reports whether a command may use a slot that is being imported.
-func asks(c *client, spec *command.Spec) bool {
-	return c.session.Asking || spec.Flags.Has(command.Asking)
+func asks(c *clients.Client, spec *command.Spec) bool {
+	return c.Session.Asking || spec.Flags.Has(command.Asking)
 }
 
 // creatable returns the slots in which new keys are created on this node.

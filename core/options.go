@@ -10,6 +10,7 @@ import (
 	"github.com/ember-cluster/ember/core/command"
 	"github.com/ember-cluster/ember/core/consensus"
 	"github.com/ember-cluster/ember/core/gossip"
+	"github.com/ember-cluster/ember/core/internal/info"
 	"github.com/ember-cluster/ember/core/keyspace"
 	"github.com/ember-cluster/ember/core/marks"
 	"github.com/ember-cluster/ember/core/membership"
@@ -144,7 +145,8 @@ type Options struct {
 	Marks *marks.Set
 	// Points forces rare branches (buggify points). Optional; only simulations set it.
 	Points points.Buggify
-	// Scale makes the size thresholds that are not options small. Optional; only simulations set it.
+	// Scale makes the size thresholds that are not options small. Optional; only simulations set
+	// it.
 	Scale points.Scale
 	// Observer sees every mutation and every committed configuration change. Optional; the
 	// simulator's checkers use it.
@@ -158,24 +160,7 @@ type Announce = membership.Announce
 type ClusterInit = membership.ClusterInit
 
 // ProcessInfo holds the facts about the process that INFO shows and only the driver knows.
-type ProcessInfo struct {
-	ID           int
-	Version      string
-	Executable   string
-	ConfigFile   string
-	OS           string
-	Architecture string
-	// MemoryUsed returns the process's resident memory in bytes. Optional.
-	MemoryUsed func() uint64
-	// SystemMemory is the system's total memory in bytes, or 0 if unknown.
-	SystemMemory uint64
-	// Refused returns how many connections were rejected because of maxclients. Optional.
-	Refused func() uint64
-	// Info returns additional fields for an INFO section, such as "cpu". Optional.
-	Info func(section string) []command.Field
-	// Stats returns additional fields for INFO stats. Optional.
-	Stats func() []command.Field
-}
+type ProcessInfo = info.Process
 
 // Observer is notified of executed commands, their mutations and committed configuration changes,
 // at the moment when they happen.

@@ -1,7 +1,17 @@
 package core
 
 import (
+	"github.com/ember-cluster/ember/core/internal/batch"
+	"github.com/ember-cluster/ember/core/internal/blocking"
+	"github.com/ember-cluster/ember/core/internal/clients"
 	"github.com/ember-cluster/ember/core/internal/env"
+	"github.com/ember-cluster/ember/core/internal/eviction"
+	"github.com/ember-cluster/ember/core/internal/export"
+	"github.com/ember-cluster/ember/core/internal/info"
+	"github.com/ember-cluster/ember/core/internal/publish"
+	"github.com/ember-cluster/ember/core/internal/save"
+	"github.com/ember-cluster/ember/core/internal/scripting"
+	"github.com/ember-cluster/ember/core/internal/stopwatch"
 	"github.com/ember-cluster/ember/core/internal/store"
 )
 
@@ -13,30 +23,32 @@ func (n *Node) connectParts() {
 	o := &n.options
 	e := &env.Env{
 		At: &n.at, Settings: &n.settings, Space: n.space, Cluster: n.cluster, Replies: &n.out,
+		Sessions: n.sessions, Context: &n.context,
 		Counters: &n.counters, Dirty: &n.dirty, Random: o.Random, Marks: o.Marks, Points: o.Points,
 	}
 	n.access = newAccess(&n.options, &n.settings)
-	n.clients = clientTable{options: &n.options, sessions: n.sessions, settings: &n.settings}
-	n.blocking = blocking{clients: &n.clients, dirty: &n.dirty, slots: &n.slots}
-	n.pushes = pushes{counters: &n.counters, out: &n.out, dirty: &n.dirty}
-	n.stopwatch = stopwatch{
-		at: &n.at, context: &n.context, options: &n.options, settings: &n.settings,
-	}
-	n.rates = rates{at: &n.at, counters: &n.counters}
+	n.clients = clients.NewTable(e, clientHost{n}, n.access.users, clients.Options{
+		QueryBuffers: o.Limits.QueryBuffers, Queued: o.Queued, Unread: o.Unread,
+	})
+	n.batch = batch.New(e, &n.clients, &n.slots.owned, o.Names)
+	n.stopwatch = stopwatch.New(e, o.Elapsed)
+	n.blocking = blocking.NewTable(e, blockingHost{n}, &n.clients, &n.stopwatch, n.migration, &n.slots.migrating)
 	n.expiry = activeExpiry{at: &n.at, options: &n.options, space: n.space}
-	n.memory = memoryLimit{
-		options: &n.options, settings: &n.settings, space: n.space, clients: &n.clients,
-	}
+	n.memory = eviction.New(e, evictionHost{n}, &n.clients, n.migration, o.MemoryLimit)
 	n.store.Init(e, storeHost{n}, store.Options{
 		DataLog: o.DataLog, RecordBytes: o.RecordBytes, Unpersisted: o.Limits.Unpersisted, System: o.System,
 		Replication: o.Replication, SaveDiscarded: o.SaveDiscarded,
 	})
-	n.saves = saves{
-		at: &n.at, context: &n.context, counters: &n.counters, options: &n.options,
-		settings: &n.settings, store: &n.store, dirty: &n.dirty,
-	}
-	n.scripts = scriptRunner{host: scriptHost{n}, options: &n.options, space: n.space}
-	n.libraries = librarySender{cluster: n.cluster, space: n.space, store: &n.store, slots: &n.slots}
+	n.saves = save.New(e, saveHost{n}, &n.store, &n.clients, o.SaveDump)
+	n.exports = export.NewList(e, &n.clients, n.store.Log())
+	n.publisher = publish.New(e, n.store.Log(), o.Limits.ParkedPushes)
+	n.scripts = scripting.New(e, scriptHost{n}, &n.store, &n.clients, scripting.Options{
+		Slice: o.ScriptSlice, Pause: o.ScriptPause, Resolve: n.batch.Resolve,
+	})
+	n.info = info.New(e, info.Parts{
+		Clients: &n.clients, Batch: &n.batch, Blocking: &n.blocking, Scripts: &n.scripts,
+		Memory: &n.memory, Store: &n.store, Saves: &n.saves,
+	}, info.Options{Process: o.Process, Port: o.Announce.ClientPort, Queued: o.Queued})
 	n.slots = slotRoles{cluster: n.cluster, view: &n.view}
 	n.finisher = slotFinisher{at: &n.at, cluster: n.cluster, slots: &n.slots}
 	n.handover = handover{cluster: n.cluster, slots: &n.slots}
@@ -47,8 +59,4 @@ func (n *Node) connectParts() {
 	}
 	n.blockedSlots = blockedSlots{at: &n.at, migration: n.migration, store: &n.store}
 	n.proposer = proposer{cluster: n.cluster}
-	n.heldMessages = heldMessages{
-		counters: &n.counters, options: &n.options,
-		store: &n.store, publisher: &n.publisher,
-	}
 }

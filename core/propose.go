@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"github.com/ember-cluster/ember/core/command"
+	"github.com/ember-cluster/ember/core/internal/clients"
 	"github.com/ember-cluster/ember/core/membership"
 	"github.com/ember-cluster/ember/core/replies"
 	"github.com/ember-cluster/ember/core/topology"
@@ -39,27 +40,12 @@ type draft struct {
 	commands, bytes int
 }
 
-// proposals holds a client's configuration changes whose outcome is still open.
-type proposals struct {
-	// changes are in the order in which they were proposed.
-	changes []*topology.Command
-	// ahead is basis with all changes applied, or nil if it has not been computed.
-	ahead, basis *topology.State
-	// repliesOwed counts the replies that depend on another node or server.
-	repliesOwed int
-	// asking counts the changes that wait for other nodes' consent. Later commands must wait.
-	asking int
-}
-
-// maxProposals limits how many changes one client may have in flight.
-const maxProposals = 64
-
 const errTransactionTooLarge command.Error = "ERR The transaction makes too many configuration changes"
 
 // Propose implements command.Server. The client's reply waits for the outcome of the change.
 func (n *Node) Propose(ctx *command.Context, change topology.Command) {
 	if !ctx.InTransaction {
-		n.proposeParts([]proposalPart{{change, n.answerLater()}})
+		n.proposeParts([]proposalPart{{change, n.clients.AnswerLater()}})
 		return
 	}
 	commands, bytes := n.proposer.draft.commands+membership.CommandCount(change), n.proposer.draft.bytes+len(topology.AppendCommand(nil, change))+maxLengthBytes
@@ -71,7 +57,7 @@ func (n *Node) Propose(ctx *command.Context, change topology.Command) {
 		n.proposer.draft.ahead = n.State()
 	}
 	ahead, _ := n.proposer.draft.ahead.Apply(change)
-	n.proposer.draft = draft{append(n.proposer.draft.parts, proposalPart{change, n.answerLater()}), ahead, commands, bytes}
+	n.proposer.draft = draft{append(n.proposer.draft.parts, proposalPart{change, n.clients.AnswerLater()}), ahead, commands, bytes}
 }
 
 // maxLengthBytes is the size of the length prefix of a command in a batch.
@@ -96,9 +82,9 @@ func (n *Node) proposeDraft() {
 
 // proposeParts proposes changes on behalf of the current client.
 func (n *Node) proposeParts(parts []proposalPart) {
-	c := n.current
+	c := n.clients.Current
 	change := changeOf(parts)
-	c.changes, c.ahead = append(c.changes, &change), nil
+	c.Changes, c.Ahead = append(c.Changes, &change), nil
 	finish := func(result topology.Result, err error) {
 		if err != nil {
 			result = topology.Result{Err: err}
@@ -109,21 +95,21 @@ func (n *Node) proposeParts(parts []proposalPart) {
 		} else {
 			n.proposer.answerParts(parts, result, made)
 		}
-		c.changes, c.ahead = slices.DeleteFunc(c.changes, func(other *topology.Command) bool { return other == &change }), nil
-		c.releaseIfDone()
+		c.Changes, c.Ahead = slices.DeleteFunc(c.Changes, func(other *topology.Command) bool { return other == &change }), nil
+		c.ReleaseIfDone()
 	}
 	if err := n.cluster.Fenced(); err != nil {
 		finish(topology.Result{}, err)
 	} else if forget, ok := change.(topology.Forget); ok {
 		n.cluster.ForgetNode(forget.Node, finish)
 	} else {
-		c.asking++
+		c.Asking++
 		n.consult(change, func(err error) {
-			c.asking--
+			c.Asking--
 			n.proposer.proposeUnless(err, change, finish)
 		})
 	}
-	n.releaseTo(c) // the outcome may be known already
+	n.clients.ReleaseTo(c) // the outcome may be known already
 }
 
 // consult asks the nodes that must consent to a change before it is proposed. If there are none, it
@@ -169,37 +155,19 @@ func (p *proposer) answerParts(parts []proposalPart, result topology.Result, mad
 }
 
 // seenBy returns the configuration as a client sees it: with its own pending changes applied.
-func (p *proposer) seenBy(c *client) *topology.State {
+func (p *proposer) seenBy(c *clients.Client) *topology.State {
 	switch {
 	case p.draft.ahead != nil:
 		return p.draft.ahead
-	case c == nil || len(c.changes) == 0:
+	case c == nil || len(c.Changes) == 0:
 		return p.cluster.State()
-	case c.ahead == nil || c.basis != p.cluster.State():
-		c.ahead, c.basis = p.cluster.State(), p.cluster.State()
-		for _, change := range c.changes {
-			c.ahead, _ = c.ahead.Apply(*change)
+	case c.Ahead == nil || c.Basis != p.cluster.State():
+		c.Ahead, c.Basis = p.cluster.State(), p.cluster.State()
+		for _, change := range c.Changes {
+			c.Ahead, _ = c.Ahead.Apply(*change)
 		}
 	}
-	return c.ahead
-}
-
-// holdForProposals holds a client whose next command may depend on its pending changes. Commands
-// that are proposals themselves do not wait, so that many can be committed together.
-func (c *client) holdForProposals(p *parsed) bool {
-	switch {
-	case len(c.changes) == 0 && c.repliesOwed == 0, len(c.changes) < maxProposals && c.repliesOwed+c.asking == 0 && p.spec != nil && p.spec.Proposes:
-		return false
-	}
-	c.held |= heldByProposal
-	return true
-}
-
-// releaseIfDone lets the client continue once all its proposals have an outcome.
-func (c *client) releaseIfDone() {
-	if len(c.changes) == 0 && c.repliesOwed == 0 {
-		c.held &^= heldByProposal
-	}
+	return c.Ahead
 }
 
 // changeOf returns the parts as one command.
@@ -245,7 +213,7 @@ func (n *Node) Meet(ctx *command.Context, host netip.Addr, _, busPort uint16) {
 		ctx.Reply.Error(err.Error())
 		return
 	}
-	reply := n.answerLater()
+	reply := n.clients.AnswerLater()
 	n.cluster.Meet(netip.AddrPortFrom(host, busPort), func(err error) { n.proposer.answer(reply, err) })
 }
 
@@ -255,7 +223,7 @@ func (n *Node) ResetCluster(ctx *command.Context, hard bool) {
 		ctx.Reply.Error(err.Error())
 		return
 	}
-	reply := n.answerLater()
+	reply := n.clients.AnswerLater()
 	n.cluster.Reset(hard, func(err error) {
 		n.proposer.answer(reply, err)
 		n.updateGates()

@@ -8,6 +8,7 @@ import (
 
 	"pgregory.net/rapid"
 
+	"github.com/ember-cluster/ember/core/internal/clients"
 	"github.com/ember-cluster/ember/core/marks"
 	"github.com/ember-cluster/ember/core/topology"
 )
@@ -93,19 +94,19 @@ func TestPipelinedChangesAreCommittedTogether(t *testing.T) {
 func TestPipelinedChangesAreBounded(t *testing.T) {
 	h := openHarness(t, testOptions())
 	var all strings.Builder
-	for range maxProposals + 10 {
+	for range clients.MaxProposals + 10 {
 		all.WriteString(request("CLUSTER", "BUMPEPOCH"))
 		all.WriteString(request("CLUSTER", "SAVECONFIG"))
 	}
 	records := len(h.records)
 	h.send(0, all.String())
-	if got := len(h.records) - records; got > maxProposals {
+	if got := len(h.records) - records; got > clients.MaxProposals {
 		t.Errorf("%d records", got)
 	}
 	for range 4 {
 		h.persist()
 	}
-	if got := strings.Count(h.take(0), "\r\n"); got != 2*(maxProposals+10) {
+	if got := strings.Count(h.take(0), "\r\n"); got != 2*(clients.MaxProposals+10) {
 		t.Errorf("%d replies", got)
 	}
 }

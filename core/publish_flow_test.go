@@ -1,12 +1,12 @@
 package core
 
 import (
-	"bytes"
 	"fmt"
 	"strings"
 	"testing"
 	"time"
 
+	"github.com/ember-cluster/ember/core/internal/publish"
 	"github.com/ember-cluster/ember/core/step"
 	"github.com/ember-cluster/ember/core/wire"
 )
@@ -47,7 +47,7 @@ func expectPushed(t *testing.T, g *testGroup, want string) {
 func TestLargeMessagesArriveInOrder(t *testing.T) {
 	t.Parallel()
 	g := subscribedGroup(t)
-	want := publishAll(g, "first", numbered(3<<20), "second", numbered(maxPublish-6), numbered(maxPublish-5), "last")
+	want := publishAll(g, "first", numbered(3<<20), "second", numbered(publish.MaxWhole-6), numbered(publish.MaxWhole-5), "last")
 	g.settle()
 	expectPushed(t, g, want)
 }
@@ -56,7 +56,7 @@ func TestLargeMessagesArriveInOrder(t *testing.T) {
 func TestPublishingKeepsToItsWindow(t *testing.T) {
 	t.Parallel()
 	g := subscribedGroup(t)
-	publishAll(g, numbered(publishPartBytes))
+	publishAll(g, numbered(publish.PartBytes))
 	g.settle()
 	g.nodes[1].take(1)
 	for _, size := range []int{900 << 10, 3 << 20} {
@@ -65,7 +65,7 @@ func TestPublishingKeepsToItsWindow(t *testing.T) {
 		for _, effect := range g.nodes[0].streams {
 			unacknowledged += len(effect.Bytes)
 		}
-		if unacknowledged > publishWindow+wire.MaxFrame {
+		if unacknowledged > publish.Window+wire.MaxFrame {
 			t.Errorf("%d bytes were sent without an acknowledgement", unacknowledged)
 		}
 		g.settle()
@@ -85,7 +85,7 @@ func TestAMessageThatLacksAPartIsDropped(t *testing.T) {
 	publishAll(g, numbered(2<<20))
 	want = publishAll(g, "after a whole window was lost")
 	g.nodes[0].streams = nil
-	g.advance(publishProbeInterval)
+	g.advance(publish.ProbeInterval)
 	expectPushed(t, g, want)
 }
 
@@ -93,19 +93,16 @@ func TestAMessageThatLacksAPartIsDropped(t *testing.T) {
 func TestSilentPeerGetsTheSmallMessages(t *testing.T) {
 	h := bootTwoNodes(t, testOptions())
 	h.send(0, request("PUBLISH", "news", numbered(2<<20))+request("PUBLISH", "news", "small"))
-	h.clock.Now += publishTimeout + time.Millisecond
+	h.clock.Now += publish.Timeout + time.Millisecond
 	h.step(&DeadlineReached{})
-	var last published
+	var last []byte
 	for _, effect := range h.streams {
 		if effect.Kind == step.SendStream && wire.KindOf(effect.Bytes) == wire.KindPublish {
-			var err error
-			if last, err = decodePublished(effect.Bytes[wire.Overhead:]); err != nil {
-				t.Fatal(err)
-			}
+			last = effect.Bytes[wire.Overhead:]
 		}
 	}
-	if dropped := h.node.Counters().Bus.PublishesTooLarge; string(last.message) != "small" || dropped != 1 {
-		t.Errorf("%d messages were dropped, and the last one sent is %.20q", dropped, last.message)
+	if dropped := h.node.Counters().Bus.PublishesTooLarge; string(last) != "\x00\x04newssmall" || dropped != 1 {
+		t.Errorf("%d messages were dropped, and the last one sent is %.20q", dropped, last)
 	}
 }
 
@@ -113,7 +110,7 @@ func TestLargeShardMessagesReachTheReplica(t *testing.T) {
 	t.Parallel()
 	g := newReplicatedGroup(t, func() Options { return dataOptions("everysec") })
 	g.nodes[1].open(1)
-	for _, sent := range [][2]string{{"news", numbered(2 << 20)}, {controlChannel, "\x03\x01"}} {
+	for _, sent := range [][2]string{{"news", numbered(2 << 20)}, {publish.ControlChannel, "\x03\x01"}} {
 		channel, message := sent[0], sent[1]
 		g.nodes[1].send(1, request("SSUBSCRIBE", channel))
 		g.nodes[1].take(1)
@@ -125,14 +122,24 @@ func TestLargeShardMessagesReachTheReplica(t *testing.T) {
 	}
 }
 
+// A subscriber gets nothing but the end of a control message.
 func FuzzPublishControl(f *testing.F) {
-	f.Add([]byte{publishPart, 3, 3, 0, 0, 1, 'a'})
-	f.Add([]byte{publishPart, 3, 2, 1, 'a', 'b'})
-	f.Add([]byte{publishAck, 9})
+	const part, ack = 1, 3
+	f.Add([]byte{part, 4, 4, 0, 0, 1, 'a', 'b'})
+	f.Add([]byte{part, 3, 2, 1, 'a', 'b'})
+	f.Add([]byte{ack, 9})
 	f.Fuzz(func(t *testing.T, control []byte) {
-		p := &bootTwoNodes(t, testOptions()).node.publisher
-		if payload, _ := p.receive(wire.NodeID{2}, 1, control); !bytes.HasSuffix(control, payload) {
-			t.Fatalf("%x yields %x", control, payload)
+		h := bootTwoNodes(t, testOptions())
+		h.do(0, "PSUBSCRIBE *")
+		payload := append(wire.AppendPrefixed([]byte{1}, []byte(publish.ControlChannel)), control...)
+		h.step(&StreamOpened{Stream: InboundStream, Peer: peerAddress})
+		h.step(&StreamData{Stream: InboundStream, Bytes: sealed(wire.KindPublish, payload)})
+		got := h.take(0)
+		for i := range len(control) + 1 {
+			if got == "" || strings.HasSuffix(got, fmt.Sprintf("$%d\r\n%s\r\n", len(control)-i, control[i:])) {
+				return
+			}
 		}
+		t.Fatalf("%x yields %q", control, got)
 	})
 }

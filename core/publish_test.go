@@ -1,7 +1,6 @@
 package core
 
 import (
-	"bytes"
 	"net/netip"
 	"testing"
 
@@ -46,7 +45,7 @@ func TestPublishedMessagesCrossTheBus(t *testing.T) {
 
 func TestInvalidPublishIsDropped(t *testing.T) {
 	h := bootTwoNodes(t, testOptions())
-	h.step(&Datagram{From: peerAddress, Bytes: sealed(wire.KindPublish, (&published{channel: []byte("a")}).append(nil))})
+	h.step(&Datagram{From: peerAddress, Bytes: sealed(wire.KindPublish, []byte{0, 1, 'a'})})
 	if h.node.Counters().Bus.UnknownKind != 1 {
 		t.Error("a datagram was accepted as a message")
 	}
@@ -83,18 +82,6 @@ func TestShardChannelsEndWithTheirSlot(t *testing.T) {
 	if got, want := h.take(1), ">3\r\n$12\r\nsunsubscribe\r\n$3\r\nbar\r\n:1\r\n"; got != want {
 		t.Fatalf("got %q, want %q", got, want)
 	}
-}
-
-func FuzzDecodePublished(f *testing.F) {
-	f.Add((&published{shard: true, channel: []byte("news"), message: []byte("hello")}).append(nil))
-	f.Add([]byte{})
-	f.Add([]byte{2, 0})
-	f.Fuzz(func(t *testing.T, payload []byte) {
-		p, err := decodePublished(payload)
-		if err == nil && !bytes.Equal(p.append(nil), payload) {
-			t.Fatalf("%x is read as %+v", payload, p)
-		}
-	})
 }
 
 // Until its identity is durable, a node does not even forward published messages.

@@ -8,6 +8,8 @@ import (
 	"time"
 
 	"github.com/ember-cluster/ember/core/command"
+	"github.com/ember-cluster/ember/core/internal/clients"
+	"github.com/ember-cluster/ember/core/internal/stopwatch"
 	"github.com/ember-cluster/ember/core/settings"
 )
 
@@ -51,8 +53,8 @@ func TestOutputClasses(t *testing.T) {
 	}
 }
 
-// A step sends at most maxFanOut pushes, plus those of one command. The remaining commands run in
-// the next step.
+// A step sends at most clients.MaxFanOut pushes, plus those of one command. The remaining commands
+// run in the next step.
 func TestFanOutIsSpreadOverSteps(t *testing.T) {
 	h := openHarness(t, testOptions())
 	const subscribers = 300
@@ -62,7 +64,7 @@ func TestFanOutIsSpreadOverSteps(t *testing.T) {
 	}
 	h.send(0, strings.Repeat(request("PUBLISH", "news", "x"), 100)+request("PING"))
 	first := strings.Count(h.replies[0], ":300\r\n")
-	if first*subscribers < maxFanOut || first*subscribers > maxFanOut+subscribers {
+	if first*subscribers < clients.MaxFanOut || first*subscribers > clients.MaxFanOut+subscribers {
 		t.Fatalf("%d messages in one Step", first*subscribers)
 	}
 	steps := 0
@@ -88,7 +90,7 @@ func TestClosedClientLeavesNoState(t *testing.T) {
 	}
 	h.step(&ClientClosed{Client: 1})
 	clients, keys, items, prefixes := h.node.sessions.TrackingCounts()
-	if h.node.sessions.Retained()+h.node.clients.queued+clients+keys+items+prefixes+h.node.sessions.Monitors() != 0 {
+	if h.node.sessions.Retained()+h.node.clients.Memory()+clients+keys+items+prefixes+h.node.sessions.Monitors() != 0 {
 		t.Error("state is left over")
 	}
 	h.expect(0, "PUBSUB CHANNELS", "*0\r\n")
@@ -220,12 +222,12 @@ func TestDurationsComeFromTheDriver(t *testing.T) {
 // if the slow log threshold is low.
 func TestSmallCommandsAreTimedTogether(t *testing.T) {
 	options := testOptions()
-	var stopwatch time.Duration
+	var elapsed time.Duration
 	readings := 0
 	options.Elapsed = func() time.Duration {
 		readings++
-		stopwatch += 12 * time.Microsecond
-		return stopwatch
+		elapsed += 12 * time.Microsecond
+		return elapsed
 	}
 	h := openHarness(t, options)
 	read := func(pipeline string) int {
@@ -252,7 +254,7 @@ func TestSmallCommandsAreTimedTogether(t *testing.T) {
 	if got := read("GET k\r\nKEYS *\r\nGET k"); got != 4 {
 		t.Errorf("KEYS between two small commands: %d readings", got)
 	}
-	if got := read("SET k " + strings.Repeat("v", maxGroupedBytes+1) + "\r\nGET n"); got != 3 {
+	if got := read("SET k " + strings.Repeat("v", stopwatch.MaxGroupedBytes+1) + "\r\nGET n"); got != 3 {
 		t.Errorf("a large value and a small command: %d readings", got)
 	}
 	if got := read("MULTI\r\nGET n\r\nKEYS *\r\nEXEC"); got != 6 {

@@ -41,7 +41,7 @@ func TestKeyspaceEventsMatchRedis(t *testing.T) {
 			continue
 		}
 		words := splitWords(t, line)
-		seen[r.node.node.options.resolve(bytesOf(words))] = true
+		seen[r.node.node.batch.Resolve(bytesOf(words))] = true
 		if node, redis := r.both(speaker, words...); node[0] != redis[0] {
 			t.Errorf("line %d: %s\n node %q\nredis %q", i+1, line, node, redis)
 		}

@@ -6,6 +6,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/ember-cluster/ember/core/internal/clients"
 	"github.com/ember-cluster/ember/core/settings"
 	"github.com/ember-cluster/ember/core/wire"
 )
@@ -154,7 +155,7 @@ func TestLargeValuesInFullSync(t *testing.T) {
 
 // The keyspace keeps the input buffer of a large value, which later input must not overwrite.
 func TestLargeValueKeepsItsInputBuffer(t *testing.T) {
-	value := largeText(2 * largeInput)
+	value := largeText(2 * clients.LargeInput)
 	for name, input := range map[string]string{
 		"alone":       request("SET", "k", value),
 		"transaction": request("MULTI") + request("SET", "k", value) + request("EXEC"),
@@ -165,7 +166,7 @@ func TestLargeValueKeepsItsInputBuffer(t *testing.T) {
 			input += next[:500]
 			h.send(0, input[:1000])
 			h.send(0, input[1000:len(input)/2])
-			buffer := h.node.clients.get(0).pending
+			buffer := h.node.clients.Get(0).Pending
 			h.send(0, input[len(input)/2:])
 			h.send(0, next[500:])
 			h.take(0)

@@ -2,6 +2,7 @@ package core
 
 import (
 	"github.com/ember-cluster/ember/core/command"
+	"github.com/ember-cluster/ember/core/internal/clients"
 	"github.com/ember-cluster/ember/core/redirect"
 	"github.com/ember-cluster/ember/core/topology"
 )
@@ -10,20 +11,20 @@ import (
 // CROSSSLOT or CLUSTERDOWN. For open slots, see open_slots.go.
 
 // redirect returns the redirect or error for a command with keys, or nil if it can run here.
-func (n *Node) redirect(c *client, p *parsed) error {
+func (n *Node) redirect(c *clients.Client, p *clients.Request) error {
 	if err := n.cluster.Conflict(); err != nil {
 		n.counters.Unserved++
 		return redirect.Error(err.Error())
 	}
-	owner, assigned := n.State().PrimaryOf(p.slot)
+	owner, assigned := n.State().PrimaryOf(p.Slot)
 	if !assigned {
 		n.counters.Unserved++
 		return redirect.SlotNotServed
 	}
-	if p.keys == crossSlot {
+	if p.Keys == clients.CrossSlot {
 		return redirect.CrossSlot
 	}
-	shardChannel := p.spec.Flags.Has(command.PubSub)
+	shardChannel := p.Spec.Flags.Has(command.PubSub)
 	if n.Joining() {
 		n.counters.Unserved++
 		return redirect.ClusterDown
@@ -35,7 +36,7 @@ func (n *Node) redirect(c *client, p *parsed) error {
 		case shardChannel || !n.settings.ReadsWhenDown || n.view.Outdated:
 			n.counters.Unserved++
 			return redirect.ClusterDown
-		case p.spec.Flags.Has(command.Write):
+		case p.Spec.Flags.Has(command.Write):
 			n.counters.Unserved++
 			return redirect.ClusterDownReadOnly
 		}
@@ -44,20 +45,20 @@ func (n *Node) redirect(c *client, p *parsed) error {
 }
 
 // redirectOwned is the rest of redirect, for an assigned slot in a serving cluster.
-func (n *Node) redirectOwned(c *client, p *parsed, owner *topology.Node) error {
-	shardChannel := p.spec.Flags.Has(command.PubSub)
+func (n *Node) redirectOwned(c *clients.Client, p *clients.Request, owner *topology.Node) error {
+	shardChannel := p.Spec.Flags.Has(command.PubSub)
 	switch {
 	case shardChannel:
-	case n.store.Status.LacksKeys() && (n.slots.migrating.Contains(p.slot) || n.slots.importing.Contains(p.slot) && asks(c, p.spec)):
+	case n.store.Status.LacksKeys() && (n.slots.migrating.Contains(p.Slot) || n.slots.importing.Contains(p.Slot) && asks(c, p.Spec)):
 		return nil // which keys are present is not known yet; see admitSlow
-	case p.spec == migrateSpec && (n.slots.migrating.Contains(p.slot) || n.slots.importing.Contains(p.slot)):
+	case p.Spec == migrateSpec && (n.slots.migrating.Contains(p.Slot) || n.slots.importing.Contains(p.Slot)):
 		return nil // MIGRATE applies to the keys that are present, as in Redis
-	case n.slots.migrating.Contains(p.slot):
+	case n.slots.migrating.Contains(p.Slot):
 		return n.routeMigrating(c, p)
-	case n.Imports(p.slot) && asks(c, p.spec):
+	case n.Imports(p.Slot) && asks(c, p.Spec):
 		return n.routeImporting(c, p)
 	}
-	if owner.ID == n.ID() || shardChannel && n.slots.inShardOf(p.slot) || n.servesReplicaRead(c, p) {
+	if owner.ID == n.ID() || shardChannel && n.slots.inShardOf(p.Slot) || n.servesReplicaRead(c, p) {
 		return nil
 	}
 	return n.redirectTo(c, p, owner)
@@ -65,37 +66,29 @@ func (n *Node) redirectOwned(c *client, p *parsed, owner *topology.Node) error {
 
 // servesReplicaRead reports whether this node is a replica that may answer a read from a READONLY
 // client.
-func (n *Node) servesReplicaRead(c *client, p *parsed) bool {
-	if !c.session.ReadOnly || !n.store.ServesReads(p.slot) {
+func (n *Node) servesReplicaRead(c *clients.Client, p *clients.Request) bool {
+	if !c.Session.ReadOnly || !n.store.ServesReads(p.Slot) {
 		return false
 	}
 	if !n.store.TrustsMisses() {
-		for key := range c.keysOf(p) {
-			if _, found := n.space.Peek(p.slot, key); !found {
+		for key := range c.KeysOf(p) {
+			if _, found := n.space.Peek(p.Slot, key); !found {
 				return false
 			}
 		}
 	}
-	return p.spec.Flags.Has(command.ReadOnly) || p.spec == execSpec && !c.changesData(p.spec)
+	return p.Spec.Flags.Has(command.ReadOnly) || p.Spec == execSpec && !c.ChangesData(p.Spec)
 }
 
 // redirectTo redirects a command to its slot's owner: with ASK during a handover, except for shard
 // channels, and otherwise with MOVED.
-func (n *Node) redirectTo(c *client, p *parsed, owner *topology.Node) error {
+func (n *Node) redirectTo(c *clients.Client, p *clients.Request, owner *topology.Node) error {
 	n.counters.Redirects++
-	endpoint, port := n.view.EndpointOf(owner), c.portFor(owner)
-	if n.handover.given.Contains(p.slot) && !p.spec.Flags.Has(command.PubSub) {
-		return redirect.Ask{Slot: uint16(p.slot), Endpoint: endpoint, Port: port}
+	endpoint, port := n.view.EndpointOf(owner), c.PortFor(owner)
+	if n.handover.given.Contains(p.Slot) && !p.Spec.Flags.Has(command.PubSub) {
+		return redirect.Ask{Slot: uint16(p.Slot), Endpoint: endpoint, Port: port}
 	}
-	return redirect.Moved{Slot: uint16(p.slot), Endpoint: endpoint, Port: port}
-}
-
-// portFor returns the port on which the client should connect to a node.
-func (c *client) portFor(node *topology.Node) uint16 {
-	if c.session.TLS {
-		return node.TLSPort
-	}
-	return node.ClientPort
+	return redirect.Moved{Slot: uint16(p.Slot), Endpoint: endpoint, Port: port}
 }
 
 func isRedirect(err error) bool {

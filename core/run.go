@@ -4,6 +4,7 @@ import (
 	"strings"
 
 	"github.com/ember-cluster/ember/core/command"
+	"github.com/ember-cluster/ember/core/internal/clients"
 	"github.com/ember-cluster/ember/core/session"
 	"github.com/ember-cluster/ember/core/slots"
 )
@@ -11,79 +12,77 @@ import (
 // This file executes one command. Most commands take the fast path in run_fast.go instead.
 
 // execute runs one command and writes its reply, or an error in its place.
-func (n *Node) execute(c *client, p *parsed) {
-	n.out.To(&c.out)
-	if p.err != nil {
+func (n *Node) execute(c *clients.Client, p *clients.Request) {
+	n.out.To(&c.Out)
+	if p.Err != nil {
 		n.counters.ProtocolErrors++
-		n.out.Writer.Error(p.err.Error())
-		c.session.CloseAfterReply = true
+		n.out.Writer.Error(p.Err.Error())
+		c.Session.CloseAfterReply = true
 		n.afterCommand(c)
 		return
 	}
-	c.ordinal++
+	c.Ordinal++
 	n.counters.Commands++
 	n.beginCommand(c, p)
-	err := p.refusal
+	err := p.Refusal
 	if err == nil {
 		err = n.admit(c, p)
 	}
 	switch {
-	case err != nil && p.spec == nil && command.SpeaksHTTP(p.args[0]):
-		n.rejectHTTP(c)
+	case err != nil && p.Spec == nil && command.SpeaksHTTP(p.Args[0]):
+		n.clients.RejectHTTP(c)
 	case err != nil:
 		n.refuse(c, p, err)
-	case c.session.Transaction.Open && !p.spec.Immediate:
-		n.enqueue(c, p)
+	case c.Session.Transaction.Open && !p.Spec.Immediate:
+		n.context.Reply.Simple("QUEUED")
+		n.clients.Enqueue(c, p, n.batch.DroppedInput(c))
 	default:
 		if n.options.Observer != nil {
-			n.options.Observer.Executed(c.id, c.ordinal)
+			n.options.Observer.Executed(c.ID, c.Ordinal)
 		}
-		n.run(p.spec, p.args, p.slot)
+		n.run(p.Spec, p.Args, p.Slot)
 	}
 	n.endCommand(c, p)
 	n.afterCommand(c)
 }
 
 // beginCommand prepares the context of a client's command.
-func (n *Node) beginCommand(c *client, p *parsed) {
-	s := &c.session
-	n.current = c
+func (n *Node) beginCommand(c *clients.Client, p *clients.Request) {
+	s := &c.Session
+	n.clients.Current = c
 	n.sessions.Begin(s)
 	s.UsedWall, s.LastCommand = n.at.Wall, ""
-	if p.spec != nil {
-		s.LastCommand = p.spec.Name
+	if p.Spec != nil {
+		s.LastCommand = p.Spec.Name
 	}
 	ctx := &n.context
 	ctx.Session, ctx.Wall, ctx.Reply = s, n.at.Wall, &n.out.Writer
 	ctx.Replica = n.hidesExpired()
-	if s.Replies != session.ReplyOn && s.Muted() && !(p.spec != nil && p.spec.PushReply) {
+	if s.Replies != session.ReplyOn && s.Muted() && !(p.Spec != nil && p.Spec.PushReply) {
 		n.muted.Buf, n.muted.Protocol = n.muted.Buf[:0], s.Protocol
 		ctx.Reply = &n.muted
 	}
 }
 
 // endCommand resets the state that lasts for one command, and sends the deferred pushes.
-func (n *Node) endCommand(c *client, p *parsed) {
-	s := &c.session
+func (n *Node) endCommand(c *clients.Client, p *clients.Request) {
+	s := &c.Session
 	if !s.Transaction.Open {
 		// ASKING and CLIENT CACHING before MULTI last until EXEC.
-		s.Asking = s.Asking && p.spec == askingSpec
-		s.Tracking.Caching = s.Tracking.Caching && p.spec != nil && strings.HasPrefix(p.spec.Name, "client|")
-		if len(c.queue) > 0 {
-			n.clients.dropQueue(c)
+		s.Asking = s.Asking && p.Spec == askingSpec
+		s.Tracking.Caching = s.Tracking.Caching && p.Spec != nil && strings.HasPrefix(p.Spec.Name, "client|")
+		if len(c.Queue) > 0 {
+			n.clients.DropQueue(c)
 		}
 	}
 	if s.Replies != session.ReplyOn {
 		s.NextReply()
 	}
-	if p.spec == resetSpec && !s.Admitted(n.access.users) {
-		n.yield(c) // parse the following commands again, under the limits that apply before AUTH
+	if p.Spec == resetSpec && !s.Admitted(n.access.users) {
+		// parse the following commands again, under the limits that apply before AUTH
+		n.clients.Yield(c)
 	}
-	n.current = nil
-	if len(n.pushes.deferred) > 0 {
-		n.pushes.sendDeferred(c)
-	}
-	n.sessions.End()
+	n.clients.EndCommand(c)
 }
 
 // Commands that endCommand treats specially: the ASKING flag outlives its command, and RESET can
@@ -94,22 +93,22 @@ var (
 )
 
 // afterCommand runs pending work, closes the client if necessary, and flushes a full reply buffer.
-func (n *Node) afterCommand(c *client) {
+func (n *Node) afterCommand(c *clients.Client) {
 	if n.dirty.PendingWork {
 		n.runPendingWork()
 	}
-	if c.closed {
+	if c.Closed {
 		return
 	}
-	if n.clients.retainsTooMuch(c) {
-		n.closeOverrun(c)
+	if n.clients.RetainsTooMuch(c) {
+		n.clients.CloseOverrun(c)
 		return
 	}
-	if c.session.CloseAfterReply {
-		if n.out.Flush(); c.out.Len() == 0 {
-			n.closeClient(c)
+	if c.Session.CloseAfterReply {
+		if n.out.Flush(); c.Out.Len() == 0 {
+			n.clients.Close(c)
 		} else {
-			c.out.End()
+			c.Out.End()
 		}
 		return
 	}
@@ -139,6 +138,37 @@ func (n *Node) run(spec *command.Spec, args [][]byte, slot slots.Slot) {
 		}
 		n.sessions.Show(command.DescribeCommand(n.at.Wall, shown, spec, args))
 	}
+}
+
+// runTimed runs a command and accounts for its time.
+func (n *Node) runTimed(spec *command.Spec, args [][]byte) {
+	ctx := &n.context
+	if n.stopwatch.Groups(spec, args) {
+		spec.Run(ctx)
+		n.stopwatch.AddToGroup(spec, args, 1)
+		return
+	}
+	if n.stopwatch.Grouped() > 0 {
+		n.stopwatch.EndGroup()
+	}
+	// The time spent admitting the command is charged to it.
+	began, continued := n.stopwatch.Last(), len(n.continued)
+	spec.Run(ctx)
+	n.stopwatch.EndGroup() // the commands that it ran itself
+	execution := command.Execution{Row: spec, Args: args, Session: ctx.Session, Wall: n.at.Wall, Duration: n.stopwatch.Last() - began}
+	if len(n.continued) > continued {
+		execution.Keep()
+		n.continued[continued].execution = execution // its later pieces add to the duration
+		return
+	}
+	if n.blocking.Retrying != nil {
+		execution.Duration += n.blocking.Retrying.Spent
+	}
+	if w := n.blocking.Of(n.clients.Current); w != nil {
+		w.Spent = execution.Duration // reported when the client is answered
+		return
+	}
+	ctx.Statistics.Took(&execution, &n.settings)
 }
 
 // trackKeys records the keys that a command read, for CLIENT TRACKING. A script's own keys are

@@ -1,31 +1,33 @@
 package core
 
-import "github.com/ember-cluster/ember/core/session"
+import (
+	"github.com/ember-cluster/ember/core/internal/batch"
+	"github.com/ember-cluster/ember/core/internal/clients"
+	"github.com/ember-cluster/ember/core/internal/stopwatch"
+	"github.com/ember-cluster/ember/core/session"
+)
 
 // This file is the fast path. Nearly all commands read or write local keys, for an ordinary client,
 // on a node in its ordinary state. Such a command changes nothing that admit, beginCommand and
 // endCommand check, so the checks run once for a run of them from one client.
 
-// allowsFastPath reports whether the command itself is eligible for the fast path.
-func (p *parsed) allowsFastPath() bool { return p.keys == oneSlot && p.spec.AllowsFastPath() }
-
 // allowsFastPath reports whether the node and the client are eligible for the fast path.
-func (n *Node) allowsFastPath(c *client) bool {
-	s := &c.session
+func (n *Node) allowsFastPath(c *clients.Client) bool {
+	s := &c.Session
 	return !n.gates.slowAdmit && !n.gates.noActiveExpiry && n.serving && n.context.Events == nil && !n.mayPostpone(c) && n.sessions.AllowsFastPath() && s.AllowsFastPath() && s.Unrestricted &&
-		s.Replies == session.ReplyOn && len(c.queue) == 0 && !n.stopwatch.timesEach()
+		s.Replies == session.ReplyOn && len(c.Queue) == 0 && !n.stopwatch.TimesEach()
 }
 
 // executeFast executes a client's eligible commands from window[first] on, and returns how many.
-func (n *Node) executeFast(r *batchInput, first int) (executed int) {
-	c, ctx := r.client, &n.context
-	s, index := &c.session, n.batch.window[first].input
-	n.out.To(&c.out)
-	n.current = c
+func (n *Node) executeFast(r *batch.Input, first int) (executed int) {
+	c, ctx := r.Client, &n.context
+	s, index := &c.Session, n.batch.Window[first].Input
+	n.out.To(&c.Out)
+	n.clients.Current = c
 	n.sessions.Begin(s)
 	ctx.Session, ctx.Wall, ctx.Reply, ctx.Replica = s, n.at.Wall, &n.out.Writer, false
 	for {
-		series, brief := n.nextSeries(r, index, n.batch.window[first+executed:])
+		series, brief := n.nextSeries(r, index, n.batch.Window[first+executed:])
 		done := n.executeSeries(r, series, brief)
 		if executed += done; done == 0 || n.interrupts(c) {
 			break
@@ -33,71 +35,71 @@ func (n *Node) executeFast(r *batchInput, first int) (executed int) {
 	}
 	n.counters.Commands += uint64(executed)
 	if executed > 0 {
-		s.UsedWall, s.LastCommand = n.at.Wall, n.batch.window[first+executed-1].spec.Name
+		s.UsedWall, s.LastCommand = n.at.Wall, n.batch.Window[first+executed-1].Spec.Name
 	}
-	n.current = nil
+	n.clients.Current = nil
 	n.sessions.End()
 	n.afterCommand(c)
-	r.stopped = c.waits() || c.closed
+	r.Stopped = c.Waits() || c.Closed
 	return executed
 }
 
 // nextSeries returns the leading commands of window that are eligible, brief, of the same kind and
 // from the same input. A command that is not brief forms a series of its own.
-func (n *Node) nextSeries(r *batchInput, index int, window []parsed) (series []parsed, brief bool) {
-	if len(window) == 0 || !window[0].allowsFastPath() {
+func (n *Node) nextSeries(r *batch.Input, index int, window []clients.Request) (series []clients.Request, brief bool) {
+	if len(window) == 0 || !window[0].AllowsFastPath() {
 		return nil, false
 	}
-	spec, end := window[0].spec, r.executed
+	spec, end := window[0].Spec, r.Executed
 	for i := range window {
 		p := &window[i]
-		if p.spec != spec || p.input != index || p.keys != oneSlot || !n.slots.stable.Contains(p.slot) {
+		if p.Spec != spec || p.Input != index || p.Keys != clients.OneSlot || !n.slots.stable.Contains(p.Slot) {
 			return window[:i], true
 		}
-		if !spec.Brief(len(p.args)) || p.end-end > maxGroupedBytes {
+		if !spec.Brief(len(p.Args)) || p.End-end > stopwatch.MaxGroupedBytes {
 			return window[:max(i, 1)], i > 0
 		}
-		end = p.end
+		end = p.End
 	}
 	return window, true
 }
 
 // executeSeries executes a series until it ends or is interrupted, and returns how many commands
 // ran.
-func (n *Node) executeSeries(r *batchInput, series []parsed, brief bool) (executed int) {
+func (n *Node) executeSeries(r *batch.Input, series []clients.Request, brief bool) (executed int) {
 	if len(series) == 0 {
 		return 0
 	}
-	spec := series[0].spec
+	spec := series[0].Spec
 	n.context.Row = spec
-	for executed < len(series) && (executed == 0 || !n.interrupts(r.client)) {
+	for executed < len(series) && (executed == 0 || !n.interrupts(r.Client)) {
 		p := &series[executed]
-		n.current.ordinal++
+		n.clients.Current.Ordinal++
 		if n.options.Observer != nil {
-			n.options.Observer.Executed(n.current.id, n.current.ordinal)
+			n.options.Observer.Executed(n.clients.Current.ID, n.clients.Current.Ordinal)
 		}
 		start := len(n.out.Writer.Buf)
-		n.context.Args, n.context.Slot = p.args, p.slot
+		n.context.Args, n.context.Slot = p.Args, p.Slot
 		if brief {
-			p.spec.Run(&n.context)
+			p.Spec.Run(&n.context)
 		} else {
-			n.runTimed(p.spec, p.args)
+			n.runTimed(p.Spec, p.Args)
 		}
 		if reply := n.out.Writer.Buf; start < len(reply) && reply[start] == '-' {
-			n.countCall(p.spec, start)
-			n.context.Statistics.Postponed(p.spec) // undo the call count, which is added below
+			n.countCall(p.Spec, start)
+			n.context.Statistics.Postponed(p.Spec) // undo the call count, which is added below
 		}
 		executed++
 	}
-	r.executed = series[executed-1].end
+	r.Executed = series[executed-1].End
 	n.context.Statistics.ExecutedTimes(spec, executed)
 	if brief {
-		n.stopwatch.addToGroup(spec, series[0].args, executed)
+		n.stopwatch.AddToGroup(spec, series[0].Args, executed)
 	}
 	return executed
 }
 
 // interrupts reports whether the fast path must stop before the client's next command.
-func (n *Node) interrupts(c *client) bool {
-	return n.dirty.PendingWork || n.gates.mayBlock || c.waits() || n.out.Full()
+func (n *Node) interrupts(c *clients.Client) bool {
+	return n.dirty.PendingWork || n.gates.mayBlock || c.Waits() || n.out.Full()
 }

@@ -178,7 +178,7 @@ func TestSavePoints(t *testing.T) {
 	at(4, 2)
 	h.step(&DumpSaved{})
 	h.expect(0, "GET refused", "$-1\r\n")
-	if at(100, 2); h.node.NextDeadline() < h.clock.Now+time.Hour && h.node.saves.pointsDeadline() != Never {
+	if at(100, 2); h.node.NextDeadline() < h.clock.Now+time.Hour && h.node.saves.PointsDeadline() != Never {
 		t.Error("a node with nothing to save has a save point deadline")
 	}
 	h.expect(0, "MSET {a}1 1 {a}2 1 {a}3 1", "+OK\r\n")

@@ -6,6 +6,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/ember-cluster/ember/core/internal/scripting"
 	"github.com/ember-cluster/ember/core/settings"
 	"github.com/ember-cluster/ember/core/shard"
 )
@@ -53,7 +54,7 @@ func TestSuspendedScriptIsAtomic(t *testing.T) {
 	h.send(1, eval("redis.call('set', KEYS[1], 1) "+counting+"local old = redis.call('get', KEYS[2]) redis.call('set', KEYS[1], 2) return old", "2", "{k}", "{k}old"))
 	h.persistData()
 	crashed := slices.Clone(h.data)
-	if got := h.take(1); got != "" || !h.node.scripts.suspended() {
+	if got := h.take(1); got != "" || !h.node.scripts.Suspended() {
 		t.Fatalf("the script is not suspended: %q", got)
 	}
 	h.send(2, request("GET", "{k}")+request("SET", "{k}", "3")+request("GET", "{k}"))
@@ -91,7 +92,7 @@ func TestWriteBeforeAScriptIsLogged(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			h := dataHarness(t, settings.FsyncEverySecond)
 			h.send(0, request("SET", "{k}before", "1")+script)
-			if got := h.take(0); !strings.HasPrefix(got, "+OK\r\n") || !h.node.scripts.suspended() {
+			if got := h.take(0); !strings.HasPrefix(got, "+OK\r\n") || !h.node.scripts.Suspended() {
 				t.Fatalf("the script is not suspended after another command: %q", got)
 			}
 			next := h.reload(settings.FsyncEverySecond)
@@ -107,7 +108,7 @@ func TestScriptThatWroteSurvivesLogFailure(t *testing.T) {
 	h := dataHarness(t, settings.FsyncEverySecond)
 	h.open(1)
 	h.send(1, eval("redis.call('set', KEYS[1], 1) "+counting+"redis.call('set', KEYS[1], 2) return 'whole'", "1", "{k}"))
-	if !h.node.scripts.suspended() {
+	if !h.node.scripts.Suspended() {
 		t.Fatal("the script is not suspended")
 	}
 	h.step(&LogFailed{Log: DataLog, Reason: "Input/output error"})
@@ -130,7 +131,7 @@ func TestScriptThatWroteSurvivesLogFailure(t *testing.T) {
 func TestScriptIsSyncedAtItsEnd(t *testing.T) {
 	h := dataHarness(t, settings.FsyncNever)
 	h.send(0, eval("redis.call('set', KEYS[1], 1) "+counting+"return 'whole'", "1", "{k}"))
-	if !h.node.scripts.suspended() {
+	if !h.node.scripts.Suspended() {
 		t.Fatal("the script is not suspended")
 	}
 	syncs := h.syncs
@@ -158,7 +159,7 @@ func TestBusyReplyAndScriptKill(t *testing.T) {
 	}
 	h.clock.Now += 2 * time.Second
 	h.step(&DeadlineReached{})
-	busy := "-" + errBusyScript.Error() + "\r\n"
+	busy := "-" + scripting.ErrBusyScript.Error() + "\r\n"
 	if got := h.take(2); got != busy+busy {
 		t.Errorf("after six seconds: %q", got)
 	}
@@ -263,7 +264,7 @@ func TestFunctionKillAndScriptKillDiffer(t *testing.T) {
 	h.open(2)
 	h.send(1, request("FUNCTION", "LOAD", "#!lua name=l\nredis.register_function('f', function() "+busyScript+" end)")+request("FCALL", "f", "0"))
 	h.take(1)
-	h.expect(2, "SCRIPT KILL", "-"+errBusyFunction.Error()+"\r\n")
+	h.expect(2, "SCRIPT KILL", "-"+scripting.ErrBusyFunction.Error()+"\r\n")
 	h.expect(2, "FUNCTION STATS", "*4\r\n$14\r\nrunning_script\r\n*6\r\n$4\r\nname\r\n$1\r\nf\r\n$7\r\ncommand\r\n*3\r\n$5\r\nFCALL\r\n$1\r\nf\r\n$1\r\n0\r\n"+
 		"$11\r\nduration_ms\r\n:0\r\n$7\r\nengines\r\n*2\r\n$3\r\nLUA\r\n*4\r\n$15\r\nlibraries_count\r\n:1\r\n$15\r\nfunctions_count\r\n:1\r\n")
 	h.expect(2, "FUNCTION KILL", "+OK\r\n")
@@ -295,7 +296,7 @@ func TestScriptIsAtomicWhileSlotsMigrate(t *testing.T) {
 			h.open(1)
 			h.send(1, eval("redis.call('set', KEYS[1], 'half') "+busyScript, "1", key))
 			meanwhile.does(g)
-			if !h.node.scripts.suspended() {
+			if !h.node.scripts.Suspended() {
 				t.Fatal("the script is not suspended")
 			}
 			data := slices.Clone(h.data)
@@ -330,7 +331,7 @@ func TestScriptThatWroteSurvivesClusterDown(t *testing.T) {
 		g.nodes[c.owner].send(0, request("CLUSTER", "DELSLOTS", c.slot))
 		h.send(1, eval("redis.call('set', KEYS[1], 'half') redis.call('del', KEYS[1]) "+counting+"redis.call('set', KEYS[1], 'whole') return 'done'", "1", key))
 		g.settle()
-		if !h.node.scripts.suspended() || h.node.serving {
+		if !h.node.scripts.Suspended() || h.node.serving {
 			t.Fatalf("slot %s, blocked %t: the script is not suspended, or the cluster is not down", c.slot, c.gated)
 		}
 		if c.owner == 0 {
@@ -528,7 +529,7 @@ func TestScriptKeepsItsSlotsUntilItEnds(t *testing.T) {
 			h.open(1)
 			h.send(0, request(strings.Fields(way)...))
 			h.send(1, eval(script, "2", first, second))
-			if !h.node.scripts.suspended() || !h.node.slots.stable.Contains(5) {
+			if !h.node.scripts.Suspended() || !h.node.slots.stable.Contains(5) {
 				t.Fatalf("%s: the script is not suspended before the slot moves", way)
 			}
 			got := ""

@@ -14,8 +14,8 @@ import (
 func (n *Node) View() *topology.View {
 	n.view.Wall, n.view.FailReason = n.at.Wall, n.cluster.FailReason()
 	n.view.Messages = n.cluster.MessageCounts()
-	n.view.TLS = n.current != nil && n.current.session.TLS
-	if seen := n.proposer.seenBy(n.current); seen != n.State() {
+	n.view.TLS = n.clients.Current != nil && n.clients.Current.Session.TLS
+	if seen := n.proposer.seenBy(n.clients.Current); seen != n.State() {
 		n.proposedView = n.view
 		n.proposedView.State = seen
 		return &n.proposedView
@@ -31,8 +31,8 @@ func (n *Node) Random() *random.Stream { return n.options.Random }
 
 // ClientName returns a connection's CLIENT SETNAME, or "".
 func (n *Node) ClientName(id ClientID) string {
-	if c := n.clients.get(id); c != nil {
-		return c.session.Name
+	if c := n.clients.Get(id); c != nil {
+		return c.Session.Name
 	}
 	return ""
 }
@@ -66,3 +66,9 @@ func (n *Node) Sleep(milliseconds int64) bool {
 	n.at.Wall += milliseconds
 	return true
 }
+
+// Info implements command.Server.
+func (n *Node) Info(section string) []command.Field { return n.info.Info(section) }
+
+// Memory implements command.Server.
+func (n *Node) Memory() command.MemoryReport { return n.info.Memory() }

@@ -28,24 +28,24 @@ func (n *Node) Reconfigure(changed *settings.Settings) error {
 
 // SettingsChanged implements command.Server.
 func (n *Node) SettingsChanged() {
-	for _, c := range n.clients.byID {
+	for _, c := range n.clients.ByID {
 		if c != nil {
-			c.parser.Limits.MaxBulk = n.clients.maxBulk()
+			c.Parser.Limits.MaxBulk = n.clients.MaxBulk()
 		}
 	}
 	n.view.FullCoverage = n.settings.FullCoverage
 	n.view.Endpoint = n.settings.EndpointType()
-	n.context.MaxStringLength = n.clients.maxBulk()
+	n.context.MaxStringLength = n.clients.MaxBulk()
 	n.sessions.SetMaxTrackedKeys(int(min(n.settings.TrackedKeys, 1<<30)))
 	eviction := n.settings.Eviction
 	eviction.Samples = min(eviction.Samples, settings.MaxSamples)
 	n.space.SetEviction(eviction)
 	n.context.Listen(n.settings.KeyspaceEvents)
+	n.memory.SettingsChanged()
 	n.updateObserved()
-	n.updateMemoryLimit()
 	n.store.SettingsChanged()
 	n.onAccessSettingsChanged()
-	n.onSavePointsChanged()
+	n.saves.SettingsChanged()
 	n.cluster.Reconfigure()
 	n.updateServing()
 }
@@ -66,26 +66,7 @@ func (n *Node) RewriteParameters() error {
 }
 
 // ResetCounters implements command.Server. It resets only what INFO shows; Counters keep rising.
-func (n *Node) ResetCounters() { n.baseline = n.counters }
+func (n *Node) ResetCounters() { n.info.ResetCounters() }
 
 // SetActiveExpiry implements command.Server.
 func (n *Node) SetActiveExpiry(on bool) { n.expiry.off = !on }
-
-// Stop implements command.Server. It refuses while the data log has failed or is outdated, because
-// some data then exist only in memory.
-func (n *Node) Stop(options command.StopOptions) error {
-	switch {
-	case options.Force, options.NoSave:
-	case n.store.Log().Failure() != "" && n.store.Log().Kept() > 0:
-		return command.ErrShutdown
-	case n.Outdated():
-		n.at.Log(LogEvent{Event: DataOutdated})
-		return command.ErrShutdown
-	}
-	if n.saves.neededBeforeStop(&options) {
-		n.saveAndStop(options, n.answerLater())
-		return nil
-	}
-	n.at.Emit(Effect{Kind: Stop, Stop: options})
-	return nil
-}

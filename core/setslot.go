@@ -60,7 +60,7 @@ func (n *Node) Import(slot slots.Slot, source topology.ShardID) {
 
 // Assign implements command.Server.
 func (n *Node) Assign(ctx *command.Context, slot slots.Slot, target topology.ShardID) {
-	owner, _ := n.proposer.seenBy(n.current).Owner(slot)
+	owner, _ := n.proposer.seenBy(n.clients.Current).Owner(slot)
 	switch err := n.cluster.Fenced(); {
 	case err != nil:
 		ctx.Reply.Error(err.Error())
@@ -79,7 +79,7 @@ func (n *Node) Assign(ctx *command.Context, slot slots.Slot, target topology.Sha
 func (n *Node) Stabilize(ctx *command.Context, slot slots.Slot) {
 	n.slots.dropIntent(slot)
 	own, _ := n.State().ShardOf(n.ID())
-	open, opened := n.proposer.seenBy(n.current).OpenSlotOf(slot)
+	open, opened := n.proposer.seenBy(n.clients.Current).OpenSlotOf(slot)
 	target, _ := n.State().Shard(open.Target)
 	switch err := n.cluster.Fenced(); {
 	case err != nil:
@@ -196,8 +196,8 @@ func (n *Node) handleSlotRequest(r membership.SlotRequest, done membership.Outco
 		n.assign(r.Slot, r.Target, false, done)
 	case r.Target.IsZero():
 		n.purgeChecks.add(done)
-	case n.scripts.suspended(): // the script may have been admitted after ASKING
-		n.scripts.running.deferredAborts = append(n.scripts.running.deferredAborts, func() { n.stabilize(r.Slot, done) })
+	case n.scripts.Suspended(): // the script may have been admitted after ASKING
+		n.scripts.Running.DeferredAborts = append(n.scripts.Running.DeferredAborts, func() { n.stabilize(r.Slot, done) })
 	default:
 		n.stabilize(r.Slot, done)
 	}

@@ -36,7 +36,7 @@ type storeHost struct{ node *Node }
 func (h storeHost) Apply(mutation *keyspace.Mutation) {
 	h.node.Apply(mutation)
 	if mutation.Kind == keyspace.SetLibraries {
-		h.node.scripts.functions = nil
+		h.node.scripts.ForgetFunctions()
 	}
 }
 
@@ -57,59 +57,48 @@ func (h storeHost) StatusChanged(old store.Status) {
 
 // Persisted implements store.Host.
 func (h storeHost) Persisted() {
-	h.node.updateSaved()
+	h.node.saves.Persisted()
 	if len(h.node.out.Waiting()) > 0 {
-		h.node.releaseReplies()
+		h.node.clients.ReleaseReplies()
 	}
-	h.node.heldMessages.release()
+	h.node.publisher.Release()
 }
 
 // Abandon implements store.Host. It sends no error, because the commands were executed, and clients
 // retry automatically after errors such as MOVED.
 func (h storeHost) Abandon(termEnded bool) {
 	n := h.node
-	n.out.Flush()
-	for _, q := range n.out.Waiting() {
-		if c := n.clients.ofQueue(q); c != nil && (q.AwaitsAny(n.store.Log().Awaits) || q.Shows()) {
-			n.pushes.closeLater(c)
-		}
-	}
+	n.clients.CloseWaiting(n.store.Log().Awaits)
 	if termEnded {
-		n.heldMessages.list, n.heldMessages.bytes = nil, 0
+		n.publisher.DropHeld()
 	}
 }
 
 // Renumber implements store.Host.
 func (h storeHost) Renumber(position func(old uint64) uint64) {
 	n := h.node
-	for _, c := range n.clients.byID {
+	for _, c := range n.clients.ByID {
 		if c != nil {
-			c.out.Renumber(position)
+			c.Out.Renumber(position)
 		}
 	}
-	for i := range n.heldMessages.list {
-		n.heldMessages.list[i].until = position(n.heldMessages.list[i].until)
-	}
+	n.publisher.Renumber(position)
 }
 
 // LogRestarted implements store.Host.
 func (h storeHost) LogRestarted(last uint64) {
-	n := h.node
-	for i := range n.saves.diskWaits {
-		n.saves.diskWaits[i].position = min(n.saves.diskWaits[i].position, last)
-	}
-	n.saves.until, n.saves.next = min(n.saves.until, last), n.saves.now()
-	n.migration.LogEndsAt(last)
+	h.node.saves.LogRestarted(last)
+	h.node.migration.LogEndsAt(last)
 }
 
 // LogClosed implements store.Host.
 func (h storeHost) LogClosed() {
 	n := h.node
-	n.failSaves(command.ErrNoLog)
+	n.saves.Fail(command.ErrNoLog)
 	n.migration.LogEndsAt(0)
-	for _, c := range n.clients.byID {
-		if c != nil && !n.store.Log().Awaits(c.out.Until) {
-			c.out.Until = 0 // the next log may be shorter
+	for _, c := range n.clients.ByID {
+		if c != nil && !n.store.Log().Awaits(c.Out.Until) {
+			c.Out.Until = 0 // the next log may be shorter
 		}
 	}
 }
@@ -122,29 +111,22 @@ func (h storeHost) ReturnedSlots(state *topology.State) slots.Set {
 // Purged implements store.Host.
 func (h storeHost) Purged() { h.node.purgeChecks.onPurge() }
 
-// loadProgress is the progress of loading the data log, for INFO.
-type loadProgress struct {
-	// read and size are in bytes of the log.
-	read, size int64
-	keys       int
-}
-
 // loadData replays the next records of the data log. An unreadable log stops the node.
 func (n *Node) loadData(e *DataRecords) {
 	if !n.Loading() {
 		panic("core: DataRecords after loading has ended")
 	}
-	n.loaded.read, n.loaded.size = e.Read, e.Size
+	n.info.Load.Read, n.info.Load.Size = e.Read, e.Size
 	err := n.store.Replay(e.First, e.Records, e.Kept)
 	if err == nil && e.End {
 		err = n.store.Open(e.Last, func() error {
-			if n.loaded.keys = n.space.Len(); n.settings.AppendOnly {
-				n.saves.markAllSaved()
+			if n.info.Load.Keys = n.space.Len(); n.settings.AppendOnly {
+				n.saves.MarkAllSaved()
 			}
 			if len(n.space.Libraries()) == 0 {
 				return nil
 			}
-			return n.scripts.loadLibraries()
+			return n.scripts.LoadLibraries()
 		})
 	}
 	if err != nil {
@@ -160,7 +142,7 @@ func (n *Node) logPersisted(e *Persisted) {
 		n.store.Persisted(e.Position, e.Written)
 	} else if n.cluster.Persisted(e.Position) {
 		n.store.LinkLogs()
-		n.releaseReplies()
+		n.clients.ReleaseReplies()
 	}
 }
 
@@ -168,7 +150,7 @@ func (n *Node) logFailed(e *LogFailed) {
 	if e.Log != DataLog {
 		n.cluster.LogFailed(e.Reason)
 	} else if n.store.Log().IsOpen() {
-		n.failSaves(command.LogFailed(e.Reason))
+		n.saves.Fail(command.LogFailed(e.Reason))
 		n.store.Failed(e.Reason)
 	}
 }
@@ -227,6 +209,6 @@ func (n *Node) AwaitReceipts(ctx *command.Context, wanted command.Acks) {
 		ctx.Reply.Raw(reply)
 		return
 	}
-	c := n.current
-	n.store.AwaitAcks(wanted, n.answerLater(), func() bool { return c.closed })
+	c := n.clients.Current
+	n.store.AwaitAcks(wanted, n.clients.AnswerLater(), func() bool { return c.Closed })
 }

@@ -17,20 +17,10 @@ func (n *Node) String() string {
 	fmt.Fprintf(&b, "node %v boot %d at %v, wall %d\n", n.ID(), n.Boot(), n.at.Now, n.at.Wall)
 	fmt.Fprintf(&b, "serving %v, slots %v; started %v\n", n.serving, n.slots.owned, n.started)
 	b.WriteString(n.cluster.String())
-	n.clients.describe(&b)
+	b.WriteString(n.clients.String())
 	n.writeKeys(&b)
 	fmt.Fprintf(&b, "counters %+v\n", n.counters)
 	return b.String()
-}
-
-func (ct *clientTable) describe(b *strings.Builder) {
-	fmt.Fprintf(b, "%d clients, %d bytes of input not executed, %d bytes queued\n", ct.connected, ct.unexecuted, ct.queued)
-	for _, c := range ct.byID {
-		if c != nil {
-			fmt.Fprintf(b, "client %d %q: %d commands, %d bytes pending, %d replies parked, held %05b, proposals %d\n",
-				c.id, c.session.Name, c.ordinal, len(c.pending), c.out.Len(), c.held, len(c.changes))
-		}
-	}
 }
 
 func (n *Node) writeKeys(b *strings.Builder) {

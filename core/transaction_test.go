@@ -71,18 +71,18 @@ func TestAskingLastsForATransaction(t *testing.T) {
 	h := openHarness(t, testOptions())
 	for _, words := range []string{"ASKING", "MULTI", "GET k"} {
 		h.do(0, words)
-		if !h.node.clients.byID[0].session.Asking {
+		if !h.node.clients.ByID[0].Session.Asking {
 			t.Fatalf("%s cleared the ASKING flag", words)
 		}
 	}
 	h.do(0, "EXEC")
-	if h.node.clients.byID[0].session.Asking {
+	if h.node.clients.ByID[0].Session.Asking {
 		t.Fatal("the ASKING flag outlived the transaction")
 	}
 	for _, words := range []string{"MULTI", "ASKING", "EXEC"} {
 		h.do(0, words)
 	}
-	if h.node.clients.byID[0].session.Asking {
+	if h.node.clients.ByID[0].Session.Asking {
 		t.Fatal("ASKING inside a transaction applies to the command after it")
 	}
 }
@@ -108,7 +108,7 @@ func TestQueueBeyondTheLimitCloses(t *testing.T) {
 		if !h.closed[1] || h.node.Counters().QueryBufferOverruns != 1 {
 			t.Errorf("endless %s: no client was closed", c.repeat)
 		}
-		if h.node.clients.queued != 0 || h.node.sessions.Retained() != 0 {
+		if h.node.clients.Memory() != 0 || h.node.sessions.Retained() != 0 {
 			t.Errorf("%s: the closed client left state over", c.repeat)
 		}
 	}

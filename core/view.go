@@ -36,7 +36,7 @@ func (n *Node) updateServing() {
 	before := n.serving
 	n.view.Outdated = n.viewOutdated()
 	n.serving = n.view.Serving() && !n.Joining()
-	n.blocking.recheck = n.blocking.count > 0
+	n.blocking.Recheck = n.blocking.Count > 0
 	n.options.Marks.HitIf(before && !n.serving, marks.ServingLost)
 	n.options.Marks.HitIf(!before && n.serving && n.cluster.BootDurable(), marks.ServingRegained)
 }

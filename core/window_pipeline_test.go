@@ -6,6 +6,8 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"github.com/ember-cluster/ember/core/internal/batch"
 )
 
 // The keyspace identifies a window's keys by their addresses, and a driver reuses its buffers, so
@@ -30,7 +32,7 @@ func TestBuffersMayBeReusedBetweenBatches(t *testing.T) {
 // still runs.
 func TestProtocolErrorAtEveryWindowPosition(t *testing.T) {
 	t.Parallel()
-	for before := range 2*windowSize + 1 {
+	for before := range 2*batch.WindowSize + 1 {
 		h := openHarness(t, testOptions())
 		h.open(1)
 		broken := strings.Repeat(request("PING"), before) + "*x\r\n"

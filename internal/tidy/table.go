@@ -51,11 +51,19 @@ var dependencies = []row{
 	{packages: "core/script", ours: []string{"core/lua", "core/resp"}},
 	{packages: "core/replies", ours: []string{"core/resp", "core/session", "core/step", "core/marks"}},
 
-	// The components of core.Node.
-	{packages: "core/internal/env", ours: []string{"core/keyspace", "core/membership", "core/replies", "core/settings", "core/step", "core/random", "core/marks", "core/points"}},
-	{packages: "core/internal/store", ours: []string{
-		"core/internal/env", "core/shard", "core/replication", "core/membership", "core/migration", "core/command", "core/replies", "core/keyspace",
-		"core/settings", "core/topology", "core/step", "core/slots", "core/wire", "core/random", "core/marks", "core/points"}},
+	// The components of core.Node. Each may import the packages above, and the listed components.
+	{packages: "core/internal/env", ours: component()},
+	{packages: "core/internal/clients", ours: component("env")},
+	{packages: "core/internal/eviction", ours: component("env", "clients")},
+	{packages: "core/internal/export", ours: component("env", "clients")},
+	{packages: "core/internal/publish", ours: component("env")},
+	{packages: "core/internal/stopwatch", ours: component("env")},
+	{packages: "core/internal/store", ours: component("env")},
+	{packages: "core/internal/batch", ours: component("env", "clients")},
+	{packages: "core/internal/blocking", ours: component("env", "clients", "stopwatch")},
+	{packages: "core/internal/save", ours: component("env", "clients", "store")},
+	{packages: "core/internal/scripting", ours: component("env", "clients", "store")},
+	{packages: "core/internal/info", ours: component("env", "batch", "blocking", "clients", "eviction", "save", "scripting", "store")},
 	{packages: "core", ours: []string{"core/**"}},
 
 	// Storage and transport interfaces, and their implementations.
@@ -144,6 +152,19 @@ var dependencies = []row{
 	{packages: "internal/longtest"},
 	{packages: "internal/browsertest", others: []string{"github.com/chromedp/chromedp"}},
 	{packages: "internal/determinism", others: []string{"github.com/tetratelabs/wazero"}},
+}
+
+// component returns what a component of core.Node may import: the packages on which core is built,
+// and the named packages of core/internal.
+func component(names ...string) []string {
+	allowed := strings.Fields(`core/acl core/command core/internal/preempt core/keyspace core/marks
+		core/membership core/migration core/points core/random core/rdb core/redirect core/replication
+		core/replies core/resp core/script core/session core/settings core/shard core/slots core/step
+		core/topology core/wire core/internal/slotmap`)
+	for _, name := range names {
+		allowed = append(allowed, "core/internal/"+name)
+	}
+	return allowed
 }
 
 // testLibraries may be imported by every test file.

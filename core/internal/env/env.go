@@ -1,12 +1,14 @@
 package env
 
 import (
+	"github.com/ember-cluster/ember/core/command"
 	"github.com/ember-cluster/ember/core/keyspace"
 	"github.com/ember-cluster/ember/core/marks"
 	"github.com/ember-cluster/ember/core/membership"
 	"github.com/ember-cluster/ember/core/points"
 	"github.com/ember-cluster/ember/core/random"
 	"github.com/ember-cluster/ember/core/replies"
+	"github.com/ember-cluster/ember/core/session"
 	"github.com/ember-cluster/ember/core/settings"
 	"github.com/ember-cluster/ember/core/step"
 )
@@ -20,6 +22,9 @@ type Env struct {
 	Settings *settings.Settings
 	Space    *keyspace.Space
 	Cluster  *membership.Node
+	Sessions *session.Registry
+	// Context is that of the running command. It also holds the statistics of commands.
+	Context *command.Context
 	// Replies collects the replies of a step.
 	Replies  *replies.Out
 	Counters *Counters

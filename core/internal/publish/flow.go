@@ -1,19 +1,18 @@
-package core
+package publish
 
 import (
 	"slices"
 	"time"
 
-	"github.com/ember-cluster/ember/core/membership"
 	"github.com/ember-cluster/ember/core/step"
 	"github.com/ember-cluster/ember/core/wire"
 )
 
-// publisher sends published messages to other nodes under flow control, because the bus closes a
+// This file sends published messages to other nodes under flow control, because the bus closes a
 // stream whose queue overflows, and replication uses the same streams. A message that does not fit
 // into a frame goes in parts. Each peer has one queue, so no message overtakes another.
 //
-// Parts and acknowledgements are shard messages on controlChannel, which nodes of earlier versions
+// Parts and acknowledgements are shard messages on ControlChannel, which nodes of earlier versions
 // ignore. Those nodes never acknowledge, so they get only messages that fit into a
 // frame. Numbers are uvarints. A position counts the bytes of all messages sent to that peer in
 // this boot.
@@ -21,15 +20,6 @@ import (
 //	part   1, position after the part, size of the message, offset in the message, data (the rest)
 //	probe  2, position
 //	ack    3, position of the part or probe that it answers
-type publisher struct {
-	cluster  *membership.Node
-	at       *step.Current
-	counters *membership.Counters
-	// peers is sorted by node.
-	peers []*publishPeer
-	// deadline is no later than the deadline of any peer.
-	deadline time.Duration
-}
 
 // publishPeer is the state of both directions between this node and one other.
 type publishPeer struct {
@@ -57,7 +47,8 @@ type publishPeer struct {
 	discardAt time.Duration
 }
 
-const controlChannel = "\x00ember:publish\x00"
+// ControlChannel is the shard channel that carries parts and acknowledgements.
+const ControlChannel = "\x00ember:publish\x00"
 
 const (
 	publishPart byte = iota + 1
@@ -66,28 +57,30 @@ const (
 )
 
 const (
-	// publishWindow is how many unacknowledged bytes stop the sending to a peer.
-	publishWindow = 512 << 10
-	// publishPartBytes is the size of a part, and the distance between two probes.
-	publishPartBytes = 128 << 10
+	// Window is how many unacknowledged bytes stop the sending to a peer.
+	Window = 512 << 10
+	// PartBytes is the size of a part, and the distance between two probes.
+	PartBytes = 128 << 10
 	// maxPublishQueue is the size at which a peer's queue accepts no more messages.
 	maxPublishQueue = 256 << 20
 
-	publishProbeInterval = time.Second
-	publishTimeout       = 5 * time.Second
+	// ProbeInterval is the time between two probes of a peer that has a queue.
+	ProbeInterval = time.Second
+	// Timeout is how long the node waits for an acknowledgement.
+	Timeout = 5 * time.Second
 )
 
 // needsParts reports whether an encoded message cannot be sent as it is. That includes a client's
-// message to controlChannel, which the receiver would misread.
-func (p *publisher) needsParts(payload []byte) bool {
-	if len(payload) > p.at.Scale.Of(maxPublish) {
+// message to ControlChannel, which the receiver would misread.
+func (p *Publisher) needsParts(payload []byte) bool {
+	if len(payload) > p.at.Scale.Of(MaxWhole) {
 		return true
 	}
 	message, _ := decodePublished(payload)
 	return message.isControl()
 }
 
-func (p *publisher) peer(node wire.NodeID) *publishPeer {
+func (p *Publisher) peer(node wire.NodeID) *publishPeer {
 	compare := func(peer *publishPeer, node wire.NodeID) int { return peer.node.Compare(node) }
 	i, found := slices.BinarySearchFunc(p.peers, node, compare)
 	if found {
@@ -103,7 +96,7 @@ func (p *publisher) peer(node wire.NodeID) *publishPeer {
 }
 
 // send sends an encoded message to some nodes, and keeps payload for those that must wait.
-func (p *publisher) send(to []wire.NodeID, payload []byte) {
+func (p *Publisher) send(to []wire.NodeID, payload []byte) {
 	var sealed []byte
 	whole := !p.needsParts(payload)
 	for _, node := range to {
@@ -127,30 +120,30 @@ func (p *publisher) send(to []wire.NodeID, payload []byte) {
 
 // accepts reports whether a whole message, or else a part, may be sent now. Whole messages do not
 // wait for a peer that has not acknowledged anything, because it may be of an earlier version.
-func (p *publisher) accepts(peer *publishPeer, whole bool) bool {
-	return peer.sent-peer.acked < uint64(p.at.Scale.Of(publishWindow)) || whole && !peer.acks
+func (p *Publisher) accepts(peer *publishPeer, whole bool) bool {
+	return peer.sent-peer.acked < uint64(p.at.Scale.Of(Window)) || whole && !peer.acks
 }
 
-func (p *publisher) sendWhole(peer *publishPeer, sealed []byte) {
+func (p *Publisher) sendWhole(peer *publishPeer, sealed []byte) {
 	p.cluster.SendSealed(peer.node, sealed)
 	peer.sent += uint64(len(sealed) - wire.Overhead)
-	if peer.sent-peer.probed >= uint64(p.at.Scale.Of(publishPartBytes)) {
+	if peer.sent-peer.probed >= uint64(p.at.Scale.Of(PartBytes)) {
 		p.probe(peer)
 	}
 }
 
-func (p *publisher) probe(peer *publishPeer) {
+func (p *Publisher) probe(peer *publishPeer) {
 	peer.probed = peer.sent
 	p.cluster.Send(peer.node, wire.KindPublish, controlHeader(publishProbe, peer.sent))
 }
 
 func controlHeader(kind byte, position uint64) []byte {
-	header := published{shard: true, channel: []byte(controlChannel), message: []byte{kind}}
+	header := published{shard: true, channel: []byte(ControlChannel), message: []byte{kind}}
 	return wire.AppendUvarint(header.append(nil), position)
 }
 
 // drain sends as much of a peer's queue as the window allows.
-func (p *publisher) drain(peer *publishPeer) {
+func (p *Publisher) drain(peer *publishPeer) {
 	for len(peer.queue) > 0 {
 		payload := peer.queue[0]
 		whole := !p.needsParts(payload)
@@ -168,8 +161,8 @@ func (p *publisher) drain(peer *publishPeer) {
 	peer.queue = nil
 }
 
-func (p *publisher) sendPart(peer *publishPeer, payload []byte) {
-	data := payload[peer.offset:min(len(payload), peer.offset+p.at.Scale.Of(publishPartBytes))]
+func (p *Publisher) sendPart(peer *publishPeer, payload []byte) {
+	data := payload[peer.offset:min(len(payload), peer.offset+p.at.Scale.Of(PartBytes))]
 	peer.sent += uint64(len(data))
 	part := wire.AppendUvarint(controlHeader(publishPart, peer.sent), uint64(len(payload)))
 	part = wire.AppendUvarint(part, uint64(peer.offset))
@@ -177,14 +170,14 @@ func (p *publisher) sendPart(peer *publishPeer, payload []byte) {
 	peer.offset, peer.probed = peer.offset+len(data), peer.sent
 }
 
-func (p *publisher) restartTimeout(peer *publishPeer) {
-	peer.probeAt, peer.timeoutAt = p.at.Now+publishProbeInterval, p.at.Now+publishTimeout
+func (p *Publisher) restartTimeout(peer *publishPeer) {
+	peer.probeAt, peer.timeoutAt = p.at.Now+ProbeInterval, p.at.Now+Timeout
 	p.deadline = min(p.deadline, peer.probeAt)
 }
 
-// receive handles a message on controlChannel. If that is the last part of a message, receive
+// receive handles a message on ControlChannel. If that is the last part of a message, receive
 // returns the encoded message. The error is a *wire.Error.
-func (p *publisher) receive(from wire.NodeID, boot uint64, control []byte) (payload []byte, err error) {
+func (p *Publisher) receive(from wire.NodeID, boot uint64, control []byte) (payload []byte, err error) {
 	r := wire.NewReader(control)
 	kind, position := r.Uint8(), r.Uvarint()
 	var size, offset uint64
@@ -223,18 +216,18 @@ func (p *publisher) receive(from wire.NodeID, boot uint64, control []byte) (payl
 		payload, peer.partial = peer.partial, nil
 		return payload, nil
 	}
-	peer.discardAt = p.at.Now + 2*publishTimeout
+	peer.discardAt = p.at.Now + 2*Timeout
 	p.deadline = min(p.deadline, peer.discardAt)
 	return nil, nil
 }
 
-// advance handles the timeouts that are due.
-func (p *publisher) advance() {
+// Advance handles the timeouts that are due.
+func (p *Publisher) Advance() {
 	now := p.at.Now
 	if now < p.deadline {
 		return
 	}
-	p.deadline = Never
+	p.deadline = step.Never
 	for _, peer := range p.peers {
 		switch {
 		case len(peer.queue) == 0:
@@ -242,7 +235,7 @@ func (p *publisher) advance() {
 			p.giveUp(peer)
 		case now >= peer.probeAt:
 			p.probe(peer) // the last request or its answer may have been lost with a stream
-			peer.probeAt = now + publishProbeInterval
+			peer.probeAt = now + ProbeInterval
 		}
 		if len(peer.queue) > 0 {
 			p.deadline = min(p.deadline, peer.probeAt, peer.timeoutAt)
@@ -256,7 +249,7 @@ func (p *publisher) advance() {
 }
 
 // giveUp drops the messages that a silent peer would get in parts, and sends it the others.
-func (p *publisher) giveUp(peer *publishPeer) {
+func (p *Publisher) giveUp(peer *publishPeer) {
 	queued := len(peer.queue)
 	peer.queue = slices.DeleteFunc(peer.queue, p.needsParts)
 	p.counters.PublishesTooLarge += uint64(queued - len(peer.queue))

@@ -1,4 +1,4 @@
-package core
+package batch
 
 import (
 	"github.com/ember-cluster/ember/core/command"

@@ -1,4 +1,4 @@
-package core
+package info
 
 import (
 	"fmt"
@@ -9,52 +9,52 @@ import (
 )
 
 // infoPersistence returns INFO persistence. A save is any moment at which all data were on disk.
-func (n *Node) infoPersistence() []command.Field {
-	rewrite := n.store.RewriteProgress()
+func (r *Reporter) infoPersistence() []command.Field {
+	rewrite, saves := r.parts.Store.RewriteProgress(), r.parts.Saves.Progress()
 	fields := []command.Field{
-		oneIf("loading", n.Loading()),
+		oneIf("loading", r.parts.Store.Status.Loading),
 		number("current_save_keys_processed", uint64(rewrite.Processed)),
 		number("current_save_keys_total", uint64(rewrite.Total)),
-		number("rdb_changes_since_last_save", n.counters.Changes-n.saves.savedChanges),
-		oneIf("rdb_bgsave_in_progress", n.saves.until > 0 || n.saves.dumping),
-		number("rdb_last_save_time", uint64(n.context.LastSave/1000)),
-		status("rdb_last_bgsave_status", n.saves.failed),
-		seconds("rdb_last_bgsave_time_sec", n.saves.took, n.saves.count > 0 || n.saves.failed),
-		seconds("rdb_current_bgsave_time_sec", n.at.Now-n.saves.began, n.saves.until > 0 || n.saves.dumping),
-		number("rdb_saves", n.saves.count),
-		number("rdb_last_load_keys_loaded", uint64(n.loaded.keys)),
-		oneIf("aof_enabled", n.settings.AppendOnly),
+		number("rdb_changes_since_last_save", saves.Unsaved),
+		oneIf("rdb_bgsave_in_progress", saves.Running),
+		number("rdb_last_save_time", uint64(r.context.LastSave/1000)),
+		status("rdb_last_bgsave_status", saves.Failed),
+		seconds("rdb_last_bgsave_time_sec", saves.Took, saves.Count > 0 || saves.Failed),
+		seconds("rdb_current_bgsave_time_sec", r.at.Now-saves.Began, saves.Running),
+		number("rdb_saves", saves.Count),
+		number("rdb_last_load_keys_loaded", uint64(r.Load.Keys)),
+		oneIf("aof_enabled", r.settings.AppendOnly),
 		oneIf("aof_rewrite_in_progress", rewrite.Running),
 		oneIf("aof_rewrite_scheduled", rewrite.Requested),
 		seconds("aof_last_rewrite_time_sec", rewrite.Took, rewrite.Count > 0),
-		seconds("aof_current_rewrite_time_sec", n.at.Now-rewrite.Began, rewrite.Running),
+		seconds("aof_current_rewrite_time_sec", r.at.Now-rewrite.Began, rewrite.Running),
 		number("aof_rewrites", rewrite.Count),
-		status("aof_last_write_status", n.cluster.LogFailure() != nil || n.store.Log().Failure() != ""),
+		status("aof_last_write_status", r.cluster.LogFailure() != nil || r.parts.Store.Log().Failure() != ""),
 	}
-	if n.Loading() {
-		fields = append(fields, n.infoLoading()...)
+	if r.parts.Store.Status.Loading {
+		fields = append(fields, r.infoLoading()...)
 	}
-	if n.settings.AppendOnly {
+	if r.settings.AppendOnly {
 		fields = append(fields, number("aof_current_size", uint64(rewrite.Size)), number("aof_base_size", uint64(rewrite.Base)), number("aof_pending_rewrite", 0),
-			number("aof_buffer_length", uint64(n.store.Log().Kept())))
+			number("aof_buffer_length", uint64(r.parts.Store.Log().Kept())))
 	}
 	return fields
 }
 
-func (n *Node) infoLoading() []command.Field {
-	l := &n.loaded
+func (r *Reporter) infoLoading() []command.Field {
+	l := &r.Load
 	percent, left := int64(0), time.Duration(0)
-	if l.size > 0 {
-		percent = l.read * 100_00 / l.size
+	if l.Size > 0 {
+		percent = l.Read * 100_00 / l.Size
 	}
-	if l.read > 0 {
-		left = (n.at.Now - n.startedAt) / time.Duration(l.read>>10+1) * time.Duration((l.size-l.read)>>10)
+	if l.Read > 0 {
+		left = (r.at.Now - l.Began) / time.Duration(l.Read>>10+1) * time.Duration((l.Size-l.Read)>>10)
 	}
 	return []command.Field{
-		number("loading_start_time", uint64(n.context.LastSave/1000)),
-		number("loading_total_bytes", uint64(l.size)),
+		number("loading_start_time", uint64(r.context.LastSave/1000)),
+		number("loading_total_bytes", uint64(l.Size)),
 		number("loading_rdb_used_mem", 0),
-		number("loading_loaded_bytes", uint64(l.read)),
+		number("loading_loaded_bytes", uint64(l.Read)),
 		{Name: "loading_loaded_perc", Value: fmt.Sprintf("%d.%02d", percent/100, percent%100)},
 		number("loading_eta_seconds", uint64(left/time.Second)),
 	}

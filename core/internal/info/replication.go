@@ -1,4 +1,4 @@
-package core
+package info
 
 import (
 	"fmt"
@@ -8,20 +8,20 @@ import (
 )
 
 // infoReplication returns INFO replication.
-func (n *Node) infoReplication() []command.Field {
-	if !n.store.Status.Replicated {
+func (r *Reporter) infoReplication() []command.Field {
+	if !r.parts.Store.Status.Replicated {
 		return nil
 	}
-	status := n.Copies()
-	own, _ := n.State().ShardOf(n.ID())
+	status := r.parts.Store.Replicas()
+	own, _ := r.cluster.State().ShardOf(r.cluster.ID())
 	fields := []command.Field{number("master_repl_offset", status.Offset), number("ember_in_sync_replicas", uint64(status.InSync)), number("ember_shard_epoch", own.Epoch),
-		{Name: "ember_replication_ack", Value: n.settings.ReplicationAck}}
-	if n.store.Replication() != nil {
-		takeovers, loss := n.store.Replication().Takeovers()
+		{Name: "ember_replication_ack", Value: r.settings.ReplicationAck}}
+	if r.parts.Store.Replication() != nil {
+		takeovers, loss := r.parts.Store.Replication().Takeovers()
 		fields = append(fields, number("ember_unclean_takeovers", takeovers), number("ember_takeover_lost_changes", loss.Effects),
 			number("ember_takeover_unheard_ms", uint64(loss.Unheard.Milliseconds())))
 	}
-	if n.store.Status.Primary {
+	if r.parts.Store.Status.Primary {
 		fields = append(fields, number("connected_slaves", uint64(len(status.Replicas))))
 		for i, replica := range status.Replicas {
 			state := "send_bulk"
@@ -33,7 +33,7 @@ func (n *Node) infoReplication() []command.Field {
 		}
 		return fields
 	}
-	primary, _ := n.State().Node(own.Primary)
+	primary, _ := r.cluster.State().Node(own.Primary)
 	link, syncing := "down", uint64(0)
 	if status.Linked {
 		link = "up"
@@ -44,5 +44,5 @@ func (n *Node) infoReplication() []command.Field {
 	return append(fields,
 		command.Field{Name: "master_host", Value: primary.Host}, number("master_port", uint64(primary.ClientPort)), command.Field{Name: "master_link_status", Value: link},
 		number("master_sync_in_progress", syncing), number("slave_read_repl_offset", status.Offset), number("slave_repl_offset", status.Offset),
-		number("slave_priority", uint64(n.settings.ReplicaPriority)), number("slave_read_only", 1), number("replica_announced", 1))
+		number("slave_priority", uint64(r.settings.ReplicaPriority)), number("slave_read_only", 1), number("replica_announced", 1))
 }

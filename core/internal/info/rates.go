@@ -1,28 +1,29 @@
-package core
+package info
 
 import (
 	"fmt"
 	"time"
 
+	"github.com/ember-cluster/ember/core/internal/env"
 	"github.com/ember-cluster/ember/core/step"
 )
 
-// rates owns recent samples of the counters, for the instantaneous rates in INFO. It needs no
+// Rates owns recent samples of the counters, for the instantaneous rates in INFO. It needs no
 // timer, because the first step after an interval takes a sample before it counts anything.
 //
 //	 ├─ rateInterval ─┤                  no steps                   now
 //	─┬────────────────┬──────────────────────────────┬────────┬──────┤
 //	sample          sample                         sample   sample
 //	                     └─ the counts here are those of the next sample
-type rates struct {
+type Rates struct {
 	samples [rateSamples]rateSample
 	// latest is the index of the latest sample.
 	latest int
-	// next is the earliest time of the next sample.
-	next time.Duration
+	// Next is the earliest time of the next sample.
+	Next time.Duration
 
 	at       *step.Current
-	counters *Counters
+	counters *env.Counters
 }
 
 // rateSample holds the counters at one instant.
@@ -38,20 +39,20 @@ const (
 	rateWindow = (rateSamples - 1) * rateInterval
 )
 
-// sample records the current counters.
-func (r *rates) sample() {
+// Sample records the current counters.
+func (r *Rates) Sample() {
 	r.latest = (r.latest + 1) % rateSamples
 	r.samples[r.latest] = r.current()
-	r.next = r.at.Now + rateInterval
+	r.Next = r.at.Now + rateInterval
 }
 
-func (r *rates) current() rateSample {
+func (r *Rates) current() rateSample {
 	c := r.counters
 	return rateSample{at: r.at.Now, commands: c.Commands, input: c.InputBytes, output: c.OutputBytes}
 }
 
 // recent returns what was counted within the last rateWindow.
-func (r *rates) recent() rateSample {
+func (r *Rates) recent() rateSample {
 	begin, now := r.at.Now-rateWindow, r.current()
 	then := now
 	for back := range rateSamples { // newest first

@@ -1,0 +1,119 @@
+package blocking
+
+import (
+	"github.com/ember-cluster/ember/core/command"
+	"github.com/ember-cluster/ember/core/keyspace"
+)
+
+// This file finds the keys that may have become ready, and serves their waiters.
+
+// OnMutation marks an awaited key as ready if the mutation may have filled or deleted it.
+func (b *Table) OnMutation(mutation *keyspace.Mutation) {
+	switch mutation.Kind {
+	case keyspace.FlushAll, keyspace.FlushSlot:
+		b.onFlush(mutation)
+	case keyspace.Insert, keyspace.Add:
+		b.makeReady(mutation.Key, false)
+	case keyspace.ChangeStream:
+		if b.keys[string(mutation.Key)] != nil && keyspace.StreamChange(mutation.Value).Wakes() {
+			b.makeReady(mutation.Key, false)
+		}
+	case keyspace.Copy:
+		b.makeReady(mutation.Value, false)
+	case keyspace.Rename:
+		b.onDelete(mutation)
+		b.makeReady(mutation.Value, false)
+	case keyspace.Delete, keyspace.Set:
+		b.onDelete(mutation)
+	}
+}
+
+// onDelete handles an awaited key that was deleted or became a string. If its slot is migrating
+// away, the key will be created on the target, so its waiters must be redirected.
+func (b *Table) onDelete(mutation *keyspace.Mutation) {
+	if b.migrating.Contains(mutation.Slot) && b.keys[string(mutation.Key)] != nil {
+		b.Recheck = true
+	}
+	if b.gone > 0 {
+		b.makeReady(mutation.Key, true)
+	}
+}
+
+// onFlush is onDelete for all keys of a slot, or of all slots, in the order in which clients
+// blocked.
+func (b *Table) onFlush(mutation *keyspace.Mutation) {
+	b.Recheck = b.Recheck || !b.migrating.Empty()
+	if b.gone == 0 {
+		return
+	}
+	for _, w := range b.InOrder() {
+		for _, p := range w.entries {
+			if mutation.Kind == keyspace.FlushAll || p.key.slot == mutation.Slot {
+				b.makeReady([]byte(p.key.key), true)
+			}
+		}
+	}
+}
+
+func (b *Table) makeReady(name []byte, gone bool) {
+	key := b.keys[string(name)]
+	if key == nil || key.ready || gone && key.gone == 0 {
+		return
+	}
+	key.ready = true
+	b.ready = append(b.ready, key)
+	b.dirty.PendingWork = true
+}
+
+// Serve answers the clients that CLIENT UNBLOCK has named, and retries those whose keys are ready.
+// A nested call does nothing and returns false, because the outer one will do the work.
+func (b *Table) Serve() bool {
+	if b.serving {
+		return false
+	}
+	b.serving = true
+	for len(b.unblocked) > 0 {
+		w := b.unblocked[0]
+		b.unblocked = b.unblocked[1:]
+		switch {
+		case b.Of(w.Client) != w:
+		case w.failed:
+			b.host.Finish(w, command.ErrUnblocked)
+		default:
+			b.host.Finish(w, nil)
+		}
+	}
+	for len(b.ready) > 0 {
+		key := b.ready[0]
+		b.ready = b.ready[1:]
+		key.ready = false
+		b.serveWaiters(key)
+	}
+	b.unblocked, b.ready, b.serving = nil, nil, false
+	return true
+}
+
+// serveWaiters retries the commands blocked on a key for as long as the key can satisfy them. A
+// command that blocks again is not retried twice.
+func (b *Table) serveWaiters(key *awaitedKey) {
+	b.stopwatch.EndGroup() // earlier time must not be charged to them
+	element := key.waiters.Front()
+	for left := key.waiters.Len(); left > 0 && element != nil; left-- {
+		w := element.Value.(*Waiter)
+		element = element.Next()
+		value, found := b.space.Lookup(key.slot, []byte(key.key), b.at.Wall)
+		if !found && key.gone == 0 || b.migration.Waits(key.slot, []byte(key.key), found, true) {
+			return
+		}
+		if found && value.Type() == w.wanted || w.orGone {
+			b.host.Retry(w)
+		}
+	}
+}
+
+// TimeOut answers the blocked clients whose deadline has passed.
+func (b *Table) TimeOut() {
+	for b.NextTimeout <= b.at.Now {
+		b.host.Finish(b.timeouts[0], nil)
+	}
+}

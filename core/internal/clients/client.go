@@ -1,0 +1,76 @@
+package clients
+
+import (
+	"github.com/ember-cluster/ember/core/replies"
+	"github.com/ember-cluster/ember/core/resp"
+	"github.com/ember-cluster/ember/core/session"
+	"github.com/ember-cluster/ember/core/step"
+	"github.com/ember-cluster/ember/core/topology"
+)
+
+// Client is one connection.
+type Client struct {
+	ID      step.ClientID
+	Session session.Session
+	Parser  resp.Parser
+	// Pending is unexecuted input: an incomplete command, or what arrived while the client was
+	// held.
+	Pending []byte
+	// reserved is how many bytes of Pending's capacity are set aside for a large argument.
+	reserved int
+	// Ordinal counts the commands executed on this connection.
+	Ordinal uint64
+	Held    Hold
+	Closed  bool
+	// HasWaited is set if the next command has used up its wait for a configuration update.
+	HasWaited bool
+	// Out holds the replies and pushes that cannot be sent yet.
+	Out replies.Queue
+	// Input is the client's index in the inputs of the running batch, or -1.
+	Input int
+	// Closing is set once the client has been passed to CloseLater.
+	Closing bool
+	transaction
+	proposals
+}
+
+// proposals holds a client's configuration changes whose outcome is still open.
+type proposals struct {
+	// Changes are in the order in which they were proposed.
+	Changes []*topology.Command
+	// Ahead is Basis with all Changes applied, or nil if it has not been computed.
+	Ahead, Basis *topology.State
+	// RepliesOwed counts the replies that depend on another node or server.
+	RepliesOwed int
+	// Asking counts the changes that wait for other nodes' consent. Later commands must wait.
+	Asking int
+}
+
+// MaxProposals limits how many changes one client may have in flight.
+const MaxProposals = 64
+
+// HoldForProposals holds a client whose next command may depend on its pending changes. Commands
+// that are proposals themselves do not wait, so that many can be committed together.
+func (c *Client) HoldForProposals(p *Request) bool {
+	switch {
+	case len(c.Changes) == 0 && c.RepliesOwed == 0, len(c.Changes) < MaxProposals && c.RepliesOwed+c.Asking == 0 && p.Spec != nil && p.Spec.Proposes:
+		return false
+	}
+	c.Held |= HeldByProposal
+	return true
+}
+
+// ReleaseIfDone lets the client continue once all its proposals have an outcome.
+func (c *Client) ReleaseIfDone() {
+	if len(c.Changes) == 0 && c.RepliesOwed == 0 {
+		c.Held &^= HeldByProposal
+	}
+}
+
+// PortFor returns the port on which the client should connect to a node.
+func (c *Client) PortFor(node *topology.Node) uint16 {
+	if c.Session.TLS {
+		return node.TLSPort
+	}
+	return node.ClientPort
+}

@@ -1,0 +1,110 @@
+package clients
+
+import (
+	"math"
+
+	"github.com/ember-cluster/ember/core/internal/preempt"
+	"github.com/ember-cluster/ember/core/marks"
+)
+
+// This file buffers client input that cannot be executed yet, within the query buffer limits.
+
+// BufferInput stores input that cannot be executed yet. If that exceeds a limit, it closes the
+// client without a reply, as Redis does. It reports whether the client is still open.
+func (t *Table) BufferInput(c *Client, input []byte) bool {
+	if t.ExceedsQueryBuffer(c, len(c.Pending)+len(input)) {
+		t.CloseOverrun(c)
+		return false
+	}
+	t.reserve(c, len(input))
+	c.Pending = append(c.Pending, input...)
+	t.unexecuted += len(input)
+	return true
+}
+
+// ExceedsQueryBuffer reports whether pending bytes of input from one client would exceed the limit
+// for that client or the limit for all clients.
+func (t *Table) ExceedsQueryBuffer(c *Client, pending int) bool {
+	return pending > t.queryBufferLimit() || t.unexecuted-len(c.Pending)+pending > t.options.QueryBuffers
+}
+
+// CloseOverrun closes a client that exceeded a query buffer limit.
+func (t *Table) CloseOverrun(c *Client) {
+	t.marks.Hit(marks.QueryBufferOverrun)
+	t.counters.QueryBufferOverruns++
+	t.Close(c)
+}
+
+// reserve grows a client's buffer for more input. A large argument gets its full size at once, as
+// long as all reservations fit into Limits.QueryBuffers. Beyond that the buffer doubles, so it is
+// never more than twice what has arrived, whatever length the client announced.
+func (t *Table) reserve(c *Client, more int) {
+	needs := c.Parser.Needs()
+	if needs >= t.LargeArgument && more > cap(c.Pending)-len(c.Pending) {
+		// The spare room is for pipelined commands that arrive with the end of the argument.
+		room, spare := max(more, needs), min(needs/16, 1<<20)
+		if t.unexecuted+t.reserved+room > t.options.QueryBuffers {
+			room, spare = max(more, min(needs, len(c.Pending)+more)), 0
+		}
+		c.Pending = preempt.Append(make([]byte, 0, len(c.Pending)+room+spare), c.Pending)
+		t.setReserved(c, room)
+	}
+	t.setReserved(c, max(0, c.reserved-more))
+}
+
+// setReserved records how much room a client has for input that has not arrived.
+func (t *Table) setReserved(c *Client, room int) {
+	t.reserved += room - c.reserved
+	c.reserved = room
+}
+
+// largeArgument is the size from which reserve allocates an argument's room in advance.
+const largeArgument = 64 << 10
+
+// SetPending replaces a client's unexecuted input by rest, which may be a suffix of it.
+func (t *Table) SetPending(c *Client, rest []byte) {
+	t.unexecuted += len(rest) - len(c.Pending)
+	switch {
+	case len(rest) == 0 && cap(c.Pending) > maxKeptPending:
+		c.Pending = nil
+	case len(rest) > 0 && len(c.Pending) > 0 && &rest[0] == &c.Pending[0]:
+		t.marks.Hit(marks.IncompleteInputKept)
+		// Nothing was executed. Avoid copying a value of up to 512 MiB again for each piece.
+		c.Pending = rest
+		return
+	case cap(c.Pending) >= t.at.Scale.Of(LargeInput):
+		c.Pending = preempt.Append(nil, rest)
+	default:
+		c.Pending = append(c.Pending[:0], rest...)
+	}
+	t.setReserved(c, 0)
+}
+
+// LargeInput is the size from which an input buffer is not reused, so that the keyspace may keep a
+// value that lies in it.
+const LargeInput = 4 << 20
+
+// maxKeptPending bounds the input buffer that an idle client keeps.
+const maxKeptPending = 16 << 10
+
+// RetainsTooMuch reports whether a client exceeds a query buffer limit when its queued commands,
+// watched keys and subscriptions are counted as input.
+func (t *Table) RetainsTooMuch(c *Client) bool {
+	retained := c.Session.Retained()
+	return retained > 0 && (len(c.Pending)+retained > t.queryBufferLimit() ||
+		t.unexecuted+t.queued+t.sessions.Retained() > t.options.QueryBuffers)
+}
+
+// MaxBulk bounds one argument, and what a string may grow to.
+func (t *Table) MaxBulk() int { return int(min(t.settings.MaxBulk, math.MaxInt32)) }
+
+// queryBufferLimit returns the limit on one client's unexecuted input.
+func (t *Table) queryBufferLimit() int {
+	return int(min(t.settings.QueryBuffer, int64(t.options.QueryBuffers)))
+}
+
+// Fills reports whether size bytes are most of a buffer.
+func Fills(size, buffer int) bool { return buffer >= size && buffer-size <= size/8 }
+
+// Reserved returns the room set aside for large arguments that have not arrived yet.
+func (t *Table) Reserved() int { return t.reserved }

@@ -1,0 +1,51 @@
+package clients
+
+import "github.com/ember-cluster/ember/core/replies"
+
+// This file parks and releases replies. Package replies decides which of them may be sent.
+
+// AnswerLater reserves the current client's next reply, to be filled in later.
+func (t *Table) AnswerLater() *replies.Reply { return t.out.Promise(&t.Current.Out) }
+
+// ReleaseReplies sends the replies that no longer have to wait, and resumes their clients.
+func (t *Table) ReleaseReplies() {
+	waiting := t.out.TakeWaiting()
+	for _, q := range waiting {
+		if c := t.OfQueue(q); c != nil {
+			t.ReleaseTo(c)
+			t.out.List(q)
+		}
+	}
+	// Resume only after the list is rebuilt, because new commands may add to it.
+	for _, q := range waiting {
+		if c := t.OfQueue(q); c != nil {
+			t.host.Resume(c)
+		}
+	}
+}
+
+// OfQueue returns the client that owns a queue, or nil if it has disconnected.
+func (t *Table) OfQueue(q *replies.Queue) *Client {
+	if c := t.ByID[q.Client()]; c != nil && &c.Out == q {
+		return c
+	}
+	return nil
+}
+
+// ReleaseTo sends a client its ready replies, and closes it if the last one asks for that.
+func (t *Table) ReleaseTo(c *Client) {
+	if t.cluster.BootDurable() && !c.Closing && t.out.Release(&c.Out) && c.Session.CloseAfterReply {
+		t.Close(c)
+	}
+}
+
+// CloseWaiting closes the clients with a reply that waits for a position for which awaits is true,
+// or for the confirmation of a read.
+func (t *Table) CloseWaiting(awaits func(position uint64) bool) {
+	t.out.Flush()
+	for _, q := range t.out.Waiting() {
+		if c := t.OfQueue(q); c != nil && (q.AwaitsAny(awaits) || q.Shows()) {
+			t.CloseLater(c)
+		}
+	}
+}

@@ -1,0 +1,147 @@
+package clients
+
+import (
+	"iter"
+	"slices"
+
+	"github.com/ember-cluster/ember/core/command"
+	"github.com/ember-cluster/ember/core/slots"
+)
+
+// Request is one command, or the error in its framing.
+type Request struct {
+	// Input is the index of the client's input in its batch.
+	Input int
+	// End is the offset just past the command in that input.
+	End  int
+	Args [][]byte
+	Err  error
+	Spec *command.Spec
+	Slot slots.Slot
+	Keys KeyState
+	// Refusal is set if the command was found to be refused while it was checked for waiting.
+	Refusal error
+}
+
+// KeyState classifies a command's keys.
+type KeyState uint8
+
+// The states of a command's keys.
+const (
+	Keyless   KeyState = iota // the command has no keys
+	OneSlot                   // all keys are in one slot
+	CrossSlot                 // not all keys are in the slot of the first
+	Malformed                 // unknown command, wrong arity, or no key positions
+)
+
+// FindSlot sets the slot of a command's keys.
+func (p *Request) FindSlot(keys command.KeyRange) {
+	if keys.Count == 0 {
+		return
+	}
+	p.Slot, p.Keys = slots.Of(p.Args[keys.First]), OneSlot
+	for i := 1; i < keys.Count; i++ {
+		if slots.Of(p.Args[keys.At(i)]) != p.Slot {
+			p.Keys = CrossSlot
+			return
+		}
+	}
+}
+
+// AllowsFastPath reports whether the command itself is eligible for the fast path.
+func (p *Request) AllowsFastPath() bool { return p.Keys == OneSlot && p.Spec.AllowsFastPath() }
+
+// KeysOf yields the keys of a command, or of all commands that EXEC would run.
+func (c *Client) KeysOf(p *Request) iter.Seq[[]byte] {
+	return func(yield func([]byte) bool) {
+		all := c.Queue
+		if p.Spec != execSpec {
+			all = []Queued{{Spec: p.Spec, Args: p.Args}}
+		}
+		for i := range all {
+			keys, _ := all[i].Spec.KeyPositions(all[i].Args)
+			for at := range keys.Count {
+				if !yield(all[i].Args[keys.At(at)]) {
+					return
+				}
+			}
+		}
+	}
+}
+
+// FirstKeyOf returns the first key of KeysOf, or nil.
+func (c *Client) FirstKeyOf(p *Request) []byte {
+	for key := range c.KeysOf(p) {
+		return key
+	}
+	return nil
+}
+
+// ChangesData reports whether a command, or a command that EXEC would run, is a write.
+func (c *Client) ChangesData(spec *command.Spec) bool {
+	if spec == execSpec {
+		return slices.ContainsFunc(c.Queue, func(q Queued) bool { return q.Spec.Flags.Has(command.Write) })
+	}
+	return spec.Flags.Has(command.Write)
+}
+
+// MayWrite reports whether a command may change data or publish a message.
+func (c *Client) MayWrite(spec *command.Spec) bool {
+	if spec == nil {
+		return false
+	}
+	if spec != execSpec {
+		return spec.Flags.Has(command.Write) || spec.MayReplicate
+	}
+	for i := range c.Queue {
+		if c.MayWrite(c.Queue[i].Spec) {
+			return true
+		}
+	}
+	return false
+}
+
+// MayGrow reports whether a command, or a command that EXEC would run, may need more memory.
+func (c *Client) MayGrow(spec *command.Spec) bool {
+	if spec != execSpec {
+		return spec.Flags.Has(command.DenyOOM)
+	}
+	for i := range c.Queue {
+		if c.Queue[i].Spec.Flags.Has(command.DenyOOM) {
+			return true
+		}
+	}
+	return false
+}
+
+// CloneArguments returns a copy of arguments that outlives the input.
+func CloneArguments(args [][]byte) [][]byte {
+	cloned := make([][]byte, len(args))
+	for i, arg := range args {
+		cloned[i] = append([]byte{}, arg...)
+	}
+	return cloned
+}
+
+// MayReadData reports whether a command that names no key may read or change data. A script may,
+// so it waits for the lease. Once the lease has timed out, a script runs instead, and the node
+// refuses those of its commands that really use data.
+func MayReadData(spec *command.Spec, leaseTimedOut bool) bool {
+	switch spec.Name {
+	case "function|list", "function|dump", "fcall", "fcall_ro": // libraries are replicated data
+		return true
+	case "eval", "eval_ro", "evalsha", "evalsha_ro":
+		return !leaseTimedOut
+	}
+	return spec.Flags&(command.ReadOnly|command.Write) != 0 || InspectsKeys(spec)
+}
+
+// InspectsKeys reports whether a CLUSTER command depends on which keys exist.
+func InspectsKeys(spec *command.Spec) bool {
+	switch spec.Name {
+	case "cluster|countkeysinslot", "cluster|getkeysinslot", "cluster|flushslot", "cluster|flushslots", "cluster|addslots", "cluster|addslotsrange",
+		"cluster|setslot", "cluster|reset":
+		return true
+	}
+	return false
+}

@@ -1,0 +1,81 @@
+package clients
+
+import (
+	"github.com/ember-cluster/ember/core/command"
+	"github.com/ember-cluster/ember/core/internal/preempt"
+	"github.com/ember-cluster/ember/core/slots"
+)
+
+// transaction holds the commands that a client has queued since MULTI:
+//
+//	MULTI ─► command admitted? ─yes─► +QUEUED ─► EXEC: check WATCH, route ─► run all in one step
+//	                 └─no─► error, and EXEC will abort
+//
+// A transaction is atomic because nothing else runs until it ends. Its configuration changes are
+// committed later, as one batch. Each parks its element of the reply, and later elements wait for
+// it.
+type transaction struct {
+	Queue []Queued
+	// QueueSlot and QueueKeys say where the keys of all queued commands are.
+	QueueSlot slots.Slot
+	QueueKeys KeyState
+	// queueBytes is the size of the queue.
+	queueBytes int
+}
+
+// Queued is an admitted command with its own copy of the arguments.
+type Queued struct {
+	Spec *command.Spec
+	Args [][]byte
+	Slot slots.Slot
+}
+
+// MayTakeLong reports whether the command may be a script, which can span several steps.
+func (q Queued) MayTakeLong() bool { return q.Spec.Categories&command.ScriptingCategory != 0 }
+
+var execSpec = command.Lookup([]byte("exec"))
+
+// QueuedOverhead is the memory charged per queued command and per argument, besides the bytes.
+const QueuedOverhead = 64
+
+// Enqueue queues a command for EXEC, unless the transaction is already certain to abort.
+// droppedInput is the size of the buffer that holds the command, if that is not reused, or 0.
+func (t *Table) Enqueue(c *Client, p *Request, droppedInput int) {
+	if c.Session.Transaction.Failed || c.Session.Transaction.Changed {
+		return
+	}
+	size := 0
+	for _, arg := range p.Args {
+		size += len(arg)
+	}
+	args := make([][]byte, len(p.Args))
+	if size >= t.LargeArgument && Fills(size, droppedInput) {
+		copy(args, p.Args) // the command keeps its input buffer
+	} else {
+		bytes := make([]byte, 0, size)
+		for i, arg := range p.Args {
+			start := len(bytes)
+			bytes = preempt.Append(bytes, arg)
+			args[i] = bytes[start:len(bytes):len(bytes)]
+		}
+	}
+	c.Queue = append(c.Queue, Queued{Spec: p.Spec, Args: args, Slot: p.Slot})
+	switch {
+	case p.Keys == Keyless:
+	case c.QueueKeys == Keyless:
+		c.QueueSlot, c.QueueKeys = p.Slot, OneSlot
+	case c.QueueSlot != p.Slot:
+		c.QueueKeys = CrossSlot
+	}
+	size += QueuedOverhead * (1 + len(p.Args))
+	c.Session.Transaction.Commands++
+	c.Session.Transaction.Bytes += size
+	c.queueBytes += size
+	t.queued += size
+}
+
+// DropQueue frees a transaction that has ended.
+func (t *Table) DropQueue(c *Client) {
+	t.queued -= c.queueBytes
+	c.transaction = transaction{}
+}

@@ -1,0 +1,131 @@
+package eviction
+
+import (
+	"github.com/ember-cluster/ember/core/internal/clients"
+	"github.com/ember-cluster/ember/core/internal/env"
+	"github.com/ember-cluster/ember/core/keyspace"
+	"github.com/ember-cluster/ember/core/migration"
+	"github.com/ember-cluster/ember/core/settings"
+	"github.com/ember-cluster/ember/core/slots"
+	"github.com/ember-cluster/ember/core/step"
+)
+
+// Host deletes keys for the limiter.
+type Host interface {
+	// ExpireOne deletes a key that seems to have expired, and reports whether there was one.
+	ExpireOne() bool
+	// Evict applies the deletion of an evicted key.
+	Evict(*keyspace.Mutation)
+}
+
+// Limiter owns the memory limit and the accounting against it.
+type Limiter struct {
+	// Limit is the smaller of maxmemory and Options.MemoryLimit, or 0 if neither is set.
+	Limit int64
+	// peak is the highest usage that has been computed.
+	peak int64
+	// EvictionPending is set when eviction must continue without a command that triggers it.
+	EvictionPending bool
+
+	host      Host
+	ceiling   int64
+	clients   *clients.Table
+	migration *migration.Machine
+	at        *step.Current
+	settings  *settings.Settings
+	space     *keyspace.Space
+	counters  *env.Counters
+}
+
+// New returns a limiter. ceiling is core.Options.MemoryLimit.
+func New(e *env.Env, host Host, table *clients.Table, m *migration.Machine, ceiling int64) Limiter {
+	return Limiter{host: host, ceiling: ceiling, clients: table, migration: m, at: e.At, settings: e.Settings, space: e.Space, counters: e.Counters}
+}
+
+// SettingsChanged applies a change of maxmemory.
+func (m *Limiter) SettingsChanged() {
+	m.Limit = m.settings.MaxMemory
+	if m.ceiling > 0 && (m.Limit == 0 || m.ceiling < m.Limit) {
+		m.Limit = m.ceiling
+	}
+	m.EvictionPending = m.Limit > 0
+}
+
+// Peak records a usage that was measured, and returns the highest so far.
+func (m *Limiter) Peak(used int64) int64 {
+	m.peak = max(m.peak, used)
+	return m.peak
+}
+
+const (
+	// KeysPerTenacity is how many keys one command may evict per point of
+	// maxmemory-eviction-tenacity. The default of 160 keys takes a few hundred microseconds.
+	KeysPerTenacity   = 16
+	unboundedTenacity = 100
+)
+
+// Used returns the bytes that count toward maxmemory: data and client memory. It is computed from
+// the node's state and not measured, because decisions must be deterministic.
+func (m *Limiter) Used() int64 {
+	used := m.space.Memory().Used() + int64(m.clients.Memory())
+	m.peak = max(m.peak, used)
+	return used
+}
+
+// emptyNode is less than an empty node uses. A lower limit refuses every write, as maxmemory 1 does
+// in Redis.
+const emptyNode = 64
+
+// Exceeded reports whether the node uses more memory than its limit.
+func (m *Limiter) Exceeded() bool {
+	return m.Limit > 0 && (m.Limit < emptyNode || m.Used() > m.Limit)
+}
+
+// victimDraws is how often victim draws before it settles for a key of a migration.
+const victimDraws = 64
+
+// victim returns the next key to evict. It avoids the keys that a migration has brought so far,
+// because evicting one fails the migration.
+func (m *Limiter) victim() (slot slots.Slot, key []byte, found bool) {
+	for range victimDraws {
+		if slot, key, found = m.space.Victim(); !found || !m.migration.Needs(slot, key) {
+			break
+		}
+	}
+	return slot, key, found
+}
+
+// EvictDown evicts keys until the node is within its limit or has done one command's share. It
+// returns false if there is no key to evict.
+func (m *Limiter) EvictDown() bool {
+	tenacity := m.settings.EvictionTenacity
+	for done := int64(0); done <= tenacity*KeysPerTenacity || tenacity == unboundedTenacity; done++ {
+		if !m.Exceeded() {
+			return true
+		}
+		if m.space.Working() { // free the memory of deleted keys before evicting live ones
+			m.space.Work()
+			continue
+		}
+		if m.host.ExpireOne() { // then expired keys
+			continue
+		}
+		slot, key, ok := m.victim()
+		if !ok {
+			return false
+		}
+		m.evict(keyspace.Mutation{Kind: keyspace.Delete, Slot: slot, Key: key})
+	}
+	m.EvictionPending = true
+	return true
+}
+
+// evict applies a deletion. It copies the key first, because the deletion frees the key's memory.
+func (m *Limiter) evict(mutation keyspace.Mutation) {
+	mutation.Key = m.at.CopyToArena(mutation.Key)
+	if m.space.Hides(mutation.Slot) {
+		m.migration.Evicting(mutation.Slot)
+	}
+	m.host.Evict(&mutation)
+	m.counters.EvictedKeys++
+}

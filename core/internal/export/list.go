@@ -1,0 +1,153 @@
+package export
+
+import (
+	"encoding/hex"
+	"fmt"
+	"slices"
+
+	"github.com/ember-cluster/ember/core/command"
+	"github.com/ember-cluster/ember/core/internal/clients"
+	"github.com/ember-cluster/ember/core/internal/env"
+	"github.com/ember-cluster/ember/core/keyspace"
+	"github.com/ember-cluster/ember/core/random"
+	"github.com/ember-cluster/ember/core/rdb"
+	"github.com/ember-cluster/ember/core/replies"
+	"github.com/ember-cluster/ember/core/shard"
+	"github.com/ember-cluster/ember/core/slots"
+	"github.com/ember-cluster/ember/core/step"
+)
+
+// List owns the running exports.
+type List struct {
+	list []*export
+
+	clients *clients.Table
+	log     *shard.Log
+	at      *step.Current
+	space   *keyspace.Space
+	out     *replies.Out
+	random  *random.Stream
+}
+
+// NewList returns an empty list. An export waits until log has committed the writes that it shows.
+func NewList(e *env.Env, table *clients.Table, log *shard.Log) List {
+	return List{clients: table, log: log, at: e.At, space: e.Space, out: e.Replies, random: e.Random}
+}
+
+// Len returns the number of running exports.
+func (l *List) Len() int { return len(l.list) }
+
+// Before must be called before a mutation is applied.
+func (l *List) Before(mutation *keyspace.Mutation) {
+	for _, e := range l.list {
+		e.snapshot.Before(mutation)
+	}
+}
+
+var execSpec = command.Lookup([]byte("exec"))
+
+type export struct {
+	client   *clients.Client
+	snapshot *rdb.Snapshot
+	// delimiter is the random string that ends the file.
+	delimiter string
+}
+
+// exportPiece is the approximate size of a piece, about 200 µs of work.
+const exportPiece = 64 << 10
+
+// Begin starts an export to the current client, without the keys of the hidden slots.
+func (l *List) Begin(ctx *command.Context, hidden slots.Set) {
+	c := l.clients.Current
+	var wanted slots.Set
+	if !c.Session.Sync.WithoutKeys {
+		wanted = slots.All().Subtract(hidden)
+	}
+	var random [20]byte
+	l.random.Fill(random[:])
+	e := &export{client: c, delimiter: hex.EncodeToString(random[:]), snapshot: rdb.NewSnapshot(l.space, wanted, l.at.Wall, command.Version)}
+	ctx.Reply.Raw([]byte("$EOF:" + e.delimiter + "\r\n"))
+	c.Out.Until = max(c.Out.Until, l.log.Written())
+	c.Held |= clients.HeldByExport
+	l.list = append(l.list, e)
+}
+
+// Continue advances all exports.
+func (l *List) Continue() { l.list = slices.DeleteFunc(l.list, l.continueExport) }
+
+// continueExport sends the next piece once the previous one has drained. It reports whether the
+// export has ended.
+func (l *List) continueExport(e *export) (ended bool) {
+	c := e.client
+	if c.Closed {
+		return true
+	}
+	if e.snapshot.Aborted() {
+		l.clients.Abort(c)
+		return true
+	}
+	if e.snapshot.Awaited() {
+		e.snapshot.Work(l.at.Scale.Of(exportPiece))
+	}
+	if l.out.Flush(); c.Out.Draining() || l.out.Waits(&c.Out, c.Out.Until) {
+		return false
+	}
+	piece := e.snapshot.Next(nil, l.at.Scale.Of(exportPiece))
+	if !e.snapshot.Done() {
+		l.out.Send(&c.Out, piece, true, true)
+		return false
+	}
+	l.out.Send(&c.Out, append(piece, e.delimiter...), false, true)
+	l.clients.Close(c)
+	return true
+}
+
+// Urgent reports whether a client waits for an export to write a large value.
+func (l *List) Urgent() bool {
+	return slices.ContainsFunc(l.list, func(e *export) bool { return e.snapshot.Awaited() })
+}
+
+// Hold holds a client whose next command would change a large value that an export has yet
+// to write. A command inside MULTI waits at EXEC.
+func (l *List) Hold(c *clients.Client, p *clients.Request) bool {
+	if len(l.list) == 0 || p.Err != nil || !c.MayWrite(p.Spec) || !l.clients.Admitted(c) || c.Session.Transaction.Open && p.Spec != execSpec {
+		return false
+	}
+	needed := false
+	if p.Spec == execSpec {
+		for i := range c.Queue {
+			needed = l.needs(c.Queue[i].Spec, c.Queue[i].Args) || needed
+		}
+	} else {
+		needed = l.needs(p.Spec, p.Args)
+	}
+	if needed {
+		l.clients.Hold(clients.HeldByValue, c, step.Never)
+	}
+	return needed
+}
+
+// needs reports whether an export has yet to write a large value under one of a command's keys.
+func (l *List) needs(spec *command.Spec, args [][]byte) (needed bool) {
+	keys, _ := spec.KeyPositions(args)
+	for i := range keys.Count {
+		key := args[keys.At(i)]
+		for _, e := range l.list {
+			needed = e.snapshot.ShouldWait(slots.Of(key), key) || needed
+		}
+	}
+	return needed
+}
+
+// Check verifies that every client that waits for an export has one.
+func (l *List) Check() error {
+	for _, c := range l.clients.ByID {
+		if c == nil || c.Held&clients.HeldByExport == 0 {
+			continue
+		}
+		if !slices.ContainsFunc(l.list, func(e *export) bool { return e.client == c }) {
+			return fmt.Errorf("core: client %d waits for an export that is not running", c.ID)
+		}
+	}
+	return nil
+}

@@ -1,0 +1,67 @@
+package save
+
+import (
+	"math"
+
+	"github.com/ember-cluster/ember/core/command"
+)
+
+// This file makes the driver write an RDB file for SAVE and BGSAVE. The driver fetches the keys
+// like any client (package export):
+//
+//	SAVE ─► Options.SaveDump ─► driver: SYNC, file ─► DumpSaved ─► data log synced ─► OK
+
+// writesDump reports whether a save writes an RDB file.
+func (s *Saver) writesDump() bool { return s.saveDump != nil && s.settings.DumpFile != "" }
+
+// beginDump asks the driver to write the RDB file.
+func (s *Saver) beginDump() error {
+	if s.dumping || s.until > 0 {
+		return command.ErrSaving
+	}
+	if s.settings.AppendOnly {
+		if err := s.store.Unusable(); err != nil {
+			return err
+		}
+	}
+	s.dumping, s.dumpPoint, s.began = true, s.now(), s.at.Now
+	s.saveDump()
+	s.store.SyncSoon()
+	return nil
+}
+
+// DumpSaved ends a save, or makes it wait for the data log, because a restart loads the keys from
+// there. reason is the error, or empty if the file is durable.
+func (s *Saver) DumpSaved(reason string) {
+	if !s.dumping {
+		return
+	}
+	s.dumping = false
+	defer s.continueStop()
+	s.diskWaits, s.dumpWaits = append(s.diskWaits, s.dumpWaits...), nil
+	switch {
+	case reason != "":
+		s.Fail(command.Error("ERR " + reason))
+		s.endSave(true)
+		if s.stopping != nil && !s.stopping.Force {
+			s.cancelStop()
+		}
+	case s.store.Log().IsOpen() && s.store.Synced() < s.dumpPoint.position:
+		s.until = s.dumpPoint.position
+	default:
+		if s.context.LastSave < s.dumpPoint.wall || !s.store.Log().IsOpen() {
+			s.context.LastSave, s.savedChanges = s.dumpPoint.wall, s.dumpPoint.changes
+		}
+		s.endSave(false)
+		if s.store.Log().IsOpen() {
+			s.answerWaits(s.store.Synced(), nil)
+		} else {
+			s.answerWaits(math.MaxUint64, nil)
+		}
+	}
+}
+
+// awaitDump makes the current client's reply wait for the file.
+func (s *Saver) awaitDump() {
+	s.dumpWaits = append(s.dumpWaits, diskWait{s.clients.AnswerLater(), s.store.Log().Last()})
+}

@@ -1,0 +1,118 @@
+package scripting
+
+import (
+	"strings"
+
+	"github.com/ember-cluster/ember/core/command"
+	"github.com/ember-cluster/ember/core/internal/clients"
+	"github.com/ember-cluster/ember/core/redirect"
+	"github.com/ember-cluster/ember/core/resp"
+	"github.com/ember-cluster/ember/core/script"
+	"github.com/ember-cluster/ember/core/step"
+)
+
+// This file runs the commands that a script calls.
+
+// luaHost adapts Runner to script.Host.
+type luaHost struct{ runner *Runner }
+
+// Log implements script.Host.
+func (h luaHost) Log(level int, line string) {
+	event := [...]step.LogEventKind{step.ScriptDebug, step.ScriptVerbose, step.ScriptNotice, step.ScriptWarning}[level]
+	h.runner.at.Log(step.LogEvent{Event: event, Details: []step.LogField{{Name: "text", Value: line}}})
+}
+
+// Allowed implements script.Host.
+func (h luaHost) Allowed(args [][]byte) (allowed, known bool) {
+	spec := h.runner.options.Resolve(args)
+	known = spec != nil && spec.ArityFits(len(args))
+	return known && h.runner.context.Permits(spec, args), known
+}
+
+// Call implements script.Host.
+func (h luaHost) Call(args [][]byte, reply *resp.Writer) {
+	sr, ctx := h.runner, h.runner.context
+	p := clients.Request{Args: args, Spec: sr.options.Resolve(args)}
+	if err := sr.admitCall(&p); err != nil {
+		reply.Error(err.Error())
+		return
+	}
+	spec, own, slot, to, inTransaction := ctx.Row, ctx.Args, ctx.Slot, ctx.Reply, ctx.InTransaction
+	ctx.Reply, ctx.InTransaction, ctx.InScript = reply, true, true
+	sr.Running.Wrote = sr.Running.Wrote || p.Spec.Flags.Has(command.Write)
+	work := ctx.Work
+	sr.host.Execute(&p)
+	sr.Running.engine.Charge(ctx.Work - work)
+	ctx.Row, ctx.Args, ctx.Slot, ctx.Reply, ctx.InTransaction, ctx.InScript = spec, own, slot, to, inTransaction, false
+	if len(reply.Buf) == 0 {
+		reply.Error(errNotInScript.Error())
+	}
+}
+
+// admitCall finds the keys of a script's command and makes Redis's checks in Redis's order.
+func (sr *Runner) admitCall(p *clients.Request) error {
+	switch {
+	case p.Spec == nil:
+		return errUnknownInScript
+	case !p.Spec.ArityFits(len(p.Args)):
+		return errArityInScript
+	case p.Spec.Flags.Has(command.NoScript) && !(sr.Debug && debugsScripts(p)) || needsConsensus(p.Spec):
+		return errNotInScript
+	}
+	keys, ok := p.Spec.KeyPositions(p.Args)
+	if !ok {
+		return errArityInScript
+	}
+	p.FindSlot(keys)
+	if err := sr.context.PermitInScript(p.Spec, p.Args); err != nil {
+		return err
+	}
+	if sr.store.Status.LeaseTimedOut && p.Keys == clients.Keyless && clients.MayReadData(p.Spec, true) {
+		return errDownInScript // AdmitKeys does the same for commands with keys
+	}
+	run := sr.Running
+	if p.Spec.Flags.Has(command.Write) {
+		if run.readOnly {
+			return errReadOnlyScript
+		}
+		if sr.store.Status.Replica() && p.Keys == clients.Keyless {
+			return command.WritesReplica()
+		}
+		// A script that has written may finish, because it cannot be rolled back.
+		if err := sr.host.WritesRefused(); err != nil && !run.Wrote {
+			return err
+		}
+	}
+	if run.outOfMemory && !run.Wrote && !run.flags.Has(script.AllowOOM) && p.Spec.Flags.Has(command.DenyOOM) {
+		return command.OutOfMemory()
+	}
+	if p.Keys == clients.Keyless {
+		return nil
+	}
+	switch err := sr.host.AdmitKeys(p); err {
+	case nil:
+	case redirect.ClusterDown:
+		return errDownInScript
+	case redirect.ClusterDownReadOnly:
+		return errDownForWritesScript
+	default:
+		return ErrKeyElsewhere
+	}
+	if run.keyed && p.Slot != run.slot && run.flags.Has(script.Declared) && !run.flags.Has(script.AllowCrossSlotKeys) {
+		return errKeyOfOtherSlot
+	}
+	run.slot, run.keyed = p.Slot, true
+	return nil
+}
+
+// debugsScripts reports whether a command is one that script tests need.
+func debugsScripts(p *clients.Request) bool {
+	return p.Spec.Name == "client|list" || p.Spec.Name == "debug" && len(p.Args) == 3 &&
+		(strings.EqualFold(string(p.Args[1]), "protocol") || strings.EqualFold(string(p.Args[1]), "sleep"))
+}
+
+// needsConsensus reports whether a command's reply may wait for other nodes, which a script cannot
+// do.
+func needsConsensus(spec *command.Spec) bool {
+	return spec.Flags.Has(command.Admin) && strings.HasPrefix(spec.Name, "cluster|")
+}

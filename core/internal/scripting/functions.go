@@ -1,0 +1,165 @@
+package scripting
+
+import (
+	"github.com/ember-cluster/ember/core/command"
+	"github.com/ember-cluster/ember/core/keyspace"
+	"github.com/ember-cluster/ember/core/rdb"
+	"github.com/ember-cluster/ember/core/script"
+	"github.com/ember-cluster/ember/core/slots"
+	"github.com/ember-cluster/ember/core/step"
+	"github.com/ember-cluster/ember/core/topology"
+	"github.com/ember-cluster/ember/core/wire"
+)
+
+// This file manages function libraries. They are data of the shard: each change is a mutation that
+// lists all libraries, so the data log, replicas and RDB files have them. The engine is built from
+// those data on first use.
+
+// functionEngine returns the engine with the libraries, building it if necessary.
+func (sr *Runner) functionEngine() *script.Functions {
+	if sr.functions == nil {
+		if err := sr.LoadLibraries(); err != nil {
+			panic("core: stored libraries were rejected: " + err.Error())
+		}
+	}
+	return sr.functions
+}
+
+// LoadLibraries builds the function engine from the libraries in the keyspace.
+func (sr *Runner) LoadLibraries() error {
+	functions := script.NewFunctions(luaHost{sr}, command.Version, uint32(sr.random.Uint64()))
+	codes, _ := rdb.Libraries(sr.space.Libraries())
+	err := functions.Restore(codes, true, true)
+	if err == nil {
+		sr.functions = functions
+	}
+	return err
+}
+
+// ForgetFunctions is called when the libraries in the keyspace have been replaced by the primary's.
+func (sr *Runner) ForgetFunctions() { sr.functions = nil }
+
+// storeLibraries writes the engine's libraries to the keyspace, which logs and replicates them.
+func (sr *Runner) storeLibraries() {
+	body := []byte{}
+	for _, library := range sr.functions.Libraries() {
+		body = rdb.AppendLibrary(body, library.Code)
+	}
+	sr.sent = nil
+	sr.host.Apply(&keyspace.Mutation{Kind: keyspace.SetLibraries, Value: body})
+}
+
+// SendLibraries sends the libraries to the other end of a migration before any other migration
+// message, so that it has them before it serves the slots. It sends them once per stream, because
+// data on an earlier stream may have been lost.
+func (sr *Runner) SendLibraries(to wire.NodeID) {
+	if sr.sent[sr.cluster.StreamTo(to)] {
+		return
+	}
+	codes, _ := rdb.Libraries(sr.space.Libraries())
+	for _, code := range codes {
+		if len(code) <= wire.MaxFrame-wire.Overhead {
+			sr.cluster.Send(to, wire.KindLibrary, []byte(code))
+		}
+	}
+	if sr.sent == nil || len(sr.sent) > maxStreamsNoted {
+		sr.sent = map[step.StreamID]bool{}
+	}
+	sr.sent[sr.cluster.StreamTo(to)] = true
+}
+
+// OfferLibraries sends the libraries to the targets of the migrating slots and the owners of the
+// given ones, because an empty slot moves without any migration message.
+func (sr *Runner) OfferLibraries(migrating, given slots.Set) {
+	if len(sr.space.Libraries()) == 0 || sr.store.Status.Replica() {
+		return
+	}
+	offer := func(shard topology.Shard, known bool) {
+		if known && shard.Primary != sr.cluster.ID() {
+			sr.SendLibraries(shard.Primary)
+		}
+	}
+	for _, open := range sr.cluster.State().OpenSlots() {
+		if migrating.Contains(open.Slot) {
+			offer(sr.cluster.State().Shard(open.Target))
+		}
+	}
+	for slot, ok := given.Next(0); ok; slot, ok = given.Next(slot + 1) {
+		offer(sr.cluster.State().Owner(slot))
+	}
+}
+
+// maxStreamsNoted limits the size of Runner.sent.
+const maxStreamsNoted = 1000
+
+// ReceiveLibrary loads a library from the other end of a migration, unless its name or one of its
+// functions' names is taken: what an operator loaded into this shard wins.
+func (sr *Runner) ReceiveLibrary(code []byte) {
+	switch {
+	case sr.store.Status.Loading || sr.store.Status.Replica():
+	case sr.Suspended():
+		sr.deferredLibraries = append(sr.deferredLibraries, string(code))
+	default:
+		if _, err := sr.functionEngine().Load(string(code), false); err == nil {
+			sr.storeLibraries()
+		}
+	}
+}
+
+// LoadLibrary runs FUNCTION LOAD.
+func (sr *Runner) LoadLibrary(code []byte, replace bool) (name string, err error) {
+	if name, err = sr.functionEngine().Load(string(code), replace); err == nil {
+		sr.storeLibraries()
+	}
+	return name, err
+}
+
+// DeleteLibrary runs FUNCTION DELETE, and reports whether the library existed.
+func (sr *Runner) DeleteLibrary(name []byte) bool {
+	deleted := sr.functionEngine().Delete(string(name))
+	if deleted {
+		sr.storeLibraries()
+	}
+	return deleted
+}
+
+// FlushLibraries runs FUNCTION FLUSH.
+func (sr *Runner) FlushLibraries() {
+	if len(sr.functionEngine().Libraries()) > 0 {
+		sr.host.Apply(&keyspace.Mutation{Kind: keyspace.SetLibraries})
+		sr.functions = nil // this also frees the functions' Lua state
+	}
+}
+
+// RestoreLibraries runs FUNCTION RESTORE.
+func (sr *Runner) RestoreLibraries(codes []string, flush, replace bool) error {
+	err := sr.functionEngine().Restore(codes, flush, replace)
+	if err == nil {
+		sr.storeLibraries()
+	}
+	return err
+}
+
+// Libraries describes all libraries (FUNCTION LIST).
+func (sr *Runner) Libraries() (all []command.Library) {
+	for _, library := range sr.functionEngine().Libraries() {
+		described := command.Library{Name: library.Name, Code: library.Code}
+		for _, function := range library.Functions {
+			described.Functions = append(described.Functions, command.LibraryFunction{
+				Name: function.Name, Description: function.Description, Flags: function.Flags.Names(),
+			})
+		}
+		all = append(all, described)
+	}
+	return all
+}
+
+// RunningFunction describes the suspended script, if there is one (FUNCTION STATS).
+func (sr *Runner) RunningFunction() (running command.RunningFunction, ok bool) {
+	if !sr.Suspended() {
+		return running, false
+	}
+	return command.RunningFunction{
+		Name: sr.Running.engine.Running(), Command: sr.Running.command, Milliseconds: (sr.at.Now - sr.Running.began).Milliseconds(),
+	}, true
+}

@@ -1,0 +1,204 @@
+package scripting
+
+import (
+	"time"
+
+	"github.com/ember-cluster/ember/core/command"
+	"github.com/ember-cluster/ember/core/internal/clients"
+	"github.com/ember-cluster/ember/core/internal/env"
+	"github.com/ember-cluster/ember/core/internal/store"
+	"github.com/ember-cluster/ember/core/keyspace"
+	"github.com/ember-cluster/ember/core/membership"
+	"github.com/ember-cluster/ember/core/points"
+	"github.com/ember-cluster/ember/core/random"
+	"github.com/ember-cluster/ember/core/script"
+	"github.com/ember-cluster/ember/core/session"
+	"github.com/ember-cluster/ember/core/slots"
+	"github.com/ember-cluster/ember/core/step"
+)
+
+// Host is the node, as scripts see it.
+type Host interface {
+	// Execute runs a script's command, which has been admitted.
+	Execute(*clients.Request)
+	// AdmitKeys checks that the node serves the keys of a script's command.
+	AdmitKeys(*clients.Request) error
+	// WritesRefused returns why no script may write now, or nil.
+	WritesRefused() error
+	// Suspend is called when a script needs more than one step. The host calls next when
+	// NextDeadline has come, and End after the last slice.
+	Suspend(next command.Continuation)
+	// Apply applies a change of the libraries.
+	Apply(*keyspace.Mutation)
+}
+
+// Options configure a runner. Slice and Pause are ScriptSlice and ScriptPause of core.Options.
+type Options struct {
+	Slice int
+	Pause time.Duration
+	// Resolve finds the spec of a command, or returns nil.
+	Resolve func(args [][]byte) *command.Spec
+}
+
+// Runner owns the Lua engines and the running script.
+type Runner struct {
+	// eval is the engine for EVAL, or nil before its first use.
+	eval *script.Engine
+	// functions is the engine for FCALL, or nil if it must be built from the keyspace.
+	functions *script.Functions
+	// Running is the current script, or nil.
+	Running *Run
+	// deferredLibraries arrived from other nodes while a script was suspended.
+	deferredLibraries []string
+	// Debug lets scripts call the commands that debugsScripts lists.
+	Debug bool
+	// sent holds the streams on which the current libraries have been sent.
+	sent map[step.StreamID]bool
+
+	host     Host
+	options  Options
+	store    *store.Store
+	clients  *clients.Table
+	at       *step.Current
+	context  *command.Context
+	sessions *session.Registry
+	space    *keyspace.Space
+	cluster  *membership.Node
+	random   *random.Stream
+	points   points.Buggify
+}
+
+// New returns a runner, which creates its engines on first use.
+func New(e *env.Env, host Host, store *store.Store, table *clients.Table, options Options) Runner {
+	return Runner{
+		host: host, options: options, store: store, clients: table, at: e.At, context: e.Context,
+		sessions: e.Sessions, space: e.Space, cluster: e.Cluster, random: e.Random, points: e.Points,
+	}
+}
+
+// Run is the state of a script from its first instruction to its reply.
+type Run struct {
+	engine *script.Engine
+	// function is set for a library function.
+	function bool
+	flags    script.Flags
+	// readOnly is set if the script may not write.
+	readOnly bool
+	// Wrote is set once it has tried to.
+	Wrote bool
+	// outOfMemory is set if maxmemory was exceeded when the script began.
+	outOfMemory bool
+	// slot is the slot of the keys used so far. It is valid if keyed is set.
+	slot  slots.Slot
+	keyed bool
+	suspendedScript
+}
+
+// Redis's errors for scripts.
+const (
+	errUnknownInScript     command.Error = "ERR Unknown Redis command called from script"
+	errArityInScript       command.Error = "ERR Wrong number of args calling Redis command from script"
+	errNotInScript         command.Error = "ERR This Redis command is not allowed from script"
+	errReadOnlyScript      command.Error = "ERR Write commands are not allowed from read-only scripts."
+	errWriteFlagOfScript   command.Error = "ERR Can not execute a script with write flag using *_ro command."
+	errNoClusterScript     command.Error = "ERR Can not run script on cluster, 'no-cluster' flag is set."
+	errScriptMemory        command.Error = "OOM allow-oom flag is not set on the script, can not run it when used memory > 'maxmemory'"
+	ErrKeyElsewhere        command.Error = "ERR Script attempted to access a non local key in a cluster node"
+	errKeyOfOtherSlot      command.Error = "ERR Script attempted to access keys that do not hash to the same slot"
+	errDownInScript        command.Error = "ERR Script attempted to execute a command while the cluster is down"
+	errDownForWritesScript command.Error = "ERR Script attempted to execute a write command while the cluster is down and readonly"
+)
+
+// evalEngine returns the engine for EVAL, creating it on first use.
+func (sr *Runner) evalEngine() *script.Engine {
+	if sr.eval == nil {
+		sr.eval = script.New(luaHost{sr}, command.Version, uint32(sr.random.Uint64()))
+	}
+	return sr.eval
+}
+
+// LoadScript compiles and keeps a script (SCRIPT LOAD).
+func (sr *Runner) LoadScript(source []byte) (digest string, err error) {
+	s, err := sr.evalEngine().Add(string(source), true)
+	if err != nil {
+		return "", err
+	}
+	return s.Digest, nil
+}
+
+// HasScript reports whether a script is kept (SCRIPT EXISTS).
+func (sr *Runner) HasScript(digest []byte) bool { return sr.evalEngine().Has(string(digest)) }
+
+// FlushScripts forgets all scripts (SCRIPT FLUSH).
+func (sr *Runner) FlushScripts() { sr.evalEngine().Flush() }
+
+// Memory returns the number and the size of the kept scripts, and the memory of their engine.
+func (sr *Runner) Memory() (scripts, bytes, lua int) {
+	if sr.eval == nil {
+		return 0, 0, 0
+	}
+	scripts, bytes = sr.eval.Scripts()
+	return scripts, bytes, sr.eval.Memory()
+}
+
+// RunScript runs a script or a function for the current client. outOfMemory reports whether
+// maxmemory is exceeded, and muted says that the client's replies are suppressed.
+func (sr *Runner) RunScript(ctx *command.Context, call *command.ScriptCall, outOfMemory func() bool, muted bool) {
+	if sr.sessions.Monitors() > 0 {
+		sr.sessions.Show(command.DescribeCommand(sr.at.Wall, ctx.Session, ctx.Row, ctx.Args))
+	}
+	run, start, err := sr.find(call)
+	if err == nil {
+		run.readOnly, run.outOfMemory = call.ReadOnly || run.flags.Has(script.NoWrites), outOfMemory()
+		run.slot, run.keyed, run.Muted = ctx.Slot, len(call.Keys) > 0, muted
+		if err = run.admit(call); err == nil && run.flags&(script.Declared|script.NoWrites) == script.Declared {
+			err = sr.host.WritesRefused()
+		}
+		if err == nil {
+			err = start()
+		}
+	}
+	if err != nil {
+		ctx.Reply.Error(err.Error())
+		return
+	}
+	sr.beginScript(ctx, run)
+}
+
+// find looks up a script or function. It returns its run and a function that starts it.
+func (sr *Runner) find(call *command.ScriptCall) (run *Run, start func() error, err error) {
+	if call.Function {
+		found := sr.functionEngine().Function(string(call.Script))
+		if found == nil {
+			return nil, nil, command.ErrNoFunction
+		}
+		return &Run{engine: sr.functions.Engine, function: true, flags: found.Flags | script.Declared}, func() error {
+			sr.functions.StartFunction(found, call.Keys, call.Args)
+			return nil
+		}, nil
+	}
+	var found *script.Script
+	if !call.Kept {
+		found, err = sr.evalEngine().Add(string(call.Script), false)
+	} else if found = sr.evalEngine().Find(string(call.Script)); found == nil {
+		err = command.ErrNoScript
+	}
+	if err != nil {
+		return nil, nil, err
+	}
+	return &Run{engine: sr.eval, flags: found.Flags}, func() error { return sr.eval.Start(found, call.Keys, call.Args) }, nil
+}
+
+// admit checks the flags that the script declares in its shebang line.
+func (r *Run) admit(call *command.ScriptCall) error {
+	switch declared := r.flags.Has(script.Declared); {
+	case !declared:
+	case r.flags.Has(script.NoCluster):
+		return errNoClusterScript
+	case call.ReadOnly && !r.flags.Has(script.NoWrites):
+		return errWriteFlagOfScript
+	case r.outOfMemory && r.flags&(script.AllowOOM|script.NoWrites) == 0:
+		return errScriptMemory
+	}
+	return nil
+}

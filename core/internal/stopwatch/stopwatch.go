@@ -1,0 +1,107 @@
+package stopwatch
+
+import (
+	"time"
+
+	"github.com/ember-cluster/ember/core/command"
+	"github.com/ember-cluster/ember/core/internal/env"
+	"github.com/ember-cluster/ember/core/settings"
+	"github.com/ember-cluster/ember/core/step"
+)
+
+// Stopwatch times the commands of a node.
+type Stopwatch struct {
+	// last is the latest reading.
+	last time.Duration
+	// group are the commands that have run since then. It is empty between windows.
+	group []*command.Spec
+	// first is the group's first command, which stands for it in the slow log.
+	first command.Execution
+
+	elapsed  func() time.Duration
+	at       *step.Current
+	context  *command.Context
+	settings *settings.Settings
+}
+
+// New returns a stopwatch that reads elapsed. If that is nil, all durations are 0.
+func New(e *env.Env, elapsed func() time.Duration) Stopwatch {
+	return Stopwatch{elapsed: elapsed, at: e.At, context: e.Context, settings: e.Settings}
+}
+
+// Last returns the latest reading of the clock.
+func (sw *Stopwatch) Last() time.Duration { return sw.last }
+
+// Grouped returns how many commands have run since then.
+func (sw *Stopwatch) Grouped() int { return len(sw.group) }
+
+const (
+	// MaxGroupedBytes is the largest argument of a command that is timed in a group, because
+	// copying takes time.
+	MaxGroupedBytes = 4 << 10
+	// exactTimingBelow is the slow log threshold, in microseconds, below which every command is
+	// timed alone, because a whole group could exceed it.
+	exactTimingBelow = 1000
+)
+
+// Groups reports whether a command is timed as part of a group.
+func (sw *Stopwatch) Groups(spec *command.Spec, args [][]byte) bool {
+	if !spec.Brief(len(args)) {
+		return false
+	}
+	for _, arg := range args {
+		if len(arg) > MaxGroupedBytes {
+			return false
+		}
+	}
+	return !sw.TimesEach()
+}
+
+// TimesEach reports whether every command is timed alone.
+func (sw *Stopwatch) TimesEach() bool {
+	return sw.settings.SlowlogSlowerThan >= 0 && sw.settings.SlowlogSlowerThan < exactTimingBelow
+}
+
+// AddToGroup records that a command has run several times, the first time with these arguments.
+func (sw *Stopwatch) AddToGroup(spec *command.Spec, args [][]byte, times int) {
+	if len(sw.group) == 0 {
+		sw.first = command.Execution{Row: spec, Args: args, Session: sw.context.Session, Wall: sw.at.Wall}
+	}
+	group := sw.group // a local variable saves a load and a store per command
+	for range times {
+		group = append(group, spec)
+	}
+	sw.group = group
+}
+
+// TimePiece runs and times one piece of a long-running command.
+func (sw *Stopwatch) TimePiece(next command.Continuation, execution *command.Execution) (parts [][]byte, done bool) {
+	if sw.elapsed == nil {
+		return next(sw.at.Wall)
+	}
+	began := sw.elapsed()
+	parts, done = next(sw.at.Wall)
+	execution.Duration += sw.elapsed() - began
+	return parts, done
+}
+
+// EndPieces reports the time of a long-running command that has finished or lost its client.
+func (sw *Stopwatch) EndPieces(execution *command.Execution) {
+	execution.Wall = sw.at.Wall
+	sw.context.Statistics.Took(execution, sw.settings)
+}
+
+// EndGroup reads the clock and divides the elapsed time among the group's commands.
+func (sw *Stopwatch) EndGroup() {
+	if sw.elapsed == nil {
+		sw.group = sw.group[:0]
+		return
+	}
+	now := sw.elapsed()
+	if len(sw.group) > 0 {
+		sw.first.Duration = now - sw.last
+		sw.context.Statistics.TookTogether(sw.group, &sw.first, sw.settings)
+		sw.group, sw.first = sw.group[:0], command.Execution{}
+	}
+	sw.last = now
+}

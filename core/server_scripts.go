@@ -1,0 +1,49 @@
+package core
+
+import "github.com/ember-cluster/ember/core/command"
+
+// RunScript implements command.Scripts.
+func (n *Node) RunScript(ctx *command.Context, call *command.ScriptCall) {
+	n.scripts.RunScript(ctx, call, n.memory.Exceeded, ctx.Reply == &n.muted)
+}
+
+// LoadScript implements command.Scripts.
+func (n *Node) LoadScript(source []byte) (digest string, err error) {
+	return n.scripts.LoadScript(source)
+}
+
+// HasScript implements command.Scripts.
+func (n *Node) HasScript(digest []byte) bool { return n.scripts.HasScript(digest) }
+
+// FlushScripts implements command.Scripts.
+func (n *Node) FlushScripts() { n.scripts.FlushScripts() }
+
+// KillScript implements command.Scripts.
+func (n *Node) KillScript(function bool) error { return n.scripts.KillScript(function) }
+
+// LetScriptsDebug implements command.Debugger.
+func (n *Node) LetScriptsDebug(allowed bool) { n.scripts.Debug = allowed }
+
+// LoadLibrary implements command.Functions.
+func (n *Node) LoadLibrary(code []byte, replace bool) (name string, err error) {
+	return n.scripts.LoadLibrary(code, replace)
+}
+
+// DeleteLibrary implements command.Functions.
+func (n *Node) DeleteLibrary(name []byte) bool { return n.scripts.DeleteLibrary(name) }
+
+// FlushLibraries implements command.Functions.
+func (n *Node) FlushLibraries() { n.scripts.FlushLibraries() }
+
+// RestoreLibraries implements command.Functions.
+func (n *Node) RestoreLibraries(codes []string, flush, replace bool) error {
+	return n.scripts.RestoreLibraries(codes, flush, replace)
+}
+
+// Libraries implements command.Functions.
+func (n *Node) Libraries() []command.Library { return n.scripts.Libraries() }
+
+// RunningFunction implements command.Functions.
+func (n *Node) RunningFunction() (running command.RunningFunction, ok bool) {
+	return n.scripts.RunningFunction()
+}
