@@ -9,6 +9,9 @@ import (
 // Options configures a check.
 type Options = checker.Options
 
+// Interval is a closed interval of time, as Options.ServerClock returns it.
+type Interval = checker.Interval
+
 // DefaultStepBudget is the default for Options.StepBudget, about two seconds of CPU time.
 const DefaultStepBudget = checker.DefaultStepBudget
 

@@ -64,6 +64,9 @@ func (f *follower) stopFullSync() {
 // unacknowledged, and while entries are unsent, so that pages never make the replica lag.
 func (m *Machine) pageDue(f *follower) time.Duration {
 	c := f.fullSync
+	if m.withholds {
+		return Never
+	}
 	if c == nil || c.done || f.pages < c.first+uint64(len(c.pages)) || c.full(m.options.Window/2) || f.sent < m.log.last().Number || m.log.since(f.match) > uint64(m.options.Window) {
 		return Never
 	}

@@ -118,6 +118,8 @@ type Machine struct {
 	acksSuspended bool
 	// congested is set while much of a full sync waits for the node's disk.
 	congested bool
+	// withholds is set while the data have mutations that are in no entry yet.
+	withholds bool
 	// moves counts this boot's changes of shard. Each discards the data, so the primary must forget
 	// its progress for this node.
 	moves uint64
@@ -385,6 +387,11 @@ func (m *Machine) Congest(congested bool) {
 	m.replica.ackDue = m.replica.ackDue || m.congested && !congested && m.replica.ackedPages < m.replica.pages
 	m.congested = congested
 }
+
+// Withhold sets whether the primary's data have mutations that it has not passed to Append, such as
+// those of a suspended script. A full sync waits meanwhile, because the replica would apply them
+// twice: in a page, and in their entry.
+func (m *Machine) Withhold(withholds bool) { m.withholds = withholds }
 
 // SetCanAck sets whether the node may acknowledge entries. It may if a restart would either recover
 // them or know that they may be lost.

@@ -34,6 +34,9 @@ type Options struct {
 	// the history, measured from the same origin. Replies that depend on time, such as those about
 	// expiring keys, are checked with this tolerance.
 	MaxClockError time.Duration
+	// ServerClock, if not nil, returns the times that the server's clock showed while it executed
+	// an operation. MaxClockError applies only to the operations for which it returns false.
+	ServerClock func(id uint64) (Interval, bool)
 	// Witness, if not nil, is a hint about when each operation took effect. It may be wrong or
 	// incomplete. Because the search is exponential in the worst case, each partition is first
 	// tried with its operations pinned to the hinted instants, ignoring those outside an
@@ -101,7 +104,7 @@ type check[V any] struct {
 
 // newSearch returns a search with a budget of the given number of steps.
 func (c *check[V]) newSearch(steps int) *search[V] {
-	return &search[V]{object: c.object, maxClockError: c.options.MaxClockError, budget: &budget{left: steps}}
+	return &search[V]{object: c.object, maxClockError: c.options.MaxClockError, serverClock: c.options.ServerClock, budget: &budget{left: steps}}
 }
 
 // unexplained returns the partitions that the witness does not explain. Before it gives up on one,

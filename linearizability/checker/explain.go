@@ -56,7 +56,7 @@ func (x *search[V]) explain(p *partition) (Verdict, *window[V]) {
 	for i := offender; i < len(p.calls) && p.calls[i].begins <= end; i++ {
 		numbers = append(numbers, i)
 	}
-	whole := &window[V]{keys: p.keys, free: &search[V]{object: x.object, maxClockError: x.maxClockError}}
+	whole := &window[V]{keys: p.keys, free: &search[V]{object: x.object, maxClockError: x.maxClockError, serverClock: x.serverClock}}
 	for _, i := range began.returned[max(0, len(began.returned)-contextOperations):] {
 		whole.earlier = append(whole.earlier, p.calls[i])
 	}

@@ -40,7 +40,7 @@ type Attempt struct {
 	// Answered is set if the operation's reply must match. Otherwise any reply is acceptable.
 	Answered bool
 	// Clock is the range of times that a server's clock can show when the operation takes effect,
-	// given Options.MaxClockError.
+	// given Options.MaxClockError and Options.ServerClock.
 	Clock Interval
 }
 

@@ -9,6 +9,7 @@ import (
 type search[V any] struct {
 	object        Object[V]
 	maxClockError time.Duration
+	serverClock   func(id uint64) (Interval, bool)
 	// budget is charged for attempts and comparisons. If it is nil, comparisons are free and no
 	// operation may be attempted.
 	budget *budget
@@ -58,6 +59,11 @@ func (x *search[V]) apply(before *state[V], c *call, next *state[V]) bool {
 		earliest = max(earliest, before.now[pos])
 	}
 	c.Clock = Interval{earliest, c.returns}.Plus(Interval{-x.maxClockError, x.maxClockError})
+	if x.serverClock != nil {
+		if clock, known := x.serverClock(c.operation.ID); known {
+			c.Clock = clock
+		}
+	}
 	x.found.search, x.found.all = x, next.worlds[:0]
 	for _, world := range before.worlds {
 		x.object.Do(&c.Attempt, world, &x.found)

@@ -49,6 +49,13 @@ func (o *Operation) command() (*command, error) {
 	return &c, err
 }
 
+// Keys returns the keys that the operation reads or writes, or nil if it is not modelled. The
+// caller must not modify them.
+func (o *Operation) Keys() []string {
+	c, _ := o.command()
+	return c.keys
+}
+
 // ReplyKind is the type of a reply.
 type ReplyKind uint8
 

@@ -26,9 +26,8 @@ func (c *Cluster) afterStep(d *driver) {
 	if d.data.policy != "" && !d.data.loading {
 		d.recordStepEnd()
 	}
-	if !d.data.loading {
-		d.publishLosses()
-	}
+	d.trackLosses()
+	c.history.highestWall = max(c.history.highestWall, d.host.Wall())
 	if err := d.checkImports(); err != nil {
 		c.World.Fail(sim.Violation, "import", err.Error())
 		return
@@ -37,9 +36,13 @@ func (c *Cluster) afterStep(d *driver) {
 		c.World.Fail(sim.Violation, "staging", err.Error())
 		return
 	}
-	if c.replicated() {
+	if d.node.Replication() != nil {
 		if !d.node.Withholds() { // a suspended script's writes have no position until it ends
 			d.recordEntry()
+		}
+		if err := d.checkReplicaData(); err != nil {
+			c.World.Fail(sim.Violation, "replica data", err.Error())
+			return
 		}
 		if err := c.checkLease(d); err != nil {
 			c.World.Fail(sim.Violation, "one primary", err.Error())
@@ -127,9 +130,6 @@ func (c *Cluster) checkEnd(e evidence) (check string, err error) {
 	if check, err := c.history.checkAttempts(); err != nil {
 		return check, err
 	}
-	if c.replicated() {
-		return c.checkReplicated()
-	}
 	if missing := linearizability.Unlogged(e.operations, e.applied); len(missing) > 0 {
 		return "complete log", fmt.Errorf("no node reported a mutation for these acknowledged writes:\n%s", linearizability.List(missing))
 	}
@@ -158,19 +158,6 @@ func (c *Cluster) checkEnd(e evidence) (check string, err error) {
 	}
 	if err := c.checkGranted(); err != nil {
 		return "granted slots", err
-	}
-	return "agreement", c.checkAgreement()
-}
-
-// checkReplicated is checkEnd for runs with replicas.
-func (c *Cluster) checkReplicated() (check string, err error) {
-	for _, d := range c.nodes {
-		if err := d.node.Check(); err != nil {
-			return "node state", fmt.Errorf("%s: %w", d.host.Name(), err)
-		}
-	}
-	if err := c.checkAcknowledged(); err != nil {
-		return "acknowledged write", err
 	}
 	return "agreement", c.checkAgreement()
 }

@@ -1,197 +1,337 @@
 package cluster
 
 import (
-	"cmp"
 	"fmt"
-	"math"
+	"maps"
 	"slices"
 	"time"
 
-	"github.com/ember-cluster/ember/core/replication"
+	"github.com/ember-cluster/ember/core/keyspace"
 	"github.com/ember-cluster/ember/core/slots"
-	"github.com/ember-cluster/ember/core/topology"
+	"github.com/ember-cluster/ember/linearizability"
+	"github.com/ember-cluster/ember/sim/cluster/internal/model"
 )
 
-// Invariant: a write that was acknowledged to a client survives every failover.
+// Invariant: whenever a node answers a command, each of the command's keys is in the last version
+// that any reply has shown, or in one derived from it since. Only an allowed loss (loss.go) can
+// take a key back, once, to the version that survived.
 //
-// Each entry in a shard's log has a position, which is an epoch and a number, and each new primary
-// continues from some position. That determines for every mutation whether it survived, and thus
-// whether an unanswered operation took effect. Not every term counts: a primary that never got the
-// in-sync members to match its log served no client, and its successor may have more entries:
+// The check replays the history's events over the nodes' ledgers and identifies versions by their
+// contents. It therefore needs to know nothing of how a key got from one node to the next:
+// replication, migration and recovery must all preserve it.
 //
-//	epoch 7   … 98  99  100  101  102      102 was executed, but never acknowledged
-//	epoch 8             └─ 101             its primary had 7/100, and failed with no followers
-//	epoch 9                  └─ 102  103   the next primary had 7/101, so that entry survived
+// It also prepares the history for the linearizability checker, which then judges every reply.
+// Each operation that changed data counts as applied. Where a key has legally changed in another
+// way, by an eviction, a flush or a rollback, a revert precedes the next operation on it.
 
-// primaryTerms has the terms of all shards, sorted by epoch.
-type primaryTerms []primaryTerm
-
-// primaryTerm is an epoch of a shard, with the position from which its primary continued.
-type primaryTerm struct {
-	shard  topology.ShardID
-	epoch  uint64
-	origin replication.Position
+// lineage is the state of the check.
+type lineage struct {
+	cluster *Cluster
+	// operations is the history in the checker's type, indexed by ID.
+	operations []linearizability.Operation
+	keys       map[string]*keyVersions
+	// attempts has the attempt that counts for each operation, by the instant of its execution.
+	attempts map[time.Duration]countedAttempt
+	// answered has the instants of the single commands that got a reply, such as FLUSHALL.
+	answered map[time.Duration]bool
+	// clocks has the wall times at which each operation was executed, by ID.
+	clocks []wallRange
+	// reverts are the operations that the history needs in addition to the clients'.
+	reverts []linearizability.Operation
+	lost    map[*Operation]bool
+	tally   Tally
+	// err is the first violation.
+	err error
 }
 
-// add inserts a term. A short term may be reported after its successor.
-func (r *primaryTerms) add(begun primaryTerm) {
-	at, _ := slices.BinarySearchFunc(*r, begun.epoch, func(known primaryTerm, epoch uint64) int { return cmp.Compare(known.epoch, epoch) })
-	*r = slices.Insert(*r, at, begun)
+type countedAttempt struct {
+	op      *Operation
+	attempt *Attempt
 }
 
-// fate reports whether the shard's newest primary has an entry, by following the chain of origins
-// backward.
-func (r primaryTerms) fate(shard topology.ShardID, at replication.Position) fate {
-	newest := replication.Position{Epoch: math.MaxUint64}
-	kept := newest // the last position that survives from the epoch reached so far
-	for _, next := range slices.Backward(r) {
-		if next.shard == shard && next.epoch > at.Epoch && (kept == newest || next.epoch == kept.Epoch) {
-			kept = next.origin
+// wallRange is a closed interval of wall times, in Unix milliseconds.
+type wallRange struct{ low, high int64 }
+
+func (r *wallRange) include(wall int64) {
+	if r.high == 0 {
+		r.low = wall
+	}
+	r.low, r.high = min(r.low, wall), max(r.high, wall)
+}
+
+// traceLineage runs the check on the history, which is also given in the checker's type.
+func (c *Cluster) traceLineage(operations []linearizability.Operation) *lineage {
+	h := c.history
+	l := &lineage{
+		cluster: c, operations: operations, keys: map[string]*keyVersions{}, attempts: make(map[time.Duration]countedAttempt, len(h.Operations)),
+		answered: map[time.Duration]bool{}, clocks: make([]wallRange, len(h.Operations)), lost: map[*Operation]bool{},
+	}
+	for _, op := range h.Operations {
+		attempt := op.lastExecuted()
+		if op.Outcome != Answered {
+			attempt = op.applied()
 		}
-	}
-	switch {
-	case kept == newest || kept.Epoch == at.Epoch && kept.Number >= at.Number:
-		return survived
-	case kept.Epoch == 0 || kept.Epoch > at.Epoch:
-		return 0
-	}
-	return discarded
-}
-
-// logPositions maps the mutations of one boot to positions in the shard's log.
-type logPositions struct {
-	entries []loggedEntry
-	// shard and epoch identify the node's latest term as primary.
-	shard topology.ShardID
-	epoch uint64
-	// end is the end of the shard's log when it was last recorded.
-	end replication.Position
-}
-
-// loggedEntry is the log position of the mutations between the previous entry and the ledger offset
-// until.
-type loggedEntry struct {
-	until int
-	shard topology.ShardID
-	at    replication.Position
-}
-
-// recordReplicated is called before a mutation. It records the position of earlier mutations that
-// were replicated in the middle of the step.
-func (d *driver) recordReplicated() {
-	if repl := d.node.Replication(); repl != nil && repl.End() != d.logged.end {
-		d.recordEntry()
-	}
-}
-
-// recordEntry records the log position of the mutations since the last call.
-func (d *driver) recordEntry() {
-	repl := d.node.Replication()
-	if repl == nil || repl.Epoch() == 0 {
-		return
-	}
-	d.logged.end = repl.End()
-	own, _ := d.node.State().ShardOf(d.node.ID())
-	if d.logged.shard != own.ID || d.logged.epoch != repl.Epoch() {
-		d.logged.shard, d.logged.epoch = own.ID, repl.Epoch()
-		d.cluster.terms.add(primaryTerm{own.ID, repl.Epoch(), repl.Origin()})
-	}
-	if last, size := len(d.logged.entries)-1, len(d.ledger.bytes); last < 0 && size > 0 || last >= 0 && d.logged.entries[last].until < size {
-		d.logged.entries = append(d.logged.entries, loggedEntry{size, own.ID, repl.End()})
-	}
-}
-
-// fate is what became of a mutation. The zero value means unknown.
-type fate uint8
-
-const (
-	_ fate = iota
-	survived
-	discarded
-)
-
-// entry returns the log entry with the attempt's mutation. Its epoch is 0 if it is unknown.
-func (a *Attempt) entry() loggedEntry {
-	if a.log.by == nil {
-		return loggedEntry{}
-	}
-	entries, effect := a.log.by.logged.entries, int(a.command().effect)
-	i, _ := slices.BinarySearchFunc(entries, effect+1, func(e loggedEntry, until int) int { return cmp.Compare(e.until, until) })
-	if i == len(entries) {
-		return loggedEntry{}
-	}
-	return entries[i]
-}
-
-// fate returns what became of an attempt's mutation in its shard.
-func (c *Cluster) fate(a *Attempt) fate {
-	entry := a.entry()
-	if entry.at.Epoch == 0 {
-		return 0
-	}
-	return c.terms.fate(entry.shard, entry.at)
-}
-
-// departure records that slots migrated to another shard during a term. They carry the primary's
-// data, including writes that its replicas never received.
-type departure struct {
-	primaryTerm
-	slots slots.Set
-	at    time.Duration
-}
-
-// recordDepartures records the slots whose keys leave a shard by a configuration change: an atomic
-// migration commits, or an open slot closes with its keys at either end.
-func (c *Cluster) recordDepartures(change topology.Command, before, after *topology.State) {
-	if commit, ok := change.(topology.CommitMigration); ok {
-		migration, _ := before.MigrationNamed(commit.Name)
-		c.depart(migration.Source, migration.Slots)
-	}
-	for _, open := range before.OpenSlots() {
-		if still, _ := after.OpenSlotOf(open.Slot); still != open {
-			var slot slots.Set
-			slot.Add(open.Slot)
-			c.depart(open.Source, slot.Subtract(after.SlotsOf(open.Source)))
-			c.depart(open.Target, slot.Subtract(after.SlotsOf(open.Target)))
-		}
-	}
-}
-
-// depart records a departure in a shard's newest term.
-func (c *Cluster) depart(shard topology.ShardID, gone slots.Set) {
-	for _, r := range slices.Backward(c.terms) {
-		if r.shard == shard {
-			c.departures = append(c.departures, departure{r, gone, c.World.Now()})
-			return
-		}
-	}
-}
-
-// mayHaveLeft reports whether an attempt's mutation may have migrated to another shard, even if its
-// own shard discarded it.
-func (c *Cluster) mayHaveLeft(a *Attempt, slot slots.Slot) bool {
-	entry := a.entry()
-	return slices.ContainsFunc(c.departures, func(d departure) bool {
-		if d.shard != entry.shard || d.at < a.command().executed || !d.slots.Contains(slot) {
-			return false
-		}
-		// a primary keeps its entries from one epoch to the next
-		then := c.terms[:slices.Index(c.terms, d.primaryTerm)+1]
-		return then.fate(entry.shard, entry.at) != discarded
-	})
-}
-
-// checkAcknowledged checks that no failover discarded an acknowledged write.
-func (c *Cluster) checkAcknowledged() error {
-	for _, op := range c.history.Operations {
-		attempt := op.applied()
-		if op.Outcome != Answered || op.readOnly || attempt == nil || c.allowed.slots.Contains(op.slot) {
+		if attempt != nil && attempt.Idle {
+			// any node may have answered, so its clock must expire nothing
+			l.clocks[op.ID].include(1)
 			continue
 		}
-		// The slot may have migrated away before its shard lost all in-sync members.
-		if entry := attempt.entry(); c.fate(attempt) == discarded && entry.at.Epoch > c.allowed.lostEpoch[entry.shard] {
-			return fmt.Errorf("operation %d %q was acknowledged with %v, but a failover lost it", op.ID, op.Args, op.Reply)
+		if attempt != nil && operations[op.ID].Outcome != linearizability.Failed && (op.Outcome == Answered || !op.readOnly) {
+			l.attempts[attempt.command().executed] = countedAttempt{op, attempt}
+		}
+		for i := range op.Attempts {
+			if did := op.Attempts[i].command(); did.executed > 0 && (&op.Attempts[i] == attempt || op.Attempts[i].Ahead) {
+				l.clocks[op.ID].include(did.wall)
+			}
 		}
 	}
-	return nil
+	for _, a := range h.singleCommands() {
+		if at, executed := a.executed(); executed && a.end > 0 {
+			l.answered[at] = true
+		}
+	}
+	for i := range h.events {
+		l.replay(&h.events[i])
+	}
+	return l
+}
+
+// versions returns the versions of a key.
+func (l *lineage) versions(key string) *keyVersions {
+	k := l.keys[key]
+	if k == nil {
+		k = newKeyVersions()
+		l.keys[key] = k
+	}
+	return k
+}
+
+// touchedKey is a key that an event reads or changes, with its version before the event.
+type touchedKey struct {
+	name string
+	*keyVersions
+	before *version
+	// named is set if the event's operation names the key, and flushed if a flush deletes it.
+	named, flushed bool
+}
+
+// replay handles one event.
+func (l *lineage) replay(e *event) {
+	counted := l.attempts[e.at]
+	if e.kind == eventLoss {
+		l.allow(e)
+		return
+	}
+	if counted.op == nil && e.from == e.to {
+		return
+	}
+	data := e.by.ledger.at(e.from)
+	touched := l.touch(e, counted.op, data)
+	var shown []string
+	if counted.op != nil && counted.op.Outcome == Answered {
+		shown = counted.shownKeys(l.operations[counted.op.ID].Keys())
+	}
+	for _, t := range touched {
+		if t.named && e.kind == eventCommand {
+			l.align(e, t, data[t.name])
+		}
+		if t.named && slices.Contains(shown, t.name) && !t.isLive(t.before) {
+			l.violation(e, counted.op, t, data[t.name])
+		}
+	}
+	data = e.by.ledger.at(e.to)
+	for _, t := range touched {
+		v := t.change(e, counted.op, data[t.name])
+		if t.named {
+			if t.modelled = v; model.Expired(v.expireAt, e.wall+1) {
+				t.overdue = append(t.overdue, counted.op)
+			}
+		}
+		flushed := t.flushed && l.answered[e.at] && !slices.Contains(e.spared, t.name) && t.isLive(t.before)
+		if t.isLive(v) && (flushed || t.named && slices.Contains(shown, t.name)) {
+			for _, survivor := range t.show(v) {
+				l.count(t.name, survivor.lost, survivor.loss)
+			}
+		}
+	}
+}
+
+// touch returns the keys that an event's operation names and those that its mutations change.
+func (l *lineage) touch(e *event, op *Operation, data model.Contents) (touched []touchedKey) {
+	add := func(key string) *touchedKey {
+		at := slices.IndexFunc(touched, func(t touchedKey) bool { return t.name == key })
+		if at < 0 {
+			k := l.versions(key)
+			at, touched = len(touched), append(touched, touchedKey{name: key, keyVersions: k, before: k.find(data[key], e)})
+		}
+		return &touched[at]
+	}
+	if op != nil {
+		for _, key := range l.operations[op.ID].Keys() {
+			add(key).named = true
+		}
+	}
+	for mutation := range e.by.ledger.mutations(e.from, e.to) {
+		switch mutation.Kind {
+		case keyspace.FlushAll, keyspace.FlushSlot:
+			for _, key := range slices.Sorted(maps.Keys(data)) {
+				if mutation.Kind == keyspace.FlushAll || slots.Of([]byte(key)) == mutation.Slot {
+					add(key).flushed = true
+				}
+			}
+		case keyspace.Rename, keyspace.Copy:
+			add(string(mutation.Value))
+			add(string(mutation.Key))
+		default:
+			add(string(mutation.Key))
+		}
+	}
+	return touched
+}
+
+// change returns the key's version after an event.
+func (t *touchedKey) change(e *event, op *Operation, now *model.Value) *version {
+	if now.Digest() == t.before.digest {
+		return t.before
+	}
+	v := &version{digest: now.Digest(), parent: t.before, event: e, op: op, impliedFrom: neverImplied}
+	if now != nil {
+		v.expireAt = now.ExpireAt
+	}
+	switch {
+	case t.named:
+	case t.flushed || e.kind == eventEviction:
+		// The node may have had only the first parts of a migrating key.
+		if v.lingers = e.open; !t.isLive(t.before) {
+			v.parent = t.live[0]
+		}
+	default:
+		v.impliedFrom, v.lingers = e.wall, e.open
+	}
+	return t.derive(v)
+}
+
+// shownKeys returns those of an answered operation's keys on which its reply depends. A transaction
+// that did not run shows only the keys that it read before MULTI.
+func (c countedAttempt) shownKeys(all []string) []string {
+	if !c.attempt.Ahead {
+		return all
+	}
+	split, _ := linearizability.SplitTransaction(c.op.Args)
+	read := linearizability.Operation{Args: split.Read}
+	return read.Keys()
+}
+
+// align makes the checker's model hold the version on which a node executes an operation.
+func (l *lineage) align(e *event, t touchedKey, held *model.Value) {
+	overdue := t.overdue
+	if t.before != t.modelled {
+		t.overdue = nil
+	}
+	if t.modelReaches(t.before, e.wall) {
+		// Those operations did not look at the key, because they would have deleted it, and the
+		// clock has gone back since.
+		for _, op := range overdue {
+			if held != nil && t.before == t.modelled && !model.Expired(held.ExpireAt, e.wall) && !op.dependsOnAllKeys(l.operations) {
+				l.clocks[op.ID].include(e.wall)
+			}
+		}
+		return
+	}
+	args := linearizability.RevertToNothing(t.name)
+	if held != nil {
+		args = linearizability.Revert(t.name, held.Text(), l.cluster.sinceEpoch(held.ExpireAt))
+	}
+	id := uint64(len(l.operations) + len(l.reverts))
+	l.reverts = append(l.reverts, linearizability.Operation{ID: id, Args: args, Call: e.at - 1, Return: e.at - 1, Outcome: linearizability.Applied})
+	l.clocks = append(l.clocks, wallRange{e.wall, e.wall})
+}
+
+// dependsOnAllKeys reports whether the operation's reply surely shows whether its key exists: it
+// was answered without an error, and is a read of a single key.
+func (op *Operation) dependsOnAllKeys(operations []linearizability.Operation) bool {
+	return op.Outcome == Answered && op.readOnly && op.Reply.Kind != linearizability.Error &&
+		!linearizability.IsTransaction(op.Args) && len(operations[op.ID].Keys()) == 1
+}
+
+// allow lets each key that a loss affects go back to the version that survived.
+func (l *lineage) allow(e *event) {
+	data := e.by.ledger.at(e.from)
+	//unordered: each key is handled independently
+	for key, k := range l.keys {
+		slot := slots.Of([]byte(key))
+		switch {
+		case !e.loss.slots.Contains(slot):
+		case e.loss.refusal != "":
+			k.refusal = e.loss.refusal
+		default:
+			if !e.loss.slotsGivenUp {
+				k.rollBack(data[key].Digest(), e.loss, e.loss.open.Contains(slot))
+			}
+			if e.loss.slotsGivenUp || e.loss.total {
+				k.rollBack(0, e.loss, e.loss.open.Contains(slot))
+			}
+		}
+	}
+}
+
+// count counts the acknowledged writes among the versions that a loss has undone.
+func (l *lineage) count(key string, undone []*version, loss *allowedLoss) {
+	for _, v := range undone {
+		if v.op == nil || v.op.Outcome != Answered || v.op.readOnly || l.lost[v.op] {
+			continue
+		}
+		l.lost[v.op] = true
+		l.tally.add(loss.reason)
+		if l.cluster.Config.Lossless && l.err == nil {
+			l.err = fmt.Errorf("%s was lost from key %q: %s at %v", describeVersion(v), key, loss.reason, loss.at)
+		}
+	}
+}
+
+// violation records that an operation found a key in a version that is not live. The check goes on
+// from that version, so that it counts all lost writes.
+func (l *lineage) violation(e *event, op *Operation, t touchedKey, held *model.Value) {
+	if l.err == nil {
+		l.err = l.describe(e, op, t, held)
+	}
+	l.count(t.name, undone(t.live[0], t.before), &allowedLoss{reason: lossViolation})
+	t.live = []*version{t.before}
+}
+
+// describe explains why an operation must not have found a key as it did.
+func (l *lineage) describe(e *event, op *Operation, t touchedKey, held *model.Value) error {
+	value := "absent"
+	if held != nil {
+		value = fmt.Sprintf("%.60q", held.Text())
+	}
+	found := fmt.Sprintf("%s answered operation %d %.60q at %v with key %q %s", e.by.host.Name(), op.ID, op.Args, e.at, t.name, value)
+	root := t.before
+	for root.parent != nil {
+		root = root.parent
+	}
+	if root != t.all[0] {
+		return fmt.Errorf("%s, which is not what any command wrote", found)
+	}
+	lost := undone(t.live[0], t.before)
+	if len(lost) == 0 {
+		return fmt.Errorf("%s, although an earlier reply showed that %s was rolled back", found, describeVersion(t.before))
+	}
+	if t.refusal != "" {
+		found += " (" + t.refusal + ")"
+	}
+	return fmt.Errorf("%s was lost: %s", describeVersion(lost[0]), found)
+}
+
+// describeVersion names the write that made a version.
+func describeVersion(v *version) string {
+	switch {
+	case v.event == nil:
+		return "that version"
+	case v.op == nil:
+		return fmt.Sprintf("the change that %s made at %v", v.event.by.host.Name(), v.event.at)
+	case v.op.Outcome == Answered:
+		return fmt.Sprintf("operation %d %.60q, which %s acknowledged at %v,", v.op.ID, v.op.Args, v.event.by.host.Name(), v.op.Return)
+	}
+	return fmt.Sprintf("operation %d %.60q, which %s executed at %v,", v.op.ID, v.op.Args, v.event.by.host.Name(), v.event.at)
 }

@@ -26,10 +26,7 @@ func (d *driver) Decided(change topology.Command, before, after *topology.State)
 			d.cluster.World.Fail(sim.Violation, "late change", fmt.Sprintf("at %s: %v", d.host.Name(), err))
 		}
 		latest.state = after
-		d.cluster.trackOwners(before, after)
-		d.cluster.trackCanceledMigrations(before, after)
 		d.cluster.onInSyncChanged(change, before)
-		d.cluster.recordDepartures(change, before, after)
 		d.cluster.recordUnaskedKeys(before, after)
 		if added, ok := change.(topology.AddSlots); ok {
 			if err := d.cluster.checkAdded(added, after, d.host.Name()); err != nil {

@@ -6,77 +6,98 @@ import (
 	"time"
 
 	"github.com/ember-cluster/ember/core/keyspace"
+	"github.com/ember-cluster/ember/sim"
 	"github.com/ember-cluster/ember/sim/cluster/internal/model"
 )
 
-// Invariant: a node deletes a key without a command only if the key has expired or maxmemory-policy
-// allows its eviction. During CLIENT PAUSE it deletes nothing, except expired keys that another
-// node may come to serve.
+// Invariant: a primary deletes a key without a command only if the key has expired, or if memory is
+// short and maxmemory-policy allows the key's eviction. During CLIENT PAUSE it deletes nothing,
+// except expired keys that another node may come to serve.
 
 // deletion is a key that a node deleted without a command.
 type deletion struct {
-	by *driver
-	at time.Duration
-	// offset is the deletion's position in the node's ledger.
-	offset int
-	// wall is the node's wall clock at that time.
-	wall int64
+	by  *driver
+	at  time.Duration
+	key string
+	// expireAt is the key's expiry time, and wall the node's wall clock.
+	expireAt, wall int64
+	// used is the memory that counted toward maxmemory.
+	used int64
 	// shared is set if another node, with its own wall clock, may come to serve the keys: a slot
 	// was migrating, or the shard has replicas.
 	shared bool
-	// paused is the CLIENT PAUSE in effect at that time, if any.
-	paused *singleCommand
 }
 
-// checkDeletions checks all deletions that no command caused.
+// check returns an error unless the deletion is an expiry or an eviction that the settings allow.
+func (gone *deletion) check(maxMemory int64, policy string) error {
+	switch {
+	case model.Expired(gone.expireAt, gone.wall):
+	case !strings.HasPrefix(policy, "allkeys-") && (!strings.HasPrefix(policy, "volatile-") || gone.expireAt == 0):
+		return fmt.Errorf("%q with expiry time %d was deleted when the wall clock was %d and maxmemory-policy was %q", gone.key, gone.expireAt, gone.wall, policy)
+	case maxMemory == 0 || gone.used <= maxMemory:
+		return fmt.Errorf("%q was evicted when %d bytes were in use and maxmemory was %d", gone.key, gone.used, maxMemory)
+	}
+	return nil
+}
+
+// recordNodeDeletion checks a mutation that a primary is about to make without a command. It
+// returns the mutation's event, or nil if it purges stale keys.
+func (d *driver) recordNodeDeletion(mutation *keyspace.Mutation) *event {
+	c, space := d.cluster, d.node.Space()
+	switch {
+	case mutation.Kind == keyspace.Remove: // expired hash fields, which the checker's model judges
+		return d.addEvent(eventExpiry, c.history.instant(c.World.Now()))
+	case mutation.Kind != keyspace.Delete || space.Hides(mutation.Slot):
+		return nil
+	}
+	value, _ := space.Peek(mutation.Slot, mutation.Key)
+	state, memory := d.node.State(), space.Memory()
+	_, isOpen := state.OpenSlotOf(mutation.Slot)
+	gone := deletion{
+		by: d, at: c.history.instant(c.World.Now()), key: string(mutation.Key), expireAt: value.ExpireAt(), wall: d.wall(),
+		used:   d.node.HeldMemory() - memory.Total() + memory.Used(),
+		shared: isOpen || d.migratesOut() || d.node.Replication() != nil,
+	}
+	c.history.deletions = append(c.history.deletions, gone)
+	if err := gone.check(d.settings.MaxMemory, d.settings.PolicyName()); err != nil {
+		c.World.Fail(sim.Violation, "deletion", fmt.Sprintf("%s: %v", d.host.Name(), err))
+	}
+	if model.Expired(gone.expireAt, gone.wall) {
+		return d.addEvent(eventExpiry, gone.at)
+	}
+	return d.addEvent(eventEviction, gone.at)
+}
+
+// migratesOut reports whether this boot has started an atomic migration that is not committed yet.
+func (d *driver) migratesOut() bool {
+	state := d.node.State()
+	self, _ := state.Node(d.node.ID())
+	for _, migration := range state.Migrations() {
+		if migration.Source == self.Shard && migration.SourceBoot == d.node.Boot() && !migration.Committed {
+			return true
+		}
+	}
+	return false
+}
+
+// checkDeletions checks the deletions that happened during CLIENT PAUSE.
 func (c *Cluster) checkDeletions() error {
-	pauses := c.history.pauses()
-	byNode := map[*driver][]deletion{}
-	var drivers []*driver
-	for _, gone := range c.history.deletions {
-		for _, p := range pauses[gone.by] {
-			if p.from < gone.at && gone.at < p.to {
-				gone.paused = p.by
-			}
-		}
-		// the linearizability check covers plain expiry
-		if gone.paused == nil && c.Config.MaxMemory == 0 {
-			continue
-		}
-		if byNode[gone.by] == nil {
-			drivers = append(drivers, gone.by)
-		}
-		byNode[gone.by] = append(byNode[gone.by], gone)
-	}
-	for _, d := range drivers {
-		if err := d.ledger.checkDeletions(c.Config.Eviction, byNode[d]); err != nil {
-			return fmt.Errorf("%s: %w", d.host.Name(), err)
-		}
+	if gone, pause := c.history.deletionInPause(); gone != nil {
+		return fmt.Errorf("%s deleted %q at %v despite %q", gone.by.host.Name(), gone.key, gone.at, pause.args)
 	}
 	return nil
 }
 
-// checkDeletions replays the ledger and checks each deletion against the key's expiry time.
-func (l *ledger) checkDeletions(policy string, deletions []deletion) error {
-	keys, at := l.base.Keys(), 0
-	for at < len(l.bytes) && len(deletions) > 0 {
-		mutation, size, err := keyspace.DecodeMutation(l.bytes[at:])
-		if err != nil {
-			return fmt.Errorf("decoding the ledger: %w", err)
-		}
-		if gone := deletions[0]; gone.offset == at {
-			end := keys[string(mutation.Key)]
-			evictable := strings.HasPrefix(policy, "allkeys-") || strings.HasPrefix(policy, "volatile-") && end != 0
-			switch expired := model.Expired(end, gone.wall); {
-			case gone.paused != nil && !(expired && gone.shared):
-				return fmt.Errorf("%q was deleted at %v despite %q", mutation.Key, gone.at, gone.paused.args)
-			case !expired && !evictable:
-				return fmt.Errorf("%q with expiry time %d was deleted at %v, when the wall clock was %d and maxmemory-policy was %q", mutation.Key, end, gone.at, gone.wall, policy)
+// deletionInPause returns the first deletion that a pause should have held back, or nil.
+func (h *History) deletionInPause() (*deletion, *singleCommand) {
+	pauses := h.pauses()
+	for i := range h.deletions {
+		gone := &h.deletions[i]
+		for _, p := range pauses[gone.by] {
+			if p.from < gone.at && gone.at < p.to && (!gone.shared || !model.Expired(gone.expireAt, gone.wall)) {
+				return gone, p.by
 			}
-			deletions = deletions[1:]
 		}
-		keys.Apply(&mutation)
-		at += size
 	}
-	return nil
+	return nil, nil
 }

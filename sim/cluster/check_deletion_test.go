@@ -1,39 +1,45 @@
 package cluster
 
-import (
-	"testing"
+import "testing"
 
-	"github.com/ember-cluster/ember/core/keyspace"
-)
-
-// A node may delete only expired or evictable keys, and normally none during a pause.
+// A node may delete only expired keys, and evictable ones while memory is short.
 func TestUnjustifiedDeletionsAreFound(t *testing.T) {
-	pause := &singleCommand{args: []string{"CLIENT", "PAUSE", "100", "WRITE"}}
 	for name, test := range map[string]struct {
 		policy string
-		end    int64
 		gone   deletion
 		may    bool
 	}{
-		"expired":                               {"noeviction", 10, deletion{wall: 11}, true},
-		"not expired yet":                       {"noeviction", 10, deletion{wall: 9}, false},
-		"without a TTL":                         {"noeviction", 0, deletion{wall: 11}, false},
-		"evicted":                               {"allkeys-lru", 0, deletion{wall: 11}, true},
-		"evicted with a TTL":                    {"volatile-lru", 10, deletion{wall: 9}, true},
-		"evicted without a TTL":                 {"volatile-lru", 0, deletion{wall: 11}, false},
-		"evicted in a pause":                    {"allkeys-lru", 0, deletion{wall: 11, paused: pause}, false},
-		"expired in a pause":                    {"noeviction", 10, deletion{wall: 11, paused: pause}, false},
-		"expired in a pause during a migration": {"noeviction", 10, deletion{wall: 11, paused: pause, shared: true}, true},
-		"evicted in a pause during a migration": {"allkeys-lru", 0, deletion{wall: 11, paused: pause, shared: true}, false},
+		"expired":                {"noeviction", deletion{expireAt: 10, wall: 11}, true},
+		"not expired yet":        {"noeviction", deletion{expireAt: 10, wall: 10, used: 101}, false},
+		"without a TTL":          {"noeviction", deletion{wall: 11, used: 101}, false},
+		"evicted":                {"allkeys-lru", deletion{wall: 11, used: 101}, true},
+		"evicted with room left": {"allkeys-lru", deletion{wall: 11, used: 100}, false},
+		"evicted with a TTL":     {"volatile-lru", deletion{expireAt: 10, wall: 9, used: 101}, true},
+		"evicted without a TTL":  {"volatile-lru", deletion{wall: 11, used: 101}, false},
 	} {
-		l := &ledger{}
-		set := setMutation("k", "v")
-		set.ExpireAt = test.end
-		l.add(&set)
-		l.add(&keyspace.Mutation{Kind: keyspace.Delete, Slot: set.Slot, Key: set.Key})
-		test.gone.offset = l.latest
-		if err := l.checkDeletions(test.policy, []deletion{test.gone}); (err == nil) != test.may {
+		if err := test.gone.check(100, test.policy); (err == nil) != test.may {
 			t.Errorf("%s: %v", name, err)
+		}
+	}
+}
+
+// During a pause a node may delete only an expired key that another node may come to serve.
+func TestDeletionsInAPause(t *testing.T) {
+	pause := &singleCommand{args: []string{"CLIENT", "PAUSE", "100", "WRITE"}, ordinal: 1}
+	pause.log = &connectionLog{by: &driver{}, commands: []commandLog{{executed: 1}}}
+	for name, test := range map[string]struct {
+		gone deletion
+		may  bool
+	}{
+		"evicted":                    {deletion{wall: 11}, false},
+		"expired":                    {deletion{expireAt: 10, wall: 11}, false},
+		"expired during a migration": {deletion{expireAt: 10, wall: 11, shared: true}, true},
+		"evicted during a migration": {deletion{wall: 11, shared: true}, false},
+	} {
+		test.gone.by, test.gone.at = pause.log.by, 2
+		h := History{sideTasks: []startedSideTask{{sideTask: pause}}, deletions: []deletion{test.gone}}
+		if gone, _ := h.deletionInPause(); (gone == nil) != test.may {
+			t.Errorf("%s: found %v", name, gone)
 		}
 	}
 }

@@ -13,8 +13,8 @@ import (
 	"github.com/ember-cluster/ember/sim/cluster/internal/model"
 )
 
-// Invariant: the clients' history is linearizable. The loss_*.go files add the data losses that the
-// fault model allows to the history, or exclude the affected slots.
+// Invariant: the clients' history is linearizable. Evictions, flushes and rollbacks are added to it
+// by check_acknowledged.go, which also decides whether they were legal.
 
 // model converts a reply to the checker's type, which does not distinguish RESP2 from RESP3.
 func (m *replyMemory) model(v *resp.Value) linearizability.Reply {
@@ -47,8 +47,8 @@ func (h *History) model() []linearizability.Operation {
 		operations[i] = linearizability.Operation{
 			ID: uint64(op.ID), Client: op.Client, Args: op.Args, Call: op.Call, Return: op.Return, Reply: op.Reply,
 		}
-		if op.Outcome == Answered && op.Reply.Kind == linearizability.Nil {
-			operations[i].Call += op.minWait()
+		if op.Outcome == Answered && op.Reply.Kind == linearizability.Nil && !op.Attempts[len(op.Attempts)-1].command().unleased {
+			operations[i].Call += op.minWait(h.drift)
 		}
 		switch {
 		case op.crossSlot || op.Outcome == Refused:
@@ -59,7 +59,7 @@ func (h *History) model() []linearizability.Operation {
 		default:
 			operations[i].Outcome = linearizability.Unknown
 			operations[i].Return = linearizability.Never
-			op.resolveChoice(&operations[i], h.revocable)
+			op.resolveChoice(&operations[i])
 		}
 	}
 	linearizability.Read(operations)
@@ -68,28 +68,18 @@ func (h *History) model() []linearizability.Operation {
 
 // resolveChoice looks up what the node chose for an unanswered operation: the member that SPOP
 // removed, or the ID that XADD assigned. Otherwise any member could be the missing one, and a few
-// such operations would give the checker thousands of states. If a failover can undo the mutation,
-// the operation is replaced by a deterministic one whose outcome stays unknown.
-func (op *Operation) resolveChoice(o *linearizability.Operation, revocable bool) {
-	at := slices.Index(op.Args, "*")
-	if op.Args[0] != "SPOP" && (op.Args[0] != "XADD" || at < 0) {
+// such operations would give the checker thousands of states.
+func (op *Operation) resolveChoice(o *linearizability.Operation) {
+	if op.Args[0] != "SPOP" && (op.Args[0] != "XADD" || !slices.Contains(op.Args, "*")) {
 		return
 	}
 	attempt := op.applied()
 	if attempt == nil {
 		return
 	}
-	chosen, named := attempt.chosen()
-	switch {
-	case !named:
-	case !revocable:
+	if chosen, named := attempt.chosen(); named {
 		o.Outcome, o.Return = linearizability.OK, attempt.command().executed
 		o.Reply = linearizability.Reply{Kind: linearizability.Bulk, Text: chosen}
-	case op.Args[0] == "SPOP":
-		o.Args = []string{"SREM", op.Args[1], chosen}
-	default:
-		o.Args = slices.Clone(op.Args)
-		o.Args[at] = chosen
 	}
 }
 
@@ -114,16 +104,18 @@ func (a *Attempt) chosen() (text string, named bool) {
 // mutations that the nodes reported, and checkEnd verifies that those reports are complete. The
 // reported execution times serve as the checker's witness.
 func (c *Cluster) checkHistory(e evidence) *linearizability.Report {
-	if e.applied != nil {
-		e.operations = linearizability.Resolve(e.operations, e.applied)
-	}
-	report := linearizability.Check(e.operations, linearizability.Options{
-		StepBudget: c.Config.StepBudget, MaxClockError: c.clockError(),
+	h := c.history
+	report := linearizability.Check(linearizability.Resolve(e.operations, e.applied), linearizability.Options{
+		StepBudget: c.Config.StepBudget,
 		Witness: func(id uint64) (time.Duration, bool) {
-			if at, own := c.history.nodeOperationTime(id); own {
-				return at, true
+			if id >= uint64(len(h.Operations)) {
+				return 0, false // a revert has no duration
 			}
-			return c.history.Executed(c.history.Operations[id])
+			return h.Executed(h.Operations[id])
+		},
+		ServerClock: func(id uint64) (linearizability.Interval, bool) {
+			walls := e.lineage.clocks[id]
+			return linearizability.Interval{Low: c.sinceEpoch(walls.low), High: c.sinceEpoch(walls.high)}, walls.high > 0
 		},
 	})
 	return &report
@@ -133,33 +125,21 @@ func (c *Cluster) checkHistory(e evidence) *linearizability.Report {
 type evidence struct {
 	operations []linearizability.Operation
 	applied    linearizability.Log
+	lineage    *lineage
 }
 
 func (c *Cluster) evidence() evidence {
 	h := c.history
-	if c.replicated() {
-		return evidence{operations: c.replicatedOperations()}
-	}
-	return evidence{append(h.model(), h.nodeOperationsModel()...), func(id uint64) (time.Duration, bool) {
-		if at, own := h.nodeOperationTime(id); own {
-			return at, true
-		}
-		return h.Applied(h.Operations[id])
-	}}
+	l := c.traceLineage(h.model())
+	return evidence{append(l.operations, l.reverts...), func(id uint64) (time.Duration, bool) { return h.Applied(h.Operations[id]) }, l}
 }
 
-// clockError returns the largest possible error of a node's wall clock.
-func (c *Cluster) clockError() time.Duration {
-	bound := 2 * time.Millisecond // readings are truncated to milliseconds
-	for _, node := range c.Config.Nodes {
-		bound = max(bound, node.WallOffset.Abs()+2*time.Millisecond)
+// sinceEpoch converts Unix milliseconds to virtual time. It maps 0 to 0.
+func (c *Cluster) sinceEpoch(wall int64) time.Duration {
+	if wall == 0 {
+		return 0
 	}
-	for _, fault := range c.plan.Faults {
-		if fault.Kind == sim.FaultWallJump {
-			bound += time.Duration(fault.Amount).Abs()
-		}
-	}
-	return bound
+	return time.Duration(wall-c.World.Epoch()) * time.Millisecond
 }
 
 // verdictOf converts the checker's report to a verdict and its detail.
@@ -171,26 +151,4 @@ func verdictOf(report *linearizability.Report) (sim.Verdict, string) {
 		return sim.Violation, fmt.Sprintf("not linearizable: %v", report)
 	}
 	return sim.Unknown, fmt.Sprintf("linearizability %v", report)
-}
-
-// replicatedOperations converts the history of a replicated run to the checker's type, without the
-// slots whose loss is allowed. An unanswered operation took effect if its log entry survived. If
-// that is not known, its outcome stays unknown.
-func (c *Cluster) replicatedOperations() []linearizability.Operation {
-	operations := c.history.model()
-	for i, op := range c.history.Operations {
-		o := &operations[i]
-		if o.Outcome != linearizability.Unknown {
-			continue
-		}
-		switch attempt := op.applied(); {
-		case attempt == nil || c.fate(attempt) == discarded && !c.mayHaveLeft(attempt, op.slot):
-			o.Outcome, o.Return = linearizability.Failed, op.Call
-		case c.fate(attempt) == survived:
-			o.Outcome, o.Return = linearizability.Applied, attempt.command().executed
-		}
-	}
-	return slices.DeleteFunc(operations, func(o linearizability.Operation) bool {
-		return c.allowed.slots.Contains(c.history.Operations[o.ID].slot)
-	})
 }

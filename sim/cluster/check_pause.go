@@ -43,7 +43,7 @@ func (h *History) pauses() map[*driver][]clientPause {
 		}
 		span, _ := strconv.Atoi(a.args[2])
 		length := time.Duration(span) * time.Millisecond
-		length -= length * 2 * maxDrift / 1_000_000
+		length -= length * h.drift / 1_000_000
 		all[node] = append(all[node], clientPause{from: at, to: at + length, writes: a.args[3] == "WRITE", by: a})
 	}
 	return all
@@ -64,8 +64,10 @@ func (c *Cluster) checkPauses() error {
 			if at == 0 || op.blocking && !did.effective {
 				continue
 			}
+			// with replicas, even a read deletes the expired keys that it finds
+			expires := attempt.log.by.node.Replication() != nil && (op.readOnly || attempt.Ahead || attempt.Idle)
 			// an EXEC that does nothing need not wait
-			writes := did.effective || !op.readOnly && !attempt.Ahead && !linearizability.IsTransaction(op.Args)
+			writes := did.effective && !expires || !op.readOnly && !attempt.Ahead && !linearizability.IsTransaction(op.Args)
 			for _, p := range pauses[attempt.log.by] {
 				if p.from < at && at < p.to && (!p.writes || writes) {
 					return fmt.Errorf("%v executed %q at %v despite %q at %v", attempt.To(), op.Args, at, p.by.args, p.from)

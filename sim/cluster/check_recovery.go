@@ -2,10 +2,10 @@ package cluster
 
 import (
 	"fmt"
+	"time"
 
 	"github.com/ember-cluster/ember/core/keyspace"
 	"github.com/ember-cluster/ember/core/slots"
-	"github.com/ember-cluster/ember/core/topology"
 	"github.com/ember-cluster/ember/sim"
 	"github.com/ember-cluster/ember/sim/cluster/internal/model"
 )
@@ -20,25 +20,16 @@ type dataLosses struct {
 	// synced has the last record that the disk must keep: it was synced, found on opening the log,
 	// or written before a kill without power loss.
 	synced []uint64
-	// pending has the losses that clients cannot see yet. They outlast further crashes.
-	pending [][]pendingLoss
-	// maybeUndone has the writes that a crash has undone unless their slot's migration commits. The
-	// target received them whether or not they were logged.
-	maybeUndone []undoneWrite
 	// unasked has the unowned slots that a node was told to assign while it considered this node
 	// failed.
 	unasked []slots.Set
-	// staleKeys are the keys that failed nodes had in such slots, until the new owner applies the
+	// givenUp has those of the slots in which such nodes had keys, until the new owner applies the
 	// assignment.
-	staleKeys []string
-	// canceled has, by shard, the slots whose migration to it was canceled and that it has not
-	// acquired since. Its keys in those slots are stale.
-	canceled map[topology.ShardID]slots.Set
+	givenUp slots.Set
 }
 
 func newDataLosses(nodes int) dataLosses {
-	return dataLosses{ledgers: make([]*ledger, nodes), synced: make([]uint64, nodes), pending: make([][]pendingLoss, nodes), unasked: make([]slots.Set, nodes),
-		canceled: map[topology.ShardID]slots.Set{}}
+	return dataLosses{ledgers: make([]*ledger, nodes), synced: make([]uint64, nodes), unasked: make([]slots.Set, nodes)}
 }
 
 // recordSynced records that the data log is durable up to record, unless the disk may be lying by
@@ -79,8 +70,8 @@ func (c *Cluster) stopOnBadData(d *driver, reason error) {
 	d.host.Crash(reason.Error())
 }
 
-// checkLoaded checks the data that a node has just loaded. It adds visible writes that the restart
-// lost to the history as losses, and removes writes that no client can have seen.
+// checkLoaded checks the data that a node has just loaded. It records whether they lack writes that
+// clients may have seen.
 func (c *Cluster) checkLoaded(d *driver) {
 	last := d.data.persisted
 	if err := c.checkSynced(d, last); err != nil {
@@ -96,24 +87,35 @@ func (c *Cluster) checkLoaded(d *driver) {
 	d.ledger.before, d.ledger.checkpoints = before, []checkpoint{{last, 0}}
 	boot, kept, base, err := before.match(last, d.ledger.bytes, d.node.Space())
 	d.ledger.base = base
+	if err == nil {
+		err = c.history.checkBetweenCommands(boot, kept)
+	}
 	switch {
 	case err != nil:
-	case boot == before && before.wasOff(kept):
-		err = c.recordLostWrites(d, before, d.currentContents(), d.node.Undecided())
-	case boot != before || kept < before.committed:
-		err = c.recordLostWrites(d, before, base, slots.Set{})
-	default:
-		before.committed = kept
-	}
-	if err != nil {
 		c.World.Fail(sim.Violation, "loaded data", fmt.Sprintf("%s restarted with its data log ending at record %d: %v", d.host.Name(), last, err))
 		return
+	case boot != before:
+		d.recordLoss(lossDamaged)
+	case before.wasOff(kept):
+		d.recordLoss(lossUnlogged)
 	}
-	for _, deed := range before.unseen {
-		if deed.offset > before.committed {
-			c.recordUndone(d, deed)
+	d.allowLossAlone(kept < before.committed)
+}
+
+// checkBetweenCommands returns an error if an offset of a ledger lies within the mutations of one
+// command.
+func (h *History) checkBetweenCommands(l *ledger, offset int) error {
+	var began time.Duration // the command with the last mutation before offset
+	for i := range h.events {
+		switch e := &h.events[i]; {
+		case &e.by.ledger != l || e.from == e.to || e.kind != eventCommand && e.kind != eventContinued:
+		case e.to <= offset:
+			began = e.at
+		case e.from < offset || e.at == began:
+			return fmt.Errorf("it has only a part of the mutations of the command executed at %v", e.at)
 		}
 	}
+	return nil
 }
 
 // match finds the point in the ledgers at which the data log ended with record last. It returns

@@ -30,7 +30,7 @@ func begin(t *testing.T, before *ledger, record uint64) *fakeBoot {
 		t.Fatal(err)
 	}
 	h := &fakeBoot{ledger: ledger{base: base, logTrail: logTrail{checkpoints: []checkpoint{{record, 0}}, before: before}}, last: record}
-	h.data = h.at(t, record)
+	h.data = h.dataAt(t, record)
 	return h
 }
 
@@ -56,8 +56,8 @@ func setMutation(key, value string) keyspace.Mutation {
 	return keyspace.Mutation{Kind: keyspace.Set, Slot: slots.Of([]byte(key)), Key: []byte(key), Value: []byte(value)}
 }
 
-// at returns the data as of a record.
-func (h *fakeBoot) at(t *testing.T, record uint64) *keyspace.Space {
+// dataAt returns the data as of a record.
+func (h *fakeBoot) dataAt(t *testing.T, record uint64) *keyspace.Space {
 	t.Helper()
 	data := keyspace.New(1)
 	held, err := h.replay(h.ends(record)[0].offset)
@@ -83,14 +83,14 @@ func TestOnlyTheDataOfTheLastRecordAreRight(t *testing.T) {
 		boot.step(mutations, uint64(min(len(mutations), 1)))
 	}
 	for record := uint64(0); record <= boot.last; record++ {
-		found, kept, _, err := boot.match(record, nil, boot.at(t, record))
+		found, kept, _, err := boot.match(record, nil, boot.dataAt(t, record))
 		if err != nil || found != &boot.ledger || kept != boot.ends(record)[0].offset {
 			t.Fatalf("record %d: %v", record, err)
 		}
 		for _, other := range []uint64{max(record, 1) - 1, min(record+1, boot.last)} {
 			// this usually tells them apart
-			sameSize := boot.at(t, record).Len() == boot.at(t, other).Len()
-			if _, _, _, err := boot.match(record, nil, boot.at(t, other)); err == nil && !sameSize {
+			sameSize := boot.dataAt(t, record).Len() == boot.dataAt(t, other).Len()
+			if _, _, _, err := boot.match(record, nil, boot.dataAt(t, other)); err == nil && !sameSize {
 				t.Fatalf("record %d matched the data of record %d", record, other)
 			}
 		}
@@ -191,20 +191,6 @@ func TestALogCanEndInAnEarlierBoot(t *testing.T) {
 	}
 }
 
-// A write stays unseen until its record is committed.
-func TestCommittedWritesAreNoLongerUnseen(t *testing.T) {
-	boot := firstBoot()
-	for range 4 {
-		boot.set("a", "v", 1)
-		boot.unseen = append(boot.unseen, unseenWrite{offset: len(boot.bytes)})
-	}
-	for _, test := range []struct{ record, left uint64 }{{0, 4}, {2, 2}, {1, 2}, {4, 0}} {
-		if boot.commit(test.record); uint64(len(boot.unseen)) != test.left {
-			t.Errorf("%d writes are unseen after record %d, want %d", len(boot.unseen), test.record, test.left)
-		}
-	}
-}
-
 // After a revert, the checker accepts only the recovered value.
 func TestARevertSetsTheValue(t *testing.T) {
 	at := func(id uint64, seconds int, reply linearizability.Reply, args ...string) linearizability.Operation {
@@ -259,7 +245,7 @@ func TestKeysOfAFailedNodeAreLostWithTheirSlot(t *testing.T) {
 				{At: 4 * time.Second, Host: operatorName(1), Args: []string{nodeName(heir), "CLUSTER", "ADDSLOTS", number}},
 			},
 		})
-		gone := r.History.revocable || slices.ContainsFunc(r.History.nodeOperations, func(o nodeOperation) bool { return slices.Equal(o.args, []string{"DEL", "s1"}) })
+		gone := slices.Equal(r.Audit.Lost, Tally{{lossReassigned, 1}})
 		if last := r.History.Operations[len(r.History.Operations)-1]; r.Verdict != sim.OK || !gone || last.Args[0] != "GET" || last.Outcome != Answered {
 			t.Errorf("with %d replicas %s: %s; the key is known to be gone: %v; in the end %+v", replicas, r.Verdict, r.Detail, gone, last)
 		}

@@ -4,6 +4,7 @@ import (
 	"fmt"
 
 	"github.com/ember-cluster/ember/core/keyspace"
+	"github.com/ember-cluster/ember/core/replication"
 	"github.com/ember-cluster/ember/core/slots"
 	"github.com/ember-cluster/ember/core/topology"
 )
@@ -18,23 +19,22 @@ type claim struct {
 	// joining and registered are the node's state. It serves nothing while it joins another
 	// cluster, or until the configuration has its current boot.
 	joining, registered bool
-	owned               slots.Set
+	// executes is the result of mayExecute.
+	executes bool
+	repl     *replication.Machine
+	owned    slots.Set
 	// undecided has the slots in which the node has keys while it waits to learn their owner.
 	// serves has the slots on which it executes any command: the owned ones that are neither
 	// undecided nor open.
 	undecided, serves slots.Set
 }
 
-// checkClaims checks that no other node serves the node's slots, and that migrated slots arrive
-// intact. It does so only when the node's claim may have changed.
+// checkClaims checks that no other node serves the node's slots. It does so only when the
+// node's claim may have changed.
 func (c *Cluster) checkClaims(d *driver) (check string, err error) {
-	if c.replicated() { // with replicas the lease decides which node serves; see checkLease
-		d.recordSlotMap()
-		return "", nil
-	}
 	mine, state := &c.claims[d.index], d.node.State()
 	moving := len(state.Migrations()) > 0
-	if mine.by == d && mine.state == state && mine.joining == d.node.Joining() && mine.registered == d.node.BootRegistered() &&
+	if mine.by == d && mine.state == state && mine.executes == d.mayExecute() && mine.repl == d.node.Replication() && mine.joining == d.node.Joining() && mine.registered == d.node.BootRegistered() &&
 		(!moving && mine.undecided.Empty() || moving && mine.undecided == d.node.Undecided()) {
 		return "", nil
 	}
@@ -48,11 +48,7 @@ func (c *Cluster) updateClaim(d *driver) (check string, err error) {
 	if len(state.Migrations()) > 0 {
 		undecided = d.node.Undecided()
 	}
-	if len(c.data.maybeUndone) > 0 && mine.state != state {
-		c.resolveUndone(state)
-	}
-	before := *mine
-	*mine = claim{by: d, state: state, joining: joining, registered: registered, undecided: undecided}
+	*mine = claim{by: d, state: state, joining: joining, registered: registered, undecided: undecided, executes: d.mayExecute(), repl: d.node.Replication()}
 	if !joining {
 		mine.owned = d.node.Owned()
 	}
@@ -60,7 +56,8 @@ func (c *Cluster) updateClaim(d *driver) (check string, err error) {
 	for _, open := range state.OpenSlots() {
 		mine.serves.Remove(open.Slot)
 	}
-	if !registered {
+	// a replicated shard serves nothing until the node has loaded its data
+	if own, _ := state.ShardOf(d.node.ID()); !registered || d.node.Replication() == nil && (own.Revision > 0 || len(own.Members) > 1) {
 		mine.serves = slots.Set{}
 	}
 	for i := range c.claims {
@@ -68,20 +65,24 @@ func (c *Cluster) updateClaim(d *driver) (check string, err error) {
 		if i == d.index || other.by == nil || !other.by.host.Up() || other.state.Cluster != state.Cluster {
 			continue
 		}
+		if !d.mayExecute() || !other.by.mayExecute() {
+			continue
+		}
 		if both := other.serves.Intersect(mine.serves); !both.Empty() {
 			return "one server per slot", fmt.Errorf("%s and %s both serve the slots %v, under configuration versions %d and %d",
 				d.host.Name(), other.by.host.Name(), both, state.Version, other.state.Version)
 		}
 	}
-	if !c.reconfigures() {
+	if !c.reconfigures() || c.replicated() {
 		d.recordSlotMap()
-		return "", nil
 	}
-	if before.by != d {
-		before.serves = slots.Set{}
-	}
-	c.handovers.leave(d, before.serves.Subtract(mine.serves).Intersect(undecided))
-	return "moved keys", c.handovers.arrive(d, mine.serves.Subtract(before.serves))
+	return "", nil
+}
+
+// mayExecute reports whether replication lets the node serve its shard's slots now: the shard never
+// had replicas, or the node holds the lease.
+func (d *driver) mayExecute() bool {
+	return d.node.Replication() == nil || d.node.HoldsLease(d.host.Now())
 }
 
 // checkImports checks that a node imports keys only if the configuration has its current boot.

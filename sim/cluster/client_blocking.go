@@ -51,12 +51,12 @@ func (c *client) connectionFor(t *task, address transport.Address) *connection {
 }
 
 // minWait returns the minimum time between the operation's call and a nil reply.
-func (op *Operation) minWait() time.Duration {
+func (op *Operation) minWait(drift time.Duration) time.Duration {
 	if !op.blocking || op.timeout == 0 || op.unblocked {
 		return 0
 	}
 	last := op.Attempts[len(op.Attempts)-1].At - op.Call
-	return last + op.timeout - op.timeout*2*maxDrift/1_000_000
+	return last + op.timeout - op.timeout*drift/1_000_000
 }
 
 // clientID returns the connection's ID from the reply to HELLO.

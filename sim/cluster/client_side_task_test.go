@@ -6,8 +6,6 @@ import (
 	"testing"
 	"time"
 
-	"github.com/ember-cluster/ember/core/keyspace"
-	"github.com/ember-cluster/ember/core/slots"
 	"github.com/ember-cluster/ember/sim"
 )
 
@@ -69,7 +67,7 @@ func TestSideTasksPassOnACorrectCluster(t *testing.T) {
 		findSideTask(t, c, func(l *subscription) bool { return l.command == "SSUBSCRIBE" && len(l.received) == 16 })
 		findSideTask(t, c, func(p *purge) bool { return p.keys > 0 })
 		findSideTask(t, c, func(q *quit) bool { return q.answeredAt > 0 && !q.late })
-		if len(c.history.nodeOperations) == 0 {
+		if len(c.evidence().lineage.reverts) == 0 {
 			t.Error("FLUSHALL deleted nothing")
 		}
 		if len(c.history.pauses()) == 0 {
@@ -134,9 +132,7 @@ func TestAConnectionThatOutlivesQuitIsFound(t *testing.T) {
 func TestADeletionDuringAPauseIsFound(t *testing.T) {
 	r := withSideTasks(t, func(c *Cluster) {
 		for node, pauses := range c.history.pauses() {
-			e := keyspace.Mutation{Kind: keyspace.Delete, Slot: slots.Of([]byte("none")), Key: []byte("none")}
-			node.ledger.add(&e)
-			c.history.deletions = append(c.history.deletions, deletion{by: node, at: pauses[0].from + 1, offset: node.ledger.latest})
+			c.history.deletions = append(c.history.deletions, deletion{by: node, at: pauses[0].from + 1})
 			return
 		}
 		t.Fatal("no node was paused")

@@ -98,9 +98,10 @@ func (a *singleCommand) answered(c *client, t *task, reply *resp.Value) {
 	c.endSideTask(t, nil)
 }
 
-// mayFail reports whether the command may return this error. Any configuration change may fail.
+// mayFail reports whether the command may return this error. Any configuration change may fail, and
+// a replica refuses FLUSHALL.
 func (a *singleCommand) mayFail(text string) bool {
-	return a.args[0] == "CLUSTER" || isRefusal([]byte(text))
+	return a.args[0] == "CLUSTER" || isRefusal([]byte(text)) || a.args[0] == "FLUSHALL" && strings.HasPrefix(text, "READONLY ")
 }
 
 func (a *singleCommand) lost(c *client, t *task) { c.endSideTask(t, nil) }

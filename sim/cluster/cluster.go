@@ -65,15 +65,13 @@ type Cluster struct {
 	// usedBoots has the latest boot number under which each node sent a message.
 	usedBoots  []uint64
 	claims     []claim
-	handovers  handovers
 	agreements agreements
 	restarts   restarts
 	data       dataLosses
 	allowed    allowedLosses
 	// syncsEnd is when all started syncs will have ended. A sync on a slow disk outlasts the fault.
 	syncsEnd     time.Duration
-	terms        primaryTerms
-	departures   []departure
+	epochs       map[shardEpoch]*driver                    // the primary of each epoch
 	acknowledged map[topology.ShardID]replication.Position // see checkInSync
 	unwritten    map[int]replication.Position              // by node index; see checkInSyncNode
 	eavesdropper eavesdropper
@@ -154,7 +152,7 @@ func New(config Config, plan sim.Plan) (*Cluster, error) {
 		Trace: config.Trace, Observe: config.Observe, Journal: config.Journal, Until: config.Until,
 	})
 	c.nodes = make([]*driver, len(config.Nodes))
-	c.history.revocable = c.replicated()
+	c.epochs, c.history.drift = map[shardEpoch]*driver{}, c.driftBound()
 	c.startErrors = make([]error, len(config.Nodes))
 	c.claims = make([]claim, len(config.Nodes))
 	c.usedBoots = make([]uint64, len(config.Nodes))
@@ -224,9 +222,7 @@ func betweenSteps(faults []sim.Fault) []sim.Fault {
 // Plan returns the run's faults and inputs.
 func (c *Cluster) Plan() sim.Plan { return c.plan }
 
-// replicated reports whether some shard has replicas (NodeConfig.Follows). A failover can then
-// discard a write that a node has executed, so the ledgers alone do not show what clients can see.
-// And one node's loss of its data excuses nothing.
+// replicated reports whether some shard has replicas (NodeConfig.Follows).
 func (c *Cluster) replicated() bool {
 	return slices.ContainsFunc(c.Config.Nodes, func(n NodeConfig) bool { return n.Follows > 0 })
 }

@@ -34,7 +34,7 @@
 //	operator*.go            the simulated operator, which sends CLUSTER commands
 //	history*.go             what clients sent and received, and what nodes executed
 //	check*.go               the checks; each file begins with its invariant
-//	loss_*.go               data losses that are allowed, such as evictions and unsynced writes
+//	loss*.go                when acknowledged writes may be lost
 //	report_*.go             timelines, traces, state dumps and the HTML view
 //	shrink*.go              shrinking of a failing run
 //	internal/workload       generates the clients' inputs
@@ -66,7 +66,6 @@
 //	check_incarnation.go      incarnations
 //	check_lease.go            one primary
 //	check_linearizability.go  linearizability
-//	check_migration.go        moved keys, staging
 //	check_operator_reply.go   unanswered command, unknown outcome
 //	check_pause.go            pause
 //	check_probes.go           probes
@@ -74,10 +73,12 @@
 //	check_quiescence.go       rest, expiry
 //	check_quit.go             quit
 //	check_recovery.go         durable data, loaded data, refused data
+//	check_replica_data.go     replica data
 //	check_restart.go          durable log, restart
 //	check_scan.go             scan
 //	check_slot_map.go         cluster slots
 //	check_slot_owner.go       one server per slot, import, slot written
+//	check_staging.go          staging
 //	check_tracking.go         tracking
 //
 // A few checks are single assertions in the code that handles the event:

@@ -12,6 +12,17 @@ func (c *Cluster) hasFault(kinds ...sim.FaultKind) bool {
 	return slices.ContainsFunc(c.plan.Faults, func(f sim.Fault) bool { return slices.Contains(kinds, f.Kind) })
 }
 
+// driftBound returns a bound on how fast any node's clock runs, in parts per million.
+func (c *Cluster) driftBound() time.Duration {
+	bound := int64(maxDrift)
+	for _, f := range c.plan.Faults {
+		if f.Kind == sim.FaultDrift {
+			bound = max(bound, f.Amount)
+		}
+	}
+	return time.Duration(bound + maxDrift)
+}
+
 // faultless reports whether the plan has no faults and the network is reliable.
 func (c *Cluster) faultless() bool {
 	network := &c.Config.Network

@@ -94,10 +94,12 @@ type History struct {
 	sideTasks    []startedSideTask
 	deletions    []deletion
 	commands     []sentCommand
-	// nodeOperations are the changes to keys that no client operation names.
-	nodeOperations []nodeOperation
-	// revocable is set if a failover can undo a mutation.
-	revocable bool
+	// events has what the primaries did, in order.
+	events []event
+	// drift bounds how fast a node's clock runs, in parts per million.
+	drift time.Duration
+	// highestWall is the highest wall time that any node has had.
+	highestWall int64
 	// latest is the last result of instant.
 	latest time.Duration
 }
@@ -109,10 +111,10 @@ type startedSideTask struct {
 }
 
 // instant returns a timestamp for an execution: at least now, and later than all earlier ones. The
-// commands of a batch execute at the same virtual time, so this preserves their order. The added
-// nanoseconds are less than any reply takes.
+// commands of a batch execute at the same virtual time, so this preserves their order. It leaves a
+// nanosecond free for a revert. The added nanoseconds are less than any reply takes.
 func (h *History) instant(now time.Duration) time.Duration {
-	h.latest = max(now, h.latest+1)
+	h.latest = max(now, h.latest+2)
 	return h.latest
 }
 
@@ -143,6 +145,11 @@ type connectionLog struct {
 type commandLog struct {
 	// executed is the time of execution, or 0.
 	executed time.Duration
+	// wall is the node's wall clock at that time.
+	wall int64
+	// unleased is set if the command was blocked until its node had lost the lease. A timeout then
+	// says nothing about the keys, so executed remains the time at which the command blocked.
+	unleased bool
 	// effective is set if the command changed data.
 	effective bool
 	// effect is the offset of its last mutation in the node's ledger.
@@ -265,14 +272,21 @@ func (op *Operation) applied() (first *Attempt) {
 // Executed returns the time of the operation's last executed attempt. For a transaction that did
 // nothing, that is the read before it.
 func (h *History) Executed(op *Operation) (at time.Duration, ok bool) {
-	idle := true // all executed attempts so far were idle
+	last := op.lastExecuted()
+	if last == nil {
+		return 0, false
+	}
+	return last.command().executed, true
+}
+
+// lastExecuted returns the attempt of which Executed returns the time, or nil.
+func (op *Operation) lastExecuted() (last *Attempt) {
 	for i := range op.Attempts {
-		attempt := &op.Attempts[i]
-		if t := attempt.command().executed; t > 0 && (idle || !attempt.Idle) {
-			at, ok, idle = t, true, idle && attempt.Idle
+		if attempt := &op.Attempts[i]; attempt.command().executed > 0 && !attempt.Harmless && (last == nil || !attempt.Idle || !last.Ahead) {
+			last = attempt
 		}
 	}
-	return at, ok
+	return last
 }
 
 // touch records a command's keys. It returns the first key's slot, and whether any key is in

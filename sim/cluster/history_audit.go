@@ -1,9 +1,13 @@
 package cluster
 
-import "slices"
+import (
+	"slices"
 
-// Audit says how much of a run's history the checks have judged, and which acknowledged writes were
-// lost with a reason that the guarantees allow. Any other loss is a violation.
+	"github.com/ember-cluster/ember/linearizability"
+)
+
+// Audit says how much of a run's history the checks have judged, and how many acknowledged writes
+// were lost and why. A loss that the guarantees do not allow is also a violation.
 type Audit struct {
 	// Judged counts the operations whose reply and effect were checked. Judged and Excused add up
 	// to the total of Result.Operations.
@@ -12,7 +16,8 @@ type Audit struct {
 	Excused Tally `json:"excused,omitempty"`
 	// Acknowledged counts the operations that changed data and were answered.
 	Acknowledged int `json:"acknowledged"`
-	// Lost counts those of them that were rolled back, by reason.
+	// Lost counts those of them that were rolled back, by reason. Writes that together left a key
+	// as it was, such as a SET and a DEL, cannot be told from none and are not counted.
 	Lost Tally `json:"lost,omitempty"`
 }
 
@@ -44,19 +49,23 @@ func (t *Tally) add(reason string) {
 }
 
 // audit counts the operations of a run that has ended.
-func (c *Cluster) audit(r *Result) (a Audit) {
+func (c *Cluster) audit(r *Result) {
+	a := &r.Audit
 	for _, op := range c.history.Operations {
 		if op.Outcome == Answered && !op.readOnly && op.applied() != nil {
 			a.Acknowledged++
 		}
 		switch {
+		case c.Config.Unchecked:
+			a.Excused.add("the checks were off")
 		case r.Judgement == nil:
-			a.Excused.add("the run ended before its history was checked")
-		case c.replicated() && c.allowed.slots.Contains(op.slot):
-			a.Excused.add("every in-sync member of the shard lost data")
+			a.Excused.add("the run failed before its history was checked")
+		case r.Judgement.Verdict == linearizability.Undecided:
+			a.Excused.add("the checker ran out of steps")
+		case op.Outcome != Answered && op.Outcome != Refused && op.readOnly:
+			a.Excused.add("a read got no reply")
 		default:
 			a.Judged++
 		}
 	}
-	return a
 }

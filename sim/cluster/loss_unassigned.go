@@ -1,7 +1,6 @@
 package cluster
 
 import (
-	"maps"
 	"slices"
 	"strings"
 
@@ -38,9 +37,13 @@ func withoutOwner(some slots.Set, state *topology.State) slots.Set {
 	return some
 }
 
-// keysOfSlots returns the node's sorted keys in the given slots.
-func (d *driver) keysOfSlots(some slots.Set) []string {
-	return slices.DeleteFunc(slices.Sorted(maps.Keys(d.currentContents())), func(key string) bool { return !some.Contains(slots.Of([]byte(key))) })
+// occupied returns those of the given slots in which the node has keys, or may have once it has
+// loaded them.
+func (d *driver) occupied(some slots.Set) slots.Set {
+	if d.node == nil || d.data.loading {
+		return some
+	}
+	return some.Intersect(d.node.Space().Occupied())
 }
 
 // recordUnaskedKeys records the keys that a configuration change makes stale on members that were
@@ -53,15 +56,15 @@ func (c *Cluster) recordUnaskedKeys(before, after *topology.State) {
 		}
 		left := withoutOwner(c.data.unasked[i], after)
 		if given := withoutOwner(c.data.unasked[i], before).Subtract(left).Subtract(after.SlotsOf(own.ID)); !given.Empty() {
-			c.data.staleKeys = append(c.data.staleKeys, d.keysOfSlots(given)...)
+			c.data.givenUp = c.data.givenUp.Union(d.occupied(given))
 		}
 		c.data.unasked[i] = left
 	}
 }
 
-// dropUnaskedKeys is called when the node acquires unowned slots. It adds deletions to the history
-// for the keys that failed members had in them. Any other member with keys must veto the
-// assignment, so the loss of its keys remains a violation.
+// dropUnaskedKeys is called when the node acquires unowned slots. It allows the loss of the keys
+// that failed members had in them. Any other member with keys must veto the assignment, so the loss
+// of its keys remains a violation.
 func (d *driver) dropUnaskedKeys(before, state *topology.State) {
 	if before.AssignedSlots() == slots.Count {
 		return
@@ -72,20 +75,14 @@ func (d *driver) dropUnaskedKeys(before, state *topology.State) {
 	if gained.Empty() {
 		return
 	}
-	stale := c.data.staleKeys
-	c.data.staleKeys = nil
+	lost := c.data.givenUp.Intersect(gained)
+	c.data.givenUp = c.data.givenUp.Subtract(gained)
 	for i, other := range c.nodes {
-		if other != nil && other != d && d.node.Health(c.ids[i]) == topology.Failed {
-			stale = append(stale, other.keysOfSlots(gained)...)
+		if other != nil && !slices.Contains(own.Members, c.ids[i]) && d.node.Health(c.ids[i]) == topology.Failed {
+			lost = lost.Union(other.occupied(gained))
 		}
 	}
-	for _, key := range stale {
-		slot := slots.Of([]byte(key))
-		if !gained.Contains(slot) {
-			c.data.staleKeys = append(c.data.staleKeys, key)
-			// otherwise the failed member had only a copy, as during a migration
-		} else if _, here := d.node.Space().Peek(slot, []byte(key)); !here {
-			c.history.addNodeOperation(c.World.Now(), []string{"DEL", key})
-		}
+	if !lost.Empty() {
+		d.allowLoss(allowedLoss{reason: lossReassigned, slots: lost, total: true, slotsGivenUp: true})
 	}
 }

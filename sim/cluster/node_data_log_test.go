@@ -35,13 +35,9 @@ func TestKeysSurvive(t *testing.T) {
 			if r.Verdict != sim.OK {
 				t.Errorf("%s, seed %d: %s: %s: %s", policy, seed, r.Verdict, r.Check, r.Detail)
 			}
-			lost := 0
-			for _, o := range r.History.nodeOperations {
-				if o.args[0] == "REVERT" {
-					lost++
-				}
+			if lost := r.Audit.Lost.Total(); policy == FsyncAlways && lost > 0 || policy == FsyncOff && lost == 0 || lost > r.Audit.Acknowledged {
+				t.Errorf("%s, seed %d: %+v", policy, seed, r.Audit)
 			}
-			t.Logf("%s, seed %d: %d operations ok, %d keys lost", policy, seed, r.Operations.OK, lost)
 		}
 	}
 }

@@ -8,6 +8,7 @@ import (
 
 	"github.com/ember-cluster/ember/core"
 	"github.com/ember-cluster/ember/core/random"
+	"github.com/ember-cluster/ember/core/settings"
 	"github.com/ember-cluster/ember/core/topology"
 	"github.com/ember-cluster/ember/sim"
 	"github.com/ember-cluster/ember/storage"
@@ -64,6 +65,8 @@ type driver struct {
 	// latestLog belongs to the client whose command began last. It stays the same while a script is
 	// suspended, because the script's client may disconnect and its ID be reused.
 	latestLog *connectionLog
+	// latestAt is the instant at which that command began.
+	latestAt time.Duration
 
 	// batch is the client input since the last wake-up. Its bytes are copied into arena.
 	batch  core.ClientBatch
@@ -94,7 +97,9 @@ type driver struct {
 
 	ledger   ledger
 	logged   logPositions
-	flushing flushState
+	replica  replicaCheck
+	losses   bootLosses
+	settings settings.Settings // the node's current settings
 	durable  durableState
 	boot     bootRecord
 	pause    pauseState
@@ -135,7 +140,6 @@ func (c *Cluster) bootNode(index int) sim.Program {
 			return d
 		}
 		c.recordRestart(c.nodes[index], d)
-		c.handovers.restart(d)
 		c.nodes[index] = d
 		c.updateAddress(index)
 		d.step(&core.Start{})
@@ -178,7 +182,7 @@ func (d *driver) open() error {
 	options.SaveDiscarded = func() { d.host.After(saveTime, tokenDiscarded) }
 	options.MaxDatagram = min(options.MaxDatagram, d.bus.MaxDatagram())
 	if !d.cluster.Config.Unchecked {
-		options.Observer = d
+		d.observe(&options)
 	}
 	if d.node, err = core.New(options, recovered); err != nil {
 		return err

@@ -3,8 +3,6 @@ package cluster
 import (
 	"math"
 	"slices"
-
-	"github.com/ember-cluster/ember/core/slots"
 )
 
 // logTrail maps the records of a node's data log to offsets in its ledger. The last record that a
@@ -22,10 +20,8 @@ type logTrail struct {
 	parts []uint64
 	// before is the previous boot's ledger, for disks that lose records from that far back.
 	before *ledger
-	// committed is the offset up to which clients may have seen the mutations.
+	// committed is the offset up to which replies need not wait for the data log.
 	committed int
-	// unseen has the later writes, whose replies wait for a sync.
-	unseen []unseenWrite
 	// gaps are where the log lacks mutations, because it was off or a failure lost unsynced
 	// records.
 	gaps []gap
@@ -42,14 +38,6 @@ type gap struct{ from, to uint64 }
 type checkpoint struct {
 	record uint64
 	offset int
-}
-
-// unseenWrite is a mutation that no client can have seen yet. It ends at offset in the ledger.
-type unseenWrite struct {
-	offset  int
-	log     *connectionLog // nil for a node operation
-	ordinal uint64         // of the command, or the node operation's index
-	slot    slots.Slot     // the slot that the command changed
 }
 
 // addCheckpoint records the end of a step.
@@ -141,14 +129,7 @@ func (t *logTrail) commit(record uint64) {
 }
 
 // commitOffset records that clients may see the mutations up to an offset.
-func (t *logTrail) commitOffset(offset int) {
-	t.committed = max(t.committed, offset)
-	seen := 0
-	for seen < len(t.unseen) && t.unseen[seen].offset <= t.committed {
-		seen++
-	}
-	t.unseen = t.unseen[seen:]
-}
+func (t *logTrail) commitOffset(offset int) { t.committed = max(t.committed, offset) }
 
 // of returns the ledger of the boot that wrote record or started with it.
 func (l *ledger) of(record uint64) *ledger {
@@ -156,18 +137,6 @@ func (l *ledger) of(record uint64) *ledger {
 		l = l.before
 	}
 	return l
-}
-
-// recordNodeWrite records the node operation with the given number as an unseen write.
-func (d *driver) recordNodeWrite(number uint64) {
-	d.recordWrite(unseenWrite{offset: len(d.ledger.bytes), ordinal: number})
-}
-
-// recordWrite records a write that stays invisible until it is synced, under appendfsync always.
-func (d *driver) recordWrite(done unseenWrite) {
-	if d.data.policy == FsyncAlways {
-		d.ledger.unseen = append(d.ledger.unseen, done)
-	}
 }
 
 // recordStepEnd adds a checkpoint to the ledger at the end of a step.

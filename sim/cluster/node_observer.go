@@ -6,12 +6,27 @@ import (
 
 	"github.com/ember-cluster/ember/core"
 	"github.com/ember-cluster/ember/core/keyspace"
+	"github.com/ember-cluster/ember/core/settings"
 	"github.com/ember-cluster/ember/sim"
 	"github.com/ember-cluster/ember/sim/cluster/internal/model"
 )
 
 // The driver is its node's core.Observer. It records when each command was executed and which
 // command caused each mutation, for the checks on the history.
+
+// observe makes the driver the observer of the node that will be created with these options.
+func (d *driver) observe(options *core.Options) {
+	options.Observer, d.settings = d, settings.Default()
+	if options.Settings != nil {
+		d.settings = *options.Settings
+	}
+	reconfigure := options.Reconfigure
+	options.Reconfigure = func(changed *settings.Settings) error {
+		d.trackLosses()
+		d.settings = *changed
+		return reconfigure(changed)
+	}
+}
 
 // Executed implements core.Observer.
 func (d *driver) Executed(client core.ClientID, ordinal uint64) {
@@ -22,8 +37,7 @@ func (d *driver) Executed(client core.ClientID, ordinal uint64) {
 	if !d.node.ScriptSuspended() {
 		d.latestLog = d.logOf(client)
 	}
-	d.publishLosses()
-	// check migrated keys before a command changes them
+	d.trackLosses()
 	if d.node.State() != d.cluster.claims[d.index].state && !d.cluster.Config.Unchecked {
 		if check, err := d.cluster.checkClaims(d); err != nil {
 			d.cluster.World.Fail(sim.Violation, check, err.Error())
@@ -32,10 +46,19 @@ func (d *driver) Executed(client core.ClientID, ordinal uint64) {
 	if o := d.received[client]; o != nil {
 		if o.executes(d.node.State()); o.executed == 1 {
 			d.recordUnasked(o.words)
+			d.recordTakeover(o.words)
 		}
 	}
+	e := d.addEvent(eventCommand, d.cluster.history.instant(d.cluster.World.Now()))
+	if !d.node.ScriptSuspended() {
+		d.latestAt = e.at
+	}
 	if log := d.logOf(client); log != nil {
-		log.command(ordinal).executed = d.cluster.history.instant(d.cluster.World.Now())
+		did := log.command(ordinal)
+		did.unleased = did.executed > 0 && !d.mayExecute() && d.settings.ReadConsistency != settings.ReadQuorum
+		if !did.unleased {
+			did.executed, did.wall = e.at, e.wall
+		}
 		if a := log.messages[ordinal]; a != nil {
 			d.recordPublish(a)
 		}
@@ -54,39 +77,28 @@ func (d *driver) Executed(client core.ClientID, ordinal uint64) {
 func (d *driver) Applied(client core.ClientID, ordinal uint64, mutation *keyspace.Mutation) {
 	d.recordMidStep()
 	d.recordReplicated()
-	d.ledger.add(mutation)
-	if mutation.Kind == keyspace.Delete { // a command may expire keys that it does not name
-		d.cluster.handovers.deletes(d, mutation.Slot, mutation.Key)
-	}
-	if d.cluster.history.revocable {
-		if ordinal > 0 && !model.IsConsumerActivity(mutation) {
-			if log := d.logOfEffect(client); log != nil {
-				did := log.command(ordinal)
-				did.effective, did.effect = true, uint32(d.ledger.latest)
-				// otherwise replication decides whether it survives
-				if d.node.Replication() == nil {
-					d.recordWrite(unseenWrite{len(d.ledger.bytes), log, ordinal, mutation.Slot})
-				}
-			}
-		}
-		return
-	}
-	if unseen := d.cluster.data.pending[d.index]; len(unseen) > 0 {
-		d.cluster.data.pending[d.index] = slices.DeleteFunc(unseen, func(loss pendingLoss) bool { return d.replaces(mutation, ordinal, &loss) })
-	}
 	if ordinal == 0 {
-		d.recordNodeDeletion(mutation)
+		d.recordMutation(mutation, 0)
 		return
 	}
-	if mutation.Kind == keyspace.FlushAll || mutation.Kind == keyspace.FlushSlot {
-		d.recordFlush(mutation)
-	} else if err := d.checkWritten(mutation); err != nil {
-		d.cluster.World.Fail(sim.Violation, "slot written", err.Error())
+	d.recordMutation(mutation, d.latestAt)
+	if d.isReplica() { // CLUSTER RESET drops a replica's data
+		return
+	}
+	if mutation.Kind != keyspace.FlushAll && mutation.Kind != keyspace.FlushSlot {
+		if err := d.checkWritten(mutation); err != nil {
+			d.cluster.World.Fail(sim.Violation, "slot written", err.Error())
+		}
 	}
 	if log := d.logOfEffect(client); log != nil && !model.IsConsumerActivity(mutation) {
 		did := log.command(ordinal)
+		if did.effective {
+			if err := d.checkWholeCommand(int(did.effect)); err != nil {
+				d.cluster.World.Fail(sim.Violation, "replica data", err.Error())
+			}
+		}
+		did.executed, did.unleased = d.latestAt, false
 		did.effective, did.effect = true, uint32(d.ledger.latest)
-		d.recordWrite(unseenWrite{len(d.ledger.bytes), log, ordinal, mutation.Slot})
 		if log.snapshotting {
 			log.snapshots[len(log.snapshots)-1].after = len(d.ledger.bytes)
 		}

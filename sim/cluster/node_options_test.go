@@ -1,26 +1,24 @@
 package cluster
 
 import (
+	"slices"
+	"strings"
 	"testing"
 	"time"
 
 	"github.com/ember-cluster/ember/core/topology"
-	"github.com/ember-cluster/ember/linearizability"
 	"github.com/ember-cluster/ember/sim"
 )
 
-// Missing keys are linearizable only because the evictions are in the history.
+// Missing keys are legal only because the evictions are in the history.
 func TestEvictionsExplainMissingKeys(t *testing.T) {
 	config, plan := smallRun(3)
 	config.MaxMemory, config.Eviction = 400, "allkeys-random"
 	r := mustRun(t, config, plan)
 	expectVerdict(t, r, sim.OK, "")
-	if len(r.History.nodeOperations) == 0 {
-		t.Fatal("nothing was evicted")
-	}
-	r.History.nodeOperations = nil
-	if report := r.Cluster.checkHistory(r.Cluster.evidence()); report.Verdict != linearizability.Illegal {
-		t.Errorf("without the evictions the checker says %v", report.Verdict)
+	r.History.events = slices.DeleteFunc(r.History.events, func(e event) bool { return e.kind == eventEviction })
+	if err := r.Cluster.evidence().lineage.err; err == nil || !strings.Contains(err.Error(), "was lost") {
+		t.Errorf("without the evictions the check says %v", err)
 	}
 }
 

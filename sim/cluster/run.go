@@ -201,12 +201,15 @@ func (c *Cluster) finalReads() sim.Plan {
 // finalChecks checks the nodes and the history of a run that has converged.
 func (c *Cluster) finalChecks(r *Result) {
 	e := c.evidence()
+	r.Audit.Lost = e.lineage.tally
 	if check, err := c.checkEnd(e); err != nil {
 		c.World.Fail(sim.Violation, check, err.Error())
 		return
 	}
 	r.Judgement = c.checkHistory(e)
-	if verdict, detail := verdictOf(r.Judgement); verdict != sim.OK {
+	if e.lineage.err != nil {
+		c.World.Fail(sim.Violation, "acknowledged write", e.lineage.err.Error())
+	} else if verdict, detail := verdictOf(r.Judgement); verdict != sim.OK {
 		c.World.Fail(verdict, "linearizability", detail)
 	}
 }
@@ -228,7 +231,7 @@ func (c *Cluster) result(scenario string) *Result {
 	}
 	r.Report = c.World.Report(scenario)
 	r.Operations.OK, r.Operations.Failed, r.Operations.Unknown = c.history.count()
-	r.Audit = c.audit(r)
+	c.audit(r)
 	r.Marks, r.Changes = c.marks.ByName(), c.milestones.Changes
 	r.Redirects = Redirects{Moved: c.history.moved, Ask: c.history.asked}
 	return r

@@ -65,7 +65,7 @@ func TestTheTimelineShowsReplicas(t *testing.T) {
 // A run that reaches the event limit stops without a verdict.
 func TestARunWithTooManyEventsIsNotChecked(t *testing.T) {
 	whole, err := runUntil(lossyScript(t), 0, limits{})
-	if err != nil || whole.Check != "linearizability" {
+	if err != nil || whole.Check != "acknowledged write" {
 		t.Fatalf("%v, %q", err, whole.Signature())
 	}
 	if part, err := runUntil(lossyScript(t), whole.Events/2, limits{}); err != nil || part.Events != whole.Events/2 || part.Signature() != "" {

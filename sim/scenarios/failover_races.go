@@ -145,8 +145,6 @@ func (s *builder) replicateFirstTwo() {
 	for i := range 2 {
 		s.config.Nodes[i+2].Follows, s.config.Nodes[i+2].DiskLatency = i+1, s.config.Nodes[i].DiskLatency
 	}
-	s.workload.Weights = replyCheckable
-	s.restrictToReplyCheckable()
 }
 
 // rejoinDiverged lets clients write to a primary that is partitioned from its replica. The replica

@@ -28,26 +28,6 @@ func (s *builder) replicate(members int) {
 	for i := range s.config.Clients {
 		s.config.Clients[i].Depth = 1 + s.random.IntN(4)
 	}
-	s.workload.Weights = replyCheckable
-	s.restrictToReplyCheckable()
-}
-
-// replyCheckable holds the default weights of the command families that can be checked from client
-// replies alone, without the nodes' internal records.
-var replyCheckable = [cluster.FamilyCount]int{
-	cluster.FamilyGet: 30, cluster.FamilySet: 20, cluster.FamilySetOptions: 5, cluster.FamilyDelete: 5, cluster.FamilyAppend: 5, cluster.FamilyCounter: 20,
-	cluster.FamilyMulti: 10, cluster.FamilyBits: 5, cluster.FamilyTransaction: 10, cluster.FamilyWatch: 5, cluster.FamilyCollections: 20,
-}
-
-// restrictToReplyCheckable limits the workload to the families in replyCheckable.
-func (s *builder) restrictToReplyCheckable() {
-	s.config.MaxMemory, s.config.Eviction = 0, "" // only the nodes know which keys were evicted
-	s.config.StepBudget = 5_000_000               // unknown outcomes stay unresolved
-	for family, weight := range replyCheckable {
-		if weight == 0 {
-			s.workload.Weights[family] = 0
-		}
-	}
 }
 
 // drawsReplicas reports whether a swarm run has replicas. Most have, as most clusters do.
@@ -106,6 +86,10 @@ func (s *builder) drawReplicationSettings() {
 	if source.Chance(300_000) {
 		for i := range s.config.Nodes {
 			s.config.Nodes[i].AppendFsync = oneOf(source, cluster.FsyncAlways, cluster.FsyncEverySecond, cluster.FsyncNever, cluster.FsyncOff)
+			// clients can turn on only a log that the node began with
+			if s.config.Nodes[i].AppendFsync == cluster.FsyncOff && s.workload.Weights[cluster.FamilySettings] > 0 {
+				s.config.Nodes[i].AppendFsync = cluster.FsyncNever
+			}
 		}
 	}
 }

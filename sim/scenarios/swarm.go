@@ -53,9 +53,6 @@ func drawSwarm(s *builder, clients int) {
 		s.drawOperators()
 	}
 	s.boundDisks(replicated)
-	if replicated {
-		s.restrictToReplyCheckable()
-	}
 	if s.config.Operators == 0 {
 		s.workload.Weights[cluster.FamilyProposal] = 0 // the configuration never changes
 	}

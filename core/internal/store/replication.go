@@ -177,6 +177,7 @@ func (s *Store) advanceReplication(serving, migrating bool) {
 	s.machine.SetCanAck(s.canAck())
 	s.machine.Executed(s.counters.Commands)
 	s.machine.Congest(s.fullSyncAwaitsDisk() || s.Congested())
+	s.machine.Withhold(s.Log().HasUnsent())
 	s.requestAcks()
 	s.machine.Advance(s.at.Now)
 	if serving {

@@ -21,6 +21,7 @@ type Value struct {
 	// kind and elements are set for a collection, which is never empty.
 	kind     keyspace.Type
 	elements []element
+	digest   uint64 // caches Digest, or is 0
 }
 
 // Clone returns a copy that can be changed independently.
@@ -78,6 +79,7 @@ func (c Contents) Apply(e *keyspace.Mutation) {
 
 // change applies a mutation to one key.
 func (v *Value) change(e *keyspace.Mutation) {
+	v.digest = 0
 	switch e.Kind {
 	case keyspace.Set:
 		// limit the capacity, so that an append cannot overwrite later mutations
