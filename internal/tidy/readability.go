@@ -83,7 +83,7 @@ func canWrap(text string) bool {
 // their events and effects are, which its documentation says.
 var supported = []string{
 	".", "embertest", "member", "core", "core/random", "linearizability/**", "process",
-	"sim", "sim/program", "sim/scenarios", "sim/shrink", "sim/simtest", "sim/view",
+	"sim", "sim/history", "sim/message", "sim/program", "sim/scenarios", "sim/shrink", "sim/simtest", "sim/view",
 	"storage", "transport", "transport/netsim", "transport/udp",
 }
 

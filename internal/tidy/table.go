@@ -113,6 +113,9 @@ var dependencies = []row{
 	// Runs a simulated protocol on real sockets and disks.
 	{packages: "process", ours: []string{"core/random", "sim", "storage", "storage/disk", "transport", "transport/udp"}},
 
+	// Membership and slot ownership for other services.
+	{packages: "member", ours: []string{"core/**", "process", "sim", "storage", "transport", "transport/seal", "transport/udp"}},
+
 	// Builds and runs the simulator with planted bugs, so it does not import it.
 	{packages: "sim/mutants", ours: []string{"sim/sweep"}, others: []string{"github.com/alecthomas/kong"}},
 

@@ -1,0 +1,21 @@
+// Package member gives your own service Ember's coordination: a list of members with their health,
+// as hashicorp/memberlist does, and an owner for each of 16,384 hash slots, decided by raft. It is
+// part of Ember's supported API.
+//
+// [Start] runs a member on real sockets. [Boot] runs the same member inside your own process under
+// package sim. Both wrap the membership code of Ember's nodes.
+//
+// # Guarantees
+//
+// Every slot has exactly one owner in each committed configuration. The cluster's first
+// configuration gives all slots to one member. Slots move only when a member calls Claim, HandOver
+// or Leave: your service decides what to do about a failed member, and moves its own data.
+//
+// A change needs a majority of the voters, which are up to five members that the cluster chooses.
+// Reading a [View] needs no message, so a view can be out of date, and a member that is partitioned
+// or paused may believe that it owns a slot that it has lost. Each new owner of a slot has a higher
+// epoch than all earlier ones. Pass [Owner.Epoch] to the resource that the slot protects, and make
+// the resource refuse epochs below the highest that it has seen for that slot.
+//
+// Health is each member's own opinion, from SWIM with Lifeguard.
+package member

@@ -1,0 +1,226 @@
+package member
+
+import (
+	"context"
+	"crypto/rand"
+	"errors"
+	"fmt"
+	"iter"
+	"net"
+	"net/netip"
+	"slices"
+	"sync/atomic"
+	"time"
+
+	"github.com/ember-cluster/ember/process"
+	"github.com/ember-cluster/ember/sim"
+	"github.com/ember-cluster/ember/transport"
+	"github.com/ember-cluster/ember/transport/seal"
+	"github.com/ember-cluster/ember/transport/udp"
+)
+
+// A Member is a running member of a cluster. Its methods are safe for concurrent use.
+//
+// The methods that change the cluster return when this member's view shows the change. If the
+// context ends first, or the error is [ErrUnknown], the change may still take effect.
+type Member struct {
+	runner *process.Runner
+	latest atomic.Pointer[published]
+}
+
+// published is a view, with a channel that is closed when there is a newer one.
+type published struct {
+	view     *View
+	replaced chan struct{}
+}
+
+// Start starts a member, and returns once it has joined or formed a cluster. After a restart, that
+// needs a majority of the voters. The context limits only this wait.
+func Start(ctx context.Context, options Options) (*Member, error) {
+	runnerOptions, err := options.resolve(ctx)
+	if err != nil {
+		return nil, err
+	}
+	m := &Member{}
+	starting := &published{replaced: make(chan struct{})}
+	m.latest.Store(starting)
+	m.runner, err = process.Start(sim.ProgramFunc(func(h *sim.Host) sim.Process {
+		p, err := Boot(h, options)
+		if err != nil {
+			h.Crash(err.Error())
+			p = &Process{stopped: true}
+		}
+		m.publish(p)
+		return publisher{p, m}
+	}), runnerOptions)
+	if err != nil {
+		return nil, fmt.Errorf("member: %w", err)
+	}
+	select {
+	case <-starting.replaced:
+		return m, nil
+	case <-m.runner.Done():
+		return nil, m.Close()
+	case <-ctx.Done():
+		return nil, errors.Join(fmt.Errorf("member: found no cluster with a majority of its voters (seeds %v): %w", options.Seeds, ctx.Err()), m.Close())
+	}
+}
+
+// resolve replaces the seeds by their IP addresses, and returns the options for package process.
+func (o *Options) resolve(ctx context.Context) (process.Options, error) {
+	address, err := netip.ParseAddrPort(o.Address)
+	if err != nil || address.Addr().IsUnspecified() {
+		return process.Options{}, fmt.Errorf("member: Address %q must be an IP address that the other members can reach, and a port", o.Address)
+	}
+	if o.Dir == "" {
+		return process.Options{}, errors.New("member: Dir is required")
+	}
+	network := "ip6"
+	if address.Addr().Is4() {
+		network = "ip4"
+	}
+	o.Seeds = slices.Clone(o.Seeds)
+	for i, seed := range o.Seeds {
+		host, port, err := net.SplitHostPort(seed)
+		if err != nil {
+			return process.Options{}, fmt.Errorf("member: seed: %w", err)
+		}
+		found, err := net.DefaultResolver.LookupNetIP(ctx, network, host)
+		if err != nil {
+			return process.Options{}, fmt.Errorf("member: seed: %w", err)
+		}
+		o.Seeds[i] = net.JoinHostPort(found[0].Unmap().String(), port)
+	}
+	options := process.Options{Address: address.Addr(), Directory: o.Dir}
+	if o.Secret != "" {
+		options.Bus, err = sealedBus(o.Secret)
+	}
+	return options, err
+}
+
+// sealedBus returns a function that opens an encrypted bus.
+func sealedBus(secret string) (func(transport.Address, transport.Receiver) (transport.Bus, error), error) {
+	ring, err := seal.ParseRing(secret)
+	if err != nil {
+		return nil, fmt.Errorf("member: Secret: %w", err)
+	}
+	options := seal.Options{
+		Ring:   ring,
+		Random: func(b []byte) { _, _ = rand.Read(b) }, // never fails
+		After: func(d time.Duration, call func()) func() {
+			timer := time.AfterFunc(d, call)
+			return func() { timer.Stop() }
+		},
+	}
+	return func(at transport.Address, receiver transport.Receiver) (transport.Bus, error) {
+		return seal.Listen(receiver, options, func(r transport.Receiver) (transport.Bus, error) { return udp.Listen(at, r, udp.Options{}) })
+	}, nil
+}
+
+// publisher is the Process of a Member. It publishes the view after each event.
+type publisher struct {
+	*Process
+	member *Member
+}
+
+func (p publisher) Handle(e sim.Event) {
+	p.Process.Handle(e)
+	p.member.publish(p.Process)
+}
+
+func (m *Member) publish(p *Process) {
+	if old := m.latest.Load(); old.view != p.view {
+		m.latest.Store(&published{p.view, make(chan struct{})})
+		close(old.replaced)
+	}
+}
+
+// View returns what the member knows now. It does not block.
+func (m *Member) View() *View { return m.latest.Load().view }
+
+// Watch yields the current view and then each newer one, until the context ends or the member
+// stops. A slow caller skips views, but always gets the latest.
+func (m *Member) Watch(ctx context.Context) iter.Seq[*View] {
+	return func(yield func(*View) bool) {
+		for latest := m.latest.Load(); yield(latest.view); latest = m.latest.Load() {
+			select {
+			case <-latest.replaced:
+			case <-ctx.Done():
+				return
+			case <-m.runner.Done():
+				return
+			}
+		}
+	}
+}
+
+// Claim takes slots from the members that own them in the current view, without asking those. It
+// returns [ErrConflict] if another change has moved one of the slots first, so of two members that
+// claim from the same view, one wins.
+func (m *Member) Claim(ctx context.Context, ranges ...Range) error {
+	return m.change(ctx, func(p *Process, done func(error)) { p.Claim(ranges, done) })
+}
+
+// HandOver gives slots of this member to another, all at once. It returns [ErrConflict] if this
+// member does not own them all.
+func (m *Member) HandOver(ctx context.Context, to ID, ranges ...Range) error {
+	return m.change(ctx, func(p *Process, done func(error)) { p.HandOver(to, ranges, done) })
+}
+
+// Remove removes a member that is gone for good. It must own no slots. If it is still running, it
+// joins again through its seeds.
+func (m *Member) Remove(ctx context.Context, id ID) error {
+	return m.change(ctx, func(p *Process, done func(error)) { p.Remove(id, done) })
+}
+
+// Leave hands this member's slots over to the live member that has the fewest, removes it from the
+// cluster, and closes it. After an error the member is still running.
+func (m *Member) Leave(ctx context.Context) error {
+	if err := m.change(ctx, (*Process).Leave); err != nil {
+		return err
+	}
+	return m.Close()
+}
+
+// SetMetadata changes the member's metadata. The views show it once it is committed.
+func (m *Member) SetMetadata(metadata string) error {
+	return m.change(context.Background(), func(p *Process, done func(error)) { done(p.SetMetadata(metadata)) })
+}
+
+func (m *Member) change(ctx context.Context, begin func(p *Process, done func(error))) error {
+	result := make(chan error, 1)
+	if m.runner.Do(func(running sim.Process) {
+		p := running.(publisher).Process
+		begin(p, func(err error) {
+			m.publish(p)
+			result <- err
+		})
+		m.publish(p)
+	}) != nil {
+		return ErrNotRunning
+	}
+	select {
+	case err := <-result:
+		return err
+	case <-ctx.Done():
+		return ctx.Err()
+	case <-m.runner.Done():
+		return fmt.Errorf("%w: the member has stopped", ErrUnknown)
+	}
+}
+
+// Done returns a channel that is closed when the member has stopped, by Close or because its disk
+// has failed.
+func (m *Member) Done() <-chan struct{} { return m.runner.Done() }
+
+// Close stops the member, which keeps its place in the cluster and its slots. The others see it as
+// failed until it starts again. Close returns the error that has stopped the member, if any.
+func (m *Member) Close() error {
+	// it may have stopped
+	_ = m.runner.Do(func(running sim.Process) { running.(publisher).close() })
+	err := m.runner.Stop()
+	if crash, ok := errors.AsType[*process.CrashError](err); ok {
+		return errors.New(crash.Reason)
+	}
+	return err
+}

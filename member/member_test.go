@@ -1,0 +1,60 @@
+package member_test
+
+import (
+	"context"
+	"errors"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/ember-cluster/ember/member"
+)
+
+func TestStartNamesTheMistake(t *testing.T) {
+	running, err := member.Start(t.Context(), member.Options{Address: "127.0.0.1:0", Dir: t.TempDir(), Secret: strings.Repeat("a", 16)})
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer running.Close()
+	taken := running.View().Members[0].Address.String()
+	for want, o := range map[string]member.Options{
+		"can reach":       {Address: "0.0.0.0:0", Dir: t.TempDir()},
+		"Dir is required": {Address: "127.0.0.1:0"},
+		"missing port":    {Address: "127.0.0.1:0", Dir: t.TempDir(), Seeds: []string{"127.0.0.1"}},
+		"metadata":        {Address: "127.0.0.1:0", Dir: t.TempDir(), Metadata: strings.Repeat("x", 1000)},
+		"Secret":          {Address: "127.0.0.1:0", Dir: t.TempDir(), Secret: "short"},
+		"in use":          {Address: taken, Dir: t.TempDir()},
+		"no cluster":      {Address: "127.0.0.1:0", Dir: t.TempDir(), Seeds: []string{taken}, Secret: strings.Repeat("b", 16)},
+	} {
+		limit := time.Minute
+		if want == "no cluster" {
+			limit = 200 * time.Millisecond
+		}
+		ctx, cancel := context.WithTimeout(t.Context(), limit)
+		if _, err := member.Start(ctx, o); err == nil || !strings.Contains(err.Error(), want) {
+			t.Errorf("got %v, want %q", err, want)
+		}
+		cancel()
+	}
+}
+
+func TestRestartKeepsIdentityAndSlots(t *testing.T) {
+	options := member.Options{Address: "127.0.0.1:0", Dir: t.TempDir()}
+	var owners []member.ID
+	for range 2 {
+		m, err := member.Start(t.Context(), options)
+		if err != nil {
+			t.Fatal(err)
+		}
+		owners = append(owners, m.View().Owner("key").ID, m.View().Self)
+		if err := m.Close(); err != nil {
+			t.Fatal(err)
+		}
+		if err := m.Claim(t.Context()); !errors.Is(err, member.ErrNotRunning) {
+			t.Errorf("a claim after Close gave %v", err)
+		}
+	}
+	if owners[0] != owners[1] || owners[0] != owners[2] || owners[0] != owners[3] {
+		t.Errorf("owners and identities: %v", owners)
+	}
+}

@@ -1,0 +1,217 @@
+package member
+
+import (
+	"errors"
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/ember-cluster/ember/core/membership"
+	"github.com/ember-cluster/ember/core/random"
+	"github.com/ember-cluster/ember/core/settings"
+	"github.com/ember-cluster/ember/core/slots"
+	"github.com/ember-cluster/ember/core/step"
+	"github.com/ember-cluster/ember/core/topology"
+	"github.com/ember-cluster/ember/core/wire"
+	"github.com/ember-cluster/ember/sim"
+	"github.com/ember-cluster/ember/storage"
+	"github.com/ember-cluster/ember/transport"
+)
+
+// A Process is a member as a [sim.Process]. Your own process embeds it: it passes on the events of
+// the member's port and every EventDeadline, and includes NextDeadline in its own. The member uses
+// no timers, and names its files "member-*" and "member.*". If its disk fails, it calls
+// [sim.Host.Crash].
+//
+// The methods that change the cluster are those of [Member], with a callback instead of a result.
+// The callback is called once, from this call or a later one, unless the host goes down first.
+type Process struct {
+	host     *sim.Host
+	port     uint16
+	bus      transport.Bus
+	log      *storage.Log
+	node     *membership.Node
+	settings settings.Settings
+	at       step.Current
+	counters membership.Counters
+	// toBus and toNode map the node's stream IDs to the bus's, and back.
+	toBus  map[step.StreamID]transport.StreamID
+	toNode map[transport.StreamID]step.StreamID
+
+	// view is nil until the member is ready. healthChanged is set if it may be out of date although
+	// the configuration is the same.
+	view          *View
+	healthChanged bool
+	// outcomes are the callbacks that are due. They run after the step, so that they can call the
+	// Process.
+	outcomes []func()
+	// stopped is set once the member has crashed, closed or left.
+	stopped bool
+}
+
+// Boot starts a member on a host. Call it from your program's Boot. After a disk error it returns
+// that error, and the program should crash and try again.
+func Boot(h *sim.Host, options Options) (*Process, error) {
+	p := &Process{host: h, toBus: map[step.StreamID]transport.StreamID{}, toNode: map[transport.StreamID]step.StreamID{}}
+	var err error
+	if p.port, err = options.port(); err != nil {
+		return nil, err
+	}
+	if p.settings, err = options.settings(); err != nil {
+		return nil, err
+	}
+	source := random.New(h.Random("member").Uint64())
+	var recovered membership.Recovered
+	p.log, err = storage.OpenLog(h.Disk(), storage.LogOptions{Name: "member", Salt: source.Uint64(), Recover: func(_ uint64, record []byte) error {
+		recovered.Records = append(recovered.Records, slices.Clone(record))
+		return nil
+	}})
+	if err != nil {
+		return nil, fmt.Errorf("member: %w", err)
+	}
+	recovered.Position = p.log.Last()
+	p.bus = h.Listen(p.port)
+	o, err := options.membership(p.bus.LocalAddress(), p.bus.MaxDatagram(), source)
+	if err != nil {
+		return nil, err
+	}
+	if p.node, err = membership.New(o, &p.settings, &p.at, &p.counters, nodeHost{p}, recovered); err != nil {
+		return nil, fmt.Errorf("member: %w", err)
+	}
+	p.at.EnableLog(false)
+	p.step(p.node.Resume)
+	return p, nil
+}
+
+// View returns what the member knows, or nil until it has joined a cluster and that cluster has
+// committed its start. It returns the same pointer until something changes.
+func (p *Process) View() *View { return p.view }
+
+// NextDeadline implements [sim.Process].
+func (p *Process) NextDeadline() time.Duration {
+	if p.stopped {
+		return sim.Never
+	}
+	return max(p.node.NextDeadline(), p.at.Now)
+}
+
+// Handle implements [sim.Process]. It ignores the events that are not meant for the member.
+func (p *Process) Handle(e sim.Event) {
+	if e.Kind == sim.EventDeadline {
+		p.step(func() {})
+	}
+	if e.Port != p.port {
+		return
+	}
+	stream, known := p.toNode[e.Stream]
+	switch {
+	case e.Kind == sim.EventDatagram:
+		p.step(func() { p.node.Datagram(e.From, e.Data) })
+	case e.Kind == sim.EventStreamOpened && e.Inbound:
+		stream = step.StreamID(e.Stream) | step.InboundStream
+		p.toNode[e.Stream], p.toBus[stream] = stream, e.Stream
+		p.step(func() { p.node.StreamOpened(stream, e.From) })
+	case e.Kind == sim.EventStreamData && known:
+		p.step(func() { p.node.StreamData(stream, e.Data) })
+	case e.Kind == sim.EventStreamClosed && known:
+		p.forget(stream)
+		p.step(func() { p.node.StreamClosed(stream) })
+	}
+}
+
+// step lets the node act, carries out its effects, and syncs its log until it appends no more.
+func (p *Process) step(act func()) {
+	for appended := true; appended && !p.stopped; {
+		if p.node.Suspects() {
+			p.node.Woken(p.host.Now(), p.NextDeadline())
+		}
+		p.at.Begin(step.Clock{Now: p.host.Now(), Wall: p.host.Wall()})
+		act()
+		p.node.Advance()
+		p.node.Watch(true, "")
+		before := p.log.Last()
+		err := p.carryOut()
+		if appended = p.log.Last() > before; appended && err == nil {
+			var durable uint64
+			durable, err = p.log.Sync()
+			act = func() { p.node.Persisted(durable) }
+		}
+		if err != nil {
+			p.stopped = true
+			p.host.Crash("member: " + err.Error())
+			return
+		}
+	}
+	p.updateView()
+	for len(p.outcomes) > 0 {
+		next := p.outcomes[0]
+		p.outcomes = p.outcomes[1:]
+		next()
+	}
+}
+
+func (p *Process) carryOut() (err error) {
+	for i := 0; i < len(p.at.Effects) && err == nil; i++ {
+		switch e := &p.at.Effects[i]; e.Kind {
+		case step.SendDatagram:
+			p.bus.SendDatagram(e.To, e.Bytes)
+		case step.OpenStream:
+			stream := p.bus.OpenStream(e.To)
+			p.toNode[stream], p.toBus[e.Stream] = e.Stream, stream
+		case step.SendStream:
+			p.bus.SendStream(p.toBus[e.Stream], e.Bytes)
+		case step.CloseStream:
+			p.bus.CloseStream(p.toBus[e.Stream])
+			p.forget(e.Stream)
+		case step.Append:
+			_, err = p.log.Append(e.Bytes)
+		case step.Release:
+			err = p.log.Release(e.Position)
+		case step.Stop:
+			original, _ := p.node.CopyOf()
+			err = fmt.Errorf("the directory is a copy of that of the running member at %v", original)
+		default:
+			panic(fmt.Sprintf("member: unexpected effect %v", e.Kind))
+		}
+	}
+	if fenced := p.node.Conflict(); err == nil && fenced != nil {
+		err = errors.New("another cluster has a member at this address: restore this member's directory, or give it that cluster's members as seeds")
+	}
+	return err
+}
+
+func (p *Process) forget(stream step.StreamID) {
+	delete(p.toNode, p.toBus[stream])
+	delete(p.toBus, stream)
+}
+
+func (p *Process) updateView() {
+	if p.view == nil && !p.node.Ready() || p.view != nil && p.view.state == p.node.State() && !p.healthChanged {
+		return
+	}
+	p.healthChanged = false
+	if view := newView(p.node); p.view == nil || view.state != p.view.state || !slices.Equal(view.Members, p.view.Members) {
+		p.view = view
+	}
+}
+
+// close announces that the member stops, so that the others need not wait for a timeout.
+func (p *Process) close() {
+	p.step(p.node.Leave)
+	p.stopped = true
+}
+
+// nodeHost implements membership.Host for a member, which has no keys and no other protocols.
+type nodeHost struct{ p *Process }
+
+func (h nodeHost) ServingChanged()                          { h.p.healthChanged = true }
+func (nodeHost) Installed(*topology.State)                  {}
+func (nodeHost) Release()                                   {}
+func (nodeHost) Receive(*wire.Envelope, bool) (bool, error) { return false, nil }
+func (nodeHost) Heard(wire.NodeID, topology.Stamp)          {}
+func (nodeHost) Held() (held slots.Set, loaded bool)        { return held, true }
+func (nodeHost) Objection(topology.Command) error           { return nil }
+
+func (nodeHost) EndWay(_ membership.SlotRequest, done membership.Outcome) {
+	done(0, errors.ErrUnsupported)
+}

@@ -1,0 +1,273 @@
+package member_test
+
+import (
+	"errors"
+	"fmt"
+	"slices"
+	"strconv"
+	"testing"
+	"time"
+
+	"github.com/ember-cluster/ember/core/random"
+	"github.com/ember-cluster/ember/internal/longtest"
+	"github.com/ember-cluster/ember/member"
+	"github.com/ember-cluster/ember/sim"
+)
+
+// A service is a member that obeys inputs: "claim FIRST LAST" and "give FIRST LAST".
+type service struct {
+	*member.Process
+	succeeded *int
+}
+
+func (s service) Handle(e sim.Event) {
+	s.Process.Handle(e)
+	if e.Kind != sim.EventInput || s.View() == nil {
+		return
+	}
+	first, _ := strconv.Atoi(e.Args[1])
+	last, _ := strconv.Atoi(e.Args[2])
+	ranges, done := []member.Range{{First: first, Last: last}}, func(err error) {
+		if err == nil {
+			*s.succeeded++
+		}
+	}
+	if members := s.View().Members; e.Args[0] == "give" {
+		s.HandOver(members[first%len(members)].ID, ranges, done)
+	} else {
+		s.Claim(ranges, done)
+	}
+}
+
+// idle stands in for a member that could not start.
+type idle struct{}
+
+func (idle) Handle(sim.Event)            {}
+func (idle) NextDeadline() time.Duration { return sim.Never }
+
+type cluster struct {
+	*sim.World
+	names     []string
+	succeeded int
+}
+
+func newCluster(seed uint64, size int) *cluster {
+	c := &cluster{World: sim.New(sim.Config{Seed: seed})}
+	seeds := []string{"10.0.0.1:7946", "10.0.0.2:7946", "10.0.0.3:7946"}
+	for i := range size {
+		c.names = append(c.names, fmt.Sprint("m", i+1))
+		c.AddHost(c.names[i], sim.ProgramFunc(func(h *sim.Host) sim.Process {
+			p, err := member.Boot(h, member.Options{Address: ":7946", Seeds: seeds, Metadata: h.Name()})
+			if err != nil {
+				h.Crash(err.Error())
+				return idle{}
+			}
+			return service{p, &c.succeeded}
+		}), sim.HostOptions{RestartDelay: time.Second})
+	}
+	return c
+}
+
+func (c *cluster) member(name string) *member.Process {
+	s, _ := c.Host(name).Process().(service)
+	return s.Process
+}
+
+// agrees reports whether the named members have the same view, in which only they are alive.
+func (c *cluster) agrees(names ...string) bool {
+	var first string
+	for i, name := range names {
+		if c.member(name) == nil || c.member(name).View() == nil {
+			return false
+		}
+		view, text, alive := c.member(name).View(), "", 0
+		for _, m := range view.Members {
+			text += fmt.Sprint(m, view.SlotsOf(m.ID))
+			if m.Health != member.Failed {
+				alive++
+			}
+		}
+		if i == 0 {
+			first = text
+		}
+		if text != first || alive != len(names) {
+			return false
+		}
+	}
+	return true
+}
+
+// await runs until the members agree.
+func (c *cluster) await(t *testing.T, names ...string) {
+	t.Helper()
+	for end := c.Now() + 2*time.Minute; !c.agrees(names...); c.Run(c.Now() + 200*time.Millisecond) {
+		if c.Now() > end || c.Ended() {
+			t.Fatalf("seed %d: %v do not agree: %+v", c.Report("").Seed, names, c.Failure())
+		}
+	}
+}
+
+// do runs a change to its end.
+func (c *cluster) do(begin func(done func(error))) error {
+	result := errors.New("no outcome")
+	ended := false
+	begin(func(err error) { result, ended = err, true })
+	c.RunUntil(c.Now()+time.Minute, func() bool { return ended })
+	return result
+}
+
+func TestEpochsFenceEarlierOwnersUnderFaults(t *testing.T) {
+	keys := []string{"a", "b", "c", "d"}
+	handovers := 0
+	for seed := range uint64(longtest.Pick(6, 100)) {
+		c := newCluster(seed, 3+int(seed%3))
+		const chaos = 20 * time.Second
+		plan := sim.Plan{Faults: sim.DefaultFaultMix().Draw(seed, sim.FaultTargets{Hosts: c.names, Until: chaos})}
+		source := random.New(seed)
+		for at := time.Duration(0); at < chaos; at += source.Exponential(100 * time.Millisecond) {
+			first := source.IntN(member.Slots)
+			plan.Inputs = append(plan.Inputs, sim.Input{At: at, Host: c.names[source.IntN(len(c.names))], Args: []string{
+				[]string{"claim", "give"}[source.IntN(2)], strconv.Itoa(first), strconv.Itoa(first + source.IntN(member.Slots-first)),
+			}})
+		}
+		type term struct {
+			key   string
+			epoch uint64
+		}
+		owners := map[term]member.ID{}
+		for _, name := range c.names {
+			var last *member.View
+			c.Host(name).OnEvent("fencing", func() error {
+				if c.member(name) == nil {
+					last = nil
+					return nil
+				}
+				view := c.member(name).View()
+				if view == nil || view == last {
+					return nil
+				}
+				for _, key := range keys {
+					owner := view.Owner(key)
+					if other, seen := owners[term{key, owner.Epoch}]; owner.ID == "" || seen && other != owner.ID {
+						return fmt.Errorf("%s is owned by %q and %q in epoch %d", key, other, owner.ID, owner.Epoch)
+					}
+					owners[term{key, owner.Epoch}] = owner.ID
+					if last != nil && last.Owner(key).ID != owner.ID {
+						if handovers++; owner.Epoch <= last.Owner(key).Epoch {
+							return fmt.Errorf("%s went from %+v to %+v", key, last.Owner(key), owner)
+						}
+					}
+				}
+				last = view
+				return nil
+			})
+		}
+		if err := c.Load(plan); err != nil {
+			t.Fatal(err)
+		}
+		c.Run(chaos)
+		c.Heal()
+		c.await(t, c.names...)
+		if err := c.do(func(done func(error)) { c.member("m1").Claim([]member.Range{{First: 7, Last: 7}}, done) }); err != nil && !errors.Is(err, member.ErrConflict) {
+			t.Errorf("seed %d: a claim after the faults: %v", seed, err)
+		}
+	}
+	if handovers < 100 {
+		t.Errorf("the members saw only %d changes of owner", handovers)
+	}
+}
+
+func TestOneOfTwoClaimsWins(t *testing.T) {
+	c := newCluster(1, 3)
+	c.await(t, c.names...)
+	all := []member.Range{{First: 0, Last: member.Slots - 1}}
+	var results []error
+	for _, name := range c.names {
+		if m := c.member(name); m.View().SlotsOf(m.View().Self) == nil {
+			m.Claim(all, func(err error) { results = append(results, err) })
+		}
+	}
+	c.Run(c.Now() + 5*time.Second)
+	if len(results) != 2 || !slices.Contains(results, nil) || !slices.Contains(results, member.ErrConflict) {
+		t.Errorf("the claims gave %v", results)
+	}
+}
+
+func TestMinorityCannotClaim(t *testing.T) {
+	c := newCluster(1, 3)
+	c.await(t, c.names...)
+	c.Run(c.Now() + 5*time.Second) // all become voters
+	name := c.names[slices.IndexFunc(c.names, func(name string) bool { return c.member(name).View().Owner("").Metadata != name })]
+	if err := c.Apply(sim.Fault{Kind: sim.FaultPartition, Hosts: []string{name}}); err != nil {
+		t.Fatal(err)
+	}
+	m := c.member(name)
+	if err := c.do(func(done func(error)) { m.Claim([]member.Range{{}}, done) }); !errors.Is(err, member.ErrUnknown) || m.View().SlotsOf(m.View().Self) != nil {
+		t.Errorf("the claim gave %v", err)
+	}
+}
+
+func TestLeaveAndRemove(t *testing.T) {
+	c := newCluster(1, 5)
+	c.await(t, c.names...)
+	m1, m4, m5 := c.member("m1"), c.member("m4"), c.member("m5")
+	check := func(what string, err error) {
+		t.Helper()
+		if err != nil {
+			t.Fatalf("%s: %v", what, err)
+		}
+	}
+	check("claim", c.do(func(done func(error)) { m4.Claim([]member.Range{{First: 0, Last: 99}}, done) }))
+	check("claim", c.do(func(done func(error)) { m5.Claim([]member.Range{{First: 100, Last: 199}}, done) }))
+	check("leave", c.do(m4.Leave))
+	gone := m5.View().Self
+	check("crash", c.Apply(sim.Fault{Kind: sim.FaultCrash, Hosts: []string{"m5"}}))
+	c.await(t, "m1", "m2", "m3")
+	if c.do(func(done func(error)) { m1.Remove(gone, done) }) == nil {
+		t.Error("a member that owns slots was removed")
+	}
+	check("claim", c.do(func(done func(error)) { m1.Claim(m1.View().SlotsOf(gone), done) }))
+	check("remove", c.do(func(done func(error)) { m1.Remove(gone, done) }))
+	c.Run(c.Now() + 10*time.Second)
+	owned := 0
+	for _, m := range m1.View().Members {
+		for _, r := range m1.View().SlotsOf(m.ID) {
+			owned += r.Last - r.First + 1
+		}
+	}
+	if members := m1.View().Members; len(members) != 3 || owned != member.Slots {
+		t.Errorf("%v own %d slots", members, owned)
+	}
+}
+
+func TestMetadataOfAnyBytesReachesAll(t *testing.T) {
+	c := newCluster(1, 3)
+	c.await(t, c.names...)
+	metadata := make([]byte, member.MaxMetadata)
+	random.New(1).Fill(metadata)
+	if c.member("m1").SetMetadata(string(metadata)+"x") == nil {
+		t.Error("too much metadata was accepted")
+	}
+	if err := c.member("m1").SetMetadata(string(metadata)); err != nil {
+		t.Fatal(err)
+	}
+	c.Run(c.Now() + 5*time.Second)
+	if !slices.ContainsFunc(c.member("m3").View().Members, func(m member.Info) bool { return m.Metadata == string(metadata) }) {
+		t.Errorf("m3 sees %q", c.member("m3").View().Members)
+	}
+}
+
+func TestSuspicionIsVisible(t *testing.T) {
+	c := newCluster(1, 3)
+	c.await(t, c.names...)
+	if err := c.Apply(sim.Fault{Kind: sim.FaultCrash, Hosts: []string{"m3"}}); err != nil {
+		t.Fatal(err)
+	}
+	for _, health := range []member.Health{member.Suspected, member.Failed} {
+		if !c.RunUntil(c.Now()+15*time.Second, func() bool {
+			return slices.ContainsFunc(c.member("m1").View().Members, func(m member.Info) bool { return m.Health == health })
+		}) {
+			t.Errorf("m3 is never %s", health)
+		}
+	}
+}

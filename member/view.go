@@ -1,0 +1,107 @@
+package member
+
+import (
+	"net/netip"
+	"slices"
+
+	"github.com/ember-cluster/ember/core/membership"
+	"github.com/ember-cluster/ember/core/slots"
+	"github.com/ember-cluster/ember/core/topology"
+)
+
+// Slots is the number of hash slots.
+const Slots = slots.Count
+
+// A Range is the slots from First to Last, inclusive.
+type Range struct{ First, Last int }
+
+// An ID identifies a member across its restarts. It has 40 hexadecimal digits.
+type ID string
+
+// Health is one member's opinion of another.
+type Health string
+
+// The values of Health.
+const (
+	Alive     Health = "alive"
+	Suspected Health = "suspected" // it has missed a probe, and may still refute that
+	Failed    Health = "failed"    // it has been silent for the failure timeout, or has closed
+)
+
+var healths = [...]Health{topology.Alive: Alive, topology.Suspected: Suspected, topology.Failed: Failed}
+
+// Info describes a member.
+type Info struct {
+	ID       ID
+	Address  netip.AddrPort
+	Metadata string
+	Health   Health
+}
+
+// Owner describes the member that owns a slot.
+type Owner struct {
+	Info
+	Slot int
+	// Epoch is a fencing token. It is higher than that of every earlier owner of the slot. It can
+	// also rise while the owner stays the same.
+	Epoch uint64
+}
+
+// A View is what a member knows about its cluster at one instant. It never changes, so any
+// goroutine may use it.
+type View struct {
+	// Self is the member whose view this is.
+	Self ID
+	// Members lists all members in the order of their IDs. The caller must not modify it.
+	Members []Info
+
+	state *topology.State
+}
+
+func newView(node *membership.Node) *View {
+	v := &View{Self: ID(node.ID().String()), state: node.State()}
+	for _, n := range v.state.Nodes() {
+		address, _ := netip.ParseAddr(n.Host) // members announce IP addresses
+		metadata, _ := metadataEncoding.DecodeString(n.Hostname)
+		v.Members = append(v.Members, Info{
+			ID: ID(n.ID.String()), Address: netip.AddrPortFrom(address, n.BusPort), Metadata: string(metadata), Health: healths[node.Health(n.ID)],
+		})
+	}
+	return v
+}
+
+// Owner returns the owner of a key's slot. Keys map to slots as in Redis Cluster, so keys with the
+// same {tag} have the same owner. The owner's ID is empty if this member has left or been removed.
+func (v *View) Owner(key string) Owner {
+	slot := slots.Of([]byte(key))
+	shard, owned := v.state.Owner(slot)
+	if !owned {
+		return Owner{Slot: int(slot)}
+	}
+	return Owner{Info: v.Members[v.index(ID(shard.Primary.String()))], Slot: int(slot), Epoch: shard.Epoch}
+}
+
+// SlotsOf returns the slots that a member owns, in ascending order.
+func (v *View) SlotsOf(id ID) (ranges []Range) {
+	shard, known := v.shardOf(id)
+	if !known {
+		return nil
+	}
+	for _, r := range v.state.SlotsOf(shard.ID).Ranges() {
+		ranges = append(ranges, Range{int(r.First), int(r.Last)})
+	}
+	return ranges
+}
+
+func (v *View) index(id ID) int {
+	return slices.IndexFunc(v.Members, func(m Info) bool { return m.ID == id })
+}
+
+// shardOf returns a member's shard, of which it is the only node.
+func (v *View) shardOf(id ID) (topology.Shard, bool) {
+	i := v.index(id)
+	if i < 0 {
+		return topology.Shard{}, false
+	}
+	return v.state.ShardOf(v.state.Nodes()[i].ID)
+}
