@@ -218,7 +218,7 @@ func (n *Node) Step(at Clock, event Event) []Effect {
 	}
 	n.advance()
 	n.out.Flush()
-	n.store.EndStep(n.serving, n.migration.Busy())
+	n.store.EndStep(n.serving, n.observed && n.migration.Busy()) // observed is the cheaper test
 	n.cluster.CountSent()
 	return n.at.Effects
 }

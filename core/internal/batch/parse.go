@@ -65,14 +65,7 @@ func (b *Batch) ParseAlike(index, most int) bool {
 		b.prepareElements(window, element)
 		return true
 	}
-	owned, space := b.owned, b.space
-	for i := range window {
-		p := &window[i]
-		p.Slot = b.slotFinder.Of(p.Args[1]) // the only key
-		if owned.Contains(p.Slot) {
-			space.Expect(p.Slot, p.Args[1])
-		}
-	}
+	b.prepareOnlyKeys(window)
 	return true
 }
 
@@ -83,11 +76,12 @@ func fill(window []clients.Request, like clients.Request, ends []int, arguments 
 	if size < 1 {
 		return
 	}
-	for i := range window {
+	ends = ends[:len(window)] // saves a bounds check per command
+	for i, start := 0, 0; i < len(window); i, start = i+1, start+size {
 		p := &window[i]
 		p.Input, p.Spec, p.Keys = like.Input, like.Spec, like.Keys
 		p.End = like.End + ends[i]
-		p.Args = arguments[i*size : i*size+size : i*size+size]
+		p.Args = arguments[start : start+size : start+size]
 	}
 }
 
@@ -114,6 +108,17 @@ func (b *Batch) prepareKeys(p *clients.Request, keys command.KeyRange) {
 		b.space.Expect(p.Slot, p.Args[keys.First])
 		for i := 1; i < keys.Count; i++ {
 			b.space.Expect(p.Slot, p.Args[keys.At(i)])
+		}
+	}
+}
+
+// prepareOnlyKeys is prepareKeys for commands with a single key.
+func (b *Batch) prepareOnlyKeys(window []clients.Request) {
+	for i := range window {
+		p := &window[i]
+		slot := b.slotFinder.Of(p.Args[1])
+		if p.Slot = slot; b.owned.Contains(slot) {
+			b.space.Expect(slot, p.Args[1])
 		}
 	}
 }
