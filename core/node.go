@@ -139,7 +139,10 @@ func New(options Options, log Recovered) (*Node, error) {
 	n.updateView()
 	n.context = command.Context{
 		Marks: options.Marks, Reply: &n.out.Writer, Unmuted: &n.out.Writer, Space: n.space, Server: n,
-		Sessions: n.sessions, Users: n.access.users, Settings: &n.settings, Statistics: command.NewStatistics(),
+		Sessions: n.sessions, Users: n.access.users, Settings: &n.settings, Statistics: options.Statistics,
+	}
+	if options.Statistics == nil {
+		n.context.Statistics = command.NewStatistics()
 	}
 	n.at.EnableLog(options.News)
 	n.SettingsChanged()

@@ -86,6 +86,9 @@ func (s *Statistics) ExecutedTimes(spec *Spec, times int) {
 	s.calls[spec.number].calls += uint64(times)
 }
 
+// Calls returns the number of executions of a command or subcommand.
+func (s *Statistics) Calls(spec *Spec) uint64 { return s.calls[spec.number].calls }
+
 // Postponed cancels the next Executed for a command that has blocked and will run again.
 func (s *Statistics) Postponed(spec *Spec) { s.calls[spec.number].calls-- }
 

@@ -92,7 +92,7 @@ var dependencies = []row{
 	{packages: "sim/sweep", ours: []string{"core/random"}},
 	{packages: "sim/parallel"},
 	{packages: "sim/simtest", ours: []string{"sim", "sim/parallel", "sim/shrink", "sim/sweep", "sim/view"}},
-	{packages: "sim/cluster/internal/model", ours: []string{"core/keyspace", "core/slots", "core/wire", "linearizability"}},
+	{packages: "sim/cluster/internal/model", ours: []string{"core/keyspace", "core/slots", "core/wire", "linearizability", "linearizability/redis"}},
 	{packages: "sim/cluster/internal/workload", ours: []string{"sim", "core/random", "core/settings", "core/slots", "linearizability"}},
 	{packages: "sim/cluster", ours: []string{
 		"sim/cluster/internal/**",
@@ -152,6 +152,7 @@ var dependencies = []row{
 	{packages: "bench", ours: []string{"bench/load", "bench/server"}},
 	{packages: "internal/tidy"},
 	{packages: "internal/api"},
+	{packages: "internal/gaps", ours: []string{"sim/sweep"}},
 	{packages: "internal/longtest"},
 	{packages: "internal/browsertest", others: []string{"github.com/chromedp/chromedp"}},
 	{packages: "internal/determinism", others: []string{"github.com/tetratelabs/wazero"}},

@@ -21,17 +21,21 @@ var hashSpecs = map[string]spec{
 	"HINCRBY": {4, parseHashIncrement},
 
 	"HEXPIRE":  {-6, hashKind.writing(changedFields, expireFields)},
+	"HPEXPIRE": {-6, parseHashPExpire},
 	"HPERSIST": {-5, hashKind.writing(changedFields, persistFields)},
 }
 
-// ttlMark prefixes the value of a field that has a TTL. The deadline is not modelled, so a TTL must
-// either be 0 or outlast the history.
+// ttlMark prefixes the value of a field that has a TTL. The deadline of HEXPIRE is not
+// modelled, so its TTL must either be 0 or outlast the history. That of HPEXPIRE is.
 const ttlMark = "\x00e"
 
 // EndingField marks value as belonging to a hash field that has a TTL, for use with [Collection].
 func EndingField(value string) string { return ttlMark + value }
 
-func plainValue(value string) string { return strings.TrimPrefix(value, ttlMark) }
+func plainValue(value string) string {
+	value, _, _ = cutDeadline(value)
+	return strings.TrimPrefix(value, ttlMark)
+}
 
 // farSeconds is a TTL that outlasts any history, about thirty years.
 const farSeconds = 1_000_000_000
@@ -40,18 +44,21 @@ const farSeconds = 1_000_000_000
 func isModelled(name string, args []string) bool {
 	switch name {
 	case "HEXPIRE":
-		return isModelledHExpire(args)
+		return isModelledHExpire(args, farSeconds)
+	case "HPEXPIRE":
+		return isModelledHExpire(args, 1)
 	case "XADD", "XTRIM":
 		return !isApproximate(args)
 	}
 	return isModelledGroupCommand(name, args)
 }
 
-// isModelledHExpire reports whether the result of an HEXPIRE is independent of exact deadlines.
-func isModelledHExpire(args []string) bool {
-	seconds, ok := parseInteger(args[2])
+// isModelledHExpire reports whether an HEXPIRE or HPEXPIRE compares no deadlines, and has a TTL
+// of 0 or at least shortest.
+func isModelledHExpire(args []string, shortest int64) bool {
+	ttl, ok := parseInteger(args[2])
 	condition := strings.ToUpper(args[3])
-	return ok && (seconds == 0 || seconds >= farSeconds) && condition != "GT" && condition != "LT"
+	return ok && (ttl == 0 || ttl >= shortest) && condition != "GT" && condition != "LT"
 }
 
 // changedFields reports whether a reply of HEXPIRE or HPERSIST shows a change.
@@ -61,6 +68,11 @@ func changedFields(reply Reply) bool {
 
 // expireFields implements HEXPIRE key seconds [NX|XX] FIELDS numfields field....
 func expireFields(elements, args []string) (Reply, []string) {
+	return markFields(elements, args, ttlMark)
+}
+
+// markFields is expireFields with the given prefix for the values that get a TTL.
+func markFields(elements, args []string, mark string) (Reply, []string) {
 	reply, atOnce, condition, fields := Reply{Kind: Array}, args[0] == "0", strings.ToUpper(args[1]), args[3:]
 	if condition != "FIELDS" {
 		fields = args[4:]
@@ -77,7 +89,7 @@ func expireFields(elements, args []string) (Reply, []string) {
 			elements = slices.Delete(elements, at, at+2)
 			reply.Items = append(reply.Items, integerReply(2))
 		default:
-			elements[at+1] = EndingField(plainValue(elements[at+1]))
+			elements[at+1] = mark + plainValue(elements[at+1])
 			reply.Items = append(reply.Items, integerReply(1))
 		}
 	}
@@ -184,9 +196,7 @@ func parseHashIncrement(args []string) command {
 	return hashKind.writing(changed, func(elements, args []string) (Reply, []string) {
 		number, mark := int64(0), ""
 		if at, found := findField(elements, args[0]); found {
-			if plain := plainValue(elements[at+1]); plain != elements[at+1] {
-				mark = ttlMark
-			}
+			mark = strings.TrimSuffix(elements[at+1], plainValue(elements[at+1]))
 			if number, ok = parseInteger(plainValue(elements[at+1])); !ok {
 				return errorReply(errHashNotInteger), elements
 			}

@@ -13,6 +13,8 @@ var listSpecs = map[string]spec{
 	"RPOP":      {2, listKind.writing(someReply, func(elements, _ []string) (Reply, []string) { return pop(elements, false) })},
 	"LLEN":      {2, listKind.reading(count(1))},
 	"LRANGE":    {4, parseListRange},
+	"LSET":      {4, parseListSet},
+	"LTRIM":     {4, parseListTrim},
 	"RPOPLPUSH": {3, func(args []string) command { return moveElement(args[:2], false, true) }},
 	"LMOVE":     {5, parseListMove},
 }
@@ -48,6 +50,36 @@ func parseListRange(args []string) command {
 		return rejected(args[:1], errNotInteger)
 	}
 	return listKind.reading(func(elements, _ []string) Reply { return arrayReply(between(elements, start, end, 1)) })(args)
+}
+
+func parseListSet(args []string) command {
+	index, ok := parseInteger(args[1])
+	if !ok {
+		return rejected(args[:1], errNotInteger)
+	}
+	return listKind.writing(anyReply, func(elements, args []string) (Reply, []string) {
+		at := index
+		if at < 0 {
+			at += int64(len(elements))
+		}
+		switch {
+		case len(elements) == 0:
+			return errorReply(errNoSuchKey), nil
+		case at < 0 || at >= int64(len(elements)):
+			return errorReply("ERR index out of range"), elements
+		}
+		elements[at] = args[1]
+		return okReply, elements
+	})(args)
+}
+
+func parseListTrim(args []string) command {
+	start, ok := parseInteger(args[1])
+	end, alsoOK := parseInteger(args[2])
+	if !ok || !alsoOK {
+		return rejected(args[:1], errNotInteger)
+	}
+	return listKind.writing(noReply, func(elements, _ []string) (Reply, []string) { return okReply, between(elements, start, end, 1) })(args)
 }
 
 // between returns the items from start to end inclusive, each of which occupies width strings.

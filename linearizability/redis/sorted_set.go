@@ -17,6 +17,8 @@ var sortedSetSpecs = map[string]spec{
 	"ZINCRBY": {4, parseSortedIncrement},
 	"ZRANGE":  {-4, parseSortedRange},
 	"ZPOPMIN": {2, sortedSetKind.writing(func(r Reply) bool { return len(r.Items) > 0 }, sortedPop)},
+
+	"ZREMRANGEBYRANK": {4, parseSortedRemoveRange},
 }
 
 func findMember(elements []string, member string) int {
@@ -133,6 +135,22 @@ func parseSortedRange(args []string) command {
 			reply.Items = append(reply.Items, bulkReply(part[at]))
 		}
 		return reply
+	})(args)
+}
+
+func parseSortedRemoveRange(args []string) command {
+	start, ok := parseInteger(args[1])
+	end, alsoOK := parseInteger(args[2])
+	if !ok || !alsoOK {
+		return rejected(args[:1], errNotInteger)
+	}
+	return sortedSetKind.writing(positiveReply, func(elements, _ []string) (Reply, []string) {
+		part := between(elements, start, end, 2)
+		if len(part) == 0 {
+			return integerReply(0), elements
+		}
+		at := findMember(elements, part[0])
+		return integerReply(int64(len(part) / 2)), slices.Delete(elements, at, at+len(part))
 	})(args)
 }
 

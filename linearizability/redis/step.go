@@ -36,7 +36,7 @@ func (x *step) expireAndRun(w world, positions []int) {
 			w = x.arena.with(w, pos, nil)
 		}
 	}
-	x.command.run(x, w)
+	x.expireFieldsAndRun(w, x.positions)
 }
 
 // emit adds w to the results if reply matches the recorded reply or there is none.

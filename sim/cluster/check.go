@@ -179,5 +179,14 @@ func (c *Cluster) checkSideTasks() (check string, err error) {
 	if err := c.checkCaches(); err != nil {
 		return "tracking", err
 	}
+	if check, err := c.checkReplicaReads(); err != nil {
+		return check, err
+	}
+	if err := c.checkKeylessReads(); err != nil {
+		return "keyless read", err
+	}
+	if err := c.checkFunctions(); err != nil {
+		return "functions", err
+	}
 	return "messages", c.checkMessages()
 }

@@ -196,7 +196,7 @@ func (t *touchedKey) change(e *event, op *Operation, now *model.Value) *version 
 	}
 	v := &version{digest: now.Digest(), parent: t.before, event: e, op: op, impliedFrom: neverImplied}
 	if now != nil {
-		v.expireAt = now.ExpireAt
+		v.expireAt = now.Deadline()
 	}
 	switch {
 	case t.named:
@@ -232,7 +232,7 @@ func (l *lineage) align(e *event, t touchedKey, held *model.Value) {
 		// Those operations did not look at the key, because they would have deleted it, and the
 		// clock has gone back since.
 		for _, op := range overdue {
-			if held != nil && t.before == t.modelled && !model.Expired(held.ExpireAt, e.wall) && !op.dependsOnAllKeys(l.operations) {
+			if held != nil && t.before == t.modelled && !model.Expired(held.Deadline(), e.wall) && !op.dependsOnAllKeys(l.operations) {
 				l.clocks[op.ID].include(e.wall)
 			}
 		}
@@ -240,7 +240,7 @@ func (l *lineage) align(e *event, t touchedKey, held *model.Value) {
 	}
 	args := linearizability.RevertToNothing(t.name)
 	if held != nil {
-		args = linearizability.Revert(t.name, held.Text(), l.cluster.sinceEpoch(held.ExpireAt))
+		args = linearizability.Revert(t.name, held.Text(l.cluster.World.Epoch()), l.cluster.sinceEpoch(held.ExpireAt))
 	}
 	id := uint64(len(l.operations) + len(l.reverts))
 	l.reverts = append(l.reverts, linearizability.Operation{ID: id, Args: args, Call: e.at - 1, Return: e.at - 1, Outcome: linearizability.Applied})
@@ -303,7 +303,7 @@ func (l *lineage) violation(e *event, op *Operation, t touchedKey, held *model.V
 func (l *lineage) describe(e *event, op *Operation, t touchedKey, held *model.Value) error {
 	value := "absent"
 	if held != nil {
-		value = fmt.Sprintf("%.60q", held.Text())
+		value = fmt.Sprintf("%.60q", held.Text(l.cluster.World.Epoch()))
 	}
 	found := fmt.Sprintf("%s answered operation %d %.60q at %v with key %q %s", e.by.host.Name(), op.ID, op.Args, e.at, t.name, value)
 	root := t.before

@@ -58,6 +58,9 @@ func (d *driver) recordNodeDeletion(mutation *keyspace.Mutation) *event {
 		used:   d.node.HeldMemory() - memory.Total() + memory.Used(),
 		shared: isOpen || d.migratesOut() || d.node.Replication() != nil,
 	}
+	if gone.expireAt == 0 && space.Expired(mutation.Slot, mutation.Key, gone.wall) { // all fields of a hash
+		gone.expireAt = gone.wall - 1
+	}
 	c.history.deletions = append(c.history.deletions, gone)
 	if err := gone.check(d.settings.MaxMemory, d.settings.PolicyName()); err != nil {
 		c.World.Fail(sim.Violation, "deletion", fmt.Sprintf("%s: %v", d.host.Name(), err))

@@ -65,7 +65,7 @@ func (h *fakeBoot) dataAt(t *testing.T, record uint64) *keyspace.Space {
 		t.Fatal(err)
 	}
 	for _, key := range held.Differences(nil) {
-		e := setMutation(key, held[key].Text())
+		e := setMutation(key, held[key].Text(0))
 		e.ExpireAt = held[key].ExpireAt
 		data.Apply(e)
 	}

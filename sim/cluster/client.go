@@ -8,6 +8,7 @@ import (
 	"net/netip"
 	"slices"
 	"strconv"
+	"strings"
 	"time"
 
 	"github.com/ember-cluster/ember/core/random"
@@ -193,6 +194,7 @@ func (c *client) send(t *task) {
 
 func (c *client) sendOperation(conn *connection, t *task) {
 	args, script := c.asScript(t.op)
+	t.function = script && strings.HasPrefix(args[0], "FCALL")
 	conn.write(c, c.encode(args...), t)
 	t.op.attempted(Attempt{
 		At: c.cluster.World.Now(), log: conn.log, Ordinal: conn.sent, Script: script,
@@ -201,12 +203,13 @@ func (c *client) sendOperation(conn *connection, t *task) {
 
 // startOn starts an operation at once on a side task's exclusive connection. After a redirect it
 // continues like any other operation.
-func (c *client) startOn(conn *connection, args []string) {
+func (c *client) startOn(conn *connection, args []string) *Operation {
 	t := c.newTask(args)
 	t.blocking = false // it needs no further connection to block on
 	c.inFlight++
 	c.cluster.history.start(t, c.cluster.World.Now())
 	c.sendOperation(conn, t)
+	return t.op
 }
 
 // target returns the node that gets a task next: the one named by a redirect, else the cached owner
@@ -281,6 +284,9 @@ func (c *client) answered(conn *connection, t *task, reply *resp.Value) {
 	}
 	if t.transaction != nil {
 		c.transactionReply(conn, t, reply)
+		return
+	}
+	if t.function && c.functionAnswered(conn, t, reply) {
 		return
 	}
 	if t.blocking {

@@ -23,6 +23,8 @@ type connection struct {
 	id int64
 	// exclusive is set if only one task at a time may use the connection, and inUse while one does.
 	exclusive, inUse bool
+	// readOnly is set if the client has sent READONLY.
+	readOnly bool
 	// dropped is set once the client has abandoned the connection and ignores further replies.
 	dropped bool
 	// listener receives the push messages.

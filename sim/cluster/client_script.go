@@ -5,6 +5,7 @@ import (
 	"strconv"
 
 	"github.com/ember-cluster/ember/core/command"
+	"github.com/ember-cluster/ember/core/random"
 )
 
 // A script that only calls one command is equivalent to that command, so the history records it as
@@ -34,25 +35,42 @@ var scriptable = []string{
 	"pexpire", "pttl", "set", "setnx", "setrange", "strlen", "ttl", "unlink",
 }
 
-// asScript returns the arguments to send for an operation, and whether it wrapped them in EVAL.
+// asScript returns the arguments to send for an operation, and whether it wrapped them in EVAL or
+// FCALL.
 func (c *client) asScript(op *Operation) (words []string, script bool) {
-	if c.cluster.Config.Scripts == 0 || op.crossSlot {
+	config := &c.cluster.Config
+	if config.Scripts+config.Functions+config.UndeclaredKeys == 0 || op.crossSlot {
 		return op.Args, false
 	}
 	spec, source := command.Lookup([]byte(op.Args[0])), c.random.At(c.cluster.World.Now())
-	if spec == nil || !slices.Contains(scriptable, spec.Name) || !spec.ArityFits(len(op.Args)) || !source.Chance(c.cluster.Config.Scripts) {
+	// A share of 0 draws nothing, so that plans without that setting keep their random numbers.
+	drawn := func(share int) bool { return share > 0 && source.Chance(share) }
+	switch {
+	case spec == nil || !slices.Contains(scriptable, spec.Name) || !spec.ArityFits(len(op.Args)):
 		return op.Args, false
-	}
-	text := callingScript
-	if source.Chance(longScripts) {
-		text = longScript
+	case drawn(config.Scripts):
+		words = []string{"EVAL", callingScript}
+		if source.Chance(longScripts) {
+			words[1] = longScript
+		}
+	case drawn(config.Functions):
+		words = functionCall(op, c.cluster.World.Now())
+	// A node cannot redirect a script without keys, so a retry declares them.
+	case len(op.Attempts) == 0 && drawn(config.UndeclaredKeys):
+		words = []string{"EVAL", callingScript, "0"}
+		if op.readOnly && source.Chance(random.Million/2) {
+			words[0] = "EVAL_RO"
+		}
+		return append(words, op.Args...), true
+	default:
+		return op.Args, false
 	}
 	args := make([][]byte, len(op.Args))
 	for i, arg := range op.Args {
 		args[i] = []byte(arg)
 	}
 	keys, _ := spec.KeyPositions(args)
-	words = []string{"EVAL", text, strconv.Itoa(keys.Count)}
+	words = append(words, strconv.Itoa(keys.Count))
 	for i := range keys.Count {
 		words = append(words, op.Args[keys.At(i)])
 	}

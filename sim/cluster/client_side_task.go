@@ -43,10 +43,14 @@ var sideTaskParsers = map[string]func(words []string) (sideTask, error){
 	workload.InputListen: parseSubscription,
 	workload.InputPurge:  parsePurge,
 	workload.InputFlush:  parseFlush,
+
+	workload.InputKeyless: parseKeylessRead,
 }
 
 // set here to avoid an initialization cycle
-func init() { sideTaskParsers[workload.InputQuit] = parseQuit }
+func init() {
+	sideTaskParsers[workload.InputQuit], sideTaskParsers[workload.InputReadReplicas] = parseQuit, parseReplicaRound
+}
 
 // parseSideTask parses an input. It returns nil if the input is not a side task.
 func parseSideTask(args []string) (sideTask, error) {
@@ -69,7 +73,8 @@ func (c *client) newSideTask(e sideTask) *task {
 // inBackground reports whether a task is exempt from the client's depth limit.
 func (t *task) inBackground() bool {
 	_, listens := t.side.(listener)
-	return listens || t.blocking
+	keyless, _ := t.side.(*keylessRead)
+	return listens || t.blocking || keyless != nil && keyless.args[0] == "EXEC"
 }
 
 // endSideTask ends a side task and closes its exclusive connection, if it has one.

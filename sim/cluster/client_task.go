@@ -24,6 +24,8 @@ type task struct {
 	target transport.Address
 	// asking makes the next attempt start with ASKING.
 	asking bool
+	// function is set if the latest attempt is an FCALL.
+	function bool
 	// blocking is set for a blocking command.
 	blocking bool
 	// timeout is its timeout. 0 means forever.

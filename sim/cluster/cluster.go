@@ -52,9 +52,10 @@ type Cluster struct {
 	// oldAddresses are the addresses that nodes have left, oldest first.
 	oldAddresses []oldAddress
 	// members are the client ports of the initial members, which clients know from the start.
-	members []transport.Address
-	history *History
-	marks   marks.Set // coverage counters of all nodes
+	members  []transport.Address
+	history  *History
+	marks    marks.Set // coverage counters of all nodes
+	features features
 	// milestones are the failovers and migrations so far.
 	milestones milestones
 
@@ -62,6 +63,9 @@ type Cluster struct {
 
 	// unblocks are the CLIENT UNBLOCK commands sent so far.
 	unblocks []*unblock
+	// replicaReads and functionCalls are what clients saw of replicas and of functions.
+	replicaReads  replicaReads
+	functionCalls functionCalls
 	// usedBoots has the latest boot number under which each node sent a message.
 	usedBoots  []uint64
 	claims     []claim

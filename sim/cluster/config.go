@@ -66,6 +66,9 @@ type Config struct {
 	// Scripts is the share of string and key commands that clients wrap in a script, in parts per
 	// million. Some of these scripts run for several slices.
 	Scripts int
+	// Functions is the share of the other such commands that clients wrap in FCALL, and
+	// UndeclaredKeys the share of the rest that they wrap in a script that declares no keys.
+	Functions, UndeclaredKeys int
 	// ScriptPause is the duration of each slice of a long script. The default is a millisecond.
 	ScriptPause time.Duration
 	// Zones is the number of failure domains, which are assigned round-robin. With 0, nodes have no
@@ -331,6 +334,8 @@ func (c *Config) validate() error {
 		return errors.New("cluster: election-timeout must be from 10ms to 1m")
 	case c.Zones < 0 || c.TableHomes < 0 || c.TableHomes > keyspace.MaxTableHomes || c.MaxMemory < 0 || c.TrackedKeys < 0:
 		return errors.New("cluster: zones, table-homes, maxmemory or tracking-table-max-keys is out of range")
+	case min(c.Functions, c.UndeclaredKeys) < 0 || max(c.Functions, c.UndeclaredKeys) > random.Million:
+		return errors.New("cluster: functions and undeclared-keys must be from 0 to 1000000")
 	case c.Scale < 0 || c.Scale > 100:
 		return errors.New("cluster: scale must be from 0 to 100")
 	case c.ChunkUnits != 0 && (c.ChunkUnits < keyspace.MinChunkUnits || c.ChunkUnits > keyspace.MaxChunkUnits):

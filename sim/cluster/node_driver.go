@@ -184,6 +184,7 @@ func (d *driver) open() error {
 	if !d.cluster.Config.Unchecked {
 		d.observe(&options)
 	}
+	d.cluster.features.watchBoot(d, &options)
 	if d.node, err = core.New(options, recovered); err != nil {
 		return err
 	}
@@ -400,6 +401,7 @@ func (d *driver) carryOut(effect *core.Effect) {
 		d.cluster.World.Fail(sim.Violation, check, err.Error())
 		return
 	}
+	d.cluster.features.effects[effect.Kind] = true
 	switch effect.Kind {
 	case core.Reply:
 		d.clients.SendStream(d.conns.stream(effect.Client), effect.Bytes)

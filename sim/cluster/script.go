@@ -103,6 +103,7 @@ func (c *Config) groups() []group {
 			integer("record-bytes", &c.RecordBytes),
 			integer("tracking-table-max-keys", &c.TrackedKeys), flag("sealed", &c.Sealed), integer("repeats", &c.Repeats),
 			integer("hesitations", &c.Hesitations), integer("heirs", &c.Heirs), integer("scripts", &c.Scripts),
+			integer("functions", &c.Functions), integer("undeclared-keys", &c.UndeclaredKeys),
 			duration("script-pause", &c.ScriptPause),
 		}},
 		{"upgrade", []field{

@@ -9,6 +9,9 @@ import (
 // run, as the inputs of a plan.
 type Workload = workload.Workload
 
+// Extras has the weights of the command families that Workload.Weights does not list.
+type Extras = workload.Extras
+
 // Family is a group of commands that a Workload draws with a common weight.
 type Family = workload.Family
 

@@ -31,6 +31,7 @@ func drawSwarm(s *builder, clients int) {
 	s.workload = cluster.DrawWorkload(random.Derive(s.options.Seed, "workload"))
 	s.drawBursts()
 	s.drawScale()
+	s.drawExtras()
 	if source := random.Derive(s.options.Seed, "changed settings"); keepsLog(s.config.AppendFsync) && source.Chance(300_000) {
 		s.workload.Weights[cluster.FamilySettings] = 1 + source.IntN(5)
 	}

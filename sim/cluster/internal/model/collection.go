@@ -6,10 +6,12 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"time"
 
 	"github.com/ember-cluster/ember/core/keyspace"
 	"github.com/ember-cluster/ember/core/wire"
 	"github.com/ember-cluster/ember/linearizability"
+	"github.com/ember-cluster/ember/linearizability/redis"
 )
 
 // element is a hash field, a member of a set or sorted set, or a list item.
@@ -120,8 +122,25 @@ func (v *Value) compareElements(value keyspace.Value) error {
 	return nil
 }
 
-// Text returns the value in the linearizability checker's representation.
-func (v *Value) Text() string {
+// Deadline returns when the key expires, by its own TTL or with the last of its hash fields. It
+// returns 0 if the key never does.
+func (v *Value) Deadline() int64 {
+	last := int64(0)
+	for _, e := range v.elements {
+		if e.expireAt == 0 {
+			return v.ExpireAt
+		}
+		last = max(last, e.expireAt)
+	}
+	if last == 0 || v.ExpireAt != 0 && v.ExpireAt < last {
+		return v.ExpireAt
+	}
+	return last
+}
+
+// Text returns the value in the linearizability checker's representation. The history begins at
+// the wall time epoch, in Unix milliseconds.
+func (v *Value) Text(epoch int64) string {
 	switch {
 	case v.elements == nil:
 		return string(v.value)
@@ -138,7 +157,7 @@ func (v *Value) Text() string {
 		switch v.kind {
 		case keyspace.Hash:
 			if e.expireAt != 0 {
-				e.value = linearizability.EndingField(e.value)
+				e.value = redis.ExpiringField(e.value, time.Duration(e.expireAt-epoch)*time.Millisecond)
 			}
 			texts = append(texts, e.value)
 		case keyspace.SortedSet:

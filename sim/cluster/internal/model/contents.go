@@ -62,6 +62,9 @@ func (c Contents) Apply(e *keyspace.Mutation) {
 	case keyspace.Delete:
 		delete(c, string(e.Key))
 		return
+	case keyspace.Rename, keyspace.Copy:
+		c.move(e)
+		return
 	}
 	held := c[string(e.Key)]
 	switch {
@@ -74,6 +77,19 @@ func (c Contents) Apply(e *keyspace.Mutation) {
 	}
 	if held.change(e); held.kind != 0 && len(held.elements) == 0 {
 		delete(c, string(e.Key))
+	}
+}
+
+// move applies a Rename or a Copy, whose Value is the new key.
+func (c Contents) move(e *keyspace.Mutation) {
+	held := c[string(e.Key)]
+	if e.Kind == keyspace.Rename {
+		delete(c, string(e.Key))
+	}
+	if delete(c, string(e.Value)); held != nil {
+		same := *held
+		same.elements = slices.Clone(held.elements)
+		c[string(e.Value)] = &same
 	}
 }
 

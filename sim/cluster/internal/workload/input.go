@@ -61,6 +61,23 @@ const InputFlush = "flush"
 //	1.5s input client-1 quit CLUSTER BUMPEPOCH
 const InputQuit = "quit"
 
+// InputReadReplicas reads a key at each replica of its shard, after READONLY. With SET it first
+// writes a unique value, optionally followed by WAIT or WAITAOF. No other input may write the key:
+//
+//	1.5s input client-1 read-replicas {t0}replicated
+//	1.5s input client-1 read-replicas {t0}replicated SET
+//	1.5s input client-1 read-replicas {t0}replicated SET WAIT 1 500
+const InputReadReplicas = "read-replicas"
+
+// InputKeyless sends one of KeylessReads to the node that serves a key. EXEC stands for an empty
+// transaction some time after a WATCH of that key:
+//
+//	1.5s input client-1 keyless {t0}a DBSIZE
+const InputKeyless = "keyless"
+
+// KeylessReads are the commands of InputKeyless.
+var KeylessReads = [][]string{{"DBSIZE"}, {"KEYS", "s*"}, {"RANDOMKEY"}, {"SCAN", "0"}, {"FUNCTION", "LIST"}, {"FUNCTION", "DUMP"}, {"EXEC"}}
+
 // DataSettings are the data log's settings that clients may change, with their values.
 var DataSettings = map[string][]string{
 	"appendonly": {"yes", "no"}, "appendfsync": {settings.FsyncAlways, settings.FsyncEverySecond, settings.FsyncNever},

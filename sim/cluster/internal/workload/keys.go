@@ -42,6 +42,10 @@ type tag struct {
 	collections [4]string
 	// queue is a second list, pool is a second set, and stream and log are streams.
 	queue, pool, stream, log string
+	// oldHash, oldSorted and oldLog are the keys to which those collections are renamed and copied.
+	oldHash, oldSorted, oldLog string
+	// replicated is the string of InputReadReplicas.
+	replicated string
 }
 
 // collectionSuffixes end the names of collections. A key only ever holds the type that its suffix
@@ -75,6 +79,7 @@ func (k *keyNames) tag(number int) *tag {
 	for len(k.tags) <= number {
 		prefix := "{t" + strconv.Itoa(len(k.tags)) + "}"
 		t := &tag{lock: prefix + "lock", queue: prefix + ":queue", pool: prefix + ":pool", stream: prefix + ":stream", log: prefix + ":log"}
+		t.oldHash, t.oldSorted, t.oldLog, t.replicated = prefix+"old:hash", prefix+"old:zset", prefix+"old:log", prefix+"replicated"
 		for i, suffix := range tagSuffixes {
 			t.keys[i] = prefix + suffix
 		}

@@ -33,6 +33,8 @@ type Workload struct {
 	Readers int
 	// Weights has the relative frequency of each Family.
 	Weights [FamilyCount]int
+	// Extras has the relative frequencies of further families.
+	Extras Extras
 }
 
 // Family is a group of commands with a common weight.
@@ -194,7 +196,7 @@ type drawer struct {
 	words      []string // scratch space for composite commands
 	memory     []string // preallocated for future arguments
 	at         time.Duration
-	due        [FamilyCount]time.Duration // earliest time for the next draw of a rare family
+	due        [allFamilies]time.Duration // earliest time for the next draw of a rare family
 	next       []string                   // the operation that must follow the last one, if any
 	concurrent []string                   // another client's concurrent operation, if any
 }
@@ -202,9 +204,10 @@ type drawer struct {
 // rarities has the mean time between a client's draws of families that block other clients or are
 // expensive. By weight alone they would crowd out everything else. A draw that comes too early
 // becomes a GET.
-var rarities = [FamilyCount]time.Duration{
+var rarities = [allFamilies]time.Duration{
 	FamilyLarge: 2 * time.Second, FamilyPurge: 20 * time.Second, FamilyCache: 10 * time.Second, FamilyPause: 5 * time.Second,
 	FamilyProposal: 2 * time.Second, FamilyQuit: 5 * time.Second, FamilyFlush: 20 * time.Second, FamilySettings: 20 * time.Second,
+	familyLargeMessages: 2 * time.Second,
 }
 
 // args copies an operation's arguments into a shared allocation.
@@ -235,6 +238,9 @@ func (d *drawer) operation() []string {
 			pause = time.Second
 		}
 		d.due[family] = d.at + d.source.Exponential(pause)
+	}
+	if family >= FamilyCount {
+		return d.extraOperation(family)
 	}
 	switch family {
 	case FamilySet:
@@ -315,7 +321,7 @@ var setOptions = [][]string{{"NX"}, {"XX"}, {"GET"}, {"KEEPTTL"}, {"XX", "GET"},
 // families returns each family repeated according to its weight.
 func (w *Workload) families() []Family {
 	var all []Family
-	for family, weight := range w.Weights {
+	for family, weight := range slices.Concat(w.Weights[:], w.Extras.weights()) {
 		for range weight {
 			all = append(all, Family(family))
 		}

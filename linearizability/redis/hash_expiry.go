@@ -1,0 +1,85 @@
+package redis
+
+import (
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+)
+
+// deadlineMark begins the value of a hash field that may expire during the history. The bounds of
+// the deadline follow, in nanoseconds: "low,high;value".
+const deadlineMark = ttlMark + "\x00d"
+
+// ExpiringField marks value as belonging to a hash field that expires when the server's clock
+// reaches deadline, measured from the start of the history. It is for use with [Collection].
+func ExpiringField(value string, deadline time.Duration) string {
+	return withDeadline(value, exactly(deadline))
+}
+
+func withDeadline(value string, deadline interval) string {
+	return deadlineMark + strconv.FormatInt(int64(deadline.Low), 10) + "," + strconv.FormatInt(int64(deadline.High), 10) + ";" + value
+}
+
+// cutDeadline is the inverse of withDeadline. It returns false if the value has no deadline.
+func cutDeadline(marked string) (value string, deadline interval, ok bool) {
+	rest, ok := strings.CutPrefix(marked, deadlineMark)
+	if !ok {
+		return marked, deadline, false
+	}
+	bounds, value, _ := strings.Cut(rest, ";")
+	first, second, _ := strings.Cut(bounds, ",")
+	low, _ := parseInteger(first)
+	high, _ := parseInteger(second)
+	return value, interval{Low: time.Duration(low), High: time.Duration(high)}, true
+}
+
+// parseHashPExpire parses HPEXPIRE key milliseconds [NX|XX] FIELDS numfields field....
+func parseHashPExpire(args []string) command {
+	ttl, _ := parseInteger(args[1]) // isModelled has checked it
+	return command{keys: args[:1], changed: changedFields, run: func(x *step, w world) {
+		deadline := x.clock.Plus(exactly(milliseconds(ttl)))
+		hashKind.on(func(elements []string) (Reply, []string) {
+			return markFields(elements, args[1:], withDeadline("", deadline))
+		})(x, w)
+	}}
+}
+
+// hasExpiringFields reports whether e is a hash with a field that has a deadline.
+func (e *entry) hasExpiringFields() bool {
+	return e != nil && strings.HasPrefix(e.value, string(hashKind)) && strings.Contains(e.value, deadlineMark)
+}
+
+// expireFieldsAndRun is like expireAndRun for the fields of hashes. A hash whose fields have all
+// expired does not exist.
+func (x *step) expireFieldsAndRun(w world, positions []int) {
+	for i, pos := range positions {
+		if !w[pos].hasExpiringFields() || slices.Contains(positions[i+1:], pos) {
+			continue
+		}
+		elements, _ := hashKind.elements(w[pos])
+		for _, left := range x.survivingFields(elements) {
+			x.expireFieldsAndRun(x.arena.with(w, pos, hashKind.withElements(x.arena, w[pos], left)), positions[i+1:])
+		}
+		return
+	}
+	x.command.run(x, w)
+}
+
+// survivingFields returns each list of a hash's elements that the clock allows to remain.
+func (x *step) survivingFields(elements []string) [][]string {
+	outcomes := [][]string{nil}
+	for field := range slices.Chunk(elements, 2) {
+		_, deadline, expires := cutDeadline(field[1])
+		if expires && x.clock.Low >= deadline.High {
+			continue
+		}
+		for i, before := range outcomes {
+			outcomes[i] = append(before, field...)
+			if expires && x.clock.High >= deadline.Low {
+				outcomes = append(outcomes, slices.Clip(before))
+			}
+		}
+	}
+	return outcomes
+}

@@ -1,0 +1,51 @@
+package cluster
+
+import (
+	"bytes"
+	"fmt"
+	"strconv"
+	"time"
+
+	"github.com/ember-cluster/ember/core/resp"
+)
+
+// A function that only calls one command is recorded as that command, like a script. As real
+// clients do, a client loads the library when a node says that it lacks the function.
+
+// libraryLifetime is how long clients use one library. They then move on to the next, so that
+// libraries are loaded throughout the run.
+const libraryLifetime = 4 * time.Second
+
+// maxLibraries limits the libraries of a run, because each change logs all of them.
+const maxLibraries = 4
+
+const libraryCode = `#!lua name=lib%[1]d
+local function call(keys, args) return redis.pcall(unpack(args)) end
+redis.register_function('write%[1]d', call)
+redis.register_function{function_name='read%[1]d', callback=call, flags={'no-writes'}}`
+
+// libraryAt returns the number of the library that clients use at a time, from 1.
+func libraryAt(now time.Duration) int { return min(1+int(now/libraryLifetime), maxLibraries) }
+
+// functionCall returns the first two words of the FCALL for an operation.
+func functionCall(op *Operation, now time.Duration) []string {
+	if op.readOnly {
+		return []string{"FCALL_RO", "read" + strconv.Itoa(libraryAt(now))}
+	}
+	return []string{"FCALL", "write" + strconv.Itoa(libraryAt(now))}
+}
+
+// functionAnswered records the reply to an FCALL. If the node lacks the function, it loads the
+// library there, retries the task and returns true.
+func (c *client) functionAnswered(conn *connection, t *task, reply *resp.Value) (retried bool) {
+	missing := reply.Kind == resp.KindError && bytes.HasPrefix(reply.Str, []byte("ERR Function not found"))
+	if missing || reply.Kind != resp.KindError {
+		c.cluster.recordFunctionCall(t.op, missing)
+	}
+	if missing {
+		t.markRefused(reply.Str)
+		conn.write(c, c.encode("FUNCTION", "LOAD", "REPLACE", fmt.Sprintf(libraryCode, libraryAt(t.lastAttempt().At))), nil)
+		c.retry(t)
+	}
+	return missing
+}

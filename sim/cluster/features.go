@@ -1,0 +1,170 @@
+package cluster
+
+import (
+	"maps"
+	"slices"
+
+	"github.com/ember-cluster/ember/core"
+	"github.com/ember-cluster/ember/core/command"
+	"github.com/ember-cluster/ember/core/keyspace"
+	"github.com/ember-cluster/ember/core/marks"
+	"github.com/ember-cluster/ember/core/points"
+	"github.com/ember-cluster/ember/core/settings"
+	"github.com/ember-cluster/ember/sim"
+)
+
+// features records what the nodes of a run did; see [Features].
+type features struct {
+	boots   []*driver
+	calls   []*command.Statistics // of each boot
+	effects [256]bool             // by kind
+	points  [points.Count]bool
+	// settings has the settings of each boot, and those after each CONFIG SET.
+	settings []settings.Settings
+}
+
+// watchBoot makes a node that is about to start report to f.
+func (f *features) watchBoot(d *driver, options *core.Options) {
+	options.Statistics = command.NewStatistics()
+	f.boots, f.calls = append(f.boots, d), append(f.calls, options.Statistics)
+	initial := settings.Default()
+	if options.Settings != nil {
+		initial = *options.Settings
+	}
+	initial.FullCoverage, initial.ReadsWhenDown, initial.QueryBuffer = options.RequireFullCoverage, options.AllowReadsWhenDown, int64(options.Limits.QueryBuffer)
+	f.settings = append(f.settings, initial)
+	reconfigure, take := options.Reconfigure, options.Points
+	options.Reconfigure = func(changed *settings.Settings) error {
+		f.settings = append(f.settings, *changed)
+		return reconfigure(changed)
+	}
+	options.Points = func(p points.Point) bool {
+		taken := take.Take(p)
+		f.points[p] = f.points[p] || taken
+		return taken
+	}
+}
+
+// mutationNames has the kinds of mutation that a core.Observer sees.
+var mutationNames = map[keyspace.MutationKind]string{
+	keyspace.Set: "set", keyspace.Append: "append", keyspace.Delete: "delete", keyspace.ExpireAt: "expire-at", keyspace.Persist: "persist",
+	keyspace.FlushSlot: "flush-slot", keyspace.FlushAll: "flush-all", keyspace.Overwrite: "overwrite", keyspace.Add: "add", keyspace.Remove: "remove",
+	keyspace.Insert: "insert", keyspace.Cut: "cut", keyspace.Replace: "replace", keyspace.Rename: "rename", keyspace.ExpireFields: "expire-fields",
+	keyspace.Copy: "copy", keyspace.ChangeStream: "change-stream", keyspace.RemoveRange: "remove-range",
+}
+
+// choices returns the values of the settings for which each value is a feature of its own.
+func choices() map[string][]string {
+	return map[string][]string{
+		"appendfsync": {settings.FsyncAlways, settings.FsyncEverySecond, settings.FsyncNever}, "appendonly": {"yes", "no"},
+		"maxmemory-policy": evictionPolicies()[1:],
+	}
+}
+
+// commandSpecs returns all commands, with subcommands in place of their containers.
+func commandSpecs() (all []*command.Spec) {
+	for _, spec := range command.Specs() {
+		if len(spec.Subcommands) == 0 {
+			all = append(all, spec)
+		}
+		all = append(all, spec.Subcommands...)
+	}
+	return all
+}
+
+// Features returns the sorted names of everything that a run can produce, so that a sweep can
+// report what it never did:
+//
+//	command:cluster|meet   a node executed the command
+//	effect:sync            a node returned this kind of effect to its driver
+//	fault:crash            a fault of this kind began
+//	mark:keys-moved        a node hit the mark
+//	mutation:rename        a node applied this kind of mutation
+//	point:small-page       a node took the rare branch at the buggify point
+//	setting:maxmemory      a node had the setting at a value other than the default
+//	setting:appendonly=no  a node had the setting at this value
+func Features() []string {
+	var all []string
+	add := func(kind string, names ...string) {
+		for _, name := range names {
+			all = append(all, kind+":"+name)
+		}
+	}
+	add("mark", marks.Names()...)
+	add("point", points.Names()...)
+	add("mutation", slices.Sorted(maps.Values(mutationNames))...)
+	for _, spec := range commandSpecs() {
+		add("command", spec.Name)
+	}
+	for kind := core.Reply; kind <= core.CallServer; kind++ {
+		add("effect", kind.String())
+	}
+	for _, kind := range sim.FaultKinds() {
+		add("fault", kind.String())
+	}
+	defaults, values := settings.Default(), choices()
+	for _, p := range defaults.Parameters() {
+		for _, value := range values[p.Name] {
+			add("setting", p.Name+"="+value)
+		}
+		if values[p.Name] == nil {
+			add("setting", p.Name)
+		}
+	}
+	slices.Sort(all)
+	return all
+}
+
+// Features returns the sorted names of what the run produced; see [Features].
+func (r *Result) Features() []string {
+	f, produced := &r.Cluster.features, map[string]bool{}
+	//unordered: the result is sorted
+	for name := range r.Marks {
+		produced["mark:"+name] = true
+	}
+	//unordered: the result is sorted
+	for name, count := range r.Faults {
+		produced["fault:"+name] = count > 0
+	}
+	for p := range points.Count {
+		produced["point:"+p.String()] = f.points[p]
+	}
+	for kind, returned := range f.effects {
+		if returned {
+			produced["effect:"+core.EffectKind(kind).String()] = true
+		}
+	}
+	for _, spec := range commandSpecs() {
+		produced["command:"+spec.Name] = slices.ContainsFunc(f.calls, func(s *command.Statistics) bool { return s.Calls(spec) > 0 })
+	}
+	f.addMutations(produced)
+	f.addSettings(produced)
+	return slices.DeleteFunc(slices.Sorted(maps.Keys(produced)), func(name string) bool { return !produced[name] })
+}
+
+func (f *features) addMutations(produced map[string]bool) {
+	var seen [256]bool
+	for _, d := range f.boots {
+		for mutation := range d.ledger.mutations(0, len(d.ledger.bytes)) {
+			if name, named := mutationNames[mutation.Kind]; named && !seen[mutation.Kind] {
+				produced["mutation:"+name] = true
+			}
+			seen[mutation.Kind] = true
+		}
+	}
+}
+
+func (f *features) addSettings(produced map[string]bool) {
+	defaults, values := settings.Default(), choices()
+	usual := defaults.Parameters()
+	for i := range f.settings {
+		for at, p := range f.settings[i].Parameters() {
+			switch {
+			case values[p.Name] != nil:
+				produced["setting:"+p.Name+"="+p.Value] = true
+			case p != usual[at]:
+				produced["setting:"+p.Name] = true
+			}
+		}
+	}
+}

@@ -1,0 +1,134 @@
+package workload
+
+import (
+	"strconv"
+
+	"github.com/ember-cluster/ember/core/random"
+)
+
+// Extras has the weights of the families that are not in Workload.Weights. That array cannot grow,
+// because its length is part of the API.
+type Extras struct {
+	// Rearrange renames and copies collections, and edits lists and sorted sets in the middle.
+	Rearrange int
+	// FieldExpiry gives hash fields TTLs that end during the run.
+	FieldExpiry int
+	// ReplicaReads is InputReadReplicas, with WAIT and WAITAOF.
+	ReplicaReads int
+	// Keyless is InputKeyless.
+	Keyless int
+	// LargeMessages publishes messages of up to Workload.Largest bytes, or just over 1 MiB.
+	LargeMessages int
+}
+
+// The families of Extras, in the order of weights.
+const (
+	familyRearrange = FamilyCount + iota
+	familyFieldExpiry
+	familyReplicaReads
+	familyKeyless
+	familyLargeMessages
+	allFamilies
+)
+
+func (e *Extras) weights() []int {
+	return []int{e.Rearrange, e.FieldExpiry, e.ReplicaReads, e.Keyless, e.LargeMessages}
+}
+
+// extraOperation draws an input of one of the families of Extras.
+func (d *drawer) extraOperation(family Family) []string {
+	switch family {
+	case familyRearrange:
+		return d.rearrangement(d.tag())
+	case familyFieldExpiry:
+		return d.fieldExpiry(d.tag().collections[0])
+	case familyReplicaReads:
+		return d.replicaReads(d.tag().replicated)
+	case familyKeyless:
+		return d.keylessRead(d.tag().key("a"))
+	}
+	return d.largeMessage()
+}
+
+// rearrangement draws a command that invalidates what a copy in parts has sent of a collection, or
+// an ordinary command that keeps the collections filled.
+func (d *drawer) rearrangement(t *tag) []string {
+	index := func() string { return strconv.Itoa(d.source.IntN(16) - 8) }
+	list, sorted := t.collections[2], t.collections[3]
+	switch d.source.IntN(8) {
+	case 0, 1, 2:
+		return d.collectionOperation(t)
+	case 3:
+		return Choose(d.source, [][]string{
+			{"LSET", list, index(), d.value()}, {"LSET", list, index(), d.value()}, {"LTRIM", list, "1", "-2"},
+			{"ZREMRANGEBYRANK", sorted, "1", strconv.Itoa(d.source.IntN(4))},
+		})
+	}
+	pair := Choose(d.source, [][2]string{
+		{t.collections[0], t.oldHash}, {t.collections[1], t.pool}, {list, t.queue}, {sorted, t.oldSorted}, {t.log, t.oldLog},
+	})
+	side := d.source.IntN(2)
+	from, to := pair[side], pair[1-side]
+	if d.source.Chance(random.Million / 2) { // so that the other commands find the collection again
+		d.next = d.args("RENAME", to, from)
+	}
+	return Choose(d.source, [][]string{
+		{"RENAME", from, to}, {"RENAMENX", from, to}, {"COPY", from, to}, {"COPY", from, to, "REPLACE"}, {"COPY", from, to, "REPLACE"},
+	})
+}
+
+// fieldExpiry draws a command on hash fields that expire. They are few, because the checker tries
+// every subset of those that may have expired.
+func (d *drawer) fieldExpiry(key string) []string {
+	field := "e" + strconv.Itoa(d.source.IntN(3))
+	switch name := Choose(d.source, []string{"HSET", "HSET", "HPEXPIRE", "HPERSIST", "HGET", "HGETALL", "HLEN", "EXISTS"}); name {
+	case "HSET":
+		d.next = d.fieldTTL(key, field)
+		return d.args(name, key, field, d.value())
+	case "HPEXPIRE":
+		return d.fieldTTL(key, field)
+	case "HPERSIST":
+		return d.args(name, key, "FIELDS", "1", field)
+	case "HGET":
+		return d.args(name, key, field)
+	default:
+		return d.args(name, key)
+	}
+}
+
+func (d *drawer) fieldTTL(key, field string) []string {
+	ttl := strconv.Itoa(1 + d.source.IntN(Choose(d.source, []int{100, 3000})))
+	return d.args("HPEXPIRE", key, ttl, "FIELDS", "2", field, "e"+strconv.Itoa(d.source.IntN(3)))
+}
+
+func (d *drawer) replicaReads(key string) []string {
+	replicas, timeout := strconv.Itoa(d.source.IntN(3)), Choose(d.source, []string{"1", "20", "500"})
+	switch d.source.IntN(6) {
+	case 0, 1:
+		return d.args(InputReadReplicas, key)
+	case 2:
+		return d.args(InputReadReplicas, key, "SET")
+	case 3:
+		return d.args(InputReadReplicas, key, "SET", "WAITAOF", strconv.Itoa(d.source.IntN(2)), replicas, timeout)
+	}
+	return d.args(InputReadReplicas, key, "SET", "WAIT", replicas, timeout)
+}
+
+func (d *drawer) keylessRead(key string) []string {
+	return append([]string{InputKeyless, key}, Choose(d.source, KeylessReads)...)
+}
+
+// largeMessage draws a message that goes to other nodes in parts. With core.Options.Scale, a few
+// hundred bytes are enough for that.
+func (d *drawer) largeMessage() []string {
+	size := 1<<20 + 1
+	if d.workload.Largest > 0 || d.source.Chance(random.Million*39/40) {
+		size = 20 + d.source.IntN(max(d.workload.Largest, bounds[0])-20)
+	}
+	channel := d.keys.channels.name(0)
+	if d.source.Chance(random.Million / 3) {
+		return d.args(InputListen, strconv.Itoa(3+d.source.IntN(10)), "SUBSCRIBE", channel)
+	}
+	d.next = d.args("PUBLISH", channel, d.value()) // it must not overtake the large one
+	return d.args(InputSized, strconv.Itoa(size), "PUBLISH", channel, d.value())
+}
