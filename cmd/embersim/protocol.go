@@ -3,6 +3,7 @@ package main
 import (
 	"fmt"
 	"strings"
+	"sync"
 
 	"github.com/ember-cluster/ember/core/marks"
 	"github.com/ember-cluster/ember/internal/simulator"
@@ -46,7 +47,7 @@ func (s *settings) applyTo(scenario scenarios.Scenario) simulator.Scenario {
 			options.Watch = watchOf(watch)
 			return convertOutcome(scenario.Run(options))
 		},
-		Marks: marks.Names(), Meanings: markMeanings(), Reachable: markNames(scenario.Reachable()),
+		Marks: marks.Names(), Meanings: markMeanings(), Reachable: markNames(scenario.Reachable()), Features: allFeatures(),
 	}
 	if scenario.Draw != nil {
 		applied.Draw = func(seed uint64) (sim.Script, error) { return scenario.Draw(s.options(seed)) }
@@ -56,6 +57,8 @@ func (s *settings) applyTo(scenario scenarios.Scenario) simulator.Scenario {
 	}
 	return applied
 }
+
+var allFeatures = sync.OnceValue(cluster.Features)
 
 func markMeanings() map[string]string {
 	meanings := map[string]string{}
@@ -77,10 +80,11 @@ func watchOf(w simulator.Watch) cluster.Watch {
 	return cluster.Watch{Trace: w.Trace, Observe: w.Observe, Journal: w.Journal, Until: w.Until, Progress: w.Progress}
 }
 
-// markedOutcome is an outcome with its marks, as sweep --json prints it.
+// markedOutcome is an outcome with its marks and features, as sweep --json prints it.
 type markedOutcome struct {
 	*scenarios.Outcome
-	Marks map[string]uint64 `json:"marks,omitempty"`
+	Marks    map[string]uint64 `json:"marks,omitempty"`
+	Features []string          `json:"features,omitempty"`
 }
 
 // convertOutcome converts the result of a scenario for package simulator.
@@ -89,9 +93,11 @@ func convertOutcome(o *scenarios.Outcome, err error) (*simulator.Outcome, error)
 		return nil, err
 	}
 	outcome := &simulator.Outcome{
-		Report: &o.Report, Object: o, Line: markedOutcome{o, o.Marks}, Marks: o.Marks, Setting: o.Setting, Findings: o.Findings,
+		Report: &o.Report, Object: o, Line: markedOutcome{Outcome: o, Marks: o.Marks}, Marks: o.Marks, Setting: o.Setting, Findings: o.Findings,
 	}
 	if o.Result != nil { // a scenario with clients
+		outcome.Features = o.Result.Features()
+		outcome.Line = markedOutcome{o, o.Marks, outcome.Features}
 		outcome.Counts, outcome.Passed = func() []simulator.Count { return counts(o.Result) }, passed(o.Result)
 		outcome.Meta, outcome.Timeline, outcome.Dump = o.Result.ViewMeta, o.Result.Timeline, o.Result.Cluster.Dump
 	}

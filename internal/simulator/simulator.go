@@ -84,6 +84,8 @@ type Scenario struct {
 	Reachable []string
 	// Meanings maps each mark to its description.
 	Meanings map[string]string
+	// Features lists everything that runs can produce; see sweep.Plan.
+	Features []string
 }
 
 // A Watch observes a run without affecting it. [sim.Config] describes all fields but Progress.
@@ -105,6 +107,8 @@ type Outcome struct {
 	Line any
 	// Marks counts the hits of each mark that the run hit.
 	Marks map[string]uint64
+	// Features lists what the run produced, of Scenario.Features.
+	Features []string
 	// Setting describes the configuration of the run, in lines of text.
 	Setting []string
 	// Findings describes what the run measured, in lines of text.

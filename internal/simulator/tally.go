@@ -13,8 +13,9 @@ import (
 // severity lists the verdicts, the worst first. A sweep exits with the code of its worst verdict.
 var severity = []sim.Verdict{sim.Violation, sim.Crashed, sim.Nondeterministic, sim.Stalled, sim.Unknown, sim.OK}
 
-// printTally prints the failures and the totals of a sweep.
-func printTally(s *Session, t *sweep.Tally) {
+// printTally prints the failures and the totals of a sweep. With gaps set, it lists the features
+// that no run produced.
+func printTally(s *Session, t *sweep.Tally, gaps bool) {
 	t.Sort()
 	for i := range t.Failures {
 		f := &t.Failures[i]
@@ -30,7 +31,8 @@ func printTally(s *Session, t *sweep.Tally) {
 		t.Plan.Scenario, t.Runs(), strings.Join(counts, ", "), t.Events, t.Virtual.Round(time.Second), t.Wall.Round(time.Millisecond),
 		float64(t.Virtual)/float64(max(t.Wall, 1)))
 	printMarks(s, t)
-	printGaps(s, t)
+	printFeatures(s, t, gaps)
+	printMissingSeeds(s, t)
 }
 
 // reproduceRun returns the command line that reproduces one run of a sweep.
@@ -64,8 +66,8 @@ func printMarks(s *Session, t *sweep.Tally) {
 	}
 }
 
-// printGaps reports missing seeds, duplicate seeds and truncated files.
-func printGaps(s *Session, t *sweep.Tally) {
+// printMissingSeeds reports missing seeds, duplicate seeds and truncated files.
+func printMissingSeeds(s *Session, t *sweep.Tally) {
 	if count, first := t.Missing(); count > 0 {
 		fmt.Fprintf(s.Out, "FAILED, %d seeds were not run, starting with %d\n", count, first)
 	}

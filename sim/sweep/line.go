@@ -22,6 +22,8 @@ type Plan struct {
 	Marks []string `json:"marks,omitempty"`
 	// Demands lists the marks that at least one run must hit.
 	Demands []string `json:"demands,omitempty"`
+	// Features lists everything that runs can produce, as "kind:name", such as "fault:crash".
+	Features []string `json:"features,omitempty"`
 }
 
 // Run is the result of one seed. Other fields in its line are ignored.
@@ -33,6 +35,8 @@ type Run struct {
 	Virtual time.Duration     `json:"virtual_ns"`
 	Events  uint64            `json:"events"`
 	Marks   map[string]uint64 `json:"marks,omitempty"`
+	// Features lists what the run produced, of Plan.Features.
+	Features []string `json:"features,omitempty"`
 	// Mix holds the fault switches that an Explorer chose.
 	Mix Mix `json:"mix,omitempty"`
 }

@@ -21,8 +21,9 @@ type Tally struct {
 	// Unfinished lists the truncated files.
 	Unfinished []string
 
-	seen  map[uint64]int // number of runs by seed
-	marks map[string]MarkCount
+	seen     map[uint64]int // number of runs by seed
+	marks    map[string]MarkCount
+	features featureRuns
 }
 
 // MarkCount counts the hits of a mark.
@@ -68,13 +69,14 @@ func (t *Tally) Add(r Run) {
 	t.Events += r.Events
 	t.Virtual += r.Virtual
 	t.seen[r.Seed]++
+	t.features.add(r.Features)
 	//unordered: sums do not depend on the order
 	for name, hits := range r.Marks {
 		count := t.marks[name]
 		t.marks[name] = MarkCount{Name: name, Hits: count.Hits + hits, Runs: count.Runs + 1}
 	}
 	if r.Verdict != "ok" {
-		r.Marks = nil
+		r.Marks, r.Features = nil, nil
 		t.Failures = append(t.Failures, r)
 	}
 }

@@ -1,0 +1,113 @@
+package main
+
+import (
+	"fmt"
+	"strings"
+)
+
+// The margins. A feature that 10 runs produced is absent by chance from one sweep in 20,000, and a
+// pair that is expected 25 times practically never. The accepted file therefore also lists what is
+// near these limits.
+const (
+	// rareRuns is the number of runs below which a feature may disappear.
+	rareRuns = 10
+	// acceptedMeetings and requiredMeetings are the expected numbers of runs with both features
+	// from which a pair that never met is written to the file, and from which it must be there.
+	acceptedMeetings, requiredMeetings = 8, 25
+	// A package's coverage may fall by packagePoints percentage points or by packageStatements,
+	// whichever is more, and that of the whole core by totalPoints.
+	packagePoints, packageStatements, totalPoints = 3, 25, 0.75
+)
+
+// accepted is the content of the accepted file.
+type accepted struct {
+	coverage coverage
+	// absent has the features that were rare or never produced.
+	absent map[string]bool
+	apart  map[[2]string]bool
+}
+
+const header = `# What the simulator does not exercise. Rewrite with: go run ./internal/gaps --accept
+# Measured on seeds %s of the default scenario.
+#
+# coverage PACKAGE RUN ALL   statements that some run executed, and all statements
+# never FEATURE              no run produced it
+# rare FEATURE               fewer than %d runs produced it
+# apart FEATURE FEATURE...   no run had the first together with any of the others
+
+`
+
+// accept returns the accepted file for a measurement.
+func (m *measurement) accept(seeds string) string {
+	var text strings.Builder
+	fmt.Fprintf(&text, header, seeds, rareRuns)
+	for _, name := range m.coverage.packages() {
+		fmt.Fprintf(&text, "coverage %s %d %d\n", name, m.coverage[name].run, m.coverage[name].all)
+	}
+	text.WriteString("\n")
+	for _, feature := range m.tally.Plan.Features {
+		if runs := m.tally.RunsWith(feature); runs == 0 {
+			text.WriteString("never " + feature + "\n")
+		} else if runs < rareRuns {
+			text.WriteString("rare " + feature + "\n")
+		}
+	}
+	first := ""
+	for _, pair := range m.tally.NeverMet(acceptedMeetings) {
+		if pair[0] != first {
+			first = pair[0]
+			text.WriteString("\napart " + first)
+		}
+		text.WriteString(" " + pair[1])
+	}
+	return text.String() + "\n"
+}
+
+// parse reads an accepted file.
+func parse(text string) (accepted, error) {
+	a := accepted{coverage: coverage{}, absent: map[string]bool{}, apart: map[[2]string]bool{}}
+	for line := range strings.Lines(text) {
+		switch words := strings.Fields(line); {
+		case len(words) == 0 || words[0] == "#":
+		case len(words) == 2 && (words[0] == "never" || words[0] == "rare"):
+			a.absent[words[1]] = true
+		case len(words) > 2 && words[0] == "apart":
+			for _, other := range words[2:] {
+				a.apart[[2]string{words[1], other}] = true
+			}
+		default:
+			var name string
+			var s statements
+			if _, err := fmt.Sscanf(line, "coverage %s %d %d", &name, &s.run, &s.all); err != nil {
+				return a, fmt.Errorf("invalid line %q", line)
+			}
+			a.coverage[name] = s
+		}
+	}
+	return a, nil
+}
+
+// compare returns a line for each way in which the measurement is worse than what was accepted.
+func (m *measurement) compare(a accepted) (worse []string) {
+	for _, feature := range m.tally.Plan.Features {
+		if m.tally.RunsWith(feature) == 0 && !a.absent[feature] {
+			worse = append(worse, "no run produced "+feature)
+		}
+	}
+	for _, pair := range m.tally.NeverMet(requiredMeetings) {
+		if !a.apart[pair] {
+			worse = append(worse, fmt.Sprintf("no run had both %s and %s", pair[0], pair[1]))
+		}
+	}
+	for _, name := range m.coverage.packages() {
+		now, before := m.coverage[name], a.coverage[name] // a new package counts only in the total
+		margin := max(packagePoints, 100*packageStatements/float64(max(now.all, 1)))
+		if name == allPackages {
+			margin = totalPoints
+		}
+		if now.percent() < before.percent()-margin {
+			worse = append(worse, fmt.Sprintf("the coverage of %s fell from %.1f%% to %.1f%%", name, before.percent(), now.percent()))
+		}
+	}
+	return worse
+}

@@ -1,0 +1,60 @@
+package main
+
+import (
+	"fmt"
+	"os"
+	"slices"
+	"testing"
+
+	"github.com/ember-cluster/ember/sim/sweep"
+)
+
+// measured returns a sweep of 600 runs, in which 1000 statements of one package ran or did not.
+func measured(t *testing.T, statementsRun int, features func(seed int) []string) *measurement {
+	t.Helper()
+	m := &measurement{tally: *sweep.NewTally(sweep.Plan{Features: []string{"a", "b", "never", "rare"}})}
+	for seed := range 600 {
+		m.tally.Add(sweep.Run{Seed: uint64(seed), Verdict: "ok", Features: features(seed)})
+	}
+	var err error
+	m.coverage, err = parseProfile(fmt.Sprintf("mode: set\n%[1]score/x/x.go:1.1,2.2 %d 1\n%[1]score/x/y.go:1.1,2.2 %[3]d 0\n%[1]scmd/z/z.go:1.1,2.2 9 0\n",
+		module, statementsRun, 1000-statementsRun))
+	if err != nil {
+		t.Fatal(err)
+	}
+	return m
+}
+
+func TestRatchet(t *testing.T) {
+	both := func(int) []string { return []string{"a", "b"} }
+	either := func(seed int) []string { return both(0)[seed%2:][:1] }
+	withRare := func(seed int) []string { return []string{"a", "b", "rare"}[:3-min(seed/9, 1)] }
+	for _, c := range []struct {
+		name          string
+		before, after *measurement
+		want          []string
+	}{
+		{"accepted gaps", measured(t, 800, either), measured(t, 800, either), nil},
+		{"noise", measured(t, 800, withRare), measured(t, 795, both), nil},
+		{"lost feature", measured(t, 800, both), measured(t, 800, func(int) []string { return []string{"a"} }), []string{"no run produced b"}},
+		{"lost pair", measured(t, 800, both), measured(t, 800, either), []string{"no run had both a and b"}},
+		{"lost coverage", measured(t, 800, both), measured(t, 760, both), []string{
+			"the coverage of core/... fell from 80.0% to 76.0%", "the coverage of core/x fell from 80.0% to 76.0%",
+		}},
+	} {
+		accepted, err := parse(c.before.accept("1..600"))
+		if got := c.after.compare(accepted); err != nil || !slices.Equal(got, c.want) {
+			t.Errorf("%s: got %q, %v, want %q", c.name, got, err, c.want)
+		}
+	}
+}
+
+func TestAcceptedFileParses(t *testing.T) {
+	text, err := os.ReadFile("accepted.txt")
+	if err != nil {
+		t.Fatal(err)
+	}
+	if a, err := parse(string(text)); err != nil || a.coverage[allPackages].run == 0 {
+		t.Errorf("%v, or the file lacks the coverage of the core", err)
+	}
+}
