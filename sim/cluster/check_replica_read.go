@@ -44,10 +44,12 @@ func (r *replicaReads) writtenAt(value string) time.Duration {
 	return 0
 }
 
-// replicaLag is how long after a commit a connected replica may show the old value: a round trip,
-// with the delay of a node's wake-up at each end.
+// replicaLag is how long after a commit a connected replica may show the old value. The primary may
+// first wait for the acknowledgement of a later entry, which makes three trips. A trip can take
+// twice the latency, because a stream joins segments. Jitter has no upper bound, so the allowance
+// for it is one that chance exceeds less than once in a billion reads.
 func (c *Cluster) replicaLag() time.Duration {
-	return 2*(c.Config.Network.Latency+c.Config.Network.Jitter) + time.Millisecond
+	return 8*c.Config.Network.Latency + 40*c.Config.Network.Jitter + time.Millisecond
 }
 
 // recordReplicaRead records the state of the primaries at the moment when a read is answered.
@@ -61,6 +63,9 @@ func (c *Cluster) recordReplicaRead(read *replicaRead) {
 		return
 	}
 	writer, entry := write.applied().log.by, write.applied().entry()
+	if c.nodes[writer.index] != writer || !writer.host.Up() {
+		return // its commit position is out of date
+	}
 	own, _ := read.to.node.State().ShardOf(read.to.node.ID())
 	// A migration can carry an uncommitted write to another shard, which then commits it.
 	if repl := writer.node.Replication(); repl != nil && repl.PrimaryTerm() > 0 && own.ID == entry.shard && own.Primary == writer.node.ID() {

@@ -72,9 +72,13 @@ func (c *client) newSideTask(e sideTask) *task {
 
 // inBackground reports whether a task is exempt from the client's depth limit.
 func (t *task) inBackground() bool {
-	_, listens := t.side.(listener)
-	keyless, _ := t.side.(*keylessRead)
-	return listens || t.blocking || keyless != nil && keyless.args[0] == "EXEC"
+	switch side := t.side.(type) {
+	case listener, *replicaRound:
+		return true
+	case *keylessRead:
+		return side.args[0] == "EXEC"
+	}
+	return t.blocking
 }
 
 // endSideTask ends a side task and closes its exclusive connection, if it has one.
