@@ -37,10 +37,10 @@ const (
 	FaultDrift    // the monotonic clock runs fast by Amount ppm
 	FaultWallJump // the wall clock jumps by Amount nanoseconds, and back when the fault ends
 
-	// If Amount is not 0, a FaultCrash strikes inside Handle: at the process's Amount-th send, disk
-	// write or sync from then on. That call and the rest of Handle do not happen, but earlier
-	// messages are on their way. If the process makes too few calls, the power fails when the fault
-	// ends.
+	// If Amount is not 0, a FaultCrash strikes inside Handle: at the Amount-th send, disk write or
+	// sync that follows another in the same Handle. That call and the rest of Handle do not happen,
+	// but earlier messages are on their way. If the process makes too few such calls, the power
+	// fails when the fault ends.
 
 	// Disk faults affect each of Hosts.
 

@@ -4,10 +4,12 @@ package sim
 // a process that replies and then syncs in the same call would never lose an acknowledged write.
 type fuse struct {
 	// calls is the number of sends and disk operations up to the one at which the power fails, or 0
-	// if no such fault is waiting.
+	// if no such fault is waiting. The first of each Handle does not count, because a failure there
+	// would be an ordinary crash between events.
 	calls int64
-	// lit is set while Handle runs, and blown once the power has failed.
-	lit, blown bool
+	// lit is set while Handle runs, acted after its first call, and blown once the power has
+	// failed.
+	lit, acted, blown bool
 }
 
 // powerFailure is the panic that unwinds Handle.
@@ -17,8 +19,10 @@ type powerFailure struct{}
 // deferred calls and code that recovers cannot act either.
 func (f *fuse) count(action Action) {
 	if action == ActionSend || action == ActionWrite || action == ActionDisk {
-		f.calls--
-		f.blown = f.blown || f.calls == 0
+		if f.acted {
+			f.calls--
+		}
+		f.acted, f.blown = true, f.blown || f.calls == 0
 	}
 	if f.blown {
 		panic(powerFailure{})
@@ -36,7 +40,7 @@ func (h *Host) losePowerAfter(calls int64) {
 
 // handleUntilPowerFails passes an event to the process and reports whether the fuse has blown.
 func (h *Host) handleUntilPowerFails(e *Event) (failed bool) {
-	h.fuse.lit = true
+	h.fuse.lit, h.fuse.acted = true, false
 	defer func() {
 		h.fuse.lit = false
 		if failed = h.fuse.blown; failed {

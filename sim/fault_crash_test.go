@@ -27,7 +27,7 @@ func store(p []*probe, order ...string) func(Event) {
 
 func TestCrashInsideAStepLosesAWriteThatWasAcknowledgedFirst(t *testing.T) {
 	loses := func(order ...string) (lost bool) {
-		for _, amount := range []string{"1", "2", "3"} {
+		for _, amount := range []string{"1", "2"} {
 			w, p := probes(t, 2, HostOptions{})
 			p[0].onEvent = store(p, order...)
 			apply(t, w, "crash hosts=a for=1s amount="+amount)

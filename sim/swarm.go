@@ -59,7 +59,7 @@ func DefaultFaultMix() FaultMix {
 		{Kind: FaultThrottle, On: some, Every: 10 * s, Shortest: s, Longest: 10 * s, Least: 10_000, Most: 10_000_000},
 		{Kind: FaultReset, On: half, Every: 5 * s},
 		{Kind: FaultPause, On: half, Every: 10 * s, Shortest: 10 * ms, Longest: 10 * s},
-		{Kind: FaultCrash, On: half, Every: 10 * s, Shortest: 10 * ms, Longest: 10 * s, Least: 0, Most: 8},
+		{Kind: FaultCrash, On: half, Every: 10 * s, Shortest: 10 * ms, Longest: 10 * s, Least: 0, Most: 3},
 		{Kind: FaultKill, On: half, Every: 10 * s, Shortest: 10 * ms, Longest: 3 * s},
 		{Kind: FaultUpgrade, On: some, Every: 20 * s, Shortest: 10 * ms, Longest: 3 * s, Least: 1, Most: 4},
 		{Kind: FaultRestart, On: some, Every: 10 * s},

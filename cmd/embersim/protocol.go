@@ -1,7 +1,6 @@
 package main
 
 import (
-	"fmt"
 	"strings"
 	"sync"
 
@@ -126,5 +125,5 @@ func (protocol) Size(script *sim.Script) any {
 }
 
 func (s size) String() string {
-	return fmt.Sprintf("%d faults, %d operations, %d nodes, %d clients", s.Faults, s.Operations, s.Nodes, s.Clients)
+	return strings.Join([]string{plural(s.Faults, "fault"), plural(s.Operations, "operation"), plural(s.Nodes, "node"), plural(s.Clients, "client")}, ", ")
 }

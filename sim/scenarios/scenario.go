@@ -122,9 +122,10 @@ func (s Scenario) Reachable() []marks.Mark {
 	return reachable
 }
 
-// Find returns the scenario with the given name.
+// Find returns the scenario with the given name. Besides those of [All] it finds "async-failover",
+// whose runs are meant to fail.
 func Find(name string) (Scenario, error) {
-	for _, scenario := range All() {
+	for _, scenario := range append(All(), asyncFailover) {
 		if scenario.Name == name {
 			return scenario, nil
 		}
