@@ -45,7 +45,7 @@ func (n *Node) checkCaches() error {
 		checkCache("view.Outdated", n.view.Outdated, n.viewOutdated()),
 		checkCache("serving", n.serving, n.view.Serving() && !n.Joining()),
 		checkCache("slots.owned", n.slots.owned, owned),
-		checkCache("slots.stable", n.slots.stable, owned.Subtract(n.slots.migrating)),
+		checkCache("slots.stable", n.slots.stable, owned.Subtract(n.slots.migrating).Subtract(*n.store.UnusableSlots())),
 	)
 }
 

@@ -12,11 +12,13 @@ import (
 func TestAnswerToAnEarlierBootIsIgnored(t *testing.T) {
 	key := slotKey(5)
 	for name, words := range map[string][2]string{
-		"request":  {"CLUSTER SETSLOT 6 MIGRATING " + nodeName(2), "CLUSTER SETSLOT 7 MIGRATING " + nodeName(2)},
+		"request":  {"CLUSTER SETSLOT 6 STABLE", "CLUSTER SETSLOT 7 STABLE"},
 		"transfer": {toNode2 + key + "1 0 60000", toNode2 + key + "2 0 60000"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			g := openGroup(t, "SET "+key+"1 1", "SET "+key+"2 2")
+			g.must(0, "CLUSTER SETSLOT 6 MIGRATING "+nodeName(2), replyOK)
+			g.must(0, "CLUSTER SETSLOT 7 MIGRATING "+nodeName(2), replyOK)
 			g.prompt = true
 			startAgain := func() {
 				g.crash(0, 0)

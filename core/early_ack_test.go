@@ -59,7 +59,7 @@ func TestMigrationWaitsForReplicasUnderAsync(t *testing.T) {
 		},
 	} {
 		t.Run(name, func(t *testing.T) {
-			g := newPurgeGroup(t, settings.FsyncAlways, source)
+			g := newGroupWithA(t, settings.FsyncAlways, source)
 			g.must(replica, "CLUSTER REPLICATE "+nodeName(0), replyOK)
 			g.awaitInSync(2)
 			g.must(0, "CONFIG SET replication-ack async", replyOK)
@@ -111,7 +111,7 @@ func TestResetRefusesWrites(t *testing.T) {
 		"the same MULTI": func(h *harness) { h.send(1, "MULTI\r\nCLUSTER RESET\r\nSET a 1\r\nEXEC\r\n") },
 	} {
 		t.Run(name, func(t *testing.T) {
-			g := newPurgeGroup(t, settings.FsyncEverySecond, leaver)
+			g := newGroupWithA(t, settings.FsyncEverySecond, leaver)
 			g.must(leaver, "DEL a", ":1\r\n")
 			h := g.nodes[leaver]
 			h.open(1)

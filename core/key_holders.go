@@ -17,9 +17,11 @@ import (
 //	ADDSLOTS ──► does any node hold keys? ──no──► propose
 //	                       └──yes──► refuse, naming the slot and the node
 //
-// A failed member cannot be asked. Its keys become stale, and it purges them when it learns of the
-// new owner (package store). A node that sees most voters as failed refuses, because it is
-// itself cut off, and its change would be committed when they return.
+// All are asked, not only the slot's home, because any node may have orphans or keys from a dump.
+// The proposal names the configuration version of the question, and is refused if the slot has had
+// an owner since. A failed member cannot be asked, and its keys become stale. A node that sees most
+// voters as failed refuses, because it is itself cut off, and its change would be committed when
+// they return.
 
 const errHoldersSilent command.Error = "ERR Not every node reported whether it holds keys of the slots: nothing was changed"
 
@@ -55,13 +57,11 @@ func wantedSlots(change topology.Command, but topology.ShardID) (wanted slots.Se
 // checks this node and asks the others. The error names a holder, or says that a node did not
 // answer.
 func (n *Node) askHolders(change topology.Command, done func(error)) {
-	own, _ := n.State().ShardOf(n.ID())
-	if err := n.holdsNone(wantedSlots(change, own.ID)); err != nil {
+	if err := n.objection(change); err != nil {
 		done(err)
 		return
 	}
-	wanted := wantedSlots(change, topology.ShardID{})
-	n.proposer.askMembers(topology.AddSlots{Slots: wanted}, errHoldersSilent, done)
+	n.proposer.askMembers(change, errHoldersSilent, done)
 }
 
 // askMembers asks every member that has not failed whether it objects to a change. That includes
@@ -111,7 +111,7 @@ func (p *proposer) isCutOff() bool {
 
 // holdsNone returns an error if this node holds keys of the given slots, or may soon.
 func (n *Node) holdsNone(wanted slots.Set) error {
-	if n.store.Status.LacksKeys() {
+	if n.store.Status.LacksKeys() && !wanted.Empty() {
 		return errStillLoading(n.ID())
 	}
 	if n.scripts.Suspended() && n.scripts.Running.Stable.Overlaps(wanted) {

@@ -74,6 +74,17 @@ func (h migrationHost) Room() error {
 // ExpireHidden implements migration.Node.
 func (h migrationHost) ExpireHidden() bool { return h.node.expireHidden() }
 
+const errImportUndecided command.Error = "TRYAGAIN Slots are about to migrate to this node"
+
+// beforeFlush cancels the atomic migrations to this node before FLUSHALL.
+func (h migrationHost) beforeFlush() error {
+	if !h.node.migration.CancelImports() {
+		return errImportUndecided
+	}
+	h.node.dirty.Cluster = h.node.dirty.Cluster || !h.node.migration.Staged().Empty()
+	return nil
+}
+
 func (n *Node) migrationClock() migration.Clock {
 	return migration.Clock{Now: n.at.Now, Wall: n.at.Wall, Commands: n.counters.Commands}
 }
@@ -110,7 +121,6 @@ func (n *Node) MovesKeys() bool { return n.migration.Applying }
 // onMigrationChanged is called when the slots on which commands wait may have changed, or whether
 // mutations must be forwarded.
 func (n *Node) onMigrationChanged() {
-	n.space.Hide(n.migration.Staged())
 	n.updateObserved()
 	n.blockedSlots.freezeDeadline()
 	n.blockedSlots.changed = true
@@ -191,20 +201,22 @@ func (n *Node) CancelTasks(name string) bool {
 	return true
 }
 
-// abortMigrations proposes the given aborts and reports how many succeeded.
+// abortMigrations proposes the given aborts and reports how many came before the commit.
 func (p *proposer) abortMigrations(ends []topology.Command, done func(ended int, err error)) {
-	missing, ended := (len(ends)+topology.MaxBatch-1)/topology.MaxBatch, 0
+	missing, before := (len(ends)+topology.MaxBatch-1)/topology.MaxBatch, p.cluster.State()
 	var failure error
-	finish := func(result topology.Result, err error) {
-		for _, one := range result.Each {
-			if one.Err == nil {
+	finish := func(_ topology.Result, err error) {
+		failure = cmp.Or(failure, err)
+		if missing--; missing > 0 {
+			return
+		}
+		ended := 0
+		for _, end := range ends {
+			if record, _ := before.MigrationNamed(end.(topology.EndMigration).Name); !migration.Committed(p.cluster.State(), &record) {
 				ended++
 			}
 		}
-		failure = cmp.Or(failure, err)
-		if missing--; missing == 0 {
-			done(ended, failure)
-		}
+		done(ended, failure)
 	}
 	for batch := range slices.Chunk(ends, topology.MaxBatch) {
 		p.proposeUnless(nil, topology.Batch{Commands: batch}, finish)

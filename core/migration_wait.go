@@ -92,7 +92,8 @@ func (n *Node) holdForMigration(c *clients.Client, p *clients.Request) bool {
 		end = until
 	// it may write to any slot
 	case keys == clients.Keyless && !queued && n.blockedSlots.anyKeys() && c.MayWrite(p.Spec):
-	case keys == clients.OneSlot && n.migration.Awaited.Contains(slot) && !c.HasWaited:
+	case keys == clients.OneSlot && n.migration.Awaited.Contains(slot) && !c.HasWaited,
+		keys == clients.Keyless && !queued && !n.migration.Awaited.Empty() && c.MayWrite(p.Spec) && !c.HasWaited:
 		end = n.at.Now + configTimeout
 	default:
 		c.HasWaited = false

@@ -12,6 +12,7 @@ import (
 	"github.com/ember-cluster/ember/core/internal/eviction"
 	"github.com/ember-cluster/ember/core/internal/export"
 	"github.com/ember-cluster/ember/core/internal/info"
+	"github.com/ember-cluster/ember/core/internal/ownership"
 	"github.com/ember-cluster/ember/core/internal/publish"
 	"github.com/ember-cluster/ember/core/internal/save"
 	"github.com/ember-cluster/ember/core/internal/scripting"
@@ -96,7 +97,7 @@ type Node struct {
 	blockedSlots blockedSlots
 	finisher     slotFinisher
 	handover     handover
-	purgeChecks  purgeChecks
+	upgrade      ownership.Upgrade
 	takeovers    slotTakeovers
 	external     externalCalls
 }
@@ -287,7 +288,9 @@ func (n *Node) advance() {
 
 // advanceCluster runs gossip, raft and slot migration.
 func (n *Node) advanceCluster() {
+	n.store.Reconcile()
 	n.advanceOpenSlots()
+	n.upgrade.Advance()
 	n.cluster.Advance()
 	n.advanceMigrations()
 	n.cluster.Watch(n.serving, n.store.WhyDown())
@@ -297,7 +300,7 @@ func (n *Node) advanceCluster() {
 
 // clusterDeadline returns when advanceCluster has something to do next.
 func (n *Node) clusterDeadline() time.Duration {
-	return min(n.cluster.NextDeadline(), n.migrationDeadline(), n.finisher.deadline(), n.store.AcksDeadline())
+	return min(n.cluster.NextDeadline(), n.migrationDeadline(), n.finisher.deadline(), n.upgrade.Deadline(), n.store.AcksDeadline())
 }
 
 // NextDeadline returns when the node needs a DeadlineReached event, or Never. It may be in the

@@ -20,7 +20,8 @@ import (
 // abortImport returns the slot's keys to the source, and then proposes to close the slot.
 func (n *Node) abortImport(open topology.OpenSlot, done membership.Outcome) {
 	attempt, _ := n.finisher.begin(open)
-	if !attempt.returned && (n.space.Count(open.Slot) > 0 || n.migration.Unresolved(open.Slot)) {
+	// Keys without the label of this import are orphans, which the source must not get.
+	if !attempt.returned && !n.store.UnusableSlots().Contains(open.Slot) && (n.space.Count(open.Slot) > 0 || n.migration.Unresolved(open.Slot)) {
 		attempt.waiting = append(attempt.waiting, done)
 		if !n.migration.Returns(open.Slot) {
 			n.migration.Return(n.migrationClock(), open, func(err error) { n.keysReturned(open, err) })

@@ -93,14 +93,11 @@ func (f *slotFinisher) onConfig() {
 	}
 }
 
-// advanceOpenSlots retries deferred assignments, purge checks, and proposals with an unknown
+// advanceOpenSlots retries deferred assignments, and proposals with an unknown
 // outcome.
 func (n *Node) advanceOpenSlots() {
 	if len(n.finisher.deferred) > 0 {
 		n.assignDeferred()
-	}
-	if len(n.purgeChecks.pending) > 0 {
-		n.purgeChecks.answer()
 	}
 	if n.finisher.deadline() > n.at.Now {
 		return

@@ -32,7 +32,7 @@ import (
 type slotRoles struct {
 	// owned are the slots that this node serves.
 	owned slots.Set
-	// stable is owned without migrating.
+	// stable is owned without migrating, and without the slots that have no usable copy.
 	stable slots.Set
 	// migrating are the open slots of which this node is the source.
 	migrating slots.Set
@@ -189,7 +189,7 @@ func asks(c *clients.Client, spec *command.Spec) bool {
 }
 
 // creatable returns the slots in which new keys are created on this node.
-func (r *slotRoles) creatable() slots.Set { return r.stable.Union(r.importing) }
+func (r *slotRoles) creatable() slots.Set { return r.owned.Subtract(r.migrating).Union(r.importing) }
 
 // creatableInShard returns the slots in which new keys are created in this node's shard under some
 // configuration. A replica sees those keys through replication.

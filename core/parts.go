@@ -8,6 +8,7 @@ import (
 	"github.com/ember-cluster/ember/core/internal/eviction"
 	"github.com/ember-cluster/ember/core/internal/export"
 	"github.com/ember-cluster/ember/core/internal/info"
+	"github.com/ember-cluster/ember/core/internal/ownership"
 	"github.com/ember-cluster/ember/core/internal/publish"
 	"github.com/ember-cluster/ember/core/internal/save"
 	"github.com/ember-cluster/ember/core/internal/scripting"
@@ -53,10 +54,7 @@ func (n *Node) connectParts() {
 	n.finisher = slotFinisher{at: &n.at, cluster: n.cluster, slots: &n.slots}
 	n.handover = handover{cluster: n.cluster, slots: &n.slots}
 	n.takeovers = slotTakeovers{cluster: n.cluster, proposer: &n.proposer}
-	n.purgeChecks = purgeChecks{
-		at: &n.at, cluster: n.cluster, options: &n.options,
-		store: &n.store,
-	}
+	n.upgrade = ownership.NewUpgrade(e, n.store.ReadyForLabels)
 	n.blockedSlots = blockedSlots{at: &n.at, migration: n.migration, store: &n.store}
-	n.proposer = proposer{cluster: n.cluster}
+	n.proposer = proposer{cluster: n.cluster, upgrade: &n.upgrade}
 }

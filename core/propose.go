@@ -6,6 +6,7 @@ import (
 
 	"github.com/ember-cluster/ember/core/command"
 	"github.com/ember-cluster/ember/core/internal/clients"
+	"github.com/ember-cluster/ember/core/internal/ownership"
 	"github.com/ember-cluster/ember/core/membership"
 	"github.com/ember-cluster/ember/core/replies"
 	"github.com/ember-cluster/ember/core/topology"
@@ -22,6 +23,7 @@ type proposer struct {
 	draft draft
 
 	cluster *membership.Node
+	upgrade *ownership.Upgrade
 }
 
 // proposalPart is the change that one client command asks for, and its reply.
@@ -44,6 +46,9 @@ const errTransactionTooLarge command.Error = "ERR The transaction makes too many
 
 // Propose implements command.Server. The client's reply waits for the outcome of the change.
 func (n *Node) Propose(ctx *command.Context, change topology.Command) {
+	if add, ok := change.(topology.AddSlots); ok {
+		change = add.AsOf(n.State())
+	}
 	if !ctx.InTransaction {
 		n.proposeParts([]proposalPart{{change, n.clients.AnswerLater()}})
 		return
@@ -115,18 +120,22 @@ func (n *Node) proposeParts(parts []proposalPart) {
 // consult asks the nodes that must consent to a change before it is proposed. If there are none, it
 // calls done at once.
 func (n *Node) consult(change topology.Command, done func(error)) {
-	n.proposer.askTargets(change, func(err error) {
-		switch probe, silent := firstUnsupported(change); {
-		case err != nil:
-			done(err)
-		case !wantedSlots(change, topology.ShardID{}).Empty():
-			n.askHolders(change, done)
-		case probe != nil:
-			n.proposer.askMembers(probe, silent, done)
-		default:
-			done(nil)
-		}
-	})
+	switch labeled := n.State().Labeled(); {
+	case !labeled && ownership.BeginsMigration(n.State(), change):
+		n.upgrade.Require(func(err error) {
+			if err != nil {
+				done(err)
+				return
+			}
+			n.consult(change, done)
+		})
+	case !wantedSlots(change, topology.ShardID{}).Empty():
+		n.askHolders(change, done)
+	case !labeled && addsReplica(change):
+		n.proposer.askMembers(topology.Reconfigure{}, errReplicationUnsupported, done)
+	default:
+		done(nil)
+	}
 }
 
 // proposeUnless proposes a change if err is nil. It passes any error to done.
@@ -237,30 +246,13 @@ func (p *proposer) answer(reply *replies.Reply, err error) {
 	reply.Answer(command.ProposalReply(topology.Batch{}, topology.Result{Err: err}, p.cluster.State()), 0)
 }
 
-// errMigrationUnsupported refuses an atomic migration unless every member confirms that it supports
-// them. An older release ignores the question, and would also ignore the committed change.
-const errMigrationUnsupported command.Error = "ERR Not every node confirmed that it supports atomic slot migration: nothing was changed. Do all nodes run this release?"
-
 // errReplicationUnsupported refuses a new replica unless every member confirms that it supports
 // replication. An older release would ignore the in-sync set.
 const errReplicationUnsupported command.Error = "ERR Not every node confirmed that it supports replication: nothing was changed. Do all nodes run this release?"
 
-// firstUnsupported finds the first command of a change that older releases do not support, or that
-// leads to such a command. It returns a sample of the unsupported command to ask the members about,
-// and the error to report if one does not answer. Otherwise it returns nil.
-func firstUnsupported(change topology.Command) (probe topology.Command, silent error) {
-	switch c := change.(type) {
-	case topology.BeginMigration:
-		c.Slots = onlySlot(0) // any slot will do
-		return c, errMigrationUnsupported
-	case topology.AddMember:
-		return topology.Reconfigure{Shard: c.Shard, Epoch: c.Epoch, Primary: c.Node}, errReplicationUnsupported
-	case topology.Batch:
-		for _, one := range c.Commands {
-			if probe, silent = firstUnsupported(one); probe != nil {
-				return probe, silent
-			}
-		}
-	}
-	return nil, nil
+// addsReplica reports whether a change makes a node a replica.
+func addsReplica(change topology.Command) bool {
+	batch, _ := change.(topology.Batch)
+	_, adds := change.(topology.AddMember)
+	return adds || slices.ContainsFunc(batch.Commands, addsReplica)
 }

@@ -44,6 +44,9 @@ func (n *Node) redirect(c *clients.Client, p *clients.Request) error {
 	return n.redirectOwned(c, p, &owner)
 }
 
+// errCopyMissing refuses a slot whose keys `recover` has left elsewhere, or as an orphan.
+const errCopyMissing redirect.Error = "CLUSTERDOWN This node does not have the keys of the hash slot"
+
 // redirectOwned is the rest of redirect, for an assigned slot in a serving cluster.
 func (n *Node) redirectOwned(c *clients.Client, p *clients.Request, owner *topology.Node) error {
 	shardChannel := p.Spec.Flags.Has(command.PubSub)
@@ -51,6 +54,9 @@ func (n *Node) redirectOwned(c *clients.Client, p *clients.Request, owner *topol
 	case shardChannel:
 	case n.store.Status.LacksKeys() && (n.slots.migrating.Contains(p.Slot) || n.slots.importing.Contains(p.Slot) && asks(c, p.Spec)):
 		return nil // which keys are present is not known yet; see admitSlow
+	case n.store.UnusableSlots().Contains(p.Slot) && !n.store.Status.LacksKeys() && (owner.ID == n.ID() || n.slots.importing.Contains(p.Slot) && asks(c, p.Spec)):
+		n.counters.Unserved++
+		return errCopyMissing
 	case p.Spec == migrateSpec && (n.slots.migrating.Contains(p.Slot) || n.slots.importing.Contains(p.Slot)):
 		return nil // MIGRATE applies to the keys that are present, as in Redis
 	case n.slots.migrating.Contains(p.Slot):

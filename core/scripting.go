@@ -78,7 +78,7 @@ func (n *Node) isInTransfer(p *clients.Request) bool {
 func (h scriptHost) AdmitKeys(p *clients.Request) error {
 	n, run := h.node, h.node.scripts.Running
 	switch {
-	case p.Keys == clients.CrossSlot, n.store.LogLacksSlot(p.Slot):
+	case p.Keys == clients.CrossSlot:
 		return scripting.ErrKeyElsewhere
 	case n.slots.stable.Contains(p.Slot) && n.serving && !(n.gates.mayBlock && n.blockedSlots.any()):
 	case run.Suspended && run.Stable.Contains(p.Slot) && n.slots.migrating.Contains(p.Slot):

@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"github.com/ember-cluster/ember/core/command"
+	"github.com/ember-cluster/ember/core/internal/ownership"
 	"github.com/ember-cluster/ember/core/membership"
 	"github.com/ember-cluster/ember/core/slots"
 	"github.com/ember-cluster/ember/core/topology"
@@ -31,10 +32,6 @@ func errHoldsKeys(slot slots.Slot) error {
 
 func errDeadTarget(node wire.NodeID, slot slots.Slot) error {
 	return command.Error(fmt.Sprintf("ERR Node %v has failed and cannot take slot %d", node, slot))
-}
-
-func errSilentTarget(node wire.NodeID, slot slots.Slot) error {
-	return command.Error(fmt.Sprintf("ERR Node %v did not confirm in time that it can take slot %d: nothing was changed", node, slot))
 }
 
 func errDeadOwner(node wire.NodeID, slot slots.Slot) error {
@@ -153,7 +150,7 @@ func (n *Node) assign(slot slots.Slot, target topology.ShardID, opened bool, don
 		// owner, which would redirect back once the target owns the slot.
 		n.cluster.AfterPropagation(func() { n.assign(slot, target, true, done) })
 	}
-	n.proposer.askTargets(change, func(err error) {
+	n.upgrade.Require(func(err error) {
 		if err != nil {
 			done(0, err)
 			return
@@ -189,13 +186,13 @@ func onlySlot(slot slots.Slot) (set slots.Set) {
 	return set
 }
 
-// handleSlotRequest handles a SETSLOT that another node forwarded, or a purge check.
+// handleSlotRequest handles a SETSLOT that another node forwarded.
 func (n *Node) handleSlotRequest(r membership.SlotRequest, done membership.Outcome) {
 	switch {
 	case r.Action == membership.Assignment:
 		n.assign(r.Slot, r.Target, false, done)
 	case r.Target.IsZero():
-		n.purgeChecks.add(done)
+		done(0, ownership.ErrUpgrading) // an earlier release asks this before it opens a slot
 	case n.scripts.Suspended(): // the script may have been admitted after ASKING
 		n.scripts.Running.DeferredAborts = append(n.scripts.Running.DeferredAborts, func() { n.stabilize(r.Slot, done) })
 	default:
@@ -205,5 +202,9 @@ func (n *Node) handleSlotRequest(r membership.SlotRequest, done membership.Outco
 
 // objection returns why this node objects to a change that another node wants to propose, or nil.
 func (n *Node) objection(change topology.Command) error {
-	return n.holdsNone(wantedSlots(change, topology.ShardID{}))
+	if err := n.upgrade.Objection(change); err != nil {
+		return err
+	}
+	own, _ := n.State().ShardOf(n.ID())
+	return n.holdsNone(wantedSlots(change, own.ID))
 }

@@ -191,7 +191,7 @@ func TestReplicaRedirectsForAMigratedKey(t *testing.T) {
 		g.expect(replica, "GET before", "$1\r\n1\r\n")
 	})
 	t.Run("the target's replica lacks the keys", func(t *testing.T) {
-		g := newPurgeGroup(t, settings.FsyncAlways, 2)
+		g := newGroupWithA(t, settings.FsyncAlways, 2)
 		g.must(replica, "CLUSTER REPLICATE "+nodeName(0), replyOK)
 		g.awaitInSync(2)
 		g.must(replica, "READONLY", replyOK)

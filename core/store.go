@@ -8,8 +8,6 @@ import (
 	"github.com/ember-cluster/ember/core/keyspace"
 	"github.com/ember-cluster/ember/core/replication"
 	"github.com/ember-cluster/ember/core/shard"
-	"github.com/ember-cluster/ember/core/slots"
-	"github.com/ember-cluster/ember/core/topology"
 )
 
 // This file connects Node to package store, which persists and replicates the keys.
@@ -103,13 +101,8 @@ func (h storeHost) LogClosed() {
 	}
 }
 
-// ReturnedSlots implements store.Host.
-func (h storeHost) ReturnedSlots(state *topology.State) slots.Set {
-	return h.node.finisher.returnedSlots(state)
-}
-
-// Purged implements store.Host.
-func (h storeHost) Purged() { h.node.purgeChecks.onPurge() }
+// CopiesChanged implements store.Host.
+func (h storeHost) CopiesChanged() { h.node.updateUsableSlots() }
 
 // loadData replays the next records of the data log. An unreadable log stops the node.
 func (n *Node) loadData(e *DataRecords) {

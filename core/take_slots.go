@@ -66,8 +66,7 @@ func (n *Node) TakeSlots(set slots.Set) {
 			}
 		}
 		n.takeovers.incoming = append(n.takeovers.incoming, move)
-		probe, silent := firstUnsupported(topology.BeginMigration{})
-		n.proposer.askMembers(probe, silent, func(err error) {
+		n.upgrade.Require(func(err error) {
 			if err != nil {
 				n.takeovers.finish(move.name, err)
 				return
@@ -115,11 +114,11 @@ func (t *slotTakeovers) finish(name topology.MigrationName, err error) {
 func (t *slotTakeovers) onConfig() {
 	own, _ := t.cluster.State().ShardOf(t.cluster.ID())
 	for _, a := range slices.Clone(t.incoming) {
-		move, running := t.cluster.State().MigrationNamed(a.name)
+		_, running := t.cluster.State().MigrationNamed(a.name)
 		switch {
 		case a.slots.Subtract(t.cluster.State().SlotsOf(own.ID)).Empty():
 			t.finish(a.name, nil)
-		case running && !move.Committed:
+		case running:
 			t.incoming[slices.IndexFunc(t.incoming, func(other takeover) bool { return other.name == a.name })].begun = true
 		case a.begun:
 			t.finish(a.name, errNotTaken)

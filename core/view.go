@@ -25,8 +25,15 @@ func (n *Node) updateView() {
 	migrated := n.slots.migrating
 	n.updateOpenSlots()
 	n.handover.onConfig(migrated)
-	n.slots.stable = n.slots.owned.Subtract(n.slots.migrating)
+	n.updateUsableSlots()
 	n.updateServing()
+}
+
+// updateUsableSlots excludes the slots without a usable copy from the fast path and from
+// migrations.
+func (n *Node) updateUsableSlots() {
+	n.migration.Unusable = *n.store.UnusableSlots()
+	n.slots.stable = n.slots.owned.Subtract(n.slots.migrating).Subtract(n.migration.Unusable)
 }
 
 // updateServing recomputes serving after a change of the configuration or of a member's health. A

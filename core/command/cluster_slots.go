@@ -227,12 +227,13 @@ func (c *Context) deleteSlots(parse slotParser) {
 }
 
 // closeFailedImports returns the commands that end the migrations of a failed node's slots, so that
-// the slots can be unassigned. The targets keep the keys that they have.
+// the slots can be unassigned. The targets keep the keys that they have. With labels this would
+// make those keys stale, so DeleteSlots.Abandon does it instead.
 func (c *Context) closeFailedImports(set slots.Set) (commands []topology.Command) {
 	view := c.Server.View()
 	for _, mark := range view.State.OpenSlots() {
 		source, _ := view.State.Shard(mark.Source)
-		if !set.Contains(mark.Slot) || !view.HasFailed(source.Primary) {
+		if view.State.Labeled() || !set.Contains(mark.Slot) || !view.HasFailed(source.Primary) {
 			continue
 		}
 		target, _ := view.State.Shard(mark.Target)
@@ -246,12 +247,14 @@ func (c *Context) closeFailedImports(set slots.Set) (commands []topology.Command
 
 // proposeDeletion proposes to unassign slots, with one command for each owner.
 func (c *Context) proposeDeletion(set slots.Set) {
-	state := c.Server.View().State
+	view := c.Server.View()
+	state := view.State
 	batch := topology.Batch{Commands: c.closeFailedImports(set)}
 	for rest := set; !rest.Empty(); {
 		first, _ := rest.Next(0)
 		owner, _ := state.Owner(first)
 		change := topology.DeleteSlots{Shard: owner.ID, Epoch: owner.Epoch, Slots: rest.Intersect(state.SlotsOf(owner.ID))}
+		change.Abandon = state.Labeled() && view.HasFailed(owner.Primary)
 		rest = rest.Subtract(change.Slots)
 		batch.Commands = append(batch.Commands, change)
 	}
@@ -289,7 +292,9 @@ func clusterFlushSlot(c *Context) {
 	case own.Primary != view.Self:
 		c.fail(errWriteReplica)
 	default:
-		if c.countKeys(slot) > 0 {
+		// hidden, unless listed
+		orphan := c.Space.Labels().At(slot).Recoveries+1 < view.State.Generation
+		if c.countKeys(slot) > 0 || orphan && c.Space.Count(slot) > 0 {
 			c.Apply(keyspace.Mutation{Kind: keyspace.FlushSlot, Slot: slot})
 		}
 		c.ok()

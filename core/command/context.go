@@ -56,6 +56,8 @@ type Context struct {
 	Counts   Counts
 	// Events is nil while keyspace notifications are disabled.
 	Events *Events
+	// BeforeFlush is called before FLUSHALL, which fails if it returns an error. It may be nil.
+	BeforeFlush func() error
 	// Marks counts rare paths; it may be nil.
 	Marks *marks.Set
 

@@ -117,6 +117,12 @@ func flushAll(c *Context) {
 		c.fail(errSyntax)
 		return
 	}
+	if c.BeforeFlush != nil {
+		if err := c.BeforeFlush(); err != nil {
+			c.fail(err)
+			return
+		}
+	}
 	c.Work += c.Space.Len() * scanWork
 	if hidden := c.Space.Hidden(); !hidden.Empty() {
 		flushed := c.Space.Occupied().Subtract(hidden)

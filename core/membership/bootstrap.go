@@ -185,7 +185,7 @@ func (b *bootstrap) seedAnswered(now time.Duration, m *meetMessage) bool {
 func (n *Node) takeAllSlots() {
 	b, cluster := &n.bootstrap, n.state.Cluster
 	shard, _ := n.state.ShardOf(n.self)
-	change := topology.AddSlots{Shard: shard.ID, Epoch: shard.Epoch}
+	change := topology.AddSlots{Shard: shard.ID, Epoch: shard.Epoch}.AsOf(n.state)
 	change.Slots.AddRange(slots.Range{First: 0, Last: slots.Count - 1})
 	done := func(result topology.Result, err error) {
 		b.proposing, b.nextAt = false, n.at.Now+helloInterval

@@ -50,13 +50,11 @@ func (n *Node) Recorded() bool { return n.RecordDurable() }
 //go:fix inline
 func (n *Node) Settled() bool { return n.Idle() }
 
-// Inquire is the former name of RequestPurgeCheck.
+// Inquire asks a member whether it is ready to import a slot.
 //
-// Deprecated: Use RequestPurgeCheck.
-//
-//go:fix inline
+// Deprecated: Slot labels make the question unnecessary, and current nodes refuse it.
 func (n *Node) Inquire(to wire.NodeID, slot slots.Slot, done Outcome) {
-	n.RequestPurgeCheck(to, slot, done)
+	n.Request(to, SlotRequest{Action: Stabilization, Slot: slot}, done)
 }
 
 // KeepHeard is the former name of CloseOtherStreams.

@@ -262,7 +262,7 @@ func (n *Node) becomeSolo() {
 	if raftID := n.raft.machine.HighestID(); raftID > 0 && len(n.state.Nodes()) > 1 {
 		n.retired = n.retired.with(retiredID{cluster: n.state.Cluster, generation: n.state.Generation, id: raftID})
 	}
-	n.adopt(n.options.soloState(n.announced(), n.adoption.foundingAs, n.boot))
+	n.adopt(n.soloState(n.adoption.foundingAs, n.boot))
 }
 
 // notifyForgotten answers a forgotten node, so that it pulls the configuration and learns that it

@@ -12,12 +12,13 @@ import (
 // durable with the boot's first record.
 func (n *Node) newCluster() *topology.State {
 	n.options.Random.Fill(n.self[:])
-	return n.options.soloState(n.announced(), n.self, 1)
+	return n.soloState(n.self, 1)
 }
 
 // soloState returns the configuration of a new cluster, with a random ID, whose only member and
 // voter is this node under the given node ID and boot number.
-func (o *Options) soloState(announce Announce, self wire.NodeID, boot uint64) *topology.State {
+func (n *Node) soloState(self wire.NodeID, boot uint64) *topology.State {
+	o, announce := &n.options, n.announced()
 	var cluster wire.ClusterID
 	var shard topology.ShardID
 	o.Random.Fill(cluster[:])
@@ -30,7 +31,10 @@ func (o *Options) soloState(announce Announce, self wire.NodeID, boot uint64) *t
 	if result.Err != nil {
 		panic("membership: the only node of a cluster cannot vote: " + result.Err.Error())
 	}
-	return state
+	if n.settings.HoldUpgrade {
+		return state
+	}
+	return state.WithLabels()
 }
 
 // install makes state the current configuration. It is a newer version, or belongs to another
@@ -48,6 +52,9 @@ func (n *Node) install(state *topology.State) {
 	n.propagation.prune(n.state)
 	n.voting.reviewAt = n.at.Now
 	n.onBootstrapStateChanged()
+	if state.Labeled() && !before.Labeled() && state.Cluster == before.Cluster {
+		n.recordUpgrade()
+	}
 	n.host.Installed(before)
 	if n.gossip != nil {
 		n.gossip.SetVersion(state.Version)
@@ -55,6 +62,15 @@ func (n *Node) install(state *topology.State) {
 		n.conflict.scheduleNotices(n.at.Now, n.view())
 	}
 	n.raft.syncVoters(n.state)
+}
+
+// recordUpgrade writes a node record that earlier releases refuse. They would otherwise start from
+// the raft log, skip its EnableLabels, and continue with a configuration of their own.
+func (n *Node) recordUpgrade() {
+	n.at.Log(step.LogEvent{Event: step.UpgradeComplete})
+	if n.log.err == nil {
+		n.WriteRecord()
+	}
 }
 
 // archiveState records the current configuration's stamp, and keeps it as a base for deltas.

@@ -40,8 +40,8 @@ const (
 	actionAnswer Action = iota
 	// Assignment gives a slot to a shard.
 	Assignment
-	// Stabilization leaves a slot with its owner. Without a target it is a purge check; see
-	// RequestPurgeCheck.
+	// Stabilization leaves a slot with its owner. Without a target it is the question of an
+	// earlier release whether the receiver is ready to import the slot.
 	Stabilization
 	actionNotice
 	actionForward
@@ -91,14 +91,7 @@ type outgoingRequest struct {
 	// version is the version in the answer, or 0 until the answer arrives.
 	version uint64
 	done    Outcome
-	// message is resent at resendAt until the answer arrives. It is nil unless the request is
-	// idempotent.
-	message  []byte
-	resendAt time.Duration
 }
-
-// resendInterval is the time between two transmissions of an idempotent request.
-const resendInterval = 250 * time.Millisecond
 
 const (
 	maxNumberBytes  = 10
@@ -115,15 +108,6 @@ const ErrUnanswered command.Error = "ERR The node that has to agree has not answ
 func (n *Node) Request(to wire.NodeID, r SlotRequest, done Outcome) {
 	n.SendRequest(to, r.Action, r.encode(n.state.Version), done)
 	n.requests.outgoing[len(n.requests.outgoing)-1].SlotRequest = r
-}
-
-// RequestPurgeCheck asks a member whether it is ready to import a slot. The request changes
-// nothing, so it is resent until it is answered.
-func (n *Node) RequestPurgeCheck(to wire.NodeID, slot slots.Slot, done Outcome) {
-	body := SlotRequest{Slot: slot}.encode(n.state.Version)
-	n.SendRequest(to, Stabilization, body, done)
-	r := &n.requests.outgoing[len(n.requests.outgoing)-1]
-	r.message, r.resendAt = requestMessage(r.number, Stabilization, body), n.at.Now+resendInterval
 }
 
 // encode returns the body of a request made under the given configuration version.
@@ -240,12 +224,12 @@ func (t *requestTable) answered(state *topology.State, from wire.NodeID, number,
 	case text != "":
 		t.end(state, i, command.Error(text))
 	default:
-		t.outgoing[i].version, t.outgoing[i].message = max(version, 1), nil
+		t.outgoing[i].version = max(version, 1)
 	}
 }
 
-// advanceRequests handles the incoming requests that no longer wait. It then completes, fails or
-// resends the outgoing ones.
+// advanceRequests handles the incoming requests that no longer wait. It then completes or fails
+// the outgoing ones.
 func (n *Node) advanceRequests() {
 	for i := 0; i < len(n.requests.incoming); {
 		r := n.requests.incoming[i]
@@ -263,9 +247,6 @@ func (n *Node) advanceRequests() {
 			n.requests.end(n.state, i, nil)
 		case r.end <= n.at.Now:
 			n.requests.end(n.state, i, ErrUnanswered)
-		case r.message != nil && r.resendAt <= n.at.Now:
-			r.resendAt = n.at.Now + resendInterval
-			n.Send(r.to, wire.KindSlot, r.message)
 		default:
 			i++
 		}
@@ -284,14 +265,11 @@ func (t *requestTable) end(state *topology.State, i int, err error) {
 	done(state.Version, err)
 }
 
-// deadline returns the time of the next timeout or retransmission.
+// deadline returns the time of the next timeout.
 func (t *requestTable) deadline() time.Duration {
 	deadline := step.Never
 	for i := range t.outgoing {
-		r := &t.outgoing[i]
-		if deadline = min(deadline, r.end); r.message != nil {
-			deadline = min(deadline, r.resendAt)
-		}
+		deadline = min(deadline, t.outgoing[i].end)
 	}
 	if len(t.incoming) > 0 {
 		deadline = min(deadline, t.incoming[0].end)

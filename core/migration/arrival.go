@@ -163,6 +163,8 @@ func (m *Machine) admitKeys(from wire.NodeID, keys *keysMessage) (reason string,
 		return "ERR The slot is not on its way any more", false
 	case self.Boot != m.boot || m.node.Loading() || keys.kind == returning && (m.sends(keys.slot) || m.node.Assigns(keys.slot)):
 		return "", true
+	case m.Unusable.Contains(keys.slot):
+		return "ERR The slot has orphaned keys here, or its keys are missing", false
 	case keys.kind == returning && !m.ensureFenced(openSlot):
 		return "", true
 	case keys.kind == purging:
@@ -191,7 +193,7 @@ func (m *Machine) applyKeys(a *arrival, kind byte, body []byte) error {
 	}
 	mutations, err := m.decodeMutations(body, func(e *keyspace.Mutation) bool {
 		return e.Slot == a.openSlot.Slot && e.Kind != keyspace.FlushAll && e.Kind != keyspace.FlushSlot && e.Kind != keyspace.Rename &&
-			e.Kind != keyspace.Copy && (a.kind != purging || e.Kind == keyspace.Delete)
+			e.Kind != keyspace.Copy && !e.Kind.IsMetadata() && (a.kind != purging || e.Kind == keyspace.Delete)
 	})
 	defer func() { clear(mutations) }()
 	if err != nil {

@@ -155,9 +155,8 @@ func (m *Machine) exportEnded(e *export) {
 	}
 	first, _ := e.record.Slots.Next(0)
 	owner, _ := m.state.Owner(first)
-	record, known := m.state.MigrationNamed(e.record.Name)
 	switch {
-	case owner.ID == e.record.Target || known && record.Committed:
+	case Committed(m.state, &e.record):
 		m.marks.Hit(marks.MigrationCommitted)
 		m.update(e.job, stateSuccess, "")
 	case e.job.State == stateCancelled || e.job.State == stateFailed:
@@ -169,6 +168,14 @@ func (m *Machine) exportEnded(e *export) {
 	m.exports = slices.DeleteFunc(m.exports, func(other *export) bool { return other == e })
 }
 
+// Committed reports whether a migration that the configuration no longer runs was committed. The
+// answer is for operators: it is wrong if the slots have since moved on.
+func Committed(state *topology.State, record *topology.Migration) bool {
+	first, _ := record.Slots.Next(0)
+	listed, _ := state.MigrationNamed(record.Name)
+	return listed.Committed || state.Placement(first).Home.Shard == record.Target
+}
+
 // advanceExport is Advance for one export.
 func (m *Machine) advanceExport(e *export) {
 	switch {
@@ -177,6 +184,9 @@ func (m *Machine) advanceExport(e *export) {
 		return
 	case e.again:
 		m.proposeNext(e)
+		return
+	case m.Unusable.Overlaps(e.record.Slots):
+		m.fail(e, "The source does not have the keys of some slots")
 		return
 	}
 	m.copy(e)

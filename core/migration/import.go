@@ -13,8 +13,7 @@ import (
 )
 
 // incoming is the target's state of an atomic migration. Keys are staged directly in the keyspace,
-// in slots that the node does not own yet. If the migration fails, the node purges them like any
-// other keys of slots that it does not own.
+// in slots that the node does not own yet. If the migration fails, the node drops that copy.
 type incoming struct {
 	job    *Job
 	record topology.Migration
@@ -38,10 +37,8 @@ type incoming struct {
 	hasPages, hasSeal bool
 	// ready is set once everything up to the seal is on disk and with every in-sync replica.
 	ready bool
-	// arrived is the position of the log record that makes this node the owner, if hasArrived is
-	// set.
-	arrived    uint64
-	hasArrived bool
+	// flushed is set once FLUSHALL has cancelled the migration. It outlives the attempt.
+	flushed bool
 	// proposing and proposeAt are as in export.
 	proposing bool
 	proposeAt time.Duration
@@ -63,11 +60,10 @@ func (m *Machine) updateImports(records []topology.Migration) {
 		}
 		if i.record.Attempt != record.Attempt {
 			source, _ := m.state.Shard(record.Source)
-			*i = incoming{job: i.job, source: source.Primary}
-			m.update(i.job, "receiving-snapshot", "")
-		}
-		if record.Committed && !i.record.Committed {
-			m.update(i.job, "cleaning-up", "")
+			*i = incoming{job: i.job, source: source.Primary, failed: i.flushed, flushed: i.flushed, proposing: i.proposing}
+			if !i.flushed {
+				m.update(i.job, "receiving-snapshot", "")
+			}
 		}
 		i.record = record
 	}
@@ -75,7 +71,7 @@ func (m *Machine) updateImports(records []topology.Migration) {
 
 func (m *Machine) importEnded(i *incoming) {
 	switch {
-	case i.record.Committed:
+	case Committed(m.state, &i.record):
 		m.update(i.job, stateSuccess, "")
 	case i.full:
 		m.update(i.job, stateFailed, reasonOutOfMemory)
@@ -89,10 +85,10 @@ func (m *Machine) importEnded(i *incoming) {
 // this boot, because an earlier boot may have reported that it is ready. That attempt can commit
 // until then, so the staged keys must not change. The source repeats the message.
 func (m *Machine) take(i *incoming, data *message) error {
-	if self, _ := m.state.Node(m.self); i.record.Committed || self.Boot != m.boot {
+	if self, _ := m.state.Node(m.self); self.Boot != m.boot {
 		return nil
 	}
-	if !i.failed {
+	if i.failed = i.failed || m.Unusable.Overlaps(i.record.Slots); !i.failed {
 		sealed := i.hasSeal
 		if err := i.take(data.offset, data.data, func(kind byte, body []byte) error { return m.takeItem(i, kind, body) }); err != nil {
 			i.failed = true
@@ -148,7 +144,9 @@ func (m *Machine) takeItem(i *incoming, kind byte, body []byte) error {
 // applyMutations applies the mutations of an item, or none of them if one is malformed or for
 // another slot.
 func (m *Machine) applyMutations(i *incoming, body []byte) error {
-	mutations, err := m.decodeMutations(body, func(e *keyspace.Mutation) bool { return e.Kind == keyspace.FlushAll || i.record.Slots.Contains(e.Slot) })
+	mutations, err := m.decodeMutations(body, func(e *keyspace.Mutation) bool {
+		return e.Kind == keyspace.FlushAll || i.record.Slots.Contains(e.Slot) && !e.Kind.IsMetadata()
+	})
 	defer func() { clear(mutations) }()
 	if err != nil {
 		return err
@@ -211,26 +209,19 @@ func (m *Machine) flagsOf(i *incoming) (flags byte) {
 	return flags
 }
 
-// advanceImport reports newly durable data to the source. After the commit, it removes the
-// migration from the configuration once the data log durably records the new ownership.
+// advanceImport reports newly durable data to the source, and ends a cancelled migration.
 func (m *Machine) advanceImport(i *incoming) {
 	if i.manifest != nil {
 		m.sendManifest(i)
 	}
-	if !i.record.Committed {
-		if m.flagsOf(i) != i.flags || !m.Congested && i.acked < i.received {
-			m.sendState(i)
-		}
-		return
+	if m.flagsOf(i) != i.flags || !m.Congested && i.acked < i.received {
+		m.sendState(i)
 	}
-	if !i.hasArrived {
-		i.arrived, i.hasArrived = m.node.Secure(), true
-	}
-	if !m.hasArrived(i) || m.at.Now < i.proposeAt {
+	if !i.flushed || i.proposing || m.at.Now < i.proposeAt {
 		return
 	}
 	i.proposing, i.proposeAt = true, m.at.Now+proposePause
-	change := topology.EndMigration{Name: i.record.Name, Attempt: i.record.Attempt, Committed: true}
+	change := topology.EndMigration{Name: i.record.Name, Attempt: i.record.Attempt}
 	if err := m.node.Propose(change, func(topology.Result, error) { i.proposing = false }); err != nil {
 		i.proposing = false
 	}
@@ -246,8 +237,17 @@ func (m *Machine) Evicting(slot slots.Slot) {
 	}
 }
 
-// hasArrived reports whether the configuration may forget a migration, because the record that
-// gives this node the slots is durable.
-func (m *Machine) hasArrived(i *incoming) bool {
-	return i.record.Committed && i.hasArrived && !i.proposing && m.node.Logged().Durable >= i.arrived
+// CancelImports cancels all atomic migrations to this node, because their keys would survive a
+// FLUSHALL here and a later one at the source. It does nothing and reports false while one of them
+// may already be committed.
+func (m *Machine) CancelImports() bool {
+	self, _ := m.state.Node(m.self)
+	if !m.Awaited.Empty() || len(m.imports) > 0 && self.Boot != m.boot {
+		return false
+	}
+	for _, i := range m.imports {
+		i.failed, i.flushed, i.manifest = true, true, nil
+		m.update(i.job, stateCancelled, "Cancelled by FLUSHALL")
+	}
+	return true
 }

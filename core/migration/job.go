@@ -60,7 +60,7 @@ func (m *Machine) CancelTasks(at Clock, name string) (ends []topology.Command) {
 		}
 	}
 	for _, i := range m.imports {
-		if !i.record.Committed && (name == "" || i.record.Name.String() == name) {
+		if name == "" || i.record.Name.String() == name {
 			m.update(i.job, stateCancelled, "")
 			ends = append(ends, topology.EndMigration{Name: i.record.Name, Attempt: i.record.Attempt})
 		}

@@ -83,6 +83,9 @@ type Machine struct {
 	// Frozen are the outgoing slots on which commands wait. Awaited are the incoming slots that
 	// this node will probably own in a moment.
 	Frozen, Awaited slotset.Set
+	// Unusable are the slots whose keys here are not the copy that the configuration lists. The
+	// machine neither sends nor receives their keys. The node sets it.
+	Unusable slotset.Set
 	// Bandwidth limits the copying of keys in bytes per second. Zero means no limit. Forwarded
 	// client writes do not count.
 	Bandwidth int64
@@ -119,10 +122,10 @@ func (m *Machine) Follow(at Clock, state *topology.State, self wire.NodeID, boot
 	var leaving, coming []topology.Migration
 	for _, record := range state.Migrations() {
 		switch {
-		case own.Primary != self:
+		case own.Primary != self || record.Committed:
 		case record.Target == own.ID:
 			coming = append(coming, record)
-		case record.Source == own.ID && !record.Committed:
+		case record.Source == own.ID:
 			leaving = append(leaving, record)
 		}
 	}
@@ -140,7 +143,7 @@ func (m *Machine) updateGates() {
 		}
 	}
 	for _, i := range m.imports {
-		if i.ready && !i.record.Committed {
+		if i.ready {
 			m.Awaited = m.Awaited.Union(i.record.Slots)
 		}
 	}
@@ -152,7 +155,7 @@ func (m *Machine) updateGates() {
 // reach them again. That is safe: once Durable is above 0, the log contains all earlier data.
 func (m *Machine) LogEndsAt(last uint64) {
 	for _, i := range m.imports {
-		i.pages, i.seal, i.arrived = min(i.pages, last), min(i.seal, last), min(i.arrived, last)
+		i.pages, i.seal = min(i.pages, last), min(i.seal, last)
 	}
 	for _, t := range m.transfers {
 		t.deletion = min(t.deletion, last)
@@ -171,9 +174,7 @@ func (m *Machine) LogEndsAt(last uint64) {
 // Staged returns the slots whose keys are being imported and that this node does not own yet.
 func (m *Machine) Staged() (staged slotset.Set) {
 	for _, i := range m.imports {
-		if !i.record.Committed {
-			staged = staged.Union(i.record.Slots)
-		}
+		staged = staged.Union(i.record.Slots)
 	}
 	return staged
 }
@@ -206,7 +207,7 @@ func (m *Machine) NextDeadline() time.Duration {
 		deadline = min(deadline, m.exportDeadline(e))
 	}
 	for _, i := range m.imports {
-		if m.hasArrived(i) {
+		if i.flushed && !i.proposing {
 			deadline = min(deadline, i.proposeAt)
 		}
 		deadline = min(deadline, m.manifestDeadline(i))

@@ -70,6 +70,7 @@ type ReplicationSettings struct {
 	ReplicaPriority  int64  // replica-priority
 	ReplicaMigration bool   // cluster-allow-replica-migration
 	MigrationBarrier int64  // cluster-migration-barrier
+	HoldUpgrade      bool   // cluster-hold-upgrade
 }
 
 // TypeSettings are Redis's thresholds for compact encodings. Except for HyperLogLogSparse and

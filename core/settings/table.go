@@ -151,6 +151,11 @@ var table = []struct {
 		kind: yesNo(func(s *Settings) *bool { return &s.ReplicaMigration }),
 		Help: `Let this replica move to a primary that has lost all its replicas.`,
 	}, {
+		Name: "cluster-hold-upgrade", Default: "no",
+		kind: yesNo(func(s *Settings) *bool { return &s.HoldUpgrade }),
+		Help: `Keep the cluster on the formats of the earlier release, so that nodes can be downgraded. No slot
+			migration can begin meanwhile.`,
+	}, {
 		Name: "cluster-migration-barrier", Default: "1",
 		kind: number32("COUNT", func(s *Settings) *int64 { return &s.MigrationBarrier }),
 		Help: `Replicas that must remain with a primary when another one migrates away. At least as many remain as

@@ -88,6 +88,10 @@ const (
 	ClusterFounded
 	ClusterInitWaits
 	AddressConflict
+	// Events about slot labels.
+	UpgradeWaits
+	UpgradeComplete
+	SlotsNeedOperator
 
 	logEventKinds
 )
@@ -134,6 +138,11 @@ var logMessages = [logEventKinds]struct {
 	ClusterFounded:   {LogNotice, "this node begins a cluster: it serves all slots, until others join and take some"},
 	ClusterInitWaits: {LogWarning, "this node cannot begin a cluster yet"},
 	AddressConflict:  {LogWarning, "this node serves no keys, because another cluster has a member at its address"},
+
+	UpgradeWaits:    {LogNotice, "the cluster keeps the formats of the earlier release"},
+	UpgradeComplete: {LogNotice, "the cluster now uses slot labels: earlier releases can no longer open this directory"},
+	SlotsNeedOperator: {LogWarning, "the recovered configuration disagrees with this shard's keys: assign each slot to the shard that has it " +
+		"as an orphan, or delete the orphan with CLUSTER FLUSHSLOT"},
 }
 
 const scriptMessage = "a script says"

@@ -41,6 +41,14 @@ func (c EnableLabels) String() string {
 	return fmt.Sprintf("enable labels as of version %d", c.Version)
 }
 
+// AsOf returns the command with the Version that a node with the given configuration proposes.
+func (c AddSlots) AsOf(s *State) AddSlots {
+	if s.labeled {
+		c.Version = s.Version
+	}
+	return c
+}
+
 // labelsTag ends the join token of a node that supports slot labels. It is in the token because a
 // host of an earlier release rejects a Join with any additional field.
 const labelsTag = "labels"

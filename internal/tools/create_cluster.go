@@ -41,6 +41,7 @@ func CreateCluster(nodes []topology.Node, dirs []string, replicas int) error {
 	if err != nil {
 		return err
 	}
+	state = state.WithLabels()
 	for i := primaries; i < len(nodes); i++ {
 		of := specs[i%primaries]
 		next, result := state.Apply(topology.AddMember{Shard: of.ID, Epoch: of.Epoch, Node: specs[i].Nodes[0].ID, NodeEpoch: specs[i].Epoch})

@@ -50,7 +50,7 @@ func (c *Cluster) layOut() error {
 	if result.Err != nil {
 		return result.Err
 	}
-	c.initial = state
+	c.initial = state.WithLabels()
 	return nil
 }
 

@@ -112,7 +112,7 @@ var reshardReturn = clusterScenario("reshard-return", "a slot migrates away and 
 			s.fault(sim.Fault{At: at + 750*time.Millisecond, Kind: sim.FaultKill, Hosts: []string{members[round%len(members)]}, For: 3 * time.Second})
 			ask(at+5*time.Second, "GET", key)
 		}
-	}).requiring(marks.MigrationCommitted, marks.VacancyAwaited)
+	}).requiring(marks.MigrationCommitted)
 
 // reshardPartition partitions the source or target of a migration from the other side, from the
 // voters, or from all hosts, in one or both directions.

@@ -67,9 +67,13 @@ func (r *Reporter) infoServer() []command.Field {
 // lruClockMask has the bits of Redis's LRU clock, which counts seconds.
 const lruClockMask = 1<<24 - 1
 
-// infoCluster shows the configuration's version and its voters.
+// infoCluster shows the configuration's version, its voters, and the slots that need an operator
+// after `recover`.
 func (r *Reporter) infoCluster() []command.Field {
-	votes := uint64(0)
+	var votes, labeled uint64
+	if r.cluster.State().Labeled() {
+		labeled = 1
+	}
 	if slices.Contains(r.cluster.State().Voters(), r.cluster.ID()) {
 		votes = 1
 	}
@@ -79,6 +83,10 @@ func (r *Reporter) infoCluster() []command.Field {
 		number("cluster_config_version", r.cluster.State().Version),
 		number("cluster_voters", uint64(r.countVoters())),
 		number("cluster_voter", votes),
+		number("cluster_slot_labels", labeled),
+		{Name: "cluster_orphaned_slots", Value: r.parts.Store.Orphans().String()},
+		number("cluster_orphaned_keys", uint64(r.parts.Store.OrphanedKeys())),
+		{Name: "cluster_missing_slots", Value: r.parts.Store.Missing().String()},
 	}
 }
 

@@ -90,10 +90,12 @@ func (s *Store) Open(last uint64, accept func() error) error {
 	if numbers.Void {
 		s.boot.found.Whole = false // the log lost records earlier and never got them back
 	}
-	s.updateRole() // a replica keeps whatever keys its primary has
-	s.restoreOwnership(numbers.Tie)
+	s.copies.record = numbers.Tie
+	s.updateRole()
+	if s.OnConfig(s.cluster.State()); s.copies.recordAt == 0 {
+		s.writeOwnership() // LinkLogs trusts a position only once this boot has synced it
+	}
 	s.LinkLogs()
-	s.updateReplication()
 	return nil
 }
 

@@ -17,7 +17,7 @@
 //	backlog.go        backpressure from a slow disk
 //	rewrite.go        when the log is rewritten
 //	identity.go       how the node log recognizes its data log
-//	ownership.go      when the keys of a lost slot are deleted
+//	ownership.go      when stale keys are deleted and labels are written
 //	commit.go         when writes are committed, and when they are abandoned
 //	acks.go           WAIT and WAITAOF
 //	replication.go    changes of role, and the replication machine's part of a step

@@ -98,8 +98,8 @@ func (h replicationHost) Copy() replication.Cursor {
 	return &fullSyncCursor{h.store.space.Copy(slots.All()), h.store.space, false}
 }
 
-// fullSyncCursor reads the data for a full sync: the function libraries, the expiry floor, and then
-// the keys.
+// fullSyncCursor reads the data for a full sync: the function libraries, the expiry floor, the
+// labels, and then the keys.
 type fullSyncCursor struct {
 	*keyspace.CopyCursor
 	space *keyspace.Space
@@ -112,6 +112,10 @@ func (c *fullSyncCursor) Page(dst []byte, bytes int) []byte {
 		c.begun = true
 		libraries := keyspace.Mutation{Kind: keyspace.SetLibraries, Value: c.space.Libraries()}
 		dst = c.space.AppendFloor(libraries.Append(dst))
+		if labels := c.space.Labels(); !labels.IsZero() {
+			restore := labels.Restore()
+			dst = restore.Append(dst)
+		}
 	}
 	return c.CopyCursor.Page(dst, bytes)
 }
@@ -125,12 +129,15 @@ func (h replicationHost) Load(p replication.Page) {
 		h.store.recordApplied()
 		h.store.recordBoot()
 		h.store.applyReplicated(&keyspace.Mutation{Kind: keyspace.FlushAll})
+		h.store.dropLabels()
 		if gap { // a restart ignores everything after a gap that no rewrite has closed
 			h.store.beginRewrite(true)
 		}
 	}
 	h.store.applyPage(p.Data)
-	h.store.adoptUnassigned()
+	if p.Last {
+		h.store.copies.compared = comparison{} // the keys of orphans have arrived
+	}
 }
 
 // applyPage applies a page of a full sync. It decodes all mutations first, so that the keyspace can

@@ -57,16 +57,16 @@ func (s *Store) LinkLogs() {
 			s.cluster.WriteRecord()
 		}
 	case d.ID == none:
-		if d.ID = s.ownership.record.Log; d.ID == none {
+		if d.ID = s.copies.record.Log; d.ID == none {
 			s.random.Fill(d.ID[:])
 		}
 		s.cluster.WriteRecord()
-	case s.ownership.record.Log != d.ID:
+	case s.copies.record.Log != d.ID:
 		if s.cluster.RecordDurable() {
-			s.ownership.record.Log = d.ID
+			s.copies.record.Log = d.ID
 			s.writeOwnership()
 		}
-	case s.ownership.position > s.synced:
+	case s.copies.recordAt > s.synced:
 	default:
 		if d.Position = s.synced; !s.positionSaved {
 			s.positionSaved = true

@@ -2,234 +2,232 @@ package store
 
 import (
 	"fmt"
+	"slices"
+	"strconv"
 
+	"github.com/ember-cluster/ember/core/command"
+	"github.com/ember-cluster/ember/core/internal/ownership"
 	"github.com/ember-cluster/ember/core/keyspace"
+	"github.com/ember-cluster/ember/core/marks"
 	"github.com/ember-cluster/ember/core/shard"
 	"github.com/ember-cluster/ember/core/slots"
+	"github.com/ember-cluster/ember/core/step"
 	"github.com/ember-cluster/ember/core/topology"
-	"github.com/ember-cluster/ember/core/wire"
 )
 
-// This file decides which of a node's keys are authoritative. A slot's keys are authoritative while
-// the shard owns or imports the slot. Once another shard owns it they are stale and are purged, so
-// that they cannot reappear if the slot returns after others have changed it.
-//
-//	the slot is                    authoritative keys               stale keys
-//	owned by the shard             stay                             are purged
-//	migrating to the shard         stay, if it was so before        are purged
-//	unassigned                     stay: no other shard can get it  are purged
-//	owned by another shard         are purged                       are purged
-//
-// Keys that an atomic migration brings are staged. They become authoritative only if the
-// configuration shows that this migration was committed, not if the slot arrives in another way.
-//
-// After a crash either log may lack its tail. The data log may bring back purged keys, or the node
-// log may hold a configuration from before the node had a slot. The data log therefore has
-// ownership records, which say for which slots its keys are authoritative, and as of which
-// configuration.
-
-// ownership owns the record of the slots for which the node's keys are authoritative.
-type ownership struct {
-	// record is the current ownership. Once the data are loaded there are no keys of other slots,
-	// unless the applied configuration is older than the record, as it may be after a start.
+// copies owns the result of comparing the slots' labels with the configuration. Package ownership
+// has the rules.
+type copies struct {
+	// unusable are the slots whose keys here are not the copy that the configuration lists.
+	unusable slots.Set
+	// orphans are the slots whose keys are kept only because `recover` may have lost their owner.
+	orphans slots.Set
+	// compared is the input of the last comparison.
+	compared comparison
+	// logged is what logRecovery has logged last.
+	logged []step.LogField
+	// flushedAt is the data log position of the last deletion of stale keys.
+	flushedAt uint64
+	// record names the data log and the cluster to which its keys belong.
 	record shard.Ownership
-	// logged is the record that the log still has while a suspended script delays write, or nil.
-	logged *shard.Ownership
-	// position is that of the last ownership record in the log.
-	position uint64
-	// pendingConfigs are the configurations for which keys have yet to be purged, in order. They
-	// collect while the node is loading, or is a primary without its own epoch.
-	pendingConfigs []*topology.State
-	// inherited is set when the keys came from another primary. That primary already purged stale
-	// slots, perhaps under configurations that this node never saw, so the keys of every slot that
-	// the shard owns are kept.
-	inherited bool
+	// recordAt is the position of the last such record in the log.
+	recordAt uint64
+	// recordDeferred is set while a suspended script delays writeOwnership.
+	recordDeferred bool
 }
 
-// initOwnership takes the configuration with which the node starts.
-func (s *Store) initOwnership() {
-	if s.Status.Loading {
-		s.ownership.pendingConfigs = []*topology.State{s.cluster.State()}
+// comparison is what the result of Reconcile depends on, besides the keys of orphans.
+type comparison struct {
+	state  *topology.State
+	labels keyspace.Labels
+	acts   bool
+}
+
+// UnusableSlots returns the slots in which the node must neither serve, send nor receive keys.
+// Unless the node is starting or a script is suspended, there are such slots only after `recover`.
+func (s *Store) UnusableSlots() *slots.Set { return &s.copies.unusable }
+
+// Missing returns the slots that the configuration gives this primary, although it lacks their
+// keys.
+func (s *Store) Missing() slots.Set {
+	if !s.copies.compared.acts {
+		return slots.Set{}
+	}
+	return s.copies.unusable
+}
+
+// Orphans returns the slots whose keys are hidden and kept until an operator adopts or drops them.
+func (s *Store) Orphans() slots.Set { return s.copies.orphans.Intersect(s.space.Occupied()) }
+
+// mayReconcile reports whether the node may act on its configuration. A primary that serves in its
+// current boot has a configuration at least as new as any under which its keys were written.
+func (s *Store) mayReconcile(own *topology.Shard) bool {
+	return s.cluster.BootRegistered() && own.Primary == s.cluster.ID() && s.Status.Primary && !s.Status.LacksKeys() && !s.held
+}
+
+// Reconcile compares the labels with the configuration if either has changed. A primary that serves
+// also deletes stale keys and writes new labels.
+func (s *Store) Reconcile() {
+	state, c := s.cluster.State(), &s.copies
+	own, _ := state.ShardOf(s.cluster.ID())
+	acts := s.mayReconcile(&own)
+	if s.Status.Loading || c.compared.state == state && c.compared.acts == acts && c.compared.labels.Same(s.space.Labels()) &&
+		(c.orphans.Empty() || c.orphans == s.Orphans()) {
 		return
 	}
-	advanceOwnership(&s.ownership.record, s.cluster.State(), s.cluster.ID())
+	plan, foreign := s.plan(&own)
+	if acts {
+		s.carryOut(&plan)
+	}
+	if acts || !foreign && (s.space.Len() == 0 || s.Status.Replica() && s.cluster.BootRegistered()) {
+		s.advanceRecord(&own)
+	}
+	c.compared, c.unusable = comparison{state, s.space.Labels(), acts}, plan.Missing
+	if !acts {
+		c.unusable = plan.Missing.Union(plan.Pending)
+	}
+	c.orphans = plan.Orphans
+	s.hide(&plan, own.Primary == s.cluster.ID())
+	s.logRecovery(&plan, acts)
+	s.host.CopiesChanged()
 }
 
-// PurgePending reports whether keys have yet to be purged for some configuration.
-func (s *Store) PurgePending() bool { return len(s.ownership.pendingConfigs) > 0 }
-
-// LogLacksSlot reports whether a slot arrived while a script was suspended. It is then not in the
-// logged ownership record, so a restart would purge its keys.
-func (s *Store) LogLacksSlot(slot slots.Slot) bool {
-	logged := s.ownership.logged
-	return logged != nil && !logged.Owned.Contains(slot) && !logged.Imported.Contains(slot)
+// plan returns what a primary would have to do, and whether the keys are from outside the cluster.
+func (s *Store) plan(own *topology.Shard) (plan ownership.Plan, foreign bool) {
+	state, labels := s.cluster.State(), s.space.Labels()
+	if foreign = labels.Cluster() != state.Cluster; labels.IsZero() {
+		foreign = s.copies.record.Cluster != state.Cluster && s.space.Len() > 0
+	}
+	plan = ownership.Reconcile(state, &ownership.Holdings{Shard: own.ID, Labels: labels, Occupied: s.space.Occupied(), Foreign: foreign})
+	if !state.Labeled() {
+		stale := ownership.StaleByRecord(&s.copies.record, state, own)
+		plan.Flush, plan.Pending = plan.Flush.Union(stale.Intersect(s.space.Occupied())), plan.Pending.Union(stale)
+	}
+	return plan, foreign
 }
 
-// purgeStaleKeys deletes the keys that a newly applied configuration makes stale.
-func (s *Store) purgeStaleKeys(state *topology.State) {
-	s.ownership.pendingConfigs = append(s.ownership.pendingConfigs, state)
-	if !s.Status.Loading && s.applyPendingConfigs() {
+// carryOut applies a plan. The deletions come first, so that no stale key ever has a new label.
+func (s *Store) carryOut(plan *ownership.Plan) {
+	for slot, ok := plan.Flush.Next(0); ok; slot, ok = plan.Flush.Next(slot + 1) {
+		s.host.Apply(&keyspace.Mutation{Kind: keyspace.FlushSlot, Slot: slot})
+		s.copies.flushedAt = s.log.Last()
+	}
+	if !plan.Labels.Empty() {
+		labels := plan.Labels.Mutation()
+		s.host.Apply(&labels)
+	}
+}
+
+// hide hides the staged keys and the orphans from clients.
+func (s *Store) hide(plan *ownership.Plan, primary bool) {
+	hidden := plan.Orphans
+	for r, label := range s.space.Labels().In(slots.Range{Last: slots.Count - 1}) {
+		if label.State == keyspace.Staged {
+			hidden.AddRange(r)
+		}
+	}
+	if primary { // it may not have written those labels
+		hidden = hidden.Union(plan.Staged)
+	}
+	s.space.Hide(hidden)
+}
+
+// logRecovery logs the slots that need an operator, whenever they change.
+func (s *Store) logRecovery(plan *ownership.Plan, acts bool) {
+	if !acts {
+		return
+	}
+	var details []step.LogField
+	if !plan.Orphans.Empty() || !plan.Missing.Empty() {
+		details = []step.LogField{
+			{Name: "orphaned_slots", Value: plan.Orphans.String()}, {Name: "orphaned_keys", Value: strconv.Itoa(s.OrphanedKeys())},
+			{Name: "missing_slots", Value: plan.Missing.String()},
+		}
+	}
+	if details != nil && !slices.Equal(details, s.copies.logged) {
+		s.at.Log(step.LogEvent{Event: step.SlotsNeedOperator, Details: details})
+	}
+	s.copies.logged = details
+}
+
+// OrphanedKeys returns the number of keys in Orphans.
+func (s *Store) OrphanedKeys() (keys int) {
+	orphans := &s.copies.orphans
+	for slot, ok := orphans.Next(0); ok; slot, ok = orphans.Next(slot + 1) {
+		keys += s.space.Count(slot)
+	}
+	return keys
+}
+
+// dropLabels is called when a full sync has deleted all keys. Those that follow are this cluster's.
+func (s *Store) dropLabels() {
+	if !s.space.Labels().IsZero() {
+		none := keyspace.Labels{}.Restore()
+		s.applyReplicated(&none)
+	}
+	own, _ := s.cluster.State().ShardOf(s.cluster.ID())
+	s.advanceRecord(&own)
+}
+
+// advanceRecord moves the ownership record to the current configuration.
+func (s *Store) advanceRecord(own *topology.Shard) {
+	var changed bool
+	if s.copies.record, changed = ownership.NextRecord(&s.copies.record, s.cluster.State(), own.ID); changed {
 		s.writeOwnership()
 	}
-}
-
-// applyPendingConfigs purges keys for each pending configuration, and reports whether the ownership
-// record changed. A primary waits until it has its own epoch, because before that it cannot
-// replicate the deletions.
-func (s *Store) applyPendingConfigs() (changed bool) {
-	own, _ := s.cluster.State().ShardOf(s.cluster.ID())
-	s.log.SetEpoch(own.Epoch)
-	if copied, _ := own.InSyncReplica(s.cluster.ID()); own.Revision > 0 && own.Primary == s.cluster.ID() && copied.Boot != s.cluster.Boot() {
-		return false
-	}
-	logged := s.ownership.logged
-	if s.held && logged == nil {
-		was := s.ownership.record
-		logged = &was
-	}
-	for _, state := range s.ownership.pendingConfigs {
-		had := s.ownership.record.Slots().Union(s.space.Occupied())
-		authoritative, advanced := advanceOwnership(&s.ownership.record, state, s.cluster.ID())
-		if s.ownership.inherited {
-			authoritative = s.ownership.record.Slots()
-		}
-		if then, _ := state.ShardOf(s.cluster.ID()); state.Version == s.ownership.record.Version {
-			s.ownership.inherited = then.Primary != s.cluster.ID()
-		}
-		authoritative = authoritative.Subtract(s.host.ReturnedSlots(state))
-		s.flushOthers(authoritative)
-		if !had.Subtract(authoritative).Empty() {
-			s.host.Purged()
-		}
-		changed = changed || advanced
-	}
-	s.ownership.pendingConfigs = nil
-	if changed {
-		s.ownership.logged = logged
-	}
-	return changed
-}
-
-// advanceOwnership moves an ownership record to a later configuration, and returns the slots whose
-// existing keys remain authoritative. An older configuration changes nothing.
-//
-// Keys from an earlier import of a slot are stale once the slot is opened again. The record detects
-// this, because it is logged with the keys, whereas a crashed node may restart with a configuration
-// older than both imports. Staged keys may stay, because each attempt of an atomic migration
-// deletes what differs from its source.
-func advanceOwnership(t *shard.Ownership, state *topology.State, self wire.NodeID) (authoritative slots.Set, changed bool) {
-	known := wire.Stamp{Generation: t.Generation, Version: t.Version}
-	if t.Cluster == state.Cluster && !(wire.Stamp{Generation: state.Generation, Version: state.Version}).Newer(known) {
-		return t.Slots(), false
-	}
-	own, _ := state.ShardOf(self)
-	next := *t
-	next.Cluster, next.Generation, next.Version = state.Cluster, state.Generation, state.Version
-	next.Owned, next.Imported = state.SlotsOf(own.ID), slots.Set{}
-	had := t.Owned.Union(t.Imported)
-	authoritative = had.Intersect(next.Owned)
-	next.Staged = slots.Set{}
-	for _, m := range state.Migrations() {
-		if m.Target != own.ID {
-			continue
-		}
-		arrived := t.Staged.Intersect(m.Slots)
-		authoritative = authoritative.Union(arrived)
-		if m.Committed {
-			had = had.Union(arrived)
-		} else {
-			next.Staged = next.Staged.Union(m.Slots)
-		}
-	}
-	var again slots.Set
-	for _, open := range state.OpenSlots() {
-		if open.Target != own.ID {
-			continue
-		}
-		next.Imported.Add(open.Slot)
-		if t.Imported.Contains(open.Slot) && (t.Cluster != state.Cluster || open.Version > t.Version) {
-			again.Add(open.Slot)
-		}
-	}
-	authoritative = authoritative.Union(t.Imported.Intersect(next.Imported).Subtract(again))
-	left := had.Subtract(next.Owned)
-	for slot, ok := left.Next(0); ok; slot, ok = left.Next(slot + 1) {
-		if _, assigned := state.Owner(slot); !assigned {
-			next.Owned.Add(slot)
-			authoritative.Add(slot)
-		}
-	}
-	changed = next.Owned != t.Owned || next.Imported != t.Imported || next.Staged != t.Staged || next.Cluster != t.Cluster || !again.Empty()
-	*t = next
-	return authoritative, changed
-}
-
-// flushOthers deletes the keys of all slots that are not in the given set.
-func (s *Store) flushOthers(authoritative slots.Set) {
-	stale := s.space.Occupied().Subtract(authoritative)
-	for slot, ok := stale.Next(0); ok; slot, ok = stale.Next(slot + 1) {
-		s.host.Apply(&keyspace.Mutation{Kind: keyspace.FlushSlot, Slot: slot})
-	}
-}
-
-// restoreOwnership takes the loaded ownership record and applies the configurations that arrived
-// during loading. A log without such a record is new or was imported, so its keys count wherever no
-// other shard owns the slot.
-func (s *Store) restoreOwnership(record shard.Ownership) {
-	if record.Cluster.IsZero() {
-		record.Cluster = s.ownership.pendingConfigs[0].Cluster
-		record.Owned = s.space.Occupied()
-	}
-	place := s.entries.recovered.Place
-	// The keys are inherited if the log does not end with this node's own writes as a primary.
-	s.ownership.record, s.ownership.inherited = record, place.Epoch != 0 && place.Epoch != place.Next
-	s.applyPendingConfigs()
-	s.writeOwnership()
 }
 
 // writeOwnership appends the ownership record to the data log. While a script is suspended, the
 // write is deferred until the script ends.
 func (s *Store) writeOwnership() {
-	if s.held {
-		if s.ownership.logged == nil {
-			logged := s.ownership.record
-			s.ownership.logged = &logged
-		}
-		return
-	}
-	s.ownership.logged = nil
-	if !s.log.IsOpen() {
-		return
-	}
-	s.ownership.position = s.log.Add(shard.KindOwnership, 0, s.ownership.record.Append)
-}
-
-// adoptUnassigned makes the keys that a full sync brings for unassigned slots authoritative, as
-// they are on the primary. The configuration does not say which shard owned those slots last.
-func (s *Store) adoptUnassigned() {
-	if s.cluster.State().AssignedSlots() == slots.Count {
-		return
-	}
-	copied := s.space.Occupied().Subtract(s.ownership.record.Owned)
-	changed := false
-	for slot, ok := copied.Next(0); ok; slot, ok = copied.Next(slot + 1) {
-		if _, assigned := s.cluster.State().Owner(slot); !assigned {
-			s.ownership.record.Owned.Add(slot)
-			changed = true
-		}
-	}
-	if changed {
-		s.writeOwnership()
+	if s.copies.recordDeferred = s.held; !s.held && s.log.IsOpen() {
+		s.copies.recordAt = s.log.Add(shard.KindOwnership, 0, s.copies.record.Append)
 	}
 }
 
-func (s *Store) checkOwnership() error {
-	// a replica has whatever its primary has
-	if len(s.ownership.pendingConfigs) > 0 || s.Status.Replica() {
+// ReadyForLabels returns why labels cannot be enabled yet, or nil. A crash must not bring back keys
+// that were deleted without a tombstone, because they would have the epoch of the first copy.
+func (s *Store) ReadyForLabels() error {
+	if s.Status.Replica() {
 		return nil
 	}
-	if stale := s.space.Occupied().Subtract(s.ownership.record.Slots()); !stale.Empty() {
-		return fmt.Errorf("core: there are stale keys of slots %v", stale)
+	if s.Reconcile(); !s.copies.compared.acts {
+		return command.Error("is starting or running a script")
+	}
+	logged := s.Positions()
+	if s.copies.flushedAt = min(s.copies.flushedAt, logged.Newest); logged.Durable < s.copies.flushedAt {
+		s.marks.Hit(marks.VacancyAwaited)
+		s.SyncNow()
+		return command.Error("has deleted stale keys, and waits for its disk or its replicas")
+	}
+	return nil
+}
+
+// checkOwnership checks that no dropped copy has keys, and that a primary has nothing to reconcile.
+func (s *Store) checkOwnership() error {
+	if s.Status.Loading {
+		return nil
+	}
+	occupied := s.space.Occupied()
+	for r, label := range s.space.Labels().In(slots.Range{Last: slots.Count - 1}) {
+		if slot, ok := occupied.Next(r.First); ok && slot <= r.Last && label.State == keyspace.Dropped {
+			return fmt.Errorf("core: slot %d has keys, but its label is %v", slot, label)
+		}
+	}
+	own, _ := s.cluster.State().ShardOf(s.cluster.ID())
+	if !s.mayReconcile(&own) || s.copies.compared.state == nil {
+		return nil
+	}
+	switch plan, _ := s.plan(&own); {
+	case !plan.Flush.Empty():
+		return fmt.Errorf("core: there are stale keys of slots %v", plan.Flush)
+	case s.copies.orphans != s.Orphans(): // they were just deleted, and Reconcile has yet to run
+	case !plan.Labels.Empty():
+		return fmt.Errorf("core: the labels are outdated: %v", plan.Labels.Mutation())
+	case plan.Missing != s.copies.unusable:
+		return fmt.Errorf("core: slots %v are cached as unusable, but %v are", s.copies.unusable, plan.Missing)
+	case !plan.Missing.Empty() && s.cluster.State().Generation == 1:
+		return fmt.Errorf("core: the copies of slots %v are missing", plan.Missing)
 	}
 	return nil
 }

@@ -1,6 +1,7 @@
 package store
 
 import (
+	"github.com/ember-cluster/ember/core/internal/ownership"
 	"github.com/ember-cluster/ember/core/replication"
 	"github.com/ember-cluster/ember/core/slots"
 	"github.com/ember-cluster/ember/core/topology"
@@ -65,7 +66,8 @@ func (r *replicaReads) onPrimaryMessage(stamp wire.Stamp, repl *replication.Mach
 // ServesReads reports whether the node is a replica that may answer READONLY clients for a slot.
 func (s *Store) ServesReads(slot slots.Slot) bool {
 	r := &s.replicaReads
-	return s.Status.Replica() && s.machine != nil && s.machine.Readable() && r.stable.Contains(slot) && !r.arriving.Contains(slot)
+	return s.Status.Replica() && s.machine != nil && s.machine.Readable() && r.stable.Contains(slot) && !r.arriving.Contains(slot) &&
+		ownership.HasHomeCopy(s.cluster.State(), slot, s.space.Labels().At(slot))
 }
 
 // TrustsMisses reports whether a key that is missing on this replica is missing in the cluster.

@@ -46,7 +46,9 @@ func (s *Status) LacksKeys() bool { return s.Loading || s.Recovering }
 
 func (s *Store) setStatus(next Status) {
 	if old := s.Status; next != old {
-		s.Status = next
+		if s.Status = next; old.Recovering && !next.Recovering {
+			s.Reconcile() // before the host serves anything
+		}
 		s.host.StatusChanged(old)
 	}
 }

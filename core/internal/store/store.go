@@ -15,7 +15,6 @@ import (
 	"github.com/ember-cluster/ember/core/replies"
 	"github.com/ember-cluster/ember/core/settings"
 	"github.com/ember-cluster/ember/core/shard"
-	"github.com/ember-cluster/ember/core/slots"
 	"github.com/ember-cluster/ember/core/step"
 	"github.com/ember-cluster/ember/core/topology"
 	"github.com/ember-cluster/ember/core/wire"
@@ -38,10 +37,8 @@ type Host interface {
 	LogRestarted(last uint64)
 	// LogClosed is called when appendonly has been turned off.
 	LogClosed()
-	// ReturnedSlots returns the unassigned slots whose keys the node has returned to their source.
-	ReturnedSlots(*topology.State) slots.Set
-	// Purged is called when keys were purged, or slots have left the ownership record.
-	Purged()
+	// CopiesChanged is called when UnusableSlots may have changed.
+	CopiesChanged()
 }
 
 // Options configure a store. core.Options and core.Limits document them.
@@ -78,7 +75,7 @@ type Store struct {
 	// backlogThreshold is the number of unpersisted bytes at which backlog must be recomputed.
 	backlogThreshold int
 	rewrite          logRewrite
-	ownership        ownership
+	copies           copies
 	boot             bootRecords
 	tailLoss         tailLoss
 
@@ -135,18 +132,19 @@ func (s *Store) Init(e *env.Env, host Host, options Options) {
 		s.replay = shard.NewReplay(s.space)
 	}
 	s.Status = s.withLogStatus()
-	s.initOwnership()
 	s.replicaReads.onConfig(s.cluster.State(), s.cluster.ID())
 }
 
 // Start is called in the node's first step.
-func (s *Store) Start() { s.updateReplication() }
+func (s *Store) Start() { s.OnConfig(s.cluster.State()) }
 
 // OnConfig is called with each configuration that the node applies.
 func (s *Store) OnConfig(state *topology.State) {
 	s.updateReplication()
-	s.purgeStaleKeys(state)
-	s.replicaReads.onConfig(s.cluster.State(), s.cluster.ID())
+	own, _ := state.ShardOf(s.cluster.ID())
+	s.log.SetEpoch(own.Epoch)
+	s.Reconcile()
+	s.replicaReads.onConfig(state, s.cluster.ID())
 }
 
 // OnServingChanged is called when the configuration may have registered this boot.
@@ -227,9 +225,10 @@ func (s *Store) Hold(held bool) {
 
 // WriteDeferred writes the records that Hold has deferred, once the script's transaction has ended.
 func (s *Store) WriteDeferred() {
-	if s.ownership.logged != nil {
+	if s.copies.recordDeferred {
 		s.writeOwnership()
 	}
+	s.Reconcile()
 	s.recordBoot()
 }
 
@@ -237,6 +236,7 @@ func (s *Store) WriteDeferred() {
 func (s *Store) CatchUp() {
 	if s.configDeferred && !s.held {
 		s.updateReplication()
+		s.Reconcile()
 	}
 }
 

@@ -13,9 +13,9 @@ import (
 // slotOfA is the slot of the key a.
 const slotOfA = 15495
 
-// newPurgeGroup returns four nodes. The first has all slots except slotOfA, and the last does not
+// newGroupWithA returns four nodes. The first has all slots except slotOfA, and the last does not
 // vote.
-func newPurgeGroup(t *testing.T, fsync string, owner int) *testGroup {
+func newGroupWithA(t *testing.T, fsync string, owner int) *testGroup {
 	g := newUnreplicatedGroupOf(t, 4, func() Options { return dataOptions(fsync) })
 	g.expect(0, "CLUSTER MIGRATESLOTS SLOTSRANGE 15495 15495 NODE "+nodeName(owner), replyOK)
 	g.awaitReply(owner, "INCR a", ":1")
@@ -29,7 +29,7 @@ func TestStagedKeysArePurgedOnTheNextPrimary(t *testing.T) {
 	const source, replica = 2, 3
 	for _, action := range []string{"MIGRATING", "NODE"} {
 		t.Run(action, func(t *testing.T) {
-			g := newPurgeGroup(t, settings.FsyncAlways, source)
+			g := newGroupWithA(t, settings.FsyncAlways, source)
 			g.expect(replica, "CLUSTER REPLICATE "+nodeName(0), replyOK)
 			g.awaitInSync(2)
 			for i := range 100 {
@@ -58,10 +58,10 @@ func TestStagedKeysArePurgedOnTheNextPrimary(t *testing.T) {
 	}
 }
 
-// A slot migrates away and returns empty. Its former owner must not learn of both changes at once.
+// A slot migrates away and returns empty. Its former owner learns of both changes at once.
 func TestMigratedKeysArePurgedOnACutOffOwner(t *testing.T) {
 	const former = 3
-	g := newPurgeGroup(t, settings.FsyncAlways, former)
+	g := newGroupWithA(t, settings.FsyncAlways, former)
 	g.nodes[former].send(0, "CLUSTER MIGRATESLOTS SLOTSRANGE 15495 15495 NODE "+nodeName(0)+"\r\n")
 	for rounds := 0; !g.nodes[0].node.slots.owned.Contains(slotOfA); rounds++ {
 		if rounds == 10_000 {
@@ -91,7 +91,7 @@ func TestMigratedKeysArePurgedOnACutOffOwner(t *testing.T) {
 // A slot migrates away and returns empty, and its former owner loses power.
 func TestMigratedKeysStayPurgedAfterACrash(t *testing.T) {
 	const former = 3
-	g := newPurgeGroup(t, settings.FsyncEverySecond, former)
+	g := newGroupWithA(t, settings.FsyncEverySecond, former)
 	g.prompt = false // the disks have only what they are asked to sync
 	g.expect(former, "CLUSTER MIGRATESLOTS SLOTSRANGE 15495 15495 NODE "+nodeName(0), replyOK)
 	g.awaitReply(0, "INCR a", ":2")
@@ -105,36 +105,8 @@ func TestMigratedKeysStayPurgedAfterACrash(t *testing.T) {
 	g.expect(former, "GET a", "$-1\r\n")
 }
 
-func TestPurgeCheckIsRepeated(t *testing.T) {
-	g := newTestGroup(t, 3)
-	g.mute[2] = true
-	g.expect(0, "CLUSTER SETSLOT 5 MIGRATING "+nodeName(2), "")
-	g.unmute(2)
-	g.pass(1)
-	if got := g.nodes[0].take(0); got != replyOK {
-		t.Errorf("a second after the request was lost: %q", got)
-	}
-}
-
-func TestSlotIsNotOpenedForASilentTarget(t *testing.T) {
-	g := newReplicatedGroup(t, testOptions)
-	g.expect(0, "CLUSTER MIGRATESLOTS SLOTSRANGE 15495 15495 NODE "+nodeName(2), replyOK)
-	g.awaitReply(2, "INCR a", ":1")
-	g.pass(1)
-	g.expect(1, "CONFIG SET cluster-replica-no-failover yes", replyOK)
-	g.mute[0] = true
-	g.expect(2, "CLUSTER SETSLOT 15495 MIGRATING "+nodeName(0), "")
-	g.pass(12)
-	if got := g.nodes[2].take(0); got != "-ERR Node "+nodeName(0)+" has failed and cannot take slot 15495\r\n" {
-		t.Errorf("got %q", got)
-	}
-	if _, marked := g.nodes[2].node.State().OpenSlotOf(slotOfA); marked {
-		t.Error("the slot is open")
-	}
-}
-
 // Redis opens a slot for any known node, and so did earlier releases.
-func TestSlotIsOpenedForAFailedTargetWithoutReplicas(t *testing.T) {
+func TestSlotIsOpenedForAFailedTarget(t *testing.T) {
 	g := newTestGroup(t, 3)
 	g.mute[2] = true
 	g.nodes[0].send(0, "CLUSTER SETSLOT 5 MIGRATING "+nodeName(2)+"\r\n")

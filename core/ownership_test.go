@@ -7,7 +7,6 @@ import (
 
 	"github.com/ember-cluster/ember/core/command"
 	"github.com/ember-cluster/ember/core/settings"
-	"github.com/ember-cluster/ember/core/topology"
 )
 
 // A crash that loses the data log's tail brings back keys of a slot that has moved away. They are
@@ -29,69 +28,10 @@ func TestLostTailRestoresNoSlot(t *testing.T) {
 	}
 	again.expect(0, "CLUSTER COUNTKEYSINSLOT 5", "-"+command.ErrLoading.Error()+"\r\n")
 	g.slow = false
-	g.expect(2, "CLUSTER SETSLOT 5 NODE "+nodeName(0), "") // waits for its target
+	g.expect(2, "CLUSTER SETSLOT 5 NODE "+nodeName(0), replyOK)
 	again.load(data)
-	if g.settle(); g.nodes[2].take(0) != replyOK {
-		t.Error("the slot did not return")
-	}
+	g.settle()
 	again.expect(0, "GET "+key, "$-1\r\n")
-}
-
-// A node may learn in one update that a slot's migration was aborted and another began. It keeps
-// the keys.
-func TestRetargetedSlotKeepsItsKeys(t *testing.T) {
-	g := newTestGroupOf(t, 3, func() Options { return dataOptions(settings.FsyncEverySecond) })
-	key := slotKey(5)
-	g.expect(0, "SET "+key+" value", replyOK)
-	n := g.nodes[0].node
-	towards := func(target int) *topology.State {
-		source, _ := n.State().ShardOf(n.ID())
-		to, _ := n.State().ShardOf(g.nodes[target].node.ID())
-		state, result := n.State().Apply(topology.MarkMigrating{Source: source.ID, Epoch: source.Epoch, Target: to.ID, Slots: onlySlot(5)})
-		if result.Err != nil {
-			t.Fatal(result.Err)
-		}
-		return state
-	}
-	n.store.OnConfig(towards(1))
-	n.store.OnConfig(towards(2))
-	if n.space.Count(5) != 1 {
-		t.Error("the source deleted the keys of a slot whose target changed")
-	}
-}
-
-// A target that has returned a slot's keys may learn in one update that the import ended and the
-// slot is unassigned. Its copies are then stale, unless it gets the slot after all.
-func TestReturnedKeysAreStale(t *testing.T) {
-	for _, test := range []struct{ returned, given, void bool }{{false, false, false}, {true, false, true}, {true, true, false}} {
-		g := newTestGroupOf(t, 3, func() Options { return dataOptions(settings.FsyncEverySecond) })
-		key, n := slotKey(5), g.nodes[2].node
-		g.expect(0, "CLUSTER SETSLOT 5 MIGRATING "+nodeName(2), replyOK)
-		g.expect(2, "ASKING", replyOK)
-		g.expect(2, "SET "+key+" value", replyOK)
-		mark, _ := n.State().OpenSlotOf(5)
-		n.finisher.attempts = []finishAttempt{{OpenSlot: mark, retryAt: Never, returned: test.returned}}
-		source, _ := n.State().Shard(mark.Source)
-		target, _ := n.State().Shard(mark.Target)
-		version := n.State().Version
-		var change topology.Command = topology.Batch{Commands: []topology.Command{
-			topology.CloseImports{Target: target.ID, Epoch: target.Epoch, Boot: n.Boot(), Version: version, Slots: onlySlot(5)},
-			topology.DeleteSlots{Shard: source.ID, Epoch: source.Epoch, Slots: onlySlot(5)},
-		}}
-		if test.given {
-			change = topology.TransferSlots{
-				Source: source.ID, SourceEpoch: source.Epoch, Target: target.ID, TargetEpoch: target.Epoch, Version: version, Slots: onlySlot(5),
-			}
-		}
-		state, result := n.State().Apply(change)
-		if owner, assigned := state.Owner(5); assigned != test.given || owner.ID == source.ID {
-			t.Fatal(result)
-		}
-		n.store.OnConfig(state)
-		if void := n.space.Count(5) == 0; void != test.void {
-			t.Errorf("%+v: the copies are stale: %v", test, void)
-		}
-	}
 }
 
 // A restarted primary learns that it lost a slot before it can replicate. The replica must still
