@@ -141,6 +141,7 @@ func New(options Options, log Recovered) (*Node, error) {
 	n.context = command.Context{
 		Marks: options.Marks, Reply: &n.out.Writer, Unmuted: &n.out.Writer, Space: n.space, Server: n,
 		Sessions: n.sessions, Users: n.access.users, Settings: &n.settings, Statistics: options.Statistics,
+		BeforeFlush: migrationHost{n}.beforeFlush,
 	}
 	if options.Statistics == nil {
 		n.context.Statistics = command.NewStatistics()
