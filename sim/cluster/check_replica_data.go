@@ -58,8 +58,13 @@ func (d *driver) compareWithPrimary(at replication.Position) error {
 	if primary == nil {
 		return nil // the position is from before the shard had replicas, or from another shard
 	}
-	offset, written := primary.logged.offsetAt(self.Shard, at)
-	if !written {
+	offset, written, exact := primary.logged.offsetAt(self.Shard, at)
+	// A step may write several records, so a primary may recover a part of its last entry. The
+	// check on loaded data covers that.
+	if written && !exact && primary.index == d.index {
+		return nil
+	}
+	if !exact {
 		return fmt.Errorf("%s has applied entry %v, which %s never wrote", d.host.Name(), at, primary.host.Name())
 	}
 	if err := primary.ledger.at(offset).Compare(d.node.Space()); err != nil {

@@ -44,10 +44,18 @@ func (d *driver) recordReplicated() {
 // recordEntry records the log position of the mutations since the last call.
 func (d *driver) recordEntry() {
 	repl := d.node.Replication()
-	if repl == nil || repl.Epoch() == 0 {
+	if repl == nil {
 		return
 	}
-	d.logged.end = repl.End()
+	// The node's epoch may have ended in the step that wrote its last entry.
+	for _, last := range []replication.Position{repl.Origin(), repl.Applied()} {
+		if last.Epoch == d.logged.epoch && last.Epoch != repl.Epoch() && last.Epoch > 0 {
+			d.logged.add(len(d.ledger.bytes), last)
+		}
+	}
+	if d.logged.end = repl.End(); repl.Epoch() == 0 {
+		return
+	}
 	self, _ := d.node.State().Node(d.node.ID())
 	if d.logged.shard != self.Shard || d.logged.epoch != repl.Epoch() {
 		d.logged.shard, d.logged.epoch = self.Shard, repl.Epoch()
@@ -56,19 +64,26 @@ func (d *driver) recordEntry() {
 			d.cluster.World.Fail(sim.Violation, "replica data", err.Error())
 		}
 	}
-	if last := len(d.logged.entries) - 1; last < 0 || d.logged.entries[last].at != repl.End() {
-		d.logged.entries = append(d.logged.entries, loggedEntry{len(d.ledger.bytes), self.Shard, repl.End()})
+	d.logged.add(len(d.ledger.bytes), repl.End())
+}
+
+// add records that the log ended at a position when the ledger had a length, unless that position
+// is known.
+func (p *logPositions) add(until int, at replication.Position) {
+	if last := len(p.entries) - 1; last < 0 || p.entries[last].shard != p.shard || precedes(p.entries[last].at, at) {
+		p.entries = append(p.entries, loggedEntry{until, p.shard, at})
 	}
 }
 
 // offsetAt returns the ledger offset at which the shard's log ended with a position of this boot.
-func (p *logPositions) offsetAt(shard topology.ShardID, at replication.Position) (offset int, written bool) {
-	for _, entry := range slices.Backward(p.entries) {
-		if entry.shard == shard && entry.at == at {
-			return entry.until, true
+// If the position lies within an entry, it returns the end of that entry and false for exact.
+func (p *logPositions) offsetAt(shard topology.ShardID, at replication.Position) (offset int, written, exact bool) {
+	for _, entry := range p.entries {
+		if entry.shard == shard && entry.at.Epoch == at.Epoch && entry.at.Number >= at.Number {
+			return entry.until, true, entry.at == at
 		}
 	}
-	return 0, false
+	return 0, false, false
 }
 
 // entry returns the log entry with the attempt's mutation. Its epoch is 0 if it is unknown.

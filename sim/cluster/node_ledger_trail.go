@@ -154,6 +154,8 @@ func (d *driver) recordMidStep() {
 		return
 	}
 	position, ok := d.node.DataLog().Whole()
+	// a replica logs an entry before it applies it, so that no record is open
+	ok = ok || d.isReplica() && !d.node.Replication().Incomplete()
 	if stops := d.ledger.checkpoints; ok && position > d.data.asked && (len(stops) == 0 || stops[len(stops)-1].record < position) {
 		d.ledger.addCheckpoint(position, len(d.ledger.bytes))
 	}
