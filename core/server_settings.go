@@ -68,5 +68,6 @@ func (n *Node) RewriteParameters() error {
 // ResetCounters implements command.Server. It resets only what INFO shows; Counters keep rising.
 func (n *Node) ResetCounters() { n.info.ResetCounters() }
 
-// SetActiveExpiry implements command.Server.
-func (n *Node) SetActiveExpiry(on bool) { n.expiry.off = !on }
+// SetActiveExpiry implements command.Server. Turning it on runs a cycle at once, because the wall
+// clock may have jumped since the next one was scheduled.
+func (n *Node) SetActiveExpiry(on bool) { n.expiry.off, n.expiry.next = !on, n.at.Now }

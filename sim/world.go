@@ -176,6 +176,15 @@ func (w *World) Network() *netsim.Network { return w.network }
 // Now returns the virtual time.
 func (w *World) Now() time.Duration { return time.Duration(w.now) }
 
+// Next returns the virtual time at which the world next has something to do, or [Never]. A caller
+// that keeps the world in step with another clock can sleep until then.
+func (w *World) Next() time.Duration {
+	if w.Ended() || !w.queue.due(never) {
+		return Never
+	}
+	return time.Duration(w.queue.items[0].at)
+}
+
 // Epoch returns the wall time at virtual time 0, in Unix milliseconds.
 func (w *World) Epoch() int64 { return w.config.Epoch }
 

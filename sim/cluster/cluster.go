@@ -5,6 +5,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/ember-cluster/ember/core"
 	"github.com/ember-cluster/ember/core/marks"
 	"github.com/ember-cluster/ember/core/replication"
 	"github.com/ember-cluster/ember/core/slots"
@@ -58,6 +59,10 @@ type Cluster struct {
 	features features
 	// milestones are the failovers and migrations so far.
 	milestones milestones
+
+	// Customize, if not nil, changes the options of each node when it boots. The checks know only
+	// what Config says, so it needs Config.Unchecked.
+	Customize func(*core.Options)
 
 	// The remaining fields belong to the checks.
 

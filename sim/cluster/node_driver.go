@@ -185,6 +185,9 @@ func (d *driver) open() error {
 		d.observe(&options)
 	}
 	d.cluster.features.watchBoot(d, &options)
+	if customize := d.cluster.Customize; customize != nil {
+		customize(&options)
+	}
 	if d.node, err = core.New(options, recovered); err != nil {
 		return err
 	}
