@@ -2,6 +2,12 @@
 // listens on real ports, keeps its data in a directory and can join any cluster. Use it with any
 // Redis client. It is part of Ember's supported API.
 //
+// The package also has the basics of Redis Cluster: [KeySlot] hashes a key, a [Topology] says which
+// node owns a slot, and [ParseRedirect] turns MOVED and ASK replies into errors. For tests, see
+// package embertest.
+//
+// A node needs a Unix system: on Windows the package builds, but Start returns an error.
+//
 // A process may run several nodes. A node changes no process-wide state: it handles no signals and
 // leaves GOMAXPROCS and the garbage collector alone. Sharing a process has these consequences:
 //

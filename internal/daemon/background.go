@@ -45,7 +45,7 @@ func startInBackground(c *config.Config, args []string, stderr io.Writer) int {
 		node.Stdin = bytes.NewReader(c.Stdin)
 	}
 	node.ExtraFiles = []*os.File{writing}
-	node.SysProcAttr = &syscall.SysProcAttr{Setsid: true}
+	node.SysProcAttr = newSession()
 	err = node.Start()
 	_ = writing.Close() // the child has its own copy
 	if err != nil {

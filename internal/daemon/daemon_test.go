@@ -72,7 +72,11 @@ func TestSignalReopensTheLog(t *testing.T) {
 	if err := os.Rename(path, path+".1"); err != nil {
 		t.Fatal(err)
 	}
-	if err := syscall.Kill(os.Getpid(), syscall.SIGHUP); err != nil {
+	self, err := os.FindProcess(os.Getpid())
+	if err != nil {
+		t.Fatal(err)
+	}
+	if err := self.Signal(syscall.SIGHUP); err != nil {
 		t.Fatal(err)
 	}
 	servertest.Await(t, "the new file has a line", func() bool { info, err := os.Stat(path); return err == nil && info.Size() > 0 })

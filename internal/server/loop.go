@@ -5,9 +5,11 @@ import (
 	"context"
 	"fmt"
 	"log/slog"
+	"sync/atomic"
 	"time"
 
 	"github.com/ember-cluster/ember/core"
+	"github.com/ember-cluster/ember/core/topology"
 	"github.com/ember-cluster/ember/internal/oserror"
 	"github.com/ember-cluster/ember/internal/server/clientio"
 	"github.com/ember-cluster/ember/internal/server/logging"
@@ -35,6 +37,11 @@ type loop struct {
 	busy busySender
 	// clock is the node's monotonic clock.
 	clock nodeClock
+	// wallOffset is Options.WallOffset, and never nil.
+	wallOffset *atomic.Int64
+	// onConfigured is Hooks.Configured, and configured the configuration that it was last given.
+	onConfigured func(topology.NodeID, *topology.State)
+	configured   *topology.State
 	// stopping makes the loop end after this iteration.
 	// stopRequested makes it end as soon as the data log is no longer stale.
 	stopping, stopRequested bool
@@ -153,7 +160,12 @@ func (l *loop) handleClients(r *clientio.Events) {
 func (l *loop) step(event core.Event) {
 	now := time.Now()
 	l.busy.beginStep(now)
-	effects := l.node.Step(core.Clock{Now: l.clock.at(now), Wall: now.UnixMilli()}, event)
+	effects := l.node.Step(core.Clock{Now: l.clock.at(now), Wall: now.UnixMilli() + l.wallOffset.Load()}, event)
+	// Report a new configuration before any reply shows it.
+	if l.onConfigured != nil && l.node.State() != l.configured {
+		l.configured = l.node.State()
+		l.onConfigured(l.node.ID(), l.configured)
+	}
 	for i := range effects {
 		l.execute(&effects[i])
 	}

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"errors"
 	"slices"
+	"sync/atomic"
 	"time"
 
 	"github.com/ember-cluster/ember/core"
@@ -36,14 +37,18 @@ type nodeDirectory interface {
 
 func (s *Server) openNode(directory nodeDirectory) error {
 	c, log := s.config, s.log
-	nodeWAL, recovered, err := wal.OpenNodeLog(directory, c.Dir)
+	var logs storage.Directory = directory
+	if s.options.Unsynced {
+		logs = wal.Unsynced(directory)
+	}
+	nodeWAL, recovered, err := wal.OpenNodeLog(logs, c.Dir)
 	if err != nil {
 		return err
 	}
 	if recovered.Position == 0 && directory.UsedBefore() {
 		log.Warn("starting as a new node in a directory that was used before: the state of any earlier node is lost", "dir", c.Dir)
 	}
-	data, err := s.openDataLog(directory)
+	data, err := s.openDataLog(logs)
 	if err != nil {
 		_ = nodeWAL.Close()
 		return err
@@ -72,6 +77,7 @@ func (s *Server) openPorts(recovered core.Recovered, nodeWAL, data *wal.Log) (er
 	}
 	undo = append(undo, func() { clientio.CloseListeners(listeners) })
 	l := &loop{log: log, eventLog: s.options.Log, clock: newNodeClock(), bus: newBus(), mail: newMailbox()}
+	l.wallOffset, l.onConfigured = cmp.Or(s.options.WallOffset, new(atomic.Int64)), s.options.Hooks.Configured
 	l.logs[core.NodeLog].Log, l.logs[core.DataLog].Log = nodeWAL, data
 	l.loader = newLoader(l, c.Dir, s.settings.AppendOnly)
 	l.loader.dump, l.loader.joins = s.dumpToLoad(), len(c.SeedPeers) > 0 && !bool(c.ClusterInit)

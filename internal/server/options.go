@@ -4,7 +4,9 @@ import (
 	"context"
 	"log/slog"
 	"net/netip"
+	"sync/atomic"
 
+	"github.com/ember-cluster/ember/core/topology"
 	"github.com/ember-cluster/ember/internal/server/logging"
 )
 
@@ -17,8 +19,13 @@ type Options struct {
 	// StopIfSaveFails makes Run return the error if the save at shutdown fails. By default the
 	// server keeps running then, as Redis does.
 	StopIfSaveFails bool
-	Host            Host
-	Hooks           Hooks
+	// WallOffset, if not nil, holds the milliseconds by which the node's wall clock is ahead of the
+	// system's. Tests raise it to expire keys.
+	WallOffset *atomic.Int64
+	// Unsynced turns off all syncs of the logs, for a node that lives only as long as a test.
+	Unsynced bool
+	Host     Host
+	Hooks    Hooks
 }
 
 // Host gives the server what only the owner of the process may know or do.
@@ -50,6 +57,9 @@ type Hooks struct {
 	Listening func(Status)
 	// Serving is called when the node no longer refuses commands because of its own start.
 	Serving func(Status)
+	// Configured is called on the event loop with the node's first configuration and with each
+	// later one.
+	Configured func(self topology.NodeID, state *topology.State)
 	// Stopped is called once, when the last event loop has ended. The directory is still locked,
 	// unless a restart has failed to reopen it.
 	Stopped func()

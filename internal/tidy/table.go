@@ -133,12 +133,17 @@ var dependencies = []row{
 		"core/**", "storage", "storage/disk", "transport", "transport/seal", "transport/udp", "internal/oserror", "internal/respclient",
 		"internal/server/clientio", "internal/server/config", "internal/server/logging", "internal/server/wal"},
 		others: []string{"golang.org/x/sys"}},
-	{packages: ".", ours: []string{"core/settings", "internal/server", "internal/server/config"}},
+	{packages: "internal/bootstrap", ours: []string{"core/**", "storage", "storage/disk", "internal/server/wal"}},
+	{packages: "internal/embedded", ours: []string{"core/settings", "core/topology", "internal/server", "internal/server/config"}},
+	{packages: ".", ours: []string{"core/redirect", "core/slots", "core/topology", "core/wire", "internal/embedded"}},
+	{packages: "embertest", ours: []string{
+		"core/**", "sim", "sim/cluster", "sim/sweep", "sim/view", "transport",
+		"internal/bootstrap", "internal/embedded", "internal/respclient", "internal/server/config"}},
 	{packages: "internal/daemon", ours: []string{
 		"core", "core/settings", "internal/server", "internal/server/config", "internal/server/logging", "internal/version"},
 		others: []string{"golang.org/x/sys"}},
 	{packages: "internal/tools", ours: []string{
-		"core/**", "storage", "storage/disk", "internal/respclient", "internal/server/config", "internal/server/logging", "internal/server/wal"},
+		"core/**", "storage", "storage/disk", "internal/bootstrap", "internal/respclient", "internal/server/config", "internal/server/logging", "internal/server/wal"},
 		others: []string{"github.com/alecthomas/kong", "github.com/schollz/progressbar", "golang.org/x/term"}},
 
 	// Commands and tools.
@@ -155,6 +160,8 @@ var dependencies = []row{
 	{packages: "internal/api"},
 	{packages: "internal/gaps", ours: []string{"sim/sweep"}},
 	{packages: "internal/longtest"},
+	{packages: "internal/manual"},   // tests
+	{packages: "internal/portable"}, // tests
 	{packages: "internal/browsertest", others: []string{"github.com/chromedp/chromedp"}},
 	{packages: "internal/determinism", others: []string{"github.com/tetratelabs/wazero"}},
 }

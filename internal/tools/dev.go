@@ -12,6 +12,7 @@ import (
 	"syscall"
 
 	"github.com/ember-cluster/ember/core/topology"
+	"github.com/ember-cluster/ember/internal/bootstrap"
 	"github.com/ember-cluster/ember/internal/server/config"
 )
 
@@ -107,7 +108,7 @@ func (c *devCommand) prepare() ([]*devNode, error) {
 	if err := shareDump(c.Dir, dirs); err != nil {
 		return nil, err
 	}
-	return nodes, CreateCluster(members, dirs, c.Replicas)
+	return nodes, bootstrap.CreateCluster(members, dirs, c.Replicas)
 }
 
 // printSummary lists the nodes and some commands to try.

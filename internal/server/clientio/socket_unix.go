@@ -8,15 +8,6 @@ import (
 	"syscall"
 )
 
-// socketState is the result of a non-blocking read or write.
-type socketState uint8
-
-const (
-	socketReady socketState = iota // the call succeeded
-	socketBusy                     // it would block
-	socketEnded                    // EOF or an error
-)
-
 // readSocket reads without blocking.
 func readSocket(fd uintptr, p []byte) (int, socketState) {
 	for {

@@ -12,9 +12,9 @@ import (
 	"github.com/ember-cluster/ember/core/slots"
 	"github.com/ember-cluster/ember/core/topology"
 	"github.com/ember-cluster/ember/core/wire"
+	"github.com/ember-cluster/ember/internal/bootstrap"
 	"github.com/ember-cluster/ember/internal/server/config"
 	"github.com/ember-cluster/ember/internal/server/servertest"
-	"github.com/ember-cluster/ember/internal/tools"
 )
 
 // createCluster writes the directories of a new cluster, with the slots divided equally, and
@@ -35,7 +35,7 @@ func createClusterAt(t *testing.T, nodes []topology.Node) []string {
 	for i := range nodes {
 		nodes[i].ID, dirs[i] = nodeID(i), t.TempDir()
 	}
-	if err := tools.CreateCluster(nodes, dirs, 0); err != nil {
+	if err := bootstrap.CreateCluster(nodes, dirs, 0); err != nil {
 		t.Fatal(err)
 	}
 	return dirs

@@ -115,7 +115,11 @@ func TestDev(t *testing.T) {
 	}
 	servertest.Dial(t, fmt.Sprintf("127.0.0.1:%d", port+1)).Expect("maxmemory 104857600", "CONFIG", "GET", "maxmemory")
 
-	if err := syscall.Kill(pid, syscall.SIGKILL); err != nil {
+	node, err := os.FindProcess(pid)
+	if err != nil {
+		t.Fatal(err)
+	}
+	if err := node.Kill(); err != nil {
 		t.Fatal(err)
 	}
 	d.read(fmt.Sprintf(`^127.0.0.1:%d exited \(signal: killed\)`, port+2))

@@ -6,9 +6,9 @@ import (
 	"testing"
 
 	"github.com/ember-cluster/ember/core/topology"
+	"github.com/ember-cluster/ember/internal/bootstrap"
 	"github.com/ember-cluster/ember/internal/server/config"
 	"github.com/ember-cluster/ember/internal/server/servertest"
-	"github.com/ember-cluster/ember/internal/tools"
 )
 
 // replicatedShard is the shard with the lower half of the slots, in a cluster of two shards with
@@ -29,7 +29,7 @@ func startReplicatedShard(t *testing.T, args ...string) *replicatedShard {
 		nodes[i] = topology.Node{Host: "127.0.0.1", ClientPort: uint16(port), BusPort: uint16(port + config.BusPortOffset)}
 		dirs[i] = t.TempDir()
 	}
-	if err := tools.CreateCluster(nodes, dirs, 1); err != nil {
+	if err := bootstrap.CreateCluster(nodes, dirs, 1); err != nil {
 		t.Fatal(err)
 	}
 	var all []*process

@@ -127,21 +127,6 @@ func TestRestartKeepsIdentity(t *testing.T) {
 	})
 }
 
-// A node survives SIGPIPE, SIGHUP and SIGURG.
-func TestHarmlessSignals(t *testing.T) {
-	t.Parallel()
-	servertest.ForEachDriver(t, func(t *testing.T, loop string) {
-		p := startWithAllSlots(t, "--loop", loop)
-		for _, s := range []syscall.Signal{syscall.SIGPIPE, syscall.SIGHUP, syscall.SIGURG} {
-			if err := p.command.Process.Signal(s); err != nil {
-				t.Fatal(err)
-			}
-		}
-		c := servertest.Dial(t, p.address())
-		c.Expect("PONG", "PING")
-	})
-}
-
 // SHUTDOWN stops the process as SIGTERM does.
 func TestShutdownCommand(t *testing.T) {
 	t.Parallel()

@@ -1,20 +1,18 @@
-package tools
+// Package bootstrap creates the directories of a new cluster.
+package bootstrap
 
 import (
 	"cmp"
 	"crypto/rand"
-	"errors"
 	"fmt"
-	"io/fs"
-	"os"
-	"path/filepath"
+	"sync"
 
 	"github.com/ember-cluster/ember/core"
-	"github.com/ember-cluster/ember/core/settings"
 	"github.com/ember-cluster/ember/core/slots"
 	"github.com/ember-cluster/ember/core/topology"
 	"github.com/ember-cluster/ember/core/wire"
 	"github.com/ember-cluster/ember/internal/server/wal"
+	"github.com/ember-cluster/ember/storage"
 	"github.com/ember-cluster/ember/storage/disk"
 )
 
@@ -22,6 +20,15 @@ import (
 // they start. The first nodes become primaries with equal shares of the slots, and the rest become
 // their replicas, the given number for each. A node without an ID gets a random one.
 func CreateCluster(nodes []topology.Node, dirs []string, replicas int) error {
+	return create(nodes, dirs, replicas, func(d storage.Directory) storage.Directory { return d })
+}
+
+// CreateUnsyncedCluster is like CreateCluster, but does not sync the logs.
+func CreateUnsyncedCluster(nodes []topology.Node, dirs []string, replicas int) error {
+	return create(nodes, dirs, replicas, wal.Unsynced)
+}
+
+func create(nodes []topology.Node, dirs []string, replicas int, wrap func(storage.Directory) storage.Directory) error {
 	specs, primaries := make([]topology.ShardSpec, len(nodes)), len(nodes)/(replicas+1)
 	for i := range nodes {
 		node, spec := nodes[i], &specs[i]
@@ -55,12 +62,14 @@ func CreateCluster(nodes []topology.Node, dirs []string, replicas int) error {
 	if result.Err != nil {
 		panic("embernode: the chosen voters are rejected: " + result.Err.Error())
 	}
+	errs := make([]error, len(specs))
+	var writers sync.WaitGroup // so that the syncs overlap
 	for i := range specs {
-		if err := writeLog(dirs[i], core.FoundingLog(specs[i].Nodes[0].ID, 0, state)); err != nil {
-			return err
-		}
+		records := core.FoundingLog(specs[i].Nodes[0].ID, 0, state)
+		writers.Go(func() { errs[i] = writeLog(dirs[i], records, wrap) })
 	}
-	return nil
+	writers.Wait()
+	return cmp.Or(errs...)
 }
 
 // shareOf returns the slots of the i'th of nodes equal primaries.
@@ -68,14 +77,14 @@ func shareOf(i, nodes int) slots.Range {
 	return slots.Range{First: slots.Slot(i * slots.Count / nodes), Last: slots.Slot((i+1)*slots.Count/nodes - 1)}
 }
 
-// writeLog creates a durable node log with the given records. dir must not have one yet.
-func writeLog(dir string, records [][]byte) (err error) {
+// writeLog creates a node log with the given records. dir must not have one yet.
+func writeLog(dir string, records [][]byte, wrap func(storage.Directory) storage.Directory) (err error) {
 	directory, err := disk.Open(dir)
 	if err != nil {
 		return err
 	}
 	defer func() { err = cmp.Or(err, directory.Close()) }()
-	log, recovered, err := wal.OpenNodeLog(directory, dir)
+	log, recovered, err := wal.OpenNodeLog(wrap(directory), dir)
 	if err != nil {
 		return err
 	}
@@ -90,23 +99,4 @@ func writeLog(dir string, records [][]byte) (err error) {
 	}
 	_, err = log.Storage.Sync()
 	return err
-}
-
-// shareDump links dir's dump file, if any, into the directories of a new cluster. Each node loads
-// the keys of its own slots from it.
-func shareDump(dir string, nodes []string) error {
-	name := settings.Default().DumpFile
-	shared, err := filepath.Abs(filepath.Join(dir, name))
-	if err != nil {
-		return err
-	}
-	if _, err := os.Stat(shared); errors.Is(err, fs.ErrNotExist) {
-		return nil
-	}
-	for _, node := range nodes {
-		if err := os.Symlink(shared, filepath.Join(node, name)); err != nil {
-			return err
-		}
-	}
-	return nil
 }

@@ -1,0 +1,25 @@
+//go:build unix
+
+package cli
+
+import (
+	"syscall"
+	"testing"
+
+	"github.com/ember-cluster/ember/internal/server/servertest"
+)
+
+// A node survives SIGPIPE, SIGHUP and SIGURG.
+func TestHarmlessSignals(t *testing.T) {
+	t.Parallel()
+	servertest.ForEachDriver(t, func(t *testing.T, loop string) {
+		p := startWithAllSlots(t, "--loop", loop)
+		for _, s := range []syscall.Signal{syscall.SIGPIPE, syscall.SIGHUP, syscall.SIGURG} {
+			if err := p.command.Process.Signal(s); err != nil {
+				t.Fatal(err)
+			}
+		}
+		c := servertest.Dial(t, p.address())
+		c.Expect("PONG", "PING")
+	})
+}

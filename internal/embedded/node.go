@@ -1,0 +1,101 @@
+// Package embedded runs a node inside another program, for the packages ember and embertest.
+package embedded
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"log/slog"
+	"sync/atomic"
+
+	"github.com/ember-cluster/ember/core/topology"
+	"github.com/ember-cluster/ember/internal/server"
+)
+
+// Options are what tests need beyond Config.
+type Options struct {
+	// WallOffset is server.Options.WallOffset.
+	WallOffset *atomic.Int64
+	// Unsynced is server.Options.Unsynced.
+	Unsynced bool
+	// ListenOnly makes Start return once the node answers commands, even if it does not serve keys
+	// yet because other nodes are down.
+	ListenOnly bool
+}
+
+// Node is a running node. Its methods are safe for concurrent use.
+type Node struct {
+	// Status has the node's addresses.
+	Status        server.Status
+	configuration atomic.Pointer[Configuration]
+	stop          context.CancelFunc
+	done          chan struct{}
+	// err is why the node has stopped. It is set before done is closed.
+	err error
+}
+
+// Configuration is a node's view of its cluster.
+type Configuration struct {
+	Self  topology.NodeID
+	State *topology.State
+}
+
+// Start starts a node and returns when it serves. If ctx ends first, Start stops the node.
+func Start(ctx context.Context, c Config, options Options) (*Node, error) {
+	if err := ctx.Err(); err != nil {
+		return nil, err
+	}
+	parsed, err := c.Parse()
+	if err != nil {
+		return nil, err
+	}
+	log := cmp.Or(c.Logger, slog.New(slog.DiscardHandler))
+	parsed.LogWarnings(log)
+	n := &Node{done: make(chan struct{})}
+	started := make(chan server.Status, 1)
+	report := func(status server.Status) {
+		select {
+		case started <- status:
+		default: // the loop must not block if the node restarts
+		}
+	}
+	hooks := server.Hooks{Serving: report, Configured: func(self topology.NodeID, state *topology.State) {
+		n.configuration.Store(&Configuration{self, state})
+	}}
+	if options.ListenOnly {
+		hooks.Listening = report
+	}
+	s, err := server.Open(parsed, server.Options{
+		Log: log, Hooks: hooks, StopIfSaveFails: true, WallOffset: options.WallOffset, Unsynced: options.Unsynced,
+	})
+	if err != nil {
+		return nil, err
+	}
+	running, stop := context.WithCancel(context.WithoutCancel(ctx))
+	n.stop = stop
+	go func() {
+		defer close(n.done)
+		n.err = s.Run(running)
+	}()
+	select {
+	case n.Status = <-started:
+		return n, nil
+	case <-n.done:
+		return nil, cmp.Or(n.Close(), errors.New("the node was shut down before it served"))
+	case <-ctx.Done():
+		return nil, errors.Join(ctx.Err(), n.Close())
+	}
+}
+
+// Configuration returns the latest configuration that the node has applied.
+func (n *Node) Configuration() *Configuration { return n.configuration.Load() }
+
+// Done returns a channel that is closed when the node has stopped.
+func (n *Node) Done() <-chan struct{} { return n.done }
+
+// Close stops the node, waits until Done is closed, and returns the node's fatal error, if any.
+func (n *Node) Close() error {
+	n.stop()
+	<-n.done
+	return n.err
+}

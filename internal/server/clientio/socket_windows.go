@@ -1,0 +1,19 @@
+package clientio
+
+import (
+	"errors"
+	"net"
+)
+
+// The drivers need non-blocking sockets, which Go does not use on Windows. These functions are
+// never reached, because a node fails earlier, when it locks its directory. They let programs that
+// import the server build there, such as tests that use only simulated nodes.
+
+func readSocket(uintptr, []byte) (int, socketState) { return 0, socketEnded }
+
+func writeSocket(uintptr, []byte) (int, socketState) { return 0, socketEnded }
+
+func hasInput(uintptr) bool { return false }
+
+// SocketPair always fails on Windows.
+func SocketPair() (inner *net.UnixConn, outer int, err error) { return nil, 0, errors.ErrUnsupported }

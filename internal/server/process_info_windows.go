@@ -1,0 +1,11 @@
+package server
+
+import (
+	"runtime"
+
+	"github.com/ember-cluster/ember/core/command"
+)
+
+func systemName() string { return runtime.GOOS }
+
+func cpuFields() []command.Field { return nil }
