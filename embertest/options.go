@@ -1,0 +1,63 @@
+package embertest
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"maps"
+
+	"github.com/ember-cluster/ember/core/settings"
+	"github.com/ember-cluster/ember/internal/embedded"
+	"github.com/ember-cluster/ember/internal/server/config"
+)
+
+// Options describe a cluster. The zero value is a single node.
+type Options struct {
+	// Shards is the number of primaries, which share the slots equally. The default is 1.
+	Shards int
+	// Replicas is the number of replicas of each primary. Automatic failover needs at least three
+	// nodes in the cluster.
+	Replicas int
+	// Async makes primaries reply without waiting for their replicas, as Redis does. A failover can
+	// then lose acknowledged writes. Set it if the application is deployed on Redis.
+	Async bool
+	// Settings holds redis.conf directives for all nodes, as in ember.Config. The default user must
+	// remain able to run all commands, with the password requirepass if that is set.
+	Settings map[string]string
+	// Seed determines the timing and the random faults of a simulation. For Sweep it is the first
+	// seed. The default is 1. Start ignores it.
+	Seed uint64
+}
+
+// maxNodes limits the size of a cluster, so that a mistake gives an error instead of exhausting the
+// machine.
+const maxNodes = 200
+
+func (o *Options) shards() int { return cmp.Or(o.Shards, 1) }
+
+func (o *Options) nodes() int { return o.shards() * (o.Replicas + 1) }
+
+// directives returns the settings of each node, given defaults that o.Settings may override.
+func (o *Options) directives(defaults map[string]string) map[string]string {
+	all := map[string]string{}
+	maps.Copy(all, defaults)
+	for name, value := range o.Settings {
+		all[settings.CanonicalName(name)] = value
+	}
+	if o.Async {
+		all["replication-ack"] = settings.AckAsync
+	}
+	return all
+}
+
+// parse validates the options and returns the configuration of a node.
+func (o *Options) parse(defaults map[string]string) (*config.Config, error) {
+	if o.Shards < 0 || o.Replicas < 0 || max(o.Shards, o.Replicas) > maxNodes || o.nodes() > maxNodes {
+		return nil, fmt.Errorf("a cluster must have from 1 to %d nodes, but Shards is %d and Replicas is %d", maxNodes, o.Shards, o.Replicas)
+	}
+	node := embedded.Config{Dir: ".", Settings: o.directives(defaults)}
+	if _, set := node.Settings["cluster-port"]; set {
+		return nil, errors.New("Settings cannot contain cluster-port, because each node gets a free port")
+	}
+	return node.Parse()
+}

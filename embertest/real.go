@@ -1,0 +1,158 @@
+package embertest
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"net"
+	"os"
+	"path/filepath"
+	"strconv"
+	"sync"
+	"sync/atomic"
+	"syscall"
+	"testing"
+	"time"
+
+	"github.com/ember-cluster/ember/core/topology"
+	"github.com/ember-cluster/ember/internal/bootstrap"
+	"github.com/ember-cluster/ember/internal/embedded"
+)
+
+// Start starts real nodes in this process, on free ports of 127.0.0.1 and in temporary directories.
+// It returns when all slots are served and all replicas are in sync. The nodes stop when the test
+// ends. Tests that use Start may run in parallel.
+//
+// Real nodes need a Unix system. On Windows, Start fails the test.
+func Start(t testing.TB, options Options) *Cluster {
+	t.Helper()
+	parsed, err := options.parse(realDefaults)
+	if err != nil {
+		t.Fatalf("embertest: Start: %v", err)
+	}
+	nodes, err := startRealNodes(t.TempDir(), &options)
+	// Another process can take a port between its choice and the start of its node.
+	for retries := 3; errors.Is(err, syscall.EADDRINUSE) && retries > 0; retries-- {
+		nodes, err = startRealNodes(t.TempDir(), &options)
+	}
+	if err != nil {
+		t.Fatalf("embertest: Start: %v", err)
+	}
+	t.Cleanup(func() {
+		if err := nodes.each(nodes.stop); err != nil {
+			t.Errorf("embertest: %v", err)
+		}
+	})
+	dial := new(net.Dialer).DialContext
+	c := &Cluster{
+		t: t, nodes: nodes, dial: dial, stopped: make([]bool, options.nodes()),
+		admin: admin{dial: dial, password: parsed.Settings.RequirePass, statusTimeout: commandTimeout},
+	}
+	// On a busy machine a replica may have left the in-sync set, and could then not take over.
+	c.beforeStop = c.settle
+	for _, config := range nodes.configs {
+		c.addrs = append(c.addrs, config.Addr)
+	}
+	c.must("Start", c.awaitReady())
+	return c
+}
+
+// realDefaults shortens the lease, because a replica joins the in-sync set only after it has
+// answered several beacons, and there are five in a lease. The grace period keeps its default, so
+// that a busy machine causes no failover.
+var realDefaults = map[string]string{"lease": "200"}
+
+// realNodes is the backend of Start.
+type realNodes struct {
+	configs []embedded.Config
+	running []*embedded.Node // nil for a stopped node
+	// wallOffset is how far the nodes' wall clock is ahead, in milliseconds. ahead has the exact
+	// value, so that fractions of a millisecond add up.
+	wallOffset atomic.Int64
+	ahead      time.Duration
+}
+
+const loopback = "127.0.0.1"
+
+// startRealNodes creates a cluster under dir and starts its nodes. After an error, none runs.
+func startRealNodes(dir string, options *Options) (*realNodes, error) {
+	count := options.nodes()
+	ports, err := freePorts(2 * count)
+	if err != nil {
+		return nil, err
+	}
+	r := &realNodes{running: make([]*embedded.Node, count)}
+	members, dirs := make([]topology.Node, count), make([]string, count)
+	for i := range count {
+		// With its first boot in the configuration, a node need not wait for raft to commit it.
+		members[i] = topology.Node{Boot: 1, Host: loopback, ClientPort: uint16(ports[2*i]), BusPort: uint16(ports[2*i+1])}
+		dirs[i] = filepath.Join(dir, "node-"+strconv.Itoa(i+1))
+		// The node would sync a directory that it creates.
+		if err := os.Mkdir(dirs[i], 0o700); err != nil {
+			return nil, err
+		}
+		settings := options.directives(realDefaults)
+		settings["cluster-port"] = strconv.Itoa(ports[2*i+1])
+		r.configs = append(r.configs, embedded.Config{Dir: dirs[i], Addr: loopback + ":" + strconv.Itoa(ports[2*i]), Settings: settings})
+	}
+	if err := bootstrap.CreateUnsyncedCluster(members, dirs, options.Replicas); err != nil {
+		return nil, err
+	}
+	if err := r.each(r.start); err != nil {
+		return nil, errors.Join(err, r.each(r.stop))
+	}
+	return r, nil
+}
+
+// freePorts returns distinct loopback ports that are free for TCP.
+func freePorts(count int) ([]int, error) {
+	var ports []int
+	for range count {
+		listener, err := net.Listen("tcp4", loopback+":0")
+		if err != nil {
+			return nil, err
+		}
+		defer listener.Close() // not earlier, or the system could return the port again
+		ports = append(ports, listener.Addr().(*net.TCPAddr).Port)
+	}
+	return ports, nil
+}
+
+// each calls f for all nodes concurrently.
+func (r *realNodes) each(f func(node int) error) error {
+	errs := make([]error, len(r.configs))
+	var calls sync.WaitGroup
+	for node := range errs {
+		calls.Go(func() { errs[node] = f(node) })
+	}
+	calls.Wait()
+	return errors.Join(errs...)
+}
+
+func (r *realNodes) start(node int) (err error) {
+	options := embedded.Options{WallOffset: &r.wallOffset, Unsynced: true, ListenOnly: true}
+	if r.running[node], err = embedded.Start(context.Background(), r.configs[node], options); err != nil {
+		return fmt.Errorf("node %s: %w", r.configs[node].Addr, err)
+	}
+	return nil
+}
+
+func (r *realNodes) stop(node int) error {
+	running := r.running[node]
+	if running == nil {
+		return nil
+	}
+	r.running[node] = nil
+	if err := running.Close(); err != nil {
+		return fmt.Errorf("node %s: %w", r.configs[node].Addr, err)
+	}
+	return nil
+}
+
+func (r *realNodes) advanceWall(d time.Duration) error {
+	r.ahead += d
+	r.wallOffset.Store(r.ahead.Milliseconds())
+	return nil
+}
+
+func (r *realNodes) note(string) {}

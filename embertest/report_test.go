@@ -1,0 +1,91 @@
+package embertest_test
+
+import (
+	"flag"
+	"os"
+	"os/exec"
+	"regexp"
+	"sync"
+	"testing"
+	"time"
+
+	"github.com/ember-cluster/ember/embertest"
+)
+
+// selected is a flag, so that the test also shows that the repeated runs inherit flags.
+var selected = flag.String("failure", "", "the failure that TestFailures produces, in a child process")
+
+// failures are simulations that must fail, with patterns for their output.
+var failures = map[string]struct {
+	run  func(*testing.T, *embertest.Sim)
+	want []string
+}{
+	"report": {
+		func(t *testing.T, c *embertest.Sim) {
+			client := connect(t, c.Addrs(), c.Dial)
+			for i := range 50 {
+				if i == 5 {
+					c.LoseReply("INCR")
+					c.Fault("pause hosts=" + c.Primary("n") + " for=1s")
+				}
+				client.Incr(t.Context(), "n")
+			}
+			t.Fatal("counted twice")
+		},
+		[]string{
+			`counted twice`, `seed 1 failed`,
+			`\(5 more\)\s+\S+s  fault: pause hosts=node-1 for=1s\s+\S+s  app → node-1  INCR n: executed, but the reply was lost: 6 \(after 1`,
+			`s  app → node-1  INCR n: 7\s+\(41 more\)`,
+			`failed in 10 of 10 further runs`, `go test -run '\^TestFailures\$/\^seed=1\$'`, `page: +\S+\.html`,
+		},
+	},
+	"mutex": {
+		func(t *testing.T, c *embertest.Sim) {
+			client := connect(t, c.Addrs(), c.Dial)
+			var mutex sync.Mutex
+			var workers sync.WaitGroup
+			for range 2 {
+				workers.Go(func() { getLocked(&mutex, func() { client.Get(t.Context(), "key") }) })
+			}
+			workers.Wait()
+		},
+		[]string{`Waiting for the mutex:\s+\S+getLocked`, `likely holder:\s+\S+go-redis(?s:.*)getLocked`},
+	},
+	"leak": {
+		func(*testing.T, *embertest.Sim) { go func() { select {} }() },
+		[]string{`have not ended with the test(?s:.*)report_test.go`},
+	},
+	"fault": {
+		func(_ *testing.T, c *embertest.Sim) { c.Fault("crash hosts=app") },
+		[]string{`report_test.go:\d+: embertest: Fault: the fault crash can affect only nodes`},
+	},
+}
+
+func getLocked(mutex *sync.Mutex, get func()) {
+	mutex.Lock()
+	defer mutex.Unlock()
+	get()
+}
+
+func TestFailures(t *testing.T) {
+	if name := *selected; name != "" {
+		embertest.SetCheckInterval(20 * time.Millisecond)
+		embertest.Sweep(t, 5, embertest.Options{}, failures[name].run)
+		return
+	}
+	for name, failure := range failures {
+		t.Run(name, func(t *testing.T) {
+			child := exec.Command(os.Args[0], "-test.run", "^TestFailures$", "-failure="+name)
+			child.Env = append(os.Environ(), "TMPDIR="+t.TempDir(), "SIM_SEEDS=", "EMBERTEST_REPORT=")
+			if name != "report" {
+				child.Env = append(child.Env, "EMBERTEST_REPORT=off")
+			}
+			output, err := child.CombinedOutput()
+			for _, pattern := range failure.want {
+				if err == nil || !regexp.MustCompile(pattern).Match(output) {
+					t.Fatalf("want a failure that matches %s, got %v:\n%s", pattern, err, output)
+				}
+			}
+		})
+	}
+}
