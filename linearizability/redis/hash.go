@@ -47,6 +47,8 @@ func isModelled(name string, args []string) bool {
 		return isModelledHExpire(args, farSeconds)
 	case "HPEXPIRE":
 		return isModelledHExpire(args, 1)
+	case "SORT":
+		return isModelledSort(args)
 	case "XADD", "XTRIM":
 		return !isApproximate(args)
 	}

@@ -25,7 +25,9 @@ type replicaRound struct {
 	key    string
 	// wait follows the write on its connection. It is nil if there is no write.
 	wait []string
-	conn *connection
+	// flushes replaces the reads by FLUSHALL.
+	flushes bool
+	conn    *connection
 	// write is the SET, and primary the node that acknowledged it, in epoch.
 	write   *Operation
 	primary *driver
@@ -48,6 +50,9 @@ type replicaRead struct {
 	log       *connectionLog
 	call, end time.Duration // end is 0 unless the node replied with a value or nil
 	reply     linearizability.Reply
+	// replicaIn is the epoch in which the node was a replica when the client sent the command, or
+	// 0.
+	replicaIn uint64
 	// uncommitted is set if the primary had not committed the value when the reply arrived.
 	uncommitted bool
 	// sameEpoch is set if the round's primary was still in the epoch of the write by then.
@@ -64,13 +69,15 @@ func parseReplicaRound(args []string) (sideTask, error) {
 	switch {
 	case len(args) == 2:
 		return &replicaRound{key: args[1]}, nil
+	case form == "FLUSHALL":
+		return &replicaRound{key: args[1], flushes: true}, nil
 	case form == "SET":
 		return &replicaRound{key: args[1], wait: []string{"PING"}}, nil
 	case form == "SET WAIT" && len(args) == 6, form == "SET WAITAOF" && len(args) == 7:
 		_, err := parseCount(args[len(args)-1], maxWait)
 		return &replicaRound{key: args[1], wait: args[3:]}, err
 	}
-	return nil, fmt.Errorf("%s takes a key, then optionally SET, and then optionally WAIT or WAITAOF with its arguments", workload.InputReadReplicas)
+	return nil, fmt.Errorf("%s takes a key, optionally followed by FLUSHALL, SET, or SET and a WAIT or WAITAOF command", workload.InputReadReplicas)
 }
 
 func (r *replicaRound) routingKey() string { return r.key }
@@ -174,6 +181,9 @@ func (r *replicaRead) next(c *client, t *task) {
 	if keys := c.random.At(r.call).IntN(8); keys < 2 { // a script, with or without a declared key
 		args = []string{"EVAL_RO", "return redis.call('get', KEYS[1] or ARGV[1])", strconv.Itoa(keys), r.round.key}
 	}
+	if r.replicaIn = r.to.replicaEpoch(); r.round.flushes {
+		args = []string{"EVAL", "return redis.call('flushall')", "0"}
+	}
 	conn := c.readOnlyConnection(c.cluster.addresses[r.to.index])
 	r.log = conn.log
 	conn.write(c, c.encode(args...), t)
@@ -194,6 +204,12 @@ func (c *client) readOnlyConnection(address transport.Address) *connection {
 
 func (r *replicaRead) answered(c *client, t *task, reply *resp.Value) {
 	defer c.endSideTask(t, nil)
+	if r.round.flushes {
+		if reply.Kind != resp.KindError && r.log.by == r.to && r.replicaIn > 0 && r.replicaIn == r.to.replicaEpoch() {
+			c.cluster.World.Fail(sim.Violation, "replica read", fmt.Sprintf("the replica %s replied %v to FLUSHALL in a script", r.to.host.Name(), reply))
+		}
+		return
+	}
 	if reply.Kind == resp.KindError {
 		if !isRefusal(reply.Str) && !bytes.HasPrefix(reply.Str, []byte("MASTERDOWN ")) {
 			c.cluster.World.Fail(sim.Violation, "replica read", fmt.Sprintf("%s replied %v to a read after READONLY", r.to.host.Name(), errorOf(reply)))
@@ -207,11 +223,22 @@ func (r *replicaRead) answered(c *client, t *task, reply *resp.Value) {
 func (r *replicaRead) lost(c *client, t *task) { c.endSideTask(t, nil) }
 
 func (r *replicaRead) describe() string {
+	if r.round.flushes {
+		return fmt.Sprintf("%s sends FLUSHALL in a script to replica %s", clientName(r.round.client), r.to.host.Name())
+	}
 	text := fmt.Sprintf("%s GET %s at replica %s → ", clientName(r.round.client), r.round.key, r.to.host.Name())
 	if r.end == 0 {
 		return text + "no value"
 	}
 	return fmt.Sprintf("%s%v, at %v", text, r.reply, r.end)
+}
+
+// replicaEpoch returns the epoch of the node's shard if the node is a replica, and otherwise 0.
+func (d *driver) replicaEpoch() uint64 {
+	if own, _ := d.node.State().ShardOf(d.node.ID()); own.Primary != d.node.ID() {
+		return own.Epoch
+	}
+	return 0
 }
 
 // driverAt returns the running node with a client port, or nil.

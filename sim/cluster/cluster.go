@@ -57,6 +57,8 @@ type Cluster struct {
 	history  *History
 	marks    marks.Set // coverage counters of all nodes
 	features features
+	// tracedMarks is marks as of the last line about them in the trace.
+	tracedMarks marks.Set
 	// milestones are the failovers and migrations so far.
 	milestones milestones
 

@@ -373,6 +373,7 @@ func (d *driver) step(event core.Event) {
 			d.cluster.World.Fail(sim.Violation, "whereabouts", err.Error())
 		}
 	}
+	d.traceMarks()
 	d.inspect(event, effects)
 	for i := range effects {
 		d.carryOut(&effects[i])

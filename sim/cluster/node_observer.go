@@ -75,6 +75,7 @@ func (d *driver) Executed(client core.ClientID, ordinal uint64) {
 
 // Applied implements core.Observer.
 func (d *driver) Applied(client core.ClientID, ordinal uint64, mutation *keyspace.Mutation) {
+	d.traceMutation(mutation, ordinal)
 	d.recordMidStep()
 	d.recordReplicated()
 	if ordinal == 0 {

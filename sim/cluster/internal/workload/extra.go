@@ -62,6 +62,7 @@ func (d *drawer) rearrangement(t *tag) []string {
 		return Choose(d.source, [][]string{
 			{"LSET", list, index(), d.value()}, {"LSET", list, index(), d.value()}, {"LTRIM", list, "1", "-2"},
 			{"ZREMRANGEBYRANK", sorted, "1", strconv.Itoa(d.source.IntN(4))},
+			{"SORT", Choose(d.source, []string{list, sorted, t.collections[0], t.pool, t.stream, t.log}), "ALPHA"},
 		})
 	}
 	pair := Choose(d.source, [][2]string{
@@ -105,6 +106,9 @@ func (d *drawer) replicaReads(key string) []string {
 	replicas, timeout := strconv.Itoa(d.source.IntN(3)), Choose(d.source, []string{"1", "20", "500"})
 	switch d.source.IntN(6) {
 	case 0, 1:
+		if d.source.Chance(random.Million / 20) {
+			return d.args(InputReadReplicas, key, "FLUSHALL")
+		}
 		return d.args(InputReadReplicas, key)
 	case 2:
 		return d.args(InputReadReplicas, key, "SET")

@@ -62,7 +62,8 @@ const InputFlush = "flush"
 const InputQuit = "quit"
 
 // InputReadReplicas reads a key at each replica of its shard, after READONLY. With SET it first
-// writes a unique value, optionally followed by WAIT or WAITAOF. No other input may write the key:
+// writes a unique value, optionally followed by WAIT or WAITAOF. With FLUSHALL it sends that in a
+// script instead, which the replicas must refuse. No other input may write the key:
 //
 //	1.5s input client-1 read-replicas {t0}replicated
 //	1.5s input client-1 read-replicas {t0}replicated SET
