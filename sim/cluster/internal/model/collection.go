@@ -29,6 +29,7 @@ func (e element) compareScores(other element) int {
 }
 
 // changeElements applies a mutation to a collection. Elements are sorted by text, except in a list.
+// A list ignores changes beyond its end, which a node gets while the list is copied to it in parts.
 func (v *Value) changeElements(e *keyspace.Mutation) {
 	if e.Kind == keyspace.ChangeStream {
 		v.changeStream(e.Value)
@@ -60,13 +61,15 @@ func (v *Value) changeElements(e *keyspace.Mutation) {
 		v.elements = slices.DeleteFunc(v.elements, func(e element) bool { return e.compareScores(first) >= 0 && e.compareScores(last) <= 0 })
 	case keyspace.Insert:
 		v.kind = keyspace.List
-		for at := int(e.Offset); elements.Len() > 0; at++ {
+		for at := int(e.Offset); elements.Len() > 0 && at <= len(v.elements); at++ {
 			v.elements = slices.Insert(v.elements, at, element{text: next()})
 		}
 	case keyspace.Cut:
-		v.elements = slices.Delete(v.elements, int(e.Offset), int(e.Offset+e.Count))
+		v.elements = slices.Delete(v.elements, min(int(e.Offset), len(v.elements)), min(int(e.Offset+e.Count), len(v.elements)))
 	case keyspace.Replace:
-		v.elements[e.Offset].text = string(e.Value)
+		if int(e.Offset) < len(v.elements) {
+			v.elements[e.Offset].text = string(e.Value)
+		}
 	}
 }
 

@@ -69,7 +69,7 @@ func (c Contents) Apply(e *keyspace.Mutation) {
 	held := c[string(e.Key)]
 	switch {
 	case held == nil && (e.Kind == keyspace.ExpireAt || e.Kind == keyspace.Persist || e.Kind == keyspace.Remove || e.Kind == keyspace.Cut ||
-		e.Kind == keyspace.ExpireFields || e.Kind == keyspace.RemoveRange):
+		e.Kind == keyspace.ExpireFields || e.Kind == keyspace.RemoveRange || e.Kind == keyspace.Replace):
 		return
 	case held == nil:
 		held = &Value{}
