@@ -85,6 +85,9 @@ func (h scriptHost) AdmitKeys(p *clients.Request) error {
 		if n.isInTransfer(p) {
 			return scripting.ErrKeyElsewhere
 		}
+	case run.Suspended && n.slots.importing.Contains(p.Slot) && run.Declares(p):
+		// The source lacked these keys when the script began. If it has restarted or failed over
+		// since, this node would ask it again, but a script cannot wait.
 	case n.migration.Frozen.Contains(p.Slot), n.blockedSlots.anyKeys() && n.awaitsKeys(n.clients.Current, p, p.Slot, false):
 		return scripting.ErrKeyElsewhere
 	default:

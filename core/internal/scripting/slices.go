@@ -1,7 +1,10 @@
 package scripting
 
 import (
+	"bytes"
 	"cmp"
+	"slices"
+	"strconv"
 	"time"
 
 	"github.com/ember-cluster/ember/core/command"
@@ -131,6 +134,17 @@ func (sr *Runner) End() {
 		sr.ReceiveLibrary([]byte(code))
 	}
 	sr.deferredLibraries = nil
+}
+
+// Declares reports whether a suspended script has declared all keys of one of its commands.
+func (r *Run) Declares(p *clients.Request) bool {
+	count, _ := strconv.Atoi(string(r.command[2])) // EVAL script numkeys key...
+	for key := range r.Client.KeysOf(p) {
+		if !slices.ContainsFunc(r.command[3:3+count], func(declared []byte) bool { return bytes.Equal(declared, key) }) {
+			return false
+		}
+	}
+	return true
 }
 
 // Began returns when the script started.
