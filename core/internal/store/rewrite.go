@@ -57,14 +57,20 @@ func (s *Store) beginRewrite(gap bool) {
 // the rewrite begins with another copy of them. They are applied within a round trip.
 const maxRewrittenTail = 16 << 20
 
+// rewriteWaits reports whether a rewrite may neither start nor continue.
+func (s *Store) rewriteWaits() bool {
+	if s.machine != nil {
+		return s.machine.Incomplete() // the running full sync replaces the log's contents anyway
+	}
+	// Replication has not yet read its position and entries from the old records.
+	return s.entries.recovered.Place.Epoch > 0 && !s.cluster.BootRegistered()
+}
+
 // advanceRewrite runs after the step's record is sealed. It starts a rewrite if one is due, and
 // writes the next pages of a running one.
 func (s *Store) advanceRewrite() {
-	if s.machine != nil && s.machine.Incomplete() {
-		return // the running full sync replaces the log's contents anyway
-	}
-	if s.machine == nil && s.entries.recovered.Place.Epoch > 0 && !s.cluster.BootRegistered() {
-		return // replication has not yet read its position and entries from the old records
+	if s.rewriteWaits() {
+		return
 	}
 	if s.machine != nil && !s.rewrite.machine.Running() && s.machine.Unapplied() > uint64(s.at.Scale.Of(maxRewrittenTail)) {
 		return

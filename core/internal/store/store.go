@@ -177,7 +177,7 @@ func (s *Store) EndStep(serving, migrating bool) {
 // NextDeadline returns when the store needs a step, or Never. See also AcksDeadline.
 func (s *Store) NextDeadline() time.Duration {
 	deadline := s.leaseTimeoutAt()
-	if !s.held {
+	if !s.held && !s.rewriteWaits() {
 		deadline = min(deadline, s.rewrite.machine.Deadline(s.counters.Commands))
 	}
 	if s.machine != nil && s.cluster.BootDurable() {
