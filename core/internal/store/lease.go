@@ -70,12 +70,15 @@ func (s *Store) HoldsLease(now time.Duration) bool {
 // last step, because the monotonic clock stops while the host is suspended.
 func (s *Store) watchClock() {
 	ahead := time.Duration(s.at.Wall)*time.Millisecond - s.at.Now
-	if s.machine != nil && ahead-s.wallAhead > maxClockJump {
+	if s.machine != nil && ahead-s.wallAhead > s.maxClockJump() {
 		s.machine.ExpireLease(s.at.Now)
 	}
 	s.wallAhead = ahead
 }
 
-// maxClockJump is the largest jump that keeps the lease. It is a small part of the margin between
-// lease and grace period, which exists for clock drift.
-const maxClockJump = 100 * time.Millisecond
+// maxClockJump returns the largest jump that keeps the lease. It is a small part of the margin
+// between lease and grace period, which exists for clock drift. The wall clock counts milliseconds.
+func (s *Store) maxClockJump() time.Duration {
+	replication := &s.options.Replication
+	return min(max((replication.Grace-replication.Lease)/5, 2*time.Millisecond), 100*time.Millisecond)
+}
