@@ -17,6 +17,9 @@ const million = 1_000_000
 // backwards.
 const driftLimit = million / 2
 
+// stopped is the drift of a suspended host's clock, which is the only one beyond driftLimit.
+const stopped = -million
+
 // monotonicClock is a host's monotonic clock. It runs at its own rate and never jumps.
 //
 // It is piecewise linear. Within the current piece, at world time w,
@@ -29,7 +32,7 @@ type monotonicClock struct {
 	origin int64 // world time at which the current piece began
 	start  int64 // reading at that time
 	// rate is 10⁶ + drift: the nanoseconds that this clock advances in a millisecond of world time.
-	// It is within driftLimit of million.
+	// It is within driftLimit of million, or 0 while the clock is stopped.
 	rate int64
 }
 
@@ -83,7 +86,7 @@ func (c *monotonicClock) worldTime(reading time.Duration) int64 {
 
 // setDrift starts a new piece at the given world time, with a drift in parts per million.
 func (c *monotonicClock) setDrift(world, drift int64) {
-	if drift < -driftLimit || drift > driftLimit {
+	if drift < -driftLimit && drift != stopped || drift > driftLimit {
 		panic(fmt.Sprintf("sim: a drift of %d parts per million is beyond ±%d", drift, driftLimit))
 	}
 	c.start = int64(c.read(world))

@@ -66,6 +66,10 @@ const (
 	// It is a FaultPause, except that a [BusyProcess] can still send.
 	FaultBusy
 
+	// FaultSuspend is a FaultPause during which the monotonic clock stops, as it may when a machine
+	// is suspended. The wall clock keeps running.
+	FaultSuspend
+
 	faultKinds = iota + 1
 )
 
@@ -105,6 +109,7 @@ var faultTraits = [faultKinds]struct {
 	FaultReset:           {name: "reset", network: true, instant: true},
 	FaultPause:           {name: "pause"},
 	FaultBusy:            {name: "busy"},
+	FaultSuspend:         {name: "suspend"},
 	FaultCrash:           {name: "crash", unit: unitCalls, down: true},
 	FaultKill:            {name: "kill", down: true},
 	FaultWipe:            {name: "wipe", down: true},

@@ -275,7 +275,7 @@ func without(hosts []*Host, h *Host) []*Host {
 // applyFaults recomputes the host's state from the active faults.
 func (h *Host) applyFaults() {
 	w := h.world
-	paused, busy, slow := 0, 0, time.Duration(0)
+	paused, busy, suspended, slow := 0, 0, 0, time.Duration(0)
 	drift, ahead := h.options.ClockDrift, int64(h.options.WallOffset)
 	var disk disksim.Faults
 	for _, number := range w.active {
@@ -286,6 +286,8 @@ func (h *Host) applyFaults() {
 		switch f.Kind {
 		case FaultPause:
 			paused++
+		case FaultSuspend:
+			suspended++
 		case FaultBusy:
 			busy++
 		case FaultSlow:
@@ -300,9 +302,12 @@ func (h *Host) applyFaults() {
 	}
 	h.slow, h.slowDisk, h.wallAhead = slow, disk.Slow > 0, ahead
 	h.disk.SetFaults(disk)
-	h.setDrift(min(max(drift, -driftLimit), driftLimit))
+	if drift = min(max(drift, -driftLimit), driftLimit); suspended > 0 {
+		drift = stopped
+	}
+	h.setDrift(drift)
 	h.setBusy(busy)
-	h.setPaused(paused + busy)
+	h.setPaused(paused + busy + suspended)
 }
 
 func (h *Host) setDrift(drift int64) {

@@ -185,7 +185,9 @@ func sorted(names []string) []string { return slices.Sorted(slices.Values(names)
 // hosts.
 func AtMostStopped(limit int, names ...string) func(f Fault, overlapping []Fault) bool {
 	counts := func(name string) bool { return len(names) == 0 || slices.Contains(names, name) }
-	stops := func(f Fault) bool { return f.Kind.Down() || f.Kind == FaultPause || f.Kind == FaultBusy }
+	stops := func(f Fault) bool {
+		return f.Kind.Down() || f.Kind == FaultPause || f.Kind == FaultBusy || f.Kind == FaultSuspend
+	}
 	return func(f Fault, overlapping []Fault) bool {
 		if !stops(f) {
 			return true

@@ -64,7 +64,7 @@ func (c *Cluster) checkInSyncNode(d *driver) error {
 	if acknowledged := c.acknowledged[shard.ID]; !repl.Passed(acknowledged) {
 		return fmt.Errorf("%s is in sync in epoch %d, but its log ends at %v and lacks the committed entry %v", d.host.Name(), shard.Epoch, repl.End(), acknowledged)
 	}
-	if primary := c.driverOf(shard.Primary); primary != nil && primary != d && primary.node.HoldsLease(primary.host.Now()) && !primary.node.Replication().Passed(repl.End()) {
+	if primary := c.driverOf(shard.Primary); primary != nil && primary != d && primary.holdsLease() && !primary.node.Replication().Passed(repl.End()) {
 		return fmt.Errorf("%s is in sync in epoch %d and has entry %v, which the serving primary %s lacks", d.host.Name(), shard.Epoch, repl.End(), primary.host.Name())
 	}
 	return nil

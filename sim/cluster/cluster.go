@@ -50,6 +50,8 @@ type Cluster struct {
 	addresses []transport.Address
 	// hostsMove is set if the plan changes nodes' addresses.
 	hostsMove bool
+	// suspends is set if the plan suspends nodes.
+	suspends bool
 	// oldAddresses are the addresses that nodes have left, oldest first.
 	oldAddresses []oldAddress
 	// members are the client ports of the initial members, which clients know from the start.
@@ -185,6 +187,7 @@ func New(config Config, plan sim.Plan) (*Cluster, error) {
 		}
 	}
 	c.damagedAt, c.hostsMove = c.firstDamage(), !config.Unchecked && c.hasFault(sim.FaultMove)
+	c.suspends = c.hasFault(sim.FaultSuspend)
 	c.crashChecks = make([]crashCheck, len(config.Nodes))
 	for i, host := range c.hosts {
 		if config.Rehearse && !config.Unchecked {

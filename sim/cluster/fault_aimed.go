@@ -131,9 +131,14 @@ func (c *Cluster) inject(args []string, delay time.Duration) {
 	if len(f.Hosts) == 0 || f.At >= c.Config.Chaos || !c.Config.Tolerates(f) {
 		return
 	}
+	c.addFault(f)
+	c.load(sim.Plan{Faults: betweenSteps([]sim.Fault{f})})
+}
+
+// addFault tells the checks about a fault that was not in the plan.
+func (c *Cluster) addFault(f sim.Fault) {
 	c.plan.Faults = append(slices.Clip(c.plan.Faults), f)
-	c.damagedAt = c.firstDamage()
-	c.load(sim.Plan{Faults: []sim.Fault{f}})
+	c.damagedAt, c.suspends = c.firstDamage(), c.hasFault(sim.FaultSuspend)
 }
 
 // load schedules a plan that the run has made itself, and that is therefore valid.

@@ -102,11 +102,10 @@ func (d *driver) openData() error {
 	}
 	l.draws, l.loading = d.host.Moments("data"), true
 	if !keepsData(l.policy) {
+		d.cluster.recordSynced(d, 0) // the node ignores a log from an earlier boot
 		return nil
 	}
-	salt := d.host.Moments("data salt").At(d.cluster.World.Now()).Uint64()
-	l.disk = &slowDisk{Directory: d.host.Disk()}
-	log, err := openDataLog(l.disk, d.cluster.configOf(d.host).LogSegment, salt, func(position uint64, record []byte) {
+	err := d.openDataFiles(func(position uint64, record []byte) {
 		if len(l.unloaded) == 0 {
 			l.first = position
 		}
@@ -115,9 +114,19 @@ func (d *driver) openData() error {
 	if err != nil {
 		return fmt.Errorf("data: %w", err)
 	}
-	l.log, l.asked, l.persisted = log, log.Last(), log.Last()
 	d.cluster.recordKilled(d)
 	return nil
+}
+
+// openDataFiles opens the data log on the host's disk, and calls found for each record.
+func (d *driver) openDataFiles(found func(position uint64, record []byte)) error {
+	l, salt := &d.data, d.host.Moments("data salt").At(d.cluster.World.Now()).Uint64()
+	l.disk = &slowDisk{Directory: d.host.Disk()}
+	log, err := openDataLog(l.disk, d.cluster.configOf(d.host).LogSegment, salt, found)
+	if err == nil {
+		l.log, l.asked, l.persisted = log, log.Last(), log.Last()
+	}
+	return err
 }
 
 // configureData handles a change of appendonly or appendfsync, just before the node applies it.
@@ -139,7 +148,7 @@ func (d *driver) configureData(changed *settings.Settings) error {
 	case l.loading || !keepsData(l.policy):
 	case !had:
 		d.host.After(0, tokenDataBegin)
-	case l.failure == nil: // sync pending records at once
+	case l.log != nil && l.failure == nil: // sync pending records at once
 		l.due = true
 		d.beginDataSync()
 	}
@@ -151,7 +160,11 @@ func (d *driver) configureData(changed *settings.Settings) error {
 func (d *driver) beginData() {
 	l := &d.data
 	// after a failure, reopenData tells the node
-	if !keepsData(l.policy) || l.log == nil || l.failure != nil {
+	if !keepsData(l.policy) || l.failure != nil {
+		return
+	}
+	if l.log == nil && d.openDataFiles(func(uint64, []byte) {}) != nil { // it was off from the start
+		d.host.After(reopenAfter, tokenDataBegin)
 		return
 	}
 	d.ledger.beginGap(l.log.Last())

@@ -42,6 +42,7 @@ const (
 	tokenDataBegin // resume the data log after it was off
 	tokenSeeds     // resolve the seed peers' names
 	tokenCalled    // fail the calls to external servers
+	tokenShutdown  // begin a clean shutdown
 	tokenDiscarded // the data that a full sync will erase are saved
 )
 
@@ -89,6 +90,10 @@ type driver struct {
 	closing []transport.StreamID
 	// hasSent is set once the node has sent a message to a peer.
 	hasSent bool
+	// stopping is set during a clean shutdown.
+	stopping bool
+	// steppedAt is the virtual time of the latest step.
+	steppedAt time.Duration
 	// logFailure is the node log's first error, until the log is reopened.
 	logFailure error
 	data       dataLog
@@ -219,7 +224,7 @@ func recoverLog(disk storage.Directory, segment int64, salt uint64) (core.Recove
 
 // NextDeadline implements sim.Process.
 func (d *driver) NextDeadline() time.Duration {
-	if d.node == nil {
+	if d.node == nil || d.stopping {
 		return sim.Never
 	}
 	if !d.dueKnown {
@@ -232,6 +237,8 @@ func (d *driver) NextDeadline() time.Duration {
 // Handle implements sim.Process.
 func (d *driver) Handle(e sim.Event) {
 	switch {
+	case d.stopping:
+		d.handleStopping(&e)
 	case e.Kind == sim.EventDeadline:
 		d.step(&core.DeadlineReached{})
 	case e.Kind == sim.EventTimer:
@@ -358,7 +365,7 @@ func (d *driver) step(event core.Event) {
 		return
 	}
 	d.recordPause()
-	d.dueKnown = false
+	d.dueKnown, d.steppedAt = false, d.cluster.World.Now()
 	if !d.cluster.Config.Unchecked && d.cluster.reconfigures() {
 		d.receive(event) // before the node executes it
 	}
@@ -448,12 +455,8 @@ func (d *driver) carryOut(effect *core.Effect) {
 		}
 	case core.Sync:
 		d.syncData()
-	case core.Stop: // takes effect when Handle returns
-		if effect.Err == nil {
-			d.host.Crash("stopped")
-			return
-		}
-		d.cluster.stopOnBadData(d, effect.Err)
+	case core.Stop:
+		d.stop(effect.Err)
 	case core.CallServer: // the simulation has no external servers
 		d.called = append(d.called, effect.Call.Number)
 		d.host.After(0, tokenCalled)

@@ -11,6 +11,7 @@ import (
 
 	"github.com/ember-cluster/ember/core/resp"
 	"github.com/ember-cluster/ember/core/slots"
+	"github.com/ember-cluster/ember/core/wire"
 	"github.com/ember-cluster/ember/sim"
 	"github.com/ember-cluster/ember/transport"
 )
@@ -56,6 +57,8 @@ type operatorCommand struct {
 	attempts int
 	// keys are the keys that MOVEKEYS migrates next.
 	keys []string
+	// leaver is the node that the first attempt has marked as leaving, or nil.
+	leaver *bool
 }
 
 const (
@@ -125,7 +128,10 @@ func (o *operator) Handle(e sim.Event) {
 	case sim.EventStreamClosed:
 		if e.Stream == o.stream {
 			o.stream = 0
-			if o.asked || o.connecting {
+			switch {
+			case o.asked && strings.EqualFold(o.queue[0].args[0], "SHUTDOWN"): // it has no reply
+				o.done()
+			case o.asked || o.connecting:
 				o.retry()
 			}
 		}
@@ -201,7 +207,7 @@ func (o *operator) work() {
 // the cluster needs them to include every node and serve every slot.
 func (o *operatorCommand) isOptional() bool {
 	needed := func(arg string) bool {
-		return slices.Contains([]string{"MEET", "ADDSLOTS", "ADDSLOTSRANGE", "STABLE"}, strings.ToUpper(arg))
+		return slices.Contains([]string{"MEET", "ADDSLOTS", "ADDSLOTSRANGE", "STABLE", "CONFIG"}, strings.ToUpper(arg))
 	}
 	return o.attempts == 0 && !slices.ContainsFunc(o.args, needed)
 }
@@ -313,6 +319,9 @@ func (o *operator) handleReply(reply *resp.Value) {
 	case reply.Kind == resp.KindError:
 		o.checkOutcomeKnown(text)
 		if isFinalError(text) {
+			if next.leaver != nil && next.attempts == 1 { // no earlier attempt can have had an effect
+				*next.leaver, o.cluster.expected = false, nil
+			}
 			o.done()
 		} else {
 			o.retry()
@@ -327,7 +336,7 @@ func (o *operator) handleReply(reply *resp.Value) {
 
 // isMeet reports whether a command is CLUSTER MEET, whose work continues after the reply.
 func isMeet(args []string) bool {
-	return strings.EqualFold(args[0], "CLUSTER") && strings.EqualFold(args[1], "MEET")
+	return len(args) > 1 && strings.EqualFold(args[0], "CLUSTER") && strings.EqualFold(args[1], "MEET")
 }
 
 // transientErrors are parts of the errors after which an operator retries. Case is ignored.
@@ -381,19 +390,27 @@ func (c *Cluster) isFutile(o *operatorCommand, tried bool) bool {
 	})
 }
 
-// onCommandSent records the nodes that a command may remove from the cluster.
+// onCommandSent records the node that a command may remove from the cluster.
 func (c *Cluster) onCommandSent(o *operatorCommand, words [][]byte) {
-	command := strings.ToUpper(string(words[0]) + " " + string(words[min(1, len(words)-1)]))
-	if command == "CLUSTER RESET" {
-		c.leaving[o.node] = true
+	node := -1
+	switch strings.ToUpper(string(words[0]) + " " + string(words[min(1, len(words)-1)])) {
+	case "CLUSTER RESET":
+		node = o.node
+	case "CLUSTER FORGET":
+		node = slices.IndexFunc(c.ids, func(id wire.NodeID) bool { return len(words) > 2 && id.String() == string(words[2]) })
 	}
-	if command == "CLUSTER FORGET" {
-		for i := range c.ids {
-			if c.ids[i].String() == string(words[2]) {
-				c.leaving[i] = true
-			}
+	if node < 0 {
+		return
+	}
+	for _, other := range c.operators { // only one command may take the mark back
+		if other != nil && !other.idle() && other.queue[0].leaver == &c.leaving[node] {
+			other.queue[0].leaver = nil
 		}
 	}
+	if !c.leaving[node] {
+		o.leaver = &c.leaving[node]
+	}
+	c.leaving[node], c.expected = true, nil
 }
 
 // slotsNamed returns the slots in a command's arguments.

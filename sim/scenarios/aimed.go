@@ -27,6 +27,9 @@ func (s *builder) drawAims() {
 	}
 	for range 2 + source.IntN(20) {
 		mark := marks.DataLoaded + marks.Mark(source.IntN(int(marks.Count-marks.DataLoaded)))
+		if source.Chance(100_000) { // ownership changes within a few milliseconds of these
+			mark = oneOf(source, marks.MigrationFrozen, marks.MigrationCommitted, marks.KeysMoved)
+		}
 		if target, f := s.drawAimedFault(source); !s.switchedOff(f.Kind) {
 			after(mark, append([]string{target}, faultWords(f)...)...)
 		}

@@ -93,12 +93,13 @@ func (s *builder) denseFaults() sim.FaultMix {
 // that clients can tell what a node serves while it is cut off.
 func (s *builder) drawDenseFaults() {
 	source, nodes := random.Derive(s.options.Seed, "dense faults"), s.config.NodeNames()
-	// Without a limit, some runs would hardly ever have a quorum.
-	fewStopped := sim.AtMostStopped(oneOf(source, 1, 2, 2, len(nodes)))
+	// Without a limit, many runs would hardly ever serve.
+	most := oneOf(source, 1, 1, 2, 3, 100)
 	s.drawFaults(s.denseFaults(), sim.FaultTargets{
-		Hosts: nodes, From: s.scale(2 * time.Second), Until: s.options.Duration,
+		Hosts: nodes, From: s.scale(2 * time.Second), Until: s.options.Duration, Recovery: s.config.Lease,
 		Allow: func(f sim.Fault, overlapping []sim.Fault) bool {
-			return s.allows(f, overlapping) && fewStopped(f, overlapping)
+			others := slices.DeleteFunc(slices.Clone(overlapping), func(other sim.Fault) bool { return !isOutage(other) })
+			return s.allows(f, overlapping) && (!isOutage(f) || len(others) < most)
 		},
 	})
 	for i := range s.plan.Faults {
@@ -106,4 +107,11 @@ func (s *builder) drawDenseFaults() {
 			f.Peers = without(nodes, f.Hosts)
 		}
 	}
+}
+
+// isOutage reports whether a fault makes nodes unreachable.
+func isOutage(f sim.Fault) bool {
+	return f.Kind.Down() || slices.Contains([]sim.FaultKind{
+		sim.FaultPartition, sim.FaultPartitionOneWay, sim.FaultClog, sim.FaultPause, sim.FaultBusy, sim.FaultSuspend,
+	}, f.Kind)
 }

@@ -9,12 +9,15 @@ import (
 )
 
 // drawOperators adds new nodes, and operators that join them to the cluster, bump epochs, reset and
-// forget nodes and, in most runs, migrate slots and change the roles of replicas.
+// forget nodes and, in most runs, migrate slots and play episodes.
 func (s *builder) drawOperators() {
 	source := random.Derive(s.options.Seed, "operators")
 	members := len(s.config.Nodes)
 	added := source.IntN(4)
-	if s.dense() {
+	switch {
+	case s.removesNodes():
+		added = 0
+	case s.dense():
 		added /= 3
 	}
 	for range added {
@@ -26,7 +29,7 @@ func (s *builder) drawOperators() {
 		s.config.VoterReplacement = s.scale(source.Duration(2*time.Second, 20*time.Second))
 	}
 	s.config.Operators = 1 + source.IntN(2)
-	s.config.Settle = 5 * time.Minute // time for the commands that queued up while nodes were down
+	s.config.Settle = s.scale(5 * time.Minute) // time for the commands that queued up while nodes were down
 	from := min(s.scale(time.Second), s.options.Duration/2)
 	length := s.options.Duration - from
 	for node := members + 1; node <= len(s.config.Nodes); node++ {
@@ -53,9 +56,7 @@ func (s *builder) drawOperators() {
 	if migrations := random.Derive(s.options.Seed, "migrations"); migrations.Chance(800_000) {
 		s.drawMigrations(migrations, s.scale(4*time.Second))
 	}
-	if s.replicated() {
-		s.drawRoleChanges()
-	}
+	s.drawEpisodes()
 }
 
 // newOperator adds an operator and returns its number. Its commands do not queue up behind those of
@@ -63,32 +64,6 @@ func (s *builder) drawOperators() {
 func (s *builder) newOperator() int {
 	s.config.Operators++
 	return s.config.Operators
-}
-
-// during calls f at random times throughout the run, with the given mean pause, which is scaled.
-func (s *builder) during(source *random.Stream, pause time.Duration, f func(at time.Duration)) {
-	pause = s.scale(pause)
-	for at := source.Exponential(pause); at < s.options.Duration; at += source.Exponential(pause) {
-		f(at)
-	}
-}
-
-// drawRoleChanges adds operators that fail shards over, and that attach nodes to other primaries.
-func (s *builder) drawRoleChanges() {
-	source := random.Derive(s.options.Seed, "roles")
-	node := func() int { return 1 + source.IntN(len(s.config.Nodes)) }
-	if source.Chance(600_000) {
-		operator := s.newOperator()
-		s.during(source, 8*time.Second, func(at time.Duration) {
-			s.commandTo(at, operator, fmt.Sprintf("replica-%d", node()), failoverCommand(source)...)
-		})
-	}
-	if source.Chance(300_000) {
-		operator := s.newOperator()
-		s.during(source, 15*time.Second, func(at time.Duration) {
-			s.command(at, operator, node(), "CLUSTER", "REPLICATE", "#"+s.primaryName(node()))
-		})
-	}
 }
 
 // failoverCommand draws a manual failover that must lose nothing.

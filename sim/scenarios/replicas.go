@@ -78,8 +78,8 @@ func (s *builder) primaryName(node int) string {
 	return fmt.Sprintf("node-%d", node)
 }
 
-// drawReplicationSettings draws how reads are confirmed, and gives the members of a shard different
-// fsync policies in some runs.
+// drawReplicationSettings draws how reads are confirmed, and gives the members of a shard
+// different fsync policies in some runs.
 func (s *builder) drawReplicationSettings() {
 	source := random.Derive(s.options.Seed, "replication settings")
 	s.config.QuorumReads = source.Chance(200_000)

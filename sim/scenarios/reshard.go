@@ -105,7 +105,7 @@ func (s *builder) moveSlot(source *random.Stream, at time.Duration, operator int
 		at += source.Exponential(s.scale(100 * time.Millisecond))
 	}
 	// Unassign the slot in mid-migration. Only a node that has its keys may claim it again.
-	if source.Chance(100_000) {
+	if source.Chance(100_000) && !s.removesNodes() {
 		s.commandTo(at, operator, owner, "CLUSTER", "DELSLOTS", number)
 		for _, node := range members {
 			s.command(at, operator, node, "CLUSTER", "ADDSLOTS", number)

@@ -91,8 +91,15 @@ func (s *builder) drawAddressReuse() {
 }
 
 // allows reports whether the cluster must tolerate a fault. Node 1 keeps its address, so that the
-// others can find each other.
-func (s *builder) allows(f sim.Fault, _ []sim.Fault) bool {
+// others can find each other. A node notices a suspension from its wall clock, so that clock must
+// not jump at the same time.
+func (s *builder) allows(f sim.Fault, overlapping []sim.Fault) bool {
+	if slices.ContainsFunc(overlapping, func(other sim.Fault) bool {
+		kinds := []sim.FaultKind{f.Kind, other.Kind}
+		return slices.Contains(kinds, sim.FaultSuspend) && slices.Contains(kinds, sim.FaultWallJump)
+	}) {
+		return false
+	}
 	return s.config.Tolerates(f) && (f.Kind != sim.FaultMove || !slices.Contains(f.Hosts, s.config.NodeNames()[0]))
 }
 
@@ -121,11 +128,16 @@ func (s *builder) drawRewriting(source *random.Stream) {
 }
 
 // swarmFaults holds the faults that every cluster must tolerate, and the nodes' buggify points.
-var swarmFaults = append(sim.DefaultFaultMix(), addressChanges, slowSteps, sim.PointClass(points.Names()...))
+var swarmFaults = append(sim.DefaultFaultMix(), addressChanges, slowSteps, suspensions, sim.PointClass(points.Names()...))
 
 // slowSteps are steps that outlast the lease, the grace, and sometimes the node timeout.
 var slowSteps = sim.FaultClass{
 	Kind: sim.FaultBusy, On: 400_000, Every: 10 * time.Second, Shortest: 100 * time.Millisecond, Longest: 8 * time.Second,
+}
+
+// suspensions stop a machine together with its monotonic clock.
+var suspensions = sim.FaultClass{
+	Kind: sim.FaultSuspend, On: 300_000, Every: 15 * time.Second, Shortest: 100 * time.Millisecond, Longest: 8 * time.Second,
 }
 
 // drawSettings draws the settings that all nodes and links share.
@@ -255,10 +267,10 @@ func (s *builder) drawNodes() {
 }
 
 // boundDisks limits disk latency where it would block clients for the whole run. That can happen if
-// clients can switch a node to appendfsync always, if operators can move slots to any node, or if
-// writes wait for the replicas' disks.
+// clients or operators can switch a node to appendfsync always, or if writes wait for the replicas'
+// disks.
 func (s *builder) boundDisks(replicated bool) {
-	if s.workload.Weights[cluster.FamilySettings] == 0 && !replicated && (s.config.Operators == 0 || s.config.AppendFsync != cluster.FsyncAlways) {
+	if s.workload.Weights[cluster.FamilySettings] == 0 && !replicated && s.config.Operators == 0 {
 		return
 	}
 	for i := range s.config.Nodes {

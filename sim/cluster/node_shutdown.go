@@ -1,0 +1,49 @@
+package cluster
+
+import (
+	"errors"
+	"slices"
+
+	"github.com/ember-cluster/ember/core"
+	"github.com/ember-cluster/ember/sim"
+)
+
+// stop handles the node's request to stop. After SHUTDOWN, or to take a new boot number, the node
+// shuts down cleanly as in embernode: it gets no more input, and exits once its logs are synced.
+func (d *driver) stop(reason error) {
+	switch {
+	case reason != nil && !errors.Is(reason, core.ErrBootReused):
+		d.cluster.stopOnBadData(d, reason)
+	case !d.stopping:
+		d.stopping = true
+		d.cluster.recordStop(d)
+		d.host.After(0, tokenShutdown)
+	}
+}
+
+// handleStopping handles an event while the node shuts down.
+func (d *driver) handleStopping(e *sim.Event) {
+	data := &d.data
+	switch {
+	case e.Kind != sim.EventTimer:
+		return
+	case e.Token == tokenShutdown:
+		d.step(&core.Shutdown{})
+		if data.log != nil && data.failure == nil && !data.loading {
+			d.syncData()
+		}
+	case slices.Contains([]uint64{tokenSync, tokenSyncBegins, tokenDataWritten, tokenDataSyncBegins, tokenDataSync}, e.Token):
+		d.timer(e.Token)
+	default:
+		return
+	}
+	if (d.logFailure != nil || !d.sync.syncing) && (data.failure != nil || !data.due) {
+		d.host.Crash("stopped")
+	}
+}
+
+// recordStop adds a node's stop to the plan's faults, because the checks must allow for it like a
+// kill.
+func (c *Cluster) recordStop(d *driver) {
+	c.addFault(sim.Fault{At: c.World.Now(), For: restartDelay, Kind: sim.FaultKill, Hosts: []string{d.host.Name()}})
+}
