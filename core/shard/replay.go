@@ -203,7 +203,8 @@ func (r *Replay) beginRewrite(record *Record) error {
 	}
 	r.space.Apply(keyspace.Mutation{Kind: keyspace.FlushAll}) // an unfinished rewrite's keys
 	r.space.Apply(keyspace.Labels{}.Restore())
-	r.state, r.numbers.Next = copying, record.First
+	// Entries from before the gap must not be applied to the rewrite's keys.
+	r.state, r.numbers.Next, r.numbers.Past = copying, record.First, RecoveredEntries{}
 	return nil
 }
 
