@@ -65,7 +65,7 @@ func (s *Store) updateReplication() {
 	}
 	redundant := s.Status.Replica() && (s.cluster.Resetting() || s.machine != nil && s.machine.Redundant())
 	if s.updateRole(); redundant && !s.Status.Replicated {
-		s.dropData()
+		defer s.dropData() // as its own primary, the node first applies the rest of its log
 	}
 	if !s.Status.Replicated && s.machine == nil || s.Status.Loading || !s.cluster.BootRegistered() {
 		s.updateStatus()
