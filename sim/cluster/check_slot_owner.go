@@ -82,7 +82,7 @@ func (c *Cluster) updateClaim(d *driver) (check string, err error) {
 // mayExecute reports whether replication lets the node serve its shard's slots now: the shard never
 // had replicas, or the node holds the lease.
 func (d *driver) mayExecute() bool {
-	return d.node.Replication() == nil || d.node.HoldsLease(d.host.Now())
+	return d.node.Replication() == nil || d.holdsLease()
 }
 
 // checkImports checks that a node imports keys only if the configuration has its current boot.

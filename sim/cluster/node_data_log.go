@@ -163,7 +163,8 @@ func (d *driver) beginData() {
 	if !keepsData(l.policy) || l.failure != nil {
 		return
 	}
-	if l.log == nil && d.openDataFiles(func(uint64, []byte) {}) != nil { // it was off from the start
+	// it was off from the start
+	if l.log == nil && d.openDataFiles(func(uint64, []byte) {}) != nil {
 		d.host.After(reopenAfter, tokenDataBegin)
 		return
 	}

@@ -319,7 +319,8 @@ func (o *operator) handleReply(reply *resp.Value) {
 	case reply.Kind == resp.KindError:
 		o.checkOutcomeKnown(text)
 		if isFinalError(text) {
-			if next.leaver != nil && next.attempts == 1 { // no earlier attempt can have had an effect
+			// no earlier attempt can have had an effect
+			if next.leaver != nil && next.attempts == 1 {
 				*next.leaver, o.cluster.expected = false, nil
 			}
 			o.done()

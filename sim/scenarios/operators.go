@@ -29,7 +29,8 @@ func (s *builder) drawOperators() {
 		s.config.VoterReplacement = s.scale(source.Duration(2*time.Second, 20*time.Second))
 	}
 	s.config.Operators = 1 + source.IntN(2)
-	s.config.Settle = s.scale(5 * time.Minute) // time for the commands that queued up while nodes were down
+	// time for the commands that queued up while nodes were down
+	s.config.Settle = s.scale(5 * time.Minute)
 	from := min(s.scale(time.Second), s.options.Duration/2)
 	length := s.options.Duration - from
 	for node := members + 1; node <= len(s.config.Nodes); node++ {
