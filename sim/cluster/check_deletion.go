@@ -47,7 +47,7 @@ func (d *driver) recordNodeDeletion(mutation *keyspace.Mutation) *event {
 	switch {
 	case mutation.Kind == keyspace.Remove: // expired hash fields, which the checker's model judges
 		return d.addEvent(eventExpiry, c.history.instant(c.World.Now()))
-	case mutation.Kind != keyspace.Delete || space.Hides(mutation.Slot):
+	case mutation.Kind != keyspace.Delete:
 		return nil
 	}
 	value, _ := space.Peek(mutation.Slot, mutation.Key)

@@ -21,8 +21,8 @@ type event struct {
 	from, to int
 	// wall is the node's wall clock, and highestWall the highest that any node has had so far.
 	wall, highestWall int64
-	// shard is the node's shard, and open is set if a mutated slot was migrating key by key. Both
-	// are set only if there are mutations.
+	// shard is the node's shard, and open is set if another node may have served a mutated slot.
+	// Both are set only if there are mutations.
 	shard topology.ShardID
 	open  bool
 	// spared has the keys that a flush deleted although another node may serve them.
@@ -68,7 +68,7 @@ func (e *event) extend(mutation *keyspace.Mutation, end int) {
 	}
 	e.to = end
 	_, isOpen := state.OpenSlotOf(mutation.Slot)
-	e.open = e.open || isOpen || mutation.Kind == keyspace.FlushAll && len(state.OpenSlots()) > 0
+	e.open = e.open || isOpen || e.by.node.Space().Hides(mutation.Slot) || mutation.Kind == keyspace.FlushAll && len(state.OpenSlots()) > 0
 	if mutation.Kind != keyspace.FlushAll && mutation.Kind != keyspace.FlushSlot {
 		return
 	}

@@ -26,7 +26,7 @@ type version struct {
 	// impliedFrom is the wall time from which the linearizability checker's model reaches this
 	// version from its parent without an operation, as when a key expires.
 	impliedFrom int64
-	// lingers is set if the version arose at one end of a key-by-key migration while the other end
+	// lingers is set if the version arose at one end of a migration while the other end
 	// may go on serving reads of its parent.
 	lingers bool
 	// lost has the shown versions that an allowed loss undid to get here.
