@@ -61,8 +61,14 @@ func (d *driver) recordNodeDeletion(mutation *keyspace.Mutation) *event {
 	if gone.expireAt == 0 && space.Expired(mutation.Slot, mutation.Key, gone.wall) { // all fields of a hash
 		gone.expireAt = gone.wall - 1
 	}
-	c.history.deletions = append(c.history.deletions, gone)
-	if err := gone.check(d.settings.MaxMemory, d.settings.PolicyName()); err != nil {
+	err := gone.check(d.settings.MaxMemory, d.settings.PolicyName())
+	switch {
+	case !space.Hides(mutation.Slot):
+		c.history.deletions = append(c.history.deletions, gone)
+	case err != nil: // an atomic migration replaces or deletes a staged key
+		return nil
+	}
+	if err != nil {
 		c.World.Fail(sim.Violation, "deletion", fmt.Sprintf("%s: %v", d.host.Name(), err))
 	}
 	if model.Expired(gone.expireAt, gone.wall) {
