@@ -36,7 +36,7 @@ func (n *Node) admit(c *clients.Client, p *clients.Request) error {
 			p.Slot, p.Keys = c.QueueSlot, c.QueueKeys // EXEC is routed by the queued commands
 		}
 	}
-	if p.Keys != clients.Keyless && !(p.Keys == clients.OneSlot && n.slots.stable.Contains(p.Slot) && n.serving) {
+	if p.Keys != clients.Keyless && !(p.Keys == clients.OneSlot && n.slots.Stable.Contains(p.Slot) && n.serving) {
 		if err := n.redirect(c, p); err != nil {
 			return err
 		}

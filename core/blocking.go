@@ -108,7 +108,7 @@ func (h blockingHost) Finish(w *blocking.Waiter, err error) {
 func (n *Node) redirectWaiters() {
 	n.blocking.Recheck = false
 	for _, w := range n.blocking.InOrder() {
-		if n.blocking.Of(w.Client) != w || n.serving && (n.slots.stable.Contains(w.Request.Slot) || n.Imports(w.Request.Slot)) {
+		if n.blocking.Of(w.Client) != w || n.serving && (n.slots.Stable.Contains(w.Request.Slot) || n.Imports(w.Request.Slot)) {
 			continue // already answered while handling an earlier waiter, or still served here
 		}
 		p := w.Request

@@ -10,19 +10,16 @@ import (
 )
 
 // Owned returns the slots that this node serves.
-func (n *Node) Owned() slots.Set { return n.slots.owned }
+func (n *Node) Owned() slots.Set { return n.slots.Owned }
 
 // Check verifies the invariants of the node and its parts, and that every cached value is current.
 // It visits all state, so it is meant for tests and simulations.
 func (n *Node) Check() error {
-	if err := errors.Join(n.cluster.Check(), n.handover.check(), n.finisher.check(), n.store.Check(), n.checkMigration(), n.blocking.Check(n.scripts.Suspended()), n.clients.Check(), n.exports.Check(), n.batch.Check()); err != nil {
+	if err := errors.Join(n.cluster.Check(), n.proposer.Check(), n.store.Check(), n.reshard.Check(), n.blocking.Check(n.scripts.Suspended()), n.clients.Check(), n.exports.Check(), n.batch.Check()); err != nil {
 		return err
 	}
 	if n.Joining() && n.serving {
 		return errors.New("core: the node serves while it joins another cluster")
-	}
-	if n.proposer.draft.ahead != nil {
-		return fmt.Errorf("core: %d changes are drafted and not proposed", len(n.proposer.draft.parts))
 	}
 	if err := n.checkHolds(); err != nil {
 		return err
@@ -38,14 +35,12 @@ func (n *Node) checkCaches() error {
 	if !n.started {
 		return nil
 	}
-	owned := n.slots.ownedNow()
 	return errors.Join(
 		checkCache("gates", n.gates, n.computeGates()),
 		checkCache("observed", n.observed, n.computeObserved()),
 		checkCache("view.Outdated", n.view.Outdated, n.viewOutdated()),
 		checkCache("serving", n.serving, n.view.Serving() && !n.Joining()),
-		checkCache("slots.owned", n.slots.owned, owned),
-		checkCache("slots.stable", n.slots.stable, owned.Subtract(n.slots.migrating).Subtract(*n.store.UnusableSlots())),
+		n.slots.Check(n.store.UnusableSlots()),
 	)
 }
 

@@ -18,7 +18,7 @@ func (n *Node) initCluster(log Recovered) (err error) {
 	options := membership.Options{
 		Announce: o.Announce, Gossip: o.Gossip, MaxDatagram: o.MaxDatagram, Consensus: o.Consensus, VoterReplacement: o.VoterReplacement,
 		SeedPeers: o.SeedPeers, Random: o.Random, Marks: o.Marks, News: o.News, Streams: o.Limits.Streams, StreamIdle: o.Limits.StreamIdle,
-		Points: o.Points, ClusterInit: o.ClusterInit, Consult: n.consult,
+		Points: o.Points, ClusterInit: o.ClusterInit, Consult: n.proposer.Consult,
 	}
 	if o.Observer != nil {
 		options.Observer = o.Observer
@@ -33,22 +33,22 @@ type clusterHost struct{ node *Node }
 // Installed implements membership.Host.
 func (h clusterHost) Installed(before *topology.State) {
 	n := h.node
-	migrating, importing, owned, makes := n.slots.migrating, n.slots.importing, n.slots.owned, n.slots.creatable()
+	migrating, importing, owned, makes := n.slots.Migrating, n.slots.Importing, n.slots.Owned, n.slots.Creatable()
 	n.store.OnConfig(n.State())
 	n.updateView()
-	if left := makes.Subtract(n.slots.creatable()); !left.Empty() {
+	if left := makes.Subtract(n.slots.Creatable()); !left.Empty() {
 		n.sessions.Disowned(func(key string) bool { return left.Contains(slots.Of([]byte(key))) })
 	}
-	if n.sessions.CachesKeys() && !n.slots.creatableInShard(before).Subtract(n.slots.creatableInShard(n.State())).Empty() {
+	if n.sessions.CachesKeys() && !n.slots.CreatableInShard(before).Subtract(n.slots.CreatableInShard(n.State())).Empty() {
 		// A client that cached a missing key would not be notified when another shard creates it.
 		n.sessions.ForgetCaches()
 	}
-	n.updateMigrations()
+	n.reshard.Follow()
 	if n.started && before.Cluster == n.State().Cluster {
-		n.slots.notifyPartners(before, migrating, importing, owned)
-		n.scripts.OfferLibraries(n.slots.migrating, owned.Subtract(n.slots.owned))
+		n.slots.NotifyPartners(before, migrating, importing, owned)
+		n.scripts.OfferLibraries(n.slots.Migrating, owned.Subtract(n.slots.Owned))
 	}
-	n.sessions.DropShardChannels(func(name string) bool { return n.slots.inShardOf(slots.Of([]byte(name))) })
+	n.sessions.DropShardChannels(func(name string) bool { return n.slots.InShardOf(slots.Of([]byte(name))) })
 }
 
 // ServingChanged implements membership.Host.
@@ -67,7 +67,7 @@ func (h clusterHost) Receive(message *wire.Envelope, reliable bool) (known bool,
 	case message.Kind == wire.KindPublish && reliable:
 		return true, h.node.publisher.Receive(message)
 	case message.Kind == wire.KindMigration && reliable:
-		return true, h.node.receiveMigration(message)
+		return true, h.node.reshard.Receive(message)
 	case message.Kind == wire.KindLibrary && reliable:
 		h.node.scripts.ReceiveLibrary(message.Payload)
 		return true, nil
@@ -81,7 +81,7 @@ func (h clusterHost) Receive(message *wire.Envelope, reliable bool) (known bool,
 
 // Heard implements membership.Host.
 func (h clusterHost) Heard(peer wire.NodeID, stamp topology.Stamp) {
-	h.node.handover.onPeerVersion(peer, stamp)
+	h.node.slots.OnPeerVersion(peer, stamp)
 }
 
 // Held implements membership.Host.
@@ -91,11 +91,13 @@ func (h clusterHost) Held() (held slots.Set, loaded bool) {
 
 // EndWay implements membership.Host.
 func (h clusterHost) EndWay(request membership.SlotRequest, done membership.Outcome) {
-	h.node.handleSlotRequest(request, done)
+	h.node.reshard.HandleRequest(request, done)
 }
 
 // Objection implements membership.Host.
-func (h clusterHost) Objection(change topology.Command) error { return h.node.objection(change) }
+func (h clusterHost) Objection(change topology.Command) error {
+	return h.node.proposer.Objection(change)
+}
 
 // ID returns the node's identity.
 func (n *Node) ID() wire.NodeID { return n.cluster.ID() }

@@ -46,9 +46,9 @@
 // # The path of a command
 //
 //	window.go    parses several commands at once, and executes them
-//	postpone.go  holds a command that must wait
+//	postpone.go  holds a command that must wait; also migration_wait.go
 //	admit.go     makes Redis's checks, in Redis's order
-//	route.go     redirects a command whose keys are elsewhere
+//	route.go     redirects a command whose keys are elsewhere; also route_open_slots.go
 //	run.go       calls the command's function in package command
 //	apply.go     logs and applies each mutation
 //	replies.go   sends the reply once the writes that it reveals are committed
@@ -72,12 +72,12 @@
 //	publish    published messages between nodes
 //	stopwatch  the durations of commands
 //	info       INFO
+//	roles      what the node is for each slot
+//	propose    configuration changes that clients ask for
+//	reshard    SETSLOT, MIGRATE and atomic migrations        migration.go
 //
-// server*.go implements the rest of command.Server. Other files bind the protocols to the node:
-//
-//   - The configuration (package membership): cluster.go, view.go, propose.go and key_holders.go.
-//   - Slot migration (package migration): migration*.go and take_slots.go. Key-by-key migration is
-//     in setslot.go, open_slot*.go, migrate*.go, purge_check.go and handover.go.
+// cluster.go and view.go bind package membership, which maintains the configuration. server*.go
+// implement the rest of command.Server, mostly by forwarding to a component.
 //
 // A node has two logs. The node log holds its identity and its raft state, and the data log its
 // keys. The configuration is the cluster's membership and slot map, which raft replicates. An open

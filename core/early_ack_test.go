@@ -93,7 +93,7 @@ func TestMigrationWaitsUntilItsTailIsSynced(t *testing.T) {
 	g.nodes[0].persistData()
 	h.syncRequested = false
 	h.step(&Persisted{Log: DataLog, Position: uint64(pages)})
-	if g.pass(1); h.node.slots.owned.Contains(slotOfA) {
+	if g.pass(1); h.node.slots.Owned.Contains(slotOfA) {
 		t.Fatal("the slot has moved, and the target's disk lacks the last write")
 	}
 	g.slow = false // the disk syncs only what the node asks for

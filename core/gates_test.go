@@ -16,7 +16,7 @@ func TestCheckFindsStaleCaches(t *testing.T) {
 		{"gates", func(n *Node) { n.store.Status.Promoting = true }},
 		{"observed", func(n *Node) { n.options.Observer = &effectLog{} }},
 		{"serving", func(n *Node) { n.serving = false }},
-		{"slots.stable", func(n *Node) { n.slots.migrating.Add(5) }},
+		{"slots.stable", func(n *Node) { n.slots.Migrating.Add(5) }},
 		{"blocking.nextTimeout", func(n *Node) { n.blocking.NextTimeout = 0 }},
 	} {
 		n := openHarness(t, testOptions()).node

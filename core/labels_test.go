@@ -79,7 +79,7 @@ func (g *testGroup) missCommit(source, target int) {
 	g.nodes[source].send(0, migrateA+nodeName(target)+"\r\n")
 	g.stepUntil("the slot migrates", func() bool {
 		g.uninformed = g.nodes[source].node.migration.Frozen.Contains(slotOfA)
-		return g.nodes[target].node.slots.owned.Contains(slotOfA)
+		return g.nodes[target].node.slots.Owned.Contains(slotOfA)
 	})
 	g.mute[source], g.uninformed = true, false
 	g.nodes[source].take(0)
@@ -281,7 +281,7 @@ func TestOpenSlotIsClosedBeforeLabelsAreEnabled(t *testing.T) {
 		g.must(0, "SET a 1", replyOK)
 		own, _ := g.nodes[0].node.State().ShardOf(g.nodes[0].node.ID())
 		open := topology.MarkMigrating{Source: own.ID, Epoch: own.Epoch, Target: topology.ShardID{3}, Slots: onlySlot(slotOfA)}
-		g.nodes[0].node.proposer.proposeUnless(nil, open, func(topology.Result, error) {})
+		g.nodes[0].node.proposer.ProposeUnless(nil, open, func(topology.Result, error) {})
 		g.pass(1)
 		g.must(0, "MIGRATE 127.0.0.1 7003 a 0 1000", replyOK)
 		g.reload(2)

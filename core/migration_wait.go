@@ -18,7 +18,7 @@ import (
 // milliseconds while the slot changes owner.
 //
 // On the source a command waits until the configuration shows the slot's owner, and is then
-// executed or redirected. If there is no decision within decisionTimeout, it is refused. On the
+// executed or redirected. If there is no decision within DecisionTimeout, it is refused. On the
 // target it waits for configTimeout at most, because the source may keep the slot.
 type blockedSlots struct {
 	// changed is set if the slots may have changed since resumeAfterMigration last ran.
@@ -134,7 +134,7 @@ func (n *Node) awaitsKeyLookup(c *clients.Client, p *clients.Request, slot slots
 	}
 	until = Never
 	for key := range c.KeysOf(p) {
-		end, waits := n.migration.Locate(n.migrationClock(), slot, key)
+		end, waits := n.migration.Locate(n.reshard.Clock(), slot, key)
 		switch {
 		case waits:
 			until, lookup = min(until, end), true
@@ -151,7 +151,7 @@ func (n *Node) awaitsKeyLookup(c *clients.Client, p *clients.Request, slot slots
 // awaitsKeys reports whether a command must wait until it is known which node has one of its keys.
 // A command inside MULTI waits only for absent keys.
 func (n *Node) awaitsKeys(c *clients.Client, p *clients.Request, slot slots.Slot, queued bool) bool {
-	if !n.migration.HeldKeys.Contains(slot) && !n.migration.Doubtful.Contains(slot) || !n.slots.owned.Contains(slot) && !asks(c, p.Spec) && p.Spec != migrateSpec {
+	if !n.migration.HeldKeys.Contains(slot) && !n.migration.Doubtful.Contains(slot) || !n.slots.Owned.Contains(slot) && !asks(c, p.Spec) && p.Spec != migrateSpec {
 		return false
 	}
 	writes := c.MayWrite(p.Spec)

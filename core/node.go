@@ -13,7 +13,10 @@ import (
 	"github.com/ember-cluster/ember/core/internal/export"
 	"github.com/ember-cluster/ember/core/internal/info"
 	"github.com/ember-cluster/ember/core/internal/ownership"
+	"github.com/ember-cluster/ember/core/internal/propose"
 	"github.com/ember-cluster/ember/core/internal/publish"
+	"github.com/ember-cluster/ember/core/internal/reshard"
+	"github.com/ember-cluster/ember/core/internal/roles"
 	"github.com/ember-cluster/ember/core/internal/save"
 	"github.com/ember-cluster/ember/core/internal/scripting"
 	"github.com/ember-cluster/ember/core/internal/stopwatch"
@@ -25,6 +28,7 @@ import (
 	"github.com/ember-cluster/ember/core/resp"
 	"github.com/ember-cluster/ember/core/session"
 	"github.com/ember-cluster/ember/core/settings"
+	"github.com/ember-cluster/ember/core/slots"
 	"github.com/ember-cluster/ember/core/step"
 	"github.com/ember-cluster/ember/core/topology"
 )
@@ -87,19 +91,20 @@ type Node struct {
 	proposedView topology.View
 	// serving caches whether cluster_state is ok, because every command with keys needs it.
 	serving   bool
-	slots     slotRoles
-	proposer  proposer
+	slots     roles.Roles
+	proposer  propose.Proposer
 	publisher publish.Publisher
 
 	// Slot migration.
 
+	reshard reshard.Resharder
+	// migration is the machine of reshard. Routing reads it.
 	migration    *migration.Machine
 	blockedSlots blockedSlots
-	finisher     slotFinisher
-	handover     handover
 	upgrade      ownership.Upgrade
-	takeovers    slotTakeovers
-	external     externalCalls
+	// disclaimed are other shards' slots that the running transaction has passed to DELSLOTS. It is
+	// empty between commands.
+	disclaimed slots.Set
 }
 
 // New returns a node, whose first event must be Start. With an empty log it is a new node, which
@@ -124,8 +129,6 @@ func New(options Options, log Recovered) (*Node, error) {
 		n.space.SetSmallCollections()
 	}
 	n.settings = options.settings()
-	n.migration = migration.New(migrationHost{n}, n.space, options.Marks)
-	n.migration.Points, n.migration.MakeRoom = options.Points, n.makeRoomForImport
 	n.observed = options.Observer != nil
 	n.out = replies.New(&n.at, &n.store, replies.Limits{
 		Burst: options.Limits.ReplyBurst, Waiting: options.Limits.ParkedReplies, Pushes: options.Limits.ParkedPushes,
@@ -141,7 +144,7 @@ func New(options Options, log Recovered) (*Node, error) {
 	n.context = command.Context{
 		Marks: options.Marks, Reply: &n.out.Writer, Unmuted: &n.out.Writer, Space: n.space, Server: n,
 		Sessions: n.sessions, Users: n.access.users, Settings: &n.settings, Statistics: options.Statistics,
-		BeforeFlush: migrationHost{n}.beforeFlush,
+		BeforeFlush: n.reshard.BeforeFlush,
 	}
 	if options.Statistics == nil {
 		n.context.Statistics = command.NewStatistics()
@@ -205,7 +208,7 @@ func (n *Node) Step(at Clock, event Event) []Effect {
 	case *Meet:
 		n.cluster.Meet(e.At, nil)
 	case *ServerAnswered:
-		n.external.onAnswer(e)
+		n.reshard.OnAnswer(e.Number, e.Replies, e.Failure)
 	case *Seeds:
 		n.cluster.SetUnresolvedSeeds(e.Unresolved)
 		n.cluster.SetSeeds(e.At)
@@ -235,7 +238,7 @@ func (n *Node) start() {
 	n.saves.Start()
 	n.expiry.next, n.pause.end = Never, Never
 	n.store.Start()
-	n.updateMigrations()
+	n.reshard.Follow()
 	n.cluster.Resume()
 }
 
@@ -290,10 +293,10 @@ func (n *Node) advance() {
 // advanceCluster runs gossip, raft and slot migration.
 func (n *Node) advanceCluster() {
 	n.store.Reconcile()
-	n.advanceOpenSlots()
+	n.reshard.AdvanceOpenSlots()
 	n.upgrade.Advance()
 	n.cluster.Advance()
-	n.advanceMigrations()
+	n.reshard.Advance()
 	n.cluster.Watch(n.serving, n.store.WhyDown())
 	n.store.AnswerAcks()
 	n.releaseCommitted()
@@ -301,7 +304,7 @@ func (n *Node) advanceCluster() {
 
 // clusterDeadline returns when advanceCluster has something to do next.
 func (n *Node) clusterDeadline() time.Duration {
-	return min(n.cluster.NextDeadline(), n.migrationDeadline(), n.finisher.deadline(), n.upgrade.Deadline(), n.store.AcksDeadline())
+	return min(n.cluster.NextDeadline(), n.reshard.NextDeadline(), n.upgrade.Deadline(), n.store.AcksDeadline())
 }
 
 // NextDeadline returns when the node needs a DeadlineReached event, or Never. It may be in the

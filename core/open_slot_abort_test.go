@@ -107,7 +107,7 @@ func TestTargetWithUnregisteredBootRefusesAbort(t *testing.T) {
 	h.open(0)
 	h.step(&LogFailed{Reason: "the disk is gone"})
 	h.send(0, request("CLUSTER", "SETSLOT", "5", "STABLE"))
-	if got := h.take(0); !strings.Contains(got, "boot") || len(h.node.finisher.attempts) > 0 {
-		t.Errorf("got %q, with the attempts %v", got, h.node.finisher.attempts)
+	if got := h.take(0); !strings.Contains(got, "boot") || h.node.Assigns(5) {
+		t.Errorf("got %q; the slot is being closed: %v", got, h.node.Assigns(5))
 	}
 }

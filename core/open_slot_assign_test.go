@@ -154,8 +154,8 @@ func TestEarlierBootCannotAssignASlot(t *testing.T) {
 		}
 		g.mute[0] = true // so that the abort is not committed yet
 		g.settle()
-		if ends := g.nodes[2].node.finisher.attempts; len(ends) != 1 || !ends[0].returned || g.nodes[0].node.Consensus().Leader() != g.nodes[0].node.ID() {
-			t.Fatalf("the target's attempts are %v", ends)
+		if !g.nodes[2].node.reshard.Returned(6000) || g.nodes[0].node.Consensus().Leader() != g.nodes[0].node.ID() {
+			t.Fatal("the target has not returned its keys, or the leader has changed")
 		}
 		if err := g.nodes[0].node.cluster.Propose(late, func(topology.Result, error) {}); err != nil {
 			t.Fatal(err)

@@ -9,7 +9,10 @@ import (
 	"github.com/ember-cluster/ember/core/internal/export"
 	"github.com/ember-cluster/ember/core/internal/info"
 	"github.com/ember-cluster/ember/core/internal/ownership"
+	"github.com/ember-cluster/ember/core/internal/propose"
 	"github.com/ember-cluster/ember/core/internal/publish"
+	"github.com/ember-cluster/ember/core/internal/reshard"
+	"github.com/ember-cluster/ember/core/internal/roles"
 	"github.com/ember-cluster/ember/core/internal/save"
 	"github.com/ember-cluster/ember/core/internal/scripting"
 	"github.com/ember-cluster/ember/core/internal/stopwatch"
@@ -18,7 +21,7 @@ import (
 
 // This file connects the parts of Node, which are listed in node.go.
 
-// connectParts gives each part the pointers that it needs. No part holds the *Node, so its fields
+// connectParts gives each part the pointers that it needs. No part sees the Node, so its fields
 // show what its methods depend on. It overwrites the parts, so New calls it before it uses them.
 func (n *Node) connectParts() {
 	o := &n.options
@@ -27,13 +30,19 @@ func (n *Node) connectParts() {
 		Sessions: n.sessions, Context: &n.context,
 		Counters: &n.counters, Dirty: &n.dirty, Random: o.Random, Marks: o.Marks, Points: o.Points,
 	}
+	n.slots = roles.New(n.cluster, &n.view)
+	n.migration = n.reshard.Init(e, migrationHost{n}, reshard.Parts{
+		Roles: &n.slots, View: &n.view, Clients: &n.clients, Proposer: &n.proposer,
+		Upgrade: &n.upgrade, Store: &n.store, Scripts: &n.scripts,
+	})
+	n.migration.MakeRoom = n.makeRoomForImport
 	n.access = newAccess(&n.options, &n.settings)
 	n.clients = clients.NewTable(e, clientHost{n}, n.access.users, clients.Options{
 		QueryBuffers: o.Limits.QueryBuffers, Queued: o.Queued, Unread: o.Unread,
 	})
-	n.batch = batch.New(e, &n.clients, &n.slots.owned, o.Names)
+	n.batch = batch.New(e, &n.clients, &n.slots.Owned, o.Names)
 	n.stopwatch = stopwatch.New(e, o.Elapsed)
-	n.blocking = blocking.NewTable(e, blockingHost{n}, &n.clients, &n.stopwatch, n.migration, &n.slots.migrating)
+	n.blocking = blocking.NewTable(e, blockingHost{n}, &n.clients, &n.stopwatch, n.migration, &n.slots.Migrating)
 	n.expiry = activeExpiry{at: &n.at, options: &n.options, space: n.space}
 	n.memory = eviction.New(e, evictionHost{n}, &n.clients, n.migration, o.MemoryLimit)
 	n.store.Init(e, storeHost{n}, store.Options{
@@ -50,11 +59,7 @@ func (n *Node) connectParts() {
 		Clients: &n.clients, Batch: &n.batch, Blocking: &n.blocking, Scripts: &n.scripts,
 		Memory: &n.memory, Store: &n.store, Saves: &n.saves,
 	}, info.Options{Process: o.Process, Port: o.Announce.ClientPort, Queued: o.Queued})
-	n.slots = slotRoles{cluster: n.cluster, view: &n.view}
-	n.finisher = slotFinisher{at: &n.at, cluster: n.cluster, slots: &n.slots}
-	n.handover = handover{cluster: n.cluster, slots: &n.slots}
-	n.takeovers = slotTakeovers{cluster: n.cluster, proposer: &n.proposer}
 	n.upgrade = ownership.NewUpgrade(e, n.store.ReadyForLabels)
 	n.blockedSlots = blockedSlots{at: &n.at, migration: n.migration, store: &n.store}
-	n.proposer = proposer{cluster: n.cluster, upgrade: &n.upgrade}
+	n.proposer = propose.New(e, &n.clients, &n.upgrade, &n.store, &n.scripts)
 }

@@ -17,7 +17,7 @@ import (
 
 // mayPostpone reports whether postpone could hold the client's next command.
 func (n *Node) mayPostpone(c *clients.Client) bool {
-	return len(c.Changes)+c.RepliesOwed+len(n.slots.intents) > 0 || n.clients.PushesFull() || n.gates.mayBlock
+	return len(c.Changes)+c.RepliesOwed+len(n.slots.Intents) > 0 || n.clients.PushesFull() || n.gates.mayBlock
 }
 
 // postpone holds a client if its next command must wait, and reports whether it did. A pause holds
@@ -61,8 +61,8 @@ func (n *Node) postpone(c *clients.Client, p *clients.Request) bool {
 	return true
 }
 
-// resumePostponed resumes the clients held by heldByPause. Those that still have to wait are held
-// again.
+// resumePostponed resumes the clients held by clients.HeldByPause. Those that still have to wait
+// are held again.
 func (n *Node) resumePostponed() { n.clients.Release(clients.HeldByPause) }
 
 // usesData reports whether a command would read or write data for which this node is the primary.
@@ -82,7 +82,7 @@ func (n *Node) usesData(c *clients.Client, p *clients.Request) bool {
 	case keys == clients.Keyless:
 		return clients.MayReadData(spec, n.store.Status.LeaseTimedOut)
 	}
-	return keys == clients.OneSlot && (n.slots.owned.Contains(slot) || n.slots.importing.Contains(slot))
+	return keys == clients.OneSlot && (n.slots.Owned.Contains(slot) || n.slots.Importing.Contains(slot))
 }
 
 // configTimeout is how long a client waits for a configuration update that is about to arrive. An
@@ -111,7 +111,7 @@ func (n *Node) holdForBoot(c *clients.Client, p *clients.Request) bool {
 // become its primary. The old primary may already know that, and would redirect the client back
 // here.
 func (n *Node) holdForPromotion(c *clients.Client, p *clients.Request) bool {
-	if !n.store.Status.Promoting || p.Err != nil || p.Spec == nil || p.Keys != clients.OneSlot || !n.slots.inShardOf(p.Slot) || n.servesReplicaRead(c, p) || !c.Session.Admitted(n.access.users) {
+	if !n.store.Status.Promoting || p.Err != nil || p.Spec == nil || p.Keys != clients.OneSlot || !n.slots.InShardOf(p.Slot) || n.servesReplicaRead(c, p) || !c.Session.Admitted(n.access.users) {
 		return false
 	}
 	if c.HasWaited {
@@ -126,10 +126,10 @@ func (n *Node) holdForPromotion(c *clients.Client, p *clients.Request) bool {
 // holdForOpenSlot holds a client that ASK sent here for a slot that this node intends to import but
 // does not import yet.
 func (n *Node) holdForOpenSlot(c *clients.Client, p *clients.Request) bool {
-	if len(n.slots.intents) == 0 || p.Keys != clients.OneSlot || !asks(c, p.Spec) || n.slots.importing.Contains(p.Slot) {
+	if len(n.slots.Intents) == 0 || p.Keys != clients.OneSlot || !asks(c, p.Spec) || n.slots.Importing.Contains(p.Slot) {
 		return false
 	}
-	_, intends := slices.BinarySearchFunc(n.slots.intents, p.Slot, func(m topology.OpenSlot, slot slots.Slot) int { return int(m.Slot) - int(slot) })
+	_, intends := slices.BinarySearchFunc(n.slots.Intents, p.Slot, func(m topology.OpenSlot, slot slots.Slot) int { return int(m.Slot) - int(slot) })
 	if !intends || c.HasWaited {
 		c.HasWaited = false
 		return false
@@ -141,8 +141,8 @@ func (n *Node) holdForOpenSlot(c *clients.Client, p *clients.Request) bool {
 // resumeAfterConfig resumes the clients that wait for a configuration update: all of them if one
 // has arrived, otherwise those that have timed out.
 func (n *Node) resumeAfterConfig() {
-	changed := n.handover.configChanged
-	n.handover.configChanged = false
+	changed := n.slots.ConfigChanged
+	n.slots.ConfigChanged = false
 	if n.clients.AnyHeld() {
 		n.clients.ReleaseOrTimeOut(clients.HeldByConfig, changed)
 	}

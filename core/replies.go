@@ -3,7 +3,6 @@ package core
 import (
 	"github.com/ember-cluster/ember/core/command"
 	"github.com/ember-cluster/ember/core/internal/clients"
-	"github.com/ember-cluster/ember/core/membership"
 	"github.com/ember-cluster/ember/core/shard"
 )
 
@@ -65,39 +64,5 @@ func (n *Node) releaseCommitted() {
 		n.clients.ReleaseReplies()
 		n.publisher.Release()
 		n.store.OnCommitted()
-	}
-}
-
-// promiseAnswer holds the current client until the returned function is called with its reply.
-func (n *Node) promiseAnswer() (answer func(reply []byte)) {
-	c, reply := n.clients.Current, n.clients.AnswerLater()
-	c.RepliesOwed++
-	return func(bytes []byte) {
-		c.RepliesOwed--
-		c.ReleaseIfDone()
-		reply.Answer(bytes, n.store.Log().Written())
-		n.dirty.Replies = true
-	}
-}
-
-// promiseReply holds the current client until the returned function is called with the outcome.
-func (n *Node) promiseReply() membership.Outcome { return n.promiseReplyAs(command.OutcomeReply) }
-
-// promiseReplyAs is promiseReply with a custom reply format.
-func (n *Node) promiseReplyAs(form func(error) []byte) membership.Outcome {
-	c, reply := n.clients.Current, n.clients.AnswerLater()
-	c.RepliesOwed++
-	return func(_ uint64, err error) {
-		c.RepliesOwed--
-		c.ReleaseIfDone()
-		answer := func() {
-			n.cluster.RepliesReady()
-			reply.Answer(form(err), 0)
-		}
-		if err != nil {
-			answer()
-			return
-		}
-		n.cluster.AfterPropagation(answer)
 	}
 }

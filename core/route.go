@@ -8,7 +8,7 @@ import (
 )
 
 // This file decides whether this node serves a command's keys, and otherwise produces MOVED, ASK,
-// CROSSSLOT or CLUSTERDOWN. For open slots, see open_slots.go.
+// CROSSSLOT or CLUSTERDOWN. For open slots, see route_open_slots.go.
 
 // redirect returns the redirect or error for a command with keys, or nil if it can run here.
 func (n *Node) redirect(c *clients.Client, p *clients.Request) error {
@@ -52,19 +52,19 @@ func (n *Node) redirectOwned(c *clients.Client, p *clients.Request, owner *topol
 	shardChannel := p.Spec.Flags.Has(command.PubSub)
 	switch {
 	case shardChannel:
-	case n.store.Status.LacksKeys() && (n.slots.migrating.Contains(p.Slot) || n.slots.importing.Contains(p.Slot) && asks(c, p.Spec)):
+	case n.store.Status.LacksKeys() && (n.slots.Migrating.Contains(p.Slot) || n.slots.Importing.Contains(p.Slot) && asks(c, p.Spec)):
 		return nil // which keys are present is not known yet; see admitSlow
-	case n.store.UnusableSlots().Contains(p.Slot) && !n.store.Status.LacksKeys() && (owner.ID == n.ID() || n.slots.importing.Contains(p.Slot) && asks(c, p.Spec)):
+	case n.store.UnusableSlots().Contains(p.Slot) && !n.store.Status.LacksKeys() && (owner.ID == n.ID() || n.slots.Importing.Contains(p.Slot) && asks(c, p.Spec)):
 		n.counters.Unserved++
 		return errCopyMissing
-	case p.Spec == migrateSpec && (n.slots.migrating.Contains(p.Slot) || n.slots.importing.Contains(p.Slot)):
+	case p.Spec == migrateSpec && (n.slots.Migrating.Contains(p.Slot) || n.slots.Importing.Contains(p.Slot)):
 		return nil // MIGRATE applies to the keys that are present, as in Redis
-	case n.slots.migrating.Contains(p.Slot):
+	case n.slots.Migrating.Contains(p.Slot):
 		return n.routeMigrating(c, p)
 	case n.Imports(p.Slot) && asks(c, p.Spec):
 		return n.routeImporting(c, p)
 	}
-	if owner.ID == n.ID() || shardChannel && n.slots.inShardOf(p.Slot) || n.servesReplicaRead(c, p) {
+	if owner.ID == n.ID() || shardChannel && n.slots.InShardOf(p.Slot) || n.servesReplicaRead(c, p) {
 		return nil
 	}
 	return n.redirectTo(c, p, owner)
@@ -91,7 +91,7 @@ func (n *Node) servesReplicaRead(c *clients.Client, p *clients.Request) bool {
 func (n *Node) redirectTo(c *clients.Client, p *clients.Request, owner *topology.Node) error {
 	n.counters.Redirects++
 	endpoint, port := n.view.EndpointOf(owner), c.PortFor(owner)
-	if n.handover.given.Contains(p.Slot) && !p.Spec.Flags.Has(command.PubSub) {
+	if n.slots.Given.Contains(p.Slot) && !p.Spec.Flags.Has(command.PubSub) {
 		return redirect.Ask{Slot: uint16(p.Slot), Endpoint: endpoint, Port: port}
 	}
 	return redirect.Moved{Slot: uint16(p.Slot), Endpoint: endpoint, Port: port}

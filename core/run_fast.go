@@ -53,7 +53,7 @@ func (n *Node) nextSeries(r *batch.Input, index int, window []clients.Request) (
 	spec, end := window[0].Spec, r.Executed
 	for i := range window {
 		p := &window[i]
-		if p.Spec != spec || p.Input != index || p.Keys != clients.OneSlot || !n.slots.stable.Contains(p.Slot) {
+		if p.Spec != spec || p.Input != index || p.Keys != clients.OneSlot || !n.slots.Stable.Contains(p.Slot) {
 			return window[:i], true
 		}
 		if !spec.Brief(len(p.Args)) || p.End-end > stopwatch.MaxGroupedBytes {

@@ -33,7 +33,7 @@ func (h scriptHost) Execute(p *clients.Request) {
 
 // Suspend implements scripting.Host.
 func (h scriptHost) Suspend(next command.Continuation) {
-	n, stable := h.node, h.node.slots.stable
+	n, stable := h.node, h.node.slots.Stable
 	n.Continue(next)
 	n.scripts.Running.Stable = &stable
 	n.updateGates()
@@ -80,12 +80,12 @@ func (h scriptHost) AdmitKeys(p *clients.Request) error {
 	switch {
 	case p.Keys == clients.CrossSlot:
 		return scripting.ErrKeyElsewhere
-	case n.slots.stable.Contains(p.Slot) && n.serving && !(n.gates.mayBlock && n.blockedSlots.any()):
-	case run.Suspended && run.Stable.Contains(p.Slot) && n.slots.migrating.Contains(p.Slot):
+	case n.slots.Stable.Contains(p.Slot) && n.serving && !(n.gates.mayBlock && n.blockedSlots.any()):
+	case run.Suspended && run.Stable.Contains(p.Slot) && n.slots.Migrating.Contains(p.Slot):
 		if n.isInTransfer(p) {
 			return scripting.ErrKeyElsewhere
 		}
-	case run.Suspended && n.slots.importing.Contains(p.Slot) && run.Declares(p):
+	case run.Suspended && n.slots.Importing.Contains(p.Slot) && run.Declares(p):
 		// The source lacked these keys when the script began. If it has restarted or failed over
 		// since, this node would ask it again, but a script cannot wait.
 	case n.migration.Frozen.Contains(p.Slot), n.blockedSlots.anyKeys() && n.awaitsKeys(n.clients.Current, p, p.Slot, false):

@@ -534,7 +534,7 @@ func TestScriptKeepsItsSlotsUntilItEnds(t *testing.T) {
 			h.open(1)
 			h.send(0, request(strings.Fields(way)...))
 			h.send(1, eval(script, "2", first, second))
-			if !h.node.scripts.Suspended() || !h.node.slots.stable.Contains(5) {
+			if !h.node.scripts.Suspended() || !h.node.slots.Stable.Contains(5) {
 				t.Fatalf("%s: the script is not suspended before the slot moves", way)
 			}
 			got := ""

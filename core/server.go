@@ -15,7 +15,7 @@ func (n *Node) View() *topology.View {
 	n.view.Wall, n.view.FailReason = n.at.Wall, n.cluster.FailReason()
 	n.view.Messages = n.cluster.MessageCounts()
 	n.view.TLS = n.clients.Current != nil && n.clients.Current.Session.TLS
-	if seen := n.proposer.seenBy(n.clients.Current); seen != n.State() {
+	if seen := n.proposer.SeenBy(n.clients.Current); seen != n.State() {
 		n.proposedView = n.view
 		n.proposedView.State = seen
 		return &n.proposedView

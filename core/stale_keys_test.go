@@ -63,7 +63,7 @@ func TestMigratedKeysArePurgedOnACutOffOwner(t *testing.T) {
 	const former = 3
 	g := newGroupWithA(t, settings.FsyncAlways, former)
 	g.nodes[former].send(0, "CLUSTER MIGRATESLOTS SLOTSRANGE 15495 15495 NODE "+nodeName(0)+"\r\n")
-	for rounds := 0; !g.nodes[0].node.slots.owned.Contains(slotOfA); rounds++ {
+	for rounds := 0; !g.nodes[0].node.slots.Owned.Contains(slotOfA); rounds++ {
 		if rounds == 10_000 {
 			t.Fatal("the slot does not move")
 		}

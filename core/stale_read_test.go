@@ -198,7 +198,7 @@ func TestReplicaRedirectsForAMigratedKey(t *testing.T) {
 		g.unreplicated = true
 		g.awaitInSync(1)
 		g.awaitReply(2, migrateA+nodeName(0), "OK")
-		g.waitFor("the replica learns of the migration", func() bool { return g.nodes[replica].node.slots.inShardOf(slotOfA) })
+		g.waitFor("the replica learns of the migration", func() bool { return g.nodes[replica].node.slots.InShardOf(slotOfA) })
 		expectRedirect(g, replica)
 		g.unreplicated = false
 		g.awaitInSync(2)

@@ -43,7 +43,7 @@ func (h storeHost) StatusChanged(old store.Status) {
 	n, status := h.node, h.node.store.Status
 	n.updateGates()
 	if old.Recovering && !status.Recovering {
-		n.updateMigrations()
+		n.reshard.Follow()
 	}
 	if old.LeaseTimedOut != status.LeaseTimedOut {
 		n.updateServing()
@@ -125,7 +125,7 @@ func (n *Node) loadData(e *DataRecords) {
 	if err != nil {
 		n.at.Emit(Effect{Kind: Stop, Err: err})
 	} else if e.End {
-		n.updateMigrations()
+		n.reshard.Follow()
 		n.expiry.schedule()
 	}
 }

@@ -15,7 +15,7 @@ const shownKeys = 32
 func (n *Node) String() string {
 	var b strings.Builder
 	fmt.Fprintf(&b, "node %v boot %d at %v, wall %d\n", n.ID(), n.Boot(), n.at.Now, n.at.Wall)
-	fmt.Fprintf(&b, "serving %v, slots %v; started %v\n", n.serving, n.slots.owned, n.started)
+	fmt.Fprintf(&b, "serving %v, slots %v; started %v\n", n.serving, n.slots.Owned, n.started)
 	b.WriteString(n.cluster.String())
 	b.WriteString(n.clients.String())
 	n.writeKeys(&b)

@@ -50,8 +50,8 @@ func (n *Node) executeQueue(queue []clients.Queued) {
 			break
 		}
 	}
-	n.proposeDraft()
-	ctx.InTransaction, n.takeovers.disclaimed = false, slots.Set{}
+	n.proposer.ProposeDraft()
+	ctx.InTransaction, n.disclaimed = false, slots.Set{}
 }
 
 // refuse answers a command that was not admitted. Inside MULTI it makes the later EXEC abort; a
@@ -78,3 +78,20 @@ func (n *Node) refuse(c *clients.Client, p *clients.Request, err error) {
 	n.context.Reply.Error(err.Error())
 	n.context.Statistics.Failed(n.context.Reply.Buf[start+1:])
 }
+
+const errKeyBeingMigrated command.Error = "ERR A MIGRATE of this transaction is moving the key: send the command after EXEC"
+
+// touchesMigrated reports whether a command may use keys that an earlier MIGRATE of the same
+// transaction is moving. Their location is unknown, because only the reply waits for the transfer,
+// not the transaction.
+func (n *Node) touchesMigrated(q *clients.Queued) bool {
+	keys, _ := q.Spec.KeyPositions(q.Args)
+	for i := range keys.Count {
+		if n.Sends(q.Slot, q.Args[keys.At(i)]) {
+			return true
+		}
+	}
+	return keys.Count == 0 && n.clients.Current.MayWrite(q.Spec)
+}
+
+var migrateSpec = command.Lookup([]byte("migrate"))

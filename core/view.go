@@ -21,10 +21,8 @@ func (n *Node) connectView() {
 // updateView recomputes everything that routing derives from the configuration.
 func (n *Node) updateView() {
 	n.view.State, n.view.Self = n.State(), n.ID()
-	n.slots.owned = n.slots.ownedNow()
-	migrated := n.slots.migrating
-	n.updateOpenSlots()
-	n.handover.onConfig(migrated)
+	n.slots.Update()
+	n.reshard.OnRolesChanged()
 	n.updateUsableSlots()
 	n.updateServing()
 }
@@ -33,7 +31,7 @@ func (n *Node) updateView() {
 // migrations.
 func (n *Node) updateUsableSlots() {
 	n.migration.Unusable = *n.store.UnusableSlots()
-	n.slots.stable = n.slots.owned.Subtract(n.slots.migrating).Subtract(n.migration.Unusable)
+	n.slots.SetUnusable(n.store.UnusableSlots())
 }
 
 // updateServing recomputes serving after a change of the configuration or of a member's health. A

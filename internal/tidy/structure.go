@@ -11,7 +11,7 @@ var largeStructs = []struct {
 	dir, name string
 	methods   int
 }{
-	{"core", "Node", 241},
+	{"core", "Node", 212},
 	{"core/membership", "Node", 212},
 }
 

@@ -1,4 +1,4 @@
-package core
+package reshard
 
 import (
 	"cmp"
@@ -10,19 +10,13 @@ import (
 	"github.com/ember-cluster/ember/core/keyspace"
 	"github.com/ember-cluster/ember/core/migration"
 	"github.com/ember-cluster/ember/core/slots"
+	"github.com/ember-cluster/ember/core/step"
 )
 
 // This file implements MIGRATE to a server outside the cluster. Like Redis, it sends RESTORE-ASKING
 // for each key and deletes the keys that were answered with OK. Commands on those keys wait
 // meanwhile. If no answer comes, the client gets IOERR and the key stays, so it may exist on both
 // servers.
-
-// externalCalls owns the running MIGRATE calls to servers outside the cluster.
-type externalCalls struct {
-	// last is the number of the latest call.
-	last  uint64
-	calls []*keyCall
-}
 
 type keyCall struct {
 	number uint64
@@ -34,7 +28,12 @@ type keyCall struct {
 	leading   int
 	answer    func(reply []byte)
 	// ended is the outcome, or nil while the call runs.
-	ended *ServerAnswered
+	ended *callOutcome
+}
+
+type callOutcome struct {
+	replies [][]byte
+	failure step.CallFailure
 }
 
 const (
@@ -43,48 +42,49 @@ const (
 )
 
 // migrateExternal sends keys to a server outside the cluster.
-func (n *Node) migrateExternal(ctx *command.Context, m *command.KeyMigration) {
+func (r *Resharder) migrateExternal(ctx *command.Context, m *command.KeyMigration) {
 	request, leading := ctx.RestoreRequest(m)
-	n.external.last++
-	n.external.calls = append(n.external.calls, &keyCall{
-		number: n.external.last, slot: ctx.Slot, keys: clients.CloneArguments(m.Keys), hold: n.migration.Hold(ctx.Slot, m.Keys), keepsKeys: m.Copy, leading: leading,
-		answer: n.promiseAnswer(),
+	r.lastCall++
+	r.calls = append(r.calls, &keyCall{
+		number: r.lastCall, slot: ctx.Slot, keys: clients.CloneArguments(m.Keys), hold: r.machine.Hold(ctx.Slot, m.Keys), keepsKeys: m.Copy, leading: leading,
+		answer: r.proposer.PromiseAnswer(),
 	})
-	n.at.Emit(Effect{Kind: CallServer, Call: &Call{
-		Number: n.external.last, Host: string(m.Host), Port: string(m.Port), Request: request, Replies: leading + len(m.Keys),
+	r.at.Emit(step.Effect{Kind: step.CallServer, Call: &step.Call{
+		Number: r.lastCall, Host: string(m.Host), Port: string(m.Port), Request: request, Replies: leading + len(m.Keys),
 		Timeout: time.Duration(m.Timeout) * time.Millisecond,
 	}})
-	n.onMigrationChanged()
-	n.dirty.Cluster = true
+	r.host.Changed()
+	r.dirty.Cluster = true
 }
 
-func (x *externalCalls) onAnswer(e *ServerAnswered) {
-	for _, c := range x.calls {
-		if c.number == e.Number {
-			c.ended = &ServerAnswered{Number: e.Number, Replies: clients.CloneArguments(e.Replies), Failure: e.Failure}
+// OnAnswer takes the outcome of a call; see core.ServerAnswered.
+func (r *Resharder) OnAnswer(number uint64, replies [][]byte, failure step.CallFailure) {
+	for _, c := range r.calls {
+		if c.number == number {
+			c.ended = &callOutcome{clients.CloneArguments(replies), failure}
 		}
 	}
 }
 
 // finishExternalCalls answers the clients whose calls have ended. It skips frozen slots, whose keys
 // must not change.
-func (n *Node) finishExternalCalls() {
-	for _, c := range slices.Clone(n.external.calls) {
-		if c.ended == nil || n.migration.Frozen.Contains(c.slot) {
+func (r *Resharder) finishExternalCalls() {
+	for _, c := range slices.Clone(r.calls) {
+		if c.ended == nil || r.machine.Frozen.Contains(c.slot) {
 			continue
 		}
-		n.external.calls = slices.DeleteFunc(n.external.calls, func(other *keyCall) bool { return other == c })
-		err := n.deleteRestored(c)
-		n.migration.Release(c.hold)
-		n.migration.Advance(n.migrationClock())
-		n.onMigrationChanged()
+		r.calls = slices.DeleteFunc(r.calls, func(other *keyCall) bool { return other == c })
+		err := r.deleteRestored(c)
+		r.machine.Release(c.hold)
+		r.machine.Advance(r.Clock())
+		r.host.Changed()
 		c.answer(command.OutcomeReply(err))
 	}
 }
 
 // deleteRestored deletes the keys that the other server accepted, and returns the first error.
-func (n *Node) deleteRestored(c *keyCall) (failure error) {
-	for i, reply := range c.ended.Replies {
+func (r *Resharder) deleteRestored(c *keyCall) (failure error) {
+	for i, reply := range c.ended.replies {
 		if len(reply) > 0 && reply[0] == '-' {
 			if failure = cmp.Or(failure, error(command.Error(targetReplied+string(reply[1:])))); i < c.leading {
 				return failure // AUTH or SELECT failed, so every RESTORE did too
@@ -95,16 +95,16 @@ func (n *Node) deleteRestored(c *keyCall) (failure error) {
 			continue
 		}
 		mutation := keyspace.Mutation{Kind: keyspace.Delete, Slot: c.slot, Key: c.keys[i-c.leading]}
-		if _, here := n.space.Peek(c.slot, mutation.Key); here {
-			n.applyAs(command.EventDeleted, &mutation)
+		if _, here := r.space.Peek(c.slot, mutation.Key); here {
+			r.host.Delete(&mutation)
 		}
 	}
 	switch {
-	case failure != nil || c.ended.Failure == NoFailure:
+	case failure != nil || c.ended.failure == step.NoFailure:
 		return failure
-	case c.ended.Failure == HostUnknown:
+	case c.ended.failure == step.HostUnknown:
 		return errMigrateConnecting
-	case c.ended.Failure == RequestUnsent:
+	case c.ended.failure == step.RequestUnsent:
 		return errMigrateWriting
 	}
 	return errMigrateReading

@@ -1,29 +1,46 @@
-package core
+package propose
 
 import (
+	"fmt"
 	"net/netip"
 	"slices"
 
 	"github.com/ember-cluster/ember/core/command"
 	"github.com/ember-cluster/ember/core/internal/clients"
+	"github.com/ember-cluster/ember/core/internal/env"
 	"github.com/ember-cluster/ember/core/internal/ownership"
+	"github.com/ember-cluster/ember/core/internal/scripting"
+	"github.com/ember-cluster/ember/core/internal/store"
+	"github.com/ember-cluster/ember/core/keyspace"
 	"github.com/ember-cluster/ember/core/membership"
 	"github.com/ember-cluster/ember/core/replies"
 	"github.com/ember-cluster/ember/core/topology"
 )
 
-// This file proposes the configuration changes that clients ask for. Each command contributes one
-// part with its own reply, and the parts of a transaction are proposed together:
-//
-//	CLUSTER command ─► one part ─────┐
-//	EXEC ─► one part per command ────┴─► propose ─► committed or refused ─► a reply per part
-
-// proposer proposes configuration changes for clients, after asking the nodes that must consent.
-type proposer struct {
+// Proposer proposes configuration changes for clients, after asking the nodes that must consent.
+type Proposer struct {
 	draft draft
 
-	cluster *membership.Node
+	clients *clients.Table
 	upgrade *ownership.Upgrade
+	store   *store.Store
+	scripts *scripting.Runner
+	cluster *membership.Node
+	space   *keyspace.Space
+	dirty   *env.Dirty
+}
+
+// New returns a proposer.
+func New(e *env.Env, table *clients.Table, upgrade *ownership.Upgrade, store *store.Store, scripts *scripting.Runner) Proposer {
+	return Proposer{clients: table, upgrade: upgrade, store: store, scripts: scripts, cluster: e.Cluster, space: e.Space, dirty: e.Dirty}
+}
+
+// Check verifies that no change is drafted, as must hold between commands.
+func (p *Proposer) Check() error {
+	if p.draft.ahead != nil {
+		return fmt.Errorf("core: %d changes are drafted and not proposed", len(p.draft.parts))
+	}
+	return nil
 }
 
 // proposalPart is the change that one client command asks for, and its reply.
@@ -44,102 +61,102 @@ type draft struct {
 
 const errTransactionTooLarge command.Error = "ERR The transaction makes too many configuration changes"
 
-// Propose implements command.Server. The client's reply waits for the outcome of the change.
-func (n *Node) Propose(ctx *command.Context, change topology.Command) {
+// Propose proposes a change for the current client, whose reply waits for the outcome.
+func (p *Proposer) Propose(ctx *command.Context, change topology.Command) {
 	if add, ok := change.(topology.AddSlots); ok {
-		change = add.AsOf(n.State())
+		change = add.AsOf(p.cluster.State())
 	}
 	if !ctx.InTransaction {
-		n.proposeParts([]proposalPart{{change, n.clients.AnswerLater()}})
+		p.proposeParts([]proposalPart{{change, p.clients.AnswerLater()}})
 		return
 	}
-	commands, bytes := n.proposer.draft.commands+membership.CommandCount(change), n.proposer.draft.bytes+len(topology.AppendCommand(nil, change))+maxLengthBytes
+	commands, bytes := p.draft.commands+membership.CommandCount(change), p.draft.bytes+len(topology.AppendCommand(nil, change))+maxLengthBytes
 	if commands > topology.MaxBatch || bytes > topology.MaxCommandBytes {
 		ctx.Reply.Error(errTransactionTooLarge.Error())
 		return
 	}
-	if n.proposer.draft.ahead == nil {
-		n.proposer.draft.ahead = n.State()
+	if p.draft.ahead == nil {
+		p.draft.ahead = p.cluster.State()
 	}
-	ahead, _ := n.proposer.draft.ahead.Apply(change)
-	n.proposer.draft = draft{append(n.proposer.draft.parts, proposalPart{change, n.clients.AnswerLater()}), ahead, commands, bytes}
+	ahead, _ := p.draft.ahead.Apply(change)
+	p.draft = draft{append(p.draft.parts, proposalPart{change, p.clients.AnswerLater()}), ahead, commands, bytes}
 }
 
 // maxLengthBytes is the size of the length prefix of a command in a batch.
 const maxLengthBytes = 4
 
-// proposeDraft proposes a transaction's changes. A Forget is proposed separately, because removing
+// ProposeDraft proposes a transaction's changes. A Forget is proposed separately, because removing
 // a voter takes several changes.
-func (n *Node) proposeDraft() {
+func (p *Proposer) ProposeDraft() {
 	var parts []proposalPart
-	for _, p := range n.proposer.draft.parts {
-		if _, forgets := p.change.(topology.Forget); forgets {
-			defer n.proposeParts([]proposalPart{p})
+	for _, part := range p.draft.parts {
+		if _, forgets := part.change.(topology.Forget); forgets {
+			defer p.proposeParts([]proposalPart{part})
 		} else {
-			parts = append(parts, p)
+			parts = append(parts, part)
 		}
 	}
-	n.proposer.draft = draft{}
+	p.draft = draft{}
 	if len(parts) > 0 {
-		n.proposeParts(parts)
+		p.proposeParts(parts)
 	}
 }
 
 // proposeParts proposes changes on behalf of the current client.
-func (n *Node) proposeParts(parts []proposalPart) {
-	c := n.clients.Current
+func (p *Proposer) proposeParts(parts []proposalPart) {
+	c := p.clients.Current
 	change := changeOf(parts)
 	c.Changes, c.Ahead = append(c.Changes, &change), nil
 	finish := func(result topology.Result, err error) {
 		if err != nil {
 			result = topology.Result{Err: err}
 		}
-		made := n.State() // it may change again before all members have this version
+		made := p.cluster.State() // it may change again before all members have this version
 		if result.Changed && concernsAll(change) {
-			n.cluster.AfterPropagation(func() { n.proposer.answerParts(parts, result, made) })
+			p.cluster.AfterPropagation(func() { p.answerParts(parts, result, made) })
 		} else {
-			n.proposer.answerParts(parts, result, made)
+			p.answerParts(parts, result, made)
 		}
 		c.Changes, c.Ahead = slices.DeleteFunc(c.Changes, func(other *topology.Command) bool { return other == &change }), nil
 		c.ReleaseIfDone()
 	}
-	if err := n.cluster.Fenced(); err != nil {
+	if err := p.cluster.Fenced(); err != nil {
 		finish(topology.Result{}, err)
 	} else if forget, ok := change.(topology.Forget); ok {
-		n.cluster.ForgetNode(forget.Node, finish)
+		p.cluster.ForgetNode(forget.Node, finish)
 	} else {
 		c.Asking++
-		n.consult(change, func(err error) {
+		p.Consult(change, func(err error) {
 			c.Asking--
-			n.proposer.proposeUnless(err, change, finish)
+			p.ProposeUnless(err, change, finish)
 		})
 	}
-	n.clients.ReleaseTo(c) // the outcome may be known already
+	p.clients.ReleaseTo(c) // the outcome may be known already
 }
 
-// consult asks the nodes that must consent to a change before it is proposed. If there are none, it
+// Consult asks the nodes that must consent to a change before it is proposed. If there are none, it
 // calls done at once.
-func (n *Node) consult(change topology.Command, done func(error)) {
-	switch labeled := n.State().Labeled(); {
-	case !labeled && ownership.BeginsMigration(n.State(), change):
-		n.upgrade.Require(func(err error) {
+func (p *Proposer) Consult(change topology.Command, done func(error)) {
+	switch labeled := p.cluster.State().Labeled(); {
+	case !labeled && ownership.BeginsMigration(p.cluster.State(), change):
+		p.upgrade.Require(func(err error) {
 			if err != nil {
 				done(err)
 				return
 			}
-			n.consult(change, done)
+			p.Consult(change, done)
 		})
 	case !wantedSlots(change, topology.ShardID{}).Empty():
-		n.askHolders(change, done)
+		p.askHolders(change, done)
 	case !labeled && addsReplica(change):
-		n.proposer.askMembers(topology.Reconfigure{}, errReplicationUnsupported, done)
+		p.askMembers(topology.Reconfigure{}, errReplicationUnsupported, done)
 	default:
 		done(nil)
 	}
 }
 
-// proposeUnless proposes a change if err is nil. It passes any error to done.
-func (p *proposer) proposeUnless(err error, change topology.Command, finish func(topology.Result, error)) {
+// ProposeUnless proposes a change if err is nil. It passes any error to done.
+func (p *Proposer) ProposeUnless(err error, change topology.Command, finish func(topology.Result, error)) {
 	if err == nil {
 		err = p.cluster.Propose(change, finish)
 	}
@@ -156,15 +173,15 @@ func concernsAll(change topology.Command) bool {
 }
 
 // answerParts gives each part its reply. made is the configuration that the change produced.
-func (p *proposer) answerParts(parts []proposalPart, result topology.Result, made *topology.State) {
+func (p *Proposer) answerParts(parts []proposalPart, result topology.Result, made *topology.State) {
 	p.cluster.RepliesReady()
 	for i, result := range resultsOf(parts, result) {
 		parts[i].reply.Answer(command.ProposalReply(parts[i].change, result, made), 0)
 	}
 }
 
-// seenBy returns the configuration as a client sees it: with its own pending changes applied.
-func (p *proposer) seenBy(c *clients.Client) *topology.State {
+// SeenBy returns the configuration as a client sees it: with its own pending changes applied.
+func (p *Proposer) SeenBy(c *clients.Client) *topology.State {
 	switch {
 	case p.draft.ahead != nil:
 		return p.draft.ahead
@@ -216,32 +233,32 @@ func resultsOf(parts []proposalPart, result topology.Result) []topology.Result {
 	return results
 }
 
-// Meet implements command.Server. It merges this node and the node at an address into one cluster.
-func (n *Node) Meet(ctx *command.Context, host netip.Addr, _, busPort uint16) {
-	if err := n.cluster.MayMeet(); err != nil {
+// Meet merges this node and the node at an address into one cluster.
+func (p *Proposer) Meet(ctx *command.Context, host netip.Addr, busPort uint16) {
+	if err := p.cluster.MayMeet(); err != nil {
 		ctx.Reply.Error(err.Error())
 		return
 	}
-	reply := n.clients.AnswerLater()
-	n.cluster.Meet(netip.AddrPortFrom(host, busPort), func(err error) { n.proposer.answer(reply, err) })
+	reply := p.clients.AnswerLater()
+	p.cluster.Meet(netip.AddrPortFrom(host, busPort), func(err error) { p.answer(reply, err) })
 }
 
-// ResetCluster implements command.Server.
-func (n *Node) ResetCluster(ctx *command.Context, hard bool) {
-	if err := n.cluster.MayReset(); err != nil {
+// ResetCluster runs CLUSTER RESET. It calls changed when the reset begins and when it ends.
+func (p *Proposer) ResetCluster(ctx *command.Context, hard bool, changed func()) {
+	if err := p.cluster.MayReset(); err != nil {
 		ctx.Reply.Error(err.Error())
 		return
 	}
-	reply := n.clients.AnswerLater()
-	n.cluster.Reset(hard, func(err error) {
-		n.proposer.answer(reply, err)
-		n.updateGates()
+	reply := p.clients.AnswerLater()
+	p.cluster.Reset(hard, func(err error) {
+		p.answer(reply, err)
+		changed()
 	})
-	n.updateGates()
+	changed()
 }
 
 // answer completes a promised reply with OK or an error.
-func (p *proposer) answer(reply *replies.Reply, err error) {
+func (p *Proposer) answer(reply *replies.Reply, err error) {
 	p.cluster.RepliesReady()
 	reply.Answer(command.ProposalReply(topology.Batch{}, topology.Result{Err: err}, p.cluster.State()), 0)
 }

@@ -1,4 +1,4 @@
-package core
+package reshard
 
 import (
 	"github.com/ember-cluster/ember/core/membership"
@@ -27,46 +27,46 @@ type deferredAssign struct {
 // mayAssign reports whether an empty slot will stay empty, so that the target can have it. A crash
 // must not bring its last keys back, because the node would then have the target's copies deleted
 // as stale. No suspended script may still create keys, and the configuration must have this boot.
-func (n *Node) mayAssign(slot slots.Slot) bool {
-	return n.migration.Departed(slot) && !n.scripts.Suspended() && n.cluster.BootRegistered()
+func (r *Resharder) mayAssign(slot slots.Slot) bool {
+	return r.machine.Departed(slot) && !r.scripts.Suspended() && r.cluster.BootRegistered()
 }
 
 // assignDeferred retries the assignments that waited for mayAssign.
-func (n *Node) assignDeferred() {
-	deferred := n.finisher.deferred
-	n.finisher.deferred = nil
+func (r *Resharder) assignDeferred() {
+	deferred := r.deferred
+	r.deferred = nil
 	for _, d := range deferred {
-		n.assign(d.slot, d.target, false, d.done)
+		r.assign(d.slot, d.target, false, d.done)
 	}
 }
 
 // Assigns reports whether a slot that migrates from this node may already belong to its target.
-func (n *Node) Assigns(slot slots.Slot) bool { return n.finisher.indexOf(slot) >= 0 }
+func (r *Resharder) Assigns(slot slots.Slot) bool { return r.indexOf(slot) >= 0 }
 
 // proposeTransfer proposes that the target owns an open slot, of which this node has no keys.
-func (f *slotFinisher) proposeTransfer(open topology.OpenSlot, done membership.Outcome) {
-	source, _ := f.cluster.State().Shard(open.Source)
-	target, _ := f.cluster.State().Shard(open.Target)
-	_, again := f.begin(open)
+func (r *Resharder) proposeTransfer(open topology.OpenSlot, done membership.Outcome) {
+	source, _ := r.cluster.State().Shard(open.Source)
+	target, _ := r.cluster.State().Shard(open.Target)
+	_, again := r.begin(open)
 	change := topology.TransferSlots{
-		Source: source.ID, SourceEpoch: source.Epoch, Target: target.ID, TargetEpoch: target.Epoch, Version: f.cluster.State().Version, Slots: onlySlot(open.Slot),
+		Source: source.ID, SourceEpoch: source.Epoch, Target: target.ID, TargetEpoch: target.Epoch, Version: r.cluster.State().Version, Slots: onlySlot(open.Slot),
 	}
-	err := f.cluster.ProposeOwn(change, func(result topology.Result, err error) {
+	err := r.cluster.ProposeOwn(change, func(result topology.Result, err error) {
 		if err == nil { // if this proposal was refused, earlier ones will be too
-			f.drop(open)
+			r.drop(open)
 			err = result.Err
 		} else {
-			f.retryLater(open)
+			r.retryLater(open)
 		}
-		done(f.cluster.State().Version, err)
+		done(r.cluster.State().Version, err)
 	})
 	switch {
 	case err == nil:
 		return
 	case again:
-		f.retryLater(open)
+		r.retryLater(open)
 	default: // the proposal never left this node
-		f.drop(open)
+		r.drop(open)
 	}
 	done(0, err)
 }

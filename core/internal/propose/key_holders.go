@@ -1,4 +1,4 @@
-package core
+package propose
 
 import (
 	"fmt"
@@ -56,18 +56,18 @@ func wantedSlots(change topology.Command, but topology.ShardID) (wanted slots.Se
 // askHolders checks that no node holds keys of the slots that a change gives to another shard. It
 // checks this node and asks the others. The error names a holder, or says that a node did not
 // answer.
-func (n *Node) askHolders(change topology.Command, done func(error)) {
-	if err := n.objection(change); err != nil {
+func (p *Proposer) askHolders(change topology.Command, done func(error)) {
+	if err := p.Objection(change); err != nil {
 		done(err)
 		return
 	}
-	n.proposer.askMembers(change, errHoldersSilent, done)
+	p.askMembers(change, errHoldersSilent, done)
 }
 
 // askMembers asks every member that has not failed whether it objects to a change. That includes
 // suspected members, which may well be alive. It calls done with the first objection, with silent
 // if a member does not answer, or with nil.
-func (p *proposer) askMembers(change topology.Command, silent error, done func(error)) {
+func (p *Proposer) askMembers(change topology.Command, silent error, done func(error)) {
 	var members []wire.NodeID
 	for _, node := range p.cluster.State().Nodes() {
 		if node.ID != p.cluster.ID() && p.cluster.Health(node.ID) != topology.Failed {
@@ -99,7 +99,7 @@ func (p *proposer) askMembers(change topology.Command, silent error, done func(e
 }
 
 // isCutOff reports whether this node sees no majority of the voters as alive.
-func (p *proposer) isCutOff() bool {
+func (p *Proposer) isCutOff() bool {
 	voters, alive := p.cluster.State().Voters(), 0
 	for _, id := range voters {
 		if p.cluster.Health(id) != topology.Failed {
@@ -110,16 +110,25 @@ func (p *proposer) isCutOff() bool {
 }
 
 // holdsNone returns an error if this node holds keys of the given slots, or may soon.
-func (n *Node) holdsNone(wanted slots.Set) error {
-	if n.store.Status.LacksKeys() && !wanted.Empty() {
-		return errStillLoading(n.ID())
+func (p *Proposer) holdsNone(wanted slots.Set) error {
+	if p.store.Status.LacksKeys() && !wanted.Empty() {
+		return errStillLoading(p.cluster.ID())
 	}
-	if n.scripts.Suspended() && n.scripts.Running.Stable.Overlaps(wanted) {
-		return errScriptMakesKeys(n.ID())
+	if p.scripts.Suspended() && p.scripts.Running.Stable.Overlaps(wanted) {
+		return errScriptMakesKeys(p.cluster.ID())
 	}
-	keyed := n.space.Occupied().Intersect(wanted)
+	keyed := p.space.Occupied().Intersect(wanted)
 	if slot, found := keyed.Next(0); found {
-		return errHeldElsewhere(slot, n.ID())
+		return errHeldElsewhere(slot, p.cluster.ID())
 	}
 	return nil
+}
+
+// Objection returns why this node objects to a change that another node wants to propose, or nil.
+func (p *Proposer) Objection(change topology.Command) error {
+	if err := p.upgrade.Objection(change); err != nil {
+		return err
+	}
+	own, _ := p.cluster.State().ShardOf(p.cluster.ID())
+	return p.holdsNone(wantedSlots(change, own.ID))
 }

@@ -1,0 +1,83 @@
+package reshard
+
+import (
+	"github.com/ember-cluster/ember/core/membership"
+	"github.com/ember-cluster/ember/core/slots"
+	"github.com/ember-cluster/ember/core/topology"
+)
+
+// This file aborts a key-by-key migration at its target (CLUSTER SETSLOT STABLE).
+//
+// The target stops accepting keys of the slot and proposes to close it. It accepts keys again only
+// once it knows the outcome. It repeats the proposal until then, because the slot's new keys are
+// unavailable while the source sends clients to a target that refuses them.
+//
+//	STABLE ─► aborting ── propose ──► committed: the slot is stable
+//	 │           ▲  │ └── refused ─► accepts keys again, unless it has returned its keys
+//	 │           └──┘ outcome unknown: propose again after finishRetry, through another
+//	 │                node if the node log has failed
+//	 └─ if it has keys, it first returns them to the source
+
+// abortImport returns the slot's keys to the source, and then proposes to close the slot.
+func (r *Resharder) abortImport(open topology.OpenSlot, done membership.Outcome) {
+	attempt, _ := r.begin(open)
+	// Keys without the label of this import are orphans, which the source must not get.
+	if !attempt.returned && !r.store.UnusableSlots().Contains(open.Slot) && (r.space.Count(open.Slot) > 0 || r.machine.Unresolved(open.Slot)) {
+		attempt.waiting = append(attempt.waiting, done)
+		if !r.machine.Returns(open.Slot) {
+			r.machine.Return(r.Clock(), open, func(err error) { r.keysReturned(open, err) })
+			r.host.Changed()
+		}
+		return
+	}
+	own, _ := r.cluster.State().ShardOf(r.cluster.ID())
+	change := topology.CloseImports{Target: own.ID, Epoch: own.Epoch, Boot: r.cluster.Boot(), Version: r.cluster.State().Version, Slots: onlySlot(open.Slot)}
+	err := r.cluster.ProposeOwn(change, func(result topology.Result, err error) {
+		if err == nil && result.Err != nil { // refused, and earlier proposals will be too
+			if !r.Returned(open.Slot) {
+				r.drop(open)
+			}
+			err = result.Err
+		}
+		r.retryLater(open)
+		done(r.cluster.State().Version, err)
+	})
+	if err != nil {
+		r.retryLater(open)
+		done(0, err)
+	}
+}
+
+// keysReturned continues abortImport once the source has accepted or refused the keys.
+func (r *Resharder) keysReturned(open topology.OpenSlot, err error) {
+	i := r.indexOf(open.Slot)
+	if i < 0 || r.attempts[i].OpenSlot != open {
+		return
+	}
+	waiting := r.attempts[i].waiting
+	r.attempts[i].waiting, r.attempts[i].returned = nil, err == nil
+	if err != nil {
+		r.drop(open)
+	}
+	for _, done := range waiting {
+		if err == nil {
+			r.abortImport(open, done)
+		} else {
+			done(0, err)
+		}
+	}
+}
+
+// Imports reports whether this node accepts keys of a slot after ASKING. It does not until the
+// configuration has this boot, because an abort that an earlier boot proposed may still be
+// committed.
+func (r *Resharder) Imports(slot slots.Slot) bool {
+	self, _ := r.cluster.State().Node(r.cluster.ID())
+	return r.roles.Importing.Contains(slot) && r.indexOf(slot) < 0 && self.Boot == r.cluster.Boot()
+}
+
+// Returned reports whether the source has accepted all keys of an import that is being aborted.
+func (r *Resharder) Returned(slot slots.Slot) bool {
+	i := r.indexOf(slot)
+	return i >= 0 && r.attempts[i].returned
+}

@@ -1,0 +1,176 @@
+package reshard
+
+import (
+	"fmt"
+	"time"
+
+	"github.com/ember-cluster/ember/core/internal/clients"
+	"github.com/ember-cluster/ember/core/internal/env"
+	"github.com/ember-cluster/ember/core/internal/ownership"
+	"github.com/ember-cluster/ember/core/internal/propose"
+	"github.com/ember-cluster/ember/core/internal/roles"
+	"github.com/ember-cluster/ember/core/internal/scripting"
+	"github.com/ember-cluster/ember/core/internal/store"
+	"github.com/ember-cluster/ember/core/keyspace"
+	"github.com/ember-cluster/ember/core/membership"
+	"github.com/ember-cluster/ember/core/migration"
+	"github.com/ember-cluster/ember/core/random"
+	"github.com/ember-cluster/ember/core/settings"
+	"github.com/ember-cluster/ember/core/slots"
+	"github.com/ember-cluster/ember/core/step"
+	"github.com/ember-cluster/ember/core/topology"
+	"github.com/ember-cluster/ember/core/wire"
+)
+
+// Host is the node, as the resharder sees it.
+type Host interface {
+	// Apply, Room and ExpireHidden are those of migration.Node.
+	Apply(*keyspace.Mutation)
+	Room() error
+	ExpireHidden() bool
+	// Delete applies the deletion of a key that another server has accepted.
+	Delete(*keyspace.Mutation)
+	// Changed is called when the slots on which commands wait may have changed, or whether the
+	// machine must see each mutation.
+	Changed()
+}
+
+// Parts are the components that a Resharder uses.
+type Parts struct {
+	Roles    *roles.Roles
+	View     *topology.View
+	Clients  *clients.Table
+	Proposer *propose.Proposer
+	Upgrade  *ownership.Upgrade
+	Store    *store.Store
+	Scripts  *scripting.Runner
+}
+
+// Resharder runs the migrations of one node. It must not be copied after Init.
+type Resharder struct {
+	machine *migration.Machine
+	// attempts has at most one element per slot. Each slot is open, with this node at one end.
+	attempts []finishAttempt
+	// deferred are the assignments that wait for mayAssign.
+	deferred []deferredAssign
+	// incoming are the migrations to this node whose end a client of TakeSlots waits for.
+	incoming []takeover
+	// calls are the running MIGRATE calls to servers outside the cluster, and lastCall is the
+	// number of the latest.
+	calls    []*keyCall
+	lastCall uint64
+
+	host     Host
+	roles    *roles.Roles
+	view     *topology.View
+	clients  *clients.Table
+	proposer *propose.Proposer
+	upgrade  *ownership.Upgrade
+	store    *store.Store
+	scripts  *scripting.Runner
+	at       *step.Current
+	settings *settings.Settings
+	space    *keyspace.Space
+	cluster  *membership.Node
+	counters *env.Counters
+	dirty    *env.Dirty
+	random   *random.Stream
+}
+
+// Init prepares a resharder in place. It returns the migration machine, which the command path
+// asks where a key is.
+func (r *Resharder) Init(e *env.Env, host Host, p Parts) *migration.Machine {
+	*r = Resharder{
+		host: host, roles: p.Roles, view: p.View, clients: p.Clients, proposer: p.Proposer, upgrade: p.Upgrade, store: p.Store, scripts: p.Scripts,
+		at: e.At, settings: e.Settings, space: e.Space, cluster: e.Cluster, counters: e.Counters, dirty: e.Dirty, random: e.Random,
+	}
+	r.machine = migration.New(machineHost{host, r}, e.Space, e.Marks)
+	r.machine.Points = e.Points
+	return r.machine
+}
+
+// NextDeadline returns when Advance or AdvanceOpenSlots has something to do, or Never.
+func (r *Resharder) NextDeadline() time.Duration { return min(r.machineDeadline(), r.retryDeadline()) }
+
+// Clock returns the time as the machine takes it.
+func (r *Resharder) Clock() migration.Clock {
+	return migration.Clock{Now: r.at.Now, Wall: r.at.Wall, Commands: r.counters.Commands}
+}
+
+// Follow passes the current configuration to the migration machine.
+func (r *Resharder) Follow() {
+	r.machine.Follow(r.Clock(), r.cluster.State(), r.cluster.ID(), r.cluster.Boot())
+	r.host.Changed()
+	r.checkTakeovers()
+}
+
+// Advance runs the migration machine. It waits for loading, because the loaded keys may
+// have come from a migration.
+func (r *Resharder) Advance() {
+	r.machine.Bandwidth, r.machine.Congested = r.settings.MoveBandwidth, r.store.Congested()
+	if r.cluster.BootDurable() && !r.store.Status.LacksKeys() && !r.scripts.Suspended() && r.machine.Advance(r.Clock()) {
+		r.host.Changed()
+	}
+	r.finishExternalCalls()
+}
+
+func (r *Resharder) machineDeadline() time.Duration {
+	if !r.cluster.BootDurable() || r.store.Status.LacksKeys() || r.scripts.Suspended() {
+		return step.Never
+	}
+	return r.machine.NextDeadline()
+}
+
+// Receive handles a migration message. The error is a *wire.Error. It drops messages while
+// the data must not change; the sender repeats them.
+func (r *Resharder) Receive(envelope *wire.Envelope) error {
+	if r.store.Status.LacksKeys() || r.scripts.Suspended() {
+		return nil
+	}
+	return r.machine.Receive(r.Clock(), envelope.Sender, envelope.Boot, envelope.Payload)
+}
+
+// Check verifies the resharder's invariants.
+func (r *Resharder) Check() error {
+	if both := r.machine.Staged().Intersect(r.roles.Owned); !both.Empty() {
+		return fmt.Errorf("core: slots %v are staged and served", both)
+	}
+	return r.checkAttempts()
+}
+
+// machineHost adapts Resharder to migration.Node.
+type machineHost struct {
+	Host
+	resharder *Resharder
+}
+
+// Propose implements migration.Node.
+func (h machineHost) Propose(change topology.Command, done func(topology.Result, error)) error {
+	return h.resharder.cluster.ProposeOwn(change, done)
+}
+
+// Send implements migration.Node.
+func (h machineHost) Send(to wire.NodeID, payload []byte) {
+	if len(h.resharder.space.Libraries()) > 0 {
+		h.resharder.scripts.SendLibraries(to)
+	}
+	h.resharder.cluster.Send(to, wire.KindMigration, payload)
+}
+
+// Logged implements migration.Node.
+func (h machineHost) Logged() migration.Positions { return h.resharder.store.Positions() }
+
+// Secure implements migration.Node.
+func (h machineHost) Secure() (position uint64) {
+	h.resharder.store.SyncNow()
+	return h.resharder.store.Positions().Newest
+}
+
+// Loading implements migration.Node.
+func (h machineHost) Loading() bool { return h.resharder.store.Status.LacksKeys() }
+
+// Imports implements migration.Node.
+func (h machineHost) Imports(slot slots.Slot) bool { return h.resharder.Imports(slot) }
+
+// Assigns implements migration.Node.
+func (h machineHost) Assigns(slot slots.Slot) bool { return h.resharder.Assigns(slot) }

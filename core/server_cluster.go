@@ -1,0 +1,58 @@
+package core
+
+import (
+	"net/netip"
+
+	"github.com/ember-cluster/ember/core/command"
+	"github.com/ember-cluster/ember/core/slots"
+	"github.com/ember-cluster/ember/core/topology"
+)
+
+// Propose implements command.Server.
+func (n *Node) Propose(ctx *command.Context, change topology.Command) {
+	n.proposer.Propose(ctx, change)
+}
+
+// Meet implements command.Server.
+func (n *Node) Meet(ctx *command.Context, host netip.Addr, _, busPort uint16) {
+	n.proposer.Meet(ctx, host, busPort)
+}
+
+// ResetCluster implements command.Server.
+func (n *Node) ResetCluster(ctx *command.Context, hard bool) {
+	n.proposer.ResetCluster(ctx, hard, n.updateGates)
+}
+
+// Import implements command.Server.
+func (n *Node) Import(slot slots.Slot, source topology.ShardID) { n.slots.Intend(slot, source) }
+
+// Assign implements command.Server.
+func (n *Node) Assign(ctx *command.Context, slot slots.Slot, target topology.ShardID) {
+	n.reshard.Assign(ctx, slot, target)
+}
+
+// Stabilize implements command.Server.
+func (n *Node) Stabilize(ctx *command.Context, slot slots.Slot) { n.reshard.Stabilize(ctx, slot) }
+
+// MigrateKeys implements command.KeyMigrator.
+func (n *Node) MigrateKeys(ctx *command.Context, m *command.KeyMigration) {
+	n.reshard.MigrateKeys(ctx, m)
+}
+
+// SlotMigrations implements command.Migrator.
+func (n *Node) SlotMigrations() []command.SlotMigration { return n.reshard.SlotMigrations() }
+
+// CancelSlotMigrations implements command.Migrator.
+func (n *Node) CancelSlotMigrations() bool { return n.reshard.CancelSlotMigrations() }
+
+// CancelTasks implements command.Migrator.
+func (n *Node) CancelTasks(name string) bool { return n.reshard.CancelTasks(name) }
+
+// Disclaim implements command.SlotTaker.
+func (n *Node) Disclaim(set slots.Set) { n.disclaimed = n.disclaimed.Union(set) }
+
+// Disclaimed implements command.SlotTaker.
+func (n *Node) Disclaimed() slots.Set { return n.disclaimed }
+
+// TakeSlots implements command.SlotTaker.
+func (n *Node) TakeSlots(set slots.Set) { n.reshard.TakeSlots(set) }
