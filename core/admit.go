@@ -1,6 +1,7 @@
 package core
 
 import (
+	"slices"
 	"strings"
 
 	"github.com/ember-cluster/ember/core/command"
@@ -78,7 +79,7 @@ func (n *Node) admitSlow(c *clients.Client, p *clients.Request) error {
 	if err := n.writesRefused(); err != nil && c.ChangesData(p.Spec) {
 		return err
 	}
-	if n.store.CommitsStalled() && !n.gates.noLazyExpiry && n.usesData(c, p) && n.touchesExpired(c, p) {
+	if n.store.CommitsStalled() && !n.store.Status.Replica() && n.touchesExpired(c, p) {
 		// Otherwise this reply and all later ones would wait until the disk recovers.
 		return command.LogFailed(n.store.Log().Failure())
 	}
@@ -121,14 +122,26 @@ func (n *Node) writesRefused() error {
 }
 
 // touchesExpired reports whether a command, or a command that EXEC would run, names an expired key
-// or a hash with an expired field.
+// or a hash with an expired field, or may come upon one while it lists keys.
 func (n *Node) touchesExpired(c *clients.Client, p *clients.Request) bool {
+	if !n.usesData(c, p) {
+		return false
+	}
+	lists := listsKeys(p.Spec) || p.Spec == execSpec && slices.ContainsFunc(c.Queue, func(q clients.Queued) bool { return listsKeys(q.Spec) })
+	if lists && n.space.MayHaveExpired(n.at.Wall) {
+		return true
+	}
 	for key := range c.KeysOf(p) {
 		if value, _ := n.space.Peek(p.Slot, key); value.AnyExpired(n.at.Wall) {
 			return true
 		}
 	}
 	return false
+}
+
+// listsKeys reports whether a command returns keys that it does not name.
+func listsKeys(spec *command.Spec) bool {
+	return spec.Name == "keys" || spec.Name == "scan" || spec.Name == "randomkey"
 }
 
 // allowedWhileLoading reports whether a command runs while the data are loading: those that Redis

@@ -68,7 +68,7 @@ func (n *Node) answerWaiter(w *blocking.Waiter, write func()) {
 	n.clients.Current = c
 	n.sessions.Begin(&c.Session)
 	ctx := &n.context
-	ctx.Session, ctx.Wall, ctx.Reply, ctx.Replica = &c.Session, n.at.Wall, &n.out.Writer, n.hidesExpired()
+	ctx.Session, ctx.Wall, ctx.Reply, ctx.Replica = &c.Session, n.at.Wall, &n.out.Writer, n.gates.noLazyExpiry
 	if w.Muted {
 		n.muted.Buf, n.muted.Protocol = n.muted.Buf[:0], c.Session.Protocol
 		ctx.Reply = &n.muted

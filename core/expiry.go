@@ -13,7 +13,7 @@ import (
 // This file implements active expiry, which deletes expired keys that no client asks for. It runs
 // in cycles that are too short to delay clients. Only a primary expires keys; replicas apply its
 // deletions. Until the deletion arrives, a replica keeps the key, but hides it from reads once its
-// own wall clock has passed the expiry time (hidesExpired).
+// own wall clock has passed the expiry time. expiry_floor.go keeps hidden keys from coming back.
 //
 // The size of a cycle depends on the work, not on a clock. It doubles while cycles leave expired
 // keys over, and is at least 1.5 times the number of TTLs set since the last cycle. Expired keys
@@ -43,9 +43,6 @@ type activeExpiry struct {
 	cycleSize int
 	// newTTLs counts the TTLs set since the last cycle, if that left keys over.
 	newTTLs int
-	// hiddenUntil is the latest wall time at which a command may have hidden an expired key. It is
-	// 0 once all such keys are deleted.
-	hiddenUntil int64
 
 	at      *step.Current
 	options *Options
@@ -60,6 +57,9 @@ func (n *Node) expiryCycle() {
 	n.expiry.interval = min(2*cmp.Or(n.expiry.interval, n.options.ExpiryInterval), n.options.ExpiryInterval)
 	if removed >= busyExpiry {
 		n.expiry.interval = min(expiryPause, n.options.ExpiryInterval)
+	}
+	if floor := n.space.Floor(); floor != 0 && !n.space.MayHaveExpired(floor) {
+		n.Apply(&keyspace.Mutation{Kind: keyspace.SetFloor})
 	}
 	n.expiry.schedule()
 }
@@ -87,49 +87,20 @@ func (e *activeExpiry) mayExpireNow() bool {
 	return found && wall <= e.at.Wall && !e.off && !e.space.Working()
 }
 
-// hasExpiredKeys reports whether a key seems to have expired but is still stored. Clients may have
-// seen it as expired while the node could not delete it, for example during a pause. Step therefore
-// does not let the wall clock go back until such keys are deleted, because they would reappear.
-func (e *activeExpiry) hasExpiredKeys() bool {
-	wall, found := e.space.NextExpiry()
-	return found && wall <= e.at.Wall && !e.off
-}
-
-// hidesExpired reports whether the next command must hide expired keys instead of deleting them,
-// and records the time if so.
-func (n *Node) hidesExpired() bool {
-	if n.gates.noLazyExpiry {
-		n.expiry.hiddenUntil = n.at.Wall
-	}
-	return n.gates.noLazyExpiry
-}
-
-// expireHidden runs a cycle if commands have hidden expired keys, even during a pause or with a
-// failed log. It reports whether all hidden keys are deleted.
-func (n *Node) expireHidden() (done bool) {
-	if wall, found := n.space.NextExpiry(); found && wall <= min(n.expiry.hiddenUntil, n.at.Wall) {
-		n.expire(n.at.Scale.Of(maxExpiryBatch))
-		n.expiry.schedule()
-		return n.expiry.hiddenUntil == 0
-	}
-	return true
-}
-
 // schedule sets the time of the next cycle.
 func (e *activeExpiry) schedule() {
+	e.next = Never
+	e.followFloor()
 	wall, found := e.space.NextExpiry()
-	if !found || wall > e.hiddenUntil {
-		e.hiddenUntil = 0
-	}
 	if found && wall <= e.at.Wall && !e.space.Working() {
 		e.options.Marks.Hit(marks.ExpiryBatchFull)
 		e.cycleSize = min(2*max(e.cycleSize, expiryBatch), e.at.Scale.Of(maxExpiryBatch))
 		e.next = e.at.Now + expiryPause
 		return
 	}
-	e.cycleSize, e.next = 0, Never
+	e.cycleSize = 0
 	if found {
-		e.next = e.cycleAfter(wall - 1)
+		e.next = min(e.next, e.cycleAfter(wall-1))
 	}
 }
 

@@ -98,7 +98,7 @@ func TestExpiredKeysAreRefusedWhileCommitsStall(t *testing.T) {
 			g.advance(200 * time.Millisecond)
 			const refusal = "MISCONF Errors writing to the AOF file: " + diskFull + "\r\n"
 			g.expect(0, "EXEC", "-EXECABORT Transaction discarded because of: "+refusal)
-			for _, read := range []string{"GET b", "EXISTS {b}none b", "HLEN {b}h"} {
+			for _, read := range []string{"GET b", "EXISTS {b}none b", "HLEN {b}h", "KEYS *", "SCAN 0"} {
 				g.expect(0, read, "-"+refusal)
 			}
 			g.expect(0, "MGET before {before}none", "*2\r\n$1\r\n1\r\n$-1\r\n")

@@ -8,11 +8,11 @@ type gates struct {
 	// replica role, or replies that wait for commit.
 	slowAdmit bool
 	// noActiveExpiry is set when the node must not expire or evict keys on its own, for example
-	// during a pause, while loading, or with a failed data log. Only expireHidden ignores it.
+	// during a pause, while loading, or with a failed data log. Only ExpireHidden ignores it.
 	noActiveExpiry bool
 	// noLazyExpiry is set when commands must hide expired keys instead of deleting them. During a
-	// pause or with a failed log, a replicated shard still deletes them, because a replica with a
-	// slower wall clock would show them again after a failover.
+	// pause or with a failed log that takes the expiry floor, so a cluster that is still being
+	// upgraded deletes them.
 	noLazyExpiry bool
 	// mayBlock is set when postpone may have to hold commands.
 	mayBlock bool
@@ -30,7 +30,7 @@ func (n *Node) computeGates() gates {
 			n.store.Status.BelowMinInSync || n.store.Status.Replica() || n.store.Status.QuorumReads ||
 			n.store.Status.RepliesWait || n.saves.RefusesWrites() || n.cluster.Resetting(),
 		noActiveExpiry: cannotWrite || shouldNotWrite,
-		noLazyExpiry:   cannotWrite || shouldNotWrite && !n.store.Status.Replicated,
+		noLazyExpiry:   cannotWrite || shouldNotWrite && n.State().Labeled(),
 		mayBlock: paused || n.store.Status.BacklogFull || n.store.Status.LeaseLost ||
 			n.store.Status.WritesPaused || n.store.Status.Promoting || n.blockedSlots.any() ||
 			n.exports.Len() > 0 || n.scripts.Suspended() || n.starting(),

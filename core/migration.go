@@ -32,9 +32,6 @@ func (h migrationHost) Room() error {
 	return nil
 }
 
-// ExpireHidden implements reshard.Host.
-func (h migrationHost) ExpireHidden() bool { return h.node.expireHidden() }
-
 // Delete implements reshard.Host.
 func (h migrationHost) Delete(mutation *keyspace.Mutation) {
 	h.node.applyAs(command.EventDeleted, mutation)

@@ -163,13 +163,13 @@ func (n *Node) Step(at Clock, event Event) []Effect {
 	if _, start := event.(*Start); start == n.started {
 		panic(fmt.Sprintf("core: %T out of place: Start comes first, and once", event))
 	}
-	if at.Wall < n.at.Wall && n.expiry.hasExpiredKeys() {
-		at.Wall = n.at.Wall
-	}
 	n.beginStep(at)
 	n.space.SetTime(at.Wall)
 	if n.store.Status.Replicated {
 		n.store.BeginStep()
+	}
+	if n.space.Floor() != 0 { // only now, because the lease watches the real clock
+		n.expiry.followFloor()
 	}
 	if n.info.Rates.Next <= at.Now {
 		n.info.Rates.Sample()
@@ -323,8 +323,8 @@ func (n *Node) NextDeadline() time.Duration {
 	return deadline
 }
 
-// Wall returns the node's wall time in Unix milliseconds. It is that of the latest Step, unless the
-// clock went back while expired keys were still stored.
+// Wall returns the node's wall time in Unix milliseconds. It is that of the latest Step, or the
+// expiry floor if that is later.
 func (n *Node) Wall() int64 { return n.at.Wall }
 
 // Space returns the node's data. The caller must not modify them.

@@ -57,7 +57,7 @@ func (n *Node) beginCommand(c *clients.Client, p *clients.Request) {
 	}
 	ctx := &n.context
 	ctx.Session, ctx.Wall, ctx.Reply = s, n.at.Wall, &n.out.Writer
-	ctx.Replica = n.hidesExpired()
+	ctx.Replica = n.gates.noLazyExpiry
 	if s.Replies != session.ReplyOn && s.Muted() && !(p.Spec != nil && p.Spec.PushReply) {
 		n.muted.Buf, n.muted.Protocol = n.muted.Buf[:0], s.Protocol
 		ctx.Reply = &n.muted

@@ -33,8 +33,11 @@ type storeHost struct{ node *Node }
 // Apply implements store.Host.
 func (h storeHost) Apply(mutation *keyspace.Mutation) {
 	h.node.Apply(mutation)
-	if mutation.Kind == keyspace.SetLibraries {
+	switch mutation.Kind {
+	case keyspace.SetLibraries:
 		h.node.scripts.ForgetFunctions()
+	case keyspace.SetFloor:
+		h.node.expiry.followFloor()
 	}
 }
 

@@ -234,9 +234,10 @@ func (c *Context) touch(key []byte) {
 	}
 }
 
-// expire deletes an expired key, unless the node must leave that to its primary.
+// expire deletes an expired key, or hides it if the node must not delete it.
 func (c *Context) expire(slot slots.Slot, key []byte) {
 	if c.Replica {
+		c.hide(slot, key)
 		return
 	}
 	c.Counts.Expired++

@@ -33,10 +33,11 @@ const (
 // maxLazyFields limits the expired fields that one command deletes, to about a millisecond of work.
 const maxLazyFields = 256
 
-// removeExpiredFields deletes expired fields, unless the node must leave that to its primary. It
-// returns the resulting value.
+// removeExpiredFields deletes expired fields, and hides those that are too many or that the node
+// must not delete. It returns the resulting value.
 func (c *Context) removeExpiredFields(key []byte, value keyspace.Value) keyspace.Value {
 	if c.Replica {
+		c.hide(c.Slot, key)
 		return value
 	}
 	if mutation, any := c.Space.RemoveExpiredFields(c.Slot, key, c.Wall, c.Space.Scale().Of(maxLazyFields)); any {
@@ -44,7 +45,9 @@ func (c *Context) removeExpiredFields(key []byte, value keyspace.Value) keyspace
 		before := c.SetEvent(EventExpired)
 		c.Apply(mutation)
 		c.SetEvent(before)
-		value, _ = c.Space.Peek(c.Slot, key)
+		if value, _ = c.Space.Peek(c.Slot, key); value.AnyExpired(c.Wall) {
+			c.hide(c.Slot, key)
+		}
 	}
 	return value
 }

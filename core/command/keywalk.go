@@ -26,7 +26,10 @@ const (
 // SCAN: a key that exists throughout is returned exactly once, and one that is added or deleted
 // meanwhile may be returned.
 func matchingKeys(c *Context) {
-	w := &keyWalk{space: c.Space, pattern: c.Args[1]}
+	w := &keyWalk{space: c.Space, pattern: c.Args[1], began: c.Wall}
+	if c.Space.MayHaveExpired(c.Wall) {
+		c.hideBefore(c.Wall)
+	}
 	if c.Space.Len() > c.Space.Scale().Of(keysAtOnce) && !c.InTransaction {
 		w.pattern = bytes.Clone(w.pattern)
 		c.Server.Continue(w.next)
@@ -44,14 +47,17 @@ func matchingKeys(c *Context) {
 type keyWalk struct {
 	space   *keyspace.Space
 	pattern []byte
-	cursor  uint64
-	found   int
+	// began is the wall time at the start. The walk returns keys that expire later, because the
+	// expiry floor does not cover them.
+	began  int64
+	cursor uint64
+	found  int
 	// parts hold the matching keys, already encoded. Only the last part grows.
 	parts []resp.Writer
 }
 
 func (w *keyWalk) next(wall int64) (reply [][]byte, done bool) {
-	if !w.step(wall, w.space.Scale().Of(keysPerPiece)) {
+	if !w.step(min(wall, w.began), w.space.Scale().Of(keysPerPiece)) {
 		return nil, false
 	}
 	return w.reply(), true

@@ -73,6 +73,7 @@ func memoryUsage(c *Context) {
 		}
 	}
 	key := c.Args[2]
+	c.hide(c.Slot, key)
 	if _, found := c.Space.Lookup(c.Slot, key, c.Wall); !found {
 		c.Reply.Null()
 		return

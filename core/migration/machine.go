@@ -38,8 +38,8 @@ type Node interface {
 	Assigns(slot slotset.Slot) bool
 	// Room returns the reason why the node cannot accept more keys now, or nil.
 	Room() error
-	// ExpireHidden deletes some of the keys that were reported as expired while the node could not
-	// delete them. It reports whether none are left.
+	// ExpireHidden deletes some of the keys and fields that the node has shown as expired but still
+	// stores. It reports whether none are left.
 	ExpireHidden() (done bool)
 }
 

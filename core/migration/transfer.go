@@ -29,6 +29,8 @@ type transfer struct {
 	deletions []byte
 	// cursor copies the keys.
 	cursor *keyspace.CopyCursor
+	// swept is set once the keys hold nothing that was shown as expired.
+	swept bool
 	// ended is set once all keys are in the stream.
 	ended bool
 	flow
@@ -230,6 +232,14 @@ func (m *Machine) pageSize() int {
 func (m *Machine) fill(t *transfer) {
 	if m.keysDeadline(t) > m.at.Now {
 		return
+	}
+	// A receiver whose wall clock lags would revive what was shown as expired. Once the copy has
+	// begun, commands on the keys wait, so they show nothing more.
+	if t.kind != purging && !t.swept {
+		if t.swept = m.node.ExpireHidden(); !t.swept {
+			t.pageAt = m.at.Now + pagePause
+			return
+		}
 	}
 	t.copied = true
 	t.out.begin(itemMutations)

@@ -1,0 +1,47 @@
+package core
+
+import "github.com/ember-cluster/ember/core/keyspace"
+
+// This file keeps one promise: a key or hash field that a primary has shown as expired is never
+// shown again, even by a node whose wall clock is behind.
+//
+// Usually the command deletes it, and the reply waits for that deletion. Some commands only hide
+// it: KEYS, a command on a hash with too many expired fields, and any command during a pause or
+// with a failed log. The primary then logs the expiry floor, which says that everything with an
+// earlier expiry time has expired, and the reply waits for that record instead. The floor reaches
+// replicas, restarts, rewrites and full syncs like any other mutation, and a node's time is never
+// before it. It does not travel to other shards: a node deletes everything under its floor before
+// it hands over keys.
+//
+// The floor must not last, because after a jump of one wall clock it would stop the shard's time
+// until the other clocks catch up. An expiry cycle therefore clears it once nothing under it is
+// left. That is a mutation too, because other members cannot tell by themselves: during a full sync
+// or the replay of a rewrite they do not have all keys yet.
+
+// HideExpired implements command.ExpiryHider.
+func (n *Node) HideExpired(wall int64) {
+	if n.store.Status.Replica() || !n.State().Labeled() { // an earlier release cannot read SetFloor
+		return
+	}
+	if wall > n.space.Floor() {
+		n.Apply(&keyspace.Mutation{Kind: keyspace.SetFloor, ExpireAt: wall})
+	}
+	n.waitForWrite()
+}
+
+// followFloor advances the node's time to the floor, and schedules the cycle that clears it.
+func (e *activeExpiry) followFloor() {
+	if floor := e.space.Floor(); floor != 0 {
+		e.at.Wall = max(e.at.Wall, floor)
+		e.next = min(e.next, e.cycleAfter(floor-1))
+	}
+}
+
+// ExpireHidden implements reshard.Host. It deletes keys even during a pause or with a failed log.
+func (h migrationHost) ExpireHidden() (done bool) {
+	n := h.node
+	if n.space.MayHaveExpired(n.space.Floor()) {
+		n.expire(n.space.Scale().Of(maxExpiryBatch))
+	}
+	return !n.space.MayHaveExpired(n.space.Floor())
+}
