@@ -143,9 +143,9 @@ func (m *Machine) advanceHandOver() {
 		return
 	}
 	m.Marks.HitIf(!p.yielded, marks.HandoverYielded)
-	if !p.yielded {
-		p.yielded, p.leaseFloor = true, p.stamp
-	}
+	// Each yield gives up the lease again, because the answers to an entry that the node itself has
+	// made since the last one, such as a purge, may have renewed it.
+	p.yielded, p.leaseFloor = true, p.stamp
 	m.send(f.id, &message{kind: messageYield, stamp: m.primary.stamp, since: m.start.Since})
 }
 
