@@ -48,10 +48,14 @@ func (s *Store) RecordShutdown() {
 	s.recordBoot()
 }
 
-// writeBoot appends the current boot record, for example at the start of a rewrite.
+// writeBoot appends the current boot record, for example at the start of a rewrite. Until
+// replication starts there is none, but the log must go on saying that a full sync is unfinished.
 func (s *Store) writeBoot() {
-	if s.machine != nil {
+	switch {
+	case s.machine != nil:
 		s.log.Add(shard.KindBoot, 0, s.boot.logged.Append)
+	case s.boot.found.Void:
+		s.log.Add(shard.KindBoot, 0, (&shard.BootRecord{Void: true}).Append)
 	}
 }
 
