@@ -60,3 +60,11 @@ func (m *Memory) State() (*topology.State, error) {
 
 // Group returns the raft state recorded for a cluster, or nil if there is none.
 func (m *Memory) Group(cluster wire.ClusterID) *consensus.Memory { return m.groups[cluster] }
+
+// DataLog returns what the last node record says about the data log.
+func (m *Memory) DataLog() DataLogID {
+	if state, err := m.State(); state == nil || err != nil {
+		return DataLogID{}
+	}
+	return m.record.dataLog
+}

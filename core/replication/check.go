@@ -37,6 +37,10 @@ func (m *Machine) Check() error {
 	return nil
 }
 
+// Shard returns the node's shard in the last configuration given to Follow. The caller must not
+// modify it.
+func (m *Machine) Shard() *topology.Shard { return &m.shard }
+
 // CommittedAt returns the commit point as a position. Its epoch is 0 if the entry was not
 // replicated.
 func (m *Machine) CommittedAt() Position {

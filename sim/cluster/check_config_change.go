@@ -26,6 +26,7 @@ func (d *driver) Decided(change topology.Command, before, after *topology.State)
 			d.cluster.World.Fail(sim.Violation, "late change", fmt.Sprintf("at %s: %v", d.host.Name(), err))
 		}
 		latest.state = after
+		d.cluster.checkDecided(change, before, after)
 		d.cluster.onInSyncChanged(change, before)
 		d.cluster.recordUnaskedKeys(before, after)
 		if added, ok := change.(topology.AddSlots); ok {

@@ -397,6 +397,7 @@ func (c *client) follow(conn *connection, t *task, to redirect.Redirect) {
 		return
 	}
 	if t.redirects > maxRedirects {
+		c.cluster.checkRedirects(t)
 		c.retry(t)
 		return
 	}

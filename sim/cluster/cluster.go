@@ -88,6 +88,7 @@ type Cluster struct {
 	acknowledged map[topology.ShardID]replication.Position // see checkInSync
 	unwritten    map[int]replication.Position              // by node index; see checkInSyncNode
 	eavesdropper eavesdropper
+	promises     promiseAccounts
 	commits      map[groupName]*commitHistory
 	crashChecks  []crashCheck // one for each node
 	// incarnations has the highest incarnation of each node so far.
@@ -166,6 +167,7 @@ func New(config Config, plan sim.Plan) (*Cluster, error) {
 	})
 	c.nodes = make([]*driver, len(config.Nodes))
 	c.epochs, c.history.drift = map[shardEpoch]*driver{}, c.driftBound()
+	c.promises = newPromiseAccounts(len(config.Nodes))
 	c.startErrors = make([]error, len(config.Nodes))
 	c.claims = make([]claim, len(config.Nodes))
 	c.usedBoots = make([]uint64, len(config.Nodes))

@@ -38,6 +38,9 @@
 //	report_*.go             timelines, traces, state dumps and the HTML view
 //	shrink*.go              shrinking of a failing run
 //	internal/workload       generates the clients' inputs
+//	internal/tap            decodes a node's messages and replies
+//	internal/mirror         a copy of a node's data log, replayed as it grows
+//	internal/ancestry       relates the positions in a shard's log
 //	internal/model          the reference model of a node's data
 //
 // # Checks
@@ -69,6 +72,12 @@
 //	check_operator_reply.go   unanswered command, unknown outcome
 //	check_pause.go            pause
 //	check_probes.go           probes
+//	check_progress.go         failover, blocked client, redirects
+//	check_promise*.go         recoverable, stored entry, intact log, acknowledged entry,
+//	                          applied entry, commit point, commit notice, epoch, lease, grace,
+//	                          promotion, handover, erased data, needless full sync,
+//	                          needless removal, committed reply, fresh reply, wait, reset,
+//	                          durable keys, staged keys, absent key, sole copy, transfer
 //	check_pubsub.go           messages
 //	check_quiescence.go       rest, expiry
 //	check_quit.go             quit

@@ -101,6 +101,7 @@ type driver struct {
 	// The remaining fields belong to the checks and to the injection of duplicates.
 
 	ledger   ledger
+	monitor  *monitor
 	logged   logPositions
 	replica  replicaCheck
 	losses   bootLosses
@@ -369,6 +370,7 @@ func (d *driver) step(event core.Event) {
 	if !d.cluster.Config.Unchecked && d.cluster.reconfigures() {
 		d.receive(event) // before the node executes it
 	}
+	d.monitor.beginStep(event)
 	effects := d.node.Step(core.Clock{Now: d.host.Now(), Wall: d.host.Wall()}, event)
 	if !d.cluster.Config.Unchecked && carriesGossip(event) && d.gossipChanged() {
 		if err := d.cluster.checkIncarnations(d); err != nil {
@@ -382,6 +384,7 @@ func (d *driver) step(event core.Event) {
 	}
 	d.traceMarks()
 	d.inspect(event, effects)
+	d.monitor.endStep(effects)
 	for i := range effects {
 		d.carryOut(&effects[i])
 	}

@@ -16,13 +16,14 @@ import (
 
 // observe makes the driver the observer of the node that will be created with these options.
 func (d *driver) observe(options *core.Options) {
-	options.Observer, d.settings = d, settings.Default()
+	options.Observer, d.settings, d.monitor = d, settings.Default(), newMonitor(d, options)
 	if options.Settings != nil {
 		d.settings = *options.Settings
 	}
 	reconfigure := options.Reconfigure
 	options.Reconfigure = func(changed *settings.Settings) error {
 		d.trackLosses()
+		d.monitor.beforeNewSettings()
 		d.settings = *changed
 		return reconfigure(changed)
 	}
@@ -30,6 +31,7 @@ func (d *driver) observe(options *core.Options) {
 
 // Executed implements core.Observer.
 func (d *driver) Executed(client core.ClientID, ordinal uint64) {
+	d.monitor.executed(client, ordinal)
 	// otherwise the command had been blocked
 	if log := d.logOf(client); slices.Contains(d.drained, client) && (log == nil || log.command(ordinal).executed == 0) {
 		d.cluster.World.Fail(sim.Violation, "held client", fmt.Sprintf("%s executed a command of a client whose output has not drained", d.host.Name()))
@@ -76,6 +78,7 @@ func (d *driver) Executed(client core.ClientID, ordinal uint64) {
 // Applied implements core.Observer.
 func (d *driver) Applied(client core.ClientID, ordinal uint64, mutation *keyspace.Mutation) {
 	d.traceMutation(mutation, ordinal)
+	d.monitor.applied(client, ordinal, mutation)
 	d.recordMidStep()
 	d.recordReplicated()
 	if ordinal == 0 {

@@ -1,0 +1,233 @@
+package cluster
+
+import (
+	"github.com/ember-cluster/ember/core"
+	"github.com/ember-cluster/ember/core/keyspace"
+	"github.com/ember-cluster/ember/core/marks"
+	"github.com/ember-cluster/ember/core/replication"
+	"github.com/ember-cluster/ember/core/topology"
+	"github.com/ember-cluster/ember/sim/cluster/internal/mirror"
+)
+
+// Invariant: after every step, a restart would recover the node's present data and its position in
+// the shard's log from the records written so far. And a restart never claims to have lost nothing
+// if it lacks an entry that the node has acknowledged.
+
+// diskAccount is the monitor's account of the data log.
+type diskAccount struct {
+	// log is nil if the node has no data log.
+	log *mirror.Log
+	// failed is set from a failure of the log until it is reopened.
+	failed bool
+	// persisted is the last record that the driver has reported as written or synced.
+	persisted uint64
+	// written is log.Written at the start of the step.
+	written mirror.View
+	// excused is the last entry from before the latest change of settings or reopening of the log.
+	// The node may have acknowledged it under a weaker policy.
+	excused uint64
+	// uncompared weighs the mutations since the data were last compared with the log's.
+	uncompared int64
+	// labels are the node's labels at that time.
+	labels keyspace.Labels
+	// abandoned is set while the data are those of a shard that the node has left.
+	abandoned bool
+	// loaded is the view from which the node started, and intact is set if the two logs proved then
+	// that the previous boot had lost nothing.
+	loaded mirror.View
+	intact bool
+}
+
+// mutationWeight is what a mutation adds to uncompared besides its size. The data are compared when
+// that reaches their size, which bounds the cost for each mutation.
+const mutationWeight = 512
+
+func (a *diskAccount) excuseEntries(repl *replication.Machine) {
+	if repl != nil {
+		a.excused = repl.End().Number + 1 // including the mutations of this step
+	}
+}
+
+// logOpen reports whether the node logs its mutations.
+func (m *monitor) logOpen() bool { return m.disk.log != nil && m.d.node.DataLog().IsOpen() }
+
+// syncsAlways reports whether the node must sync a write before it acknowledges it.
+func (m *monitor) syncsAlways() bool { return m.logOpen() && m.d.data.policy == FsyncAlways }
+
+// diskEvent records what the driver is about to tell the node about its data log.
+func (m *monitor) diskEvent(event core.Event) {
+	a := &m.disk
+	if records, ok := event.(*core.DataRecords); ok && m.d.data.log != nil {
+		m.load(records)
+	}
+	if a.log == nil {
+		return
+	}
+	switch e := event.(type) {
+	case *core.Persisted:
+		if e.Log != core.DataLog {
+			return
+		}
+		if a.persisted = max(a.persisted, e.Position); !e.Written {
+			a.log.Sync(e.Position)
+		}
+	case *core.LogFailed:
+		a.failed = a.failed || e.Log == core.DataLog
+	case *core.LogReopened:
+		if e.Log != core.DataLog {
+			return
+		}
+		a.failed, a.persisted = false, e.Position
+		if e.Position < m.d.node.DataLog().LastPersisted() || !m.logOpen() {
+			a.excuseEntries(m.now.repl)
+			m.clients.unsynced = m.writes.last.count
+		}
+		if a.log.Reopen(e.Position) != nil {
+			a.log = nil // the disk is damaged
+		}
+	}
+}
+
+// load mirrors the records that the node loads.
+func (m *monitor) load(e *core.DataRecords) {
+	a := &m.disk
+	if a.log == nil && len(e.Records) == 0 {
+		a.log = mirror.New(e.Last + 1)
+	} else if a.log == nil {
+		a.log = mirror.New(e.First)
+	}
+	for _, record := range e.Records {
+		if a.log.Append(record) != nil {
+			return // the node refuses it too
+		}
+	}
+	if e.End {
+		a.log.Sync(e.Last)
+		a.persisted, a.loaded, a.written = e.Last, a.log.Written, a.log.Written
+		a.intact = keepsData(m.d.data.policy) && m.claimsIntact(&a.loaded, m.d.node.Boot()-1, a.loaded.Boot.System == uint64(m.d.data.powerLosses)+1)
+	}
+}
+
+// diskEffect mirrors an Append or checks a Release.
+func (m *monitor) diskEffect(effect *core.Effect) {
+	a := &m.disk
+	if a.log == nil || m.d.data.failure != nil {
+		return
+	}
+	if effect.Kind == core.Append {
+		if err := a.log.Append(effect.Bytes); err != nil {
+			m.fail("recoverable", "wrote a data log that a restart would refuse: %v", err)
+		}
+		return
+	}
+	whole := a.log.Written
+	rest, err := a.log.CheckRelease(effect.Position, a.persisted)
+	// without replication, the records of an earlier boot or shard are outdated
+	needed := m.now.repl != nil && whole.Boot.Boot == m.d.node.Boot() || whole.Applied.Epoch > 0 && !m.d.node.BootRegistered()
+	switch {
+	case err != nil:
+		m.fail("recoverable", "released the data log before record %d, but %v", effect.Position, err)
+	case needed && rest != whole || rest.Boot.Void != whole.Boot.Void:
+		m.fail("recoverable", "released the data log before record %d, after which a restart would find %+v instead of %+v", effect.Position, rest, whole)
+	}
+}
+
+// checkRecoverable compares the node with what a restart would recover, once the step's records are
+// written.
+func (m *monitor) checkRecoverable() {
+	a, node := &m.disk, m.d.node
+	if a.log == nil {
+		return
+	}
+	v := &a.log.Written
+	if a.written = *v; !m.logOpen() || a.failed || m.d.data.failure != nil || v.Gap || node.ScriptSuspended() || node.DataLog().Last() != v.Record {
+		return
+	}
+	data, logged := node.Space(), a.log.Data()
+	// A replica that moves to another shard does not log the last entries that it has applied.
+	a.abandoned = m.now.incomplete && !m.hit(marks.FullSyncErased) && (a.abandoned || m.reconfigured())
+	if due := a.uncompared > 0 && a.uncompared >= data.Bytes() || !a.labels.Same(data.Labels()); !a.abandoned && (due || data.Len() != logged.Len()) {
+		if a.uncompared, a.labels = 0, data.Labels(); !mirror.Equal(data, logged) {
+			m.fail("recoverable", "has %d keys, but its data log up to record %d gives %d keys or other contents", data.Len(), v.Record, logged.Len())
+		}
+	}
+	switch now := &m.now; {
+	case now.repl == nil || now.repl.BootReused():
+	case now.incomplete != v.Boot.Void:
+		m.fail("recoverable", "has incomplete data: %t, but its data log up to record %d says %t", now.incomplete, v.Record, v.Boot.Void)
+	case !now.incomplete && now.applied.Epoch > 0 && (v.Applied != now.applied || v.End != now.end):
+		m.fail("recoverable", "has applied %v of %v, but a restart would recover %v of %v from record %d", now.applied, now.end, v.Applied, v.End, v.Record)
+	}
+}
+
+// claimsIntact reports whether the boot after the given one would conclude from a view, and from
+// the synced node log, that it has every entry that the node has acknowledged.
+func (m *monitor) claimsIntact(v *mirror.View, boot uint64, keptPageCache bool) bool {
+	if v.Gap || v.Boot.Boot != boot || !v.Boot.Whole || !(v.Boot.Synced || v.Boot.Ended || keptPageCache) {
+		return false
+	}
+	id := m.d.durable.memory.DataLog()
+	return !id.Cut && id.ID != [16]byte{}
+}
+
+// checkStored checks the disk when the node acknowledges an entry to its primary, or commits it as
+// the primary of other in-sync members.
+func (m *monitor) checkStored(verb string, entry replication.Position) {
+	a, c := &m.disk, m.d.cluster
+	c.promises.acknowledged[m.d.index] = acknowledgement{m, entry}
+	if a.log == nil || !m.trusted() {
+		return
+	}
+	synced, written := &a.log.Synced, &a.written
+	if a.failed {
+		written = synced
+	}
+	lacks := func(v *mirror.View) bool { return !v.Boot.Void && !m.history.Contains(v.End, entry) }
+	switch {
+	case m.syncsAlways() && entry.Number > a.excused && (lacks(synced) || synced.Gap):
+		m.fail("stored entry", "%s entry %v under appendfsync always, but its synced log ends at %v", verb, entry, synced.End)
+	case lacks(synced) && m.claimsIntact(synced, m.d.node.Boot(), false):
+		m.fail("stored entry", "%s entry %v, but after a power loss it would recover only %v and claim to have lost nothing", verb, entry, synced.End)
+	case lacks(written) && m.claimsIntact(written, m.d.node.Boot(), true):
+		m.fail("stored entry", "%s entry %v, but after a kill it would recover only %v and claim to have lost nothing", verb, entry, written.End)
+	}
+}
+
+// acknowledgement is the last entry that a node has acknowledged, and the boot that did.
+type acknowledgement struct {
+	by    *monitor
+	entry replication.Position
+}
+
+// checkRecovered checks the state with which the replication machine starts.
+func (m *monitor) checkRecovered() {
+	a, now, c := &m.disk, &m.now, m.d.cluster
+	if m.before.repl != nil || !m.trusted() || now.repl.BootReused() {
+		return // a hard reset has replaced the machine
+	}
+	last := c.promises.acknowledged[m.d.index]
+	if last.by != nil && last.by.disk.failed && a.intact {
+		// It ended before its node log had recorded the failure, which may have lost any record.
+		m.history.damaged = true
+		return
+	}
+	switch intact := now.repl.IntactSince(topology.InSyncReplica{Boot: m.d.node.Boot() - 1}); {
+	case intact != a.intact:
+		m.fail("intact log", "claims to have lost nothing: %t, but its logs say %t, with the boot record %+v", intact, a.intact, a.loaded.Boot)
+	case now.incomplete || m.hit(marks.HistoryBegun):
+	case last.by != nil && last.by.history == m.history && now.repl.IntactSince(topology.InSyncReplica{Boot: last.by.d.node.Boot()}) && !m.history.Contains(now.end, last.entry):
+		m.fail("intact log", "claims to have lost nothing, but has acknowledged entry %v and its log ends at %v", last.entry, now.end)
+	case a.loaded.Shard == now.shard.ID && !a.loaded.Gap && m.writes.last.count == 0 && !m.history.Contains(now.end, a.loaded.End):
+		m.fail("intact log", "resumes replication at %v, but its data log reaches %v", now.end, a.loaded.End)
+	}
+}
+
+// onDisk reports whether a power loss would keep a mutation and all before it. That is trivially so
+// for a node that keeps no data log.
+func (m *monitor) onDisk(w writeTime) bool {
+	if !m.logOpen() {
+		return true
+	}
+	log := m.disk.log
+	return log.Synced.Record >= log.Whole && (w.gaps != log.Gaps || log.Synced.Record >= w.record)
+}

@@ -1,0 +1,184 @@
+package cluster
+
+import (
+	"slices"
+	"time"
+
+	"github.com/ember-cluster/ember/core/marks"
+	"github.com/ember-cluster/ember/core/replication"
+	"github.com/ember-cluster/ember/core/topology"
+	"github.com/ember-cluster/ember/core/wire"
+	"github.com/ember-cluster/ember/sim/cluster/internal/ancestry"
+)
+
+// Invariant: a member has every committed entry when it joins the in-sync set or becomes the
+// primary. If no member is sure of that, the one with the longest log becomes the primary, after
+// every member that may have more has answered (R7 to R9 of package replication).
+
+// promiseAccounts is what the monitors of all nodes share.
+type promiseAccounts struct {
+	histories map[historyName]*shardHistory
+	// acknowledged is indexed by node.
+	acknowledged []acknowledgement
+	// ready has the attempts at atomic migrations whose target has said that it has all keys.
+	ready    []readyAttempt
+	progress progressAccount
+}
+
+func newPromiseAccounts(nodes int) promiseAccounts {
+	return promiseAccounts{histories: map[historyName]*shardHistory{}, acknowledged: make([]acknowledgement, nodes)}
+}
+
+type historyName struct {
+	shard      topology.ShardID
+	generation uint64
+}
+
+// shardHistory is the account of one shard's log.
+type shardHistory struct {
+	ancestry.Tree
+	// newest is the shard in the newest committed configuration.
+	newest topology.Shard
+	// epoch is the highest epoch in which entries were written, and writer the boot that did.
+	epoch  uint64
+	writer *monitor
+	// committed is the last position that must survive. Only the primaries of lossEpoch and later
+	// advance it, because that epoch began with an accepted loss.
+	committed replication.Position
+	lossEpoch uint64
+	// damaged is set once a member's disk may have lost synced records.
+	damaged bool
+}
+
+func (a *promiseAccounts) historyOf(state *topology.State, shard topology.ShardID) *shardHistory {
+	name := historyName{shard, state.Generation}
+	if a.histories[name] == nil {
+		// after a recovery, the members start from logs of which the account knows nothing
+		a.histories[name] = &shardHistory{damaged: a.histories[historyName{shard, state.Generation - 1}] != nil}
+	}
+	return a.histories[name]
+}
+
+// restartAccount is the account of a primary that has restarted and needs a new epoch.
+type restartAccount struct {
+	// began is when replication began, and members were the shard's members then.
+	began   time.Duration
+	members []wire.NodeID
+	// asked is set once the node has waited long enough for a primary with an intact log.
+	asked bool
+	// longest is the longest log that the node knew of when it chose a primary, if chose is set.
+	chose   bool
+	longest replication.Position
+}
+
+const (
+	// intactWait is how many leases a primary with an intact log waits for a live member.
+	intactWait = 10
+	// restoredGap is a gap between boot numbers that only a restored directory has.
+	restoredGap = 100
+)
+
+// checkRestartedPrimary checks a primary that does not own its epoch after each step.
+func (m *monitor) checkRestartedPrimary() {
+	a, now, node := &m.primary.restart, &m.now, m.d.node
+	unheard := func(id wire.NodeID) bool { return id != node.ID() && !m.peer(id, now.shard.Epoch).answered }
+	awaited := func(id wire.NodeID) bool {
+		return unheard(id) && node.Health(id) != topology.Failed && slices.Contains(now.shard.Members, id)
+	}
+	a.asked = a.asked || m.replica.forced || m.d.host.Now() >= a.began+intactWait*m.options.Lease || !slices.ContainsFunc(a.members, awaited)
+	if !m.hit(marks.LongestLogChosen) || m.reconfigured() {
+		return
+	}
+	// the longest of the logs that it has certainly seen, and of those that it may have seen
+	var longest, reported replication.Position
+	if !now.incomplete {
+		longest, reported = now.end, now.end
+	}
+	for _, id := range now.shard.Members {
+		p := m.peer(id, now.shard.Epoch)
+		if shorter(longest, p.last.End) {
+			longest = p.last.End
+		}
+		if shorter(reported, p.end) {
+			reported = p.end
+		}
+		if boot := listedBoot(&now.shard, id); p.last.Boot > 0 && boot > 0 && p.last.Since <= boot {
+			m.fail("promotion", "chose the longest log, although the in-sync replica %s has lost nothing", m.nameOf(id))
+		}
+	}
+	if !a.chose || shorter(longest, a.longest) {
+		a.chose, a.longest = true, longest
+	}
+	restored := node.Boot() >= listedBoot(&now.shard, node.ID())+restoredGap
+	for _, id := range now.shard.Members {
+		if !m.replica.forced && (awaited(id) || unheard(id) && (slices.Contains(now.shard.InSync, id) || reported.Epoch == 0 || restored)) {
+			m.fail("promotion", "chose the longest log without having heard %s, which may have a longer one", m.nameOf(id))
+		}
+	}
+}
+
+// checkDecided checks a configuration change when the first node applies it.
+func (c *Cluster) checkDecided(change topology.Command, before, after *topology.State) {
+	for _, shard := range after.Shards() {
+		was, _ := before.Shard(shard.ID)
+		if shard.Revision == 0 || shard.Revision == was.Revision && shard.Epoch == was.Epoch {
+			continue
+		}
+		h := c.promises.historyOf(after, shard.ID)
+		h.newest = shard
+		reconfigure, ok := change.(topology.Reconfigure)
+		promoted := listedBoot(&shard, shard.Primary) != listedBoot(&was, was.Primary) || shard.Primary != was.Primary
+		if promoted && ok && was.Revision > 0 {
+			c.checkPromoted(&reconfigure, &was, h)
+		}
+		// A sole member acknowledges writes that a failure of its data log may lose.
+		if promoted && (!ok || reconfigure.Unclean || len(was.InSync) == 1) {
+			h.committed, h.lossEpoch = replication.Position{}, shard.Epoch
+		}
+		for _, id := range shard.InSync {
+			m := c.monitorOf(id, listedBoot(&shard, id))
+			joins := !slices.Contains(was.InSync, id) && id != shard.Primary
+			switch {
+			case m == nil || m.history != h || !m.trusted() || !joins && !(promoted && id == shard.Primary):
+			case m.now.incomplete && joins || !h.Contains(m.now.end, h.committed):
+				m.fail("promotion", "joined the in-sync set or became the primary in epoch %d, but its log ends at %v and lacks the committed entry %v", shard.Epoch, m.now.end, h.committed)
+			case joins && !m.fullSyncOnDisk():
+				m.fail("stored entry", "joined the in-sync set before its full sync was on its disk")
+			}
+		}
+	}
+	c.checkMigrationDecided(change, before)
+}
+
+// monitorOf returns the monitor of a boot of a replicating node, or nil if that boot has ended.
+func (c *Cluster) monitorOf(id wire.NodeID, boot uint64) *monitor {
+	if d := c.driverOf(id); d != nil && d.node.Boot() == boot && d.monitor.now.repl != nil {
+		return d.monitor
+	}
+	return nil
+}
+
+// checkPromoted checks the grounds on which a change gives a shard a new primary, or a new boot of
+// the same one.
+func (c *Cluster) checkPromoted(change *topology.Reconfigure, was *topology.Shard, h *shardHistory) {
+	at := slices.IndexFunc(change.InSync, func(listed topology.InSyncReplica) bool { return listed.Node == change.Primary })
+	m := c.monitorOf(change.Primary, change.InSync[at].Boot)
+	if m == nil || m.history != h {
+		return
+	}
+	if !change.Unclean {
+		if listed := listedBoot(was, change.Primary); change.Since > listed {
+			m.fail("promotion", "continues as the primary as if nothing were lost, although it may have lost entries since boot %d", listed)
+		} else if change.Primary == was.Primary && !m.primary.restart.asked {
+			m.fail("promotion", "continues as the primary after a restart without having asked its replicas where their logs end")
+		}
+		return
+	}
+	old := c.driverOf(was.Primary)
+	if old == nil || old.monitor.now.epoch > 0 || m.replica.forced {
+		return
+	}
+	if a := &old.monitor.primary.restart; a.chose && a.longest.Epoch > 0 && shorter(m.now.end, a.longest) {
+		m.fail("promotion", "was chosen for the longest log, but its log ends at %v and another at %v", m.now.end, a.longest)
+	}
+}

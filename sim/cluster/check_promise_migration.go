@@ -1,0 +1,345 @@
+package cluster
+
+import (
+	"fmt"
+	"math"
+	"slices"
+
+	"github.com/ember-cluster/ember/core/keyspace"
+	"github.com/ember-cluster/ember/core/slots"
+	"github.com/ember-cluster/ember/core/topology"
+	"github.com/ember-cluster/ember/core/wire"
+	"github.com/ember-cluster/ember/sim"
+	"github.com/ember-cluster/ember/sim/cluster/internal/tap"
+)
+
+// Invariant: a node tells the other end of a migration that keys have arrived, or that a key is
+// gone, only when neither a power loss nor a failover can undo that, whatever appendfsync and
+// replication-ack say. It deletes keys only once the target has taken them. While an atomic
+// migration can commit, neither end changes its slots, and in an open slot a client writes a key
+// only where no copy of it is left at the other end.
+
+// migrationAccount is the monitor's account of the node's migrations.
+type migrationAccount struct {
+	imports map[attemptName]*importAccount
+	// arrivals are the transfers to this node, and lookups the questions about its keys.
+	arrivals map[messageName]*arrivalAccount
+	lookups  map[messageName]tap.Message
+	// sending has the slot of each MIGRATE from this node, by the number of its transfer.
+	sending map[uint64]slots.Slot
+	// moved has the last mutation of a transfer in each slot, and removed the last deletion.
+	moved, removed map[slots.Slot]writeTime
+	// arrived is the last mutation by which a transfer has added data.
+	arrived uint64
+	// accepted is set if an answer in this step accounts for such mutations.
+	accepted bool
+}
+
+type attemptName struct {
+	name    topology.MigrationName
+	attempt uint64
+}
+
+type importAccount struct {
+	// staged is the last mutation of the attempt's stream.
+	staged writeTime
+	ready  bool
+}
+
+// messageName identifies a transfer or a lookup by its sender. The boot is 0 for a transfer,
+// because its number is unique across boots.
+type messageName struct {
+	from         wire.NodeID
+	boot, number uint64
+}
+
+type arrivalAccount struct {
+	slot slots.Slot
+	// sent and received count the bytes of the stream that have arrived and that were acknowledged.
+	sent, received uint64
+	// last is the transfer's last mutation, or a later one of the same step.
+	last  writeTime
+	taken bool
+}
+
+// readyAttempt is an attempt at an atomic migration whose target has said that it is ready.
+type readyAttempt struct {
+	topology.Migration
+	targetBoot uint64
+}
+
+func (m *monitor) receiveMigration(message *tap.Message) {
+	a := &m.migrations
+	if a.imports == nil {
+		a.imports, a.arrivals, a.lookups = map[attemptName]*importAccount{}, map[messageName]*arrivalAccount{}, map[messageName]tap.Message{}
+	}
+	switch message.Kind {
+	case tap.MigrationData:
+		if name := (attemptName{message.Name, message.Number}); a.imports[name] == nil {
+			a.imports[name] = &importAccount{}
+		}
+	case tap.Keys:
+		name := messageName{from: message.Sender, number: message.Number}
+		if a.arrivals[name] == nil {
+			a.arrivals[name] = &arrivalAccount{slot: message.Slot}
+		}
+		a.arrivals[name].sent = max(a.arrivals[name].sent, message.Offset)
+	case tap.Lookup:
+		if name := (messageName{message.Sender, message.Boot, message.Number}); a.lookups[name].Kind == 0 {
+			request := *message
+			request.Offset = m.writes.last.count // later mutations do not concern the reply
+			a.lookups[name] = request
+		}
+	}
+}
+
+// durable reports whether a mutation survives both a power loss and a failover.
+func (m *monitor) durable(w writeTime) bool { return m.onDisk(w) && m.replicasHave(w) }
+
+// replicasHave reports whether all in-sync replicas have a mutation. Those of earlier terms are
+// left to checkServes.
+func (m *monitor) replicasHave(w writeTime) bool {
+	return m.alone() || w.term != m.now.term || m.history.Committed(w.entry)
+}
+
+// checkMigrationMessage checks a message to the other end of a migration.
+func (m *monitor) checkMigrationMessage(to wire.NodeID, message *tap.Message) {
+	a := &m.migrations
+	switch message.Kind {
+	case tap.MigrationState:
+		if i := a.imports[attemptName{message.Name, message.Number}]; i != nil {
+			m.checkImportState(i, message)
+		}
+	case tap.Keys:
+		if a.sending == nil {
+			a.sending = map[uint64]slots.Slot{}
+		}
+		if message.Code == tap.Migrating {
+			a.sending[message.Number] = message.Slot
+		}
+	case tap.KeysAnswer:
+		if arrival := a.arrivals[messageName{from: to, number: message.Number}]; arrival == nil {
+			a.accepted = true // the address has changed hands
+		} else {
+			m.checkKeysAnswer(arrival, message)
+		}
+	case tap.LookupReply:
+		if request := a.lookups[messageName{to, message.ToBoot, message.Number}]; request.Kind != 0 && message.Code >= tap.Absent {
+			m.checkAbsent(&request, message.Code == tap.SlotEmpty)
+		}
+	}
+}
+
+func (m *monitor) checkImportState(i *importAccount, state *tap.Message) {
+	c, node := m.d.cluster, m.d.node
+	record, _ := node.State().MigrationNamed(state.Name)
+	if limit := m.settings.MaxMemory; i.staged.count > m.writes.beforeStep && limit > 0 && m.settings.Eviction.Policy == 0 && node.Space().Bytes() > limit &&
+		record.Slots.Overlaps(node.Space().Occupied()) && !slices.ContainsFunc(m.received, func(message tap.Message) bool { return message.Offset > state.Offset }) {
+		m.fail("staged keys", "goes on with a migration that has taken it to %d bytes, above its maxmemory of %d", node.Space().Bytes(), limit)
+	}
+	if i.ready || state.Code&tap.Ready == 0 {
+		return
+	}
+	if i.ready = true; !m.durable(i.staged) {
+		m.fail("durable keys", "told a migration's source that it is ready, but %s", m.whyNotDurable(i.staged))
+	}
+	record.Name, record.Attempt = state.Name, state.Number
+	c.promises.ready = append(c.promises.ready, readyAttempt{record, node.Boot()})
+}
+
+func (m *monitor) whyNotDurable(w writeTime) string {
+	if !m.onDisk(w) {
+		return "its disk has not synced the last change"
+	}
+	return "its in-sync replicas have not acknowledged entry " + w.entry.String()
+}
+
+func (m *monitor) checkKeysAnswer(arrival *arrivalAccount, answer *tap.Message) {
+	a := &m.migrations
+	received := answer.Offset
+	if answer.Code != tap.InProgress { // the field has another meaning
+		received = arrival.sent
+	}
+	if received > arrival.received && !arrival.taken {
+		arrival.received, arrival.last, a.accepted = received, a.moved[arrival.slot], true
+	}
+	if answer.Code == tap.Taken && !arrival.taken {
+		if arrival.taken = true; !m.durable(arrival.last) {
+			m.fail("durable keys", "told the sender that it has taken keys of slot %d, but %s", arrival.slot, m.whyNotDurable(arrival.last))
+		}
+	}
+}
+
+// checkAbsent checks a source's reply that it lacks a key, or all keys of a slot.
+func (m *monitor) checkAbsent(request *tap.Message, all bool) {
+	space := m.d.node.Space()
+	for key := range space.Keys(request.Slot, math.MaxInt) {
+		// a key that has returned since the request is held until the slot is closed
+		if (all || string(key) == request.Key) && m.writes.of(request.Slot, string(key)).count <= request.Offset {
+			m.fail("absent key", "told the target of slot %d that it lacks the key %q, but has it", request.Slot, key)
+		}
+	}
+	gone := m.writes.of(request.Slot, request.Key)
+	if all {
+		gone = later(gone, m.migrations.removed[request.Slot])
+	}
+	if _, open := m.d.node.State().OpenSlotOf(request.Slot); open && gone.count > 0 && gone.count <= request.Offset && !m.durableRemoval(gone) {
+		m.fail("durable keys", "told the target of slot %d that the key %q is gone, but %s", request.Slot, request.Key, m.whyNotDurable(gone))
+	}
+}
+
+// checkAsk checks an ASK for keys of an open slot. It ignores the keys that have changed since the
+// command arrived, because the reply may have been decided before that.
+func (m *monitor) checkAsk(r *request) {
+	node := m.d.node
+	own, _ := node.State().ShardOf(node.ID())
+	if open, ok := node.State().OpenSlotOf(r.slot); !ok || open.Source != own.ID || own.Primary != node.ID() || r.after < m.writes.beforeStep || r.executions > 0 || r.name() == "exec" {
+		return
+	}
+	for _, key := range r.keys {
+		w := m.writes.of(r.slot, key)
+		switch value, found := node.Space().Peek(r.slot, []byte(key)); {
+		case w.count > r.after || w.expired:
+		case found && !value.Expired(node.Wall()) && !w.moved:
+			m.fail("absent key", "answered %s with ASK, but has the key %q", r.name(), key)
+		case !found && w.count > 0 && !m.durableRemoval(w):
+			m.fail("durable keys", "answered %s with ASK for the key %q, but %s", r.name(), key, m.whyNotDurable(w))
+		}
+	}
+}
+
+// durableRemoval is durable for a removal that the node may have found durable long ago, when it
+// kept no data log or before that log had a gap.
+func (m *monitor) durableRemoval(w writeTime) bool {
+	if m.logOpen() && (w.record == 0 || w.gaps != m.disk.log.Gaps || m.disk.log.Written.Gap) {
+		return m.replicasHave(w)
+	}
+	return m.durable(w)
+}
+
+// mayHaveLeft reports whether an atomic migration of a slot, from or else to this node, has
+// committed or can commit without any further word from the node.
+func (m *monitor) mayHaveLeft(slot slots.Slot, source bool) bool {
+	c, state := m.d.cluster, m.d.node.State()
+	for i := range c.promises.ready {
+		ready := &c.promises.ready[i]
+		if !ready.Slots.Contains(slot) {
+			continue
+		}
+		end, newest := ready.Target, c.commitsOf(state).state
+		if source {
+			end = ready.Source
+		}
+		if newest == nil {
+			continue
+		}
+		if shard, _ := newest.Shard(end); shard.Primary == m.d.node.ID() {
+			if _, result := newest.Apply(topology.CommitMigration{Name: ready.Name, Attempt: ready.Attempt, TargetBoot: ready.targetBoot}); result.Changed {
+				return true
+			}
+		}
+	}
+	return false
+}
+
+// checkMigrationDecided checks that a migration commits only on its target's word.
+func (c *Cluster) checkMigrationDecided(change topology.Command, before *topology.State) {
+	if commit, ok := change.(topology.CommitMigration); ok && !slices.ContainsFunc(c.promises.ready, func(ready readyAttempt) bool {
+		return ready.Name == commit.Name && ready.Attempt == commit.Attempt && ready.targetBoot == commit.TargetBoot
+	}) {
+		c.World.Fail(sim.Violation, "durable keys", fmt.Sprintf("%v was committed, but that boot of the target has not said that it is ready", change))
+	}
+	c.promises.ready = slices.DeleteFunc(c.promises.ready, func(ready readyAttempt) bool {
+		record, ok := before.MigrationNamed(ready.Name)
+		_, sameCluster := before.Shard(ready.Target)
+		return sameCluster && (!ok || record.Attempt != ready.Attempt)
+	})
+}
+
+// checkMigratingSlot records and checks a mutation that a primary is about to apply.
+func (m *monitor) checkMigratingSlot(byClient bool, mutation *keyspace.Mutation, at writeTime) {
+	a, node, slot := &m.migrations, m.d.node, mutation.Slot
+	if a.moved == nil {
+		a.moved, a.removed = map[slots.Slot]writeTime{}, map[slots.Slot]writeTime{}
+	}
+	deletes := mutation.Kind == keyspace.Delete
+	if deletes {
+		a.removed[slot] = at
+	}
+	if mutation.Kind == keyspace.FlushAll || at.expired && !at.moved || deletes && !byClient && !at.moved && m.settings.MaxMemory > 0 {
+		return // expiry and eviction go on at both ends
+	}
+	if m.mayHaveLeft(slot, false) {
+		m.fail("staged keys", "changed slot %d after it said that it is ready, while that migration can still commit", slot)
+	}
+	for i := range m.received {
+		if data := &m.received[i]; data.Kind == tap.MigrationData && !byClient {
+			if record := node.State().MigrationOf(slot); record != nil && record.Name == data.Name && record.Attempt == data.Number {
+				a.imports[attemptName{data.Name, data.Number}].staged = at
+			}
+		}
+	}
+	open, isOpen := node.State().OpenSlotOf(slot)
+	switch {
+	case !isOpen:
+	case at.moved:
+		if a.moved[slot] = at; !deletes {
+			a.arrived = at.count
+		} else if own, _ := node.State().ShardOf(node.ID()); own.ID == open.Source {
+			m.checkHandedOver(mutation)
+		}
+	case byClient && mutation.Kind != keyspace.FlushSlot:
+		m.checkSoleCopy(open, mutation)
+	}
+}
+
+// checkHandedOver checks a source that deletes a key on behalf of a transfer.
+func (m *monitor) checkHandedOver(deletion *keyspace.Mutation) {
+	taken := func(answer tap.Message) bool {
+		slot, ok := m.migrations.sending[answer.Number]
+		return answer.Kind == tap.KeysAnswer && answer.Code == tap.Taken && ok && slot == deletion.Slot
+	}
+	// otherwise the node drops a key that the target was returning
+	if returned := m.writes.of(deletion.Slot, string(deletion.Key)).moved; !returned && !m.receivesKeys(deletion.Slot) && !slices.ContainsFunc(m.received, taken) {
+		m.fail("durable keys", "deleted the migrating key %q before the target said that it has taken it", deletion.Key)
+	}
+}
+
+// receivesKeys reports whether a transfer of a slot to this node has arrived in this step.
+func (m *monitor) receivesKeys(slot slots.Slot) bool {
+	return slices.ContainsFunc(m.received, func(message tap.Message) bool { return message.Kind == tap.Keys && message.Slot == slot })
+}
+
+// checkSoleCopy checks that the other end of an open slot lacks a key that a client writes. A copy
+// there would come back to life when the key is deleted here.
+func (m *monitor) checkSoleCopy(open topology.OpenSlot, mutation *keyspace.Mutation) {
+	c, state := m.d.cluster, m.d.node.State()
+	newest := c.commitsOf(state).state
+	if newest == nil {
+		return
+	}
+	own, _ := state.ShardOf(m.d.node.ID())
+	other, _ := newest.Shard(open.Target)
+	if own.ID == open.Target {
+		other, _ = newest.Shard(open.Source)
+	}
+	d := c.driverOf(other.Primary)
+	if still, _ := newest.OpenSlotOf(open.Slot); still != open || d == nil || d.node.Loading() || d.monitor.changes+m.changes > 0 || !m.trusted() {
+		return
+	}
+	if there, _ := d.node.State().OpenSlotOf(open.Slot); there != open || d.monitor.now.repl != nil && !d.monitor.now.repl.Serves() || other.Revision > 0 && d.monitor.now.repl == nil {
+		return
+	}
+	if value, found := d.node.Space().Peek(open.Slot, mutation.Key); found && !value.Expired(d.node.Wall()) {
+		m.fail("sole copy", "lets a client write the key %q in the open slot %d, but %s has it too", mutation.Key, open.Slot, d.host.Name())
+	}
+}
+
+// endMigrationStep checks that a transfer which has added data in this step was a new one.
+func (m *monitor) endMigrationStep() {
+	a := &m.migrations
+	if a.arrived > m.writes.beforeStep && !a.accepted {
+		m.fail("transfer", "applied keys of a transfer without acknowledging any new bytes, so it has applied them twice")
+	}
+	a.accepted = false
+}

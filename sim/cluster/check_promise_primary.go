@@ -1,0 +1,296 @@
+package cluster
+
+import (
+	"slices"
+	"time"
+
+	"github.com/ember-cluster/ember/core/marks"
+	"github.com/ember-cluster/ember/core/replication"
+	"github.com/ember-cluster/ember/core/topology"
+	"github.com/ember-cluster/ember/core/wire"
+	"github.com/ember-cluster/ember/sim/cluster/internal/tap"
+)
+
+// Invariant: a primary commits only what every in-sync replica has acknowledged to it, and holds
+// the lease only as long as their answers allow. It removes no replica from the in-sync set, and
+// sends none a full sync, without a reason. The numbers R1 to R9 are those of package replication.
+
+// fromReplica is what a primary has received from a replica.
+type fromReplica struct {
+	// answered is set once any state message has arrived.
+	answered bool
+	// durable, applied and synced are the highest numbers that the replica has acknowledged.
+	durable, applied, synced uint64
+	// end is the longest log that it has reported.
+	end replication.Position
+	// last is the latest state message that the primary has certainly handled, at heardAt.
+	last    tap.Message
+	heardAt time.Duration
+	// diverged is set if any answer has given a reason for a full sync.
+	diverged bool
+}
+
+// primaryAccount is the monitor's account of the node as a primary.
+type primaryAccount struct {
+	// since is when the node entered its epoch.
+	since time.Duration
+	// inherited is the last entry of an earlier term, which must commit before the node serves.
+	inherited uint64
+	// stamp is the highest stamp that the node has sent.
+	stamp time.Duration
+	// leaseFloor is the highest stamp that gives no lease, because the node has yielded or its
+	// clock may have stopped since.
+	leaseFloor time.Duration
+	// wallAhead is the wall clock minus the monotonic clock at the last step.
+	wallAhead time.Duration
+	// backlog is the position since which the node holds the log without a break.
+	backlog uint64
+	// fullSyncs is set once the node has begun a full sync in its epoch.
+	fullSyncs bool
+	// changes is monitor.changes at the last step.
+	changes int
+	restart restartAccount
+}
+
+// ampleBytes is more than the entries of any simulated run. A limit of that size is never reached.
+const ampleBytes = 16 << 20
+
+func (m *monitor) receiveFromReplica(p *peer, message *tap.Message, handled bool) {
+	if message.Kind == tap.Synced {
+		p.synced = max(p.synced, message.Synced)
+		return
+	}
+	p.answered, p.stamp = true, max(p.stamp, message.Stamp)
+	if message.Matched {
+		p.durable, p.applied = max(p.durable, message.Durable), max(p.applied, message.Applied.Number)
+	}
+	if shorter(p.end, message.End) {
+		p.end = message.End
+	}
+	if handled && message.Boot >= p.last.Boot {
+		p.last, p.heardAt = *message, m.d.host.Now()
+	}
+}
+
+// shorter reports whether a log that ends at a is less up to date than one that ends at b.
+func shorter(a, b replication.Position) bool {
+	return a.Epoch < b.Epoch || a.Epoch == b.Epoch && a.Number < b.Number
+}
+
+// beginEpoch is called when the node starts to write entries in an epoch.
+func (m *monitor) beginEpoch() {
+	now, h := &m.now, m.history
+	h.Begin(now.epoch, now.repl.Origin())
+	listed, _ := now.shard.InSyncReplica(m.d.node.ID())
+	if h.writer == nil || now.epoch > h.epoch {
+		h.writer, h.epoch = m, now.epoch
+	}
+	if m.trusted() && (listed.Boot != m.d.node.Boot() || h.epoch == now.epoch && h.writer != m) {
+		m.fail("epoch", "writes entries of epoch %d in boot %d, but that epoch belongs to another boot", now.epoch, m.d.node.Boot())
+	}
+}
+
+// others returns the in-sync replicas whose acknowledgements the node has needed throughout the
+// step. They include those that the newest configuration has added, although the node may not know.
+func (m *monitor) others(buffer []wire.NodeID) []wire.NodeID {
+	for _, id := range m.now.shard.InSync {
+		if id != m.d.node.ID() && (m.before.repl == nil || slices.Contains(m.before.shard.InSync, id)) {
+			buffer = append(buffer, id)
+		}
+	}
+	if newest := &m.history.newest; newest.Epoch == m.before.shard.Epoch && newest.Revision == m.now.shard.Revision+1 {
+		for _, id := range newest.InSync {
+			if !slices.Contains(m.now.shard.InSync, id) {
+				buffer = append(buffer, id)
+			}
+		}
+	}
+	return buffer
+}
+
+// checkCommit checks an advance of the commit point. (R2)
+func (m *monitor) checkCommit() {
+	now, before, h := &m.now, &m.before, m.history
+	if now.committed <= before.committed && now.term == before.term {
+		return
+	}
+	at := now.repl.CommittedAt()
+	if h.Committed(at) {
+		return
+	}
+	h.Commit(at)
+	if now.shard.Epoch >= h.lossEpoch && shorter(h.committed, at) {
+		h.committed = at
+	}
+	others := m.others(nil)
+	for _, id := range others {
+		if acked := max(m.peer(id, now.shard.Epoch).durable, m.peer(id, before.shard.Epoch).durable); acked < at.Number {
+			m.fail("commit point", "committed entry %v, but the in-sync replica %s has acknowledged only %d", at, m.nameOf(id), acked)
+		}
+	}
+	members := max(len(now.shard.InSync), len(before.shard.InSync))
+	if least := max(int(m.settings.MinInSync), m.options.Minimum); members < least && now.epoch == before.epoch && m.primary.changes == m.changes {
+		m.fail("commit point", "committed entry %v with %d members in sync, but min-in-sync is %d", at, members, least)
+	}
+	if len(others) > 0 {
+		m.checkStored("committed", at)
+	}
+}
+
+// checkPrimaryMessage checks a message to a replica.
+func (m *monitor) checkPrimaryMessage(message *tap.Message) {
+	a, now := &m.primary, &m.now
+	a.stamp = max(a.stamp, message.Stamp)
+	switch {
+	case message.Committed > now.committed:
+		m.fail("commit point", "announced the commit point %d, but has committed only %d", message.Committed, now.committed)
+	case now.epoch == 0 && (message.Kind == tap.Entries || message.Kind == tap.Page):
+		m.fail("epoch", "sent entries in epoch %d, which belongs to an earlier boot", message.Epoch)
+	case now.epoch > 0 && message.Kind == tap.Yield:
+		if a.leaseFloor = message.Stamp; now.committed < now.end.Number {
+			m.fail("handover", "told its successor to take over with entries up to %v, of which only %d are committed", now.end, now.committed)
+		}
+	}
+}
+
+// withoutLease returns an in-sync replica whose answers do not give the node a lease at present.
+func (m *monitor) withoutLease(inSync []wire.NodeID, epoch uint64) (id wire.NodeID, found bool) {
+	renewed, now := false, m.d.host.Now()
+	for _, other := range inSync {
+		if other == m.d.node.ID() {
+			continue
+		}
+		stamp := m.peer(other, epoch).stamp
+		if id, found = other, true; stamp == 0 || now >= stamp+m.options.Lease {
+			return id, true
+		}
+		renewed = renewed || stamp > m.primary.leaseFloor
+	}
+	return id, found && !renewed
+}
+
+// noticedJump is a jump of the wall clock after which the node must drop its lease.
+const noticedJump = 150 * time.Millisecond
+
+// checkPrimary checks a primary after each step.
+func (m *monitor) checkPrimary() {
+	a, now, before, clock := &m.primary, &m.now, &m.before, m.d.host.Now()
+	if now.shard.Epoch != before.shard.Epoch || before.term == 0 {
+		a.since, a.fullSyncs = clock, false
+	}
+	if now.term != before.term {
+		if a.inherited = 0; before.shard.Revision > 0 && now.epoch > 0 {
+			a.inherited = now.repl.Origin().Number + 1 // the empty entry that begins the epoch
+		}
+	}
+	ahead := time.Duration(m.d.node.Wall())*time.Millisecond - clock
+	if ahead-a.wallAhead > noticedJump && before.epoch > 0 && before.epoch == now.epoch {
+		a.leaseFloor = max(a.leaseFloor, clock)
+	}
+	a.wallAhead, a.changes = ahead, m.changes
+	if now.shard.Revision == 0 {
+		return
+	}
+	if now.epoch == 0 {
+		m.checkRestartedPrimary()
+	} else {
+		m.checkFollowers()
+	}
+	if now.repl.Serves() {
+		m.checkServes()
+	}
+}
+
+// checkServes checks a primary that executes commands. (R6)
+func (m *monitor) checkServes() {
+	now, clock := &m.now, m.d.host.Now()
+	switch {
+	case now.epoch == 0 || now.incomplete:
+		m.fail("epoch", "serves in epoch %d, which belongs to an earlier boot, or with incomplete data", now.shard.Epoch)
+	case now.committed < m.primary.inherited:
+		m.fail("promotion", "serves with the commit point %d, before the first entry of its term, %d", now.committed, m.primary.inherited)
+	case m.replica.promised && clock < m.replica.promisedAt+m.options.Grace:
+		m.fail("grace", "serves %v after it started or answered another primary, but the grace is %v", clock-m.replica.promisedAt, m.options.Grace)
+	case m.d.node.HoldsLease(clock):
+		var buffer [8]wire.NodeID
+		if id, found := m.withoutLease(m.others(buffer[:0]), now.shard.Epoch); found {
+			m.fail("lease", "holds the lease at %v, but the last beacon that %s answered was sent at %v and those up to %v do not count",
+				clock, m.nameOf(id), m.peer(id, now.shard.Epoch).stamp, m.primary.leaseFloor)
+		}
+	}
+}
+
+// checkFollowers checks what a primary decides about its replicas in a step. (R5, R7)
+func (m *monitor) checkFollowers() {
+	a, now := &m.primary, &m.now
+	for i := range m.received {
+		if answer := &m.received[i]; answer.Kind == tap.State && m.showsDivergence(answer) {
+			m.peer(answer.Sender, answer.Epoch).diverged = true
+		}
+	}
+	if m.hit(marks.FullSyncBegun) {
+		if !slices.ContainsFunc(now.shard.Members, m.mayNeedFullSync) && m.trusted() {
+			m.fail("needless full sync", "began a full sync, but every replica is in sync or can catch up from its log")
+		}
+		a.fullSyncs = true
+	}
+	if m.hit(marks.InSyncRemovalProposed) && !slices.ContainsFunc(now.shard.InSync, m.mayRemove) && !m.reconfigured() && m.trusted() {
+		m.fail("needless removal", "proposed to remove a replica from the in-sync set, but all of them answer and keep up")
+	}
+	if now.committed > m.before.committed && now.committed == now.end.Number && !m.reconfigured() {
+		m.checkAnnounced()
+	}
+}
+
+// showsDivergence reports whether a replica's answer is a reason for a full sync, or for its
+// removal from the in-sync set.
+func (m *monitor) showsDivergence(answer *tap.Message) bool {
+	listed, inSync := m.now.shard.InSyncReplica(answer.Sender)
+	switch at := answer.Applied; {
+	case answer.SyncID != 0 && (!m.primary.fullSyncs || answer.Boot != listed.Boot):
+		return true // it may have a part of a full sync that was meant for another boot
+	case answer.Matched && answer.Boot == listed.Boot:
+		return false
+	case inSync && (answer.Since > listed.Boot || answer.End.Number < m.now.committed):
+		return true
+	default:
+		return at.Epoch == 0 || at.Number < m.primary.backlog || m.options.Backlog < ampleBytes || !m.history.Contains(m.now.end, at)
+	}
+}
+
+func (m *monitor) mayNeedFullSync(id wire.NodeID) bool {
+	return !slices.Contains(m.now.shard.InSync, id) && (m.peer(id, m.now.epoch).diverged || m.primary.fullSyncs || m.options.Backlog < ampleBytes)
+}
+
+func (m *monitor) mayRemove(id wire.NodeID) bool {
+	p := m.peer(id, m.now.epoch)
+	heardAt := max(p.heardAt, m.primary.since)
+	if p.busy && p.last.Boot == listedBoot(&m.now.shard, id) {
+		heardAt = max(heardAt, p.busyAt)
+	}
+	// The primary counts beats, and a change of the members makes one short.
+	return id != m.d.node.ID() && (p.diverged || m.d.host.Now()-heardAt >= m.options.Lease*3/5 ||
+		p.last.Match < m.now.end.Number && m.options.Lag < ampleBytes)
+}
+
+// listedBoot returns the boot with which a member is in the in-sync set, or 0.
+func listedBoot(shard *topology.Shard, id wire.NodeID) uint64 {
+	listed, _ := shard.InSyncReplica(id)
+	return listed.Boot
+}
+
+// handoverLeases is more leases than a primary stays silent for after it has yielded.
+const handoverLeases = 6
+
+// checkAnnounced checks a step in which an acknowledgement has committed the whole log. The primary
+// must say so at once, because reads at the replicas would otherwise lag until the next beacon.
+func (m *monitor) checkAnnounced() {
+	now := &m.now
+	acked := slices.ContainsFunc(m.received, func(answer tap.Message) bool {
+		return answer.Kind == tap.State && answer.Match == now.committed && answer.Applied.Number < answer.Match && slices.Contains(now.shard.InSync, answer.Sender)
+	})
+	handsOver := m.primary.leaseFloor > 0 && m.d.host.Now() < m.primary.leaseFloor+handoverLeases*m.options.Lease
+	if acked && !handsOver && !slices.ContainsFunc(m.sent, func(sent tap.Message) bool { return sent.Committed == now.committed }) {
+		m.fail("commit notice", "committed entry %v and did not tell its replicas", now.end)
+	}
+}

@@ -1,0 +1,243 @@
+package cluster
+
+import (
+	"slices"
+	"time"
+
+	"github.com/ember-cluster/ember/core/marks"
+	"github.com/ember-cluster/ember/core/replication"
+	"github.com/ember-cluster/ember/core/topology"
+	"github.com/ember-cluster/ember/sim/cluster/internal/tap"
+)
+
+// Invariant: a replica acknowledges only entries that it has, as its primary has them. It applies
+// only committed entries, keeps the grace period that its answers promise, and erases no data that
+// its primary may lack. The numbers R1 to R9 are those of package replication.
+
+// fromPrimary is what a replica has received from a primary.
+type fromPrimary struct {
+	// echoed is the highest stamp that the replica has answered.
+	echoed time.Duration
+	// yielded is set once the primary has yielded. The stamps up to released promise nothing.
+	yielded  bool
+	released time.Duration
+	// lastPage is the last page of a full sync, if it has arrived.
+	lastPage tap.Message
+	// busyAt is when the member last said that it is in a long step, if busy is set.
+	busy   bool
+	busyAt time.Duration
+}
+
+// replicaAccount is the monitor's account of the node as a replica.
+type replicaAccount struct {
+	// promisedAt is when the node started or received the last beacon that it answered. Unless
+	// promised is false, another member may hold a lease until a grace period after that.
+	promised   bool
+	promisedAt time.Duration
+	// heardAt is when the last message of a primary arrived.
+	heardAt time.Duration
+	// quiet is how long the node has run, up to steppedAt, without a message or a takeover.
+	quiet, steppedAt time.Duration
+	// erased is the first record after the node erased its data for a full sync, or 0. It is valid
+	// while monitor.changes and the log's gaps add up to era.
+	erased uint64
+	era    int
+	// saved is set if the data were saved to a file after savedAt mutations.
+	saved   bool
+	savedAt uint64
+	// keys is the number of keys at the last step.
+	keys int
+	// forced is set once an operator has sent CLUSTER FAILOVER TAKEOVER, and reset once an operator
+	// has sent CLUSTER RESET.
+	forced, reset bool
+}
+
+// beginReplication is called when the node creates its replication machine.
+func (m *monitor) beginReplication() {
+	m.checkRecovered()
+	a, now := &m.replica, m.d.host.Now()
+	a.promised, a.promisedAt, a.steppedAt = m.now.shard.Revision > 0, now, now
+	m.before = member{committed: m.now.committed}
+	m.primary.backlog, m.primary.restart = m.now.applied.Number, restartAccount{began: now, members: m.now.shard.Members}
+}
+
+func (m *monitor) receiveFromPrimary(p *peer, message *tap.Message) {
+	a, now := &m.replica, m.d.host.Now()
+	a.heardAt, a.quiet = now, 0
+	switch message.Kind {
+	case tap.Sync:
+	case tap.Yield:
+		restarted := message.Epoch != m.now.shard.Epoch || message.Boot > listedBoot(&m.now.shard, message.Sender)
+		if restarted || message.Stamp >= p.echoed {
+			p.yielded, p.released, a.promised = true, max(p.stamp, message.Stamp), false
+		}
+	default:
+		if message.Stamp > p.stamp {
+			p.stamp, p.stampAt = message.Stamp, now
+		}
+		if message.Last {
+			p.lastPage = *message
+		}
+	}
+}
+
+// checkAck checks a replica's state message. (R1, R4, R6, R7)
+func (m *monitor) checkAck(ack *tap.Message) {
+	now, h := &m.now, m.history
+	p := m.peer(now.shard.Primary, ack.Epoch)
+	if ack.Stamp > p.stamp {
+		m.fail("epoch", "answered a beacon of %v, which its primary has not sent it in epoch %d", ack.Stamp, ack.Epoch)
+	}
+	if ack.Stamp > p.echoed {
+		if p.echoed = ack.Stamp; ack.Stamp == p.stamp && ack.Stamp > p.released {
+			m.replica.promised, m.replica.promisedAt = true, p.stampAt
+		}
+	}
+	switch {
+	case now.incomplete && ack.End != replication.Position{}, !now.incomplete && (ack.Applied != now.applied || ack.End != now.end):
+		m.fail("acknowledged entry", "reported %v applied of %v, but has %v of %v, incomplete: %t", ack.Applied, ack.End, now.applied, now.end, now.incomplete)
+	case now.repl.IntactSince(topology.InSyncReplica{Boot: ack.Since - 1}) && ack.Since > 0 || !now.repl.IntactSince(topology.InSyncReplica{Boot: ack.Since}):
+		m.fail("intact log", "told its primary that it has lost nothing since boot %d, which is not what it found at its start", ack.Since)
+	}
+	if !ack.Matched || !m.trusted() {
+		return
+	}
+	if match, known := h.At(ack.Epoch, ack.Match); known && !h.Contains(now.end, match) || ack.Durable > ack.Match {
+		m.fail("acknowledged entry", "acknowledged entry %v, and %d as stored, but its log ends at %v", match, ack.Durable, now.end)
+	}
+	if now.incomplete {
+		return
+	}
+	if last := &p.lastPage; last.Last && last.SyncID == ack.SyncID && ack.Pages <= last.Pages {
+		return // the primary still waits for the full sync to reach the disk
+	} else if last.Last && last.SyncID == ack.SyncID && !m.fullSyncOnDisk() {
+		m.fail("stored entry", "acknowledged the last page of a full sync that is not on its disk")
+	}
+	if entry, known := h.At(ack.Epoch, ack.Durable); known {
+		m.checkStored("acknowledged", entry)
+	}
+}
+
+// fullSyncOnDisk reports whether a power loss would keep the node's last full sync.
+func (m *monitor) fullSyncOnDisk() bool {
+	a, log := &m.replica, m.disk.log
+	if a.erased == 0 || !m.logOpen() || a.era != m.changes+log.Gaps {
+		return true
+	}
+	return log.Synced.Record >= a.erased && !log.Synced.Boot.Void && !log.Synced.Gap
+}
+
+// checkSyncedAck checks a replica's answer for WAITAOF.
+func (m *monitor) checkSyncedAck(ack *tap.Message) {
+	entry, known := m.history.At(ack.Epoch, ack.Synced)
+	if !m.logOpen() {
+		m.fail("stored entry", "reported entry %v as synced, but keeps no data log", entry)
+	} else if v := &m.disk.log.Synced; known && m.trusted() && (!m.onDisk(writeTime{}) || !m.history.Contains(v.End, entry)) {
+		m.fail("stored entry", "reported entry %v as synced, but its synced log ends at %v, gap: %t", entry, v.End, v.Gap)
+	}
+}
+
+// checkReplica checks what a node has done as a replica in a step.
+func (m *monitor) checkReplica() {
+	now, before := &m.now, &m.before
+	erased := m.hit(marks.FullSyncErased)
+	if erased {
+		m.checkErased()
+	}
+	if erased || before.incomplete || m.hit(marks.HistoryBegun) {
+		m.primary.backlog = now.end.Number
+	}
+	if last := &m.d.cluster.promises.acknowledged[m.d.index]; last.by == m && (erased || now.incomplete || !m.history.Contains(now.end, last.entry)) {
+		last.entry = replication.Position{} // a later primary has released it from that promise
+	}
+	if before.repl != nil && before.term == 0 {
+		if now.shard.ID != before.shard.ID {
+			m.checkLeft()
+		} else if now.term == 0 && !erased && !before.incomplete {
+			m.checkLog()
+		}
+	}
+	m.checkTakeover()
+	m.replica.keys = m.d.node.Space().Len()
+}
+
+// checkLog checks how a replica's log and data have changed outside a full sync. (R1, R4)
+func (m *monitor) checkLog() {
+	now, before, h := &m.now, &m.before, m.history
+	sentEntries := func(message tap.Message) bool {
+		return message.Kind == tap.Entries && message.Epoch >= before.shard.Epoch && message.Epoch <= now.shard.Epoch
+	}
+	switch {
+	case now.end != before.end && !slices.ContainsFunc(m.received, sentEntries):
+		m.fail("epoch", "changed the end of its log from %v to %v without entries from the primary of epoch %d", before.end, now.end, now.shard.Epoch)
+	case !m.trusted():
+	case now.applied != before.applied && !h.Committed(now.applied):
+		m.fail("applied entry", "applied entry %v, which is not committed", now.applied)
+	case now.committed > before.committed && !h.Committed(now.repl.CommittedAt()):
+		m.fail("applied entry", "takes entry %v for committed, but it is not", now.repl.CommittedAt())
+	case now.end != before.end && !h.Contains(now.end, before.applied):
+		m.fail("applied entry", "has applied entry %v, but continues its log with %v", before.applied, now.end)
+	}
+}
+
+// checkErased checks a step in which a full sync has erased the node's data. (R7)
+func (m *monitor) checkErased() {
+	a, now, before, h := &m.replica, &m.now, &m.before, m.history
+	if a.erased = 0; m.logOpen() {
+		a.erased, a.era = m.disk.log.Written.Record, m.changes+m.disk.log.Gaps
+	}
+	if id := m.d.node.ID(); slices.Contains(now.shard.InSync, id) && slices.Contains(before.shard.InSync, id) {
+		m.fail("erased data", "erased its data for a full sync while it is in the in-sync set")
+	}
+	if before.incomplete || before.shard.ID != now.shard.ID || a.keys == 0 || a.saved && a.savedAt == m.writes.beforeStep || !m.trusted() {
+		return
+	}
+	committed := h.LastCommitted(before.applied)
+	if kept, known := h.At(now.shard.Epoch, committed.Number); before.applied.Epoch == 0 || known && committed.Epoch > 0 && kept != committed {
+		m.fail("erased data", "erased %d keys at position %v without saving them, although its primary lacks committed entries of them", a.keys, before.applied)
+	}
+}
+
+// forgottenAfter is how long after its primary's last message a replica may assume that the primary
+// still has the data.
+const forgottenAfter = 5 * time.Second
+
+// checkLeft checks a step in which a replica has left its shard.
+func (m *monitor) checkLeft() {
+	a := &m.replica
+	alone := len(m.now.shard.Members) == 1
+	if unheard := m.d.host.Now() - a.heardAt; alone && a.keys > 0 && m.d.node.Space().Len() == 0 && !m.before.incomplete && !a.reset && unheard > forgottenAfter {
+		m.fail("erased data", "was forgotten and deleted %d keys, although it has not heard its primary for %v", a.keys, unheard)
+	}
+}
+
+// checkTakeover checks that a replica proposes itself neither too early nor too late. (R5, R8)
+func (m *monitor) checkTakeover() {
+	a, now, clock := &m.replica, &m.now, m.d.host.Now()
+	beat := m.options.Lease / 5
+	a.quiet, a.steppedAt = a.quiet+min(clock-a.steppedAt, beat), clock // a pause counts as one beat
+	listed, inSync := now.shard.InSyncReplica(m.d.node.ID())
+	delay, automatic := m.settings.Takeover()
+	eligible := now.term == 0 && inSync && !now.incomplete && now.repl.IntactSince(listed)
+	if !m.hit(marks.TakeoverProposed) {
+		if !eligible || !automatic || now.takesOver || m.before.takesOver || m.reconfigured() || !m.d.node.BootDurable() {
+			a.quiet = 0
+		} else if a.quiet > 2*(m.options.Grace+time.Duration(delay+2)*beat) {
+			m.fail("failover", "is in sync and has not heard its primary for %v, but does not take over", a.quiet)
+		}
+		return
+	}
+	a.quiet = 0
+	switch p := m.peer(now.shard.Primary, now.shard.Epoch); {
+	case now.term > 0: // it is the only voter
+	case !eligible:
+		m.fail("promotion", "proposed itself as the primary, although it is not in sync or may have lost entries")
+	case p.yielded && !a.promised:
+	case a.promised && clock < a.promisedAt+m.options.Grace:
+		m.fail("grace", "proposed itself %v after it started or answered its primary, but the grace is %v", clock-a.promisedAt, m.options.Grace)
+	case p.busy && clock < p.busyAt+m.options.Grace-beat && !p.yielded:
+		m.fail("grace", "proposed itself %v after its primary said that it is in a long step", clock-p.busyAt)
+	case !automatic && !p.yielded:
+		m.fail("promotion", "proposed itself as the primary, although automatic failover is off")
+	}
+}

@@ -1,0 +1,304 @@
+package cluster
+
+import (
+	"bytes"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/ember-cluster/ember/core"
+	"github.com/ember-cluster/ember/core/command"
+	"github.com/ember-cluster/ember/core/replication"
+	"github.com/ember-cluster/ember/core/resp"
+	"github.com/ember-cluster/ember/core/settings"
+	"github.com/ember-cluster/ember/core/slots"
+	"github.com/ember-cluster/ember/core/wire"
+	"github.com/ember-cluster/ember/sim/cluster/internal/tap"
+)
+
+// Invariant: when a reply leaves the node, the writes that it shows are as safe as the settings
+// promise, the primary had its lease when it read them, and the replicas and disks that WAIT and
+// WAITAOF count have them.
+
+// clientAccount is the monitor's account of the node's clients.
+type clientAccount struct {
+	// connections is indexed by client ID. An element is nil if the connection is not followed.
+	connections []*tappedConnection
+	// Replies need not wait for the disk on account of the first unsynced mutations, nor for
+	// replicas on account of the first unreplicated ones, because the settings or the in-sync set
+	// did not require it when they were applied.
+	unsynced, unreplicated uint64
+}
+
+type tappedConnection struct {
+	tap.Connection
+	// requests are the unanswered commands, and answered counts those before them.
+	requests []request
+	answered uint64
+	// queued sums up the commands since MULTI.
+	queued request
+}
+
+// request is a command that the node has received.
+type request struct {
+	spec *command.Spec
+	keys []string
+	slot slots.Slot
+	// usesData is set if the command reads or writes data, and usesAll if it may read any key.
+	usesData, usesAll bool
+	// forces is set for CLUSTER FAILOVER TAKEOVER.
+	forces bool
+	// after counts the mutations before the command arrived.
+	after uint64
+	// executions counts how often the node has executed it. A blocking command is retried.
+	executions int
+
+	// The remaining fields describe the last execution.
+
+	// shows is the last mutation that the reply reveals, and wrote is set if the command made it.
+	shows writeTime
+	wrote bool
+	// stale says why the node must not have read its data, or is empty.
+	stale string
+	// confirmers must answer a later stamp than stamp, under read-consistency quorum.
+	confirmers []wire.NodeID
+	stamp      time.Duration
+	// changes is the count of changes of the settings.
+	changes int
+	// suspected is set if the client seemed to be left behind at the last checkBlocked.
+	suspected bool
+}
+
+func (a *clientAccount) open(client core.ClientID) {
+	for len(a.connections) <= int(client) {
+		a.connections = append(a.connections, nil)
+	}
+	a.connections[client] = &tappedConnection{}
+}
+
+func (a *clientAccount) close(client core.ClientID) { a.connections[client] = nil }
+
+// request returns the unanswered command with an ordinal, or nil.
+func (a *clientAccount) request(client core.ClientID, ordinal uint64) *request {
+	if ordinal == 0 || int(client) >= len(a.connections) || a.connections[client] == nil {
+		return nil
+	}
+	if conn := a.connections[client]; ordinal > conn.answered && ordinal-conn.answered <= uint64(len(conn.requests)) {
+		return &conn.requests[ordinal-conn.answered-1]
+	}
+	return nil
+}
+
+// readRequests records the commands in a client's input.
+func (m *monitor) readRequests(client core.ClientID, data []byte) {
+	conn := m.clients.connections[client]
+	if conn == nil {
+		return
+	}
+	conn.Requests(data, func(args [][]byte) {
+		r := requestOf(args)
+		switch name := r.name(); {
+		case strings.HasSuffix(name, "subscribe") || name == "monitor" || name == "client|reply" || strings.HasSuffix(name, "sync"):
+			m.clients.close(client) // commands and replies no longer correspond
+		case name == "multi":
+			conn.queued = request{}
+		case name == "exec":
+			r.keys, r.slot, r.usesData, r.usesAll = conn.queued.keys, conn.queued.slot, conn.queued.usesData, conn.queued.usesAll
+		case r.usesData && len(conn.queued.keys) < maxQueuedKeys:
+			q := &conn.queued
+			if q.usesData, q.usesAll = true, q.usesAll || r.usesAll; len(r.keys) > 0 {
+				q.keys, q.slot = append(q.keys, r.keys...), r.slot
+			}
+		}
+		r.after = m.writes.last.count
+		conn.requests = append(conn.requests, r)
+	})
+}
+
+// maxQueuedKeys bounds the keys that are collected for EXEC, also outside a transaction.
+const maxQueuedKeys = 64
+
+func requestOf(args [][]byte) (r request) {
+	if r.spec = command.Resolve(args); r.spec == nil {
+		return r
+	}
+	script := strings.HasPrefix(r.spec.Name, "eval") || strings.HasPrefix(r.spec.Name, "fcall")
+	r.forces = r.spec.Name == "cluster|failover" && bytes.EqualFold(args[len(args)-1], []byte("takeover"))
+	if r.spec.Flags.Has(command.PubSub) || r.spec.Flags&(command.ReadOnly|command.Write) == 0 && !script {
+		return r
+	}
+	keys, _ := r.spec.KeyPositions(args)
+	for i := range keys.Count {
+		r.keys = append(r.keys, string(args[keys.At(i)]))
+	}
+	if keys.Count > 0 {
+		r.slot = slots.Of(args[keys.First])
+	}
+	r.usesAll = keys.Count == 0 && !script
+	r.usesData = keys.Count > 0 || !script || len(args) > 1 && bytes.Contains(args[1], []byte("redis.call"))
+	return r
+}
+
+func (r *request) name() string {
+	if r.spec == nil {
+		return ""
+	}
+	return r.spec.Name
+}
+
+// executed records the state in which the node executes a command.
+func (m *monitor) executed(client core.ClientID, ordinal uint64) {
+	r, node := m.clients.request(client, ordinal), m.d.node
+	if r == nil || node.ScriptSuspended() {
+		return
+	}
+	r.executions, r.changes, r.suspected, r.confirmers = r.executions+1, m.changes, false, nil
+	m.replica.forced, m.replica.reset = m.replica.forced || r.forces, m.replica.reset || r.name() == "cluster|reset"
+	if r.usesAll && m.d.isReplica() {
+		r.usesData = false // as in Redis, SCAN and DBSIZE at a replica describe that node
+	}
+	if r.usesAll || r.name() == "wait" || r.name() == "waitaof" {
+		r.shows = m.writes.last
+	}
+	for _, key := range r.keys {
+		r.shows = later(r.shows, m.writes.of(r.slot, key))
+	}
+	// A blocking command that times out is reported again, with or without a lease.
+	if !r.usesData || r.executions > 1 || !m.d.cluster.reconfigures() {
+		return
+	}
+	if len(r.keys) > 0 && m.mayHaveLeft(r.slot, true) {
+		r.stale = "the slot's target is ready and the migration can commit at any moment"
+	}
+	own, _ := node.State().ShardOf(node.ID())
+	repl := node.Replication()
+	switch {
+	case own.Revision == 0:
+	case own.Primary != node.ID():
+		if _, open := node.State().OpenSlotOf(r.slot); len(r.keys) > 0 && open {
+			r.stale = "it is a replica and the slot is migrating key by key"
+		} else if len(r.keys) > 0 && (repl == nil || repl.Incomplete() || m.trusted() && !m.history.Committed(repl.Applied())) {
+			r.stale = "it is a replica whose data are incomplete or not committed"
+		}
+	case repl == nil || !repl.Serves():
+		r.stale = "it does not serve yet"
+	case m.settings.ReadConsistency == settings.ReadQuorum:
+		r.confirmers, r.stamp = repl.Shard().InSync, m.primary.stamp
+	default:
+		if id, found := m.withoutLease(repl.Shard().InSync, repl.Shard().Epoch); found {
+			r.stale = "it has no lease from " + m.nameOf(id)
+		}
+	}
+}
+
+// alone reports whether the node has been a primary without in-sync replicas in this step.
+func (m *monitor) alone() bool {
+	return m.now.repl == nil || m.now.term > 0 && len(m.now.shard.InSync) == 1 || m.before.term > 0 && len(m.before.shard.InSync) == 1
+}
+
+// waive records the mutations for which replies need not wait.
+func (m *monitor) waive() {
+	if !m.syncsAlways() {
+		m.clients.unsynced = m.writes.last.count
+	}
+	if m.settings.ReplicationAck != settings.AckInSync || m.alone() && m.settings.MinInSync <= 1 {
+		m.clients.unreplicated = m.writes.last.count
+	}
+}
+
+// readReplies checks the replies in a client's output.
+func (m *monitor) readReplies(client core.ClientID, data []byte) {
+	conn := m.clients.connections[client]
+	if conn == nil {
+		return
+	}
+	answered := 0
+	conn.Replies(data, func(reply *resp.Value) {
+		if answered < len(conn.requests) { // otherwise it is a protocol error
+			m.checkReply(&conn.requests[answered], reply)
+			answered++
+		}
+	})
+	conn.requests, conn.answered = slices.Delete(conn.requests, 0, answered), conn.answered+uint64(answered)
+}
+
+func (m *monitor) checkReply(r *request, reply *resp.Value) {
+	switch name := r.name(); {
+	case reply.IsError() && bytes.HasPrefix(reply.Str, []byte("ASK ")):
+		m.checkAsk(r)
+	case r.executions == 0 || reply.IsError() && !r.wrote || name == "exec" && reply.Kind == resp.KindNull:
+	case name == "wait" && reply.Kind == resp.KindInteger:
+		m.checkWait(r, reply.Int, false)
+	case name == "waitaof" && len(reply.Array) == 2:
+		if m.checkWait(r, reply.Array[1].Int, true); reply.Array[0].Int > 0 && r.changes == m.changes && !(m.logOpen() && m.keptOnDisk(r.shows)) {
+			m.fail("wait", "answered WAITAOF, but its disk has not synced the earlier writes")
+		}
+	case name == "cluster|reset":
+		if keys := m.d.node.Space().Visible(); keys > 0 {
+			m.fail("reset", "answered CLUSTER RESET with OK and left the cluster with %d keys", keys)
+		}
+	case r.stale != "":
+		m.fail("fresh reply", "executed %s %q, although %s", name, r.keys, r.stale)
+	case r.usesData:
+		m.checkShown(r)
+		m.checkConfirmed(r)
+	}
+}
+
+// keptOnDisk is onDisk for a reply that may have been decided before the log's latest gap.
+func (m *monitor) keptOnDisk(w writeTime) bool {
+	return w.record == 0 || w.gaps != m.disk.log.Gaps || m.onDisk(w)
+}
+
+// checkShown checks that the last write that a reply reveals is committed. (R3)
+func (m *monitor) checkShown(r *request) {
+	w, log := r.shows, m.disk.log
+	if w.record > 0 && m.logOpen() && w.gaps == log.Gaps {
+		if w.count > m.clients.unsynced && log.Synced.Record < w.record {
+			m.fail("committed reply", "answered %s %q under appendfsync always, but has synced record %d and the last write is in %d or later", r.name(), r.keys, log.Synced.Record, w.record)
+		} else if r.wrote && log.Written.Record < w.record && !m.disk.failed && m.d.data.failure == nil {
+			m.fail("committed reply", "answered %s %q before it wrote the change to its data log", r.name(), r.keys)
+		}
+	}
+	if w.count <= m.clients.unreplicated || !r.wrote && (m.alone() || w.term != m.now.term && m.now.term > 0) {
+		return
+	}
+	if w.entry.Epoch == 0 && r.wrote && m.settings.MinInSync > 1 && r.changes == m.changes {
+		m.fail("committed reply", "answered %s %q without a replica, but min-in-sync is %d", r.name(), r.keys, m.settings.MinInSync)
+	} else if !m.history.Committed(w.entry) {
+		m.fail("committed reply", "answered %s %q, but the last write, in entry %v, is not committed", r.name(), r.keys, w.entry)
+	}
+}
+
+// checkConfirmed checks a read under read-consistency quorum.
+func (m *monitor) checkConfirmed(r *request) {
+	if r.wrote || r.changes != m.changes {
+		return
+	}
+	for _, id := range r.confirmers {
+		stamp := max(m.peer(id, m.now.shard.Epoch).stamp, m.peer(id, m.before.shard.Epoch).stamp)
+		if stamp <= r.stamp && id != m.d.node.ID() && slices.Contains(m.now.shard.InSync, id) && slices.Contains(m.before.shard.InSync, id) {
+			m.fail("fresh reply", "answered %s %q under read-consistency quorum, but %s has answered no beacon since the read", r.name(), r.keys, m.nameOf(id))
+		}
+	}
+}
+
+// checkWait checks the number of replicas that WAIT or WAITAOF has returned.
+func (m *monitor) checkWait(r *request, count int64, synced bool) {
+	if r.shows.entry.Epoch == 0 || !m.trusted() {
+		return
+	}
+	var have []wire.NodeID
+	for _, p := range m.peers {
+		number := p.applied
+		if synced {
+			number = p.synced
+		}
+		if m.history.Contains(replication.Position{Epoch: p.epoch, Number: number}, r.shows.entry) && !slices.Contains(have, p.id) {
+			have = append(have, p.id)
+		}
+	}
+	if count > int64(len(have)) {
+		m.fail("wait", "answered %s with %d replicas, but only %d have confirmed entry %v", r.name(), count, len(have), r.shows.entry)
+	}
+}

@@ -1,0 +1,83 @@
+// Package ancestry relates the positions in a shard's replication log to each other.
+//
+// Each epoch continues from a position of an earlier one, its origin, so the positions form a tree.
+// A member's log is the path from the root to its last position:
+//
+//	epoch 7   … 98  99  100  101  102
+//	epoch 8             └─ 101              8/101 contains 7/100, but not 7/101
+//	epoch 9                  └─ 102  103    9/103 contains 7/101
+package ancestry
+
+import "github.com/ember-cluster/ember/core/replication"
+
+// Position is a position in the log. Its number may lie inside an entry.
+type Position = replication.Position
+
+// Tree is the history of one shard. The zero value is empty. If the answer to a question depends on
+// an epoch that was never reported, the Tree gives the answer that fails no check.
+type Tree struct{ epochs map[uint64]*epoch }
+
+type epoch struct {
+	origin Position
+	// committed is the highest number in this epoch that any primary has committed.
+	committed uint64
+}
+
+// Begin records an epoch's origin, unless it is known.
+func (t *Tree) Begin(number uint64, origin Position) {
+	if t.epochs == nil {
+		t.epochs = map[uint64]*epoch{}
+	}
+	if t.epochs[number] == nil && origin.Epoch < number {
+		t.epochs[number] = &epoch{origin: origin}
+	}
+}
+
+// At returns the position with a number in the log of an epoch's primary.
+func (t *Tree) At(primary, number uint64) (p Position, known bool) {
+	for p = (Position{Epoch: primary, Number: number}); p.Epoch > 0; {
+		e := t.epochs[p.Epoch]
+		if e == nil {
+			return p, false
+		}
+		if number > e.origin.Number {
+			break
+		}
+		p.Epoch = e.origin.Epoch
+	}
+	return p, true
+}
+
+// Contains reports whether a log that ends at end contains p. Every log contains the positions of
+// epoch 0, because they were never replicated.
+func (t *Tree) Contains(end, p Position) bool {
+	if p.Epoch == 0 {
+		return true
+	}
+	at, known := t.At(end.Epoch, p.Number)
+	return p.Number <= end.Number && (at == p || !known)
+}
+
+// Commit records that a position is committed, and so are those before it.
+func (t *Tree) Commit(p Position) {
+	for e := t.epochs[p.Epoch]; e != nil && e.committed < p.Number; e = t.epochs[p.Epoch] {
+		e.committed, p = p.Number, e.origin
+	}
+}
+
+// Committed reports whether any primary has committed a position.
+func (t *Tree) Committed(p Position) bool {
+	e := t.epochs[p.Epoch]
+	return e == nil || p.Number <= e.committed
+}
+
+// LastCommitted returns the last committed position of a log that ends at end.
+func (t *Tree) LastCommitted(end Position) Position {
+	for e := t.epochs[end.Epoch]; e != nil; e = t.epochs[end.Epoch] {
+		if e.committed > 0 {
+			return Position{Epoch: end.Epoch, Number: min(end.Number, e.committed)}
+		}
+		end = e.origin
+	}
+	return Position{}
+}
