@@ -11,7 +11,7 @@ var largeStructs = []struct {
 	dir, name string
 	methods   int
 }{
-	{"core", "Node", 212},
+	{"core", "Node", 211},
 	{"core/membership", "Node", 212},
 }
 

@@ -11,21 +11,21 @@ func (t *Table) AnswerLater() *replies.Reply { return t.out.Promise(&t.Current.O
 func (t *Table) ReleaseReplies() {
 	waiting := t.out.TakeWaiting()
 	for _, q := range waiting {
-		if c := t.OfQueue(q); c != nil {
+		if c := t.ofQueue(q); c != nil {
 			t.ReleaseTo(c)
 			t.out.List(q)
 		}
 	}
 	// Resume only after the list is rebuilt, because new commands may add to it.
 	for _, q := range waiting {
-		if c := t.OfQueue(q); c != nil {
+		if c := t.ofQueue(q); c != nil {
 			t.host.Resume(c)
 		}
 	}
 }
 
-// OfQueue returns the client that owns a queue, or nil if it has disconnected.
-func (t *Table) OfQueue(q *replies.Queue) *Client {
+// ofQueue returns the client that owns a queue, or nil if it has disconnected.
+func (t *Table) ofQueue(q *replies.Queue) *Client {
 	if c := t.ByID[q.Client()]; c != nil && &c.Out == q {
 		return c
 	}
@@ -44,7 +44,7 @@ func (t *Table) ReleaseTo(c *Client) {
 func (t *Table) CloseWaiting(awaits func(position uint64) bool) {
 	t.out.Flush()
 	for _, q := range t.out.Waiting() {
-		if c := t.OfQueue(q); c != nil && (q.AwaitsAny(awaits) || q.Shows()) {
+		if c := t.ofQueue(q); c != nil && (q.AwaitsAny(awaits) || q.Shows()) {
 			t.CloseLater(c)
 		}
 	}
