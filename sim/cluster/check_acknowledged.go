@@ -40,8 +40,8 @@ type lineage struct {
 	reverts []linearizability.Operation
 	lost    map[*Operation]bool
 	tally   Tally
-	// err is the first violation.
-	err error
+	// err is the first violation, and expiryErr the first of check_expiry.go.
+	err, expiryErr error
 }
 
 type countedAttempt struct {
@@ -122,6 +122,9 @@ func (l *lineage) replay(e *event) {
 		l.allow(e)
 		return
 	}
+	if prefix, listed := l.cluster.history.listed[e.at]; listed {
+		l.hideUnlisted(e, prefix)
+	}
 	if counted.op == nil && e.from == e.to {
 		return
 	}
@@ -138,7 +141,11 @@ func (l *lineage) replay(e *event) {
 		if t.named && slices.Contains(shown, t.name) && !t.isLive(t.before) {
 			l.violation(e, counted.op, t, data[t.name])
 		}
+		if e.kind == eventCommand && slices.Contains(shown, t.name) {
+			l.checkExpiry(e, counted.op, t, data[t.name])
+		}
 	}
+	l.forgetHidden(e)
 	data = e.by.ledger.at(e.to)
 	for _, t := range touched {
 		v := t.change(e, counted.op, data[t.name])
@@ -265,6 +272,7 @@ func (l *lineage) allow(e *event) {
 		case e.loss.refusal != "":
 			k.refusal = e.loss.refusal
 		default:
+			k.allowReturn()
 			if !e.loss.slotsGivenUp {
 				k.rollBack(data[key].Digest(), e.loss, e.loss.open.Contains(slot))
 			}

@@ -23,6 +23,8 @@ type keylessRead struct {
 	sent deposedPrimary
 	// stale is the time of a reply that a deposed primary sent, or 0.
 	stale time.Duration
+	// ordinal is the command's number on the connection.
+	ordinal uint64
 }
 
 // maxWatchTime limits the time between WATCH and EXEC. It is enough for a failover.
@@ -54,6 +56,7 @@ func (k *keylessRead) next(c *client, t *task) {
 	}
 	k.sent = c.cluster.deposed(c.cluster.driverAt(k.conn.address))
 	k.conn.write(c, c.encode(k.args...), t)
+	k.ordinal = k.conn.sent
 }
 
 func (k *keylessRead) answered(c *client, t *task, reply *resp.Value) {
@@ -69,6 +72,9 @@ func (k *keylessRead) answered(c *client, t *task, reply *resp.Value) {
 	// An EXEC that replies nil claims nothing.
 	if !failed && (k.args[0] != "EXEC" || reply.Kind != resp.KindNull) && k.sent.isStillPrimary(k.conn.log.by) {
 		k.stale = c.cluster.World.Now()
+	}
+	if !failed && k.args[0] == "KEYS" {
+		c.cluster.history.listed[k.conn.log.command(k.ordinal).executed] = strings.TrimSuffix(k.args[1], "*")
 	}
 	if k.args[0] == "EXEC" {
 		c.endSideTask(t, k.conn) // closing it ends the watch, whatever happened

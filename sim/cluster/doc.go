@@ -64,6 +64,7 @@
 //	check_crash_points.go     crash points
 //	check_decoding.go         understanding
 //	check_deletion.go         deletion
+//	check_expiry.go           expiry
 //	check_granted_slots.go    granted slots
 //	check_in_sync.go          copies in sync
 //	check_incarnation.go      incarnations

@@ -90,10 +90,12 @@ type History struct {
 	// logs has the log of each connection, by name. It is never iterated.
 	logs         map[string]*connectionLog
 	moved, asked int
-	scans        []*scan
-	sideTasks    []startedSideTask
-	deletions    []deletion
-	commands     []sentCommand
+	// listed has the prefix of each KEYS command that got a reply, by the instant of its execution.
+	listed    map[time.Duration]string
+	scans     []*scan
+	sideTasks []startedSideTask
+	deletions []deletion
+	commands  []sentCommand
 	// events has what the primaries did, in order.
 	events []event
 	// drift bounds how fast a node's clock runs, in parts per million.
@@ -122,6 +124,7 @@ func (h *History) instant(now time.Duration) time.Duration {
 func newHistory(expected int) *History {
 	return &History{
 		Operations: make([]*Operation, 0, expected+expected/16), slots: map[string]slots.Slot{}, logs: map[string]*connectionLog{},
+		listed: map[time.Duration]string{},
 	}
 }
 

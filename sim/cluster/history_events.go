@@ -15,6 +15,8 @@ import (
 type event struct {
 	kind eventKind
 	by   *driver
+	// state is the node's configuration.
+	state *topology.State
 	// at is the event's instant. All events of one execution of a command have the same.
 	at time.Duration
 	// from and to delimit the event's mutations in the node's ledger.
@@ -44,7 +46,7 @@ const (
 func (d *driver) addEvent(kind eventKind, at time.Duration) *event {
 	h, offset := d.cluster.history, len(d.ledger.bytes)
 	wall := d.wall()
-	h.events = append(h.events, event{kind: kind, by: d, at: at, from: offset, to: offset, wall: wall, highestWall: h.highestWall})
+	h.events = append(h.events, event{kind: kind, by: d, state: d.node.State(), at: at, from: offset, to: offset, wall: wall, highestWall: h.highestWall})
 	return &h.events[len(h.events)-1]
 }
 

@@ -48,6 +48,8 @@ type keyVersions struct {
 	modelled *version
 	// overdue has the operations that left the modelled version in place although it had expired.
 	overdue []*Operation
+	// hidden has the expiry times that replies have treated as past.
+	hidden []hiddenExpiry
 	// refusal says why the latest allowed loss did not cover this key, or is empty.
 	refusal string
 }

@@ -184,7 +184,9 @@ func (d *driver) allowLossAlone(shorter bool) {
 	if own.Revision > 0 || own.Primary != d.node.ID() {
 		return
 	}
-	if cause := c.allowed.cause[d.index]; shorter || cause != "" {
+	// A lost record may hold only the expiry floor, which is not in the ledger.
+	lostRecords := c.allowed.intactSince[d.index] == d.node.Boot()
+	if cause := c.allowed.cause[d.index]; shorter || lostRecords || cause != "" {
 		loss := allowedLoss{reason: lossUnsynced, unsynced: true}
 		if cause != "" {
 			loss.reason, loss.total = cause, true

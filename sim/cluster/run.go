@@ -209,6 +209,8 @@ func (c *Cluster) finalChecks(r *Result) {
 	r.Judgement = c.checkHistory(e)
 	if e.lineage.err != nil {
 		c.World.Fail(sim.Violation, "acknowledged write", e.lineage.err.Error())
+	} else if e.lineage.expiryErr != nil {
+		c.World.Fail(sim.Violation, "expiry", e.lineage.expiryErr.Error())
 	} else if verdict, detail := verdictOf(r.Judgement); verdict != sim.OK {
 		c.World.Fail(verdict, "linearizability", detail)
 	}

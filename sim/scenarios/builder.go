@@ -19,6 +19,8 @@ type builder struct {
 	plan     sim.Plan
 	// withOperators allows drawSwarm to add operators, which change the configuration.
 	withOperators bool
+	// skewsClocks enables drawClockSkew.
+	skewsClocks bool
 	// speed divides the durations that are passed to scale.
 	speed time.Duration
 	// usesMix is set once faults have been drawn from a mix.

@@ -76,7 +76,7 @@ func Replay(script sim.Script, watch cluster.Watch) (*Outcome, error) {
 // All returns all scenarios, in a suggested reading order. The first is the default.
 func All() []Scenario {
 	return []Scenario{
-		swarm, steady, lossy, partition, detour, pause, rumours, flapping, upgrade, moving, core, disks, cache,
+		swarm, steady, lossy, partition, detour, pause, rumours, flapping, upgrade, moving, core, disks, cache, clockSkew,
 		crashEverywhere, powerLoss, restartStorm, rewriteCrash, longScripts,
 		bootstrap, formation, meetings, joinStorm, configRace, returns,
 		failover, partitionPrimary, doubleFailure, lastReplica, orphan, failoverRace, reshardFailover, rejoinDiverged, slowReplica, clockDrift, pauseBetween, quorumReads,

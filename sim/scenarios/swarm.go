@@ -47,6 +47,7 @@ func drawSwarm(s *builder, clients int) {
 	if s.dense() {
 		s.compress()
 	}
+	s.drawClockSkew()
 	if replicated {
 		s.drawReplicationSettings()
 	}
