@@ -78,6 +78,15 @@ func (s *Store) appliedPosition() shard.AppliedPosition {
 	return shard.AppliedPosition{Shard: own.ID, Epoch: at.Epoch, Number: at.Number, Next: s.machine.Epoch()}
 }
 
+// discardEntries logs that the data have no position, because a full sync begins. The record is
+// needed even if the last one said the same: entries may have been logged since, and a restart
+// would apply them to the new data.
+func (s *Store) discardEntries() {
+	if s.entries.applied = (shard.AppliedPosition{}); s.log.IsOpen() {
+		s.log.Add(shard.KindApplied, 0, s.entries.applied.Append)
+	}
+}
+
 // rewriteApplied logs the applied position and the unapplied entries again, because older records
 // are about to be released. While a script is suspended, the position is logged when it ends.
 func (s *Store) rewriteApplied() {

@@ -126,7 +126,7 @@ func (h replicationHost) Load(p replication.Page) {
 		gap := h.store.rewrite.machine.Gap()
 		h.store.fullSync = fullSync{unsynced: true}
 		h.store.rewrite.machine.Abandon()
-		h.store.recordApplied()
+		h.store.discardEntries()
 		h.store.recordBoot()
 		h.store.applyReplicated(&keyspace.Mutation{Kind: keyspace.FlushAll})
 		h.store.dropLabels()
