@@ -86,7 +86,7 @@ func (c AddSlots) apply(s *State) (*State, *Refusal) {
 		}
 		p := s.placements.At(slot)
 		elsewhere := !p.Home.Shard.IsZero() && p.Home.Shard != c.Shard || !p.Incoming.Shard.IsZero()
-		if elsewhere && p.Assigned.Version > c.Version {
+		if elsewhere && p.ReleasedAt > c.Version {
 			return nil, &Refusal{Reason: SlotReassigned, Slot: slot}
 		}
 	}
@@ -111,7 +111,11 @@ func (c DeleteSlots) apply(s *State) (*State, *Refusal) {
 			return nil, &Refusal{Reason: SlotNotOwned, Slot: slot}
 		}
 	}
-	return s.withOwner(c.Slots, 0), nil
+	next := s.withOwner(c.Slots, 0)
+	if next != s && !c.Abandon {
+		next.place(c.Slots, func(p *Placement) { p.ReleasedAt = s.Version + 1 })
+	}
+	return next, nil
 }
 
 // withOwner returns a state in which the slots have a new owner, encoded as in State.owners.
@@ -127,7 +131,7 @@ func (s *State) withOwner(set slots.Set, owner uint16) *State {
 	next.owners = &table
 	next.openSlots, next.migrations = s.openSlotsWithout(set), s.migrationsAfter(set, owner)
 	if owner > 0 {
-		next.place(set, func(p *Placement) { p.assign(s.shards[owner-1].ID, s.nextEpoch()) })
+		next.place(set, func(p *Placement) { p.assign(s.shards[owner-1].ID, s.Generation) })
 	}
 	for i := range s.migrations {
 		if m := &s.migrations[i]; m.Slots.Overlaps(set) { // it has ended

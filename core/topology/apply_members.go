@@ -316,7 +316,7 @@ func (s *State) withShards(shards []Shard) *State {
 		if at, ok := next.shardIndex(s.shards[i].ID); ok {
 			moved[i+1] = uint16(at + 1)
 		} else {
-			next.place(slots.All(), func(p *Placement) { p.removeShard(s.shards[i].ID, s.nextEpoch()) })
+			next.place(slots.All(), func(p *Placement) { p.removeShard(s.shards[i].ID, s.Generation) })
 		}
 	}
 	table := *s.owners

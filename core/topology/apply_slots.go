@@ -69,7 +69,7 @@ func (c MarkMigrating) apply(s *State) (*State, *Refusal) {
 	slices.SortFunc(openSlots, func(a, b OpenSlot) int { return int(a.Slot) - int(b.Slot) })
 	next := s.copy()
 	next.openSlots = openSlots
-	next.place(opened, func(p *Placement) { p.Incoming = SlotCopy{c.Target, s.nextEpoch()} })
+	next.place(opened, func(p *Placement) { p.Incoming = p.newCopy(c.Target, s.Generation) })
 	return next, nil
 }
 

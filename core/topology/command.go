@@ -63,7 +63,7 @@ type AddSlots struct {
 	Epoch uint64
 	Slots slots.Set
 	// Version is the configuration version at which the other shards had no keys in the slots. A
-	// slot that one of them has been assigned since is refused. It must be 0 without labels.
+	// slot that one of them has served since is refused. It must be 0 without labels.
 	Version uint64
 }
 
@@ -72,8 +72,8 @@ type DeleteSlots struct {
 	Shard ShardID
 	Epoch uint64
 	Slots slots.Set
-	// Abandon allows open slots, whose source has failed. Both ends keep their keys until AddSlots
-	// chooses one. It must not be set without labels.
+	// Abandon says that the shard has failed. It allows open slots, whose two ends keep their keys
+	// until AddSlots chooses one. It must not be set without labels.
 	Abandon bool
 }
 

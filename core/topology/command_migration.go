@@ -81,7 +81,7 @@ func (c BeginMigration) apply(s *State) (*State, *Refusal) {
 	// otherwise the attempt resumes the copy
 	if known.Target != c.Target || known.Slots != c.Slots {
 		begun.place(known.Slots, (*Placement).clearIncoming)
-		begun.place(c.Slots, func(p *Placement) { p.Incoming, p.Staged = SlotCopy{c.Target, s.nextEpoch()}, true })
+		begun.place(c.Slots, func(p *Placement) { p.Incoming, p.Staged = p.newCopy(c.Target, s.Generation), true })
 	}
 	return begun, nil
 }

@@ -29,8 +29,13 @@ type Placement struct {
 	Incoming SlotCopy
 	// Staged is set if Incoming belongs to an atomic migration, so that clients must not see it.
 	Staged bool
-	// Assigned is the change that last gave the slot an owner.
-	Assigned slots.Epoch
+	// Latest is the Number of the slot's newest epoch.
+	Latest uint64
+	// AssignedIn is the generation in which the slot last got an owner.
+	AssignedIn uint64
+	// ReleasedAt is the version in which the home gave the slot up. It is 0 while the slot has an
+	// owner, or if it was taken from a failed one.
+	ReleasedAt uint64
 }
 
 // SlotCopy is the copy of a slot's keys that one shard has.
@@ -56,14 +61,6 @@ func (s *State) Placement(slot slots.Slot) Placement { return s.currentPlacement
 
 // Placements yields the placements of all slots, in ascending order.
 func (s *State) Placements() iter.Seq2[slots.Range, Placement] { return s.currentPlacements().All() }
-
-// Now returns the state's generation and version. The state knows of no later slot epoch.
-func (s *State) Now() slots.Epoch { return slots.Epoch{Generation: s.Generation, Version: s.Version} }
-
-// nextEpoch returns the slot epoch of a command that is applied to s.
-func (s *State) nextEpoch() slots.Epoch {
-	return slots.Epoch{Generation: s.Generation, Version: s.Version + 1}
-}
 
 func (s *State) currentPlacements() slotmap.Map[Placement] {
 	if s.labeled {
@@ -101,28 +98,34 @@ func (s *State) place(set slots.Set, change func(*Placement)) {
 
 func (p *Placement) clearIncoming() { p.Incoming, p.Staged = SlotCopy{}, false }
 
-// assign makes a shard the home, by the change now.
-func (p *Placement) assign(shard ShardID, now slots.Epoch) {
+// newCopy returns a copy with an epoch that the slot has never had.
+func (p *Placement) newCopy(shard ShardID, generation uint64) SlotCopy {
+	p.Latest++
+	return SlotCopy{shard, slots.Epoch{Generation: generation, Number: p.Latest}}
+}
+
+// assign makes a shard the home.
+func (p *Placement) assign(shard ShardID, generation uint64) {
 	switch {
 	case p.Incoming.Shard == shard:
 		p.Home = p.Incoming
 	case p.Home.Shard == shard, p.Home.Shard.IsZero():
 		p.Home.Shard = shard
 	default:
-		p.Home = SlotCopy{shard, now}
+		p.Home = p.newCopy(shard, generation)
 	}
-	p.Assigned = now
+	p.AssignedIn, p.ReleasedAt = generation, 0
 	p.clearIncoming()
 }
 
-// removeShard forgets the copies of a shard that the change now removes.
-func (p *Placement) removeShard(shard ShardID, now slots.Epoch) {
+// removeShard forgets the copies of a shard that is removed.
+func (p *Placement) removeShard(shard ShardID, generation uint64) {
 	switch {
 	case p.Incoming.Shard == shard:
 	case p.Home.Shard != shard:
 		return
 	case p.Incoming.Shard.IsZero():
-		p.Home = SlotCopy{Epoch: now}
+		p.Home = p.newCopy(ShardID{}, generation)
 	default:
 		p.Home = p.Incoming
 	}
@@ -141,11 +144,11 @@ func (s *State) checkPlacements() error {
 	for r, implied := range s.impliedPlacements().All() {
 		for part, p := range s.placements.In(r) {
 			assigned, incoming := !implied.Home.Shard.IsZero(), !p.Incoming.Shard.IsZero()
-			switch now := s.Now(); {
+			switch latest := (slots.Epoch{Generation: s.Generation, Number: p.Latest}); {
 			case !exists(p.Home.Shard) || !exists(p.Incoming.Shard):
 				return broken("slots %v are placed in an unknown shard", part)
-			case now.Before(p.Home.Epoch) || now.Before(p.Incoming.Epoch) || now.Before(p.Assigned):
-				return broken("slots %v have an epoch after version %v", part, now)
+			case latest.Before(p.Home.Epoch) || latest.Before(p.Incoming.Epoch) || p.AssignedIn > s.Generation || p.ReleasedAt > s.Version:
+				return broken("the placement of slots %v is newer than the configuration", part)
 			case incoming && (p.Home.Shard.IsZero() || p.Home.Shard == p.Incoming.Shard || !p.Home.Epoch.Before(p.Incoming.Epoch)),
 				!incoming && !p.Incoming.Epoch.IsZero():
 				return broken("slots %v have an invalid incoming copy", part)
@@ -158,11 +161,10 @@ func (s *State) checkPlacements() error {
 }
 
 // maxPlacementsBytes is the maximum size of the placements section.
-const maxPlacementsBytes = 3 + slots.Count*(2*2+2*2+1+3*20)
+const maxPlacementsBytes = 3 + slots.Count*(2*2+2*(2+20)+1+3*10)
 
 // appendPlacements appends the placements that differ from base, as a slotmap.Patch. A placement is
-// the home, the incoming copy, staged (1) and the assignment's epoch. A copy is its shard's
-// position plus one, or 0, and its epoch.
+// its fields in order. A copy is its shard's position plus one, or 0, and its epoch.
 func (s *State) appendPlacements(dst []byte, base slotmap.Map[Placement]) []byte {
 	appendCopy := func(dst []byte, c SlotCopy) []byte {
 		position := 0
@@ -173,7 +175,8 @@ func (s *State) appendPlacements(dst []byte, base slotmap.Map[Placement]) []byte
 	}
 	patch := s.placements.Diff(base)
 	return patch.Append(dst, func(dst []byte, p Placement) []byte {
-		return slotmap.AppendEpoch(wire.AppendBool(appendCopy(appendCopy(dst, p.Home), p.Incoming), p.Staged), p.Assigned)
+		dst = wire.AppendBool(appendCopy(appendCopy(dst, p.Home), p.Incoming), p.Staged)
+		return wire.AppendUvarint(wire.AppendUvarint(wire.AppendUvarint(dst, p.Latest), p.AssignedIn), p.ReleasedAt)
 	})
 }
 
@@ -187,7 +190,7 @@ func (d *decoder) placements(s *State, base slotmap.Map[Placement]) {
 		return c
 	}
 	patch := slotmap.ReadPatch(&d.Reader, func() Placement {
-		return Placement{Home: readCopy(), Incoming: readCopy(), Staged: d.Bool(), Assigned: slotmap.ReadEpoch(&d.Reader)}
+		return Placement{Home: readCopy(), Incoming: readCopy(), Staged: d.Bool(), Latest: d.Uvarint(), AssignedIn: d.Uvarint(), ReleasedAt: d.Uvarint()}
 	})
 	s.labeled, s.placements = true, base.With(patch)
 	if !slices.Equal(patch, s.placements.Diff(base)) { // the encoding is canonical

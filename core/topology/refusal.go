@@ -151,7 +151,7 @@ func (r *Refusal) slotText() (string, bool) {
 	case SlotNotMigrating:
 		return fmt.Sprintf("ERR Slot %d is not migrating to that node", r.Slot), true
 	case SlotReassigned:
-		return fmt.Sprintf("ERR Slot %d has had another owner meanwhile, which may hold keys: nothing was changed", r.Slot), true
+		return fmt.Sprintf("ERR Slot %d was still served when the nodes were asked for its keys, or has been since: nothing was changed", r.Slot), true
 	case SlotClaimed:
 		return fmt.Sprintf("ERR Slot %d holds keys here and belongs to node %v there", r.Slot, r.Node), true
 	}

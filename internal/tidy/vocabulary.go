@@ -16,7 +16,7 @@ var retired = map[string]string{
 	"forfeit, forfeits, forfeited":        "allowed loss",
 	"heed, heeds, heeded":                 "handle",
 	"in force":                            "applied, or current",
-	"inquiry, inquiries":                  "purge check, or request",
+	"inquiry, inquiries":                  "request",
 	"log of the data, log of the keys":    "data log",
 	"mortal, mortals":                     "key with a TTL",
 	"news desk":                           "rate limiter",

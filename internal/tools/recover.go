@@ -98,6 +98,7 @@ DONE. %s is now the only voter, in generation %d.
 
 Start it first, then the other surviving nodes, which adopt its configuration. Lost nodes stay in the
 configuration until you remove them with CLUSTER FORGET, and adopt it too if they come back.
+Then check INFO cluster on each primary for orphaned and missing slots (docs/cluster.md).
 Never start a majority of the old voters where they cannot reach this node.
 `, voter.node, next.Generation)
 	return nil

@@ -89,15 +89,17 @@ type listing struct {
 	home bool
 	// moved is set unless the slot's home still has its first copy.
 	moved bool
-	// assigned is the change that last gave the slot an owner, and now is the configuration's.
-	assigned, now slots.Epoch
+	// assignedIn is the generation in which the slot last got an owner.
+	assignedIn uint64
+	// now is the newest epoch of the slot that the configuration knows of, with its own generation.
+	now slots.Epoch
 }
 
 func listingOf(state *topology.State, p *topology.Placement, shard topology.ShardID) listing {
 	want := listing{
 		label:  keyspace.Label{Epoch: p.Home.Epoch, Recoveries: state.Generation - 1},
 		vacant: p.Home.Shard.IsZero(), home: p.Home.Shard == shard, moved: !p.Home.Epoch.IsZero(),
-		assigned: p.Assigned, now: state.Now(),
+		assignedIn: p.AssignedIn, now: slots.Epoch{Generation: state.Generation, Number: p.Latest},
 	}
 	want.required = want.home || p.Incoming.Shard == shard
 	if p.Incoming.Shard == shard {
@@ -125,7 +127,7 @@ func decide(label keyspace.Label, hasKeys bool, want *listing) (keyspace.Label, 
 		return label, keep // the configuration is older than the label
 	case (want.required || want.vacant) && label.Epoch == want.label.Epoch && label.State != keyspace.Dropped:
 		return want.label, keep // activate
-	case want.home && generation < want.assigned.Generation:
+	case want.home && generation < want.assignedIn:
 		return want.label, keep // adopt: an operator has assigned the slot since `recover`
 	case generation < want.now.Generation && hasKeys:
 		return label, keepOrphan // a change that `recover` lost may have made this the only copy

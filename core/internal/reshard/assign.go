@@ -9,9 +9,9 @@ import (
 // This file finishes a key-by-key migration at its source (CLUSTER SETSLOT NODE).
 //
 // Meanwhile an operator may abort the import at the target (SETSLOT STABLE), which then returns its
-// keys. Only one of the two may succeed, because a target that has returned its keys treats its own
-// copies as stale, even if it learns in a single update that the slot became its own and then lost
-// its owner. The source therefore accepts no keys of a slot that may already be the target's:
+// keys. Only one of the two may succeed, because otherwise the source would serve the returned keys
+// while the target owns the slot. The source therefore accepts no keys of a slot that may already
+// be the target's:
 //
 //	no key left ─► assigning ── propose ──► committed: the target owns the slot
 //	                 ▲  │           └─────► refused: the slot stays, and keys may come back

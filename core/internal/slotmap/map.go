@@ -176,12 +176,12 @@ func ReadPatch[V comparable](r *wire.Reader, readValue func() V) (patch Patch[V]
 	return patch
 }
 
-// AppendEpoch appends an epoch's generation and version as uvarints.
+// AppendEpoch appends an epoch's generation and number as uvarints.
 func AppendEpoch(dst []byte, e slots.Epoch) []byte {
-	return wire.AppendUvarint(wire.AppendUvarint(dst, e.Generation), e.Version)
+	return wire.AppendUvarint(wire.AppendUvarint(dst, e.Generation), e.Number)
 }
 
 // ReadEpoch is the inverse of AppendEpoch.
 func ReadEpoch(r *wire.Reader) slots.Epoch {
-	return slots.Epoch{Generation: r.Uvarint(), Version: r.Uvarint()}
+	return slots.Epoch{Generation: r.Uvarint(), Number: r.Uvarint()}
 }
