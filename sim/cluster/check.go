@@ -53,6 +53,10 @@ func (c *Cluster) afterStep(d *driver) {
 			return
 		}
 	}
+	if err := d.checkLabels(); err != nil {
+		c.World.Fail(sim.Violation, "labels", err.Error())
+		return
+	}
 	fullCheck := c.claims[d.index].joining != d.node.Joining() // rare transitions get a full check
 	if check, err := c.checkClaims(d); err != nil {
 		c.World.Fail(sim.Violation, check, err.Error())

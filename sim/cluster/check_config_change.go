@@ -94,8 +94,12 @@ func checkChange(change topology.Command, before, after *topology.State, members
 	if err := checkExpected(change, before, after); err != nil {
 		return "expected epoch", err
 	}
+	if err := checkPlacements(change, before, after); err != nil {
+		return "placements", err
+	}
+	deletion, _ := change.(topology.DeleteSlots)
 	for _, open := range before.OpenSlots() {
-		if _, assigned := after.Owner(open.Slot); !assigned {
+		if _, assigned := after.Owner(open.Slot); !assigned && !deletion.Abandon {
 			return "open slot", fmt.Errorf("%v unassigns slot %d during its migration, when no node has all its keys", change, open.Slot)
 		}
 	}

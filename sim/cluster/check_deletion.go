@@ -24,7 +24,7 @@ type deletion struct {
 	// used is the memory that counted toward maxmemory.
 	used int64
 	// shared is set if another node, with its own wall clock, may come to serve the keys: a slot
-	// was migrating, or the shard has replicas.
+	// was migrating, or the shard has replicas. Without labels there is no expiry floor to rely on.
 	shared bool
 }
 
@@ -56,9 +56,10 @@ func (d *driver) recordNodeDeletion(mutation *keyspace.Mutation) *event {
 	gone := deletion{
 		by: d, at: c.history.instant(c.World.Now()), key: string(mutation.Key), expireAt: value.ExpireAt(), wall: d.wall(),
 		used:   d.node.HeldMemory() - memory.Total() + memory.Used(),
-		shared: isOpen || d.migratesOut() || d.node.Replication() != nil,
+		shared: isOpen || d.migratesOut() || d.node.Replication() != nil || !d.node.State().Labeled(),
 	}
-	if gone.expireAt == 0 && space.Expired(mutation.Slot, mutation.Key, gone.wall) { // all fields of a hash
+	// all fields of a hash
+	if gone.expireAt == 0 && space.Expired(mutation.Slot, mutation.Key, gone.wall) {
 		gone.expireAt = gone.wall - 1
 	}
 	err := gone.check(d.settings.MaxMemory, d.settings.PolicyName())

@@ -56,6 +56,13 @@ func (c *Cluster) updateClaim(d *driver) (check string, err error) {
 	for _, open := range state.OpenSlots() {
 		mine.serves.Remove(open.Slot)
 	}
+	if state.Generation > 1 { // after `recover`, an owner refuses a slot that it has dropped
+		for r, label := range d.node.Space().Labels().In(allSlots) {
+			if label.State == keyspace.Dropped || d.node.Loading() {
+				mine.serves.RemoveRange(r)
+			}
+		}
+	}
 	// a replicated shard serves nothing until the node has loaded its data
 	if own, _ := state.ShardOf(d.node.ID()); !registered || d.node.Replication() == nil && (own.Revision > 0 || len(own.Members) > 1) {
 		mine.serves = slots.Set{}

@@ -13,6 +13,7 @@ import (
 	"github.com/ember-cluster/ember/core/gossip"
 	"github.com/ember-cluster/ember/core/keyspace"
 	"github.com/ember-cluster/ember/core/random"
+	"github.com/ember-cluster/ember/core/slots"
 	"github.com/ember-cluster/ember/sim"
 	"github.com/ember-cluster/ember/sim/cluster/internal/workload"
 	"github.com/ember-cluster/ember/transport/netsim"
@@ -95,6 +96,12 @@ type Config struct {
 	Lease time.Duration
 	// Async sets replication-ack to async on all nodes, so a failover may lose acknowledged writes.
 	Async bool
+	// HoldUpgrade, if not 0, makes the cluster begin without slot labels, as after an upgrade from
+	// an earlier release. A node that starts before this time has cluster-hold-upgrade set.
+	HoldUpgrade time.Duration
+	// InheritedOpenSlot and InheritedMigration are slots that such a cluster is migrating at first,
+	// key by key and atomically. 0 means none.
+	InheritedOpenSlot, InheritedMigration int
 	// MinInSync is min-in-sync on all nodes.
 	MinInSync int64
 	// NodeTimeout is cluster-node-timeout. Unlike in production it does not scale the intervals in
@@ -291,6 +298,9 @@ func defaultNode() NodeConfig { return NodeConfig{Share: 1, DiskLatency: 200 * t
 
 // validate returns an error if the configuration is invalid.
 func (c *Config) validate() error {
+	if min(c.InheritedOpenSlot, c.InheritedMigration) < 0 || max(c.InheritedOpenSlot, c.InheritedMigration) >= slots.Count {
+		return errors.New("cluster: an inherited migration must name a slot")
+	}
 	shares, healed, empty := 0, 0, 0
 	for _, node := range c.Nodes {
 		if node.Empty {

@@ -50,7 +50,9 @@ func (c *Cluster) layOut() error {
 	if result.Err != nil {
 		return result.Err
 	}
-	c.initial = state.WithLabels()
+	if c.initial = state.WithLabels(); c.Config.HoldUpgrade > 0 {
+		c.initial = c.Config.inheritMigrations(state)
+	}
 	return nil
 }
 
@@ -96,11 +98,16 @@ func (c *Cluster) share(index int) (set slots.Set) {
 
 // format writes the initial configuration to a node's disk, as an earlier boot would have.
 func (c *Cluster) format(index int, host *sim.Host) error {
+	return c.appendToLog(host, core.FoundingLog(c.ids[index], 0, c.initial))
+}
+
+// appendToLog appends records to the node log of a host that is down.
+func (c *Cluster) appendToLog(host *sim.Host, records [][]byte) error {
 	_, log, err := recoverLog(host.Disk(), c.Config.LogSegment, 0)
 	if err != nil {
 		return err
 	}
-	for _, record := range core.FoundingLog(c.ids[index], 0, c.initial) {
+	for _, record := range records {
 		if _, err := log.Append(record); err != nil {
 			return fmt.Errorf("formatting the disk of %s: %w", host.Name(), err)
 		}

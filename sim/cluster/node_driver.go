@@ -97,6 +97,8 @@ type driver struct {
 	// logFailure is the node log's first error, until the log is reopened.
 	logFailure error
 	data       dataLog
+	// recovery are the records that RECOVER appends to the node log before the next boot.
+	recovery [][]byte
 
 	// The remaining fields belong to the checks and to the injection of duplicates.
 
@@ -104,6 +106,7 @@ type driver struct {
 	monitor  *monitor
 	logged   logPositions
 	replica  replicaCheck
+	labels   labelCheck
 	losses   bootLosses
 	settings settings.Settings // the node's current settings
 	durable  durableState
@@ -167,6 +170,9 @@ func (c *Cluster) abandonSyncs(index int) {
 
 // open recovers the logs and creates the node.
 func (d *driver) open() error {
+	if err := d.writeRecovery(); err != nil {
+		return err
+	}
 	recovered, log, err := d.openLog()
 	if err != nil {
 		return err

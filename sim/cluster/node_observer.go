@@ -81,6 +81,11 @@ func (d *driver) Applied(client core.ClientID, ordinal uint64, mutation *keyspac
 	d.monitor.applied(client, ordinal, mutation)
 	d.recordMidStep()
 	d.recordReplicated()
+	if ordinal == 0 && mutation.Kind == keyspace.FlushSlot {
+		if err := d.checkFlushed(mutation.Slot); err != nil {
+			d.cluster.World.Fail(sim.Violation, "labels", err.Error())
+		}
+	}
 	if ordinal == 0 {
 		d.recordMutation(mutation, 0)
 		return

@@ -22,6 +22,9 @@ func (c *Cluster) nodeOptions(index int) core.Options {
 	options.Points = func(p points.Point) bool { return host.Point(p.String()) }
 	config := c.configOf(c.hosts[index])
 	options.Settings = config.nodeSettings()
+	if c.World.Now() < config.HoldUpgrade {
+		options.Settings.HoldUpgrade = true
+	}
 	options.DataLog, options.RecordBytes = config.AppendFsync != "", config.RecordBytes
 	options.System = uint64(c.hosts[index].PowerLosses()) + 1
 	if c.Config.Lease > 0 {
@@ -75,7 +78,7 @@ func evictionPolicies() []string {
 
 // nodeSettings returns a node's runtime settings, or nil if they are the defaults.
 func (c *Config) nodeSettings() *settings.Settings {
-	if c.MaxMemory == 0 && c.TrackedKeys == 0 && c.AppendFsync == "" && !c.QuorumReads && !c.Async && c.MinInSync == 0 && c.NodeTimeout == 0 {
+	if c.MaxMemory == 0 && c.TrackedKeys == 0 && c.AppendFsync == "" && !c.QuorumReads && !c.Async && c.MinInSync == 0 && c.NodeTimeout == 0 && c.HoldUpgrade == 0 {
 		return nil
 	}
 	settings := settings.Default()

@@ -114,6 +114,8 @@ func (o *operator) Handle(e sim.Event) {
 			o.cluster.addAim(o.host.Name(), e.Args)
 		case e.Args[1] == faultCommand:
 			o.cluster.inject(e.Args, 0)
+		case e.Args[1] == recoverCommand:
+			o.cluster.recoverFrom(e.Args[0])
 		default:
 			o.queue = append(o.queue, &operatorCommand{host: e.Args[0], args: e.Args[1:]})
 		}

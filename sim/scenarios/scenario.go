@@ -80,7 +80,7 @@ func All() []Scenario {
 		crashEverywhere, powerLoss, restartStorm, rewriteCrash, longScripts,
 		bootstrap, formation, meetings, joinStorm, configRace, returns,
 		failover, partitionPrimary, doubleFailure, lastReplica, orphan, failoverRace, reshardFailover, rejoinDiverged, slowReplica, clockDrift, pauseBetween, quorumReads,
-		reshard, reshardCrash, reshardResume, reshardReturn, reshardPartition, migrateUnknown, atomic, atomicCrash, backAndForth, reshardCancel, ttlInFlight, bigValue, drainNode, takenOver, leaderCrash, quorumLoss, voterReplace, scale, detection,
+		reshard, reshardCrash, reshardResume, reshardReturn, reshardPartition, migrateUnknown, atomic, atomicCrash, backAndForth, reshardCancel, ttlInFlight, bigValue, drainNode, takenOver, slotReturns, recovered, leaderCrash, quorumLoss, voterReplace, scale, detection,
 	}
 }
 
@@ -102,6 +102,7 @@ var beyondSwarm = map[marks.Mark]string{
 
 	marks.OrphanRelieved:   "no outage is long enough while other shards have spare replicas",
 	marks.MigrationOverrun: "no client writes tens of megabytes while a slot moves",
+	marks.VacancyAwaited:   "an inherited migration rarely ends just before labels are enabled",
 	marks.MigrationDiffers: "only a bug can cause it",
 }
 

@@ -54,6 +54,7 @@ func drawSwarm(s *builder, clients int) {
 	if s.withOperators && (random.Derive(s.options.Seed, "changes").Chance(950_000) || s.dense()) {
 		s.drawOperators()
 	}
+	s.drawLabelSwitch()
 	s.boundDisks(replicated)
 	if s.config.Operators == 0 {
 		s.workload.Weights[cluster.FamilyProposal] = 0 // the configuration never changes
