@@ -46,6 +46,7 @@ func (h storeHost) StatusChanged(old store.Status) {
 	n, status := h.node, h.node.store.Status
 	n.updateGates()
 	if old.Recovering && !status.Recovering {
+		n.scripts.ReceiveDeferredLibraries()
 		n.reshard.Follow()
 	}
 	if old.LeaseTimedOut != status.LeaseTimedOut {

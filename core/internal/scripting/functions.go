@@ -1,6 +1,8 @@
 package scripting
 
 import (
+	"slices"
+
 	"github.com/ember-cluster/ember/core/command"
 	"github.com/ember-cluster/ember/core/keyspace"
 	"github.com/ember-cluster/ember/core/rdb"
@@ -93,16 +95,28 @@ func (sr *Runner) OfferLibraries(migrating, given slots.Set) {
 const maxStreamsNoted = 1000
 
 // ReceiveLibrary loads a library from the other end of a migration, unless its name or one of its
-// functions' names is taken: what an operator loaded into this shard wins.
+// functions' names is taken: what an operator loaded into this shard wins. A recovering
+// primary defers it, because a restart would count the mutation as an entry of its old epoch.
 func (sr *Runner) ReceiveLibrary(code []byte) {
 	switch {
 	case sr.store.Status.Loading || sr.store.Status.Replica():
-	case sr.Suspended():
-		sr.deferredLibraries = append(sr.deferredLibraries, string(code))
+	case sr.Suspended() || sr.store.Status.Recovering:
+		if !slices.Contains(sr.deferredLibraries, string(code)) {
+			sr.deferredLibraries = append(sr.deferredLibraries, string(code))
+		}
 	default:
 		if _, err := sr.functionEngine().Load(string(code), false); err == nil {
 			sr.storeLibraries()
 		}
+	}
+}
+
+// ReceiveDeferredLibraries retries the libraries that ReceiveLibrary has deferred.
+func (sr *Runner) ReceiveDeferredLibraries() {
+	deferred := sr.deferredLibraries
+	sr.deferredLibraries = nil
+	for _, code := range deferred {
+		sr.ReceiveLibrary([]byte(code))
 	}
 }
 

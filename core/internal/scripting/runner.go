@@ -48,7 +48,8 @@ type Runner struct {
 	functions *script.Functions
 	// Running is the current script, or nil.
 	Running *Run
-	// deferredLibraries arrived from other nodes while a script was suspended.
+	// deferredLibraries arrived from other nodes while a script was suspended, or while this
+	// primary was recovering.
 	deferredLibraries []string
 	// Debug lets scripts call the commands that debugsScripts lists.
 	Debug bool

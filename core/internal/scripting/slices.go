@@ -130,10 +130,7 @@ func (sr *Runner) End() {
 	sr.Running = nil
 	sr.store.Hold(false)
 	sr.store.SyncSoon() // a sync requested meanwhile did not cover the script's record
-	for _, code := range sr.deferredLibraries {
-		sr.ReceiveLibrary([]byte(code))
-	}
-	sr.deferredLibraries = nil
+	sr.ReceiveDeferredLibraries()
 }
 
 // Declares reports whether a suspended script has declared all keys of one of its commands.
