@@ -108,6 +108,9 @@ func (d *driver) inspect(event core.Event, effects []core.Effect) {
 		return
 	}
 	for i := range effects {
+		if err := d.checkReplicable(&effects[i]); err != nil {
+			c.World.Fail(sim.Violation, "replica data", err.Error())
+		}
 		if err := d.checkAppliedOnReply(&effects[i]); err != nil {
 			c.World.Fail(sim.Violation, "acknowledged change", err.Error())
 		}

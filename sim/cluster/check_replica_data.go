@@ -3,7 +3,9 @@ package cluster
 import (
 	"fmt"
 
+	"github.com/ember-cluster/ember/core"
 	"github.com/ember-cluster/ember/core/replication"
+	"github.com/ember-cluster/ember/core/shard"
 )
 
 // Invariant: a replica that has applied the log up to a position has exactly the data that the
@@ -78,6 +80,18 @@ func (d *driver) compareWithPrimary(at replication.Position) error {
 func (d *driver) checkWholeCommand(previous int) error {
 	if entries := d.logged.entries; len(entries) > 0 && entries[len(entries)-1].until > previous {
 		return fmt.Errorf("%s replicated only a part of a command's mutations in entry %v", d.host.Name(), entries[len(entries)-1].at)
+	}
+	return nil
+}
+
+// checkReplicable checks that a member of a replicated shard logs no mutation before it has resumed
+// replication. A restart would count that mutation as an entry that no other member has.
+func (d *driver) checkReplicable(effect *core.Effect) error {
+	if d.node.Replication() != nil || effect.Kind != core.Append || effect.Log != core.DataLog || shard.Kind(effect.Bytes[0]) != shard.KindMutations {
+		return nil
+	}
+	if own, _ := d.node.State().ShardOf(d.node.ID()); own.Revision > 0 && !d.node.ScriptSuspended() {
+		return fmt.Errorf("%s logged mutations in record %d before it resumed replication", d.host.Name(), effect.Position)
 	}
 	return nil
 }
