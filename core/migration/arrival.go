@@ -70,6 +70,9 @@ func (m *Machine) receiveKeys(from wire.NodeID, boot uint64, keys *keysMessage) 
 	}
 	i := slices.IndexFunc(m.arrivals, func(a *arrival) bool { return a.from == from && a.number == keys.number })
 	if i < 0 {
+		if sender, _ := m.state.Node(from); sender.Boot > boot {
+			return nil // a late copy of a transfer that was dropped when its sender restarted
+		}
 		reason, wait := m.admitKeys(from, keys)
 		switch {
 		case wait:
