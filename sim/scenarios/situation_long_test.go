@@ -1,0 +1,155 @@
+//go:build long
+
+package scenarios
+
+import (
+	"flag"
+	"os"
+	"path/filepath"
+	"regexp"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/ember-cluster/ember/core/random"
+	"github.com/ember-cluster/ember/sim"
+	"github.com/ember-cluster/ember/sim/cluster"
+)
+
+// With -repair the test varies the seed and the timing of each plan that misses its situation, and
+// rewrites the plan if a variant reaches it:
+//
+//	go test -tags long ./sim/scenarios -run TestSavedRunsReachTheirSituations -repair 2000000
+var repairEvents = flag.Uint64("repair", 0, "repair saved plans, simulating at most this many events for each")
+
+// Each saved plan still reaches the situation that it was saved for; see situation_test.go.
+func TestSavedRunsReachTheirSituations(t *testing.T) {
+	paths, err := filepath.Glob("testdata/*.sim")
+	if err != nil || len(paths) == 0 {
+		t.Fatalf("there are no saved plans: %v", err)
+	}
+	for _, path := range paths {
+		t.Run(strings.TrimSuffix(filepath.Base(path), ".sim"), func(t *testing.T) {
+			t.Parallel()
+			text, err := os.ReadFile(path)
+			if err != nil {
+				t.Fatal(err)
+			}
+			script, err := sim.ParseScript(string(text))
+			if err != nil {
+				t.Fatal(err)
+			}
+			s, err := parseSituation(script.Note)
+			if err != nil {
+				t.Fatal(err)
+			}
+			reached, _ := s.try(t, script)
+			if reached < len(s.steps) && *repairEvents > 0 {
+				if reached = s.repair(t, path, script, reached); reached == len(s.steps) {
+					return
+				}
+			}
+			// A lapsed plan may reach its situation by chance, which is no reason to fail.
+			if reached < len(s.steps) && !s.lapsed {
+				t.Errorf("the run does not reach step %d, %q: run this test with -repair", reached+1, s.steps[reached].line)
+			}
+		})
+	}
+}
+
+// try replays a script, and returns the number of steps that it reached and its outcome.
+func (s *situation) try(t *testing.T, script sim.Script) (int, *Outcome) {
+	t.Helper()
+	p := s.follow()
+	outcome, err := Replay(script, cluster.Watch{Trace: p})
+	if err != nil {
+		t.Fatal(err)
+	}
+	return p.reached, outcome
+}
+
+var lapsedLine = regexp.MustCompile(`(?m)^lapsed: .*\n`)
+
+// repair searches for a variant that reaches all steps, by hill climbing, and saves it. It returns
+// the most steps that a variant reached. A variant that fails a check is a finding of its own.
+func (s *situation) repair(t *testing.T, path string, original sim.Script, reached int) int {
+	t.Helper()
+	source, best := random.New(original.Seed), original
+	// current drifts among the variants that are as good as best, and sometimes starts over.
+	for events, current := uint64(0), best; events < *repairEvents && reached < len(s.steps); {
+		if source.IntN(10) == 0 {
+			current = best
+		}
+		variant := vary(current, source)
+		steps, outcome := s.try(t, variant)
+		events += outcome.Events + 1000 // starting a run costs as much
+		switch {
+		case outcome.Verdict != sim.OK:
+			failing := filepath.Join(os.TempDir(), filepath.Base(path))
+			t.Errorf("a variant, saved in %s (%v), fails: %s", failing, os.WriteFile(failing, []byte(variant.String()), 0o600), outcome.Detail)
+			return reached
+		case steps > reached:
+			best, current, reached = variant, variant, steps
+		case steps == reached:
+			current = variant
+		}
+	}
+	if reached == len(s.steps) {
+		best.Note = lapsedLine.ReplaceAllString(best.Note, "")
+		if err := os.WriteFile(path, []byte(best.String()), 0o644); err != nil {
+			t.Fatal(err)
+		}
+		t.Log("repaired")
+	}
+	return reached
+}
+
+// vary returns a script with another seed, or with one fault or input at another time, or with
+// everything from some moment on shifted.
+func vary(script sim.Script, source *random.Stream) sim.Script {
+	v := script.Clone()
+	faults, inputs := v.Plan.Faults, v.Plan.Inputs
+	span := time.Millisecond << source.IntN(13)
+	shift := source.Duration(-span, span).Truncate(time.Microsecond)
+	move := func(at *time.Duration) { *at = max(*at+shift, 0) }
+	config, _, _ := cluster.FromScript(v) // the script has been replayed
+	// Shrinking has often left just enough time to settle.
+	setPhase(&v, "settle", max(config.Settle, time.Minute))
+	switch kind := source.IntN(6); {
+	case kind <= 1 && len(faults) > 0:
+		move(&faults[source.IntN(len(faults))].At)
+	case kind == 2 && len(faults) > 0:
+		if f := &faults[source.IntN(len(faults))]; f.For > 0 {
+			f.For = max(f.For+shift, time.Millisecond)
+		}
+	case kind == 3 && len(inputs) > 0:
+		move(&inputs[source.IntN(len(inputs))].At)
+	case kind == 4:
+		from := source.Duration(0, config.Chaos)
+		for i := range faults {
+			if faults[i].At >= from {
+				move(&faults[i].At)
+			}
+		}
+		for i := range inputs {
+			if inputs[i].At >= from {
+				move(&inputs[i].At)
+			}
+		}
+		setPhase(&v, "chaos", max(config.Chaos+shift, time.Millisecond))
+	default:
+		v.Seed = uint64(source.IntN(1_000_000))
+	}
+	return v
+}
+
+// setPhase sets the duration of one of the two phases of a run.
+func setPhase(script *sim.Script, phase string, length time.Duration) {
+	for _, setting := range script.Settings {
+		for i, value := range setting.Values {
+			if setting.Name == "run" && value.Key == phase {
+				setting.Values[i].Text = length.String()
+			}
+		}
+	}
+}
