@@ -17,7 +17,7 @@ import (
 	"testing"
 )
 
-var pages = []string{"README.md", "docs/embedding.md", "docs/embertest.md"}
+var pages = []string{"README.md", "docs/embedding.md", "docs/embertest.md", "docs/member.md"}
 
 const ember = "github.com/ember-cluster/ember"
 
