@@ -53,7 +53,12 @@ func (n *Node) install(state *topology.State) {
 	n.voting.reviewAt = n.at.Now
 	n.onBootstrapStateChanged()
 	if state.Labeled() && !before.Labeled() && state.Cluster == before.Cluster {
-		n.recordUpgrade()
+		// Earlier releases refuse this record. They would otherwise start from the raft log, skip
+		// its EnableLabels, and continue with a configuration of their own.
+		if n.log.err == nil {
+			n.WriteRecord()
+		}
+		n.at.Log(step.LogEvent{Event: step.UpgradeComplete})
 	}
 	n.host.Installed(before)
 	if n.gossip != nil {
@@ -62,15 +67,6 @@ func (n *Node) install(state *topology.State) {
 		n.conflict.scheduleNotices(n.at.Now, n.view())
 	}
 	n.raft.syncVoters(n.state)
-}
-
-// recordUpgrade writes a node record that earlier releases refuse. They would otherwise start from
-// the raft log, skip its EnableLabels, and continue with a configuration of their own.
-func (n *Node) recordUpgrade() {
-	n.at.Log(step.LogEvent{Event: step.UpgradeComplete})
-	if n.log.err == nil {
-		n.WriteRecord()
-	}
 }
 
 // archiveState records the current configuration's stamp, and keeps it as a base for deltas.

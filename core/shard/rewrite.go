@@ -13,8 +13,8 @@ import (
 const (
 	// KindRewriteBegin holds one byte, which is set if mutations are missing before it (a gap).
 	KindRewriteBegin Kind = 2
-	// Page holds mutations that recreate some keys, or the labels. They are not numbered, because recovery skips
-	// them if its data are already complete.
+	// Page holds mutations that recreate some keys, or the labels. They are not numbered, because
+	// recovery skips them if its data are already complete.
 	Page Kind = 3
 	// KindRewriteEnd holds the number of keys as a uvarint.
 	KindRewriteEnd Kind = 4
