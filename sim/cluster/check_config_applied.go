@@ -133,7 +133,8 @@ func (d *driver) requestedState(words [][]byte, reply []byte) func(*topology.Sta
 	name := strings.ToUpper(string(words[1]))
 	if epoch, bumped := strings.CutPrefix(string(reply), "+BUMPED "); bumped {
 		return func(state *topology.State) bool {
-			return strconv.FormatUint(own(state).Epoch, 10) == strings.TrimSpace(epoch)
+			// CLUSTER REPLICATE may have moved the node to another shard in the meantime
+			return slices.ContainsFunc(state.Shards(), func(s topology.Shard) bool { return strconv.FormatUint(s.Epoch, 10) == strings.TrimSpace(epoch) })
 		}
 	}
 	if !bytes.HasPrefix(reply, []byte("+OK")) {

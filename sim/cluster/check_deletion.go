@@ -41,11 +41,12 @@ func (gone *deletion) check(maxMemory int64, policy string) error {
 }
 
 // recordNodeDeletion checks a mutation that a primary is about to make without a command. It
-// returns the mutation's event, or nil if it purges stale keys.
+// returns the mutation's event, or nil if it purges stale keys or changes staged ones.
 func (d *driver) recordNodeDeletion(mutation *keyspace.Mutation) *event {
 	c, space := d.cluster, d.node.Space()
 	switch {
-	case mutation.Kind == keyspace.Remove: // expired hash fields, which the checker's model judges
+	case mutation.Kind == keyspace.Remove && !space.Hides(mutation.Slot):
+		// hash fields have expired, which the checker's model judges
 		return d.addEvent(eventExpiry, c.history.instant(c.World.Now()))
 	case mutation.Kind != keyspace.Delete:
 		return nil
@@ -66,7 +67,8 @@ func (d *driver) recordNodeDeletion(mutation *keyspace.Mutation) *event {
 	switch {
 	case !space.Hides(mutation.Slot):
 		c.history.deletions = append(c.history.deletions, gone)
-	case err != nil: // an atomic migration replaces or deletes a staged key
+	case err != nil || model.Expired(gone.expireAt, gone.wall):
+		// an atomic migration replaces or deletes a staged key, which never expires by itself
 		return nil
 	}
 	if err != nil {
