@@ -1,0 +1,74 @@
+package mirror
+
+import (
+	"testing"
+
+	"github.com/ember-cluster/ember/core/keyspace"
+	"github.com/ember-cluster/ember/core/shard"
+	"github.com/ember-cluster/ember/core/slots"
+)
+
+// writer is a data log whose records go to a mirror.
+type writer struct {
+	t      *testing.T
+	log    shard.Log
+	space  *keyspace.Space
+	mirror *Log
+}
+
+func newWriter(t *testing.T) *writer {
+	w := &writer{t: t, space: keyspace.New(1), mirror: New(1)}
+	w.log.Open(0, shard.Numbers{})
+	return w
+}
+
+func (w *writer) flush() {
+	w.log.Seal()
+	for _, record, ok := w.log.Next(); ok; _, record, ok = w.log.Next() {
+		if err := w.mirror.Append(record); err != nil {
+			w.t.Fatal(err)
+		}
+	}
+}
+
+func (w *writer) set(key string) {
+	mutation := keyspace.Mutation{Kind: keyspace.Set, Slot: slots.Of([]byte(key)), Key: []byte(key), Value: []byte("v")}
+	w.log.Write(&mutation)
+	w.space.Apply(mutation)
+	w.flush()
+}
+
+func TestViewsFollowWritesSyncsAndLosses(t *testing.T) {
+	w := newWriter(t)
+	w.log.Add(shard.KindApplied, 0, (&shard.AppliedPosition{Epoch: 3, Number: 10, Next: 3}).Append)
+	w.set("a")
+	w.set("b")
+	w.mirror.Sync(2)
+	if m := w.mirror; m.Synced.End.Number != 11 || m.Written.End.Number != 12 || !Equal(m.Data(), w.space) {
+		t.Fatalf("synced %+v, written %+v", m.Synced, m.Written)
+	}
+	if err := w.mirror.Reopen(2); err != nil || w.mirror.Written.End.Number != 11 || w.mirror.Data().Len() != 1 {
+		t.Errorf("after losing a record: %v, %+v", err, w.mirror.Written)
+	}
+}
+
+func TestAReleaseNeedsAPersistedRewrite(t *testing.T) {
+	w := newWriter(t)
+	w.set("a")
+	rewrite := shard.NewRewrite(&w.log, w.space)
+	rewrite.Begin(false)
+	for rewrite.Deadline(0) != shard.Never {
+		rewrite.Step(rewrite.Deadline(0), 0)
+	}
+	w.flush()
+	last := w.mirror.Written.Record
+	if _, err := w.mirror.CheckRelease(2, last); err != nil {
+		t.Errorf("after the rewrite: %v", err)
+	}
+	if _, err := w.mirror.CheckRelease(2, last-1); err == nil {
+		t.Error("the end of the rewrite need not be persisted")
+	}
+	if _, err := w.mirror.CheckRelease(3, last); err == nil {
+		t.Error("the start of the rewrite may be released")
+	}
+}
