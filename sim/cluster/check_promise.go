@@ -31,6 +31,9 @@ import (
 //	check_promise_reply.go      replies to clients
 //	check_promise_migration.go  "ready", "taken" and "absent" in slot migration
 
+// beatsPerLease is the number of beats in a lease. A primary sends a beacon at each beat.
+const beatsPerLease = 5
+
 // monitor checks the promises of one boot of a node. It is nil in an unchecked run.
 type monitor struct {
 	d *driver
@@ -40,6 +43,9 @@ type monitor struct {
 	options  replication.Options
 	// election is raft's election timeout.
 	election time.Duration
+	// ran is how long the node has run up to steppedAt, and lastStep what the current step has
+	// added to that. A pause counts as one beat, as it does for the node.
+	ran, lastStep, steppedAt time.Duration
 
 	streams map[core.StreamID]*tappedStream
 	// received and sent have the messages of the current step.
@@ -82,6 +88,8 @@ type peer struct {
 	epoch uint64
 	// stamp is the highest stamp received, and stampAt when it first arrived.
 	stamp, stampAt time.Duration
+	// ranAt is monitor.ran when the last message arrived.
+	ranAt time.Duration
 	fromReplica
 	fromPrimary
 }
@@ -96,7 +104,8 @@ type tappedStream struct {
 // watchedMarks are the decisions that the monitor cannot see in messages, because they become raft
 // proposals or concern only the node itself.
 var watchedMarks = [...]marks.Mark{
-	marks.TakeoverProposed, marks.InSyncRemovalProposed, marks.LongestLogChosen, marks.HistoryBegun, marks.FullSyncBegun, marks.FullSyncErased,
+	marks.TakeoverProposed, marks.InSyncJoinProposed, marks.InSyncRemovalProposed, marks.QuorumChecked, marks.LongestLogChosen,
+	marks.HistoryBegun, marks.FullSyncBegun, marks.FullSyncErased,
 }
 
 // newMonitor returns the monitor of a node that is about to be created with these options.
@@ -142,6 +151,9 @@ func (m *monitor) beginStep(event core.Event) {
 		m.hits[i] = m.d.cluster.marks.Hits(mark)
 	}
 	m.writes.beginStep()
+	now := m.d.host.Now()
+	m.lastStep = min(now-m.steppedAt, m.options.Lease/beatsPerLease)
+	m.ran, m.steppedAt = m.ran+m.lastStep, now
 	switch e := event.(type) {
 	case *core.StreamData:
 		m.received = m.stream(e.Stream).in.Feed(m.received, e.Bytes)
@@ -184,6 +196,7 @@ func (m *monitor) receive(message *tap.Message, handled bool) {
 		return
 	}
 	p := m.peer(message.Sender, message.Epoch)
+	p.ranAt = m.ran
 	if message.Kind == tap.State || message.Kind == tap.Synced {
 		m.receiveFromReplica(p, message, handled && message.Epoch == m.now.shard.Epoch)
 	} else {
@@ -200,9 +213,9 @@ func (m *monitor) receiveBusy(datagram []byte) {
 	if err != nil {
 		return
 	}
-	m.replica.quiet = 0
-	listed, _ := m.now.shard.InSyncReplica(envelope.Sender)
-	if p := m.peer(envelope.Sender, m.now.shard.Epoch); listed.Boot == envelope.Boot && !m.d.node.ScriptSuspended() && !m.now.takesOver {
+	p := m.peer(envelope.Sender, m.now.shard.Epoch)
+	m.replica.quiet, p.ranAt = 0, m.ran
+	if listedBoot(&m.now.shard, envelope.Sender) == envelope.Boot && !m.d.node.ScriptSuspended() && !m.now.takesOver {
 		p.busyAt, p.busy = m.d.host.Now(), true
 	}
 }

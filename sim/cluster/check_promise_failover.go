@@ -86,6 +86,9 @@ func (m *monitor) checkRestartedPrimary() {
 		return unheard(id) && node.Health(id) != topology.Failed && slices.Contains(now.shard.Members, id)
 	}
 	a.asked = a.asked || m.replica.forced || m.d.host.Now() >= a.began+intactWait*m.options.Lease || !slices.ContainsFunc(a.members, awaited)
+	if before := &m.before; now.end.Epoch == 0 && before.end.Epoch > 0 && before.shard.ID == now.shard.ID && !m.replica.forced {
+		m.fail("epoch", "changed its data in the epoch of an earlier boot, and so gave up its position %v in the shard's log", before.end)
+	}
 	if !m.hit(marks.LongestLogChosen) || m.reconfigured() {
 		return
 	}

@@ -25,8 +25,13 @@ type migrationAccount struct {
 	// arrivals are the transfers to this node, and lookups the questions about its keys.
 	arrivals map[messageName]*arrivalAccount
 	lookups  map[messageName]tap.Message
-	// sending has the slot of each MIGRATE from this node, by the number of its transfer.
-	sending map[uint64]slots.Slot
+	// sending has the first message of each transfer from this node, by its number.
+	sending map[uint64]tap.Message
+	// inherited are the slots that were migrating away when the node started or became the primary.
+	// An earlier boot or primary may have sent keys of them that the target has yet to purge.
+	inherited []topology.OpenSlot
+	// active is set while the node is a primary whose boot is registered.
+	active bool
 	// moved has the last mutation of a transfer in each slot, and removed the last deletion.
 	moved, removed map[slots.Slot]writeTime
 	// arrived is the last mutation by which a transfer has added data.
@@ -84,6 +89,10 @@ func (m *monitor) receiveMigration(message *tap.Message) {
 			a.arrivals[name] = &arrivalAccount{slot: message.Slot}
 		}
 		a.arrivals[name].sent = max(a.arrivals[name].sent, message.Offset)
+	case tap.KeysAnswer:
+		if sent := a.sending[message.Number]; sent.Code == tap.Purging && message.Code == tap.Taken {
+			a.inherited = slices.DeleteFunc(a.inherited, func(open topology.OpenSlot) bool { return open.Slot == sent.Slot })
+		}
 	case tap.Lookup:
 		if name := (messageName{message.Sender, message.Boot, message.Number}); a.lookups[name].Kind == 0 {
 			request := *message
@@ -112,11 +121,9 @@ func (m *monitor) checkMigrationMessage(to wire.NodeID, message *tap.Message) {
 		}
 	case tap.Keys:
 		if a.sending == nil {
-			a.sending = map[uint64]slots.Slot{}
+			a.sending = map[uint64]tap.Message{}
 		}
-		if message.Code == tap.Migrating {
-			a.sending[message.Number] = message.Slot
-		}
+		a.sending[message.Number] = *message
 	case tap.KeysAnswer:
 		if arrival := a.arrivals[messageName{from: to, number: message.Number}]; arrival == nil {
 			a.accepted = true // the address has changed hands
@@ -173,6 +180,7 @@ func (m *monitor) checkKeysAnswer(arrival *arrivalAccount, answer *tap.Message) 
 // checkAbsent checks a source's reply that it lacks a key, or all keys of a slot.
 func (m *monitor) checkAbsent(request *tap.Message, all bool) {
 	space := m.d.node.Space()
+	m.checkPurged(request.Slot, "told the target that it lacks a key")
 	for key := range space.Keys(request.Slot, math.MaxInt) {
 		// a key that has returned since the request is held until the slot is closed
 		if (all || string(key) == request.Key) && m.writes.of(request.Slot, string(key)).count <= request.Offset {
@@ -288,7 +296,8 @@ func (m *monitor) checkMigratingSlot(byClient bool, mutation *keyspace.Mutation,
 		} else if own, _ := node.State().ShardOf(node.ID()); own.ID == open.Source {
 			m.checkHandedOver(mutation)
 		}
-	case byClient && mutation.Kind != keyspace.FlushSlot:
+	case byClient && mutation.Kind != keyspace.FlushSlot && !at.expired:
+		m.checkPurged(slot, "let a client write a key")
 		m.checkSoleCopy(open, mutation)
 	}
 }
@@ -296,8 +305,8 @@ func (m *monitor) checkMigratingSlot(byClient bool, mutation *keyspace.Mutation,
 // checkHandedOver checks a source that deletes a key on behalf of a transfer.
 func (m *monitor) checkHandedOver(deletion *keyspace.Mutation) {
 	taken := func(answer tap.Message) bool {
-		slot, ok := m.migrations.sending[answer.Number]
-		return answer.Kind == tap.KeysAnswer && answer.Code == tap.Taken && ok && slot == deletion.Slot
+		sent := m.migrations.sending[answer.Number]
+		return answer.Kind == tap.KeysAnswer && answer.Code == tap.Taken && sent.Code == tap.Migrating && sent.Slot == deletion.Slot
 	}
 	// otherwise the node drops a key that the target was returning
 	if returned := m.writes.of(deletion.Slot, string(deletion.Key)).moved; !returned && !m.receivesKeys(deletion.Slot) && !slices.ContainsFunc(m.received, taken) {
@@ -342,4 +351,27 @@ func (m *monitor) endMigrationStep() {
 		m.fail("transfer", "applied keys of a transfer without acknowledging any new bytes, so it has applied them twice")
 	}
 	a.accepted = false
+	m.trackInherited()
+}
+
+// trackInherited records the open slots in which the node had keys when it took over.
+func (m *monitor) trackInherited() {
+	a, node := &m.migrations, m.d.node
+	was, before := a.active, m.d.observed.state // as of the previous step
+	own, _ := node.State().ShardOf(node.ID())
+	if a.active = own.Primary == node.ID() && node.BootRegistered(); !a.active {
+		a.inherited = nil
+	} else if !was && before != nil {
+		a.inherited = slices.DeleteFunc(slices.Clone(before.OpenSlots()), func(open topology.OpenSlot) bool { return open.Source != own.ID })
+	}
+	if len(a.inherited) > 0 && !node.Loading() && (own.Revision == 0 || m.now.repl != nil && m.now.repl.Serves()) {
+		a.inherited = slices.DeleteFunc(a.inherited, func(open topology.OpenSlot) bool { return node.Space().Count(open.Slot) == 0 })
+	}
+}
+
+// checkPurged checks that the target of an inherited open slot has purged its copies.
+func (m *monitor) checkPurged(slot slots.Slot, did string) {
+	if open, _ := m.d.node.State().OpenSlotOf(slot); slices.Contains(m.migrations.inherited, open) && m.d.node.Space().Count(slot) > 0 {
+		m.fail("sole copy", "%s of slot %d, which was open when it took over, before the target purged its copies", did, slot)
+	}
 }

@@ -47,6 +47,10 @@ type primaryAccount struct {
 	backlog uint64
 	// fullSyncs is set once the node has begun a full sync in its epoch.
 	fullSyncs bool
+	// proposed is set once it has proposed a change of the current revision. revisedAt is
+	// monitor.ran when it last could not have.
+	proposed  bool
+	revisedAt time.Duration
 	// changes is monitor.changes at the last step.
 	changes int
 	restart restartAccount
@@ -237,8 +241,26 @@ func (m *monitor) checkFollowers() {
 	if m.hit(marks.InSyncRemovalProposed) && !slices.ContainsFunc(now.shard.InSync, m.mayRemove) && !m.reconfigured() && m.trusted() {
 		m.fail("needless removal", "proposed to remove a replica from the in-sync set, but all of them answer and keep up")
 	}
+	m.checkRemovesSilent()
 	if now.committed > m.before.committed && now.committed == now.end.Number && !m.reconfigured() {
 		m.checkAnnounced()
+	}
+}
+
+// checkRemovesSilent checks that a primary does not wait long for a silent replica. (R5)
+func (m *monitor) checkRemovesSilent() {
+	a := &m.primary
+	a.proposed = a.proposed && !m.reconfigured() || m.hit(marks.InSyncJoinProposed) || m.hit(marks.InSyncRemovalProposed) || m.hit(marks.QuorumChecked)
+	if a.proposed || m.reconfigured() || m.handsOver() || m.settings.MinInSync > 1 || !m.d.node.BootDurable() {
+		a.revisedAt = m.ran
+	}
+	if m.ran-a.revisedAt <= 3*m.options.Lease {
+		return
+	}
+	for _, id := range m.now.shard.InSync {
+		if quiet := m.ran - m.peer(id, m.now.epoch).ranAt; id != m.d.node.ID() && quiet > 3*m.options.Lease {
+			m.fail("failover", "has not heard the in-sync replica %s for %v, but does not propose to remove it", m.nameOf(id), quiet)
+		}
 	}
 }
 
@@ -279,8 +301,11 @@ func listedBoot(shard *topology.Shard, id wire.NodeID) uint64 {
 	return listed.Boot
 }
 
-// handoverLeases is more leases than a primary stays silent for after it has yielded.
-const handoverLeases = 6
+// handsOver reports whether the node may be waiting for its successor to take over, which it does
+// for five leases at most.
+func (m *monitor) handsOver() bool {
+	return m.primary.leaseFloor > 0 && m.d.host.Now() < m.primary.leaseFloor+6*m.options.Lease
+}
 
 // checkAnnounced checks a step in which an acknowledgement has committed the whole log. The primary
 // must say so at once, because reads at the replicas would otherwise lag until the next beacon.
@@ -289,8 +314,7 @@ func (m *monitor) checkAnnounced() {
 	acked := slices.ContainsFunc(m.received, func(answer tap.Message) bool {
 		return answer.Kind == tap.State && answer.Match == now.committed && answer.Applied.Number < answer.Match && slices.Contains(now.shard.InSync, answer.Sender)
 	})
-	handsOver := m.primary.leaseFloor > 0 && m.d.host.Now() < m.primary.leaseFloor+handoverLeases*m.options.Lease
-	if acked && !handsOver && !slices.ContainsFunc(m.sent, func(sent tap.Message) bool { return sent.Committed == now.committed }) {
+	if acked && !m.handsOver() && !slices.ContainsFunc(m.sent, func(sent tap.Message) bool { return sent.Committed == now.committed }) {
 		m.fail("commit notice", "committed entry %v and did not tell its replicas", now.end)
 	}
 }

@@ -36,8 +36,8 @@ type replicaAccount struct {
 	promisedAt time.Duration
 	// heardAt is when the last message of a primary arrived.
 	heardAt time.Duration
-	// quiet is how long the node has run, up to steppedAt, without a message or a takeover.
-	quiet, steppedAt time.Duration
+	// quiet is how long the node has run without a message or a takeover.
+	quiet time.Duration
 	// erased is the first record after the node erased its data for a full sync, or 0. It is valid
 	// while monitor.changes and the log's gaps add up to era.
 	erased uint64
@@ -56,7 +56,7 @@ type replicaAccount struct {
 func (m *monitor) beginReplication() {
 	m.checkRecovered()
 	a, now := &m.replica, m.d.host.Now()
-	a.promised, a.promisedAt, a.steppedAt = m.now.shard.Revision > 0, now, now
+	a.promised, a.promisedAt = m.now.shard.Revision > 0, now
 	m.before = member{committed: m.now.committed}
 	m.primary.backlog, m.primary.restart = m.now.applied.Number, restartAccount{began: now, members: m.now.shard.Members}
 }
@@ -214,8 +214,8 @@ func (m *monitor) checkLeft() {
 // checkTakeover checks that a replica proposes itself neither too early nor too late. (R5, R8)
 func (m *monitor) checkTakeover() {
 	a, now, clock := &m.replica, &m.now, m.d.host.Now()
-	beat := m.options.Lease / 5
-	a.quiet, a.steppedAt = a.quiet+min(clock-a.steppedAt, beat), clock // a pause counts as one beat
+	beat := m.options.Lease / beatsPerLease
+	a.quiet += m.lastStep
 	listed, inSync := now.shard.InSyncReplica(m.d.node.ID())
 	delay, automatic := m.settings.Takeover()
 	eligible := now.term == 0 && inSync && !now.incomplete && now.repl.IntactSince(listed)

@@ -180,6 +180,7 @@ func (c *client) send(t *task) {
 		t.side.next(c, t)
 		return
 	}
+	c.askTarget(t)
 	conn := c.connectionFor(t, c.target(t))
 	if t.asking {
 		conn.write(c, askingCommand, nil)

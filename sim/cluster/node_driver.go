@@ -121,6 +121,7 @@ type driver struct {
 	gossipSeen    gossipSnapshot
 	probing       probing
 	duplicates    duplicates
+	repeated      []repeatedFrame
 	observedBoots observedBoots
 	// configurations counts the distinct slot maps that this boot has had.
 	configurations int
@@ -445,6 +446,7 @@ func (d *driver) carryOut(effect *core.Effect) {
 	case core.SendStream:
 		d.busBytes += int64(len(effect.Bytes))
 		d.bus.SendStream(d.streams.ofNode(effect.Stream), effect.Bytes)
+		d.repeatFrames(effect)
 	case core.CloseStream:
 		if stream := d.streams.ofNode(effect.Stream); stream != 0 {
 			d.closing = append(d.closing, stream)

@@ -42,8 +42,9 @@ const (
 const (
 	// Ready and Failed are flags of a MigrationState.
 	Ready, Failed = 2, 4
-	// Migrating is the type of the Keys that MIGRATE sends.
-	Migrating = 1
+	// Migrating and Purging are types of Keys: those that MIGRATE sends, and those that the target
+	// must delete.
+	Migrating, Purging = 1, 2
 	// InProgress and Taken are outcomes in a KeysAnswer.
 	InProgress, Taken = 0, 1
 	// Absent and SlotEmpty are results in a LookupReply.

@@ -1,0 +1,20 @@
+package cluster
+
+// askTarget may send a new operation on an open slot straight to the slot's target, after ASKING
+// (Config.Askers). A client does that if it was redirected for another key or in an earlier
+// migration, and the target must then find out whether the source has the key.
+func (c *client) askTarget(t *task) {
+	share := c.cluster.Config.Askers
+	if share == 0 || !t.keyed || t.op == nil || len(t.op.Attempts) > 0 || c.cluster.World.Now() >= c.cluster.Config.Chaos {
+		return
+	}
+	state := c.cluster.reference()
+	if state == nil {
+		return
+	}
+	if open, ok := state.OpenSlotOf(t.slot); ok && c.random.At(c.cluster.World.Now()).Chance(share) {
+		if target := c.cluster.primaryOf(open.Target); target != nil {
+			t.target, t.asking, t.asked = c.cluster.addresses[target.index], true, true
+		}
+	}
+}
